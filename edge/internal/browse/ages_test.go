@@ -30,6 +30,18 @@ func TestAChildLearnsNothingOfAProgrammeAboveTheirAge(t *testing.T) {
 	})
 }
 
+// The app begins a child's time bar there, since the edge refuses a span that begins earlier.
+func TestAChildLearnsWhenTheLastLockedProgrammeEnded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, xmltv := sample()
+		l.Channels[0].Stricter = lineup.Periods{{Start: 946670000, End: 946671000, Age: 16}, {Start: 946660000, End: 946661000, Age: 18},
+			{Start: 946675000, End: 946676000, Age: 12}, {Start: 946690000, End: 946691000, Age: 16}}
+		r := newRig(t, l, xmltv)
+		r.ageLimit = new(12)
+		r.want("title?id=live/news", "locked_until", "9.46671e+08")
+	})
+}
+
 func TestAChannelIsOffHomeWhileItShowsAnAdultVideo(t *testing.T) {
 	withRatedWind(t, agerating.Adult, func(r *rig) {
 		r.want("home", "on_now.name", "tele")

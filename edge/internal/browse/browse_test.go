@@ -214,6 +214,7 @@ func TestDetailsLeadToTheNextAndToSimilarTitles(t *testing.T) {
 	withSample(t, func(r *rig) {
 		r.want("title?id=vod/egg", "following.name", "fire")
 		r.want("title?id=vod/fire", "following.name", "-")
+		r.want("titles?ids=vod/fire,vod/egg,live/news,vod/gone&following=1", "titles.name", "fire")
 		r.want("title?id=live/news", "preceding.name", "night")
 		r.want("title?id=series/dragons", "seasons.number", "1|2")
 		r.want("title?id=vod/alps", "description", strings.Repeat("é", 300))

@@ -15,6 +15,7 @@ func (v *view) details(q query) (any, error) {
 	d.Description = x.entry.Description
 	switch {
 	case x.kind == viewerapi.Live:
+		d.LockedUntil = v.lockedUntil(x)
 		if all := v.filter(v.channels); len(all) > 1 {
 			i := slices.Index(all, x)
 			d.Preceding = v.titleAt(all, (i+len(all)-1)%len(all))
@@ -31,6 +32,16 @@ func (v *view) details(q query) (any, error) {
 		d.Following = v.titleAt(all, i+1)
 	}
 	return d, nil
+}
+
+// lockedUntil returns the end of the last period of a channel that has begun and that the viewers are too young for, or 0.
+func (v *view) lockedUntil(channel *item) (end int64) {
+	for _, p := range channel.entry.Stricter {
+		if p.Start <= v.now && v.locks(p.Age) {
+			end = max(end, p.End)
+		}
+	}
+	return end
 }
 
 // titleAt returns nil for a place outside the list.

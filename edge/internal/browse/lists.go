@@ -46,11 +46,29 @@ func (v *view) lookUp(q query) (any, error) {
 	}
 	var found []*item
 	for _, text := range ids {
-		if x := v.find(text); x != nil && !slices.Contains(found, x) {
+		x := v.find(text)
+		if q.number("following", 0) > 0 {
+			x = v.episodeAfter(x)
+		}
+		if x != nil && !slices.Contains(found, x) {
 			found = append(found, x)
 		}
 	}
 	return viewerapi.Titles{Total: len(found), Titles: v.titlesOf(found)}, nil
+}
+
+// episodeAfter returns nil for the last episode that the viewers may watch, and for all that is no episode.
+func (v *view) episodeAfter(x *item) *item {
+	if x == nil || x.series == nil {
+		return nil
+	}
+	all := x.series.episodes
+	for _, later := range all[slices.Index(all, x)+1:] {
+		if v.lists(later) {
+			return later
+		}
+	}
+	return nil
 }
 
 func (v *view) listGenres(query) (any, error) {

@@ -137,6 +137,8 @@ type Details struct {
 	Seasons   []Season `json:"seasons,omitempty"`   // The seasons of a series, with the specials last.
 	Preceding *Title   `json:"preceding,omitempty"` // The episode or the channel before it. The last channel precedes the first.
 	Following *Title   `json:"following,omitempty"` // The next episode or channel, or the first episode of a series.
+
+	LockedUntil int64 `json:"locked_until,omitempty"` // The end of the channel's last programme above the profile's age limit that has begun. A timeshift has to start there or later.
 }
 
 // A Season is a part of a series.

@@ -33,10 +33,10 @@ type PIN struct {
 // A MemoryItem is a title in a history, or among favourites.
 type MemoryItem struct {
 	Kind     string  `json:"kind" enum:"live,vod,series"` // The title's kind.
-	Name     string  `json:"name"`                        // The title's name, of at most 200 bytes.
+	Name     string  `json:"name"`                        // The title's name, of at most 200 bytes. A past programme or an event is a vod with the name CHANNEL/@START, in Unix seconds.
 	At       int64   `json:"at"`                          // When the item changed, in Unix milliseconds. The later change wins.
 	Removed  bool    `json:"removed,omitempty"`           // The viewer has removed the title from the list.
-	Position float64 `json:"position,omitempty"`          // How many seconds of a video they have watched.
+	Position float64 `json:"position,omitempty"`          // How many seconds of a video they have watched. For a channel that they left behind live, the Unix seconds of that picture.
 	Duration float64 `json:"duration,omitempty"`          // How many seconds it has.
 	Finished bool    `json:"finished,omitempty"`          // They have watched it to the end.
 	Series   string  `json:"series,omitempty"`            // The name of an episode's series.
@@ -44,8 +44,8 @@ type MemoryItem struct {
 
 // Languages are those that a profile prefers.
 type Languages struct {
-	Audio     string `json:"audio,omitempty"`     // A language tag.
-	Subtitles string `json:"subtitles,omitempty"` // A language tag, or off.
+	Audio     string `json:"audio,omitempty"`     // A language tag. After -x- it may have the track's role (ad, sdh, dialogue or comment) and a checksum of its name.
+	Subtitles string `json:"subtitles,omitempty"` // Such a tag, or off.
 	At        int64  `json:"at"`                  // When they changed, in Unix milliseconds. The later change wins.
 }
 
