@@ -29,16 +29,22 @@ type smallService struct {
 
 func startSmallService(t *testing.T) *smallService {
 	t.Helper()
+	return startSmallServiceWithEPG(t, "")
+}
+
+// startSmallServiceWithEPG also reads a file of XMLTV, unless the path is empty.
+func startSmallServiceWithEPG(t *testing.T, path string) *smallService {
+	t.Helper()
 	tier.Need(t, "ffmpeg")
 	s := &smallService{options: served.Options{Weir: weirBinary, State: t.TempDir(), OnlyWarnings: true, Config: `
 origin:
   drain: {delay: 0s, timeout: 1s}
-  catalog: {max_age: 1s}
+  catalog: {max_age: 1s, guide: [` + path + `]}
   encoder: {hardware: "off"}
   vod: {ladder: [90p], preset: ultrafast, settle: 1s, library: ` + smallLibrary(t) + `}
   channels:
     one: {title: One, number: 1, dvr: 2d, schedule: [harbour]}
-    two: {title: Two, number: 2, dvr: 2d, schedule: [harbour]}
+    two: {title: Two, number: 2, guide_id: two, dvr: 2d, schedule: [harbour]}
     nature: {title: Nature, number: 31, dvr: 2d, schedule: [harbour]}
 `}}
 	s.Node = served.Start(t, s.options)

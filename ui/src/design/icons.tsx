@@ -28,6 +28,8 @@ const paths = {
   open: "M14 4h6v6M20 4l-9 9M10 5H4v15h15v-6",
   play: "M7 4l13 8-13 8z",
   again: "M4 4v5h5M4.5 9a8 8 0 1 1 0 6",
+  restart: "M19 5L9 12l10 7zM5 5v14",
+  letters: "M2 19L8 5l6 14M4 14h8M15 19l3.5-8L22 19M16 17h5",
   skip: "M5 5l10 7-10 7zM19 5v14",
   heart: "M12 20C-4 10 6-1 12 7c6-8 16 3 0 13z",
   stop: "M6 6h12v12H6z",

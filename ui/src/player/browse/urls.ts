@@ -3,6 +3,7 @@
 import { param, route } from "../page/router.ts";
 import type { Entry, Programme } from "../service/api.ts";
 import { type Params, pageURL, subPath } from "../service/link.ts";
+import type { Replay } from "./remembered/replays.ts";
 
 export const viewURL = (view: string, params: Params = {}) =>
   pageURL(undefined, { view: view === "home" ? undefined : view, ...params });
@@ -20,11 +21,12 @@ export const changedURL = (params: Params) =>
   pageURL(undefined, { ...Object.fromEntries(route.value.searchParams), ...params });
 
 /** A start is a position in a video, or a time on a channel. */
-export const playURL = ({ kind, name }: Pick<Entry, "kind" | "name">, start?: number) =>
-  pageURL({ kind: kind === "live" ? "live" : "vod", name }, { start });
+export const playURL = ({ kind, name, replay }: Pick<Entry, "kind" | "name"> & Partial<Replay>, start?: number) =>
+  replay?.url ?? pageURL({ kind: kind === "live" ? "live" : "vod", name }, { start });
 
 /** Channels and episodes play at once. Movies and series show their details first. */
-export function openURL(entry: Entry): string {
+export function openURL(entry: Entry & Partial<Replay>): string {
+  if (entry.replay) return viewURL("programme", { channel: entry.replay.channel.name, at: entry.replay.start });
   if (entry.kind === "live" || entry.series) return playURL(entry);
   return pageURL(undefined, { [entry.kind === "series" ? "series" : "video"]: entry.name });
 }

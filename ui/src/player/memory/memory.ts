@@ -10,7 +10,7 @@ export type { Item };
 export interface Viewing extends Item {
   /** Unix milliseconds. */
   at: number;
-  /** Seconds. Both are 0 for a channel. */
+  /** Seconds. A channel's position is the Unix seconds at which the viewer stood behind live, or else 0. */
   position: number;
   duration: number;
   finished: boolean;
@@ -35,6 +35,18 @@ export function toContinue(): Viewing[] {
     if (series) seen.add(series);
     return !finished;
   });
+}
+
+/** Whether the viewer has removed a title from the history. */
+export const isForgotten = (item: Item) => copy.value.history?.some((c) => c.removed && idOf(c) === idOf(item));
+
+/** For so many seconds after a viewer has left a channel behind live, it resumes there. */
+const holdsPlace = 3 * 3600;
+
+/** Returns the Unix seconds at which a channel resumes, or 0 if it plays live. */
+export function placeOn(name: string, now: number): number {
+  const viewing = viewingOf({ kind: "live", name });
+  return viewing && now - viewing.at / 1000 < holdsPlace ? viewing.position : 0;
 }
 
 /** Notes what plays. The server hears of it with the next report. */

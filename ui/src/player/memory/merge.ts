@@ -16,9 +16,10 @@ export interface Change extends Item {
   series?: string;
 }
 
+/** Choices of tracks, as playback/tracks.ts writes them. */
 export interface Languages {
   audio?: string;
-  /** A language, or "off". */
+  /** A choice, or "off". */
   subtitles?: string;
 }
 

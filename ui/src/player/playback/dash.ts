@@ -71,6 +71,7 @@ export async function newShaka(): Promise<Shaka> {
   player.configure({
     cmcd: { enabled: true, ...cmcd() },
     abr: { restrictToElementSize: true },
+    accessibility: { handleForcedSubtitlesAutomatically: false }, // watch/subtitles.ts does, for all engines
     // Shaka would take the guessed end of a growing segment for the present.
     manifest: { retryParameters: { baseDelay: 100 }, dash: { autoCorrectDrift: false, manifestPreprocessorTXml } },
     streaming: { lowLatencyMode: true }, // which counts only for an MPD that offers it

@@ -48,6 +48,23 @@ export function spanURL(url: string, from: number, until?: number): string {
   return url.replace(/\/[^/]*$/, (file) => `/@${from}${until ? `-${until}` : ""}${file}`);
 }
 
+/**
+ * Returns after how many seconds a recording reaches a date, or 0 if it ends within `margin` seconds of that.
+ * It may begin late, and lack what the encoder did not send.
+ */
+export async function secondsUntil(url: string, date: number, margin: number): Promise<number> {
+  const tags = (await rendition(url, {})).matchAll(/^#EXT(?:INF:([\d.]+)|-X-PROGRAM-DATE-TIME:(.*))/gm);
+  let seconds = 0;
+  let at = 0;
+  for (const [, text = 0, dated] of tags) {
+    const length = Number(text);
+    if (dated) at = Date.parse(dated) / 1000;
+    seconds += Math.max(0, Math.min(length, date - at));
+    at += length;
+  }
+  return at > date + margin ? seconds : 0;
+}
+
 /** Returns the Unix seconds of a channel's first recorded segment in a span. */
 export async function firstRecorded(url: string, from: number, until: number): Promise<number> {
   const head = await rendition(spanURL(url, from, until), { headers: { Range: "bytes=0-4095" } });

@@ -11,7 +11,7 @@ import type { Problem } from "../service/problem.ts";
 import { t } from "../texts/texts.ts";
 import { recordedFrom, useEvent } from "./event.ts";
 import { Message } from "./message.tsx";
-import { keepHistory, pastProgramme, positionOf } from "./resume.ts";
+import { keepHistory, pastProgramme, positionIn, positionOf, resumeChannel } from "./resume.ts";
 import type { WeirVideo } from "./video.ts";
 
 interface Props extends Title {
@@ -50,13 +50,15 @@ function useTitle({ kind, name, start, embedded, entry }: Props, { held, replay 
     const title = { kind, name };
     const url = `${directoryOf(title)}index.m3u8`;
     let left = false;
-    const open = (from?: number, past?: Programme) => {
+    const open = async (linked?: number, past?: Programme) => {
+      const from = past && !linked && !embedded ? await positionIn(name, url, past) : linked;
       if (left) return;
       const playback = media.open(past ? spanURL(url, past.start, past.end) : url, kind === "live" && !past, from);
       const shown = () => left || setOpened({ media, past, started: true });
       playback.lifetime.on(playback.video, "loadeddata", () => setTimeout(shown, 50));
       if (!embedded) keepHistory(playback, title, () => listed.current);
-      if (autoplay) media.begin();
+      if (autoplay && media.timeshift && !from && !embedded) resumeChannel(media, name);
+      else if (autoplay) media.begin();
       setOpened({ media, past });
     };
     setOpened({ media });
@@ -102,7 +104,7 @@ export function Player(props: Props) {
   const notice = event.noticeFor(problem, started);
   // Only the DVR itself can tell whether a channel that is not listed has one.
   const mayHaveDVR = entry ? entry.catchup && (started || problem === "off_air") : entry === null && started;
-  const probe = () => mayHaveDVR && shift?.probe(entry?.catchup);
+  const probe = () => mayHaveDVR && shift?.probe(entry?.catchup, entry?.locked_until);
   useEffect(() => void probe());
   // A browser may refuse to start without a click.
   const starting = autoplay && !started && !problem && media?.playback?.wanted !== false;

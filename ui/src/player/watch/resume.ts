@@ -1,13 +1,15 @@
 // Where a title begins, and how far the viewer has come.
 
-import { noteViewing, viewingOf } from "../memory/memory.ts";
-import { sendSoon } from "../memory/sync.ts";
+import { noteViewing, placeOn, viewingOf, viewings } from "../memory/memory.ts";
+import { copyIsRecent, sendSoon } from "../memory/sync.ts";
 import type { Playback } from "../playback/playback.ts";
+import { secondsUntil, spanURL } from "../playback/playlists.ts";
 import { type Details, endpoint, get, type Programme } from "../service/api.ts";
 import type { Title } from "../service/link.ts";
 import { now } from "../service/service.ts";
+import type { WeirVideo } from "./video.ts";
 
-/** Fewer seconds than these are not worth resuming, and make no channel a watched one. */
+/** Fewer seconds than these are not worth resuming. */
 const glimpse = 5;
 
 /** Returns the seconds at which the viewer has left a video, unless they have finished it. */
@@ -25,8 +27,34 @@ export async function pastProgramme(channel: string, at: number): Promise<Progra
   return isOver ? programme : undefined;
 }
 
-/** Notes a playback in the history until it ends. */
+/**
+ * Returns the seconds at which the viewer has left a span of a channel, whichever page they saw it on, or else 0.
+ * memory/replays.ts has the form of such a viewing.
+ */
+export async function positionIn(channel: string, url: string, { start, end }: Programme): Promise<number> {
+  await copyIsRecent();
+  for (const { name, position, finished } of viewings()) {
+    const [of, since] = name.split("/@");
+    const date = Number(since) + position;
+    if (of !== channel || !(date > start && date <= end)) continue;
+    if (finished) break;
+    return secondsUntil(spanURL(url, start, end), date, glimpse).catch(() => date - start);
+  }
+  return 0;
+}
+
+/** Plays a channel where the viewer has left it. Live does not wait for a profile, in which a place is rare. */
+export async function resumeChannel({ timeshift, begin }: WeirVideo, name: string) {
+  if (!placeOn(name, now())) begin();
+  await copyIsRecent();
+  const date = placeOn(name, now());
+  if (date) timeshift?.resumeAt(date);
+  else begin();
+}
+
+/** Notes a video in the history until its playback ends. screen/place.ts does that for channels. */
 export function keepHistory(playback: Playback, title: Title, details: () => Details | null | undefined) {
+  if (title.kind === "live") return;
   const { video, lifetime } = playback;
   let noted = 0;
   const noteVideo = () => {
@@ -44,12 +72,6 @@ export function keepHistory(playback: Playback, title: Title, details: () => Det
     const next = { kind: "vod", name: following.name } as const;
     noteViewing({ ...next, position: positionOf(next), duration: Math.floor(following.duration ?? 0), series });
   };
-  const noteChannel = () => {
-    if (noted || !video.played.length) return;
-    noted = 1;
-    noteViewing(title);
-  };
-  if (title.kind === "live") return lifetime.every(1000 * glimpse, noteChannel);
   const report = () => {
     noteVideo();
     sendSoon();

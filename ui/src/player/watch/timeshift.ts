@@ -4,6 +4,7 @@ import { signal } from "@preact/signals";
 import type { Playback } from "../playback/playback.ts";
 import { firstRecorded, spanURL } from "../playback/playlists.ts";
 import { isRefusal, problemOf, waitAfter } from "../service/problem.ts";
+import { now as edgeTime } from "../service/service.ts";
 import { sleep } from "../service/site.ts";
 
 /** How many seconds the bar reaches back at most. A longer one would be too coarse to find a scene. */
@@ -18,7 +19,7 @@ export class Timeshift {
   /** The start of the bar. It is undefined for a channel without DVR. */
   readonly oldest = signal<number>();
   /** From the device's clock, which may be wrong, to the date of the live picture. */
-  #offset = 0;
+  #offset: number | undefined;
   /** The date on the bar while the picture has yet to follow, or is paused. */
   #pinned: number | undefined;
   /** The date at which the present recording was opened. */
@@ -26,6 +27,8 @@ export class Timeshift {
   #timer = 0;
   #probed = 0;
   #depth = reach;
+  /** The end of the last programme that the viewer is too young for. */
+  #locked = 0;
   /** The start of a programme that has been started over, which the bar reaches even if it is long. */
   #programme = Infinity;
 
@@ -54,15 +57,15 @@ export class Timeshift {
     lifetime.on(video, "ended", () => {
       if (!playback.source.live) this.#load(this.date > this.#loaded + nearLive ? this.date : Infinity);
     });
-    // The viewer has reached a time of which the DVR has nothing.
+    // The viewer has reached a time of which the DVR has nothing, or which leads into a locked programme.
     playback.problem.subscribe((problem) => {
-      if ((problem === "unknown" || problem === "off_air") && !playback.source.live) this.#load(Infinity);
+      if (/^(unknown|off_air|age_limit)$/.test(problem ?? "") && !playback.source.live) this.#load(Infinity);
     });
   }
 
   /** The end of the bar. */
   get now() {
-    return Date.now() / 1000 + this.#offset;
+    return this.#offset === undefined ? edgeTime() : Date.now() / 1000 + this.#offset;
   }
 
   get date() {
@@ -73,35 +76,44 @@ export class Timeshift {
     return this.playback.source.live && !this.#pinned && !this.playback.late;
   }
 
-  /** Finds the start of the recording, at most once a minute. The depth is in seconds, if the catalogue has it. */
-  async probe(depth?: number) {
-    if (Date.now() < this.#probed + 60_000 || this.playback.lifetime.ended || document.hidden) return;
+  /** Finds the start of the recording, at most once a minute. The catalogue may have its depth, and `locked_until`. */
+  async probe(depth?: number, locked = 0) {
+    const isRecent = Date.now() < this.#probed + 60_000 && locked === this.#locked;
+    if (isRecent || this.playback.lifetime.ended || document.hidden) return;
+    this.#locked = locked;
     this.#probed = Date.now();
     this.#depth = Math.max(Math.min(depth ?? reach, reach), this.now - this.#programme);
-    const last = roundDown(this.now - nearLive, 600);
+    const last = Math.max(roundDown(this.now - nearLive, 600), locked);
     const url = this.playback.atEdge(this.url);
     try {
-      const first = await firstRecorded(url, last - Math.ceil(this.#depth), last).catch((error) => {
+      const first = await firstRecorded(url, Math.max(last - Math.ceil(this.#depth), locked), last).catch((error) => {
         if (problemOf(error) === "busy") throw error;
         return firstRecorded(url, last, roundDown(this.now, 2));
       });
-      if (first) this.oldest.value = Math.max(first, this.now - this.#depth);
+      if (first) this.oldest.value = Math.max(first, this.now - this.#depth, locked);
     } catch (error) {
       // The bar stays as it is if the channel has no DVR, or the link does not allow it. A new DVR needs a moment.
       if (!depth || isRefusal(problemOf(error))) return;
       await sleep(waitAfter(error));
       this.#probed = 0;
-      setTimeout(() => this.playback.problem.value || this.probe(depth), 5000);
+      setTimeout(() => this.playback.problem.value || this.probe(depth, locked), 5000);
     }
   }
 
-  /** Plays from the start of the present programme. */
-  startAt(date: number) {
-    this.#programme = date;
-    this.#depth = Math.max(this.#depth, this.now - date + 1);
-    this.oldest.value = Math.min(this.oldest.value ?? date, date);
+  /** Plays from the start of the present programme, or from another date of a recording that begins at `from`. */
+  startAt(date: number, from = date) {
+    this.#programme = from;
+    this.#depth = Math.max(this.#depth, this.now - from + 1);
+    this.oldest.value = Math.min(this.oldest.value ?? from, from);
     this.#probed = 0; // The recording may begin later.
     this.#load(date);
+  }
+
+  /** Plays from where the viewer has left, in a span that begins at the full minute if the recording has that. */
+  async resumeAt(date: number) {
+    const minute = roundDown(date, 60);
+    const first = await firstRecorded(this.playback.atEdge(this.url), minute, roundDown(date, 2)).catch(() => date);
+    this.startAt(date, Math.max(minute, Math.min(first || date, date)));
   }
 
   /** Seeks once the viewer has stopped dragging. */

@@ -8,7 +8,8 @@ import { MediaTracksMixin } from "media-tracks";
 import { languages } from "../memory/memory.ts";
 import type { Shaka } from "../playback/dash.ts";
 import { Playback } from "../playback/playback.ts";
-import { inLanguage, type Track } from "../playback/tracks.ts";
+import { choiceOf, findChoice, type Track } from "../playback/tracks.ts";
+import { Subtitles } from "./subtitles.ts";
 import { Timeshift } from "./timeshift.ts";
 
 export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
@@ -17,6 +18,9 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
   declare set?: (name: string, value: unknown) => void;
 
   playback: Playback | undefined;
+  subtitles: Subtitles | undefined;
+  /** The language of the audio, if the viewer has no choice. */
+  #onlyLanguage: string | undefined;
   readonly #timeshift = signal<Timeshift>();
 
   /** Only a channel has one. A component that reads it is rendered again when the element opens another stream. */
@@ -34,11 +38,12 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
     playback.shaka.subscribe((shaka) => shaka && this.#showDASH(shaka));
     // A native player that takes over, as for AirPlay, brings its own tracks.
     playback.lifetime.on(this.nativeEl, "emptied", () => playback.native && this.#hideEngine());
-    // Media Chrome and the engines all use the text tracks of the video element, which each load replaces.
-    const { textTracks } = this.nativeEl;
-    textTracks.onchange = () => {
-      if (this.readyState > 1) this.#chosen.subtitles = [...textTracks].find((t) => t.mode === "showing")?.label ?? "";
-    };
+    const subtitles = new Subtitles(playback, () => this.#audio?.language ?? this.#onlyLanguage);
+    playback.lifetime.on(this.audioTracks, "change", () => {
+      if (this.readyState > 1) this.#chosen.audio = this.#audio?.label;
+      subtitles.show();
+    });
+    this.subtitles = subtitles;
     this.playback = playback;
     this.begin = () => {
       if (playback.url) return;
@@ -56,10 +61,34 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
   close() {
     this.playback?.lifetime.end();
     this.#timeshift.value = undefined;
-    this.playback = this.get = this.set = undefined;
+    this.playback = this.subtitles = this.#onlyLanguage = this.get = this.set = undefined;
     this.audioTracks.onchange = this.videoRenditions.onchange = () => {};
     for (const old of [...this.audioTracks]) this.removeAudioTrack(old);
     this.#chosen = {};
+  }
+
+  /** Media Chrome offers these, so they lack forced subtitles. It needs the same object each time. */
+  readonly #offered = {
+    [Symbol.iterator]: () => {
+      const forced = this.subtitles?.all().flatMap((track) => (track.forced ? track.text : []));
+      return [...this.nativeEl.textTracks].filter((text) => !forced?.includes(text)).values();
+    },
+    addEventListener: (type: string, listener: () => void) => this.nativeEl.textTracks.addEventListener(type, listener),
+    removeEventListener: (type: string, listener: () => void) =>
+      this.nativeEl.textTracks.removeEventListener(type, listener),
+  };
+
+  get textTracks() {
+    return this.#offered as unknown as TextTrackList;
+  }
+
+  get #audio() {
+    return [...this.audioTracks].find((track) => track.enabled);
+  }
+
+  /** What a profile keeps of the audio that plays. */
+  get audioChoice() {
+    return this.#audio && choiceOf(this.#audio, [...this.audioTracks]);
   }
 
   get streamType() {
@@ -99,7 +128,7 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
   }
 
   /** The viewer's choices, by name, which hold when the stream is loaded again. */
-  #chosen: { rendition?: string; audio?: string; subtitles?: string } = {};
+  #chosen: { rendition?: string; audio?: string } = {};
 
   /** Fills the menu of qualities. `select` receives an index, or -1 for the engine's own choice. */
   #showRenditions(all: Rendition[], select: (index: number) => void) {
@@ -122,25 +151,17 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
     };
   }
 
-  #showAudio(all: { name: string; lang?: string; default: boolean }[], select: (index: number) => void) {
+  #showAudio(all: Track[], select: (index: number) => void) {
     for (const old of [...this.audioTracks]) this.removeAudioTrack(old);
+    this.#onlyLanguage = all[0]?.language;
     if (all.length < 2) return;
-    const chosen =
-      all.find((t) => t.name === this.#chosen.audio) ??
-      inLanguage(all, languages().audio) ??
-      all.find((t) => t.default) ??
-      all[0];
+    const chosen = this.#audioAmong(all) ?? all.find((t) => t.default) ?? all[0];
     all.forEach((audio, i) => {
-      const track = this.addAudioTrack("main", audio.name, audio.lang);
+      const track = this.addAudioTrack(audio.kind ?? "main", audio.label, audio.language);
       track.id = `${i}`;
       track.enabled = audio === chosen;
     });
-    this.audioTracks.onchange = () => {
-      const track = [...this.audioTracks].find((t) => t.enabled);
-      if (!track) return;
-      this.#chosen.audio = track.label;
-      select(Number(track.id));
-    };
+    this.audioTracks.onchange = () => this.#audio && select(Number(this.#audio.id));
   }
 
   #hideEngine() {
@@ -157,32 +178,29 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
     hls.on(Events.MANIFEST_PARSED, showLevels);
     hls.on(Events.LEVELS_UPDATED, showLevels);
     hls.on(Events.AUDIO_TRACKS_UPDATED, (_, { audioTracks }) =>
-      this.#showAudio(audioTracks, (i) => {
-        if (hls.media && hls.audioTrack !== i) hls.audioTrack = i;
-      }),
+      this.#showAudio(
+        audioTracks.map((t) => ({
+          label: t.name,
+          language: t.lang ?? "",
+          kind: t.characteristics,
+          default: t.default,
+        })),
+        (i) => {
+          if (hls.media && hls.audioTrack !== i) hls.audioTrack = i;
+        },
+      ),
     );
-    hls.on(Events.SUBTITLE_TRACKS_UPDATED, (_, { subtitleTracks }) => {
-      const track = this.#subtitlesAmong(subtitleTracks, (t) => t.name);
-      if (track !== undefined) queueMicrotask(() => (hls.subtitleTrack = track ? subtitleTracks.indexOf(track) : -1));
-    });
   }
 
-  /** Returns the subtitles that the viewer wants: null for none, and undefined if the stream decides. */
-  #subtitlesAmong<T extends Track>(all: T[], nameOf: (track: T) => string | null): T | null | undefined {
-    const name = this.#chosen.subtitles;
-    if (name !== undefined) return all.find((t) => nameOf(t) === name) ?? null;
-    const { subtitles } = languages();
-    if (subtitles === "off") return all.find((t) => t.forced && t.default) ?? null;
-    return inLanguage(all, subtitles);
+  /** Returns the audio that the viewer wants, or undefined if the stream decides. */
+  #audioAmong<T extends Track>(all: T[]): T | undefined {
+    return all.find((t) => t.label === this.#chosen.audio) ?? findChoice(all, languages().audio);
   }
 
   #chooseNatively() {
     const audios = [...this.audioTracks];
-    const audio = inLanguage(audios, languages().audio);
+    const audio = this.#audioAmong(audios);
     if (audio) for (const track of audios) track.enabled = track === audio;
-    const texts = [...this.nativeEl.textTracks].filter(({ kind }) => kind === "subtitles" || kind === "captions");
-    const subtitles = this.#subtitlesAmong(texts, (t) => t.label);
-    if (subtitles !== undefined) for (const track of texts) track.mode = track === subtitles ? "showing" : "disabled";
   }
 
   #showDASH(shaka: Shaka) {
@@ -199,11 +217,14 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
         },
       );
       this.#showAudio(
-        audios.map((t) => ({ name: t.label ?? t.language, lang: t.language, default: t.active })),
+        audios.map((t) => ({
+          label: t.label ?? t.language,
+          language: t.language,
+          kind: `${t.roles}`,
+          default: t.active,
+        })),
         (i) => isPlaying() && audios[i] && !shaka.getAudioTracks()[i]?.active && shaka.selectAudioTrack(audios[i]),
       );
-      const subtitles = this.#subtitlesAmong(shaka.getTextTracks(), (t) => t.label);
-      if (subtitles) shaka.selectTextTrack(subtitles);
     });
   }
 }

@@ -1,5 +1,6 @@
 // The PIN that it takes to leave a child's profile.
 
+import { useRef } from "preact/hooks";
 import { back } from "../../page/router.ts";
 import { pageURL, setAccount } from "../../service/link.ts";
 import { t } from "../../texts/texts.ts";
@@ -45,9 +46,19 @@ export function ChangePIN() {
 }
 
 export function LeaveChildsProfile() {
-  const leave = async (pin: string) => setAccount(await post("leave", { pin: latinDigits(pin) }), pageURL());
+  const sheet = useRef<HTMLDivElement>(null);
+  const leave = async (pin: string) => {
+    try {
+      setAccount(await post("leave", { pin: latinDigits(pin) }), pageURL());
+    } catch (error) {
+      // The digits are hidden, and a remote control would add the next attempt to them.
+      sheet.current?.querySelector("form")?.reset();
+      sheet.current?.querySelector("input")?.focus();
+      throw error;
+    }
+  };
   return (
-    <div class="sheet stack">
+    <div class="sheet stack" ref={sheet}>
       <Heading text={t("pin.enter")} />
       <Form verb={t("form.continue")} submit={(field) => leave(field("pin"))}>
         <PINField label={t("pin.pin")} hint={t("pin.why")} />

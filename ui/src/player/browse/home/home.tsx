@@ -1,12 +1,13 @@
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { Icon } from "../../../design/icons.tsx";
-import { favourites, toContinue } from "../../memory/memory.ts";
+import { favourites } from "../../memory/memory.ts";
 import { copyIsRecent } from "../../memory/sync.ts";
 import { type Entry, endpoint, useAPI } from "../../service/api.ts";
 import { pageURL } from "../../service/link.ts";
 import { placeOf } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
+import { useContinuing } from "../remembered/continuing.ts";
 import { useEntries } from "../remembered/lookup.ts";
 import { Facts, factsOf, Row, timesOf } from "../ui/cards.tsx";
 import { Hero, Play, StartOver, Synopsis } from "../ui/hero.tsx";
@@ -24,7 +25,7 @@ const suitsTheRoom = ({ adult, now }: Entry) => !(adult || now?.adult || now?.lo
 export function Home() {
   useEffect(() => void copyIsRecent().then(() => (remembers.value = true)), []);
   const { data: home, problem } = useAPI(endpoint("home"), 60);
-  const begun = useEntries(toContinue().slice(0, lookedUp));
+  const begun = useContinuing();
   const liked = useEntries(favourites().slice(0, lookedUp));
   if (!home || !remembers.value || !(begun.data || begun.problem)) return <Pending problem={problem} />;
   // The edge puts adult titles on Home only for a viewer who has no others.

@@ -1,21 +1,38 @@
 import { useEffect, useState } from "preact/hooks";
 import type { Item } from "../../memory/memory.ts";
+import { parseReplay } from "../../memory/replays.ts";
 import { type Entry, endpoint, get, idOf, type Reading } from "../../service/api.ts";
 import { type Problem, problemOf } from "../../service/problem.ts";
+import { replayOn } from "./replays.ts";
 
 /** What the edge said last of each ID. A title that is gone has no entry. */
 const known = new Map<string, Entry | undefined>();
 
 /** So many of the longest names fit the 8 kB that proxies allow a URL. */
 const perRequest = 30;
+/** Each replay needs a request of its own, and so many are under way at most. */
+const atOnce = 10;
 
-async function lookUp(ids: string[]) {
+async function lookUpTitles(ids: string[]) {
   for (let from = 0; from < ids.length; from += perRequest) {
     const some = ids.slice(from, from + perRequest);
     const { titles } = await get(endpoint("titles", { ids: some.join() }));
     for (const id of some) known.set(id, undefined);
     for (const title of titles) known.set(idOf(title), title);
   }
+}
+
+async function lookUp(ids: string[]) {
+  const spanOf = (id: string) => parseReplay(id.replace("vod/", ""));
+  const titleOf = (id: string) => (spanOf(id) ? `live/${spanOf(id)?.channel}` : id);
+  await lookUpTitles([...new Set(ids.map(titleOf))]);
+  const lookUpReplay = async (id: string) => {
+    const span = spanOf(id);
+    const channel = known.get(titleOf(id));
+    if (span) known.set(id, channel && (await replayOn(channel, span.start)));
+  };
+  for (let from = 0; from < ids.length; from += atOnce)
+    await Promise.all(ids.slice(from, from + atOnce).map(lookUpReplay));
 }
 
 /** Returns the titles that the device remembers by name, without those that were removed or have left the package. */

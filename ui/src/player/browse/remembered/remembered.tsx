@@ -32,7 +32,7 @@ function watched(listed: Entry) {
   const entry = { ...listed, now: undefined }; // What is on now is not what the viewer saw.
   const at = viewingOf(entry)?.at;
   return (
-    <Strip entry={entry} title={entry.title} facts={[at && day(at), ...factsOf(entry)]}>
+    <Strip entry={entry} title={entry.title} facts={[!("replay" in entry) && at && day(at), ...factsOf(entry)]}>
       <button
         type="button"
         id={`forget/${idOf(entry)}`}

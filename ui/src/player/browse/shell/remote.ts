@@ -1,10 +1,11 @@
 // What a remote control's keys do while the viewer browses.
 
 import { useLayoutEffect } from "preact/hooks";
+import { viewings } from "../../memory/memory.ts";
 import { back, navigate } from "../../page/router.ts";
 import { focus, moveFocus } from "../../remote/focus.ts";
 import { type Direction, isDirection, type Key, keyOf } from "../../remote/keys.ts";
-import { currentView, viewURL } from "../urls.ts";
+import { currentView, playURL, viewURL } from "../urls.ts";
 import { neighbour } from "./neighbour.ts";
 import { firstControl } from "./place.ts";
 
@@ -29,9 +30,15 @@ function press(key: Key, target: HTMLElement): boolean {
   if (key === "back") return leave(target);
   if (key === "channelUp" || key === "channelDown") turnPage(key === "channelUp" ? -1 : 1, target);
   else if (key === "guide") navigate(viewURL("guide"));
+  else if (key === "lastChannel") playLastChannel();
   else if ((key === "play" || key === "playPause") && target.matches("main a")) target.click();
   else return false;
   return true;
+}
+
+function playLastChannel() {
+  const last = viewings().find(({ kind }) => kind === "live");
+  if (last) navigate(playURL({ kind: "live", name: last.name }));
 }
 
 function move(direction: Direction, from: HTMLElement): boolean {

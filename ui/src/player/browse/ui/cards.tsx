@@ -6,8 +6,9 @@ import { Icon } from "../../../design/icons.tsx";
 import { viewingOf } from "../../memory/memory.ts";
 import { type Entry, idOf, type Programme } from "../../service/api.ts";
 import { now } from "../../service/service.ts";
-import { clock, length, placeOf } from "../../texts/format.ts";
+import { clock, day, length, placeOf } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
+import type { Replay } from "../remembered/replays.ts";
 import { openURL } from "../urls.ts";
 import { Art } from "./images.tsx";
 
@@ -20,7 +21,9 @@ export const Facts = ({ of }: { of: Fact[] }) => (
 
 export const timesOf = ({ start, end }: Programme) => `${clock(1000 * start)} – ${clock(1000 * end)}`;
 
-export function factsOf(entry: Entry): Fact[] {
+export function factsOf(entry: Entry & Partial<Replay>): Fact[] {
+  if (entry.replay)
+    return [entry.replay.channel.title, day(1000 * entry.replay.start), clock(1000 * entry.replay.start)];
   if (entry.kind === "live") return [entry.number, entry.now ? entry.title : entry.genres?.[0]];
   if (entry.series) return [entry.series_title, placeOf(entry)];
   const extent = entry.episodes

@@ -11,10 +11,11 @@ import { Progress } from "./cards.tsx";
 import { Art, tint } from "./images.tsx";
 
 export function Hero({ entry, children }: { entry: Entry; children: ComponentChildren }) {
+  const wide = entry.kind === "live" || "replay" in entry;
   return (
     <section class="hero" style={tint(entry)}>
-      <div class={`hero-art ${entry.kind === "live" ? "of-wide" : ""}`}>
-        <Art entry={entry} wide={entry.kind === "live"}>
+      <div class={`hero-art ${wide ? "of-wide" : ""}`}>
+        <Art entry={entry} wide={wide}>
           <Progress entry={entry} />
         </Art>
       </div>

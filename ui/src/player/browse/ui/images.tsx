@@ -21,7 +21,10 @@ export function Image({ src, children }: { src?: string; children?: ComponentChi
 export function Art({ entry, wide, children }: { entry: Entry; wide?: boolean; children?: ComponentChildren }) {
   const path = wide ? (entry.image ?? entry.series_image) : (entry.series_image ?? entry.image);
   return (
-    <div class={`art ${entry.kind === "live" ? "ident" : "poster"} ${wide ? "wide" : ""}`} style={tint(entry)}>
+    <div
+      class={`art ${entry.kind === "live" || "replay" in entry ? "ident" : "poster"} ${wide ? "wide" : ""}`}
+      style={tint(entry)}
+    >
       <Image src={imageURL(path)}>
         <span class="lettering" aria-hidden="true" dir="auto" data-text={entry.series_title ?? entry.title} />
       </Image>

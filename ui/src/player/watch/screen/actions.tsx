@@ -1,13 +1,15 @@
 // The row of buttons above the time bar.
 
 import { Icon, type IconName } from "../../../design/icons.tsx";
-import { type Item, isFavourite, setFavourite } from "../../memory/memory.ts";
+import { type Item, isFavourite, noteViewing, setFavourite } from "../../memory/memory.ts";
 import { navigate } from "../../page/router.ts";
 import { endpoint, get } from "../../service/api.ts";
 import { account, pageURL } from "../../service/link.ts";
 import { t } from "../../texts/texts.ts";
 import { playsFrom } from "../event.ts";
+import { usePolled } from "./polled.ts";
 import type { PanelName, Showing } from "./screen.tsx";
+import { nextSubtitleSize, subtitleSize } from "./size.ts";
 import { play } from "./transport.ts";
 import { switchTo } from "./zapping.ts";
 
@@ -35,27 +37,45 @@ export function Actions({ kind, name, entry, past, media, problem, list, hasMore
     if (shift && programme) shift.startAt(playsFrom(programme));
     else media.currentTime = 0;
   };
+  const goLive = () => {
+    noteViewing({ kind, name }); // Else the channel might resume behind live.
+    switchTo({ kind, name });
+  };
+  const hasSubtitles = usePolled(() => [...media.nativeEl.textTracks].some(({ mode }) => mode === "showing"), 500);
+  const size = t("screen.subtitleSize", { size: t(`size.${subtitleSize.value}`) });
   return (
     <div class="screen-actions">
       {list && <Action icon="list" text={t(`screen.${list}`)} act={() => open(list)} />}
-      {(shift ? entry?.now?.url : !problem) && <Action icon="again" text={t("screen.startOver")} act={startOver} />}
+      {(shift ? entry?.now?.url : !problem) && (
+        <Action icon="restart" text={t("screen.startOver")} act={startOver} named />
+      )}
       {past && (entry?.event?.state ?? "live") === "live" && (
-        <Action icon="channel" text={t("screen.goLive")} act={() => switchTo({ kind, name })} />
+        <Action icon="channel" text={t("screen.goLive")} act={goLive} named />
       )}
       {next && <Action icon="skip" text={t("screen.nextEpisode")} act={() => switchTo(next)} />}
       {entry && hasMore && (
         <Action icon="heart" text={t("screen.favourite")} pressed={liked} act={() => setFavourite(item, !liked)} />
       )}
       {(entry || !problem) && <Action icon="info" text={t("screen.about")} act={() => open("about")} />}
+      {hasSubtitles && <Action icon="letters" text={size} act={nextSubtitleSize} />}
       {alone && entry?.now && <Action icon="calendar" text={t("view.guide")} act={() => visit("guide")} />}
       {alone && account && <Action icon="person" text={t("view.account")} act={() => visit("account")} />}
     </div>
   );
 }
 
-function Action({ icon, text, pressed, act }: { icon: IconName; text: string; pressed?: boolean; act(): void }) {
+interface ActionProps {
+  icon: IconName;
+  text: string;
+  pressed?: boolean;
+  /** It keeps its text on a narrow screen, since a mistake would lose the viewer's place. */
+  named?: boolean;
+  act(): void;
+}
+
+function Action({ icon, text, pressed, named, act }: ActionProps) {
   return (
-    <button type="button" aria-label={text} aria-pressed={pressed} onClick={act}>
+    <button type="button" class={named ? "named" : undefined} aria-label={text} aria-pressed={pressed} onClick={act}>
       <Icon name={icon} />
       <span>{text}</span>
     </button>

@@ -20,6 +20,7 @@ interface Remote extends Showing {
   close(): void;
   zap: Zap;
   dial: Dial;
+  toLastChannel(): void;
 }
 
 type Bindings = Partial<Record<Key, (() => void) | false>>;
@@ -32,7 +33,7 @@ const focused = () => document.activeElement as HTMLElement;
 const showControls = () => find("media-controller")?.dispatchEvent(new Event("keyup"));
 const hideControls = () => find("media-controller")?.dispatchEvent(new Event("mouseleave"));
 
-function everywhere({ kind, media, hasMore, zap, open }: Remote): Bindings {
+function everywhere({ kind, media, hasMore, zap, open, toLastChannel }: Remote): Bindings {
   return {
     play: () => play(media),
     pause: () => media.pause(),
@@ -44,6 +45,7 @@ function everywhere({ kind, media, hasMore, zap, open }: Remote): Bindings {
     previous: () => zap(-1),
     channelUp: kind === "live" && (() => zap(1)),
     channelDown: kind === "live" && (() => zap(-1)),
+    lastChannel: hasMore && toLastChannel,
     info: () => open("about"),
     guide: linkHasMore && (() => navigate(pageURL(undefined, { view: "guide" }))),
     subtitles: () => find("media-captions-menu-button[mediasubtitleslist]")?.click(),
@@ -78,7 +80,10 @@ function onButton({ media }: Remote, key: Key): Bindings {
   // A slider keeps its own arrows.
   if (focused().localName.endsWith("-range")) return { back: leave };
   if (!isDirection(key)) return { ok: () => focused().click(), back: leave };
-  return { [key]: () => moveFocus(key, scope) || (key === "up" && media.focus()) };
+  // The nearest button may be in the other row, where a hasty OK would start the title over.
+  const row =
+    key === "left" || key === "right" ? focused().closest<HTMLElement>("media-control-bar, .screen-actions") : null;
+  return { [key]: () => moveFocus(key, row ?? scope) || (key === "up" && media.focus()) };
 }
 
 /** A menu handles Up, Down and OK itself, once it has the focus. */

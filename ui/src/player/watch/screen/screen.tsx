@@ -12,9 +12,11 @@ import { Heading } from "./heading.tsx";
 import { useChosenLanguages } from "./languages.ts";
 import { Channels, Episodes } from "./lists.tsx";
 import { UpNext } from "./next.tsx";
+import { usePlace } from "./place.ts";
 import { useRemote } from "./remote.ts";
 import { useMediaSession } from "./session.ts";
-import { useDial, useZap } from "./zapping.ts";
+import { Touch } from "./touch.tsx";
+import { useDial, useLastChannel, useZap } from "./zapping.ts";
 
 /** What the player shows. */
 export interface Showing extends Title {
@@ -39,6 +41,7 @@ export function EmbeddedScreen(showing: Showing) {
       <p slot="top-chrome" class="caption">
         <b>{entry?.title}</b> {(past ?? entry?.now)?.title}
       </p>
+      <Touch {...showing} />
       <Controls {...showing} />
     </>
   );
@@ -55,9 +58,11 @@ export function Screen({ earlyKeys, ...showing }: Showing & { earlyKeys: Keyboar
     setPanel(undefined);
   };
   const zap = useZap(entry);
-  const dial = useDial(close);
-  useRemote({ ...showing, hasMore, list, open: setPanel, close, zap, dial }, earlyKeys);
+  const toLastChannel = useLastChannel(showing);
+  const dial = useDial(close, toLastChannel);
+  useRemote({ ...showing, hasMore, list, open: setPanel, close, zap, dial, toLastChannel }, earlyKeys);
   useMediaSession(showing, zap);
+  usePlace(showing);
   useChosenLanguages(media);
   return (
     <>
@@ -65,6 +70,7 @@ export function Screen({ earlyKeys, ...showing }: Showing & { earlyKeys: Keyboar
       {panel === "episodes" && entry && <Episodes playing={entry} close={close} />}
       {panel === "about" && <About {...showing} close={close} />}
       <Heading {...showing} hasMore={hasMore} />
+      <Touch {...showing} />
       <Controls {...showing}>
         <Actions {...showing} list={list} hasMore={hasMore} open={setPanel} />
       </Controls>

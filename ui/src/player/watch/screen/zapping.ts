@@ -1,12 +1,14 @@
-// Changes to another title in place: by a step, or by a channel's number.
+// Changes to another title in place: by a step, by a channel's number, or back to the last channel.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { navigate } from "../../page/router.ts";
+import { viewings } from "../../memory/memory.ts";
+import { navigate, param } from "../../page/router.ts";
 import { type Details, endpoint, get } from "../../service/api.ts";
 import { explain } from "../../service/explain.ts";
 import { type Kind, pageURL } from "../../service/link.ts";
 import { problemOf } from "../../service/problem.ts";
 import { t } from "../../texts/texts.ts";
+import type { Showing } from "./screen.tsx";
 
 /** A number is complete after so many milliseconds without a digit. */
 const digitPause = 1500;
@@ -36,10 +38,29 @@ export function useZap(entry: Details | null | undefined): Zap {
   };
 }
 
+/** The two channels that this page has shown last, the latest first, each with the start of its past programme. */
+let visited: { name: string; start?: number }[] = [];
+
+/** Returns a function that goes to the channel before this title. A page that has shown none asks the history. */
+export function useLastChannel({ kind, name, past }: Showing) {
+  const isOther = (other: { name: string }) => kind !== "live" || other.name !== name;
+  const start = param("start") ? past?.start : undefined;
+  useEffect(() => {
+    if (kind === "live") visited = [{ name, start }, ...visited.filter((other) => other.name !== name)].slice(0, 2);
+  }, [kind, name, start]);
+  return () => {
+    const channels = viewings().flatMap((viewing) =>
+      viewing.kind === "live" ? { name: viewing.name, start: undefined } : [],
+    );
+    const last = [...visited, ...channels].find(isOther);
+    if (last) switchTo({ kind: "live", name: last.name }, last.start);
+  };
+}
+
 export type Dial = ReturnType<typeof useDial>;
 
-/** Collects digits, and tunes to the channel with that number. `text` is the digits, or why they led nowhere. */
-export function useDial(tuned: () => void) {
+/** Collects digits, and tunes to that number, or for 0 to the last channel. `text` is the digits, or why they led nowhere. */
+export function useDial(tuned: () => void, toLastChannel: () => void) {
   const [digits, setDigits] = useState("");
   const [notice, setNotice] = useState("");
   const timer = useRef(0);
@@ -54,6 +75,10 @@ export function useDial(tuned: () => void) {
   };
   const tune = async (number: number) => {
     cancel();
+    if (number === 0) {
+      tuned();
+      return toLastChannel();
+    }
     const mine = timer.current;
     const found = await get(endpoint("channels", { number, limit: 1 })).then(
       ({ titles }) => titles.find((title) => title.number === number) ?? t("screen.noNumber", { number }),

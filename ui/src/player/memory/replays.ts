@@ -1,0 +1,12 @@
+// How the history has a past programme or an event: as a video with the name CHANNEL/@START, whose position counts from
+// that start in Unix seconds. Older releases keep and merge it like any video, and list it nowhere, as no title has the name.
+
+import type { Item } from "./merge.ts";
+
+export const replayOf = (channel: string, start: number): Item => ({ kind: "vod", name: `${channel}/@${start}` });
+
+/** Returns undefined for the name of a title. */
+export function parseReplay(name: string): { channel: string; start: number } | undefined {
+  const [, channel, start] = /^(.+)\/@(\d+)$/.exec(name) ?? [];
+  return channel ? { channel, start: Number(start) } : undefined;
+}
