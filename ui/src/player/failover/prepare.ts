@@ -1,6 +1,7 @@
 // Gets what the next visit needs if the page's address is dead by then: other edges, and a copy of the app.
 
 import { fileURL, prefetch } from "../page/scripts.ts";
+import { isWebKit } from "../playback/platform.ts";
 import type { Playback } from "../playback/playback.ts";
 import { subPath } from "../service/link.ts";
 import { abortAfter, problemOf, request } from "../service/problem.ts";
@@ -53,7 +54,7 @@ const views = ["app.js", "app.css"];
 
 /** The browser's cache has all of these by now, except perhaps the views for browsing. */
 function filesFor({ native, shaka }: Playback) {
-  const engine = native ? [] : [shaka.value ? "shaka.js" : "hls.js"];
+  const engine = native ? [] : [shaka.value ? "shaka.js" : "hls.js", ...(isWebKit() ? ["webkit.js"] : [])];
   const shown = location.pathname.startsWith(home) ? views : [];
   return ["main.js", "main.css", "failover.js", "controls.js", "controls.css", `${language}.json`, ...engine, ...shown];
 }

@@ -4,6 +4,7 @@
 import type Hls from "hls.js";
 import type { HlsConfig } from "hls.js";
 import type shaka from "shaka-player/dist/shaka-player.dash-es2021";
+import { isWebKit } from "../playback/platform.ts";
 
 /** A load fails after so many seconds, in which a line of 64 kbit/s carries the largest script. */
 const deadline = 20;
@@ -84,9 +85,17 @@ export function loadPart<T>(name: string, { styles = false } = {}): () => Promis
 /** hls.js, with its second loader. */
 export type Engine = typeof Hls & { FetchLoader: HlsConfig["loader"] };
 
-export const loadHls = loader<Engine>("hls.js", () => Reflect.get(window, "Hls"));
+const loadWebKit = loadPart("webkit");
 
-export const loadShaka = loader<typeof shaka>("shaka.js", () => Reflect.get(window, "shaka"));
+/** Is like `loader`, but adds what WebKit needs. An engine starts without that too, since older edges lack it. */
+function engineLoader<T>(name: string, global: string): () => Promise<T> {
+  const load = loader<T>(name, () => Reflect.get(window, global));
+  return async () => (await Promise.all([load(), isWebKit() && loadWebKit().catch(() => {})]))[0];
+}
+
+export const loadHls = engineLoader<Engine>("hls.js", "Hls");
+
+export const loadShaka = engineLoader<typeof shaka>("shaka.js", "shaka");
 
 /** Brings a script into the browser's cache without running it, behind other requests. */
 export async function prefetch(name: string) {
