@@ -350,6 +350,8 @@ export class Playback {
       if (fatal || (lock && lock !== "unlicensed")) this.#fail(lock);
       else if (response?.code === 403) this.#recovery.ask();
     });
+    // After media that the browser refuses, hls.js attaches a new source, which pauses the element.
+    hls.on(Events.MEDIA_ATTACHED, () => this.video.readyState || this.#play());
     const restart = () => this.hls.value === hls && this.load();
     hls.on(Events.LEVEL_LOADED, (_, { levelInfo, details }) => {
       if (hls.pathways.length > 1) this.#edges = [this.#edges?.[0] ?? new URL(url).host, new URL(levelInfo.uri).host];
