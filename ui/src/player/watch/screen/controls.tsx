@@ -9,12 +9,16 @@ import { clock } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { roundDown, type Timeshift } from "../timeshift.ts";
 import { frames } from "./frames.ts";
+import { useLiftedSubtitles } from "./lift.ts";
+import { useFadingUnderPointer } from "./pointer.ts";
 import { usePolled } from "./polled.ts";
 import type { Showing } from "./screen.tsx";
 import { canSeek } from "./transport.ts";
 
 export function Controls({ media, problem, children }: Showing & { children?: ComponentChildren }) {
   const shift = media.timeshift;
+  useLiftedSubtitles(media);
+  useFadingUnderPointer(media);
   const hasBar = canSeek(media);
   const hidden = !!problem && !(problem === "off_air" && hasBar);
   return (
