@@ -103,7 +103,7 @@ test-edge: ## tier: caching, tokens, the cluster, other CDNs
 test-wire: ## tier: HTTP, TLS, slow and hostile clients
 test-encoder: ## tier: FFmpeg, RTMP, SRT, transcoding
 test-node: ## tier: whole nodes, their services, the API and the commands
-test-players: ## tier: hls.js, Shaka, dash.js, Chromium, mpv
+test-players: ## tier: hls.js, Shaka, dash.js, Chromium, Firefox, WebKit, mpv
 test-app: ## tier: the viewers' app and its player
 test-admin: ## tier: the operator's page
 test-deploy: ## tier: packages, systemd, compose, Kubernetes, dashboards; as root

@@ -136,7 +136,7 @@ var fences = []fence{
 	{path: "github.com/chromedp/cdproto", places: []string{"bench/fixture/chromium"}, tests: true}, // what Chromium says of its network
 	{path: "github.com/google/go-cmp", tests: true},
 	{path: "go.uber.org/goleak", tests: true},
-	{path: "golang.org/x/net", places: []string{"node/config/weborigin.go", "internal/transport/wire/h2", "encoder/internal/datagram", "origin/restream"}, tests: true}, // hosts as browsers write them; HTTP/2 frame by frame; multicast groups
+	{path: "golang.org/x/net", places: []string{"node/config/weborigin.go", "internal/transport/wire/h2", "encoder/internal/datagram", "origin/restream", "bench/fixture/webdriver"}, tests: true}, // hosts as browsers write them; HTTP/2 frame by frame; multicast groups; WebSocket
 	{path: "golang.org/x/text", places: []string{"edge/internal/browse/text.go", "origin/catalog/internal/guide", "origin/jobs/name.go", "origin/jobs/internal/tree", "node/iptv/m3u.go", "node/operators", "origin/subscribers/sheet.go", "internal/protocol/subscriber", "origin/film/internal/intake", "encoder/internal/teletext", "internal/format/timedtext"}}, // letters with accents
 	{path: "golang.org/x/crypto", places: []string{"node/operators"}},
 	{path: "golang.org/x/term", places: []string{"cmd/weir/accounts.go"}},

@@ -85,6 +85,10 @@ var paths = map[string][]tier.Name{
 	"ui/package-lock.json": {players, app, admin, devices},
 	"ui/src/admin":         {admin},
 	"ui/src/player":        {app},
+	// Firefox and WebKit run these.
+	"ui/src/player/playback": {app, players},
+	"ui/src/player/watch":    {app, players},
+	"ui/src/player/webkit":   {app, players},
 
 	"encoder":              {encoder},
 	"encoder/added":        {encoder, node},
@@ -176,6 +180,8 @@ var paths = map[string][]tier.Name{
 	"bench/tier/sim":         {edge},
 	"bench/tier/partition":   {origin},
 	"bench/tier/trial":       {origin},
+
+	"bench/fixture/webdriver": {players},
 
 	"deploy":             {deploy, docs},
 	"Dockerfile":         {deploy},
