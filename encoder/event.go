@@ -103,6 +103,8 @@ func (c *channel) keepsReady(index int, now time.Time) bool {
 	s := c.sources[index]
 	isOpen, sinceEnd := s.cancel != nil, now.Sub(c.End)
 	switch {
+	case c.rescheduled: // the next step knows
+		return isOpen
 	case c.Stopped, c.played, s.in.Kind == input.Slate, c.over && sinceEnd > waitForExtraTime:
 		return false
 	case s.in.Listens():
