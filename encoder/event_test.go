@@ -66,7 +66,8 @@ func TestAFeedIsPreviewedAndStaysConnected(t *testing.T) {
 	c.End = time.Now().Add(time.Hour)
 	h.set(c)
 	h.until("extra time is live", func() bool { m := h.media("180p"); return m != nil && !m.EndList })
-	if p, _ = h.e.Preview("c", first.Next); p.Tracks[0].Init != nil {
+	p, _ = h.e.Preview("c", first.Next)
+	if p.Tracks[0].Init != nil {
 		t.Error("the input was opened again")
 	}
 }

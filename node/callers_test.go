@@ -142,7 +142,7 @@ func (l *listenerUnderTest) admits(op *api.Operation, c kindOfCaller) bool {
 		return c.rank >= readOnlyToken || c.rank >= localClient && !l.restricted
 	case slices.Contains(forLocalClients, op.ID):
 		return c.rank >= localClient
-	case op.ID == "listSecrets":
+	case op.ID == "listSecrets", op.ID == "previewInput":
 		return c.rank >= readOnlyToken
 	case op.Reads() && op.ID != "getReplacements" && op.ID != "exportSettings": // those have the secrets themselves
 		return c.rank >= trustedLocal

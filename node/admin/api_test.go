@@ -55,7 +55,9 @@ func (noEncoder) Refresh(string) error                      { return nil }
 func (noEncoder) Forgets() string                           { return "" }
 func (noEncoder) SetOnAir(string, bool) error               { return nil }
 
-func (noEncoder) Definition(string) (d api.Definition, _ error) { return d, nil }
+func (noEncoder) Extend(string, time.Duration) error                  { return nil }
+func (noEncoder) Preview(string, string) (p encoder.Preview, ok bool) { return p, false }
+func (noEncoder) Definition(string) (d api.Definition, _ error)       { return d, nil }
 
 // Who may do what: reading is free on this machine, changing never.
 func TestAPIRequiresAdminToken(t *testing.T) {

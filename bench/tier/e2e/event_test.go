@@ -40,6 +40,7 @@ func TestAnEventIsPreviewedAwaitedExtendedAndReplayed(t *testing.T) {
 	tv := newTelevision(t)
 	tv.setClockAhead(5 * time.Hour)
 	tv.Go(s.eventPage())
+	tv.Click("Log in with a password")
 	tv.logIn()
 	tv.ShowsIn(".countdown", "1:2")
 	tv.examine("event-countdown")
