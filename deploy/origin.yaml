@@ -543,6 +543,11 @@ channels:
     # The channel's logo, as an http or https URL, or as a path such as
     # /vod/sintel/poster.jpg. (live)
     #logo: https://tv.example/news.png
+    # A wide image without text, which the viewers' app shows behind the channel. It
+    # is named as the logo is. (live)
+    #backdrop: https://tv.example/studio.jpg
+    # If true, the viewers' app leads with the channel on Home. (live)
+    featured: false
     # The groups in which apps show the channel. (live)
     tags: []
     # The channel's position in apps' lists. Channels with 0 follow the others, in
@@ -573,7 +578,7 @@ channels:
     # EPG entries that override catalog.guide. start is a time of day in
     # catalog.time_zone, on every day or on the given days. It can also be one date,
     # such as 2026-12-31 20:15. (live)
-    #programmes: [{title: Weather, description: Rain, start: "20:15", length: 5m, days: [sat, sun]}]
+    #programmes: [{title: Weather, subtitle: The weekend, description: Rain, categories: [News], image: "https://tv.example/w.jpg", start: "20:15", length: 5m, days: [sat, sun]}]
   # A channel's own entry has only the keys that differ from the defaults.
   #news: {target_duration: 2s, window: 2m, retention: 4m}
 
@@ -776,7 +781,7 @@ catalog:
   fetch_images: true
   # What apps receive about videos and assets, instead of what their sources said,
   # and how each is encrypted. (live)
-  #films: [{name: bunny, title: Bunny, description: A rabbit, poster: "https://tv.example/b.jpg", tags: [Kids], hidden: false, encryption: cbcs}]
+  #films: [{name: bunny, title: Bunny, description: A rabbit, poster: "https://tv.example/b.jpg", backdrop: "https://tv.example/wide.jpg", featured: false, tags: [Kids], hidden: false, encryption: cbcs}]
 
 # Limits on the clients of listen. (all live)
 limits:

@@ -198,6 +198,7 @@ func (p *catalogFeed) contents() *catalog.Contents {
 		PublicURL: web.PublicURL(cfg.PublicURL), OnPort80: config.OnPort80(cfg.Listen),
 		GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
 		Encrypted: encryption.ForDirectory(*from.encrypted), NoSteady: from.noSteady, NoTS: from.noTS}
+	c.TakesFrames = hasFFmpeg(cfg)
 	c.RefusesImage = func(ref catalog.ImageRef) bool { return p.refusals.Has(images.Source(ref)) }
 	c.Guides, c.GuideHosts = from.guides.After(cfg.Catalog.Guide)
 	for _, name := range names {

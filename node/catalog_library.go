@@ -66,6 +66,12 @@ func catalogFilms(configured []config.FilmListing, films []film.Info, assets []o
 		if f.SeriesPoster {
 			l.SeriesImage, l.SeriesImageWins = "/vod/"+f.Name+"/series.jpg", f.ChosenSeriesPoster
 		}
+		if f.Backdrop {
+			l.Backdrop = "/vod/" + f.Name + "/backdrop.jpg"
+		}
+		if f.SeriesBackdrop {
+			l.SeriesBackdrop = "/vod/" + f.Name + "/series-backdrop.jpg"
+		}
 		if f.Poster {
 			l.Image = "/vod/" + f.Name + "/poster.jpg"
 		}

@@ -16,6 +16,7 @@ type catalogCmd struct {
 	Show      catalogShowCmd      `cmd:"" help:"Show what apps receive about a channel or video."`
 	Set       catalogSetCmd       `cmd:"" help:"Change its title, image, tags or number, or hide it."`
 	Reset     catalogResetCmd     `cmd:"" help:"Take back all that set has changed of it."`
+	Series    catalogSeriesCmd    `cmd:"" help:"Feature a series in the viewers' app, or give it a backdrop."`
 	Guide     catalogGuideCmd     `cmd:"" help:"List a channel's programmes."`
 	Programme catalogProgrammeCmd `cmd:"" help:"Add a programme to a channel's EPG, or remove added ones."`
 }
@@ -63,6 +64,7 @@ func printListing(e env, l api.Listing) error {
 	text("description", l.Description)
 	text("logo", l.Logo)
 	text("poster", l.Poster)
+	text("backdrop", l.Backdrop)
 	list := func(name string, all *[]string) {
 		if all != nil {
 			text(name, new(strings.Join(*all, ", ")))
@@ -98,6 +100,9 @@ func printListing(e env, l api.Listing) error {
 	if l.Adult != nil && *l.Adult {
 		t.line("adult", true)
 	}
+	if l.Featured != nil && *l.Featured {
+		t.line("featured", true)
+	}
 	if l.Hidden != nil && *l.Hidden {
 		t.line("hidden", true)
 	}
@@ -111,6 +116,8 @@ type catalogSetCmd struct {
 	Description *string        `placeholder:"TEXT" help:"What it is about."`
 	Logo        *string        `placeholder:"URL" help:"A channel's logo."`
 	Poster      *string        `placeholder:"URL" help:"A video's poster."`
+	Backdrop    *string        `placeholder:"URL" help:"A wide image without text, for the viewers' app."`
+	Featured    *bool          `help:"The viewers' app leads with it; --featured=false takes that back."`
 	Tag         []string       `sep:"none" placeholder:"TEXT" help:"A tag, which apps show as a group; repeat it for more. These replace all tags."`
 	Number      *int           `placeholder:"N" help:"A channel's number."`
 	SubNumber   *int           `placeholder:"N" help:"What follows the dot in a number such as 7.1."`
@@ -158,6 +165,7 @@ func (c *catalogSetCmd) Run(ctx context.Context, e env) error {
 	l.Tags, l.Genres, l.Cast, l.Directors = list(c.Tag), list(c.Genre), list(c.Actor), list(c.Director)
 	l.SubNumber, l.GuideName, l.GuideShift = c.SubNumber, c.GuideName, (*api.Seconds)(c.GuideShift)
 	l.Adult, l.Released, l.TMDBID = c.Adult, c.Released, c.TMDBID
+	l.Backdrop, l.Featured = c.Backdrop, c.Featured
 	if l == (api.Listing{}) {
 		return usageError{errors.New("nothing to set: give --title, --tag or another flag of weir catalog set --help")}
 	}
@@ -208,12 +216,15 @@ func printProgrammes(e env, a api.Programmes) error {
 }
 
 type catalogProgrammeCmd struct {
-	Channel     string `arg:"" channel:"" help:"The channel."`
-	Title       string `placeholder:"TEXT" help:"The programme's title."`
-	Description string `placeholder:"TEXT" help:"What it is about."`
-	Start       when   `required:"" placeholder:"TIME" help:"Its start: 2026-11-25T20:15:00Z, now, +30m."`
-	End         when   `required:"" placeholder:"TIME" help:"Its end."`
-	Remove      bool   `help:"Remove the programmes that were added between these times."`
+	Channel     string   `arg:"" channel:"" help:"The channel."`
+	Title       string   `placeholder:"TEXT" help:"The programme's title."`
+	Subtitle    string   `placeholder:"TEXT" help:"The title of the episode, or who plays."`
+	Category    []string `sep:"none" placeholder:"TEXT" help:"Its genre; repeat it for more."`
+	Image       string   `placeholder:"URL" help:"Its image."`
+	Description string   `placeholder:"TEXT" help:"What it is about."`
+	Start       when     `required:"" placeholder:"TIME" help:"Its start: 2026-11-25T20:15:00Z, now, +30m."`
+	End         when     `required:"" placeholder:"TIME" help:"Its end."`
+	Remove      bool     `help:"Remove the programmes that were added between these times."`
 
 	operatorFlags `embed:""`
 }
@@ -237,7 +248,8 @@ func (c *catalogProgrammeCmd) Run(ctx context.Context, e env) error {
 		if c.Remove {
 			return a.RemoveProgrammes(ctx, c.Channel, c.Start.Time, c.End.Time)
 		}
-		return a.AddProgrammes(ctx, c.Channel, api.Programme{Title: c.Title, Description: c.Description, Start: c.Start.Time, End: c.End.Time})
+		return a.AddProgrammes(ctx, c.Channel, api.Programme{Title: c.Title, Subtitle: c.Subtitle, Description: c.Description,
+			Categories: c.Category, Image: c.Image, Start: c.Start.Time, End: c.End.Time})
 	}, printProgrammes)
 }
 

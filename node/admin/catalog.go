@@ -54,6 +54,7 @@ func (a catalogAPI) show(r *http.Request) (int, any, error) {
 		out.SubNumber, out.GuideName, out.GuideShift = &l.SubNumber, &l.GuideName, new(api.Seconds(l.GuideShift))
 	}
 	out.AgeRating, out.Adult = &l.AgeRating, &l.Adult
+	out.Backdrop, out.Featured = &l.Backdrop, &l.Featured
 	return http.StatusOK, out, err
 }
 
@@ -67,7 +68,7 @@ func (a catalogAPI) edit(r *http.Request) (int, any, error) {
 	}
 	if err := a.catalog.EditVersion(a.kind, r.PathValue("name"), l.Version, catalog.Edit{Title: l.Title, Description: l.Description, Image: cmp.Or(l.Logo, l.Poster),
 		Tags: l.Tags, Hidden: l.Hidden, Number: l.Number, GuideID: l.GuideID, StreamID: l.StreamID, FactChanges: l.FactChanges,
-		SubNumber: l.SubNumber, GuideName: l.GuideName, GuideShift: l.GuideShift}); err != nil {
+		SubNumber: l.SubNumber, GuideName: l.GuideName, GuideShift: l.GuideShift, Backdrop: l.Backdrop, Featured: l.Featured}); err != nil {
 		if fields := api.FieldsOf(err); len(fields) == 1 && fields[0].Field == "image" {
 			name := map[catalog.Kind]string{catalog.KindChannel: "logo", catalog.KindFilm: "poster"}[a.kind]
 			err = api.WithFields(err, api.FieldError{Field: name, Text: fields[0].Text})
@@ -128,7 +129,7 @@ func (a catalogAPI) programmeOf(channel string, p *catalog.Programme) *api.Progr
 	if p == nil {
 		return nil
 	}
-	return &api.Programme{Title: p.Title, Subtitle: p.Subtitle, Description: p.Description, Categories: p.Categories, Start: p.Start, End: p.End,
+	return &api.Programme{Title: p.Title, Subtitle: p.Subtitle, Description: p.Description, Categories: p.Categories, Image: p.Image, Start: p.Start, End: p.End,
 		Added: a.catalog.IsAdded(channel, *p)}
 }
 
@@ -178,7 +179,7 @@ func (a catalogAPI) addProgrammes(r *http.Request) (int, any, error) {
 		if err := d.Decode(&p); err != nil {
 			return 0, nil, api.BadRequest("programmes[%d]: %s", i, strings.TrimPrefix(err.Error(), "json: "))
 		}
-		all = append(all, catalog.Programme{Title: p.Title, Subtitle: p.Subtitle, Description: p.Description, Categories: p.Categories, Start: p.Start, End: p.End})
+		all = append(all, catalog.Programme{Title: p.Title, Subtitle: p.Subtitle, Description: p.Description, Categories: p.Categories, Image: p.Image, Start: p.Start, End: p.End})
 		times = append(times, p.Start.Truncate(time.Second), p.End.Truncate(time.Second))
 	}
 	if err := a.catalog.SetProgrammes(r.PathValue("name"), all); err != nil {

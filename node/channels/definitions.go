@@ -33,7 +33,8 @@ func (d definitions) edited(name string) api.Settings {
 	if d.Catalog != nil {
 		l := d.Catalog.Edited(name)
 		all = api.Settings{"title": l.Title, "description": l.Description, "logo": l.Image, "tags": l.Tags, "number": l.Number, "guide_id": l.GuideID, "stream_id": l.StreamID, "hidden": l.Hidden,
-			"sub_number": l.SubNumber, "guide_name": l.GuideName, "guide_shift": "", "age_rating": l.AgeRating, "adult": l.Adult}
+			"sub_number": l.SubNumber, "guide_name": l.GuideName, "guide_shift": "", "age_rating": l.AgeRating, "adult": l.Adult,
+			"backdrop": l.Backdrop, "featured": l.Featured}
 		if l.GuideShift != 0 {
 			all["guide_shift"] = duration.Format(l.GuideShift)
 		}

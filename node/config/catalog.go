@@ -36,6 +36,8 @@ type Listing struct {
 	Title       string        `yaml:"title" kind:"prose" live:"true"`
 	Description string        `yaml:"description" kind:"prose" live:"true"`
 	Logo        string        `yaml:"logo" kind:"text" live:"true"`
+	Backdrop    string        `yaml:"backdrop" kind:"text" live:"true" json:",omitempty"`
+	Featured    bool          `yaml:"featured" live:"true" json:",omitempty"`
 	Tags        []string      `yaml:"tags" kind:"text" words:"true" live:"true"`
 	Number      int           `yaml:"number" min:"0" max:"999999" live:"true"`
 	SubNumber   int           `yaml:"sub_number" min:"0" max:"9999" live:"true" json:",omitempty"`
@@ -55,6 +57,8 @@ type FilmListing struct {
 	Title       string   `yaml:"title" kind:"prose"`
 	Description string   `yaml:"description" kind:"prose"`
 	Poster      string   `yaml:"poster" kind:"text"`
+	Backdrop    string   `yaml:"backdrop" kind:"text" json:",omitempty"`
+	Featured    bool     `yaml:"featured" json:",omitempty"`
 	Tags        []string `yaml:"tags" kind:"text" words:"true"`
 	Hidden      bool     `yaml:"hidden"`
 	Encryption  string   `yaml:"encryption" enum:"none,cbcs,cenc,cbcs-cenc,aes-128" json:",omitempty"`
@@ -64,6 +68,9 @@ type FilmListing struct {
 type Programme struct {
 	Title       string        `yaml:"title" kind:"prose" required:"true"`
 	Description string        `yaml:"description" kind:"prose"`
+	Subtitle    string        `yaml:"subtitle" kind:"prose" optional:"true" json:",omitempty"`
+	Categories  []string      `yaml:"categories" kind:"text" words:"true" optional:"true" json:",omitempty"`
+	Image       string        `yaml:"image" kind:"text" optional:"true" json:",omitempty"`
 	Start       string        `yaml:"start" kind:"text" required:"true"` // a date, or a time of day
 	Length      time.Duration `yaml:"length" min:"1s" max:"7d" required:"true"`
 	Days        []string      `yaml:"days" enum:"mon,tue,wed,thu,fri,sat,sun" words:"true"`
@@ -82,7 +89,8 @@ func (c *Catalog) Zone() *time.Location {
 // Entry returns the listing as the catalogue takes it.
 func (l *Listing) Entry() catalog.Listing {
 	return catalog.Listing{Title: l.Title, Description: l.Description, Image: l.Logo, Tags: l.Tags, Hidden: l.Hidden, Number: l.Number, GuideID: l.GuideID, StreamID: l.StreamID,
-		SubNumber: l.SubNumber, GuideName: l.GuideName, GuideShift: l.GuideShift, Facts: api.Facts{AgeRating: l.AgeRating, Adult: l.Adult}}
+		SubNumber: l.SubNumber, GuideName: l.GuideName, GuideShift: l.GuideShift, Facts: api.Facts{AgeRating: l.AgeRating, Adult: l.Adult},
+		Backdrop: l.Backdrop, Featured: l.Featured}
 }
 
 // Over returns what a video says of itself, with what the config says in its place.
@@ -91,7 +99,7 @@ func (f *FilmListing) Over(own catalog.Listing) catalog.Listing {
 		own.Tags = f.Tags
 	}
 	return catalog.Listing{Title: cmp.Or(f.Title, own.Title), Description: cmp.Or(f.Description, own.Description), Image: cmp.Or(f.Poster, own.Image), Tags: own.Tags, Hidden: f.Hidden,
-		Facts: own.Facts, SeriesImage: own.SeriesImage}
+		Facts: own.Facts, SeriesImage: own.SeriesImage, SeriesBackdrop: own.SeriesBackdrop, Backdrop: cmp.Or(f.Backdrop, own.Backdrop), Featured: f.Featured}
 }
 
 // Guide returns the programmes that overlap [from, to). Those that are on once come first, so that they win over
@@ -101,7 +109,8 @@ func (l *Listing) Guide(from, to time.Time, zone *time.Location) []catalog.Progr
 	for _, p := range l.Programmes {
 		add := func(all *[]catalog.Programme, start time.Time) {
 			if end := start.Add(p.Length); start.Before(to) && end.After(from) {
-				*all = append(*all, catalog.Programme{Title: p.Title, Description: p.Description, Start: start, End: end})
+				*all = append(*all, catalog.Programme{Title: p.Title, Subtitle: p.Subtitle, Description: p.Description, Categories: p.Categories,
+					Image: p.Image, Start: start, End: end})
 			}
 		}
 		t, daily, _ := parseStart(p.Start, zone) // checked
@@ -242,7 +251,7 @@ func (s *source) listing(key string, l *Listing) (ok bool) {
 		case !daily && len(p.Days) > 0:
 			bad(key+".days", errorf("contradicts start, which is one date: give a time of day there, as 20:15"))
 		default:
-			bad(key, (&catalog.Listing{Title: p.Title, Description: p.Description}).Check())
+			bad(key, (&catalog.Listing{Title: p.Title, Description: p.Description, Tags: p.Categories, Image: p.Image}).Check())
 		}
 	}
 	return ok

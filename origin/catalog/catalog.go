@@ -80,6 +80,8 @@ type Contents struct {
 	GuideHosts map[string]string
 	// RefusesImage reports whether the origin will not serve an image, so that viewers receive its URL. nil: it serves all.
 	RefusesImage func(ImageRef) bool
+	// TakesFrames says that the origin can take a frame of a recording, as [ImageRef.Frame] asks for.
+	TakesFrames bool
 
 	MaxAge time.Duration // the longest that caches may keep an answer. 0: 10 s
 	URL    string        // what the URLs in /playlist.m3u begin with. "": PublicURL, or else the scheme and host of the request

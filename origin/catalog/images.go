@@ -6,11 +6,14 @@ import (
 	"weir/origin/catalog/internal/guide"
 )
 
-// An ImageRef is a logo or poster on another server.
+// An ImageRef says where the origin finds an image.
 type ImageRef struct {
-	URL     string
-	Foreign bool   // a list or an EPG has named it, and not the operator
-	Host    string // of that list or EPG, perhaps with a port; "" for a file
+	URL     string `json:"url"`               // on another server. Only the image of a programme or a recording may have a path instead
+	Foreign bool   `json:"foreign,omitempty"` // a list or an EPG has named it, and not the operator
+	Host    string `json:"host,omitempty"`    // of that list or EPG, perhaps with a port; "" for a file
+
+	Passing bool   `json:"-"` // it is a programme's, and so is needed only for a while
+	Frame   string `json:"-"` // the recording whose frame stands in if URL is "" or fails, as /vod/NAME/VERSION
 }
 
 // image returns what viewers receive for a logo or poster.
@@ -36,18 +39,27 @@ func (v *view) logoOf(c *channel) string { return v.image(v.logoRef(c)) }
 func (v *view) logoRef(c *channel) ImageRef {
 	ref := c.logo
 	if ref.URL == "" && c.filed != nil {
-		ref = ImageRef{URL: c.filed.Logo, Foreign: true, Host: guide.HostOf(c.filed.LogoSource)}
-		if host, isListed := v.contents.GuideHosts[c.filed.LogoSource]; isListed {
-			ref.Host = host
-		}
+		ref = v.foreignRef(c.filed.Logo, c.filed.LogoSource)
 	}
 	return ref
 }
 
-// FindImage returns the logo or poster, also of a hidden title, for which [Options.Image] returns a path.
+// foreignRef returns the reference to an image that a source of the EPG has named.
+func (v *view) foreignRef(url, source string) ImageRef {
+	host, isListed := v.contents.GuideHosts[source]
+	if !isListed {
+		host = guide.HostOf(source)
+	}
+	return ImageRef{URL: url, Foreign: true, Host: host}
+}
+
+// FindImage returns the image that viewers receive at a path: that of a title, also of a hidden one, or of a programme.
 func (c *Catalog) FindImage(path string) (ref ImageRef, ok bool) {
-	ref, ok = c.listedView().images()[path]
-	return ref, ok
+	v := c.listedView()
+	if ref, ok = v.images()[path]; ok {
+		return ref, true
+	}
+	return v.findProgrammeImage(path)
 }
 
 // listImages returns the images on other servers by their paths.
@@ -61,12 +73,17 @@ func (v *view) listImages() map[string]ImageRef {
 	}
 	for _, c := range v.channels {
 		add(v.logoRef(c))
+		add(ImageRef{URL: c.Backdrop})
 	}
 	for _, source := range [][]Film{v.contents.Films, v.stored} {
 		for _, from := range source {
 			f := v.merged(from)
-			add(ImageRef{URL: f.Image})
-			add(ImageRef{URL: f.SeriesImage})
+			for _, url := range []string{f.Image, f.SeriesImage, f.Backdrop, f.SeriesBackdrop} {
+				add(ImageRef{URL: url})
+			}
+			if ref, ok := v.recordingRef(&f); ok {
+				all[recordingImagePath(&f)] = ref
+			}
 		}
 	}
 	return all
@@ -78,9 +95,13 @@ func (r ImageRef) isOnOwnHost() bool {
 	return !r.Foreign || err == nil && u.Hostname() == (&url.URL{Host: r.Host}).Hostname()
 }
 
-// withPosters returns a video with the posters that viewers receive.
+// withPosters returns a video with the posters and backdrops that viewers receive.
 func (v *view) withPosters(f film) film {
 	f.Image, f.SeriesImage = v.image(ImageRef{URL: f.Image}), v.image(ImageRef{URL: f.SeriesImage})
+	f.Backdrop, f.SeriesBackdrop = v.image(ImageRef{URL: f.Backdrop}), v.image(ImageRef{URL: f.SeriesBackdrop})
+	if _, ok := v.recordingRef(&f); ok {
+		f.Image = recordingImagePath(&f)
+	}
 	return f
 }
 

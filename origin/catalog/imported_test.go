@@ -142,7 +142,7 @@ func TestChannelsFindTheirEPGByNameAndShiftIt(t *testing.T) {
 		}
 		r.run()
 		airs("c.weir=h@01:00 missing=true")
-		same(t, r.eachChannel(func(e *lineup.Entry) string { return e.Image }), "{http://a/ true list.example} {http://own/ false } {http://epg.example/h true } ")
+		same(t, r.eachChannel(func(e *lineup.Entry) string { return e.Image }), "{http://a/ true list.example false } {http://own/ false  false } {http://epg.example/h true  false } ")
 		r.must(r.Edit(KindChannel, "d", Edit{GuideID: &r.Overview().Stations("Newz")[1].ID}))
 		airs("c.weir=h@01:00 south=south@01:00")
 

@@ -16,6 +16,7 @@ import (
 func (v *view) lineup() (text []byte, changes time.Time) {
 	ids, numbers := v.entries.ids, v.tunerNumbers() // which reads the stored IDs
 	l := lineup.Lineup{Channels: []*lineup.Entry{}, Videos: []*lineup.Entry{}, Hidden: map[string]*lineup.Entry{}}
+	l.ProgrammeImages = v.serveImage != nil
 	groupOf := map[string]string{} // by tag
 	groups := func(tags []string) (all []string) {
 		for _, tag := range tags {
@@ -43,6 +44,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 			Groups: groups(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second), Steady: !v.contents.NoSteady}
 		e.SubNumber, e.Radio, e.AgeRating, e.Adult = c.SubNumber, c.Radio, c.AgeRating, c.Adult
 		e.Tuner, e.Lowest = numbers[i], v.entries.get(qualityKey(c.Name)).Lowest
+		e.Backdrop, e.Featured = v.image(ImageRef{URL: c.Backdrop}), c.Featured
 		e.Recorded = v.recorded.all()[c.Name]
 		e.Event = v.eventOf(c)
 		v.setPeriods(e, c)
@@ -63,6 +65,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 			Season: f.Season, Episode: f.Episode, Year: f.Year, Rating: f.Rating, Credits: creditsOf(f),
 			Duration: float64(f.Duration.Milliseconds()) / 1000, Added: max(f.Made.Unix(), 0), Subtitled: f.Subtitled, MinAge: f.minAge}
 		e.ID = ids.of(e.Dir)
+		e.Backdrop, e.Featured, e.Subtitle = f.Backdrop, f.Featured, f.subtitle
 		e.AgeRating, e.Adult = ageLimits(&f.Listing, f.series)
 		if f.series != nil {
 			e.Series, e.Former = f.series.name, former[f.series.slug]
@@ -86,7 +89,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 	}
 	for _, s := range v.allSeries {
 		l.Series = append(l.Series, &lineup.Set{Name: s.name, Slug: s.slug, ID: ids.of("series " + s.slug), Description: s.description, Image: s.image, Year: s.year,
-			Rating: s.rating(), AgeRating: s.ageRating, Adult: s.adult, Credits: s.credits()})
+			Rating: s.rating(), AgeRating: s.ageRating, Adult: s.adult, Credits: s.credits(), Backdrop: s.backdrop, Featured: s.featured})
 	}
 	text, err := json.Marshal(l)
 	if err != nil {

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -23,6 +24,8 @@ type Listing struct {
 	Title       string // "": its name
 	Description string
 	Image       string // a logo or poster: an http or https URL, or a path on this origin
+	Backdrop    string // a wide image without text, as Image
+	Featured    bool   // the viewers' app leads with it
 	Tags        []string
 	Hidden      bool // it is left out, and still plays for those who know its URL
 
@@ -40,6 +43,8 @@ type Listing struct {
 	api.Facts
 	SeriesImage     string // the poster of its series, as Image
 	SeriesImageWins bool   // over those of other episodes, since the operator has chosen it
+	SeriesBackdrop  string // as Image
+	SeriesFeatured  bool
 }
 
 // Bounds of texts, in bytes.
@@ -55,7 +60,6 @@ const maxSeason, maxEpisode = api.MaxSeason, api.MaxEpisode
 
 // Check returns what is wrong with a listing.
 func (l *Listing) Check() error {
-	u, err := url.Parse(l.Image)
 	switch {
 	case len(l.Title) > maxTitle:
 		return api.About("title", fmt.Errorf("the title has more than %d bytes", maxTitle))
@@ -99,11 +103,18 @@ func (l *Listing) Check() error {
 		return api.About("released", fmt.Errorf("the day of the release, %.40q, is not a date such as 2010-09-27", l.Released))
 	case l.TMDBID < 0 || l.TMDBID > api.MaxTMDBID:
 		return api.About("tmdb_id", fmt.Errorf("the tmdb_id is not from 0 to %d", api.MaxTMDBID))
-	case l.Image == "":
+	}
+	return cmp.Or(checkImage("image", l.Image), checkImage("backdrop", l.Backdrop), checkImage("backdrop", l.SeriesBackdrop))
+}
+
+// checkImage returns what is wrong with the image in a field, which may be "".
+func checkImage(field, image string) error {
+	switch u, err := url.Parse(image); {
+	case image == "":
 	case err == nil && u.User != nil: // not echoed
-		return api.About("image", errors.New("the image's URL has a user or password, which all viewers would see"))
-	case err != nil || len(l.Image) > maxURL || !isPath(l.Image) && (u.Host == "" || u.Scheme != "http" && u.Scheme != "https"):
-		return api.About("image", fmt.Errorf("%.60q is not the URL of an image: allowed are https://tv.example/news.png and /vod/trailer/poster.jpg", l.Image))
+		return api.About(field, errors.New("the image's URL has a user or password, which all viewers would see"))
+	case err != nil || len(image) > maxURL || !isPath(image) && (u.Host == "" || u.Scheme != "http" && u.Scheme != "https"):
+		return api.About(field, fmt.Errorf("%.60q is not the URL of an image: allowed are https://tv.example/news.png and /vod/trailer/poster.jpg", image))
 	}
 	return nil
 }
@@ -161,6 +172,11 @@ type Edit struct {
 	Order      *int         `json:"order,omitempty"`
 	GuideName  *string      `json:"guide_name,omitempty"`
 	GuideShift *api.Seconds `json:"guide_shift,omitempty"`
+
+	Backdrop       *string `json:"backdrop,omitempty"`
+	Featured       *bool   `json:"featured,omitempty"`
+	SeriesBackdrop *string `json:"series_backdrop,omitempty"`
+	SeriesFeatured *bool   `json:"series_featured,omitempty"`
 }
 
 var editFields = reflect.VisibleFields(reflect.TypeFor[Edit]())
@@ -180,6 +196,10 @@ func (e *Edit) apply(l Listing) Listing {
 	set(&l.Title, e.Title)
 	set(&l.Description, e.Description)
 	set(&l.Image, e.Image)
+	set(&l.Backdrop, e.Backdrop)
+	set(&l.Featured, e.Featured)
+	set(&l.SeriesBackdrop, e.SeriesBackdrop)
+	set(&l.SeriesFeatured, e.SeriesFeatured)
 	set(&l.Tags, e.Tags)
 	set(&l.Hidden, e.Hidden)
 	set(&l.Number, e.Number)

@@ -171,6 +171,12 @@ func describe(p *Programme, f *film) {
 	if p.Categories == nil {
 		p.Categories = f.Tags
 	}
+	if len(p.Categories) == 0 {
+		p.Categories = f.Genres
+	}
+	if p.Image == "" {
+		p.Still = stillOf(f)
+	}
 	p.Title, p.Description = cmp.Or(p.Title, f.Title), cmp.Or(p.Description, f.Description)
 	p.Year, p.AgeRating, p.Rating = f.Year, f.AgeRating, f.Rating
 	if !isPath(f.Image) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/format/duration"
+	"weir/internal/format/plaintext"
 	"weir/origin/internal/response"
 )
 
@@ -30,6 +31,9 @@ type Recording struct {
 	Channel     string        `json:"channel"`
 	Title       string        `json:"title"`
 	Description string        `json:"description,omitempty"`
+	Subtitle    string        `json:"subtitle,omitempty"`   // with which Title ends
+	Categories  string        `json:"categories,omitempty"` // one a line, so that recordings can be compared
+	Image       ImageRef      `json:"image,omitzero"`
 	Start       time.Time     `json:"start"` // of the programme
 	End         time.Time     `json:"end"`
 	Before      time.Duration `json:"before,omitempty"` // margins
@@ -47,6 +51,29 @@ func (r *Recording) isListed() bool { return r.State == Pending || time.Since(r.
 // is reports whether f is the video of the recording, and not another one of its name.
 func (r *Recording) is(f *film) bool {
 	return f != nil && f.Channel == r.Channel && f.Start.Before(r.End.Add(r.After)) && f.Start.Add(f.Duration).After(r.Start.Add(-r.Before))
+}
+
+// take gives a recording what the EPG says of its programme, which is on a channel.
+func (r *Recording) take(v *view, c *channel, p *Programme) {
+	r.Title, r.Subtitle, r.Description, r.Categories = p.Title, p.Subtitle, p.Description, strings.Join(p.Categories, "\n")
+	if p.Subtitle != "" {
+		r.Title += ": " + p.Subtitle
+	}
+	r.Image = v.programmeRef(c, p)
+}
+
+// describe gives the video of a recording the details that it lacks.
+func (r *Recording) describe(f *film) {
+	f.Title, f.Description = cmp.Or(f.Title, plaintext.Of(r.Title)), cmp.Or(f.Description, plaintext.Of(r.Description))
+	f.subtitle, f.picture = plaintext.Of(r.Subtitle), r.Image
+	if f.Genres != nil {
+		return
+	}
+	for category := range strings.Lines(r.Categories) {
+		if text := plaintext.Of(category); areNames([]string{text}) {
+			f.Genres = append(f.Genres, text)
+		}
+	}
 }
 
 // A RecordRequest chooses a programme to record.
@@ -89,11 +116,8 @@ func (c *Catalog) Record(ctx context.Context, req RecordRequest) (Recording, err
 	if err != nil {
 		return Recording{}, err
 	}
-	r := Recording{Name: cmp.Or(req.Name, nameOf(ch.Name, p)), Channel: ch.Name, Title: p.Title, Description: p.Description,
-		Start: p.Start, End: p.End, Before: req.Before, After: req.After, State: Pending}
-	if p.Subtitle != "" {
-		r.Title += ": " + p.Subtitle
-	}
+	r := Recording{Name: cmp.Or(req.Name, nameOf(ch.Name, p)), Channel: ch.Name, Start: p.Start, End: p.End, Before: req.Before, After: req.After, State: Pending}
+	r.take(v, ch, &p)
 	if needs := later(now, r.End.Add(r.After)).Sub(r.Start); needs > ch.Keeps && !r.is(v.film(r.Name)) {
 		return Recording{}, response.Errorf(http.StatusConflict, "too_long", "%.60q begins %v before it can be cut, and channel %s keeps only %v (channels.%[3]s.dvr)",
 			p.Title, duration.Format(needs.Round(time.Second)), ch.Name, duration.Format(ch.Keeps))

@@ -196,6 +196,7 @@ func (v *view) follow(r Recording) Recording {
 	}
 	if best != nil {
 		r.Start, r.End = best.Start, best.End
+		r.take(v, c, best) // who plays in a final is known only days before
 	}
 	return r
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/lineup"
 	"weir/origin/internal/response"
 )
 
@@ -19,6 +20,8 @@ type series struct {
 	slug        string
 	description string
 	image       string
+	backdrop    string
+	featured    bool // one of its episodes says so
 	year        int
 	ageRating   string  // also of the episodes that have none
 	adult       bool    // one of its episodes is, and so all are
@@ -68,10 +71,15 @@ func (v *view) listSeries(films []*film) {
 			if f.SeriesImageWins {
 				s.image = f.SeriesImage
 			}
+			// The operator's backdrop wins over one that lies beside an episode.
+			if s.backdrop == "" || f.SeriesBackdrop != "" && lineup.IsStoredImage(s.backdrop) && !lineup.IsStoredImage(f.SeriesBackdrop) {
+				s.backdrop = f.SeriesBackdrop
+			}
 		}
 		s.image = cmp.Or(s.image, from[0].Image)
 		for _, f := range s.episodes {
 			s.ageRating, s.adult = cmp.Or(s.ageRating, f.AgeRating), s.adult || f.Adult
+			s.featured = s.featured || f.SeriesFeatured
 		}
 	}
 }
@@ -122,6 +130,7 @@ func (v *view) formerTitles() map[string][]string {
 func (s *series) summary() api.Series {
 	out, last := api.Series{Name: s.slug, Title: s.name, Description: s.description, Poster: s.image, Year: s.year, Count: len(s.episodes), Hidden: s.films == nil}, 0
 	out.AgeRating, out.Adult = s.ageRating, s.adult
+	out.Backdrop, out.Featured = s.backdrop, s.featured
 	for _, f := range s.episodes {
 		if f.Season > last {
 			out.Seasons, last = out.Seasons+1, f.Season
@@ -154,7 +163,8 @@ func (c *Catalog) Series(title string) (api.Series, error) {
 // EditSeries edits all episodes of a series in one write, and returns the series.
 func (c *Catalog) EditSeries(title string, change api.SeriesChange) (api.Series, error) {
 	e := Edit{Hidden: change.Hidden, FactChanges: api.FactChanges{Series: change.Title, SeriesDescription: change.Description, AgeRating: change.AgeRating, Adult: change.Adult}}
-	err := (&Listing{Title: *cmp.Or(change.Title, &title), Description: *cmp.Or(change.Description, new("")),
+	e.SeriesBackdrop, e.SeriesFeatured = change.Backdrop, change.Featured
+	err := (&Listing{Title: *cmp.Or(change.Title, &title), SeriesBackdrop: *cmp.Or(change.Backdrop, new("")), Description: *cmp.Or(change.Description, new("")),
 		Facts: api.Facts{AgeRating: *cmp.Or(change.AgeRating, new(""))}}).Check()
 	if change.Title != nil && oneLine(*change.Title) == "" {
 		err = api.About("title", errors.New("a series needs a title"))

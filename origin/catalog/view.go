@@ -51,6 +51,7 @@ type view struct {
 	template                 func() *template
 	filmsByName, newestFilms func() []Item
 	images                   func() map[string]ImageRef
+	channelsBySum            func() map[uint32][]*channel
 
 	mu        sync.Mutex           // guards documents and hosts
 	documents map[string]*document // by path
@@ -59,9 +60,11 @@ type view struct {
 
 type film struct {
 	Film
-	order  string
-	minAge int     // of the programmes in a recording that has no rating
-	series *series // nil: none, or the view has no lists
+	order    string
+	subtitle string   // of the programme in a recording
+	picture  ImageRef // likewise
+	minAge   int      // of the programmes in a recording that has no rating
+	series   *series  // nil: none, or the view has no lists
 }
 
 // A list is what a series of pages shows, in order.
@@ -117,6 +120,7 @@ func (v *view) withLists(stored []Film) *view {
 	l.filmsByName = filmItems(films, func(_, _ *film) int { return 0 })
 	l.newestFilms = filmItems(films, func(a, b *film) int { return b.Made.Compare(a.Made) })
 	l.images = sync.OnceValue(l.listImages)
+	l.channelsBySum = sync.OnceValue(l.listChannelsBySum)
 	l.template = sync.OnceValue(func() *template { return newTemplate(l) })
 	return l
 }
@@ -142,7 +146,7 @@ func (v *view) merged(from Film) film {
 		f.Listing = e.apply(f.Listing)
 	}
 	if r := v.entries.get(recordingKey(f.Name)).Recording; r != nil && r.is(&f) {
-		f.Title, f.Description = cmp.Or(f.Title, r.Title), cmp.Or(f.Description, r.Description)
+		r.describe(&f)
 	}
 	v.inheritAge(&f)
 	if f.Year == 0 && f.Released != "" {

@@ -18,11 +18,12 @@ import (
 
 // Sidecars are what the name, the folder and the neighbours of a video's file say of it.
 type Sidecars struct {
-	api.Details                 // they win over the file's own tags
-	Untitled             string // the title of a movie that has no other, such as the name of its file
-	Poster, SeriesPoster []byte // JPEG, PNG, WebP or GIF; nil: none
-	Subtitles            []SubtitleFile
-	Source               string // becomes [Info.Source]
+	api.Details                     // they win over the file's own tags
+	Untitled                 string // the title of a movie that has no other, such as the name of its file
+	Poster, SeriesPoster     []byte // JPEG, PNG, WebP or GIF; nil: none
+	Backdrop, SeriesBackdrop []byte // likewise
+	Subtitles                []SubtitleFile
+	Source                   string // becomes [Info.Source]
 }
 
 // A SubtitleFile has subtitles in a text format such as SRT, ASS or WebVTT, in any common encoding.
@@ -78,6 +79,8 @@ func (s *Sidecars) applyTo(d *draft) error {
 	}
 	setPoster("the poster", intake.Poster, s.Poster)
 	setPoster("the poster of the series", supplement.SeriesPoster, s.SeriesPoster)
+	setPoster("the backdrop", supplement.Backdrop, s.Backdrop)
+	setPoster("the backdrop of the series", supplement.SeriesBackdrop, s.SeriesBackdrop)
 	if len(d.Sidecars.Posters) == 0 {
 		d.Sidecars.Posters = nil // or the empty layer is stored
 	}
@@ -251,6 +254,7 @@ func (l *Library) storeSupplement(ctx context.Context, d *draft, then func() err
 		return err
 	}
 	d.Supplement, d.Subtitles, d.Poster, d.SeriesPoster = "", built.Languages, built.Has(intake.Poster), built.Has(supplement.SeriesPoster)
+	d.Backdrop, d.SeriesBackdrop = built.Has(supplement.Backdrop), built.Has(supplement.SeriesBackdrop)
 	d.Subtitled = built.Subtitled
 	d.ChosenSeriesPoster = d.Operator.Posters[supplement.SeriesPoster] != nil
 	if !d.Poster {

@@ -40,6 +40,8 @@ type Info struct {
 	// What follows says how it has been amended. Version stays that of its media.
 	Supplement         string       `json:"supplement,omitempty"`           // the version that has its added files; "": there are none
 	ChosenSeriesPoster bool         `json:"chosen_series_poster,omitempty"` // series.jpg is the operator's
+	Backdrop           bool         `json:"backdrop,omitempty"`             // it has backdrop.jpg
+	SeriesBackdrop     bool         `json:"series_backdrop,omitempty"`      // series-backdrop.jpg
 	Own                *api.Details `json:"own,omitempty"`                  // what its folder says, if those beside its file have replaced that
 	Since              int64        `json:"since,omitempty"`                // the Order of the record that published the media; 0: it is this one
 }

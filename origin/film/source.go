@@ -144,7 +144,7 @@ func (t title) Open(ctx context.Context, track, name string) (media.File, error)
 	if t.stable {
 		f.Life.All = "max-age=60" + stableStale
 		switch file {
-		case intake.Poster, supplement.SeriesPoster:
+		case intake.Poster, supplement.SeriesPoster, supplement.Backdrop, supplement.SeriesBackdrop:
 			f.Fields = []string{"Weir-Catalog", "1"} // edges show it to every viewer who may read the catalogue
 		case intake.Thumbnails:
 			return t.openThumbnails(ctx, f)

@@ -76,6 +76,9 @@ func (f *folder) makeRoom() error {
 	var files []fs.FileInfo
 	room := f.limit
 	for _, e := range entries {
+		if e.IsDir() {
+			continue
+		}
 		info, err := e.Info()
 		if err != nil {
 			return err

@@ -1,4 +1,4 @@
-// Package images serves the logos and posters that lists, EPGs and operators name, and those that operators upload.
+// Package images serves the images that lists, EPGs and operators name or upload, and frames of recordings.
 //
 // It fetches an image when that is first requested, and then keeps it on the disk. It requests only URLs that the
 // catalogue has, and serves only what decodes as JPEG or PNG. Uploads are records, so all origins and backups have them.
@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"net/http"
 	"path"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -43,12 +44,19 @@ type Source struct {
 	URL     string
 	Foreign bool   // a list or an EPG has named it, and not the operator
 	Host    string // of that list or EPG; "": it is a file
+
+	Passing bool   // it is a programme's, and so is needed only for a while
+	Frame   string // the recording whose frame stands in if URL is "" or fails, as /vod/NAME/VERSION
 }
 
 // Options configures a [Store].
 type Options struct {
 	// Find returns the source of a path that the catalogue has handed out.
 	Find func(path string) (Source, bool)
+	// Titles serves /vod/, for the sources that have a path there.
+	Titles web.Handler
+	// FFmpeg returns the program that decodes frames.
+	FFmpeg func() string
 	// Refusals learns from each fetch. nil: nobody asks for them.
 	Refusals *Refusals
 	// Records keeps the uploads.
@@ -66,6 +74,7 @@ type Options struct {
 type Store struct {
 	opts    Options
 	folder  folder
+	passing folder // has the images of programmes, so that they do not push logos out
 	results *loadcache.Cache
 	metrics *metrics
 	quiet   faultlog.Log
@@ -73,7 +82,8 @@ type Store struct {
 	// A host has one of the lanes, so that it gets few requests at once, and holds up few other hosts if it is silent.
 	lanes    [16]lane
 	seed     maphash.Seed
-	decoding sync.Mutex // one image at a time: a large one takes a processor and much memory
+	framing  chan struct{} // has a slot for the one FFmpeg that runs
+	decoding sync.Mutex    // one image at a time: a large one takes a processor and much memory
 
 	running context.Context
 	stop    context.CancelFunc
@@ -89,6 +99,11 @@ func New(o Options) (*Store, error) {
 	s := &Store{opts: o, metrics: newMetrics(o.Registerer), seed: maphash.MakeSeed(),
 		folder:  folder{fs: disk.OS(), dir: o.Dir, limit: diskBytes, keepFree: o.KeepFree},
 		results: loadcache.New(loadcache.Options{Bytes: memoryBytes, MaxLoads: maxLoads})}
+	s.framing = make(chan struct{}, 1)
+	s.passing = folder{fs: disk.OS(), limit: diskBytes, keepFree: o.KeepFree}
+	if o.Dir != "" {
+		s.passing.dir = filepath.Join(o.Dir, "programmes")
+	}
 	for i := range s.lanes {
 		s.lanes[i] = lane{make(chan struct{}, maxLoads/4), make(chan struct{}, fetchesOfHost)}
 	}
@@ -143,20 +158,59 @@ func (s *Store) Get(ctx context.Context, at string) ([]byte, error) {
 	if !lineup.IsImage(at) {
 		return nil, absent("%s is not the path of an image", response.Quote(at))
 	}
-	id := path.Base(at)
-	if file, err := s.uploaded(ctx, id); file != nil || err != nil {
+	if file, err := s.uploaded(ctx, path.Base(at)); file != nil || err != nil {
 		return file, err
 	}
 	from, ok := s.opts.Find(at)
 	if !ok {
 		return nil, absent("no listing names this image, or catalog.fetch_images is false")
 	}
-	file, err := s.folder.read(id)
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	frame := Source{Frame: from.Frame}
+	if from.URL == "" {
+		return s.kept(ctx, frame)
+	}
+	from.Frame = ""
+	file, err := s.named(ctx, from)
+	if err != nil && frame.Frame != "" && ctx.Err() == nil {
+		return s.kept(ctx, frame)
+	}
+	return file, err
+}
+
+// named returns the image at the URL or the path of a source.
+func (s *Store) named(ctx context.Context, from Source) ([]byte, error) {
+	switch {
+	case from.Foreign:
+	case lineup.IsImage(from.URL):
+		return s.Get(ctx, from.URL)
+	case lineup.IsStoredImage(from.URL):
+		file, err := s.readTitle(ctx, from.URL, nil)
+		if err != nil {
+			return nil, absent("%w", err)
+		}
+		return file, nil
+	}
+	return s.kept(ctx, from)
+}
+
+// kept returns an image that is fetched, or a frame that is taken, only once. Programmes that name one URL share it.
+func (s *Store) kept(ctx context.Context, from Source) ([]byte, error) {
+	id := path.Base(lineup.ImagePath(from.URL + from.Frame))
+	file, err := s.folderOf(from).read(id)
 	s.warnOfDisk(err)
 	if file != nil {
 		return file, nil
 	}
 	return s.await(ctx, id, from)
+}
+
+func (s *Store) folderOf(from Source) *folder {
+	if from.Passing {
+		return &s.passing
+	}
+	return &s.folder
 }
 
 // A result is what a fetch has brought.
@@ -167,10 +221,8 @@ type result struct {
 	at   time.Time
 }
 
-// await returns the result of an image's fetch. That goes on if it takes longer than patience.
+// await returns the result of an image's fetch. That goes on after ctx has ended.
 func (s *Store) await(ctx context.Context, id string, from Source) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
 	load := func(context.Context) (result, int64, error) {
 		r, err := s.load(id, from)
 		return r, int64(cap(r.file) + len(from.URL)), err
@@ -190,14 +242,19 @@ func (s *Store) await(ctx context.Context, id string, from Source) ([]byte, erro
 
 // load fetches an image and keeps it. An error says that it was not tried to the end.
 func (s *Store) load(id string, from Source) (result, error) {
+	if from.Frame != "" {
+		return s.loadFrame(id, from)
+	}
 	file, err := s.fetch(s.running, from)
 	if errors.Is(err, errNoTurn) || s.running.Err() != nil {
 		return result{}, errNoTurn
 	}
 	s.metrics.fetched(err)
-	s.opts.Refusals.learn(from, err)
+	if !from.Passing { // no list names the image of a programme
+		s.opts.Refusals.learn(from, err)
+	}
 	if err == nil {
-		s.warnOfDisk(s.folder.write(id, file))
+		s.warnOfDisk(s.folderOf(from).write(id, file))
 	} else {
 		s.quiet.Logger(s.opts.Log, "fetch", "", time.Minute).Warn("a logo or poster cannot be fetched", "url", redact.URL(from.URL), "error", err, "retry_in", retryAfter)
 	}

@@ -312,13 +312,17 @@ func (w *watcher) refuse(i tree.Ignored) {
 	w.q.o.Log.Warn("a file in the folder of vod."+w.kind+" is not taken", "file", printable(i.Path, 1024), "error", printable(i.Reason, 2000))
 }
 
+// imageNames has what the library's notes call the images beside a video.
+var imageNames = map[api.SidecarKind]string{api.SidecarPoster: "the poster", api.SidecarSeriesPoster: "the poster of the series",
+	api.SidecarBackdrop: "the backdrop", api.SidecarSeriesBackdrop: "the backdrop of the series"}
+
 // ignoreSidecars lists what notes say was left out of a video.
 func (s *scan) ignoreSidecars(v video, notes []string) {
 	for _, note := range notes {
 		i := tree.Ignored{Path: v.Path, Reason: note, Problem: true}
 		name, why, _ := strings.Cut(note, leftOut)
 		for _, x := range v.Sidecars {
-			if name == printable(x.Path, 1024) || name == "the poster" && x.Kind == api.SidecarPoster || name == "the poster of the series" && x.Kind == api.SidecarSeriesPoster {
+			if name == printable(x.Path, 1024) || name == imageNames[x.Kind] {
 				i.Path, i.Reason = x.Path, why
 			}
 		}

@@ -69,6 +69,10 @@ func loadSidecars(byPath api.Details, all []tree.Sidecar, read func(n int) ([]by
 			s.Poster = data
 		case x.Kind == api.SidecarSeriesPoster:
 			s.SeriesPoster = data
+		case x.Kind == api.SidecarBackdrop:
+			s.Backdrop = data
+		case x.Kind == api.SidecarSeriesBackdrop:
+			s.SeriesBackdrop = data
 		case x.Kind == api.SidecarNFO:
 			own, err = tree.ParseNFO(data)
 			s.brokenNFO = s.brokenNFO || err != nil
@@ -157,7 +161,7 @@ func (q *Queue) handOver(ctx context.Context, name, fingerprint string, s sideca
 }
 
 func (q *Queue) saveSidecars(id string, s sidecars) error {
-	size := len(s.Poster) + len(s.SeriesPoster)
+	size := len(s.Poster) + len(s.SeriesPoster) + len(s.Backdrop) + len(s.SeriesBackdrop)
 	for _, x := range s.Subtitles {
 		size += len(x.Text)
 	}

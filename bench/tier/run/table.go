@@ -122,6 +122,7 @@ var paths = map[string][]tier.Name{
 	"internal/format/imagefile": {origin},
 	"internal/format/language":  {encoder},
 	"internal/format/mpegts":    {encoder, origin},
+	"internal/format/plaintext": {edge, origin},
 	"internal/format/scte35":    {encoder, origin},
 	"internal/format/textfile":  {docs},
 	"internal/format/timedtext": {origin, encoder},

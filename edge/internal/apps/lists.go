@@ -164,6 +164,14 @@ func (l *lister) image(image string) string {
 	return image
 }
 
+// backdrops returns the URL of a backdrop, which may be "", as a list.
+func (l *lister) backdrops(image string) []string {
+	if image == "" {
+		return []string{}
+	}
+	return []string{l.image(image)}
+}
+
 // A stream is what the lists say of both channels and movies.
 type stream struct {
 	Num          int    `json:"num"`
@@ -279,7 +287,7 @@ func (l *lister) show(episodes []*lineup.Entry, place int) object {
 	return object{"num": place, "name": s.Name, "title": s.Name, "stream_type": "series", "series_id": s.ID, "cover": l.image(l.cover(s, first)),
 		"plot": s.Description, "genre": commas(genres), "year": year(s.Year), "releaseDate": released, "release_date": released,
 		"cast": commas(s.Cast), "director": commas(s.Directors), "tmdb_id": s.TMDBID, "is_adult": flag(s.Adult),
-		"last_modified": digits(newest.Added), "rating": fmt.Sprint(s.Rating), "rating_5based": s.Rating / 2, "backdrop_path": []string{}, "episode_run_time": digits(minutes(first)),
+		"last_modified": digits(newest.Added), "rating": fmt.Sprint(s.Rating), "rating_5based": s.Rating / 2, "backdrop_path": l.backdrops(l.Backdrop(s)), "episode_run_time": digits(minutes(first)),
 		"category_id": c.ID, "category_ids": c.IDs}
 }
 
@@ -289,7 +297,7 @@ func (l *lister) details(e *lineup.Entry) object {
 	return object{"name": e.Title, "o_name": e.Title, "plot": e.Description, "description": e.Description, "movie_image": image, "cover_big": image,
 		"genre": commas(e.GenresOrGroups()), "cast": commas(e.Cast), "actors": commas(e.Cast), "director": commas(e.Directors),
 		"releasedate": released, "release_date": released, "rating": e.Rating, "mpaa_rating": e.AgeRating,
-		"duration_secs": int(e.Duration), "episode_run_time": minutes(e), "backdrop_path": []string{}, "subtitles": []string{}, "tmdb_id": e.TMDBID,
+		"duration_secs": int(e.Duration), "episode_run_time": minutes(e), "backdrop_path": l.backdrops(e.Backdrop), "subtitles": []string{}, "tmdb_id": e.TMDBID,
 		"duration": fmt.Sprintf("%02d:%02d:%02d", int(length.Hours()), int(length.Minutes())%60, int(length.Seconds())%60)}
 }
 

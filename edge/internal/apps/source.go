@@ -1,16 +1,22 @@
 package apps
 
 import (
-	"bytes"
 	"context"
 	"html"
-	"time"
 
 	"weir/internal/protocol/lineup"
 )
 
 // Poster returns the poster of a series, or that of an episode if the viewer may not request the former.
 func (v *Viewer) Poster(s *lineup.Set, episode *lineup.Entry) string { return v.cover(s, episode) }
+
+// Backdrop returns the backdrop of a series, or "" if it is stored with an episode that the viewer may not request.
+func (v *Viewer) Backdrop(s *lineup.Set) string {
+	if isOwnImage(s.Backdrop) && !v.Opens(s.Backdrop) {
+		return ""
+	}
+	return s.Backdrop
+}
 
 // Lineup returns the last good lineup, and waits for the origin if there is none.
 func (s *Server) Lineup(ctx context.Context) (*lineup.Lineup, error) { return s.opts.Lineups.Get(ctx) }
@@ -22,7 +28,7 @@ func (s *Server) Programmes(ctx context.Context, channel string) ([]lineup.Progr
 	return g.Programmes, err
 }
 
-// ScanGuide calls add with the title and the times of each programme of the whole EPG, unless that still has the known
+// ScanGuide calls add with each programme of the whole EPG, without its description, unless that still has the known
 // version. It returns the present version.
 func (s *Server) ScanGuide(ctx context.Context, known string, add func(guideID string, p lineup.Programme)) (version string, _ error) {
 	resp, err := fetch(ctx, s.opts.Edge, GuidePath)
@@ -36,7 +42,7 @@ func (s *Server) ScanGuide(ctx context.Context, known string, add func(guideID s
 	}
 	var escapedID, id string // the programmes of a channel stand together
 	return version, eachLine(ctx, resp, func(line []byte) {
-		p, ok := programmeOf(line)
+		p, ok := lineup.ProgrammeIn(line)
 		if !ok {
 			return
 		}
@@ -46,18 +52,4 @@ func (s *Server) ScanGuide(ctx context.Context, known string, add func(guideID s
 		}
 		add(id, p)
 	})
-}
-
-// programmeOf reads a line of an origin's XMLTV, whose first title is in the preferred language.
-func programmeOf(line []byte) (p lineup.Programme, ok bool) {
-	const layout = "20060102150405 -0700"
-	if !bytes.HasPrefix(line, []byte("<programme")) {
-		return p, false
-	}
-	start, badStart := time.Parse(layout, string(valueOf(line, ` start="`)))
-	end, badEnd := time.Parse(layout, string(valueOf(line, ` stop="`)))
-	_, title, _ := bytes.Cut(line, []byte("<title"))
-	_, title, _ = bytes.Cut(title, []byte(">"))
-	title, _, _ = bytes.Cut(title, []byte("<"))
-	return lineup.Programme{Title: html.UnescapeString(string(title)), Start: start, End: end}, badStart == nil && badEnd == nil
 }

@@ -3,6 +3,7 @@ package browse
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -13,7 +14,10 @@ import (
 
 // largeRig has ten videos for each channel, half of which are episodes, and programmes of 45 minutes for a week. Its texts
 // are random, so they compress worse than real ones.
-func largeRig(t testing.TB, channels int) *rig {
+func largeRig(t testing.TB, channels int) *rig { return rigOfSize(t, channels, 7) }
+
+// rigOfSize is largeRig for some days. Every second programme has a sub-title of its own, categories and an image.
+func rigOfSize(t testing.TB, channels int, days time.Duration) *rig {
 	random := rand.New(rand.NewPCG(1, 2))
 	text := func(words int) (s string) {
 		for range words {
@@ -27,13 +31,19 @@ func largeRig(t testing.TB, channels int) *rig {
 		}
 		return all
 	}
-	l, xmltv := new(lineup.Lineup), new(strings.Builder)
+	l, xmltv := &lineup.Lineup{ProgrammeImages: true}, new(strings.Builder)
 	for i := range channels {
 		name := fmt.Sprint("c", i)
 		l.Channels = append(l.Channels, &lineup.Entry{Dir: "/live/" + name + "/", Title: text(2), Image: lineup.ImagePath(name), GuideID: name, CatchUp: 24 * hour})
 		titles := some("A programme ", 40, 1e6)
-		for start := time.Duration(-24 * 60); start < 6*24*60; start += 45 {
-			xmltv.WriteString(programme(name, titles[random.IntN(len(titles))], start, start+45))
+		for start := time.Duration(-24 * 60); start < (days-1)*24*60; start += 45 {
+			line := programme(name, titles[random.IntN(len(titles))], start, start+45)
+			if start%2 == 0 {
+				more := fmt.Sprintf(`<sub-title>%s</sub-title><category>Sport</category><category>%s</category><icon src="https://epg.example/%d.jpg"/>`,
+					text(3), some("genre", 1, 50)[0], random.Uint32())
+				line = strings.Replace(line, "</programme>", more+"</programme>", 1)
+			}
+			xmltv.WriteString(line)
 		}
 		l.Series = append(l.Series, &lineup.Set{Name: name, Slug: name, Description: text(40)})
 		for j := range 10 {
@@ -97,4 +107,41 @@ func BenchmarkBrowse(b *testing.B) {
 			}
 		}
 	})
+}
+
+// BenchmarkTwoWeeks measures a search, and the time and the memory that an EPG takes.
+func BenchmarkTwoWeeks(b *testing.B) {
+	heap := func() float64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return float64(m.HeapAlloc)
+	}
+	for _, channels := range []int{500, 5000} {
+		b.Run(fmt.Sprint(channels), func(b *testing.B) {
+			r := rigOfSize(b, channels, 14)
+			for _, q := range []string{"a", "rovers+united", "programme+77"} {
+				b.Run(q, func(b *testing.B) {
+					for b.Loop() {
+						r.server.responses = loadcache.New(loadcache.Options{Bytes: 1})
+						r.get("paid", "search?q="+q)
+					}
+				})
+			}
+			b.Run("new_EPG", func(b *testing.B) {
+				var g guide
+				var err error
+				for b.Loop() {
+					if g, err = r.server.loadGuide(b.Context(), guide{}); err != nil {
+						b.Fatal(err)
+					}
+				}
+				with := heap()
+				runtime.KeepAlive(g)
+				g = guide{}
+				b.ReportMetric((with-heap())/1e6, "MB")
+				runtime.KeepAlive(r)
+			})
+		})
+	}
 }

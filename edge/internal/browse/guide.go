@@ -10,47 +10,55 @@ import (
 	"weir/internal/protocol/lineup"
 )
 
+// These are bytes of memory.
 const (
-	maxGuide  = 512 << 20 // bytes of memory; a week of 5,000 channels takes about a tenth
-	slotCost  = 12        // bytes
-	titleCost = 80        // bytes beside its texts
+	maxGuide    = 512 << 20 // two weeks of 5,000 channels take about a quarter
+	slotCost    = 12
+	contentCost = 24
+	channelCost = 80 // beside its ID
 )
 
-// A guide has the times and the titles of all programmes. It never changes.
+// A guide has all programmes but for their descriptions. It never changes.
 type guide struct {
 	version  string
 	channels map[string][]slot // by guide ID. The slots of a channel are in order, and do not overlap
-	titles   []string          // each once
-	folded   []string          // the same, for searches
+	contents []content         // each once
+	texts    texts
 }
 
 // A slot is a programme. It has no pointers, so that millions cost the garbage collector nothing.
 type slot struct {
 	start, end uint32 // Unix seconds
-	title      uint32 // an index into the guide's titles
+	content    uint32 // an index into the guide's contents
+}
+
+// A content is what a programme shares with its repeats.
+type content struct {
+	title, subtitle, categories textID
+	image                       lineup.ImageDigest
+	age                         uint8 // of its highest rating
 }
 
 // loadGuide reads the EPG of the origins, if it is not the last one.
 func (s *Server) loadGuide(ctx context.Context, last guide) (g guide, err error) {
 	g.channels = map[string][]slot{}
-	known, size := map[string]uint32{}, 0
+	known, texts, size := map[content]uint32{}, newTextsBuilder(), 0
 	g.version, err = s.opts.Source.ScanGuide(ctx, last.version, func(id string, p lineup.Programme) {
 		start, end := p.Start.Unix(), p.End.Unix()
-		if start < 0 || end <= start || end > math.MaxUint32 || size > maxGuide {
+		if start < 0 || end <= start || end > math.MaxUint32 || size+texts.size() > maxGuide {
 			return
 		}
-		title := shorten(p.Title)
-		n, ok := known[title]
+		c := content{texts.add(p.Title), texts.add(p.Subtitle), texts.addCategories(p.Categories), p.Image, p.Age}
+		n, ok := known[c]
 		if !ok {
-			n = uint32(len(g.titles))
-			known[title] = n
-			g.titles = append(g.titles, title)
-			g.folded = append(g.folded, searchable(title))
-			size += 2*len(title) + titleCost
+			n = uint32(len(g.contents))
+			known[c] = n
+			g.contents = append(g.contents, c)
+			size += contentCost
 		}
 		slots := g.channels[id]
 		if slots == nil {
-			size += len(id) + titleCost
+			size += len(id) + channelCost
 		}
 		g.channels[id] = append(slots, slot{uint32(start), uint32(end), n})
 		size += slotCost
@@ -58,12 +66,13 @@ func (s *Server) loadGuide(ctx context.Context, last guide) (g guide, err error)
 	if err != nil || g.version == last.version && g.version != "" {
 		return last, err
 	}
-	if size > maxGuide {
+	if size+texts.size() > maxGuide {
 		s.opts.Log.Warn("the EPG is too large for the viewers' app, whose last channels have no programmes: shorten the sources in catalog.guide")
 	}
 	for id, slots := range g.channels {
 		g.channels[id] = withoutOverlaps(slots)
 	}
+	g.contents, g.texts = slices.Clone(g.contents), texts.build()
 	return g, nil
 }
 

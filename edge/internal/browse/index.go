@@ -17,8 +17,12 @@ type index struct {
 	items    []*item
 	byID     map[id]*item
 	channels []*item // by number
+	events   []*item // the channels that are, by start
 	episodes []*item
 	traits   map[traitKey]*trait
+
+	featuredVideos  []*item // the movies, episodes and series that the operator has chosen, the newest first
+	programmeImages bool    // the origins serve them
 
 	// Works are the movies and the series.
 	worksByTitle, worksByDate, worksByRating []*item
@@ -55,7 +59,7 @@ type traitKey struct {
 }
 
 func newIndex(l *lineup.Lineup) *index {
-	x := &index{version: l.Version, byID: map[id]*item{}, traits: map[traitKey]*trait{}}
+	x := &index{version: l.Version, programmeImages: l.ProgrammeImages, byID: map[id]*item{}, traits: map[traitKey]*trait{}}
 	x.addChannels(l.Channels)
 	works := x.addVideos(l)
 	for _, w := range works {
@@ -68,15 +72,26 @@ func newIndex(l *lineup.Lineup) *index {
 			t.works = append(t.works, w)
 		}
 	}
+	for _, it := range x.items[len(x.channels):] {
+		if it.entry.Featured {
+			x.featuredVideos = append(x.featuredVideos, it)
+		}
+	}
+	x.featuredVideos = sorted(x.featuredVideos, newestFirst)
 	x.worksByTitle = sorted(works, func(a, b *item) int { return strings.Compare(a.foldedTitle, b.foldedTitle) })
-	x.worksByDate = sorted(works, func(a, b *item) int { return cmp.Compare(b.entry.Added, a.entry.Added) })
+	x.worksByDate = sorted(works, newestFirst)
 	x.worksByRating = sorted(works, func(a, b *item) int { return cmp.Compare(b.entry.Rating, a.entry.Rating) })
 	return x
 }
 
+func newestFirst(a, b *item) int { return cmp.Compare(b.entry.Added, a.entry.Added) }
+
 func (x *index) add(kind, name string, e *lineup.Entry) *item {
 	title := searchable(cmp.Or(e.Title, name))
 	added := &item{id: id{kind, name}, place: len(x.items), entry: e, foldedTitle: title, keywords: title}
+	if e.Subtitle != "" {
+		added.keywords += " " + searchable(e.Subtitle)
+	}
 	x.items = append(x.items, added)
 	x.byID[added.id] = added
 	return added
@@ -92,7 +107,12 @@ func (x *index) addChannels(all []*lineup.Entry) {
 		c.keywords += " " + cmp.Or(e.NumberText(), strconv.Itoa(c.number))
 		x.addTraits(c, false, e.Groups)
 		x.channels = append(x.channels, c)
+		if e.Event != nil {
+			c.keywords += " " + searchable(e.Description) // which may say who plays
+			x.events = append(x.events, c)
+		}
 	}
+	x.events = sorted(x.events, func(a, b *item) int { return cmp.Compare(a.entry.Event.Start, b.entry.Event.Start) })
 }
 
 func (x *index) addVideos(l *lineup.Lineup) (works []*item) {
@@ -120,7 +140,7 @@ func (x *index) addVideos(l *lineup.Lineup) (works []*item) {
 // entryOf describes a series. Its first episode supplies what older origins do not say.
 func entryOf(s *lineup.Set, first *lineup.Entry) *lineup.Entry {
 	return &lineup.Entry{Title: s.Name, Description: s.Description, Year: s.Year, Credits: s.Credits, Groups: first.Groups,
-		Adult: s.Adult, Rating: cmp.Or(s.Rating, first.Rating), AgeRating: cmp.Or(s.AgeRating, first.AgeRating)}
+		Adult: s.Adult, Featured: s.Featured, Rating: cmp.Or(s.Rating, first.Rating), AgeRating: cmp.Or(s.AgeRating, first.AgeRating)}
 }
 
 func (x *index) addTraits(to *item, arePeople bool, names []string) {

@@ -3,41 +3,12 @@ package browse
 import (
 	"cmp"
 	"slices"
-	"sort"
 	"strings"
 
-	"weir/internal/format/agerating"
 	"weir/internal/protocol/viewerapi"
 )
 
 const maxGenres = 1000
-
-func (v *view) home(query) (any, error) {
-	// Adult titles stay off the screen that everybody in the room sees first, unless the viewer has no others.
-	onlyAdult := !slices.ContainsFunc(v.items, func(x *item) bool { return v.lists(x) && !x.entry.Adult })
-	row := func(all []*item) []viewerapi.Title {
-		var chosen []*item
-		for _, x := range all {
-			if len(chosen) == viewerapi.RowLength {
-				break
-			}
-			age := x.entry.Stricter.During(v.now, v.now+1)
-			adult := x.entry.Adult || age == agerating.Adult
-			if v.lists(x) && !v.locks(age) && (onlyAdult || !adult) {
-				chosen = append(chosen, x)
-			}
-		}
-		return v.titlesOf(chosen)
-	}
-	watched := sort.Search(len(v.popularWorks), func(i int) bool { return v.popularity[v.popularWorks[i].place] == 0 })
-	return viewerapi.Home{
-		Counts:   v.counts,
-		OnlyFree: v.viewer.Guest,
-		OnNow:    row(v.popularChannels),
-		New:      row(v.worksByDate),
-		Popular:  row(v.popularWorks[:watched]),
-	}, nil
-}
 
 func (v *view) lookUp(q query) (any, error) {
 	ids := strings.Split(q.Get("ids"), ",")

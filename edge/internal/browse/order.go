@@ -22,6 +22,11 @@ type top[T any] struct {
 	scores []float64
 }
 
+// takes reports whether add would keep a value with a score.
+func (t *top[T]) takes(score float64) bool {
+	return len(t.scores) < t.limit || score > t.scores[len(t.scores)-1]
+}
+
 func (t *top[T]) add(value T, score float64) {
 	i := sort.Search(len(t.scores), func(i int) bool { return t.scores[i] < score })
 	if i < t.limit {

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"weir/internal/format/agerating"
+	"weir/internal/format/plaintext"
 	"weir/internal/protocol/catchup"
+	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/viewerapi"
 	"weir/internal/transport/web"
 )
@@ -62,6 +65,9 @@ func (v *view) broadcast(q query) (any, error) {
 }
 
 func (v *view) nowAndNext(channel *item) (now, next *viewerapi.Programme) {
+	if !v.isOnAir(channel) {
+		return nil, v.openingOf(channel)
+	}
 	slots := v.guide.after(channel, v.now)
 	if len(slots) > 0 && int64(slots[0].start) <= v.now {
 		now = new(v.programmeOf(channel, slots[0]))
@@ -74,12 +80,14 @@ func (v *view) nowAndNext(channel *item) (now, next *viewerapi.Programme) {
 }
 
 func (v *view) programmeOf(channel *item, s slot) viewerapi.Programme {
-	p := viewerapi.Programme{Title: v.guide.titles[s.title], Start: int64(s.start), End: int64(s.end)}
-	age := ageOf(channel, s)
+	p := viewerapi.Programme{Title: cmp.Or(channel.entry.Title, channel.name), Start: int64(s.start), End: int64(s.end)}
+	age := v.ageOf(channel, s)
 	p.Adult, p.Locked = age == agerating.Adult, v.locks(age)
+	if p.Locked {
+		return p
+	}
+	v.addContent(&p, channel, s)
 	switch {
-	case p.Locked:
-		p.Title = cmp.Or(channel.entry.Title, channel.name)
 	case !v.replays(channel, s):
 	case p.End > v.now:
 		p.URL = fmt.Sprintf("%s@%d/index.m3u8", channel.entry.Dir, startOver(channel, s))
@@ -89,9 +97,24 @@ func (v *view) programmeOf(channel *item, s slot) viewerapi.Programme {
 	return p
 }
 
-// ageOf returns the age of a programme if that is above its channel's, or else 0.
-func ageOf(channel *item, s slot) int {
-	return channel.entry.Stricter.During(int64(s.start), int64(s.end))
+// addContent says what a programme shows. One whose title is only markup keeps that of its channel.
+func (v *view) addContent(p *viewerapi.Programme, channel *item, s slot) {
+	c, texts := v.guide.contents[s.content], &v.guide.texts
+	p.Title = cmp.Or(texts.of(c.title), p.Title)
+	if c.subtitle != c.title {
+		p.Subtitle = texts.of(c.subtitle)
+	}
+	if c.categories != 0 {
+		p.Categories = strings.Split(texts.of(c.categories), listSeparator)
+	}
+	if v.programmeImages && c.image != (lineup.ImageDigest{}) {
+		p.Image = lineup.ProgrammeImage{Channel: lineup.ChannelSum(channel.name), At: s.start, Digest: c.image}.Path()
+	}
+}
+
+// ageOf returns the age of a programme, or 0. The lineup has that only for some days, and the EPG only as a rating.
+func (v *view) ageOf(channel *item, s slot) int {
+	return max(channel.entry.Stricter.During(int64(s.start), int64(s.end)), int(v.guide.contents[s.content].age))
 }
 
 // locks reports whether the viewers are too young for an age.
@@ -129,7 +152,7 @@ func (s *Server) addDescriptions(ctx context.Context, channel string, to ...*vie
 	for _, known := range all {
 		for _, p := range to {
 			if p != nil && !p.Locked && p.Description == "" && p.Start == known.Start.Unix() && p.End == known.End.Unix() {
-				p.Description = known.Description
+				p.Description = plaintext.Of(known.Description)
 			}
 		}
 	}

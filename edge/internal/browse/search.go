@@ -1,6 +1,7 @@
 package browse
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -72,10 +73,7 @@ func (v *view) search(q query) (any, error) {
 
 // searchProgrammes returns the matches that are nearest in time, without those that can no longer be watched.
 func (v *view) searchProgrammes(p pattern, limit int) []viewerapi.Broadcast {
-	matches := make([]bool, len(v.guide.folded))
-	for i, title := range v.guide.folded {
-		matches[i] = p.matches(title)
-	}
+	matches := v.guide.matching(p)
 	type airing struct {
 		channel *item
 		slot    slot
@@ -83,19 +81,15 @@ func (v *view) searchProgrammes(p pattern, limit int) []viewerapi.Broadcast {
 	nearest := top[airing]{limit: limit}
 	for _, channel := range v.filter(v.popularChannels) {
 		for _, s := range v.guide.after(channel, v.now-channel.entry.CatchUp) {
-			// A channel without an EPG has its own title for each hour.
-			if !matches[s.title] || v.guide.folded[s.title] == channel.foldedTitle {
+			if !matches[s.content] {
 				continue
 			}
-			if v.viewer.AgeLimit != nil && v.locks(ageOf(channel, s)) {
-				continue
+			start, score := int64(s.start), 0.0
+			if start > v.now || int64(s.end) <= v.now {
+				score = -math.Abs(float64(start - v.now))
 			}
-			start, end := int64(s.start), int64(s.end)
-			switch {
-			case start <= v.now && v.now < end:
-				nearest.add(airing{channel, s}, 0)
-			case start > v.now, v.replays(channel, s):
-				nearest.add(airing{channel, s}, -math.Abs(float64(start-v.now)))
+			if nearest.takes(score) && v.isFindable(channel, s) {
+				nearest.add(airing{channel, s}, score)
 			}
 		}
 	}
@@ -104,4 +98,28 @@ func (v *view) searchProgrammes(p pattern, limit int) []viewerapi.Broadcast {
 		found[i] = viewerapi.Broadcast{Channel: v.titleOf(a.channel), Programme: v.programmeOf(a.channel, a.slot)}
 	}
 	return found
+}
+
+// isFindable reports whether a search may list a programme.
+func (v *view) isFindable(channel *item, s slot) bool {
+	c := v.guide.contents[s.content]
+	switch {
+	case c.subtitle == 0 && v.guide.texts.foldedOf(c.title) == channel.foldedTitle: // a channel without an EPG has that for each hour
+		return false
+	case v.locks(v.ageOf(channel, s)):
+		return false
+	}
+	return int64(s.end) > v.now || v.replays(channel, s)
+}
+
+// matching reports for each content whether its title, its sub-title and its categories together have all words. Each
+// word takes a pass over all texts, so only the longest count.
+func (g *guide) matching(p pattern) []bool {
+	words := first(slices.SortedStableFunc(slices.Values(p.words), func(a, b string) int { return cmp.Compare(len(b), len(a)) }), maxWords)
+	has, all := g.texts.having(words), uint8(1<<len(words)-1)
+	matches := make([]bool, len(g.contents))
+	for i, c := range g.contents {
+		matches[i] = all != 0 && has[c.title]|has[c.subtitle]|has[c.categories] == all
+	}
+	return matches
 }

@@ -36,10 +36,12 @@ func searchable(text string) string {
 // shortText is how many characters of a text lists have.
 const shortText = 200
 
-func shorten(text string) string {
+func shorten(text string) string { return shortenTo(text, shortText) }
+
+func shortenTo(text string, characters int) string {
 	n := 0
 	for i := range text {
-		if n == shortText {
+		if n == characters {
 			return text[:i] + "…"
 		}
 		n++

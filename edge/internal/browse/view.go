@@ -100,13 +100,14 @@ func (v *view) titlesOf(all []*item) []viewerapi.Title {
 // titleOf returns what lists say of an item that the viewers may watch.
 func (v *view) titleOf(x *item) viewerapi.Title {
 	e := x.entry
-	t := viewerapi.Title{Kind: x.kind, Name: x.name, Title: cmp.Or(e.Title, x.name), Image: e.Image, Genres: e.GenresOrGroups(),
+	t := viewerapi.Title{Kind: x.kind, Name: x.name, Title: cmp.Or(e.Title, x.name), Image: e.Image, Backdrop: e.Backdrop, Genres: e.GenresOrGroups(),
 		AgeRating: e.AgeRating, Description: shorten(e.Description), Year: e.Year, Rating: e.Rating, Duration: e.Duration,
-		Number: x.number, SubNumber: e.SubNumber, Adult: e.Adult, Radio: e.Radio, CatchUp: e.CatchUp}
+		Number: x.number, SubNumber: e.SubNumber, Adult: e.Adult, Radio: e.Radio, CatchUp: e.CatchUp, Subtitle: e.Subtitle}
 	if x.kind == viewerapi.Series {
 		episodes := v.filter(x.episodes)
 		t.Episodes = len(episodes)
 		t.Image = v.viewer.Poster(x.set, episodes[0].entry)
+		t.Backdrop = v.viewer.Backdrop(x.set)
 		return t
 	}
 	t.URL = e.Dir + "index.m3u8"
@@ -117,6 +118,7 @@ func (v *view) titleOf(x *item) viewerapi.Title {
 	if s := x.series; s != nil {
 		t.Series, t.SeriesTitle = s.name, s.entry.Title
 		t.SeriesImage = v.viewer.Poster(s.set, e)
+		t.Backdrop = cmp.Or(e.Backdrop, v.viewer.Backdrop(s.set))
 		t.Season, t.Episode = &e.Season, e.Episode
 	}
 	return t

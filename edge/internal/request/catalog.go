@@ -3,6 +3,7 @@ package request
 import (
 	"strings"
 
+	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/viewerapi"
 )
 
@@ -29,7 +30,7 @@ func IsCatalog(path string) bool {
 	case path == ListPath, path == "/catalog.json", path == "/guide.xml":
 		return true
 	case strings.HasPrefix(path, "/vod/"):
-		return (strings.HasSuffix(path, "/poster.jpg") || strings.HasSuffix(path, "/series.jpg")) && strings.Count(path, "/") == 3
+		return lineup.IsStoredImage(path)
 	}
 	return strings.HasPrefix(path, "/catalog/") && (strings.HasSuffix(path, ".json") || strings.HasPrefix(path, viewerapi.Root))
 }

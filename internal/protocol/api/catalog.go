@@ -19,6 +19,8 @@ type Listing struct {
 	Description *string   `json:"description,omitempty"` // What it is about.
 	Logo        *string   `json:"logo,omitempty"`        // The URL of a channel's logo.
 	Poster      *string   `json:"poster,omitempty"`      // The URL of a video's poster.
+	Backdrop    *string   `json:"backdrop,omitempty"`    // The URL of a wide image without text, which the viewers' app shows behind it.
+	Featured    *bool     `json:"featured,omitempty"`    // True has the viewers' app lead with it, for those who may watch it.
 	Tags        *[]string `json:"tags,omitempty"`        // The groups in which apps show it.
 	Hidden      *bool     `json:"hidden,omitempty"`      // True leaves it out of the catalogue. It still plays.
 	Number      *int      `json:"number,omitempty"`      // A channel's position in apps' lists. Channels with 0 follow the others.
@@ -36,9 +38,10 @@ type Listing struct {
 // A Programme is an entry of a channel's EPG.
 type Programme struct {
 	Title       string    `json:"title"`                 // The programme's title.
-	Subtitle    string    `json:"subtitle,omitempty"`    // The title of the episode.
+	Subtitle    string    `json:"subtitle,omitempty"`    // The title of the episode, or who plays.
 	Description string    `json:"description,omitempty"` // What it is about.
 	Categories  []string  `json:"categories,omitempty"`  // Its genres.
+	Image       string    `json:"image,omitempty"`       // The URL of its image, or the path of an upload.
 	Start       time.Time `json:"start"`                 // When it starts.
 	End         time.Time `json:"end"`                   // When it ends.
 	Added       bool      `json:"added,omitempty"`       // In a response: the API added it, and so can remove it.

@@ -55,14 +55,17 @@ const (
 	SidecarNFO          SidecarKind = "nfo"
 	SidecarSeriesPoster SidecarKind = "series_poster"
 	SidecarSeriesNFO    SidecarKind = "series_nfo"
+
+	SidecarBackdrop       SidecarKind = "backdrop"
+	SidecarSeriesBackdrop SidecarKind = "series_backdrop"
 )
 
 // A Sidecar is a file that lies beside a video and adds to it.
 type Sidecar struct {
-	Path  string      `json:"path"`                                                      // Its path within the folder.
-	Kind  SidecarKind `json:"kind" enum:"subtitles,poster,nfo,series_poster,series_nfo"` // What it adds.
-	Label string      `json:"label,omitempty"`                                           // The words that give the language and role of subtitles, such as de.forced.
-	Data  string      `json:"data,omitempty"`                                            // In a request: its bytes in base64.
+	Path  string      `json:"path"`                                                                               // Its path within the folder.
+	Kind  SidecarKind `json:"kind" enum:"subtitles,poster,nfo,series_poster,series_nfo,backdrop,series_backdrop"` // What it adds.
+	Label string      `json:"label,omitempty"`                                                                    // The words that give the language and role of subtitles, such as de.forced.
+	Data  string      `json:"data,omitempty"`                                                                     // In a request: its bytes in base64.
 }
 
 // Sidecars are those of a [TreeVideo], with their data. They replace all that the video had.

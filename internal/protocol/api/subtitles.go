@@ -33,6 +33,8 @@ type Series struct {
 	Title       string    `json:"title"`                 // Its title.
 	Description string    `json:"description,omitempty"` // What it is about.
 	Poster      string    `json:"poster,omitempty"`      // The URL of its poster, or else of its first episode's.
+	Backdrop    string    `json:"backdrop,omitempty"`    // The URL of its backdrop.
+	Featured    bool      `json:"featured,omitempty"`    // True if the viewers' app leads with it.
 	Year        int       `json:"year,omitempty"`        // The year of its first episode.
 	Seasons     int       `json:"seasons"`               // How many seasons it has, without the specials.
 	Count       int       `json:"count"`                 // How many episodes it has.
@@ -65,6 +67,8 @@ type SeriesChange struct {
 	Hidden      *bool   `json:"hidden,omitempty"`      // True leaves its episodes out of the catalogue. They still play.
 	AgeRating   *string `json:"age_rating,omitempty"`  // Who all its episodes are suitable for, such as TV-14.
 	Adult       *bool   `json:"adult,omitempty"`       // True marks it as only for adults.
+	Backdrop    *string `json:"backdrop,omitempty"`    // The URL of a wide image without text, which the viewers' app shows behind it.
+	Featured    *bool   `json:"featured,omitempty"`    // True has the viewers' app lead with it, for those who may watch it.
 }
 
 func subtitlesPath(film string) string { return AssetsPath + "/" + url.PathEscape(film) + "/subtitles" }
@@ -78,6 +82,12 @@ func (c *Client) Subtitles(ctx context.Context, film string) (a Subtitles, err e
 // SetSubtitles adds a file to them, or replaces those with that ID. nil removes them.
 func (c *Client) SetSubtitles(ctx context.Context, film, id string, file []byte) (a Subtitles, err error) {
 	err = c.setFile(ctx, subtitlesPath(film)+"/"+url.PathEscape(id), file, &a)
+	return a, err
+}
+
+// EditSeries changes a series, which is named by its title or by its name in paths.
+func (c *Client) EditSeries(ctx context.Context, name string, change SeriesChange) (a Series, err error) {
+	_, err = c.request(ctx, http.MethodPatch, SeriesPath+"/"+url.PathEscape(name), change, &a)
 	return a, err
 }
 

@@ -34,6 +34,9 @@ type Lineup struct {
 	// Hidden has only the groups, the series and the age limits of each, under the [Digest] of its directory.
 	Hidden map[string]*Entry `json:"hidden,omitempty"`
 
+	// ProgrammeImages says that the origin serves each [ProgrammeImage]. Older origins do not.
+	ProgrammeImages bool `json:"programme_images,omitempty"`
+
 	// Version stands for the text that it was read from.
 	Version string `json:"-"`
 
@@ -49,6 +52,8 @@ type Entry struct {
 	Title       string   `json:"title,omitempty"`
 	Description string   `json:"description,omitempty"`
 	Image       string   `json:"image,omitempty"`      // a URL, or a path on the origin
+	Backdrop    string   `json:"backdrop,omitempty"`   // likewise
+	Featured    bool     `json:"featured,omitempty"`   // the operator has chosen it for Home
 	Groups      []string `json:"groups,omitempty"`     // its tags, each as the Name of one of the lineup's Groups
 	Series      string   `json:"series,omitempty"`     // the Name of one of the lineup's Series
 	Former      []string `json:"former,omitempty"`     // the titles that its series had before, which packages may still name
@@ -77,7 +82,8 @@ type Entry struct {
 	AgesLoading bool `json:"ages_loading,omitempty"`
 
 	// Only for videos.
-	MinAge    int     `json:"min_age,omitempty"` // of the programmes in a recording that has no rating
+	Subtitle  string  `json:"subtitle,omitempty"` // of the programme in a recording
+	MinAge    int     `json:"min_age,omitempty"`  // of the programmes in a recording that has no rating
 	Season    int     `json:"season,omitempty"`
 	Episode   int     `json:"episode,omitempty"`
 	Year      int     `json:"year,omitempty"`
@@ -110,6 +116,8 @@ type Set struct {
 	ID          int     `json:"id"`
 	Description string  `json:"description,omitempty"`
 	Image       string  `json:"image,omitempty"`
+	Backdrop    string  `json:"backdrop,omitempty"`
+	Featured    bool    `json:"featured,omitempty"`
 	Year        int     `json:"year,omitempty"`
 	Rating      float64 `json:"rating,omitempty"` // the mean of its episodes'
 	AgeRating   string  `json:"age_rating,omitempty"`
@@ -261,4 +269,10 @@ type Programme struct {
 	Description string    `json:"description,omitempty"`
 	Start       time.Time `json:"start"`
 	End         time.Time `json:"end"`
+
+	// Only [ProgrammeIn] sets these.
+	Subtitle   string      `json:"-"`
+	Categories []string    `json:"-"`
+	Image      ImageDigest `json:"-"`
+	Age        uint8       `json:"-"` // of its highest rating
 }

@@ -34,6 +34,7 @@ type Title struct {
 	Name      string   `json:"name"`                        // Its name in paths.
 	Title     string   `json:"title"`                       // Its name for viewers.
 	Image     string   `json:"image,omitempty"`             // The path or the URL of its logo or poster.
+	Backdrop  string   `json:"backdrop,omitempty"`          // The path or the URL of a wide image without text. An episode that has none has that of its series.
 	URL       string   `json:"url,omitempty"`               // The path of its HLS playlist. A series has none.
 	Genres    []string `json:"genres,omitempty"`            // Its genres, or the groups of a channel.
 	AgeRating string   `json:"age_rating,omitempty"`        // Its age rating, as the operator wrote it.
@@ -49,6 +50,7 @@ type Title struct {
 	Next      *Programme `json:"next,omitempty"`       // What it shows next.
 	Event     *Event     `json:"event,omitempty"`      // When the channel is on air, if it is an event.
 
+	Subtitle string  `json:"subtitle,omitempty"` // The sub-title of the programme in a recording. Its title ends with that too, unless the operator has changed it.
 	Year     int     `json:"year,omitempty"`     // When a video or a series was released.
 	Rating   float64 `json:"rating,omitempty"`   // Its rating, up to 10.
 	Duration float64 `json:"duration,omitempty"` // The length of a video.
@@ -63,13 +65,16 @@ type Title struct {
 
 // A Programme is what a channel shows between two times.
 type Programme struct {
-	Title       string `json:"title"`                 // Its title.
-	Description string `json:"description,omitempty"` // What it is about. Only getProgramme and getTitle have it.
-	Start       int64  `json:"start"`                 // When it starts.
-	End         int64  `json:"end"`                   // When it ends.
-	URL         string `json:"url,omitempty"`         // The path of an HLS playlist that begins with it, if it has started and catch-up reaches it.
-	Adult       bool   `json:"adult,omitempty"`       // It is only for adults, although its channel is not.
-	Locked      bool   `json:"locked,omitempty"`      // It is above the profile's age limit. It has its channel's title, and neither a description nor a URL.
+	Title       string   `json:"title"`                 // Its title.
+	Subtitle    string   `json:"subtitle,omitempty"`    // The title of the episode, or who plays.
+	Categories  []string `json:"categories,omitempty"`  // Up to five genres.
+	Image       string   `json:"image,omitempty"`       // The path of its image, which may be 404.
+	Description string   `json:"description,omitempty"` // What it is about. Only getProgramme and getTitle have it.
+	Start       int64    `json:"start"`                 // When it starts.
+	End         int64    `json:"end"`                   // When it ends.
+	URL         string   `json:"url,omitempty"`         // The path of an HLS playlist that begins with it, if it has started and catch-up reaches it.
+	Adult       bool     `json:"adult,omitempty"`       // It is only for adults, although its channel is not.
+	Locked      bool     `json:"locked,omitempty"`      // It is above the profile's age limit. It has its channel's title, and nothing else but its times.
 }
 
 // Counts say what a viewer may watch, and so which sections an app needs.
@@ -81,11 +86,14 @@ type Counts struct {
 
 // Home has the rows of an app's first screen, with at most 20 titles each.
 type Home struct {
-	Counts   Counts  `json:"counts"`    // What the viewer may watch.
-	OnlyFree bool    `json:"only_free"` // The viewer has not logged in, and sees only free titles.
-	OnNow    []Title `json:"on_now"`    // Channels, the most watched first.
-	New      []Title `json:"new"`       // The movies and series that were added last.
-	Popular  []Title `json:"popular"`   // The most watched movies and series. It is empty until some were watched.
+	Counts   Counts  `json:"counts"`             // What the viewer may watch.
+	OnlyFree bool    `json:"only_free"`          // The viewer has not logged in, and sees only free titles.
+	Featured []Title `json:"featured,omitempty"` // What Home leads with: live events, and then the titles that the operator has chosen.
+	OnNow    []Title `json:"on_now"`             // Live events, and then the channels that are always on air, the most watched first.
+	Upcoming []Title `json:"upcoming,omitempty"` // Events that have not started, the next one first.
+	Replays  []Title `json:"replays,omitempty"`  // Events that have ended and can still be watched, the latest first.
+	New      []Title `json:"new"`                // The movies and series that were added last.
+	Popular  []Title `json:"popular"`            // The most watched movies and series. It is empty until some were watched.
 }
 
 // Titles are a page of a list.
@@ -149,11 +157,11 @@ type Season struct {
 
 // Results are what a search has found, with the best matches first.
 type Results struct {
-	Channels   []Title     `json:"channels"`   // Channels, by title, number or group.
-	Movies     []Title     `json:"movies"`     // Movies, by title, year, genre or cast.
+	Channels   []Title     `json:"channels"`   // Channels, by title, number or group, and events also by their description.
+	Movies     []Title     `json:"movies"`     // Movies and recordings, by title, sub-title, year, genre or cast.
 	Series     []Title     `json:"series"`     // Series, likewise.
 	Episodes   []Title     `json:"episodes"`   // Episodes, by their own title and that of their series.
-	Programmes []Broadcast `json:"programmes"` // Programmes that are on, will come or can be watched by catch-up, by title. The nearest in time come first.
+	Programmes []Broadcast `json:"programmes"` // Programmes that are on, will come or can be watched by catch-up, by title, sub-title or category. The nearest in time come first.
 }
 
 // A Login is what a subscriber's device keeps.

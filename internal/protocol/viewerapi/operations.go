@@ -63,7 +63,7 @@ func serviceOperations() []api.Operation {
 			Responses: ok(api.Media("application/json"))},
 		{ID: "getService", Route: "GET " + Root + "service", Summary: "Describe the service", Allow: api.Anyone,
 			Responses: ok(Service{})},
-		{ID: "getImage", Route: "GET /catalog/images/{id}", Summary: "Get a logo or a poster", Allow: api.Anyone,
+		{ID: "getImage", Route: "GET /catalog/images/{id}", Summary: "Get a logo, a poster or another image", Allow: api.Anyone,
 			Responses: ok(api.Media("image/*"))},
 		{ID: "logIn", Route: "POST /s/login", Summary: "Exchange a name and a password for the subscriber's link", Allow: api.Anyone,
 			Body: Form{Credentials{}}, Responses: ok(Login{})},
@@ -76,7 +76,7 @@ func browsingOperations() []api.Operation {
 	around := optional("around", "", "The name of a channel or an episode. If the list has it, the response is the page with it, whatever the offset.")
 	videos := paged(optional("genre", "", "Only those of this genre."), optional("sort", "", "The order: title, which is the default, new, popular or rating."))
 	return []api.Operation{
-		{ID: "getHome", Route: "GET " + Root + "home", Summary: "Get what is on, new and most watched",
+		{ID: "getHome", Route: "GET " + Root + "home", Summary: "Get what is featured, on, new and most watched",
 			Responses: ok(Home{})},
 		{ID: "listTitles", Route: "GET " + Root + "titles", Summary: "Look titles up, such as a profile's favourites",
 			Description: "The response has the order of the request, and lacks the titles that are gone or that the viewer may not watch.",

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"weir/internal/protocol/lineup"
 )
 
 // Bounds of the fields of a [Programme], in bytes. Its XMLTV has the whole texts.
@@ -40,6 +42,7 @@ type Channel struct {
 
 	LogoSource string `json:"-"` // the file or URL that has named Logo, with its secrets
 
+	source          string // likewise, of its programmes
 	spool           *Spool
 	settled, others []slot   // as [settle] returns them
 	below           *Channel // of a later source, which fills the gaps
@@ -84,7 +87,7 @@ func (c *Channel) add(start, end time.Time, text []byte) error {
 	if c.spool.Len() > math.MaxUint32 {
 		return errors.New("the programmes of this origin's channels take more than 4 GiB")
 	}
-	c.settled = append(c.settled, slotOf(&Programme{Start: start, End: end, text: place{off: c.spool.Len(), size: int32(len(text)), age: ageIn(text)}}))
+	c.settled = append(c.settled, slotOf(&Programme{Start: start, End: end, text: place{off: c.spool.Len(), size: int32(len(text)), age: lineup.AgeIn(text)}}))
 	_, err := c.spool.Write(text)
 	return err
 }
@@ -198,6 +201,18 @@ func (c *Channel) Ends() (end time.Time) {
 	return end
 }
 
+// SourceOf returns the file or URL that has one of the channel's programmes, with its secrets. ok is false unless the
+// programme comes from XMLTV.
+func (c *Channel) SourceOf(p *Programme) (source string, ok bool) {
+	for c != nil && c.spool != p.text.spool {
+		c = c.below
+	}
+	if c != nil {
+		source = c.source
+	}
+	return source, p.text.spool != nil
+}
+
 // Place returns a number that tells the programme from the others of its source. ok is false unless it comes from XMLTV.
 func Place(p *Programme) (n int64, ok bool) { return p.text.off, p.text.spool != nil }
 
@@ -234,7 +249,11 @@ func AppendXMLTV(b []byte, p *Programme) ([]byte, error) {
 		add("star-rating", strconv.FormatFloat(p.Rating, 'f', -1, 32)+"/10")
 	}
 	e.finish(func(string) int { return 0 })
-	return e.appendRest(b), nil
+	b = e.appendRest(b)
+	if image := p.Picture(); image != absolute(p.Image) {
+		b = append(b, lineup.ImageComment(image)...)
+	}
+	return b, nil
 }
 
 // spaceForBreak maps control characters and all kinds of spaces to a plain space.
@@ -269,6 +288,7 @@ func Load(all []Programme) (err error) {
 
 // fill sets the fields that XMLTV has.
 func (p *Programme) fill(xmltv []byte) {
+	p.Image = absolute(lineup.ImageIn(xmltv))
 	for piece := range strings.SplitSeq(string(xmltv), "<") { // each is a tag as [element.append] writes it, and its text
 		tag, text, _ := strings.Cut(piece, ">")
 		set := func(field *string, text string, most int) {
@@ -288,14 +308,8 @@ func (p *Programme) fill(xmltv []byte) {
 			if len(p.Categories) < maxCategories && !slices.Contains(p.Categories, text) {
 				p.Categories = append(p.Categories, text)
 			}
-		case name == "icon":
-			src, _, _ := strings.Cut(strings.TrimPrefix(attributes, `src="`), `"`)
-			set(&p.Image, absolute(src), 2*maxTitle)
 		case name == "episode-num" && attributes == `system="xmltv_ns"`:
 			set(&p.Episode, text, 64)
-		}
-		if strings.HasPrefix(tag, "rating") || strings.HasPrefix(tag, "star-rating") { // their icons are not the programme's
-			break
 		}
 	}
 }

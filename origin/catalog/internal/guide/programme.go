@@ -6,6 +6,7 @@
 package guide
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 	"time"
@@ -18,7 +19,7 @@ type Programme struct {
 	Description string    `json:"description,omitempty"`
 	Categories  []string  `json:"categories,omitempty"`
 	Episode     string    `json:"episode,omitempty"` // as XMLTV's system xmltv_ns counts: season.episode.part, from 0
-	Image       string    `json:"image,omitempty"`   // an http or https URL
+	Image       string    `json:"image,omitempty"`   // an http or https URL, or a path on the origin
 	Film        string    `json:"film,omitempty"`    // the name of the stored video that is shown
 	Start       time.Time `json:"start"`
 	End         time.Time `json:"end"`
@@ -27,9 +28,13 @@ type Programme struct {
 	Year      int     `json:"year,omitempty"`
 	AgeRating string  `json:"age_rating,omitempty"`
 	Rating    float64 `json:"rating,omitempty"` // from 0 to 10
+	Still     string  `json:"-"`                // the backdrop or the poster of its video, which may be a path on the origin
 
 	text place // zero unless it comes from XMLTV. Then it has only its times until [Load]
 }
+
+// Picture returns the image that the viewers' app shows for the programme, or "".
+func (p *Programme) Picture() string { return cmp.Or(p.Still, p.Image) }
 
 // How long a programme without an end lasts.
 const (

@@ -203,7 +203,7 @@ func (s *Sources) merge() {
 		g.directories = slices.Insert(g.directories, 0, directory{from.good.stations, from.good.aliases()})
 		for key, c := range from.good.Channels {
 			c = new(*c)
-			c.LogoSource = from.name
+			c.LogoSource, c.source = from.name, from.name
 			if below := g.Channels[key]; below != nil {
 				if c.Logo == "" {
 					c.LogoSource = below.LogoSource

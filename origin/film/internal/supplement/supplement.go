@@ -20,9 +20,11 @@ import (
 
 // Files of a supplement, beside [intake.Index] and [intake.Poster].
 const (
-	SeriesPoster = "series.jpg"
-	StateFile    = "supplement.json"  // what all others are made of
-	SubtitlesDir = "subtitles-added-" // and a number
+	SeriesPoster   = "series.jpg"
+	Backdrop       = "backdrop.jpg"
+	SeriesBackdrop = "series-backdrop.jpg"
+	StateFile      = "supplement.json"  // what all others are made of
+	SubtitlesDir   = "subtitles-added-" // and a number
 )
 
 // Media are the stored files of a video.

@@ -78,7 +78,7 @@ func unused(k kind) string {
 	case bitmaps:
 		return "these subtitles are bitmaps: convert them to SRT"
 	case image:
-		return "this image is no video's poster"
+		return "this image is no video's poster or backdrop"
 	case nfo:
 		return "it describes no video that is taken"
 	case disc:

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"regexp"
@@ -117,7 +118,7 @@ func (d *dir) find(extensions []string, stems ...string) *entry {
 	return nil
 }
 
-// findOthers gives a video its posters and .nfo files.
+// findOthers gives a video its posters, backdrops and .nfo files.
 func (r *reader) findOthers(v *entry) {
 	d, stem := r.dirs[path.Dir(v.Path)], strings.ToLower(v.stem)
 	posters, nfos := []string{stem + "-poster", stem + "-cover", stem}, []string{stem}
@@ -129,6 +130,11 @@ func (r *reader) findOthers(v *entry) {
 		posters = append(posters, "poster", "folder", "cover")
 	}
 	r.attach(v, d.find(imageExtensions, append(posters, stem+"-thumb")...), api.SidecarPoster, "")
+	backdrops := backdropNames(stem + "-")
+	if v.own {
+		backdrops = slices.Concat(backdrops, backdropNames(strings.ToLower(v.Name)+"-"), backdropNames(""))
+	}
+	r.attach(v, d.find(imageExtensions, backdrops...), api.SidecarBackdrop, "")
 	r.attach(v, d.find([]string{".nfo"}, nfos...), api.SidecarNFO, "")
 	if v.show == nil {
 		return
@@ -139,7 +145,19 @@ func (r *reader) findOthers(v *entry) {
 		poster = d.find(imageExtensions, posters...)
 	}
 	r.attach(v, poster, api.SidecarSeriesPoster, "")
+	backdrops = backdropNames("")
+	r.attach(v, cmp.Or(v.show.find(imageExtensions, backdrops...), d.find(imageExtensions, backdrops...)), api.SidecarSeriesBackdrop, "")
 	r.attach(v, v.show.find([]string{".nfo"}, "tvshow"), api.SidecarSeriesNFO, "")
+}
+
+// backdropNames returns the stems that Kodi, Plex and Jellyfin take for a backdrop, or for the first of several.
+func backdropNames(prefix string) (all []string) {
+	for _, number := range []string{"", "1", "-1"} {
+		for _, name := range []string{"fanart", "backdrop", "background", "art"} {
+			all = append(all, prefix+name+number)
+		}
+	}
+	return all
 }
 
 // attach makes a file, which may be nil, a sidecar of a video.
@@ -158,7 +176,7 @@ func MaxSize(kind api.SidecarKind) int64 {
 	switch kind {
 	case api.SidecarSubtitles:
 		return 32 << 20
-	case api.SidecarPoster, api.SidecarSeriesPoster:
+	case api.SidecarPoster, api.SidecarSeriesPoster, api.SidecarBackdrop, api.SidecarSeriesBackdrop:
 		return 16 << 20
 	}
 	return 4 << 20

@@ -154,13 +154,12 @@ func TestEachFileIsAVideoASidecarOrIgnored(t *testing.T) {
 		}
 	}
 	f(Layout{Root: "Heat (1995)"}, `
-Heat (1995).mkv: subtitles=Heat (1995).de.forced.srt<de.forced> subtitles=HEAT (1995).English.sdh.SRT<English.sdh> subtitles=Heat.1995.720p-GRP.fr.srt<fr> subtitles=2_Spanish.srt<2_Spanish> poster=Poster.JPG nfo=movie.nfo
+Heat (1995).mkv: subtitles=Heat (1995).de.forced.srt<de.forced> subtitles=HEAT (1995).English.sdh.SRT<English.sdh> subtitles=Heat.1995.720p-GRP.fr.srt<fr> subtitles=2_Spanish.srt<2_Spanish> poster=Poster.JPG backdrop=fanart.jpg nfo=movie.nfo
 - Featurettes: it is an extra,
 - Heat (1995)-trailer.mp4: it is an extra,
 - Heat (1995).en.ac3: it is an audio
 - Heat (1995).idx: these subtitles are bitmaps:
 - Heat (1995).sub: these subtitles are bitmaps:
-- fanart.jpg: this image is no
 - next.mkv: it is an unfinished
 - next.mkv.part: it is an unfinished
 - sample.mkv: it is an extra,
@@ -168,14 +167,14 @@ Heat (1995).mkv: subtitles=Heat (1995).de.forced.srt<de.forced> subtitles=HEAT (
 		"Heat (1995).mkv", "Heat (1995).de.forced.srt", "HEAT (1995).English.sdh.SRT", "Heat.1995.720p-GRP.fr.srt", "Subs/2_Spanish.srt", "Poster.JPG", "fanart.jpg", "movie.nfo",
 		"Heat (1995).idx", "Heat (1995).sub", "Heat (1995).en.ac3", "Heat (1995)-trailer.mp4", "sample.mkv", "theme.mp3", "Featurettes/How.mkv", "next.mkv", "next.mkv.part")
 	f(Layout{Root: "TV"}, `
-Show/Season 1/S01E01.mkv: subtitles=S01E01.en.srt<en> poster=S01E01-thumb.jpg nfo=S01E01.nfo series_poster=folder.png series_nfo=tvshow.nfo
-Show/Season 1/S01E02.mkv: subtitles=show.1x02.de.srt<de> subtitles=3_French.srt<3_French> series_poster=folder.png series_nfo=tvshow.nfo
+Show/Season 1/S01E01.mkv: subtitles=S01E01.en.srt<en> poster=S01E01-thumb.jpg nfo=S01E01.nfo series_poster=folder.png series_backdrop=Backdrop1.webp series_nfo=tvshow.nfo
+Show/Season 1/S01E02.mkv: subtitles=show.1x02.de.srt<de> subtitles=3_French.srt<3_French> series_poster=folder.png series_backdrop=Backdrop1.webp series_nfo=tvshow.nfo
 - Show/@eaDir: it belongs to the
 - Show/Season 1/._S01E01.mkv: it is hidden
 - Show/Season 1/S01E01.mp4: it is a second
 - Show/Season 1/S01E03.srt: these subtitles belong to
 - Show/hls: it is ready-made HLS:`,
-		"Show/tvshow.nfo", "Show/folder.png", "Show/@eaDir/x/SYNOVIDEO.mp4", "Show/hls/index.m3u8", "Show/hls/1.ts", "Show/Season 1/S01E01.mkv", "Show/Season 1/._S01E01.mkv",
+		"Show/tvshow.nfo", "Show/folder.png", "Show/Backdrop1.webp", "Show/@eaDir/x/SYNOVIDEO.mp4", "Show/hls/index.m3u8", "Show/hls/1.ts", "Show/Season 1/S01E01.mkv", "Show/Season 1/._S01E01.mkv",
 		"Show/Season 1/S01E01.mp4", "Show/Season 1/S01E01.en.srt", "Show/Season 1/S01E01.nfo", "Show/Season 1/S01E01-thumb.jpg", "Show/Season 1/S01E02.mkv",
 		"Show/Season 1/show.1x02.de.srt", "Show/Season 1/Subs/S01E02/3_French.srt", "Show/Season 1/S01E03.srt")
 	f(Layout{Root: "Movies"}, `

@@ -4,6 +4,8 @@ export const hints: Record<string, string> = {
   sub_number: "What follows the dot in a number such as 7.1.",
   tags: "Apps list it under these, such as News, Sport.",
   logo: "Paste the URL of an image, or upload one.",
+  backdrop: "A wide image without text, which the viewers' app shows behind it.",
+  featured: "The viewers' app leads with it, for those who may watch it.",
   guide_id: "Its ID in your EPG source.",
   guide_name: "Its name in your EPG source, if that is not its title.",
   guide_shift: "How much later it airs than your EPG source says, such as 1h or -30m.",

@@ -27,6 +27,8 @@ const groups: Record<string, Record<string, string>> = {
     sub_number: "Subchannel",
     tags: "Groups",
     logo: "Logo",
+    backdrop: "Backdrop",
+    featured: "Featured",
     guide_id: "EPG ID",
     guide_name: "EPG name",
     guide_shift: "EPG time shift",
@@ -182,7 +184,7 @@ function Setting({ name, properties, settings, defaults }: Props & { name: strin
     </>
   );
   const common = { name, label: labelOf(name), hint, initial };
-  if (name === "logo") return <ImageField {...common} />;
+  if (name === "logo" || name === "backdrop") return <ImageField {...common} />;
   if (p.type === "boolean") return <Field {...common} type="checkbox" />;
   if (p.enum) {
     return <Field {...common} options={[["", `Default (${usual})`], ...p.enum.map((e): [string, string] => [e, e])]} />;
@@ -220,6 +222,9 @@ export const tables: Record<string, { add: string; columns: Record<string, Colum
       length: { label: "Length", example: "30m" },
       days: { label: "Days", example: "sat, sun", parse: (text) => items(text, ",") },
       description: { label: "About" },
+      subtitle: { label: "Sub-title" },
+      categories: { label: "Categories", parse: (text) => items(text, ",") },
+      image: { label: "Image URL" },
     },
   },
   audio: {

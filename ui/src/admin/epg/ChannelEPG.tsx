@@ -9,6 +9,7 @@ import {
   format,
   href,
   Icon,
+  ImageField,
   now,
   paged,
   param,
@@ -57,6 +58,10 @@ export function ChannelEPG({ name }: { name: string }) {
       title: value("title"),
       subtitle: value("subtitle"),
       description: value("description"),
+      categories: value("categories")
+        .split(",")
+        .flatMap((item) => item.trim() || []),
+      image: value("image"),
       start: start.toISOString(),
       end: end.toISOString(),
     };
@@ -75,6 +80,8 @@ export function ChannelEPG({ name }: { name: string }) {
       </div>
       <Field label="Subtitle" name="subtitle" />
       <Field label="Description" name="description" rows={3} />
+      <Field label="Categories" name="categories" hint="Separate them with commas." />
+      <ImageField label="Image URL" name="image" />
       <small>It replaces what the EPG has for its time.</small>
     </Action>
   );

@@ -277,6 +277,7 @@ function additions({ sidecars }: Schema<"TreeVideo">) {
   return [
     has("subtitles") && counted(has("subtitles"), "subtitle file"),
     has("poster", "series_poster") && "poster",
+    has("backdrop", "series_backdrop") && "backdrop",
     has("nfo", "series_nfo") && ".nfo",
   ].filter(Boolean);
 }

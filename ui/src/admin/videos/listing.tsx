@@ -44,6 +44,8 @@ function ListingForm({ kind, name, latest }: Props & { latest: Schema<"Listing">
       description: changed("description", base.description),
       poster: changed("poster", base.poster),
       logo: changed("logo", base.logo),
+      backdrop: changed("backdrop", base.backdrop),
+      featured: !!value("featured") === !!base.featured ? undefined : !base.featured,
       number: number("number", base.number),
       year: number("year", base.year),
       rating: number("rating", base.rating),
@@ -117,6 +119,19 @@ function ListingForm({ kind, name, latest }: Props & { latest: Schema<"Listing">
           <Field label="Age rating" name="age_rating" initial={base.age_rating} />
         </div>
       )}
+      <ImageField
+        label="Backdrop URL"
+        name="backdrop"
+        initial={base.backdrop}
+        hint="A wide image without text, which the viewers' app shows behind it."
+      />
+      <Field
+        label="Featured"
+        name="featured"
+        type="checkbox"
+        initial={base.featured}
+        hint="The viewers' app leads with it, for those who may watch it."
+      />
       <Field label="Only for adults" name="adult" type="checkbox" initial={base.adult} />
       <Field
         label="Hidden"

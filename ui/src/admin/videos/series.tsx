@@ -12,6 +12,7 @@ import {
   format,
   go,
   href,
+  ImageField,
   Loaded,
   listQuery,
   readOnly,
@@ -144,6 +145,8 @@ function Details({ series: s }: { series: Schema<"Series"> }) {
       title: changed("title", s.title),
       description: changed("description", s.description),
       age_rating: changed("age_rating", s.age_rating),
+      backdrop: changed("backdrop", s.backdrop),
+      featured: !!value("featured") === !!s.featured ? undefined : !s.featured,
       adult: !!value("adult") === !!s.adult ? undefined : !s.adult,
       hidden,
     };
@@ -165,6 +168,19 @@ function Details({ series: s }: { series: Schema<"Series"> }) {
         />
         <Field label="Description" name="description" rows={3} initial={s.description} />
         <Field label="Age rating" name="age_rating" initial={s.age_rating} hint="A change applies to all episodes." />
+        <ImageField
+          label="Backdrop URL"
+          name="backdrop"
+          initial={s.backdrop}
+          hint="A wide image without text, which the viewers' app shows behind it."
+        />
+        <Field
+          label="Featured"
+          name="featured"
+          type="checkbox"
+          initial={s.featured}
+          hint="The viewers' app leads with it, for those who may watch it."
+        />
         <Field label="Only for adults" name="adult" type="checkbox" initial={s.adult} />
         <Field
           label="Hidden"

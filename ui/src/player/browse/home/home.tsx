@@ -6,11 +6,12 @@ import { copyIsRecent } from "../../memory/sync.ts";
 import { type Entry, endpoint, useAPI } from "../../service/api.ts";
 import { pageURL } from "../../service/link.ts";
 import { placeOf } from "../../texts/format.ts";
+import { namesOf, programmeOf } from "../../texts/programmes.ts";
 import { t } from "../../texts/texts.ts";
 import { useContinuing } from "../remembered/continuing.ts";
 import { useEntries } from "../remembered/lookup.ts";
 import { Facts, factsOf, Row, timesOf } from "../ui/cards.tsx";
-import { Hero, Play, StartOver, Synopsis } from "../ui/hero.tsx";
+import { Hero, Play, StartOver, Subtitle, Synopsis } from "../ui/hero.tsx";
 import { Contact, Empty, Heading, Pending } from "../ui/states.tsx";
 import { openURL, playURL, viewURL } from "../urls.ts";
 
@@ -20,7 +21,10 @@ const lookedUp = 30;
 /** Whether the profile has been read once. Before that, the first button might change its title under the focus. */
 const remembers = signal(false);
 
-const suitsTheRoom = ({ adult, now }: Entry) => !(adult || now?.adult || now?.locked);
+function suitsTheRoom(entry: Entry) {
+  const programme = programmeOf(entry);
+  return !(entry.adult || programme?.adult || programme?.locked);
+}
 
 export function Home() {
   useEffect(() => void copyIsRecent().then(() => (remembers.value = true)), []);
@@ -29,17 +33,25 @@ export function Home() {
   const liked = useEntries(favourites().slice(0, lookedUp));
   if (!home || !remembers.value || !(begun.data || begun.problem)) return <Pending problem={problem} />;
   // The edge puts adult titles on Home only for a viewer who has no others.
-  const onlyAdult = [...home.on_now, ...home.new].some((entry) => entry.adult);
-  const forHome = (all?: Entry[]) => all?.filter((entry) => onlyAdult || suitsTheRoom(entry));
+  const { featured: chosen = [], upcoming = [], replays = [] } = home;
+  const onlyAdult = [...home.on_now, ...home.new, ...upcoming, ...replays].some((entry) => entry.adult);
+  const forHome = (all?: Entry[]) =>
+    all?.filter((entry) => entry.event?.state !== "over" && (onlyAdult || suitsTheRoom(entry)));
+  // Live events are first under "On now".
+  const alsoChosen = chosen.slice(1).filter((entry) => entry.event?.state !== "live");
   const rows = [
     { heading: t("home.continue"), entries: forHome(begun.data), wide: true, urlOf: playURL, all: viewURL("history") },
+    { heading: t("home.featured"), entries: alsoChosen, wide: true },
     { heading: t("view.favourites"), entries: forHome(liked.data), wide: true, all: viewURL("favourites") },
     { heading: t("home.onNow"), entries: home.on_now, wide: true, all: viewURL("live") },
+    { heading: t("home.upcoming"), entries: upcoming, wide: true },
+    { heading: t("home.replays"), entries: replays, wide: true },
     { heading: t("list.new"), entries: home.new },
     { heading: t("list.popular"), entries: home.popular },
   ];
-  const [continuing, , onNow, added] = rows;
-  const featured = [continuing, added, onNow].find((row) => row?.entries?.length);
+  const [continuing, , , onNow, coming, ended, added] = rows;
+  const lead = { heading: t(chosen[0]?.event?.state === "live" ? "home.onNow" : "home.featured"), entries: chosen };
+  const featured = [lead, continuing, added, onNow, coming, ended].find((row) => row?.entries?.length);
   return (
     <>
       <Heading text={t("view.home")} unseen />
@@ -59,15 +71,18 @@ export function Home() {
 
 function Featured({ why, entry }: { why: string; entry: Entry }) {
   const { now, series, kind } = entry;
+  const programme = programmeOf(entry);
+  const [title, subtitle] = namesOf(programme ?? entry);
   const facts = series
     ? [placeOf(entry), entry.title]
-    : [...factsOf(entry), now && timesOf(now), kind !== "live" && entry.genres?.[0]];
+    : [...factsOf(entry), programme && timesOf(programme), kind !== "live" && entry.genres?.[0]];
   return (
     <Hero entry={entry}>
       <p class="eyebrow">{why}</p>
       <h2 class="two-lines">
-        <bdi>{entry.series_title ?? now?.title ?? entry.title}</bdi>
+        <bdi>{entry.series_title ?? title}</bdi>
       </h2>
+      <Subtitle text={subtitle} />
       <p class="dim">
         <Facts of={facts} />
       </p>

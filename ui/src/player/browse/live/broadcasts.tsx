@@ -11,11 +11,11 @@ export function Broadcasts({ heading, broadcasts }: { heading: string; broadcast
       {broadcasts.map(({ channel, programme }) => (
         <li key={`${channel.name} ${programme.start}`}>
           <Card
-            entry={{ ...channel, now: undefined }}
+            entry={{ ...channel, now: undefined, event: undefined }}
             list={`at-${programme.start}`}
             wide
             href={programmeURL(channel, programme)}
-            title={programme.title}
+            programme={programme}
             facts={[day(1000 * programme.start), clock(1000 * programme.start), channel.title]}
           />
         </li>

@@ -43,9 +43,23 @@ export function useGridKeys(from: number, to: number, shift: (seconds: number) =
   const cursor = useRef<Cursor>({ time: now(), lead }).current;
   const cancelCatchUp = useRef(() => {});
   useLayoutEffect(() => () => cancelCatchUp.current(), []);
+  // The focus enters at the first slot of a row, and goes on from there to the programme that is on.
+  const isEntering = useRef(false);
+  useLayoutEffect(() => {
+    const enter = ({ target }: Event) => {
+      const entered = isEntering.current && target instanceof HTMLElement && target.dataset.to;
+      isEntering.current = false;
+      if (!entered || now() < from || now() >= to) return;
+      cursor.time = now();
+      focus(slotAt(target.parentElement, cursor.time));
+    };
+    document.addEventListener("focusin", enter);
+    return () => document.removeEventListener("focusin", enter);
+  }, [from, to, cursor]);
   useKeys(
     (key, slot) => {
       cursor.channel = undefined;
+      isEntering.current = key === "down" && !slot.dataset.to;
       if (!slot.dataset.to) return false;
       const [start, end] = [Number(slot.dataset.from), Number(slot.dataset.to)];
       if (cursor.time < start || cursor.time >= end) cursor.time = start;

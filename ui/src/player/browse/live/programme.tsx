@@ -5,7 +5,7 @@ import { now } from "../../service/service.ts";
 import { day, length } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { Facts, timesOf } from "../ui/cards.tsx";
-import { Favourite, Hero, Play, StartOver, Synopsis } from "../ui/hero.tsx";
+import { Favourite, Hero, Play, StartOver, Subtitle, Synopsis } from "../ui/hero.tsx";
 import { Heading, PendingTitle } from "../ui/states.tsx";
 import { playURL } from "../urls.ts";
 import { Broadcasts } from "./broadcasts.tsx";
@@ -19,19 +19,22 @@ export function ProgrammeDetails() {
   if (!data) return <PendingTitle problem={problem} />;
   const { channel, programme } = data;
   const { start, end, url, locked } = programme;
-  const isOn = start <= now() && now() < end;
+  const state = channel.event?.state ?? "live";
+  const isOn = state === "live" && start <= now() && now() < end;
+  const isAhead = start > now() || state === "upcoming";
   return (
     <>
-      <Hero entry={{ ...channel, now: isOn ? programme : undefined }}>
+      <Hero entry={{ ...channel, now: isOn ? programme : undefined }} programme={programme}>
         <p class="eyebrow">
           <Facts of={[channel.number, channel.title]} />
         </p>
         <Heading text={programme.title} />
+        <Subtitle text={programme.subtitle} />
         <p class="dim">
-          <Facts of={[day(1000 * start), timesOf(programme), length(end - start)]} />
+          <Facts of={[day(1000 * start), timesOf(programme), length(end - start), ...(programme.categories ?? [])]} />
         </p>
         {locked && <p>{t("problem.age_limit")}</p>}
-        {!locked && !isOn && !url && <p>{t(start > now() ? "live.notYet" : "live.notKept")}</p>}
+        {!locked && !isOn && !url && <p>{t(isAhead ? "live.notYet" : "live.notKept")}</p>}
         <div class="actions" data-row>
           {!isOn && url && (
             <a id="play" class="button primary" href={playURL(channel, start)}>
@@ -39,9 +42,8 @@ export function ProgrammeDetails() {
               {t("title.play")}
             </a>
           )}
-          {isOn ? (
-            !locked && <Play entry={channel} />
-          ) : (
+          {(isOn || state === "upcoming") && !locked && <Play entry={channel} />}
+          {!isOn && state === "live" && !channel.now?.locked && (
             <a id="live" class="button" href={playURL(channel)}>
               <Icon name="channel" />
               {t("live.watch")}

@@ -2,8 +2,9 @@ import { useComputed } from "@preact/signals";
 import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { Icon } from "../../../design/icons.tsx";
 import { type Entry, imageURL, type Programme, type Schema } from "../../service/api.ts";
+import { fullTitle } from "../../texts/programmes.ts";
 import { rightToLeft, t } from "../../texts/texts.ts";
-import { timesOf } from "../ui/cards.tsx";
+import { Facts, timesOf } from "../ui/cards.tsx";
 import { Image } from "../ui/images.tsx";
 import { playURL, programmeURL } from "../urls.ts";
 import { type Cursor, slotAt } from "./keys.ts";
@@ -15,6 +16,13 @@ export type Row = Schema<"GridRow">;
 export function spanStyle(span: { from: number; to: number }, from: number, to: number) {
   const percent = (seconds: number) => `${(100 * seconds) / (to - from)}%`;
   return { [rightToLeft ? "right" : "left"]: percent(span.from - from), width: percent(span.to - span.from) };
+}
+
+/** Returns the style of a slot. One in the later half holds on to its end, so that it stays in the window when it grows. */
+function slotStyle(slot: { from: number; to: number }, from: number, to: number) {
+  if (slot.from + slot.to <= from + to) return spanStyle(slot, from, to);
+  const percent = (seconds: number) => `${(100 * seconds) / (to - from)}%`;
+  return { [rightToLeft ? "left" : "right"]: percent(to - slot.to), width: percent(slot.to - slot.from) };
 }
 
 interface Props extends Row {
@@ -51,7 +59,7 @@ export function GridRow({ programmes, present, cursor, ...shown }: Props) {
           key={slot.programme?.start ?? slot.from}
           {...slot}
           channel={channel}
-          style={spanStyle(slot, from, to)}
+          style={slotStyle(slot, from, to)}
           state={stateOf(slot.programme, present)}
         />
       )),
@@ -93,14 +101,18 @@ function SlotLink({ channel, from, to, style, state, ...slot }: SlotProps) {
 }
 
 function Label({ programme }: { programme?: Programme }) {
+  // It is a background, which a browser loads only when the slot has the focus.
+  const still = imageURL(programme?.image);
+  const note = programme?.locked ? t("problem.age_limit") : programme?.categories?.[0];
   return (
     <>
+      {still && <span class="epg-still" style={{ backgroundImage: `url("${still}")` }} />}
       <b class="clipped" dir="auto">
-        {programme?.title ?? t("guide.unknown")}
+        {programme ? fullTitle(programme) : t("guide.unknown")}
       </b>
       {programme && (
         <small class="clipped">
-          {programme.url && <Icon name="again" />} {timesOf(programme)}
+          {programme.url && <Icon name="again" />} <Facts of={[timesOf(programme), note]} />
         </small>
       )}
     </>

@@ -47,6 +47,8 @@ export async function replayOn(channel: Entry, start: number): Promise<Replay | 
     event: undefined,
     number: undefined,
     title: programme?.title || channel.title,
+    subtitle: programme?.subtitle,
+    backdrop: programme?.image ?? channel.backdrop,
     description: programme?.description,
     adult: channel.adult || programme?.adult,
     duration: end - start,

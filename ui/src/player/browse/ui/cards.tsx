@@ -7,6 +7,7 @@ import { viewingOf } from "../../memory/memory.ts";
 import { type Entry, idOf, type Programme } from "../../service/api.ts";
 import { now } from "../../service/service.ts";
 import { clock, day, length, placeOf } from "../../texts/format.ts";
+import { markOf, namesOf, programmeOf } from "../../texts/programmes.ts";
 import { t } from "../../texts/texts.ts";
 import type { Replay } from "../remembered/replays.ts";
 import { openURL } from "../urls.ts";
@@ -24,7 +25,11 @@ export const timesOf = ({ start, end }: Programme) => `${clock(1000 * start)} â€
 export function factsOf(entry: Entry & Partial<Replay>): Fact[] {
   if (entry.replay)
     return [entry.replay.channel.title, day(1000 * entry.replay.start), clock(1000 * entry.replay.start)];
-  if (entry.kind === "live") return [entry.number, entry.now ? entry.title : entry.genres?.[0]];
+  if (entry.kind === "live") {
+    const programme = programmeOf(entry);
+    const channel = programme && programme.title !== entry.title && entry.title;
+    return [entry.number, channel, programme?.categories?.[0] ?? (!channel && entry.genres?.[0])];
+  }
   if (entry.series) return [entry.series_title, placeOf(entry)];
   const extent = entry.episodes
     ? t("series.episodes", { count: entry.episodes })
@@ -45,25 +50,39 @@ export function Progress({ entry }: { entry: Entry }) {
   );
 }
 
+/** Says over an event's image when it starts, or what has become of it. */
+export function Mark({ entry }: { entry: Entry }) {
+  return entry.event ? <span class={`mark is-${entry.event.state}`}>{markOf(entry)}</span> : null;
+}
+
 interface CardProps {
   entry: Entry;
   /** Makes the card's id unique on the page. The focus returns to a card by that. */
   list: string;
   wide?: boolean;
   href?: string;
-  title?: string;
+  /** That of a channel to show, instead of the one that is on. */
+  programme?: Programme;
   facts?: Fact[];
 }
 
-export function Card({ entry, list, wide, href, title, facts }: CardProps) {
+export function Card({ entry, list, wide, href, programme, facts }: CardProps) {
+  const shown = programme ?? programmeOf(entry);
+  const [title, subtitle] = namesOf(shown ?? entry);
   return (
     <a class="card" id={`${list}/${idOf(entry)}`} href={href ?? openURL(entry)}>
-      <Art entry={entry} wide={wide}>
+      <Art entry={entry} programme={programme} wide={wide}>
         <Progress entry={entry} />
+        <Mark entry={entry} />
       </Art>
-      <b class={wide ? "clipped" : "two-lines"} dir="auto">
-        {title ?? entry.now?.title ?? entry.title}
+      <b class={wide || subtitle ? "clipped" : "two-lines"} dir="auto">
+        {title}
       </b>
+      {(subtitle || shown?.locked) && (
+        <span class="subtitle clipped" dir="auto">
+          {subtitle ?? t("problem.age_limit")}
+        </span>
+      )}
       <small class="clipped">
         <Facts of={facts ?? factsOf(entry)} />
       </small>

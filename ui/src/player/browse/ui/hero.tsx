@@ -3,26 +3,47 @@
 import type { ComponentChildren } from "preact";
 import { Icon } from "../../../design/icons.tsx";
 import { isFavourite, setFavourite, viewingOf } from "../../memory/memory.ts";
-import type { Entry } from "../../service/api.ts";
+import { type Entry, imageURL, type Programme } from "../../service/api.ts";
 import { placeOf } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { playURL } from "../urls.ts";
-import { Progress } from "./cards.tsx";
-import { Art, tint } from "./images.tsx";
+import { Mark, Progress } from "./cards.tsx";
+import { Art, Image, tint } from "./images.tsx";
 
-export function Hero({ entry, children }: { entry: Entry; children: ComponentChildren }) {
+interface HeroProps {
+  entry: Entry;
+  /** That of a channel to show, instead of the one that is on. */
+  programme?: Programme;
+  children: ComponentChildren;
+}
+
+export function Hero({ entry, programme, children }: HeroProps) {
   const wide = entry.kind === "live" || "replay" in entry;
+  const backdrop = imageURL(entry.backdrop);
   return (
     <section class="hero" style={tint(entry)}>
+      {backdrop && (
+        <div class="hero-backdrop">
+          <Image src={backdrop} />
+        </div>
+      )}
       <div class={`hero-art ${wide ? "of-wide" : ""}`}>
-        <Art entry={entry} wide={wide}>
+        <Art entry={entry} programme={programme} wide={wide}>
           <Progress entry={entry} />
+          <Mark entry={entry} />
         </Art>
       </div>
       <div class="stack">{children}</div>
     </section>
   );
 }
+
+export const Subtitle = ({ text }: { text?: string }) =>
+  text ? (
+    <p class="hero-subtitle two-lines">
+      <bdi>{text}</bdi>
+    </p>
+  ) : null;
 
 export const Synopsis = ({ text, short }: { text?: string; short?: boolean }) =>
   text ? (
@@ -38,10 +59,13 @@ export function isBegun(entry: Entry): boolean {
 
 export function Play({ entry }: { entry: Entry }) {
   const verb = isBegun(entry) ? "title.resume" : "title.play";
+  const state = entry.event?.state ?? "live";
+  const plays = state === "live" || state === "replay";
   return (
-    <a id="play" class="button primary" href={playURL(entry)} data-first>
-      <Icon name="play" />
-      {t(entry.kind === "live" ? "live.watch" : verb)} {entry.series && placeOf(entry)}
+    <a id={plays ? "play" : "event"} class="button primary" href={playURL(entry)} data-first>
+      <Icon name={plays ? "play" : "info"} />
+      {t(plays ? (entry.kind === "live" && state === "live" ? "live.watch" : verb) : "title.details")}{" "}
+      {entry.series && placeOf(entry)}
     </a>
   );
 }

@@ -1,7 +1,7 @@
 import type { ComponentChildren, ComponentProps } from "preact";
 import { type Entry, idOf } from "../../service/api.ts";
 import { playURL } from "../urls.ts";
-import { Facts, Progress } from "./cards.tsx";
+import { Facts, Mark, Progress } from "./cards.tsx";
 import { Synopsis } from "./hero.tsx";
 import { Art } from "./images.tsx";
 import type { Layout } from "./windowed.tsx";
@@ -22,6 +22,7 @@ export function Strip({ entry, title, facts, children }: Props) {
       <a id={`strip/${idOf(entry)}`} href={playURL(entry)}>
         <Art entry={entry} wide>
           <Progress entry={entry} />
+          <Mark entry={entry} />
         </Art>
         <div>
           <b class="clipped" dir="auto">

@@ -23,7 +23,7 @@ function cards({ least, ratio, onPhone, caption }: Record<"least" | "ratio" | "o
 }
 
 export const uprightCards = cards({ least: 8.5, ratio: 3 / 2, onPhone: 3, caption: 5.2 });
-export const wideCards = cards({ least: 12, ratio: 9 / 16, onPhone: 2, caption: 4.3 });
+export const wideCards = cards({ least: 12, ratio: 9 / 16, onPhone: 2, caption: 5.2 });
 
 /** The rows beyond each end of the screen, to which the focus can move before the list has followed. */
 const spareRows = 2;

@@ -4,10 +4,11 @@ import { viewings } from "../../memory/memory.ts";
 import { param } from "../../page/router.ts";
 import { type Details, type Entry, endpoint, idOf, useAPI } from "../../service/api.ts";
 import { length, seasonName } from "../../texts/format.ts";
+import { namesOf } from "../../texts/programmes.ts";
 import { t } from "../../texts/texts.ts";
 import { Facts, factsOf, Row } from "../ui/cards.tsx";
 import { Chip, Chips } from "../ui/chips.tsx";
-import { Favourite, Hero, isBegun, Play, StartOver, Synopsis } from "../ui/hero.tsx";
+import { Favourite, Hero, isBegun, Play, StartOver, Subtitle, Synopsis } from "../ui/hero.tsx";
 import { Heading, PendingTitle } from "../ui/states.tsx";
 import { Strip, strips } from "../ui/strip.tsx";
 import { Paged } from "../ui/windowed.tsx";
@@ -22,10 +23,12 @@ export function VideoDetails() {
   if (!title || (latest && !seen.data && !seen.problem)) return <PendingTitle problem={problem} />;
   const episode = latest?.finished ? seen.data?.following : seen.data;
   const video = series ? (episode ?? title.following) : title;
+  const [name, subtitle] = namesOf(title);
   return (
     <>
       <Hero entry={title}>
-        <Heading text={title.title} />
+        <Heading text={name} />
+        <Subtitle text={subtitle} />
         <p class="dim">
           {title.age_rating && <bdi class="age">{title.age_rating}</bdi>}
           <Facts of={[...factsOf(title), title.rating && `★ ${title.rating.toFixed(1)}`, ...(title.genres ?? [])]} />

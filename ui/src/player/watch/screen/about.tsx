@@ -1,7 +1,9 @@
 // The panel with a title's description and chapters.
 
 import { useEffect, useState } from "preact/hooks";
+import { Image } from "../../browse/ui/images.tsx";
 import { focus } from "../../remote/focus.ts";
+import { imageURL } from "../../service/api.ts";
 import { edgeURL } from "../../service/link.ts";
 import { problemOf, request } from "../../service/problem.ts";
 import { clock, length } from "../../texts/format.ts";
@@ -17,7 +19,7 @@ export function About({ kind, name, entry, past, media, close }: Showing & { clo
     entry?.duration && length(entry.duration),
     entry?.age_rating,
     entry?.rating && t("screen.rated", { rating: entry.rating.toFixed(1) }),
-    entry?.genres?.join(", "),
+    (programme?.categories ?? entry?.genres)?.join(", "),
   ];
   const seek = (seconds: number) => {
     media.currentTime = seconds;
@@ -26,6 +28,8 @@ export function About({ kind, name, entry, past, media, close }: Showing & { clo
   return (
     <Panel heading={programme?.title || (entry?.title ?? name)} close={close}>
       <div class="side-about stack" tabindex={0} ref={focus}>
+        <Image src={imageURL(programme?.image)} />
+        {programme?.subtitle && <b dir="auto">{programme.subtitle}</b>}
         <p class="dim">{facts.filter(Boolean).join(" · ")}</p>
         <p dir="auto">{programme?.description ?? entry?.description}</p>
         {entry?.cast && <p class="dim">{entry.cast.slice(0, 8).join(", ")}</p>}

@@ -7,6 +7,7 @@ import { endpoint, imageURL, type Programme, useAPI } from "../../service/api.ts
 import { pageURL } from "../../service/link.ts";
 import { now } from "../../service/service.ts";
 import { clock, day, placeOf } from "../../texts/format.ts";
+import { fullTitle } from "../../texts/programmes.ts";
 import { rightToLeft, t } from "../../texts/texts.ts";
 import { roundDown } from "../timeshift.ts";
 import { usePolled } from "./polled.ts";
@@ -58,19 +59,20 @@ function Programmes({ name, entry, past, media }: Showing) {
   return (
     <>
       {entry?.now && <Line programme={entry.now} />}
-      {entry?.next && <Line programme={entry.next} />}
+      {entry?.next && <Line programme={entry.next} dated={entry.event?.state === "upcoming"} />}
     </>
   );
 }
 
-function Line({ programme: { start, title }, dated }: { programme: Programme; dated?: boolean }) {
+function Line({ programme, dated }: { programme: Programme; dated?: boolean }) {
+  const { start } = programme;
   return (
     <p>
       <time>
         {dated && `${day(1000 * start)} `}
         {clock(1000 * start)}
       </time>{" "}
-      <bdi>{title}</bdi>
+      <bdi>{fullTitle(programme)}</bdi>
     </p>
   );
 }

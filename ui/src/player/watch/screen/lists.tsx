@@ -8,6 +8,7 @@ import { explain } from "../../service/explain.ts";
 import { type Kind, type Params, pageURL, queryOf } from "../../service/link.ts";
 import { now as edgeTime } from "../../service/service.ts";
 import { length, seasonName } from "../../texts/format.ts";
+import { fullTitle, markOf } from "../../texts/programmes.ts";
 import { t } from "../../texts/texts.ts";
 import { Panel } from "./panel.tsx";
 
@@ -107,6 +108,7 @@ function Row({ title, playing, close }: Choice & { title: Entry }) {
   const image = imageURL(title.image);
   const watched = duration && (viewingOf(title)?.position ?? 0) / duration;
   const share = now ? (edgeTime() - now.start) / (now.end - now.start) : watched;
+  const facts = duration ? [length(duration)] : [markOf(title), now && fullTitle(now)];
   const href = pageURL({ kind: kind as Kind, name });
   return (
     <li>
@@ -117,7 +119,7 @@ function Row({ title, playing, close }: Choice & { title: Entry }) {
         </span>
         <span class="side-text">
           <bdi>{title.title}</bdi>
-          <small>{duration ? length(duration) : now?.title}</small>
+          <small>{facts.filter(Boolean).join(" · ")}</small>
           {!!share && <progress aria-label={t("screen.progress")} value={share} />}
         </span>
       </a>
