@@ -50,7 +50,7 @@ func TestAnEventIsPreviewedAwaitedExtendedAndReplayed(t *testing.T) {
 
 	operator.Shows("which cuts its running feed")
 	operator.Screenshots("event-ending")
-	operator.ClickIn(".ending", "Add 15 minutes")
+	operator.Click("Add 15 minutes")
 	operator.Hides("which cuts its running feed")
 	s.announces(fmt.Sprintf(`"end":%d`, start.Add(23*time.Minute).Unix()))
 	tv.playsOn(smokeRate)

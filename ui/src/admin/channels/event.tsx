@@ -63,7 +63,7 @@ export function EndingEvents() {
     <>
       {data?.channels.map((c) => (
         <Note key={c.channel} tone="warn">
-          <div class="row ending" role="status">
+          <div class="row" role="status">
             <span>
               <a href={href(["channels", c.channel])}>{titleOf(c)}</a> ends at {format.clock(endOf(c))}, which cuts its
               running feed.

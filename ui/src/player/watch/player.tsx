@@ -100,8 +100,10 @@ export function Player(props: Props) {
   const [silent, setSilent] = useState(true);
 
   const shift = media?.timeshift;
-  const problem = event.held ? "off_air" : refine(media?.playback?.problem.value, props, past);
-  const notice = event.noticeFor(problem, started);
+  const problem = event.held ? "held" : refine(media?.playback?.problem.value, props, past);
+  const isOffEvent = event.first && /^(held|off_air|unknown_live)$/.test(problem ?? "");
+  const retry = () => media?.playback?.load(shift && { url: shift.url, live: true });
+  const message = problem && <Message problem={event.held ? "off_air" : problem} retry={retry} />;
   // Only the DVR itself can tell whether a channel that is not listed has one.
   const mayHaveDVR = entry ? entry.catchup && (started || problem === "off_air") : entry === null && started;
   const probe = () => mayHaveDVR && shift?.probe(entry?.catchup, entry?.locked_until);
@@ -144,11 +146,13 @@ export function Player(props: Props) {
             {t("player.soundOn")}
           </button>
         )}
-        {notice && EventNotice ? (
-          <EventNotice notice={notice} entry={entry} playReplay={event.playReplay} leave={event.leave} />
-        ) : problem && (!notice || controls) ? (
-          <Message problem={problem} retry={() => media?.playback?.load(shift && { url: shift.url, live: true })} />
-        ) : starting || notice ? (
+        {isOffEvent && EventNotice ? (
+          <EventNotice visit={event} entry={entry} started={started}>
+            {message}
+          </EventNotice>
+        ) : message && (!isOffEvent || controls) ? (
+          message
+        ) : starting || isOffEvent ? (
           // Media Chrome would take a video that waits for its engine for a paused one.
           <div
             slot="centered-chrome"
