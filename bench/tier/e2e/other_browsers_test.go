@@ -282,11 +282,12 @@ func (v drivenViewer) seeks() {
 }
 
 // hls.js answers media that the browser refuses with a new MediaSource. The viewer need not wait for another load.
+// It then seeks within the first segment, which WebKitGTK may never finish.
 func (v drivenViewer) playsOnWithANewSource() {
 	v.open("vod/harbour?start=0")
 	v.plays()
 	v.Holds(`new Promise((attached) => {
-		const hls = ` + thePlayback + `.hls.value
+		const hls = window.engine = ` + thePlayback + `.hls.value
 		hls.once('hlsMediaAttached', () => attached(window.pausedThen = [` + theVideo + `.paused]))
 		hls.recoverMediaError()
 	})`)
@@ -294,6 +295,9 @@ func (v drivenViewer) playsOnWithANewSource() {
 		v.t.Fatal("the video is paused")
 	}
 	v.plays()
+	if webdriver.Eval[bool](v.Browser, `engine !== `+thePlayback+`.hls.value`) {
+		v.t.Error("the video has stood until the player loaded it again")
+	}
 }
 
 func (v drivenViewer) catchesUp() {
