@@ -84,11 +84,10 @@ function Countdown({ event, next, title }: Details) {
   const start = event?.start ?? 0;
   const read = () => (service.value?.time ? timeLeft(start - now()) : "");
   usePolled(read, 250);
-  const programme = next as (typeof next & { subtitle?: string }) | undefined;
   return (
     <>
-      <h2 dir="auto">{programme?.title ?? title}</h2>
-      {programme?.subtitle && <h3 dir="auto">{programme.subtitle}</h3>}
+      <h2 dir="auto">{next?.title ?? title}</h2>
+      {next?.subtitle && <h3 dir="auto">{next.subtitle}</h3>}
       <p>{t("notice.when", { day: day(1000 * start), time: clock(1000 * start) })}</p>
       <p class="countdown" role="timer">
         {read()}
