@@ -96,6 +96,35 @@ func TestAViewerKeepsTheirPlaceOnAChannel(t *testing.T) {
 	phone.Holds(fmt.Sprintf(`!document.querySelector('a[href*="%d"], a[href$="%s"]')`, start-2*86400, episode))
 }
 
+// A viewer who has to leave a match sees the rest of it later, though its feed came late and it went into extra time.
+func TestAReplayResumesWhereTheEventWasLeft(t *testing.T) {
+	story(t, tier.App)
+	start := time.Now().Add(-time.Minute).Truncate(time.Second)
+	s := startStadium(t, start, start.Add(10*time.Minute), nil)
+	s.connectEncoder()
+	tv, phone := newTelevision(t), newPhone(t)
+	tv.Go(s.eventPage())
+	tv.Click("Log in with a password")
+	tv.logIn()
+	tv.watches("Cup Final", "/live/final/")
+	tv.playsOn(8 * smokeRate)
+	place := tv.pausesAtDate()
+	s.awaits(t, s.Viewers, mainMemory, fmt.Sprintf(`"position":%d,`, int64(place)-start.Unix()))
+	tv.Go("about:blank")
+	s.schedule(start, start.Add(25*time.Minute))
+	phone.Holds(fmt.Sprintf(`Date.now() / 1000 > %f`, place+25))
+	if _, err := s.API.End(t.Context(), "final"); err != nil {
+		t.Fatal(err)
+	}
+	s.announces(`"state":"replay"`)
+
+	phone.Go(s.Viewers + s.link)
+	phone.Shows("Continue watching")
+	phone.Holds(`!void document.querySelector('a[id^=Continue]').click()`)
+	phone.watches("Cup Final", fmt.Sprintf("/@%d-", start.Unix()))
+	phone.beganAtDate(place)
+}
+
 // A child can go back to the start of their own programme, though one for adults has come before it.
 func TestAChildsBarReachesBackToTheLockedProgramme(t *testing.T) {
 	story(t, tier.App)
