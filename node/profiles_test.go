@@ -33,7 +33,11 @@ func (a viewerApp) call(path, body string) string {
 	if body == "" {
 		return a.get(viewerapi.Root + path)
 	}
-	resp, err := http.Post("http://"+a.edge.Addrs().Viewers+a.link+viewerapi.Root+path, "text/plain", strings.NewReader(body))
+	return a.posts(viewerapi.Root+path, body)
+}
+
+func (a viewerApp) posts(path, body string) string {
+	resp, err := http.Post("http://"+a.edge.Addrs().Viewers+a.link+path, "text/plain", strings.NewReader(body))
 	if err != nil {
 		return err.Error()
 	}

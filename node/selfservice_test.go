@@ -63,6 +63,7 @@ func TestASubscriberLocksALostPhoneOut(t *testing.T) {
 	for _, bad := range []string{"", "7 chars", `two\nlines`, strings.Repeat("x", 129)} {
 		tv.gets("400 bad_password", "account/password", `{"password":"the password","new_password":"`+bad+`"}`)
 	}
+	tv.gets("400 same_password", "account/password", `{"password":"the password","new_password":"the password"}`)
 	for i := range 5 {
 		phone.gets("403 wrong_password", "account/logout", fmt.Sprintf(`{"password":"a%d"}`, i))
 		phone.gets("403 wrong_password", "account/password", fmt.Sprintf(`{"password":"b%d","new_password":"a stolen one"}`, i))
@@ -88,6 +89,36 @@ func TestASubscriberLocksALostPhoneOut(t *testing.T) {
 	if err != nil || s.Link != tv.link || s.ChangedPassword.IsZero() || s.LoggedOutOthers.IsZero() {
 		t.Error("the operator sees", s, err)
 	}
+}
+
+// An expired customer logs in to renew, and gets nothing that they have not paid for.
+func TestAnExpiredLoginOpensOnlyTheAccount(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	o := newOperator(t, profilesOrigin(t))
+	link := o.linkOf("ann")
+	o.subscribes("ann", api.SubscriberRequest{Expires: new("2020-03-15")})
+	phone := openSelfService(t, o, link)
+	logsIn := func(more, want string) {
+		t.Helper()
+		got := viewerApp{t, phone.edge, ""}.posts("/s/login", "username=ann&password=the+password"+more)
+		if !strings.Contains(got, want) {
+			t.Errorf("the login with %q: %s, want %s", more, got, want)
+		}
+	}
+	logsIn("", "403 subscriber_expired")
+	logsIn("&even_expired=true", link)
+	phone.gets(`200 {"name":"ann","state":"expired"`, "account", "")
+	phone.gets("403 subscriber_expired", "home", "")
+	phone.gets("403 subscriber_expired", "login/confirm", `{"code":"BCDF-GHJK"}`)
+	for _, path := range []string{"/live/news/index.m3u8", "/vod/sintel/index.m3u8", "/catalog.json"} {
+		if got := phone.get(path); !strings.HasPrefix(got, "403 subscriber_expired") {
+			t.Errorf("%s: %s", path, got)
+		}
+	}
+	o.subscribes("ann", api.SubscriberRequest{Suspended: new(true)})
+	phone.awaits("account", "suspended")
+	logsIn("&even_expired=true", "403 subscriber_suspended")
 }
 
 func TestEdgesRefuseSelfServiceThatIsOff(t *testing.T) {

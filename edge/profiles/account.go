@@ -35,6 +35,7 @@ var (
 	errWrongPassword = profile.Refusal(http.StatusForbidden, profile.WrongPassword, "the present password is wrong")
 	errBadPassword   = profile.Refusal(http.StatusBadRequest, "bad_password", "new_password must be one line of at least %d characters and at most %d bytes",
 		viewerapi.MinPassword, subscriber.MaxPassword)
+	errSamePassword   = profile.Refusal(http.StatusBadRequest, "same_password", "new_password must differ from the present one")
 	errEarlierRelease = errors.New("it has no store, or needs this release of weir")
 )
 
@@ -82,7 +83,11 @@ func (s *Service) changePassword(ctx context.Context, c *call) (any, error) {
 	if !mayBeChosen(body.NewPassword) {
 		return nil, errBadPassword
 	}
-	return s.changeLogin(ctx, a, s.o.Subscribers.Keys().Hash(a.Name, body.NewPassword))
+	hash := s.o.Subscribers.Keys().Hash(a.Name, body.NewPassword)
+	if hash.SamePassword(a.Hash) { // the apps that have it would go on
+		return nil, errSamePassword
+	}
+	return s.changeLogin(ctx, a, hash)
 }
 
 func mayBeChosen(password string) bool {

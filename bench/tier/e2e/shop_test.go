@@ -165,6 +165,15 @@ func TestCustomersFindTheShopWhereTheyNeedIt(t *testing.T) {
 	phone.Go(s.Viewers + "/play/live/one#link=" + strings.TrimPrefix(child, "/s/"))
 	phone.Shows("Your subscription has expired", "Need help?")
 	phone.Holds(`!document.querySelector('.offer, a[target]')`)
+
+	// They renew under Account, and Home does not wait for its own next request.
+	tv.Holds(`(window.whole = fetch) && !!(window.fetch = (url, init) => String(url).endsWith('/home') ? new Promise(() => {}) : whole(url, init))`)
+	tv.Click("Account")
+	tv.ShowsIn("#subscription", "ended on")
+	s.runs(t, "subscribers", "set", "ann", "--expires", "30d")
+	tv.ShowsIn("#subscription", "ends on")
+	tv.push(keyBack)
+	tv.Shows("Who is watching?")
 }
 
 // submits presses the button of a form, whose text is also the view's heading.
@@ -217,17 +226,18 @@ func TestCustomersChangeTheirPasswordAndLogOthersOut(t *testing.T) {
 	phone.watches("One", "/live/one/")
 	phone.Go(edge + "/play/?view=account")
 	phone.Click("Log out other devices")
+	phone.Click("Keep my password")
 	phone.Fill("Password", "secret12")
 	phone.submits()
 	phone.Shows("The password is wrong.")
-	phone.examine("devices")
+	phone.examine("devices-keep")
 
 	// The change is made, and its response is lost.
 	phone.Holds(`(window.whole = fetch) && !!(window.fetch = (url, init) =>
 		whole(url, init).then((response) => String(url).endsWith('/logout') ? Promise.reject(new TypeError('lost')) : response))`)
 	phone.Fill("Password", "my own one")
 	phone.submits()
-	phone.Shows("All other devices are logged out.")
+	phone.Shows("except for IPTV apps that have your password")
 	phone.Go(edge + "/play/?view=favourites")
 	phone.ShowsIn(".card", "One")
 	tv.Go(s.Viewers + "/play/")
@@ -235,6 +245,10 @@ func TestCustomersChangeTheirPasswordAndLogOthersOut(t *testing.T) {
 	if shown := s.runs(t, "subscribers", "show", "ann"); !strings.Contains(shown, "changed password") || !strings.Contains(shown, "logged out others") {
 		t.Error("the operator sees", shown)
 	}
+	operator := chromium.Visit(t, s.LoginLink())
+	operator.Shows("Logged in as")
+	operator.Go(s.Admin + "/#/subscribers/ann")
+	operator.Shows("Changed their password", "Logged out other devices")
 
 	phone.Go(edge + "/play/?view=password")
 	phone.Fill("Current password", "my own one")
@@ -249,4 +263,53 @@ func TestCustomersChangeTheirPasswordAndLogOthersOut(t *testing.T) {
 	phone.examine("password")
 	phone.Go(edge + "/play/?view=account")
 	phone.Shows("Your subscription has no end date.")
+}
+
+// A lost phone has the link in its storage and its cookie, and perhaps the password. The owner's other tab and their own
+// cookie follow the new link.
+func TestLoggingOthersOutStopsALostPhoneAndNoTabOfTheOwner(t *testing.T) {
+	story(t, tier.App)
+	s := startTinyService(t)
+	lost, own := newPhone(t), newPhone(t)
+	const cookieHasFollowed = `/^\d/.test(localStorage['weir-cookie'])`
+	for _, d := range []viewersDevice{lost, own} {
+		d.Go(s.Viewers + s.link)
+		d.Shows("On now")
+		d.Holds(cookieHasFollowed)
+	}
+	own.Holds(`!!(window.tab = open('/play/live/one', 'other', 'popup'))`)
+	own.Holds(`tab.document.querySelector('video')?.currentTime > 0`)
+	own.Click("Account")
+	own.Click("Log out other devices")
+	own.Fill("Current password", "secret12")
+	own.examine("devices")
+	chooses := func(password string) {
+		own.Fill("New password", password)
+		own.Fill("Repeat the new password", password)
+		own.submits()
+	}
+	chooses("secret12")
+	own.Shows("The new password must differ")
+
+	// The other tab is refused before this one has the new link.
+	own.Holds(`(window.whole = fetch) && !!(window.fetch = (url, init) => whole(url, init).then((response) =>
+		String(url).endsWith('/password') ? new Promise((done) => window.deliver = () => done(response)) : response))`)
+	chooses("my own one")
+	own.Holds(`window.deliver && tab.document.body.innerText.includes('Log in to watch')`)
+	own.Holds(`!deliver()`)
+	own.Shows("all other devices are logged out")
+	own.Holds(`(window.tab = open('', 'other')).document.querySelector('video')?.currentTime > 0`)
+	own.Holds(`!tab.close()`)
+
+	own.Holds(cookieHasFollowed)
+	for _, d := range []viewersDevice{lost, own} {
+		d.Go(s.Viewers + "/play/files/licences.txt")
+		d.Holds(`!void localStorage.clear()`)
+		d.Go(s.Viewers + "/play/")
+	}
+	own.Shows("On now")
+	lost.Holds(`localStorage['weir-account']`) // its cookie has the former link
+	lost.Shows("Log in to watch")
+	lost.logIn()
+	lost.Holds(`document.querySelector('form [role=alert]')`)
 }

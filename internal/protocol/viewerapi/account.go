@@ -37,10 +37,10 @@ func AccountOperations() []api.Operation {
 		{ID: "getSubscription", Route: "GET " + account, Summary: "Get the subscription with its end and its packages",
 			Responses: ok(Subscription{})},
 		{ID: "changePassword", Route: "POST " + account + "/password", Summary: "Replace the password and the link",
-			Description: "The response has the new link. A wrong password is 403 wrong_password, and a new one that is not allowed is 400 bad_password.",
+			Description: "The response has the new link. All other devices stop. A wrong password is 403 wrong_password. A new one that is not allowed is 400 bad_password, or 400 same_password if it is the present one.",
 			Body:        PasswordChange{}, Responses: ok(Login{})},
-		{ID: "logOutOthers", Route: "POST " + account + "/logout", Summary: "Replace the link, which logs all other devices out",
-			Description: "The response has the new link. The password stays, and so do the IPTV apps that log in with it.",
+		{ID: "logOutOthers", Route: "POST " + account + "/logout", Summary: "Replace the link, which logs out the devices that have no password",
+			Description: "The response has the new link. The password stays, and so do the IPTV apps that log in with it. For a lost device, replace the password.",
 			Body:        PasswordProof{}, Responses: ok(Login{})},
 	}
 }

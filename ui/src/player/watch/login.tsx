@@ -16,7 +16,10 @@ export const offersLogin = () => window === top && !!service.value?.login;
 
 /** Whether another tab has written to the storage, as it does when it has replaced the subscriber's link. */
 let storageChanged = false;
-addEventListener("storage", () => (storageChanged = true));
+addEventListener("storage", () => {
+  storageChanged = true;
+  if (needsLogin.value) reloadIfAccountChanged(); // The refusal has come before the other tab had the new link.
+});
 
 /** Replaces the page with the login if that solves a problem. It returns whether to hold the problem's message back. */
 export function useLogin(problem: Problem): boolean {

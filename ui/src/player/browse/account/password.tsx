@@ -1,5 +1,6 @@
 // A subscriber changes their password, or logs their other devices out. Both replace their link, and this device takes the new one.
 
+import type { ComponentChildren } from "preact";
 import { moveCopy } from "../../memory/copy.ts";
 import { param } from "../../page/router.ts";
 import { isTelevision } from "../../remote/keys.ts";
@@ -17,7 +18,8 @@ import { isChild, useSubscription } from "./subscription.ts";
 const minPassword = 8;
 
 /** After these, nothing has changed. */
-const isClear = (problem: string) => /^(wrong_password|bad_|rate_|self_service_off|child_profile)/.test(problem);
+const isClear = (problem: string) =>
+  /^(wrong_password|same_password|bad_|rate_|self_service_off|child_profile)/.test(problem);
 
 /** Makes a change, after which a password is the subscriber's. If its response is lost, a login tells whether it was made. */
 async function change(send: () => Promise<Account>, name: string, password: string) {
@@ -30,8 +32,8 @@ async function change(send: () => Promise<Account>, name: string, password: stri
   const next = { ...account, name, link, household: undefined }; // Its profiles have the former links.
   try {
     keepAccount(next); // The page may be closed while it waits.
-    await awaitLink(link);
     moveCopy?.(link); // The main.js of 1.0.0 lacks it.
+    await awaitLink(link);
     setAccount(next, changedURL({ done: 1 }));
   } catch {
     throw new Failure("no_storage");
@@ -49,7 +51,7 @@ function PasswordField({ label, name, hint }: { label: TextKey; name: string; hi
   );
 }
 
-function PasswordForm({ name }: { name: string }) {
+function PasswordForm({ name, intro, verb }: { name: string; intro: TextKey; verb: TextKey }) {
   const submit = (field: (name: string) => string) => {
     const body = { password: field("password"), new_password: field("new") };
     if (body.new_password !== field("again")) throw new Failure("passwords_differ");
@@ -57,8 +59,8 @@ function PasswordForm({ name }: { name: string }) {
   };
   return (
     <>
-      <p>{t("password.effect")}</p>
-      <Form verb={t("password.change")} submit={submit}>
+      <p>{t(intro)}</p>
+      <Form verb={t(verb)} submit={submit}>
         {/* A password manager finds its entry by this. A television's focus would begin here. */}
         {!isTelevision() && (
           <label>
@@ -74,7 +76,7 @@ function PasswordForm({ name }: { name: string }) {
   );
 }
 
-function LogoutForm({ name }: { name: string }) {
+function NewLinkForm({ name }: { name: string }) {
   const submit = (password: string) => change(() => post("account/logout", { password }), name, password);
   return (
     <>
@@ -107,7 +109,14 @@ function Done({ text }: { text: TextKey }) {
   );
 }
 
-function SelfService({ heading, done, Fields }: { heading: TextKey; done: TextKey; Fields: typeof LogoutForm }) {
+interface SelfServiceProps {
+  heading: TextKey;
+  done: TextKey;
+  /** Returns the form for the subscriber's name. */
+  form: (name: string) => ComponentChildren;
+}
+
+function SelfService({ heading, done, form }: SelfServiceProps) {
   const { data, problem } = useSubscription();
   const name = data?.name || account?.name;
   const refusal = isChild() ? "child_profile" : !service.value?.self_service && "self_service_off";
@@ -115,14 +124,29 @@ function SelfService({ heading, done, Fields }: { heading: TextKey; done: TextKe
   return (
     <div class="sheet stack">
       <Heading text={t(heading)} />
-      {refusal ? <Refusal problem={refusal} /> : param("done") ? <Done text={done} /> : <Fields name={name ?? ""} />}
+      {refusal ? <Refusal problem={refusal} /> : param("done") ? <Done text={done} /> : form(name ?? "")}
       <Contact />
     </div>
   );
 }
 
-export const ChangePassword = () => (
-  <SelfService heading="password.change" done="password.done" Fields={PasswordForm} />
-);
+export function ChangePassword() {
+  const form = (name: string) => <PasswordForm name={name} intro="password.effect" verb="password.change" />;
+  return <SelfService heading="password.change" done="password.done" form={form} />;
+}
 
-export const LogOutOthers = () => <SelfService heading="devices.logOut" done="devices.done" Fields={LogoutForm} />;
+/** Only a new password stops all devices, so the view asks for one unless the subscriber chooses to keep theirs. */
+export function LogOutOthers() {
+  if (param("keep")) {
+    return <SelfService heading="devices.logOut" done="devices.done" form={(name) => <NewLinkForm name={name} />} />;
+  }
+  const form = (name: string) => (
+    <>
+      <PasswordForm name={name} intro="devices.advice" verb="devices.logOut" />
+      <a id="keep-password" class="button" href={changedURL({ keep: 1 })}>
+        {t("devices.keep")}
+      </a>
+    </>
+  );
+  return <SelfService heading="devices.logOut" done="password.done" form={form} />;
+}

@@ -89,6 +89,9 @@ export function Help({ problem, retry }: { problem: Problem; retry: () => void }
   );
 }
 
+/** The seconds before a renewed subscriber tries again, which keeps a page from spinning while two edges disagree. */
+const renewalPause = 2;
+
 /** Offers to renew or to buy, and notices when the subscription has changed, so that a television continues by itself. */
 export function Purchase({ expired, onBought }: { expired?: boolean; onBought: () => void }) {
   const { data } = useSubscription(10);
@@ -100,9 +103,17 @@ export function Purchase({ expired, onBought }: { expired?: boolean; onBought: (
     before.current = bought ?? before.current;
     if (changed) onBought();
   });
+  // The renewal may also have come before this showed, as when the viewer has paid under Account.
+  const renewed = expired && data?.state === "active";
+  // biome-ignore lint/correctness/useExhaustiveDependencies: each render brings another onBought.
+  useEffect(() => {
+    if (!renewed) return;
+    const timer = setTimeout(onBought, 1000 * renewalPause);
+    return () => clearTimeout(timer);
+  }, [renewed]);
   return (
     <>
-      {expired && data?.expires && <p>{t("account.ended", { date: dateOf(data.expires) })}</p>}
+      {expired && !renewed && data?.expires && <p>{t("account.ended", { date: dateOf(data.expires) })}</p>}
       <Offer url={url} verb={!account ? "shop.signUp" : expired ? "shop.renew" : "shop.buy"} />
     </>
   );

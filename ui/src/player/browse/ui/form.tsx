@@ -19,6 +19,7 @@ const refusals: Record<Problem, TextKey> = {
   no_storage: "refused.storage",
   wrong_password: "refused.password",
   bad_password: "refused.newPassword",
+  same_password: "refused.samePassword",
   passwords_differ: "refused.differ",
   self_service_off: "refused.selfService",
   change_unconfirmed: "refused.unconfirmed",
