@@ -239,7 +239,17 @@ func (c *subscriberSetCmd) Run(ctx context.Context, e env) error {
 	if err != nil {
 		return err
 	}
-	return c.patch(ctx, e, r)
+	if r.Passes == nil {
+		return c.patch(ctx, e, r)
+	}
+	return c.call(ctx, e, r.Password != nil, func(client *api.Client) (api.Subscriber, error) {
+		s, err := client.Subscriber(ctx, http.MethodGet, c.Name, nil)
+		if err != nil {
+			return s, err
+		}
+		r.Version = s.Version // only so does a pass get shorter
+		return client.Subscriber(ctx, http.MethodPatch, c.Name, r)
+	})
 }
 
 type subscriberShowCmd struct {

@@ -1,6 +1,7 @@
 package subscribers
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -25,20 +26,21 @@ func (a *Account) HeldPackages(now time.Time) []HeldPackage {
 		switch {
 		case !isPass:
 			all = append(all, HeldPackage{Name: item})
-		case !pass.Ended(now) && !slices.Contains(a.Packages, pass.Package):
-			all = append(all, HeldPackage{pass.Package, time.Unix(pass.Ends, 0).UTC()})
+		case pass.Ended(now):
+		case a.Expires != 0 && a.Expires < pass.Ends, !slices.Contains(a.Packages, pass.Package):
+			all = slices.Insert(all, 0, HeldPackage{pass.Package, time.Unix(pass.Ends, 0).UTC()}) // before the package that it outlasts
 		}
 	}
-	slices.SortFunc(all, func(a, b HeldPackage) int { return strings.Compare(a.Name, b.Name) })
-	return all
+	slices.SortStableFunc(all, func(a, b HeldPackage) int { return strings.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(all, func(a, b HeldPackage) bool { return a.Name == b.Name })
 }
 
-// passes are those of an account. The copy makes the account anew when one of them ends, so all that follows from an
-// account's contents, such as [Account.Reach], needs no clock.
+// passes are those of an account. The copy makes the account anew when one of them ends, and at the expiry, so all
+// that follows from an account's contents, such as [Account.Reach], needs no clock.
 type passes struct {
 	running  []runningPass
 	ended    []*contents
-	lasting  []*contents // the packages without an end
+	lasting  []*contents // the packages, until the expiry
 	from, to int64       // the account is right from this second on, and before that one; a clock may also be set back
 }
 
@@ -70,7 +72,12 @@ func (a *Account) takePackages(all map[string]*contents) {
 		return
 	}
 	now := time.Now()
-	p := &passes{lasting: a.contents, to: math.MaxInt64}
+	p := &passes{to: math.MaxInt64}
+	if a.PackagesExpired(now) {
+		p.from, a.contents = a.Expires, nil
+	} else {
+		p.to, p.lasting = cmp.Or(a.Expires, p.to), a.contents
+	}
 	for _, pass := range own {
 		switch c := all[pass.Package]; {
 		case c == nil:
@@ -93,12 +100,11 @@ func (a *Account) HadPassFor(path string) bool {
 	return a.passes != nil && slices.ContainsFunc(a.passes.ended, a.containsTitleOf(path, anyCountry))
 }
 
-// EndOf returns when the account stops opening a normalised path in a country: at its expiry, or before that at the end of
-// the last pass for the title. Zero means never.
+// EndOf returns when the last of the packages and passes ends that open a normalised path in a country. Zero means never.
 func (a *Account) EndOf(path, country string) time.Time {
-	end := a.endOfPasses(path, country)
-	if end == 0 || a.Expires != 0 && a.Expires < end {
-		end = a.Expires
+	end := a.Expires
+	if a.passes != nil {
+		end = a.passes.endOf(a.containsTitleOf(path, country), a.Expires)
 	}
 	if end == 0 {
 		return time.Time{}
@@ -106,21 +112,20 @@ func (a *Account) EndOf(path, country string) time.Time {
 	return time.Unix(end, 0)
 }
 
-// endOfPasses returns 0 unless only passes open a path.
-func (a *Account) endOfPasses(path, country string) (end int64) {
-	if a.passes == nil {
-		return 0
+// endOf is [Account.EndOf] in Unix seconds.
+func (p *passes) endOf(opens func(*contents) bool, expires int64) (end int64) {
+	if slices.ContainsFunc(p.lasting, opens) {
+		if expires == 0 {
+			return 0
+		}
+		end = expires
 	}
-	opens := a.containsTitleOf(path, country)
-	if slices.ContainsFunc(a.passes.lasting, opens) {
-		return 0
-	}
-	for _, pass := range a.passes.running {
+	for _, pass := range p.running {
 		if opens(pass.contents) {
 			end = max(end, pass.ends)
 		}
 	}
-	return end
+	return cmp.Or(end, expires)
 }
 
 // containsTitleOf returns a function that reports whether one package opens a path in a country.

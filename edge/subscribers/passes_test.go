@@ -56,6 +56,33 @@ func TestAPassEndsByTheEdgesClock(t *testing.T) {
 	})
 }
 
+// The subscription expires during the match. Its packages close, and the match plays to the end of the pass.
+func TestAPassOutlastsTheExpiry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ann := set("ann", "pw", "basic", "final", passFor("final", time.Hour))
+		ann.Subscriber.Expires = time.Now().Add(time.Minute).Unix()
+		suspended := set("bob", "pw", passFor("final", time.Hour))
+		suspended.Subscriber.Suspended = true
+		c, _ := start(t, Options{}, originWithPasses(ann, suspended))
+		logsIn(t, c, "bob", "pw", ErrSuspended)
+		f := func(want string) {
+			t.Helper()
+			a := logsIn(t, c, "ann", "pw", nil)
+			held := a.HeldPackages(time.Now())
+			got := fmt.Sprintf("final %t, news %t, %d held, the last for %v", a.Opens(finalPath), a.Opens(newsPath),
+				len(held), time.Until(held[len(held)-1].Ends))
+			if got != want {
+				t.Errorf("got  %s\nwant %s", got, want)
+			}
+		}
+		f("final true, news true, 2 held, the last for 1h0m0s")
+		time.Sleep(time.Minute)
+		f("final true, news false, 2 held, the last for 59m0s")
+		time.Sleep(59 * time.Minute)
+		logsIn(t, c, "ann", "pw", ErrExpired)
+	})
+}
+
 // A signed URL of a CDN lasts as long as the viewer may watch its title.
 func TestATitleEndsWithTheLastThatOpensIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -74,7 +101,10 @@ func TestATitleEndsWithTheLastThatOpensIt(t *testing.T) {
 		}
 		final := passFor("final", time.Hour)
 		f(0, "", time.Hour, "basic", final)
-		f(time.Minute, "", time.Minute, final)
+		f(time.Minute, "", time.Hour, final)
+		f(time.Minute, "", time.Hour, "final", final)
+		f(-time.Minute, "", time.Hour, "final", final)
+		f(2*time.Hour, "", 2*time.Hour, "final", final)
 		f(2*time.Hour, "", time.Hour, final)
 		f(0, "", 0, "final", final)
 		f(0, "", 0, "final", passFor("basic", time.Hour))

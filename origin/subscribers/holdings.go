@@ -107,6 +107,25 @@ func (h holdings) held(now time.Time) []string {
 	return names
 }
 
+func (h holdings) hasRunningPass(now time.Time) bool {
+	return slices.ContainsFunc(h.passes, func(pass subscriber.Pass) bool { return !pass.Ended(now) })
+}
+
+// keepLongerPasses returns the passes of a request without those that would shorten a running one, and a warning for each
+// of those. A shop sends a purchase without knowing what else the customer has paid for, and may repeat an old request.
+func (h holdings) keepLongerPasses(given map[string]string, now time.Time) (rest map[string]string, warnings []string) {
+	rest = maps.Clone(given)
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		ends, _ := parseExpiry(given[name]) // withPasses reports it
+		own := subscriber.Fold(strings.TrimSpace(name))
+		if ends != 0 && h.endOf(own) > max(ends, now.Unix()) {
+			delete(rest, name)
+			warnings = append(warnings, fmt.Sprintf("they keep their longer pass for %s: to shorten it, send their version with the request", own))
+		}
+	}
+	return rest, warnings
+}
+
 // ends returns the passes as the API has them.
 func (h holdings) ends() map[string]time.Time {
 	if len(h.passes) == 0 {
@@ -124,13 +143,12 @@ func (h holdings) warnings(expires int64, now time.Time) (all []string) {
 	if len(h.held(now)) == 0 {
 		all = append(all, "they have no package, so there is nothing that they may watch")
 	}
+	if hasPassed(expires, now) && h.hasRunningPass(now) && len(h.packages) > 0 {
+		all = append(all, "their packages have expired, so they may watch only what their passes open")
+	}
 	for _, pass := range h.passes {
-		switch {
-		case pass.Ended(now):
-		case expires != 0 && expires < pass.Ends:
-			all = append(all, fmt.Sprintf("their pass for %s stops at the expiry of their subscription, which is before its own end: set a later expiry", pass.Package))
-		case slices.Contains(h.packages, pass.Package):
-			all = append(all, fmt.Sprintf("they also have the package %s without an end, so they keep it after their pass", pass.Package))
+		if !pass.Ended(now) && slices.Contains(h.packages, pass.Package) && (expires == 0 || pass.Ends < expires) {
+			all = append(all, fmt.Sprintf("their subscription has the package %s too, so they keep it after their pass", pass.Package))
 		}
 	}
 	return all
@@ -240,7 +258,7 @@ func (r *Registry) mayGive(h holdings, pass subscriber.Pass, now time.Time) bool
 // pastPasses returns a warning for each pass of a request whose end is past, as after a slip in the year.
 func pastPasses(given map[string]string, now time.Time) (warnings []string) {
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		if ends, _ := parseExpiry(given[name]); ends != 0 && ends <= now.Unix() {
+		if ends, _ := parseExpiry(given[name]); hasPassed(ends, now) {
 			warnings = append(warnings, fmt.Sprintf("the end of the pass for %s is in the past, so it opens nothing", name))
 		}
 	}

@@ -56,6 +56,42 @@ func TestAPassIsSetByItself(t *testing.T) {
 	})
 }
 
+// The shop sends only the pass, and later the whole subscriber as its billing has them.
+func TestAFormerCustomerIsActiveDuringTheirPass(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startWithPackages(t)
+		const billed = `{"packages": ["basic"], "expires": "1999-06-30"}`
+		f := func(body, want string) {
+			t.Helper()
+			s := r.put("ann", body)
+			if got := fmt.Sprint(s.State, " ", s.Expires.Year(), " ", s.Warnings); !strings.HasPrefix(got, want) {
+				t.Errorf("after %s: %s, want %s", body, got, want)
+			}
+		}
+		f(billed, "expired 1999 []")
+		f(`{"passes": {"final": "2000-01-01"}}`, "active 1999 [their packages have expired")
+		f(billed, "active 1999 [their packages have expired")
+		time.Sleep(day)
+		f(billed, "expired 1999 []")
+	})
+}
+
+// A customer with a pass for the week buys one for the day, or the shop repeats an old request.
+func TestOnlyARequestWithTheVersionShortensAPass(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startWithPackages(t)
+		r.put("ann", `{"passes": {"final": "2000-01-02"}}`)
+		r.put("ann", `{"passes": {"final": "2000-01-07"}}`)
+		s := r.put("ann", `{"passes": {"Final": "2000-01-02", "cup": "2000-01-03"}}`)
+		r.holds("ann", "| cup=2000-01-03T23:59:59Z final=2000-01-07T23:59:59Z")
+		if !strings.Contains(fmt.Sprint(s.Warnings), "keep their longer pass for final") {
+			t.Errorf("the warnings are %q", s.Warnings)
+		}
+		r.put("ann", fmt.Sprintf(`{"passes": {"final": "2000-01-02"}, "version": %q}`, s.Version))
+		r.holds("ann", "| cup=2000-01-03T23:59:59Z final=2000-01-02T23:59:59Z")
+	})
+}
+
 func TestABuyerOfAPassDoesNotGetEverythingByDefault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := start(t)
@@ -68,15 +104,14 @@ func TestAPassThatMisleadsIsRefusedOrWarnedOf(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startWithPackages(t)
 		for body, want := range map[string]string{
-			`{"passes": {"final": "never"}}`:                               "an end must be a date",
-			`{"passes": {"final": "tomorrow"}}`:                            "an end must be a date",
-			`{"passes": {"fnial": "2000-01-02"}}`:                          "does not exist",
-			`{"passes": {"x,all": "1999-12-31"}}`:                          "does not exist",
-			`{"passes": {"final": "2000-01-02", "Final": "2000-01-03"}}`:   "two for one package",
-			`{"packages": ["final@2027"]}`:                                 "is no package",
-			`{"passes": {"final": "1999-01-02"}}`:                          "is in the past",
-			`{"passes": {"final": "2000-01-03"}, "expires": "2000-01-02"}`: "stops at the expiry",
-			`{"passes": {"final": "2000-01-03"}, "packages": ["final"]}`:   "keep it after their pass",
+			`{"passes": {"final": "never"}}`:                             "an end must be a date",
+			`{"passes": {"final": "tomorrow"}}`:                          "an end must be a date",
+			`{"passes": {"fnial": "2000-01-02"}}`:                        "does not exist",
+			`{"passes": {"x,all": "1999-12-31"}}`:                        "does not exist",
+			`{"passes": {"final": "2000-01-02", "Final": "2000-01-03"}}`: "two for one package",
+			`{"packages": ["final@2027"]}`:                               "is no package",
+			`{"passes": {"final": "1999-01-02"}}`:                        "is in the past",
+			`{"passes": {"final": "2000-01-03"}, "packages": ["final"]}`: "keep it after their pass",
 		} {
 			s, err := r.try(fmt.Sprintf("%x", body)[20:], body)
 			if got := fmt.Sprint(api.FieldsOf(err), s.Warnings); !strings.Contains(got, want) {

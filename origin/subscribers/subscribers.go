@@ -81,11 +81,14 @@ func (e *entry) state(now time.Time) string {
 	switch {
 	case e.terms.Value().suspended:
 		return api.SubscriberSuspended
-	case (&subscriber.Subscriber{Expires: e.expires}).Expired(now):
+	case hasPassed(e.expires, now) && !e.holdings(now).hasRunningPass(now):
 		return api.SubscriberExpired
 	}
 	return api.SubscriberActive
 }
+
+// hasPassed reports whether an expiry has; 0 never does.
+func hasPassed(expires int64, now time.Time) bool { return expires != 0 && expires <= now.Unix() }
 
 // describe returns a subscriber without their link.
 func (r *Registry) describe(e *entry) api.Subscriber {
@@ -152,6 +155,7 @@ const maxOvertaken = 5
 func (r *Registry) setOnce(ctx context.Context, name string, req api.SubscriberRequest, add bool) (s api.Subscriber, added bool, _ error) {
 	var generated string
 	var repeated bool
+	var longerPasses []string
 	err := r.change(ctx, func() ([]records.Change, error) {
 		old, err := r.find(name)
 		added = old == nil
@@ -166,6 +170,9 @@ func (r *Registry) setOnce(ctx context.Context, name string, req api.SubscriberR
 			req.Password = &generated
 		}
 		repeated = r.repeatsReplaced(old, req.Password)
+		if old != nil && req.Version == "" {
+			req.Passes, longerPasses = old.holdings(time.Now()).keepLongerPasses(req.Passes, time.Now())
+		}
 		e, err := r.edited(old, name, &req)
 		if err != nil || e == old {
 			return nil, err
@@ -175,7 +182,7 @@ func (r *Registry) setOnce(ctx context.Context, name string, req api.SubscriberR
 	if err == nil {
 		s, err = r.withLink(name)
 		s.Password = generated
-		s.Warnings = append(s.Warnings, pastPasses(req.Passes, time.Now())...)
+		s.Warnings = slices.Concat(s.Warnings, longerPasses, pastPasses(req.Passes, time.Now()))
 	}
 	if repeated {
 		s.Warnings = append(s.Warnings, ownPasswordStays)

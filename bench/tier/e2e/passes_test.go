@@ -68,6 +68,46 @@ func TestAPassEndsWhileItsBuyerWatches(t *testing.T) {
 	})
 }
 
+// A former customer buys a match, and the shop sends only the pass. Later they renew, and the app offers the match again
+// when its pass ends.
+func TestTheAppSellsAndShowsPasses(t *testing.T) {
+	story(t, tier.App)
+	s := startTinyService(t)
+	shop, _ := s.startShop(t)
+	s.runs(t, "packages", "add", "basic", "--channels", "one,three")
+	s.runs(t, "packages", "add", "match", "--channels", "two")
+	s.runs(t, "subscribers", "set", "ann", "--packages", "basic", "--expires", "2020-03-15T12:00:00Z")
+	s.awaits(t, s.Viewers, "/catalog/viewer/v1/account", "expired")
+	buys := func() {
+		t.Helper()
+		pass := api.SubscriberRequest{Passes: map[string]string{"match": "2099-05-15"}}
+		if _, err := s.API.Subscriber(t.Context(), http.MethodPatch, "ann", pass); err != nil {
+			t.Fatal(err)
+		}
+	}
+	match := s.Viewers + "/play/live/two"
+	tv, phone := newTelevision(t), newPhone(t)
+	tv.Go(match + "#link=" + strings.TrimPrefix(s.link, "/s/"))
+	tv.showsQRCode(shop + "/renew?name=ann&t=live%2Ftwo")
+	buys()
+	tv.watches("Two", "/live/two/")
+
+	phone.Go(s.Viewers + "/play/live/one")
+	phone.logIn()
+	phone.Shows("Your subscription does not include this", "Get access")
+	phone.Go(s.Viewers + "/play/?view=account")
+	phone.ShowsIn("#subscription", "basic", "Ended on March 1", "match", "Until May 1")
+	phone.examine("former-customer")
+
+	s.runs(t, "subscribers", "set", "ann", "--expires", "never", "--pass", "match=2s")
+	tv.Shows("Your pass has ended", "Get access")
+	tv.showsQRCode(shop + "/renew?name=ann&t=live%2Ftwo")
+	tv.examine("ended")
+	phone.ShowsIn("#subscription", "no end date", "match", "Ended on")
+	buys()
+	tv.watches("Two", "/live/two/")
+}
+
 // An operator gives, changes and removes a pass in the page. Editing the subscriber leaves it as it is.
 func TestPassesInChromium(t *testing.T) {
 	story(t, tier.Admin)
@@ -105,6 +145,12 @@ func TestPassesInChromium(t *testing.T) {
 	endsAt(time.Date(2099, 5, 30, 23, 30, 0, 0, time.Local))
 	p.Screenshots("subscriber")
 	p.Accessible()
+
+	p.Click("Change…")
+	p.Fill("Ends", "2098-05-30T23:30")
+	p.Click("Save")
+	p.Shows("2098")
+	endsAt(time.Date(2098, 5, 30, 23, 30, 0, 0, time.Local))
 
 	p.Click("Remove…")
 	p.Click("Remove pass")

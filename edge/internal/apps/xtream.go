@@ -116,7 +116,7 @@ func (r *apiRequest) profile() (*web.Response, error) {
 	}
 	return jsonResponse(object{
 		"user_info": object{"username": a.Name, "password": r.Get("password"), "message": "", "auth": 1, "status": status,
-			"exp_date": digits(cmp.Or(a.Expires, never)), "is_trial": "0", "active_cons": digits(a.Playing()), "created_at": digits(a.Created),
+			"exp_date": digits(cmp.Or(a.End(), never)), "is_trial": "0", "active_cons": digits(a.Playing()), "created_at": digits(a.Created),
 			"max_connections": digits(a.Subscriber.Streams), "allowed_output_formats": a.outputFormats(r.lineup)},
 		"server_info": object{"url": site.Hostname(), "port": port, "https_port": securePort, "server_protocol": site.Scheme, "rtmp_port": "0",
 			"timezone": r.zone.String(), "timestamp_now": now.Unix(), "time_now": now.In(r.zone).Format(time.DateTime)},

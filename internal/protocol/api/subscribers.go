@@ -27,12 +27,12 @@ const (
 // A Subscriber is a customer who watches with a name and a password, or with a link.
 type Subscriber struct {
 	Name string `json:"name"` // What they log in with. Case does not count.
-	// Only active subscribers may watch.
+	// Only active subscribers may watch. A running pass keeps them active after their expiry.
 	State      string    `json:"state" enum:"active,expired,suspended"`
 	ExternalID string    `json:"external_id,omitempty"` // Their ID in your billing system.
 	Note       string    `json:"note,omitempty"`        // Your own text about them.
 	Packages   []string  `json:"packages"`              // What they may watch for as long as the subscription lasts.
-	Expires    time.Time `json:"expires,omitzero"`      // When the subscription ends. If it is absent, it never does.
+	Expires    time.Time `json:"expires,omitzero"`      // When the subscription ends, and its packages with it. If it is absent, it never does. Passes do not depend on it.
 	Streams    int       `json:"streams,omitempty"`     // How many concurrent streams they may have. If it is absent, there is no limit.
 	MaxHeight  int       `json:"max_height,omitempty"`  // The highest video that they may watch, in lines.
 	MaxBitrate int64     `json:"max_bitrate,omitempty"` // The highest bit rate that they may watch, in bits a second.
@@ -55,7 +55,7 @@ type SubscriberRequest struct {
 	ExternalID *string   `json:"external_id,omitempty"` // Their ID in your billing system, which no other subscriber may have.
 	Note       *string   `json:"note,omitempty"`        // Your own text about them, of up to 1,000 bytes.
 	Packages   *[]string `json:"packages,omitempty"`    // What they may watch. The default is the package all while there is no other and the request has no passes, and else none.
-	// Names of packages, each with the end of a pass for it: a time or a date, as for expires. "" or null removes that pass. Passes that are not named stay, and so do packages.
+	// Names of packages, each with the end of a pass for it: a time or a date, as for expires. "" or null removes that pass. Passes that are not named stay, and so do packages. A running pass gets shorter only if the request has a version.
 	Passes map[string]string `json:"passes,omitempty"`
 	// When the subscription ends: a time by RFC 3339, a date such as 2027-01-31 for the end of that day in UTC, or never, which is the default.
 	Expires    *string `json:"expires,omitempty"`

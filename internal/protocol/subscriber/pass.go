@@ -9,7 +9,7 @@ import (
 // PassMemory is for how long after its end a pass is still shown, and named as the reason of a refusal.
 const PassMemory = 30 * 24 * time.Hour
 
-// A Pass is a package that a subscriber has until some time.
+// A Pass is a package that a subscriber has until some time, whatever their expiry is.
 //
 // It stands among their packages as NAME@END, in the store and in the feed. No package can have such a name, so a node of
 // an earlier release keeps a pass and hands it on, and opens nothing by it.

@@ -34,8 +34,29 @@ type Subscriber struct {
 	Suspended  bool
 }
 
-// Expired reports whether the subscription has run out.
-func (s *Subscriber) Expired(now time.Time) bool { return s.Expires != 0 && now.Unix() >= s.Expires }
+// PackagesExpired reports whether the expiry has passed. It ends the packages, and no pass.
+func (s *Subscriber) PackagesExpired(now time.Time) bool {
+	return s.Expires != 0 && now.Unix() >= s.Expires
+}
+
+// Expired reports whether the expiry has passed, and all passes have ended too.
+func (s *Subscriber) Expired(now time.Time) bool {
+	return s.PackagesExpired(now) && now.Unix() >= s.End()
+}
+
+// End returns the expiry, or the end of the last pass if that is later; 0: never.
+func (s *Subscriber) End() int64 {
+	if s.Expires == 0 {
+		return 0
+	}
+	end := s.Expires
+	for _, item := range s.Packages {
+		if pass, isPass := ParsePass(item); isPass {
+			end = max(end, pass.Ends)
+		}
+	}
+	return end
+}
 
 // Fold returns the key of a name. Case does not count, since televisions capitalize the first letter that is typed.
 // Nor does it count whether an accent is a character of its own, as in files from a Mac.

@@ -8,8 +8,8 @@ const MinPassword = 8
 // A Subscription is what a subscriber has bought.
 type Subscription struct {
 	Name     string        `json:"name"`                                  // The subscriber's name.
-	State    string        `json:"state" enum:"active,expired,suspended"` // Only an active one plays.
-	Expires  int64         `json:"expires,omitempty"`                     // When it ends or has ended. If it is absent, it never does.
+	State    string        `json:"state" enum:"active,expired,suspended"` // Only an active one plays. A running pass keeps it active after its end.
+	Expires  int64         `json:"expires,omitempty"`                     // When it ends or has ended, but for the packages with their own end. If it is absent, it never does.
 	Packages []HeldPackage `json:"packages"`                              // Their packages, with those that have ended.
 }
 

@@ -22,10 +22,13 @@ export function held(s: Subscription): string {
 const minuteOf = (time: number) =>
   new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 
-/** setPass changes one pass, and leaves the others as they are. An empty end removes it. */
-const setPass = (s: Subscription, name: string, ends: string) =>
+/** setPass changes one pass, and leaves the others as they are. An empty end removes it. The version lets it get shorter. */
+const setPass = ({ name, version }: Subscription, pass: string, ends: string) =>
   body(
-    api.PATCH("/api/v1/subscribers/{name}", { params: { path: { name: s.name } }, body: { passes: { [name]: ends } } }),
+    api.PATCH("/api/v1/subscribers/{name}", {
+      params: { path: { name } },
+      body: { passes: { [pass]: ends }, version },
+    }),
   );
 
 /** Passes lists a subscriber's passes, and adds, changes and removes them. */

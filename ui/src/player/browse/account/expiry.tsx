@@ -17,6 +17,8 @@ export function Expiry() {
   const { data } = useSubscription(10);
   const url = useShopURL();
   const ends = data ? endOf(data) : Infinity;
+  // A pass may still run after the expiry, so the other packages say that they have ended.
+  const expired = data?.expires && data.expires <= now() ? data.expires : undefined;
   return (
     <>
       {data && (
@@ -24,7 +26,7 @@ export function Expiry() {
           <p>{Number.isFinite(ends) ? sentenceFor(ends) : t("account.endless")}</p>
           {data.state === "suspended" && <p class="bad">{t("problem.subscriber_suspended")}</p>}
           <ul class="held" aria-label={t("account.packages")}>
-            {data.packages.map(({ name, ends }) => (
+            {data.packages.map(({ name, ends = expired }) => (
               <li key={name}>
                 <bdi>{name === "all" ? t("account.allTitles") : name}</bdi>
                 {ends && <small>{t(ends > now() ? "account.until" : "account.over", { date: dateOf(ends) })}</small>}

@@ -81,7 +81,7 @@ export function Help({ problem, retry }: { problem: Problem; retry: () => void }
   return (
     <>
       {problem === "token_missing" && <Offer url={signUpURL()} />}
-      {(problem === "subscriber_expired" || problem === "subscriber_package") && (
+      {["subscriber_expired", "subscriber_package", "subscriber_pass_ended"].includes(problem) && (
         <Purchase expired={problem === "subscriber_expired"} onBought={retry} />
       )}
       <Contact />

@@ -14,9 +14,10 @@ export const isChild = () => !!household.value?.child || /^\/s\/\w{28}$/.test(ac
 export const useSubscription = (seconds?: number) =>
   useAPI(account && !isChild() ? endpoint("account") : undefined, seconds);
 
-/** Returns when nothing plays any more: at the expiry, or with the last of the packages. */
+/** Returns when the subscription ends: at its expiry, or with the last pass if it has only passes. */
 export function endOf({ expires = Infinity, packages }: Subscription): number {
-  return packages.length ? Math.min(expires, Math.max(...packages.map(({ ends = Infinity }) => ends))) : expires;
+  const ends = packages.map(({ ends }) => ends ?? 0);
+  return ends.length && ends.every(Boolean) ? Math.max(...ends) : expires;
 }
 
 let format: Intl.DateTimeFormat | undefined;
