@@ -31,7 +31,7 @@ func TestSellingSubscriptions(t *testing.T) {
 		m.Run(m.Block("sh", "subscribers renew"))
 		m.Contains(m.Run(m.Block("sh", "--pass final")), "final until")
 		m.Run(m.Block("sh", "brand.renew_url"))
-		m.Get("/catalog/viewer/v1/service", "https://shop.example.com/renew?name={subscriber}")
+		m.Get("http://tv.example.com:8090/catalog/viewer/v1/service", "https://shop.example.com/renew?name={subscriber}")
 		m.Contains(m.Run(m.Block("sh", "tokens.streams")), "refuse-newest")
 		m.Save(m.Block("text", "exp_date"), "customers.csv")
 		m.Run(m.Block("sh", "subscribers import"))
