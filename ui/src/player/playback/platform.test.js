@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { keepsSpeed, startsSteady } from "./platform.ts";
+import { isWebKit, keepsSpeed, startsSteady } from "./platform.ts";
 
 const webKit = "AppleWebKit/605.1.15 (KHTML, like Gecko)";
 const blink = "AppleWebKit/537.36 (KHTML, like Gecko)";
@@ -23,6 +23,11 @@ function each(agents, check) {
     assert.ok(check(), userAgent);
   }
 }
+
+test("Samsung's televisions are not WebKit, though they do not name Chromium", () => {
+  each(safaris, isWebKit);
+  each([...televisions, ...others], () => !isWebKit());
+});
 
 test("only televisions and Safari keep the speed 1", () => {
   each([...televisions, ...safaris], keepsSpeed);

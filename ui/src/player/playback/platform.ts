@@ -3,8 +3,8 @@
 import { isTelevision } from "../remote/keys.ts";
 import type { Preference } from "./preference.ts";
 
-/** Whether this is Safari, or another browser on its engine, as all are on an iPhone. */
-export const isWebKit = () => /AppleWebKit/.test(navigator.userAgent) && !/Chrom/.test(navigator.userAgent);
+/** Whether this is Safari, or another browser on its engine, as all are on an iPhone. Chromium always claims 537. */
+export const isWebKit = () => /AppleWebKit\/(?!537)/.test(navigator.userAgent);
 
 /** LG supports no speed but 1, Samsung's sets go silent at others, and Safari stalls at each change. */
 export const keepsSpeed = () => isTelevision() || isWebKit();

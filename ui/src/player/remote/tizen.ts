@@ -9,7 +9,7 @@ export const tizen = (): Tizen | undefined => Reflect.get(window, "tizen");
 
 /** Samsung's names for the keys of keys.ts. Only the arrows, OK and Return come without being registered. */
 const names = `0 1 2 3 4 5 6 7 8 9 ChannelUp ChannelDown PreviousChannel MediaPlay MediaPause MediaPlayPause MediaStop
-MediaRewind MediaFastForward MediaTrackPrevious MediaTrackNext Info Guide Caption`;
+MediaRewind MediaFastForward MediaTrackPrevious MediaTrackNext Info Guide Caption ColorF0Red`;
 
 export function registerKeys() {
   for (const name of names.split(/\s/)) {
