@@ -71,3 +71,20 @@ func TestALoginOutlastsThePagesStorage(t *testing.T) {
 		p.Shows("Password")
 	}
 }
+
+// A viewer logs out of a shared computer and closes the tab at once. A week later Safari has erased the storage and the
+// script's cookie, and the next visitor must not get the login.
+func TestALogoutNeedsNoFurtherPage(t *testing.T) {
+	story(t, tier.App)
+	s := startListed(t, 2, 1)
+	g := newGate(t, s.Viewers)
+	p := chromium.Visit(t, g.url+strings.TrimPrefix(s.link, s.Viewers))
+	p.Holds(`/^\d/.test(localStorage['weir-cookie'])`)
+	p.Go(g.url + "/play/?view=account")
+	p.Shows("Log out")
+	g.on(`/play/$`, sendText("no app"))
+	p.Click("Log out")
+	p.Shows("no app")
+	p.Holds(`!void localStorage.clear() && (document.cookie = 'weir-login-void=;Path=/play/login;Max-Age=0')`)
+	p.Holds(`fetch('/play/login/restore', {method: 'POST', headers: {'Content-Type': 'application/json'}}).then((r) => r.status === 204)`)
+}

@@ -3,7 +3,7 @@
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { forgetDevice } from "../memory/memory.ts";
-import { account, pageURL, reloadIfAccountChanged, setAccount } from "../service/link.ts";
+import { account, cookiePath, pageURL, reloadIfAccountChanged, setAccount } from "../service/link.ts";
 import type { Problem } from "../service/problem.ts";
 import { service } from "../service/service.ts";
 import { t } from "../texts/texts.ts";
@@ -37,6 +37,9 @@ export function LogOut() {
   if (account?.household?.child) return null;
   const logOut = () => {
     forgetDevice();
+    // The next page removes the cookie too, but a viewer may close the tab before that has loaded.
+    const headers = { "Content-Type": "application/json" };
+    fetch(`${cookiePath}/forget`, { method: "POST", headers, keepalive: true }).catch(() => {});
     setAccount(undefined, pageURL());
   };
   return (
