@@ -3,14 +3,10 @@ package e2e
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"weir/bench/fixture/chromium"
@@ -19,19 +15,13 @@ import (
 
 // behindSwitch returns the URL of a proxy before a service, which fails the requests whose paths begin with a text.
 func (s *service) behindSwitch() (site string, fail func(prefix string)) {
-	edge, err := url.Parse(s.Viewers)
-	s.must(edge, err)
-	var failing atomic.Value
-	failing.Store("")
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if prefix := failing.Load().(string); prefix != "" && strings.HasPrefix(r.URL.Path, prefix) {
-			http.Error(w, "Bad Gateway", http.StatusBadGateway)
-			return
+	g := newGate(s.t, s.Viewers)
+	return g.url, func(prefix string) {
+		g.on("", nil)
+		if prefix != "" {
+			g.on("^"+prefix, func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "Bad Gateway", http.StatusBadGateway) })
 		}
-		httputil.NewSingleHostReverseProxy(edge).ServeHTTP(w, r)
-	}))
-	s.t.Cleanup(proxy.Close)
-	return proxy.URL, func(prefix string) { failing.Store(prefix) }
+	}
 }
 
 // writeTVApp returns the directory that weir tv-app has filled.
@@ -97,6 +87,8 @@ func TestTheAppForTizen(t *testing.T) {
 	tv.Go(launcher)
 	tv.Shows("TV "+markup, "The service cannot be reached", "Call "+markup)
 	tv.focuses("Try again")
+	tv.push(keyRight, keyLeft) // Headless Chromium gives a page the focus only at its first key.
+	tv.expects(`getComputedStyle(document.activeElement).backgroundColor`, "rgb(242, 244, 248)")
 	tv.examine("launcher")
 	tv.expects(`['0', '9', 'ChannelUp', 'PreviousChannel', 'MediaPlay', 'MediaStop'].filter((name) => !localStorage.keys.split(' ').includes(name))`, "")
 	tv.push(keyRight, keyOK)
@@ -160,7 +152,7 @@ func TestBackAsAStepInTheHistory(t *testing.T) {
 	stepTo := func(url string) {
 		t.Helper()
 		tv.Holds(`!void history.back()`)
-		tv.Holds(fmt.Sprintf(`location.href.endsWith(%q) && !history.state?.spare && !document.querySelector('.side-panel')`, url))
+		tv.Holds(fmt.Sprintf(`location.href.endsWith(%q) && !document.querySelector('.side-panel')`, url))
 	}
 	tv.Go(s.link)
 	tv.Shows("On now")
@@ -171,12 +163,13 @@ func TestBackAsAStepInTheHistory(t *testing.T) {
 	tv.ShowsIn(".player h1", "Channel 2")
 	tv.push(keyChannelUp)
 	tv.ShowsIn(".player h1", "Channel 3")
-	for range 2 {
-		tv.push(keyUp)
-		tv.Holds(`!!document.querySelector('.side-panel')`)
-		stepTo("/live/c3")
+	tv.push(keyUp)
+	tv.Holds(`!!document.querySelector('.side-panel')`)
+	// Without a key between them, the first step closes the list, and the second leaves a button.
+	for _, first := range []string{"", `document.querySelector('.screen-actions button').focus();`} {
+		tv.Holds(`new Promise((done) => { onpopstate = () => done(true); ` + first + ` history.back() })`)
+		tv.Holds(`history.state.spare && location.href.endsWith('/live/c3') && !document.querySelector('.side-panel')`)
 	}
-	tv.push(keyPause) // after a key, a step that closes nothing still leaves
 	stepTo(list)
 	stepTo("/play/")
 	tv.Shows("On now")

@@ -30,8 +30,15 @@ let spareAt: number | undefined;
 /** The URLs at which views were left from their spare entry, by depth. Their own entry may have an earlier one. */
 const leftAt = new Map<number, string>();
 
+/** Whether the app has asked for a step back that the browser has yet to take. */
+let stepping = false;
+
 const noteSpare = () => (spareAt = history.state?.spare ? depth() : undefined);
-const stepsToViewBefore = () => (spareAt === undefined ? 1 : 2);
+
+function goBack(views: number) {
+  stepping = true;
+  history.go(spareAt === undefined ? -views : -views - 1);
+}
 
 export function navigate(to: string, { replace = false } = {}) {
   const url = new URL(to, location.href);
@@ -49,12 +56,12 @@ export function navigate(to: string, { replace = false } = {}) {
 
 /** Returns to the view before. A viewer who came by a link goes to Home. */
 export function back() {
-  if (depth() > 0) history.go(-stepsToViewBefore());
+  if (depth() > 0) goBack(1);
   else navigate(pageURL(), { replace: true });
 }
 
 /** Returns to the page before the app, if there is one. */
-export const leaveHistory = () => history.go(-depth() - stepsToViewBefore());
+export const leaveHistory = () => goBack(depth() + 1);
 
 /** Browsers skip an entry that no key or click has caused, so Back itself adds none. */
 function addSpare(event: Event) {
@@ -68,14 +75,19 @@ function followStep() {
   const url = fromSpare ? route.value.href : leftAt.get(depth());
   leftAt.delete(depth());
   noteSpare();
+  stepping = false;
   if (url) history.replaceState(history.state, "", url);
-  if (!fromSpare) {
-    route.value = new URL(location.href);
-    return;
-  }
+  if (fromSpare) pressBack();
+  else if (spareAt === undefined) route.value = new URL(location.href);
+}
+
+/** If the key has only closed something, the page returns to the spare entry, so that the next step is a key too. */
+function pressBack() {
+  const view = route.value;
   const key = new KeyboardEvent("keydown", { key: "BrowserBack", bubbles: true, cancelable: true });
   const unused = (document.activeElement ?? document.body).dispatchEvent(key);
   if (unused) history.back();
+  else if (!stepping && route.value === view) history.forward();
 }
 
 /** Follows links and the history without loading the page again. */
