@@ -39,7 +39,8 @@ const olderSelectors = {
 
 /**
  * Leaves out hls.js's player of I-frame playlists, as its light build does, since the app's previews are images. It also
- * leaves out the texts of its debug log, which the app never turns on. The arguments' side effects stay.
+ * leaves out the texts of its debug log, which the app never turns on. The arguments' side effects stay, and so do
+ * warnings and the messages of errors. If an update defeats the pattern, the first frame exceeds its budget of bytes.
  */
 const smallerHls = {
   name: "hls",
@@ -47,7 +48,7 @@ const smallerHls = {
     bundler.onLoad({ filter: /hls\.mjs$/ }, ({ path }) => ({
       contents: readFileSync(path, "utf8")
         .replace("iframeController: IFrameController", "iframeController: undefined")
-        .replaceAll(/^ *(?=this\.log\()/gm, "/* @__PURE__ */ "),
+        .replaceAll(/^ *(?=(this|(this\.)?(hls\.)?logger)\.(log|debug)\()/gm, "/* @__PURE__ */ "),
     })),
 };
 
