@@ -32,7 +32,7 @@ an upgrade of weir needs no new version of them.
 
 Examples:
   weir tv-app https://tv.example.com
-  weir tv-app https://tv.example.com --name 'Harbour TV' --app-version 1.0.1`
+  weir tv-app https://tv.example.com --name 'Harbour TV' --app-version 2.0.0`
 }
 
 // tvAppTimeout is how long the service has for each response.
