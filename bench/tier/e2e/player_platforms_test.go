@@ -2,7 +2,9 @@ package e2e
 
 import (
 	"fmt"
+	"path"
 	"testing"
+	"time"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
@@ -120,6 +122,21 @@ func TestOnlyATelevisionStopsWhileHidden(t *testing.T) {
 	d.playsOn(1)
 	d.hides(true)
 	d.playsOn(30)
+}
+
+// A viewer turns to another input during the countdown, and comes back after the kick-off.
+func TestATelevisionThatWasHiddenStartsAnEvent(t *testing.T) {
+	story(t, tier.App)
+	s := startStadium(t, time.Now().Add(time.Hour), time.Now().Add(2*time.Hour), nil)
+	s.connectEncoder()
+	tv := newTelevision(t)
+	tv.atEachLoad(t, `Object.defineProperty(document, 'hidden', {value: true, configurable: true})`)
+	s.schedule(time.Now().Add(8*time.Second), time.Now().Add(time.Hour))
+	tv.Go(s.eventPage() + "#link=" + path.Base(s.link))
+	tv.Holds(thePlayback + `.source.url`)
+	tv.expects(requestsForMedia, "")
+	tv.hides(false)
+	tv.playsOn(smokeRate)
 }
 
 // A receiver of AirPlay gets the playlist, and goes on where the viewer is. Without ClearKey, Safari's own player gets
