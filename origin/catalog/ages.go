@@ -19,7 +19,8 @@ const (
 	day = 24 * time.Hour
 	// ratedAhead is how long after today's start the lineup has the ages of programmes, so that it changes once a day.
 	ratedAhead = 3 * day
-	// maxPeriods is how many periods the channels of a lineup share. Each may have minPeriods.
+	// maxPeriods is how many periods the channels of a lineup share within ratedAhead, and again after it. Each may have
+	// minPeriods.
 	maxPeriods = 500_000
 	minPeriods = 128
 	// cutSlack is how much of its neighbours a recording may have without their ratings, since it consists of whole segments.
@@ -72,7 +73,11 @@ func (f *Film) core() (from, to time.Time) {
 
 // above returns the times in [from, to) at which any source of a channel's EPG has a programme above an age.
 func (v *view) above(c *channel, age int, from, to time.Time) lineup.Periods {
-	all := c.filed.Above(age, from, to)
+	return append(c.filed.Above(age, from, to), v.videosAbove(c, age, from, to)...)
+}
+
+// videosAbove returns the times in [from, to) at which a channel airs a video above an age.
+func (v *view) videosAbove(c *channel, age int, from, to time.Time) (all lineup.Periods) {
 	ofFilm := map[string]int{} // a schedule airs a video many times
 	add := func(programmes []Programme) {
 		for _, p := range programmes {
@@ -109,8 +114,12 @@ func (v *view) setPeriods(e *lineup.Entry, c *channel) {
 	e.AgesLoading = v.loading || c.Loading != nil && c.Loading()
 	now := time.Now()
 	from := now.Add(-min(max(c.CatchUp, c.Window, time.Hour), maxPast)).Truncate(day)
-	all := v.above(c, agerating.Of(c.AgeRating, c.Adult), from, now.Truncate(day).Add(ratedAhead))
-	e.Stricter = all.Shortened(max(minPeriods, maxPeriods/len(v.channels)))
+	age, today, most := agerating.Of(c.AgeRating, c.Adult), now.Truncate(day), max(minPeriods, maxPeriods/len(v.channels))
+	e.Stricter = v.above(c, age, from, today.Add(ratedAhead)).Shortened(most)
+	// Edges find later ages in the EPG. That lacks a video's adult mark, and what it has from its series or its programmes.
+	if videos := v.videosAbove(c, age, today.Add(ratedAhead), today.Add(day+ahead)); len(videos) > 0 {
+		e.Stricter = append(e.Stricter, videos.Shortened(most)...).Shortened(2 * most)
+	}
 	if len(e.Stricter) > 0 {
 		e.Window = int64(c.Window / time.Second)
 	}

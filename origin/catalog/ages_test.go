@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -142,5 +143,19 @@ func TestARecordingOfAnUnratedChannelStaysUnrated(t *testing.T) {
 		})
 		crime, outage := r.lineup().Find("/vod/crime/"), r.lineup().Find("/vod/outage/")
 		same(t, fmt.Sprintf("%q from %d; %q", crime.AgeRating, crime.MinAge, outage.AgeRating), `"" from 12; "18+"`)
+	})
+}
+
+// A child would find the video in the EPG, which has no mark for adults.
+func TestAScheduleHasTheAgesOfItsVideosAsFarAsTheEPGGoes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const late = (7*24 + 22) * 60 // minutes
+		c := news(Programme{Film: "night", Start: at(late), End: at(late + 10)})
+		c.Films = []Film{{Name: "night", Listing: Listing{Facts: api.Facts{Adult: true}}}}
+		r := newRig(t, c)
+		time.Sleep(23 * time.Hour)
+		_, text := r.get("/guide.xml")
+		same(t, strings.Contains(text, "<title>night</title>"), true)
+		same(t, r.periodsOf("news"), fmt.Sprintf("%d to %d: %d; ", late, late+10, agerating.Adult))
 	})
 }

@@ -112,7 +112,7 @@ func (v *view) addContent(p *viewerapi.Programme, channel *item, s slot) {
 	}
 }
 
-// ageOf returns the age of a programme, or 0. The lineup has that only for some days, and the EPG only as a rating.
+// ageOf returns the age of a programme, or 0. The lineup has the ratings of XMLTV only for some days.
 func (v *view) ageOf(channel *item, s slot) int {
 	return max(channel.entry.Stricter.During(int64(s.start), int64(s.end)), int(v.guide.contents[s.content].age))
 }
