@@ -250,6 +250,18 @@ func TestWhatWasAddedOutlastsAnEarlierRelease(t *testing.T) {
 	})
 }
 
+// The release before backdrops knows genres, so those do not tell its copy of a record from the whole one.
+func TestABackdropOutlastsAnEarlierRelease(t *testing.T) {
+	stripped := record{Info: Info{Name: "film", Version: "0123456789abcdef", Facts: api.Facts{Genres: []string{"Drama"}}}}
+	ofMovie, ofEpisode := stripped, stripped
+	ofMovie.Backdrop, ofEpisode.SeriesBackdrop = true, true
+	for _, full := range []*record{&ofMovie, &ofEpisode} {
+		if !full.completes(&stripped) || stripped.beats(full) {
+			t.Errorf("%+v is lost", full.Info)
+		}
+	}
+}
+
 func TestAVideoCanBeAddedAgainWhoseSupplementWasLostBeforeItWasCopied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx := newCouple(t), t.Context()

@@ -129,6 +129,8 @@ func (r *record) completes(other *record) bool {
 // generation is the higher, the later the release that has added one of the record's fields.
 func (r *record) generation() int {
 	switch {
+	case r.Backdrop || r.SeriesBackdrop:
+		return 3
 	case r.Adult || len(r.Genres)+len(r.Cast)+len(r.Directors) > 0 || r.Released != "" || r.TMDBID != 0 || r.SeriesTMDBID != 0:
 		return 2
 	case !reflect.ValueOf(r.Facts).IsZero() || r.Source != "" || r.Supplement != "" || r.Since != 0:
