@@ -29,7 +29,11 @@ export function About({ kind, name, entry, past, media, close }: Showing & { clo
     <Panel heading={programme?.title || (entry?.title ?? name)} close={close}>
       <div class="side-about stack" tabindex={0} ref={focus}>
         <Image src={imageURL(programme?.image)} />
-        {programme?.subtitle && <b dir="auto">{programme.subtitle}</b>}
+        {programme?.subtitle && (
+          <b>
+            <bdi>{programme.subtitle}</bdi>
+          </b>
+        )}
         <p class="dim">{facts.filter(Boolean).join(" · ")}</p>
         <p dir="auto">{programme?.description ?? entry?.description}</p>
         {entry?.cast && <p class="dim">{entry.cast.slice(0, 8).join(", ")}</p>}

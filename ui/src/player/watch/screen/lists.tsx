@@ -119,7 +119,7 @@ function Row({ title, playing, close }: Choice & { title: Entry }) {
         </span>
         <span class="side-text">
           <bdi>{title.title}</bdi>
-          <small>{facts.filter(Boolean).join(" · ")}</small>
+          <small dir="auto">{facts.filter(Boolean).join(" · ")}</small>
           {!!share && <progress aria-label={t("screen.progress")} value={share} />}
         </span>
       </a>
