@@ -75,7 +75,8 @@ func catalogFilms(configured []config.FilmListing, films []film.Info, assets []o
 		if f.Poster {
 			l.Image = "/vod/" + f.Name + "/poster.jpg"
 		}
-		all = append(all, catalog.Film{Name: f.Name, Listing: l, Duration: f.Duration, Made: f.Made, Subtitled: f.Subtitled || len(f.Subtitles) > 0})
+		all = append(all, catalog.Film{Name: f.Name, Listing: l, Duration: f.Duration, Made: f.Made, Version: f.Version,
+			Subtitled: f.Subtitled || len(f.Subtitles) > 0})
 	}
 	for _, a := range assets {
 		all = append(all, catalog.Film{Name: a.Asset, Duration: a.Duration, Channel: a.Channel, Start: a.Start, End: a.End, Made: a.Made,

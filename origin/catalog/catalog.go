@@ -58,7 +58,8 @@ type Film struct {
 	Start    time.Time // on that channel
 	End      time.Time // likewise; it is later than Duration says if the channel had an outage
 	Made     time.Time
-	Gaps     int // segments that lack their media
+	Gaps     int    // segments that lack their media
+	Version  string // stands for its media, and cannot be guessed; "": not known
 
 	Subtitled bool // it has subtitles
 }

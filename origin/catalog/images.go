@@ -3,6 +3,7 @@ package catalog
 import (
 	"net/url"
 
+	"weir/internal/protocol/lineup"
 	"weir/origin/catalog/internal/guide"
 )
 
@@ -55,6 +56,9 @@ func (v *view) foreignRef(url, source string) ImageRef {
 
 // FindImage returns the image that viewers receive at a path: that of a title, also of a hidden one, or of a programme.
 func (c *Catalog) FindImage(path string) (ref ImageRef, ok bool) {
+	if lineup.IsStoredImage(path) {
+		return c.view().findRecordingImage(path)
+	}
 	v := c.listedView()
 	if ref, ok = v.images()[path]; ok {
 		return ref, true
@@ -81,9 +85,6 @@ func (v *view) listImages() map[string]ImageRef {
 			for _, url := range []string{f.Image, f.SeriesImage, f.Backdrop, f.SeriesBackdrop} {
 				add(ImageRef{URL: url})
 			}
-			if ref, ok := v.recordingRef(&f); ok {
-				all[recordingImagePath(&f)] = ref
-			}
 		}
 	}
 	return all
@@ -99,7 +100,7 @@ func (r ImageRef) isOnOwnHost() bool {
 func (v *view) withPosters(f film) film {
 	f.Image, f.SeriesImage = v.image(ImageRef{URL: f.Image}), v.image(ImageRef{URL: f.SeriesImage})
 	f.Backdrop, f.SeriesBackdrop = v.image(ImageRef{URL: f.Backdrop}), v.image(ImageRef{URL: f.SeriesBackdrop})
-	if _, ok := v.recordingRef(&f); ok {
+	if _, ok := v.recordingRef(&f); ok && f.Image == "" {
 		f.Image = recordingImagePath(&f)
 	}
 	return f

@@ -177,6 +177,9 @@ func describe(p *Programme, f *film) {
 	if p.Image == "" {
 		p.Still = stillOf(f)
 	}
+	if isPath(p.Still) {
+		p.Salt = f.Version
+	}
 	p.Title, p.Description = cmp.Or(p.Title, f.Title), cmp.Or(p.Description, f.Description)
 	p.Year, p.AgeRating, p.Rating = f.Year, f.AgeRating, f.Rating
 	if !isPath(f.Image) {

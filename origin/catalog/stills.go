@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"weir/internal/protocol/lineup"
@@ -19,7 +20,7 @@ func (v *view) findProgrammeImage(path string) (ImageRef, bool) {
 	at := time.Unix(int64(wanted.At), 0)
 	for _, c := range v.channelsBySum()[wanted.Channel] {
 		for _, p := range v.sharing(c, at, at.Add(time.Second)) {
-			if ref := v.programmeRef(c, &p); v.serves(ref) && lineup.DigestOfImage(ref.URL) == wanted.Digest {
+			if ref := v.programmeRef(c, &p); v.serves(ref) && lineup.DigestOfImage(ref.URL+p.Salt) == wanted.Digest {
 				ref.Passing = true
 				return ref, true
 			}
@@ -56,18 +57,25 @@ func (v *view) serves(ref ImageRef) bool {
 
 // stillOf returns the image for the programmes that air a video, or "". A wide one is best, as an episode's own image is.
 func stillOf(f *film) string {
-	switch {
-	case f.Series != "":
+	if f.Series != "" {
 		return cmp.Or(f.Image, f.Backdrop, f.SeriesBackdrop, f.SeriesImage)
-	case f.Channel != "":
-		return cmp.Or(f.Backdrop, f.Image, recordingImagePath(f))
 	}
 	return cmp.Or(f.Backdrop, f.Image)
 }
 
-// recordingRef returns the image of a recording without a poster: that of its programme, or else a frame.
+// findRecordingImage returns the image at a [recordingImagePath]. It needs no lists.
+func (v *view) findRecordingImage(path string) (ImageRef, bool) {
+	name, _, _ := strings.Cut(strings.TrimPrefix(path, "/vod/"), "/")
+	f := v.film(name)
+	if f == nil || path != recordingImagePath(f) {
+		return ImageRef{}, false
+	}
+	return v.recordingRef(f)
+}
+
+// recordingRef returns the image of a recording: that of its programme, or else a frame.
 func (v *view) recordingRef(f *film) (ref ImageRef, ok bool) {
-	if f.Channel == "" || f.Image != "" {
+	if f.Channel == "" {
 		return ref, false
 	}
 	if v.serves(f.picture) {
@@ -84,4 +92,5 @@ func frameOf(f *film) string {
 	return fmt.Sprintf("/vod/%s/%d-%d", f.Name, f.Start.UnixMilli(), f.Duration.Milliseconds())
 }
 
-func recordingImagePath(f *film) string { return lineup.ImagePath(frameOf(f) + f.picture.URL) }
+// recordingImagePath returns the path of a poster, so that edges show a frame only to those who may have the recording.
+func recordingImagePath(f *film) string { return "/vod/" + f.Name + "/poster.jpg" }

@@ -26,7 +26,7 @@ func withImages(t *testing.T, c Contents) *rig {
 func TestTheOriginFindsTheImagesThatEdgesName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := news(Programme{Film: "bunny", Start: at(0), End: at(10)})
-		c.Films = []Film{{Name: "bunny", Listing: Listing{Image: "/vod/bunny/poster.jpg", Backdrop: "/vod/bunny/backdrop.jpg"}}}
+		c.Films = []Film{{Name: "bunny", Version: "v1", Listing: Listing{Image: "/vod/bunny/poster.jpg", Backdrop: "/vod/bunny/backdrop.jpg"}}}
 		r := withImages(t, c)
 		upload := lineup.ImagePath("an upload")
 		r.must(r.SetProgrammes("news", []Programme{{Title: "Added", Image: upload, Start: at(10), End: at(20)}}))
@@ -40,7 +40,7 @@ func TestTheOriginFindsTheImagesThatEdgesName(t *testing.T) {
 			ref, _ := r.FindImage(image.Path())
 			want[i].Passing = true
 			same(t, ref, want[i])
-			image.Digest[0]++
+			image.Digest = lineup.DigestOfImage("/vod/bunny/backdrop.jpg") // as a stranger would guess it
 			_, found := r.FindImage(image.Path())
 			same(t, found, false)
 		}
@@ -54,6 +54,7 @@ func TestARecordingKeepsTheSubtitleAndTheImageOfItsProgramme(t *testing.T) {
 		r.change(func(c *Contents) { c.Guides = nil })
 		e := r.lineup().Find("/vod/match/")
 		same(t, e.Title+"|"+e.Subtitle+"|"+strings.Join(e.Genres, ""), "League: Rovers - United|Rovers - United|Football")
+		same(t, e.Image, "/vod/match/poster.jpg")
 		ref, _ := r.FindImage(e.Image)
 		same(t, ref, ImageRef{URL: "http://epg.example/a?b&c", Foreign: true, Frame: "/vod/match/946681200000-1800000"})
 

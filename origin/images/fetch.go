@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"io"
 	"net/http"
 	"net/url"
@@ -27,9 +26,6 @@ var (
 	errBadURL = errors.New("it is no http or https URL")
 )
 
-// A lane has a slot for each fetch that waits or runs, and one for each that runs.
-type lane struct{ admitted, running chan struct{} }
-
 // fetch returns the checked image of a source.
 func (s *Store) fetch(ctx context.Context, from Source) ([]byte, error) {
 	address, _ := input.Cut(from.URL) // a list may not choose header fields
@@ -37,7 +33,7 @@ func (s *Store) fetch(ctx context.Context, from Source) ([]byte, error) {
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, errBadURL
 	}
-	lane := s.lanes[maphash.String(s.seed, u.Host)%uint64(len(s.lanes))]
+	lane := s.poolOf(from).laneOf(from.URL)
 	select {
 	case lane.admitted <- struct{}{}:
 		defer func() { <-lane.admitted }()
@@ -55,7 +51,9 @@ func (s *Store) fetch(ctx context.Context, from Source) ([]byte, error) {
 	if !from.Foreign { // the operator has chosen the host, but not where that redirects to
 		from.Host = u.Host
 	}
+	ended := lane.begin()
 	file, err := download(ctx, u, from.Host)
+	ended()
 	if err != nil {
 		return nil, err
 	}

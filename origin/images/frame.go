@@ -47,7 +47,7 @@ func (s *Store) loadFrame(id string, from Source) (result, error) {
 	case err != nil:
 		s.quiet.Logger(s.opts.Log, "frame", "", time.Minute).Warn("a recording has no picture, since no frame can be taken", "asset", path.Base(dir), "error", err, "retry_in", retryAfter)
 	default:
-		s.warnOfDisk(s.folder.write(id, file))
+		s.warnOfDisk(s.lasting.folder.write(id, file))
 	}
 	return result{file, err, from, time.Now()}, nil
 }

@@ -10,11 +10,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"hash/maphash"
 	"log/slog"
 	"net/http"
 	"path"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -24,19 +22,18 @@ import (
 	"weir/internal/base/loadcache"
 	"weir/internal/base/redact"
 	"weir/internal/format/imagefile"
+	"weir/internal/media"
 	"weir/internal/protocol/lineup"
-	"weir/internal/storage/disk"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 
 const (
-	memoryBytes = 32 << 20
-	maxLoads    = 256 // fetches that run or wait
 	// patience is how long a request waits for a fetch. Edges take an origin for failed that is silent for 10 s.
-	patience   = 5 * time.Second
-	retryAfter = 15 * time.Minute // a failed fetch
+	patience       = 5 * time.Second
+	littlePatience = 100 * time.Millisecond // for a programme's image whose host is silent
+	retryAfter     = 15 * time.Minute       // a failed fetch
 )
 
 // A Source says where an image is, and who has named it.
@@ -73,15 +70,11 @@ type Options struct {
 // A Store has an origin's images.
 type Store struct {
 	opts    Options
-	folder  folder
-	passing folder // has the images of programmes, so that they do not push logos out
-	results *loadcache.Cache
+	lasting *pool
+	passing *pool // has the many images of programmes, so that they neither push logos out nor hold them up
 	metrics *metrics
 	quiet   faultlog.Log
 
-	// A host has one of the lanes, so that it gets few requests at once, and holds up few other hosts if it is silent.
-	lanes    [16]lane
-	seed     maphash.Seed
 	framing  chan struct{} // has a slot for the one FFmpeg that runs
 	decoding sync.Mutex    // one image at a time: a large one takes a processor and much memory
 
@@ -96,17 +89,8 @@ func New(o Options) (*Store, error) {
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	o.Refusals = cmp.Or(o.Refusals, &Refusals{})
-	s := &Store{opts: o, metrics: newMetrics(o.Registerer), seed: maphash.MakeSeed(),
-		folder:  folder{fs: disk.OS(), dir: o.Dir, limit: diskBytes, keepFree: o.KeepFree},
-		results: loadcache.New(loadcache.Options{Bytes: memoryBytes, MaxLoads: maxLoads})}
-	s.framing = make(chan struct{}, 1)
-	s.passing = folder{fs: disk.OS(), limit: diskBytes, keepFree: o.KeepFree}
-	if o.Dir != "" {
-		s.passing.dir = filepath.Join(o.Dir, "programmes")
-	}
-	for i := range s.lanes {
-		s.lanes[i] = lane{make(chan struct{}, maxLoads/4), make(chan struct{}, fetchesOfHost)}
-	}
+	s := &Store{opts: o, metrics: newMetrics(o.Registerer), framing: make(chan struct{}, 1),
+		lasting: newPool(o, ""), passing: newPool(o, "programmes")}
 	s.running, s.stop = context.WithCancel(context.Background())
 	return s, nil
 }
@@ -114,36 +98,64 @@ func New(o Options) (*Store, error) {
 // Close ends the fetches that are under way.
 func (s *Store) Close() error {
 	s.stop()
-	s.results.Close()
+	s.lasting.results.Close()
+	s.passing.results.Close()
 	return nil
 }
 
-// Viewers serves the paths below [lineup.ImageDir], and passes all else to next.
+// Viewers serves the paths below [lineup.ImageDir] and the posters of recordings, and passes all else to next.
 func (s *Store) Viewers(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if !lineup.IsImage(req.Path) || req.Method != http.MethodGet && req.Method != http.MethodHead {
-			return next.Serve(ctx, req)
-		}
-		file, err := s.Get(ctx, req.Path)
-		if web.ReasonOf(err) == reasonAbsent { // only operators learn why, since that may describe their network
-			keep := 2 * time.Second
-			if errors.Is(err, errFailed) {
-				keep = time.Minute
+		switch {
+		case req.Method != http.MethodGet && req.Method != http.MethodHead:
+		case lineup.IsImage(req.Path):
+			file, err := s.Get(ctx, req.Path)
+			return respond(req, file, err, "max-age=86400, stale-while-revalidate=86400, stale-if-error=604800")
+		case lineup.IsStoredImage(req.Path):
+			if from, ok := s.opts.Find(req.Path); ok {
+				return s.servePoster(ctx, req, from, next)
 			}
-			return response.ForPages(response.NotFound(reasonAbsent, "the origin does not have this image", keep)), nil
 		}
-		if err != nil {
-			return nil, response.ErrorForPages(err)
-		}
-		resp := web.NewResponse(http.StatusOK, web.Bytes(file),
-			"Content-Type", http.DetectContentType(file),
-			"X-Content-Type-Options", "nosniff",
-			"Content-Security-Policy", "sandbox; default-src 'none'",
-			"Cache-Control", "max-age=86400, stale-while-revalidate=86400, stale-if-error=604800",
-			"ETag", `"`+path.Base(lineup.ImagePath(string(file)))+`"`,
-			"Weir-Catalog", "1") // without it, edges require a token
-		return response.ForPages(web.Select(req, resp)), nil
+		return next.Serve(ctx, req)
 	})
+}
+
+// servePoster responds with the picture of a recording. Edges refuse a file of an encrypted title that lacks its mark.
+func (s *Store) servePoster(ctx context.Context, req *web.Request, from Source, titles web.Handler) (*web.Response, error) {
+	index, err := titles.Serve(ctx, &web.Request{Method: http.MethodGet, Path: path.Dir(req.Path) + "/index.m3u8"})
+	if err != nil {
+		return nil, err
+	}
+	scheme := index.Get(media.EncryptionField)
+	index.Close()
+	file, err := s.imageOf(ctx, from)
+	resp, err := respond(req, file, err, "max-age=60, stale-if-error=1800") // a later recording may have its name
+	if err == nil && scheme != "" {
+		resp.Header.Set(media.EncryptionField, scheme)
+	}
+	return resp, err
+}
+
+// respond returns the response for an image, or for the error of finding it.
+func respond(req *web.Request, file []byte, err error, cacheControl string) (*web.Response, error) {
+	if web.ReasonOf(err) == reasonAbsent { // only operators learn why, since that may describe their network
+		keep := 2 * time.Second
+		if errors.Is(err, errFailed) {
+			keep = time.Minute
+		}
+		return response.ForPages(response.NotFound(reasonAbsent, "the origin does not have this image", keep)), nil
+	}
+	if err != nil {
+		return nil, response.ErrorForPages(err)
+	}
+	resp := web.NewResponse(http.StatusOK, web.Bytes(file),
+		"Content-Type", http.DetectContentType(file),
+		"X-Content-Type-Options", "nosniff",
+		"Content-Security-Policy", "sandbox; default-src 'none'",
+		"Cache-Control", cacheControl,
+		"ETag", `"`+path.Base(lineup.ImagePath(string(file)))+`"`,
+		"Weir-Catalog", "1") // without it, edges take it for media
+	return response.ForPages(web.Select(req, resp)), nil
 }
 
 const reasonAbsent = "no_such_image"
@@ -165,6 +177,11 @@ func (s *Store) Get(ctx context.Context, at string) ([]byte, error) {
 	if !ok {
 		return nil, absent("no listing names this image, or catalog.fetch_images is false")
 	}
+	return s.imageOf(ctx, from)
+}
+
+// imageOf returns the image of a source. Its frame stands in for one that fails or is slow.
+func (s *Store) imageOf(ctx context.Context, from Source) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	frame := Source{Frame: from.Frame}
@@ -173,7 +190,7 @@ func (s *Store) Get(ctx context.Context, at string) ([]byte, error) {
 	}
 	from.Frame = ""
 	file, err := s.named(ctx, from)
-	if err != nil && frame.Frame != "" && ctx.Err() == nil {
+	if err != nil && frame.Frame != "" {
 		return s.kept(ctx, frame)
 	}
 	return file, err
@@ -198,19 +215,25 @@ func (s *Store) named(ctx context.Context, from Source) ([]byte, error) {
 // kept returns an image that is fetched, or a frame that is taken, only once. Programmes that name one URL share it.
 func (s *Store) kept(ctx context.Context, from Source) ([]byte, error) {
 	id := path.Base(lineup.ImagePath(from.URL + from.Frame))
-	file, err := s.folderOf(from).read(id)
+	file, err := s.poolOf(from).folder.read(id)
 	s.warnOfDisk(err)
 	if file != nil {
 		return file, nil
 	}
+	// A view has dozens of programmes, and a browser whose six connections wait for a dead host can load nothing else.
+	if from.Passing && s.passing.laneOf(from.URL).isSilent() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, littlePatience)
+		defer cancel()
+	}
 	return s.await(ctx, id, from)
 }
 
-func (s *Store) folderOf(from Source) *folder {
+func (s *Store) poolOf(from Source) *pool {
 	if from.Passing {
-		return &s.passing
+		return s.passing
 	}
-	return &s.folder
+	return s.lasting
 }
 
 // A result is what a fetch has brought.
@@ -227,9 +250,10 @@ func (s *Store) await(ctx context.Context, id string, from Source) ([]byte, erro
 		r, err := s.load(id, from)
 		return r, int64(cap(r.file) + len(from.URL)), err
 	}
-	r, err := loadcache.Load(ctx, s.results, id, loadcache.Forever, load)
+	results := s.poolOf(from).results
+	r, err := loadcache.Load(ctx, results, id, loadcache.Forever, load)
 	if r.err != nil && (time.Since(r.at) >= retryAfter || r.from != from) {
-		r, err = loadcache.Load(ctx, s.results, id, max(time.Since(r.at), 1), load) // only a later result will do
+		r, err = loadcache.Load(ctx, results, id, max(time.Since(r.at), 1), load) // only a later result will do
 	}
 	switch {
 	case err != nil:
@@ -254,7 +278,7 @@ func (s *Store) load(id string, from Source) (result, error) {
 		s.opts.Refusals.learn(from, err)
 	}
 	if err == nil {
-		s.warnOfDisk(s.folderOf(from).write(id, file))
+		s.warnOfDisk(s.poolOf(from).folder.write(id, file))
 	} else {
 		s.quiet.Logger(s.opts.Log, "fetch", "", time.Minute).Warn("a logo or poster cannot be fetched", "url", redact.URL(from.URL), "error", err, "retry_in", retryAfter)
 	}

@@ -2,6 +2,8 @@ package images
 
 import (
 	"bytes"
+	"context"
+	"fmt"
 	"image"
 	"image/png"
 	"net/http"
@@ -161,4 +163,31 @@ func TestRefusalsAreKnownByTheURLOrAfterAFetch(t *testing.T) {
 	f(Source{URL: drawing.URL + ".SVG?2"}, true, true)
 	broken, _ := hostOf(t, []byte("<html>Back soon"))
 	f(broken, false, false)
+}
+
+// A partner's EPG has its images on a host that accepts connections and never responds.
+func TestASilentHostOfProgrammesHoldsUpNeitherViewersNorLogos(t *testing.T) {
+	host := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if req.URL.Path != "/logo.png" {
+			<-req.Context().Done()
+		}
+		_, _ = w.Write(logo())
+	}))
+	t.Cleanup(host.Close)
+	s := storeOf(t, "", Source{})
+	still := func(n int) Source { return Source{URL: fmt.Sprint(host.URL, "/", n), Passing: true} }
+	var viewers sync.WaitGroup
+	for n := range maxLoads/4 - 1 {
+		viewers.Go(func() { _, _ = s.imageOf(t.Context(), still(n)) })
+	}
+	viewers.Wait()
+	time.Sleep(patience / 5) // the fetches have begun a little after the requests
+	ctx, cancel := context.WithTimeout(t.Context(), patience*9/10)
+	defer cancel()
+	if _, err := s.imageOf(ctx, still(-1)); web.StatusOf(err) != 404 || ctx.Err() != nil {
+		t.Errorf("a viewer still waits for the host: %v", err)
+	}
+	if _, err := s.imageOf(t.Context(), Source{URL: host.URL + "/logo.png"}); err != nil {
+		t.Errorf("the logo: %v", err)
+	}
 }

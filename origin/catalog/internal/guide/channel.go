@@ -251,7 +251,7 @@ func AppendXMLTV(b []byte, p *Programme) ([]byte, error) {
 	e.finish(func(string) int { return 0 })
 	b = e.appendRest(b)
 	if image := p.Picture(); image != absolute(p.Image) {
-		b = append(b, lineup.ImageComment(image)...)
+		b = append(b, lineup.ImageComment(image+p.Salt)...)
 	}
 	return b, nil
 }

@@ -29,6 +29,7 @@ type Programme struct {
 	AgeRating string  `json:"age_rating,omitempty"`
 	Rating    float64 `json:"rating,omitempty"` // from 0 to 10
 	Still     string  `json:"-"`                // the backdrop or the poster of its video, which may be a path on the origin
+	Salt      string  `json:"-"`                // is digested with such a path, so that strangers cannot guess the digest
 
 	text place // zero unless it comes from XMLTV. Then it has only its times until [Load]
 }
