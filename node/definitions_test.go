@@ -85,6 +85,7 @@ func TestTheAPITakesEveryKeyOfAChannel(t *testing.T) {
 		"return_after":"1m","standby":false,"ts_subtitles":false,"scte35":false,"on_demand":true,"linger":"1m","start":"2999-01-01T00:00:00Z","end":"2999-01-02T00:00:00Z","on_air":false,
 		"needs":["gpu"],"cost":50,"pair":true,"title":"News \ud83d\udcfa","description":"All day","logo":"https:\/\/tv.example.com/n.png","tags":["News"],"number":7,
 		"outputs":["udp://127.0.0.1:9"],"encryption":"cbcs","clear_outputs":true,"sub_number":1,"guide_name":"N24","guide_shift":"-30m","age_rating":"12","adult":true,
+		"backdrop":"https://tv.example.com/b.jpg","featured":true,
 		"stream_id":17,"guide_id":"news.example","hidden":true,"programmes":[{"title":"Weather","description":"Rain","start":"20:15","length":"5m","days":["sat"]}]}`
 	o.want("200", "news", all)
 	var sent api.Settings
