@@ -71,8 +71,13 @@ func (f *Film) core() (from, to time.Time) {
 	return f.Start.Add(slack), later(f.End, f.Start.Add(f.Duration)).Add(-slack)
 }
 
-// above returns the times in [from, to) at which any source of a channel's EPG has a programme above an age.
+// above returns the times in [from, to) at which a channel may show a programme above an age.
 func (v *view) above(c *channel, age int, from, to time.Time) lineup.Periods {
+	return append(v.aboveInEPG(c, age, from, to), v.aboveInEvent(c, age, from, to)...)
+}
+
+// aboveInEPG returns the times in [from, to) at which any source of a channel's EPG has a programme above an age.
+func (v *view) aboveInEPG(c *channel, age int, from, to time.Time) lineup.Periods {
 	return append(c.filed.Above(age, from, to), v.videosAbove(c, age, from, to)...)
 }
 

@@ -159,3 +159,18 @@ func TestAScheduleHasTheAgesOfItsVideosAsFarAsTheEPGGoes(t *testing.T) {
 		same(t, r.periodsOf("news"), fmt.Sprintf("%d to %d: %d; ", late, late+10, agerating.Adult))
 	})
 }
+
+// A fight that is rated 18 runs into extra time, where the EPG has a programme for younger viewers.
+func TestTheAgeOfAnEventHoldsForAllItsTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := ratedEvening(t)
+		r.change(func(c *Contents) {
+			c.Channels = []Channel{c.Channels[0]}
+			c.Channels[0].Event = Event{Start: at(-130), End: at(-40)}
+		})
+		periods := r.lineup().Find("/live/news/").Stricter
+		for minute, want := range map[int]int{-135: 0, -125: 18, -45: 18, -35: 12} {
+			same(t, periods.During(at(minute).Unix(), at(minute+1).Unix()), want)
+		}
+	})
+}

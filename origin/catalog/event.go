@@ -59,22 +59,58 @@ func (v *view) announced(c *channel, e *lineup.Event) []Programme {
 	if e.Cancelled {
 		return nil
 	}
-	start, end := time.Unix(e.Start, 0).UTC(), time.Unix(e.End, 0).UTC()
-	if e.End == 0 {
-		end = later(start.Add(usualEvent), time.Now().UTC().Truncate(time.Hour).Add(2*time.Hour))
+	start, end := timesOf(e)
+	if all := v.belonging(c, start, end); len(all) > 0 {
+		return stretched(all, start, end)
 	}
-	all := slices.DeleteFunc(slices.Clone(v.settled(c, start, end)), func(p Programme) bool {
+	return []Programme{{Title: c.Title, Description: c.Description, Categories: c.Tags, Start: start, End: end}}
+}
+
+// timesOf returns from and until when an event is announced.
+func timesOf(e *lineup.Event) (start, end time.Time) {
+	start = time.Unix(e.Start, 0).UTC()
+	if e.End == 0 {
+		return start, later(start.Add(usualEvent), time.Now().UTC().Truncate(time.Hour).Add(2*time.Hour))
+	}
+	return start, time.Unix(e.End, 0).UTC()
+}
+
+// belonging returns the programmes of a channel's own EPG that belong to an event, with their own times.
+func (v *view) belonging(c *channel, start, end time.Time) []Programme {
+	return slices.DeleteFunc(slices.Clone(v.settled(c, start, end)), func(p Programme) bool {
 		shared := earlier(p.End, end).Sub(later(p.Start, start))
 		return 2*shared < min(p.End.Sub(p.Start), end.Sub(start)) // a neighbour, into whose time the event reaches
 	})
-	if len(all) == 0 {
-		return []Programme{{Title: c.Title, Description: c.Description, Categories: c.Tags, Start: start, End: end}}
-	}
+}
+
+// stretched returns a copy of programmes, of which there is at least one, that covers [start, end) without a gap.
+func stretched(programmes []Programme, start, end time.Time) []Programme {
+	all := slices.Clone(programmes)
 	all[0].Start = start
 	for i := range all[1:] {
 		all[i].End = all[i+1].Start
 	}
 	all[len(all)-1].End = end
+	return all
+}
+
+// aboveInEvent returns the times in [from, to) to which a channel's event stretches programmes that are above an age.
+func (v *view) aboveInEvent(c *channel, age int, from, to time.Time) (all lineup.Periods) {
+	e := c.event(time.Now())
+	if e == nil {
+		return nil
+	}
+	start, end := timesOf(e)
+	own := v.belonging(c, start, end)
+	if len(own) == 0 {
+		return nil
+	}
+	for i, p := range stretched(own, start, end) {
+		needs := v.aboveInEPG(c, age, own[i].Start, own[i].End).During(own[i].Start.Unix(), own[i].End.Unix())
+		if needs > age && p.Start.Before(to) && p.End.After(from) {
+			all = append(all, lineup.Period{Start: p.Start.Unix(), End: p.End.Unix(), Age: needs})
+		}
+	}
 	return all
 }
 

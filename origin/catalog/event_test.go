@@ -159,3 +159,14 @@ func TestAnEventIsReplayedToItsRealEndWhileItsRecordingLasts(t *testing.T) {
 		m.lists(lineup.Event{Start: at(200).Unix(), End: at(210).Unix(), NoReplay: true})
 	})
 }
+
+func TestTheLineupHasTheTimesOfAHiddenEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMatch(t)
+		m.must(m.Edit(KindChannel, "news", Edit{Hidden: new(true)}))
+		e := m.lineup().Find("/live/news/")
+		if e == nil || e.Event == nil || e.Event.Start != at(60).Unix() || e.CatchUp == 0 || e.Title != "" {
+			t.Errorf("its entry is %+v", e)
+		}
+	})
+}

@@ -34,7 +34,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 		e.Groups, e.Series, e.Former = groups(from.Tags), from.Series, former[slugOf(from.Series)]
 		e.AgeRating, e.Adult = ageLimits(from, v.series[slugOf(from.Series)])
 		hasAge := e.AgeRating != "" || e.Adult || e.MinAge > 0 || len(e.Stricter) > 0 || e.AgesLoading
-		if len(e.Groups) > 0 || e.Series != "" || hasAge {
+		if len(e.Groups) > 0 || e.Series != "" || hasAge || e.Event != nil {
 			l.Hidden[lineup.Digest(dir)] = e
 		}
 	}
@@ -55,7 +55,10 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 	}
 	for _, c := range v.channels {
 		if c.Hidden {
-			e := &lineup.Entry{}
+			e := &lineup.Entry{Event: v.eventOf(c)}
+			if e.Event != nil {
+				e.CatchUp = int64(c.CatchUp / time.Second)
+			}
 			v.setPeriods(e, c)
 			hide("/live/"+c.Name+"/", &c.Listing, e)
 		}

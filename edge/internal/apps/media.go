@@ -148,6 +148,8 @@ func (m *mediaRequest) path(e *lineup.Entry, query string, zone *time.Location) 
 			return "", refusal(http.StatusBadRequest, "bad_span", "catch-up needs a duration in minutes, and a start such as 2026-11-25:20-15")
 		}
 		span = catchup.Span(start.Unix(), max(1, int64(60*min(minutes, 24*60))))
+	case span == "" && m.extension != "m3u8" && e.HasReplay(time.Now().Unix()): // in HLS the origin leads there
+		span = catchup.Span(e.Event.Start, e.Event.End-e.Event.Start)
 	}
 	if m.extension == "m3u8" {
 		return e.AppPlaylist(span), nil

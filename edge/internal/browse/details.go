@@ -9,7 +9,7 @@ import (
 func (v *view) details(q query) (any, error) {
 	x := v.find(q.Get("id"))
 	if x == nil {
-		return nil, errNoTitle
+		return v.hiddenEvent(q.Get("id"))
 	}
 	d := &viewerapi.Details{Title: v.titleOf(x), Cast: x.entry.Cast, Directors: x.entry.Directors}
 	d.Description = x.entry.Description

@@ -1,6 +1,11 @@
 package browse
 
-import "weir/internal/protocol/viewerapi"
+import (
+	"strings"
+
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/viewerapi"
+)
 
 // These are seconds.
 const (
@@ -24,10 +29,24 @@ func (v *view) eventOf(channel *item) *viewerapi.Event {
 		told.State = viewerapi.Upcoming
 	case e.End == 0 || v.now < e.End:
 		told.State = viewerapi.Running
-	case !e.NoReplay && v.now-e.Start < channel.entry.CatchUp:
+	case channel.entry.HasReplay(v.now):
 		told.State = viewerapi.Replay
 	}
 	return told
+}
+
+// hiddenEvent returns the details for the ID of a hidden channel that is an event, so that its link has a countdown and
+// a replay. The lineup does not have its title.
+func (v *view) hiddenEvent(text string) (*viewerapi.Details, error) {
+	name, isChannel := strings.CutPrefix(strings.TrimSpace(text), viewerapi.Live+"/")
+	dir := "/live/" + name + "/"
+	hidden := v.lineup.Hidden[lineup.Digest(dir)]
+	if !isChannel || hidden == nil || hidden.Event == nil || !v.viewer.Opens(dir+"index.m3u8") {
+		return nil, errNoTitle
+	}
+	x := &item{entry: hidden}
+	title := viewerapi.Title{Kind: viewerapi.Live, Name: name, Title: name, URL: dir + "index.m3u8", CatchUp: hidden.CatchUp, Event: v.eventOf(x)}
+	return &viewerapi.Details{Title: title, LockedUntil: v.lockedUntil(x)}, nil
 }
 
 // startOver returns from when a running programme plays. That is after its start if the recording began late.

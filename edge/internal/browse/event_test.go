@@ -32,3 +32,18 @@ func TestAnEventIsUpcomingLiveAReplayAndOver(t *testing.T) {
 	f(lineup.Event{NoReplay: true}, 0, 2*time.Hour, "over", "-")
 	f(lineup.Event{}, 0, 24*time.Hour, "over", "-")
 }
+
+// The private link of an event has a countdown for those who may watch it. Other hidden channels stay unknown.
+func TestAHiddenEventHasItsTimes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		event := &lineup.Entry{Event: &lineup.Event{Start: time.Now().Unix() + 60}}
+		hidden := map[string]*lineup.Entry{lineup.Digest("/live/final/"): event, lineup.Digest("/live/paid/"): event, lineup.Digest("/live/news/"): {}}
+		r := newRig(t, &lineup.Lineup{Channels: []*lineup.Entry{}, Videos: []*lineup.Entry{}, Hidden: hidden}, "<tv></tv>")
+		r.want("title?id=live/final", "event.state", "upcoming")
+		for _, id := range []string{"live/paid", "live/news", "vod/final", "final"} {
+			if got, want := r.get("paid", "title?id="+id), r.get("paid", "title?id=live/none"); got != want {
+				t.Errorf("%s: %s, want %s", id, got, want)
+			}
+		}
+	})
+}

@@ -20,6 +20,7 @@ type view struct {
 	*ranking
 	*selection
 	guide  guide
+	lineup *lineup.Lineup // the latest
 	viewer *apps.Viewer
 	now    int64 // Unix seconds
 }
@@ -32,7 +33,7 @@ type selection struct {
 
 // viewOf returns a view of an index, which may be older than l. What the viewer may watch follows l at once.
 func (s *Server) viewOf(ctx context.Context, l *lineup.Lineup, x *index, g guide, viewer *apps.Viewer) (_ *view, err error) {
-	v := &view{index: x, guide: g, viewer: viewer, now: time.Now().Unix()}
+	v := &view{index: x, guide: g, lineup: l, viewer: viewer, now: time.Now().Unix()}
 	watched, version := s.watched.get(ctx)
 	v.ranking, err = loadcache.Compute(ctx, s.ranking, fmt.Sprintln(x.version, version), func() (*ranking, int64, error) {
 		return newRanking(v.index, watched), 0, nil

@@ -8,3 +8,9 @@ type Event struct {
 	Cancelled bool `json:"cancelled,omitempty"` // an operator has stopped it before anything was published
 	NoReplay  bool `json:"no_replay,omitempty"` // nothing of it was published, or the recording has lost its beginning
 }
+
+// HasReplay reports whether the entry is that of an event that is over at a time in Unix seconds, and can still be watched.
+func (e *Entry) HasReplay(now int64) bool {
+	event := e.Event
+	return event != nil && !event.NoReplay && event.End != 0 && now >= event.End && now-event.Start < e.CatchUp
+}

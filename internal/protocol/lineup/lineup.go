@@ -31,7 +31,7 @@ type Lineup struct {
 	Videos   []*Entry `json:"videos"`
 	Groups   []*Set   `json:"groups"`
 	Series   []*Set   `json:"series"`
-	// Hidden has only the groups, the series and the age limits of each, under the [Digest] of its directory.
+	// Hidden has only the groups, the series, the age limits and the event of each, under the [Digest] of its directory.
 	Hidden map[string]*Entry `json:"hidden,omitempty"`
 
 	// ProgrammeImages says that the origin serves each [ProgrammeImage]. Older origins do not.
