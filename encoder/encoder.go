@@ -79,6 +79,8 @@ type Encoder struct {
 	onDemand sync.Map      // a *channel by name, for viewers' requests; changed under mu
 	stopped  chan struct{} // closed when Run's context is done
 
+	picturing sync.Mutex // held while FFmpeg makes the picture of a preview
+
 	mu        sync.Mutex
 	ctx       context.Context // nil before Run, and after it
 	channels  map[string]*running

@@ -1,6 +1,8 @@
 package encoder
 
 import (
+	"bytes"
+	"image/jpeg"
 	"testing"
 	"time"
 )
@@ -69,6 +71,26 @@ func TestAFeedIsPreviewedAndStaysConnected(t *testing.T) {
 	p, _ = h.e.Preview("c", first.Next)
 	if p.Tracks[0].Init != nil {
 		t.Error("the input was opened again")
+	}
+}
+
+// A stadium sends MPEG-2, which no browser decodes.
+func TestAFeedIsPreviewedAsAPicture(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	cam := h.camera(h.port(), "-c:v", "mpeg2video", "-g", "12", "-c:a", "ac3")
+	c := h.channel(cam.url, "180p")
+	c.Stall, c.Start = time.Hour, time.Now().Add(time.Hour)
+	h.set(c)
+	var p Preview
+	h.until("the preview starts", func() bool { p, _ = h.e.Preview("c", ""); return p.Next != "" })
+	picture, err := h.e.Picture(t.Context(), &p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	size, err := jpeg.DecodeConfig(bytes.NewReader(picture))
+	if err != nil || size.Width != 960 {
+		t.Errorf("the picture of %s: %+v, %v", p.Tracks[0].Codec, size, err)
 	}
 }
 

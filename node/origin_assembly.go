@@ -222,6 +222,7 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 		Channels:    b.lineup.OriginChannels(),
 		Publishers:  b.publishers.All,
 		OpenIngest:  !cfg.Ingest.Keyed(),
+		Event:       b.lineup.Times,
 		NamedOnly:   !cfg.Ingest.Create,
 		MaxChannels: cfg.Ingest.MaxChannels,
 		MaxUpload:   int64(cfg.Ingest.MaxUpload),
@@ -248,6 +249,7 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 	b.env.warnOf(o.ArchiveWarnings, o.ClockWarnings, o.RoomWarnings)
 	b.life.onStop("store", func(context.Context) error { return o.Close() })
 	b.lineup.Origin = o
+	b.lineup.Peer = b.others.peer
 	b.lineup.SourceLimit = b.sources.Connections
 	return nil
 }
@@ -297,6 +299,7 @@ func (b *originNode) servePeer(cfg *config.Peer, replica replication, mover *sto
 		secrets:    b.peerSecrets(),
 		encryption: b.encryption.service,
 		mover:      mover,
+		preview:    web.HandlerFunc(b.channels.transcoder.PreviewForPeer),
 		profiles:   b.profiles,
 		origin:     b.channels.origin.PeerHandler(),
 	}

@@ -10,6 +10,7 @@ import (
 	"weir/internal/protocol/profile"
 	"weir/internal/transport/web"
 	"weir/node/admin"
+	"weir/node/channels"
 	"weir/node/config"
 	"weir/node/encryption"
 	"weir/node/listen"
@@ -141,7 +142,7 @@ func (p *pairLink) status(s admin.Status) admin.Status {
 
 // A pairRouter passes each request of the other origin to the part that it is for.
 type pairRouter struct {
-	machine, secrets, encryption, mover web.Handler
+	machine, secrets, encryption, mover, preview web.Handler
 
 	profiles *profiles.Server // nil: the origin has no subscribers
 	origin   web.Handler      // takes all other paths
@@ -158,6 +159,8 @@ func (r *pairRouter) Serve(ctx context.Context, req *web.Request) (*web.Response
 		return r.encryption.Serve(ctx, req)
 	case req.Path == storemove.PeerPath:
 		return r.mover.Serve(ctx, req)
+	case req.Path == channels.PeerPreviewPath:
+		return r.preview.Serve(ctx, req)
 	case req.Path == profile.Path && r.profiles != nil:
 		return r.profiles.PeerHandler().Serve(ctx, req)
 	}

@@ -55,6 +55,7 @@ type pairSite struct {
 	operator
 	dir     string
 	store   string // further keys of it
+	ingest  string // likewise
 	more    string // a further line of the config
 	front   net.Listener
 	origins []string               // of both sites
@@ -127,7 +128,7 @@ func (s *pairSite) start(key string) {
 	s.t.Helper()
 	s.write("peer.key", key)
 	s.write("admin.token", adminToken)
-	s.write("origin.yaml", "listen: 127.0.0.1:0", "ingest: {listen: 127.0.0.1:0}", "admin: {listen: 127.0.0.1:0, token_file: admin.token}",
+	s.write("origin.yaml", "listen: 127.0.0.1:0", "ingest: {listen: 127.0.0.1:0"+s.ingest+"}", "admin: {listen: 127.0.0.1:0, token_file: admin.token}",
 		"peer: {listen: 127.0.0.1:0, origins: ["+strings.Join(s.origins, ", ")+"], key_file: peer.key}",
 		"store: {memory: 64MiB"+s.store+"}", "encoder: {hardware: off, channels_file: channels.json}", "drain: {delay: 0s}", s.more)
 	c, err := s.load()

@@ -65,6 +65,9 @@ type Options struct {
 	// OpenIngest lets everybody push while there are no Publishers. The caller
 	// guarantees that ingest is reached from this machine only.
 	OpenIngest bool
+	// Event returns from and until when a channel takes uploads, except by [Origin.EncoderIngest]. Either time may be zero.
+	// It is called at each upload and must not block. nil: all channels always do.
+	Event func(channel string) (start, end time.Time)
 
 	// NamedOnly responds with 404 to uploads that would create a channel which is not in Channels.
 	NamedOnly bool
@@ -181,7 +184,7 @@ func New(opts Options) (*Origin, error) {
 	o.env.Metrics = metrics.New(metrics.Options{Registerer: opts.Registerer, InUse: o.inUse, Results: ingest.Results, Deletions: ingest.Deletions,
 		Refusals: slices.Concat(ingest.Refusals, []string{reasonUnknown, reasonOwn, reasonEnded, reasonRemoved, reasonMoved})})
 	o.receiver = &ingest.Receiver{Env: &o.env, Channels: ingested{o}, Memory: ingested{o},
-		Publishers: opts.Publishers, OpenIngest: opts.OpenIngest, MaxUpload: opts.MaxUpload, Log: opts.Log}
+		Publishers: opts.Publishers, OpenIngest: opts.OpenIngest, MaxUpload: opts.MaxUpload, Event: opts.Event, Log: opts.Log}
 	var status func() recording.Status // nil: there is no store
 	if opts.Store != nil {
 		status = o.StoreStatus

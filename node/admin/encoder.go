@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"context"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"time"
 
@@ -20,7 +22,7 @@ type Encoder interface {
 	Forget(channel string) error              // undoes Define; an unknown channel is no error
 	SetOnAir(channel string, on bool) error
 	Extend(channel string, by time.Duration) error // moves the end of its event
-	Preview(channel, after string) (encoder.Preview, bool)
+	Preview(ctx context.Context, channel string, query url.Values) (api.Preview, error)
 	Refresh(channel string) error // follows the origin, after a channel was ended, resumed or removed there
 	Forgets() string              // why a restart forgets changes; "": they are kept
 }

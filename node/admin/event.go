@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"encoding/base64"
 	"net/http"
 	"time"
 
@@ -46,15 +45,10 @@ func (a encoderAPI) extend(r *http.Request) (int, any, error) {
 }
 
 func (a encoderAPI) preview(r *http.Request) (int, any, error) {
-	name := r.PathValue("channel")
-	p, ok := a.encoder.Preview(name, r.URL.Query().Get("after"))
-	if !ok && a.one(name) == nil { // else FFmpeg is still being looked for
-		return 0, nil, api.Errorf(http.StatusNotFound, "no_input", "channel %.64q: weir reads no input for it here", name)
+	query := r.URL.Query()
+	if as := query.Get("as"); as != "" && as != api.AsPicture {
+		return 0, nil, api.Invalid("as", "allowed is %s", api.AsPicture)
 	}
-	out := api.Preview{Input: p.Input, Next: p.Next, Tracks: []api.PreviewTrack{}}
-	text := base64.StdEncoding.EncodeToString
-	for _, t := range p.Tracks {
-		out.Tracks = append(out.Tracks, api.PreviewTrack{Kind: t.Kind, Codec: t.Codec, Init: text(t.Init), Media: text(t.Media)})
-	}
-	return http.StatusOK, out, nil
+	p, err := a.encoder.Preview(r.Context(), r.PathValue("channel"), query)
+	return http.StatusOK, p, err
 }

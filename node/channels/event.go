@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"time"
 
-	"weir/encoder"
 	"weir/encoder/added"
 	"weir/internal/protocol/api"
 	"weir/node/admin"
@@ -41,6 +40,12 @@ func (l *Lineup) EventOf(name string, p Plan) (e catalog.Event) {
 	return e
 }
 
+// Times returns when a channel's event starts, and when it ends with its extra time. Either may be zero.
+func (l *Lineup) Times(name string) (start, end time.Time) {
+	e := l.EventOf(name, planOf(new(l.Settings(name))))
+	return e.Start, e.End
+}
+
 // extended returns when an event ends whose settings have this end.
 func (l *Lineup) extended(name string, planned time.Time) time.Time {
 	if x := l.Added.ExtraTime(name); !planned.IsZero() && x.Planned.Unix() == planned.Unix() {
@@ -59,14 +64,6 @@ func (l *Lineup) withExtraTime(name string, c config.Channel) config.Channel {
 }
 
 func dateText(t time.Time) string { return t.UTC().Format(time.RFC3339) }
-
-// Preview implements [admin.Encoder].
-func (t *Transcoder) Preview(name, after string) (encoder.Preview, bool) {
-	if e := t.encoder.Load(); e != nil {
-		return e.Preview(name, after)
-	}
-	return encoder.Preview{}, false
-}
 
 // Extend implements [admin.Encoder].
 func (t *Transcoder) Extend(name string, by time.Duration) error {
@@ -112,8 +109,8 @@ func (l *Lineup) extendConfigured(name string, by time.Duration) error {
 
 // endOf returns when a channel's event ends by what this node has; zero: it has no end.
 func (l *Lineup) endOf(name string) time.Time {
-	planned, _ := config.Date(l.Settings(name).End) // it was checked
-	return l.extended(name, planned)
+	_, end := l.Times(name)
+	return end
 }
 
 // laterEnd returns the end after extra time. That counts from now if the end has passed.

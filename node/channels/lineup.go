@@ -16,6 +16,7 @@ import (
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
 	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/origin"
@@ -34,6 +35,7 @@ type Lineup struct {
 	Catalog   *catalog.Catalog // of that origin
 	Policy    *policy.Policy   // of that origin
 	Fleet     *fleet.Fleet     // says which channels are this node's; nil: all are
+	Peer      web.Handler      // the other origin, while that origin is one of a pair
 	Abilities Abilities        // of that origin
 
 	// SourceLimit returns how many connections the imported lists allow to a host; 0: any number. It may be nil.

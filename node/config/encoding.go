@@ -217,7 +217,7 @@ func (s *source) tuning(key string, ch *Channel, own func(...string) bool) {
 func (c *Origin) checkChannelsWithoutInput(s *source) {
 	unused := []string{"standby", "on_demand", "linger"}
 	if !c.Ingest.takesStreams() {
-		unused = append(unused, "start", "end", "on_air", "stall")
+		unused = append(unused, "on_air", "stall")
 	}
 	for _, channel := range slices.Sorted(maps.Keys(c.Channels.Named)) {
 		for _, name := range unused {

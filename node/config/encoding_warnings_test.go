@@ -27,7 +27,7 @@ func TestOnlyKeysWithoutEffectAreWarnedOf(t *testing.T) {
 		}
 	}
 	const event = "channels: {a: {ladder: 720p, start: 2030-01-01 20:00, end: 2030-01-01 22:00, on_air: false, stall: 5s, standby: false, return_after: 5s}}\n"
-	f(event, "a.end", "a.on_air", "a.return_after", "a.stall", "a.standby", "a.start")
+	f(event, "a.on_air", "a.return_after", "a.stall", "a.standby")
 	f(event+"ingest: {rtmp: '127.0.0.1:1935'}", "a.return_after", "a.standby")
 	f(event+"ingest: {srt: {listen: '127.0.0.1:9000'}}", "a.return_after", "a.standby")
 

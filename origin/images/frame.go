@@ -1,11 +1,8 @@
 package images
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"math"
 	"net/http"
 	"net/url"
@@ -24,7 +21,6 @@ const (
 	// A frame is from a fifth into a recording, and at most from latestFrame. So it is past the margin and the opening
 	// titles, and does not give a result away.
 	latestFrame = 10 * time.Minute
-	frameHeight = 540 // lines
 )
 
 // loadFrame takes a frame of a recording and keeps it. An error says that it was not tried to the end.
@@ -65,7 +61,7 @@ func (s *Store) takeFrame(ctx context.Context, index string) ([]byte, error) {
 	return s.decodeFrame(ctx, segment)
 }
 
-// chooseRendition returns the path of the media playlist whose height is nearest to frameHeight.
+// chooseRendition returns the path of the media playlist whose height is nearest to ffmpeg.FrameHeight.
 func (s *Store) chooseRendition(ctx context.Context, index string) (string, error) {
 	text, err := s.readTitle(ctx, index, nil)
 	if err != nil {
@@ -82,7 +78,7 @@ func (s *Store) chooseRendition(ctx context.Context, index string) (string, erro
 		if v.Height == 0 { // it may have no video
 			return math.MaxInt32
 		}
-		return max(v.Height-frameHeight, frameHeight-v.Height)
+		return max(v.Height-ffmpeg.FrameHeight, ffmpeg.FrameHeight-v.Height)
 	}
 	return resolve(index, slices.MinFunc(m.Variants, func(a, b playlist.Variant) int { return distance(a) - distance(b) }).URI)
 }
@@ -128,19 +124,8 @@ func (s *Store) readSegment(ctx context.Context, rendition string) ([]byte, erro
 
 // decodeFrame returns the first frame of a segment as JPEG.
 func (s *Store) decodeFrame(ctx context.Context, segment []byte) ([]byte, error) {
-	p, err := ffmpeg.Start(ffmpeg.Options{Program: s.opts.FFmpeg(), Input: true, Nice: 10, Args: []string{
-		"-threads", "1", "-protocol_whitelist", "pipe", "-format_whitelist", "mov,mpegts", "-i", "pipe:0", "-map", "0:v:0", "-frames:v", "1",
-		"-vf", fmt.Sprintf("yadif=deint=interlaced,scale=trunc(%d*dar/2)*2:%[1]d", frameHeight), "-pix_fmt", "yuvj420p", "-q:v", "4", "-f", "mjpeg", "pipe:1"}})
+	file, err := ffmpeg.Frame(ctx, s.opts.FFmpeg(), segment)
 	if err != nil {
-		return nil, err
-	}
-	defer context.AfterFunc(ctx, p.Kill)()
-	go func() {
-		_, _ = io.Copy(p.In, bytes.NewReader(segment)) // FFmpeg stops reading when it has the frame
-		_ = p.In.Close()
-	}()
-	file, err := io.ReadAll(io.LimitReader(p.Out, maxFetched))
-	if err = errors.Join(err, p.Out.Close(), p.Wait()); err != nil {
 		return nil, err
 	}
 	return s.check(file)

@@ -2,12 +2,15 @@ package e2e
 
 import (
 	"fmt"
+	"net"
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
+	"weir/bench/fixture/chromium"
 	"weir/bench/tier"
 	"weir/playlist"
 )
@@ -115,4 +118,34 @@ func TestAnEventIsLateAndCancelled(t *testing.T) {
 	}
 	s.connectEncoder()
 	phone.playsOn(smokeRate)
+}
+
+// A private match comes from the stadium in MPEG-2, which the operator's browser cannot decode. A guest waits at a desktop
+// in Arabic, and starts by themselves.
+func TestAHiddenEventInMPEG2IsPreviewedAndAwaited(t *testing.T) {
+	story(t, tier.App, tier.Admin)
+	free, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	feed := "udp://" + free.LocalAddr().String()
+	free.Close()
+	s := startStadium(t, time.Now().Add(time.Hour), time.Now().Add(2*time.Hour), map[string]any{"input": feed, "ladder": "240p", "hidden": true})
+	launch(t, "the stadium's feed", smokeFFmpeg(fmt.Sprintf("-re -f lavfi -i testsrc2=size=160x90:rate=%d -c:v mpeg2video -f mpegts %s?pkt_size=1316", smokeRate, feed)))
+	operator := s.operate()
+	operator.Holds(`document.querySelector('.feed img')?.naturalWidth > 0`)
+	operator.Screenshots("event-picture")
+
+	desktop := viewersDevice{spectator{chromium.Visit(t, "about:blank")}, t, "desktop"}
+	desktop.Go(s.eventPage())
+	desktop.logIn()
+	desktop.notices("upcoming")
+	if _, err := chromedp.Call(desktop.Tab, emulation.SetUserAgentOverride, emulation.SetUserAgentOverrideParams{UserAgent: "Chromium", AcceptLanguage: "ar"}); err != nil {
+		t.Fatal(err)
+	}
+	desktop.Go(s.eventPage())
+	desktop.ShowsIn("#event-notice", "سيبدأ العرض هنا تلقائيًا.")
+	desktop.examine("event-countdown-arabic")
+	s.schedule(time.Now().Add(5*time.Second), time.Now().Add(time.Hour))
+	desktop.playsOn(smokeRate)
 }

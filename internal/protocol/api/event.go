@@ -27,11 +27,16 @@ type ExtendRequest struct {
 	By Seconds `json:"by,omitempty"` // How much later it ends, up to a day. The default is 15 minutes. After the end it counts from now.
 }
 
+// AsPicture is the value of the parameter as that requests [Preview.Picture] in place of tracks.
+const AsPicture = "picture"
+
 // A Preview has the latest seconds of an input as they arrive, in fragmented MP4.
 type Preview struct {
 	Input  string         `json:"input,omitempty"` // The preferred input that delivers. It is absent if none does.
 	Tracks []PreviewTrack `json:"tracks"`          // Its first video and its first audio track.
 	Next   string         `json:"next,omitempty"`  // What to send as after, to receive the media that follow these.
+
+	Picture string `json:"picture,omitempty"` // With as=picture, a recent frame as JPEG in Base64. It is absent while another is being made.
 }
 
 // A PreviewTrack is a track of a [Preview].

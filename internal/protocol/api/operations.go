@@ -136,7 +136,7 @@ func channelOperations() []Operation {
 		{ID: "previewInput", Route: "GET /api/v1/channels/{channel}/preview", On: both, Summary: "Get the latest seconds of a channel's input",
 			Allow: TokenHolders, Redact: URLPaths, Audit: Silent, Forward: ToEncoder,
 			Description: "It also works before the channel's start, and opens its live inputs for 15 s. Repeat it twice a second for a stream without holes.",
-			Query:       []Parameter{optional("after", "", "The value of next in the last response.")}, Responses: ok(Preview{})},
+			Query:       []Parameter{optional("after", "", "The value of next in the last response."), optional("as", "", "picture, to receive one frame in place of the tracks. Leave after out then.")}, Responses: ok(Preview{})},
 		{ID: "endChannel", Route: "POST /api/v1/channels/{channel}/end", Summary: "End a channel",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: ToChannel,
 			Description: "The origin publishes what is complete, ends every playlist and refuses uploads. After an hour the channel keeps only its name, which stays closed to encoders. The latest ingest.max_channels such names are kept.",

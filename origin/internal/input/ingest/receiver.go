@@ -30,6 +30,8 @@ type Receiver struct {
 	MaxUpload  int64                         // bytes of one pushed file
 	Log        *slog.Logger
 
+	Event func(channel string) (start, end time.Time) // when a channel takes uploads; it may be nil, and either time zero
+
 	accounts publishers.Accounts
 	keyring  publishers.Keyring
 	empty    advice.EmptyPlaylists
@@ -193,14 +195,14 @@ func (rcv *Receiver) ingest(ctx context.Context, t Target, req *web.Request, err
 // endEvent handles a DELETE with the field Media-End.
 func (rcv *Receiver) endEvent(t Target, req *web.Request) error {
 	end, _ := time.Parse(time.RFC3339Nano, req.Header.Get(web.MediaDate)) // without one nothing ends
-	if in := rcv.received(t); in != nil {
-		in.applyEnd(end, time.Now())
-	}
-	return rcv.Channels.Finish(t.Channel, end)
+	return rcv.finish(t, end)
 }
 
 // push handles one upload.
 func (rcv *Receiver) push(ctx context.Context, t Target, req *web.Request) error {
+	if err := rcv.checkEvent(t, time.Now()); err != nil {
+		return err
+	}
 	leave, err := rcv.accounts.Begin(t.upload())
 	if err != nil {
 		return err

@@ -38,12 +38,13 @@ const (
 	reasonEmpty    = "empty"
 	reasonType     = "bad_type"
 	reasonNoInit   = "no_init"
+	reasonNoEvent  = "outside_event"
 	reasonBudget   = "channel_memory"
 )
 
 // Refusals are the reasons for which a [Receiver] itself refuses encoders.
 var Refusals = []string{reasonPath, publishers.ReasonNoKey, publishers.ReasonKey, publishers.ReasonClosed, publishers.ReasonPattern, ReasonChannels, reasonBusy, reasonMemory, reasonTooLarge,
-	reasonCut, reasonStalled, reasonEmpty, reasonType, response.BadPlaylist, response.URIOutside, response.Unsupported, reasonNoInit, reasonBudget,
+	reasonCut, reasonStalled, reasonEmpty, reasonType, response.BadPlaylist, response.URIOutside, response.Unsupported, reasonNoInit, reasonNoEvent, reasonBudget,
 	ReasonRefused, publishers.ReasonRate, publishers.ReasonUploads, "other"}
 
 // refused logs and counts a refusal, and returns it. The log line contains no secret.

@@ -8,6 +8,8 @@ type Track = Schema<"PreviewTrack">;
 /** The milliseconds between two requests, and after one that has failed. */
 const pause = 500;
 const pauseAfterFailure = 3000;
+/** The milliseconds between two pictures of a video that the browser cannot decode. */
+const pauseAfterPicture = 2000;
 /** The seconds that the preview keeps before its position, and that it may fall behind. */
 const kept = 10;
 
@@ -53,15 +55,30 @@ class Stream {
   }
 }
 
-type Status = { playing?: boolean; text?: string };
+type Status = { playing?: boolean; picture?: string; text?: string };
 
 /** follow plays a channel's input until the signal aborts. */
 async function follow(video: HTMLVideoElement, channel: string, signal: AbortSignal, report: (s: Status) => void) {
   let after: string | undefined;
   let stream = new Stream(video);
+  let undecodable: Track | undefined;
+  const read = (query: { after?: string; as?: string }) =>
+    body(api.GET("/api/v1/channels/{channel}/preview", { params: { ...at(channel).params, query }, signal }));
+  async function showPicture({ codec }: Track) {
+    const { input, picture } = await read({ as: "picture" });
+    const text = `This browser cannot decode its video (${codec}), so you see a picture every few seconds, without sound.`;
+    if (picture) report({ picture, text });
+    if (!input) undecodable = undefined; // The encoder may return with other settings.
+  }
   async function turn() {
-    const params = { ...at(channel).params, query: { after } };
-    const { tracks, next } = await body(api.GET("/api/v1/channels/{channel}/preview", { params, signal }));
+    if (undecodable) return showPicture(undecodable);
+    const { tracks, next } = await read({ after });
+    undecodable = tracks.find((t) => t.kind === "video" && !MediaSource.isTypeSupported(typeOf(t)));
+    if (undecodable) {
+      after = undefined;
+      video.pause();
+      return showPicture(undecodable);
+    }
     if (tracks.some((t) => t.init)) {
       stream = new Stream(video);
       await stream.open(tracks);
@@ -76,6 +93,7 @@ async function follow(video: HTMLVideoElement, channel: string, signal: AbortSig
     let wait = pause;
     try {
       if (!document.hidden) await turn();
+      if (undecodable) wait = pauseAfterPicture;
     } catch (e) {
       const isLocked = e instanceof ApiError && e.status === 401;
       if (!signal.aborted) report({ text: isLocked ? "Log in to see the feed." : asError(e).message });
@@ -88,7 +106,7 @@ async function follow(video: HTMLVideoElement, channel: string, signal: AbortSig
 
 export function FeedPreview({ of: c }: { of: Channel }) {
   const ref = useRef<HTMLVideoElement>(null);
-  const [{ playing, text }, setStatus] = useState<Status>({});
+  const [{ playing, picture, text }, setStatus] = useState<Status>({});
   useEffect(() => {
     const stop = new AbortController();
     if (ref.current) follow(ref.current, c.channel, stop.signal, setStatus);
@@ -99,11 +117,12 @@ export function FeedPreview({ of: c }: { of: Channel }) {
     : "A live input plays here once it delivers. A file plays only from the start on.";
   return (
     <>
-      <div class="preview stack feed" hidden={!playing}>
-        <video ref={ref} controls muted playsInline autoplay aria-label="Preview" />
+      <div class="preview stack feed" hidden={!playing && !picture}>
+        <video ref={ref} hidden={!playing} controls muted playsInline autoplay aria-label="Preview" />
+        {picture && <img src={`data:image/jpeg;base64,${picture}`} alt="Preview" />}
         <small>This is the feed as it arrives. Viewers do not see it. {text}</small>
       </div>
-      {!playing && (
+      {!playing && !picture && (
         <div class="screen" role="status">
           <Empty icon="channel" title={text ? "There is no preview" : "Waiting for the feed"}>
             {text || waiting}
