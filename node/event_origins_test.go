@@ -148,8 +148,13 @@ func TestAnEventHoldsBackAnEncoderThatPushesByHTTP(t *testing.T) {
 	eventually(t, "uploads are refused", func() bool { return o.counter(t, "weir_origin_refusals_total", "reason", "outside_event") > 6 })
 	o.eventIs("nothing")
 	start := time.Now()
-	o.plans(start, start.Add(time.Hour))
+	o.plans(start, start.Add(5*time.Minute))
 	o.eventIs("live")
+	eventually(t, "the page is told to warn of the end", func() bool {
+		var ending api.Channels
+		say(t, "GET", "http://"+o.Addrs().Admin+api.ChannelsPath+"?state=ending", adminToken, "", &ending)
+		return len(ending.Channels) == 1 && ending.Channels[0].Event.EndsSoon
+	})
 	o.plans(start, time.Now().Add(2*time.Second))
 	o.eventIs("replay")
 	o.extends(time.Minute)

@@ -31,19 +31,19 @@ func (c *channelExtendCmd) Run(ctx context.Context, e env) error {
 	}
 	return c.change(e, func(client *api.Client) (api.Channel, error) { return client.Extend(ctx, c.Name, c.By) },
 		func(x api.Channel) string {
-			if x.Encoder == nil || x.Encoder.Event == nil {
+			if x.Times() == nil {
 				return c.Name + " has extra time."
 			}
-			return c.Name + " has extra time: it ends at " + at(x.Encoder.Event.End, time.Now()) + "."
+			return c.Name + " has extra time: it ends at " + at(x.Times().End, time.Now()) + "."
 		})
 }
 
 // addEvent adds the times of a channel's event.
 func addEvent(t *table, c *api.Channel, now time.Time) {
-	if c.Encoder == nil || c.Encoder.Event == nil {
+	e := c.Times()
+	if e == nil {
 		return
 	}
-	e := c.Encoder.Event
 	if !e.Start.IsZero() {
 		t.line("start", at(e.Start, now))
 	}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -55,9 +56,12 @@ func (noEncoder) Refresh(string) error                      { return nil }
 func (noEncoder) Forgets() string                           { return "" }
 func (noEncoder) SetOnAir(string, bool) error               { return nil }
 
-func (noEncoder) Extend(string, time.Duration) error                  { return nil }
-func (noEncoder) Preview(string, string) (p encoder.Preview, ok bool) { return p, false }
-func (noEncoder) Definition(string) (d api.Definition, _ error)       { return d, nil }
+func (noEncoder) Extend(string, time.Duration) error  { return nil }
+func (noEncoder) Times(string) (start, end time.Time) { return start, end }
+func (noEncoder) Preview(context.Context, string, url.Values) (api.Preview, error) {
+	return api.Preview{}, nil
+}
+func (noEncoder) Definition(string) (d api.Definition, _ error) { return d, nil }
 
 // Who may do what: reading is free on this machine, changing never.
 func TestAPIRequiresAdminToken(t *testing.T) {

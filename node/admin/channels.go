@@ -40,7 +40,7 @@ func (a channelAPI) list(*http.Request) (int, any, error) {
 	out := api.Channels{Channels: []api.Channel{}}
 	encoded := a.all()
 	for _, s := range a.origin.Streams() {
-		c := withEncoder(channelOf(s), encoded[s.Channel])
+		c := a.withEvent(withEncoder(channelOf(s), encoded[s.Channel]))
 		delete(encoded, c.Name)
 		out.Channels = append(out.Channels, c)
 	}

@@ -22,6 +22,7 @@ type Encoder interface {
 	Forget(channel string) error              // undoes Define; an unknown channel is no error
 	SetOnAir(channel string, on bool) error
 	Extend(channel string, by time.Duration) error // moves the end of its event
+	Times(channel string) (start, end time.Time)   // of its event, also if it has no input
 	Preview(ctx context.Context, channel string, query url.Values) (api.Preview, error)
 	Refresh(channel string) error // follows the origin, after a channel was ended, resumed or removed there
 	Forgets() string              // why a restart forgets changes; "": they are kept
@@ -125,7 +126,7 @@ func (a encoderAPI) channel(name string) (api.Channel, error) {
 	if err != nil && e != nil { // nothing is published yet
 		return unpublished(map[string]*api.Encoder{name: e})[0], nil
 	}
-	return withEncoder(channelOf(s), e), err
+	return a.withEvent(withEncoder(channelOf(s), e)), err
 }
 
 // withEncoder adds what the encoder does to a channel; e may be nil. A withdrawn on-demand channel shows as one that has
@@ -201,7 +202,7 @@ func encoderOf(s *encoder.Status) *api.Encoder {
 	e := &api.Encoder{
 		State: string(s.State), OnDemand: s.OnDemand, Since: s.Since, Renditions: s.Renditions, FPS: s.Progress.FPS, Speed: s.Progress.Speed, Frames: s.Progress.Frames,
 		Dropped: s.Progress.Dropped, Duplicated: s.Progress.Duplicated, Restarts: s.Restarts, Switches: s.Switches, Error: s.Error, Command: s.Command, Said: s.Said,
-		Inputs: []api.Input{}, Event: eventOf(s),
+		Inputs: []api.Input{}, Event: eventOf(s.Start, s.End, s.State == encoder.OnAir),
 	}
 	for i, in := range s.Inputs {
 		if i == s.Input {

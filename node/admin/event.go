@@ -5,25 +5,31 @@ import (
 	"net/http"
 	"time"
 
-	"weir/encoder"
 	"weir/internal/protocol/api"
 )
 
 // warnBeforeEnd is how long before its end an event is one that ends soon.
 const warnBeforeEnd = 10 * time.Minute
 
-// eventOf returns the times of a channel; nil: it has none.
-func eventOf(s *encoder.Status) *api.Event {
-	if s.Start.IsZero() && s.End.IsZero() {
+// eventOf returns the event of a channel that has these times; nil: it has none.
+func eventOf(start, end time.Time, onAir bool) *api.Event {
+	if start.IsZero() && end.IsZero() {
 		return nil
 	}
-	endsSoon := s.State == encoder.OnAir && !s.End.IsZero() && time.Until(s.End) < warnBeforeEnd
-	return &api.Event{Start: s.Start.UTC(), End: s.End.UTC(), EndsSoon: endsSoon}
+	endsSoon := onAir && time.Now().Before(end) && time.Until(end) < warnBeforeEnd
+	return &api.Event{Start: start.UTC(), End: end.UTC(), EndsSoon: endsSoon}
 }
 
-func endsSoon(c *api.Channel) bool {
-	return c.Encoder != nil && c.Encoder.Event != nil && c.Encoder.Event.EndsSoon
+// withEvent adds its event to a channel that an external encoder pushes.
+func (a encoderAPI) withEvent(c api.Channel) api.Channel {
+	if c.Encoder == nil && a.encoder != nil {
+		start, end := a.encoder.Times(c.Name)
+		c.Event = eventOf(start, end, channelStatus(&c, time.Now()) == api.Live)
+	}
+	return c
 }
+
+func endsSoon(c *api.Channel) bool { return c.Times() != nil && c.Times().EndsSoon }
 
 func (a encoderAPI) extend(r *http.Request) (int, any, error) {
 	var asked api.ExtendRequest

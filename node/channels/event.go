@@ -65,6 +65,9 @@ func (l *Lineup) withExtraTime(name string, c config.Channel) config.Channel {
 
 func dateText(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
+// Times implements [admin.Encoder].
+func (t *Transcoder) Times(name string) (start, end time.Time) { return t.lineup.Times(name) }
+
 // Extend implements [admin.Encoder].
 func (t *Transcoder) Extend(name string, by time.Duration) error {
 	l := t.lineup

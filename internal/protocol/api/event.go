@@ -22,6 +22,14 @@ type Event struct {
 	EndsSoon bool      `json:"ends_soon,omitempty"` // True if an input is on air, which the end cuts within ten minutes.
 }
 
+// Times returns the channel's event, whoever encodes it, or nil.
+func (c *Channel) Times() *Event {
+	if c.Encoder != nil {
+		return c.Encoder.Event
+	}
+	return c.Event
+}
+
 // An ExtendRequest gives an event extra time.
 type ExtendRequest struct {
 	By Seconds `json:"by,omitempty"` // How much later it ends, up to a day. The default is 15 minutes. After the end it counts from now.

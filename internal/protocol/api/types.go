@@ -70,6 +70,7 @@ type Channel struct {
 	Bytes          int64       `json:"bytes"`                // The memory that its media take.
 	Renditions     []Rendition `json:"renditions"`           // Its media playlists.
 	Encoder        *Encoder    `json:"encoder,omitempty"`    // What weir's own encoder does. It is absent if an external encoder pushes the channel.
+	Event          *Event      `json:"event,omitempty"`      // When it is on air, if an external encoder pushes it and it has a start or an end. Otherwise encoder has that.
 	Failover       *Failover   `json:"failover,omitempty"`   // The encoders that push it, if they have names or the origin has a peer.
 	// This origin's role for the channel, if it is one of a pair. The leader decides what is published.
 	Role      string     `json:"role,omitempty" enum:"leader,follower"`

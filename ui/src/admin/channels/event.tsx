@@ -5,9 +5,11 @@ import { at, type Channel, hasChannels, titleOf } from "./parts";
 /** For so many milliseconds after the end weir keeps an encoder connected. */
 const waitsForExtraTime = 30 * 60_000;
 
-export const startOf = (c: Channel) => c.encoder?.event?.start;
+const eventOf = (c: Channel) => c.encoder?.event ?? c.event;
 
-const endOf = (c: Channel) => Date.parse(c.encoder?.event?.end ?? "");
+export const startOf = (c: Channel) => eventOf(c)?.start;
+
+const endOf = (c: Channel) => Date.parse(eventOf(c)?.end ?? "");
 
 /** mayGoOn is true for an event that runs, or that its end has cut a short while ago. */
 const mayGoOn = (c: Channel) =>
@@ -42,7 +44,7 @@ function when(time?: string) {
 }
 
 export function EventCard({ of: c }: { of: Channel }) {
-  const event = c.encoder?.event;
+  const event = eventOf(c);
   if (!event) return null;
   const buttons = mayGoOn(c) && [5, 15, 30].map((minutes) => <Extend key={minutes} of={c} minutes={minutes} />);
   const isCut = c.encoder?.state === "ended" && isOffAir(c);
