@@ -43,13 +43,20 @@ export async function positionIn(channel: string, url: string, { start, end }: P
   return 0;
 }
 
-/** Plays a channel where the viewer has left it. Live does not wait for a profile, in which a place is rare. */
-export async function resumeChannel({ timeshift, begin }: WeirVideo, name: string) {
+/**
+ * Plays a channel where the viewer has left it. A place is rare, so live loads without waiting for the profile.
+ * But its picture, which may have the score, does wait.
+ */
+export async function resumeChannel({ timeshift, begin, playback, nativeEl: { style } }: WeirVideo, name: string) {
+  const reveal = () => (style.opacity = "");
+  style.opacity = "0";
+  playback?.lifetime.atEnd(reveal);
   if (!placeOn(name, now())) begin();
   await copyIsRecent();
   const date = placeOn(name, now());
-  if (date) timeshift?.resumeAt(date);
+  if (date) await timeshift?.resumeAt(date);
   else begin();
+  if (!playback?.lifetime.ended) reveal();
 }
 
 /** Notes a video in the history until its playback ends. screen/place.ts does that for channels. */

@@ -1,21 +1,36 @@
+import { useEffect } from "preact/hooks";
 import { Icon } from "../../../design/icons.tsx";
-import { param } from "../../page/router.ts";
+import { replayOf } from "../../memory/replays.ts";
+import { navigate, param } from "../../page/router.ts";
 import { type Entry, endpoint, useAPI } from "../../service/api.ts";
 import { now } from "../../service/service.ts";
 import { day, length } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { Facts, timesOf } from "../ui/cards.tsx";
-import { Favourite, Hero, Play, StartOver, Subtitle, Synopsis } from "../ui/hero.tsx";
+import { Favourite, Hero, Play, playOrResume, StartOver, Subtitle, Synopsis } from "../ui/hero.tsx";
 import { Heading, PendingTitle } from "../ui/states.tsx";
-import { playURL } from "../urls.ts";
+import { changedURL, playURL } from "../urls.ts";
 import { Broadcasts } from "./broadcasts.tsx";
+
+/** Reads the programme of the page's URL. If that was an event which has been moved, the URL follows it. */
+function useProgramme() {
+  const channel = param("channel") ?? "";
+  const at = Number(param("at")) || undefined;
+  const reading = useAPI(endpoint("programme", { channel, at }), 30);
+  const isLost = reading.problem === "unknown";
+  const title = useAPI(isLost ? endpoint("title", { id: `live/${channel}` }) : undefined, 30);
+  const event = title.data?.event;
+  const movedTo = isLost && event && !event.cancelled && event.start !== at ? event.start : undefined;
+  useEffect(() => {
+    if (movedTo) navigate(changedURL({ at: movedTo }), { replace: true });
+  }, [movedTo]);
+  const isSearching = movedTo || (isLost && !title.data && !title.problem);
+  return isSearching ? {} : reading;
+}
 
 /** Shows a programme, and the ways to watch it. */
 export function ProgrammeDetails() {
-  const { data, problem } = useAPI(
-    endpoint("programme", { channel: param("channel") ?? "", at: Number(param("at")) || undefined }),
-    30,
-  );
+  const { data, problem } = useProgramme();
   if (!data) return <PendingTitle problem={problem} />;
   const { channel, programme } = data;
   const { start, end, url, locked } = programme;
@@ -39,7 +54,7 @@ export function ProgrammeDetails() {
           {!isOn && url && (
             <a id="play" class="button primary" href={playURL(channel, start)}>
               <Icon name="play" />
-              {t("title.play")}
+              {playOrResume(replayOf(channel.name, start))}
             </a>
           )}
           {(isOn || state === "upcoming") && !locked && <Play entry={channel} />}

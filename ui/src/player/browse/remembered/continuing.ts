@@ -1,7 +1,7 @@
 // The row "Continue watching".
 
 import { isForgotten, toContinue, viewingOf, viewings } from "../../memory/memory.ts";
-import { parseReplay } from "../../memory/replays.ts";
+import { isAtEnd, parseReplay } from "../../memory/replays.ts";
 import { type Entry, endpoint, idOf, type Reading, useAPI } from "../../service/api.ts";
 import { useEntries } from "./lookup.ts";
 
@@ -17,6 +17,9 @@ function finishedSeries() {
     return finished;
   });
 }
+
+/** An event may have been ended just after the viewer had left it, so its device could not know that they saw it all. */
+const hasRest = (entry: Entry) => !("replay" in entry && isAtEnd(viewingOf(entry)?.position ?? 0, entry.duration ?? 0));
 
 /** Returns what the viewer has begun, and the new episodes of series that they had finished, latest first. */
 export function useContinuing(): Reading<Entry[]> {
@@ -36,7 +39,7 @@ export function useContinuing(): Reading<Entry[]> {
   const lastSeen = (entry: Entry) =>
     (finished.find(({ series }) => series === entry.series) ?? viewingOf(entry))?.at ?? 0;
   const entries = [
-    ...begun.data,
+    ...begun.data.filter(hasRest),
     ...added.filter((entry) => !begun.data?.some((other) => idOf(other) === idOf(entry))),
   ];
   return { data: entries.sort((a, b) => lastSeen(b) - lastSeen(a)) };

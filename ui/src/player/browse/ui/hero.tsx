@@ -2,8 +2,10 @@
 
 import type { ComponentChildren } from "preact";
 import { Icon } from "../../../design/icons.tsx";
-import { isFavourite, setFavourite, viewingOf } from "../../memory/memory.ts";
+import { type Item, isFavourite, placeOn, setFavourite, viewingOf } from "../../memory/memory.ts";
+import { replayOf } from "../../memory/replays.ts";
 import { type Entry, imageURL, type Programme } from "../../service/api.ts";
+import { now } from "../../service/service.ts";
 import { placeOf } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { playURL } from "../urls.ts";
@@ -52,20 +54,30 @@ export const Synopsis = ({ text, short }: { text?: string; short?: boolean }) =>
     </p>
   ) : null;
 
-export function isBegun(entry: Entry): boolean {
-  const viewing = viewingOf(entry);
+export function isBegun(item: Item): boolean {
+  const viewing = viewingOf(item);
   return !!viewing?.position && !viewing.finished;
 }
 
+export const playOrResume = (item: Item) => t(isBegun(item) ? "title.resume" : "title.play");
+
+/** Returns what a title's own page will do. */
+function verbOf(entry: Entry): string {
+  const { kind, name, event } = entry;
+  if (kind !== "live") return playOrResume(entry);
+  if (event?.state === "replay") return playOrResume(replayOf(name, event.start));
+  if (event?.state === "upcoming") return t("live.wait");
+  if (event?.state === "over") return t("title.details");
+  return t(placeOn?.(name, now()) ? "title.resume" : "live.watch"); // An older main.js has no places on channels.
+}
+
 export function Play({ entry }: { entry: Entry }) {
-  const verb = isBegun(entry) ? "title.resume" : "title.play";
   const state = entry.event?.state ?? "live";
   const plays = state === "live" || state === "replay";
   return (
     <a id={plays ? "play" : "event"} class="button primary" href={playURL(entry)} data-first>
-      <Icon name={plays ? "play" : "info"} />
-      {t(plays ? (entry.kind === "live" && state === "live" ? "live.watch" : verb) : "title.details")}{" "}
-      {entry.series && placeOf(entry)}
+      <Icon name={plays ? "play" : state === "upcoming" ? "clock" : "info"} />
+      {verbOf(entry)} {entry.series && placeOf(entry)}
     </a>
   );
 }

@@ -32,8 +32,9 @@ export function Controls({ media, problem, children }: Showing & { children?: Co
         <div class="bars" dir="ltr" hidden={hidden}>
           {hasBar && (shift ? <ChannelBar key={shift.url} shift={shift} /> : <media-time-range />)}
           <media-control-bar>
-            <media-play-button />
-            <media-mute-button />
+            {/* Their tooltips would cover the row above. */}
+            <media-play-button notooltip="" />
+            <media-mute-button notooltip="" />
             {!isTelevision() && <media-volume-range />}
             {shift ? <LiveButton shift={shift} /> : <media-time-display class="lrud-ignore" showduration="" />}
             <span class="space" />

@@ -2,7 +2,7 @@
 
 import { useEffect, useRef } from "preact/hooks";
 import { keepsHistory, noteViewing, viewingOf } from "../../memory/memory.ts";
-import { replayOf } from "../../memory/replays.ts";
+import { isAtEnd, replayOf } from "../../memory/replays.ts";
 import { sendSoon } from "../../memory/sync.ts";
 import { Lifetime } from "../../playback/lifetime.ts";
 import type { Playback } from "../../playback/playback.ts";
@@ -14,8 +14,6 @@ import type { Showing } from "./screen.tsx";
 
 /** Fewer seconds than these are not worth resuming, and make no channel a watched one. */
 const glimpse = 5;
-/** A replay is finished so many seconds before its end at most. A match has no credits. */
-const credits = 30;
 
 /** A programme, or an event, whose end may be unknown. */
 interface Span {
@@ -78,11 +76,13 @@ class Place {
     const span = this.#spanAt(date, !!behind);
     if (this.#span && this.#span.start !== span?.start && (span || !behind)) this.#finish(this.#span);
     if (shift && !behind && !span && this.entry?.now) this.#finish(this.entry.now);
-    if (span) this.#noteReplay(span, date);
-    return hadPlace || !!behind || !!span;
+    // All viewers at the live edge act at the same moments, so their devices note little and report in their own time.
+    const isAtEdge = !past && !behind;
+    if (span) this.#noteReplay(span, date, isAtEdge, leaving);
+    return hadPlace || !isAtEdge;
   }
 
-  /** An event is noted at the live edge too, so that its replay continues there. */
+  /** An event counts at the live edge too, so that its replay continues where the viewer has left. */
   #spanAt(date: number, isBehind: boolean): Span | undefined {
     const { event, now: present } = this.entry ?? {};
     if (this.past || has(event, date)) return this.past ?? event;
@@ -98,17 +98,21 @@ class Place {
     return known;
   }
 
-  #noteReplay(span: Span, date: number) {
+  #noteReplay(span: Span, date: number, isAtEdge: boolean, leaving: boolean) {
     const { start, end = Math.ceil(now()) } = span;
     const duration = end - start;
     const position = Math.min(date - start, duration);
     if (date === this.#noted || position < Math.min(glimpse, duration)) return;
-    this.#noted = date;
-    this.#span = span;
     // Extra time may move the end of what is still on.
     const isOver = !!this.past || end < now();
-    const finished = isOver && position >= duration - Math.min(0.05 * duration, credits);
-    noteViewing({ ...replayOf(this.name, start), position, duration, finished });
+    const finished = isOver && isAtEnd(position, duration);
+    const replay = replayOf(this.name, start);
+    // A viewer who stays to the end needs a note only if there is an earlier one to replace.
+    const isNeeded = finished ? viewingOf(replay) : leaving;
+    if (isAtEdge && !isNeeded) return;
+    this.#noted = date;
+    this.#span = span;
+    noteViewing({ ...replay, position, duration, finished });
   }
 
   /** A programme that the viewer has left for live, or for another one on the time bar, is not to be continued. */
@@ -149,7 +153,7 @@ export function usePlace({ kind, name, entry, past, media }: Showing) {
     place.look();
     lifetime.on(video, "timeupdate", () => place.look());
     lifetime.every(1000 * glimpse, () => place.note());
-    lifetime.on(document, "visibilitychange", () => place.note());
+    lifetime.on(document, "visibilitychange", () => place.note({ leaving: document.hidden }));
     lifetime.on(window, "pagehide", () => place.note({ leaving: true }));
     lifetime.on(video, "pause", report);
     lifetime.on(video, "seeked", () => video.paused && report());
