@@ -25,12 +25,18 @@ type stadium struct {
 // startStadium announces the event for these times. settings are further ones of its channel.
 func startStadium(t *testing.T, start, end time.Time, settings map[string]any) *stadium {
 	t.Helper()
+	return startStadiumWithEPG(t, start, end, settings, "")
+}
+
+// startStadiumWithEPG also reads a file of XMLTV, unless the path is empty.
+func startStadiumWithEPG(t *testing.T, start, end time.Time, settings map[string]any, path string) *stadium {
+	t.Helper()
 	tier.Need(t, "ffmpeg")
 	s := &stadium{t: t, settings: map[string]any{"input": "publish", "title": "Cup Final", "stall": "10m"}}
 	maps.Copy(s.settings, settings)
 	s.Node = served.Start(t, served.Options{Weir: weirBinary, Config: `
 edge: {overload: {processor_percent: 0}}
-origin: {drain: {delay: 0s, timeout: 1s}, catalog: {max_age: 1s}, encoder: {hardware: "off"}}
+origin: {drain: {delay: 0s, timeout: 1s}, catalog: {max_age: 1s, guide: [` + path + `]}, encoder: {hardware: "off"}}
 `})
 	ann, err := s.API.Subscriber(t.Context(), http.MethodPut, "ann", map[string]any{"password": "secret12"})
 	if err != nil {

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"testing"
@@ -26,11 +25,13 @@ func (d viewersDevice) pausesAtDate() float64 {
 	return chromium.Await[float64](d.Page, thePlayback+`.date`)
 }
 
-// beganAtDate checks the Unix seconds of the first frame that has played.
+// beganAtDate checks the Unix seconds of the first frame that has played. A span begins with a whole segment, so the
+// picture may be a little earlier.
 func (d viewersDevice) beganAtDate(want float64) {
 	d.t.Helper()
 	got := chromium.Await[float64](d.Page, fmt.Sprintf(`%s.date - %s.currentTime + %[2]s.played.start(0)`, thePlayback, theVideo))
-	if math.Abs(got-want) > 3 {
+	segment := chromium.Await[float64](d.Page, thePlayback+`.hls.value.latestLevelDetails.targetduration`)
+	if got > want+3 || got < want-max(3, segment) {
 		d.t.Errorf("on the %s the picture began %.1f s after the place at which the viewer had left", d.name, got-want)
 	}
 }
@@ -96,33 +97,31 @@ func TestAViewerKeepsTheirPlaceOnAChannel(t *testing.T) {
 	phone.Holds(fmt.Sprintf(`!document.querySelector('a[href*="%d"], a[href$="%s"]')`, start-2*86400, episode))
 }
 
-// A viewer who has to leave a match sees the rest of it later, though its feed came late and it went into extra time.
-func TestAReplayResumesWhereTheEventWasLeft(t *testing.T) {
+// A device that has yet to learn of the place loads the channel live meanwhile, but shows nothing of that.
+func TestASlowProfileDoesNotRevealTheScore(t *testing.T) {
 	story(t, tier.App)
-	start := time.Now().Add(-time.Minute).Truncate(time.Second)
-	s := startStadium(t, start, start.Add(10*time.Minute), nil)
-	s.connectEncoder()
-	tv, phone := newTelevision(t), newPhone(t)
-	tv.Go(s.eventPage())
-	tv.Click("Log in with a password")
-	tv.logIn()
-	tv.watches("Cup Final", "/live/final/")
-	tv.playsOn(8 * smokeRate)
-	place := tv.pausesAtDate()
-	s.awaits(t, s.Viewers, mainMemory, fmt.Sprintf(`"position":%d,`, int64(place)-start.Unix()))
-	tv.Go("about:blank")
-	s.schedule(start, start.Add(25*time.Minute))
-	phone.Holds(fmt.Sprintf(`Date.now() / 1000 > %f`, place+25))
-	if _, err := s.API.End(t.Context(), "final"); err != nil {
-		t.Fatal(err)
-	}
-	s.announces(`"state":"replay"`)
-
+	s := startSmallService(t)
+	phone := newPhone(t)
 	phone.Go(s.Viewers + s.link)
-	phone.Shows("Continue watching")
-	phone.Holds(`!void document.querySelector('a[id^=Continue]').click()`)
-	phone.watches("Cup Final", fmt.Sprintf("/@%d-", start.Unix()))
-	phone.beganAtDate(place)
+	phone.Shows("On now")
+	place := time.Now().Unix() - 600
+	phone.Holds(fmt.Sprintf(`fetch(%q, {method: 'POST', body: JSON.stringify({history: [{kind: 'live', name: 'one', position: %d, at: Date.now()}]})})
+		.then((response) => response.ok)`, s.link+mainMemory, place))
+	// The profile comes only after the first frame, and the app's 2 s of patience last until then.
+	phone.atEachLoad(t, `{
+		const {fetch, setTimeout} = window
+		const firstFrame = new Promise((shown) => addEventListener('loadeddata', ({target}) => {
+			window.first ??= {live: `+thePlayback+`.source.live, opacity: getComputedStyle(target).opacity}
+			shown()
+		}, true))
+		window.fetch = (url, init) => String(url).includes('/memory') ? firstFrame.then(() => fetch(url, init)) : fetch(url, init)
+		window.setTimeout = (act, ms, ...more) => setTimeout(act, ms === 2000 && !window.first ? 180000 : ms, ...more)
+	}`)
+	phone.Go(s.Viewers + "/play/live/one")
+	phone.watches("One", "/live/one/@")
+	phone.beganAtDate(float64(place))
+	phone.expects(`first.live + ' ' + first.opacity`, "true 0")
+	phone.Holds(`getComputedStyle(` + theVideo + `).opacity === '1'`)
 }
 
 // A child can go back to the start of their own programme, though one for adults has come before it.
