@@ -37,6 +37,8 @@ export function ProgrammeDetails() {
   const state = channel.event?.state ?? "live";
   const isOn = state === "live" && start <= now() && now() < end;
   const isAhead = start > now() || state === "upcoming";
+  // An event's own link knows its real end sooner than the EPG does.
+  const isEvent = state === "replay" && start === channel.event?.start;
   return (
     <>
       <Hero entry={{ ...channel, now: isOn ? programme : undefined }} programme={programme}>
@@ -52,7 +54,7 @@ export function ProgrammeDetails() {
         {!locked && !isOn && !url && <p>{t(isAhead ? "live.notYet" : "live.notKept")}</p>}
         <div class="actions" data-row>
           {!isOn && url && (
-            <a id="play" class="button primary" href={playURL(channel, start)}>
+            <a id="play" class="button primary" href={playURL(channel, isEvent ? undefined : start)}>
               <Icon name="play" />
               {playOrResume(replayOf(channel.name, start))}
             </a>
