@@ -28,13 +28,13 @@ var excuses = []string{
 	"weir_hook_decisions_total result=refused",
 	"weir_edge_refused_total reason=" + strings.Join(token.Reasons(), "|"),
 	"weir_edge_refused_total reason=subscriber_unknown|subscriber_suspended|subscriber_expired",
-	"weir_edge_refused_total reason=subscriber_package|subscriber_streams|territory|age_limit",
+	"weir_edge_refused_total reason=subscriber_package|subscriber_pass_ended|subscriber_streams|territory|age_limit",
 	"weir_edge_refused_total reason=session_refused|method|loop|bad_directive|not_stored|unsteered",
 	"weir_edge_refused_total reason=bad_path|bad_host|no_route",
 	"weir_edge_refused_total reason=cdn_pull", // probes find a CDN's own wrong key, and the status names it
 	"weir_origin_refusals_total reason=publish_key_missing|publish_key|publish_closed|publish_channel",
 	"weir_origin_refusals_total reason=bad_path|empty|bad_type|bad_playlist|uri_outside|unsupported|no_init|other",
-	"weir_origin_refusals_total reason=unknown_channel|channel_ended|channel_removed|channel_moved",
+	"weir_origin_refusals_total reason=unknown_channel|channel_ended|channel_removed|channel_moved|outside_event",
 	"weir_origin_deletes_total result=dropped",
 	"weir_publish_refusals_total reason=handshake|key|unauthorized|passphrase|play|format",
 
