@@ -148,6 +148,7 @@ var (
 	keyOK        = remoteKey{name: "Enter", text: "\r", code: 13}
 	keyBack      = remoteKey{code: 461}
 	keyChannelUp = remoteKey{code: 427}
+	keyPlay      = remoteKey{code: 415}
 	keyPause     = remoteKey{code: 19}
 	keyRewind    = remoteKey{code: 412}
 	keyForward   = remoteKey{code: 417}
@@ -245,7 +246,7 @@ func (d viewersDevice) reads(text string) {
 func (d viewersDevice) pausesAt() int {
 	d.t.Helper()
 	d.push(keyPause)
-	return chromium.Await[int](d.Page, `[`+theVideo+`].map((v) => v.paused && !v.seeking && Math.floor(v.currentTime))[0]`)
+	return chromium.Await[[]int](d.Page, `[`+theVideo+`].map((v) => v.paused && !v.seeking && [Math.floor(v.currentTime)])[0]`)[0]
 }
 
 // beganAt checks the position of the first frame that has played.

@@ -2,7 +2,7 @@
 
 import { signal } from "@preact/signals";
 import type { Playback } from "../playback/playback.ts";
-import { firstRecorded, spanURL } from "../playback/playlists.ts";
+import { firstRecorded, secondsUntil, spanURL } from "../playback/playlists.ts";
 import { isRefusal, problemOf, waitAfter } from "../service/problem.ts";
 import { now as edgeTime } from "../service/service.ts";
 import { sleep } from "../service/site.ts";
@@ -53,10 +53,7 @@ export class Timeshift {
     lifetime.on(video, "loadeddata", () => {
       if (!this.#timer) this.#pinned = undefined;
     });
-    // A recording ends when it is as long as the DVR is deep, or with the channel.
-    lifetime.on(video, "ended", () => {
-      if (!playback.source.live) this.#load(this.date > this.#loaded + nearLive ? this.date : Infinity);
-    });
+    lifetime.on(video, "ended", () => playback.source.live || this.#goOn());
     // The viewer has reached a time of which the DVR has nothing, or which leads into a locked programme.
     playback.problem.subscribe((problem) => {
       if (/^(unknown|off_air|age_limit)$/.test(problem ?? "") && !playback.source.live) this.#load(Infinity);
@@ -121,6 +118,14 @@ export class Timeshift {
     this.#pinned = Math.min(date, this.now);
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.#load(date), 200);
+  }
+
+  /** A recording ends when it is as long as the DVR is deep, or with the channel. A seek to the channel's end may hang. */
+  async #goOn() {
+    const { date, playback } = this;
+    const rest = spanURL(playback.atEdge(this.url), roundDown(date - 1, 2));
+    const hasMore = date > this.#loaded + nearLive && (await secondsUntil(rest, date, 1).catch(() => true));
+    if (playback.video.ended && !playback.source.live) this.#load(hasMore ? date : Infinity);
   }
 
   #load(wanted: number) {
