@@ -64,8 +64,9 @@ func (r *Recording) take(v *view, c *channel, p *Programme) {
 
 // describe gives the video of a recording the details that it lacks.
 func (r *Recording) describe(f *film) {
-	f.Title, f.Description = cmp.Or(f.Title, plaintext.Of(r.Title)), cmp.Or(f.Description, plaintext.Of(r.Description))
 	f.subtitle, f.picture = plaintext.Of(r.Subtitle), r.Image
+	title := strings.TrimSuffix(r.Title, r.Subtitle) + f.subtitle // the title itself stays as it was typed
+	f.Title, f.Description = cmp.Or(f.Title, title), cmp.Or(f.Description, plaintext.Of(r.Description))
 	if f.Genres != nil {
 		return
 	}
