@@ -203,7 +203,7 @@ func (r *Registry) setHoldings(t *terms, req *api.SubscriberRequest, isNew bool)
 	return nil
 }
 
-// earliestListedEnd tells the Unix time of a pass from a date that somebody has typed behind a name.
+// earliestListedEnd is the least number after a package's name that counts as Unix seconds. A smaller one is a typed date.
 const earliestListedEnd = 1e9
 
 // withPackages returns h with other packages. An origin of an earlier release lists and exports passes among the packages,

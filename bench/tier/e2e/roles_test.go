@@ -34,8 +34,8 @@ func libraryWithRoles(t *testing.T) string {
 	return dir
 }
 
-// hears waits until the engine plays the audio with a text in its name.
-func (d viewersDevice) hears(name string) {
+// playsAudio waits until the engine plays the audio with a text in its name.
+func (d viewersDevice) playsAudio(name string) {
 	d.t.Helper()
 	d.Holds(fmt.Sprintf(`[%s].some(({hls: {value: hls}, shaka: {value: shaka}}) =>
 		(hls?.audioTracks[hls.audioTrack].name ?? shaka.getAudioTracks().find((t) => t.active).label).includes(%q))`, thePlayback, name))
@@ -81,7 +81,7 @@ origin:
 			tv.selects(keyDown, "Deutsch")
 			tv.reads("Ausgang")
 			tv.choose("audio-track", "English (AD)")
-			tv.hears("(AD)")
+			tv.playsAudio("(AD)")
 			tv.reads("Exit")
 			tv.choose("captions", "English (SDH)")
 			tv.reads("[door] Hello")
@@ -94,7 +94,7 @@ origin:
 
 			phone := newPhone(t)
 			open(phone, "Second", other)
-			phone.hears("(AD)")
+			phone.playsAudio("(AD)")
 			phone.reads("[door] Hello")
 			phone.pausesAt()
 			phone.examine("sdh")

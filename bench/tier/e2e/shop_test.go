@@ -149,7 +149,7 @@ func TestCustomersFindTheShopWhereTheyNeedIt(t *testing.T) {
 	tv.showsQRCode(shop + "/renew?name=ann&t=")
 	tv.examine("expired")
 
-	// One who has expired can still log in to renew.
+	// A customer whose subscription has expired can still log in to renew.
 	phone.Go(s.Viewers + "/play/?view=login")
 	phone.logIn()
 	phone.Shows("Your subscription ended on March 1")

@@ -72,7 +72,8 @@ type Options struct {
 	// Xtream returns the time zone of the Xtream Codes API, or nil while that is off.
 	Xtream func() *time.Location
 
-	// The Server calls Refused when it refuses a path to a subscriber who has logged in. The path begins with their link. It may be nil.
+	// Refused receives each path that the Server refuses to a logged-in subscriber. The path begins with their link.
+	// Refused may be nil.
 	Refused func(req *web.Request, path string, why error)
 	// The Server calls LoginFailed for each login that fails, whether or not a subscriber has the name. It may be nil.
 	LoginFailed func(req *web.Request, name string, why error)

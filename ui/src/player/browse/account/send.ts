@@ -21,7 +21,7 @@ export async function post<R extends keyof Routes>(
   return response.json();
 }
 
-/** Returns the subscriber's link. One who has expired gets it too, and so sees their expiry and can renew. */
+/** Returns the subscriber's link, also after their subscription has expired, so that they can renew. */
 export async function logInWith(username: string, password: string): Promise<Account> {
   const body = new URLSearchParams({ username, password, even_expired: "true" });
   return (await request(`${location.origin}${subPath}/s/login`, { method: "POST", body })).json();
