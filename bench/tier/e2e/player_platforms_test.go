@@ -36,7 +36,7 @@ func (d viewersDevice) expects(expression, want string) {
 	}
 }
 
-// A viewer who has fallen behind live catches up on a phone, which shows that the same distance would change the speed of
+// A viewer who has fallen behind live catches up on a phone, which shows that the same pause would change the speed of
 // a television or of Safari.
 func TestTelevisionsAndSafariKeepTheSpeed(t *testing.T) {
 	story(t, tier.App)
@@ -50,7 +50,7 @@ func TestTelevisionsAndSafariKeepTheSpeed(t *testing.T) {
 			d.posesAs(agent)
 			d.Go(page + "&latency=lowest")
 			d.playsOn(10)
-			d.Holds(`(` + theVideo + `.currentTime -= 4, true)`)
+			d.Holds(`new Promise((done) => { const v = ` + theVideo + `; v.pause(); setTimeout(() => done(!!v.play()), 2500) })`)
 			if agent == onAndroid {
 				d.Holds(`speeds.length`)
 				continue

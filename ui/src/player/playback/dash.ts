@@ -61,8 +61,14 @@ export async function newShaka(): Promise<Shaka> {
     if (type === net.NetworkingEngine.RequestType.LICENSE) showCredential(request);
   });
   let retryParameters: ReturnType<typeof retriesFor> = byDefault;
+  let isSynced = false;
   const manifestPreprocessorTXml = (mpd: Xml) => {
     shortenDelay(mpd);
+    if (!isSynced && latencyTarget(mpd) > 0) {
+      isSynced = true;
+      // Otherwise Shaka stays as late as its start took. The target counts from the MPD's own distance to live.
+      player.configure("streaming.liveSync", { enabled: true, targetLatency: 0, targetLatencyTolerance: 0.3 });
+    }
     const wanted = retriesFor(mpd);
     if (wanted === retryParameters) return;
     retryParameters = wanted;
@@ -78,12 +84,6 @@ export async function newShaka(): Promise<Shaka> {
   });
   // With liveSync off, Shaka would take the speeds that the MPD allows.
   if (keepsSpeed()) player.configure("streaming.liveSync", { enabled: true, minPlaybackRate: 1, maxPlaybackRate: 1 });
-  // Otherwise Shaka stays as late as its start took. The target counts from the MPD's own distance to live.
-  const liveSync = { enabled: true, targetLatency: 0, targetLatencyTolerance: 0.3 };
-  player.addEventListener(
-    "manifestparsed",
-    () => player.getManifest()?.isLowLatency && player.configure({ streaming: { liveSync } }),
-  );
   return player;
 }
 
