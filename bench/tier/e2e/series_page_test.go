@@ -86,8 +86,9 @@ func TestABrowserPlaysAnEpisodeWithTheSubtitlesBesideIt(t *testing.T) {
 	s.Shows("Драконы · S2 E1")
 	s.Holds(senses)
 	s.Holds(`video.currentTime > 0.1 && !void video.pause()`)
+	// The choice holds although the video is seeking.
+	s.Holds(`!void addEventListener('mediashowsubtitlesrequest', () => video.currentTime = 5.5, true)`)
 	s.choose("captions", "Deutsch")
-	s.Holds(`!void (video.currentTime = 5.5)`)
 	s.Holds(`subtitle() === 'Grüße aus Köln'`)
 	if start := chromium.Await[float64](s.Page, `[...video.textTracks].find((t) => t.mode === 'showing').cues[0].startTime - video.buffered.start(0)`); start < 4.98 || start > 5.02 {
 		t.Errorf("the cue starts %v s after the first frame, want 5", start)

@@ -24,8 +24,8 @@ export class Subtitles {
   ) {
     const { video, lifetime } = playback;
     lifetime.on(video.textTracks, "addtrack", () => {
-      this.expectChoice();
-      this.#settling = setTimeout(() => this.expectChoice(), settles);
+      clearTimeout(this.#settling);
+      this.#settling = setTimeout(() => (this.#settling = 0), settles);
       this.show();
     });
     lifetime.on(video, "loadeddata", this.show);
@@ -37,10 +37,9 @@ export class Subtitles {
     });
   }
 
-  /** Has the next change count as the viewer's. */
+  /** Keeps what the viewer is choosing in a menu. The event of that change could come during a seek, and not count. */
   expectChoice() {
-    clearTimeout(this.#settling);
-    this.#settling = 0;
+    Promise.resolve().then(() => (this.#chosen = this.#ordinary()?.label ?? ""));
   }
 
   /** Returns the element's subtitles, with what the engine knows of them. */
