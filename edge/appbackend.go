@@ -32,7 +32,7 @@ type appRouter interface {
 
 // Subscribers implements [apps.Edge].
 func (a *appBackend) Subscribers() bool {
-	return a.subscribers != nil && a.subscribers.Len() > 0
+	return a.subscribers != nil && a.subscribers.HasAny()
 }
 
 // Login implements [apps.Edge].

@@ -120,7 +120,7 @@ func (e *edgeNode) status() admin.Status {
 		s.Reasons = append(s.Reasons, "starting: requesting revocations from the other edges")
 	}
 	hasJoined := e.o.state != ""
-	if e.subscribers != nil && e.subscribers.Starting() && (hasJoined || e.subscribers.Len() > 0 || e.o.Config.Subscribers.Required()) { // weir serve may have none
+	if e.subscribers != nil && e.subscribers.Starting() && (hasJoined || e.subscribers.HasAny() || e.o.Config.Subscribers.Required()) { // weir serve may have none
 		s.Reasons = append(s.Reasons, "starting: reading the subscribers")
 	}
 	c := e.reporter.Snapshot()

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"math"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -24,7 +23,7 @@ const (
 )
 
 // A file has the frames of the feed: a whole copy, and then the batches since. Each write is a member of gzip, for its
-// checksum.
+// checksum. The members are not compressed, since inflating them would take as long as all the rest of a start.
 type file struct {
 	name    string
 	wake    chan struct{}
@@ -50,50 +49,6 @@ func (f *file) add(frames []byte, whole bool) {
 	case f.wake <- struct{}{}:
 	default:
 	}
-}
-
-// load reads the file. What stands before a damaged end is used.
-func (c *Copy) load(ctx context.Context) error {
-	if c.file.name == "" {
-		return nil
-	}
-	f, err := disk.Private().Open(c.file.name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	defer f.Close()
-	in, err := gzip.NewReader(bufio.NewReaderSize(io.NewSectionReader(f, 0, math.MaxInt64), 64<<10))
-	if err != nil {
-		return err
-	}
-	changes, commits := 0, 0
-	for change, failed := range subscriber.Decode(in) {
-		if err = errors.Join(failed, ctx.Err()); err == nil {
-			err = c.apply(change)
-		}
-		if err != nil {
-			break
-		}
-		changes++
-		if change.Op == subscriber.Commit {
-			commits++
-		}
-	}
-	if commits > 0 {
-		c.ready(changes)
-	}
-	if err != nil {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.cursor = ""
-		return err
-	}
-	size, err := f.Size()
-	outdated := size * int64(changes-c.table.live) / int64(max(changes, 1))
-	c.file.room, c.file.whole = roomAfter(size)-outdated, commits == 0
-	return err
 }
 
 // roomAfter returns how many bytes may be appended to a whole copy of a size.
@@ -152,7 +107,7 @@ func (f *file) append(frames []byte) error {
 // writeMember appends what write writes, makes it durable and closes the file.
 func writeMember(to disk.File, write func(io.Writer) error) error {
 	out := bufio.NewWriterSize(to, 64<<10)
-	packed, _ := gzip.NewWriterLevel(out, gzip.HuffmanOnly) // the level is valid; hashes do not repeat
+	packed, _ := gzip.NewWriterLevel(out, gzip.NoCompression) // the level is valid
 	return errors.Join(write(packed), packed.Close(), out.Flush(), to.Sync(), to.Close())
 }
 

@@ -1,7 +1,6 @@
 package subscribers
 
 import (
-	"runtime"
 	"slices"
 
 	"weir/internal/protocol/subscriber"
@@ -50,9 +49,6 @@ func (t *table) withSecrets(secrets []*subscriber.Keys) (*table, error) {
 			next.derive(scratch)
 			if err := next.add(scratch); err != nil {
 				return nil, err
-			}
-			if next.live%collectEvery == 0 {
-				runtime.GC()
 			}
 		}
 	}

@@ -50,6 +50,7 @@ type Copy struct {
 
 	unchecked chan *Account
 
+	reading atomic.Bool            // the file is being read
 	loaded  atomic.Bool            // a whole copy has come from the file or from an origin
 	started atomic.Bool            // that, or the first attempts have failed
 	trouble atomic.Pointer[string] // why no origin sends changes
@@ -77,8 +78,9 @@ const (
 	shards      = 64
 	maxAccounts = 1 << 16 // about 600 bytes each; one that was dropped is made again from its record
 
-	// Deriving a code leaves ten times the garbage of its record. Left alone, that would double the memory of a large batch.
-	collectEvery = 50_000
+	// Decoding a subscriber leaves as much garbage as their record takes. Left alone, that would raise the peak of a large
+	// batch. Collections have to be few, since in weir serve each also scans the origin's subscribers.
+	collectEvery = 250_000
 )
 
 // New returns an empty copy. [Copy.Run] fills it.
@@ -102,6 +104,9 @@ func (c *Copy) Len() int {
 	defer c.mu.RUnlock()
 	return c.table.live
 }
+
+// HasAny reports whether there are subscribers, or the file that is being read may have some.
+func (c *Copy) HasAny() bool { return c.reading.Load() || c.Len() > 0 }
 
 // Login returns the account with a name and a password, also if it is suspended or has expired. Player is the User-Agent.
 func (c *Copy) Login(name, password string, client netip.Addr, player string, now time.Time) (*Account, error) {

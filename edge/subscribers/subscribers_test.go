@@ -294,8 +294,9 @@ func TestTheTableAgreesWithAMap(t *testing.T) {
 	c, want := New(Options{Secret: secret}), map[string]subscriber.Subscriber{}
 	random := rand.New(rand.NewPCG(1, 2))
 	const names = 3000
+	nameOf := func(i int) string { return fmt.Sprint([]string{"Üser", "User", "user"}[i%3], i) }
 	for range 40_000 {
-		name := fmt.Sprint("Üser", random.IntN(names))
+		name := nameOf(random.IntN(names))
 		change := set(name, fmt.Sprint(random.IntN(2)), "a", fmt.Sprint(random.IntN(300)))
 		change.Subscriber.Expires, change.Subscriber.MaxBitrate = random.Int64N(1<<38), random.Int64N(1<<31)
 		want[name] = change.Subscriber
@@ -309,7 +310,7 @@ func TestTheTableAgreesWithAMap(t *testing.T) {
 		c.account(keys.Code(change.Subscriber.Hash))
 	}
 	for i := range 2 * names {
-		name := fmt.Sprint("Üser", i/2)
+		name := nameOf(i / 2)
 		hash := keys.Hash(name, fmt.Sprint(i%2))
 		if a := c.account(keys.Code(hash)); (a != nil) != (want[name].Hash == hash) || a != nil && !reflect.DeepEqual(a.Subscriber, want[name]) {
 			t.Fatalf("%s is %+v, want %+v", name, a, want[name])

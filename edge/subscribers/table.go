@@ -49,6 +49,14 @@ func (r record) code() subscriber.Code { return subscriber.Code(binary.BigEndian
 func (r record) hash() subscriber.Hash { return subscriber.Hash(r[hashAt:]) }
 func (r record) name() []byte          { return r[nameAt+1:][:r[nameAt]] }
 
+// key returns the folded name. It must not be changed.
+func (r record) key() []byte {
+	if subscriber.IsPlain(r.name()) {
+		return r.name()
+	}
+	return []byte(subscriber.Fold(string(r.name())))
+}
+
 // values returns the numbers of the record, and where they end.
 func (r record) values() (values []byte, end int) {
 	at := nameAt + 1 + int(r[nameAt])
@@ -77,6 +85,8 @@ func newTable(room int, secrets []*subscriber.Keys) *table {
 		seed: maphash.MakeSeed(), numbers: map[string]uint64{},
 		secrets: secrets, aliases: map[subscriber.Code]subscriber.Code{}}
 }
+
+func slotOf(chunk, offset int) uint32 { return uint32(chunk*chunkSize+offset) + 1 }
 
 func (t *table) at(slot uint32) record { return t.chunks[(slot-1)/chunkSize][(slot-1)%chunkSize:] }
 
@@ -110,7 +120,7 @@ func (t *table) withCode(code subscriber.Code) record {
 
 func (t *table) named(name string) record {
 	name = subscriber.Fold(name)
-	return t.find(&t.byName, maphash.String(t.seed, name), func(r record) bool { return subscriber.Fold(string(r.name())) == name })
+	return t.find(&t.byName, maphash.String(t.seed, name), func(r record) bool { return string(r.key()) == name })
 }
 
 // pack appends the record of s, without its code.
@@ -144,11 +154,13 @@ const passMark = 0
 
 // numberOf returns the number of a package, from 1.
 func (t *table) numberOf(name string) uint64 {
-	if t.numbers[name] == 0 {
+	number := t.numbers[name]
+	if number == 0 {
 		t.packages = append(t.packages, name)
-		t.numbers[name] = uint64(len(t.packages))
+		number = uint64(len(t.packages))
+		t.numbers[name] = number
 	}
-	return t.numbers[name]
+	return number
 }
 
 // unpack reads a record into s, and reuses its slice of packages.
@@ -197,7 +209,7 @@ func (t *table) add(r record) error {
 		}
 		t.chunks = append(t.chunks, make([]byte, 0, chunkSize))
 	}
-	slot := uint32(last*chunkSize+len(t.chunks[last])) + 1
+	slot := slotOf(last, len(t.chunks[last]))
 	t.chunks[last] = append(t.chunks[last], r...)
 	t.list(slot)
 	return nil
@@ -207,7 +219,7 @@ func (t *table) add(r record) error {
 func (t *table) list(slot uint32) {
 	r := t.at(slot)
 	t.enter(&t.byCode, uint64(r.code()), slot)
-	t.enter(&t.byName, maphash.String(t.seed, subscriber.Fold(string(r.name()))), slot)
+	t.enter(&t.byName, maphash.Bytes(t.seed, r.key()), slot)
 	t.live++
 }
 
@@ -261,9 +273,12 @@ func (t *table) rebuilt() (*table, error) {
 	next.aliases = t.aliases
 	if t.dead <= t.live/4 { // the records stay where they are
 		next.chunks, next.dead = slices.Clone(t.chunks), t.dead
-		for _, slot := range t.byCode.slots {
-			if slot != 0 && t.at(slot)[0] != dead {
-				next.list(slot)
+		// In the order of the chunks, the processor's cache has each record before it is read.
+		for i, chunk := range t.chunks {
+			for at := 0; at < len(chunk); at += record(chunk[at:]).size() {
+				if chunk[at] != dead {
+					next.list(slotOf(i, at))
+				}
 			}
 		}
 		return next, nil

@@ -315,13 +315,14 @@ func TestAnEdgeHoldsAMillionSubscribers(t *testing.T) {
 	defer origin.Close()
 	e, _ := clusterEdge(t, "e1", origin.URL, "", subscribersConfig(t))
 	last := e.view + "/s/" + keys.Code(keys.Hash(name(million-1), "pw")).Text()
+	seconds := map[string]float64{"the feed": 20, "the disk": 5}
 	for _, from := range []string{"the feed", "the disk"} {
 		e.start()
 		e.until("the last subscriber", func() bool {
 			_, _, text, _ := e.get(last)
 			return strings.HasPrefix(string(text), "subscriber_suspended")
 		})
-		tier.AtMost(t, "seconds to load a million subscribers from "+from, e.age().Seconds(), 20)
+		tier.AtMost(t, "seconds to load a million subscribers from "+from, e.age().Seconds(), seconds[from])
 		e.until("the file", func() bool { _, err := os.Stat(filepath.Join(e.dir, "state", "subscribers.gz")); return err == nil })
 		status, err := os.Open(fmt.Sprintf("/proc/%d/status", e.pid()))
 		if err != nil {

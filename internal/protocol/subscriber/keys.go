@@ -8,7 +8,9 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"hash"
 	"strings"
+	"sync"
 
 	"golang.org/x/text/unicode/norm"
 )
@@ -55,6 +57,14 @@ type Keys struct {
 	link, feed, id []byte
 	hash, hashID   []byte       // these pass from a secret to its successors
 	child          cipher.Block // and so does this
+	coders         sync.Pool    // of *coder
+}
+
+// A coder has what [Keys.Code] can use again. An edge derives all codes when it starts, and a new HMAC for each would
+// hash twice as many blocks and leave ten times the garbage of the subscriber's record.
+type coder struct {
+	mac    hash.Hash
+	buffer [sha256.Size]byte
 }
 
 const (
@@ -75,6 +85,7 @@ func NewKeys(secret string) *Keys {
 		k.feed = derive("feed with inherited passwords")
 	}
 	k.child, _ = aes.NewCipher(k.Sum("child", "")) // the key has a valid size
+	k.coders.New = func() any { return &coder{mac: hmac.New(sha256.New, k.link)} }
 	return k
 }
 
@@ -117,7 +128,13 @@ func (k *Keys) Verify(name, password string, h Hash) bool {
 }
 
 // Code returns the code of the link of the subscriber with this hash.
-func (k *Keys) Code(h Hash) Code { return Code(binary.BigEndian.Uint64(mac(k.link, h[:]))) }
+func (k *Keys) Code(h Hash) Code {
+	c := k.coders.Get().(*coder)
+	defer k.coders.Put(c)
+	c.mac.Reset()
+	c.mac.Write(append(c.buffer[:0], h[:]...)) // h itself would escape to the heap
+	return Code(binary.BigEndian.Uint64(c.mac.Sum(c.buffer[:0])))
+}
 
 // Text returns the code as it stands in a link.
 func (c Code) Text() string {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -60,7 +61,22 @@ func (s *Subscriber) End() int64 {
 
 // Fold returns the key of a name. Case does not count, since televisions capitalize the first letter that is typed.
 // Nor does it count whether an accent is a character of its own, as in files from a Mac.
-func Fold(name string) string { return norm.NFC.String(strings.ToLower(norm.NFC.String(name))) }
+func Fold(name string) string {
+	if IsPlain(name) {
+		return name
+	}
+	return norm.NFC.String(strings.ToLower(norm.NFC.String(name)))
+}
+
+// IsPlain reports whether a name is ASCII without capitals. Most names are, and such a name is its own key.
+func IsPlain[T string | []byte](name T) bool {
+	for i := range len(name) {
+		if b := name[i]; b >= utf8.RuneSelf || 'A' <= b && b <= 'Z' {
+			return false
+		}
+	}
+	return true
+}
 
 // A Package is a set of channels and videos.
 type Package struct {

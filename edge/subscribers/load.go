@@ -1,0 +1,124 @@
+package subscribers
+
+import (
+	"bufio"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/disk"
+)
+
+const (
+	readBuffer = 256 << 10
+	// usualFrames is about how many bytes the frames of one subscriber have. A table holds twice as many records as it was
+	// made for, so it hardly ever has to grow while the file is read.
+	usualFrames = 100
+)
+
+// load reads the file. It uses the members before the first that is damaged.
+func (c *Copy) load(ctx context.Context) error {
+	if c.file.name == "" {
+		return nil
+	}
+	f, err := disk.Private().Open(c.file.name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer f.Close()
+	c.reading.Store(true)
+	defer c.reading.Store(false)
+	size, err := f.Size()
+	if err != nil {
+		return err
+	}
+	intact, damage := verify(ctx, io.NewSectionReader(f, 0, size))
+	if intact.size == 0 {
+		return cmp.Or(damage, io.ErrUnexpectedEOF)
+	}
+	c.reserve(int(intact.frames / usualFrames))
+	changes, commits, err := c.replay(ctx, io.NewSectionReader(f, 0, intact.size))
+	if commits > 0 {
+		c.ready(changes)
+	}
+	if err = cmp.Or(err, damage); err != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.cursor = ""
+		return err
+	}
+	outdated := intact.frames * int64(changes-c.Len()) / int64(max(changes, 1))
+	c.file.room, c.file.whole = roomAfter(intact.frames)-outdated, commits == 0
+	if intact.frames > intact.size { // an earlier release has compressed it, which would slow every start
+		c.file.add(nil, true)
+	}
+	return nil
+}
+
+// An extent is some members at the start of a file.
+type extent struct {
+	size   int64 // their bytes in the file
+	frames int64 // the bytes of the frames in them
+}
+
+// verify returns the members whose checksums are right, and what is wrong with the next one. A checksum stands at the
+// end of its member, so a single pass would put a damaged subscriber in force before it noticed.
+func verify(ctx context.Context, file *io.SectionReader) (intact extent, _ error) {
+	in := bufio.NewReaderSize(file, readBuffer)
+	var member gzip.Reader
+	for intact.size < file.Size() {
+		var frames int64
+		err := cmp.Or(ctx.Err(), member.Reset(in))
+		if err == nil {
+			member.Multistream(false)
+			frames, err = io.Copy(io.Discard, &member)
+		}
+		if err != nil {
+			return intact, fmt.Errorf("verify what follows byte %d: %w", intact.size, err)
+		}
+		read, _ := file.Seek(0, io.SeekCurrent) // this one cannot fail
+		intact = extent{size: read - int64(in.Buffered()), frames: intact.frames + frames}
+	}
+	return intact, nil
+}
+
+// reserve gives the copy, which is still empty, room for so many subscribers.
+func (c *Copy) reserve(room int) {
+	c.applying.Lock()
+	defer c.applying.Unlock()
+	next := newTable(room, c.table.secrets)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.table = next
+}
+
+// replay applies the changes in some members, and counts them.
+func (c *Copy) replay(ctx context.Context, members io.Reader) (changes, commits int, _ error) {
+	in, err := gzip.NewReader(bufio.NewReaderSize(members, readBuffer))
+	if err != nil {
+		return 0, 0, err
+	}
+	for change, err := range subscriber.Decode(in) {
+		if err == nil {
+			err = ctx.Err()
+		}
+		if err == nil {
+			err = c.apply(change)
+		}
+		if err != nil {
+			return changes, commits, err
+		}
+		changes++
+		if change.Op == subscriber.Commit {
+			commits++
+		}
+	}
+	return changes, commits, nil
+}
