@@ -78,7 +78,7 @@ func (s *Service) sealer(code string) cipher.AEAD {
 }
 
 func (s *Service) startLogin(ctx context.Context, c *call) (any, error) {
-	if wait := s.starts.Take(limit.Of(c.Client).String(), time.Now()); wait > 0 {
+	if wait := s.starts.Take(limit.Of(c.Client).String(), time.Now()); wait > 0 && !s.o.Subscribers.IsShared(c.Client) {
 		return nil, profile.TooMany(subscribers.ReasonGuessing, "codes were requested from this address", wait)
 	}
 	secret := s.sign(fmt.Sprint(time.Now().Add(profile.CodeLife).Unix(), "-", rand.Text()))

@@ -86,7 +86,7 @@ func New(o Options) *Service {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &Service{o: o, queue: newQueue(), logins: profile.NewLogins(),
 		requests: limit.NewKeyed(limit.Rate{PerSecond: 1, Burst: 120}),
-		starts:   limit.NewKeyed(limit.Rate{PerSecond: 0.5, Burst: 60}),
+		starts:   limit.NewKeyed(limit.Rate{PerSecond: 1, Burst: 1000}), // a carrier's televisions share an address
 		polls:    limit.NewKeyed(limit.Rate{PerSecond: 1, Burst: 30})}
 	s.origins = &origins{list: o.Origins, subscribers: o.Subscribers, log: o.Log, failures: newMetrics(o.Registerer, s.queue)}
 	s.sender = &sender{queue: s.queue, origins: s.origins, file: o.File, log: o.Log}

@@ -45,6 +45,7 @@ type Copy struct {
 	o       Options
 	keys    *subscriber.Keys // of passwords; the table has those of links, which can be replaced
 	guesses *limit.Guesses
+	queues  loginQueues
 	file    *file
 	metrics *metrics
 
@@ -93,6 +94,7 @@ func New(o Options) *Copy {
 	c.table = newTable(0, []*subscriber.Keys{c.keys})
 	c.file = &file{name: o.File, wake: make(chan struct{}, 1), whole: true}
 	c.history = newHistory()
+	c.queues.all = map[queueKey]*loginQueue{}
 	c.unchecked = make(chan *Account, maxUnchecked)
 	c.metrics = newMetrics(o.Registerer, c)
 	return c
@@ -110,22 +112,29 @@ func (c *Copy) HasAny() bool { return c.reading.Load() || c.Len() > 0 }
 
 // Login returns the account with a name and a password, also if it is suspended or has expired. Player is the User-Agent.
 func (c *Copy) Login(name, password string, client netip.Addr, player string, now time.Time) (*Account, error) {
+	return c.login(name, guessOf(name, password, client, player), now)
+}
+
+func guessOf(name, password string, client netip.Addr, player string) limit.Guess {
+	return limit.Guess{Client: client, Player: player, Name: subscriber.Fold(name), Secret: password}
+}
+
+func (c *Copy) login(name string, guess limit.Guess, now time.Time) (*Account, error) {
 	if !c.loaded.Load() {
 		return nil, ErrLoading
 	}
-	guess := limit.Guess{Client: client, Player: player, Name: "name " + subscriber.Fold(name), Secret: password}
 	if wait := c.guesses.Wait(guess, now); wait > 0 {
 		return nil, tooManyGuesses(wait)
 	}
 	// A wrong name takes the same steps as a wrong password.
-	hash := c.keys.Hash(name, password)
+	hash := c.keys.Hash(name, guess.Secret)
 	a := c.withPassword(name, hash)
 	if a == nil {
 		c.guesses.Wrong(guess, now)
 		return nil, ErrUnknown
 	}
 	c.guesses.Right(guess, now)
-	c.guesses.Right(limit.Guess{Client: client, Secret: a.Code}, now) // a login leads to the link
+	c.guesses.RightLink(guess.Client, a.Code, now) // a login leads to the link
 	return a, nil
 }
 
@@ -149,7 +158,6 @@ func (c *Copy) Link(text string, client netip.Addr, now time.Time) (*Account, er
 	if !c.loaded.Load() {
 		return nil, ErrLoading
 	}
-	guess := limit.Guess{Client: client, Secret: text}
 	var a *Account
 	if code, ok := subscriber.ParseCode(text); ok {
 		a = c.account(code)
@@ -160,21 +168,24 @@ func (c *Copy) Link(text string, client netip.Addr, now time.Time) (*Account, er
 		if last := a.client.Load(); last != nil && *last == client {
 			return a, nil
 		}
-		guess.Secret = a.Code
+		text = a.Code
 	}
-	if wait := c.guesses.Wait(guess, now); wait > 0 {
+	if wait := c.guesses.WaitForLink(client, text, now); wait > 0 {
 		return nil, tooManyGuesses(wait)
 	}
 	if a == nil {
-		c.guesses.Wrong(guess, now)
+		c.guesses.WrongLink(client, text, now)
 		return nil, ErrUnknown
 	}
-	c.guesses.Right(guess, now)
+	c.guesses.RightLink(client, text, now)
 	if a.client.Load() == nil { // a second device is known to guesses, which spares both an allocation for each request
 		a.client.Store(new(client))
 	}
 	return a, nil
 }
+
+// IsShared reports whether the operator has said that many viewers come from an address.
+func (c *Copy) IsShared(client netip.Addr) bool { return c.o.Clients.IsShared(client) }
 
 func tooManyGuesses(wait time.Duration) error {
 	return &web.Error{Status: http.StatusTooManyRequests, Reason: ReasonGuessing, RetryAfter: wait, Err: errors.New("too many wrong passwords or links from this address")}

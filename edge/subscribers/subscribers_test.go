@@ -323,7 +323,7 @@ func TestTheTableAgreesWithAMap(t *testing.T) {
 
 func TestGuessingIsSlowedAndLocksNoCustomerOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := start(t, Options{}, newOrigin(set("ann", "pw"), set("bob", "pw")))
+		c, _ := start(t, Options{}, newOrigin(set("ann", "pw"), set("bob", "pw"), set("cat", "pw")))
 		address := func(i int) netip.Addr { return netip.AddrFrom4([4]byte{198, 51, 100, byte(i)}) }
 		checked := func(n int, try func(i int) (*Account, error)) (count int) {
 			for i := range n {
@@ -363,11 +363,17 @@ func TestGuessingIsSlowedAndLocksNoCustomerOut(t *testing.T) {
 		}
 
 		links := func(i int) (*Account, error) { return c.Link(subscriber.Code(i).Text(), home, time.Now()) }
-		if n := checked(500, links); n != 50 {
+		if n := checked(500, links); n != 60 {
 			t.Errorf("%d guesses at links were checked", n)
 		}
 		if _, err := c.Link(strings.ToUpper(ann.Code), home, time.Now()); err != nil {
 			t.Errorf("the customer's link at the guesser's address: %v", err)
+		}
+		if _, err := c.Link(keys.Code(keys.Hash("bob", "pw")).Text(), address(4), time.Now()); err != nil {
+			t.Errorf("a link at another address: %v", err)
+		}
+		if _, err := c.Link(keys.Code(keys.Hash("cat", "pw")).Text(), home, time.Now()); web.ReasonOf(err) != ReasonGuessing {
+			t.Errorf("a link that was not to be checked has shown that it is right: %v", err)
 		}
 		time.Sleep(5 * time.Second)
 		if n := checked(500, func(i int) (*Account, error) { return links(i + 500) }); n != 5 {

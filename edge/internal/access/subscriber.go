@@ -1,6 +1,7 @@
 package access
 
 import (
+	"context"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -42,16 +43,15 @@ func (q *Request) Prefix() string {
 	return token.PathPrefix + q.Token
 }
 
-// Login returns the account with a name and a password, also if it is suspended or has expired.
-func (a *Control) Login(req *web.Request, name, password string) (*subscribers.Account, error) {
-	now := time.Now()
-	if err := a.mayLogIn(req, now); err != nil {
+// Login returns the account with a name and a password, also if it is suspended or has expired. It may block.
+func (a *Control) Login(ctx context.Context, req *web.Request, name, password string) (*subscribers.Account, error) {
+	if err := a.mayLogIn(req, time.Now()); err != nil {
 		return nil, err
 	}
-	return a.opts.Subscribers.Login(name, password, a.Client(req), req.Header.Get("User-Agent"), now)
+	return a.opts.Subscribers.LoginInTurn(ctx, name, password, a.Client(req), req.Header.Get("User-Agent"))
 }
 
-// Link is Login by the code of a link.
+// Link is Login by the code of a link, and never blocks.
 func (a *Control) Link(req *web.Request, code string) (*subscribers.Account, error) {
 	now := time.Now()
 	if err := a.mayLogIn(req, now); err != nil {

@@ -6,101 +6,156 @@ import (
 	"time"
 )
 
-// Wrong guesses that are checked. Each address is slowed by its own guesses alone, so that no attack from elsewhere locks
+// Wrong passwords that are checked. Each address is slowed by its own guesses alone, so that no attack from elsewhere locks
 // a customer out. Where a name is under attack, each address has fewer guesses at it.
 var (
 	guessesOfAddress = Rate{PerSecond: 1, Burst: 60}
 	guessesAtName    = Rate{PerSecond: 0.1, Burst: 10} // of one address
 	attackOnName     = Rate{PerSecond: 0.1, Burst: 20} // of all addresses
+
+	// An address that exceeds this, without a new login in between, has a guesser. Its attempts are not worth holding.
+	guessesWithoutLogin = Rate{PerSecond: 0.1, Burst: 80}
 )
 
 const (
+	// forCorrections is how many of an address's guesses only a device gets that has just been wrong. A correction gives
+	// guesses back, so it must not wait behind the attempts that need them.
+	forCorrections = 3
+	// overdraft is the room beyond a burst, in which guesses count that have passed [Guesses.Wait] at the same moment.
+	overdraft  = 16
 	attackCost = 5 // how many guesses a wrong one counts for under attack
 	knownFor   = 7 * 24 * time.Hour
 )
 
-// A Guess is an attempt to log in with a password, or with a secret that needs no name.
+// A Guess is an attempt to log in with a password.
 type Guess struct {
 	Client               netip.Addr
 	Player, Name, Secret string
 }
 
-// Guesses slows those who guess secrets, in 12 MiB. It is safe for concurrent use.
+// Guesses slows those who guess passwords and links, in 15 MiB. It is safe for concurrent use.
+//
+// A caller checks a guess only if Wait allows it, and then reports it as Right or Wrong. Logins earn no guesses.
 type Guesses struct {
 	clients      *Clients
 	counts       *table
 	right, wrong *Seen
+	typos        typos
 }
 
 // NewGuesses returns Guesses that give the exempt addresses of clients no limit over all names. Clients may be nil.
 func NewGuesses(clients *Clients, now time.Time) *Guesses {
-	return &Guesses{clients, newTable(tracked, now), NewSeen(tracked, knownFor, now), NewSeen(tracked, time.Hour, now)}
+	return &Guesses{clients: clients, counts: newTable(tracked, now),
+		right: NewSeen(tracked, knownFor, now), wrong: NewSeen(tracked, time.Hour, now)}
 }
 
-func (g *Guesses) key(client netip.Addr, a, b, c string) uint64 {
+// A keyKind keeps the keys apart that share a table.
+type keyKind uint8
+
+const (
+	addressKey keyKind = iota
+	streakKey
+	nameKey
+	attackKey
+	typistKey
+	passwordKey
+	linkKey
+	wrongLinksKey
+)
+
+func (g *Guesses) key(kind keyKind, x Guess) uint64 {
 	return max(maphash.Comparable(g.counts.seed, struct {
-		client  [16]byte
-		a, b, c string
-	}{Of(client).As16(), a, b, c}), 1)
+		kind                 keyKind
+		client               [16]byte
+		player, name, secret string
+	}{kind, Of(x.Client).As16(), x.Player, x.Name, x.Secret}), 1)
 }
+
+func (g *Guesses) address(x Guess) uint64 { return g.key(addressKey, Guess{Client: x.Client}) }
+func (g *Guesses) streak(x Guess) uint64  { return g.key(streakKey, Guess{Client: x.Client}) }
+func (g *Guesses) name(x Guess) uint64    { return g.key(nameKey, Guess{Client: x.Client, Name: x.Name}) }
 
 // device identifies who has logged in before, and with which secret.
-func (g *Guesses) device(x Guess) Sighting {
-	return Sighting(g.key(x.Client, x.Player, x.Name, x.Secret))
+func (g *Guesses) device(x Guess) Sighting { return Sighting(g.key(passwordKey, x)) }
+
+// typist identifies a device that tries a name, whatever the secret.
+func (g *Guesses) typist(x Guess) Sighting {
+	x.Secret = ""
+	return Sighting(g.key(typistKey, x))
 }
 
-func (g *Guesses) attempt(x Guess) Sighting { return Sighting(g.key(x.Client, "", x.Name, x.Secret)) }
+func (g *Guesses) attempt(x Guess) Sighting {
+	x.Player = ""
+	return Sighting(g.key(passwordKey, x))
+}
+
+// repeats reports whether the address has had this guess checked before, so that it learns nothing new.
+func (g *Guesses) repeats(x Guess, now time.Time) bool {
+	return g.right.Has(g.device(x), now) || g.wrong.Has(g.attempt(x), now)
+}
+
+// Corrects reports whether the device of a guess has lately been wrong at that name.
+func (g *Guesses) Corrects(x Guess, now time.Time) bool { return g.wrong.Has(g.typist(x), now) }
 
 // Wait returns 0 if a guess may be checked, or else how long its client has to wait. A device that repeats what was right
 // never waits, although a neighbour may be guessing from its address.
 func (g *Guesses) Wait(x Guess, now time.Time) time.Duration {
-	wait := g.counts.wait(g.key(x.Client, "", "", ""), guessesOfAddress, now)
-	if x.Name != "" {
-		wait = max(wait, g.counts.wait(g.key(x.Client, "", x.Name, ""), guessesAtName, now))
+	wait := g.counts.wait(g.address(x), guessesOfAddress.plus(-forCorrections), now)
+	if wait > 0 && g.Corrects(x, now) {
+		wait = g.counts.wait(g.address(x), guessesOfAddress, now)
 	}
-	if wait > 0 && (g.right.Has(g.device(x), now) || g.wrong.Has(g.attempt(x), now)) {
+	wait = max(wait, g.counts.wait(g.name(x), guessesAtName, now))
+	if wait > 0 && g.repeats(x, now) {
 		return 0
 	}
 	return wait
 }
 
-// Right notes a guess that was right.
-func (g *Guesses) Right(x Guess, now time.Time) { g.right.Mark(g.device(x), now) }
+// MayQueue reports whether a guess should wait for its turn if its address is slowed. It should if nothing but the
+// attempts at other names can stop it, and those look like the typos of neighbours.
+func (g *Guesses) MayQueue(x Guess, now time.Time) bool {
+	return !g.repeats(x, now) &&
+		g.counts.wait(g.name(x), guessesAtName, now) == 0 &&
+		g.counts.wait(g.streak(x), guessesWithoutLogin, now) == 0
+}
+
+// Right notes a guess that was right. The wrong ones of that device at that name were typos then.
+func (g *Guesses) Right(x Guess, now time.Time) {
+	g.forgive(x, now)
+	device := g.device(x)
+	if !g.right.Has(device, now) {
+		g.counts.forget(g.streak(x))
+	}
+	g.right.Mark(device, now)
+}
 
 // Wrong counts a guess that was wrong. A repetition is free: a television may retry an old password for ever.
 func (g *Guesses) Wrong(x Guess, now time.Time) {
-	repeated := g.wrong.Has(g.attempt(x), now)
+	repeated := g.repeats(x, now)
 	g.wrong.Mark(g.attempt(x), now)
 	if repeated {
 		return
 	}
-	if g.clients == nil || !g.clients.shared(x.Client) {
-		g.counts.take(g.key(x.Client, "", "", ""), guessesOfAddress, now)
-	}
-	if x.Name == "" {
-		return
+	g.wrong.Mark(g.typist(x), now)
+	if !g.clients.IsShared(x.Client) {
+		g.charge(x, now)
+		g.counts.take(g.streak(x), guessesWithoutLogin, now)
 	}
 	cost := 1
-	if g.counts.take(g.key(netip.Addr{}, "all", x.Name, ""), attackOnName, now) > 0 {
+	if g.counts.take(g.key(attackKey, Guess{Name: x.Name}), attackOnName, now) > 0 {
 		cost = attackCost
 	}
 	// The room beyond the burst lets the last guess count in full.
 	for range cost {
-		g.counts.take(g.key(x.Client, "", x.Name, ""), Rate{guessesAtName.PerSecond, guessesAtName.Burst + attackCost}, now)
+		g.counts.take(g.name(x), guessesAtName.plus(attackCost), now)
 	}
 }
 
-// shared reports whether many viewers come from an address.
-func (c *Clients) shared(a netip.Addr) bool {
+// IsShared reports whether the rules say that many viewers come from an address. Clients may be nil.
+func (c *Clients) IsShared(a netip.Addr) bool {
+	if c == nil {
+		return false
+	}
 	r := c.rules.Load()
 	return holds(r.Exempt, a) || holds(r.Proxies, a)
-}
-
-// wait returns what take would, and counts nothing.
-func (t *table) wait(who uint64, rate Rate, now time.Time) time.Duration {
-	full := t.find(who)
-	if full == nil {
-		return 0
-	}
-	return time.Duration(max(full.Load()-t.at(now)-int64(float64(rate.Burst-1)*float64(time.Second)/rate.PerSecond), 0))
 }

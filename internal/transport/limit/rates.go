@@ -14,6 +14,12 @@ type Rate struct {
 
 func (r Rate) off() bool { return r.PerSecond <= 0 }
 
+// interval returns the time that one request counts for.
+func (r Rate) interval() time.Duration { return time.Duration(float64(time.Second) / r.PerSecond) }
+
+// plus returns the rate with a larger burst.
+func (r Rate) plus(burst int) Rate { return Rate{r.PerSecond, r.Burst + burst} }
+
 // rates limits the rate of many clients with the generic cell rate algorithm: a token bucket that
 // is stored as one number, the time at which it will be full again. Clients whose time has passed
 // can be forgotten.
@@ -51,5 +57,33 @@ func (t *table) take(who uint64, rate Rate, now time.Time) time.Duration {
 		if full == next || cell.CompareAndSwap(full, next) {
 			return time.Duration(max(early, 0))
 		}
+	}
+}
+
+// wait returns what take would, and counts nothing.
+func (t *table) wait(who uint64, rate Rate, now time.Time) time.Duration {
+	return max(t.owed(who, now)-time.Duration(rate.Burst-1)*rate.interval(), 0)
+}
+
+// owed returns how long it takes until the bucket of who is full again.
+func (t *table) owed(who uint64, now time.Time) time.Duration {
+	full := t.find(who)
+	if full == nil {
+		return 0
+	}
+	return time.Duration(max(full.Load()-t.at(now), 0))
+}
+
+// refund takes back a part of what who owes.
+func (t *table) refund(who uint64, part time.Duration) {
+	if full := t.find(who); full != nil && part > 0 {
+		full.Add(-int64(part))
+	}
+}
+
+// forget fills the bucket of who.
+func (t *table) forget(who uint64) {
+	if full := t.find(who); full != nil {
+		full.Store(0)
 	}
 }

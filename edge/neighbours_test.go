@@ -1,0 +1,54 @@
+package edge
+
+import (
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
+)
+
+// Customers share their carrier's address with neighbours who mistype passwords, and whose apps repeat former links.
+func TestNeighboursMistakesRefuseNoCustomer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegister(t)
+		links := r.put(subscriber.Subscriber{Name: "ann"}, subscriber.Subscriber{Name: "bob"})
+		e := newEdge(t, Options{Subscribers: r.Copy}, &fake{answer: media})
+		request := func(method, target string) *web.Request {
+			path, query, _ := strings.Cut(target, "?")
+			return &web.Request{Method: method, Host: "tv.example.com", Path: path, Query: query,
+				Remote: netip.MustParseAddrPort("192.0.2.1:1"), Header: web.NewHeader("User-Agent", "tv")}
+		}
+		status := func(method, target string) int { return ask(t, e, request(method, target)).Status }
+		const segment = "/live/news/hd/1.m4s"
+		for i := range 70 {
+			status(http.MethodGet, subscriber.LinkPrefix+subscriber.Code(i%50).Text()+segment)
+			if got := status(http.MethodPost, fmt.Sprintf("/s/login?username=fan%d&password=typo", i)); got != http.StatusForbidden {
+				t.Fatalf("typo %d gets %d", i, got)
+			}
+		}
+		if got := status(http.MethodGet, links[1]+segment); got != http.StatusOK {
+			t.Errorf("a link gets %d", got)
+		}
+
+		const login = "/s/login?username=ann&password=pw"
+		began := time.Now()
+		_, pending := e.Start(request(http.MethodPost, login), func() {})
+		if pending == nil {
+			t.Fatal("a login is checked on the event loop")
+		}
+		_, isAnswered := pending.TryAnswer()
+		if isAnswered || time.Since(began) > 0 {
+			t.Fatal("a login waits on the event loop")
+		}
+		pending.Cancel()
+		if got := status(http.MethodPost, login); got != http.StatusOK || time.Since(began) != time.Second {
+			t.Errorf("a password gets %d after %v", got, time.Since(began))
+		}
+	})
+}
