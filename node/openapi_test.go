@@ -382,6 +382,7 @@ func (w walker) walkSubscribers() {
 		GET subscribers?external_id=17
 		GET subscribers-export
 		POST subscribers-import name,password
+		POST subscribers-removal {"subscribers": {"nobody": ""}}
 		GET packages
 		GET package-choices?q=news
 		PUT rights/channels/spare {"countries": ["DE"]}

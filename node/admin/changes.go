@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -140,6 +141,8 @@ func objectOf(r *http.Request, body []byte, response any) string {
 		words = keysOfSettings(body, x)
 	case api.Snapshot:
 		words = []string{x.ID}
+	case api.SubscribersRemoval:
+		words = []string{strconv.Itoa(x.Removed), "removed"}
 	case api.Purge:
 		words = []string{x.Scope, shownOfPurge(x)}
 	case api.Link:

@@ -15,6 +15,7 @@ const (
 	usualSubscribers = 100 // on a page
 	maxSubscribers   = 10_000
 	maxPackageBody   = 2 << 20
+	maxRemovalBody   = 2 << 20
 	maxCSV           = 256 << 20
 )
 
@@ -29,6 +30,7 @@ func SubscriberRoutes(registry *subscribers.Registry) []Route {
 		{"setSubscriber", a.set},
 		{"changeSubscriber", a.set},
 		{"removeSubscriber", a.remove},
+		{"removeSubscribers", a.removeMany},
 		{"newPassword", a.newPassword},
 		{"newLink", func(r *http.Request) (int, any, error) { return okWith(a.NewLink(r.Context(), r.PathValue("name"))) }},
 		{"importSubscribers", a.importCSV},
@@ -103,6 +105,18 @@ func (a subscriberAPI) set(r *http.Request) (int, any, error) {
 
 func (a subscriberAPI) remove(r *http.Request) (int, any, error) {
 	return okWith(a.Remove(r.Context(), r.PathValue("name"), r.URL.Query().Get("version")))
+}
+
+func (a subscriberAPI) removeMany(r *http.Request) (int, any, error) {
+	text, err := readUpTo(r, maxRemovalBody)
+	var req api.SubscribersRemovalRequest
+	if err == nil {
+		err = api.Decode(text, &req)
+	}
+	if err != nil {
+		return 0, nil, err
+	}
+	return okWith(a.RemoveMany(r.Context(), req.Subscribers))
 }
 
 func (a subscriberAPI) newPassword(r *http.Request) (int, any, error) {

@@ -210,6 +210,7 @@ func subscriberOperations() []Operation {
 		{ID: "removeSubscriber", Route: "DELETE " + one, Summary: "Remove a subscriber",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
 			Query: version, Responses: ok(Subscriber{})},
+		subscribersRemovalOperation(),
 		{ID: "newPassword", Route: "POST " + one + "/password", Summary: "Generate a new password and link",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
 			Description: "The former password and link stop working.", Responses: ok(Subscriber{})},

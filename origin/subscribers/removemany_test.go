@@ -1,0 +1,54 @@
+package subscribers
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"weir/internal/protocol/api"
+)
+
+// A script removes those whom it has listed. A customer who has renewed since then keeps watching.
+func TestManySubscribersAreRemovedUnlessTheyHaveChanged(t *testing.T) {
+	r := start(t)
+	file, versions := "name,password\n", map[string]string{"nobody": ""}
+	for i := range importStep + 1 {
+		file += fmt.Sprintf("fan%d,secret\n", i)
+		versions[fmt.Sprint("FAN", i)] = ""
+	}
+	_, err := r.Import(t.Context(), []byte(file), ImportOptions{})
+	check(t, err)
+	versions["ann"] = r.put("ann", `{}`).Version
+	versions["bob"] = r.put("bob", `{}`).Version
+	r.put("bob", `{"expires": "2040-01-31"}`)
+	r.put("cy", `{}`)
+
+	got, err := r.RemoveMany(t.Context(), versions)
+	if want := (api.SubscribersRemoval{Removed: importStep + 2, Missing: 1, Changed: 1}); err != nil || got != want {
+		t.Errorf("%+v, %v; want %+v", got, err, want)
+	}
+	left, err := r.List(t.Context(), Query{Limit: 10})
+	if err != nil || left.Total != 2 || left.Subscribers[0].Name != "bob" || left.Subscribers[1].Name != "cy" {
+		t.Errorf("%+v, %v", left, err)
+	}
+	if ids, _ := r.TakeRemoved(); len(ids) != got.Removed {
+		t.Errorf("the profiles of %d subscribers would be deleted", len(ids))
+	}
+}
+
+func TestARemovalWithTooManyOrDoubleNamesRemovesNobody(t *testing.T) {
+	r := start(t)
+	r.put("ann", `{}`)
+	f := func(want string, versions map[string]string) {
+		t.Helper()
+		if _, err := r.RemoveMany(t.Context(), versions); err == nil || !strings.Contains(err.Error(), want) || r.IsEmpty() {
+			t.Errorf("want %q, got %v", want, err)
+		}
+	}
+	f("twice", map[string]string{"ann": "", "Ann": ""})
+	many := map[string]string{"ann": ""}
+	for i := range api.MaxRemovedSubscribers {
+		many[fmt.Sprint(i)] = ""
+	}
+	f("several requests", many)
+}
