@@ -4,6 +4,7 @@
 // playlist it is given to the rules of HLS; an [Encoder] pushes one the way
 // FFmpeg does. Both speak to a web.Handler, so that the same swarm drives a
 // cluster inside one process under a fake clock or real nodes across sockets.
+// A [Device] logs in and browses as a subscriber's app does, and then plays with a Viewer.
 package bench
 
 import (
@@ -29,6 +30,7 @@ type answer struct {
 	status int
 	body   []byte // nil if it was not kept
 	size   int64
+	replyHead
 }
 
 // A getter is an edge as a viewer reaches it.
@@ -66,20 +68,41 @@ func (h handler) get(ctx context.Context, r request, body io.Writer) (status int
 	return resp.Status, size, err
 }
 
-// A request is a GET, or a POST of JSON.
+// A request is a GET or a POST.
 type request struct {
 	target string           // a path with an optional query
-	post   string           // the JSON
+	post   string           // the body of a POST
 	keep   int64            // how many bytes of the answer are kept at most; 0: none, however long it is
 	tap    func() io.Writer // returns what receives the body as it arrives, in place of keep; may be nil
 
-	cdn      *Client // gets the request in place of the viewer's edge; may be nil
-	location *string // receives the Location of a response over a socket; may be nil
+	cdn      *Client    // gets the request in place of the viewer's edge; may be nil
+	location *string    // receives the Location of a response over a socket; may be nil
+	reply    *replyHead // receives what else such a response says; send sets it
+
+	step     Step   // of a [Device], to which it belongs; "": it is a player's
+	postType string // the media type of post; "": JSON
+	gzip     bool   // the response may be gzipped
+	mayLack  bool   // 404 and 410 are no failures
+	endless  bool   // the body may go on for ever, so its tap counts it
+}
+
+// accepts reports whether a status is no failure.
+func (r *request) accepts(status int) bool {
+	switch status {
+	case http.StatusOK:
+		return true
+	case http.StatusNoContent:
+		return r.step != ""
+	case http.StatusNotFound, http.StatusGone:
+		return r.mayLack
+	}
+	return false
 }
 
 // send reads an edge's whole answer over a line. An answer that ends before its end is an error.
 func (r request) send(ctx context.Context, edge getter, via *line) (a *answer, err error) {
 	a, w, keep := &answer{}, io.Discard, r.keep
+	r.reply = &a.replyHead
 	if r.tap != nil {
 		w = r.tap()
 	} else if keep > 0 {

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
+	"math"
 	"net"
 	"net/http"
 	"net/url"
@@ -38,8 +39,12 @@ type clientConn struct {
 	in *bufio.Reader
 }
 
-// How long an edge may send nothing, and how long if the request asks it to wait for a playlist.
-const silence, blockedSilence = 10 * time.Second, time.Minute
+// How long an edge may send nothing.
+const (
+	silence        = 10 * time.Second
+	appSilence     = 30 * time.Second // to an app, which waits for a list or for the next segment of an endless stream
+	blockedSilence = time.Minute      // if the request asks it to wait for a playlist
+)
 
 var bodyBuffers = sync.Pool{New: func() any { return new([64 << 10]byte) }}
 
@@ -89,8 +94,10 @@ func (c *Client) get(ctx context.Context, r request, body io.Writer) (status int
 		}
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded):
+			r.reply.failure = Timeout
 			return http.StatusGatewayTimeout, 0, nil
 		case !reused || ctx.Err() != nil:
+			r.reply.failure = failureOf(err, conn != nil)
 			return http.StatusBadGateway, 0, nil
 		}
 		// The edge had closed the idle connection, which is no failure.
@@ -137,22 +144,23 @@ func (c *Client) exchange(ctx context.Context, conn *clientConn, r request, body
 			_ = conn.Close()
 		}
 	}()
-	wait := silence
+	quiet := silence
+	if r.endless || r.step != "" {
+		quiet = appSilence
+	}
+	wait := quiet
 	if strings.Contains(r.target, "_HLS_msn=") {
 		wait = blockedSilence
 	}
 	_ = conn.SetDeadline(time.Now().Add(wait)) // it fails only where the write does
-	method, rest := "GET ", "\r\n"
-	if r.post != "" {
-		method, rest = "POST ", "Content-Type: application/json\r\nContent-Length: "+strconv.Itoa(len(r.post))+"\r\n\r\n"+r.post
-	}
-	if _, err := io.WriteString(conn, method+strings.ReplaceAll(r.target, " ", "%20")+" HTTP/1.1\r\nHost: "+c.Edge.Host+"\r\nUser-Agent: weir-bench\r\nAccept-Encoding: identity\r\n"+rest); err != nil {
+	if _, err := io.WriteString(conn, r.text(c.Edge.Host)); err != nil {
 		return 0, 0, err
 	}
-	resp, err := conn.readResponse()
+	resp, err := conn.readResponse(r.endless)
 	if err != nil {
 		return 0, 0, err
 	}
+	r.reply.read(resp)
 	if r.location != nil {
 		*r.location = resp.Header.Get("Location")
 	}
@@ -160,6 +168,9 @@ func (c *Client) exchange(ctx context.Context, conn *clientConn, r request, body
 	defer bodyBuffers.Put(buf)
 	for {
 		n, err := resp.Body.Read(buf[:])
+		if size == 0 && resp.StatusCode >= http.StatusBadRequest {
+			r.reply.reason = reasonIn(buf[:n])
+		}
 		size += int64(n)
 		if _, err := body.Write(buf[:n]); err != nil {
 			return resp.StatusCode, size, err
@@ -171,21 +182,38 @@ func (c *Client) exchange(ctx context.Context, conn *clientConn, r request, body
 		if err != nil {
 			return resp.StatusCode, size, err
 		}
-		_ = conn.SetDeadline(time.Now().Add(silence))
+		_ = conn.SetDeadline(time.Now().Add(quiet))
 	}
+}
+
+// text returns the request in HTTP/1.1.
+func (r *request) text(host string) string {
+	method, encoding, rest := "GET ", "identity", "\r\n"
+	if r.gzip {
+		encoding = "gzip"
+	}
+	if r.post != "" {
+		method = "POST "
+		rest = "Content-Type: " + cmp.Or(r.postType, "application/json") + "\r\nContent-Length: " + strconv.Itoa(len(r.post)) + "\r\n\r\n" + r.post
+	}
+	return method + strings.ReplaceAll(r.target, " ", "%20") + " HTTP/1.1\r\nHost: " + host +
+		"\r\nUser-Agent: weir-bench\r\nAccept-Encoding: " + encoding + "\r\n" + rest
 }
 
 // maxHeader bounds the bytes of a response's header, with those of interim responses before it.
 const maxHeader = 64 << 10
 
 // readResponse reads the header of the final response.
-func (c *clientConn) readResponse() (*http.Response, error) {
+func (c *clientConn) readResponse(endless bool) (*http.Response, error) {
 	bounded := &io.LimitedReader{R: c.Conn, N: maxHeader}
 	c.in.Reset(bounded)
 	for {
 		resp, err := http.ReadResponse(c.in, nil)
 		if err != nil || resp.StatusCode >= http.StatusOK {
 			bounded.N = maxMedia
+			if endless {
+				bounded.N = math.MaxInt64
+			}
 			return resp, err
 		}
 	}

@@ -28,7 +28,7 @@ func (d *deck) put(length, target time.Duration, bitrate int64, ends time.Time) 
 	}
 	stats.loaded(length, bitrate)
 	if !d.playing {
-		stats.started(time.Since(d.opened))
+		d.noteStart(time.Since(d.opened))
 		stats.play(1)
 		d.playing = true
 	}

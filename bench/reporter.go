@@ -109,6 +109,25 @@ func (r *reporter) report(target, what string, t track) (string, news) {
 	return target + separator + "CMCD=" + strings.ReplaceAll(url.QueryEscape(string(data)), "+", "%20"), n
 }
 
+// successor returns the reporter of the next title of the same page, which has the same session.
+func (r *reporter) successor() *reporter {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return &reporter{session: r.session, sent: r.sent}
+}
+
+// event returns the report that the viewers' app posts at intervals.
+func (r *reporter) event() string {
+	r.mu.Lock()
+	buf := r.buffer
+	r.mu.Unlock()
+	now, state := time.Now(), "p"
+	if buf.stands(now) {
+		state = "r"
+	}
+	return fmt.Sprintf("e=t,sid=%q,sta=%s,ts=%d,v=2", r.session, state, now.UnixMilli())
+}
+
 // failed notes that a request has failed, so that the next one reports that, and the news that were lost with it.
 // A code of "" is no error of the player.
 func (r *reporter) failed(code string, lost news) {

@@ -17,6 +17,7 @@ type Stats struct {
 	seen     Report // without what Report derives from the following
 	startups []time.Duration
 	parts    []time.Duration // delivery times of parts
+	steps    map[Step]*StepLog
 }
 
 // A Report is Stats at one moment.
@@ -98,6 +99,7 @@ func counts(m map[string]int64) string {
 }
 
 func (s *Stats) request(n int64) { s.mu.Lock(); s.seen.Requests++; s.seen.Bytes += n; s.mu.Unlock() }
+func (s *Stats) receive(n int64) { s.mu.Lock(); s.seen.Bytes += n; s.mu.Unlock() }
 func (s *Stats) move()           { s.mu.Lock(); s.seen.Moves++; s.mu.Unlock() }
 func (s *Stats) play(n int64)    { s.mu.Lock(); s.seen.Playing += n; s.mu.Unlock() }
 func (s *Stats) switched()       { s.mu.Lock(); s.seen.Switches++; s.mu.Unlock() }

@@ -19,7 +19,7 @@ import (
 // ViewerOptions configures a [Viewer].
 type ViewerOptions struct {
 	Edges []web.Handler // at least one; when one fails the viewer goes on from the next
-	Path  string        // of the multivariant playlist or the MPD, a token prefix or query included
+	Path  string        // of the multivariant playlist, the MPD or the MPEG-TS, a token prefix or query included
 	Rung  int           // which variant is played, counted from the first; beyond the last is the last
 	Stats *Stats        // required
 	Low   Low           // how it plays with low latency, if it does
@@ -39,8 +39,8 @@ const maxMedia = 256 << 20
 
 // A Viewer plays one title: the multivariant playlist, then a media playlist by the
 // cadence of HLSbis 6.3.4 and every segment of it, from three before the end or from
-// a video's start. It plays an MPD likewise. It decodes nothing, but it keeps a player's buffer and knows
-// when it would have stalled.
+// a video's start. It plays an MPD likewise, and MPEG-TS that comes in one response. It decodes nothing, but it keeps a
+// player's buffer and knows when it would have stalled.
 type Viewer struct {
 	opts   ViewerOptions
 	edges  []getter
@@ -48,6 +48,9 @@ type Viewer struct {
 	cmcd   *reporter // nil: it sends none
 	line   *line     // nil: no limit
 	ladder *ladder   // what it loads; nil until it has the multivariant playlist
+
+	opening Step                         // to which its first request belongs; "": Playback
+	onStart func(*Viewer, time.Duration) // is told the start-up time in place of the Stats; may be nil
 }
 
 // NewViewer returns a Viewer that has not begun to play.
@@ -94,8 +97,14 @@ func (v *Viewer) play(ctx context.Context) error {
 	if isMPD(v.opts.Path) {
 		return v.playDASH(ctx, began)
 	}
-	a, err := v.open(ctx, "multivariant", maxPlaylist)
-	if err != nil {
+	var a *answer
+	var err error
+	if isPlaylist(v.opts.Path) {
+		a, err = v.open(ctx, "multivariant", maxPlaylist)
+	} else {
+		a, err = v.playStream(ctx, began)
+	}
+	if err != nil || a == nil {
 		return err
 	}
 	multi, err := playlist.ParseMultivariant(a.body)
@@ -291,24 +300,35 @@ func (v *Viewer) unlock(ctx context.Context, base, uri string, has *string) erro
 
 // open gets the multivariant playlist or the MPD. After a redirect the viewer plays from where that has led, as players do.
 func (v *Viewer) open(ctx context.Context, what string, keep int64) (*answer, error) {
+	return v.openBy(ctx, what, request{keep: keep})
+}
+
+// openBy is open by any request.
+func (v *Viewer) openBy(ctx context.Context, what string, r request) (*answer, error) {
 	for range maxRedirects + 1 {
-		var location string
-		a, err := v.send(ctx, what, request{target: v.opts.Path, keep: keep, location: &location})
-		if err != nil || a.status == http.StatusOK {
+		began := time.Now()
+		r.target, r.location = v.opts.Path, new(string)
+		a, err := v.send(ctx, what, r)
+		if err != nil || a.status != http.StatusFound {
 			return a, err
 		}
-		to, target, err := v.edges[v.at].(*Client).follow(location) // no other getter sets the location
+		from := v.edges[v.at].(*Client) // no other getter sets the location
+		to, target, err := from.follow(*r.location)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", what, err)
 		}
-		v.edges = append(slices.Clip(v.edges), to)
-		v.at, v.opts.Path = len(v.edges)-1, target
+		v.opts.Path = target
+		if to != from {
+			v.opts.Stats.stepDone(Redirect, time.Since(began))
+			v.edges = append(slices.Clip(v.edges), to)
+			v.at = len(v.edges) - 1
+		}
 	}
 	return nil, fmt.Errorf("%s: more than %d redirects", what, maxRedirects)
 }
 
-// fetch gets target, from the next edge when one fails. A 4xx is the answer
-// and final, as it is for players.
+// fetch gets target, from the next edge when one fails. Once all have failed, it obeys Retry-After. A 4xx without that
+// is the answer and final, as it is for players.
 func (v *Viewer) fetch(ctx context.Context, target, what string, keep int64) (*answer, error) {
 	return v.send(ctx, what, request{target: target, keep: keep})
 }
@@ -316,10 +336,10 @@ func (v *Viewer) fetch(ctx context.Context, target, what string, keep int64) (*a
 // send is fetch of any request.
 func (v *Viewer) send(ctx context.Context, what string, r request) (*answer, error) {
 	var last error
-	began, target := time.Now(), r.target
+	began, target, wait := time.Now(), r.target, patience
 	for try := range v.opts.Tries {
 		if try > 0 {
-			if err := pause(ctx, patience); err != nil {
+			if err := pause(ctx, wait); err != nil {
 				return nil, err
 			}
 		}
@@ -330,7 +350,10 @@ func (v *Viewer) send(ctx context.Context, what string, r request) (*answer, err
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		if err == nil && a.status == http.StatusOK {
+		if err == nil && r.accepts(a.status) {
+			if r.endless {
+				return a, nil
+			}
 			v.opts.Stats.request(a.size)
 			v.opts.Stats.wait(time.Since(began))
 			if r.tap == nil && (what == "segment" || what == "part") {
@@ -342,12 +365,20 @@ func (v *Viewer) send(ctx context.Context, what string, r request) (*answer, err
 		if err == nil && a.status == http.StatusFound && r.location != nil && *r.location != "" {
 			return a, nil
 		}
-		failure, final := what+" cut", false
+		failure, refusal, final := what+" cut", CutShort, false
+		wait = patience
 		if err == nil {
-			err = &statusError{target, a.status}
-			failure, final = fmt.Sprintf("%s %d", what, a.status), a.status < 500
+			no := &statusError{target, a.status, a.retryAfter}
+			err, final = no, no.isFinal()
+			failure, refusal = fmt.Sprintf("%s %d", what, a.status), a.refusal()
+			if (try+1)%len(v.edges) == 0 {
+				wait = max(patience, a.retryAfter)
+			}
+		} else {
+			sent = time.Now() // an endless body may have played for hours
 		}
 		v.opts.Stats.fail(failure)
+		v.opts.Stats.stepRefused(cmp.Or(r.step, v.stepOf(what)), refusal, sent)
 		v.cmcd.failed(failure, news)
 		if final || r.cdn != nil {
 			return nil, err
@@ -359,6 +390,23 @@ func (v *Viewer) send(ctx context.Context, what string, r request) (*answer, err
 		}
 	}
 	return nil, last
+}
+
+// stepOf returns the step to which a player's request belongs.
+func (v *Viewer) stepOf(what string) Step {
+	if what == "multivariant" || what == "stream" || what == "mpd" && v.ladder == nil {
+		return cmp.Or(v.opening, Playback)
+	}
+	return Watching
+}
+
+// noteStart notes that the viewer has their first media.
+func (v *Viewer) noteStart(took time.Duration) {
+	if v.onStart != nil {
+		v.onStart(v, took)
+		return
+	}
+	v.opts.Stats.started(took)
 }
 
 // sendOnce sends a request, and follows the redirect of a segment: to a CDN, or to another rendition in MPEG-TS.
@@ -390,8 +438,14 @@ func (v *Viewer) sendOnce(ctx context.Context, what string, r request) (*answer,
 
 // statusError is an answer that was no.
 type statusError struct {
-	target string
-	status int
+	target     string
+	status     int
+	retryAfter time.Duration
+}
+
+// isFinal reports whether the same request would be refused again.
+func (e *statusError) isFinal() bool {
+	return e.status < 500 && (e.status != http.StatusTooManyRequests || e.retryAfter == 0)
 }
 
 func (e *statusError) Error() string {

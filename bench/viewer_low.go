@@ -371,6 +371,7 @@ func (l *lowPlayer) ahead(ctx context.Context, target string, measured bool) boo
 	case err != nil:
 		l.opts.Stats.request(0)
 		l.opts.Stats.fail("hint cut")
+		l.opts.Stats.stepRefused(Watching, CutShort, time.Now())
 	case got.status == http.StatusOK:
 		l.opts.Stats.request(got.size)
 		if measured {
@@ -383,6 +384,7 @@ func (l *lowPlayer) ahead(ctx context.Context, target string, measured bool) boo
 	default:
 		l.opts.Stats.request(0)
 		l.opts.Stats.fail(fmt.Sprintf("hint %d", got.status))
+		l.opts.Stats.stepRefused(Watching, got.refusal(), time.Now())
 	}
 	return false
 }
