@@ -16,8 +16,12 @@ func (r *Result) Page() report.Report {
 	if len(r.Warnings) > 0 {
 		page.Sections = append(page.Sections, report.Section{Title: "Warning: these figures may mislead", List: r.Warnings})
 	}
+	page.Sections = append(page.Sections, r.limitSections()...)
 	page.Sections = append(page.Sections, report.Section{Title: "What viewers saw", Figures: r.figures(), Plots: r.plots(),
 		Text: []string{fmt.Sprintf("The run started on %s and took %s. Viewers: %s.", r.Start.UTC().Format("2 January 2006 at 15:04:05 UTC"), r.Took.Round(time.Second), r.Setup.Plan)}})
+	if r.IsRehearsal() {
+		page.Sections = append(page.Sections, r.stepSection())
+	}
 	list := func(title string, rows [][2]string, named bool) {
 		s := report.Section{Title: title}
 		for _, row := range rows {
@@ -91,7 +95,7 @@ func (r *Result) plots() []report.Plot {
 // generators plots the busiest machine of each second.
 func (r *Result) generators() report.Section {
 	s := report.Section{Title: "The load generators", Text: []string{
-		"Above a dashed line, a generator's own delays are a large part of what it measures. Its network is not judged: compare each peak with that machine's link."}}
+		"Above a dashed line, a generator's own delays are a large part of what it measures. Its link is judged only if its network card states a speed: otherwise compare each peak with that link."}}
 	cpu, lag := make([]float64, len(r.Timeline)), make([]float64, len(r.Timeline))
 	for _, m := range r.Machines {
 		for i := range min(len(m.CPU), len(m.Lag)) {
@@ -122,7 +126,8 @@ func (r *Result) method() report.Section {
 		fmt.Sprintf("The requests and responses were real. Edges: %d. Channels: %d. Load generators: %d.", len(r.ByEdge), r.Setup.Channels, len(r.Machines)),
 		"The players were simulated. Each had HTTP/1.1 connections of its own, loaded playlists or MPDs and " + either(r.Setup.LowLatency, "low-latency parts", "segments") +
 			" by the rules of HLS or DASH, and kept a buffer. They decoded nothing.",
-		either(r.Setup.Tokens, "Each viewer had a token of their own.", "Viewers had no tokens of their own."),
+		either(r.IsRehearsal(), "Each viewer was a test subscriber on a new device: "+r.Setup.Audience+".",
+			either(r.Setup.Tokens, "Each viewer had a token of their own.", "Viewers had no tokens of their own.")),
 		either(r.Setup.Adaptive, "Players started with the lowest variant, and then chose by the throughput that they measured.", "Each player kept one of the first three variants."),
 		"Start-up is the time from a viewer's first request to the last byte of their first " + either(r.Setup.LowLatency, "part", "segment") +
 			". A stall is a buffer that ran empty; it is plotted when media arrives again or the viewer leaves. The bit rate played is the BANDWIDTH of the variants.",

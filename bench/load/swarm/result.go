@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"slices"
 	"time"
+
+	"weir/bench"
 )
 
 // A Result is what came of a run, on one machine or on several. Its JSON is what `--json` prints.
@@ -20,6 +22,10 @@ type Result struct {
 	GaveUp      map[string]int64 // viewers, by why
 	Unreachable map[string]int64 // connections that could not be opened, by why
 	Warnings    []string         // why the figures may mislead; see [Result.Judge]
+	Limits      []Limit          // that viewers met, in that order; Judge sets them too
+
+	Steps   map[bench.Step]*StepTally
+	Notices []Notice `json:",omitempty"` // what the service has warned of during the run
 
 	Start    time.Time
 	Setup    Setup
@@ -35,6 +41,7 @@ type Setup struct {
 	Length                       time.Duration
 	Channels                     int
 	Adaptive, LowLatency, Tokens bool
+	Audience                     string `json:",omitempty"` // of a rehearsal, in words
 }
 
 func newResult(o Options, start time.Time, channels int) *Result {
@@ -43,7 +50,7 @@ func newResult(o Options, start time.Time, channels int) *Result {
 		name = fmt.Sprintf("%s (%d/%d)", name, o.Share.Index, o.Share.Of)
 	}
 	return &Result{Start: start, GaveUp: map[string]int64{}, ByEdge: map[string]Tally{}, ByLine: map[int64]Tally{},
-		Setup:    Setup{o.Plan.String(), o.Plan.Length(), channels, o.Player.Adaptive, o.Player.Low.On, o.Token != nil},
+		Setup:    Setup{o.Plan.String(), o.Plan.Length(), channels, o.Player.Adaptive, o.Player.Low.On, o.Token != nil, o.Audience.String()},
 		Machines: []Machine{{Name: name, Share: o.Share, Cores: runtime.GOMAXPROCS(0)}}}
 }
 
@@ -57,12 +64,12 @@ func (r *Result) last() Tally {
 
 // Good reports whether all viewers played without a fault.
 func (r *Result) Good() bool {
-	return r.Started == r.Viewers && r.Stalls+r.Silences == 0 && r.Missing == 0 && len(r.Failures)+len(r.Broken)+len(r.GaveUp) == 0
+	return r.Started == r.Viewers && r.Stalls+r.Silences == 0 && r.Missing == 0 && len(r.Failures)+len(r.Broken)+len(r.GaveUp)+len(r.Limits) == 0
 }
 
-// Judge sets the warnings.
+// Judge sets the limits and the warnings.
 func (r *Result) Judge() {
-	r.Warnings = nil
+	r.Limits, r.Warnings = r.findLimits(), nil
 	for _, m := range r.Machines {
 		r.Warnings = append(r.Warnings, m.warnings()...)
 		if m.Offset > 1 {
@@ -112,6 +119,10 @@ func Merge(names []string, results []*Result) (*Result, error) {
 		for why, n := range r.Unreachable {
 			all.Unreachable = count(all.Unreachable, why, n)
 		}
+		for step, t := range r.Steps {
+			all.addStep(step, t)
+		}
+		all.Notices = append(all.Notices, r.Notices...)
 		for edge, t := range r.ByEdge {
 			addTo(all.ByEdge, edge, t)
 		}

@@ -1,7 +1,7 @@
 // Package swarm is `weir bench viewers`: simulated viewers who arrive by a plan, and the report of what they saw.
 //
 // Machines that share a plan need no connection to each other, and their results add up to that of one run. A
-// result says when the load generator itself was too busy to measure.
+// result names the first limit that viewers met, which may be that of the load generator itself.
 package swarm
 
 import (
@@ -27,6 +27,9 @@ type Options struct {
 	Share  Share
 	Lines  []Line              // viewers beyond their shares have no limit
 	Player bench.ViewerOptions // how they play; Run sets what differs between viewers
+
+	// Audience has viewers log in and browse before they play. URLs then have no title in their paths. nil: they only play.
+	Audience *Audience
 
 	TLS *tls.Config // nil: the system's roots
 	// Token returns the token of the viewer who takes seat n to watch the playlist at path. nil: none are added.
@@ -151,6 +154,9 @@ func (r *run) play(ctx context.Context, n int) error {
 		defer c.Close()
 		o.Clients = append(o.Clients, c)
 	}
+	if r.Audience != nil {
+		return r.Audience.play(ctx, n, r.Share, u, o)
+	}
 	if r.Token != nil {
 		token, err := r.Token(n, u.Path)
 		if err != nil {
@@ -185,6 +191,7 @@ func (r *run) statsOf(g group) *bench.Stats {
 
 // sample moves what viewers have seen since the last sample into the result.
 func (r *run) sample(last bool) {
+	r.gauge.readLink()
 	r.mu.Lock()
 	res := r.result
 	res.Took = time.Since(r.start)
@@ -196,6 +203,9 @@ func (r *run) sample(last bool) {
 		res.Tally.add(t)
 		addTo(res.ByEdge, g.edge, t)
 		addTo(res.ByLine, g.speed, t)
+		for step, log := range stats.TakeSteps() {
+			res.addStep(step, tallyOf(log))
+		}
 	}
 	// A tick that a busy machine has missed leaves an empty second, with the viewers of the one before.
 	for len(res.Timeline) < int(res.Took.Round(time.Second)/time.Second)-1 {

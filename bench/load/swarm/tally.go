@@ -23,7 +23,7 @@ func take(stats *bench.Stats) Tally {
 	report, startups := stats.Take()
 	t := Tally{report, map[int]int64{}}
 	for _, d := range startups {
-		t.Startups[int(math.Ceil(math.Log(float64(max(1, d.Microseconds())))/math.Log(growth)))]++
+		t.Startups[bucketOf(d)]++
 		t.Startup[2] = max(t.Startup[2], d)
 	}
 	return t
@@ -57,15 +57,25 @@ func (t *Tally) add(o Tally) {
 	for bucket, n := range o.Startups {
 		t.Startups[bucket] += n
 	}
-	below := int64(0)
-	for _, bucket := range slices.Sorted(maps.Keys(t.Startups)) {
-		for i, rank := range []int64{t.Started / 2, t.Started * 99 / 100} {
+	t.Startup = spreadOf(t.Startups, t.Started, t.Startup[2])
+}
+
+func bucketOf(d time.Duration) int {
+	return int(math.Ceil(math.Log(float64(max(1, d.Microseconds()))) / math.Log(growth)))
+}
+
+// spreadOf returns the median, the 99th percentile and the worst of n times.
+func spreadOf(buckets map[int]int64, n int64, worst time.Duration) [3]time.Duration {
+	spread, below := [3]time.Duration{2: worst}, int64(0)
+	for _, bucket := range slices.Sorted(maps.Keys(buckets)) {
+		for i, rank := range []int64{n / 2, n * 99 / 100} {
 			if below <= rank {
-				t.Startup[i] = min(t.Startup[2], time.Duration(math.Pow(growth, float64(bucket))*1e3))
+				spread[i] = min(worst, time.Duration(math.Pow(growth, float64(bucket))*1e3))
 			}
 		}
-		below += t.Startups[bucket]
+		below += buckets[bucket]
 	}
+	return spread
 }
 
 // bitrate returns the mean bit rate of the variants that were played.

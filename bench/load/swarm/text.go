@@ -34,6 +34,12 @@ func (r *Result) String() string {
 	for _, w := range r.Warnings {
 		b.add("warning", "%s", w)
 	}
+	if r.IsRehearsal() {
+		b.WriteString("\n" + r.stepTable() + "\n")
+	}
+	for _, row := range r.limitRows() {
+		b.add(row[0], "%s", row[1])
+	}
 	return b.String()
 }
 
