@@ -16,7 +16,7 @@ import (
 )
 
 type benchCmd struct {
-	Viewers     benchViewersCmd     `cmd:"" help:"Have simulated viewers watch a channel, and report stalls and errors."`
+	Viewers     benchViewersCmd     `cmd:"" help:"Rehearse an event, or have simulated viewers watch a URL, and report stalls and limits."`
 	Connections benchConnectionsCmd `cmd:"" help:"Measure how many idle connections this machine holds, and the memory that each takes."`
 	Players     benchPlayersCmd     `cmd:"" help:"Measure how soon the parts of a low-latency channel reach many players over HTTP/2."`
 	Storm       benchStormCmd       `cmd:"" help:"Measure what a storm of TLS handshakes does to viewers who are watching."`

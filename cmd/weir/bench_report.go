@@ -38,10 +38,13 @@ func (f resultFlags) write(e env, r *swarm.Result, page *os.File) (err error) {
 	if page != nil {
 		err = errors.Join(err, r.Page().WriteHTML(page), page.Close())
 	}
-	if err == nil && !r.Good() {
-		return errFound
+	switch {
+	case err != nil || r.Good():
+		return err
+	case r.IsRehearsal() && len(r.Limits) > 0 && r.Limits[0].Cause.IsGenerator():
+		return exitCode(exitGenerator)
 	}
-	return err
+	return errFound
 }
 
 type benchReportCmd struct {
@@ -53,7 +56,8 @@ type benchReportCmd struct {
 func (benchReportCmd) Help() string {
 	return `Prints the report of all machines together. It warns if one is missing, started late or was too busy to measure.
 
-Exit codes: 0 all played without a fault, 1 not so, 2 wrong command line.
+Exit codes: 0 all played without a fault, 1 not so, 2 wrong command line, 4 the first limit of a
+rehearsal was that of a load generator.
 
 Examples:
   weir bench report --html run.html load1.json load2.json load3.json`

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -23,7 +24,7 @@ import (
 )
 
 type benchViewersCmd struct {
-	URL        []string       `arg:"" sep:"none" placeholder:"URL" help:"The index.m3u8 or index.mpd of a channel or a video at an edge. Viewers take several in turns."`
+	URL        []string       `arg:"" optional:"" name:"channel-or-url" sep:"none" help:"A channel to rehearse, and then perhaps the viewers' URLs of edges. Or the index.m3u8, index.mpd, index.ts or Xtream URL of a title at an edge. Viewers take several URLs in turns."`
 	Count      *int           `placeholder:"N" help:"Viewers (default 100)."`
 	Ramp       *time.Duration `placeholder:"D" help:"Time over which they start; 0s is all at once (default 5s)."`
 	Steps      string         `placeholder:"LIST" help:"Numbers of viewers over time, in place of --count and --ramp: \"20k, hold 1m, 500k in 1m, 100k in 30s\"."`
@@ -36,6 +37,7 @@ type benchViewersCmd struct {
 	NoCMCD     bool           `name:"no-cmcd" help:"Do not report the playback to the edges."`
 	CA         string         `placeholder:"FILE" help:"Certificates (PEM) to trust beside the system's."`
 	viewerTokenFlags
+	rehearsalFlags
 	Share string    `default:"1/1" placeholder:"I/N" help:"Play only this machine's part of the viewers: 2/5 on the second of five."`
 	At    time.Time `placeholder:"TIME" help:"Start at this time, as in 2026-11-25T20:15:00Z."`
 	resultFlags
@@ -43,7 +45,12 @@ type benchViewersCmd struct {
 
 // Help implements kong's HelpProvider.
 func (benchViewersCmd) Help() string {
-	return `Viewers play as players do: each has connections of its own, loads playlists by the rules of HLS and
+	return `With a channel's name, this rehearses an event. It adds test subscribers with your customers' mixes of
+packages, and removes them at the end. Each viewer logs in, loads Home and their profile or the lists of
+an IPTV app, loads the EPG, plays the channel and zaps. The report has the time of each step, and names
+the first limit that viewers met. With the URL of a title, viewers only play.
+
+Viewers play as players do: each has connections of its own, loads playlists by the rules of HLS and
 every segment that they list, keeps a player's buffer, and notices when it would have stalled.
 When an edge fails them, they go on from another URL with the same path. Every playlist is
 held to the rules of HLS: what breaks them is named. They play DASH likewise, and request the keys
@@ -54,13 +61,17 @@ appear in metrics and on the operator's page, and steering heeds them. A token w
 URL makes them one viewer there; --key or --tokens gives each their own.
 
 They decode nothing, so that a machine can be thousands. The report warns if this machine was short of
-CPU, open files or ports. A viewer has a connection, two with separate audio, or up to six with
---low-latency, and each is an open file. For more viewers, run the same command on several machines
-with --share, --at and --json, and add the results up with weir bench report.
+CPU, bandwidth, open files or ports. A viewer has a connection, two with separate audio, or up to six with
+--low-latency, and two more in a rehearsal. Each is an open file. For more viewers, run the same command
+on several machines with --share, --at and --json, and add the results up with weir bench report.
 
-Exit codes: 0 all played without a fault, 1 not so, 2 wrong command line.
+Exit codes: 0 all played without a fault, 1 not so, 2 wrong command line, 4 the first limit of a
+rehearsal was that of a load generator.
 
 Examples:
+  weir bench viewers match --count 2000
+  weir bench viewers match https://tv.example.com --count 20000 --ramp 2m --admin https://origin1:9180 --admin-token admin.token
+  weir bench viewers --clean
   weir bench viewers --count 2000 --for 2m http://edge1:8090/live/news/index.m3u8
   weir bench viewers --count 2000 http://edge1:8090/vod/sintel/index.mpd
   weir bench viewers --low-latency https://edge1/t/$TOKEN/live/news/index.m3u8 https://edge2/t/$TOKEN/live/news/index.m3u8
@@ -69,6 +80,9 @@ Examples:
 
 // Run implements the command.
 func (c *benchViewersCmd) Run(ctx context.Context, e env) error {
+	if c.Clean {
+		return c.clean(ctx, e)
+	}
 	o, err := c.options()
 	if err != nil {
 		return usageError{err}
@@ -77,10 +91,32 @@ func (c *benchViewersCmd) Run(ctx context.Context, e env) error {
 	if err != nil {
 		return err
 	}
-	if !c.At.IsZero() {
-		fmt.Fprintf(e.err, "starting in %s\n", time.Until(c.At).Round(time.Second))
-		backoff.Sleep(ctx, time.Until(c.At))
+	if page != nil {
+		defer page.Close() // if there is no report
 	}
+	if c.isRehearsal() {
+		return c.rehearse(ctx, e, o, page)
+	}
+	c.awaitStart(ctx, e)
+	result := playPlan(ctx, e, o)
+	result.Judge()
+	return c.write(e, result, page)
+}
+
+func (c *benchViewersCmd) awaitStart(ctx context.Context, e env) {
+	if c.At.IsZero() {
+		return
+	}
+	if wait := time.Until(c.At).Round(time.Second); wait >= 0 {
+		fmt.Fprintf(e.err, "starting in %s\n", wait)
+	} else {
+		fmt.Fprintf(e.err, "warning: starting %s late: leave more time before --at\n", -wait)
+	}
+	backoff.Sleep(ctx, time.Until(c.At))
+}
+
+// playPlan runs the viewers, and shows how they fare.
+func playPlan(ctx context.Context, e env, o swarm.Options) *swarm.Result {
 	said := progress{w: e.err}
 	o.Show = func(r *swarm.Result) { said.say(r.Status()) }
 	live := liveScreen{w: e.err}
@@ -90,10 +126,8 @@ func (c *benchViewersCmd) Run(ctx context.Context, e env) error {
 	if os.Getenv("GOGC") == "" {
 		defer debug.SetGCPercent(debug.SetGCPercent(300)) // each collection scans the stacks of all viewers
 	}
-	result := swarm.Run(ctx, o)
-	live.draw("")
-	result.Judge()
-	return c.write(e, result, page)
+	defer live.draw("")
+	return swarm.Run(ctx, o)
 }
 
 // A liveScreen is the last lines of a terminal, which it draws again and again.
@@ -131,27 +165,58 @@ func (c *benchViewersCmd) options() (o swarm.Options, err error) {
 	if !c.At.IsZero() && time.Until(c.At) < 0 {
 		return o, fmt.Errorf("--at: %s has passed: it is %s here", c.At.Format(time.RFC3339), time.Now().UTC().Format(time.RFC3339))
 	}
-	if o.URLs, err = c.urls(); err != nil {
+	if err := c.setTargets(&o); err != nil {
 		return o, err
 	}
-	each := 1 // connections
-	if c.LowLatency {
-		each = 6 // two playlists that are held, and parts of two renditions
-	}
-	here := (o.Plan.Peak() + o.Share.Of - 1) / o.Share.Of
-	if here > 100_000 {
-		return o, fmt.Errorf("%d viewers are more than the 100000 of one machine: use several, with --share", here)
-	}
-	var files unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err == nil && uint64(files.Cur) < uint64(each*here)+100 {
-		return o, fmt.Errorf("%d viewers need up to %d open files, and %d are allowed: raise the limit (ulimit -n), or run several of this command, with --share",
-			here, each*here+100, files.Cur)
+	if err := checkFiles(o); err != nil {
+		return o, err
 	}
 	if o.Token, err = c.tokens(o, max(0, time.Until(c.At))+o.Plan.Length()); err != nil {
 		return o, err
 	}
 	o.TLS, err = c.trust()
 	return o, err
+}
+
+// setTargets sets the URLs, and for a rehearsal an audience that still lacks its subscribers.
+func (c *benchViewersCmd) setTargets(o *swarm.Options) (err error) {
+	switch {
+	case len(c.URL) == 0:
+		return errors.New("name a channel to rehearse, or the URL of a title")
+	case !c.isRehearsal():
+		o.URLs, err = c.urls()
+		return cmp.Or(err, c.checkUnused())
+	case c.Key != "" || c.Tokens != "":
+		return errors.New("--key and --tokens are for URLs: in the rehearsal of a channel, viewers log in")
+	}
+	audience, err := c.habits()
+	if err != nil {
+		return err
+	}
+	o.Audience = &audience
+	o.URLs, err = c.edges()
+	return err
+}
+
+// checkFiles returns an error if this machine cannot have the connections of its viewers.
+func checkFiles(o swarm.Options) error {
+	each := 1 // connections
+	if o.Player.Low.On {
+		each = 6 // two playlists that are held, and parts of two renditions
+	}
+	if o.Audience != nil {
+		each += 2 // for what the app loads beside the media
+	}
+	here := (o.Plan.Peak() + o.Share.Of - 1) / o.Share.Of
+	if here > 100_000 {
+		return fmt.Errorf("%d viewers are more than the 100000 of one machine: use several, with --share", here)
+	}
+	var files unix.Rlimit
+	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err == nil && uint64(files.Cur) < uint64(each*here)+100 {
+		return fmt.Errorf("%d viewers need up to %d open files, and %d are allowed: raise the limit (ulimit -n), or run several of this command, with --share",
+			here, each*here+100, files.Cur)
+	}
+	return nil
 }
 
 func (c *benchViewersCmd) plan() (p swarm.Plan, err error) {

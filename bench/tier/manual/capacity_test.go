@@ -23,6 +23,8 @@ func TestCapacity(t *testing.T) {
 		}
 		m.Serve(m.Block("yaml", "bandwidth:"), m.Studio())
 		m.Channel("news")
-		m.Contains(m.Run(m.Block("sh", "weir bench viewers")), "50 ")
+		m.Contains(m.Run(m.Block("sh", "weir bench viewers --count")), "50 ")
+		m.Contains(m.Run(m.Block("sh", "weir bench viewers news")), "20, of whom 20 have played")
+		m.Contains(m.Run(m.Block("sh", "weir bench viewers --clean")), "There are no test subscribers.")
 	})
 }

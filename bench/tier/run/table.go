@@ -170,6 +170,7 @@ var paths = map[string][]tier.Name{
 	"bench/load/lines":       {app},
 	"bench/load/crowd":       {node},
 	"bench/load/swarm":       {node},
+	"bench/load/rehearsal":   {node},
 	"bench/tier/run":         {docs},
 	"bench/tier/devices":     {devices},
 	"bench/tier/hosts":       {edge},

@@ -1,0 +1,119 @@
+package rehearsal
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"weir/internal/protocol/api"
+)
+
+// oldOrigin is the API of a release that removes subscribers only one by one. It returns the names that it still has.
+func oldOrigin(t *testing.T, all ...api.Subscriber) (admin *api.Client, names func() []string) {
+	var mu sync.Mutex
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		w.Header().Set("Content-Type", "application/json")
+		var response any = api.Subscriber{}
+		switch r.Method {
+		case http.MethodGet:
+			page := slices.DeleteFunc(slices.Clone(all), func(s api.Subscriber) bool { return s.Name <= r.URL.Query().Get("after") })
+			response = api.Subscribers{Subscribers: page, Total: len(all)}
+		case http.MethodDelete:
+			all = slices.DeleteFunc(all, func(s api.Subscriber) bool { return r.URL.Path == api.SubscribersPath+"/"+s.Name })
+		default:
+			w.WriteHeader(http.StatusNotFound)
+			response = api.Error{Text: "it is not in this node's API", Reason: "no_such_path"}
+		}
+		_ = json.NewEncoder(w).Encode(response)
+	}))
+	t.Cleanup(server.Close)
+	admin, err := api.New(api.Options{URL: server.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return admin, func() (left []string) {
+		mu.Lock()
+		defer mu.Unlock()
+		for _, s := range all {
+			left = append(left, strings.TrimPrefix(s.Name, namePrefix))
+		}
+		return left
+	}
+}
+
+// Neither a rehearsal on another machine nor a customer with such a name loses their stream.
+func TestOnlyWhatIsOverIsCleanedUp(t *testing.T) {
+	const active, expired = api.SubscriberActive, api.SubscriberExpired
+	far := "\nMachine: far\nProcess: 4194305 in another/space" // no process here has this ID
+	admin, names := oldOrigin(t,
+		api.Subscriber{Name: namePrefix + "1", State: active, Note: viewerNote("a") + far},
+		api.Subscriber{Name: namePrefix + "1-0000001", State: active, Note: viewerNote("a")},
+		api.Subscriber{Name: namePrefix + "10", State: expired, Note: viewerNote("b") + far},
+		api.Subscriber{Name: namePrefix + "10-0000001", State: expired, Note: viewerNote("b")},
+		api.Subscriber{Name: namePrefix + "2", State: active, Note: headNote("c")},
+		api.Subscriber{Name: namePrefix + "3-0000001", State: expired, Note: "a customer"},
+		api.Subscriber{Name: namePrefix + "3-0000002", State: active, Note: viewerNote("d")},
+		api.Subscriber{Name: "zoe", State: expired, Note: viewerNote("b")},
+	)
+	f := func(want string, named ...string) {
+		t.Helper()
+		found, err := Clean(t.Context(), admin, named, func(string) {})
+		if got := fmt.Sprint(names()); err != nil || got != want {
+			t.Errorf("%s stay, want %s: %+v, %v", got, want, found, err)
+		}
+	}
+	f("[1 1-0000001 2 3-0000001 zoe]")
+	f("[2 3-0000001 zoe]", namePrefix+"1")
+}
+
+// The edges make the lists and EPGs that they will make at the event.
+func TestTestSubscribersHaveTheMixesOfThoseWhoMayWatch(t *testing.T) {
+	all := packages{
+		"all":    {PackageRequest: api.PackageRequest{All: true}},
+		"basic":  {PackageRequest: api.PackageRequest{Channels: []string{"news"}}},
+		"sport":  {PackageRequest: api.PackageRequest{Groups: []string{"sport"}}},
+		"abroad": {PackageRequest: api.PackageRequest{Channels: []string{"match"}, Countries: []string{"AT"}}},
+	}
+	customer := func(name string, packages ...string) api.Subscriber {
+		return api.Subscriber{Name: name, State: api.SubscriberActive, Packages: packages, Streams: 2}
+	}
+	f := func(want string, customers ...api.Subscriber) {
+		t.Helper()
+		admin, _ := oldOrigin(t, customers...)
+		mixes, err := all.mixes(t.Context(), admin, &api.Channel{Name: "match", Tags: []string{"Sport"}})
+		slices.SortFunc(mixes, func(a, b mix) int { return strings.Compare(a.packages, b.packages) })
+		if got := fmt.Sprint(mixes); err != nil || got != want {
+			t.Errorf("%s, %v; want %s", got, err, want)
+		}
+	}
+	withPass, suspended := customer("pat", "basic"), customer("sue", "all")
+	withPass.Expires, withPass.Passes = time.Unix(1, 0), map[string]time.Time{"sport": time.Now().Add(time.Hour), "all": time.Unix(1, 0)}
+	suspended.State = api.SubscriberSuspended
+	f("[{basic,sport 2} {sport 2}]", customer("ann", "basic", "sport"), customer("bob", "basic"), customer("cy", "abroad"), withPass, suspended)
+	f("[{abroad 2}]", customer("cy", "abroad"))
+	f("[{sport 0}]", customer("bob", "basic"))
+}
+
+// A warning lasts for minutes, so that of the rehearsal before must not explain this one.
+func TestOnlyWarningsAboutTheRunAreKept(t *testing.T) {
+	m := NewMonitor(nil)
+	harm := func(cause string, n int, ago string) string {
+		return fmt.Sprintf("%s (%d requests were refused in the last 5 minutes, most recently %s ago): add edges", cause, n, ago)
+	}
+	now := m.start.Add(time.Minute)
+	for _, text := range []string{harm("before", 2, "1m30s"), harm("during", 2, "5s"), harm("during", 9, "0s"), "a certificate ends", "85 % of it is in use: add\x1b edges"} {
+		m.note(now, "edge1", text)
+	}
+	got := m.notices
+	if len(got) != 2 || got[0].Text != harm("during", 9, "0s") || !got[0].At.Equal(now.Add(-5*time.Second)) || got[1].Harm || strings.Contains(got[1].Text, "\x1b") {
+		t.Errorf("%+v", got)
+	}
+}
