@@ -142,7 +142,7 @@ func objectOf(r *http.Request, body []byte, response any) string {
 	case api.Snapshot:
 		words = []string{x.ID}
 	case api.SubscribersRemoval:
-		words = []string{strconv.Itoa(x.Removed), "removed"}
+		words = []string{"(" + strconv.Itoa(len(x.Removed)) + ")", strings.Join(x.Removed, ", ")}
 	case api.Purge:
 		words = []string{x.Scope, shownOfPurge(x)}
 	case api.Link:

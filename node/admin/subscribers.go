@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 
@@ -15,7 +17,7 @@ const (
 	usualSubscribers = 100 // on a page
 	maxSubscribers   = 10_000
 	maxPackageBody   = 2 << 20
-	maxRemovalBody   = 2 << 20
+	maxRemovalBody   = 8 << 20
 	maxCSV           = 256 << 20
 )
 
@@ -130,12 +132,8 @@ func (a subscriberAPI) export(r *http.Request) (int, any, error) {
 func (a subscriberAPI) importCSV(r *http.Request) (int, any, error) {
 	q := r.URL.Query()
 	o := subscribers.ImportOptions{DateOrder: q.Get("date_order"), TimeZone: q.Get("time_zone")}
-	err := onlyParameters(r, "dry_run", "date_order", "time_zone")
-	if err == nil && q.Has("dry_run") {
-		if o.DryRun, err = strconv.ParseBool(q.Get("dry_run")); err != nil {
-			err = api.Invalid("dry_run", "must be true or false")
-		}
-	}
+	err := cmp.Or(onlyParameters(r, "dry_run", "only_new", "date_order", "time_zone"),
+		readSwitch(q, "dry_run", &o.DryRun), readSwitch(q, "only_new", &o.OnlyNew))
 	if err != nil {
 		return 0, nil, err
 	}
@@ -145,6 +143,17 @@ func (a subscriberAPI) importCSV(r *http.Request) (int, any, error) {
 	}
 	result, err := a.Import(r.Context(), file, o)
 	return okWith(markDry(o.DryRun, result), err)
+}
+
+// readSwitch reads a parameter that is true or false, if a query has it.
+func readSwitch(q url.Values, name string, into *bool) (err error) {
+	if !q.Has(name) {
+		return nil
+	}
+	if *into, err = strconv.ParseBool(q.Get(name)); err != nil {
+		return api.Invalid(name, "must be true or false")
+	}
+	return nil
 }
 
 func (a subscriberAPI) listPackages(r *http.Request) (int, any, error) {

@@ -26,6 +26,7 @@ const (
 // ImportOptions say how a CSV file is read.
 type ImportOptions struct {
 	DryRun    bool
+	OnlyNew   bool   // a name that is taken is a mistake
 	DateOrder string // dmy or mdy; "": as the file's dates show
 	TimeZone  string // of dates that name none; "": UTC
 }
@@ -35,7 +36,7 @@ type importer struct {
 	*Registry
 	*sheet
 	calendar
-	dryRun bool
+	dryRun, onlyNew bool
 
 	names, ids map[string]int // the lines that have them
 	problems   []problem
@@ -49,7 +50,8 @@ type importer struct {
 
 // Import adds the subscribers of a CSV file, and changes those that exist. A column that the file lacks changes nothing.
 func (r *Registry) Import(ctx context.Context, file []byte, o ImportOptions) (out api.SubscribersImport, err error) {
-	im := &importer{Registry: r, calendar: calendar{order: o.DateOrder}, dryRun: o.DryRun, names: map[string]int{}, ids: map[string]int{}}
+	im := &importer{Registry: r, calendar: calendar{order: o.DateOrder}, dryRun: o.DryRun, onlyNew: o.OnlyNew,
+		names: map[string]int{}, ids: map[string]int{}}
 	if im.zone, err = time.LoadLocation(o.TimeZone); err != nil || o.TimeZone == "Local" {
 		return out, api.Invalid("time_zone", "%.60q is not a zone, such as Europe/Berlin", o.TimeZone)
 	}
@@ -186,7 +188,7 @@ func (im *importer) plan(ctx context.Context) ([]edit, error) {
 			if err := im.avoidDeadLink(ctx, old, e); err != nil {
 				return nil, err
 			}
-			im.edits = append(im.edits, edit{old, e})
+			im.edits = append(im.edits, edit{old, e, im.onlyNew})
 		}
 		if password != "" {
 			im.result.Generated++
@@ -237,6 +239,9 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 		return nil, nil, "", err
 	}
 	old, _ = im.find(name)
+	if old != nil && im.onlyNew {
+		return nil, nil, "", problem{row.line, "a subscriber has this name already, and only_new is set"}
+	}
 	removeOtherPasses(req.Passes, old)
 	if old == nil && req.Password == nil { // else the name is free
 		if _, marked := readText(row.cells[fieldName]); !marked && row.cells[fieldSuspended] == "" && (row.alone && strings.ContainsAny(name, " :#") || footer.MatchString(name)) {

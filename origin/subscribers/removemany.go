@@ -12,47 +12,48 @@ import (
 )
 
 // RemoveMany removes the subscribers with these names and versions; "" is any version. Like an import it writes in steps,
-// between which other changes pass.
-func (r *Registry) RemoveMany(ctx context.Context, versions map[string]string) (out api.SubscribersRemoval, _ error) {
+// between which other changes pass. With an error it returns what it has done until then.
+func (r *Registry) RemoveMany(ctx context.Context, versions map[string]string) (api.SubscribersRemoval, error) {
+	out := api.SubscribersRemoval{Removed: []string{}, Missing: []string{}, Changed: []string{}}
 	if len(versions) > api.MaxRemovedSubscribers {
 		return out, api.Invalid("subscribers", "has more than %d names: send several requests", api.MaxRemovedSubscribers)
 	}
-	byKey := make(map[string]string, len(versions))
-	for name, version := range versions {
-		byKey[subscriber.Fold(name)] = version
+	keys := make(map[string]bool, len(versions))
+	for name := range versions {
+		keys[subscriber.Fold(name)] = true
 	}
-	if len(byKey) < len(versions) {
+	if len(keys) < len(versions) {
 		return out, api.Invalid("subscribers", "has a name twice, and case does not count")
 	}
 	// An import goes on after its client has left. That client must find all of it once this request has returned.
 	r.imports.mu.Lock()
 	defer r.imports.mu.Unlock()
-	for keys := range slices.Chunk(slices.Sorted(maps.Keys(byKey)), importStep) {
-		step, err := r.removeStep(ctx, keys, byKey)
+	for names := range slices.Chunk(slices.Sorted(maps.Keys(versions)), importStep) {
+		step, err := r.removeStep(ctx, names, versions)
 		if err != nil {
 			return out, err
 		}
-		out.Removed += step.Removed
-		out.Missing += step.Missing
-		out.Changed += step.Changed
+		out.Removed = append(out.Removed, step.Removed...)
+		out.Missing = append(out.Missing, step.Missing...)
+		out.Changed = append(out.Changed, step.Changed...)
 	}
 	return out, nil
 }
 
-// removeStep removes the subscribers of some keys in one write.
-func (r *Registry) removeStep(ctx context.Context, keys []string, versions map[string]string) (out api.SubscribersRemoval, err error) {
+// removeStep removes some subscribers in one write.
+func (r *Registry) removeStep(ctx context.Context, names []string, versions map[string]string) (out api.SubscribersRemoval, err error) {
 	plan := func() (changes []records.Change, _ error) {
 		out = api.SubscribersRemoval{}
-		for _, key := range keys {
-			e, missing := r.find(key)
+		for _, name := range names {
+			e, missing := r.find(name)
 			switch {
 			case missing != nil:
-				out.Missing++
-			case checkVersion(subscriberKind, key, versions[key], e.version) != nil:
-				out.Changed++
+				out.Missing = append(out.Missing, name)
+			case checkVersion(subscriberKind, name, versions[name], e.version) != nil:
+				out.Changed = append(out.Changed, name)
 			default:
-				out.Removed++
-				changes = append(changes, records.Change{Kind: subscriberKind, Key: key, Replaces: e.version, ByField: true})
+				out.Removed = append(out.Removed, name)
+				changes = append(changes, records.Change{Kind: subscriberKind, Key: e.key, Replaces: e.version, ByField: true})
 			}
 		}
 		return changes, nil

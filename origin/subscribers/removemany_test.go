@@ -24,14 +24,14 @@ func TestManySubscribersAreRemovedUnlessTheyHaveChanged(t *testing.T) {
 	r.put("cy", `{}`)
 
 	got, err := r.RemoveMany(t.Context(), versions)
-	if want := (api.SubscribersRemoval{Removed: importStep + 2, Missing: 1, Changed: 1}); err != nil || got != want {
-		t.Errorf("%+v, %v; want %+v", got, err, want)
+	if err != nil || len(got.Removed) != importStep+2 || fmt.Sprint(got.Missing, got.Changed) != "[nobody] [bob]" {
+		t.Errorf("%+v, %v", got, err)
 	}
 	left, err := r.List(t.Context(), Query{Limit: 10})
 	if err != nil || left.Total != 2 || left.Subscribers[0].Name != "bob" || left.Subscribers[1].Name != "cy" {
 		t.Errorf("%+v, %v", left, err)
 	}
-	if ids, _ := r.TakeRemoved(); len(ids) != got.Removed {
+	if ids, _ := r.TakeRemoved(); len(ids) != len(got.Removed) {
 		t.Errorf("the profiles of %d subscribers would be deleted", len(ids))
 	}
 }

@@ -40,7 +40,10 @@ type imports struct {
 }
 
 // An edit is what a row of an import does to a subscriber. old is nil for a new one.
-type edit struct{ old, next *entry }
+type edit struct {
+	old, next *entry
+	onlyNew   bool // it leaves alone a subscriber who has taken the name meanwhile
+}
 
 // over returns what the edit makes of the subscriber as they are now; nil: nothing. A change that has passed the import
 // counts as the later one, so an edit that is repeated does nothing.
@@ -50,6 +53,8 @@ func (x edit) over(now *entry) *entry {
 	case now == old:
 		return x.next
 	case now == nil, old != nil && now.created != old.created: // they were removed meanwhile
+		return nil
+	case x.onlyNew:
 		return nil
 	case old == nil:
 		old = &entry{terms: unique.Make(terms{})}
@@ -199,8 +204,9 @@ func (im *imports) warnings() []string {
 
 // A journalLine is an edit in the journal, which starts with the time of the plan.
 type journalLine struct {
-	Old  *stored `json:"old,omitempty"`
-	Next *stored `json:"next"`
+	Old     *stored `json:"old,omitempty"`
+	Next    *stored `json:"next"`
+	OnlyNew bool    `json:"only_new,omitempty"`
 }
 
 func writeJournal(name string, planned int64, edits []edit) error {
@@ -213,7 +219,7 @@ func writeJournal(name string, planned int64, edits []edit) error {
 	lines := json.NewEncoder(out)
 	err = lines.Encode(planned)
 	for i := 0; i < len(edits) && err == nil; i++ {
-		line := journalLine{Next: edits[i].next.stored()}
+		line := journalLine{Next: edits[i].next.stored(), OnlyNew: edits[i].onlyNew}
 		if edits[i].old != nil {
 			line.Old = edits[i].old.stored()
 		}
@@ -261,6 +267,7 @@ func readEdit(lines *json.Decoder) (x edit, err error) {
 	if err := lines.Decode(&line); err != nil || line.Next == nil {
 		return x, errors.Join(err, errors.New("a line cannot be read"))
 	}
+	x.onlyNew = line.OnlyNew
 	rec := records.Record{Key: subscriber.Fold(line.Next.Name)}
 	if x.next, err = line.Next.entry(rec); err == nil && line.Old != nil {
 		x.old, err = line.Old.entry(rec)

@@ -115,3 +115,32 @@ func TestALargeImportThatCannotBeginStoresNothing(t *testing.T) {
 		t.Errorf("%v, %v", err, kept)
 	}
 }
+
+// A customer keeps their login and their subscription, whether they had the name before the import or take it meanwhile.
+func TestAnImportOfOnlyNewSubscribersChangesNoCustomer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, journal := newStore(t, ""), filepath.Join(t.TempDir(), "import")
+		r := start(t, withJournal(journal), on(&stepStore{Store: db, before: func(step int64) error {
+			if step > 1 {
+				return errors.New("no space")
+			}
+			return nil
+		}}))
+		r.put("FAN00007", `{}`)
+		_, err := r.Import(t.Context(), sheetOf(1), ImportOptions{OnlyNew: true})
+		if err == nil || !strings.Contains(err.Error(), "has this name already") || r.size() != 1 {
+			t.Fatalf("%v subscribers: %v", r.size(), err)
+		}
+		_, err = r.Remove(t.Context(), "fan00007", "")
+		check(t, err)
+		_, err = r.Import(t.Context(), sheetOf(1), ImportOptions{OnlyNew: true})
+		check(t, err)
+		late := r.put("fan01000", `{}`)
+
+		r = start(t, on(db), withJournal(journal))
+		synctest.Wait()
+		if now, _ := r.Get(t.Context(), late.Name); now.Version != late.Version || r.withStreams(1) != large-1 {
+			t.Errorf("%d are imported, and the customer is %+v", r.withStreams(1), now)
+		}
+	})
+}

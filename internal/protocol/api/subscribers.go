@@ -222,6 +222,7 @@ func subscriberOperations() []Operation {
 			Description: "The body is a CSV file of up to 256 MiB, as it was saved. All its rows are stored, or none. The fields of an error name its lines.",
 			Query: []Parameter{
 				optional("dry_run", false, "True reports what would happen, and changes nothing."),
+				optional("only_new", false, "True refuses a file with a name that is taken, so that no subscriber is changed."),
 				optional("date_order", "", "dmy or mdy, for a file whose dates, such as 01/02/2027, do not tell."),
 				optional("time_zone", "", "The zone of dates and times that name none, such as Europe/Berlin. The default is UTC."),
 			}, Body: Media("text/csv"), Responses: ok(SubscribersImport{})},

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/http"
+	"net/url"
 )
 
 // SubscribersRemovalPath is where an origin removes many subscribers by one request.
@@ -18,14 +19,20 @@ type SubscribersRemovalRequest struct {
 
 // A SubscribersRemoval is the result of removing many subscribers.
 type SubscribersRemoval struct {
-	Removed int `json:"removed"` // How many were removed.
-	Missing int `json:"missing"` // How many of the names no subscriber has.
-	Changed int `json:"changed"` // How many stay, because they have another version.
+	Removed []string `json:"removed"` // The names of those who were removed, as the request has them.
+	Missing []string `json:"missing"` // The names that no subscriber has.
+	Changed []string `json:"changed"` // The names of those who stay, because they have another version.
 }
 
 // RemoveSubscribers removes those of the subscribers who have the versions.
 func (c *Client) RemoveSubscribers(ctx context.Context, versions map[string]string) (a SubscribersRemoval, err error) {
 	_, err = c.request(ctx, http.MethodPost, SubscribersRemovalPath, SubscribersRemovalRequest{Subscribers: versions}, &a)
+	return a, err
+}
+
+// RemoveSubscriber removes one, if they have the version.
+func (c *Client) RemoveSubscriber(ctx context.Context, name, version string) (a Subscriber, err error) {
+	_, err = c.request(ctx, http.MethodDelete, SubscribersPath+"/"+url.PathEscape(name)+"?version="+url.QueryEscape(version), nil, &a)
 	return a, err
 }
 
