@@ -147,6 +147,7 @@ func (r *Registry) Run(ctx context.Context) error {
 		})
 	}
 	tasks.Go(func() { r.finishImports(ctx) })
+	tasks.Go(func() { r.removeLeftovers(ctx) })
 	tasks.Wait()
 	return nil
 }

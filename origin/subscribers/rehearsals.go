@@ -1,0 +1,50 @@
+package subscribers
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/subscriber"
+)
+
+// leftoversEvery is how often an origin looks for what a rehearsal has left.
+const leftoversEvery = time.Minute
+
+// removeLeftovers removes test subscribers once they have expired, until ctx is done. A rehearsal removes its own, unless it
+// is killed or its machine is lost. A restore may also bring them back.
+func (r *Registry) removeLeftovers(ctx context.Context) {
+	for now := range loop.Every(ctx, leftoversEvery) {
+		versions := r.leftovers(now)
+		if len(versions) == 0 || r.o.Secret == "" {
+			continue
+		}
+		done, err := r.RemoveMany(ctx, versions)
+		if len(done.Removed) > 0 {
+			r.o.Log.Info("removed expired test subscribers of weir bench viewers", "records", len(done.Removed))
+		}
+		if err != nil && ctx.Err() == nil {
+			r.faults.Any("leftovers").Warn(r.o.Log, "expired test subscribers cannot be removed, retrying", "error", err)
+		}
+	}
+}
+
+// leftovers returns the versions of as many expired test subscribers as one removal takes.
+func (r *Registry) leftovers(now time.Time) map[string]string {
+	r.mu.Lock()
+	all := r.sorted()
+	r.mu.Unlock()
+	versions := map[string]string{}
+	for _, e := range all[upTo(all, subscriber.RehearsalName):] {
+		if !strings.HasPrefix(e.key, subscriber.RehearsalName) || len(versions) == api.MaxRemovedSubscribers {
+			break
+		}
+		if strings.HasPrefix(e.note, subscriber.RehearsalNote) && e.state(now) == api.SubscriberExpired {
+			versions[e.key] = fmt.Sprint(e.version)
+		}
+	}
+	return versions
+}
