@@ -58,7 +58,7 @@ func (n *Node) reportHealth(o *admin.Options) {
 	o.OtherNodes = n.health.otherNodes
 	o.Machine = func() api.Machine {
 		u := n.machine.Use()
-		return api.Machine{ID: id, Name: n.machineName(), Use: &api.MachineUse{
+		return api.Machine{ID: id, Name: n.machineName(), Causes: monitor.Causes(), Use: &api.MachineUse{
 			Cores: u.Cores, Processor: u.Processor, Own: u.Own,
 			Memory: u.Memory, MemoryLimit: u.MemoryLimit, Resident: u.Resident,
 			DiskSize: u.DiskSize, DiskFree: u.DiskFree,

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
 )
 
 const (
@@ -95,7 +96,11 @@ func (m *Monitor) isDue() bool {
 }
 
 // A warning is left out while a part has one that mentions its topic.
-type warning struct{ text, topic string }
+type warning struct {
+	text, topic string
+	cause       string // its name; "": it has none
+	total       int64  // events of the cause since the start; 0: its limit is only close
+}
 
 // storeKey matches a key of the origin's disk or memory in a warning of a part, which knows no prefixes.
 var storeKey = regexp.MustCompile(`(^|[ (])(store\.(?:dir|max|keep_free|memory|s3)\b)`)
@@ -117,6 +122,16 @@ func (m *Monitor) Warnings(ofParts ...string) (all []string) {
 			text = storeKey.ReplaceAllString(text, "${1}origin.$2")
 		}
 		all = append(all, text)
+	}
+	return all
+}
+
+// Causes takes a sample, and returns the causes of the monitor's own warnings in a form for programs.
+func (m *Monitor) Causes() (all []api.Cause) {
+	for _, w := range m.current() {
+		if w.cause != "" {
+			all = append(all, api.Cause{Name: w.cause, Total: w.total, Warning: w.text})
+		}
 	}
 	return all
 }
@@ -154,10 +169,10 @@ func (m *Monitor) sample(now time.Time) []warning {
 		switch {
 		case told > 0:
 		case count > 0:
-			harms = append(harms, warning{w.harmText(count, now), w.ongoing})
+			harms = append(harms, warning{text: w.harmText(count, now), topic: w.ongoing, cause: w.name, total: w.total})
 		case near:
 			text := fmt.Sprintf("%.0f %% of %s: %s", 100*min(1, share), w.near, w.remedy)
-			nears = append(nears, warning{text, w.topic})
+			nears = append(nears, warning{text: text, topic: w.topic, cause: w.name})
 		}
 	}
 	return append(harms, nears...)

@@ -56,6 +56,24 @@ func TestARefusalIsOneLineAtOnceAndEndsByItself(t *testing.T) {
 	}
 }
 
+// A program tells new refusals from earlier ones by a total, which does not fall when those leave the warning.
+func TestCausesHaveNamesAndTotals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, f := monitor(false)
+		refusals := f.CounterVec("weir_edge_overload_refusals_total", "", "limit").WithLabelValues("bandwidth")
+		f.GaugeVec(edgeLoad, "", "limit").WithLabelValues("processor").Set(0.8)
+		for _, total := range []int64{3, 6} {
+			refusals.Add(3)
+			got := m.Causes()
+			if len(got) != 2 || got[0].Name != "overload_bandwidth" || got[0].Total != total || got[0].Warning != m.Warnings()[0] ||
+				got[1].Name != "overload_processor" || got[1].Total != 0 {
+				t.Errorf("want a total of %d: %+v", total, got)
+			}
+			time.Sleep(2 * window)
+		}
+	})
+}
+
 func TestALimitIsReportedBeforeItIsReached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, f := monitor(false)

@@ -14,6 +14,7 @@ type watch struct {
 	exported bool   // it has its series in the metrics
 
 	totals map[string]float64 // of its counters at the last sample, by series
+	total  int64              // events since the start
 	bursts []burst            // within the window, oldest first
 	high   time.Time          // since when its limit has been close; zero: it is not
 }
@@ -56,6 +57,7 @@ func (w *watch) add(events int, now time.Time) {
 	b := &w.bursts[len(w.bursts)-1]
 	b.last = now
 	b.events += events
+	w.total += int64(events)
 }
 
 // isNear notes the share of the limit that is in use, and reports whether that has been high for long enough.

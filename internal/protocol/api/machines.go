@@ -21,6 +21,7 @@ type Machine struct {
 	Name     string      `json:"name"`               // The node's name, or the host of an origin that has none.
 	Parts    []string    `json:"parts,omitempty"`    // What it is: origin, edge, both, or encoder.
 	Use      *MachineUse `json:"use,omitempty"`      // What is in use. Older versions do not report that.
+	Causes   []Cause     `json:"causes,omitempty"`   // Its refusals and losses of the last five minutes, and the limits that it is close to. Older versions do not report them.
 	Warnings []string    `json:"warnings,omitempty"` // Those of its /-/ready.
 	Error    string      `json:"error,omitempty"`    // Why it has reported nothing.
 }
@@ -39,6 +40,14 @@ type MachineUse struct {
 	Received    int64   `json:"received_bit_rate"`  // The bits a second that the machine receives, without loopback.
 	Sent        int64   `json:"sent_bit_rate"`      // The bits a second that it sends.
 	Link        int64   `json:"link_bit_rate"`      // The speed of its network interfaces.
+}
+
+// A Cause is why a node refuses viewers or loses media, or may soon do so.
+type Cause struct {
+	Name string `json:"name"` // Such as overload_bandwidth. It is the label cause of the metric weir_node_recent_losses.
+	// How many refusals or losses it has caused since the node's start. It is absent while the node is only close to a limit.
+	Total   int64  `json:"total,omitempty"`
+	Warning string `json:"warning"` // What the node says of it.
 }
 
 // ListMachines returns each of these machines once, with their problems.
