@@ -83,6 +83,7 @@ type request struct {
 	postType string // the media type of post; "": JSON
 	gzip     bool   // the response may be gzipped
 	mayLack  bool   // 404 and 410 are no failures
+	mayDeny  bool   // nor is 403
 	endless  bool   // the body may go on for ever, so its tap counts it
 }
 
@@ -95,6 +96,8 @@ func (r *request) accepts(status int) bool {
 		return r.step != ""
 	case http.StatusNotFound, http.StatusGone:
 		return r.mayLack
+	case http.StatusForbidden:
+		return r.mayDeny
 	}
 	return false
 }

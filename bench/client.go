@@ -27,6 +27,7 @@ type Client struct {
 	Edge     *url.URL    // its scheme and host count
 	TLS      *tls.Config // nil: the system's roots
 	NoSocket func(error) // called when a connection cannot be opened; may be nil
+	MaxIdle  int         // connections that it keeps between requests; 0: all
 
 	mu     sync.Mutex
 	idle   []*clientConn // guarded by mu
@@ -77,7 +78,7 @@ func (c *Client) follow(location string) (to *Client, target string, err error) 
 	if i := slices.IndexFunc(c.others, isThere); i >= 0 {
 		return c.others[i], u.RequestURI(), nil
 	}
-	to = &Client{Edge: u, TLS: c.TLS, NoSocket: c.NoSocket, closed: c.closed}
+	to = &Client{Edge: u, TLS: c.TLS, NoSocket: c.NoSocket, MaxIdle: c.MaxIdle, closed: c.closed}
 	c.others = append(c.others, to)
 	return to, u.RequestURI(), nil
 }
@@ -135,7 +136,7 @@ func (c *Client) exchange(ctx context.Context, conn *clientConn, r request, body
 	defer func() {
 		keep = stop() && keep
 		c.mu.Lock()
-		keep = keep && !c.closed
+		keep = keep && !c.closed && (c.MaxIdle == 0 || len(c.idle) < c.MaxIdle)
 		if keep {
 			c.idle = append(c.idle, conn)
 		}

@@ -52,7 +52,7 @@ type DeviceOptions struct {
 const (
 	// glance is how long a viewer who zaps watches the other channel, and maxGlance how long they wait for it.
 	glance, maxGlance = 3 * time.Second, 20 * time.Second
-	// retryPause is after how long the viewers' app repeats a request that has failed, at the least.
+	// retryPause is after how long the viewers' app repeats a request that has failed, on average.
 	retryPause = 5 * time.Second
 	// maxDocument is the largest response that a device reads, in bytes.
 	maxDocument = 4 << 20
@@ -304,7 +304,7 @@ func persist(ctx context.Context, try func() error) error {
 		if err == nil || isRefusal && no.isFinal() {
 			return err
 		}
-		wait := retryPause
+		wait := retryPause/2 + rand.N(retryPause)
 		if isRefusal {
 			wait = max(wait, no.retryAfter+rand.N(no.retryAfter/4+1))
 		}

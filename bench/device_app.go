@@ -17,7 +17,7 @@ import (
 
 // How the viewers' app behaves. ui/src/player has the same values.
 const (
-	profilePatience = 2 * time.Second  // for which Home waits for the profile
+	profilePatience = 2 * time.Second  // for which Home waits for the profile's memory
 	reportEvery     = 10 * time.Second // CMCD
 	detailsEvery    = 30 * time.Second
 	eventEvery      = 10 * time.Second // the details of an event that is not over
@@ -89,6 +89,9 @@ func (a *viewersApp) openPage(ctx context.Context) error {
 	if err := a.readService(ctx, Page); err != nil {
 		return err
 	}
+	if _, err := a.send(ctx, request{step: Page, target: viewerapi.Root + "home", mayDeny: true}); err != nil {
+		return err
+	}
 	_, err = a.send(ctx, request{step: Page, target: "/play/login/restore", post: "{}", mayLack: true})
 	return err
 }
@@ -139,13 +142,7 @@ func (a *viewersApp) reload(ctx context.Context, step Step) error {
 
 // openHome loads Home, and beside it the profile. The app goes on without a profile or an image that fails.
 func (a *viewersApp) openHome(ctx context.Context) error {
-	profile := make(chan struct{})
-	a.tasks.Go(func() {
-		defer close(profile)
-		if a.service.Profiles {
-			_ = a.load(ctx, Profile, a.root()+"profiles", a.root()+"profiles/main/memory")
-		}
-	})
+	profile := a.readProfile(ctx)
 	patient := time.Now().Add(profilePatience)
 	var home viewerapi.Home
 	err := a.take(Home, func() error {
@@ -163,6 +160,22 @@ func (a *viewersApp) openHome(ctx context.Context) error {
 		a.tasks.Go(func() { _ = a.take(Images, func() error { return a.loadImages(ctx, images) }) })
 	}
 	return ctx.Err()
+}
+
+// readProfile requests the list of profiles and the memory of the first at once, so that an edge reads both in one batch.
+// The app repeats only the second request. The channel is closed when that is over.
+func (a *viewersApp) readProfile(ctx context.Context) <-chan struct{} {
+	over := make(chan struct{})
+	if !a.service.Profiles {
+		close(over)
+		return over
+	}
+	a.tasks.Go(func() { _, _ = a.sendOnce(ctx, request{step: Profile, target: a.root() + "profiles"}) })
+	a.tasks.Go(func() {
+		defer close(over)
+		_ = a.load(ctx, Profile, a.root()+"profiles/main/memory")
+	})
+	return over
 }
 
 // imagesOf returns the paths of the first images of Home. The app loads none from other hosts.
@@ -222,7 +235,8 @@ func (a *viewersApp) show(ctx context.Context, c Channel) {
 	}
 }
 
-// accompany stores the viewer's channel in their history, and reports the playback to the edge that serves it.
+// accompany stores the viewer's channel in their history, and reports the playback to the edge that serves it. The app
+// stores it five minutes after it was opened, which gives edges the same rate, but later than most rehearsals last.
 func (a *viewersApp) accompany(ctx context.Context, c Channel, at tuning) {
 	if a.service.Profiles && a.service.History && c == a.opts.Channel && !a.stored {
 		change := viewerapi.Memory{History: []viewerapi.MemoryItem{{Kind: viewerapi.Live, Name: c.Name, At: time.Now().UnixMilli()}}}

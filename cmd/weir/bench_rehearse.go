@@ -25,7 +25,7 @@ import (
 // rehearsalFlags are those of weir bench viewers for a channel's name.
 type rehearsalFlags struct {
 	IPTV        string         `name:"iptv" placeholder:"PERCENT" help:"With a channel: viewers who have IPTV apps (default 33%)."`
-	Televisions string         `placeholder:"PERCENT" help:"With a channel: viewers who log in by a code (default 0%)."`
+	Televisions string         `placeholder:"PERCENT" help:"With a channel: viewers who log in by a code (default 10%)."`
 	Zap         *time.Duration `placeholder:"D" help:"With a channel: the mean time after which a viewer zaps away and back; 0s is never (default 2m)."`
 	Clean       bool           `help:"Only remove the test subscribers of rehearsals that are over, and of those that are named."`
 	Admin       string         `placeholder:"URL" help:"With a channel: an origin's admin listener (default: $$WEIR_ADMIN, else the node that runs on this machine)."`
@@ -34,8 +34,9 @@ type rehearsalFlags struct {
 }
 
 const (
-	usualIPTV = 1.0 / 3
-	usualZap  = 2 * time.Minute
+	usualIPTV        = 1.0 / 3
+	usualTelevisions = 0.1
+	usualZap         = 2 * time.Minute
 	// adminPatience is how long a request may take. A removal waits for the imports of other load generators.
 	adminPatience = 5 * time.Minute
 	// exitGenerator is the exit code of a rehearsal whose first limit was that of a load generator.
@@ -65,12 +66,16 @@ func (f *rehearsalFlags) habits() (a swarm.Audience, err error) {
 	if a.Televisions, err = parsePercent(cmp.Or(f.Televisions, "0")); err != nil {
 		return a, fmt.Errorf("--televisions: %w", err)
 	}
-	a.IPTV, a.Zap = min(usualIPTV, 1-a.Televisions), *cmp.Or(f.Zap, new(usualZap))
-	if f.IPTV != "" {
-		if a.IPTV, err = parsePercent(f.IPTV); err != nil {
-			return a, fmt.Errorf("--iptv: %w", err)
-		}
+	if a.IPTV, err = parsePercent(cmp.Or(f.IPTV, "0")); err != nil {
+		return a, fmt.Errorf("--iptv: %w", err)
 	}
+	if f.IPTV == "" {
+		a.IPTV = min(usualIPTV, 1-a.Televisions)
+	}
+	if f.Televisions == "" {
+		a.Televisions = min(usualTelevisions, 1-a.IPTV)
+	}
+	a.Zap = *cmp.Or(f.Zap, new(usualZap))
 	switch {
 	case a.IPTV+a.Televisions > 1.00001:
 		return a, errors.New("--iptv and --televisions add up to more than all viewers")
@@ -175,9 +180,15 @@ func (c *benchViewersCmd) prepare(ctx context.Context, r *rehearsal.Rehearsal, o
 	return nil
 }
 
-// playMonitored plays the plan, and judges the result with the service's warnings.
+// playMonitored plays the plan, and judges the result with what the edges report. Of several machines only the first reads
+// that, since each look costs a request to each node.
 func (c *benchViewersCmd) playMonitored(ctx context.Context, e env, o swarm.Options, admin *api.Client) *swarm.Result {
 	c.awaitStart(ctx, e)
+	if o.Share.Index > 1 {
+		result := playPlan(ctx, e, o)
+		result.Judge()
+		return result
+	}
 	monitor := rehearsal.NewMonitor(admin)
 	playing, over := context.WithCancel(ctx)
 	var looking sync.WaitGroup
@@ -210,7 +221,7 @@ func (c *benchViewersCmd) clean(ctx context.Context, e env) error {
 	var text strings.Builder
 	for _, f := range found {
 		if f.Running {
-			fmt.Fprintf(&text, "%s may still run on %s, so its subscribers stay. They expire at %s. To remove them now: weir bench viewers --clean %[1]s\n",
+			fmt.Fprintf(&text, "%s may still run on %s, so its subscribers stay. They expire at %s, and origins then remove them. To remove them now: weir bench viewers --clean %[1]s\n",
 				f.Name, printable(f.Machine), f.Expires.UTC().Format(time.RFC3339))
 		} else {
 			fmt.Fprintf(&text, "Removed %d test subscribers of %s.\n", f.Removed, f.Name)

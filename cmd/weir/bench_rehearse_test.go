@@ -2,7 +2,9 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"net/url"
 	"os"
@@ -20,6 +22,7 @@ import (
 	"weir/bench/load/swarm"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/node/config"
 )
 
@@ -82,6 +85,27 @@ func (v *venue) hasOnlyItsCustomers() {
 	if got := fmt.Sprint(v.subscribers()); got != v.customers {
 		v.Fatalf("the subscribers are\n%s\nand were\n%s", got, v.customers)
 	}
+}
+
+// rows returns how many a table of the origin has.
+func (v *venue) rows(name string) (n int) {
+	v.Helper()
+	file, copied := filepath.Join(v.state, config.OriginDir, name), filepath.Join(v.TempDir(), name)
+	thaw, err := records.FreezeTable(v.Context(), file)
+	v.must(err)
+	content, err := os.ReadFile(file)
+	v.must(thaw())
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0
+	}
+	v.must(errors.Join(err, os.WriteFile(copied, content, 0o600)))
+	table := records.NewTableFile(copied)
+	defer table.Close()
+	for page, err := range records.Pages(v.Context(), table, true) {
+		v.must(err)
+		n += len(page)
+	}
+	return n
 }
 
 // bench runs weir bench viewers, and returns its exit code and its report.
@@ -150,6 +174,8 @@ func TestAnInterruptedRehearsalLeavesNothing(t *testing.T) {
 		t.Errorf("%+v", during)
 	}
 
+	v.until("true", func() string { return fmt.Sprint(v.rows(records.ProfilesFile) > 0 && v.rows(records.ActivityFile) > 0) })
+
 	killed, _ := v.startRehearsal()
 	v.must(killed.Process.Kill())
 	_ = killed.Wait() // it was killed
@@ -164,12 +190,27 @@ func TestAnInterruptedRehearsalLeavesNothing(t *testing.T) {
 		t.Error(log)
 	}
 	v.hasOnlyItsCustomers()
+	v.until("[0 0]", func() string { return fmt.Sprint([]int{v.rows(records.ProfilesFile), v.rows(records.ActivityFile)}) })
+	v.until("(3) weir-rehearsal-2, weir-rehearsal-2-0000001", func() string { return fmt.Sprint(v.ask(api.ChangesPath, v.secret("admin.token"))) })
 
 	// A machine was lost, and its subscribers have expired. The next rehearsal takes over their names.
 	const note = "Test subscriber of weir bench viewers (run lost)"
 	v.set("weir-rehearsal-2", api.SubscriberRequest{Expires: new("2020-01-01"), Note: new(note + "\nMachine: far\nProcess: 7 in far/away")})
 	v.set("weir-rehearsal-2-0000001", api.SubscriberRequest{Expires: new("2020-01-01"), Note: new(note)})
 	v.bench("match --count 1 --ramp 0s --for 1s")
+	v.hasOnlyItsCustomers()
+}
+
+// A drained edge hands each kind of device to another, which has the test subscribers by then.
+func TestARehearsalFollowsRedirectsToAnotherEdge(t *testing.T) {
+	v := newVenue(t, roomyEdge, "match")
+	other := newMember(t).start("join", v.invite("edge"), "--name", "edge2")
+	v.says("they go to edge2 at http://"+other.address("viewers"), "cluster", "status")
+	v.do("cluster", "drain")
+	code, r := v.bench("match --count 6 --ramp 1s --for 8s --iptv 50% --zap 0s")
+	if redirects := r.Steps[bench.Redirect]; r.Started != 6 || redirects == nil || redirects.Count != 6 || len(r.Failures)+len(r.GaveUp) > 0 {
+		t.Errorf("exit code %d:\n%s", code, r)
+	}
 	v.hasOnlyItsCustomers()
 }
 
@@ -184,7 +225,7 @@ func TestARehearsalNamesTheLimitOfOneAddress(t *testing.T) {
 	v.hasOnlyItsCustomers()
 }
 
-// Viewers are only told that the edge is overloaded. The report has what it lacks from the edge's own warning.
+// Viewers are only told that the edge is overloaded. The report has what it lacks from the edge's own counters.
 func TestARehearsalNamesTheBandwidthOfAnEdge(t *testing.T) {
 	v := newVenue(t, "{overload: {processor_percent: 0, bandwidth: 30KiB}}", "match")
 	code, r := v.bench("match --count 30 --ramp 10s --for 5s --iptv 100%")

@@ -62,7 +62,7 @@ URL makes them one viewer there; --key or --tokens gives each their own.
 
 They decode nothing, so that a machine can be thousands. The report warns if this machine was short of
 CPU, bandwidth, open files or ports. A viewer has a connection, two with separate audio, or up to six with
---low-latency, and two more in a rehearsal. Each is an open file. For more viewers, run the same command
+--low-latency, and three more in a rehearsal. Each is an open file. For more viewers, run the same command
 on several machines with --share, --at and --json, and add the results up with weir bench report.
 
 Exit codes: 0 all played without a fault, 1 not so, 2 wrong command line, 4 the first limit of a
@@ -205,7 +205,7 @@ func checkFiles(o swarm.Options) error {
 		each = 6 // two playlists that are held, and parts of two renditions
 	}
 	if o.Audience != nil {
-		each += 2 // for what the app loads beside the media
+		each += 3 // for what the app loads beside the media, and at the edge that has redirected it
 	}
 	here := (o.Plan.Peak() + o.Share.Of - 1) / o.Share.Of
 	if here > 100_000 {

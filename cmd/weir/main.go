@@ -180,7 +180,8 @@ When something is wrong:
   weir viewers --watch                            how many watch, and do their players stall?
   weir sessions list --channel /live/news         who watches?
   weir token verify --config weir.yaml TOKEN      why is a viewer refused?
-  weir bench viewers URL                          do viewers stall, and are the playlists right?`
+  weir bench viewers URL                          do viewers stall, and are the playlists right?
+  weir bench viewers news --count 2000            which limit would so many subscribers meet first?`
 
 // commands are all of weir, as kong reads them.
 type commands struct {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -90,19 +91,21 @@ func removeSome(ctx context.Context, admin *api.Client, run string) (removed int
 	if reasonOf(err) == "no_such_path" { // an origin of an earlier release
 		result, err = removeSingly(ctx, admin, versions)
 	}
-	if err == nil && result.Removed+result.Missing == 0 {
+	if err == nil && len(result.Changed) == len(versions) {
 		err = errors.New("something else keeps changing them")
 	}
-	return result.Removed, true, err
+	return len(result.Removed), true, err
 }
 
 func removeSingly(ctx context.Context, admin *api.Client, versions map[string]string) (result api.SubscribersRemoval, _ error) {
-	for name := range versions {
-		switch _, err := admin.Subscriber(ctx, http.MethodDelete, name, nil); {
+	for _, name := range slices.Sorted(maps.Keys(versions)) {
+		switch _, err := admin.RemoveSubscriber(ctx, name, versions[name]); {
 		case err == nil:
-			result.Removed++
+			result.Removed = append(result.Removed, name)
 		case reasonOf(err) == "no_such_subscriber":
-			result.Missing++
+			result.Missing = append(result.Missing, name)
+		case reasonOf(err) == "changed":
+			result.Changed = append(result.Changed, name)
 		default:
 			return result, err
 		}

@@ -10,17 +10,18 @@ import (
 	"syscall"
 
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/subscriber"
 )
 
 // A rehearsal's head is the subscriber weir-rehearsal-N, who reserves that number and says where the rehearsal runs. Its
 // viewers are weir-rehearsal-N-0000001 and so on. Numbers are used again, since each name leaves a record behind.
 //
 // A subscriber is a rehearsal's only if both their name and their note have these forms.
-const namePrefix = "weir-rehearsal-"
+const namePrefix = subscriber.RehearsalName
 
 var (
 	namePattern = regexp.MustCompile(`^(` + namePrefix + `\d+)(-\d+)?$`)
-	notePattern = regexp.MustCompile(`^Test subscriber of weir bench viewers \(run (\w+)\)(?:\nMachine: (.*)\nProcess: (\d+) in (\S+))?`)
+	notePattern = regexp.MustCompile(`^` + subscriber.RehearsalNote + ` \(run (\w+)\)(?:\nMachine: (.*)\nProcess: (\d+) in (\S+))?`)
 )
 
 func headName(number int) string { return namePrefix + strconv.Itoa(number) }
@@ -28,7 +29,7 @@ func headName(number int) string { return namePrefix + strconv.Itoa(number) }
 // viewerName returns names that sort as their numbers do.
 func viewerName(head string, n int) string { return fmt.Sprintf("%s-%07d", head, n+1) }
 
-func viewerNote(run string) string { return "Test subscriber of weir bench viewers (run " + run + ")" }
+func viewerNote(run string) string { return subscriber.RehearsalNote + " (run " + run + ")" }
 
 func headNote(run string) string {
 	host, _ := os.Hostname() // it only helps an operator to find the machine

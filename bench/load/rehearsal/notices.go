@@ -3,10 +3,8 @@ package rehearsal
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 	"unicode"
 
@@ -20,97 +18,84 @@ const (
 	lookEvery = 5 * time.Second
 	// lateLooks is how many looks after the run wait for the reports of other nodes.
 	lateLooks = 2
-	// maxNotices bounds how many warnings are kept.
+	// maxNotices bounds how many are kept.
 	maxNotices = 100
 )
 
-// A Monitor collects the warnings of a service while viewers watch. An edge does not tell viewers which of its limits it
-// has met, but its warnings do. It is safe for concurrent use.
+// A Monitor collects the limits that edges meet while viewers watch. An edge does not tell viewers which of its limits it
+// has met, but it counts its refusals by their causes.
 type Monitor struct {
-	admin *api.Client
-	start time.Time
-
-	mu      sync.Mutex // guards the rest
+	admin   *api.Client
 	notices []swarm.Notice
-	index   map[string]int // in notices, by cause
-	failure error          // of the latest look
+	totals  map[string]map[string]int64 // by machine and cause, as far as they were seen
 }
 
-// NewMonitor returns a monitor of what happens from now on.
+// NewMonitor returns a monitor that has seen nothing.
 func NewMonitor(admin *api.Client) *Monitor {
-	return &Monitor{admin: admin, start: time.Now(), index: map[string]int{}}
+	return &Monitor{admin: admin, totals: map[string]map[string]int64{}}
 }
 
-// Run looks at intervals until ctx is done.
+// Run looks at once, and then at intervals until ctx is done.
 func (m *Monitor) Run(ctx context.Context) {
-	for backoff.Sleep(ctx, lookEvery) {
-		m.look(ctx)
+	for ok := true; ok; ok = backoff.Sleep(ctx, lookEvery) {
+		_ = m.look(ctx) // the next look finds the same counters, and Judge reports a failure of the last one
 	}
 }
 
-// Judge gives a result the warnings, and judges it. While its first limit is vague and ctx is not done, it waits for nodes
-// whose reports are still on their way.
+// Judge gives a result the notices, and judges it. While its first limit is vague and ctx is not done, it waits for nodes
+// whose reports are still on their way. Run must have returned.
 func (m *Monitor) Judge(ctx context.Context, r *swarm.Result) {
 	for late := 0; ; late++ {
-		m.look(context.WithoutCancel(ctx))
-		m.mu.Lock()
-		r.Notices = slices.Clone(m.notices)
-		failure := m.failure
-		m.mu.Unlock()
+		err := m.look(context.WithoutCancel(ctx))
+		r.Notices = m.notices
 		r.Judge()
-		if failure != nil {
-			r.Warnings = append(r.Warnings, fmt.Sprintf("the service's own warnings cannot be read, so a limit may be named less exactly: %v", failure))
+		if err != nil {
+			r.Warnings = append(r.Warnings, fmt.Sprintf("the edges' own reports cannot be read, so a limit may be named less exactly: %v", err))
 		}
-		if failure != nil || late == lateLooks || !r.AwaitsNotice() || !backoff.Sleep(ctx, lookEvery) {
+		if err != nil || late == lateLooks || !r.AwaitsNotice() || !backoff.Sleep(ctx, lookEvery) {
 			return
 		}
 	}
 }
 
-func (m *Monitor) look(ctx context.Context) {
-	bounded, cancel := context.WithTimeout(ctx, 3*lookEvery)
+func (m *Monitor) look(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*lookEvery)
 	defer cancel()
-	all, err := m.admin.Machines(bounded)
-	if ctx.Err() != nil {
-		return
-	}
+	all, err := m.admin.Machines(ctx)
 	now := time.Now()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.failure = err
 	for _, machine := range all.Machines {
-		for _, text := range machine.Warnings {
-			m.note(now, machine.Name, text)
+		if machine.ID != "" && slices.Contains(machine.Parts, api.PartEdge) {
+			m.compare(now, &machine)
+		}
+	}
+	return err
+}
+
+// compare notes the causes whose totals have risen, and the limits that are close. An edge's first report only sets its
+// totals, since those may be from an earlier run.
+func (m *Monitor) compare(now time.Time, edge *api.Machine) {
+	totals, isKnown := m.totals[edge.ID]
+	if !isKnown {
+		totals = map[string]int64{}
+		m.totals[edge.ID] = totals
+	}
+	for _, c := range edge.Causes {
+		hasRisen := isKnown && c.Total > totals[c.Name]
+		totals[c.Name] = max(totals[c.Name], c.Total) // a report that another node has passed on may be older
+		if hasRisen || c.Total == 0 {
+			m.note(swarm.Notice{At: now, Node: printable(edge.Name), Cause: c.Name, Harm: hasRisen, Text: printable(c.Warning)})
 		}
 	}
 }
 
-// The forms that node/health gives to warnings about harm, and about a limit that is close.
-var (
-	harmWarning = regexp.MustCompile(`^(.+) \(\d+ .+ in the last \d+ minutes, most recently (\w+) ago\): `)
-	nearWarning = regexp.MustCompile(`^\d+ % of (.+?): `)
-)
-
-// note keeps a warning that is about the time of the run. The caller holds m.mu.
-func (m *Monitor) note(now time.Time, node, text string) {
-	n := swarm.Notice{At: now, Node: printable(node), Text: printable(text)}
-	var cause string
-	if found := harmWarning.FindStringSubmatch(text); found != nil {
-		ago, err := time.ParseDuration(found[2])
-		if err != nil || ago > now.Sub(m.start)+time.Second { // it lasts for minutes, and may be that of an earlier run
-			return
-		}
-		cause, n.At, n.Harm = found[1], now.Add(-ago), true
-	} else if found := nearWarning.FindStringSubmatch(text); found != nil {
-		cause = found[1]
-	} else {
-		return
-	}
-	if i, known := m.index[cause]; !known && len(m.notices) < maxNotices {
-		m.index[cause] = len(m.notices)
+// note keeps the first notice of each kind, with the latest words of its edge.
+func (m *Monitor) note(n swarm.Notice) {
+	i := slices.IndexFunc(m.notices, func(old swarm.Notice) bool { return old.Cause == n.Cause && old.Harm == n.Harm })
+	switch {
+	case i < 0 && len(m.notices) < maxNotices:
 		m.notices = append(m.notices, n)
-	} else if known && n.Harm && m.notices[i].Node == n.Node {
-		m.notices[i].Text = n.Text // it has the latest count
+	case i >= 0 && m.notices[i].Node == n.Node:
+		m.notices[i].Text = n.Text
 	}
 }
 

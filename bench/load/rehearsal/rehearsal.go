@@ -1,7 +1,7 @@
 // Package rehearsal prepares a running service for `weir bench viewers CHANNEL`, and cleans up afterwards.
 //
 // It promises that test subscribers have random passwords and an expiry, that no customer is changed or removed, and that
-// what a killed rehearsal has left is removed without harm to one that is running.
+// what a killed rehearsal has left is removed without harm to one that is running. Origins remove the rest when it expires.
 package rehearsal
 
 import (
@@ -143,8 +143,10 @@ func (r *Rehearsal) Close(ctx context.Context) error {
 		return nil
 	}
 	r.o.Say("removing the test subscribers")
-	if _, err := remove(context.WithoutCancel(ctx), r.o.Admin, r.run); err != nil {
-		return fmt.Errorf("some test subscribers are left, which weir bench viewers --clean removes: %w", err)
+	removed, err := remove(context.WithoutCancel(ctx), r.o.Admin, r.run)
+	if err != nil {
+		return fmt.Errorf("some test subscribers are left until they expire, or until weir bench viewers --clean: %w", err)
 	}
+	r.o.Say(fmt.Sprintf("all %d are removed", removed))
 	return nil
 }

@@ -3,6 +3,7 @@ package rehearsal
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -27,7 +28,9 @@ func oldOrigin(t *testing.T, all ...api.Subscriber) (admin *api.Client, names fu
 			page := slices.DeleteFunc(slices.Clone(all), func(s api.Subscriber) bool { return s.Name <= r.URL.Query().Get("after") })
 			response = api.Subscribers{Subscribers: page, Total: len(all)}
 		case http.MethodDelete:
-			all = slices.DeleteFunc(all, func(s api.Subscriber) bool { return r.URL.Path == api.SubscribersPath+"/"+s.Name })
+			all = slices.DeleteFunc(all, func(s api.Subscriber) bool {
+				return r.URL.RequestURI() == api.SubscribersPath+"/"+s.Name+"?version="+s.Version
+			})
 		default:
 			w.WriteHeader(http.StatusNotFound)
 			response = api.Error{Text: "it is not in this node's API", Reason: "no_such_path"}
@@ -57,7 +60,7 @@ func TestOnlyWhatIsOverIsCleanedUp(t *testing.T) {
 		api.Subscriber{Name: namePrefix + "1", State: active, Note: viewerNote("a") + far},
 		api.Subscriber{Name: namePrefix + "1-0000001", State: active, Note: viewerNote("a")},
 		api.Subscriber{Name: namePrefix + "10", State: expired, Note: viewerNote("b") + far},
-		api.Subscriber{Name: namePrefix + "10-0000001", State: expired, Note: viewerNote("b")},
+		api.Subscriber{Name: namePrefix + "10-0000001", State: expired, Note: viewerNote("b"), Version: "7"},
 		api.Subscriber{Name: namePrefix + "2", State: active, Note: headNote("c")},
 		api.Subscriber{Name: namePrefix + "3-0000001", State: expired, Note: "a customer"},
 		api.Subscriber{Name: namePrefix + "3-0000002", State: active, Note: viewerNote("d")},
@@ -102,18 +105,57 @@ func TestTestSubscribersHaveTheMixesOfThoseWhoMayWatch(t *testing.T) {
 	f("[{sport 0}]", customer("bob", "basic"))
 }
 
-// A warning lasts for minutes, so that of the rehearsal before must not explain this one.
-func TestOnlyWarningsAboutTheRunAreKept(t *testing.T) {
+// An edge reports its refusals for minutes, so those of the rehearsal before must not explain this one.
+func TestOnlyWhatEdgesCountDuringTheRunIsNoticed(t *testing.T) {
 	m := NewMonitor(nil)
-	harm := func(cause string, n int, ago string) string {
-		return fmt.Sprintf("%s (%d requests were refused in the last 5 minutes, most recently %s ago): add edges", cause, n, ago)
+	look := func(second int64, causes ...api.Cause) {
+		m.compare(time.Unix(second, 0), &api.Machine{ID: "a", Name: "edge1", Causes: causes})
 	}
-	now := m.start.Add(time.Minute)
-	for _, text := range []string{harm("before", 2, "1m30s"), harm("during", 2, "5s"), harm("during", 9, "0s"), "a certificate ends", "85 % of it is in use: add\x1b edges"} {
-		m.note(now, "edge1", text)
+	before := api.Cause{Name: "before", Total: 7}
+	look(0, before, api.Cause{Name: "again", Total: 2})
+	look(5, api.Cause{Name: "before", Total: 6}, api.Cause{Name: "full", Warning: "85\x1b %"})
+	look(10, before, api.Cause{Name: "full", Total: 1, Warning: "one"})
+	look(15, before, api.Cause{Name: "full", Total: 9, Warning: "nine"}, api.Cause{Name: "again", Total: 3})
+	var got []string
+	for _, n := range m.notices {
+		got = append(got, fmt.Sprintf("%d %s %v %q", n.At.Unix(), n.Cause, n.Harm, n.Text))
 	}
-	got := m.notices
-	if len(got) != 2 || got[0].Text != harm("during", 9, "0s") || !got[0].At.Equal(now.Add(-5*time.Second)) || got[1].Harm || strings.Contains(got[1].Text, "\x1b") {
-		t.Errorf("%+v", got)
+	if want := []string{`5 full false "85 %"`, `10 full true "nine"`, `15 again true ""`}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
 	}
+}
+
+// The import cannot change a customer who takes a name at the last moment. An earlier release lacks that guard, and still
+// gets its test subscribers.
+func TestAnImportOnlyAdds(t *testing.T) {
+	f := func(isOld bool, want ...string) {
+		t.Helper()
+		queries := make(chan string, 2)
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			queries <- r.URL.RawQuery
+			w.Header().Set("Content-Type", "application/json")
+			file, _ := io.ReadAll(r.Body)
+			var response any = api.SubscribersImport{Added: strings.Count(string(file), "\n") - 1}
+			if isOld && r.URL.RawQuery != "" {
+				w.WriteHeader(http.StatusBadRequest)
+				response = api.Error{Text: "unknown parameter", Reason: "bad_request"}
+			}
+			_ = json.NewEncoder(w).Encode(response)
+		}))
+		defer server.Close()
+		admin, err := api.New(api.Options{URL: server.URL})
+		if err == nil {
+			err = importNew(t.Context(), admin, [][]string{{"a"}, {"b"}})
+		}
+		if err != nil || len(queries) != len(want) {
+			t.Fatalf("%d requests, want %q: %v", len(queries), want, err)
+		}
+		for _, query := range want {
+			if got := <-queries; got != query {
+				t.Errorf("the query is %q, want %q", got, query)
+			}
+		}
+	}
+	f(false, "only_new=true")
+	f(true, "only_new=true", "")
 }

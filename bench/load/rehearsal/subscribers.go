@@ -93,18 +93,26 @@ func (r *Rehearsal) add(ctx context.Context, h head, mixes []mix, othersOf func(
 	}
 	added := 0
 	for part := range slices.Chunk(rows, importRows) {
-		r.o.Say(fmt.Sprintf("adding test subscribers as %s: %d of %d", h.login.Name, added, len(all)))
-		var file bytes.Buffer
-		header := []string{"name", "plain_password", "packages", "streams", "expires", "note"}
-		_ = csv.NewWriter(&file).WriteAll(append([][]string{header}, part...)) // it writes to memory
-		result, err := r.o.Admin.ImportSubscribers(ctx, &file, nil)
-		if err != nil {
+		r.o.Say(fmt.Sprintf("adding the test subscribers of %s: %d of %d", h.login.Name, added+len(part), len(all)))
+		if err := importNew(ctx, r.o.Admin, part); err != nil {
 			return nil, fmt.Errorf("add the test subscribers: %w", err)
-		}
-		if result.Added != len(part) {
-			return nil, fmt.Errorf("add the test subscribers: something else has just added names that start with %s", h.login.Name)
 		}
 		added += len(part)
 	}
 	return all, nil
+}
+
+// importNew adds subscribers, and has the origin refuse the names that are taken.
+func importNew(ctx context.Context, admin *api.Client, rows [][]string) error {
+	var file bytes.Buffer
+	header := []string{"name", "plain_password", "packages", "streams", "expires", "note"}
+	_ = csv.NewWriter(&file).WriteAll(append([][]string{header}, rows...)) // it writes to memory
+	result, err := admin.ImportSubscribers(ctx, bytes.NewReader(file.Bytes()), url.Values{"only_new": {"true"}})
+	if reasonOf(err) == "bad_request" { // an origin of an earlier release, on which claim has found the names free
+		result, err = admin.ImportSubscribers(ctx, &file, nil)
+	}
+	if err == nil && result.Added != len(rows) {
+		return errors.New("something else has just added some of their names")
+	}
+	return err
 }

@@ -69,8 +69,17 @@ func (a *Audience) subscriberOf(n int, share Share) *Subscriber {
 	return &a.Subscribers[n/share.Of%len(a.Subscribers)]
 }
 
+// playerConnections is how many a device keeps for video and audio. A real browser has one of HTTP/2 for all, so those of
+// its arrival must not stay open and count against the edge's limit.
+const playerConnections = 2
+
 // play is the viewer of seat n, who starts at an edge.
 func (a *Audience) play(ctx context.Context, n int, share Share, edge *url.URL, player bench.ViewerOptions) error {
+	if !player.Low.On {
+		for _, c := range player.Clients {
+			c.MaxIdle = playerConnections
+		}
+	}
 	s := a.subscriberOf(n, share)
 	d, err := bench.NewDevice(bench.DeviceOptions{Player: player, Kind: a.kindOf(n), Number: n,
 		Root: strings.TrimSuffix(edge.EscapedPath(), "/"), Name: s.Name, Password: s.Password, NoPages: a.NoPages,

@@ -20,6 +20,7 @@ const (
 	TokenRate      Cause = "token_rate"
 	Streams        Cause = "streams"
 	SubscriberCopy Cause = "subscribers"
+	Hook           Cause = "hook"
 	Profiles       Cause = "profiles"
 	SlowEPG        Cause = "epg"
 	Origins        Cause = "origins"
@@ -56,13 +57,15 @@ var explanations = map[Cause]struct{ text, remedy string }{
 	OneAddress: {"the edges limit what one address may do, and all viewers of a load generator have the same",
 		"list the load generators in clients.exempt; real viewers meet clients.rate and clients.connections only where many share an address"},
 	Logins: {"the edges limit the logins from one address, and all viewers of a load generator have the same",
-		"list the load generators in clients.exempt; if login by code was refused, lower --televisions or use more machines"},
+		"list the load generators in clients.exempt"},
 	TokenRate: {"the edges limit the requests with one token or link",
 		"raise clients.token_rate and clients.token_burst, or give each viewer their own"},
 	Streams: {"subscribers have more concurrent streams than they may",
 		"raise their limit (weir subscribers set --streams), or give each viewer their own login"},
 	SubscriberCopy: {"an edge does not know a subscriber",
 		"check with weir status that each edge receives the subscribers from an origin"},
+	Hook: {"the service of hooks.authorize refuses sessions, fails or is too slow",
+		"have it admit the test subscribers; if it is slow, speed it up or raise hooks.timeout"},
 	Profiles: {"profiles are slow or unavailable, which does not stop live playback",
 		"check the origins and a fleet's database with weir status; the setting profiles.serve turns profiles off"},
 	SlowEPG: {"the EPG is slow",
@@ -75,8 +78,8 @@ var explanations = map[Cause]struct{ text, remedy string }{
 		"look at their processors with weir status, and at the network between them and the load generators"},
 	Stalls: {"media arrive too slowly",
 		"check the channel's input with weir status, and the network between the edges and the load generators; overload.bandwidth tells an edge its real limit"},
-	Refused: {"the edges refuse requests for a reason that is no limit of capacity",
-		"look the reason up in the edges' log"},
+	Refused: {"requests are refused for another reason",
+		"look it up in the edges' log, or in that of a proxy or a CDN before them"},
 
 	SlowLines:      {"the viewers' own connections are too slow for the channel", "add a lower rendition, or change --lines"},
 	GeneratorFiles: {"a load generator has run out of open files", "raise ulimit -n there, or " + moreMachines},
@@ -114,7 +117,9 @@ func causeOfRefusal(step bench.Step, why string) Cause {
 		return SubscriberCopy
 	case "profiles_unavailable", "rate_profiles":
 		return Profiles
-	case "busy":
+	case "session_refused":
+		return Hook
+	case "busy", "cache_full", "cache_wait", "cache_waiters":
 		return Overload
 	case "no_origin", "no_catalog", "fallback", "starting":
 		return Origins
@@ -139,28 +144,23 @@ func causeOfDelay(step bench.Step) Cause {
 	return SlowResponses
 }
 
-// clues are words of the warnings in node/health/causes.go, with the limit that they name. The first that matches counts.
-var clues = []struct {
-	words string
-	cause Cause
-}{
-	{"limit on bandwidth", Bandwidth},
-	{"edge's uplink", Bandwidth},
-	{"network link is in use", Bandwidth},
-	{"limit on processor time", Processor},
-	{"processor time is in use", Processor},
-	{"edge is overloaded", Overload},
-	{"address that the log names has too many connections", OneAddress},
-	{"connections of viewers", Connections},
-	{"too many open files", Connections},
-}
-
-// causeOfNotice returns the limit that a warning of the service names, or "".
-func causeOfNotice(text string) Cause {
-	for _, clue := range clues {
-		if strings.Contains(text, clue.words) {
-			return clue.cause
-		}
+// causeOfNotice returns the limit that a node means by the name of a cause in package health, or "".
+func causeOfNotice(name string) Cause {
+	switch name {
+	case "overload_bandwidth", "overload_uplink", "viewers_behind", "machine_network":
+		return Bandwidth
+	case "overload_processor", "machine_processor":
+		return Processor
+	case "overload_requests", "overload_memory", "waiters_per_object", "waiters_memory":
+		return Overload
+	case "overload_fills", "overload_waiters", "fetch_connections", "fetch_fallback", "upstream":
+		return Origins
+	case "connections", "open_files":
+		return Connections
+	case "client_connections":
+		return OneAddress
+	case "hook", "hook_status", "client_hook":
+		return Hook
 	}
 	return ""
 }
@@ -169,7 +169,9 @@ func causeOfNotice(text string) Cause {
 func (c Cause) candidates() []Cause {
 	switch c {
 	case Overload, SlowEPG, SlowResponses, Stalls:
-		return []Cause{Bandwidth, Processor, Overload}
+		return []Cause{Bandwidth, Processor, Overload, Origins}
+	case Origins, Hook:
+		return []Cause{c}
 	case Connections:
 		return []Cause{OneAddress, Connections}
 	case Unreachable: // over TLS a listener turns a connection away without a response

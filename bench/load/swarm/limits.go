@@ -22,12 +22,13 @@ type Limit struct {
 	Evidence string   `json:",omitempty"` // what the service or a load generator reported at that time
 }
 
-// A Notice is a warning of the service, as `weir status` shows it.
+// A Notice is a limit that an edge has reported during the run.
 type Notice struct {
-	At   time.Time // when it was first seen
-	Node string
-	Text string
-	Harm bool // the node has refused or lost something; else it is only close to a limit
+	At    time.Time // when it was first seen
+	Node  string
+	Cause string // as the metric weir_node_recent_losses names it
+	Harm  bool   // the edge has refused or lost something; else it is only close to the limit
+	Text  string // its warning, for people
 }
 
 // A symptom is one thing that went wrong for viewers.
@@ -107,7 +108,7 @@ func (r *Result) explain(s symptom) (_ Cause, evidence string) {
 	}
 	var best *Notice
 	for i, n := range r.Notices {
-		fits := slices.Contains(s.cause.candidates(), causeOfNotice(n.Text)) && n.At.Sub(r.Start) <= s.at+noticeDelay
+		fits := slices.Contains(s.cause.candidates(), causeOfNotice(n.Cause)) && n.At.Sub(r.Start) <= s.at+noticeDelay
 		if fits && (best == nil || n.Harm && !best.Harm || n.Harm == best.Harm && n.At.Before(best.At)) {
 			best = &r.Notices[i]
 		}
@@ -115,7 +116,7 @@ func (r *Result) explain(s symptom) (_ Cause, evidence string) {
 	if best == nil {
 		return s.cause, ""
 	}
-	return causeOfNotice(best.Text), best.Node + " says: " + best.Text
+	return causeOfNotice(best.Cause), best.Node + " says: " + best.Text
 }
 
 // limitAround returns the limit at which the machine was around one of its seconds, or "".
@@ -130,7 +131,7 @@ func (m Machine) limitAround(second int) Cause {
 	return ""
 }
 
-// AwaitsNotice reports whether a warning of the service that has yet to arrive could say more about the first limit.
+// AwaitsNotice reports whether a report of an edge that has yet to arrive could say more about the first limit.
 func (r *Result) AwaitsNotice() bool {
 	if len(r.Limits) == 0 {
 		return false

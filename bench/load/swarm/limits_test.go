@@ -41,9 +41,9 @@ func stalledAt(second int, speed int64) fault {
 	}
 }
 
-func warnedAt(second int, harm bool, text string) fault {
+func warnedAt(second int, harm bool, cause string) fault {
 	return func(r *Result) {
-		r.Notices = append(r.Notices, Notice{At: r.second(second), Node: "edge1", Text: text, Harm: harm})
+		r.Notices = append(r.Notices, Notice{At: r.second(second), Node: "edge1", Cause: cause, Text: "it is full", Harm: harm})
 	}
 }
 
@@ -66,8 +66,8 @@ func TestTheReportNamesTheLimitsInTheirOrder(t *testing.T) {
 		}
 	}
 	full := refusedAt(20, bench.Playback, "503 overload_joining")
-	bandwidth := warnedAt(25, true, "the edge is overloaded, at its limit on bandwidth (3 requests were refused)")
-	processor := warnedAt(22, false, "85 % of the edge's limit on processor time is in use")
+	bandwidth := warnedAt(25, true, "overload_bandwidth")
+	processor := warnedAt(22, false, "overload_processor")
 	busy := func(r *Result) { copy(r.Machines[0].CPU[15:], []float64{1, 1, 1}) }
 
 	f(nil, "none was met")
@@ -76,6 +76,8 @@ func TestTheReportNamesTheLimitsInTheirOrder(t *testing.T) {
 	f([]Cause{Overload}, "weir status", full)
 	f([]Cause{Bandwidth}, "raise overload.bandwidth", full, processor, bandwidth, stalledAt(30, 0))
 	f([]Cause{Processor}, "raise overload.processor_percent", full, processor)
+	f([]Cause{Origins}, "check the origins", full, processor, warnedAt(25, true, "overload_fills"))
+	f([]Cause{Overload}, "weir status", full, warnedAt(25, true, "disk_writes"), warnedAt(55, true, "overload_bandwidth"))
 	f([]Cause{Bandwidth}, "edge1 says", full, bandwidth, busy)
 	f([]Cause{OneAddress, Overload}, "clients.exempt", full, refusedAt(3, bench.Login, "429 rate_address"), slowAt(1, bench.Login, 0))
 	f([]Cause{Streams}, "--streams", refusedAt(9, bench.Watching, "403 subscriber_streams"))

@@ -25,7 +25,7 @@ type Result struct {
 	Limits      []Limit          // that viewers met, in that order; Judge sets them too
 
 	Steps   map[bench.Step]*StepTally
-	Notices []Notice `json:",omitempty"` // what the service has warned of during the run
+	Notices []Notice `json:",omitempty"` // the limits that edges have reported during the run
 
 	Start    time.Time
 	Setup    Setup
