@@ -178,10 +178,10 @@ func TestAnInterruptedRehearsalLeavesNothing(t *testing.T) {
 
 	killed, _ := v.startRehearsal()
 	v.must(killed.Process.Kill())
-	_ = killed.Wait() // it was killed
-	out := v.do("bench", "viewers", "--clean")
-	if !strings.Contains(out, "Removed 3 test subscribers of weir-rehearsal-3") || fmt.Sprint(v.subscribers()) != fmt.Sprint(during) {
-		t.Errorf("%s%+v", out, v.subscribers())
+	v.says("Removed 3 test subscribers of weir-rehearsal-3", "bench", "viewers", "--clean")
+	_ = killed.Wait() // it was killed, and has been a zombie until now
+	if got := fmt.Sprint(v.subscribers()); got != fmt.Sprint(during) {
+		t.Error(got)
 	}
 
 	v.must(running.Process.Signal(syscall.SIGTERM))

@@ -74,5 +74,14 @@ func processSpace() string {
 
 // hasDied reports whether the rehearsal is known to have run on this machine, in a process that is gone.
 func (m mark) hasDied() bool {
-	return m.pid > 0 && m.space != unknownSpace && m.space == processSpace() && errors.Is(syscall.Kill(m.pid, 0), syscall.ESRCH)
+	if m.pid <= 0 || m.space == unknownSpace || m.space != processSpace() {
+		return false
+	}
+	return errors.Is(syscall.Kill(m.pid, 0), syscall.ESRCH) || isZombie(m.pid)
+}
+
+// isZombie reports whether a process has ended, and its parent has not waited for it yet.
+func isZombie(pid int) bool {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	return err == nil && strings.Contains(string(status), "\nState:\tZ")
 }
