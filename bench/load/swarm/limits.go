@@ -158,8 +158,14 @@ func (r *Result) limitRows() (all [][2]string) {
 
 func (l Limit) headline() string { return fmt.Sprintf("%s, after %s", l.Text, l.At.Round(time.Second)) }
 
+// shownSymptoms is how many of the first symptoms of a limit a report for people has.
+const shownSymptoms = 3
+
 func (l Limit) details() []string {
-	lines := []string{"viewers saw " + strings.Join(l.Seen, ", ")}
+	lines := []string{"viewers saw " + strings.Join(l.Seen[:min(len(l.Seen), shownSymptoms)], ", ")}
+	if len(l.Seen) > shownSymptoms {
+		lines[0] += ", and more"
+	}
 	if l.Evidence != "" {
 		lines = append(lines, l.Evidence)
 	}
