@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -314,13 +315,19 @@ func TestAnEdgeHoldsAMillionSubscribers(t *testing.T) {
 	}))
 	defer origin.Close()
 	e, _ := clusterEdge(t, "e1", origin.URL, "", subscribersConfig(t))
-	last := e.view + "/s/" + keys.Code(keys.Hash(name(million-1), "pw")).Text()
+	// A refused link would first wait for the rights of titles, which this origin has never sent.
+	last := url.Values{"username": {name(million - 1)}, "password": {"pw"}}
 	seconds := map[string]float64{"the feed": 20, "the disk": 5}
 	for _, from := range []string{"the feed", "the disk"} {
 		e.start()
 		e.until("the last subscriber", func() bool {
-			_, _, text, _ := e.get(last)
-			return strings.HasPrefix(string(text), "subscriber_suspended")
+			resp, err := e.client.PostForm(e.view+"/s/login", last)
+			if err != nil {
+				return false
+			}
+			defer resp.Body.Close()
+			text, err := io.ReadAll(resp.Body)
+			return err == nil && strings.HasPrefix(string(text), "subscriber_suspended")
 		})
 		tier.AtMost(t, "seconds to load a million subscribers from "+from, e.age().Seconds(), seconds[from])
 		e.until("the file", func() bool { _, err := os.Stat(filepath.Join(e.dir, "state", "subscribers.gz")); return err == nil })
