@@ -10,6 +10,7 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"slices"
 	"time"
 
 	"weir/internal/transport/web"
@@ -36,9 +37,9 @@ type FeedOptions struct {
 	// Pad fills each transport stream segment up to so many bytes with null packets, as an
 	// encoder at a constant bit rate does.
 	Pad int64
-	// Stagger makes each rung's segments of fragmented MP4 so many bytes longer than those of the next, by a free box.
-	// Rungs of one source then differ in their BANDWIDTH. It must be 0, or at least 8.
-	Stagger int
+	// Free is by how many bytes the segments of fragmented MP4 of the first rungs grow, by a free box. Rungs of one source
+	// then differ in their BANDWIDTH. Each must be 0, or at least 8.
+	Free []int
 }
 
 // A Feed pushes scripted live media as FFmpeg pushes them: numbered names from 0 on, init
@@ -71,8 +72,8 @@ func NewFeed(o FeedOptions) (*Feed, error) {
 	if o.Ingest == nil || o.Channel == "" {
 		return nil, errors.New("bench.FeedOptions needs Ingest and Channel")
 	}
-	if o.Stagger != 0 && o.Stagger < 8 {
-		return nil, errors.New("bench.FeedOptions.Stagger must be 0, or at least 8")
+	if slices.ContainsFunc(o.Free, func(size int) bool { return size != 0 && size < 8 }) {
+		return nil, errors.New("each of bench.FeedOptions.Free must be 0, or at least 8")
 	}
 	if len(o.Rungs) == 0 {
 		o.Rungs = []Rung{{"hi", "hi"}, {"lo", "lo"}}
@@ -148,7 +149,11 @@ func (f *Feed) Bytes(i int, c Cut) []byte {
 
 func (f *Feed) bytes(i int, c Cut) (p []byte, pad io.Reader) {
 	if !f.opts.TS {
-		return f.sources[i].MP4(c.At, c.Units), bytes.NewReader(freeBox(f.opts.Stagger * (len(f.sources) - 1 - i)))
+		var box []byte
+		if i < len(f.opts.Free) {
+			box = freeBox(f.opts.Free[i])
+		}
+		return f.sources[i].MP4(c.At, c.Units), bytes.NewReader(box)
 	}
 	p = f.sources[i].TS(c.At, c.Units)
 	return p, &padding{left: max(0, f.opts.Pad-int64(len(p))) / 188 * 188}

@@ -16,6 +16,9 @@ const (
 
 	// A download that has taken half of its segment's duration is compared with the buffer this often.
 	abandonInterval = 100 * time.Millisecond
+
+	// weir's player keeps a ceiling for so long after an edge has last stated it, as in ui/src/player/ceiling/ceiling.ts.
+	ceilingHolds = 10 * time.Second
 )
 
 // A throughput estimates a player's bit/s from its downloads. It falls quickly and rises slowly.
@@ -41,8 +44,25 @@ func (a *average) add(value float64, took, halfLife time.Duration) {
 
 func (a *average) mean() float64 { return a.sum / a.weight }
 
-// choose returns the highest variant that the estimate allows, or else the lowest.
+// noteCeiling takes the ceiling of a response, or 0. Other players than weir's ignore it.
+func (p *player) noteCeiling(ceiling int64) {
+	switch {
+	case !p.isWeir():
+	case ceiling > 0:
+		p.ceiling, p.stated = ceiling, p.w.now
+	case p.w.now-p.stated >= ceilingHolds:
+		p.ceiling = 0
+	}
+}
+
+// highest returns the best variant that the edge allows the player.
+func (p *player) highest() int { return p.offer.highest(p.ceiling) }
+
+// choose returns the highest variant that the edge and the estimate allow, or else the lowest. An IPTV app never switches.
 func (p *player) choose() int {
+	if p.isIPTV() {
+		return p.variant
+	}
 	estimate := p.throughput.estimate()
 	for i, v := range p.w.ladder {
 		share := downShare
@@ -50,7 +70,7 @@ func (p *player) choose() int {
 			share = upShare
 		}
 		if v.bitrate <= share*estimate {
-			return i
+			return max(i, p.highest())
 		}
 	}
 	return len(p.w.ladder) - 1

@@ -1,20 +1,13 @@
 package scale
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
-	"net/netip"
-	"path"
+	"strconv"
 	"strings"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
-
 	"weir/internal/transport/web"
-	"weir/playlist"
 )
 
 // One real request stands for all requests of an edge's viewers for the same URL within cohortSpan. A failure, or a
@@ -35,21 +28,43 @@ func (c *cohort) span(p *player) time.Duration {
 	return cohortSpan
 }
 
+// A following is the viewers of one channel with one kind of app, who request the same URLs.
+type following struct {
+	channel int
+	app     app
+}
+
 // An answer is a response as players see it.
 type answer struct {
 	failure string  // "": the status is 200, and the body is whole
 	bytes   float64 // at full size
 	text    []byte  // of all but media
 	listing *listing
+	variant int     // the place in the ladder of a segment
+	stream  *stream // of endless MPEG-TS
+	ceiling int64   // the highest bit rate that the edge suggests, in the terms of [listedVariant]; 0: any
 
-	location string // of a redirect
-	refused  bool   // the edge has responded with an error
+	location   string // of a redirect
+	status     int    // of an error response; 0: there was none
+	retryAfter time.Duration
 }
 
 var (
 	timedOut = &answer{failure: "time-out"}
 	reset    = &answer{failure: "connection refused or reset"}
 )
+
+// isRefusal reports whether the viewer was turned away.
+func (a *answer) isRefusal() bool {
+	return a.status == http.StatusServiceUnavailable || a.status == http.StatusTooManyRequests || a.status == http.StatusForbidden
+}
+
+// drop ends an answer that no player waits for any more.
+func (a *answer) drop() {
+	if a.stream != nil {
+		a.stream.cancel()
+	}
+}
 
 // join answers a viewer whom the edge has admitted before. The real request comes from one such viewer, so that the edge
 // treats it as part of a running session.
@@ -59,7 +74,7 @@ func (e *edgeNode) join(r *request) (answered bool) {
 	if c == nil || e.w.now-c.began >= c.span(p) {
 		c = &cohort{began: e.w.now}
 		e.cohorts[target] = c
-		e.ask(e.regulars[p.channel], e.name, target, func(a *answer) {
+		e.ask(question{identity: e.regulars[following{p.channel, p.app}], host: e.name, target: target}, func(a *answer) {
 			c.answer = a
 			for _, waiting := range c.waiting {
 				waiting.respond(a)
@@ -74,13 +89,38 @@ func (e *edgeNode) join(r *request) (answered bool) {
 	return true
 }
 
+// A question is a real request of a viewer. Their link goes before its target.
+type question struct {
+	identity
+	host, target string
+	body         string // "": it is a GET
+	gzip         bool   // nobody reads the response, so it may be compressed as for real apps
+}
+
+func (q *question) request() *web.Request {
+	name, query, _ := strings.Cut(q.target, "?")
+	req := &web.Request{Method: http.MethodGet, Host: q.host, Path: q.link + name, Query: query, Remote: q.address, TLS: true}
+	if q.body != "" {
+		req.Method, req.Body = http.MethodPost, strings.NewReader(q.body)
+	}
+	if q.agent != "" {
+		req.Header.Add("User-Agent", q.agent)
+	}
+	if q.page {
+		req.Header.Add("Sec-Fetch-Mode", "cors")
+	}
+	if q.gzip {
+		req.Header.Add("Accept-Encoding", "gzip")
+	}
+	return req
+}
+
 // ask makes a real request, as an event loop does.
-func (e *edgeNode) ask(from netip.AddrPort, host, target string, done func(*answer)) (answered bool) {
-	w := e.w
+func (e *edgeNode) ask(q question, done func(*answer)) (answered bool) {
+	w, name := e.w, pathOf(q.target)
 	w.record.Real++
-	name, query, _ := strings.Cut(target, "?")
 	woken := make(chan struct{})
-	resp, pending := e.edge.Start(&web.Request{Method: http.MethodGet, Host: host, Path: name, Query: query, Remote: from, TLS: true}, func() { close(woken) })
+	resp, pending := e.edge.Start(q.request(), func() { close(woken) })
 	if resp != nil && (resp.Body == nil || complete(resp.Body)) {
 		done(w.parse(name, e.read(name, resp)))
 		return true
@@ -98,6 +138,10 @@ func (e *edgeNode) ask(from netip.AddrPort, host, target string, done func(*answ
 				return // the machine is lost, and the player times out
 			}
 		}
+		if resp.Endless {
+			e.pump(resp, done)
+			return
+		}
 		a := e.read(name, resp)
 		w.post(func() { done(w.parse(name, a)) })
 	})
@@ -109,122 +153,43 @@ func (e *edgeNode) read(name string, resp *web.Response) *answer {
 	if resp.Status == http.StatusFound {
 		return &answer{location: resp.Get("Location")}
 	}
-	if resp.Status != http.StatusOK {
-		return &answer{refused: true, failure: fmt.Sprintf("%d for %s", resp.Status, kindOf(name))}
+	if resp.Status != http.StatusOK || resp.Body == nil {
+		wait, _ := strconv.Atoi(resp.Get("Retry-After")) // most errors have none
+		return &answer{status: resp.Status, failure: fmt.Sprintf("%d for %s", resp.Status, kindOf(name)), retryAfter: time.Duration(wait) * time.Second}
 	}
-	if isSegment(name) && complete(resp.Body) {
-		return &answer{bytes: float64(resp.Body.Len()) * e.w.scaleOf(name)}
-	}
-	text, err := web.ReadAll(e.ctx, resp.Body, maxBody)
-	switch {
-	case err != nil:
-		return &answer{failure: "body cut short"}
-	case isSegment(name):
-		return &answer{bytes: float64(len(text)) * e.w.scaleOf(name)}
-	}
-	return &answer{bytes: float64(len(text)), text: text}
-}
-
-// A listing is what players need of a playlist. Its URIs are whole paths.
-type listing struct {
-	variants []string // of a multivariant playlist, in the order of the ladder
-	steering string
-
-	first    uint64 // of a media playlist
-	target   time.Duration
-	segments []segment
-}
-
-// end returns the number of the segment after the last.
-func (l *listing) end() uint64 { return l.first + uint64(len(l.segments)) }
-
-type segment struct {
-	path, init string // path is "" for a gap
-	duration   time.Duration
-}
-
-// parse adds the listing to an answer that is a playlist. All edges serve the same texts, so each is parsed once.
-func (w *world) parse(name string, a *answer) *answer {
-	if a.failure != "" || a.location != "" || !strings.HasSuffix(name, ".m3u8") {
-		return a
-	}
-	key := xxhash.Sum64(a.text) ^ xxhash.Sum64String(name)
-	a.listing = w.parsed[key]
-	if a.listing == nil {
-		var err error
-		if a.listing, err = w.parseListing(path.Dir(name), a.text); err != nil {
-			return &answer{failure: "invalid playlist: " + err.Error()}
+	a := &answer{ceiling: ceilingOf(resp)}
+	isMedia := isSegment(name)
+	if !isMedia || !complete(resp.Body) {
+		text, err := web.ReadAll(e.ctx, resp.Body, maxBody)
+		if err != nil {
+			return &answer{failure: "body cut short"}
 		}
-		w.parsed[key] = a.listing
+		a.bytes, a.text = float64(len(text)), text
+	}
+	if isMedia {
+		a.bytes, a.text = e.w.bytesOf(name), nil
+		a.variant = e.w.variantOf(name)
 	}
 	return a
 }
 
-func (w *world) parseListing(dir string, text []byte) (*listing, error) {
-	if bytes.Contains(text, []byte("#EXT-X-STREAM-INF")) {
-		m, err := playlist.ParseMultivariant(text)
-		if err != nil {
-			return nil, err
-		}
-		if len(m.Variants) != len(w.ladder) {
-			return nil, fmt.Errorf("%d variants instead of %d", len(m.Variants), len(w.ladder))
-		}
-		l := &listing{variants: make([]string, len(w.ladder))}
-		for _, v := range m.Variants {
-			target := path.Join(dir, v.URI)
-			l.variants[w.variantOf(target)] = target
-		}
-		if _, rest, ok := strings.Cut(string(text), `SERVER-URI="`); ok {
-			uri, _, _ := strings.Cut(rest, `"`)
-			l.steering = path.Join(dir, uri)
-		} else if w.Steering {
-			return nil, errors.New("the edge does not steer it")
-		}
-		return l, nil
+// ceilingOf returns the maximum suggested bit rate of CMSD (CTA-5006), or 0.
+func ceilingOf(resp *web.Response) int64 {
+	_, rest, found := strings.Cut(resp.Get("CMSD-Dynamic"), ";mb=")
+	if !found {
+		return 0
 	}
-	m, err := playlist.ParseMedia(text)
-	if err != nil {
-		return nil, err
-	}
-	l := &listing{first: m.MediaSequence, target: time.Duration(m.TargetDuration) * time.Second}
-	for _, s := range m.Segments {
-		listed := segment{duration: s.Duration}
-		if !s.Gap {
-			listed.path, listed.init = path.Join(dir, s.URI), path.Join(dir, s.Map.URI)
-		}
-		l.segments = append(l.segments, listed)
-	}
-	return l, nil
-}
-
-// A pathway is an edge as a steering manifest names it.
-type pathway struct {
-	id   string
-	edge *edgeNode
-}
-
-// parseManifest returns the edges that a steering manifest names, the best first, and the query of the next request.
-func (w *world) parseManifest(text []byte) (pathways []pathway, query string, err error) {
-	var m struct {
-		Reload string `json:"RELOAD-URI"`
-		Clones []struct {
-			ID          string
-			Replacement struct{ Host string } `json:"URI-REPLACEMENT"`
-		} `json:"PATHWAY-CLONES"` // in the order of their priority; the common name comes last
-	}
-	if err := json.Unmarshal(text, &m); err != nil {
-		return nil, "", err
-	}
-	for _, c := range m.Clones {
-		pathways = append(pathways, pathway{c.ID, w.hosts[c.Replacement.Host]})
-	}
-	_, query, _ = strings.Cut(m.Reload, "?")
-	return pathways, query, nil
+	digits, _, _ := strings.Cut(rest, ";")
+	kbits, _ := strconv.ParseInt(digits, 10, 64) // players ignore what is malformed
+	return 1000 * kbits
 }
 
 func kindOf(name string) string {
-	if strings.HasSuffix(name, ".m3u8") {
+	switch {
+	case strings.HasSuffix(name, ".m3u8"):
 		return "a playlist"
+	case strings.HasPrefix(name, "/live/"):
+		return "media"
 	}
-	return "media"
+	return "a login or a list"
 }

@@ -3,7 +3,7 @@ package scale
 import (
 	"context"
 	"fmt"
-	"net/netip"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,11 +13,15 @@ import (
 
 	"weir/cache"
 	"weir/edge"
+	"weir/edge/audience"
+	"weir/edge/cdn"
 	"weir/edge/cluster"
 	"weir/edge/cluster/memnet"
+	"weir/edge/profiles"
 	"weir/edge/reach"
 	"weir/edge/steering"
 	"weir/internal/base/loop"
+	"weir/internal/protocol/viewerapi"
 	"weir/internal/transport/web"
 )
 
@@ -30,15 +34,26 @@ const (
 	steeringInterval = 250 * time.Millisecond
 )
 
+// cacheBytes holds half a minute of the small segments. The caches take most of a run's memory.
+const cacheBytes = 16 << 20
+
 // An edgeNode is an edge, assembled as in node, on its machine.
 type edgeNode struct {
 	*machine
-	edge    *edge.Edge
-	cache   *cache.Cache
-	cluster *cluster.Cluster
+	edge     *edge.Edge
+	cache    *cache.Cache
+	cluster  *cluster.Cluster
+	cdns     *cdn.Set                      // nil: there is no CDN
+	services []func(context.Context) error // run while the machine is alive
 
-	cohorts  map[string]*cohort // by path
-	regulars []netip.AddrPort   // by channel: the last viewer whom the edge admitted
+	cohorts  map[string]*cohort     // by target
+	regulars map[following]identity // the last viewer whom the edge admitted
+	made     map[madeDocument]bool  // whose making has been charged
+
+	offloaded atomic.Int64 // bytes that the CDN has sent to the edge's viewers
+
+	noting    sync.Mutex // guards playbacks
+	playbacks []audience.Playback
 
 	strained atomic.Int64 // until when, in Unix seconds, all its players request their own steering manifests
 
@@ -53,10 +68,15 @@ type edgeNode struct {
 func (w *world) startEdges() error {
 	network, delivered := &memnet.Network{}, newDeliveries(w.Edges)
 	for i := range w.Edges {
-		e := &edgeNode{machine: w.newMachine(fmt.Sprintf("e%d", i+1), i%w.Zones), cohorts: map[string]*cohort{}, regulars: make([]netip.AddrPort, w.Channels)}
+		e := &edgeNode{machine: w.newMachine(fmt.Sprintf("e%d", i+1), i%w.Zones), cohorts: map[string]*cohort{},
+			regulars: map[following]identity{}, made: map[madeDocument]bool{}}
 		w.edges, w.hosts[e.name] = append(w.edges, e), e
 	}
-	w.listed = w.edges
+	listed := w.edges
+	if w.Entrances > 0 {
+		listed = w.edges[:w.Entrances]
+	}
+	w.listed.Store(&listed)
 	var join []string
 	for _, e := range w.edges {
 		if err := e.assemble(gossipLink{network.Transport(e.name), delivered}, join); err != nil {
@@ -68,8 +88,8 @@ func (w *world) startEdges() error {
 		w.run(e.ctx, e.cluster.Run)
 		w.run(e.ctx, e.edge.Run)
 		w.run(e.ctx, e.edge.RunProbes)
-		if w.Steering {
-			w.run(e.ctx, e.announceLoad)
+		for _, service := range e.services {
+			w.run(e.ctx, service)
 		}
 	}
 	return nil
@@ -77,16 +97,22 @@ func (w *world) startEdges() error {
 
 func (e *edgeNode) assemble(link gossipLink, join []string) (err error) {
 	w, aware := e.w, edge.NewAware(edge.AwareOptions{})
-	if e.cache, err = cache.New(cache.Options{Bytes: 32 << 20, Slab: w.slab, Judge: aware.Judge}); err != nil {
+	if e.cache, err = cache.New(cache.Options{Bytes: cacheBytes, Slab: w.slab, Judge: aware.Judge}); err != nil {
 		return err
 	}
 	gossip := cluster.Options{Name: e.name, Zone: strconv.Itoa(e.zone), PeerAddr: e.name + ":8091", Join: join, Transport: link,
 		Secret: []byte("a secret of the simulated cluster"), Dial: e.dial}
 	o := edge.Options{Node: e.name, Cache: e.cache, Aware: aware, Usage: e.usage}
+	if w.Lowering || w.CDN {
+		o.Quality = func() edge.QualityPolicy { return edge.QualityPolicy{Auto: w.Lowering} }
+	}
 	if w.Steering {
-		gossip.Public = "https://" + e.name
 		o.Steering = &edge.Steering{TTL: steeringTTL, Scheme: "https", Edges: e.steeringTable}
+	}
+	if w.Steering || w.Redirects {
+		gossip.Public = "https://" + e.name
 		o.Redirects = e.redirects.Load
+		e.services = append(e.services, e.announceLoad)
 	}
 	if e.cluster, err = cluster.New(gossip); err != nil {
 		e.cache.Close()
@@ -99,8 +125,31 @@ func (e *edgeNode) assemble(link gossipLink, join []string) (err error) {
 	})
 	origins := e.dialOrigins()
 	o.Origins, o.Peers, o.Ledger = func() []edge.Origin { return origins }, e.cluster, e.cluster
+	if w.Subscribers {
+		e.admitSubscribers(&o)
+	}
+	if w.CDN {
+		if err := e.openCDN(); err != nil {
+			return err
+		}
+		o.CDNs = e.cdns
+		e.services = append(e.services, e.cdns.Run)
+	}
 	e.edge, err = edge.New(o)
 	return err
+}
+
+// admitSubscribers has the edge serve only subscribers, with their profiles and the Xtream Codes API.
+func (e *edgeNode) admitSubscribers(o *edge.Options) {
+	o.Subscribers = e.w.subscribers
+	o.Xtream = func() *time.Location { return time.UTC }
+	o.Service = func() viewerapi.Service { return viewerapi.Service{Profiles: true, History: true} }
+	o.Audience = audience.New(audience.Options{Edge: e.name})
+	o.Profiles = profiles.New(profiles.Options{Subscribers: o.Subscribers, Origins: o.Origins, Keeper: e.cluster.Keeper,
+		Settings: func() profiles.Settings { return profiles.Settings{Serve: true, History: true} },
+		Edge:     e.name, Playbacks: e.takePlaybacks})
+	followLineup := func(ctx context.Context) error { return e.edge.RunLineup(ctx) }
+	e.services = append(e.services, o.Audience.Run, o.Profiles.Run, followLineup)
 }
 
 func (e *edgeNode) dial(name, _ string) web.Handler {
@@ -113,9 +162,13 @@ func (e *edgeNode) dial(name, _ string) web.Handler {
 // usage gives the edge the bytes and requests of all the viewers that its players stand for.
 func (e *edgeNode) usage() edge.Usage {
 	load := e.cache.Load()
-	return edge.Usage{Requests: e.requests.Load(), MaxRequests: maxConnections, Sent: e.sent.Load(), MaxRate: int64(bandwidthShare * e.w.Link / 8),
+	u := edge.Usage{Requests: e.requests.Load(), MaxRequests: maxConnections, Sent: e.sent.Load(), MaxRate: int64(bandwidthShare * e.w.Link / 8),
 		Fills: load.InAir, MaxFills: int64(fetchConnections * (e.w.Origins + e.cluster.Alive() - 1)),
 		Waiters: load.Waiters, MaxWaiters: load.MaxWaiters, Held: load.Held, MaxHeld: load.Limit}
+	if e.w.WatchesCPU {
+		u.Processor, u.MaxProcessor = math.Float64frombits(e.cpuShare.Load()), 1
+	}
+	return u
 }
 
 func (e *edgeNode) announceLoad(ctx context.Context) error {

@@ -2,6 +2,7 @@ package scale
 
 import (
 	"context"
+	"math"
 	"slices"
 	"sort"
 	"sync/atomic"
@@ -17,6 +18,24 @@ const (
 	cpuPerPeerRequest = 220e-6  // edges.md: a segment from its owner
 	cpuPerIngestByte  = 5e-9    // README.md: ingest at the origin
 )
+
+// The same for the steps of a subscriber's arrival. They were measured with 500 channels, a week of EPG and 100 titles in
+// each history, on two busy cores, and may be twice too high.
+const (
+	cpuPerLogin = 0.6e-3 // each request of an IPTV app has one
+	cpuPerHome  = 1e-3
+	cpuPerEPG   = 15e-3
+	cpuPerRow   = 1.4e-3 / 5 // at an origin, where an arrival reads four rows of profiles and writes one
+
+	// Every ten seconds the app posts a report. Every thirty it reads what is on, which is taken to cost as much as Home.
+	cpuPerWatching = cpuPerRequest + cpuPerHome/3
+
+	// An edge makes these once for each mix of packages.
+	firstListCPU, firstEPGCPU = 10 * time.Millisecond, 1400 * time.Millisecond
+)
+
+// cpuInterval is how often a machine measures the use of its processor.
+const cpuInterval = 250 * time.Millisecond
 
 const (
 	payload     = 1448.0 / 1538 // the share of an Ethernet frame that is TCP's payload
@@ -36,12 +55,14 @@ type machine struct {
 	viewers, nodes lane    // transfers to viewers, and to other machines
 	work           float64 // seconds of a core that requests wait for
 	busy           float64 // seconds of a core that were used since the last sample
+	recent         float64 // the same since the last measurement of cpuShare
 	waiting        int     // viewers who wait for weir's response
 
 	// What weir's goroutines read.
-	sent     atomic.Int64 // bytes
-	requests atomic.Int64 // in progress
-	nodeRate atomic.Int64 // bytes/s that one more transfer to another machine would get
+	sent     atomic.Int64  // bytes
+	requests atomic.Int64  // in progress
+	nodeRate atomic.Int64  // bytes/s that one more transfer to another machine would get
+	cpuShare atomic.Uint64 // the used share of the processor, as the bits of a float
 }
 
 func (w *world) newMachine(name string, zone int) *machine {
@@ -71,6 +92,15 @@ func (m *machine) charge(seconds float64) time.Duration {
 	return wait
 }
 
+// occupy keeps one core busy for a time.
+func (m *machine) occupy(d time.Duration) {
+	now := min(d, 10*tick)
+	m.charge(now.Seconds())
+	if d > now {
+		m.w.after(now, func() { m.occupy(d - now) })
+	}
+}
+
 func (m *machine) step() {
 	if m.gone {
 		return
@@ -83,7 +113,13 @@ func (m *machine) step() {
 	rest := room - each*m.viewers.weight
 	m.nodeRate.Store(int64(max(each, rest/(m.nodes.weight+1)) / tick.Seconds()))
 	sent := m.nodes.advance(rest/max(1, m.nodes.weight)) + m.viewers.advance(each)
-	m.busy += worked + sent*cpuPerByte
+	used := worked + sent*cpuPerByte
+	m.busy += used
+	m.recent += used
+	if m.w.now%cpuInterval == 0 {
+		m.cpuShare.Store(math.Float64bits(m.recent / cpuInterval.Seconds() / float64(m.w.Cores)))
+		m.recent = 0
+	}
 	m.sent.Add(int64(sent))
 	m.requests.Store(int64(m.viewers.weight+m.nodes.weight) + int64(m.waiting))
 }
@@ -97,7 +133,7 @@ type lane struct {
 
 type transfer struct {
 	end, weight float64  // end is the lane's progress at which it is complete
-	of          *request // nil between machines
+	of          *request // nil between machines, and for endless MPEG-TS
 	done        func()
 }
 

@@ -3,7 +3,6 @@ package scale
 import (
 	"math"
 	"math/rand/v2"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -27,10 +26,16 @@ type player struct {
 	seat    int
 	id      int
 	channel int
-	address netip.AddrPort
+	identity
+	app       app
+	returning bool // the device has its link, and remembers edges from its last visit
+	lacksEPG  bool // it loads that once it plays
 
-	entry    connection // to the common name, for the multivariant playlist and for steering
+	site     connection // to the common name, for logins and lists
+	entry    connection // from there, or where a redirect has led, for the multivariant playlist and for steering
 	media    connection
+	usesCDN  bool      // it has a connection to that
+	stream   *stream   // of endless MPEG-TS
 	pathway  string    // of media
 	others   []pathway // from the last steering manifest, the best first
 	failed   []*edgeNode
@@ -38,10 +43,12 @@ type player struct {
 	polls    int
 	stuck    *request // the last one that weir's player has sent to a lost edge
 
-	playlists  []string // of the variants
+	offer      *listing // the multivariant playlist
 	variant    int      // the place in the ladder of the one that it loads
 	loaded     int      // the same for its last segment
 	throughput throughput
+	ceiling    int64         // as in [answer]
+	stated     time.Duration // when an edge last stated one
 
 	next    uint64 // the segment to load next, if loading
 	loading bool
@@ -49,7 +56,8 @@ type player struct {
 
 	began, leaves time.Duration
 	until         time.Duration // when its buffer is empty; 0: it has not started
-	left          bool
+	started       time.Time     // when a subscriber saw the first frame
+	refused, left bool
 }
 
 // A connection is a player's way to one edge.
@@ -65,12 +73,35 @@ func (w *world) seat(seat int) {
 	w.arrived++
 	n := w.arrived
 	p := &player{w: w, seat: seat, id: n, polls: n, channel: pickChannel(w.dice, w.Channels), began: w.now, leaves: math.MaxInt64,
-		address: netip.AddrPortFrom(netip.AddrFrom4([4]byte{byte(100 + n>>24), byte(n >> 16), byte(n >> 8), byte(n)}), 4711)}
+		identity: identity{address: addressOf(n * w.Party)}}
 	if w.scenario.Stay > 0 {
 		p.leaves = w.now + time.Duration(w.dice.ExpFloat64()*float64(w.scenario.Stay))
 	}
+	if w.Subscribers {
+		p.subscribe()
+	}
 	w.players[seat] = p
-	p.enter()
+	w.after(w.online-w.now, p.arrive)
+}
+
+// isDone reports whether the viewers have watched for as long as they want. None gives up during a stall.
+func (p *player) isDone() bool { return p.w.now >= p.leaves && p.until > p.w.now }
+
+// giveSeat has new viewers take the place of these.
+func (p *player) giveSeat() {
+	p.quit()
+	p.w.seat(p.seat)
+}
+
+// quit ends the player. It sends no further request, and ignores all responses.
+func (p *player) quit() {
+	p.left = true
+	if p.stream != nil {
+		p.stream.cancel()
+	}
+	if !p.started.IsZero() {
+		p.notePlayback(true)
+	}
 }
 
 // pickChannel returns a viewer's channel. The nth has 1/n of the viewers of the first.
@@ -82,22 +113,68 @@ func pickChannel(dice *rand.Rand, channels int) int {
 	}
 }
 
-// enter loads the multivariant playlist, and the steering manifest if that names one.
-func (p *player) enter() {
-	p.get(&p.entry, channelPath(p.channel), func(a *answer) {
-		if a.failure != "" {
-			p.w.after(errorPause, p.enter)
-			return
-		}
-		p.playlists, p.manifest, p.media = a.listing.variants, a.listing.steering, p.entry
-		p.variant = (len(p.playlists) - 1) / 2 // the one that a named ladder lists first
-		if p.manifest == "" {
-			p.reload()
-		} else {
-			p.steer(p.reload)
-		}
-	})
+// play opens the channel at the service's address.
+func (p *player) play() {
+	p.siteEdge()
+	p.entry = p.site
+	p.enter()
 }
+
+// siteEdge returns the edge to which the common name leads the player.
+func (p *player) siteEdge() *edgeNode {
+	if p.site.edge == nil {
+		p.site.edge = p.resolve()
+	}
+	return p.site.edge
+}
+
+func (p *player) enter() { p.opening().send() }
+
+// entered goes on with an endless stream, or with the multivariant playlist and the steering manifest that it names.
+func (p *player) entered(a *answer) {
+	w := p.w
+	switch {
+	case a.failure != "" && (p.isIPTV() || p.isWeir()):
+		w.after(p.pauseAfter(a), p.play)
+		return
+	case a.failure != "":
+		w.after(errorPause, p.enter)
+		return
+	}
+	p.media = p.entry
+	if a.stream != nil {
+		p.entry.edge.expect(w.Party - 1)
+		p.follow(a.stream)
+		return
+	}
+	p.offer, p.manifest = a.listing, a.listing.steering
+	p.variant = p.highest() // FFmpeg keeps that one
+	if !p.isIPTV() {
+		p.variant = max(p.variant, (len(w.ladder)-1)/2) // the one that a named ladder lists first
+	}
+	if !isMarked(p.playlist()) {
+		p.entry.edge.expect(w.Party)
+	}
+	if p.manifest == "" {
+		p.reload()
+	} else {
+		p.steer(p.reload)
+	}
+}
+
+// pauseAfter returns how long the player waits after a failure at its start. weir's does as ui/src/player/playback/recovery.ts.
+func (p *player) pauseAfter(a *answer) time.Duration {
+	switch {
+	case !p.isWeir():
+		return errorPause
+	case a.retryAfter > 0:
+		return a.retryAfter + p.w.within(a.retryAfter/4)
+	}
+	return time.Second + p.w.within(2*time.Second)
+}
+
+// playlist returns the target of the media playlist that the player follows.
+func (p *player) playlist() string { return p.offer.variants[p.variant].playlist }
 
 // steer loads the steering manifest, moves where that says, and calls then.
 func (p *player) steer(then func()) {
@@ -128,6 +205,9 @@ func (p *player) steer(then func()) {
 func (p *player) poll() {
 	e := p.media.edge
 	p.polls++
+	if p.w.Subscribers && e != nil {
+		e.charge(cpuPerWatching * float64(p.w.Party))
+	}
 	switch {
 	case p.left:
 	case e == nil || e.lost() || p.entry.edge == nil || p.entry.edge.lost() || time.Now().Unix() < e.strained.Load() || p.polls%steeringSample == 0:
@@ -151,14 +231,16 @@ func (p *player) best() (pathway, bool) {
 // reload loads the media playlist and its new segments, by the cadence of HLSbis 6.3.4.
 func (p *player) reload() {
 	w, began := p.w, p.w.now
-	if began >= p.leaves && p.until > began {
-		p.left = true
-		w.seat(p.seat)
+	if p.left {
 		return
 	}
-	p.get(&p.media, p.playlists[p.variant], func(a *answer) {
+	if p.isDone() {
+		p.giveSeat()
+		return
+	}
+	p.get(&p.media, p.playlist(), func(a *answer) {
 		if a.failure != "" {
-			w.after(errorPause, p.reload)
+			p.goOn()
 			return
 		}
 		l, end := a.listing, a.listing.end()
@@ -194,14 +276,13 @@ func (p *player) load(l *listing, due time.Duration) {
 		switch {
 		case a.failure != "": // it skips the segment
 			p.next++
-			p.w.after(errorPause, p.reload)
+			p.goOn()
 			return
 		case target == s.init:
 			p.init = s.init
 		default:
-			p.end()
-			p.next, p.until = p.next+1, max(p.until, p.w.now)+s.duration
-			p.loaded = p.variant
+			p.next++
+			p.buffered(a.variant, s.duration)
 			if variant := p.choose(); variant != p.variant {
 				p.switchTo(variant)
 				return
@@ -209,6 +290,31 @@ func (p *player) load(l *listing, due time.Duration) {
 		}
 		p.load(l, due)
 	})
+}
+
+// goOn continues after a request for media has failed.
+func (p *player) goOn() {
+	if p.isIPTV() && p.media.edge == nil {
+		p.reopen()
+	} else {
+		p.w.after(errorPause, p.reload)
+	}
+}
+
+// buffered adds a segment or a chunk of a variant to the buffer.
+func (p *player) buffered(variant int, lasts time.Duration) {
+	w := p.w
+	p.end()
+	if p.isIPTV() && p.until > 0 && variant > p.loaded {
+		w.record.stepDown(p.id, w.now)
+	}
+	p.until, p.loaded = max(p.until, w.now)+lasts, variant
+	if p.isIPTV() && variant > 0 || !p.isIPTV() && p.highest() > 0 {
+		w.record.add(Lowered, w.Party)
+	}
+	if w.Subscribers && p.started.IsZero() {
+		p.beginWatching()
+	}
 }
 
 // buffer returns how long the player can play without another segment.
@@ -232,6 +338,9 @@ func (p *player) get(c *connection, target string, done func(*answer)) {
 // leave gives up an edge: for the next one of the steering manifest, or else for another address of the common name.
 func (p *player) leave(c *connection, e *edgeNode) {
 	p.failed = append(p.failed[max(0, len(p.failed)-3):], e)
+	if p.site.edge == e && e.lost() {
+		p.site = connection{}
+	}
 	if c.edge != e {
 		return // steering has moved it meanwhile
 	}
@@ -244,7 +353,7 @@ func (p *player) leave(c *connection, e *edgeNode) {
 
 // resolve returns an address of the common name, if possible not the one that has just failed.
 func (p *player) resolve() *edgeNode {
-	listed := p.w.listed
+	listed := *p.w.listed.Load()
 	i := p.w.dice.IntN(len(listed))
 	if n := len(p.failed); n > 0 && listed[i] == p.failed[n-1] {
 		i = (i + 1) % len(listed)

@@ -13,77 +13,102 @@ import (
 	"weir/bench/report"
 )
 
-// The bars that a deployment has to reach.
-const (
-	startupBar = 2 * time.Second // at the 99th percentile
-	servedBar  = 0.9998
-	fetchesBar = 2
-)
-
-// Peak returns the scenario of make scale: a surge to half of the viewers in a minute, another to all, and then the loss
-// of an edge, an origin and a zone. Tests make the minute shorter. The origin is lost at the instant of a segment.
-func Peak(viewers int, minute time.Duration) Scenario {
-	return Scenario{
-		Audience: []Level{{0, viewers / 50}, {minute / 2, viewers / 50}, {3 * minute / 2, viewers / 2}, {2 * minute, viewers / 2}, {3 * minute, viewers}},
-		Losses:   []Loss{{5 * minute, Edge}, {6 * minute, Origin}, {11 * minute, Zone}},
-		Stay:     30 * time.Minute, Silent: true, Length: 11*minute + aftermath,
+// Report describes a run of [Match], and any number of runs of [LostZone] and [Suffering]. Each of those has one section,
+// and the last section lists the assumptions.
+func Report(match *Result, others ...*Result) report.Report {
+	sections := []report.Section{match.introduction(), match.arrival(), match.firstLosses(), match.lostZone("The loss of a zone"), match.playedTime()}
+	for _, r := range others {
+		switch {
+		case r.Mishap != "":
+			sections = append(sections, r.mishap())
+		case r.Subscribers:
+			sections = append(sections, r.lostZone("The loss of the zone that has the origin of the match"))
+		default:
+			more := float64(r.Edges*match.peak())/float64(match.Edges*r.peak()) - 1
+			title := fmt.Sprintf("The loss of a zone with %.0f %% spare edges and %s, without subscribers, a pair or a CDN", 100*more, r.Player.describe())
+			sections = append(sections, r.lostZone(title))
+		}
 	}
+	sections = append(sections, report.Section{Title: "What is simulated", List: match.assumptions()})
+	return report.Report{Title: "weir at scale, simulated", Sections: sections}
 }
 
-// LostZone returns a scenario that only loses a zone, soon after all viewers have come.
-func LostZone(viewers int) Scenario {
-	return Scenario{Audience: []Level{{0, 0}, {40 * time.Second, viewers}}, Losses: []Loss{{time.Minute, Zone}},
-		Stay: 30 * time.Minute, Silent: true, Length: time.Minute + aftermath}
-}
-
-// aftermath is how long a run goes on after the loss of a zone.
-const aftermath = 90 * time.Second
-
-// Report describes a run of [Peak], and any number of runs of [LostZone].
-func Report(peak *Result, lostZones ...*Result) report.Report {
-	zone := peak.Losses[2].At
-	sections := []report.Section{{
-		Text: []string{fmt.Sprintf("This is a simulation: weir's code runs under a fake clock, with models of links, processors and players. "+
-			"No real network was measured. %s viewers watch %d channels of up to %g Mbit/s from %d origins, through %d edges of %g Gbit/s with %d cores in %d zones. They use %s.",
-			count(float64(peak.viewers(zone))), peak.Channels, peak.Bitrate/1e6, peak.Origins, peak.Edges, peak.Link/1e9, peak.Cores, peak.Zones, peak.Player.describe())},
-	}, {
-		Title: "The surge, and the loss of an edge and of an origin", Figures: peak.bars(), Plots: peak.Plots(0, zone-segmentDuration),
-		Text: []string{"The edge that is lost fetches the most popular playlist for its zone, and the origin has the most popular channel. " +
-			"Both drop all packets from then on, and do not return. The origin is lost at the instant at which it lists a segment. " + failures(peak.Between(0, zone))},
-	}, peak.lostZone("The loss of a zone")}
-	for _, r := range lostZones {
-		more := float64(r.Edges*peak.viewers(zone))/float64(peak.Edges*r.viewers(r.Length)) - 1
-		sections = append(sections, r.lostZone(fmt.Sprintf("The loss of a zone with %.0f %% spare edges and %s", 100*more, r.Player.describe())))
-	}
-	return report.Report{Title: "weir at scale, simulated", Sections: append(sections, report.Section{Title: "What is simulated", List: peak.assumptions()})}
-}
-
-// bars returns the figures of the time before the zone is lost.
-func (r *Result) bars() (figures []report.Figure) {
-	full, half, zone := r.Audience[len(r.Audience)-1].At, r.Losses[0].At, r.Losses[2].At
+func (r *Result) introduction() report.Section {
+	text := fmt.Sprintf("This is a simulation: weir's code runs under a fake clock, with models of links, processors, a database, a CDN and players. "+
+		"No real network was measured. %s subscribers watch at up to %g Mbit/s from %d origins, through %d edges of %g Gbit/s with %d cores in %d zones. "+
+		"%.0f %% of them use IPTV apps, and the others %s.",
+		count(float64(r.peak())), r.Bitrate/1e6, r.Origins, r.Edges, r.Link/1e9, r.Cores, r.Zones, 100*r.IPTV, r.Player.describe())
 	for _, part := range []struct {
-		name string
-		Span
-	}{{"of all viewers before the zone is lost", r.Between(0, zone)}, {"in the surge", r.Between(0, full)}, {"at the peak, before any loss", r.Between(full, half)},
-		{"at the peak, with both losses", r.Between(full, zone)}} {
-		p99 := quantile(part.Startups, 0.99)
-		figures = append(figures, report.Figure{Name: "Start-up p99 " + part.name, Value: seconds(p99), Bar: fmt.Sprintf("under %g s", startupBar.Seconds()),
-			Missed: p99 >= startupBar || len(part.Startups) == 0})
+		isOn bool
+		text string
+	}{
+		{r.Channels > 1, fmt.Sprintf(" The match is the most popular of %d channels.", r.Channels)},
+		{r.Pair, " The match is on a pair of origins."},
+		{r.CDN, " A CDN takes the overflow."},
+	} {
+		if part.isOn {
+			text += part.text
+		}
 	}
-	for _, l := range r.Losses[:2] {
-		figures = append(figures, report.Figure{Name: "Start-up p99 in the minute after the loss of the " + string(l.What),
-			Value: seconds(quantile(r.Between(l.At, l.At+time.Minute).Startups, 0.99))})
-		served := r.Between(l.At-half, l.At+half).Served()
-		figures = append(figures, report.Figure{Name: fmt.Sprintf("Requests served in the %g minutes around the loss of the %s", (2 * half).Minutes(), l.What),
-			Value: fmt.Sprintf("%.5f %%", 100*served), Bar: fmt.Sprintf("%g %% with one retry", 100*servedBar), Missed: served < servedBar})
+	return report.Section{Text: []string{text}}
+}
+
+func (r *Result) arrival() report.Section {
+	first, loss := r.Audience[1], r.Losses[0].At
+	before, all := r.Between(0, loss), r.Between(0, r.Length)
+	figures := []report.Figure{
+		startFigure("in the first surge", r.Between(0, first.At)),
+		startFigure("from then until the first loss", r.Between(first.At, loss)),
+		startFigure("in the whole run", all),
+		r.refusedFigure("before any loss", before),
+		r.refusedFigure("in the whole run", all),
+		r.stallsBeforeLosses(),
 	}
-	all := r.Between(0, zone)
-	figures = append(figures,
-		report.Figure{Name: "Most fetches of one media object from the origins, by one zone", Value: strconv.Itoa(all.MostFetches),
+	return report.Section{Title: "The arrival", Figures: append(figures, before.work()...), Plots: r.Plots(0, loss),
+		Text: []string{fmt.Sprintf("%s viewers arrive in %g s, and then the others. A viewer counts as refused after one 403, 429 or 503 for a login, a list or media, "+
+			"even if their next try succeeds. The counts are for the time before the first loss. %s", count(float64(first.Viewers)), first.At.Seconds(), failures(before))}}
+}
+
+// work returns the counters, and the load of the origins.
+func (s Span) work() (figures []report.Figure) {
+	for c := range counters {
+		figures = append(figures, report.Figure{Name: c.String(), Value: count(s.Counts[c])})
+	}
+	return append(figures,
+		report.Figure{Name: "All requests to origins", Value: count(s.OriginRequests)},
+		report.Figure{Name: "Cores of the busiest origin in its busiest second", Value: fmt.Sprintf("%.1f", s.MostOriginCPU)})
+}
+
+func (r *Result) firstLosses() report.Section {
+	from, zone := r.Losses[0].At, r.Losses[2].At
+	losses, all := r.Between(from, zone), r.Between(0, zone)
+	figures := slices.Concat(r.lossFigures(0), []report.Figure{r.lostOriginFigure(1)}, r.lossFigures(1), []report.Figure{
+		{Name: "Start-up p99 between the loss of the edge and that of the zone", Value: seconds(quantile(losses.Startups, 0.99))},
+		{Name: "Requests served in that time", Value: percent(losses.Served()),
+			Bar: fmt.Sprintf("%.2f %% with one retry", 100*servedBar), Missed: losses.Served() < servedBar},
+		{Name: "Most fetches of one media object from the origins, by one zone", Value: strconv.Itoa(all.MostFetches),
 			Bar: fmt.Sprint("at most ", fetchesBar), Missed: all.MostFetches > fetchesBar},
-		report.Figure{Name: "The same for a playlist version, by plain and blocking requests together", Value: strconv.Itoa(all.MostPlaylistFetches)},
-		report.Figure{Name: "Most peers to which one edge sent one segment", Value: strconv.Itoa(all.MostCopies)})
-	return slices.Concat(figures, r.lossFigures(0), r.lossFigures(1), []report.Figure{r.stallsBeforeLosses()})
+		{Name: "The same for a playlist version, by plain and blocking requests together", Value: strconv.Itoa(all.MostPlaylistFetches)},
+		{Name: "Most peers to which one edge sent one segment", Value: strconv.Itoa(all.MostCopies)},
+	})
+	return report.Section{Title: "The loss of an edge and of an origin", Figures: figures, Plots: r.Plots(from-aftermath/3, zone-segmentDuration),
+		Text: []string{"The edge that is lost fetches the most popular playlist for its zone. The origin has the match, and in a pair it is the leader. " +
+			"Both drop all packets from then on, and do not return. The origin is lost at the instant at which it lists a segment. " + failures(losses)}}
+}
+
+func (r *Result) playedTime() report.Section {
+	return report.Section{Title: "The time that is played", Figures: r.playedFigures(),
+		Text: []string{fmt.Sprintf("A viewer wants to watch from their first request on, so start-ups count as time that is not played, like stalls. "+
+			"The first %g s of the match are simulated, with all arrivals and losses. The other %g s are extrapolated: they are taken to be like the last %g s of the run, "+
+			"with the whole audience, with the zone still lost, and without a further loss.",
+			r.Length.Seconds(), (matchLength - r.Length).Seconds(), extrapolatedFrom.Seconds())}}
+}
+
+func (r *Result) mishap() report.Section {
+	s := r.Between(r.MishapAt, r.Length)
+	return report.Section{Title: string(r.Mishap), Figures: append(r.mishapFigures(), s.work()...), Plots: r.Plots(0, r.Length),
+		Text: []string{fmt.Sprintf("Up to %s subscribers play from %d edges. It happens at %g s, while more arrive. The figures are for the %g s after that. %s",
+			count(float64(r.peak())), r.Edges, r.MishapAt.Seconds(), (r.Length - r.MishapAt).Seconds(), failures(s))}}
 }
 
 // lossFigures returns what viewers notice of the nth loss.
@@ -103,12 +128,23 @@ func (r *Result) lostZone(title string) report.Section {
 	at := r.Losses[last].At
 	s := r.afterLoss(last)
 	figures := r.lossFigures(last)
-	if last == 0 { // otherwise the section of the earlier losses has it
+	if r.Subscribers {
+		figures = slices.Concat(r.lostZoneFigures(), figures, []report.Figure{
+			{Name: "Viewers who were refused", Value: count(float64(s.Refused * r.Party))},
+			{Name: Offloaded.String(), Value: count(s.Counts[Offloaded])},
+			{Name: Lowered.String(), Value: count(s.Counts[Lowered])},
+		})
+	}
+	if last == 0 { // otherwise the section of the arrival has it
 		figures = append(figures, r.stallsBeforeLosses())
 	}
+	which := "It has the origin of the most popular channel."
+	if last > 0 && r.Pair {
+		which = "It is that of the lost leader, since a pair does not outlive both of its origins."
+	}
 	return report.Section{Title: title, Plots: r.Plots(at-aftermath/3, r.Length),
-		Text: []string{fmt.Sprintf("%s viewers play from %d edges. One of the %d zones drops all packets, with the origin of the most popular channel. "+
-			"The figures are for the %g s after that. %s", count(float64(r.viewers(at))), r.Edges, r.Zones, aftermath.Seconds(), failures(s))},
+		Text: []string{fmt.Sprintf("%s viewers play from %d edges. One of the %d zones drops all packets. %s "+
+			"The figures are for the %g s after that. %s", count(float64(r.viewers(at))), r.Edges, r.Zones, which, aftermath.Seconds(), failures(s))},
 		Figures: append(figures,
 			report.Figure{Name: "Viewers without video at the end", Value: count(s.Stalled + s.Starting)},
 			report.Figure{Name: "Requests served", Value: fmt.Sprintf("%.2f %%", 100*s.Served())},
@@ -171,44 +207,9 @@ func (r *Result) Plots(from, to time.Duration) []report.Plot {
 		plot("Requests served", "requests/s", 0, series("served", func(s *Span) float64 { return (s.Requests - s.Failed) / each })),
 		plot("Requests that failed", "requests/s", 0, series("at the first try", func(s *Span) float64 { return s.Retried / each }),
 			series("at the retry too", func(s *Span) float64 { return s.Failed / each })),
+		plot("Segments from the CDN", "segments/s", 0, series("of all viewers", func(s *Span) float64 { return s.Counts[Offloaded] / each })),
 		plot("Bytes between edges", "Gbit/s", 0, series("all edges", func(s *Span) float64 { return s.PeerBytes * 8e-9 / each })),
 		plot("Processor of the busiest edge", "cores", float64(r.Cores), series("in its busiest second", func(s *Span) float64 { return s.MostCPU })),
-	}
-}
-
-func (r *Result) assumptions() []string {
-	var bitrates []string
-	for _, v := range r.variants() {
-		bitrates = append(bitrates, megabits(v.bitrate))
-	}
-	return []string{
-		"weir's own code: the edges with their caches, prefetching, ownership, peers, choice of origin, load shedding, steering and gossip; " +
-			"the origins with ingest, packaging, the directory, placement and the move of channels. " +
-			"They have their default settings, except for overload.bandwidth, a smaller cache and no ramp at the start.",
-		"Not run: sockets, HTTP, TLS, tokens, disks, PostgreSQL, FFmpeg, the count of viewers and steering by stalls. The fleet's records and leases are in memory. " +
-			"Gossip has no delay, compression or encryption, and an edge receives each message about a member only once. An edge renews its steering table once a second. " +
-			"A publisher switches to another origin at once. Links lose no packets and have no queues. Memory is not modelled.",
-		fmt.Sprintf("Media: each channel has variants of %s, audio included, with segments of %v and without low latency. Each byte of a segment of the highest stands for %.0f. "+
-			"The nth channel has 1/n of the viewers of the first.", strings.Join(bitrates, ", "), segmentDuration, r.scales[0]),
-		fmt.Sprintf("Links: the transfers of a machine share its outgoing link evenly, of which %.0f %% is payload. Round trips take %v within a zone, %v between zones "+
-			"and %v to a viewer, whose line has %g Mbit/s. These four are assumptions, not measurements. A viewer's connection takes a round trip each for TCP and TLS, "+
-			"and more for slow start. The links between zones have no limit.", 100*payload, r.LocalTrip, r.ZoneTrip, r.ViewerTrip, r.Line/1e6),
-		fmt.Sprintf("CPU time, as assumed for the steps in docs/internals/performance: %.2f s a gigabyte (README.md, for slow viewers), %.0f µs a request (README.md), %.0f µs a new connection with its token "+
-			"(connections.md), %.0f µs a request between machines (edges.md).", cpuPerByte*1e9, cpuPerRequest*1e6, cpuPerHandshake*1e6, cpuPerPeerRequest*1e6),
-		fmt.Sprintf("Viewers: a modelled player stands for %d, on the link, on the processor and in the load that the edge measures. It makes its own requests until an edge "+
-			"has admitted it. From then on one real request answers the edge's players who want the same URL within %v. While an edge is alive and announces less than %d %% load, "+
-			"one in %d steering requests is real. The edges answered %s real requests.", r.Party, cohortSpan, strainedLoad, steeringSample, count(float64(r.Real))),
-		fmt.Sprintf("Start-up lasts from the first request to the first whole segment. DNS sends a player to any edge for the multivariant playlist and the steering manifest. "+
-			"It loads the media playlist, the init section and the segments from the edge that the manifest names, from %d segments before the end. "+
-			"It stalls when its buffer is empty, and leaves after %g minutes on average for a new one to arrive.", holdBack, r.Stay.Minutes()),
-		fmt.Sprintf("A player starts with the middle variant, and then chooses as hls.js does. It switches up to a variant that needs at most %.0f %% of its measured throughput, "+
-			"and down from one that needs more than %.0f %%. It abandons a download for a lower variant if the buffer would end first.", 100*upShare, 100*downShare),
-		fmt.Sprintf("A request fails by an error or after %v without a response. The player retries once, at the next edge of its steering manifest or else at another "+
-			"address from DNS, which drops a lost edge after %v. If that fails too, the request counts as not served, and the player goes on after %v.",
-			playerTimeout, dnsLag, errorPause),
-		fmt.Sprintf("A stock player does only that. weir's player also suspects an edge that is silent for %.0f %% of its buffer, and asks it for the time. Without a response it asks "+
-			"the other edges of its manifest for the playlist, and moves to the first that serves it. These requests are not counted. "+
-			"It has the same buffer as the stock player.", 100*patienceShare),
 	}
 }
 
@@ -220,6 +221,8 @@ func (p Player) describe() string {
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }
+
+func percent(share float64) string { return fmt.Sprintf("%.4f %%", 100*share) }
 
 func megabits(bitrate float64) string { return fmt.Sprintf("%.2f Mbit/s", bitrate/1e6) }
 

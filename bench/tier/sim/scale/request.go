@@ -9,15 +9,26 @@ import (
 // handshakeTrips is the round trips of the first request on a connection, with those of TCP and TLS 1.3.
 const handshakeTrips = 3
 
+// slowStartTrips returns the round trips that a connection loses until it has the speed of the viewer's line.
+func (w *world) slowStartTrips() float64 {
+	return math.Floor(math.Log2(1 + w.Line/8*w.ViewerTrip.Seconds()/firstFlight))
+}
+
+// trips returns how long some round trips to a viewer take.
+func (w *world) trips(n float64) time.Duration { return time.Duration(n * float64(w.ViewerTrip)) }
+
 // A request is one try of a player: the handshakes, the round trip, the processor, weir's edge, and the link.
 type request struct {
 	p      *player
 	c      *connection
-	edge   *edgeNode
+	edge   *edgeNode // nil: it goes to the CDN
 	target string
+	call   *apiCall // nil: it is for media, and has the viewer's link
 	done   func(*answer)
-	retry  bool
-	over   bool // it has ended, or its body is being sent: the time-out is for the header
+
+	repeatable bool // weir's app repeats it at another address if it hangs
+	retry      bool
+	over       bool // it has ended, or its body is being sent: the time-out is for the header
 
 	began, responded time.Duration
 	sending          bool    // its body is on the edge's link
@@ -26,6 +37,13 @@ type request struct {
 
 func (r *request) send() {
 	w, c := r.p.w, r.c
+	if r.p.left {
+		return
+	}
+	if strings.HasPrefix(r.target, cdnURL) {
+		r.sendToCDN()
+		return
+	}
 	if c.edge == nil {
 		c.edge = r.p.resolve()
 	}
@@ -35,20 +53,39 @@ func (r *request) send() {
 		c.open, trips, work = true, handshakeTrips, cpuPerHandshake
 	}
 	if !c.warm && isSegment(r.target) {
-		c.warm, trips = true, trips+math.Floor(math.Log2(1+w.Line/8*w.ViewerTrip.Seconds()/firstFlight))
+		c.warm, trips = true, trips+w.slowStartTrips()
 	}
-	w.after(time.Duration(trips*float64(w.ViewerTrip))+r.edge.charge(work*float64(w.Party)), r.arrive)
+	if r.call != nil {
+		work += r.call.cpu
+	}
+	w.after(w.trips(trips)+r.edge.charge(work*float64(w.Party)), r.arrive)
+}
+
+// another returns a further try that has not been sent.
+func (r *request) another() *request {
+	return &request{p: r.p, c: r.c, target: r.target, call: r.call, done: r.done, repeatable: r.repeatable, retry: r.retry}
 }
 
 func (r *request) sendRetry() {
-	(&request{p: r.p, c: r.c, target: r.target, done: r.done, retry: true}).send()
+	next := r.another()
+	next.retry = true
+	next.send()
 }
 
-// follow repeats the request where a redirect says, from where the player then goes on.
+// follow repeats the request where a redirect says. If that is another edge, the player then goes on from there.
 func (r *request) follow(location string) {
-	host, target, _ := strings.Cut(strings.TrimPrefix(location, "https://"), "/")
-	*r.c = connection{edge: r.p.w.hosts[host]}
-	(&request{p: r.p, c: r.c, target: "/" + target, done: r.done, retry: r.retry}).send()
+	p, w := r.p, r.p.w
+	next := r.another()
+	next.target, next.call = resolve(r.target, location), nil
+	if rest, hasHost := strings.CutPrefix(location, "https://"); hasHost && !strings.HasPrefix(location, cdnURL) {
+		host, target, _ := strings.Cut(rest, "/")
+		next.target = strings.TrimPrefix("/"+target, p.link)
+		if host != commonName {
+			w.record.add(Redirects, w.Party)
+			*r.c = connection{edge: w.hosts[host]}
+		}
+	}
+	next.send()
 }
 
 func (r *request) arrive() {
@@ -59,28 +96,44 @@ func (r *request) arrive() {
 	}
 	e.waiting += p.w.Party
 	var answered bool
-	switch {
-	case c == &p.entry:
-		answered = e.ask(p.address, commonName, r.target, r.respond)
-	case c.admitted && c.edge == e:
+	if c == &p.media && c.admitted && c.edge == e && !e.treatsApart(r.target) {
 		answered = e.join(r)
-	default:
-		answered = e.ask(p.address, e.name, r.target, r.respond)
+	} else {
+		answered = e.ask(r.question(), r.respond)
 	}
 	if !answered {
 		p.w.after(playerTimeout, func() { r.finish(timedOut) })
 	}
 }
 
+func (r *request) question() question {
+	q := question{identity: r.p.identity, host: commonName, target: r.target}
+	if r.c == &r.p.media {
+		q.host = r.edge.name
+	}
+	if r.call != nil {
+		q.body, q.gzip = r.call.body, r.c == &r.p.site
+	}
+	if r.call != nil && r.call.bare {
+		q.link = ""
+	}
+	return q
+}
+
 func (r *request) respond(a *answer) {
-	e, party := r.edge, r.p.w.Party
-	e.waiting -= party
+	e, w := r.edge, r.p.w
+	e.waiting -= w.Party
+	if r.call != nil && a.failure == "" {
+		a.bytes = max(a.bytes, r.call.bytes) // no cohort shares the answer to a call
+		e.chargeFirst(r.call, w.mixOf(r.p.subscriber(0)))
+	}
 	switch {
 	case r.over:
+		a.drop()
 	case e.lost():
 		r.lost()
 	case a.bytes <= firstFlight:
-		e.sent.Add(int64(a.bytes * float64(party)))
+		e.sent.Add(int64(a.bytes * float64(w.Party)))
 		r.finish(a)
 	default:
 		r.transfer(a)
@@ -100,46 +153,72 @@ func (r *request) transfer(a *answer) {
 			r.finish(a)
 		}
 	})
-	if isSegment(r.target) && p.until > 0 && p.variant < len(w.ladder)-1 {
+	if isSegment(r.target) && p.until > 0 && p.variant < len(w.ladder)-1 && !p.isIPTV() {
 		w.after(max(tick, r.began+segmentDuration/2-w.now), r.watchPace)
 	}
 }
 
 // lost ends a request to a machine that is lost, after as long as the player takes to notice.
 func (r *request) lost() {
-	if w := r.p.w; w.scenario.Silent {
-		w.after(playerTimeout, func() { r.finish(timedOut) })
-		if w.Player == Weir && r.c == &r.p.media {
-			r.suspect()
-		}
-	} else {
+	p, w := r.p, r.p.w
+	if !w.scenario.Silent {
 		w.after(tick, func() { r.finish(reset) })
+		return
+	}
+	w.after(playerTimeout, func() { r.finish(timedOut) })
+	switch {
+	case !p.isWeir():
+	case r.c == &p.media:
+		r.suspect()
+	case r.repeatable:
+		w.after(startPatience, r.seekSite)
 	}
 }
 
 func (r *request) finish(a *answer) {
-	if r.over {
-		return
-	}
 	p, c, e := r.p, r.c, r.edge
+	isWanted := !r.over && !p.left
 	r.over = true
-	if a.location != "" {
+	switch {
+	case !isWanted:
+		a.drop()
+		return
+	case a.location != "":
 		r.follow(a.location)
 		return
-	}
-	if a.failure != "" {
-		// After an error response a real player asks the same address again, unless steering has named another.
-		if !a.refused || c == &p.media && len(p.others) > 0 {
-			p.leave(c, e)
-		}
-		if !r.retry {
-			r.sendRetry()
-			return
-		}
-	} else if isSegment(r.target) {
+	case r.call != nil && r.call.optional:
+		r.done(a)
+		return
+	case a.failure != "":
+		r.fail(a)
+		return
+	case isSegment(r.target):
 		p.throughput.add(a.bytes, p.w.now-r.began-p.w.ViewerTrip)
-	} else if !c.admitted && c.edge == e && c == &p.media && a.listing != nil {
-		c.admitted, e.regulars[p.channel] = true, p.address
+	case !c.admitted && c.edge == e && c == &p.media && a.listing != nil:
+		c.admitted = true
+		e.regulars[following{p.channel, p.app}] = p.identity
+	}
+	p.noteCeiling(a.ceiling)
+	p.w.record.request(r.retry, a)
+	r.done(a)
+}
+
+// fail retries the request once, if the player does that.
+func (r *request) fail(a *answer) {
+	p, c, e := r.p, r.c, r.edge
+	responded, isMedia := a.status != 0, c == &p.media
+	if a.isRefusal() {
+		p.w.record.refuse(p)
+	}
+	// After an error response a real player asks the same address again, unless steering has named another.
+	if e != nil && (!responded || isMedia && len(p.others) > 0) {
+		p.leave(c, e)
+	}
+	reopens := p.isIPTV() && e != nil && !responded
+	waits := p.isWeir() && responded && !isMedia // as Retry-After says
+	if !r.retry && !reopens && !waits {
+		r.sendRetry()
+		return
 	}
 	p.w.record.request(r.retry, a)
 	r.done(a)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/protocol/profile"
 	"weir/internal/transport/web"
 )
 
@@ -19,7 +20,12 @@ type Result struct {
 	Startups []Wait // from a player's first request to its first whole segment, or to the end of the run
 	Stalls   []Wait
 	Steps    []Step
-	Real     int // requests that players made of weir's edges
+	Refusals []time.Duration // when each player that was turned away was so first
+	Real     int             // requests that players made of weir's edges
+
+	// When a zone was lost, these players used its edges, and so many used others. The value is true for weir's player.
+	InZone    map[int]bool
+	Elsewhere int
 
 	began   time.Duration // on the world's clock
 	scales  []float64     // by variant: how many bytes each byte of a segment stands for
@@ -35,12 +41,15 @@ type Second struct {
 	Bitrate                    float64 // the mean of the last segments of those who play, in bit/s
 	Requests, Retried, Failed  float64 // of players. Failed: the retry failed too
 	Failures                   map[string]float64
+	Counts                     [counters]float64
+	Leader                     string // the origin of the pair that leads the match at its end; "": none
 
 	LostMachines int // edges and origins, from the start of the run to the end of this second
 
 	OriginRequests, OriginBytes, PeerBytes float64
 	MeanLoad, MostLoad                     float64 // as the edges that are alive measure it; 1 is overload.bandwidth
 	CPU, MostCPU                           float64 // seconds of a core on all edges, and on the busiest
+	MostOriginCPU                          float64 // the same on the busiest origin
 }
 
 // A Wait is a time for which the viewers of one player saw no video.
@@ -93,6 +102,25 @@ func (r *Result) stepDown(player int, now time.Duration) {
 	r.Steps = append(r.Steps, Step{player, now - r.began})
 }
 
+func (r *Result) refuse(p *player) {
+	if !p.refused {
+		p.refused = true
+		r.Refusals = append(r.Refusals, p.w.now-r.began)
+	}
+}
+
+// divide notes which players use the edges of a zone. Those on the CDN get their playlists there.
+func (r *Result) divide(players []*player, zone int) {
+	r.InZone, r.Elsewhere = map[int]bool{}, 0
+	for _, p := range players {
+		if e := cmp.Or(p.media.edge, p.entry.edge, p.site.edge); e != nil && e.zone == zone {
+			r.InZone[p.id] = p.isWeir()
+		} else {
+			r.Elsewhere++
+		}
+	}
+}
+
 // request counts a player's request by its last answer.
 func (r *Result) request(retried bool, a *answer) {
 	s, n := &r.current, float64(r.Party)
@@ -119,7 +147,11 @@ func (r *Result) fromPeer(peer *machine, req *web.Request, resp *web.Response, b
 func (r *Result) fromOrigin(by *machine, req *web.Request, resp *web.Response, bytes float64) {
 	r.current.OriginRequests++
 	r.current.OriginBytes += bytes
-	if req.Method == http.MethodGet && resp.Status/100 == 2 && strings.HasPrefix(req.Path, "/live/") {
+	if req.Path == profile.Path {
+		r.add(ProfileCalls, 1)
+	}
+	isMedia := strings.HasPrefix(req.Path, "/live/") && !strings.HasSuffix(req.Path, ".json") // an offer changes each second
+	if req.Method == http.MethodGet && resp.Status/100 == 2 && isMedia {
 		f := fetch{zone: by.zone, path: req.Path}
 		if strings.HasSuffix(req.Path, ".m3u8") {
 			f.etag = resp.Get("ETag")
@@ -127,6 +159,9 @@ func (r *Result) fromOrigin(by *machine, req *web.Request, resp *web.Response, b
 		note(r.fetches, f, len(r.Seconds))
 	}
 }
+
+// parsedFor is for how many seconds parsed playlists are kept. Each viewer who starts on the CDN has one of their own.
+const parsedFor = 20
 
 // sample ends a second.
 func (w *world) sample() {
@@ -148,6 +183,15 @@ func (w *world) sample() {
 			s.LostMachines++
 		}
 	}
+	for _, o := range w.origins {
+		s.MostOriginCPU, o.busy = max(s.MostOriginCPU, o.busy), 0
+	}
+	if leader := w.leader(); leader != nil {
+		s.Leader = leader.name
+	}
+	if len(r.Seconds)%parsedFor == 0 {
+		clear(w.parsed)
+	}
 	alive := 0.0
 	for _, e := range w.edges {
 		if e.lost() {
@@ -168,6 +212,7 @@ type Span struct {
 	Startups []time.Duration // of the players that arrived in it, in order
 	Stalls   []time.Duration // how long each player that stalled did so in all, in order
 
+	Refused       int     // players that were turned away for the first time
 	MostStalled   float64 // viewers at once
 	OthersStalled int     // players that stalled on another channel than the most popular, whose origin the losses take
 	SteppedDown   int     // players that did so at least once
@@ -189,7 +234,11 @@ func (r *Result) Between(from, to time.Duration) Span {
 		sum.Playing, sum.Stalled, sum.Starting = s.Playing, s.Stalled, s.Starting
 		sum.MostStalled = max(sum.MostStalled, s.Stalled)
 		sum.Bitrate = s.Bitrate
-		sum.LostMachines = s.LostMachines
+		sum.LostMachines, sum.Leader = s.LostMachines, s.Leader
+		sum.MostOriginCPU = max(sum.MostOriginCPU, s.MostOriginCPU)
+		for c, n := range s.Counts {
+			sum.Counts[c] += n
+		}
 		if s.Playing > 0 {
 			sum.LeastBitrate = min(cmp.Or(sum.LeastBitrate, s.Bitrate), s.Bitrate)
 		}
@@ -207,6 +256,7 @@ func (r *Result) Between(from, to time.Duration) Span {
 		}
 	}
 	slices.Sort(sum.Startups)
+	sum.Refused = tally(r.Refusals).between(from, to)
 	stalled := map[int]time.Duration{}
 	for _, w := range r.Stalls {
 		if !within(w.From) {
@@ -240,6 +290,12 @@ func (r *Result) Between(from, to time.Duration) Span {
 
 // Served returns the share of the players' requests that succeeded, at once or at the retry.
 func (s Span) Served() float64 { return 1 - s.Failed/max(1, s.Requests) }
+
+// Started returns the share of the arrivals whose start-up took at most so long; 0 if there were none.
+func (s Span) Started(within time.Duration) float64 {
+	n, _ := slices.BinarySearch(s.Startups, within+1)
+	return float64(n) / float64(max(1, len(s.Startups)))
+}
 
 // quantile returns the value below which a share of the sorted values lies; zero if there are none.
 func quantile[T cmp.Ordered](sorted []T, share float64) (v T) {

@@ -1,8 +1,8 @@
 // Package scale simulates a deployment of any size under a fake clock, and writes the report of make scale.
 //
-// Edges, their caches and gossip, and the fleet of origins are weir's own code, and decide all that they decide in
-// production. Links, processors and players are models. The report lists both, and docs/internals/performance/scale.md has the
-// results and the error of the models.
+// Edges with their caches, gossip and subscribers, and the fleet of origins with its pair, are weir's own code, and decide
+// all that they decide in production. Links, processors, the database, the CDN and players are models. The report lists both, and
+// docs/internals/performance/scale.md has the results and the error of the models.
 //
 // One goroutine owns the models and advances them in ticks. The goroutines of weir's code reach them by [clock.post].
 package scale
@@ -12,9 +12,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"weir/edge/subscribers"
+	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/spool"
 )
 
@@ -28,7 +32,19 @@ type Deployment struct {
 	Ladder   bool    // below that, channels have the variants of weir's named ladders
 	Line     float64 // bit/s of each viewer
 	Steering bool    // players follow Content Steering; otherwise they play where DNS sends them
-	Player   Player  // of all viewers
+	Player   Player  // of all viewers but those of IPTV apps
+
+	Redirects  bool // edges redirect starting players also without Steering
+	Entrances  int  // how many of the edges DNS names; 0: all
+	Lowering   bool // edges lower the quality, as by quality.auto
+	WatchesCPU bool // edges shed load also for a full processor, as by overload.processor_percent
+	CDN        bool // one takes the overflow
+	Pair       bool // the first two origins are a pair, which has the most popular channel
+
+	Subscribers bool    // viewers log in and browse before they play; otherwise they need no credential
+	IPTV        float64 // the share of the subscribers who use IPTV apps
+	ListBytes   float64 // the size of such an app's list of channels; 0: that of the real, small one
+	EPGBytes    float64 // likewise of its EPG; 0: it loads none
 
 	// Party is how many viewers one modelled player stands for. The larger it is, the faster the run, and the less
 	// evenly chance spreads viewers over the edges.
@@ -53,6 +69,9 @@ type Scenario struct {
 	Losses   []Loss
 	Silent   bool // lost machines drop all packets; otherwise they refuse connections, as when a process dies
 	Length   time.Duration
+
+	Mishap   Mishap // "": there is none
+	MishapAt time.Duration
 
 	Thresholds map[Part]Threshold // the stalls after a loss that has none are only reported
 }
@@ -91,6 +110,14 @@ func (s *Scenario) viewers(at time.Duration) int {
 	return before.Viewers
 }
 
+// peak returns the largest size of the audience.
+func (s *Scenario) peak() (most int) {
+	for _, l := range s.Audience {
+		most = max(most, l.Viewers)
+	}
+	return most
+}
+
 // A world is a deployment while it runs.
 type world struct {
 	Deployment
@@ -102,15 +129,22 @@ type world struct {
 	dice     *rand.Rand
 	record   *Result
 	ladder   []variant
+	padding  []int // by variant: how many bytes follow the frames of each segment
+
+	database    database
+	keys        *subscriber.Keys
+	subscribers *subscribers.Copy // nil: there are none
+	cdn         *contentNetwork   // nil: there is none
 
 	machines []*machine
 	edges    []*edgeNode
-	hosts    map[string]*edgeNode // by public name
-	listed   []*edgeNode          // in DNS under the common name
+	hosts    map[string]*edgeNode        // by public name
+	listed   atomic.Pointer[[]*edgeNode] // in DNS under the common name
 	origins  []*originNode
 	players  []*player
 	arrived  int                 // players so far
-	parsed   map[uint64]*listing // media playlists by the hash of their text
+	online   time.Duration       // when the viewers' outage ends
+	parsed   map[uint64]*listing // recent playlists by the hash of their text
 }
 
 // birth is when every world starts: the fake clock starts in 2000, before anything that weir counts from.
@@ -121,37 +155,30 @@ const warmUp = 20 * time.Second
 
 // Run plays a scenario, and calls progress after each simulated minute. It must be called in a synctest bubble.
 func Run(ctx context.Context, d Deployment, s Scenario, progress func(*Result)) (*Result, error) {
-	if min(d.Zones, d.Origins, d.Channels, d.Cores, d.Party, len(s.Audience)) < 1 || d.Edges < d.Zones || min(d.Link, d.Bitrate, d.Line) <= 0 {
-		return nil, errors.New("scale: each number of the deployment must be positive, and each zone needs an edge")
+	if err := d.check(); err != nil {
+		return nil, fmt.Errorf("scale: %w", err)
 	}
-	if d.Player != Stock && d.Player != Weir {
-		return nil, fmt.Errorf("scale: the player is %q, and must be %s or %s", d.Player, Stock, Weir)
+	if len(s.Audience) == 0 {
+		return nil, errors.New("scale: the scenario has no audience")
 	}
 	time.Sleep(time.Until(birth))
 	ctx, cancel := context.WithCancel(ctx)
 	w := &world{Deployment: d, scenario: s, ctx: ctx, slab: spool.NewSlab(spool.SlabOptions{}), dice: rand.New(rand.NewPCG(1, 1)),
-		record: newResult(d, s), ladder: d.variants(), hosts: map[string]*edgeNode{}, parsed: map[uint64]*listing{}}
+		record: newResult(d, s), ladder: d.variants(), hosts: map[string]*edgeNode{}, parsed: map[uint64]*listing{},
+		keys: subscriber.NewKeys(subscribersSecret)}
 	defer func() {
 		cancel()
 		w.tasks.Wait()
 		time.Sleep(time.Minute) // until the last timers of gossip and of fetches have fired
 	}()
-	if err := w.startOrigins(); err != nil {
-		return nil, err
-	}
-	if err := w.startEdges(); err != nil {
-		return nil, err
-	}
-	for w.now < warmUp || w.now%segmentDuration != 0 || !w.joined() {
-		w.advance()
-		if w.now > 5*time.Minute {
-			return nil, errors.New("scale: the edges have not found each other in five minutes")
-		}
+	if err := w.start(); err != nil {
+		return nil, fmt.Errorf("scale: %w", err)
 	}
 	w.record.start(w.now)
 	for _, l := range s.Losses {
 		w.after(l.At, func() { w.lose(l.What) })
 	}
+	w.after(s.MishapAt, func() { w.suffer(s.Mishap) })
 	for began := w.now; w.now < began+s.Length; {
 		for len(w.players)*d.Party < s.viewers(w.now-began) {
 			w.players = append(w.players, nil)
@@ -170,6 +197,67 @@ func Run(ctx context.Context, d Deployment, s Scenario, progress func(*Result)) 
 	}
 	return w.record, w.record.err
 }
+
+func (d *Deployment) check() error {
+	switch {
+	case min(d.Zones, d.Origins, d.Channels, d.Cores, d.Party) < 1 || d.Edges < d.Zones || min(d.Link, d.Bitrate, d.Line) <= 0:
+		return errors.New("each number of the deployment must be positive, and each zone needs an edge")
+	case d.Player != Stock && d.Player != Weir:
+		return fmt.Errorf("the player is %q, and must be %s or %s", d.Player, Stock, Weir)
+	case d.IPTV < 0 || d.IPTV > 1:
+		return fmt.Errorf("the share of IPTV apps is %g, and must be from 0 to 1", d.IPTV)
+	case d.Pair && d.Origins < 2:
+		return errors.New("a pair needs two origins")
+	case d.Entrances > d.Edges:
+		return fmt.Errorf("DNS cannot name %d of %d edges", d.Entrances, d.Edges)
+	}
+	return nil
+}
+
+// start starts all machines, and returns when they are ready for viewers.
+func (w *world) start() error {
+	if err := w.startOrigins(); err != nil {
+		return err
+	}
+	if w.Subscribers {
+		w.startSubscribers()
+	}
+	if w.CDN {
+		if err := w.startCDN(); err != nil {
+			return err
+		}
+	}
+	if err := w.startEdges(); err != nil {
+		return err
+	}
+	for w.now < warmUp || w.now%segmentDuration != 0 || w.missing() != "" {
+		w.advance()
+		if w.now > 5*time.Minute {
+			return errors.New("after five minutes, " + w.missing())
+		}
+	}
+	return nil
+}
+
+// missing returns why the deployment is not ready, or "".
+func (w *world) missing() string {
+	switch {
+	case !w.joined():
+		return "the edges have not found each other"
+	case w.Pair && !w.isPaired():
+		return "the pair is not in sync"
+	case w.Subscribers && w.subscribers.Len() == 0:
+		return "the edges have no subscribers"
+	case w.Subscribers && slices.ContainsFunc(w.edges, func(e *edgeNode) bool { return e.edge.Lineup() == nil }):
+		return "an edge has no lineup"
+	case w.CDN && slices.ContainsFunc(w.edges, func(e *edgeNode) bool { return !e.cdns.HasRoom(time.Now()) }):
+		return "the CDN has not passed the check of each edge"
+	}
+	return ""
+}
+
+// within returns a random time below d.
+func (w *world) within(d time.Duration) time.Duration { return time.Duration(w.dice.Int64N(int64(d))) }
 
 // advance lets one tick go by.
 func (w *world) advance() {
@@ -192,24 +280,36 @@ func (w *world) run(ctx context.Context, f func(context.Context) error) {
 const dnsLag = 30 * time.Second
 
 // lose takes away the origin of the most popular channel, or its whole zone, or the edge that fetches the playlist of
-// that channel for the zone.
+// that channel for the zone. If DNS names only some edges, it takes the last edge, whose viewers were redirected there.
 func (w *world) lose(what Part) {
 	origin := w.originOf(0)
-	for _, m := range w.machines {
-		if what == Origin && m == origin || what == Zone && m.zone == origin.zone {
-			m.stop()
-		}
-	}
-	if what == Edge {
+	switch {
+	case what == Origin:
+		origin.stop()
+	case what == Zone:
+		w.loseZone(origin.zone)
+	case w.Entrances > 0:
+		w.edges[w.Edges-1].stop()
+	default:
 		w.playlistOwner(origin.zone).stop()
 	}
-	var left []*edgeNode
-	for _, e := range w.edges {
-		if !e.lost() {
-			left = append(left, e)
+	left := slices.DeleteFunc(slices.Clone(*w.listed.Load()), func(e *edgeNode) bool { return e.lost() })
+	if len(left) > 0 {
+		w.after(dnsLag, func() { w.listed.Store(&left) })
+	}
+}
+
+// loseZone takes away a zone. If the pair has lost an origin before, it takes that one's zone, since no pair outlives both.
+func (w *world) loseZone(zone int) {
+	for _, n := range w.origins {
+		if n.peer != nil && n.lost() {
+			zone = n.zone
 		}
 	}
-	if len(left) > 0 {
-		w.after(dnsLag, func() { w.listed = left })
+	w.record.divide(w.players, zone)
+	for _, m := range w.machines {
+		if m.zone == zone {
+			m.stop()
+		}
 	}
 }

@@ -2,6 +2,7 @@ package scale
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -24,11 +25,12 @@ var (
 	plotFile   = flag.String("plot", "", "also write four of the plots to this SVG `file`")
 	viewers    = flag.Int("viewers", 1_000_000, "viewers at the peak")
 	edges      = flag.Int("edges", 0, "edges; 0: as many as docs/capacity.md says")
-	spare      = flag.Int("spare", 50, "then lose a zone with each player, as planned and with so many `percent` more edges; 0: do not")
-	shrink     = flag.Int("shrink", 5, "divide the viewers and edges of those runs by this")
+	spare      = flag.Int("spare", 50, "also lose a zone with each player, as planned and with so many `percent` more edges; 0: do not")
+	mishaps    = flag.Bool("mishaps", true, "also play the three mishaps, and the loss of the zone that has the origin of the match")
+	shrink     = flag.Int("shrink", 5, "divide the viewers and edges of those shorter runs by this")
 	zones      = flag.Int("zones", 3, "zones")
 	origins    = flag.Int("origins", 3, "origins")
-	channels   = flag.Int("channels", 3, "channels")
+	channels   = flag.Int("channels", 0, "channels; 0: only the match, and three in the runs of -spare")
 	cores      = flag.Int("cores", 12, "cores of each machine")
 	gbit       = flag.Float64("gbit", 25, "link of each machine, in Gbit/s")
 	mbit       = flag.Float64("mbit", 5, "bit rate of each channel's highest variant, in Mbit/s")
@@ -37,15 +39,30 @@ var (
 	trip       = flag.Duration("trip", 40*time.Millisecond, "round trip to a viewer")
 	party      = flag.Int("party", 10, "viewers that one modelled player stands for")
 	steer      = flag.Bool("steering", true, "players follow Content Steering")
-	playerKind = flag.String("player", string(Stock), "the player of the first run: stock or weir")
+	playerKind = flag.String("player", string(Weir), "the player of the subscribers without an IPTV app: stock or weir")
+	iptv       = flag.Float64("iptv", 1.0/3, "the `share` of the subscribers who use IPTV apps")
+	withPair   = flag.Bool("pair", true, "the match is on a pair, if there are two origins")
+	withCDN    = flag.Bool("cdn", true, "a CDN takes the overflow")
 )
 
-// sized returns the deployment of the flags, with the edges that docs/capacity.md plans for an audience.
+// sized returns the machines of the flags, with the edges that docs/capacity.md plans for an audience. Its viewers have stock
+// players, and need no credential.
 func sized(viewers int) Deployment {
 	each := math.Floor(*gbit * 920 * 7 / 10 / *mbit)
-	return Deployment{Edges: int(math.Ceil(float64(viewers) / each)), Zones: *zones, Origins: *origins, Channels: *channels, Cores: *cores,
-		Link: *gbit * 1e9, Bitrate: *mbit * 1e6, Ladder: *withLadder, Line: *line * 1e6, Steering: *steer, Player: Player(*playerKind), Party: *party,
+	return Deployment{Edges: int(math.Ceil(float64(viewers) / each)), Zones: *zones, Origins: *origins, Channels: cmp.Or(*channels, 3), Cores: *cores,
+		Link: *gbit * 1e9, Bitrate: *mbit * 1e6, Ladder: *withLadder, Line: *line * 1e6, Steering: *steer, Player: Stock, Party: *party,
 		ViewerTrip: *trip, ZoneTrip: 10 * time.Millisecond, LocalTrip: 500 * time.Microsecond}
+}
+
+// forMatch is sized with subscribers, and with all that weir does for them by default.
+func forMatch(viewers int) Deployment {
+	d := sized(viewers)
+	d.Channels, d.Player = cmp.Or(*channels, 1), Player(*playerKind)
+	d.Subscribers, d.IPTV = true, *iptv
+	d.ListBytes, d.EPGBytes = 50e3, 10e6 // the first is an assumption, and the second that of a week of 500 channels
+	d.Pair, d.CDN = *withPair && d.Origins > 1, *withCDN
+	d.Redirects, d.Lowering, d.WatchesCPU = true, true, true
+	return d
 }
 
 func simulate(t *testing.T, d Deployment, s Scenario) (r *Result) {
@@ -83,13 +100,13 @@ func realTime() int64 {
 func withThresholds(s Scenario, thresholds map[Part]Threshold) Scenario {
 	s.Thresholds = thresholds
 	flag.Visit(func(f *flag.Flag) {
-		ofDeployment := f.Name != "report" && f.Name != "plot" && !strings.HasPrefix(f.Name, "test.")
+		ofDeployment := f.Name != "report" && f.Name != "plot" && f.Name != "mishaps" && !strings.HasPrefix(f.Name, "test.")
 		if ofDeployment && f.Value.String() != f.DefValue {
 			s.Thresholds = nil
 		}
 	})
 	if s.Thresholds == nil {
-		fmt.Println("ARGS changes the deployment, so the stalls after a loss are reported but not judged.")
+		fmt.Println("ARGS changes the deployment, so only the requirements are judged, and no threshold that rests on a published run.")
 	}
 	return s
 }
@@ -97,88 +114,68 @@ func withThresholds(s Scenario, thresholds map[Part]Threshold) Scenario {
 // TestScale is make scale, which fails when a threshold is missed.
 func TestScale(t *testing.T) {
 	if *reportFile == "" {
-		small(t)
+		smallMatch(t)
 		return
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(200))
-	d := sized(*viewers)
-	if *edges > 0 {
-		d.Edges = *edges
+	d := forMatch(*viewers)
+	d.Edges = cmp.Or(*edges, d.Edges)
+	match := simulate(t, d, withThresholds(Match(*viewers, time.Minute), matchThresholds(d.Edges)))
+	write(t, match, nil) // after each run, in case the next is interrupted
+	var others []*Result
+	fewer := *viewers / *shrink
+	play := func(d Deployment, spare int, s Scenario) {
+		d.Edges = max(d.Zones, (match.Edges*(100+spare)-1)/(100**shrink)+1)
+		others = append(others, simulate(t, d, s))
+		write(t, match, others)
 	}
-	peak := simulate(t, d, withThresholds(Peak(*viewers, time.Minute), peakThresholds(d.Edges)))
-	write(t, peak, nil) // after each run, in case the next is interrupted
-	var lostZones []*Result
+	if *mishaps {
+		play(d, 0, LostZone(fewer))
+		for _, m := range []Mishap{AllGoHome, Outage, DeadDatabase} {
+			play(d, 0, Suffering(m, fewer, time.Minute))
+		}
+	}
 	if *spare > 0 {
+		d := sized(fewer)
 		for _, more := range []int{0, *spare} {
-			d.Edges = max(d.Zones, (peak.Edges*(100+more)-1)/(100**shrink)+1)
 			for _, d.Player = range []Player{Stock, Weir} {
-				s := withThresholds(LostZone(*viewers / *shrink), lostZoneThresholds(d.Player, more > 0))
-				lostZones = append(lostZones, simulate(t, d, s))
-				write(t, peak, lostZones)
+				play(d, more, withThresholds(LostZone(fewer), lostZoneThresholds(d.Player, more > 0)))
 			}
 		}
 	}
-	for _, miss := range misses(Report(peak, lostZones...).Sections...) {
+	for _, miss := range misses(Report(match, others...).Sections...) {
 		t.Error(miss)
 	}
 }
 
 // write writes the report and the plot, and prints the figures of the last run.
-func write(t *testing.T, peak *Result, lostZones []*Result) {
-	r := Report(peak, lostZones...)
+func write(t *testing.T, match *Result, others []*Result) {
+	r := Report(match, others...)
 	var page, image bytes.Buffer
 	err := errors.Join(r.WriteHTML(&page), os.WriteFile(*reportFile, page.Bytes(), 0o644))
 	if *plotFile != "" {
-		err = errors.Join(err, report.WriteSVG(&image, peak.Plots(0, peak.Length)[:4]...), os.WriteFile(*plotFile, image.Bytes(), 0o644))
+		err = errors.Join(err, report.WriteSVG(&image, match.Plots(0, match.Length)[:4]...), os.WriteFile(*plotFile, image.Bytes(), 0o644))
 	}
 	if err != nil {
 		t.Error(err)
 	}
-	sections := r.Sections[1:3]
-	if n := len(lostZones); n > 0 {
-		sections = r.Sections[2+n : 3+n]
+	sections := r.Sections[1 : len(r.Sections)-1]
+	if len(others) > 0 {
+		sections = sections[len(sections)-1:]
 	}
-	for _, s := range sections {
-		fmt.Printf("\n%s\n%s\n", s.Title, s.Text[0])
-		for _, f := range s.Figures {
-			fmt.Printf("  %s: %s\n", f.Name, f.Value)
-		}
-	}
+	fmt.Print(describe(sections))
 	fmt.Println("\nThe report is in", *reportFile)
 }
 
-// small plays the scenario of make scale with 18 edges and shorter minutes. One edge is too much of so few for the bars
-// on requests, but all viewers have to play again after each loss.
-func small(t *testing.T) {
-	const viewers, minute = 20_000, 10 * time.Second
-	d := sized(viewers)
-	d.Edges, d.Party = 18, 20
-	s := Peak(viewers, minute)
-	s.Losses[0].At, s.Losses[1].At = 4*minute, 7*minute+minute/2
-	s.Thresholds = peakThresholds(d.Edges)
-	r := simulate(t, d, s)
-	checkStalls(t, r)
-	if surge := r.Between(0, s.Losses[0].At); surge.Retried > 0 || len(surge.Stalls) > 0 || quantile(surge.Startups, 0.99) >= startupBar {
-		t.Errorf("before any loss: %v retries, %d stalls, start-up p99 %v", surge.Retried, len(surge.Stalls), quantile(surge.Startups, 0.99))
-	}
-	least := map[Part]int{Edge: 1, Origin: 1, Zone: d.Edges/d.Zones - 1} // the zone may have lost an edge before
-	for i, end := range []time.Duration{s.Losses[1].At, s.Losses[2].At, s.Length} {
-		after := r.Between(s.Losses[i].At, end)
-		at := s.Losses[i].At
-		lost := r.Between(0, at+time.Second).LostMachines - r.Between(0, at-time.Second).LostMachines
-		if lost < least[s.Losses[i].What] {
-			t.Errorf("the loss of the %s took %d machines", s.Losses[i].What, lost)
-		}
-		if after.Playing < 0.99*viewers {
-			t.Errorf("after the loss of the %s %d players stalled, and %v viewers play", s.Losses[i].What, len(after.Stalls), after.Playing)
+func describe(sections []report.Section) string {
+	var text strings.Builder
+	for _, s := range sections {
+		fmt.Fprintf(&text, "\n%s\n%s\n", s.Title, strings.Join(s.Text, "\n"))
+		for _, f := range s.Figures {
+			fmt.Fprintf(&text, "  %s: %s\n", f.Name, f.Value)
 		}
 	}
-	if n := r.Between(0, s.Losses[2].At).MostFetches; n < 1 || n > fetchesBar {
-		t.Errorf("a zone fetched a segment %d times", n)
-	}
-	if err := Report(r, r).WriteHTML(new(bytes.Buffer)); err != nil {
-		t.Error(err)
-	}
+	return text.String()
 }
 
 // A simulation in which nothing can fail proves nothing. Each of these deployments lacks one thing.

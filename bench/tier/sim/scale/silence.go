@@ -1,6 +1,9 @@
 package scale
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // How weir's player leaves a silent edge, after ui/src/player/playback/edges.ts. The real one is more patient while it
 // starts, and takes the best of the edges that respond instead of the first.
@@ -11,6 +14,49 @@ const (
 
 	searchInterval = 5 * time.Second // while no other edge responds
 )
+
+// How weir's app starts while DNS or a redirect leads to a lost edge, after ui/src/player/service/site.ts and failover/search.ts.
+const (
+	startPatience = 2 * time.Second
+	siteHeadStart = 500 * time.Millisecond // of the page's address on the remembered edges, and of each of those on the next
+)
+
+// remembered returns the edges that the device knows from its last visit. As in an edge's list, the second and the fourth
+// are of other zones than the first.
+func (p *player) remembered() (known []*edgeNode) {
+	if !p.returning {
+		return nil
+	}
+	w := p.w
+	for _, offset := range [...]int{0, 1, w.Zones, w.Zones + 2} {
+		known = append(known, w.edges[(p.id+offset)%w.Edges])
+	}
+	return known
+}
+
+// seekSite repeats a request that hangs: at the page's address if that responds, and else at a remembered edge. A device that
+// knows none waits for the time-out.
+func (r *request) seekSite() {
+	p, w := r.p, r.p.w
+	found, takes := p.site.edge, w.ViewerTrip
+	if found == nil || found.lost() {
+		known := p.remembered()
+		i := slices.IndexFunc(known, func(e *edgeNode) bool { return !e.lost() })
+		if i < 0 {
+			return
+		}
+		found, takes = known[i], time.Duration(i+1)*siteHeadStart+w.trips(handshakeTrips)
+	}
+	w.after(takes, func() {
+		if r.over {
+			return
+		}
+		r.over = true
+		p.site = connection{edge: found, open: true}
+		*r.c = p.site
+		r.sendRetry()
+	})
+}
 
 // suspect starts the search for another edge once the player's patience with a lost one has ended. The player first asks
 // its own edge for the time. An edge that is alive tells it and keeps the player, so only lost ones are searched for.
@@ -47,7 +93,7 @@ func (p *player) probe(e *edgeNode, served func()) {
 		if e.lost() {
 			return
 		}
-		e.ask(p.address, e.name, p.playlists[p.variant], func(a *answer) {
+		e.ask(question{identity: p.identity, host: e.name, target: p.playlist()}, func(a *answer) {
 			if a.failure == "" {
 				served()
 			}

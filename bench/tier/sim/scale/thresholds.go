@@ -7,10 +7,29 @@ import (
 	"weir/bench/report"
 )
 
-// A Threshold is how much viewers may stall after a loss. The zero value allows no stall.
+// What any deployment has to reach in a match. These are requirements, and rest on no run.
+const (
+	// 99 % of the viewers start within 2 s, and nobody is refused.
+	startedBar, startupBar = 0.99, 2 * time.Second
+
+	// A lost origin stalls fewer than 1 % of the viewers. A lost zone stalls fewer than 1 % of those in the other zones, and
+	// its own viewers on weir's player for under 3 s at the median.
+	stalledBar, ownZoneBar = 0.01, 3 * time.Second
+
+	// Of all time that viewers want to watch in a match of two hours with these losses, 99.98 % is played.
+	playedBar, matchLength = 0.9998, 2 * time.Hour
+
+	// After a mishap, logins and playback go on: no login fails, and this share of the viewers plays at the end.
+	playingBar = 0.99
+
+	// Until a zone is lost, this share of the requests is served with at most one retry, and a zone fetches an object so often.
+	servedBar, fetchesBar = 0.9998, 2
+)
+
+// A Threshold is how much viewers may stall after a loss, beside what is required. The zero value allows no stall.
 //
-// The thresholds are for three zones, origins and channels. They rest on the worst figures of the published runs with
-// a ladder.
+// These thresholds notice a change for the worse. They rest on the worst figures of the published runs with three zones,
+// origins and channels, and with a ladder.
 type Threshold struct {
 	Share   float64       // of all viewers
 	Others  float64       // the same for those who stall on another channel than the most popular
@@ -38,14 +57,9 @@ func lostOriginThreshold() Threshold {
 	return Threshold{Share: 0.60, Median: 3500 * time.Millisecond, Longest: 8 * time.Second}
 }
 
-// peakThresholds returns the thresholds of [Peak]. Some viewers of its overloaded zones stall for nearly all the rest
-// of the run, so the longest time says nothing there.
-func peakThresholds(edges int) map[Part]Threshold {
-	return map[Part]Threshold{
-		Edge:   lostEdgeThreshold(edges),
-		Origin: lostOriginThreshold(),
-		Zone:   withMargin(Threshold{Share: 0.92, Others: 0.37, Median: 8100 * time.Millisecond}),
-	}
+// matchThresholds returns the thresholds of [Match]. Its other losses have to meet the requirements.
+func matchThresholds(edges int) map[Part]Threshold {
+	return map[Part]Threshold{Edge: lostEdgeThreshold(edges)}
 }
 
 // lostZoneThresholds returns the thresholds of [LostZone], with the planned edges or with 50 % more.
@@ -76,15 +90,96 @@ func withMargin(worst Threshold) Threshold {
 	}
 }
 
+// startFigure judges the start-up of those who arrive in a span.
+func startFigure(when string, s Span) report.Figure {
+	started := s.Started(startupBar)
+	return report.Figure{
+		Name:   fmt.Sprintf("Viewers who start within %g s, %s", startupBar.Seconds(), when),
+		Value:  fmt.Sprintf("%s (median %s, p99 %s)", percent(started), seconds(quantile(s.Startups, 0.5)), seconds(quantile(s.Startups, 0.99))),
+		Bar:    fmt.Sprintf("%g %%", 100*startedBar),
+		Missed: started < startedBar,
+	}
+}
+
+// noneFigure judges a number of viewers that has to be 0.
+func noneFigure(name string, viewers float64) report.Figure {
+	return report.Figure{Name: name, Value: count(viewers), Bar: "none", Missed: viewers > 0}
+}
+
+func (r *Result) refusedFigure(when string, s Span) report.Figure {
+	return noneFigure("Viewers who were refused, "+when, float64(s.Refused*r.Party))
+}
+
+// fewFigure judges the share of some viewers that has stalled.
+func fewFigure(name string, stalled, of int) report.Figure {
+	share := float64(stalled) / float64(max(1, of))
+	return report.Figure{Name: name, Value: percent(share), Bar: fmt.Sprintf("fewer than %g %%", 100*stalledBar), Missed: share >= stalledBar}
+}
+
+// lostOriginFigure judges the nth loss.
+func (r *Result) lostOriginFigure(n int) report.Figure {
+	return fewFigure("Share of the viewers whom the lost origin stalls", len(r.afterLoss(n).Stalls)*r.Party, r.viewers(r.Losses[n].At))
+}
+
+// lostZoneFigures judges the last loss.
+func (r *Result) lostZoneFigures() []report.Figure {
+	z := r.zoneStalls(r.Losses[len(r.Losses)-1].At)
+	median := quantile(z.weir, 0.5)
+	stalls := func(name string, all []time.Duration) report.Figure {
+		stalled := ofStalled(all)
+		return report.Figure{Name: name, Value: fmt.Sprintf("%s of %s; median %s, longest %s", count(float64(len(stalled)*r.Party)),
+			count(float64(len(all)*r.Party)), seconds(quantile(stalled, 0.5)), seconds(quantile(stalled, 1)))}
+	}
+	return []report.Figure{
+		fewFigure("Share of the viewers in the other zones whom the lost zone stalls", z.elsewhere, r.Elsewhere),
+		{Name: "Median stall of all the lost zone's own viewers on weir's player", Value: seconds(median),
+			Bar: fmt.Sprintf("under %g s", ownZoneBar.Seconds()), Missed: median >= ownZoneBar},
+		stalls("Those of them who stalled", z.weir),
+		stalls("Its own viewers on other players who stalled", z.others),
+	}
+}
+
+// playedFigures judges the whole match.
+func (r *Result) playedFigures() []report.Figure {
+	v := r.wholeMatch()
+	played := v.played()
+	return []report.Figure{
+		{Name: "Share of the wanted time that is played in a match of two hours, extrapolated", Value: percent(played),
+			Bar: fmt.Sprintf("%.2f %%", 100*playedBar), Missed: played < playedBar},
+		{Name: "Share of that time that start-ups take", Value: percent(v.starting / v.wanted)},
+		{Name: "Share of that time that stalls take", Value: percent(v.stalled / v.wanted)},
+		{Name: "Share that is played in the simulated time alone", Value: percent(r.viewing(0, r.Length).played())},
+	}
+}
+
+// mishapFigures judges the time from the mishap on. Viewers may notice their own outage or rush, but not a dead database.
+func (r *Result) mishapFigures() []report.Figure {
+	const when = "from then on"
+	s := r.Between(r.MishapAt, r.Length)
+	playing := s.Playing / float64(r.viewers(r.Length))
+	figures := []report.Figure{
+		{Name: "Logins that were served", Value: count(s.Counts[Logins]), Bar: "some", Missed: s.Counts[Logins] == 0},
+		noneFigure(FailedLogins.String(), s.Counts[FailedLogins]),
+		{Name: "Viewers who play at the end", Value: percent(playing), Bar: fmt.Sprintf("%g %%", 100*playingBar), Missed: playing < playingBar},
+	}
+	noticed := []report.Figure{
+		startFigure(when, s),
+		r.refusedFigure(when, s),
+		noneFigure("Viewers who stalled, "+when, float64(len(s.Stalls)*r.Party)),
+	}
+	for _, f := range noticed {
+		if r.Mishap != DeadDatabase {
+			f.Bar, f.Missed = "", false
+		}
+		figures = append(figures, f)
+	}
+	return append(figures, report.Figure{Name: "Time without video of those who stalled: median, longest",
+		Value: seconds(quantile(s.Stalls, 0.5)) + ", " + seconds(quantile(s.Stalls, 1))})
+}
+
 // stallsBeforeLosses returns the figure of the time without a fault, in which no viewer of any deployment may stall.
 func (r *Result) stallsBeforeLosses() report.Figure {
-	stalled := len(r.Between(0, r.Losses[0].At).Stalls) * r.Party
-	return report.Figure{
-		Name:   "Viewers who stalled before any loss",
-		Value:  count(float64(stalled)),
-		Bar:    "none",
-		Missed: stalled > 0,
-	}
+	return noneFigure("Viewers who stalled before any loss", float64(len(r.Between(0, r.Losses[0].At).Stalls)*r.Party))
 }
 
 // afterLoss sums up the time from the nth loss to the next one, or to the end.

@@ -34,42 +34,129 @@ func checkStalls(t *testing.T, r *Result) {
 	}
 }
 
-// flawless returns a run in which a player stands for a thousand viewers, and none stalls.
+// flawless returns a run in which a player stands for a thousand viewers, a thousand of them start at once, and none stalls.
+// The first 300 are in the lost zone, where 200 have weir's player.
 func flawless(s Scenario, thresholds map[Part]Threshold) *Result {
 	s.Thresholds = thresholds
 	r := newResult(Deployment{Edges: 311, Party: 1000, Bitrate: 5e6}, s)
 	r.scales = []float64{1}
-	r.Startups = []Wait{{From: 4 * time.Minute}, {From: 0}}
+	r.InZone, r.Elsewhere = map[int]bool{}, 700
+	for id := range 1000 {
+		r.Startups = append(r.Startups, Wait{Player: id, From: time.Duration(id) * 240 * time.Millisecond})
+		if id < 300 {
+			r.InZone[id] = id < 200
+		}
+	}
 	return r
 }
 
-func TestStallsBeyondAThresholdFailTheReport(t *testing.T) {
-	peak := flawless(Peak(1_000_000, time.Minute), peakThresholds(311))
-	zone := flawless(LostZone(200_000), lostZoneThresholds(Stock, true))
-	f := func(r *Result, minute time.Duration, players, channel int, took float64, want ...string) {
-		t.Helper()
-		for id := range players {
-			r.Stalls = append(r.Stalls, Wait{id, channel, minute * time.Minute, time.Duration(took * 1e9)})
-		}
-		if got := misses(Report(peak, zone).Sections...); !slices.EqualFunc(got, want, strings.Contains) {
-			t.Errorf("got %q, want %q", got, want)
-		}
-		r.Stalls = nil
-	}
-	f(peak, 4, 1, 0, 0.1, "before any loss")
-	f(peak, 5, 4, 1, 6.8)
-	f(peak, 5, 5, 0, 6.8, "stalled after the loss of the edge")
-	f(peak, 5, 4, 0, 12, "Median", "Longest")
-	f(peak, 6, 545, 0, 2.7)
-	f(peak, 6, 545, 0, 3.7, "Median time without video after the loss of the origin")
-	f(peak, 6, 1, 1, 0.1, "another channel")
-	f(peak, 11, 913, 0, 8.1)
-	f(peak, 11, 1000, 0, 14, "stalled after the loss of the zone", "Median")
-	f(zone, 0, 1, 0, 0.1, "before any loss")
-	f(zone, 1, 140, 0, 4.1)
-	f(zone, 1, 160, 0, 26, "stalled after the loss of the zone", "Median", "Longest")
+func flawlessMatch() *Result {
+	r := flawless(Match(1_000_000, time.Minute), matchThresholds(311))
+	r.Subscribers = true
+	return r
+}
 
-	zone.Thresholds = nil
-	f(zone, 1, 160, 0, 26)
-	f(zone, 0, 1, 0, 0.1, "before any loss")
+// checkMisses compares the figures of a report that miss their thresholds with parts of their descriptions.
+func checkMisses(t *testing.T, r report.Report, want ...string) {
+	t.Helper()
+	if got := misses(r.Sections...); !slices.EqualFunc(got, want, strings.Contains) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// stall has the players from first up to end stall for some seconds.
+func (r *Result) stall(at time.Duration, first, end int, took float64) {
+	for id := first; id < end; id++ {
+		r.Stalls = append(r.Stalls, Wait{Player: id, From: at, Took: time.Duration(took * 1e9)})
+	}
+}
+
+func TestStallsBeyondAThresholdFailTheMatch(t *testing.T) {
+	const calm, edge, origin, zone = 300 * time.Second, 331 * time.Second, 391 * time.Second, 451 * time.Second
+	f := func(at time.Duration, first, end int, took float64, want ...string) {
+		t.Helper()
+		r := flawlessMatch()
+		r.stall(at, first, end, took)
+		checkMisses(t, Report(r), want...)
+	}
+	f(calm, 0, 0, 0)
+	f(calm, 0, 1, 0.1, "before any loss")
+	f(edge, 0, 4, 6.8)
+	f(edge, 0, 5, 6.8, "stalled after the loss of the edge")
+	f(edge, 0, 4, 12, "Median", "Longest")
+	f(origin, 0, 9, 5)
+	f(origin, 0, 10, 0.1, "whom the lost origin stalls")
+	f(zone, 300, 306, 5)
+	f(zone, 300, 307, 0.1, "in the other zones")
+	f(zone, 0, 200, 2.9)
+	f(zone, 0, 99, 9)
+	f(zone, 0, 101, 3, "own viewers on weir's player")
+
+	// Two hours of a million viewers allow for 1.4 million seconds without video.
+	f(zone, 200, 300, 14)
+	f(zone, 200, 300, 15, "match of two hours")
+	// What the last 30 s have is taken to go on.
+	f(520*time.Second, 200, 201, 6)
+	f(520*time.Second, 200, 201, 7, "match of two hours")
+}
+
+func TestSlowStartsAndRefusalsFailTheMatch(t *testing.T) {
+	slow := func(players int, took time.Duration, want ...string) {
+		t.Helper()
+		r := flawlessMatch()
+		for i := range players {
+			r.Startups[i].Took = took
+		}
+		checkMisses(t, Report(r), want...)
+	}
+	slow(500, 2*time.Second)
+	slow(4, 3*time.Second)
+	slow(6, 2010*time.Millisecond, "in the first surge")
+	slow(1000, 1500*time.Millisecond, "match of two hours")
+
+	refused := func(at time.Duration, want ...string) {
+		t.Helper()
+		r := flawlessMatch()
+		r.Refusals = []time.Duration{at}
+		checkMisses(t, Report(r), want...)
+	}
+	refused(time.Minute, "refused, before any loss", "refused, in the whole run")
+	refused(8*time.Minute, "refused, in the whole run")
+}
+
+func TestAMishapFailsUnlessLoginsAndPlaybackGoOn(t *testing.T) {
+	f := func(m Mishap, change func(r *Result, last *Second), want ...string) {
+		t.Helper()
+		r := flawless(Suffering(m, 200_000, time.Minute), nil)
+		r.Seconds = make([]Second, r.Length/time.Second)
+		last := &r.Seconds[len(r.Seconds)-1]
+		last.Playing, last.Counts[Logins] = float64(r.peak()), 1
+		change(r, last)
+		checkMisses(t, Report(flawlessMatch(), r), want...)
+	}
+	stalls := func(r *Result, _ *Second) { r.stall(r.MishapAt, 0, 1, 5) }
+	f(Outage, stalls)
+	f(DeadDatabase, stalls, "Viewers who stalled")
+	f(AllGoHome, func(_ *Result, s *Second) { s.Counts[FailedLogins] = 1 }, "Logins that failed")
+	f(AllGoHome, func(_ *Result, s *Second) { s.Counts[Logins] = 0 }, "Logins that were served")
+	f(Outage, func(_ *Result, s *Second) { s.Playing *= 0.98 }, "play at the end")
+}
+
+func TestStallsBeyondAThresholdFailALostZone(t *testing.T) {
+	f := func(thresholds map[Part]Threshold, at time.Duration, players int, took float64, want ...string) {
+		t.Helper()
+		r := flawless(LostZone(200_000), thresholds)
+		r.stall(at, 0, players, took)
+		checkMisses(t, Report(flawlessMatch(), r), want...)
+	}
+	published := lostZoneThresholds(Stock, true)
+	f(published, 0, 1, 0.1, "before any loss")
+	f(published, time.Minute, 140, 4.1)
+	f(published, time.Minute, 160, 26, "stalled after the loss of the zone", "Median", "Longest")
+	f(nil, time.Minute, 160, 26)
+	f(nil, 0, 1, 0.1, "before any loss")
+
+	r := flawless(LostZone(200_000), lostZoneThresholds(Weir, true))
+	r.Stalls = []Wait{{Channel: 1, From: time.Minute, Took: time.Second}}
+	checkMisses(t, Report(flawlessMatch(), r), "another channel")
 }

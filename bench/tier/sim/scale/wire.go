@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -31,8 +30,6 @@ type wire struct {
 	count    func(req *web.Request, resp *web.Response, bytes float64) // is called in the clock's goroutine
 	idle     atomic.Int32                                              // open connections without a request
 }
-
-func isSegment(path string) bool { return strings.HasSuffix(path, ".m4s") }
 
 // Serve implements [web.Handler].
 func (c *wire) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
@@ -70,8 +67,12 @@ func (c *wire) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	if body != nil {
 		size = body.Len()
 	}
-	if isSegment(req.Path) && resp.Status < 300 {
-		scale = w.scaleOf(req.Path)
+	switch {
+	case !isSegment(req.Path):
+	case resp.Status == http.StatusOK:
+		scale = w.scaleOf(req.Path, size)
+	case resp.Status == http.StatusPartialContent:
+		scale = w.scaleOf(req.Path, -1)
 	}
 	head := &web.Response{Status: resp.Status, Header: web.NewHeader("ETag", resp.Get("ETag"))}
 	asked := &web.Request{Method: req.Method, Path: req.Path, Query: req.Query}

@@ -1,0 +1,75 @@
+package scale
+
+import (
+	"slices"
+	"time"
+)
+
+// The rest of a match is taken to be like the last so long of its run.
+const extrapolatedFrom = 30 * time.Second
+
+// A viewing is how many seconds viewers wanted to watch in all, and for how many of those they saw no video.
+type viewing struct{ wanted, starting, stalled float64 }
+
+// played returns the share of the wanted time that had video.
+func (v viewing) played() float64 { return 1 - (v.starting+v.stalled)/v.wanted }
+
+// viewing returns that from one whole second to another. A viewer wants to watch from their first request on.
+func (r *Result) viewing(from, to time.Duration) (v viewing) {
+	for at := from; at < to; at += time.Second {
+		v.wanted += float64(r.viewers(at + time.Second/2))
+	}
+	within := func(waits []Wait) float64 {
+		var sum time.Duration
+		for _, w := range waits {
+			sum += max(0, min(to, w.From+w.Took)-max(from, w.From))
+		}
+		return sum.Seconds() * float64(r.Party)
+	}
+	v.starting, v.stalled = within(r.Startups), within(r.Stalls)
+	return v
+}
+
+// wholeMatch returns the viewing of the run, continued to the length of a match.
+func (r *Result) wholeMatch() viewing {
+	v, last := r.viewing(0, r.Length), r.viewing(r.Length-extrapolatedFrom, r.Length)
+	times := float64(matchLength-r.Length) / float64(extrapolatedFrom)
+	v.wanted += times * last.wanted
+	v.starting += times * last.starting
+	v.stalled += times * last.stalled
+	return v
+}
+
+// zoneStalls are those after the loss of a zone, by where the players were then. Times are sums for each player, in order.
+type zoneStalls struct {
+	elsewhere int             // players that stalled, and were not in the zone; also those that arrived later
+	weir      []time.Duration // of each of weir's players in the zone, also of those that did not stall
+	others    []time.Duration // likewise of IPTV apps and stock players
+}
+
+func (r *Result) zoneStalls(lost time.Duration) (z zoneStalls) {
+	stalled := map[int]time.Duration{}
+	for _, w := range r.Stalls {
+		if w.From >= lost {
+			stalled[w.Player] += w.Took
+		}
+	}
+	for id, isWeir := range r.InZone {
+		if isWeir {
+			z.weir = append(z.weir, stalled[id])
+		} else {
+			z.others = append(z.others, stalled[id])
+		}
+		delete(stalled, id)
+	}
+	slices.Sort(z.weir)
+	slices.Sort(z.others)
+	z.elsewhere = len(stalled)
+	return z
+}
+
+// ofStalled returns the sorted times without the zeros.
+func ofStalled(sorted []time.Duration) []time.Duration {
+	first, _ := slices.BinarySearch(sorted, 1)
+	return sorted[first:]
+}
