@@ -230,7 +230,7 @@ damage: ## a ladder gets a damaged feed by UDP, and each flash and its beep must
 ten-hours: ## a video of ten hours is transcoded
 	@go test -count=1 ./encoder/transcode -run TenHours -ten-hours -timeout 30m
 
-scale: ## a million viewers on 311 edges, simulated; writes bin/scale.html, and fails when a threshold is missed (ARGS="-viewers 100000 -gbit 10")
+scale: ## a match with a million subscribers on 311 edges, simulated; writes bin/scale.html, and fails when a threshold is missed (ARGS="-viewers 100000 -gbit 10")
 	@mkdir -p bin; go test -count=1 -v -timeout 24h -run 'TestScale$$' ./bench/tier/sim/scale -report $(CURDIR)/bin/scale.html -plot $(CURDIR)/bin/scale.svg $(ARGS)
 
 scale-check: ## one scenario in that simulation and with real processes, and the model's error; on an idle machine
