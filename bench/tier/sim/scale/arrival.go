@@ -17,13 +17,21 @@ const (
 	webApp      app = iota // weir's app, or a page with a stock player
 	iptvHLS                // an IPTV app that plays HLS in MPEG-TS, as FFmpeg does
 	iptvEndless            // one that plays endless MPEG-TS
+	apps
 )
+
+func (a app) String() string {
+	return [apps]string{webApp: "the web app", iptvHLS: "IPTV with HLS", iptvEndless: "IPTV with endless MPEG-TS"}[a]
+}
 
 const (
 	browserAgent = "Mozilla/5.0 (Linux; Android 14; K) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36"
 	iptvAgent    = "Lavf/59.27.100"
 
-	memoryPath = viewerapi.Root + "profiles/main/memory"
+	epgPath      = "/xmltv.php"
+	profilesPath = viewerapi.Root + "profiles"
+	memoryPath   = profilesPath + "/main/memory"
+
 	// firstMemoryPause is after about how long the app repeats a failed read of a profile's memory. The pause doubles.
 	firstMemoryPause = 5 * time.Second
 
@@ -38,10 +46,10 @@ type apiCall struct {
 	bare   bool   // it has a password in the place of the link
 
 	served, failed Counter
-	optional       bool          // the viewer does not wait for it, and it is not repeated
-	cpu            float64       // seconds of a core that it costs the edge, for each viewer
-	firstCPU       time.Duration // what the first one for a mix of packages costs besides
-	bytes          float64       // of the response that the real one stands for; 0: its own
+	optional       bool     // the viewer does not wait for it, so it takes only spare bandwidth, and is not repeated
+	cpu            float64  // seconds of a core that it costs the edge, for each viewer
+	makes          document // what the edge makes for the first such call; zero: nothing
+	bytes          float64  // of the response that the real one stands for; 0: its own
 }
 
 // deviceOf returns the app of the nth arrival, and whether their device has been used before. Half of the IPTV apps play
@@ -103,12 +111,12 @@ func (p *player) browse(then func()) {
 		return
 	}
 	p.call(&apiCall{target: viewerapi.Root + "home", served: Homes, failed: FailedLists, cpu: cpuPerHome}, then)
-	p.eachMember(func(member int) { p.callProfiles(member, viewerapi.Root+"profiles", "", func() {}) })
+	p.eachMember(func(member int) { p.callProfiles(member, profilesPath, "", func() {}) })
 }
 
 func (p *player) list(action string, bytes float64, then func()) {
 	p.call(&apiCall{target: "/player_api.php?" + loginOf(p.subscriber(0)) + "&action=" + action, bare: true,
-		served: Lists, failed: FailedLists, cpu: cpuPerLogin, firstCPU: firstListCPU, bytes: bytes}, then)
+		served: Lists, failed: FailedLists, cpu: cpuPerLogin, makes: p.document(firstListCPU), bytes: bytes}, then)
 }
 
 // call makes a call for the whole party at the service's address, and repeats it until it succeeds.
@@ -129,18 +137,23 @@ func (p *player) call(c *apiCall, then func()) {
 	r.send()
 }
 
-// chargeFirst charges the edge for making a document, if it has not done so for a mix of packages.
-func (e *edgeNode) chargeFirst(c *apiCall, mix int) {
-	key := madeDocument{c.served, mix}
-	if c.firstCPU > 0 && !e.made[key] {
-		e.made[key] = true
-		e.occupy(c.firstCPU)
-	}
+// A document is made once by each edge, which keeps a core busy for a time.
+type document struct {
+	takes time.Duration
+	mix   int // of the packages that it is for
 }
 
-type madeDocument struct {
-	kind Counter
-	mix  int
+// document returns one for the player's mix of packages.
+func (p *player) document(takes time.Duration) document {
+	return document{takes, p.w.mixOf(p.subscriber(0))}
+}
+
+// prepare charges the edge for a document, unless it has that.
+func (e *edgeNode) prepare(d document) {
+	if !e.made[d] {
+		e.made[d] = true
+		e.occupy(d.takes)
+	}
 }
 
 // eachMember calls f for each viewer of the party, within partySpread.
@@ -165,6 +178,7 @@ func (p *player) callProfiles(member int, target, body string, failed func()) {
 			return
 		}
 		w.record.add(FailedProfiles, 1)
+		w.record.explainFailure(p.app, target, a, 1)
 		failed()
 	}
 	w.after(w.ViewerTrip+e.charge(cpuPerRequest+cpuPerPeerRequest), func() {
@@ -199,8 +213,8 @@ func (p *player) beginWatching() {
 		p.eachMember(func(member int) { p.callProfiles(member, memoryPath, change, func() {}) })
 	}
 	if p.lacksEPG {
-		p.call(&apiCall{target: "/xmltv.php?" + loginOf(p.subscriber(0)), bare: true, optional: true, served: EPGs,
-			failed: DeferredEPGs, cpu: cpuPerEPG, firstCPU: firstEPGCPU, bytes: p.w.EPGBytes}, func() {})
+		p.call(&apiCall{target: epgPath + "?" + loginOf(p.subscriber(0)), bare: true, optional: true, served: EPGs,
+			failed: DeferredEPGs, cpu: cpuPerEPG, makes: p.document(firstEPGCPU), bytes: p.w.EPGBytes}, func() {})
 	}
 }
 

@@ -12,14 +12,14 @@ func (r *Result) assumptions() []string {
 		bitrates = append(bitrates, megabits(v.bitrate))
 	}
 	return []string{
-		"weir's own code at the edges: caches, prefetching, ownership, peers, the choice of origin, load shedding, redirects, steering, gossip, the copy of subscribers, " +
+		"weir's own code at the edges: caches, prefetching, ownership, peers, the choice of origin, load shedding, redirects with their health checks, steering, gossip, the copy of subscribers, " +
 			"logins, Home, profiles, the Xtream Codes API with its lists and EPG, endless MPEG-TS, the lowering of quality, and the overflow to a CDN with its checks and signatures. " +
 			"At the origins: ingest, packaging, MPEG-TS, the pair, the directory, placement, the catalogue, and the store of profiles and playbacks. " +
 			"They have their default settings, except for overload.bandwidth, a smaller cache and no ramp at the start.",
 		"Not run: sockets, HTTP, TLS, disks, FFmpeg, the origins' registry of subscribers, logins by code, limits on concurrent streams, encryption, the app's files and images, " +
 			"the count of all viewers, and steering by stalls. All edges share one copy of the subscribers, so its requests to origins are not counted. " +
 			"Gossip has no delay, compression or encryption, and an edge receives each message about a member only once. An edge renews its steering table once a second. " +
-			"Links lose no packets and have no queues. Memory is not modelled.",
+			"An edge counts the first segments of new viewers as load, which a real one partly leaves out. Links lose no packets and have no queues. Memory is not modelled.",
 		fmt.Sprintf("Media: each channel has variants of %s, audio included, with segments of %v and without low latency. Each byte of a segment of the highest stands for %.0f. "+
 			"The nth channel has 1/n of the viewers of the first. One encoder pushes the match to both origins of its pair. The publisher of any other channel switches to another origin at once.",
 			strings.Join(bitrates, ", "), segmentDuration, r.scales[0]),
@@ -29,14 +29,14 @@ func (r *Result) assumptions() []string {
 		fmt.Sprintf("CPU time, as assumed for the steps in docs/internals/performance: %.2f s a gigabyte (README.md, for slow viewers), %.0f µs a request (README.md), %.0f µs a new connection with its token "+
 			"(connections.md), %.0f µs a request between machines (edges.md).", cpuPerByte*1e9, cpuPerRequest*1e6, cpuPerHandshake*1e6, cpuPerPeerRequest*1e6),
 		fmt.Sprintf("CPU time of an arrival, as measured for 500 channels: %g ms a login or another request of an IPTV app, %g ms for Home, %g ms an EPG, and %.2f ms at an origin for each row of the database. "+
-			"The first list and the first EPG of a mix of packages cost each edge %v and %v more. Subscribers have %d mixes. A list stands for %g kB, and an EPG for %g MB, which is not slowed and does not share the viewer's line.",
+			"The first list and the first EPG of a mix of packages cost each edge %v and %v more. Subscribers have %d mixes. A list stands for %g kB, and an EPG for %g MB, which gets the bandwidth that media leave, and does not share the viewer's line.",
 			cpuPerLogin*1e3, cpuPerHome*1e3, cpuPerEPG*1e3, cpuPerRow*1e3, firstListCPU, firstEPGCPU, 1<<addOns, r.ListBytes/1e3, r.EPGBytes/1e6),
 		fmt.Sprintf("The database is in memory and in no zone. Each origin has %d connections for profiles and playbacks. A query takes %v and %v more for each row, and a transaction %d queries. "+
 			"A dead database drops all packets.", profileConnections, queryTime, rowTime, queriesOfTransaction),
 		fmt.Sprintf("The CDN has %d sites, no limit of bandwidth, and the viewers' round trip. Each site checks signatures, pulls each segment once from a real edge, and tries another edge after %v without a response.",
 			cdnSites, cdnTimeout),
 		fmt.Sprintf("Viewers: a modelled player stands for %d, on the link, on the processor and in the load that the edge measures. Each of them makes their own real requests about profiles, "+
-			"and has their own playback taken to the origins. A player makes its own requests until an edge has admitted it, while the edge moves viewers to the CDN, and for endless MPEG-TS. "+
+			"also at each return to Home, and has their own playback taken to the origins every five minutes. Real ones do both less often. A player makes its own requests until an edge has admitted it, while the edge moves viewers to the CDN, and for endless MPEG-TS. "+
 			"Otherwise one real request answers the edge's players who want the same URL within %v. While an edge is alive and announces less than %d %% load, "+
 			"one in %d steering requests is real. The edges answered %s real requests.", r.Party, cohortSpan, strainedLoad, steeringSample, count(float64(r.Real))),
 		fmt.Sprintf("Start-up lasts from the first request of an arrival to the first whole segment, without any time for choosing. DNS sends a viewer to any edge. Half of the apps log in, and the others have their link. "+

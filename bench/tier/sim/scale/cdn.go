@@ -76,6 +76,7 @@ func (w *world) startCDN() error {
 func (e *edgeNode) openCDN() error {
 	e.cdns = cdn.New(cdn.Options{
 		Transport: cdnClient{e.w.cdn, rand.IntN(cdnSites)},
+		Log:       e.log(),
 		Audience:  func() []audience.CDN { return []audience.CDN{{Name: cdnName, Bytes: e.offloaded.Load()}} },
 	})
 	commit, err := e.cdns.Prepare([]cdn.Provider{{Name: cdnName, Kind: signature.Bunny, Site: cdnURL, Key: cdnKey,

@@ -46,6 +46,7 @@ type answer struct {
 
 	location   string // of a redirect
 	status     int    // of an error response; 0: there was none
+	reason     string // that status with its reason code
 	retryAfter time.Duration
 }
 
@@ -131,11 +132,13 @@ func (e *edgeNode) ask(q question, done func(*answer)) (answered bool) {
 			case <-woken:
 			case <-e.ctx.Done():
 				pending.Cancel()
+				w.post(func() { done(timedOut) })
 				return
 			}
 			var err error
 			if resp, err = pending.Answer(e.ctx); err != nil {
-				return // the machine is lost, and the player times out
+				w.post(func() { done(timedOut) }) // the machine is lost
+				return
 			}
 		}
 		if resp.Endless {
@@ -155,7 +158,8 @@ func (e *edgeNode) read(name string, resp *web.Response) *answer {
 	}
 	if resp.Status != http.StatusOK || resp.Body == nil {
 		wait, _ := strconv.Atoi(resp.Get("Retry-After")) // most errors have none
-		return &answer{status: resp.Status, failure: fmt.Sprintf("%d for %s", resp.Status, kindOf(name)), retryAfter: time.Duration(wait) * time.Second}
+		return &answer{status: resp.Status, reason: reasonOf(resp), failure: fmt.Sprintf("%d for %s", resp.Status, kindOf(name)),
+			retryAfter: time.Duration(wait) * time.Second}
 	}
 	a := &answer{ceiling: ceilingOf(resp)}
 	isMedia := isSegment(name)
@@ -173,6 +177,20 @@ func (e *edgeNode) read(name string, resp *web.Response) *answer {
 	return a
 }
 
+// reasonOf returns the status of an error response, and the code with which its text begins.
+func reasonOf(resp *web.Response) string {
+	status := strconv.Itoa(resp.Status)
+	if resp.Body == nil {
+		return status
+	}
+	text, _ := resp.Body.View(0)
+	code, _, found := strings.Cut(string(text), ": ")
+	if !found || strings.Contains(code, " ") {
+		return status
+	}
+	return status + " " + code
+}
+
 // ceilingOf returns the maximum suggested bit rate of CMSD (CTA-5006), or 0.
 func ceilingOf(resp *web.Response) int64 {
 	_, rest, found := strings.Cut(resp.Get("CMSD-Dynamic"), ";mb=")
@@ -188,8 +206,14 @@ func kindOf(name string) string {
 	switch {
 	case strings.HasSuffix(name, ".m3u8"):
 		return "a playlist"
-	case strings.HasPrefix(name, "/live/"):
+	case strings.HasSuffix(name, ".json"):
+		return "a steering manifest"
+	case strings.Contains(name, "/live/"):
 		return "media"
+	case strings.HasPrefix(name, profilesPath):
+		return "a profile"
+	case name == epgPath:
+		return "an EPG"
 	}
 	return "a login or a list"
 }

@@ -3,6 +3,7 @@ package scale
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"math"
 	"slices"
 	"strconv"
@@ -48,7 +49,7 @@ type edgeNode struct {
 
 	cohorts  map[string]*cohort     // by target
 	regulars map[following]identity // the last viewer whom the edge admitted
-	made     map[madeDocument]bool  // whose making has been charged
+	made     map[document]bool      // whose making has been charged
 
 	offloaded atomic.Int64 // bytes that the CDN has sent to the edge's viewers
 
@@ -69,7 +70,7 @@ func (w *world) startEdges() error {
 	network, delivered := &memnet.Network{}, newDeliveries(w.Edges)
 	for i := range w.Edges {
 		e := &edgeNode{machine: w.newMachine(fmt.Sprintf("e%d", i+1), i%w.Zones), cohorts: map[string]*cohort{},
-			regulars: map[following]identity{}, made: map[madeDocument]bool{}}
+			regulars: map[following]identity{}, made: map[document]bool{}}
 		w.edges, w.hosts[e.name] = append(w.edges, e), e
 	}
 	listed := w.edges
@@ -102,7 +103,7 @@ func (e *edgeNode) assemble(link gossipLink, join []string) (err error) {
 	}
 	gossip := cluster.Options{Name: e.name, Zone: strconv.Itoa(e.zone), PeerAddr: e.name + ":8091", Join: join, Transport: link,
 		Secret: []byte("a secret of the simulated cluster"), Dial: e.dial}
-	o := edge.Options{Node: e.name, Cache: e.cache, Aware: aware, Usage: e.usage}
+	o := edge.Options{Node: e.name, Cache: e.cache, Aware: aware, Usage: e.usage, Log: e.log()}
 	if w.Lowering || w.CDN {
 		o.Quality = func() edge.QualityPolicy { return edge.QualityPolicy{Auto: w.Lowering} }
 	}
@@ -147,10 +148,12 @@ func (e *edgeNode) admitSubscribers(o *edge.Options) {
 	o.Audience = audience.New(audience.Options{Edge: e.name})
 	o.Profiles = profiles.New(profiles.Options{Subscribers: o.Subscribers, Origins: o.Origins, Keeper: e.cluster.Keeper,
 		Settings: func() profiles.Settings { return profiles.Settings{Serve: true, History: true} },
-		Edge:     e.name, Playbacks: e.takePlaybacks})
-	followLineup := func(ctx context.Context) error { return e.edge.RunLineup(ctx) }
+		Edge:     e.name, Playbacks: e.takePlaybacks, Log: o.Log})
+	followLineup := func(ctx context.Context) error { return e.edge.RunLineup(ctx) } // the edge is made later
 	e.services = append(e.services, o.Audience.Run, o.Profiles.Run, followLineup)
 }
+
+func (e *edgeNode) log() *slog.Logger { return e.logAs("an edge") }
 
 func (e *edgeNode) dial(name, _ string) web.Handler {
 	peer := e.w.hosts[name]
@@ -171,20 +174,26 @@ func (e *edgeNode) usage() edge.Usage {
 	return u
 }
 
+// announceLoad does what a node's table of edges does: it probes the others, and tells them this edge's load.
 func (e *edgeNode) announceLoad(ctx context.Context) error {
 	var gauge steering.Gauge
+	var claims []reach.Claim
 	var others []reach.Target
 	var listed time.Time
 	rush := new(reach.Rush)
+	checker := reach.NewChecker(e.probeSite, e.log())
+	defer checker.Wait()
 	for now := range loop.Every(ctx, steeringInterval) {
-		o := e.edge.Overload()
 		if now.Sub(listed) >= time.Second { // as in steeringTable
-			others, listed = e.targets(), now
+			claims, others = e.targets(checker)
+			listed = now
 		}
+		o := e.edge.Overload()
 		rush.Pass(steeringInterval, o.Usage.MaxRate/int64(e.w.Party)) // each start stands for a party
-		self := steering.Edge{Name: e.name, Zone: strconv.Itoa(e.zone), Used: int(100 * o.Load)}
-		e.redirects.Store(&reach.Table{Self: self, Others: others, Rush: rush})
-		used := steering.Announced(gauge.Tell(now, o.Load), slices.Contains(o.Refused, "joining"))
+		table := &reach.Table{Self: steering.Edge{Name: e.name, Zone: strconv.Itoa(e.zone), Used: int(100 * o.Ahead)}, Others: others, Rush: rush}
+		checker.Round(ctx, claims, e.needOf(table.Now()))
+		e.redirects.Store(table)
+		used := steering.Announced(gauge.Tell(now, o.Ahead), slices.Contains(o.Refused, "joining"))
 		e.cluster.SetUsed(uint8(used))
 		if used >= strainedLoad {
 			e.strained.Store(time.Now().Add(steeringTTL).Unix()) // the other edges learn late that it is over
@@ -193,14 +202,44 @@ func (e *edgeNode) announceLoad(ctx context.Context) error {
 	return nil
 }
 
-// targets returns the edges that starting players can be redirected to. No probes run, so only gossip tells of a lost one.
-func (e *edgeNode) targets() (all []reach.Target) {
+// needOf returns how often the edge has to probe the others.
+func (e *edgeNode) needOf(self steering.Edge) reach.Need {
+	switch {
+	case !self.Keeps(self.Zone):
+		return reach.Redirecting
+	case e.w.Steering:
+		return reach.Steering
+	}
+	return reach.Resting
+}
+
+// targets returns the sites of the other edges, and those of the edges that starting players can be redirected to.
+func (e *edgeNode) targets(checker *reach.Checker) (claims []reach.Claim, reached []reach.Target) {
 	for _, d := range e.cluster.Doors() {
-		if !d.Self {
-			all = append(all, reach.Target{Edge: edgeOf(d), Sites: []string{d.Public}})
+		if d.Self {
+			continue
+		}
+		claim := reach.Claim{Edge: d.Name, Site: d.Public}
+		claims = append(claims, claim)
+		if result := checker.Of(claim); result.Err == nil {
+			to := reach.Target{Edge: edgeOf(d), Sites: []string{d.Public}}
+			to.Silent = to.Silent || result.Slow
+			reached = append(reached, to)
 		}
 	}
-	return all
+	return claims, reached
+}
+
+// probeSite stands for a request to another edge's site, which takes no time while that is alive.
+func (e *edgeNode) probeSite(ctx context.Context, c reach.Claim) (private bool, _ error) {
+	switch {
+	case e.w.hosts[c.Edge].ctx.Err() == nil:
+		return false, nil
+	case !e.w.scenario.Silent:
+		return false, errRefused
+	}
+	<-ctx.Done()
+	return false, ctx.Err()
 }
 
 func edgeOf(d cluster.Door) steering.Edge {

@@ -43,7 +43,8 @@ const (
 )
 
 // A machine is the processor and the outgoing link of an edge or an origin. Requests use the processor first. The
-// transfers share evenly what the rest of it and the link can send, and none is faster than its viewer's line.
+// transfers share evenly what the rest of it and the link can send, and none is faster than its viewer's line. EPGs get only what is left then,
+// and are no load, since weir slows them to that.
 type machine struct {
 	w    *world
 	name string
@@ -53,13 +54,14 @@ type machine struct {
 	gone bool
 
 	viewers, nodes lane    // transfers to viewers, and to other machines
+	spare          lane    // EPGs
 	work           float64 // seconds of a core that requests wait for
 	busy           float64 // seconds of a core that were used since the last sample
 	recent         float64 // the same since the last measurement of cpuShare
 	waiting        int     // viewers who wait for weir's response
 
 	// What weir's goroutines read.
-	sent     atomic.Int64  // bytes
+	sent     atomic.Int64  // bytes, without those of EPGs
 	requests atomic.Int64  // in progress
 	nodeRate atomic.Int64  // bytes/s that one more transfer to another machine would get
 	cpuShare atomic.Uint64 // the used share of the processor, as the bits of a float
@@ -78,8 +80,9 @@ func (m *machine) lost() bool { return m.gone }
 func (m *machine) stop() {
 	m.gone = true
 	m.halt()
-	cut := m.viewers.transfers
+	cut := slices.Concat(m.viewers.transfers, m.spare.transfers)
 	m.viewers, m.nodes = lane{}, lane{}
+	m.spare = lane{}
 	for _, t := range cut {
 		t.done()
 	}
@@ -109,11 +112,13 @@ func (m *machine) step() {
 	worked := min(m.work, budget)
 	m.work -= worked
 	room := min(m.w.Link/8*payload*tick.Seconds(), (budget-worked)/cpuPerByte)
-	each := min(room/max(1, m.viewers.weight+m.nodes.weight), m.w.Line/8*payload*tick.Seconds())
+	line := m.w.Line / 8 * payload * tick.Seconds()
+	each := min(room/max(1, m.viewers.weight+m.nodes.weight), line)
 	rest := room - each*m.viewers.weight
 	m.nodeRate.Store(int64(max(each, rest/(m.nodes.weight+1)) / tick.Seconds()))
 	sent := m.nodes.advance(rest/max(1, m.nodes.weight)) + m.viewers.advance(each)
-	used := worked + sent*cpuPerByte
+	slowed := m.spare.advance(min(max(0, room-sent)/max(1, m.spare.weight), line))
+	used := worked + (sent+slowed)*cpuPerByte
 	m.busy += used
 	m.recent += used
 	if m.w.now%cpuInterval == 0 {
@@ -121,7 +126,7 @@ func (m *machine) step() {
 		m.recent = 0
 	}
 	m.sent.Add(int64(sent))
-	m.requests.Store(int64(m.viewers.weight+m.nodes.weight) + int64(m.waiting))
+	m.requests.Store(int64(m.viewers.weight+m.nodes.weight+m.spare.weight) + int64(m.waiting))
 }
 
 // A lane is transfers that all have the same speed.

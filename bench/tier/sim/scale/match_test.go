@@ -41,7 +41,7 @@ func smallMatch(t *testing.T) {
 	s := Match(viewers, minute)
 	r := simulate(t, d, s)
 	whole := Report(r)
-	t.Log(describe(whole.Sections))
+	t.Log(describe(whole.Sections[1 : len(whole.Sections)-1]))
 	if err := whole.WriteHTML(new(bytes.Buffer)); err != nil {
 		t.Error(err)
 	}

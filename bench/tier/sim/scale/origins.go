@@ -3,6 +3,7 @@ package scale
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"math"
 	"slices"
 	"strings"
@@ -104,7 +105,7 @@ func (w *world) sizeSegments() error {
 
 func (n *originNode) assemble() error {
 	w := n.w
-	options, self := origin.Options{OpenIngest: true}, fleet.Node{Channels: w.Channels}
+	options, self := origin.Options{OpenIngest: true, Log: n.log()}, fleet.Node{Channels: w.Channels}
 	if n.peer != nil {
 		options.Peer, self.Pair = &origin.Peer{Client: n.dialPeer()}, pairName
 	}
@@ -117,7 +118,7 @@ func (n *originNode) assemble() error {
 		Records: w.database.records, Leases: &w.database,
 		Self:   func() fleet.Node { return self },
 		Added:  func() cowmap.Map[fleet.Want] { return cowmap.Map[fleet.Want]{} },
-		Origin: placed{o.Moves(), o}, Dial: n.dial})
+		Origin: placed{o.Moves(), o}, Dial: n.dial, Log: n.log()})
 	n.ingest = n.fleet.Router().Publishers(o.Ingest(), o.BeforeBody, func(channel string) *fleet.Want {
 		return &fleet.Want{Pushed: true, Pair: w.Pair && channel == channelName(0)}
 	})
@@ -147,11 +148,14 @@ func (n *originNode) serveSubscribers() error {
 			Database: table{n.machine, connections, &w.database.activity},
 			Keeps:    func() bool { return true },
 		},
+		Log: n.log(),
 	})
 	w.run(n.ctx, store.Run)
 	n.viewers = store.Before(c.Viewers(w.markingChunks(n.viewers)))
 	return nil
 }
+
+func (n *originNode) log() *slog.Logger { return n.logAs("an origin") }
 
 // dialPeer returns the client by which an origin reaches the other one of its pair, which may not be assembled yet.
 func (n *originNode) dialPeer() web.Handler {
@@ -221,7 +225,10 @@ func (w *world) publish(ctx context.Context, channel int, to []*originNode) erro
 		if !hasInits { // a feed would not repeat them
 			hasInits = feed.Inits(upload) == nil
 		}
-		_ = feed.Step(upload) // viewers show what a failure costs
+		if err := feed.Step(upload); err != nil && ctx.Err() == nil {
+			first, _, _ := strings.Cut(err.Error(), "\n")
+			w.post(func() { w.record.explain("a publisher's upload fails", first, 1) })
+		}
 		cancel()
 	}
 	return nil

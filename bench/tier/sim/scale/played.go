@@ -9,22 +9,35 @@ import (
 const extrapolatedFrom = 30 * time.Second
 
 // A viewing is how many seconds viewers wanted to watch in all, and for how many of those they saw no video.
-type viewing struct{ wanted, starting, stalled float64 }
+type viewing struct {
+	wanted            float64
+	starting, stalled byApp
+}
+
+// A byApp has a number for the viewers of each kind of app.
+type byApp [apps]float64
+
+func (b byApp) sum() (all float64) {
+	for _, n := range b {
+		all += n
+	}
+	return all
+}
 
 // played returns the share of the wanted time that had video.
-func (v viewing) played() float64 { return 1 - (v.starting+v.stalled)/v.wanted }
+func (v viewing) played() float64 { return 1 - (v.starting.sum()+v.stalled.sum())/v.wanted }
 
 // viewing returns that from one whole second to another. A viewer wants to watch from their first request on.
 func (r *Result) viewing(from, to time.Duration) (v viewing) {
 	for at := from; at < to; at += time.Second {
 		v.wanted += float64(r.viewers(at + time.Second/2))
 	}
-	within := func(waits []Wait) float64 {
-		var sum time.Duration
+	within := func(waits []Wait) (sums byApp) {
 		for _, w := range waits {
-			sum += max(0, min(to, w.From+w.Took)-max(from, w.From))
+			took := max(0, min(to, w.From+w.Took)-max(from, w.From))
+			sums[w.app] += took.Seconds() * float64(r.Party)
 		}
-		return sum.Seconds() * float64(r.Party)
+		return sums
 	}
 	v.starting, v.stalled = within(r.Startups), within(r.Stalls)
 	return v
@@ -35,14 +48,16 @@ func (r *Result) wholeMatch() viewing {
 	v, last := r.viewing(0, r.Length), r.viewing(r.Length-extrapolatedFrom, r.Length)
 	times := float64(matchLength-r.Length) / float64(extrapolatedFrom)
 	v.wanted += times * last.wanted
-	v.starting += times * last.starting
-	v.stalled += times * last.stalled
+	for a := range apps {
+		v.starting[a] += times * last.starting[a]
+		v.stalled[a] += times * last.stalled[a]
+	}
 	return v
 }
 
 // zoneStalls are those after the loss of a zone, by where the players were then. Times are sums for each player, in order.
 type zoneStalls struct {
-	elsewhere int             // players that stalled, and were not in the zone; also those that arrived later
+	elsewhere byApp           // players that stalled, and were not in the zone; also those that arrived later
 	weir      []time.Duration // of each of weir's players in the zone, also of those that did not stall
 	others    []time.Duration // likewise of IPTV apps and stock players
 }
@@ -50,9 +65,13 @@ type zoneStalls struct {
 func (r *Result) zoneStalls(lost time.Duration) (z zoneStalls) {
 	stalled := map[int]time.Duration{}
 	for _, w := range r.Stalls {
-		if w.From >= lost {
-			stalled[w.Player] += w.Took
+		if w.From < lost {
+			continue
 		}
+		if _, wasThere := r.InZone[w.Player]; !wasThere && stalled[w.Player] == 0 {
+			z.elsewhere[w.app]++
+		}
+		stalled[w.Player] += w.Took
 	}
 	for id, isWeir := range r.InZone {
 		if isWeir {
@@ -60,11 +79,9 @@ func (r *Result) zoneStalls(lost time.Duration) (z zoneStalls) {
 		} else {
 			z.others = append(z.others, stalled[id])
 		}
-		delete(stalled, id)
 	}
 	slices.Sort(z.weir)
 	slices.Sort(z.others)
-	z.elsewhere = len(stalled)
 	return z
 }
 

@@ -50,7 +50,7 @@ func (r *Result) introduction() report.Section {
 			text += part.text
 		}
 	}
-	return report.Section{Text: []string{text}}
+	return report.Section{Text: []string{text, "Below its plots, each section lists the tries of viewers that have failed, and what the nodes have warned of."}}
 }
 
 func (r *Result) arrival() report.Section {
@@ -64,7 +64,7 @@ func (r *Result) arrival() report.Section {
 		r.refusedFigure("in the whole run", all),
 		r.stallsBeforeLosses(),
 	}
-	return report.Section{Title: "The arrival", Figures: append(figures, before.work()...), Plots: r.Plots(0, loss),
+	return report.Section{Title: "The arrival", Figures: append(figures, before.work()...), Plots: r.Plots(0, loss), List: r.causes(before.Second),
 		Text: []string{fmt.Sprintf("%s viewers arrive in %g s, and then the others. A viewer counts as refused after one 403, 429 or 503 for a login, a list or media, "+
 			"even if their next try succeeds. The counts are for the time before the first loss. %s", count(float64(first.Viewers)), first.At.Seconds(), failures(before))}}
 }
@@ -91,7 +91,7 @@ func (r *Result) firstLosses() report.Section {
 		{Name: "The same for a playlist version, by plain and blocking requests together", Value: strconv.Itoa(all.MostPlaylistFetches)},
 		{Name: "Most peers to which one edge sent one segment", Value: strconv.Itoa(all.MostCopies)},
 	})
-	return report.Section{Title: "The loss of an edge and of an origin", Figures: figures, Plots: r.Plots(from-aftermath/3, zone-segmentDuration),
+	return report.Section{Title: "The loss of an edge and of an origin", Figures: figures, Plots: r.Plots(from-aftermath/3, zone-segmentDuration), List: r.causes(losses.Second),
 		Text: []string{"The edge that is lost fetches the most popular playlist for its zone. The origin has the match, and in a pair it is the leader. " +
 			"Both drop all packets from then on, and do not return. The origin is lost at the instant at which it lists a segment. " + failures(losses)}}
 }
@@ -106,7 +106,7 @@ func (r *Result) playedTime() report.Section {
 
 func (r *Result) mishap() report.Section {
 	s := r.Between(r.MishapAt, r.Length)
-	return report.Section{Title: string(r.Mishap), Figures: append(r.mishapFigures(), s.work()...), Plots: r.Plots(0, r.Length),
+	return report.Section{Title: string(r.Mishap), Figures: append(r.mishapFigures(), s.work()...), Plots: r.Plots(0, r.Length), List: r.causes(s.Second),
 		Text: []string{fmt.Sprintf("Up to %s subscribers play from %d edges. It happens at %g s, while more arrive. The figures are for the %g s after that. %s",
 			count(float64(r.peak())), r.Edges, r.MishapAt.Seconds(), (r.Length - r.MishapAt).Seconds(), failures(s))}}
 }
@@ -114,7 +114,11 @@ func (r *Result) mishap() report.Section {
 // lossFigures returns what viewers notice of the nth loss.
 func (r *Result) lossFigures(n int) []report.Figure {
 	s := r.afterLoss(n)
-	return append(r.stallsAfterLoss(n), report.Figure{
+	figures := r.stallsAfterLoss(n)
+	if r.Subscribers {
+		figures = slices.Insert(figures, 1, appsFigure("Those viewers", s.stalledWith, r.countViewers))
+	}
+	return append(figures, report.Figure{
 		Name:  "Viewers who stepped down after the loss of the " + string(r.Losses[n].What),
 		Value: count(float64(s.SteppedDown * r.Party)),
 	}, report.Figure{
@@ -142,7 +146,7 @@ func (r *Result) lostZone(title string) report.Section {
 	if last > 0 && r.Pair {
 		which = "It is that of the lost leader, since a pair does not outlive both of its origins."
 	}
-	return report.Section{Title: title, Plots: r.Plots(at-aftermath/3, r.Length),
+	return report.Section{Title: title, Plots: r.Plots(at-aftermath/3, r.Length), List: r.causes(s.Second),
 		Text: []string{fmt.Sprintf("%s viewers play from %d edges. One of the %d zones drops all packets. %s "+
 			"The figures are for the %g s after that. %s", count(float64(r.viewers(at))), r.Edges, r.Zones, which, aftermath.Seconds(), failures(s))},
 		Figures: append(figures,
@@ -152,6 +156,19 @@ func (r *Result) lostZone(title string) report.Section {
 			report.Figure{Name: "Most fetches of one media object by one zone, in the whole run", Value: strconv.Itoa(r.Between(0, r.Length).MostFetches)},
 			report.Figure{Name: "Mean load of the edges at the end", Value: fmt.Sprintf("%.0f %%", 100*s.MeanLoad)})}
 }
+
+// appsFigure shows a number for each kind of app.
+func appsFigure(name string, numbers byApp, format func(float64) string) report.Figure {
+	var names, values []string
+	for a := range apps {
+		names = append(names, a.String())
+		values = append(values, format(numbers[a]))
+	}
+	return report.Figure{Name: name + ": " + strings.Join(names, "; "), Value: strings.Join(values, "; ")}
+}
+
+// countViewers writes how many viewers some players stand for.
+func (r *Result) countViewers(players float64) string { return count(players * float64(r.Party)) }
 
 func failures(s Span) string {
 	if s.Failed == 0 {

@@ -125,7 +125,7 @@ func (r *request) respond(a *answer) {
 	e.waiting -= w.Party
 	if r.call != nil && a.failure == "" {
 		a.bytes = max(a.bytes, r.call.bytes) // no cohort shares the answer to a call
-		e.chargeFirst(r.call, w.mixOf(r.p.subscriber(0)))
+		e.prepare(r.call.makes)
 	}
 	switch {
 	case r.over:
@@ -145,7 +145,11 @@ func (r *request) transfer(a *answer) {
 	p, w := r.p, r.p.w
 	r.over, r.sending = true, true
 	r.responded, r.bytes = w.now, a.bytes
-	r.end = r.edge.viewers.add(a.bytes, float64(w.Party), r, func() {
+	lane := &r.edge.viewers
+	if r.call != nil && r.call.optional {
+		lane = &r.edge.spare
+	}
+	r.end = lane.add(a.bytes, float64(w.Party), r, func() {
 		r.over, r.sending = false, false
 		if r.edge.lost() {
 			r.lost()
@@ -179,6 +183,9 @@ func (r *request) finish(a *answer) {
 	p, c, e := r.p, r.c, r.edge
 	isWanted := !r.over && !p.left
 	r.over = true
+	if isWanted && a.failure != "" {
+		p.w.record.explainFailure(p.app, r.target, a, p.w.Party)
+	}
 	switch {
 	case !isWanted:
 		a.drop()

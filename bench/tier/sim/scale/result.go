@@ -32,6 +32,7 @@ type Result struct {
 	current Second
 	fetches map[fetch]tally   // from origins
 	copies  map[sending]tally // of segments, to peers
+	details map[string]string // of the first time of each cause
 	err     error
 }
 
@@ -41,6 +42,7 @@ type Second struct {
 	Bitrate                    float64 // the mean of the last segments of those who play, in bit/s
 	Requests, Retried, Failed  float64 // of players. Failed: the retry failed too
 	Failures                   map[string]float64
+	Causes                     map[string]float64 // each try that failed, and the nodes' warnings
 	Counts                     [counters]float64
 	Leader                     string // the origin of the pair that leads the match at its end; "": none
 
@@ -56,6 +58,7 @@ type Second struct {
 type Wait struct {
 	Player, Channel int
 	From, Took      time.Duration
+	app             app
 }
 
 // A Step is a player's switch to a lower variant.
@@ -88,14 +91,14 @@ func (t tally) between(from, to time.Duration) int {
 }
 
 func newResult(d Deployment, s Scenario) *Result {
-	return &Result{Deployment: d, Scenario: s, fetches: map[fetch]tally{}, copies: map[sending]tally{}}
+	return &Result{Deployment: d, Scenario: s, fetches: map[fetch]tally{}, copies: map[sending]tally{}, details: map[string]string{}}
 }
 
 // start forgets the warm-up.
 func (r *Result) start(now time.Duration) { r.began, r.current = now, Second{} }
 
 func (r *Result) wait(p *player, from, to time.Duration) Wait {
-	return Wait{p.id, p.channel, from - r.began, to - from}
+	return Wait{p.id, p.channel, from - r.began, to - from, p.app}
 }
 
 func (r *Result) stepDown(player int, now time.Duration) {
@@ -212,6 +215,7 @@ type Span struct {
 	Startups []time.Duration // of the players that arrived in it, in order
 	Stalls   []time.Duration // how long each player that stalled did so in all, in order
 
+	stalledWith   byApp   // players
 	Refused       int     // players that were turned away for the first time
 	MostStalled   float64 // viewers at once
 	OthersStalled int     // players that stalled on another channel than the most popular, whose origin the losses take
@@ -225,7 +229,7 @@ type Span struct {
 
 // Between sums up the time from one moment to another.
 func (r *Result) Between(from, to time.Duration) Span {
-	sum := Span{Second: Second{Failures: map[string]float64{}}}
+	sum := Span{Second: Second{Failures: map[string]float64{}, Causes: map[string]float64{}}}
 	within := func(t time.Duration) bool { return t >= from && t < to }
 	for i, s := range r.Seconds {
 		if !within(time.Duration(i) * time.Second) {
@@ -249,6 +253,9 @@ func (r *Result) Between(from, to time.Duration) Span {
 		for what, n := range s.Failures {
 			sum.Failures[what] += n
 		}
+		for cause, n := range s.Causes {
+			sum.Causes[cause] += n
+		}
 	}
 	for _, w := range r.Startups {
 		if within(w.From) {
@@ -262,8 +269,9 @@ func (r *Result) Between(from, to time.Duration) Span {
 		if !within(w.From) {
 			continue
 		}
-		if stalled[w.Player] == 0 && w.Channel > 0 {
-			sum.OthersStalled++
+		if stalled[w.Player] == 0 {
+			sum.stalledWith[w.app]++
+			sum.OthersStalled += min(w.Channel, 1)
 		}
 		stalled[w.Player] += w.Took
 	}

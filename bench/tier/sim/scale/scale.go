@@ -233,7 +233,7 @@ func (w *world) start() error {
 	for w.now < warmUp || w.now%segmentDuration != 0 || w.missing() != "" {
 		w.advance()
 		if w.now > 5*time.Minute {
-			return errors.New("after five minutes, " + w.missing())
+			return fmt.Errorf("after five minutes, %s: %q", w.missing(), w.record.causes(w.record.current))
 		}
 	}
 	return nil
@@ -245,7 +245,7 @@ func (w *world) missing() string {
 	case !w.joined():
 		return "the edges have not found each other"
 	case w.Pair && !w.isPaired():
-		return "the pair is not in sync"
+		return fmt.Sprintf("the match has no leader, or its pair is not in sync (%s, %s)", w.origins[0].origin.PeerStatus().State, w.origins[1].origin.PeerStatus().State)
 	case w.Subscribers && w.subscribers.Len() == 0:
 		return "the edges have no subscribers"
 	case w.Subscribers && slices.ContainsFunc(w.edges, func(e *edgeNode) bool { return e.edge.Lineup() == nil }):

@@ -86,7 +86,30 @@ func simulate(t *testing.T, d Deployment, s Scenario) (r *Result) {
 			t.Error(err) // the report is still written
 		}
 	})
+	if *reportFile == "" {
+		t.Cleanup(func() {
+			if t.Failed() || testing.Verbose() {
+				t.Log(timeline(r))
+			}
+		})
+	}
 	return r
+}
+
+// timeline describes a run in steps, each with what has failed in it.
+func timeline(r *Result) string {
+	const step = 2 * segmentDuration
+	var text strings.Builder
+	text.WriteString("\n   s  playing  stalled starting  load  most  cores  Mbit/s  from CDN  lowered\n")
+	for at := time.Duration(0); at < r.Length; at += step {
+		s := r.Between(at, at+step)
+		fmt.Fprintf(&text, "%4.0f %8.0f %8.0f %8.0f %5.2f %5.2f %6.1f %7.2f %9.0f %8.0f\n", at.Seconds(), s.Playing, s.MostStalled, s.Starting,
+			s.MeanLoad, s.MostLoad, s.MostCPU, s.Bitrate/1e6, s.Counts[Offloaded], s.Counts[Lowered])
+		for _, cause := range r.causes(s.Second) {
+			fmt.Fprintln(&text, "      ", cause)
+		}
+	}
+	return text.String()
 }
 
 // realTime returns the Unix time in seconds, also under the fake clock.
@@ -174,6 +197,9 @@ func describe(sections []report.Section) string {
 		for _, f := range s.Figures {
 			fmt.Fprintf(&text, "  %s: %s\n", f.Name, f.Value)
 		}
+		for _, item := range s.List {
+			fmt.Fprintln(&text, "  -", item)
+		}
 	}
 	return text.String()
 }
@@ -218,6 +244,21 @@ func TestATransferTakesAsLongAsItsShareAllows(t *testing.T) {
 		if sent := float64(m.sent.Load()); took != want || math.Abs(sent/viewers/1.25e6-1) > 0.001 {
 			t.Errorf("%v viewers: %v bytes in %v, want %v", viewers, sent, took, want)
 		}
+	}
+}
+
+// An EPG delays no segment, and the edge does not take it for load.
+func TestAnEPGTakesOnlySpareBandwidth(t *testing.T) {
+	w := &world{Deployment: Deployment{Cores: 1, Link: 1e9 / payload, Line: 20e6 / payload}, ctx: t.Context()}
+	m := w.newMachine("e1", 0)
+	var segment, epg time.Duration
+	m.viewers.add(1.25e6-1, 100, nil, func() { segment = w.now })
+	m.spare.add(1.25e6-1000, 100, nil, func() { epg = w.now })
+	for w.now = tick; epg == 0; w.now += tick {
+		m.step()
+	}
+	if sent := float64(m.sent.Load()); segment != time.Second || epg != 2*time.Second || math.Abs(sent/125e6-1) > 0.001 {
+		t.Errorf("the segments took %v and the EPGs %v, and the edge has counted %v bytes", segment, epg, sent)
 	}
 }
 

@@ -34,7 +34,7 @@ func addressOf(n int) netip.AddrPort {
 }
 
 func nameOf(n int) string     { return fmt.Sprintf("fan%07d", n) }
-func passwordOf(n int) string { return "pw" + strconv.Itoa(n) }
+func passwordOf(n int) string { return "password" + strconv.Itoa(n) }
 
 // loginOf returns a subscriber's name and password as a form.
 func loginOf(n int) string { return "username=" + nameOf(n) + "&password=" + passwordOf(n) }

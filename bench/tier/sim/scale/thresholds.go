@@ -131,7 +131,8 @@ func (r *Result) lostZoneFigures() []report.Figure {
 			count(float64(len(all)*r.Party)), seconds(quantile(stalled, 0.5)), seconds(quantile(stalled, 1)))}
 	}
 	return []report.Figure{
-		fewFigure("Share of the viewers in the other zones whom the lost zone stalls", z.elsewhere, r.Elsewhere),
+		fewFigure("Share of the viewers in the other zones whom the lost zone stalls", int(z.elsewhere.sum()), r.Elsewhere),
+		appsFigure("Those viewers", z.elsewhere, r.countViewers),
 		{Name: "Median stall of all the lost zone's own viewers on weir's player", Value: seconds(median),
 			Bar: fmt.Sprintf("under %g s", ownZoneBar.Seconds()), Missed: median >= ownZoneBar},
 		stalls("Those of them who stalled", z.weir),
@@ -143,11 +144,13 @@ func (r *Result) lostZoneFigures() []report.Figure {
 func (r *Result) playedFigures() []report.Figure {
 	v := r.wholeMatch()
 	played := v.played()
+	share := func(seconds float64) string { return percent(seconds / v.wanted) }
 	return []report.Figure{
 		{Name: "Share of the wanted time that is played in a match of two hours, extrapolated", Value: percent(played),
 			Bar: fmt.Sprintf("%.2f %%", 100*playedBar), Missed: played < playedBar},
-		{Name: "Share of that time that start-ups take", Value: percent(v.starting / v.wanted)},
-		{Name: "Share of that time that stalls take", Value: percent(v.stalled / v.wanted)},
+		{Name: "The same if start-ups did not count", Value: percent(1 - v.stalled.sum()/v.wanted)},
+		appsFigure("Share of that time that start-ups take", v.starting, share),
+		appsFigure("Share of that time that stalls take", v.stalled, share),
 		{Name: "Share that is played in the simulated time alone", Value: percent(r.viewing(0, r.Length).played())},
 	}
 }
