@@ -64,8 +64,13 @@ func smallMatch(t *testing.T) {
 		t.Errorf("IPTV apps have a share of %.2f", share)
 	}
 
-	if led, leads := r.afterLoss(0).Leader, r.afterLoss(1).Leader; led == "" || leads == "" || leads == led {
+	led, leads := r.Between(0, s.Losses[1].At-time.Second).Leader, r.afterLoss(1).Leader
+	if led == "" || leads == "" || leads == led {
 		t.Errorf("the leader is %q before the loss of the origin, and %q after it", led, leads)
+	}
+	checkFigures(t, r.lostOriginFigure(1))
+	if median := quantile(r.zoneStalls(s.Losses[2].At).weir, 0.5); median >= ownZoneBar {
+		t.Errorf("the lost zone stalls its viewers on weir's player for %v at the median", median)
 	}
 	if len(r.InZone) == 0 || r.Elsewhere == 0 {
 		t.Errorf("%d players were in the lost zone, and %d elsewhere", len(r.InZone), r.Elsewhere)
