@@ -17,6 +17,7 @@ type sessionListCmd struct {
 	Subject string `placeholder:"NAME" help:"Only those of this subscriber or customer (sub)."`
 	Session string `placeholder:"NAME" help:"Only the one of this name (sid)."`
 	Channel string `placeholder:"PATH" help:"Only those of this channel, as in /live/news."`
+	Search  string `placeholder:"WORDS" help:"Only those with these words, as in an address, a player or an edge."`
 
 	edgeFlags `embed:""`
 }
@@ -24,17 +25,18 @@ type sessionListCmd struct {
 // Help implements kong's HelpProvider.
 func (sessionListCmd) Help() string {
 	return `Lists who watches what through all edges: subscribers by their names, and viewers with tokens by their sub.
-A session is a player and a channel, until half a minute after its last segment.
+A session is a player and a channel, until half a minute after its last segment. The list has at most 1,000,
+and the flags search all. weir viewers has the totals.
 
 Examples:
   weir sessions list --channel /live/news
-  weir sessions list --json | jq -r '.sessions[].channel' | sort | uniq -c | sort -rn`
+  weir sessions list --search 192.0.2.7`
 }
 
 // Run implements the command.
 func (c *sessionListCmd) Run(ctx context.Context, e env) error {
 	return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.Sessions, error) {
-		return client.Sessions(ctx, api.SessionFilter{Subject: c.Subject, Session: c.Session, Channel: c.Channel})
+		return client.Sessions(ctx, api.SessionFilter{Subject: c.Subject, Session: c.Session, Channel: c.Channel, Search: c.Search})
 	}, func(all api.Sessions) error { return printSessions(e, &all) })
 }
 
@@ -49,7 +51,11 @@ func printSessions(e env, all *api.Sessions) error {
 			return err
 		}
 	}
-	fmt.Fprintf(e.out, "%d sessions\n", all.All)
+	if all.All > len(all.Sessions) {
+		fmt.Fprintf(e.out, "%d of %d sessions: find the others with --subject, --channel or --search\n", len(all.Sessions), all.All)
+	} else {
+		fmt.Fprintf(e.out, "%d sessions\n", all.All)
+	}
 	for _, name := range all.Silent {
 		fmt.Fprintf(e.err, "%s did not respond: it is down, or is of an older version and has no hooks.sessions\n", name)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/token"
 )
@@ -60,6 +61,7 @@ func TestAnOperatorAndTheSessions(t *testing.T) {
 	}
 	lists("", "/live/news ann ann-tv 127.0.0.1 e1", "/live/sport bob bob-tv 127.0.0.1 e2", "2 sessions")
 	lists("--subject bob", "/live/sport bob", "1 sessions")
+	lists("--search SPORT", "/live/sport bob", "1 sessions")
 	lists("--channel /live/film", "0 sessions")
 	if code, out, errs := weir(t, "", "sessions", "end", "--subject", "bob", "--admin", "http://"+one.Admin, "--admin-token", file); code != 0 || !strings.Contains(out, "subject bob: revoked") {
 		t.Errorf("%d %s%s", code, out, errs)
@@ -70,5 +72,15 @@ func TestAnOperatorAndTheSessions(t *testing.T) {
 	alone := runEdge(t, "e3", "")
 	if code, out, errs := weir(t, "", "sessions", "list", "--admin", "http://"+alone.Admin, "--admin-token", file); code != 0 || !strings.Contains(out, "0 sessions") {
 		t.Errorf("an edge without hooks: %d %s%s", code, out, errs)
+	}
+}
+
+func TestAListOfSessionsSaysThatThereAreMore(t *testing.T) {
+	var out strings.Builder
+	if err := printSessions(env{out: &out, err: &out}, &api.Sessions{All: 500_000, Sessions: make([]api.Session, 2)}); err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(out.String(), "2 of 500000 sessions: find the others with --subject") {
+		t.Error(out.String())
 	}
 }

@@ -1,6 +1,7 @@
 package audience
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -32,8 +33,8 @@ func viewerOfRequest(r *Request, now time.Duration) *viewer {
 	return v
 }
 
-// List returns the sessions that match, at most so many of them, and how many there are. It leaves out a channel that its
-// viewer has left for another.
+// List returns the newest sessions that match, at most so many of them, and how many there are. It leaves out a channel
+// that its viewer has left for another.
 func (c *Counter) List(match func(*visits.Visit) bool, most int) (some []visits.Over, all int) {
 	now := time.Since(c.began)
 	newest := map[viewer]time.Duration{} // when each device began its last session
@@ -41,15 +42,10 @@ func (c *Counter) List(match func(*visits.Visit) bool, most int) (some []visits.
 		v.began, v.subscription = 0, subscription{}
 		return v
 	}
-	var listed []session
-	c.eachWatching(now, func(s *session) {
-		if v := s.visit(); match(&v) {
-			all++
-			if len(listed) < most {
-				listed, newest[device(*s.viewer)] = append(listed, *s), 0
-			}
-		}
-	})
+	listed, all := c.newestMatching(now, match, most)
+	for i := range listed {
+		newest[device(*listed[i].viewer)] = 0
+	}
 	c.eachWatching(now, func(s *session) {
 		if began, ok := newest[device(*s.viewer)]; ok && s.viewer.began > began {
 			newest[device(*s.viewer)] = s.viewer.began
@@ -60,6 +56,17 @@ func (c *Counter) List(match func(*visits.Visit) bool, most int) (some []visits.
 		some = append(some, visits.Over{Visit: s.visit(), Began: c.began.Add(s.viewer.began), Seen: c.began.Add(s.last)})
 	}
 	return some, all + len(some)
+}
+
+func (c *Counter) newestMatching(now time.Duration, match func(*visits.Visit) bool, most int) (_ []session, all int) {
+	newest := visits.Newest[session]{Most: most, Compare: func(a, b session) int { return cmp.Compare(a.viewer.began, b.viewer.began) }}
+	c.eachWatching(now, func(s *session) {
+		if v := s.visit(); match(&v) {
+			all++
+			newest.Add(*s)
+		}
+	})
+	return newest.List(), all
 }
 
 func (c *Counter) eachWatching(now time.Duration, f func(*session)) {

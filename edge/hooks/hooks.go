@@ -117,7 +117,7 @@ func (h *Hooks) endIdle(now time.Time) {
 	}
 }
 
-// List returns the sessions in progress that match, at most so many of them, and how many there are.
+// List returns the newest sessions in progress that match, at most so many of them, and how many there are.
 func (h *Hooks) List(match func(*visits.Visit) bool, most int) (some []visits.Over, all int) {
 	return h.sessions.List(match, most)
 }

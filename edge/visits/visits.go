@@ -145,9 +145,10 @@ func (b *Book) Decide(id ID, v Visit, refused error, until, now time.Time) (news
 	return news
 }
 
-// List returns the sessions that match, at most most of them, and their number. Refused ones are
-// not included.
+// List returns the newest sessions that match, at most most of them, and how many match. Refused
+// ones are not included.
 func (b *Book) List(match func(*Visit) bool, most int) (some []Over, all int) {
+	newest := Newest[Over]{Most: most, Compare: func(x, y Over) int { return x.Began.Compare(y.Began) }}
 	for i := range b.shards {
 		s := &b.shards[i]
 		s.mu.Lock()
@@ -156,13 +157,11 @@ func (b *Book) List(match func(*Visit) bool, most int) (some []Over, all int) {
 				continue
 			}
 			all++
-			if len(some) < most {
-				some = append(some, e.Over)
-			}
+			newest.Add(e.Over)
 		}
 		s.mu.Unlock()
 	}
-	return some, all
+	return newest.List(), all
 }
 
 // end notes the end of a session, unless it was refused. The caller holds s.mu.

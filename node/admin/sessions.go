@@ -10,7 +10,7 @@ import (
 
 // A SessionService lists the sessions through all edges.
 type SessionService interface {
-	// Sessions returns those whose subject, session and channel are as the query says, if it says any.
+	// Sessions returns at most [api.MaxSessions] of those that the query's subject, session, channel and q select.
 	Sessions(ctx context.Context, query url.Values) (api.Sessions, error)
 }
 

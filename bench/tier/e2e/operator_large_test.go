@@ -80,7 +80,7 @@ func browseLargeAudience(t *testing.T, h *house, p *chromium.Page) {
 	p.Shows("1–25 of 5,000") // both views have the tabs, and a click is lost while one replaces the other
 
 	f.respond("GET "+api.SessionsPath, func() any {
-		return api.Sessions{All: 2, Sessions: []api.Session{
+		return api.Sessions{All: 500_000, Sessions: []api.Session{
 			{Edge: "e2", Subject: "ann", Channel: "news", Address: "192.0.2.7", Player: pageMarkup, Began: time.Now(), Seen: time.Now()},
 			{Edge: "e1", Issuer: "weir:subscribers", Subject: "bob", Channel: "/live/sport", Address: "192.0.2.8", Began: time.Now(), Seen: time.Now()}}}
 	})
@@ -90,6 +90,7 @@ func browseLargeAudience(t *testing.T, h *house, p *chromium.Page) {
 		p.Shows(tab[1])
 	}
 	p.Holds(`document.querySelector('td a[href*="subscribers/bob"]') !== null`)
+	p.Shows("The list has 2 of 500,000 sessions")
 	p.Screenshots("sessions")
 	p.ShowsIn("tr", "ann 192.0.2.7 news "+pageMarkup)
 

@@ -497,7 +497,9 @@ func viewerOperations() []Operation {
 			Query:       []Parameter{channel, optional("from", "", "The first day, such as 2026-12-01."), optional("to", "", "The last day.")}, Responses: ok(ViewerDays{})},
 		{ID: "listSessions", Route: "GET /api/v1/sessions", Summary: "List viewers' sessions",
 			Allow: Private, Redact: Nothing, Audit: Silent, Forward: Nowhere,
-			Query:     []Parameter{optional("subject", "", "Only those of this sub."), optional("session", "", "Only those with this ID."), channel},
+			Description: "The list has at most 1000 sessions. Each edge applies the filters to all its sessions.",
+			Query: []Parameter{optional("subject", "", "Only those of this sub."), optional("session", "", "Only those with this ID."), channel,
+				optional("q", "", "Only those that have each of these words in their subject, session, channel, address, player or edge.")},
 			Responses: ok(Sessions{})},
 	}
 }

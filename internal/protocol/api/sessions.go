@@ -10,16 +10,19 @@ import (
 // SessionsPath is the path of the API about viewers' sessions, on edges.
 const SessionsPath = "/api/v1/sessions"
 
-// MaxSessions is how many are listed of each edge.
+// MaxSessions is how many are listed, of all edges together.
 const MaxSessions = 1000
 
 // A SessionFilter selects sessions. Empty fields match all.
-type SessionFilter struct{ Subject, Session, Channel string }
+type SessionFilter struct {
+	Subject, Session, Channel string
+	Search                    string // words, each of which is in one of a session's texts
+}
 
 // Values returns f as a query.
 func (f *SessionFilter) Values() url.Values {
 	v := url.Values{}
-	for name, s := range map[string]string{"subject": f.Subject, "session": f.Session, "channel": f.Channel} {
+	for name, s := range map[string]string{"subject": f.Subject, "session": f.Session, "channel": f.Channel, "q": f.Search} {
 		if s != "" {
 			v.Set(name, s)
 		}
@@ -42,8 +45,8 @@ type Session struct {
 
 // Sessions lists the sessions of all edges that responded.
 type Sessions struct {
-	Sessions []Session `json:"sessions"`         // The newest ones first, 1000 of each edge at most.
-	All      int       `json:"all"`              // How many there are.
+	Sessions []Session `json:"sessions"`         // At most 1000, the newest first. If there are more, each edge has an equal share for its newest.
+	All      int       `json:"all"`              // How many match. If that is more than are listed, a filter finds the others.
 	Silent   []string  `json:"silent,omitempty"` // The edges that did not respond.
 }
 

@@ -1,5 +1,5 @@
 // The daily totals, and the sessions.
-import { api, Field, format, href, Note, paged, param, setParams, Table, usePoll } from "../ui";
+import { api, Field, format, href, listQuery, Note, paged, param, setParams, Table, usePoll } from "../ui";
 import { channelColumn } from "./now";
 
 /** DayRange sets the params `from` and `to`. */
@@ -53,28 +53,34 @@ export function Days({ channel }: { channel?: string }) {
 }
 
 export function Sessions({ channel }: { channel?: string }) {
-  const query = { channel, subject: param("subject") || undefined };
+  const { q, offset, limit } = listQuery();
+  // The edges search, since the list may have only a part of the sessions.
+  const query = { channel, subject: param("subject") || undefined, q: q || undefined };
   const { data, error } = usePoll(
     (signal) => api.GET("/api/v1/sessions", { params: { query }, signal }),
     [query],
     5000,
   );
-  const cut = data && (query.subject || data.all > data.sessions.length);
   return (
     <>
       {data?.silent && <Note tone="warn">The sessions of {data.silent.join(", ")} are missing.</Note>}
-      {cut && (
-        <Field
-          label="Only this viewer"
-          name="subject"
-          hint={`The list has the latest ${format.count(data.sessions.length)} of ${format.count(data.all)} sessions.`}
-          initial={query.subject}
-          onInput={(subject) => setParams({ subject })}
-        />
+      {data && data.all > data.sessions.length && (
+        <Note>
+          The list has {format.count(data.sessions.length)} of {format.count(data.all)} sessions, the newest of each
+          edge. Search to find any other.
+        </Note>
+      )}
+      {query.subject && (
+        <p>
+          These are the sessions of <bdi>{query.subject}</bdi>.{" "}
+          <a href={href(["viewers"], { tab: "sessions", channel })}>Show all sessions</a>
+        </p>
       )}
       <Table
         label="sessions"
-        {...paged(data?.sessions, (s) => [s.subject, s.session, s.channel, s.address, s.player, s.edge].join(" "))}
+        rows={data?.sessions.slice(offset, offset + limit)}
+        total={data?.sessions.length}
+        search
         id={(s) => [s.edge, s.subject, s.session, s.channel, s.address, s.began].join(" ")}
         error={error}
         columns={[
