@@ -146,17 +146,9 @@ func (n *count) largestNetworks() []Network {
 	return list
 }
 
-// thinOut reduces the samples to their limit.
-func (c *channelCount) thinOut() {
-	for len(c.Samples) > MaxSamples {
-		c.Shift++
-		c.Samples = slices.DeleteFunc(c.Samples, func(s Sample) bool { return bits.LeadingZeros64(s.ID) < int(c.Shift) })
-	}
-}
-
 // finish passes the numbers on to the channel and its metrics.
 func (c *channelCount) finish(ch *channel, at time.Time) {
-	c.thinOut()
+	c.thinTo(MaxSamples)
 	c.Bytes, c.Watched = ch.bytes.Load(), ch.watched
 	if c.Viewers > 0 || c.Bytes != ch.counted {
 		ch.active = at

@@ -8,7 +8,7 @@
 // edge that lacks earlier days. In a large cluster most of them are made by relays. These requests neither mark an edge as failing nor clear that mark. An
 // edge that refuses them, as an older weir does, is retried after a minute, or at once if it left
 // in order and came back. Above 16,384 viewers of a channel an edge sends 8,000 to 16,384 hashes, and
-// all edges pick the same viewers. The last hour's counts are on every edge too, but only in memory.
+// all edges pick the same viewers. For a survey all edges share one limit on hashes. The last hour's counts are on every edge too, but only in memory.
 //
 // A file holds up to 128 channels. It is written under another name, and renamed when it is durable.
 //

@@ -31,6 +31,7 @@ var errOlder = errors.New("an edge of a version that does not count viewers")
 // A request comes from another edge, in JSON.
 type request struct {
 	Snapshot bool        `json:"snapshot,omitempty"` // send it
+	Samples  int         `json:"samples,omitempty"`  // thinned to so many samples; 0: with all. Release 1.0.0 ignores it
 	Collect  *collection `json:"collect,omitempty"`
 	History  *span       `json:"history,omitempty"`
 
@@ -80,6 +81,9 @@ func (c *Census) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 		return nil, err
 	}
 	text = append(text, '\n')
+	if a.snapshot != nil && q.Samples > 0 {
+		a.snapshot = a.snapshot.Thinned(q.Samples)
+	}
 	if a.snapshot != nil {
 		text = a.snapshot.Append(text)
 	}

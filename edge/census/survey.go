@@ -11,7 +11,7 @@ import (
 	"weir/edge/cluster"
 )
 
-// surveyInterval is the least time between two surveys, however many operators look.
+// surveyInterval is the least time between two surveys of a small cluster.
 const surveyInterval = time.Second
 
 // A survey requests the snapshots of all edges, once for all concurrent requests.
@@ -24,6 +24,7 @@ type survey struct {
 type result struct {
 	done      chan struct{}
 	at        time.Time
+	lasts     time.Duration        // until the next survey
 	snapshots []*audience.Snapshot // by edge
 	channels  []audience.Merged
 	silent    map[string]error // by edge
@@ -57,7 +58,7 @@ func (s *survey) join() (r *result, begins bool) {
 func (r *result) stale() bool {
 	select {
 	case <-r.done:
-		return time.Since(r.at) >= surveyInterval
+		return time.Since(r.at) >= r.lasts
 	default:
 		return false
 	}
@@ -67,7 +68,9 @@ func (r *result) fill(ctx context.Context, o *Options, others *others) {
 	defer close(r.done)
 	peers := o.Peers()
 	responses, errs := make([]*response, len(peers)), make([]error, len(peers))
-	each(peers, func(i int, p cluster.Peer) { responses[i], errs[i] = others.query(ctx, p, &request{Snapshot: true}) })
+	q := &request{Snapshot: true, Samples: samplesOfEach(len(peers))}
+	each(peers, func(i int, p cluster.Peer) { responses[i], errs[i] = others.query(ctx, p, q) })
+	r.lasts = surveyIntervalOf(len(peers))
 	r.snapshots, r.silent = []*audience.Snapshot{o.Own.Snapshot()}, make(map[string]error)
 	for i, p := range peers {
 		if errs[i] != nil {

@@ -48,6 +48,7 @@ func (c *Census) Viewers(ctx context.Context, channel string) (api.Viewers, erro
 		out.Edges = append(out.Edges, api.EdgeViewers{Edge: name, Error: err.Error()})
 	}
 	slices.SortFunc(out.Edges, func(a, b api.EdgeViewers) int { return cmp.Compare(a.Edge, b.Edge) })
+	limitEdgeRows(&out)
 	return out, nil
 }
 

@@ -487,7 +487,7 @@ func viewerOperations() []Operation {
 	return []Operation{
 		{ID: "getViewers", Route: "GET /api/v1/viewers", Summary: "Count the viewers now",
 			Allow: Local, Redact: Nothing, Audit: Silent, Forward: Nowhere,
-			Description: "The edge polls the others at most once a second, and waits 2 seconds for them.", Query: []Parameter{channel}, Responses: ok(Viewers{})},
+			Description: "The edge polls the others at most once a second, and waits 2 seconds for them. In a large cluster it pauses for a second for each 64 edges.", Query: []Parameter{channel}, Responses: ok(Viewers{})},
 		{ID: "getViewerHistory", Route: "GET /api/v1/viewers/history", Summary: "Count the viewers of the last hour",
 			Allow: Local, Redact: Nothing, Audit: Silent, Forward: Nowhere,
 			Query: []Parameter{channel}, Responses: ok(ViewerHistory{})},

@@ -57,14 +57,18 @@ type ChannelViewers struct {
 	Quality    Quality        `json:"quality"`    // What their players report.
 	Renditions map[string]int `json:"renditions"` // The viewers by rendition. The empty name stands for the channel's own directory.
 	Countries  map[string]int `json:"countries"`  // The viewers by country, without those whose country is not known.
-	Edges      []EdgeViewers  `json:"edges"`      // The viewers by edge.
+	Edges      []EdgeViewers  `json:"edges"`      // The viewers by edge. All channels together list about 2048 edges, and each keeps those with the most stalls and viewers.
+
+	MoreEdges int `json:"more_edges,omitempty"` // How many edges are left out. A request for one channel lists all.
 }
 
 // NetworkViewers are the viewers in one network whose players report.
 type NetworkViewers struct {
 	Network string        `json:"network"` // The network.
 	Quality Quality       `json:"quality"` // What its players report.
-	Edges   []EdgeViewers `json:"edges"`   // Its viewers by edge.
+	Edges   []EdgeViewers `json:"edges"`   // Its viewers by edge. All networks together list at most 2048 edges, and each keeps those with the most stalls and viewers.
+
+	MoreEdges int `json:"more_edges,omitempty"` // How many edges are left out.
 }
 
 // A PlayerError is an error that a player has reported.
