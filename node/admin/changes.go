@@ -48,7 +48,7 @@ func (a *Server) listChanges(r *http.Request) (int, any, error) {
 			sources = append(sources, func() rows[api.Change] { return rowsOf(p.Changes, s, p.Node, matchesChange) })
 		}
 		if o.Peers != nil {
-			sources = append(sources, peerRows[api.Change](r.Context(), o.Peers(), "changes", s)...)
+			sources = append(sources, func() rows[api.Change] { return joinRows(peerRows(r.Context(), o.Peers(), "changes", s, timeOfChange)) })
 		}
 	}
 	if a.passesOn(r) {

@@ -26,6 +26,8 @@ const PeerHistoryPath = "/-/history"
 const (
 	usualRows      = 100
 	maxRows        = 100_000 // offset and limit together
+	sharedRows     = 1000    // that all other edges together send at first, unless the selection needs more
+	fewestRows     = 4       // that each sends at first
 	historyTimeout = 4 * time.Second
 	maxHistoryText = 64 << 20
 )
@@ -91,22 +93,60 @@ func rowsOf[T any](j *journal.Journal[T], s selection, node string, match func(s
 	return out
 }
 
-// peerRows returns functions that request the rows of a list from the other edges.
-func peerRows[T any](ctx context.Context, peers []cluster.Peer, list string, s selection) (sources []func() rows[T]) {
+// peerRows returns those rows of a list at the other edges that the selection may need. In a large cluster each edge
+// first sends a few, and only those whose rows reach into the selection are asked for more.
+func peerRows[T any](ctx context.Context, peers []cluster.Peer, list string, s selection, timeOf func(*T) time.Time) []rows[T] {
+	needed := s.offset + s.limit
+	few := min(max(max(sharedRows, 3*needed)/max(len(peers), 1), fewestRows), needed)
+	each := make([]rows[T], len(peers))
+	var calls sync.WaitGroup
+	for i, p := range peers {
+		calls.Go(func() { each[i] = fetchRows[T](ctx, p, list, s, few) })
+	}
+	calls.Wait()
+	if few == needed {
+		return each
+	}
+	last := timeOfRow(needed, each, timeOf)
+	for i, p := range peers {
+		sent := each[i].Rows
+		if len(sent) > 0 && len(sent) < each[i].Total && !timeOf(&sent[len(sent)-1]).Before(last) {
+			calls.Go(func() { each[i] = fetchRows[T](ctx, p, list, s, needed) })
+		}
+	}
+	calls.Wait()
+	return each
+}
+
+// timeOfRow returns the time of the nth newest row, from 1, or zero if there are fewer. Rows of one time count once, since
+// they may be copies.
+func timeOfRow[T any](n int, each []rows[T], timeOf func(*T) time.Time) time.Time {
+	var times []time.Time
+	for _, one := range each {
+		for i := range one.Rows {
+			times = append(times, timeOf(&one.Rows[i]))
+		}
+	}
+	slices.SortFunc(times, func(a, b time.Time) int { return b.Compare(a) })
+	times = slices.CompactFunc(times, time.Time.Equal)
+	if len(times) < n {
+		return time.Time{}
+	}
+	return times[n-1]
+}
+
+// fetchRows requests the newest rows of a list that match a selection from another edge.
+func fetchRows[T any](ctx context.Context, p cluster.Peer, list string, s selection, limit int) (theirs rows[T]) {
+	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
+	defer cancel()
 	q := s.fromTop()
 	q.Set("list", list)
-	for _, p := range peers {
-		sources = append(sources, func() (theirs rows[T]) {
-			ctx, cancel := context.WithTimeout(ctx, historyTimeout)
-			defer cancel()
-			text, _, err := web.Fetch(ctx, p, &web.Request{Method: http.MethodGet, Path: PeerHistoryPath, Query: q.Encode()}, maxHistoryText)
-			if err = cmp.Or(err, json.Unmarshal(text, &theirs)); err != nil {
-				return rows[T]{Missing: []string{fmt.Sprintf("%s: %v", p.Name(), err)}}
-			}
-			return theirs
-		})
+	q.Set("limit", strconv.Itoa(limit))
+	text, _, err := web.Fetch(ctx, p, &web.Request{Method: http.MethodGet, Path: PeerHistoryPath, Query: q.Encode()}, maxHistoryText)
+	if err = cmp.Or(err, json.Unmarshal(text, &theirs)); err != nil {
+		return rows[T]{Missing: []string{fmt.Sprintf("%s: %v", p.Name(), err)}}
 	}
-	return sources
+	return theirs
 }
 
 // merged calls all sources at once, and returns the selected part of their rows.
@@ -125,12 +165,18 @@ func collect[T any](sources []func() rows[T]) []rows[T] {
 	return each
 }
 
-// selected returns the selected part of the rows of all nodes.
-func selected[T any](s selection, timeOf func(*T) time.Time, each []rows[T]) rows[T] {
+// joinRows returns the rows of several nodes, one after the other.
+func joinRows[T any](each []rows[T]) rows[T] {
 	out := rows[T]{Rows: []T{}}
 	for _, one := range each {
 		out = rows[T]{append(out.Rows, one.Rows...), out.Total + one.Total, append(out.Missing, one.Missing...)}
 	}
+	return out
+}
+
+// selected returns the selected part of the rows of all nodes.
+func selected[T any](s selection, timeOf func(*T) time.Time, each []rows[T]) rows[T] {
+	out := joinRows(each)
 	slices.SortStableFunc(out.Rows, func(a, b T) int { return timeOf(&b).Compare(timeOf(&a)) })
 	out.Rows = out.Rows[min(s.offset, len(out.Rows)):min(s.offset+s.limit, len(out.Rows))]
 	return out

@@ -102,17 +102,21 @@ func (a linkAPI) routes() []Route {
 func (a linkAPI) gather(ctx context.Context, s selection) rows[storedLink] {
 	asked := s
 	asked.limit = max(s.limit, usualRows) // a copy is known by its rows
-	own := func() rows[storedLink] { return rowsOf(a.Links, asked, a.o.Part.Node, matchesLink) }
-	each := collect(append(peerRows[storedLink](ctx, a.o.Peers(), "links", asked), own))
+	each := append(peerRows(ctx, a.o.Peers(), "links", asked, timeOfLink), rowsOf(a.Links, asked, a.o.Part.Node, matchesLink))
 	return selected(s, timeOfLink, withoutCopies(each))
 }
 
 // withoutCopies returns the rows of all edges with each link once. Origins that share their records list the same links,
 // though one may lack the newest.
 func withoutCopies(each []rows[storedLink]) []rows[storedLink] {
-	seen := map[string]bool{}
+	// One that has sent only its first few links is the copy. The edges keep their order, which is that of links of one second.
+	longestFirst := make([]*rows[storedLink], len(each))
 	for i := range each {
-		one := &each[i]
+		longestFirst[i] = &each[i]
+	}
+	slices.SortStableFunc(longestFirst, func(a, b *rows[storedLink]) int { return cmp.Compare(len(b.Rows), len(a.Rows)) })
+	seen := map[string]bool{}
+	for _, one := range longestFirst {
 		all := len(one.Rows)
 		one.Rows = slices.DeleteFunc(one.Rows, func(l storedLink) bool { return seen[l.ID] })
 		if len(one.Rows) < all {
