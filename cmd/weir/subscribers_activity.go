@@ -23,6 +23,8 @@ func printActivity(e env, a *api.SubscriberActivity, limit int) error {
 		length := span(p.Until.Sub(p.At))
 		if p.Playing {
 			length = "playing"
+		} else if p.Overdue {
+			length += " or more"
 		}
 		start, stalls, failures := qualityOfPlayback(p)
 		played.line(at(p.At, now), length, titleOfEvent(p.SubscriberEvent), printable(p.Device), printable(p.Edge), start, stalls, failures)

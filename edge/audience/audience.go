@@ -50,6 +50,7 @@ const Window = 30 * time.Second
 type Options struct {
 	Edge       string                  // its name
 	Country    func(netip.Addr) string // returns an ISO 3166-1 code or ""; nil: none is known
+	Edges      func() int              // returns how many the cluster has, with this one; nil: 1
 	MaxViewers int                     // that are remembered, at 450 to 680 bytes each; 0: 1,000,000
 	Registerer prometheus.Registerer   // nil: metrics are kept but not registered
 }
@@ -83,6 +84,9 @@ type shard struct {
 // New returns a Counter without any sessions.
 func New(o Options) *Counter {
 	o.MaxViewers = cmp.Or(o.MaxViewers, 1_000_000)
+	if o.Edges == nil {
+		o.Edges = func() int { return 1 }
+	}
 	c := &Counter{opts: o, began: time.Now(), metrics: newMetrics(o.Registerer)}
 	c.channels = newChannels(c.metrics)
 	c.playbacks.began = c.began

@@ -27,6 +27,7 @@ func (c *Counter) Count() *Snapshot {
 		n.addShard(&c.shards[i])
 	}
 	c.addresses = len(n.addresses)
+	c.playbacks.expect(n.subscribers * c.opts.Edges()) // the others have about as many
 	s := &Snapshot{Edge: c.opts.Edge, At: at, Networks: n.largestNetworks(), Errors: c.errors.latest()}
 	for ch, counted := range n.channels {
 		counted.finish(ch, at)
@@ -49,6 +50,8 @@ type count struct {
 	networks  map[site]*Network
 	addresses map[site]bool // of players that report: whether one of them stalls
 	cdns      map[*cdnMeter]*cdnCount
+
+	subscribers int // of the viewers
 }
 
 type channelCount struct {
@@ -75,6 +78,7 @@ func (n *count) addShard(sh *shard) {
 		case ch == nil || !s.watches: // nil: the channel began during the count
 		case n.now-s.last <= Window:
 			ch.add(s, n.now)
+			n.subscribers += one(s.subscribes)
 			n.addPlayer(ch, s)
 			if s.offloaded {
 				n.addToCDN(s)

@@ -6,15 +6,18 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
+	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 )
 
 // A subscriber's session is passed on when it begins and ends, and seldom between.
 const (
-	// PlaybackEvery is how often a playback that runs is passed on.
-	PlaybackEvery = 5 * time.Minute
+	// PlaybackEvery is how often a playback that runs is passed on, unless the audience is large.
+	PlaybackEvery = profile.NewsEvery
 	// troubleEvery is how often one is whose player reports further stalls or errors.
 	troubleEvery = 30 * time.Second
+	// largeAudience is how many playbacks of all edges cause 500 reports a second, which is half of an origin's budget.
+	largeAudience = 500 * int(PlaybackEvery/time.Second)
 	// maxPlaybacks is how many wait for [Counter.TakePlaybacks].
 	maxPlaybacks = 100_000
 )
@@ -27,6 +30,7 @@ type Playback struct {
 	Player      string // the User-Agent
 	Began, Last time.Time
 	Ended       bool
+	Seldom      bool // the next news come late, since the audience is large
 
 	Reports        bool // the player sends CMCD, which tells the rest
 	FirstFrame     time.Duration
@@ -59,12 +63,13 @@ type passed struct {
 	troubles int32
 	ever     bool
 	started  bool
+	seldom   bool
 }
 
 // isDue reports whether a session that goes on is to be passed on.
 func (s *session) isDue(now time.Duration) bool {
 	since := now - s.passed.at
-	return !s.passed.ever || since >= PlaybackEvery || !s.passed.started && s.player.firstFrame > 0 ||
+	return !s.passed.ever || since >= profile.NewsAfter(s.passed.seldom) || !s.passed.started && s.player.firstFrame > 0 ||
 		since >= troubleEvery && s.passed.troubles != s.player.troubles()
 }
 
@@ -74,8 +79,16 @@ func (p *player) troubles() int32 { return int32(p.stalls + p.errors) }
 type playbacks struct {
 	began time.Time // as of the Counter
 
-	mu  sync.Mutex
-	all []Playback
+	mu     sync.Mutex // guards the rest
+	all    []Playback
+	seldom bool // the last count has found a large audience
+}
+
+// expect notes how many playbacks all edges have.
+func (w *playbacks) expect(running int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.seldom = running > largeAudience
 }
 
 // pass adds a session if it is a subscriber's playback, and due. The caller holds the mutex of its shard.
@@ -89,9 +102,9 @@ func (w *playbacks) pass(s *session, now time.Duration, ended bool) {
 		return
 	}
 	v, p := s.viewer, &s.player
-	s.passed = passed{at: now, troubles: p.troubles(), ever: true, started: p.firstFrame > 0}
+	s.passed = passed{at: now, troubles: p.troubles(), ever: true, started: p.firstFrame > 0, seldom: w.seldom && !ended}
 	w.all = append(w.all, Playback{Subscriber: subscriber.NewID(v.subject, v.created), Title: v.title, CatchUp: v.catchUp, Player: v.player.Value(),
-		Began: w.began.Add(v.began), Last: w.began.Add(max(s.last, v.began)), Ended: ended,
+		Began: w.began.Add(v.began), Last: w.began.Add(max(s.last, v.began)), Ended: ended, Seldom: s.passed.seldom,
 		Reports: s.reports, FirstFrame: p.firstFrame, Stalled: p.stalled, Stalls: p.stalls, Errors: p.errors})
 }
 

@@ -54,3 +54,30 @@ func TestAPlaybackIsPassedOnAtItsStartAndEndAndSeldomBetween(t *testing.T) {
 		}
 	})
 }
+
+// Each report rewrites a row at an origin. Every five minutes, a million viewers would keep its store busy for the whole match.
+func TestOnlyALargeAudienceIsPassedOnSeldom(t *testing.T) {
+	f := func(edges int, want string) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			c, began := New(Options{Edges: func() int { return edges }}), time.Now()
+			var got []string
+			for time.Since(began) <= 35*time.Minute {
+				for i, name := range []string{"ann", "bob", "guest"} {
+					c.Record(&Request{Now: time.Now(), Path: "/live/match/720p/1.m4s", Kind: Segment, Claims: &token.Claims{Subject: name},
+						Subscriber: name != "guest", Client: netip.AddrFrom4([4]byte{192, 0, 2, byte(i)}), Header: new(web.Header)})
+				}
+				c.Count()
+				if all := c.TakePlaybacks(false); len(all) > 0 {
+					got = append(got, fmt.Sprint(time.Since(began).Minutes(), all[0].Seldom))
+				}
+				time.Sleep(20 * time.Second)
+			}
+			if strings.Join(got, ", ") != want {
+				t.Errorf("%d edges: %q", edges, got)
+			}
+		})
+	}
+	f(largeAudience/2, "0 false, 5 false, 10 false, 15 false, 20 false, 25 false, 30 false, 35 false")
+	f(largeAudience/2+1, "0 false, 5 true, 35 true")
+}

@@ -134,8 +134,8 @@ func (a *activity) takePlaybacks(stopping bool) {
 	}
 }
 
-// send sends one batch, and returns the pause before the next. While the origins keep no activity it sends an empty one,
-// to learn when they do again.
+// send sends one batch, and returns the pause before the next. The origin may lengthen that, unless the edge is to send all
+// at once. While the origins keep no activity it sends an empty batch, to learn when they do again.
 func (a *activity) send(ctx context.Context, all bool) time.Duration {
 	a.takePlaybacks(false)
 	more := a.held != nil
@@ -145,7 +145,7 @@ func (a *activity) send(ctx context.Context, all bool) time.Duration {
 			return noteEvery
 		}
 	}
-	receipt, err := a.deliver(ctx)
+	reply, err := a.deliver(ctx)
 	if err != nil {
 		if ctx.Err() == nil && a.held != nil {
 			a.faults.Logger(a.log, "send", "", time.Hour).Warn("no origin stores subscribers' playbacks and refusals: the edge keeps them, and retries", "error", err)
@@ -153,17 +153,21 @@ func (a *activity) send(ctx context.Context, all bool) time.Duration {
 		return askAgain
 	}
 	a.held = nil
-	a.off.Store(receipt == profile.NotKept)
+	a.off.Store(reply.Receipt == profile.NotKept)
+	pause := min(reply.Pause, profile.MaxPause)
+	if all {
+		pause = 0
+	}
 	switch {
-	case receipt == profile.NotKept:
+	case reply.Receipt == profile.NotKept:
 		for _, j := range a.journals {
 			j.clear()
 		}
 		return askAgain
 	case more:
-		return gather
+		return max(pause, gather)
 	}
-	return noteEvery
+	return max(pause, noteEvery)
 }
 
 // next returns a batch, and whether more events are due. Each kind has a share of it, and leaves what it does not need to
@@ -181,12 +185,12 @@ func (a *activity) next(all bool) (_ []profile.Note, more bool) {
 	return b.notes(), more
 }
 
-// deliver returns the receipt of the first origin that knows activity. Origins of earlier releases ignore it: if there are
-// only those, the receipt is empty.
-func (a *activity) deliver(ctx context.Context) (profile.Receipt, error) {
+// deliver returns the reply of the first origin that knows activity. Origins of earlier releases ignore it: if there are
+// only those, the reply is empty.
+func (a *activity) deliver(ctx context.Context) (profile.Reply, error) {
 	all := a.origins.list()
 	if len(all) == 0 {
-		return "", errors.New("no origin is configured for /live/")
+		return profile.Reply{}, errors.New("no origin is configured for /live/")
 	}
 	var failure error
 	for range min(len(all), maxOrigins) {
@@ -195,9 +199,9 @@ func (a *activity) deliver(ctx context.Context) (profile.Receipt, error) {
 		if err != nil {
 			failure = fmt.Errorf("%s: %w", origin.Name, err)
 		} else if reply.Receipt != "" {
-			return reply.Receipt, nil
+			return reply, nil
 		}
 		a.first = (a.first + 1) % len(all)
 	}
-	return "", failure
+	return profile.Reply{}, failure
 }

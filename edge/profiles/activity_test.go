@@ -19,6 +19,7 @@ import (
 // A noteTaker is an origin that stores activity.
 type noteTaker struct {
 	receipt profile.Receipt
+	pause   time.Duration
 	failure error
 	calls   int
 	stored  map[subscriber.ID]profile.Activity
@@ -36,7 +37,7 @@ func (o *noteTaker) respond(_ context.Context, c *profile.Call) (profile.Reply, 
 		}
 		o.stored[n.Owner] = o.stored[n.Owner].Merge(a)
 	}
-	return profile.Reply{Receipt: o.receipt}, nil
+	return profile.Reply{Receipt: o.receipt, Pause: o.pause}, nil
 }
 
 // noting returns the service of an edge whose first origin is of an earlier release, and its second origin.
@@ -67,7 +68,7 @@ func TestRepeatsOfARefusalAreCountedAndSeldomSent(t *testing.T) {
 		}
 		s.sendFor(t, sameEvent+time.Second)
 		refuse()
-		s.sendFor(t, remember+2*time.Second)
+		s.sendFor(t, sameEvent+profile.NewsAfter(false)+2*time.Second)
 		a := o.stored[ann.ID()]
 		if len(a) != 2 || a[0].Count != 1 || a[1].Count != 300 || a[1].Title != "/live/sport" || a[1].Device != "tv?" || o.calls > 15 {
 			t.Error(o.calls, a)
@@ -139,6 +140,53 @@ func TestAKickOffReachesTheOriginInFewCallsWithinHalfAMinute(t *testing.T) {
 		s.sendFor(t, 30*time.Second)
 		if len(o.stored) != viewers || o.calls > viewers/150 {
 			t.Error(len(o.stored), "viewers in", o.calls, "calls")
+		}
+	})
+}
+
+// The origin has 155 other edges. A customer who calls has their playback there, though others' are not up to date yet.
+func TestAnEdgeKeepsTheOriginsPauseAndSendsNewPlaybacksFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const viewers = 3200
+		s, o := noting()
+		began := time.Now()
+		play := func(from, to int) {
+			for i := from; i < to; i++ {
+				s.activity.journals[profile.Played].play(&audience.Playback{Subscriber: subscriber.NewID(fmt.Sprintf("customer%07d", i), 1_700_000_000),
+					Title: "/live/sport", Player: strings.Repeat("x", 120), Began: began, Last: time.Now()})
+			}
+		}
+		play(0, viewers)
+		s.sendFor(t, 30*time.Second)
+		o.pause, o.calls = 30*time.Second, 0
+		play(0, viewers+100)
+		s.sendFor(t, time.Minute)
+		if o.calls != 2 || len(o.stored) != viewers+100 {
+			t.Errorf("%d calls in a minute, and %d subscribers", o.calls, len(o.stored))
+		}
+
+		o.pause = 24 * time.Hour
+		if usual, stopping := s.activity.send(t.Context(), false), s.activity.send(t.Context(), true); usual != profile.MaxPause || stopping != gather {
+			t.Errorf("the edge pauses for %v, and for %v while it stops", usual, stopping)
+		}
+	})
+}
+
+// The viewer has paused the match once, and the next news of them come half an hour apart.
+func TestALongPlaybackStaysOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, o := noting()
+		play := func(began time.Time, ended bool, then time.Duration) {
+			s.activity.journals[profile.Played].play(&audience.Playback{Subscriber: ann.ID(), Title: "/live/sport", Began: began, Last: time.Now(),
+				Ended: ended, Seldom: !ended})
+			s.sendFor(t, then)
+		}
+		play(time.Now().Add(-time.Hour), true, time.Minute)
+		resumed := time.Now()
+		play(resumed, false, 30*time.Minute)
+		play(resumed, true, 11*time.Minute)
+		if a := o.stored[ann.ID()]; len(a) != 1 || s.activity.journals[profile.Played].size != 0 {
+			t.Error(a)
 		}
 	})
 }

@@ -17,8 +17,6 @@ import (
 const (
 	// sameEvent is the longest pause within a run of refusals, or within a playback.
 	sameEvent = 5 * time.Minute
-	// remember is how long an event that was sent waits for more. A playback that runs is heard of sooner.
-	remember = sameEvent + audience.PlaybackEvery
 	// A run of refusals is sent again when it has become twice as long, within these limits.
 	soonestRepeat, latestRepeat = 2 * time.Second, time.Minute
 	// noteFrame is what a note takes in a batch, beside its values.
@@ -39,6 +37,7 @@ type journal struct {
 type entry struct {
 	profile.Event
 	unsent bool
+	known  bool  // an earlier version was sent
 	due    int64 // it is not sent before then
 
 	// A playback is made of sessions, since a pause or a full buffer ends one.
@@ -82,7 +81,7 @@ func (j *journal) play(p *audience.Playback) {
 	if e.session != began {
 		e.session, e.before = began, counts{e.Stalls, e.Stalled, e.Errors}
 	}
-	e.Until, e.Ended, e.unsent = p.Last.UnixMilli(), p.Ended, true
+	e.Until, e.Ended, e.Seldom, e.unsent = p.Last.UnixMilli(), p.Ended, p.Seldom, true
 	e.Reports, e.Start = e.Reports || p.Reports, cmp.Or(e.Start, p.FirstFrame.Milliseconds())
 	e.Stalls = e.before.stalls + int64(p.Stalls)
 	e.Stalled = e.before.stalled + p.Stalled.Milliseconds()
@@ -179,18 +178,16 @@ func (b *noteBatch) notes() (all []profile.Note) {
 }
 
 // fill gives a batch the events that are due and fit, and forgets those that are over. With all, each unsent one is due.
+// New events go before the later versions of others, so that a long queue at the origins delays them least.
 func (j *journal) fill(b *noteBatch, now time.Time, all bool) {
 	at := now.UnixMilli()
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	j.give(b, at, func(e *entry) bool { return !e.known })
+	j.give(b, at, func(e *entry) bool { return all || at >= e.due })
 	crowded := j.size > j.capacity*3/4 // room for new events is worth more than the joining of repeats
 	for owner, own := range j.byOwner {
-		for i := range own {
-			if e := &own[i]; e.unsent && (all || at >= e.due) && !b.full && b.add(owner, &e.Event) {
-				e.sent(at)
-			}
-		}
-		kept := slices.DeleteFunc(own, func(e entry) bool { return !e.unsent && (crowded || at-e.Until > remember.Milliseconds()) })
+		kept := slices.DeleteFunc(own, func(e entry) bool { return !e.unsent && (crowded || e.isOver(at)) })
 		j.size -= len(own) - len(kept)
 		if len(kept) == 0 {
 			delete(j.byOwner, owner)
@@ -200,8 +197,27 @@ func (j *journal) fill(b *noteBatch, now time.Time, all bool) {
 	}
 }
 
+// give adds some unsent events to a batch, until that is full. The caller holds j.mu.
+func (j *journal) give(b *noteBatch, at int64, isDue func(*entry) bool) {
+	for owner, own := range j.byOwner {
+		for i := range own {
+			if b.full {
+				return
+			}
+			if e := &own[i]; e.unsent && isDue(e) && b.add(owner, &e.Event) {
+				e.sent(at)
+			}
+		}
+	}
+}
+
+// isOver reports whether no more is to be expected of an event. A playback that runs is heard of sooner.
+func (e *entry) isOver(at int64) bool {
+	return at-e.Until > (sameEvent + profile.NewsAfter(e.Seldom)).Milliseconds()
+}
+
 func (e *entry) sent(at int64) {
-	e.unsent = false
+	e.unsent, e.known = false, true
 	if e.Kind != profile.Played { // package audience spaces those
 		e.due = at + min(max(at-e.At, soonestRepeat.Milliseconds()), latestRepeat.Milliseconds())
 	}

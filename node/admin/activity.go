@@ -15,10 +15,6 @@ import (
 	"weir/internal/protocol/subscriber"
 )
 
-// playingFor is how long after its last news a playback without an end still counts as running. Edges send news every
-// five minutes, unless they have died.
-const playingFor = 6 * time.Minute
-
 // An Activity serves the playbacks and refusals of subscribers.
 type Activity struct {
 	Subscriber func(ctx context.Context, name string) (api.Subscriber, error)
@@ -55,8 +51,15 @@ func (a Activity) get(r *http.Request) (int, any, error) {
 }
 
 func (a Activity) playbackOf(e profile.Event) api.SubscriberPlayback {
-	return api.SubscriberPlayback{SubscriberEvent: a.describe(e), Playing: !e.Ended && time.Since(time.UnixMilli(e.Until)) < playingFor,
+	overdue := isOverdue(e)
+	return api.SubscriberPlayback{SubscriberEvent: a.describe(e), Playing: !e.Ended && !overdue, Overdue: overdue,
 		Reports: e.Reports, StartSeconds: float64(e.Start) / 1000, Stalls: e.Stalls, StalledSeconds: float64(e.Stalled) / 1000, Errors: e.Errors}
+}
+
+// isOverdue reports whether the news of a playback without an end are late by a fifth of their interval. Its edge has
+// died, or waits for the origins' budget.
+func isOverdue(e profile.Event) bool {
+	return !e.Ended && time.Since(time.UnixMilli(e.Until)) >= profile.NewsAfter(e.Seldom)*6/5
 }
 
 func (a Activity) describe(e profile.Event) api.SubscriberEvent {

@@ -41,6 +41,7 @@ type activityStore struct {
 
 	turn   chan struct{} // has a value during a merge, so that profiles always find a connection to the database
 	moving atomic.Bool   // the file may have what the database lacks
+	pacer  pacer
 	faults faultlog.Log
 }
 
@@ -55,6 +56,7 @@ func newActivityStore(o *Options, merged prometheus.Counter) *activityStore {
 	if s.table == nil {
 		s.table = s.file
 	}
+	registerActivityPause(o.Registerer, s.pacer.backlog)
 	return s
 }
 

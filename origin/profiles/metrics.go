@@ -6,6 +6,10 @@ import (
 	"weir/internal/base/metric"
 )
 
+func registerActivityPause(r prometheus.Registerer, seconds func() float64) {
+	metric.With(r).GaugeFunc("weir_profiles_activity_pause_seconds", "How long an edge has to wait between two batches of playbacks and refusals.", seconds)
+}
+
 type metrics struct{ changes, notes, failures prometheus.Counter }
 
 func newMetrics(r prometheus.Registerer) metrics {

@@ -183,7 +183,7 @@ func (s *Server) respond(ctx context.Context, c *profile.Call) (reply profile.Re
 		err = s.o.ChangeLogin(limited, c.Login)
 		return profile.Reply{LoginStored: err == nil}, err // the edge logs a failure
 	case c.Op == profile.Store && len(c.Changes) == 0:
-		reply.Receipt, err = s.activity.take(limited, c.Notes)
+		reply, err = s.activity.takeBatch(limited, c.Notes)
 		s.noteOfActivity(ctx, err)
 		return reply, err
 	case c.Op == profile.Store:

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/bench/fixture/chromium"
 	"weir/bench/fixture/served"
@@ -55,6 +56,32 @@ func TestAnOperatorAnswersACallAndUndoesAMistake(t *testing.T) {
 	p.Click("Restore")
 	p.Shows("1 brought back")
 	awaitText(t, profiles, `"ann"`)
+}
+
+// The edge of a customer's playback has crashed, and they have gone on at another.
+func TestThePageMarksAPlaybackWhoseReportIsOverdue(t *testing.T) {
+	story(t, tier.Admin)
+	n := served.Start(t, served.Options{Weir: weirBinary})
+	if _, err := n.API.Subscriber(t.Context(), http.MethodPut, "ann", api.SubscriberRequest{}); err != nil {
+		t.Fatal(err)
+	}
+	now := time.Now()
+	event := func(edge string, began, until time.Duration) api.SubscriberEvent {
+		return api.SubscriberEvent{At: now.Add(-began), Until: now.Add(-until), Kind: "live", Title: "Sport", Device: "VLC", Edge: edge}
+	}
+	f := newAdminProxy(t, n.Admin)
+	f.respond("GET "+api.SubscribersPath+"/ann/activity", func() any {
+		return api.SubscriberActivity{Kept: true, Refusals: []api.SubscriberRefusal{}, Playbacks: []api.SubscriberPlayback{
+			{SubscriberEvent: event("edge2", 8*time.Minute, 3*time.Minute), Playing: true},
+			{SubscriberEvent: event("edge1", 35*time.Minute, 10*time.Minute), Overdue: true}}}
+	})
+	p := chromium.Visit(t, f.url)
+	p.LogIn(n.Token)
+	p.Go(f.url + "/#/subscribers/ann")
+	p.ShowsIn("tr", "Playing", "edge2")
+	p.ShowsIn("tr", "or more", "No report since", "edge1")
+	p.Screenshots("overdue")
+	p.Accessible()
 }
 
 func TestThePageSendsATestOfAlerts(t *testing.T) {

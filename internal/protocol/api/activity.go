@@ -29,7 +29,8 @@ type SubscriberEvent struct {
 // A SubscriberPlayback is one title on one device and edge. A pause of up to five minutes does not end it.
 type SubscriberPlayback struct {
 	SubscriberEvent
-	Playing        bool    `json:"playing"`                   // No edge has reported its end yet.
+	Playing        bool    `json:"playing"`                   // Its edge reports it, and has not reported its end.
+	Overdue        bool    `json:"overdue,omitempty"`         // Its edge has neither reported its end nor any news in time, so it may have gone on after until.
 	Reports        bool    `json:"reports"`                   // The player sends CMCD. Otherwise the following are not known.
 	StartSeconds   float64 `json:"start_seconds,omitempty"`   // The time to the first frame.
 	Stalls         int64   `json:"stalls,omitempty"`          // How often it has stalled.
@@ -54,6 +55,6 @@ func (c *Client) SubscriberActivity(ctx context.Context, name string) (a Subscri
 func activityOperation() Operation {
 	return Operation{ID: "getSubscriberActivity", Route: "GET /api/v1/subscribers/{name}/activity", Summary: "Get a subscriber's playbacks and refusals",
 		Allow: Private, Redact: Nothing, Audit: Silent, Forward: Nowhere,
-		Description: "Edges report them within seconds. A playback that runs is brought up to date every five minutes, and sooner after a stall.",
+		Description: "Edges report them within seconds, or within minutes in a very large audience. A playback that runs is brought up to date every five minutes, or every thirty in such an audience, and sooner after a stall.",
 		Responses:   ok(SubscriberActivity{})}
 }

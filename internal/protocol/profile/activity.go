@@ -13,6 +13,10 @@ const (
 	ActivityLife = 14 * 24 * time.Hour
 	// MaxText is how many bytes each text of an [Event] may have.
 	MaxText = 200
+	// NewsEvery is how often an edge reports a playback that runs, unless the audience is large.
+	NewsEvery = 5 * time.Minute
+	// MaxPause is the longest that an origin has an edge wait between two batches of activity.
+	MaxPause = 2 * time.Minute
 )
 
 // A Kind is a sort of [Event]. Each has its own bound, so that none displaces another.
@@ -39,8 +43,18 @@ type Event struct {
 
 	// These are of playbacks. Only a player that Reports tells the numbers.
 	Ended, Reports bool
+	Seldom         bool  // the audience is large: see [NewsAfter]
 	Start, Stalled int64 // in milliseconds: until the first frame, and of all stalls
 	Stalls, Errors int64
+}
+
+// NewsAfter returns when an edge next reports a playback that runs. Each report rewrites a row at the origins, so those of
+// a large audience come seldom.
+func NewsAfter(seldom bool) time.Duration {
+	if seldom {
+		return 30 * time.Minute
+	}
+	return NewsEvery
 }
 
 // A Topic is what the repeats of an [Event] have in common.
@@ -84,7 +98,7 @@ func compareEvents(a, b *Event) int {
 	}
 	return cmp.Or(cmp.Compare(a.Count, b.Count), cmp.Compare(a.Stalls, b.Stalls), cmp.Compare(a.Stalled, b.Stalled),
 		cmp.Compare(a.Errors, b.Errors), cmp.Compare(a.Start, b.Start), compareBools(a.Reports, b.Reports), compareBools(a.Ended, b.Ended),
-		cmp.Compare(a.At, b.At), cmp.Compare(a.Edge, b.Edge), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Title, b.Title),
+		compareBools(a.Seldom, b.Seldom), cmp.Compare(a.At, b.At), cmp.Compare(a.Edge, b.Edge), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Title, b.Title),
 		compareBools(a.CatchUp, b.CatchUp), cmp.Compare(a.Device, b.Device), cmp.Compare(a.Reason, b.Reason))
 }
 

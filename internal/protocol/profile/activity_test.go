@@ -15,7 +15,7 @@ func someEvent(r *rand.Rand) Event {
 	at := r.Int64N(20)
 	return Event{Topic: Topic{Kind: Kind(r.IntN(int(Kinds))), Title: fmt.Sprint("/live/", r.IntN(3)), CatchUp: r.IntN(2) == 0, Device: "tv"},
 		Edge: fmt.Sprint("edge", r.IntN(2)), At: at, Until: at + r.Int64N(4), Count: r.Int64N(2), Ended: r.IntN(2) == 0, Reports: r.IntN(2) == 0,
-		Start: r.Int64N(2), Stalled: r.Int64N(2), Stalls: r.Int64N(2), Errors: r.Int64N(2)}
+		Seldom: r.IntN(2) == 0, Start: r.Int64N(2), Stalled: r.Int64N(2), Stalls: r.Int64N(2), Errors: r.Int64N(2)}
 }
 
 func TestActivityMergesLateTwiceAndInAnyOrder(t *testing.T) {

@@ -92,6 +92,8 @@ type Reply struct {
 	Cursor    string    `json:"cursor,omitempty"`
 
 	LoginStored bool `json:"login_stored,omitempty"`
+
+	Pause time.Duration `json:"pause,omitempty"` // before the edge's next notes, at most MaxPause
 }
 
 // An envelope has a reply or an error.

@@ -14,11 +14,11 @@ const (
 	// packedMark is the version of the format.
 	packedMark = 1
 
-	eventNumbers = 15
+	eventNumbers = 16
 	maxEvents    = 1000
 
 	// PackedEvent is the most bytes that an event takes beside its texts, and PackedFrame the most that the rest takes.
-	PackedEvent = 1 + 4*2 + 7*binary.MaxVarintLen64 + 4 + 4*2
+	PackedEvent = 1 + 4*2 + 7*binary.MaxVarintLen64 + 5 + 4*2
 	PackedFrame = 1 + 2 + 2
 )
 
@@ -44,7 +44,7 @@ func (a Activity) Pack() []byte {
 	for _, e := range a {
 		events = append(events, eventNumbers)
 		for _, n := range [eventNumbers]int64{int64(e.Kind), position(e.Title), position(e.Device), position(e.Reason), position(e.Edge),
-			e.At, e.Until - e.At, e.Count, e.Start, e.Stalled, e.Stalls, e.Errors, bit(e.CatchUp), bit(e.Ended), bit(e.Reports)} {
+			e.At, e.Until - e.At, e.Count, e.Start, e.Stalled, e.Stalls, e.Errors, bit(e.CatchUp), bit(e.Ended), bit(e.Reports), bit(e.Seldom)} {
 			events = binary.AppendUvarint(events, uint64(n))
 		}
 	}
@@ -79,7 +79,7 @@ func Unpack(packed []byte) (Activity, error) {
 		if uint64(n[0]) < uint64(Kinds) {
 			all = append(all, Event{Topic: Topic{Kind: Kind(n[0]), Title: text(n[1]), Device: text(n[2]), Reason: text(n[3]), CatchUp: n[12] != 0},
 				Edge: text(n[4]), At: n[5], Until: n[5] + n[6], Count: n[7], Start: n[8], Stalled: n[9], Stalls: n[10], Errors: n[11],
-				Ended: n[13] != 0, Reports: n[14] != 0})
+				Ended: n[13] != 0, Reports: n[14] != 0, Seldom: n[15] != 0})
 		}
 	}
 	if r.failed {

@@ -23,6 +23,17 @@ const device: Column<Event> = {
 };
 const edge: Column<Event> = { title: "Edge", cell: (e) => e.edge };
 
+function length(p: Playback) {
+  if (p.playing) return <Badge tone="good">Playing</Badge>;
+  const known = format.duration((Date.parse(p.until) - Date.parse(p.at)) / 1000);
+  if (!p.overdue) return known;
+  return (
+    <>
+      {known} or more <small>No report since {format.time(p.until)}</small>
+    </>
+  );
+}
+
 function stalls(p: Playback): string {
   if (!p.reports) return "–";
   if (!p.stalls) return "None";
@@ -32,11 +43,7 @@ function stalls(p: Playback): string {
 const playbackColumns: Column<Playback>[] = [
   title,
   { title: "Began", cell: (p) => format.dateTime(p.at) },
-  {
-    title: "Length",
-    cell: (p) =>
-      p.playing ? <Badge tone="good">Playing</Badge> : format.duration((Date.parse(p.until) - Date.parse(p.at)) / 1000),
-  },
+  { title: "Length", cell: length },
   device,
   edge,
   { title: "Time to start", kind: "number", cell: (p) => (p.start_seconds ? format.duration(p.start_seconds) : "–") },
