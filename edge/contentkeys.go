@@ -36,7 +36,16 @@ type keyServer struct {
 	public        *atomic.Bool // as Options.PublicKeys
 
 	known   contentkey.Cache[keyAddress, contentkey.Found]
+	failed  contentkey.Cache[keyAddress, keyFailure]
 	fetches singleflight.Group
+}
+
+// keyFailureLife is for how long a failed fetch answers other viewers, as it does in the cache.
+const keyFailureLife = 500 * time.Millisecond
+
+type keyFailure struct {
+	err   error
+	until time.Time
 }
 
 // A keyAddress has what the origins say of the title's encryption, so that a key is requested again when its secret may have ended.
@@ -76,7 +85,7 @@ func (s *keyServer) serve(ctx context.Context, req *web.Request) (*web.Response,
 		}
 		how = cache.Miss
 		select {
-		case got := <-s.fetches.DoChan(path, func() (any, error) { return s.fetch(context.WithoutCancel(ctx), name) }):
+		case got := <-s.fetches.DoChan(path, func() (any, error) { return s.fetchUnlessFailing(context.WithoutCancel(ctx), name) }):
 			return got.Val.(contentkey.Found), got.Err
 		case <-ctx.Done():
 			return none, context.Cause(ctx)
@@ -124,6 +133,17 @@ func (s *keyServer) titleOf(path string) string {
 	depth := 3 + strings.Count(s.strip, "/")
 	elements := strings.SplitN(path, "/", depth+1)
 	return strings.Join(elements[:len(elements)-1], "/")
+}
+
+// fetchUnlessFailing sends failing origins two requests a second for a key, and not one for each viewer's retry.
+func (s *keyServer) fetchUnlessFailing(ctx context.Context, name keyAddress) (key contentkey.Found, err error) {
+	if last, ok := s.failed.Get(name); ok && time.Now().Before(last.until) {
+		return key, last.err
+	}
+	if key, err = s.fetch(ctx, name); err != nil {
+		s.failed.Put(name, keyFailure{err, time.Now().Add(keyFailureLife)})
+	}
+	return key, err
 }
 
 // fetch requests a key from the origins, and remembers it.
