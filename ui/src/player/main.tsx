@@ -10,6 +10,7 @@ import { renewPolicy, revalidatePage } from "./page/revalidate.ts";
 import { routeTitle, startRouter } from "./page/router.ts";
 import { markUseOfKeys } from "./remote/keys.ts";
 import { followChildsProfile, reloadIfAccountChanged, subPath } from "./service/link.ts";
+import { retryIn } from "./service/retry.ts";
 import { loadService } from "./service/service.ts";
 import { language, loadTexts } from "./texts/texts.ts";
 import { needsLogin } from "./watch/login.tsx";
@@ -28,7 +29,7 @@ function Browse() {
         app.value = App;
       } catch {
         setFailed(true);
-        setTimeout(load, 3000);
+        retryIn(3, load);
       }
     };
     if (!app.value) load();

@@ -4,6 +4,7 @@ import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { pageLine } from "../playback/line.ts";
 import { native } from "../playback/playback.ts";
 import { wantsDASH } from "../service/link.ts";
+import { retryIn } from "../service/retry.ts";
 import { loadTexts } from "../texts/texts.ts";
 import { loadPart, prefetch } from "./scripts.ts";
 
@@ -11,7 +12,7 @@ import { loadPart, prefetch } from "./scripts.ts";
 const headStart = 8;
 /** For so many seconds after the first frame, a weak line is busy with the second segment. */
 const secondSegment = 2;
-/** The seconds between two attempts to load the controls. */
+/** The mean seconds between two attempts to load the controls. */
 const retryPause = 3;
 
 /**
@@ -54,7 +55,7 @@ export function useControls(wanted: boolean): Controls | undefined {
           loaded = exports;
           setControls(exports);
         },
-        () => setTimeout(load, 1000 * retryPause),
+        () => retryIn(retryPause, load),
       );
     load();
   }, [wanted, controls]);

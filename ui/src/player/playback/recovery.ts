@@ -143,7 +143,7 @@ export class Recovery {
       if (problem && stands) this.problem.value = problem;
 
       // The jitter keeps the viewers of a channel from returning at the same moment.
-      await sleep(wait || Math.min((round + 1) / 2, 3) * (0.75 + Math.random() / 2));
+      await sleep(Math.max(wait, Math.min((round + 1) / 2, 3) * (0.75 + Math.random() / 2)));
       if (stops !== this.#stops) return;
     }
     this.problem.value = undefined;

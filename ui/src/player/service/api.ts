@@ -4,6 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import type { components, paths } from "../../viewerapi.d.ts";
 import { edgeURL, type Params, queryOf } from "./link.ts";
 import { isRefusal, isTransient, type Problem, problemOf, request, waitAfter } from "./problem.ts";
+import { jittered } from "./retry.ts";
 import { atSite } from "./site.ts";
 
 export const apiRoot = "/catalog/viewer/v1/";
@@ -39,7 +40,7 @@ export interface Reading<T> {
 const readings = new Map<string, Reading<unknown> & { at: number; holds: number }>();
 const maxReadings = 60;
 const underWay = new Map<string, Promise<void>>();
-/** The seconds until a failed request is sent again, and for which a response counts as new. */
+/** The mean seconds until a failed request is sent again, and for which a response counts as new. */
 const pause = 5;
 
 async function read(path: string) {
@@ -74,7 +75,7 @@ export function useAPI<T>(path: Path<T> | undefined, seconds = 300): Reading<T> 
       if (stopped) return;
       const reading = readings.get(path);
       setOwn({ path, reading });
-      wait(isTransient(reading?.problem) ? pause : seconds);
+      wait(isTransient(reading?.problem) ? jittered(pause) : seconds);
     };
     const wait = (time: number) => {
       timer = setTimeout(() => (document.hidden ? wait(1) : refresh()), 1000 * time);

@@ -28,8 +28,12 @@ export const isTransient = (problem?: Problem) => problem === "unreachable" || p
 /** Returns the failure for a response that refuses for overload. A proxy may have removed or changed Retry-After. */
 function overloadOf({ status, headers }: Response, reason: string): Failure | undefined {
   if (status !== 503 || !reason.startsWith("overload")) return undefined;
+  return new Failure("busy", retryAfterOf(headers));
+}
+
+function retryAfterOf(headers: Headers) {
   const seconds = Number(headers.get("Retry-After"));
-  return new Failure("busy", seconds >= 1 ? Math.min(seconds, 600) : 5);
+  return seconds >= 1 ? Math.min(seconds, 600) : 5;
 }
 
 /** Whether the edge refuses this viewer. The player does not retry then: it would take the stream from another device. */
@@ -54,6 +58,7 @@ export async function request(url: string | URL, init?: RequestInit, awaited?: (
   const reason = /^[a-z_]+/.exec(await response.text())?.[0] ?? "";
   if (response.status === 403) throw new Failure(isRefusal(reason) ? reason : "refused");
   if (reason === "rate_login") throw new Failure(reason);
+  if (response.status === 429) throw new Failure("unreachable", retryAfterOf(response.headers));
   if (reason === "no_catalog") throw new Failure("unknown");
   if ((response.status === 404 || response.status === 400) && reason !== "not_yet") throw new Failure("unknown");
   const offAir = reason === "not_yet" || reason.startsWith("source_") || response.status === 410;

@@ -7,6 +7,7 @@ import { accentOf } from "../page/colour.ts";
 import { apiRoot, type Schema } from "./api.ts";
 import { subPath } from "./link.ts";
 import { isTransient, problemOf, request, waitAfter } from "./problem.ts";
+import { jittered } from "./retry.ts";
 
 /** It is undefined until the edge has responded, and empty if that does not describe the service. */
 export const service = signal<Partial<Schema<"Service">> | undefined>(undefined);
@@ -30,6 +31,6 @@ export async function loadService() {
     service.value = read;
   } catch (error) {
     service.value ??= {};
-    if (isTransient(problemOf(error))) setTimeout(loadService, 1000 * (waitAfter(error) || 5));
+    if (isTransient(problemOf(error))) setTimeout(loadService, 1000 * (waitAfter(error) || jittered(5)));
   }
 }

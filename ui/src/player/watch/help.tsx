@@ -3,6 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { loadApp } from "../page/loading.ts";
 import type { Problem } from "../service/problem.ts";
+import { retryIn } from "../service/retry.ts";
 import { service } from "../service/service.ts";
 import { loadTexts } from "../texts/texts.ts";
 
@@ -15,7 +16,7 @@ export function LateHelp(props: { problem: Problem; retry: () => void }) {
     const load = () =>
       Promise.all([loadApp(), loadTexts()]).then(
         ([exports]) => setApp(exports),
-        () => (timer = setTimeout(load, 3000)),
+        () => (timer = retryIn(3, load)),
       );
     if (wanted) load();
     return () => clearTimeout(timer);
