@@ -1,12 +1,14 @@
 package edge
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"weir/edge/internal/live"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/contentkey"
+	"weir/internal/transport/web"
 )
 
 // retryFor has a hundred viewers a second request a path, and checks the status that they receive.
@@ -31,6 +33,24 @@ func TestViewersWhoWaitForAFeedShareTheOriginsRefusal(t *testing.T) {
 			}
 		})
 	}
+}
+
+// When a pair's leader dies, all viewers of DASH request the segment that it had open. The other origin may yet have it.
+func TestViewersShareTheResponseForAnAbandonedSegmentOnlyWhileTheyWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const path = "/live/match/v/seg13.m4s"
+		origin := &fake{answer: func(context.Context, *web.Request) (*web.Response, error) {
+			time.Sleep(10 * time.Millisecond)
+			return web.NewResponse(204, web.Bytes(nil), "Cache-Control", "max-age=0"), nil
+		}}
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{}, origin)
+		for _, g := range crowd(e, 500, func(int) *web.Request { return newRequest("GET", path) }) {
+			want(t, "the status", g.Status, 204)
+		}
+		want(t, "requests to the origin", origin.count(), 1)
+		origin.answer = answering(200, "whole")
+		want(t, "the next response", get(t, e, path).text, "whole")
+	})
 }
 
 // Keys are not in the cache, which spares a failing origin for all else.

@@ -197,7 +197,7 @@ func TestTheSegmentInWhichTheOriginDiedHasNoContent(t *testing.T) {
 				t.Errorf("%s is %d, want %d", s.URI, got, want)
 			}
 		}
-		if got := m.get("/live/c/v/" + open); gaps < 2 || got.status != 204 || got.header.Joined("Cache-Control") != "no-store" {
+		if got := m.get("/live/c/v/" + open); gaps < 2 || got.status != 204 || got.header.Joined("Cache-Control") != "max-age=0" {
 			t.Errorf("%d gaps, and %s is %d with %v", gaps, open, got.status, got.header)
 		}
 	})

@@ -232,7 +232,8 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 	f, kind, err := open(ctx, sel, track, name, kind)
 	if errors.Is(err, slot.ErrOver) || kind == response.Segment && web.StatusOf(err) == http.StatusNotFound && growing.Abandoned(ctx, sel, track, name) {
 		// After a response without media Shaka goes on, and FFmpeg stops. After a failure both keep requesting.
-		return kind, web.NewResponse(http.StatusNoContent, web.Bytes(nil), "Cache-Control", "no-store"), nil
+		// Another origin may have the segment, so no cache reuses this. With no-store, each viewer's request would come here.
+		return kind, web.NewResponse(http.StatusNoContent, web.Bytes(nil), "Cache-Control", "max-age=0"), nil
 	} else if err != nil {
 		return kind, nil, err
 	}
