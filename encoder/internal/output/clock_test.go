@@ -153,14 +153,17 @@ func (x timestamps) checkStart(t *testing.T) {
 }
 
 // checkRenditionsAgree checks that players find the same moment under one date in all renditions. The largest step
-// depends on the duration of a segment, so audio may take a few milliseconds of it later.
+// depends on the duration of a segment, so audio may take a few milliseconds of it later. Subtitles decide on no step,
+// so a segment of theirs that arrives before the others takes it with the next one.
 func (s *station) checkRenditionsAgree(within time.Duration) {
 	s.t.Helper()
 	video, audio, text := s.segments("video"), s.segments("audio"), s.segments("text")
 	for i := range min(len(video), len(audio), len(text)) {
 		date := video[i].ProgramDateTime
 		heard := audio[i].ProgramDateTime.Add(video[i].start - audio[i].start)
-		if heard.Sub(date).Abs() > within || text[i].ProgramDateTime.Sub(date).Abs() > 3*time.Millisecond {
+		isSubtitled := func(at time.Time) bool { return text[i].ProgramDateTime.Sub(at).Abs() <= 3*time.Millisecond }
+		agree := i == 0 || isSubtitled(date) || isSubtitled(video[i-1].ProgramDateTime.Add(video[i].start-video[i-1].start))
+		if heard.Sub(date).Abs() > within || !agree {
 			s.t.Fatalf("segment %d is dated %v, its audio %v and its subtitles %v", i, date, heard, text[i].ProgramDateTime)
 		}
 	}
