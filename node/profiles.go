@@ -47,6 +47,7 @@ func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore,
 			return nil, err
 		}
 		o.Database, o.Activity.Database = table, table.Activity()
+		o.Fleet = r.database.ID
 		env.life.onStopBounded("table of profiles", table.Close)
 	}
 	s := profiles.New(o)

@@ -25,12 +25,12 @@ func (s *Server) moveFile(ctx context.Context) error {
 	return s.o.File.Remove()
 }
 
-// moveFirst moves the household of a subscriber who needs it before moveFile has ended.
-func (s *Server) moveFirst(ctx context.Context, owner subscriber.ID) error {
+// moveFirst moves the households of subscribers who need them before moveFile has ended.
+func (s *Server) moveFirst(ctx context.Context, owners ...subscriber.ID) error {
 	if !s.moving.Load() {
 		return nil
 	}
-	keys := keysOf(owner)
+	keys := keysOf(owners...)
 	values, err := s.o.File.Get(ctx, keys)
 	switch {
 	case !s.moving.Load(): // the file has just been closed
@@ -38,5 +38,9 @@ func (s *Server) moveFirst(ctx context.Context, owner subscriber.ID) error {
 	case err != nil:
 		return err
 	}
-	return s.take(ctx, changesOf([]records.Row{{Key: keys[0], Value: values[0]}, {Key: keys[1], Value: values[1]}}))
+	rows := make([]records.Row, len(keys))
+	for i, key := range keys {
+		rows[i] = records.Row{Key: key, Value: values[i]}
+	}
+	return s.take(ctx, changesOf(rows))
 }

@@ -15,14 +15,26 @@ func (s *Server) PeerHandler() web.Handler {
 		switch {
 		case s.o.Database != nil:
 		case c.Op == profile.Pull:
-			rows, next, err := s.o.File.Scan(ctx, c.Cursor, false)
-			return profile.Reply{Changes: changesOf(rows), Cursor: next}, err
+			return s.pageAfter(ctx, c.Cursor)
 		case c.Op == profile.PullNotes && s.activity != nil:
 			rows, next, err := s.activity.file.Scan(ctx, c.Cursor, false)
 			return profile.Reply{Notes: notesOf(rows), Cursor: next}, err
 		}
 		return profile.Reply{}, profile.ErrUnknownOp
 	})
+}
+
+// pageAfter returns the changes that follow a cursor, and names this origin if they are the last.
+func (s *Server) pageAfter(ctx context.Context, cursor string) (profile.Reply, error) {
+	rows, next, err := s.o.File.Scan(ctx, cursor, false)
+	page := profile.Reply{Changes: changesOf(rows), Cursor: next}
+	if err == nil && len(rows) > 0 {
+		rows, _, err = s.o.File.Scan(ctx, next, true)
+	}
+	if len(rows) == 0 {
+		page.Store = s.run
+	}
+	return page, err
 }
 
 // pull merges what has changed at the other origin of a pair. That pulls the result, and then finds nothing new in it.
@@ -59,10 +71,12 @@ func (s *Server) pullInto(ctx context.Context, file *records.TableFile, peer web
 		return false, nil
 	}
 	if page.Cursor == cursor || page.Cursor == "" {
+		s.noteStep(page.Store)
 		return false, nil
 	}
 	if err := take(ctx, page); err != nil {
 		return false, err
 	}
+	s.noteStep(page.Store)
 	return true, file.SavePeerCursor(ctx, page.Cursor)
 }

@@ -10,6 +10,7 @@ package profiles
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -48,6 +49,7 @@ type Subscribers interface {
 type Options struct {
 	File        *records.TableFile // with a Database, its content is moved there
 	Database    records.Table
+	Fleet       func() string // returns the ID of the Database, which its other origins have too; may be nil
 	Subscribers Subscribers
 	Peer        func() web.Handler // returns the other origin of a pair, or nil; may be nil
 	Activity    ActivityOptions
@@ -78,6 +80,9 @@ type Server struct {
 	failure  atomic.Pointer[failure] // the last one
 
 	activityFailure atomic.Pointer[failure] // likewise
+
+	run  string               // random
+	step atomic.Pointer[step] // nil: it has never had all changes of a peer
 }
 
 type failure struct {
@@ -88,7 +93,8 @@ type failure struct {
 // New returns a Server.
 func New(o Options) *Server {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	s := &Server{o: o, store: &store{table: o.Database, log: o.Log}, logins: profile.NewLogins(), metrics: newMetrics(o.Registerer)}
+	s := &Server{o: o, store: &store{table: o.Database, log: o.Log}, logins: profile.NewLogins(), run: rand.Text()}
+	s.metrics = newMetrics(o.Registerer, s.logins)
 	if o.Database == nil {
 		s.store.table = o.File
 	}
@@ -168,10 +174,23 @@ func (s *Server) Before(next web.Handler) web.Handler {
 
 var errBusy = errors.New("too many calls wait for the disk or the database")
 
-func (s *Server) respond(ctx context.Context, c *profile.Call) (reply profile.Reply, err error) {
+func (s *Server) respond(ctx context.Context, c *profile.Call) (profile.Reply, error) {
 	if c.Op == profile.Poll || c.Op == profile.Confirm {
 		return s.logins.Respond(ctx, c)
 	}
+	reply, err := s.useStore(ctx, c)
+	if err != nil {
+		return reply, err // the edge repeats a meeting in a call of its own
+	}
+	if c.Meeting != nil {
+		reply.Met = s.logins.Meet(c.Meeting)
+	}
+	reply.Store = s.storeName()
+	return reply, nil
+}
+
+// useStore serves the calls that need the file or the database.
+func (s *Server) useStore(ctx context.Context, c *profile.Call) (reply profile.Reply, err error) {
 	waiting := s.calls.Add(1)
 	defer s.calls.Add(-1)
 	limited, cancel := context.WithTimeout(ctx, callTimeout)
@@ -188,6 +207,8 @@ func (s *Server) respond(ctx context.Context, c *profile.Call) (reply profile.Re
 		return reply, err
 	case c.Op == profile.Store:
 		err = s.take(limited, c.Changes)
+	case c.Op == profile.Read && len(c.Owners) > 0:
+		reply.Stored, err = s.readAll(limited, c.Owners)
 	default:
 		reply.Household, err = s.household(limited, c)
 	}
@@ -222,6 +243,7 @@ func (s *Server) household(ctx context.Context, c *profile.Call) (h profile.Hous
 	switch c.Op {
 	case profile.Read:
 		h, err = s.store.read(ctx, c.Owner)
+		s.metrics.reads.Inc()
 	case profile.Add, profile.Replace, profile.Remove, profile.SetPIN, profile.TryPIN:
 		err = s.store.edit(ctx, []subscriber.ID{c.Owner}, func(_ subscriber.ID, stored *profile.Household) {
 			refusal = apply(stored, c, time.Now().UnixMilli())

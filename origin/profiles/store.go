@@ -57,17 +57,10 @@ func changesOf(rows []records.Row) (all []profile.Change) {
 }
 
 // decode returns the merge of values. One that cannot be read counts as empty, or it would block all batches.
-func (s *store) decode(values ...[]byte) (h profile.Household) {
-	for _, value := range values {
-		if value == nil {
-			continue
-		}
-		var part profile.Household
-		if err := json.Unmarshal(value, &part); err != nil {
-			s.faults.Any("decode").Warn(s.log, "the profiles of a subscriber are damaged, and start anew", "error", err)
-			continue
-		}
-		h.Merge(part)
+func (s *store) decode(values ...[]byte) profile.Household {
+	h, err := profile.Stored(values).Decode()
+	if err != nil {
+		s.faults.Any("decode").Warn(s.log, "the profiles of a subscriber are damaged, and start anew", "error", err)
 	}
 	return h
 }

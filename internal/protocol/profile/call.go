@@ -32,13 +32,13 @@ type Op string
 // The calls, and the fields that they need. Those from Read to SetPIN return the Household, with the memory of Profile alone.
 const (
 	Store   Op = "store"   // Changes, Notes or Login; returns Receipt for notes, and LoginStored
-	Read    Op = "read"    // Owner, perhaps Profile
+	Read    Op = "read"    // Owner, perhaps Profile; or Owners, perhaps with a Meeting, which returns Stored
 	Add     Op = "add"     // Owner, Profile, Fields
 	Replace Op = "replace" // likewise
 	Remove  Op = "remove"  // Owner, Profile
 	SetPIN  Op = "set_pin" // Owner, PIN
 	TryPIN  Op = "try_pin" // likewise
-	Poll    Op = "poll"    // Code, Device; returns Link once the code is confirmed
+	Poll    Op = "poll"    // Code, Device; returns Link once the code is confirmed; or a Meeting, which returns Met
 	Confirm Op = "confirm" // Code, Owner, Link
 	Pull    Op = "pull"    // Cursor; returns Changes and the next Cursor to the other origin of a pair
 
@@ -59,6 +59,10 @@ type Call struct {
 	Device  string                  `json:"device,omitempty"` // the hash of its secret
 	Link    []byte                  `json:"link,omitempty"`   // encrypted
 	Cursor  string                  `json:"cursor,omitempty"`
+
+	// Nodes of earlier releases take these for a call about nobody. Their reply then lacks Stored and Met.
+	Owners  []subscriber.ID `json:"owners,omitempty"`
+	Meeting *Meeting        `json:"meeting,omitempty"`
 }
 
 // A Change is to be merged into a subscriber's household.
@@ -94,6 +98,12 @@ type Reply struct {
 	LoginStored bool `json:"login_stored,omitempty"`
 
 	Pause time.Duration `json:"pause,omitempty"` // before the edge's next notes, at most MaxPause
+
+	Stored []Stored `json:"stored,omitempty"` // for each of Owners, or else for the first ones
+	Met    *Met     `json:"met,omitempty"`
+	// Store is the same for origins that have the same profiles; "": no other is known to. The last page of a [Pull] has
+	// the sender's part of that name.
+	Store string `json:"store,omitempty"`
 }
 
 // An envelope has a reply or an error.

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	profileConns = 2
+	profileConns = 4
 	profilePage  = 500 // rows
 )
 
