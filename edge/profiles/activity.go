@@ -22,7 +22,9 @@ import (
 )
 
 const (
-	noteEvery = time.Second     // between two batches of activity that are not full
+	// After a batch of activity that is not full, the edge pauses for noteEvery for each subscriber in it.
+	noteEvery, longestNotePause = time.Second, 10 * time.Second
+
 	askAgain  = 5 * time.Second // after the origins have failed, or have said that they keep none
 	maxLogins = 1024            // that have failed, and wait for their names to be looked up
 	maxLogin  = 1024            // bytes of such a name
@@ -42,6 +44,7 @@ type activity struct {
 	// Only send uses these.
 	held   []profile.Note // the batch that no origin has taken yet
 	first  int            // the origin that is called first
+	turn   int            // counts the batches
 	faults faultlog.Log
 }
 
@@ -152,6 +155,7 @@ func (a *activity) send(ctx context.Context, all bool) time.Duration {
 		}
 		return askAgain
 	}
+	stored := len(a.held)
 	a.held = nil
 	a.off.Store(reply.Receipt == profile.NotKept)
 	pause := min(reply.Pause, profile.MaxPause)
@@ -167,7 +171,7 @@ func (a *activity) send(ctx context.Context, all bool) time.Duration {
 	case more:
 		return max(pause, gather)
 	}
-	return max(pause, noteEvery)
+	return max(pause, pauseAfter(stored, noteEvery, longestNotePause))
 }
 
 // next returns a batch, and whether more events are due. Each kind has a share of it, and leaves what it does not need to
@@ -192,10 +196,17 @@ func (a *activity) deliver(ctx context.Context) (profile.Reply, error) {
 	if len(all) == 0 {
 		return profile.Reply{}, errors.New("no origin is configured for /live/")
 	}
+	try := a.origins.sending(ctx, batchTimeout, &profile.Call{Op: profile.Store, Notes: a.held})
+	a.turn++
+	if len(a.held) >= crowd {
+		if reply, served := a.origins.atAnother(a.turn, try); served && reply.Receipt == profile.Kept {
+			return reply, nil
+		}
+	}
 	var failure error
 	for range min(len(all), maxOrigins) {
 		origin := all[a.first%len(all)]
-		reply, err := a.origins.send(ctx, origin, batchTimeout, &profile.Call{Op: profile.Store, Notes: a.held})
+		reply, err := try(origin)
 		if err != nil {
 			failure = fmt.Errorf("%s: %w", origin.Name, err)
 		} else if reply.Receipt != "" {

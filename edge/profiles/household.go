@@ -38,12 +38,18 @@ func childOf(id string, f viewerapi.ProfileFields) *subscriber.Child {
 	return c
 }
 
-// listAfter makes a call about the viewer's household, and returns the profiles that their link may then use.
+// listAfter edits the viewer's household, and returns the profiles that their link may then use.
 func (s *Service) listAfter(ctx context.Context, c *call, order profile.Call) (any, error) {
-	h, err := s.origins.household(ctx, c.account, order)
+	h, err := s.origins.edit(ctx, c.account, order)
 	if err != nil {
 		return nil, err
 	}
+	s.recent.addDetails(c.account.ID(), h)
+	return s.listOf(c, h), nil
+}
+
+// listOf puts the limits of the viewer's household in force, and returns the profiles that their link may use.
+func (s *Service) listOf(c *call, h profile.Household) viewerapi.Profiles {
 	s.limitChildren(c.account, h)
 	own := c.account.Child
 	list := viewerapi.Profiles{Profiles: []viewerapi.Profile{}, HasPIN: h.Lock.Set != 0, Child: own != nil, Max: profile.Max}
@@ -57,11 +63,15 @@ func (s *Service) listAfter(ctx context.Context, c *call, order profile.Call) (a
 		p.Link = s.o.Subscribers.LinkOf(c.account, cmp.Or(childOf(id, p.ProfileFields), own))
 		list.Profiles = append(list.Profiles, p)
 	}
-	return list, nil
+	return list
 }
 
 func (s *Service) list(ctx context.Context, c *call) (any, error) {
-	return s.listAfter(ctx, c, profile.Call{Op: profile.Read})
+	h, err := s.reader.household(ctx, c.account.ID(), "")
+	if err != nil {
+		return nil, err
+	}
+	return s.listOf(c, h), nil
 }
 
 func (s *Service) add(ctx context.Context, c *call) (any, error) {
@@ -148,7 +158,7 @@ func (s *Service) leave(ctx context.Context, c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.origins.household(ctx, c.account, profile.Call{Op: profile.TryPIN, PIN: hash}); err != nil {
+	if _, err := s.origins.edit(ctx, c.account, profile.Call{Op: profile.TryPIN, PIN: hash}); err != nil {
 		return nil, err
 	}
 	return viewerapi.Login{Link: s.o.Subscribers.LinkOf(c.account, nil), Name: c.account.Name}, nil

@@ -3,16 +3,11 @@ package profiles
 import (
 	"context"
 	"math"
-	"time"
 
 	"weir/edge/subscribers"
-	"weir/internal/base/backoff"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 )
-
-// checkPause is the time between two reads of followLimits, which bounds their load on the origins.
-const checkPause = 20 * time.Millisecond
 
 // removedVersion ranks a removal above every edit, as a merge does. The other origin of a split pair may take a later one.
 const removedVersion = math.MaxInt64
@@ -20,14 +15,31 @@ const removedVersion = math.MaxInt64
 // followLimits reads the profiles of the children who are watching, until ctx is done. So a lower limit also holds for a
 // device that keeps its former link.
 func (s *Service) followLimits(ctx context.Context) {
-	for backoff.Sleep(ctx, checkPause) {
+	unchecked := s.o.Subscribers.Unchecked()
+	for {
 		select {
-		case a := <-s.o.Subscribers.Unchecked():
-			h, err := s.origins.household(ctx, a, profile.Call{Op: profile.Read})
-			if err == nil { // else the limits stay, and origins has logged why
-				s.limitChildren(a, h)
+		case first := <-unchecked:
+			due := []*subscribers.Account{first}
+			for range len(unchecked) { // nobody else receives from it
+				due = append(due, <-unchecked)
 			}
+			s.checkLimits(ctx, due)
 		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// checkLimits has its reads join the batches of the viewers.
+func (s *Service) checkLimits(ctx context.Context, accounts []*subscribers.Account) {
+	reads := make([]*read, len(accounts))
+	for i, a := range accounts {
+		reads[i] = s.reader.order(a.ID(), "")
+	}
+	for i, a := range accounts {
+		h, err := s.reader.await(ctx, reads[i])
+		if err == nil { // else the limits stay, and the edge warns
+			s.limitChildren(a, h)
 		}
 	}
 }

@@ -15,3 +15,11 @@ func newMetrics(r prometheus.Registerer, q *queue) (failures prometheus.Counter)
 	f.GaugeFunc("weir_edge_profiles_queued_bytes", "Changes to profiles that no origin has stored yet.", func() float64 { return float64(q.bytes()) })
 	return f.Counter("weir_edge_profiles_failures_total", "Calls about profiles that no origin served.")
 }
+
+func newTrouble(r prometheus.Registerer) *trouble {
+	f := metric.With(r)
+	return &trouble{
+		reads:    f.Counter("weir_edge_profiles_reads_total", "Reads of profiles, for devices and for children's limits."),
+		failures: f.Counter("weir_edge_profiles_read_failures_total", "Reads of profiles that no origin served in time."),
+	}
+}

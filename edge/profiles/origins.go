@@ -22,7 +22,7 @@ import (
 const (
 	maxOrigins    = 3               // that one call goes to
 	viewerTimeout = 3 * time.Second // for one origin, while a viewer waits
-	// maxCalls bounds the calls at once for viewers, so that a store that hangs leaves the connections to media.
+	// maxCalls bounds the edits at once for viewers, so that a store that hangs leaves the connections to media.
 	maxCalls = 64
 )
 
@@ -39,8 +39,17 @@ type origins struct {
 
 	current atomic.Uint32 // which one is called first; it changes when that fails
 	calls   viewerCalls
+	stores  stores
 	faults  faultlog.Log
 }
+
+func newOrigins(o *Options, failures prometheus.Counter) *origins {
+	return &origins{list: o.Origins, subscribers: o.Subscribers, log: o.Log, failures: failures,
+		stores: stores{wake: make(chan struct{}, 1), byOrigin: map[string]store{}}}
+}
+
+// An attempt makes a call at one origin.
+type attempt func(request.Origin) (profile.Reply, error)
 
 func (o *origins) send(ctx context.Context, to request.Origin, timeout time.Duration, c *profile.Call) (profile.Reply, error) {
 	ctx, cancel := context.WithTimeout(upstream.Polling(ctx), timeout)
@@ -48,16 +57,24 @@ func (o *origins) send(ctx context.Context, to request.Origin, timeout time.Dura
 	return profile.Send(ctx, to.Handler, o.subscribers.Keys().Credential(), c)
 }
 
-// call returns the reply or the refusal of the first origin that has one.
-func (o *origins) call(ctx context.Context, timeout time.Duration, c *profile.Call) (profile.Reply, error) {
+func (o *origins) sending(ctx context.Context, timeout time.Duration, c *profile.Call) attempt {
+	return func(to request.Origin) (profile.Reply, error) { return o.send(ctx, to, timeout, c) }
+}
+
+// inOrder returns the reply or the refusal of the first origin that has one.
+func (o *origins) inOrder(ctx context.Context, try attempt) (profile.Reply, error) {
 	all := o.list()
 	failure := errors.New("no origin is configured for /live/")
 	at := o.current.Load()
 	for range min(len(all), maxOrigins) {
 		origin := all[at%uint32(len(all))]
-		reply, err := o.send(ctx, origin, timeout, c)
-		if err == nil || profile.IsRefusal(err) || ctx.Err() != nil {
+		reply, err := try(origin)
+		if profile.IsRefusal(err) || ctx.Err() != nil {
 			return reply, err
+		}
+		o.stores.note(origin.Name, reply.Store)
+		if err == nil {
+			return reply, nil
 		}
 		failure = fmt.Errorf("%s: %w", origin.Name, err)
 		o.current.CompareAndSwap(at, at+1)
@@ -85,9 +102,9 @@ func (v *viewerCalls) run(call func() (profile.Reply, error)) (profile.Reply, er
 	return reply, err
 }
 
-// household makes a call about the household of an account.
-func (o *origins) household(ctx context.Context, a *subscribers.Account, c profile.Call) (profile.Household, error) {
+// edit has the preferred origin change the household of an account, and returns the result.
+func (o *origins) edit(ctx context.Context, a *subscribers.Account, c profile.Call) (profile.Household, error) {
 	c.Owner = a.ID()
-	reply, err := o.calls.run(func() (profile.Reply, error) { return o.call(ctx, viewerTimeout, &c) })
+	reply, err := o.calls.run(func() (profile.Reply, error) { return o.inOrder(ctx, o.sending(ctx, viewerTimeout, &c)) })
 	return reply.Household, err
 }

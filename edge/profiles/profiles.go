@@ -2,7 +2,8 @@
 // subscribers' playbacks and refusals, and their own changes of a password or a link, to the origins.
 //
 // It promises that a link reaches only its own profiles, that a child gets the subscriber's link only for the PIN, and
-// that changes to a memory and logins are accepted while no origin responds.
+// that changes to a memory and logins are accepted while no origin responds. Reads, changes and codes travel in batches,
+// so a busy edge calls the origins about twice a second, and more often only with full ones.
 //
 // Its exported names are for cmd/weir, and may change in any release.
 package profiles
@@ -58,15 +59,15 @@ type Service struct {
 	routes   []route
 	origins  *origins
 	queue    *queue
+	recent   *recent
+	reader   *reader
 	sender   *sender
 	activity *activity
-	logins   *profile.Logins
+	meetings *meetings
 
 	requests *limit.Keyed // of each subscriber, and apart from that of their children
 	starts   *limit.Keyed // of logins, from each address
 	polls    *limit.Keyed // of each code
-
-	loginCalls sync.Map // an origin's name -> *viewerCalls; anybody can cause these, so they have their own bounds
 }
 
 // A route is an operation of the API with its handler.
@@ -81,15 +82,17 @@ type handler struct {
 	always   bool // it is served while profiles are off
 }
 
-// New returns a Service. [Service.Run] passes its changes on.
+// New returns a Service. [Service.Run] makes its calls to other nodes.
 func New(o Options) *Service {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	s := &Service{o: o, queue: newQueue(), logins: profile.NewLogins(),
+	s := &Service{o: o, queue: newQueue(), recent: new(recent),
 		requests: limit.NewKeyed(limit.Rate{PerSecond: 1, Burst: 120}),
 		starts:   limit.NewKeyed(limit.Rate{PerSecond: 1, Burst: 1000}), // a carrier's televisions share an address
 		polls:    limit.NewKeyed(limit.Rate{PerSecond: 1, Burst: 30})}
-	s.origins = &origins{list: o.Origins, subscribers: o.Subscribers, log: o.Log, failures: newMetrics(o.Registerer, s.queue)}
-	s.sender = &sender{queue: s.queue, origins: s.origins, file: o.File, log: o.Log}
+	s.origins = newOrigins(&o, newMetrics(o.Registerer, s.queue))
+	s.meetings = newMeetings(&o, s.origins)
+	s.reader = newReader(s.origins, s.meetings, s.recent, newTrouble(o.Registerer))
+	s.sender = &sender{queue: s.queue, recent: s.recent, origins: s.origins, file: o.File, log: o.Log}
 	s.activity = newActivity(&o, s.origins, newDroppedEvents(o.Registerer))
 	handlers := map[string]handler{
 		"listProfiles":  {serve: s.list, children: true},
@@ -114,21 +117,24 @@ func New(o Options) *Service {
 	return s
 }
 
-// Run passes changes and activity on to the origins, and follows children's limits, until ctx is done.
+// Run reads profiles, passes changes, activity and codes on, and follows children's limits, until ctx is done.
 func (s *Service) Run(ctx context.Context) error {
 	var following sync.WaitGroup
-	following.Go(func() { s.followLimits(ctx) })
-	following.Go(func() { s.activity.run(ctx) })
+	for _, run := range []func(context.Context){s.reader.run, s.meetings.run, s.origins.survey, s.followLimits, s.activity.run} {
+		following.Go(func() { run(ctx) })
+	}
 	s.sender.run(ctx)
 	following.Wait()
 	return nil
 }
 
-// Warnings returns why changes have been waiting for long.
-func (s *Service) Warnings() []string { return s.sender.warnings() }
+// Warnings returns why reads fail, and why changes have been waiting for long.
+func (s *Service) Warnings() []string {
+	return slices.Concat(s.reader.trouble.warnings(), s.sender.warnings())
+}
 
 // PeerHandler returns what serves the other edges of the cluster.
-func (s *Service) PeerHandler() web.Handler { return profile.Handler(s.logins.Respond) }
+func (s *Service) PeerHandler() web.Handler { return profile.Handler(s.meetings.logins.Respond) }
 
 // find returns the route of a request, or nil, and the ID in its path.
 func (s *Service) find(method, path string) (_ *route, id string) {

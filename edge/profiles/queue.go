@@ -19,7 +19,8 @@ const (
 
 // A queue has the changes that no origin has stored yet, merged into one for each subscriber.
 type queue struct {
-	wake   chan struct{}
+	wake   chan struct{} // signalled at each change
+	full   chan struct{} // signalled at those that leave a full batch
 	seed   maphash.Seed
 	adding [64]sync.Mutex // one of them is held while the changes of a subscriber are merged
 
@@ -36,7 +37,7 @@ type queued struct {
 }
 
 func newQueue() *queue {
-	return &queue{wake: make(chan struct{}, 1), seed: maphash.MakeSeed(), changes: map[subscriber.ID]queued{}}
+	return &queue{wake: make(chan struct{}, 1), full: make(chan struct{}, 1), seed: maphash.MakeSeed(), changes: map[subscriber.ID]queued{}}
 }
 
 func (q *queue) bytes() int {
@@ -88,6 +89,9 @@ func (q *queue) set(owner subscriber.ID, next queued) error {
 	q.size += next.size - old.size
 	q.version++
 	loop.Wake(q.wake)
+	if q.size >= maxBatch {
+		loop.Wake(q.full)
+	}
 	return nil
 }
 

@@ -21,7 +21,10 @@ import (
 )
 
 const (
-	gather       = 250 * time.Millisecond // between two batches that are not full
+	// After a batch of changes the edge pauses for storeEach for each subscriber in it, unless the next one fills up.
+	storeEach, longestStorePause = 500 * time.Millisecond, 5 * time.Second
+
+	gather       = 250 * time.Millisecond // between a full batch and one that is not
 	retryAfter   = time.Second
 	batchTimeout = 10 * time.Second
 	lastTimeout  = time.Second // for the batches of an edge that stops
@@ -32,10 +35,13 @@ const (
 // A sender takes a queue to the origins, one batch at a time. While they fail, it keeps the queue in a file.
 type sender struct {
 	queue   *queue
+	recent  *recent
 	origins *origins
 	file    string
 	log     *slog.Logger
 	outage  atomic.Pointer[outage] // nil: the last batch was stored
+
+	batches int // only run uses it
 
 	// Only keepFile uses these.
 	hasFile bool
@@ -57,40 +63,58 @@ func (s *sender) run(ctx context.Context) {
 		saving.Go(func() { s.keepFile(longer) })
 	}
 	for ctx.Err() == nil {
-		switch {
-		case s.queue.bytes() == 0:
+		switch size := s.queue.bytes(); {
+		case size == 0:
 			select {
 			case <-s.queue.wake:
 			case <-ctx.Done():
 			}
-		case !s.sendBatch(ctx):
-			backoff.Sleep(ctx, retryAfter)
-		case s.queue.bytes() < maxBatch:
-			backoff.Sleep(ctx, gather)
+		default:
+			s.pause(ctx, s.sendBatch(ctx), size >= maxBatch)
 		}
 	}
 	last, cancel := context.WithTimeout(longer, lastTimeout)
 	defer cancel()
 	for works := true; works && s.queue.bytes() > 0; {
-		works = s.sendBatch(last)
+		works = s.sendBatch(last) > 0
 	}
 }
 
-// sendBatch reports whether an origin has stored the oldest changes.
-func (s *sender) sendBatch(ctx context.Context) bool {
+// pause waits after a batch that has stored the changes of so many subscribers.
+func (s *sender) pause(ctx context.Context, stored int, wasFull bool) {
+	pause := pauseAfter(stored, storeEach, longestStorePause)
+	switch {
+	case stored == 0:
+		backoff.Sleep(ctx, retryAfter)
+		return
+	case wasFull:
+		pause = gather
+	}
+	end := time.Now().Add(pause)
+	for ctx.Err() == nil && time.Now().Before(end) && s.queue.bytes() < maxBatch {
+		backoff.SleepOrWake(ctx, time.Until(end), s.queue.full)
+	}
+}
+
+// sendBatch has an origin store the oldest changes. It returns of how many subscribers, which is 0 after a failure.
+func (s *sender) sendBatch(ctx context.Context) (stored int) {
 	batch, _ := s.queue.first(maxBatch)
-	_, err := s.origins.call(ctx, batchTimeout, &profile.Call{Op: profile.Store, Changes: batch})
+	s.batches++
+	_, err := s.origins.spread(ctx, len(batch) >= crowd, s.batches, s.origins.sending(ctx, batchTimeout, &profile.Call{Op: profile.Store, Changes: batch}))
 	if err == nil {
+		for _, c := range batch {
+			s.recent.add(c.Owner, c.Household) // first, so that a read finds it here or in the queue
+		}
 		s.queue.stored(batch)
 		s.outage.Store(nil)
-		return true
+		return len(batch)
 	}
 	next := &outage{time.Now(), err}
 	if before := s.outage.Load(); before != nil {
 		next.since = before.since
 	}
 	s.outage.Store(next)
-	return false
+	return 0
 }
 
 func (s *sender) warnings() []string {
