@@ -3,7 +3,7 @@
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { endpoint, get, type Schema } from "../../service/api.ts";
-import { account, keepAccount, pageURL, setAccount } from "../../service/link.ts";
+import { account, keepAccount, pageURL, setAccount, subPath } from "../../service/link.ts";
 import { problemOf } from "../../service/problem.ts";
 import { service } from "../../service/service.ts";
 
@@ -45,20 +45,50 @@ export function setHousehold(list: Household | undefined) {
   else keepAccount({ household: list });
 }
 
-/** Follows the edge's list, so that a lower age limit also reaches a television that is never turned off. */
-export function useProfiles() {
+/** The storage's key for when the device has last read the list. The account would take that into the cookie. */
+const listedKey = `weir-listed${subPath}`;
+/** Whether this page has shown a view before, so that the viewer only returns from a title. */
+let returning = false;
+
+function listedAt(): number {
+  try {
+    return Number(localStorage.getItem(listedKey));
+  } catch {
+    return 0; // The browser allows this page no storage.
+  }
+}
+
+/** Whether the device's list is recent enough. Any profile but the first may have been given a lower age limit. */
+function copyWillDo() {
+  const profile = currentProfile();
+  if (!profile || profile.link !== account?.link || mustChoose()) return false;
+  const minutes = Math.abs(Date.now() - listedAt()) / 60_000;
+  if (profile.id !== mainID) return returning && minutes < 1;
+  return minutes < (returning ? 360 : 5);
+}
+
+/**
+ * Follows the edge's list, so that a lower age limit also reaches a television that is never turned off. A view that
+ * shows the profiles always reads them.
+ */
+export function useProfiles(shown: boolean) {
+  const offered = service.value?.profiles !== false;
   useEffect(() => {
     if (!account) return;
-    loadProfiles();
+    if (!offered) return forgetProfiles();
+    if (shown || !copyWillDo()) loadProfiles();
+    returning = true;
     const timer = setInterval(() => document.hidden || loadProfiles(), 300_000);
     return () => clearInterval(timer);
-  }, []);
+  }, [shown, offered]);
 }
 
 async function loadProfiles() {
-  if (service.value?.profiles === false) return forgetProfiles();
+  const before = household.value;
   try {
-    setHousehold(await get(endpoint("profiles")));
+    const list = await get(endpoint("profiles"));
+    if (household.value === before) setHousehold(list); // Else an edit has overtaken this read.
+    localStorage.setItem(listedKey, `${Date.now()}`);
   } catch (error) {
     // The operator has turned profiles off. After any other failure the device's copy stays in use.
     if (problemOf(error) === "unknown") forgetProfiles();

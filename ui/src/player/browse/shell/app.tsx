@@ -62,7 +62,7 @@ const subscribersViews = new Map<string, ComponentType>([
 
 export function App() {
   const { data: home, problem } = useAPI(endpoint("home"), 60);
-  useProfiles();
+  useProfiles(["account", "profiles", "profile", "pin"].includes(currentView()));
   useExit();
   const restoring = useCookie();
 
