@@ -107,7 +107,7 @@ func TestASlowProfileDoesNotRevealTheScore(t *testing.T) {
 	place := time.Now().Unix() - 600
 	phone.Holds(fmt.Sprintf(`fetch(%q, {method: 'POST', body: JSON.stringify({history: [{kind: 'live', name: 'one', position: %d, at: Date.now()}]})})
 		.then((response) => response.ok)`, s.link+mainMemory, place))
-	// The profile comes only after the first frame, and the app's 2 s of patience last until then.
+	// The profile comes only after the first frame, and the app's patience lasts until then.
 	phone.atEachLoad(t, `{
 		const {fetch, setTimeout} = window
 		const firstFrame = new Promise((shown) => addEventListener('loadeddata', ({target}) => {
@@ -115,12 +115,44 @@ func TestASlowProfileDoesNotRevealTheScore(t *testing.T) {
 			shown()
 		}, true))
 		window.fetch = (url, init) => String(url).includes('/memory') ? firstFrame.then(() => fetch(url, init)) : fetch(url, init)
-		window.setTimeout = (act, ms, ...more) => setTimeout(act, ms === 2000 && !window.first ? 180000 : ms, ...more)
+		window.setTimeout = (act, ms, ...more) => setTimeout(act, [400, 2000].includes(ms) && !window.first ? 180000 : ms, ...more)
 	}`)
 	phone.Go(s.Viewers + "/play/live/one")
 	phone.watches("One", "/live/one/@")
 	phone.beganAtDate(float64(place))
 	phone.expects(`first.live + ' ' + first.opacity`, "true 0")
+	phone.Holds(`getComputedStyle(` + theVideo + `).opacity === '1'`)
+}
+
+// At a kick-off the profile may take long, and at the final whistle all viewers return to Home.
+func TestAMatchNeitherWaitsForTheProfileNorReadsItAgain(t *testing.T) {
+	story(t, tier.App)
+	s := startSmallService(t)
+	phone := newPhone(t)
+	phone.atEachLoad(t, `{
+		const {fetch, setTimeout} = window
+		const hangs = location.pathname.includes('/live/')
+		window.reads = 0
+		window.fetch = (url, init) => {
+			if (!String(url).includes('/profiles') || init?.method === 'POST') return fetch(url, init)
+			reads++
+			return hangs ? new Promise(() => {}) : fetch(url, init).finally(() => window.answers = (window.answers ?? 0) + 1)
+		}
+		window.setTimeout = (act, ms, ...more) => setTimeout(act, hangs && ms === 2000 ? 180000 : ms, ...more)
+	}`)
+	phone.Go(s.Viewers + s.link)
+	phone.Shows("On now")
+	phone.Holds(`window.answers === 2`)
+	phone.Holds(`[...document.links].filter((a) => a.pathname.endsWith('/live/one')).some((a) => !a.click())`)
+	phone.watches("One", "/live/one/index")
+	phone.Holds(`dispatchEvent(new Event('online'))`)
+	phone.Holds(`!void history.back()`)
+	phone.Shows("On now")
+	phone.Holds(`new Promise((done) => setTimeout(done, 300, true))`) // effects run after the next frame
+	phone.expects(`String(reads)`, "2")
+
+	phone.Go(s.Viewers + "/play/live/one")
+	phone.watches("One", "/live/one/index")
 	phone.Holds(`getComputedStyle(` + theVideo + `).opacity === '1'`)
 }
 

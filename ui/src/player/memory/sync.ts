@@ -104,7 +104,7 @@ export function startSync() {
   // These run after the player's listener on the document, which notes the last position.
   addEventListener("visibilitychange", () => (document.hidden ? leave() : refresh()));
   addEventListener("pagehide", leave);
-  addEventListener("online", refresh);
+  addEventListener("online", sync); // All viewers are back at once after an outage, and their copies will do.
   // A television's page stays visible while the viewer watches elsewhere.
   for (const type of ["keydown", "pointerdown"]) {
     addEventListener(type, () => Date.now() - readAt > 1000 * reportEvery && refresh(), true);

@@ -11,6 +11,8 @@ import type { WeirVideo } from "./video.ts";
 
 /** Fewer seconds than these are not worth resuming. */
 const glimpse = 5;
+/** A live picture waits at most so many milliseconds for the profile. A first frame seldom comes sooner. */
+const hiddenFor = 400;
 
 /** Returns the seconds at which the viewer has left a video, unless they have finished it. */
 export function positionOf(title: Title): number | undefined {
@@ -45,18 +47,24 @@ export async function positionIn(channel: string, url: string, { start, end }: P
 
 /**
  * Plays a channel where the viewer has left it. A place is rare, so live loads without waiting for the profile.
- * But its picture, which may have the score, does wait.
+ * Only its picture, which may have the score, waits for a moment.
  */
 export async function resumeChannel({ timeshift, begin, playback, nativeEl: { style } }: WeirVideo, name: string) {
   const reveal = () => (style.opacity = "");
+  const show = () => playback?.lifetime.ended || reveal();
+  let timer = 0;
   style.opacity = "0";
   playback?.lifetime.atEnd(reveal);
-  if (!placeOn(name, now())) begin();
+  if (!placeOn(name, now())) {
+    begin();
+    timer = setTimeout(show, hiddenFor);
+  }
   await copyIsRecent();
+  clearTimeout(timer);
   const date = placeOn(name, now());
   if (date) await timeshift?.resumeAt(date);
   else begin();
-  if (!playback?.lifetime.ended) reveal();
+  show();
 }
 
 /** Notes a video in the history until its playback ends. screen/place.ts does that for channels. */

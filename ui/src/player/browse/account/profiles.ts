@@ -3,7 +3,7 @@
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { endpoint, get, type Schema } from "../../service/api.ts";
-import { account, keepAccount, pageURL, setAccount, subPath } from "../../service/link.ts";
+import { account, keepAccount, pageURL, setAccount } from "../../service/link.ts";
 import { problemOf } from "../../service/problem.ts";
 import { service } from "../../service/service.ts";
 
@@ -45,26 +45,15 @@ export function setHousehold(list: Household | undefined) {
   else keepAccount({ household: list });
 }
 
-/** The storage's key for when the device has last read the list. The account would take that into the cookie. */
-const listedKey = `weir-listed${subPath}`;
-/** Whether this page has shown a view before, so that the viewer only returns from a title. */
-let returning = false;
+/** When this page has last read the list. An opening always reads it, which shares the edge's read of the memory. */
+let listedAt = 0;
 
-function listedAt(): number {
-  try {
-    return Number(localStorage.getItem(listedKey));
-  } catch {
-    return 0; // The browser allows this page no storage.
-  }
-}
-
-/** Whether the device's list is recent enough. Any profile but the first may have been given a lower age limit. */
+/** Whether the list is recent enough for a return from a title. Any profile but the first may get a lower age limit. */
 function copyWillDo() {
   const profile = currentProfile();
-  if (!profile || profile.link !== account?.link || mustChoose()) return false;
-  const minutes = Math.abs(Date.now() - listedAt()) / 60_000;
-  if (profile.id !== mainID) return returning && minutes < 1;
-  return minutes < (returning ? 360 : 5);
+  if (!profile || mustChoose()) return false;
+  const minutes = Math.abs(Date.now() - listedAt) / 60_000;
+  return minutes < (profile.id === mainID ? 360 : 1);
 }
 
 /**
@@ -77,7 +66,6 @@ export function useProfiles(shown: boolean) {
     if (!account) return;
     if (!offered) return forgetProfiles();
     if (shown || !copyWillDo()) loadProfiles();
-    returning = true;
     const timer = setInterval(() => document.hidden || loadProfiles(), 300_000);
     return () => clearInterval(timer);
   }, [shown, offered]);
@@ -88,7 +76,7 @@ async function loadProfiles() {
   try {
     const list = await get(endpoint("profiles"));
     if (household.value === before) setHousehold(list); // Else an edit has overtaken this read.
-    localStorage.setItem(listedKey, `${Date.now()}`);
+    listedAt = Date.now();
   } catch (error) {
     // The operator has turned profiles off. After any other failure the device's copy stays in use.
     if (problemOf(error) === "unknown") forgetProfiles();
