@@ -44,7 +44,6 @@ type activity struct {
 	// Only send uses these.
 	held   []profile.Note // the batch that no origin has taken yet
 	first  int            // the origin that is called first
-	turn   int            // counts the batches
 	faults faultlog.Log
 }
 
@@ -196,17 +195,10 @@ func (a *activity) deliver(ctx context.Context) (profile.Reply, error) {
 	if len(all) == 0 {
 		return profile.Reply{}, errors.New("no origin is configured for /live/")
 	}
-	try := a.origins.sending(ctx, batchTimeout, &profile.Call{Op: profile.Store, Notes: a.held})
-	a.turn++
-	if len(a.held) >= crowd {
-		if reply, served := a.origins.atAnother(a.turn, try); served && reply.Receipt == profile.Kept {
-			return reply, nil
-		}
-	}
 	var failure error
 	for range min(len(all), maxOrigins) {
 		origin := all[a.first%len(all)]
-		reply, err := try(origin)
+		reply, err := a.origins.send(ctx, origin, batchTimeout, &profile.Call{Op: profile.Store, Notes: a.held})
 		if err != nil {
 			failure = fmt.Errorf("%s: %w", origin.Name, err)
 		} else if reply.Receipt != "" {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -195,6 +196,80 @@ func TestAThousandArrivalsAtThreeEdgesCauseFewCalls(t *testing.T) {
 	})
 }
 
+// Real viewers come at random. The gaps between them are no lulls, however many they are.
+func TestRandomArrivalsCauseAboutOneCallASecond(t *testing.T) {
+	for _, perSecond := range []int{3, 10, 30} {
+		synctest.Test(t, func(t *testing.T) {
+			const seconds = 60
+			o := newFakeOrigin(newFakeStore(), "")
+			s, random := runEdge(t, nil, o), rand.New(rand.NewPCG(1, 2))
+			var all sync.WaitGroup
+			for i := range perSecond * seconds {
+				at := time.Duration(random.Int64N(int64(seconds * time.Second)))
+				all.Go(func() {
+					time.Sleep(at)
+					s.as(t, fan(i), memoryPath, "")
+				})
+			}
+			all.Wait()
+			if o.calls.Load() > seconds*11/10 {
+				t.Error(o.calls.Load(), "calls for", perSecond, "arrivals a second")
+			}
+		})
+	}
+}
+
+// inTurns has so many clients play the viewers, each one after the other. It returns how long that took.
+func inTurns(clients, viewers int, viewer func(i int)) time.Duration {
+	began := time.Now()
+	arrive(clients, 10*time.Millisecond, func(first int) {
+		for i := first; i < viewers; i += clients {
+			viewer(i)
+			time.Sleep(time.Duration(1+first%5) * time.Millisecond)
+		}
+	})
+	return time.Since(began)
+}
+
+// A script, or a proxy with few connections, sends its next request only after a response.
+func TestClientsThatTakeTurnsDoNotWaitForEachToken(t *testing.T) {
+	f := func(clients, viewers int, calls int64) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			o := newFakeOrigin(newFakeStore(), "")
+			s := runEdge(t, nil, o)
+			took := inTurns(clients, viewers, func(i int) {
+				s.as(t, fan(i), "profiles", "")
+				s.as(t, fan(i), memoryPath, "")
+			})
+			if took > 6*time.Second || o.calls.Load() > calls {
+				t.Error(clients, "clients cause", o.calls.Load(), "calls in", took)
+			}
+		})
+	}
+	f(1, 40, 80)
+	f(16, 1000, 75)
+	f(40, 1000, 35)
+}
+
+func TestTheLastBatchOfACrowdServesForASecondAndHidesNoOwnChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newFakeOrigin(newFakeStore(), "")
+		s := runEdge(t, nil, o)
+		arrive(100, 100*time.Millisecond, func(i int) { s.as(t, fan(i), "profiles", "") })
+		s.as(t, fan(99), memoryPath, watchedSintel)
+		synctest.Wait()
+		if got := s.as(t, fan(99), memoryPath, ""); !strings.Contains(got, "sintel") || o.reads.Load() != 100 {
+			t.Error(got, o.reads.Load())
+		}
+		o.store.put(fan(99).ID(), profile.Main, historyOf("bunny"))
+		time.Sleep(readEvery)
+		if got := s.as(t, fan(99), memoryPath, ""); !strings.Contains(got, "bunny") {
+			t.Error("another edge's change is missing:", got)
+		}
+	})
+}
+
 func TestAQuietEdgeDelaysNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newFakeOrigin(newFakeStore(), "")
@@ -301,8 +376,8 @@ func TestTheReadsThatWaitAreBounded(t *testing.T) {
 	for i := range maxWaitingReads {
 		s.reader.order(fan(i).ID(), "")
 	}
-	if got := s.as(t, ann, memoryPath, ""); got != ErrUnavailable.Reason || s.reader.count() != maxWaitingReads || len(s.Warnings()) != 1 {
-		t.Error(got, s.reader.count(), s.Warnings())
+	if got := s.as(t, ann, memoryPath, ""); got != ErrUnavailable.Reason || len(s.reader.waiting) != maxWaitingReads || len(s.Warnings()) != 1 {
+		t.Error(got, len(s.reader.waiting), s.Warnings())
 	}
 }
 
@@ -314,6 +389,9 @@ func TestAnOriginOfAnEarlierReleaseIsReadOneByOne(t *testing.T) {
 		arrive(400, time.Second, func(i int) {
 			own := fmt.Sprintf("title-%d-", i)
 			o.store.put(fan(i).ID(), profile.Main, historyOf(own))
+			if i%10 == 0 {
+				s.as(t, fan(i), "profiles", "") // that read has no memory
+			}
 			if got := s.as(t, fan(i), memoryPath, ""); !strings.Contains(got, own) {
 				t.Error(i, got)
 			}

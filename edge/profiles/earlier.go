@@ -21,6 +21,7 @@ func (o *origins) readOneByOne(ctx context.Context, to request.Origin, batch []*
 	defer cancel()
 	all := make([]profile.Stored, len(batch))
 	err := forEach(len(batch), func(i int) error {
+		batch[i].isPart = true
 		memories := batch[i].memories
 		if len(memories) == 0 {
 			memories = []string{""}

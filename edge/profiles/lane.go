@@ -51,6 +51,7 @@ type lane struct {
 	told      map[string]bool // the codes that the node has, or that are on their way
 	toldSince time.Time
 	lastStart time.Time
+	lagUntil  time.Time // the node knows that it may not hear of new codes until then
 	pace      pace
 	nodeRun   uint64 // 0: the node has not responded yet, or is of an earlier release
 	calling   bool
@@ -78,17 +79,17 @@ func newLane(edge uint64, logins *profile.Logins, burst int, every func() time.D
 		told: map[string]bool{}, toldSince: time.Now(), pace: pace{burst: burst}}
 }
 
-// start adds a new code. It reports whether done will receive a result, which it does if the call can be made at once.
+// start adds a new code. It reports whether done will receive a result, which it does unless the node expects a lag.
 func (l *lane) start(shown profile.Login, done chan<- bool) bool {
-	every := l.every()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.started {
 		loop.Wake(l.wake)
 	}
 	l.started, l.lastStart = true, time.Now()
+	l.pace.noteRequest()
 	l.addShown(shown)
-	return l.pace.wait(every, 1) == 0 && l.addWaiter(done)
+	return !time.Now().Before(l.lagUntil) && l.addWaiter(done)
 }
 
 // poll has the lane call the node. It reports whether done will receive a result.
@@ -103,6 +104,9 @@ func (l *lane) poll(shown profile.Login, waits bool, done chan<- bool) bool {
 		l.forgetTold()
 	}
 	waits = waits && l.addWaiter(done)
+	if waits {
+		l.pace.noteRequest()
+	}
 	if waits || !l.told[shown.Code] {
 		l.addShown(shown)
 	}
@@ -118,6 +122,7 @@ func (l *lane) confirm(c profile.Login, verdict chan<- profile.Verdict) {
 		return
 	}
 	l.confirmations = append(l.confirmations, confirmation{c, verdict})
+	l.pace.noteRequest()
 	loop.Wake(l.wake)
 }
 
@@ -139,6 +144,9 @@ func (l *lane) addWaiter(done chan<- bool) bool {
 		return false
 	}
 	l.waiters = append(l.waiters, done)
+	if len(l.waiters) == 1 {
+		loop.Wake(l.wake)
+	}
 	return true
 }
 
@@ -191,8 +199,10 @@ func (l *lane) next() (_ *trip, wait time.Duration) {
 		return nil, 0
 	case !l.failing && (l.more || l.isFull()):
 	case l.started || len(l.confirmations) > 0:
-		wait = l.pace.wait(every, 1)
-	default: // polls leave a token for what a person waits for
+		wait = min(l.pace.wait(every, 1), l.pace.untilLull())
+	case len(l.waiters) > 0: // polls leave a token for what a person waits for
+		wait = min(l.pace.wait(every, 2), l.pace.untilLull())
+	default:
 		wait = l.pace.wait(every, 2)
 	}
 	if wait > 0 {
@@ -232,9 +242,10 @@ func (l *lane) take(room int, every time.Duration) *trip {
 	l.polled = false
 	l.started = l.started && len(l.shown) > 0
 	l.calling = true
-	l.pace.count(every)
+	l.pace.noteCall(every)
 	if wait := l.pace.wait(every, 1); wait > 0 && time.Since(l.lastStart) < startsFor {
 		t.Lag = wait + lagMargin
+		l.lagUntil = time.Now().Add(wait)
 	}
 	return t
 }
@@ -266,7 +277,7 @@ func (l *lane) alight(t *trip, met *profile.Met) {
 	l.waiters = slices.Concat(t.waiters, l.waiters)
 	l.polled = true
 	l.calling = false
-	l.pace = pace{burst: l.pace.burst} // they have waited already
+	l.pace.refill() // they have waited already
 }
 
 // settle ends a trip that has succeeded.
@@ -284,6 +295,7 @@ func (l *lane) settle(t *trip, met *profile.Met) {
 	l.received = received
 	l.more = met.Run != 0 && len(received) == profile.MaxConfirmed
 	l.calling, l.failing = false, false
+	l.pace.noteResult()
 	l.mu.Unlock()
 	for i, c := range t.confirmations {
 		c.verdict <- met.Verdicts[i]
@@ -312,4 +324,5 @@ func (l *lane) fail(t *trip) {
 	l.polled, l.started = false, false
 	l.more = false
 	l.calling, l.failing = false, true
+	l.pace.noteResult()
 }

@@ -3,11 +3,16 @@ package profiles
 import (
 	"context"
 	"math"
+	"time"
 
 	"weir/edge/subscribers"
+	"weir/internal/base/backoff"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 )
+
+// After a batch of checks, followLimits pauses for checkEach for each subscriber in it.
+const checkEach, longestCheckPause = 250 * time.Millisecond, 5 * time.Second
 
 // removedVersion ranks a removal above every edit, as a merge does. The other origin of a split pair may take a later one.
 const removedVersion = math.MaxInt64
@@ -24,6 +29,7 @@ func (s *Service) followLimits(ctx context.Context) {
 				due = append(due, <-unchecked)
 			}
 			s.checkLimits(ctx, due)
+			backoff.Sleep(ctx, pauseAfter(len(due), checkEach, longestCheckPause))
 		case <-ctx.Done():
 			return
 		}

@@ -113,7 +113,7 @@ func (m *meetings) board(origin string, room int) *trip {
 	return m.toOrigins[i].board(room)
 }
 
-// start tells the other nodes of a new code. It waits for that only if the edge may call at once.
+// start tells the other nodes of a new code. It waits for that only if they expect no lag.
 func (m *meetings) start(ctx context.Context, shown profile.Login) {
 	m.logins.Show(shown)
 	m.tell(ctx, func(l *lane, done chan<- bool) bool { return l.start(shown, done) })

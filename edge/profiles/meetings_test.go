@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/edge/audience"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/profile"
 	"weir/internal/transport/web"
@@ -56,6 +57,64 @@ func TestACrowdLogsInByCodeWithFewCalls(t *testing.T) {
 		if o.calls.Load() > 75 {
 			t.Error(o.calls.Load(), "calls")
 		}
+	})
+}
+
+// Each origin of a pair holds all codes, which makes this the dearest way for a thousand viewers to arrive.
+func TestACrowdThatLogsInByCodeAtAPairCausesFewCalls(t *testing.T) {
+	for _, isCluster := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			store := newFakeStore()
+			a, b := newFakeOrigin(store, "pair"), newFakeOrigin(store, "pair")
+			edges := []*Service{runEdge(t, nil, a, b)}
+			var keeper *Service
+			if isCluster {
+				keeper = edges[0]
+			}
+			edges = append(edges, runEdge(t, keeper, a, b), runEdge(t, keeper, a, b))
+			arrive(1000, 10*time.Second, func(i int) {
+				s := edges[i%3]
+				logsIn(t, i, s, edges[(i+1)%3])
+				s.as(t, fan(i), memoryPath, "")
+				s.as(t, fan(i), "profiles", "")
+				s.as(t, fan(i), memoryPath, watchedSintel)
+				s.activity.journals[profile.Played].play(&audience.Playback{Subscriber: fan(i).ID(), Title: "/live/match", Began: time.Now(), Last: time.Now()})
+			})
+			time.Sleep(time.Minute)
+			t.Log(isCluster, a.calls.Load(), b.calls.Load())
+			if calls := a.calls.Load() + b.calls.Load(); calls > 95 {
+				t.Errorf("%d calls; in a cluster: %t", calls, isCluster)
+			}
+		})
+	}
+}
+
+func TestAScriptLogsInByCodeWithoutWaitingForEachToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newFakeOrigin(newFakeStore(), "")
+		tv, phone := runEdge(t, nil, o), runEdge(t, nil, o)
+		took := inTurns(16, 320, func(i int) { tv.meetings.start(t.Context(), television(i)) })
+		took += inTurns(16, 320, func(i int) {
+			if err := phone.confirms(t, i); err != nil {
+				t.Error(i, err)
+			}
+		})
+		took += inTurns(16, 320, func(i int) { tv.awaitsLink(t, i, 4*time.Second) })
+		if took > 12*time.Second || o.calls.Load() > 40 {
+			t.Error(o.calls.Load(), "calls in", took)
+		}
+	})
+}
+
+// Phones have used up the edge's tokens, and the origin expects no lag of it.
+func TestACodeCanBeConfirmedAsSoonAsItIsShown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newFakeOrigin(newFakeStore(), "")
+		tv, phone := runEdge(t, nil, o), runEdge(t, nil, o)
+		for range originBurst {
+			_ = tv.confirms(t, 1) // no device shows that
+		}
+		logsIn(t, 2, tv, phone)
 	})
 }
 

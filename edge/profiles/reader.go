@@ -19,7 +19,7 @@ const (
 	readBurst = 3
 	readEvery = time.Second
 
-	maxReads        = 500    // subscribers in a batch; a full one does not wait
+	maxReads        = 250    // subscribers in a batch; a full one does not wait
 	maxWaitingReads = 20_000 // subscribers
 	// readPatience lets a batch try each origin.
 	readPatience = readEvery + maxOrigins*viewerTimeout
@@ -37,9 +37,13 @@ type reader struct {
 	mu      sync.Mutex
 	waiting []*read                 // the oldest first
 	byOwner map[subscriber.ID]*read // those that were never sent, so that all who join one get a result from after their request
+	pace    pace
+
+	// An app that opens requests the list and a memory. Among a crowd, the last batch serves whichever comes later.
+	served   map[subscriber.ID]*read
+	servedAt time.Time
 
 	// Only run uses these.
-	pace    pace
 	batches int
 	failing bool // no origin has served the last batch
 }
@@ -51,6 +55,7 @@ type read struct {
 
 	done   chan struct{} // closed when the rest is set
 	stored profile.Stored
+	isPart bool // it has only those memories
 	err    error
 }
 
@@ -64,10 +69,14 @@ func (r *reader) household(ctx context.Context, owner subscriber.ID, memoryOf st
 	return r.await(ctx, r.order(owner, memoryOf))
 }
 
-// order adds a read to the next batch. It returns nil if too many wait.
+// order adds a read to the next batch, unless a crowd's has just had it. It returns nil if too many wait.
 func (r *reader) order(owner subscriber.ID, memoryOf string) *read {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if one := r.served[owner]; one != nil && !one.isPart && time.Since(r.servedAt) < readEvery {
+		return one
+	}
+	r.pace.noteRequest()
 	one := r.byOwner[owner]
 	if one == nil {
 		if len(r.waiting) >= maxWaitingReads {
@@ -114,7 +123,7 @@ func (r *reader) await(ctx context.Context, one *read) (profile.Household, error
 // run reads batches until ctx is done.
 func (r *reader) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		switch waiting, wait := r.count(), r.pace.wait(readEvery, 1); {
+		switch waiting, wait := r.next(); {
 		case waiting == 0:
 			select {
 			case <-r.wake:
@@ -129,33 +138,28 @@ func (r *reader) run(ctx context.Context) {
 	r.fail(ctx.Err())
 }
 
-func (r *reader) count() int {
+// next returns how many reads wait, and the time until they are due.
+func (r *reader) next() (waiting int, wait time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.waiting)
+	return len(r.waiting), min(r.pace.wait(readEvery, 1), r.pace.untilLull())
 }
 
 func (r *reader) readBatch(ctx context.Context) {
-	r.pace.count(readEvery)
 	r.batches++
-	batch, size := r.take()
+	batch, size, isBusy := r.take()
 	try := func(to request.Origin) (profile.Reply, error) { return r.readAt(ctx, to, batch, maxBatch-size) }
-	isBusy := r.pace.wait(readEvery, 1) > 0
 	reply, err := r.origins.spread(ctx, isBusy, r.batches, try)
 	r.failing = err != nil
-	served := min(len(reply.Stored), len(batch))
-	for i, one := range batch[:served] {
-		one.stored = reply.Stored[i]
-		close(one.done)
-	}
-	r.putBack(batch[served:])
+	r.settle(batch, reply.Stored)
 	if err != nil {
 		r.fail(err) // those that have come meanwhile have waited for it too
 	}
 }
 
-// take returns the oldest reads, and the bytes that they take in a call. They leave half of that to a meeting.
-func (r *reader) take() (batch []*read, size int) {
+// take returns the oldest reads, the bytes that they take in a call, and whether that has used the last token. They leave
+// half of the call to a meeting.
+func (r *reader) take() (batch []*read, size int, isBusy bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for len(batch) < min(len(r.waiting), maxReads) && size < maxBatch/2 {
@@ -167,13 +171,25 @@ func (r *reader) take() (batch []*read, size int) {
 		}
 	}
 	r.waiting = slices.Delete(r.waiting, 0, len(batch))
-	return batch, size
+	r.pace.noteCall(readEvery)
+	return batch, size, r.pace.wait(readEvery, 1) > 0
 }
 
-func (r *reader) putBack(reads []*read) {
+// settle gives the first reads of a batch their households. The others go into the next one.
+func (r *reader) settle(batch []*read, stored []profile.Stored) {
+	n := min(len(stored), len(batch))
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.waiting = slices.Insert(r.waiting, 0, reads...)
+	r.served, r.servedAt = map[subscriber.ID]*read{}, time.Now()
+	for i, one := range batch[:n] {
+		one.stored = stored[i]
+		close(one.done)
+		if n >= crowd {
+			r.served[one.owner] = one
+		}
+	}
+	r.waiting = slices.Insert(r.waiting, 0, batch[n:]...)
+	r.pace.noteResult()
 }
 
 // fail ends all reads that wait.

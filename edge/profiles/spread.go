@@ -19,7 +19,7 @@ const (
 	// An origin that has not been called for probeAfter is probed, and after trustFor it is no longer used.
 	probeAfter = 30 * time.Second
 	trustFor   = 2 * time.Minute
-	// crowd is from how many subscribers in a batch of writes the edge is busy.
+	// crowd is from how many subscribers in a batch the edge is busy.
 	crowd = 10
 )
 

@@ -13,7 +13,7 @@ const (
 	maxChildren = 8
 	// checkEvery is how often a child's link that is in use is compared with its profile.
 	checkEvery = time.Minute
-	// maxUnchecked is how many links wait for that. A further one has its turn after checkEvery.
+	// maxUnchecked is how many links wait for that. A further one tries again at its next request.
 	maxUnchecked = 1024
 )
 
@@ -94,9 +94,9 @@ func (c *Copy) childAccount(text string, now time.Time) *Account {
 func (c *Copy) childOf(parent *Account, child subscriber.Child, now time.Time) *Account {
 	l := c.childLink(parent, child)
 	if now.Unix() >= l.due.Load() {
-		l.due.Store(now.Add(checkEvery).Unix())
 		select {
 		case c.unchecked <- parent:
+			l.due.Store(now.Add(checkEvery).Unix())
 		default:
 		}
 	}
