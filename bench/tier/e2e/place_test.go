@@ -131,7 +131,7 @@ func TestAMatchNeitherWaitsForTheProfileNorReadsItAgain(t *testing.T) {
 	phone := newPhone(t)
 	phone.atEachLoad(t, `{
 		const {fetch, setTimeout} = window
-		const hangs = location.pathname.includes('/live/')
+		const hangs = location.pathname.includes('/live/one')
 		window.reads = 0
 		window.fetch = (url, init) => {
 			if (!String(url).includes('/profiles') || init?.method === 'POST') return fetch(url, init)
@@ -149,7 +149,14 @@ func TestAMatchNeitherWaitsForTheProfileNorReadsItAgain(t *testing.T) {
 	phone.Holds(`!void history.back()`)
 	phone.Shows("On now")
 	phone.Holds(`new Promise((done) => setTimeout(done, 300, true))`) // effects run after the next frame
-	phone.expects(`String(reads)`, "2")
+	phone.expects(`reads`, "2")
+
+	phone.Go(s.Viewers + "/play/live/late")
+	phone.Holds(`window.answers === 1`)
+	phone.Holds(`new Promise((done) => setTimeout(done, 300, true))`)
+	phone.Do(chromedp.Reload())
+	phone.Holds(`!!document.querySelector('weir-video')`)
+	phone.expects(`reads`, "0")
 
 	phone.Go(s.Viewers + "/play/live/one")
 	phone.watches("One", "/live/one/index")

@@ -51,7 +51,7 @@ if (/^\/(play|embed)\b/.test(location.pathname.slice(subPath.length))) {
   revalidatePage();
   markUseOfKeys();
   startRouter();
-  if (!isEmbedded()) startSync(); // An iframe neither resumes nor keeps a history.
+  if (!isEmbedded()) startSync(routeTitle()?.kind === "live"); // An iframe neither resumes nor keeps a history.
   addEventListener("pageshow", (event) => event.persisted && reloadIfAccountChanged());
   addEventListener("storage", followChildsProfile);
   addEventListener("securitypolicyviolation", renewPolicy);

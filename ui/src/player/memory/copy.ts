@@ -7,6 +7,8 @@ import { type Memory, merge } from "./merge.ts";
 export interface Copy extends Memory {
   /** The milliseconds from the device's clock to the server's. */
   skew?: number;
+  /** When the device has last read the server's, by its own clock. */
+  readAt?: number;
   /** An edge has taken all changes. */
   sent?: boolean;
   /** The operator has turned the history off. */

@@ -42,7 +42,7 @@ async function read() {
   readAt = Date.now();
   theirs = await call({ cache: "no-store" });
   mustRead = false;
-  store(merge(copy.value, theirs));
+  store({ ...merge(copy.value, theirs), readAt });
 }
 
 /** Resolves when the server has responded, has failed, or takes too long. */
@@ -93,9 +93,12 @@ export function stopSync() {
 }
 
 /** Starts to synchronise, if a subscriber has logged in. */
-export function startSync() {
+export function startSync(showsChannel: boolean) {
   if (!account || started) return;
   started = true;
+  // Viewers reload a channel again and again while its match is late.
+  const isRecent = copy.value.sent && Math.abs(Date.now() - (copy.value.readAt ?? 0)) < 60_000;
+  mustRead = !(showsChannel && isRecent && performance.navigation?.type === 1);
   const refresh = () => {
     mustRead = true;
     sync();
