@@ -200,6 +200,7 @@ func New(o Options) (_ *Catalog, err error) {
 	}
 	c.opts, c.metrics = o, newMetrics(o.Registerer, c.countFilms)
 	c.epg.disk, c.epg.seed = guide.Disk{Dir: o.Dir, KeepFree: o.KeepFree}, maphash.MakeSeed()
+	c.epg.count = c.metrics.wroteEPG
 	c.guides = guide.NewSources(c.epg.disk, o.Log, c.metrics.read)
 	c.recorder = &recorder{opts: o, entries: c.entries, view: c.view, cutting: map[string]bool{}, failing: map[string]failure{}}
 	return c, nil

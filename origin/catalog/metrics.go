@@ -15,6 +15,7 @@ type metrics struct {
 	withoutEPG prometheus.Gauge
 	reads      *prometheus.CounterVec
 	guideEnd   prometheus.Gauge
+	epgBytes   *prometheus.CounterVec
 	recordings *prometheus.GaugeVec
 }
 
@@ -27,6 +28,7 @@ func newMetrics(reg prometheus.Registerer, films func() float64) *metrics {
 		requests:   f.CounterVec("weir_catalog_requests_total", "Responses of the catalogue, by format and status.", "format", "code"),
 		channels:   f.Labelled(prometheus.Labels{"kind": string(KindChannel)}).Gauge(entries, entriesHelp),
 		reads:      metric.Begin(f.CounterVec("weir_catalog_guide_reads_total", "Readings of the sources of the EPG.", "result"), "ok", "failed"),
+		epgBytes:   metric.Begin(f.CounterVec("weir_catalog_epg_bytes_total", "Bytes of text in new versions of the EPG.", "result"), "compressed", "reused"),
 		recordings: f.GaugeVec("weir_catalog_recordings", "Recordings by the EPG that are pending, or have failed.", "state"),
 		withoutEPG: f.Gauge("weir_catalog_channels_without_epg", "Listed channels that have no programmes from now on."),
 		guideEnd:   f.Gauge("weir_catalog_guide_end_timestamp_seconds", "When the last programme from catalog.guide ends; 0 without any."),
@@ -48,6 +50,11 @@ func (m *metrics) read(ok bool) {
 		result = "ok"
 	}
 	m.reads.WithLabelValues(result).Inc()
+}
+
+func (m *metrics) wroteEPG(compressed, reused int64) {
+	m.epgBytes.WithLabelValues("compressed").Add(float64(compressed))
+	m.epgBytes.WithLabelValues("reused").Add(float64(reused))
 }
 
 func (m *metrics) observe(v *view) {

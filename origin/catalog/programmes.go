@@ -118,7 +118,7 @@ func (v *view) forApps(c *channel, from, to time.Time) []Programme {
 		to = earlier(to, end)
 	}
 	if len(all) == 0 && c.CatchUp > 0 { // apps offer catch-up by programme
-		hour := time.Now().Truncate(time.Hour)
+		hour := v.thisHour()
 		for t := later(from, hour.Add(-min(c.CatchUp, maxPast))).Truncate(time.Hour); t.Before(earlier(to, hour.Add(48*time.Hour))); t = t.Add(time.Hour) {
 			all = append(all, Programme{Title: c.Title, Start: t, End: t.Add(time.Hour)})
 		}
@@ -136,7 +136,7 @@ func (v *view) settled(c *channel, from, to time.Time) []Programme {
 		}
 		return earlier(from, all[0].Start), later(to, all[len(all)-1].End)
 	}
-	horizon := time.Now().Truncate(time.Hour).Add(ahead)
+	horizon := v.thisHour().Add(ahead)
 	for _, source := range slices.Backward(c.Programmes) {
 		start, end := reach()
 		start, end = later(start, horizon.Add(-ahead-maxPast)), earlier(end, horizon)

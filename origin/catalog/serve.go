@@ -115,7 +115,7 @@ func (c *Catalog) respond(req *web.Request, format string) (*web.Response, error
 	body, tag := text.plain, text.hash
 	if web.AcceptsGzip(&req.Header) {
 		resp.Header.Add("Content-Encoding", "gzip")
-		resp.Header.Add(plainLengthField, strconv.FormatInt(body.Len(), 10))
+		resp.Header.Add(plainLengthField, strconv.FormatInt(body.Size(), 10))
 		body, tag = text.gzipped, tag+"-gzip"
 	}
 	resp.Body = bodyOf(body)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 	"unicode"
 
 	"weir/origin/catalog/internal/guide"
@@ -34,6 +35,7 @@ type view struct {
 	named      map[string]*Film      // of the contents
 	table      *table
 	recordings []*Recording // that are pending or have failed, by start
+	hour       time.Time    // from which generated programmes count; zero: the present one
 
 	withChannels func() *view // returns a view that also has what follows; made at the first call
 	channels     map[string]*channel
@@ -123,6 +125,20 @@ func (v *view) withLists(stored []Film) *view {
 	l.channelsBySum = sync.OnceValue(l.listChannelsBySum)
 	l.template = sync.OnceValue(func() *template { return newTemplate(l) })
 	return l
+}
+
+// inHour returns a view of the same channels, whose generated programmes count from an hour.
+func (v *view) inHour(hour time.Time) *view {
+	return &view{sources: v.sources, entries: v.entries, library: v.library, named: v.named, channels: v.channels, all: v.all,
+		serveImage: v.serveImage, table: v.table, hour: hour}
+}
+
+// thisHour returns the hour from which generated programmes count.
+func (v *view) thisHour() time.Time {
+	if v.hour.IsZero() {
+		return time.Now().Truncate(time.Hour)
+	}
+	return v.hour
 }
 
 // film returns a video, also a hidden one, or nil.

@@ -147,6 +147,7 @@ var paths = map[string][]tier.Name{
 
 	"internal/storage/blob":    {origin},
 	"internal/storage/disk":    {origin, edge},
+	"internal/storage/pieces":  {origin, edge},
 	"internal/storage/records": {origin},
 	"internal/storage/seglog":  {origin},
 	"internal/storage/spill":   {origin, edge},

@@ -216,6 +216,9 @@ func (c *Channel) SourceOf(p *Programme) (source string, ok bool) {
 // Place returns a number that tells the programme from the others of its source. ok is false unless it comes from XMLTV.
 func Place(p *Programme) (n int64, ok bool) { return p.text.off, p.text.spool != nil }
 
+// Size returns about how many bytes [AppendXMLTV] appends.
+func Size(p *Programme) int { return int(p.text.size) + len(p.Title) + len(p.Description) }
+
 // AppendXMLTV appends the programme's element from behind the attributes start, stop and channel to before the end tag.
 // It has no line break.
 func AppendXMLTV(b []byte, p *Programme) ([]byte, error) {

@@ -1,0 +1,100 @@
+package pieces
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"io"
+	"sort"
+	"strings"
+)
+
+const (
+	// gzipHeader is that of RFC 1952 section 2.3: DEFLATE, no name, no time, an unknown system.
+	gzipHeader = "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff"
+	// lastBlock is an empty block that ends a stream.
+	lastBlock = "\x03\x00"
+)
+
+// Text returns the texts of pieces in a row.
+func Text(all []*Piece) *io.SectionReader {
+	var j joined
+	for _, p := range all {
+		from, off := p.source()
+		j.add(from, span{off, p.text.n})
+	}
+	return io.NewSectionReader(&j, 0, j.size)
+}
+
+// Gzip returns [Text] as one gzip member. RFC 1952 allows several, but the decoders of many apps stop after the first.
+func Gzip(all []*Piece) *io.SectionReader {
+	var j joined
+	var crc, size uint32 // the size is "modulo 2^32" (section 2.3.1)
+	j.add(strings.NewReader(gzipHeader), span{0, int64(len(gzipHeader))})
+	for _, p := range all {
+		j.add(p.set.deflated, p.deflated)
+		crc = multiply(crc, p.shift) ^ p.crc
+		size += uint32(p.text.n)
+	}
+	trailer := binary.LittleEndian.AppendUint32([]byte(lastBlock), crc)
+	trailer = binary.LittleEndian.AppendUint32(trailer, size)
+	j.add(bytes.NewReader(trailer), span{0, int64(len(trailer))})
+	return io.NewSectionReader(&j, 0, j.size)
+}
+
+// Digest returns what stands for the bytes of both [Text] and [Gzip].
+func Digest(all []*Piece) string {
+	sum := sha256.New()
+	for _, p := range all {
+		sum.Write(p.digest[:])
+	}
+	return hex.EncodeToString(sum.Sum(nil)[:12])
+}
+
+// A joined reads parts of other readers in a row.
+type joined struct {
+	extents []extent
+	size    int64
+}
+
+// An extent is a part of a reader.
+type extent struct {
+	span
+	from io.ReaderAt
+	end  int64 // in the whole
+}
+
+// add appends a part. Neighbours become one extent, and so take one read.
+func (j *joined) add(from io.ReaderAt, s span) {
+	j.size += s.n
+	if n := len(j.extents); n > 0 {
+		if last := &j.extents[n-1]; last.from == from && last.off+last.n == s.off {
+			last.n += s.n
+			last.end = j.size
+			return
+		}
+	}
+	j.extents = append(j.extents, extent{s, from, j.size})
+}
+
+// ReadAt implements [io.ReaderAt].
+func (j *joined) ReadAt(p []byte, off int64) (done int, _ error) {
+	first := sort.Search(len(j.extents), func(i int) bool { return j.extents[i].end > off })
+	for _, e := range j.extents[first:] {
+		if done == len(p) {
+			break
+		}
+		left := e.end - off - int64(done)
+		part := p[done : done+int(min(left, int64(len(p)-done)))]
+		n, err := e.from.ReadAt(part, e.off+e.n-left)
+		done += n
+		if n < len(part) {
+			return done, err
+		}
+	}
+	if done < len(p) {
+		return done, io.EOF
+	}
+	return done, nil
+}
