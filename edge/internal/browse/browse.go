@@ -85,7 +85,7 @@ func New(o Options) *Server {
 		selections:  loadcache.New(loadcache.Options{Bytes: maxSelections}),
 		responses:   loadcache.New(loadcache.Options{Bytes: maxResponses}),
 	}
-	s.guide = &refresher[guide]{every: 5 * time.Second, load: s.loadGuide, warn: func(err error) {
+	s.guide = &refresher[guide]{every: 5 * time.Second, load: s.loadGuide, isSlow: guide.isLarge, warn: func(err error) {
 		o.Log.Warn("no new EPG: the viewers' app keeps the programmes that it has", "error", err)
 	}}
 	s.watched = &refresher[map[string]float64]{every: time.Minute, load: s.loadWatched, warn: func(err error) {
@@ -127,7 +127,7 @@ func (s *Server) Respond(ctx context.Context, req *web.Request, path string) (*w
 	if err != nil {
 		return nil, err
 	}
-	return d.response(req), nil
+	return d.response(req)
 }
 
 func (s *Server) documentFor(ctx context.Context, req *web.Request, op *operation) (*document, error) {
@@ -153,8 +153,8 @@ func (s *Server) documentFor(ctx context.Context, req *web.Request, op *operatio
 	if err != nil {
 		return nil, err
 	}
-	g, guideVersion := s.guide.get(ctx)
-	key := fmt.Sprintln(op.ID, q.Encode(), l.Version, x.version, guideVersion, time.Now().Unix()/shareFor, viewer.Reach)
+	g, _ := s.guide.get(ctx)
+	key := fmt.Sprintln(op.ID, q.Encode(), l.Version, x.version, g.version, time.Now().Unix()/shareFor, viewer.Reach)
 	return s.shared(ctx, key, func() (*document, error) {
 		v, err := s.viewOf(ctx, l, x, g, viewer)
 		if err != nil {

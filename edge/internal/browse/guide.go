@@ -18,13 +18,19 @@ const (
 	channelCost = 80 // beside its ID
 )
 
+// largeGuide is from how many programmes on viewers do not wait for the next guide.
+const largeGuide = 5000
+
 // A guide has all programmes but for their descriptions. It never changes.
 type guide struct {
-	version  string
-	channels map[string][]slot // by guide ID. The slots of a channel are in order, and do not overlap
-	contents []content         // each once
-	texts    texts
+	version    string
+	channels   map[string][]slot // by guide ID. The slots of a channel are in order, and do not overlap
+	contents   []content         // each once
+	texts      texts
+	programmes int
 }
+
+func (g guide) isLarge() bool { return g.programmes >= largeGuide }
 
 // A slot is a programme. It has no pointers, so that millions cost the garbage collector nothing.
 type slot struct {
@@ -61,6 +67,7 @@ func (s *Server) loadGuide(ctx context.Context, last guide) (g guide, err error)
 			size += len(id) + channelCost
 		}
 		g.channels[id] = append(slots, slot{uint32(start), uint32(end), n})
+		g.programmes++
 		size += slotCost
 	})
 	if err != nil || g.version == last.version && g.version != "" {

@@ -12,19 +12,23 @@ const (
 	// time takes only a small share of one processor.
 	restFactor = 20
 	maxRest    = 5 * time.Minute
+	// maxOverdue is how late a slow load may start before viewers wait for it. It is that late only at an idle edge.
+	maxOverdue = time.Minute
 )
 
 // A refresher keeps the last good result of a slow load, and repeats that in the background while viewers want it.
 type refresher[T any] struct {
-	every time.Duration
-	load  func(ctx context.Context, last T) (T, error)
-	warn  func(error) // gets the first of each run of failures
+	every  time.Duration
+	load   func(ctx context.Context, last T) (T, error)
+	warn   func(error)  // gets the first of each run of failures
+	isSlow func(T) bool // reports whether the load after a value takes too long to wait for; nil: none does
 
 	mu      sync.Mutex // guards what follows
 	value   T
 	version int // counts the good loads
 	failing bool
 	started time.Time     // of the latest load
+	awaited bool          // viewers wait for that one
 	due     time.Time     // of the next
 	done    chan struct{} // is closed when the load ends; nil: none runs
 }
@@ -50,7 +54,11 @@ func (r *refresher[T]) start(ctx context.Context) (done <-chan struct{}, wait ti
 	now := time.Now()
 	if r.done == nil && !now.Before(r.due) {
 		r.started, r.done = now, make(chan struct{})
+		r.awaited = r.isSlow == nil || !r.isSlow(r.value) || now.Sub(r.due) > maxOverdue
 		go r.run(context.WithoutCancel(ctx), r.value)
+	}
+	if !r.awaited {
+		return nil, 0
 	}
 	return r.done, patience - now.Sub(r.started)
 }
