@@ -2,7 +2,8 @@
 // catch-up URLs of other servers, and the catalogue with only what a viewer may watch.
 //
 // It promises that media are admitted as if the viewer had requested weir's own path with their link, that no password
-// reaches the cache or an origin, and that a list is made once for all subscribers with the same packages.
+// reaches the cache or an origin, that a list is made once for all subscribers who see the same titles in it, and that
+// the EPG is compressed once for all.
 package apps
 
 import (
@@ -10,11 +11,17 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path/filepath"
+	"runtime"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/internal/personal"
 	"weir/edge/internal/request"
+	"weir/internal/base/loadcache"
 	"weir/internal/protocol/catchup"
 	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/subscriber"
@@ -77,16 +84,44 @@ type Options struct {
 	Refused func(req *web.Request, path string, why error)
 	// The Server calls LoginFailed for each login that fails, whether or not a subscriber has the name. It may be nil.
 	LoginFailed func(req *web.Request, name string, why error)
+
+	Registerer prometheus.Registerer // nil: metrics are kept but not registered
 }
 
 // A Server responds to apps.
 type Server struct {
 	opts      Options
+	metrics   *metrics
 	logoSites logoSites
+
+	originLists *loadcache.Cache // keeps only its latest value
+	choices     *loadcache.Cache
+	turns       chan struct{}    // a slot for each choice that is being made, so that media keep most processors
+	guides      *loadcache.Cache // of single channels
+
+	mu         sync.Mutex // guards the two keepers, which are nil until an app wants them
+	utc, zoned *keeper
 }
 
 // New returns a Server.
-func New(o Options) *Server { return &Server{opts: o} }
+func New(o Options) *Server {
+	return &Server{
+		opts:        o,
+		metrics:     newMetrics(o.Registerer),
+		originLists: loadcache.New(loadcache.Options{Bytes: 1}),
+		choices:     loadcache.New(loadcache.Options{Bytes: maxChoices}),
+		turns:       make(chan struct{}, max(runtime.GOMAXPROCS(0)/2, 1)),
+		guides:      loadcache.New(loadcache.Options{Bytes: maxGuides}),
+	}
+}
+
+// dir returns where large documents are kept; "": in the directory for temporary files.
+func (s *Server) dir() string {
+	if file := s.opts.Lineups.file; file != "" {
+		return filepath.Dir(file)
+	}
+	return ""
+}
 
 // A Kind is what an app requests, as the metric names it.
 type Kind string
@@ -198,6 +233,14 @@ func fetch(ctx context.Context, e Edge, path string) (*web.Response, error) {
 		return nil, &web.Error{Status: resp.Status, Reason: "starting", RetryAfter: time.Second, Err: fmt.Errorf("the origin does not have %s yet", path)}
 	}
 	return nil, refusal(http.StatusBadGateway, "no_catalog", "the origin has no catalogue at %s (status %d): it needs catalog.serve, and this release of weir", path, resp.Status)
+}
+
+// versionOf returns the entity tag of a document. If a proxy has removed that, each minute counts as a version.
+func versionOf(resp *web.Response) string {
+	if tag := resp.Get("ETag"); tag != "" {
+		return tag
+	}
+	return digits(time.Now().Unix() / 60)
 }
 
 // opened returns the entries that a viewer may watch, among those that match.

@@ -33,16 +33,28 @@ func isEpisode(e *lineup.Entry) bool { return e.Series != "" }
 
 // list responds with channels, movies or series, or with their categories.
 func (s *Server) list(ctx context.Context, r *apiRequest) (*web.Response, error) {
-	l, action, category := r.lister(), r.Get("action"), r.number("category_id")
-	l.prefix = personal.Hole
+	l, v := r.lineup, &r.account.Viewer
+	action, category := r.Get("action"), r.number("category_id")
 	if strings.HasSuffix(action, "_categories") {
 		category = 0
 	} else if category != 0 && category != ungrouped.ID && !slices.ContainsFunc(l.Groups, func(g *lineup.Set) bool { return g.ID == category }) {
 		return jsonResponse([]object{})
 	}
-	return s.opts.Writer.Share(ctx, r.req, &personal.Shared{Type: jsonType, Fill: r.account.Prefix,
-		Key:   []string{action, digits(category), l.Version, l.Reach, l.Site},
-		Write: func(w io.Writer) error { return l.write(w, action, category) }})
+	titles := section{name: "videos", entries: l.Videos, series: l.Series}
+	if strings.HasPrefix(action, "get_live_") {
+		titles = section{name: "channels", entries: l.Channels}
+	}
+	chosen, err := titles.choiceOf(ctx, s, v, l.Version)
+	if err != nil {
+		return nil, err
+	}
+	write := func(w io.Writer) error {
+		shared := &lister{l, titles.viewer(v.Site, chosen), personal.Hole}
+		return shared.write(w, action, category)
+	}
+	return s.opts.Writer.Share(ctx, r.req, &personal.Shared{Type: jsonType, Fill: v.Prefix,
+		Key:   []string{action, digits(category), l.Version, v.Site},
+		Parts: []personal.Part{{Key: string(chosen), Write: write}}})
 }
 
 func (l *lister) write(w io.Writer, action string, category int) error {

@@ -26,15 +26,15 @@ func (b countedBody) View(off int64) ([]byte, web.State) {
 }
 
 // A viewer who varies the Host field neither keeps the edge busy nor takes the logos from other viewers.
-func TestTheEPGIsRewrittenForOnlyAFewHosts(t *testing.T) {
+func TestTheEPGNamesLogosForOnlyAFewHosts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const theirs = "http://partner.example/a.png"
 		const epg = `<channel id="a"><display-name>A</display-name><icon src="` + theirs + `"/></channel>`
 		logo := lineup.ImagePath("logo")
 		l := &lineup.Lineup{Channels: []*lineup.Entry{{Dir: "/live/a/", ID: 1, GuideID: "a", Image: logo}}}
-		rewrites := 0
+		reads := 0
 		r := &rig{T: t, origin: web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
-			return web.NewResponse(http.StatusOK, countedBody{web.String(epg), &rewrites}, "Weir-Catalog", "1"), nil
+			return web.NewResponse(http.StatusOK, countedBody{web.String(epg), &reads}, "Weir-Catalog", "1", "ETag", `"1"`), nil
 		})}
 		r.start("")
 		guideAt := func(site string) string {
@@ -50,8 +50,8 @@ func TestTheEPGIsRewrittenForOnlyAFewHosts(t *testing.T) {
 		time.Sleep(logoSiteIdle)
 		r.has(guideAt(site), site+logo)
 		r.has(guideAt("http://new.example"), theirs)
-		if rewrites != maxLogoSites+1 {
-			t.Errorf("the EPG was rewritten %d times, want %d", rewrites, maxLogoSites+1)
+		if copies := r.utc.latest.withLogos.Usage().Values; reads != 1 || copies != maxLogoSites {
+			t.Errorf("the EPG was read %d times and its channels copied %d times, want 1 and %d", reads, copies, maxLogoSites)
 		}
 		r.has(guideAt("https://public.example"), "https://public.example"+logo)
 		time.Sleep(time.Second)

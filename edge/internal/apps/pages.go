@@ -99,6 +99,10 @@ func (s *Server) fetchJSON(ctx context.Context, path string, v any) error {
 		return err
 	}
 	defer resp.Close()
+	return readJSON(ctx, path, resp, v)
+}
+
+func readJSON(ctx context.Context, path string, resp *web.Response, v any) error {
 	text, err := playlistio.TextOf(ctx, resp, maxJSON)
 	if err == nil {
 		err = json.Unmarshal(text, v)

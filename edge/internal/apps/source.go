@@ -4,7 +4,14 @@ import (
 	"context"
 	"html"
 
+	"weir/internal/base/loadcache"
 	"weir/internal/protocol/lineup"
+)
+
+// These are bytes of memory.
+const (
+	maxGuides     = 32 << 20 // for the EPGs of single channels
+	programmeCost = 144      // beside its texts
 )
 
 // Poster returns the poster of a series, or that of an episode if the viewer may not request the former.
@@ -21,11 +28,24 @@ func (v *Viewer) Backdrop(s *lineup.Set) string {
 // Lineup returns the last good lineup, and waits for the origin if there is none.
 func (s *Server) Lineup(ctx context.Context) (*lineup.Lineup, error) { return s.opts.Lineups.Get(ctx) }
 
-// Programmes returns the EPG of one channel, with its descriptions.
+// Programmes returns the EPG of one channel, with its descriptions. Viewers share it, so the caller must not change it.
 func (s *Server) Programmes(ctx context.Context, channel string) ([]lineup.Programme, error) {
-	var g lineup.Guide
-	err := s.fetchJSON(ctx, lineup.GuideDir+channel+".json", &g)
-	return g.Programmes, err
+	path := lineup.GuideDir + channel + ".json"
+	resp, err := fetch(ctx, s.opts.Edge, path)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Close()
+	return loadcache.Compute(ctx, s.guides, path+versionOf(resp), func() (_ []lineup.Programme, size int64, _ error) {
+		var g lineup.Guide
+		if err := readJSON(ctx, path, resp, &g); err != nil {
+			return nil, 0, err
+		}
+		for _, p := range g.Programmes {
+			size += int64(programmeCost + len(p.Title) + len(p.Description))
+		}
+		return g.Programmes, size, nil
+	})
 }
 
 // ScanGuide calls add with each programme of the whole EPG, without its description, unless that still has the known

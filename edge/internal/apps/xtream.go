@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"time"
 
@@ -134,18 +133,17 @@ func (r *apiRequest) entry(parameter string, channel bool) *lineup.Entry {
 }
 
 // programmes responds with the next few of a channel, or with its whole EPG.
-func (s *Server) programmes(ctx context.Context, r *apiRequest) (*web.Response, error) {
-	var guide lineup.Guide
+func (s *Server) programmes(ctx context.Context, r *apiRequest) (_ *web.Response, err error) {
+	var all []lineup.Programme
 	e, now := r.entry("stream_id", true), time.Now()
 	if e != nil {
-		if err := s.fetchJSON(ctx, lineup.GuideDir+e.Name()+".json", &guide); err != nil {
+		if all, err = s.Programmes(ctx, e.Name()); err != nil {
 			return nil, err
 		}
 	}
-	all, short := guide.Programmes, r.Get("action") == "get_short_epg"
+	short := r.Get("action") == "get_short_epg"
 	if short {
-		all = slices.DeleteFunc(all, func(p lineup.Programme) bool { return !p.End.After(now) })
-		all = all[:min(len(all), cmp.Or(max(r.number("limit"), 0), 4))]
+		all = upcoming(all, now, cmp.Or(max(r.number("limit"), 0), 4))
 	}
 	listings := make([]object, len(all))
 	for i, p := range all {
@@ -161,6 +159,16 @@ func (s *Server) programmes(ctx context.Context, r *apiRequest) (*web.Response, 
 		}
 	}
 	return jsonResponse(object{"epg_listings": listings})
+}
+
+// upcoming returns the first n programmes that are not over.
+func upcoming(all []lineup.Programme, now time.Time, n int) (found []lineup.Programme) {
+	for _, p := range all {
+		if len(found) < n && p.End.After(now) {
+			found = append(found, p)
+		}
+	}
+	return found
 }
 
 func flag(b bool) int {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -29,8 +30,9 @@ const (
 // A Shared is a document that is the same for many viewers but for their credentials. It is written and compressed
 // once for all whose credentials have one length.
 type Shared struct {
-	Key   []string              // all that the text depends on
+	Key   []string              // all that the text depends on, beside the keys of its Parts
 	Write func(io.Writer) error // writes the text; the writer does not fail
+	Parts []Part                // stand for Write, if there are any
 	Type  string
 	Dir   string // keeps a large text without holes; "": the directory for temporary files
 
@@ -38,8 +40,15 @@ type Shared struct {
 	Fill string // the viewer's text for each Hole. "": there are neither holes nor Head, and only the gzipped text is kept
 }
 
+// A Part is a stretch of a [Shared]. Documents with the same Key share the parts that they have in common.
+type Part struct {
+	Key   string
+	Write func(io.Writer) error
+}
+
 type sharedKey struct {
 	sum  [sha256.Size]byte
+	part string
 	fill int // its length; -1: the text is not compressed
 }
 
@@ -52,52 +61,105 @@ type sharedText struct {
 }
 
 // Share returns the private response with a viewer's copy of a document.
-func (w *Writer) Share(ctx context.Context, req *web.Request, d *Shared) (*web.Response, error) {
+func (w *Writer) Share(ctx context.Context, req *web.Request, d *Shared) (_ *web.Response, err error) {
 	zip := web.AcceptsGzip(&req.Header)
-	key := sharedKey{sha256.Sum256(fmt.Appendf(nil, "%q", d.Key)), len(d.Fill)}
+	key := sharedKey{sum: sha256.Sum256(fmt.Appendf(nil, "%q", d.Key)), fill: len(d.Fill)}
 	if d.Fill != "" && !zip {
 		key.fill = -1
 	}
-	tag := fmt.Sprintf(`"%.16x"`, sha256.Sum256(fmt.Appendf(nil, "%x %q %q", key.sum, d.Head, d.Fill)))
-	resp := web.NewResponse(http.StatusOK, nil, "Content-Type", d.Type, "Cache-Control", "private, no-cache", "Vary", "Accept-Encoding",
+	inputs := fmt.Appendf(nil, "%x %q %q", key.sum, d.Head, d.Fill)
+	for _, p := range d.Parts {
+		inputs = append(binary.AppendUvarint(inputs, uint64(len(p.Key))), p.Key...)
+	}
+	tag := fmt.Sprintf(`"%.16x"`, sha256.Sum256(inputs))
+	resp := newPrivateResponse(d.Type, tag, zip)
+	if web.MatchETag(req.Header.Joined("If-None-Match"), resp.Get("ETag")) {
+		return resp, nil
+	}
+	if d.Fill == "" {
+		key.part = tag
+		resp.Body, err = w.wholeBody(ctx, key, d, zip)
+	} else {
+		resp.Body, err = w.filledBody(ctx, key, d)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return resp, nil
+}
+
+// newPrivateResponse returns a response without a body, which only the viewer's own cache may keep.
+func newPrivateResponse(contentType, tag string, zip bool) *web.Response {
+	resp := web.NewResponse(http.StatusOK, nil, "Content-Type", contentType, "Cache-Control", "private, no-cache", "Vary", "Accept-Encoding",
 		"X-Content-Type-Options", "nosniff", "ETag", tag)
 	if zip {
 		resp.Header.Set("ETag", gzippedTag(tag))
 		resp.Header.Set("Content-Encoding", "gzip")
 	}
-	if web.MatchETag(req.Header.Joined("If-None-Match"), resp.Get("ETag")) {
-		return resp, nil
+	return resp
+}
+
+func (d *Shared) parts() []Part {
+	if len(d.Parts) == 0 {
+		return []Part{{Write: d.Write}}
 	}
+	return d.Parts
+}
+
+// wholeBody returns a document without holes.
+func (w *Writer) wholeBody(ctx context.Context, key sharedKey, d *Shared, zip bool) (web.Body, error) {
+	t, err := w.remember(ctx, key, func() (sharedText, int, error) { return writeGzipped(d) })
+	if zip {
+		return t.gzipped, err
+	}
+	return gunzippedBody{t.gzipped, t.n}, err
+}
+
+// filledBody returns a document with the viewer's credentials in its holes.
+func (w *Writer) filledBody(ctx context.Context, key sharedKey, d *Shared) (web.Body, error) {
+	var stretches []*rewrite.Stretch
+	plain := concatenated{Body: web.Bytes(nil)}
+	if key.fill > 0 {
+		stretches = append(stretches, rewrite.Pack([]byte(d.Head), nil, key.fill))
+	} else {
+		plain.add(web.String(d.Head))
+	}
+	for _, p := range d.parts() {
+		key.part = p.Key
+		t, err := w.remember(ctx, key, func() (sharedText, int, error) { return writePart(p, key.fill) })
+		switch {
+		case err != nil:
+			return nil, err
+		case key.fill > 0:
+			stretches = append(stretches, t.stretches...)
+		default:
+			plain.add(filled{web.Bytes(nil), t.plain, d.Fill})
+		}
+	}
+	if key.fill > 0 {
+		return gzippedBody(rewrite.Join(stretches...), d.Fill), nil
+	}
+	return plain, nil
+}
+
+// remember returns the text of a key. If there is none, write makes it in its turn.
+func (w *Writer) remember(ctx context.Context, key sharedKey, write func() (sharedText, int, error)) (sharedText, error) {
 	if !w.shared.has(key) {
 		select {
 		case w.turns <- struct{}{}:
 			defer func() { <-w.turns }()
 		case <-ctx.Done():
-			return nil, context.Cause(ctx)
+			return sharedText{}, context.Cause(ctx)
 		}
 	}
-	t, err := w.shared.get(key, func() (sharedText, int, error) { return writeShared(d, key.fill) })
-	switch {
-	case err != nil:
+	t, err := w.shared.get(key, write)
+	if err != nil {
 		w.shared.forget(key) // its source may be readable next time
-		return nil, err
-	case key.fill < 0:
-		resp.Body = filled{web.Bytes(nil), t.plain, d.Head, d.Fill}
-	case key.fill > 0:
-		head := rewrite.Pack([]byte(d.Head), nil, key.fill)
-		resp.Body = gzippedBody(rewrite.Join(append([]*rewrite.Stretch{head}, t.stretches...)...), d.Fill)
-	case zip:
-		resp.Body = t.gzipped
-	default:
-		resp.Body = gunzippedBody{t.gzipped, t.n}
 	}
-	return resp, nil
+	return t, err
 }
 
-func writeShared(d *Shared, fill int) (t sharedText, size int, err error) {
-	if fill == 0 {
-		return writeGzipped(d)
-	}
+func writePart(part Part, fill int) (t sharedText, size int, err error) {
 	var text []byte
 	var holes []rewrite.Mark
 	out := lineWriter{take: func(p []byte) {
@@ -114,7 +176,7 @@ func writeShared(d *Shared, fill int) (t sharedText, size int, err error) {
 			t.stretches, size, text, holes = append(t.stretches, s), size+s.Len(), text[:0], holes[:0]
 		}
 	}}
-	err = d.Write(&out)
+	err = part.Write(&out)
 	out.flush()
 	if fill < 0 {
 		t.plain, size = &template{bytes.Clone(text), holes}, len(text)+16*cap(holes)
@@ -124,7 +186,13 @@ func writeShared(d *Shared, fill int) (t sharedText, size int, err error) {
 
 func writeGzipped(d *Shared) (t sharedText, size int, err error) {
 	s := &spill.Spool{Disk: spill.Disk{Dir: d.Dir, KeepFree: maxShared}}
-	n, full := gzipTo(s, func(out *lineWriter) { err = d.Write(out) })
+	n, full := gzipTo(s, func(out *lineWriter) {
+		for _, p := range d.parts() {
+			if err = p.Write(out); err != nil {
+				return
+			}
+		}
+	})
 	switch {
 	case err != nil:
 		return t, 0, err
@@ -159,7 +227,7 @@ func (b spooled) View(off int64) ([]byte, web.State) {
 
 // Drain implements [web.Drainer].
 func (b spooled) Drain(_ context.Context, w io.Writer) (int64, error) {
-	return io.Copy(w, io.NewSectionReader(b.text, 0, b.Len()))
+	return io.CopyBuffer(w, io.NewSectionReader(b.text, 0, b.Len()), make([]byte, min(b.Len()+1, maxCopied)))
 }
 
 // Section implements [web.Sectioner].
@@ -177,18 +245,15 @@ type template struct {
 type filled struct {
 	web.Body // an empty one, which has no file and never waits
 	*template
-	head, fill string
+	fill string
 }
 
 // Len implements [web.Body].
-func (f filled) Len() int64 { return int64(len(f.head) + len(f.text) + len(f.holes)*len(f.fill)) }
+func (f filled) Len() int64 { return int64(len(f.text) + len(f.holes)*len(f.fill)) }
 
 // View implements [web.Body].
 func (f filled) View(off int64) ([]byte, web.State) {
-	at := int(off) - len(f.head)
-	if at < 0 {
-		return []byte(f.head[off:]), web.Complete
-	}
+	at := int(off)
 	// i is the first hole that ends after the offset.
 	i := sort.Search(len(f.holes), func(i int) bool { return f.holes[i].At+(i+1)*len(f.fill) > at })
 	at -= i * len(f.fill)
@@ -203,4 +268,33 @@ func (f filled) View(off int64) ([]byte, web.State) {
 		out, at = append(append(out, f.text[at:f.holes[i].At]...), f.fill...), f.holes[i].At
 	}
 	return out[skip:], web.Complete
+}
+
+// A concatenated is bodies in a row, which are complete and need no Close.
+type concatenated struct {
+	web.Body // an empty one, which has no file and never waits
+	parts    []web.Body
+	ends     []int64
+}
+
+func (c *concatenated) add(part web.Body) {
+	c.ends = append(c.ends, c.Len()+part.Len())
+	c.parts = append(c.parts, part)
+}
+
+// Len implements [web.Body].
+func (c concatenated) Len() int64 {
+	if len(c.ends) == 0 {
+		return 0
+	}
+	return c.ends[len(c.ends)-1]
+}
+
+// View implements [web.Body].
+func (c concatenated) View(off int64) ([]byte, web.State) {
+	i := sort.Search(len(c.ends), func(i int) bool { return c.ends[i] > off })
+	if i == len(c.ends) {
+		return nil, web.Complete
+	}
+	return c.parts[i].View(off - (c.ends[i] - c.parts[i].Len()))
 }

@@ -59,6 +59,35 @@ func TestASharedDocumentIsWrittenOnceAndFilledForEachViewer(t *testing.T) {
 	}
 }
 
+// The lists of 256 mixes of packages cost only the parts in which they differ.
+func TestDocumentsShareTheirCommonParts(t *testing.T) {
+	w, writes := New("", "", 0, nil), 0
+	part := func(text string) Part {
+		return Part{Key: text, Write: func(w io.Writer) error {
+			writes++
+			_, err := io.WriteString(w, text)
+			return err
+		}}
+	}
+	for _, coding := range []string{"gzip", "identity"} {
+		for mix := range 256 {
+			channels, videos := fmt.Sprint("channels ", mix%16, Hole), fmt.Sprint(Hole, "videos ", mix/16)
+			d := &Shared{Head: "#", Fill: "ann", Parts: []Part{part(channels), part(""), part(videos)}}
+			resp, err := w.Share(t.Context(), &web.Request{Header: web.NewHeader("Accept-Encoding", coding)}, d)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, err := playlistio.TextOf(t.Context(), resp, 1<<20)
+			if want := strings.ReplaceAll("#"+channels+videos, Hole, "ann"); string(got) != want {
+				t.Fatalf("%s: %q, want %q: %v", coding, got, want, err)
+			}
+		}
+	}
+	if want := 2 * (16 + 1 + 16); writes != want {
+		t.Errorf("%d parts were written, want %d", writes, want)
+	}
+}
+
 func TestALargeSharedDocumentStaysOutOfMemory(t *testing.T) {
 	tier.LongIfRaced(t)
 	text := make([]byte, 24<<20)

@@ -1,0 +1,118 @@
+package apps
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+const (
+	// largeEPG is from how many bytes on a new version takes too long for a request to wait.
+	largeEPG = 1 << 20
+	// maxStale is how long after it was last seen to be current a large EPG stands in for the next. Without that limit
+	// an app that is alone at an edge would get the EPG of its last visit.
+	maxStale = time.Minute
+	// renewalPatience is how long requests wait for a new version while there is an earlier one.
+	renewalPatience = 5 * time.Second
+
+	// The keeper of a large EPG rests so many times as long as a renewal took, so that one which changes all the time
+	// takes only a small share of one processor.
+	restFactor = 10
+	maxRest    = 30 * time.Second
+)
+
+// A keeper has the EPG in one time zone. It reads one new version at a time, in the background.
+type keeper struct {
+	zone string
+	read func(ctx context.Context, earlier *edition) (*edition, error)
+	log  *slog.Logger
+
+	mu        sync.Mutex // guards what follows, and due and err of last
+	latest    *edition   // nil: there has been none
+	confirmed time.Time  // when latest was last seen to be the origin's version
+	last      *renewal
+	failing   bool
+}
+
+// A renewal is one reading of the origin's EPG.
+type renewal struct {
+	started time.Time
+	done    chan struct{}
+	due     time.Time // of the next; zero while this one runs
+	err     error
+}
+
+// get returns the edition of a version, or the earlier one while that is being read or if it cannot be.
+func (k *keeper) get(ctx context.Context, version string) (*edition, error) {
+	e, r := k.check(ctx, version)
+	if r == nil {
+		return e, nil
+	}
+	var late <-chan time.Time
+	if e != nil {
+		late = time.After(renewalPatience - time.Since(r.started))
+	}
+	select {
+	case <-r.done:
+	case <-late:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.latest == nil {
+		return nil, r.err
+	}
+	return k.latest, nil
+}
+
+// check starts a renewal if one is due. It returns the latest edition, and the renewal to wait for unless that will do.
+func (k *keeper) check(ctx context.Context, version string) (*edition, *renewal) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now := time.Now()
+	if k.latest != nil && k.latest.version == version {
+		k.confirmed = now
+		return k.latest, nil
+	}
+	if k.last == nil || !k.last.due.IsZero() && !now.Before(k.last.due) {
+		k.last = &renewal{started: now, done: make(chan struct{})}
+		go k.renew(context.WithoutCancel(ctx), k.last, k.latest) // the result is for other viewers, too
+	}
+	if k.latest.isLarge() && now.Sub(k.confirmed) < maxStale {
+		return k.latest, nil
+	}
+	return k.latest, k.last
+}
+
+func (k *keeper) renew(ctx context.Context, r *renewal, earlier *edition) {
+	defer close(r.done)
+	ctx, cancel := context.WithTimeout(ctx, 5*fetchTimeout)
+	defer cancel()
+	e, err := k.read(ctx, earlier)
+	failedBefore := k.finish(r, e, err)
+	if err != nil && earlier != nil && !failedBefore { // without an earlier one the requests fail, and are logged
+		k.log.Warn("no new EPG: apps receive the earlier one", "error", err)
+	}
+}
+
+func (k *keeper) finish(r *renewal, e *edition, err error) (failedBefore bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	rest := min(restFactor*time.Since(r.started), maxRest)
+	switch {
+	case err != nil && k.latest == nil:
+		rest = checkEvery
+	case err != nil:
+		rest = max(rest, checkEvery)
+	case !e.isLarge():
+		rest = 0
+	}
+	if err == nil {
+		k.latest, k.confirmed = e, r.started
+	}
+	r.due, r.err = time.Now().Add(rest), err
+	failedBefore, k.failing = k.failing, err != nil
+	return failedBefore
+}
