@@ -3,6 +3,8 @@ package rewrite
 import (
 	"encoding/binary"
 	"hash/crc32"
+
+	"weir/internal/base/crc"
 )
 
 // A packer compresses a text with holes for a query whose bytes are not known yet.
@@ -134,7 +136,7 @@ func (p *packer) checksum() (sum, factor uint32) {
 			query = query[:min(left, len(query))]
 			sum = crc32.Update(sum, crc32.IEEETable, query)
 		}
-		factor = behind(factor, hole-at+p.query) ^ one
+		factor = behind(factor, hole-at+p.query) ^ crc.One
 		at, query = hole, zeros[:min(p.query, len(zeros))]
 	}
 	return crc32.Update(sum, crc32.IEEETable, p.text[at:]), behind(factor, len(p.text)-at)
@@ -152,37 +154,3 @@ func behind(r uint32, n int) uint32 {
 
 // remainder is the CRC-32 of b without the ones that it begins and ends with.
 func remainder(b []byte) uint32 { return ^crc32.Update(^uint32(0), crc32.IEEETable, b) }
-
-// Polynomials are written as in a CRC: the highest bit is that of x^0.
-const one = 1 << 31
-
-// multiply returns the product of two polynomials modulo that of the CRC.
-func multiply(a, b uint32) (product uint32) {
-	for ; a != 0; a <<= 1 {
-		product ^= b & -(a >> 31)
-		b = b>>1 ^ crc32.IEEE&-(b&1)
-	}
-	return product
-}
-
-// squares are x^1, x^2, x^4 and so on, modulo the polynomial of the CRC.
-type squares [40]uint32
-
-func powers() (s squares) {
-	s[0] = one >> 1
-	for i := range len(s) - 1 {
-		s[i+1] = multiply(s[i], s[i])
-	}
-	return s
-}
-
-// of returns x^n.
-func (s *squares) of(n uint64) uint32 {
-	result := uint32(one)
-	for i := 0; n > 0; i, n = i+1, n>>1 {
-		if n&1 != 0 {
-			result = multiply(result, s[i])
-		}
-	}
-	return result
-}

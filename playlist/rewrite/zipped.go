@@ -3,6 +3,8 @@ package rewrite
 import (
 	"encoding/binary"
 	"sort"
+
+	"weir/internal/base/crc"
 )
 
 // A Zipped is the result of [Splice], compressed with gzip, for all queries of one length. It is
@@ -68,14 +70,14 @@ func (s *Stretch) Len() int { return s.size }
 // Join returns the playlist that consists of the stretches, all for queries of one length.
 func Join(list ...*Stretch) *Zipped {
 	z := &Zipped{list: list, ends: make([]int, len(list)), query: list[0].query}
-	end, x := len(gzipHead), squares{}
+	end, x := len(gzipHead), crc.Squares{}
 	if len(list) > 1 {
-		x = powers()
+		x = crc.NewSquares()
 	}
 	for i, s := range list {
 		if i > 0 { // what stands n bytes before the end counts x^8n times
-			behind := x.of(8 * uint64(s.plain))
-			z.zeros, z.factor = multiply(z.zeros, behind), multiply(z.factor, behind)
+			behind := x.Power(8 * uint64(s.plain))
+			z.zeros, z.factor = crc.Multiply(z.zeros, behind), crc.Multiply(z.factor, behind)
 		}
 		z.zeros, z.factor, z.plain = z.zeros^s.zeros, z.factor^s.factor, z.plain+s.plain
 		end += s.size
@@ -117,7 +119,7 @@ func (z *Zipped) check(query string) {
 func (z *Zipped) appendTail(dst, query []byte) []byte {
 	sum := z.zeros
 	if z.factor != 0 {
-		sum ^= multiply(remainder(query), z.factor)
+		sum ^= crc.Multiply(remainder(query), z.factor)
 	}
 	return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(append(dst, gzipLast...), sum), uint32(z.plain))
 }

@@ -104,9 +104,10 @@ var paths = map[string][]tier.Name{
 
 	"internal/base/backoff":    {origin, edge, encoder},
 	"internal/base/cowmap":     {origin},
+	"internal/base/crc":        {origin, edge},
 	"internal/base/faultlog":   {wire, origin, edge, encoder},
 	"internal/base/keyring":    {origin},
-	"internal/base/loadcache":  {origin},
+	"internal/base/loadcache":  {origin, edge},
 	"internal/base/localtime":  {origin},
 	"internal/base/loop":       {origin, edge, encoder},
 	"internal/base/metric":     {deploy},

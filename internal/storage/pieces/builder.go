@@ -6,6 +6,7 @@ import (
 
 	"github.com/klauspost/compress/flate"
 
+	"weir/internal/base/crc"
 	"weir/internal/storage/spill"
 )
 
@@ -24,6 +25,7 @@ type Builder struct {
 	Compressed, Reused int64
 
 	set, earlier *Set
+	squares      crc.Squares
 	compressor   *flate.Writer // nil: none was needed yet
 	text, blocks []byte        // their memory serves all pieces
 }
@@ -31,7 +33,7 @@ type Builder struct {
 // NewBuilder returns a Builder for the set that follows an earlier one, which may be nil.
 func NewBuilder(disk spill.Disk, earlier *Set) *Builder {
 	set := &Set{text: &spill.Spool{Disk: disk}, deflated: &spill.Spool{Disk: disk}, byKey: map[Key]*Piece{}}
-	return &Builder{set: set, earlier: earlier}
+	return &Builder{set: set, earlier: earlier, squares: crc.NewSquares()}
 }
 
 // Set returns the pieces that were added.
@@ -56,7 +58,8 @@ func (b *Builder) Add(key Key, text func() ([]byte, error)) (*Piece, error) {
 	}
 	n := int64(len(plain))
 	b.Compressed += n
-	return b.store(key, Piece{text: span{n: n}, crc: crc32.ChecksumIEEE(plain), shift: shiftBy(n), digest: KeyOf(b.blocks)}, plain)
+	p := Piece{text: span{n: n}, crc: crc32.ChecksumIEEE(plain), shift: b.squares.Power(8 * uint64(n)), digest: KeyOf(b.blocks)}
+	return b.store(key, p, plain)
 }
 
 // readEarlier reads a piece of the earlier set into b.blocks and b.text. It returns nil if there is none, or if the disk

@@ -8,6 +8,8 @@ import (
 	"io"
 	"sort"
 	"strings"
+
+	"weir/internal/base/crc"
 )
 
 const (
@@ -30,14 +32,14 @@ func Text(all []*Piece) *io.SectionReader {
 // Gzip returns [Text] as one gzip member. RFC 1952 allows several, but the decoders of many apps stop after the first.
 func Gzip(all []*Piece) *io.SectionReader {
 	var j joined
-	var crc, size uint32 // the size is "modulo 2^32" (section 2.3.1)
+	var sum, size uint32 // the size is "modulo 2^32" (section 2.3.1)
 	j.add(strings.NewReader(gzipHeader), span{0, int64(len(gzipHeader))})
 	for _, p := range all {
 		j.add(p.set.deflated, p.deflated)
-		crc = multiply(crc, p.shift) ^ p.crc
+		sum = crc.Multiply(sum, p.shift) ^ p.crc
 		size += uint32(p.text.n)
 	}
-	trailer := binary.LittleEndian.AppendUint32([]byte(lastBlock), crc)
+	trailer := binary.LittleEndian.AppendUint32([]byte(lastBlock), sum)
 	trailer = binary.LittleEndian.AppendUint32(trailer, size)
 	j.add(bytes.NewReader(trailer), span{0, int64(len(trailer))})
 	return io.NewSectionReader(&j, 0, j.size)
