@@ -31,9 +31,6 @@ type edition struct {
 	withLogos            *loadcache.Cache // of [Server.linesWithLogos]
 }
 
-// isLarge reports false for nil.
-func (e *edition) isLarge() bool { return e != nil && e.size > largeEPG }
-
 // A row says to whom a piece belongs.
 type row struct {
 	kind    rowKind

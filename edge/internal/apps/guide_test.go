@@ -180,8 +180,8 @@ func (r *rig) holdEPG(text string) (arrive func()) {
 	}
 }
 
-// While a new EPG is on its way apps get the earlier one at once, but with the channels that they may watch now.
-func TestALargeEPGStandsInForTheNext(t *testing.T) {
+// While a new EPG is late or broken apps get the earlier one, but with the channels that they may watch now.
+func TestAnEPGStandsInForALateOne(t *testing.T) {
 	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
 		l, epg := sampleLineup(20), sampleEPG(20, 0, 7*24)
@@ -197,18 +197,16 @@ func TestALargeEPGStandsInForTheNext(t *testing.T) {
 		}
 		f(1, "Show 1.9<", true, 0)
 		arrive := r.holdEPG(strings.Replace(epg, "Show 1.9<", "The Final<", 1))
-		f(1, "Show 1.9<", true, 0)
+		f(1, "Show 1.9<", true, renewalPatience)
 		f(0, "Show 1.9<", false, 0)
 		arrive()
 		f(1, "The Final<", true, 0)
 
-		time.Sleep(maxStale) // an app that is alone at its edge waits, but not for ever
-		arrive = r.holdEPG(epg)
-		f(1, "The Final<", true, renewalPatience)
-		arrive()
+		r.origin = epgOrigin(epg)
+		f(1, "The Final<", true, 0) // the keeper rests after a slow renewal
+		time.Sleep(maxRest)
 		f(1, "The Final<", false, 0)
 
-		time.Sleep(maxStale)
 		r.origin = web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
 			return web.NewResponse(http.StatusOK, web.String("broken"), "Weir-Catalog", "1", "Content-Encoding", "gzip", "ETag", `"b"`), nil
 		})

@@ -8,16 +8,13 @@ import (
 )
 
 const (
-	// largeEPG is from how many bytes on a new version takes too long for a request to wait.
-	largeEPG = 1 << 20
-	// maxStale is how long after it was last seen to be current a large EPG stands in for the next. Without that limit
-	// an app that is alone at an edge would get the EPG of its last visit.
-	maxStale = time.Minute
-	// renewalPatience is how long requests wait for a new version while there is an earlier one.
+	// renewalPatience is how long requests wait for a new version while there is an earlier one. They wait at all since
+	// an app may not come back for a day.
 	renewalPatience = 5 * time.Second
 
-	// The keeper of a large EPG rests so many times as long as a renewal took, so that one which changes all the time
-	// takes only a small share of one processor.
+	// The keeper of an EPG of more than largeEPG bytes rests restFactor times as long as a renewal took, so that one
+	// which changes all the time takes only a small share of one processor.
+	largeEPG   = 1 << 20
 	restFactor = 10
 	maxRest    = 30 * time.Second
 )
@@ -28,11 +25,10 @@ type keeper struct {
 	read func(ctx context.Context, earlier *edition) (*edition, error)
 	log  *slog.Logger
 
-	mu        sync.Mutex // guards what follows, and due and err of last
-	latest    *edition   // nil: there has been none
-	confirmed time.Time  // when latest was last seen to be the origin's version
-	last      *renewal
-	failing   bool
+	mu      sync.Mutex // guards what follows, and due and err of last
+	latest  *edition   // nil: there has been none
+	last    *renewal
+	failing bool
 }
 
 // A renewal is one reading of the origin's EPG.
@@ -43,7 +39,7 @@ type renewal struct {
 	err     error
 }
 
-// get returns the edition of a version, or the earlier one while that is being read or if it cannot be.
+// get returns the edition of a version, or the earlier one if that is not ready in time or cannot be read.
 func (k *keeper) get(ctx context.Context, version string) (*edition, error) {
 	e, r := k.check(ctx, version)
 	if r == nil {
@@ -73,15 +69,11 @@ func (k *keeper) check(ctx context.Context, version string) (*edition, *renewal)
 	defer k.mu.Unlock()
 	now := time.Now()
 	if k.latest != nil && k.latest.version == version {
-		k.confirmed = now
 		return k.latest, nil
 	}
 	if k.last == nil || !k.last.due.IsZero() && !now.Before(k.last.due) {
 		k.last = &renewal{started: now, done: make(chan struct{})}
 		go k.renew(context.WithoutCancel(ctx), k.last, k.latest) // the result is for other viewers, too
-	}
-	if k.latest.isLarge() && now.Sub(k.confirmed) < maxStale {
-		return k.latest, nil
 	}
 	return k.latest, k.last
 }
@@ -106,11 +98,11 @@ func (k *keeper) finish(r *renewal, e *edition, err error) (failedBefore bool) {
 		rest = checkEvery
 	case err != nil:
 		rest = max(rest, checkEvery)
-	case !e.isLarge():
+	case e.size <= largeEPG:
 		rest = 0
 	}
 	if err == nil {
-		k.latest, k.confirmed = e, r.started
+		k.latest = e
 	}
 	r.due, r.err = time.Now().Add(rest), err
 	failedBefore, k.failing = k.failing, err != nil

@@ -126,7 +126,10 @@ func (w *Writer) filledBody(ctx context.Context, key sharedKey, d *Shared) (web.
 	}
 	for _, p := range d.parts() {
 		key.part = p.Key
-		t, err := w.remember(ctx, key, func() (sharedText, int, error) { return writePart(p, key.fill) })
+		t, err := w.remember(ctx, key, func() (sharedText, int, error) {
+			t, size, err := writePart(p, key.fill)
+			return t, size + len(p.Key), err // the key may be longer than a short text
+		})
 		switch {
 		case err != nil:
 			return nil, err

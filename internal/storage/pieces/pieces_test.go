@@ -7,8 +7,10 @@ import (
 	"io"
 	"math"
 	"math/rand/v2"
+	"runtime"
 	"strings"
 	"testing"
+	"weak"
 
 	"weir/bench/tier"
 	"weir/internal/storage/spill"
@@ -101,6 +103,30 @@ func TestOnlyNewPiecesAreCompressed(t *testing.T) {
 	if Digest(after) == Digest(before) || Digest(after) != Digest(addAll(t, NewBuilder(disk, nil), texts)) {
 		t.Error("the digest does not follow the text")
 	}
+}
+
+// A slow app gets the whole version that it began with, and a version that nobody reads does not stay on the disk.
+func TestAVersionLastsAsLongAsItsReaders(t *testing.T) {
+	tier.LongIfRaced(t)
+	disk, noise := spill.Disk{Dir: t.TempDir()}, make([]byte, 3<<20)
+	rand.NewChaCha8([32]byte{}).Read(noise)
+	first := NewBuilder(disk, nil)
+	all := addAll(t, first, [][]byte{noise[:1<<20], noise[1<<20:]})
+	gzipped, plain := Gzip(all), Text(all)
+	files := []weak.Pointer[spill.Spool]{weak.Make(first.Set().text), weak.Make(first.Set().deflated)}
+	second := NewBuilder(disk, first.Set())
+	addAll(t, second, [][]byte{noise[:1<<20]})
+	next := second.Set()
+	runtime.GC()
+	text, err := io.ReadAll(plain)
+	if err != nil || !bytes.Equal(text, noise) || !bytes.Equal(firstMember(t, gzipped), noise) {
+		t.Errorf("the earlier version is not whole: %v", err)
+	}
+	runtime.GC()
+	if files[0].Value() != nil || files[1].Value() != nil {
+		t.Error("the next version keeps the files of the earlier one")
+	}
+	runtime.KeepAlive(next)
 }
 
 // With a full disk an app without gzip still gets the text, and that does not fill the memory.
