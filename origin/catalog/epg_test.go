@@ -71,7 +71,9 @@ func TestOnlyTheChangedPiecesOfTheEPGAreCompressed(t *testing.T) {
 func TestALargeEPGKeepsItsVersionAtTheFullHour(t *testing.T) {
 	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, manyChannels(7, 8000))
+		c := manyChannels(7, 8000)
+		c.Channels = append(c.Channels, Channel{Name: "match", Event: Event{Start: at(-120)}}) // it grows by the hour
+		r := newRig(t, c)
 		time.Sleep(50 * time.Minute)
 		resp, _ := r.get(guidePath, "Accept-Encoding", "gzip")
 		status := func() int {

@@ -59,7 +59,7 @@ func (v *view) announced(c *channel, e *lineup.Event) []Programme {
 	if e.Cancelled {
 		return nil
 	}
-	start, end := timesOf(e)
+	start, end := v.timesOf(e)
 	if all := v.belonging(c, start, end); len(all) > 0 {
 		return stretched(all, start, end)
 	}
@@ -67,10 +67,10 @@ func (v *view) announced(c *channel, e *lineup.Event) []Programme {
 }
 
 // timesOf returns from and until when an event is announced.
-func timesOf(e *lineup.Event) (start, end time.Time) {
+func (v *view) timesOf(e *lineup.Event) (start, end time.Time) {
 	start = time.Unix(e.Start, 0).UTC()
 	if e.End == 0 {
-		return start, later(start.Add(usualEvent), time.Now().UTC().Truncate(time.Hour).Add(2*time.Hour))
+		return start, later(start.Add(usualEvent), v.thisHour().UTC().Add(2*time.Hour))
 	}
 	return start, time.Unix(e.End, 0).UTC()
 }
@@ -100,7 +100,7 @@ func (v *view) aboveInEvent(c *channel, age int, from, to time.Time) (all lineup
 	if e == nil {
 		return nil
 	}
-	start, end := timesOf(e)
+	start, end := v.timesOf(e)
 	own := v.belonging(c, start, end)
 	if len(own) == 0 {
 		return nil
