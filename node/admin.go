@@ -64,6 +64,7 @@ func (e *edgeNode) adminOptions() admin.Options {
 		Origins: e.adminOrigins,
 		Part:    admin.Part{Name: api.PartEdge, Node: e.name, Changes: e.changes, Describe: e.describe},
 		Peers:   e.reporter.Peers,
+		Edge:    e.report,
 		Linking: e.linking(),
 		Page: admin.Page{Name: e.name, Version: e.o.Version, Media: web.HandlerFunc(e.fetchMedia),
 			Licensers:  func() []string { return e.live.get().Player.LicenceOrigins },

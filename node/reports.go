@@ -26,6 +26,8 @@ type reportsPart struct {
 
 	encrypts func() bool // any title; nil: the node is no origin
 
+	headroom func(context.Context, url.Values) (api.Headroom, error) // as this node judges it
+
 	fetchesFrom func() []edge.Origin // those of the default route; nil: the node is no edge
 }
 
@@ -36,7 +38,10 @@ func (n *Node) exchangeReports(o *admin.Options) {
 		Nodes:   n.health.otherNodes, Neighbours: n.reports.neighbours, Origins: n.reports.origins})
 	n.reports.exchange = x
 	n.life.background("reports", x.Run)
-	o.Survey = x.Survey
+	o.Survey, o.OriginsHeadroom = x.Survey, x.Headroom
+	n.reports.headroom = func(ctx context.Context, query url.Values) (api.Headroom, error) { // not called before Run
+		return n.admin.server.Headroom(ctx, query)
+	}
 	status := o.Status
 	o.Status = func() admin.Status {
 		s := status()
@@ -60,7 +65,11 @@ func (n *Node) traits(f *reports.Fingerprints) reports.Traits {
 func (p *reportsPart) taking(next web.Handler, trustOf func(*web.Request) reports.Trust) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if req.Path == reports.OriginPath {
-			if trust := trustOf(req); trust != reports.Stranger {
+			trust := trustOf(req)
+			if trust == reports.Member && reports.AsksHeadroom(req) {
+				return reports.ServeHeadroom(ctx, req, p.headroom)
+			}
+			if trust != reports.Stranger {
 				return p.exchange.ServeOrigin(req, trust)
 			}
 		}

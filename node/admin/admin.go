@@ -19,6 +19,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -64,6 +65,10 @@ type Options struct {
 	OtherNodes func() map[string]web.Handler // of its fleet or pair, which serve PeerMachinePath; nil: none
 	// Survey returns the machines beyond those and Peers; nil: none.
 	Survey func(context.Context) []api.Machine
+	// Edge returns the limits in this node's report; nil: the node is no edge.
+	Edge func() *api.MachineEdge
+	// OriginsHeadroom has an origin respond to getHeadroom, for a node that has no origin's API; nil: none can.
+	OriginsHeadroom func(context.Context, url.Values) (api.Headroom, error)
 
 	TLS        func() *tls.Config    // for the next connection, or nil for none; nil: never
 	Site       func() string         // the URL by which other machines reach the listener with TLS, or ""; nil: there is none

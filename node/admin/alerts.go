@@ -25,11 +25,22 @@ func AlertRoutes(test func(context.Context) (api.AlertTest, error)) []Route {
 // RoundTrip serves a GET from within the node. It counts as a local client without a token, and so sees no secret. It returns
 // when the request's context is done, even if the handler hangs on a disk.
 func (a *Server) RoundTrip(r *http.Request) (*http.Response, error) {
+	return within{a, a.http.Handler}.RoundTrip(r)
+}
+
+// within has a handler serve the requests of a node to itself.
+type within struct {
+	server  *Server
+	handler http.Handler
+}
+
+// RoundTrip implements [http.RoundTripper].
+func (t within) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.RemoteAddr, r.Body = "127.0.0.1:0", http.NoBody
 	w := &recorder{header: http.Header{}}
 	done := make(chan error, 1)
-	go func() { done <- a.serveWithin(w, r) }()
+	go func() { done <- t.serve(w, r) }()
 	select {
 	case <-r.Context().Done():
 		return nil, r.Context().Err()
@@ -41,15 +52,15 @@ func (a *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// serveWithin keeps a handler's panic from ending the node, as net/http does.
-func (a *Server) serveWithin(w http.ResponseWriter, r *http.Request) (err error) {
+// serve keeps a handler's panic from ending the node, as net/http does.
+func (t within) serve(w http.ResponseWriter, r *http.Request) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			a.log.Error("a request of the node to itself has panicked", "panic", p, "stack", string(debug.Stack()))
+			t.server.log.Error("a request of the node to itself has panicked", "panic", p, "stack", string(debug.Stack()))
 			err = fmt.Errorf("the handler of %s has failed: see the log", r.URL.Path)
 		}
 	}()
-	a.http.Handler.ServeHTTP(w, r)
+	t.handler.ServeHTTP(w, r)
 	return nil
 }
 

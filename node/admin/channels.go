@@ -128,7 +128,7 @@ func channelOf(s origin.StreamInfo) api.Channel {
 	}
 	for _, r := range s.Renditions {
 		c.Renditions = append(c.Renditions, api.Rendition{
-			Name: r.Name, Codecs: r.Codecs, First: r.First, Last: r.Last, Gaps: r.Gaps, Bandwidth: r.Bandwidth,
+			Name: r.Name, Codecs: r.Codecs, Height: r.Height, First: r.First, Last: r.Last, Gaps: r.Gaps, Bandwidth: r.Bandwidth,
 			Average: r.Average, Parts: r.Parts, Latency: latency(r.Ends), Pending: r.Pending, Waiting: r.Waiting, LastPublished: r.LastPublished, Dead: r.Dead,
 		})
 	}

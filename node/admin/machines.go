@@ -111,6 +111,9 @@ func (a *Server) Machine() api.Machine {
 	}
 	m.Parts = append(m.Parts, a.o.Part.Name)
 	m.Warnings = a.o.Status().Warnings
+	if a.o.Edge != nil {
+		m.Edge = a.o.Edge()
+	}
 	return m
 }
 

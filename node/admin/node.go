@@ -43,6 +43,7 @@ func (a *Server) nodeRoutes() []Route {
 		{"getOpenAPI", openAPI},
 		{"getNode", a.describe},
 		{"listMachines", a.listMachines},
+		{"getHeadroom", a.getHeadroom},
 		{"listChanges", a.listChanges},
 		{"getHealthy", healthy},
 		{"getReady", a.ready},

@@ -84,3 +84,44 @@ func hasSuccessor(leaf *x509.Certificate, issued, files []tls.Certificate, now t
 	isLeftOver := func(name string) bool { return !sound.covers(name) }
 	return len(names) > 0 && !now.Before(leaf.NotBefore) && !slices.ContainsFunc(names, isLeftOver)
 }
+
+// An Expiry says until when clients accept a certificate.
+type Expiry struct {
+	Name   string // the first that it is for
+	At     time.Time
+	Issued bool // a CA has issued it to this process, and it is in no file of the config
+}
+
+// Expiries returns those of the certificates in force, without the files whose clients then get a later one. The Certificates
+// may be nil.
+func (c *Certificates) Expiries() (all []Expiry) {
+	if c == nil {
+		return nil
+	}
+	c.mu.Lock()
+	files, issued := c.loaded.all, c.issued
+	c.mu.Unlock()
+	for _, one := range issued {
+		all = append(all, Expiry{Name: nameOfCertificate(one.Leaf), At: endOfChain(one), Issued: true})
+	}
+	for _, one := range files {
+		end := endOfChain(one)
+		later := slices.DeleteFunc(slices.Clone(files), func(other tls.Certificate) bool { return !endOfChain(other).After(end) })
+		if !hasSuccessor(one.Leaf, issued, later, time.Now()) {
+			all = append(all, Expiry{Name: nameOfCertificate(one.Leaf), At: end})
+		}
+	}
+	return all
+}
+
+// endOfChain returns when a certificate or that of its issuer expires.
+func endOfChain(c tls.Certificate) time.Time {
+	if len(c.Certificate) < 2 {
+		return c.Leaf.NotAfter
+	}
+	issuer, err := x509.ParseCertificate(c.Certificate[1])
+	if err != nil || issuer.NotAfter.After(c.Leaf.NotAfter) { // Warnings names a chain that cannot be read
+		return c.Leaf.NotAfter
+	}
+	return issuer.NotAfter
+}

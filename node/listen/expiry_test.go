@@ -58,3 +58,22 @@ func TestACertificateThatEndsSoonIsAWarning(t *testing.T) {
 		f("has an issuer whose certificate expires", nil, fresh)
 	})
 }
+
+// weir doctor must not refuse an event for a file that no client gets any more, nor miss an issuer that ends first.
+func TestExpiriesAreThoseThatClientsMeet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := func(want Expiry, issued []tls.Certificate, files ...tls.Certificate) {
+			t.Helper()
+			got := (&Certificates{issued: issued, loaded: loadedCertificates{all: files}}).Expiries()
+			if len(got) != 1 || got[0].Name != want.Name || !got[0].At.Equal(want.At) || got[0].Issued != want.Issued {
+				t.Errorf("got %v, want %v", got, want)
+			}
+		}
+		old, fresh := dated(t, "tv.test", -60*day, 30*day), dated(t, "tv.test", 0, 90*day)
+		f(Expiry{"tv.test", old.Leaf.NotAfter, false}, nil, old)
+		f(Expiry{"tv.test", fresh.Leaf.NotAfter, false}, nil, old, fresh)
+		f(Expiry{"tv.test", fresh.Leaf.NotAfter, true}, []tls.Certificate{fresh}, old)
+		fresh.Certificate = append(fresh.Certificate, old.Certificate[0])
+		f(Expiry{"tv.test", old.Leaf.NotAfter, false}, nil, fresh)
+	})
+}

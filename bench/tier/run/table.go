@@ -41,6 +41,7 @@ var paths = map[string][]tier.Name{
 	"node/admin":      {node, admin},
 	"node/channels":   {node, encoder},
 	"node/config":     {docs, deploy},
+	"node/headroom":   {node, admin, docs},
 	"node/membership": {node, edge},
 	"node/player":     {app},
 	"node/tvapp":      {app, docs},

@@ -145,12 +145,14 @@ type Overload struct {
 
 	// Ahead is Load with the bursts of starting players, by which a surge shows seconds earlier.
 	Ahead float64 `json:"-"`
+	// Needed is [Shedder.NeededRate].
+	Needed float64 `json:"-"`
 }
 
 // Overload returns the current level, what is refused, and the usage that led to it. Its MaxRate is the limit in
 // force, whether that is configured or detected.
 func (s *Shedder) Overload() Overload {
-	o := Overload{Level: int(s.Level.Load()), Load: math.Float64frombits(s.loaded.Load()), Refused: s.refused()}
+	o := Overload{Level: int(s.Level.Load()), Load: math.Float64frombits(s.loaded.Load()), Refused: s.refused(), Needed: s.NeededRate()}
 	if s.usage != nil {
 		o.Usage = s.usage()
 		o.Usage.MaxRate = o.Usage.limit()

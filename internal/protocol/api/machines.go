@@ -24,6 +24,8 @@ type Machine struct {
 	Causes   []Cause     `json:"causes,omitempty"`   // Its refusals and losses of the last five minutes, and the limits that it is close to. Older versions do not report them.
 	Warnings []string    `json:"warnings,omitempty"` // Those of its /-/ready.
 	Error    string      `json:"error,omitempty"`    // Why it has reported nothing.
+
+	Edge *MachineEdge `json:"edge,omitempty"` // The limits of its edge, if it has one. Older versions do not report them.
 }
 
 // MachineUse is how much of a machine is in use, or of a cgroup where that sets the limit. A figure that the system

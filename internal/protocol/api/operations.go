@@ -62,6 +62,7 @@ func nodeOperations() []Operation {
 		{ID: "listMachines", Route: "GET /api/v1/machines", Summary: "List the machines with their use and their problems",
 			Allow: Local, Redact: Nothing, Audit: Silent, Forward: Nowhere,
 			Responses: ok(Machines{})},
+		headroomOperation(),
 		{ID: "makeLoginCode", Route: "POST /api/v1/login-codes", Summary: "Make the code of a login link",
 			Allow: TokenHolders, Redact: Nothing, Audit: Logged, Forward: Nowhere,
 			Description: "It needs a lasting admin token, which may be read-only. The code works once, within 15 minutes.", Responses: []Response{{201, LoginCode{}, ""}}},

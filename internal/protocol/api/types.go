@@ -179,6 +179,7 @@ type Input struct {
 type Rendition struct {
 	Name          string    `json:"name"`                    // Its name in URLs.
 	Codecs        string    `json:"codecs"`                  // Its CODECS attribute.
+	Height        int       `json:"height,omitempty"`        // The height of its video, if that is known.
 	First         uint64    `json:"first"`                   // The number of the first segment that is listed.
 	Last          uint64    `json:"last"`                    // The number of the last segment that is listed.
 	Gaps          uint64    `json:"gaps"`                    // How many of its segments have been gaps.

@@ -1,0 +1,103 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// HeadroomPath is where a node says whether its service can carry an audience.
+const HeadroomPath = "/api/v1/headroom"
+
+// Headroom says whether the running service can carry some viewers of a channel.
+type Headroom struct {
+	Carries  bool              `json:"carries"`  // True if there is room for them, the bit rate is known, and no finding is a problem.
+	Answer   string            `json:"answer"`   // Yes or no with the capacity, for people.
+	Channel  string            `json:"channel"`  // The channel's name.
+	Viewers  int64             `json:"viewers"`  // How many are expected at once.
+	Capacity int64             `json:"capacity"` // How many the edges and CDNs carry. If there are several zones, the worst one to lose is left out.
+	BitRate  int64             `json:"bit_rate"` // The bits a second that were counted for each viewer.
+	Findings []HeadroomFinding `json:"findings"` // What the answer rests on, and what has no spare.
+}
+
+// The values of [HeadroomFinding.Status].
+const (
+	FindingOK      = "ok"
+	FindingNote    = "note"
+	FindingProblem = "problem"
+	FindingUnknown = "unknown"
+)
+
+// A HeadroomFinding is the result of one check. A check may have several.
+type HeadroomFinding struct {
+	Check string `json:"check" enum:"room,bit-rate,quality,edges,zones,cdn,channel,origin,input,certificates,backup,service"` // What was checked.
+	// A problem stops viewers. A note is a risk, such as a part without a spare.
+	Status string   `json:"status" enum:"ok,note,problem,unknown"`
+	Found  string   `json:"found"`            // What was found.
+	Why    string   `json:"why,omitempty"`    // What that means for viewers, or how it was calculated.
+	Advice string   `json:"advice,omitempty"` // What to do.
+	Fix    []string `json:"fix,omitempty"`    // Commands for that, to run on an origin.
+}
+
+// The values of [MachineEdge.BandwidthBy].
+const (
+	BandwidthByConfig    = "config"
+	BandwidthByInterface = "interface"
+	BandwidthByViewers   = "viewers"
+)
+
+// A MachineEdge is what an edge reports of its limits.
+type MachineEdge struct {
+	Name      string `json:"name"`               // Its name in the cluster.
+	Zone      string `json:"zone,omitempty"`     // Its zone.
+	Ready     bool   `json:"ready"`              // True if it should receive traffic.
+	Draining  bool   `json:"draining,omitempty"` // True if an operator has drained it, or it is stopping.
+	Bandwidth int64  `json:"bandwidth"`          // The bits a second that it can send, or 0 if that is not known.
+	// Whether that is overload.bandwidth, the speed of its interface, or learned from its viewers' connections.
+	BandwidthBy string  `json:"bandwidth_by,omitempty" enum:"config,interface,viewers"`
+	Sent        int64   `json:"sent_bit_rate"`    // The bits a second that it sends, without what gives way to viewers.
+	Load        float64 `json:"load"`             // The largest share of one of its limits that is in use, where 1 is the limit.
+	Connections int     `json:"connections"`      // Its limits.connections.
+	Xtream      bool    `json:"xtream,omitempty"` // True if IPTV apps can log in by the Xtream Codes API.
+
+	MaxHeight int            `json:"max_height,omitempty"` // The cap of all titles, in lines.
+	Caps      map[string]int `json:"caps,omitempty"`       // The caps of the first 64 channels that have one, in lines.
+	CDNs      []EdgeCDN      `json:"cdns,omitempty"`       // The CDNs that are not switched off.
+
+	Certificates []EdgeCertificate `json:"certificates,omitempty"` // The first to expire of those from files, and of those that weir orders.
+	TLSProblem   string            `json:"tls_problem,omitempty"`  // Why a certificate that weir orders is missing, or is not renewed.
+}
+
+// An EdgeCDN is a CDN as one edge has found it.
+type EdgeCDN struct {
+	Name      string `json:"name"`                 // Its name.
+	Ready     bool   `json:"ready"`                // True if it has passed the edge's check.
+	Regional  bool   `json:"regional,omitempty"`   // True if it gets only viewers in some countries.
+	BytesLeft *int64 `json:"bytes_left,omitempty"` // What it may still send this month. It is absent if no limit ends its use.
+}
+
+// An EdgeCertificate is one that an edge shows to viewers.
+type EdgeCertificate struct {
+	Name    string    `json:"name"`              // The first name or address that it is for.
+	Expires time.Time `json:"expires"`           // When it expires, or that of its issuer does.
+	Ordered bool      `json:"ordered,omitempty"` // True if weir orders and renews it.
+}
+
+func headroomOperation() Operation {
+	return Operation{ID: "getHeadroom", Route: "GET " + HeadroomPath, Summary: "Check whether the service can carry an audience",
+		Allow: Private, Redact: Nothing, Audit: Silent, Forward: Nowhere,
+		Description: "The node polls all others, and changes nothing. An edge without admin.origins has an origin respond. It may take 15 seconds.",
+		Query: []Parameter{
+			required("channel", "", "The channel's name."),
+			required("viewers", "", "How many are expected at once, as in 500000, 500,000 or 500k."),
+			optional("bitrate", "", "The mean bit rate of a viewer, as in 5Mbit/s. The default is that of the best rendition."),
+			optional("mpegts", "", "The percentage of viewers who play endless MPEG-TS, which no CDN takes. The default is 33 with the Xtream Codes API, and else 0."),
+		}, Responses: ok(Headroom{})}
+}
+
+// Headroom returns whether the service can carry the audience that the parameters channel, viewers, bitrate and mpegts describe.
+func (c *Client) Headroom(ctx context.Context, query url.Values) (a Headroom, err error) {
+	_, err = c.request(ctx, http.MethodGet, HeadroomPath+"?"+query.Encode(), nil, &a)
+	return a, err
+}

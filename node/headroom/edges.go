@@ -1,0 +1,260 @@
+package headroom
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"weir/internal/protocol/api"
+)
+
+const (
+	// usableShare is what media get of an uplink that an edge has detected. An operator deducts the rest from overload.bandwidth.
+	usableShare = 0.92
+	// coresPerGigabyte is the CPU time in seconds for a gigabyte to viewers with slow connections, from docs/reference/figures.md.
+	coresPerGigabyte = 4.4
+)
+
+// An edge is one that has reported its limits.
+type edge struct {
+	*api.MachineEdge
+	cores     float64 // 0: not known
+	hasOrigin bool
+}
+
+// usable returns the bits a second that are 100 % of the edge's load.
+func (e *edge) usable() float64 {
+	if e.BandwidthBy == api.BandwidthByConfig {
+		return float64(e.Bandwidth)
+	}
+	return usableShare * float64(e.Bandwidth)
+}
+
+// A flaw is why an edge is not counted.
+type flaw int
+
+const (
+	noFlaw flaw = iota
+	silent
+	draining
+	unready
+	strained // another limit than its bandwidth refuses viewers now
+	older
+	unmeasured
+)
+
+// edges are those of a service, sorted by whether they count.
+type edges struct {
+	reporting []*edge
+	counted   []*edge
+	leftOut   map[flaw][]string
+	zones     []string // of the edges that take viewers, also if those are not counted
+}
+
+func sortEdges(f *Facts) *edges {
+	all := &edges{leftOut: map[flaw][]string{}}
+	members := map[string]api.Member{}
+	for _, m := range f.Members {
+		members[m.Name] = m
+	}
+	failed, seen := map[string]bool{}, map[string]bool{}
+	for _, m := range f.Machines {
+		if m.Error != "" {
+			failed[m.Name] = true
+		}
+	}
+	for _, m := range f.Machines {
+		switch {
+		case m.Edge == nil && len(f.Members) < 2 && slices.Contains(m.Parts, api.PartEdge): // a cluster lists its edges itself
+			all.leaveOut(older, m.Name)
+		case m.Edge != nil && !seen[m.Edge.Name]: // an origin may still have its report from before a restart
+			e := &edge{MachineEdge: m.Edge, cores: cmp.Or(m.Use, &api.MachineUse{}).Cores, hasOrigin: slices.Contains(m.Parts, api.PartOrigin)}
+			all.add(e, members[e.Name], failed[e.Name])
+			seen[e.Name] = true
+		}
+	}
+	for _, m := range f.Members {
+		if !seen[m.Name] {
+			all.addUnreported(m)
+		}
+	}
+	all.zones = slices.Compact(slices.Sorted(slices.Values(all.zones)))
+	return all
+}
+
+// add sorts an edge with a report. That may be seconds old, so it does not count if a newer request has failed.
+func (all *edges) add(e *edge, m api.Member, failed bool) {
+	all.reporting = append(all.reporting, e)
+	why := flawOf(m)
+	switch {
+	case why != noFlaw:
+	case failed:
+		why = silent
+	case e.Draining:
+		why = draining
+	case !e.Ready:
+		why = unready
+	case e.Bandwidth == 0:
+		why = unmeasured
+	case e.Load >= refusesFrom && float64(e.Sent) < plannedShare*e.usable():
+		why = strained
+	}
+	if why == noFlaw || why >= strained {
+		all.zones = append(all.zones, e.Zone)
+	}
+	if why == noFlaw {
+		all.counted = append(all.counted, e)
+	} else if !m.Excused {
+		all.leaveOut(why, e.Name)
+	}
+}
+
+// addUnreported sorts a member of the cluster without a report.
+func (all *edges) addUnreported(m api.Member) {
+	why := flawOf(m)
+	if why == noFlaw && m.Vitals == nil {
+		why = silent
+	} else if why == noFlaw {
+		why = older
+		all.zones = append(all.zones, m.Zone)
+	}
+	if !m.Excused {
+		all.leaveOut(why, m.Name)
+	}
+}
+
+func (all *edges) leaveOut(why flaw, name string) { all.leftOut[why] = append(all.leftOut[why], name) }
+
+// flawOf returns what its cluster holds against an edge.
+func flawOf(m api.Member) flaw {
+	switch m.State {
+	case "lost", "failing", "unroutable":
+		return silent
+	case "draining":
+		return draining
+	}
+	return noFlaw
+}
+
+// capOf returns the height in lines that no edge exceeds for a channel; 0: one has no cap.
+func (all *edges) capOf(channel string) (highest int) {
+	for _, e := range all.counted {
+		own := min(cmp.Or(e.Caps[channel], math.MaxInt), cmp.Or(e.MaxHeight, math.MaxInt))
+		if own == math.MaxInt {
+			return 0
+		}
+		highest = max(highest, own)
+	}
+	return highest
+}
+
+// names returns those of the counted edges for which something holds.
+func (all *edges) names(holds func(*edge) bool) (names []string) {
+	for _, e := range all.counted {
+		if holds(e) {
+			names = append(names, e.Name)
+		}
+	}
+	return names
+}
+
+const setBandwidth = "Set overload.bandwidth on each to 92 % of its uplink, and reload. For 10 Gbit/s, weir.yaml needs edge: {overload: {bandwidth: 1150MB}}."
+
+// flawFindings have a place for the names of the edges.
+var flawFindings = map[flaw]finding{
+	silent: {Status: api.FindingNote, Found: "not counted, for lack of a response: %s",
+		Advice: "Start weir there, and check the network between the machines.", Fix: []string{"weir cluster status"}},
+	draining: {Status: api.FindingNote, Found: "not counted while draining: %s", Advice: "Run weir cluster undrain on each."},
+	unready:  {Status: api.FindingNote, Found: "not counted until ready: %s", Advice: "Run weir status on each to see why."},
+	strained: {Status: api.FindingNote, Found: "not counted, since another limit than bandwidth refuses viewers there: %s",
+		Advice: "Run weir status on each, which names the limit."},
+	older: {Status: api.FindingUnknown, Found: "not counted, since an earlier release reports no limits: %s", Advice: "Upgrade weir there, and restart it."},
+	unmeasured: {Status: api.FindingUnknown, Found: "not counted, since the bandwidth is not known: %s",
+		Why: "An edge learns the limit of a virtual machine only when viewers first reach it.", Advice: setBandwidth},
+}
+
+// checkEdges names the edges that are not counted, and those whose count is doubtful.
+func (j *judgement) checkEdges() (all []finding) {
+	add := func(f finding, names []string) {
+		if len(names) > 0 {
+			f.Check, f.Found = "edges", fmt.Sprintf(f.Found, list(names))
+			all = append(all, f)
+		}
+	}
+	for _, why := range slices.Sorted(maps.Keys(j.edges.leftOut)) {
+		add(flawFindings[why], j.edges.leftOut[why])
+	}
+	add(finding{Status: api.FindingNote, Found: "machines that do not respond: %s",
+		Advice: "Start weir there, or remove a machine that is gone for good by weir leave.", Fix: []string{"weir status"}}, j.otherSilentMachines())
+	add(finding{Status: api.FindingNote, Found: "counted with a speed that was learned from viewers, and may be wrong: %s", Advice: setBandwidth},
+		j.edges.names(func(e *edge) bool { return e.BandwidthBy == api.BandwidthByViewers }))
+	add(finding{Status: api.FindingNote, Found: "the CPU may be full before the uplink: %s",
+		Why:    "Viewers with slow connections have taken 0.55 cores for each Gbit/s, on slow cores. Fast clients take far less.",
+		Advice: "Measure it by weir bench viewers, or give these edges more cores."},
+		j.edges.names(func(e *edge) bool { return e.cores > 0 && e.cores < refusesFrom*e.usable()/8e9*coresPerGigabyte }))
+	add(finding{Status: api.FindingNote, Found: "counted, although other edges cannot redirect viewers there: %s",
+		Advice: "Make sure that DNS or your balancer spreads viewers over these edges. This command says why they get no redirects.",
+		Fix:    []string{"weir cluster status"}}, j.edges.names(j.takesNoRedirects))
+	return all
+}
+
+func (j *judgement) takesNoRedirects(e *edge) bool {
+	isClosed := func(m api.Member) bool { return m.Name == e.Name && m.Intake != nil && len(m.Intake.URLs) == 0 }
+	return len(j.edges.counted) > 1 && slices.ContainsFunc(j.facts.Members, isClosed)
+}
+
+// otherSilentMachines returns those that no finding about edges names, and that the cluster does not excuse.
+func (j *judgement) otherSilentMachines() (names []string) {
+	for _, m := range j.facts.Machines {
+		if m.Error != "" {
+			names = append(names, m.Name)
+		}
+	}
+	for _, m := range j.facts.Joined {
+		if !m.Missing.IsZero() {
+			names = append(names, m.Name)
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		return slices.ContainsFunc(j.facts.Members, func(m api.Member) bool { return m.Name == name })
+	})
+}
+
+// checkZones says what the loss of a zone does, where the capacity does not show that.
+func (j *judgement) checkZones() []finding {
+	f := finding{Check: "zones", Status: api.FindingNote, Advice: "To survive the loss of a site, join edges at another one.",
+		Fix: []string{"weir invite edge --zone NAME"}}
+	switch counted := j.edges.counted; {
+	case len(counted) == 0:
+		return nil
+	case len(j.edges.zones) > 1:
+		return j.checkZoneOfOrigins()
+	case len(counted) == 1:
+		f.Found, f.Why = "the only edge that counts is "+counted[0].Name, "No other edge is known to have room for its viewers if it fails."
+		f.Advice, f.Fix = "Join another machine.", []string{"weir invite edge"}
+	default:
+		largest := slices.MaxFunc(counted, func(a, b *edge) int { return cmp.Compare(a.usable(), b.usable()) })
+		rest := j.model.carry(j.fullLoad(), func(e *edge) bool { return e != largest })
+		f.Found = "all edges are in one zone, so none is left if that is lost"
+		f.Why = fmt.Sprintf("Without %s, the others carry %s.", largest.Name, plural(rest.viewers, "viewer"))
+	}
+	return []finding{f}
+}
+
+// checkZoneOfOrigins notes if one zone has all origins. Only those of weir serve have a zone.
+func (j *judgement) checkZoneOfOrigins() []finding {
+	var zones []string
+	for _, e := range j.edges.reporting {
+		if e.hasOrigin {
+			zones = append(zones, e.Zone)
+		}
+	}
+	if len(zones) < j.model.origins || len(slices.Compact(zones)) != 1 {
+		return nil
+	}
+	return []finding{{Check: "zones", Status: api.FindingNote, Found: "only " + zoneName(zones[0]) + " has an origin",
+		Why:    "If that zone is lost, the other edges have room, and nothing to send.",
+		Advice: "Put the origins of a pair into two zones that are near each other."}}
+}

@@ -1,0 +1,56 @@
+package headroom
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// count returns a number that is not negative, with commas between its thousands.
+func count[N int | int64](n N) string {
+	if n < 1000 {
+		return strconv.Itoa(int(n))
+	}
+	return fmt.Sprintf("%s,%03d", count(n/1000), n%1000)
+}
+
+func plural[N int | int64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return count(n) + " " + noun + "s"
+}
+
+// bitRate returns bits a second with one decimal at most.
+func bitRate(rate float64) string {
+	units := []string{"kbit/s", "Mbit/s", "Gbit/s", "Tbit/s"}
+	rate /= 1000
+	for rate >= 1000 && len(units) > 1 {
+		rate /= 1000
+		units = units[1:]
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%.1f", rate), ".0") + " " + units[0]
+}
+
+func date(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
+
+// mostNames is how many names a finding lists.
+const mostNames = 20
+
+// list returns names in their order, each once.
+func list(names []string) string {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(names) > mostNames {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:mostNames], ", "), len(names)-mostNames)
+	}
+	return strings.Join(names, ", ")
+}
+
+func zoneName(zone string) string {
+	if zone == "" {
+		return "the default zone"
+	}
+	return "zone " + zone
+}
