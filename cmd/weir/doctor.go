@@ -1,19 +1,24 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 
 	"weir/cmd/weir/doctor"
+	"weir/node/headroom"
 )
 
 type doctorCmd struct {
-	Config   []string `short:"c" sep:"none" xor:"config" placeholder:"FILE" help:"Config of a node on this machine. May be repeated (default: those in /etc/weir)."`
-	NoConfig bool     `xor:"config" help:"Read no config, and so look up no name."`
-	Viewers  int64    `default:"100000" placeholder:"N" help:"Viewers that this machine is to serve at once (default ${default})."`
-	JSON     bool     `name:"json" help:"Print JSON, for scripts."`
+	Config      []string `short:"c" sep:"none" xor:"config" placeholder:"FILE" help:"Config of a node on this machine. May be repeated (default: those in /etc/weir)."`
+	NoConfig    bool     `xor:"config" help:"Read no config, and so look up no name."`
+	Viewers     string   `placeholder:"N" help:"Viewers at once, as in 500000 or 500k: of the channel, or else of this machine (default 100000)."`
+	Channel     string   `placeholder:"NAME" help:"Ask the running service whether it can carry the viewers of this channel."`
+	Bitrate     string   `placeholder:"RATE" help:"With --channel: the mean bit rate of a viewer, as in 5Mbit/s (default: that of the best rendition)."`
+	MPEGTS      string   `name:"mpegts" placeholder:"PERCENT" help:"With --channel: how many of the viewers play endless MPEG-TS, which no CDN takes (default: 33% with the Xtream Codes API)."`
+	clientFlags `embed:""`
 }
 
 // Help implements kong's HelpProvider.
@@ -24,27 +29,37 @@ and FFmpeg's encoders. Each finding says why it matters and how to fix it. Nothi
 
 Limits are those of the running nodes, else of their systemd units, else of this shell.
 
-Exit codes: 0 no problem (there may be notes), 1 a problem was found, 2 wrong command line or config.
+With --channel it checks the whole running service instead. The first line says yes or no, and how many
+viewers the edges and CDNs carry with one zone lost. The findings name an origin or an input without a
+spare, certificates that expire before the event ends, and the last snapshot.
+
+Exit codes: 0 no problem (there may be notes), 1 a problem was found or the answer is no, 2 wrong command
+line or config.
 
 Examples:
   weir doctor
   weir doctor --viewers 5000 --config /etc/weir/edge.yaml
-  weir doctor --no-config --json`
+  weir doctor --no-config --json
+  weir doctor --channel final --viewers 500k`
 }
-
-// mostViewers keeps the doctor's sums within what the kernel's settings can hold.
-const mostViewers = 100_000_000
 
 // Run implements the command.
 func (c *doctorCmd) Run(ctx context.Context, e env) error {
-	if c.Viewers < 1 || c.Viewers > mostViewers {
-		return usageError{fmt.Errorf("--viewers: %d is out of range: allowed is 1 to %d", c.Viewers, mostViewers)}
+	if c.Channel != "" {
+		return c.judgeService(ctx, e)
+	}
+	if cmp.Or(c.Bitrate, c.MPEGTS, c.Admin, c.AdminToken) != "" {
+		return usageError{errors.New("--bitrate, --mpegts, --admin and --admin-token are for the running service: name a channel by --channel")}
+	}
+	viewers, err := headroom.ParseViewers(cmp.Or(c.Viewers, "100000"))
+	if err != nil {
+		return usageError{fmt.Errorf("--viewers: %w", err)}
 	}
 	configs := doctor.Configs{Files: c.Config, Dir: "/etc/weir"}
 	if c.NoConfig {
 		configs.Dir = ""
 	}
-	report, err := doctor.Examine(ctx, doctor.Options{Viewers: c.Viewers, Configs: configs, System: doctor.Local()})
+	report, err := doctor.Examine(ctx, doctor.Options{Viewers: viewers, Configs: configs, System: doctor.Local()})
 	switch {
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted")

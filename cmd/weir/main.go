@@ -172,6 +172,7 @@ When something is wrong:
 
   weir status                                     is all well, and if not, what is wrong?
   weir doctor                                     is this machine set up for many viewers?
+  weir doctor --channel final --viewers 500k      can the service carry this audience?
   weir check /etc/weir/weir.yaml                  is the config right, and what does it say?
   curl -s localhost:9180/-/ready                  does it serve, and if not, why? (weir edge: 9190)
   weir cluster status                             which edges are alive, and do they agree?
@@ -221,7 +222,7 @@ type commands struct {
 	Backup    backupCmd      `cmd:"" help:"Copy the store of an origin, which may be running, into a directory."`
 	Snapshots snapshotsCmd   `cmd:"" help:"List an origin's snapshots, make one, or undo a mistake from one while weir runs."`
 	Restore   restoreCmd     `cmd:"" help:"Verify a backup, and restore an origin's store from it."`
-	Doctor    doctorCmd      `cmd:"" help:"Find what on this machine will hurt with many viewers, and say how to fix it."`
+	Doctor    doctorCmd      `cmd:"" help:"Find what on this machine or in the service will hurt with many viewers, and say how to fix it."`
 	Login     loginCmd       `cmd:"" help:"Print a link that opens the operator's page, logged in."`
 	Staff     operatorsCmd   `cmd:"" name:"operators" help:"Add, list and remove the operators who log in to the page with a password."`
 	Token     tokenCmd       `cmd:"" help:"Make, check and revoke viewers' tokens, and make keys."`

@@ -62,6 +62,8 @@ func TestHelpAndMistakes(t *testing.T) {
 		"help-restore":        {"restore", "--help"},
 		"help-doctor":         {"doctor", "--help"},
 		"bad-doctor-viewers":  {"doctor", "--no-config", "--viewers", "0"},
+		"bad-doctor-audience": {"doctor", "--channel", "final", "--viewers", "half a million"},
+		"bad-doctor-bitrate":  {"doctor", "--bitrate", "5Mbit/s"},
 		"bad-doctor-config":   {"doctor", "--config", "testdata/none.yaml"},
 		"bad-completion":      {"completion", "csh"},
 		"help-token":          {"token", "--help"},
