@@ -35,9 +35,10 @@ import {
 } from "../ui";
 import { ChannelViewers } from "../viewers";
 import { Details, Encoders, Inputs, Outputs, Renditions } from "./details";
-import { EventCard, isOffAir } from "./event";
+import { EventCard, isAhead, isOffAir } from "./event";
 import { FeedPreview } from "./feed";
 import { EditChannel, useDefinition } from "./form";
+import { HeadroomCard } from "./headroom";
 import { PushCard, useKeys, withdraw } from "./keys";
 import { at, back, type Channel, done, isPushed, pathOf, Start, Status, titleOf } from "./parts";
 
@@ -96,6 +97,7 @@ function Now({ of: c, definition }: { of: Channel; definition?: Definition }) {
           </div>
         </div>
       )}
+      {isAhead(c) && <HeadroomCard key={c.channel} of={c} />}
       <Sentences tone="info" all={unsaid} />
       <Encoders of={c} />
       <Inputs of={c} />

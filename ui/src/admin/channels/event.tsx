@@ -7,6 +7,9 @@ const waitsForExtraTime = 30 * 60_000;
 
 const eventOf = (c: Channel) => c.encoder?.event ?? c.event;
 
+/** isAhead is true for an event that is announced or runs. */
+export const isAhead = (c: Channel) => !!eventOf(c) && c.status !== "ended" && c.status !== "removed";
+
 export const startOf = (c: Channel) => eventOf(c)?.start;
 
 const endOf = (c: Channel) => Date.parse(eventOf(c)?.end ?? "");

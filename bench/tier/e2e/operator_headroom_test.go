@@ -1,0 +1,54 @@
+package e2e
+
+import (
+	"net/url"
+	"testing"
+
+	"weir/bench/fixture/chromium"
+	"weir/bench/fixture/served"
+	"weir/bench/tier"
+)
+
+// Before a match an operator types its audience into the event's view, and reads what weir doctor would print.
+func TestAnOperatorAsksWhetherAnEventFits(t *testing.T) {
+	story(t, tier.Admin)
+	tier.Need(t, "ffmpeg")
+	n := served.Start(t, served.Options{Weir: weirBinary, Config: "edge: {overload: {bandwidth: 115MB}}\n"})
+	settings := map[string]any{"input": "publish", "ladder": "720p", "start": "2099-05-25T19:00:00Z", "end": "2099-05-25T21:00:00Z"}
+	if _, err := n.API.Define(t.Context(), "final", settings); err != nil {
+		t.Fatal(err)
+	}
+	p := chromium.Visit(t, n.LoginLink())
+	p.Shows("Logged in as")
+	p.Go(n.Admin + "/#/channels/final")
+	const card = "[aria-label=Capacity]"
+	check := func(viewers string) {
+		t.Helper()
+		p.Fill("Expected viewers", viewers)
+		p.Click("Check capacity")
+	}
+
+	check("<b>many</b>")
+	p.ShowsIn(card+" .field", `"<b>many</b>" is no number of viewers`)
+
+	check("0.5k")
+	p.ShowsIn(card, "No: the service can carry 273 viewers of final, and you expect 500.", "weir settings set quality.caps=final:480p")
+	answer, err := n.API.Headroom(t.Context(), url.Values{"channel": {"final"}, "viewers": {"500"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range answer.Findings {
+		if f.Check != "backup" { // the first snapshot may come between the two answers
+			p.ShowsIn(card, f.Found)
+		}
+	}
+	p.ShowsIn(card, "the origin has no spare", "snapshot")
+	p.Screenshots("no")
+	p.Accessible()
+
+	p.Fill("Mean bit rate", "1 Mbit/s")
+	check("500")
+	p.ShowsIn(card, "Yes: the service can carry 82", "as you have given it")
+	p.Hides("No: the service")
+	p.Screenshots("yes")
+}
