@@ -58,7 +58,9 @@ func (t *SteeringTable) targets(doors []cluster.Door) (others []reach.Target, in
 		if !d.Self && len(to.Sites) > 0 {
 			others = append(others, to)
 		}
-		intakes[d.Name] = intakeOf(&to, faults)
+		intake := intakeOf(&to, faults)
+		intake.CutOff = len(to.Sites) == 0 && t.isCutOff(d)
+		intakes[d.Name] = intake
 	}
 	return others, intakes
 }

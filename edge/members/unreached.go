@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"weir/edge/cluster"
@@ -63,6 +64,18 @@ func (t *SteeringTable) reviewOutages(doors []cluster.Door, own *Own) []string {
 		}
 	}
 	return summarize(faults)
+}
+
+// isCutOff reports whether another edge has responded at none of its sites. One that shows the certificate of another host
+// may get its viewers by DNS.
+func (t *SteeringTable) isCutOff(d cluster.Door) bool {
+	mayWork := func(claim reach.Claim) bool {
+		err := t.checker.Of(claim).Err
+		_, isForAnotherHost := errors.AsType[x509.HostnameError](err)
+		return err == nil || err == reach.ErrUnchecked || isForAnotherHost
+	}
+	claims := claimsOf(d)
+	return !d.Self && len(claims) > 0 && !slices.ContainsFunc(claims, mayWork)
 }
 
 // summarize leaves the errors out, since those differ from node to node, and equal warnings share a line.

@@ -80,3 +80,32 @@ func TestAnUnreachedEdgeWarnsOnlyIfItIsNeeded(t *testing.T) {
 	f(0, onlyHTTPS, all, idle, direct)
 	f(1, onlyHTTPS, all, busy, direct)
 }
+
+// weir doctor must not count on an edge whose firewall keeps viewers out.
+func TestAnEdgeIsCutOffIfNoSiteResponds(t *testing.T) {
+	f := func(want bool, own Own, closed string, fault error) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			door := oneDoor{Name: "e2", Address: cluster.Address{Host: "192.0.2.2", HTTP: 80, HTTPS: 443}}
+			table := NewSteeringTable(SteeringOptions{Cluster: door, Own: func() Own { return own }, Log: slog.New(slog.DiscardHandler),
+				Probe: func(_ context.Context, claim reach.Claim) (bool, error) {
+					if strings.HasPrefix(claim.Site, closed) {
+						return false, fault
+					}
+					return false, nil
+				}})
+			for range 10 {
+				table.update(t.Context())
+				time.Sleep(time.Second)
+			}
+			if got := table.Intake("e2"); got.CutOff != want {
+				t.Errorf("%s fails by %v: %+v", closed, fault, got)
+			}
+		})
+	}
+	refused := errors.New("refused")
+	f(true, Own{}, "http", refused)
+	f(false, Own{}, "http:", refused)
+	f(false, Own{Off: "a balancer"}, "http", refused)
+	f(false, Own{}, "http", x509.HostnameError{Certificate: new(x509.Certificate), Host: "192.0.2.2"})
+}

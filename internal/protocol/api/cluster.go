@@ -107,6 +107,8 @@ type Intake struct {
 	Open bool     `json:"open"`           // True if viewers can be redirected to it now.
 	URLs []string `json:"urls,omitempty"` // Its URLs for viewers at which it has been reached.
 	Why  string   `json:"why,omitempty"`  // Why it takes no viewers, or not all.
+
+	CutOff bool `json:"cut_off,omitempty"` // True if it announces URLs for viewers, and responds at none of them.
 }
 
 // Vitals are what an edge reports of itself.
