@@ -50,13 +50,13 @@ func (v *videoCheck) judge(h *fragment.Header, segment time.Duration) {
 		return
 	}
 	t := &h.Tracks[h.Video()]
-	switch usual := ladder.UsualRate(min(t.Width, t.Height), t.FrameRate); {
+	switch {
 	case v.gops.initial > segment+segment/20,
 		v.gops.longest > 2*segment: // after the first GOPs, tolerate one lost key frame
 		v.refuseCopy(fmt.Sprintf("its key frames are more than %v apart (target_duration)", segment))
 	case v.gops.openGOP:
 		v.refuseCopy("its GOPs are open")
-	case v.bitRate() > 5*usual/2:
+	case v.bitRate() > ladder.MostCopiedRate(min(t.Width, t.Height), t.FrameRate):
 		v.refuseCopy(fmt.Sprintf("it has %.1f Mbit/s", float64(v.bitRate())/1e6))
 	}
 }

@@ -1,16 +1,18 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
-	"weir/edge"
 	"weir/edge/cdn"
 	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/node/listen"
+	"weir/node/machine"
 )
 
 // maxReportedCaps keeps an edge's report within what its origins accept.
@@ -19,26 +21,21 @@ const maxReportedCaps = 64
 // report returns what the edge adds to the report of its machine.
 func (e *edgeNode) report() *api.MachineEdge {
 	cfg, load := e.live.get(), e.edge.Overload()
-	r := &api.MachineEdge{Name: e.name, Zone: e.o.Config.Cluster.Zone, Ready: e.state.Ready(), Draining: e.state.Draining(),
-		Sent: int64(8 * load.Needed), Load: load.Load, Connections: cfg.Limits.Connections, Xtream: cfg.Xtream.Serve,
-		Caps: firstCaps(cfg.Quality.ChannelHeights()), CDNs: e.reportCDNs()}
-	r.Bandwidth, r.BandwidthBy = bandwidthOf(cfg.Overload.Bandwidth, load.Usage.Uplink)
-	_, r.MaxHeight = cfg.Quality.Heights()
-	r.Certificates, r.TLSProblem = e.reportCertificates()
-	return r
-}
-
-// bandwidthOf returns the bits a second that an edge can send, and how it knows; 0: it does not.
-func bandwidthOf(configured config.Size, uplink edge.Uplink) (int64, string) {
-	switch {
-	case configured > 0 && configured < config.TiB: // the highest value only switches the limit off
-		return 8 * int64(configured), api.BandwidthByConfig
-	case uplink.Speed == 0:
-		return 0, ""
-	case uplink.Learned:
-		return 8 * uplink.Speed, api.BandwidthByViewers
+	origins, _ := e.edge.OriginsUp()
+	r := &api.MachineEdge{
+		Name: e.name, Zone: e.o.Config.Cluster.Zone, Host: machine.Host(), Network: machine.Network(),
+		Ready: e.state.Ready(), Draining: e.state.Draining(), NoOrigin: origins == 0,
+		Uplink: 8 * load.Usage.Uplink.Speed, Learned: load.Usage.Uplink.Learned, Sent: int64(8 * load.Needed), Load: load.Load,
+		Connections: min(cfg.Limits.Connections, cmp.Or(machine.OpenFiles(), cfg.Limits.Connections)),
+		Xtream:      cfg.Xtream.Serve, Caps: firstCaps(cfg.Quality.ChannelHeights()), Certificates: e.firstCertificates(),
 	}
-	return 8 * uplink.Speed, api.BandwidthByInterface
+	if cfg.Overload.Bandwidth < config.TiB { // the highest value only switches the limit off
+		r.Bandwidth = 8 * int64(cfg.Overload.Bandwidth)
+	}
+	_, r.MaxHeight = cfg.Quality.Heights()
+	r.CDNs = e.reportCDNs(len(r.Certificates) > 0 || strings.HasPrefix(cfg.PublicURL, "https:"))
+	r.TLSProblem, r.NoCertificate = e.troubleWithOrders()
+	return r
 }
 
 func firstCaps(all map[string]int) map[string]int {
@@ -50,13 +47,14 @@ func firstCaps(all map[string]int) map[string]int {
 	return all
 }
 
-func (e *edgeNode) reportCDNs() (all []api.EdgeCDN) {
+func (e *edgeNode) reportCDNs(viewersUseHTTPS bool) (all []api.EdgeCDN) {
 	for _, c := range e.cdns.List() {
 		if c.State == api.CDNOff {
 			continue
 		}
-		one := api.EdgeCDN{Name: c.Name, Ready: c.State == api.CDNReady, Regional: len(c.Countries) > 0}
-		if c.MonthlyLimit > 0 && c.Use != cdn.Always {
+		one := api.EdgeCDN{Name: c.Name, Ready: c.State == api.CDNReady, Always: c.Use == cdn.Always, Regional: len(c.Countries) > 0,
+			NoHTTPS: viewersUseHTTPS && strings.HasPrefix(c.URL, "http:")}
+		if c.MonthlyLimit > 0 && !one.Always {
 			sent := cdnTotals(e.census, time.Now())[c.Name].Month
 			one.BytesLeft = new(max(0, c.MonthlyLimit-sent))
 		}
@@ -65,8 +63,8 @@ func (e *edgeNode) reportCDNs() (all []api.EdgeCDN) {
 	return all
 }
 
-// reportCertificates returns the first to expire of the files and of the issued ones, and the first warning about orders.
-func (e *edgeNode) reportCertificates() (first []api.EdgeCertificate, problem string) {
+// firstCertificates returns the first to expire of the files, and of the issued ones.
+func (e *edgeNode) firstCertificates() (first []api.EdgeCertificate) {
 	var all []listen.Expiry
 	for _, v := range e.allViewers() {
 		all = append(all, v.certificates.Expiries()...)
@@ -77,12 +75,15 @@ func (e *edgeNode) reportCertificates() (first []api.EdgeCertificate, problem st
 			first = append(first, api.EdgeCertificate{Name: fmt.Sprintf("%.100s", x.Name), Expires: x.At.UTC(), Ordered: x.Issued})
 		}
 	}
+	return first
+}
+
+// troubleWithOrders returns the first warning about the certificates that weir orders, and whether a name lacks one.
+func (e *edgeNode) troubleWithOrders() (problem string, lacking bool) {
 	warnings := e.domain.warnings()
 	if e.viewers.acme != nil {
 		warnings = append(warnings, e.viewers.acme.Warnings()...)
 	}
-	if len(warnings) > 0 {
-		problem = fmt.Sprintf("%.500s", warnings[0])
-	}
-	return first, problem
+	isLacking := func(v *viewerListeners) bool { return v.acme != nil && v.acme.Lacking() }
+	return fmt.Sprintf("%.500s", cmp.Or(warnings...)), e.domain.fault.Load() != nil || slices.ContainsFunc(e.allViewers(), isLacking)
 }

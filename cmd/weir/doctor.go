@@ -31,7 +31,8 @@ Limits are those of the running nodes, else of their systemd units, else of this
 
 With --channel it checks the whole running service instead. The first line says yes or no, and how many
 viewers the edges and CDNs carry with one zone lost. The findings name an origin or an input without a
-spare, certificates that expire before the event ends, and the last snapshot.
+spare, certificates that expire before the event ends, and the last snapshot. Before the feed runs, give
+the bit rate that you expect.
 
 Exit codes: 0 no problem (there may be notes), 1 a problem was found or the answer is no, 2 wrong command
 line or config.
@@ -40,7 +41,7 @@ Examples:
   weir doctor
   weir doctor --viewers 5000 --config /etc/weir/edge.yaml
   weir doctor --no-config --json
-  weir doctor --channel final --viewers 500k`
+  weir doctor --channel final --viewers 500k --bitrate 5Mbit/s`
 }
 
 // Run implements the command.

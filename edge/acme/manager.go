@@ -346,6 +346,9 @@ func (m *Manager) Warnings() (all []string) {
 	return all
 }
 
+// Lacking reports whether a configured name has no certificate, or an expired one.
+func (m *Manager) Lacking() bool { return m.count(missing) > 0 }
+
 // count returns how many configured names are in a state.
 func (m *Manager) count(s state) (n int) {
 	m.mu.Lock()

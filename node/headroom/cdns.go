@@ -10,10 +10,12 @@ import (
 
 // takesAnybody reports whether an edge can send any viewer of HLS or DASH to a CDN.
 func takesAnybody(c api.EdgeCDN) bool {
-	return c.Ready && !c.Regional && (c.BytesLeft == nil || *c.BytesLeft > 0)
+	return c.Ready && !c.Regional && !c.NoHTTPS && (c.BytesLeft == nil || *c.BytesLeft > 0)
 }
 
 func isUnlimited(c api.EdgeCDN) bool { return takesAnybody(c) && c.BytesLeft == nil }
+
+func takesAllAtOnce(c api.EdgeCDN) bool { return takesAnybody(c) && c.Always }
 
 // A cdn is what the counted edges say of one.
 type cdn struct {
@@ -71,13 +73,16 @@ func (j *judgement) checkCDNs() (all []finding) {
 
 // cdnShare says how much rests on the CDNs, whose own limits weir cannot see.
 func (j *judgement) cdnShare(names []string) finding {
-	alone := j.model.worstCase(load{rate: j.stream.rate, share: refusesFrom}).viewers
+	alone := j.roomWithoutCDNs()
 	assumed := ""
 	if j.MPEGTS == nil {
 		assumed = ", which is assumed (--mpegts)"
 	}
 	f := finding{Check: "cdn", Status: api.FindingOK, Found: fmt.Sprintf("%s is counted, and the edges alone carry %s", list(names), plural(alone, "viewer")),
 		Why: fmt.Sprintf("Edges still send all playlists, and the endless MPEG-TS of %.0f %% of the viewers%s.", 100*j.model.mpegts, assumed)}
+	if j.model.lowLatency && !slices.ContainsFunc(j.edges.counted, func(e *edge) bool { return slices.ContainsFunc(e.CDNs, takesAllAtOnce) }) {
+		f.Why += " They also keep the viewers of low latency who come before the overflow, unless the CDN has --use always."
+	}
 	if alone < j.Viewers {
 		f.Status = api.FindingNote
 		f.Advice = fmt.Sprintf("weir cannot see a CDN's own limits, so have its vendor confirm that it can send at least %s.",
@@ -97,6 +102,8 @@ func (j *judgement) checkCDN(c *cdn) (all []finding) {
 	switch {
 	case c.Regional:
 		add("is not counted, since it gets only viewers in some countries", "Deduct the viewers in those countries from your number, or let it serve all.")
+	case c.NoHTTPS:
+		add("is not counted, since it has only HTTP, and viewers come by HTTPS", "Give it a URL with https by weir cdn set.")
 	case c.BytesLeft == nil:
 	case *c.BytesLeft == 0:
 		add("is not counted, since it has reached its monthly limit", raise)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"weir/internal/protocol/api"
 )
@@ -20,7 +19,8 @@ func (j *judgement) checkCertificates() (all []finding) {
 		certificates = map[key]api.EdgeCertificate{}
 		holders      = map[key][]string{}
 		failing      = map[key]string{}
-		lacking      = map[string][]string{} // edges, by what is wrong
+		troubled     = map[string][]string{} // edges, by what is wrong
+		lacking      []string
 	)
 	for _, e := range j.edges.reporting {
 		for _, c := range e.Certificates {
@@ -32,12 +32,13 @@ func (j *judgement) checkCertificates() (all []finding) {
 			}
 		}
 		if e.TLSProblem != "" {
-			lacking[e.TLSProblem] = append(lacking[e.TLSProblem], e.Name)
+			troubled[e.TLSProblem] = append(troubled[e.TLSProblem], e.Name)
+		}
+		if e.NoCertificate {
+			lacking = append(lacking, e.Name)
 		}
 	}
-	for _, problem := range slices.Sorted(maps.Keys(lacking)) {
-		all = append(all, j.checkOrders(problem, lacking[problem]))
-	}
+	all = checkOrders(lacking, troubled)
 	keys := slices.SortedFunc(maps.Keys(certificates), func(a, b key) int { return cmp.Or(cmp.Compare(a.expires, b.expires), cmp.Compare(a.name, b.name)) })
 	renewing := false
 	for _, k := range keys {
@@ -60,14 +61,19 @@ func (j *judgement) checkCertificates() (all []finding) {
 		Found: fmt.Sprintf("all last beyond %s, and that of %s is the first to expire, on %s", date(j.end), first.Name, date(first.Expires))}}
 }
 
-// checkOrders reports why edges get no certificate. That stops viewers at once only if a name has none.
-func (j *judgement) checkOrders(problem string, edges []string) finding {
-	f := finding{Check: "certificates", Status: api.FindingNote, Found: "weir has trouble with ordering a certificate on " + list(edges), Why: problem,
-		Advice: "Check that the name leads to your edges, and that ports 80 and 443 are open.", Fix: []string{"weir status"}}
-	if strings.Contains(problem, "has no certificate") || strings.Contains(problem, "is not served") {
-		f.Status, f.Found = api.FindingProblem, "a name has no certificate on "+list(edges)
+// checkOrders reports why edges get no certificate. That stops viewers at once only if a name lacks one.
+func checkOrders(lacking []string, troubled map[string][]string) []finding {
+	if len(lacking)+len(troubled) == 0 {
+		return nil
 	}
-	return f
+	f := finding{Check: "certificates", Status: api.FindingProblem, Found: "a name has no valid certificate on " + list(lacking),
+		Why:    cmp.Or(slices.Sorted(maps.Keys(troubled))...), // all edges have the same trouble as a rule, in their own words
+		Advice: "Check that the name leads to your edges, and that ports 80 and 443 are open.", Fix: []string{"weir status"}}
+	if len(lacking) == 0 {
+		f.Status = api.FindingNote
+		f.Found = "weir has trouble with ordering a certificate on " + list(slices.Concat(slices.Collect(maps.Values(troubled))...))
+	}
+	return []finding{f}
 }
 
 func (j *judgement) checkCertificate(c api.EdgeCertificate, edges []string, ordersFail bool) finding {
@@ -76,7 +82,7 @@ func (j *judgement) checkCertificate(c api.EdgeCertificate, edges []string, orde
 		Advice: "Renew it now. weir reads the files of tls.cert_file and tls.certificates again within 30 s."}
 	hasExpired := !c.Expires.After(j.facts.Now)
 	if hasExpired {
-		f.Found = fmt.Sprintf("the certificate of %s has expired on %s", c.Name, date(c.Expires))
+		f.Found = fmt.Sprintf("the certificate of %s expired on %s", c.Name, date(c.Expires))
 	}
 	switch {
 	case c.Expires.After(j.end.Add(api.MaxExtraTime)):

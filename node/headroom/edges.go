@@ -10,26 +10,13 @@ import (
 	"weir/internal/protocol/api"
 )
 
-const (
-	// usableShare is what media get of an uplink that an edge has detected. An operator deducts the rest from overload.bandwidth.
-	usableShare = 0.92
-	// coresPerGigabyte is the CPU time in seconds for a gigabyte to viewers with slow connections, from docs/reference/figures.md.
-	coresPerGigabyte = 4.4
-)
-
 // An edge is one that has reported its limits.
 type edge struct {
 	*api.MachineEdge
-	cores     float64 // 0: not known
+	use       *api.MachineUse // never nil
+	member    api.Member      // zero: the node that was asked is in no cluster with it
 	hasOrigin bool
-}
-
-// usable returns the bits a second that are 100 % of the edge's load.
-func (e *edge) usable() float64 {
-	if e.BandwidthBy == api.BandwidthByConfig {
-		return float64(e.Bandwidth)
-	}
-	return usableShare * float64(e.Bandwidth)
+	limits    amounts // of one that counts
 }
 
 // A flaw is why an edge is not counted.
@@ -40,7 +27,9 @@ const (
 	silent
 	draining
 	unready
+	noOrigin
 	strained // another limit than its bandwidth refuses viewers now
+	cutOff   // the other edges do not reach it where viewers should
 	older
 	unmeasured
 )
@@ -70,8 +59,9 @@ func sortEdges(f *Facts) *edges {
 		case m.Edge == nil && len(f.Members) < 2 && slices.Contains(m.Parts, api.PartEdge): // a cluster lists its edges itself
 			all.leaveOut(older, m.Name)
 		case m.Edge != nil && !seen[m.Edge.Name]: // an origin may still have its report from before a restart
-			e := &edge{MachineEdge: m.Edge, cores: cmp.Or(m.Use, &api.MachineUse{}).Cores, hasOrigin: slices.Contains(m.Parts, api.PartOrigin)}
-			all.add(e, members[e.Name], failed[e.Name])
+			e := &edge{MachineEdge: m.Edge, use: cmp.Or(m.Use, &api.MachineUse{}), member: members[m.Edge.Name],
+				hasOrigin: slices.Contains(m.Parts, api.PartOrigin)}
+			all.add(e, failed[e.Name])
 			seen[e.Name] = true
 		}
 	}
@@ -81,13 +71,14 @@ func sortEdges(f *Facts) *edges {
 		}
 	}
 	all.zones = slices.Compact(slices.Sorted(slices.Values(all.zones)))
+	setLimits(all.counted)
 	return all
 }
 
 // add sorts an edge with a report. That may be seconds old, so it does not count if a newer request has failed.
-func (all *edges) add(e *edge, m api.Member, failed bool) {
+func (all *edges) add(e *edge, failed bool) {
 	all.reporting = append(all.reporting, e)
-	why := flawOf(m)
+	why := flawOf(e.member)
 	switch {
 	case why != noFlaw:
 	case failed:
@@ -96,9 +87,13 @@ func (all *edges) add(e *edge, m api.Member, failed bool) {
 		why = draining
 	case !e.Ready:
 		why = unready
-	case e.Bandwidth == 0:
+	case e.NoOrigin:
+		why = noOrigin
+	case e.member.Intake != nil && e.member.Intake.CutOff:
+		why = cutOff
+	case e.ownBandwidth() == 0:
 		why = unmeasured
-	case e.Load >= refusesFrom && float64(e.Sent) < plannedShare*e.usable():
+	case e.Load >= refusesFrom && float64(e.Sent) < plannedShare*e.ownBandwidth():
 		why = strained
 	}
 	if why == noFlaw || why >= strained {
@@ -106,7 +101,7 @@ func (all *edges) add(e *edge, m api.Member, failed bool) {
 	}
 	if why == noFlaw {
 		all.counted = append(all.counted, e)
-	} else if !m.Excused {
+	} else if !e.member.Excused {
 		all.leaveOut(why, e.Name)
 	}
 }
@@ -168,11 +163,16 @@ var flawFindings = map[flaw]finding{
 		Advice: "Start weir there, and check the network between the machines.", Fix: []string{"weir cluster status"}},
 	draining: {Status: api.FindingNote, Found: "not counted while draining: %s", Advice: "Run weir cluster undrain on each."},
 	unready:  {Status: api.FindingNote, Found: "not counted until ready: %s", Advice: "Run weir status on each to see why."},
+	noOrigin: {Status: api.FindingNote, Found: "not counted, since no origin responds there: %s",
+		Advice: "Check the network between these edges and the origins.", Fix: []string{"weir status"}},
+	cutOff: {Status: api.FindingUnknown, Found: "not counted, since other edges do not reach the ports for viewers there: %s",
+		Advice: "Open those ports. If DNS or a balancer brings viewers there by another address, set steering.redirect to false on these edges. " +
+			"This command says what fails.", Fix: []string{"weir cluster status"}},
 	strained: {Status: api.FindingNote, Found: "not counted, since another limit than bandwidth refuses viewers there: %s",
 		Advice: "Run weir status on each, which names the limit."},
 	older: {Status: api.FindingUnknown, Found: "not counted, since an earlier release reports no limits: %s", Advice: "Upgrade weir there, and restart it."},
 	unmeasured: {Status: api.FindingUnknown, Found: "not counted, since the bandwidth is not known: %s",
-		Why: "An edge learns the limit of a virtual machine only when viewers first reach it.", Advice: setBandwidth},
+		Why: "A virtual network card does not state its speed, so the edge learns it only when viewers fill the link.", Advice: setBandwidth},
 }
 
 // checkEdges names the edges that are not counted, and those whose count is doubtful.
@@ -189,20 +189,31 @@ func (j *judgement) checkEdges() (all []finding) {
 	add(finding{Status: api.FindingNote, Found: "machines that do not respond: %s",
 		Advice: "Start weir there, or remove a machine that is gone for good by weir leave.", Fix: []string{"weir status"}}, j.otherSilentMachines())
 	add(finding{Status: api.FindingNote, Found: "counted with a speed that was learned from viewers, and may be wrong: %s", Advice: setBandwidth},
-		j.edges.names(func(e *edge) bool { return e.BandwidthBy == api.BandwidthByViewers }))
-	add(finding{Status: api.FindingNote, Found: "the CPU may be full before the uplink: %s",
-		Why:    "Viewers with slow connections have taken 0.55 cores for each Gbit/s, on slow cores. Fast clients take far less.",
-		Advice: "Measure it by weir bench viewers, or give these edges more cores."},
-		j.edges.names(func(e *edge) bool { return e.cores > 0 && e.cores < refusesFrom*e.usable()/8e9*coresPerGigabyte }))
-	add(finding{Status: api.FindingNote, Found: "counted, although other edges cannot redirect viewers there: %s",
+		j.edges.names(func(e *edge) bool { return e.Learned && e.Bandwidth == 0 }))
+	add(finding{Status: api.FindingNote, Found: "counted with less than overload.bandwidth, since the uplink is slower or shared: %s",
+		Advice: "That key is in bytes a second. /debug/overload on each edge has the speed that it has detected."},
+		j.edges.names(func(e *edge) bool { return e.limits[bandwidth] < 0.99*float64(e.Bandwidth) }))
+	hosts := map[string]int{}
+	for _, e := range j.edges.counted {
+		hosts[e.Host]++
+	}
+	add(finding{Status: api.FindingNote, Found: "on one machine with another edge: %s",
+		Why:    "They fail together, and the answer is too high if they also share their cores.",
+		Advice: "Make sure that their overload.bandwidth adds up to no more than the machine's uplink."},
+		j.edges.names(func(e *edge) bool { return e.Host != "" && hosts[e.Host] > 1 }))
+	add(finding{Status: api.FindingNote, Found: "counted, although other edges cannot redirect all viewers there: %s",
 		Advice: "Make sure that DNS or your balancer spreads viewers over these edges. This command says why they get no redirects.",
-		Fix:    []string{"weir cluster status"}}, j.edges.names(j.takesNoRedirects))
+		Fix:    []string{"weir cluster status"}}, j.edges.names(j.lacksRedirects))
 	return all
 }
 
-func (j *judgement) takesNoRedirects(e *edge) bool {
-	isClosed := func(m api.Member) bool { return m.Name == e.Name && m.Intake != nil && len(m.Intake.URLs) == 0 }
-	return len(j.edges.counted) > 1 && slices.ContainsFunc(j.facts.Members, isClosed)
+// lacksRedirects reports whether an edge is outside the cluster, has no URL for viewers, or has only a private one.
+func (j *judgement) lacksRedirects(e *edge) bool {
+	if len(j.edges.counted) < 2 || len(j.facts.Members) == 0 || e.member.Self {
+		return false
+	}
+	intake := e.member.Intake
+	return intake == nil || len(intake.URLs) == 0 || intake.Open && intake.Why != ""
 }
 
 // otherSilentMachines returns those that no finding about edges names, and that the cluster does not excuse.
@@ -235,7 +246,7 @@ func (j *judgement) checkZones() []finding {
 		f.Found, f.Why = "the only edge that counts is "+counted[0].Name, "No other edge is known to have room for its viewers if it fails."
 		f.Advice, f.Fix = "Join another machine.", []string{"weir invite edge"}
 	default:
-		largest := slices.MaxFunc(counted, func(a, b *edge) int { return cmp.Compare(a.usable(), b.usable()) })
+		largest := slices.MaxFunc(counted, func(a, b *edge) int { return cmp.Compare(a.limits[bandwidth], b.limits[bandwidth]) })
 		rest := j.model.carry(j.fullLoad(), func(e *edge) bool { return e != largest })
 		f.Found = "all edges are in one zone, so none is left if that is lost"
 		f.Why = fmt.Sprintf("Without %s, the others carry %s.", largest.Name, plural(rest.viewers, "viewer"))

@@ -104,9 +104,10 @@ func (f *Facts) note(what string, err error) {
 
 // unpushed returns a channel of which there are only settings, because its encoder pushes by HTTP and has not begun.
 func (f *Facts) unpushed(name string) *api.Channel {
-	start, _ := config.Date(setting[string](f, "start")) // the origin has checked both
-	end, _ := config.Date(setting[string](f, "end"))
-	return &api.Channel{Name: name, State: api.Waiting, Status: api.Waiting, Event: &api.Event{Start: start, End: end}}
+	var event api.Event
+	event.Start, _ = config.Date(setting[string](f, "start")) // the origin has checked both
+	event.End, _ = config.Date(setting[string](f, "end"))
+	return &api.Channel{Name: name, State: api.Waiting, Status: api.Waiting, Event: &event}
 }
 
 // setting returns the value that a key of the channel has, or the zero value.

@@ -9,6 +9,7 @@ package headroom
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/internal/protocol/api"
@@ -63,24 +64,53 @@ func timesOf(f *Facts) (start, end time.Time) {
 
 // answer returns yes or no, and the line that says so.
 func (j *judgement) answer(room outcome, findings []finding) (yes bool, line string) {
-	capacity := fmt.Sprintf("%s of %s", plural(room.viewers, "viewer"), j.Channel)
+	capacity := fmt.Sprintf("%s of %s at %s", plural(room.viewers, "viewer"), j.Channel, bitRate(j.stream.rate))
 	if room.lost != "" {
 		capacity += " with " + room.lost + " lost"
 	}
-	expected := ", and you expect " + count(j.Viewers) + "."
+	comparison := fmt.Sprintf("can carry %s, and you expect %s.", capacity, count(j.Viewers))
 	problem := slices.IndexFunc(findings, func(f finding) bool { return f.Status == api.FindingProblem })
+	doubtful := len(j.edges.leftOut[unmeasured]) + len(j.edges.leftOut[older]) + len(j.edges.leftOut[cutOff])
+	fits, surelyFits := room.viewers >= j.Viewers, j.roomAt(j.stream.highest) >= j.Viewers
 	switch {
-	case j.stream.isGuess:
-		return false, fmt.Sprintf("No, not for certain: the bit rate is not known. At %s the service can carry %s%s", bitRate(j.stream.rate), capacity, expected)
-	case room.viewers < j.Viewers && len(j.edges.leftOut[unmeasured]) > 0:
-		return false, fmt.Sprintf("No, not for certain: the bandwidth of %s is not known. Without that the service can carry %s%s",
-			plural(len(j.edges.leftOut[unmeasured]), "edge"), capacity, expected)
-	case room.viewers < j.Viewers:
-		return false, "No: the service can carry " + capacity + expected
-	case problem >= 0:
+	case fits && problem >= 0:
 		return false, fmt.Sprintf("No: the service has room for %s, but %s.", capacity, findings[problem].Found)
+	case fits && surelyFits:
+		return true, "Yes: the service " + comparison + j.weakSpots(findings)
+	case doubtful > 0 && len(j.edges.counted) == 0:
+		return false, "No, not for certain: weir cannot tell what any edge carries."
+	case doubtful > 0 && !fits:
+		return false, fmt.Sprintf("No, not for certain: weir cannot tell what %d of the edges can carry. The others %s", doubtful, comparison)
+	case fits || j.stream.isGuess && len(j.edges.counted) > 0:
+		return false, "No, not for certain: the feed's bit rate is not known yet. The service " + comparison
 	}
-	return true, "Yes: the service can carry " + capacity + expected
+	return false, "No: the service " + comparison
+}
+
+// weakSpots returns a sentence about the parts whose loss a yes does not cover; "": there are none.
+func (j *judgement) weakSpots(findings []finding) string {
+	var parts []string
+	add := func(applies bool, part string) {
+		if applies {
+			parts = append(parts, part)
+		}
+	}
+	doubts := func(check string) bool {
+		return slices.ContainsFunc(findings, func(f finding) bool { return f.Check == check && f.Status != api.FindingOK })
+	}
+	add(len(j.edges.zones) < 2 && len(j.edges.counted) == 1, "its only edge")
+	add(len(j.edges.zones) < 2 && len(j.edges.counted) > 1, "its only zone")
+	add(len(j.edges.zones) > 1 && doubts("zones") && !doubts("origin"), "the zone of its origins")
+	add(j.roomWithoutCDNs() < j.Viewers, "its CDN")
+	add(doubts("origin"), "the channel's origin")
+	add(doubts("input"), "the channel's input")
+	if len(parts) == 0 {
+		return ""
+	}
+	if last := len(parts) - 1; last > 0 {
+		parts = []string{strings.Join(parts[:last], ", "), parts[last]}
+	}
+	return " It may not survive the loss of " + strings.Join(parts, " or ") + "."
 }
 
 // checkService names the requests that have failed.

@@ -30,9 +30,10 @@ func newService(t *testing.T, zones ...string) *service {
 		Encoder:    &api.Encoder{Event: &api.Event{Start: kickOff, End: fullTime}, Inputs: []api.Input{{Input: "publish", State: "on_air"}}}}}}
 	for i, zone := range zones {
 		name := fmt.Sprint("e", i+1)
-		s.Members = append(s.Members, api.Member{Name: name, Zone: zone, State: "alive", Vitals: &api.Vitals{Ready: true}})
+		s.Members = append(s.Members, api.Member{Name: name, Zone: zone, State: "alive", Vitals: &api.Vitals{Ready: true},
+			Intake: &api.Intake{Open: true, URLs: []string{"https://" + name}}})
 		s.Machines = append(s.Machines, api.Machine{Name: name, Parts: []string{api.PartEdge}, Edge: &api.MachineEdge{Name: name, Zone: zone, Ready: true,
-			Bandwidth: 25e9, BandwidthBy: api.BandwidthByInterface, Connections: 200_000}})
+			Host: name, Uplink: 25e9, Connections: 200_000}})
 	}
 	return s
 }
@@ -82,14 +83,15 @@ func (s *service) answers(viewers int64, want string) {
 func TestOneEdgeCarriesWhatTheManualCalculates(t *testing.T) {
 	s := newService(t, "")
 	s.carries(4140)
-	s.answers(3000, "Yes: the service can carry 4,140 viewers of final, and you expect 3,000.")
-	s.answers(500_000, "No: the service can carry 4,140 viewers of final, and you expect 500,000.")
+	s.answers(3000, "Yes: the service can carry 4,140 viewers of final at 5 Mbit/s, and you expect 3,000. "+
+		"It may not survive the loss of its only edge, the channel's origin or the channel's input.")
+	s.answers(500_000, "No: the service can carry 4,140 viewers of final at 5 Mbit/s, and you expect 500,000.")
 	s.finds(3220, "room ok")
 	s.finds(3221, "room note", "3,220 viewers")
 	s.finds(8280, "room problem", "the other 4,140", "25 Gbit/s of uplink", "weir invite edge")
 	s.finds(1, "zones note", "the only edge")
 
-	s.edge(1).Bandwidth, s.edge(1).BandwidthBy = 23e9, api.BandwidthByConfig // the operator has deducted the 8 %
+	s.edge(1).Bandwidth, s.edge(1).Uplink = 23e9, 0 // the operator has deducted the 8 %
 	s.carries(4140)
 	s.edge(1).Connections = 4000
 	s.carries(1800)
@@ -98,11 +100,53 @@ func TestOneEdgeCarriesWhatTheManualCalculates(t *testing.T) {
 	s.finds(1000, "room problem", "limits.connections")
 }
 
+// The manual's table orders 156 edges for the match, which also survive the loss of one of six zones.
+func TestTheManualsEdgesCarryTheMatch(t *testing.T) {
+	s := newService(t, slices.Repeat([]string{"a", "b", "c", "d", "e", "f"}, 26)...)
+	for i := range s.Machines {
+		s.Machines[i].Use = &api.MachineUse{Cores: 16, MemoryLimit: 8e9}
+	}
+	s.Channel.LowLatency = true
+	s.Peer = &api.PeerStatus{State: "in_sync"}
+	s.Channel.Encoder.Inputs = append(s.Channel.Encoder.Inputs, api.Input{Input: "srt://backup.example:9000", State: "ready"})
+	s.answers(500_000, "Yes: the service can carry 538,070 viewers of final at 5 Mbit/s with zone a lost, and you expect 500,000.")
+	s.finds(500_000, "room ok")
+}
+
+// A large number in the config makes neither the card faster, nor the machine larger.
+func TestAnEdgeCarriesNoMoreThanItsMachine(t *testing.T) {
+	s := newService(t, "")
+	s.edge(1).Bandwidth = 8 * 25e9 // bits were taken for bytes
+	s.carries(4140)
+	s.finds(1, "edges note", "less than overload.bandwidth", "e1")
+
+	s.Machines[0].Use = &api.MachineUse{Cores: 2}
+	s.carries(2618)
+	s.finds(3000, "room problem", "more cores")
+	s.finds(1000, "room note", "CPUs may be full from 654 viewers")
+	s.Machines[0].Use = &api.MachineUse{MemoryLimit: 96e6}
+	s.carries(900)
+	s.finds(1000, "room problem", "their memory")
+}
+
+// Two processes on one machine have one network card between them.
+func TestEdgesOfOneMachineShareItsUplink(t *testing.T) {
+	s := newService(t, "", "")
+	s.edge(2).Host = s.edge(1).Host
+	s.carries(4140 - 2)
+	s.finds(1, "edges note", "on one machine with another edge: e1, e2")
+	s.edge(1).Bandwidth, s.edge(2).Bandwidth = 23e9, 23e9
+	s.carries(4140 - 2)
+	s.edge(2).Network = "of its own"
+	s.carries(2*4140 - 2)
+}
+
 // Each edge of a zone passes one copy of the channel on, which takes the place of one viewer here.
 func TestTheWorstZoneIsLeftOut(t *testing.T) {
 	s := newService(t, "ams", "ams", "fra", "fra", "fra")
 	s.carries(2 * 4139)
-	s.answers(8000, "Yes: the service can carry 8,278 viewers of final with zone fra lost, and you expect 8,000.")
+	s.answers(8000, "Yes: the service can carry 8,278 viewers of final at 5 Mbit/s with zone fra lost, and you expect 8,000. "+
+		"It may not survive the loss of the channel's origin or the channel's input.")
 	s.finds(8000, "room ok", "5 edges can carry 20,695 viewers")
 
 	s.Machines[0].Parts = []string{api.PartOrigin, api.PartEdge}
@@ -112,6 +156,9 @@ func TestTheWorstZoneIsLeftOut(t *testing.T) {
 	s = newService(t, "ams", "ams", "ams")
 	s.carries(3 * 4139)
 	s.finds(1, "zones note", "all edges are in one zone", "the others carry 8,278")
+	if got := s.judge(1).Answer; !strings.Contains(got, "the loss of its only zone") {
+		t.Error(got)
+	}
 }
 
 // Those who watch other channels move to the remaining edges too. The channel's own viewers are among the expected ones.
@@ -136,7 +183,9 @@ func TestADoubtfulEdgeIsNamedAndNotCounted(t *testing.T) {
 		s.carries(4140)
 		s.finds(1, head, want+": e2")
 	}
-	f("edges unknown", "the bandwidth is not known", func(s *service) { s.edge(2).Bandwidth = 0 })
+	f("edges unknown", "the bandwidth is not known", func(s *service) { s.edge(2).Uplink = 0 })
+	f("edges unknown", "ports for viewers there", func(s *service) { s.Members[1].Intake = &api.Intake{CutOff: true} })
+	f("edges note", "no origin responds there", func(s *service) { s.edge(2).NoOrigin = true })
 	f("edges unknown", "reports no limits", func(s *service) { s.Machines[1].Edge = nil })
 	f("edges unknown", "reports no limits", func(s *service) { s.Machines[1].Edge, s.Members = nil, nil }) // an origin was asked
 	f("edges note", "while draining", func(s *service) { s.edge(2).Draining = true })
@@ -151,16 +200,21 @@ func TestADoubtfulEdgeIsNamedAndNotCounted(t *testing.T) {
 	})
 
 	s := newService(t, "ams", "fra")
-	s.edge(2).Bandwidth = 0
-	s.answers(10, "No, not for certain: the bandwidth of 1 edge is not known. Without that the service can carry 0 viewers of final with zone ams lost, and you expect 10.")
+	s.edge(2).Uplink = 0
+	s.answers(10, "No, not for certain: weir cannot tell what 1 of the edges can carry. "+
+		"The others can carry 0 viewers of final at 5 Mbit/s with zone ams lost, and you expect 10.")
+	s.Machines[0].Edge = nil
+	s.answers(10, "No, not for certain: weir cannot tell what any edge carries.")
+
+	s = newService(t, "", "")
+	s.Members[1].Intake.Why = "only viewers in its own network reach this address"
+	s.finds(1, "edges note", "cannot redirect all viewers there: e2")
 
 	s = newService(t, "")
 	s.Machines = append(s.Machines, s.Machines[0]) // from before its restart
 	s.carries(4140)
-	s.edge(1).BandwidthBy = api.BandwidthByViewers
+	s.edge(1).Learned = true
 	s.finds(1, "edges note", "may be wrong: e1")
-	s.Machines[0].Use = &api.MachineUse{Cores: 4}
-	s.finds(1, "edges note", "CPU may be full", "e1")
 
 	newService(t).finds(1, "room problem", "no edge")
 }
@@ -175,6 +229,14 @@ func TestACDNTakesOnlyWhatItCan(t *testing.T) {
 	s.edge(1).Xtream = true
 	s.carries(12_295)
 	s.finds(1, "cdn ok", "33 %", "assumed")
+	if got := s.judge(5000).Answer; !strings.Contains(got, "its CDN") {
+		t.Error(got)
+	}
+	s.Channel.LowLatency = true // the first 3,220 stay on the edge
+	s.carries(3220 + 2732)
+	s.edge(1).CDNs[0].Always = true
+	s.carries(12_295)
+	s.Channel.LowLatency, s.edge(1).CDNs[0].Always = false, false
 	s.q.MPEGTS = new(1.0)
 	s.carries(4140)
 
@@ -191,6 +253,7 @@ func TestACDNTakesOnlyWhatItCan(t *testing.T) {
 	}
 	f(api.EdgeCDN{Name: "main"}, "its check: e1")
 	f(api.EdgeCDN{Name: "main", Ready: true, Regional: true}, "some countries")
+	f(api.EdgeCDN{Name: "main", Ready: true, NoHTTPS: true}, "only HTTP")
 	f(api.EdgeCDN{Name: "main", Ready: true, BytesLeft: new(int64(0))}, "reached its monthly limit")
 }
 
@@ -234,14 +297,24 @@ func TestBitRatesBeforeTheFeed(t *testing.T) {
 		s.finds(1, "bit-rate note", "not on air", "--bitrate")
 	}
 	feed := api.Input{Input: "publish", State: "ready", Rate: 8e6}
-	f(before(api.Settings{"ladder": "720p"}), 3_028_000)
-	f(before(api.Settings{"ladder": "720p", "field_rate": true}), 4_428_000)
+	f(before(api.Settings{"ladder": "720p"}), 4_428_000)
 	f(before(api.Settings{"ladder": []any{"480p", "1080p: 6Mbit/s"}}, feed), 6_128_000)
 	f(before(api.Settings{"ladder": "720p"}, feed), 8_128_000)
+	f(before(api.Settings{"ladder": "720p"}, api.Input{Input: "publish", State: "ready", Rate: 20e6}), 4_428_000) // too much to copy
 	f(before(nil, feed), 8_128_000)
 
-	s := before(nil)
-	s.answers(1, "No, not for certain: the bit rate is not known. At 5 Mbit/s the service can carry 4,140 viewers of final, and you expect 1.")
+	s := before(api.Settings{"ladder": "720p"}) // its top may be a copy of the feed
+	s.finds(1902, "bit-rate note", "up to 10.9 Mbit/s", "1,902 viewers")
+	if !s.judge(1902).Carries {
+		t.Error("no, although the highest rate fits")
+	}
+	s.answers(1903, "No, not for certain: the feed's bit rate is not known yet. The service can carry 4,674 viewers of final at 4.4 Mbit/s, and you expect 1,903.")
+	s.Channel.Renditions = []api.Rendition{{Name: "90p", Codecs: "avc1.42c00b", Height: 90, Average: 1e5}} // of an earlier test
+	f(s, 4_428_000)
+	before(api.Settings{"ladder": []any{"720p"}}).carries(4674)
+
+	s = before(nil)
+	s.answers(1000, "No, not for certain: the feed's bit rate is not known yet. The service can carry 4,140 viewers of final at 5 Mbit/s, and you expect 1,000.")
 	s.finds(1, "bit-rate unknown", "--bitrate")
 	s.q.BitRate = 5e6
 	s.carries(4140)
@@ -254,11 +327,17 @@ func TestBitRatesBeforeTheFeed(t *testing.T) {
 func TestAChannelThatCannotPlayIsANo(t *testing.T) {
 	s := newService(t, "")
 	s.Channel.Status = api.Stopped
-	s.answers(1, "No: the service has room for 4,140 viewers of final, but the channel is stopped.")
+	s.answers(1, "No: the service has room for 4,140 viewers of final at 5 Mbit/s, but the channel is stopped.")
 	s.Channel.Status = api.Failing
 	s.finds(1, "channel note")
 	s.Now = kickOff.Add(time.Minute)
 	s.finds(1, "channel problem", "publishes nothing")
+	s.Channel.Status = api.Waiting // its encoder has never pushed
+	s.finds(1, "channel problem", "publishes nothing")
+	s.Channel.Status, s.Channel.Encoder.Event = api.Failing, nil
+	s.finds(1, "channel problem", "publishes nothing")
+	s.Channel.Status, s.Channel.Problems = api.Live, []string{"The encoder or its input is too slow."}
+	s.finds(1, "channel note", "1 problem")
 	s.Channel, s.ChannelError = nil, "connection refused"
 	s.q.BitRate = 5e6
 	s.finds(1, "channel problem", "connection refused")
@@ -314,7 +393,7 @@ func TestCertificatesAreJudgedByTheEndOfTheEvent(t *testing.T) {
 		t.Helper()
 		s := newService(t, "", "")
 		s.edge(2).Certificates = []api.EdgeCertificate{{Name: "tv.example.com", Expires: expires, Ordered: ordered}}
-		s.edge(2).TLSProblem = problem
+		s.edge(2).TLSProblem, s.edge(2).NoCertificate = problem, strings.Contains(problem, "no certificate")
 		s.finds(1, head, want)
 	}
 	halfTime, later := kickOff.Add(time.Hour), fullTime.AddDate(0, 1, 0)
@@ -325,7 +404,7 @@ func TestCertificatesAreJudgedByTheEndOfTheEvent(t *testing.T) {
 	f(halfTime, true, "tls.acme: it is not renewed yet", "certificates problem", "cannot renew")
 	f(later, true, "tls.acme: it is not renewed yet", "certificates note", "trouble")
 	f(later, true, "tls.acme: www.example.com has no certificate yet", "certificates problem", "www.example.com")
-	f(noon.Add(-time.Hour), true, "", "certificates problem", "has expired")
+	f(noon.Add(-time.Hour), true, "", "certificates problem", "expired on")
 	newService(t, "").finds(1, "certificates unknown", "proxy")
 }
 

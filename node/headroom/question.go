@@ -25,7 +25,7 @@ func ParseQuestion(query url.Values) (q Question, err error) {
 	invalid := func(field string, err error) (Question, error) {
 		return Question{}, api.FieldError{Field: field, Text: err.Error()}
 	}
-	q.Channel = strings.TrimSpace(query.Get("channel"))
+	q.Channel = plain(query.Get("channel"))
 	if err := config.CheckChannelName(q.Channel); err != nil {
 		return invalid("channel", err)
 	}
@@ -43,6 +43,9 @@ func ParseQuestion(query url.Values) (q Question, err error) {
 
 // mostViewers keeps all sums within what the kernel's settings can hold.
 const mostViewers = 100_000_000
+
+// mostBitRate is the highest that a ladder may have.
+const mostBitRate = 200e6
 
 // The forms of numbers, in lower case and with plain spaces.
 var (
@@ -106,7 +109,7 @@ func parseBitRate(text string) (int64, error) {
 	if m := bitRateForm.FindStringSubmatch(plain(text)); m != nil {
 		n = math.Round(decimal(m[1]) * factorOf(m[2]))
 	}
-	if n < 32e3 || n > 200e6 { // a bare 5 or 5000 lacks its unit
+	if n < 32e3 || n > mostBitRate { // a bare 5 or 5000 lacks its unit
 		return 0, fmt.Errorf("%.40q is no bit rate from 32kbit/s to 200Mbit/s: write it with its unit, as in 5Mbit/s or 800kbit/s", text)
 	}
 	return int64(n), nil

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/internal/protocol/api"
@@ -24,13 +25,20 @@ const (
 	steadyConnections, lowLatencyConnections = 2, 4
 )
 
+// CPU times in seconds, from docs/capacity.md and the measurements behind it.
+const (
+	slowBitTime  = 4.4 / 8e9       // of a bit to a viewer with a slow connection
+	fastBitTime  = slowBitTime / 4 // of one to a fast client
+	playlistTime = 23e-6           // of a playlist with a CDN's URLs, of which a viewer loads about one a second
+)
+
 // A model calculates how many viewers of one channel fit beside all else that the edges send.
 type model struct {
 	*edges
 	origins int
 
 	renditions   float64 // the bits a second of one copy of the channel
-	connections  float64 // of a viewer who is on no CDN
+	lowLatency   bool
 	mpegts       float64 // the share of viewers whom no CDN takes
 	length       time.Duration
 	others       float64 // the bits a second that all edges send now, without this channel's viewers
@@ -38,10 +46,9 @@ type model struct {
 }
 
 func (j *judgement) newModel() *model {
-	m := &model{edges: j.edges, renditions: j.stream.renditions, connections: steadyConnections, length: j.end.Sub(j.start)}
-	if c := j.facts.Channel; c == nil || c.LowLatency || len(c.Renditions) == 0 && setting[bool](j.facts, "low_latency") {
-		m.connections = lowLatencyConnections
-	}
+	m := &model{edges: j.edges, renditions: j.stream.renditions, length: j.end.Sub(j.start)}
+	c := j.facts.Channel
+	m.lowLatency = c == nil || c.LowLatency || len(c.Renditions) == 0 && setting[bool](j.facts, "low_latency")
 	if j.MPEGTS != nil {
 		m.mpegts = *j.MPEGTS
 	} else if slices.ContainsFunc(j.edges.reporting, func(e *edge) bool { return e.Xtream }) {
@@ -76,19 +83,42 @@ func (j *judgement) otherLoad() (rate float64, viewers int) {
 
 // A load says how the edges are filled.
 type load struct {
-	rate  float64 // of a viewer, in bits a second
-	share float64 // of each edge's limits
-	cdns  bool    // they take what they can
+	rate    float64 // of a viewer, in bits a second
+	share   float64 // of each edge's limits
+	bitTime float64 // the CPU time of a bit
+	cdns    bool    // they take what they can
 }
 
 // fullLoad is that at which edges refuse new viewers.
-func (j *judgement) fullLoad() load { return load{rate: j.stream.rate, share: refusesFrom, cdns: true} }
+func (j *judgement) fullLoad() load {
+	return load{rate: j.stream.rate, share: refusesFrom, bitTime: fastBitTime, cdns: true}
+}
+
+// plannedLoad is the one that docs/capacity.md advises.
+func (j *judgement) plannedLoad() load {
+	l := j.fullLoad()
+	l.share = plannedShare
+	return l
+}
+
+// roomAt returns the capacity at another bit rate.
+func (j *judgement) roomAt(rate float64) int64 {
+	l := j.fullLoad()
+	l.rate = rate
+	return j.model.worstCase(l).viewers
+}
+
+func (j *judgement) roomWithoutCDNs() int64 {
+	l := j.fullLoad()
+	l.cdns = false
+	return j.model.worstCase(l).viewers
+}
 
 // An outcome is how many viewers fit.
 type outcome struct {
-	viewers       int64
-	lost          string // the zone that is left out, for people; "": none is
-	byConnections bool   // an edge runs out of those before its bandwidth
+	viewers int64
+	lost    string          // the zone that is left out, for people; "": none is
+	short   [resources]bool // some edge runs out of this first
 }
 
 func everyEdge(*edge) bool { return true }
@@ -110,11 +140,11 @@ func (m *model) worstCase(l load) outcome {
 
 // carry returns the outcome for the edges that remain. They also take the other viewers of those that do not.
 func (m *model) carry(l load, remains func(*edge) bool) (out outcome) {
-	var bandwidth float64
+	var total float64
 	inZone := map[string]int{}
 	for _, e := range m.counted {
 		if remains(e) {
-			bandwidth += e.usable()
+			total += e.limits[bandwidth]
 			inZone[e.Zone]++
 		}
 	}
@@ -123,17 +153,13 @@ func (m *model) carry(l load, remains func(*edge) bool) (out outcome) {
 		if !remains(e) {
 			continue
 		}
-		part := e.usable() / bandwidth
-		bits := l.share*e.usable() - m.copies(e, inZone[e.Zone])*m.renditions - part*m.others
-		sockets := l.share*float64(e.Connections) - part*float64(m.otherViewers)*steadyConnections
-		byBits, bySockets := bits/l.rate, sockets/m.connections
-		alone := min(byBits, bySockets)
-		if l.cdns && bits > 0 && slices.ContainsFunc(e.CDNs, takesAnybody) {
-			byBits, bySockets = bits/(l.rate*m.staying()), sockets/steadyConnections // a CDN's viewers have no low latency
-		}
-		out.byConnections = out.byConnections || bySockets < byBits
+		part := e.limits[bandwidth] / total
+		bits := m.copies(e, inZone[e.Zone])*m.renditions + part*m.others
+		taken := amounts{bits, bits * l.bitTime, part * float64(m.otherViewers) * steadyConnections}
+		alone, more, first := m.fill(e, amounts{}.plus(l.share, e.limits).plus(-1, taken), l)
+		out.short[first] = true
 		viewers += alone
-		if more := min(byBits, bySockets) - alone; slices.ContainsFunc(e.CDNs, isUnlimited) {
+		if slices.ContainsFunc(e.CDNs, isUnlimited) {
 			viewers += more
 		} else {
 			metered += more
@@ -142,6 +168,25 @@ func (m *model) carry(l load, remains func(*edge) bool) (out outcome) {
 	viewers += min(metered, 8*m.bytesLeft()/(l.rate*m.length.Seconds()))
 	out.viewers = int64(max(0, viewers) + 1e-6) // a whole number may have been rounded down
 	return out
+}
+
+// fill returns how many viewers fit into the room of an edge, how many more do with its CDNs, and what runs out first.
+func (m *model) fill(e *edge, room amounts, l load) (alone, more float64, first resource) {
+	direct := amounts{l.rate, l.rate * l.bitTime, steadyConnections}
+	if m.lowLatency {
+		direct[connections] = lowLatencyConnections
+	}
+	alone, first = room.fits(direct)
+	if !l.cdns || alone <= 0 || !slices.ContainsFunc(e.CDNs, takesAnybody) {
+		return alone, 0, first
+	}
+	early := 0.0 // viewers who have come before the overflow, and whom no CDN can take while they watch in low latency
+	if m.lowLatency && !slices.ContainsFunc(e.CDNs, takesAllAtOnce) {
+		early = alone * plannedShare / refusesFrom
+	}
+	bits := l.rate * m.staying()
+	late, first := room.plus(-early, direct).fits(amounts{bits, bits*l.bitTime + playlistTime, steadyConnections})
+	return alone, max(0, early+late-alone), first
 }
 
 // copies returns how often an edge sends the channel to other nodes. Edges of a zone pass on about as much as they receive,
@@ -161,48 +206,76 @@ func (m *model) staying() float64 { return m.mpegts + (1-m.mpegts)*cdnRemainder 
 func (j *judgement) checkRoom(room outcome) []finding {
 	m := j.model
 	if len(m.counted) == 0 {
-		return []finding{{Check: "room", Status: api.FindingProblem, Found: "no edge can be counted",
-			Advice: "Follow the findings about edges. If there are none, this origin hears from no edge: ask at an edge that has it in admin.origins."}}
+		f := finding{Check: "room", Status: api.FindingProblem, Found: "no edge can be counted", Advice: "Follow the findings about edges."}
+		if len(m.leftOut) == 0 {
+			f.Advice = "This node hears from no edge. Ask at an edge that has the origins in admin.origins."
+		}
+		return []finding{f}
 	}
-	f := finding{Check: "room", Status: api.FindingOK}
+	f := finding{Check: "room", Status: api.FindingOK, Why: "Edges refuse new viewers from 90 % of their limits."}
 	f.Found = fmt.Sprintf("%s can carry %s", plural(len(m.counted), "edge"), plural(m.carry(j.fullLoad(), everyEdge).viewers, "viewer"))
 	if room.lost != "" {
 		f.Found += fmt.Sprintf(", and %s with %s lost", count(room.viewers), room.lost)
 	}
-	f.Why = fmt.Sprintf("Edges refuse new viewers from 90 %% of their limits. What they send now to %s is deducted (%s), "+
-		"and so is this channel's traffic between the machines.", plural(m.otherViewers, "other viewer"), bitRate(m.others))
-	planned := m.carry(load{rate: j.stream.rate, share: plannedShare, cdns: true}, everyEdge).viewers
+	if m.otherViewers > 0 || m.others >= j.stream.rate {
+		f.Why += fmt.Sprintf(" They now send %s to %s and to each other, which is deducted.", bitRate(m.others), plural(m.otherViewers, "other viewer"))
+	}
+	planned := m.carry(j.plannedLoad(), everyEdge).viewers
 	switch {
 	case room.viewers < j.Viewers:
 		f.Status = api.FindingProblem
 		f.Advice, f.Fix = j.remedy(room), []string{"weir invite edge"}
+		return []finding{f}
 	case planned < j.Viewers:
 		f.Status = api.FindingNote
 		f.Advice = fmt.Sprintf("Plan for 70 %%, which is %s, since edges may lower the quality from 75 %%. Join another edge for that.", plural(planned, "viewer"))
 		f.Fix = []string{"weir invite edge"}
 	}
-	return []finding{f}
+	return append([]finding{f}, j.checkSlowViewers()...)
+}
+
+// checkSlowViewers notes if the audience fits only as long as its connections are fast.
+func (j *judgement) checkSlowViewers() []finding {
+	l := j.fullLoad()
+	l.bitTime = slowBitTime
+	fits := j.model.worstCase(l).viewers
+	if fits >= j.Viewers {
+		return nil
+	}
+	return []finding{{Check: "room", Status: api.FindingNote, Found: "the edges' CPUs may be full from " + plural(fits, "viewer"),
+		Why:    "Viewers with slow connections have taken 0.55 slow cores for each Gbit/s. The answer counts a quarter of that, as for fast clients.",
+		Advice: "Give the edges more cores, or measure yours by weir bench viewers."}}
 }
 
 // remedy says what makes room for the viewers who do not fit.
 func (j *judgement) remedy(room outcome) string {
-	missing := j.Viewers - room.viewers
-	uplink := float64(missing) * j.stream.rate / refusesFrom / usableShare
-	where := ""
+	var steps []string
+	if len(j.edges.leftOut) > 0 {
+		steps = append(steps, "Some edges are not counted, so follow the findings about them first.")
+	}
+	if room.short[cpu] {
+		steps = append(steps, "Edges run out of CPU before their bandwidth, so give them more cores.")
+	}
+	if room.short[connections] {
+		steps = append(steps, "Edges run out of connections before their bandwidth, so raise limits.connections, their limit of open files or their memory.")
+	}
+	missing, where := j.Viewers-room.viewers, ""
 	if room.lost != "" {
 		where = " outside " + room.lost + ", and check again for the other zones"
 	}
-	text := fmt.Sprintf("For the other %s, join edges with %s of uplink%s. A CDN for the overflow can take viewers too (weir cdn set).",
-		count(missing), bitRate(uplink), where)
-	if room.byConnections {
-		text = "Raise limits.connections first, since edges run out of connections before their bandwidth. " + text
+	uplink := float64(missing) * j.stream.rate / refusesFrom / usableShare
+	if j.roomWithoutCDNs() < room.viewers { // the CDN takes a part of those too
+		steps = append(steps, fmt.Sprintf("For the other %s, join edges with up to %s of uplink%s.", count(missing), bitRate(uplink), where))
+	} else {
+		steps = append(steps, fmt.Sprintf("For the other %s, join edges with %s of uplink%s.", count(missing), bitRate(uplink), where),
+			"A CDN for the overflow can take viewers too (weir cdn set).")
 	}
-	return text
+	return strings.Join(steps, " ")
 }
 
 // checkQuality says what lower renditions would carry, if the best one fills the edges beyond their planned share.
 func (j *judgement) checkQuality(room outcome) []finding {
-	planned := j.model.worstCase(load{rate: j.stream.rate, share: plannedShare, cdns: true})
+	planned := j.model.worstCase(j.plannedLoad())
 	if len(j.model.counted) == 0 || planned.viewers >= j.Viewers || j.stream.isGuess {
 		return nil
 	}
@@ -215,7 +288,7 @@ func (j *judgement) checkQuality(room outcome) []finding {
 	f.Why = "Full edges lower the quality by themselves, unless quality.auto is off. The answer does not count on that, since some players keep their rendition."
 	f.Found = "lower quality would carry"
 	for i, v := range lower {
-		fits := j.model.worstCase(load{rate: v.rate, share: refusesFrom, cdns: true}).viewers
+		fits := j.roomAt(v.rate)
 		if i > 0 {
 			f.Found += ","
 		}

@@ -25,15 +25,24 @@ func (j *judgement) checkChannel() []finding {
 		f.Found, f.Advice, f.Fix = "the channel is stopped", "Start it again.", []string{"weir channel start " + j.Channel}
 	case c.Status == api.Ended, c.Status == api.Removed:
 		f.Found, f.Advice, f.Fix = "the channel has the status "+c.Status, "Give the next event a channel of its own, by weir channel add.", nil
-	case c.Status == api.Failing:
+	case c.Status == api.Failing, c.Status == api.Waiting && j.hasStarted():
 		f.Found = "the channel publishes nothing"
-		if c.Times() == nil || c.Times().Start.IsZero() || c.Times().Start.After(j.facts.Now) { // its feed need not run yet
+		if j.start.After(j.facts.Now) { // its feed need not run yet
 			f.Status = api.FindingNote
 		}
+	case len(c.Problems) > 0: // their words may have an input's URL
+		f.Status, f.Found = api.FindingNote, "the channel has "+plural(len(c.Problems), "problem")+" now"
+		f.Advice = "This command shows what is wrong."
 	default:
 		return nil
 	}
 	return []finding{f}
+}
+
+// hasStarted reports whether the channel is an event whose start has passed.
+func (j *judgement) hasStarted() bool {
+	event := j.facts.Channel.Times()
+	return event != nil && !event.Start.IsZero() && event.Start.Before(j.facts.Now)
 }
 
 // checkOrigin says whether another origin has the channel if its own fails.

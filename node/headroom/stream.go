@@ -13,9 +13,11 @@ import (
 
 const (
 	audioRate = 128e3 // of a track that weir encodes
-	// guessedRate is that of docs/capacity.md. It gives a figure where nothing is known, but never a yes.
+	// guessedRate is that of docs/capacity.md. It gives a figure where nothing is known.
 	guessedRate = 5e6
 )
+
+const offAir = "The channel is not on air, and its feed may have another bit rate then."
 
 // A variant is what one viewer loads: a video rendition with its audio.
 type variant struct {
@@ -28,6 +30,7 @@ type stream struct {
 	variants   []variant // the highest rate first
 	renditions float64   // the bits a second of all together
 	rate       float64   // that is counted for a viewer
+	highest    float64   // to which a feed that has not been seen may raise that
 	basis      string    // where that comes from, for people
 	caveat     string    // what it assumes; "": nothing
 	isGuess    bool
@@ -35,22 +38,26 @@ type stream struct {
 
 // streamOf returns the best that is known of the channel's bit rates. No viewer gets more than ceiling lines, unless that is 0.
 func streamOf(q Question, f *Facts, ceiling int) *stream {
-	s := cmp.Or(measured(f.Channel), estimated(f), &stream{})
+	s := measured(f.Channel)
+	if s == nil || f.Channel.Status != api.Live { // it may have aired a test with another input
+		s = cmp.Or(estimated(f), s, &stream{})
+	}
 	slices.SortStableFunc(s.variants, func(a, b variant) int { return cmp.Compare(b.rate, a.rate) })
+	allowed := slices.IndexFunc(s.variants, func(v variant) bool { return v.height > 0 && v.height <= ceiling })
 	switch {
 	case q.BitRate > 0:
-		s.rate, s.basis, s.caveat = float64(q.BitRate), "as you have given it", ""
+		s.rate, s.highest = float64(q.BitRate), 0
+		s.basis, s.caveat = "as you have given it", ""
 	case len(s.variants) == 0:
-		s.rate, s.isGuess = guessedRate, true
+		s.rate, s.highest = guessedRate, mostBitRate
+		s.isGuess = true
+	case allowed > 0:
+		s.rate, s.highest = s.variants[allowed].rate, 0
+		s.basis += fmt.Sprintf(", under its cap of %dp", ceiling)
 	default:
-		best := s.variants[0]
-		allowed := slices.IndexFunc(s.variants, func(v variant) bool { return v.height > 0 && v.height <= ceiling })
-		if allowed > 0 {
-			best = s.variants[allowed]
-			s.basis += fmt.Sprintf(", under its cap of %dp", ceiling)
-		}
-		s.rate = best.rate
+		s.rate = s.variants[0].rate
 	}
+	s.highest = max(s.highest, s.rate)
 	s.renditions = max(s.renditions, s.rate)
 	return s
 }
@@ -67,6 +74,9 @@ func measured(c *api.Channel) *stream {
 		return nil
 	}
 	s := &stream{basis: "as the origin measures the best rendition"}
+	if c.Status != api.Live {
+		s.basis, s.caveat = "as the origin has last measured the best rendition", offAir
+	}
 	var audio float64
 	var videos []api.Rendition
 	for _, r := range c.Renditions {
@@ -138,28 +148,25 @@ func estimated(f *Facts) *stream {
 	case err != nil, l.Copies() && feed == 0: // the origin has checked the ladder, so an error means that it is not known
 		return nil
 	case l.Copies():
-		return &stream{variants: []variant{{rate: feed}}, renditions: feed, basis: "as its feed arrives now",
-			caveat: "The channel is not on air, and its feed may have another bit rate then."}
+		return &stream{variants: []variant{{rate: feed}}, renditions: feed, basis: "as its feed arrives now", caveat: offAir}
 	case l.AudioOnly():
 		return &stream{variants: []variant{{rate: audioRate}}, renditions: audioRate, basis: "by its ladder"}
 	}
-	frames := 25.0
-	s := &stream{renditions: audioRate, basis: "by the top of its ladder",
-		caveat: "The feed is not on air, so weir assumes that it fills the ladder with up to 30 frames a second. With 50 or 60, the usual bit rates are half as high again."}
-	if setting[bool](f, "field_rate") {
-		frames = 50
-		s.caveat = "The feed is not on air, so weir assumes that it fills the ladder with 50 frames a second."
-	}
-	for _, t := range l.Estimate(setting[string](f, "codec"), frames) {
+	s := &stream{renditions: audioRate, basis: "by its ladder",
+		caveat: "The channel is not on air, so weir assumes a feed that fills the ladder with 50 or 60 frames a second."}
+	tracks, mostCopied := l.Estimate(setting[string](f, "codec"))
+	for _, t := range tracks {
 		s.variants = append(s.variants, variant{t.Height, float64(t.Rate) + audioRate})
 		s.renditions += float64(t.Rate)
 	}
-	if l.KeepsSource() {
-		s.caveat += " The top rendition may be a copy of the feed, with its bit rate."
-		if feed > s.variants[0].rate {
-			s.renditions += feed - s.variants[0].rate
-			s.variants[0].rate, s.basis = feed, "as its feed arrives now"
-		}
+	top, highest := &s.variants[0], float64(mostCopied)+audioRate
+	switch {
+	case feed == 0:
+		s.highest = highest
+	case feed > top.rate && feed <= highest: // it may be copied
+		s.renditions += feed - top.rate
+		top.rate = feed
+		s.basis, s.caveat = "as its feed arrives now", offAir
 	}
 	return s
 }
@@ -194,13 +201,17 @@ func feedRate(e *api.Encoder) (highest float64) {
 
 // checkBitRate says what is counted for a viewer, and why.
 func (j *judgement) checkBitRate() []finding {
-	const give = "Give the bit rate that you expect (--bitrate), or check again when the feed runs."
 	s := j.stream
-	f := finding{Check: "bit-rate", Status: api.FindingOK, Found: fmt.Sprintf("each viewer takes %s, %s", bitRate(s.rate), s.basis)}
-	if s.isGuess {
-		f.Status, f.Found, f.Advice = api.FindingUnknown, "weir has measured no feed, and no ladder says what viewers get", give
-	} else if s.caveat != "" {
-		f.Status, f.Why, f.Advice = api.FindingNote, s.caveat, give
+	f := finding{Check: "bit-rate", Status: api.FindingNote, Found: fmt.Sprintf("each viewer takes %s, %s", bitRate(s.rate), s.basis), Why: s.caveat,
+		Advice: "Give the mean bit rate that you expect (--bitrate), or check again when the feed runs."}
+	switch {
+	case s.isGuess:
+		f.Status, f.Found = api.FindingUnknown, "weir has measured no feed, and no ladder says what viewers get"
+	case s.highest > s.rate:
+		f.Why += fmt.Sprintf(" The top rendition may also be a copy of the feed, with up to %s, which leaves room for %s.",
+			bitRate(s.highest), plural(j.roomAt(s.highest), "viewer"))
+	case s.caveat == "":
+		f.Status, f.Advice = api.FindingOK, ""
 	}
 	return []finding{f}
 }

@@ -32,7 +32,7 @@ func TestAnOperatorAsksWhetherAnEventFits(t *testing.T) {
 	p.ShowsIn(card+" .field", `"<b>many</b>" is no number of viewers`)
 
 	check("0.5k")
-	p.ShowsIn(card, "No: the service can carry 273 viewers of final, and you expect 500.", "weir settings set quality.caps=final:480p")
+	p.ShowsIn(card, "No: the service can carry 186 viewers of final at 4.4 Mbit/s, and you expect 500.", "weir settings set quality.caps=final:360p")
 	answer, err := n.API.Headroom(t.Context(), url.Values{"channel": {"final"}, "viewers": {"500"}})
 	if err != nil {
 		t.Fatal(err)

@@ -12,7 +12,7 @@ const HeadroomPath = "/api/v1/headroom"
 
 // Headroom says whether the running service can carry some viewers of a channel.
 type Headroom struct {
-	Carries  bool              `json:"carries"`  // True if there is room for them, the bit rate is known, and no finding is a problem.
+	Carries  bool              `json:"carries"`  // True if there is room for them at any bit rate that the feed may have, and no finding is a problem.
 	Answer   string            `json:"answer"`   // Yes or no with the capacity, for people.
 	Channel  string            `json:"channel"`  // The channel's name.
 	Viewers  int64             `json:"viewers"`  // How many are expected at once.
@@ -40,39 +40,39 @@ type HeadroomFinding struct {
 	Fix    []string `json:"fix,omitempty"`    // Commands for that, to run on an origin.
 }
 
-// The values of [MachineEdge.BandwidthBy].
-const (
-	BandwidthByConfig    = "config"
-	BandwidthByInterface = "interface"
-	BandwidthByViewers   = "viewers"
-)
-
 // A MachineEdge is what an edge reports of its limits.
 type MachineEdge struct {
-	Name      string `json:"name"`               // Its name in the cluster.
-	Zone      string `json:"zone,omitempty"`     // Its zone.
-	Ready     bool   `json:"ready"`              // True if it should receive traffic.
-	Draining  bool   `json:"draining,omitempty"` // True if an operator has drained it, or it is stopping.
-	Bandwidth int64  `json:"bandwidth"`          // The bits a second that it can send, or 0 if that is not known.
-	// Whether that is overload.bandwidth, the speed of its interface, or learned from its viewers' connections.
-	BandwidthBy string  `json:"bandwidth_by,omitempty" enum:"config,interface,viewers"`
-	Sent        int64   `json:"sent_bit_rate"`    // The bits a second that it sends, without what gives way to viewers.
-	Load        float64 `json:"load"`             // The largest share of one of its limits that is in use, where 1 is the limit.
-	Connections int     `json:"connections"`      // Its limits.connections.
-	Xtream      bool    `json:"xtream,omitempty"` // True if IPTV apps can log in by the Xtream Codes API.
+	Name     string `json:"name"`                // Its name in the cluster.
+	Zone     string `json:"zone,omitempty"`      // Its zone.
+	Host     string `json:"host,omitempty"`      // It is the same for the edges of one machine, until that restarts.
+	Network  string `json:"network,omitempty"`   // It is the same for those of them that have the same interfaces.
+	Ready    bool   `json:"ready"`               // True if it should receive traffic.
+	Draining bool   `json:"draining,omitempty"`  // True if an operator has drained it, or it is stopping.
+	NoOrigin bool   `json:"no_origin,omitempty"` // True if no origin responds to it.
+
+	Bandwidth   int64   `json:"bandwidth,omitempty"` // Its overload.bandwidth in bits a second, if that is set.
+	Uplink      int64   `json:"uplink,omitempty"`    // The speed of its uplink in bits a second, if it has detected that.
+	Learned     bool    `json:"learned,omitempty"`   // True if it has learned that speed from its viewers' connections.
+	Sent        int64   `json:"sent_bit_rate"`       // The bits a second that it sends, without what gives way to viewers.
+	Load        float64 `json:"load"`                // The largest share of one of its limits that is in use, where 1 is the limit.
+	Connections int     `json:"connections"`         // Its limits.connections, or its limit of open files if that is lower.
+	Xtream      bool    `json:"xtream,omitempty"`    // True if IPTV apps can log in by the Xtream Codes API.
 
 	MaxHeight int            `json:"max_height,omitempty"` // The cap of all titles, in lines.
 	Caps      map[string]int `json:"caps,omitempty"`       // The caps of the first 64 channels that have one, in lines.
 	CDNs      []EdgeCDN      `json:"cdns,omitempty"`       // The CDNs that are not switched off.
 
-	Certificates []EdgeCertificate `json:"certificates,omitempty"` // The first to expire of those from files, and of those that weir orders.
-	TLSProblem   string            `json:"tls_problem,omitempty"`  // Why a certificate that weir orders is missing, or is not renewed.
+	Certificates  []EdgeCertificate `json:"certificates,omitempty"`   // The first to expire of those from files, and of those that weir orders.
+	TLSProblem    string            `json:"tls_problem,omitempty"`    // Why a certificate that weir orders is missing, or is not renewed.
+	NoCertificate bool              `json:"no_certificate,omitempty"` // True if one is missing or has expired.
 }
 
 // An EdgeCDN is a CDN as one edge has found it.
 type EdgeCDN struct {
 	Name      string `json:"name"`                 // Its name.
 	Ready     bool   `json:"ready"`                // True if it has passed the edge's check.
+	Always    bool   `json:"always,omitempty"`     // True if it gets viewers also while the edge has room.
+	NoHTTPS   bool   `json:"no_https,omitempty"`   // True if viewers come by HTTPS, and it has only HTTP.
 	Regional  bool   `json:"regional,omitempty"`   // True if it gets only viewers in some countries.
 	BytesLeft *int64 `json:"bytes_left,omitempty"` // What it may still send this month. It is absent if no limit ends its use.
 }
