@@ -74,6 +74,19 @@ func (m *meetings) holders() []request.Origin {
 
 func (m *meetings) holderCount() int { return min(len(m.origins.list()), maxOrigins) }
 
+func (m *meetings) hasManyCodes() bool { return m.logins.Len() > fewCodes }
+
+// awaitWave waits for a first request. Televisions that log in by code come in waves, so among many it waits for the next ones too.
+func (m *meetings) awaitWave(ctx context.Context, first <-chan struct{}) {
+	select {
+	case <-first:
+	case <-ctx.Done():
+	}
+	if m.hasManyCodes() {
+		backoff.Sleep(ctx, gather)
+	}
+}
+
 // originEvery is longer than the time in which a busy edge's reads come round to each origin, and take its codes along.
 func (m *meetings) originEvery() time.Duration { return time.Duration(1+m.holderCount()) * readEvery }
 
@@ -126,7 +139,7 @@ func (m *meetings) poll(ctx context.Context, shown profile.Login) (link []byte) 
 	if link != nil {
 		return link
 	}
-	waits := !known || m.logins.Len() <= fewCodes
+	waits := !known || !m.hasManyCodes()
 	m.tell(ctx, func(l *lane, done chan<- bool) bool { return l.poll(shown, waits, done) })
 	link, _ = m.logins.Show(shown)
 	return link

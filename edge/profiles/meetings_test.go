@@ -43,7 +43,8 @@ func logsIn(t *testing.T, i int, tv, phone *Service) {
 		t.Errorf("television %d: %v", i, err)
 		return
 	}
-	tv.awaitsLink(t, i, 6*time.Second)
+	// When the last read has emptied a lane's bucket, polls wait for two tokens.
+	tv.awaitsLink(t, i, originBurst*tv.meetings.originEvery()+pollSeconds*time.Second)
 }
 
 func TestACrowdLogsInByCodeWithFewCalls(t *testing.T) {
@@ -81,8 +82,8 @@ func TestACrowdThatLogsInByCodeAtAPairCausesFewCalls(t *testing.T) {
 				s.activity.journals[profile.Played].play(&audience.Playback{Subscriber: fan(i).ID(), Title: "/live/match", Began: time.Now(), Last: time.Now()})
 			})
 			time.Sleep(time.Minute)
-			t.Log(isCluster, a.calls.Load(), b.calls.Load())
-			if calls := a.calls.Load() + b.calls.Load(); calls > 95 {
+			// The order of goroutines decides between 27 and 35 for each edge.
+			if calls := a.calls.Load() + b.calls.Load(); calls > 40*int64(len(edges)) {
 				t.Errorf("%d calls; in a cluster: %t", calls, isCluster)
 			}
 		})

@@ -125,10 +125,7 @@ func (r *reader) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		switch waiting, wait := r.next(); {
 		case waiting == 0:
-			select {
-			case <-r.wake:
-			case <-ctx.Done():
-			}
+			r.meetings.awaitWave(ctx, r.wake)
 		case wait > 0 && (waiting < maxReads || r.failing):
 			backoff.SleepOrWake(ctx, wait, r.wake)
 		default:

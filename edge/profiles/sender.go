@@ -24,7 +24,7 @@ const (
 	// After a batch of changes the edge pauses for storeEach for each subscriber in it, unless the next one fills up.
 	storeEach, longestStorePause = 500 * time.Millisecond, 5 * time.Second
 
-	gather       = 250 * time.Millisecond // between a full batch and one that is not
+	gather       = 250 * time.Millisecond // for a batch to grow, after a full one or at the start of a wave
 	retryAfter   = time.Second
 	batchTimeout = 10 * time.Second
 	lastTimeout  = time.Second // for the batches of an edge that stops
@@ -34,12 +34,13 @@ const (
 
 // A sender takes a queue to the origins, one batch at a time. While they fail, it keeps the queue in a file.
 type sender struct {
-	queue   *queue
-	recent  *recent
-	origins *origins
-	file    string
-	log     *slog.Logger
-	outage  atomic.Pointer[outage] // nil: the last batch was stored
+	queue    *queue
+	recent   *recent
+	origins  *origins
+	meetings *meetings
+	file     string
+	log      *slog.Logger
+	outage   atomic.Pointer[outage] // nil: the last batch was stored
 
 	batches int // only run uses it
 
@@ -65,10 +66,7 @@ func (s *sender) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		switch size := s.queue.bytes(); {
 		case size == 0:
-			select {
-			case <-s.queue.wake:
-			case <-ctx.Done():
-			}
+			s.meetings.awaitWave(ctx, s.queue.wake)
 		default:
 			s.pause(ctx, s.sendBatch(ctx), size >= maxBatch)
 		}
