@@ -85,6 +85,7 @@ func datedWindow(last int64, hasParts bool) string {
 // cdnFaults are what a simulated CDN does otherwise than its recipe says.
 type cdnFaults struct {
 	down, silent bool
+	lostEdges    bool   // its pulls hang, but it refuses by itself
 	key, pullKey string // "": the right ones
 	skew         time.Duration
 	minTTL       time.Duration // for responses of 200, whatever they say
@@ -137,6 +138,9 @@ func (c *simulatedCDN) roundTrip(r *http.Request) (got, error) {
 		return read(web.NewResponse(http.StatusForbidden, web.String("denied"), "Date", web.FormatHTTPDate(time.Now().Add(f.skew)))), nil
 	case time.Now().Before(kept.until):
 		return kept.got, nil
+	case f.lostEdges:
+		<-r.Context().Done()
+		return got{}, r.Context().Err()
 	}
 	resp, err := c.edge.Serve(r.Context(), f.pull(r))
 	if err != nil {

@@ -230,6 +230,22 @@ func TestAFailedCDNLosesItsViewers(t *testing.T) {
 	}
 }
 
+// After the loss of a zone the CDN tries lost edges for some seconds, just when the other edges need it most.
+func TestACDNThatWaitsForLostEdgesKeepsItsViewers(t *testing.T) {
+	for hangs, failures := range map[time.Duration]float64{6 * time.Second: 0, 20 * time.Second: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newOffloadRig(t, Options{}, cdn.Options{})
+			r.use(provider("a", cdn.Always))
+			want(t, "at first", r.tune(r.ann+newsIndex, 1).watch(10*time.Second), "[a]")
+			r.a.set(cdnFaults{lostEdges: true})
+			time.Sleep(hangs)
+			r.a.set(cdnFaults{})
+			time.Sleep(20 * time.Second)
+			want(t, "failures after "+hangs.String(), counted(r.Edge, "weir_cdn_failures_total", "a", "probe"), failures)
+		})
+	}
+}
+
 // A CDN can be broken for viewers and well for the edge. One household cannot claim that.
 func TestPlayersReportsTakeViewersOffACDN(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

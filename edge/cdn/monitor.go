@@ -19,14 +19,17 @@ const (
 
 	// A CDN bills each probe, so one without viewers gets few.
 	probeEvery, idleProbeEvery = time.Second, 30 * time.Second
-	// A probe passes the edge's own link twice, so it may take longer while that is full.
-	probeWithin, busyProbeWithin = 2 * time.Second, 6 * time.Second
+	// A probe passes the edge's own link twice, so it may take longer while that is full, or while the CDN tries lost edges.
+	probeWithin, slowProbeWithin = 2 * time.Second, 6 * time.Second
 	probeTries, gatewayTries     = 3, 10
 	probePause                   = 250 * time.Millisecond
 
 	// The edge cannot see a fault that only players have, so it keeps them away for a time that doubles.
 	firstHold, lastHold = time.Minute, 16 * time.Minute
 )
+
+// probeDir has the objects of probes.
+const probeDir = TestPath + "probe/" + publicObject + "/"
 
 // What has found a CDN at fault, in the metric.
 const (
@@ -208,13 +211,18 @@ func (s *Set) keepProbing(ctx context.Context, e *entry) {
 
 // probe returns why a CDN has failed some requests in a row, or "". Two that get no response are enough. An error of its
 // own needs more, since one edge that restarts causes some.
+//
+// A CDN that still responds by itself gets longer. It may be waiting for edges that are lost, and then the others need it most.
 func (s *Set) probe(ctx context.Context, at *Endpoint, isBusy bool) (problem string) {
 	within, began := probeWithin, time.Now()
 	if isBusy {
-		within = busyProbeWithin
+		within = slowProbeWithin
 	}
 	for try := 1; ; try++ {
 		r := s.probeOnce(ctx, at, within, fmt.Sprint(try))
+		if r.err != nil && within < slowProbeWithin && s.respondsByItself(ctx, at) {
+			within = slowProbeWithin
+		}
 		isEnough := try >= probeTries && r.status < http.StatusInternalServerError || try >= gatewayTries || time.Since(began) >= 2*within
 		if r.problemOfSigned() == "" || isEnough || !backoff.Sleep(ctx, probePause) {
 			return r.problemOfSigned()
@@ -224,10 +232,15 @@ func (s *Set) probe(ctx context.Context, at *Endpoint, isBusy bool) (problem str
 
 // probeOnce requests an object that is new in each second, so the CDN has to reach an edge too.
 func (s *Set) probeOnce(ctx context.Context, at *Endpoint, within time.Duration, try string) reply {
-	const dir = TestPath + "probe/" + publicObject + "/"
 	now := time.Now()
-	url := fmt.Sprintf("%s%s%d-%s.m4s?%s", at.Site, dir, now.Unix(), try, at.query(dir, expiryAfter(now, signedFor)))
+	url := fmt.Sprintf("%s%s%d-%s.m4s?%s", at.Site, probeDir, now.Unix(), try, at.query(probeDir, expiryAfter(now, signedFor)))
 	return fetch(ctx, s.o.Transport, call{url: url, within: within})
+}
+
+// respondsByItself requests an unsigned URL, which a CDN refuses without asking an edge.
+func (s *Set) respondsByItself(ctx context.Context, at *Endpoint) bool {
+	r := fetch(ctx, s.o.Transport, call{url: at.Site + probeDir + "unsigned.m4s", within: probeWithin})
+	return r.err == nil && r.status < http.StatusInternalServerError
 }
 
 // complaintOf returns what players report of a CDN, if enough of them do. One viewer can make up sessions, but hardly addresses.
