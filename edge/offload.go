@@ -283,6 +283,9 @@ func (o *offloader) mayRedirect(req *web.Request, q *access.Request) bool {
 	if !cdn.IsMedia(q.Path) || !web.IsPlain(q.Path) || isPart(q.Path) || isApple(req) || !o.isEligible(req, q) {
 		return false
 	}
+	if strings.Contains(req.Query, cdn.Direct) {
+		return false
+	}
 	if r := req.Header.Get("Range"); r != "" && r != "bytes=0-" { // a CDN would pull all of a large file for a key frame
 		return false
 	}

@@ -126,6 +126,7 @@ func TestSomeRequestsStayOnTheEdge(t *testing.T) {
 		for target, fields := range map[string][]string{
 			r.ann + "/live/news/hd/init.mp4":   nil,
 			r.ann + "/live/news/hd/e-7.p1.m4s": nil,
+			r.ann + segment + "?" + cdn.Direct: nil,
 			r.ann + segment + "?range":         {"Range", "bytes=0-3"},
 			r.ann + segment + "?apple":         {"User-Agent", "AppleCoreMedia/1.0"},
 			r.ann + segment + "?video":         {"Referer", "http://page.example/", "Accept-Encoding", "identity;q=1, *;q=0", "Range", "bytes=0-"},

@@ -28,6 +28,9 @@ type Mark int64
 // MarkParameter is the query parameter with a [Mark].
 const MarkParameter = "weir_cdn"
 
+// Direct is in the query of a player that wants a segment from the edge, since its CDN has just held one up.
+const Direct = "weir_direct=1"
+
 // GroupMark returns the mark of a viewer who was not placed, by a hash that is the same for all their requests.
 func GroupMark(hash uint64) Mark { return Mark(hash % groups) }
 

@@ -220,3 +220,34 @@ func TestTheTabOfCDNsShowsWhatTheEdgeHas(t *testing.T) {
 	})
 	p.Shows("This edge runs an earlier release")
 }
+
+// A CDN that pulls from lost edges holds segments up. The edge then sends them, as the player asks.
+func TestThePlayerBypassesASilentCDN(t *testing.T) {
+	story(t, tier.App)
+	h := keyedHouse(t, "none", pattern("news", "low_latency: false"))
+	h.awaitListed("news", 4)
+	first, edge, silent := newGate(t, h.edges[0]), newGate(t, h.edges[0]), newGate(t, h.edges[0])
+	first.on(startingPath, edge.takeOver)
+	silent.on("", staySilent)
+	s := spectate(t, "about:blank")
+	for _, g := range []*gate{first, edge, silent} {
+		s.Allow(g.url)
+	}
+	s.Go(first.url + "/embed/live/news?token=" + h.token)
+	s.playsOn(20)
+	s.Holds(`!!window.weirParts?.failover`)
+	itself := newGate(t, h.edges[0]).server.Config.Handler
+	edge.on(`\.m4s$`, func(w http.ResponseWriter, r *http.Request) {
+		if !strings.Contains(r.URL.RawQuery, "weir_direct=1") {
+			silent.takeOver(w, r)
+			return
+		}
+		w.Header().Del("Access-Control-Allow-Origin")
+		itself.ServeHTTP(w, r)
+	})
+	starts := len(first.asked(startingPath))
+	s.playsOn(10 * beyondTheBuffer)
+	if len(silent.asked("")) < 2 || len(edge.asked("weir_direct=1")) == 0 || len(first.asked(startingPath)) > starts {
+		t.Errorf("the CDN was asked for %v, and the edge for %v", silent.asked(""), edge.asked(""))
+	}
+}

@@ -3,6 +3,7 @@
 import { bufferEnd } from "../playback/buffer.ts";
 import type { Playback } from "../playback/playback.ts";
 import { sleep } from "../service/site.ts";
+import { bypassSlowCDN } from "./bypass.ts";
 import { Lease } from "./lease.ts";
 import { prepare } from "./prepare.ts";
 import { findSite, responds } from "./search.ts";
@@ -27,6 +28,7 @@ export function follow(playback: Playback) {
   followed.add(playback);
   lifetime.every(1000 * settled, () => video.readyState > 2 && prepare(playback));
   new Lease(playback).guard();
+  lifetime.atEnd(playback.hls.subscribe((hls) => hls && bypassSlowCDN(hls, video)));
   watch(playback);
 }
 
