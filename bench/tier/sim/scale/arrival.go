@@ -214,7 +214,7 @@ func (p *player) beginWatching() {
 	}
 	if p.lacksEPG {
 		p.call(&apiCall{target: epgPath + "?" + loginOf(p.subscriber(0)), bare: true, optional: true, served: EPGs,
-			failed: DeferredEPGs, cpu: cpuPerEPG, makes: p.document(firstEPGCPU), bytes: p.w.EPGBytes}, func() {})
+			failed: DeferredEPGs, cpu: cpuPerEPG, makes: document{takes: firstEPGCPU}, bytes: p.w.EPGBytes}, func() {})
 	}
 }
 

@@ -29,7 +29,7 @@ func (r *Result) assumptions() []string {
 		fmt.Sprintf("CPU time, as assumed for the steps in docs/internals/performance: %.2f s a gigabyte (README.md, for slow viewers), %.0f µs a request (README.md), %.0f µs a new connection with its token "+
 			"(connections.md), %.0f µs a request between machines (edges.md).", cpuPerByte*1e9, cpuPerRequest*1e6, cpuPerHandshake*1e6, cpuPerPeerRequest*1e6),
 		fmt.Sprintf("CPU time of an arrival, as measured for 500 channels: %g ms a login or another request of an IPTV app, %g ms for Home, %g ms an EPG, and %.2f ms at an origin for each row of the database. "+
-			"The first list and the first EPG of a mix of packages cost each edge %v and %v more. Subscribers have %d mixes. A list stands for %g kB, and an EPG for %g MB, which gets the bandwidth that media leave, and does not share the viewer's line.",
+			"The first list of a mix of packages costs each edge %v more, and its first EPG %v. Subscribers have %d mixes. A list stands for %g kB, and an EPG for %g MB, which gets the bandwidth that media leave, and does not share the viewer's line.",
 			cpuPerLogin*1e3, cpuPerHome*1e3, cpuPerEPG*1e3, cpuPerRow*1e3, firstListCPU, firstEPGCPU, 1<<addOns, r.ListBytes/1e3, r.EPGBytes/1e6),
 		fmt.Sprintf("The database is in memory and in no zone. Each origin has %d connections for profiles and playbacks. A query takes %v and %v more for each row, and a transaction %d queries. "+
 			"A dead database drops all packets.", profileConnections, queryTime, rowTime, queriesOfTransaction),
@@ -50,7 +50,8 @@ func (r *Result) assumptions() []string {
 			playerTimeout, dnsLag, errorPause),
 		fmt.Sprintf("A stock player does only that. weir's player also suspects an edge that is silent for %.0f %% of its buffer, and asks it for the time. Without a response it asks "+
 			"the other edges of its manifest for the playlist, and moves to the first that serves it. These requests are not counted. It has the same buffer as the stock player. "+
-			"At its start it obeys Retry-After, and repeats a GET that hangs after %v, at an edge that it remembers if the device has been used before.", 100*patienceShare, startPatience),
+			"At its start it obeys Retry-After, and repeats a GET that hangs after %v, at an edge that it remembers if the device has been used before. "+
+			"If the CDN has not responded after %v, it takes its segments from its edge for %v.", 100*patienceShare, startPatience, cdnPatience, bypassFor),
 		fmt.Sprintf("%.0f %% of the viewers use IPTV apps. Those log in, load two lists, play, and then load the EPG. Half of them play endless MPEG-TS, and the others the highest variant of HLS in MPEG-TS. "+
 			"They follow redirects, but know no steering and choose no variant. They are assumed to open the channel again at the service's address after %v of silence, which not all real ones do.",
 			100*r.IPTV, playerTimeout),

@@ -237,6 +237,7 @@ func (r *request) sendToCDN() {
 	}
 	r.began = w.now
 	w.after(w.trips(trips), r.arriveAtCDN)
+	r.watchCDN()
 }
 
 func (r *request) arriveAtCDN() {
@@ -269,6 +270,7 @@ func (r *request) receiveFromCDN(name string, o *cdnObject) {
 		r.finish(&answer{status: o.status, failure: fmt.Sprintf("%d from the CDN", o.status)})
 		return
 	}
+	r.responded = w.now
 	a := &answer{bytes: w.bytesOf(name), variant: w.variantOf(name)}
 	w.record.add(Offloaded, w.Party)
 	if e := p.media.edge; e != nil {

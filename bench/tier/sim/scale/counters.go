@@ -21,6 +21,7 @@ const (
 	Chunks
 	Lowered
 	Offloaded
+	Bypasses
 	Pulls
 	Updates
 	counters
@@ -44,6 +45,7 @@ func (c Counter) String() string {
 		Chunks:         "Chunks of endless MPEG-TS",
 		Lowered:        "Segments and chunks under a lowered quality",
 		Offloaded:      "Segments from the CDN",
+		Bypasses:       "Segments that weir's player took from its edge, since the CDN was late",
 		Pulls:          "Segments that the CDN pulled from edges",
 		Updates:        "Updates that a leader sent to its follower",
 	}[c]

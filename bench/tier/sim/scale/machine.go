@@ -30,7 +30,7 @@ const (
 	// Every ten seconds the app posts a report. Every thirty it reads what is on, which is taken to cost as much as Home.
 	cpuPerWatching = cpuPerRequest + cpuPerHome/3
 
-	// An edge makes these once for each mix of packages.
+	// An edge makes a list once for each mix of packages, and the pieces of the EPG once for all.
 	firstListCPU, firstEPGCPU = 10 * time.Millisecond, 1400 * time.Millisecond
 )
 

@@ -27,6 +27,9 @@ func (b byApp) sum() (all float64) {
 // played returns the share of the wanted time that had video.
 func (v viewing) played() float64 { return 1 - (v.starting.sum()+v.stalled.sum())/v.wanted }
 
+// playedOnceStarted is played for the time after the viewers' first frames.
+func (v viewing) playedOnceStarted() float64 { return 1 - v.stalled.sum()/(v.wanted-v.starting.sum()) }
+
 // viewing returns that from one whole second to another. A viewer wants to watch from their first request on.
 func (r *Result) viewing(from, to time.Duration) (v viewing) {
 	for at := from; at < to; at += time.Second {

@@ -43,6 +43,8 @@ type player struct {
 	polls    int
 	stuck    *request // the last one that weir's player has sent to a lost edge
 
+	bypassesUntil time.Duration // it takes no segments from the CDN before
+
 	offer      *listing // the multivariant playlist
 	variant    int      // the place in the ladder of the one that it loads
 	loaded     int      // the same for its last segment

@@ -98,7 +98,7 @@ func (r *Result) firstLosses() report.Section {
 
 func (r *Result) playedTime() report.Section {
 	return report.Section{Title: "The time that is played", Figures: r.playedFigures(),
-		Text: []string{fmt.Sprintf("A viewer wants to watch from their first request on, so start-ups count as time that is not played, like stalls. "+
+		Text: []string{fmt.Sprintf("The threshold is for the time from each viewer's first frame, since start-ups have their own. The second figure counts those too. "+
 			"The first %g s of the match are simulated, with all arrivals and losses. The other %g s are extrapolated: they are taken to be like the last %g s of the run, "+
 			"with the whole audience, with the zone still lost, and without a further loss.",
 			r.Length.Seconds(), (matchLength - r.Length).Seconds(), extrapolatedFrom.Seconds())}}
@@ -136,6 +136,7 @@ func (r *Result) lostZone(title string) report.Section {
 		figures = slices.Concat(r.lostZoneFigures(), figures, []report.Figure{
 			{Name: "Viewers who were refused", Value: count(float64(s.Refused * r.Party))},
 			{Name: Offloaded.String(), Value: count(s.Counts[Offloaded])},
+			{Name: Bypasses.String(), Value: count(s.Counts[Bypasses])},
 			{Name: Lowered.String(), Value: count(s.Counts[Lowered])},
 		})
 	}

@@ -40,6 +40,7 @@ func (r *request) send() {
 	if r.p.left {
 		return
 	}
+	r.bypassCDN()
 	if strings.HasPrefix(r.target, cdnURL) {
 		r.sendToCDN()
 		return
