@@ -26,8 +26,9 @@ func (e *edgeNode) report() *api.MachineEdge {
 		Name: e.name, Zone: e.o.Config.Cluster.Zone, Host: machine.Host(), Network: machine.Network(),
 		Ready: e.state.Ready(), Draining: e.state.Draining(), NoOrigin: origins == 0,
 		Uplink: 8 * load.Usage.Uplink.Speed, Learned: load.Usage.Uplink.Learned, Sent: int64(8 * load.Needed), Load: load.Load,
-		Connections: min(cfg.Limits.Connections, cmp.Or(machine.OpenFiles(), cfg.Limits.Connections)),
-		Xtream:      cfg.Xtream.Serve, Caps: firstCaps(cfg.Quality.ChannelHeights()), Certificates: e.firstCertificates(),
+		Connections:      min(cfg.Limits.Connections, cmp.Or(machine.OpenFiles(), cfg.Limits.Connections)),
+		ProcessorPercent: cfg.Overload.ProcessorPercent,
+		Xtream:           cfg.Xtream.Serve, Caps: firstCaps(cfg.Quality.ChannelHeights()), Certificates: e.firstCertificates(),
 	}
 	if cfg.Overload.Bandwidth < config.TiB { // the highest value only switches the limit off
 		r.Bandwidth = 8 * int64(cfg.Overload.Bandwidth)

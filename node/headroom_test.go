@@ -17,7 +17,7 @@ func TestAnEdgeJudgesWithWhatItsOriginKnows(t *testing.T) {
 	edgeCfg.Admin.Token, edgeCfg.Overload.Bandwidth = adminToken, config.Size(10e6)
 	edgeCfg.Admin.Origins, edgeCfg.Admin.OriginToken = []string{"http://" + origin.node.Addrs().Admin}, adminToken
 	edge := walker{t, startEdge(t, edgeCfg), adminToken}
-	origin.call(`PUT channels/final/encoder {"start": "2099-05-25T19:00:00Z", "end": "2099-05-25T21:00:00Z"}`)
+	origin.call(`PUT channels/final/encoder {"input": [], "start": "2099-05-25T19:00:00Z", "end": "2099-05-25T21:00:00Z"}`)
 
 	got := fmt.Sprint(edge.call("GET headroom?channel=final&viewers=10&bitrate=5Mbit/s"))
 	for _, want := range []string{"Yes: the service can carry 14 viewers", "2099-05-25 21:00 UTC", "no encoder pushes the channel yet", "the origin makes no snapshots"} {

@@ -124,6 +124,11 @@ func TestAnEdgeCarriesNoMoreThanItsMachine(t *testing.T) {
 	s.carries(2618)
 	s.finds(3000, "room problem", "more cores")
 	s.finds(1000, "room note", "CPUs may be full from 654 viewers")
+	s.Channel.LowLatency = true
+	s.carries(1743)
+	s.Channel.LowLatency = false
+	s.edge(1).ProcessorPercent = 50
+	s.carries(1309)
 	s.Machines[0].Use = &api.MachineUse{MemoryLimit: 96e6}
 	s.carries(900)
 	s.finds(1000, "room problem", "their memory")

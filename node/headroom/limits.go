@@ -67,7 +67,7 @@ func setLimits(all []*edge) {
 	for _, e := range all {
 		l := linkOf(e)
 		e.limits[bandwidth] = e.ownBandwidth() * min(1, cmp.Or(detected[l], unknown)/claimed[l])
-		e.limits[cpu] = cmp.Or(e.use.Cores, unknown)
+		e.limits[cpu] = cmp.Or(e.use.Cores, unknown) * float64(cmp.Or(e.ProcessorPercent, 100)) / 100
 		e.limits[connections] = min(float64(e.Connections), cmp.Or(float64(e.use.MemoryLimit), unknown)/3/connectionMemory)
 	}
 }

@@ -30,6 +30,8 @@ const (
 	slowBitTime  = 4.4 / 8e9       // of a bit to a viewer with a slow connection
 	fastBitTime  = slowBitTime / 4 // of one to a fast client
 	playlistTime = 23e-6           // of a playlist with a CDN's URLs, of which a viewer loads about one a second
+
+	lowLatencyTime = 1.0 / 2900 // of a viewer's parts and blocking reloads in a second
 )
 
 // A model calculates how many viewers of one channel fit beside all else that the edges send.
@@ -174,6 +176,7 @@ func (m *model) carry(l load, remains func(*edge) bool) (out outcome) {
 func (m *model) fill(e *edge, room amounts, l load) (alone, more float64, first resource) {
 	direct := amounts{l.rate, l.rate * l.bitTime, steadyConnections}
 	if m.lowLatency {
+		direct[cpu] += lowLatencyTime
 		direct[connections] = lowLatencyConnections
 	}
 	alone, first = room.fits(direct)
@@ -243,7 +246,7 @@ func (j *judgement) checkSlowViewers() []finding {
 		return nil
 	}
 	return []finding{{Check: "room", Status: api.FindingNote, Found: "the edges' CPUs may be full from " + plural(fits, "viewer"),
-		Why:    "Viewers with slow connections have taken 0.55 slow cores for each Gbit/s. The answer counts a quarter of that, as for fast clients.",
+		Why:    "Viewers with slow connections have taken 0.55 of a slow core for each Gbit/s. The answer counts a quarter of that, as for fast clients.",
 		Advice: "Give the edges more cores, or measure yours by weir bench viewers."}}
 }
 

@@ -58,6 +58,8 @@ type MachineEdge struct {
 	Connections int     `json:"connections"`         // Its limits.connections, or its limit of open files if that is lower.
 	Xtream      bool    `json:"xtream,omitempty"`    // True if IPTV apps can log in by the Xtream Codes API.
 
+	ProcessorPercent int `json:"processor_percent,omitempty"` // Its overload.processor_percent.
+
 	MaxHeight int            `json:"max_height,omitempty"` // The cap of all titles, in lines.
 	Caps      map[string]int `json:"caps,omitempty"`       // The caps of the first 64 channels that have one, in lines.
 	CDNs      []EdgeCDN      `json:"cdns,omitempty"`       // The CDNs that are not switched off.
