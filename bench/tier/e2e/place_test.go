@@ -156,6 +156,7 @@ func TestAMatchNeitherWaitsForTheProfileNorReadsItAgain(t *testing.T) {
 	phone.Holds(`new Promise((done) => setTimeout(done, 300, true))`)
 	phone.Do(chromedp.Reload())
 	phone.Holds(`!!document.querySelector('weir-video')`)
+	phone.Holds(`dispatchEvent(new Event('pointerdown'))`)
 	phone.expects(`reads`, "0")
 
 	phone.Go(s.Viewers + "/play/live/one")

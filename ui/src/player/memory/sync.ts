@@ -99,6 +99,7 @@ export function startSync(showsChannel: boolean) {
   // Viewers reload a channel again and again while its match is late.
   const isRecent = copy.value.sent && Math.abs(Date.now() - (copy.value.readAt ?? 0)) < 60_000;
   mustRead = !(showsChannel && isRecent && performance.navigation?.type === 1);
+  if (!mustRead) readAt = copy.value.readAt ?? 0;
   const refresh = () => {
     mustRead = true;
     sync();
