@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/edge/internal/request"
 )
 
 // groups is into how many groups viewers are divided.
@@ -29,7 +31,7 @@ type Mark int64
 const MarkParameter = "weir_cdn"
 
 // Direct is in the query of a player that wants a segment from the edge, since its CDN has just held one up.
-const Direct = "weir_direct=1"
+const Direct = request.Direct + "=1"
 
 // GroupMark returns the mark of a viewer who was not placed, by a hash that is the same for all their requests.
 func GroupMark(hash uint64) Mark { return Mark(hash % groups) }

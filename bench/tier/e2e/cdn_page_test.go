@@ -233,6 +233,7 @@ func TestThePlayerBypassesASilentCDN(t *testing.T) {
 	for _, g := range []*gate{first, edge, silent} {
 		s.Allow(g.url)
 	}
+	s.atEachLoad(t, `addEventListener("DOMContentLoaded", () => document.documentElement.dataset.cdn = "")`) // as an edge with a CDN says
 	s.Go(first.url + "/embed/live/news?token=" + h.token)
 	s.playsOn(20)
 	s.Holds(`!!window.weirParts?.failover`)

@@ -90,6 +90,9 @@ func IsMPD(path string) bool { return strings.HasSuffix(path, ".mpd") }
 // and is not sent upstream.
 const CMCD = "CMCD"
 
+// Direct is the query parameter by which a player declines a redirect to a CDN. It is not sent upstream either.
+const Direct = "weir_direct"
+
 // WithoutParameter returns query without the parameters called name.
 func WithoutParameter(query, name string) string {
 	if !strings.Contains(query, name) {

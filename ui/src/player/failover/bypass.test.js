@@ -16,8 +16,11 @@ function player(t, { lost = false } = {}) {
   t.mock.method(globalThis, "fetch", () => (lost ? Promise.reject(new Error("refused")) : Promise.resolve({})));
   const startLoad = t.mock.fn();
   const hls = { config: {}, latestLevelDetails: { live: true }, hasEnoughToStart: true, stopLoad() {}, startLoad };
-  bypassSlowCDN(hls, { currentTime: 12 });
+  const reported = [];
+  const source = { url: "http://site/s/link/live/a/index.m3u8" };
+  bypassSlowCDN(hls, { source, video: { currentTime: 12 }, reports: { error: (code) => reported.push(code) } });
   return {
+    reported,
     restarts: () => startLoad.mock.calls.map((call) => call.arguments[0]),
     request(url, baseurl = playlist, part = null) {
       const xhr = Object.assign(new EventTarget(), { url, OPENED: 1, readyState: 1 });
@@ -51,6 +54,27 @@ test("a segment that is listed at the CDN gets the playlist's credential, and no
   Object.assign(p.request(atCDN, marked), { status: 502, responseURL: atCDN }).dispatchEvent(new Event("load"));
   assert.equal(p.request(atCDN, marked).url, `${atEdge}?token=t&weir_cdn=m&weir_direct=1`);
   assert.equal(p.request(atCDN).url, atCDN); // Another maker's origin has listed that host.
+  assert.equal(p.request("http://adverts/spot/1.m4s", marked).url, "http://adverts/spot/1.m4s");
+  assert.equal(p.request("http://other/1.m4s", "http://other/a.m3u8").url, "http://other/1.m4s");
+});
+
+test("a CDN that is late three times in a row is reported", async (t) => {
+  const p = player(t);
+  let now = performance.now();
+  t.mock.method(performance, "now", () => now);
+  const hangs = async (times) => {
+    for (let i = 0; i < times; i++) {
+      p.request(atEdge);
+      await p.pass(1500);
+      now += 5000;
+    }
+  };
+  await hangs(2);
+  Object.assign(p.request(atEdge), { status: 200, readyState: 4 }).dispatchEvent(new Event("load"));
+  await hangs(2);
+  assert.deepEqual(p.reported, []);
+  await hangs(1);
+  assert.deepEqual(p.reported, ["fragLoadTimeOut"]);
 });
 
 test("the CDN is not blamed for a lost edge", async (t) => {

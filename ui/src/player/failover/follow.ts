@@ -19,6 +19,8 @@ const longestPause = 10;
 /** By then a weak line has loaded the second segment and the controls. */
 const settled = 4;
 
+const hasCDN = () => "cdn" in document.documentElement.dataset;
+
 const followed = new WeakSet<Playback>();
 
 /** Watches a playback until it ends. */
@@ -28,7 +30,7 @@ export function follow(playback: Playback) {
   followed.add(playback);
   lifetime.every(1000 * settled, () => video.readyState > 2 && prepare(playback));
   new Lease(playback).guard();
-  lifetime.atEnd(playback.hls.subscribe((hls) => hls && bypassSlowCDN(hls, video)));
+  if (hasCDN()) lifetime.atEnd(playback.hls.subscribe((hls) => hls && bypassSlowCDN(hls, playback)));
   watch(playback);
 }
 
