@@ -51,7 +51,7 @@ func (r *Result) assumptions() []string {
 		fmt.Sprintf("A stock player does only that. weir's player also suspects an edge that is silent for %.0f %% of its buffer, and asks it for the time. Without a response it asks "+
 			"the other edges of its manifest for the playlist, and moves to the first that serves it. These requests are not counted. It has the same buffer as the stock player. "+
 			"At its start it obeys Retry-After, and repeats a GET that hangs after %v, at an edge that it remembers if the device has been used before. "+
-			"If the CDN has not responded after %v, it takes its segments from its edge for %v.", 100*patienceShare, startPatience, cdnPatience, bypassFor),
+			"If the CDN has not responded after %v, it takes its segments from its edge for %v. The real one also repeats a segment that is so late at the edge itself.", 100*patienceShare, startPatience, cdnPatience, bypassFor),
 		fmt.Sprintf("%.0f %% of the viewers use IPTV apps. Those log in, load two lists, play, and then load the EPG. Half of them play endless MPEG-TS, and the others the highest variant of HLS in MPEG-TS. "+
 			"They follow redirects, but know no steering and choose no variant. They are assumed to open the channel again at the service's address after %v of silence, which not all real ones do.",
 			100*r.IPTV, playerTimeout),

@@ -21,7 +21,7 @@ const (
 	queriesOfTransaction = 4
 	databaseTimeout      = 5 * time.Second // after which a query to a dead database fails
 
-	profileConnections = 2   // of each origin, as in package postgres
+	profileConnections = 4   // of each origin, as in package postgres
 	rowsOfPage         = 500 // likewise
 )
 

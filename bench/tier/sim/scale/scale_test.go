@@ -141,6 +141,7 @@ func TestScale(t *testing.T) {
 		return
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(200))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(13 << 30))
 	d := forMatch(*viewers)
 	d.Edges = cmp.Or(*edges, d.Edges)
 	match := simulate(t, d, withThresholds(Match(*viewers, time.Minute), matchThresholds(d.Edges)))

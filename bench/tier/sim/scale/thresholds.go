@@ -147,7 +147,7 @@ func (r *Result) playedFigures() []report.Figure {
 	played := v.playedOnceStarted()
 	share := func(seconds float64) string { return percent(seconds / v.wanted) }
 	return []report.Figure{
-		{Name: "Share of the wanted time that is played in a match of two hours, extrapolated", Value: percent(played),
+		{Name: "Share of the time from the first frame that is played in a match of two hours, extrapolated", Value: percent(played),
 			Bar: fmt.Sprintf("%.2f %%", 100*playedBar), Missed: played < playedBar},
 		{Name: "The same if start-ups count as time that is not played", Value: percent(v.played())},
 		appsFigure("Share of that time that start-ups take", v.starting, share),

@@ -112,7 +112,7 @@ func TestSlowStartsAndRefusalsFailTheMatch(t *testing.T) {
 	slow(500, 2*time.Second)
 	slow(4, 3*time.Second)
 	slow(6, 2010*time.Millisecond, "in the first surge")
-	slow(1000, 1500*time.Millisecond, "match of two hours")
+	slow(1000, 1500*time.Millisecond) // the played time counts from the first frame
 
 	refused := func(at time.Duration, want ...string) {
 		t.Helper()
