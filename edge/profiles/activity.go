@@ -35,6 +35,7 @@ const (
 type activity struct {
 	playbacks func(stopping bool) []audience.Playback
 	origins   *origins
+	reader    *reader
 	log       *slog.Logger
 
 	journals [profile.Kinds]*journal
@@ -53,8 +54,8 @@ type failedLogin struct {
 	at    time.Time
 }
 
-func newActivity(o *Options, origins *origins, dropped prometheus.Counter) *activity {
-	a := &activity{playbacks: o.Playbacks, origins: origins, log: o.Log, logins: make(chan failedLogin, maxLogins)}
+func newActivity(o *Options, origins *origins, reader *reader, dropped prometheus.Counter) *activity {
+	a := &activity{playbacks: o.Playbacks, origins: origins, reader: reader, log: o.Log, logins: make(chan failedLogin, maxLogins)}
 	if a.playbacks == nil {
 		a.playbacks = func(bool) []audience.Playback { return nil }
 	}
@@ -169,6 +170,8 @@ func (a *activity) send(ctx context.Context, all bool) time.Duration {
 		return askAgain
 	case more:
 		return max(pause, gather)
+	case a.reader.hasCrowd():
+		return max(pause, longestNotePause)
 	}
 	return max(pause, pauseAfter(stored, noteEvery, longestNotePause))
 }

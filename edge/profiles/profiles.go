@@ -92,8 +92,8 @@ func New(o Options) *Service {
 	s.origins = newOrigins(&o, newMetrics(o.Registerer, s.queue))
 	s.meetings = newMeetings(&o, s.origins)
 	s.reader = newReader(s.origins, s.meetings, s.recent, newTrouble(o.Registerer))
-	s.sender = &sender{queue: s.queue, recent: s.recent, origins: s.origins, meetings: s.meetings, file: o.File, log: o.Log}
-	s.activity = newActivity(&o, s.origins, newDroppedEvents(o.Registerer))
+	s.sender = &sender{queue: s.queue, recent: s.recent, origins: s.origins, meetings: s.meetings, reader: s.reader, file: o.File, log: o.Log}
+	s.activity = newActivity(&o, s.origins, s.reader, newDroppedEvents(o.Registerer))
 	handlers := map[string]handler{
 		"listProfiles":  {serve: s.list, children: true},
 		"addProfile":    {serve: s.add},

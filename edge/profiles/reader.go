@@ -135,6 +135,14 @@ func (r *reader) run(ctx context.Context) {
 	r.fail(ctx.Err())
 }
 
+// hasCrowd reports whether many viewers are arriving. Their writes follow their reads, so a small batch of writes is then no
+// sign of a quiet edge.
+func (r *reader) hasCrowd() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.waiting) >= crowd || len(r.served) > 0 && time.Since(r.servedAt) < readEvery
+}
+
 // next returns how many reads wait, and the time until they are due.
 func (r *reader) next() (waiting int, wait time.Duration) {
 	r.mu.Lock()

@@ -38,6 +38,7 @@ type sender struct {
 	recent   *recent
 	origins  *origins
 	meetings *meetings
+	reader   *reader
 	file     string
 	log      *slog.Logger
 	outage   atomic.Pointer[outage] // nil: the last batch was stored
@@ -80,15 +81,22 @@ func (s *sender) run(ctx context.Context) {
 
 // pause waits after a batch that has stored the changes of so many subscribers.
 func (s *sender) pause(ctx context.Context, stored int, wasFull bool) {
-	pause := pauseAfter(stored, storeEach, longestStorePause)
+	began := time.Now()
 	switch {
 	case stored == 0:
 		backoff.Sleep(ctx, retryAfter)
-		return
 	case wasFull:
-		pause = gather
+		s.gatherUntil(ctx, began.Add(gather))
+	default:
+		s.gatherUntil(ctx, began.Add(pauseAfter(stored, storeEach, longestStorePause)))
+		if s.reader.hasCrowd() {
+			s.gatherUntil(ctx, began.Add(longestStorePause))
+		}
 	}
-	end := time.Now().Add(pause)
+}
+
+// gatherUntil waits until a time, or until the next batch is full.
+func (s *sender) gatherUntil(ctx context.Context, end time.Time) {
 	for ctx.Err() == nil && time.Now().Before(end) && s.queue.bytes() < maxBatch {
 		backoff.SleepOrWake(ctx, time.Until(end), s.queue.full)
 	}
