@@ -61,7 +61,7 @@ func (r *Result) arrival() report.Section {
 		startFigure("from then until the first loss", r.Between(first.At, loss)),
 		startFigure("in the whole run", all),
 		r.refusedFigure("before any loss", before),
-		r.refusedFigure("in the whole run", all),
+		r.refusedFigure("until the zone is lost", r.Between(0, r.Losses[len(r.Losses)-1].At)),
 		r.stallsBeforeLosses(),
 	}
 	return report.Section{Title: "The arrival", Figures: append(figures, before.work()...), Plots: r.Plots(0, loss), List: r.causes(before.Second),

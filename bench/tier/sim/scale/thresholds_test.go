@@ -120,8 +120,9 @@ func TestSlowStartsAndRefusalsFailTheMatch(t *testing.T) {
 		r.Refusals = []time.Duration{at}
 		checkMisses(t, Report(r), want...)
 	}
-	refused(time.Minute, "refused, before any loss", "refused, in the whole run")
-	refused(8*time.Minute, "refused, in the whole run")
+	refused(time.Minute, "refused, before any loss", "refused, until the zone is lost")
+	refused(7*time.Minute, "refused, until the zone is lost")
+	refused(8*time.Minute) // only reported
 }
 
 func TestAMishapFailsUnlessLoginsAndPlaybackGoOn(t *testing.T) {
