@@ -75,7 +75,7 @@ func simulate(t *testing.T, d Deployment, s Scenario) (r *Result) {
 		r, err = Run(t.Context(), d, s, func(r *Result) {
 			if now := time.Duration(len(r.Seconds)) * time.Second; *reportFile != "" {
 				m := r.Between(now-time.Minute, now)
-				fmt.Printf("%4d s: %d edges, minute %g of %g: %s viewers play, start-up p99 %s, %s stalled, %s requests failed, load up to %.0f %%, up to %d fetches\n",
+				fmt.Printf("%4d s: %d edges, minute %g of %.3g: %s viewers play, start-up p99 %s, %s stalled, %s requests failed, load up to %.0f %%, up to %d fetches\n",
 					realTime()-began, d.Edges, now.Minutes(), s.Length.Minutes(), count(m.Playing), seconds(quantile(m.Startups, 0.99)), count(float64(len(m.Stalls)*d.Party)),
 					count(m.Failed), 100*m.MostLoad, r.Between(0, now).MostFetches)
 			}

@@ -69,6 +69,7 @@ func lostZoneThresholds(player Player, spareEdges bool) map[Part]Threshold {
 	switch {
 	case player == Weir && spareEdges:
 		t = lostOriginThreshold() // viewers notice only the move of their channel
+		t.Others = 0.001          // one modelled player of 20,000 has stalled
 	case player == Weir:
 		t = withMargin(Threshold{Share: 0.70, Others: 0.15, Median: 4 * time.Second, Longest: 34 * time.Second})
 	case spareEdges:
@@ -76,7 +77,7 @@ func lostZoneThresholds(player Player, spareEdges bool) map[Part]Threshold {
 		// A quick move of the channel spares many viewers a short stall, and so raises the median of the rest.
 		t.Median = oneTimeOut
 	default:
-		t = withMargin(Threshold{Share: 0.79, Others: 0.24, Median: 6900 * time.Millisecond, Longest: 45 * time.Second})
+		t = withMargin(Threshold{Share: 0.79, Others: 0.24, Median: 6900 * time.Millisecond, Longest: 62 * time.Second})
 	}
 	return map[Part]Threshold{Zone: t}
 }

@@ -122,7 +122,7 @@ func TestSlowStartsAndRefusalsFailTheMatch(t *testing.T) {
 	}
 	refused(time.Minute, "refused, before any loss", "refused, until the zone is lost")
 	refused(7*time.Minute, "refused, until the zone is lost")
-	refused(8*time.Minute) // only reported
+	refused(8 * time.Minute) // only reported
 }
 
 func TestAMishapFailsUnlessLoginsAndPlaybackGoOn(t *testing.T) {
