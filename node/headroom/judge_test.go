@@ -177,6 +177,12 @@ func TestOtherViewersTakeRoom(t *testing.T) {
 	s.carries(4140 - 50)
 	s.Viewers = api.Viewers{Viewers: 1000, Channels: []api.ChannelViewers{{Channel: "final", Viewers: 500}}} // on low renditions
 	s.carries(4140 - 100)
+
+	s = newService(t, "")
+	s.Channel.LowLatency = true
+	s.edge(1).Connections = 4000 // 900 viewers
+	s.Viewers = api.Viewers{Viewers: 200}
+	s.carries(900 - 200)
 }
 
 // No yes rests on an edge that may not be there, or whose limit nobody knows.

@@ -157,7 +157,7 @@ func (m *model) carry(l load, remains func(*edge) bool) (out outcome) {
 		}
 		part := e.limits[bandwidth] / total
 		bits := m.copies(e, inZone[e.Zone])*m.renditions + part*m.others
-		taken := amounts{bits, bits * l.bitTime, part * float64(m.otherViewers) * steadyConnections}
+		taken := amounts{bits, bits * l.bitTime, 0}.plus(part*float64(m.otherViewers), m.overhead())
 		alone, more, first := m.fill(e, amounts{}.plus(l.share, e.limits).plus(-1, taken), l)
 		out.short[first] = true
 		viewers += alone
@@ -174,11 +174,7 @@ func (m *model) carry(l load, remains func(*edge) bool) (out outcome) {
 
 // fill returns how many viewers fit into the room of an edge, how many more do with its CDNs, and what runs out first.
 func (m *model) fill(e *edge, room amounts, l load) (alone, more float64, first resource) {
-	direct := amounts{l.rate, l.rate * l.bitTime, steadyConnections}
-	if m.lowLatency {
-		direct[cpu] += lowLatencyTime
-		direct[connections] = lowLatencyConnections
-	}
+	direct := amounts{l.rate, l.rate * l.bitTime, 0}.plus(1, m.overhead())
 	alone, first = room.fits(direct)
 	if !l.cdns || alone <= 0 || !slices.ContainsFunc(e.CDNs, takesAnybody) {
 		return alone, 0, first
@@ -190,6 +186,14 @@ func (m *model) fill(e *edge, room amounts, l load) (alone, more float64, first 
 	bits := l.rate * m.staying()
 	late, first := room.plus(-early, direct).fits(amounts{bits, bits*l.bitTime + playlistTime, steadyConnections})
 	return alone, max(0, early+late-alone), first
+}
+
+// overhead returns what a viewer takes beside their bits. Those of other channels are taken to have this one's latency.
+func (m *model) overhead() amounts {
+	if m.lowLatency {
+		return amounts{cpu: lowLatencyTime, connections: lowLatencyConnections}
+	}
+	return amounts{connections: steadyConnections}
 }
 
 // copies returns how often an edge sends the channel to other nodes. Edges of a zone pass on about as much as they receive,
