@@ -12,15 +12,16 @@ const workerName = "worker.js"
 
 // failover returns the attributes that tell a page's script of other edges and of a CDN, and the page's Cache-Control.
 func (h *Handler) failover(req *web.Request, s *Settings, b *bundle) (marks, caching string) {
-	cluster := " data-cluster"
+	cdn := ""
 	if s.HasCDN {
-		cluster += " data-cdn"
+		cdn = " data-cdn"
 	}
+	cluster := " data-cluster" + cdn
 	switch {
 	case !s.Steered:
 		return "", revalidated(req)
 	case h.alone != nil && h.alone():
-		return ` data-cluster="alone"`, revalidated(req)
+		return ` data-cluster="alone"` + cdn, revalidated(req)
 	case req.TLS, req.Header.Has("Sec-Fetch-Dest"), // browsers send that only to secure origins, where they allow the worker
 		req.Header.Has("X-Forwarded-For"),                        // behind a proxy the app learns of no other edge
 		len(s.FrameOrigins) > 0 && kindOf(req.Path) == kindEmbed: // a frame that is blocked could never revalidate itself

@@ -35,4 +35,5 @@ func TestOnlyAClustersPageOutlivesItsEdge(t *testing.T) {
 	}
 	h.alone = func() bool { return true }
 	f(Settings{Steered: true}, ` data-cluster="alone"`, "no-cache")
+	f(Settings{Steered: true, HasCDN: true}, ` data-cluster="alone" data-cdn`, "no-cache")
 }
