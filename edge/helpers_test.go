@@ -261,6 +261,13 @@ func (r *ring) Failed(name string) {
 	r.failed = append(r.failed, name)
 }
 
+// forgive lets the peers that have failed own their keys again.
+func (r *ring) forgive() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.failed = nil
+}
+
 func (r *ring) Former(key string) peers.Peer {
 	if r.former == nil || r.former(key) == "" {
 		return nil

@@ -174,6 +174,37 @@ func TestBlockingSegmentRequestMovesToSecondOwner(t *testing.T) {
 	})
 }
 
+// A dead owner is tried again now and then, and so takes its keys back for a moment. A request that its successor holds
+// returns there, also if it has had to insist. Otherwise each edge of the zone would ask the origin.
+func TestAHeldRequestOutlastsTheTrialsOfADeadOwner(t *testing.T) {
+	for _, level := range []int32{0, peers.ShedCachedLevel} {
+		synctest.Test(t, func(t *testing.T) {
+			const part = "/v/s20.p2.m4s"
+			w := newTower(20, 2)
+			edges, rings := towerCluster(t, 4, w, Options{})
+			second, successor, asker := edges[0], edges[2], edges[3]
+			says(t, successor, plainList, 200, "")
+			says(t, asker, plainList, 200, "")
+			for _, r := range rings {
+				r.peers["e2"].Handler = web.HandlerFunc(unreachable)
+			}
+			w.count("")
+			first := parks(t, successor, part)
+			successor.shared.shedder.Level.Store(level)
+			second.shared.shedder.Level.Store(level)
+			held := parks(t, asker, part)
+			for range 3 {
+				rings[3].forgive()
+				wait(ownerCheckInterval + time.Millisecond)
+			}
+			w.air()
+			first.got(200)
+			held.got(200)
+			want(t, fmt.Sprint("origin requests at level ", level), w.count(part), 1)
+		})
+	}
+}
+
 // Requests for the rest of a body are not shed: the edge would ask an origin instead.
 func TestResumeRequestsAreNotShed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -18,13 +18,19 @@ import (
 // returns neither a response nor an error if the next upstream is to be asked.
 func (p *Stage) askOwners(ctx context.Context, of Ring, r *request.Request, req *web.Request) (*web.Response, error) {
 	who, silent := peerKind(req), false
-	for range 3 {
+	for tries := 1; tries <= 3; tries++ {
 		peer, self := of.Owner(r.OwnerKey())
 		if self || peer == nil {
 			return nil, nil
 		}
 		asked := time.Now()
 		resp, err := p.askTree(ctx, peer, of.Owner, r, req)
+		if errors.Is(err, ErrOverloaded) {
+			if resp, err := p.askSecond(ctx, of, peer, r, req); !errors.Is(err, errNoSecond) {
+				return resp, err
+			}
+			resp, err = p.insist(ctx, of, peer, r, req)
+		}
 		switch {
 		case err == nil && p.settles(r, resp):
 			return resp, nil
@@ -35,9 +41,10 @@ func (p *Stage) askOwners(ctx context.Context, of Ring, r *request.Request, req 
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
 		case errors.Is(err, request.ErrOwnerChanged):
+			if time.Since(r.Started) < p.opts.Timeouts.Block {
+				tries = 0 // a dead owner takes its keys back for each trial, and a held request may see several
+			}
 			continue
-		case errors.Is(err, ErrOverloaded):
-			return p.askSecond(ctx, of, peer, r, req)
 		case notPeersFault(err):
 			p.opts.Sender.Failover(who)
 			return nil, nil

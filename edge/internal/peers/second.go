@@ -25,9 +25,11 @@ var ErrOverloaded = errors.New("the peer is overloaded: ask the second owner of 
 // CountShed counts a peer's request that this edge has refused because of overload.
 func (p *Stage) CountShed() { p.metrics.shed.WithLabelValues("refused").Inc() }
 
-// askSecond asks the second owner of the key after first, the owner, refused because of overload. If the
-// second one refuses as well, the request goes to first again, marked as insistent. It returns neither a response nor
-// an error if the next upstream is to be asked.
+// errNoSecond says that no second owner serves the request.
+var errNoSecond = errors.New("no second owner serves the request")
+
+// askSecond asks the second owner of the key after first, the owner, refused because of overload. It returns neither a
+// response nor an error if the next upstream is to be asked.
 func (p *Stage) askSecond(ctx context.Context, of Ring, first Peer, r *request.Request, req *web.Request) (*web.Response, error) {
 	second, self := of.Second(r.OwnerKey())
 	switch {
@@ -36,21 +38,11 @@ func (p *Stage) askSecond(ctx context.Context, of Ring, first Peer, r *request.R
 		return nil, request.ErrBecameOwner // so that one fetch serves all edges that come for the same reason
 	case self:
 		return nil, nil
-	case second != nil && second.Name() != first.Name():
-		p.metrics.shed.WithLabelValues("second").Inc()
-		if resp, err := p.askEither(ctx, second, of.Second, r, req); resp != nil || err != nil {
-			return resp, err
-		}
+	case second == nil || second.Name() == first.Name():
+		return nil, errNoSecond
 	}
-	p.metrics.shed.WithLabelValues("insisted").Inc()
-	req = req.Clone()
-	req.Header.Set(request.InsistField, "1")
-	return p.askEither(ctx, first, of.Owner, r, req)
-}
-
-// askEither asks one of the two owners. It returns neither a response nor an error if that fails.
-func (p *Stage) askEither(ctx context.Context, peer Peer, whose func(key string) (Peer, bool), r *request.Request, req *web.Request) (*web.Response, error) {
-	resp, err := p.askTree(ctx, peer, whose, r, req)
+	p.metrics.shed.WithLabelValues("second").Inc()
+	resp, err := p.askTree(ctx, second, of.Second, r, req)
 	switch {
 	case err == nil && (resp.Status < 500 || r.PeerHeldUntilTimeout(resp)):
 		return resp, nil
@@ -59,7 +51,15 @@ func (p *Stage) askEither(ctx context.Context, peer Peer, whose func(key string)
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case !notPeersFault(err):
-		p.opts.Cluster.Failed(peer.Name())
+		p.opts.Cluster.Failed(second.Name())
 	}
-	return nil, nil
+	return nil, errNoSecond
+}
+
+// insist asks an overloaded owner again, so that it does not refuse.
+func (p *Stage) insist(ctx context.Context, of Ring, owner Peer, r *request.Request, req *web.Request) (*web.Response, error) {
+	p.metrics.shed.WithLabelValues("insisted").Inc()
+	req = req.Clone()
+	req.Header.Set(request.InsistField, "1")
+	return p.askTree(ctx, owner, of.Owner, r, req)
 }
