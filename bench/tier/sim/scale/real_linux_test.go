@@ -73,7 +73,8 @@ func TestTheModelAgainstRealProcesses(t *testing.T) {
 	model := measures{quantile(all.Startups, 0.5).Seconds(), quantile(all.Startups, 0.99).Seconds(), all.OriginRequests, all.OriginBytes, all.PeerBytes,
 		all.CPU, all.Requests, float64(len(all.Stalls)), all.Counts[Redirects]}
 	checkUsed(t, all, Logins, Homes, Lists, ProfileReads, ProfileChanges, Redirects, Chunks)
-	if all.Playing != float64(n) || all.Retried == 0 || all.MostFetches > fetchesBar {
+	const mostFetches = 3 // by the owner as it dies, by its overloaded successor, and by the edge to which that sends its peers
+	if all.Playing != float64(n) || all.Retried == 0 || all.MostFetches > mostFetches {
 		t.Errorf("in the model %v viewers play, %v requests were retried, and a segment was fetched %d times", all.Playing, all.Retried, all.MostFetches)
 	}
 	if !*check {
