@@ -175,7 +175,7 @@ func TestBlockingSegmentRequestMovesToSecondOwner(t *testing.T) {
 }
 
 // A dead owner is tried again now and then, and so takes its keys back for a moment. A request that its successor holds
-// returns there, also if it has had to insist. Otherwise each edge of the zone would ask the origin.
+// stays there, also if it has had to insist. Otherwise each edge of the zone would ask the origin.
 func TestAHeldRequestOutlastsTheTrialsOfADeadOwner(t *testing.T) {
 	for _, level := range []int32{0, peers.ShedCachedLevel} {
 		synctest.Test(t, func(t *testing.T) {
@@ -197,9 +197,14 @@ func TestAHeldRequestOutlastsTheTrialsOfADeadOwner(t *testing.T) {
 				rings[3].forgive()
 				wait(ownerCheckInterval + time.Millisecond)
 			}
+			rings[3].peers["e2"].Handler = web.HandlerFunc(silent)
+			rings[3].forgive()
+			wait(ownerCheckInterval)
+			aired := time.Now()
 			w.air()
 			first.got(200)
 			held.got(200)
+			want(t, "delay", time.Since(aired), time.Duration(0))
 			want(t, fmt.Sprint("origin requests at level ", level), w.count(part), 1)
 		})
 	}

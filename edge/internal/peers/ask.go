@@ -18,7 +18,7 @@ import (
 // returns neither a response nor an error if the next upstream is to be asked.
 func (p *Stage) askOwners(ctx context.Context, of Ring, r *request.Request, req *web.Request) (*web.Response, error) {
 	who, silent := peerKind(req), false
-	for tries := 1; tries <= 3; tries++ {
+	for range 3 {
 		peer, self := of.Owner(r.OwnerKey())
 		if self || peer == nil {
 			return nil, nil
@@ -41,9 +41,6 @@ func (p *Stage) askOwners(ctx context.Context, of Ring, r *request.Request, req 
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
 		case errors.Is(err, request.ErrOwnerChanged):
-			if time.Since(r.Started) < p.opts.Timeouts.Block {
-				tries = 0 // a dead owner takes its keys back for each trial, and a held request may see several
-			}
 			continue
 		case notPeersFault(err):
 			p.opts.Sender.Failover(who)
@@ -101,7 +98,7 @@ func (p *Stage) askPeerOnce(ctx context.Context, peer Peer, whose func(key strin
 	if r.Blocking {
 		looked := time.Now()
 		answered = poll(min(ownerCheckInterval, o.HopTimeout/2), cancel, func() error {
-			if err := checkOwner(r, peer, whose); err != nil || time.Since(looked) < o.HopTimeout/2 {
+			if err := p.checkOwner(ctx, r, peer, whose); err != nil || time.Since(looked) < o.HopTimeout/2 {
 				return err
 			}
 			looked = time.Now()
@@ -182,10 +179,19 @@ func poll(pause time.Duration, cancel context.CancelCauseFunc, check func() erro
 	}
 }
 
-// checkOwner returns [request.ErrMoved] if the peer does not own the key any more.
-func checkOwner(r *request.Request, peer Peer, whose func(key string) (Peer, bool)) error {
-	if now, self := whose(r.OwnerKey()); self || now == nil || now.Name() != peer.Name() {
+// checkOwner returns [request.ErrOwnerChanged] if the peer does not own the key any more. A dead owner takes its keys back
+// for each trial, so a new owner has to pass a health check before a request leaves for it.
+func (p *Stage) checkOwner(ctx context.Context, r *request.Request, peer Peer, whose func(key string) (Peer, bool)) error {
+	now, self := whose(r.OwnerKey())
+	switch {
+	case self || now == nil:
 		return request.ErrOwnerChanged
+	case now.Name() == peer.Name():
+		return nil
+	case p.checkAlive(ctx, now) == nil:
+		return request.ErrOwnerChanged
+	case ctx.Err() == nil:
+		p.opts.Cluster.Failed(now.Name())
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func (p *Stage) askSecond(ctx context.Context, of Ring, first Peer, r *request.R
 	p.metrics.shed.WithLabelValues("second").Inc()
 	resp, err := p.askTree(ctx, second, of.Second, r, req)
 	switch {
-	case err == nil && (resp.Status < 500 || r.PeerHeldUntilTimeout(resp)):
+	case err == nil && serves(r, resp):
 		return resp, nil
 	case err == nil:
 		resp.Close()
@@ -56,10 +56,21 @@ func (p *Stage) askSecond(ctx context.Context, of Ring, first Peer, r *request.R
 	return nil, errNoSecond
 }
 
-// insist asks an overloaded owner again, so that it does not refuse.
+// insist asks an overloaded owner again, so that it does not refuse. An error of that owner leaves the request to the next
+// upstream.
 func (p *Stage) insist(ctx context.Context, of Ring, owner Peer, r *request.Request, req *web.Request) (*web.Response, error) {
 	p.metrics.shed.WithLabelValues("insisted").Inc()
 	req = req.Clone()
 	req.Header.Set(request.InsistField, "1")
-	return p.askTree(ctx, owner, of.Owner, r, req)
+	resp, err := p.askTree(ctx, owner, of.Owner, r, req)
+	if err == nil && !serves(r, resp) {
+		resp.Close()
+		return nil, ErrOverloaded
+	}
+	return resp, err
+}
+
+// serves reports whether the response of one of the two owners is the one to pass on.
+func serves(r *request.Request, resp *web.Response) bool {
+	return resp.Status < 500 || r.PeerHeldUntilTimeout(resp)
 }
