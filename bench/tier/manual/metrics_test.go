@@ -12,13 +12,17 @@ import (
 func TestMetricsHaveTheTypesAndLabelsOfTheirRows(t *testing.T) {
 	On(t, "docs/reference/metrics.md", func(m *Machine) {
 		m.Sh("mkdir watched; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=edge1 -addext subjectAltName=DNS:edge1 -keyout key.pem -out cert.pem")
+		m.Sh("umask 077; openssl rand -hex 32 >subscribers.secret")
+		const subscribers = "subscribers: {secret_file: subscribers.secret}"
 		m.Origin("store: {dir: /var/lib/weir/origin, keep_free: 16MiB}", `ingest: {keys_file: publishers.keys, rtmp: ":1935", watch: {dir: watched}}`,
-			"channels: {trial: {input: [publish]}}")
+			"channels: {trial: {input: [publish]}}", subscribers)
 		m.Channel("news")
 		m.Edge(`tls: {listen: ":8443", cert_file: cert.pem, key_file: key.pem, http3: true}`, "cache: {disk: {dir: /var/cache/weir}}",
 			"cluster: {secret_file: cluster.key}", "hooks: {sessions: true}")
+		m.Edge("name: subscribed", `listen: ":8095"`, `admin: {listen: ":9195", token_file: admin.token}`, subscribers)
 		watchOnce(m, "http://127.0.0.1:8090/live/news/180p/index.m3u8")
-		exported := m.Get("http://127.0.0.1:9180/metrics") + m.Get("http://127.0.0.1:9190/metrics", `weir_viewers{channel="news"}`)
+		exported := m.Get("http://127.0.0.1:9180/metrics") + m.Get("http://127.0.0.1:9190/metrics", `weir_viewers{channel="news"}`) +
+			m.Get("http://127.0.0.1:9195/metrics")
 
 		rows := regexp.MustCompile("(?m)^\\| `(weir_\\w+)(?:\\{(.*)\\})?` \\| (\\w+) \\|")
 		common := regexp.MustCompile("All have the label `(\\w+)`")
