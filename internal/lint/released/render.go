@@ -54,8 +54,20 @@ func (r *renderer) object(obj types.Object) {
 	case *types.Func:
 		r.use(signature(obj.Signature()), name)
 	case *types.TypeName:
-		r.typeName(name, obj.Type())
+		t := obj.Type()
+		if generic, ok := t.(*types.Named); ok && generic.TypeParams().Len() > 0 {
+			t = withInts(generic)
+			name = r.typ(t)
+		}
+		r.typeName(name, t)
 	}
+}
+
+// withInts instantiates a generic type with int for each parameter. If a constraint forbids that, the test does not compile.
+func withInts(generic *types.Named) types.Type {
+	ints := slices.Repeat([]types.Type{types.Typ[types.Int]}, generic.TypeParams().Len())
+	t, _ := types.Instantiate(nil, generic, ints, false) // only validation returns an error
+	return t
 }
 
 // use holds a value and its type. If this package cannot name the type, it holds only the value.

@@ -13,6 +13,8 @@ import (
 const release = `package p
 type Options struct { Size int; hidden bool }
 type Reader interface { Read() int }
+type List[T any] struct { Last T }
+func (l *List[T]) Add(item T) {}
 type Mode uint8
 const Fast Mode = 1
 const Name = "x"
@@ -74,6 +76,7 @@ func TestProgramsThatUseAReleaseKeepCompiling(t *testing.T) {
 	good("by int", "n int")
 	good("var Err error", "var Err, Other error")
 
+	bad("Add(item T)", "Add(item *T)")
 	bad("Size int", "Size int64")
 	bad("Size int", "Sizes int")
 	bad("Size int", "Size int; f func()") // no longer comparable
