@@ -5,6 +5,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -336,4 +337,4 @@ func _(v *cache.Query) {
 	_ = cache.Query{Key: v.Key, Header: v.Header, Range: v.Range, Class: v.Class, NoPeer: v.NoPeer, Wait: v.Wait, Validate: v.Validate, Blocks: v.Blocks, Recorded: v.Recorded, Finish: v.Finish, AsSaid: v.AsSaid, Judge: v.Judge, Now: v.Now}
 }
 
-// sha256 of the lines above: a41b143d6b253c82d782525a5cb4f23c87403830c19689314bc94c0d1e3de0d5
+// sha256 of the lines above: 2c0493ceb94eda2a5cb5a5f8acee3b0788b4e00f06b620573d6aeb7969746211

@@ -5,6 +5,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -106,4 +107,4 @@ var _ map[shelf.Usage]int
 var _ func(string) uint64 = shelf.Hash
 var _ func(shelf.Options) (*shelf.Shelf, error) = shelf.New
 
-// sha256 of the lines above: f3ad2caa564e9319ad56d74753ecdd970b87043b36b6fcfb1a3be2c786c9d1cc
+// sha256 of the lines above: 706fe7cd1cf6a5e3091cedb765b448b711f0b2ce06140e004ebcc8e313c6bfed

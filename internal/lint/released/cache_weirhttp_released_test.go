@@ -2,6 +2,7 @@
 
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -182,5 +183,32 @@ func _(v *weirhttp.ServerOptions) {
 	var _ *func(*webRequest) error = &v.BeforeBody
 	_ = weirhttp.ServerOptions{Handler: v.Handler, Log: v.Log, Registerer: v.Registerer, Name: v.Name, MaxHeader: v.MaxHeader, MaxBody: v.MaxBody, HeaderTimeout: v.HeaderTimeout, IdleTimeout: v.IdleTimeout, ProgressTimeout: v.ProgressTimeout, MinSendRate: v.MinSendRate, WriteStall: v.WriteStall, MaxConns: v.MaxConns, BadPath: v.BadPath, AccessLog: v.AccessLog, AnyPath: v.AnyPath, Meter: v.Meter, Vital: v.Vital, BeforeBody: v.BeforeBody}
 }
+func _(v *weirhttp.ClientOptions) {
+	var _ **url.URL = &v.Base
+	var _ **spoolSlab = &v.Slab
+	var _ **slog.Logger = &v.Log
+	var _ *prometheus.Registerer = &v.Registerer
+	var _ *string = &v.Name
+	var _ *int = &v.MaxConns
+	var _ *int = &v.MaxHeld
+	var _ *int = &v.MaxWaiting
+	var _ *time.Duration = &v.WaitTimeout
+	var _ *int = &v.MaxIdle
+	var _ *time.Duration = &v.IdleTimeout
+	var _ *time.Duration = &v.ConnLifetime
+	var _ *time.Duration = &v.DialTimeout
+	var _ *time.Duration = &v.HeadTimeout
+	var _ *time.Duration = &v.StallTimeout
+	var _ *int = &v.MaxHeader
+	var _ *int64 = &v.MaxBody
+	var _ *webHeader = &v.Header
+	var _ *string = &v.Host
+	var _ **tls.Config = &v.TLS
+	var _ *bool = &v.BodiesReady
+	var _ *tunnelRouter = &v.Router
+	var _ *func(ctx context.Context, host string) ([]netip.Addr, error) = &v.Lookup
+	var _ *func(ctx context.Context, network string, addr string) (net.Conn, error) = &v.Dial
+	_ = weirhttp.ClientOptions{Base: v.Base, Slab: v.Slab, Log: v.Log, Registerer: v.Registerer, Name: v.Name, MaxConns: v.MaxConns, MaxHeld: v.MaxHeld, MaxWaiting: v.MaxWaiting, WaitTimeout: v.WaitTimeout, MaxIdle: v.MaxIdle, IdleTimeout: v.IdleTimeout, ConnLifetime: v.ConnLifetime, DialTimeout: v.DialTimeout, HeadTimeout: v.HeadTimeout, StallTimeout: v.StallTimeout, MaxHeader: v.MaxHeader, MaxBody: v.MaxBody, Header: v.Header, Host: v.Host, TLS: v.TLS, BodiesReady: v.BodiesReady, Router: v.Router, Lookup: v.Lookup, Dial: v.Dial}
+}
 
-// sha256 of the lines above: 3085f57e53727b14dc6d0bebabb119075692dc8743d1580e17fd54e26f061981
+// sha256 of the lines above: 7ecfffd7bb17fe2dd6424bc53548f2b2a7ab9597ad9beb73d71e2428933092b0

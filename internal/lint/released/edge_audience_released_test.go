@@ -4,6 +4,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -221,5 +222,79 @@ func _(v *audience.Request) {
 	var _ *bool = &v.Subscriber
 	_ = audience.Request{Now: v.Now, Path: v.Path, Suffix: v.Suffix, Kind: v.Kind, Claims: v.Claims, Client: v.Client, Header: v.Header, CMCD: v.CMCD, Catalog: v.Catalog, Subscriber: v.Subscriber}
 }
+func _(v *audience.CDN) {
+	var _ *string = &v.Name
+	var _ *int = &v.Viewers
+	var _ *int64 = &v.Bytes
+	var _ *int = &v.Reporting
+	var _ *int = &v.Failing
+	_ = audience.CDN{Name: v.Name, Viewers: v.Viewers, Bytes: v.Bytes, Reporting: v.Reporting, Failing: v.Failing}
+}
 
-// sha256 of the lines above: 031e401344f40805949e689165d3a692d16ef36413a3d022d0afb3dc9aa27561
+var _ map[audience.CDN]int
+var _ func(string) string = audience.CDNOf
+var _ func(*audience.Counter, string, string, time.Time) = (*audience.Counter).NoteFailure
+var _ func(*audience.Counter, audience.Request) bool = (*audience.Counter).ReloadsMPD
+var _ func(*audience.Counter, audience.Request) (uint64, bool) = (*audience.Counter).Session
+var _ func(*audience.Counter, bool) []audience.Playback = (*audience.Counter).TakePlaybacks
+
+func _(v *audience.Options) {
+	var _ *string = &v.Edge
+	var _ *func(netip.Addr) string = &v.Country
+	var _ *func() int = &v.Edges
+	var _ *int = &v.MaxViewers
+	var _ *prometheus.Registerer = &v.Registerer
+	_ = audience.Options{Edge: v.Edge, Country: v.Country, Edges: v.Edges, MaxViewers: v.MaxViewers, Registerer: v.Registerer}
+}
+func _(v *audience.Playback) {
+	var _ *subscriberID = &v.Subscriber
+	var _ *string = &v.Title
+	var _ *bool = &v.CatchUp
+	var _ *string = &v.Player
+	var _ *time.Time = &v.Began
+	var _ *time.Time = &v.Last
+	var _ *bool = &v.Ended
+	var _ *bool = &v.Seldom
+	var _ *bool = &v.Reports
+	var _ *time.Duration = &v.FirstFrame
+	var _ *time.Duration = &v.Stalled
+	var _ *int = &v.Stalls
+	var _ *int = &v.Errors
+	_ = audience.Playback{Subscriber: v.Subscriber, Title: v.Title, CatchUp: v.CatchUp, Player: v.Player, Began: v.Began, Last: v.Last, Ended: v.Ended, Seldom: v.Seldom, Reports: v.Reports, FirstFrame: v.FirstFrame, Stalled: v.Stalled, Stalls: v.Stalls, Errors: v.Errors}
+}
+
+var _ map[audience.Playback]int
+
+const _ time.Duration = audience.PlaybackEvery
+
+var _ = map[bool]int{false: 0, audience.PlaybackEvery == 300000000000: 1}
+
+func _(v *audience.Request) {
+	var _ *time.Time = &v.Now
+	var _ *string = &v.Path
+	var _ *string = &v.Suffix
+	var _ *audience.Kind = &v.Kind
+	var _ **token.Claims = &v.Claims
+	var _ *netip.Addr = &v.Client
+	var _ **webHeader = &v.Header
+	var _ = &v.CMCD
+	var _ *audience.Catalog = &v.Catalog
+	var _ *bool = &v.Subscriber
+	var _ *int64 = &v.Created
+	var _ *string = &v.CDN
+	var _ *int64 = &v.Bitrate
+	_ = audience.Request{Now: v.Now, Path: v.Path, Suffix: v.Suffix, Kind: v.Kind, Claims: v.Claims, Client: v.Client, Header: v.Header, CMCD: v.CMCD, Catalog: v.Catalog, Subscriber: v.Subscriber, Created: v.Created, CDN: v.CDN, Bitrate: v.Bitrate}
+}
+func _(v *audience.Snapshot) {
+	var _ *string = &v.Edge
+	var _ *time.Time = &v.At
+	var _ *[]audience.Channel = &v.Channels
+	var _ *[]audience.Network = &v.Networks
+	var _ *[]audience.PlayerError = &v.Errors
+	var _ *[]audience.CDN = &v.CDNs
+	_ = audience.Snapshot{Edge: v.Edge, At: v.At, Channels: v.Channels, Networks: v.Networks, Errors: v.Errors, CDNs: v.CDNs}
+}
+
+var _ func(*audience.Snapshot, int) *audience.Snapshot = (*audience.Snapshot).Thinned
+
+// sha256 of the lines above: f9622bdfa538b0c1512ddf83eede85c8ba05be9d291fb439a4e409cb772a71df

@@ -4,6 +4,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -51,4 +52,4 @@ var _ func(*auth.Signer, *auth.Keys) = (*auth.Signer).SetKeys
 var _ func(*auth.Signer, *webRequest, string, uint64) = (*auth.Signer).Sign
 var _ func(*auth.Signer, *webRequest) (uint64, error) = (*auth.Signer).Verify
 
-// sha256 of the lines above: 3a77eae69e9be0d4c2241bcf4e44b49a0a9f0fb58f81a73be485993037d14bf4
+// sha256 of the lines above: af35d94ced7a3a0c6c35cc23f195300cab33533a23282cc7650df15805cabf13

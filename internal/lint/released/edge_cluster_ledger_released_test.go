@@ -4,6 +4,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -77,4 +78,4 @@ func _(v *ledger.Record) {
 	_ = ledger.Record{Node: v.Node, Run: v.Run, Seq: v.Seq, Kind: v.Kind, Payload: v.Payload}
 }
 
-// sha256 of the lines above: 82085e584386bb3195e292f62f2ee5c48423cd66140fde172d5c5d1b66de6776
+// sha256 of the lines above: 5fc49962011bcf7925866942da24f1b79476d69d8bdacada37e0f739681cc69d

@@ -4,6 +4,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -25,4 +26,4 @@ func _(v *memnet.Network) {
 	_ = memnet.Network{Observe: v.Observe}
 }
 
-// sha256 of the lines above: f2b05afc03e95e0e334a763aeeadef326fa8829c1f049434841e677e56fe2719
+// sha256 of the lines above: 1f6f0ef0bf163d045d505fb73457bd83293742425cd90f6933dde25a07888479

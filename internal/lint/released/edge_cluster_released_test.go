@@ -5,6 +5,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -349,5 +350,36 @@ func _(v *cluster.Member) {
 	var _ *bool = &v.ExchangesSecrets
 	_ = cluster.Member{Name: v.Name, Self: v.Self, State: v.State, Why: v.Why, Gossip: v.Gossip, Peer: v.Peer, Zone: v.Zone, Weight: v.Weight, Protocol: v.Protocol, Ahead: v.Ahead, Share: v.Share, Lacks: v.Lacks, Gone: v.Gone, ExchangesSecrets: v.ExchangesSecrets}
 }
+func _(v *cluster.Address) {
+	var _ *string = &v.Host
+	var _ *uint16 = &v.HTTP
+	var _ *uint16 = &v.HTTPS
+	var _ *bool = &v.Named
+	_ = cluster.Address{Host: v.Host, HTTP: v.HTTP, HTTPS: v.HTTPS, Named: v.Named}
+}
 
-// sha256 of the lines above: 80ab9aa3b4c451f4f5e694c0f4fa04d94f76d21b263355e4124e80b34fbaeee6
+var _ map[cluster.Address]int
+var _ func(*cluster.Cluster, []cluster.Door) []cluster.Door = (*cluster.Cluster).AppendDoors
+var _ func(*cluster.Cluster) (string, time.Duration) = (*cluster.Cluster).Farthest
+var _ func(*cluster.Cluster, cluster.Address) = (*cluster.Cluster).SetAddress
+var _ func(*cluster.Cluster, string, string) error = (*cluster.Cluster).SetAdvertised
+
+func _(v *cluster.Door) {
+	var _ *string = &v.Name
+	var _ *string = &v.Zone
+	var _ *bool = &v.Self
+	var _ *string = &v.Public
+	var _ *time.Time = &v.Started
+	var _ *int = &v.Weight
+	var _ *int = &v.Lacks
+	var _ *int = &v.Used
+	var _ *bool = &v.Closed
+	var _ *bool = &v.Failing
+	var _ *cluster.Address = &v.Address
+	var _ *bool = &v.Proves
+	_ = cluster.Door{Name: v.Name, Zone: v.Zone, Self: v.Self, Public: v.Public, Started: v.Started, Weight: v.Weight, Lacks: v.Lacks, Used: v.Used, Closed: v.Closed, Failing: v.Failing, Address: v.Address, Proves: v.Proves}
+}
+
+var _ = map[bool]int{false: 0, cluster.MaxHost == 123: 1}
+
+// sha256 of the lines above: b6349efe1142f66d793a64f81f5bc94cacaa016f2530ded84bfa30d317b08b45

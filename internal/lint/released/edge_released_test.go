@@ -5,6 +5,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -17,7 +18,9 @@ import (
 	"weir/cache"
 	"weir/edge"
 	"weir/edge/audience"
+	"weir/edge/cdn"
 	"weir/edge/profiles"
+	"weir/edge/reach"
 	"weir/edge/schedule"
 	"weir/edge/steering"
 	"weir/edge/streams"
@@ -513,4 +516,121 @@ func _(v *edge.Usage) {
 	_ = edge.Usage{Requests: v.Requests, MaxRequests: v.MaxRequests, Sent: v.Sent, MaxRate: v.MaxRate, Fills: v.Fills, MaxFills: v.MaxFills, Waiters: v.Waiters, MaxWaiters: v.MaxWaiters, Held: v.Held, MaxHeld: v.MaxHeld, Processor: v.Processor, MaxProcessor: v.MaxProcessor, Backlog: v.Backlog}
 }
 
-// sha256 of the lines above: ab1e859bee4b6fdcb2f0c978af7bd9c4749b9bc5411ecd2c3e5c257d4ffba687
+var _ = (*edge.Aware).Awaits
+var _ func(*edge.Aware, string) bool = (*edge.Aware).Knows
+var _ func(*edge.Aware, time.Time) (time.Duration, time.Duration) = (*edge.Aware).SlowSegments
+var _ func(*edge.Edge) []string = (*edge.Edge).QualityWarnings
+var _ func(*edge.Edge) (time.Duration, time.Duration) = (*edge.Edge).SlowSegments
+
+func _(v *edge.Options) {
+	var _ *string = &v.Node
+	var _ *string = &v.Cluster
+	var _ **cache.Cache = &v.Cache
+	var _ **slog.Logger = &v.Log
+	var _ *prometheus.Registerer = &v.Registerer
+	var _ *func() []edge.Origin = &v.Origins
+	var _ *edge.Probe = &v.Probe
+	var _ *time.Duration = &v.Hedge
+	var _ *time.Duration = &v.HopTimeout
+	var _ *time.Duration = &v.OriginTimeout
+	var _ *time.Duration = &v.BlockTimeout
+	var _ *edge.Peers = &v.Peers
+	var _ *edge.Ring = &v.Shield
+	var _ *edge.Ledger = &v.Ledger
+	var _ *func() string = &v.Vitals
+	var _ *int = &v.Fallback
+	var _ **edge.Aware = &v.Aware
+	var _ *bool = &v.QueryAll
+	var _ *bool = &v.HonourRequests
+	var _ *bool = &v.DropCookies
+	var _ *bool = &v.HideVia
+	var _ *bool = &v.HideCacheStatus
+	var _ *[]string = &v.CORSOrigins
+	var _ *int64 = &v.SliceOver
+	var _ *int64 = &v.Slice
+	var _ *int64 = &v.SliceHeld
+	var _ **token.Source = &v.Tokens
+	var _ **subscribers.Copy = &v.Subscribers
+	var _ **profiles.Service = &v.Profiles
+	var _ *bool = &v.Public
+	var _ *bool = &v.PublicKeys
+	var _ *func() bool = &v.CDNChecksViewers
+	var _ **streams.Plays = &v.Plays
+	var _ *func() bool = &v.TokenPlays
+	var _ *func() *time.Location = &v.Xtream
+	var _ *func() viewerapiService = &v.Service
+	var _ *func() (map[string]float64, error) = &v.Watched
+	var _ *string = &v.LineupFile
+	var _ *edge.Countries = &v.Countries
+	var _ *string = &v.RightsFile
+	var _ *string = &v.CacheDir
+	var _ *func() token.Key = &v.RenewWith
+	var _ *func() bool = &v.QueryVariables
+	var _ *func() string = &v.PublicURL
+	var _ *bool = &v.OnPort80
+	var _ *int64 = &v.Packed
+	var _ **progressiveGroup = &v.Endless
+	var _ **limitClients = &v.Clients
+	var _ *edge.Doorkeeper = &v.Doorkeeper
+	var _ *bool = &v.DoorkeeperOnlyCounts
+	var _ **streams.Places = &v.Streams
+	var _ *func() edge.Usage = &v.Usage
+	var _ *int = &v.Sessions
+	var _ *func() edge.QualityPolicy = &v.Quality
+	var _ *func(path string) int64 = &v.MinRate
+	var _ **audience.Counter = &v.Audience
+	var _ **edge.Steering = &v.Steering
+	var _ *func() *edge.Steering = &v.CurrentSteering
+	var _ *func() *reach.Table = &v.Redirects
+	var _ **cdn.Set = &v.CDNs
+	var _ *func() bool = &v.TooFar
+	_ = edge.Options{Node: v.Node, Cluster: v.Cluster, Cache: v.Cache, Log: v.Log, Registerer: v.Registerer, Origins: v.Origins, Probe: v.Probe, Hedge: v.Hedge, HopTimeout: v.HopTimeout, OriginTimeout: v.OriginTimeout, BlockTimeout: v.BlockTimeout, Peers: v.Peers, Shield: v.Shield, Ledger: v.Ledger, Vitals: v.Vitals, Fallback: v.Fallback, Aware: v.Aware, QueryAll: v.QueryAll, HonourRequests: v.HonourRequests, DropCookies: v.DropCookies, HideVia: v.HideVia, HideCacheStatus: v.HideCacheStatus, CORSOrigins: v.CORSOrigins, SliceOver: v.SliceOver, Slice: v.Slice, SliceHeld: v.SliceHeld, Tokens: v.Tokens, Subscribers: v.Subscribers, Profiles: v.Profiles, Public: v.Public, PublicKeys: v.PublicKeys, CDNChecksViewers: v.CDNChecksViewers, Plays: v.Plays, TokenPlays: v.TokenPlays, Xtream: v.Xtream, Service: v.Service, Watched: v.Watched, LineupFile: v.LineupFile, Countries: v.Countries, RightsFile: v.RightsFile, CacheDir: v.CacheDir, RenewWith: v.RenewWith, QueryVariables: v.QueryVariables, PublicURL: v.PublicURL, OnPort80: v.OnPort80, Packed: v.Packed, Endless: v.Endless, Clients: v.Clients, Doorkeeper: v.Doorkeeper, DoorkeeperOnlyCounts: v.DoorkeeperOnlyCounts, Streams: v.Streams, Usage: v.Usage, Sessions: v.Sessions, Quality: v.Quality, MinRate: v.MinRate, Audience: v.Audience, Steering: v.Steering, CurrentSteering: v.CurrentSteering, Redirects: v.Redirects, CDNs: v.CDNs, TooFar: v.TooFar}
+}
+func _(v *edge.Overload) {
+	var _ *int = &v.Level
+	var _ *float64 = &v.Load
+	var _ *[]string = &v.Refused
+	var _ *edge.Usage = &v.Usage
+	var _ *float64 = &v.Ahead
+	var _ *float64 = &v.Needed
+	_ = edge.Overload{Level: v.Level, Load: v.Load, Refused: v.Refused, Usage: v.Usage, Ahead: v.Ahead, Needed: v.Needed}
+}
+func _(v *edge.QualityPolicy) {
+	var _ *bool = &v.Auto
+	var _ *int = &v.MinHeight
+	var _ *int = &v.MaxHeight
+	var _ *map[string]int = &v.Caps
+	_ = edge.QualityPolicy{Auto: v.Auto, MinHeight: v.MinHeight, MaxHeight: v.MaxHeight, Caps: v.Caps}
+}
+func _(v *edge.Uplink) {
+	var _ *time.Time = &v.At
+	var _ *int64 = &v.Sent
+	var _ *int64 = &v.Speed
+	var _ *bool = &v.Learned
+	var _ *float64 = &v.Behind
+	var _ *float64 = &v.Starting
+	_ = edge.Uplink{At: v.At, Sent: v.Sent, Speed: v.Speed, Learned: v.Learned, Behind: v.Behind, Starting: v.Starting}
+}
+
+var _ map[edge.Uplink]int
+
+func _(v *edge.Usage) {
+	var _ *int64 = &v.Requests
+	var _ *int64 = &v.MaxRequests
+	var _ *int64 = &v.Sent
+	var _ *int64 = &v.MaxRate
+	var _ *int64 = &v.Fills
+	var _ *int64 = &v.MaxFills
+	var _ *int64 = &v.Waiters
+	var _ *int64 = &v.MaxWaiters
+	var _ *int64 = &v.Held
+	var _ *int64 = &v.MaxHeld
+	var _ *float64 = &v.Processor
+	var _ *float64 = &v.MaxProcessor
+	var _ *time.Duration = &v.Backlog
+	var _ *edge.Uplink = &v.Uplink
+	var _ *bool = &v.Lowered
+	_ = edge.Usage{Requests: v.Requests, MaxRequests: v.MaxRequests, Sent: v.Sent, MaxRate: v.MaxRate, Fills: v.Fills, MaxFills: v.MaxFills, Waiters: v.Waiters, MaxWaiters: v.MaxWaiters, Held: v.Held, MaxHeld: v.MaxHeld, Processor: v.Processor, MaxProcessor: v.MaxProcessor, Backlog: v.Backlog, Uplink: v.Uplink, Lowered: v.Lowered}
+}
+
+// sha256 of the lines above: 6704cfd34af4893137d15c8359721ef2274f59b13a9729ea90b7cd796a8a2567

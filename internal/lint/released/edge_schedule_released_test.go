@@ -5,6 +5,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -386,4 +387,7 @@ func _(v *schedule.Limit) {
 	_ = schedule.Limit{Kind: v.Kind, Target: v.Target, Parts: v.Parts, Part: v.Part, Reach: v.Reach, Media: v.Media, Due: v.Due}
 }
 
-// sha256 of the lines above: 5d911ba5179869d606f0cc8c69649727395f7791570a7ec9dbb70a0f4fd237e1
+var _ func(*schedule.Book, string, time.Time) bool = (*schedule.Book).Ahead
+var _ func(schedule.Presentation, dashChanges, func(*dashPeriod) (height int, bitrate int64)) ([]byte, []int, error) = (schedule.Presentation).RewriteWithin
+
+// sha256 of the lines above: bc6b3b55c50135573af47f315492ca066c7c7ec4168d8409e4306491319a4486

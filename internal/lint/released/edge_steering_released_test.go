@@ -5,6 +5,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -133,5 +134,20 @@ func _(v *steering.Viewer) {
 
 var _ func(steering.Verdicts, string) bool = (steering.Verdicts).Concern
 var _ func(steering.Verdicts, *steering.Edge, steering.Viewer) bool = (steering.Verdicts).IsNear
+var _ func(int, bool) int = steering.Announced
 
-// sha256 of the lines above: 07745731425ed1116a9d9d638fd328ec47df05f5d027531799492a33be0ad7d3
+func _(v *steering.Area) {
+	var _ *string = &v.Zone
+	var _ *[]string = &v.Countries
+	var _ *[]netip.Prefix = &v.Networks
+	_ = steering.Area{Zone: v.Zone, Countries: v.Countries, Networks: v.Networks}
+}
+
+var _ func(*steering.Edge, string) bool = (*steering.Edge).Keeps
+var _ func([]steering.Area, func(netip.Addr) string) *steering.Zones = steering.NewZones
+var _ = map[bool]int{false: 0, steering.Refusing == 91: 1}
+var _ func(steering.Verdicts, *steering.Edge, []steering.Edge, steering.Viewer, bool) (*steering.Edge, steering.Reason) = (steering.Verdicts).Redirect
+var _ steering.Zones
+var _ func(*steering.Zones, netip.Addr) string = (*steering.Zones).Of
+
+// sha256 of the lines above: f3b9b9e332dfea5fcadf4c02415fdc76bbd90fe73d2a77c0b9df3e3a568880c7

@@ -5,6 +5,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -127,4 +128,4 @@ func _(v *streams.Verdict) {
 
 var _ map[streams.Verdict]int
 
-// sha256 of the lines above: 26cc80c3e0daa2cc3d6bddb0908d507114cd091111f09cdb3e54a4ae93fcc642
+// sha256 of the lines above: d2e15e8a2adf391edad48bc6e35c4e90753e920253cd1dd70f7189e419ec711c

@@ -5,6 +5,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -73,4 +74,13 @@ var _ map[visits.Visit]int
 var _ func(*visits.Visit) visits.ID = (*visits.Visit).ID
 var _ func(int) *visits.Book = visits.New
 
-// sha256 of the lines above: 515a54bb5d88e08b2e7902a4dcb5b2d888090606c7535aeca21c40006e767d47
+func _(v *visits.Newest[int]) {
+	var _ *int = &v.Most
+	var _ *func(a int, b int) int = &v.Compare
+	_ = visits.Newest[int]{Most: v.Most, Compare: v.Compare}
+}
+
+var _ func(*visits.Newest[int], int) = (*visits.Newest[int]).Add
+var _ func(*visits.Newest[int]) []int = (*visits.Newest[int]).List
+
+// sha256 of the lines above: 72ceae65c0ee212eeaf72310f264bc2282b112a21538936f93be62d650af4a33

@@ -4,6 +4,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -488,5 +489,172 @@ func _(v *catalog.Station) {
 }
 
 var _ func(*catalog.Station) string = (*catalog.Station).Title
+var _ func(*catalog.Catalog, string) catalog.Event = (*catalog.Catalog).Event
+var _ func(*catalog.Catalog, webHandler) webHandler = (*catalog.Catalog).Replays
 
-// sha256 of the lines above: e95acba739f8ba8c29a8b087cdb16340c8f695d3e0ce036cb4585cd762335c25
+func _(v *catalog.Channel) {
+	var _ *string = &v.Name
+	var _ *catalog.Listing = &v.Listing
+	var _ *time.Duration = &v.CatchUp
+	var _ *time.Duration = &v.Keeps
+	var _ *time.Duration = &v.Window
+	var _ *bool = &v.Radio
+	var _ *catalog.Event = &v.Event
+	var _ *[]func(from time.Time, to time.Time) []catalog.Programme = &v.Programmes
+	var _ *func() bool = &v.Loading
+	_ = catalog.Channel{Name: v.Name, Listing: v.Listing, CatchUp: v.CatchUp, Keeps: v.Keeps, Window: v.Window, Radio: v.Radio, Event: v.Event, Programmes: v.Programmes, Loading: v.Loading}
+}
+func _(v *catalog.Contents) {
+	var _ *[]catalog.Channel = &v.Channels
+	var _ *[]catalog.Film = &v.Films
+	var _ *string = &v.Guide
+	var _ *[]string = &v.Guides
+	var _ *time.Duration = &v.GuideEvery
+	var _ *int64 = &v.GuideLimit
+	var _ *[]string = &v.Languages
+	var _ **time.Location = &v.Zone
+	var _ *map[string]string = &v.GuideHosts
+	var _ *func(catalog.ImageRef) bool = &v.RefusesImage
+	var _ *bool = &v.TakesFrames
+	var _ *time.Duration = &v.MaxAge
+	var _ *string = &v.URL
+	var _ *webPublicURL = &v.PublicURL
+	var _ *bool = &v.OnPort80
+	var _ *directoryEncrypted = &v.Encrypted
+	var _ *bool = &v.NoSteady
+	var _ *bool = &v.NoTS
+	var _ *error = &v.Unavailable
+	_ = catalog.Contents{Channels: v.Channels, Films: v.Films, Guide: v.Guide, Guides: v.Guides, GuideEvery: v.GuideEvery, GuideLimit: v.GuideLimit, Languages: v.Languages, Zone: v.Zone, GuideHosts: v.GuideHosts, RefusesImage: v.RefusesImage, TakesFrames: v.TakesFrames, MaxAge: v.MaxAge, URL: v.URL, PublicURL: v.PublicURL, OnPort80: v.OnPort80, Encrypted: v.Encrypted, NoSteady: v.NoSteady, NoTS: v.NoTS, Unavailable: v.Unavailable}
+}
+func _(v *catalog.Edit) {
+	var _ **string = &v.Title
+	var _ **string = &v.Description
+	var _ **string = &v.Image
+	var _ **[]string = &v.Tags
+	var _ **bool = &v.Hidden
+	var _ **int = &v.Number
+	var _ **string = &v.GuideID
+	var _ **int = &v.StreamID
+	var _ *apiFactChanges = &v.FactChanges
+	var _ **int = &v.SubNumber
+	var _ **int = &v.Order
+	var _ **string = &v.GuideName
+	var _ **apiSeconds = &v.GuideShift
+	var _ **string = &v.Backdrop
+	var _ **bool = &v.Featured
+	var _ **string = &v.SeriesBackdrop
+	var _ **bool = &v.SeriesFeatured
+	_ = catalog.Edit{Title: v.Title, Description: v.Description, Image: v.Image, Tags: v.Tags, Hidden: v.Hidden, Number: v.Number, GuideID: v.GuideID, StreamID: v.StreamID, FactChanges: v.FactChanges, SubNumber: v.SubNumber, Order: v.Order, GuideName: v.GuideName, GuideShift: v.GuideShift, Backdrop: v.Backdrop, Featured: v.Featured, SeriesBackdrop: v.SeriesBackdrop, SeriesFeatured: v.SeriesFeatured}
+}
+func _(v *catalog.Event) {
+	var _ *time.Time = &v.Start
+	var _ *time.Time = &v.End
+	var _ *bool = &v.Stopped
+	_ = catalog.Event{Start: v.Start, End: v.End, Stopped: v.Stopped}
+}
+
+var _ map[catalog.Event]int
+
+func _(v *catalog.Film) {
+	var _ *string = &v.Name
+	var _ *catalog.Listing = &v.Listing
+	var _ *time.Duration = &v.Duration
+	var _ *string = &v.Channel
+	var _ *time.Time = &v.Start
+	var _ *time.Time = &v.End
+	var _ *time.Time = &v.Made
+	var _ *int = &v.Gaps
+	var _ *string = &v.Version
+	var _ *bool = &v.Subtitled
+	_ = catalog.Film{Name: v.Name, Listing: v.Listing, Duration: v.Duration, Channel: v.Channel, Start: v.Start, End: v.End, Made: v.Made, Gaps: v.Gaps, Version: v.Version, Subtitled: v.Subtitled}
+}
+func _(v *catalog.ImageRef) {
+	var _ *string = &v.URL
+	var _ *bool = &v.Foreign
+	var _ *string = &v.Host
+	var _ *bool = &v.Passing
+	var _ *string = &v.Frame
+	_ = catalog.ImageRef{URL: v.URL, Foreign: v.Foreign, Host: v.Host, Passing: v.Passing, Frame: v.Frame}
+}
+func _(v *catalog.Listing) {
+	var _ *string = &v.Title
+	var _ *string = &v.Description
+	var _ *string = &v.Image
+	var _ *string = &v.Backdrop
+	var _ *bool = &v.Featured
+	var _ *[]string = &v.Tags
+	var _ *bool = &v.Hidden
+	var _ *int = &v.Number
+	var _ *string = &v.GuideID
+	var _ *int = &v.StreamID
+	var _ *int = &v.SubNumber
+	var _ *int = &v.Order
+	var _ *string = &v.GuideName
+	var _ *time.Duration = &v.GuideShift
+	var _ *apiFacts = &v.Facts
+	var _ *string = &v.SeriesImage
+	var _ *bool = &v.SeriesImageWins
+	var _ *string = &v.SeriesBackdrop
+	var _ *bool = &v.SeriesFeatured
+	_ = catalog.Listing{Title: v.Title, Description: v.Description, Image: v.Image, Backdrop: v.Backdrop, Featured: v.Featured, Tags: v.Tags, Hidden: v.Hidden, Number: v.Number, GuideID: v.GuideID, StreamID: v.StreamID, SubNumber: v.SubNumber, Order: v.Order, GuideName: v.GuideName, GuideShift: v.GuideShift, Facts: v.Facts, SeriesImage: v.SeriesImage, SeriesImageWins: v.SeriesImageWins, SeriesBackdrop: v.SeriesBackdrop, SeriesFeatured: v.SeriesFeatured}
+}
+func _(v *catalog.Options) {
+	var _ *func() *catalog.Contents = &v.Contents
+	var _ *func() map[string]*catalog.Channel = &v.Changes
+	var _ *func() uint64 = &v.Revision
+	var _ *catalog.Library = &v.Library
+	var _ *string = &v.Dir
+	var _ *recordsStore = &v.Records
+	var _ *int64 = &v.KeepFree
+	var _ *func(ctx context.Context, name string, channel string, start time.Time, end time.Time) error = &v.Cut
+	var _ *func(channel string) (until time.Time, wait bool) = &v.Published
+	var _ *func(channel string) (until time.Time, ended bool) = &v.Airing
+	var _ *func(channel string) bool = &v.Elsewhere
+	var _ *func() []catalog.Film = &v.Assets
+	var _ *func(channel string) (radio bool, published bool) = &v.Radio
+	var _ *func() map[string]catalog.Quality = &v.Qualities
+	var _ *func(context.Context) map[string]time.Time = &v.RecordedSince
+	var _ *func(catalog.ImageRef) string = &v.Image
+	var _ **slog.Logger = &v.Log
+	var _ *prometheus.Registerer = &v.Registerer
+	_ = catalog.Options{Contents: v.Contents, Changes: v.Changes, Revision: v.Revision, Library: v.Library, Dir: v.Dir, Records: v.Records, KeepFree: v.KeepFree, Cut: v.Cut, Published: v.Published, Airing: v.Airing, Elsewhere: v.Elsewhere, Assets: v.Assets, Radio: v.Radio, Qualities: v.Qualities, RecordedSince: v.RecordedSince, Image: v.Image, Log: v.Log, Registerer: v.Registerer}
+}
+func _(v *catalog.Programme) {
+	var _ *string = &v.Title
+	var _ *string = &v.Subtitle
+	var _ *string = &v.Description
+	var _ *[]string = &v.Categories
+	var _ *string = &v.Episode
+	var _ *string = &v.Image
+	var _ *string = &v.Film
+	var _ *time.Time = &v.Start
+	var _ *time.Time = &v.End
+	var _ *int = &v.Year
+	var _ *string = &v.AgeRating
+	var _ *float64 = &v.Rating
+	var _ *string = &v.Still
+	var _ *string = &v.Salt
+	_ = catalog.Programme{Title: v.Title, Subtitle: v.Subtitle, Description: v.Description, Categories: v.Categories, Episode: v.Episode, Image: v.Image, Film: v.Film, Start: v.Start, End: v.End, Year: v.Year, AgeRating: v.AgeRating, Rating: v.Rating, Still: v.Still, Salt: v.Salt}
+}
+
+var _ func(*catalog.Programme) string = (*catalog.Programme).Picture
+
+func _(v *catalog.Recording) {
+	var _ *string = &v.Name
+	var _ *string = &v.Channel
+	var _ *string = &v.Title
+	var _ *string = &v.Description
+	var _ *string = &v.Subtitle
+	var _ *string = &v.Categories
+	var _ *catalog.ImageRef = &v.Image
+	var _ *time.Time = &v.Start
+	var _ *time.Time = &v.End
+	var _ *time.Duration = &v.Before
+	var _ *time.Duration = &v.After
+	var _ *catalog.State = &v.State
+	var _ *string = &v.Error
+	var _ *time.Duration = &v.Missing
+	_ = catalog.Recording{Name: v.Name, Channel: v.Channel, Title: v.Title, Description: v.Description, Subtitle: v.Subtitle, Categories: v.Categories, Image: v.Image, Start: v.Start, End: v.End, Before: v.Before, After: v.After, State: v.State, Error: v.Error, Missing: v.Missing}
+}
+
+// sha256 of the lines above: fe6816b41104668b06ca15ed773b196160d09797ff8608f97778a37b2df1e625

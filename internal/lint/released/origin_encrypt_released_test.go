@@ -3,6 +3,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -41,4 +42,4 @@ var _ encrypt.Sealer = (interface {
 })(nil)
 var _ func(mediaSelection) mediaScheme = encrypt.SettingOf
 
-// sha256 of the lines above: e1549364656be588ea78af6de7316276e5bb7ea1670f12fa347860788d26aa06
+// sha256 of the lines above: 82675f491c0ffaff46c64583a0bb351968bea6a9f0f0da404b9f231180a1629f

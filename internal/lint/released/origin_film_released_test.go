@@ -4,6 +4,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -187,4 +188,43 @@ func _(v *film.Info) {
 
 var _ func(film.Library, string) bool = (film.Library).IsInFormer
 
-// sha256 of the lines above: ab91417382ac0c5a621e59fdaee75b7ac145b61854748d741884a3e48cbd11b7
+func _(v *film.Info) {
+	var _ *string = &v.Name
+	var _ *string = &v.Version
+	var _ *string = &v.Title
+	var _ *string = &v.Description
+	var _ *[]string = &v.Tags
+	var _ *apiFacts = &v.Facts
+	var _ *time.Duration = &v.Duration
+	var _ *int64 = &v.Bytes
+	var _ *[]string = &v.Renditions
+	var _ *[]string = &v.Languages
+	var _ *[]string = &v.Subtitles
+	var _ *bool = &v.Subtitled
+	var _ *bool = &v.Poster
+	var _ *bool = &v.SeriesPoster
+	var _ *bool = &v.Thumbnails
+	var _ *bool = &v.Chapters
+	var _ *time.Time = &v.Made
+	var _ *string = &v.Source
+	var _ *string = &v.Supplement
+	var _ *bool = &v.ChosenSeriesPoster
+	var _ *bool = &v.Backdrop
+	var _ *bool = &v.SeriesBackdrop
+	var _ **apiDetails = &v.Own
+	var _ *int64 = &v.Since
+	_ = film.Info{Name: v.Name, Version: v.Version, Title: v.Title, Description: v.Description, Tags: v.Tags, Facts: v.Facts, Duration: v.Duration, Bytes: v.Bytes, Renditions: v.Renditions, Languages: v.Languages, Subtitles: v.Subtitles, Subtitled: v.Subtitled, Poster: v.Poster, SeriesPoster: v.SeriesPoster, Thumbnails: v.Thumbnails, Chapters: v.Chapters, Made: v.Made, Source: v.Source, Supplement: v.Supplement, ChosenSeriesPoster: v.ChosenSeriesPoster, Backdrop: v.Backdrop, SeriesBackdrop: v.SeriesBackdrop, Own: v.Own, Since: v.Since}
+}
+func _(v *film.Sidecars) {
+	var _ *apiDetails = &v.Details
+	var _ *string = &v.Untitled
+	var _ *[]byte = &v.Poster
+	var _ *[]byte = &v.SeriesPoster
+	var _ *[]byte = &v.Backdrop
+	var _ *[]byte = &v.SeriesBackdrop
+	var _ *[]film.SubtitleFile = &v.Subtitles
+	var _ *string = &v.Source
+	_ = film.Sidecars{Details: v.Details, Untitled: v.Untitled, Poster: v.Poster, SeriesPoster: v.SeriesPoster, Backdrop: v.Backdrop, SeriesBackdrop: v.SeriesBackdrop, Subtitles: v.Subtitles, Source: v.Source}
+}
+
+// sha256 of the lines above: 1853bceb77975924d7b1ccbe03a041d9f248cb3b329f60bb2f84d14507c1529d

@@ -5,6 +5,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -33,4 +34,4 @@ func _(v *folder.Options) {
 
 var _ func(folder.Options) (*folder.Folder, error) = folder.New
 
-// sha256 of the lines above: fad34ddbe7fa9f51fca3a8be96010d5a32730de70add69311bd2b3fdb26e04b8
+// sha256 of the lines above: 61db7ab95781edeebe3e67867ba21550cee0cce158747a5a271060e576271897

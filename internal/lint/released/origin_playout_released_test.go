@@ -4,6 +4,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -161,4 +162,21 @@ func _(v *playout.Options) {
 	_ = playout.Options{Source: v.Source, Find: v.Find, Episodes: v.Episodes, Hold: v.Hold, Journal: v.Journal, Backdate: v.Backdate, Bucket: v.Bucket, Pair: v.Pair, Alone: v.Alone, Others: v.Others, Unavailable: v.Unavailable, ClockJumped: v.ClockJumped, Encrypter: v.Encrypter, Log: v.Log, Registerer: v.Registerer}
 }
 
-// sha256 of the lines above: c0fd28841f557c9f9990ec825bf0e1b09567ba7db11b462960327bc88b67650c
+var _ func(*playout.Playout, string) bool = (*playout.Playout).IsPlanning
+var _ func(*playout.Playout) uint64 = (*playout.Playout).Revision
+
+func _(v *playout.Status) {
+	var _ *time.Time = &v.Since
+	var _ *time.Time = &v.Changes
+	var _ *time.Time = &v.Published
+	var _ *time.Duration = &v.TargetDuration
+	var _ *time.Duration = &v.DVR
+	var _ *time.Duration = &v.Window
+	var _ *uint64 = &v.First
+	var _ *uint64 = &v.Last
+	var _ *[]playout.Rendition = &v.Renditions
+	var _ *[]string = &v.Warnings
+	_ = playout.Status{Since: v.Since, Changes: v.Changes, Published: v.Published, TargetDuration: v.TargetDuration, DVR: v.DVR, Window: v.Window, First: v.First, Last: v.Last, Renditions: v.Renditions, Warnings: v.Warnings}
+}
+
+// sha256 of the lines above: 1a27d0e2e6478fc6bc76b9dadb2e14c6933d0839652cf52952fb270e0d054b3d

@@ -5,6 +5,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -658,5 +659,30 @@ func _(v *origin.StreamInfo) {
 	var _ *string = &v.Role
 	_ = origin.StreamInfo{Channel: v.Channel, TargetDuration: v.TargetDuration, PartTarget: v.PartTarget, Since: v.Since, LastPush: v.LastPush, Bytes: v.Bytes, Ended: v.Ended, State: v.State, StateSince: v.StateSince, GoneAt: v.GoneAt, Renditions: v.Renditions, Warnings: v.Warnings, Refused: v.Refused, Encoders: v.Encoders, OnAirWhy: v.OnAirWhy, OnAirAt: v.OnAirAt, Pinned: v.Pinned, Role: v.Role}
 }
+func _(v *origin.Options) {
+	var _ *origin.Channel = &v.Defaults
+	var _ *map[string]origin.Channel = &v.Channels
+	var _ *time.Duration = &v.KeyRotation
+	var _ *func() []origin.Publisher = &v.Publishers
+	var _ *bool = &v.OpenIngest
+	var _ *func(channel string) (start time.Time, end time.Time) = &v.Event
+	var _ *bool = &v.NamedOnly
+	var _ *func() error = &v.MayWrite
+	var _ *recordsStore = &v.Records
+	var _ *bool = &v.Fleet
+	var _ *func() map[string]webHandler = &v.Others
+	var _ *int = &v.MaxChannels
+	var _ *int64 = &v.MaxUpload
+	var _ **origin.Store = &v.Store
+	var _ *origin.Bucket = &v.Bucket
+	var _ **origin.Peer = &v.Peer
+	var _ *int64 = &v.Memory
+	var _ **spoolSlab = &v.Slab
+	var _ **encrypt.Encrypter = &v.Encrypter
+	var _ *func(string) *tapTap = &v.Tap
+	var _ **slog.Logger = &v.Log
+	var _ *prometheus.Registerer = &v.Registerer
+	_ = origin.Options{Defaults: v.Defaults, Channels: v.Channels, KeyRotation: v.KeyRotation, Publishers: v.Publishers, OpenIngest: v.OpenIngest, Event: v.Event, NamedOnly: v.NamedOnly, MayWrite: v.MayWrite, Records: v.Records, Fleet: v.Fleet, Others: v.Others, MaxChannels: v.MaxChannels, MaxUpload: v.MaxUpload, Store: v.Store, Bucket: v.Bucket, Peer: v.Peer, Memory: v.Memory, Slab: v.Slab, Encrypter: v.Encrypter, Tap: v.Tap, Log: v.Log, Registerer: v.Registerer}
+}
 
-// sha256 of the lines above: 66b22c3187b3dd18db243c7ebc1a2b0703417e34901876c36047a3ae7545982d
+// sha256 of the lines above: 085030f35fadae7b0b049f9a8b385a2e540782a68d3a44f45cafe958d4e7d35e

@@ -5,6 +5,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -506,4 +507,4 @@ var _ map[playlist.SessionDatum]int
 var _ func(string) []string = playlist.SplitMarks
 var _ func(playlist.Directives, uint64) bool = (playlist.Directives).NeedsWhole
 
-// sha256 of the lines above: 4372665ae2afd902f37add77cf2aa6e8d6328f0ef694d9a235c4be2b33744e84
+// sha256 of the lines above: aac0c6adb0bb629a7a03f322c55d4f5fd21feed50fb5248727697c8d51771c88

@@ -4,6 +4,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -43,4 +44,4 @@ var _ func(*rewrite.Zipped, string) *rewrite.Answer = (*rewrite.Zipped).For
 var _ func(*rewrite.Zipped) int = (*rewrite.Zipped).Len
 var _ func(*rewrite.Zipped) int = (*rewrite.Zipped).Plain
 
-// sha256 of the lines above: a3d31806bc4a28df7a70285445becece307eb6d275959d8779986728e3dc7bd0
+// sha256 of the lines above: 6521144a0b6602ea4266aa0070e4bfd52fb50bf035b8f5986d6017a54b56a901

@@ -5,6 +5,7 @@
 // Release 319b528ab796ceb8b756f8be9734e97903346915
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
+// Release ce5c91ac86b37f491a63210677d2c2ae775d476d
 
 package main
 
@@ -326,4 +327,4 @@ var _ func(token.Key, ...token.Key) token.Key = (token.Key).Beside
 var _ func(token.Key) ([]byte, []byte) = (token.Key).PEM
 var _ func(token.Key, string) token.Key = (token.Key).Renewing
 
-// sha256 of the lines above: eb0a92d776fc432792792eb8cd9198c6bacbdd489974d5b74df1d653e56d6cde
+// sha256 of the lines above: 523e787ffcd0a0cbbbe70b761aca93baf160c2fe16ee4bf633a84c698cdcd126

@@ -8,12 +8,14 @@ import (
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/progressive"
+	"weir/internal/protocol/subscriber"
 	"weir/internal/protocol/viewerapi"
 	"weir/internal/storage/blob"
 	"weir/internal/storage/disk"
 	"weir/internal/storage/records"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/spool"
+	"weir/internal/transport/tunnel"
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire"
 )
@@ -33,6 +35,7 @@ type (
 	blobStore          = blob.Store
 	dashChanges        = dash.Changes
 	dashMPD            = dash.MPD
+	dashPeriod         = dash.Period
 	directoryEncrypted = directory.Encrypted
 	directorySettings  = directory.Settings
 	diskFS             = disk.FS
@@ -48,7 +51,9 @@ type (
 	recordsOwned       = records.Owned
 	recordsStore       = records.Store
 	spoolSlab          = spool.Slab
+	subscriberID       = subscriber.ID
 	tapTap             = tap.Tap
+	tunnelRouter       = tunnel.Router
 	viewerapiService   = viewerapi.Service
 	webBody            = web.Body
 	webField           = web.Field
