@@ -174,6 +174,25 @@ func TestBlockingSegmentRequestMovesToSecondOwner(t *testing.T) {
 	})
 }
 
+// An owner that fails an insistent request leaves it to the origin, also with an error that would end an ordinary one.
+func TestAnInsistentRequestThatFailsGoesToTheOrigin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		edges, rings, origin, _ := pressed(t, Options{})
+		for _, e := range edges[:2] {
+			e.shared.shedder.Level.Store(peers.ShedCachedLevel)
+		}
+		owner := edges[0].PeerHandler()
+		rings[2].peers["e1"].Handler = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			if req.Header.Has(request.InsistField) {
+				return web.NewResponse(503, nil, request.NodeField, "e1", request.BehindField, "1"), nil
+			}
+			return owner.Serve(ctx, req)
+		})
+		want(t, "status", get(t, edges[2], "/l/s.m4s").Status, 200)
+		want(t, "origin requests", origin.count(), 1)
+	})
+}
+
 // A dead owner is tried again now and then, and so takes its keys back for a moment. A request that its successor holds
 // stays there, also if it has had to insist. Otherwise each edge of the zone would ask the origin.
 func TestAHeldRequestOutlastsTheTrialsOfADeadOwner(t *testing.T) {
