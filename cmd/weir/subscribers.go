@@ -139,6 +139,9 @@ func (f *subscriberFlags) request(e env) (api.SubscriberRequest, error) {
 	if f.Packages != nil {
 		r.Packages = new(slices.DeleteFunc(f.Packages, func(name string) bool { return name == "" }))
 	}
+	if f.Expires != nil && *f.Expires == "" { // as from a variable that a script has not set
+		return r, usageError{errors.New("--expires is empty: give a time, or never")}
+	}
 	if f.Expires != nil {
 		r.Expires = new(timeOrDurationFromNow(*f.Expires))
 	}
@@ -385,6 +388,7 @@ type subscriberListCmd struct {
 	Words      []string `arg:"" optional:"" help:"Only those that have all these words in their name, external ID or note."`
 	State      string   `placeholder:"STATE" help:"Only those that are active, expired or suspended."`
 	Package    string   `placeholder:"NAME" help:"Only those that have this package, or a running pass for it."`
+	Expires    string   `placeholder:"never" help:"Only those whose subscription has no end."`
 	ExternalID string   `name:"external-id" placeholder:"ID" help:"Only the one with this ID."`
 	After      string   `placeholder:"NAME" help:"Start after this name."`
 	Limit      int      `default:"100" help:"How many to list, up to 10000."`
@@ -395,6 +399,9 @@ type subscriberListCmd struct {
 // Run implements the command.
 func (c *subscriberListCmd) Run(ctx context.Context, e env) error {
 	query := url.Values{"q": {strings.Join(c.Words, " ")}, "state": {c.State}, "package": {c.Package}, "after": {c.After}, "limit": {strconv.Itoa(c.Limit)}}
+	if c.Expires != "" {
+		query.Set("expires", c.Expires)
+	}
 	if c.ExternalID != "" {
 		query.Set("external_id", c.ExternalID)
 	}

@@ -16,6 +16,9 @@ type subscriberImportCmd struct {
 	DateOrder string `placeholder:"ORDER" help:"dmy or mdy, if the file's dates, such as 01/02/2027, do not tell."`
 	TimeZone  string `placeholder:"ZONE" help:"The zone of dates and times that name none, such as Europe/Berlin (default: UTC)."`
 
+	IgnoreColumns []string `placeholder:"HEADING" help:"Columns that do not count, by their headings or numbers."`
+	Expires       string   `placeholder:"never" help:"Let a cell without a date mean that the subscription has no end, also if it has one now."`
+
 	operatorFlags `embed:""`
 }
 
@@ -24,6 +27,9 @@ func (subscriberImportCmd) Help() string {
 	return `The file needs a column name, and may have password, expires, packages, streams, max_height, max_bitrate,
 suspended, external_id and note. The names that other systems give these columns work too. All rows are
 stored, or none. A subscriber who exists is changed, and keeps what the file has no column for.
+
+A file is refused if a column that is not read may have dates or states, or if an empty cell would lift
+an expiry, a suspension or a limit.
 
 New subscribers without a password get a generated one. Those go to standard output as CSV, only this once.
 
@@ -50,7 +56,11 @@ func (c *subscriberImportCmd) Run(ctx context.Context, e env) error {
 		}
 		from = f
 	}
-	a, err := client.ImportSubscribers(ctx, from, url.Values{"dry_run": {strconv.FormatBool(c.DryRun)}, "date_order": {c.DateOrder}, "time_zone": {c.TimeZone}})
+	query := url.Values{"dry_run": {strconv.FormatBool(c.DryRun)}, "date_order": {c.DateOrder}, "time_zone": {c.TimeZone}, "ignore_columns": c.IgnoreColumns}
+	if c.Expires != "" {
+		query.Set("expires", c.Expires)
+	}
+	a, err := client.ImportSubscribers(ctx, from, query)
 	if err != nil {
 		return fmt.Errorf("%s: %w", c.File, err)
 	} else if c.JSON {
@@ -59,11 +69,16 @@ func (c *subscriberImportCmd) Run(ctx context.Context, e env) error {
 	printWarnings(e, a.Warnings)
 	summary := "%d added, %d changed, %d unchanged; %d passwords were generated.\n"
 	suspended := "The import has suspended %d of these subscribers.\n"
+	opened := "The import has opened %d accounts, and left %d newly without an end.\n"
 	if c.DryRun {
+		opened = "The import would open %d accounts, and leave %d newly without an end.\n"
 		suspended = "The import would suspend %d of these subscribers.\n"
 		summary = "Dry run: %d would be added, %d changed, %d unchanged; %d passwords would be generated.\n"
 	}
 	fmt.Fprintf(e.err, summary, a.Added, a.Updated, a.Unchanged, a.Generated)
+	if a.Opened+a.Endless > 0 {
+		fmt.Fprintf(e.err, opened, a.Opened, a.Endless)
+	}
 	if a.Suspended > 0 {
 		fmt.Fprintf(e.err, suspended, a.Suspended)
 	}

@@ -57,13 +57,14 @@ func createdOrOK(response any, created bool, err error) (int, any, error) {
 func (a subscriberAPI) list(r *http.Request) (int, any, error) {
 	p, err := pagingOf(r)
 	if err == nil {
-		err = onlyParameters(r, "q", "offset", "limit", "after", "external_id", "state", "package")
+		err = onlyParameters(r, "q", "offset", "limit", "after", "external_id", "state", "package", "expires")
 	}
 	if err != nil {
 		return 0, nil, err
 	}
 	q := r.URL.Query()
-	query := subscribers.Query{Words: p.words, State: q.Get("state"), Package: q.Get("package"), After: q.Get("after"), Offset: p.offset, Limit: usualSubscribers}
+	query := subscribers.Query{Words: p.words, State: q.Get("state"), Package: q.Get("package"), Expires: q.Get("expires"),
+		After: q.Get("after"), Offset: p.offset, Limit: usualSubscribers}
 	if q.Has("limit") {
 		query.Limit = min(p.limit, maxSubscribers)
 	}
@@ -131,8 +132,9 @@ func (a subscriberAPI) export(r *http.Request) (int, any, error) {
 
 func (a subscriberAPI) importCSV(r *http.Request) (int, any, error) {
 	q := r.URL.Query()
-	o := subscribers.ImportOptions{DateOrder: q.Get("date_order"), TimeZone: q.Get("time_zone")}
-	err := cmp.Or(onlyParameters(r, "dry_run", "only_new", "date_order", "time_zone"),
+	o := subscribers.ImportOptions{DateOrder: q.Get("date_order"), TimeZone: q.Get("time_zone"), Expires: q.Get("expires"),
+		IgnoreColumns: strings.Split(strings.Join(q["ignore_columns"], ","), ",")}
+	err := cmp.Or(onlyParameters(r, "dry_run", "only_new", "date_order", "time_zone", "ignore_columns", "expires"),
 		readSwitch(q, "dry_run", &o.DryRun), readSwitch(q, "only_new", &o.OnlyNew))
 	if err != nil {
 		return 0, nil, err

@@ -21,7 +21,11 @@ func (s *sheet) noteUnread(column int, folded string) {
 	for _, field := range [...]int{fieldPassword, fieldExpires, fieldSuspended, fieldEnabled} {
 		if s.columns[field] >= 0 && len(s.rivals) < maxRivals && slices.Contains(headings[field], folded) {
 			s.rivals = append(s.rivals, rival{field, column})
+			return
 		}
+	}
+	if !isHarmless(folded) {
+		s.unread = append(s.unread, unreadColumn{column: column, words: map[string]bool{}})
 	}
 }
 
@@ -29,7 +33,7 @@ func (s *sheet) noteUnread(column int, folded string) {
 func (im *importer) contradiction(row *row) error {
 	for _, r := range im.rivals {
 		if im.differ(r.field, row.cells[r.field], row.all[r.column]) {
-			return problem{row.line, fmt.Sprintf("the columns %q and %q differ: delete the one that should not count",
+			return problem{row.line, fmt.Sprintf("the columns %q and %q differ: have the one ignored that should not count (--ignore-columns)",
 				im.header[im.columns[r.field]], im.header[r.column])}
 		}
 	}
@@ -44,7 +48,7 @@ func (im *importer) contradiction(row *row) error {
 	return nil
 }
 
-// differ reports whether a rival's cell has another value than the cell that is read. What cannot be read is no value.
+// differ reports whether a rival's cell has another value than the cell that is read. What cannot be read may be one.
 func (im *importer) differ(field int, cell, other string) bool {
 	if other == "" || isNull(other) {
 		return false
@@ -55,13 +59,13 @@ func (im *importer) differ(field int, cell, other string) bool {
 		otherDate, err := im.calendar.read(other)
 		day, _, _ := strings.Cut(date, "T")
 		otherDay, _, _ := strings.Cut(otherDate, "T")
-		return err == nil && day != otherDay
+		return err != nil || day != otherDay
 	case fieldPassword:
 		return cell != other && !looksHashed(other)
 	}
 	suspends, _ := readSuspended(field, cell)
 	otherSuspends, err := readSuspended(field, other)
-	return err == nil && otherSuspends != suspends && (otherSuspends || field == fieldEnabled) // who is not banned may still be disabled
+	return err != nil || otherSuspends != suspends && (otherSuspends || field == fieldEnabled) // who is not banned may still be disabled
 }
 
 // opposed returns a field that lets a row's subscriber watch and one that suspends them; one is -1 if there is no such
@@ -94,6 +98,16 @@ func (r *row) suspends(field int) (suspends, stated bool) {
 	}
 	suspends, err := readSuspended(field, cell)
 	return suspends, err == nil
+}
+
+// saysExpired returns the field whose cell has the state expired, or -1.
+func (r *row) saysExpired() int {
+	for field, cell := range r.cells {
+		if isState(field) && strings.EqualFold(cell, "expired") {
+			return field
+		}
+	}
+	return -1
 }
 
 // checkExpired returns why the status expired does not fit an end in Unix seconds, or nil.

@@ -29,6 +29,9 @@ type ImportOptions struct {
 	OnlyNew   bool   // a name that is taken is a mistake
 	DateOrder string // dmy or mdy; "": as the file's dates show
 	TimeZone  string // of dates that name none; "": UTC
+	// IgnoreColumns has the headings or the numbers of columns that are not read, whatever they have.
+	IgnoreColumns []string
+	Expires       string // never: that is what a cell without a date means
 }
 
 // An importer turns the rows of a sheet into changes.
@@ -36,7 +39,7 @@ type importer struct {
 	*Registry
 	*sheet
 	calendar
-	dryRun, onlyNew bool
+	dryRun, onlyNew, endless bool
 
 	names, ids map[string]int // the lines that have them
 	problems   []problem
@@ -51,14 +54,17 @@ type importer struct {
 // Import adds the subscribers of a CSV file, and changes those that exist. A column that the file lacks changes nothing.
 func (r *Registry) Import(ctx context.Context, file []byte, o ImportOptions) (out api.SubscribersImport, err error) {
 	im := &importer{Registry: r, calendar: calendar{order: o.DateOrder}, dryRun: o.DryRun, onlyNew: o.OnlyNew,
-		names: map[string]int{}, ids: map[string]int{}}
+		endless: o.Expires == never, names: map[string]int{}, ids: map[string]int{}}
 	if im.zone, err = time.LoadLocation(o.TimeZone); err != nil || o.TimeZone == "Local" {
 		return out, api.Invalid("time_zone", "%.60q is not a zone, such as Europe/Berlin", o.TimeZone)
 	}
 	if o.DateOrder != "" && o.DateOrder != dayFirst && o.DateOrder != monthFirst {
 		return out, api.Invalid("date_order", "must be dmy or mdy")
 	}
-	if im.sheet, err = readSheet(file); err != nil {
+	if o.Expires != "" && !im.endless {
+		return out, errOnlyNever
+	}
+	if im.sheet, err = readSheet(file, o.IgnoreColumns); err != nil {
 		im.refuse(err)
 		return out, im.refusal()
 	}
@@ -97,7 +103,8 @@ func (im *importer) refusal() error {
 	return api.WithFields(api.Errorf(http.StatusBadRequest, "bad_csv", "%s", text), fields...)
 }
 
-// survey finds what only all rows together show: names that occur twice, the order of dates, and digits that were cut off.
+// survey finds what only all rows together show: names that occur twice, the order of dates, digits that were cut off,
+// and what the columns have that are not read.
 func (im *importer) survey() {
 	orders := map[string]int{} // a line that proves each
 	lastField := 0             // that has proved one
@@ -121,6 +128,9 @@ func (im *importer) survey() {
 				return
 			}
 		}
+		for i := range im.unread {
+			im.unread[i].note(row.all[im.unread[i].column])
+		}
 		noteOrder(row.line, fieldExpires, row.cells[fieldExpires])
 		passes, _ := splitPasses(row.cells[fieldPasses]) // plan reports it
 		for _, pass := range passes {
@@ -133,6 +143,9 @@ func (im *importer) survey() {
 				l.others++
 			}
 		}
+	}
+	if err := im.checkUnread(); err != nil {
+		im.refuse(err)
 	}
 	for field, l := range long {
 		if l.zeros > 1 && l.others == 0 {
@@ -178,12 +191,7 @@ func (im *importer) plan(ctx context.Context) ([]edit, error) {
 		default:
 			im.result.Updated++
 		}
-		if e.terms.Value().suspended && (old == nil || !old.terms.Value().suspended) {
-			im.result.Suspended++
-		}
-		if e.terms.Value().packages == "" {
-			im.noPackage++
-		}
+		im.countAccess(old, e)
 		if !im.dryRun && len(im.problems) == 0 {
 			if err := im.avoidDeadLink(ctx, old, e); err != nil {
 				return nil, err
@@ -197,6 +205,27 @@ func (im *importer) plan(ctx context.Context) ([]edit, error) {
 	}
 	generated.Flush()
 	return im.finish()
+}
+
+// countAccess counts how a subscriber's access changes. old is nil for a new one.
+func (im *importer) countAccess(old, e *entry) {
+	now := time.Now()
+	state, was := e.state(now), ""
+	if old != nil {
+		was = old.state(now)
+	}
+	if state == api.SubscriberSuspended && was != state {
+		im.result.Suspended++
+	}
+	if state == api.SubscriberActive && was != state {
+		im.result.Opened++
+	}
+	if state == api.SubscriberActive && e.expires == 0 && (was != state || old.expires != 0) {
+		im.result.Endless++
+	}
+	if e.terms.Value().packages == "" {
+		im.noPackage++
+	}
 }
 
 func (im *importer) finish() ([]edit, error) {
@@ -243,6 +272,9 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 		return nil, nil, "", problem{row.line, "a subscriber has this name already, and only_new is set"}
 	}
 	removeOtherPasses(req.Passes, old)
+	if row.saysExpired() >= 0 && !*req.Suspended { // that lifts no suspension
+		req.Suspended = nil
+	}
 	if old == nil && req.Password == nil { // else the name is free
 		if _, marked := readText(row.cells[fieldName]); !marked && row.cells[fieldSuspended] == "" && (row.alone && strings.ContainsAny(name, " :#") || footer.MatchString(name)) {
 			return nil, nil, "", problem{row.line, `it looks like a total or a remark: delete the line, or write the name as ="NAME" if it is a subscriber`}
@@ -262,9 +294,9 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 	if e != old {
 		im.pastPasses += len(pastPasses(req.Passes, time.Now()))
 	}
-	if strings.EqualFold(row.cells[fieldStatus], "expired") && !e.terms.Value().suspended {
+	if field := row.saysExpired(); field >= 0 && !e.terms.Value().suspended {
 		if err := checkExpired(e.expires); err != nil {
-			return nil, nil, "", im.about(row.line, fieldStatus, err)
+			return nil, nil, "", im.about(row.line, field, err)
 		}
 	}
 	if line := im.ids[e.externalID]; line != 0 && e != old {
@@ -272,7 +304,7 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 	} else if e.externalID != "" {
 		im.ids[e.externalID] = row.line
 	}
-	return old, e, generated, nil
+	return old, e, generated, im.checkBlanks(row, old, e)
 }
 
 // lostZeros returns the field whose digits are those of a stored value without its leading zeros, or -1.

@@ -143,7 +143,7 @@ func TestAFileWithAMistakeIsRefusedWhole(t *testing.T) {
 func TestAnImportGeneratesMissingPasswordsAndKeepsWhatTheFileLacks(t *testing.T) {
 	r := start(t)
 	r.put("ann", `{"password": "hunter2", "streams": 2, "expires": "2030-01-01"}`)
-	got, err := r.load("name,password,expires,quality,max_bitrate\nann,,,720p,\"2,5 Mbit/s\"\n=bob,,,,\n")
+	got, err := r.load("name,password,expires,quality,max_bitrate\nann,,never,720p,\"2,5 Mbit/s\"\n=bob,,,,\n")
 	check(t, err)
 	rows, err := csv.NewReader(strings.NewReader(got.Passwords)).ReadAll()
 	bob, _ := r.Get(t.Context(), "=bob")

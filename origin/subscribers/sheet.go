@@ -17,8 +17,10 @@ import (
 	"weir/internal/format/textfile"
 )
 
-// headerWithin is how many lines may stand before the header.
-const headerWithin = 50
+const (
+	headerWithin = 50 // lines may stand before the header
+	maxColumns   = 1000
+)
 
 // The fields that a column can have.
 const (
@@ -39,6 +41,11 @@ const (
 	fieldCount
 )
 
+// isState reports whether a field can suspend a subscriber.
+func isState(field int) bool {
+	return field == fieldSuspended || field == fieldEnabled || field == fieldAdminEnabled || field == fieldStatus
+}
+
 // headings has the names of each field's column, as folded by foldHeading. Of several in one file, the first here counts.
 var headings = [fieldCount][]string{
 	fieldName:       {"username", "login", "loginname", "user", "benutzername", "usuario", "name", "subscriber", "account", "accountname", "email"},
@@ -46,7 +53,10 @@ var headings = [fieldCount][]string{
 	fieldPackages:   {"packages", "package", "bouquets", "bouquet", "plans", "plan", "tariff", "pakete", "paket"},
 	fieldPasses:     {"passes"}, // a column pass has passwords
 	fieldExpires: {"expires", "expiresat", "expireson", "expiry", "expirydate", "expdate", "exp", "expire", "expiredate", "expiration", "expirationdate",
-		"validuntil", "validto", "validthrough", "paiduntil", "enddate", "ablaufdatum", "gültigbis", "until"},
+		"validuntil", "validto", "validthrough", "paiduntil", "enddate", "ablaufdatum", "gültigbis", "until",
+		"paidthrough", "paidthru", "paidto", "activeuntil", "subscriptionend", "subscriptionends", "subscriptionenddate", "currentperiodend", "periodend",
+		"endsat", "endson", "nextduedate", "duedate", "renewaldate", "nextrenewal", "nextbillingdate", "nextpaymentdate", "enddatum", "vertragsende",
+		"vencimento", "datadevencimento", "validade", "vencimiento", "fechadevencimiento", "caducidad", "datedefin", "datedexpiration", "scadenza"},
 	fieldStreams: {"streams", "maxstreams", "concurrentstreams", "maxconnections", "maxconnection", "maxcons", "connections", "maxsessions", "screens",
 		"maxdevices", "devices"},
 	fieldMaxHeight:    {"maxheight", "maxquality", "highestquality", "quality", "maxresolution", "resolution"},
@@ -56,7 +66,7 @@ var headings = [fieldCount][]string{
 	fieldPassword:     {"plainpassword", "password", "pass", "passwd", "pwd", "passwort", "kennwort", "contraseña"},
 	fieldEnabled:      {"enabled", "isenabled", "active", "isactive", "aktiv"},
 	fieldAdminEnabled: {"adminenabled"}, // Xtream Codes has it beside enabled
-	fieldStatus:       {"status", "state"},
+	fieldStatus:       {"status", "subscriptionstatus", "accountstatus", "servicestatus", "customerstatus", "userstatus", "state", "estado", "statut", "stato"},
 }
 
 // foldHeading leaves the letters and digits of a heading, without a remark in brackets.
@@ -78,8 +88,10 @@ type sheet struct {
 	header      []string
 	columns     [fieldCount]int // -1: the file has none
 	rivals      []rival
-	showsOnline bool // a column says who is watching now
-	plain       bool // the column of passwords is named plain_password
+	unread      []unreadColumn
+	ignored     map[string]bool // by foldLabel
+	showsOnline bool            // a column says who is watching now
+	plain       bool            // the column of passwords is named plain_password
 	warnings    []string
 }
 
@@ -91,8 +103,12 @@ type problem struct {
 
 func (p problem) Error() string { return fmt.Sprintf("line %d: %s", p.line, p.text) }
 
-// readSheet finds the encoding, the delimiter and the header of a file.
-func readSheet(file []byte) (*sheet, error) {
+// readSheet finds the encoding, the delimiter and the header of a file. The columns with these labels do not count.
+func readSheet(file []byte, ignore []string) (*sheet, error) {
+	ignored := map[string]bool{}
+	for _, label := range ignore {
+		ignored[foldLabel(shortHeading(label))] = true
+	}
 	text, legacy := asUTF8(file)
 	if bytes.IndexByte(text, 0) >= 0 {
 		return nil, problem{1 + bytes.Count(text[:bytes.IndexByte(text, 0)], []byte("\n")), "this is not text: save the sheet as CSV UTF-8"}
@@ -101,7 +117,7 @@ func readSheet(file []byte) (*sheet, error) {
 	most, skipped, rest := 0, 0, text
 	for line := range bytes.Lines(text) {
 		for _, comma := range ",;\t|" {
-			s := &sheet{body: rest, skipped: skipped, comma: comma}
+			s := &sheet{body: rest, skipped: skipped, comma: comma, ignored: ignored}
 			s.header, _ = s.reader(line, true).Read() // a line that is no CSV is no header
 			if n := s.findColumns(); n > most && s.columns[fieldName] >= 0 {
 				best, most = s, n
@@ -150,7 +166,10 @@ func (s *sheet) reader(text []byte, lazy bool) *csv.Reader {
 // findColumns returns how many fields the header has.
 func (s *sheet) findColumns() (found int) {
 	var folded []string
-	for _, heading := range s.header[:min(len(s.header), 1000)] {
+	for i, heading := range s.header[:min(len(s.header), maxColumns)] {
+		if s.ignores(i) {
+			heading = ""
+		}
 		folded = append(folded, foldHeading(heading))
 	}
 	for field, names := range headings {
@@ -171,20 +190,23 @@ func (s *sheet) checkHeader() error {
 	for strings.TrimSpace(s.header[len(s.header)-1]) == "" {
 		s.header = s.header[:len(s.header)-1]
 	}
+	if len(s.header) > maxColumns {
+		return problem{s.skipped + 1, fmt.Sprintf("a file may have %d columns: delete some", maxColumns)}
+	}
 	var unread []string
 	for i, heading := range s.header {
 		folded := foldHeading(heading)
 		twin := slices.ContainsFunc(s.columns[:], func(c int) bool { return c >= 0 && foldHeading(s.header[c]) == folded })
-		s.header[i] = fmt.Sprintf("%.40s", strings.TrimSpace(heading))
+		s.header[i] = shortHeading(heading)
 		switch {
-		case folded == "" || slices.Contains(s.columns[:], i):
+		case s.ignores(i) || slices.Contains(s.columns[:], i):
 		case twin:
 			return problem{s.skipped + 1, fmt.Sprintf("two columns are named %q: delete one", s.header[i])}
 		case s.columns[fieldExpires] < 0 && strings.Contains(folded, "expir"), s.columns[fieldPassword] < 0 && strings.Contains(folded, "passw"):
-			return problem{s.skipped + 1, fmt.Sprintf("it is not clear what column %q is: name it expires, or password if it has the passwords themselves, or delete it", s.header[i])}
+			return problem{s.skipped + 1, fmt.Sprintf("it is not clear what column %q is: name it expires, or password if it has the passwords themselves, or have it ignored (--ignore-columns)", s.header[i])}
 		default:
 			s.noteUnread(i, folded)
-			if len(unread) < 50 {
+			if folded != "" && len(unread) < 50 {
 				unread = append(unread, s.header[i])
 			}
 		}
@@ -195,6 +217,9 @@ func (s *sheet) checkHeader() error {
 	}
 	return nil
 }
+
+// shortHeading returns a heading as messages quote it.
+func shortHeading(text string) string { return fmt.Sprintf("%.40s", strings.TrimSpace(text)) }
 
 // hasHeading reports whether a field's column has one of some folded names.
 func (s *sheet) hasHeading(field int, names ...string) bool {

@@ -28,11 +28,17 @@ const (
 	maxBitrate    = 100e9
 )
 
+// never stands for no expiry.
+const never = "never"
+
+var errOnlyNever = api.Invalid("expires", "must be never, or be left out")
+
 // A Query selects a page of subscribers. An empty field selects all.
 type Query struct {
 	Words          []string // in lower case
 	ExternalID     *string
 	State, Package string
+	Expires        string // never: those without an end
 	After          string
 	Offset, Limit  int
 }
@@ -41,6 +47,9 @@ type Query struct {
 func (r *Registry) List(ctx context.Context, q Query) (out api.Subscribers, _ error) {
 	if !slices.Contains([]string{"", api.SubscriberActive, api.SubscriberExpired, api.SubscriberSuspended}, q.State) {
 		return out, api.Invalid("state", "must be active, expired or suspended")
+	}
+	if q.Expires != "" && q.Expires != never {
+		return out, errOnlyNever
 	}
 	if err := r.ready(ctx); err != nil {
 		return out, err
@@ -53,7 +62,7 @@ func (r *Registry) List(ctx context.Context, q Query) (out api.Subscribers, _ er
 		all = []*entry{e}
 	}
 	r.mu.Unlock()
-	if now := time.Now(); len(q.Words) > 0 || q.State != "" || q.Package != "" {
+	if now := time.Now(); len(q.Words) > 0 || q.State != "" || q.Package != "" || q.Expires != "" {
 		q.Package = subscriber.Fold(q.Package)
 		all = slices.DeleteFunc(slices.Clone(all), func(e *entry) bool { return !q.matches(e, now) })
 	}
@@ -69,6 +78,9 @@ func (r *Registry) List(ctx context.Context, q Query) (out api.Subscribers, _ er
 }
 
 func (q *Query) matches(e *entry, now time.Time) bool {
+	if q.Expires == never && e.expires != 0 {
+		return false
+	}
 	for _, word := range q.Words {
 		if !strings.Contains(e.key, word) && !strings.Contains(strings.ToLower(e.externalID), word) && !strings.Contains(strings.ToLower(e.note), word) {
 			return false
@@ -305,7 +317,7 @@ func (r *Registry) relate(e *entry, t *terms, req *api.SubscriberRequest, isNew 
 
 // parseExpiry reads the expiry of a request.
 func parseExpiry(text string) (int64, error) {
-	if text == "" || text == "never" {
+	if text == "" || text == never {
 		return 0, nil
 	}
 	t, err := time.Parse(time.RFC3339, text)

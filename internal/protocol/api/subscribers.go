@@ -120,6 +120,8 @@ type SubscribersImport struct {
 	Updated   int `json:"updated"`   // How many were changed.
 	Unchanged int `json:"unchanged"` // How many were as the file has them.
 	Suspended int `json:"suspended"` // How many of the new and changed ones the import suspends.
+	Opened    int `json:"opened"`    // How many become active: new ones, and those who had expired or were suspended.
+	Endless   int `json:"endless"`   // How many become active without an end, or lose their end.
 	Generated int `json:"generated"` // How many of the new ones have no password in the file, and get a generated one.
 	// A CSV file with the name, password and link of each of those. weir cannot show it again. A dry run has none.
 	Passwords string   `json:"passwords,omitempty"`
@@ -192,6 +194,7 @@ func subscriberOperations() []Operation {
 				optional("external_id", "", "Only the subscriber with exactly this ID."),
 				optional("state", "", "Only those that are active, expired or suspended."),
 				optional("package", "", "Only those that have this package, or a running pass for it."),
+				optional("expires", "", "never selects those whose subscription has no end."),
 				optional("after", "", "Only those after this name. Unlike offset, it skips none and repeats none while the list changes."),
 				optional("offset", 0, "How many to skip."), optional("limit", 0, "How many to list at most. The default is 100, and the limit 10,000."),
 			}, Responses: ok(Subscribers{})},
@@ -225,6 +228,8 @@ func subscriberOperations() []Operation {
 				optional("only_new", false, "True refuses a file with a name that is taken, so that no subscriber is changed."),
 				optional("date_order", "", "dmy or mdy, for a file whose dates, such as 01/02/2027, do not tell."),
 				optional("time_zone", "", "The zone of dates and times that name none, such as Europe/Berlin. The default is UTC."),
+				optional("ignore_columns", "", "Headings or numbers of columns that do not count, with commas between them. Otherwise an unread column that may have dates or states refuses the file."),
+				optional("expires", "", "never lets a cell without a date mean that the subscription has no end, also if it has one now."),
 			}, Body: Media("text/csv"), Responses: ok(SubscribersImport{})},
 		{ID: "exportSubscribers", Route: "GET /api/v1/subscribers-export", Summary: "Export the subscribers",
 			Allow: Private, Redact: Nothing, Audit: Silent, Forward: Nowhere,

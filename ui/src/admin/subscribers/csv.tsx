@@ -71,9 +71,16 @@ function Importer({ onClose }: { onClose: () => void }) {
         verb={checked ? "Import" : "Check the file"}
         onCancel={onClose}
         submit={async (value, data) => {
+          const query = {
+            dry_run: !checked,
+            date_order: value("date_order"),
+            time_zone: value("time_zone"),
+            ignore_columns: value("ignore_columns") || undefined,
+            expires: value("endless") ? "never" : undefined,
+          };
           const result = await body(
             api.POST("/api/v1/subscribers-import", {
-              params: { query: { dry_run: !checked, date_order: value("date_order"), time_zone: value("time_zone") } },
+              params: { query },
               headers: { "Content-Type": "text/csv" },
               body: "",
               bodySerializer: () => data.get("file"),
@@ -108,11 +115,29 @@ function Importer({ onClose }: { onClose: () => void }) {
             initial={Intl.DateTimeFormat().resolvedOptions().timeZone}
           />
         </div>
+        <Field
+          label="Ignore columns"
+          name="ignore_columns"
+          onInput={recheck}
+          hint="Their headings, with commas between them. Name only those that say nothing about who may watch."
+        />
+        <Field
+          label="A cell without a date means that the subscription never expires"
+          name="endless"
+          type="checkbox"
+          onInput={recheck}
+        />
         <div class="stack" role="status">
           {checked && (
             <Note tone="good">
               The file can be imported: {counts(checked)}.
               {checked.generated > 0 && ` weir generates ${format.plural(checked.generated, "password")}.`}
+            </Note>
+          )}
+          {checked && checked.opened + checked.endless > 0 && (
+            <Note tone={checked.endless > 0 ? "warn" : undefined}>
+              The import would open {format.plural(checked.opened, "account")}, and leave{" "}
+              {format.count(checked.endless)} newly without an end.
             </Note>
           )}
           {checked && checked.suspended > 0 && (

@@ -41,7 +41,8 @@ export function Subscribers({ path: [name] }: { path: string[] }) {
 
 function Lists() {
   const packages = param("tab") === "packages";
-  const query = { ...listQuery(), state: param("state") || undefined, package: param("package") || undefined };
+  const state = param("state") === "endless" ? { expires: "never" } : { state: param("state") || undefined };
+  const query = { ...listQuery(), ...state, package: param("package") || undefined };
   const { data, error } = usePoll(
     (signal) => !packages && api.GET("/api/v1/subscribers", { params: { query }, signal }),
     [query, packages],
@@ -57,7 +58,7 @@ function Lists() {
       </View>
     );
   }
-  const filtered = !!(query.state || query.package);
+  const filtered = !!(param("state") || query.package);
   const actions = (
     <>
       <Export />
@@ -109,7 +110,13 @@ function Lists() {
 }
 
 function Filters() {
-  const states = { "": "All states", active: "Active", expired: "Expired", suspended: "Suspended" };
+  const states = {
+    "": "All states",
+    active: "Active",
+    expired: "Expired",
+    suspended: "Suspended",
+    endless: "Without an end",
+  };
   return (
     <>
       <select class="subscriber-state" aria-label="State" onInput={(e) => setParams({ state: e.currentTarget.value })}>
