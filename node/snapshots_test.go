@@ -139,12 +139,14 @@ func TestARestoreOfWhatIsMissingUndoesNoRenewal(t *testing.T) {
 	}
 	id := o.makesSnapshot()
 	o.sends("DELETE subscribers/c0001", "DELETE subscribers/c2499", `PATCH subscribers/c0002 {"expires": "2099-01-01"}`, `PUT subscribers/newer {"external_id": "1"}`)
-	all := api.SnapshotRestore{All: []string{"subscribers"}, Missing: true}
+	all := api.SnapshotRestore{All: []string{"subscribers"}}
 	done := o.restores(id, all, "2 0 2498")
 	if o.subscriberNow("c0002").Expires.IsZero() || o.subscriberNow("c2499").ExternalID != "2499" || o.subscriberNow("c0001").ExternalID != "" || len(done.Items[0].Notes) != 1 {
 		t.Errorf("%+v", done)
 	}
-	all.Missing = false
+	all.Overwrite = true
+	o.restores(id, all, "0 0 2500") // the expiry is earlier than none
+	all.Reopen = true
 	o.restores(id, all, "0 1 2499")
 	o.restores(id, all, "0 0 2500")
 	if !o.subscriberNow("c0002").Expires.IsZero() || o.subscriberNow("newer").ExternalID != "1" {
@@ -159,7 +161,7 @@ func TestAReplacedLinkReturnsOnlyOnRequest(t *testing.T) {
 	id := o.makesSnapshot()
 	o.sends("POST subscribers/ann/link")
 	second := o.subscriberNow("ann").Link
-	ann := api.SnapshotRestore{Subscribers: []string{"ann"}}
+	ann := api.SnapshotRestore{Subscribers: []string{"ann"}, Overwrite: true}
 	if done := o.restores(id, ann, "0 0 1"); o.subscriberNow("ann").Link != second || len(done.Items) != 1 {
 		t.Errorf("the link has changed, or no note says why not: %+v", done)
 	}

@@ -83,7 +83,9 @@ type snapshotRestoreCmd struct {
 	Channel       []string `aliases:"channels" placeholder:"NAME" help:"Channels, with their schedules, titles and rights."`
 	Setting       []string `aliases:"settings" placeholder:"KEY" help:"Settings. One that was not set then gets its default back."`
 	All           []string `placeholder:"KIND" help:"All that the snapshot has of subscribers, packages, channels or settings."`
-	Missing       bool     `help:"Only bring back what is missing now, so that no renewal or other change is undone."`
+	Missing       bool     `help:"Only bring back what is missing now. For subscribers, and for --all packages, that is the default."`
+	Overwrite     bool     `help:"Give subscribers and packages their former values, which undoes renewals."`
+	Reopen        bool     `help:"With --overwrite, also lift later suspensions, and expiries that were brought forward."`
 	ReplacedLinks bool     `help:"Also bring back passwords and links that were replaced after the snapshot."`
 	Yes           bool     `short:"y" help:"Make the changes. Without it the command only shows them."`
 
@@ -98,14 +100,14 @@ use weir restore.
 
 Examples:
   weir snapshots restore 2027-01-04-150000 --subscriber ann
-  weir snapshots restore 2027-01-04-150000 --all subscribers --missing --yes
+  weir snapshots restore 2027-01-04-150000 --all subscribers --yes
   weir snapshots restore 2027-01-04-150000 --channel news --setting brand.name --yes`
 }
 
 // Run implements the command.
 func (c *snapshotRestoreCmd) Run(ctx context.Context, e env) error {
 	r := api.SnapshotRestore{Subscribers: c.Subscriber, Packages: c.Package, Channels: c.Channel, Settings: c.Setting, All: c.All,
-		Missing: c.Missing, ReplacedLinks: c.ReplacedLinks, DryRun: !c.Yes}
+		Missing: c.Missing, Overwrite: c.Overwrite, Reopen: c.Reopen, ReplacedLinks: c.ReplacedLinks, DryRun: !c.Yes}
 	if len(r.Subscribers)+len(r.Packages)+len(r.Channels)+len(r.Settings)+len(r.All) == 0 {
 		return usageError{errors.New("choose what to restore by --subscriber, --package, --channel, --setting or --all")}
 	}

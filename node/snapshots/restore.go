@@ -59,6 +59,12 @@ func (c choice) has(key string) bool {
 }
 
 func choicesOf(r api.SnapshotRestore) (map[string]choice, error) {
+	switch {
+	case r.Overwrite && r.Missing:
+		return nil, api.Invalid("overwrite", "contradicts missing: choose one")
+	case r.Reopen && !r.Overwrite:
+		return nil, api.Invalid("reopen", "needs overwrite")
+	}
 	named := map[string][]string{subscriberKind: r.Subscribers, packageKind: r.Packages, channelKind: r.Channels, settingKind: r.Settings}
 	all, total := map[string]choice{}, 0
 	for kind, names := range named {

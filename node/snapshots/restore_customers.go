@@ -16,7 +16,8 @@ import (
 // restoreCustomers restores packages, and then subscribers.
 func (p *pass) restoreCustomers(ctx context.Context) error {
 	restorer := p.Subscribers.NewRestorer(subscribers.RestoreOptions{Saved: p.from.records.Get, Chosen: p.choices[subscriberKind].has,
-		Missing: p.req.Missing, ReplacedLinks: p.req.ReplacedLinks, DryRun: p.dry})
+		Overwrite: p.req.Overwrite, Reopen: p.req.Reopen, Missing: p.req.Missing, ReplacedLinks: p.req.ReplacedLinks, DryRun: p.dry,
+		OverwritePackages: p.req.Overwrite || !p.req.Missing && !p.choices[packageKind].all})
 	for _, kind := range []string{packageKind, subscriberKind} {
 		for page, err := range p.chosen(ctx, kind) {
 			if err != nil {
@@ -29,9 +30,7 @@ func (p *pass) restoreCustomers(ctx context.Context) error {
 			for _, o := range outcomes {
 				item := api.RestoredItem{Kind: o.Kind, Name: o.Name, Action: actionOf(o.After != nil, o.Before != nil), Notes: o.Notes}
 				p.report(item, func() []api.Difference { return compare.Values(o.Kind, o.Before, o.After) })
-				if o.Kind == subscriberKind && item.Action == api.RestoreChanges {
-					p.note("subscribers who exist get their former values, which undoes their renewals and suspensions since the snapshot: to avoid that, restore only what is missing")
-				}
+				p.noteExtent(item)
 			}
 			if err := p.restoreProfiles(ctx, outcomes); err != nil {
 				return fmt.Errorf("viewers' profiles: %w", err)
@@ -39,6 +38,16 @@ func (p *pass) restoreCustomers(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// noteExtent says what happens to subscribers and packages that exist.
+func (p *pass) noteExtent(item api.RestoredItem) {
+	switch {
+	case p.req.Overwrite && item.Kind == subscriberKind && item.Action != api.RestoreKeeps:
+		p.note("subscribers get their former values, which undoes their renewals since the snapshot")
+	case !p.req.Overwrite && !p.req.Missing && item.Action == api.RestoreKeeps && (item.Kind == subscriberKind || p.choices[packageKind].all):
+		p.note(item.Kind + "s that exist stay as they are, unless you overwrite them (--overwrite)")
+	}
 }
 
 // chosen yields the snapshot's records that the request chooses of a kind, as many as one write takes.

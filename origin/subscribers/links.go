@@ -12,9 +12,9 @@ import (
 	"weir/internal/storage/records"
 )
 
-// A name and a password have one first link, which follows from them alone. When that link is replaced, a record of
-// deadLinkKind says so for ever, and a later subscriber with that name and password gets a random link. The record outlives
-// the subscriber, and names nobody.
+// A name and a password have one first link, which follows from them alone. When that link is replaced, or its
+// subscriber is removed, a record of deadLinkKind says so for ever, and a later subscriber with that name and password gets
+// a random link. The record outlives the subscriber, and names nobody.
 
 func (r *Registry) link(e *entry) string {
 	inUse := (*r.feed.secrets.Load())[0]
@@ -72,18 +72,23 @@ func (r *Registry) avoidDeadLink(ctx context.Context, old, e *entry) error {
 }
 
 // store is replace for an entry that has its link.
-func (r *Registry) store(ctx context.Context, changes []records.Change, old, e *entry) ([]records.Change, error) {
+func (r *Registry) store(ctx context.Context, changes []records.Change, old, e *entry) (_ []records.Change, err error) {
 	if old != nil && e.hash != old.hash {
-		key := deadLinkKey(old.hash)
-		mark, err := r.o.Records.Get(ctx, deadLinkKind, key)
-		if err != nil {
+		if changes, err = r.put(ctx, changes, deadLinkKind, deadLinkKey(old.hash), deadLinkMark()); err != nil {
 			return nil, err
 		}
-		changes = append(changes, records.Change{Kind: deadLinkKind, Key: key, Value: json.RawMessage("{}"), Replaces: mark.Version})
 	}
 	c, err := r.record(ctx, subscriberKind, e.key, e.version, e.stored())
 	return append(changes, c), err
 }
+
+// put appends the change that gives a record a value, whatever it has now; nil removes it.
+func (r *Registry) put(ctx context.Context, changes []records.Change, kind, key string, value json.RawMessage) ([]records.Change, error) {
+	now, err := r.o.Records.Get(ctx, kind, key)
+	return append(changes, records.Change{Kind: kind, Key: key, Value: value, Replaces: now.Version}), err
+}
+
+func deadLinkMark() json.RawMessage { return json.RawMessage("{}") }
 
 func (r *Registry) isDead(ctx context.Context, h subscriber.Hash) (bool, error) {
 	mark, err := r.o.Records.Get(ctx, deadLinkKind, deadLinkKey(h))

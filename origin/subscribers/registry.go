@@ -1,7 +1,7 @@
 // Package subscribers keeps an origin's subscribers and packages in its store of records, and serves edges their feed.
 //
 // It promises that no password is stored, logged, quoted in an error or exported, that a repeated change writes nothing,
-// that a link which was replaced never works again, and that an import is stored whole or not at all. What only edges
+// that a link which was replaced or removed never returns unasked, and that an import is stored whole or not at all. What only edges
 // have stays in force until an operator decides.
 //
 // Its exported names are for cmd/weir, and may change in any release.
@@ -34,6 +34,7 @@ const (
 	subscriberKind = "subscriber"
 	packageKind    = "package"
 	deadLinkKind   = "dead-link"
+	departureKind  = "departure"
 	offerKind      = records.OfferKind
 )
 

@@ -42,7 +42,7 @@ func (r *Registry) leftovers(now time.Time) map[string]string {
 		if !strings.HasPrefix(e.key, subscriber.RehearsalName) || len(versions) == api.MaxRemovedSubscribers {
 			break
 		}
-		if strings.HasPrefix(e.note, subscriber.RehearsalNote) && e.state(now) == api.SubscriberExpired {
+		if e.isRehearsal() && e.state(now) == api.SubscriberExpired {
 			versions[e.key] = fmt.Sprint(e.version)
 		}
 	}

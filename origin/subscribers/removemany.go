@@ -42,7 +42,7 @@ func (r *Registry) RemoveMany(ctx context.Context, versions map[string]string) (
 
 // removeStep removes some subscribers in one write.
 func (r *Registry) removeStep(ctx context.Context, names []string, versions map[string]string) (out api.SubscribersRemoval, err error) {
-	plan := func() (changes []records.Change, _ error) {
+	plan := func() (changes []records.Change, err error) {
 		out = api.SubscribersRemoval{}
 		for _, name := range names {
 			e, missing := r.find(name)
@@ -53,7 +53,9 @@ func (r *Registry) removeStep(ctx context.Context, names []string, versions map[
 				out.Changed = append(out.Changed, name)
 			default:
 				out.Removed = append(out.Removed, name)
-				changes = append(changes, records.Change{Kind: subscriberKind, Key: e.key, Replaces: e.version, ByField: true})
+				if changes, err = r.remove(ctx, changes, e); err != nil {
+					return nil, err
+				}
 			}
 		}
 		return changes, nil

@@ -18,8 +18,13 @@ type RestoreOptions struct {
 	// Saved returns a record of the snapshot.
 	Saved func(ctx context.Context, kind, key string) (records.Record, error)
 	// Chosen reports whether the subscriber of a key is to be restored, if the snapshot has them.
-	Chosen  func(key string) bool
-	Missing bool // those that exist now stay as they are
+	Chosen func(key string) bool
+	// Overwrite gives subscribers the snapshot's values. Without it they stay as they are, or as they were at their removal.
+	Overwrite bool
+	Reopen    bool // Overwrite also lifts a later suspension, and an expiry that was brought forward
+	Missing   bool // subscribers who exist get no replaced link back either
+	// OverwritePackages gives packages that exist the snapshot's content.
+	OverwritePackages bool
 	// ReplacedLinks brings back passwords and links that were replaced after the snapshot. That is the only way in which
 	// such a link works again.
 	ReplacedLinks bool
@@ -100,7 +105,7 @@ func (w *restoration) addPackage(ctx context.Context, rec records.Record) error 
 		return nil
 	}
 	now, version, missing := w.r.findPackage(rec.Key)
-	if missing == nil && (w.o.Missing || packageChange(&now).Package.Equal(&packageChange(saved).Package)) {
+	if missing == nil && (!w.o.OverwritePackages || packageChange(&now).Package.Equal(&packageChange(saved).Package)) {
 		return nil
 	}
 	saved.Version = ""
@@ -124,27 +129,30 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 	}
 	old, _ := w.r.find(rec.Key) // nil says as much as the error
 	out.Name = e.name
-	if old != nil && w.o.Missing {
-		if old.created == e.created {
-			out.ID = subscriber.NewID(e.key, e.created)
-		} else {
-			out.Notes = []string{"one of this name was added after the snapshot, and stays: restore them by name to get the former one back"}
-		}
+	isEdit := old != nil && old.created == e.created
+	if old != nil && !isEdit && !w.o.Overwrite {
+		out.Notes = []string{"one of this name was added after the snapshot, and stays, unless you overwrite them (--overwrite)"}
 		return nil
 	}
 	out.ID = subscriber.NewID(e.key, e.created)
-	e.version = 0
-	if old != nil {
-		e.version, e.stamp = old.version, old.stamp // so that only their values are compared
+	if isEdit && !w.o.Overwrite && (w.o.Missing || !w.o.ReplacedLinks) {
+		return nil
 	}
-	isEdit := old != nil && old.created == e.created
-	if isEdit {
-		e.own = old.own // their own changes have happened
+	last := old // how this subscriber was last; nil: that is not known
+	if !isEdit {
+		if last, err = w.takeDeparture(ctx, e, &out); err != nil {
+			return err
+		}
 	}
 	if old != nil && !isEdit {
 		out.Notes = append(out.Notes, "one of this name was added after the snapshot, and is replaced: that one's link and profiles end")
 	}
-	if err := errors.Join(w.settleLink(ctx, old, e, &out), w.settleExternalID(ctx, old, e, &out), w.addPackagesOf(ctx, e)); err != nil {
+	w.settleTerms(old, last, e, &out)
+	e.version = 0
+	if old != nil {
+		e.version, e.stamp = old.version, old.stamp // so that only their values are compared
+	}
+	if err := errors.Join(w.settleLink(ctx, old, last, e, &out), w.settleExternalID(ctx, old, e, &out), w.addPackagesOf(ctx, e)); err != nil {
 		return err
 	}
 	if old != nil && *old == *e { // one whom only edges had is not equal, and is stored
@@ -163,8 +171,61 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 	return err
 }
 
-// settleLink keeps a link dead that was replaced after the snapshot, since it may have leaked.
-func (w *restoration) settleLink(ctx context.Context, old, e *entry, out *Outcome) error {
+// takeDeparture returns how a subscriber who returns was at their removal, or nil, and drops that record.
+func (w *restoration) takeDeparture(ctx context.Context, e *entry, out *Outcome) (*entry, error) {
+	last, err := w.r.asRemoved(ctx, e)
+	switch {
+	case err != nil:
+		return nil, err
+	case last == nil:
+		out.Notes = append(out.Notes, "weir has no record of how they were last, so check that they were not suspended after the snapshot")
+		return nil, nil
+	}
+	w.changes, err = w.r.put(ctx, w.changes, departureKind, w.r.departureKey(e), nil)
+	return last, err
+}
+
+// settleTerms gives e, which has the snapshot's values, those later ones that stay. old and last may be nil.
+func (w *restoration) settleTerms(old, last, e *entry, out *Outcome) {
+	if last != nil && !w.o.Overwrite {
+		saved := *e
+		*e = *last
+		e.isKept = false
+		e.takeLogin(&saved) // settleLink decides on that
+		return
+	}
+	if last != nil {
+		e.own = last.own // their own changes have happened
+	}
+	if w.o.Reopen {
+		return
+	}
+	t := e.terms.Value()
+	if !t.suspended && (last != nil && last.terms.Value().suspended || old != nil && old.terms.Value().suspended) {
+		t.suspended = true
+		e.terms = unique.Make(t)
+		out.Notes = append(out.Notes, "they were suspended after the snapshot, and stay so, unless you reopen accounts (--reopen)")
+	}
+	if last != nil && last.expires != 0 && (e.expires == 0 || last.expires < e.expires) {
+		e.expires = last.expires
+		out.Notes = append(out.Notes, "they got an earlier expiry after the snapshot, and keep it, unless you reopen accounts (--reopen)")
+	}
+}
+
+// takeLogin gives e the password and the link of another entry.
+func (e *entry) takeLogin(from *entry) {
+	t := e.terms.Value()
+	t.secret = from.terms.Value().secret
+	e.hash, e.terms = from.hash, unique.Make(t)
+}
+
+// settleLink keeps a link dead that was replaced after the snapshot, since it may have leaked. One that only a removal has
+// ended returns.
+func (w *restoration) settleLink(ctx context.Context, old, last, e *entry, out *Outcome) error {
+	if last != nil && last.hash != e.hash && !w.o.ReplacedLinks {
+		e.takeLogin(last)
+		out.Notes = append(out.Notes, "their password or link was replaced after the snapshot, and stays replaced, unless you restore replaced links")
+	}
 	if old != nil && old.hash == e.hash {
 		return nil
 	}
@@ -173,28 +234,15 @@ func (w *restoration) settleLink(ctx context.Context, old, e *entry, out *Outcom
 	case err != nil:
 		return err
 	case !dead:
-	case w.o.ReplacedLinks:
-		err = w.markLink(ctx, e.hash, nil)
-	case old == nil || old.created != e.created:
+	case last != nil || w.o.ReplacedLinks:
+		w.changes, err = w.r.put(ctx, w.changes, deadLinkKind, deadLinkKey(e.hash), nil)
+	default:
 		e.hash = e.hash.WithNewLink()
 		out.Notes = append(out.Notes, "their link was replaced after the snapshot, so they get its password and a new link, unless you restore replaced links")
-	default:
-		t := e.terms.Value()
-		t.secret = old.terms.Value().secret
-		e.hash = old.hash
-		e.terms = unique.Make(t)
-		out.Notes = append(out.Notes, "their password or link was replaced after the snapshot, and stays as it is now, unless you restore replaced links")
 	}
-	if err != nil || old == nil || old.hash == e.hash {
-		return err
+	if err == nil && old != nil {
+		w.changes, err = w.r.put(ctx, w.changes, deadLinkKind, deadLinkKey(old.hash), deadLinkMark())
 	}
-	return w.markLink(ctx, old.hash, json.RawMessage("{}"))
-}
-
-// markLink sets the record that says that a link is dead; nil removes it.
-func (w *restoration) markLink(ctx context.Context, h subscriber.Hash, value json.RawMessage) error {
-	mark, err := w.r.o.Records.Get(ctx, deadLinkKind, deadLinkKey(h))
-	w.changes = append(w.changes, records.Change{Kind: deadLinkKind, Key: deadLinkKey(h), Value: value, Replaces: mark.Version})
 	return err
 }
 
@@ -206,7 +254,7 @@ func (w *restoration) settleExternalID(ctx context.Context, old, e *entry, out *
 	if other == nil || other.key == e.key || old != nil && old.externalID == e.externalID {
 		return nil
 	}
-	if !w.o.Missing && w.o.Chosen(other.key) { // they get back the ID that they had then
+	if w.o.Overwrite && w.o.Chosen(other.key) { // they get back the ID that they had then
 		if saved, err := w.o.Saved(ctx, subscriberKind, other.key); err != nil || saved.Value != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package subscribers
 
 import (
 	"bytes"
+	"fmt"
 	"testing"
 	"time"
 
@@ -59,9 +60,56 @@ func TestARestoreSaysWhenTheNameWasGivenAnew(t *testing.T) {
 		r.removes("ann")
 		r.put("ann", `{}`)
 		for _, missing := range []bool{true, false} {
-			if out := r.restores(saved, RestoreOptions{Missing: missing}); len(out.Notes) != 1 || (out.After == nil) != missing {
+			if out := r.restores(saved, RestoreOptions{Overwrite: !missing}); len(out.Notes) != 1 || (out.After == nil) != missing {
 				t.Errorf("with only the missing %v: %+v", missing, out)
 			}
+		}
+	})
+}
+
+// A customer who was shut out after the snapshot stays so, whether or not they were removed too.
+func TestARestoreLiftsNoLaterSuspensionOrExpiry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := func(removed bool, o RestoreOptions, want string) {
+			t.Helper()
+			r := start(t)
+			r.put("ann", `{"password": "tulips", "streams": 2, "note": "VIP"}`)
+			saved := r.saves("ann")
+			link := r.put("ann", `{"password": "roses", "streams": 1, "suspended": true, "expires": "2001-01-31"}`).Link
+			if removed {
+				r.removes("ann")
+			}
+			r.restores(saved, o)
+			ann, err := r.Get(t.Context(), "ann")
+			check(t, err)
+			if got := fmt.Sprint(ann.Suspended, ann.Expires.Year(), ann.Streams, ann.Link == link, r.logsIn("ann", "tulips")); got != want || ann.Note != "VIP" {
+				t.Errorf("removed %v, %+v: %s, want %s", removed, o, got, want)
+			}
+		}
+		for _, removed := range []bool{false, true} {
+			f(removed, RestoreOptions{}, "true 2001 1 true false")
+			f(removed, RestoreOptions{ReplacedLinks: true}, "true 2001 1 false true")
+			f(removed, RestoreOptions{Overwrite: true}, "true 2001 2 true false")
+			f(removed, RestoreOptions{Overwrite: true, Reopen: true}, "false 1 2 true false")
+		}
+	})
+}
+
+// Whoever has the link of a customer who has left does not watch as the next one. An undone removal brings it back.
+func TestARemovedLinkReturnsOnlyByARestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t)
+		link := r.put("ann", `{"password": "tulips"}`).Link
+		saved := r.saves("ann")
+		_, err := r.RemoveMany(t.Context(), map[string]string{"ann": ""})
+		check(t, err)
+		if r.put("ann", `{"password": "tulips"}`).Link == link {
+			t.Error("the link has returned with the password")
+		}
+		r.removes("ann")
+		r.restores(saved, RestoreOptions{})
+		if ann, err := r.Get(t.Context(), "ann"); err != nil || ann.Link != link {
+			t.Errorf("after the restore: %+v, %v", ann, err)
 		}
 	})
 }

@@ -220,7 +220,10 @@ func (r *Registry) Remove(ctx context.Context, name, version string) (was api.Su
 			return nil, err
 		}
 		was = r.describe(e)
-		return []records.Change{{Kind: subscriberKind, Key: e.key, Replaces: e.version, ByField: true}}, checkVersion(subscriberKind, name, version, e.version)
+		if err := checkVersion(subscriberKind, name, version, e.version); err != nil {
+			return nil, err
+		}
+		return r.remove(ctx, nil, e)
 	})
 	return was, err
 }

@@ -55,7 +55,10 @@ type SnapshotRestore struct {
 	Settings    []string `json:"settings,omitempty"`    // Keys. One that the snapshot lacks gets its default back.
 	// Kinds of which all in the snapshot are chosen: subscribers, packages, channels or settings.
 	All     []string `json:"all,omitempty"`
-	Missing bool     `json:"missing,omitempty"` // True leaves all that exists now as it is, so no renewal is undone.
+	Missing bool     `json:"missing,omitempty"` // True leaves all that exists now as it is. For subscribers, and for all packages, that is the default.
+	// True gives subscribers and packages the snapshot's values, which undoes renewals. Otherwise a removed subscriber returns as they were last.
+	Overwrite bool `json:"overwrite,omitempty"`
+	Reopen    bool `json:"reopen,omitempty"` // True lets overwrite lift a later suspension, and an expiry that was brought forward.
 	// True also brings back passwords and links that were replaced after the snapshot. Otherwise those stay dead.
 	ReplacedLinks bool `json:"replaced_links,omitempty"`
 	DryRun        bool `json:"dry_run,omitempty"` // True reports what would happen, and changes nothing.

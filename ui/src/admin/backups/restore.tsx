@@ -30,9 +30,19 @@ function Steps({ id, close }: { id: string; close: () => void }) {
   const [extent, setExtent] = useState("named");
   const [names, setNames] = useState("");
   const [links, setLinks] = useState(false);
+  const [former, setFormer] = useState(false);
+  const [reopen, setReopen] = useState(false);
   const [preview, setPreview] = useState<Schema<"Restored">>();
   const chosen = extent === "named" ? { [kind]: names.split("\n").filter((name) => name.trim()) } : { all: [kind] };
-  const request: Request = { ...chosen, missing: extent === "missing", replaced_links: links };
+  const asksFormer = kind === "subscribers" && extent === "named";
+  const overwrite = extent === "all" || (asksFormer && former);
+  const request: Request = {
+    ...chosen,
+    missing: extent === "missing",
+    overwrite,
+    reopen: overwrite && reopen,
+    replaced_links: links,
+  };
   if (preview) {
     const confirm: Submit = async () => {
       const done = await restore(id, request);
@@ -69,6 +79,25 @@ function Steps({ id, close }: { id: string; close: () => void }) {
           value={names}
           onInput={setNames}
           hint="Write one on each line."
+        />
+      )}
+      {asksFormer && (
+        <Field
+          type="checkbox"
+          label="Give them their former values"
+          name="overwrite"
+          value={former}
+          onInput={(on) => setFormer(!!on)}
+          hint="That undoes renewals. Otherwise only deleted subscribers return, as they were last."
+        />
+      )}
+      {kind === "subscribers" && overwrite && (
+        <Field
+          type="checkbox"
+          label="Also lift later suspensions and earlier expiries"
+          name="reopen"
+          value={reopen}
+          onInput={(on) => setReopen(!!on)}
         />
       )}
       {kind === "subscribers" && (

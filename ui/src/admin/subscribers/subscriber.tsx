@@ -148,7 +148,7 @@ function Actions({ of: s }: { of: Subscription }) {
   return (
     <>
       <Action label="Delete…" title={`Delete ${name}`} verb="Delete subscriber" danger submit={remove}>
-        <p>Their streams end, and their password and link stop working. This cannot be undone.</p>
+        <p>Their streams end, and their password and link stop working. Only a snapshot brings them back.</p>
       </Action>
       {s.suspended ? (
         <ChangeButton onClick={() => suspend(false)}>Resume</ChangeButton>
