@@ -13,7 +13,7 @@ func NoProcessorLimit(program string) string {
 		return line
 	}
 	check := exec.Command(program, "check", "--kind=edge", "--quiet", "/dev/stdin")
-	check.Stdin = strings.NewReader("origins: [http://127.0.0.1:8080]\n" + line)
+	check.Stdin = strings.NewReader("listen: 127.0.0.1:0\norigins: [http://127.0.0.1:8080]\n" + line)
 	out, err := check.CombinedOutput()
 	if err != nil && strings.Contains(string(out), "processor_percent") { // any other error shows when the edge starts
 		return ""

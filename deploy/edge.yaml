@@ -13,8 +13,14 @@
 # Durations are in ms, s, m, h and d. File names are relative to this file.
 
 # Where viewers connect. ":8090" listens on every address of this machine, and port 0
-# takes any free port. With none, only tls.listen is served.
-listen: :8090
+# takes any free port. With none, only tls.listen is served. Without this key the edge
+# listens on ":8090", for which it needs keys or public.
+listen: 127.0.0.1:8090
+
+# If true, everyone may watch. If false, an edge that other machines can reach, directly
+# or through a proxy that it names, needs tokens.keys, subscribers.secret_file or
+# hooks.authorize, or else tokens in each route. It does not start without them. (live)
+public: false
 
 # The URL at which viewers reach the service. Links begin with it, and so do the URLs
 # in lists, redirects and MPDs for viewers who have come by it. It may have a path, which
@@ -504,8 +510,8 @@ viewers:
   # or in the directory that replaces it.
   #dir: /var/lib/weir/viewers
 
-# Viewers need a token to play if any keys are set here. Without keys everyone may
-# play, and weir logs that at start. See docs/tokens.md. (all live)
+# Viewers need a token to play if any keys are set here. An edge without keys serves
+# other machines only as public says. See docs/tokens.md. (all live)
 tokens:
   # The keys that tokens may be signed with. A token names its key by id (kid), and
   # weir token keygen --out k1 makes one. file has the public key in PEM, or the

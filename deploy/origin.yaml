@@ -14,7 +14,13 @@
 
 # Where edges, CDNs and players request streams. ":8080" listens on every address of
 # this machine, and port 0 takes any free port. With none, only tls.listen is served.
-listen: :8080
+# Without this key the origin listens on ":8080", for which it needs access.mode or public.
+listen: 127.0.0.1:8080
+
+# If true, everyone who reaches the origin may watch. If false, an origin that other
+# machines can reach needs an access.mode other than open, and does not start without
+# one. A file that says access.mode: open and lacks this key is public too. (live)
+public: false
 
 # The URL at which viewers reach this origin, perhaps with a path that a proxy removes.
 # The list and the redirects for those viewers lead there. The push URLs that the page
@@ -100,16 +106,15 @@ tls:
     #eab_key_file: eab.key
 
 # Who may request streams from this origin. Only edges check viewers' tokens, so a
-# client that reaches the origin directly bypasses them. Restrict access as soon as
-# you use tokens. (live)
+# client that reaches the origin directly bypasses them. (live)
 access:
   # With open, every client that reaches the port is served. With pull-key, a client
   # must send a key of keys_file: edges send their origin_key_file, and a CDN sends
   # "Weir-Pull-Key: SECRET" or "Authorization: Bearer SECRET". With cidr, a client
   # must connect from one of cidrs, and web pages of other hosts play only through an
   # edge or a CDN (docs/edges.md). With mtls, a client must present a certificate signed
-  # by tls.client_ca_file.
-  mode: open
+  # by tls.client_ca_file. The default is open, for which other machines need public.
+  #mode: pull-key
   # The keys for pull-key, as one NAME SECRET a line, in 16 MiB at most. A # starts a
   # comment, and openssl rand -hex 32 makes a secret. Give each edge site and CDN its
   # own key, so that you can withdraw one alone. (live)

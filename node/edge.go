@@ -126,7 +126,7 @@ func newEdge(o Options[config.Edge]) (*edgeNode, error) {
 // addEdge makes the parts of an edge in n. After an error the caller closes n.
 func (n *Node) addEdge(o Options[config.Edge]) (*edgeNode, error) {
 	e := &edgeNode{Node: n, o: o, slab: spool.NewSlab(spool.SlabOptions{Sendable: int64(o.Config.Cache.Memory)})}
-	e.live = live[config.Edge]{prepare: e.prepare, secrets: n.secrets.ledger.Edge}
+	e.live = live[config.Edge]{prepare: e.prepare, secrets: n.secrets.ledger.Edge, checkOpen: (*config.Edge).CheckOpen}
 	e.o.Config = e.live.start(o.Config)
 	e.refresh = e.live.refresh
 	e.drain = func() config.Drain { return e.live.get().Drain }

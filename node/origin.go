@@ -58,7 +58,7 @@ func newOrigin(o Options[config.Origin]) (*originNode, error) {
 func (n *Node) addOrigin(o Options[config.Origin], edge *late[localEdge]) (*originNode, error) {
 	b := &originNode{Node: n, o: o}
 	b.name = "origin"
-	b.live = live[config.Origin]{prepare: b.prepare, secrets: n.secrets.ledger.Origin}
+	b.live = live[config.Origin]{prepare: b.prepare, secrets: n.secrets.ledger.Origin, checkOpen: (*config.Origin).CheckOpen}
 	b.o.Config = b.live.start(o.Config)
 	b.refresh = b.live.refresh
 	b.drain = func() config.Drain { return b.live.get().Drain }

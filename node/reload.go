@@ -2,7 +2,9 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -23,6 +25,8 @@ type live[C config.Origin | config.Edge] struct {
 	secrets func(read *C) *C                    // replaces those that others have followed; nil: the node has no such secrets
 	prepare func(c *changes, old, new *C) error // gets ready all that differs
 	running func() []string                     // the channels that an origin has; nil: the node is no origin
+
+	checkOpen func(*C) error // refuses a config that serves everybody unasked; nil: the node has no viewers
 }
 
 func (l *live[C]) get() *C { return l.current.Load() }
@@ -94,7 +98,13 @@ func (l *live[C]) stage(c *changes, next *C) (done Applied, err error) {
 	for _, change := range config.Diff(l.read, adopted, running...) {
 		done.Live = append(done.Live, change.Key)
 	}
-	return done, l.stageRead(c, config.Live(adopted, next, running...))
+	read := config.Live(adopted, next, running...)
+	if l.checkOpen != nil { // next has passed, but perhaps by a key that does not take effect yet
+		if err := l.checkOpen(read); err != nil {
+			return done, fmt.Errorf("until a restart applies %s, the node would be open: %w", strings.Join(done.Restart, ", "), err)
+		}
+	}
+	return done, l.stageRead(c, read)
 }
 
 func (l *live[C]) stageRead(c *changes, read *C) error {

@@ -123,7 +123,7 @@ func TestCheckReadsInputs(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"ffmpeg": "#!/bin/sh\ncase \"$*\" in *-encoders) ffmpeg \"$@\" | grep -v libx265 ;; *) exec ffmpeg \"$@\" ;; esac\n",
-		"origin.yaml": "encoder: {ffmpeg: " + dir + `/ffmpeg}
+		"origin.yaml": "public: true\nencoder: {ffmpeg: " + dir + `/ffmpeg}
 channels:
   news: {input: ["test:160x90", gone.mp4, "args: -f lavfi -i sine", "args: -f lavfi -i testsrc2", publish], ladder: 240p}
   slow: {input: long-gop.mp4, ladder: 240p}

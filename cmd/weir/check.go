@@ -99,6 +99,7 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 			effective = withSecretID(o.Effective(), o.Subscribers, o, nil)
 			// An origin may share its file with encoders, so the keys alone do not tell.
 			if c.Kind != "auto" || len(o.Encoder.Origins) == 0 && !o.InFleet() || filepath.Base(file) != kindEncoder+".yaml" {
+				err = o.CheckOpen()
 				warn = slices.Concat(o.Warnings(), bucketWarnings(&o.Store.S3), nearbyStoreWarnings(o.Store.Dir))
 				if o.Subscribers.On() && !o.InFleet() && node.RecordsFile(o) == "" {
 					warn = append(warn, "subscribers.secret_file: this origin has nowhere to keep subscribers, and refuses to add any: set store.dir")
@@ -115,7 +116,7 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 		}
 	case config.KindEdge:
 		var o *config.Edge
-		if o, places, err = config.LoadEdge(file); err == nil {
+		if o, places, err = refuseOpen(config.LoadEdge(file)); err == nil {
 			effective, warn = withSecretID(o.Effective(), o.Subscribers.Subscribers, nil, o), o.Warnings()
 			if !o.Closed() && o.Hooks.Authorize == "" && !o.DRM.Public {
 				effective = append(effective, "# This edge checks no viewer, so it refuses the keys of encrypted titles (drm.public).\n"...)

@@ -39,7 +39,7 @@ func TestCheckNamesWhatIsWrongWithContentKeys(t *testing.T) {
 		{1, "drm: {key_server: {url: 'https://keys.example', systems: [Widevine]}}", "did you mean widevine"},
 		{1, "drm: {key_server: {url: 'https://keys.example', fairplay_url: drm.example}}", "fairplay_url: is not a URL"},
 	} {
-		if err := os.WriteFile("origin.yaml", []byte("store: {dir: store}\nchannels: {news: {encryption: cbcs}}\n"+c.drm), 0o600); err != nil {
+		if err := os.WriteFile("origin.yaml", []byte("public: true\nstore: {dir: store}\nchannels: {news: {encryption: cbcs}}\n"+c.drm), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		code, out, errs := weir(t, "", "check", "origin.yaml")
@@ -48,7 +48,7 @@ func TestCheckNamesWhatIsWrongWithContentKeys(t *testing.T) {
 		}
 	}
 	// systemd runs this before it reloads an encoder machine, which may share its config with origins and has no secret.
-	if err := os.WriteFile("fleet.yaml", []byte("database: postgres://weir@127.0.0.1:1/weir\nchannels: {news: {encryption: cbcs}}"), 0o600); err != nil {
+	if err := os.WriteFile("fleet.yaml", []byte("public: true\ndatabase: postgres://weir@127.0.0.1:1/weir\nchannels: {news: {encryption: cbcs}}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if code, _, errs := weir(t, "", "check", "fleet.yaml"); code != 1 || !strings.Contains(errs, "the origins of a fleet need the same secret") {
@@ -64,7 +64,7 @@ func TestCheckNamesWhatIsWrongWithContentKeys(t *testing.T) {
 
 func TestCheckMissesTheSecretOfTitlesThatOnlyTheAPIEncrypts(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if err := errors.Join(os.Mkdir("store", 0o700), os.WriteFile("origin.yaml", []byte("store: {dir: store}"), 0o600)); err != nil {
+	if err := errors.Join(os.Mkdir("store", 0o700), os.WriteFile("origin.yaml", []byte("public: true\nstore: {dir: store}"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	if code, _, errs := weir(t, "", "check", "origin.yaml"); code != 0 || strings.Contains(errs, "encrypted") {

@@ -33,7 +33,7 @@ func TestFlagsTakeDays(t *testing.T) {
 func TestConfigKeysTakeDays(t *testing.T) {
 	t.Chdir(t.TempDir())
 	check := func(stale string) (out, errs string) {
-		if err := os.WriteFile("edge.yaml", []byte("origins: [http://origin1:8080]\ncache: {stale: {other: "+stale+"}}\n"), 0o644); err != nil {
+		if err := os.WriteFile("edge.yaml", []byte("origins: [http://origin1:8080]\ncache: {stale: {other: "+stale+"}}\npublic: true\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		_, out, errs = weir(t, "", "check", "edge.yaml")

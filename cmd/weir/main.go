@@ -162,8 +162,8 @@ Start here. weir serve needs no config, and prints a link to the page where you 
 weir demo shows a cluster with sample channels. Origins and edges also run as separate processes, each
 command in a terminal of its own. The channel plays a few seconds after FFmpeg starts:
 
-  weir origin
-  weir edge --origin http://127.0.0.1:8080
+  weir origin --listen 127.0.0.1:8080
+  weir edge --listen 127.0.0.1:8090 --origin http://127.0.0.1:8080
   ffmpeg -re -f lavfi -i testsrc2 -c:v libx264 -preset veryfast -g 50 -f hls -hls_time 2 \
     -method PUT http://127.0.0.1:8081/ingest/test/index.m3u8
   ffplay http://127.0.0.1:8090/live/test/index.m3u8

@@ -56,7 +56,7 @@ func TestHelpAndMistakes(t *testing.T) {
 		"help-check":          {"check", "--help"},
 		"check-encoder":       {"check", "-q", "--kind", "encoder", "testdata/encoder.yaml"},
 		"check-encoder-auto":  {"check", "-q", "testdata/encoder.yaml"},
-		"check-encoder-as-o":  {"check", "-q", "--kind", "origin", "testdata/encoder.yaml"},
+		"bad-check-as-origin": {"check", "-q", "--kind", "origin", "testdata/encoder.yaml"},
 		"bad-check-encoder":   {"check", "--kind", "encoder", "testdata/either.yaml"},
 		"help-backup":         {"backup", "--help"},
 		"help-restore":        {"restore", "--help"},

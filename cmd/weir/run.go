@@ -160,6 +160,7 @@ func notifySystemd(log *slog.Logger, n *node.Node) (stop func()) {
 type nodeFlags struct {
 	Config     string `short:"c" placeholder:"FILE" help:"Config file. Flags override it. The samples in /usr/share/doc/weir/deploy (in a clone: deploy/) explain every key."`
 	Listen     string `placeholder:"ADDR" help:"Address that streams are served on, host:port (default: origin :8080, edge :8090)."`
+	Public     bool   `help:"Let everybody watch. Without this or keys, the node must listen on 127.0.0.1."`
 	TLSListen  string `placeholder:"ADDR" help:"The same over TLS (HTTP/2 and HTTP/1.1): needs --tls-cert and --tls-key. With --listen none it is the only one."`
 	TLSCert    string `placeholder:"FILE" help:"PEM file with the certificate and its intermediates."`
 	TLSKey     string `placeholder:"FILE" help:"PEM file with the certificate's key."`
@@ -171,7 +172,11 @@ type nodeFlags struct {
 }
 
 func (f *nodeFlags) flags() flags {
-	return flags{}.
+	var fs flags
+	if f.Public {
+		fs = fs.add("--public", "public", "true")
+	}
+	return fs.
 		add("--listen", "listen", f.Listen).
 		add("--tls-listen", "tls.listen", f.TLSListen).
 		add("--tls-cert", "tls.cert_file", f.TLSCert).
@@ -180,6 +185,14 @@ func (f *nodeFlags) flags() flags {
 		add("--admin-token", "admin.token_file", f.AdminToken).
 		add("--log-level", "log.level", f.LogLevel).
 		add("--log-format", "log.format", f.LogFormat)
+}
+
+// refuseOpen passes on what a load returns, and refuses a config that serves everybody without saying so.
+func refuseOpen[C interface{ CheckOpen() error }](cfg C, places config.Problems, err error) (C, config.Problems, error) {
+	if err == nil {
+		err = cfg.CheckOpen()
+	}
+	return cfg, places, err
 }
 
 // flags are the config keys that are given on the command line.
@@ -211,23 +224,26 @@ func (originCmd) Help() string {
 	return `Encoders push to http://HOST:8081/ingest/CHANNEL/..., and edges request
 http://HOST:8080/live/CHANNEL/index.m3u8. A channel exists from its encoder's first upload.
 Several encoders of one channel push to CHANNEL@a, CHANNEL@b, and one of them is on air.
+An origin that other machines can reach needs --pull-key, another access.mode, or --public.
 
 Signals: TERM and INT drain and stop (a second one stops at once), HUP reloads the config.
 Exit codes: 0 stopped on request, 1 failed, 2 wrong command line or config.
 
 Examples:
-  weir origin
+  weir origin --listen 127.0.0.1:8080
   weir origin --config /etc/weir/origin.yaml
   weir origin --listen :8080 --ingest :8081 --publish-key publishers.keys --pull-key pull.keys
-  weir origin --publish-key publishers.keys --peer origin2:8082 --peer-key peer.key
+  weir origin --pull-key pull.keys --publish-key publishers.keys --peer origin2:8082 --peer-key peer.key
   ffmpeg ... -f hls -method PUT http://127.0.0.1:8081/ingest/test/index.m3u8
   ffmpeg ... -f hls -method PUT http://HOST:8081/ingest/k/SECRET/test/index.m3u8
-  weir origin --watch /var/spool/weir; ffmpeg ... -f hls /var/spool/weir/test/index.m3u8`
+  weir origin --public --watch /var/spool/weir; ffmpeg ... -f hls /var/spool/weir/test/index.m3u8`
 }
 
 // Run implements the command.
 func (c *originCmd) Run(ctx context.Context, e env) error {
-	load := func() (*config.Origin, config.Problems, error) { return config.LoadOrigin(c.Config, c.all()...) }
+	load := func() (*config.Origin, config.Problems, error) {
+		return refuseOpen(config.LoadOrigin(c.Config, c.all()...))
+	}
 	return runNode(ctx, e, load, (*config.Origin).Warnings, func(o node.Options[config.Origin]) (*node.Node, error) {
 		nearby, others := nearbyStoreWarnings(o.Config.Store.Dir), o.Warnings // before the origin writes to the directory
 		warn(o.Log, nearby, nil)
@@ -269,22 +285,25 @@ type edgeCmd struct {
 // Help implements kong's HelpProvider.
 func (edgeCmd) Help() string {
 	return `Viewers play http://HOST:8090/live/CHANNEL/index.m3u8, with a token
-http://HOST:8090/t/TOKEN/live/CHANNEL/index.m3u8. Without a token key all viewers are served.
+http://HOST:8090/t/TOKEN/live/CHANNEL/index.m3u8. An edge that other machines can reach needs
+--token-key, subscribers.secret_file or hooks.authorize, or else --public.
 
 Signals: TERM and INT drain and stop (a second one stops at once), HUP reloads the config.
 Exit codes: 0 stopped on request, 1 failed, 2 wrong command line or config.
 
 Examples:
-  weir edge --origin http://origin1:8080 --origin http://origin2:8080
+  weir edge --public --origin http://origin1:8080 --origin http://origin2:8080
   weir edge --config /etc/weir/edge.yaml
   weir edge --origin http://origin1:8080 --token-key k1.pub.pem
-  weir edge --origin http://origin1:8080 --cluster-key cluster.key --join edge1:7946
-  weir edge --origin http://www.example.org --query all`
+  weir edge --origin http://origin1:8080 --token-key k1.pub.pem --cluster-key cluster.key --join edge1:7946
+  weir edge --public --origin http://www.example.org --query all`
 }
 
 // Run implements the command.
 func (c *edgeCmd) Run(ctx context.Context, e env) error {
-	load := func() (*config.Edge, config.Problems, error) { return config.LoadEdge(c.Config, c.all()...) }
+	load := func() (*config.Edge, config.Problems, error) {
+		return refuseOpen(config.LoadEdge(c.Config, c.all()...))
+	}
 	return runNode(ctx, e, load, (*config.Edge).Warnings, node.NewEdge)
 }
 

@@ -79,7 +79,7 @@ func TestCheckPrintsTheIDOfTheSecretOfSubscribersThatIsInUse(t *testing.T) {
 		config.KindOrigin: "store: {dir: state/origin}\n",
 		config.KindEdge:   "origins: [http://127.0.0.1:8080]\ncluster: {state_dir: state/edge}\n",
 	} {
-		if _, out, errs := weir(t, "", "check", "--kind", kind, fileWith(t, ".", kind+".yaml", subscribers+text)); !strings.Contains(out, "has the ID "+id) {
+		if _, out, errs := weir(t, "", "check", "--kind", kind, fileWith(t, ".", kind+".yaml", "listen: 127.0.0.1:0\n"+subscribers+text)); !strings.Contains(out, "has the ID "+id) {
 			t.Errorf("%s: the ID %s is missing: %s", kind, id, errs)
 		}
 	}

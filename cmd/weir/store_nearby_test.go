@@ -18,7 +18,7 @@ func TestAnEmptyStoreNearAFullOneIsReported(t *testing.T) {
 			}
 		}
 		file := filepath.Join(t.TempDir(), "origin.yaml")
-		if err := os.WriteFile(file, []byte("store: {dir: "+filepath.Join(root, typed)+"}\n"), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte("public: true\nstore: {dir: "+filepath.Join(root, typed)+"}\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		code, _, errs := weir(t, "", "check", "-q", file)

@@ -14,7 +14,7 @@ import (
 func TestCheckAndBackupKnowTheSecretOfSubscribers(t *testing.T) {
 	const secret = "0123456789abcdef0123"
 	t.Chdir(t.TempDir())
-	for name, text := range map[string]string{"s.secret": secret, "edge.yaml": "origins: [http://origin1:8080]\n", "origin.yaml": "ingest: {require_key: true}\n",
+	for name, text := range map[string]string{"s.secret": secret, "edge.yaml": "origins: [http://origin1:8080]\n", "origin.yaml": "listen: 127.0.0.1:0\ningest: {require_key: true}\n",
 		"stored.yaml": "store: {dir: data, keep_free: 16MiB}\n"} {
 		if filepath.Ext(name) == ".yaml" {
 			text += "subscribers: {secret_file: s.secret}\n"

@@ -43,6 +43,7 @@ func (c *Origin) check(s *source) {
 	case a.Mode != AccessCIDR && s.given("access.cidrs"):
 		s.badf("access.cidrs", "contradicts access.mode %s: set access.mode to cidr, or delete this key", a.Mode)
 	}
+	c.checkPublic(s)
 	c.checkStorage(s)
 	c.checkBackups(s)
 	c.checkVOD(s)
@@ -269,6 +270,7 @@ func (c *Edge) check(s *source) {
 	c.Player.check(s)
 	c.checkXtream(s)
 	c.checkTokens(s)
+	c.checkPublic(s)
 	c.checkRoutes(s)
 	c.checkIssue(s)
 	c.checkClients(s)
@@ -456,11 +458,8 @@ func (c *Origin) Warnings() []string {
 	if !c.Ingest.Keyed() {
 		w = append(w, fmt.Sprintf("no publisher key (ingest.keys_file, --publish-key): ingest listens on %s only, and any user of this machine may push", c.Ingest.Address()))
 	}
-	for _, listen := range []string{c.Listen, c.TLS.Listen} {
-		if c.Access.Mode == AccessOpen && listen != "" && listen != NoListener && !Loopback(listen) {
-			w = append(w, "access.mode is open: any client that reaches "+listen+" plays without a token; use pull-key, cidr or mtls where edges check tokens")
-			break
-		}
+	if key, how := exposure(c.Listen, &c.TLS, c.Balancers); key != "" && c.Public && c.Subscribers.On() {
+		w = append(w, "access.mode is open: "+how+", and play without a subscription; use pull-key, cidr or mtls")
 	}
 	if c.Access.Mode == AccessMTLS && c.Listen != NoListener {
 		w = append(w, "access.mode is mtls: a client at "+c.Listen+" (listen) shows no certificate and is refused; set listen: none to close it")
@@ -471,14 +470,11 @@ func (c *Origin) Warnings() []string {
 // Warnings are what an operator should know of a config that is right.
 func (c *Edge) Warnings() []string {
 	w := c.routeWarnings()
-	if c.Subscribers.Required() {
-		if c.SubscribersFile() == "" {
-			w = append(w, "no state directory (cluster.state_dir): after a restart, subscribers can log in only once an origin responds")
-		}
-	} else if !c.AnyTokens() {
-		w = append(w, "no token key (tokens.keys, --token-key): everybody is served")
-	} else if !c.Tokens.On() && len(c.Origins) > 0 {
-		w = append(w, "no token key (tokens.keys, --token-key): everybody is served what no route has")
+	if c.Subscribers.Required() && c.SubscribersFile() == "" {
+		w = append(w, "no state directory (cluster.state_dir): after a restart, subscribers can log in only once an origin responds")
+	}
+	if !c.Public && !c.Closed() && c.Hooks.Authorize == "" && len(c.Origins) > 0 {
+		w = append(w, "no token key (tokens.keys, --token-key): any user of this machine may watch")
 	}
 	if c.OriginTLS.Insecure {
 		w = append(w, "origin_tls.insecure: certificates of origins are not checked, so that an attacker on the network can pose as the origin; name its CA in origin_tls.ca_file instead")

@@ -33,6 +33,7 @@ import (
 // Origin is what origin.yaml says. DefaultOrigin gives the default of every key.
 type Origin struct {
 	Listen    string    `yaml:"listen" kind:"viewers"`
+	Public    bool      `yaml:"public" live:"true"`
 	PublicURL string    `yaml:"public_url" kind:"site" live:"true"`
 	Balancers Balancers `yaml:"proxy_protocol" live:"true"`
 	TLS       TLS       `yaml:"tls"`
@@ -174,6 +175,7 @@ type Channel struct {
 // Edge is what edge.yaml says. DefaultEdge gives the default of every key.
 type Edge struct {
 	Listen        string    `yaml:"listen" kind:"viewers"`
+	Public        bool      `yaml:"public" live:"true"`
 	PublicURL     string    `yaml:"public_url" kind:"site" live:"true"`
 	SharePort     bool      `yaml:"share_port"`
 	Balancers     Balancers `yaml:"proxy_protocol" live:"true"`

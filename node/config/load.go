@@ -163,6 +163,9 @@ func Detect(file string) (string, error) {
 	origin, edge, serve := 0, 0, 0
 	for i := 0; i < len(doc.Content[0].Content); i += 2 {
 		name := doc.Content[0].Content[i].Value
+		if name == OpenToAllKey && len(doc.Content[0].Content) > 2 { // all kinds have it, and only weir serve needs nothing else
+			continue
+		}
 		if isServeKey(name) && doc.Content[0].Content[i+1].Kind != yaml.SequenceNode { // origin: [URL] is a mistyped origins
 			serve++
 			continue

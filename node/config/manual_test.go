@@ -25,6 +25,8 @@ func TestManualsAreTheCode(t *testing.T) {
 	// These follow the machine, so a copy of the manual must not set them.
 	origin.Store.Memory, origin.Store.KeepFree = 0, 0
 	edge.Cache.Memory, edge.Playlists.Memory = 0, 0
+	// A copy has no keys, so it serves only its machine, and does not say that it is open.
+	origin.Listen, origin.Access.Mode, edge.Listen = "127.0.0.1:8080", "", "127.0.0.1:8090"
 	checkManual(t, "../../deploy/origin.yaml", &Origin{}, origin)
 	edge.Origins = []string{"http://127.0.0.1:8080"} // required: the manual shows an example
 	checkManual(t, "../../deploy/edge.yaml", &Edge{}, edge)

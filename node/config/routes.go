@@ -398,9 +398,6 @@ func (a *reach) bypasses(b *reach, gets func(host, path string) bool) (found str
 func (c *Edge) routeWarnings() (w []string) {
 	for i := range c.Routes {
 		r := &c.Routes[i]
-		if c.AnyTokens() && !r.Tokens.Open && !c.As(r).Tokens.On() && !c.Subscribers.Required() {
-			w = append(w, "route "+r.Name+" has no token key: everybody is served there; add one, or say tokens: {open: true}")
-		}
 		if r.OriginTLS.Insecure {
 			w = append(w, "route "+r.Name+" has origin_tls.insecure: an attacker on the network can pose as its origin; name the CA in origin_tls.ca_file instead")
 		}

@@ -310,6 +310,10 @@ func (c *Serve) applyPublic(s *source) {
 	if c.Public && e.Tokens.On() {
 		s.badf("public", "contradicts edge.tokens, whose keys would still be required of viewers: delete one of them")
 	}
+	if s.given("edge.public") && e.Public != c.Public {
+		s.badf("edge.public", "weir serve has this key at the top of its file: move it there")
+	}
+	e.Public = c.Public
 	e.Xtream.Implied = !s.given("edge.xtream.serve")
 	e.DRM.Public = e.DRM.Public || c.Public
 }
@@ -353,9 +357,7 @@ func (c *Serve) Warnings() (w []string) {
 		}
 	}
 	for _, text := range c.Edge.Warnings() {
-		if !c.Public || !strings.HasPrefix(text, "no token key") {
-			w = append(w, "edge: "+text)
-		}
+		w = append(w, "edge: "+text)
 	}
 	return w
 }
@@ -383,7 +385,7 @@ func (c *Serve) MemoryConfig() (key string, size Size) {
 // Effective writes what the node goes by: every key that has a value, said, derived or default, and no secret.
 func (c *Serve) Effective() []byte { return effective(c) }
 
-// isServeKey reports whether only weir.yaml has this key at its top.
+// isServeKey reports whether weir.yaml has this key at its top.
 func isServeKey(name string) bool {
 	_, ok := fieldOf(reflect.TypeFor[Serve](), name)
 	return ok

@@ -144,7 +144,7 @@ func TestRecipesOfChannelsPlay(test *testing.T) {
 // recipe runs an origin with a config on a host of its own, where all its ports are free.
 func (w *world) recipe(name, addr, config string) *node {
 	w.Helper()
-	n := &node{TB: w.TB, name: name, host: fmt.Sprintf("w%d-%s", w.nth, name), addr: addr, args: []string{"origin", "--config", filepath.Join(w.dir, config)}}
+	n := &node{TB: w.TB, name: name, host: fmt.Sprintf("w%d-%s", w.nth, name), addr: addr, args: []string{"origin", "--public", "--config", filepath.Join(w.dir, config)}}
 	if err := newHost(n.host, addr); err != nil {
 		w.Fatal(err)
 	}

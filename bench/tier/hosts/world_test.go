@@ -75,6 +75,7 @@ func build(t testing.TB, p plan) *world {
 		w.ingest = fmt.Sprintf("http://%s:%d", w.origin.addr, w.ports[4])
 		w.file("o.yaml", fmt.Sprintf(`
 listen: %s
+access: {mode: open}
 ingest: {listen: %s, keys_file: publishers}
 admin: {listen: %s, token_file: admin.token}
 channels: {defaults: {window: 12s}}
@@ -132,6 +133,8 @@ func (w *world) config(n *node, p plan, advertise string, seeds []string, key st
 	p.more += "fetch: {" + peerTimeout + "head_timeout: 1m, stall_timeout: 5m}\n" // no body is given up within patience
 	if p.tokens {
 		p.more += "tokens: {keys: [{id: k1, alg: HS256, file: k1.secret}]}\n"
+	} else {
+		p.more += "public: true\n"
 	}
 	return fmt.Sprintf(`
 listen: %s

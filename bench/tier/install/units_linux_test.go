@@ -41,7 +41,7 @@ func TestTheInstallPageAsTyped(t *testing.T) {
 	says(t, m.Run("man weir-edge | cat"), "--config")
 
 	m.Run(start)
-	says(t, m.Run("ss -Hltn | awk '{print $4}' | grep -v ^127.0.0.1: | xargs echo public:"), "public: *:8090\n")
+	says(t, m.Run("ss -Hltn | awk '{print $4}' | grep -v ^127.0.0.1: | xargs echo public:"), "public:\n")
 	m.Start("while sleep 0.2; do ffmpeg -v error -re -f lavfi -i testsrc=s=160x90:r=10 -g 10 -f hls -hls_time 1 -method PUT http://127.0.0.1:8081/ingest/news/index.m3u8 || true; done") // it ends when the origin stops
 	plays(m, "http://127.0.0.1:8090/live/news/index.m3u8")
 
@@ -128,14 +128,14 @@ ExecReload=grep -q /.control /proc/self/cgroup
 		chmod 640 tls.key
 		echo 'channels: {tv: {input: ["udp://@239.1.1.1:5000?interface=eth0"]}}' >>origin.yaml
 		echo 'channels: {test: {input: [test], ladder: [240p], preset: ultrafast}}' >>encoder.yaml
-		sed -i 's/^listen: .*/listen: :80/; s/^#cache/cache/; s/^#  disk/  disk/; /^#cluster/,/^$/ {/join/d; s/^#//}' edge.yaml
+		sed -i 's/^listen: .*/listen: :80/; s/^#public/public/; s/^#cache/cache/; s/^#  disk/  disk/; /^#cluster/,/^$/ {/join/d; s/^#//}' edge.yaml
 		echo 'tls: {listen: ":443", cert_file: tls.pem, key_file: tls.key, http3: true}' >>edge.yaml
 		systemctl start weir-origin weir-encoder weir-edge
 		systemctl reload weir-origin weir-encoder weir-edge`)
 	// Noise makes segments large enough for vmsplice.
 	m.Start(`exec ffmpeg -v error -re -f lavfi -i 'color=s=320x180:r=10,noise=alls=100:allf=t' -c:v libx264 -preset ultrafast -qp 30 -g 10 -pix_fmt yuv420p \
 		-f mpegts 'udp://239.1.1.1:5000?pkt_size=1316&localaddr=10.0.0.1'`)
-	m.Start("exec weir edge --origin http://127.0.0.1:8080 --name second --listen :8100 --admin 127.0.0.1:9200 --gossip :7947 --peers :8092 --cluster-key /etc/weir/cluster.key --join 10.0.0.1:7946")
+	m.Start("exec weir edge --public --origin http://127.0.0.1:8080 --name second --listen :8100 --admin 127.0.0.1:9200 --gossip :7947 --peers :8092 --cluster-key /etc/weir/cluster.key --join 10.0.0.1:7946")
 	plays(m, "http://127.0.0.1/live/test/index.m3u8")
 	plays(m, "http://127.0.0.1/live/tv/index.m3u8")
 	m.Run("curl -fsS --cacert /etc/weir/tls.pem https://localhost/live/tv/index.m3u8; ss -Hlun | grep ':443 '")

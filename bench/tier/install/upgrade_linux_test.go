@@ -112,7 +112,7 @@ func TestASpareServesDuringAnUpgrade(t *testing.T) {
 	m.Run(`dpkg-deb --raw-extract weir_*.deb next
 		sed -i 's/^Version: .*/&+1/' next/DEBIAN/control
 		dpkg-deb -Znone --build next weir.deb
-		sed -i 's/^listen: .*/listen: :80\nshare_port: true/' /etc/weir/edge.yaml
+		sed -i 's/^listen: .*/listen: :80\npublic: true\nshare_port: true/' /etc/weir/edge.yaml
 		systemctl start weir-edge
 		mkdir /etc/systemd/system/weir-edge.service.d
 		printf '[Service]\nExecStartPre=curl -sS http://127.0.0.1/\n' >/etc/systemd/system/weir-edge.service.d/ask.conf

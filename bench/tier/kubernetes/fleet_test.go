@@ -24,8 +24,7 @@ func TestTheRenderedFleetSurvivesAnOrigin(t *testing.T) {
 		p.awaitReady(t)
 	}
 	edge, census := c.addOf("weir-edge", 0)[0], c.addOf("weir-census", 0)[0]
-	edge.awaitReady(t) // it warns that it has no token key
-	for _, p := range append([]*pod{census}, origins...) {
+	for _, p := range append([]*pod{edge, census}, origins...) {
 		p.awaitReady(t)
 		checkConfig(t, p)
 	}
@@ -51,9 +50,10 @@ func TestTheRenderedFleetSurvivesAnOrigin(t *testing.T) {
 	ingest := c.behind(named[*core.Service](t, c.objects, "weir-ingest"))
 	door := slices.IndexFunc(ingest, func(p *pod) bool { return p != lost })
 	c.publishByRTMP(t, "weir-ingest", door, "studio?key="+read(t, page.dir, "fleet/keys/encoder.key"))
+	live := "/t/" + strings.TrimSpace(shell(t, page.dir, "weir token sign --key fleet/keys/k1.pem --path /live/")) + "/live/"
 	plays := func(channel, before string) (segment string) {
 		eventually(t, channel+" plays", func() (err error) {
-			segment, err = play(clientAt(viewerAddr), "http://"+edge.at("http")+"/live/"+channel+"/index.m3u8")
+			segment, err = play(clientAt(viewerAddr), "http://"+edge.at("http")+live+channel+"/index.m3u8")
 			if err == nil && segment == before {
 				err = errors.New("it stalls")
 			}

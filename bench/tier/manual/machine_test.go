@@ -26,7 +26,7 @@ func TestAShellKeepsItsStateAndLeavesNodesRunning(t *testing.T) {
 	On(t, "README.md", func(m *Machine) {
 		m.Cluster()
 		m.Get("http://edge2:8090/live/news/180p/index.m3u8", "#EXTINF")
-		m.Run(Block{Text: "PORT=8000 # a comment\ncat >x <<END\n$PORT\n\nEND\nweir edge --origin http://origin:8080 \\\n  --listen :$PORT --admin 127.0.0.1:9000 # runs\n"})
+		m.Run(Block{Text: "PORT=8000 # a comment\ncat >x <<END\n$PORT\n\nEND\nweir edge --public --origin http://origin:8080 \\\n  --listen :$PORT --admin 127.0.0.1:9000 # runs\n"})
 		m.Contains(m.Sh("curl -sf localhost:$(cat x)/live/news/index.m3u8; echo $PORT"), "#EXTM3U", "8000")
 		if code := m.Processes[len(m.Processes)-1].Stop(syscall.SIGTERM); code != 0 {
 			m.Errorf("exit code %d", code)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 
 	"weir/bench"
@@ -54,12 +56,31 @@ func (m *Machine) config(parts []any, defaults ...string) string {
 	return name
 }
 
+// These find where the config of an origin or an edge says who may watch.
+var (
+	originAccess = regexp.MustCompile(`(?m)^(public|access):`)
+	edgeAccess   = regexp.MustCompile(`(?m)^(public|subscribers):|^tokens:.*(\n .*)*(keys|keys_dir|key_sets):`)
+)
+
+// publicUnless adds the line that lets everybody watch, unless a part says who may.
+func publicUnless(access *regexp.Regexp, parts []any) []any {
+	for _, part := range parts {
+		if b, ok := part.(Block); ok {
+			part = b.Text
+		}
+		if access.MatchString(part.(string)) {
+			return parts
+		}
+	}
+	return append(slices.Clip(parts), "public: true")
+}
+
 // Origin starts an origin on its default ports. Its config is made of the parts, each a yaml [Block] or a
-// string. Unless they have those sections, it has the publisher and the admin token of [Machine.Keys].
+// string. Unless they have those sections, it has the publisher and the admin token of [Machine.Keys], and is public.
 func (s *Shell) Origin(parts ...any) *Process {
 	s.m.Helper()
 	s.m.Keys()
-	return s.Start("weir origin --config " + s.m.config(parts, "ingest: {keys_file: publishers.keys}", "admin: {token_file: admin.token}"))
+	return s.Start("weir origin --config " + s.m.config(publicUnless(originAccess, parts), "ingest: {keys_file: publishers.keys}", "admin: {token_file: admin.token}"))
 }
 
 // Edge starts an edge as [Shell.Origin] starts an origin. Unless the parts say otherwise it is named after its
@@ -67,7 +88,7 @@ func (s *Shell) Origin(parts ...any) *Process {
 func (s *Shell) Edge(parts ...any) *Process {
 	s.m.Helper()
 	s.m.Keys()
-	return s.Start("weir edge --config " + s.m.config(parts, "name: "+strings.TrimSpace(s.Sh("hostname")), "origins: [http://origin1:8080]",
+	return s.Start("weir edge --config " + s.m.config(publicUnless(edgeAccess, parts), "name: "+strings.TrimSpace(s.Sh("hostname")), "origins: [http://origin1:8080]",
 		`admin: {listen: ":9190", token_file: admin.token, hosts: [edge1, edge2, edge3]}`))
 }
 
@@ -75,6 +96,9 @@ func (s *Shell) Edge(parts ...any) *Process {
 // warnings and the effective config. An error, or a key that does nothing, fails the test.
 func (m *Machine) Check(kind string, parts ...any) string {
 	m.Helper()
+	if access := map[string]*regexp.Regexp{"origin": originAccess, "edge": edgeAccess}[kind]; access != nil {
+		parts = publicUnless(access, parts)
+	}
 	out, code := m.Try("weir check --kind " + kind + " " + m.config(parts))
 	if code != 0 || strings.Contains(out, "does nothing") {
 		m.Fatalf("%v: exit code %d:\n%s", parts, code, out)

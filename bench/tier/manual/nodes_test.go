@@ -13,7 +13,7 @@ const nodesPage = "docs/reference/nodes.md"
 func TestAnEdgeIsReloadedDrainedAndReplaced(t *testing.T) {
 	On(t, nodesPage, func(m *Machine) {
 		const (
-			config = "origins: [http://origin1:8080]\nshare_port: true\nadmin: {token_file: admin.token}\n"
+			config = "public: true\norigins: [http://origin1:8080]\nshare_port: true\nadmin: {token_file: admin.token}\n"
 			live   = "http://edge1:8090/live/news/index.m3u8"
 			ready  = "http://127.0.0.1:9190/-/ready"
 		)

@@ -172,7 +172,7 @@ func TestTwoOriginsWithoutAPeerAreAStandby(t *testing.T) {
 		first := m.Origin()
 		m.Host("origin2").Origin()
 		m.Write("edge.yaml", Use(m, byHandPage, "yaml", "Edges of a pair"))
-		edge := m.Start("weir edge --config edge.yaml")
+		edge := m.Start("weir edge --public --config edge.yaml")
 		m.Run(Block{Text: strings.ReplaceAll(m.Block("sh", "-f tee").Text, "@$NAME", "")})
 
 		const path = "/live/news/main/index.m3u8"

@@ -17,11 +17,11 @@ func TestTheAdminListener(t *testing.T) {
 		m.Check("serve", named)
 		m.Save(Read(m, nodesPage).Block(m, "yaml", "origin_ca_file"), "/etc/weir/edge.yaml")
 		m.Sh("printf '%s\\n' '" + strings.TrimPrefix(m.Merged(m.Section("edge", named)), "admin:") + "' 'origins: [http://origin1:8080]' >> /etc/weir/edge.yaml")
-		m.Start("weir edge --config /etc/weir/edge.yaml")
+		m.Start("weir edge --public --config /etc/weir/edge.yaml")
 		m.Contains(m.Run(login), "http://127.0.0.1:9190/#login=")
 		m.Save(Read(m, "docs/reference/admin-access.md").Block(m, "yaml", "cert_file"), "/etc/weir/origin.yaml")
 		m.Sh("printf 'ingest: {require_key: true}\\nstore: {dir: /tmp/store, keep_free: 16MiB}\\n' >> /etc/weir/origin.yaml")
-		m.Start("weir origin --config /etc/weir/origin.yaml")
+		m.Start("weir origin --public --config /etc/weir/origin.yaml")
 		m.Contains(m.Run(login), "https://origin1:9180/#login=")
 
 		const as = `WEIR_ADMIN=http://127.0.0.1:9190 WEIR_TOKEN=$(awk '$1 == "%s" {print $2}' /etc/weir/admin.keys) weir publisher add studio news`

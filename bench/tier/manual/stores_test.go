@@ -40,7 +40,7 @@ func TestABackupRestoresAnOriginWithoutReusingNames(t *testing.T) {
 		t.Run(state, func(t *testing.T) {
 			On(t, "docs/reference/stores.md", func(m *Machine) {
 				m.Keys()
-				m.Write("/etc/weir/origin.yaml", "ingest: {keys_file: publishers.keys}\nadmin: {token_file: admin.token}\n"+
+				m.Write("/etc/weir/origin.yaml", "public: true\ningest: {keys_file: publishers.keys}\nadmin: {token_file: admin.token}\n"+
 					"store: {dir: /var/lib/weir/origin, keep_free: 16MiB}\nchannels: {defaults: {dvr: 2h, window: 10m, retention: 10m}}\n")
 				start := func() *Process { return m.Start("weir origin --config /etc/weir/origin.yaml") }
 				ingest, err := upstream.New(upstream.Options{Base: &url.URL{Scheme: "http", Host: "127.0.0.1:8081"}, DialTimeout: Patience})

@@ -73,12 +73,12 @@ func TestStartWithARefusedFile(t *testing.T) {
 			m.Eventually("the node is ready after "+fix, func() error { return missingFrom(node.Log(), "msg=ready") })
 			node.Stop(syscall.SIGKILL)
 		}
-		const edge = "edge --origin http://127.0.0.1:8080 "
+		const edge = "edge --public --origin http://127.0.0.1:8080 "
 		f(edge+"--origin-key key", "origin_key_file", "may not read /tmp/start/key (owner root, mode 0000)")
 		f(edge+`--origin-key "it's closed/key"`, "origin_key_file", "may not enter /tmp/start/it's closed")
 		f(edge+"--origin-key live", "origin_key_file", "may not enter /tmp/start/archive")
 		f(edge+"--cache-dir cache", "cache.disk.dir", "may not write to /tmp/start/cache")
-		f("origin --data locked/data", "store.dir", "may not make /tmp/start/locked/data")
+		f("origin --public --data locked/data", "store.dir", "may not make /tmp/start/locked/data")
 
 		m.Sh("sed -i /^weir:/d /etc/group; echo weir:x:4242: >>/etc/group; mkdir -m 0 package")
 		if _, code := m.Try("chgrp weir package"); code == 0 { // a user namespace has only one group
@@ -86,7 +86,7 @@ func TestStartWithARefusedFile(t *testing.T) {
 			m.Contains(out, "run this command with sudo")
 		}
 
-		out, _ := m.Try("weir origin --data /usr/weir")
+		out, _ := m.Try("weir origin --public --data /usr/weir")
 		m.Contains(out, "store.dir: ", "ReadWritePaths=/usr/weir")
 		if _, err := os.Stat("/usr/weir"); err == nil {
 			m.Error("/usr is not read-only")
@@ -97,7 +97,7 @@ func TestStartWithARefusedFile(t *testing.T) {
 // The first commands of weir --help play as they stand. FFmpeg decodes a second in the place of ffplay.
 func TestTheCommandsOfHelpPlay(t *testing.T) {
 	On(t, "README.md", func(m *Machine) {
-		typed := regexp.MustCompile(`(?s)\n +(weir origin\n.*?)\n +ffplay (\S+)`).FindStringSubmatch(m.Sh("weir --help"))
+		typed := regexp.MustCompile(`(?s)\n +(weir origin .*?)\n +ffplay (\S+)`).FindStringSubmatch(m.Sh("weir --help"))
 		if typed == nil {
 			m.Fatal("weir --help has no commands from weir origin to ffplay")
 		}

@@ -36,7 +36,7 @@ func doctorProblems(m *Machine, flags, checks string) (problems []doctorFinding)
 // The commands that the doctor prints fix what it found, also the limit of an edge that runs.
 func TestDoctor(t *testing.T) {
 	On(t, "docs/troubleshooting.md", func(m *Machine) {
-		m.Write("/etc/weir/edge.yaml", "origins: [http://origin1:8080]\ncache: {disk: {dir: /var/cache/weir, max: 256MiB, keep_free: 0B}}\n")
+		m.Write("/etc/weir/edge.yaml", "public: true\norigins: [http://origin1:8080]\ncache: {disk: {dir: /var/cache/weir, max: 256MiB, keep_free: 0B}}\n")
 		m.Sh(`sysctl -w net.core.somaxconn=128 net.ipv4.tcp_syncookies=0 net.ipv4.tcp_max_syn_backlog=128 \
 			net.ipv4.ip_local_port_range='60000 60999' net.ipv4.tcp_wmem='4096 16384 65536'`)
 		edge := m.Start("weir edge --config /etc/weir/edge.yaml")

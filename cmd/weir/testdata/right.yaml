@@ -1,2 +1,3 @@
 origins: [http://o1:8080]
 cache: {memory: 2GiB}
+public: true

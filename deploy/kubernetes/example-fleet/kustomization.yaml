@@ -17,7 +17,8 @@ components:
   #- ../components/autoscaling
 images:
   - {name: registry.invalid/weir, newName: registry.example.com/weir, newTag: "1"}
-# Your own configs go under configMapGenerator, as in ../example.
+configMapGenerator: # your own configs; weir-origin and weir-census can be replaced too
+  - {name: weir-edge, behavior: replace, files: [edge.yaml, keys/k1.pub.pem]}
 secretGenerator:
   - name: weir-keys
     files: [keys/admin.token, keys/census.key, keys/cluster.key, keys/pull.key]

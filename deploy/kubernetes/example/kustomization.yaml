@@ -19,7 +19,7 @@ images:
   - {name: registry.invalid/weir, newName: registry.example.com/weir, newTag: "1"}
 configMapGenerator: # your own configs; weir-origin and weir-census can be replaced too
   - {name: weir-encoder, files: [channels.yaml]}
-  #- {name: weir-edge, behavior: replace, files: [edge.yaml, k1.pub.pem]}
+  - {name: weir-edge, behavior: replace, files: [edge.yaml, keys/k1.pub.pem]}
 secretGenerator:
   - name: weir-keys
     files: [keys/admin.token, keys/census.key, keys/cluster.key, keys/encoder.key, keys/pull.key]

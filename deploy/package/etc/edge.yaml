@@ -2,8 +2,12 @@
 # Every key, with its default: @PREFIX@/share/doc/weir/deploy/edge.yaml
 # After a change: systemctl reload weir-edge. The log names the keys that need a restart.
 
-# Viewers play http://HOST:8090/live/CHANNEL/index.m3u8. Without tokens.keys, everybody may.
-listen: :8090
+# Only this machine can play http://127.0.0.1:8090/live/CHANNEL/index.m3u8. For other viewers
+# write :8090, and say who may watch: those with a token, subscribers, or everybody.
+listen: 127.0.0.1:8090
+#tokens: {keys: [{id: k1, alg: ES256, file: k1.pub.pem}]}
+#subscribers: {secret_file: subscribers.secret}
+#public: true
 
 origins: [http://127.0.0.1:8080]
 

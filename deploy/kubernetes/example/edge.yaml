@@ -1,0 +1,10 @@
+# The edges that serve viewers. Every key there is: deploy/edge.yaml.
+# Viewers need a token that is signed with keys/k1.pem. To let everybody watch, write public: true instead.
+tokens:
+  keys: [{id: k1, alg: ES256, file: k1.pub.pem}]
+# cache.memory is a third of the container's memory limit, and may be set to seven tenths.
+limits:
+  connections: 20000 # of about 20 KiB each, which have to fit beside the cache
+# For delay an edge still accepts connections, while the nodes drop its endpoint,
+# and hands its objects on. terminationGracePeriodSeconds covers both, and 8 s more.
+drain: {delay: 5s, timeout: 20s}
