@@ -95,8 +95,23 @@ func read(t testing.TB, o *Object) string {
 	return string(p)
 }
 
-// get asks, expects an outcome and a body, and returns the response's header.
+// get asks, expects an outcome and a body, and returns the response's header. It waits for the flight, which ends a
+// moment after it has answered, and holds its room and its era until then.
 func get(t testing.TB, c *Cache, q Query, u *upstream, want Outcome, body string) web.Header {
+	t.Helper()
+	h := demand(t, c, q, u, want, body)
+	synctest.Wait()
+	return h
+}
+
+// getInRealTime is get outside a bubble.
+func getInRealTime(t testing.TB, c *Cache, q Query, u *upstream, want Outcome, body string) {
+	t.Helper()
+	demand(t, c, q, u, want, body)
+	c.running.Wait()
+}
+
+func demand(t testing.TB, c *Cache, q Query, u *upstream, want Outcome, body string) web.Header {
 	t.Helper()
 	o, how, err := c.Get(context.Background(), q, u.fill)
 	if err != nil {

@@ -141,13 +141,9 @@ func TestWhatComesFromDiskAgesByTheMonotonicClock(t *testing.T) {
 	c := onDisk(t, disktest.NewFake(), Options{}) // in a bubble there is no such clock
 	u := says(200, "body", "Cache-Control", "max-age=6000")
 	u.delay = 0
-	get(t, c, q("/a"), u, Miss, "body")
-	get(t, c, q("/a"), nil, Hit, "body")
-	k, from := c.tiers.victim(live)
-	for ; k == nil; k, from = c.tiers.victim(live) { // its flight still lands
-		time.Sleep(time.Millisecond)
-	}
-	c.evict(k, from)
+	getInRealTime(t, c, q("/a"), u, Miss, "body")
+	getInRealTime(t, c, q("/a"), nil, Hit, "body")
+	c.evict(c.tiers.victim(live))
 	for !c.shelf.Has("/a") {
 		time.Sleep(time.Millisecond)
 	}

@@ -113,7 +113,7 @@ func TestNoHEADRenewsWhatIsBeingInvalidated(t *testing.T) {
 	u.delay = 0
 	head := web.NewResponse(200, nil, "Cache-Control", "max-age=60", "ETag", `"1"`)
 	for range 3000 {
-		get(t, c, q("/a"), u, Miss, "body")
+		getInRealTime(t, c, q("/a"), u, Miss, "body")
 		done := make(chan struct{})
 		go func() {
 			defer close(done)

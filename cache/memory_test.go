@@ -207,7 +207,12 @@ func TestStormOfReadersAndEvictions(t *testing.T) {
 		wg.Go(func() {
 			for i := range 300 {
 				key := fmt.Sprint("/", (g*7+i*13)%60)
-				fill := func(_ context.Context, prior *Object) (*web.Response, error) {
+				flights := make(chan context.Context, 1)
+				fill := func(flight context.Context, prior *Object) (*web.Response, error) {
+					select {
+					case flights <- flight:
+					default:
+					}
 					if prior != nil && i%2 == 0 {
 						return web.NewResponse(304, nil), nil
 					}
@@ -224,6 +229,10 @@ func TestStormOfReadersAndEvictions(t *testing.T) {
 				}
 				if got := read(t, o); got != string(pattern(key, 30<<10)) {
 					t.Errorf("%s: wrong body of %d bytes", key, len(got))
+				}
+				if len(flights) > 0 {
+					flight := <-flights
+					<-flight.Done() // it holds its body until it ends, and the budget has room for one of each viewer
 				}
 				if i%50 == 0 {
 					_ = c.Stats()

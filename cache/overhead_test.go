@@ -51,6 +51,7 @@ func TestAnObjectTakesLittleBesideItsBody(t *testing.T) {
 			t.Fatal(err)
 		}
 		o.Release()
+		c.running.Wait() // flights that pile up would count
 	}
 	for i := range 1000 { // what is made once
 		fillOne(i)

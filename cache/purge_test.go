@@ -189,13 +189,13 @@ func TestForgottenPurgesReachEverything(t *testing.T) {
 	c := newCache(t, Options{})
 	u := says(200, "old", "Cache-Control", "max-age=60")
 	u.delay = 0
-	get(t, c, q("/first"), u, Miss, "old")
+	getInRealTime(t, c, q("/first"), u, Miss, "old")
 	purged(t, c, URL, "/first", false)
 	c.shard(c.hash("/first")).entries["/first"].first.gone(&c.purges)
 	if c.purges.Len() != 1 {
 		t.Fatal("not remembered")
 	}
-	get(t, c, q("/other"), u, Miss, "old")
+	getInRealTime(t, c, q("/other"), u, Miss, "old")
 	for i := range purge.MaxRemembered {
 		purged(t, c, URL, fmt.Sprint("/x", i), false)
 	}
@@ -207,8 +207,8 @@ func TestForgottenPurgesReachEverything(t *testing.T) {
 			t.Errorf("%s is found", key)
 		}
 	}
-	get(t, c, q("/first"), u, Miss, "old")
-	get(t, c, q("/first"), nil, Hit, "old")
+	getInRealTime(t, c, q("/first"), u, Miss, "old")
+	getInRealTime(t, c, q("/first"), nil, Hit, "old")
 }
 
 // A purge that nothing is older than takes no memory for ever.
