@@ -24,13 +24,18 @@ type machine struct {
 func newMachine(t *testing.T, state string) *machine {
 	t.Helper()
 	m := &machine{node: newNode(t, false, ""), state: state}
-	config := filepath.Join(m.dir, "weir.yaml")
-	m.must(os.WriteFile(config, []byte("edge: {drain: {delay: 0s, timeout: 2s}}\n"), 0o600))
-	m.args = []string{"serve", "--config", config, "--state", state, "--rtmp=none", "--rtmps=none", "--srt=none"}
+	m.args = []string{"serve", "--config", m.configure(""), "--state", state, "--rtmp=none", "--rtmps=none", "--srt=none"}
 	for flag, url := range map[string]string{"--http": m.view, "--ingest": m.ingest, "--admin": m.admin} {
 		m.args = append(m.args, flag, strings.TrimPrefix(url, "http://"))
 	}
 	return m
+}
+
+// configure writes the machine's config with a further line, and returns its path.
+func (m *machine) configure(line string) string {
+	config := filepath.Join(m.dir, "weir.yaml")
+	m.must(os.WriteFile(config, []byte("edge: {drain: {delay: 0s, timeout: 2s}}\n"+line+"\n"), 0o600))
+	return config
 }
 
 func (m *machine) must(err error) {

@@ -35,6 +35,7 @@ func TestTheServicesThatReleasesStoredOpenWhole(t *testing.T) {
 			t.Parallel()
 			s := newService(t)
 			s.unpack(file)
+			s.first.configure("origin: {backups: {keep: 3650d}}") // the specimen's snapshot gets old
 			s.edge.start()
 			s.demandApp(s.edge) // before the origin can replace what the edge has stored
 			s.edge.end(syscall.SIGKILL)
@@ -50,13 +51,14 @@ func TestTheServicesThatReleasesStoredOpenWhole(t *testing.T) {
 // serviceNotes are the comment of a service's specimen.
 type serviceNotes struct {
 	Links        viewerLinks
+	Match        *soldMatch
 	PartnerPort  int
 	MachinePorts []int // on which the machines reach each other
 }
 
 // keep stops the machines, writes their state directories into a specimen, and starts them again as a weir.
 func (s *service) keep(weir string) {
-	notes := serviceNotes{Links: s.links, PartnerPort: s.partnerPort}
+	notes := serviceNotes{Links: s.links, Match: s.match, PartnerPort: s.partnerPort}
 	for _, m := range s.machines() {
 		m.end(syscall.SIGTERM)
 		text, err := os.ReadFile(filepath.Join(m.state, "keys", "membership.json"))
@@ -87,6 +89,7 @@ func (s *service) unpack(specimen string) {
 	var notes serviceNotes
 	must(json.Unmarshal([]byte(z.Comment), &notes))
 	s.links = notes.Links
+	s.match = notes.Match
 	ports := map[string]int{fmt.Sprint(notes.PartnerPort): s.partnerPort}
 	for i, port := range testport.Reserve(s, "127.0.0.1", len(notes.MachinePorts)) {
 		ports[fmt.Sprint(notes.MachinePorts[i])] = port

@@ -15,8 +15,8 @@ import (
 	"weir/bench/fixture/testport"
 )
 
-// Settings, operators, sources, profiles and a joined machine hold while a service is upgraded one machine at a time,
-// and on the way back.
+// Settings, operators, sources, profiles, a match that is on sale and a joined machine hold while a service is upgraded
+// one machine at a time, and on the way back.
 func TestWhatAnOlderWeirKnewOfItsServiceHolds(t *testing.T) {
 	story(t)
 	hasMachines := func(old string) bool { return offers(old, "invite", "invite edge") }
@@ -71,6 +71,7 @@ type service struct {
 	first, edge *machine
 	partnerPort int
 	links       viewerLinks
+	match       *soldMatch // nil if the release had no events
 	changes     int // counts the calls of demandChanges
 }
 
@@ -122,6 +123,9 @@ func (s *service) fill(weir string) {
 	m.must(json.Unmarshal([]byte(m.run(weir, "subscribers", "add", "ann", "--json")), &ann))
 	s.links.Subscriber = ann.Link
 	s.fillProfiles()
+	if offers(weir, "snapshots", "snapshots restore") {
+		s.fillMatch(weir)
+	}
 
 	invitation := m.run(weir, "invite", "edge", "--address=127.0.0.1")
 	join := []string{"join", invitation, "--name=joined-edge", "--no-start"}
@@ -152,6 +156,9 @@ func (s *service) demand() {
 	for _, m := range s.machines() {
 		s.demandApp(m)
 		s.demandProfiles(m)
+	}
+	if s.match != nil {
+		s.demandMatch(carol)
 	}
 }
 
@@ -192,7 +199,7 @@ func demandSource(c apiClient) {
 		{"channel": "p-news", "title": "News", "state": "listed", "own_input": null},
 		{"channel": "p-sport", "title": "Sport", "state": "listed", "own_input": null},
 		{"channel": "p-shop", "title": "Shop", "state": "deleted"}]}`)
-	c.await("GET /channels", `{"channels": [
+	c.await("GET /channels?q=p-", `{"channels": [
 		{"channel": "p-news", "encoder": {"on_demand": true}},
 		{"channel": "p-sport", "encoder": {"on_demand": true}}]}`)
 	// The stored URL still has its password, and the list's entries still match their channels.
@@ -214,7 +221,7 @@ func demandMembers(c apiClient) {
 // demandApp checks what an edge serves from its own copies of the settings, the subscribers and the catalogue.
 func (s *service) demandApp(m *machine) {
 	m.asViewer("").await("GET /service", `{"name": "Valley TV"}`)
-	m.asViewer(s.links.Subscriber).await("GET /channels", `{"titles": [
+	m.asViewer(s.links.Subscriber).await("GET /channels?group=TV", `{"titles": [
 		{"name": "p-news", "title": "News", "number": 7}, {"name": "p-sport", "title": "Sport", "number": 8}]}`)
 }
 

@@ -6,6 +6,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -337,4 +338,4 @@ func _(v *cache.Query) {
 	_ = cache.Query{Key: v.Key, Header: v.Header, Range: v.Range, Class: v.Class, NoPeer: v.NoPeer, Wait: v.Wait, Validate: v.Validate, Blocks: v.Blocks, Recorded: v.Recorded, Finish: v.Finish, AsSaid: v.AsSaid, Judge: v.Judge, Now: v.Now}
 }
 
-// sha256 of the lines above: 2c0493ceb94eda2a5cb5a5f8acee3b0788b4e00f06b620573d6aeb7969746211
+// sha256 of the lines above: dcd915ba42684b9cc60ca392d711b70bd3f4ce06bcc413fe9307272724ef534d

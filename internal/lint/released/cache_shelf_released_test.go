@@ -6,6 +6,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -107,4 +108,4 @@ var _ map[shelf.Usage]int
 var _ func(string) uint64 = shelf.Hash
 var _ func(shelf.Options) (*shelf.Shelf, error) = shelf.New
 
-// sha256 of the lines above: 706fe7cd1cf6a5e3091cedb765b448b711f0b2ce06140e004ebcc8e313c6bfed
+// sha256 of the lines above: bb5efb7ee0857beec0f4460eadd875aac1aa7d8f9cc157e581d8e947ab049d6d

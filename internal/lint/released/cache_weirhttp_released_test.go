@@ -3,6 +3,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -211,4 +212,4 @@ func _(v *weirhttp.ClientOptions) {
 	_ = weirhttp.ClientOptions{Base: v.Base, Slab: v.Slab, Log: v.Log, Registerer: v.Registerer, Name: v.Name, MaxConns: v.MaxConns, MaxHeld: v.MaxHeld, MaxWaiting: v.MaxWaiting, WaitTimeout: v.WaitTimeout, MaxIdle: v.MaxIdle, IdleTimeout: v.IdleTimeout, ConnLifetime: v.ConnLifetime, DialTimeout: v.DialTimeout, HeadTimeout: v.HeadTimeout, StallTimeout: v.StallTimeout, MaxHeader: v.MaxHeader, MaxBody: v.MaxBody, Header: v.Header, Host: v.Host, TLS: v.TLS, BodiesReady: v.BodiesReady, Router: v.Router, Lookup: v.Lookup, Dial: v.Dial}
 }
 
-// sha256 of the lines above: 7ecfffd7bb17fe2dd6424bc53548f2b2a7ab9597ad9beb73d71e2428933092b0
+// sha256 of the lines above: 10de9469356fe4494dc7281894f1a3fdfed226a00752e4c0d7aa341883609b86

@@ -5,6 +5,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -297,4 +298,4 @@ func _(v *audience.Snapshot) {
 
 var _ func(*audience.Snapshot, int) *audience.Snapshot = (*audience.Snapshot).Thinned
 
-// sha256 of the lines above: f9622bdfa538b0c1512ddf83eede85c8ba05be9d291fb439a4e409cb772a71df
+// sha256 of the lines above: cf8184f394a8356b571e431792a20efe6a3768c60adf107050a6a15afa8da89e

@@ -5,6 +5,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -52,4 +53,4 @@ var _ func(*auth.Signer, *auth.Keys) = (*auth.Signer).SetKeys
 var _ func(*auth.Signer, *webRequest, string, uint64) = (*auth.Signer).Sign
 var _ func(*auth.Signer, *webRequest) (uint64, error) = (*auth.Signer).Verify
 
-// sha256 of the lines above: af35d94ced7a3a0c6c35cc23f195300cab33533a23282cc7650df15805cabf13
+// sha256 of the lines above: 0e921759343db6f42c8f967cc77197c76c3a57ed90de7a8d5152dee6b8770b62

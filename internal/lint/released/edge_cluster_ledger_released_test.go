@@ -5,6 +5,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -78,4 +79,4 @@ func _(v *ledger.Record) {
 	_ = ledger.Record{Node: v.Node, Run: v.Run, Seq: v.Seq, Kind: v.Kind, Payload: v.Payload}
 }
 
-// sha256 of the lines above: 5fc49962011bcf7925866942da24f1b79476d69d8bdacada37e0f739681cc69d
+// sha256 of the lines above: 1203504c9c15c874514bca979495f226dae45005a454d2c14d29f9c03d47cfdd

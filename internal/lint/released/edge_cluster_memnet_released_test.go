@@ -5,6 +5,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -26,4 +27,4 @@ func _(v *memnet.Network) {
 	_ = memnet.Network{Observe: v.Observe}
 }
 
-// sha256 of the lines above: 1f6f0ef0bf163d045d505fb73457bd83293742425cd90f6933dde25a07888479
+// sha256 of the lines above: 3e8329cdeb01fbaf7861edab7f42891dc379c0b0b3ead9992d1daf61b8be5e48

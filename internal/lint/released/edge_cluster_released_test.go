@@ -6,6 +6,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -382,4 +383,4 @@ func _(v *cluster.Door) {
 
 var _ = map[bool]int{false: 0, cluster.MaxHost == 123: 1}
 
-// sha256 of the lines above: b6349efe1142f66d793a64f81f5bc94cacaa016f2530ded84bfa30d317b08b45
+// sha256 of the lines above: 52f73c98012d45a5478ca948c4294319ccba450c0d2f072d0c56f1e01835a54e

@@ -6,6 +6,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -633,4 +634,4 @@ func _(v *edge.Usage) {
 	_ = edge.Usage{Requests: v.Requests, MaxRequests: v.MaxRequests, Sent: v.Sent, MaxRate: v.MaxRate, Fills: v.Fills, MaxFills: v.MaxFills, Waiters: v.Waiters, MaxWaiters: v.MaxWaiters, Held: v.Held, MaxHeld: v.MaxHeld, Processor: v.Processor, MaxProcessor: v.MaxProcessor, Backlog: v.Backlog, Uplink: v.Uplink, Lowered: v.Lowered}
 }
 
-// sha256 of the lines above: 6704cfd34af4893137d15c8359721ef2274f59b13a9729ea90b7cd796a8a2567
+// sha256 of the lines above: 1bbc1b928179ca342ce103118890a721903a86f19ad0e8f5ca8b83694674c223

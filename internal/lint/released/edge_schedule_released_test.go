@@ -6,6 +6,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -390,4 +391,4 @@ func _(v *schedule.Limit) {
 var _ func(*schedule.Book, string, time.Time) bool = (*schedule.Book).Ahead
 var _ func(schedule.Presentation, dashChanges, func(*dashPeriod) (height int, bitrate int64)) ([]byte, []int, error) = (schedule.Presentation).RewriteWithin
 
-// sha256 of the lines above: bc6b3b55c50135573af47f315492ca066c7c7ec4168d8409e4306491319a4486
+// sha256 of the lines above: a08a320ae0aef77c6a5a9001e3307f77631a877e2b263f5c24e948305764181c

@@ -6,6 +6,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -150,4 +151,4 @@ var _ func(steering.Verdicts, *steering.Edge, []steering.Edge, steering.Viewer, 
 var _ steering.Zones
 var _ func(*steering.Zones, netip.Addr) string = (*steering.Zones).Of
 
-// sha256 of the lines above: f3b9b9e332dfea5fcadf4c02415fdc76bbd90fe73d2a77c0b9df3e3a568880c7
+// sha256 of the lines above: e075ecd1466f468ec3b88f8fb0725d30d39fae8b172bce1e822bd6f2e973bc08

@@ -6,6 +6,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -128,4 +129,4 @@ func _(v *streams.Verdict) {
 
 var _ map[streams.Verdict]int
 
-// sha256 of the lines above: d2e15e8a2adf391edad48bc6e35c4e90753e920253cd1dd70f7189e419ec711c
+// sha256 of the lines above: d985607f2b3064101a5c053f02d7eb2311361ddc0756cee233837f7db229688f

@@ -6,6 +6,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -83,4 +84,4 @@ func _(v *visits.Newest[int]) {
 var _ func(*visits.Newest[int], int) = (*visits.Newest[int]).Add
 var _ func(*visits.Newest[int]) []int = (*visits.Newest[int]).List
 
-// sha256 of the lines above: 72ceae65c0ee212eeaf72310f264bc2282b112a21538936f93be62d650af4a33
+// sha256 of the lines above: 8ef8b9b397875b2fe51f421e927dca8d2b9d1ffcf945297ffed1ff509736e890

@@ -5,6 +5,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -657,4 +658,4 @@ func _(v *catalog.Recording) {
 	_ = catalog.Recording{Name: v.Name, Channel: v.Channel, Title: v.Title, Description: v.Description, Subtitle: v.Subtitle, Categories: v.Categories, Image: v.Image, Start: v.Start, End: v.End, Before: v.Before, After: v.After, State: v.State, Error: v.Error, Missing: v.Missing}
 }
 
-// sha256 of the lines above: fe6816b41104668b06ca15ed773b196160d09797ff8608f97778a37b2df1e625
+// sha256 of the lines above: 1593afbd5e33e6a0fb5067d7a549e8e06092a411213ebba7dbc1d0676a0de9b8

@@ -4,6 +4,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -42,4 +43,4 @@ var _ encrypt.Sealer = (interface {
 })(nil)
 var _ func(mediaSelection) mediaScheme = encrypt.SettingOf
 
-// sha256 of the lines above: 82675f491c0ffaff46c64583a0bb351968bea6a9f0f0da404b9f231180a1629f
+// sha256 of the lines above: fd04bd701012ffc7445eaf18fe85cd2bfb88a29b8f8a8906685c227feb69154f

@@ -5,6 +5,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -227,4 +228,4 @@ func _(v *film.Sidecars) {
 	_ = film.Sidecars{Details: v.Details, Untitled: v.Untitled, Poster: v.Poster, SeriesPoster: v.SeriesPoster, Backdrop: v.Backdrop, SeriesBackdrop: v.SeriesBackdrop, Subtitles: v.Subtitles, Source: v.Source}
 }
 
-// sha256 of the lines above: 1853bceb77975924d7b1ccbe03a041d9f248cb3b329f60bb2f84d14507c1529d
+// sha256 of the lines above: 6ca74a89df34d5cf3716ef0431e46dcbc7b71a6d2394a9a792b99960c9743213

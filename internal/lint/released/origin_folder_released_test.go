@@ -6,6 +6,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -34,4 +35,4 @@ func _(v *folder.Options) {
 
 var _ func(folder.Options) (*folder.Folder, error) = folder.New
 
-// sha256 of the lines above: 61db7ab95781edeebe3e67867ba21550cee0cce158747a5a271060e576271897
+// sha256 of the lines above: 7a3721d13484dd8baa2444e137207074663be5d5f428126ad435e7b096e4f074

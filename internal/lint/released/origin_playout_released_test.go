@@ -5,6 +5,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -179,4 +180,4 @@ func _(v *playout.Status) {
 	_ = playout.Status{Since: v.Since, Changes: v.Changes, Published: v.Published, TargetDuration: v.TargetDuration, DVR: v.DVR, Window: v.Window, First: v.First, Last: v.Last, Renditions: v.Renditions, Warnings: v.Warnings}
 }
 
-// sha256 of the lines above: 1a27d0e2e6478fc6bc76b9dadb2e14c6933d0839652cf52952fb270e0d054b3d
+// sha256 of the lines above: f40984048aab3b12c816227b831fd9154a1d79f122d89b252299b5f646a605d7

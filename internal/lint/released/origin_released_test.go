@@ -6,6 +6,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -685,4 +686,4 @@ func _(v *origin.Options) {
 	_ = origin.Options{Defaults: v.Defaults, Channels: v.Channels, KeyRotation: v.KeyRotation, Publishers: v.Publishers, OpenIngest: v.OpenIngest, Event: v.Event, NamedOnly: v.NamedOnly, MayWrite: v.MayWrite, Records: v.Records, Fleet: v.Fleet, Others: v.Others, MaxChannels: v.MaxChannels, MaxUpload: v.MaxUpload, Store: v.Store, Bucket: v.Bucket, Peer: v.Peer, Memory: v.Memory, Slab: v.Slab, Encrypter: v.Encrypter, Tap: v.Tap, Log: v.Log, Registerer: v.Registerer}
 }
 
-// sha256 of the lines above: 085030f35fadae7b0b049f9a8b385a2e540782a68d3a44f45cafe958d4e7d35e
+// sha256 of the lines above: 544bf5ef8c7f15a84b863367afaf9b41f06f3793566e29fbe1c73873ea87102c

@@ -6,6 +6,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -507,4 +508,4 @@ var _ map[playlist.SessionDatum]int
 var _ func(string) []string = playlist.SplitMarks
 var _ func(playlist.Directives, uint64) bool = (playlist.Directives).NeedsWhole
 
-// sha256 of the lines above: aac0c6adb0bb629a7a03f322c55d4f5fd21feed50fb5248727697c8d51771c88
+// sha256 of the lines above: c98d54c9662c79c59ec0e907a2e61a9c9a497b9ab5016f954f09a22e81247c65

@@ -5,6 +5,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -44,4 +45,4 @@ var _ func(*rewrite.Zipped, string) *rewrite.Answer = (*rewrite.Zipped).For
 var _ func(*rewrite.Zipped) int = (*rewrite.Zipped).Len
 var _ func(*rewrite.Zipped) int = (*rewrite.Zipped).Plain
 
-// sha256 of the lines above: 6521144a0b6602ea4266aa0070e4bfd52fb50bf035b8f5986d6017a54b56a901
+// sha256 of the lines above: ba6ebf405c759d928598f50dce9a2b9b92483f58fd5d90f30cd1d26c4ecab58b

@@ -6,6 +6,7 @@
 // Release 7c532e1f0ac1c1c4b73f5731e87591f504e97779
 // Release fbaef943523eb065e0a9b15a527d3f1cec3106b8
 // Release ce5c91ac86b37f491a63210677d2c2ae775d476d
+// Release cd0a5d0bbd569548dec5a8de8cc557d2091deb18
 
 package main
 
@@ -327,4 +328,4 @@ var _ func(token.Key, ...token.Key) token.Key = (token.Key).Beside
 var _ func(token.Key) ([]byte, []byte) = (token.Key).PEM
 var _ func(token.Key, string) token.Key = (token.Key).Renewing
 
-// sha256 of the lines above: 523e787ffcd0a0cbbbe70b761aca93baf160c2fe16ee4bf633a84c698cdcd126
+// sha256 of the lines above: e549a3b8bcae1b21d0ea3bb48722d8e4ccb83e0da673321747526a75545302f0
