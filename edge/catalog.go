@@ -37,7 +37,7 @@ func (c *catalogFilter) browse(
 	}
 	ownLists := q.FiltersList(q.Grant)
 	// The origin's would show which names exist.
-	if ownLists && resp.Status == http.StatusNotFound && !c.access.View(req, &q.Request, true).Opens(q.Path) {
+	if ownLists && resp.Status == http.StatusNotFound && !c.access.View(req, &q.Request, q.ListsAll()).Opens(q.Path) {
 		resp.Close()
 		return c.reply.refuse(req, cache.Other, apps.ErrNoPage), nil
 	}
@@ -45,8 +45,7 @@ func (c *catalogFilter) browse(
 	needsLogos := q.Path == apps.GuidePath && q.Grant.Claims != nil && resp.Header.Has(request.LogosField)
 	if base != "" && (ownLists || needsLogos) && (q.Grant.Account != nil || q.Path != request.ListPath) {
 		var own *web.Response
-		// Every token opens the EPG and the pages.
-		v, err := appViewer(c.access, req, q, c.access.View(req, &q.Request, true))
+		v, err := appViewer(c.access, req, q, c.access.View(req, &q.Request, q.ListsAll()))
 		if err == nil {
 			own, err = c.apps.Browse(ctx, req, q.Path, v)
 		}

@@ -81,7 +81,7 @@ func TestBrowsingSurvivesADeadOrigin(t *testing.T) {
 		e := awareEdge(t, live.PlaylistsOptions{}, Options{Tokens: src}, origin)
 		browse := func(host string, pairs ...string) {
 			t.Helper()
-			prefix := "/t/" + sign(time.Hour, "/live/news/")
+			prefix := "/t/" + sign(time.Hour, "/live/news/", "/catalog.json", "/catalog/", "/guide.xml", "/vod/bunny/poster.jpg")
 			for _, path := range catalogPaths {
 				req := newRequest("GET", prefix+path, pairs...)
 				req.Host = host
@@ -135,7 +135,7 @@ func TestTheListHasTheViewersTokenInEachURL(t *testing.T) {
 		f(listAt("http://edge/t/"+none, "", false, false), "/t/"+none+"/playlist.m3u")
 		f(listAt("http://edge", "?URISigningPackage="+cdn, true, false), "/playlist.m3u?URISigningPackage="+cdn)
 		f(listAt("http://edge/t/"+cdn, "", true, false), "/playlist.m3u;URISigningPackage="+cdn)
-		want(t, "status of HEAD", ask(t, e, newRequest("HEAD", "/t/"+none+"/guide.xml")).Status, 200)
+		want(t, "status of HEAD", ask(t, e, newRequest("HEAD", "/t/"+none+"/playlist.m3u")).Status, 200)
 		want(t, "status of a channel", get(t, e, "/t/"+none+"/live/news/index.m3u8").Status, 403)
 		for _, path := range catalogPaths {
 			want(t, path+" without a token", get(t, e, path).Status, 403)
@@ -282,7 +282,7 @@ func TestBrowsingRenewsNoToken(t *testing.T) {
 	e := newEdge(t, Options{Tokens: src, RenewWith: func() token.Key { return key }}, catalogOrigin("#EXTM3U\n"))
 	query := "?URISigningPackage=" + sign(token.Claims{Expires: time.Now().Add(time.Minute),
 		Signed: token.Signed{Container: "regex:http://edge/live/.*", Renew: time.Hour, Transport: 1}})
-	for path, renews := range map[string]bool{"/catalog.json": false, "/live/news/hd/1.m4s": true} {
+	for path, renews := range map[string]bool{"/playlist.m3u": false, "/live/news/hd/1.m4s": true} {
 		if g := get(t, e, path+query); g.Status != 200 || (g.Get("Set-Cookie") != "") != renews {
 			t.Errorf("%s: %d, Set-Cookie %q", path, g.Status, g.Get("Set-Cookie"))
 		}

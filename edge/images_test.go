@@ -54,7 +54,7 @@ func TestTheEPGNamesLogosAtTheEdgesHost(t *testing.T) {
 		}}
 		e := awareEdge(t, live.PlaylistsOptions{}, Options{Tokens: src}, origin)
 		for _, host := range []string{"one.example", "two.example"} {
-			req := newRequest("GET", "/t/"+sign(time.Hour, "/live/news/")+"/guide.xml")
+			req := newRequest("GET", "/t/"+sign(time.Hour, "/live/a/")+"/guide.xml")
 			req.Host = host
 			want(t, "the EPG", ask(t, e, req).textOf(t), fmt.Sprintf(line, "http://"+host+logo))
 		}

@@ -166,7 +166,7 @@ func TestTerritoriesAndFreeTitlesHoldForEveryKindOfViewer(t *testing.T) {
 		f(closed, inFR, "", "token_missing token_missing territory shared", "promo", "promo")
 		f(closed, inDE, all, "private private private private", every, every)
 		f(closed, inFR, all, "territory private territory private", abroad, abroad)
-		f(closed, inDE, sport, "token_path private private shared", "sport local promo", every)
+		f(closed, inDE, sport, "token_path private private shared", "sport local promo", "sport local promo")
 		f(closed, inDE, expired, "token_expired token_expired private shared", none, none)
 		f(closed, inDE, ann, "private private private shared", every, every)
 		f(closed, inFR, ann, "territory private territory shared", abroad, abroad)

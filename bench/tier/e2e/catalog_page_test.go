@@ -64,8 +64,12 @@ catalog: {max_age: 1s, films: [{name: tones, title: "`+markup+`"}]}
 
 	s.Go(catalogue)
 	s.Holds(listed)
-	if index, err := h.get(h.edges[0] + prefix + "/catalog/index.json"); !strings.Contains(index, `"other"`) {
-		t.Errorf("the catalogue lacks the channel that the link does not allow: %v %s", err, index)
+	if index, err := h.get(h.edges[0] + prefix + "/catalog/index.json"); !strings.Contains(index, `"tones"`) || strings.Contains(index, `"other"`) {
+		t.Errorf("the catalogue must have only what the link allows: %v %s", err, index)
+	}
+	whole := h.edges[0] + "/t/" + h.sign("--path /catalog/ --ttl 1h") + "/catalog/index.json"
+	if index, err := h.get(whole); !strings.Contains(index, `"other"`) {
+		t.Errorf("a token for the catalogue itself lacks a channel: %v %s", err, index)
 	}
 	list, err := h.get(h.edges[0] + prefix + "/playlist.m3u")
 	if err != nil || !strings.Contains(list, "\n"+h.edges[0]+prefix+"/vod/tones/ts.m3u8\n") || strings.Contains(list, h.origin) {
@@ -73,7 +77,7 @@ catalog: {max_age: 1s, films: [{name: tones, title: "`+markup+`"}]}
 	}
 	h.nodes["origin"].kill()
 	eventually(t, time.Minute, "a stale catalogue", func() error {
-		r := send(t, "GET", h.edges[0]+prefix+"/catalog/index.json", nil)
+		r := send(t, "GET", whole, nil)
 		if status := r.header.Get("Cache-Status"); r.status != 200 || !strings.Contains(status, "ttl=-") {
 			return fmt.Errorf("%d, %s", r.status, status)
 		}

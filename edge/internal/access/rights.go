@@ -245,7 +245,7 @@ func (a *Control) ViewBelowPrefix(req *web.Request, q *Request) (_ View, path st
 
 // FiltersList reports whether a viewer does not get a list of the catalogue as the origin has it.
 func (q *Request) FiltersList(t Grant) bool {
-	return q.Browses && t.HasOwnLists() || q.ListsBelowPrefix && t.has(barred)
+	return q.Browses && (t.HasOwnLists() || q.exceedsToken(t)) || q.ListsBelowPrefix && t.has(barred)
 }
 
 // HasOwnLists reports whether the catalogue has to be filtered for a viewer who browses it.
