@@ -87,7 +87,7 @@ func newDispatcher(
 	// What several kinds of request need.
 	sharing := &sharingPolicy{access: control, cdnChecksViewers: o.CDNChecksViewers}
 	counter := &viewerCounter{audience: o.Audience, suffix: s.suffix, live: c.live, shedder: shared.shedder,
-		titles: offloader.titles, cmsd: newCMSD(o)}
+		isWeir: c.origins.AreWeir, titles: offloader.titles, cmsd: newCMSD(o)}
 	offloader.access, offloader.counter, offloader.reply = control, counter, reply
 	watcher := &watcher{access: control, counter: counter, metrics: reply.metrics, refusals: reply.refusals}
 	videos := &videoBudget{held: shared.videos, suffix: s.suffix, access: control, shedder: shared.shedder,

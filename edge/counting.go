@@ -19,6 +19,7 @@ import (
 type viewerCounter struct {
 	audience *audience.Counter // nil: viewers are not counted
 	suffix   string            // of the names of the route's channels
+	isWeir   func() bool       // whether the route's origins are known to be weir's
 	live     *live.Stage
 	shedder  *overload.Shedder
 	titles   *titleReader
@@ -110,7 +111,7 @@ func (c *viewerCounter) audienceRequest(req *web.Request, q *parsedRequest, now 
 		created = a.Created
 	}
 	return audience.Request{Now: now, Path: path, Suffix: c.suffix, Claims: q.Grant.Claims, Client: q.Grant.Client(),
-		Header: &req.Header, Catalog: c.live, Subscriber: q.Grant.Account != nil, Created: created}
+		Header: &req.Header, Catalog: c.live, IsWeir: c.isWeir, Subscriber: q.Grant.Account != nil, Created: created}
 }
 
 // cmsd has this edge's member of CMSD-Dynamic (CTA-5006).

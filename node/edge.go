@@ -270,7 +270,8 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	e.streams = streamlimit.New(streamlimit.Options{Keeper: e.seat.Keeper, Edges: e.seat.Alive, Log: e.log, Registerer: e.o.Registry,
 		RefuseNewest: func() bool { return e.live.get().Tokens.Streams == config.StreamsRefuseNewest }})
 	e.life.background("streams", e.streams.Run)
-	e.audience = audience.New(audience.Options{Edge: e.name, Country: e.countries.Lookup, Edges: e.seat.Alive, Registerer: e.o.Registry})
+	e.audience = audience.New(audience.Options{Edge: e.name, Country: e.countries.Lookup, Edges: e.seat.Alive, Registerer: e.o.Registry,
+		HarmlessPaths: func() []string { return e.live.get().Log.HarmlessPaths }})
 	e.life.background("audience", e.audience.Run)
 	o := edgeOptions(cfg)
 	o.Audience = e.audience

@@ -39,6 +39,7 @@ import (
 	"weir/edge/internal/cmcd"
 	"weir/internal/base/backoff"
 	"weir/internal/base/loop"
+	"weir/internal/base/redact"
 	"weir/internal/transport/web"
 	"weir/token"
 )
@@ -53,6 +54,9 @@ type Options struct {
 	Edges      func() int              // returns how many the cluster has, with this one; nil: 1
 	MaxViewers int                     // that are remembered, at 450 to 680 bytes each; 0: 1,000,000
 	Registerer prometheus.Registerer   // nil: metrics are kept but not registered
+
+	// HarmlessPaths returns the paths of other servers below which metrics may name any directory; nil: there are none.
+	HarmlessPaths func() []string
 }
 
 // A Counter keeps a session for each viewer and channel.
@@ -105,6 +109,7 @@ type Request struct {
 	Header  *web.Header
 	CMCD    cmcd.Data
 	Catalog Catalog
+	IsWeir  func() bool // reports whether the origin is known to be weir's, whose directories are no secrets; nil: it is
 
 	Subscriber bool  // Claims are those of a subscriber
 	Created    int64 // when that was added, in Unix seconds
@@ -175,7 +180,10 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 		c.Expect(r)
 	}
 	r.known = false // the caller may use r again
-	ch := c.channels.of(r.prefix, r.Kind == Playlist || r.Kind == Segment, r.Now)
+	ch := c.channels.of(r.prefix)
+	if ch == c.channels.other && (r.Kind == Playlist || r.Kind == Segment) {
+		ch = c.channels.add(r.prefix, c.mayBeSecret(r), r.Now)
+	}
 	if !r.needsSession || r.Kind != Segment && ch == c.channels.other {
 		return &ch.bytes
 	}
@@ -208,6 +216,19 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 		c.read(s, r, now)
 	}
 	return &ch.bytes
+}
+
+// mayBeSecret reports whether the log would hide a part of the directories that name a request's channel.
+func (c *Counter) mayBeSecret(r *Request) bool {
+	if r.IsWeir == nil || r.IsWeir() {
+		return false
+	}
+	var harmless redact.Prefixes
+	if c.opts.HarmlessPaths != nil {
+		harmless = c.opts.HarmlessPaths()
+	}
+	playlist := strings.TrimSuffix(r.prefix, r.Suffix) + "/index.m3u8"
+	return harmless.Path(playlist) != playlist
 }
 
 // Session returns the ID of a request's viewer and channel, and whether they have fetched a segment within [Window]. It

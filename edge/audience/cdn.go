@@ -97,7 +97,7 @@ func (s *session) noteError(code string, now time.Duration) {
 // NoteFailure records that the edge could not get something of a channel. Its players' errors then say nothing about a CDN.
 func (c *Counter) NoteFailure(path, suffix string, now time.Time) {
 	prefix, _ := split(path)
-	c.channels.of(prefix+suffix, false, now).failed.Store(int64(now.Sub(c.began)))
+	c.channels.of(prefix + suffix).failed.Store(int64(now.Sub(c.began)))
 }
 
 // isLoadError reports whether a code says that a segment did not load, in hls.js, in the app with Shaka, or in so many words.

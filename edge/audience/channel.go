@@ -25,6 +25,7 @@ const (
 // A channel is a live channel, a film, or another directory with playlists.
 type channel struct {
 	name   string
+	label  string // in metrics: the name, or Other if that may be a secret
 	prefix string // of its paths
 	live   bool
 	since  time.Time
@@ -64,7 +65,7 @@ func (c *channel) rendition(name string) string {
 // playerMetrics returns the series about the channel's players, which begin with the first report.
 func (c *channel) playerMetrics() *playerMetrics {
 	if c.reported.Load() == nil {
-		c.reported.CompareAndSwap(nil, c.all.ofPlayers(c.name))
+		c.reported.CompareAndSwap(nil, c.all.ofPlayers(c.label))
 	}
 	return c.reported.Load()
 }
@@ -83,22 +84,27 @@ type channels struct {
 
 func newChannels(m *metrics) *channels {
 	cs := &channels{metrics: m}
-	cs.other = cs.make(Other, time.Now())
+	cs.other = cs.make(Other, Other, time.Now())
 	cs.other.playerMetrics() // so that sums over all channels exist from the start
 	return cs
 }
 
-func (cs *channels) make(name string, now time.Time) *channel {
-	return &channel{name: name, prefix: name, since: now, active: now, all: cs.metrics,
-		metrics: cs.metrics.ofChannel(name), renditions: make(map[string]string)}
+func (cs *channels) make(name, label string, now time.Time) *channel {
+	return &channel{name: name, label: label, prefix: name, since: now, active: now, all: cs.metrics,
+		metrics: cs.metrics.ofChannel(label), renditions: make(map[string]string)}
 }
 
-// of returns the channel with a prefix. One that is not known is made if begins says so and there is room.
-func (cs *channels) of(prefix string, begins bool, now time.Time) *channel {
+// of returns the channel with a prefix, or the one for all others if it is not known.
+func (cs *channels) of(prefix string) *channel {
 	if c, ok := cs.known.Load(prefix); ok {
 		return c.(*channel)
 	}
-	if !begins || !usable(prefix) {
+	return cs.other
+}
+
+// add is like of, but makes the channel if there is room. Metrics count a secret one among the others.
+func (cs *channels) add(prefix string, secret bool, now time.Time) *channel {
+	if !usable(prefix) {
 		return cs.other
 	}
 	prefix = strings.Clone(prefix)
@@ -120,7 +126,11 @@ func (cs *channels) of(prefix string, begins bool, now time.Time) *channel {
 	default:
 		return cs.other
 	}
-	c := cs.make(name, now)
+	label := name
+	if secret {
+		label = Other
+	}
+	c := cs.make(name, label, now)
 	c.live, c.prefix = live, prefix
 	cs.known.Store(prefix, c)
 	return c

@@ -41,20 +41,32 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 }
 
 type channelMetrics struct {
-	viewers, reporting, stalling prometheus.Gauge
+	viewers, reporting, stalling share
 	bytes, watched               prometheus.Counter
 }
 
+// A share is one channel's part of a gauge that several may have.
+type share struct {
+	gauge prometheus.Gauge
+	value int
+}
+
+func (s *share) set(value int) {
+	s.gauge.Add(float64(value - s.value))
+	s.value = value
+}
+
 func (m *metrics) ofChannel(name string) channelMetrics {
-	return channelMetrics{m.viewers.WithLabelValues(name), m.reporting.WithLabelValues(name), m.stalling.WithLabelValues(name),
+	shareOf := func(v *prometheus.GaugeVec) share { return share{gauge: v.WithLabelValues(name)} }
+	return channelMetrics{shareOf(m.viewers), shareOf(m.reporting), shareOf(m.stalling),
 		m.bytes.WithLabelValues(name), m.watched.WithLabelValues(name)}
 }
 
 // update sets the gauges, and adds what was sent and watched since the last count.
 func (m *channelMetrics) update(c *Channel, bytes int64, watched time.Duration) {
-	m.viewers.Set(float64(c.Viewers))
-	m.reporting.Set(float64(c.Quality.Reporting))
-	m.stalling.Set(float64(c.Quality.Stalling))
+	m.viewers.set(c.Viewers)
+	m.reporting.set(c.Quality.Reporting)
+	m.stalling.set(c.Quality.Stalling)
 	m.bytes.Add(float64(bytes))
 	m.watched.Add(watched.Seconds())
 }

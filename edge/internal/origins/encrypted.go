@@ -231,6 +231,9 @@ func mayEncrypt(resp *web.Response) bool {
 	return resp.Get(web.ExposeHeaders) == web.ExposedHeaders || resp.Get(media.EncryptionField) != ""
 }
 
+// AreWeir reports whether the origins are known to be weir's.
+func (o *Stage) AreWeir() bool { return o.directories.isWeir.Load() }
+
 // AwaitEncryption returns when the cache's disk is purged of the titles that were encrypted while the edge was down, or
 // after a second without a response. [Stage.Run] has to run meanwhile.
 func (o *Stage) AwaitEncryption() {
