@@ -594,8 +594,8 @@ encoder:
   # The hardware encoder. With auto, weir uses one that works, or logs why none does.
   hardware: auto
   # The CPU time that each FFmpeg may use, in percent of a core. 0 means no limit. It
-  # needs cgroups that weir may write to (Delegate=yes in systemd), and weir logs if
-  # it has none.
+  # needs cgroups that weir may write to (Delegate=yes in systemd). Without them,
+  # weir status names a problem.
   cpu: 0
   # The memory that each FFmpeg may use. 0B means no limit. It needs cgroups, as
   # encoder.cpu does.

@@ -80,6 +80,7 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 	if err := open(cfg); err != nil {
 		return err
 	}
+	b.warners = append(b.warners, limitWarnings(&cfg.Encoder))
 	b.life.background("encoder", b.transcoder.Run)
 	if err := b.encodeFilms(cfg); err != nil {
 		return err

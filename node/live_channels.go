@@ -44,6 +44,7 @@ func newLiveChannels(env *originEnv, l *channels.Lineup, demand *channels.Demand
 	}
 	demand.Transcoder = c.transcoder
 	demand.Refuses = o.Refuses
+	env.warnOf(limitWarnings(&l.Config().Encoder))
 	return c, nil
 }
 
