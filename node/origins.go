@@ -160,13 +160,15 @@ func requestSettings(cfg *config.Edge) (o upstream.Options, err error) {
 	if cfg.OriginHost != config.OriginHostUpstream {
 		o.Host = cfg.OriginHost
 	}
+	o.Private = cfg.SendsSecrets() && !cfg.Fetch.TrustNetwork
 	o.TLS, err = cfg.OriginTLS.Config()
 	return o, err
 }
 
 // dialPeer returns a client for another edge.
 func (d *dialer) dialPeer(name, addr string) web.Handler {
-	client, err := d.dial(upstream.Options{Name: name, Base: &url.URL{Scheme: "http", Host: addr}, Router: d.transport.RouterTo(name)})
+	client, err := d.dial(upstream.Options{Name: name, Base: &url.URL{Scheme: "http", Host: addr}, Router: d.transport.RouterTo(name),
+		Private: !d.fetch.TrustNetwork})
 	if err != nil { // gossip accepted an address that cannot be in a URL
 		return web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return nil, err })
 	}

@@ -249,6 +249,7 @@ func (c *Edge) check(s *source) {
 		w.PerObject = w.All
 	}
 	c.checkOrigins(s)
+	c.checkNetwork(s)
 	c.checkPlaylists(s)
 	c.TLS.check(s, false)
 	c.TLS.checkACME(s, c.Listen, &c.Cluster)

@@ -262,6 +262,7 @@ type Fetch struct {
 	Connections  int           `yaml:"connections" min:"1" max:"65535"`
 	Held         int           `yaml:"held_connections" min:"1" max:"65535"`
 	Via          bool          `yaml:"via"`
+	TrustNetwork bool          `yaml:"trust_network"`
 
 	ConnectionQueue    int           `yaml:"connection_queue" min:"1" max:"1000000"`
 	ConnectionWait     time.Duration `yaml:"connection_wait" min:"10ms" max:"1m"`

@@ -59,6 +59,9 @@ type Options struct {
 	// one write with its first bytes, which spares both ends a system call and the upstream a wake-up.
 	BodiesReady bool
 
+	// Private refuses plain HTTP to another machine on the internet, unless it goes through a tunnel.
+	Private bool
+
 	// Router may lead connections to Base's host and port through a tunnel. It is asked at each request. nil: none does.
 	Router tunnel.Router
 
@@ -123,7 +126,7 @@ func New(o Options) (*Client, error) {
 	}
 	c := &Client{opts: o, log: o.Log.With("upstream", o.Name), metrics: newMetrics(o.Registerer, o.Name)}
 	c.resolver = &resolver{lookup: o.Lookup, log: c.log, metrics: c.metrics}
-	d := &dialer{resolver: c.resolver, timeout: o.DialTimeout, tls: tlsConfig(o.TLS), connect: o.Dial, metrics: c.metrics}
+	d := &dialer{resolver: c.resolver, timeout: o.DialTimeout, tls: tlsConfig(o.TLS), private: o.Private, connect: o.Dial, metrics: c.metrics}
 	c.plain = newPool(&c.opts, d, newLimiter(&c.opts, o.MaxConns, "fetch.connections", c.metrics), o.MaxIdle)
 	// Blocking requests are answered at the same moment, and the next ones follow at once: no connection of
 	// theirs is closed in between.

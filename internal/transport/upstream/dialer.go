@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"time"
 
+	"weir/internal/transport/hostaddr"
 	"weir/internal/transport/tunnel"
 )
 
@@ -23,6 +24,7 @@ type dialer struct {
 	resolver *resolver
 	timeout  time.Duration // for the TCP connection, and then for the TLS handshake
 	tls      *tls.Config
+	private  bool // see [Options.Private]
 	connect  func(ctx context.Context, network, addr string) (net.Conn, error)
 	metrics  *metrics
 }
@@ -33,8 +35,20 @@ func (d *dialer) dialTCP(ctx context.Context, _, addr string) (net.Conn, error) 
 	if err != nil {
 		return nil, err
 	}
+	if d.private && crossesInternet(s) {
+		_ = s.Close()
+		return nil, errExposed
+	}
 	s.startDraining()
 	return &conn{Conn: s, socket: s}, nil
+}
+
+// crossesInternet reports whether a connection leads to another machine, at an address of the internet.
+func crossesInternet(c net.Conn) bool {
+	local, _ := c.LocalAddr().(*net.TCPAddr) // a nil one has the zero address
+	remote, _ := c.RemoteAddr().(*net.TCPAddr)
+	to := remote.AddrPort().Addr()
+	return hostaddr.IsOnInternet(to) && to != local.AddrPort().Addr()
 }
 
 // dialTLS is a [net/http.Transport]'s DialTLSContext. A conn has to lie between HTTP and TLS, which net/http's

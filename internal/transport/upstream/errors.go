@@ -19,6 +19,7 @@ var (
 	errHeaderTimeout = errors.New("timed out waiting for the response header")
 	errStalled       = errors.New("the response body made no progress")
 	errClosed        = errors.New("body closed")
+	errExposed       = errors.New("strangers could read plain HTTP to this address of the internet: use https or a private network, or set fetch.trust_network: true")
 	errBodyLimit     = errors.New("the response body is larger than allowed")
 )
 
@@ -77,6 +78,9 @@ func (c *Client) classify(ctx, life context.Context, p *pool, err error) error {
 		return c.fail(http.StatusGatewayTimeout, "upstream_timeout", "did not respond before the deadline of the request", ctx.Err())
 	case ctx.Err() != nil:
 		return fmt.Errorf("request to upstream %s: %w", c.opts.Name, context.Cause(ctx))
+	}
+	if errors.Is(err, errExposed) {
+		return c.fail(http.StatusBadGateway, "upstream_tls", "needs TLS, since it is on the internet (fetch.trust_network)", err)
 	}
 	if why := tlsProblem(err); why != nil {
 		return c.fail(http.StatusBadGateway, "upstream_tls", "failed the TLS handshake", why)

@@ -1,0 +1,55 @@
+package config
+
+import (
+	"net"
+	"net/netip"
+	"net/url"
+
+	"weir/internal/transport/hostaddr"
+)
+
+// SendsSecrets reports whether the requests to the origins have a pull key or header fields of the operator's.
+func (c *Edge) SendsSecrets() bool { return c.OriginKey != "" || len(c.OriginHeaders) > 0 }
+
+// checkNetwork refuses the addresses at which the edge would refuse plain HTTP. It cannot judge names.
+func (c *Edge) checkNetwork(s *source) {
+	hasTunnel := s.from != nil && len(s.from.membership) > 0
+	if c.Fetch.TrustNetwork || hasTunnel {
+		return
+	}
+	c.checkPlainOrigins(s, "origins")
+	for i := range c.Routes {
+		c.Routes[i].own().checkPlainOrigins(s, item("routes", i)+".origins")
+	}
+	if !c.Cluster.On() {
+		return
+	}
+	checkPeer := func(key, address string) {
+		if host, _, err := net.SplitHostPort(address); err == nil && isOnInternet(host) {
+			s.badf(key, "%s is on the internet, where strangers could read the media that edges exchange: "+
+				"use a private network or weir join, or set fetch.trust_network: true", host)
+		}
+	}
+	if c.Cluster.AdvertisePeers != "" {
+		checkPeer("cluster.advertise_peers", c.Cluster.AdvertisePeers)
+		return
+	}
+	checkPeer("cluster.advertise", c.Cluster.Advertise)
+	for _, seed := range c.Cluster.Join {
+		checkPeer("cluster.join", seed)
+	}
+}
+
+func (c *Edge) checkPlainOrigins(s *source, key string) {
+	for _, text := range c.Origins {
+		if u, err := url.Parse(text); err == nil && u.Scheme == "http" && c.SendsSecrets() && isOnInternet(u.Hostname()) {
+			s.badf(key, "%s is on the internet, where strangers could read origin_key_file, origin_headers and content keys: "+
+				"use https or a private network, or set fetch.trust_network: true", u.Hostname())
+		}
+	}
+}
+
+func isOnInternet(host string) bool {
+	a, err := netip.ParseAddr(host)
+	return err == nil && hostaddr.IsOnInternet(a)
+}

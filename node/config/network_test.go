@@ -1,0 +1,35 @@
+package config
+
+import (
+	"strings"
+	"testing"
+)
+
+// weir check finds the edge that would send its pull key across the internet. It connects to nothing.
+func TestPlainHTTPAcrossTheInternetNeedsTrust(t *testing.T) {
+	const key, cluster = "origin_key_file: pull.key\n", "origins: [http://o1]\ncluster: {secret_file: pull.key, "
+	f := func(text, refused string) {
+		t.Helper()
+		_, _, err := loadRoutes(t, text)
+		switch {
+		case refused == "" && err != nil:
+			t.Errorf("%s: %v", text, err)
+		case refused != "" && (err == nil || !strings.Contains(err.Error(), refused) || !strings.Contains(err.Error(), "fetch.trust_network")):
+			t.Errorf("%s: %v, want a refusal of %s", text, err, refused)
+		}
+		if _, _, err := loadRoutes(t, text+"\nfetch: {trust_network: true}"); err != nil {
+			t.Errorf("%s, with trust: %v", text, err)
+		}
+	}
+	f(key+"origins: [http://10.0.0.1:8080, http://11.0.0.1:8080]", "origins: 11.0.0.1")
+	f(key+`origins: ["http://[2a00::1]:8080"]`, "origins: 2a00::1")
+	f("origin_headers: {Authorization: x}\norigins: [http://11.0.0.1]", "origins: 11.0.0.1")
+	f("routes: [{name: a, origin_key_file: pull.key, origins: [http://11.0.0.1]}]", "routes[0].origins: 11.0.0.1")
+	f(cluster+"join: [11.0.0.2:7946]}", "cluster.join: 11.0.0.2")
+	f(cluster+"advertise: 11.0.0.2:7946}", "cluster.advertise: 11.0.0.2")
+	f(cluster+"advertise_peers: 11.0.0.2:8091}", "cluster.advertise_peers: 11.0.0.2")
+
+	f(key+"origins: [https://11.0.0.1, http://100.64.0.1, http://192.168.0.1, http://127.0.0.1]", "")
+	f("origins: [http://11.0.0.1]", "")
+	f(cluster+"join: [11.0.0.2:7946], advertise_peers: 10.0.0.2:8091}", "")
+}
