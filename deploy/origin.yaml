@@ -259,6 +259,9 @@ fleet:
   # origin returns its channels to it. With 0s they stay, until you run weir fleet
   # rebalance.
   return_after: 10s
+  # If true, it is no problem in the status that a pair of joined machines has only one
+  # origin left, unless a channel has pair: true. (live)
+  allow_lone_pair: false
 
 # Where published media are kept.
 store:

@@ -17,6 +17,8 @@ type Fleet struct {
 	Lease     time.Duration `yaml:"lease" min:"1s" max:"10m"`
 
 	ReturnAfter time.Duration `yaml:"return_after" min:"0s" max:"24h"`
+
+	AllowLonePair bool `yaml:"allow_lone_pair" live:"true"`
 }
 
 func defaultFleet() Fleet {

@@ -108,6 +108,9 @@ func settingGroups() []settingGroup {
 		{"Providers", []setting{
 			{ProvidersKey, encoding, "Connection limits", "How many connections each provider allows at once.", ""},
 		}},
+		{"Fleet", []setting{
+			{"fleet.allow_lone_pair", origin, "Do without the pair", "It is no problem that the pair has only one origin left.", "Its channels have no second origin that stands by."},
+		}},
 		{"Channels", []setting{
 			{"channels.defaults.dvr", encoding, "Catch-up", "How far back viewers can go, such as 2h or 7d.", deletes + " " + restarts},
 			{storeMaxKey, origin, "Disk for catch-up", "How much the DVR and recordings may take on each origin. 0B is the whole disk.", deletes},

@@ -185,7 +185,7 @@ func (m *Member) maintain(ctx context.Context) {
 	m.report(ctx, "the other origins do not learn of a new admin token", m.announceAdminToken(ctx))
 	m.report(ctx, "new machines cannot use an invitation", m.checkInvitations())
 	m.report(ctx, "a machine that has left is still in the fleet", m.forgetNodes(ctx))
-	m.report(ctx, "the pair has only one origin", m.registry.view().checkPair(time.Now()))
+	m.report(ctx, "the pair has only one origin", m.registry.view().checkPair(&m.o.Origin.Config().Origin.Fleet))
 	m.report(ctx, "this origin cannot store which machines are missing", m.keepMissing())
 }
 

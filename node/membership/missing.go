@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
+	"weir/node/config"
 )
 
 // An origin compares the machines that should be there with those that send it requests. A machine polls one origin each
@@ -21,9 +22,6 @@ const (
 	missingAfter = 25 * time.Second
 	// deafAfter is the pause between two reviews which shows that this origin itself has not run.
 	deafAfter = 3 * interval
-	// lonePairFor is how long a pair that has lost an origin is a problem. After that the operator wants no other, and the
-	// fleet warns only of channels that need a pair.
-	lonePairFor = 7 * 24 * time.Hour
 	// mostNamed is how many missing machines a warning names.
 	mostNamed = 5
 )
@@ -177,13 +175,13 @@ func missingWarning(names []string) []string {
 }
 
 // checkPair returns an error if one origin of a fleet's pair has left, and no other has taken its place.
-func (v view) checkPair(now time.Time) error {
+func (v view) checkPair(fleet *config.Fleet) error {
 	survivor, broken := v.survivorOfPair()
-	hasJustLeft := func(o machine) bool { return slices.Contains(v.Database.Pair, o.Key) && now.Sub(o.Left) < lonePairFor }
-	if !broken || !slices.ContainsFunc(v.Origins, hasJustLeft) {
+	if !broken || fleet.AllowLonePair {
 		return nil
 	}
-	return fmt.Errorf("the other one has left, so no origin stands by for the channels of %s: add one with weir invite origin", survivor.Name)
+	return fmt.Errorf("the other one has left, so no origin stands by for the channels of %s: add one with weir invite origin, "+
+		"or do without by weir settings set fleet.allow_lone_pair=true", survivor.Name)
 }
 
 // IsExpendable reports whether the service does without the edge of a name: it is an autoscaler's, or its machine has left.

@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/tunnel"
+	"weir/node/config"
 )
 
 // originOf returns an origin that lists other machines. It opens no port, so it works with a fake clock.
@@ -123,17 +124,17 @@ func TestOneShortWarningNamesManyMissingMachines(t *testing.T) {
 }
 
 func TestAFleetsPairOfOneIsAProblem(t *testing.T) {
-	now := time.Now()
+	usual := &config.DefaultOrigin().Fleet
 	a, b, c := fixedEdge("a"), fixedEdge("b"), fixedEdge("c")
 	v := view{Origins: []machine{a, b, c}, Database: database{URL: "postgres://db", Pair: []string{a.Key, b.Key}}}
-	must(t, v.checkPair(now))
-	v.Origins[1].State, v.Origins[1].Left = api.MachineLeft, now
-	if err := v.checkPair(now); !strings.Contains(fmt.Sprint(err), "channels of a: add one with weir invite origin") {
+	must(t, v.checkPair(usual))
+	v.Origins[1].State, v.Origins[1].Left = api.MachineLeft, time.Now().AddDate(-1, 0, 0)
+	if err := v.checkPair(usual); !strings.Contains(fmt.Sprint(err), "channels of a: add one with weir invite origin") {
 		t.Error(err)
 	}
-	must(t, v.checkPair(now.Add(lonePairFor)))
+	must(t, v.checkPair(&config.Fleet{AllowLonePair: true}))
 	v.Database.Pair = []string{a.Key, c.Key}
-	must(t, v.checkPair(now))
+	must(t, v.checkPair(usual))
 }
 
 func TestOnlyEdgesThatAreAutoscaledOrHaveLeftAreExpendable(t *testing.T) {
