@@ -26,7 +26,7 @@ public: false
 # Where weir listens. Each value is a port, an address with a port, or none. Port 0 takes
 # any free port.
 ports:
-  # The port for viewers. The default is 8090, or 80 if weir orders a certificate.
+  # The port for viewers. The default is 8090, and also 80 if weir orders a certificate.
   #http: 8090
   # The port for viewers over TLS. The default is 443 if there is a certificate.
   #https: 443

@@ -126,6 +126,7 @@ func (e *edgeNode) status() admin.Status {
 	}
 	c := e.reporter.Snapshot()
 	s.Warnings = append(c.Wrong(), e.domain.warnings()...)
+	s.Warnings = append(s.Warnings, e.usual.warnings()...)
 	s.Warnings = append(s.Warnings, e.unreached()...)
 	s.Warnings = append(s.Warnings, e.farApart()...)
 	s.Warnings = append(s.Warnings, e.slowPath()...)

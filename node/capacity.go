@@ -45,9 +45,9 @@ func (e *edgeNode) openUplink() *uplink.Meter {
 
 // viewerPorts returns the TCP ports on which the edge serves viewers.
 func (e *edgeNode) viewerPorts() (ports []uint16) {
-	addresses := []string{e.addrs.Viewers, e.addrs.ViewersTLS}
-	if domain := e.domain.open.Load(); domain != nil {
-		plain, secure := domain.addrs()
+	var addresses []string
+	for _, v := range e.allViewers() {
+		plain, secure := v.addrs()
 		addresses = append(addresses, plain, secure)
 	}
 	for _, address := range addresses {

@@ -57,6 +57,7 @@ type edgeNode struct {
 
 	viewers     *viewerListeners
 	domain      domainPart
+	usual       usualPort
 	clients     *limit.Clients
 	origins     *originClients // of the default route
 	routed      edgeRoutes
@@ -358,6 +359,9 @@ func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 	balancer := func(a netip.Addr) bool { return e.live.get().Balancers.Has(a) }
 	o := wire.FastOptions{Handler: e.player, Log: e.log, Registerer: e.o.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients, Balancer: balancer}
 	e.serveDomain(o)
+	if err := e.serveUsualPort(cfg, o); err != nil {
+		return err
+	}
 	return e.viewers.serve(e.life, o, edgeLimits(cfg), e.identity(cfg))
 }
 
@@ -400,6 +404,9 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 		return err
 	}
 	if err := e.viewers.prepare(c, edgeLimits(old), edgeLimits(new), e.identity(new)); err != nil {
+		return err
+	}
+	if err := e.usual.prepare(c, edgeLimits(old), edgeLimits(new)); err != nil {
 		return err
 	}
 	if err := e.peers.prepare(c, edgeLimits(old), edgeLimits(new)); err != nil {

@@ -90,6 +90,9 @@ func (e *edgeNode) allViewers() []*viewerListeners {
 	if l := e.domain.open.Load(); l != nil {
 		return []*viewerListeners{l.viewerListeners, e.viewers}
 	}
+	if l := e.usual.viewerListeners; l != nil { // only without the setting domain
+		return []*viewerListeners{e.viewers, l}
+	}
 	return []*viewerListeners{e.viewers}
 }
 

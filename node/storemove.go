@@ -71,9 +71,9 @@ func (s *serveNode) prepareRestart(ctx context.Context) error {
 	if err := tryFleet(ctx, &next.Origin); err != nil {
 		return err
 	}
-	all := []*listen.Listener{s.admin.listener, s.edge.viewers.plainSocket, s.edge.viewers.tlsSocket}
-	if domain := s.edge.domain.open.Load(); domain != nil {
-		all = append(all, domain.plainSocket, domain.tlsSocket)
+	all := []*listen.Listener{s.admin.listener}
+	for _, v := range s.edge.allViewers() {
+		all = append(all, v.plainSocket, v.tlsSocket)
 	}
 	kept, err := listen.Keep(all...)
 	s.restart.kept.Store(kept)

@@ -220,6 +220,8 @@ type Edge struct {
 	OriginKey string `yaml:"-" file:"origin_key_file" live:"true"` // the secret in OriginKeyFile
 
 	Domain Domain `yaml:"-" file:"domain" live:"true"`
+	// AlsoListen is the usual port of weir serve where a certificate has moved Listen to port 80. Links and apps have it stored.
+	AlsoListen string `yaml:"-" file:"listen"`
 
 	source  *source
 	derived []Derived

@@ -43,6 +43,9 @@ func (c *Serve) applyAddresses(s *source) {
 	}
 	c.applyDomain(s)
 	c.applyPorts(s)
+	if c.Edge.TLS.ACME.On() && c.Ports.HTTP == "" && !s.given("edge.listen") {
+		c.Edge.AlsoListen = DefaultEdge().Listen
+	}
 	c.applyPublicURL()
 	if added != "" {
 		c.addDomain(s, added)

@@ -72,6 +72,20 @@ func TestShortKeysSetTheListeners(t *testing.T) {
 	f("edge: {listen: ':1'}\nports: {rtmp: 2}", ":3,,:4,,:9710,:8081,:5", "ports.http=3", "ports.rtmp=4", "ports.admin=:5")
 }
 
+// IPTV apps have stored port 8090, and must not lose the service when it gets a domain.
+func TestADomainKeepsTheUsualPort(t *testing.T) {
+	for text, want := range map[string]string{"": ":8090", "ports: {http: 80}": "", "ports: {http: none}": "", "edge: {listen: ':8000'}": ""} {
+		c, said := serveOf(t, "domain: tv.example.com\n"+text)
+		if c.Edge.AlsoListen != want || said != "" {
+			t.Errorf("%q also listens on %q, want %q; %s", text, c.Edge.AlsoListen, want, said)
+		}
+		shared, _, err := c.ServiceKeys("keys")
+		if _, follow := shared["ports.http"]; follow != (want == "") || err != nil {
+			t.Errorf("%q: joined machines receive %v: %v", text, shared, err)
+		}
+	}
+}
+
 func TestErrorsOfServeHaveTheirLineAndFullKey(t *testing.T) {
 	f := func(text, want string, flags ...string) {
 		t.Helper()

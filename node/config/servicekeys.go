@@ -112,7 +112,8 @@ func (x *extraction) addPorts(c *Serve) {
 		key := "ports." + p.name
 		delete(x.keys, key)
 		_, port, _ := net.SplitHostPort(*p.address)
-		if Needs(api.PartOrigin, key) && *p.address != p.usual && port != "0" && !Loopback(*p.address) {
+		only80 := p.name == "http" && OnPort80(*p.address) && c.Edge.AlsoListen == ""
+		if Needs(api.PartOrigin, key) && (*p.address != p.usual || only80) && port != "0" && !Loopback(*p.address) {
 			x.keys[key] = cmp.Or(port, NoListener)
 		}
 	}

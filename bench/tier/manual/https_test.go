@@ -99,6 +99,7 @@ func TestServeWithADomain(t *testing.T) {
 		ca.Away.Store(true)
 		node = m.Start(command + " --public")
 		m.Contains(laptop.Sh("curl -fsS https://tv.example.com/playlist.m3u"), "#EXTM3U")
+		m.Contains(laptop.Sh("curl -fsS http://tv.example.com:8090/playlist.m3u"), "http://tv.example.com:8090/guide.xml") // as apps have stored it
 		conn, err := tls.Dial("tcp", "tv.example.com:1936", &tls.Config{RootCAs: ca.Roots})
 		m.Must(err)
 		m.Must(conn.Close())

@@ -17,7 +17,7 @@ state: @LOCALSTATEDIR@/lib/weir
 
 # Each is a port, an address with a port, or none.
 #ports:
-#  http: 8090   # viewers; 80 with a domain
+#  http: 8090   # viewers; also 80 with a domain
 #  rtmp: 1935   # publishers such as OBS
 #  srt: 9710    # publishers, over UDP
 #  ingest: 8081 # publishers that push HLS
