@@ -52,6 +52,7 @@ type catalogOptions struct {
 	sources     *sources.Store
 	subscribers *subscribers.Registry
 	jobs        *late[videoJobs] // cuts recordings
+	rights      *late[titleRights]
 }
 
 type catalogSources struct {
@@ -85,6 +86,9 @@ func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *ca
 		Published:     p.published,
 		Airing:        p.airing,
 		Cut:           p.cut,
+		CutEvent:      p.cutEvent,
+		AudienceOf:    p.audienceOf,
+		Admit:         p.admit,
 		Image:         p.imagePath,
 		Elsewhere:     p.others.isElsewhere,
 		Radio:         p.titles.isRadio,

@@ -163,6 +163,18 @@ func (p *videoJobs) MakeAsset(ctx context.Context, r origin.AssetRequest) (origi
 	return p.origin.MakeAsset(ctx, r)
 }
 
+// makeOpenAsset is MakeAsset by [origin.Origin.MakeOpenAsset].
+func (p *videoJobs) makeOpenAsset(ctx context.Context, r origin.AssetRequest, again bool) error {
+	release, err := p.queue.Reserve(ctx, r.Asset)
+	if err != nil {
+		return err
+	}
+	defer release()
+	defer p.videos.announce(ctx)
+	_, err = p.origin.MakeOpenAsset(ctx, r, again)
+	return err
+}
+
 // Assets implements [admin.Assets].
 func (p *videoJobs) Assets() []origin.AssetInfo { return p.videos.assets.Assets() }
 

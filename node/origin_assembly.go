@@ -29,6 +29,7 @@ type lateParts struct {
 	checker  late[settingsChecker]
 	jobs     late[videoJobs]
 	finder   late[programmeSource]
+	rights   late[titleRights]
 	edge     *late[localEdge] // nil: the node has no edge
 }
 
@@ -79,7 +80,7 @@ func (b *originNode) assemble(later *lateParts) error {
 	if err != nil {
 		return err
 	}
-	dir := b.openDirectory(cfg)
+	dir := b.openDirectory(cfg, &later.rights)
 	runContentKeys(b.env, b.keys, b.others.fleet)
 	stragglers := b.secrets.addOrigin(b.env, b.keys, b.others)
 	b.reports.addOrigin(b.env.config, b.keys, b.encryption.service)
@@ -206,6 +207,7 @@ func (b *originNode) openTitles(cfg *config.Origin, later *lateParts) (err error
 		sources:     b.sources,
 		subscribers: b.subscribers,
 		jobs:        &later.jobs,
+		rights:      &later.rights,
 	})
 	if err != nil {
 		return err
@@ -223,6 +225,8 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 		Publishers:  b.publishers.All,
 		OpenIngest:  !cfg.Ingest.Keyed(),
 		Event:       b.lineup.Times,
+		Claims:      b.catalog.claims,
+		Grace:       dvrGrace,
 		NamedOnly:   !cfg.Ingest.Create,
 		MaxChannels: cfg.Ingest.MaxChannels,
 		MaxUpload:   int64(cfg.Ingest.MaxUpload),
@@ -246,7 +250,7 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 	}
 	later.origin.bind(o)
 	b.live.running = o.RunningChannels
-	b.env.warnOf(o.ArchiveWarnings, o.ClockWarnings, o.RoomWarnings)
+	b.env.warnOf(o.ArchiveWarnings, o.ClockWarnings, o.RoomWarnings, o.DepthWarnings)
 	b.life.onStop("store", func(context.Context) error { return o.Close() })
 	b.lineup.Origin = o
 	b.lineup.Peer = b.others.peer
@@ -365,7 +369,7 @@ func (b *originNode) serveCatalog(cfg *config.Origin, next web.Handler) (web.Han
 }
 
 // openDirectory makes the rights, and the server that sends edges the channels, their rules and the settings.
-func (b *originNode) openDirectory(cfg *config.Origin) *directory.Server {
+func (b *originNode) openDirectory(cfg *config.Origin, later *late[titleRights]) *directory.Server {
 	rights := serveRights(b.env, cfg, rightsOptions{
 		records:     b.records,
 		titles:      b.titles,
@@ -374,6 +378,7 @@ func (b *originNode) openDirectory(cfg *config.Origin) *directory.Server {
 		subscribers: b.subscribers,
 		countries:   b.countries,
 	})
+	later.bind(rights)
 	source := channelDirectory(b.others.fleet, b.titles, b.lineup)
 	source = b.encryption.service.Announcing(source)
 	source = rights.announcing(source)

@@ -26,6 +26,7 @@ type channel struct {
 	left     chan struct{}                // is closed when that is done, or takes too long
 	assigned atomic.Pointer[replica.Role] // set once, under mu
 	recorder *recording.Recorder          // nil: memory only
+	depth    recording.DepthState         // set before the registry lists the channel
 	memory   *memoryShare
 	hidden   bool // it takes in one encoder's push to another channel
 

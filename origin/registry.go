@@ -100,6 +100,7 @@ func (reg *registry) startChannel(name, by string) *channel {
 	}
 	if c.pub.Recorded {
 		c.recorder = reg.store.RecordLive(reg.recording(c.name, c.pub.Status().Epoch), recorded{c}, nil)
+		c.setDepth(recording.DepthState{}, reg.opts.Grace, time.Now())
 	}
 	c.in.Touch()
 	return c

@@ -111,6 +111,9 @@ func (reg *registry) restart(c *channel) bool {
 		if c.pub.Config.PartTarget != reg.channelConfig(c.name).PartTarget {
 			from.Channel.Part = 0 // it is learned anew
 		}
+		if c.pub.Config.DVR != reg.channelConfig(c.name).DVR {
+			from.Depth = recording.DepthState{} // an operator has confirmed the new one
+		}
 		next := reg.restoreFrom(c.name, from, time.Now())
 		next.by = c.by
 		if reg.link.Load() != nil {

@@ -15,7 +15,8 @@ import (
 
 // openStore opens the store, and restores the channels and assets that it has.
 func (o *Origin) openStore() (err error) {
-	o.store, err = recording.Open(recording.Options{Config: *o.opts.Store, Pending: o.opts.Memory / 4, Turns: &o.turns, Clock: o.env.Clock, Metrics: o.recorded, Log: o.opts.Log})
+	o.store, err = recording.Open(recording.Options{Config: *o.opts.Store, Pending: o.opts.Memory / 4, Turns: &o.turns, Clock: o.env.Clock,
+		Claims: o.opts.Claims, Metrics: o.recorded, Log: o.opts.Log})
 	if err != nil {
 		return err
 	}
@@ -108,6 +109,7 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 	c.recorder = reg.store.RecordLive(reg.recording(name, from.Channel.Epoch), recorded{c}, from)
 	c.pub.Restore(from, c.recorder, reg.opts.Peer == nil && reg.link.Load() == nil, now)
 	c.in.Restore(from, now)
+	c.setDepth(from.Depth, reg.opts.Grace, now)
 	if air := from.Channel.Air; air != nil {
 		c.in.Stop() // its own uploads are no encoder's preamble
 		c.beginSwitching(*air, false, now)
@@ -200,7 +202,7 @@ func (c recorded) Depth() (dvr time.Duration, removed bool) {
 	if c.in.State() == StateRemoved {
 		return 0, true
 	}
-	return c.pub.Config.DVR, false
+	return max(c.pub.Config.DVR, c.depth.At(time.Now())), false
 }
 
 func (c recorded) Reserved(now time.Time) {

@@ -1,6 +1,9 @@
 package catalog
 
 import (
+	"cmp"
+	"context"
+	"reflect"
 	"time"
 )
 
@@ -10,6 +13,8 @@ type airing struct {
 	Start time.Time `json:"start"`          // of the event that it is about
 	Began time.Time `json:"began"`          // its first media end no later than this
 	Ended time.Time `json:"ended,omitzero"` // its playlists end there; zero: they have no end
+
+	Replay *replay `json:"replay,omitempty"` // nil: the channel has become an ordinary one
 }
 
 func airingKey(channel string) string { return "airing/" + channel }
@@ -22,54 +27,102 @@ func (a *airing) of(e Event) *airing {
 	return a
 }
 
-// lostSlack is how much of its beginning a replay may lack.
-const lostSlack = time.Minute
-
 // isLost reports whether a recording that begins at since, or not at all if that is zero, has lost the beginning of an
 // event that has ended. a may be nil.
 func (a *airing) isLost(since time.Time) bool {
-	return a != nil && !a.Ended.IsZero() && (since.IsZero() || since.After(a.Began.Add(lostSlack)))
+	return a != nil && !a.Ended.IsZero() && (since.IsZero() || since.After(a.Began))
 }
 
 // An airingKeeper stores the airings of the events that this origin publishes, and finds those that have a replay.
 type airingKeeper struct {
 	catalog *Catalog
+	offers  map[string]*replay // by channel, as of the last check
+	ends    map[string]int64   // likewise, of its event
 	failed  bool
 }
 
-func (k *airingKeeper) check() {
-	v, now := k.catalog.view(), time.Now()
+func newAiringKeeper(c *Catalog) *airingKeeper {
+	return &airingKeeper{catalog: c, offers: map[string]*replay{}, ends: map[string]int64{}}
+}
+
+func (k *airingKeeper) check(ctx context.Context) {
+	v, now, o := k.catalog.view(), time.Now(), &k.catalog.opts
 	found, replays := changes{}, map[string]string{}
+	var err error
 	for _, c := range v.table.all() {
-		if c.Event.Start.IsZero() {
+		stored := v.entries.get(airingKey(c.Name)).Airing
+		if stored == nil && c.Event.Start.IsZero() {
 			continue
 		}
-		if a := k.observe(c, now); a != nil {
-			found[airingKey(c.Name)] = &value{Airing: a}
-		} else if span := v.replayOf(c, now); span != "" {
+		if span := v.replayOf(c, now); span != "" {
 			replays[c.Name] = span
+		}
+		switch {
+		case o.Elsewhere != nil && o.Elsewhere(c.Name):
+		case stored == nil || stored.of(c.Event) != nil:
+			err = cmp.Or(k.follow(ctx, v, c, now, found), err)
+		case v.contents.Unavailable == nil: // else its times may be outdated
+			k.retire(c, stored, now, found)
+		}
+		if a := found[airingKey(c.Name)]; a != nil && c.airing != nil && !a.Airing.Ended.Equal(c.airing.Ended) {
+			delete(replays, c.Name)
 		}
 	}
 	k.catalog.replays.Store(&replays)
-	if len(found) == 0 {
-		return
+	if len(found) > 0 {
+		err = cmp.Or(v.entries.update(func() (changes, error) { return found, nil }), err)
 	}
-	err := v.entries.update(func() (changes, error) { return found, nil })
+	if err != nil {
+		clear(k.ends)
+	}
 	if err != nil && !k.failed {
-		k.catalog.opts.Log.Warn("the catalogue cannot store when an event was on air, so apps may lack its replay: retrying", "error", err)
+		o.Log.Warn("the catalogue cannot store when an event was on air, so apps may lack its replay: retrying", "error", err)
 	}
 	k.failed = err != nil
 }
 
-// observe returns the airing of a channel's event if that differs from the stored one, and else nil.
-func (k *airingKeeper) observe(c *channel, now time.Time) *airing {
-	o := &k.catalog.opts
-	if now.Before(c.Event.Start) || o.Elsewhere != nil && o.Elsewhere(c.Name) {
+// follow adds the changes that keep the airing and the recordings of a channel's present event up to date.
+func (k *airingKeeper) follow(ctx context.Context, v *view, c *channel, now time.Time, found changes) (err error) {
+	a := k.observe(c, now)
+	if a == nil {
 		return nil
 	}
+	if e := c.event(now); e != nil && v.contents.Unavailable == nil && k.catalog.opts.CutEvent != nil {
+		if end, seen := k.ends[c.Name]; !seen || end != e.End {
+			v.prolongRecordings(c.Name, found)
+		}
+		k.ends[c.Name] = e.End
+	}
+	a.Replay, err = k.offerOf(ctx, c, now)
+	if !reflect.DeepEqual(a, c.airing) {
+		found[airingKey(c.Name)] = &value{Airing: a}
+	}
+	return err
+}
+
+// prolongRecordings adds the changes that have a channel's recordings cut again if their programmes have gone on.
+func (v *view) prolongRecordings(channel string, found changes) {
+	for _, r := range v.entries.recordings(true) {
+		if r.Channel == channel && r.State == Done && r.is(v.film(r.Name)) && v.follow(*r).End.After(r.End) {
+			again := *r
+			again.State, again.Again, again.Error, again.Missing = Pending, true, "", 0
+			found[recordingKey(r.Name)] = &value{Recording: &again}
+		}
+	}
+}
+
+// observe returns a copy of the airing of a channel's event as it stands, or nil if this origin cannot tell.
+func (k *airingKeeper) observe(c *channel, now time.Time) *airing {
+	if c.Event.Start.IsZero() || now.Before(c.Event.Start) {
+		return nil
+	}
+	o := &k.catalog.opts
 	until, ended := o.Airing(c.Name)
 	if !until.After(c.Event.Start) {
-		return nil
+		if _, follows := o.Published(c.Name); follows || c.airing == nil {
+			return nil
+		}
+		return new(*c.airing) // its live playlists have expired
 	}
 	until = until.Add(time.Second - 1).Truncate(time.Second).UTC()
 	a := airing{Start: c.Event.Start.UTC(), Began: until}
@@ -80,9 +133,6 @@ func (k *airingKeeper) observe(c *channel, now time.Time) *airing {
 		a.Ended = until
 	} else if until.After(a.Ended) { // it has gone on
 		a.Ended = time.Time{}
-	}
-	if c.airing != nil && a.Ended.Equal(c.airing.Ended) {
-		return nil
 	}
 	return &a
 }

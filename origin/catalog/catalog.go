@@ -127,6 +127,12 @@ type Options struct {
 
 	// Cut makes a film of what a channel published between two times. The Contents or the Library have it when Cut returns.
 	Cut func(ctx context.Context, name, channel string, start, end time.Time) error
+	// CutEvent is Cut for a programme of an event, which may go on after its end. With again it replaces the film. nil:
+	// Cut serves, and extra time after the end is not recorded.
+	CutEvent func(ctx context.Context, name, channel string, start, end time.Time, again bool) error
+	// AudienceOf returns who may watch a channel, and Admit gives a film that audience. nil: nothing limits either.
+	AudienceOf func(ctx context.Context, channel string) (Audience, error)
+	Admit      func(ctx context.Context, film string, a Audience) error
 	// Published returns the date up to which a channel is published, and whether its recordings should wait for another
 	// origin: that of a pair leads it, or one of a fleet may return with a part of it.
 	Published func(channel string) (until time.Time, wait bool)
@@ -160,9 +166,11 @@ type Catalog struct {
 	recorder *recorder
 	metrics  *metrics
 	warning  atomic.Pointer[string] // about channels that lack an EPG
+	lost     atomic.Pointer[string] // likewise about replays
 	running  atomic.Bool
 	recorded atomic.Pointer[recordedSince]
-	replays  atomic.Pointer[map[string]string] // the span of each event that is over, by channel
+	starts   atomic.Pointer[map[string]time.Time] // the last result of Options.RecordedSince
+	replays  atomic.Pointer[map[string]string]    // the span of each event that is over, by channel
 
 	mu      sync.Mutex // held while a view is built, so that it is built once
 	current *view
@@ -246,7 +254,8 @@ func (c *Catalog) Run(ctx context.Context) error {
 		every(2*time.Second, (&qualities{entries: c.entries, opts: c.opts}).check)
 	}
 	if c.opts.Airing != nil {
-		every(time.Second, (&airingKeeper{catalog: c}).check)
+		airings := newAiringKeeper(c)
+		every(time.Second, func() { airings.check(ctx) })
 	}
 	if c.opts.RecordedSince != nil {
 		every(2*time.Second, func() { c.followRecorded(ctx) })
@@ -385,6 +394,9 @@ func (c *Catalog) Warnings() (all []string) {
 		all = append(all, *w)
 	}
 	if w := c.recorder.warning.Load(); w != nil {
+		all = append(all, *w)
+	}
+	if w := c.lost.Load(); w != nil && *w != "" {
 		all = append(all, *w)
 	}
 	return all

@@ -263,7 +263,7 @@ func TestPrecedenceOfSources(t *testing.T) {
 			}
 			same(t, got, want)
 		}
-		f("Filed https://config/logo, 0 file, 5 Bunny, 10 config, 40 Bunny, 50 file")
+		f("Filed https://config/logo, 0 file, 5 Bunny, 10 config, 15 replaced, 20 config, 40 Bunny, 50 file")
 		p := r.page("/catalog.json")
 		same(t, p.Channels[0].GuideID+" "+p.Channels[1].GuideID+" "+p.Channels[1].Now.Title, "n.example news-hd.weir file")
 		same(t, len(r.Warnings()), 0)
@@ -276,7 +276,7 @@ func TestPrecedenceOfSources(t *testing.T) {
 		r.must(r.SetProgrammes("news", []Programme{programme("told", 20, 30)}))
 		r.stop()
 		r.open()
-		f("API /vod/bunny/poster.jpg, 0 file, 5 Bunny, 10 config, 20 told, 30 config, 40 Bunny, 50 file")
+		f("API /vod/bunny/poster.jpg, 0 file, 5 Bunny, 10 config, 15 replaced, 20 told, 30 config, 40 Bunny, 50 file")
 		if all, _ := r.Programmes("news", at(55), at(56)); len(all) != 1 || !all[0].Start.Equal(at(50)) {
 			t.Errorf("what is on at 0:55 began at 0:50: %v", all)
 		}

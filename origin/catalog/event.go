@@ -47,7 +47,7 @@ func (c *channel) event(now time.Time) *lineup.Event {
 // eventOf is [channel.event] with what is known of the recordings.
 func (v *view) eventOf(c *channel) *lineup.Event {
 	e := c.event(time.Now())
-	if e != nil && v.recorded != nil && v.recorded.lostEvents[c.Name] {
+	if e != nil && v.recorded.hasLost(c.Name) {
 		e.NoReplay = true
 	}
 	return e

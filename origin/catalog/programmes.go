@@ -247,8 +247,8 @@ func (c *Catalog) Programmes(channel string, from, to time.Time) ([]Programme, e
 	return v.sharing(ch, from, to), nil
 }
 
-// SetProgrammes adds programmes to a channel's EPG. They replace those of earlier calls that they overlap, and hide
-// what other sources say of their time.
+// SetProgrammes adds programmes to a channel's EPG. They replace those of earlier calls that they overlap and that have
+// their title, trim the others, and hide what other sources say of their time.
 func (c *Catalog) SetProgrammes(channel string, all []Programme) error {
 	all = slices.SortedFunc(slices.Values(all), func(a, b Programme) int { return a.Start.Compare(b.Start) })
 	for i, p := range all {
@@ -267,7 +267,9 @@ func (c *Catalog) SetProgrammes(channel string, all []Programme) error {
 		}
 	}
 	all = guide.Settle(all)
-	return c.changeProgrammes(channel, all, func(old Programme) bool { return len(guide.Between(all, old.Start, old.End)) > 0 })
+	return c.changeProgrammes(channel, all, func(old Programme) bool {
+		return slices.ContainsFunc(guide.Between(all, old.Start, old.End), func(p Programme) bool { return p.Title == old.Title })
+	})
 }
 
 // RemoveProgrammes removes the programmes of [Catalog.SetProgrammes] that overlap [from, to).
@@ -281,12 +283,16 @@ func (c *Catalog) changeProgrammes(channel string, add []Programme, remove func(
 		if ch == nil {
 			return nil, KindChannel.notFound(channel)
 		}
+		var overlapped []Programme
 		for _, old := range ch.told {
 			if remove(old) {
 				all[programmeKey(channel, old)] = nil
+			} else if len(guide.Between(add, old.Start, old.End)) > 0 {
+				all[programmeKey(channel, old)] = nil
+				overlapped = append(overlapped, old)
 			}
 		}
-		for _, p := range add {
+		for _, p := range guide.Overlay(add, overlapped) {
 			all[programmeKey(channel, p)] = &value{Programme: &p, Expires: p.End.Add(ch.past() + time.Hour)}
 		}
 		return all, nil

@@ -41,6 +41,9 @@ type Recording struct {
 	State       State         `json:"state"`
 	Error       string        `json:"error,omitempty"`   // why it failed, or is being tried again
 	Missing     time.Duration `json:"missing,omitempty"` // how much shorter than the programme the video is
+
+	Again  bool      `json:"again,omitempty"`  // its event has gone on, so its video is to be replaced
+	Replay *Audience `json:"replay,omitempty"` // it is the replay of a former event, for these viewers
 }
 
 func recordingKey(name string) string { return "recording/" + name }
@@ -191,7 +194,7 @@ func (c *Catalog) Recordings() (all []Recording) {
 	for _, r := range c.entries.recordings(true) {
 		if r.State == Pending {
 			all = append(all, c.recorder.describe(v, *r))
-		} else if r.isListed() {
+		} else if r.isListed() && (r.State != Done || r.is(v.film(r.Name))) {
 			all = append(all, *r)
 		}
 	}

@@ -24,10 +24,21 @@ func (r *recordedSince) all() map[string]int64 {
 	return r.byChannel
 }
 
+// hasLost reports whether a channel's recording lacks the beginning of its event. r may be nil.
+func (r *recordedSince) hasLost(channel string) bool { return r != nil && r.lostEvents[channel] }
+
+// recordedSince returns when a channel's recording began at the last look, which is zero if there was none. It reports
+// whether all origins have told theirs.
+func (c *Catalog) recordedSince(channel string) (_ time.Time, known bool) {
+	starts := *cmp.Or(c.starts.Load(), new(map[string]time.Time))
+	return starts[channel], starts != nil
+}
+
 // followRecorded keeps apps from offering the programmes that were on before a recording began.
 func (c *Catalog) followRecorded(ctx context.Context) {
 	was, is := c.recorded.Load().all(), map[string]int64{}
 	table, starts := c.view().table, c.opts.RecordedSince(ctx)
+	c.starts.Store(&starts)
 	for name, since := range starts {
 		channel := table.get(name)
 		if channel == nil || time.Since(since) >= channel.Keeps-recordedSlack {
@@ -47,4 +58,5 @@ func (c *Catalog) followRecorded(ctx context.Context) {
 	if !maps.Equal(was, is) || !maps.Equal(lostBefore, lost) {
 		c.recorded.Store(&recordedSince{is, lost})
 	}
+	c.lost.Store(new(c.view().lostReplays(time.Now())))
 }

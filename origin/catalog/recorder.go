@@ -67,7 +67,7 @@ func (rec *recorder) replace(name string, version int64, r *Recording) error {
 	var v *value
 	if r != nil {
 		v = &value{Recording: r}
-		if r.State == Failed {
+		if r.State == Failed && !r.Again {
 			v.Expires = time.Now().Add(keepListed).UTC()
 		}
 	}
@@ -148,12 +148,12 @@ func (rec *recorder) isOver(r Recording, patience time.Duration) bool {
 
 // cut makes the film, unless an earlier attempt or the other origin has. The caller has claimed the name.
 func (rec *recorder) cut(ctx context.Context, r Recording, version int64) (Recording, error) {
-	if v := rec.view(); !r.is(v.film(r.Name)) {
+	if v := rec.view(); r.Again || !r.is(v.film(r.Name)) {
 		// If the clock is far ahead, the programme may still be on. Its first part must not become the recording.
-		if c := v.table.get(r.Channel); c != nil && c.Keeps > 0 && time.Since(r.End.Add(r.After)) > c.Keeps {
+		if c := v.table.get(r.Channel); r.Replay == nil && c != nil && c.Keeps > 0 && time.Since(r.End.Add(r.After)) > c.Keeps {
 			return r, response.Errorf(http.StatusConflict, "too_late", "by this origin's clock it ended more than %v ago (channels.%s.dvr)", c.Keeps, c.Name)
 		}
-		if err := rec.opts.Cut(ctx, r.Name, r.Channel, r.Start.Add(-r.Before), r.End.Add(r.After)); err != nil {
+		if err := rec.makeFilm(ctx, v, &r); err != nil {
 			return r, err
 		}
 		rec.opts.Log.Info("programme recorded", "channel", r.Channel, "asset", r.Name)
@@ -170,15 +170,31 @@ func (rec *recorder) cut(ctx context.Context, r Recording, version int64) (Recor
 				"channel", r.Channel, "asset", r.Name, "duration", r.Missing, "gaps", f.Gaps)
 		}
 	}
-	r.State = Done
+	r.State, r.Again = Done, false
 	return r, rec.replace(r.Name, version, &r)
+}
+
+func (rec *recorder) makeFilm(ctx context.Context, v *view, r *Recording) error {
+	o, c := &rec.opts, v.table.get(r.Channel)
+	start, end := r.Start.Add(-r.Before), r.End.Add(r.After)
+	switch {
+	case r.Again && v.film(r.Name) == nil: // an operator has removed it
+		return nil
+	case r.Replay == nil && o.CutEvent != nil && (r.Again || c != nil && !c.Event.Start.IsZero()):
+		return o.CutEvent(ctx, r.Name, r.Channel, start, end, r.Again && r.is(v.film(r.Name)))
+	case r.Replay != nil && o.Admit != nil: // first, so that it is never open to others
+		if err := o.Admit(ctx, r.Name, *r.Replay); err != nil {
+			return err
+		}
+	}
+	return o.Cut(ctx, r.Name, r.Channel, start, end)
 }
 
 // follow returns a pending recording with the times that the guide has now: programmes overrun, are postponed,
 // and are interrupted.
 func (v *view) follow(r Recording) Recording {
 	c := v.table.get(r.Channel)
-	if c == nil {
+	if c == nil || r.Replay != nil {
 		return r
 	}
 	var best *Programme
@@ -205,6 +221,8 @@ func (v *view) follow(r Recording) Recording {
 func (rec *recorder) describe(v *view, r Recording) Recording {
 	if f := rec.failureOf(r.Name); f.err != nil {
 		r.Error = f.err.Error()
+	} else if v.table.get(r.Channel) == nil && v.contents.Unavailable == nil {
+		r.Error = "its channel is gone"
 	}
 	return v.follow(r)
 }
@@ -289,6 +307,10 @@ func (rec *recorder) cancel(name string) error {
 		return response.Errorf(http.StatusNotFound, "no_such_recording", "there is no recording %s", response.Quote(name))
 	case r.State == Done:
 		return response.Errorf(http.StatusConflict, "recorded", "recording %s is done: remove its asset instead", name)
+	case r.Again: // the video that it has keeps its details
+		done := *r
+		done.State, done.Again, done.Error = Done, false, ""
+		return rec.replace(name, was.version, &done)
 	}
 	return rec.replace(name, was.version, nil)
 }

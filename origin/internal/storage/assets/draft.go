@@ -38,25 +38,43 @@ type Draft struct {
 	l        *Library
 	name     string
 	replaces int64 // the version of the name's record
+	open     bool  // as [description.Open]
+	former   *Info // the programme that it replaces; nil: none
 }
 
 // Begin takes a name for a programme. [ErrExists] (409) where there is one.
-func (l *Library) Begin(name string) (*Draft, error) {
+func (l *Library) Begin(name string) (*Draft, error) { return l.begin(name, false) }
+
+// BeginOpen is Begin for a programme that a longer cut may replace. With again it is such a cut.
+func (l *Library) BeginOpen(name string, again bool) (*Draft, error) {
+	d, err := l.begin(name, again)
+	if err == nil {
+		d.open = true
+	}
+	return d, err
+}
+
+func (l *Library) begin(name string, again bool) (*Draft, error) {
 	r, err := l.opts.Records.Get(l.ctx, Kind, name)
 	if err = cmp.Or(err, l.opts.Records.Write(l.ctx)); err != nil { // a store that refuses changes says so before the work
 		return nil, fmt.Errorf("asset %s: %w", name, err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	d := &Draft{l: l, name: name, replaces: r.Version}
 	// On a lone origin nothing will bring the files that a record lacks.
-	if l.all[name] != nil || l.making[name] || r.Value != nil && !l.isAlone() || slices.ContainsFunc(l.dirs[name], func(d *directory) bool { return !d.retired.IsZero() }) {
+	taken := l.all[name] != nil || r.Value != nil && !l.isAlone() || slices.ContainsFunc(l.dirs[name], func(d *directory) bool { return !d.retired.IsZero() })
+	if p := l.all[name]; again && p != nil {
+		d.former, taken = &p.is.Info, false
+	}
+	if taken || l.making[name] {
 		return nil, response.Errorf(http.StatusConflict, "asset_exists", "asset %s: %w", name, ErrExists)
 	}
 	if n := len(l.dirs); n >= maxProgrammes {
 		return nil, response.Errorf(http.StatusServiceUnavailable, "too_many_assets", "asset %s: there are %d assets already: remove some", name, n)
 	}
 	l.making[name] = true
-	return &Draft{l, name, r.Version}, nil
+	return d, nil
 }
 
 // Cancel gives the name back.
@@ -106,7 +124,7 @@ func (d *Draft) Make(ctx context.Context, c Cut, from *recording.Recorder) (Info
 
 // describe returns the description of the programme, but for its files, and which log files have its media.
 func (d *Draft) describe(c *Cut) (*description, map[uint64]bool, error) {
-	is := &description{ID: newID(), Paired: d.l.paired.Load(), Epoch: c.Epoch, Multivariant: c.Multivariant}
+	is := &description{ID: newID(), Paired: d.l.paired.Load(), Open: d.open, Epoch: c.Epoch, Multivariant: c.Multivariant}
 	info, files := &is.Info, map[uint64]bool{}
 	*info = Info{Asset: d.name, Channel: c.Channel, ID: is.ID, Made: time.Now().UTC().Truncate(time.Millisecond)}
 	for _, r := range c.Renditions {
@@ -137,7 +155,7 @@ func (d *Draft) describe(c *Cut) (*description, map[uint64]bool, error) {
 		}
 		info.Duration = max(info.Duration, lasts)
 	}
-	if len(files) == 0 {
+	if len(files) == 0 || d.former != nil && info.Start.After(d.former.Start) {
 		return nil, nil, NothingKept(d.name, c.Channel)
 	}
 	// A variant without segments of that time is none of the programme's.

@@ -18,6 +18,9 @@ import (
 // life is how long caches may keep what never changes, short of its being removed.
 const life = time.Hour
 
+// openLife is how long they may keep the playlists of a programme that a longer cut may replace.
+const openLife = 10 * time.Second
+
 // A programme is a finished programme, as it is served. Its segments are read when the first
 // viewer comes, and unloaded when others are watched.
 type programme struct {
@@ -46,9 +49,13 @@ type rendition struct {
 }
 
 func (l *Library) newProgramme(dir string, is description) *programme {
+	ofPlaylists := life
+	if is.Open {
+		ofPlaylists = openLife
+	}
 	// The tag is for edges, which see nothing of the channel in the path.
 	return &programme{is: is, l: l, dir: dir, model: hls.Presentation(&is.Multivariant),
-		caching: media.Caching{Life: response.CacheFor(life, "", ""), Fields: []string{"Cache-Tag", "weir-channel-" + is.Info.Channel}}}
+		caching: media.Caching{Life: response.CacheFor(ofPlaylists, "", ""), Fields: []string{"Cache-Tag", "weir-channel-" + is.Info.Channel}}}
 }
 
 func (p *programme) unreadable(err error) error {

@@ -87,6 +87,15 @@ func (l *ledger) EndWrite(segments []Written, reserved []Reserved) {
 	l.Reserved(now)
 }
 
+// depth is [Live.Depth] with what is held for a recording.
+func (l *ledger) depth() (_ time.Duration, removed bool) {
+	dvr, removed := l.Depth()
+	if removed {
+		return dvr, true
+	}
+	return l.recorder.Depth(dvr), false
+}
+
 func (l *ledger) Expire(now time.Time) (needed, available uint64) {
 	l.Lock()
 	defer l.Unlock()
@@ -95,7 +104,7 @@ func (l *ledger) Expire(now time.Time) (needed, available uint64) {
 			*least = file
 		}
 	}
-	depth, removed := l.Depth()
+	depth, removed := l.depth()
 	for _, r := range l.Renditions() {
 		index := r.View.Index
 		if removed {
@@ -118,7 +127,7 @@ func (l *ledger) Forget(file uint64) {
 	l.Lock()
 	defer l.Unlock()
 	l.deleted = max(l.deleted, file)
-	depth, _ := l.Depth()
+	depth, _ := l.depth()
 	for _, r := range l.Renditions() {
 		for _, s := range r.Log {
 			if ref := s.Disk.Load(); ref != nil && ref.File <= file {

@@ -84,6 +84,7 @@ type Recorder struct {
 	before    *Recorder // of the same channel, which may still remove its files; nil: there is none
 	backlog   backlog
 	disk      atomic.Pointer[seglog.Log] // written by run alone; nil: not yet open
+	claim     atomic.Pointer[Claim]      // as of the last [Store.Expire]
 	wake      chan struct{}
 	ended     chan struct{} // closed when it has ended
 	clean     bool          // it ended with everything on disk; read after ended
@@ -122,6 +123,9 @@ func (r *Recorder) PutChannel(s ChannelState) { r.putState(channelKey, encode(s)
 
 // PutRanges records the date ranges of the channel.
 func (r *Recorder) PutRanges(s daterange.State) { r.putState(rangesKey, encode(s)) }
+
+// PutDepth records how long the channel keeps its media.
+func (r *Recorder) PutDepth(s DepthState) { r.putState(depthKey, encode(s)) }
 
 func (r *Recorder) putState(key string, value []byte) {
 	r.backlog.put(nil, state{key: key, value: value, urgent: true})

@@ -20,8 +20,24 @@ import (
 const (
 	channelKey   = "channel"
 	rangesKey    = "ranges"
+	depthKey     = "depth"
 	renditionKey = "rendition/"
 )
+
+// A DepthState says how long a channel keeps its media.
+type DepthState struct {
+	DVR    time.Duration `json:"dvr"`              // as it is configured
+	Former time.Duration `json:"former,omitempty"` // a longer one, which holds before Until
+	Until  time.Time     `json:"until,omitzero"`
+}
+
+// At returns the depth that holds at a time.
+func (s DepthState) At(now time.Time) time.Duration {
+	if now.Before(s.Until) {
+		return s.Former
+	}
+	return s.DVR
+}
 
 // A ChannelState is the state of a channel.
 type ChannelState struct {

@@ -22,6 +22,7 @@ var ErrNothing = errors.New("nothing was published")
 type Restored struct {
 	Channel    ChannelState
 	Ranges     *daterange.State  // nil: it has none
+	Depth      DepthState        // zero: the log does not say
 	Renditions []RenditionState  // in their order
 	Inits      map[string][]byte // init segments, by name
 	Missing    bool              // part of what was durable is missing
@@ -91,6 +92,11 @@ func (r *Restored) read(rec *seglog.Recovered, skipped func(key string, err erro
 			r.Ranges = &s
 		} else {
 			skipped(rangesKey, err)
+		}
+	}
+	if text := rec.State[depthKey]; text != nil {
+		if r.Depth, err = decode[DepthState](depthKey, text); err != nil {
+			skipped(depthKey, err)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(rec.State)) {

@@ -7,7 +7,8 @@
 //
 // A recorder whose queue exceeds a quarter of the origin's memory drops its oldest segments. A slow,
 // full or broken disk is reported by one log line and in the store's state, and is tried again every
-// 2 s. When the store exceeds its size, the oldest files are removed until it is at 97 %. A clean end
+// 2 s. When the store exceeds its size, the oldest files are removed until it is at 97 %, and those
+// of a [Claim] last. A clean end
 // is marked by a file that is removed before anything is published again, because a name can be removed
 // even where nothing can be written.
 //
@@ -47,6 +48,8 @@ type Options struct {
 	Pending int64  // bytes of media that may wait for the disk, over all channels
 	Turns   *Turns // nil: its own
 	Clock   *Clock // continues from the directory's; may be nil
+	// Claims returns the claim on each of some channels. It is called without a lock. nil: there are none.
+	Claims  func(channels []string) map[string]Claim
 	Metrics *Metrics
 	Log     *slog.Logger
 }
@@ -56,14 +59,15 @@ type Store struct {
 	opts    Options
 	dir     *directory
 	faults  faultlog.Log
-	pending atomic.Int64              // bytes that wait for the disk
-	bytes   atomic.Int64              // of all files, as last counted
-	assets  atomic.Int64              // of these, the bytes that assets hold
-	spare   atomic.Int64              // of these, the bytes that MakeRoom may still remove
-	counted atomic.Bool               // MakeRoom has set all three
-	wanted  atomic.Int64              // bytes for which Take waits
-	lacked  atomic.Pointer[time.Time] // when MakeRoom last found a bound broken
-	cut     atomic.Pointer[cut]       // when it last removed media early
+	pending atomic.Int64                // bytes that wait for the disk
+	bytes   atomic.Int64                // of all files, as last counted
+	assets  atomic.Int64                // of these, the bytes that assets hold
+	spare   atomic.Int64                // of these, the bytes that MakeRoom may still remove
+	counted atomic.Bool                 // MakeRoom has set all three
+	wanted  atomic.Int64                // bytes for which Take waits
+	lacked  atomic.Pointer[time.Time]   // when MakeRoom last found a bound broken
+	cut     atomic.Pointer[cut]         // when it last removed media early
+	broken  atomic.Pointer[brokenClaim] // when it last removed claimed ones
 
 	mu     sync.Mutex             // guards what follows
 	ctx    context.Context        // of Run; nil: it does not run
@@ -206,10 +210,12 @@ type FileID struct {
 
 // Files are the files of a Store at one time.
 type Files struct {
-	Bytes int64
-	dvr   int64           // of Bytes, those that only channels hold
-	held  map[FileID]bool // log files that are counted; true: a finished programme has a link to it
-	old   []oldFile       // that may be removed, the oldest first in each channel
+	Bytes   int64
+	dvr     int64           // of Bytes, those that only channels hold
+	held    map[FileID]bool // log files that are counted; true: a finished programme has a link to it
+	old     []oldFile       // that may be removed, the oldest first in each channel
+	claimed []oldFile       // likewise, once nothing else can make room
+	young   []oldFile       // that are not claimed, and may be removed soon
 }
 
 // Hold notes that a finished programme has a link to a log file, and counts the file unless a channel or another
@@ -234,6 +240,14 @@ func (f *Files) frees(x oldFile) int64 {
 	return x.info.Bytes
 }
 
+// freeAll is frees for some files.
+func (f *Files) freeAll(some []oldFile) (bytes int64) {
+	for _, x := range some {
+		bytes += f.frees(x)
+	}
+	return bytes
+}
+
 type oldFile struct {
 	r    *Recorder
 	info seglog.FileInfo
@@ -252,7 +266,11 @@ const (
 // bounds (HLSbis 6.2.2): memory may have released it.
 func (s *Store) Expire(now time.Time) Files {
 	left := Files{held: map[FileID]bool{}}
-	for _, r := range s.recorders() {
+	recorders := s.recorders()
+	claims := s.claimsOn(recorders)
+	for _, r := range recorders {
+		claim := claims[r.channel.Name]
+		r.claim.Store(&claim)
 		files := r.Files()
 		if len(files) == 0 {
 			continue
@@ -270,19 +288,28 @@ func (s *Store) Expire(now time.Time) Files {
 		}
 		mayGo := func(f seglog.FileInfo) bool { return f.Sealed && (available == 0 || f.ID < available) }
 		for most := r.channel.MaxBytes; most > 0 && bytes > most && len(files) > 0 && mayGo(files[0]); files = files[1:] {
+			if claim.first(files) == 0 {
+				s.broken.Store(&brokenClaim{time.Now(), r.channel.Name, removedByChannel})
+			}
 			r.remove(files[0], removedByChannel)
 			bytes -= files[0].Bytes
 		}
 		left.Bytes += bytes
 		var last time.Time
-		for _, f := range files {
+		firstClaimed := claim.first(files)
+		for i, f := range files {
 			// A channel's files go in their order, also where it has recorded older segments after newer ones.
 			if f.Last.Before(last) {
 				f.Last = last
 			}
 			last = f.Last
-			if mayGo(f) {
-				left.old = append(left.old, oldFile{r, f})
+			switch x := (oldFile{r, f}); {
+			case i < firstClaimed && mayGo(f):
+				left.old = append(left.old, x)
+			case i < firstClaimed:
+				left.young = append(left.young, x)
+			case mayGo(f):
+				left.claimed = append(left.claimed, x)
 			}
 		}
 	}
@@ -290,47 +317,70 @@ func (s *Store) Expire(now time.Time) Files {
 	return left
 }
 
+func (s *Store) claimsOn(recorders []*Recorder) map[string]Claim {
+	if s.opts.Claims == nil {
+		return nil
+	}
+	names := make([]string, len(recorders))
+	for i, r := range recorders {
+		names[i] = r.channel.Name
+	}
+	return s.opts.Claims(names)
+}
+
 // MakeRoom removes the oldest files of all channels while there are more bytes than may be, or less room on
-// the file system. The bytes for which [Store.Take] waits count as written.
+// the file system. The bytes for which [Store.Take] waits count as written. Claimed files go only if they themselves break a
+// bound: not for a margin, a copy, a default limit, or catch-up that is about to go.
 func (s *Store) MakeRoom(f Files) {
 	s.dir.lookForRoom()
-	slices.SortStableFunc(f.old, func(a, b oldFile) int { return a.info.Last.Compare(b.info.Last) })
+	byAge := func(a, b oldFile) int { return a.info.Last.Compare(b.info.Last) }
+	slices.SortStableFunc(f.old, byAge)
+	slices.SortStableFunc(f.claimed, byAge)
 	old, total, wanted := f.old, f.Bytes, s.wanted.Load()
-	remove := func(reason string) {
-		old[0].r.remove(old[0].info, reason)
-		total -= f.frees(old[0])
-		old = old[1:]
+	free, limits := s.dir.free.Load(), s.dir.limits.Load()
+	knowsFree := free >= 0
+	remove := func(x oldFile, reason string) {
+		x.r.remove(x.info, reason)
+		total -= f.frees(x)
+		free += f.frees(x)
 		s.cut.Store(&cut{time.Now(), reason})
 	}
-	free, limits := s.dir.free.Load(), s.dir.limits.Load()
 	beside := wanted // what counts towards Max beside the total
 	if limits.AssetsApart {
 		beside = -f.assets()
 	}
 	most, reason := limits.Max, removedByTotal
-	if left := max(1, limits.Assured, total+beside+free-limits.Headroom); limits.Headroom > 0 && free >= 0 && left < most {
+	if left := max(1, limits.Assured, total+beside+free-limits.Headroom); limits.Headroom > 0 && knowsFree && left < most {
 		most, reason = left, removedByFree
 	}
 	if most > 0 && total+beside > most {
 		s.lacked.Store(new(time.Now()))
-		for len(old) > 0 && total+beside > most/100*lowMax {
-			remove(reason)
+		for ; len(old) > 0 && total+beside > most/100*lowMax; old = old[1:] {
+			remove(old[0], reason)
 		}
 	}
-	if least := s.dir.KeepFree; free >= 0 && free-wanted < least {
+	least := s.dir.KeepFree
+	if knowsFree && free-wanted < least {
 		s.lacked.Store(new(time.Now()))
-		for len(old) > 0 && free-wanted < least/100*(100+moreOut) {
-			free += f.frees(old[0])
-			remove(removedByFree)
+		for ; len(old) > 0 && free-wanted < least/100*(100+moreOut); old = old[1:] {
+			remove(old[0], removedByFree)
 		}
 	}
-	var spare int64
-	for _, x := range old {
-		spare += f.frees(x)
+	soon := f.freeAll(f.young)
+	for _, x := range f.claimed {
+		if knowsFree && free+min(soon, least/2) < least { // the other half keeps the disk writable
+			reason = removedByFree
+		} else if !limits.AssetsApart && limits.Max > 0 && total-soon > limits.Max {
+			reason = removedByTotal
+		} else {
+			break
+		}
+		remove(x, reason)
+		s.broken.Store(&brokenClaim{time.Now(), x.r.channel.Name, reason})
 	}
 	s.bytes.Store(total)
 	s.assets.Store(f.assets())
-	s.spare.Store(spare)
+	s.spare.Store(f.freeAll(old))
 	s.counted.Store(true)
 }
 

@@ -14,9 +14,33 @@ type cut struct {
 // warnFor is how long a cut is warned of at least.
 const warnFor = 10 * time.Minute
 
-// Warnings tells operators that the DVR is being cut short, which share the assets have in that, and what helps. It is
-// silent about a configured Max that the channels fill by themselves, since that is what the limit is for.
+// A brokenClaim is a removal of claimed media.
+type brokenClaim struct {
+	at              time.Time
+	channel, reason string
+}
+
+// warnOfClaimFor is how long that is warned of.
+const warnOfClaimFor = time.Hour
+
+// Warnings tells operators what has been removed for want of room.
 func (s *Store) Warnings() []string {
+	all := s.dvrWarnings()
+	if b := s.broken.Load(); b != nil && time.Since(b.at) < warnOfClaimFor {
+		remedy := map[string]string{
+			removedByChannel: "raise its dvr_max",
+			removedByTotal:   "remove recordings (weir vod remove), or raise store.max",
+			removedByFree:    "remove recordings or videos, or give store.dir a larger disk",
+		}
+		all = append(all, fmt.Sprintf("channel %s has lost a part of an event or of a planned recording, "+
+			"because no other catch-up was left to make room: %s", b.channel, remedy[b.reason]))
+	}
+	return all
+}
+
+// dvrWarnings says that the DVR is being cut short, which share the assets have in that, and what helps. It is
+// silent about a configured Max that the channels fill by themselves, since that is what the limit is for.
+func (s *Store) dvrWarnings() []string {
 	c, limits := s.cut.Load(), s.dir.limits.Load()
 	if c == nil && !limits.AssetsApart {
 		return nil

@@ -10,6 +10,7 @@ export const span = (p: { start: string; end: string }) => `${format.time(p.star
 function State({ recording: r }: { recording: Recording }) {
   if (r.state === "done") return <Badge tone="good">recorded</Badge>;
   if (r.state === "failed") return <Badge tone="bad">failed</Badge>;
+  if (r.error) return <Badge tone="warn">not recorded yet</Badge>;
   return <Badge tone="info">{Date.parse(r.start) > now() ? "will be recorded" : "recording"}</Badge>;
 }
 

@@ -1,0 +1,79 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"weir/internal/transport/web"
+	"weir/origin"
+	"weir/origin/catalog"
+	"weir/origin/policy"
+	"weir/origin/territories"
+)
+
+// dvrGrace is how long a channel keeps its media after a start with a shorter dvr. No one can confirm what a file says.
+const dvrGrace = 24 * time.Hour
+
+// claims returns what events and planned recordings need of some channels.
+func (p *catalogFeed) claims(channels []string) map[string]origin.Claim {
+	all := map[string]origin.Claim{}
+	for name, c := range p.served.Claims(channels) {
+		all[name] = origin.Claim(c)
+	}
+	return all
+}
+
+// cutEvent is cut for a programme that may go on.
+func (p *catalogFeed) cutEvent(ctx context.Context, name, channel string, start, end time.Time, again bool) error {
+	return p.jobs.get().makeOpenAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end}, again)
+}
+
+// audienceOf returns which packages name a channel, and its rights.
+func (p *catalogFeed) audienceOf(ctx context.Context, channel string) (a catalog.Audience, _ error) {
+	state, err := p.rights.get().registry.Now(ctx)
+	if err != nil {
+		return a, err
+	}
+	rights := state.Describe(policy.Channel + channel)
+	if rights.Limited && len(rights.Countries) == 0 {
+		return a, fmt.Errorf("channel %s plays nowhere", channel)
+	}
+	a.Countries, a.Free = append(a.Countries, rights.Countries...), rights.Free
+	a.Packages, err = p.subscribers.PackagesOf(ctx, channel)
+	return a, err
+}
+
+// admit gives a recording an audience.
+func (p *catalogFeed) admit(ctx context.Context, name string, a catalog.Audience) error {
+	if a.Free || len(a.Countries) > 0 {
+		set, err := territories.ParseSetting(a.Countries, a.Free)
+		if err != nil {
+			return err
+		}
+		if err := p.rights.get().registry.Set(ctx, policy.Video+name, "", &set); err != nil {
+			return err
+		}
+	}
+	var failed error
+	for _, packageName := range a.Packages {
+		failed = errors.Join(failed, p.addToPackage(ctx, packageName, name))
+	}
+	return failed
+}
+
+func (p *catalogFeed) addToPackage(ctx context.Context, name, video string) error {
+	was, err := p.subscribers.Package(ctx, name)
+	if err != nil && web.ReasonOf(err) == "no_such_package" {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	next := was.PackageRequest
+	next.Videos = append(slices.Clone(was.Videos), video)
+	_, _, err = p.subscribers.SetPackage(ctx, name, next)
+	return err
+}
