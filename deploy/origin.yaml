@@ -474,17 +474,18 @@ channels:
     # stutter, if viewers can wait. (live)
     stall: 0s
     # How long an input may be black before the next one takes over. With auto, a
-    # transcoded channel that has a backup input switches after 10s. If it has a
-    # backup encoder instead (encoder.name, encoders or peer), weir reports the fault
-    # to the origin after 10s and keeps the input on air. Otherwise auto does not
-    # check, because checking means decoding the input. (live)
+    # transcoded channel that has a backup input switches after 10s, but to a slate or
+    # a file only if the audio is gone too. If it has a backup encoder instead
+    # (encoder.name, encoders or peer), weir reports the fault to the origin after 10s
+    # and keeps the input on air. Otherwise auto does not check, because checking means
+    # decoding the input. (live)
     black: auto
     # How long an input's video may be frozen before the next input takes over. auto
     # means 30s, in the same cases as for black. (live)
     frozen: auto
     # How long an input may be silent before the next one takes over. auto means 30s,
-    # in the same cases as for black. It also applies to an external encoder that
-    # pushes silence. Set it to off for channels that are silent on purpose. (live)
+    # in the same cases as for black, and keeps moving video ahead of a slate or a file.
+    # It also applies to an external encoder that pushes silence. (live)
     silent: auto
     # How long a preferred input or encoder has to be healthy before the channel
     # fails back to it from a healthy backup.                               (live)

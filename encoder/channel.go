@@ -111,6 +111,7 @@ func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channe
 			noBreaks:    c.NoBreaks,
 			noRelay:     c.NoTSSubtitles,
 			faults:      faults,
+			assumed:     c.Assumed,
 			reported:    reported,
 			log:         x.log,
 			lostFrames:  &e.lostFrames,

@@ -27,6 +27,9 @@ type Channel struct {
 	Stall  time.Duration // the channel fails over after this long without a frame
 	Return time.Duration // the channel fails back once a preferred input has been healthy this long
 	Faults Faults        // further reasons to fail over
+	// Assumed are those of Faults that the operator has not set. A lecture has a still slide, and a camera may be mute. So for
+	// these a slate or a file replaces only an input that has lost both its video and its audio.
+	Assumed Faults
 	// Reported are faults without a limit in Faults that are reported to origins, and that never change the input.
 	Reported Faults
 	Cold     bool // cold standby: the next input is opened only when it is needed

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/encoder/ffmpeg"
+	"weir/encoder/internal/fragment"
 	"weir/internal/format/cmaf"
 )
 
@@ -37,7 +38,7 @@ const (
 // A detector tracks what FFmpeg's blackdetect, freezedetect and silencedetect filters report of an input. It measures
 // in media time, which does not advance while a file is paused.
 type detector struct {
-	limits, reported Faults
+	limits, assumed, reported Faults
 
 	mu    sync.Mutex
 	since map[string]time.Duration // media time at which each current fault started
@@ -81,6 +82,32 @@ func (d *detector) fault(now time.Duration) string {
 		}
 	}
 	return ""
+}
+
+// isPartial reports whether an input has exceeded only assumed limits, and its video or its audio has gone on meanwhile.
+func (d *detector) isPartial(now time.Duration, header *fragment.Header) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	hasLasted := func(fault string, limit time.Duration) bool {
+		at, ok := d.since[fault]
+		return ok && now-at >= limit
+	}
+	var exceeded []time.Duration
+	for _, fault := range []string{black, frozen, silent} {
+		switch limit := d.limits.limit(fault); {
+		case limit == 0 || !hasLasted(fault, limit):
+		case d.assumed.limit(fault) == 0:
+			return false
+		default:
+			exceeded = append(exceeded, limit)
+		}
+	}
+	if exceeded == nil {
+		return false
+	}
+	limit := slices.Min(exceeded)
+	hasAudio := slices.ContainsFunc(header.Tracks, func(t cmaf.Single) bool { return t.Kind == cmaf.Audio })
+	return hasAudio && !hasLasted(silent, limit) || header.Video() >= 0 && !hasLasted(black, limit) && !hasLasted(frozen, limit)
 }
 
 // args returns FFmpeg's arguments. It decodes only key frames and scales them down, which costs 1 % of a processor.

@@ -122,11 +122,17 @@ func (c *channel) isUsable(s condition) bool { return s.ready && s.quiet < c.Sta
 
 // choose returns the input that should be on air; -1: there is none.
 func (c *channel) choose(on int, state []condition, now time.Time) int {
-	faulty := -1
+	faulty, partial := -1, -1
 	for i := range c.sources {
-		slate := c.sources[i].in.Kind == input.Slate
+		in := &c.sources[i].in
+		slate := in.Kind == input.Slate
 		switch {
 		case !c.isUsable(state[i]), i != on && c.isBackingOff(i, now):
+		case partial >= 0 && (slate || in.Kind == input.Test || in.Waits()): // it would only hide what is left of the programme
+		case state[i].partial:
+			if partial < 0 || i == on {
+				partial = i
+			}
 		case state[i].fault: // better than nothing
 			if faulty < 0 || i == on {
 				faulty = i
@@ -141,6 +147,9 @@ func (c *channel) choose(on int, state []condition, now time.Time) int {
 		default:
 			return i
 		}
+	}
+	if partial >= 0 {
+		return partial
 	}
 	return faulty
 }

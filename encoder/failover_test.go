@@ -51,6 +51,12 @@ func TestTheBestInputIsChosen(t *testing.T) {
 	f("the first has just returned, and the backup is black", 1, 0, back, black, fine)
 	f("the first is black, and its backup is being opened", 0, 0, black, condition{open: true, fresh: true}, fine)
 	f("it is still black", 1, 1, black, fine, fine)
+	slide := condition{open: true, ready: true, healthy: time.Hour, fault: true, partial: true}
+	f("a speaker with a still slide is better than the slate", 0, 0, slide, closed, fine)
+	f("the speaker goes on after a break", 2, 0, slide, closed, fine)
+	f("a live backup is better than a still frame", 0, 1, slide, fine, fine)
+	f("the backup has at least its audio", 0, 1, black, slide, fine)
+	f("both have the same slide", 1, 1, slide, slide, fine)
 
 	c.began = now // a moment's patience before viewers see a slate
 	f("the inputs are being opened", -1, -1, lead, lead, fine)

@@ -19,10 +19,12 @@ type faultMonitor struct {
 	tools    *ffmpeg.Tools
 	limits   *ffmpeg.Limits
 	faults   Faults
+	assumed  Faults
 	reported Faults
 
 	loop    sync.WaitGroup
 	running atomic.Pointer[[]string] // the detector's command; nil: none runs
+	partial atomic.Bool              // the last result of [detector.isPartial]
 }
 
 // start runs a loop of checks in the background, unless no fault has a limit.
@@ -38,7 +40,7 @@ func (m *faultMonitor) wait() { m.loop.Wait() }
 // check runs one FFmpeg on a follower's chunks, and reports its result every second. It returns an error if FFmpeg
 // exits early.
 func (m *faultMonitor) check(ctx context.Context, x *follower, report func(fault string, now time.Time)) error {
-	d := &detector{limits: m.faults, reported: m.reported, since: map[string]time.Duration{}}
+	d := &detector{limits: m.faults, assumed: m.assumed, reported: m.reported, since: map[string]time.Duration{}}
 	args := d.args(x)
 	proc, err := ffmpeg.Start(ffmpeg.Options{
 		Program: m.tools.Program,
@@ -61,6 +63,7 @@ func (m *faultMonitor) check(ctx context.Context, x *follower, report func(fault
 		for {
 			select {
 			case now := <-t.C:
+				m.partial.Store(d.isPartial(x.position(), x.header))
 				report(d.fault(x.position()), now)
 			case <-proc.Ended():
 				return

@@ -67,6 +67,7 @@ type feedOptions struct {
 	noBreaks bool   // SCTE 35 is ignored
 	noRelay  bool   // DVB and teletext subtitles are not passed on to MPEG-TS
 	faults   Faults // for which the channel fails over
+	assumed  Faults // see [Channel.Assumed]
 	reported Faults // which are only reported
 }
 
@@ -84,7 +85,7 @@ func newFeed(o feedOptions) *feed {
 		journal:     journal{log: o.log, input: o.in.String()},
 		launcher:    launcher{in: &o.in, tools: o.tools, limits: o.limits},
 		publishers:  publisherSlot{arrivals: make(chan *session)},
-		monitor:     faultMonitor{in: &o.in, tools: o.tools, limits: o.limits, faults: o.faults, reported: o.reported},
+		monitor:     faultMonitor{in: &o.in, tools: o.tools, limits: o.limits, faults: o.faults, assumed: o.assumed, reported: o.reported},
 		liveness:    liveness{gap: o.gap, reported: o.reported},
 		fanout:      fanout{keep: o.keep, overlap: o.overlap, copied: o.copied, lostFrames: o.lostFrames},
 	}

@@ -16,6 +16,7 @@ type condition struct {
 	quiet   time.Duration // time since the last frame
 	healthy time.Duration // duration of uninterrupted delivery
 	fault   bool          // it is black, frozen or silent
+	partial bool          // but viewers still get its video or its audio: see [Channel.Assumed]
 	failing bool          // its last reading failed
 	over    bool
 	fresh   bool // the channel has not opened it, or did so within openGrace
@@ -31,6 +32,7 @@ func (f *feed) condition(now time.Time) condition {
 		quiet:   f.liveness.quietFor(now),
 		healthy: f.liveness.healthyFor(now),
 		fault:   f.liveness.givesWay(),
+		partial: f.liveness.givesWay() && f.monitor.partial.Load(),
 		failing: f.attempts.isFailing(),
 		over:    f.attempts.isOver(),
 	}

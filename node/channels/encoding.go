@@ -61,6 +61,12 @@ func EncoderChannel(cfg *config.Origin, name string, c *config.Channel) (encoder
 	x.Faults.Black, x.Reported.Black = limits(c.Black, usualBlack)
 	x.Faults.Frozen, x.Reported.Frozen = limits(c.Frozen, usualFrozen)
 	x.Faults.Silent, x.Reported.Silent = limits(c.Silent, usualSilent)
+	if hasBackup {
+		assumed := func(key string, usual time.Duration) time.Duration {
+			return config.Fault(key, usual) - config.Fault(key, 0)
+		}
+		x.Assumed = encoder.Faults{Black: assumed(c.Black, usualBlack), Frozen: assumed(c.Frozen, usualFrozen), Silent: assumed(c.Silent, usualSilent)}
+	}
 	start, e1 := config.Date(c.Start)
 	end, e2 := config.Date(c.End)
 	x.Start, x.End = start, end

@@ -44,6 +44,17 @@ func TestFaultsAreDetectedWhereThatIsOfUse(t *testing.T) {
 	}
 }
 
+// Only limits that the operator has set let the slate hide a programme whose video or audio goes on.
+func TestLimitsThatNobodyHasSetAreAssumed(t *testing.T) {
+	cfg := config.DefaultOrigin()
+	c := cfg.Channels.Defaults
+	c.Input, c.Ladder, c.Black = []string{"publish", "slate"}, []string{"720p"}, "10s"
+	want := encoder.Faults{Frozen: 30 * time.Second, Silent: 30 * time.Second}
+	if x, err := EncoderChannel(cfg, "news", &c); err != nil || x.Assumed != want {
+		t.Errorf("%+v, %v; want %+v", x.Assumed, err, want)
+	}
+}
+
 // A recording is cut from the DVR, so it needs the input without a viewer.
 func TestAnOnDemandChannelWithDVRStaysOpen(t *testing.T) {
 	cfg := config.DefaultOrigin()
