@@ -86,6 +86,17 @@ func TestAnMPDAloneMakesRenditions(t *testing.T) {
 	})
 }
 
+// An encoder pushes to two origins of a fleet, and both copies reach the channel's. Viewers see each segment once.
+func TestTwoCopiesOfADASHPushMakeOneStream(t *testing.T) {
+	underClock(t, long, func(r *rig) {
+		a, b := r.caster("chunk-stream0", "mute"), r.caster("chunk-stream0", "mute")
+		r.put("init-stream0.m4s", string(a.src.Init()))
+		r.dashed(6, mpdOf("dynamic", "0"), a, b)
+		r.steady("stream0", 6)
+		r.counts("weir_origin_discontinuities_total", 0)
+	})
+}
+
 // Where playlists are pushed, the MPD beside them says nothing.
 func TestAnMPDBesidePlaylistsIsNothing(t *testing.T) {
 	underClock(t, long, func(r *rig) {

@@ -31,6 +31,7 @@ type stream struct {
 	leader           *arrival         // the leading source; nil: the next one to send a chunk will lead
 	leaderGen        uint64           // the generation of the newest request that has led
 	requests         uint64           // uploads so far, which are numbered by it
+	adopted          pushed.Digest    // of the last complete file that it has taken over
 	waiting          []*pushed.Upload // complete segments that are not published yet
 	backups          []*piece         // of other sources, whose bodies have ended
 	initMissingSince time.Time        // since when segments wait for it; zero: none do

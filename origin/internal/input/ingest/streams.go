@@ -102,6 +102,11 @@ func (ss *streams) adopt(u *pushed.Upload, now time.Time) bool {
 		return false
 	}
 	ss.pub.Store.Remove(u)
+	if u.Digest == s.adopted { // a second source began it before the stream existed
+		ss.pub.Store.Release(u)
+		return true
+	}
+	s.adopted = u.Digest
 	path := u.Path
 	u.Path = s.storePath(x.Number)
 	s.waiting = append(s.waiting, u)
