@@ -3,6 +3,7 @@ module weir
 go 1.26.8
 
 require (
+	filippo.io/age v1.3.2
 	github.com/Comcast/scte35-go v1.8.0
 	github.com/Eyevinn/mp4ff v0.54.0
 	github.com/abema/go-mp4 v1.7.1
@@ -61,6 +62,7 @@ require (
 )
 
 require (
+	filippo.io/hpke v0.4.0 // indirect
 	github.com/asticode/go-astikit v0.30.0 // indirect
 	github.com/bahlo/generic-list-go v0.2.0 // indirect
 	github.com/bamiaux/iobit v0.0.0-20170418073505-498159a04883 // indirect

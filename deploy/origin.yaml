@@ -332,7 +332,13 @@ backups:
   max: 2GiB
   # A directory that gets a copy of each, best one that another machine has. (live)
   #dir: /mnt/backups/weir
-  # A bucket that gets a copy of each. Snapshots hold your keys, so it must be private.
+  # Whether dir may be on the disk of store.dir or of the system. Otherwise that is a
+  # problem, since it is what happens when dir is not mounted. (live)
+  same_disk: false
+  # Whether copies are encrypted to the recovery key (weir snapshots key). Turn it off only
+  # for a place that may have your keys and your customers' data. (live)
+  encrypt: true
+  # A bucket that gets a copy of each.
   s3:
     # The name of the bucket, which must exist.
     #bucket: backups

@@ -23,8 +23,11 @@ func (n *Node) sendAlerts(o *admin.Options) reports.Alerts {
 	origin := cmp.Or(o.Origin, o)
 	options := alerts.Options{Name: n.machineName, File: alertsFile(n.settings.File()), Log: n.log, Registerer: o.Registerer,
 		Config: func() config.Alerts {
-			_, loaded := n.settings.layers.Configs()
-			return config.AlertsOf(loaded)
+			cfg := n.alertsInForce()
+			if len(cfg.To) == 0 && n.formerAlerts != nil {
+				cfg.To = n.formerAlerts()
+			}
+			return cfg
 		}}
 	switch origin.Part.Name {
 	case api.PartOrigin:
@@ -48,6 +51,11 @@ func (n *Node) sendAlerts(o *admin.Options) reports.Alerts {
 	}
 	origin.API = slices.Concat(origin.API, admin.AlertRoutes(a.Test))
 	return a
+}
+
+func (n *Node) alertsInForce() config.Alerts {
+	_, loaded := n.settings.layers.Configs()
+	return config.AlertsOf(loaded)
 }
 
 // alertsFile returns the file beside a node's copy of the settings; "": it has none.

@@ -93,7 +93,6 @@ func runVideoJobs(env *originEnv, cfg *config.Origin, with jobsOptions) (*videoJ
 	env.route(admin.AssetRoutes(p, p, q)...)
 	env.route(admin.DetailRoutes(p.videos.library, p.catalog)...)
 	env.route(admin.FolderRoutes(q)...)
-	env.route(admin.StoreRoutes(p.records.store, p.videos.library.Adopt)...)
 	env.warnOf(q.Warnings)
 	if p.fleet == nil {
 		return p, nil

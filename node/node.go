@@ -129,6 +129,8 @@ type Node struct {
 	restart   restartPart
 	liveAddrs []func(*Addrs) // add the listeners that a reload may open or close
 
+	formerAlerts func() []string // where the alerts of a lost state went; nil: the node is no origin
+
 	edgeTLS func() *tls.Config // of the edge's viewers, for an origin in the same node; nil: the node is not both
 
 	warnings func() []string // beside the node's own; nil: none

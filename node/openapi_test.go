@@ -400,6 +400,8 @@ func (w walker) walkSubscribers() {
 		DELETE subscribers/ann
 		DELETE packages/basic`)
 	w.calls(`
+		POST recovery-key {}
+		PUT recovery-key {"public": "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"}
 		GET snapshots
 		POST snapshots/%s/restore {"all": ["subscribers"], "dry_run": true}`, w.call("POST snapshots")["id"])
 }

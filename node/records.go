@@ -15,6 +15,7 @@ import (
 	"weir/internal/storage/records/postgres"
 	"weir/internal/transport/web"
 	"weir/node/config"
+	"weir/node/snapshots"
 	"weir/origin"
 )
 
@@ -110,8 +111,11 @@ func openFleetRecords(env *originEnv, db *postgres.Store, peer *peerClient) (r *
 // or the peer can find the store foreign, so an edit of their file is never refused.
 func openEmbeddedRecords(env *originEnv, cfg *config.Origin, bucket blob.Store,
 	peer *peerClient) (*recordStore, error) {
-	db, err := records.Open(records.Options{File: RecordsFile(cfg), WasPaired: cfg.Peer.On() && wasPaired(cfg),
-		Bucket: bucket, Log: env.log, Registerer: env.registry})
+	o := records.Options{File: RecordsFile(cfg), WasPaired: cfg.Peer.On() && wasPaired(cfg), Bucket: bucket, Log: env.log, Registerer: env.registry}
+	if cfg.Store.Dir != "" {
+		o.Fallbacks = func() []records.Fallback { return snapshots.Fallbacks(cfg.Store.Dir, env.log) }
+	}
+	db, err := records.Open(o)
 	switch {
 	case errors.Is(err, disk.ErrLocked) && cfg.Store.Dir != "":
 		return nil, fmt.Errorf("store.dir %s: another origin uses it: %w", cfg.Store.Dir, err)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"strings"
 
 	"weir/node/admin"
 	"weir/node/config"
@@ -13,7 +15,8 @@ import (
 
 // keepSnapshots has the origin make snapshots, and lets operators restore from them.
 func (b *originNode) keepSnapshots(cfg *config.Origin) error {
-	o := snapshots.Options{Config: b.env.config, State: b.membership.state, Records: b.records.embedded, Log: b.log, Registerer: b.env.registry}
+	o := snapshots.Options{Config: b.env.config, State: b.membership.state, Records: b.records.embedded, Log: b.log, Registerer: b.env.registry,
+		MachineID: machineID(), Alerts: func() []string { return b.alertsInForce().To }}
 	if b.records.database != nil {
 		o.Records = b.records.database
 	}
@@ -35,10 +38,29 @@ func (b *originNode) keepSnapshots(cfg *config.Origin) error {
 	restorer := &snapshots.Restorer{Keeper: keeper, Records: b.records.store, Sync: b.records.sync,
 		Subscribers: b.subscribers, Profiles: b.profiles, Settings: b.settings.editor, FollowChannels: b.followChannelRecords, InFleet: b.others.inFleet}
 	b.env.route(admin.SnapshotRoutes(keeper, restorer)...)
+	b.env.route(admin.StoreRoutes(b.records.store, func(ctx context.Context) (bool, error) {
+		merged, err := b.videos.library.Adopt(ctx)
+		if err != nil {
+			return false, err
+		}
+		accepted, err := keeper.Adopt()
+		return merged || accepted, err
+	})...)
+	b.formerAlerts = keeper.FormerAlerts
 	b.env.warnOf(keeper.Warnings)
 	b.env.onReload(func(*config.Origin) { keeper.Wake() })
 	b.life.background("snapshots", keeper.Run)
 	return nil
+}
+
+// machineID returns the random ID that a system with systemd keeps outside weir's state; "": there is none.
+func machineID() string {
+	const digits = 32
+	text, _ := os.ReadFile("/etc/machine-id") // most containers have none
+	if id := strings.TrimSpace(string(text)); len(id) == digits {
+		return id
+	}
+	return ""
 }
 
 // followChannelRecords puts in force what was written past the editors of channels and schedules.

@@ -267,7 +267,7 @@ func TestSnapshotsAreCopiedToTheirOwnBucket(t *testing.T) {
 	o := newOperator(t, c)
 	id := o.makesSnapshot()
 	eventually(t, "the copy", func() bool { all, _ := o.Snapshots(t.Context()); return !all.Away.IsZero() })
-	if keys := server.Keys(); len(keys) != 1 || !strings.HasSuffix(keys[0], "/"+id+".zip") {
+	if keys := server.Keys(); len(keys) != 1 || !strings.Contains(keys[0], "/"+id) || !strings.HasSuffix(keys[0], ".zip.age") {
 		t.Errorf("the bucket has %v", keys)
 	}
 	server.Kill()

@@ -145,7 +145,8 @@ func (c *backupCmd) Run(ctx context.Context, e env) error {
 }
 
 type restoreCmd struct {
-	Dir         string `arg:"" help:"The directory that weir backup wrote, or the zip file of a snapshot."`
+	Dir         string `arg:"" help:"The directory that weir backup wrote, or the file of a snapshot or of its copy."`
+	Key         string `placeholder:"FILE" help:"The recovery key, for an encrypted copy of a snapshot."`
 	Check       bool   `xor:"check" help:"Only verify the checksums. This needs no config."`
 	SkipDamaged bool   `xor:"check" help:"Restore a backup that has damaged or missing files, without them."`
 
@@ -168,7 +169,8 @@ Examples:
   weir restore /mnt/backup/origin --check
   weir restore /mnt/backup/origin
   weir restore /mnt/backup/origin --data /srv/weir
-  weir restore /mnt/backup/weir --state /var/lib/weir`
+  weir restore /mnt/backup/weir --state /var/lib/weir
+  weir restore 2027-01-04-150000.aqmcac8p.zip.age --key recovery.key`
 }
 
 // Run implements the command.
@@ -178,6 +180,13 @@ func (c *restoreCmd) Run(ctx context.Context, e env) error {
 		m.clear()
 		fmt.Fprintf(e.err, "damaged: %v\n", err)
 	}}
+	if c.Key != "" {
+		key, err := backup.ReadRecoveryKey(c.Key)
+		if err != nil {
+			return usageError{fmt.Errorf("--key: %w", err)}
+		}
+		o.Key = &key
+	}
 	if c.Check {
 		o.Progress = m.bytes("checking")
 		return c.check(ctx, e, m, o)

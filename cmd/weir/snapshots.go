@@ -16,6 +16,7 @@ type snapshotsCmd struct {
 	List    snapshotListCmd    `cmd:"" help:"List an origin's snapshots, and say where they are copied."`
 	Make    snapshotMakeCmd    `cmd:"" help:"Make a snapshot now."`
 	Restore snapshotRestoreCmd `cmd:"" help:"Bring back subscribers, packages, channels or settings from a snapshot."`
+	Key     recoveryKeyCmd     `cmd:"" help:"Show, confirm or replace the recovery key that copies are encrypted to."`
 }
 
 type snapshotListCmd struct {
@@ -57,6 +58,12 @@ func aboutSnapshots(all api.Snapshots, now time.Time) []string {
 			has = "Its newest was made " + ago(p.Newest, now) + "."
 		}
 		lines = append(lines, fmt.Sprintf("Copies go to %s%s. %s", p.Where, kinds[p.Kind], has))
+		if len(p.RecoveryKeys) > 1 {
+			lines = append(lines, "Its copies need the recovery keys "+strings.Join(p.RecoveryKeys, ", ")+".")
+		}
+	}
+	if len(all.Places) > 0 {
+		lines = append(lines, aboutRecovery(all.Recovery))
 	}
 	if all.Away.IsZero() {
 		lines = append(lines, "No snapshot has left this machine: that takes backups.s3, or a backups.dir that another machine has.")

@@ -32,6 +32,8 @@ func (storeAdoptCmd) Help() string {
 store adds what only it has to the other origin and the bucket. Where they differ it yields, and keeps
 its own record as a conflict. If store.dir is wrong, correct that instead.
 
+It also accepts a store that has started empty beside the snapshots of a former one.
+
 In a fleet, it fills a database that is empty or another fleet's from this node's local copy.
 
 Examples:

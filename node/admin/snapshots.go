@@ -11,6 +11,8 @@ import (
 type Snapshots interface {
 	List() (api.Snapshots, error)
 	Make(context.Context) (api.Snapshot, error)
+	ShowKey(context.Context, api.RecoveryKeyRequest) (api.RecoveryKey, error)
+	ConfirmKey(context.Context, api.RecoveryConfirmation) (api.Recovery, error)
 }
 
 // A Restorer brings back parts of a snapshot.
@@ -28,6 +30,22 @@ func SnapshotRoutes(s Snapshots, restorer Restorer) []Route {
 		{"makeSnapshot", func(r *http.Request) (int, any, error) {
 			made, err := s.Make(r.Context())
 			return http.StatusCreated, made, err
+		}},
+		{"showRecoveryKey", func(r *http.Request) (int, any, error) {
+			var asked api.RecoveryKeyRequest
+			if err := api.ReadBody(r, &asked); err != nil {
+				return 0, nil, err
+			}
+			key, err := s.ShowKey(r.Context(), asked)
+			return http.StatusOK, key, err
+		}},
+		{"confirmRecoveryKey", func(r *http.Request) (int, any, error) {
+			var asked api.RecoveryConfirmation
+			if err := api.ReadBody(r, &asked); err != nil {
+				return 0, nil, err
+			}
+			confirmed, err := s.ConfirmKey(r.Context(), asked)
+			return http.StatusOK, confirmed, err
 		}},
 		{"restoreSnapshot", func(r *http.Request) (int, any, error) {
 			var asked api.SnapshotRestore

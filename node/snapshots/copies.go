@@ -5,69 +5,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
-	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"weir/internal/protocol/api"
 	"weir/internal/storage/blob"
+	"weir/node/config"
+	"weir/origin/backup"
 )
-
-// A place is where copies go. Each store has its own directory there, so that an origin which has lost its disk, or
-// another machine, never deletes the copies of the former.
-type place struct {
-	where string
-	kind  string // as far as the config says
-	// open returns the place's objects, the prefix of the store's keys among them, and the place's kind. It may hang.
-	open func() (_ blob.Store, prefix, kind string, _ error)
-}
-
-func (k *Keeper) bucketPlace() (place, bool) {
-	c := k.o.Config().Backups.S3
-	prefix := k.o.Records.FirstID() + "/"
-	open := func() (blob.Store, string, string, error) { return k.o.Bucket, prefix, api.InBucket, nil }
-	return place{"s3://" + path.Join(c.Bucket, c.Prefix, prefix), api.InBucket, open}, k.o.Bucket != nil
-}
-
-func (k *Keeper) directoryPlace() (place, bool) {
-	cfg := k.o.Config()
-	dir := filepath.Join(cfg.Backups.Dir, k.o.Records.FirstID())
-	open := func() (blob.Store, string, string, error) {
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return nil, "", "", err
-		}
-		same, err := shareFileSystem(dir, cfg.Store.Dir)
-		if err != nil {
-			return nil, "", "", err
-		}
-		o, kind := blob.DiskOptions{FS: k.o.FS, Dir: dir}, api.OnOtherDisk
-		if same {
-			o.KeepFree = int64(cfg.Store.KeepFree)
-			kind = api.OnSameDisk
-		}
-		d, err := blob.NewDisk(o)
-		if err != nil {
-			return nil, "", "", err
-		}
-		return d, "", kind, d.Sweep()
-	}
-	return place{dir, api.OnAnyDisk, open}, cfg.Backups.Dir != ""
-}
-
-func shareFileSystem(a, b string) (bool, error) {
-	one, errA := os.Stat(a)
-	other, errB := os.Stat(b)
-	if err := cmp.Or(errA, errB); err != nil {
-		return false, err
-	}
-	return one.Sys().(*syscall.Stat_t).Dev == other.Sys().(*syscall.Stat_t).Dev, nil
-}
 
 // A copier keeps the snapshots in one place up to date.
 type copier struct {
@@ -82,7 +32,21 @@ type copier struct {
 // A stock is what a place had at one time.
 type stock struct {
 	where, kind string
+	listed      bool
 	files       []file
+
+	former       *neighbour // the store that this one may have replaced by mistake; nil: there is none
+	formerAlerts []string   // where that sent alerts
+	inClear      string     // the directory of another store with copies that are not encrypted; "": there is none
+}
+
+// stock returns what is known of the place, and whether the config has one.
+func (c *copier) stock() (*stock, bool) {
+	p, on := c.place()
+	if found := c.found.Load(); on && found != nil && found.where == c.k.whereIn(p) {
+		return found, true
+	}
+	return &stock{where: c.k.whereIn(p), kind: p.kind}, on
 }
 
 func (k *Keeper) newCopier(label string, p func() (place, bool)) *copier {
@@ -93,7 +57,7 @@ func (k *Keeper) newCopier(label string, p func() (place, bool)) *copier {
 
 func (c *copier) key() string { return "backups." + c.label }
 
-// run copies at the start, when it is woken, and a while after a failure. It leaves a call behind that hangs at the stop.
+// run copies at the start, when it is woken, and a while after a problem. It leaves a call behind that hangs at the stop.
 func (c *copier) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		done := make(chan error, 1)
@@ -104,7 +68,7 @@ func (c *copier) run(ctx context.Context) {
 			if ctx.Err() == nil {
 				c.work.end(err)
 			}
-			if err != nil {
+			if found, _ := c.stock(); err != nil || found.former != nil || c.isOnOwnDisk() || found.inClear != "" {
 				retry = time.After(retryAfter)
 			}
 		case <-ctx.Done():
@@ -128,49 +92,73 @@ func (c *copier) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s := &shelf{copier: c, stock: stock{where: p.where}}
-	if s.store, s.prefix, s.kind, err = p.open(); err == nil {
-		err = s.update(ctx, local)
-	}
+	err = c.visit(ctx, p, local)
+	where := c.k.whereIn(p)
 	switch {
 	case isFull(err):
-		return fmt.Errorf("%s: %w: make room there, or lower backups.max", p.where, blob.ErrNoSpace)
+		return fmt.Errorf("%s: %w: make room there, or lower backups.max", where, blob.ErrNoSpace)
 	case err != nil:
-		return fmt.Errorf("%s: %s", p.where, strings.ReplaceAll(steady(err).Error(), "store.s3", "backups.s3")) // a bucket names its keys
+		return fmt.Errorf("%s: %s", where, strings.ReplaceAll(steady(err).Error(), "store.s3", "backups.s3")) // a bucket names its keys
 	}
 	return nil
 }
 
-// A shelf is an open place.
-type shelf struct {
-	*copier
-	stock
-	store  blob.Store
-	prefix string
-}
-
-// update copies those of the local snapshots that the place is to keep, the newest first.
-func (s *shelf) update(ctx context.Context, local []file) error {
-	for object, err := range s.store.List(ctx, s.prefix, "") {
-		if err != nil {
-			return err
-		}
-		if f, ok := fileOf(strings.TrimPrefix(object.Key, s.prefix), object.Size); ok {
-			s.files = append(s.files, f)
-		}
+// visit brings a place up to date. It leaves one as it is that has the copies of a store which may have been lost.
+func (c *copier) visit(ctx context.Context, p place, local []file) error {
+	kind, own, others, err := p.open(ctx)
+	if err != nil {
+		return err
+	}
+	neighbours, err := listNeighbours(ctx, others)
+	if err != nil {
+		return err
+	}
+	before, _ := c.stock()
+	s := &shelf{copier: c, folder: own, now: stock{where: own.where, kind: kind, listed: true, inClear: before.inClear}}
+	if s.now.files, err = own.list(ctx); err != nil {
+		return err
+	}
+	if s.now.former = c.k.findFormer(neighbours); s.now.former != nil {
+		s.now.formerAlerts, err = c.k.readAlerts(ctx, neighbours)
+		s.publish()
+		return err
 	}
 	s.publish()
+	if s.keys, err = c.k.keys(ctx, c.k.o.Config().Backups.Encrypt); err != nil {
+		return err
+	}
+	if err := cmp.Or(s.update(ctx, local), s.saveAlerts(ctx)); err != nil {
+		return err
+	}
+	s.now.inClear, err = s.encryptNeighbours(ctx, neighbours)
+	s.publish()
+	return cmp.Or(err, c.k.forgetProvisional(ctx))
+}
+
+// A shelf is this store's directory in an open place.
+type shelf struct {
+	*copier
+	folder
+	now  stock
+	keys keyring
+}
+
+// update writes those snapshots that the place is to keep and lacks, or has with another key, the newest first.
+func (s *shelf) update(ctx context.Context, local []file) error {
 	// A key that may not delete, as is wise for backups, must not keep new copies out.
 	undeleted := s.prune(ctx)
-	all := slices.Concat(local, s.files)
+	all := slices.Clone(s.now.files)
+	for _, f := range local {
+		all = append(all, file{made: f.made, size: s.keys.target.SizeOf(f.size)})
+	}
 	slices.SortStableFunc(all, byTime)
 	wanted, _ := retain(slices.CompactFunc(all, sameTime), s.k.o.Config().Backups, time.Now())
 	for _, f := range slices.Backward(wanted) {
-		if slices.ContainsFunc(s.files, func(there file) bool { return sameTime(f, there) }) {
+		if s.hasCurrent(f) {
 			continue
 		}
 		s.work.begin()
-		if err := s.put(ctx, f); err != nil {
+		if err := s.write(ctx, f); err != nil {
 			return err
 		}
 		if undeleted == nil {
@@ -180,55 +168,149 @@ func (s *shelf) update(ctx context.Context, local []file) error {
 	return undeleted
 }
 
+// hasCurrent reports whether the place has a copy of a snapshot that can stay as it is.
+func (s *shelf) hasCurrent(f file) bool {
+	return slices.ContainsFunc(s.now.files, func(there file) bool { return sameTime(f, there) && !s.keys.outdates(there) })
+}
+
 func sameTime(a, b file) bool { return a.made.Equal(b.made) }
 
-func (s *shelf) put(ctx context.Context, f file) error {
-	from, err := os.Open(s.k.pathOf(f))
-	if errors.Is(err, fs.ErrNotExist) { // a newer one has taken its room
-		return nil
-	} else if err != nil {
+// write makes a copy of the local snapshot, or else of a copy that this origin can read.
+func (s *shelf) write(ctx context.Context, f file) error {
+	made, err := s.copyLocal(ctx, f)
+	if errors.Is(err, errNoLocal) {
+		i := slices.IndexFunc(s.now.files, func(there file) bool {
+			return sameTime(f, there) && (there.key == "" || s.keys.isProvisional(there))
+		})
+		if i < 0 { // a newer one has taken its room, or its copy stays with a former key
+			return nil
+		}
+		made, err = s.rewrite(ctx, s.now.files[i], s.keys)
+	}
+	if err != nil {
 		return err
 	}
-	defer from.Close()
-	if err := s.store.Put(ctx, s.prefix+f.name(), from, f.size); err != nil {
-		return err
-	}
-	s.files = append(s.files, f)
+	s.now.files = append(s.now.files, made)
 	s.publish()
 	return nil
 }
 
+var errNoLocal = errors.New("the origin does not have the snapshot")
+
+func (s *shelf) copyLocal(ctx context.Context, f file) (file, error) {
+	local := file{made: f.made}
+	from, err := os.Open(s.k.pathOf(local))
+	if errors.Is(err, fs.ErrNotExist) {
+		return file{}, errNoLocal
+	} else if err != nil {
+		return file{}, err
+	}
+	defer from.Close()
+	info, err := from.Stat()
+	if err != nil {
+		return file{}, err
+	}
+	if slices.ContainsFunc(s.now.files, func(there file) bool { return sameTime(f, there) }) { // it must not replace a sound copy
+		if err := backup.Unpack(ctx, from.Name(), io.Discard, io.Discard); errors.Is(err, backup.ErrDamaged) {
+			return file{}, errNoLocal
+		} else if err != nil {
+			return file{}, err
+		}
+	}
+	local.size = info.Size()
+	return s.put(ctx, local, from, s.keys.target)
+}
+
+// rewrite makes another copy of one that is in the clear, or is encrypted to the provisional key.
+func (d folder) rewrite(ctx context.Context, f file, keys keyring) (file, error) {
+	body, err := d.store.Get(ctx, d.prefix+f.name(), 0, -1)
+	if err != nil {
+		return file{}, err
+	}
+	defer body.Close()
+	var content io.Reader = body
+	if f.key != "" {
+		if content, f.size, err = keys.provisional.Decrypt(body, f.size); err != nil {
+			return file{}, fmt.Errorf("%s: %w", f.name(), err)
+		}
+	}
+	return d.put(ctx, f, content, keys.target)
+}
+
+// put stores a snapshot's content, and returns its copy.
+func (d folder) put(ctx context.Context, f file, content io.Reader, to backup.PublicKey) (file, error) {
+	made := file{f.made, to.SizeOf(f.size), to.ID()}
+	encrypted, err := to.Encrypt(content)
+	if err != nil {
+		return file{}, err
+	}
+	return made, d.store.Put(ctx, d.prefix+made.name(), encrypted, made.size)
+}
+
 // prune goes by what the place has, so no copy is deleted for one that has not arrived.
 func (s *shelf) prune(ctx context.Context) error {
-	_, surplus := retain(s.files, s.k.o.Config().Backups, time.Now())
-	for _, f := range surplus {
-		if err := s.store.Delete(ctx, s.prefix+f.name()); err != nil {
-			return fmt.Errorf("old copies cannot be deleted: %w", err)
+	var current, replaced []file
+	for _, f := range s.now.files {
+		if s.keys.outdates(f) && s.hasCurrent(f) {
+			replaced = append(replaced, f)
+		} else {
+			current = append(current, f)
 		}
-		s.files = slices.DeleteFunc(s.files, func(there file) bool { return sameTime(f, there) })
+	}
+	_, surplus := retain(current, s.k.o.Config().Backups, time.Now())
+	for _, f := range slices.Concat(replaced, surplus) {
+		if err := s.store.Delete(ctx, s.prefix+f.name()); err != nil {
+			return fmt.Errorf("old copies cannot be deleted, such as %s: %w", f.name(), err)
+		}
+		s.now.files = slices.DeleteFunc(s.now.files, func(there file) bool { return there == f })
 		s.publish()
 	}
 	return nil
 }
 
 func (s *shelf) publish() {
-	slices.SortFunc(s.files, byTime)
-	s.found.Store(&stock{s.where, s.kind, slices.Clone(s.files)})
-	s.k.metrics.note(s.label, newestOf(s.files, time.Now()).made, s.files)
+	slices.SortFunc(s.now.files, byTime)
+	found := s.now
+	found.files = slices.Clone(found.files)
+	s.found.Store(&found)
+	s.k.metrics.note(s.label, newestOf(found.files, time.Now()).made, found.files)
+}
+
+// isOnOwnDisk reports whether the copies are on this machine's disk, although the config does not allow that.
+func (c *copier) isOnOwnDisk() bool {
+	found, _ := c.stock()
+	return found.kind == api.OnSameDisk && !c.k.o.Config().Backups.SameDisk
+}
+
+func (c *copier) warnings() []string {
+	found, on := c.stock()
+	if !on {
+		return nil
+	}
+	all := c.work.warnings()
+	if c.isOnOwnDisk() {
+		all = append(all, config.OwnDiskWarning)
+	}
+	if found.inClear != "" {
+		all = append(all, "another origin has copies of snapshots that are not encrypted: upgrade it, give it a place of its own, or delete "+found.inClear)
+	}
+	return all
 }
 
 // describe adds the place and its copies to a list.
 func (c *copier) describe(out *api.Snapshots) {
-	p, on := c.place()
+	found, on := c.stock()
 	if !on {
 		return
 	}
-	found := c.found.Load()
-	if found == nil || found.where != p.where {
-		found = &stock{kind: p.kind}
-	}
 	newest := newestOf(found.files, time.Now()).made
-	out.Places = append(out.Places, api.SnapshotPlace{Key: c.key(), Where: p.where, Kind: found.kind, Newest: newest})
+	p := api.SnapshotPlace{Key: c.key(), Where: found.where, Kind: found.kind, Newest: newest}
+	for _, f := range slices.Backward(found.files) {
+		if f.key != "" && !slices.Contains(p.RecoveryKeys, f.key) {
+			p.RecoveryKeys = append(p.RecoveryKeys, f.key)
+		}
+	}
+	out.Places = append(out.Places, p)
 	away := found.kind == api.InBucket || found.kind == api.OnOtherDisk
 	if away && newest.After(out.Away) {
 		out.Away = newest

@@ -1,7 +1,8 @@
 // Package snapshots makes dated snapshots of an origin's records, profiles and keys, copies them away, and brings back
 // parts of them while the origin runs.
 //
-// It promises that a snapshot is whole or absent, that a place which fails or hangs delays neither another place nor the
+// It promises that a snapshot is whole or absent, that its copies are encrypted, that no store deletes the snapshots of another,
+// that a place which fails or hangs delays neither another place nor the
 // stop, and that a restore changes nothing before it has verified the snapshot and the request. A restore writes ordinary
 // changes, so a pair, a fleet and the edges follow it.
 package snapshots
@@ -45,8 +46,11 @@ const (
 
 // Records are the records of an origin, as a snapshot reads them.
 type Records interface {
+	records.Store
 	WriteImage(records.ImageWriter) error
 	FirstID() string
+	Birth() (at time.Time, accepted bool)
+	AcceptBirth() error
 }
 
 // Options configures a [Keeper].
@@ -57,6 +61,9 @@ type Options struct {
 	// Profiles is the table of viewers' profiles; nil: there is none.
 	Profiles records.Table
 	Bucket   blob.Store // that of backups.s3; nil: there is none
+	// MachineID is a secret that outlasts the state; "": the machine has none. With it, the places get what Alerts returns.
+	MachineID string
+	Alerts    func() []string // where alerts go
 	// FS is for tests of the directory backups.dir, and of the room in store.dir. nil: that of the operating system.
 	FS         disk.FS
 	Log        *slog.Logger          // nil: nothing is logged
@@ -74,6 +81,10 @@ type Keeper struct {
 	copiers []*copier
 	work    work // of making one
 
+	made      chan struct{} // wakes what writes laterFile
+	laterWork work
+	keying    sync.Mutex // is held while the files of the recovery key are read or made
+
 	mu       sync.Mutex // guards the rest
 	last     time.Time  // when the newest was made
 	resting  time.Time  // no automatic one comes before this
@@ -87,12 +98,15 @@ func New(o Options) *Keeper {
 	if o.FS == nil {
 		o.FS = disk.Private()
 	}
-	k := &Keeper{o: o, metrics: newMetrics(o.Registerer), making: newTurn(), opening: newTurn(), wake: make(chan struct{}, 1)}
+	k := &Keeper{o: o, metrics: newMetrics(o.Registerer), making: newTurn(), opening: newTurn(), wake: make(chan struct{}, 1),
+		made: make(chan struct{}, 1)}
 	if dir := o.Config().Store.Dir; dir != "" {
 		k.dir = filepath.Join(dir, backup.SnapshotsDir)
 	}
 	k.work = work{failing: "snapshots fail", log: o.Log, failures: k.metrics.failures.WithLabelValues(placeLocal)}
+	k.laterWork = work{failing: "the changes since the last snapshot are not saved", log: o.Log, failures: k.work.failures}
 	k.copiers = []*copier{k.newCopier(placeDir, k.directoryPlace), k.newCopier(placeBucket, k.bucketPlace)}
+	k.exportRisks(o.Registerer)
 	return k
 }
 
@@ -103,6 +117,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	}
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
+	tasks.Go(func() { k.followKey(ctx) })
 	for _, c := range k.copiers {
 		tasks.Go(func() { c.run(ctx) })
 	}
@@ -110,6 +125,9 @@ func (k *Keeper) Run(ctx context.Context) error {
 	k.removeUnpacked(ctx)
 	if _, err := k.survey(); err != nil {
 		k.work.end(err)
+	}
+	if k.o.Config().DatabaseURL() == "" { // a fleet's copy of the records starts from the database
+		tasks.Go(func() { k.keepLater(ctx) })
 	}
 	for ctx.Err() == nil {
 		var due <-chan time.Time
@@ -129,6 +147,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 // Wake has the Keeper look at its config and its snapshots again.
 func (k *Keeper) Wake() {
 	loop.Wake(k.wake)
+	loop.Wake(k.made)
 	for _, c := range k.copiers {
 		loop.Wake(c.wake)
 	}
@@ -307,21 +326,23 @@ func (k *Keeper) List() (api.Snapshots, error) {
 	for _, c := range k.copiers {
 		c.describe(&out)
 	}
-	return out, nil
+	out.Recovery, err = k.recovery(context.Background())
+	return out, err
 }
 
-// Warnings says why snapshots are not made, or not copied.
+// Warnings says why snapshots are not made, are not copied, or would not help after a loss.
 func (k *Keeper) Warnings() []string {
 	var all []string
 	if k.o.Config().Backups.Every > 0 { // else no retry would end the warning, and an operator who makes one sees the error
 		all = k.work.warnings()
 	}
 	for _, c := range k.copiers {
-		if _, on := c.place(); on {
-			all = append(all, c.work.warnings()...)
-		}
+		all = append(all, c.warnings()...)
 	}
-	return all
+	if former := k.formerWarnings(); len(former) > 0 { // the key of an empty store is of no use yet
+		return slices.Concat(former, all)
+	}
+	return slices.Concat(all, k.laterWork.warnings(), k.keyWarnings())
 }
 
 // A turn is a mutex that a caller can stop waiting for.

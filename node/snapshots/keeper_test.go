@@ -70,9 +70,17 @@ type rig struct {
 	db     *records.DB
 	disk   *smallDisk
 	bucket *moodyBucket
+	key    backup.RecoveryKey // that the operator has stored
 }
 
+// newRig returns an origin whose operator has stored the recovery key.
 func newRig(t *testing.T) *rig {
+	r := newBareRig(t)
+	r.key = r.confirmNewKey()
+	return r
+}
+
+func newBareRig(t *testing.T) *rig {
 	r := &rig{t: t, cfg: config.DefaultOrigin(), disk: &smallDisk{FS: disk.Private()}, bucket: &moodyBucket{Store: blob.NewMemory()}}
 	state := t.TempDir()
 	r.cfg.Store.Dir = filepath.Join(state, config.OriginDir)
@@ -162,7 +170,7 @@ func TestRetentionGivesUpEarlierHoursThenDaysThenTheLastHours(t *testing.T) {
 	now := time.Date(2027, 1, 10, 6, 0, 0, 0, time.UTC)
 	var all []file
 	for _, hours := range []time.Duration{99, 54, 53, 30, 29, 6, 5, 4, 3, 2, 1, 0} {
-		all = append(all, file{now.Add(-hours * time.Hour), 10})
+		all = append(all, file{made: now.Add(-hours * time.Hour), size: 10})
 	}
 	for limit, want := range map[config.Size][]int{1000: {54, 30, 6, 5, 4, 3, 2, 1, 0}, 80: {54, 30, 6, 4, 3, 2, 1, 0},
 		60: {30, 6, 3, 2, 1, 0}, 30: {2, 1, 0}, 1: {0}} {
@@ -184,7 +192,7 @@ func TestAFullDiskOrBucketWarnsUntilARetrySucceeds(t *testing.T) {
 		r.bucket.full.Store(true)
 		defer r.start()()
 		all := r.after(150 * time.Second)
-		left, _ := os.ReadDir(r.dir)
+		left, _ := filepath.Glob(r.dir + "/[.0-9]*")
 		if !warns(all, "store.keep_free") || len(left) > 0 || testutil.ToFloat64(r.work.failures) != 2 {
 			t.Fatalf("with a full disk: %+v, and the files %v", all, left)
 		}
@@ -239,7 +247,7 @@ func TestAStartDeletesWhatACrashHasLeftOfARestore(t *testing.T) {
 		must(t, os.MkdirAll(r.scratchDir(openedTask), 0o700))
 		defer r.start()()
 		r.after(time.Second)
-		if left, err := os.ReadDir(r.dir); len(left) > 0 || err != nil {
+		if left, err := filepath.Glob(r.dir + "/[.0-9]*"); len(left) > 0 || err != nil {
 			t.Errorf("%v, %v", left, err)
 		}
 	})
@@ -273,7 +281,7 @@ func TestACopyOnTheSameDiskHasNotLeftTheMachine(t *testing.T) {
 	r := newRig(t)
 	r.o.Bucket, r.o.FS = nil, disk.Private()
 	r.cfg.Store.KeepFree = 16 * config.MiB
-	r.cfg.Backups.Dir = t.TempDir()
+	r.cfg.Backups.Dir, r.cfg.Backups.SameDisk = t.TempDir(), true
 	made, err := r.Make(t.Context())
 	must(t, err)
 	must(t, r.copiers[0].round(t.Context()))
@@ -281,9 +289,9 @@ func TestACopyOnTheSameDiskHasNotLeftTheMachine(t *testing.T) {
 	if err != nil || !all.Away.IsZero() || all.Places[0].Kind != api.OnSameDisk || len(all.Snapshots[0].Copies) != 1 {
 		t.Errorf("%+v, %v", all, err)
 	}
-	for _, dir := range []string{r.dir, all.Places[0].Where} {
-		if info, err := os.Stat(filepath.Join(dir, made.ID+suffix)); err != nil || info.Mode() != 0o600 {
-			t.Errorf("the file in %s is not private: %v", dir, err)
+	for _, name := range []string{filepath.Join(r.dir, made.ID+suffix), filepath.Join(all.Places[0].Where, made.ID+"."+r.key.Public().ID()+".zip.age")} {
+		if info, err := os.Stat(name); err != nil || info.Mode() != 0o600 {
+			t.Errorf("%s is not private: %v", name, err)
 		}
 	}
 }

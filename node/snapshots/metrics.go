@@ -1,6 +1,7 @@
 package snapshots
 
 import (
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -40,4 +41,21 @@ func (m metrics) note(place string, newest time.Time, all []file) {
 	}
 	m.newest.WithLabelValues(place).Set(float64(max(0, newest.Unix())))
 	m.bytes.WithLabelValues(place).Set(float64(total))
+}
+
+// exportRisks exports what would keep the copies from helping after a loss.
+func (k *Keeper) exportRisks(reg prometheus.Registerer) {
+	for cause, holds := range map[string]func() bool{
+		"unconfirmed_key": func() bool { return len(k.keyWarnings()) > 0 },
+		"empty_state":     func() bool { return k.formerStock() != nil },
+		"same_disk":       func() bool { return slices.ContainsFunc(k.copiers, (*copier).isOnOwnDisk) },
+	} {
+		metric.With(reg).Labelled(prometheus.Labels{"cause": cause}).GaugeFunc("weir_snapshot_risk",
+			"1 while a cause would keep the copies of snapshots from helping after a loss.", func() float64 {
+				if holds() {
+					return 1
+				}
+				return 0
+			})
+	}
 }

@@ -14,6 +14,8 @@ import (
 const (
 	idLayout = "2006-01-02-150405"
 	suffix   = ".zip"
+	// encryptedSuffix follows it in the name of an encrypted copy.
+	encryptedSuffix = ".age"
 	// maxRecent bounds the snapshots that are not the first of their day.
 	maxRecent = 200
 	// lastHours is how many of those outlast the older days, since most mistakes are noticed soon.
@@ -26,17 +28,25 @@ const (
 type file struct {
 	made time.Time
 	size int64
+	key  string // the ID of the recovery key that it is encrypted to; "": it is not encrypted
 }
 
-func (f file) id() string   { return f.made.Format(idLayout) }
-func (f file) name() string { return f.id() + suffix }
+func (f file) id() string { return f.made.Format(idLayout) }
+
+func (f file) name() string {
+	if f.key == "" {
+		return f.id() + suffix
+	}
+	return f.id() + "." + f.key + suffix + encryptedSuffix
+}
 
 func byTime(a, b file) int { return a.made.Compare(b.made) }
 
 // fileOf returns the snapshot that has a file's name, if it is one of a snapshot.
 func fileOf(name string, size int64) (file, bool) {
-	made, err := time.Parse(idLayout, strings.TrimSuffix(name, suffix))
-	f := file{made, size}
+	id, key, _ := strings.Cut(strings.TrimSuffix(strings.TrimSuffix(name, encryptedSuffix), suffix), ".")
+	made, err := time.Parse(idLayout, id)
+	f := file{made, size, key}
 	return f, err == nil && f.name() == name
 }
 
@@ -52,7 +62,7 @@ func listDir(dir string) (all []file, _ error) {
 		} else if err != nil {
 			return nil, err
 		}
-		if f, ok := fileOf(e.Name(), info.Size()); ok && info.Mode().IsRegular() {
+		if f, ok := fileOf(e.Name(), info.Size()); ok && f.key == "" && info.Mode().IsRegular() {
 			all = append(all, f)
 		}
 	}

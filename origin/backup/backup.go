@@ -11,7 +11,7 @@
 //	manifest.gz    the path, mode and SHA-256 sum of each file; written last
 //	copied         the durable copies of backups that were interrupted
 //
-// A [Snapshot] is such a directory without media, as one zip file.
+// A [Snapshot] is such a directory without media, as one zip file. Its copies are encrypted to a [RecoveryKey].
 //
 // Its exported names are for cmd/weir, and may change in any release.
 package backup

@@ -27,6 +27,8 @@ type ReadOptions struct {
 	Damaged func(error)
 	// SkipDamaged has a restore succeed without those files.
 	SkipDamaged bool
+	// Key opens an encrypted snapshot. It may be nil.
+	Key *RecoveryKey
 }
 
 // A reader reads one backup.
@@ -42,7 +44,7 @@ type reader struct {
 // openBackup verifies the manifest of a backup. The caller closes r.dir.
 func openBackup(ctx context.Context, dir string, o ReadOptions) (r *reader, err error) {
 	r = &reader{copier: copier{progress: o.Progress}, opts: o, lost: map[string]bool{}}
-	if r.dir, err = openSource(ctx, dir); err != nil {
+	if r.dir, err = openSource(ctx, dir, o.Key); err != nil {
 		return nil, err
 	}
 	h, err := readManifestOf(r.dir, func(e entry) error {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 )
 
@@ -23,17 +22,36 @@ func IsSnapshot(name string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-func openSource(ctx context.Context, name string) (source, error) {
+// openSource opens a backup or a snapshot. key may be nil.
+func openSource(ctx context.Context, name string, key *RecoveryKey) (source, error) {
 	if !IsSnapshot(name) {
 		return openDirectory(ctx, name, false)
 	}
-	z, err := zip.OpenReader(name)
-	if errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {
+	f, err := os.Open(name)
+	if err != nil {
 		return nil, err
-	} else if err != nil {
-		return nil, fmt.Errorf("%s is damaged, or is no snapshot of weir: %w", name, err)
 	}
-	return zipSource{z, name}, nil
+	z, err := openZip(f, key)
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return zipSource{z, f}, nil
+}
+
+func openZip(f *os.File, key *RecoveryKey) (*zip.Reader, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	content, size, err := decrypted(f, info.Size(), key)
+	if err != nil {
+		return nil, err
+	}
+	z, err := zip.NewReader(content, size)
+	if err != nil {
+		return nil, fmt.Errorf("%s is damaged, or is no snapshot of weir: %w", f.Name(), err)
+	}
+	return z, nil
 }
 
 func (d directory) open(name string) (io.ReadCloser, int64, error) {
@@ -45,13 +63,13 @@ func (d directory) open(name string) (io.ReadCloser, int64, error) {
 }
 
 type zipSource struct {
-	zip  *zip.ReadCloser
-	name string
+	zip  *zip.Reader
+	file *os.File
 }
 
-func (z zipSource) Name() string { return z.name }
+func (z zipSource) Name() string { return z.file.Name() }
 
-func (z zipSource) close() { _ = z.zip.Close() } // it was only read
+func (z zipSource) close() { _ = z.file.Close() } // it was only read
 
 func (z zipSource) open(name string) (io.ReadCloser, int64, error) {
 	f, err := z.zip.Open(name)

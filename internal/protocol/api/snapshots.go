@@ -10,6 +10,9 @@ import (
 // SnapshotsPath has the snapshots of an origin.
 const SnapshotsPath = "/api/v1/snapshots"
 
+// RecoveryKeyPath has the key that the copies of snapshots are encrypted to.
+const RecoveryKeyPath = "/api/v1/recovery-key"
+
 // The values of [SnapshotPlace.Kind].
 const (
 	InBucket    = "bucket"
@@ -25,12 +28,37 @@ type Snapshots struct {
 	Next      time.Time       `json:"next,omitzero"`      // When the next one is due. It is missing if backups.every is 0s.
 	Places    []SnapshotPlace `json:"places"`             // Where copies go.
 	Away      time.Time       `json:"away,omitzero"`      // When the newest one was made that a bucket or another file system has.
-	Warnings  []string        `json:"warnings,omitempty"` // Why snapshots are not made or not copied.
+	Warnings  []string        `json:"warnings,omitempty"` // Why snapshots are not made, are not copied, or would not help after a loss.
+	Recovery  Recovery        `json:"recovery,omitzero"`  // How copies are encrypted. It is missing if they are not, and no key is confirmed.
+}
+
+// A Recovery says which key the copies of snapshots are encrypted to.
+type Recovery struct {
+	Encrypt bool   `json:"encrypt"`          // The value of backups.encrypt.
+	ID      string `json:"id,omitempty"`     // The end of the public key, as in the names of copies. It is missing until an operator has confirmed a key.
+	Public  string `json:"public,omitempty"` // The public key that an operator has confirmed.
+}
+
+// A RecoveryKeyRequest chooses which recovery key is shown.
+type RecoveryKeyRequest struct {
+	New bool `json:"new,omitempty"` // True makes a new one, which the origin does not keep, and uses only once it is confirmed.
+}
+
+// A RecoveryKey opens the copies of snapshots.
+type RecoveryKey struct {
+	ID     string `json:"id"`     // The end of its public key.
+	Public string `json:"public"` // Its public key, by which you confirm it.
+	File   string `json:"file"`   // The secret key, as the text of a file for weir restore --key and for age.
+}
+
+// A RecoveryConfirmation says that an operator has stored a recovery key.
+type RecoveryConfirmation struct {
+	Public string `json:"public"` // Its public key: an X25519 recipient of age, as in age1qy....
 }
 
 // A Snapshot has an origin's records, profiles and keys as they were at one time.
 type Snapshot struct {
-	ID     string    `json:"id"`     // Its time in UTC. Its file is ID.zip.
+	ID     string    `json:"id"`     // Its time in UTC. Its file is ID.zip, and an encrypted copy is ID.KEY.zip.age.
 	Made   time.Time `json:"made"`   // When it was made.
 	Bytes  int64     `json:"bytes"`  // The size of its file.
 	Copies []string  `json:"copies"` // The keys of the places that have it.
@@ -41,10 +69,12 @@ type Snapshot struct {
 type SnapshotPlace struct {
 	Key   string `json:"key"`   // Its config key: backups.dir or backups.s3.
 	Where string `json:"where"` // The directory, or the bucket with its prefix.
-	// A directory is on the file system of store.dir, or on another, or has not been reached yet. weir cannot tell
+	// A directory is on the file system of store.dir or of /, or on another, or has not been reached yet. weir cannot tell
 	// whether another file system is on another machine.
 	Kind   string    `json:"kind" enum:"bucket,other_disk,same_disk,unknown"`
 	Newest time.Time `json:"newest,omitzero"` // When the newest snapshot there was made.
+	// The IDs of the recovery keys that its copies need, that of the newest first.
+	RecoveryKeys []string `json:"recovery_keys,omitempty"`
 }
 
 // A SnapshotRestore chooses what to bring back from a snapshot. Names may have any case.
@@ -111,6 +141,18 @@ func (c *Client) RestoreSnapshot(ctx context.Context, id string, r SnapshotResto
 	return a, err
 }
 
+// ShowRecoveryKey returns the recovery key that is not confirmed yet, or a new one.
+func (c *Client) ShowRecoveryKey(ctx context.Context, r RecoveryKeyRequest) (a RecoveryKey, err error) {
+	_, err = c.request(ctx, http.MethodPost, RecoveryKeyPath, r, &a)
+	return a, err
+}
+
+// ConfirmRecoveryKey has all copies encrypted to a key that the operator has stored.
+func (c *Client) ConfirmRecoveryKey(ctx context.Context, r RecoveryConfirmation) (a Recovery, err error) {
+	_, err = c.request(ctx, http.MethodPut, RecoveryKeyPath, r, &a)
+	return a, err
+}
+
 func snapshotOperations() []Operation {
 	return []Operation{
 		{ID: "listSnapshots", Route: "GET " + SnapshotsPath, Summary: "List the snapshots",
@@ -119,6 +161,14 @@ func snapshotOperations() []Operation {
 		{ID: "makeSnapshot", Route: "POST " + SnapshotsPath, Summary: "Make a snapshot",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
 			Description: "Its copies follow in the background.", Responses: []Response{{201, Snapshot{}, ""}}},
+		{ID: "showRecoveryKey", Route: "POST " + RecoveryKeyPath, Summary: "Show the recovery key, or make a new one",
+			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,
+			Body: RecoveryKeyRequest{}, Responses: ok(RecoveryKey{}),
+			Description: "Once a key is confirmed, the origin has only its public half, and responds with 409 unless you request a new one."},
+		{ID: "confirmRecoveryKey", Route: "PUT " + RecoveryKeyPath, Summary: "Confirm that a recovery key is stored",
+			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,
+			Body: RecoveryConfirmation{}, Responses: ok(Recovery{}),
+			Description: "It replaces the former key. All origins of a pair or a fleet then write their copies again, encrypted to this one."},
 		{ID: "restoreSnapshot", Route: "POST " + SnapshotsPath + "/{snapshot}/restore", Summary: "Restore from a snapshot",
 			Allow: Operators, Redact: Nothing, Audit: ListedUnlessDryRun, Forward: AfterSync,
 			Body: SnapshotRestore{}, Responses: ok(Restored{}),

@@ -38,6 +38,8 @@ type Options struct {
 	// WasPaired says that an earlier release ran this origin in a pair. If File is new, the DB belongs to the first peer
 	// that says the same.
 	WasPaired bool
+	// Fallbacks returns what the DB may start from if File is damaged, empty or missing, the best first. It may be nil.
+	Fallbacks func() []Fallback
 	// Bucket is where the origin keeps films and archive. nil: it has none.
 	Bucket blob.Store
 	// Foreign reports, for the metric, whether the store that a [Replica] copies is foreign to its bucket. It may be nil.

@@ -126,16 +126,19 @@ func verify(tx *bolt.Tx, file *os.File) (err error) {
 	return err
 }
 
-// openOrReplace opens the file. A damaged one is renamed, so that live channels do not wait for an operator.
+// openOrReplace opens the file. A damaged one is replaced, so that live channels do not wait for an operator.
 func (db *DB) openOrReplace() (err error) {
 	name := db.opts.File
 	if err := os.MkdirAll(filepath.Dir(name), 0o750); err != nil {
 		return err
 	}
+	if info, err := os.Stat(name); errors.Is(err, os.ErrNotExist) || err == nil && info.Size() == 0 { // bolt would make a new one
+		if err := db.replaceLost(errors.New("it is missing or empty")); err != nil {
+			return err
+		}
+	}
 	if db.bolt, err = openFile(name, os.OpenFile); errors.Is(err, errDamaged) {
-		aside := name + damagedSuffix + newID()
-		db.opts.Log.Error("the file of records is damaged, and is set aside: restore a backup to get back what neither the peer nor other files have", "file", aside, "error", err)
-		if err = os.Rename(name, aside); err == nil {
+		if err = db.replaceLost(err); err == nil {
 			db.bolt, err = openFile(name, os.OpenFile)
 		}
 	}

@@ -39,6 +39,11 @@ type identity struct {
 	Used      bool   `json:"used,omitempty"`       // it has had a record that could replace another
 	WasPaired bool   `json:"was_paired,omitempty"` // [Options.WasPaired], until it meets a peer
 	Marked    bool   `json:"marked,omitempty"`     // a bucket has had its mark
+
+	Born      int64  `json:"born,omitempty"`      // in Unix seconds; see [DB.Birth]
+	Accepted  bool   `json:"accepted,omitempty"`  // likewise
+	Recovered string `json:"recovered,omitempty"` // the [Fallback] that it has started from last
+	Former    string `json:"former,omitempty"`    // the ID that it had in that
 }
 
 // A mark is a position of a DB, and the process that wrote it. A DB that was restored from a copy lacks later marks,
@@ -72,7 +77,7 @@ func (db *DB) readIdentity() error {
 		return err
 	}
 	return db.update(func(t *txn) error {
-		t.is = identity{ID: newID(), WasPaired: db.opts.WasPaired}
+		t.is = identity{ID: newID(), WasPaired: db.opts.WasPaired, Born: db.opts.Now().Unix()}
 		for _, name := range []string{recordsBucket, feedsBucket, runsBucket, membersBucket, metaBucket} {
 			if _, err := t.CreateBucket([]byte(name)); err != nil {
 				return err

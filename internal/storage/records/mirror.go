@@ -64,7 +64,7 @@ func (*Mirror) Name() string { return MirrorName }
 // Digest changes whenever the peer has something new to pull or to judge.
 func (m *Mirror) Digest() string {
 	is, at, s := m.db.state()
-	return fmt.Sprint(is.ID, "-", at.Position, "-", m.db.refusal() == nil, is.Marked, s.foreign)
+	return fmt.Sprint(is.ID, "-", at.Position, "-", m.db.refusal() == nil, is.Marked, s.foreign, is.Accepted)
 }
 
 // Pulled reports whether the peer has been heard since the start, and all was merged that can be.
@@ -88,6 +88,17 @@ func (m *Mirror) hello(other string) (h hello, err error) {
 	return h, err
 }
 
+// helloTo also knows a store that has started from a [Fallback] of a member, which may be older than the pair.
+func (m *Mirror) helloTo(other, former string) (hello, error) {
+	h, err := m.hello(other)
+	if err != nil || h.Knows || former == "" {
+		return h, err
+	}
+	before, err := m.hello(former)
+	h.Knows = before.Knows
+	return h, err
+}
+
 // Serve answers a request of the peer's Pull.
 func (m *Mirror) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
 	query, _ := url.ParseQuery(req.Query) // what is malformed is missing
@@ -95,7 +106,7 @@ func (m *Mirror) Serve(_ context.Context, req *web.Request) (*web.Response, erro
 	var err error
 	switch req.Path {
 	case "/hello":
-		body, err = m.hello(query.Get("id"))
+		body, err = m.helloTo(query.Get("id"), query.Get("former"))
 	case "/changes":
 		after, _ := strconv.ParseUint(query.Get("after"), 10, 63)
 		body, err = m.changes(query.Get("id"), mark{query.Get("run"), after})
@@ -163,7 +174,7 @@ func request(ctx context.Context, peer web.Handler, path string, query url.Value
 // greet returns what the two stores say to each other. The caller holds m.pulling.
 func (m *Mirror) greet(ctx context.Context) (ours, theirs hello, err error) {
 	is, _, _ := m.db.state()
-	if err := request(ctx, m.peer, "/hello", url.Values{"id": {is.ID}}, &theirs); err != nil {
+	if err := request(ctx, m.peer, "/hello", url.Values{"id": {is.ID}, "former": {is.Former}}, &theirs); err != nil {
 		return ours, theirs, err
 	}
 	if theirs.ID == "" || len(theirs.ID) > maxID {
@@ -234,6 +245,9 @@ func (m *Mirror) pull(ctx context.Context) error {
 		}
 		if err == nil {
 			err = m.merge(ctx, theirs.ID, ours.Read, m.db.refusal() != nil, true)
+		}
+		if err == nil {
+			err = m.db.shareBirth(theirs.identity)
 		}
 	}
 	if errors.Is(err, ErrNotAdopted) {

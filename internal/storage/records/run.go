@@ -97,7 +97,7 @@ func (db *DB) Warnings() (all []string) {
 	}
 	for _, name := range db.damaged {
 		if _, err := os.Stat(name); err == nil {
-			all = append(all, "the records were damaged, so added channels and the catalogue's entries may be missing: restore a backup, or delete "+name+", and run weir store adopt if the peer or the bucket asks for it")
+			all = append(all, db.damageWarning(name))
 		}
 	}
 	db.mu.Lock()

@@ -160,7 +160,10 @@ func (s *Store) start(ctx context.Context) error {
 	for limit := time.Now().Add(s.opts.Wait); ; {
 		if err = s.follow(ctx, false); err == nil {
 			s.report(nil)
-			return nil
+			if s.fleet.Load().Position == 0 {
+				return nil
+			}
+			return s.AcceptBirth()
 		}
 		e, refused := errors.AsType[*pgconn.PgError](err)
 		if refused && e.Code != cannotConnectNow || errors.Is(err, errNewer) || time.Now().After(limit) || !backoff.Sleep(ctx, s.poll) {

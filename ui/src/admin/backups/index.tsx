@@ -18,6 +18,7 @@ import {
   usePoll,
   View,
 } from "../ui";
+import { Recovery } from "./recovery";
 import { Restore } from "./restore";
 
 export function Backups() {
@@ -86,6 +87,7 @@ function List({ of }: { of: Schema<"Snapshots"> }) {
           </p>
         ))}
       </Card>
+      {of.places.length > 0 && <Recovery of={of.recovery ?? { encrypt: false }} />}
       {!of.away && (
         <Note tone="warn">
           No snapshot has left this machine, so they would be lost with it.
