@@ -263,7 +263,7 @@ func TestPrecedenceOfSources(t *testing.T) {
 			}
 			same(t, got, want)
 		}
-		f("Filed https://config/logo, 0 file, 5 Bunny, 10 config, 15 replaced, 20 config, 40 Bunny, 50 file")
+		f("Filed https://config/logo, 0 file, 5 Bunny, 10 config, 40 Bunny, 50 file")
 		p := r.page("/catalog.json")
 		same(t, p.Channels[0].GuideID+" "+p.Channels[1].GuideID+" "+p.Channels[1].Now.Title, "n.example news-hd.weir file")
 		same(t, len(r.Warnings()), 0)
@@ -282,7 +282,7 @@ func TestPrecedenceOfSources(t *testing.T) {
 		}
 		r.must(r.Reset(KindChannel, "news"))
 		r.must(r.RemoveProgrammes("news", at(29), at(31)))
-		f("Filed https://config/logo, 0 file, 5 Bunny, 10 config, 40 Bunny, 50 file")
+		f("Filed https://config/logo, 0 file, 5 Bunny, 10 config, 15 replaced, 20 config, 40 Bunny, 50 file")
 		time.Sleep(time.Hour)
 		same(t, strings.HasSuffix(r.view().unknownIDs(), "(2): news (n.example), news-hd (typo)"), true)
 	})
