@@ -532,9 +532,9 @@ tokens:
   #keys_dir: /etc/weir/token-keys
   # Key sets (JWKS) that issuers publish. weir fetches them every ten minutes, and
   # also for a token with an unknown key, at most every ten seconds. While an issuer
-  # is down, its last keys stay valid. Set copy to a file that keeps them, or a
-  # restart during such an outage locks viewers out. issuer and paths work as in
-  # tokens.keys.
+  # is down, its last keys stay valid. They are kept over a restart in cluster.state_dir,
+  # in the directory that replaces it, or in the file that copy names. issuer and paths
+  # work as in tokens.keys.
   #key_sets: [{url: https://login.example/.well-known/jwks.json, issuer: shop.example, paths: [/live/news/], copy: /var/lib/weir/jwks.json}]
   # The issuers (iss) that are accepted. Without it, all are.
   #issuers: [shop.example]

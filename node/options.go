@@ -33,7 +33,8 @@ func verifierSettingsOf(c *config.Edge) keys.VerifierSettings {
 	s := keys.VerifierSettings{Off: !c.Tokens.On(), Token: c.Tokens.Options()}
 	s.Token.Memo = max(token.DefaultMemo, c.Limits.Connections) // a viewer has a token and a connection
 	for _, k := range c.Tokens.KeySets {
-		s.KeySets = append(s.KeySets, keys.KeySet(k))
+		s.KeySets = append(s.KeySets, keys.KeySet{URL: k.URL, Issuer: k.Issuer, Paths: k.Paths,
+			Copy: cmp.Or(k.Copy, c.KeySetFile(k.URL)), MakeDir: k.Copy == ""})
 	}
 	return s
 }

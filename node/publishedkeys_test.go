@@ -127,3 +127,24 @@ func TestPublishedKeysAdmitViewers(t *testing.T) {
 		t.Errorf("the operator is not told: %s", text)
 	}
 }
+
+// Paying viewers play on when the edge restarts while their issuer is down, although nobody has named a copy.
+func TestPublishedKeysAreKeptInTheStateDirectory(t *testing.T) {
+	i := newKeyPublisher(t, "k1")
+	login := httptest.NewServer(i)
+	defer login.Close()
+	media := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("media")) }))
+	defer media.Close()
+	state := filepath.Join(t.TempDir(), "edge")
+	for _, down := range []bool{false, true} {
+		i.fail(down)
+		c := edgeConfig(media.URL)
+		c.Cluster.StateDir = state
+		c.Tokens.KeySets = []config.KeySet{{URL: login.URL + "/.well-known/jwks.json", Issuer: "shop"}}
+		e := startEdge(t, c)
+		if status, text := ask(t, "GET", "http://"+e.Addrs().Viewers+"/t/"+i.token("k1", "/live/")+"/live/a.m4s"); status != 200 {
+			t.Errorf("with the issuer down %t: %d %s", down, status, text)
+		}
+		halt(t, e)
+	}
+}

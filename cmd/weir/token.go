@@ -92,7 +92,7 @@ func verifierOf(e env, file, host, path string) (*token.Verifier, error) {
 	}
 	o := cfg.Tokens.Options()
 	for _, set := range cfg.Tokens.KeySets {
-		_, published, err := keys.KeySet(set).ReadCopy()
+		_, published, err := keys.KeySet{Copy: set.Copy}.ReadCopy()
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", set.Copy, err)
 		}

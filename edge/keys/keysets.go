@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -35,6 +36,8 @@ type KeySet struct {
 	Issuer string   // of the tokens that its keys sign
 	Paths  []string // what its tokens may open; nil: anything
 	Copy   string   // a file that keeps the keys over restarts; "": none
+
+	MakeDir bool // the directory of Copy is the edge's own, and may not exist yet
 }
 
 // ReadCopy reads the copy of a key set as it was last fetched. Without one both results are nil.
@@ -228,7 +231,7 @@ func (s *keySets) fetch(ctx context.Context, set KeySet) (differ bool) {
 
 // copy keeps the keys for a restart while the issuer is down.
 func (s *keySets) copy(set KeySet, k fetchedKeys) {
-	if err := s.write(set.Copy, k.text); err != nil {
+	if err := s.write(set, k.text); err != nil {
 		s.log.Warn("the copy of a key set cannot be written: after a restart its tokens are refused until the issuer responds", "file", set.Copy, "error", err)
 		return
 	}
@@ -240,8 +243,8 @@ func (s *keySets) copy(set KeySet, k fetchedKeys) {
 
 var errDisk = errors.New("the disk does not respond")
 
-// write replaces a file, and gives up if the disk hangs: viewers wait for the keys.
-func (s *keySets) write(file string, text []byte) error {
+// write replaces the copy of a set, and gives up if the disk hangs: viewers wait for the keys.
+func (s *keySets) write(set KeySet, text []byte) error {
 	timeout := time.NewTimer(copyTimeout)
 	defer timeout.Stop()
 	select {
@@ -250,7 +253,13 @@ func (s *keySets) write(file string, text []byte) error {
 		return errDisk
 	}
 	done := make(chan error, 1)
-	go func() { done <- disk.Replace(disk.OS(), file, text); <-s.writing }()
+	go func() {
+		if set.MakeDir {
+			_ = disk.OS().MkdirAll(filepath.Dir(set.Copy)) // the write reports a failure
+		}
+		done <- disk.Replace(disk.OS(), set.Copy, text)
+		<-s.writing
+	}()
 	select {
 	case err := <-done:
 		return err

@@ -2,6 +2,8 @@ package config
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -55,6 +57,12 @@ func (c *Edge) StateFile(name string) string {
 		}
 	}
 	return below(cmp.Or(c.stateDirs()...), name)
+}
+
+// KeySetFile returns where the edge keeps the keys that it has fetched from a URL, unless the set has a copy; "": nowhere.
+func (c *Edge) KeySetFile(url string) string {
+	digest := sha256.Sum256([]byte(url))
+	return c.StateFile(fmt.Sprintf("key-set-%x.json", digest[:8]))
 }
 
 // RevokedFiles returns where the edge may have kept revocations without tokens.revoked_file. It writes to the first.
