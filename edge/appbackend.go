@@ -28,6 +28,8 @@ type appRouter interface {
 	serveOwnPath(ctx context.Context, req *web.Request) (*web.Response, error)
 	// fetchCatalog returns a path of the catalogue for the apps of the default route, which may have no origins.
 	fetchCatalog(ctx context.Context, path string) (*web.Response, error)
+	// isGuarded reports whether any route admits by a token or a subscription.
+	isGuarded() bool
 }
 
 // Subscribers implements [apps.Edge].

@@ -55,6 +55,7 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 	if err != nil {
 		return nil, err
 	}
+	c.headers.Guarded = routes.isGuarded
 	o := &s.opts
 	offloader := &offloader{cdns: o.CDNs, countries: o.Countries, live: c.live, presence: c.presence, titles: &titleReader{live: c.live}}
 	control := access.New(access.Options{Parser: c.parser, Shedder: shared.shedder, Videos: shared.videos,

@@ -105,6 +105,12 @@ func (rt *router) fetchCatalog(ctx context.Context, path string) (*web.Response,
 	return nil, errNoRoute
 }
 
+// isGuarded implements [appRouter].
+func (rt *router) isGuarded() bool {
+	hasTokens := func(r *route) bool { return r.spec.opts.Tokens.Load() != nil }
+	return rt.hasLinks || hasTokens(rt.defaultRoute) || slices.ContainsFunc(rt.named(), hasTokens)
+}
+
 // named returns the routes besides the default one.
 func (rt *router) named() []*route {
 	if t := rt.table.Load(); t != nil {

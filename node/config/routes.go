@@ -313,11 +313,13 @@ type reach struct {
 	key    string
 	paths  []string
 	tokens *Tokens
+	closed bool        // viewers need a token or a subscription
 	roots  [][2]string // of each origin: the server as the route sees it, and the path that it adds
 }
 
 func reachOf(key string, r *Route, as *Edge) reach {
 	out := reach{Route: r, key: key, paths: r.Paths, tokens: &as.Tokens}
+	out.closed = as.Tokens.On() || as.Subscribers.Required() && !r.Tokens.Open
 	if len(r.Paths) == 0 {
 		out.paths = []string{"/"}
 	}
@@ -367,7 +369,7 @@ func anyPair[T any](a, b []T, match func(x, y T) bool) bool {
 // bypasses returns a host and path by which a, if it is open, serves an object that b protects; "": there is none.
 // Gets reports whether a gets the requests for a host and path.
 func (a *reach) bypasses(b *reach, gets func(host, path string) bool) (found string) {
-	if a.tokens.On() || !b.tokens.On() {
+	if a.closed || !b.closed {
 		return ""
 	}
 	hosts := a.Hosts

@@ -44,6 +44,8 @@ func TestRoutesThatOverlapOrGetRoundTokensAreRefused(t *testing.T) {
 		{keys("a"), "hosts: [a.example], " + o1, "tokens: {open: true}, " + o1, "route b needs no token, and by / it would serve what route a"},
 		{keys("a"), "paths: [/live/], " + o1, "paths: [/pub/], strip: /pub, tokens: {open: true}, " + o1, "by /pub/live/ it would"},
 		{keys("a"), "paths: [/x/], strip: /x, s3: {bucket: media, prefix: x}", "paths: [/y/], strip: /y, tokens: {open: true}, s3: {bucket: media}", "by /y/x/ it would"},
+		{"subscribers: {secret_file: pull.key}", "hosts: [a.example], " + o1, "tokens: {open: true}, " + o1, "route b needs no token"},
+		{"subscribers: {secret_file: pull.key}", "hosts: [a.example], " + keys("a") + ", " + o1, o1, ""},
 		{keys("a"), "paths: [/live/paid/], " + o1, "paths: [/live/], tokens: {open: true}, " + o1, ""},
 		{keys("a"), "paths: [/live/], " + o1, "paths: [/live/free/], tokens: {open: true}, " + o1, ""},
 		{keys("a"), "hosts: [a.example], origin_key_file: pull.key, " + o1, "tokens: {open: true}, " + o1, ""},

@@ -2,6 +2,7 @@ package request
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,6 +18,7 @@ type HeaderPolicy struct {
 	Tokens      *token.Source // with tokens, cookies and credentials of viewers are not sent upstream
 	Subscribers bool          // viewers need a subscription, if not a token
 	DropCookies bool
+	Guarded     func() bool // whether any route of the edge admits by a token or a subscription; nil: none does
 	Loop        Loop
 	Via         string // value to add; "": none
 }
@@ -55,13 +57,31 @@ func (p *HeaderPolicy) sharedHeader(h *web.Header, gzip bool) web.Header {
 	hop := h.Joined("Connection")
 	for field := range h.All() {
 		if name := strings.ToLower(field.Name); p.Forwards(name, open) && !web.HasToken(hop, name) {
-			out.Add(field.Name, field.Value)
+			p.add(&out, field.Name, field.Value)
 		}
 	}
 	if p.Via != "" {
 		out.Add("Via", p.Via)
 	}
 	return out
+}
+
+// add adds a viewer's field, without the cookies that open another route. Browsers send those to all paths of a host.
+func (p *HeaderPolicy) add(out *web.Header, name, value string) {
+	if strings.EqualFold(name, "cookie") && p.Guarded != nil && p.Guarded() {
+		value = strings.TrimSpace(strings.Join(slices.DeleteFunc(strings.Split(value, ";"), isOwnCookie), ";"))
+		if value == "" {
+			return
+		}
+	}
+	out.Add(name, value)
+}
+
+// isOwnCookie reports whether a cookie-pair has a token, or the login of the viewers' app.
+func isOwnCookie(pair string) bool {
+	name, _, _ := strings.Cut(pair, "=")
+	name = strings.TrimSpace(name)
+	return name == token.CookieName || name == token.SignedName || strings.HasPrefix(name, "weir-login")
 }
 
 // Forwards reports whether a request field of that name, in lower case, goes upstream with a shared
@@ -89,7 +109,7 @@ func (p *HeaderPolicy) ProxyHeader(req *web.Request, q *Target) web.Header {
 			"forwarded", "x-real-ip", "x-host", "x-original-url", "x-rewrite-url":
 		case "authorization", "cookie", "referer": // they may contain a token
 			if open && (name != "cookie" || !p.DropCookies) && (name != "referer" || !strings.Contains(field.Value, subscriber.LinkPrefix)) && !web.HasToken(hop, name) {
-				out.Add(field.Name, field.Value)
+				p.add(&out, field.Name, field.Value)
 			}
 		default:
 			if !strings.HasPrefix(name, "weir-") && !strings.HasPrefix(name, "x-forwarded-") && !strings.HasPrefix(name, "cmcd-") && !web.HasToken(hop, name) {
