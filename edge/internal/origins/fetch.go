@@ -320,6 +320,7 @@ func (o *Stage) recordResult(one request.Origin, path string, resp *web.Response
 		o.reportFailure(one.Name, fmt.Errorf("it answered %d", resp.Status))
 	default:
 		o.reportSuccess(one.Name)
+		o.noteRefusal(one.Name, resp)
 	}
 }
 

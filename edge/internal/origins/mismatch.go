@@ -89,11 +89,12 @@ func (m *mismatch) news(now time.Time) error {
 
 // Warnings returns what is wrong with the list of origins.
 func (o *Stage) Warnings() []string {
+	all := o.refusals()
 	d := &o.directories
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err := d.mismatch.describe(time.Now()); err != nil {
-		return []string{err.Error()}
+		all = append(all, err.Error())
 	}
-	return nil
+	return all
 }

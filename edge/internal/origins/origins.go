@@ -106,6 +106,7 @@ type originState struct {
 	retries    tokenBucket          // budget for retries
 	headTimes  [headKinds]quantiles // response times, up to the head
 	hedgesLost int                  // hedged requests lost in a row
+	refused    time.Time            // when its access.mode last refused the edge
 }
 
 // A backoffState is the time during which a failed origin gets no requests.

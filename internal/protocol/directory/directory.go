@@ -19,6 +19,9 @@ const Path = "/-/directory"
 // channel belongs to.
 const GenerationField = "Weir-Generation"
 
+// NoAccessField has the reason in the 403 by which an origin refuses a client itself, whatever that has requested.
+const NoAccessField = "Weir-No-Access"
+
 // A Directory is what one origin knows. It is never changed, only replaced.
 type Directory struct {
 	// Fleet identifies the fleet's database. It is "" for an origin that is alone or in a pair, which lists its own channels.

@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/faultlog"
 	"weir/internal/base/keyring"
 	"weir/internal/base/redact"
+	"weir/internal/protocol/directory"
 	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
@@ -71,6 +72,9 @@ func (g *guard) Serve(ctx context.Context, req *web.Request) (*web.Response, err
 			remote := req.Remote.Addr().String()
 			line.Among(remote).Warn(g.policy.Log, "request refused: the client is no edge or CDN of this origin, or its key is wrong (access)", "reason", reason,
 				"remote", remote, "path", redact.Path(req.Path))
+		}
+		if refusal, ok := errors.AsType[*web.Error](err); ok {
+			refusal.Header.Set(directory.NoAccessField, reason)
 		}
 		return g.hidden(nil, response.ErrorForPages(err))
 	}

@@ -1,0 +1,36 @@
+package origins
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	"weir/internal/protocol/directory"
+	"weir/internal/transport/web"
+)
+
+// refusalFor is how long it is a warning that an origin has refused the edge itself.
+const refusalFor = time.Minute
+
+// noteRefusal remembers a response by which an origin's access.mode refuses this edge.
+func (o *Stage) noteRefusal(name string, resp *web.Response) {
+	if resp.Status != http.StatusForbidden || resp.Get(directory.NoAccessField) == "" {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.stateOf(name).refused = time.Now()
+}
+
+// refusals returns a warning for each origin that has just refused this edge.
+func (o *Stage) refusals() (all []string) {
+	list := o.opts.List()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, origin := range list {
+		if s := o.states[origin.Name]; s != nil && time.Since(s.refused) < refusalFor {
+			all = append(all, fmt.Sprintf("the origin %s refuses this edge, so viewers receive 403: compare origin_key_file with the origin's access", origin.Name))
+		}
+	}
+	return all
+}
