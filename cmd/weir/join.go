@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -55,6 +56,9 @@ func (c *joinCmd) Run(ctx context.Context, e env) error {
 	if err != nil {
 		return usageError{err}
 	}
+	if err := c.hideInvitation(invitation); err != nil {
+		return err
+	}
 	if !c.Foreground && !c.NoStart && c.Serve == (serveCmd{}) && hasService(ctx) {
 		return c.joinService(ctx, e, invitation)
 	}
@@ -62,6 +66,25 @@ func (c *joinCmd) Run(ctx context.Context, e env) error {
 		return withLeft(e, err)
 	}
 	return c.Serve.Run(ctx, e)
+}
+
+// hideInvitation starts the command again without the invitation among its arguments, which all users can read.
+func (c *joinCmd) hideInvitation(invitation membership.Invitation) error {
+	if first := cmp.Or(c.Invitation...); first == "" || first == "-" || !slices.Contains(os.Args, first) {
+		return nil
+	}
+	self, err := os.Executable()
+	if err == nil {
+		args := slices.Clone(os.Args)
+		slices.Reverse(args) // a pasted command has the words weir and join again
+		for _, word := range c.Invitation {
+			i := slices.Index(args, word)
+			args = slices.Delete(args, i, i+1)
+		}
+		slices.Reverse(args)
+		err = syscall.Exec(self, args, append(os.Environ(), envInvitation+"="+invitation.Text()))
+	}
+	return fmt.Errorf("hide the invitation from other users: %w; give it on standard input to weir join -", err)
 }
 
 func (c *joinCmd) readInvitation(e env) (membership.Invitation, error) {
