@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -129,7 +130,11 @@ func (c *leaveCmd) remove(ctx context.Context, e env, client *api.Client) (m api
 	if name == "" {
 		return m, errors.New("this machine has joined no service")
 	}
-	if err := confirm(e, c.Yes, "this stops "+name+" and removes it from the service"); err != nil {
+	what := "this stops " + name + " and removes it from the service"
+	if slices.ContainsFunc(all.Machines, func(m api.JoinedMachine) bool { return strings.EqualFold(m.Name, name) && m.Role == api.PartOrigin }) {
+		what += ", with the catch-up that neither the other origin of its pair nor a bucket has"
+	}
+	if err := confirm(e, c.Yes, what); err != nil {
 		return m, err
 	}
 	m, err = client.RemoveMachine(ctx, name, c.Force)

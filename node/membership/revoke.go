@@ -41,7 +41,7 @@ func (m *Member) revoke(ctx context.Context) {
 			}
 			if err := s.obstacle(kind); err != nil {
 				delete(due, kind)
-				m.report(ctx, what, recentOnly(removed, err))
+				m.report(ctx, what, fmt.Errorf("%s, and %w", removed.Name, err))
 				continue
 			}
 			if due[kind].IsZero() {
@@ -58,14 +58,6 @@ func (m *Member) revoke(ctx context.Context) {
 			}
 		}
 	}
-}
-
-// recentOnly returns an obstacle for a day. A machine that has left in good order has deleted its secrets anyway.
-func recentOnly(removed machine, obstacle error) error {
-	if time.Since(removed.Removed) > forgetAfter {
-		return nil
-	}
-	return fmt.Errorf("%s, and %w", removed.Name, obstacle)
 }
 
 // formerHolder returns the removed machine whose access ends last, if it has the secret that is in use. It finds none while

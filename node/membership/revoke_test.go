@@ -1,10 +1,15 @@
 package membership
 
 import (
+	"context"
+	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 )
 
@@ -33,6 +38,26 @@ func TestASecretIsReplacedAfterTheLastRemovedMachineHasLostItsAccess(t *testing.
 	f(30*time.Second, time.Hour, true)
 	f(30*time.Second, 28*time.Second, true)
 	f(30*time.Second, 20*time.Second, false)
+}
+
+// The machine can still fetch and gossip a month later, so the status must still say so.
+func TestASecretThatARemovedMachineHasStaysAProblem(t *testing.T) {
+	m, left := firstMachine(t, ""), time.Date(1999, 12, 1, 0, 0, 0, 0, time.UTC) // the fake clock starts in 2000
+	withSecond(t, m, api.PartEdge)
+	m.o.Ledger = &datedLedger{}
+	m.registry.byKey["gone"] = machine{Key: "gone", Name: "gone", Role: api.PartEdge, State: api.MachineLeft, Left: left, Removed: left}
+	s, own := *m.state.Load(), machine{Key: "own", State: api.MachineJoined}
+	own.OwnCluster = true
+	s.Roster.Machines = append(slices.Clone(s.Roster.Machines), own)
+	m.state.Store(&s)
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithTimeout(t.Context(), 2*interval)
+		defer stop()
+		m.revoke(ctx)
+	})
+	if all := fmt.Sprint(m.Warnings()); !strings.Contains(all, "a removed machine still has the cluster secret: gone") {
+		t.Errorf("the warnings are %s", all)
+	}
 }
 
 // The state directory of an origin is full, and its records are on another disk.

@@ -69,6 +69,21 @@ func TestAnUpgradeByAptDrains(t *testing.T) {
 	m.Run(`perl -e 'do "/etc/needrestart/conf.d/weir.conf"; exit !grep { "weir-origin.service" =~ $_ && !$nrconf{override_rc}{$_} } keys %{$nrconf{override_rc}}'`)
 }
 
+// The former package's edge.yaml served everybody. apt replaces it if nobody has edited it, and that must cost no viewer.
+func TestAnUpgradeLeavesAnEdgeRunningThatItsNewConfigWouldClose(t *testing.T) {
+	t.Parallel()
+	m := withDeb(t)
+	m.Run(`cp /etc/weir/edge.yaml packaged.yaml
+		sed -i 's/^listen: .*/listen: :8090/; s/^#public/public/' /etc/weir/edge.yaml
+		systemctl start weir-edge
+		cat packaged.yaml >/etc/weir/edge.yaml`)
+	old := mainPID(m, "weir-edge")
+	says(t, m.Run("/usr/libexec/weir/service upgraded 2>&1"), "weir-edge still runs the old version", "public: true")
+	if now := mainPID(m, "weir-edge"); now != old {
+		t.Errorf("the edge was process %s and is %s", old, now)
+	}
+}
+
 // Debian's rpm knows nothing of the programs that dpkg installed, hence --nodeps.
 func TestAnUpgradeByRPMDrains(t *testing.T) {
 	t.Parallel()

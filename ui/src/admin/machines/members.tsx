@@ -25,7 +25,8 @@ export function Members({ of }: { of: Membership }) {
           {
             title: "Actions",
             kind: "actions",
-            cell: (m) => (of.may_invite || m.name === of.self) && <Remove name={m.name} own={m.name === of.self} />,
+            cell: (m) =>
+              (of.may_invite || m.name === of.self) && <Remove name={m.name} role={m.role} own={m.name === of.self} />,
           },
         ]}
       />
@@ -43,7 +44,7 @@ function Standing({ of: m }: { of: Schema<"JoinedMachine"> }) {
   );
 }
 
-function Remove({ name, own }: { name: string; own: boolean }) {
+function Remove({ name, role, own }: { name: string; role: string; own: boolean }) {
   const force = useForce("cannot_leave", "Remove it anyway");
   const submit: Submit = async (value) => {
     const params = { path: { name }, query: { force: !!value("force") } };
@@ -56,6 +57,7 @@ function Remove({ name, own }: { name: string; own: boolean }) {
         It hands its work to the other machines, and stops. To come back, it needs a new invitation.{" "}
         {own && <b>This page stops with it.</b>}
       </p>
+      {role === "origin" && <p>Its catch-up is lost, unless the other origin of its pair or a bucket has it too.</p>}
       {force.field}
     </Action>
   );
