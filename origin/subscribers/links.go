@@ -65,6 +65,11 @@ func (r *Registry) avoidDeadLink(ctx context.Context, old, e *entry) error {
 		return nil
 	}
 	dead, err := r.isDead(ctx, e.hash)
+	if err == nil && !dead && old == nil { // not each removal has left a mark
+		var former records.Record
+		former, err = r.o.Records.Get(ctx, subscriberKind, e.key)
+		dead = former.Version != 0
+	}
 	if dead {
 		e.hash = e.hash.WithNewLink()
 	}

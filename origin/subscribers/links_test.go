@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
 	"weir/internal/transport/web"
 )
 
@@ -44,6 +45,17 @@ func TestAReplacedLinkStaysDead(t *testing.T) {
 	isNew("imported", imported.Link)
 	if !r.logsIn("ann", "tulips") || r.logsIn("ann", "roses") {
 		t.Error("the last password is not the one that works")
+	}
+}
+
+func TestALinkStaysDeadAfterARemovalThatLeftNoMark(t *testing.T) {
+	r := start(t)
+	link := r.put("ann", `{"password": "tulips"}`).Link
+	e, err := r.find("ann")
+	check(t, err)
+	check(t, r.o.Records.Write(t.Context(), records.Change{Kind: subscriberKind, Key: "ann", Replaces: e.version}))
+	if r.put("ann", `{"password": "tulips"}`).Link == link {
+		t.Error("the link has returned")
 	}
 }
 

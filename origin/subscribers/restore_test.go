@@ -103,6 +103,7 @@ func TestARemovedLinkReturnsOnlyByARestore(t *testing.T) {
 		saved := r.saves("ann")
 		_, err := r.RemoveMany(t.Context(), map[string]string{"ann": ""})
 		check(t, err)
+		r.put("ann", `{"password": "roses"}`)
 		if r.put("ann", `{"password": "tulips"}`).Link == link {
 			t.Error("the link has returned with the password")
 		}
