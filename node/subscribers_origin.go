@@ -21,6 +21,7 @@ func openSubscribers(env *originEnv, cfg *config.Origin, r *recordStore, countri
 		Stale:           r.whyStale,
 		Secret:          cfg.Subscribers.Secret,
 		Choices:         func() []api.PackageChoice { return packageChoices(served.get()) },
+		Events:          func() []subscribers.Event { return eventsOf(served.get()) },
 		NoCatalog:       !cfg.Catalog.Serve,
 		CountryWarnings: countries.packageWarnings,
 		Log:             env.log,
@@ -33,6 +34,14 @@ func openSubscribers(env *originEnv, cfg *config.Origin, r *recordStore, countri
 	env.warnOf(registry.Warnings)
 	env.life.background("subscribers", registry.Run)
 	return registry
+}
+
+// eventsOf returns the channels whose ends passes follow.
+func eventsOf(c *catalog.Catalog) (all []subscribers.Event) {
+	for _, p := range c.Plans() {
+		all = append(all, subscribers.Event{Channel: p.Channel, Groups: p.Groups, Start: p.Start, End: p.End, Stopped: p.Stopped})
+	}
+	return all
 }
 
 // importJournal returns the file that has an import of subscribers while it is stored; "": the origin has no directory.

@@ -93,6 +93,7 @@ type index struct {
 	byKey, byExternalID map[string]*entry
 	byPackage, bySecret map[string]int           // how many have it
 	byPass              map[string]map[int64]int // by package and end, without those who have the package anyway
+	allPasses           map[string]map[int64]int // likewise with those
 
 	order []*entry // by key, as it was before the changes of dirty; it is never changed, only replaced
 	dirty []string
@@ -100,7 +101,7 @@ type index struct {
 
 func newIndex() index {
 	return index{byKey: map[string]*entry{}, byExternalID: map[string]*entry{}, byPackage: map[string]int{}, bySecret: map[string]int{},
-		byPass: map[string]map[int64]int{}}
+		byPass: map[string]map[int64]int{}, allPasses: map[string]map[int64]int{}}
 }
 
 // set replaces the entry of a key, or with nil removes it. It returns the one before.
@@ -131,26 +132,30 @@ func (x *index) count(e *entry, n int) {
 	t := e.terms.Value()
 	x.bySecret[t.secret] += n
 	for name := range strings.SplitSeq(t.packages, ",") {
-		if pass, isPass := subscriber.ParsePass(name); !isPass {
+		pass, isPass := subscriber.ParsePass(name)
+		if !isPass {
 			x.byPackage[name] += n
-		} else if !slices.Contains(split(t.packages), pass.Package) {
-			x.countPass(pass, n)
+			continue
+		}
+		countPass(x.allPasses, pass, n)
+		if !slices.Contains(split(t.packages), pass.Package) {
+			countPass(x.byPass, pass, n)
 		}
 	}
 }
 
-func (x *index) countPass(pass subscriber.Pass, n int) {
-	byEnd := x.byPass[pass.Package]
+func countPass(all map[string]map[int64]int, pass subscriber.Pass, n int) {
+	byEnd := all[pass.Package]
 	if byEnd == nil {
 		byEnd = map[int64]int{}
-		x.byPass[pass.Package] = byEnd
+		all[pass.Package] = byEnd
 	}
 	byEnd[pass.Ends] += n
 	if byEnd[pass.Ends] == 0 {
 		delete(byEnd, pass.Ends)
 	}
 	if len(byEnd) == 0 {
-		delete(x.byPass, pass.Package)
+		delete(all, pass.Package)
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -35,6 +36,7 @@ const (
 	packageKind    = "package"
 	deadLinkKind   = "dead-link"
 	departureKind  = "departure"
+	eventKind      = "event-ends"
 	offerKind      = records.OfferKind
 )
 
@@ -48,6 +50,8 @@ type Options struct {
 	Journal string
 	// Choices returns what the catalogue has now.
 	Choices func() []api.PackageChoice
+	// Events returns the channels that have a start or an end. nil: passes follow none.
+	Events func() []Event
 	// NoCatalog says that edges do not receive the catalogue, and so know no groups and series.
 	NoCatalog bool
 	// CountryWarnings returns why the countries of a package would not work as they should; nil: they do.
@@ -70,6 +74,9 @@ type Registry struct {
 	feed     *Feed
 	removals removals
 	faults   faultlog.Log
+
+	events      knownEvents
+	passTrouble atomic.Pointer[string] // why passes do not follow their events
 
 	ownLimit  *ratelimit.Keyed // of subscribers' own changes
 	ownCounts *prometheus.CounterVec
@@ -96,6 +103,7 @@ func New(o Options) *Registry {
 	r.removals.young = map[string]int64{}
 	r.packageStamps, r.horizon = map[string]subscriber.Stamp{}, subscriber.Horizon{}
 	r.offers = map[string]*offer{}
+	r.events.times = map[string]eventTimes{}
 	r.writing = make(chan struct{}, 1)
 	r.imports.wake = make(chan struct{}, 1)
 	r.ownLimit, r.ownCounts = ratelimit.NewKeyed(ownChangeRate), newOwnCounts(o.Registerer)
@@ -149,6 +157,7 @@ func (r *Registry) Run(ctx context.Context) error {
 	}
 	tasks.Go(func() { r.finishImports(ctx) })
 	tasks.Go(func() { r.removeLeftovers(ctx) })
+	tasks.Go(func() { r.followEvents(ctx) })
 	tasks.Wait()
 	return nil
 }
@@ -332,6 +341,9 @@ func (r *Registry) Warnings() (all []string) {
 	if r.kept > 0 {
 		all = append(all, fmt.Sprintf("edges had changes of subscribers or packages that the store lacks (%d), as after a restore or while the other origin "+
 			"is away. They stay in force: weir store kept lists them, and takes them back", r.kept))
+	}
+	if text := r.passTrouble.Load(); text != nil {
+		all = append(all, *text)
 	}
 	return slices.Concat(all, r.imports.warnings(), r.feed.warnings())
 }

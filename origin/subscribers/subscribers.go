@@ -158,6 +158,9 @@ func (r *Registry) Set(ctx context.Context, name string, req api.SubscriberReque
 			break
 		}
 	}
+	if err == nil && len(req.Passes) > 0 { // the end that it was sold for may change before the next beat
+		r.movePasses(ctx)
+	}
 	return s, added, err
 }
 

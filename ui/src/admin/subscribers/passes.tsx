@@ -22,8 +22,8 @@ export function held(s: Subscription): string {
 const minuteOf = (time: number) =>
   new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 
-/** setPass changes one pass, and leaves the others as they are. An empty end removes it. The version lets it get shorter. */
-const setPass = ({ name, version }: Subscription, pass: string, ends: string) =>
+/** setPass changes one pass, and leaves the others as they are. An empty end removes it. A version lets it get shorter. */
+const setPass = ({ name }: Subscription, pass: string, ends: string, version?: string) =>
   body(
     api.PATCH("/api/v1/subscribers/{name}", {
       params: { path: { name } },
@@ -33,19 +33,19 @@ const setPass = ({ name, version }: Subscription, pass: string, ends: string) =>
 
 /** Passes lists a subscriber's passes, and adds, changes and removes them. */
 export function Passes({ of: s }: { of: Subscription }) {
-  async function save(name: string, value: Values) {
+  async function save(name: string, value: Values, version?: string) {
     const ends = new Date(value("ends"));
     if (ends.getTime() <= now()) throw new Error("The end is in the past. Choose a later one.");
-    await setPass(s, name, ends.toISOString());
-    return `The pass for ${name} ends on ${format.dateTime(ends.toISOString())}.`;
+    const saved = await setPass(s, name, ends.toISOString(), version);
+    return `The pass for ${name} ends on ${format.dateTime(saved.passes?.[name] ?? ends.toISOString())}.`;
   }
   async function remove(name: string) {
-    await setPass(s, name, "");
+    await setPass(s, name, "", s.version);
     return `The pass for ${name} is removed.`;
   }
   const actions = ({ name, ends }: Pass) => (
     <>
-      <Action label="Change…" title={`Change the pass for ${name}`} verb="Save" submit={(value) => save(name, value)}>
+      <Action label="Change…" title={`Change the pass for ${name}`} verb="Save" submit={(value) => save(name, value, s.version)}>
         <End initial={Date.parse(ends)} />
       </Action>
       <Action
@@ -112,7 +112,7 @@ function End({ initial }: { initial: number }) {
       max="9999-01-01T00:00"
       required
       initial={minuteOf(initial)}
-      hint="This is in your time zone. A running stream ends then, so allow for extra time."
+      hint="This is in your time zone. A pass that ends with an event follows its extra time."
     />
   );
 }

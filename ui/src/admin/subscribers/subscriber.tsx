@@ -20,6 +20,7 @@ import {
   now,
   type Schema,
   usePoll,
+  type Values,
   View,
 } from "../ui";
 import { Activity } from "./activity";
@@ -140,6 +141,15 @@ function Actions({ of: s }: { of: Subscription }) {
     await change(name, { suspended });
     return suspended ? `${name} is suspended.` : `${name} is no longer suspended.`;
   };
+  async function renew(value: Values) {
+    const expires = endOf(value("expires"));
+    if (Date.parse(expires) <= Math.max(now(), Date.parse(s.expires ?? ""))) {
+      throw new Error("That day adds no time. Choose a later one, or shorten the subscription under Edit.");
+    }
+    const renewed = await change(name, { expires, version: value("version") });
+    const until = `${name} is renewed until ${expiry(renewed, format.date)}`;
+    return renewed.suspended ? `${until}, and cannot watch until you choose Resume.` : `${until}.`;
+  }
   async function remove() {
     await api.DELETE(route, { params: { path: { name } } });
     go(["subscribers"]);
@@ -158,16 +168,7 @@ function Actions({ of: s }: { of: Subscription }) {
         </Action>
       )}
       {s.expires && (
-        <Action
-          label="Renew…"
-          kind="primary"
-          title={`Renew ${name}`}
-          verb="Renew"
-          submit={async (value) => {
-            const renewed = await change(name, { expires: endOf(value("expires")), version: value("version") });
-            return `${name} is renewed until ${expiry(renewed, format.date)}.`;
-          }}
-        >
+        <Action label="Renew…" kind="primary" title={`Renew ${name}`} verb="Renew" submit={renew}>
           <Renewal of={s} />
         </Action>
       )}

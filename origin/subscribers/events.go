@@ -1,0 +1,243 @@
+package subscribers
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+	"unique"
+
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
+)
+
+// A pass that ends with an event follows its end. Origins remember the ends that the event has had, so that also holds for a
+// pass that a shop sends later, and for an end that has changed during a restart.
+
+// These are seconds.
+const (
+	passEarly = 60       // a pass that ends so much before an event still ends with it
+	passLate  = 4 * 3600 // and so does one that ends so much after it
+)
+
+const (
+	maxFormerEnds = 64
+	eventsEvery   = time.Second
+)
+
+// An Event is a channel with a start or an end.
+type Event struct {
+	Channel    string
+	Groups     []string
+	Start, End time.Time // either may be zero
+	Stopped    bool
+}
+
+// eventTimes are those of an event in Unix seconds, or 0. They are the value of a record of eventKind.
+type eventTimes struct {
+	Start  int64   `json:"start,omitempty"`
+	End    int64   `json:"end,omitempty"`
+	Former []int64 `json:"former,omitempty"` // its earlier ends, in order
+}
+
+// knownEvents has the times that this origin has seen last. It writes only when those change, since another origin's config
+// file may have others.
+type knownEvents struct {
+	mu    sync.Mutex // is held while they are stored; it comes before Registry.writing
+	times map[string]eventTimes
+}
+
+func unixOrZero(t time.Time) int64 { return max(t.Unix(), 0) }
+
+// after returns the times of an event that had t before.
+func (t eventTimes) after(e Event, now time.Time) eventTimes {
+	next := eventTimes{Start: unixOrZero(e.Start), End: unixOrZero(e.End), Former: t.Former}
+	switch {
+	case next.Start != t.Start && t.Start <= now.Unix() && next.Start >= t.End: // the channel's next event
+		next.Former = nil
+	case t.End+passLate < now.Unix(): // likewise, if its end is set before its start
+		next.Former = nil
+	case t.End != 0 && t.End != next.End && !slices.Contains(t.Former, t.End):
+		all := slices.Sorted(slices.Values(append(slices.Clone(t.Former), t.End)))
+		next.Former = all[max(0, len(all)-maxFormerEnds):]
+	}
+	return next
+}
+
+func (t eventTimes) areOf(e Event) bool {
+	return t.Start == unixOrZero(e.Start) && t.End == unixOrZero(e.End)
+}
+
+// withEnd gives an event whose end was taken away one that grows by the hour, for a day or until it is stopped.
+func (t eventTimes) withEnd(e Event, now time.Time) Event {
+	hadEnd := t.End != 0 && t.Start == unixOrZero(e.Start)
+	if !e.End.IsZero() || !hadEnd {
+		return e
+	}
+	e.End = time.Unix(t.End, 0)
+	if next := now.Truncate(time.Hour).Add(2 * time.Hour); next.After(e.End) && !e.Stopped && now.Sub(e.Start) < 24*time.Hour {
+		e.End = next
+	}
+	return e
+}
+
+// moved returns the new end of a pass, or 0 if it stays. It keeps its distance from the event's end. A package that has more
+// than the event follows only extra time, and not a postponement.
+func (t eventTimes) moved(pass int64, hasMore bool) int64 {
+	for _, former := range slices.Backward(t.Former) {
+		endsWithIt := former-passEarly <= pass && pass <= former+passLate
+		if endsWithIt && former < t.End && pass < t.End && (!hasMore || t.End-former <= passLate) {
+			return t.End + max(0, pass-former)
+		}
+	}
+	return 0
+}
+
+// followEvents moves passes until ctx is done.
+func (r *Registry) followEvents(ctx context.Context) {
+	if r.o.Events == nil {
+		return
+	}
+	for range loop.OnBeat(ctx, eventsEvery) {
+		r.movePasses(ctx)
+	}
+}
+
+// movePasses notes the times of all events, and moves the passes that end with their former ends.
+func (r *Registry) movePasses(ctx context.Context) {
+	if r.o.Events == nil || r.o.Secret == "" || r.o.Volatile || r.IsEmpty() { // a store without records may still join a pair
+		return
+	}
+	var failed error
+	for _, e := range r.o.Events() {
+		times, err := r.noteEvent(ctx, e)
+		if err == nil {
+			err = r.movePassesOf(ctx, e, times)
+		}
+		if err != nil && !errors.Is(err, records.ErrChanged) { // then another origin was first
+			failed = err
+		}
+	}
+	if failed == nil || ctx.Err() != nil {
+		r.passTrouble.Store(nil)
+		return
+	}
+	r.passTrouble.Store(new("passes cannot follow the ends of their events, and the origin keeps trying: " + failed.Error()))
+}
+
+// noteEvent returns the times of an event, and stores them if they have changed.
+func (r *Registry) noteEvent(ctx context.Context, e Event) (times eventTimes, _ error) {
+	r.events.mu.Lock()
+	defer r.events.mu.Unlock()
+	if known, ok := r.events.times[e.Channel]; ok && known.areOf(known.withEnd(e, time.Now())) {
+		return known, nil
+	}
+	err := r.change(ctx, func() ([]records.Change, error) {
+		rec, err := r.o.Records.Get(ctx, eventKind, e.Channel)
+		if err == nil && rec.Value != nil {
+			err = json.Unmarshal(rec.Value, &times)
+		}
+		e = times.withEnd(e, time.Now())
+		if err != nil || times.areOf(e) {
+			return nil, err
+		}
+		times = times.after(e, time.Now())
+		value, err := json.Marshal(times)
+		return []records.Change{{Kind: eventKind, Key: e.Channel, Value: value, Replaces: rec.Version}}, err
+	})
+	if err == nil {
+		r.events.times[e.Channel] = times
+	}
+	return times, err
+}
+
+func (r *Registry) movePassesOf(ctx context.Context, e Event, times eventTimes) error {
+	if len(times.Former) == 0 || times.End <= time.Now().Unix() {
+		return nil
+	}
+	moves, holders := r.dueMoves(e, times)
+	for some := range slices.Chunk(holders, importStep) {
+		if err := r.change(ctx, func() ([]records.Change, error) { return r.planMoves(ctx, some, moves) }); err != nil {
+			return err
+		}
+	}
+	if len(holders) > 0 {
+		r.o.Log.Info("passes follow the new end of their event", "channel", e.Channel, "records", len(holders))
+	}
+	return nil
+}
+
+// dueMoves returns the new ends of the passes that follow an event, and the subscribers who have one of them.
+func (r *Registry) dueMoves(e Event, times eventTimes) (moves map[subscriber.Pass]int64, holders []*entry) {
+	moves = map[subscriber.Pass]int64{}
+	r.mu.Lock()
+	for name, ends := range r.allPasses {
+		p := r.packages[name]
+		if p == nil || !opens(p, e) {
+			continue
+		}
+		hasMore := p.All || len(p.Channels) > 1 || len(p.Groups)+len(p.Series) > 0
+		for pass := range ends {
+			if to := times.moved(pass, hasMore); to != 0 {
+				moves[subscriber.Pass{Package: name, Ends: pass}] = to
+			}
+		}
+	}
+	var all []*entry
+	if len(moves) > 0 {
+		all = r.sorted()
+	}
+	r.mu.Unlock()
+	for _, s := range all {
+		if s.withMoves(moves) != s {
+			holders = append(holders, s)
+		}
+	}
+	return moves, holders
+}
+
+// opens reports whether a package has the channel of an event.
+func opens(p *api.Package, e Event) bool {
+	isNamed := func(group string) bool {
+		return slices.ContainsFunc(p.Groups, func(named string) bool { return strings.EqualFold(named, group) })
+	}
+	return p.All || slices.Contains(p.Channels, e.Channel) || slices.ContainsFunc(e.Groups, isNamed)
+}
+
+func (r *Registry) planMoves(ctx context.Context, holders []*entry, moves map[subscriber.Pass]int64) (changes []records.Change, err error) {
+	for _, holder := range holders {
+		old, missing := r.find(holder.key)
+		if missing != nil {
+			continue
+		}
+		if e := old.withMoves(moves); e != old {
+			if changes, err = r.store(ctx, changes, old, e); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return changes, nil
+}
+
+// withMoves returns a subscriber with the new ends of their passes, and e itself if they have none of those.
+func (e *entry) withMoves(moves map[subscriber.Pass]int64) *entry {
+	t := e.terms.Value()
+	h, changed := parseHoldings(t.packages), false
+	for i, pass := range h.passes {
+		if to := moves[pass]; to != 0 {
+			h.passes[i].Ends, changed = to, true
+		}
+	}
+	if !changed {
+		return e
+	}
+	next := *e
+	t.packages = h.list()
+	next.terms = unique.Make(t)
+	return &next
+}
