@@ -28,7 +28,7 @@ type edition struct {
 	size                 int64 // bytes of text
 	rows                 []row // in the order of the text
 	set                  *pieces.Set
-	withLogos            *loadcache.Cache // of [Server.linesWithLogos]
+	replaced             *loadcache.Cache // of [Server.linesWithLogos] and [Server.linesForChildren]
 }
 
 // A row says to whom a piece belongs.
@@ -36,6 +36,7 @@ type row struct {
 	kind    rowKind
 	guideID string
 	piece   *pieces.Piece
+	span    rowSpan
 }
 
 type rowKind uint8
@@ -67,7 +68,7 @@ func (s *Server) readEdition(ctx context.Context, zone *time.Location, earlier *
 	}
 	s.metrics.wroteEPG(c.builder.Compressed, c.builder.Reused)
 	return &edition{version: versionOf(resp), contentType: resp.Get("Content-Type"), size: c.size, rows: c.rows,
-		set: c.builder.Set(), withLogos: loadcache.New(loadcache.Options{Bytes: maxLogoLines})}, nil
+		set: c.builder.Set(), replaced: loadcache.New(loadcache.Options{Bytes: maxLogoLines})}, nil
 }
 
 func (s *Server) newBuilder(earlier *pieces.Set) *pieces.Builder {
@@ -91,6 +92,7 @@ type cutter struct {
 	// These describe the next row.
 	text      []byte
 	kind      rowKind
+	span      rowSpan
 	escapedID string
 	guideID   string
 	ends      time.Time // it takes no programme from then on; zero: it is not a channel's first
@@ -114,12 +116,15 @@ func (c *cutter) add(line []byte) {
 		c.flush()
 	}
 	c.text = append(c.text, line...)
+	if kind == programmeRow {
+		c.span.add(line)
+	}
 }
 
 // flush ends a row.
 func (c *cutter) flush() {
-	text := c.text
-	c.text = c.text[:0]
+	text, span := c.text, c.span
+	c.text, c.span = c.text[:0], rowSpan{}
 	if len(text) == 0 || c.err != nil {
 		return
 	}
@@ -140,7 +145,7 @@ func (c *cutter) flush() {
 		c.err = noRoom(err)
 		return
 	}
-	c.rows = append(c.rows, row{c.kind, c.guideID, piece})
+	c.rows = append(c.rows, row{c.kind, c.guideID, piece, span})
 	c.size += int64(len(text))
 }
 
@@ -157,8 +162,14 @@ func ownerOf(line []byte) (rowKind, []byte) {
 
 // startOf returns when a programme starts, or zero.
 func startOf(line []byte) time.Time {
-	start, _ := time.Parse(xmltvTime, string(valueOf(line, ` start="`))) // it only decides where a row ends
+	start, _ := time.Parse(xmltvTime, string(valueOf(line, ` start="`))) // the origin wrote it
 	return start
+}
+
+// stopOf returns when a programme ends, or zero.
+func stopOf(line []byte) time.Time {
+	stop, _ := time.Parse(xmltvTime, string(valueOf(line, ` stop="`))) // the origin wrote it
+	return stop
 }
 
 // moveTo overwrites a time of XMLTV with the same time in a zone.

@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -27,9 +28,14 @@ func (s *Server) guide(ctx context.Context, req *web.Request, v *Viewer, l *line
 		return nil, err
 	}
 	channels := v.opened(l.Channels, nil)
-	var logos map[*pieces.Piece]*pieces.Piece
+	var logos, locked map[*pieces.Piece]*pieces.Piece
 	if s.namesOwnLogos(v, channels) {
 		if logos, err = s.linesWithLogos(ctx, e, l, v.Site); err != nil {
+			return nil, err
+		}
+	}
+	if v.AgeLimit != nil {
+		if locked, err = s.linesForChildren(ctx, e, l, *v.AgeLimit); err != nil {
 			return nil, err
 		}
 	}
@@ -39,12 +45,8 @@ func (s *Server) guide(ctx context.Context, req *web.Request, v *Viewer, l *line
 	}
 	chosen := make([]*pieces.Piece, 0, len(e.rows))
 	for _, r := range e.rows {
-		switch {
-		case r.kind != frameRow && !opens[r.guideID]:
-		case logos[r.piece] != nil:
-			chosen = append(chosen, logos[r.piece])
-		default:
-			chosen = append(chosen, r.piece)
+		if r.kind == frameRow || opens[r.guideID] {
+			chosen = append(chosen, cmp.Or(logos[r.piece], locked[r.piece], r.piece))
 		}
 	}
 	return personal.Join(req, e.contentType, chosen), nil

@@ -58,7 +58,7 @@ func (s *Server) namesOwnLogos(v *Viewer, channels []*lineup.Entry) bool {
 
 // linesWithLogos returns what replaces the lines of the channels whose logos weir serves, for all viewers at a site.
 func (s *Server) linesWithLogos(ctx context.Context, e *edition, l *lineup.Lineup, site string) (map[*pieces.Piece]*pieces.Piece, error) {
-	return loadcache.Compute(ctx, e.withLogos, l.Version+" "+site, func() (map[*pieces.Piece]*pieces.Piece, int64, error) {
+	return loadcache.Compute(ctx, e.replaced, l.Version+" "+site, func() (map[*pieces.Piece]*pieces.Piece, int64, error) {
 		logos := ownLogos(site, l.Channels)
 		b, lines := s.newBuilder(nil), map[*pieces.Piece]*pieces.Piece{}
 		for _, r := range e.rows {

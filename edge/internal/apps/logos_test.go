@@ -50,7 +50,7 @@ func TestTheEPGNamesLogosForOnlyAFewHosts(t *testing.T) {
 		time.Sleep(logoSiteIdle)
 		r.has(guideAt(site), site+logo)
 		r.has(guideAt("http://new.example"), theirs)
-		if copies := r.utc.latest.withLogos.Usage().Values; reads != 1 || copies != maxLogoSites {
+		if copies := r.utc.latest.replaced.Usage().Values; reads != 1 || copies != maxLogoSites {
 			t.Errorf("the EPG was read %d times and its channels copied %d times, want 1 and %d", reads, copies, maxLogoSites)
 		}
 		r.has(guideAt("https://public.example"), "https://public.example"+logo)

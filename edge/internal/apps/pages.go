@@ -45,7 +45,9 @@ var (
 // Browse responds to a request for a path of the catalogue with only what the viewer may watch. It returns neither a response
 // nor an error if they may have the origin's.
 func (s *Server) Browse(ctx context.Context, req *web.Request, path string, v *Viewer) (*web.Response, error) {
-	if m := entryPath.FindStringSubmatch(path); m != nil {
+	if m := entryPath.FindStringSubmatch(path); m != nil && v.AgeLimit != nil && m[1] != "vod" {
+		return s.channelForChild(ctx, path, m[1], m[2], v)
+	} else if m != nil {
 		path = "/" + strings.Replace(m[1], "epg", "live", 1) + "/" + m[2] + "/index.m3u8"
 	}
 	if lineup.DirOf(path) != "" { // or it is a poster
@@ -84,13 +86,37 @@ func (s *Server) Browse(ctx context.Context, req *web.Request, path string, v *V
 		if err != nil {
 			return err
 		}
-		p.addChannels(channels, func(n int) (found struct{ Channels []json.RawMessage }) {
+		err = p.addChannels(channels, func(n int) (found struct{ Channels []json.RawMessage }) {
 			_ = s.fetchJSON(ctx, "/catalog/channels/"+digits(n)+".json", &found) // the page then only lacks what is on
 			return found
 		})
+		if err != nil {
+			return err
+		}
 		return json.NewEncoder(w).Encode(p)
 	}
 	return s.opts.Writer.Share(ctx, req, d)
+}
+
+// channelForChild responds with the page of one channel. Its EPG in JSON is for edges, and has no ratings, so a child gets none.
+func (s *Server) channelForChild(ctx context.Context, path, kind, name string, v *Viewer) (*web.Response, error) {
+	l, err := s.opts.Lineups.Get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	e := l.Find("/live/" + name + "/")
+	if kind != "live" || !slices.Contains(l.Channels, e) || !v.opens(e) {
+		return nil, ErrNoPage
+	}
+	var found struct{ Channels []json.RawMessage }
+	if err := s.fetchJSON(ctx, path, &found); err != nil {
+		return nil, err
+	}
+	p := &page{Page: 1, Pages: 1, Total: 1, Films: []film{}, lineup: l, viewer: v}
+	if err := p.addChannels([]*lineup.Entry{e}, func(int) struct{ Channels []json.RawMessage } { return found }); err != nil {
+		return nil, err
+	}
+	return jsonResponse(p)
 }
 
 func (s *Server) fetchJSON(ctx context.Context, path string, v any) error {
@@ -247,7 +273,7 @@ func (p *page) addTags(all []*lineup.Entry) {
 }
 
 // addChannels takes them from the origin's pages, since only those say what is on.
-func (p *page) addChannels(channels []*lineup.Entry, pageOf func(n int) struct{ Channels []json.RawMessage }) {
+func (p *page) addChannels(channels []*lineup.Entry, pageOf func(n int) struct{ Channels []json.RawMessage }) (err error) {
 	found, read := map[string]json.RawMessage{}, 0
 	for _, e := range channels {
 		if n := slices.Index(p.lineup.Channels, e)/pageSize + 1; n != read {
@@ -264,6 +290,12 @@ func (p *page) addChannels(channels []*lineup.Entry, pageOf func(n int) struct{ 
 			entry := object{"name": e.Name(), "title": e.Title, "guide_id": e.GuideID, "url": e.Playlist(), "low_latency_url": e.Dir + "index.m3u8"}
 			text, _ = json.Marshal(entry) // strings always have a form
 		}
+		if limit := p.viewer.AgeLimit; limit != nil {
+			if text, err = entryForChild(text, e, *limit); err != nil {
+				return fmt.Errorf("read the origin's entry of %s: %w", e.Name(), err)
+			}
+		}
 		p.Channels = append(p.Channels, text)
 	}
+	return nil
 }

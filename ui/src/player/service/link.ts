@@ -53,13 +53,13 @@ export function voidCookie() {
   document.cookie = `weir-login-void=1;Path=${cookiePath};Max-Age=34560000`;
 }
 
-/** Logs in a subscriber who has opened their link, which the edge passes on in the fragment. */
+/** Logs in a subscriber by the link that the edge passes on in the fragment. Only the PIN leaves a child's profile. */
 function linkedAccount(): Account | undefined {
   const code = /^#link=(\w+)$/.exec(location.hash)?.[1];
   if (!code) return undefined;
   const link = `/s/${code}`;
   const kept = keptAccount();
-  const linked = kept?.link === link ? kept : { name: "", link };
+  const linked = kept?.link === link || kept?.household?.child ? kept : { name: "", link };
   try {
     localStorage.setItem(accountKey, JSON.stringify(linked));
     if (linked !== kept) voidCookie();
