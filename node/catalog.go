@@ -18,6 +18,7 @@ import (
 	"weir/origin/images"
 	"weir/origin/policy"
 	"weir/origin/subscribers"
+	"weir/origin/territories"
 )
 
 // waitForFilms is for how long after a start apps get no catalogue rather than one without videos. A bucket that stays
@@ -31,6 +32,7 @@ type catalogFeed struct {
 	served   *catalog.Catalog
 	opened   time.Time
 	refusals images.Refusals
+	inputs   *territories.InputLog
 
 	// Only contents and changes use what follows: the last contents, and what they were made of.
 	last      *catalog.Contents
@@ -74,7 +76,7 @@ var (
 )
 
 func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *catalogFeed, err error) {
-	p = &catalogFeed{catalogOptions: with, config: env.config}
+	p = &catalogFeed{catalogOptions: with, config: env.config, inputs: territories.NewInputLog(with.records)}
 	o := catalog.Options{
 		Records:       p.records,
 		Library:       &catalogLibrary{inForce: env.config, videos: p.videos, listings: p.listings},
@@ -203,6 +205,7 @@ func (p *catalogFeed) contents() *catalog.Contents {
 		GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
 		Encrypted: encryption.ForDirectory(*from.encrypted), NoSteady: from.noSteady, NoTS: from.noTS}
 	c.TakesFrames = hasFFmpeg(cfg)
+	c.PastInputs = p.inputs.Of
 	c.RefusesImage = func(ref catalog.ImageRef) bool { return p.refusals.Has(images.Source(ref)) }
 	c.Guides, c.GuideHosts = from.guides.After(cfg.Catalog.Guide)
 	for _, name := range names {
@@ -275,6 +278,7 @@ func (p *catalogFeed) fleetChannels(names []string) map[string]*catalog.Channel 
 func (p *catalogFeed) channel(name string, cfg channels.Listing, zone *time.Location) catalog.Channel {
 	c := catalog.Channel{Name: name, Listing: cfg.Entry(), CatchUp: cfg.Depth, Keeps: cfg.Depth, Window: cfg.Window}
 	c.Event = p.lineup.EventOf(name, cfg.Event)
+	c.Relays = slices.Concat(cfg.Relays, p.lineup.Relays(name))
 	if len(cfg.Programmes) > 0 {
 		c.Programmes = append(c.Programmes, func(from, to time.Time) []catalog.Programme { return cfg.Guide(from, to, zone) })
 	}

@@ -36,10 +36,11 @@ type listings struct {
 // A Listing is what a config file says of a channel to apps.
 type Listing struct {
 	config.Listing `json:"listing,omitzero"`
-	Depth          time.Duration    `json:"depth,omitempty"`  // how far back it plays
-	Window         time.Duration    `json:"window,omitempty"` // of its live playlists; 0: at most [lineup.ShortWindow]
-	Schedule       *playout.Channel `json:"schedule,omitempty"`
-	Event          Plan             `json:"event,omitzero"`
+	Depth          time.Duration     `json:"depth,omitempty"`  // how far back it plays
+	Window         time.Duration     `json:"window,omitempty"` // of its live playlists; 0: at most [lineup.ShortWindow]
+	Schedule       *playout.Channel  `json:"schedule,omitempty"`
+	Event          Plan              `json:"event,omitzero"`
+	Relays         []catalog.Relayed `json:"relays,omitempty"` // only of a channel that a config file names
 
 	Zone string `json:"-"` // of its programmes
 }
@@ -63,6 +64,7 @@ func (l *Lineup) listings() listings {
 	}
 	for name, c := range cfg.Channels.InFile() {
 		x := ListingOf(&c)
+		x.Relays = relaysAmong(cfg, c.Input)
 		if s, ok := schedules[name]; ok {
 			x.Schedule = &s
 		}

@@ -1,4 +1,4 @@
-package parts
+package channels
 
 import (
 	"testing"

@@ -3,15 +3,10 @@ package parts
 
 import (
 	"maps"
-	"net"
-	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
-	"weir/internal/transport/web"
 	"weir/node/channels"
-	"weir/node/config"
 	"weir/origin/film"
 	"weir/origin/fleet"
 	"weir/origin/playout"
@@ -43,45 +38,10 @@ func (t Titles) Of(title string) (parts []string) {
 	if t.Playout.Has(name) {
 		return t.Playout.Aired(name)
 	}
-	for _, in := range t.Lineup.Settings(name).Input {
-		if part := titleOf(t.Lineup.Config(), in); part != "" {
-			parts = append(parts, part)
-		}
+	for _, input := range t.Lineup.Relays(name) {
+		parts = append(parts, input.Title)
 	}
 	return parts
-}
-
-// titleOf returns the title of this service that an input names, or "".
-func titleOf(cfg *config.Origin, input string) string {
-	if m := titleInURL.FindStringSubmatch(withoutSubPath(cfg, input)); m != nil && isOwnHost(cfg, m[1]) {
-		return m[2]
-	}
-	return ""
-}
-
-// withoutSubPath returns an input without the path that a proxy removes, if it begins with public_url.
-func withoutSubPath(cfg *config.Origin, input string) string {
-	subPath := web.PublicURL(cfg.PublicURL).Path()
-	if rest, ok := strings.CutPrefix(input, cfg.PublicURL+"/"); ok {
-		return strings.TrimSuffix(cfg.PublicURL, subPath) + "/" + rest
-	}
-	return input
-}
-
-// titleInURL finds the host and the title of an input. A token or a subscriber's link may lie between them.
-var titleInURL = regexp.MustCompile(`(?i:https?)://(?:[^/@\s]*@)?([^/\s]+)(?:/[ts]/[^/\s]+)?(/(?:live|vod)/[^/\s]+)/`)
-
-// isOwnHost reports whether a host, with any port, is this machine, its peer, or the name that viewers use.
-func isOwnHost(cfg *config.Origin, authority string) bool {
-	hostOf := func(text string) string {
-		if _, rest, ok := strings.Cut(text, "://"); ok {
-			text, _, _ = strings.Cut(rest, "/")
-		}
-		return strings.ToLower((&url.URL{Host: text}).Hostname())
-	}
-	host := hostOf(authority)
-	own := slices.Concat([]string{cfg.PublicURL, cfg.Catalog.URL, cfg.Listen}, cfg.Peer.Origins, cfg.TLS.ACME.Names)
-	return config.Loopback(net.JoinHostPort(host, "0")) || slices.ContainsFunc(own, func(text string) bool { return hostOf(text) == host })
 }
 
 // Composed returns those for which Of may return any, and the removed videos, which may have been episodes.

@@ -13,7 +13,8 @@ import (
 )
 
 // The strictest age rating holds. A channel's passes on to its recordings, and a programme's to the channel while it is
-// on, to its catch-up and to its recordings. A video's passes on to the programmes that air it.
+// on, to its catch-up and to its recordings. A video's passes on to the programmes that air it. All of them pass on to the
+// channels that relay them.
 
 const (
 	day = 24 * time.Hour
@@ -49,20 +50,36 @@ func (v *view) inheritAge(f *film) {
 	if f.Channel == "" {
 		return
 	}
-	age := v.entries.get(airedPrefix + f.Name).Aired.ageOf(&f.Film)
+	was := v.entries.get(airedPrefix + f.Name).Aired.of(&f.Film)
+	age := was.Age
+	rating, adult := v.limitsOfChannel(f.Channel)
+	tighten(&f.Facts, rating, adult)
 	if c := v.table.get(f.Channel); c != nil {
-		tighten(&f.Facts, c.AgeRating, c.Adult)
 		from, to := f.core()
-		age = max(age, c.filed.Above(0, from, to).During(from.Unix(), to.Unix()))
-	} else { // the edits outlast the channel
-		l := cmp.Or(v.entries.get(KindChannel.key(f.Channel)).Edit, &Edit{}).apply(Listing{})
-		tighten(&f.Facts, l.AgeRating, l.Adult)
+		age = max(age, c.filed.Above(0, from, to).During(from.Unix(), to.Unix()), v.recordedUpstream(c, from, to))
+	} else {
+		tighten(&f.Facts, was.AgeRating, was.Adult)
 	}
+	f.minAge = raise(&f.Facts, age)
+}
+
+// limitsOfChannel returns a channel's own rating and mark. Those of its edits outlast it.
+func (v *view) limitsOfChannel(name string) (rating string, adult bool) {
+	if c := v.table.get(name); c != nil {
+		return c.AgeRating, c.Adult
+	}
+	l := cmp.Or(v.entries.get(KindChannel.key(name)).Edit, &Edit{}).apply(Listing{})
+	return l.AgeRating, l.Adult
+}
+
+// raise gives a title the age of a part of it. An unrated one may have unrated parts too, so below 18 it stays unrated, and
+// raise returns the age that it needs all the same.
+func raise(f *api.Facts, age int) (minAge int) {
 	if _, rated := agerating.Parse(f.AgeRating); rated && age > 0 || age >= grownUp {
-		tighten(&f.Facts, agerating.Text(age), age == agerating.Adult)
-	} else { // it may also have unrated programmes, so it stays unrated
-		f.minAge = age
+		tighten(f, agerating.Text(age), age == agerating.Adult)
+		return 0
 	}
+	return age
 }
 
 // core returns the time of a recording on its channel, without the slack at its ends.
@@ -73,6 +90,11 @@ func (f *Film) core() (from, to time.Time) {
 
 // above returns the times in [from, to) at which a channel may show a programme above an age.
 func (v *view) above(c *channel, age int, from, to time.Time) lineup.Periods {
+	return append(v.aboveOwn(c, age, from, to), v.aboveUpstream(c, age, from, to)...)
+}
+
+// aboveOwn is above without what the channel relays.
+func (v *view) aboveOwn(c *channel, age int, from, to time.Time) lineup.Periods {
 	return append(v.aboveInEPG(c, age, from, to), v.aboveInEvent(c, age, from, to)...)
 }
 
@@ -114,12 +136,15 @@ func (v *view) ageOfFilm(name string) int {
 	return max(f.minAge, agerating.Of(ageLimits(&f.Listing, v.series[slugOf(f.Series)])))
 }
 
-// setPeriods tells a channel's entry when its programmes are for older viewers than the channel is.
-func (v *view) setPeriods(e *lineup.Entry, c *channel) {
-	e.AgesLoading = v.loading || c.Loading != nil && c.Loading()
+// setAges gives a channel's entry its limits, and tells it when its programmes are for older viewers than the channel is.
+func (v *view) setAges(e *lineup.Entry, c *channel) {
+	limits, minAge := v.relayedLimits(c)
+	e.AgeRating, e.Adult, e.MinAge = limits.AgeRating, limits.Adult, minAge
+	upstreams := v.upstreamsOf(c)
+	e.AgesLoading = v.loading || c.isLoading() || slices.ContainsFunc(upstreams, func(s upstream) bool { return v.channelAt(s.Title).isLoading() })
 	now := time.Now()
 	from := now.Add(-min(max(c.CatchUp, c.Window, time.Hour), maxPast)).Truncate(day)
-	age, today, most := agerating.Of(c.AgeRating, c.Adult), now.Truncate(day), max(minPeriods, maxPeriods/len(v.channels))
+	age, today, most := max(minAge, agerating.Of(e.AgeRating, e.Adult)), now.Truncate(day), max(minPeriods, maxPeriods/len(v.channels))
 	e.Stricter = v.above(c, age, from, today.Add(ratedAhead)).Shortened(most)
 	// Edges find later ages in the EPG. That lacks a video's adult mark, and what it has from its series or its programmes.
 	if videos := v.videosAbove(c, age, today.Add(ratedAhead), today.Add(day+ahead)); len(videos) > 0 {
@@ -128,21 +153,31 @@ func (v *view) setPeriods(e *lineup.Entry, c *channel) {
 	if len(e.Stricter) > 0 {
 		e.Window = int64(c.Window / time.Second)
 	}
+	if len(e.Stricter) > 0 && len(upstreams) > 0 { // it is behind its input
+		e.Window += int64(lineup.ShortWindow / time.Second)
+	}
 }
+
+// isLoading reports whether a source of a channel's programmes does not know them yet. c may be nil.
+func (c *channel) isLoading() bool { return c != nil && c.Loading != nil && c.Loading() }
 
 // An aired says which age the programmes in a recording had. The EPG forgets them after some days.
 type aired struct {
 	Channel string    `json:"channel"`
 	Start   time.Time `json:"start"`
 	Age     int       `json:"age"`
+
+	// These are the channel's, for when it is gone.
+	AgeRating string `json:"age_rating,omitempty"`
+	Adult     bool   `json:"adult,omitempty"`
 }
 
-// ageOf returns the age if f is that recording and not another one of its name, or else 0. a may be nil.
-func (a *aired) ageOf(f *Film) int {
+// of returns a if f is that recording and not another one of its name, or else nothing. a may be nil.
+func (a *aired) of(f *Film) aired {
 	if a == nil || a.Channel != f.Channel || !a.Start.Equal(f.Start) {
-		return 0
+		return aired{}
 	}
-	return a.Age
+	return *a
 }
 
 // An ageKeeper stores the ages of recordings while the EPG still has their programmes.
@@ -178,19 +213,20 @@ func (k *ageKeeper) check() {
 	k.failed = err != nil
 }
 
-// newlyAired returns what to store of a video, or nil unless it is a recording whose programmes are above its stored age.
+// newlyAired returns what to store of a video, or nil unless it is a recording whose programmes are above its stored age,
+// or whose channel has another rating.
 func (v *view) newlyAired(f *Film) *aired {
 	c := v.table.get(f.Channel)
 	if c == nil {
 		return nil
 	}
 	from, to := f.core()
-	stored := v.entries.get(airedPrefix + f.Name).Aired.ageOf(f)
-	age := v.above(c, stored, from, to).During(from.Unix(), to.Unix())
-	if age == 0 {
+	stored := v.entries.get(airedPrefix + f.Name).Aired.of(f)
+	age := v.above(c, stored.Age, from, to).During(from.Unix(), to.Unix())
+	if age == 0 && stored.AgeRating == c.AgeRating && stored.Adult == c.Adult {
 		return nil
 	}
-	return &aired{Channel: f.Channel, Start: f.Start.UTC(), Age: age}
+	return &aired{Channel: f.Channel, Start: f.Start.UTC(), Age: max(age, stored.Age), AgeRating: c.AgeRating, Adult: c.Adult}
 }
 
 // forgetRemoved adds the removals of ages whose recordings have been gone for long. Until then one may be on its way from

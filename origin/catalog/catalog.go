@@ -41,6 +41,7 @@ type Channel struct {
 	Window  time.Duration // how far back its live playlists reach; 0: at most a minute
 	Radio   bool          // it is a radio station, whatever [Options.Radio] reports
 	Event   Event         // without a start it is always on air
+	Relays  []Relayed     // its inputs that are titles of this service
 
 	// Programmes are sources of programmes; an earlier one wins over a later one. Each returns those that overlap
 	// [from, to) in a slice that the catalogue may change, and must not wait.
@@ -81,6 +82,8 @@ type Contents struct {
 	GuideHosts map[string]string
 	// RefusesImage reports whether the origin will not serve an image, so that viewers receive its URL. nil: it serves all.
 	RefusesImage func(ImageRef) bool
+	// PastInputs returns the titles that a title has had as inputs, each with the time by which that was over. It may be nil.
+	PastInputs func(title string) map[string]time.Time
 	// TakesFrames says that the origin can take a frame of a recording, as [ImageRef.Frame] asks for.
 	TakesFrames bool
 

@@ -32,7 +32,6 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 	former := v.formerTitles()
 	hide := func(dir string, from *Listing, e *lineup.Entry) {
 		e.Groups, e.Series, e.Former = groups(from.Tags), from.Series, former[slugOf(from.Series)]
-		e.AgeRating, e.Adult = ageLimits(from, v.series[slugOf(from.Series)])
 		hasAge := e.AgeRating != "" || e.Adult || e.MinAge > 0 || len(e.Stricter) > 0 || e.AgesLoading
 		if len(e.Groups) > 0 || e.Series != "" || hasAge || e.Event != nil {
 			l.Hidden[lineup.Digest(dir)] = e
@@ -42,12 +41,12 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 	for i, c := range v.all.channels {
 		e := &lineup.Entry{Dir: "/live/" + c.Name + "/", ID: c.StreamID, Title: c.Title, Description: c.Description, Image: c.Image,
 			Groups: groups(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second), Steady: !v.contents.NoSteady}
-		e.SubNumber, e.Radio, e.AgeRating, e.Adult = c.SubNumber, c.Radio, c.AgeRating, c.Adult
+		e.SubNumber, e.Radio = c.SubNumber, c.Radio
 		e.Tuner, e.Lowest = numbers[i], v.entries.get(qualityKey(c.Name)).Lowest
 		e.Backdrop, e.Featured = v.image(ImageRef{URL: c.Backdrop}), c.Featured
 		e.Recorded = v.recorded.all()[c.Name]
 		e.Event = v.eventOf(c)
-		v.setPeriods(e, c)
+		v.setAges(e, c)
 		if set[e.ID] != c.Name {
 			e.ID = ids.of(e.Dir)
 		}
@@ -59,7 +58,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 			if e.Event != nil {
 				e.CatchUp = int64(c.CatchUp / time.Second)
 			}
-			v.setPeriods(e, c)
+			v.setAges(e, c)
 			hide("/live/"+c.Name+"/", &c.Listing, e)
 		}
 	}
@@ -84,7 +83,9 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 			continue
 		}
 		if f := v.film(item.Name); f != nil {
-			hide("/vod/"+f.Name+"/", &f.Listing, &lineup.Entry{MinAge: f.minAge})
+			e := &lineup.Entry{MinAge: f.minAge}
+			e.AgeRating, e.Adult = ageLimits(&f.Listing, v.series[slugOf(f.Series)])
+			hide("/vod/"+f.Name+"/", &f.Listing, e)
 		}
 	}
 	for _, slug := range slices.Sorted(maps.Keys(v.tags)) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -176,6 +177,11 @@ func (c *Catalog) EditSeries(title string, change api.SeriesChange) (api.Series,
 	if err != nil {
 		return s, err
 	}
+	if change.Title != nil && !change.Merge {
+		if err := c.listedView().checkFreeTitle(*change.Title, s.Name); err != nil {
+			return s, err
+		}
+	}
 	if err := c.entries.update(func() (changes, error) {
 		all := changes{}
 		if change.Title != nil {
@@ -190,6 +196,17 @@ func (c *Catalog) EditSeries(title string, change api.SeriesChange) (api.Series,
 		return s, err
 	}
 	return c.Series(*cmp.Or(change.Title, &title))
+}
+
+// checkFreeTitle refuses a title by which packages name another series than that of a slug: its present one, or a former one.
+func (v *view) checkFreeTitle(title, slug string) error {
+	other := cmp.Or(v.findSeries(title), v.findSeries(v.renamed(title)))
+	if other == nil || other.slug == slug {
+		return nil
+	}
+	return api.About("title", api.Errorf(http.StatusConflict, "exists",
+		"that is or was the title of the series %s, so the packages that have it would get this one too: choose another title, or merge them (merge: true)",
+		response.Quote(other.name)))
 }
 
 // seriesOf returns the entries for the series of videos that are in order. Those for the index have only a name and a title.

@@ -62,7 +62,8 @@ type SeriesList struct {
 
 // A SeriesChange changes the listings of all episodes of a series. A field that is left out stays as it is.
 type SeriesChange struct {
-	Title       *string `json:"title,omitempty"`       // Its title. With that of another series, the two become one.
+	Title       *string `json:"title,omitempty"`       // Its title. One that another series has or had needs merge.
+	Merge       bool    `json:"merge,omitempty"`       // True allows another series' title. The two become one, in all packages that have either.
 	Description *string `json:"description,omitempty"` // What it is about.
 	Hidden      *bool   `json:"hidden,omitempty"`      // True leaves its episodes out of the catalogue. They still play.
 	AgeRating   *string `json:"age_rating,omitempty"`  // Who all its episodes are suitable for, such as TV-14.

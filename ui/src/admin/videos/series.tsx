@@ -1,4 +1,5 @@
 // The list of series, and the view of one.
+import { useState } from "preact/hooks";
 import { EncryptionCard } from "../access/encryption";
 import {
   ApiError,
@@ -136,7 +137,10 @@ function Season({ season, episodes }: { season: number; episodes?: Schema<"Episo
   );
 }
 
-function Details({ series: s }: { series: Schema<"Series"> }) {
+function Details({ series }: { series: Schema<"Series"> }) {
+  // What the fields had when they were last saved. Only a field that differs is sent, so that others' changes stay.
+  const [s, setShown] = useState(series);
+  const [taken, setTaken] = useState(false);
   async function submit(value: Values) {
     // What is not sent keeps following the library.
     const changed = (field: string, was = "") => (value(field) === was ? undefined : value(field));
@@ -150,9 +154,12 @@ function Details({ series: s }: { series: Schema<"Series"> }) {
       adult: !!value("adult") === !!s.adult ? undefined : !s.adult,
       hidden,
     };
-    const saved = await body(
-      api.PATCH("/api/v1/catalog/series/{name}", { params: { path: { name: s.name } }, body: change }),
-    );
+    const request = { params: { path: { name: s.name } }, body: { ...change, merge: !!value("merge") || undefined } };
+    const saved = await body(api.PATCH("/api/v1/catalog/series/{name}", request)).catch((error) => {
+      setTaken(error instanceof ApiError && error.reason === "exists");
+      throw error;
+    });
+    setShown({ ...s, ...Object.fromEntries(Object.entries(change).filter(([, sent]) => sent !== undefined)) });
     if (saved.name !== s.name) go(["videos", "series", saved.name]);
     return "The details are saved.";
   }
@@ -166,6 +173,14 @@ function Details({ series: s }: { series: Schema<"Series"> }) {
           initial={s.title}
           hint="Schedules and packages that name the series follow its new title."
         />
+        {taken && (
+          <Field
+            label="Merge the two series"
+            name="merge"
+            type="checkbox"
+            hint="All packages that have one of them get the episodes of both."
+          />
+        )}
         <Field label="Description" name="description" rows={3} initial={s.description} />
         <Field label="Age rating" name="age_rating" initial={s.age_rating} hint="A change applies to all episodes." />
         <ImageField
