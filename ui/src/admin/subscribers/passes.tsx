@@ -45,7 +45,12 @@ export function Passes({ of: s }: { of: Subscription }) {
   }
   const actions = ({ name, ends }: Pass) => (
     <>
-      <Action label="Change…" title={`Change the pass for ${name}`} verb="Save" submit={(value) => save(name, value, s.version)}>
+      <Action
+        label="Change…"
+        title={`Change the pass for ${name}`}
+        verb="Save"
+        submit={(value) => save(name, value, s.version)}
+      >
         <End initial={Date.parse(ends)} />
       </Action>
       <Action
