@@ -125,7 +125,7 @@ func TestARecordingKeepsTheStrictestRating(t *testing.T) {
 		same(t, r.lineup().Find("/vod/horror/").AgeRating, "FSK 6")
 		keeper := &ageKeeper{catalog: r.Catalog}
 		keeper.check()
-		same(t, fmt.Sprint(r.entries.airedKeys()), "[aired/by-time aired/horror aired/margin]")
+		same(t, fmt.Sprint(r.entries.airedKeys()), "[aired/by-time aired/horror aired/margin aired/segment]")
 		time.Sleep(forgetAfter + time.Hour)
 		keeper.check()
 		same(t, fmt.Sprint(r.entries.airedKeys()), "[aired/horror]")
