@@ -32,16 +32,20 @@ var contact = regexp.MustCompile(`^(?:[^@\s]+@[^@\s]+\.\pL+|https?://\S+|\d{1,3}
 // maxStates is more than any system has.
 const maxStates = 30
 
-// An unreadColumn is one whose heading does not show that it is harmless.
+// An unreadColumn is what the values of such a column have shown.
 type unreadColumn struct {
-	column int
-	words  map[string]bool // its different values, as long as they are few enough for states
+	column   int
+	harmless bool            // by its heading, so only a state that weir knows tells against it
+	words    map[string]bool // its different values, as long as they are few enough for states
 	// telling says that a value has a digit, as each date has, or is a state that weir knows.
 	telling bool
 }
 
 // isHarmless reports whether a folded heading is that of a column which can neither end nor suspend a subscription.
 func isHarmless(folded string) bool {
+	if folded == "account" || folded == "subscriber" { // beside a column of names they may have anything
+		return false
+	}
 	for field, names := range headings {
 		if field != fieldExpires && !isState(field) && slices.Contains(names, folded) {
 			return true
@@ -52,14 +56,23 @@ func isHarmless(folded string) bool {
 
 // note takes in one of the column's cells.
 func (c *unreadColumn) note(cell string) {
-	if c.telling || cell == "" || isNull(cell) || contact.MatchString(cell) {
+	if c.telling || cell == "" || isNull(cell) {
 		return
 	}
-	_, noState := readSuspended(fieldStatus, cell)
-	c.telling = noState == nil || strings.ContainsFunc(cell, unicode.IsNumber)
+	c.telling = isClosingState(cell)
+	if c.harmless || contact.MatchString(cell) {
+		return
+	}
+	c.telling = c.telling || strings.ContainsFunc(cell, unicode.IsNumber)
 	if len(c.words) <= maxStates {
 		c.words[strings.ToLower(cell)] = true
 	}
+}
+
+// isClosingState reports whether a cell is a word by which a subscriber may not watch.
+func isClosingState(cell string) bool {
+	suspends, _ := readSuspended(fieldStatus, cell) // another word does not
+	return suspends || strings.EqualFold(cell, "expired")
 }
 
 // mayDecide reports whether the column's values may be dates, numbers of days, states or flags.

@@ -41,6 +41,8 @@ func TestAnUnreadColumnThatMayEndASubscriptionRefusesItsFile(t *testing.T) {
 	f("Срок", "1740787200", "Срок")
 	f("Days left", "-3", "Days left")
 	f("Durum", "Askıda", "Durum")
+	f("Account", "Askıda", "Account")
+	f("Customer", "Expired", "Customer")
 	f("Paid", "✗", "Paid")
 	f("Cancelled, or not (Q1)", "TRUE", "Cancelled  or not (Q1)")
 	f("", "2025-03-01", "2")
