@@ -282,9 +282,9 @@ fetch:
   # If true, requests have a Via header, as HTTP requires of proxies. nginx then
   # compresses nothing, so give it gzip_proxied any, or set this to false.
   via: true
-  # If true, the edge also uses plain HTTP across the internet: to other edges, and to
-  # origins that get origin_key_file or origin_headers. Set it only if your private
-  # network has public addresses. Machines that have joined use TLS anyway.
+  # If true, the edge also uses plain HTTP across the internet: to other edges, to
+  # admin.origins, and to origins that get origin_key_file or origin_headers. Set it only
+  # if your private network has public addresses. Machines that have joined use TLS anyway.
   trust_network: false
   # How many requests may wait for a free connection. More get 503 after the other
   # origins were tried. Few ever wait unless an origin hangs.

@@ -75,7 +75,7 @@ func (e *edgeNode) adminOptions() admin.Options {
 
 func (e *edgeNode) adminOrigins() admin.Origins {
 	a := &e.live.get().Admin
-	return admin.Origins{URLs: a.Origins, Token: a.OriginToken, Roots: a.OriginCA.Pool()}
+	return admin.Origins{URLs: a.Origins, Token: a.OriginToken, Roots: a.OriginCA.Pool(), TrustNetwork: e.live.get().Fetch.TrustNetwork}
 }
 
 // exposure returns how the edge is reached now.

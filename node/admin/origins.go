@@ -35,6 +35,8 @@ type Origins struct {
 	URLs  []string
 	Token string         // of their admin.token_file; "": none is sent
 	Roots *x509.CertPool // who may sign their certificates; nil: the system's CAs
+
+	TrustNetwork bool // plain HTTP may cross the internet
 }
 
 // originsAPI is how an edge uses the admin listeners of its origins.
@@ -215,7 +217,7 @@ func (a *originsAPI) get(r *http.Request, target string, response any) (origin s
 // send sends a request to an origin. Its error is the origin's own, or a 502: that the origin refuses the edge must not
 // look as if the edge refused the operator.
 func (o Origins) send(ctx context.Context, origin string, f api.Forwarded, response any) (status int, err error) {
-	c, err := api.New(api.Options{URL: origin, Token: o.Token, Roots: o.Roots})
+	c, err := api.New(api.Options{URL: origin, Token: o.Token, Roots: o.Roots, Private: !o.TrustNetwork})
 	if err == nil {
 		status, err = c.Forward(ctx, f, response)
 	}
@@ -246,7 +248,7 @@ func (o Origins) mask(text string) string {
 func (o Origins) status(ctx context.Context, origin string) (*Status, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, probeTimeout, fmt.Errorf("no response within %v", probeTimeout))
 	defer cancel()
-	c, err := api.New(api.Options{URL: origin, Token: o.Token, Roots: o.Roots})
+	c, err := api.New(api.Options{URL: origin, Token: o.Token, Roots: o.Roots, Private: !o.TrustNetwork})
 	if err != nil {
 		return nil, err
 	}

@@ -17,10 +17,16 @@ func (c *Edge) checkNetwork(s *source) {
 	if c.Fetch.TrustNetwork || hasTunnel {
 		return
 	}
-	c.checkPlainOrigins(s, "origins")
-	for i := range c.Routes {
-		c.Routes[i].own().checkPlainOrigins(s, item("routes", i)+".origins")
+	const keys = "origin_key_file, origin_headers and content keys"
+	if c.SendsSecrets() {
+		checkPlainURLs(s, "origins", c.Origins, keys)
 	}
+	for i := range c.Routes {
+		if own := c.Routes[i].own(); own.SendsSecrets() {
+			checkPlainURLs(s, item("routes", i)+".origins", own.Origins, keys)
+		}
+	}
+	checkPlainURLs(s, "admin.origins", c.Admin.Origins, "the admin token and passwords")
 	if !c.Cluster.On() {
 		return
 	}
@@ -40,11 +46,11 @@ func (c *Edge) checkNetwork(s *source) {
 	}
 }
 
-func (c *Edge) checkPlainOrigins(s *source, key string) {
-	for _, text := range c.Origins {
-		if u, err := url.Parse(text); err == nil && u.Scheme == "http" && c.SendsSecrets() && isOnInternet(u.Hostname()) {
-			s.badf(key, "%s is on the internet, where strangers could read origin_key_file, origin_headers and content keys: "+
-				"use https or a private network, or set fetch.trust_network: true", u.Hostname())
+func checkPlainURLs(s *source, key string, urls []string, secrets string) {
+	for _, text := range urls {
+		if u, err := url.Parse(text); err == nil && u.Scheme == "http" && isOnInternet(u.Hostname()) {
+			s.badf(key, "%s is on the internet, where strangers could read %s: "+
+				"use https or a private network, or set fetch.trust_network: true", u.Hostname(), secrets)
 		}
 	}
 }

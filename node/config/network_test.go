@@ -25,6 +25,7 @@ func TestPlainHTTPAcrossTheInternetNeedsTrust(t *testing.T) {
 	f(key+`origins: ["http://[2a00::1]:8080"]`, "origins: 2a00::1")
 	f("origin_headers: {Authorization: x}\norigins: [http://11.0.0.1]", "origins: 11.0.0.1")
 	f("routes: [{name: a, origin_key_file: pull.key, origins: [http://11.0.0.1]}]", "routes[0].origins: 11.0.0.1")
+	f("origins: [http://o1]\nadmin: {origins: [http://11.0.0.1:9180]}", "admin.origins: 11.0.0.1")
 	f(cluster+"join: [11.0.0.2:7946]}", "cluster.join: 11.0.0.2")
 	f(cluster+"advertise: 11.0.0.2:7946}", "cluster.advertise: 11.0.0.2")
 	f(cluster+"advertise_peers: 11.0.0.2:8091}", "cluster.advertise_peers: 11.0.0.2")

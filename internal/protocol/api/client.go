@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"weir/internal/transport/dns"
+	"weir/internal/transport/hostaddr"
 )
 
 // Limits of a client.
@@ -41,6 +42,7 @@ type Options struct {
 	Roots *x509.CertPool // who may sign the certificate of an https listener; nil: the system's CAs
 
 	SubPath bool // URL may have a path, below which a proxy serves the listener
+	Private bool // plain HTTP must not cross the internet
 
 	Transport http.RoundTripper // reaches the listener; nil: the network
 }
@@ -73,8 +75,12 @@ func New(o Options) (*Client, error) {
 	base := u.Scheme + "://" + u.Host + strings.TrimRight(u.EscapedPath(), "/")
 	c := &Client{base: base, token: o.Token, pass: o.Pass, refused: o.Refused, timeout: o.Timeout, kind: kind}
 	c.timeout = cmp.Or(c.timeout, 15*time.Second)
+	dial := dns.Dial(5 * time.Second)
+	if o.Private && u.Scheme == "http" {
+		dial = hostaddr.PrivateOnly(dial)
+	}
 	c.http.Transport = &http.Transport{ // without a proxy: an admin listener is asked directly
-		DialContext:            dns.Dial(5 * time.Second),
+		DialContext:            dial,
 		TLSClientConfig:        &tls.Config{RootCAs: o.Roots},
 		TLSHandshakeTimeout:    5 * time.Second,
 		MaxResponseHeaderBytes: 64 << 10,

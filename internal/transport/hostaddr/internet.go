@@ -1,6 +1,9 @@
 package hostaddr
 
 import (
+	"context"
+	"errors"
+	"net"
 	"net/netip"
 	"slices"
 )
@@ -21,4 +24,35 @@ var unrouted = []netip.Prefix{
 func IsOnInternet(a netip.Addr) bool {
 	a = a.Unmap().WithZone("")
 	return a.IsGlobalUnicast() && !a.IsPrivate() && !slices.ContainsFunc(unrouted, func(p netip.Prefix) bool { return p.Contains(a) })
+}
+
+// ErrExposed refuses a connection on which secrets or media would travel in the clear.
+var ErrExposed = errors.New("strangers could read plain HTTP to this address of the internet: use https or a private network, or set fetch.trust_network: true")
+
+// KeepPrivate closes a new connection and returns ErrExposed if it leads to another machine, at an address of the internet.
+func KeepPrivate(c net.Conn) error {
+	local, _ := c.LocalAddr().(*net.TCPAddr) // a nil one has the zero address
+	remote, _ := c.RemoteAddr().(*net.TCPAddr)
+	if to := remote.AddrPort().Addr(); !IsOnInternet(to) || to == local.AddrPort().Addr() {
+		return nil
+	}
+	_ = c.Close()
+	return ErrExposed
+}
+
+// A Dial connects to an address.
+type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// PrivateOnly returns dial with [KeepPrivate] for each of its connections.
+func PrivateOnly(dial Dial) Dial {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := dial(ctx, network, address)
+		if err == nil {
+			err = KeepPrivate(c)
+		}
+		if err != nil {
+			return nil, err
+		}
+		return c, nil
+	}
 }

@@ -35,20 +35,13 @@ func (d *dialer) dialTCP(ctx context.Context, _, addr string) (net.Conn, error) 
 	if err != nil {
 		return nil, err
 	}
-	if d.private && crossesInternet(s) {
-		_ = s.Close()
-		return nil, errExposed
+	if d.private {
+		if err := hostaddr.KeepPrivate(s); err != nil {
+			return nil, err
+		}
 	}
 	s.startDraining()
 	return &conn{Conn: s, socket: s}, nil
-}
-
-// crossesInternet reports whether a connection leads to another machine, at an address of the internet.
-func crossesInternet(c net.Conn) bool {
-	local, _ := c.LocalAddr().(*net.TCPAddr) // a nil one has the zero address
-	remote, _ := c.RemoteAddr().(*net.TCPAddr)
-	to := remote.AddrPort().Addr()
-	return hostaddr.IsOnInternet(to) && to != local.AddrPort().Addr()
 }
 
 // dialTLS is a [net/http.Transport]'s DialTLSContext. A conn has to lie between HTTP and TLS, which net/http's

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"weir/internal/transport/hostaddr"
 	"weir/internal/transport/web"
 )
 
@@ -19,7 +20,6 @@ var (
 	errHeaderTimeout = errors.New("timed out waiting for the response header")
 	errStalled       = errors.New("the response body made no progress")
 	errClosed        = errors.New("body closed")
-	errExposed       = errors.New("strangers could read plain HTTP to this address of the internet: use https or a private network, or set fetch.trust_network: true")
 	errBodyLimit     = errors.New("the response body is larger than allowed")
 )
 
@@ -79,7 +79,7 @@ func (c *Client) classify(ctx, life context.Context, p *pool, err error) error {
 	case ctx.Err() != nil:
 		return fmt.Errorf("request to upstream %s: %w", c.opts.Name, context.Cause(ctx))
 	}
-	if errors.Is(err, errExposed) {
+	if errors.Is(err, hostaddr.ErrExposed) {
 		return c.fail(http.StatusBadGateway, "upstream_tls", "needs TLS, since it is on the internet (fetch.trust_network)", err)
 	}
 	if why := tlsProblem(err); why != nil {
