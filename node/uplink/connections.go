@@ -3,6 +3,8 @@ package uplink
 import (
 	"net/netip"
 	"time"
+
+	"weir/internal/transport/limit"
 )
 
 // A socket is what the kernel has counted for a viewer's connection.
@@ -46,6 +48,7 @@ type round struct {
 	// These leave out viewers who do not read what they are sent.
 	wanted  float64 // bytes that have reached the others
 	waiting float64 // the mean number of connections that waited for the network
+	oneHome float64 // the part of waiting that the address with the most has
 	sharers float64 // their total rate, divided by the speed of the connection that carried the mean byte
 
 	census
@@ -54,7 +57,6 @@ type round struct {
 // A census describes the connections that carry media, as of the last whole span.
 type census struct {
 	active, behind, slowed int
-	homes                  int     // their remote addresses, up to severalHomes
 	starting               float64 // as in Reading
 }
 
@@ -92,6 +94,7 @@ func (t *connections) update(now time.Time, sockets []socket) round {
 	t.at = now
 	speeds := 0.0 // weighted by bytes
 	byLocal := map[netip.Addr]float64{}
+	byHome := map[netip.Addr]float64{}
 	for _, s := range sockets {
 		c := t.find(s, &r)
 		bytes := float64(max(0, s.delivered-c.last.delivered))
@@ -102,7 +105,10 @@ func (t *connections) update(now time.Time, sockets []socket) round {
 		byLocal[s.local] += bytes
 		if unread <= busy/2 && (bytes > 0 || now.Sub(c.active) < activeFor) { // a viewer who is gone waits for minutes
 			r.wanted += bytes
-			r.waiting += min(1, (busy-unread).Seconds()/r.length.Seconds())
+			waited, home := min(1, (busy-unread).Seconds()/r.length.Seconds()), limit.Of(s.remote)
+			r.waiting += waited
+			byHome[home] += waited
+			r.oneHome = max(r.oneHome, byHome[home])
 			speeds += bytes * bytes / max(tick, busy).Seconds()
 		}
 	}
@@ -145,16 +151,12 @@ func (t *connections) find(s socket, r *round) *connection {
 func (t *connections) endSpan(now time.Time) {
 	length := now.Sub(t.spanAt)
 	var next census
-	homes := map[netip.Addr]bool{}
 	for _, c := range t.byID {
 		c.endSpan(now, length)
 		if now.Sub(c.active) >= activeFor {
 			continue
 		}
 		next.active++
-		if len(homes) < severalHomes {
-			homes[c.last.remote] = true
-		}
 		if now.Sub(c.keptUp) < behindAfter-interval/2 {
 			continue
 		}
@@ -163,7 +165,6 @@ func (t *connections) endSpan(now time.Time) {
 			next.slowed++
 		}
 	}
-	next.homes = len(homes)
 	// Players that open a connection for each segment are always young, so the audience must also have grown.
 	growth := 1 - float64(t.actives[len(t.actives)-1])/float64(max(1, next.active))
 	next.starting = max(0, min(t.excessOfYoung(now), growth, maxStarting))

@@ -43,9 +43,8 @@ const (
 	probeGrowth = 0.002
 	probeShare  = 0.65
 
-	// What fewer than severalHomes addresses have taught may be the line of an office, and is kept only for keepBriefly.
-	severalHomes = 4
-	keepBriefly  = 2 * time.Minute
+	// Rounds teach nothing if one address has more than homeShare of their waiting: the limit may be that of its own line.
+	homeShare = 0.4
 )
 
 // plateauLengths are the numbers of rounds in which a plateau is looked for.
@@ -57,10 +56,9 @@ type learner struct {
 	behind float64 // as in Reading
 
 	rounds    rounds
-	confirmed time.Time     // when the link was last at its limit
-	keep      time.Duration // for how long that holds
-	keptUp    time.Time     // when viewers last did not fall behind together
-	full      time.Time     // when they last had for fullAfter
+	confirmed time.Time // when the link was last at its limit
+	keptUp    time.Time // when viewers last did not fall behind together
+	full      time.Time // when they last had for fullAfter
 }
 
 // add learns from one more round.
@@ -85,10 +83,7 @@ func (l *learner) add(r round) {
 
 // confirm takes the rate of some rounds for the limit. The last of them is r.
 func (l *learner) confirm(r round, full rounds) {
-	l.limit, l.confirmed, l.keep = full.rate(carried), r.at, keepFor
-	if r.homes < severalHomes {
-		l.keep = keepBriefly
-	}
+	l.limit, l.confirmed = full.rate(carried), r.at
 }
 
 // plateau returns the latest rounds if they are one; or nil.
@@ -112,7 +107,7 @@ func (l *learner) plateau() rounds {
 // doubt raises or drops a limit that a round has not confirmed.
 func (l *learner) doubt(r round) {
 	age := r.at.Sub(l.confirmed)
-	if age > l.keep || l.rounds.last(time.Second).rate(carried) > refuted*l.limit {
+	if age > keepFor || l.rounds.last(time.Second).rate(carried) > refuted*l.limit {
 		l.limit = 0
 		return
 	}
@@ -132,6 +127,7 @@ func carried(r *round) float64   { return r.carried }
 func delivered(r *round) float64 { return r.delivered + r.rest }
 func wanted(r *round) float64    { return r.wanted }
 func waiting(r *round) float64   { return r.waiting * r.length.Seconds() }
+func oneHome(r *round) float64   { return r.oneHome * r.length.Seconds() }
 func sharers(r *round) float64   { return r.sharers * r.length.Seconds() }
 
 func (rs rounds) length() (sum time.Duration) {
@@ -168,10 +164,11 @@ func (rs rounds) peak() (most float64) {
 	return most
 }
 
-// areViewers reports whether the interface has carried enough to learn from, and mostly for viewers who read it.
+// areViewers reports whether the interface has carried enough to learn from, and mostly for viewers of several
+// households who read it.
 func (rs rounds) areViewers() bool {
 	all := rs.rate(carried)
-	return all >= minLimit && rs.rate(wanted) >= all/2
+	return all >= minLimit && rs.rate(wanted) >= all/2 && rs.rate(oneHome) <= homeShare*rs.rate(waiting)
 }
 
 func (rs rounds) areFull() bool {

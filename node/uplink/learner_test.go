@@ -167,7 +167,7 @@ func TestTheLimitFollowsALinkThatShrinksAndGrows(t *testing.T) {
 func TestALimitInUseGrowsUnlessItIsConfirmed(t *testing.T) {
 	n := newNetwork(1e9)
 	n.join(10, bitRate, false)
-	n.limit, n.confirmed, n.keep = 11*bitRate, time.Unix(0, 0), keepFor
+	n.limit, n.confirmed = 11*bitRate, time.Unix(0, 0)
 	n.run(5 * time.Minute)
 	n.wantLimit(t, 10*bitRate/probeShare)
 }
@@ -218,16 +218,23 @@ func TestAnOrdinaryAudienceTeachesNothing(t *testing.T) {
 	}
 }
 
-// An operator tries weir bench from their office, hours before the match.
-func TestWhatOneAddressHasTaughtIsSoonForgotten(t *testing.T) {
-	n := newNetwork(50 * bitRate)
-	for i := range 37 {
-		n.join(1, 1e9, false)
-		n.viewers[i].remote = n.viewers[0].remote
-		n.run(interval)
+// The televisions of a hotel fill its line. A viewer on a fast line must not be refused for that.
+func TestTheLineOfOneHouseholdTeachesNothing(t *testing.T) {
+	f := func(name string, address func(i int) netip.Addr) {
+		t.Helper()
+		n := newNetwork(50 * bitRate)
+		for i := range 90 {
+			n.join(1, 1e9, false)
+			n.viewers[i].remote = address(i)
+			n.run(interval)
+		}
+		n.run(10 * time.Second)
+		if n.highest > 0 || n.behind > 0 {
+			t.Errorf("%s: a limit of %.0f, and %v are behind", name, n.highest, n.behind)
+		}
 	}
-	n.wantLimit(t, n.link)
-	n.viewers = nil
-	n.run(keepBriefly + 10*time.Second)
-	n.wantLimit(t, 0)
+	f("one address", func(int) netip.Addr { return netip.MustParseAddr("192.0.2.1") })
+	f("one network of IPv6", func(i int) netip.Addr { return netip.AddrFrom16([16]byte{0x20, 0x01, 0xd, 0xb8, 15: byte(i)}) })
+	f("both versions of IP", func(i int) netip.Addr { return netip.MustParseAddr([]string{"192.0.2.1", "2001:db8::1"}[i%2]) })
+	f("beside a few others", func(i int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, byte(min(i, 5))}) })
 }
