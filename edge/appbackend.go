@@ -38,8 +38,8 @@ func (a *appBackend) Subscribers() bool {
 }
 
 // Login implements [apps.Edge].
-func (a *appBackend) Login(ctx context.Context, req *web.Request, name, password string) (*apps.Account, error) {
-	account, err := a.access.Login(ctx, req, name, password)
+func (a *appBackend) Login(req *web.Request, name, password string) (*apps.Account, error) {
+	account, err := a.access.Login(req, name, password)
 	if err != nil {
 		return nil, err
 	}

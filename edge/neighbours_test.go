@@ -38,16 +38,7 @@ func TestNeighboursMistakesRefuseNoCustomer(t *testing.T) {
 
 		const login = "/s/login?username=ann&password=pw"
 		began := time.Now()
-		_, pending := e.Start(request(http.MethodPost, login), func() {})
-		if pending == nil {
-			t.Fatal("a login is checked on the event loop")
-		}
-		_, isAnswered := pending.TryAnswer()
-		if isAnswered || time.Since(began) > 0 {
-			t.Fatal("a login waits on the event loop")
-		}
-		pending.Cancel()
-		if got := status(http.MethodPost, login); got != http.StatusOK || time.Since(began) != time.Second {
+		if got := status(http.MethodPost, login); got != http.StatusOK || time.Since(began) > 0 {
 			t.Errorf("a password gets %d after %v", got, time.Since(began))
 		}
 	})

@@ -76,7 +76,7 @@ func (s *Service) changePassword(ctx context.Context, c *call) (any, error) {
 	if err := c.decode(&body); err != nil {
 		return nil, err
 	}
-	a, err := s.prove(ctx, c, body.Password)
+	a, err := s.prove(c, body.Password)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func (s *Service) logOutOthers(ctx context.Context, c *call) (any, error) {
 	if err := c.decode(&body); err != nil {
 		return nil, err
 	}
-	a, err := s.prove(ctx, c, body.Password)
+	a, err := s.prove(c, body.Password)
 	if err != nil {
 		return nil, err
 	}
@@ -110,11 +110,11 @@ func (s *Service) logOutOthers(ctx context.Context, c *call) (any, error) {
 
 // prove returns the account if the viewer may change its login. A lost phone has the link too, so that takes the password.
 // The check is a login, and shares its limit on wrong guesses.
-func (s *Service) prove(ctx context.Context, c *call, password string) (*subscribers.Account, error) {
+func (s *Service) prove(c *call, password string) (*subscribers.Account, error) {
 	if !s.o.Settings().SelfService {
 		return nil, errNoSelfService
 	}
-	a, err := s.o.Subscribers.LoginInTurn(ctx, c.account.Name, password, c.Client, c.Player)
+	a, err := s.o.Subscribers.Login(c.account.Name, password, c.Client, c.Player, time.Now())
 	if err != nil {
 		s.NoteLogin(c.account.Name, c.Player, web.ReasonOf(err))
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -33,7 +32,7 @@ var (
 		Err: errors.New("this edge has not received the subscribers yet")}
 )
 
-// ReasonGuessing is the reason code for an attempt that was not checked, after too many wrong ones.
+// ReasonGuessing is the reason code for an attempt that is refused after too many wrong ones.
 const ReasonGuessing = "rate_login"
 
 func refusal(reason, text string) *web.Error {
@@ -57,8 +56,7 @@ type Account struct {
 	contents []*contents     // of their packages and their running passes
 	passes   *passes         // nil: they have none
 	lineup   func() *lineup.Lineup
-	opened   atomic.Pointer[opened]     // the last title that a group or a series has opened
-	client   atomic.Pointer[netip.Addr] // that used the link last
+	opened   atomic.Pointer[opened] // the last title that a group or a series has opened
 	children atomic.Pointer[[]*childLink]
 }
 

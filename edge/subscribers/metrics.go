@@ -6,13 +6,12 @@ import (
 	"weir/internal/base/metric"
 )
 
-type metrics struct{ failures, queued prometheus.Counter }
+type metrics struct{ failures prometheus.Counter }
 
 func newMetrics(r prometheus.Registerer, c *Copy) *metrics {
 	f := metric.With(r)
 	f.GaugeFunc("weir_edge_subscribers", "Subscribers in this edge's copy.", func() float64 { return float64(c.Len()) })
 	return &metrics{
 		failures: f.Counter("weir_edge_subscribers_failures_total", "Attempts in which no origin sent the changes of subscribers."),
-		queued:   f.Counter("weir_edge_logins_queued_total", "Logins that waited for their turn after wrong passwords from their address."),
 	}
 }

@@ -45,7 +45,6 @@ type Copy struct {
 	o       Options
 	keys    *subscriber.Keys // of passwords; the table has those of links, which can be replaced
 	guesses *limit.Guesses
-	queues  loginQueues
 	file    *file
 	metrics *metrics
 
@@ -94,7 +93,6 @@ func New(o Options) *Copy {
 	c.table = newTable(0, []*subscriber.Keys{c.keys})
 	c.file = &file{name: o.File, wake: make(chan struct{}, 1), whole: true}
 	c.history = newHistory()
-	c.queues.all = map[queueKey]*loginQueue{}
 	c.unchecked = make(chan *Account, maxUnchecked)
 	c.metrics = newMetrics(o.Registerer, c)
 	return c
@@ -112,45 +110,46 @@ func (c *Copy) HasAny() bool { return c.reading.Load() || c.Len() > 0 }
 
 // Login returns the account with a name and a password, also if it is suspended or has expired. Player is the User-Agent.
 func (c *Copy) Login(name, password string, client netip.Addr, player string, now time.Time) (*Account, error) {
-	return c.login(name, guessOf(name, password, client, player), now)
-}
-
-func guessOf(name, password string, client netip.Addr, player string) limit.Guess {
-	return limit.Guess{Client: client, Player: player, Name: subscriber.Fold(name), Secret: password}
-}
-
-func (c *Copy) login(name string, guess limit.Guess, now time.Time) (*Account, error) {
 	if !c.loaded.Load() {
 		return nil, ErrLoading
 	}
-	if wait := c.guesses.Wait(guess, now); wait > 0 {
+	guess := limit.Guess{Client: client, Player: player, Name: subscriber.Fold(name), Secret: password}
+	wait := c.guesses.Wait(guess, now)
+	if wait > 0 && !c.guesses.HasReserve(guess, now) {
 		return nil, tooManyGuesses(wait)
 	}
-	// A wrong name takes the same steps as a wrong password.
-	hash := c.keys.Hash(name, guess.Secret)
-	a := c.withPassword(name, hash)
-	if a == nil {
-		c.guesses.Wrong(guess, now)
+	// A wrong name takes the same steps as a wrong password, and gets the same response.
+	a, exists := c.withPassword(name, c.keys.Hash(name, password))
+	if a != nil {
+		c.guesses.Right(guess, now)
+		return a, nil
+	}
+	c.guesses.Wrong(guess, now)
+	if wait == 0 {
 		return nil, ErrUnknown
 	}
-	c.guesses.Right(guess, now)
-	c.guesses.RightLink(guess.Client, a.Code, now) // a login leads to the link
-	return a, nil
+	if exists {
+		c.guesses.UseReserve(guess, now)
+	}
+	if backoff := c.guesses.Backoff(guess, now); backoff > 0 {
+		return nil, tooManyGuesses(backoff)
+	}
+	return nil, ErrUnknown
 }
 
 // withPassword returns the account of a name, if it has the password of a hash.
-func (c *Copy) withPassword(name string, hash subscriber.Hash) *Account {
+func (c *Copy) withPassword(name string, hash subscriber.Hash) (_ *Account, exists bool) {
 	var stored subscriber.Hash
 	var code subscriber.Code
 	c.mu.RLock()
 	if r := c.table.named(name); r != nil {
-		stored, code = r.hash(), r.code()
+		stored, code, exists = r.hash(), r.code(), true
 	}
 	c.mu.RUnlock()
 	if !hash.SamePassword(stored) {
-		return nil
+		return nil, exists
 	}
-	return c.account(code)
+	return c.account(code), exists
 }
 
 // Link returns the account with the code of a subscriber's or a child's link, also if it is suspended or has expired.
@@ -165,23 +164,12 @@ func (c *Copy) Link(text string, client netip.Addr, now time.Time) (*Account, er
 		a = c.childAccount(text, now)
 	}
 	if a != nil {
-		if last := a.client.Load(); last != nil && *last == client {
-			return a, nil
-		}
-		text = a.Code
+		return a, nil
 	}
-	if wait := c.guesses.WaitForLink(client, text, now); wait > 0 {
+	if wait := c.guesses.WrongLink(client, text, now); wait > 0 {
 		return nil, tooManyGuesses(wait)
 	}
-	if a == nil {
-		c.guesses.WrongLink(client, text, now)
-		return nil, ErrUnknown
-	}
-	c.guesses.RightLink(client, text, now)
-	if a.client.Load() == nil { // a second device is known to guesses, which spares both an allocation for each request
-		a.client.Store(new(client))
-	}
-	return a, nil
+	return nil, ErrUnknown
 }
 
 // IsShared reports whether the operator has said that many viewers come from an address.

@@ -372,8 +372,8 @@ func TestGuessingIsSlowedAndLocksNoCustomerOut(t *testing.T) {
 		if _, err := c.Link(keys.Code(keys.Hash("bob", "pw")).Text(), address(4), time.Now()); err != nil {
 			t.Errorf("a link at another address: %v", err)
 		}
-		if _, err := c.Link(keys.Code(keys.Hash("cat", "pw")).Text(), home, time.Now()); web.ReasonOf(err) != ReasonGuessing {
-			t.Errorf("a link that was not to be checked has shown that it is right: %v", err)
+		if _, err := c.Link(keys.Code(keys.Hash("cat", "pw")).Text(), home, time.Now()); err != nil {
+			t.Errorf("a neighbour's link that is new at the guesser's address: %v", err)
 		}
 		time.Sleep(5 * time.Second)
 		if n := checked(500, func(i int) (*Account, error) { return links(i + 500) }); n != 5 {

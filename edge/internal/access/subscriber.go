@@ -1,7 +1,6 @@
 package access
 
 import (
-	"context"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -43,15 +42,16 @@ func (q *Request) Prefix() string {
 	return token.PathPrefix + q.Token
 }
 
-// Login returns the account with a name and a password, also if it is suspended or has expired. It may block.
-func (a *Control) Login(ctx context.Context, req *web.Request, name, password string) (*subscribers.Account, error) {
-	if err := a.mayLogIn(req, time.Now()); err != nil {
+// Login returns the account with a name and a password, also if it is suspended or has expired.
+func (a *Control) Login(req *web.Request, name, password string) (*subscribers.Account, error) {
+	now := time.Now()
+	if err := a.mayLogIn(req, now); err != nil {
 		return nil, err
 	}
-	return a.opts.Subscribers.LoginInTurn(ctx, name, password, a.Client(req), req.Header.Get("User-Agent"))
+	return a.opts.Subscribers.Login(name, password, a.Client(req), req.Header.Get("User-Agent"), now)
 }
 
-// Link is Login by the code of a link, and never blocks.
+// Link is Login by the code of a link.
 func (a *Control) Link(req *web.Request, code string) (*subscribers.Account, error) {
 	now := time.Now()
 	if err := a.mayLogIn(req, now); err != nil {

@@ -59,7 +59,7 @@ type Edge interface {
 	// Subscribers reports whether there are any.
 	Subscribers() bool
 	// Login checks a password, and counts the request against its client's limits. It may wait for its turn.
-	Login(ctx context.Context, req *web.Request, name, password string) (*Account, error)
+	Login(req *web.Request, name, password string) (*Account, error)
 	// Admit checks the link or token of a request for a path of the catalogue.
 	Admit(ctx context.Context, req *web.Request) (*Viewer, error)
 	// AdmitGuide checks whether the edge has room to send an EPG.
@@ -197,7 +197,7 @@ func (s *Server) Respond(ctx context.Context, kind Kind, req *web.Request) (*web
 	case Media:
 		return s.serveMedia(ctx, req)
 	case Login:
-		return s.serveLogin(ctx, req)
+		return s.serveLogin(req)
 	}
 	if s.opts.Lineups.Load() == nil {
 		resp, err := fetch(ctx, s.opts.Edge, firstPage)

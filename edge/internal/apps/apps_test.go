@@ -81,7 +81,7 @@ func (r *rig) viewer(name string) *Viewer {
 
 func (r *rig) Subscribers() bool { return true }
 
-func (r *rig) Login(_ context.Context, _ *web.Request, name, given string) (*Account, error) {
+func (r *rig) Login(_ *web.Request, name, given string) (*Account, error) {
 	if given != password {
 		return nil, refusal(http.StatusForbidden, "subscriber_unknown", "wrong")
 	}

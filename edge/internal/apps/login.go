@@ -1,7 +1,6 @@
 package apps
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -20,7 +19,7 @@ const loginPath = "/s/login"
 const maxForm = 4 << 10
 
 // serveLogin says in response to GET whether there are subscribers, and so whether the page should show its form.
-func (s *Server) serveLogin(ctx context.Context, req *web.Request) (*web.Response, error) {
+func (s *Server) serveLogin(req *web.Request) (*web.Response, error) {
 	if req.Method != http.MethodPost {
 		return jsonResponse(object{"subscribers": s.opts.Edge.Subscribers()})
 	}
@@ -28,7 +27,7 @@ func (s *Server) serveLogin(ctx context.Context, req *web.Request) (*web.Respons
 	if err != nil {
 		return nil, err
 	}
-	a, err := s.login(ctx, req, f)
+	a, err := s.login(req, f)
 	if err != nil {
 		return nil, err
 	}
@@ -78,8 +77,8 @@ func unescape(text string) string {
 }
 
 // login checks the name and the password of a form, and reports a refusal.
-func (s *Server) login(ctx context.Context, req *web.Request, f form) (*Account, error) {
-	a, err := s.tryPasswords(ctx, req, f)
+func (s *Server) login(req *web.Request, f form) (*Account, error) {
+	a, err := s.tryPasswords(req, f)
 	switch {
 	case err == nil && a.Refusal != nil:
 		s.reportRefusal(req, a, nil, a.Refusal)
@@ -106,14 +105,15 @@ func (s *Server) reportRefusal(req *web.Request, a *Account, e *lineup.Entry, wh
 
 // tryPasswords checks the name and the password of a form. Many apps do not escape them, so a + in the query may be a plus or a
 // space. It corrects the form's password.
-func (s *Server) tryPasswords(ctx context.Context, req *web.Request, f form) (*Account, error) {
+func (s *Server) tryPasswords(req *web.Request, f form) (*Account, error) {
 	if plus := unescape(f.rawPassword); strings.Contains(f.rawPassword, "+") {
-		if a, err := s.opts.Edge.Login(ctx, req, f.Get("username"), plus); web.StatusOf(err) != http.StatusForbidden {
+		a, err := s.opts.Edge.Login(req, f.Get("username"), plus)
+		if status := web.StatusOf(err); status != http.StatusForbidden && status != http.StatusTooManyRequests {
 			f.Set("password", plus)
 			return a, err
 		}
 	}
-	return s.opts.Edge.Login(ctx, req, f.Get("username"), f.Get("password"))
+	return s.opts.Edge.Login(req, f.Get("username"), f.Get("password"))
 }
 
 const jsonType = "application/json"

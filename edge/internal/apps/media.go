@@ -85,7 +85,7 @@ func (s *Server) serveMedia(ctx context.Context, req *web.Request) (*web.Respons
 	if err != nil {
 		return nil, err
 	}
-	a, err := s.login(ctx, req, m.form)
+	a, err := s.login(req, m.form)
 	if err != nil {
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func (s *Server) serveAPI(ctx context.Context, req *web.Request) (*web.Response,
 	}
 	r := &apiRequest{form: f, req: req, zone: cmp.Or(s.opts.Xtream(), time.UTC)}
 	serve := s.action(req.Path, f.Get("action"))
-	r.account, err = s.login(ctx, req, f)
+	r.account, err = s.login(req, f)
 	switch {
 	case serve == nil && web.StatusOf(err) == http.StatusForbidden: // only so do apps say that the password is wrong
 		return jsonResponse(object{"user_info": object{"auth": 0}})

@@ -13,8 +13,8 @@ var (
 	guessesAtName    = Rate{PerSecond: 0.1, Burst: 10} // of one address
 	attackOnName     = Rate{PerSecond: 0.1, Burst: 20} // of all addresses
 
-	// An address that exceeds this, without a new login in between, has a guesser. Its attempts are not worth holding.
-	guessesWithoutLogin = Rate{PerSecond: 0.1, Burst: 80}
+	// reserve keeps a slowed address open to the neighbours of a guesser. Only wrong passwords of real accounts use it up.
+	reserve = Rate{PerSecond: 1, Burst: 500}
 )
 
 const (
@@ -35,7 +35,7 @@ type Guess struct {
 
 // Guesses slows those who guess passwords and links, in 15 MiB. It is safe for concurrent use.
 //
-// A caller checks a guess only if Wait allows it, and then reports it as Right or Wrong. Logins earn no guesses.
+// A caller checks a guess only if Wait or HasReserve allows it, and then reports it as Right or Wrong. Logins earn no guesses.
 type Guesses struct {
 	clients      *Clients
 	counts       *table
@@ -54,7 +54,7 @@ type keyKind uint8
 
 const (
 	addressKey keyKind = iota
-	streakKey
+	reserveKey
 	nameKey
 	attackKey
 	typistKey
@@ -72,7 +72,7 @@ func (g *Guesses) key(kind keyKind, x Guess) uint64 {
 }
 
 func (g *Guesses) address(x Guess) uint64 { return g.key(addressKey, Guess{Client: x.Client}) }
-func (g *Guesses) streak(x Guess) uint64  { return g.key(streakKey, Guess{Client: x.Client}) }
+func (g *Guesses) reserve(x Guess) uint64 { return g.key(reserveKey, Guess{Client: x.Client}) }
 func (g *Guesses) name(x Guess) uint64    { return g.key(nameKey, Guess{Client: x.Client, Name: x.Name}) }
 
 // device identifies who has logged in before, and with which secret.
@@ -94,14 +94,14 @@ func (g *Guesses) repeats(x Guess, now time.Time) bool {
 	return g.right.Has(g.device(x), now) || g.wrong.Has(g.attempt(x), now)
 }
 
-// Corrects reports whether the device of a guess has lately been wrong at that name.
-func (g *Guesses) Corrects(x Guess, now time.Time) bool { return g.wrong.Has(g.typist(x), now) }
+// corrects reports whether the device of a guess has lately been wrong at that name.
+func (g *Guesses) corrects(x Guess, now time.Time) bool { return g.wrong.Has(g.typist(x), now) }
 
 // Wait returns 0 if a guess may be checked, or else how long its client has to wait. A device that repeats what was right
 // never waits, although a neighbour may be guessing from its address.
 func (g *Guesses) Wait(x Guess, now time.Time) time.Duration {
 	wait := g.counts.wait(g.address(x), guessesOfAddress.plus(-forCorrections), now)
-	if wait > 0 && g.Corrects(x, now) {
+	if wait > 0 && g.corrects(x, now) {
 		wait = g.counts.wait(g.address(x), guessesOfAddress, now)
 	}
 	wait = max(wait, g.counts.wait(g.name(x), guessesAtName, now))
@@ -111,22 +111,26 @@ func (g *Guesses) Wait(x Guess, now time.Time) time.Duration {
 	return wait
 }
 
-// MayQueue reports whether a guess should wait for its turn if its address is slowed. It should if nothing but the
-// attempts at other names can stop it, and those look like the typos of neighbours.
-func (g *Guesses) MayQueue(x Guess, now time.Time) bool {
-	return !g.repeats(x, now) &&
-		g.counts.wait(g.name(x), guessesAtName, now) == 0 &&
-		g.counts.wait(g.streak(x), guessesWithoutLogin, now) == 0
+// HasReserve reports whether a guess may be checked although [Guesses.Wait] slows its address. If it is wrong, the caller
+// also calls [Guesses.UseReserve] if the name is that of an account.
+func (g *Guesses) HasReserve(x Guess, now time.Time) bool {
+	return g.counts.wait(g.name(x), guessesAtName, now) == 0 && g.counts.wait(g.reserve(x), reserve, now) == 0
+}
+
+// Backoff returns for how long an address should pause after a wrong guess; 0: it is told that the guess was wrong.
+func (g *Guesses) Backoff(x Guess, now time.Time) time.Duration {
+	return g.counts.wait(g.address(x), guessesOfAddress.plus(overdraft), now)
+}
+
+// UseReserve counts a wrong guess against the reserve of its address.
+func (g *Guesses) UseReserve(x Guess, now time.Time) {
+	g.counts.take(g.reserve(x), reserve.plus(overdraft), now)
 }
 
 // Right notes a guess that was right. The wrong ones of that device at that name were typos then.
 func (g *Guesses) Right(x Guess, now time.Time) {
 	g.forgive(x, now)
-	device := g.device(x)
-	if !g.right.Has(device, now) {
-		g.counts.forget(g.streak(x))
-	}
-	g.right.Mark(device, now)
+	g.right.Mark(g.device(x), now)
 }
 
 // Wrong counts a guess that was wrong. A repetition is free: a television may retry an old password for ever.
@@ -139,7 +143,6 @@ func (g *Guesses) Wrong(x Guess, now time.Time) {
 	g.wrong.Mark(g.typist(x), now)
 	if !g.clients.IsShared(x.Client) {
 		g.charge(x, now)
-		g.counts.take(g.streak(x), guessesWithoutLogin, now)
 	}
 	cost := 1
 	if g.counts.take(g.key(attackKey, Guess{Name: x.Name}), attackOnName, now) > 0 {

@@ -142,22 +142,20 @@ func TestCorrectedTyposSlowNoNeighbour(t *testing.T) {
 	}
 }
 
-// A hundred apps keep the password and the link that their owners have replaced.
+// A hundred apps keep the password that their owners have replaced.
 func TestWhatWasRightIsNoGuess(t *testing.T) {
 	d, client := newDoorway(nil), addr("192.0.2.1")
 	for i := range 100 {
 		x := Guess{client, "tv", fmt.Sprint("fan", i), "former"}
 		d.Right(x, start)
-		d.RightLink(client, x.Name, start)
 		d.Wrong(x, start)
-		d.WrongLink(client, x.Name, start)
-		if d.WaitForLink(client, "new", start) > 0 || !d.try(client, "tv", fmt.Sprint("new", i), "right") {
+		if !d.try(client, "tv", fmt.Sprint("new", i), "right") {
 			t.Fatalf("the address is slowed after %d apps", i)
 		}
 	}
 }
 
-// Neither logins nor right links earn a guess at a link, and neither bucket is spent by what the other counts.
+// Logins earn no guess at a link, and neither bucket is spent by what the other counts.
 func TestLinksAreLimitedApartFromPasswords(t *testing.T) {
 	d, client := newDoorway(nil), addr("192.0.2.1")
 	for i := range 100 {
@@ -168,12 +166,9 @@ func TestLinksAreLimitedApartFromPasswords(t *testing.T) {
 		d.now = start.Add(after)
 		checked := 0
 		for i := from; i < to; i++ {
-			link := fmt.Sprint(i)
-			if d.WaitForLink(client, link, d.now) == 0 {
+			if d.WrongLink(client, fmt.Sprint(i), d.now) == 0 {
 				checked++
-				d.WrongLink(client, link, d.now)
 			}
-			d.RightLink(client, "right"+link, d.now)
 			if !d.try(client, "script", "fan0", "right") {
 				t.Fatalf("%d wrong links slow a password", i)
 			}
@@ -184,8 +179,8 @@ func TestLinksAreLimitedApartFromPasswords(t *testing.T) {
 	}
 	f(0, 2000, 0, 60)
 	f(0, 10, 0, 10) // repetitions
-	if d.WaitForLink(client, "right0", start) > 0 || d.WaitForLink(addr("192.0.2.2"), "new", start) > 0 {
-		t.Error("a guesser stops a link that is in use, or another address")
+	if d.WrongLink(addr("192.0.2.2"), "new", start) > 0 {
+		t.Error("a guesser slows another address")
 	}
 	f(2000, 4000, 5*time.Second, 5)
 	if !d.try(client, "tv", "ann", "right") {
@@ -198,10 +193,9 @@ func TestASharedAddressIsLimitedOnlyAtEachName(t *testing.T) {
 	atOne := 0
 	for i := range 2000 {
 		name := fmt.Sprint("fan", i)
-		if !d.try(client, "tv", name, "typo") || d.WaitForLink(client, name, start) > 0 {
+		if !d.try(client, "tv", name, "typo") || d.WrongLink(client, name, start) > 0 {
 			t.Fatalf("attempt %d is refused", i)
 		}
-		d.WrongLink(client, name, start)
 		if d.try(client, "tv", "ann", name) {
 			atOne++
 		}

@@ -5,41 +5,24 @@ import (
 	"time"
 )
 
-// wrongLinks is how many different wrong links of one address are checked. They have a bucket of their own, so that typos
-// refuse no link. That helps no guesser: a wrong link rules no password out, and a wrong password no link.
+// wrongLinks is how many different wrong links an address may send before it is told to back off. A right link is never
+// refused: with 64 bits it is safe at any rate of requests that an edge can serve.
 var wrongLinks = Rate{PerSecond: 1, Burst: 60}
 
 func (g *Guesses) links(client netip.Addr) uint64 { return g.key(wrongLinksKey, Guess{Client: client}) }
 
-func (g *Guesses) link(client netip.Addr, link string) Sighting {
-	return Sighting(g.key(linkKey, Guess{Client: client, Secret: link}))
-}
-
-// repeatsLink reports whether an address has had a link checked before.
-func (g *Guesses) repeatsLink(link Sighting, now time.Time) bool {
-	return g.right.Has(link, now) || g.wrong.Has(link, now)
-}
-
-// WaitForLink is [Guesses.Wait] for a link. One that the address has used before never waits.
-func (g *Guesses) WaitForLink(client netip.Addr, link string, now time.Time) time.Duration {
-	wait := g.counts.wait(g.links(client), wrongLinks, now)
-	if wait > 0 && g.repeatsLink(g.link(client, link), now) {
+// WrongLink counts a link that was wrong, and returns 0 or how long its client should back off. A repetition is free: an
+// app may request a former link for ever.
+func (g *Guesses) WrongLink(client netip.Addr, link string, now time.Time) time.Duration {
+	if g.clients.IsShared(client) {
 		return 0
 	}
-	return wait
-}
-
-// RightLink notes a link that was right.
-func (g *Guesses) RightLink(client netip.Addr, link string, now time.Time) {
-	g.right.Mark(g.link(client, link), now)
-}
-
-// WrongLink counts a link that was wrong. A repetition is free: an app may request a former link for ever.
-func (g *Guesses) WrongLink(client netip.Addr, link string, now time.Time) {
-	seen := g.link(client, link)
-	repeated := g.repeatsLink(seen, now)
-	g.wrong.Mark(seen, now)
-	if !repeated && !g.clients.IsShared(client) {
-		g.counts.take(g.links(client), wrongLinks.plus(overdraft), now)
+	seen := Sighting(g.key(linkKey, Guess{Client: client, Secret: link}))
+	if !g.wrong.Has(seen, now) {
+		if wait := g.counts.take(g.links(client), wrongLinks, now); wait > 0 {
+			return wait
+		}
 	}
+	g.wrong.Mark(seen, now)
+	return 0
 }

@@ -80,10 +80,3 @@ func (t *table) refund(who uint64, part time.Duration) {
 		full.Add(-int64(part))
 	}
 }
-
-// forget fills the bucket of who.
-func (t *table) forget(who uint64) {
-	if full := t.find(who); full != nil {
-		full.Store(0)
-	}
-}
