@@ -638,12 +638,14 @@ alerts:
 # docs/tokens.md.
 hooks:
   # The URL that receives a POST when a viewer starts a channel. A 2xx response admits
-  # them, and 401 or 403 refuses them. Only starting viewers wait for it.
+  # them, and a 3xx or a 4xx other than 429 refuses them. Only starting viewers wait for it.
   #authorize: https://shop.example/weir/authorize
   # How long that request may take.
   timeout: 1s
-  # Whether a viewer is allowed or refused when the service does not respond.
-  on_failure: allow
+  # Who may start to watch while the service is down, is too slow, or responds with 429 or
+  # 5xx. With verified, viewers whom a token or a subscription has admitted. With allow,
+  # everybody who needs nothing else. With refuse, nobody.
+  on_failure: verified
   # The URL that receives, by POST, lists of the viewers who started, were refused or
   # left.
   #events: https://shop.example/weir/events

@@ -240,7 +240,13 @@ func (e *edgeNode) openHooks(cfg *config.Edge) error {
 	if !h.On() {
 		return nil
 	}
-	o := hooks.Options{Timeout: h.Timeout, RefuseOnFailure: h.OnFailure == config.HookRefuses, Edge: e.name, Log: e.log, Registerer: e.o.Registry}
+	o := hooks.Options{Timeout: h.Timeout, Edge: e.name, Log: e.log, Registerer: e.o.Registry}
+	switch h.OnFailure {
+	case config.HookAllows:
+		o.OnFailure = hooks.AllowAll
+	case config.HookRefuses:
+		o.OnFailure = hooks.RefuseAll
+	}
 	for _, s := range []struct {
 		key, url string
 		service  **hooks.Service

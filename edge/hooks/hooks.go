@@ -40,12 +40,26 @@ type Options struct {
 	Authorize *Service // authorizes sessions; nil: none
 	Events    *Service // receives events about sessions; nil: none
 
-	Timeout         time.Duration // for one decision
-	RefuseOnFailure bool          // new sessions are refused while Authorize does not respond
+	Timeout   time.Duration // for one decision
+	OnFailure Fallback
 
 	Edge       string                // this edge's name, for Events
 	Log        *slog.Logger          // nil: discard
 	Registerer prometheus.Registerer // nil: no metrics
+}
+
+// A Fallback says which new sessions start while Authorize gives no decision.
+type Fallback uint8
+
+// The fallbacks. None admits a session that the service has last refused.
+const (
+	AllowVerified Fallback = iota // those of viewers whom a token or a subscription has admitted
+	AllowAll
+	RefuseAll
+)
+
+func (f Fallback) admits(v *visits.Visit) bool {
+	return f == AllowAll || f == AllowVerified && v.Verified
 }
 
 // Hooks keep track of sessions, call the authorizing service once for each, and report their start
@@ -76,6 +90,7 @@ type decision struct {
 
 var (
 	errRefused     = errors.New("refused by the operator's service")
+	errUndecided   = errors.New("sessions cannot be authorized now: try again in ten seconds (hooks.on_failure)")
 	errNotCalled   = errors.New("hooks.authorize was not called")
 	errBreaker     = fmt.Errorf("%w: it did not respond a moment ago", errNotCalled)
 	errCalls       = fmt.Errorf("%w: it has too many calls in flight", errNotCalled)
@@ -151,20 +166,21 @@ func (h *Hooks) decide(id visits.ID, v visits.Visit) *decision {
 		return d
 	}
 	d := &decision{done: make(chan struct{})}
-	if s, refused := h.sessions.Known(id, time.Now()); s == visits.Allowed || s == visits.Refused { // decided a moment ago
-		d.refused = refused
+	s, former := h.sessions.Known(id, time.Now())
+	if s == visits.Allowed || s == visits.Refused { // decided a moment ago
+		d.refused = former
 		close(d.done)
 		return d
 	}
 	h.pending[id] = d
 	h.byClient[v.Client]++
 	v.Player, v.Channel = strings.Clone(v.Player), strings.Clone(v.Channel) // they are parts of a request
-	go h.finish(id, v, d)
+	go h.finish(id, v, d, former)
 	return d
 }
 
-func (h *Hooks) finish(id visits.ID, v visits.Visit, d *decision) {
-	refused, sure := h.authorize(&v)
+func (h *Hooks) finish(id visits.ID, v visits.Visit, d *decision, former error) {
+	refused, sure := h.authorize(&v, former)
 	now, until := time.Now(), time.Time{}
 	if refused != nil || !sure {
 		until = now.Add(retryDecision)
@@ -187,9 +203,9 @@ func (h *Hooks) finish(id visits.ID, v visits.Visit, d *decision) {
 	close(d.done)
 }
 
-// authorize returns what the service decides. Where it does not respond RefuseOnFailure decides, and
-// sure is false.
-func (h *Hooks) authorize(v *visits.Visit) (refused error, sure bool) {
+// authorize returns what the service decides. Without a decision sure is false, and the session's former refusal stands.
+// If it has none, OnFailure decides.
+func (h *Hooks) authorize(v *visits.Visit, former error) (refused error, sure bool) {
 	if h.o.Authorize == nil {
 		return nil, true
 	}
@@ -200,38 +216,30 @@ func (h *Hooks) authorize(v *visits.Visit) (refused error, sure bool) {
 		h.closeBreaker()
 		h.metrics.allowed.Inc()
 		return nil, true
-	case status == http.StatusUnauthorized || status == http.StatusForbidden:
+	case status < http.StatusInternalServerError && status != http.StatusTooManyRequests:
 		h.closeBreaker()
-		h.metrics.refused.Inc()
+		h.metrics.countRefusal(status)
 		return reasonOf(text), true
 	default:
 		err = fmt.Errorf("responded with %d", status)
 	}
-	h.metrics.failed.Inc()
-	if !concernsOneSession(status) {
-		h.openBreaker(err)
-	} else {
-		h.closeBreaker()
+	h.openBreaker(err)
+	refused = former
+	if refused == nil && !h.o.OnFailure.admits(v) {
+		refused = errUndecided
 	}
-	if h.o.RefuseOnFailure {
-		h.metrics.countRefusal(status, err)
-		return errors.New("sessions cannot be authorized now: try again in ten seconds"), false
-	}
-	return nil, false
-}
-
-// concernsOneSession reports whether a status that is no decision comes from a service that is up.
-func concernsOneSession(status int) bool {
-	return status/100 == 4 && status != http.StatusTooManyRequests
+	h.metrics.countFailure(err, refused != nil)
+	return refused, false
 }
 
 // call requests a decision on v from Authorize, and once more where the connection was lost: services close idle
 // ones.
 func (h *Hooks) call(v *visits.Visit) (status int, text []byte, err error) {
 	h.mu.Lock()
-	open := time.Now().Before(h.openUntil) || h.probing
+	admitted := h.o.OnFailure.admits(v) // for a viewer whom a failure refuses, waiting is better
+	open := time.Now().Before(h.openUntil) || h.probing && admitted
 	crowded := h.byClient[v.Client] > maxClientCalls
-	probe := !open && !crowded && h.failing && !h.o.RefuseOnFailure // where a failure refuses, waiting is better
+	probe := !open && !crowded && h.failing && admitted
 	h.probing = h.probing || probe
 	h.mu.Unlock()
 	if open {
@@ -279,11 +287,7 @@ func (h *Hooks) openBreaker(err error) {
 	h.failing = true
 	if now := time.Now(); now.After(h.openUntil) {
 		h.openUntil = now.Add(breakerOpen)
-		message := "hooks.authorize does not respond: new sessions are allowed, as hooks.on_failure says"
-		if h.o.RefuseOnFailure {
-			message = "hooks.authorize does not respond: new sessions are refused, as hooks.on_failure says"
-		}
-		h.o.Log.Warn(message, "error", err)
+		h.o.Log.Warn("hooks.authorize does not respond, so hooks.on_failure decides about new sessions", "error", err)
 	}
 }
 

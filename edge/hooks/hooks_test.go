@@ -29,7 +29,7 @@ func TestCircuitBreakerProbesWithOneViewer(t *testing.T) {
 		})}})
 		begin := func(i int) (waited time.Duration, refused error) {
 			began := time.Now()
-			refused = d.Begins(t.Context(), visits.Visit{Client: netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), Channel: "/live/news"})
+			refused = d.Begins(t.Context(), visits.Visit{Client: netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), Channel: "/live/news", Verified: true})
 			return time.Since(began), refused
 		}
 		var waited atomic.Int64
@@ -60,14 +60,14 @@ func TestCircuitBreakerProbesWithOneViewer(t *testing.T) {
 
 // The operator learns why viewers were refused whom their service never refused.
 func TestRefusalsWithoutADecisionAreCounted(t *testing.T) {
-	f := func(refuse bool, sessions, clients, status int, reason string, want float64) {
+	f := func(fallback Fallback, sessions, clients, status int, reason string, want float64) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
 			slow := web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
 				time.Sleep(2 * time.Second)
 				return web.NewResponse(status, nil), nil
 			})
-			h := New(Options{Timeout: time.Second, RefuseOnFailure: refuse, Authorize: &Service{Client: slow}})
+			h := New(Options{Timeout: time.Second, OnFailure: fallback, Authorize: &Service{Client: slow}})
 			for i := range sessions {
 				v := visits.Visit{Client: netip.AddrFrom4([4]byte{10, 0, 0, byte(i % clients)}), Channel: fmt.Sprint(i)}
 				h.decide(v.ID(), v)
@@ -79,11 +79,58 @@ func TestRefusalsWithoutADecisionAreCounted(t *testing.T) {
 			}
 		})
 	}
-	f(true, maxCalls+3, 10, 200, "calls", 3)
-	f(false, maxCalls+3, 10, 200, "calls", 0)
-	f(true, maxClientCalls+2, 1, 200, "client_calls", 2)
-	f(true, 4, 1, 500, "service", 4)
-	f(true, 4, 1, 403, "service", 0)
-	f(true, 4, 1, 404, "status", 4)
-	f(true, 4, 1, 403, "status", 0)
+	f(RefuseAll, maxCalls+3, 10, 200, "calls", 3)
+	f(AllowAll, maxCalls+3, 10, 200, "calls", 0)
+	f(RefuseAll, maxClientCalls+2, 1, 200, "client_calls", 2)
+	f(RefuseAll, 4, 1, 500, "service", 4)
+	f(RefuseAll, 4, 1, 403, "service", 0)
+	f(RefuseAll, 4, 1, 404, "status", 4)
+	f(RefuseAll, 4, 1, 403, "status", 0)
+}
+
+// shopThat returns hooks whose service responds with a status, which the test may change.
+func shopThat(status *int, fallback Fallback) *Hooks {
+	return New(Options{Timeout: time.Second, OnFailure: fallback, Authorize: &Service{Client: web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+		return web.NewResponse(*status, nil), nil
+	})}})
+}
+
+// A customer who has not paid does not watch, however the shop says so. Its outage admits no stranger.
+func TestARefusalRefusesAndAnOutageAdmitsOnlyVerifiedViewers(t *testing.T) {
+	f := func(fallback Fallback, status int, customer, stranger bool, unchecked float64) {
+		t.Helper()
+		h := shopThat(&status, fallback)
+		for verified, want := range map[bool]bool{true: customer, false: stranger} {
+			if refused := h.Begins(t.Context(), visits.Visit{Verified: verified}); (refused == nil) != want {
+				t.Errorf("status %d, verified %t: %v", status, verified, refused)
+			}
+		}
+		if got := testutil.ToFloat64(h.metrics.unchecked.WithLabelValues("service")); got != unchecked {
+			t.Errorf("status %d: %v sessions count as unchecked, want %v", status, got, unchecked)
+		}
+	}
+	var byDefault Fallback
+	f(byDefault, 204, true, true, 0)
+	for _, status := range []int{301, 302, 400, 401, 402, 403, 404, 410} {
+		f(byDefault, status, false, false, 0)
+		f(AllowAll, status, false, false, 0)
+	}
+	for _, status := range []int{429, 500, 503} {
+		f(byDefault, status, true, false, 1)
+		f(AllowAll, status, true, true, 2)
+		f(RefuseAll, status, false, false, 0)
+	}
+}
+
+func TestAnOutageLiftsNoRefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		status := 0
+		h := shopThat(&status, AllowVerified)
+		for _, status = range []int{402, 500, 500, 200} {
+			if refused := h.Begins(t.Context(), visits.Visit{Verified: true}); (refused == nil) != (status == 200) {
+				t.Errorf("status %d: %v", status, refused)
+			}
+			time.Sleep(retryDecision)
+		}
+	})
 }

@@ -23,6 +23,7 @@ type Visit struct {
 	Channel                  string // common prefix of all paths, such as "/live/news"
 	Client                   netip.Addr
 	Player                   string // User-Agent of the player
+	Verified                 bool   // a token or a subscription has admitted the viewer
 }
 
 // An ID identifies a session within this process.
@@ -43,6 +44,9 @@ func (v *Visit) ID() ID {
 	}
 	address := v.Client.As16()
 	_, _ = sum.Write(address[:])
+	if v.Verified {
+		_ = sum.WriteByte(1)
+	}
 	return ID(sum.Sum64())
 }
 
@@ -89,7 +93,7 @@ const (
 	Refused
 )
 
-// Known notes a request and returns the state of its session, and why it is refused.
+// Known notes a request and returns the state of its session, and why it is or was last refused.
 func (b *Book) Known(id ID, now time.Time) (s State, refused error) {
 	shard := &b.shards[id%shards]
 	shard.mu.Lock()
@@ -101,7 +105,7 @@ func (b *Book) Known(id ID, now time.Time) (s State, refused error) {
 	doubtful := !e.until.IsZero() && !now.Before(e.until)
 	switch {
 	case e.refused != nil && doubtful:
-		return Begins, nil
+		return Begins, e.refused
 	case e.refused != nil:
 		e.Seen = now
 		return Refused, e.refused

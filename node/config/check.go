@@ -470,7 +470,7 @@ func (c *Origin) Warnings() []string {
 
 // Warnings are what an operator should know of a config that is right.
 func (c *Edge) Warnings() []string {
-	w := c.routeWarnings()
+	w := append(c.routeWarnings(), c.hookWarnings()...)
 	if c.Subscribers.Required() && c.SubscribersFile() == "" {
 		w = append(w, "no state directory (cluster.state_dir): after a restart, subscribers can log in only once an origin responds")
 	}

@@ -415,7 +415,7 @@ type TokenKey struct {
 type Hooks struct {
 	Authorize  string        `yaml:"authorize" kind:"url"`
 	Timeout    time.Duration `yaml:"timeout" min:"50ms" max:"10s"`
-	OnFailure  string        `yaml:"on_failure" enum:"allow,refuse"`
+	OnFailure  string        `yaml:"on_failure" enum:"verified,allow,refuse"`
 	Events     string        `yaml:"events" kind:"url"`
 	SecretFile string        `yaml:"secret_file" kind:"file"`
 	Sessions   bool          `yaml:"sessions"`
@@ -426,9 +426,12 @@ type Hooks struct {
 // On reports whether sessions are tracked.
 func (h *Hooks) On() bool { return h.Authorize != "" || h.Events != "" || h.Sessions }
 
-// HookRefuses is the value of Hooks.OnFailure with which no new viewer may watch while no hook
-// decides.
-const HookRefuses = "refuse"
+// The values of Hooks.OnFailure, which says who may start to watch while no hook decides.
+const (
+	HookAllowsVerified = "verified" // viewers with a token or a subscription
+	HookAllows         = "allow"
+	HookRefuses        = "refuse"
+)
 
 // CORS says which web pages may play.
 type CORS struct {

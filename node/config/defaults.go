@@ -84,7 +84,7 @@ func DefaultEdge() *Edge {
 		},
 		Cluster:  Cluster{Bind: ":7946", Peers: ":8091", Weight: 10, Ramp: 30 * time.Second},
 		Steering: Steering{TTL: 10 * time.Second, ByQuality: true, Redirect: true},
-		Hooks:    Hooks{Timeout: time.Second, OnFailure: "allow"},
+		Hooks:    Hooks{Timeout: time.Second, OnFailure: HookAllowsVerified},
 		Tokens:   Tokens{Streams: StreamsEndOldest, StreamsPer: StreamsPerAddress},
 		Limits:   defaultLimits(),
 		Clients:  Clients{Burst: 200, TokenBurst: 200, Forwarded: "X-Forwarded-For", MinRatePercent: 25},

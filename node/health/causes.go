@@ -309,11 +309,18 @@ var causes = []cause{
 		remedy:  "check the service of {edge.hooks.authorize}, or raise {edge.hooks.timeout}",
 	},
 	{
+		name:    "hook_unchecked",
+		events:  events("weir_hook_unchecked_total", "reason=calls|service"),
+		harm:    harm{"session", "admitted unchecked"},
+		because: "the service that authorizes viewers fails, or is too slow for so many new sessions",
+		remedy:  "check the service of {edge.hooks.authorize}, or raise {edge.hooks.timeout}",
+	},
+	{
 		name:    "hook_status",
 		events:  events("weir_hook_refusals_total", "reason=status"),
 		harm:    harm{"session", "refused"},
-		because: "the service that authorizes viewers responds with a 4xx that is no decision, such as 404",
-		remedy:  "check the URL in {edge.hooks.authorize}, and have the service refuse viewers with 401 or 403",
+		because: "the service that authorizes viewers responds with a redirect or an unusual 4xx, such as 404",
+		remedy:  "check the URL in {edge.hooks.authorize}, and have the service refuse viewers with 401, 402 or 403",
 	},
 	{
 		name:    "client_hook",

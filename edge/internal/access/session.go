@@ -40,6 +40,7 @@ func (a *Control) describeSession(req *web.Request, q *Request, t Grant) visits.
 	v := visits.Visit{Channel: channelOf(q.Path), Client: limit.Of(t.client), Player: req.Header.Get("User-Agent")}
 	if t.Claims != nil {
 		v.Issuer, v.Subject, v.Session = t.Claims.Signer(), t.Claims.Subject, t.Claims.Session
+		v.Verified = true
 	}
 	v.Channel = v.Channel[:min(len(v.Channel), maxChannel)] + a.opts.Suffix
 	v.Player = v.Player[:min(len(v.Player), maxPlayer)]

@@ -1,0 +1,13 @@
+package config
+
+// hookWarnings says what an outage of hooks.authorize does to viewers whom nothing else checks.
+func (c *Edge) hookWarnings() []string {
+	switch {
+	case c.Hooks.Authorize == "", c.Closed(), c.Hooks.OnFailure == HookRefuses:
+		return nil
+	case c.Hooks.OnFailure == HookAllows:
+		return []string{"hooks.on_failure is allow: while hooks.authorize is down, everybody is served"}
+	}
+	return []string{"while hooks.authorize is down, viewers without a token or a subscription are refused: " +
+		"to admit them, set hooks.on_failure to allow, and to confirm this, to refuse"}
+}
