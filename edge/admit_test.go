@@ -3,6 +3,7 @@ package edge
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"log/slog"
 	"net/netip"
 	"strings"
@@ -325,7 +326,7 @@ func TestTokenBoundToAddressIsRefusedElsewhere(t *testing.T) {
 }
 
 // A token for one match opens the channel during the match, and its recording afterwards, but no other
-// playlist of the channel.
+// playlist or segment of the channel.
 func TestTokenLimitedToPeriod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		src, _ := signer(t)
@@ -336,7 +337,14 @@ func TestTokenLimitedToPeriod(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e := newEdge(t, Options{Tokens: src}, &fake{answer: media})
+		aired := map[string]time.Time{"old": begin.Add(-time.Hour), "lead": begin.Add(-time.Minute), "last": end.Add(-time.Second), "next": end.Add(time.Second)}
+		e := newEdge(t, Options{Tokens: src}, &fake{answer: func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			resp, err := media(ctx, req)
+			if at, ok := aired[strings.TrimSuffix(strings.TrimPrefix(req.Path, "/live/news/hd/"), ".m4s")]; ok {
+				resp.Header.Set("Weir-Aired", fmt.Sprint(at.Unix()))
+			}
+			return resp, err
+		}})
 		f := func(status int, file string) {
 			t.Helper()
 			if g := get(t, e, "/t/"+raw+"/live/news/"+file); g.Status != status || status == 403 && !strings.HasPrefix(g.text, "token_time:") {
@@ -349,7 +357,11 @@ func TestTokenLimitedToPeriod(t *testing.T) {
 		const slot = "hd/slot-1-2-3.m4s" // mpv never reloads simple.mpd, and computes these names
 		f(403, "index.m3u8")
 		f(403, slot)
+		f(403, "hd/lead.m4s")
 		time.Sleep(time.Until(begin.Add(time.Hour)))
+		f(200, "hd/lead.m4s")
+		f(403, "hd/old.m4s")
+		f(200, "hd/1.m4s")
 		f(200, slot)
 		f(200, "index.m3u8")
 		f(200, "hd/index.m3u8")
@@ -361,7 +373,10 @@ func TestTokenLimitedToPeriod(t *testing.T) {
 		f(403, at(begin, time.Time{}))
 		f(200, at(begin, end))
 		f(403, at(begin, end.Add(time.Second)))
-		f(200, "hd/1.m4s")
+		f(200, "hd/last.m4s")
+		f(403, "hd/next.m4s")
+		f(403, "hd/next.m4s") // from the cache
+		f(403, "hd/1.m4s")    // it does not tell its time
 		f(403, slot)
 		f(403, playlist.Span{Start: begin.UTC(), End: end.UTC()}.String()+"/"+slot)
 	})

@@ -26,6 +26,7 @@ import (
 
 	"weir/bench"
 	"weir/internal/base/synctest"
+	"weir/internal/media"
 	"weir/internal/storage/blob"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/web"
@@ -140,7 +141,13 @@ func (s *station) request(method, target string, header ...string) (*web.Respons
 	defer resp.Close()
 	fmt.Fprintf(&s.out, "%d after %v, may pause: %v\n", resp.Status, time.Since(began), resp.MayPause != nil)
 	for f := range resp.Fields() {
-		fmt.Fprintf(&s.out, "%s: %s\n", f.Name, f.Value)
+		if f.Name != media.AiredField {
+			fmt.Fprintf(&s.out, "%s: %s\n", f.Name, f.Value)
+		}
+	}
+	isSegment := strings.HasPrefix(path, "/live/") && (strings.HasSuffix(path, ".m4s") || strings.HasSuffix(path, ".ts"))
+	if resp.Status == http.StatusOK && isSegment && resp.Get(media.AiredField) == "" {
+		s.Errorf("%s does not tell when it was broadcast", path)
 	}
 	var body bytes.Buffer
 	if resp.Body != nil && method != http.MethodHead {

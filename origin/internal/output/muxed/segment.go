@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -104,6 +105,9 @@ func (c *Chunks) renderSegment(ctx context.Context, sel media.Selection, name st
 			return made, err
 		}
 		made.packets, made.left, made.fields = mpegts.NewMuxer(x.Streams).Segment(x.Frames, x.At.Time, x.Next.Time), x.Left, x.Fields
+	}
+	if !from.Date.IsZero() && strings.HasPrefix(sel.Title, "/live/") {
+		made.fields = append(slices.Clip(made.fields), media.AiredField, strconv.FormatInt(from.Date.Unix(), 10))
 	}
 	made.packets = seal(made.packets)
 	made.header = response.MediaHeader("video/mp2t", fmt.Sprintf("%x-%x", len(made.packets), crc32.ChecksumIEEE(made.packets)))

@@ -238,6 +238,9 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 		return kind, nil, err
 	}
 	resp, err := send(ctx, req, f)
+	if err == nil && !f.Segment.Date.IsZero() && strings.HasPrefix(sel.Title, "/"+Live+"/") {
+		resp.Header.Set(media.AiredField, strconv.FormatInt(f.Segment.Date.Unix(), 10))
+	}
 	return kind, resp, err
 }
 

@@ -21,6 +21,7 @@ import (
 
 	"weir/bench"
 	"weir/internal/base/synctest"
+	"weir/internal/media"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/web"
 	"weir/origin"
@@ -157,7 +158,13 @@ func (r *rig) note(method, target string, header ...string) answer {
 		fmt.Sprintf("%08x%08x%08x", crc32.ChecksumIEEE(whole), crc32.Checksum(whole, crc32.MakeTable(crc32.Castagnoli)), len(whole)), "{crc}",
 		web.ExposedHeaders, "{all}")
 	for f := range a.header.All() {
-		fmt.Fprintf(r.out, "%s: %s | ", f.Name, tags.Replace(f.Value))
+		if f.Name != media.AiredField {
+			fmt.Fprintf(r.out, "%s: %s | ", f.Name, tags.Replace(f.Value))
+		}
+	}
+	isSegment := strings.HasPrefix(target, "/live/") && slices.Contains([]string{".m4s", ".ts", ".vtt"}, path.Ext(target))
+	if a.status == 200 && isSegment && !a.header.Has(media.AiredField) {
+		r.Errorf("%s does not tell when it was broadcast", target)
 	}
 	if isList || a.status >= 400 {
 		fmt.Fprintf(r.out, "\n%s", text)
