@@ -49,6 +49,7 @@ func (a *appBackend) Login(req *web.Request, name, password string) (*apps.Accou
 		return nil, err
 	}
 	q.Grant.Account, q.Grant.Claims = account, &account.Claims
+	a.access.NoteLogin(req, &q.Request)
 	v, err := appViewer(a.access, req, q, a.access.View(req, &q.Request, false))
 	return &apps.Account{Viewer: *v, Subscriber: account.Subscriber, Refusal: account.Active(time.Now()),
 		Playing: func() int { return a.access.Streams(account) }}, err

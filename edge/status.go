@@ -52,7 +52,7 @@ func (e *Edge) Warnings() (all []string) {
 	routes := e.router.byName()
 	routed := len(e.router.named()) > 0
 	for _, name := range slices.Sorted(maps.Keys(routes)) {
-		wrong := routes[name].origins.Warnings()
+		wrong := append(routes[name].origins.Warnings(), routes[name].access.Warnings()...)
 		if !routed {
 			return append(wrong, all...)
 		}

@@ -85,6 +85,7 @@ type originNode struct {
 	keys        *drm.Keys
 	publishers  publishers.Keys
 	countries   *countrySupport
+	rights      *titleRights
 	subscribers *subscribers.Registry
 	profiles    *profiles.Server // nil: the origin has no subscribers
 	encryption  *titleEncryption

@@ -370,7 +370,7 @@ func (b *originNode) serveCatalog(cfg *config.Origin, next web.Handler) (web.Han
 
 // openDirectory makes the rights, and the server that sends edges the channels, their rules and the settings.
 func (b *originNode) openDirectory(cfg *config.Origin, later *late[titleRights]) *directory.Server {
-	rights := serveRights(b.env, cfg, rightsOptions{
+	b.rights = serveRights(b.env, cfg, rightsOptions{
 		records:     b.records,
 		titles:      b.titles,
 		videos:      b.videos,
@@ -378,10 +378,10 @@ func (b *originNode) openDirectory(cfg *config.Origin, later *late[titleRights])
 		subscribers: b.subscribers,
 		countries:   b.countries,
 	})
-	later.bind(rights)
+	later.bind(b.rights)
 	source := channelDirectory(b.others.fleet, b.titles, b.lineup)
 	source = b.encryption.service.Announcing(source)
-	source = rights.announcing(source)
+	source = b.rights.announcing(source)
 	source = b.settings.Announcing(source, b.env.config)
 	return directory.NewServer(reports.Announcing(source))
 }
@@ -389,7 +389,7 @@ func (b *originNode) openDirectory(cfg *config.Origin, later *late[titleRights])
 func (b *originNode) serveViewers(cfg *config.Origin, public web.Handler, dir *directory.Server,
 	stragglers *secrets.Stragglers) (err error) {
 	b.delivery, err = openDelivery(b.env, cfg, deliveryOptions{
-		media:       b.channels.viewers(public),
+		media:       b.rights.marking(b.channels.viewers(public)),
 		keys:        b.keys,
 		directory:   dir,
 		subscribers: b.subscribers.Feed(),

@@ -6,10 +6,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loop"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/rights"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/origin/catalog"
@@ -23,6 +25,7 @@ type titleRights struct {
 	log        *slog.Logger
 	registry   *territories.Registry
 	configured atomic.Pointer[map[string]territories.Setting] // by the config file
+	recent     atomic.Pointer[rights.Table]                   // is up to a second old
 }
 
 type rightsOptions struct {
@@ -47,6 +50,7 @@ func serveRights(env *originEnv, cfg *config.Origin, o rightsOptions) *titleRigh
 	env.route(a.Routes()...)
 	env.warnOf(r.warnings)
 	env.life.background("inputs of channels", r.noteInputs)
+	env.life.background("rights of titles", r.refresh)
 	return r
 }
 
@@ -85,15 +89,42 @@ func (r *titleRights) announcing(source func() *directory.Directory) func() *dir
 			return nil
 		}
 		var rules *rights.Rules
+		var versions rights.Versions
 		if state, err := r.registry.Now(context.Background()); err == nil && !d.Unsure { // /-/ready reports an error
-			rules = state.Rules
+			rules, versions = state.Rules, state.Versions
 		}
 		if d != from || rules != last.Rights {
 			last, from = new(*d), d
-			last.Rights = rules
+			last.Rights, last.RightsVersions = rules, versions
+			last.Unsure = rules == nil // or edges would take this for an origin without territories
 		}
 		return last
 	}
+}
+
+// refresh keeps the rights ready for [titleRights.marking], until ctx is done.
+func (r *titleRights) refresh(ctx context.Context) error {
+	var last *rights.Rules
+	for {
+		if state, err := r.registry.Now(ctx); err == nil && state.Rules != last { // /-/ready reports an error
+			last = state.Rules
+			r.recent.Store(rights.NewTable(*last))
+		}
+		if !backoff.Sleep(ctx, loop.ToBeat(time.Second)) {
+			return nil
+		}
+	}
+}
+
+// marking returns a handler that marks the responses of next for titles that are limited to countries.
+func (r *titleRights) marking(next web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		resp, err := next.Serve(ctx, req)
+		if err == nil && r.recent.Load().Of(req.Path).Countries != nil {
+			resp.Header.Set(rights.LimitedField, "1")
+		}
+		return resp, err
+	})
 }
 
 // countrySupport warns of the nodes that cannot enforce a limit to countries.

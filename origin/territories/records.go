@@ -23,6 +23,9 @@ const (
 // A stored is such a record.
 type stored struct {
 	Setting
+	// Silent says that no operator has yet spoken of the title's countries in this store. So the record lifts no limit that
+	// edges have from a former one.
+	Silent  bool `json:"silent,omitempty"`
 	version int64
 }
 
@@ -31,18 +34,23 @@ func (r *Registry) follow(page []records.Record) {
 	defer r.mu.Unlock()
 	next := map[string]stored{}
 	maps.Copy(next, r.stored)
+	versions := maps.Clone(r.versions)
 	for _, rec := range page {
+		versions[rec.Key] = rec.Version
 		if rec.Value == nil {
 			delete(next, rec.Key)
 			continue
 		}
 		x := stored{version: rec.Version}
-		if json.Unmarshal(rec.Value, &x.Setting) != nil {
+		if json.Unmarshal(rec.Value, &x) != nil {
 			x.Setting = Setting{Countries: rights.Countries{}}
+		}
+		if x.Silent {
+			delete(versions, rec.Key)
 		}
 		next[rec.Key] = x
 	}
-	r.stored, r.last = next, nil
+	r.stored, r.versions, r.last = next, versions, nil
 	r.changes++
 }
 
@@ -50,10 +58,6 @@ func (r *Registry) follow(page []records.Record) {
 func (r *Registry) Set(ctx context.Context, title, version string, set *Setting) error {
 	if r.o.Volatile && set != nil && set.Countries != nil {
 		return api.Errorf(http.StatusConflict, "no_store", "this origin would forget the countries at a restart: set store.dir, or give them in the config's rights")
-	}
-	var value []byte
-	if set != nil {
-		value, _ = json.Marshal(set) // they are texts
 	}
 	for {
 		s, err := r.Now(ctx)
@@ -64,6 +68,11 @@ func (r *Registry) Set(ctx context.Context, title, version string, set *Setting)
 		if err != nil {
 			return err
 		}
+		var value []byte
+		if set != nil {
+			silent := !set.hasCountries() && (was.Version == 0 || s.stored[title].Silent)
+			value, _ = json.Marshal(stored{Setting: *set, Silent: silent}) // they are texts
+		}
 		_, inFile := (*s.configured)[title]
 		switch {
 		case inFile && (set != nil || was.Value == nil):
@@ -72,9 +81,9 @@ func (r *Registry) Set(ctx context.Context, title, version string, set *Setting)
 			return api.Changed("the rights of " + title)
 		case set != nil && !set.hasCountries() && s.stored[title].isUnreadable(): // its caller could not know what it drops
 			return api.Invalid("countries", "the setting of %s cannot be read, and may have had some: give it countries, or all", title)
-		case string(was.Value) == string(value):
+		case set != nil && string(was.Value) == string(value): // a reset is always written, since edges may keep a lost limit
 			return nil
-		case was.Value == nil && len(s.stored) >= maxSettings:
+		case set != nil && was.Value == nil && len(s.stored) >= maxSettings:
 			return api.Errorf(http.StatusConflict, "too_many", "%d titles have rights of their own: take some back, and limit their packages instead", maxSettings)
 		}
 		err = r.o.Records.Write(ctx, records.Change{Kind: kind, Key: title, Value: value, Replaces: was.Version})

@@ -74,17 +74,18 @@ type Registry struct {
 	o     Options
 	feeds []*records.Feed
 
-	mu      sync.Mutex            // guards the rest
-	stored  map[string]stored     // is replaced, never changed
-	inputs  map[string]pastInputs // likewise
-	newest  *State                // nil: there was none
-	last    *State                // newest, or nil if the records have changed since
-	changes int                   // how often they have
+	mu       sync.Mutex            // guards the rest
+	stored   map[string]stored     // is replaced, never changed
+	inputs   map[string]pastInputs // likewise
+	versions rights.Versions       // likewise
+	newest   *State                // nil: there was none
+	last     *State                // newest, or nil if the records have changed since
+	changes  int                   // how often they have
 }
 
 // New returns a Registry that reads its records when it is first asked.
 func New(o Options) *Registry {
-	r := &Registry{o: o}
+	r := &Registry{o: o, versions: rights.Versions{}}
 	r.feeds = []*records.Feed{records.NewFeed(o.Records, kind, r.follow), records.NewFeed(o.Records, inputsKind, r.followInputs)}
 	return r
 }
@@ -94,8 +95,9 @@ const keep = time.Second
 
 // A State is what holds at one moment. It never changes.
 type State struct {
-	// Rules is the same pointer in two States in a row if they have the same rules.
-	Rules *rights.Rules
+	// Rules is the same pointer in two States in a row if they have the same rules and versions.
+	Rules    *rights.Rules
+	Versions rights.Versions
 
 	configured *map[string]Setting
 	stored     map[string]stored
@@ -118,17 +120,22 @@ func (r *Registry) Now(ctx context.Context) (*State, error) {
 	s := &State{configured: r.o.Configured(), at: time.Now()}
 	r.mu.Lock()
 	last, newest, changes := r.last, r.newest, r.changes
-	s.stored, s.inputs = r.stored, r.inputs
+	s.stored, s.inputs, s.Versions = r.stored, r.inputs, r.versions
 	r.mu.Unlock()
 	if last != nil && last.configured == s.configured && s.at.Sub(last.at) < keep {
 		return last, nil
 	}
 	s.Rules = new(s.resolve(&r.o, s.remnantsAfter(newest)))
+	s.Versions = maps.Clone(s.Versions)
+	for title := range *s.configured {
+		s.Versions[title] = rights.Configured
+	}
+	sameVersions := newest != nil && maps.Equal(s.Versions, newest.Versions)
+	if sameVersions && s.Rules.Equal(*newest.Rules) {
+		s.Rules = newest.Rules
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.newest != nil && s.Rules.Equal(*r.newest.Rules) {
-		s.Rules = r.newest.Rules
-	}
 	r.newest = s
 	if r.changes == changes {
 		r.last = s

@@ -187,3 +187,31 @@ func TestAChangeWarnsOfTheOtherTitlesThatItLimits(t *testing.T) {
 	f("/vod/film", "FR", "these now play nowhere, since the titles whose media they have share no country: /live/mix")
 	f("/live/mix", "", "/live/mix plays nowhere, since the titles whose media it has share no country: give it countries of its own")
 }
+
+// Edges keep a limit that a new store lacks until its title has a version there.
+func TestOnlyAWordOnCountriesGivesATitleAVersion(t *testing.T) {
+	r := newRig(t)
+	var last int64
+	f := func(rises bool) {
+		t.Helper()
+		version := r.now().Versions["/vod/film"]
+		if version > last != rises {
+			t.Errorf("version %d follows %d", version, last)
+		}
+		last = version
+	}
+	r.set("/vod/film", "", true)
+	r.set("/vod/film", "", false)
+	f(false)
+	for range 2 {
+		rules := r.now().Rules
+		if err := r.Set(t.Context(), "/vod/film", "", nil); err != nil || r.now().Rules == rules {
+			t.Fatal("a reset is not announced:", err)
+		}
+		f(true)
+	}
+	r.set("/vod/film", "de", false)
+	f(true)
+	r.set("/vod/film", "", true)
+	f(true)
+}

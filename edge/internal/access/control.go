@@ -82,6 +82,7 @@ type Control struct {
 	sessions *limit.Seen // live sessions; nil: load is not shed
 	replays  *limit.Seen // likewise, those of recordings
 	quiet    faultlog.Log
+	proxies  untrustedProxies
 
 	imageMisses *limit.Clients
 	devices     func() *limit.Seen // those that have started here; only an edge that can redirect needs them
@@ -89,6 +90,7 @@ type Control struct {
 
 func New(o Options) *Control {
 	a := &Control{opts: o, imageMisses: newImageMisses()}
+	a.proxies.all = map[netip.Addr]*untrustedProxy{}
 	began := time.Now()
 	a.devices = sync.OnceValue(func() *limit.Seen { return limit.NewSeen(cmp.Or(o.Sessions, 1<<16), sessionWindow, began) })
 	if o.Default != nil {
@@ -197,10 +199,15 @@ func (a *Control) verifyToken(req *web.Request, q *Request) (Grant, error) {
 			c, err = other, nil
 		}
 	}
+	if err == nil && q.unlocated && c.Countries != nil {
+		err = token.ErrCountry
+	}
 	if !req.Counted {
 		v.Count(err)
 	}
 	switch {
+	case q.unlocated && errors.Is(err, token.ErrCountry):
+		return Grant{}, errCountryByProxy
 	case err == nil:
 		return Grant{verifier: v, Claims: c, client: client}, nil
 	case keyless:

@@ -35,6 +35,7 @@ type Request struct {
 	HandsDownToken   bool // if the response is a playlist, the token has to be added to its URIs
 	ThisHostOnly     bool // the token is valid for URIs of this host only
 	tls              bool // the request came over TLS
+	unlocated        bool // it came through a proxy that is not trusted, so the viewer is in no country
 	qualityLookedUp  bool // the quality of the rendition was looked up already
 	ListsBelowPrefix bool // it is for a list of the catalogue on a route that strips a prefix: only territories apply to that
 }
@@ -81,6 +82,7 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 	} else if q.Carrier == token.Prefix {
 		q.cutCORSMark()
 	}
+	q.unlocated = a.hidesViewer(req)
 	q.Class, q.host, q.query, q.tls = request.ClassOf(q.Path), req.Host, rest, req.TLS || a.overTLS(req)
 	if q.Class != cache.Segment && (req.Method == http.MethodGet || req.Method == http.MethodHead) {
 		q.Browses = request.IsCatalog(q.Path) || lineup.IsImage(q.Path)
@@ -214,7 +216,7 @@ func (a *Control) EndOfRight(q *Request) time.Time {
 	case g.Account == nil:
 		return g.Claims.Expires
 	case g.Account.HasCountries():
-		return g.Account.EndOf(q.TokenPath(), a.countryOf(g.client))
+		return g.Account.EndOf(q.TokenPath(), a.countryOf(q, g.client))
 	}
 	return q.Grant.Account.EndOf(q.TokenPath(), "")
 }

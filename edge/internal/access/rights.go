@@ -43,8 +43,10 @@ func (a *Control) rights() *rights.Table {
 	return a.opts.Rights.Rights()
 }
 
-func (a *Control) countryOf(client netip.Addr) string {
-	if a.opts.Countries == nil {
+func (a *Control) knowsCountries() bool { return a.opts.Countries != nil && a.opts.Countries.Loaded() }
+
+func (a *Control) countryOf(q *Request, client netip.Addr) string {
+	if a.opts.Countries == nil || q.unlocated {
 		return ""
 	}
 	return a.opts.Countries.Lookup(client)
@@ -61,6 +63,9 @@ func (a *Control) grant(req *web.Request, q *Request) (err error) {
 		t, err = a.verifyToken(req, q)
 	} else {
 		t, err = a.verifyWithRights(table, req, q)
+	}
+	if a.knowsCountries() {
+		a.noteLocation(req, q, &t, err)
 	}
 	switch {
 	case err == nil:
@@ -108,13 +113,13 @@ func (a *Control) applyRights(table *rights.Table, q *Request, t Grant, refused 
 		t = Grant{client: t.client, traits: anonymous | guest}
 	}
 	if q.Browses || q.ListsBelowPrefix {
-		t.set(barred, table != nil && table.Limited > 0 && table.Bars(a.countryOf(t.client)))
+		t.set(barred, table != nil && table.Limited > 0 && table.Bars(a.countryOf(q, t.client)))
 		t.set(marksFree, table != nil && table.Free > 0 && t.Claims != nil && isReadByPlayer(q.Path))
 		return t, nil
 	}
 	rule := table.Of(a.titlePath(q.TokenPath()))
-	if rule.Countries != nil && !rule.Countries.Has(a.countryOf(t.client)) {
-		return t, ErrTerritory
+	if rule.Countries != nil && !rule.Countries.Has(a.countryOf(q, t.client)) {
+		return t, q.errTerritory()
 	}
 	t.set(free, rule.Free)
 	return t, nil
@@ -156,16 +161,16 @@ func (a *Control) IsOpenToAll(q *Request) bool {
 }
 
 // checkPackages returns why none of a subscriber's packages opens a path for them, or nil.
-func (a *Control) checkPackages(account *subscribers.Account, path string, client netip.Addr) error {
-	country := ""
+func (a *Control) checkPackages(account *subscribers.Account, q *Request, client netip.Addr) error {
+	path, country := q.TokenPath(), ""
 	if account.HasCountries() {
-		country = a.countryOf(client)
+		country = a.countryOf(q, client)
 	}
 	switch {
 	case account.OpensIn(path, country):
 		return nil
 	case account.HasCountries() && account.Opens(path):
-		return ErrTerritory
+		return q.errTerritory()
 	case account.HadPassFor(path):
 		return subscribers.ErrPassEnded
 	}
@@ -188,9 +193,9 @@ type View struct {
 // refer to q, which would move every request to the heap.
 func (a *Control) View(req *web.Request, q *Request, anyPath bool) View {
 	table, account, claims, isGuest := a.rights(), q.Grant.Account, q.Grant.Claims, q.Grant.has(guest)
-	country := ""
+	country, abroad := "", q.errTerritory()
 	if table != nil && table.Limited > 0 || account != nil && account.HasCountries() {
-		country = a.countryOf(a.Client(req))
+		country = a.countryOf(q, a.Client(req))
 	}
 	paid, reach := func(string) bool { return !isGuest }, fmt.Sprint("guest ", isGuest)
 	switch host, tls := q.host, q.tls; {
@@ -210,7 +215,7 @@ func (a *Control) View(req *web.Request, q *Request, anyPath bool) View {
 	}
 	v.Opens, v.Barred = opens, func(path string) error {
 		if !opens(path) && (table.Of(path).Free || paid(path) || account != nil && account.Opens(path)) {
-			return ErrTerritory
+			return abroad
 		}
 		if account != nil && account.HadPassFor(path) && !opens(path) {
 			return subscribers.ErrPassEnded
@@ -240,7 +245,7 @@ func (v View) ofChild(account *subscribers.Account) View {
 
 // ViewBelowPrefix returns what a request that [Request.ListsBelowPrefix] may list, and its path as the origins have it.
 func (a *Control) ViewBelowPrefix(req *web.Request, q *Request) (_ View, path string) {
-	return a.View(req, &Request{}, true), a.titlePath(q.Path)
+	return a.View(req, &Request{unlocated: q.unlocated}, true), a.titlePath(q.Path)
 }
 
 // FiltersList reports whether a viewer does not get a list of the catalogue as the origin has it.

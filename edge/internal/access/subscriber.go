@@ -87,7 +87,7 @@ func (a *Control) allows(account *subscribers.Account, q *Request, client netip.
 	if err := account.Active(now); err != nil || q.Browses {
 		return err
 	}
-	return a.checkPackages(account, q.TokenPath(), client)
+	return a.checkPackages(account, q, client)
 }
 
 var errTwoLinks = &web.Error{Status: http.StatusBadRequest, Reason: "bad_path", Err: token.ErrMalformed}

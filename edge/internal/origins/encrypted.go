@@ -143,7 +143,7 @@ func (o *Stage) Encryption(path string) string {
 	return e.known().Of(strings.TrimPrefix(path, e.Strip))
 }
 
-// Guard returns a stage that refuses the clear responses of next for encrypted titles.
+// Guard returns a stage that refuses the clear responses of next for encrypted titles, and those whose rights it lacks.
 func (o *Stage) Guard(next request.Fetcher) request.Fetcher { return guard{&o.directories, next} }
 
 type guard struct {
@@ -163,6 +163,10 @@ func (g guard) Fetch(ctx context.Context, r *request.Request, prior *cache.Objec
 	}
 	if g.isWeir.Load() && g.lacksRights() { // the edge checks the viewer again when the fetch is done
 		g.awaitRights(ctx, g.rights.forMedia())
+	}
+	if err := g.checkRights(a.Response); err != nil {
+		a.Response.Close()
+		return request.Answer{Source: a.Source}, err
 	}
 	g.learn(strings.TrimPrefix(r.Path, g.encryption.Strip), a.Response)
 	// A peer's slice has no mark. It has the ETag of a response that has passed here.

@@ -87,10 +87,11 @@ func (m *mismatch) news(now time.Time) error {
 	return m.describe(now)
 }
 
-// Warnings returns what is wrong with the list of origins.
+// Warnings returns what is wrong with the list of origins, and with their rights.
 func (o *Stage) Warnings() []string {
 	all := o.refusals()
 	d := &o.directories
+	all := d.rights.warnings()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err := d.mismatch.describe(time.Now()); err != nil {

@@ -89,7 +89,7 @@ func New(o Options) *Stage {
 	s := &Stage{opts: o, hedges: hedgeBudget{budget: tokenBucket{max: hedgeBurst}}}
 	s.metrics = newOriginMetrics(s, o.Registerer)
 	s.directories = directories{list: o.List, log: o.Log, moves: s.metrics.moves, reports: map[string]*report{},
-		encryption: o.Encrypted, rights: newRightsCopy(o.RightsFile, o.Encrypted.Purge, o.Log), wake: make(chan struct{}, 1), asked: make(chan struct{})}
+		encryption: o.Encrypted, rights: newRightsCopy(o.RightsFile, o.Encrypted, o.Log), wake: make(chan struct{}, 1), asked: make(chan struct{})}
 	s.directories.closeAsked = sync.OnceFunc(func() { close(s.directories.asked) })
 	s.restarted = o.Encrypted.load()
 	s.directories.isWeir.Store(s.restarted || o.AreWeir || s.Rights() != nil)

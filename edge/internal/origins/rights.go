@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"maps"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,15 +19,17 @@ import (
 
 	"weir/cache"
 	"weir/internal/base/loop"
+	"weir/internal/protocol/directory"
 	"weir/internal/protocol/rights"
 	"weir/internal/storage/disk"
+	"weir/internal/transport/web"
 )
 
 // rightsPatience is for how long requests wait for the first word of the origins on rights. It is more than retryKnown.
 const rightsPatience = 3 * time.Second
 
 // rightsCopy has the rights that each origin has last stated, also over a restart, and puts the strictest in force. So the
-// failure of an origin lifts no limit.
+// failure of an origin lifts no limit. Neither does the loss of its records: the copy keeps what they lack.
 type rightsCopy struct {
 	file  string                  // "": none
 	purge func(cache.Purge) error // nil: there is no cache
@@ -39,23 +43,32 @@ type rightsCopy struct {
 	forMedia, forStrangers func() context.Context
 	spent                  atomic.Bool // strangers wait no more
 
+	stated   atomic.Bool                  // an origin has stated rights, in this run or an earlier one
+	withheld atomic.Bool                  // a response was refused before that
+	lost     atomic.Pointer[rights.Rules] // those of kept
+
 	mu       sync.Mutex               // is held through a change; guards the rest
 	byOrigin map[string]rights.Rules  // as the file has them
 	taken    map[string]*rights.Rules // the statements that byOrigin has taken in
+	kept     rights.Copy              // the limits that the origins have lost, and the versions of all in force
 	unsaved  bool
 }
+
+// keptKey stands for kept in the file, beside the origins' names.
+const keptKey = ""
 
 // A hearing is what the edge has heard of rights from the origins on its list.
 type hearing struct {
 	stated   map[string]*rights.Rules // the last of each origin since the edge's start; nil: there was none
 	stating  map[string]bool          // the origins that state rights now
+	versions rights.Versions          // the highest that those have; nil: none of them tells
 	allAsked bool
 	sure     bool // viewers need wait no longer
 }
 
 // newRightsCopy returns a copy with the rights in file.
-func newRightsCopy(file string, purge func(cache.Purge) error, log *slog.Logger) *rightsCopy {
-	c := &rightsCopy{file: file, purge: purge, log: log, byOrigin: map[string]rights.Rules{}, taken: map[string]*rights.Rules{}}
+func newRightsCopy(file string, titles *Encrypted, log *slog.Logger) *rightsCopy {
+	c := &rightsCopy{file: file, purge: titles.Purge, log: log, byOrigin: map[string]rights.Rules{}, taken: map[string]*rights.Rules{}}
 	c.known, c.know = context.WithCancel(context.Background())
 	patience := func() context.Context {
 		ctx, end := context.WithCancel(c.known)
@@ -64,20 +77,31 @@ func newRightsCopy(file string, purge func(cache.Purge) error, log *slog.Logger)
 	}
 	c.forMedia, c.forStrangers = sync.OnceValue(patience), sync.OnceValue(patience)
 	text, err := os.ReadFile(file)
-	var saved map[string]rights.Rules
+	var saved map[string]rights.Copy
 	if err == nil {
 		err = json.Unmarshal(text, &saved)
 	}
 	switch {
 	case err == nil:
-		maps.Copy(c.byOrigin, saved)
-		c.table.Store(rights.NewTable(rights.Strictest(slices.Collect(maps.Values(saved))...)))
+		c.kept = saved[keptKey]
+		delete(saved, keptKey)
+		for origin, one := range saved {
+			c.byOrigin[origin] = one.Rules
+		}
+		c.table.Store(rights.NewTable(rights.Strictest(slices.Collect(maps.Values(c.byOrigin))...).Within(c.kept.Rules)))
+		c.lost.Store(new(c.kept.Rules))
+		c.stated.Store(len(saved) > 0)
 		if c.table.Load() != nil {
 			c.know()
 		}
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		c.unsaved = true
 		log.Warn("cannot read the saved rights of titles, so the edge needs an origin for them", "file", file, "error", err)
+		for _, area := range [...]string{"/live/", "/vod/"} { // a hit would be served without them
+			if err := c.purge(cache.Purge{Scope: cache.Prefix, Value: titles.Strip + area}); err != nil {
+				log.Warn("cannot purge the titles whose rights are not known", "error", err)
+			}
+		}
 	}
 	return c
 }
@@ -104,7 +128,14 @@ func (c *rightsCopy) follow(hear func() hearing) {
 	if !h.allAsked && c.table.Load() != nil {
 		early = append(early, c.rules())
 	}
-	c.use(rights.Strictest(slices.AppendSeq(early, maps.Values(c.byOrigin))...))
+	stated := rights.Strictest(slices.AppendSeq(early, maps.Values(c.byOrigin))...)
+	if h.allAsked && len(h.stating) > 0 {
+		c.keep(rights.Copy{Rules: stated, Versions: h.versions})
+	}
+	c.use(stated.Within(c.kept.Rules))
+	if len(h.stating) > 0 {
+		c.stated.Store(true)
+	}
 	if h.sure {
 		c.know()
 	}
@@ -113,12 +144,23 @@ func (c *rightsCopy) follow(hear func() hearing) {
 	}
 }
 
+// keep finds the limits in force that the origins have lost. Origins that tell no versions are believed.
+func (c *rightsCopy) keep(stated rights.Copy) {
+	var next rights.Copy
+	if stated.Versions != nil {
+		next = rights.Copy{Rules: c.rules(), Versions: c.kept.Versions}.Keep(stated)
+	}
+	c.unsaved = c.unsaved || !next.Rules.Equal(c.kept.Rules) || !maps.Equal(next.Versions, c.kept.Versions)
+	c.kept = next
+	c.lost.Store(&next.Rules)
+}
+
 // take replaces the rights of an origin. Where an origin that has fallen silent agreed with it, that one changes too: they
 // share their settings, and an operator must be able to lift a limit while one is down.
 func (c *rightsCopy) take(origin string, next *rights.Rules, h hearing) {
 	was, had := c.byOrigin[origin]
 	c.byOrigin[origin], c.taken[origin] = *next, next
-	if was.Equal(*next) {
+	if had && was.Equal(*next) {
 		return
 	}
 	c.unsaved = true
@@ -169,7 +211,11 @@ func (c *rightsCopy) rules() rights.Rules {
 }
 
 func (c *rightsCopy) save() {
-	text, _ := json.Marshal(c.byOrigin) // they are texts
+	all := map[string]rights.Copy{keptKey: c.kept}
+	for origin, rules := range c.byOrigin {
+		all[origin] = rights.Copy{Rules: rules}
+	}
+	text, _ := json.Marshal(all) // they are texts
 	err := os.MkdirAll(filepath.Dir(c.file), 0o700)
 	if err == nil {
 		err = disk.Replace(disk.Private(), c.file, text)
@@ -191,12 +237,61 @@ func (d *directories) hearRights() hearing {
 		h.allAsked = h.allAsked && r.asked
 		if r.current() && r.Rights != nil {
 			h.stating[origin] = true
+			h.addVersions(r.RightsVersions)
 		} else if r.none || r.current() && !r.Unsure {
 			silent = true
 		}
 	}
 	h.sure = len(h.stating) > 0 || silent && h.allAsked
 	return h
+}
+
+func (h *hearing) addVersions(more rights.Versions) {
+	if h.versions == nil {
+		h.versions = maps.Clone(more)
+		return
+	}
+	for title, version := range more {
+		h.versions[title] = max(h.versions[title], version)
+	}
+}
+
+var errNoRights = &web.Error{Status: http.StatusServiceUnavailable, Reason: "rights_loading", RetryAfter: 2 * time.Second,
+	Err: errors.New("this edge has not received the territories of titles yet")}
+
+// checkRights returns [errNoRights] if a response may be of a limited title, and the edge has never learned any rights.
+func (d *directories) checkRights(resp *web.Response) error {
+	if d.rights.stated.Load() || resp.Status >= http.StatusBadRequest {
+		return nil
+	}
+	if resp.Get(rights.LimitedField) == "" && !(d.lacksRights() && mayEncrypt(resp)) {
+		return nil
+	}
+	d.rights.withheld.Store(true)
+	return errNoRights
+}
+
+// maxNamed is how many titles a warning names.
+const maxNamed = 10
+
+func (c *rightsCopy) warnings() (all []string) {
+	if c.withheld.Load() && !c.stated.Load() {
+		all = append(all, "the edge has no rights of titles, and refuses those that may be limited to countries: "+
+			"its origins must be origins of weir that are ready, with no proxy or edge between that hides "+directory.Path)
+	}
+	lost := c.lost.Load()
+	if lost == nil || len(*lost) == 0 {
+		return all
+	}
+	var named []string
+	for _, title := range slices.Sorted(maps.Keys(*lost))[:min(len(*lost), maxNamed)] {
+		named = append(named, fmt.Sprint(title, " ", (*lost)[title].Countries))
+	}
+	if more := len(*lost) - len(named); more > 0 {
+		named = append(named, fmt.Sprintf("and %d more", more))
+	}
+	return append(all, "the origins have lost territories, which the edge keeps: "+strings.Join(named, ", ")+
+		": restore a snapshot, set them again with weir rights set, or lift them with weir rights reset")
 }
 
 // lacksRights reports whether the edge is about to learn the rights for the first time.

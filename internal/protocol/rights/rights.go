@@ -13,6 +13,10 @@ import (
 	"weir/internal/protocol/lineup"
 )
 
+// LimitedField is in an origin's responses for a title that is limited to countries. It protects the title at an edge that
+// cannot read the directory.
+const LimitedField = "Weir-Limited"
+
 // A Rule says who may watch a title. The zero Rule is that of most: those with a token or a subscription, anywhere.
 type Rule struct {
 	Countries Countries `json:"countries,omitzero"`
@@ -53,11 +57,14 @@ func (r Rules) Following(was, next Rules) Rules {
 // A group is how JSON has the titles that share a rule, since a library has many titles and few lists of countries.
 type group struct {
 	Rule
-	Titles []string `json:"titles"`
+	Titles   []string `json:"titles"`
+	Versions Versions `json:"versions,omitempty"` // only in a [Copy]
 }
 
 // MarshalJSON implements [json.Marshaler]. Equal rules have the same text.
-func (r Rules) MarshalJSON() ([]byte, error) {
+func (r Rules) MarshalJSON() ([]byte, error) { return json.Marshal(r.groups()) }
+
+func (r Rules) groups() []group {
 	groups, places := []group{}, map[string]int{}
 	for _, title := range slices.Sorted(maps.Keys(r)) {
 		key := fmt.Sprint(r[title], r[title].Countries == nil)
@@ -68,22 +75,15 @@ func (r Rules) MarshalJSON() ([]byte, error) {
 		g := &groups[places[key]]
 		g.Titles = append(g.Titles, title)
 	}
-	return json.Marshal(groups)
+	return groups
 }
 
 // UnmarshalJSON implements [json.Unmarshaler].
 func (r *Rules) UnmarshalJSON(text []byte) error {
-	var groups []group
-	if err := json.Unmarshal(text, &groups); err != nil {
-		return err
-	}
-	*r = Rules{}
-	for _, g := range groups {
-		for _, title := range g.Titles {
-			(*r)[title] = g.Rule
-		}
-	}
-	return nil
+	var c Copy
+	err := c.UnmarshalJSON(text)
+	*r = c.Rules
+	return err
 }
 
 // Strictest returns the rules that admit a viewer only where all of several do.

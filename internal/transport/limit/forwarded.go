@@ -13,8 +13,8 @@ const maxHops = 16
 // behind walks the forwarding field from its end, which the proxy that connected to us wrote, to
 // the first address that is not one of our proxies: that is the last one that a trusted proxy has
 // seen. Everything before it can be forged. If an entry is not an address, the proxy that wrote it
-// is the client.
-func (r *Rules) behind(remote netip.Addr, h *web.Header) netip.Addr {
+// is the client. First reports whether the client is the field's first entry.
+func (r *Rules) behind(remote netip.Addr, h *web.Header) (_ netip.Addr, first bool) {
 	name, parse := "X-Forwarded-For", address
 	if r.Forwarded != "" && !strings.EqualFold(r.Forwarded, name) {
 		name, parse = "Forwarded", forElement
@@ -24,15 +24,15 @@ func (r *Rules) behind(remote netip.Addr, h *web.Header) netip.Addr {
 		i := strings.LastIndexByte(list, ',')
 		a, ok := parse(strings.Trim(list[i+1:], " \t"))
 		if !ok {
-			return client
+			return client, false
 		}
 		client = a
 		if i < 0 || !holds(r.Proxies, a) {
-			return client
+			return client, i < 0
 		}
 		list = list[:i]
 	}
-	return client
+	return client, false
 }
 
 // forElement reads the address in one element of Forwarded, such as

@@ -81,7 +81,18 @@ func (c *Clients) Who(remote netip.Addr, h *web.Header) netip.Addr {
 	if len(r.Proxies) == 0 || !holds(r.Proxies, remote) {
 		return remote
 	}
-	return r.behind(remote, h)
+	client, _ := r.behind(remote, h)
+	return client
+}
+
+// Traces reports whether our proxies are all that a request from remote has passed, and have named its client. Clients may
+// be nil.
+func (c *Clients) Traces(remote netip.Addr, h *web.Header) bool {
+	if c == nil || !c.Proxied(remote) {
+		return false
+	}
+	_, first := c.rules.Load().behind(remote, h)
+	return first
 }
 
 // Proxied reports whether a request from remote was forwarded by one of our proxies.

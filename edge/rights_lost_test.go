@@ -1,0 +1,124 @@
+package edge
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/directory"
+	"weir/internal/protocol/rights"
+	"weir/internal/transport/web"
+)
+
+// wantAbroad checks what a viewer in France gets of a channel.
+func wantAbroad(t *testing.T, e *Edge, channel, want string) {
+	t.Helper()
+	if got := verdictOn(t, e, comingFrom(inFR, "/live/"+channel+"/hd/1.m4s")); got != want {
+		t.Errorf("%s: %s, want %s", channel, got, want)
+	}
+}
+
+func wantWarning(t *testing.T, e *Edge, text string, want bool) {
+	t.Helper()
+	if all := strings.Join(e.Warnings(), "\n"); strings.Contains(all, text) != want {
+		t.Errorf("the warnings are %q, and a warning with %q is wanted: %t", all, text, want)
+	}
+}
+
+// News has a limit of its own, which relay inherits. The origin's records are lost, and then the origin is replaced.
+func TestAnEmptyStoreLiftsNoLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, german := Options{Countries: atlas{}, RightsFile: filepath.Join(t.TempDir(), "rights.json")}, rights.Rule{Countries: []string{"DE"}}
+		origin := newLicensor()
+		states := func(rules rights.Rules, versions rights.Versions) {
+			origin.directory.Store(&directory.Directory{Rights: &rules, RightsVersions: versions})
+			time.Sleep(time.Second)
+		}
+		limited := rights.Rules{"/live/news": german, "/live/relay": german}
+		states(limited, rights.Versions{"/live/news": 10})
+		e := following(t, o, origin)
+		are := func(want string, lost bool) {
+			t.Helper()
+			wantAbroad(t, e, "news", want)
+			wantAbroad(t, e, "relay", want)
+			wantWarning(t, e, "lost territories, which the edge keeps: /live/news [DE], /live/relay [DE]", lost)
+		}
+		are("territory", false)
+		states(rights.Rules{}, rights.Versions{})
+		are("territory", true)
+		states(limited, rights.Versions{"/live/news": 10}) // a restore
+		are("territory", false)
+		states(rights.Rules{}, rights.Versions{"/live/news": 5}) // of an older snapshot
+		are("territory", true)
+
+		o.Origins = func() []Origin { return []Origin{{Name: "replacement", Handler: origin}} }
+		e = following(t, o)
+		are("territory", true)
+		states(rights.Rules{}, rights.Versions{"/live/news": 11}) // weir rights reset
+		are("shared", false)
+
+		states(limited, rights.Versions{"/live/news": rights.Configured})
+		are("territory", false)
+		states(rights.Rules{}, rights.Versions{}) // the entry has left the config file
+		are("shared", false)
+	})
+}
+
+func TestAnEdgeWithoutRightsOpensNoLimitedTitle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, origin := Options{Countries: atlas{}, RightsFile: filepath.Join(t.TempDir(), "rights.json")}, newLicensor()
+		unsure := &directory.Directory{Unsure: true}
+		origin.directory.Store(unsure)
+		e := following(t, o, origin)
+		for range 2 {
+			wantAbroad(t, e, "news", "rights_loading")
+			time.Sleep(time.Minute)
+		}
+		wantWarning(t, e, "has no rights", true)
+		origin.set(rights.Rules{})
+		time.Sleep(time.Second)
+		wantAbroad(t, e, "news", "shared")
+		wantWarning(t, e, "has no rights", false)
+
+		origin.directory.Store(unsure) // the edge has saved that nothing is limited
+		wantAbroad(t, following(t, o, origin), "news", "shared")
+	})
+}
+
+func TestAProxyThatHidesTheDirectoryOpensNoLimitedTitle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		origin := newLicensor()
+		e := following(t, Options{Countries: atlas{}}, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			if req.Path == directory.Path {
+				return web.NewResponse(404, nil), nil
+			}
+			resp, err := origin.Serve(ctx, req)
+			if strings.HasPrefix(req.Path, "/live/news/") {
+				resp.Header.Set(rights.LimitedField, "1")
+			}
+			return resp, err
+		}))
+		wantAbroad(t, e, "sport", "shared")
+		wantAbroad(t, e, "news", "rights_loading")
+		wantWarning(t, e, directory.Path, true)
+	})
+}
+
+// The cache outlasts the edge, as a disk does.
+func TestDamagedRightsOpenNothingInTheCache(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, origin := Options{Countries: atlas{}, RightsFile: filepath.Join(t.TempDir(), "rights.json")}, newLicensor()
+		e := following(t, o, origin)
+		verdictOn(t, e, comingFrom(inDE, "/live/news/hd/1.m4s"))
+		if err := os.WriteFile(o.RightsFile, []byte("damaged"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		origin.down.Store(true)
+		o.Cache = e.opts.Cache
+		wantAbroad(t, following(t, o, origin), "news", "upstream_unreachable")
+	})
+}
