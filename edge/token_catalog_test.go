@@ -38,6 +38,7 @@ func TestATokenListsOnlyItsOwnTitles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		src, sign := signer(t)
 		buyer := "/t/" + sign(time.Hour, "/live/news/")
+		everything := "/t/" + sign(time.Hour, "/live/", "/vod/")
 		shop := "/t/" + sign(time.Hour, "/catalog.json", "/catalog/", "/guide.xml")
 		for _, queryAll := range []bool{false, true} {
 			e := awareEdge(t, live.PlaylistsOptions{}, Options{Tokens: src, QueryAll: queryAll}, twoChannels(t))
@@ -56,6 +57,7 @@ func TestATokenListsOnlyItsOwnTitles(t *testing.T) {
 						t.Errorf("%s with %q: %d %q", path, fields, g.Status, g.text)
 					}
 				}
+				want(t, "status of the lineup for all titles", get(t, e, everything+lineup.Path, fields...).Status, 200)
 				want(t, "status of the own EPG", get(t, e, buyer+"/catalog/epg/news.json", fields...).Status, 200)
 			}
 		}
