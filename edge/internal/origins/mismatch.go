@@ -89,9 +89,8 @@ func (m *mismatch) news(now time.Time) error {
 
 // Warnings returns what is wrong with the list of origins, and with their rights.
 func (o *Stage) Warnings() []string {
-	all := o.refusals()
 	d := &o.directories
-	all := d.rights.warnings()
+	all := append(o.refusals(), d.rights.warnings()...)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err := d.mismatch.describe(time.Now()); err != nil {
