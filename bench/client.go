@@ -28,6 +28,7 @@ type Client struct {
 	TLS      *tls.Config // nil: the system's roots
 	NoSocket func(error) // called when a connection cannot be opened; may be nil
 	MaxIdle  int         // connections that it keeps between requests; 0: all
+	From     net.Addr    // its own address; nil: the system chooses
 
 	mu     sync.Mutex
 	idle   []*clientConn // guarded by mu
@@ -78,7 +79,7 @@ func (c *Client) follow(location string) (to *Client, target string, err error) 
 	if i := slices.IndexFunc(c.others, isThere); i >= 0 {
 		return c.others[i], u.RequestURI(), nil
 	}
-	to = &Client{Edge: u, TLS: c.TLS, NoSocket: c.NoSocket, MaxIdle: c.MaxIdle, closed: c.closed}
+	to = &Client{Edge: u, TLS: c.TLS, NoSocket: c.NoSocket, MaxIdle: c.MaxIdle, From: c.From, closed: c.closed}
 	c.others = append(c.others, to)
 	return to, u.RequestURI(), nil
 }
@@ -115,7 +116,7 @@ func (c *Client) take(ctx context.Context) (conn *clientConn, reused bool, err e
 	if conn != nil {
 		return conn, true, nil
 	}
-	dialer := &net.Dialer{Timeout: silence, KeepAlive: -1}
+	dialer := &net.Dialer{Timeout: silence, KeepAlive: -1, LocalAddr: c.From}
 	dial, port := dialer.DialContext, "80"
 	if c.Edge.Scheme == "https" {
 		dial, port = (&tls.Dialer{NetDialer: dialer, Config: c.TLS}).DialContext, "443"

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net"
 	"net/netip"
 	"os/exec"
 	"path/filepath"
@@ -60,6 +61,7 @@ func surge(b *testing.B, demand float64) shares {
 	}
 	s.airMatch(first, links[len(links)-1])
 	programs := readyPrograms(b)
+	must(s, ip("route replace local 198.18.252.0/24 dev lo")) // edges learn no uplink from one address
 
 	ctx, cancel := context.WithTimeout(b.Context(), arriveWithin+playOn)
 	defer cancel()
@@ -68,10 +70,11 @@ func surge(b *testing.B, demand float64) shares {
 	for i := range sessions {
 		viewers.Go(func() {
 			time.Sleep(arriveWithin * time.Duration(i) / time.Duration(len(sessions)))
+			from := &net.TCPAddr{IP: net.IPv4(198, 18, 252, byte(1+i))}
 			if i%2 == 0 {
-				sessions[i] = watchHLS(ctx, links[i]+"/live/match/index.m3u8")
+				sessions[i] = watchHLS(ctx, from, links[i]+"/live/match/index.m3u8")
 			} else {
-				sessions[i] = watchTS(ctx, links[i]+"/live/match/index.ts")
+				sessions[i] = watchTS(ctx, from, links[i]+"/live/match/index.ts")
 			}
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"time"
@@ -21,12 +22,12 @@ type session struct {
 	err     error
 }
 
-func watchHLS(ctx context.Context, address string) session {
+func watchHLS(ctx context.Context, from net.Addr, address string) session {
 	u, err := url.Parse(address)
 	if err != nil {
 		return session{err: err}
 	}
-	client, stats := &bench.Client{Edge: u}, new(bench.Stats)
+	client, stats := &bench.Client{Edge: u, From: from}, new(bench.Stats)
 	defer client.Close()
 	v, err := bench.NewViewer(bench.ViewerOptions{Clients: []*bench.Client{client}, Path: u.Path, Stats: stats, Tries: 1, Adaptive: true, Audio: true})
 	if err == nil {
@@ -37,13 +38,14 @@ func watchHLS(ctx context.Context, address string) session {
 }
 
 // watchTS starts with a second of video, as VLC does by default, and stalls if a frame arrives after it was due.
-func watchTS(ctx context.Context, address string) (s session) {
+func watchTS(ctx context.Context, from net.Addr, address string) (s session) {
 	began := time.Now()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
 		return session{err: err}
 	}
-	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(req)
+	dialer := &net.Dialer{LocalAddr: from}
+	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dialer.DialContext}}).Do(req)
 	if err != nil {
 		return session{err: err}
 	}
