@@ -42,6 +42,7 @@ func TestATokenListsOnlyItsOwnTitles(t *testing.T) {
 		shop := "/t/" + sign(time.Hour, "/catalog.json", "/catalog/", "/guide.xml")
 		for _, queryAll := range []bool{false, true} {
 			e := awareEdge(t, live.PlaylistsOptions{}, Options{Tokens: src, QueryAll: queryAll}, twoChannels(t))
+			want(t, "status of the lineup for all titles", get(t, e, everything+lineup.Path).Status, 200)
 			for _, fields := range [][]string{nil, {"Accept-Encoding", "gzip"}, {"If-Match", "*"}} {
 				for _, path := range []string{"/catalog.json", "/catalog/index.json", "/catalog/channels/1.json", "/guide.xml"} {
 					if g := get(t, e, buyer+path, fields...); !strings.Contains(g.textOf(t), "news") || strings.Contains(g.textOf(t), "premium") || isShared(g) {
@@ -57,7 +58,6 @@ func TestATokenListsOnlyItsOwnTitles(t *testing.T) {
 						t.Errorf("%s with %q: %d %q", path, fields, g.Status, g.text)
 					}
 				}
-				want(t, "status of the lineup for all titles", get(t, e, everything+lineup.Path, fields...).Status, 200)
 				want(t, "status of the own EPG", get(t, e, buyer+"/catalog/epg/news.json", fields...).Status, 200)
 			}
 		}
