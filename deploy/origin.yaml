@@ -690,6 +690,9 @@ vod:
   # How long a file in either folder must be unchanged before weir takes it. Raise it
   # if copies into the folder can pause for longer.
   settle: 30s
+  # If true, weir follows a symbolic link that leads out of the drop folder. Whoever
+  # may write there can then publish any video that weir can read. (live)
+  watch_links: false
 
 # Customers with a name, a password and a link. See docs/subscribers.md.
 subscribers:

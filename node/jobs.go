@@ -128,7 +128,7 @@ func encodeForFleet(life *lifecycle, log *slog.Logger, cfg *config.Origin, f *fl
 }
 
 func jobSettings(v *config.VOD) jobs.Settings {
-	return jobs.Settings{MaxSize: int64(v.MaxSize), MaxJobs: v.Queue, Defaults: v.JobDefaults, Replace: v.Replace,
+	return jobs.Settings{MaxSize: int64(v.MaxSize), MaxJobs: v.Queue, Defaults: v.JobDefaults, Replace: v.Replace, WatchLinks: v.WatchLinks,
 		Film: transcode.Settings{Ladder: v.Ladder, Exact: true, Codec: v.Codec, Preset: v.Preset, Segment: v.Segment}}
 }
 

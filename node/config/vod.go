@@ -33,6 +33,8 @@ type VOD struct {
 	Library string        `yaml:"library" kind:"dir"`
 	Replace bool          `yaml:"replace" live:"true"`
 	Settle  time.Duration `yaml:"settle" min:"100ms" max:"1h"`
+
+	WatchLinks bool `yaml:"watch_links" live:"true"`
 }
 
 func defaultVOD() VOD {

@@ -24,6 +24,8 @@ type Sidecars struct {
 	Backdrop, SeriesBackdrop []byte // likewise
 	Subtitles                []SubtitleFile
 	Source                   string // becomes [Info.Source]
+	// Adding keeps the subtitles, images and details that the name's video has, where neither these nor its media have others.
+	Adding bool
 }
 
 // A SubtitleFile has subtitles in a text format such as SRT, ASS or WebVTT, in any common encoding.
@@ -42,7 +44,8 @@ const MaxPoster = supplement.MaxPoster
 type draft struct {
 	Info
 	*supplement.State
-	notes []string
+	notes  []string
+	former api.Details // of the video that has the name now
 }
 
 // SetSidecars replaces the sidecars of a video, and keeps what the operator has added or removed. It changes neither
@@ -56,6 +59,9 @@ func (l *Library) SetSidecars(ctx context.Context, name string, s Sidecars) (not
 func (s *Sidecars) applyTo(d *draft) error {
 	own := *cmp.Or(d.Own, new(d.Details()))
 	all := s.Bounded().Over(own)
+	if s.Adding {
+		all = all.Over(d.former)
+	}
 	if all.Series == "" {
 		all = all.Over(api.Details{Title: s.Untitled}.Bounded())
 	}
@@ -73,7 +79,8 @@ func (s *Sidecars) applyTo(d *draft) error {
 	was := d.Sidecars
 	d.Sidecars = supplement.Layer{Posters: map[string][]byte{}}
 	setPoster := func(name, path string, file []byte) {
-		if isBroken(name, d.Sidecars.SetPoster(path, file)) && was.Posters[path] != nil {
+		stays := isBroken(name, d.Sidecars.SetPoster(path, file)) || s.Adding && file == nil
+		if stays && was.Posters[path] != nil {
 			d.Sidecars.Posters[path] = was.Posters[path]
 		}
 	}
@@ -92,6 +99,9 @@ func (s *Sidecars) applyTo(d *draft) error {
 	}
 	for _, label := range broken {
 		d.KeepSidecar(label, was)
+	}
+	if s.Adding {
+		d.KeepSidecars(was)
 	}
 	return nil
 }
@@ -231,6 +241,9 @@ func (l *Library) draftOf(ctx context.Context, info Info, from *record) (draft, 
 	id := versionID{info.Name, info.Version}
 	d := draft{Info: info, State: supplement.New(supplement.Media{Version: info.Version, Duration: info.Duration,
 		Read: func(path string, off, n int64) ([]byte, error) { return l.reader.section(ctx, id, path, off, n) }})}
+	if from.isFilm() {
+		d.former = from.Details()
+	}
 	if !from.isFilm() || from.Supplement == "" {
 		return d, nil
 	}

@@ -155,7 +155,7 @@ type scan struct {
 // scan does what is due for each file, and returns how long it took to read the folder.
 func (w *watcher) scan(ctx context.Context) (read time.Duration, _ error) {
 	began := time.Now()
-	found, err := tree.Walk{Dir: w.dir, Flat: w.kind == watchFolder, Confined: w.kind == libraryFolder}.List(ctx)
+	found, err := tree.Walk{Dir: w.dir, Flat: w.kind == watchFolder, Confined: w.isConfined()}.List(ctx)
 	if err == nil && len(found.Files) == 0 && w.kind == libraryFolder && len(found.Unread) == 0 {
 		err = errors.New("it has no files: mount it, or put videos there")
 		if len(found.Ignored) > 0 {

@@ -52,6 +52,8 @@ type record struct {
 	Notes     []string      `json:"notes,omitempty"`
 	LeftOut   []string      `json:"left_out,omitempty"` // notes about its sidecars
 
+	Confined bool `json:"confined,omitempty"` // Watched may be no link that leads out of its folder
+
 	sidecars *sidecars // only until the job is created
 }
 

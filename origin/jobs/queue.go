@@ -35,6 +35,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/encoder/transcode"
+	"weir/internal/format/duration"
 	"weir/internal/protocol/api"
 	"weir/origin/film"
 )
@@ -67,6 +68,8 @@ type Settings struct {
 	Replace  bool  // a file in a folder replaces a title that came from elsewhere
 	MaxSize  int64 // of a source, in bytes
 	MaxJobs  int   // that have not ended
+
+	WatchLinks bool // a symbolic link in the drop folder may lead out of it
 }
 
 // Options configures a [Queue].
@@ -331,13 +334,15 @@ func (q *Queue) submit(ctx context.Context, req api.JobRequest, r record) (_ *jo
 	case same && !was.State.Ended(), same && !req.Replace && exists && was.Version == stored.Version:
 		return old, false, protect()
 	case exists && !req.Replace:
-		return nil, false, api.Errorf(http.StatusConflict, "film_exists", "%s: there is a video %s already: replace it, or choose another name", r.File, r.Film)
+		return nil, false, api.Errorf(http.StatusConflict, "film_exists",
+			"%s: there is a video %s already, which lasts %s: choose another name, or replace it (--replace, or replace in the API)",
+			r.File, r.Film, duration.Format(stored.Duration.Round(time.Second)))
 	case same && was.Kept:
 		if err := protect(); err != nil {
 			return nil, false, err
 		}
 		return old, false, q.requeue(old, r.Replaces)
-	case old != nil && !was.State.Ended() && !req.Replace && !q.abandoned(old):
+	case old != nil && !was.State.Ended() && !req.Replace && (was.File != r.File || !q.abandoned(old)): // another file may wait for its turn
 		return nil, false, api.Errorf(http.StatusConflict, "job_exists", "%s: video %s is being made of another file or with other settings: replace it, or choose another name", r.File, r.Film)
 	}
 	if err := protect(); err != nil {

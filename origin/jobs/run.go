@@ -117,8 +117,8 @@ func unchanged(r *record) error {
 	s, err := NewSource(unescape(r.Watched))
 	if err == nil && s.Fingerprint != r.Fingerprint {
 		err = errChanged
-	} else if err == nil && r.Library != "" {
-		err = tree.Confine(unescape(r.Library), unescape(r.Watched))
+	} else if err == nil && (r.Library != "" || r.Confined) {
+		err = tree.Confine(cmp.Or(unescape(r.Library), filepath.Dir(unescape(r.Watched))), unescape(r.Watched))
 	}
 	if err != nil {
 		return fmt.Errorf("%s: read: %w", r.File, err)

@@ -112,6 +112,7 @@ func (q *Queue) SetSidecars(ctx context.Context, name string, req api.Sidecars) 
 		return nil, api.Invalid("sidecars", "%s", strings.Join(s.Notes, "; "))
 	}
 	s.Source, s.Untitled = provenance{fingerprint: req.Fingerprint}.String(), untitled(req.File)
+	s.Adding = true
 	if handed, err := q.handOver(ctx, name, req.Fingerprint, s); handed || err != nil {
 		return s.Notes, err
 	}
@@ -179,6 +180,7 @@ func (q *Queue) sidecarsOf(r *record) (s sidecars, err error) {
 	if err := readJSON(filepath.Join(q.dir(r.ID), sidecarsFile), &s); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return s, fmt.Errorf("read its sidecars: %w", err)
 	}
+	s.Adding = r.Library == "" // only a library says all there is of a video
 	if !r.Folder {
 		s.Untitled = cmp.Or(s.Untitled, untitled(r.File))
 	}

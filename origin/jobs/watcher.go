@@ -147,7 +147,7 @@ func (s *scan) keep(ctx context.Context, v video, seen *sighting, stored film.In
 	if stored.Source == "" { // an upgrade alone changes no title
 		t.Found = cmp.Or(t.Found, v.stamp)
 	}
-	lacksCredits := !t.Credits && slices.ContainsFunc(v.Sidecars, func(x tree.Sidecar) bool { return x.Kind == api.SidecarNFO || x.Kind == api.SidecarSeriesNFO })
+	lacksCredits := !t.Credits && hasNFO(v)
 	switch quiet := time.Since(seen.stamped); {
 	case p.stamp == v.stamp && p.key == v.key && !lacksCredits, stored.Source == "" && t.Found == v.stamp:
 		seen.trouble = nil
@@ -159,6 +159,10 @@ func (s *scan) keep(ctx context.Context, v video, seen *sighting, stored film.In
 	return slices.Concat(t.Notes, seen.trouble)
 }
 
+func hasNFO(v video) bool {
+	return slices.ContainsFunc(v.Sidecars, func(x tree.Sidecar) bool { return x.Kind == api.SidecarNFO || x.Kind == api.SidecarSeriesNFO })
+}
+
 // amend gives a title the sidecars that its file has now, and notes that in t. It returns why it cannot.
 func (s *scan) amend(ctx context.Context, v video, seen *sighting, stored film.Info, t *taken) (trouble []string) {
 	beside := s.sidecarsOf(v)
@@ -167,6 +171,9 @@ func (s *scan) amend(ctx context.Context, v video, seen *sighting, stored film.I
 		if t.Stamp != "" { // a file that cannot be read for now is not removed from the title
 			return beside.Notes
 		}
+	}
+	if beside.Adding && !hasNFO(v) { // it may have been cleared away
+		beside.Details = stored.Details().Over(beside.Details)
 	}
 	notes, err := s.q.o.Library.SetSidecars(ctx, stored.Name, beside.over(stored))
 	switch {
@@ -182,11 +189,14 @@ func (s *scan) amend(ctx context.Context, v video, seen *sighting, stored film.I
 	return nil
 }
 
+// isConfined reports whether the watcher follows no symbolic link that leads out of its folder.
+func (w *watcher) isConfined() bool { return w.kind == libraryFolder || !w.q.o.Settings().WatchLinks }
+
 // sidecarsOf reads the sidecars of a video.
 func (w *watcher) sidecarsOf(v video) sidecars {
 	s := loadSidecars(v.Details, v.Sidecars, func(n int) ([]byte, error) {
 		name := filepath.Join(w.dir, v.Sidecars[n].Path)
-		if w.kind == libraryFolder {
+		if w.isConfined() {
 			if err := tree.Confine(w.dir, name); err != nil {
 				return nil, err
 			}
@@ -196,7 +206,7 @@ func (w *watcher) sidecarsOf(v video) sidecars {
 	if s.unread {
 		v.stamp = ""
 	}
-	s.Source = v.provenance.String()
+	s.Source, s.Adding = v.provenance.String(), w.kind == watchFolder
 	if !v.Folder {
 		s.Untitled = untitled(v.Path)
 	}
@@ -384,6 +394,7 @@ func (s *scan) submit(ctx context.Context, v video, seen *sighting, film string,
 	if s.kind == libraryFolder {
 		r.Library, r.Arrived = escape(s.dir), seen.arrived
 	}
+	r.Confined = s.isConfined()
 	_, _, err = s.q.submit(ctx, req, r)
 	s.full = s.q.isHalfFull()
 	switch {

@@ -174,6 +174,26 @@ func (s *State) KeepSidecar(label string, was Layer) {
 	}
 }
 
+// KeepSidecars takes over the subtitles of an earlier layer that no file of their label has replaced.
+func (s *State) KeepSidecars(was Layer) {
+	now := slices.Clone(s.Sidecars.Subtitles)
+	var all []track
+	for _, before := range was.Subtitles { // in their order, which is that of the menu
+		i := slices.Index(now, before)
+		if i < 0 { // a changed file takes its place
+			i = slices.IndexFunc(now, func(t track) bool { return t.Label == before.Label && !slices.Contains(was.Subtitles, t) })
+		}
+		if i >= 0 {
+			before = now[i]
+			now = slices.Delete(now, i, i+1)
+		}
+		if !slices.Contains(all, before) {
+			all = append(all, before)
+		}
+	}
+	s.Sidecars.Subtitles = append(all, now...)
+}
+
 // numbered matches the end of the ID of further subtitles with one language and role.
 var numbered = regexp.MustCompile(`\.[2-9]$|\.[1-9]\d$`)
 

@@ -106,6 +106,8 @@ func (w *walker) add(f folder, link bool) {
 	case errors.Is(err, fs.ErrNotExist) && !link: // it was just deleted
 	case err != nil:
 		w.unread(f.path, err)
+	case link && w.Confined && w.Flat && !within(w.real, f.real):
+		refuse(errOutside.Error() + ", or set vod.watch_links")
 	case link && w.Confined && !within(w.real, f.real):
 		refuse(errOutside.Error())
 	case info.Mode().IsRegular(), info.IsDir() && w.Flat:
