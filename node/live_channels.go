@@ -96,6 +96,17 @@ func (c *liveChannels) encode(env *originEnv, peer *config.Peer, r *recordStore)
 	env.life.background("encoder", run)
 }
 
+// refuseLosses refuses a reload that would delete recorded media, since no one can confirm what a file says.
+func (c *liveChannels) refuseLosses(reload *changes, next *config.Origin) error {
+	if !reload.ofFile {
+		return nil
+	}
+	if loss := c.lineup.LossOfConfig(context.Background(), c.lineup.Config(), next); loss != "" {
+		return fmt.Errorf("the file would delete %s: to accept that, restart weir, or use weir settings set --yes in its place", string(loss))
+	}
+	return nil
+}
+
 // reconfigure has the channels follow a reload.
 func (c *liveChannels) reconfigure(old, new *config.Origin) {
 	if err := c.transcoder.Apply(); err != nil {

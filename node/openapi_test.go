@@ -225,7 +225,7 @@ func TestEachOperationSucceedsAsTheOpenAPIDocumentSays(t *testing.T) {
 		DELETE operators/carol
 		DELETE publishers/studio
 		DELETE vod/bulletin
-		DELETE channels/news?force=true`)
+		DELETE channels/news?force=true&confirm=true`)
 	walkMembership(t, c)
 	c.allSucceeded(false)
 }

@@ -275,6 +275,7 @@ func (b *originNode) openChannels(demand *channels.Demand, later *lateParts) (se
 	}
 	transcoder.bind(b.channels.transcoder)
 	b.lineup.Catalog = b.catalog.served
+	b.env.onPrepare(b.channels.refuseLosses)
 	later.checker.bind(&settingsChecker{layers: b.settings.layers, channels: b.channels,
 		encryption: b.encryption.service, edge: later.edge})
 	return serveFleet, nil
@@ -410,6 +411,7 @@ func (b *originNode) serveViewers(cfg *config.Origin, public web.Handler, dir *d
 // serveAPI completes the API, once all parts have added their routes. In a fleet, the right origin serves each request.
 func (b *originNode) serveAPI() {
 	own := admin.ChannelRoutes(b.channels.origin, b.channels.transcoder)
+	own = admin.WithConfirmation(own, b.channels.transcoder)
 	own = admin.WithSchedules(own, b.schedules.Playout, b.listings.scheduler(b.records.store))
 	own, rest := b.encryption.serve(b.env, own, b.env.routes)
 	own = admin.WithOutputs(own, b.outputs.Status)

@@ -64,7 +64,7 @@ func reload[C any](log *slog.Logger, m *metrics, reread func() (*C, error), stag
 	if reread == nil {
 		return done, nil
 	}
-	var c changes
+	c := changes{ofFile: true}
 	var staged Applied
 	next, err := reread()
 	if err == nil {
@@ -117,7 +117,10 @@ func (l *live[C]) stageRead(c *changes, read *C) error {
 }
 
 // changes are the parts of a reload that are ready to be put in force. What can fail has succeeded.
-type changes struct{ commits, discards []func() }
+type changes struct {
+	commits, discards []func()
+	ofFile            bool // the config file was read again
+}
 
 // add takes in what puts one change in force and what frees it instead; nil: nothing is to be freed.
 func (c *changes) add(commit, discard func()) {

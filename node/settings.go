@@ -76,7 +76,8 @@ func (p *settingsPart) readRecords(env *originEnv, r *recordStore, checker *late
 	}
 	p.follow = store.Run
 	check := func(ctx context.Context, next any) error { return checker.get().check(ctx, next) }
-	p.editor = &settings.Editor{Store: store, Check: check, Volatile: r.volatile}
+	loss := func(ctx context.Context, next any) api.Loss { return checker.get().loss(ctx, next) }
+	p.editor = &settings.Editor{Store: store, Check: check, Loss: loss, Volatile: r.volatile}
 	env.route(admin.SettingsRoutes(p.editor)...)
 	env.warnOf(func() []string {
 		if !r.pulled() { // a new origin has its copy before its records
@@ -111,4 +112,10 @@ func (s *settingsChecker) check(ctx context.Context, next any) error {
 		return err
 	}
 	return s.encryption.CheckConfig(ctx, cfg)
+}
+
+// loss says which recorded media a change of the settings would delete.
+func (s *settingsChecker) loss(ctx context.Context, next any) api.Loss {
+	_, now := s.layers.Configs()
+	return s.channels.lineup.LossOfConfig(ctx, originOf(now), originOf(next))
 }

@@ -37,6 +37,7 @@ func (b *originNode) keepSnapshots(cfg *config.Origin) error {
 	keeper := snapshots.New(o)
 	restorer := &snapshots.Restorer{Keeper: keeper, Records: b.records.store, Sync: b.records.sync,
 		Subscribers: b.subscribers, Profiles: b.profiles, Settings: b.settings.editor, FollowChannels: b.followChannelRecords, InFleet: b.others.inFleet}
+	restorer.LossOfDefinition = b.channels.transcoder.LossOfDefinition
 	b.env.route(admin.SnapshotRoutes(keeper, restorer)...)
 	b.env.route(admin.StoreRoutes(b.records.store, func(ctx context.Context) (bool, error) {
 		merged, err := b.videos.library.Adopt(ctx)

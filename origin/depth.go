@@ -59,6 +59,9 @@ func (c *channel) hasMediaBefore(t time.Time) bool {
 		if from, _, ok := r.View.Index.Span(); ok && from.Before(t) {
 			return true
 		}
+		if log := r.Status().Log; len(log) > 0 && log[0].Date.Before(t) {
+			return true
+		}
 	}
 	return false
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/duration"
 	"weir/internal/protocol/api"
 )
 
@@ -375,7 +376,7 @@ func (c *channelResumeCmd) Run(ctx context.Context, e env) error {
 
 type channelRemoveCmd struct {
 	Name          string `arg:"" channel:"" help:"The channel."`
-	Yes           bool   `short:"y" help:"Confirm: required on a terminal."`
+	Yes           bool   `short:"y" help:"Confirm: required on a terminal, and if the channel has catch-up."`
 	Force         bool   `help:"Delete its archive even if another origin, or this one with a former disk, uploaded it."`
 	operatorFlags `embed:""`
 }
@@ -393,20 +394,27 @@ Examples:
 
 // Run implements the command.
 func (c *channelRemoveCmd) Run(ctx context.Context, e env) error {
-	if err := confirm(e, c.Yes, "this removes channel "+c.Name+" and all its media"); err != nil {
-		return err
-	}
-	remove := (*api.Client).Remove
-	if c.Force {
-		remove = (*api.Client).ForceRemove
-	}
-	return c.change(e, func(client *api.Client) (api.Channel, error) { return remove(client, ctx, c.Name) },
+	return c.change(e, func(client *api.Client) (api.Channel, error) { return c.remove(ctx, e, client) },
 		func(x api.Channel) string {
 			if x.GoneAt.IsZero() {
 				return x.Name + " is removed, and its name can be used again."
 			}
 			return fmt.Sprintf("%s is removed: its playlists are gone, its media follow, and its name can be used again at %s.", x.Name, at(x.GoneAt, time.Now()))
 		})
+}
+
+func (c *channelRemoveCmd) remove(ctx context.Context, e env, client *api.Client) (api.Channel, error) {
+	if !c.Yes && atTerminal(e) {
+		what := "this removes channel " + c.Name + " and all its media"
+		if x, err := client.Channel(ctx, c.Name); err == nil && x.Stored > 0 { // the removal reports an error
+			what += ", with " + duration.Format(x.Stored.Duration()) + " of catch-up on the disk"
+		}
+		return api.Channel{}, confirm(e, false, what)
+	}
+	if c.Force {
+		return client.Confirming(c.Yes).ForceRemove(ctx, c.Name)
+	}
+	return client.Confirming(c.Yes).Remove(ctx, c.Name)
 }
 
 // change does something to a channel, and prints its state after that.

@@ -31,6 +31,7 @@ type channelAddCmd struct {
 	Title         string   `placeholder:"TEXT" help:"What apps call it."`
 	Encryption    string   `placeholder:"SCHEME" complete:"none,cbcs,cenc,cbcs-cenc,aes-128" help:"How viewers receive it: cbcs, cenc, cbcs-cenc, aes-128 or none."`
 	Set           []string `sep:"none" placeholder:"KEY=VALUE" help:"Any other key of a channel in the config file, as in low_latency=false or 'tags=[News, UK]'. May be repeated."`
+	Yes           bool     `short:"y" help:"Confirm: required if the change deletes catch-up."`
 	operatorFlags `embed:""`
 }
 
@@ -85,7 +86,7 @@ func (c *channelAddCmd) Run(ctx context.Context, e env) error {
 				d[key] = "0s"
 			}
 		}
-		return define(ctx, e, client, c.Name, d)
+		return define(ctx, e, client.Confirming(c.Yes), c.Name, d)
 	}, func(x api.Channel) string { return defined(&x, done) })
 }
 
@@ -131,6 +132,7 @@ func assign(to api.Settings, words []string) error {
 type channelSetCmd struct {
 	Name          string   `arg:"" channel:"" help:"The channel."`
 	Settings      []string `arg:"" optional:"" sep:"none" placeholder:"KEY=VALUE" help:"Keys of a channel in the config file. KEY= restores the default."`
+	Yes           bool     `short:"y" help:"Confirm: required if the change deletes catch-up."`
 	operatorFlags `embed:""`
 }
 
@@ -174,8 +176,9 @@ func (c *channelSetCmd) Run(ctx context.Context, e env) error {
 	if err := assign(d.Settings, c.Settings); err != nil {
 		return err
 	}
-	return c.change(e, func(client *api.Client) (api.Channel, error) { return define(ctx, e, client, c.Name, d.Settings) },
-		func(x api.Channel) string { return defined(&x, "is changed") })
+	return c.change(e, func(client *api.Client) (api.Channel, error) {
+		return define(ctx, e, client.Confirming(c.Yes), c.Name, d.Settings)
+	}, func(x api.Channel) string { return defined(&x, "is changed") })
 }
 
 type channelStartCmd struct {

@@ -65,7 +65,9 @@ func changeSettings(ctx context.Context, e env, f *operatorFlags, r api.Settings
 		key, _ := config.SettingKey(typed) // the node decides, whose release may have more
 		named[key] = true
 	}
-	return askOrigin(f, e, func(a *api.Client) (api.ServiceSettings, error) { return a.ChangeSettings(ctx, r) },
+	return askOrigin(f, e, func(a *api.Client) (api.ServiceSettings, error) {
+		return a.Confirming(r.Confirmed).ChangeSettings(ctx, r)
+	},
 		func(e env, all api.ServiceSettings) error {
 			all.Settings = slices.DeleteFunc(all.Settings, func(x api.Setting) bool { return !named[x.Key] })
 			return printServiceSettings(e, all)
@@ -74,13 +76,14 @@ func changeSettings(ctx context.Context, e env, f *operatorFlags, r api.Settings
 
 type settingsSetCmd struct {
 	Settings      []string `arg:"" sep:"none" name:"setting" help:"KEY=VALUE, with a key that weir settings lists."`
+	Yes           bool     `short:"y" help:"Confirm: required if the change deletes catch-up."`
 	operatorFlags `embed:""`
 }
 
 // Help implements kong's HelpProvider.
 func (settingsSetCmd) Help() string {
 	return `All of them are changed, or none. Nodes follow within seconds, except for the keys in their own config files.
-A list replaces the former one. A lower dvr, archive or store.max deletes the oldest catch-up. With domain
+A list replaces the former one. A lower dvr, archive or store.max needs --yes if it deletes catch-up. With domain
 you agree to the terms of the certificate authority, by default Let's Encrypt.
 
 Examples:
@@ -92,7 +95,7 @@ Examples:
 
 // Run implements the command.
 func (c *settingsSetCmd) Run(ctx context.Context, e env) error {
-	r := api.SettingsRequest{Set: map[string]any{}}
+	r := api.SettingsRequest{Set: map[string]any{}, Confirmed: c.Yes}
 	var keys []string
 	for i, text := range c.Settings {
 		key, value, ok := strings.Cut(text, "=")
@@ -111,12 +114,13 @@ func (c *settingsSetCmd) Run(ctx context.Context, e env) error {
 
 type settingsUnsetCmd struct {
 	Keys          []string `arg:"" name:"key" help:"A key that weir settings lists."`
+	Yes           bool     `short:"y" help:"Confirm: required if the change deletes catch-up."`
 	operatorFlags `embed:""`
 }
 
 // Run implements the command.
 func (c *settingsUnsetCmd) Run(ctx context.Context, e env) error {
-	return changeSettings(ctx, e, &c.operatorFlags, api.SettingsRequest{Unset: c.Keys}, c.Keys)
+	return changeSettings(ctx, e, &c.operatorFlags, api.SettingsRequest{Unset: c.Keys, Confirmed: c.Yes}, c.Keys)
 }
 
 type settingsExportCmd struct {

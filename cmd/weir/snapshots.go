@@ -118,7 +118,9 @@ func (c *snapshotRestoreCmd) Run(ctx context.Context, e env) error {
 	if len(r.Subscribers)+len(r.Packages)+len(r.Channels)+len(r.Settings)+len(r.All) == 0 {
 		return usageError{errors.New("choose what to restore by --subscriber, --package, --channel, --setting or --all")}
 	}
-	restore := func(client *api.Client) (api.Restored, error) { return client.RestoreSnapshot(ctx, c.Snapshot, r) }
+	restore := func(client *api.Client) (api.Restored, error) {
+		return client.Confirming(c.Yes).RestoreSnapshot(ctx, c.Snapshot, r)
+	}
 	return callAPI(&c.operatorFlags, e, restore, func(done api.Restored) error { return printRestored(e, done) })
 }
 

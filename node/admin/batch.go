@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 	"slices"
@@ -10,6 +11,8 @@ import (
 
 // A Batcher changes many channels in one write.
 type Batcher interface {
+	// LossOfBatch says which recorded media a batch would delete.
+	LossOfBatch(ctx context.Context, b *api.ChannelBatch) api.Loss
 	// ChangeAll applies a batch that removes nothing, and adds its refusals and warnings to the result.
 	ChangeAll(b *api.ChannelBatch, result *api.BatchResult) error
 	// ForgetAll removes those of some unpublished channels that have only a definition, and returns the others.
@@ -55,6 +58,11 @@ func (a batchAPI) serve(r *http.Request) (int, any, error) {
 		}
 		return !exists
 	})
+	if !api.IsConfirmed(r) {
+		if err := a.batcher.LossOfBatch(r.Context(), &b).Refusal(); err != nil {
+			return 0, nil, err
+		}
+	}
 	if b.Remove {
 		err = a.removeAll(r, b.Channels, published, &result)
 	} else {
@@ -97,6 +105,9 @@ func (a batchAPI) removeAll(r *http.Request, names []string, published map[strin
 	for _, name := range append(others, byState[true]...) {
 		one := subRequest(r, http.MethodDelete, api.ChannelsPath+"/"+name)
 		one.SetPathValue("channel", name)
+		if api.IsConfirmed(r) {
+			api.Confirm(one.URL)
+		}
 		if _, _, err := a.remove(one); err != nil {
 			result.Refused[name] = err.Error()
 		}

@@ -58,6 +58,9 @@ func (a encoderAPI) routes() []Route {
 
 func (a encoderAPI) show(r *http.Request) (int, any, error) {
 	c, err := a.channel(r.PathValue("channel"))
+	if a.origin != nil {
+		c.Stored = api.Seconds(a.origin.Stored(c.Name).Duration.Round(time.Second))
+	}
 	return http.StatusOK, c, err
 }
 

@@ -22,6 +22,7 @@ func SettingsRoutes(e *settings.Editor) []Route {
 			if err := api.ReadBody(r, &asked); err != nil {
 				return 0, nil, err
 			}
+			asked.Confirmed = api.IsConfirmed(r)
 			all, err := e.Change(r.Context(), asked)
 			return http.StatusOK, all, err
 		}},

@@ -52,6 +52,7 @@ func SnapshotRoutes(s Snapshots, restorer Restorer) []Route {
 			if err := api.ReadBody(r, &asked); err != nil {
 				return 0, nil, err
 			}
+			asked.Confirmed = api.IsConfirmed(r)
 			done, err := restorer.Restore(r.Context(), r.PathValue("snapshot"), asked)
 			return http.StatusOK, markDry(asked.DryRun, done), err
 		}},

@@ -21,7 +21,9 @@ import (
 type Editor struct {
 	Store *Store
 	// Check returns why the service cannot change to a config that is right in itself.
-	Check    func(ctx context.Context, next any) error
+	Check func(ctx context.Context, next any) error
+	// Loss says which recorded media that change would delete.
+	Loss     func(ctx context.Context, next any) api.Loss
 	Volatile bool // the records are in memory
 
 	changing sync.Mutex
@@ -107,7 +109,7 @@ func (e *Editor) Change(ctx context.Context, r api.SettingsRequest) (api.Service
 	}
 	changes, err := e.parse(now, r)
 	if err == nil {
-		err = e.check(ctx, now, changes)
+		err = e.check(ctx, now, changes, r.Confirmed)
 	}
 	if err == nil {
 		err = e.write(ctx, now, changes)
@@ -162,7 +164,7 @@ func (e *Editor) checkWritable(now *stored, changes, former config.Values) error
 }
 
 // check loads the node's config and an edge's with the changes.
-func (e *Editor) check(ctx context.Context, now *stored, changes config.Values) error {
+func (e *Editor) check(ctx context.Context, now *stored, changes config.Values, confirmed bool) error {
 	values, unfit := maps.Clone(now.values), e.node().Unfit()
 	maps.DeleteFunc(values, func(key string, _ any) bool { return unfit[key] != "" }) // they must not block other changes
 	maps.Copy(values, changes)
@@ -173,6 +175,9 @@ func (e *Editor) check(ctx context.Context, now *stored, changes config.Values) 
 	}
 	if err == nil {
 		err = e.Check(ctx, next)
+	}
+	if err == nil && !confirmed {
+		err = e.Loss(ctx, next).Refusal()
 	}
 	if problems, ok := errors.AsType[config.Problems](err); ok {
 		return invalid(problems.AtSettings(slices.Sorted(maps.Keys(changes))))

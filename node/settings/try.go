@@ -18,5 +18,5 @@ func (e *Editor) Try(ctx context.Context, r api.SettingsRequest) error {
 	if err != nil {
 		return err
 	}
-	return e.check(ctx, now, changes)
+	return e.check(ctx, now, changes, r.Confirmed)
 }

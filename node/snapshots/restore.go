@@ -44,7 +44,9 @@ type Restorer struct {
 	Settings    *settings.Editor
 	// FollowChannels returns when the origin goes by the records of its channels, and has resumed those that were stopped.
 	FollowChannels func(ctx context.Context, started []string) error
-	InFleet        bool // other origins have some of the channels
+	// LossOfDefinition says which recorded media another definition of a channel would delete.
+	LossOfDefinition func(ctx context.Context, channel string, text []byte) api.Loss
+	InFleet          bool // other origins have some of the channels
 }
 
 // A choice is what a request wants of one kind.

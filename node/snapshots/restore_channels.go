@@ -148,6 +148,9 @@ func (p *pass) planChannel(ctx context.Context, name string) (changes []records.
 		stays := is && !was || p.req.Missing && (!returns || outlives && v.now.Value != nil) // a restore removes no channel
 		return stays || bytes.Equal(v.now.Value, v.saved.Value)
 	})
+	if err := p.checkLoss(ctx, name, parts); err != nil {
+		return nil, err
+	}
 	for _, v := range parts {
 		changes = append(changes, records.Change{Kind: v.kind, Key: fmt.Sprintf(v.key, name), Value: v.saved.Value, Replaces: v.now.Version,
 			ByField: v.byField})

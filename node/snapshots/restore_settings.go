@@ -22,7 +22,7 @@ func (p *pass) restoreSettings(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	change := api.SettingsRequest{Set: map[string]any{}}
+	change := api.SettingsRequest{Set: map[string]any{}, Confirmed: p.req.Confirmed}
 	for _, key := range keys {
 		var caution []string
 		if i := slices.IndexFunc(described.Settings, func(s api.Setting) bool { return s.Key == key && s.Caution != "" }); i >= 0 {
@@ -35,7 +35,7 @@ func (p *pass) restoreSettings(ctx context.Context) error {
 	switch {
 	case len(change.Set)+len(change.Unset) == 0:
 	case p.dry:
-		err = p.Settings.Try(ctx, change)
+		err = p.noteLoss(p.Settings.Try(ctx, change))
 	default:
 		_, err = p.Settings.Change(ctx, change)
 	}

@@ -143,7 +143,7 @@ func (rec *recorder) isOver(r Recording, patience time.Duration) bool {
 	if wait {
 		late -= patience
 	}
-	return late >= waitForMedia || late >= 0 && !until.Before(end)
+	return late >= waitForMedia || late >= 0 && (!until.Before(end) || r.Replay != nil) // nothing is added to a former event
 }
 
 // cut makes the film, unless an earlier attempt or the other origin has. The caller has claimed the name.

@@ -128,11 +128,11 @@ func TestTheArchiveOutlivesItsServer(t *testing.T) {
 			})
 		})
 	}
-	n.command("channel", "remove", w.channel)
+	n.command("channel", "remove", w.channel, "--yes")
 	awaitRemoval(w.channel)
 	// A running origin would claim the next channel again when it uploads its last pack.
 	n.end(syscall.SIGTERM)
-	stranger.command("channel", "remove", channels[1].channel, "--force") // which only the bucket has, of another origin
+	stranger.command("channel", "remove", channels[1].channel, "--force", "--yes") // which only the bucket has, of another origin
 	awaitRemoval(channels[1].channel)
 	if err := w.compare(stranger, "/vod/kept/lo/"); err != nil {
 		t.Errorf("the asset: %v", err)

@@ -175,7 +175,7 @@ func TestPlaybackDoesNotDependOnTheDatabase(t *testing.T) {
 			return other.api.Define(t.Context(), "c", map[string]any{"input": f.source})
 		},
 		"end":    func() (api.Channel, error) { return other.api.End(t.Context(), "a") },
-		"remove": func() (api.Channel, error) { return other.api.Remove(t.Context(), "b") },
+		"remove": func() (api.Channel, error) { return other.api.Confirming(true).Remove(t.Context(), "b") },
 	} {
 		_, err := change()
 		if e, ok := errors.AsType[*api.Error](err); !ok || e.Reason != "database" || strings.Contains(e.Text, pgserver.Password) {
@@ -285,7 +285,7 @@ func TestChannelsGoToEncoderMachinesByTheirLabels(t *testing.T) {
 	if second.Encoder != first.Encoder || third.Generation != second.Generation {
 		t.Errorf("the placements were %+v, %+v and %+v", first, second, third)
 	}
-	if _, err := machines[third.Encoder].api.Remove(t.Context(), "sport"); err != nil {
+	if _, err := machines[third.Encoder].api.Confirming(true).Remove(t.Context(), "sport"); err != nil {
 		t.Fatal(err)
 	}
 	other.until("the removal", func() bool {

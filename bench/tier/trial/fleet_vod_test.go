@@ -220,6 +220,6 @@ func TestEachOriginServesTheWholeCatalogue(t *testing.T) {
 		o.awaitStatus(api.FilmPath("clip"), http.StatusGone)
 		o.awaitStatus(api.FilmPath("movie"), http.StatusGone)
 	}
-	second.command("channel", "remove", "pushed")
+	second.command("channel", "remove", "pushed", "--yes")
 	agree("/playlist.m3u", func(text string) bool { return !strings.Contains(text, "/live/pushed/") && has("/live/news/")(text) })
 }

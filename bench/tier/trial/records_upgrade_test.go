@@ -335,7 +335,7 @@ func (l *ledger) change(n *operated) {
 		n.call("POST", "/channels/"+name("channel", last)+"/stop", "", nil)
 		l.want[name("channel", last)] = "stopped"
 		title(name("film", last), "")
-		n.call("DELETE", "/channels/"+name("doomed-channel", last), "", nil)
+		n.call("DELETE", "/channels/"+name("doomed-channel", last)+"?confirm=true", "", nil)
 		delete(l.want, name("doomed-channel", last))
 	}
 }

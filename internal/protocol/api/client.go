@@ -60,6 +60,8 @@ type Client struct {
 	timeout time.Duration
 	http    http.Client
 	pieces  pieces
+
+	confirmed bool
 }
 
 // New returns a client. It makes no request yet.
@@ -204,6 +206,9 @@ func (c *Client) request(ctx context.Context, method, path string, body, respons
 	}
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
+	}
+	if c.confirmed && method != http.MethodGet {
+		Confirm(req.URL)
 	}
 	return c.send(req, response)
 }

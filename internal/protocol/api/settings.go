@@ -60,6 +60,8 @@ type SettingsRequest struct {
 	Set     map[string]any `json:"set,omitempty"`
 	Unset   []string       `json:"unset,omitempty"`   // The keys that get their defaults back.
 	Version string         `json:"version,omitempty"` // With an outdated one, the request gets 409 changed.
+
+	Confirmed bool `json:"-"` // as [IsConfirmed]
 }
 
 // A SettingsExport has the settings that are not defaults.
@@ -92,7 +94,7 @@ func settingsOperations() []Operation {
 			Responses: ok(ServiceSettings{})},
 		{ID: "changeSettings", Route: "PATCH " + SettingsPath, Summary: "Change the service's settings",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,
-			Body: SettingsRequest{}, Responses: ok(ServiceSettings{}),
+			Query: confirming(), Body: SettingsRequest{}, Responses: ok(ServiceSettings{}),
 			Description: "The fields of an error are keys of settings. A key that is read-only can be set only to the value that it has."},
 		{ID: "exportSettings", Route: "GET " + SettingsPath + "/export", Summary: "Export the service's settings as YAML",
 			Allow: Operators, Redact: Nothing, Audit: Silent, Forward: AfterSync,

@@ -79,6 +79,8 @@ type SnapshotPlace struct {
 
 // A SnapshotRestore chooses what to bring back from a snapshot. Names may have any case.
 type SnapshotRestore struct {
+	Confirmed bool `json:"-"` // as [IsConfirmed]
+
 	Subscribers []string `json:"subscribers,omitempty"` // They bring their profiles, and those of their packages that are missing.
 	Packages    []string `json:"packages,omitempty"`    // Names of packages.
 	Channels    []string `json:"channels,omitempty"`    // They bring their schedules, their entries in the catalogue and their rights.
@@ -171,7 +173,7 @@ func snapshotOperations() []Operation {
 			Description: "It replaces the former key. All origins of a pair or a fleet then write their copies again, encrypted to this one."},
 		{ID: "restoreSnapshot", Route: "POST " + SnapshotsPath + "/{snapshot}/restore", Summary: "Restore from a snapshot",
 			Allow: Operators, Redact: Nothing, Audit: ListedUnlessDryRun, Forward: AfterSync,
-			Body: SnapshotRestore{}, Responses: ok(Restored{}),
+			Query: confirming(), Body: SnapshotRestore{}, Responses: ok(Restored{}),
 			Description: "It verifies the snapshot and the request, and makes another snapshot, before it changes anything. " +
 				"It removes no subscriber, package or channel. If it is interrupted, the same request finishes it."},
 	}

@@ -68,6 +68,7 @@ type Channel struct {
 	Since          time.Time   `json:"since,omitzero"`       // When its publishing started.
 	LastPush       time.Time   `json:"last_push,omitzero"`   // When its encoder last sent something.
 	Bytes          int64       `json:"bytes"`                // The memory that its media take.
+	Stored         Seconds     `json:"stored,omitempty"`     // How much catch-up its origin has on disk. Lists of channels leave it out.
 	Renditions     []Rendition `json:"renditions"`           // Its media playlists.
 	Encoder        *Encoder    `json:"encoder,omitempty"`    // What weir's own encoder does. It is absent if an external encoder pushes the channel.
 	Event          *Event      `json:"event,omitempty"`      // When it is on air, if an external encoder pushes it and it has a start or an end. Otherwise encoder has that.

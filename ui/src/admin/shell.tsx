@@ -24,6 +24,7 @@ import {
 } from "./ui";
 import { stored } from "./ui/api";
 import { described, unreachable } from "./ui/node";
+import { Question } from "./ui/question";
 import { Toasts } from "./ui/toast";
 import { views } from "./views";
 
@@ -51,6 +52,7 @@ export function App() {
     <>
       {described.value ? <Shell banner={banner} /> : banner && <main class="gate">{banner}</main>}
       <Login locked={locked} />
+      <Question />
       <Toasts />
     </>
   );

@@ -224,13 +224,14 @@ function Delete({ of: c }: { of: Channel }) {
   const submit: Submit = async (value) => {
     // The keys go first, or an encoder that still pushes would start the channel again.
     for (const key of keys) if (value(`key ${key.name}`)) await withdraw(key.name);
-    await api.DELETE("/api/v1/channels/{channel}", at(name));
+    await api.DELETE("/api/v1/channels/{channel}", { params: { ...at(name).params, query: { confirm: true } } });
     go(["channels"]);
     return `${titleOf(c)} is deleted.`;
   };
   return (
     <Action label="Delete…" icon="remove" title={`Delete ${titleOf(c)}?`} verb="Delete channel" danger submit={submit}>
       <p>Viewers lose it at once. Its settings, its DVR and its archive are deleted. Its recordings stay.</p>
+      {!!c.stored && <p>It has {format.duration(c.stored)} of catch-up on the disk.</p>}
       <Elsewhere />
       {keys.map((key) => (
         <Field

@@ -77,6 +77,24 @@ export const askForLogin = () =>
     waiting.value = [...waiting.peek(), resolve];
   });
 
+/** question is what the node wants confirmed before it deletes media. The shell shows it as a dialog. */
+export const question = signal<{ text: string; answer: (yes: boolean) => void } | undefined>(undefined);
+
+/** sendConfirmed asks the operator whether media may be deleted, and then repeats the request. */
+async function sendConfirmed(request: Request, refusal: ApiError) {
+  const text = refusal.message.replace(/^.*this deletes (.*): confirm with .*$/s, "This deletes $1.");
+  question.peek()?.answer(false);
+  const yes = await new Promise<boolean>((answer) => {
+    question.value = { text, answer };
+  });
+  if (question.peek()?.text === text) question.value = undefined;
+  if (!yes) throw new ApiError("Nothing was changed.", refusal.status, refusal.reason);
+  const url = new URL(request.url);
+  url.searchParams.set("confirm", "true");
+  const { method, headers, signal } = request;
+  return send(new Request(url, { method, headers, signal, body: (await request.text()) || undefined }));
+}
+
 let skew = 0;
 
 /** now returns the node's time in milliseconds, to about a second: the browser's clock may be wrong. */
@@ -100,8 +118,10 @@ async function send(request: Request): Promise<Response> {
     if (!reads && (await askForLogin())) return send(request);
   }
   if (!reads) changes.value++;
-  if (!response.ok) throw errorOf(response.status, await response.text());
-  return response;
+  if (response.ok) return response;
+  const refusal = errorOf(response.status, await response.text());
+  if (refusal.reason === "deletes_media") return sendConfirmed(request, refusal);
+  throw refusal;
 }
 
 /** api is the typed client. A request that fails throws an ApiError. */

@@ -1,0 +1,53 @@
+package api
+
+import (
+	"net/http"
+	"net/url"
+	"strconv"
+)
+
+const (
+	// ConfirmParameter is the query parameter by which a request accepts that it deletes recorded media.
+	ConfirmParameter = "confirm"
+	// ReasonDeletesMedia is that of the refusal without it.
+	ReasonDeletesMedia = "deletes_media"
+)
+
+// confirming returns the query of an operation that may delete recorded media.
+func confirming(others ...Parameter) []Parameter {
+	return append(others, optional(ConfirmParameter, false, "True accepts that catch-up is deleted. Without it, such a request gets 409 deletes_media."))
+}
+
+// IsConfirmed reports whether a request accepts that it deletes recorded media.
+func IsConfirmed(r *http.Request) bool {
+	yes, err := strconv.ParseBool(r.URL.Query().Get(ConfirmParameter))
+	return err == nil && yes
+}
+
+// Confirm makes a URL that of a request which accepts that.
+func Confirm(u *url.URL) {
+	query := u.Query()
+	query.Set(ConfirmParameter, "true")
+	u.RawQuery = query.Encode()
+}
+
+// A Loss says which recorded media a change would delete, as in "up to 2h of the catch-up of channel tv".
+type Loss string
+
+// Error implements the error interface. The operator's page shows what comes before the colon.
+func (l Loss) Error() string {
+	return "this deletes " + string(l) + ", which cannot be undone: confirm with --yes, or in the API with ?confirm=true"
+}
+
+// Refusal returns the error for a request that is not confirmed, or nil if nothing is lost.
+func (l Loss) Refusal() error {
+	if l == "" {
+		return nil
+	}
+	return Errorf(http.StatusConflict, ReasonDeletesMedia, "%w", l)
+}
+
+// Confirming returns a client like c whose changes may delete recorded media if yes is true.
+func (c *Client) Confirming(yes bool) *Client {
+	return &Client{kind: c.kind, base: c.base, token: c.token, pass: c.pass, refused: c.refused, timeout: c.timeout, http: c.http, confirmed: yes}
+}
