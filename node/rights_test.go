@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"context"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -148,4 +151,28 @@ func TestWhatWasRemovedKeepsItsLimit(t *testing.T) {
 	s.halt()
 	s.operated()
 	limitedByNews("channels", "copy")
+}
+
+// The proxy hides the directory, so only the origin's responses tell the edge of the limit.
+func TestAnEdgeBehindAProxyServesNoLimitedTitle(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	a, b := newPairSites(t)
+	a.startWithStore("rights: [{channels: news, countries: DE}]")
+	b.startWithStore("")
+	eventually(t, "the pair is in sync", func() bool { _, s := a.readiness(); return s.Peer.State == "in_sync" })
+	pushClip(t, a.Addrs().Ingest, "", "news")
+	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: a.Addrs().Viewers})
+	mux := http.NewServeMux()
+	mux.Handle("/live/", forward)
+	proxy := httptest.NewServer(mux)
+	t.Cleanup(proxy.Close)
+	e := startEdge(t, edgeConfig(proxy.URL))
+	eventually(t, "the edge withholds the channel", func() bool {
+		status, text := ask(t, "GET", "http://"+e.Addrs().Viewers+"/live/news/index.m3u8")
+		if status == http.StatusOK {
+			t.Fatal("the channel plays everywhere")
+		}
+		return strings.HasPrefix(text, "rights_loading")
+	})
 }
