@@ -825,20 +825,20 @@ limits:
 # /metrics, /-/healthy, /-/ready, /-/reload and /debug.
 admin:
   # Where the admin listener listens. An address that other machines can reach needs a
-  # token. Without the token they can read only /metrics, /-/healthy, /-/ready and the
-  # description of the API.
+  # token. Without one, any client gets only the login page, /metrics, /-/healthy, the
+  # state of /-/ready and the description of the API.
   listen: 127.0.0.1:9180
   # A file with the admin token on one line. Clients send it as "Authorization: Bearer
-  # TOKEN". A request that changes something needs it even from this machine. Without
-  # a token, the API changes nothing and only SIGHUP reloads. (live)
+  # TOKEN". Without a token, only the commands of root and of the node's user can read,
+  # the API changes nothing, and only SIGHUP reloads. (live)
   #token_file: admin.token
   # A file with more tokens, one a line: NAME SECRET, or NAME SECRET read-only. The log
   # and the list of changes show the names, and "admin" for token_file. See
   # docs/reference/admin-access.md. (live)
   #tokens_file: admin.keys
-  # If true, clients on this machine read personal data and the config without a
-  # token. Leave it false if a proxy on this machine forwards to the listener, because
-  # anybody could then read them. It has no effect on a node without a token. (live)
+  # If true, clients on this machine read without a token, also personal data and the
+  # config. Leave it false if a proxy on this machine forwards to the listener, because
+  # anybody could then read all that. (live)
   trust_local: false
   # The keys in which this node differs from the others on purpose, as the warning
   # "nodes differ in" names them. See docs/reference/differences.md. (live)

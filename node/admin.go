@@ -35,7 +35,7 @@ func (n *Node) issuePass() {
 		return
 	}
 	if err != nil {
-		n.log.Warn("commands such as weir sessions list need --admin-token for this node, even on its machine", "error", err)
+		n.log.Warn("commands need --admin-token for this node, even on its machine", "error", err)
 		return
 	}
 	n.admin.pass = issuer.Pass()

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/fixture/commandpass"
 	"weir/internal/protocol/api"
 )
 
@@ -24,6 +25,7 @@ func say(t *testing.T, method, url, token, body string, answer any) int {
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
+	commandpass.Show(req)
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		t.Fatal(err)

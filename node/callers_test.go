@@ -20,23 +20,9 @@ import (
 	"weir/node/config"
 )
 
-// These lists repeat the table of operations on purpose. An operation that they do not name must need a token, so
+// This list repeats the table of operations on purpose. An operation that it does not name must need a token, so
 // opening one takes two edits.
-var (
-	forAnyone = strings.Fields(`getOpenAPI logIn getHealthy getReady getMetrics getKeySet page page/file debug`)
-	// A proxy on the node's machine may publish these, so they must have no personal data and nothing of the config.
-	forLocalClients = strings.Fields(`
-		getNode listMachines listChannels getChannel listDateRanges listPublishers getFleet getMembership
-		listVOD getVOD listSubtitles listJobs suggestVODName getJob listFolders getImage
-		listNowAndNext listStations getChannelListing getFilmListing listSeries getSeries listProgrammes listRecordings
-		listRights getChannelRights getVideoRights
-		listSchedules getSchedule listPackages listPackageChoices getPackage
-		listSources getSource listSourceChannels
-		listEncryption getDefaultEncryption getChannelEncryption getVideoEncryption getSeriesEncryption listChannelKeys listVideoKeys
-		getViewers getViewerHistory listViewerDays listPurges getPurge getCluster getOwner listClusterKeys listOrigins
-		debug/streams debug/cache debug/cluster debug/overload debug/playlists
-		pprof pprof/cmdline pprof/profile pprof/symbol pprof/trace`)
-)
+var forAnyone = strings.Fields(`getOpenAPI logIn getHealthy getReady getMetrics getKeySet page page/file`)
 
 // What the tests put into a node, and then look for in its responses.
 var (
@@ -54,6 +40,8 @@ const (
 	readOnlyToken
 	operatorToken
 )
+
+const here, there = "127.0.0.1:5", "192.0.2.7:5"
 
 // A kindOfCaller is one way to reach an admin listener.
 type kindOfCaller struct {
@@ -96,7 +84,6 @@ func (l *listenerUnderTest) observe(routes []string, h http.Handler) http.Handle
 }
 
 func (l *listenerUnderTest) kindsOfCaller(t *testing.T, n *running) []kindOfCaller {
-	const here, there = "127.0.0.1:5", "192.0.2.7:5"
 	bearer := func(secret string) []string { return []string{"Authorization", "Bearer " + secret} }
 	login := func(secret string) []string {
 		return bearer(fmt.Sprint(walker{t, n, secret}.call("POST login {}")["token"]))
@@ -115,6 +102,8 @@ func (l *listenerUnderTest) kindsOfCaller(t *testing.T, n *running) []kindOfCall
 		{"this machine, or a plain proxy", local, here, nil},
 		{"this machine by IPv6", local, "[::1]:5", nil},
 		{"this machine with a wrong token", local, here, bearer("wrong-token-0123456789")},
+		{"this machine with a wrong pass", local, here, []string{api.PassField, "WRONG"}},
+		{"another machine with the pass", stranger, there, []string{api.PassField, n.admin.pass}},
 		{"a read-only token", readOnlyToken, there, bearer(readerSecret)},
 		{"a read-only token on this machine", readOnlyToken, here, bearer(readerSecret)},
 		{"its login", readOnlyToken, there, login(readerSecret)},
@@ -135,13 +124,11 @@ func (l *listenerUnderTest) admits(op *api.Operation, c kindOfCaller) bool {
 	case op.ID == "getNode" && strings.Contains(token, "wrong"): // it says whose token that is
 		return false
 	case op.ID == "getMetrics" && l.closed:
-		return c.rank >= localClient
+		return c.from == here && !strings.Contains(token, "X-Forwarded-For") || c.rank >= localClient
 	case slices.Contains(forAnyone, op.ID):
 		return true
 	case op.ID == "page/live", op.ID == "page/vod":
-		return c.rank >= readOnlyToken || c.rank >= localClient && !l.restricted
-	case slices.Contains(forLocalClients, op.ID):
-		return c.rank >= localClient
+		return c.rank >= readOnlyToken || c.rank >= trustedLocal && !l.restricted
 	case op.ID == "listSecrets", op.ID == "previewInput":
 		return c.rank >= readOnlyToken
 	case op.Reads() && op.ID != "getReplacements" && op.ID != "exportSettings": // those have the secrets themselves
@@ -223,6 +210,7 @@ func (l *listenerUnderTest) hiddenFrom(c kindOfCaller, link string) []string {
 	}
 	if c.rank < trustedLocal {
 		hidden = append(hidden, personalData...)
+		hidden = append(hidden, `"streams": 1`, `"up": 1`) // of /-/ready
 	}
 	return hidden
 }
@@ -256,7 +244,7 @@ func (w walker) plantViewers() {
 	w.call(`POST revocations {"subject": "erin-revoked"}`)
 }
 
-// A stranger behind a plain proxy reads nothing about customers and nothing of the config, a colleague with a read-only
+// A stranger behind a plain proxy gets only the login page, health and metrics, a colleague with a read-only
 // token changes nothing and learns no password, and admin.trust_local opens what it says and no more.
 func TestEveryOperationWithEveryKindOfCaller(t *testing.T) {
 	tier.LongIfRaced(t)

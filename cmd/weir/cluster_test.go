@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/fixture/commandpass"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 	"weir/node"
@@ -210,7 +211,7 @@ func TestStatusCheckFailsWhereReadyWarns(t *testing.T) {
 		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 			var code int
 			code, _, errs = weir(t, "", "cluster", "status", "--check", "--admin", "http://"+a.Admin)
-			if resp, err := http.Get("http://" + a.Admin + "/-/ready"); err == nil {
+			if resp, err := commandpass.Get(http.DefaultClient, "http://"+a.Admin+"/-/ready"); err == nil {
 				text, _ := io.ReadAll(resp.Body)
 				_ = resp.Body.Close()
 				ready = string(text)

@@ -2,12 +2,10 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
-	"net/netip"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -106,12 +104,12 @@ func (f finder) target(kind, admin, tokenFile string) (o api.Options, err error)
 		return o, fmt.Errorf("%s is %s, and %w", envState, f.state, cmp.Or(hidden, errors.New("no weir serve runs on that directory")))
 	case own >= 0:
 		o.URL = nodes[own].URL // localhost may also lead to another program, at ::1
-	case o.URL == "" && kind == config.KindEdge && hidden != nil && onlyServeAnswers():
-		o.URL = usualAdmin[config.KindOrigin]
+	case o.URL == "" && kind == config.KindEdge && hidden != nil && !listens(usualAdmin[kind]) && listens(usualAdmin[config.KindOrigin]):
+		o.URL = usualAdmin[config.KindOrigin] // a weir serve whose state directory this user may not read
 	case o.URL == "":
 		o.URL = usualAdmin[kind]
 	}
-	o.URL, o.Pass = withPass(o.URL)
+	o.URL, o.Pass = pass.For(o.URL)
 	const give = "give its admin token by " + envToken + " or --admin-token FILE"
 	wrong := func(source string) string { return o.URL + " does not accept the token " + source + ": " + give }
 	switch named := f.getenv(envAdmin); {
@@ -127,7 +125,7 @@ func (f finder) target(kind, admin, tokenFile string) (o api.Options, err error)
 		o.Refused = wrong("in " + envToken)
 	case own >= 0 && nodes[own].TokenFile != "":
 		o.Refused = wrong("in " + nodes[own].TokenFile)
-		if o.Token, err = nodes[own].Token(); err != nil { // most commands only read, and need none
+		if o.Token, err = nodes[own].Token(); err != nil { // the pass may do
 			o.Refused = fmt.Sprintf("this command needs the admin token of %s, and cannot read it (%v): run it with sudo, or %s", o.URL, err, give)
 		}
 	case f.getenv(envToken) != "":
@@ -138,25 +136,6 @@ func (f finder) target(kind, admin, tokenFile string) (o api.Options, err error)
 		o.Refused = fmt.Sprintf("this command needs a token for %s, and found none: %s", o.URL, give)
 	}
 	return o, nil
-}
-
-// withPass returns the pass of the node at a URL, if it hands one out to this user, and the URL to send that to.
-func withPass(admin string) (to, handedOut string) {
-	u, err := url.Parse(admin)
-	if err != nil {
-		return admin, ""
-	}
-	host := strings.Replace(strings.ToLower(u.Host), "localhost:", "127.0.0.1:", 1)
-	address, err := netip.ParseAddrPort(host)
-	if err != nil {
-		return admin, ""
-	}
-	handedOut = pass.Fetch(address)
-	if handedOut == "" || u.Scheme != "http" { // a certificate vouches for its name
-		return admin, handedOut
-	}
-	u.Host = host // localhost may also lead to another program, at ::1
-	return u.String(), handedOut
 }
 
 // sameListener reports whether two URLs differ in their spelling at most.
@@ -172,21 +151,14 @@ func isLocal(admin string) bool {
 	return err == nil && config.Loopback(u.Host)
 }
 
-// onlyServeAnswers reports whether no edge has its usual admin listener, and that of weir serve has an edge's API. It
-// is for users who may not read the service's state directory.
-func onlyServeAnswers() bool {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-	defer cancel()
-	if conn, err := new(net.Dialer).DialContext(ctx, "tcp", strings.TrimPrefix(usualAdmin[config.KindEdge], "http://")); err == nil {
-		_ = conn.Close()
-		return false
-	}
-	client, err := api.New(api.Options{URL: usualAdmin[config.KindOrigin]})
+// listens reports whether a program accepts connections at a URL.
+func listens(admin string) bool {
+	conn, err := net.DialTimeout("tcp", strings.TrimPrefix(admin, "http://"), 2*time.Second)
 	if err != nil {
 		return false
 	}
-	n, err := client.Node(ctx)
-	return err == nil && n.Has(api.PartEdge)
+	_ = conn.Close()
+	return true
 }
 
 // loadOrigin reads the config of an origin for a command other than weir origin. It may be that of a weir serve.

@@ -33,4 +33,5 @@ func TestTheNodesUserReadsWithoutAToken(t *testing.T) {
 	}})
 	defer proxy.Close()
 	f(proxy.URL, "sessions list", 1, "--admin-token", "admin.trust_local")
+	f(proxy.URL, "cluster status", 1, "--admin-token", "admin.trust_local")
 }

@@ -17,6 +17,7 @@ type loginCmd struct {
 func (loginCmd) Help() string {
 	return `The link works once, within 15 minutes. The browser then stays logged in for 7 days, with the rights of
 the admin token that this command used. Without --admin it is for this machine's origin, edge or encoder.
+On a node without an admin token, the login only reads, and ends when the node stops.
 To log in without this command, give yourself a password: weir operators add NAME.
 
 Examples:

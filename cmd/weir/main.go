@@ -174,7 +174,7 @@ When something is wrong:
   weir doctor                                     is this machine set up for many viewers?
   weir doctor --channel final --viewers 500k      can the service carry this audience?
   weir check /etc/weir/weir.yaml                  is the config right, and what does it say?
-  curl -s localhost:9180/-/ready                  does it serve, and if not, why? (weir edge: 9190)
+  curl -s localhost:9180/-/ready                  does it serve? (weir edge: 9190)
   weir cluster status                             which edges are alive, and do they agree?
   weir channel list                               what does the origin publish?
   weir purge url /live/news/720p/index.m3u8       edges cached something wrong: remove it everywhere

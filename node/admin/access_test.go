@@ -88,7 +88,7 @@ func anOrigin(access *Access) Options {
 func TestNamedTokens(t *testing.T) {
 	var log bytes.Buffer
 	o := anOrigin(new(Access))
-	o.Log = slog.New(slog.NewTextHandler(&log, nil))
+	o.Log, o.Pass = slog.New(slog.NewTextHandler(&log, nil)), testPass
 	h := listener(o).http.Handler
 	answers(t, send(h, "POST", stopNews, asReader), 403, "read_only")
 	answers(t, send(h, "POST", "/-/reload", asReader), 403, "read-only")
@@ -96,7 +96,7 @@ func TestNamedTokens(t *testing.T) {
 	answers(t, send(h, "GET", api.ChangesPath, fromAfar), 401, "admin_token")
 	answers(t, send(h, "GET", api.ChangesPath, fromAfar, asReader), 200, `"total": 0`)
 	answers(t, send(h, "GET", api.NodePath, bearer("wrong")), 401, "admin_token")
-	for field, want := range map[string]api.Caller{"Accept: */*": {ReadOnly: true}, asReader: {Name: "bob", ReadOnly: true}, asAnn: {Name: "ann"}, bearer(originToken): {Name: "admin"}} {
+	for field, want := range map[string]api.Caller{asCommand: {ReadOnly: true}, asReader: {Name: "bob", ReadOnly: true}, asAnn: {Name: "ann"}, bearer(originToken): {Name: "admin"}} {
 		if got := decoded[api.Node](t, send(h, "GET", api.NodePath, field)).Caller; got != want {
 			t.Errorf("%s is %+v, want %+v", field, got, want)
 		}
@@ -229,7 +229,7 @@ func TestReadersSeeNoPathOfAnInput(t *testing.T) {
 		for _, path := range []string{news, "/debug/config"} {
 			answers(t, send(origin, "GET", path, asAnn), 200, inputs[0])
 			for _, access.TrustLocal = range []bool{false, true} {
-				shown := !closed && (access.TrustLocal || path == news)
+				shown := !closed && access.TrustLocal
 				if w := send(origin, "GET", path); strings.Contains(w.Body.String(), "lemon") != shown {
 					t.Errorf("closed %v, trust_local %v: this machine reads %s", closed, access.TrustLocal, w.Body)
 				}

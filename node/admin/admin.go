@@ -2,8 +2,8 @@
 // the page of docs/reference/operators-page.md, debug pages, and the API of docs/reference/api.md.
 //
 // It serves only the operations of the table in package api, each by the rules that it has there. So it promises that
-// a change needs an admin token that is not read-only, and is noted under the token's name. Personal data and the
-// config need a token or a pass even on this machine, and other machines read only metrics and health without one. No web page
+// a change needs an admin token that is not read-only, and is noted under the token's name. Without a token
+// or the pass, even this machine gets only the login page, health, metrics and public documents. No web page
 // in a browser can use the listener under a name of its own.
 // It reads no cookie. docs/reference/admin-access.md describes tokens, logins and TLS.
 //
@@ -45,8 +45,8 @@ type Options struct {
 	Tokens TokenSigner           // nil: tokens cannot be signed here
 	Page   Page                  // what the operator's page shows beside the API
 
-	// Closed requires a token of other machines for the metrics, and for more than the state at /-/ready. It also hides
-	// the paths of inputs from clients on this machine that show no token, whatever Access.TrustLocal says.
+	// Closed requires a token of other machines for the metrics. It also hides the paths
+	// of inputs from clients on this machine that show no token, whatever Access.TrustLocal says.
 	Closed bool
 
 	// Pass lets a client on this machine read as under Access.TrustLocal. Package pass hands it out. "": there is none.

@@ -27,11 +27,11 @@ func handlerFor(a Access) http.Handler {
 }
 
 // Who may do what on the operator's listener: nobody changes anything without
-// the token, other machines see nothing of /debug without it, and a web page
+// the token, nobody sees /debug without it unless admin.trust_local is set, and a web page
 // whose name was pointed at 127.0.0.1 gets nothing at all.
 func TestAdminAccess(t *testing.T) {
 	const here, there = "127.0.0.1:5", "192.0.2.7:5"
-	open := handlerFor(Access{})
+	open := handlerFor(Access{TrustLocal: true})
 	locked := handlerFor(Access{Token: "0123456789abcdef", Hosts: []string{"Weir.example."}})
 	f := func(h http.Handler, want int, method, path, from, host, auth string) {
 		t.Helper()
@@ -54,7 +54,7 @@ func TestAdminAccess(t *testing.T) {
 		f(open, 421, "GET", path, here, "evil.example", "")
 		f(open, 421, "GET", path, here, "localhost.evil.example:9190", "")
 		f(locked, 421, "GET", path, here, "evil.example", good)
-		f(locked, map[bool]int{false: 200, true: 401}[path == "/debug/config"], "GET", path, here, "WEIR.example:9190", "")
+		f(locked, map[bool]int{false: 200, true: 401}[strings.HasPrefix(path, "/debug/")], "GET", path, here, "WEIR.example:9190", "")
 	}
 	f(open, 503, "GET", "/-/ready", here, "localhost", "")
 	f(open, 404, "GET", "/debug/cluster", here, "localhost", "")

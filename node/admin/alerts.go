@@ -22,7 +22,7 @@ func AlertRoutes(test func(context.Context) (api.AlertTest, error)) []Route {
 	}
 }
 
-// RoundTrip serves a GET from within the node. It counts as a local client without a token, and so sees no secret. It returns
+// RoundTrip serves a GET from within the node. It sees no secret and no personal data. It returns
 // when the request's context is done, even if the handler hangs on a disk.
 func (a *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	return within{a, a.http.Handler}.RoundTrip(r)
@@ -34,9 +34,14 @@ type within struct {
 	handler http.Handler
 }
 
+// withinKey marks the context of such a request.
+type withinKey struct{}
+
+func isFromWithin(r *http.Request) bool { return r.Context().Value(withinKey{}) != nil }
+
 // RoundTrip implements [http.RoundTripper].
 func (t within) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
+	r = r.Clone(context.WithValue(r.Context(), withinKey{}, true))
 	r.RemoteAddr, r.Body = "127.0.0.1:0", http.NoBody
 	w := &recorder{header: http.Header{}}
 	done := make(chan error, 1)

@@ -105,7 +105,7 @@ func serveAPI(w http.ResponseWriter, r *http.Request, route Route, g *guard, log
 	var by caller
 	if g != nil {
 		by = g.caller(r) // before a reload or time ends their token
-		if refused := g.mayCall(op, r); refused != nil {
+		if refused := g.mayCall(op, r); refused != nil && !leadsToView(op, r) {
 			g.refuse(w, op, refused)
 			return
 		}

@@ -63,7 +63,7 @@ func (noEncoder) Preview(context.Context, string, url.Values) (api.Preview, erro
 }
 func (noEncoder) Definition(string) (d api.Definition, _ error) { return d, nil }
 
-// Who may do what: reading is free on this machine, changing never.
+// Who may do what: admin.trust_local lets this machine read, and never change.
 func TestAPIRequiresAdminToken(t *testing.T) {
 	calls := []string{"GET " + api.ChannelsPath, "GET " + api.ChannelsPath + "/x", "DELETE " + api.ChannelsPath + "/x", "POST " + api.ChannelsPath + "/x/end",
 		"POST " + api.ChannelsPath + "/x/resume", "POST " + api.ChannelsPath + "/x/switch", "GET " + api.ChannelsPath + "/x/dateranges", "POST " + api.ChannelsPath + "/x/dateranges",
@@ -112,9 +112,11 @@ func TestAPIRequiresAdminToken(t *testing.T) {
 			}
 			return code
 		}
-		f(change(403), Access{}, "127.0.0.1:1", "")
-		f(change(401), locked, "127.0.0.1:1", "")
-		f(change(401), locked, "127.0.0.1:1", "wrong")
+		f(change(403), Access{TrustLocal: true}, "127.0.0.1:1", "")
+		f(max(change(403), 401), Access{}, "127.0.0.1:1", "")
+		f(change(401), Access{Token: testToken, TrustLocal: true}, "127.0.0.1:1", "")
+		f(401, locked, "127.0.0.1:1", "")
+		f(401, locked, "127.0.0.1:1", "wrong")
 		f(401, locked, "192.0.2.1:1", "")
 		f(0, locked, "127.0.0.1:1", testToken)
 		f(0, locked, "192.0.2.1:1", testToken)
@@ -170,7 +172,7 @@ func TestAssetAPI(t *testing.T) {
 	defer s.Close()
 	url := s.URL + api.AssetsPath
 	var all api.Assets
-	if code := request(t, "GET", url, "", "", &all); code != 200 || all.Assets == nil {
+	if code := request(t, "GET", url, testToken, "", &all); code != 200 || all.Assets == nil {
 		t.Error(code, all)
 	}
 	const body = `{"asset":"match","channel":"news","start":"2026-11-25T20:00:00+01:00","end":"2026-11-25T21:45:00+01:00"}`
@@ -187,10 +189,10 @@ func TestAssetAPI(t *testing.T) {
 			t.Errorf("%s: %d %+v", bad, code, e)
 		}
 	}
-	if code := request(t, "GET", url, "", "", &all); code != 200 || len(all.Assets) != 1 || all.Assets[0].Bytes != 7 {
+	if code := request(t, "GET", url, testToken, "", &all); code != 200 || len(all.Assets) != 1 || all.Assets[0].Bytes != 7 {
 		t.Error(code, all)
 	}
-	if code := request(t, "GET", url+"/match", "", "", &one); code != 200 || one.Version != "1" {
+	if code := request(t, "GET", url+"/match", testToken, "", &one); code != 200 || one.Version != "1" {
 		t.Error(code, one)
 	}
 	if code := request(t, "DELETE", url+"/match?version=2", testToken, "", nil); code == 200 || len(p.made) != 1 {

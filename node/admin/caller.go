@@ -15,7 +15,7 @@ import (
 // operatorField says for whom an edge passes a request on. It is a query with name, address and read_only.
 const operatorField = "Weir-Operator"
 
-// passHolder is the name under which an edge passes on the requests of a command that has a pass and no token.
+// passHolder is the name of a command that has a pass and no token, in its logins and in what an edge passes on.
 const passHolder = "local command"
 
 // A caller is who sent a request.
@@ -42,8 +42,8 @@ func (g *guard) caller(r *http.Request) caller {
 		return c
 	}
 	expires, login := loginExpiry(shown)
-	for _, t := range g.access().tokens() {
-		if sameSecret(shown, t.Secret) {
+	for _, t := range g.loginTokens() {
+		if t.Secret != g.pass && sameSecret(shown, t.Secret) { // the pass counts only on this machine
 			c.Caller, c.token, login = api.Caller{Name: t.Name, ReadOnly: t.ReadOnly}, &t, false
 		} else if login && isLogin(shown, t, expires) {
 			c.Caller, c.token = api.Caller{Name: t.Name, ReadOnly: t.ReadOnly, Expires: expires}, &t

@@ -17,7 +17,8 @@ type Access struct {
 	Token string   // of admin.token_file; "": there is none
 	Named []Token  // of admin.tokens_file
 	Hosts []string // names that the listener answers to, beside localhost and this machine's
-	// TrustLocal lets clients on this machine read personal data and the config without a token.
+	// TrustLocal lets clients on this machine read without a token. That is not the default: a proxy on this machine that
+	// adds no header field makes anybody look local.
 	TrustLocal bool
 }
 
@@ -27,17 +28,13 @@ type Token struct {
 	ReadOnly     bool
 }
 
-// tokens returns all lasting tokens. Without any, nothing can be changed, and other machines see little.
+// tokens returns all lasting tokens. Without any, nothing can be changed.
 func (a Access) tokens() []Token {
 	if a.Token == "" {
 		return a.Named
 	}
 	return append([]Token{{Name: api.AdminName, Secret: a.Token}}, a.Named...)
 }
-
-// trustsLocal reports whether clients on this machine may read all without a token. That is not the default: a proxy on
-// this machine that adds no header field makes anybody look local.
-func (a Access) trustsLocal() bool { return a.TrustLocal || len(a.tokens()) == 0 }
 
 // A guard decides who may do what on the admin listener.
 type guard struct {
@@ -80,6 +77,15 @@ func (g *guard) isOwn(hostport string) bool {
 	return slices.ContainsFunc(g.access().Hosts, func(name string) bool { return strings.EqualFold(strings.TrimSuffix(name, "."), host) })
 }
 
+// loginTokens returns the tokens that a login can stand for. A node that has none takes its pass for a read-only one, so
+// that weir login opens its page too.
+func (g *guard) loginTokens() []Token {
+	if all := g.access().tokens(); len(all) > 0 || g.pass == "" {
+		return all
+	}
+	return []Token{{Name: passHolder, Secret: g.pass, ReadOnly: true}}
+}
+
 // challenge is the WWW-Authenticate field of a 401.
 const challenge = `Bearer realm="weir admin"`
 
@@ -101,7 +107,9 @@ var (
 	refuseReadOnly = refusal{http.StatusForbidden, "this token is read-only (admin.tokens_file, or weir operators): it cannot change anything"}
 	refuseWrong    = refusal{http.StatusUnauthorized, "this is not the token of the node's admin.token_file, nor one of its admin.tokens_file"}
 	refuseLogin    = refusal{http.StatusUnauthorized, "this login has expired, or its token or password was withdrawn: log in again (weir login prints a link)"}
-	refusePrivate  = refusal{http.StatusUnauthorized, "personal data and the config need an admin token, even on the node's own machine: send Authorization: Bearer TOKEN, run weir's commands with sudo, or set admin.trust_local"}
+	refuseAfar     = refusal{http.StatusUnauthorized, "requests from other machines need the token of admin.token_file, as Authorization: Bearer TOKEN"}
+	refuseLocal    = refusal{http.StatusUnauthorized, "this needs an admin token (admin.token_file), even on the node's own machine: send Authorization: Bearer TOKEN, run weir's commands with sudo, or set admin.trust_local"}
+	refuseNoTokens = refusal{http.StatusForbidden, "requests that change something need a token, and none is configured: set admin.token_file (a reload by SIGHUP needs none)"}
 	refuseNameless = refusal{http.StatusForbidden, "the origin shows personal data and its config only to operators with a token: log in at the edge (admin.token_file), or set admin.trust_local on the origin"}
 )
 
@@ -123,39 +131,43 @@ func (r *refusal) reason() string {
 	return reasonToken
 }
 
-// mayRead lets clients on this machine read, and others that show a token. A request that a proxy
-// on this machine forwards counts as one from elsewhere.
+// mayRead lets clients read that show a token or the pass, and the node itself. Under admin.trust_local so do all on this
+// machine, unless a proxy says that it has forwarded the request.
 func (g *guard) mayRead(r *http.Request) *refusal {
 	switch c := g.caller(r); {
 	case c.token != nil:
+		return nil
 	case c.login: // on this machine too, so that the page notices
 		return c.loginRefusal()
 	case !isLocal(r):
-		return &refusal{http.StatusUnauthorized, "requests from other machines need the token of admin.token_file, as Authorization: Bearer TOKEN"}
+		return &refuseAfar
+	case c.hasPass, g.access().TrustLocal, isFromWithin(r):
+		return nil
+	case r.Header.Get("Authorization") != "":
+		return &refuseWrong
 	}
-	return nil
+	return &refuseLocal
 }
 
 // mayReadPrivate decides who gets personal data and the config. An edge's token does not count for a client that has
-// shown the edge none.
+// shown the edge none, and the node's requests to itself do not count either.
 func (g *guard) mayReadPrivate(r *http.Request) *refusal {
 	switch c := g.caller(r); {
-	case g.access().trustsLocal(), c.hasPass:
-		return g.mayRead(r)
+	case g.access().TrustLocal:
 	case c.via != "" && c.Name == "":
 		return &refuseNameless
-	case r.Header.Get("Authorization") == "":
-		return &refusePrivate
+	case c.token == nil && isFromWithin(r):
+		return &refuseLocal
 	}
-	return g.needToken(r)
+	return g.mayRead(r)
 }
 
-// mayMonitor decides who gets the metrics, and more than the state at /-/ready.
+// mayMonitor decides who gets the metrics.
 func (g *guard) mayMonitor(r *http.Request) *refusal {
-	if g.closed {
-		return g.mayRead(r)
+	if !g.closed || isLocal(r) {
+		return nil
 	}
-	return nil
+	return g.mayRead(r)
 }
 
 func isLocal(r *http.Request) bool {
@@ -175,7 +187,7 @@ func (g *guard) needToken(r *http.Request) *refusal {
 	case c.login:
 		return c.loginRefusal()
 	case len(g.access().tokens()) == 0:
-		return &refusal{http.StatusForbidden, "requests that change something need a token, and none is configured: set admin.token_file (a reload by SIGHUP needs none)"}
+		return &refuseNoTokens
 	case r.Header.Get("Authorization") != "":
 		return &refuseWrong
 	}
@@ -184,6 +196,9 @@ func (g *guard) needToken(r *http.Request) *refusal {
 
 // mayChange lets only clients change something whose token is not read-only.
 func (g *guard) mayChange(r *http.Request) *refusal {
+	if len(g.access().tokens()) == 0 {
+		return &refuseNoTokens
+	}
 	if refused := g.needToken(r); refused != nil || !g.caller(r).ReadOnly {
 		return refused
 	}
@@ -205,7 +220,7 @@ func (g *guard) mayCall(op *api.Operation, r *http.Request) *refusal {
 		return nil
 	case api.Monitors:
 		return g.mayMonitor(r)
-	case api.Local:
+	case api.Readers:
 		return g.mayRead(r)
 	case api.Private:
 		return g.mayReadPrivate(r)

@@ -85,10 +85,13 @@ func (l *logins) makeCode(r *http.Request) (int, any, error) {
 
 // lastingToken returns the token that a request shows. A login does not count, or it would never have to end.
 func (l *logins) lastingToken(r *http.Request) (Token, error) {
+	c := l.guard.caller(r)
+	if c.hasPass && len(l.guard.access().tokens()) == 0 {
+		return l.guard.loginTokens()[0], nil
+	}
 	if refused := l.guard.needToken(r); refused != nil {
 		return Token{}, l.guard.asError(refused.status, refused.reason(), refused.text)
 	}
-	c := l.guard.caller(r)
 	if c.login || c.via != "" {
 		return Token{}, l.guard.asError(http.StatusForbidden, reasonToken, "a login cannot make another: this needs a token of admin.token_file or admin.tokens_file")
 	}
@@ -139,7 +142,7 @@ func (l *logins) login(r *http.Request) (int, any, error) {
 
 // redeem uses a code up, and returns the token that it was made with.
 func (l *logins) redeem(code string, from netip.Addr) (Token, error) {
-	tokens := l.guard.access().tokens()
+	tokens := l.guard.loginTokens()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.guesses == nil || time.Since(l.since) >= guessWindow {

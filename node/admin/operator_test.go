@@ -24,9 +24,9 @@ const (
 	fromAfar  = "X-Forwarded-For: 192.0.2.7"
 )
 
-// listenerWith returns the handler of a listener that has edgeToken.
+// listenerWith returns the handler of a listener that has edgeToken, and trusts this machine.
 func listenerWith(p Page, routes ...Route) http.Handler {
-	return New(Options{Access: func() Access { return Access{Token: edgeToken} }, Metrics: prometheus.NewRegistry(),
+	return New(Options{Access: func() Access { return Access{Token: edgeToken, TrustLocal: true} }, Metrics: prometheus.NewRegistry(),
 		Status: func() Status { return Status{State: "ready"} }, API: routes, Page: p}).http.Handler
 }
 

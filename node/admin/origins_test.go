@@ -77,9 +77,9 @@ func TestAnEdgeEndsAChannelOnAllOrigins(t *testing.T) {
 	answers(t, send(h, "POST", OriginsPath+"/channels/a%2Fstop%3F/end", asAdmin), 400, "not the name")
 	a.wasAsked(t)
 
-	answers(t, send(h, "GET", OriginsPath+"?x=1"), 200, "the disk is full")
+	answers(t, send(h, "GET", OriginsPath+"?x=1", asAdmin), 200, "the disk is full")
 	answers(t, send(h, "POST", end+"?x=1", asAdmin), 200, `"state": "ended"`)
-	answers(t, send(h, "GET", OriginsPath), 200, `"channel": "news"`) // anew, although the last list is fresh
+	answers(t, send(h, "GET", OriginsPath, asAdmin), 200, `"channel": "news"`) // anew, although the last list is fresh
 	answers(t, send(h, "POST", OriginsPath+"/channels/news/resume", asAdmin), 200, "")
 	for _, o := range []*fakeOrigin{a, b} {
 		o.wasAsked(t, "GET /api/v1/channels", "POST /api/v1/channels/news/end", "GET /api/v1/channels", "POST /api/v1/channels/news/resume")
@@ -95,7 +95,7 @@ func TestOriginsThatFailAreNamed(t *testing.T) {
 	}))
 	defer echo.Close()
 	h, end := edgeOf(good.url, other.url, echo.URL), OriginsPath+"/channels/news/end"
-	for status, w := range map[int]*httptest.ResponseRecorder{200: send(h, "GET", OriginsPath), 207: send(h, "POST", end, asAdmin)} {
+	for status, w := range map[int]*httptest.ResponseRecorder{200: send(h, "GET", OriginsPath, asAdmin), 207: send(h, "POST", end, asAdmin)} {
 		for _, want := range []string{`"channel": "news"`, other.url + " refuses this edge", "Bearer ***"} {
 			answers(t, w, status, want)
 		}
@@ -106,7 +106,7 @@ func TestOriginsThatFailAreNamed(t *testing.T) {
 	good.wasAsked(t, "GET /api/v1/channels", "POST /api/v1/channels/news/end")
 	answers(t, send(edgeOf(other.url), "POST", end, asAdmin), 502, "admin.origin_token_file")
 	answers(t, send(edgeOf(), "POST", end, asAdmin), 409, "admin.origins")
-	answers(t, send(edgeOf(), "GET", OriginsPath), 200, `"origins": []`)
+	answers(t, send(edgeOf(), "GET", OriginsPath, asAdmin), 200, `"origins": []`)
 }
 
 // Many open pages cost an origin one request a second.
@@ -115,7 +115,7 @@ func TestPagesShareTheListOfChannels(t *testing.T) {
 	h, began := edgeOf(o.url), time.Now()
 	var pages sync.WaitGroup
 	for range 50 {
-		pages.Go(func() { answers(t, send(h, "GET", OriginsPath), 200, "news") })
+		pages.Go(func() { answers(t, send(h, "GET", OriginsPath, asAdmin), 200, "news") })
 	}
 	pages.Wait()
 	o.mu.Lock()

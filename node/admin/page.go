@@ -4,10 +4,18 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+
+	"weir/internal/protocol/api"
 )
 
 // htmlPages are the views of the operator's page to which browsers go from /debug/{name}.
 func htmlPages() map[string]string { return map[string]string{"cluster": "../#/machines"} }
+
+// leadsToView reports whether a request is only redirected to the operator's page. A browser shows no token before it is there.
+func leadsToView(op *api.Operation, r *http.Request) bool {
+	name, isDebug := strings.CutPrefix(op.ID, "debug/")
+	return isDebug && htmlPages()[name] != "" && prefersHTML(r)
+}
 
 // negotiated responds with f as JSON. It redirects a client that prefers HTML to the view, if there is one.
 func negotiated(view string, f func() any) http.Handler {

@@ -33,7 +33,7 @@ func TestAnEdgePassesTheOriginsAPIOn(t *testing.T) {
 	edge := listener(Options{Access: func() Access { return Access{Named: []Token{{Name: "eve", Secret: edgeToken}, reader}} },
 		Origins: func() Origins { return origins }, Part: part}).http.Handler
 
-	n := decoded[api.Node](t, send(edge, "GET", api.NodePath))
+	n := decoded[api.Node](t, send(edge, "GET", api.NodePath, asAdmin))
 	if want := (api.PublicURLs{Viewers: "https://tv.example.com", RTMP: "rtmp://tv.example.com:1935", SRT: "srt://origin1:9710"}); n.URLs != want ||
 		!slices.Equal(n.Parts, []string{"origin", "edge"}) || n.Origin != url || n.OriginError != "" {
 		t.Errorf("%+v", n)
@@ -67,14 +67,14 @@ func TestAnEdgePassesTheOriginsAPIOn(t *testing.T) {
 	answers(t, send(edge, "GET", api.NodePath, asAdmin), 200, "refuses this edge")
 }
 
-// An edge that has no token of its own does not lend the origin's to whoever reaches it through a plain proxy.
+// An edge that trusts its machine does not lend the origin's to whoever reaches it through a plain proxy.
 func TestAnOriginGuardsPersonalDataBehindAnOpenEdge(t *testing.T) {
 	var access Access
 	o := anOrigin(&access)
 	o.API = append(o.API, Route{"listSubscribers", func(*http.Request) (int, any, error) { return 200, "carol", nil }})
 	origin := listener(o).http.Handler
 	origins := Origins{URLs: []string{serveHTTP(t, origin).URL}, Token: originToken}
-	edge := listener(Options{Access: func() Access { return Access{} }, Origins: func() Origins { return origins }}).http.Handler
+	edge := listener(Options{Access: func() Access { return Access{TrustLocal: true} }, Origins: func() Origins { return origins }}).http.Handler
 	answers(t, send(origin, "POST", stopNews, asAnn), 200, "")
 
 	answers(t, send(edge, "GET", api.SubscribersPath), 403, "no_operator")
@@ -217,5 +217,5 @@ func TestAnEdgeReadsTheStatusOfAClosedOrigin(t *testing.T) {
 		r.RemoteAddr = "192.0.2.7:1"
 		origin.ServeHTTP(w, r)
 	}))
-	answers(t, send(edgeOf(far.URL), "GET", OriginsPath), 200, "news is catching up")
+	answers(t, send(edgeOf(far.URL), "GET", OriginsPath, asAdmin), 200, "news is catching up")
 }

@@ -27,7 +27,7 @@ func (g *guard) redact(op *api.Operation, r *http.Request, by caller, text []byt
 			text, _, _ = bytes.Cut(text, []byte{0})
 		}
 	case api.AllButState:
-		if g.mayMonitor(r) != nil {
+		if g.mayRead(r) != nil {
 			return onlyState(text)
 		}
 	default:
@@ -70,7 +70,7 @@ func onlyState(text []byte) ([]byte, error) {
 	}
 	brief := Status{State: whole.State}
 	if len(whole.Reasons) > 0 {
-		brief.Reasons = []string{"an admin token shows why"}
+		brief.Reasons = []string{"weir status or an admin token shows why"}
 	}
 	d, err := jsonOf(brief)
 	return d.text, err

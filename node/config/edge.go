@@ -134,4 +134,7 @@ func (a *EdgeAdmin) check(s *source, viewers *TLS) {
 	if a.OriginTokenFile != "" && len(a.Origins) == 0 {
 		s.warnf("admin.origin_token_file", "does nothing: admin.origins names no origin")
 	}
+	if a.OriginTokenFile+a.OriginToken == "" && len(a.Origins) > 0 {
+		s.warnf("admin.origins", "origins refuse an edge without a token: put theirs into admin.origin_token_file, or set admin.trust_local on an origin of this machine")
+	}
 }

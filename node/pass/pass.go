@@ -13,8 +13,10 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"net/url"
 	"os"
 	"regexp"
+	"strings"
 	"time"
 )
 
@@ -88,6 +90,25 @@ func (i *Issuer) Close() error {
 }
 
 var wellFormed = regexp.MustCompile(`^[A-Z2-7]+$`)
+
+// For returns the pass of the node at a URL, if it hands one out to this user, and the URL to send that to.
+func For(admin string) (to, handedOut string) {
+	u, err := url.Parse(admin)
+	if err != nil {
+		return admin, ""
+	}
+	host := strings.Replace(strings.ToLower(u.Host), "localhost:", "127.0.0.1:", 1)
+	address, err := netip.ParseAddrPort(host)
+	if err != nil {
+		return admin, ""
+	}
+	handedOut = Fetch(address)
+	if handedOut == "" || u.Scheme != "http" { // a certificate vouches for its name
+		return admin, handedOut
+	}
+	u.Host = host // localhost may also lead to another program, at ::1
+	return u.String(), handedOut
+}
 
 // Fetch returns the pass of the node that listens at an address of loopback; "": there is none for this user.
 // Any user can take the name of a socket that is free, but learns nothing by it: a command sends nothing there.

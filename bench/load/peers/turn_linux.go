@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/bench/fixture/commandpass"
 )
 
 // settle is how long h2load runs before a turn begins: handshakes and first answers are not measured.
@@ -161,7 +163,7 @@ func (o *options) profile(s *server, c secureCell, each time.Duration) error {
 }
 
 func download(url, file string) error {
-	resp, err := (&http.Client{Timeout: time.Minute}).Get(url)
+	resp, err := commandpass.Get(&http.Client{Timeout: time.Minute}, url)
 	if err != nil {
 		return err
 	}

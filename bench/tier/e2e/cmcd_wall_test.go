@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -144,7 +145,11 @@ func (w *wall) openOperatorsPage() {
 	w.t.Helper()
 	ctx, cancel := chromedp.NewContext(w.browser.ctx)
 	w.t.Cleanup(cancel)
-	if err := chromedp.Do(ctx, chromedp.Navigate(w.h.admin["e1"]+"/#/viewers")); err != nil {
+	link := w.h.weir("login", "--admin", w.h.admin["e1"], "--admin-token", w.h.dir+"/admin.token")
+	if err := chromedp.Do(ctx, chromedp.Navigate(strings.TrimSpace(link))); err != nil {
+		w.t.Fatal(err)
+	}
+	if _, err := chromedp.Run(ctx, chromedp.Evaluate[string](`location.hash = '#/viewers'`)); err != nil {
 		w.t.Fatal(err)
 	}
 	w.operator = &browser{w.t, ctx, cancel}

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/fixture/commandpass"
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 )
@@ -283,6 +284,7 @@ func get(ctx context.Context, url string) (string, error) {
 	if strings.Contains(url, "/t/") {
 		req.Header.Del("Authorization")
 	}
+	commandpass.Show(req)
 	resp, err := (&http.Client{Timeout: patience(15 * time.Second)}).Do(req)
 	if err != nil {
 		return "", err

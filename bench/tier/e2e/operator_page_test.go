@@ -33,7 +33,8 @@ func TestTheOperatorsPageInChromium(t *testing.T) {
 	h := site{edges: 2, origin: "channels: {news: {input: 'test:320x180', ladder: [144p]}}\nencoder: {hardware: 'off'}\n"}.build(t)
 	h.file("origin.token", pageOriginToken+"\n")
 	h.setAdminKeys("origin", "token_file: origin.token", pageOriginToken)
-	h.setAdminKeys("e1", "origins: ["+h.admin["origin"]+"], origin_token_file: origin.token", pageEdgeToken)
+	h.setAdminKeys("e1", "origins: ["+h.admin["origin"]+"], origin_token_file: origin.token, trust_local: true", pageEdgeToken)
+	h.setAdminKeys("e2", "trust_local: true", pageEdgeToken)
 	p := chromium.Visit(t, "about:blank")
 	for _, part := range []struct {
 		name string
@@ -52,7 +53,7 @@ func TestTheOperatorsPageInChromium(t *testing.T) {
 
 const hasPicture = `[...document.querySelectorAll('.thumbnail canvas')].some(c => c.getContext('2d').getImageData(0, 0, c.width, c.height).data.some((v, i) => i % 4 < 3 && v > 128))`
 
-// watchFromAnEdge reads without a token, and logs in to watch.
+// watchFromAnEdge reads without a token, as admin.trust_local allows, and logs in to watch.
 func watchFromAnEdge(t *testing.T, h *house, p *chromium.Page) {
 	// An edge that does not know its origins' channels says so, and claims nothing about them.
 	p.Go(h.admin["e2"])
@@ -75,12 +76,8 @@ func watchFromAnEdge(t *testing.T, h *house, p *chromium.Page) {
 	p.ShowsIn("table", pageMarkup, "e2")
 	p.Shows("Viewers 1", "Peak: 1 at")
 
-	// Personal data need a login, and the view offers one.
-	p.Click("Changes")
-	p.ShowsIn("main", "Log in to see this")
 	p.Click("Machines")
 	p.Shows("All members of this zone agree")
-	p.Hides("Log in to see this")
 
 	// By keyboard: find the channel, open it, and go back.
 	p.Click("Overview")
@@ -211,7 +208,7 @@ func (h *house) setAdminKeys(node, keys, token string) {
 	_ = h.nodes[node].cmd.Process.Signal(syscall.SIGHUP)
 	h.eventually(10*time.Second, node+" reloads", func() error {
 		config := send(h.t, "GET", h.admin[node]+"/debug/config", nil, "Authorization", "Bearer "+token)
-		if !strings.Contains(config.body, "origin.token") {
+		if !strings.Contains(config.body, "origin.token") && !strings.Contains(config.body, "trust_local: true") {
 			return fmt.Errorf("not yet: status %d", config.status)
 		}
 		return nil

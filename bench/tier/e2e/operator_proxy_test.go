@@ -44,6 +44,7 @@ func outliveALogin(t *testing.T, h *house, p *chromium.Page) {
 	p.Fill("Channel", "typed-before")
 	f.expired.Store("Bearer " + chromium.Await[string](p, `localStorage['weir.login']`))
 	p.Shows("Your login has ended")
+	p.Hides("All members of this zone agree") // what the login has read is gone with it
 	p.Fill("Admin token", pageEdgeToken)
 	f.expired.Store("")
 	p.Click("Log in")

@@ -178,7 +178,6 @@ func addAndRemoveAnEdge(t *testing.T, n *served.Node, p *chromium.Page) {
 
 	// The password works on the new machine's page too.
 	p.Go(edge.Admin + "/#/machines")
-	p.Click("Log in")
 	logInAsAnn(p, "not the password")
 	p.Shows("The name or the password is wrong")
 	logInAsAnn(p, operatorsPassword)

@@ -18,7 +18,7 @@ func TestTheUpgradeLoopGoesEdgeByEdgeAndStopsAtAFailure(t *testing.T) {
 host=$1; shift
 [ "$host" = edge1 ] && "$@"
 status=$?
-echo "$host $1 $status" >>/tmp/ssh.log
+echo "$host $2 $status" >>/tmp/ssh.log
 exit $status
 `)
 	m.Run(`chmod +x /usr/local/bin/ssh
@@ -32,7 +32,7 @@ exit $status
 
 	m.Run(loop)
 	calls := slices.DeleteFunc(strings.Split(strings.TrimSpace(m.Read("/tmp/ssh.log")), "\n"), func(call string) bool { return call == "edge1 weir 1" })
-	if want := []string{"edge1 sudo 0", "edge1 sudo 0", "edge1 weir 0", "edge2 sudo 1"}; !slices.Equal(calls, want) {
+	if want := []string{"edge1 apt-get 0", "edge1 systemctl 0", "edge1 weir 0", "edge2 apt-get 1"}; !slices.Equal(calls, want) {
 		t.Errorf("host, command and exit code were %q, want %q", calls, want)
 	}
 	if now := mainPID(m, "weir-edge"); now == old || now == "0" {

@@ -36,8 +36,8 @@ func TestServeFromAnEmptyDirectory(t *testing.T) {
 			}
 		}
 
-		// Another user can look, and learns how to read personal data and to change something.
-		m.Contains(m.Sh("sudo -u nobody weir viewers --json"), `"edges"`)
+		// Another user learns how to read and to change something.
+		m.refuses("sudo -u nobody weir viewers --json", "run it with sudo")
 		m.Contains(m.Sh("weir token revoked"), "bob")
 		m.refuses("sudo -u nobody weir token revoked", "run it with sudo")
 		m.refuses("sudo -u nobody weir channel stop lobby", "run it with sudo")

@@ -150,7 +150,7 @@ func TestThePairOfThePageSurvivesItsParts(t *testing.T) {
 
 		leader.Origin(config)
 		m.Eventually("the catch-up", func() error {
-			out, _ := leader.Try("curl -fsS http://127.0.0.1:9180/-/ready")
+			out, _ := leader.Try(`curl -fsS -H "Authorization: Bearer ` + AdminToken + `" http://127.0.0.1:9180/-/ready`)
 			return missingFrom(out, `"in_sync"`)
 		})
 		same()

@@ -51,7 +51,8 @@ func ffmpegSegments(m *Machine, url string) (playlist string) {
 func ffmpegUnwarned(m *Machine) {
 	m.Helper()
 	behind := 0
-	for warning := range strings.Lines(m.Sh(`curl -fsS http://127.0.0.1:9180/debug/streams | jq -c '.. | .warnings? // empty | .[]'`)) {
+	m.Write("streams.json", m.Get("http://127.0.0.1:9180/debug/streams"))
+	for warning := range strings.Lines(m.Sh(`jq -c '.. | .warnings? // empty | .[]' streams.json`)) {
 		if strings.Contains(warning, `"code":"dates_behind"`) {
 			behind++
 		} else {

@@ -127,7 +127,7 @@ func TestTheStateOfServeGoesOnAsMachinesAreAdded(t *testing.T) {
 		origin2 := m.Host("origin2").Start("weir origin --config origin2.yaml --data /var/lib/origin2") // the hosts share their files
 		m.Get("http://127.0.0.1:9180/-/ready", "in_sync")
 		m.Eventually("origin2 has all", func() error {
-			if out, _ := m.Host("origin2").Try("curl -sS 127.0.0.1:9180/-/ready; weir vod list --admin http://127.0.0.1:9180"); !strings.Contains(out, "in_sync") || !strings.Contains(out, "sintel") {
+			if out, _ := m.Host("origin2").Try("weir status --json --admin http://127.0.0.1:9180; weir vod list --admin http://127.0.0.1:9180"); !strings.Contains(out, "in_sync") || !strings.Contains(out, "sintel") {
 				return fmt.Errorf("it says %s", out)
 			}
 			return nil

@@ -28,7 +28,7 @@ func TestTheAdminListener(t *testing.T) {
 		out, _ := m.Try(strings.Replace(as, "%s", "grafana", 1))
 		m.Contains(out, "read-only")
 		m.Sh(strings.Replace(as, "%s", "shop", 1))
-		_, refusal := m.Fetch("http://127.0.0.1:9190/api/v1/changes")
+		refusal := m.Sh("curl -sS http://127.0.0.1:9190/api/v1/changes")
 		m.Contains(refusal, "admin.trust_local")
 		changes := m.getAs("/etc/weir/admin.token", "http://127.0.0.1:9190/api/v1/changes")
 		m.Contains(changes, `"by": "shop"`, `"via": "admin"`, `"object": "studio"`)

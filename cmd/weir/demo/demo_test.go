@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/fixture/commandpass"
 	"weir/bench/tier"
 	"weir/playlist"
 )
@@ -282,7 +283,7 @@ func media(t *testing.T, url string) *playlist.Media {
 
 func fetch(t *testing.T, url string) []byte {
 	t.Helper()
-	resp, err := http.Get(url)
+	resp, err := commandpass.Get(http.DefaultClient, url)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -40,7 +40,7 @@ func (s *stage) addEncoder(name string, o Options) (err error) {
 		}
 		return n, nil
 	})}
-	if e.office, err = api.New(api.Options{URL: "http://" + e.admin, Timeout: 2 * time.Second}); err != nil {
+	if e.office, err = api.New(api.Options{URL: "http://" + e.admin, Token: s.admin, Timeout: 2 * time.Second}); err != nil {
 		return err
 	}
 	if e.first, err = e.open(); err != nil {

@@ -38,7 +38,7 @@ func newOrigin(name string, c *config.Origin, o Options) (_ *origin, err error) 
 		return n, nil
 	}
 	x.part = newPart(name, func() (runner, error) { return open() })
-	if x.office, err = api.New(api.Options{URL: "http://" + c.Admin.Listen, Timeout: 2 * time.Second}); err != nil {
+	if x.office, err = api.New(api.Options{URL: "http://" + c.Admin.Listen, Token: c.Admin.Token, Timeout: 2 * time.Second}); err != nil {
 		return nil, err
 	}
 	if x.first, err = open(); err != nil {

@@ -71,8 +71,6 @@ func callersOf(op api.Operation) string {
 	switch op.Allow {
 	case api.Anyone, api.Monitors:
 		return " It needs no token."
-	case api.Private:
-		return " It needs an admin token even on the node's own machine."
 	case api.Clients:
 		return " It needs a secret of `issue.clients_file` instead of an admin token."
 	}

@@ -20,7 +20,7 @@ type object = map[string]any
 
 const introduction = `Every admin listener of weir serves this API. An origin, an edge and weir encode each serve the operations whose x-nodes name them, and weir serve has those of its parts and those that name serve.
 
-x-callers says who may call an operation: anyone, a local client or any admin token (local), any admin token (reader), one that is not read-only (operator), or a client of issue.clients_file (client).
+x-callers says who may call an operation: anyone, any admin token (reader), one that is not read-only (operator), or a client of issue.clients_file (client).
 
 A body is one JSON object of at most 64 KiB, without unknown or repeated fields. Times are RFC 3339, durations are seconds, sizes are bytes and rates are bits per second. A Host that is not the listener's own gets 421 in plain text. Within v1, fields may be added but never change their meaning.`
 
@@ -112,7 +112,7 @@ func nodesOf(on api.Parts) (names []string) {
 var callerNames = map[api.Callers]string{
 	api.Anyone:       "anyone",
 	api.Monitors:     "anyone",
-	api.Local:        "local",
+	api.Readers:      "reader",
 	api.Private:      "reader",
 	api.TokenHolders: "reader",
 	api.Operators:    "operator",

@@ -80,7 +80,7 @@ type Invitation struct {
 func membershipOperations() []Operation {
 	return []Operation{
 		{ID: "getMembership", Route: "GET " + MembershipPath, Summary: "List the machines that have joined, and the invitations",
-			Allow: Local, Redact: Nothing, Audit: Silent, Forward: Nowhere,
+			Allow: Readers, Redact: Nothing, Audit: Silent, Forward: Nowhere,
 			Responses: ok(Membership{})},
 		{ID: "makeInvitation", Route: "POST " + InvitationsPath, Summary: "Invite a machine",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,

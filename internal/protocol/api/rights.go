@@ -84,13 +84,13 @@ func rightsPathOf(kind, name string) string {
 
 func rightsOperations() []Operation {
 	all := []Operation{{ID: "listRights", Route: "GET /api/v1/rights", Summary: "List the titles that are limited to countries or free",
-		Allow: Local, Redact: Nothing, Audit: Silent, Forward: AfterSync,
+		Allow: Readers, Redact: Nothing, Audit: Silent, Forward: AfterSync,
 		Query: paged("path"), Responses: ok(RightsList{})}}
 	for _, k := range []struct{ id, path, what string }{{"Channel", "channels", "a channel"}, {"Video", "videos", "a video or an asset"}} {
 		path := " /api/v1/rights/" + k.path + "/{name}"
 		all = append(all,
 			Operation{ID: "get" + k.id + "Rights", Route: "GET" + path, Summary: "Get the rights of " + k.what,
-				Allow: Local, Redact: Nothing, Audit: Silent, Forward: AfterSync,
+				Allow: Readers, Redact: Nothing, Audit: Silent, Forward: AfterSync,
 				Responses: ok(Rights{})},
 			Operation{ID: "set" + k.id + "Rights", Route: "PUT" + path, Summary: "Set the rights of " + k.what,
 				Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,

@@ -12,10 +12,10 @@ type Callers int
 // The kinds of caller. An admin token may be read-only, or that of a login, unless the comment says otherwise.
 const (
 	Anyone       Callers = iota + 1
-	Monitors             // anyone, but under weir serve as Local
-	Local                // a local client, or an admin token
-	Private              // personal data and the config: an admin token; as Local on a node that has none, or has admin.trust_local
-	Watchers             // as Local, but only an admin token where viewers need a permission
+	Monitors             // anyone, but under weir serve a local client or an admin token
+	Readers              // an admin token, the commands' pass, or a local client under admin.trust_local
+	Private              // personal data and the config: as Readers, but not a client that an edge passes on without a name
+	Watchers             // as Readers, but only an admin token where viewers need a permission
 	TokenHolders         // an admin token
 	Operators            // an admin token that is not read-only
 	Clients              // a secret of issue.clients_file, which the handler checks with its grant
@@ -30,7 +30,7 @@ const (
 	URLPaths                            // of inputs and outputs, in which any word may be a password
 	SubscriberLink                      // which lets anybody watch
 	Arguments                           // of a command line
-	AllButState                         // of a [Status], for those who are not among the Monitors
+	AllButState                         // of a [Status], for those who are not among the Readers
 )
 
 // Auditing says where a request leaves a trace.

@@ -23,7 +23,7 @@ func TestATableWithoutARuleIsRefused(t *testing.T) {
 	f("addNote: set Forward", func(op *Operation) { op.Forward = 0 })
 	f("only origins", func(op *Operation) { op.On = OnEdge })
 	f("a GET changes nothing", func(op *Operation) { op.Route = "GET /api/v1/notes" })
-	f("only Operators", func(op *Operation) { op.Allow = Local })
+	f("only Operators", func(op *Operation) { op.Allow = Readers })
 	f("must leave a trace", func(op *Operation) { op.Audit = Silent })
 	f("its ID or its route", func(op *Operation) { op.ID = "reload" })
 	f("its ID or its route", func(op *Operation) { op.Route = "POST /-/reload" })

@@ -36,6 +36,7 @@ export function App() {
   const locked = error instanceof ApiError && error.status === 401;
   const answered = useRef(0);
   useLayoutEffect(() => {
+    if (!data) return;
     described.value = data;
     answered.current = Date.now();
   }, [data]);
@@ -50,7 +51,7 @@ export function App() {
   );
   return (
     <>
-      {described.value ? <Shell banner={banner} /> : banner && <main class="gate">{banner}</main>}
+      {described.value ? <Shell banner={banner} locked={locked} /> : banner && <main class="gate">{banner}</main>}
       <Login locked={locked} />
       <Question />
       <Toasts />
@@ -58,7 +59,7 @@ export function App() {
   );
 }
 
-function Shell({ banner }: { banner: ComponentChildren }) {
+function Shell({ banner, locked }: { banner: ComponentChildren; locked: boolean }) {
   const [first = "", ...rest] = route.value.path;
   const entry = views.find((v) => v.path === first);
   const place = href(route.value.path);
@@ -80,7 +81,7 @@ function Shell({ banner }: { banner: ComponentChildren }) {
   return (
     <div class="shell">
       <Navigation current={first} />
-      <main ref={main} class="stack" tabIndex={-1}>
+      <main ref={main} class={locked ? "stack locked" : "stack"} tabIndex={-1}>
         {banner}
         {!banner && origin_error && <Note tone="bad">{origin_error}</Note>}
         {unreached && (
@@ -173,7 +174,7 @@ function Navigation({ current }: { current: string }) {
             {name && `${name} · `}weir {version}
           </p>
           <p>
-            <a href="metrics">Metrics</a> · <a href="debug/">Paths</a> · <a href="page/licences.txt">Licences</a>
+            <a href="metrics">Metrics</a> · <a href="page/licences.txt">Licences</a>
           </p>
         </footer>
       </nav>

@@ -113,7 +113,7 @@ async function send(request: Request): Promise<Response> {
   if (Math.abs(ahead - skew) > 2000) skew = ahead;
   if (response.status === 401 && !logsIn) {
     if (sent === token.peek()) token.value = "";
-    // The node's own machine may read without a token. A change waits for a new login, so that no input is lost.
+    // Under admin.trust_local a read needs no token. A change waits for a new login, so that no input is lost.
     if (sent !== token.peek() && (reads || token.peek())) return send(request);
     if (!reads && (await askForLogin())) return send(request);
   }

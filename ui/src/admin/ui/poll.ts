@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
-import { asError, body, changes, token } from "./api";
+import { ApiError, asError, body, changes, token } from "./api";
 
 /** A Poll has the latest data, and the error if the latest request failed. It has neither at first. */
 export type Poll<T> = { data?: T; error?: Error };
@@ -10,6 +10,10 @@ const timeout = 15_000;
 const first = new Set<Promise<unknown>>();
 
 const painted = () => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
+
+/** Data end with the login that has read them, unless a form would lose its input. The shell then hides them. */
+const endsData = (error?: Error) =>
+  error instanceof ApiError && error.status === 401 && !document.querySelector("form[data-edited]");
 
 /** settled waits until the page shows the data for what was typed last. */
 export async function settled() {
@@ -46,7 +50,8 @@ export function usePoll<T>(
       );
       if (signal.aborted) return;
       // Below an error, the data of other inputs would pass for these.
-      setState((old) => ({ data: old.about === about ? old.data : undefined, ...result, about }));
+      const keeps = !endsData(result.error);
+      setState((old) => ({ data: keeps && old.about === about ? old.data : undefined, ...result, about }));
       if (every || result.error) timer = setTimeout(turn, every || 5000);
     }
     const started: Promise<void> = turn().finally(() => first.delete(started));
