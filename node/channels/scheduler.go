@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"strconv"
+	"time"
 
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
@@ -62,6 +63,10 @@ func (s Scheduler) Set(ctx context.Context, name string, r *api.ScheduleRequest)
 	c, err := cfg.ReadSchedule(name, r)
 	if err != nil {
 		return false, err
+	}
+	c.Made = time.Now().UTC()
+	if was, exists := s.Lineup.Stored.all()[name]; exists {
+		c.Made = was.Made
 	}
 	value, _ := json.Marshal(c) // it has only plain fields
 	return s.write(ctx, name, r.Version, value)

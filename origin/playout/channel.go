@@ -1,6 +1,7 @@
 package playout
 
 import (
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -72,6 +73,19 @@ func (c *channel) last() int64 {
 		}
 	}
 }
+
+// firstOwn returns the number before which the history is that of a removed channel of this name. That is kept for its
+// numbers, which must go on. The first playlists reach back a window, also on an origin whose clock is a little behind.
+func (c *channel) firstOwn() int64 {
+	made := c.config.Load().Made
+	if made.IsZero() || made.After(time.Now()) || c.opts.Backdate {
+		return math.MinInt64
+	}
+	return c.segmentDuration.listed(made) - c.window - 2
+}
+
+// oldest returns the first segment that can be fetched while last is the newest.
+func (c *channel) oldest(last int64) int64 { return max(last-c.depth, c.firstOwn()) }
 
 func (c *channel) setHistory(h *history) {
 	c.history.Store(h)

@@ -440,8 +440,13 @@ func (c *planner) decidesAt(last int64) int64 {
 	return max(last, c.segmentDuration.listed(due))
 }
 
-// cutsShort reports whether the programme on air gives way to a plan at once: it is gone, or another origin has changed.
+// cutsShort reports whether the programme on air gives way to a plan at once: it is gone, it is of a removed channel
+// of this name, or another origin has changed.
 func (c *planner) cutsShort(on *outline, to *plan, last int64) bool {
+	if h := c.history.Load(); h.born < c.firstOwn() && h.newest().From < c.segmentDuration.listed(c.config.Load().Made) &&
+		time.Since(c.config.Load().Made) < time.Minute {
+		return true
+	}
 	if _, err := c.cache.peek(on); isGone(err) {
 		return true
 	}

@@ -105,6 +105,8 @@ type Channel struct {
 	Window    time.Duration // that playlists list at least
 	Retention time.Duration // for which segments can be fetched after that
 	DVR       time.Duration // how far back viewers can go; 0: no further than the window
+	// Made is when the operator made the channel. What its name aired before is another channel's. Zero: it is not known.
+	Made time.Time `json:",omitzero"`
 	// Saved is when the operator saved it, if other origins receive it by themselves; zero: it is from a config file.
 	Saved time.Time `json:"-"`
 }

@@ -54,7 +54,7 @@ func (c *channel) Past(text string) (media.Source, error) {
 		end = start + millisOf(min(c.dvr, maxSpan))
 	}
 	// A segment lies within a segment duration of its instant.
-	oldest, first, final := max(h.born, last-c.depth), every.from(start)-2, every.from(end)+1
+	oldest, first, final := max(h.born, c.oldest(last)), every.from(start)-2, every.from(end)+1
 	switch {
 	case first > last:
 		return nil, response.Absent("not_yet", "nothing of that time is published yet", response.Soon)

@@ -77,7 +77,7 @@ func (p *Playout) Airings(channel string, from, to time.Time, most int) (list []
 		return nil
 	}
 	var before stretch
-	for s := range h.stretches(max(h.born, c.segmentDuration.from(instant(from))-2), c.segmentDuration.from(instant(to))+1) {
+	for s := range h.stretches(max(h.born, c.firstOwn(), c.segmentDuration.from(instant(from))-2), c.segmentDuration.from(instant(to))+1) {
 		start, end := h.times(&s, c.segmentDuration)
 		n := len(list) - 1
 		if n >= 0 && before.next == s.first && before.of.key() == s.of.key() && (before.start == s.start && before.index == s.index || before.index+1 == s.index) {
