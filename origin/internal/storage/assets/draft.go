@@ -122,11 +122,15 @@ func (d *Draft) Make(ctx context.Context, c Cut, from *recording.Recorder) (Info
 	return Info{}, fmt.Errorf("asset %s: %w", d.name, err)
 }
 
+// partialBy is how many target durations a variant may be shorter than its programme.
+const partialBy = 3
+
 // describe returns the description of the programme, but for its files, and which log files have its media.
 func (d *Draft) describe(c *Cut) (*description, map[uint64]bool, error) {
 	is := &description{ID: newID(), Paired: d.l.paired.Load(), Open: d.open, Epoch: c.Epoch, Multivariant: c.Multivariant}
 	info, files := &is.Info, map[uint64]bool{}
 	*info = Info{Asset: d.name, Channel: c.Channel, ID: is.ID, Made: time.Now().UTC().Truncate(time.Millisecond)}
+	lengths := map[string]time.Duration{} // by the URI of the rendition
 	for _, r := range c.Renditions {
 		list := trimmed(r.Segments)
 		if len(list) == 0 {
@@ -154,6 +158,7 @@ func (d *Draft) describe(c *Cut) (*description, map[uint64]bool, error) {
 			files[s.Body.File] = true
 		}
 		info.Duration = max(info.Duration, lasts)
+		lengths[r.Name+"/index.m3u8"] = lasts
 	}
 	if len(files) == 0 || d.former != nil && info.Start.After(d.former.Start) {
 		return nil, nil, NothingKept(d.name, c.Channel)
@@ -161,6 +166,13 @@ func (d *Draft) describe(c *Cut) (*description, map[uint64]bool, error) {
 	// A variant without segments of that time is none of the programme's.
 	m := &is.Multivariant
 	m.Variants = slices.DeleteFunc(slices.Clone(m.Variants), func(v playlist.Variant) bool { return !is.has(v.URI) })
+	// Nor is one that started or ended within it, if another has it all: a player would miss the rest.
+	isPartial := func(v playlist.Variant) bool {
+		return lengths[v.URI] < info.Duration-partialBy*time.Duration(is.Target)*time.Second
+	}
+	if whole := slices.DeleteFunc(slices.Clone(m.Variants), isPartial); len(whole) > 0 {
+		m.Variants = whole
+	}
 	m.Renditions = slices.DeleteFunc(slices.Clone(m.Renditions), func(v playlist.Rendition) bool { return v.URI != "" && !is.has(v.URI) })
 	return is, files, nil
 }

@@ -49,13 +49,13 @@ type rendition struct {
 }
 
 func (l *Library) newProgramme(dir string, is description) *programme {
-	ofPlaylists := life
+	ofPlaylists := response.CacheFor(life, "", "")
 	if is.Open {
-		ofPlaylists = openLife
+		ofPlaylists = response.CacheFor(openLife, "", ", stale-if-error=3600")
 	}
 	// The tag is for edges, which see nothing of the channel in the path.
 	return &programme{is: is, l: l, dir: dir, model: hls.Presentation(&is.Multivariant),
-		caching: media.Caching{Life: response.CacheFor(ofPlaylists, "", ""), Fields: []string{"Cache-Tag", "weir-channel-" + is.Info.Channel}}}
+		caching: media.Caching{Life: ofPlaylists, Fields: []string{"Cache-Tag", "weir-channel-" + is.Info.Channel}}}
 }
 
 func (p *programme) unreadable(err error) error {
