@@ -839,7 +839,8 @@ admin:
   # the API changes nothing, and only SIGHUP reloads. The clients of issue
   # have keys of their own. (live)
   #token_file: admin.token
-  # A file with more tokens, one a line: NAME SECRET, or NAME SECRET read-only. The log
+  # A file with more tokens, one a line: NAME SECRET, NAME SECRET read-only, or NAME
+  # SECRET invite, which may also invite machines and give operators passwords. The log
   # and the list of changes show the names, and "admin" for token_file. See
   # docs/reference/admin-access.md. (live)
   #tokens_file: admin.keys

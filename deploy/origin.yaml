@@ -832,7 +832,8 @@ admin:
   # TOKEN". Without a token, only the commands of root and of the node's user can read,
   # the API changes nothing, and only SIGHUP reloads. (live)
   #token_file: admin.token
-  # A file with more tokens, one a line: NAME SECRET, or NAME SECRET read-only. The log
+  # A file with more tokens, one a line: NAME SECRET, NAME SECRET read-only, or NAME
+  # SECRET invite, which may also invite machines and give operators passwords. The log
   # and the list of changes show the names, and "admin" for token_file. See
   # docs/reference/admin-access.md. (live)
   #tokens_file: admin.keys

@@ -160,6 +160,7 @@ func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure
 		o.Accounts = a.accounts
 	}
 	o.Address = a.address
+	n.watchTokens(&o)
 	n.reportHealth(&o)
 	n.exchangeReports(&o)
 	a.server = admin.New(o)

@@ -40,7 +40,7 @@ func changesAt(t *testing.T, n *running) (all []string) {
 }
 
 func namedTokens() []config.AdminToken {
-	return []config.AdminToken{{Name: "ann", Secret: annSecret}, {Name: "bob", Secret: readerSecret, ReadOnly: true}}
+	return []config.AdminToken{{Name: "ann", Secret: annSecret, MayInvite: true}, {Name: "bob", Secret: readerSecret, ReadOnly: true}}
 }
 
 // A link that one edge made plays at another, is listed and revoked there, and stays in the lists over a restart.

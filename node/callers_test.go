@@ -64,7 +64,7 @@ type listenerUnderTest struct {
 const operatorSecret = "frank-token-0123456789"
 
 func tokensOfCallers() []config.AdminToken {
-	return append(namedTokens(), config.AdminToken{Name: "frank-operator", Secret: operatorSecret})
+	return append(namedTokens(), config.AdminToken{Name: "frank-operator", Secret: operatorSecret, MayInvite: true})
 }
 
 // startListener starts a node, and fills in l.

@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"weir/node/admin"
 	"weir/node/operators"
@@ -12,6 +14,22 @@ func openOperators(env *originEnv, r *recordStore, dismiss func(ctx context.Cont
 	accounts := operators.New(operators.Options{Records: r.store, Lasts: !r.volatile})
 	env.route(admin.AccountRoutes(accounts, dismiss)...)
 	return accounts
+}
+
+// watchTokens has the status say what an admin token has issued when that ends.
+func (n *Node) watchTokens(o *admin.Options) {
+	file := ""
+	if beside := alertsFile(n.settings.File()); beside != "" {
+		file = strings.TrimSuffix(beside, "alerts.json") + "admin-tokens.json"
+	}
+	watch, others := admin.NewTokenWatch(file), o.Status
+	o.Watch = watch
+	o.Status = func() admin.Status {
+		s := others()
+		s.Warnings = slices.Concat(s.Warnings, watch.Warnings())
+		return s
+	}
+	n.life.background("admin tokens", func(ctx context.Context) error { return n.admin.server.WatchTokens(ctx) })
 }
 
 // withdrawInvitationsOf ends those of an operator, with which they could still join a machine of their own.

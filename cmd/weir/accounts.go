@@ -18,7 +18,7 @@ type operatorsCmd struct {
 	List   operatorsListCmd   `cmd:"" default:"withargs" help:"List the operators who have a password."`
 	Add    operatorsAddCmd    `cmd:"" help:"Add an operator, who logs in to the page with a name and a password."`
 	Set    operatorsSetCmd    `cmd:"" help:"Change an operator's password or rights."`
-	Remove operatorsRemoveCmd `cmd:"" help:"Remove an operator, which ends their logins."`
+	Remove operatorsRemoveCmd `cmd:"" help:"Remove an operator, which ends their logins and invitations."`
 }
 
 type operatorsListCmd struct {
@@ -104,7 +104,7 @@ func (c *operatorsSetCmd) Run(ctx context.Context, e env) error {
 	}
 	set := func(client *api.Client) (api.Operator, error) { return client.ChangeOperator(ctx, c.Name, change) }
 	return callAPI(&c.operatorFlags, e, set, func(o api.Operator) error {
-		_, err := fmt.Fprintf(e.out, report, o.Name, operatorRights(o))
+		_, err := fmt.Fprintf(e.out, report+"%s", o.Name, operatorRights(o), issuedLine(o))
 		return err
 	})
 }
@@ -123,9 +123,17 @@ func (c *operatorsRemoveCmd) Run(ctx context.Context, e env) error {
 	}
 	remove := func(client *api.Client) (api.Operator, error) { return client.RemoveOperator(ctx, c.Name) }
 	return callAPI(&c.operatorFlags, e, remove, func(o api.Operator) error {
-		_, err := fmt.Fprintf(e.out, "Operator %s is removed and logged out.\n", o.Name)
+		_, err := fmt.Fprintf(e.out, "Operator %s is removed and logged out.\n%s", o.Name, issuedLine(o))
 		return err
 	})
+}
+
+// issuedLine says what is left of an operator whose password or rights have ended; "": nothing is.
+func issuedLine(o api.Operator) string {
+	if o.Issued == nil || o.Issued.Text == "" {
+		return ""
+	}
+	return o.Issued.Text + "\n"
 }
 
 // readNewPassword takes a password from standard input. No flag takes one, because all users can read a command line.

@@ -37,7 +37,7 @@ func partOf(name string) Part {
 }
 
 var (
-	ann      = Token{Name: "ann", Secret: "ann-token-0123456789"}
+	ann      = Token{Name: "ann", Secret: "ann-token-0123456789", MayInvite: true}
 	asAnn    = bearer(ann.Secret)
 	asReader = bearer(reader.Secret)
 )

@@ -55,6 +55,8 @@ type Options struct {
 	// Accounts are the operators who have a password; nil: those of Origins, if the node is an edge.
 	Accounts operators.Checker
 
+	Watch *TokenWatch // nil: one without a file
+
 	Part    Part
 	Origin  *Options              // of an origin in the same node as this edge: its API and Part count; nil: there is none
 	Origins func() Origins        // in force; nil: the node is no edge
@@ -94,6 +96,7 @@ type Server struct {
 // New returns a server that is ready to serve.
 func New(o Options) *Server {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.Watch = cmp.Or(o.Watch, NewTokenWatch(""))
 	g := &guard{access: o.Access, metrics: newMetrics(o.Registerer), closed: o.Closed, pass: o.Pass, restricted: o.Page.Restricted}
 	a := &Server{o: o, log: o.Log, guard: g, logins: &logins{guard: g, site: o.Site, address: o.Address}}
 	if o.Origins != nil {
@@ -149,7 +152,7 @@ func (a *Server) allRoutes() []Route {
 	if o := a.o.Origin; o != nil {
 		all = append(a.noted(&o.Part, o.API), all...)
 	}
-	return all
+	return a.withLinksEnded(a.withIssued(all))
 }
 
 // Shutdown waits for a second at most: a profile or a scrape may be cut off.

@@ -111,7 +111,7 @@ func serveAPI(w http.ResponseWriter, r *http.Request, route Route, g *guard, log
 		}
 	}
 	r.Body = newBoundedBody(w, r.Body)
-	status, response, err := route.call(r.WithContext(context.WithValue(r.Context(), callerKey{}, by.label())))
+	status, response, err := route.call(r.WithContext(context.WithValue(r.Context(), callerKey{}, by)))
 	if err != nil {
 		status = web.StatusOf(err)
 	}
@@ -142,8 +142,14 @@ func serveAPI(w http.ResponseWriter, r *http.Request, route Route, g *guard, log
 	d.write(w, status)
 }
 
-// callerKey finds the label of a request's caller in its context.
+// callerKey finds a request's caller in its context.
 type callerKey struct{}
+
+// callerOf returns who sent a request, as the guard saw them.
+func callerOf(r *http.Request) caller {
+	c, _ := r.Context().Value(callerKey{}).(caller)
+	return c
+}
 
 // isLogged reports whether a request that ended with err goes into the log. Strangers who fail must not fill it.
 func isLogged(op *api.Operation, err error) bool {

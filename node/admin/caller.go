@@ -67,8 +67,11 @@ func (g *guard) caller(r *http.Request) caller {
 
 // label returns the caller's name, marked if it is that of a token, since an operator may have the same.
 func (c caller) label() string {
-	if c.isToken {
-		return "token " + c.Name
+	switch {
+	case c.via != "": // any token can claim to be an edge's, so it is named too
+		return c.Name + " via " + api.TokenLabel + c.via
+	case c.isToken:
+		return api.TokenLabel + c.Name
 	}
 	return c.Name
 }

@@ -26,6 +26,7 @@ type Access struct {
 type Token struct {
 	Name, Secret string
 	ReadOnly     bool
+	MayInvite    bool // it may let machines and operators in
 }
 
 // tokens returns all lasting tokens. Without any, nothing can be changed.
@@ -33,7 +34,7 @@ func (a Access) tokens() []Token {
 	if a.Token == "" {
 		return a.Named
 	}
-	return append([]Token{{Name: api.AdminName, Secret: a.Token}}, a.Named...)
+	return append([]Token{{Name: api.AdminName, Secret: a.Token, MayInvite: true}}, a.Named...)
 }
 
 // A guard decides who may do what on the admin listener.
@@ -99,12 +100,14 @@ type refusal struct {
 const (
 	reasonToken    = "admin_token"
 	reasonReadOnly = "read_only"
+	reasonRight    = "no_right"
 	reasonCode     = "login_code"
 	reasonOperator = "no_operator"
 )
 
 var (
 	refuseReadOnly = refusal{http.StatusForbidden, "this token is read-only (admin.tokens_file, or weir operators): it cannot change anything"}
+	refuseRight    = refusal{http.StatusForbidden, "this token may not invite machines, give operators access or move the records: add the word invite to its line in admin.tokens_file, and reload. Through an edge, the token of its admin.origin_token_file needs that too"}
 	refuseWrong    = refusal{http.StatusUnauthorized, "this is not the token of the node's admin.token_file, nor one of its admin.tokens_file"}
 	refuseLogin    = refusal{http.StatusUnauthorized, "this login has expired, or its token or password was withdrawn: log in again (weir login prints a link)"}
 	refuseAfar     = refusal{http.StatusUnauthorized, "requests from other machines need the token of admin.token_file, as Authorization: Bearer TOKEN"}
@@ -125,6 +128,8 @@ func (r *refusal) reason() string {
 	switch *r {
 	case refuseReadOnly:
 		return reasonReadOnly
+	case refuseRight:
+		return reasonRight
 	case refuseNameless: // not reasonToken, which an edge takes for a refusal of its own token
 		return reasonOperator
 	}
@@ -205,6 +210,17 @@ func (g *guard) mayChange(r *http.Request) *refusal {
 	return &refuseReadOnly
 }
 
+// mayInvite keeps a script's token from making a credential with more rights, which would outlast it.
+func (g *guard) mayInvite(r *http.Request) *refusal {
+	if refused := g.mayChange(r); refused != nil {
+		return refused
+	}
+	if t := g.caller(r).token; t == nil || !t.MayInvite {
+		return &refuseRight
+	}
+	return nil
+}
+
 // mayWatch requires an admin token where viewers need a permission, also of clients on this machine.
 func (g *guard) mayWatch(r *http.Request) *refusal {
 	if g.restricted() && g.caller(r).token == nil {
@@ -230,6 +246,8 @@ func (g *guard) mayCall(op *api.Operation, r *http.Request) *refusal {
 		return g.needToken(r)
 	case api.Operators:
 		return g.mayChange(r)
+	case api.Inviters:
+		return g.mayInvite(r)
 	}
 	panic("BUG: operation " + op.ID + " has an unknown kind of caller")
 }

@@ -205,7 +205,7 @@ func (a linkAPI) make(r *http.Request) (int, any, error) {
 	case rowsOf(a.Links, selection{}, "", matchesLink).Total >= maxLinks:
 		return 0, nil, api.Errorf(http.StatusConflict, "too_many", "this edge lists %d links that have not expired: have your site request tokens instead (issue.clients_file)", maxLinks)
 	}
-	l.ID, l.Subject, l.Streams, l.By, l.Made = rand.Text()[:linkIDLength], strings.TrimSpace(asked.Subject), asked.Streams, a.guard.caller(r).Name, time.Now().UTC()
+	l.ID, l.Subject, l.Streams, l.By, l.Made = rand.Text()[:linkIDLength], strings.TrimSpace(asked.Subject), asked.Streams, cmp.Or(callerOf(r).via, callerOf(r).Name), time.Now().UTC()
 	l.Expires = l.Made.Add(life).Truncate(time.Second)
 	key, audience := a.Key()
 	signed, err := token.Sign(key, claimsOf(&l, dir, key.Issuer, audience))
@@ -265,7 +265,7 @@ func (a linkAPI) revoke(r *http.Request) (int, any, error) {
 	found := a.with(r.Context(), "id", id)
 	life := token.LongestRevocation
 	if len(found.Rows) > 0 {
-		life = min(life, time.Until(found.Rows[0].Expires)+time.Hour) // the clocks of edges differ
+		life = revokedFor(&found.Rows[0])
 	} else if len(found.Missing) == 0 { // else an edge that is down may have made it
 		return 0, nil, api.Errorf(http.StatusNotFound, "no_such_link", "there is no link %.40q: it may have expired", id)
 	}

@@ -23,8 +23,12 @@ func MembershipRoutes(m Membership) []Route {
 		if err := api.ReadBody(r, &wanted); err != nil {
 			return 0, nil, err
 		}
-		caller, _ := r.Context().Value(callerKey{}).(string)
-		made, err := m.Invite(r.Context(), caller, wanted)
+		by := callerOf(r)
+		if by.via != "" { // no edge passes this on
+			return 0, nil, api.BadRequest("an invitation is made in the name of the request's own token: leave out %s", operatorField)
+		}
+		wanted.Credential = by.token.Secret
+		made, err := m.Invite(r.Context(), by.label(), wanted)
 		return http.StatusCreated, made, err
 	}
 	remove := func(r *http.Request) (int, any, error) {

@@ -66,10 +66,16 @@ func (a *Server) ready(*http.Request) (int, any, error) {
 	return http.StatusOK, s, nil
 }
 
-func (a *Server) reload(*http.Request) (int, any, error) {
+func (a *Server) reload(r *http.Request) (int, any, error) {
+	a.o.Watch.checking.Lock() // or its loop could be the first to notice
+	defer a.o.Watch.checking.Unlock()
 	done, err := a.o.Reload()
 	if err != nil {
 		return 0, nil, loggedError{api.BadRequest("nothing changed:\n%w", err)}
+	}
+	if applied, ok := done.(api.Reload); ok {
+		applied.Issued = a.listEndedTokens(r.Context())
+		done = applied
 	}
 	return http.StatusOK, done, nil
 }

@@ -22,10 +22,13 @@ func passwordLogin(signer Token, o api.Operator, expires time.Time) string {
 	return loginToken(Token{Name: "\n" + claim, Secret: signer.Secret}, expires) + claim
 }
 
-// signer returns the first token that is not read-only. The holder of any other could sign more rights for themselves.
+// signer returns the first token of those with the most rights. The holder of any other could sign more rights for themselves.
 func (a Access) signer() (_ Token, ok bool) {
 	all := a.tokens()
-	i := slices.IndexFunc(all, func(t Token) bool { return !t.ReadOnly })
+	i := slices.IndexFunc(all, func(t Token) bool { return t.MayInvite })
+	if i < 0 {
+		i = slices.IndexFunc(all, func(t Token) bool { return !t.ReadOnly })
+	}
 	if i < 0 {
 		return Token{}, false
 	}
@@ -48,7 +51,7 @@ func (g *guard) operatorOf(ctx context.Context, shown string, expires time.Time)
 	if err != nil || !sameSecret(claimed.PasswordID, o.PasswordID) {
 		return nil, err
 	}
-	return &Token{Name: o.Name, ReadOnly: o.ReadOnly}, nil
+	return &Token{Name: o.Name, Secret: o.PasswordID, ReadOnly: o.ReadOnly, MayInvite: true}, nil
 }
 
 // noPasswords is the error of a node that cannot check passwords.

@@ -37,6 +37,7 @@ func PublisherRoutes(p Publishers) []Route {
 		if err := api.ReadBody(r, &wanted); err != nil {
 			return 0, nil, err
 		}
+		wanted.By = callerOf(r).label()
 		made, err := p.Add(r.Context(), wanted)
 		return http.StatusCreated, made, err
 	}

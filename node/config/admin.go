@@ -35,12 +35,16 @@ func (t *AdminTLS) On() bool { return t.CertFile != "" || t.AsViewers }
 type AdminToken struct {
 	Name, Secret string
 	ReadOnly     bool
+	MayInvite    bool
 }
 
 // String names the token without the secret, so that no log prints it.
 func (t AdminToken) String() string {
 	if t.ReadOnly {
 		return t.Name + " " + readOnly
+	}
+	if t.MayInvite {
+		return t.Name + " " + invite
 	}
 	return t.Name
 }
@@ -50,7 +54,8 @@ func (t AdminToken) GoString() string { return t.String() }
 
 const (
 	readOnly       = "read-only"
-	adminTokenForm = "NAME SECRET, or NAME SECRET " + readOnly
+	invite         = "invite"
+	adminTokenForm = "NAME SECRET, NAME SECRET " + readOnly + ", or NAME SECRET " + invite
 	maxAdminTokens = 256 // each request is compared with all
 )
 
@@ -58,8 +63,9 @@ const (
 func parseAdminTokens(file string, text []byte) (out []AdminToken, _ error) {
 	names, secrets := map[string]int{}, map[string]int{}
 	bad := eachLine(file, text, func(line int, f []string) error {
+		has := func(right string) bool { return len(f) == 3 && strings.EqualFold(f[2], right) }
 		switch {
-		case len(f) != 2 && (len(f) != 3 || !strings.EqualFold(f[2], readOnly)):
+		case len(f) != 2 && !has(readOnly) && !has(invite):
 			return errorf("a line is %s", adminTokenForm)
 		case f[0] == api.AdminName:
 			return errorf("%s is the name of the token in admin.token_file: choose another", api.AdminName)
@@ -69,7 +75,7 @@ func parseAdminTokens(file string, text []byte) (out []AdminToken, _ error) {
 		if err := checkSecret(f[1], minCluster); err != nil {
 			return err
 		}
-		out = append(out, AdminToken{f[0], f[1], len(f) == 3})
+		out = append(out, AdminToken{f[0], f[1], has(readOnly), has(invite)})
 		return checkPair(line, f[0], f[1], names, secrets)
 	})
 	if len(bad) > 0 {

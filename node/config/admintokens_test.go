@@ -30,6 +30,7 @@ func TestAdminTokensAndTLSAreChecked(t *testing.T) {
 	}
 	f("", "ann "+secret+"\nbob x"+secret+" read-only", "tokens: ann, bob")
 	f("", "ann "+secret+" Read-Only\r\n", "tokens: ann")
+	f("", "ann "+secret+" invite", "ann invite")
 	f("", "# none\n", "tokens_file")
 	f("", "ann "+secret+" readonly", "NAME SECRET read-only")
 	f("", secret, "NAME SECRET")

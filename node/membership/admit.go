@@ -47,11 +47,15 @@ const resumeWithin = time.Hour
 
 // valid returns the invitation with a secret, if the sender may use it. The same machine may use it again until the
 // join is complete, since the response can get lost.
-func (m *Member) valid(sender string, secret []byte) (issued, error) {
+func (m *Member) valid(ctx context.Context, sender string, secret []byte) (issued, error) {
 	i, found := m.registry.invitation(idOf(secret))
 	was, _ := m.registry.machine(sender)
+	lost, err := m.hasLostMaker(ctx, i)
+	if err != nil {
+		return i, err
+	}
 	switch resumes := i.User == sender; {
-	case !found || subtle.ConstantTimeCompare([]byte(i.Digest), []byte(digestOf(secret))) != 1:
+	case !found || lost || subtle.ConstantTimeCompare([]byte(i.Digest), []byte(digestOf(secret))) != 1:
 		return i, api.Errorf(http.StatusForbidden, reasonUnknown, "the invitation was withdrawn, or the service does not know it: make a new one with weir invite")
 	case was.State == api.MachineLeft:
 		return i, errRemoved
@@ -70,7 +74,7 @@ func (m *Member) preview(ctx context.Context, sender string, a application) (off
 	if err := m.registry.feed.Sync(ctx); err != nil {
 		return offer{}, err
 	}
-	i, err := m.valid(sender, a.Secret)
+	i, err := m.valid(ctx, sender, a.Secret)
 	if was, _ := m.registry.machine(sender); was.State == api.MachineJoined { // it only starts again
 		return offer{Role: cmp.Or(i.Role, was.Role), Listed: true}, nil
 	}
@@ -100,7 +104,7 @@ func (o offer) sockets(tunnelled bool) []socket {
 
 // admit uses an invitation, and responds with the secrets. No machine relies on the new one yet.
 func (m *Member) admit(ctx context.Context, sender string, a application) (out admission, _ error) {
-	i, err := m.valid(sender, a.Secret)
+	i, err := m.valid(ctx, sender, a.Secret)
 	if err != nil {
 		return out, err
 	}
@@ -108,7 +112,7 @@ func (m *Member) admit(ctx context.Context, sender string, a application) (out a
 		return out, api.BadRequest("%v", err)
 	}
 	self := m.state.Load()
-	newcomer := machine{Key: sender, Name: a.Name, Role: i.Role, State: api.MachineJoining, Invitation: i.ID, Joined: timestamp(),
+	newcomer := machine{Key: sender, Name: a.Name, Role: i.Role, State: api.MachineJoining, Invitation: i.ID, InvitedBy: i.MadeBy, Joined: timestamp(),
 		place: place{Address: a.Address, Ports: a.Ports, Tunnel: a.Tunnel}}
 	if newcomer.isLoopback() && !self.Self.isLoopback() {
 		return out, cannotJoin("the other machines cannot reach %s: name another address with --address", a.Address)
@@ -154,7 +158,7 @@ func (m *Member) enter(ctx context.Context, newcomer machine, a application) (ma
 	if err := m.registry.prune(ctx, time.Now()); err != nil {
 		return newcomer, err
 	}
-	i, err := m.valid(newcomer.Key, a.Secret) // another machine may have been quicker
+	i, err := m.valid(ctx, newcomer.Key, a.Secret) // another machine may have been quicker
 	if err != nil {
 		return newcomer, err
 	}

@@ -14,7 +14,7 @@ import (
 func TestAnEdgeFollowsAnOriginThatWasRestoredAtAnotherAddress(t *testing.T) {
 	m := firstMachine(t, "")
 	o := withSecond(t, m, api.PartEdge)
-	_, err := m.Invite(t.Context(), "carol", api.InvitationRequest{Role: api.PartEdge, Address: "localhost"})
+	_, err := m.Invite(t.Context(), "token admin", api.InvitationRequest{Role: api.PartEdge, Address: "localhost"})
 	wantError(t, err, "leave the address out")
 
 	must(t, m.change(func(s *state) { s.Self.Address = lostAddress }))

@@ -139,7 +139,11 @@ func (m *Member) issue(ctx context.Context, caller string, r api.InvitationReque
 		return api.Invitation{}, err
 	}
 	made := api.Invitation{ID: text.id(), Role: r.Role, Reusable: r.Reusable, Zone: r.Zone, Made: now, MadeBy: caller, Expires: expires}
-	if err := m.registry.write(ctx, issued{Invitation: made, Digest: digestOf(text.head.Secret[:]), Via: text.addresses}.change()); err != nil {
+	record := issued{Invitation: made, Digest: digestOf(text.head.Secret[:]), Via: text.addresses}
+	if r.Credential != "" {
+		record.Credential = s.tokenDigest(r.Credential)
+	}
+	if err := m.registry.write(ctx, record.change()); err != nil {
 		return api.Invitation{}, err
 	}
 	made.Text = text.Text()
@@ -191,25 +195,6 @@ func (m *Member) Withdraw(ctx context.Context, id string) (was api.Invitation, _
 		return was, api.Errorf(http.StatusNotFound, "no_such_invitation", "no invitation has the ID %.12q: weir invite list shows them", id)
 	}
 	return i.Invitation, m.registry.write(ctx, removal(i.change()))
-}
-
-// WithdrawAllOf makes the invitations of an operator useless, unless a machine has used them up.
-func (m *Member) WithdrawAllOf(ctx context.Context, operator string) error {
-	m.changing.Lock()
-	defer m.changing.Unlock()
-	if err := m.registry.sync(ctx); err != nil {
-		return err
-	}
-	for _, i := range m.registry.invitations() {
-		if i.MadeBy != operator || i.User != "" {
-			continue
-		}
-		if err := m.registry.write(ctx, removal(i.change())); err != nil {
-			return err
-		}
-		m.o.Log.Info("an invitation is withdrawn, because its operator was removed", "id", i.ID)
-	}
-	return nil
 }
 
 // prepareService makes this origin the first machine of a service, unless it belongs to one. The caller holds m.changing.

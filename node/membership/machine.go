@@ -26,6 +26,7 @@ type machine struct {
 	State string `json:"state"` // such as api.MachineJoined
 	place
 	Invitation string    `json:"invitation,omitempty"` // the ID of the one that it has taken
+	InvitedBy  string    `json:"invited_by,omitempty"` // who has made that
 	Joined     time.Time `json:"joined,omitzero"`
 	Left       time.Time `json:"left,omitzero"`
 	// Removed is when it has left with secrets that have to be replaced; zero: it has not.
@@ -78,7 +79,7 @@ func (m machine) edge() string { return cmp.Or(m.Edge, m.Name) }
 func (m machine) publisher() string { return m.Name + "-" + m.Key[:6] }
 
 func (m machine) shown() api.JoinedMachine {
-	return api.JoinedMachine{Name: m.Name, Role: m.Role, Address: m.Address, State: m.State, Joined: m.Joined}
+	return api.JoinedMachine{Name: m.Name, Role: m.Role, Address: m.Address, State: m.State, Joined: m.Joined, InvitedBy: m.InvitedBy}
 }
 
 func byName(a, b machine) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Key, b.Key)) }

@@ -183,6 +183,7 @@ func (m *Member) maintain(ctx context.Context) {
 	m.report(ctx, "some machines have no tunnel, so media and keys travel unencrypted", m.state.Load().checkTunnels())
 	m.keepShared(ctx)
 	m.report(ctx, "the other origins do not learn of a new admin token", m.announceAdminToken(ctx))
+	m.report(ctx, "an invitation whose token or password has ended is still listed", m.withdrawOrphans(ctx))
 	m.report(ctx, "new machines cannot use an invitation", m.checkInvitations())
 	m.report(ctx, "a machine that has left is still in the fleet", m.forgetNodes(ctx))
 	m.report(ctx, "the pair has only one origin", m.registry.view().checkPair(&m.o.Origin.Config().Origin.Fleet))
@@ -330,7 +331,11 @@ func (m *Member) List(ctx context.Context) (api.Membership, error) {
 		}
 		all = m.registry.machines()
 		for _, i := range m.registry.invitations() {
-			if time.Now().Before(i.Expires) {
+			lost, err := m.hasLostMaker(ctx, i)
+			if err != nil {
+				return out, err
+			}
+			if !lost && time.Now().Before(i.Expires) {
 				i.Stranded = i.isStranded(s.View)
 				out.Invitations = append(out.Invitations, i.Invitation)
 			}

@@ -63,7 +63,7 @@ func firstMachine(t *testing.T, file string) *Member {
 // invited returns the options with which a new machine joins.
 func invited(t *testing.T, m *Member, r api.InvitationRequest) JoinOptions {
 	r.Address = "127.0.0.1"
-	made, err := m.Invite(t.Context(), "carol", r)
+	made, err := m.Invite(t.Context(), "token admin", r)
 	must(t, err)
 	o := JoinOptions{Config: emptyMachine(t), Check: func(context.Context) error { return nil }}
 	o.Invitation, err = ParseInvitation(made.Command)

@@ -37,6 +37,10 @@ type issued struct {
 	Digest string   `json:"digest"`         // of its secret
 	User   string   `json:"user,omitempty"` // the key of the machine that has used it up
 	Via    []string `json:"via,omitempty"`  // the addresses in it
+	// Credential is the tokenDigest of its maker's token, or of the ID of their password; "": an earlier release has made it.
+	Credential string `json:"credential,omitempty"`
+	// Early says that it is from a release in which every script's token could invite.
+	Early bool `json:"early,omitempty"`
 
 	version int64
 }

@@ -44,6 +44,6 @@ func TestTheZoneIsThatOfTheFlagTheInvitationOrTheNearestEdge(t *testing.T) {
 	f("", "", "home")
 	f(" ams ", "", "ams")
 	f("ams", "fra", "fra")
-	_, err := m.Invite(t.Context(), "carol", api.InvitationRequest{Role: api.PartEdge, Zone: strings.Repeat("a", maxName+1)})
+	_, err := m.Invite(t.Context(), "token admin", api.InvitationRequest{Role: api.PartEdge, Zone: strings.Repeat("a", maxName+1)})
 	wantError(t, err, "--zone")
 }

@@ -8,6 +8,7 @@
 package operators
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -35,6 +36,8 @@ type account struct {
 	PasswordID  string    `json:"password_id"`
 	PasswordSet time.Time `json:"password_set"`
 	ReadOnly    bool      `json:"read_only,omitempty"`
+	MadeBy      string    `json:"made_by,omitempty"`
+	PasswordBy  string    `json:"password_by,omitempty"`
 }
 
 // accountOf reads a record. One that is damaged has no password, and can be given one or be removed.
@@ -46,7 +49,7 @@ func accountOf(r records.Record) (a account) {
 }
 
 func (a account) shown(name string) api.Operator {
-	return api.Operator{Name: name, ReadOnly: a.ReadOnly, PasswordSet: a.PasswordSet, PasswordID: a.PasswordID}
+	return api.Operator{Name: name, ReadOnly: a.ReadOnly, PasswordSet: a.PasswordSet, PasswordID: a.PasswordID, MadeBy: a.MadeBy, PasswordBy: a.PasswordBy}
 }
 
 // Options configures [Accounts]. Records must be given.
@@ -106,7 +109,7 @@ func (s *Accounts) Add(ctx context.Context, wanted api.OperatorRequest) (none ap
 	case len(all.Operators) >= maxOperators:
 		return none, api.BadRequest("there are %d operators already: remove one first", maxOperators)
 	}
-	return s.write(ctx, r, api.OperatorChange{Password: &wanted.Password, ReadOnly: &wanted.ReadOnly})
+	return s.write(ctx, r, api.OperatorChange{Password: &wanted.Password, ReadOnly: &wanted.ReadOnly, By: wanted.By})
 }
 
 // Change changes an operator's password or rights.
@@ -152,6 +155,9 @@ func (s *Accounts) readExisting(ctx context.Context, name string) (records.Recor
 // write applies a change to a record.
 func (s *Accounts) write(ctx context.Context, r records.Record, c api.OperatorChange) (none api.Operator, err error) {
 	a := accountOf(r)
+	if r.Value == nil {
+		a = account{MadeBy: c.By}
+	}
 	if c.ReadOnly != nil {
 		a.ReadOnly = *c.ReadOnly
 	}
@@ -160,6 +166,7 @@ func (s *Accounts) write(ctx context.Context, r records.Record, c api.OperatorCh
 			return none, err
 		}
 		a.PasswordID = rand.Text()
+		a.PasswordBy = cmp.Or(c.By, a.PasswordBy)
 		a.PasswordSet = time.Now().UTC().Truncate(time.Second)
 	}
 	value, err := json.Marshal(a)

@@ -36,10 +36,11 @@ type issuedKey struct {
 	Channels []string          `json:"channels"`
 	Limits   map[string]string `json:"limits,omitempty"`
 	Made     time.Time         `json:"made"`
+	MadeBy   string            `json:"made_by,omitempty"`
 }
 
 func (k issuedKey) shown(name string) api.Publisher {
-	return api.Publisher{PublisherRequest: api.PublisherRequest{Name: name, Channels: k.Channels, Limits: k.Limits}, Source: api.SourceAPI, Made: k.Made}
+	return api.Publisher{PublisherRequest: api.PublisherRequest{Name: name, Channels: k.Channels, Limits: k.Limits}, Source: api.SourceAPI, Made: k.Made, MadeBy: k.MadeBy}
 }
 
 // Keys are who may push: the publishers of ingest.keys_file, and those of the API. Only the config decides
@@ -217,7 +218,7 @@ func (k *Keys) Add(ctx context.Context, r api.PublisherRequest) (made api.Publis
 		return made, api.About("name", api.Errorf(http.StatusConflict, "exists", "publisher %s has a key: choose another name, or withdraw that key first", r.Name))
 	}
 	secret, digest := origin.IssuePublisherKey()
-	key := issuedKey{Digest: digest, Channels: p.Channels, Limits: p.Limits(), Made: time.Now().UTC().Truncate(time.Second)}
+	key := issuedKey{Digest: digest, Channels: p.Channels, Limits: p.Limits(), MadeBy: r.By, Made: time.Now().UTC().Truncate(time.Second)}
 	value, err := json.Marshal(key)
 	if err == nil {
 		err = k.replace(ctx, old, value)

@@ -71,6 +71,8 @@ func callersOf(op api.Operation) string {
 	switch op.Allow {
 	case api.Anyone, api.Monitors:
 		return " It needs no token."
+	case api.Inviters:
+		return " A token of `admin.tokens_file` needs the right `invite`."
 	case api.Clients:
 		return " It needs a secret of `issue.clients_file` instead of an admin token."
 	}

@@ -116,6 +116,7 @@ var callerNames = map[api.Callers]string{
 	api.Private:      "reader",
 	api.TokenHolders: "reader",
 	api.Operators:    "operator",
+	api.Inviters:     "operator",
 	api.Clients:      "client",
 }
 

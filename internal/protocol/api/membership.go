@@ -43,6 +43,8 @@ type JoinedMachine struct {
 	State   string    `json:"state"`   // It is joining until it has stored its secrets, then joined, and left once it is removed.
 	Joined  time.Time `json:"joined"`  // When it took its invitation.
 
+	InvitedBy string `json:"invited_by,omitempty"` // The operator or the admin token that has made that invitation.
+
 	Missing time.Time `json:"missing,omitzero"` // Since when it is silent, if it is missing. Only origins know that, and an autoscaled edge is never missing.
 }
 
@@ -59,6 +61,8 @@ type InvitationRequest struct {
 	Reusable  bool    `json:"reusable,omitempty"`   // Whether any number of edges may use it, for autoscaling.
 	Address   string  `json:"address,omitempty"`    // The address at which other machines reach this one. The default is one of its own.
 	Zone      string  `json:"zone,omitempty"`       // The zone of the new machine's edge. The default is a zone near it, or else a new one.
+
+	Credential string `json:"-"` // the caller's token, or the ID of their password
 }
 
 // An Invitation lets a machine join.
@@ -83,7 +87,7 @@ func membershipOperations() []Operation {
 			Allow: Readers, Redact: Nothing, Audit: Silent, Forward: Nowhere,
 			Responses: ok(Membership{})},
 		{ID: "makeInvitation", Route: "POST " + InvitationsPath, Summary: "Invite a machine",
-			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
+			Allow: Inviters, Redact: Nothing, Audit: Listed, Forward: Nowhere,
 			Description: "It fails with 409 if no such machine can join, as with a third origin without a database.", Body: InvitationRequest{},
 			Responses: []Response{{201, Invitation{}, "The invitation, with the text that is shown only this once."}}},
 		{ID: "withdrawInvitation", Route: "DELETE " + InvitationsPath + "/{id}", Summary: "Withdraw an invitation",

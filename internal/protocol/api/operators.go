@@ -19,6 +19,10 @@ type Operator struct {
 	ReadOnly    bool      `json:"read_only"`    // True if they can change nothing.
 	PasswordSet time.Time `json:"password_set"` // When their password was set.
 	PasswordID  string    `json:"password_id"`  // A random ID that each new password gets. A login ends when it changes.
+
+	MadeBy     string  `json:"made_by,omitempty"`     // The operator or the admin token that has added them.
+	PasswordBy string  `json:"password_by,omitempty"` // Who else has last given them a password.
+	Issued     *Issued `json:"issued,omitempty"`      // What they have made, in the response that ends their password or their right to change.
 }
 
 // An OperatorList has all operators.
@@ -31,12 +35,16 @@ type OperatorRequest struct {
 	Name     string `json:"name"`                // Up to 64 letters, digits and the signs . _ @ -. Case does not matter.
 	Password string `json:"password"`            // From 12 to 256 characters. Blanks at its ends do not count.
 	ReadOnly bool   `json:"read_only,omitempty"` // True if they are to change nothing.
+
+	By string `json:"-"` // the caller
 }
 
 // An OperatorChange has what is to change of an operator.
 type OperatorChange struct {
 	Password *string `json:"password,omitempty"`  // A new password, which ends all their logins.
 	ReadOnly *bool   `json:"read_only,omitempty"` // Whether they can change nothing, also with the logins that they have.
+
+	By string `json:"-"` // the caller
 }
 
 func operatorOperations() []Operation {
@@ -45,15 +53,16 @@ func operatorOperations() []Operation {
 			Allow: Private, Redact: Nothing, Audit: Silent, Forward: Nowhere,
 			Responses: ok(OperatorList{})},
 		{ID: "addOperator", Route: "POST /api/v1/operators", Summary: "Add an operator",
-			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,
+			Allow: Inviters, Redact: Nothing, Audit: Listed, Forward: AfterSync,
 			Description: "It fails with 409 if the name is taken or the origin has no store.",
 			Body:        OperatorRequest{}, Responses: []Response{{201, Operator{}, ""}}},
 		{ID: "changeOperator", Route: "PATCH /api/v1/operators/{name}", Summary: "Change an operator",
-			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,
-			Body: OperatorChange{}, Responses: ok(Operator{})},
+			Allow: Inviters, Redact: Nothing, Audit: Listed, Forward: AfterSync,
+			Description: "The last operator who can change things cannot make themselves read-only.",
+			Body:        OperatorChange{}, Responses: ok(Operator{})},
 		{ID: "removeOperator", Route: "DELETE /api/v1/operators/{name}", Summary: "Remove an operator",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,
-			Description: "It ends their logins on all nodes.", Responses: ok(Operator{})},
+			Description: "It ends their logins on all nodes, and their invitations.", Responses: ok(Operator{})},
 	}
 }
 

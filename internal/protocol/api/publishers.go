@@ -21,6 +21,8 @@ type PublisherRequest struct {
 	Name     string            `json:"name"`             // The publisher's name in logs and metrics.
 	Channels []string          `json:"channels"`         // The channels that it may push to. A * stands for any text.
 	Limits   map[string]string `json:"limits,omitempty"` // Its limits by name, written as in ingest.keys_file, such as "rate": "20Mbit/s".
+
+	By string `json:"-"` // the caller
 }
 
 // A Publisher may push to channels.
@@ -28,8 +30,9 @@ type Publisher struct {
 	PublisherRequest
 	// Whether its key is in ingest.keys_file or was made by the API.
 	Source string    `json:"source" enum:"file,api"`
-	Made   time.Time `json:"made,omitzero"`    // When the API made it.
-	Secret string    `json:"secret,omitempty"` // Its stream key. Only the response that makes the key has it.
+	Made   time.Time `json:"made,omitzero"`     // When the API made it.
+	MadeBy string    `json:"made_by,omitempty"` // The operator or the admin token that has made it.
+	Secret string    `json:"secret,omitempty"`  // Its stream key. Only the response that makes the key has it.
 }
 
 // Publishers is a list of publishers.

@@ -4,6 +4,8 @@ package api
 type Reload struct {
 	Live    []string `json:"applied"`       // Those that are in force now.
 	Restart []string `json:"needs_restart"` // Those that are not in force until the node restarts.
+
+	Issued []Issued `json:"issued,omitempty"` // What is left of the admin tokens that the reload has ended.
 }
 
 // An OriginReport is one origin's response to an edge.

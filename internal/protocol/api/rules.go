@@ -18,6 +18,7 @@ const (
 	Watchers             // as Readers, but only an admin token where viewers need a permission
 	TokenHolders         // an admin token
 	Operators            // an admin token that is not read-only
+	Inviters             // as Operators, but a token of admin.tokens_file needs the right invite: the caller can let others in
 	Clients              // a secret of issue.clients_file, which the handler checks with its grant
 )
 
@@ -92,7 +93,7 @@ func (op *Operation) check() error {
 		return errors.New("only origins are in a fleet: set Forward to Nowhere")
 	case op.Reads() && op.Audit != Silent:
 		return errors.New("a GET changes nothing: set Audit to Silent")
-	case op.Audit >= Listed && op.Allow != Operators:
+	case op.Audit >= Listed && op.Allow != Operators && op.Allow != Inviters:
 		return errors.New("only Operators may make a change that is Listed, or strangers could fill the list")
 	case op.Audit == Silent && !op.Reads() && op.Allow != Clients:
 		return errors.New("an operator's request must leave a trace: set Audit to Listed or Logged")

@@ -1,4 +1,5 @@
 // The operators who log in with a name and a password.
+import { signal } from "@preact/signals";
 import { logIn } from "../login";
 import {
   Action,
@@ -9,6 +10,7 @@ import {
   Field,
   fieldError,
   format,
+  Note,
   node,
   type Schema,
   type Submit,
@@ -23,10 +25,14 @@ const rights = { "": "Can change everything", read: "Can only read" };
 const rightsOf = (o?: Operator) => (o?.read_only ? "read" : "");
 const isSelf = (o: Operator) => o.name === node.value.caller.name;
 
+/** issued says what still works of the operator whose password or rights were ended last. */
+const issued = signal("");
+
 export function Operators() {
   const { data, error } = usePoll((signal) => api.GET("/api/v1/operators", { signal }), [], 5000);
   return (
     <Card>
+      {issued.value && <Note tone="warn">{issued.value}</Note>}
       <Table
         label="operators"
         rows={data?.operators}
@@ -96,7 +102,8 @@ function Edit({ of }: { of: Operator }) {
     const password = passwordOf(value) || undefined;
     const own = isSelf(of);
     const change = { password, read_only: !!value("rights") };
-    await api.PATCH("/api/v1/operators/{name}", { params: { path: { name } }, body: change });
+    const saved = await body(api.PATCH("/api/v1/operators/{name}", { params: { path: { name } }, body: change }));
+    issued.value = saved.issued?.text ?? "";
     if (password && own) await logIn({ name, password }); // the change has ended this login too
     return `${name} is saved.`;
   };
@@ -109,11 +116,15 @@ function Edit({ of }: { of: Operator }) {
 
 function Remove({ of }: { of: Operator }) {
   const { name } = of;
-  const submit = () =>
-    api.DELETE("/api/v1/operators/{name}", { params: { path: { name } } }).then(() => `${name} is removed.`);
+  async function submit() {
+    const removed = await body(api.DELETE("/api/v1/operators/{name}", { params: { path: { name } } }));
+    issued.value = removed.issued?.text ?? "";
+    return `${name} is removed.`;
+  }
   return (
     <Action label="Remove…" title={`Remove ${name}?`} verb="Remove operator" danger submit={submit}>
       <p>{isSelf(of) ? "You" : "They"} are logged out on all machines, and the password stops working.</p>
+      <p>Open invitations end too. Links, stream keys, operators and machines stay, and are listed afterwards.</p>
     </Action>
   );
 }
