@@ -440,7 +440,7 @@ channels:
     #   a URL     srt://HOST:9000, rtmp://HOST/live/x, rtsp://CAMERA/1,
     #             http://HOST/x.m3u8, udp://@239.1.1.1:5000?interface=eth1
     #   options   {url: URL, user_agent: NAME, headers: {Referer: URL},
-    #             verify_tls: true, rtsp_transport: udp}, or URL|User-Agent=NAME&...
+    #             verify_tls: false, rtsp_transport: udp}, or URL|User-Agent=NAME&...
     #   publish   an encoder that pushes to ingest.rtmp or ingest.srt
     #   slate     an image with the channel's name, or slate:FILE for your own
     #   test      a test pattern
@@ -601,6 +601,10 @@ channels:
 encoder:
   # The FFmpeg program, which must be version 5.1 or later.
   ffmpeg: ffmpeg
+  # If true, FFmpeg can open only its inputs, libraries and devices, and none of
+  # weir's keys and records. Set it to false only for an FFmpeg that fails then, such
+  # as a snap or a script that writes files. See docs/reference/inputs.md.
+  confine: true
   # The hardware encoder. With auto, weir uses one that works, or logs why none does.
   hardware: auto
   # The CPU time that each FFmpeg may use, in percent of a core. 0 means no limit. It

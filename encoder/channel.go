@@ -70,6 +70,7 @@ type env struct {
 	tools       *ffmpeg.Tools
 	found       atomic.Pointer[ffmpeg.Tools] // replaces tools that were presumed
 	limits      *ffmpeg.Limits
+	rules       Rules
 	origin      Origin
 	hosts       hosts
 	capacity    capacity
@@ -115,6 +116,7 @@ func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channe
 			reported:    reported,
 			log:         x.log,
 			lostFrames:  &e.lostFrames,
+			rules:       e.rulesOf(c.Name, in),
 		})
 		x.sources = append(x.sources, &source{feed: f})
 	}

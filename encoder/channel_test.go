@@ -38,7 +38,7 @@ type house struct {
 func newHouse(t *testing.T) *house {
 	t.Helper()
 	tier.Long(t)
-	tools, _, err := ffmpeg.Detect(t.Context(), "ffmpeg", "off")
+	tools, _, err := ffmpeg.Detect(t.Context(), "ffmpeg", "off", ffmpeg.Sandbox{})
 	if err != nil {
 		t.Fatal(err)
 	}

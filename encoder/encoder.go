@@ -62,6 +62,8 @@ type Options struct {
 	Origin Origin
 	// Connections returns how many connections inputs may have to a host; 0 or nil: any number.
 	Connections func(host string) int
+	// Rules are those of the partners' lists; nil: no list names an input.
+	Rules Rules
 	// Capacity returns the processor time, in percent of a core, beyond which no source is encoded that should be copied;
 	// nil: there is no limit.
 	Capacity func() int
@@ -103,7 +105,7 @@ func New(o Options) (*Encoder, error) {
 		return nil, errors.New("encoder.Options needs Tools and Ingest")
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits, origin: o.Origin, hosts: hosts{limit: o.Connections}}, channels: map[string]*running{}, latest: map[string]*running{}, stopped: make(chan struct{})}
+	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits, rules: o.Rules, origin: o.Origin, hosts: hosts{limit: o.Connections}}, channels: map[string]*running{}, latest: map[string]*running{}, stopped: make(chan struct{})}
 	e.preloaded = map[string]*preloaded{}
 	e.env.capacity.limit = o.Capacity
 	e.backlog.Bytes = o.Backlog

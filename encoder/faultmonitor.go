@@ -44,6 +44,7 @@ func (m *faultMonitor) check(ctx context.Context, x *follower, report func(fault
 	args := d.args(x)
 	proc, err := ffmpeg.Start(ffmpeg.Options{
 		Program: m.tools.Program,
+		Sandbox: m.tools.Sandbox,
 		Args:    args,
 		Input:   true,
 		Limits:  m.limits,

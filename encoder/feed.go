@@ -28,9 +28,11 @@ type feed struct {
 	stall       time.Duration
 	noBreaks    bool
 	noRelay     bool
+	rules       rulesFunc
 
 	// These guard themselves.
 	slate      atomic.Pointer[input.Input] // is read in place of in; nil: in is
+	refusal    atomic.Pointer[refusal]     // of the latest reading; nil: it had none
 	health     mpegts.Health
 	journal    journal
 	launcher   launcher
@@ -55,6 +57,7 @@ type feedOptions struct {
 	multiplexes *multiplexes
 	lostFrames  *atomic.Int64 // counts what the followers on air drop; nil: nothing does
 	log         *slog.Logger
+	rules       rulesFunc // nil: no list names the input
 
 	chunk   time.Duration // duration of its chunks
 	lead    time.Duration // how far a paced input is read ahead
@@ -82,6 +85,7 @@ func newFeed(o feedOptions) *feed {
 		stall:       o.stall,
 		noBreaks:    o.noBreaks,
 		noRelay:     o.noRelay,
+		rules:       o.rules,
 		journal:     journal{log: o.log, input: o.in.String()},
 		launcher:    launcher{in: &o.in, tools: o.tools, limits: o.limits},
 		publishers:  publisherSlot{arrivals: make(chan *session)},
@@ -98,6 +102,7 @@ func (f *feed) add(h *fragment.Header, c fragment.Chunk) {
 	now := time.Now()
 	if !f.fanout.isLive() {
 		f.attempts.forgetError()
+		f.refusal.Store(nil)
 		f.liveness.begin(now)
 	}
 	if f.fanout.header() != h {

@@ -31,6 +31,7 @@ case "$*" in *h264_nvenc*)
 esac
 exec %[2]s "$@"
 `, dir, tools.Program)
+	tools.Sandbox.Off = true // the script keeps its state in files
 	tools.Hardware, tools.Program = ffmpeg.NVENC, filepath.Join(dir, "ffmpeg")
 	if err := os.WriteFile(tools.Program, []byte(script), 0o700); err != nil {
 		h.t.Fatal(err)

@@ -1,6 +1,7 @@
 package encoder
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 
@@ -25,22 +26,30 @@ type launcher struct {
 // start starts an FFmpeg whose messages hide the input's secrets.
 func (l *launcher) start(o ffmpeg.Options) (*ffmpeg.Process, error) {
 	o.Program = l.tools.Program
+	o.Sandbox = l.tools.Sandbox
 	o.Secrets = l.in.Unshown()
 	o.Limits = l.limits
 	return ffmpeg.Start(o)
 }
 
-// startReader starts an FFmpeg that reads the input, and shows it in the status.
-func (l *launcher) startReader(o ffmpeg.Options) (*ffmpeg.Process, error) {
+// startReader starts an FFmpeg that reads the input as it is opened this time, and shows it in the status, with the
+// input in the place of the script or the gateway that stands for it. The caller closes the opening.
+func (l *launcher) startReader(ctx context.Context, in *input.Input, o ffmpeg.Options) (*ffmpeg.Process, *input.Opening, error) {
+	shown := o.Args
+	opening, err := in.Open(ctx, &o)
+	if err != nil {
+		return nil, nil, err
+	}
 	proc, err := l.start(o)
 	if err != nil {
-		return nil, err
+		opening.Close()
+		return nil, nil, err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.reader = proc
-	l.args = o.Args
-	return proc, nil
+	l.args = shown
+	return proc, opening, nil
 }
 
 // forgetReader removes the reader from the status.

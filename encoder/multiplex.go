@@ -16,7 +16,14 @@ import (
 // readMultiplex reads the input's programme of a transport stream by UDP, RTP or SRT.
 func (r *reading) readMultiplex(ctx context.Context) error {
 	f := r.feed
-	err := r.readTransport(ctx, true, func(to *receiver) error { return f.multiplexes.receive(ctx, f.in.Multiplex(), f.receive, to) })
+	in, err := r.in.Pinned(ctx)
+	if err != nil {
+		return err
+	}
+	receive := func(ctx context.Context, write func([]byte, time.Time), count func(lost, late int64)) error {
+		return f.receive(ctx, &in, write, count)
+	}
+	err = r.readTransport(ctx, true, func(to *receiver) error { return f.multiplexes.receive(ctx, f.in.Multiplex(), receive, to) })
 	if errors.Is(err, datagram.ErrNotTS) {
 		r.in = f.in.WithInterfaceAddress()
 		return r.readUnknown(ctx, nil)
@@ -25,14 +32,15 @@ func (r *reading) readMultiplex(ctx context.Context) error {
 }
 
 // receive passes on the input's bytes until ctx is done or that fails. FFmpeg's libsrt is the transport of SRT.
-func (f *feed) receive(ctx context.Context, write func([]byte, time.Time), count func(lost, late int64)) error {
-	if f.in.Kind != input.SRT {
-		return datagram.Receive(ctx, f.in.URL(), &f.multiplexes.overflows, write, count)
+func (f *feed) receive(ctx context.Context, in *input.Input, write func([]byte, time.Time), count func(lost, late int64)) error {
+	if in.Kind != input.SRT {
+		return datagram.Receive(ctx, in.URL(), &f.multiplexes.overflows, write, count)
 	}
-	proc, err := f.launcher.startReader(ffmpeg.Options{Args: f.in.Relay()})
+	proc, opening, err := f.launcher.startReader(ctx, in, ffmpeg.Options{Args: in.Relay()})
 	if err != nil {
 		return err
 	}
+	defer opening.Close()
 	defer context.AfterFunc(ctx, proc.Kill)()
 	err = (&receiver{write: write}).copyFrom(ctx, proc.Out)
 	if failure := proc.Wait(); ctx.Err() == nil {

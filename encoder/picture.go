@@ -22,7 +22,8 @@ func (e *Encoder) Picture(ctx context.Context, p *Preview) ([]byte, error) {
 	defer e.picturing.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, pictureWithin)
 	defer cancel()
-	jpeg, err := ffmpeg.Frame(ctx, e.env.ffmpeg().Program, slices.Concat(p.Tracks[0].Init, p.Tracks[0].Media))
+	tools := e.env.ffmpeg()
+	jpeg, err := ffmpeg.Frame(ctx, tools.Program, tools.Sandbox, slices.Concat(p.Tracks[0].Init, p.Tracks[0].Media))
 	if err != nil {
 		return nil, fmt.Errorf("take a picture of the input %s: %w", p.Input, err)
 	}

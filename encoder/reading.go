@@ -39,6 +39,7 @@ func isSourceChange(err error) bool {
 type reading struct {
 	feed   *feed
 	in     input.Input // the feed's, as it is opened this time
+	rules  input.Rules // of the list that names it
 	opened time.Time
 	cancel context.CancelCauseFunc
 	queue  *readAhead
@@ -53,10 +54,14 @@ type reading struct {
 }
 
 // read runs one reading of the input. from is the publisher, or nil for other inputs. It returns nil if the source ended.
-func (f *feed) read(ctx context.Context, from *session) error {
+func (f *feed) read(ctx context.Context, from *session) (failure error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	r := &reading{feed: f, in: f.input(), opened: time.Now(), cancel: cancel, queue: newReadAhead()}
+	if err := r.applyRules(ctx); err != nil {
+		return err
+	}
+	defer func() { r.noteRefusal(failure) }()
 	f.begin(cancel)
 	fetched := make(chan error, 1)
 	go func() {

@@ -23,10 +23,11 @@ import (
 // the reading ends at once, and the next one has them.
 type ffmpegReading struct {
 	*reading
-	how   input.Reading
-	proc  *ffmpeg.Process
-	zero  *startTime
-	tasks sync.WaitGroup
+	how     input.Reading
+	proc    *ffmpeg.Process
+	opening *input.Opening
+	zero    *startTime
+	tasks   sync.WaitGroup
 
 	listing input.Listing // parseLine writes it until listed is closed or FFmpeg has ended
 	listed  chan struct{} // closed when the listing is complete
@@ -46,20 +47,18 @@ func (r *reading) readByFFmpeg(ctx context.Context, piped func(*receiver) error)
 	if r.in.Kind == input.Test && f.tools.Writes {
 		r.in = r.in.Clock(r.opened.Add(-f.lead))
 	}
-	failures, lastError := f.failures()
-	var err error
-	if r.in, err = r.in.Attempt(failures, lastError, f.tools.DemuxerHas); err != nil {
-		return err
-	}
+	r.in = r.in.Attempt(f.failures())
 	x.how = r.in.Read(f.memory.listing(), f.chunk)
 	options := ffmpeg.Options{Args: x.how.Args, Input: piped != nil, Pipes: x.how.Pipes(), Line: x.parseLine}
 	if x.how.Repeat != "" {
 		options.Input, options.Usual = true, []string{"Packet corrupt", "corrupt input packet"} // continuity counters jump where the file restarts
 		piped = func(*receiver) error { return input.Repeat(x.proc.In, x.how.Repeat) }
 	}
-	if x.proc, err = f.launcher.startReader(options); err != nil {
+	var err error
+	if x.proc, x.opening, err = f.launcher.startReader(ctx, &r.in, options); err != nil {
 		return err
 	}
+	defer x.opening.Close()
 	defer context.AfterFunc(ctx, x.proc.Kill)()
 	source := make(chan error, 1)
 	if piped != nil {
@@ -147,6 +146,9 @@ func (x *ffmpegReading) outcome(ctx context.Context, err, failure error) error {
 	}
 	if _, explains := errors.AsType[problem](err); err == nil || explains && cause == nil || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = cmp.Or(failure, err)
+	}
+	if unreached := x.opening.Failure(); unreached != nil && (err != nil || !x.begun) {
+		err = problem{unreached}
 	}
 	f.memory.noteExit(x.in.Kind, &x.listing, err)
 	return err

@@ -22,8 +22,9 @@ const sniffLength = 1 << 10
 // transport stream.
 func (r *reading) readHTTP(ctx context.Context) error {
 	f := r.feed
+	in := r.in // which changes when FFmpeg takes over
 	warn := func(err error) {
-		f.journal.warn("a part of the input cannot be read: it continues without", f.in.Explain(err).Error())
+		f.journal.warn("a part of the input cannot be read: it continues without", in.Explain(err).Error())
 	}
 	client := r.in.Client()
 	f.memory.continueHLS(&hlsinput.Source{Address: r.in.Address(), Client: client, Health: &f.health, Warn: warn})
@@ -33,9 +34,7 @@ func (r *reading) readHTTP(ctx context.Context) error {
 		return r.in.Explain(err)
 	}
 	resp, err := client.Do(req)
-	if err != nil && strings.Contains(err.Error(), "transport connection broken") { // net/http refuses headers that FFmpeg accepts
-		return r.readByFFmpeg(ctx, nil)
-	} else if err != nil {
+	if err != nil {
 		return r.in.Explain(err)
 	}
 	defer resp.Body.Close()
@@ -110,6 +109,9 @@ func (r *reading) readHLS(ctx context.Context, first *http.Response) error {
 			hlsinput.TextSink
 		}{p, p, p.texts.ofHLS(ctx)})
 		p.mux.Flush()
+		if input.IsRefusal(err) {
+			return problem{r.in.Explain(err)}
+		}
 		if !errors.Is(err, hlsinput.ErrUnsupported) {
 			return err
 		}

@@ -273,7 +273,7 @@ func TestAnUnusableTrackIsNamed(t *testing.T) {
 }
 
 // Small devices send headers that net/http refuses.
-func TestFFmpegReadsAServerWithMalformedHeaders(t *testing.T) {
+func TestAServerWithMalformedHeadersIsRead(t *testing.T) {
 	t.Parallel()
 	content, err := os.ReadFile(clip(t, "a.ts", usualClip))
 	if err != nil {

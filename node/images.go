@@ -23,6 +23,7 @@ func (p *catalogFeed) imagePath(ref catalog.ImageRef) string {
 func (p *catalogFeed) serveImages(env *originEnv, cfg *config.Origin, next web.Handler) (web.Handler, error) {
 	o := images.Options{Records: p.records, Refusals: &p.refusals, Titles: next, Log: env.log, Registerer: env.registry}
 	o.FFmpeg = func() string { return p.config().Encoder.FFmpeg }
+	o.Sandbox = p.config().Sandbox()
 	o.Find = func(path string) (images.Source, bool) {
 		ref, ok := p.served.FindImage(path)
 		return images.Source(ref), ok

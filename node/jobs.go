@@ -55,7 +55,7 @@ func runVideoJobs(env *originEnv, cfg *config.Origin, with jobsOptions) (*videoJ
 	o := jobs.Options{
 		Room:       jobs.Room{FS: disk.OS(), Dir: cfg.Store.Dir, KeepFree: int64(cfg.Store.KeepFree)},
 		Library:    p.videos.library,
-		Transcoder: filmTranscoder(&cfg.Encoder, env.log),
+		Transcoder: filmTranscoder(cfg, env.log),
 		Settings:   func() jobs.Settings { return jobSettings(&env.config().VOD) },
 		Partner:    p.videos.partner,
 		Protect:    p.encryption.ProtectUpload,
@@ -132,8 +132,9 @@ func jobSettings(v *config.VOD) jobs.Settings {
 		Film: transcode.Settings{Ladder: v.Ladder, Exact: true, Codec: v.Codec, Preset: v.Preset, Segment: v.Segment}}
 }
 
-func filmTranscoder(e *config.Encoder, log *slog.Logger) *jobs.FFmpeg {
-	return &jobs.FFmpeg{Program: e.FFmpeg, CPU: float64(e.CPU) / 100, Memory: int64(e.Memory), Log: log}
+func filmTranscoder(cfg *config.Origin, log *slog.Logger) *jobs.FFmpeg {
+	e := &cfg.Encoder
+	return &jobs.FFmpeg{Program: e.FFmpeg, Sandbox: cfg.Sandbox(), CPU: float64(e.CPU) / 100, Memory: int64(e.Memory), Log: log}
 }
 
 // pieceMemory is what one FFmpeg is allowed for a piece of up to 1080p. With the default ladder it peaks at about 600 MiB.
@@ -231,7 +232,7 @@ func removeFilm(ctx context.Context, library *film.Library, name, version string
 func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
 	workers, room := filmWorkers(cfg, runtime.GOMAXPROCS(0), MemoryLimit()), jobs.Room{FS: disk.Private(), Dir: os.TempDir(), KeepFree: int64(cfg.Store.KeepFree)}
 	if f := b.lineup.Fleet; f != nil {
-		w := &jobs.Worker{Pieces: workers, Room: room, Transcoder: filmTranscoder(&cfg.Encoder, b.log)}
+		w := &jobs.Worker{Pieces: workers, Room: room, Transcoder: filmTranscoder(cfg, b.log)}
 		encodeForFleet(b.life, b.log, cfg, f, w)
 		return nil
 	}
@@ -255,7 +256,7 @@ func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
 		Machine:    cmp.Or(cfg.Encoder.Name, host),
 		Pieces:     workers,
 		Room:       room,
-		Transcoder: filmTranscoder(&cfg.Encoder, b.log),
+		Transcoder: filmTranscoder(cfg, b.log),
 		Client:     &http.Client{Transport: b.keepingOnlyTunnels(transport), CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 		Log:        b.log,
 	}

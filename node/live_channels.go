@@ -44,7 +44,7 @@ func newLiveChannels(env *originEnv, l *channels.Lineup, demand *channels.Demand
 	}
 	demand.Transcoder = c.transcoder
 	demand.Refuses = o.Refuses
-	env.warnOf(limitWarnings(&l.Config().Encoder))
+	env.warnOf(limitWarnings(&l.Config().Encoder), c.transcoder.Refusals)
 	return c, nil
 }
 

@@ -198,7 +198,7 @@ func checkInputs(ctx context.Context, e env, file string) (ok bool) {
 	if err != nil || !cfg.Encodes() {
 		return true // an edge, or one without inputs
 	}
-	tools, _, err := ffmpeg.Detect(ctx, cfg.Encoder.FFmpeg, "off")
+	tools, _, err := ffmpeg.Detect(ctx, cfg.Encoder.FFmpeg, "off", cfg.Sandbox())
 	if err != nil {
 		fmt.Fprintf(e.err, "%s: %v\n", file, err)
 		return false

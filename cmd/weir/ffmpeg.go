@@ -28,13 +28,16 @@ func examineFFmpeg(ctx context.Context, log *slog.Logger, cfg any) (stop func())
 }
 
 func logUnmetNeeds(ctx context.Context, log *slog.Logger, c *config.Origin) {
-	tools, err := ffmpeg.Find(ctx, c.Encoder.FFmpeg)
+	tools, err := ffmpeg.Find(ctx, c.Encoder.FFmpeg, c.Sandbox())
 	if ctx.Err() != nil {
 		return
 	}
 	if err != nil { // an origin may only take pushes, and a channel that needs FFmpeg logs an error
 		log.Info("no video or channel can be encoded", "error", err)
 		return
+	}
+	if err := ffmpeg.CanConfine(); err != nil && c.Encoder.Confine {
+		log.Warn("FFmpeg is not confined, so it can read weir's keys: weir doctor says what to do", "error", err)
 	}
 	if err := tools.TooOld(); err != nil {
 		log.Error("videos and ladders will fail: "+ffmpeg.Remedy, "error", err)

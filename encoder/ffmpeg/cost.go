@@ -24,7 +24,7 @@ func (t *Tools) Cost(ctx context.Context, heights []int) (percent float64, _ err
 		args = append(args, "-vf", "scale=-2:"+strconv.Itoa(h))
 		args = append(args, strings.Fields("-c:v libx264 -preset veryfast -threads 1 -f null -")...)
 	}
-	_, took, err := timedOutput(ctx, measureWithin, t.Program, args...)
+	_, took, err := t.Sandbox.timedOutput(ctx, measureWithin, t.Program, args...)
 	if err != nil {
 		return 0, err
 	}

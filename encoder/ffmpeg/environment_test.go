@@ -7,16 +7,18 @@ import (
 	"testing"
 )
 
-func TestFFmpegGetsNoCredentialsOfTheBucket(t *testing.T) {
+func TestFFmpegGetsNoSecretOfTheEnvironment(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "hush")
+	t.Setenv("WEIR_TOKEN", "hush")
+	t.Setenv("PGPASSWORD", "hush")
 	t.Setenv("LIBVA_DRIVER_NAME", "kept")
-	args := []string{"-c", "echo $AWS_SECRET_ACCESS_KEY$LIBVA_DRIVER_NAME"}
+	args := []string{"-c", "echo $AWS_SECRET_ACCESS_KEY$WEIR_TOKEN$PGPASSWORD$LIBVA_DRIVER_NAME"}
 	p, err := Start(Options{Program: "sh", Args: args})
 	if err != nil {
 		t.Fatal(err)
 	}
 	started, _ := io.ReadAll(p.Out)
-	asked, err := output(t.Context(), "sh", args...)
+	asked, err := Sandbox{}.output(t.Context(), "sh", args...)
 	if err = errors.Join(err, p.Wait()); err != nil || string(started)+string(asked) != "kept\nkept\n" {
 		t.Errorf("%q, %q, %v", started, asked, err)
 	}

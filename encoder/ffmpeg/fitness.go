@@ -87,12 +87,12 @@ func (t *Tools) Lacks(c Component) bool {
 func (t *Tools) MapsTones() bool { return !t.Lacks(Component{Filter, "zscale"}) }
 
 // lazyLists returns for each kind a function that has FFmpeg list its components, once.
-func lazyLists(program string) map[Kind]func() map[string]bool {
+func lazyLists(program string, s Sandbox) map[Kind]func() map[string]bool {
 	lists := map[Kind]func() map[string]bool{}
 	for _, kind := range []Kind{Filter, Protocol} {
 		lists[kind] = sync.OnceValue(func() map[string]bool {
 			// Without a list nothing is known to be missing, and the run that needs a component reports it.
-			text, _ := output(context.Background(), program, "-hide_banner", "-"+string(kind)+"s")
+			text, _ := s.output(context.Background(), program, "-hide_banner", "-"+string(kind)+"s")
 			return parseList(text)
 		})
 	}

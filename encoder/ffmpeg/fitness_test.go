@@ -23,7 +23,7 @@ func TestTheReleaseIsReadFromAnyBuild(t *testing.T) {
 // The operator reads why a card does not work, and not what followed from that.
 func TestAProbeReportsItsCause(t *testing.T) {
 	program := script(t, `printf 'libva info: 1.17\nCannot load libcuda.so.1\nNothing was written\n' >&2; exit 1`)
-	if _, err := output(t.Context(), program); err == nil || err.Error() != "Cannot load libcuda.so.1" {
+	if _, err := (Sandbox{}).output(t.Context(), program); err == nil || err.Error() != "Cannot load libcuda.so.1" {
 		t.Error(err)
 	}
 }

@@ -15,8 +15,8 @@ const (
 )
 
 // Frame returns the first frame of a video in MP4 or MPEG-TS as JPEG.
-func Frame(ctx context.Context, program string, video []byte) ([]byte, error) {
-	p, err := Start(Options{Program: program, Input: true, Nice: 10, Args: []string{
+func Frame(ctx context.Context, program string, s Sandbox, video []byte) ([]byte, error) {
+	p, err := Start(Options{Program: program, Sandbox: s, Input: true, Nice: 10, Args: []string{
 		"-threads", "1", "-protocol_whitelist", "pipe", "-format_whitelist", "mov,mpegts", "-i", "pipe:0", "-map", "0:v:0", "-frames:v", "1",
 		"-vf", fmt.Sprintf("yadif=deint=interlaced,scale=trunc(%d*dar/2)*2:%[1]d", FrameHeight), "-pix_fmt", "yuvj420p", "-q:v", "4", "-f", "mjpeg", "pipe:1"}})
 	if err != nil {

@@ -1,7 +1,7 @@
 // Package ffmpeg runs FFmpeg and detects its capabilities.
 //
 // It promises that a process ends when the caller kills it or closes its pipes, and when weir ends, however that
-// happens, and that secrets are masked in its log.
+// happens, that it runs in a [Sandbox], and that secrets are masked in its log.
 package ffmpeg
 
 import (
@@ -23,7 +23,11 @@ import (
 // Options configures a process.
 type Options struct {
 	Program string
-	Args    []string
+	Args    []string // every user of the machine can read them, so secrets belong in Scripts or Env
+	Scripts []string // texts that FFmpeg reads from the pipes after Pipes
+	Env     []string // is added to the little that it gets of weir's environment
+	Sandbox Sandbox
+	Access  Access
 	Input   bool     // the caller writes to Process.In, which FFmpeg reads as pipe:0
 	Stdin   *os.File // without Input: a file that FFmpeg opens as [Stdin], so that it never sees its name
 	Nice    int      // its niceness, if that is more than weir's own
@@ -53,6 +57,7 @@ type Process struct {
 
 	cmd     *exec.Cmd
 	secrets redact.Secrets
+	sandbox Sandbox
 	usual   []string
 	ended   chan struct{}
 	err     error // of its end, set before ended is closed
@@ -64,8 +69,8 @@ type Process struct {
 
 // Start starts a process.
 func Start(o Options) (*Process, error) {
-	p := &Process{cmd: exec.Command(o.Program, o.Args...), usual: o.Usual, secrets: o.Secrets, ended: make(chan struct{})}
-	p.cmd.Env = environment()
+	p := &Process{cmd: exec.Command(o.Program, o.Args...), sandbox: o.Sandbox, usual: o.Usual, secrets: o.Secrets, ended: make(chan struct{})}
+	p.cmd.Env = append(environment(), o.Env...)
 	var theirs []*os.File // ends of pipes that the process has
 	fail := func(err error) (*Process, error) {
 		for _, f := range append(theirs, p.files()...) {
@@ -108,6 +113,17 @@ func Start(o Options) (*Process, error) {
 		}
 		p.Pipes, p.cmd.ExtraFiles = append(p.Pipes, ours), append(p.cmd.ExtraFiles, their)
 	}
+	for _, script := range o.Scripts {
+		ours, their, err := pipe(true)
+		if err != nil {
+			return fail(err)
+		}
+		p.cmd.ExtraFiles = append(p.cmd.ExtraFiles, their)
+		go func() {
+			_, _ = io.WriteString(ours, script) // it fails if the process has ended, which says why
+			_ = ours.Close()
+		}()
+	}
 	errs, their, err := pipe(false)
 	if err != nil {
 		return fail(err)
@@ -118,7 +134,8 @@ func Start(o Options) (*Process, error) {
 		_ = errs.Close()
 		return fail(err)
 	}
-	if err := spawn(p.cmd); err != nil {
+	untie, err := o.Sandbox.spawn(p.cmd, o.Access)
+	if err != nil {
 		_ = release()
 		_ = errs.Close()
 		return fail(err)
@@ -133,6 +150,7 @@ func Start(o Options) (*Process, error) {
 		p.readLog(errs, o.Line)
 		_ = errs.Close()
 		p.err = p.cmd.Wait()
+		untie()
 		p.killed = release()
 		close(p.ended)
 	}()
@@ -203,7 +221,10 @@ func (p *Process) keep(l Line) {
 
 // harmless lists warnings that FFmpeg logs for healthy sources, or that operators cannot act on.
 var harmless = []string{"Last message repeated", "Timestamps are unset in a packet", "codec frame size is not set", "Thread message queue blocking",
-	"invalid concatenated file detected", "Too many bits"}
+	"invalid concatenated file detected", "Too many bits",
+	// These come of the way in which Scripts name an input. The last ones repeat its secrets, in a form that is not masked.
+	"Unused options for", "guessed channel layout is 'mono'", "EOF timestamp not reliable", "Failed to avformat_open_input", "filter 'amovie'",
+	"amovie=filename"}
 
 func withoutNumbers(s string) string {
 	return strings.Map(func(r rune) rune {
@@ -251,18 +272,14 @@ func (p *Process) Wait() error {
 		return fmt.Errorf("FFmpeg: %w", p.err)
 	}
 	if said := p.Messages(); len(said) > 0 {
-		return cmp.Or(findUnfit(said), fmt.Errorf("FFmpeg: %s", mostSpecific(said)))
+		why := mostSpecific(said)
+		return cmp.Or(findUnfit(said), fmt.Errorf("FFmpeg: %s%s", why, p.sandbox.advice(why)))
 	}
 	return fmt.Errorf("FFmpeg: %w", p.err)
 }
 
 // caughtSignal is the exit code of an FFmpeg that SIGTERM or SIGINT has stopped.
 const caughtSignal = 255
-
-// environment is weir's without the credentials of its bucket.
-func environment() []string {
-	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "AWS_") })
-}
 
 const refused = "srt: the other side refuses: "
 
@@ -302,7 +319,8 @@ func mostSpecific(said []string) string {
 var general = []string{"Conversion failed", "Error opening output file", "Error initializing output stream", "Error writing trailer", "Error closing file",
 	"Exiting normally", "Error while opening encoder", "Could not write header", "Could not open encoder",
 	"frames left in the queue", "Error opening input file ", "Error : ", "Error splitting the argument list", "Task finished with error", "Terminating thread",
-	"Nothing was written", "Error sending frames", "Error initializing complex filters", "To ignore this, add"}
+	"Nothing was written", "Error sending frames", "Error initializing complex filters", "To ignore this, add",
+	"Impossible to open"}
 
 // Kill ends the process at once.
 func (p *Process) Kill() { _ = signalGroup(p.cmd.Process, syscall.SIGKILL) }

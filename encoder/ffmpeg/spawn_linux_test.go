@@ -77,7 +77,7 @@ func TestStartsLeaveNothingOpen(t *testing.T) {
 		var before int
 		var known goleak.Option
 		for i := range 51 {
-			if i == 1 { // the first start makes the thread that starts all
+			if i == 1 { // the first start opens the poller
 				before, known = descriptors(t), goleak.IgnoreCurrent()
 			}
 			p, err := Start(Options{Program: program, Input: true, Pipes: 2})

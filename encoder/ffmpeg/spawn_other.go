@@ -3,6 +3,7 @@
 package ffmpeg
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"syscall"
@@ -11,10 +12,13 @@ import (
 // Stdin is the address at which FFmpeg opens Options.Stdin as a file in which it can seek.
 const Stdin = "file:/dev/fd/0"
 
+// CanConfine returns why a [Sandbox] has no effect on this machine.
+func CanConfine() error { return errors.New("only Linux has Landlock") }
+
 // spawn starts a process. When weir ends, the pipes that FFmpeg writes to are closed, which ends it too.
-func spawn(cmd *exec.Cmd) error {
+func (Sandbox) spawn(cmd *exec.Cmd, _ Access) (release func(), err error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	return cmd.Start()
+	return func() {}, cmd.Start()
 }
 
 func grow(*os.File) {}

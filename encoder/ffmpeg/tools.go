@@ -17,6 +17,7 @@ import (
 // Tools is what an installed FFmpeg can do.
 type Tools struct {
 	Program  string
+	Sandbox  Sandbox // of all its processes
 	Version  string
 	Hardware Hardware // what encodes; "": software
 	Device   string   // of Hardware, where it has a file
@@ -48,14 +49,14 @@ const (
 
 // Detect looks at an FFmpeg, and finds its hardware encoder if one is wanted: any of them for "auto", none for "off".
 // why says in one line why there is none although one was wanted.
-func Detect(ctx context.Context, program, hardware string) (t *Tools, why error, err error) {
+func Detect(ctx context.Context, program, hardware string, s Sandbox) (t *Tools, why error, err error) {
 	var errFont error
 	var drawing sync.WaitGroup
 	drawing.Go(func() { // without a font, drawtext makes FFmpeg fail
 		const draw = "-nostdin -v error -f lavfi -i color=size=64x64:rate=1,drawtext=text=x -frames:v 1 -f null -"
-		_, errFont = output(ctx, program, strings.Fields(draw)...)
+		_, errFont = s.output(ctx, program, strings.Fields(draw)...)
 	})
-	t, err = Find(ctx, program)
+	t, err = Find(ctx, program, s)
 	drawing.Wait()
 	if err != nil {
 		return nil, nil, err
@@ -68,7 +69,7 @@ func Detect(ctx context.Context, program, hardware string) (t *Tools, why error,
 }
 
 // Find reads the version and the encoders of an FFmpeg. Unlike [Detect], it tries nothing out.
-func Find(ctx context.Context, program string) (*Tools, error) {
+func Find(ctx context.Context, program string, s Sandbox) (*Tools, error) {
 	path, err := exec.LookPath(program)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
@@ -76,15 +77,15 @@ func Find(ctx context.Context, program string) (*Tools, error) {
 	case err != nil:
 		return nil, fmt.Errorf("FFmpeg is missing: no program %s (encoder.ffmpeg): install it, as with apt-get install ffmpeg", program)
 	}
-	t := &Tools{Program: path, lists: lazyLists(path)}
+	t := &Tools{Program: path, Sandbox: s, lists: lazyLists(path, s)}
 	var version, encoders []byte
 	var errVersion, errEncoders error
 	var all sync.WaitGroup // in parallel: each start of FFmpeg delays the channels by 0.1 s
-	all.Go(func() { version, errVersion = output(ctx, path, "-version") })
-	all.Go(func() { encoders, errEncoders = output(ctx, path, "-hide_banner", "-encoders") })
+	all.Go(func() { version, errVersion = s.output(ctx, path, "-version") })
+	all.Go(func() { encoders, errEncoders = s.output(ctx, path, "-hide_banner", "-encoders") })
 	all.Wait()
 	if errVersion != nil {
-		return nil, fmt.Errorf("%s -version (encoder.ffmpeg): %w", path, errVersion)
+		return nil, fmt.Errorf("%s -version (encoder.ffmpeg): %w%s", path, errVersion, s.advice(errVersion.Error()))
 	}
 	f := strings.Fields(string(version))
 	if len(f) < 3 || f[0] != "ffmpeg" || f[1] != "version" {
@@ -103,8 +104,8 @@ var ErrSlow = errors.New("gave no response in time")
 
 // Presume returns what stands in for an FFmpeg that is slow: a complete one without hardware, of the oldest release
 // that weir supports.
-func Presume(program string) *Tools {
-	return &Tools{Program: program, presumed: true, release: release{5, 1}}
+func Presume(program string, s Sandbox) *Tools {
+	return &Tools{Program: program, Sandbox: s, presumed: true, release: release{5, 1}}
 }
 
 // Software returns the same FFmpeg without its hardware encoder.
@@ -151,7 +152,7 @@ func (t *Tools) findHardware(ctx context.Context, wanted, dev string) error {
 		}
 		device, err := t.try(ctx, h, dev)
 		if err == nil {
-			options, err := output(ctx, t.Program, "-hide_banner", "-h", "encoder=h264_"+string(h))
+			options, err := t.Sandbox.output(ctx, t.Program, "-hide_banner", "-h", "encoder=h264_"+string(h))
 			t.Hardware, t.Device, t.DropsCaptions = h, device, err == nil && !bytes.Contains(options, []byte("a53"))
 			return nil
 		}
@@ -181,7 +182,7 @@ func (t *Tools) try(ctx context.Context, h Hardware, dev string) (device string,
 	for _, device := range devices {
 		args := append([]string{"-nostdin", "-v", "error"}, DeviceArgs(h, device)...)
 		args = append(args, "-f", "lavfi", "-i", "color=size=320x240:rate=25", "-vf", Upload(h, false), "-frames:v", "5", "-c:v", encoder, "-f", "null", "-")
-		if _, err = output(ctx, t.Program, args...); err == nil || h == NVENC { // NVENC tries all cards by itself
+		if _, err = t.Sandbox.output(ctx, t.Program, args...); err == nil || h == NVENC { // NVENC tries all cards by itself
 			return device, err
 		}
 		whys = append(whys, device+": "+err.Error())
@@ -218,13 +219,13 @@ func Upload(h Hardware, tenBits bool) string {
 }
 
 // output runs a command that ends by itself. The error is the first line that it wrote: the others are consequences.
-func output(ctx context.Context, program string, args ...string) ([]byte, error) {
-	text, _, err := timedOutput(ctx, queryTimeout, program, args...)
+func (s Sandbox) output(ctx context.Context, program string, args ...string) ([]byte, error) {
+	text, _, err := s.timedOutput(ctx, queryTimeout, program, args...)
 	return text, err
 }
 
 // timedOutput is output with that timeout, and also returns the CPU time that the command took.
-func timedOutput(ctx context.Context, timeout time.Duration, program string, args ...string) ([]byte, time.Duration, error) {
+func (s Sandbox) timedOutput(ctx context.Context, timeout time.Duration, program string, args ...string) ([]byte, time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
@@ -232,9 +233,10 @@ func timedOutput(ctx context.Context, timeout time.Duration, program string, arg
 	cmd.Env = append(environment(), "AV_LOG_FORCE_NOCOLOR=1")
 	var out, errs cappedOutput
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &errs, time.Second
-	err := spawn(cmd)
+	release, err := s.spawn(cmd, Access{})
 	if err == nil {
 		err = cmd.Wait()
+		release()
 	}
 	switch {
 	case err == nil:

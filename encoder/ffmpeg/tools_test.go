@@ -30,7 +30,7 @@ esac`)
 
 func TestDetectListsWhatFFmpegHas(t *testing.T) {
 	tier.Long(t)
-	tools, why, err := Detect(t.Context(), imitation(t, "mpeg4", "libx265"), "off")
+	tools, why, err := Detect(t.Context(), imitation(t, "mpeg4", "libx265"), "off", Sandbox{})
 	if err != nil || why != nil {
 		t.Fatal(err, why)
 	}
@@ -45,7 +45,7 @@ func TestDetectListsWhatFFmpegHas(t *testing.T) {
 	if tools.Need("libx265") != nil || tools.Need("libx264") == nil || tools.Writes {
 		t.Errorf("what it lacks: %v, writes %t", tools.Need("libx264"), tools.Writes)
 	}
-	if tools, _, err = Detect(t.Context(), "ffmpeg", "off"); err != nil || !tools.Has("libx264") || tools.Version == "" {
+	if tools, _, err = Detect(t.Context(), "ffmpeg", "off", Sandbox{}); err != nil || !tools.Has("libx264") || tools.Version == "" {
 		t.Errorf("the real one: %+v, %v", tools, err)
 	}
 }
@@ -54,7 +54,7 @@ func TestDetectListsWhatFFmpegHas(t *testing.T) {
 func TestDetectSaysWhatIsNoFFmpeg(t *testing.T) {
 	f := func(program, want string) {
 		t.Helper()
-		_, _, err := Detect(t.Context(), program, "off")
+		_, _, err := Detect(t.Context(), program, "off", Sandbox{})
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "encoder.ffmpeg") {
 			t.Errorf("%s: %v", program, err)
 		}
@@ -88,7 +88,7 @@ func TestDetectDoesNotWaitForAProgramThatHangs(t *testing.T) {
 	defer cancel()
 	began, late, done := time.Now(), time.After(time.Minute), make(chan error, 1)
 	go func() {
-		_, _, err := Detect(ctx, program, "off")
+		_, _, err := Detect(ctx, program, "off", Sandbox{Off: true}) // the script writes to the pipe
 		done <- err
 	}()
 	select {
@@ -116,7 +116,7 @@ func TestDetectDoesNotWaitForAProgramThatHangs(t *testing.T) {
 func TestWhyThereIsNoHardwareIsOneLine(t *testing.T) {
 	f := func(program, hardware string, want ...string) {
 		t.Helper()
-		tools, why, err := Detect(t.Context(), program, hardware)
+		tools, why, err := Detect(t.Context(), program, hardware, Sandbox{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,7 +1,6 @@
 package input
 
 import (
-	"bytes"
 	"cmp"
 	"compress/gzip"
 	"context"
@@ -39,31 +38,48 @@ const (
 // password and secret headers only to the input's own server. Only a request's context limits the time for the body.
 // Pass its errors through Explain, and call CloseIdleConnections when the input is closed.
 func (in *Input) Client() *http.Client {
-	config := &tls.Config{InsecureSkipVerify: !in.settings.verify, Renegotiation: tls.RenegotiateOnceAsClient}
-	if !in.settings.verify { // cameras and old servers have nothing newer
+	if in.rules.Fenced {
+		return in.clientWithin(in.fence())
+	}
+	return in.client()
+}
+
+// client is Client for any address.
+func (in *Input) client() *http.Client {
+	cookies, _ := cookiejar.New(nil) // it never fails
+	return &http.Client{
+		Jar: &jar{Jar: cookies, known: map[[3]string]bool{}},
+		Transport: &transport{settings: in.settings, own: cmp.Or(in.Address(), &url.URL{}), Transport: &http.Transport{
+			Proxy: proxy, DialContext: forHTTP(dns.Dial(connectTimeout)), TLSClientConfig: in.tlsConfig(), DisableCompression: true, MaxIdleConns: 16, MaxIdleConnsPerHost: 4,
+			TLSHandshakeTimeout: connectTimeout, ResponseHeaderTimeout: headerTimeout, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: maxHeader,
+		}},
+		CheckRedirect: func(req *http.Request, via []*http.Request) error {
+			if len(via) > maxRedirects {
+				return fmt.Errorf("the source redirects more than %d times", maxRedirects)
+			}
+			req.Header.Del("Referer") // net/http would send the URL, with its token, to the next server
+			return checkScheme(req.URL)
+		},
+	}
+}
+
+// checkScheme returns why a redirect is not followed.
+func checkScheme(to *url.URL) error {
+	if kindOf[to.Scheme] != HTTP {
+		return fmt.Errorf("the source redirects to %.12s:, and weir follows only to http and https", to.Scheme)
+	}
+	return nil
+}
+
+func (in *Input) tlsConfig() *tls.Config {
+	config := &tls.Config{InsecureSkipVerify: !in.verifies(), Renegotiation: tls.RenegotiateOnceAsClient}
+	if !in.verifies() { // cameras and old servers have nothing newer
 		config.MinVersion = tls.VersionTLS10
 		for _, suite := range append(tls.CipherSuites(), tls.InsecureCipherSuites()...) {
 			config.CipherSuites = append(config.CipherSuites, suite.ID)
 		}
 	}
-	cookies, _ := cookiejar.New(nil) // it never fails
-	return &http.Client{
-		Jar: &jar{Jar: cookies, known: map[[3]string]bool{}},
-		Transport: &transport{settings: in.settings, own: cmp.Or(in.Address(), &url.URL{}), Transport: &http.Transport{
-			Proxy: proxy, DialContext: dial, TLSClientConfig: config, DisableCompression: true, MaxIdleConns: 16, MaxIdleConnsPerHost: 4,
-			TLSHandshakeTimeout: connectTimeout, ResponseHeaderTimeout: headerTimeout, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10,
-		}},
-		CheckRedirect: func(req *http.Request, via []*http.Request) error {
-			switch {
-			case len(via) > maxRedirects:
-				return fmt.Errorf("the source redirects more than %d times", maxRedirects)
-			case kindOf[req.URL.Scheme] != HTTP:
-				return fmt.Errorf("the source redirects to %.12s:, and weir follows only to http and https", req.URL.Scheme)
-			}
-			req.Header.Del("Referer") // net/http would send the URL, with its token, to the next server
-			return nil
-		},
-	}
+	return config
 }
 
 // A transport adds an input's options to each request, also after a redirect.
@@ -79,6 +95,10 @@ func WantsDigest(resp *http.Response) bool {
 	return resp.StatusCode == http.StatusUnauthorized && containsAny(strings.Join(resp.Header.Values("WWW-Authenticate"), " "), "digest")
 }
 
+func isDigest(req *http.Request) bool {
+	return strings.HasPrefix(req.Header.Get("Authorization"), "Digest ")
+}
+
 // RoundTrip implements http.RoundTripper.
 func (t *transport) RoundTrip(given *http.Request) (*http.Response, error) {
 	req := given.Clone(given.Context())
@@ -86,10 +106,11 @@ func (t *transport) RoundTrip(given *http.Request) (*http.Response, error) {
 	req.Header.Set("Accept", cmp.Or(req.Header.Get("Accept"), "*/*"))
 	own := t.isOwn(req.URL)
 	// A camera that wants Digest keeps its password off the network, so without TLS the server has to ask first.
-	withheld := own && t.own.User != nil && req.URL.Scheme != "https" && !t.challenged.Load()
+	logsIn := own && t.own.User != nil && !isDigest(req)
+	withheld := logsIn && req.URL.Scheme != "https" && !t.challenged.Load()
 	if withheld {
 		req.Header.Del("Authorization") // net/http has set it from the URL
-	} else if own && t.own.User != nil {
+	} else if logsIn {
 		password, _ := t.own.User.Password()
 		req.SetBasicAuth(t.own.User.Username(), password)
 	}
@@ -128,7 +149,7 @@ func (t *transport) RoundTrip(given *http.Request) (*http.Response, error) {
 // isOwn reports whether a URL is on the input's own server, which may have moved from http to https.
 func (t *transport) isOwn(u *url.URL) bool {
 	port := func(u *url.URL) string {
-		return cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
+		return cmp.Or(u.Port(), usualPorts[u.Scheme])
 	}
 	return strings.EqualFold(u.Hostname(), t.own.Hostname()) &&
 		(u.Scheme == t.own.Scheme && port(u) == port(t.own) || u.Scheme == "https" && port(u) == "443" && port(t.own) == "80")
@@ -152,33 +173,25 @@ func proxy(req *http.Request) (*url.URL, error) {
 	return u, nil
 }
 
-func dial(ctx context.Context, network, address string) (net.Conn, error) {
-	c, err := dns.Dial(connectTimeout)(ctx, network, address)
-	if err != nil {
-		return nil, err
+// dial connects to an address that the input's rules allow.
+func (in *Input) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if in.rules.Fenced {
+		return in.fence().dial(ctx, network, address)
 	}
-	return &icyConn{Conn: rawsocket.Wrap(c)}, nil
+	return dns.Dial(connectTimeout)(ctx, network, address)
 }
 
-// An icyConn turns SHOUTcast's status line, ICY 200 OK, into that of HTTP.
-type icyConn struct {
-	net.Conn
-	rest io.Reader
-}
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Read implements io.Reader.
-func (c *icyConn) Read(p []byte) (int, error) {
-	if c.rest == nil {
-		start := make([]byte, len("ICY"))
-		if _, err := io.ReadFull(c.Conn, start); err != nil {
-			return 0, err
+// forHTTP returns a function that makes the connections of a client with dial.
+func forHTTP(dial dialFunc) dialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
 		}
-		if string(start) == "ICY" {
-			start = []byte("HTTP/1.0")
-		}
-		c.rest = io.MultiReader(bytes.NewReader(start), c.Conn)
+		return &lenientConn{Conn: rawsocket.Wrap(c)}, nil
 	}
-	return c.rest.Read(p)
 }
 
 // A jar keeps a bounded number of cookies.
@@ -216,7 +229,10 @@ func (in *Input) Explain(err error) error {
 	text = in.hideSecrets([]string{quotedURL.ReplaceAllString(text, hidden)})[0]
 	text = redact.Secrets(in.hiddenNames()).Text(text)
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		text += " (the input has verify_tls)"
+		text += " (the option verify_tls=false accepts any certificate)"
+	}
+	if in.rules.Fenced && errors.Is(err, ErrPrivate) {
+		text += " (weir source set NAME --allow-private allows that)"
 	}
 	return &explained{text, err}
 }

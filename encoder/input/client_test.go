@@ -6,15 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
-
-	"weir/bench/tier"
-	"weir/encoder/ffmpeg"
 )
 
 func serveHTTP(t *testing.T, h http.HandlerFunc) (host string) {
@@ -105,33 +101,6 @@ func TestUnusualServers(t *testing.T) {
 	}
 	if err := parsed(t, "http://h/").Explain(&url.Error{Op: "Get", URL: "http://h/", Err: context.Canceled}); !errors.Is(err, context.Canceled) || err.Error() != "context canceled" {
 		t.Error(err)
-	}
-}
-
-// weir and FFmpeg send the same options, and accept a self-signed certificate unless the input has verify_tls.
-func TestWeirAndFFmpegAgreeOnOptions(t *testing.T) {
-	tier.Need(t, "ffmpeg")
-	const audio = ".snd\x00\x00\x00\x18\x00\x00\x00\x04\x00\x00\x00\x01\x00\x00\x1f\x40\x00\x00\x00\x01abcd"
-	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.UserAgent() == "My Player" && r.Header.Get("X-Key") == "k" {
-			fmt.Fprint(w, audio)
-		}
-	}))
-	s.Config.ErrorLog = log.New(io.Discard, "", 0)
-	s.StartTLS()
-	defer s.Close()
-	for more, want := range map[string]string{"": audio, "&verify_tls=true": "unknown authority (the input has verify_tls)"} {
-		text := s.URL + "/a|User-Agent=My Player&X-Key=k" + more
-		if got := fetched(t, text); !strings.Contains(got, want) {
-			t.Errorf("%s: %q", text, got)
-		}
-		p, err := ffmpeg.Start(ffmpeg.Options{Program: "ffmpeg", Args: append(parsed(t, text).source, "-loglevel", "level+info", "-nostdin", "-f", "null", "-")})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := p.Wait(); (err == nil) != (more == "") || err != nil && !strings.Contains(err.Error(), "certificate") {
-			t.Errorf("%s: %v", text, err)
-		}
 	}
 }
 

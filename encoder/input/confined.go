@@ -136,15 +136,20 @@ func withoutPort(address string) string {
 // ConfinedClient is [Input.Client] for a URL that a list or an EPG has named. It connects to no private address but
 // those of own, which is that source's host, with or without a port. A file has "".
 func (in *Input) ConfinedClient(own string) *http.Client {
-	return in.clientWithin(fence{own: withoutPort(own), lookup: dns.Lookup, proxy: proxy})
+	fenced := in.Under(Rules{Fenced: true, Own: own})
+	return fenced.Client()
+}
+
+func (in *Input) fence() fence {
+	return fence{own: withoutPort(in.rules.Own), lookup: dns.Lookup, proxy: proxy}
 }
 
 func (in *Input) clientWithin(f fence) *http.Client {
-	c := in.Client()
+	c := in.client()
 	proxied := c.Transport.(*transport)
 	proxied.Proxy = f.proxy
 	direct := &transport{Transport: proxied.Clone(), settings: proxied.settings, own: proxied.own}
-	direct.Proxy, direct.DialContext = nil, f.dial
+	direct.Proxy, direct.DialContext = nil, forHTTP(f.dial)
 	c.Transport = &fencedTransport{f, direct, proxied}
 	return c
 }

@@ -52,6 +52,7 @@ type Input struct {
 	masks   map[string]string // what is shown in the place of those words of source that are not known to be harmless
 
 	settings settings
+	rules    Rules
 }
 
 // Forms says what may be written, for errors.

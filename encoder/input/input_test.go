@@ -43,7 +43,7 @@ func TestInputsAsTheyAreWritten(t *testing.T) {
 	f("RTMP://host:1935/live/news?a=b&&program=2&c=%zz", RTMP, rtmp+"rtmp://host:1935/live/news?a=b&&program=2&c=%zz")
 	f("rtsp://admin:p%40ss@10.0.0.7/ch0", RTSP, "-rtsp_flags prefer_tcp -fpsprobesize 0 -analyzeduration 2000000 -i rtsp://admin:p%40ss@10.0.0.7/ch0")
 	f("rtsp://admin:p@ss@10.0.0.7/ch0", RTSP, "-rtsp_flags prefer_tcp -fpsprobesize 0 -analyzeduration 2000000 -i rtsp://admin:p%40ss@10.0.0.7/ch0")
-	f("https://host/a b.ts?x=1&&program=5", HTTP, "-tls_verify 0 -analyzeduration 2000000 -i https://host/a%20b.ts?x=1&&program=5")
+	f("https://host/a b.ts?x=1&&program=5", HTTP, "-analyzeduration 2000000 -i https://host/a%20b.ts?x=1&&program=5")
 	f("HTTP://host/Live.M3U8?x=1", HLS, "-i http://host/Live.M3U8?x=1")
 
 	f("/srv/film.mp4", File, "-i file:/srv/film.mp4")

@@ -12,7 +12,7 @@ import (
 )
 
 // An Option is a setting of one input, or a header of its requests. Options follow the URL as they do in IPTV lists:
-// URL|User-Agent=Player&Referer=https://example.com/&verify_tls=true.
+// URL|User-Agent=Player&Referer=https://example.com/&verify_tls=false.
 type Option struct{ Name, Value string }
 
 // The options that are no plain headers.
@@ -191,7 +191,7 @@ func usesTLS(protocol string) bool {
 	return protocol == "https" || protocol == "rtsps" || protocol == "rtmps"
 }
 
-// args returns the settings as options of FFmpeg, which stops at an option that the protocol does not consume.
+// args returns the settings of RTSP as options of FFmpeg. Those of HTTP and TLS are for weir's own connections.
 func (s *settings) args(protocol string) (args []string) {
 	switch transport := cmp.Or(s.transport, protocol); transport {
 	case "rtsp":
@@ -203,20 +203,16 @@ func (s *settings) args(protocol string) (args []string) {
 	case s.transport:
 		args = []string{"-rtsp_transport", transport}
 	}
-	if s.userAgent != "" {
+	if s.userAgent != "" && kindOf[protocol] == RTSP {
 		args = append(args, "-user_agent", s.userAgent)
 	}
-	if len(s.headers) > 0 {
-		var lines string
-		for _, h := range s.headers {
-			lines += h.Name + ": " + h.Value + "\r\n"
-		}
-		args = append(args, "-headers", lines)
-	}
-	if protocol == "https" || protocol == "rtmps" { // the default differs between versions
-		args = append(args, s.verifyArgs()...)
-	}
 	return args
+}
+
+// VerifiesByDefault reports whether the input uses TLS, and has no verify_tls.
+func (in *Input) VerifiesByDefault() bool {
+	protocol, _, _ := strings.Cut(in.URL(), ":")
+	return usesTLS(protocol) && !in.settings.verifySet
 }
 
 // Advice returns what the operator should know about an input that is valid.
@@ -224,9 +220,6 @@ func (in *Input) Advice() (advice []string) {
 	text, _ := Cut(in.Text)
 	protocol, rest, _ := strings.Cut(text, "://")
 	protocol = strings.ToLower(protocol)
-	if usesTLS(protocol) && !in.settings.verifySet {
-		advice = append(advice, "the source's certificate is not verified: write the input as {url: URL, verify_tls: true}, or with false to accept any certificate")
-	}
 	if kindOf[protocol] != HTTP {
 		return advice
 	}
@@ -234,16 +227,9 @@ func (in *Input) Advice() (advice []string) {
 		advice = append(advice, "the URL is read as HOST:PORT with an @ in its path: if it starts with a user and password, write / as %2F and ? as %3F in the password")
 	}
 	if m := misplacedOption.FindStringSubmatch(rest); m != nil {
-		advice = append(advice, m[1]+"= behind the ? goes to the server as a part of the URL: to set an option, write the input as {url: URL, user_agent: NAME, headers: {NAME: VALUE}, verify_tls: true}")
+		advice = append(advice, m[1]+"= behind the ? goes to the server as a part of the URL: to set an option, write the input as {url: URL, user_agent: NAME, headers: {NAME: VALUE}, verify_tls: false}")
 	}
 	return advice
 }
 
 var misplacedOption = regexp.MustCompile(`[?&](user[-_]agent|headers|tls_verify|verify_tls)=`)
-
-func (s *settings) verifyArgs() []string {
-	if s.verify {
-		return []string{"-tls_verify", "1"}
-	}
-	return []string{"-tls_verify", "0"}
-}

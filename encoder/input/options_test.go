@@ -23,20 +23,33 @@ func TestOptionsFollowTheURL(t *testing.T) {
 		if in.URL() != url {
 			t.Errorf("%s has the URL %s", text, in.URL())
 		}
-		if got := in.settings.args(url[:strings.Index(url, ":")]); !slices.Equal(got, options) || !strings.Contains(strings.Join(in.source, " "), strings.Join(options, " ")) {
-			t.Errorf("%s: FFmpeg gets %q, want %q", text, in.source, options)
+		got := in.settings.args(url[:strings.Index(url, ":")])
+		if !strings.Contains(strings.Join(in.source, " "), strings.Join(got, " ")) {
+			t.Errorf("%s: FFmpeg gets %q, want %q", text, in.source, got)
+		}
+		if in.Address() != nil && in.settings.userAgent != "" {
+			got = append(got, "User-Agent: "+in.settings.userAgent)
+		}
+		for _, h := range in.settings.headers {
+			got = append(got, h.Name+": "+h.Value)
+		}
+		if !in.verifies() {
+			got = append(got, "unverified")
+		}
+		if !slices.Equal(got, options) {
+			t.Errorf("%s has %q, want %q", text, got, options)
 		}
 	}
-	f("http://h/a.ts|User-Agent=Player/1 (X11; a&b)", "http://h/a.ts", "-user_agent", "Player/1 (X11; a&b)")
-	f(`http://h/a.ts?x=1|user-agent="My+Player%2F1"|referrer=http://r/?a%3D1%26b`, "http://h/a.ts?x=1", "-user_agent", "My Player/1", "-headers", "Referer: http://r/?a=1&b\r\n")
-	f("http://h/a?ids=1|2|X-Key=a+b=&!apikey=100%&x-key=c+d&", "http://h/a?ids=1|2", "-headers", "apikey: 100%\r\nx-key: c+d\r\n")
-	f("http://h/a|Host=v.example&User-Agent=P", "http://h/a", "-user_agent", "P", "-headers", "Host: v.example\r\n")
+	f("http://h/a.ts|User-Agent=Player/1 (X11; a&b)", "http://h/a.ts", "User-Agent: Player/1 (X11; a&b)")
+	f(`http://h/a.ts?x=1|user-agent="My+Player%2F1"|referrer=http://r/?a%3D1%26b`, "http://h/a.ts?x=1", "User-Agent: My Player/1", "Referer: http://r/?a=1&b")
+	f("http://h/a?ids=1|2|X-Key=a+b=&!apikey=100%&x-key=c+d&", "http://h/a?ids=1|2", "apikey: 100%", "x-key: c+d")
+	f("http://h/a|Host=v.example&User-Agent=P", "http://h/a", "User-Agent: P", "Host: v.example")
 	f("http://h/a?t=exp=1|hmac=2&b=3", "http://h/a?t=exp=1|hmac=2&b=3")
 	f("rtmp://h/live/a|b=c", "rtmp://h/live/a|b=c")
-	f("http://h/a|verify_tls=true", "http://h/a") // FFmpeg would stop, since nothing consumes the option
-	f("https://h/a", "https://h/a", "-tls_verify", "0")
-	f("https://h/a|verifypeer=TRUE", "https://h/a", "-tls_verify", "1")
-	f("rtmps://h/live/a|verify_tls=yes", "rtmps://h/live/a", "-tls_verify", "1")
+	f("http://h/a|verify_tls=false", "http://h/a", "unverified")
+	f("https://h/a", "https://h/a")
+	f("https://h/a|verifypeer=FALSE", "https://h/a", "unverified")
+	f("rtmps://h/live/a|verify_tls=yes", "rtmps://h/live/a")
 	f("rtsp://h/1|User-Agent=P", "rtsp://h/1", "-rtsp_flags", "prefer_tcp", "-user_agent", "P")
 	f("rtsp://h/1|rtsp_transport=UDP", "rtsp://h/1", "-rtsp_transport", "udp")
 	f("rtsp://h/1|rtsp_transport=multicast", "rtsp://h/1", "-rtsp_transport", "udp_multicast")
@@ -100,8 +113,8 @@ func FuzzOptions(f *testing.F) {
 		if address, got := Cut(in.Text); address != "http://h/a?x=1|2" || len(got) != 2 || got[1] != (Option{canonical(name), strings.TrimSpace(value)}) {
 			t.Errorf("%q is read as %q %q", text, address, got)
 		}
-		if all := strings.Join(in.source, ""); strings.Count(all, "\n") != len(in.settings.headers) {
-			t.Errorf("%q gives %q", text, in.source)
+		if slices.ContainsFunc(in.settings.headers, func(h Option) bool { return strings.ContainsAny(h.Name+h.Value, "\r\n") }) {
+			t.Errorf("%q gives %q", text, in.settings.headers)
 		}
 	})
 }
@@ -130,8 +143,6 @@ func TestPasswordsNeedNoEncoding(t *testing.T) {
 
 func TestAdvice(t *testing.T) {
 	for text, want := range map[string]string{
-		"HTTPS://h/a":                           "verify_tls: true",
-		"rtsps://h/1":                           "verify_tls: true",
 		"https://h/a|verify_tls=false":          "",
 		"http://h/a":                            "",
 		"http://h/a?user_agent=P":               "goes to the server",
@@ -142,24 +153,4 @@ func TestAdvice(t *testing.T) {
 			t.Errorf("%s: %q, want %q", text, got, want)
 		}
 	}
-}
-
-// An upgrade of FFmpeg takes no camera off air, and verify_tls is never ignored.
-func TestRTSPSIsVerifiedOnlyOnRequest(t *testing.T) {
-	f := func(text string, hasOption bool, want string) {
-		t.Helper()
-		in, err := parsed(t, text).Attempt(0, "", func(demuxer, option string) bool { return hasOption && demuxer+" "+option == "rtsp tls_verify" })
-		got := strings.Join(in.source, " ")
-		if err != nil {
-			got = err.Error()
-		}
-		if !strings.HasPrefix(got, want) {
-			t.Errorf("%s: %s, want %s", text, got, want)
-		}
-	}
-	f("rtsps://h/1", false, "-rtsp_transport tcp")
-	f("rtsps://h/1", true, "-tls_verify 0")
-	f("rtsps://h/1|verify_tls=true", true, "-tls_verify 1")
-	f("rtsps://h/1|verify_tls=true", false, "verify_tls: this FFmpeg cannot")
-	f("rtsp://h/1", true, "-rtsp_flags prefer_tcp")
 }

@@ -25,8 +25,8 @@ func (in *Input) reach() []string {
 	case in.Kind == Args, in.has("-protocol_whitelist"):
 		return nil
 	case in.Kind == HTTP, in.Kind == HLS:
-		protocols := "http,https,httpproxy,tcp,tls,crypto,data"
-		if u := in.Address(); u != nil && strings.Contains(strings.ToLower(u.Path), "sdp") {
+		protocols := "http,tcp,crypto,data" // the gateway has TLS
+		if u := in.Address(); u != nil && !in.rules.Fenced && strings.Contains(strings.ToLower(u.Path), "sdp") {
 			protocols += ",rtp,udp"
 		}
 		return []string{"-protocol_whitelist", protocols}

@@ -9,7 +9,6 @@ import (
 
 	"weir/bench/fixture/rtspcam"
 	"weir/bench/tier"
-	"weir/encoder/ffmpeg"
 )
 
 // A camera that sends only by UDP goes on air however it refuses TCP, and any other is read by TCP.
@@ -35,12 +34,10 @@ func TestRTSPFallsBackToUDP(t *testing.T) {
 			written := parsed(t, "rtsp://admin:1234#abcd@"+cam.Serve(t, 0)+"/ch0"+c.options)
 			var got []string
 			for failures, why := 0, ""; failures < 2; failures++ {
-				in, _ := written.Attempt(failures, why, nil)
-				p, err := ffmpeg.Start(ffmpeg.Options{Program: "ffmpeg", Args: slices.Concat([]string{"-nostdin", "-loglevel", "level+info", "-timeout", "20000000"}, in.source, []string{"-frames:v", "1", "-f", "null", "-"})})
-				if err != nil {
-					t.Fatal(err)
-				}
-				for err = p.Wait(); len(cam.Setups) > 0; {
+				in := written.Attempt(failures, why)
+				args := slices.Concat([]string{"-nostdin", "-loglevel", "level+info", "-timeout", "20000000"}, in.source, []string{"-frames:v", "1", "-f", "null", "-"})
+				_, err := run(t, &in, args)
+				for len(cam.Setups) > 0 {
 					got = append(got, <-cam.Setups)
 				}
 				if err == nil {

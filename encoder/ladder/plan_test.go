@@ -13,7 +13,7 @@ import (
 )
 
 func settings(t *testing.T) *Settings {
-	tools, _, err := ffmpeg.Detect(t.Context(), "ffmpeg", "off")
+	tools, _, err := ffmpeg.Detect(t.Context(), "ffmpeg", "off", ffmpeg.Sandbox{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -194,6 +194,7 @@ func TestRemoteFileIsEncodedLikeALocalOne(t *testing.T) {
 	tools := *o.Tools
 	tools.Program = write(t, dir, "ffmpeg", fmt.Sprintf("#!/bin/sh\n%s \"$@\"\necho nice $(nice) > %s/seen\n", tools.Program, dir))
 	must(t, os.Chmod(tools.Program, 0o755))
+	tools.Sandbox.Off = true // for its note
 	o.Tools, o.Nice = &tools, 19
 	for err = syscall.ETXTBSY; errors.Is(err, syscall.ETXTBSY); { // a child of another test may still have it open
 		err = EncodePiece(t.Context(), film.plan, 0, src, t.TempDir(), o)
@@ -221,7 +222,7 @@ func TestASilentFFmpegIsEnded(t *testing.T) {
 		}}
 		must(t, os.Chmod(c.program, 0o755))
 		for err = syscall.ETXTBSY; errors.Is(err, syscall.ETXTBSY); { // a child of another test may still have it open
-			_, err = c.run(t.Context(), &src, &Options{Patience: 3 * time.Second})
+			_, err = c.run(t.Context(), &src, &Options{Tools: new(ffmpeg.Tools), Patience: 3 * time.Second})
 		}
 		return err
 	}

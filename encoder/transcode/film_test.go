@@ -23,7 +23,7 @@ import (
 )
 
 var detect = sync.OnceValues(func() (*ffmpeg.Tools, error) {
-	tools, _, err := ffmpeg.Detect(context.Background(), "ffmpeg", "off")
+	tools, _, err := ffmpeg.Detect(context.Background(), "ffmpeg", "off", ffmpeg.Sandbox{})
 	return tools, err
 })
 

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 
 	"weir/encoder/ffmpeg"
@@ -69,6 +71,13 @@ func (in *opened) address() string {
 		return in.url
 	}
 	return ffmpeg.Stdin
+}
+
+// access is what a process needs to read the source.
+func (in *opened) access() ffmpeg.Access {
+	address, _, _ := strings.Cut(strings.TrimPrefix(in.url, "http://"), "/")
+	server, _ := netip.ParseAddrPort(address) // a file has none
+	return ffmpeg.Access{Port: server.Port()}
 }
 
 // args are the last options of the input. All processes probe alike, so that they number the streams alike.

@@ -114,6 +114,7 @@ var fences = []fence{
 	{path: "github.com/emersion/go-sasl", tests: true},
 	{path: "github.com/prometheus/procfs", places: []string{"node/machine"}, tests: true},
 	{path: "filippo.io/age", places: []string{"origin/backup/recovery.go"}, tests: true},
+	{path: "github.com/landlock-lsm/go-landlock", places: []string{"encoder/ffmpeg/sandbox_linux.go"}, tests: true},
 	{path: "go.etcd.io/bbolt", places: []string{"internal/storage/records"}},
 	{path: "github.com/jackc/pgx/v5", places: []string{"internal/storage/records/postgres", "bench/fixture/pgserver"}},
 	{path: "github.com/klauspost/compress", places: []string{"internal/storage/pieces"}},
@@ -127,7 +128,7 @@ var fences = []fence{
 	{path: "github.com/bluenviron/gortmplib", places: []string{"encoder/publish", "origin/restream"}},
 	{path: "github.com/bluenviron/mediacommon/v2", places: []string{"encoder/publish", "internal/format/audio/splitter.go"}},
 	{path: "github.com/abema/go-mp4", places: []string{"encoder/publish"}}, // of gortmplib's messages
-	{path: "github.com/datarhei/gosrt", places: []string{"encoder/publish", "origin/restream"}},
+	{path: "github.com/datarhei/gosrt", places: []string{"encoder/publish", "origin/restream"}, tests: true},
 	{path: "github.com/caddyserver/certmagic", places: []string{"edge/acme"}},
 	{path: "github.com/mholt/acmez/v3", places: []string{"edge/acme"}}, // of certmagic's challenges and errors
 	{path: "go.uber.org/zap", places: []string{"edge/acme"}},           // certmagic's log
@@ -140,7 +141,7 @@ var fences = []fence{
 	{path: "golang.org/x/net", places: []string{"node/config/weborigin.go", "internal/transport/wire/h2", "encoder/internal/datagram", "origin/restream", "bench/fixture/webdriver"}, tests: true}, // hosts as browsers write them; HTTP/2 frame by frame; multicast groups; WebSocket
 	{path: "golang.org/x/text", places: []string{"edge/internal/browse/text.go", "origin/catalog/internal/guide", "origin/jobs/name.go", "origin/jobs/internal/tree", "node/iptv/m3u.go", "node/operators", "origin/subscribers/sheet.go", "internal/protocol/subscriber", "origin/film/internal/intake", "encoder/internal/teletext", "internal/format/timedtext"}}, // letters with accents
 	{path: "golang.org/x/crypto", places: []string{"node/operators"}},
-	{path: "golang.org/x/term", places: []string{"cmd/weir/accounts.go"}},
+	{path: "golang.org/x/term", places: []string{"cmd/weir/accounts.go", "cmd/weir/secret_args.go"}},
 	{path: "golang.org/x/image", places: []string{"cmd/weir/demo/artwork", "node/player/icon.go", "internal/format/imagefile"}},
 	{path: "pgregory.net/rapid", tests: true},
 	{path: "github.com/getkin/kin-openapi", tests: true},

@@ -40,6 +40,8 @@ type Lineup struct {
 
 	// SourceLimit returns how many connections the imported lists allow to a host; 0: any number. It may be nil.
 	SourceLimit func(host string) int
+	// SourceRules are those of the imported lists for their inputs. It may be nil.
+	SourceRules encoder.Rules
 
 	definitions sync.Map                     // a *definition by name, since parsing is slow
 	slowness    atomic.Pointer[float64]      // see [fleet.Node.Slowness]; nil: it is not measured yet

@@ -135,7 +135,7 @@ const usualCapacity = 75
 // findFFmpeg has FFmpeg say what it can do.
 func (t *Transcoder) findFFmpeg(ctx context.Context) (*ffmpeg.Tools, error) {
 	cfg := t.lineup.Config().Encoder
-	tools, why, err := ffmpeg.Detect(ctx, cfg.FFmpeg, cfg.Hardware)
+	tools, why, err := ffmpeg.Detect(ctx, cfg.FFmpeg, cfg.Hardware, t.lineup.Config().Sandbox())
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +174,7 @@ func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	tools, err := t.findFFmpeg(ctx)
 	if errors.Is(err, ffmpeg.ErrSlow) {
 		t.log.Warn("FFmpeg is slow to start: channels begin without a hardware encoder until it responds", "error", err)
-		tools, err = ffmpeg.Presume(cfg.FFmpeg), nil
+		tools, err = ffmpeg.Presume(cfg.FFmpeg, t.lineup.Config().Sandbox()), nil
 	}
 	if err != nil {
 		return nil, err
@@ -186,6 +186,7 @@ func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	o := encoder.Options{
 		Tools: tools, Ingest: t.ingest, Name: cfg.Name, Pushed: t.lineup.pushed, Log: t.log, Limits: limits,
 		Connections: t.lineup.connections,
+		Rules:       t.lineup.SourceRules,
 		Backlog:     int64(t.lineup.Config().Store.Memory / 4),
 	}
 	o.Capacity = func() int { return cmp.Or(t.lineup.Config().Encoder.Capacity, usualCapacity*runtime.GOMAXPROCS(0)) }

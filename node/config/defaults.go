@@ -23,7 +23,7 @@ func DefaultOrigin() *Origin {
 			Protection: Protection{Encryption: "none"},
 			Encoding:   defaultEncoding(),
 		}},
-		Encoder: Encoder{FFmpeg: "ffmpeg", Hardware: "auto"},
+		Encoder: Encoder{FFmpeg: "ffmpeg", Confine: true, Hardware: "auto"},
 		VOD:     defaultVOD(),
 		Catalog: defaultCatalog(),
 		DRM:     defaultDRM(),

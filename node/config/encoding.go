@@ -61,6 +61,7 @@ const (
 // Encoder is how weir runs FFmpeg.
 type Encoder struct {
 	FFmpeg       string       `yaml:"ffmpeg" kind:"text"`
+	Confine      bool         `yaml:"confine"`
 	Hardware     string       `yaml:"hardware" enum:"auto,off,vaapi,nvenc,qsv"`
 	CPU          int          `yaml:"cpu" min:"0" max:"100000"`
 	Memory       Size         `yaml:"memory" min:"0B" max:"16TiB"`

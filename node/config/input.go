@@ -194,6 +194,10 @@ func (s *source) inputs(key string, ch *Channel, own func(...string) bool) {
 		for _, advice := range in.Advice() {
 			s.warnf(at, "%s", advice)
 		}
+		if in.VerifiesByDefault() && s.file != "" {
+			s.warnf(at, "the input fails unless this machine trusts its certificate: try it with weir check --inputs, "+
+				"and write it as {url: URL, verify_tls: true}, or with false to accept any certificate")
+		}
 		if problem := fileProblem(&in); problem != "" {
 			s.warnf(at, "%s", problem)
 		}

@@ -78,6 +78,8 @@ type source struct {
 	short map[string]string // full key -> the short key of weir serve that gave it
 	serve bool              // the config is a section of weir serve's
 
+	private []string // files and directories of weir serve that are not this section's
+
 	derived []Derived
 	cache   Size // cache.memory of the edge in the same process
 	disk    Size // of store.dir; 0: not known

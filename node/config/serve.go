@@ -120,6 +120,7 @@ func (in *inputs) serve() (*Serve, Problems, error) {
 	default:
 		c.asBoth(s, o, e, in)
 	}
+	o.private = c.privatePaths()
 	s.useShortKeys()
 	c.Origin.Admin.Listen = c.Edge.Admin.Listen // as it is shown
 	return c, s.warn, s.err()

@@ -66,11 +66,7 @@ func (s *Store) fetch(ctx context.Context, from Source) ([]byte, error) {
 
 // download returns the body at a URL. own is the one host that may have a private address.
 func download(ctx context.Context, u *url.URL, own string) ([]byte, error) {
-	options := []input.Option{{Name: input.UserAgent, Value: userAgent}}
-	if u.Scheme == "https" {
-		options = append(options, input.Option{Name: input.VerifyTLS, Value: "true"})
-	}
-	in, err := input.Parse(input.Join(u.String(), options...))
+	in, err := input.Parse(input.Join(u.String(), input.Option{Name: input.UserAgent, Value: userAgent}))
 	if err != nil {
 		return nil, errBadURL
 	}

@@ -124,7 +124,7 @@ func (s *Store) readSegment(ctx context.Context, rendition string) ([]byte, erro
 
 // decodeFrame returns the first frame of a segment as JPEG.
 func (s *Store) decodeFrame(ctx context.Context, segment []byte) ([]byte, error) {
-	file, err := ffmpeg.Frame(ctx, s.opts.FFmpeg(), segment)
+	file, err := ffmpeg.Frame(ctx, s.opts.FFmpeg(), s.opts.Sandbox, segment)
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/encoder/ffmpeg"
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loadcache"
 	"weir/internal/base/redact"
@@ -54,6 +55,8 @@ type Options struct {
 	Titles web.Handler
 	// FFmpeg returns the program that decodes frames.
 	FFmpeg func() string
+	// Sandbox confines it.
+	Sandbox ffmpeg.Sandbox
 	// Refusals learns from each fetch. nil: nobody asks for them.
 	Refusals *Refusals
 	// Records keeps the uploads.

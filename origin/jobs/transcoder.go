@@ -25,6 +25,7 @@ const lowestPriority = 19
 // first needed.
 type FFmpeg struct {
 	Program string
+	Sandbox ffmpeg.Sandbox
 	CPU     float64 // processors that each process may use; 0: all
 	Memory  int64   // bytes, likewise
 	Log     *slog.Logger
@@ -38,7 +39,7 @@ func (f *FFmpeg) complete(ctx context.Context, o *transcode.Options) error {
 	f.finding.Lock()
 	defer f.finding.Unlock()
 	if f.tools == nil {
-		tools, _, err := ffmpeg.Detect(ctx, f.Program, "off")
+		tools, _, err := ffmpeg.Detect(ctx, f.Program, "off", f.Sandbox)
 		if err != nil {
 			return err
 		}

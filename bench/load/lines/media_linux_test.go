@@ -69,7 +69,7 @@ func namedLadder(t testing.TB) string {
 }
 
 func namedPlan(t testing.TB) *ladder.Plan {
-	tools, err := ffmpeg.Find(t.Context(), "ffmpeg")
+	tools, err := ffmpeg.Find(t.Context(), "ffmpeg", ffmpeg.Sandbox{})
 	must(t, err)
 	words, err := ladder.Expand("720p")
 	must(t, err)

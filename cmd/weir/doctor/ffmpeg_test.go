@@ -1,9 +1,12 @@
 package doctor
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"weir/node/config"
 )
 
 func TestAnUnfitFFmpegIsNotCalledOK(t *testing.T) {
@@ -24,4 +27,18 @@ func TestAnUnfitFFmpegIsNotCalledOK(t *testing.T) {
 	m.config("origin", "store: {dir: "+t.TempDir()+"}\nvod: {codec: av1, watch: "+t.TempDir()+"}\n")
 	m.ffmpeg("aac")
 	m.finds(2, "no encoder libsvtav1 It is needed for vod.codec", "ffprobe is missing")
+}
+
+func TestAnFFmpegWithoutItsSandboxIsNamed(t *testing.T) {
+	n := node{origin: config.DefaultOrigin()}
+	if got := unconfined(n, nil); got != nil {
+		t.Errorf("with Landlock: %v", got)
+	}
+	if got := unconfined(n, errors.New("no Landlock")); len(got) != 1 || got[0].Found != "FFmpeg is not confined: no Landlock" {
+		t.Errorf("without Landlock: %v", got)
+	}
+	n.origin.Encoder.Confine = false
+	if got := unconfined(n, nil); len(got) != 1 {
+		t.Errorf("with encoder.confine false: %v", got)
+	}
 }

@@ -197,7 +197,7 @@ func (x *exam) ffmpeg(ctx context.Context, n node) []Finding {
 		install = []string{"apt-get install ffmpeg"}
 	}
 	hardware := n.origin.Encoder.Hardware
-	tools, noHardware, err := ffmpeg.Detect(ctx, n.origin.Encoder.FFmpeg, hardware)
+	tools, noHardware, err := ffmpeg.Detect(ctx, n.origin.Encoder.FFmpeg, hardware, n.origin.Sandbox())
 	if err != nil {
 		return []Finding{{Check: check, Status: Problem, Found: err.Error(), Why: "The channels in " + n.file + " have no video without it.", Fix: install}}
 	}
@@ -208,6 +208,7 @@ func (x *exam) ffmpeg(ctx context.Context, n node) []Finding {
 			Advice: "Install the driver and let weir's user open the device, or set encoder.hardware to auto."})
 	}
 	found = append(found, unmetNeeds(n.origin, tools, install)...)
+	found = append(found, unconfined(n, ffmpeg.CanConfine())...)
 	if slices.ContainsFunc(found, func(f Finding) bool { return f.Status == Problem }) {
 		return found
 	}
@@ -217,6 +218,21 @@ func (x *exam) ffmpeg(ctx context.Context, n node) []Finding {
 	}
 	has = slices.DeleteFunc(has, func(e string) bool { return !tools.Has(e) })
 	return append(ok(check, "%s %s has %s", tools.Program, tools.Version, strings.Join(has, ", ")), found...)
+}
+
+// unconfined returns a finding if a node's FFmpeg runs without its sandbox. lack is why the kernel has none.
+func unconfined(n node, lack error) []Finding {
+	f := Finding{Check: "ffmpeg", Status: Note, Why: "FFmpeg reads the media of strangers, and a flaw in it would give them weir's keys and records."}
+	switch {
+	case !n.origin.Encoder.Confine:
+		f.Found, f.Advice = "FFmpeg is not confined, since encoder.confine is false", "Delete that key, unless FFmpeg fails then."
+	case lack != nil:
+		f.Found = "FFmpeg is not confined: " + lack.Error()
+		f.Advice = "Use Linux 5.13 or later, with landlock in /sys/kernel/security/lsm. A container's seccomp profile has to allow the landlock calls."
+	default:
+		return nil
+	}
+	return []Finding{f}
 }
 
 // unmetNeeds returns a finding for each thing that a config uses and an FFmpeg lacks.

@@ -181,7 +181,7 @@ func inputSchema() *schema {
 	s.Properties.Set("url", &schema{Type: "string", Description: "The input's URL."})
 	s.Properties.Set(input.UserAgent, &schema{Type: "string", Description: "The User-Agent of weir's requests."})
 	s.Properties.Set("headers", &schema{Type: "object", AdditionalProperties: &schema{Type: "string"}, Description: "More headers of those requests."})
-	s.Properties.Set(input.VerifyTLS, &schema{Type: "boolean", Description: "Whether weir verifies the server's certificate."})
+	s.Properties.Set(input.VerifyTLS, &schema{Type: "boolean", Description: "With false, weir accepts any certificate of the server."})
 	s.Properties.Set(input.RTSPTransport, &schema{Type: "string", Description: "The transport of RTSP, such as tcp or udp."})
 	return s
 }

@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"regexp"
-	"strings"
 	"time"
 
 	"weir/encoder/input"
@@ -30,13 +29,9 @@ var (
 // IsURL reports whether a source is not a file.
 func IsURL(source string) bool { return hasScheme.MatchString(source) }
 
-// inputOf parses a URL, which may have the options of a channel's input. Certificates are verified unless those say no.
+// inputOf parses a URL, which may have the options of a channel's input.
 func inputOf(url string) (input.Input, error) {
-	address, options := input.Cut(url)
-	if strings.HasPrefix(strings.ToLower(address), "https:") {
-		options = append([]input.Option{{Name: input.VerifyTLS, Value: "true"}}, options...)
-	}
-	in, err := input.Parse(input.Join(address, options...))
+	in, err := input.Parse(url)
 	if err != nil || in.Address() == nil {
 		return in, errors.New("the URL is not allowed: allowed are http and https URLs, as https://epg.example/guide.xml.gz, and behind a | options such as User-Agent=Kodi")
 	}
