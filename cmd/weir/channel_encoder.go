@@ -18,7 +18,7 @@ import (
 
 type channelAddCmd struct {
 	Name          string   `arg:"" channel:"" help:"The channel."`
-	Input         []string `required:"" sep:"none" placeholder:"INPUT" help:"What to read: a URL, publish, test or slate. May be repeated: the next one takes over when one fails."`
+	Input         []string `required:"" sep:"none" placeholder:"INPUT" help:"What to read: a URL, publish, test or slate. May be repeated: the next one takes over when one fails. With @-, weir asks for a URL that has a password."`
 	Ladder        []string `sep:"," placeholder:"LADDER" help:"copy (default), 1080p and everything below it, audio, or a list, as in 720p,480p:1Mbit/s."`
 	Codec         string   `placeholder:"CODEC" complete:"h264,hevc,av1" help:"h264 (default), hevc or av1."`
 	OnDemand      bool     `help:"Read the inputs only while the channel has viewers. It then has no DVR."`
@@ -131,7 +131,7 @@ func assign(to api.Settings, words []string) error {
 
 type channelSetCmd struct {
 	Name          string   `arg:"" channel:"" help:"The channel."`
-	Settings      []string `arg:"" optional:"" sep:"none" placeholder:"KEY=VALUE" help:"Keys of a channel in the config file. KEY= restores the default."`
+	Settings      []string `arg:"" optional:"" sep:"none" placeholder:"KEY=VALUE" help:"Keys of a channel in the config file. KEY= restores the default, and KEY=@- asks for a value that has a secret."`
 	Yes           bool     `short:"y" help:"Confirm: required if the change deletes catch-up."`
 	operatorFlags `embed:""`
 }

@@ -74,7 +74,10 @@ func run(ctx context.Context, e env, args []string) (code int) {
 			code = int(c)
 		}
 	}()
-	args = usual(args)
+	args, err := withSecrets(e, usual(args))
+	if err != nil {
+		return verdict(e.err, err)
+	}
 	k, err := commandLine(
 		kong.Writers(e.out, e.err),
 		kong.Exit(func(c int) { panic(exit(c)) }),

@@ -63,7 +63,7 @@ func TestChannelsReadACameraAndMulticast(t *testing.T) {
 			m.Errorf("the password is not masked:\n%s", out)
 		}
 		m.Sh("weir channel stop gate")
-		if out, _ := m.Try(strings.Replace(strings.TrimSpace(add.Text), "gate", "yard", 1) + " --on-demand"); strings.Contains(out, "warning") {
+		if out, _ := m.Try(strings.Replace(add.Text, "gate", "yard --on-demand", 1)); strings.Contains(out, "warning") {
 			m.Error(out)
 		}
 		channelSays(m, "yard", "idle")

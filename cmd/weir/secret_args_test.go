@@ -1,0 +1,20 @@
+package main
+
+import (
+	"io"
+	"strings"
+	"testing"
+)
+
+// A camera's password is in no argument of the process, and what follows it on standard input stays there.
+func TestASecretArgumentComesFromStandardInput(t *testing.T) {
+	e := env{in: strings.NewReader("rtsp://a:b@c/1\r\n[\"rtmp://d/app/key\"]\nthe rest")}
+	got, err := withSecrets(e, []string{"--input", "@-", "outputs=@-", "title=a=@-"})
+	rest, _ := io.ReadAll(e.in)
+	if text := strings.Join(append(got, string(rest)), " "); err != nil || text != `--input rtsp://a:b@c/1 outputs=["rtmp://d/app/key"] title=a=@- the rest` {
+		t.Errorf("%s, %v", text, err)
+	}
+	if _, err := withSecrets(e, []string{"input=@-"}); err == nil {
+		t.Error("without a line, the key would be removed")
+	}
+}
