@@ -255,6 +255,7 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 	b.lineup.Origin = o
 	b.lineup.Peer = b.others.peer
 	b.lineup.SourceLimit = b.sources.Connections
+	b.lineup.SourceRules = b.sources.Rules
 	return nil
 }
 

@@ -19,7 +19,7 @@ type sourcesOptions struct {
 // serveSources adds the partners' lists to the API, and refreshes them while the node runs.
 func serveSources(env *originEnv, with sourcesOptions) {
 	o := sources.Options{Store: with.store, Lineup: with.channels.lineup, Sync: with.records.sync,
-		Leads: with.others.mayRefreshSources, Sells: with.subscribers.Sells,
+		Leads: with.others.mayRefreshSources, Sells: with.subscribers.Sells, PackagesBy: with.subscribers.PackagesBy,
 		Begin: func() (*channels.Import, error) { return with.channels.transcoder.NewImport(with.listings.refresh()) },
 		Log:   env.log, Registerer: env.registry}
 	if f := with.others.fleet; f != nil {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/encoder/input"
 	"weir/internal/protocol/api"
 	"weir/node/iptv"
 )
@@ -24,6 +25,7 @@ type channelImportCmd struct {
 	OnDemand      *bool    `negatable:"" help:"Read a channel's input only while it has viewers (default for new channels), or always."`
 	Force         bool     `help:"Take a list that has lost most of its channels."`
 	DryRun        bool     `help:"Print what would change, and change nothing."`
+	trustFlags    `embed:""`
 	operatorFlags `embed:""`
 }
 
@@ -42,7 +44,7 @@ Examples:
 // Run implements the command.
 func (c *channelImportCmd) Run(ctx context.Context, e env) error {
 	return runImport(&c.operatorFlags, e, c.DryRun, func(a *api.Client) (api.Import, error) {
-		return sendList(ctx, e, a, c.List, api.ImportRequest{Groups: c.Group, Prefix: c.Prefix, OnDemand: c.OnDemand, Force: c.Force, DryRun: c.DryRun})
+		return sendList(ctx, e, a, c.List, c.with(api.ImportRequest{Groups: c.Group, Prefix: c.Prefix, OnDemand: c.OnDemand, Force: c.Force, DryRun: c.DryRun}))
 	})
 }
 
@@ -61,7 +63,7 @@ func runImport(f *operatorFlags, e env, dry bool, request func(*api.Client) (api
 
 // sendList reads a list on this machine, and imports its entries.
 func sendList(ctx context.Context, e env, client *api.Client, list string, r api.ImportRequest) (api.Import, error) {
-	all, err := readList(ctx, e, list)
+	all, err := readList(ctx, e, list, input.Rules{Fenced: r.AllowPrivate == nil || !*r.AllowPrivate, Unverified: r.VerifyTLS != nil && !*r.VerifyTLS})
 	if err != nil {
 		return api.Import{}, err
 	}
@@ -108,13 +110,13 @@ const (
 )
 
 // readList returns the entries of a file, a URL or standard input.
-func readList(ctx context.Context, e env, list string) (all []iptv.Entry, err error) {
+func readList(ctx context.Context, e env, list string, rules input.Rules) (all []iptv.Entry, err error) {
 	from := e.in
 	switch {
 	case strings.Contains(list, "://"):
 		ctx, cancel := context.WithTimeout(ctx, fetchWithin)
 		defer cancel()
-		if all, err = iptv.Fetch(ctx, list, maxList); errors.Is(err, iptv.ErrNoURL) {
+		if all, err = iptv.Fetch(ctx, list, maxList, rules); errors.Is(err, iptv.ErrNoURL) {
 			err = usageError{errors.New("the list is a file or an http or https URL")}
 		}
 		return all, err

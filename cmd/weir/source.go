@@ -14,9 +14,11 @@ import (
 type sourceCmd struct {
 	Add     sourceAddCmd     `cmd:"" help:"Import a partner's list from a file, a URL or an Xtream login, and remember it under a name."`
 	List    sourceListCmd    `cmd:"" help:"List the sources."`
-	Show    sourceShowCmd    `cmd:"" help:"Show a source, and those of its channels that are gone or deleted."`
-	Set     sourceSetCmd     `cmd:"" help:"Change a source's schedule, groups, limit of connections or use of its EPG."`
+	Show    sourceShowCmd    `cmd:"" help:"Show a source, and those of its channels that are gone, deleted or moved."`
+	Set     sourceSetCmd     `cmd:"" help:"Change a source's schedule, groups, limit of connections, use of its EPG, or what it may do."`
 	Refresh sourceRefreshCmd `cmd:"" help:"Refresh a source now, or give it another file, URL or login."`
+	Accept  sourceAcceptCmd  `cmd:"" help:"Move channels to the groups that their list has for them, although that changes their packages."`
+	Decline sourceDeclineCmd `cmd:"" help:"Leave such channels in their groups and packages."`
 	Restore sourceRestoreCmd `cmd:"" help:"Add deleted channels of a source again."`
 	Remove  sourceRemoveCmd  `cmd:"" help:"Forget a source. Its channels stay."`
 }
@@ -31,6 +33,20 @@ type sourceFlags struct {
 	Every       *time.Duration `placeholder:"DURATION" help:"How often to refresh a URL or a login; 0s: never. A new source has 6h."`
 	Connections *int           `placeholder:"N" help:"How many connections the partner allows; 0: what its Xtream account says, or any number."`
 	EPG         *bool          `negatable:"" help:"Whether to use the EPG that the source names, as a new one does."`
+	trustFlags  `embed:""`
+}
+
+// trustFlags say what a partner's list may do.
+type trustFlags struct {
+	AllowPrivate *bool `negatable:"" help:"Let its streams and its EPG be at any private address or multicast group, and not only at the list's own host."`
+	FollowGroups *bool `negatable:"" help:"Let it move channels between packages without asking."`
+	VerifyTLS    *bool `name:"verify-tls" negatable:"" help:"Whether to verify the certificates of the list, its streams and its EPG, as for a new source."`
+}
+
+// with returns a request with these flags.
+func (f *trustFlags) with(r api.ImportRequest) api.ImportRequest {
+	r.AllowPrivate, r.FollowGroups, r.VerifyTLS = f.AllowPrivate, f.FollowGroups, f.VerifyTLS
+	return r
 }
 
 type sourceLoginFlags struct {
@@ -92,8 +108,8 @@ func (c *sourceAddCmd) Run(ctx context.Context, e env) error {
 		if slices.ContainsFunc(all.Sources, func(s api.Source) bool { return s.Name == c.Name }) {
 			return api.Import{}, fmt.Errorf("there is a source %s already: weir source refresh %[1]s LIST gives it another list", c.Name)
 		}
-		return c.send(ctx, e, a, c.List, api.ImportRequest{Source: c.Name, Prefix: c.Prefix, BackupOf: c.BackupOf, OnDemand: c.OnDemand,
-			Groups: c.Group, Every: (*api.Seconds)(c.Every), Connections: c.Connections, EPG: c.EPG})
+		return c.send(ctx, e, a, c.List, c.with(api.ImportRequest{Source: c.Name, Prefix: c.Prefix, BackupOf: c.BackupOf, OnDemand: c.OnDemand,
+			Groups: c.Group, Every: (*api.Seconds)(c.Every), Connections: c.Connections, EPG: c.EPG}))
 	})
 }
 
@@ -101,6 +117,7 @@ type sourceRefreshCmd struct {
 	sourceArg        `embed:""`
 	List             string `arg:"" optional:"" help:"The list's file, or the URL that the source has from now on."`
 	Force            bool   `help:"Take a list that has lost most of its channels."`
+	trustFlags       `embed:""`
 	sourceLoginFlags `embed:""`
 }
 
@@ -108,13 +125,28 @@ type sourceRefreshCmd struct {
 func (c *sourceRefreshCmd) Run(ctx context.Context, e env) error {
 	return runImport(&c.operatorFlags, e, c.DryRun, func(a *api.Client) (api.Import, error) {
 		if c.List == "" && c.Username == "" {
+			if err := c.storeTrust(ctx, a); err != nil {
+				return api.Import{}, err
+			}
 			return a.RefreshSource(ctx, c.Name, api.RefreshRequest{Force: c.Force, DryRun: c.DryRun})
 		}
 		if _, err := a.Source(ctx, c.Name); err != nil { // the import would make it
 			return api.Import{}, err
 		}
-		return c.send(ctx, e, a, c.List, api.ImportRequest{Source: c.Name, Force: c.Force})
+		return c.send(ctx, e, a, c.List, c.with(api.ImportRequest{Source: c.Name, Force: c.Force}))
 	})
+}
+
+// storeTrust gives the source the flags that say what it may do, if there are any.
+func (c *sourceRefreshCmd) storeTrust(ctx context.Context, a *api.Client) error {
+	switch {
+	case c.trustFlags == trustFlags{}:
+		return nil
+	case c.DryRun:
+		return usageError{errors.New("--dry-run needs the list's URL to try --allow-private, --follow-groups or --no-verify-tls")}
+	}
+	_, err := a.ChangeSource(ctx, c.Name, api.SourceSettings{AllowPrivate: c.AllowPrivate, FollowGroups: c.FollowGroups, VerifyTLS: c.VerifyTLS})
+	return err
 }
 
 type sourceRestoreCmd struct {
@@ -138,10 +170,18 @@ func (c *sourceListCmd) Run(ctx context.Context, e env) error {
 	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.Sources, error) { return a.Sources(ctx) }, func(e env, all api.Sources) error {
 		t := newTable("SOURCE", "FROM", "REFRESHED", "CHANNELS", "GONE", "BACKUP OF", "PROBLEM")
 		for _, s := range all.Sources {
-			t.line(s.Name, s.Kind+" "+printable(s.From), refreshed(s), s.Listed, s.Gone, dash(s.BackupOf), dash(printable(s.Problem)))
+			t.line(s.Name, s.Kind+" "+printable(s.From), refreshed(s), s.Listed, s.Gone, dash(s.BackupOf), dash(problemOf(s)))
 		}
 		return t.print(e.out)
 	})
+}
+
+// problemOf returns what an operator has to look at in a source, or "".
+func problemOf(s api.Source) string {
+	if s.Problem == "" && s.Moves > 0 {
+		return "moves between packages wait: weir source show " + s.Name
+	}
+	return printable(s.Problem)
 }
 
 func refreshed(s api.Source) string {
@@ -169,6 +209,11 @@ func (c *sourceShowCmd) Run(ctx context.Context, e env) error {
 	}, func(e env, x shown) error {
 		t := sourceTable(x.Source)
 		for _, channel := range x.Channels {
+			if m := channel.Move; m != nil && m.Declined {
+				t.line("move declined", channel.Channel, moveText(m))
+			} else if m != nil {
+				t.line("move waits", channel.Channel, moveText(m))
+			}
 			if channel.OwnInput {
 				t.line("own input", channel.Channel, printable(channel.Title))
 			} else if channel.State != api.InList {
@@ -200,6 +245,15 @@ func sourceTable(s api.Source) *table {
 	if s.EPG {
 		optional("EPG", strings.Join(s.Guides, ", "))
 	}
+	if s.AllowPrivate {
+		t.line("private addresses", "allowed")
+	}
+	if s.FollowGroups {
+		t.line("moves between packages", "followed")
+	}
+	if s.Unverified {
+		t.line("certificates", "not verified")
+	}
 	optional("problem", s.Problem)
 	for _, d := range s.Dropped {
 		t.line("dropped", droppedText(d))
@@ -215,7 +269,8 @@ type sourceSetCmd struct {
 
 // Run implements the command.
 func (c *sourceSetCmd) Run(ctx context.Context, e env) error {
-	to := api.SourceSettings{Every: (*api.Seconds)(c.Every), Connections: c.Connections, EPG: c.EPG}
+	to := api.SourceSettings{Every: (*api.Seconds)(c.Every), Connections: c.Connections, EPG: c.EPG,
+		AllowPrivate: c.AllowPrivate, FollowGroups: c.FollowGroups, VerifyTLS: c.VerifyTLS}
 	switch {
 	case c.AllGroups && len(c.Group) > 0:
 		return usageError{errors.New("give --group or --all-groups")}

@@ -22,9 +22,10 @@ import (
 var ErrNoURL = errors.New("it is no http or https URL")
 
 // Fetch returns the entries of the list at a URL. Its errors name only the host, since the rest is the operator's account.
-func Fetch(ctx context.Context, url string, limit int) ([]Entry, error) {
+// The rules are for its redirects too, and their own host is the URL's.
+func Fetch(ctx context.Context, url string, limit int, rules input.Rules) ([]Entry, error) {
 	var all []Entry
-	text, err := download(ctx, url, limit)
+	text, err := download(ctx, url, limit, rules)
 	if errors.Is(err, ErrNoURL) {
 		return nil, err
 	}
@@ -38,12 +39,13 @@ func Fetch(ctx context.Context, url string, limit int) ([]Entry, error) {
 }
 
 // download returns the body at a URL, which its errors do not repeat.
-func download(ctx context.Context, url string, limit int) ([]byte, error) {
-	address, options := input.Cut(url)
-	in, err := Check(input.Join(address, append([]input.Option{{Name: input.VerifyTLS, Value: "true"}}, options...)...))
+func download(ctx context.Context, url string, limit int, rules input.Rules) ([]byte, error) {
+	in, err := Check(url)
 	if err != nil || in.Address() == nil {
 		return nil, ErrNoURL
 	}
+	rules.Own = in.Host()
+	in = in.Under(rules)
 	text, err := get(ctx, &in, limit)
 	if e, ok := errors.AsType[*net.OpError](err); ok && e.Source != nil { // its port would make each error a new one
 		err = e.Err

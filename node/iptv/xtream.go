@@ -21,12 +21,13 @@ import (
 type Login struct {
 	Server             string // its URL, perhaps with the options of an input
 	Username, Password string
+	Rules              input.Rules // as for [Fetch]
 }
 
 // LoginOf returns the login in the URL of such a server's M3U list.
 func LoginOf(list string) (Login, bool) {
 	u := address(list)
-	l := Login{list, u.Query().Get("username"), u.Query().Get("password")}
+	l := Login{Server: list, Username: u.Query().Get("username"), Password: u.Query().Get("password")}
 	return l, path.Base(u.Path) == "get.php" && l.Username != ""
 }
 
@@ -136,7 +137,7 @@ func (l Login) entry(s liveStream, a Account, groups map[scalar]string) (e Entry
 }
 
 func (l Login) request(ctx context.Context, action string, limit int, into any) error {
-	text, err := download(ctx, l.script("player_api.php", action), limit)
+	text, err := download(ctx, l.script("player_api.php", action), limit, l.Rules)
 	switch {
 	case errors.Is(err, ErrNoURL):
 		return err

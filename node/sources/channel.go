@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"weir/internal/protocol/api"
-	"weir/node/iptv"
 )
 
 // put plans what an entry changes in its channel.
@@ -28,7 +27,7 @@ func (p *plan) put(name string, next member) {
 		if next.Input == before.Input {
 			return inputs, nil
 		}
-		if _, err := iptv.Check(next.Input); err != nil {
+		if err := p.checkInput(next.Input); err != nil {
 			return nil, err
 		}
 		switch {
@@ -47,7 +46,7 @@ func (p *plan) restore(name string) {
 	isTaken := m.Deleted && p.channels.IsTaken(name)
 	m.Deleted = false
 	p.define(name, m, func(inputs []string) ([]string, error) {
-		if _, err := iptv.Check(m.Input); err != nil {
+		if err := p.checkInput(m.Input); err != nil {
 			return nil, err
 		}
 		switch {
@@ -95,6 +94,9 @@ func (p *plan) define(name string, m member, change func(inputs []string) ([]str
 		x.Why = "it keeps the inputs that an operator gave it"
 	} else if !isMember && p.source.BackupOf == "" && indexOf(inputs, m.Input) > 0 {
 		x.Why = "it keeps its first input, and the list's URL is a backup"
+	}
+	if m.waits() && x.Why == "" {
+		x.Why = "it keeps its groups, since the list's would change its packages"
 	}
 	if m.Radio && !before.Radio && p.source.BackupOf == "" {
 		p.radios = append(p.radios, name)

@@ -31,24 +31,28 @@ func (s *Service) Get(ctx context.Context, name string) (api.Source, error) {
 	return s.describe(name, all.sources[name], all.members[name]), nil
 }
 
-// Channels returns those of a source: the ones that are gone, and then the others in the list's order.
+// Channels returns those of a source: the ones that are gone or whose moves wait, and then the others in the list's order.
 func (s *Service) Channels(ctx context.Context, source string) ([]api.SourceChannel, error) {
 	all, err := s.readSource(ctx, source)
 	if err != nil {
 		return nil, err
 	}
-	var gone, others []api.SourceChannel
+	var first, others []api.SourceChannel
 	for _, name := range inOrder(all.members[source]) {
 		m := all.members[source][name]
 		c := api.SourceChannel{Channel: name, Title: m.Title, State: s.stateOf(name, m), Left: m.Left}
 		c.OwnInput = c.State == api.InList && indexOf(s.opts.Lineup.Settings(name).Input, m.Input) < 0
-		if c.State != api.Gone {
+		if m.Move != nil && c.State == api.InList {
+			c.Move = &api.GroupMove{From: m.Tags, To: m.Move.To, Declined: m.Move.Declined,
+				FromPackages: s.opts.PackagesBy(name, m.Tags), ToPackages: s.opts.PackagesBy(name, m.Move.To)}
+		}
+		if c.State != api.Gone && !m.waits() {
 			others = append(others, c)
 		} else if all.sources[source].BackupOf == "" { // the channel itself is not gone
-			gone = append(gone, c)
+			first = append(first, c)
 		}
 	}
-	return slices.Concat(gone, others), nil
+	return slices.Concat(first, others), nil
 }
 
 // readSource returns a state that has a source.
@@ -77,7 +81,8 @@ func (s *Service) describe(name string, x *source, members map[string]member) ap
 	}
 	out := api.Source{Name: name, Kind: "file", From: x.shownFile(), Prefix: x.Prefix, Groups: x.Groups, BackupOf: x.BackupOf,
 		Connections: cmp.Or(x.Connections, x.Allowed), EPG: !x.NoEPG, Listed: count[api.InList],
-		Changed: x.Changed, Checked: s.lastChecked(name), Problem: x.Problem, Dropped: x.Dropped}
+		Changed: x.Changed, Checked: s.lastChecked(name), Problem: x.Problem, Dropped: x.Dropped,
+		AllowPrivate: x.AllowPrivate, FollowGroups: x.FollowGroups, Unverified: x.rules().Unverified, Moves: movesWaiting(members)}
 	if x.BackupOf == "" {
 		out.Gone, out.Deleted = count[api.Gone], count[api.Deleted]
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/encoder/input"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 	"weir/node/config"
@@ -30,7 +31,7 @@ func (s *Service) Import(ctx context.Context, r *api.ImportRequest) (api.Import,
 	if err := check(r); err != nil {
 		return api.Import{}, err
 	}
-	l, err := listOf(ctx, r)
+	l, err := listOf(ctx, r, s.store.current.Load().rulesFor(r))
 	if err != nil {
 		return api.Import{}, err
 	}
@@ -62,9 +63,9 @@ func check(r *api.ImportRequest) error {
 	return nil
 }
 
-func listOf(ctx context.Context, r *api.ImportRequest) (list, error) {
+func listOf(ctx context.Context, r *api.ImportRequest, rules input.Rules) (list, error) {
 	if r.URL != "" {
-		l, err := fetch(ctx, place{URL: strings.TrimSpace(r.URL), Username: strings.TrimSpace(r.Username), Password: strings.TrimSpace(r.Password)})
+		l, err := fetch(ctx, place{URL: strings.TrimSpace(r.URL), Username: strings.TrimSpace(r.Username), Password: strings.TrimSpace(r.Password)}, rules)
 		if err != nil {
 			return l, api.Invalid("url", "%v", err)
 		}
@@ -90,7 +91,7 @@ func listOf(ctx context.Context, r *api.ImportRequest) (list, error) {
 		}
 		l.guides, l.complete = iptv.Guides(l.entries, nil), true
 	}
-	l.findAccount(ctx)
+	l.findAccount(ctx, rules)
 	return l, nil
 }
 
@@ -140,7 +141,8 @@ func (p *plan) configure(r *api.ImportRequest, from place) error {
 	if r.OnDemand != nil {
 		s.AlwaysOpen = !*r.OnDemand
 	}
-	return s.set(api.SourceSettings{Every: r.Every, Connections: r.Connections, EPG: r.EPG})
+	return s.set(api.SourceSettings{Every: r.Every, Connections: r.Connections, EPG: r.EPG,
+		AllowPrivate: r.AllowPrivate, FollowGroups: r.FollowGroups, VerifyTLS: r.VerifyTLS})
 }
 
 func (p *plan) create(r *api.ImportRequest) error {
@@ -171,6 +173,8 @@ func (s *source) set(to api.SourceSettings) error {
 	if to.Every != nil && s.Every == 0 { // no refresh would end the warning
 		s.Problem = ""
 	}
+	s.trust(to.AllowPrivate, to.VerifyTLS)
+	s.FollowGroups = *cmp.Or(to.FollowGroups, &s.FollowGroups)
 	if to.EPG != nil {
 		s.NoEPG = !*to.EPG
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"weir/encoder/input"
 	"weir/node/iptv"
 )
 
@@ -31,18 +32,19 @@ func (p place) login() (iptv.Login, bool) {
 	return iptv.LoginOf(p.URL)
 }
 
-func fetch(ctx context.Context, from place) (l list, err error) {
+func fetch(ctx context.Context, from place, rules input.Rules) (l list, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
 	defer cancel()
 	l = list{from: from, complete: true}
 	if from.Username == "" {
-		if l.entries, err = iptv.Fetch(ctx, from.URL, maxFetched); err == nil {
+		if l.entries, err = iptv.Fetch(ctx, from.URL, maxFetched, rules); err == nil {
 			l.guides = iptv.Guides(l.entries, nil)
-			l.findAccount(ctx)
+			l.findAccount(ctx, rules)
 		}
 		return l, err
 	}
 	login, _ := from.login()
+	login.Rules = rules
 	account, err := login.Account(ctx)
 	if err != nil {
 		return l, err
@@ -54,11 +56,12 @@ func fetch(ctx context.Context, from place) (l list, err error) {
 
 // findAccount requests the EPG and the limit of an M3U list that comes from an Xtream server. Not all of those have the
 // API, so a failure leaves the two as they were.
-func (l *list) findAccount(ctx context.Context) {
+func (l *list) findAccount(ctx context.Context, rules input.Rules) {
 	login, ok := l.from.login()
 	if !ok {
 		return
 	}
+	login.Rules = rules
 	ctx, cancel := context.WithTimeout(ctx, accountWithin)
 	defer cancel()
 	if account, err := login.Account(ctx); err == nil {

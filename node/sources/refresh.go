@@ -21,7 +21,7 @@ func (s *Service) Refresh(ctx context.Context, name string, r api.RefreshRequest
 	if err != nil {
 		return api.Import{}, err
 	}
-	from := all.sources[name].place
+	from := all.sources[name]
 	if from.URL == "" {
 		return api.Import{}, api.BadRequest("source %s is a file, so send it again: weir source refresh %[1]s FILE", name)
 	}
@@ -43,13 +43,13 @@ func (s *Service) Refresh(ctx context.Context, name string, r api.RefreshRequest
 	return out, err
 }
 
-func (s *Service) refreshFrom(ctx context.Context, name string, from place, r api.RefreshRequest) (api.Import, error) {
-	l, err := fetch(ctx, from)
+func (s *Service) refreshFrom(ctx context.Context, name string, from *source, r api.RefreshRequest) (api.Import, error) {
+	l, err := fetch(ctx, from.place, from.rules())
 	if err != nil {
 		return api.Import{}, api.Errorf(http.StatusConflict, "bad_list", "%v, so no channel is changed", err)
 	}
 	return s.changeSource(ctx, name, r.DryRun, func(p *plan) error {
-		if p.source.place != from {
+		if p.source.place != from.place {
 			return api.Changed("source " + name)
 		}
 		p.force = r.Force

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -89,7 +90,10 @@ func (r *rig) restart() {
 		Begin: func() (*channels.Import, error) { return r.transcoder.NewImport(nil) },
 		Sync:  func(context.Context) error { return nil },
 		Leads: func() bool { return true },
-		Sells: func(group string) bool { return group == "Sold" }})
+		Sells: func(group string) bool { return group == "Sold" },
+		PackagesBy: func(_ string, groups []string) []string { // each of these groups has a package of its name
+			return slices.DeleteFunc([]string{"Basic", "Sold"}, func(name string) bool { return !slices.Contains(groups, name) })
+		}})
 }
 
 func (r *rig) ok(err error) {

@@ -1,7 +1,8 @@
 // Package sources remembers partners' lists, refreshes them, and keeps their channels up to date (decision 086).
 //
 // It promises that no refresh undoes what an operator has changed or deleted, that it deletes no channel, that an
-// unchanged list writes nothing, that a bad one changes no channel, and that it shows only the host of a source's URL.
+// unchanged list writes nothing, that a bad one changes no channel, that none moves a channel between packages unasked,
+// and that it shows only the host of a source's URL.
 //
 // Its exported names are for cmd/weir, and may change in any release.
 package sources
@@ -35,6 +36,8 @@ type Options struct {
 	Leads func() bool
 	// Sells reports whether a package contains a group.
 	Sells func(group string) bool
+	// PackagesBy returns the packages that have a channel only because it is in these groups, by name.
+	PackagesBy func(channel string, groups []string) []string
 
 	Leases records.Leases // decide which origin of a fleet refreshes a source; nil: there is no fleet
 	Node   string         // its name there
@@ -102,7 +105,12 @@ func notFound(name string) error {
 
 // Change changes the settings of a source.
 func (s *Service) Change(ctx context.Context, name string, to api.SourceSettings) (*api.Source, error) {
-	result, err := s.changeSource(ctx, name, false, func(p *plan) error { return p.source.set(to) })
+	result, err := s.changeSource(ctx, name, false, func(p *plan) error {
+		if err := p.source.set(to); err != nil {
+			return err
+		}
+		return p.decideMoves(to)
+	})
 	return result.Source, err
 }
 
@@ -150,12 +158,15 @@ func (s *Service) Restore(ctx context.Context, source string, names []string) (a
 	})
 }
 
-// Warnings returns what was wrong with the last refresh of each source.
+// Warnings returns what was wrong with the last refresh of each source, and which have moves that wait.
 func (s *Service) Warnings() (warnings []string) {
 	all := s.store.current.Load()
 	for _, name := range all.names() {
 		if problem := all.sources[name].Problem; problem != "" {
 			warnings = append(warnings, fmt.Sprintf("source %s: %s", name, problem))
+		}
+		if movesWaiting(all.members[name]) > 0 {
+			warnings = append(warnings, movesWarning(name))
 		}
 	}
 	return warnings

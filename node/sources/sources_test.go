@@ -123,7 +123,7 @@ func TestImportsOfGroupsAddUp(t *testing.T) {
 
 func TestARenamedGroupStaysInItsPackage(t *testing.T) {
 	r := newRig(t)
-	r.file("A h/a group-title=Sold;Other", "B h/b group-title=Sold")
+	r.send(api.ImportRequest{From: "list.m3u", FollowGroups: new(true)}, "A h/a group-title=Sold;Other", "B h/b group-title=Sold")
 	r.file("A h/a group-title=Sold;Other", "B h/b group-title=Premium")
 	r.file("A h/a group-title=Renamed", "B h/b group-title=Premium")
 	r.is(r.file("A h/a group-title=Renamed", "B h/b group-title=Premium"), "unchanged a, unchanged b")

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/encoder/input"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/node/iptv"
@@ -41,20 +42,29 @@ type source struct {
 	Connections int         `json:"connections,omitempty"` // the operator's, which wins over Allowed
 	NoEPG       bool        `json:"no_epg,omitempty"`
 
+	AllowPrivate bool `json:"allow_private,omitempty"`
+	FollowGroups bool `json:"follow_groups,omitempty"`
+	Unverified   bool `json:"unverified,omitempty"`
+
 	// What the list said last.
 	Entries int           `json:"entries,omitempty"` // in all groups
 	Allowed int           `json:"allowed,omitempty"` // connections
 	Hosts   []string      `json:"hosts,omitempty"`   // of its streams
+	Home    string        `json:"home,omitempty"`    // the one of those that all streams of a file once had
 	Guides  []string      `json:"guides,omitempty"`
 	Dropped []api.Dropped `json:"dropped,omitempty"`
 	Changed time.Time     `json:"changed,omitzero"`
 	Problem string        `json:"problem,omitempty"`
 }
 
-// host returns the one private host that the source's logos and EPG may be on. A file has one if all its streams do.
+// host returns the one private host that the source's streams, logos and EPG may be on. A file has one if all its streams
+// have it, and keeps it when others join them.
 func (s *source) host() string {
 	if s.URL == "" && len(s.Hosts) == 1 {
 		return s.Hosts[0]
+	}
+	if s.URL == "" {
+		return s.Home
 	}
 	return iptv.Host(s.URL)
 }
@@ -65,6 +75,7 @@ type member struct {
 	Position int       `json:"position,omitempty"`
 	Left     time.Time `json:"left,omitzero"`     // the list
 	Deleted  bool      `json:"deleted,omitempty"` // by an operator
+	Move     *move     `json:"move,omitempty"`    // that it has not followed
 }
 
 func inOrder(members map[string]member) []string {
@@ -144,8 +155,16 @@ func (s *state) listGuides() *Guides {
 	for _, name := range s.names() {
 		x := s.sources[name]
 		for _, url := range x.Guides {
-			if !x.NoEPG && !slices.Contains(g.urls, url) {
-				g.urls, g.hosts[url] = append(g.urls, url), x.host()
+			rules := x.rules()
+			if rules.Unverified && !input.IsUnverified(url) {
+				url = input.Join(url, input.Option{Name: input.VerifyTLS, Value: "false"})
+			}
+			if x.NoEPG || slices.Contains(g.urls, url) {
+				continue
+			}
+			g.urls = append(g.urls, url)
+			if rules.Fenced {
+				g.hosts[url] = rules.Own
 			}
 		}
 	}
@@ -158,12 +177,17 @@ type Guides struct {
 	hosts map[string]string
 }
 
-// After returns the operator's own EPGs followed by these, and for each of the latter the host of its list.
+// After returns the operator's own EPGs followed by these, and for each of the latter the host of its list,
+// unless that may name any private address.
 func (g *Guides) After(own []string) (all []string, hosts map[string]string) {
 	all, hosts = slices.Clone(own), map[string]string{}
 	for _, url := range g.urls {
-		if !slices.Contains(own, url) {
-			all, hosts[url] = append(all, url), g.hosts[url]
+		if slices.Contains(own, url) {
+			continue
+		}
+		all = append(all, url)
+		if host, isFenced := g.hosts[url]; isFenced {
+			hosts[url] = host
 		}
 	}
 	return all, hosts

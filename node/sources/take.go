@@ -55,6 +55,9 @@ func (p *plan) take(l list, entries []api.Entry, skipped []api.Imported) error {
 		p.leaveAllBut(listed)
 		p.source.Dropped = p.allDropped()
 	}
+	if movesWaiting(p.members) > 0 {
+		p.out.Warnings = append(p.out.Warnings, movesWarning(p.name))
+	}
 	return nil
 }
 
@@ -101,7 +104,7 @@ func (p *plan) putAll(items []item, complete bool) map[string]bool {
 			p.members[x.channel] = before
 			p.setDetails(x.channel, before, false)
 		default:
-			p.put(x.channel, member{Entry: x.Entry, Position: position, Deleted: before.Deleted})
+			p.put(x.channel, p.holdMove(x.channel, member{Entry: x.Entry, Position: position, Deleted: before.Deleted}, complete))
 		}
 	}
 	return listed
@@ -270,6 +273,11 @@ func (p *plan) noteHosts(items []item, complete bool) {
 		}
 	}
 	hosts = distinct(hosts)
+	home := p.source.host()
+	p.source.Home = ""
+	if p.source.URL == "" && len(hosts) > 1 && slices.Contains(hosts, home) {
+		p.source.Home = home
+	}
 	p.source.Hosts = hosts[:min(len(hosts), maxHosts)]
 }
 

@@ -30,6 +30,10 @@ type ImportRequest struct {
 	Connections *int     `json:"connections,omitempty"` // How many connections the source allows. With 0, what its Xtream account says, or any number.
 	EPG         *bool    `json:"epg,omitempty"`         // Whether the EPG that the source names is used, as it is for a new one.
 
+	AllowPrivate *bool `json:"allow_private,omitempty"` // Whether its streams and its EPG may be at any private address, and not only at the list's own. A new source has false.
+	FollowGroups *bool `json:"follow_groups,omitempty"` // Whether it may move channels between packages without asking. A new source has false.
+	VerifyTLS    *bool `json:"verify_tls,omitempty"`    // Whether the certificates of the list, its streams and its EPG are verified, as they are for a new source.
+
 	From     string   `json:"from,omitempty"`     // The name of the file, or the URL, from which entries or list were read. The origin refreshes a URL.
 	Complete bool     `json:"complete,omitempty"` // True says that entries are the whole list, so that the source's other channels have left it.
 	Guides   []string `json:"guides,omitempty"`   // With entries, the URLs of the EPG that the list names.

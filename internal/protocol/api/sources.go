@@ -23,6 +23,11 @@ type Source struct {
 	EPG         bool     `json:"epg"`                         // Whether the EPG that it names is used.
 	Guides      []string `json:"guides,omitempty"`            // The hosts of that EPG.
 
+	AllowPrivate bool `json:"allow_private,omitempty"` // Its streams and its EPG may be at any private address.
+	FollowGroups bool `json:"follow_groups,omitempty"` // It moves channels between packages without asking.
+	Unverified   bool `json:"unverified,omitempty"`    // It has verify_tls false, or its URL has.
+	Moves        int  `json:"moves,omitempty"`         // How many moves of channels between packages wait for an operator.
+
 	Listed  int       `json:"listed"`            // How many of its channels the list has.
 	Gone    int       `json:"gone"`              // How many have left the list, and are hidden.
 	Deleted int       `json:"deleted"`           // How many an operator has deleted.
@@ -43,6 +48,13 @@ type SourceSettings struct {
 	Every       *Seconds `json:"every,omitempty"`       // How often its URL is refreshed: 0 for never, or at least 60. A new source has six hours.
 	Connections *int     `json:"connections,omitempty"` // How many connections it allows. With 0, what its Xtream account says, or any number.
 	EPG         *bool    `json:"epg,omitempty"`         // Whether the EPG that it names is used, as it is for a new source.
+
+	AllowPrivate *bool `json:"allow_private,omitempty"` // Whether its streams and its EPG may be at any private address, and not only at the list's own. A new source has false.
+	FollowGroups *bool `json:"follow_groups,omitempty"` // Whether it may move channels between packages without asking. A new source has false.
+	VerifyTLS    *bool `json:"verify_tls,omitempty"`    // Whether the certificates of the list, its streams and its EPG are verified, as they are for a new source.
+
+	AcceptMoves  []string `json:"accept_moves,omitempty"`  // These channels go to the groups to which the list has moved them.
+	DeclineMoves []string `json:"decline_moves,omitempty"` // These keep their groups, without a warning until the list moves them again.
 }
 
 // The states of a source's channel. Gone is also a result of an import.
@@ -54,16 +66,26 @@ const (
 
 // A SourceChannel is a channel of a source.
 type SourceChannel struct {
-	Channel  string    `json:"channel"`                          // Its name.
-	Title    string    `json:"title"`                            // Its title in the list.
-	State    string    `json:"state" enum:"listed,gone,deleted"` // Whether the list has it, it has left the list, or an operator has deleted it.
-	Left     time.Time `json:"left,omitzero"`                    // When it left the list.
-	OwnInput bool      `json:"own_input,omitempty"`              // An operator has removed the list's URL from its inputs.
+	Channel  string     `json:"channel"`                          // Its name.
+	Title    string     `json:"title"`                            // Its title in the list.
+	State    string     `json:"state" enum:"listed,gone,deleted"` // Whether the list has it, it has left the list, or an operator has deleted it.
+	Left     time.Time  `json:"left,omitzero"`                    // When it left the list.
+	OwnInput bool       `json:"own_input,omitempty"`              // An operator has removed the list's URL from its inputs.
+	Move     *GroupMove `json:"move,omitempty"`                   // The list has other groups for it, which it has not taken.
+}
+
+// A GroupMove is a list's change of a channel's groups that would change which packages have the channel.
+type GroupMove struct {
+	From         []string `json:"from,omitempty"`          // The groups that the channel has.
+	To           []string `json:"to,omitempty"`            // Those that the list has for it.
+	FromPackages []string `json:"from_packages,omitempty"` // The packages that have it by its groups.
+	ToPackages   []string `json:"to_packages,omitempty"`   // Those that would have it by the list's.
+	Declined     bool     `json:"declined,omitempty"`      // An operator has declined it. Otherwise it waits for one.
 }
 
 // SourceChannels is a list of a source's channels.
 type SourceChannels struct {
-	Channels []SourceChannel `json:"channels"` // Those that are gone, and then the others in the list's order.
+	Channels []SourceChannel `json:"channels"` // Those that are gone or whose moves wait, and then the others in the list's order.
 	Total    int             `json:"total"`    // How many match, on all pages.
 }
 

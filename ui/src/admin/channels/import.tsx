@@ -1,6 +1,7 @@
 // The import of an M3U list, with a preview.
 import { useRef, useState } from "preact/hooks";
 import { countOf, Dropped, ForceField, ListFields, listOf, refreshed } from "../sources/parts";
+import { TrustFields, trustOf } from "../sources/trust";
 import {
   api,
   asError,
@@ -59,6 +60,7 @@ export function ImportList() {
       on_demand: value("mode") ? value("mode") === "true" : undefined,
       epg: value("no_epg") ? false : undefined,
       force: !!value("force"),
+      ...trustOf(value),
     });
   };
   return (
@@ -87,6 +89,7 @@ export function ImportList() {
               )}
             </div>
             <Field label="Leave out the EPG that the list names" name="no_epg" type="checkbox" />
+            <TrustFields />
             {roles.length > 0 && <ForceField />}
           </Form>
         </div>

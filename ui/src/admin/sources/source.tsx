@@ -22,6 +22,7 @@ import {
   View,
 } from "../ui";
 import { countOf, Dropped, ForceField, ListFields, listOf, origin, refreshed, type Source } from "./parts";
+import { TrustFields, trustOf } from "./trust";
 
 const at = (name: string) => ({ params: { path: { name } } });
 
@@ -44,6 +45,22 @@ async function restore(name: string, channels?: string[]) {
   return summary(result);
 }
 
+type Decision = "accept_moves" | "decline_moves";
+
+async function decide(name: string, decision: Decision, channels: string[]) {
+  await api.PATCH("/api/v1/sources/{name}", { ...at(name), body: { [decision]: channels } });
+  return `${decision === "accept_moves" ? "Accepted" : "Declined"} ${format.plural(channels.length, "move")}.`;
+}
+
+async function decideAll(name: string, decision: Decision) {
+  const all = await body(api.GET("/api/v1/sources/{name}/channels", at(name)));
+  const waiting = all.channels.filter((c) => c.move && !c.move.declined).map((c) => c.channel);
+  return decide(name, decision, waiting);
+}
+
+const place = (groups?: string[], packages?: string[]) =>
+  `${groups?.join(", ") ?? "no group"} (packages: ${packages?.join(", ") ?? "none"})`;
+
 export function SourceView({ name }: { name: string }) {
   const source = usePoll((signal) => api.GET("/api/v1/sources/{name}", { ...at(name), signal }), [name]);
   return (
@@ -61,6 +78,13 @@ export function SourceView({ name }: { name: string }) {
                 {s.problem.includes("--force") && (
                   <ChangeButton onClick={() => refresh(name, true)}>Take the shorter list</ChangeButton>
                 )}
+              </Note>
+            )}
+            {!!s.moves && (
+              <Note tone="warn">
+                The list has moved {format.plural(s.moves, "channel")} to groups of other packages. Their groups stay
+                until you decide. <ChangeButton onClick={() => decideAll(name, "accept_moves")}>Accept all</ChangeButton>{" "}
+                <ChangeButton onClick={() => decideAll(name, "decline_moves")}>Decline all</ChangeButton>
               </Note>
             )}
             <Card>
@@ -132,6 +156,10 @@ function Edit({ source }: { source: Source }) {
           .split(/\s*\n\s*/)
           .filter(Boolean),
         epg: !!value("epg"),
+        allow_private: false,
+        follow_groups: false,
+        verify_tls: true,
+        ...trustOf(value),
       },
     });
     return "The source is saved.";
@@ -166,6 +194,7 @@ function Edit({ source }: { source: Source }) {
         hint="A refresh adds channels of these groups, one on each line, or else of all. A * stands for any text."
       />
       <Field label="Use the EPG that the list names" name="epg" type="checkbox" initial={source.epg} />
+      <TrustFields source={source} />
     </Action>
   );
 }
@@ -207,6 +236,12 @@ function Members({ source }: { source: Source }) {
               <>
                 <Badge tone={c.state === "gone" ? "warn" : "dim"}>{c.state}</Badge>
                 {c.state === "gone" && <small>It left the list {format.ago(c.left)}, and is hidden.</small>}
+                {c.move && (
+                  <small>
+                    {c.move.declined ? "You declined its move" : "The list moves it"} from{" "}
+                    {place(c.move.from, c.move.from_packages)} to {place(c.move.to, c.move.to_packages)}.
+                  </small>
+                )}
                 {c.own_input && <small>It has your inputs instead of the list's.</small>}
               </>
             ),
@@ -214,10 +249,19 @@ function Members({ source }: { source: Source }) {
           {
             title: "Actions",
             kind: "actions",
-            cell: (c) =>
-              (c.state === "deleted" || c.own_input) && (
-                <ChangeButton onClick={() => restore(name, [c.channel])}>Restore</ChangeButton>
-              ),
+            cell: (c) => (
+              <>
+                {c.move && (
+                  <ChangeButton onClick={() => decide(name, "accept_moves", [c.channel])}>Accept</ChangeButton>
+                )}
+                {c.move && !c.move.declined && (
+                  <ChangeButton onClick={() => decide(name, "decline_moves", [c.channel])}>Decline</ChangeButton>
+                )}
+                {(c.state === "deleted" || c.own_input) && (
+                  <ChangeButton onClick={() => restore(name, [c.channel])}>Restore</ChangeButton>
+                )}
+              </>
+            ),
           },
         ]}
       />

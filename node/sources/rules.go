@@ -1,0 +1,60 @@
+package sources
+
+import (
+	"context"
+
+	"weir/encoder/input"
+	"weir/internal/protocol/api"
+	"weir/node/iptv"
+)
+
+// rules returns those for the list's URL, its streams and its EPG.
+func (s *source) rules() input.Rules {
+	return input.Rules{Fenced: !s.AllowPrivate, Own: s.host(), Unverified: s.Unverified || input.IsUnverified(s.URL)}
+}
+
+// rulesFor returns those for the URL of a request, before it is known which source it is for.
+func (s *state) rulesFor(r *api.ImportRequest) input.Rules {
+	var x source
+	if named := s.sources[r.Source]; named != nil {
+		x = *named
+	}
+	x.trust(r.AllowPrivate, r.VerifyTLS)
+	return input.Rules{Fenced: !x.AllowPrivate, Unverified: x.Unverified}
+}
+
+// trust takes the operator's choices; nil: there is no new one.
+func (s *source) trust(allowPrivate, verifyTLS *bool) {
+	if allowPrivate != nil {
+		s.AllowPrivate = *allowPrivate
+	}
+	if verifyTLS != nil {
+		s.Unverified = !*verifyTLS
+	}
+}
+
+// Rules returns those of the list that has given a channel an input. It reads the records first, since a channel may
+// start before [Service.Run] has seen its member.
+func (s *Store) Rules(ctx context.Context, channel, text string) (rules input.Rules, err error) {
+	all, err := s.read(ctx)
+	if err != nil {
+		return rules, err
+	}
+	for _, name := range all.names() {
+		m, isMember := all.members[name][channel]
+		if isMember && !rules.Fenced && iptv.Address(m.Input) == iptv.Address(text) {
+			rules = all.sources[name].rules()
+		}
+	}
+	return rules, nil
+}
+
+// checkInput returns why the source may not give a channel an input.
+func (p *plan) checkInput(text string) error {
+	in, err := iptv.Check(text)
+	if err != nil {
+		return err
+	}
+	in = in.Under(input.Rules{Fenced: !p.source.AllowPrivate, Own: p.source.host()})
+	return in.CheckAddress()
+}
