@@ -97,7 +97,7 @@ func TestWhatAScriptsTokenHasIssuedEndsOrIsListed(t *testing.T) {
 	s := startTokened(t, t.TempDir(), "shop "+shopToken)
 	s.as(annSecret, `POST operators {"name": "carol", "password": "a walk by the river"}`, 201)
 	for _, request := range []string{inviteEdge, `POST operators {"name": "eve", "password": "a walk by the river"}`,
-		`PATCH operators/carol {"password": "a walk in the woods"}`, `POST store/move {}`} {
+		`PATCH operators/carol {"password": "a walk in the woods"}`, `POST store/move {}`, "POST " + api.RecoveryKeyPath + " {}"} {
 		s.as(shopToken, request, 403, "no_right", "word invite")
 	}
 	s.as(shopToken, `POST links {"all": true}`, 201)

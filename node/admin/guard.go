@@ -107,7 +107,7 @@ const (
 
 var (
 	refuseReadOnly = refusal{http.StatusForbidden, "this token is read-only (admin.tokens_file, or weir operators): it cannot change anything"}
-	refuseRight    = refusal{http.StatusForbidden, "this token may not invite machines, give operators access or move the records: add the word invite to its line in admin.tokens_file, and reload. Through an edge, the token of its admin.origin_token_file needs that too"}
+	refuseRight    = refusal{http.StatusForbidden, "this token may not invite machines, give operators access, get the recovery key or move the records: add the word invite to its line in admin.tokens_file, and reload. Through an edge, the token of its admin.origin_token_file needs that too"}
 	refuseWrong    = refusal{http.StatusUnauthorized, "this is not the token of the node's admin.token_file, nor one of its admin.tokens_file"}
 	refuseLogin    = refusal{http.StatusUnauthorized, "this login has expired, or its token or password was withdrawn: log in again (weir login prints a link)"}
 	refuseAfar     = refusal{http.StatusUnauthorized, "requests from other machines need the token of admin.token_file, as Authorization: Bearer TOKEN"}
