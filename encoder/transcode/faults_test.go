@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/encoder/ffmpeg"
 )
 
 func refused(t testing.TB, err error, expression string) {

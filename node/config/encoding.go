@@ -239,6 +239,7 @@ func (c *Origin) checkEncoder(s *source) {
 	c.checkChannelsWithoutInput(s)
 	c.checkStreamPublishers(s)
 	c.checkDemand(s)
+	c.checkSandbox(s)
 	if _, err := exec.LookPath(c.Encoder.FFmpeg); err != nil && c.Encodes() {
 		s.warnf("encoder.ffmpeg", "there is no program %s: channels with inputs have no video until it is installed, as with apt-get install ffmpeg", c.Encoder.FFmpeg)
 	}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"weir/encoder/ffmpeg"
+	"weir/encoder/input"
 )
 
 // Sandbox returns what confines the node's FFmpeg. It withholds the config, and each file and directory that the config
@@ -21,6 +23,18 @@ func (c *Origin) Sandbox() ffmpeg.Sandbox {
 		paths = append(paths, c.source.private...)
 	}
 	return ffmpeg.Sandbox{Off: !c.Encoder.Confine, Withheld: slices.DeleteFunc(paths, func(path string) bool { return path == "" })}
+}
+
+// checkSandbox warns of inputs whose files FFmpeg may not read.
+func (c *Origin) checkSandbox(s *source) {
+	sandbox := c.Sandbox()
+	for _, name := range slices.Sorted(maps.Keys(c.Channels.Named)) {
+		for _, text := range c.Channels.Named[name].Input {
+			if in, err := input.Parse(text); err == nil && in.FileName() != "" && sandbox.Withholds(in.FileName()) {
+				s.warnf("channels."+name+".input", "FFmpeg may not read %s, which is among weir's own files: move it, or set encoder.confine to false", in.ShownFileName())
+			}
+		}
+	}
 }
 
 // privatePaths returns what weir serve keeps in its state directory, where operators may keep media too, and its edge's files.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -17,7 +18,8 @@ func TestFFmpegCannotReadTheStateOrTheConfig(t *testing.T) {
 		tier.Unsupported(t, err.Error())
 	}
 	dir := t.TempDir()
-	files := map[string]string{"weir.yaml": "state: state\nedge: {hooks: {secret_file: hook.secret}}\n", "hook.secret": strings.Repeat("s", 32),
+	files := map[string]string{"weir.yaml": "state: state\nedge: {hooks: {secret_file: hook.secret}}\n" +
+		"origin: {channels: {a: {input: state/promo.mp4}, b: {input: state/origin/records.db}}}\n", "hook.secret": strings.Repeat("s", 32),
 		"state/keys/admin.token": strings.Repeat("t", 32), "state/origin/records.db": "records", "state/promo.mp4": "media"}
 	for name, text := range files {
 		path := filepath.Join(dir, name)
@@ -28,9 +30,12 @@ func TestFFmpegCannotReadTheStateOrTheConfig(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c, _, err := CheckServe(filepath.Join(dir, "weir.yaml"))
+	c, warnings, err := CheckServe(filepath.Join(dir, "weir.yaml"))
 	if c == nil {
 		t.Fatal(err)
+	}
+	if got := fmt.Sprint(warnings); strings.Count(got, "encoder.confine") != 1 || !strings.Contains(got, "channels.b.input") {
+		t.Errorf("weir check says %s", got)
 	}
 	for name := range files {
 		path := filepath.Join(dir, name)

@@ -112,6 +112,7 @@ func (in *inputs) serve() (*Serve, Problems, error) {
 	c.applyState(s)
 	o, e := s.section("origin"), s.section("edge")
 	c.source, c.Origin.source, c.Edge.source = s, o, e
+	o.private = c.privatePaths()
 	switch role {
 	case api.PartEdge:
 		c.asEdge(s, e, in)
@@ -120,7 +121,6 @@ func (in *inputs) serve() (*Serve, Problems, error) {
 	default:
 		c.asBoth(s, o, e, in)
 	}
-	o.private = c.privatePaths()
 	s.useShortKeys()
 	c.Origin.Admin.Listen = c.Edge.Admin.Listen // as it is shown
 	return c, s.warn, s.err()
