@@ -120,6 +120,7 @@ func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channe
 		})
 		x.sources = append(x.sources, &source{feed: f})
 	}
+	x.joinLate(time.Now())
 	return x
 }
 

@@ -22,6 +22,18 @@ const (
 	startSlack = 100 * time.Millisecond
 )
 
+// A channel that is set up so long after its start has been restarted or moved while its file played. An older start is
+// one that was left in its settings.
+const leastLate, mostLate = 15 * time.Second, 24 * time.Hour
+
+// joinLate has the file of an event that has started play from where it would be now. It is for a new channel.
+func (c *channel) joinLate(now time.Time) {
+	late := now.Sub(c.Start)
+	if len(c.sources) > 0 && c.sources[0].in.Kind == input.File && late > leastLate && late < mostLate {
+		c.sources[0].began.Store(new(c.Start))
+	}
+}
+
 // An ending is the task that ends a channel for its viewers.
 type ending struct {
 	cancel context.CancelFunc
@@ -60,6 +72,9 @@ func (c *channel) reschedule(start, end time.Time) {
 		c.rescheduled = true
 	}
 	for _, s := range c.sources {
+		if !start.Equal(c.Start) {
+			s.began.Store(nil)
+		}
 		if c.over && !start.Equal(c.Start) && s.in.Waits() { // another event plays the file from its beginning
 			s.close()
 		}

@@ -33,6 +33,7 @@ type feed struct {
 	// These guard themselves.
 	slate      atomic.Pointer[input.Input] // is read in place of in; nil: in is
 	refusal    atomic.Pointer[refusal]     // of the latest reading; nil: it had none
+	began      atomic.Pointer[time.Time]   // when the file's first frame was due; nil: when it is opened
 	health     mpegts.Health
 	journal    journal
 	launcher   launcher

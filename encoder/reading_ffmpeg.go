@@ -47,6 +47,9 @@ func (r *reading) readByFFmpeg(ctx context.Context, piped func(*receiver) error)
 	if r.in.Kind == input.Test && f.tools.Writes {
 		r.in = r.in.Clock(r.opened.Add(-f.lead))
 	}
+	if began := f.began.Load(); began != nil {
+		r.in = r.in.From(r.opened.Sub(*began))
+	}
 	r.in = r.in.Attempt(f.failures())
 	x.how = r.in.Read(f.memory.listing(), f.chunk)
 	options := ffmpeg.Options{Args: x.how.Args, Input: piped != nil, Pipes: x.how.Pipes(), Line: x.parseLine}

@@ -163,6 +163,12 @@ func (in Input) InRealTime() Input {
 	return in
 }
 
+// From returns a file as FFmpeg reads it from the last key frame before a position.
+func (in Input) From(position time.Duration) Input {
+	in.source = append([]string{"-noaccurate_seek", "-ss", fmt.Sprintf("%.3f", position.Seconds())}, in.source...)
+	return in
+}
+
 // several reads several inputs, as -f v4l2 -i /dev/video0 -f alsa -i hw:0. found has the streams of the first: all
 // audio is encoded, and so is video that does not fit.
 func (in *Input) several(inputs int, found []Stream) (args []string) {
