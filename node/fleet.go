@@ -38,6 +38,7 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 		return nil, err
 	}
 	n.life.onStop("fleet links", func(context.Context) error { mesh.Close(); return nil })
+	secret := n.addFleetSecret(db, mesh)
 	host, _ := os.Hostname()
 	_, port, _ := net.SplitHostPort(ln.Addr())
 	own := advertised(ln.Addr(), o.Config.DatabaseURL())
@@ -50,7 +51,7 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 			return self
 		},
 		ID: func() string { // the secret changes with it, when an operator adopts another database
-			if err := mesh.Use(string(db.Secret())); err != nil {
+			if err := secret.apply(); err != nil {
 				n.log.Error("the fleet's secret cannot be used", "error", err)
 			}
 			return db.ID()

@@ -184,11 +184,14 @@ func (s *serveNode) filesFor(role string) (map[string][]byte, error) {
 	case api.PartOrigin:
 		files[SettingsFile(&theirs, false)] = s.settings.Copy(api.OnAll)
 	}
-	ledger, err := os.ReadFile(s.edge.live.get().StateFile(secrets.FileName)) // by which former links still play
-	if err == nil {
-		files[filepath.Join(config.EdgeDir, secrets.FileName)] = ledger
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("read which secrets were replaced: %w", err)
+	for _, name := range []string{secrets.FileName, secrets.KeyFileName} { // by which former links still play
+		text, err := os.ReadFile(s.edge.live.get().StateFile(name))
+		if errors.Is(err, fs.ErrNotExist) {
+			break
+		} else if err != nil {
+			return nil, fmt.Errorf("read which secrets were replaced: %w", err)
+		}
+		files[filepath.Join(config.EdgeDir, name)] = text
 	}
 	return files, nil
 }

@@ -28,10 +28,11 @@ type secretsPart struct {
 	ledger *secrets.Ledger
 	keeper *secrets.Keeper
 
-	parts   []string
-	held    []func() []secrets.Held
-	groups  []secrets.Group
-	content func() (time.Time, error) // when the secret of content keys may change; nil: the node is no origin
+	parts    []string
+	held     []func() []secrets.Held
+	groups   []secrets.Group
+	appliers []func() error            // put in force those that no config has
+	content  func() (time.Time, error) // when the secret of content keys may change; nil: the node is no origin
 }
 
 // OpenLedger reads which secrets were replaced on a node with an origin, an edge or both; the other is nil. Each part has
@@ -141,6 +142,15 @@ func (n *Node) peerSecrets() web.Handler {
 	})
 }
 
+// applySecrets puts in force the secrets that count now.
+func (n *Node) applySecrets() error {
+	err := n.refresh()
+	for _, apply := range n.secrets.appliers {
+		err = errors.Join(err, apply())
+	}
+	return err
+}
+
 // keepSecrets makes the node's keeper, and adds it to the admin listener, once all parts are made.
 func (n *Node) keepSecrets(o *admin.Options) {
 	p := &n.secrets
@@ -148,11 +158,14 @@ func (n *Node) keepSecrets(o *admin.Options) {
 	if host, err := os.Hostname(); err == nil && name == api.PartOrigin {
 		name += " on " + host
 	}
-	p.keeper = secrets.NewKeeper(secrets.Options{Ledger: p.ledger, Name: name, Parts: p.parts, Apply: n.refresh, Groups: p.groups,
+	p.keeper = secrets.NewKeeper(secrets.Options{Ledger: p.ledger, Name: name, Parts: p.parts, Apply: n.applySecrets, Groups: p.groups,
 		Log: n.log, Registerer: o.Registerer,
 		Held: func() (all []secrets.Held) {
 			for _, held := range p.held {
 				all = append(all, held()...)
+			}
+			if n.member != nil {
+				all = append(all, n.member.Held()...)
 			}
 			return all
 		},
@@ -169,7 +182,7 @@ func (n *Node) keepSecrets(o *admin.Options) {
 		s.Warnings = append(s.Warnings, p.keeper.Warnings()...)
 		return s
 	}
-	if len(p.held) > 0 { // an encoder only passes messages on
+	if !slices.Contains(p.parts, api.PartEncoder) { // that only takes messages, and passes them on
 		o.API = slices.Concat(o.API, admin.SecretRoutes(p.keeper))
 	}
 }

@@ -82,6 +82,9 @@ func printSecrets(e env, all api.Secrets, name string) error {
 	for _, warning := range all.Warnings {
 		fmt.Fprintf(e.err, "warning: %s\n", printable(warning))
 	}
+	if all.Token != "" {
+		fmt.Fprintf(e.err, "The node's file does not have the new admin token, which is: %s\n", printable(all.Token))
+	}
 	return t.print(e.out)
 }
 
@@ -98,21 +101,22 @@ func termOf(t api.SecretTerm) string {
 
 // secretChange is what the commands that change a secret have in common.
 type secretChange struct {
-	Name  string `arg:"" enum:"links,subscribers,content,pull,cluster" help:"The secret: links, subscribers, content, pull or cluster."`
+	Name  string `arg:"" enum:"links,subscribers,content,pull,cluster,pair,fleet,service,admin" help:"The secret: links, subscribers, content, pull, cluster, pair, fleet, service or admin."`
 	Force bool   `help:"Go on although a node does not respond, or cannot take the change."`
-	Yes   bool   `short:"y" help:"Confirm: required on a terminal, for links and subscribers."`
+	Yes   bool   `short:"y" help:"Confirm: required on a terminal, for links, subscribers and admin."`
 
 	secretFlags `embed:""`
 }
 
 func (c *secretChange) request(ctx context.Context, e env, verb string, grace *time.Duration) error {
-	ends := map[string]string{api.SecretLinks: "all links and tokens that", api.SecretSubscribers: "all subscribers' links that"}[c.Name]
+	ends := map[string]string{api.SecretLinks: "all links and tokens that", api.SecretSubscribers: "all subscribers' links that",
+		api.SecretAdmin: "all logins that"}[c.Name]
 	if ends != "" {
 		if err := confirm(e, c.Yes, ends+" the former secret has made stop working when its time is over"); err != nil {
 			return err
 		}
 	}
-	c.ofOrigins = c.Name == api.SecretContent
+	c.ofOrigins = slices.Contains([]string{api.SecretContent, api.SecretPair, api.SecretFleet, api.SecretService}, c.Name)
 	req := api.SecretRequest{Grace: (*api.Seconds)(grace), Force: c.Force}
 	return callAPI(&c.secretFlags, e, func(a *api.Client) (api.Secrets, error) { return a.ChangeSecret(ctx, c.Name, verb, req) },
 		func(all api.Secrets) error { return printSecrets(e, all, c.Name) })
@@ -121,7 +125,7 @@ func (c *secretChange) request(ctx context.Context, e env, verb string, grace *t
 type secretReplaceCmd struct {
 	secretChange `embed:""`
 
-	Grace *time.Duration `placeholder:"DURATION" help:"For how long the former secret still counts (default: 30d for links and subscribers, 1d for content and pull, 10m for cluster)."`
+	Grace *time.Duration `placeholder:"DURATION" help:"For how long the former secret still counts (default: 30d for links and subscribers, 1d for content and pull, 10m for cluster, pair and fleet)."`
 }
 
 // Help implements kong's HelpProvider.
@@ -134,6 +138,10 @@ those of admin.origins. It takes over only when all of them accept it. Nothing r
   content      is behind the keys of encrypted channels and videos
   pull         admits edges to origins: give a CDN the new one from the origin's file
   cluster      admits edges to their cluster
+  pair         admits the origins of a pair to each other
+  fleet        admits the nodes of a fleet to each other
+  service      shows joined machines that an origin is theirs: make new invitations
+  admin        is the admin token of this node, and of all that have the same: it ends at once
 
 Examples:
   weir secret replace pull

@@ -28,7 +28,7 @@ type tokenReplacement struct {
 
 // tokenDigest returns what only origins can compute, so that it does not help to guess a weak token.
 func (s *state) tokenDigest(token string) string {
-	mac := hmac.New(sha256.New, s.ServiceKey)
+	mac := hmac.New(sha256.New, s.firstKey())
 	mac.Write([]byte("weir admin token " + token))
 	return hex.EncodeToString(mac.Sum(nil)[:tunnel.FingerprintSize])
 }
@@ -42,6 +42,9 @@ func (m *Member) announceAdminToken(ctx context.Context) error {
 	}
 	if last := m.registry.tokenReplacement(); s.TokenDigest != "" && last.Digest != own {
 		next := tokenReplacement{Digest: own, Former: s.TokenDigest, On: s.Self.Name, version: last.version}
+		if m.o.Ledger != nil && m.o.Ledger.IsSuccessor(api.SecretAdmin, m.o.Origin.Config().Edge.Admin.Token) {
+			next.On = "another origin" // all announce it at once, and the same record is no conflict
+		}
 		if err := m.registry.write(ctx, next.change()); err != nil {
 			return err
 		}

@@ -39,6 +39,7 @@ type admission struct {
 	news
 	Self       machine           `json:"self"`
 	ServiceKey tunnel.Key        `json:"service_key,omitempty"`
+	FormerKeys []tunnel.Key      `json:"former_keys,omitempty"`
 	Secrets    map[string][]byte `json:"secrets"` // by their paths in the state directory
 }
 
@@ -134,7 +135,7 @@ func (m *Member) admit(ctx context.Context, sender string, a application) (out a
 		return out, err
 	}
 	if i.Role == api.PartOrigin {
-		out.ServiceKey = self.ServiceKey
+		out.ServiceKey, out.FormerKeys = self.ServiceKey, self.FormerKeys
 	}
 	m.o.Log.Info("a machine has taken an invitation for an "+i.Role, "node", out.Self.Name, "address", a.Address, "id", i.ID)
 	out.news, err = m.newsFor(i.Role, inquiry{place: a.place})

@@ -36,6 +36,7 @@ var (
 // A client sends requests to the origins of one service. Only callOne may be used concurrently.
 type client struct {
 	transport *http.Transport
+	service   string                 // the fingerprint of the key that it trusts
 	last      string                 // the origin that has responded last
 	local     atomic.Pointer[string] // the address from which this machine has connected last
 }
@@ -45,6 +46,7 @@ func newClient(s *state) (*client, error) {
 	if err != nil {
 		return nil, err
 	}
+	config.ServerName = s.Service    // an origin shows the key of that name
 	config.InsecureSkipVerify = true // no authority vouches for an origin: VerifyConnection decides
 	config.VerifyConnection = func(c tls.ConnectionState) error {
 		switch tunnel.OtherEnd(&c) {
@@ -55,10 +57,21 @@ func newClient(s *state) (*client, error) {
 		}
 		return errOtherService
 	}
-	c := new(client)
+	c := &client{service: s.Service}
 	c.transport = &http.Transport{DialContext: c.dial, TLSClientConfig: config, TLSHandshakeTimeout: 2 * dialTimeout,
 		ResponseHeaderTimeout: responseTimeout, MaxResponseHeaderBytes: maxRequest, IdleConnTimeout: idleTimeout / 2}
 	return c, nil
+}
+
+// clientFor returns c, or a new client if that is nil or trusts a key that was replaced.
+func clientFor(s *state, c *client) (*client, error) {
+	if c != nil && c.service == s.Service {
+		return c, nil
+	}
+	if c != nil {
+		c.close()
+	}
+	return newClient(s)
 }
 
 func (c *client) dial(ctx context.Context, network, address string) (net.Conn, error) {

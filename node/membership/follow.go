@@ -21,10 +21,12 @@ type inquiry struct {
 
 	Roster        string `json:"roster,omitempty"` // the digest of the one that it has
 	RosterVersion int64  `json:"roster_version,omitempty"`
+
+	Service string `json:"service,omitempty"` // as in state
 }
 
 func (s *state) inquiry() inquiry {
-	return inquiry{place: s.Self.place, Shared: s.Shared.Version, Roster: s.Roster.Digest, RosterVersion: s.Roster.Version}
+	return inquiry{place: s.Self.place, Shared: s.Shared.Version, Roster: s.Roster.Digest, RosterVersion: s.Roster.Version, Service: s.Service}
 }
 
 // news is an origin's response.
@@ -35,6 +37,7 @@ type news struct {
 	Ledger   string            `json:"ledger,omitempty"`  // the digest of the origin's
 	Tunnels  bool              `json:"tunnels,omitempty"` // the origin's release has them
 	Roster   *roster           `json:"roster,omitempty"`  // nil: the member has it, or a later one
+	Service  string            `json:"service,omitempty"` // the key that has replaced the one that the member trusts; "": none has
 }
 
 const (
@@ -63,8 +66,8 @@ func (m *Member) follow(ctx context.Context) {
 		}
 		s := m.state.Load()
 		var err error
-		if s != nil && c == nil {
-			c, err = newClient(s)
+		if s != nil {
+			c, err = clientFor(s, c)
 		}
 		if c != nil && !s.hasLeft() && len(s.contacts()) > 0 {
 			err = m.followOnce(ctx, c, s)
@@ -153,6 +156,9 @@ func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 	m.report(ctx, "the list of machines cannot be stored", m.change(func(s *state) {
 		s.takeRosterOf(c.last, n)
 		s.Forgotten = false
+		if n.Service != "" && s.ServiceKey == nil { // an origin goes by its ledger
+			s.trust(n.Service)
+		}
 	}))
 	if !n.Tunnels { // another origin may know of new machines
 		c.passOver(s.contacts())
@@ -265,7 +271,7 @@ func (m *Member) reachesTunnel(ctx context.Context, to machine) bool {
 // newsFor returns what a machine of a role lacks.
 func (m *Member) newsFor(role string, q inquiry) (news, error) {
 	s := m.state.Load()
-	n := news{View: s.View.seenBy(role), Tunnels: true}
+	n := news{View: s.View.seenBy(role), Tunnels: true, Service: s.successorOf(q.Service)}
 	if q.Tunnel && q.Roster != s.Roster.Digest && q.RosterVersion <= s.Roster.Version {
 		n.Roster = &s.Roster
 	}

@@ -22,9 +22,7 @@ func (m *Member) greet(ctx context.Context) {
 		if s == nil || !m.informed.Load() { // else its inquiries try all origins
 			continue
 		}
-		if c == nil {
-			c, _ = newClient(s) // follow reports that error
-		}
+		c, _ = clientFor(s, c) // follow reports that error
 		if c != nil {
 			s.greetOrigins(ctx, c)
 		}

@@ -48,8 +48,9 @@ func Join(ctx context.Context, o JoinOptions) (api.JoinedMachine, error) {
 	}
 	s := &state{Service: o.Invitation.service(), OwnKey: tunnel.NewKey(), Invitation: o.Invitation.id(), Via: o.Invitation.addresses, Roams: o.Address == "",
 		PublicHost: o.PublicHost, Zone: o.Zone}
-	if was != nil && was.Service == s.Service && !was.hasLeft() {
+	if was != nil && was.isOf(s.Service) && !was.hasLeft() {
 		s.OwnKey = was.OwnKey
+		s.Service, s.FormerServices = was.Service, was.FormerServices // the invitation may name a key that was replaced
 	}
 	c, err := newClient(s)
 	if err != nil {
@@ -126,7 +127,7 @@ func (o *JoinOptions) checkState(was *state) error {
 	case was.hasLeft() && store != filepath.Join(dir, config.OriginDir) && hasFiles(store): // setAside does not move it
 		return fmt.Errorf("this machine already has a state in %s (origin.store.dir), from before it left: move that directory away", store)
 	case !was.isMember():
-	case was.Service != o.Invitation.service():
+	case !was.isOf(o.Invitation.service()):
 		return fmt.Errorf("the invitation is for another service: this machine already has a state in %s, as the %s %s. Run weir leave first, %s", dir, was.Role, was.Self.Name, remedy)
 	case was.isFirst():
 		return fmt.Errorf("%s is the state of the service's first machine: run weir join on the new one, or name another directory with --state DIR", dir)
@@ -237,6 +238,10 @@ func (o *JoinOptions) store(ctx context.Context, s *state, a admission) error {
 	dir := o.Config.State
 	s.Self, s.ServiceKey, s.View = a.Self, a.ServiceKey, a.View
 	s.Self.State = ""
+	if a.ServiceKey != nil {
+		s.FormerKeys = a.FormerKeys
+		s.trust(a.ServiceKey.Fingerprint())
+	}
 	s.takeRosterOf("", a.news)
 	_, s.HasContentKey = a.Secrets[keyPath("", contentKeyFile)]
 	if err := writeFiles(dir, a.Secrets); err != nil {

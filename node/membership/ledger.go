@@ -23,6 +23,8 @@ type Ledger interface {
 	Reconcile(context.Context, secrets.Neighbour) error
 	Replace(ctx context.Context, kind string, req api.SecretRequest) (api.Secrets, error)
 	ReplacedAfter(kind string, t time.Time) bool
+	InUse(kind, text string) string
+	IsSuccessor(kind, text string) bool
 }
 
 // needsLedger reports whether a machine of a role has secrets that can be replaced.

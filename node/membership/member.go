@@ -182,6 +182,7 @@ func (m *Member) maintain(ctx context.Context) {
 	m.report(ctx, "a change of the service's machines is not in force", m.followRecords(ctx))
 	m.report(ctx, "some machines have no tunnel, so media and keys travel unencrypted", m.state.Load().checkTunnels())
 	m.keepShared(ctx)
+	m.report(ctx, "this origin still shows the service's former key", m.followServiceKey())
 	m.report(ctx, "the other origins do not learn of a new admin token", m.announceAdminToken(ctx))
 	m.report(ctx, "an invitation whose token or password has ended is still listed", m.withdrawOrphans(ctx))
 	m.report(ctx, "new machines cannot use an invitation", m.checkInvitations())

@@ -21,6 +21,9 @@ type datedLedger struct {
 
 func (l *datedLedger) ReplacedAfter(_ string, t time.Time) bool { return l.made.After(t) }
 
+func (*datedLedger) InUse(_, text string) string  { return text }
+func (*datedLedger) IsSuccessor(_, _ string) bool { return false }
+
 // Two machines are removed one after the other. The second still has its access when the first has lost it.
 func TestASecretIsReplacedAfterTheLastRemovedMachineHasLostItsAccess(t *testing.T) {
 	m, now := firstMachine(t, ""), time.Now()

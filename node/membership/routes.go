@@ -46,8 +46,8 @@ func newRoutes(s *state, former *routes) (r *routes, err error) {
 	if r.own == nil {
 		r.own, err = s.OwnKey.Config()
 	}
-	if err == nil && r.service == nil && s.ServiceKey != nil {
-		r.service, err = s.ServiceKey.Config()
+	if err == nil && s.ServiceKey != nil && (r.service == nil || former.of.Service != s.Service) {
+		r.service, err = s.serviceConfig()
 	}
 	for _, state := range []string{api.MachineLeft, api.MachineJoining, api.MachineJoined} { // the last one at a place has it
 		for _, m := range s.Roster.Machines {
@@ -78,7 +78,7 @@ func (r *routes) add(m machine) {
 // isOf reports whether a state gives the same routes.
 func (r *routes) isOf(s *state) bool {
 	return r.of != nil && reflect.DeepEqual(r.of.Roster.Machines, s.Roster.Machines) && r.listen == s.listenAddress() &&
-		slices.Equal(r.closed, s.closedPorts()) && r.forgotten == s.Forgotten
+		slices.Equal(r.closed, s.closedPorts()) && r.forgotten == s.Forgotten && r.of.Service == s.Service
 }
 
 func (r *routes) needsPlain(s tunnel.Service) bool { return !slices.Contains(r.closed, s) }

@@ -48,6 +48,9 @@ type state struct {
 	View          view       `json:"view"`
 	Shared        shared     `json:"shared"`
 
+	FormerServices []string     `json:"former_services,omitempty"` // what Service has been
+	FormerKeys     []tunnel.Key `json:"former_keys,omitempty"`     // what ServiceKey has been, the oldest first
+
 	Roster    roster           `json:"roster,omitzero"`
 	Forgotten bool             `json:"forgotten,omitempty"` // the origins do not list it, as after a restore, so it has no tunnels
 	Open      []tunnel.Service `json:"open,omitempty"`      // the plain ports that were needed a moment ago

@@ -29,6 +29,10 @@ func OfOrigin(c *config.Origin, content, contentFile string) []Held {
 		all = append(all, Held{api.SecretPull, k.Secret, c.Access.KeysFile, "access.keys_file"})
 	}
 	all = append(all, Held{api.SecretContent, content, contentFile, "drm.secret_file"})
+	for _, key := range c.Peer.Keys {
+		all = append(all, Held{api.SecretPair, key, c.Peer.KeyFile, "peer.key_file"})
+	}
+	all = append(all, Held{api.SecretAdmin, c.Admin.Token, c.Admin.TokenFile, "admin.token_file"})
 	return withOthers(all, config.NamedFiles(c))
 }
 
@@ -40,6 +44,8 @@ func OfEdge(c *config.Edge, fetched []token.Key) []Held {
 		{api.SecretSubscribers, c.Subscribers.Secret, c.Subscribers.SecretFile, "subscribers.secret_file"},
 		{api.SecretPull, c.OriginKey, c.OriginKeyFile, "origin_key_file"},
 		{api.SecretCluster, c.Cluster.Secret, c.Cluster.SecretFile, "cluster.secret_file"},
+		{api.SecretAdmin, c.Admin.Token, c.Admin.TokenFile, "admin.token_file"},
+		{api.SecretAdmin, c.Admin.OriginToken, c.Admin.OriginTokenFile, "admin.origin_token_file"},
 	}
 	all = append(all, ofTokens("tokens", c.Tokens.Keys, c.Tokens.KeysDir, c.Tokens.DirKeys)...)
 	for i := range c.Routes {
@@ -96,9 +102,14 @@ func (l *Ledger) Origin(read *config.Origin) *config.Origin {
 	}
 	c := *read
 	l.Subscribers(&c.Subscribers)
+	c.Admin.Token = l.inUse(api.SecretAdmin, c.Admin.Token)
+	c.Peer.Keys = nil
+	for _, key := range read.Peer.Keys {
+		c.Peer.Keys = append(c.Peer.Keys, l.Counting(api.SecretPair, key)...)
+	}
 	c.Access.Keys = nil
 	for _, k := range read.Access.Keys {
-		for _, text := range l.counting(api.SecretPull, k.Secret) {
+		for _, text := range l.Counting(api.SecretPull, k.Secret) {
 			c.Access.Keys = append(c.Access.Keys, config.Secret{Name: k.Name, Secret: text})
 		}
 	}
@@ -113,6 +124,8 @@ func (l *Ledger) Edge(read *config.Edge) *config.Edge {
 	c := *read
 	l.Subscribers(&c.Subscribers.Subscribers)
 	l.cluster(&c.Cluster)
+	c.Admin.Token = l.inUse(api.SecretAdmin, c.Admin.Token)
+	c.Admin.OriginToken = l.inUse(api.SecretAdmin, c.Admin.OriginToken)
 	c.OriginKey = l.inUse(api.SecretPull, c.OriginKey)
 	c.Issue.Key.Key = l.Key(c.Issue.Key.Key)
 	c.Tokens.Keys, c.Tokens.DirKeys = l.keys(c.Tokens.Keys, c.Tokens.DirKeys)
@@ -128,7 +141,7 @@ func (l *Ledger) Edge(read *config.Edge) *config.Edge {
 // Subscribers puts the secrets that count now in the place of the one that c has.
 func (l *Ledger) Subscribers(c *config.Subscribers) {
 	if c.Secret != "" {
-		all := l.counting(api.SecretSubscribers, c.Secret)
+		all := l.Counting(api.SecretSubscribers, c.Secret)
 		c.Secret, c.Accept = all[0], all[1:]
 	}
 }
@@ -139,7 +152,7 @@ func (l *Ledger) cluster(c *config.Cluster) {
 	}
 	var all []string
 	for _, line := range append([]string{c.Secret}, c.Accept...) {
-		for _, text := range l.counting(api.SecretCluster, line) {
+		for _, text := range l.Counting(api.SecretCluster, line) {
 			if !slices.Contains(all, text) && len(all) < auth.MaxKeys {
 				all = append(all, text)
 			}
@@ -172,7 +185,7 @@ func (l *Ledger) CountingKeys(read token.Key) (all []token.Key) {
 	if text == "" {
 		return []token.Key{read}
 	}
-	for _, text := range l.counting(api.SecretLinks, text) {
+	for _, text := range l.Counting(api.SecretLinks, text) {
 		if k, err := token.ParseKey(read.ID, read.Alg, []byte(text)); err == nil { // a successor has the same algorithm
 			k.Issuer, k.Paths = read.Issuer, read.Paths
 			all = append(all, k)

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -111,7 +112,7 @@ func (k *Keeper) Warnings() []string {
 
 // report returns this node's secrets.
 func (k *Keeper) report() api.NodeSecrets {
-	n := api.NodeSecrets{ID: k.id, Name: k.o.Name, Parts: k.o.Parts, Secrets: []api.Secret{}}
+	n := api.NodeSecrets{ID: k.id, Name: k.o.Name, Parts: k.o.Parts, Secrets: []api.Secret{}, Replaces: slices.Sorted(maps.Keys(kinds()))}
 	all := k.o.Held()
 	for _, h := range all {
 		if h.Text == "" {
@@ -151,7 +152,7 @@ func (k *Keeper) describe(h Held, all []Held) api.Secret {
 	s.Earliest = earliest
 	if err != nil {
 		s.Obstacle = err.Error()
-	} else if len(k.o.Ledger.files) == 0 {
+	} else if len(k.o.Ledger.files) == 0 && h.Kind != api.SecretFleet { // the database keeps that
 		s.Obstacle = "it has no directory, so a restart would bring the former secret back: set store.dir or cluster.state_dir"
 	}
 	return s

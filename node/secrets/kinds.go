@@ -3,6 +3,7 @@ package secrets
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"time"
@@ -21,6 +22,12 @@ type kind struct {
 	// late has the new secret take over in the middle of the grace. A node that is away can only learn it from the others
 	// while they still use the former one.
 	late bool
+	// fixed says that no operator chooses the grace, since nodes accept only the secret in use.
+	fixed bool
+	// shown says that operators need the new secret, so a replacement waits until it has taken over.
+	shown bool
+	// users are the parts that the change would cut off or leave behind if their release did not know the kind.
+	users []string
 	// needs are the parts of which at least one must take the new secret.
 	needs []string
 	// missing says why a node may lack the secret.
@@ -46,7 +53,22 @@ func kinds() map[string]kind {
 			missing: "use an edge that has origin_key_file, or an origin with access.mode pull-key"},
 		api.SecretCluster: {grace: 10 * time.Minute, least: 2 * settle, late: true, next: random,
 			missing: "use an edge that has cluster.secret_file"},
+		api.SecretPair: {grace: 10 * time.Minute, least: settle, users: []string{api.PartOrigin}, next: random,
+			missing: "use an origin that has peer.key_file"},
+		api.SecretFleet: {grace: 10 * time.Minute, least: settle, users: []string{api.PartOrigin, api.PartEncoder}, next: seed,
+			missing: "use an origin that has a database"},
+		api.SecretService: {fixed: true, users: []string{api.PartOrigin, api.PartEdge, api.PartEncoder}, next: seed,
+			missing: "use an origin of a service whose machines have joined"},
+		api.SecretAdmin: {fixed: true, shown: true, least: settle, late: true, users: []string{api.PartOrigin, api.PartEdge}, next: random,
+			missing: "use a node that has admin.token_file"},
 	}
+}
+
+// seed returns 32 random bytes in hexadecimal.
+func seed(string) (string, error) {
+	var b [32]byte
+	rand.Read(b[:])
+	return hex.EncodeToString(b[:]), nil
 }
 
 // KeyID returns the public name of a key pair of links; "": the key is no pair.

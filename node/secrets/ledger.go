@@ -5,25 +5,21 @@
 //
 // It promises that no node uses a new secret before all nodes accept it, unless an operator forces that; that a former
 // secret stops counting at its time, also if a file still has it; and that a secret which is not in the ledger holds as
-// its file has it. A ledger gives all later secrets to whoever has a former one, so it is as secret as they are.
+// its file has it. A message gives all later secrets to whoever has a former one, so only members get it. A ledger's
+// file gives none without the key beside it.
 package secrets
 
 import (
 	"cmp"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
-
-	"weir/internal/storage/disk"
 )
 
 // FileName is the name of a ledger in a node's directory.
@@ -77,9 +73,10 @@ func (r replacement) joined(other replacement) replacement {
 
 // A Ledger has the replacements that a node knows of. It is safe for concurrent use.
 type Ledger struct {
-	files   []string
-	writing sync.Mutex
-	all     atomic.Pointer[[]replacement] // in the order in which they were made
+	files    []string
+	writing  sync.Mutex                    // guards unlocked
+	unlocked bool                          // a file has envelopes that a former secret opens
+	all      atomic.Pointer[[]replacement] // in the order in which they were made
 }
 
 // Open reads a ledger that is kept in each of the files; "" stands for none. It changes nothing.
@@ -87,15 +84,12 @@ func Open(files ...string) (*Ledger, error) {
 	l := &Ledger{files: slices.DeleteFunc(slices.Clone(files), func(name string) bool { return name == "" })}
 	var all []replacement
 	for _, name := range l.files {
-		var saved []replacement
-		text, err := os.ReadFile(name)
-		if err == nil {
-			err = json.Unmarshal(text, &saved)
-		}
+		saved, unlocked, err := readLedger(name)
+		l.unlocked = l.unlocked || unlocked
 		missing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 		if err != nil && !missing { // going on could bring a secret back that has leaked
-			return nil, fmt.Errorf("%s says which secrets were replaced, and cannot be read: copy it from another node or a backup, "+
-				"or delete it if this node's files have the current secrets: %w", name, err)
+			return nil, fmt.Errorf("%s says which secrets were replaced, and cannot be read: copy it and %s from another node or a backup, "+
+				"or delete it if this node's files have the current secrets: %w", name, KeyFileName, err)
 		}
 		all = merged(all, saved, time.Now())
 	}
@@ -136,25 +130,18 @@ func (l *Ledger) merge(theirs []replacement) error {
 	defer l.writing.Unlock()
 	was := l.list()
 	all := merged(was, theirs, time.Now())
-	if slices.EqualFunc(was, all, same) {
+	if slices.EqualFunc(was, all, same) && !l.unlocked {
 		return nil
 	}
 	if len(all) > maxReplacements {
 		return fmt.Errorf("%s may have %d replacements", FileName, maxReplacements)
 	}
-	text, err := json.Marshal(all)
-	if err != nil {
-		return err
-	}
 	for _, name := range l.files {
-		err := disk.OS().MkdirAll(filepath.Dir(name))
-		if err == nil {
-			err = disk.ReplaceShared(disk.Private(), name, text)
-		}
-		if err != nil {
+		if err := writeLedger(name, all); err != nil {
 			return fmt.Errorf("store which secrets are replaced: %w", err)
 		}
 	}
+	l.unlocked = false
 	l.all.Store(&all)
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/backoff"
 	"weir/internal/protocol/api"
 )
 
@@ -15,6 +16,8 @@ const (
 	// maxCounting bounds the secrets of a kind that count at once. Each costs an edge memory, or time for each packet.
 	maxCounting = 3
 	maxGrace    = 366 * day
+	// applyWithin is how long after its time a change is in force on all nodes.
+	applyWithin = 1500 * time.Millisecond
 )
 
 // List returns the secrets of all nodes that this one reaches.
@@ -32,7 +35,7 @@ type change struct {
 func (k *Keeper) changeOf(name string, req api.SecretRequest) (*change, error) {
 	of, known := kinds()[name]
 	if !known {
-		return nil, api.BadRequest("%.40q is no secret that can be replaced: there are links, subscribers, content, pull and cluster", name)
+		return nil, api.BadRequest("%.40q is no secret that can be replaced: there are links, subscribers, content, pull, cluster, pair, fleet, service and admin", name)
 	}
 	c := &change{kind: of, name: name, force: req.Force}
 	if req.Grace != nil {
@@ -40,6 +43,9 @@ func (k *Keeper) changeOf(name string, req api.SecretRequest) (*change, error) {
 	}
 	if c.grace < 0 || c.grace > maxGrace {
 		return nil, api.Invalid("grace", "must be from 0 to 366 days")
+	}
+	if c.grace > 0 && c.fixed {
+		return nil, api.Invalid("grace", "the secret %s has none, since its successor takes over at once", name)
 	}
 	for _, h := range k.o.Held() {
 		if h.Kind == name && h.Text != "" && (name != api.SecretLinks || h.Text != publicHalf(h.Text)) {
@@ -92,7 +98,24 @@ func (k *Keeper) Replace(ctx context.Context, name string, req api.SecretRequest
 	if c.late {
 		r.From = r.From.Add(grace / 2)
 	}
-	return k.decide(ctx, c, r.New, r)
+	out, err := k.decide(ctx, c, r.New, r)
+	if err != nil || !c.shown {
+		return out, err
+	}
+	return k.awaitTakeover(ctx, c, r)
+}
+
+// awaitTakeover reports on the nodes once they use a new secret. It hands that out if this node's file lacks it.
+func (k *Keeper) awaitTakeover(ctx context.Context, c *change, r replacement) (api.Secrets, error) {
+	backoff.Sleep(ctx, time.Until(r.From)+applyWithin)
+	out, err := k.decide(ctx, c, r.New, r)
+	if err != nil {
+		return out, err
+	}
+	if own := secretOf(out.Nodes[0], c.name, r.New); own != nil && (own.Outdated || own.File == "") {
+		out.Token = k.o.Ledger.inUse(c.name, c.text)
+	}
+	return out, nil
 }
 
 // offer returns a replacement of the secret that is in use.
@@ -158,7 +181,7 @@ func (k *Keeper) decide(ctx context.Context, c *change, id string, all ...replac
 		switch s := secretOf(n, c.name, id); {
 		case n.Error != "":
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has not taken the change, and catches up when it can (%s)", n.Name, n.Error))
-		case s == nil && has:
+		case s == nil && has && c.name != api.SecretAdmin: // each machine may have its own
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has another secret %s, which stays as it is", n.Name, c.name))
 		case s != nil && s.SharedWith != "":
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s uses the new secret, but leaves %s as it is, because %s names it too: give each key a copy of its own, "+
@@ -194,6 +217,10 @@ func (c *change) check(nodes []api.NodeSecrets, old, offered string) error {
 	problems := silent(nodes)
 	var parts []string
 	for _, n := range nodes {
+		uses := slices.ContainsFunc(n.Parts, func(part string) bool { return slices.Contains(c.users, part) })
+		if uses && !slices.Contains(n.Replaces, c.name) {
+			problems = append(problems, n.Name+": it runs an older weir")
+		}
 		s := secretOf(n, c.name, old)
 		if s == nil {
 			continue
@@ -224,4 +251,13 @@ func (c *change) refuse(problems []string) error {
 // ReplacedAfter reports whether a secret of a kind was made after a time, and has replaced another or is about to.
 func (k *Keeper) ReplacedAfter(kind string, t time.Time) bool {
 	return slices.ContainsFunc(k.o.Ledger.list(), func(r replacement) bool { return r.Kind == kind && r.decided() && r.Made.After(t) })
+}
+
+// InUse returns the secret that is in use in the place of one.
+func (k *Keeper) InUse(kind, text string) string { return k.o.Ledger.inUse(kind, text) }
+
+// IsSuccessor reports whether a secret has replaced another.
+func (k *Keeper) IsSuccessor(kind, text string) bool {
+	id := idOf(kind, text)
+	return slices.ContainsFunc(k.o.Ledger.list(), func(r replacement) bool { return r.Kind == kind && r.New == id })
 }

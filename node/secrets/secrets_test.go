@@ -65,6 +65,9 @@ func inService(t *testing.T, f func(*service)) {
 		s.serve = &node{name: "serve", parts: []string{api.PartOrigin, api.PartEdge}, held: append([]Held{ofEdges, ofOrigins, {Kind: api.SecretLinks, Text: s.private}}, shared...)}
 		s.edge = &node{name: "edge", parts: []string{api.PartEdge}, held: append([]Held{ofEdges, {Kind: api.SecretLinks, Text: s.public}}, shared...)}
 		s.origin = &node{name: "origin", parts: []string{api.PartOrigin}, held: append([]Held{ofOrigins}, shared...)}
+		for _, n := range []*node{s.serve, s.origin} {
+			n.held = append(n.held, Held{Kind: api.SecretPair, Text: "the-first-key-of-the-pair"}, Held{Kind: api.SecretFleet, Text: "the-first-secret-of-the-fleet"})
+		}
 		s.serve.groups = map[string][]*node{"cluster": {s.edge}, "origins": {s.origin}}
 		s.edge.groups = map[string][]*node{"cluster": {s.serve}}
 		s.origin.groups = map[string][]*node{"origins": {s.serve}}
@@ -84,7 +87,7 @@ func (s *service) start(n *node) {
 	apply := func() error {
 		all := map[string][]string{}
 		for _, h := range n.held {
-			all[h.Kind] = ledger.counting(h.Kind, h.Text)
+			all[h.Kind] = ledger.Counting(h.Kind, h.Text)
 		}
 		n.inForce.Store(&all)
 		return nil
@@ -126,7 +129,7 @@ func (n *node) has(kind string) []string { return (*n.inForce.Load())[kind] }
 
 // agree fails unless each node accepts the secrets that the others show it. It is called after every change on any node.
 func (s *service) agree() {
-	for _, kind := range []string{api.SecretPull, api.SecretCluster, api.SecretSubscribers} {
+	for _, kind := range []string{api.SecretPull, api.SecretCluster, api.SecretSubscribers, api.SecretPair, api.SecretFleet} {
 		for _, a := range s.nodes() {
 			for _, b := range s.nodes() {
 				if !a.down.Load() && !b.down.Load() && a.has(kind) != nil && b.has(kind) != nil && !slices.Contains(b.has(kind), a.has(kind)[0]) {
@@ -152,10 +155,13 @@ func (s *service) counts(kind string, n int) (inUse string) {
 }
 
 func TestOneRequestReplacesASecretOnAllNodes(t *testing.T) {
-	for kind := range kinds() {
+	for kind, of := range kinds() {
+		if of.fixed { // it has no grace
+			continue
+		}
 		inService(t, func(s *service) {
 			at := s.edge // it reaches the second origin only through the first
-			if kind == api.SecretLinks || kind == api.SecretContent {
+			if s.edge.has(kind) == nil || kind == api.SecretLinks {
 				at = s.serve
 			}
 			seen := []string{s.counts(kind, 1)}
@@ -385,7 +391,8 @@ func TestWrongRequestsAreRefused(t *testing.T) {
 			name string
 			req  api.SecretRequest
 		}{
-			"there are links": {"admin", api.SecretRequest{}},
+			"there are links": {"root", api.SecretRequest{}},
+			"has none":        {api.SecretAdmin, within(time.Minute)},
 			"366 days":        {api.SecretPull, within(-time.Second)},
 			"issue.key":       {api.SecretLinks, api.SecretRequest{}},
 			"use an origin":   {api.SecretContent, api.SecretRequest{}},

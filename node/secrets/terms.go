@@ -95,8 +95,8 @@ func (s succession) counting(now time.Time) []term {
 	return append(all, s.offers...)
 }
 
-// counting returns the texts of the secrets that count now in the place of one, the one in use first.
-func (l *Ledger) counting(kind, text string) (all []string) {
+// Counting returns the texts of the secrets that count now in the place of one, the one in use first.
+func (l *Ledger) Counting(kind, text string) (all []string) {
 	now := time.Now()
 	for _, t := range l.succession(kind, text, now).counting(now) {
 		all = append(all, t.text)
@@ -108,7 +108,7 @@ func (l *Ledger) inUse(kind, text string) string {
 	if text == "" {
 		return ""
 	}
-	return l.counting(kind, text)[0]
+	return l.Counting(kind, text)[0]
 }
 
 // ContentTerms is [drm.SecretFile.Terms].

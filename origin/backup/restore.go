@@ -267,7 +267,7 @@ func (r *reader) keepSecret(ctx context.Context, e entry, name string) error {
 	note := fmt.Sprintf("%q is not restored: %s exists, and stays as it is", e.path, name)
 	if now, err := os.ReadFile(name); err == nil && !bytes.Equal(now, saved.Bytes()) {
 		note += "; it differs from the backup's, so encrypted titles may be refused: if weir secret replace content has changed it, " +
-			"copy secrets.json from the former store.dir or another node into the restored one, or else set drm.replaces_secret as weir check says"
+			"copy secrets.json and secrets.key from the former store.dir or another node into the restored one, or else set drm.replaces_secret as weir check says"
 	}
 	r.Notes = append(r.Notes, note)
 	return nil

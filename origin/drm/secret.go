@@ -121,7 +121,7 @@ func (f *SecretFile) load(p *plan, needed bool) (*secret, error) {
 		s := f.resolve(text)
 		if !first && !s.follows(p.Secret) {
 			return nil, fmt.Errorf("drm.secret_file: %s has the secret %s, but the keys are made with the secret %s: "+
-				"if the store is from a backup made before weir secret replace content, copy the later secrets.json into store.dir and restart; else %s",
+				"if the store is from a backup made before weir secret replace content, copy the later secrets.json and secrets.key into store.dir and restart; else %s",
 				name, s.id, p.Secret, remedy(p))
 		}
 		return s, nil

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -23,7 +24,7 @@ type Mesh struct {
 	dialTCP  func(ctx context.Context, network, address string) (net.Conn, error)
 
 	mu      sync.Mutex // guards what follows
-	keyed   string     // the key that the identity shows
+	keyed   []string   // the keys that the identity shows
 	clients map[string]*client
 }
 
@@ -37,18 +38,23 @@ func NewMesh(key string, router tunnel.Router, log *slog.Logger) (*Mesh, error) 
 	return m, m.Use(key)
 }
 
-// Use makes key that of new connections.
-func (m *Mesh) Use(key string) error {
+// Use makes keys those of new connections, and closes the connections of nodes that have shown none of them.
+func (m *Mesh) Use(keys ...string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if key != m.keyed {
-		c, err := m.identity.certify([]string{key})
-		if err != nil {
-			return err
-		}
-		m.keyed = key
-		m.identity.current.Store(c)
+	if slices.Equal(keys, m.keyed) {
+		return nil
 	}
+	c, err := m.identity.certify(keys)
+	if err != nil {
+		return err
+	}
+	m.keyed = keys
+	m.identity.current.Store(c)
+	for _, c := range m.clients {
+		c.upstream.Renew() // so that the other nodes may drop the former keys
+	}
+	m.gate.closeUnproved()
 	return nil
 }
 

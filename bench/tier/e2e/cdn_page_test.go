@@ -185,6 +185,8 @@ func TestAnOperatorAddsAndChecksACDN(t *testing.T) {
 	p.ShowsIn("table[aria-label=CDNs]", "Always")
 	exported(key, pullKey, newPullKey)
 	p.ClickIn("main", "Edit…")
+	p.Shows("first drop the former one")
+	p.Hides("Make a random pull key")
 	p.Click("Also accept the former pull key")
 	p.Click("Save")
 	p.Hides("Edit main")

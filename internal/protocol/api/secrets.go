@@ -22,34 +22,40 @@ const (
 	SecretContent     = "content"
 	SecretPull        = "pull"
 	SecretCluster     = "cluster"
+	SecretPair        = "pair"
+	SecretFleet       = "fleet"
+	SecretService     = "service"
+	SecretAdmin       = "admin"
 )
 
-// Secrets says which nodes have which secrets. It names each by an ID, and shows none.
+// Secrets says which nodes have which secrets. It names each by an ID.
 type Secrets struct {
 	Nodes    []NodeSecrets `json:"nodes"`              // This node, and then all that it reaches.
 	Warnings []string      `json:"warnings,omitempty"` // What is left for you to do after a change.
+	Token    string        `json:"token,omitempty"`    // The admin token that has just replaced another, if this node could not write it to its file.
 }
 
 // NodeSecrets are the secrets of one node.
 type NodeSecrets struct {
-	ID      string   `json:"id,omitempty"`    // It tells this process from others.
-	Name    string   `json:"name"`            // The node's name.
-	Parts   []string `json:"parts,omitempty"` // What it runs: an origin, an edge, both, or an encoder.
-	Secrets []Secret `json:"secrets"`         // Those that its config names.
-	Error   string   `json:"error,omitempty"` // Why it has not responded, or has not taken a change.
+	ID       string   `json:"id,omitempty"`       // It tells this process from others.
+	Name     string   `json:"name"`               // The node's name.
+	Parts    []string `json:"parts,omitempty"`    // What it runs: an origin, an edge, both, or an encoder.
+	Secrets  []Secret `json:"secrets"`            // Those that it has.
+	Replaces []string `json:"replaces,omitempty"` // The names of the secrets that its release can replace. Earlier releases leave it out.
+	Error    string   `json:"error,omitempty"`    // Why it has not responded, or has not taken a change.
 }
 
 // A Secret is one secret of a node.
 type Secret struct {
-	Name       string       `json:"name" enum:"links,subscribers,content,pull,cluster"` // What it is for.
-	ID         string       `json:"id"`                                                 // The ID of the secret that is in use.
-	Until      time.Time    `json:"until,omitzero"`                                     // When it stops counting, if another is about to take over.
-	Others     []SecretTerm `json:"others,omitempty"`                                   // The secrets that count beside it.
-	File       string       `json:"file,omitempty"`                                     // Where the node's config has it.
-	Outdated   bool         `json:"outdated,omitempty"`                                 // That file has an earlier secret, because the node may not write it.
-	SharedWith string       `json:"shared_with,omitempty"`                              // The config key that names that file for something else, which is why the node does not write it.
-	Earliest   time.Time    `json:"earliest,omitzero"`                                  // No other secret can take over before then.
-	Obstacle   string       `json:"obstacle,omitempty"`                                 // Why it cannot be replaced now.
+	Name       string       `json:"name" enum:"links,subscribers,content,pull,cluster,pair,fleet,service,admin"` // What it is for.
+	ID         string       `json:"id"`                                                                          // The ID of the secret that is in use.
+	Until      time.Time    `json:"until,omitzero"`                                                              // When it stops counting, if another is about to take over.
+	Others     []SecretTerm `json:"others,omitempty"`                                                            // The secrets that count beside it.
+	File       string       `json:"file,omitempty"`                                                              // Where the node's config has it.
+	Outdated   bool         `json:"outdated,omitempty"`                                                          // That file has an earlier secret, because the node may not write it.
+	SharedWith string       `json:"shared_with,omitempty"`                                                       // The config key that names that file for something else, which is why the node does not write it.
+	Earliest   time.Time    `json:"earliest,omitzero"`                                                           // No other secret can take over before then.
+	Obstacle   string       `json:"obstacle,omitempty"`                                                          // Why it cannot be replaced now.
 }
 
 // A SecretTerm is a secret that counts, and is not in use.
@@ -61,7 +67,7 @@ type SecretTerm struct {
 
 // A SecretRequest replaces a secret, or ends the time in which its former ones count.
 type SecretRequest struct {
-	// For how long the former secret still counts. For a replacement, the default is 30 days for links and subscribers, a day for content and pull, and 10 minutes for cluster. To end that time, it is 0.
+	// For how long the former secret still counts. For a replacement, the default is 30 days for links and subscribers, a day for content and pull, and 10 minutes for cluster, pair and fleet. service and admin have none. To end that time, it is 0.
 	Grace *Seconds `json:"grace,omitempty"`
 	Force bool     `json:"force,omitempty"` // True goes on although a node does not respond, or cannot take the change.
 }
@@ -96,7 +102,7 @@ func secretOperations() []Operation {
 			Responses: ok(Secrets{})},
 		{ID: "replaceSecret", Route: "POST " + one + "/replace", Summary: "Replace a secret",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
-			Description: "The name is links, subscribers, content, pull or cluster. Each request makes another secret, so do not repeat it blindly.",
+			Description: "The name is links, subscribers, content, pull, cluster, pair, fleet, service or admin. Each request makes another secret, so do not repeat it blindly.",
 			Body:        SecretRequest{}, Responses: ok(Secrets{})},
 		{ID: "endFormerSecrets", Route: "POST " + one + "/end", Summary: "End the time in which former secrets count",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,

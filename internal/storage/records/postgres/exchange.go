@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -58,7 +59,7 @@ func (s *Store) pull(ctx context.Context, r *replica) (err error) {
 			}
 			upTo, edits, err := s.read(ctx, from)
 			more = len(edits) == pageRecords
-			if err == nil && (len(edits) > 0 || from.Fleet == "") {
+			if err == nil && (len(edits) > 0 || from.Fleet == "" || !bytes.Equal(upTo.Secret, from.Secret)) {
 				err = r.Apply(&upTo, edits)
 			}
 			return err

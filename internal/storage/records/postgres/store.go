@@ -239,7 +239,7 @@ func (s *Store) Err() error { return s.state.Load().fault }
 // ID returns the fleet's ID. It changes only if an operator adopts the database of another fleet.
 func (s *Store) ID() string { return s.fleet.Load().Fleet }
 
-// Secret returns 32 random bytes that all nodes of the fleet have. It changes with [Store.ID].
+// Secret returns 32 random bytes that all nodes of the fleet have. It changes with [Store.ID], and by [Store.ReplaceSecret].
 func (s *Store) Secret() []byte { return s.fleet.Load().Secret }
 
 // Sync returns when the copy has all that was written before the call, on any node.

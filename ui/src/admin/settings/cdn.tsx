@@ -101,9 +101,13 @@ function Fields({ of: was }: { of?: Entry }) {
       {kind === "cloudfront" && (
         <Field label="Key ID" name="key_id" hint="CloudFront's ID of the public key." initial={was?.key_id} required />
       )}
-      <Secret label="Pull key" name="pull_key" stored={!!was} random onChange={(text) => setNewPullKey(!!text)}>
-        Have the CDN send it to the edges in the request header <code>Weir-CDN-Key</code>.
-      </Secret>
+      {was && was.pull_key.length > 1 ? (
+        <p>The pull key is being replaced, and the CDN may send either. To replace it again, first drop the former one.</p>
+      ) : (
+        <Secret label="Pull key" name="pull_key" stored={!!was} random onChange={(text) => setNewPullKey(!!text)}>
+          Have the CDN send it to the edges in the request header <code>Weir-CDN-Key</code>.
+        </Secret>
+      )}
       {was && (newPullKey || was.pull_key.length > 1) && (
         <Field
           label="Also accept the former pull key"
