@@ -335,8 +335,9 @@ backups:
   # Whether dir may be on the disk of store.dir or of the system. Otherwise that is a
   # problem, since it is what happens when dir is not mounted. (live)
   same_disk: false
-  # Whether copies are encrypted to the recovery key (weir snapshots key). Turn it off only
-  # for a place that may have your keys and your customers' data. (live)
+  # Whether copies, and what weir backup writes, are encrypted to the recovery key (weir
+  # snapshots key). Turn it off only for places that may have your keys and your
+  # customers' data. (live)
   encrypt: true
   # A bucket that gets a copy of each.
   s3:

@@ -14,6 +14,7 @@ import (
 	"weir/internal/storage/records"
 	"weir/internal/storage/records/postgres"
 	"weir/node/config"
+	"weir/node/snapshots"
 	"weir/origin/backup"
 )
 
@@ -97,7 +98,7 @@ func (backupCmd) Help() string {
 	return `Run it on the origin's machine, as root or as the origin's user. The origin may be running. The backup has
 store.dir, encoder.channels_file, drm.secret_file and the records of a fleet's database, with a checksum of
 each file. It does not have the config, other key files, or what is in a bucket. It may hold secrets, so only
-you can read it.
+you can read it. Once you have confirmed a recovery key, all but its media are encrypted to that.
 Of weir serve it also has the keys, links, revocations and certificates in its state directory.
 
 Run again with the same directory, it copies only what is new. The former backup stays whole until the
@@ -113,6 +114,11 @@ func (c *backupCmd) Run(ctx context.Context, e env) error {
 	cfg, store, err := c.load()
 	if err != nil {
 		return err
+	}
+	if cfg.Backups.Encrypt {
+		if store.Key, err = snapshots.StoredKey(store.Dir); err != nil {
+			return withAdvice(err)
+		}
 	}
 	m := newMeter(e.err)
 	made, err := backup.Make(ctx, store, c.Dir, m.bytes("copying"))
@@ -139,6 +145,11 @@ func (c *backupCmd) Run(ctx context.Context, e env) error {
 	if s := &cfg.Subscribers; s.On() && (len(store.StateDirs) == 0 || filepath.Dir(s.SecretFile) != filepath.Join(store.State, config.KeysDir)) {
 		made.Notes = append(made.Notes, "keep a copy of "+s.SecretFile+" too: without it, the subscribers in the backup cannot log in")
 	}
+	if store.Key != "" {
+		made.Notes = append(made.Notes, "the records and the keys in the backup are encrypted: a restore needs the recovery key "+store.Key.ID())
+	} else if cfg.Backups.Encrypt {
+		made.Notes = append(made.Notes, "the backup is not encrypted before you have stored a recovery key: see weir snapshots key show")
+	}
 	m.note(append(made.Notes, rest))
 	_, err = fmt.Fprintf(e.out, "%s is backed up in %s: %d files with %s, of which %s were new.\n", covered(store), c.Dir, made.Files, bytesOf(made.Bytes), bytesOf(made.Copied))
 	return err
@@ -146,7 +157,7 @@ func (c *backupCmd) Run(ctx context.Context, e env) error {
 
 type restoreCmd struct {
 	Dir         string `arg:"" help:"The directory that weir backup wrote, or the file of a snapshot or of its copy."`
-	Key         string `placeholder:"FILE" help:"The recovery key, for an encrypted copy of a snapshot."`
+	Key         string `placeholder:"FILE" help:"The recovery key, for an encrypted backup or copy of a snapshot."`
 	Check       bool   `xor:"check" help:"Only verify the checksums. This needs no config."`
 	SkipDamaged bool   `xor:"check" help:"Restore a backup that has damaged or missing files, without them."`
 

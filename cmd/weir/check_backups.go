@@ -13,7 +13,8 @@ const placeWithin = 2 * time.Second
 // backupWarnings says what an origin with this config would report of the copies of its snapshots.
 func backupWarnings(c *config.Origin) []string {
 	all := placeWarnings(c)
-	if b := &c.Backups; b.Encrypt && (b.Dir != "" || b.S3.On()) && snapshots.LacksStoredKey(c.Store.Dir) {
+	stored, unreadable := snapshots.StoredKey(c.Store.Dir) // by a user who may check configs only
+	if b := &c.Backups; b.Encrypt && (b.Dir != "" || b.S3.On()) && stored == "" && unreadable == nil {
 		all = append(all, "backups: copies of snapshots are encrypted, and can be restored only with the recovery key: "+
 			"store it by weir snapshots key show and confirm once the origin runs, or set backups.encrypt: false")
 	}

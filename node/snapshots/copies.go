@@ -132,7 +132,7 @@ func (c *copier) visit(ctx context.Context, p place, local []file) error {
 	}
 	s.now.inClear, err = s.encryptNeighbours(ctx, neighbours)
 	s.publish()
-	return cmp.Or(err, c.k.forgetProvisional(ctx))
+	return cmp.Or(err, c.k.settleKey(ctx))
 }
 
 // A shelf is this store's directory in an open place.

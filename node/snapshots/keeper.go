@@ -83,6 +83,7 @@ type Keeper struct {
 
 	made      chan struct{} // wakes what writes laterFile
 	laterWork work
+	keyWork   work
 	keying    sync.Mutex // is held while the files of the recovery key are read or made
 
 	mu       sync.Mutex // guards the rest
@@ -105,6 +106,7 @@ func New(o Options) *Keeper {
 	}
 	k.work = work{failing: "snapshots fail", log: o.Log, failures: k.metrics.failures.WithLabelValues(placeLocal)}
 	k.laterWork = work{failing: "the changes since the last snapshot are not saved", log: o.Log, failures: k.work.failures}
+	k.keyWork = work{failing: "the recovery key is not in force", log: o.Log, failures: k.work.failures}
 	k.copiers = []*copier{k.newCopier(placeDir, k.directoryPlace), k.newCopier(placeBucket, k.bucketPlace)}
 	k.exportRisks(o.Registerer)
 	return k
@@ -342,7 +344,7 @@ func (k *Keeper) Warnings() []string {
 	if former := k.formerWarnings(); len(former) > 0 { // the key of an empty store is of no use yet
 		return slices.Concat(former, all)
 	}
-	return slices.Concat(all, k.laterWork.warnings(), k.keyWarnings())
+	return slices.Concat(all, k.laterWork.warnings(), k.keyWork.warnings(), k.keyWarnings())
 }
 
 // A turn is a mutex that a caller can stop waiting for.

@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"time"
 
 	"weir/internal/protocol/api"
 	"weir/internal/storage/disk"
@@ -24,7 +26,7 @@ const (
 	recoveryKind    = "recovery"
 	recoveryRecord  = "key"
 	provisionalFile = "recovery.key"
-	publicFile      = "recovery.pub" // repeats the record for weir check, which cannot open that
+	publicFile      = "recovery.pub" // repeats the record for commands, which cannot open that
 )
 
 type storedKey struct {
@@ -100,8 +102,8 @@ func (k *Keeper) makeProvisional() (backup.RecoveryKey, error) {
 	return key, disk.Replace(disk.Private(), k.provisionalPath(), []byte(key.File()))
 }
 
-// forgetProvisional deletes the provisional key once the operator has it, or no copy needs it.
-func (k *Keeper) forgetProvisional(ctx context.Context) error {
+// settleKey notes the confirmed key in publicFile. It deletes the provisional one once the operator has it, or no copy needs it.
+func (k *Keeper) settleKey(ctx context.Context) error {
 	r, err := k.keys(ctx, false)
 	if err != nil || r.stored == "" {
 		return err
@@ -129,10 +131,20 @@ func (k *Keeper) notePublic(stored backup.PublicKey) error {
 	return cmp.Or(os.MkdirAll(k.dir, 0o700), disk.Replace(disk.Private(), name, []byte(text)))
 }
 
-// LacksStoredKey reports whether the origin with a store.dir is known to have had no confirmed key.
-func LacksStoredKey(storeDir string) bool {
-	_, err := os.Stat(filepath.Join(storeDir, backup.SnapshotsDir, publicFile))
-	return errors.Is(err, fs.ErrNotExist)
+// StoredKey returns the key that an operator has confirmed for the origin with a store.dir; "": there is none.
+func StoredKey(storeDir string) (backup.PublicKey, error) {
+	name := filepath.Join(storeDir, backup.SnapshotsDir, publicFile)
+	text, err := os.ReadFile(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	public, err := backup.ParsePublicKey(strings.TrimSpace(string(text)))
+	if err != nil {
+		return "", fmt.Errorf("%s: %w: confirm the recovery key again", name, err)
+	}
+	return public, nil
 }
 
 // ShowKey returns the provisional key, or a new one that the origin does not keep.
@@ -179,7 +191,7 @@ func (k *Keeper) ConfirmKey(ctx context.Context, req api.RecoveryConfirmation) (
 	if err := k.o.Records.Write(ctx, records.Change{Kind: recoveryKind, Key: recoveryRecord, Value: value, Replaces: version}); err != nil {
 		return api.Recovery{}, err
 	}
-	if err := k.forgetProvisional(ctx); err != nil {
+	if err := k.settleKey(ctx); err != nil {
 		return api.Recovery{}, failure("the key is confirmed, but the provisional one cannot be deleted", err)
 	}
 	return k.recovery(ctx)
@@ -192,13 +204,19 @@ func (k *Keeper) recovery(ctx context.Context) (api.Recovery, error) {
 
 // followKey has the copies written again when an operator confirms a key at any origin, until ctx is done.
 func (k *Keeper) followKey(ctx context.Context) {
-	for changed := k.o.Records.Changed(recoveryKind); ; {
+	for ctx.Err() == nil {
+		changed := k.o.Records.Changed(recoveryKind)
+		var retry <-chan time.Time
+		err := k.settleKey(ctx)
+		if err != nil {
+			retry = time.After(retryAfter)
+		}
+		k.keyWork.end(err)
 		select {
 		case <-changed:
-			changed = k.o.Records.Changed(recoveryKind)
 			k.Wake()
+		case <-retry:
 		case <-ctx.Done():
-			return
 		}
 	}
 }

@@ -66,6 +66,13 @@ func (r *rig) opens(n int, key backup.RecoveryKey) {
 	}
 }
 
+// noted returns the key that commands find.
+func (r *rig) noted() backup.PublicKey {
+	public, err := StoredKey(r.cfg.Store.Dir)
+	must(r.t, err)
+	return public
+}
+
 func (r *rig) loseLocalSnapshots() {
 	names, err := filepath.Glob(r.dir + "/*.zip")
 	must(r.t, err)
@@ -78,13 +85,13 @@ func TestCopiesAreEncryptedAndTheirKeyIsAProblemUntilItIsStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newBareRig(t)
 		defer r.start()()
-		if all := r.after(2 * time.Minute); !warns(all, "weir snapshots key confirm") || !LacksStoredKey(r.cfg.Store.Dir) {
+		if all := r.after(2 * time.Minute); !warns(all, "weir snapshots key confirm") || r.noted() != "" {
 			t.Errorf("%+v", all)
 		}
 		key := r.storeKey(api.RecoveryKeyRequest{})
 		r.opens(1, key)
 		r.confirm(key)
-		if all := r.after(time.Hour); len(all.Warnings) > 0 || all.Recovery.ID != key.Public().ID() || LacksStoredKey(r.cfg.Store.Dir) {
+		if all := r.after(time.Hour); len(all.Warnings) > 0 || all.Recovery.ID != key.Public().ID() || r.noted() != key.Public() {
 			t.Errorf("%+v", all)
 		}
 		r.opens(2, key)

@@ -66,10 +66,11 @@ const secretPath = "drm.secret_file"
 // A Store is where an origin has its files.
 type Store struct {
 	Dir          string
-	ChannelsFile string // "": it has none
-	SecretFile   string // of content keys; "": the config names none
-	KeepFree     int64  // bytes that a backup on the same file system leaves free
-	HasBucket    bool   // its videos are not in Dir
+	ChannelsFile string    // "": it has none
+	SecretFile   string    // of content keys; "": the config names none
+	KeepFree     int64     // bytes that a backup on the same file system leaves free
+	HasBucket    bool      // its videos are not in Dir
+	Key          PublicKey // to which a backup encrypts the records and the keys; "": it does not
 	// State is the state directory of weir serve, of which a backup also takes StateDirs; "": there is none.
 	State     string
 	StateDirs []string

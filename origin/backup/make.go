@@ -36,6 +36,7 @@ type maker struct {
 	copier
 	Summary
 	store, dir directory
+	key        PublicKey
 
 	copies    map[copyID]copyState
 	linked    map[inode]string // the first path of each file that has several
@@ -64,7 +65,7 @@ type inode struct {
 // Make backs a store up into dir, which is missing, is empty, or has a former backup of that store. It copies only
 // what dir lacks, and at the end deletes what only the former backup had.
 func Make(ctx context.Context, s Store, dir string, progress Progress) (_ Summary, err error) {
-	m := &maker{copier: copier{progress: progress}, copies: map[copyID]copyState{}, linked: map[inode]string{}, journaled: time.Now()}
+	m := &maker{copier: copier{progress: progress}, copies: map[copyID]copyState{}, linked: map[inode]string{}, journaled: time.Now(), key: s.Key}
 	m.titles = titles{assets: map[[2]string]bool{}, manifests: map[string]bool{}}
 	if err := cmp.Or(checkApart(dir, s), CheckWhole(s.Dir)); err != nil {
 		return Summary{}, err
@@ -93,7 +94,10 @@ func Make(ctx context.Context, s Store, dir string, progress Progress) (_ Summar
 		return Summary{}, err
 	}
 	defer func() { _, _, _ = m.dir.Remove(newManifest), m.dir.Remove(newRecords), m.dir.Remove(newProfiles) }()
-	h := header{Format: format, Made: time.Now().UTC().Truncate(time.Second), Owner: ownerOf(used)}
+	h := header{Format: format, Made: time.Now().UTC().Truncate(time.Second), Owner: ownerOf(used), Key: s.Key.ID()}
+	if s.Key != "" {
+		h.Format = encryptedFormat
+	}
 	if h.Store, err = m.readFormer(ctx); err != nil {
 		return Summary{}, err
 	}
@@ -161,6 +165,9 @@ func (m *maker) readFormer(ctx context.Context) (id string, err error) {
 		}
 		return context.Cause(ctx)
 	})
+	if former.Key != m.key.ID() { // one key opens all of a backup
+		m.formerProfiles = entry{}
+	}
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("%w; name a new directory", err)
@@ -203,7 +210,7 @@ func (m *maker) addMade(ctx context.Context, listedAs, name string, sum []byte) 
 	if err != nil {
 		return err
 	}
-	if sum == nil {
+	if sum == nil || m.encrypts(listedAs) {
 		return m.add(ctx, listedAs, info, m.dir.Root, name)
 	}
 	e := entryOf(listedAs, info)
@@ -231,7 +238,7 @@ func (m *maker) measure(ctx context.Context) error {
 			return nil
 		}
 		m.noteLinks(e, info)
-		if c, ok := m.copyOf(e); ok {
+		if c, ok := m.copyOf(e); ok && !m.encrypts(e.path) {
 			c.wanted = true
 			m.copies[e.id()] = c
 		} else {
@@ -400,7 +407,7 @@ func (m *maker) take(ctx context.Context, path string, info fs.FileInfo, from *o
 	if !e.hasContent() {
 		return e, nil
 	}
-	if c, ok := m.copyOf(e); ok {
+	if c, ok := m.copyOf(e); ok && !m.encrypts(path) {
 		e.sum = c.sum
 	} else if e, info, err = m.copyFile(ctx, path, from, name); err != nil {
 		return e, err
@@ -421,12 +428,15 @@ func (m *maker) copyFile(ctx context.Context, path string, from *os.Root, name s
 		return e, nil, fmt.Errorf("%s: %w", from.Name(), err)
 	}
 	defer in.Close()
-	e = entryOf(path, info)
+	e, content, err := m.content(entryOf(path, info), in)
+	if err != nil {
+		return e, nil, err
+	}
 	out, err := m.create(e.id().name())
 	if err != nil {
 		return e, nil, err
 	}
-	e.sum, err = m.copy(ctx, out, in, e.size)
+	e.sum, err = m.copy(ctx, out, content, e.size)
 	if err = cmp.Or(err, out.Close()); err != nil {
 		_ = m.dir.Remove(e.id().name())
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {

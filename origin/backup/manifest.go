@@ -23,6 +23,7 @@ type header struct {
 	Format int       `json:"format"`
 	Made   time.Time `json:"made"`
 	Store  string    `json:"store,omitempty"` // the first ID of its records; "": it had none
+	Key    string    `json:"key,omitempty"`   // the ID of its recovery key; "": nothing is encrypted
 	Owner  owner     `json:"owner"`
 }
 
@@ -102,8 +103,8 @@ func readManifestOf(from source, each func(entry) error) (h header, err error) {
 	if err := errors.Join(lines.Err(), json.Unmarshal(lines.Bytes(), &h)); err != nil {
 		return h, damaged(err)
 	}
-	if h.Format != format {
-		return h, fmt.Errorf("%s has format %d, and this weir reads format %d: upgrade weir", name, h.Format, format)
+	if h.Format != format && h.Format != encryptedFormat {
+		return h, fmt.Errorf("%s has format %d, and this weir reads up to format %d: upgrade weir", name, h.Format, encryptedFormat)
 	}
 	for lines.Scan() {
 		e, err := parseEntry(lines.Text())

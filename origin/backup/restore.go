@@ -27,7 +27,7 @@ type ReadOptions struct {
 	Damaged func(error)
 	// SkipDamaged has a restore succeed without those files.
 	SkipDamaged bool
-	// Key opens an encrypted snapshot. It may be nil.
+	// Key opens an encrypted snapshot or backup. It may be nil.
 	Key *RecoveryKey
 }
 
@@ -38,6 +38,7 @@ type reader struct {
 	opts  ReadOptions
 	dir   source
 	owner owner
+	keyID string          // as in the header
 	lost  map[string]bool // the paths of damaged files
 }
 
@@ -60,6 +61,7 @@ func openBackup(ctx context.Context, dir string, o ReadOptions) (r *reader, err 
 		return nil, err
 	}
 	r.Made, r.total, r.owner = h.Made, r.Bytes, h.Owner
+	r.keyID = h.Key
 	return r, nil
 }
 
@@ -70,6 +72,9 @@ func Check(ctx context.Context, dir string, o ReadOptions) (Summary, error) {
 		return Summary{}, err
 	}
 	defer r.dir.close()
+	if err := r.checkKey(false); err != nil {
+		return Summary{}, err
+	}
 	err = r.each(func(e entry) error { return r.read(ctx, e, io.Discard) })
 	return r.Summary, err
 }
@@ -94,8 +99,8 @@ func (r *reader) each(do func(entry) error) error {
 	return err
 }
 
-// read writes the content of an entry, if it has any. A readError says that it was not intact.
-func (r *reader) read(ctx context.Context, e entry, to io.Writer) error {
+// readCopy is [reader.read] for the copy as it is stored.
+func (r *reader) readCopy(ctx context.Context, e entry, to io.Writer) error {
 	if !e.hasContent() {
 		return nil
 	}
@@ -136,6 +141,9 @@ func Restore(ctx context.Context, dir string, s Store, o ReadOptions) (Summary, 
 		return Summary{}, err
 	}
 	defer r.dir.close()
+	if err := r.checkKey(true); err != nil {
+		return Summary{}, err
+	}
 	r.owner = r.owner.in(s.Dir)
 	if err := r.owner.makeDirs(filepath.Clean(s.Dir)); err != nil {
 		return Summary{}, fmt.Errorf("store.dir: %w", err)
