@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"weir/internal/storage/blob"
+	"weir/internal/storage/records"
 	"weir/origin/backup"
 )
 
@@ -31,9 +33,9 @@ type neighbour struct {
 
 func (n neighbour) newest() file { return n.files[len(n.files)-1] }
 
-// precedes reports whether the store had copies before a time, and has made none since. One that still runs makes more.
-func (n neighbour) precedes(t time.Time) bool {
-	return !n.files[0].made.After(t) && n.newest().made.Before(t.Add(clockSlack))
+// precedes reports whether the store had copies before a birth, and has made none since. One that still runs makes more.
+func (n neighbour) precedes(b records.Birth) bool {
+	return path.Base(n.where) != b.Founder && !n.files[0].made.After(b.At) && n.newest().made.Before(b.At.Add(clockSlack))
 }
 
 func listNeighbours(ctx context.Context, folders []folder) (all []neighbour, _ error) {
@@ -51,9 +53,9 @@ func listNeighbours(ctx context.Context, folders []folder) (all []neighbour, _ e
 
 // findFormer returns the store that this one may have replaced by mistake; nil: there is none.
 func (k *Keeper) findFormer(all []neighbour) (former *neighbour) {
-	born, accepted := k.o.Records.Birth()
+	born := k.o.Records.Birth()
 	for _, n := range all {
-		if !accepted && n.precedes(born) && (former == nil || n.newest().made.After(former.newest().made)) {
+		if !born.Accepted && n.precedes(born) && (former == nil || n.newest().made.After(former.newest().made)) {
 			former = &n
 		}
 	}
@@ -143,7 +145,7 @@ func (s *shelf) saveAlerts(ctx context.Context) error {
 // encryptNeighbours encrypts the clear copies of stores that no longer run, and returns a directory that keeps some;
 // "": none does. It waits for a stored key, since no origin has those snapshots to write them again.
 func (s *shelf) encryptNeighbours(ctx context.Context, all []neighbour) (inClear string, _ error) {
-	born, _ := s.k.o.Records.Birth()
+	born := s.k.o.Records.Birth()
 	for _, n := range all {
 		ended := n.precedes(born) || time.Since(n.newest().made) > abandonedAfter
 		for _, f := range n.files {

@@ -49,7 +49,7 @@ type Records interface {
 	records.Store
 	WriteImage(records.ImageWriter) error
 	FirstID() string
-	Birth() (at time.Time, accepted bool)
+	Birth() records.Birth
 	AcceptBirth() error
 }
 

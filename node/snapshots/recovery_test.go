@@ -204,8 +204,10 @@ func TestAnEmptyStateBesideFormerSnapshotsIsAProblemForTheFormerRecipients(t *te
 func TestAnOriginThatStillRunsIsNoFormerOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
+		_, err := r.Make(t.Context()) // in the second of its birth
+		must(t, err)
 		defer r.start()()
-		r.after(2 * time.Minute)
+		r.after(2 * time.Second)
 		peer, other := r.successor(), r.successor()
 		must(t, peer.db.Mirror().Pull(t.Context(), r.db.Mirror()))
 		other.confirmNewKey()
@@ -214,7 +216,7 @@ func TestAnOriginThatStillRunsIsNoFormerOne(t *testing.T) {
 		if all := peer.after(2 * time.Minute); len(all.Warnings) > 0 {
 			t.Errorf("the peer: %+v", all)
 		}
-		if all := other.after(time.Hour); len(all.Warnings) > 0 {
+		if all := other.after(time.Hour + time.Minute); len(all.Warnings) > 0 {
 			t.Errorf("another service: %+v", all)
 		}
 	})

@@ -98,7 +98,7 @@ func TestNoPathOfAManifestLeadsOutOfTheStore(t *testing.T) {
 	if names := must(os.ReadDir(top)); len(names) != 1 {
 		t.Error(names)
 	}
-	_, err := Check(t.Context(), backupOf(t, header{Format: format + 1}), strictly(t))
+	_, err := Check(t.Context(), backupOf(t, header{Format: encryptedFormat + 1}), strictly(t))
 	wantError(t, err, "upgrade weir")
 }
 

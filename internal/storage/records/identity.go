@@ -40,7 +40,8 @@ type identity struct {
 	WasPaired bool   `json:"was_paired,omitempty"` // [Options.WasPaired], until it meets a peer
 	Marked    bool   `json:"marked,omitempty"`     // a bucket has had its mark
 
-	Born      int64  `json:"born,omitempty"`      // in Unix seconds; see [DB.Birth]
+	Born      int64  `json:"born,omitempty"`      // in Unix seconds; see [Birth]
+	Founder   string `json:"founder,omitempty"`   // likewise
 	Accepted  bool   `json:"accepted,omitempty"`  // likewise
 	Recovered string `json:"recovered,omitempty"` // the [Fallback] that it has started from last
 	Former    string `json:"former,omitempty"`    // the ID that it had in that

@@ -101,14 +101,17 @@ func (db *DB) damageWarning(aside string) string {
 		", and run weir store adopt if the peer or the bucket asks for it"
 }
 
-// Birth returns when the DB started empty, or its peer if that was earlier; zero: a release did not note it. accepted says
-// that it is known to be no replacement of a lost one.
-func (db *DB) Birth() (at time.Time, accepted bool) {
+// A Birth is when a DB started empty, or its peer if that was earlier.
+type Birth struct {
+	At       time.Time
+	Founder  string // the first ID of that peer; "": it was this DB
+	Accepted bool   // it is known to be no replacement of a lost one, or its release noted no time
+}
+
+// Birth returns that of the DB.
+func (db *DB) Birth() Birth {
 	is, _, _ := db.state()
-	if is.Born == 0 {
-		return time.Time{}, true
-	}
-	return time.Unix(is.Born, 0), is.Accepted
+	return Birth{time.Unix(is.Born, 0), is.Founder, is.Accepted || is.Born == 0}
 }
 
 // AcceptBirth notes that the DB was meant to start empty.
@@ -125,7 +128,9 @@ func (db *DB) shareBirth(peer identity) error {
 		return nil
 	}
 	return db.update(func(t *txn) error {
-		t.is.Born = min(t.is.Born, peer.Born)
+		if peer.Born < t.is.Born {
+			t.is.Born, t.is.Founder = peer.Born, cmp.Or(peer.Founder, peer.First, peer.ID)
+		}
 		t.is.Accepted = t.is.Accepted || peer.Accepted
 		return nil
 	})

@@ -1,10 +1,6 @@
 package postgres
 
-import (
-	"time"
-
-	"weir/internal/storage/records"
-)
+import "weir/internal/storage/records"
 
 // WriteImage is [records.DB.WriteImage] for the local copy, so it needs no database.
 func (s *Store) WriteImage(to records.ImageWriter) error { return s.local.WriteImage(to) }
@@ -13,7 +9,7 @@ func (s *Store) WriteImage(to records.ImageWriter) error { return s.local.WriteI
 func (s *Store) FirstID() string { return s.local.FirstID() }
 
 // Birth is [records.DB.Birth] for the local copy. It is accepted if the database had records by then.
-func (s *Store) Birth() (at time.Time, accepted bool) { return s.local.Birth() }
+func (s *Store) Birth() records.Birth { return s.local.Birth() }
 
 // AcceptBirth is [records.DB.AcceptBirth] for the local copy.
 func (s *Store) AcceptBirth() error { return s.local.AcceptBirth() }

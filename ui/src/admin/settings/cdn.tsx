@@ -102,7 +102,9 @@ function Fields({ of: was }: { of?: Entry }) {
         <Field label="Key ID" name="key_id" hint="CloudFront's ID of the public key." initial={was?.key_id} required />
       )}
       {was && was.pull_key.length > 1 ? (
-        <p>The pull key is being replaced, and the CDN may send either. To replace it again, first drop the former one.</p>
+        <p>
+          The pull key is being replaced, and the CDN may send either. To replace it again, first drop the former one.
+        </p>
       ) : (
         <Secret label="Pull key" name="pull_key" stored={!!was} random onChange={(text) => setNewPullKey(!!text)}>
           Have the CDN send it to the edges in the request header <code>Weir-CDN-Key</code>.
