@@ -118,7 +118,8 @@ func (c *copier) visit(ctx context.Context, p place, local []file) error {
 	if s.now.files, err = own.list(ctx); err != nil {
 		return err
 	}
-	if s.now.former = c.k.findFormer(neighbours); s.now.former != nil {
+	s.now.former = c.k.findFormer(neighbours)
+	if s.now.former != nil {
 		s.now.formerAlerts, err = c.k.readAlerts(ctx, neighbours)
 		s.publish()
 		return err

@@ -32,7 +32,7 @@ func (db *DB) prepareFallback(name string) bool {
 		if err == nil {
 			return true
 		}
-		db.opts.Log.Warn("the records cannot start from a snapshot", "name", f.Name, "error", errors.Join(err, os.RemoveAll(name)))
+		db.opts.Log.Warn("the records cannot start from a snapshot", "value", f.Name, "error", errors.Join(err, os.RemoveAll(name)))
 	}
 	return false
 }
