@@ -22,8 +22,7 @@ func TestAnOperatorStoresTheRecoveryKey(t *testing.T) {
 	first := p.Value("Recovery key")
 	p.Screenshots("key")
 	p.Accessible()
-	p.Click("I have stored this key off this machine")
-	p.Click("Confirm")
+	p.Click("I have stored it")
 	p.Shows("which you have stored")
 	p.Hides("is not confirmed as stored")
 

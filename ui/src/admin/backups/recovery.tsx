@@ -1,6 +1,6 @@
 // The recovery key that copies of snapshots are encrypted to: it is shown, stored and confirmed, or replaced.
 import { useState } from "preact/hooks";
-import { api, body, Card, ChangeButton, CopyField, Dialog, download, Field, Form, type Schema } from "../ui";
+import { api, body, Card, ChangeButton, CopyField, Dialog, download, Form, type Schema } from "../ui";
 
 type Key = Schema<"RecoveryKey">;
 
@@ -32,7 +32,6 @@ export function Recovery({ of }: { of: Schema<"Recovery"> }) {
 }
 
 function Store({ shown, close }: { shown: Key; close: () => void }) {
-  const [stored, setStored] = useState(false);
   const save = () => download(`weir-recovery-${shown.id}.key`, [shown.file], "text/plain");
   async function confirm() {
     await body(api.PUT("/api/v1/recovery-key", { body: { public: shown.public } }));
@@ -40,7 +39,7 @@ function Store({ shown, close }: { shown: Key; close: () => void }) {
   }
   return (
     <Dialog title="Store the recovery key" wide onClose={close}>
-      <Form verb="Confirm" disabled={!stored} submit={confirm} onDone={close} onCancel={close}>
+      <Form verb="I have stored it" submit={confirm} onDone={close} onCancel={close}>
         <CopyField
           label="Recovery key"
           value={shown.file}
@@ -50,13 +49,6 @@ function Store({ shown, close }: { shown: Key; close: () => void }) {
         <p>
           <ChangeButton onClick={save}>Download</ChangeButton>
         </p>
-        <Field
-          label="I have stored this key off this machine"
-          name="stored"
-          type="checkbox"
-          value={stored}
-          onInput={(on) => setStored(!!on)}
-        />
       </Form>
     </Dialog>
   );
