@@ -221,7 +221,7 @@ func prefixFor(q *parsedRequest, t *title) string {
 
 // opensDirectory reports whether a directory can be signed, is within one title, and is open to an admitted viewer's token.
 func opensDirectory(q *parsedRequest, dir string) bool {
-	if !isTitlePath(dir) || strings.Count(dir, "/") < 3 || !signature.Plain(dir) || q.HasPeriod() {
+	if !isTitlePath(dir) || strings.Count(dir, "/") < 3 || !signature.Plain(dir) || q.IsLimitedInTime() {
 		return false
 	}
 	g := &q.Grant
@@ -256,7 +256,7 @@ func (o *offloader) takes(req *web.Request, q *access.Request) bool {
 // isEligible reports whether a viewer's player can load from another host, without its credentials.
 func (o *offloader) isEligible(req *web.Request, q *access.Request) bool {
 	switch c := q.Grant.Claims; {
-	case !isTitlePath(q.Path), q.HasPeriod(): // a CDN cannot tell when a segment was broadcast
+	case !isTitlePath(q.Path), q.IsLimitedInTime(): // a CDN cannot tell when a segment was broadcast
 		return false
 	case c != nil && c.Signed.Container != "": // such a token is bound to URLs, and segments renew it
 		return false

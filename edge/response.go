@@ -59,7 +59,7 @@ func (d *deliverer) answer(
 		size = resp.Body.Len()
 	}
 	o.Release()
-	if err := q.CheckPeriod(resp); err != nil && !q.guarded { // the path of catch-up as one file has told its times
+	if err := q.CheckAired(resp); err != nil && !q.guarded { // the path of catch-up as one file has told its times
 		resp.Close()
 		return d.reply.refuse(req, q.Class, err), nil
 	}

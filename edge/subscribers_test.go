@@ -29,11 +29,13 @@ type register struct {
 	batches chan []byte
 	applied chan struct{}
 	n       int
+	lineup  func() *lineup.Lineup
 }
 
 func newRegister(t testing.TB) *register {
 	const secret = "the secret of the register"
 	r := &register{keys: subscriber.NewKeys(secret), batches: make(chan []byte), applied: make(chan struct{})}
+	r.lineup = func() *lineup.Lineup { return nil }
 	feed := web.HandlerFunc(func(ctx context.Context, _ *web.Request) (*web.Response, error) {
 		select {
 		case b := <-r.batches:
@@ -43,7 +45,7 @@ func newRegister(t testing.TB) *register {
 		}
 	})
 	r.Copy = subscribers.New(subscribers.Options{Secret: secret, Origins: func() []Origin { return []Origin{{Name: "o1", Handler: feed}} },
-		Changed: func() { r.applied <- struct{}{} }})
+		Lineup: func() *lineup.Lineup { return r.lineup() }, Changed: func() { r.applied <- struct{}{} }})
 	var running sync.WaitGroup
 	running.Go(func() { _ = r.Run(t.Context()) })
 	t.Cleanup(running.Wait)

@@ -1,6 +1,7 @@
 package subscribers
 
 import (
+	"math"
 	"strings"
 	"time"
 
@@ -24,6 +25,24 @@ func (a *Account) MayPlay(path string, now time.Time) bool {
 	return a.suitsChild(e) && ageOfProgrammes(e, path, now) <= int(a.Child.AgeLimit)
 }
 
+// MayPlayAired reports whether the age limit, if the account has one, allows a segment of a channel that begins at a time.
+// The playlists of the next programme begin with the last segments of a rated one, so those pass.
+func (a *Account) MayPlayAired(path string, aired time.Time) bool {
+	return a.allowsPeriods(path, aired.Add(2*lineup.ShortWindow).Unix(), aired.Unix()+1)
+}
+
+// MayPlayAllTimes reports whether the age limit, if the account has one, allows all programmes of a path's channel.
+func (a *Account) MayPlayAllTimes(path string) bool { return a.allowsPeriods(path, 0, math.MaxInt64) }
+
+// allowsPeriods reports whether the age limit allows a title's periods that end after one time and begin before another.
+func (a *Account) allowsPeriods(path string, endAfter, beginBefore int64) bool {
+	if a.Child == nil {
+		return true
+	}
+	e := a.lineup().Find(path)
+	return e != nil && e.Stricter.During(endAfter, beginBefore) <= int(a.Child.AgeLimit)
+}
+
 func (a *Account) suitsChild(e *lineup.Entry) bool {
 	if e == nil || e.Adult || e.MinAge > int(a.Child.AgeLimit) { // a title that the lineup lacks may have any rating
 		return false
@@ -36,7 +55,7 @@ func (a *Account) suitsChild(e *lineup.Entry) bool {
 }
 
 // ageOfProgrammes returns the highest age among an entry's periods that a path below its directory plays now, or 0.
-// The names of segments have no time, and catch-up shares them with the live channel. So only what lists them has an age.
+// The names of segments have no time, and catch-up shares them with the live channel. [Account.MayPlayAired] judges those.
 func ageOfProgrammes(e *lineup.Entry, path string, now time.Time) int {
 	if len(e.Stricter) == 0 {
 		return 0
