@@ -67,8 +67,33 @@ func TestWrongPasswordsRefuseNeighboursOnlyAfterTheReserve(t *testing.T) {
 		f(556, "123456", ReasonGuessing)
 		f(901, "pw", ReasonGuessing)
 		f(900, "pw", "")
+		time.Sleep(9 * time.Second)
+		f(901, "pw", ReasonGuessing)
 		time.Sleep(time.Second)
 		f(901, "pw", "")
+	})
+}
+
+// A script with the address and the player of a customer's television would tell the right password from the refusals.
+func TestPosingAsAKnownDeviceRulesOutOnlySoManyPasswords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withCustomers(t, 2)
+		tries(c, 0, "pw")
+		tries(c, 1, "pw")
+		guesses := 0
+		for ; guesses < 5000 && tries(c, 0, "pw") == ""; guesses++ {
+			tries(c, 0, fmt.Sprint(guesses))
+		}
+		if guesses != 1010 {
+			t.Errorf("%d passwords were ruled out", guesses)
+		}
+		if got := tries(c, 1, "pw"); got != "" {
+			t.Errorf("another customer gets %s", got)
+		}
+		time.Sleep(time.Second)
+		if got := tries(c, 0, "pw"); got != "" {
+			t.Errorf("after the attack the television gets %s", got)
+		}
 	})
 }
 

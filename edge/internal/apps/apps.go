@@ -58,7 +58,7 @@ type Account struct {
 type Edge interface {
 	// Subscribers reports whether there are any.
 	Subscribers() bool
-	// Login checks a password, and counts the request against its client's limits. It may wait for its turn.
+	// Login checks a password, and counts the request against its client's limits.
 	Login(req *web.Request, name, password string) (*Account, error)
 	// Admit checks the link or token of a request for a path of the catalogue.
 	Admit(ctx context.Context, req *web.Request) (*Viewer, error)

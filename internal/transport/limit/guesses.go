@@ -14,7 +14,11 @@ var (
 	attackOnName     = Rate{PerSecond: 0.1, Burst: 20} // of all addresses
 
 	// reserve keeps a slowed address open to the neighbours of a guesser. Only wrong passwords of real accounts use it up.
-	reserve = Rate{PerSecond: 1, Burst: 500}
+	reserve = Rate{PerSecond: 0.1, Burst: 500}
+
+	// asKnownDevice limits the wrong guesses that are refused under the address and the player of a device that has logged in.
+	// Its right password passes meanwhile, so each refusal rules one out.
+	asKnownDevice = Rate{PerSecond: 1, Burst: 1000}
 )
 
 const (
@@ -98,17 +102,30 @@ func (g *Guesses) repeats(x Guess, now time.Time) bool {
 func (g *Guesses) corrects(x Guess, now time.Time) bool { return g.wrong.Has(g.typist(x), now) }
 
 // Wait returns 0 if a guess may be checked, or else how long its client has to wait. A device that repeats what was right
-// never waits, although a neighbour may be guessing from its address.
+// does not wait for a neighbour who guesses, unless that one poses as this very device.
 func (g *Guesses) Wait(x Guess, now time.Time) time.Duration {
 	wait := g.counts.wait(g.address(x), guessesOfAddress.plus(-forCorrections), now)
 	if wait > 0 && g.corrects(x, now) {
 		wait = g.counts.wait(g.address(x), guessesOfAddress, now)
 	}
 	wait = max(wait, g.counts.wait(g.name(x), guessesAtName, now))
-	if wait > 0 && g.repeats(x, now) {
+	if wait > 0 && (g.wrong.Has(g.attempt(x), now) || g.passesAsKnown(x, now)) {
 		return 0
 	}
 	return wait
+}
+
+// passesAsKnown reports whether a slowed guess may be checked because it has worked on its device. It counts the others of
+// such a device.
+func (g *Guesses) passesAsKnown(x Guess, now time.Time) bool {
+	typist := g.typist(x)
+	if g.right.Has(g.device(x), now) {
+		return g.counts.wait(uint64(typist), asKnownDevice, now) == 0
+	}
+	if g.right.Has(typist, now) {
+		g.counts.take(uint64(typist), asKnownDevice, now)
+	}
+	return false
 }
 
 // HasReserve reports whether a guess may be checked although [Guesses.Wait] slows its address. If it is wrong, the caller
@@ -131,6 +148,7 @@ func (g *Guesses) UseReserve(x Guess, now time.Time) {
 func (g *Guesses) Right(x Guess, now time.Time) {
 	g.forgive(x, now)
 	g.right.Mark(g.device(x), now)
+	g.right.Mark(g.typist(x), now)
 }
 
 // Wrong counts a guess that was wrong. A repetition is free: a television may retry an old password for ever.
