@@ -117,7 +117,7 @@ func (e *edgeNode) status() admin.Status {
 		s.Members = c.Alive()
 		s.Advertised = advertisedBy(c)
 	}
-	if len(e.o.Config.Cluster.Join) > 0 && e.needsTokens() && e.revoker.Starting() {
+	if e.expectsRevocations() && e.revoker.Starting() {
 		s.Reasons = append(s.Reasons, "starting: requesting revocations from the other edges")
 	}
 	hasJoined := e.o.state != ""
@@ -132,6 +132,7 @@ func (e *edgeNode) status() admin.Status {
 	s.Warnings = append(s.Warnings, e.slowPath()...)
 	s.Warnings = append(s.Warnings, e.edge.QualityWarnings()...)
 	s.Warnings = append(s.Warnings, e.cdns.Warnings()...)
+	s.Warnings = append(s.Warnings, e.revocations.Warnings()...)
 	return e.Node.status(e.viewers.status(s))
 }
 

@@ -50,7 +50,15 @@ func (e *edgeNode) servePeers(cfg *config.Edge) error {
 	if !cfg.Cluster.On() {
 		return nil
 	}
+	if e.expectsRevocations() {
+		e.life.onStart(e.revoker.AwaitFirst) // before the listeners for viewers
+	}
 	return applyNow(func(c *changes) error { return e.preparePeers(c, cfg, e.seat.Cluster(), e.peerSocket.Load()) })
+}
+
+// expectsRevocations reports whether the edge checks tokens, and joins others that may have revoked some.
+func (e *edgeNode) expectsRevocations() bool {
+	return len(e.o.Config.Cluster.Join) > 0 && e.needsTokens()
 }
 
 // prepareCluster gets ready what a reload changes of the cluster: a lone edge becomes a member, or a member gets other addresses.

@@ -110,8 +110,10 @@ func TestRevocationReachesAllEdges(t *testing.T) {
 	}
 
 	late := join(2)
+	if got := plays(late, ann); got != 403 {
+		t.Errorf("the first request at an edge that joins gets %d", got)
+	}
 	members(late, 3)
-	eventually(t, "who joins hears of it", func() bool { return plays(late, ann) == 403 })
 
 	file := filepath.Join(dir, "revoked.json")
 	eventually(t, "it is written down", func() bool { text, _ := os.ReadFile(file); return strings.Contains(string(text), `"ann"`) })

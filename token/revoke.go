@@ -21,12 +21,6 @@ const LongestRevocation = 10 * 365 * 24 * time.Hour
 const (
 	maxRevoked = 512         // bytes of a value
 	pruneEvery = time.Minute // between searches for room that find none
-
-	// A revocation for over openEnded does not say when its tokens expire. In a full set such revocations
-	// give way to new ones once they are older than openKept, the oldest dropAtOnce first.
-	openEnded  = 9 * 365 * 24 * time.Hour
-	openKept   = 30 * 24 * time.Hour
-	dropAtOnce = MaxRevocations / 100
 )
 
 // RevokedBy is the claim that a [Revocation] matches.
@@ -53,7 +47,7 @@ type Revocation struct {
 }
 
 // ErrFull says that there are MaxRevocations.
-var ErrFull = fmt.Errorf("more than %d revocations: let them end when the tokens they reach have expired", MaxRevocations)
+var ErrFull = fmt.Errorf("more than %d revocations: lift those whose tokens have expired, and let new ones end when theirs do", MaxRevocations)
 
 // Check returns an error if the revocation is not valid.
 func (r *Revocation) Check() error {
@@ -112,6 +106,9 @@ func (r *Revocations) Keep(x Revocation, now time.Time) (news bool, err error) {
 		return false, ErrFull
 	}
 	r.all[k] = x
+	if known && x.Before.IsZero() {
+		r.pruned = time.Time{}
+	}
 	version := r.version.Add(1)
 	if version == 0 { // it has overflowed
 		r.version.Store(1)
@@ -120,7 +117,7 @@ func (r *Revocations) Keep(x Revocation, now time.Time) (news bool, err error) {
 }
 
 // makeRoom reports whether one more revocation fits. From a full set it drops those that have
-// ended, or else the oldest open-ended ones. The caller holds r.mu.
+// ended, or else the lifted ones, and none that is in force. The caller holds r.mu.
 func (r *Revocations) makeRoom(now time.Time) bool {
 	if len(r.all) < MaxRevocations {
 		return true
@@ -132,25 +129,31 @@ func (r *Revocations) makeRoom(now time.Time) bool {
 	if len(r.all) < MaxRevocations {
 		return true
 	}
-	var old []Revocation
-	for _, x := range r.all {
-		if x.Until.Sub(x.Made) > openEnded && now.Sub(x.Made) > openKept {
-			old = append(old, x)
-		}
-	}
-	if len(old) == 0 {
+	maps.DeleteFunc(r.all, func(_ revokedKey, x Revocation) bool { return x.Before.IsZero() })
+	r.dropped.Add(int64(MaxRevocations - len(r.all)))
+	if len(r.all) == MaxRevocations {
 		r.pruned = now
-		return false
 	}
-	slices.SortFunc(old, latestFirst)
-	for _, x := range old[max(len(old)-dropAtOnce, 0):] {
-		delete(r.all, revokedKey{x.By, x.Value})
-		r.dropped.Add(1)
-	}
-	return true
+	return len(r.all) < MaxRevocations
 }
 
-// Dropped returns how many revocations have given way to new ones before they ended.
+// HasRoom reports whether n more revocations would fit at now.
+func (r *Revocations) HasRoom(n int, now time.Time) bool {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	room := MaxRevocations - len(r.all)
+	for _, x := range r.all {
+		if room >= n {
+			break
+		}
+		if x.Before.IsZero() || !now.Before(x.Until) {
+			room++
+		}
+	}
+	return room >= n
+}
+
+// Dropped returns how many lifted revocations have given way to new ones before they ended.
 func (r *Revocations) Dropped() int64 { return r.dropped.Load() }
 
 // Next adjusts x so that it replaces the known revocation of the same value, whatever the clocks of

@@ -171,26 +171,29 @@ func TestRevocationsOutlastAFastClock(t *testing.T) {
 	}
 }
 
-// A service that revokes at each logout and names no duration can go on revoking for years.
-func TestOldOpenEndedRevocationsGiveWay(t *testing.T) {
+// Nothing tells when the tokens of an old revocation expire.
+func TestOnlyLiftedRevocationsGiveWay(t *testing.T) {
 	r := &Revocations{}
 	open := func(value string, made time.Time) Revocation {
 		return Revocation{By: ByToken, Value: value, Before: made, Made: made, Until: made.Add(LongestRevocation)}
 	}
-	year := open("for a year", now.Add(-time.Hour))
-	year.Until = now.AddDate(1, 0, 0)
-	_, _ = r.Add(year, now)
-	for i := range MaxRevocations - 1 {
-		_, _ = r.Add(open(fmt.Sprint(i), now.Add(time.Duration(i))), now)
+	for i := range MaxRevocations {
+		_, _ = r.Add(open(fmt.Sprint(i), now), now)
 	}
-	if _, err := r.Next(open("new", now), now.AddDate(0, 0, 29)); !errors.Is(err, ErrFull) {
-		t.Errorf("within 30 days: %v", err)
+	later := now.AddDate(5, 0, 0)
+	if _, err := r.Next(open("new", later), later); !errors.Is(err, ErrFull) || r.HasRoom(1, later) {
+		t.Errorf("after five years: %v", err)
 	}
-	later := now.AddDate(0, 0, 31)
-	if news, err := r.Add(open("new", later), later); !news || err != nil || r.Dropped() != dropAtOnce {
+	lifted := open("7", later)
+	lifted.Before = time.Time{}
+	_, _ = r.Add(lifted, later)
+	if !r.HasRoom(1, later) || r.HasRoom(2, later) {
+		t.Error("a lifted one does not count as room for one")
+	}
+	if news, err := r.Add(open("new", later), later); !news || err != nil || r.Dropped() != 1 {
 		t.Errorf("%v, %v, %d dropped", news, err, r.Dropped())
 	}
-	for id, want := range map[string]bool{"new": true, "for a year": true, "0": false, fmt.Sprint(dropAtOnce): true} {
+	for id, want := range map[string]bool{"new": true, "0": true, "7": false} {
 		if r.Reaches(&Claims{ID: id}, later) != want {
 			t.Errorf("%s is revoked: %v", id, !want)
 		}

@@ -107,15 +107,19 @@ func (r *Revocations) kept() []token.Revocation { return r.Set.All(time.Time{}) 
 // Run writes what is new to the file until ctx is done.
 func (r *Revocations) Run(ctx context.Context) error {
 	defer r.close()
-	dropped := int64(0)
 	for range loop.OnBeat(ctx, saveInterval) {
-		if n := r.Set.Dropped(); n > dropped {
-			dropped = n
-			r.log.Warn("the oldest revocations were dropped to make room, and their tokens are valid until they expire: give weir token revoke a --for that matches your tokens")
-		}
 		r.sync()
 	}
 	return nil
+}
+
+// Warnings says if there will soon be no room for revocations.
+func (r *Revocations) Warnings() []string {
+	if r.Set.HasRoom(token.MaxRevocations/10, time.Now()) {
+		return nil
+	}
+	return []string{"over 90,000 revocations are in force, and beyond 100,000 new ones are refused: " +
+		"lift those whose tokens have expired (weir token revoke --lift), and give new ones a --for that matches your tokens"}
 }
 
 // CheckWaiting calls check after revocations were added, until ctx is done: once for all that came

@@ -50,6 +50,25 @@ func TestAStartingEdgeWaitsForRevocations(t *testing.T) {
 	}
 }
 
+// Only an edge that has no revocations of its own keeps viewers waiting.
+func TestAnEdgeWithoutRevocationsAwaitsThem(t *testing.T) {
+	for _, hasSaved := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			own, other := openRevocations(t, ""), NewRevoker(RevokerOptions{Revocations: openRevocations(t, "")})
+			other.add(revocation("ann"))
+			if hasSaved {
+				own.add(revocation("bob"))
+			}
+			r, began := NewRevoker(RevokerOptions{Revocations: own}), time.Now()
+			go func() { _ = r.Pull(t.Context(), lateMember{namedRevoker{other}, began.Add(time.Second)}) }()
+			r.AwaitFirst()
+			if waited := time.Since(began); len(r.All()) != 1 || hasSaved != (waited == 0) {
+				t.Errorf("with its own: %t: it knows %d after %v", hasSaved, len(r.All()), waited)
+			}
+		})
+	}
+}
+
 // ring is a cluster as one of its edges sees it.
 type ring struct {
 	self  int

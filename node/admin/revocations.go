@@ -105,7 +105,7 @@ func revoke(ctx context.Context, s RevocationService, asked *api.RevocationReque
 	defer cancel()
 	x, acks, unsaved, err := s.Revoke(ctx, x)
 	if errors.Is(err, token.ErrFull) {
-		err = api.Errorf(http.StatusConflict, "too_many", "%w", err)
+		err = api.Errorf(http.StatusConflict, "too_many", "%w (--lift and --for, or lift and for in the API)", err)
 	}
 	if err != nil {
 		return 0, out, err

@@ -46,7 +46,7 @@ const (
 	defaultIssueRate = 1000
 )
 
-// maxIssueTTL is how long revocations are kept at least by default, also in a full set.
+// maxIssueTTL is the longest life of a token that weir issues to a client.
 const maxIssueTTL = 720 * time.Hour
 
 // String names the client without the secret, so that no log prints it.
