@@ -70,11 +70,10 @@ func TestARenditionIsGradedBeforeItIsShown(t *testing.T) {
 		want(t, "asked again", s.count("/live/news/index.m3u8"), 0)
 
 		begin := time.Now()
-		ask(few, "/live/dead/hd/index.m3u8", 200)
+		ask(few, "/live/dead/hd/index.m3u8", 503)
 		want(t, "waited for who does not answer", time.Since(begin), 2*time.Second)
-		begin = time.Now()
-		ask(few, "/live/dead/hd/index.m3u8", 200)
-		want(t, "waited again", time.Since(begin), time.Duration(0))
+		ask(few, "/live/dead/hd/index.m3u8", 503)
+		wait(time.Minute)
 
 		// Who leaves while it is found out opens nothing to others.
 		restart()
@@ -84,7 +83,7 @@ func TestARenditionIsGradedBeforeItIsShown(t *testing.T) {
 			resp.Close()
 		}
 		begin = time.Now()
-		ask(few, "/live/dead/sd/index.m3u8", 404)
+		ask(few, "/live/dead/sd/index.m3u8", 503)
 		want(t, "waited after one who left", time.Since(begin), 2*time.Second)
 		wait(time.Minute)
 	})
@@ -117,6 +116,26 @@ func TestWhatHasNoGradeIsNotWaitedForAgain(t *testing.T) {
 		if n := s.count("/live/news/index.m3u8"); n != 1 {
 			t.Errorf("read %d times while it could be", n)
 		}
+		wait(time.Minute)
+	})
+}
+
+// The origin takes three seconds for one of a video's media playlists, which alone tell the quality of its files.
+func TestASlowOriginOpensNoBetterRendition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, _, signed := signerOf(t)
+		const dir = "/vod/film/0123456789abcdef/"
+		few := "/t/" + signed(token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{"/"}, Most: token.Quality{Height: 720}})
+		s := newStudio()
+		layout{"%s.m3u8", "%s0.ts"}.publish(s, dir+"index.m3u8", "#EXT-X-ENDLIST\n")
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{Tokens: src}, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			if req.Path == dir+"low.m3u8" {
+				time.Sleep(3 * time.Second)
+			}
+			return s.Serve(ctx, req)
+		}))
+		says(t, e, few+dir+"high0.ts", 403, "")
+		says(t, e, few+dir+"low0.ts", 200, "media")
 		wait(time.Minute)
 	})
 }

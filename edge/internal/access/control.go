@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net/http"
 	"net/netip"
 	"strings"
 	"sync"
@@ -373,6 +374,9 @@ func (a *Control) checkRendition(q *Request) error {
 	if !known && isChannelStream(q.Path) && !q.qualityLookedUp { // the origin's offer tells, and a playlist would take a GOP
 		return nil
 	}
+	if !known && q.qualityLookedUp {
+		return errQualityUnreadable
+	}
 	if !known {
 		return errQualityUnknown
 	}
@@ -403,6 +407,9 @@ func (a *Control) CheckWithoutOffer(ctx context.Context, q *Request) error {
 // errQualityUnknown says that the quality of a rendition is not known yet. The viewer has to wait until
 // the multivariant playlist was read.
 var errQualityUnknown = errors.New("the multivariant playlist was not read yet")
+
+var errQualityUnreadable = &web.Error{Status: http.StatusServiceUnavailable, Reason: request.ReasonBad, RetryAfter: time.Second,
+	Err: errors.New("your quality is limited, and the origin has not sent the playlist that tells the quality of this")}
 
 func (a *Control) Client(req *web.Request) netip.Addr {
 	if a.opts.Clients == nil {

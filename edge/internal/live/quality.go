@@ -147,7 +147,8 @@ func channelPlaylistsOf(path string) (renditionPlaylists, bool) {
 }
 
 // Quality returns the bit rate and height of the rendition that an object belongs to. Known is false if playlists
-// that may tell were not read yet: then call LoadQuality, and Quality again with graded set.
+// that may tell were not read yet: then call LoadQuality, and Quality again with graded set. If it is still false, they
+// could not be read.
 func (a *Stage) Quality(key, path string, graded bool) (is token.Quality, known bool) {
 	if a.Playlists == nil {
 		return is, true
@@ -184,8 +185,16 @@ func (a *Stage) Quality(key, path string, graded bool) (is token.Quality, known 
 		default:
 			known = false
 		}
+	} else if graded && hasOwnLayout(path) && a.lacksMultivariant(path, is, titles) {
+		known = a.requested.factWithin(unnamed, dir, now, waitAgainUnnamed) || a.requested.factWithin(unavailable, dir, now, retryUnavailable)
 	}
 	return is, known
+}
+
+// hasOwnLayout reports whether a path is like weir's, so that its multivariant playlist has a known place.
+func hasOwnLayout(path string) bool {
+	_, inChannel := playlistsOf(path)
+	return inChannel || filmVersionOf(path) != ""
 }
 
 // mustRead reports whether a viewer has to wait for a title that does not list path so far. The schedule knows the
@@ -275,8 +284,8 @@ func (a *Stage) HasPictures(path string) bool {
 	return ok && !a.qualityOf(h.media).Any() || !a.qualityOf(request.Key(path, "")).Any()
 }
 
-// LoadQuality reads the playlists that say which rendition path belongs to. If that fails, viewers are not kept from
-// watching.
+// LoadQuality reads the playlists that say which rendition path belongs to. If that fails in the layout of another
+// packager, viewers are not kept from watching.
 func (a *Stage) LoadQuality(ctx context.Context, path string) {
 	patient, cancel := context.WithTimeout(ctx, qualityTimeout)
 	defer cancel()
@@ -291,11 +300,15 @@ func (a *Stage) LoadQuality(ctx context.Context, path string) {
 		}
 		switch {
 		case ctx.Err() != nil: // the viewer left: that says nothing about the playlist
+		case err != nil && hasOwnLayout(path): // the next viewer tries again
 		case err != nil || l == nil && filmVersionOf(path) != "": // a version that is missing may be there soon
 			a.requested.recordFact(unavailable, dirOf(path), time.Now())
 		case lacks():
 			a.requested.recordFact(unnamed, dirOf(path), time.Now())
 		}
+	}
+	if filmVersionOf(path) != "" { // a read ends by itself, and the paths of a video do not tell its qualities
+		patient = ctx
 	}
 	for _, t := range a.titles.above(nil, path) {
 		if !a.mustRead(t, path, time.Now()) {
@@ -368,7 +381,7 @@ func (a *Stage) readPlaylist(ctx context.Context, key string, limit int64) ([]by
 	switch {
 	case resp.Status == http.StatusOK && resp.Body != nil:
 		return playlistio.TextOf(ctx, resp, limit)
-	case resp.Status == http.StatusNotFound, resp.Status == http.StatusGone, resp.Status == http.StatusForbidden: // S3 answers 403 for a missing object
+	case resp.Status/100 == 4 && resp.Status != http.StatusTooManyRequests: // S3 answers 403 for a missing object
 		return nil, nil
 	}
 	return nil, fmt.Errorf("upstream answered %d", resp.Status)
