@@ -78,11 +78,11 @@ func TestAnEdgeWithoutRightsOpensNoLimitedTitle(t *testing.T) {
 			wantAbroad(t, e, "news", "rights_loading")
 			time.Sleep(time.Minute)
 		}
-		wantWarning(t, e, "has no rights", true)
+		wantWarning(t, e, "has no current rights", true)
 		origin.set(rights.Rules{})
 		time.Sleep(time.Second)
 		wantAbroad(t, e, "news", "shared")
-		wantWarning(t, e, "has no rights", false)
+		wantWarning(t, e, "has no current rights", false)
 
 		origin.directory.Store(unsure) // the edge has saved that nothing is limited
 		wantAbroad(t, following(t, o, origin), "news", "shared")
@@ -105,6 +105,35 @@ func TestAProxyThatHidesTheDirectoryOpensNoLimitedTitle(t *testing.T) {
 		wantAbroad(t, e, "sport", "shared")
 		wantAbroad(t, e, "news", "rights_loading")
 		wantWarning(t, e, directory.Path, true)
+	})
+}
+
+// News was limited while the edge was down, and the directory is late.
+func TestSavedRightsOpenNoTitleThatWasLimitedSince(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, origin := Options{Countries: atlas{}, RightsFile: filepath.Join(t.TempDir(), "rights.json")}, newLicensor()
+		german := rights.Rule{Countries: []string{"DE"}}
+		origin.set(rights.Rules{"/live/film": german})
+		following(t, o, origin)
+		origin.directory.Store(&directory.Directory{Unsure: true})
+		time.Sleep(time.Second)
+		e := following(t, o, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			resp, err := origin.Serve(ctx, req)
+			if strings.HasPrefix(req.Path, "/live/news/") || strings.HasPrefix(req.Path, "/live/film/") {
+				resp.Header.Set(rights.LimitedField, "1")
+			}
+			return resp, err
+		}))
+		wantAbroad(t, e, "sport", "shared")
+		wantAbroad(t, e, "news", "rights_loading")
+		wantWarning(t, e, "has no current rights", true)
+		if g := ask(t, e, comingFrom(inDE, "/live/film/hd/1.m4s")); g.Status != 200 {
+			t.Errorf("a title whose limit is saved: %d %s", g.Status, g.text)
+		}
+		origin.set(rights.Rules{"/live/film": german, "/live/news": german})
+		time.Sleep(time.Second)
+		wantAbroad(t, e, "news", "territory")
+		wantWarning(t, e, "has no current rights", false)
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/rights"
 )
 
 type rightsCmd struct {
@@ -23,13 +24,33 @@ type rightsListCmd struct {
 
 // Run implements the command.
 func (c *rightsListCmd) Run(ctx context.Context, e env) error {
-	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.RightsList, error) { return a.AllRights(ctx) },
+	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.RightsList, error) { return listRights(ctx, e, a) },
 		func(e env, all api.RightsList) error {
 			for _, p := range all.Packages {
 				all.Titles = append(all.Titles, api.Rights{Kind: "packages", Name: p.Name, Limited: true, Countries: p.Countries, Source: api.ByAPI})
 			}
 			return printRights(e, all.Titles...)
 		})
+}
+
+// listRights returns the origin's rights, and warns of the limits that only edges have.
+func listRights(ctx context.Context, e env, a *api.Client) (api.RightsList, error) {
+	all, err := a.AllRights(ctx)
+	if err != nil {
+		return all, err
+	}
+	service, err := a.Machines(ctx)
+	if err != nil {
+		printWarnings(e, []string{"cannot tell whether edges keep further limits: " + err.Error()})
+	}
+	for _, m := range service.Machines {
+		for _, text := range m.Warnings {
+			if strings.Contains(text, rights.LostWarning) {
+				printWarnings(e, []string{m.Name + ": " + text})
+			}
+		}
+	}
+	return all, nil
 }
 
 func printRights(e env, all ...api.Rights) error {

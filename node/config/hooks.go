@@ -9,5 +9,5 @@ func (c *Edge) hookWarnings() []string {
 		return []string{"hooks.on_failure is allow: while hooks.authorize is down, everybody is served"}
 	}
 	return []string{"while hooks.authorize is down, viewers without a token or a subscription are refused: " +
-		"to admit them, set hooks.on_failure to allow, and to confirm this, to refuse"}
+		"set hooks.on_failure to refuse if you want that, or to allow if they should watch"}
 }

@@ -164,7 +164,7 @@ func (g guard) Fetch(ctx context.Context, r *request.Request, prior *cache.Objec
 	if g.isWeir.Load() && g.lacksRights() { // the edge checks the viewer again when the fetch is done
 		g.awaitRights(ctx, g.rights.forMedia())
 	}
-	if err := g.checkRights(a.Response); err != nil {
+	if err := g.checkRights(strings.TrimPrefix(r.Path, g.encryption.Strip), a); err != nil {
 		a.Response.Close()
 		return request.Answer{Source: a.Source}, err
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"weir/cache"
+	"weir/edge/internal/request"
 	"weir/internal/base/loop"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/rights"
@@ -44,7 +45,8 @@ type rightsCopy struct {
 	spent                  atomic.Bool // strangers wait no more
 
 	stated   atomic.Bool                  // an origin has stated rights, in this run or an earlier one
-	withheld atomic.Bool                  // a response was refused before that
+	stating  atomic.Bool                  // one does so now
+	withheld atomic.Bool                  // a response was refused since one last did
 	lost     atomic.Pointer[rights.Rules] // those of kept
 
 	mu       sync.Mutex               // is held through a change; guards the rest
@@ -133,8 +135,10 @@ func (c *rightsCopy) follow(hear func() hearing) {
 		c.keep(rights.Copy{Rules: stated, Versions: h.versions})
 	}
 	c.use(stated.Within(c.kept.Rules))
+	c.stating.Store(len(h.stating) > 0)
 	if len(h.stating) > 0 {
 		c.stated.Store(true)
+		c.withheld.Store(false)
 	}
 	if h.sure {
 		c.know()
@@ -259,12 +263,17 @@ func (h *hearing) addVersions(more rights.Versions) {
 var errNoRights = &web.Error{Status: http.StatusServiceUnavailable, Reason: "rights_loading", RetryAfter: 2 * time.Second,
 	Err: errors.New("this edge has not received the territories of titles yet")}
 
-// checkRights returns [errNoRights] if a response may be of a limited title, and the edge has never learned any rights.
-func (d *directories) checkRights(resp *web.Response) error {
-	if d.rights.stated.Load() || resp.Status >= http.StatusBadRequest {
+// checkRights returns [errNoRights] if an answer may be of a limited title whose countries the edge has not learned.
+func (d *directories) checkRights(path string, a request.Answer) error {
+	if d.rights.stating.Load() || a.Response.Status >= http.StatusBadRequest {
 		return nil
 	}
-	if resp.Get(rights.LimitedField) == "" && !(d.lacksRights() && mayEncrypt(resp)) {
+	isLimited := a.Response.Get(rights.LimitedField) != ""
+	lacks := isLimited || d.lacksRights() && mayEncrypt(a.Response)
+	if d.rights.stated.Load() { // a peer's copy may have the mark of a limit that was lifted
+		lacks = isLimited && a.Source == request.FromOrigin && d.rights.table.Load().Of(path).Countries == nil
+	}
+	if !lacks {
 		return nil
 	}
 	d.rights.withheld.Store(true)
@@ -275,8 +284,8 @@ func (d *directories) checkRights(resp *web.Response) error {
 const maxNamed = 10
 
 func (c *rightsCopy) warnings() (all []string) {
-	if c.withheld.Load() && !c.stated.Load() {
-		all = append(all, "the edge has no rights of titles, and refuses those that may be limited to countries: "+
+	if c.withheld.Load() && !c.stating.Load() {
+		all = append(all, "the edge has no current rights of titles, and refuses those that may be limited to countries: "+
 			"its origins must be origins of weir that are ready, with no proxy or edge between that hides "+directory.Path)
 	}
 	lost := c.lost.Load()
@@ -290,7 +299,7 @@ func (c *rightsCopy) warnings() (all []string) {
 	if more := len(*lost) - len(named); more > 0 {
 		named = append(named, fmt.Sprintf("and %d more", more))
 	}
-	return append(all, "the origins have lost territories, which the edge keeps: "+strings.Join(named, ", ")+
+	return append(all, rights.LostWarning+strings.Join(named, ", ")+
 		": restore a snapshot, set them again with weir rights set, or lift them with weir rights reset")
 }
 
