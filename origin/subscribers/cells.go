@@ -155,9 +155,11 @@ func ParseBitrate(text string) (int64, error) {
 // readSuspended reports whether a cell of one of the fields about suspension suspends.
 func readSuspended(field int, cell string) (bool, error) {
 	switch strings.ToLower(cell) {
-	case "", "null", `\n`, "active", "enabled", "expired", "trial":
+	case "", "null", `\n`, "active", "enabled", "expired", "trial", "trialing", "wc-active", "aktiv", "activo", "ativo", "actif", "attivo":
 		return false, nil
-	case "suspended", "disabled", "banned", "blocked", "inactive", "cancelled", "canceled", "terminated":
+	case "suspended", "disabled", "banned", "blocked", "inactive", "cancelled", "canceled", "terminated", "closed", "fraud", "unpaid", "paused",
+		"on-hold", "wc-on-hold", "wc-cancelled", "gesperrt", "gekündigt", "inaktiv", "suspendido", "cancelado", "inactivo", "bloqueado", "suspenso",
+		"inativo", "suspendu", "résilié", "inactif", "sospeso":
 		return true, nil
 	case "1", "1.0", "true", "t", "yes", "y", "x", "on", "ja", "wahr", "oui", "vrai", "si", "sí", "verdadero":
 		if field != fieldStatus {

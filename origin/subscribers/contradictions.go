@@ -24,7 +24,7 @@ func (s *sheet) noteUnread(column int, folded string) {
 			return
 		}
 	}
-	s.unread = append(s.unread, unreadColumn{column: column, harmless: isHarmless(folded), words: map[string]bool{}})
+	s.unread = append(s.unread, unreadColumn{column: column, harmless: isHarmless(folded) || s.isRegion(folded), words: map[string]bool{}})
 }
 
 // contradiction returns the problem of a row whose columns disagree, or nil. Each of its fields can be read.

@@ -48,7 +48,8 @@ func isState(field int) bool {
 
 // headings has the names of each field's column, as folded by foldHeading. Of several in one file, the first here counts.
 var headings = [fieldCount][]string{
-	fieldName:       {"username", "login", "loginname", "user", "benutzername", "usuario", "name", "subscriber", "account", "accountname", "email"},
+	fieldName: {"username", "login", "loginname", "user", "benutzername", "usuario", "name", "subscriber", "account", "accountname", "email",
+		"userlogin", "customeremail", "emailaddress"},
 	fieldExternalID: {"externalid", "billingid", "customerid", "clientid", "customernumber", "customerno", "accountid", "kundennummer", "userid", "id"},
 	fieldPackages:   {"packages", "package", "bouquets", "bouquet", "plans", "plan", "tariff", "pakete", "paket"},
 	fieldPasses:     {"passes"}, // a column pass has passwords
@@ -56,7 +57,8 @@ var headings = [fieldCount][]string{
 		"validuntil", "validto", "validthrough", "paiduntil", "enddate", "ablaufdatum", "gültigbis", "until",
 		"paidthrough", "paidthru", "paidto", "activeuntil", "subscriptionend", "subscriptionends", "subscriptionenddate", "currentperiodend", "periodend",
 		"endsat", "endson", "nextduedate", "duedate", "renewaldate", "nextrenewal", "nextbillingdate", "nextpaymentdate", "enddatum", "vertragsende",
-		"vencimento", "datadevencimento", "validade", "vencimiento", "fechadevencimiento", "caducidad", "datedefin", "datedexpiration", "scadenza"},
+		"vencimento", "datadevencimento", "validade", "vencimiento", "fechadevencimiento", "caducidad", "datedefin", "datedexpiration", "scadenza",
+		"expirebillingdate"},
 	fieldStreams: {"streams", "maxstreams", "concurrentstreams", "maxconnections", "maxconnection", "maxcons", "connections", "maxsessions", "screens",
 		"maxdevices", "devices"},
 	fieldMaxHeight:    {"maxheight", "maxquality", "highestquality", "quality", "maxresolution", "resolution"},

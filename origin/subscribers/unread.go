@@ -24,7 +24,19 @@ var harmlessHeadings = strings.Fields(`
 	vorname nachname anrede firma telefon handy adresse straße strasse plz ort stadt land sprache geburtsdatum
 	nombre apellido apellidos correo correoelectrónico teléfono telefono móvil dirección direccion ciudad país pais idioma empresa
 	nom prénom prenom courriel téléphone ville pays langue société
-	nome sobrenome cognome telefone celular endereço indirizzo cidade città paese cpf`)
+	nome sobrenome cognome telefone celular endereço indirizzo cidade città paese cpf cep
+	fname lname nicename fio description domain product productname productservice group groupname stbtype serialnumber
+	start startdate startedat datestart createddate dateadded added dateregistered regdate joindate datejoined lastactive lastactivity
+	cycle interval period quantity total ordertotal recurringamount paymentmethodtitle postcodezip stateregion stateprovince
+	emailadresse telefonnummer mobil mobilnummer handynummer hausnummer postleitzahl bundesland erstellt erstelltam angelegt angelegtam registriertam kundeseit
+	creado fechadecreación fechadecreacion fechadealta fechaderegistro códigopostal provincia
+	datedecréation crééle datedinscription portable codepostal criadoem datadecriação datadecadastro cadastro datadicreazione creatoil cellulare cap
+	voornaam achternaam telefoon telefoonnummer adres woonplaats aangemaakt imię nazwisko miasto datautworzenia datarejestracji
+	ad adı soyad adsoyad eposta şehir kayıttarihi oluşturmatarihi
+	имя фамилия фио телефон почта адрес город создан датасоздания датарегистрации الاسم الهاتف العنوان 姓名 电话 手机 邮箱 地址 创建时间 注册时间`)
+
+// owners are the words by which exports say whose a field is, as in billing_phone.
+var owners = regexp.MustCompile(`^(?:billing|shipping|customer|client|user|card)`)
 
 // contact matches a mail address, a URL, an IPv4 address, and a phone number with its country.
 var contact = regexp.MustCompile(`^(?:[^@\s]+@[^@\s]+\.\pL+|https?://\S+|\d{1,3}(?:\.\d{1,3}){3}|'?\+\d[\d ()-]{7,})$`)
@@ -51,7 +63,16 @@ func isHarmless(folded string) bool {
 			return true
 		}
 	}
+	if own := owners.ReplaceAllString(folded, ""); own != folded && isHarmless(own) {
+		return true
+	}
 	return slices.Contains(harmlessHeadings, folded)
+}
+
+// isRegion reports whether a folded heading such as State is a part of an address, by the columns beside it.
+func (s *sheet) isRegion(folded string) bool {
+	prefix, ok := strings.CutSuffix(folded, "state")
+	return ok && slices.ContainsFunc(s.header, func(heading string) bool { return foldHeading(heading) == prefix+"city" })
 }
 
 // note takes in one of the column's cells.

@@ -44,6 +44,8 @@ func TestAnUnreadColumnThatMayEndASubscriptionRefusesItsFile(t *testing.T) {
 	f("Account", "Askıda", "Account")
 	f("Customer", "Expired", "Customer")
 	f("Paid", "✗", "Paid")
+	f("Billing State", "overdue", "Billing State")
+	f("Billing Date", "2025-03-01", "Billing Date")
 	f("Cancelled, or not (Q1)", "TRUE", "Cancelled  or not (Q1)")
 	f("", "2025-03-01", "2")
 }
@@ -104,5 +106,24 @@ func TestThePreviewCountsWhomAnImportOpens(t *testing.T) {
 	}
 	if all, err := r.List(t.Context(), Query{Expires: "never", Limit: 10}); err != nil || all.Total != 1 || all.Subscribers[0].Name != "dan" {
 		t.Errorf("without an end: %+v, %v", all, err)
+	}
+}
+
+// The usual exports need no option, and open nobody who has left.
+func TestExportsOfOtherSystemsAreReadAsTheyAre(t *testing.T) {
+	for _, file := range []string{
+		"ID,First Name,Email Address,City,State,Postcode,Phone Number,Billing Cycle,Next Due Date,Status,Created\n" +
+			"1,Ann,ann@example.com,Austin,TX,73301,512 555 0100,Monthly,2099-01-31,Active,2020-01-31\n" +
+			"2,Bob,bob@example.com,Reno,NV,89501,,Monthly,0000-00-00,Fraud,2020-01-31",
+		"Customer ID,Customer Email,Customer Name,Interval,Amount,Status,Created (UTC),Start Date (UTC),Current Period End (UTC)\n" +
+			"cus_1,ann@example.com,Ann,month,9.99,trialing,2020-01-31 10:00,2020-01-31 10:00,2099-01-31 10:00\n" +
+			"cus_2,bob@example.com,Bob,month,9.99,unpaid,2020-01-31 10:00,2020-01-31 10:00,2099-01-31 10:00",
+		"customer_email,billing_phone,billing_city,billing_state,subscription_status,start_date,next_payment_date,order_total\n" +
+			"ann@example.com,0170 1,Austin,TX,wc-active,2020-01-31,2099-01-31,9\nbob@example.com,,Reno,NV,wc-on-hold,2020-01-31,0,9",
+		"Benutzername;Telefonnummer;Erstellt am;Gültig bis;Status\nann;0170 1;31.01.2020;31.01.2099;aktiv\nbob;;31.01.2020;31.01.2099;gekündigt",
+	} {
+		if got, err := start(t).load(file); err != nil || got.Added != 2 || got.Opened != 1 || got.Endless != 0 {
+			t.Errorf("%s\n%+v, %v", file, got, err)
+		}
 	}
 }
