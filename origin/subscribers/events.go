@@ -43,6 +43,9 @@ type eventTimes struct {
 	Start  int64   `json:"start,omitempty"`
 	End    int64   `json:"end,omitempty"`
 	Former []int64 `json:"former,omitempty"` // its earlier ends, in order
+
+	Before int64 `json:"before,omitempty"` // the end that it had until Moved
+	Moved  int64 `json:"moved,omitempty"`
 }
 
 // knownEvents has the times that this origin has seen last. It writes only when those change, since another origin's config
@@ -50,6 +53,8 @@ type eventTimes struct {
 type knownEvents struct {
 	mu    sync.Mutex // is held while they are stored; it comes before Registry.writing
 	times map[string]eventTimes
+
+	covered sync.Map // by channel, the change (Moved and End) whose longer passes have been moved
 }
 
 func unixOrZero(t time.Time) int64 { return max(t.Unix(), 0) }
@@ -62,9 +67,12 @@ func (t eventTimes) after(e Event, now time.Time) eventTimes {
 		next.Former = nil
 	case t.End+passLate < now.Unix(): // likewise, if its end is set before its start
 		next.Former = nil
-	case t.End != 0 && t.End != next.End && !slices.Contains(t.Former, t.End):
-		all := slices.Sorted(slices.Values(append(slices.Clone(t.Former), t.End)))
+	case t.End == next.End:
+		next.Before, next.Moved = t.Before, t.Moved
+	default:
+		all := slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(t.Former), t.End))))
 		next.Former = all[max(0, len(all)-maxFormerEnds):]
+		next.Before, next.Moved = t.End, now.Unix()
 	}
 	return next
 }
@@ -96,6 +104,26 @@ func (t eventTimes) moved(pass int64, hasMore bool) int64 {
 		}
 	}
 	return 0
+}
+
+// prolonged returns the new end of a longer pass that had covered the event until it was moved, or 0 if it stays.
+func (t eventTimes) prolonged(pass int64, hasMore bool) int64 {
+	switch {
+	case t.Before == 0 || pass < t.Before || pass >= t.End:
+		return 0
+	case !hasMore:
+		return t.End + passLate
+	case t.End-pass <= passLate:
+		return t.End
+	}
+	return 0
+}
+
+// A move is the new end of a pass.
+type move struct {
+	to int64
+	// soldBy leaves out subscribers who were changed later, since they may have got the pass for something else; 0: none.
+	soldBy int64
 }
 
 // followEvents moves passes until ctx is done.
@@ -160,12 +188,18 @@ func (r *Registry) movePassesOf(ctx context.Context, e Event, times eventTimes) 
 	if len(times.Former) == 0 || times.End <= time.Now().Unix() {
 		return nil
 	}
+	change := [2]int64{times.Moved, times.End}
+	covered, _ := r.events.covered.Load(e.Channel)
+	if covered == change { // the passes of later buyers stay, and would have all subscribers searched again and again
+		times.Before = 0
+	}
 	moves, holders := r.dueMoves(e, times)
 	for some := range slices.Chunk(holders, importStep) {
 		if err := r.change(ctx, func() ([]records.Change, error) { return r.planMoves(ctx, some, moves) }); err != nil {
 			return err
 		}
 	}
+	r.events.covered.Store(e.Channel, change)
 	if len(holders) > 0 {
 		r.o.Log.Info("passes follow the new end of their event", "channel", e.Channel, "records", len(holders))
 	}
@@ -173,8 +207,8 @@ func (r *Registry) movePassesOf(ctx context.Context, e Event, times eventTimes) 
 }
 
 // dueMoves returns the new ends of the passes that follow an event, and the subscribers who have one of them.
-func (r *Registry) dueMoves(e Event, times eventTimes) (moves map[subscriber.Pass]int64, holders []*entry) {
-	moves = map[subscriber.Pass]int64{}
+func (r *Registry) dueMoves(e Event, times eventTimes) (moves map[subscriber.Pass]move, holders []*entry) {
+	moves = map[subscriber.Pass]move{}
 	r.mu.Lock()
 	for name, ends := range r.allPasses {
 		p := r.packages[name]
@@ -184,7 +218,9 @@ func (r *Registry) dueMoves(e Event, times eventTimes) (moves map[subscriber.Pas
 		hasMore := p.All || len(p.Channels) > 1 || len(p.Groups)+len(p.Series) > 0
 		for pass := range ends {
 			if to := times.moved(pass, hasMore); to != 0 {
-				moves[subscriber.Pass{Package: name, Ends: pass}] = to
+				moves[subscriber.Pass{Package: name, Ends: pass}] = move{to: to}
+			} else if to := times.prolonged(pass, hasMore); to != 0 {
+				moves[subscriber.Pass{Package: name, Ends: pass}] = move{to, times.Moved}
 			}
 		}
 	}
@@ -209,7 +245,7 @@ func opens(p *api.Package, e Event) bool {
 	return p.All || slices.Contains(p.Channels, e.Channel) || slices.ContainsFunc(e.Groups, isNamed)
 }
 
-func (r *Registry) planMoves(ctx context.Context, holders []*entry, moves map[subscriber.Pass]int64) (changes []records.Change, err error) {
+func (r *Registry) planMoves(ctx context.Context, holders []*entry, moves map[subscriber.Pass]move) (changes []records.Change, err error) {
 	for _, holder := range holders {
 		old, missing := r.find(holder.key)
 		if missing != nil {
@@ -225,12 +261,12 @@ func (r *Registry) planMoves(ctx context.Context, holders []*entry, moves map[su
 }
 
 // withMoves returns a subscriber with the new ends of their passes, and e itself if they have none of those.
-func (e *entry) withMoves(moves map[subscriber.Pass]int64) *entry {
+func (e *entry) withMoves(moves map[subscriber.Pass]move) *entry {
 	t := e.terms.Value()
 	h, changed := parseHoldings(t.packages), false
 	for i, pass := range h.passes {
-		if to := moves[pass]; to != 0 {
-			h.passes[i].Ends, changed = to, true
+		if m := moves[pass]; m.to != 0 && (m.soldBy == 0 || time.UnixMilli(e.version).Unix() <= m.soldBy) {
+			h.passes[i].Ends, changed = m.to, true
 		}
 	}
 	if !changed {

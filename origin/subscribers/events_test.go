@@ -122,3 +122,20 @@ func TestAPassFollowsAMatchThatHasLostItsEnd(t *testing.T) {
 		m.endsAre("[420]")
 	})
 }
+
+// Whoever has bought the day of a match sees that match. A pass that was given afterwards was not for it.
+func TestADaysPassFollowsAMatchThatMovesPastIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMatch(t, 60, 180)
+		m.sell("ann", "final", 600)
+		m.sell("bob", "sport", 600)
+		m.sell("cy", "final", 20000)
+		m.plan(540, 660)
+		m.endsAre("[900 660 20000]")
+		m.plan(10060, 10180)
+		m.endsAre("[10420 660 20000]")
+		m.sell("dan", "final", 3000)
+		m.running = m.origin(t, on(m.o.Records))
+		m.endsAre("[10420 660 20000 3000]")
+	})
+}
