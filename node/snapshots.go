@@ -11,6 +11,7 @@ import (
 	"weir/node/config"
 	"weir/node/snapshots"
 	"weir/origin"
+	"weir/origin/catalog"
 )
 
 // keepSnapshots has the origin make snapshots, and lets operators restore from them.
@@ -38,6 +39,7 @@ func (b *originNode) keepSnapshots(cfg *config.Origin) error {
 	restorer := &snapshots.Restorer{Keeper: keeper, Records: b.records.store, Sync: b.records.sync,
 		Subscribers: b.subscribers, Profiles: b.profiles, Settings: b.settings.editor, FollowChannels: b.followChannelRecords, InFleet: b.others.inFleet}
 	restorer.LossOfDefinition = b.channels.transcoder.LossOfDefinition
+	restorer.Listing = func(name string) catalog.Listing { return new(b.lineup.Settings(name)).Entry() }
 	b.env.route(admin.SnapshotRoutes(keeper, restorer)...)
 	b.env.route(admin.StoreRoutes(b.records.store, func(ctx context.Context) (bool, error) {
 		merged, err := b.videos.library.Adopt(ctx)

@@ -70,7 +70,8 @@ func undoesAt(a, b operator) {
 		return err == nil && len(rows)+len(others) == 0
 	})
 
-	request := api.SnapshotRestore{Subscribers: []string{"ANN"}, Channels: []string{"News"}, All: []string{"settings"}, DryRun: true}
+	request := api.SnapshotRestore{Subscribers: []string{"ANN"}, Channels: []string{"News"}, All: []string{"settings"}, DryRun: true,
+		Overwrite: true, Reopen: true}
 	preview := a.restores(id, request, "3 2 0")
 	if text := fmt.Sprint(preview.Items); !strings.Contains(text, "Oops Ours") || a.subscriberNow("ann").Name != "" || preview.Before != "" {
 		t.Fatalf("the preview is %+v", preview)

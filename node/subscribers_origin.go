@@ -2,6 +2,7 @@ package node
 
 import (
 	"path/filepath"
+	"time"
 
 	"weir/internal/protocol/api"
 	"weir/node/admin"
@@ -22,6 +23,7 @@ func openSubscribers(env *originEnv, cfg *config.Origin, r *recordStore, countri
 		Secret:          cfg.Subscribers.Secret,
 		Choices:         func() []api.PackageChoice { return packageChoices(served.get()) },
 		Events:          func() []subscribers.Event { return eventsOf(served.get()) },
+		UndoFor:         func() time.Duration { return env.config().Backups.Keep },
 		NoCatalog:       !cfg.Catalog.Serve,
 		CountryWarnings: countries.packageWarnings,
 		Log:             env.log,

@@ -92,7 +92,7 @@ type snapshotRestoreCmd struct {
 	All           []string `placeholder:"KIND" help:"All that the snapshot has of subscribers, packages, channels or settings."`
 	Missing       bool     `help:"Only bring back what is missing now. For subscribers, and for --all packages, that is the default."`
 	Overwrite     bool     `help:"Give subscribers and packages their former values, which undoes renewals."`
-	Reopen        bool     `help:"With --overwrite, also lift later suspensions, and expiries that were brought forward."`
+	Reopen        bool     `help:"Also lift later limits of channels and packages, and with --overwrite later suspensions and earlier expiries."`
 	ReplacedLinks bool     `help:"Also bring back passwords and links that were replaced after the snapshot."`
 	Yes           bool     `short:"y" help:"Make the changes. Without it the command only shows them."`
 

@@ -14,7 +14,10 @@ import (
 	"weir/origin/backup"
 )
 
-const openedTask = "opened"
+const (
+	openedTask = "opened"
+	laterTask  = openedTask + "/later" // a further snapshot, while one is open
+)
 
 // An opened is the verified content of a snapshot.
 type opened struct {
@@ -23,7 +26,7 @@ type opened struct {
 	profiles records.Table // it is empty if the snapshot has none
 }
 
-// read unpacks a snapshot, and calls use if it is intact. One snapshot is open at a time.
+// read unpacks a snapshot, and calls use if it is intact. One call runs at a time.
 func (k *Keeper) read(ctx context.Context, id string, use func(*opened) error) error {
 	if k.dir == "" {
 		return errNoStore
@@ -40,7 +43,12 @@ func (k *Keeper) read(ctx context.Context, id string, use func(*opened) error) e
 	k.opened = f
 	k.openedAt = time.Now()
 	k.mu.Unlock()
-	s, err := k.newScratch(ctx, openedTask)
+	return k.open(ctx, f, openedTask, use)
+}
+
+// open is read for a caller that has the turn.
+func (k *Keeper) open(ctx context.Context, f file, task string, use func(*opened) error) error {
+	s, err := k.newScratch(ctx, task)
 	if err != nil {
 		return failure("the snapshot cannot be unpacked", err)
 	}

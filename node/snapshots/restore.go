@@ -13,6 +13,7 @@ import (
 	"weir/internal/storage/records"
 	"weir/node/config"
 	"weir/node/settings"
+	"weir/origin/catalog"
 	"weir/origin/profiles"
 	"weir/origin/subscribers"
 )
@@ -46,7 +47,9 @@ type Restorer struct {
 	FollowChannels func(ctx context.Context, started []string) error
 	// LossOfDefinition says which recorded media another definition of a channel would delete.
 	LossOfDefinition func(ctx context.Context, channel string, text []byte) api.Loss
-	InFleet          bool // other origins have some of the channels
+	// Listing returns what the config says of a channel.
+	Listing func(channel string) catalog.Listing
+	InFleet bool // other origins have some of the channels
 }
 
 // A choice is what a request wants of one kind.
@@ -64,8 +67,6 @@ func choicesOf(r api.SnapshotRestore) (map[string]choice, error) {
 	switch {
 	case r.Overwrite && r.Missing:
 		return nil, api.Invalid("overwrite", "contradicts missing: choose one")
-	case r.Reopen && !r.Overwrite:
-		return nil, api.Invalid("reopen", "needs overwrite")
 	}
 	named := map[string][]string{subscriberKind: r.Subscribers, packageKind: r.Packages, channelKind: r.Channels, settingKind: r.Settings}
 	all, total := map[string]choice{}, 0
@@ -90,6 +91,9 @@ func choicesOf(r api.SnapshotRestore) (map[string]choice, error) {
 		}
 		c.all = true
 		all[kind] = c
+	}
+	if c := all[subscriberKind]; r.Reopen && !r.Overwrite && (c.all || len(c.names) > 0) {
+		return nil, api.Invalid("reopen", "needs overwrite for subscribers")
 	}
 	if total > maxNames || total+len(r.All) == 0 {
 		return nil, api.BadRequest("name 1 to %d subscribers, packages, channels or settings, or choose all of a kind", maxNames)
@@ -131,6 +135,7 @@ func (r *Restorer) Restore(ctx context.Context, id string, req api.SnapshotResto
 			}
 		}
 		real := r.newPass(from, req, choices, false)
+		real.later = preview.later
 		err := real.run(ctx)
 		out = real.out
 		out.Before = before.ID
@@ -150,7 +155,8 @@ type pass struct {
 	choices map[string]choice
 	dry     bool
 
-	sources []string // that channels can return to
+	sources []string   // that channels can return to
+	later   *hindsight // nil: it was not read yet
 
 	out    api.Restored
 	listed map[string]int // by action

@@ -15,6 +15,7 @@ import (
 const (
 	scheduleKind = "schedule"
 	catalogKind  = "catalog"
+	rightsKind   = "rights"
 	onAirSuffix  = "/on_air"
 )
 
@@ -34,7 +35,7 @@ func channelParts() []channelPart {
 		{kind: channelKind, key: "%s" + onAirSuffix, label: "on_air"},
 		{kind: scheduleKind, key: "%s", label: "schedule", defines: true},
 		{kind: catalogKind, key: "channel/%s", label: "catalogue", outlives: true, byField: true},
-		{kind: "rights", key: "/live/%s", label: "rights", outlives: true},
+		{kind: rightsKind, key: "/live/%s", label: "rights", outlives: true},
 	}
 }
 
@@ -145,9 +146,13 @@ func (p *pass) planChannel(ctx context.Context, name string) (changes []records.
 	imported := len(changes) > 0 // then its removal has erased what the list had said in the catalogue
 	parts = slices.DeleteFunc(parts, func(v partVersions) bool {
 		outlives := v.outlives && !(imported && v.kind == catalogKind)
-		stays := is && !was || p.req.Missing && (!returns || outlives && v.now.Value != nil) // a restore removes no channel
-		return stays || bytes.Equal(v.now.Value, v.saved.Value)
+		return is && !was || p.req.Missing && (!returns || outlives && v.now.Value != nil) // a restore removes no channel
 	})
+	notes, err := p.keepLimits(name, parts)
+	if err != nil {
+		return nil, err
+	}
+	parts = slices.DeleteFunc(parts, func(v partVersions) bool { return bytes.Equal(v.now.Value, v.saved.Value) })
 	if err := p.checkLoss(ctx, name, parts); err != nil {
 		return nil, err
 	}
@@ -158,7 +163,7 @@ func (p *pass) planChannel(ctx context.Context, name string) (changes []records.
 	if returns {
 		p.note("a channel returns without its catch-up, and one that was removed just now goes on air when its last segments have expired")
 	}
-	item := api.RestoredItem{Kind: channelKind, Name: name, Action: actionOf(len(changes) > 0, !returns)}
+	item := api.RestoredItem{Kind: channelKind, Name: name, Action: actionOf(len(changes) > 0, !returns), Notes: notes}
 	p.report(item, func() []api.Difference { return differencesOf(parts) })
 	return changes, nil
 }

@@ -15,7 +15,18 @@ import (
 
 // restoreCustomers restores packages, and then subscribers.
 func (p *pass) restoreCustomers(ctx context.Context) error {
+	if p.later == nil {
+		later, err := p.lookAhead(ctx)
+		if err != nil {
+			return err
+		}
+		p.later = &later
+	}
+	for _, text := range p.later.notes {
+		p.note(text)
+	}
 	restorer := p.Subscribers.NewRestorer(subscribers.RestoreOptions{Saved: p.from.records.Get, Chosen: p.choices[subscriberKind].has,
+		Later:     func(kind, key string) records.Record { return p.later.last[recordID{kind, key}] },
 		Overwrite: p.req.Overwrite, Reopen: p.req.Reopen, Missing: p.req.Missing, ReplacedLinks: p.req.ReplacedLinks, DryRun: p.dry,
 		OverwritePackages: p.req.Overwrite || !p.req.Missing && !p.choices[packageKind].all})
 	for _, kind := range []string{packageKind, subscriberKind} {

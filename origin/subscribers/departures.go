@@ -5,14 +5,20 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
+	"weir/internal/base/loop"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"
 )
 
 // A removal leaves a record of departureKind with the subscriber's last terms, so that a restore from an older snapshot
-// undoes only the removal. The record names nobody.
+// undoes only the removal. The record names nobody, and lasts as long as those snapshots do.
+
+// departuresEvery is how often an origin looks for such records that are no longer needed.
+const departuresEvery = time.Hour
 
 func (r *Registry) departureKey(e *entry) string {
 	return hex.EncodeToString(r.keys.Sum("departure", string(subscriber.NewID(e.key, e.created)))[:12])
@@ -53,4 +59,60 @@ func (r *Registry) asRemoved(ctx context.Context, saved *entry) (*entry, error) 
 	}
 	last.Name, last.ExternalID, last.Note, last.Created = saved.name, saved.externalID, saved.note, saved.created
 	return last.entry(records.Record{Key: saved.key})
+}
+
+// UnrecordedRemoval returns when a subscriber or a package of a snapshot was removed, if the store does not have their
+// last state. Otherwise it returns the zero time.
+func (r *Registry) UnrecordedRemoval(ctx context.Context, saved records.Record) (at time.Time, _ error) {
+	now, err := r.o.Records.Get(ctx, saved.Kind, saved.Key)
+	if err != nil || now.Value != nil {
+		return at, err
+	}
+	if e, unreadable := decodeEntry(saved); saved.Kind == subscriberKind && unreadable == nil {
+		if last, err := r.asRemoved(ctx, e); err != nil || last != nil {
+			return at, err
+		}
+	}
+	if now.Version == 0 { // the store has lost the record
+		return time.Now(), nil
+	}
+	return time.UnixMilli(now.Version), nil
+}
+
+// forgetDepartures deletes the records of removals that are older than all snapshots, until ctx is done.
+func (r *Registry) forgetDepartures(ctx context.Context) {
+	if r.o.UndoFor == nil {
+		return
+	}
+	for now := range loop.Every(ctx, departuresEvery) {
+		if err := r.forgetBefore(ctx, now.Add(-r.o.UndoFor())); err != nil && ctx.Err() == nil {
+			r.faults.Any("departures").Warn(r.o.Log, "the last terms of removed subscribers cannot be deleted, retrying", "error", err)
+		}
+	}
+}
+
+// forgetBefore leaves no removal behind, so each origin does that for itself.
+func (r *Registry) forgetBefore(ctx context.Context, t time.Time) error {
+	var old []records.Change
+	for after := uint64(0); ; {
+		page, err := r.o.Records.Changes(ctx, departureKind, after)
+		if err != nil {
+			return err
+		}
+		if len(page) == 0 {
+			break
+		}
+		for _, rec := range page {
+			after = rec.Position
+			if rec.Version < t.UnixMilli() {
+				old = append(old, records.Change{Kind: departureKind, Key: rec.Key, Replaces: rec.Version, Forget: true})
+			}
+		}
+	}
+	for some := range slices.Chunk(old, importStep) {
+		if err := r.o.Records.Write(ctx, some...); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -52,6 +52,8 @@ type Options struct {
 	Choices func() []api.PackageChoice
 	// Events returns the channels that have a start or an end. nil: passes follow none.
 	Events func() []Event
+	// UndoFor returns for how long snapshots are kept, and so the last terms of a removed subscriber. nil: for ever.
+	UndoFor func() time.Duration
 	// NoCatalog says that edges do not receive the catalogue, and so know no groups and series.
 	NoCatalog bool
 	// CountryWarnings returns why the countries of a package would not work as they should; nil: they do.
@@ -158,6 +160,7 @@ func (r *Registry) Run(ctx context.Context) error {
 	tasks.Go(func() { r.finishImports(ctx) })
 	tasks.Go(func() { r.removeLeftovers(ctx) })
 	tasks.Go(func() { r.followEvents(ctx) })
+	tasks.Go(func() { r.forgetDepartures(ctx) })
 	tasks.Wait()
 	return nil
 }

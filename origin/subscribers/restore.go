@@ -9,6 +9,7 @@ import (
 	"time"
 	"unique"
 
+	"weir/internal/protocol/api"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"
 )
@@ -17,11 +18,13 @@ import (
 type RestoreOptions struct {
 	// Saved returns a record of the snapshot.
 	Saved func(ctx context.Context, kind, key string) (records.Record, error)
+	// Later returns the record that a later snapshot has, where [Registry.UnrecordedRemoval] has a time. It may be nil.
+	Later func(kind, key string) records.Record
 	// Chosen reports whether the subscriber of a key is to be restored, if the snapshot has them.
 	Chosen func(key string) bool
 	// Overwrite gives subscribers the snapshot's values. Without it they stay as they are, or as they were at their removal.
 	Overwrite bool
-	Reopen    bool // Overwrite also lifts a later suspension, and an expiry that was brought forward
+	Reopen    bool // packages get back what they have lost, and Overwrite lifts a later suspension and an earlier expiry
 	Missing   bool // subscribers who exist get no replaced link back either
 	// OverwritePackages gives packages that exist the snapshot's content.
 	OverwritePackages bool
@@ -108,6 +111,17 @@ func (w *restoration) addPackage(ctx context.Context, rec records.Record) error 
 	if missing == nil && (!w.o.OverwritePackages || packageChange(&now).Package.Equal(&packageChange(saved).Package)) {
 		return nil
 	}
+	last := &now
+	if missing != nil {
+		last, _ = decodePackage(w.later(packageKind, rec.Key)) // nil says as much as the error
+	}
+	if last != nil && !w.o.Reopen && opensMore(saved, last) {
+		out.Notes = []string{"it has lost titles or countries since the snapshot, and stays as it was last, unless you allow more access (--reopen)"}
+		if missing == nil {
+			return nil
+		}
+		saved = last
+	}
 	saved.Version = ""
 	c, err := w.r.record(ctx, packageKind, rec.Key, version, saved.PackageRequest)
 	if err == nil && missing == nil {
@@ -117,6 +131,26 @@ func (w *restoration) addPackage(ctx context.Context, rec records.Record) error 
 	out.After = c.Value
 	w.changes = append(w.changes, c)
 	return err
+}
+
+// later returns the record of a later snapshot, which has no value if there is none.
+func (w *restoration) later(kind, key string) records.Record {
+	if w.o.Later == nil {
+		return records.Record{}
+	}
+	return w.o.Later(kind, key)
+}
+
+// opensMore reports whether a package names a title, or allows a country, that another does not.
+func opensMore(p, other *api.Package) bool {
+	hasFurther := func(list, others []string) bool {
+		return slices.ContainsFunc(list, func(item string) bool { return !slices.Contains(others, item) })
+	}
+	if len(other.Countries) > 0 && (len(p.Countries) == 0 || hasFurther(p.Countries, other.Countries)) {
+		return true
+	}
+	return !other.All && (p.All || hasFurther(p.Channels, other.Channels) || hasFurther(p.Videos, other.Videos) ||
+		hasFurther(p.Groups, other.Groups) || hasFurther(p.Series, other.Series))
 }
 
 func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (err error) {
@@ -140,9 +174,13 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 	}
 	last := old // how this subscriber was last; nil: that is not known
 	if !isEdit {
-		if last, err = w.takeDeparture(ctx, e, &out); err != nil {
+		if last, err = w.takeDeparture(ctx, e); err != nil {
 			return err
 		}
+	}
+	isLatest := last != nil
+	if !isLatest {
+		last = w.lastSaved(e, &out)
 	}
 	if old != nil && !isEdit {
 		out.Notes = append(out.Notes, "one of this name was added after the snapshot, and is replaced: that one's link and profiles end")
@@ -152,7 +190,7 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 	if old != nil {
 		e.version, e.stamp = old.version, old.stamp // so that only their values are compared
 	}
-	if err := errors.Join(w.settleLink(ctx, old, last, e, &out), w.settleExternalID(ctx, old, e, &out), w.addPackagesOf(ctx, e)); err != nil {
+	if err := errors.Join(w.settleLink(ctx, old, last, e, isLatest, &out), w.settleExternalID(ctx, old, e, &out), w.addPackagesOf(ctx, e)); err != nil {
 		return err
 	}
 	if old != nil && *old == *e { // one whom only edges had is not equal, and is stored
@@ -172,17 +210,24 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 }
 
 // takeDeparture returns how a subscriber who returns was at their removal, or nil, and drops that record.
-func (w *restoration) takeDeparture(ctx context.Context, e *entry, out *Outcome) (*entry, error) {
+func (w *restoration) takeDeparture(ctx context.Context, e *entry) (*entry, error) {
 	last, err := w.r.asRemoved(ctx, e)
-	switch {
-	case err != nil:
-		return nil, err
-	case last == nil:
-		out.Notes = append(out.Notes, "weir has no record of how they were last, so check that they were not suspended after the snapshot")
-		return nil, nil
+	if err == nil && last != nil {
+		w.changes, err = w.r.put(ctx, w.changes, departureKind, w.r.departureKey(e), nil)
 	}
-	w.changes, err = w.r.put(ctx, w.changes, departureKind, w.r.departureKey(e), nil)
 	return last, err
+}
+
+// lastSaved returns a subscriber as the last snapshot before their removal has them, or nil if no later one does.
+func (w *restoration) lastSaved(e *entry, out *Outcome) *entry {
+	const note = "their removal has left no record, so check that they were not suspended after "
+	last, unreadable := decodeEntry(w.later(subscriberKind, e.key))
+	if unreadable != nil || last.created != e.created {
+		out.Notes = append(out.Notes, note+"the snapshot")
+		return nil
+	}
+	out.Notes = append(out.Notes, note+"the last snapshot that has them")
+	return last
 }
 
 // settleTerms gives e, which has the snapshot's values, those later ones that stay. old and last may be nil.
@@ -220,8 +265,8 @@ func (e *entry) takeLogin(from *entry) {
 }
 
 // settleLink keeps a link dead that was replaced after the snapshot, since it may have leaked. One that only a removal has
-// ended returns.
-func (w *restoration) settleLink(ctx context.Context, old, last, e *entry, out *Outcome) error {
+// ended returns. isLatest says that no change has come after last.
+func (w *restoration) settleLink(ctx context.Context, old, last, e *entry, isLatest bool, out *Outcome) error {
 	if last != nil && last.hash != e.hash && !w.o.ReplacedLinks {
 		e.takeLogin(last)
 		out.Notes = append(out.Notes, "their password or link was replaced after the snapshot, and stays replaced, unless you restore replaced links")
@@ -234,7 +279,7 @@ func (w *restoration) settleLink(ctx context.Context, old, last, e *entry, out *
 	case err != nil:
 		return err
 	case !dead:
-	case last != nil || w.o.ReplacedLinks:
+	case isLatest || w.o.ReplacedLinks:
 		w.changes, err = w.r.put(ctx, w.changes, deadLinkKind, deadLinkKey(e.hash), nil)
 	default:
 		e.hash = e.hash.WithNewLink()

@@ -135,3 +135,19 @@ func TestARestoreOutlastsTheRemovalThatItUndoes(t *testing.T) {
 		}
 	})
 }
+
+// Nothing of a former customer's terms and password outlasts the snapshots that could bring them back.
+func TestTheRecordOfARemovalNamesNobodyAndEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, func(o *Options) { o.UndoFor = func() time.Duration { return 48 * time.Hour } })
+		r.put("annabel", `{"note": "annabel's", "external_id": "annabel-1"}`)
+		r.removes("annabel")
+		for _, want := range []int{1, 0} {
+			time.Sleep(30 * time.Hour)
+			all, err := r.o.Records.Changes(t.Context(), departureKind, 0)
+			if err != nil || len(all) != want || want > 0 && bytes.Contains(append(all[0].Value, all[0].Key...), []byte("annabel")) {
+				t.Errorf("%+v, %v, want %d", all, err, want)
+			}
+		}
+	})
+}

@@ -29,6 +29,14 @@ type stored struct {
 	version int64
 }
 
+// decodeStored takes a value that cannot be read for one that allows no country.
+func decodeStored(value json.RawMessage) (x stored) {
+	if value != nil && json.Unmarshal(value, &x) != nil {
+		x.Setting = Setting{Countries: rights.Countries{}}
+	}
+	return x
+}
+
 func (r *Registry) follow(page []records.Record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -41,10 +49,8 @@ func (r *Registry) follow(page []records.Record) {
 			delete(next, rec.Key)
 			continue
 		}
-		x := stored{version: rec.Version}
-		if json.Unmarshal(rec.Value, &x) != nil {
-			x.Setting = Setting{Countries: rights.Countries{}}
-		}
+		x := decodeStored(rec.Value)
+		x.version = rec.Version
 		if x.Silent {
 			delete(versions, rec.Key)
 		}

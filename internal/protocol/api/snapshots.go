@@ -90,7 +90,8 @@ type SnapshotRestore struct {
 	Missing bool     `json:"missing,omitempty"` // True leaves all that exists now as it is. For subscribers, and for all packages, that is the default.
 	// True gives subscribers and packages the snapshot's values, which undoes renewals. Otherwise a removed subscriber returns as they were last.
 	Overwrite bool `json:"overwrite,omitempty"`
-	Reopen    bool `json:"reopen,omitempty"` // True lets overwrite lift a later suspension, and an expiry that was brought forward.
+	// True also lifts later limits of channels and packages, and lets overwrite lift a later suspension and an earlier expiry.
+	Reopen bool `json:"reopen,omitempty"`
 	// True also brings back passwords and links that were replaced after the snapshot. Otherwise those stay dead.
 	ReplacedLinks bool `json:"replaced_links,omitempty"`
 	DryRun        bool `json:"dry_run,omitempty"` // True reports what would happen, and changes nothing.

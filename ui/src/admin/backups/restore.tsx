@@ -7,6 +7,11 @@ type Item = Schema<"RestoredItem">;
 
 const kinds = { subscribers: "Subscribers", packages: "Packages", channels: "Channels", settings: "Settings" };
 const extents = { named: "Those that I name", missing: "All that are missing now", all: "All, as they were then" };
+const laterLimits: Record<string, string> = {
+  subscribers: "later suspensions and earlier expiries",
+  packages: "later limits of titles and countries",
+  channels: "later age ratings, rights and changes of groups",
+};
 
 const restore = (snapshot: string, request: Request) =>
   body(api.POST("/api/v1/snapshots/{snapshot}/restore", { params: { path: { snapshot } }, body: request }));
@@ -36,13 +41,18 @@ function Steps({ id, close }: { id: string; close: () => void }) {
   const chosen = extent === "named" ? { [kind]: names.split("\n").filter((name) => name.trim()) } : { all: [kind] };
   const asksFormer = kind === "subscribers" && extent === "named";
   const overwrite = extent === "all" || (asksFormer && former);
+  const asksReopen = kind === "subscribers" ? overwrite : kind !== "settings" && extent !== "missing";
   const request: Request = {
     ...chosen,
     missing: extent === "missing",
     overwrite,
-    reopen: overwrite && reopen,
+    reopen: asksReopen && reopen,
     replaced_links: links,
   };
+  function chooseKind(next: string) {
+    setKind(next);
+    setReopen(false); // it would lift something else
+  }
   if (preview) {
     const confirm: Submit = async () => {
       const done = await restore(id, request);
@@ -67,7 +77,7 @@ function Steps({ id, close }: { id: string; close: () => void }) {
   return (
     <Form key="choose" verb="Preview" submit={submit} onCancel={close}>
       <div class="fields">
-        <Field label="What" name="kind" options={kinds} value={kind} onInput={setKind} />
+        <Field label="What" name="kind" options={kinds} value={kind} onInput={chooseKind} />
         <Field label="Which" name="extent" options={extents} value={extent} onInput={setExtent} />
       </div>
       {extent === "named" && (
@@ -91,10 +101,10 @@ function Steps({ id, close }: { id: string; close: () => void }) {
           hint="That undoes renewals. Otherwise only deleted subscribers return, as they were last."
         />
       )}
-      {kind === "subscribers" && overwrite && (
+      {asksReopen && (
         <Field
           type="checkbox"
-          label="Also lift later suspensions and earlier expiries"
+          label={`Also lift ${laterLimits[kind]}`}
           name="reopen"
           value={reopen}
           onInput={(on) => setReopen(!!on)}
