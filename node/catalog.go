@@ -59,6 +59,8 @@ type catalogOptions struct {
 
 type catalogSources struct {
 	config      *config.Origin
+	edge        *config.Edge // its names are those of this service
+	restreams   *channels.Restreams
 	reloads     uint64
 	fleet       *channels.FleetListings
 	encrypted   *policy.Rules
@@ -182,6 +184,7 @@ func (p *catalogFeed) contents() *catalog.Contents {
 	} else if !p.videos.library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading
 	}
+	from.edge, from.restreams = p.lineup.EdgeConfig(), p.lineup.Restreams()
 	from.guides = p.sources.Guides()
 	from.refusals = p.refusals.Revised()
 	peer := p.others.peer.status()
@@ -279,6 +282,9 @@ func (p *catalogFeed) channel(name string, cfg channels.Listing, zone *time.Loca
 	c := catalog.Channel{Name: name, Listing: cfg.Entry(), CatchUp: cfg.Depth, Keeps: cfg.Depth, Window: cfg.Window}
 	c.Event = p.lineup.EventOf(name, cfg.Event)
 	c.Relays = slices.Concat(cfg.Relays, p.lineup.Relays(name))
+	for _, title := range p.lineup.Restreams().Into[name] {
+		c.Relays = append(c.Relays, catalog.Relayed{Title: title})
+	}
 	if len(cfg.Programmes) > 0 {
 		c.Programmes = append(c.Programmes, func(from, to time.Time) []catalog.Programme { return cfg.Guide(from, to, zone) })
 	}

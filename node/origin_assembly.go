@@ -190,7 +190,7 @@ func (b *originNode) openTitles(cfg *config.Origin, later *lateParts) (err error
 		return err
 	}
 	b.lineup = &channels.Lineup{Config: b.env.config, Added: b.records.added, Stored: b.schedules.stored,
-		Policy: b.encryption.service.Policy, Abilities: b.encryption.service}
+		Policy: b.encryption.service.Policy, Abilities: b.encryption.service, Publishers: b.publishers.All}
 	b.titles = &titleIndex{lineup: b.lineup, playout: b.schedules.Playout, videos: b.videos}
 	later.titles.bind(b.titles)
 	b.listings = &listingMerger{log: b.log, lineup: b.lineup, playout: b.schedules.Playout, others: b.others}

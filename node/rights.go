@@ -43,7 +43,7 @@ func serveRights(env *originEnv, cfg *config.Origin, o rightsOptions) *titleRigh
 	r.configure(cfg)
 	env.onReload(r.configure)
 	r.registry = territories.New(territories.Options{Records: o.records.store, Volatile: o.records.volatile,
-		Configured: r.configured.Load, Parts: o.titles.partsOf, Composed: o.titles.composed,
+		Configured: r.configured.Load, Parts: o.titles.sourcesOf, Composed: o.titles.withSources,
 		Recorded: o.videos.recordedAt})
 	a := admin.Rights{Registry: r.registry, Catalog: o.catalog, CheckName: config.CheckChannelName,
 		Packages: o.subscribers.LimitedPackages, CountryWarnings: o.countries.edgeWarnings}

@@ -102,6 +102,7 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	if s.edge, err = s.addEdge(ofEdge); err != nil {
 		return &PartError{"edge", err}
 	}
+	s.origin.lineup.Edge = s.edge.live.get
 	local.bind(&localEdge{domain: &s.edge.domain, knowsCountries: s.edge.countries.Loaded})
 	s.life.background("idle live media", s.dropIdleLive)
 	layers.govern(s.Node, &s.reloading, s.stage)

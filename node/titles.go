@@ -32,6 +32,25 @@ func (t *titleIndex) partsOf(title string) []string { return t.all().Of(title) }
 // composed returns the titles that may have parts.
 func (t *titleIndex) composed() []string { return t.all().Composed() }
 
+// sourcesOf is partsOf with the channels that are restreamed into a title. Those pass on their territories, but no
+// encryption, since their outputs are clear by the operator's choice.
+func (t *titleIndex) sourcesOf(title string) []string {
+	parts := t.partsOf(title)
+	if name, ok := strings.CutPrefix(title, policy.Channel); ok {
+		return slices.Concat(parts, t.lineup.Restreams().Into[name])
+	}
+	return parts
+}
+
+// withSources is composed for sourcesOf.
+func (t *titleIndex) withSources() []string {
+	titles := t.composed()
+	for name := range t.lineup.Restreams().Into {
+		titles = append(titles, policy.Channel+name)
+	}
+	return titles
+}
+
 // running returns the live channels that run, and the scheduled ones.
 func (t *titleIndex) running() []string {
 	return slices.Concat(t.lineup.Origin.RunningChannels(), t.playout.Names())
@@ -57,10 +76,10 @@ func (t *titleIndex) encryptedChannels(ctx context.Context) map[string]media.Sch
 
 // relays returns the channels that have titles of this service as inputs.
 func (t *titleIndex) relays() (all []territories.Relay) {
-	inFile := maps.Keys(t.lineup.Config().Channels.InFile())
-	for _, name := range slices.AppendSeq(slices.Clone(t.lineup.Added.Names()), inFile) {
+	names := slices.AppendSeq(slices.Clone(t.lineup.Added.Names()), maps.Keys(t.lineup.Config().Channels.InFile()))
+	for _, name := range slices.AppendSeq(names, maps.Keys(t.lineup.Restreams().Into)) {
 		title := policy.Channel + name
-		if inputs := t.partsOf(title); len(inputs) > 0 && !t.playout.Has(name) {
+		if inputs := t.sourcesOf(title); len(inputs) > 0 && !t.playout.Has(name) {
 			depth := channels.ListingOf(new(t.lineup.Settings(name))).Depth
 			all = append(all, territories.Relay{Title: title, Inputs: inputs, Depth: depth})
 		}

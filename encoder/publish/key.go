@@ -28,9 +28,9 @@ var errPlay = errors.New("weir accepts only publishers by this protocol: viewers
 const streamIDForms = "a streamid is KEY, #!::r=KEY,m=publish, #!::r=CHANNEL,s=SECRET, publish:KEY or publish/live/KEY, " +
 	"where KEY is SECRET, CHANNEL/SECRET or CHANNEL?key=SECRET"
 
-// parseKey returns what a stream key or streamid may mean, the likeliest first: vendors fill the same fields in
+// ParseKey returns what a stream key or streamid may mean, the likeliest first: vendors fill the same fields in
 // different ways, and only the secret shows which is meant. Errors do not quote the key.
-func parseKey(s string) ([]Key, error) {
+func ParseKey(s string) ([]Key, error) {
 	if plain, err := url.PathUnescape(s); err == nil {
 		s = plain // FFmpeg 5 sends the streamid as it stands in the URL
 	}

@@ -69,7 +69,7 @@ var noKeys = map[string]string{
 
 func TestKeysThatCanBeRead(t *testing.T) {
 	for s, want := range keys {
-		if k, err := parseKey(s); err != nil || k[0] != want {
+		if k, err := ParseKey(s); err != nil || k[0] != want {
 			t.Errorf("%q: %+v, %v", s, k, err)
 		}
 	}
@@ -77,7 +77,7 @@ func TestKeysThatCanBeRead(t *testing.T) {
 
 func TestKeysThatCannotBeRead(t *testing.T) {
 	for s, want := range noKeys {
-		k, err := parseKey(s)
+		k, err := ParseKey(s)
 		if err == nil || !strings.Contains(err.Error(), want) || k != nil {
 			t.Errorf("%q: %+v, %v", s, k, err)
 			continue
@@ -96,7 +96,7 @@ func FuzzParseKey(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		all, err := parseKey(s)
+		all, err := ParseKey(s)
 		if err != nil {
 			if all != nil {
 				t.Errorf("%+v with %v", all, err)
@@ -111,7 +111,7 @@ func FuzzParseKey(f *testing.F) {
 		k := all[0]
 		// What was read can be written in each form.
 		for _, form := range []string{k.Channel + "?key=" + k.Secret, "#!::r=" + k.Channel + ",s=" + k.Secret, strings.TrimPrefix(k.Channel+"/"+k.Secret, "/")} {
-			if again, err := parseKey(form); err != nil || again[0] != k {
+			if again, err := ParseKey(form); err != nil || again[0] != k {
 				t.Errorf("%q: %+v, %v; first %+v", form, again, err, k)
 			}
 		}

@@ -208,11 +208,11 @@ func (s *sieve) key() ([]Key, error) {
 	app, _, _ := strings.Cut(s.app, "?")
 	name := strings.TrimSpace(s.name)
 	if _, more, ok := strings.Cut(strings.Trim(app, "/"), "/"); ok && (name == "" || !strings.Contains(more, "/")) {
-		if k, err := parseKey(strings.TrimSuffix(more+"/"+name, "/")); err == nil {
+		if k, err := ParseKey(strings.TrimSuffix(more+"/"+name, "/")); err == nil {
 			return k, nil
 		}
 	}
-	return parseKey(name)
+	return ParseKey(name)
 }
 
 // A limitedConn is the connection of an RTMP client. Until the client has sent its key, one deadline and a byte

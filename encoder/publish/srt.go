@@ -160,7 +160,7 @@ func (s *SRT) authenticate(req srt.ConnRequest, remote netip.AddrPort) (Session,
 	if req.StreamId() == "" {
 		return Session{}, &refusal{reasonKey, errors.New("the client sends no streamid: set it to the stream key, or " + ownPort)}
 	}
-	keys, err := parseKey(req.StreamId())
+	keys, err := ParseKey(req.StreamId())
 	if errors.Is(err, errPlay) {
 		return Session{}, &refusal{reasonPlay, err}
 	}

@@ -38,6 +38,9 @@ type Lineup struct {
 	Peer      web.Handler      // the other origin, while that origin is one of a pair
 	Abilities Abilities        // of that origin
 
+	Edge       func() *config.Edge       // in force; nil: this process has no edge
+	Publishers func() []origin.Publisher // of that origin
+
 	// SourceLimit returns how many connections the imported lists allow to a host; 0: any number. It may be nil.
 	SourceLimit func(host string) int
 	// SourceRules are those of the imported lists for their inputs. It may be nil.
@@ -47,6 +50,8 @@ type Lineup struct {
 	slowness    atomic.Pointer[float64]      // see [fleet.Node.Slowness]; nil: it is not measured yet
 	ffmpegFails atomic.Bool                  // so the fleet must give this node nothing to encode
 	tools       atomic.Pointer[ffmpeg.Tools] // nil: FFmpeg has not been found yet
+	machine     atomic.Pointer[machineHosts]
+	restreams   restreamIndex
 }
 
 // connections returns how many connections inputs may have to a host; 0: any number.

@@ -64,7 +64,7 @@ func (l *Lineup) listings() listings {
 	}
 	for name, c := range cfg.Channels.InFile() {
 		x := ListingOf(&c)
-		x.Relays = relaysAmong(cfg, c.Input)
+		x.Relays = l.relaysAmong(c.Input)
 		if s, ok := schedules[name]; ok {
 			x.Schedule = &s
 		}

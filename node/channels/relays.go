@@ -2,12 +2,15 @@ package channels
 
 import (
 	"net"
+	"net/netip"
 	"net/url"
+	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
-	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/origin/catalog"
 	"weir/playlist"
@@ -15,47 +18,121 @@ import (
 
 // Relays returns the inputs of a channel that are titles of this service.
 func (l *Lineup) Relays(name string) []catalog.Relayed {
-	return relaysAmong(l.Config(), l.Settings(name).Input)
+	return l.relaysAmong(l.Settings(name).Input)
 }
 
-func relaysAmong(cfg *config.Origin, inputs []string) (all []catalog.Relayed) {
+// RelayedTitles is Relays with the titles that IDs have now.
+func (l *Lineup) RelayedTitles(name string) (titles []string) {
+	for _, input := range l.Relays(name) {
+		if input.StreamID != 0 && l.Catalog != nil {
+			input.Title = l.Catalog.TitleOf(input.StreamID)
+		}
+		if input.Title != "" && input.Title != "/live/"+name {
+			titles = append(titles, input.Title)
+		}
+	}
+	return titles
+}
+
+func (l *Lineup) relaysAmong(inputs []string) (all []catalog.Relayed) {
 	for _, input := range inputs {
-		if title := titleOf(cfg, input); title != "" {
-			all = append(all, catalog.Relayed{Title: title, CatchUp: strings.Contains(input, title+"/"+playlist.SpanMark)})
+		if m := httpURL.FindStringSubmatch(l.withoutSubPath(input)); m != nil && l.isOwnHost(m[1]) {
+			if relayed, ok := relayedAt(m[2]); ok {
+				all = append(all, relayed)
+			}
 		}
 	}
 	return all
 }
 
-// titleOf returns the title of this service that an input names, or "".
-func titleOf(cfg *config.Origin, input string) string {
-	if m := titleInURL.FindStringSubmatch(withoutSubPath(cfg, input)); m != nil && isOwnHost(cfg, m[1]) {
-		return m[2]
+var (
+	// httpURL finds the host of an input, and its path with the query.
+	httpURL = regexp.MustCompile(`(?i:https?)://(?:[^/@\s]*@)?([^/\s]+)(/[^\s|]*)`)
+	// titleInPath finds a title, before which a token or a subscriber's link may stand.
+	titleInPath = regexp.MustCompile(`^(?:/[ts]/[^/]+)?(/(?:live|vod)/[^/]+)/`)
+	// idInPath finds the ID in a media URL of the Xtream Codes API.
+	idInPath = regexp.MustCompile(`^(?:/(?:live|movie|series)|/timeshift/[^/?]+/[^/?]+)?/[^/?]+/[^/?]+/(\d+)(?:\.\w+)?(?:\?|$)|^/streaming/timeshift\.php\?(?:.*&)?stream=(\d+)`)
+	// pastInURL finds the other ways to ask for catch-up.
+	pastInURL = regexp.MustCompile(`^/timeshift/|/timeshift(?:_abs|_rel|\.php)|/[a-z]+-\d{9,}-\w+\.\w+(?:\?|$)|[?&]utc=`)
+	// shortPath finds the channel in the catch-up URLs that leave out /live.
+	shortPath = regexp.MustCompile(`^(?:/[ts]/[^/]+)?/([^/?]+)/[^/?]+(?:\?|$)`)
+)
+
+// relayedAt returns the title that this service has at a path with its query.
+func relayedAt(path string) (r catalog.Relayed, ok bool) {
+	r.CatchUp = pastInURL.MatchString(path)
+	if m := idInPath.FindStringSubmatch(path); m != nil && !strings.HasPrefix(path, "/vod/") {
+		r.StreamID, _ = strconv.Atoi(m[1] + m[2]) // one that is too large names nothing
+		return r, r.StreamID != 0
 	}
-	return ""
+	if m := titleInPath.FindStringSubmatch(path); m != nil {
+		r.Title = m[1]
+		r.CatchUp = r.CatchUp || strings.HasPrefix(path[len(m[0]):], playlist.SpanMark)
+	} else if m := shortPath.FindStringSubmatch(path); m != nil && r.CatchUp {
+		r.Title = "/live/" + m[1]
+	}
+	return r, r.Title != ""
 }
 
-// withoutSubPath returns an input without the path that a proxy removes, if it begins with public_url.
-func withoutSubPath(cfg *config.Origin, input string) string {
-	subPath := web.PublicURL(cfg.PublicURL).Path()
-	if rest, ok := strings.CutPrefix(input, cfg.PublicURL+"/"); ok {
-		return strings.TrimSuffix(cfg.PublicURL, subPath) + "/" + rest
+// EdgeConfig returns that of the edge in this process, or nil.
+func (l *Lineup) EdgeConfig() *config.Edge {
+	if l.Edge == nil {
+		return nil
+	}
+	return l.Edge()
+}
+
+// withoutSubPath returns an input without the path that a proxy removes, if it begins with a public_url.
+func (l *Lineup) withoutSubPath(input string) string {
+	sites := []string{l.Config().PublicURL}
+	if e := l.EdgeConfig(); e != nil {
+		sites = append(sites, e.PublicURL)
+	}
+	for _, site := range sites {
+		if rest, ok := strings.CutPrefix(input, site+"/"); ok && site != "" {
+			return "http://" + hostOf(site) + "/" + rest
+		}
 	}
 	return input
 }
 
-// titleInURL finds the host and the title of an input. A token or a subscriber's link may lie between them.
-var titleInURL = regexp.MustCompile(`(?i:https?)://(?:[^/@\s]*@)?([^/\s]+)(?:/[ts]/[^/\s]+)?(/(?:live|vod)/[^/\s]+)/`)
-
-// isOwnHost reports whether a host, with any port, is this machine, its peer, or the name that viewers use.
-func isOwnHost(cfg *config.Origin, authority string) bool {
-	hostOf := func(text string) string {
-		if _, rest, ok := strings.Cut(text, "://"); ok {
-			text, _, _ = strings.Cut(rest, "/")
-		}
-		return strings.ToLower((&url.URL{Host: text}).Hostname())
-	}
-	host := hostOf(authority)
+// isOwnHost reports whether a host, with any port, is this machine, its peer, or a name that viewers use.
+func (l *Lineup) isOwnHost(authority string) bool {
+	cfg, host := l.Config(), hostOf(authority)
 	own := slices.Concat([]string{cfg.PublicURL, cfg.Catalog.URL, cfg.Listen}, cfg.Peer.Origins, cfg.TLS.ACME.Names)
-	return config.Loopback(net.JoinHostPort(host, "0")) || slices.ContainsFunc(own, func(text string) bool { return hostOf(text) == host })
+	if e := l.EdgeConfig(); e != nil {
+		own = append(append(own, e.PublicURL), e.TLS.ACME.Names...)
+	}
+	return config.Loopback(net.JoinHostPort(host, "0")) || slices.Contains(l.machineHosts(), host) ||
+		slices.ContainsFunc(own, func(text string) bool { return hostOf(text) == host })
+}
+
+// hostOf returns the host of a URL or an address, in lower case.
+func hostOf(text string) string {
+	if _, rest, ok := strings.Cut(text, "://"); ok {
+		text, _, _ = strings.Cut(rest, "/")
+	}
+	return strings.ToLower((&url.URL{Host: text}).Hostname())
+}
+
+// machineHosts are the name and the addresses that this machine had at some time.
+type machineHosts struct {
+	all []string
+	at  time.Time
+}
+
+func (l *Lineup) machineHosts() []string {
+	if known := l.machine.Load(); known != nil && time.Since(known.at) < time.Minute {
+		return known.all
+	}
+	name, _ := os.Hostname()       // without it, its addresses still count
+	own, _ := net.InterfaceAddrs() // without them, the config's names still count
+	all := []string{strings.ToLower(name)}
+	for _, a := range own {
+		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
+			all = append(all, prefix.Addr().String())
+		}
+	}
+	l.machine.Store(&machineHosts{all, time.Now()})
+	return all
 }

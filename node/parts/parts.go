@@ -38,10 +38,7 @@ func (t Titles) Of(title string) (parts []string) {
 	if t.Playout.Has(name) {
 		return t.Playout.Aired(name)
 	}
-	for _, input := range t.Lineup.Relays(name) {
-		parts = append(parts, input.Title)
-	}
-	return parts
+	return t.Lineup.RelayedTitles(name)
 }
 
 // Composed returns those for which Of may return any, and the removed videos, which may have been episodes.

@@ -177,7 +177,8 @@ type Catalog struct {
 
 	mu      sync.Mutex // held while a view is built, so that it is built once
 	current *view
-	changes uint64 // how often Options.Changes has had any
+	latest  atomic.Pointer[view] // current, for those who cannot wait for mu
+	changes uint64               // how often Options.Changes has had any
 
 	listing sync.Mutex // likewise for a view with lists
 	listed  *view
@@ -330,6 +331,7 @@ func (c *Catalog) view() *view {
 	if c.current == nil || c.current.sources != from {
 		c.current = newView(from, c.entries, c.opts.Library, c.current)
 		c.current.serveImage = c.opts.Image
+		c.latest.Store(c.current)
 	}
 	for name, x := range changed {
 		c.current.table.set(name, x)

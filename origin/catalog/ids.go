@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"weir/internal/protocol/api"
@@ -118,6 +119,30 @@ func (v *view) ownerOf(id int) (channel string) {
 		}
 	})
 	return channel
+}
+
+// TitleOf returns the channel or video that has an ID, such as /live/news, or "". [Options.Contents] may call it.
+func (c *Catalog) TitleOf(id int) string {
+	if v := c.latest.Load(); v != nil {
+		return v.titleOf(id)
+	}
+	return ""
+}
+
+func (v *view) titleOf(id int) string {
+	if channel := v.ownerOf(id); channel != "" {
+		return "/live/" + channel
+	}
+	s := v.entries.ids
+	if s.feed.Behind() {
+		_ = s.feed.Sync(context.Background()) // the lineup reports that, and these are the last that could be read
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if dir, ok := strings.CutSuffix(s.names[id], "/"); ok && id >= lineup.FirstID {
+		return dir
+	}
+	return ""
 }
 
 // readClaims passes the claims of the channels to read, and then those of the edits, which win.

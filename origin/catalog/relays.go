@@ -14,6 +14,8 @@ import (
 type Relayed struct {
 	Title   string `json:"title"`             // such as /live/news or /vod/sintel
 	CatchUp bool   `json:"catchup,omitempty"` // the input plays its past, so the times of its programmes do not hold
+	// StreamID stands for the title in a URL of the Xtream Codes API.
+	StreamID int `json:"stream_id,omitempty"`
 }
 
 // An upstream is a title whose media a channel has, directly or through other channels.
@@ -40,7 +42,12 @@ func (v *view) upstreamsOf(c *channel) []upstream {
 	for i := 0; i < len(all); i++ {
 		if via := v.channelAt(all[i].Title); via != nil {
 			for _, input := range via.Relays {
-				add(all[i], upstream{Relayed: input})
+				if input.StreamID != 0 {
+					input.Title = v.titleOf(input.StreamID)
+				}
+				if input.Title != "" && input.Title != all[i].Title {
+					add(all[i], upstream{Relayed: input})
+				}
 			}
 		}
 		if v.contents.PastInputs != nil {

@@ -169,6 +169,12 @@ func (t *Target) set(name, value string) (rule string) {
 // String returns the target without its secrets.
 func (t *Target) String() string { return t.shown }
 
+// Destination returns the target's protocol, its host with the port, and what an ingest takes for the stream key.
+func (t *Target) Destination() (scheme, address, key string) {
+	_, key, _ = strings.Cut(t.app+"/"+t.key, "/")
+	return t.scheme, t.address, cmp.Or(key, t.streamID)
+}
+
 // Mask returns a target as it may be shown, also one that cannot be read. One without secrets stays as it is.
 func Mask(text string) string {
 	switch t, err := Parse(text); {
