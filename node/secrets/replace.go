@@ -98,6 +98,9 @@ func (k *Keeper) Replace(ctx context.Context, name string, req api.SecretRequest
 	if c.late {
 		r.From = r.From.Add(grace / 2)
 	}
+	if c.fixed {
+		r.Until = r.From
+	}
 	out, err := k.decide(ctx, c, r.New, r)
 	if err != nil || !c.shown {
 		return out, err
