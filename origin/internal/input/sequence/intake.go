@@ -80,6 +80,10 @@ func (in *Intake) AddPlaylist(p *Playlist, f Files) (steps []Step, stale bool) {
 	in.ordinal++
 	p.ordinal = in.ordinal
 	in.Patience = max(in.Hold, 2*time.Duration(p.TargetDuration)*time.Second)
+	if x := in.rivalOf(p); x != nil {
+		steps = in.listedByFormerRun(x, p, f)
+		return append(steps, in.Ready(p.Received, f)...), len(steps) == 0
+	}
 	if x := in.formerRunOf(p, f); x != nil {
 		steps = in.listedByFormerRun(x, p, f)
 		if len(steps) == 0 {
@@ -173,7 +177,7 @@ func (in *Intake) UploadCompleted(now time.Time, f Files) (steps []Step) {
 		if now.Sub(p.Received) > 2*in.Hold {
 			break // it was late, not early
 		}
-		if in.isLate(p) {
+		if in.isLate(p) && !in.cameWithUpload(p, f) {
 			continue
 		}
 		if from, _ := in.findRestart(p, f); from >= 0 {

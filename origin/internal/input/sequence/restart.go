@@ -21,6 +21,9 @@ func (in *Intake) findRestart(p *Playlist, f Files) (from, missing int) {
 	if n := in.compare(p); n.dated > 0 && n.conflicts == 0 {
 		return -1, 0 // its dates prove that it is the current run's
 	}
+	if in.isOnBeat(p) {
+		return -1, 0 // a restarted encoder cannot have got so far yet
+	}
 	from = -1
 	proof := false
 	for i := range p.Entries {

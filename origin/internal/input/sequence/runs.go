@@ -167,7 +167,7 @@ func (x *run) mayHaveUploaded(seq uint64, u *pushed.Upload, hold, patience time.
 // Matching dates prove it. Without them, p belongs to the run that it continues: it lists one
 // segment more than the last playlist of that run. If p lists several segments that the
 // current run never uploaded and a former one did, it belongs to the former one. If p continues
-// both, nothing can tell them apart, and it is taken for the current run's.
+// both, and [Intake.rivalOf] could not tell them apart, it is taken for the current run's.
 func (in *Intake) formerRunOf(p *Playlist, f Files) *run {
 	ours := in.compare(p)
 	if ours.dated > 0 && ours.conflicts == 0 {
@@ -257,6 +257,9 @@ func (in *Intake) isOfFormerRun(e *Entry, u *pushed.Upload) bool {
 				return true
 			}
 			continue
+		}
+		if in.cameWithRival(x, e.Number, u) {
+			return true
 		}
 		if !x.mayHaveUploaded(e.Number, u, in.Hold, in.Patience) {
 			continue
