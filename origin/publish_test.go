@@ -351,30 +351,6 @@ func TestAStalledChannelIsLogged(t *testing.T) {
 	})
 }
 
-// An operator who changes a channel's encoder to DASH learns why nothing plays.
-func TestADASHPushToAChannelOfHLSIsNamed(t *testing.T) {
-	underClock(t, Options{}, func(r *rig) {
-		const warning = "DASH push is ignored"
-		for i := range 10 { // FFmpeg with -hls_playlist 1 pushes both
-			r.put("x.mpd", mpdOf("dynamic", "0"))
-			r.put(fmt.Sprintf("x%d.ts", i), fmt.Sprint(i))
-			r.put("index.m3u8", window("x", i+1))
-			time.Sleep(2 * time.Second)
-		}
-		time.Sleep(time.Minute)
-		r.put("x.mpd", mpdOf("dynamic", "0"))
-		if strings.Contains(r.log.String(), warning) {
-			t.Error(r.log.String())
-		}
-		for range 20 {
-			r.put("x.mpd", mpdOf("dynamic", "0"))
-		}
-		if n := strings.Count(r.log.String(), warning); n != 1 {
-			t.Errorf("told %d times:\n%s", n, r.log.String())
-		}
-	})
-}
-
 // Two renditions whose playlists would have one name are told apart.
 func TestRenditionsOfOneNameStayApart(t *testing.T) {
 	underClock(t, Options{}, func(r *rig) {

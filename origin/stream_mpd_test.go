@@ -97,6 +97,60 @@ func TestTwoCopiesOfADASHPushMakeOneStream(t *testing.T) {
 	})
 }
 
+// An operator changes a channel's encoder from HLS to DASH, and later back.
+func TestADASHPushFollowsOneOfHLS(t *testing.T) {
+	for _, pause := range []time.Duration{0, time.Minute} {
+		underClock(t, long, func(r *rig) {
+			pushHLS := func(content string) {
+				r.put("master.m3u8", "#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\nindex.m3u8\n")
+				for i := range 12 {
+					r.put(fmt.Sprintf("x%d.ts", i), fmt.Sprint(content, i))
+					r.put("index.m3u8", window("x", i+1))
+					time.Sleep(2 * time.Second)
+				}
+			}
+			offers := func(want string) {
+				t.Helper()
+				m, err := playlist.ParseMultivariant([]byte(r.get("/live/c/index.m3u8").body))
+				if err != nil || len(m.Variants) != 1 || !strings.HasPrefix(m.Variants[0].URI, want) {
+					t.Fatalf("after %v, want %s: %+v, %v\n%s", pause, want, m, err, r.log.String())
+				}
+			}
+			pushHLS("a")
+			time.Sleep(pause)
+			v := r.caster("chunk-stream0", "mute")
+			r.put("init-stream0.m4s", string(v.src.Init()))
+			r.dashed(8, mpdOf("dynamic", "0"), v)
+			offers("stream0/")
+			if n := len(r.media("stream0").Segments); n != 8 {
+				t.Errorf("after %v: %d segments", pause, n)
+			}
+			pushHLS("b")
+			offers("main/")
+		})
+	}
+}
+
+// A second encoder's DASH does not displace HLS that is still pushed.
+func TestADASHPushLeavesRunningHLSOnAir(t *testing.T) {
+	underClock(t, long, func(r *rig) {
+		v := r.caster("chunk-stream0", "mute")
+		r.put("init-stream0.m4s", string(v.src.Init()))
+		for i := range 6 {
+			r.put(fmt.Sprintf("x%d.ts", i), fmt.Sprint(i))
+			r.put("index.m3u8", window("x", i+1))
+			for k := range 4 { // in a burst
+				r.put(fmt.Sprintf("chunk-stream0-%05d.m4s", 4*i+k+1), string(v.chunk()))
+				r.put("x.mpd", mpdOf("dynamic", "0"))
+			}
+			time.Sleep(2 * time.Second)
+		}
+		if all := r.o.channel("c").pub.Renditions(); len(all) != 1 || all.Alive() != 1 {
+			t.Error(r.log.String())
+		}
+	})
+}
+
 // Where playlists are pushed, the MPD beside them says nothing.
 func TestAnMPDBesidePlaylistsIsNothing(t *testing.T) {
 	underClock(t, long, func(r *rig) {

@@ -21,9 +21,6 @@ type Advisor struct {
 	FailedToStart bool             // it has logged that the channel publishes nothing
 	Warnings      []advice.Warning // about the encoder's settings
 	examinedAt    time.Time
-
-	ignoredMPDs int       // that were pushed since the channel stalled
-	resumed     time.Time // of the publication, when the last of them came
 }
 
 // Review logs why the channel publishes nothing, or what its encoder had better do otherwise.
@@ -178,19 +175,4 @@ func (a *Advisor) pushedFiles() string {
 		return fmt.Sprintf("%s, %s ... %s (%d files)", names[0], names[1], names[n-1], n)
 	}
 	return strings.Join(names, ", ")
-}
-
-// noteIgnoredMPD logs once that MPDs keep coming for a channel of HLS playlists that has stalled. The first few say
-// nothing: an encoder that pushes both begins with its MPD.
-func (a *Advisor) noteIgnoredMPD() {
-	if !a.pub.Status().Stalled {
-		return
-	}
-	if !a.resumed.Equal(a.pub.Status().Resumed) {
-		a.resumed, a.ignoredMPDs = a.pub.Status().Resumed, 0
-	}
-	a.ignoredMPDs++
-	if a.ignoredMPDs == 5 {
-		a.pub.Log.Warn("DASH push is ignored, since the channel came by HLS, RTMP or SRT before: push under another name, or remove the channel first (weir channel remove)")
-	}
 }

@@ -33,6 +33,7 @@ type Channel struct {
 	aliases      uploads.Aliases
 	missingInits sequence.MissingInits
 	oversized    uploads.Oversized
+	listedUpTo   uint64 // the generation of the last upload that began before the newest media playlist
 }
 
 // Owner has the functions that a [Channel] calls under its lock.

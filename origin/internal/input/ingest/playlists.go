@@ -90,6 +90,7 @@ func (c *Channel) applyPlaylist(path string, text []byte, x parsedPlaylist, now 
 func (c *Channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playlist, now time.Time) error {
 	c.seq.requestedPart, c.Fault = p.PartTarget, p.Fault
 	c.seq.start(p.TargetDuration, now)
+	c.listedUpTo = c.Pub.Store.Generation
 	r := c.seq.at(path)
 	if r == nil {
 		r = c.streams.renditionListedIn(p)
@@ -110,6 +111,7 @@ func (c *Channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playl
 		}
 		r = c.seq.add(path, path)
 	}
+	r.abandoned = false
 	r.Final, r.Managed, r.BitRate = p.Final, p.PartTarget > 0, p.BitRate
 	c.missingInits.Note(path, p, c.Pub.Store, now)
 	if r.Intake.NothingUploaded(p) {
@@ -173,7 +175,7 @@ func (q *sequencer) hasPlaylistIn(dir string) bool {
 	return q.Expected != nil && slices.ContainsFunc(q.Expected.Paths, func(p string) bool { return path.Dir(p) == dir })
 }
 
-// applyMPD stores a pushed MPD, and reports whether the channel is published by it: it is not where
+// applyMPD stores a pushed MPD, and reports whether the channel is published by it: it is not while
 // HLS playlists are pushed.
 func (c *Channel) applyMPD(path string, m *mpdingest.Manifest, now time.Time) bool {
 	c.mu.Lock()
@@ -183,8 +185,10 @@ func (c *Channel) applyMPD(path string, m *mpdingest.Manifest, now time.Time) bo
 	}
 	c.streams.manifests[path] = m
 	if c.seq.listed() {
-		c.Advisor.noteIgnoredMPD()
-		return false
+		if !c.hasChangedToDASH(m) {
+			return false
+		}
+		c.abandonPlaylists(now)
 	}
 	c.NotePush(now)
 	for i := range m.Representations {
@@ -201,6 +205,38 @@ func (c *Channel) applyMPD(path string, m *mpdingest.Manifest, now time.Time) bo
 	c.streams.tick(now)
 	c.Settle(now)
 	return true
+}
+
+// unlistedSegments is how many segments of a representation show that no playlist will list them. An encoder that
+// pushes both forms begins with its MPD, and sends a playlist with each segment.
+const unlistedSegments = 3
+
+// hasChangedToDASH reports whether the encoder that pushed playlists has stopped, and another one pushes only m.
+func (c *Channel) hasChangedToDASH(m *mpdingest.Manifest) bool {
+	if !c.Pub.Status().Stalled && !c.Pub.Renditions().Stopped() {
+		return false
+	}
+	counts := map[*mpdingest.Representation]int{}
+	for _, u := range c.Pub.Store.ByPath {
+		if x := m.Find(u.Path); x.Representation != nil && !x.Init && u.Generation > c.listedUpTo {
+			counts[x.Representation]++
+			if counts[x.Representation] == unlistedSegments {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// abandonPlaylists withdraws the renditions that playlists have defined, so that those of an MPD take their place.
+func (c *Channel) abandonPlaylists(now time.Time) {
+	c.Pub.Log.Info("channel changes to DASH, since its encoder pushes an MPD and no playlists")
+	c.Withdraw(now)
+	c.Expected = nil
+	c.Touch()
+	for _, r := range c.seq.all() {
+		r.abandoned = true
+	}
 }
 
 // EndMargin is how long after an event's end its last segments may have been published.

@@ -53,6 +53,7 @@ type Input struct {
 	Final       bool              // the playlist pushed last ends the stream for viewers, whatever the channel's rule
 	interrupted bool              // the next segment follows a discontinuity, unless its media times show that it continues
 	untimed     bool              // its captions do not say when they are to be shown
+	abandoned   bool              // an MPD has taken the place of its playlist
 	ending      bool              // the operator ended it; what waits for numbers is published first
 
 	marks  []daterange.Marked // of ad breaks, before the segments published in this change
@@ -104,7 +105,13 @@ func (q *sequencer) publishing() bool { return q.takes() && !q.pub.Status().Seal
 // listed reports whether the encoder pushes playlists for the channel, which then define its
 // renditions and segments.
 func (q *sequencer) listed() bool {
-	return q.Expected != nil && len(q.Expected.Paths) > 0 || slices.ContainsFunc(q.all(), func(r *Input) bool { return paths.IsPlaylist(r.Path) })
+	if q.Expected != nil && len(q.Expected.Paths) > 0 {
+		return true
+	}
+	return slices.ContainsFunc(q.all(), func(r *Input) bool {
+		outlived := r.Status().Gone && q.pub.Renditions().Alive() > 0 // unlike abandoned, this is known after a restart
+		return paths.IsPlaylist(r.Path) && !r.abandoned && !outlived
+	})
 }
 
 // advance publishes steps of a rendition and the chunks that its feed has received. It reports
