@@ -155,6 +155,9 @@ func (c *channel) info() StreamInfo {
 	}
 	s.TargetDuration, s.PartTarget = time.Duration(c.pub.Rule().Target)*time.Second, c.pub.Rule().Part
 	for _, r := range c.pub.Renditions() {
+		if c.pub.Renditions().HaveReplaced(r) { // it would be a problem for ever
+			continue
+		}
 		r := r.Status()
 		s.Ended = s.Ended && r.Ended
 		peak, average := r.BitRates()

@@ -115,6 +115,9 @@ func TestADASHPushFollowsOneOfHLS(t *testing.T) {
 				if err != nil || len(m.Variants) != 1 || !strings.HasPrefix(m.Variants[0].URI, want) {
 					t.Fatalf("after %v, want %s: %+v, %v\n%s", pause, want, m, err, r.log.String())
 				}
+				if s, err := r.o.Stream("c"); err != nil || len(s.Renditions) != 1 {
+					t.Errorf("after %v, the status has %+v, %v", pause, s.Renditions, err)
+				}
 			}
 			pushHLS("a")
 			time.Sleep(pause)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/origin/internal/channel/daterange"
+	"weir/origin/internal/input/paths"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/input/sequence"
 )
@@ -48,6 +49,12 @@ func (all Renditions) Alive() (n int) {
 		}
 	}
 	return n
+}
+
+// HaveReplaced reports whether r is gone because its channel has changed between HLS and DASH.
+func (all Renditions) HaveReplaced(r *Rendition) bool {
+	sameForm := func(x *Rendition) bool { return !x.gone && paths.IsPlaylist(x.Path) == paths.IsPlaylist(r.Path) }
+	return r.gone && all.Alive() > 0 && !slices.ContainsFunc(all, sameForm)
 }
 
 // Until returns when the last of the delisted segments expires; zero: there are none.

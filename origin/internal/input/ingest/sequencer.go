@@ -109,8 +109,8 @@ func (q *sequencer) listed() bool {
 		return true
 	}
 	return slices.ContainsFunc(q.all(), func(r *Input) bool {
-		outlived := r.Status().Gone && q.pub.Renditions().Alive() > 0 // unlike abandoned, this is known after a restart
-		return paths.IsPlaylist(r.Path) && !r.abandoned && !outlived
+		replaced := r.abandoned || q.pub.Renditions().HaveReplaced(r.Rendition) // a restart forgets the first
+		return paths.IsPlaylist(r.Path) && !replaced
 	})
 }
 
