@@ -51,6 +51,23 @@ func TestWhatBrowsersCannotJoinIsEncoded(t *testing.T) {
 	}
 }
 
+// Feeds from studios have more bits or colours than phones decode.
+func TestWhatPhonesCannotDecodeIsEncoded(t *testing.T) {
+	t.Parallel()
+	for _, format := range []string{"yuv422p", "yuv420p10le"} {
+		t.Run(format, func(t *testing.T) {
+			t.Parallel()
+			h := newHouse(t)
+			h.set(h.channel(clip(t, "a.ts", "V A -t 12 -c:a aac -c:v libx264 -preset ultrafast -g 25 -pix_fmt "+format), "copy"))
+			h.publishes("180p", 2)
+			if _, list := h.get("/live/c/index.m3u8"); !strings.Contains(list, `CODECS="avc1.64`) && !strings.Contains(list, `CODECS="avc1.42`) {
+				t.Error(list)
+			}
+			h.notes("because it has 10 bits, 4:2:2 or 4:4:4")
+		})
+	}
+}
+
 // Viewers of IPTV apps keep their channel where weir must not encode it, and the operator reads who cannot watch.
 func TestAChannelStaysOnAirWithoutItsExtras(t *testing.T) {
 	t.Parallel()

@@ -118,5 +118,5 @@ func (f *feed) media(x *follower) *ladder.Media {
 func (f *feed) obstacle() cmaf.Obstacle {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.video.obstacle
+	return cmp.Or(f.video.obstacle, f.video.profile)
 }

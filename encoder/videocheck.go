@@ -16,7 +16,8 @@ type videoCheck struct {
 	uncopied string   // why the video cannot be copied; "": it can
 
 	joins    *cmaf.JoinCheck // nil: the video is no H.264
-	obstacle cmaf.Obstacle
+	obstacle cmaf.Obstacle   // of its GOPs
+	profile  cmaf.Obstacle   // of its codec
 }
 
 func (v *videoCheck) measure(h *fragment.Header, c *fragment.Chunk) {
@@ -35,8 +36,10 @@ func (v *videoCheck) measure(h *fragment.Header, c *fragment.Chunk) {
 func (v *videoCheck) restart(h *fragment.Header, first *fragment.Chunk) {
 	v.gops = gopStats{}
 	v.joins = nil
+	v.profile = ""
 	if video := h.Video(); video >= 0 {
 		v.joins = cmaf.NewJoinCheck(h.Tracks[video].Init)
+		v.profile = cmaf.ObstacleOf(h.Tracks[video].Codec)
 	}
 	if v.joins == nil || first.Track != h.Video() || !first.OpensGOP() {
 		v.obstacle = ""

@@ -223,7 +223,7 @@ func (p *plan) planVideo() {
 
 // planForBrowsers plans the one rendition of video that apps can play, and browsers cannot.
 func (p *plan) planForBrowsers() {
-	const unplayed = "IPTV apps play this video, but browsers and the viewers' app may not, because %s: have the source send closed GOPs, or %s"
+	const unplayed = "IPTV apps play this video, but browsers and the viewers' app may not, because %s: have the source send 8-bit 4:2:0 in closed GOPs, or %s"
 	switch video := p.m.Video; {
 	case p.s.NoBrowsers:
 		p.note(unplayed, video.Obstacle, "turn encode_for_browsers on")

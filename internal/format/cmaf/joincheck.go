@@ -1,6 +1,8 @@
 package cmaf
 
-// An Obstacle says why Chromium cannot start to play H.264 at its key frames; "": it can.
+import "strings"
+
+// An Obstacle says why browsers cannot start to play H.264 at its key frames; "": they can.
 type Obstacle string
 
 // The obstacles.
@@ -10,7 +12,22 @@ const (
 	// OpenGOPs: a picture releases a reference frame from before the key frame (ITU-T H.264 8.2.5.4). A decoder that has
 	// started there lacks that frame, and Chromium stops. It plays open GOPs that release none.
 	OpenGOPs Obstacle = "its GOPs are open"
+	// StudioProfile: phones and televisions decode only 8 bits in 4:2:0.
+	StudioProfile Obstacle = "it has 10 bits, 4:2:2 or 4:4:4"
 )
+
+// ObstacleOf returns the obstacle that a codec of RFC 6381 shows by itself.
+func ObstacleOf(codec string) Obstacle {
+	kind, parameters, _ := strings.Cut(codec, ".")
+	if kind != "avc1" && kind != "avc3" || len(parameters) < 2 {
+		return ""
+	}
+	switch parameters[:2] {
+	case "6e", "7a", "f4", "2c": // High 10, High 4:2:2, High 4:4:4 and CAVLC 4:4:4
+		return StudioProfile
+	}
+	return ""
+}
 
 // checkedGOPs is how many open GOPs tell how an encoder works.
 const checkedGOPs = 8
