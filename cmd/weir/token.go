@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -92,9 +93,10 @@ func verifierOf(e env, file, host, path string) (*token.Verifier, error) {
 	}
 	o := cfg.Tokens.Options()
 	for _, set := range cfg.Tokens.KeySets {
-		_, published, err := keys.KeySet{Copy: set.Copy}.ReadCopy()
+		kept := cmp.Or(set.Copy, all.KeySetFile(set.URL))
+		_, published, err := keys.KeySet{Copy: kept}.ReadCopy()
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", set.Copy, err)
+			return nil, fmt.Errorf("%s: %w", kept, err)
 		}
 		for _, k := range published {
 			k.Issuer, k.Paths = set.Issuer, set.Paths
