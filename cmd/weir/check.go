@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"weir/encoder"
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
@@ -21,19 +23,22 @@ import (
 )
 
 type checkCmd struct {
-	Files []string `arg:"" name:"file" placeholder:"FILE" help:"Config files."`
+	Files []string `arg:"" name:"file" placeholder:"FILE" help:"Config files. After --, the flags of their node may follow them."`
 	Kind  string   `enum:"serve,origin,edge,encoder,auto" default:"auto" help:"Kind of the files: serve, origin, edge, encoder (for weir encode) or auto (by their keys; also by the names weir.yaml and encoder.yaml)."`
 	Quiet bool     `short:"q" help:"Print only errors and warnings."`
 
 	Inputs bool `help:"Also read the inputs of an origin's channels for a moment, and say what each has."`
 	Bucket bool `help:"Also list, write, read and delete a small object in an origin's bucket (store.s3)."`
+
+	nodeArgs []string // the flags at the end of Files
 }
 
 // Help implements kong's HelpProvider.
 func (checkCmd) Help() string {
 	return `Reads each file as the node would, with all the key files it names, and prints the config
 in effect, with defaults and without secrets. Errors go to standard error, one line each:
-FILE:LINE: KEY: what is wrong and what is allowed.
+FILE:LINE: KEY: what is wrong and what is allowed. If weir origin, edge or encode gets flags
+beside its file, give -- and the file, and then those flags.
 
 Exit codes: 0 all files are right (there may be warnings), 1 something is wrong, 2 wrong command line.
 
@@ -41,14 +46,21 @@ Examples:
   weir check -q --inputs /etc/weir/origin.yaml
   weir check -q --bucket /etc/weir/origin.yaml
   weir check /etc/weir/weir.yaml
+  weir check -q -- edge.yaml --token-key k1.pub.pem
   weir check -q /etc/weir/weir.yaml && systemctl reload weir`
 }
 
 // Run implements the command.
 func (c *checkCmd) Run(ctx context.Context, e env) error {
+	if i := slices.IndexFunc(c.Files, func(arg string) bool { return strings.HasPrefix(arg, "-") }); i > 0 {
+		c.Files, c.nodeArgs = c.Files[:i], c.Files[i:]
+	}
 	bad := false
 	for _, file := range c.Files {
 		text, warn, err := c.check(file)
+		if _, ok := errors.AsType[usageError](err); ok {
+			return err
+		}
 		for _, w := range warn {
 			fmt.Fprintf(e.err, "warning: %s\n", w)
 		}
@@ -60,7 +72,7 @@ func (c *checkCmd) Run(ctx context.Context, e env) error {
 		if !c.Quiet {
 			fmt.Fprintf(e.out, "# %s: valid\n%s", file, text)
 		}
-		if c.Kind != kindEncoder && !checkContentKeys(ctx, e, file, c.Quiet) {
+		if c.Kind != kindEncoder && !checkContentKeys(ctx, e, file, c.nodeArgs, c.Quiet) {
 			bad = true
 		}
 		if c.Inputs && !checkInputs(ctx, e, file) {
@@ -86,6 +98,10 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 			return nil, nil, err
 		}
 	}
+	fs, err := nodeFlagsOf(kind, c.nodeArgs)
+	if err != nil {
+		return nil, nil, usageError{fmt.Errorf("the flags for %s: %w", file, err)}
+	}
 	var places config.Problems
 	switch kind {
 	case config.KindServe:
@@ -95,7 +111,7 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 		}
 	case config.KindOrigin:
 		var o *config.Origin
-		if o, places, err = config.LoadOrigin(file); err == nil {
+		if o, places, err = config.LoadOrigin(file, fs...); err == nil {
 			effective = withSecretID(o.Effective(), o.Subscribers, o, nil)
 			// An origin may share its file with encoders, so the keys alone do not tell.
 			if c.Kind != "auto" || len(o.Encoder.Origins) == 0 && !o.InFleet() || filepath.Base(file) != kindEncoder+".yaml" {
@@ -108,7 +124,7 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 		}
 	case kindEncoder: // it has none of the listeners that an origin's warnings are about
 		var o *config.Origin
-		if o, places, err = config.LoadOrigin(file); err == nil {
+		if o, places, err = config.LoadOrigin(file, fs...); err == nil {
 			effective = o.Effective()
 			if len(o.Encoder.Origins) == 0 && !o.InFleet() {
 				err = config.Problems{{File: file, Key: "encoder.origins", Text: "is missing: name the ingest listeners to push to, as in [http://origin1:8081]"}}
@@ -116,7 +132,7 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 		}
 	case config.KindEdge:
 		var o *config.Edge
-		if o, places, err = refuseOpen(config.LoadEdge(file)); err == nil {
+		if o, places, err = refuseOpen(config.LoadEdge(file, fs...)); err == nil {
 			effective, warn = withSecretID(o.Effective(), o.Subscribers.Subscribers, nil, o), o.Warnings()
 			if !o.Closed() && o.Hooks.Authorize == "" && !o.DRM.Public {
 				effective = append(effective, "# This edge checks no viewer, so it refuses the keys of encrypted titles (drm.public).\n"...)
@@ -132,6 +148,22 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 		warn = append(warn, p.String())
 	}
 	return effective, warn, err
+}
+
+// nodeFlagsOf returns the keys that the arguments of a node's command give.
+func nodeFlagsOf(kind string, args []string) (flags, error) {
+	if len(args) == 0 || kind == "" {
+		return nil, nil
+	}
+	command := map[string]interface{ all() flags }{config.KindOrigin: new(originCmd), config.KindEdge: new(edgeCmd), kindEncoder: new(encodeCmd)}[kind]
+	if command == nil {
+		return nil, errors.New("only those of weir origin, edge and encode can be checked")
+	}
+	if kind == kindEncoder { // it requires this flag, whose value is not used here
+		args = append([]string{"--config=-"}, args...)
+	}
+	_, err := kong.Must(command, kong.NoDefaultHelp()).Parse(args)
+	return command.all(), err
 }
 
 // withSecretID adds a comment by which operators compare the secret of subscribers on several machines. s is that of an

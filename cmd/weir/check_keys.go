@@ -16,7 +16,7 @@ import (
 )
 
 // checkContentKeys reports whether an origin that encrypts, or has done so, has the secret of its keys.
-func checkContentKeys(ctx context.Context, e env, file string, quiet bool) (ok bool) {
+func checkContentKeys(ctx context.Context, e env, file string, nodeArgs []string, quiet bool) (ok bool) {
 	cfg, _, err := loadOrigin(file)
 	if err != nil {
 		return true // it is an edge's
@@ -25,7 +25,8 @@ func checkContentKeys(ctx context.Context, e env, file string, quiet bool) (ok b
 	if id == "" && err == nil && !cfg.Encrypts() {
 		return true
 	}
-	if cfg.Access.Mode == config.AccessOpen && !cfg.DRM.Public {
+	hasPullKey := slices.ContainsFunc(nodeArgs, func(arg string) bool { return strings.HasPrefix(arg, "--pull-key") })
+	if cfg.Access.Mode == config.AccessOpen && !hasPullKey && !cfg.DRM.Public {
 		fmt.Fprintf(e.err, "warning: %s: access.mode is open, so only edges on this machine receive the keys of encrypted titles: use pull-key, cidr or mtls\n", file)
 	}
 	secret := cfg.KeySettings(node.RecordsFile(cfg)).Secret.Name

@@ -31,6 +31,26 @@ func TestANodeWithoutKeysStartsOnlyIfItIsPublic(t *testing.T) {
 	}
 }
 
+// A unit's reload and the package's upgrade must not refuse a node whose keys come by flags.
+func TestCheckTakesTheFlagsOfTheNode(t *testing.T) {
+	dir := t.TempDir()
+	f := func(kind, text string, want int, args ...string) {
+		t.Helper()
+		file := fileWith(t, dir, "node.yaml", text)
+		if code, _, errs := weir(t, "", append([]string{"check", "-q", "--kind", kind, "--", file}, args...)...); code != want {
+			t.Errorf("%s %q: exit code %d, want %d\n%s", kind, args, code, want, errs)
+		}
+	}
+	const origin, edge = "store: {memory: 64MiB}\n", "origins: [http://127.0.0.1:1]\n"
+	f("origin", origin, exitFail)
+	f("origin", origin, exitOK, "--config", "other.yaml", "--pull-key", fileWith(t, dir, "pull.keys", "edges 0123456789abcdef"))
+	f("edge", edge, exitOK, "--token-key="+fileWith(t, dir, "k", strings.Repeat("5e", 32)))
+	f("edge", edge+"listen: 127.0.0.1:8090", exitFail, "--listen", ":8090")
+	f("edge", edge, exitUsage, "--pull-key", "pull.keys")
+	f("encoder", origin, exitOK, "--origin", "http://127.0.0.1:1")
+	f("encoder", origin, exitOK, "--config", "other.yaml", "--origin", "http://127.0.0.1:1")
+}
+
 // Each of these reloads would leave the running node without a key. All but the first are right once it has restarted.
 func TestAReloadDoesNotTakeTheLastKeyAway(t *testing.T) {
 	f := func(kind, rest, keys string, reloads ...string) {

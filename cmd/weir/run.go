@@ -353,7 +353,12 @@ Examples:
 
 // Run implements the command.
 func (c *encodeCmd) Run(ctx context.Context, e env) error {
-	fs := flags{}.
+	load := func() (*config.Origin, config.Problems, error) { return config.LoadEncoder(c.Config, c.all()...) }
+	return runNode(ctx, e, load, func(*config.Origin) []string { return nil }, node.NewEncoder) // it has none of an origin's listeners
+}
+
+func (c *encodeCmd) all() flags {
+	return flags{}.
 		add("--origin", "encoder.origins", c.Origin...).
 		add("--publish-key", "encoder.key_file", c.PublishKey).
 		add("--as", "encoder.name", c.As).
@@ -361,6 +366,4 @@ func (c *encodeCmd) Run(ctx context.Context, e env) error {
 		add("--admin-token", "admin.token_file", c.AdminToken).
 		add("--log-level", "log.level", c.LogLevel).
 		add("--log-format", "log.format", c.LogFormat)
-	load := func() (*config.Origin, config.Problems, error) { return config.LoadEncoder(c.Config, fs...) }
-	return runNode(ctx, e, load, func(*config.Origin) []string { return nil }, node.NewEncoder) // it has none of an origin's listeners
 }

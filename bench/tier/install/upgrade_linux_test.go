@@ -84,6 +84,24 @@ func TestAnUpgradeLeavesAnEdgeRunningThatItsNewConfigWouldClose(t *testing.T) {
 	}
 }
 
+// The file alone would be refused, since only a drop-in gives the edge its key.
+func TestAnUpgradeRestartsAnEdgeWhoseKeyComesByAFlag(t *testing.T) {
+	t.Parallel()
+	m := withDeb(t)
+	m.Run(`sed -i 's/^listen: .*/listen: :8090/' /etc/weir/edge.yaml
+		(umask 027; openssl rand -hex 32 >/etc/weir/k1)
+		mkdir /etc/systemd/system/weir-edge.service.d
+		printf '%s\n' [Service] ExecStart= 'ExecStart=/usr/bin/weir edge --config /etc/weir/edge.yaml --token-key /etc/weir/k1' \
+			>/etc/systemd/system/weir-edge.service.d/key.conf
+		systemctl daemon-reload
+		systemctl start weir-edge`)
+	old := mainPID(m, "weir-edge")
+	says(t, m.Run("/usr/libexec/weir/service upgraded 2>&1"), "restarting weir-edge")
+	if now := mainPID(m, "weir-edge"); now == old || now == "0" {
+		t.Errorf("the edge was process %s and is %s", old, now)
+	}
+}
+
 // Debian's rpm knows nothing of the programs that dpkg installed, hence --nodeps.
 func TestAnUpgradeByRPMDrains(t *testing.T) {
 	t.Parallel()
