@@ -19,7 +19,8 @@ listen: 127.0.0.1:8080
 
 # If true, everyone who reaches the origin may watch. If false, an origin that other
 # machines can reach needs an access.mode other than open, and does not start without
-# one. A file that says access.mode: open and lacks this key is public too. (live)
+# one. A file without this key and without subscribers is also public if you write
+# access.mode: open there. (live)
 public: false
 
 # The URL at which viewers reach this origin, perhaps with a path that a proxy removes.

@@ -125,7 +125,7 @@ func (in *inputs) load(into any) (*source, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.dir = filepath.Dir(in.file)
+		s.dir, s.formerSample = filepath.Dir(in.file), copiesFormerSample(text)
 		top = s.parse(text)
 	}
 	top = overlay(top, s.treeOf(in.membership, membershipLayer))

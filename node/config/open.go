@@ -1,5 +1,7 @@
 package config
 
+import "bytes"
+
 // CheckOpen returns an error if the origin would serve everybody beyond its machine, although its config does not say so.
 // Loading leaves this to the node and to weir check, since other commands read a file without the node's flags.
 func (c *Origin) CheckOpen() error {
@@ -54,13 +56,18 @@ func exposure(listen string, t *TLS, balancers Balancers) (key, how string) {
 	return "", ""
 }
 
-// checkPublic takes a written access.mode open for public, unless that key is given too.
+// openInFormerSample is how deploy/origin.yaml has said access.mode open. In a copy of it, that is no operator's decision.
+const openInFormerSample = "# by tls.client_ca_file.\n  mode: open\n"
+
+func copiesFormerSample(text []byte) bool { return bytes.Contains(text, []byte(openInFormerSample)) }
+
+// checkPublic takes a written access.mode open for public, unless that key is given too, or the operator may not mean it.
 func (c *Origin) checkPublic(s *source) {
 	switch open := c.Access.Mode == AccessOpen; {
 	case c.Public && !open:
 		s.badf("public", "contradicts access.mode %s, which would still refuse viewers: delete one of them", c.Access.Mode)
 	case open && s.given("access.mode") && !s.given("public"):
-		c.Public = true
+		c.Public = s.serve || !s.formerSample && !c.Subscribers.On()
 	}
 }
 

@@ -52,6 +52,8 @@ func TestANodeThatIsOpenUnaskedIsRefused(t *testing.T) {
 	}
 	f(KindOrigin, "subscribers: {secret_file: k}", "listen: other")
 	f(KindOrigin, "public: false\naccess: {mode: open}", "listen: other")
+	f(KindOrigin, "subscribers: {secret_file: k}\naccess: {mode: open}", "listen: other")
+	f(KindOrigin, "access:\n  # by tls.client_ca_file.\n  mode: open\n", "listen: other") // as the former sample has it
 	f(KindEdge, oneOrigin+onLoopback+"clients: {trusted_proxies: [127.0.0.1]}", "clients.trusted_proxies: other")
 	f(KindEdge, oneOrigin+"origin_key_file: pull.keys\nhooks: {sessions: true}", "listen: other")
 	f(KindEdge, oneOrigin+routeTo+someKeys+"}", "listen: other")
@@ -66,6 +68,7 @@ func TestANodeThatSaysWhoMayWatchIsAccepted(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"public: true", onLoopback, "listen: '[::1]:80'", "access: {mode: open}",
+		"public: true\nsubscribers: {secret_file: k}\naccess: {mode: open}",
 		"access: {mode: pull-key, keys_file: pull.keys}", "access: {mode: cidr, cidrs: [10.0.0.0/8]}"} {
 		f(KindOrigin, text)
 	}

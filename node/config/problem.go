@@ -71,6 +71,8 @@ type source struct {
 	broken bool // the text is no YAML, so that what it says is unknown
 	warn   Problems
 
+	formerSample bool // see [openInFormerSample]
+
 	from *inputs // nil for a config made in code
 
 	encoder bool // the config is for weir encode, which is no origin of a pair
