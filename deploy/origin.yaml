@@ -222,10 +222,11 @@ peer:
   #key_file: peer.key
 
 # The PostgreSQL database of a fleet, which holds the records of all its origins and
-# encoders. The URL takes libpq's parameters, such as sslmode=verify-full. What it
-# leaves out comes from PGPASSWORD and the other PG variables. Without it, the origin
-# keeps its records in store.dir. A reload changes the URL, but only a restart adds or
-# removes it. See docs/reference/stores.md.
+# encoders. The URL takes libpq's parameters. Without sslmode, a database on the
+# internet needs TLS and a valid certificate. What the URL leaves out comes from PGPASSWORD
+# and the other PG variables. Without a database, the origin keeps its records in
+# store.dir. A reload changes the URL, but only a restart adds or removes
+# it. See docs/reference/stores.md.
 #database: postgres://weir@db.example:5432/weir
 # A file with the database's URL, which keeps its password out of the config.
 #database_file: database.url

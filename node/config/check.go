@@ -44,6 +44,7 @@ func (c *Origin) check(s *source) {
 		s.badf("access.cidrs", "contradicts access.mode %s: set access.mode to cidr, or delete this key", a.Mode)
 	}
 	c.checkPublic(s)
+	c.checkNetwork(s)
 	c.checkStorage(s)
 	c.checkBackups(s)
 	c.checkVOD(s)

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"net/url"
 
+	"weir/internal/storage/records/postgres"
 	"weir/internal/transport/hostaddr"
 )
 
@@ -13,8 +14,7 @@ func (c *Edge) SendsSecrets() bool { return c.OriginKey != "" || len(c.OriginHea
 
 // checkNetwork refuses the addresses at which the edge would refuse plain HTTP. It cannot judge names.
 func (c *Edge) checkNetwork(s *source) {
-	hasTunnel := s.from != nil && len(s.from.membership) > 0
-	if c.Fetch.TrustNetwork || hasTunnel {
+	if c.Fetch.TrustNetwork || s.hasJoined() {
 		return
 	}
 	const keys = "origin_key_file, origin_headers and content keys"
@@ -45,6 +45,21 @@ func (c *Edge) checkNetwork(s *source) {
 		checkPeer("cluster.join", seed)
 	}
 }
+
+// checkNetwork is [Edge.checkNetwork] for an origin or an encoder.
+func (c *Origin) checkNetwork(s *source) {
+	if s.hasJoined() {
+		return
+	}
+	for key, address := range map[string]string{"database": c.Database, "database_file": c.DatabaseInFile} {
+		if err := postgres.CheckExposure(address); err != nil {
+			s.badf(key, "%v", err)
+		}
+	}
+}
+
+// hasJoined reports whether the service supplies the addresses, so that a refusal would name nothing to edit.
+func (s *source) hasJoined() bool { return s.from != nil && len(s.from.membership) > 0 }
 
 func checkPlainURLs(s *source, key string, urls []string, secrets string) {
 	for _, text := range urls {

@@ -34,3 +34,17 @@ func TestPlainHTTPAcrossTheInternetNeedsTrust(t *testing.T) {
 	f("origins: [http://11.0.0.1]", "")
 	f(cluster+"join: [11.0.0.2:7946], advertise_peers: 10.0.0.2:8091}", "")
 }
+
+func TestADatabaseOnTheInternetNeedsAnSSLMode(t *testing.T) {
+	f := func(url string, refused bool) {
+		t.Helper()
+		got := openness(t, KindOrigin, onLoopback+"store: {dir: d}\ndatabase: "+url)
+		if (got != "") != refused || refused && !strings.Contains(got, "sslmode=verify-full") {
+			t.Errorf("%s: %q", url, got)
+		}
+	}
+	f("postgres://weir@11.0.0.1/weir", true)
+	f("postgres://weir@10.0.0.1,11.0.0.1/weir", true)
+	f("postgres://weir@11.0.0.1/weir?sslmode=prefer", false)
+	f("postgres://weir@10.0.0.1/weir", false)
+}

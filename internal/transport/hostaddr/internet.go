@@ -29,11 +29,17 @@ func IsOnInternet(a netip.Addr) bool {
 // ErrExposed refuses a connection on which secrets or media would travel in the clear.
 var ErrExposed = errors.New("strangers could read plain HTTP to this address of the internet: use https or a private network, or set fetch.trust_network: true")
 
-// KeepPrivate closes a new connection and returns ErrExposed if it leads to another machine, at an address of the internet.
-func KeepPrivate(c net.Conn) error {
+// CrossesInternet reports whether a connection leads to another machine, at an address of the internet.
+func CrossesInternet(c net.Conn) bool {
 	local, _ := c.LocalAddr().(*net.TCPAddr) // a nil one has the zero address
 	remote, _ := c.RemoteAddr().(*net.TCPAddr)
-	if to := remote.AddrPort().Addr(); !IsOnInternet(to) || to == local.AddrPort().Addr() {
+	to := remote.AddrPort().Addr()
+	return IsOnInternet(to) && to != local.AddrPort().Addr()
+}
+
+// KeepPrivate closes a new connection and returns ErrExposed if it crosses the internet.
+func KeepPrivate(c net.Conn) error {
+	if !CrossesInternet(c) {
 		return nil
 	}
 	_ = c.Close()

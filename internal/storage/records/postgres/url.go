@@ -96,6 +96,9 @@ func parseAsLibpq(address string) (*pgxpool.Config, error) {
 		return nil, err
 	}
 	c := &cfg.ConnConfig.Config
+	if isTLSUndecided(address, c) {
+		c.AfterNetConnect = verifyOnInternet(attemptsOf(c))
+	}
 	return cfg, takeParameters(c).apply(c)
 }
 
