@@ -282,8 +282,8 @@ fetch:
   # If true, requests have a Via header, as HTTP requires of proxies. nginx then
   # compresses nothing, so give it gzip_proxied any, or set this to false.
   via: true
-  # If true, the edge also uses plain HTTP across the internet: to other edges, to
-  # admin.origins, and to origins that get origin_key_file or origin_headers. Set it only
+  # If true, the edge also uses plain HTTP across the internet: to other edges, to hooks,
+  # to admin.origins, and to origins that get origin_key_file or origin_headers. Set it only
   # if your private network has public addresses. Machines that have joined use TLS anyway.
   trust_network: false
   # How many requests may wait for a free connection. More get 503 after the other
@@ -639,6 +639,7 @@ alerts:
 hooks:
   # The URL that receives a POST when a viewer starts a channel. A 2xx response admits
   # them, and a 3xx or a 4xx other than 429 refuses them. Only starting viewers wait for it.
+  # On the internet, both services need https (fetch.trust_network).
   #authorize: https://shop.example/weir/authorize
   # How long that request may take.
   timeout: 1s

@@ -641,6 +641,9 @@ encoder:
   #origins: [http://origin1:8081]
   # A file with the publisher's key that weir encode sends to those origins.
   #key_file: encoder.key
+  # If true, weir encode also pushes by plain HTTP across the internet. Set it only if
+  # your private network has public addresses. Machines that have joined use TLS anyway.
+  trust_network: false
 
 # How files become videos. This needs store.dir. See docs/videos.md.
 vod:

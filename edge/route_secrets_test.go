@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/directory"
+	"weir/internal/transport/hostaddr"
 	"weir/internal/transport/web"
 	"weir/token"
 )
@@ -62,5 +63,24 @@ func TestAnOriginThatRefusesTheEdgeIsAWarning(t *testing.T) {
 		want(t, "after the refusal", warns(), "true")
 		time.Sleep(2 * time.Minute)
 		want(t, "when they have ended", warns(), "false")
+	})
+}
+
+// "No origin responds" would have the operator look for a fault of an origin that runs.
+func TestAnOriginThatNeedsTLSIsAWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		origin := &fake{answer: func(_ context.Context, req *web.Request) (*web.Response, error) {
+			if req.Path == "/far.ts" {
+				return nil, &web.Error{Status: http.StatusBadGateway, Err: hostaddr.ErrExposed}
+			}
+			return web.Text(http.StatusOK, "yes"), nil
+		}}
+		e := newEdge(t, Options{}, origin)
+		warns := func() string { return fmt.Sprint(strings.Contains(fmt.Sprint(e.Warnings()), "fetch.trust_network")) }
+		viaHost(t, e, "", "/far.ts")
+		want(t, "after the refusal", warns(), "true")
+		time.Sleep(time.Minute)
+		viaHost(t, e, "", "/near.ts")
+		want(t, "once it responds", warns(), "false")
 	})
 }

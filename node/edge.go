@@ -258,7 +258,7 @@ func (e *edgeNode) openHooks(cfg *config.Edge) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.key, err)
 		}
-		client, err := e.dialer.dial(upstream.Options{Name: "hook", Base: &url.URL{Scheme: u.Scheme, Host: u.Host}})
+		client, err := e.dialer.dial(upstream.Options{Name: "hook", Base: &url.URL{Scheme: u.Scheme, Host: u.Host}, Private: !cfg.Fetch.TrustNetwork})
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.key, err)
 		}

@@ -1,16 +1,19 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
 
 	"weir/encoder/added"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/internal/storage/records/postgres"
+	"weir/internal/transport/hostaddr"
 	"weir/internal/transport/upstream"
 	"weir/internal/transport/web"
 	"weir/node/admin"
@@ -182,12 +185,28 @@ func (b *encodeNode) client(origin, key string) (*upstream.Client, error) {
 		h.Set("Authorization", "Bearer "+key)
 	}
 	c, err := upstream.New(upstream.Options{Base: base, Log: b.log, Registerer: b.o.Registry, Header: h, TLS: &tls.Config{MinVersion: tls.VersionTLS12}, MaxConns: 4096,
-		Router: b.transport.Router(membership.Ingest)})
+		Router: b.transport.Router(membership.Ingest), Private: !b.o.Config.Encoder.TrustNetwork})
 	if err != nil {
 		return nil, err
 	}
 	b.life.onStopBounded("client of "+base.Host, func() error { c.Close(); return nil })
 	return c, nil
+}
+
+// dialIngest returns dial with the rule of encoder.trust_network for the origins that have no TLS.
+func dialIngest(cfg *config.Encoder, dial hostaddr.Dial) hostaddr.Dial {
+	isPlain := map[string]bool{}
+	for _, text := range cfg.Origins {
+		if u, err := url.Parse(text); err == nil && u.Scheme == "http" && !cfg.TrustNetwork {
+			isPlain[net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80"))] = true
+		}
+	}
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		if isPlain[address] {
+			return hostaddr.PrivateOnly(dial)(ctx, network, address)
+		}
+		return dial(ctx, network, address)
+	}
 }
 
 // prepare gets ready what a reload changes.

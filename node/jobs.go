@@ -244,7 +244,7 @@ func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
 		return fmt.Errorf("this machine's name: %w", err)
 	}
 	transport := &http.Transport{ // without a proxy, as channels are pushed
-		DialContext:            b.transport.Router(membership.Ingest).Dial(dns.Dial(5 * time.Second)),
+		DialContext:            b.transport.Router(membership.Ingest).Dial(dialIngest(&cfg.Encoder, dns.Dial(5*time.Second))),
 		TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout:    5 * time.Second,
 		MaxResponseHeaderBytes: 64 << 10,

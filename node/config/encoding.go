@@ -71,6 +71,7 @@ type Encoder struct {
 	SourceHosts  []SourceHost `yaml:"source_hosts" live:"true"`
 	Origins      []string     `yaml:"origins" kind:"url"`
 	KeyFile      string       `yaml:"key_file" kind:"file"`
+	TrustNetwork bool         `yaml:"trust_network"`
 
 	Key string `yaml:"-" file:"key_file"` // the secret in KeyFile
 }

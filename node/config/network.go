@@ -17,16 +17,19 @@ func (c *Edge) checkNetwork(s *source) {
 	if c.Fetch.TrustNetwork || s.hasJoined() {
 		return
 	}
-	const keys = "origin_key_file, origin_headers and content keys"
+	const keys, trust = "origin_key_file, origin_headers and content keys", "fetch.trust_network"
 	if c.SendsSecrets() {
-		checkPlainURLs(s, "origins", c.Origins, keys)
+		checkPlainURLs(s, "origins", c.Origins, keys, trust)
 	}
 	for i := range c.Routes {
 		if own := c.Routes[i].own(); own.SendsSecrets() {
-			checkPlainURLs(s, item("routes", i)+".origins", own.Origins, keys)
+			checkPlainURLs(s, item("routes", i)+".origins", own.Origins, keys, trust)
 		}
 	}
-	checkPlainURLs(s, "admin.origins", c.Admin.Origins, "the admin token and passwords")
+	checkPlainURLs(s, "admin.origins", c.Admin.Origins, "the admin token and passwords", trust)
+	const calls = "the hooks' secret and who watches"
+	checkPlainURLs(s, "hooks.authorize", []string{c.Hooks.Authorize}, calls, trust)
+	checkPlainURLs(s, "hooks.events", []string{c.Hooks.Events}, calls, trust)
 	if !c.Cluster.On() {
 		return
 	}
@@ -56,16 +59,19 @@ func (c *Origin) checkNetwork(s *source) {
 			s.badf(key, "%v", err)
 		}
 	}
+	if !c.Encoder.TrustNetwork {
+		checkPlainURLs(s, "encoder.origins", c.Encoder.Origins, "the publisher's key and the media", "encoder.trust_network")
+	}
 }
 
 // hasJoined reports whether the service supplies the addresses, so that a refusal would name nothing to edit.
 func (s *source) hasJoined() bool { return s.from != nil && len(s.from.membership) > 0 }
 
-func checkPlainURLs(s *source, key string, urls []string, secrets string) {
+func checkPlainURLs(s *source, key string, urls []string, secrets, trust string) {
 	for _, text := range urls {
 		if u, err := url.Parse(text); err == nil && u.Scheme == "http" && isOnInternet(u.Hostname()) {
 			s.badf(key, "%s is on the internet, where strangers could read %s: "+
-				"use https or a private network, or set fetch.trust_network: true", u.Hostname(), secrets)
+				"use https or a private network, or set %s: true", u.Hostname(), secrets, trust)
 		}
 	}
 }

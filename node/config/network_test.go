@@ -26,6 +26,8 @@ func TestPlainHTTPAcrossTheInternetNeedsTrust(t *testing.T) {
 	f("origin_headers: {Authorization: x}\norigins: [http://11.0.0.1]", "origins: 11.0.0.1")
 	f("routes: [{name: a, origin_key_file: pull.key, origins: [http://11.0.0.1]}]", "routes[0].origins: 11.0.0.1")
 	f("origins: [http://o1]\nadmin: {origins: [http://11.0.0.1:9180]}", "admin.origins: 11.0.0.1")
+	f("origins: [http://o1]\nhooks: {authorize: 'http://11.0.0.1/may'}", "hooks.authorize: 11.0.0.1")
+	f("origins: [http://o1]\nhooks: {events: 'http://11.0.0.1/log'}", "hooks.events: 11.0.0.1")
 	f(cluster+"join: [11.0.0.2:7946]}", "cluster.join: 11.0.0.2")
 	f(cluster+"advertise: 11.0.0.2:7946}", "cluster.advertise: 11.0.0.2")
 	f(cluster+"advertise_peers: 11.0.0.2:8091}", "cluster.advertise_peers: 11.0.0.2")
@@ -47,4 +49,14 @@ func TestADatabaseOnTheInternetNeedsAnSSLMode(t *testing.T) {
 	f("postgres://weir@10.0.0.1,11.0.0.1/weir", true)
 	f("postgres://weir@11.0.0.1/weir?sslmode=prefer", false)
 	f("postgres://weir@10.0.0.1/weir", false)
+}
+
+func TestAnEncoderAcrossTheInternetNeedsTrust(t *testing.T) {
+	const text = onLoopback + "encoder: {origins: [http://11.0.0.1:8081]"
+	if got := openness(t, KindOrigin, text+"}"); !strings.Contains(got, "encoder.origins: 11.0.0.1") || !strings.Contains(got, "encoder.trust_network") {
+		t.Errorf("it is refused by %q", got)
+	}
+	if got := openness(t, KindOrigin, text+", trust_network: true}"); got != "" {
+		t.Error(got)
+	}
 }

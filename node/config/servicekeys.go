@@ -22,7 +22,7 @@ import (
 const (
 	keysOfEdges = "email ports.http ports.https edge.origins edge.tls edge.tokens edge.hooks edge.cors edge.cdn edge.drm edge.clients " +
 		"edge.proxy_protocol edge.routes edge.query edge.proxy edge.cache_status edge.cache.slice edge.cache.slice_over edge.fetch.trust_network"
-	keysOfEncoders = "origin.channels.defaults origin.encoder.source_hosts origin.ingest.max_channels origin.fleet.lease"
+	keysOfEncoders = "origin.channels.defaults origin.encoder.source_hosts origin.encoder.trust_network origin.ingest.max_channels origin.fleet.lease"
 	keysOfOrigins  = "ports.rtmp ports.rtmps ports.srt edge.issue edge.admin.tokens_file origin.channels origin.catalog origin.rights origin.drm " +
 		"origin.store.s3 origin.vod.encoders origin.fleet.return_after origin.ingest.keys_file origin.ingest.require_key origin.ingest.create " +
 		"origin.ingest.max_upload origin.ingest.srt.passphrase_file origin.ingest.srt.latency"

@@ -336,6 +336,7 @@ func (o *Stage) reportFailure(name string, err error) {
 	if web.ReasonOf(err) == request.ReasonPool {
 		return // the request was not sent: no connection was free
 	}
+	o.noteExposure(name, err)
 	if o.markFailed(name, time.Now()) {
 		o.faults.Of("origin failed", name).Warn(o.opts.Log, "origin failed, asking others first", "origin", name, "error", err)
 	}

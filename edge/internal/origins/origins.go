@@ -107,6 +107,7 @@ type originState struct {
 	headTimes  [headKinds]quantiles // response times, up to the head
 	hedgesLost int                  // hedged requests lost in a row
 	refused    time.Time            // when its access.mode last refused the edge
+	exposed    bool                 // its last failure was that it needs TLS across the internet
 }
 
 // A backoffState is the time during which a failed origin gets no requests.

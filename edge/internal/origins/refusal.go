@@ -1,11 +1,13 @@
 package origins
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
 
 	"weir/internal/protocol/directory"
+	"weir/internal/transport/hostaddr"
 	"weir/internal/transport/web"
 )
 
@@ -22,13 +24,25 @@ func (o *Stage) noteRefusal(name string, resp *web.Response) {
 	o.stateOf(name).refused = time.Now()
 }
 
-// refusals returns a warning for each origin that has just refused this edge.
+// noteExposure remembers whether an origin has failed because the edge refuses plain HTTP to it.
+func (o *Stage) noteExposure(name string, err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.stateOf(name).exposed = errors.Is(err, hostaddr.ErrExposed)
+}
+
+// refusals returns a warning for each origin that has just refused this edge, or that the edge refuses.
 func (o *Stage) refusals() (all []string) {
 	list := o.opts.List()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, origin := range list {
-		if s := o.states[origin.Name]; s != nil && time.Since(s.refused) < refusalFor {
+		switch s := o.states[origin.Name]; {
+		case s == nil:
+		case s.exposed && s.backoff != nil:
+			all = append(all, fmt.Sprintf("the origin %s is on the internet, where this edge sends it no keys by plain HTTP: "+
+				"use https or a private network, or set fetch.trust_network: true", origin.Name))
+		case time.Since(s.refused) < refusalFor:
 			all = append(all, fmt.Sprintf("the origin %s refuses this edge, so viewers receive 403: compare origin_key_file with the origin's access", origin.Name))
 		}
 	}

@@ -27,7 +27,8 @@ func IsOnInternet(a netip.Addr) bool {
 }
 
 // ErrExposed refuses a connection on which secrets or media would travel in the clear.
-var ErrExposed = errors.New("strangers could read plain HTTP to this address of the internet: use https or a private network, or set fetch.trust_network: true")
+var ErrExposed = errors.New("strangers could read plain HTTP to this address of the internet: " +
+	"use https or a private network, or set fetch.trust_network: true (in an encoder, encoder.trust_network)")
 
 // CrossesInternet reports whether a connection leads to another machine, at an address of the internet.
 func CrossesInternet(c net.Conn) bool {

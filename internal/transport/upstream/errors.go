@@ -80,7 +80,7 @@ func (c *Client) classify(ctx, life context.Context, p *pool, err error) error {
 		return fmt.Errorf("request to upstream %s: %w", c.opts.Name, context.Cause(ctx))
 	}
 	if errors.Is(err, hostaddr.ErrExposed) {
-		return c.fail(http.StatusBadGateway, "upstream_tls", "needs TLS, since it is on the internet (fetch.trust_network)", err)
+		return c.fail(http.StatusBadGateway, "upstream_tls", "needs TLS, since it is on the internet (trust_network)", err)
 	}
 	if why := tlsProblem(err); why != nil {
 		return c.fail(http.StatusBadGateway, "upstream_tls", "failed the TLS handshake", why)
