@@ -118,7 +118,8 @@ access:
   #mode: pull-key
   # The keys for pull-key, as one NAME SECRET a line, in 16 MiB at most. A # starts a
   # comment, and openssl rand -hex 32 makes a secret. Give each edge site and CDN its
-  # own key, so that you can withdraw one alone. (live)
+  # own key, so that you can withdraw one alone. Begin the names of edges' keys with edge,
+  # so that the origin shows their warnings. (live)
   #keys_file: pull.keys
   # The address ranges or single addresses for cidr. Behind a proxy, all requests come
   # from the proxy's address. (live)

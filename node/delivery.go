@@ -93,11 +93,7 @@ func (d *delivery) isBalancer(a netip.Addr) bool { return d.config().Balancers.H
 
 func (d *delivery) trustOfEdge(req *web.Request) reports.Trust {
 	cfg := d.config()
-	var pullKeys []string
-	for _, k := range cfg.Access.Keys {
-		pullKeys = append(pullKeys, k.Secret)
-	}
-	return reports.TrustOfEdge(req, cfg.Subscribers.Secrets(), pullKeys)
+	return reports.TrustOfEdge(req, cfg.Subscribers.Secrets(), cfg.Access.Keys)
 }
 
 func originAccess(a config.Access, log *slog.Logger) origin.Access {

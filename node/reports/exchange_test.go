@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -41,7 +42,7 @@ func startNode(t *testing.T, name string, o Options, warnings ...string) *node {
 }
 
 func (n *node) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
-	switch trust := TrustOfEdge(req, []string{"", "shared"}, []string{"pull"}); {
+	switch trust := TrustOfEdge(req, []string{"", "shared"}, []config.Secret{{Name: "edges", Secret: "pull"}}); {
 	case n.dead.Load():
 		return nil, errors.New("connection refused")
 	case req.Path == PeerPath:
@@ -188,6 +189,21 @@ func TestAPullKeyAloneShowsOnlyADifference(t *testing.T) {
 			t.Errorf("the warnings are %q", got)
 		}
 	})
+}
+
+// Also at an origin without subscribers, a CDN neither reads the nodes' warnings nor adds any.
+func TestOnlyThePullKeyOfAnEdgeMakesAMember(t *testing.T) {
+	f := func(name, from string, want Trust) {
+		t.Helper()
+		req := &web.Request{Header: credentials([]string{"pull"}), Remote: netip.MustParseAddrPort(from)}
+		if got := TrustOfEdge(req, nil, []config.Secret{{Name: "edges", Secret: "other"}, {Name: name, Secret: "pull"}}); got != want {
+			t.Errorf("%s from %s: trust %d, want %d", name, from, got, want)
+		}
+	}
+	f("edges-paris", "11.0.0.1:1", Member)
+	f("paris", "10.0.0.1:1", Member)
+	f("akamai", "11.0.0.1:1", Doubtful)
+	f("our-CDN", "10.0.0.1:1", Doubtful)
 }
 
 func TestARestartedEdgeIsListedOnce(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +21,9 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/directory"
+	"weir/internal/transport/hostaddr"
 	"weir/internal/transport/web"
+	"weir/node/config"
 )
 
 // OriginPath is where an origin takes the reports of its edges and encoders.
@@ -133,18 +136,29 @@ const (
 	Member         // a node of the service
 )
 
-// TrustOfEdge returns what a request proves to an origin with these secrets. A CDN has a pull key too, so that makes a
-// member only where there is no subscribers' secret.
-func TrustOfEdge(req *web.Request, subscribers, pullKeys []string) Trust {
-	switch {
-	case proves(req, subscribers):
+// TrustOfEdge returns what a request proves to an origin with these secrets. A CDN has a pull key too, so only that of an
+// edge makes a member, and only where there is no subscribers' secret.
+func TrustOfEdge(req *web.Request, subscribers []string, pullKeys []config.Secret) Trust {
+	if proves(req, subscribers) {
 		return Member
-	case !proves(req, pullKeys):
-		return Stranger
-	case cmp.Or(subscribers...) != "":
-		return Doubtful
 	}
-	return Member
+	trust := Stranger
+	for _, key := range pullKeys {
+		switch {
+		case !proves(req, []string{key.Secret}):
+		case cmp.Or(subscribers...) == "" && isOfEdge(key.Name, req.Remote.Addr()):
+			return Member
+		default:
+			trust = Doubtful
+		}
+	}
+	return trust
+}
+
+// isOfEdge reports whether the sender of a pull key is an edge, by the key's name or else by the sender's network.
+func isOfEdge(key string, from netip.Addr) bool {
+	key = strings.ToLower(key)
+	return !strings.Contains(key, "cdn") && (strings.HasPrefix(key, "edge") || !hostaddr.IsOnInternet(from))
 }
 
 // proves reports whether a request comes from a node that has one of the secrets.
@@ -168,7 +182,7 @@ func (x *Exchange) ServeOrigin(req *web.Request, trust Trust) (*web.Response, er
 		return respond(&report{})
 	}
 	if trust != Member {
-		return nil, web.Errorf(http.StatusForbidden, "warnings are only for edges with the origin's subscribers.secret_file")
+		return nil, web.Errorf(http.StatusForbidden, "warnings are only for edges with the origin's subscribers.secret_file, or if it has none, with a pull key whose name begins with edge")
 	}
 	return respond(x.overview())
 }
