@@ -228,10 +228,14 @@ func (reg *registry) remove(c *channel) {
 	}
 	defer close(c.left)
 	reg.mu.Lock()
+	c.mu.Lock()
+	state, s := c.in.State(), pair.Standing{StateAt: c.in.StateAt, Since: c.pub.Status().Since, Stored: c.in.Stored}
+	foreign := c.role().IsForeign()
+	c.mu.Unlock()
+	if foreign { // its end says nothing of the pair's channel
+		state = StateLive
+	}
 	if reg.channel(c.name) == c {
-		c.mu.Lock()
-		state, s := c.in.State(), pair.Standing{StateAt: c.in.StateAt, Since: c.pub.Status().Since, Stored: c.in.Stored}
-		c.mu.Unlock()
 		if state == StateEnded && !c.yielded() {
 			reg.rememberEnded(c.name, s.StateAt)
 		}
@@ -241,11 +245,17 @@ func (reg *registry) remove(c *channel) {
 	}
 	reg.release(c)
 	reg.memory.Release(&c.memory.Ticket)
-	if c.recorder != nil {
+	switch {
+	case c.recorder == nil:
+	case foreign:
+		c.recorder.SetAside()
+	default:
 		c.recorder.Discard()
 	}
 	reg.mu.Unlock()
-	reg.opts.Log.Info("channel deleted: none of its media are left", "channel", c.name)
+	if !foreign {
+		reg.opts.Log.Info("channel deleted: none of its media are left", "channel", c.name)
+	}
 }
 
 // release frees the media and playlists of a channel.

@@ -17,6 +17,7 @@ type Greeting struct {
 	Depose   bool     `json:"depose,omitempty"`  // the arbiter has decided that the other origin stops leading
 	Took     bool     `json:"took,omitempty"`    // as in [Standing]
 	Removed  bool     `json:"removed,omitempty"` // the operator has removed the channel
+	Foreign  bool     `json:"foreign,omitempty"` // what the follower has under the channel's name is from another installation
 	Settings Settings `json:"settings"`
 
 	// The follower adds what it has last heard of the channel, as in [News].

@@ -30,8 +30,12 @@ func (s *Standing) GivesWay(other *Standing, skew time.Duration) bool {
 // newcomer returns 1 if this origin's store is new to the pair, and -1 if the peer's is: the other store has been in
 // sync with others, but never with that one. It returns 0 if that holds for both or for neither.
 func (l *Link) newcomer(r *report) int {
-	isNew := func(id string, known []string) bool { return id != "" && len(known) > 0 && !slices.Contains(known, id) }
 	return prefer(isNew(l.opts.Owners.ID, r.Peers), isNew(r.Store, l.opts.Owners.Peers()))
+}
+
+// isNew reports whether a store is new to one that has been in sync with the known ones.
+func isNew(id string, known []string) bool {
+	return id != "" && len(known) > 0 && !slices.Contains(known, id)
 }
 
 // notePeer remembers the peer's store, and those that the pair had before, once both origins have the same channels.

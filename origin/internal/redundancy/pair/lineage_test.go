@@ -101,6 +101,38 @@ func TestAForeignStoreChangesNothingOfTheOtherOrigin(t *testing.T) {
 	}
 }
 
+// B starts with a wrong store.dir. It follows A, and the other installation gets its recording back by renaming a directory.
+func TestAForeignRecordingIsMovedAside(t *testing.T) {
+	inRecordingPair(t, func(w *world, _ *encoder, check func()) {
+		w.b.kill()
+		disk := w.b.withDisk()
+		w.b.startWith(nil)
+		from, own := time.Now(), ts.push(w, "c", 1, w.b)
+		time.Sleep(30 * time.Second)
+		own.stop()
+		path := playlist.Span{Start: from.UTC(), End: from.Add(20 * time.Second).UTC()}.String() + "/hi/index.m3u8"
+		_, recorded := w.b.get("/live/c/" + path)
+		w.b.kill()
+		w.b.start()
+		time.Sleep(time.Minute)
+		is(w, "B stands", w.b.process().PeerStatus().State, origin.PeerInSync)
+		w.same("hi/index.m3u8")
+		check()
+
+		w.b.kill()
+		logs, err := disk.FS().ReadDir("/store/live")
+		if err != nil || len(logs) != 2 {
+			w.Fatalf("B has the logs %v: %v", logs, err)
+		}
+		aside := max(logs[0].Name, logs[1].Name)
+		is(w, "moving the pair's", disk.FS().Rename("/store/live/c", "/store/live/c.pair"), nil)
+		is(w, "moving "+aside, disk.FS().Rename("/store/live/"+aside, "/store/live/c"), nil)
+		w.b.startWith(nil)
+		_, kept := w.b.get("/live/c/" + path)
+		is(w, "the other installation's recording", kept, recorded)
+	})
+}
+
 // While A is down, B publishes from a foreign store whose numbers are lower. A follows it, and keeps its recording.
 func TestAForeignLeaderKeepsTheFollowersRecording(t *testing.T) {
 	old := &node{}

@@ -115,6 +115,7 @@ type News struct {
 	Calls    bool          // the peer does not respond, but keeps asking
 	Skew     time.Duration // the peer's clock minus this one
 	Newcomer int           // 1: this origin's store is new to the pair; -1: the peer's is
+	Foreign  bool          // the peer's store is new to this one's pair, whatever holds the other way round
 }
 
 // ErrFollows is the error of what only a channel's leader can do.
@@ -386,6 +387,7 @@ func (l *Link) tellChannels(h *hearing, asked time.Time, paused bool) {
 	news := News{Asked: asked, Paused: paused, Skew: h.skew}
 	if h.report != nil {
 		news.Arbiter, news.Newcomer = l.isArbiter(h.report), l.newcomer(h.report)
+		news.Foreign = isNew(h.report.Store, l.opts.Owners.Peers())
 		l.notePeer(h.report)
 		l.adoptChannels(h.report, news.Arbiter)
 	} else {

@@ -38,6 +38,10 @@ func (ro paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 		ro.superseded = true
 		return nil, pair.Conflict("the channel is being deleted")
 	}
+	if g.Foreign && !ro.current && pub.Recorded && own.Next > 0 { // updates would overwrite its recording
+		ro.superseded, ro.foreign = true, true
+		return nil, pair.Conflict("the follower moves another installation's recording aside")
+	}
 	if own.Next == 0 && ro.awaitsDepth(g, now) {
 		return nil, pair.Conflict("the follower may not have the channel's settings yet")
 	}

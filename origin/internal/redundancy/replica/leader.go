@@ -20,7 +20,7 @@ import (
 func (ro paired) Greet() pair.Greeting {
 	ro.mu.Lock()
 	defer ro.mu.Unlock()
-	return pair.Greeting{Settings: ro.settings(), Took: ro.took, Removed: ro.in.State() == ingest.StateRemoved}
+	return pair.Greeting{Settings: ro.settings(), Took: ro.took, Foreign: ro.peerForeign, Removed: ro.in.State() == ingest.StateRemoved}
 }
 
 // Fail implements [pair.Channel].

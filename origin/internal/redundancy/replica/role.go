@@ -42,6 +42,7 @@ type Role struct {
 	inTheWay    bool      // see [pair.Standing]
 	droppedNext uint64    // see [Role.KeepPosition]
 	superseded  bool      // the channel is to be deleted at once
+	foreign     bool      // see [Role.IsForeign]
 
 	contact
 	asLeader
@@ -62,6 +63,7 @@ type contact struct {
 // asLeader is the state of a role that leads.
 type asLeader struct {
 	newcomer     int      // as in [pair.News], if the peer has another recording under that name; else 0
+	peerForeign  bool     // see [pair.Greeting.Foreign]
 	sending      *session // nil: the follower gets nothing at present
 	peerCountsUp bool     // the follower's discontinuity numbers may be below its own
 	refused      string
@@ -201,6 +203,9 @@ func (ro *Role) Tick(now time.Time) (superseded bool) {
 	return ro != nil && ro.superseded
 }
 
+// IsForeign reports whether the channel is to be deleted because its recording is another installation's, whose files have to stay.
+func (ro *Role) IsForeign() bool { return ro != nil && ro.foreign }
+
 // paired is a channel as a [pair.Link] sees it. Its methods take the channel's lock.
 type paired struct{ *Role }
 
@@ -300,9 +305,9 @@ func (ro paired) Hear(n pair.News) pair.Verdict {
 	}
 	own := ro.standing(now)
 	own.Paused = n.Paused
-	ro.newcomer = 0
+	ro.newcomer, ro.peerForeign = 0, false
 	if own.Next > 0 && peer.Next > 0 && !own.Since.Equal(peer.Since) {
-		ro.newcomer = n.Newcomer
+		ro.newcomer, ro.peerForeign = n.Newcomer, n.Foreign
 	}
 	switch {
 	case own.GivesWay(peer, -n.Skew):

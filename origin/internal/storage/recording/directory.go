@@ -161,13 +161,18 @@ func (d *directory) logOptions(c Channel) seglog.Options {
 func (d *directory) newLog(c Channel) (*seglog.Log, error) {
 	dir := d.live(c.Name)
 	if infos, err := d.FS.ReadDir(dir); err == nil && len(infos) > 0 {
-		aside := dir + ".unread-" + strconv.FormatInt(time.Now().UnixMilli(), 36)
-		if err := d.FS.Rename(dir, aside); err != nil {
+		if _, err := d.moveAside(c.Name, "unread"); err != nil {
 			return nil, fmt.Errorf("channel %s: move what cannot be read aside: %w", c.Name, err)
 		}
 	}
 	l, _, err := seglog.Open(d.logOptions(c))
 	return l, err
+}
+
+// moveAside gives the log of a channel a name that no channel can have, and returns it.
+func (d *directory) moveAside(channel, why string) (string, error) {
+	aside := d.live(channel) + "." + why + "-" + strconv.FormatInt(time.Now().UnixMilli(), 36)
+	return aside, d.FS.Rename(d.live(channel), aside)
 }
 
 // removeLog removes the log of a channel.

@@ -92,6 +92,7 @@ type Recorder struct {
 
 	mu        sync.Mutex // guards what follows
 	discarded bool       // the channel is gone: its files are to be removed
+	foreign   bool       // they are to be moved aside instead
 	reopens   bool       // it is to end, and another Recorder continues its log
 	tasks     []func(*seglog.Log)
 	health    health
@@ -160,6 +161,14 @@ func (r *Recorder) Discard() {
 	r.discarded = true
 	r.mu.Unlock()
 	r.stir()
+}
+
+// SetAside is Discard for a recording of another installation, whose files stay under another name.
+func (r *Recorder) SetAside() {
+	r.mu.Lock()
+	r.foreign = true
+	r.mu.Unlock()
+	r.Discard()
 }
 
 // Reopen ends a Recorder when it has written all that it got, and restores its channel as [Store.Restore] does. It waits
@@ -276,10 +285,10 @@ func (r *Recorder) run(ctx context.Context) {
 			now = true
 		}
 		r.mu.Lock()
-		discarded, reopens := r.discarded, r.reopens
+		discarded, foreign, reopens := r.discarded, r.foreign, r.reopens
 		r.mu.Unlock()
 		if discarded {
-			r.removeAll()
+			r.removeAll(foreign)
 			return
 		}
 		if last || reopens {
@@ -332,8 +341,8 @@ func (r *Recorder) finish(ok bool) {
 	r.doTasks(l)
 }
 
-// removeAll closes the log of a channel that is gone, and removes its files.
-func (r *Recorder) removeAll() {
+// removeAll closes the log of a channel that is gone, and removes its files. Foreign ones it moves aside.
+func (r *Recorder) removeAll(foreign bool) {
 	r.backlog.putBack(r.batch, nil)
 	r.batch = nil
 	defer r.backlog.clear()
@@ -342,9 +351,22 @@ func (r *Recorder) removeAll() {
 		_ = l.Close() // it is deleted
 		r.doTasks(l)
 	}
+	if foreign {
+		r.moveAside()
+		return
+	}
 	if err := r.dir.removeLog(r.channel.Name); err != nil {
 		r.log.Warn("cannot remove the files of a channel that is gone", "error", err)
 	}
+}
+
+func (r *Recorder) moveAside() {
+	dir, err := r.dir.moveAside(r.channel.Name, "foreign")
+	if err != nil { // the next log of that name tries again
+		r.log.Warn("cannot move another installation's recording aside", "error", err)
+		return
+	}
+	r.log.Warn("store.dir has another installation's recording of this channel: it is moved aside, and stays until you delete it", "dir", dir)
 }
 
 // writeAll puts everything that waits on disk. false: the disk did not take it.
