@@ -306,14 +306,14 @@ var causes = []cause{
 		events:  events("weir_hook_refusals_total", "reason=calls|service"),
 		harm:    harm{"session", "refused"},
 		because: "the service that authorizes viewers fails, or is too slow for so many new sessions",
-		remedy:  "check the service of {edge.hooks.authorize}, or raise {edge.hooks.timeout}",
+		remedy:  "check the service of {edge.hooks.authorize}, which needs https on the internet, or raise {edge.hooks.timeout}",
 	},
 	{
 		name:    "hook_unchecked",
 		events:  events("weir_hook_unchecked_total", "reason=calls|service"),
 		harm:    harm{"session", "admitted unchecked"},
 		because: "the service that authorizes viewers fails, or is too slow for so many new sessions",
-		remedy:  "check the service of {edge.hooks.authorize}, or raise {edge.hooks.timeout}",
+		remedy:  "check the service of {edge.hooks.authorize}, which needs https on the internet, or raise {edge.hooks.timeout}",
 	},
 	{
 		name:    "hook_status",
