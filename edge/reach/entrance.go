@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"weir/internal/transport/hostaddr"
 )
 
 // An Entrance is where viewers arrive at this edge if nothing stands in front of it.
@@ -49,13 +51,11 @@ const (
 	elsewhere // the viewer has come through an address of another machine, such as a balancer
 )
 
-var sharedSpace = netip.MustParsePrefix("100.64.0.0/10") // of carriers' NAT and of overlay networks (RFC 6598)
-
 func scopeOf(a netip.Addr) scope {
 	switch {
 	case a.IsLoopback():
 		return machine
-	case a.IsPrivate(), !a.IsGlobalUnicast(), sharedSpace.Contains(a):
+	case hostaddr.IsPrivate(a):
 		return private
 	}
 	return internet

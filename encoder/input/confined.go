@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"weir/internal/transport/dns"
+	"weir/internal/transport/hostaddr"
 )
 
 // ErrPrivate is why an [Input.ConfinedClient] refuses a server.
@@ -27,7 +28,7 @@ type fence struct {
 
 // check returns why a host may not be contacted at an address.
 func (f fence) check(ctx context.Context, host string, a netip.Addr) error {
-	if isGlobal(a) || f.own != "" && strings.EqualFold(host, f.own) {
+	if hostaddr.LeadsOutside(a) || f.own != "" && strings.EqualFold(host, f.own) {
 		return nil
 	}
 	if f.own != "" {
@@ -88,38 +89,10 @@ func (t *fencedTransport) CloseIdleConnections() {
 	t.proxied.CloseIdleConnections()
 }
 
-var (
-	// reserved are the ranges that netip takes for global, but that the internet does not route (RFC 6890), or that
-	// stand for an IPv4 address in a tunnel.
-	reserved = []netip.Prefix{
-		netip.MustParsePrefix("0.0.0.0/8"),
-		netip.MustParsePrefix("100.64.0.0/10"),
-		netip.MustParsePrefix("192.0.0.0/24"),
-		netip.MustParsePrefix("198.18.0.0/15"),
-		netip.MustParsePrefix("240.0.0.0/4"),
-		netip.MustParsePrefix("2001::/32"),
-		netip.MustParsePrefix("2002::/16"),
-	}
-	global6 = netip.MustParsePrefix("2000::/3")
-	nat64   = netip.MustParsePrefix("64:ff9b::/96") // RFC 6052 section 2.1
-)
-
-// isGlobal reports whether an address is one of the internet.
-func isGlobal(a netip.Addr) bool {
-	a = a.Unmap()
-	if nat64.Contains(a) {
-		a = netip.AddrFrom4([4]byte(a.AsSlice()[12:]))
-	}
-	if !a.IsGlobalUnicast() || a.IsPrivate() || a.Is6() && !global6.Contains(a) {
-		return false
-	}
-	return !slices.ContainsFunc(reserved, func(p netip.Prefix) bool { return p.Contains(a) })
-}
-
 // IsFencedOff reports whether it is clear without DNS that the [Input.ConfinedClient] for own refuses a host.
 func IsFencedOff(host, own string) bool {
 	a, err := netip.ParseAddr(host)
-	if err != nil || isGlobal(a) {
+	if err != nil || hostaddr.LeadsOutside(a) {
 		return false
 	}
 	allowed, err := netip.ParseAddr(withoutPort(own))

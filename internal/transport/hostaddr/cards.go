@@ -1,4 +1,4 @@
-// Package hostaddr finds the address at which other machines reach this one.
+// Package hostaddr finds the address at which other machines reach this one, and tells those of the internet from private ones.
 package hostaddr
 
 import (

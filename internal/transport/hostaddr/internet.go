@@ -4,27 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
-	"net/netip"
-	"slices"
 )
-
-// unrouted has the ranges beside those of RFC 1918 and RFC 4193 that the internet does not carry. Overlay networks and
-// clusters of containers use them.
-var unrouted = []netip.Prefix{
-	netip.MustParsePrefix("100.64.0.0/10"),   // RFC 6598
-	netip.MustParsePrefix("192.0.2.0/24"),    // RFC 5737
-	netip.MustParsePrefix("198.51.100.0/24"), // RFC 5737
-	netip.MustParsePrefix("203.0.113.0/24"),  // RFC 5737
-	netip.MustParsePrefix("198.18.0.0/15"),   // RFC 2544
-	netip.MustParsePrefix("240.0.0.0/4"),     // RFC 1112
-	netip.MustParsePrefix("2001:db8::/32"),   // RFC 3849
-}
-
-// IsOnInternet reports whether what is sent to an address may cross the networks of strangers.
-func IsOnInternet(a netip.Addr) bool {
-	a = a.Unmap().WithZone("")
-	return a.IsGlobalUnicast() && !a.IsPrivate() && !slices.ContainsFunc(unrouted, func(p netip.Prefix) bool { return p.Contains(a) })
-}
 
 // ErrExposed refuses a connection on which secrets or media would travel in the clear.
 var ErrExposed = errors.New("strangers could read plain HTTP to this address of the internet: " +
