@@ -45,6 +45,7 @@ var pathVariables = strings.Fields(`LD_LIBRARY_PATH LD_PRELOAD LIBVA_DRIVERS_PAT
 // readable returns the files and directories that a program may read and execute.
 func (s Sandbox) readable(program string, a Access) (paths []string) {
 	withheld := s.withheld()
+	paths = []string{program}
 	for _, path := range slices.Concat(glob(systemPaths...), libraryPaths(), programPaths(program, maxWrappers)) {
 		paths = append(paths, carve(resolve(path), withheld)...)
 	}
