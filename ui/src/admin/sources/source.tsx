@@ -83,7 +83,8 @@ export function SourceView({ name }: { name: string }) {
             {!!s.moves && (
               <Note tone="warn">
                 The list has moved {format.plural(s.moves, "channel")} to groups of other packages. Their groups stay
-                until you decide. <ChangeButton onClick={() => decideAll(name, "accept_moves")}>Accept all</ChangeButton>{" "}
+                until you decide.{" "}
+                <ChangeButton onClick={() => decideAll(name, "accept_moves")}>Accept all</ChangeButton>{" "}
                 <ChangeButton onClick={() => decideAll(name, "decline_moves")}>Decline all</ChangeButton>
               </Note>
             )}
