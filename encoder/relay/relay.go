@@ -5,8 +5,11 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/subtle"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"maps"
@@ -72,16 +75,32 @@ func startRelay(ctx context.Context, src *File) (*relay, error) {
 	if err != nil {
 		return nil, err
 	}
-	path := "/" + rand.Text()
+	const path = "/file"
+	user := "weir:" + rand.Text()
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+path, r.serve)
-	r.address = "http://" + l.Addr().String() + path
+	mux.HandleFunc("GET "+path, onlyFor(user, r.serve))
+	r.address = "http://" + user + "@" + l.Addr().String() + path
 	r.server = &http.Server{Handler: mux, ReadHeaderTimeout: responseTimeout, MaxHeaderBytes: 8 << 10}
 	go func() {
 		defer close(r.stopped)
 		_ = r.server.Serve(l) // until close
 	}()
 	return r, nil
+}
+
+// onlyFor serves the requests that have a login, for the server or for a proxy. FFmpeg takes only a proxy's from its
+// environment, which other users of the machine cannot read.
+func onlyFor(user string, serve http.HandlerFunc) http.HandlerFunc {
+	login := []byte("Basic " + base64.StdEncoding.EncodeToString([]byte(user)))
+	return func(w http.ResponseWriter, req *http.Request) {
+		given := cmp.Or(req.Header.Get("Proxy-Authorization"), req.Header.Get("Authorization"))
+		if subtle.ConstantTimeCompare([]byte(given), login) != 1 {
+			w.Header().Set("Proxy-Authenticate", `Basic realm="weir"`)
+			w.WriteHeader(http.StatusProxyAuthRequired)
+			return
+		}
+		serve(w, req)
+	}
 }
 
 // measure requests the size of the file.

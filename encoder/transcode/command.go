@@ -72,7 +72,7 @@ func (c *command) runOn(ctx context.Context, in *opened, o *Options) error {
 		}
 	}
 	p, err := ffmpeg.Start(ffmpeg.Options{Program: c.program, Args: args, Stdin: in.file, Nice: o.Nice, Pipes: len(c.pipes), Limits: o.Limits,
-		Sandbox: o.Tools.Sandbox, Access: in.access(), Secrets: []string{in.address()}, Line: line})
+		Sandbox: o.Tools.Sandbox, Access: in.access(), Env: in.environment(), Secrets: []string{in.address()}, Line: line})
 	if err != nil {
 		return err
 	}

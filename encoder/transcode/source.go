@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"io/fs"
 	"net/netip"
+	"net/url"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 
 	"weir/encoder/ffmpeg"
@@ -24,8 +24,8 @@ type Source struct {
 
 // A Remote is a file of another machine.
 type Remote interface {
-	// Open serves the file to one process, by plain HTTP with ranges, at an address that holds no secret. stop returns
-	// why the file could not be read.
+	// Open serves the file to one process, by plain HTTP with ranges, on loopback. The server takes the login in the
+	// address, if that has one, also as a proxy. stop returns why the file could not be read.
 	Open(ctx context.Context) (address string, size int64, stop func() error, err error)
 }
 
@@ -40,17 +40,21 @@ func (s *Source) name() string {
 type opened struct {
 	size int64
 	file *os.File // nil: it is remote
-	url  string
+	url  url.URL
 	stop func() error
 }
 
 func (s *Source) open(ctx context.Context) (*opened, error) {
 	if s.Remote != nil {
-		url, size, stop, err := s.Remote.Open(ctx)
+		address, size, stop, err := s.Remote.Open(ctx)
 		if err != nil {
 			return nil, err
 		}
-		return &opened{size: size, url: url, stop: stop}, nil
+		u, err := url.Parse(address)
+		if err != nil {
+			return nil, errors.Join(errors.New("the file's relay has no URL"), stop())
+		}
+		return &opened{size: size, url: *u, stop: stop}, nil
 	}
 	f, err := os.OpenFile(s.Path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a named pipe would block
 	if err != nil {
@@ -68,16 +72,23 @@ func (s *Source) open(ctx context.Context) (*opened, error) {
 
 func (in *opened) address() string {
 	if in.file == nil {
-		return in.url
+		return "http://" + in.url.Host + in.url.RequestURI()
 	}
 	return ffmpeg.Stdin
 }
 
 // access is what a process needs to read the source.
 func (in *opened) access() ffmpeg.Access {
-	address, _, _ := strings.Cut(strings.TrimPrefix(in.url, "http://"), "/")
-	server, _ := netip.ParseAddrPort(address) // a file has none
+	server, _ := netip.ParseAddrPort(in.url.Host) // a file has none
 	return ffmpeg.Access{Port: server.Port()}
+}
+
+// environment has the login for a remote source, as that for a proxy, since all users can read a process's arguments.
+func (in *opened) environment() []string {
+	if in.url.User == nil {
+		return nil
+	}
+	return []string{"http_proxy=" + in.url.String()}
 }
 
 // args are the last options of the input. All processes probe alike, so that they number the streams alike.
@@ -87,9 +98,6 @@ func (in *opened) args() []string {
 		protocols = "http,tcp"
 	}
 	args := []string{"-protocol_whitelist", protocols, "-format_whitelist", ffmpeg.Containers + ",h264,hevc", "-probesize", "20M", "-analyzeduration", "10M"}
-	if in.file == nil {
-		args = append(args, "-http_proxy", "none") // anything but a URL overrides the environment
-	}
 	return append(args, "-i", in.address())
 }
 
