@@ -26,7 +26,8 @@ type channel struct {
 	woken           chan struct{}
 
 	config   atomic.Pointer[Channel]
-	history  atomic.Pointer[history] // nil: nothing has been on the air
+	history  atomic.Pointer[history]   // nil: nothing has been on the air
+	remade   atomic.Pointer[time.Time] // as [succession.Made]
 	warnings atomic.Pointer[[]string]
 	highest  atomic.Int64 // of the segments that the clock has made due
 	floor    atomic.Int64 // live playlists list no segment before it
@@ -51,6 +52,7 @@ func newChannel(shared *common, name string, cfg Channel) *channel {
 	c.versions.live, c.versions.spans, c.versions.shown = map[string]*version{}, map[string]*version{}, map[string]*media.Listing{}
 	c.versions.starts = map[string]*version{}
 	c.configure(&cfg)
+	c.remade.Store(new(time.Time))
 	c.warnings.Store(new([]string))
 	c.programmes.Store(new(string))
 	return c
@@ -77,7 +79,7 @@ func (c *channel) last() int64 {
 // firstOwn returns the number before which the history is that of a removed channel of this name. That is kept for its
 // numbers, which must go on. The first playlists reach back a window, also on an origin whose clock is a little behind.
 func (c *channel) firstOwn() int64 {
-	made := c.config.Load().Made
+	made := c.made()
 	if made.IsZero() || made.After(time.Now()) || c.opts.Backdate {
 		return math.MinInt64
 	}

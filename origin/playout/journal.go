@@ -18,7 +18,11 @@ import (
 	"weir/origin/internal/response"
 )
 
-const maxJournal = 256 << 20
+const (
+	maxJournal  = 256 << 20
+	journalDir  = "playout/"
+	journalFile = "journal.json"
+)
 
 // Bounds of a journal that the other origin sends.
 const (
@@ -39,7 +43,7 @@ type journal struct {
 	Renditions      map[string]rendition `json:"renditions"`
 }
 
-func (c *planner) journalKey() string { return "playout/" + c.name + "/journal.json" }
+func (c *planner) journalKey() string { return journalDir + c.name + "/" + journalFile }
 
 // store writes a history to the journal, if there is one.
 func (c *planner) store(ctx context.Context, h *history) error {

@@ -36,6 +36,7 @@ type planner struct {
 	failures        map[string]*failure // by key
 	surveyed        survey
 	holds           map[string]func()
+	withdrawn       map[string]bool // the keys of aired programmes that were removed
 	exchanged       time.Time
 	bucketNumbering numbering
 	faults          faultlog.Log
@@ -113,6 +114,7 @@ func (c *planner) update(ctx context.Context) (blocked error) {
 		c.unsaved = c.store(ctx, h)
 	}
 	if blocked == nil {
+		blocked = c.withdrawRemoved()
 		c.tried.Store(true)
 	}
 	if c.opts.paired() {
@@ -218,6 +220,44 @@ func (c *planner) dropUnavailable(found map[string]Programme) map[string]error {
 		}
 	}
 	return why
+}
+
+// withdrawRemoved takes the programmes that were removed out of the catch-up, once live viewers have passed them.
+func (c *planner) withdrawRemoved() error {
+	h, last := c.history.Load(), c.last()
+	if h == nil {
+		return nil
+	}
+	past := h.outlines()
+	maps.DeleteFunc(past, func(_ string, o *outline) bool { return c.surveyed.found[o.Name].Name != "" })
+	for s := range h.stretches(last-c.window, last+lead) {
+		delete(past, s.of.key())
+	}
+	var names []string
+	for _, o := range past {
+		names = append(names, o.Name)
+	}
+	found, err := c.opts.Find(names)
+	if err != nil {
+		return err
+	}
+	gone := map[string]bool{}
+	for key, o := range past {
+		if _, exists := found[o.Name]; !exists {
+			gone[key] = true
+			c.cache.markGone(o.Programme)
+		}
+	}
+	for key := range c.withdrawn {
+		if !gone[key] {
+			c.cache.forgetGone(key)
+		}
+	}
+	if !maps.Equal(gone, c.withdrawn) {
+		c.setHistory(h.with(h.editions)) // listings are kept for as long as their history
+	}
+	c.withdrawn = gone
+	return nil
 }
 
 // allowed leaves out the features that the other origin of the pair lacks, which could not serve their segments. A channel
@@ -443,8 +483,7 @@ func (c *planner) decidesAt(last int64) int64 {
 // cutsShort reports whether the programme on air gives way to a plan at once: it is gone, it is of a removed channel
 // of this name, or another origin has changed.
 func (c *planner) cutsShort(on *outline, to *plan, last int64) bool {
-	if h := c.history.Load(); h.born < c.firstOwn() && h.newest().From < c.segmentDuration.listed(c.config.Load().Made) &&
-		time.Since(c.config.Load().Made) < time.Minute {
+	if h := c.history.Load(); h.born < c.firstOwn() && h.newest().From < c.segmentDuration.listed(c.made()) && time.Since(c.made()) < time.Minute {
 		return true
 	}
 	if _, err := c.cache.peek(on); isGone(err) {

@@ -231,11 +231,13 @@ func (p *Playout) Run(ctx context.Context) error {
 			stop()
 		}
 	}()
+	settled := time.After(settleFor)
 	for {
 		for c, stop := range running {
 			if p.channel(c.name) != c { // before its successor starts, which has the same journal
 				stop()
 				delete(running, c)
+				p.noteRemoved(ctx, journalDir+c.name+"/")
 			}
 		}
 		for _, c := range *p.channels.Load() {
@@ -248,6 +250,8 @@ func (p *Playout) Run(ctx context.Context) error {
 		}
 		select {
 		case <-p.changed:
+		case <-settled:
+			p.noteRemoved(ctx, journalDir)
 		case <-ctx.Done():
 			return nil
 		}

@@ -36,6 +36,9 @@ func (c *planner) start(ctx context.Context) {
 	if own.history, err = c.restore(ctx); err != nil && ctx.Err() == nil {
 		c.opts.Log.Error("the journal of a scheduled channel cannot be read (store.dir): its catch-up and its discontinuity numbers begin anew", "channel", c.name, "error", err)
 	}
+	if err := c.succeed(ctx, own.history); err != nil && ctx.Err() == nil {
+		c.opts.Log.Error("a scheduled channel cannot tell its catch-up from that of a removed one (store.dir)", "channel", c.name, "error", err)
+	}
 	c.hold(own.history)
 	if c.opts.paired() {
 		own.until = min(own.until, c.readCheckpoint(ctx))
