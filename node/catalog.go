@@ -32,6 +32,7 @@ type catalogFeed struct {
 	served   *catalog.Catalog
 	opened   time.Time
 	refusals images.Refusals
+	images   *images.Store // set by serveImages
 	inputs   *territories.InputLog
 
 	// Only contents and changes use what follows: the last contents, and what they were made of.
@@ -90,7 +91,7 @@ func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *ca
 		Published:     p.published,
 		Airing:        p.airing,
 		Cut:           p.cut,
-		CutEvent:      p.cutEvent,
+		CutAgain:      p.cutAgain,
 		AudienceOf:    p.audienceOf,
 		Admit:         p.admit,
 		Image:         p.imagePath,

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"path/filepath"
 
 	"weir/internal/protocol/lineup"
@@ -19,6 +20,11 @@ func (p *catalogFeed) imagePath(ref catalog.ImageRef) string {
 	return lineup.ImagePath(ref.URL)
 }
 
+// addImage implements [admin.AddImage].
+func (p *catalogFeed) addImage(ctx context.Context, file []byte) (string, error) {
+	return p.images.Add(ctx, file)
+}
+
 // serveImages returns next with the logos and posters.
 func (p *catalogFeed) serveImages(env *originEnv, cfg *config.Origin, next web.Handler) (web.Handler, error) {
 	o := images.Options{Records: p.records, Refusals: &p.refusals, Titles: next, Log: env.log, Registerer: env.registry}
@@ -35,6 +41,7 @@ func (p *catalogFeed) serveImages(env *originEnv, cfg *config.Origin, next web.H
 	if err != nil {
 		return nil, err
 	}
+	p.images = s
 	env.life.onStopBounded("images", s.Close)
 	env.route(admin.ImageRoutes(s)...)
 	return s.Viewers(next), nil

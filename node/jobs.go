@@ -43,6 +43,7 @@ type jobsOptions struct {
 	origin     *origin.Origin
 	videos     *videoLibrary
 	catalog    *catalog.Catalog
+	addImage   admin.AddImage
 	encryption *encryption.Service
 	records    *recordStore
 	bucket     blob.Store   // nil: no store.s3
@@ -91,7 +92,7 @@ func runVideoJobs(env *originEnv, cfg *config.Origin, with jobsOptions) (*videoJ
 	}
 	p.queue = q
 	env.route(admin.AssetRoutes(p, p, q)...)
-	env.route(admin.DetailRoutes(p.videos.library, p.catalog)...)
+	env.route(admin.DetailRoutes(p.videos.library, p.catalog, p.addImage)...)
 	env.route(admin.FolderRoutes(q)...)
 	env.warnOf(q.Warnings)
 	if p.fleet == nil {
@@ -161,18 +162,6 @@ func (p *videoJobs) MakeAsset(ctx context.Context, r origin.AssetRequest) (origi
 	defer release()
 	defer p.videos.announce(ctx)
 	return p.origin.MakeAsset(ctx, r)
-}
-
-// makeOpenAsset is MakeAsset by [origin.Origin.MakeOpenAsset].
-func (p *videoJobs) makeOpenAsset(ctx context.Context, r origin.AssetRequest, again bool) error {
-	release, err := p.queue.Reserve(ctx, r.Asset)
-	if err != nil {
-		return err
-	}
-	defer release()
-	defer p.videos.announce(ctx)
-	_, err = p.origin.MakeOpenAsset(ctx, r, again)
-	return err
 }
 
 // Assets implements [admin.Assets].

@@ -117,6 +117,11 @@ func TestAConfigFileDeletesNoCatchUpAtOnce(t *testing.T) {
 // A channel that was sold by its name and limited to a country gets next week's times, and then next week's viewers.
 func TestAFormerReplayKeepsItsPackagesAndCountries(t *testing.T) {
 	tier.Long(t)
+	t.Run("limited", func(t *testing.T) { keepsItsAudience(t, `["DE"]`, []string{"DE"}) })
+	t.Run("everywhere", func(t *testing.T) { keepsItsAudience(t, `["all"]`, nil) })
+}
+
+func keepsItsAudience(t *testing.T, countries string, want []string) {
 	t.Parallel()
 	d := newConfigDir(t)
 	n := d.origin("origin", "encoder: {ffmpeg: no-ffmpeg}, channels: {defaults: {dvr: 2h}}, "+withSecret)
@@ -128,7 +133,7 @@ func TestAFormerReplayKeepsItsPackagesAndCountries(t *testing.T) {
 		}
 	}
 	called[api.Package](t, n, 201, "PUT", "/api/v1/packages/cup", `{"channels": ["final"]}`)
-	called[api.Rights](t, n, 200, "PUT", "/api/v1/rights/channels/final", `{"countries": ["DE"]}`)
+	called[api.Rights](t, n, 200, "PUT", "/api/v1/rights/channels/final", `{"countries": `+countries+`}`)
 	plan(time.Now().Add(-time.Minute))
 	pushClip(t, n.Addrs().Ingest, pairKey, "final")
 	if _, err := client.End(ctx, "final"); err != nil {
@@ -152,7 +157,7 @@ func TestAFormerReplayKeepsItsPackagesAndCountries(t *testing.T) {
 	})
 	rights := called[api.Rights](t, n, 200, "GET", "/api/v1/rights/videos/"+cup.Videos[0], "")
 	league := called[api.Package](t, n, 200, "GET", "/api/v1/packages/league", "")
-	if !slices.Equal(rights.Countries, []string{"DE"}) || len(league.Videos) > 0 {
+	if !slices.Equal(rights.Countries, want) || len(league.Videos) > 0 {
 		t.Errorf("it plays in %v, and the later package has %v", rights.Countries, league.Videos)
 	}
 }

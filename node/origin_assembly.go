@@ -329,6 +329,7 @@ func (b *originNode) serveTitles(cfg *config.Origin, later *lateParts) (web.Hand
 		return nil, err
 	}
 	b.jobs, err = runVideoJobs(b.env, cfg, jobsOptions{
+		addImage:   b.catalog.addImage,
 		origin:     own,
 		videos:     b.videos,
 		catalog:    b.catalog.served,

@@ -26,9 +26,10 @@ func (p *catalogFeed) claims(channels []string) map[string]origin.Claim {
 	return all
 }
 
-// cutEvent is cut for a programme that may go on.
-func (p *catalogFeed) cutEvent(ctx context.Context, name, channel string, start, end time.Time, again bool) error {
-	return p.jobs.get().makeOpenAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end}, again)
+// cutAgain is cut for a programme that has gone on.
+func (p *catalogFeed) cutAgain(ctx context.Context, name, channel string, start, end time.Time) error {
+	_, err := p.jobs.get().MakeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end, Again: true})
+	return err
 }
 
 // audienceOf returns which packages name a channel, and its rights.
@@ -48,14 +49,13 @@ func (p *catalogFeed) audienceOf(ctx context.Context, channel string) (a catalog
 
 // admit gives a recording an audience.
 func (p *catalogFeed) admit(ctx context.Context, name string, a catalog.Audience) error {
-	if a.Free || len(a.Countries) > 0 {
-		set, err := territories.ParseSetting(a.Countries, a.Free)
-		if err != nil {
-			return err
-		}
-		if err := p.rights.get().registry.Set(ctx, policy.Video+name, "", &set); err != nil {
-			return err
-		}
+	set, err := territories.ParseSetting(a.Countries, a.Free)
+	if err != nil {
+		return err
+	}
+	set.Everywhere = len(a.Countries) == 0 // else it would take the countries of the channel's next event
+	if err := p.rights.get().registry.Set(ctx, policy.Video+name, "", &set); err != nil {
+		return err
 	}
 	var failed error
 	for _, packageName := range a.Packages {

@@ -33,6 +33,7 @@ type AssetRequest struct {
 	Channel string    // that published the programme
 	Start   time.Time // zero: from the oldest on disk
 	End     time.Time // zero: until now
+	Again   bool      // it replaces the asset of that name, unless the channel has lost the start of that ([ErrNothingKept])
 }
 
 // MakeAsset makes a VOD asset of what a channel published between two times, in whole segments. It copies
@@ -45,21 +46,15 @@ type AssetRequest struct {
 // (409), [ErrNothingKept] where no segment of that time is left (409), 400 for an invalid name or
 // an End that is not after Start.
 func (o *Origin) MakeAsset(ctx context.Context, r AssetRequest) (AssetInfo, error) {
-	return o.makeAsset(ctx, r, o.assets.Begin)
-}
-
-// MakeOpenAsset is [Origin.MakeAsset] for a programme that may go on after its end, so that caches keep its playlists only
-// briefly. With again it replaces the asset of that name, unless the channel has lost the start of that ([ErrNothingKept]).
-func (o *Origin) MakeOpenAsset(ctx context.Context, r AssetRequest, again bool) (AssetInfo, error) {
-	return o.makeAsset(ctx, r, func(name string) (*assets.Draft, error) { return o.assets.BeginOpen(name, again) })
-}
-
-func (o *Origin) makeAsset(ctx context.Context, r AssetRequest, begin func(name string) (*assets.Draft, error)) (AssetInfo, error) {
 	if err := o.checkAsset(r.Asset); err != nil {
 		return AssetInfo{}, err
 	}
 	if !r.End.IsZero() && !r.End.After(r.Start) {
 		return AssetInfo{}, response.Errorf(http.StatusBadRequest, "bad_time", "asset %s: it ends (%v) before it begins (%v)", r.Asset, r.End, r.Start)
+	}
+	begin := o.assets.Begin
+	if r.Again {
+		begin = o.assets.BeginAgain
 	}
 	draft, err := begin(r.Asset)
 	if err != nil {

@@ -64,14 +64,15 @@ func TestARecordingOutlastsTheDVRAndGrows(t *testing.T) {
 		claim.Store(&Claim{From: r.Start, Held: r.Start})
 		for i, want := range []time.Duration{80 * time.Second, 160 * time.Second} {
 			e.play(40, 0, 1)
-			_, err := m.o.MakeOpenAsset(m.Context(), r, i > 0)
+			r.Again = i > 0
+			_, err := m.o.MakeAsset(m.Context(), r)
 			if got, _ := m.o.Asset("match"); err != nil || got.Duration < want-6*time.Second {
 				t.Fatalf("cut %d has %v of %v: %v", i, got.Duration, want, err)
 			}
 		}
 		claim.Store(&Claim{})
 		e.play(5, 0, 1)
-		if _, err := m.o.MakeOpenAsset(m.Context(), r, true); !errors.Is(err, ErrNothingKept) {
+		if _, err := m.o.MakeAsset(m.Context(), r); !errors.Is(err, ErrNothingKept) {
 			t.Errorf("a cut without the start replaces the whole one: %v", err)
 		}
 	})

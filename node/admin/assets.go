@@ -108,7 +108,7 @@ func (a assetAPI) cut(r *http.Request) (int, any, error) {
 	if !asked.Start.IsZero() && !asked.End.IsZero() && !asked.Start.Before(asked.End) {
 		return 0, nil, api.BadRequest("end: must be after start")
 	}
-	made, err := a.assets.MakeAsset(r.Context(), origin.AssetRequest(asked))
+	made, err := a.assets.MakeAsset(r.Context(), origin.AssetRequest{Asset: asked.Asset, Channel: asked.Channel, Start: asked.Start, End: asked.End})
 	return http.StatusCreated, assetOf(made), err
 }
 

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"net/http"
-	"slices"
 	"strings"
 
 	"weir/internal/format/timedtext"
@@ -14,13 +13,17 @@ import (
 
 // detailsAPI changes the subtitles and posters of videos, and shows and changes series.
 type detailsAPI struct {
-	library *film.Library
-	catalog *catalog.Catalog
+	library  *film.Library
+	catalog  *catalog.Catalog
+	addImage AddImage
 }
 
+// AddImage stores an image that an operator has uploaded, and returns its path.
+type AddImage func(ctx context.Context, file []byte) (string, error)
+
 // DetailRoutes returns the API about the subtitles, posters and series of an origin's videos.
-func DetailRoutes(l *film.Library, c *catalog.Catalog) []Route {
-	a := detailsAPI{l, c}
+func DetailRoutes(l *film.Library, c *catalog.Catalog, add AddImage) []Route {
+	a := detailsAPI{l, c, add}
 	return []Route{
 		{"listSubtitles", a.subtitles},
 		{"setSubtitles", a.setSubtitles},
@@ -116,25 +119,19 @@ func (a detailsAPI) seriesPoster(r *http.Request) (int, any, error) {
 	return a.series(r)
 }
 
-// setSeriesPoster stores the poster with the first and the last episode that viewers see, so that it stays when one of them
-// is removed or hidden. It takes back those of the others.
-func (a detailsAPI) setSeriesPoster(ctx context.Context, s api.Series, image []byte) error {
-	var holders []string
-	for _, e := range s.Episodes {
-		if _, is := a.library.Get(e.Film); is && image != nil && (s.Hidden || !e.Hidden) {
-			holders = append(holders[:min(len(holders), 1)], e.Film)
-		}
-	}
-	if image != nil && holders == nil {
-		return api.Errorf(http.StatusNotFound, "no_such_asset", "series %s: its episodes are assets, which cannot store a poster", s.Name)
-	}
-	for _, name := range holders {
-		if err := a.library.SetPoster(ctx, name, true, image); err != nil {
+// setSeriesPoster stores the poster apart from the episodes, so that it stays when they come and go. nil takes it back.
+func (a detailsAPI) setSeriesPoster(ctx context.Context, s api.Series, image []byte) (err error) {
+	var path string
+	if image != nil {
+		if path, err = a.addImage(ctx, image); err != nil {
 			return err
 		}
 	}
+	if err := a.catalog.SetSeriesPoster(s.Title, path); err != nil {
+		return err
+	}
 	for _, e := range s.Episodes {
-		if i, _ := a.library.Get(e.Film); i.ChosenSeriesPoster && !slices.Contains(holders, e.Film) {
+		if i, _ := a.library.Get(e.Film); i.ChosenSeriesPoster { // as earlier releases stored it
 			if err := a.library.SetPoster(ctx, e.Film, true, nil); err != nil {
 				return err
 			}

@@ -87,7 +87,7 @@ func (k *airingKeeper) follow(ctx context.Context, v *view, c *channel, now time
 	if a == nil {
 		return nil
 	}
-	if e := c.event(now); e != nil && v.contents.Unavailable == nil && k.catalog.opts.CutEvent != nil {
+	if e := c.event(now); e != nil && v.contents.Unavailable == nil && k.catalog.opts.CutAgain != nil {
 		if end, seen := k.ends[c.Name]; !seen || end != e.End {
 			v.prolongRecordings(c.Name, found)
 		}

@@ -130,9 +130,8 @@ type Options struct {
 
 	// Cut makes a film of what a channel published between two times. The Contents or the Library have it when Cut returns.
 	Cut func(ctx context.Context, name, channel string, start, end time.Time) error
-	// CutEvent is Cut for a programme of an event, which may go on after its end. With again it replaces the film. nil:
-	// Cut serves, and extra time after the end is not recorded.
-	CutEvent func(ctx context.Context, name, channel string, start, end time.Time, again bool) error
+	// CutAgain is Cut for an event that has gone on, and replaces the film. nil: extra time after the end is not recorded.
+	CutAgain func(ctx context.Context, name, channel string, start, end time.Time) error
 	// AudienceOf returns who may watch a channel, and Admit gives a film that audience. nil: nothing limits either.
 	AudienceOf func(ctx context.Context, channel string) (Audience, error)
 	Admit      func(ctx context.Context, film string, a Audience) error

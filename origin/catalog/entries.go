@@ -40,6 +40,7 @@ type value struct {
 	Lowest    Quality    `json:"lowest,omitzero"`     // at quality/CHANNEL
 	Renamed   string     `json:"renamed,omitempty"`   // at series/DIGEST: the title that this series has received
 	Former    string     `json:"former,omitempty"`    // with Renamed: the title that it had
+	Poster    string     `json:"poster,omitempty"`    // at series/DIGEST: the path of the operator's upload
 	Expires   time.Time  `json:"expires,omitzero"`    // from when it may be dropped; zero: never
 
 	Imported *Imported `json:"imported,omitempty"` // with Edit, which then is Own over this

@@ -28,10 +28,8 @@ func newSoldMatch(t *testing.T) *soldMatch {
 		m.change(func(*Contents) { m.cuts = append(m.cuts, fmt.Sprint(a)) })
 		return nil
 	}
-	m.opts.CutEvent = func(ctx context.Context, name, channel string, start, end time.Time, again bool) error {
-		if again {
-			m.change(func(c *Contents) { c.Films = nil })
-		}
+	m.opts.CutAgain = func(ctx context.Context, name, channel string, start, end time.Time) error {
+		m.change(func(c *Contents) { c.Films = nil })
 		return m.cut(ctx, name, channel, start, end)
 	}
 	m.recorder.opts = m.opts

@@ -175,13 +175,13 @@ func (rec *recorder) cut(ctx context.Context, r Recording, version int64) (Recor
 }
 
 func (rec *recorder) makeFilm(ctx context.Context, v *view, r *Recording) error {
-	o, c := &rec.opts, v.table.get(r.Channel)
+	o := &rec.opts
 	start, end := r.Start.Add(-r.Before), r.End.Add(r.After)
 	switch {
 	case r.Again && v.film(r.Name) == nil: // an operator has removed it
 		return nil
-	case r.Replay == nil && o.CutEvent != nil && (r.Again || c != nil && !c.Event.Start.IsZero()):
-		return o.CutEvent(ctx, r.Name, r.Channel, start, end, r.Again && r.is(v.film(r.Name)))
+	case r.Again && o.CutAgain != nil && r.is(v.film(r.Name)):
+		return o.CutAgain(ctx, r.Name, r.Channel, start, end)
 	case r.Replay != nil && o.Admit != nil: // first, so that it is never open to others
 		if err := o.Admit(ctx, r.Name, *r.Replay); err != nil {
 			return err

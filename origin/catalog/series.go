@@ -77,7 +77,7 @@ func (v *view) listSeries(films []*film) {
 				s.backdrop = f.SeriesBackdrop
 			}
 		}
-		s.image = cmp.Or(s.image, from[0].Image)
+		s.image = cmp.Or(v.entries.get(seriesKey(s.name)).Poster, s.image, from[0].Image)
 		for _, f := range s.episodes {
 			s.ageRating, s.adult = cmp.Or(s.ageRating, f.AgeRating), s.adult || f.Adult
 			s.featured = s.featured || f.SeriesFeatured
@@ -185,8 +185,9 @@ func (c *Catalog) EditSeries(title string, change api.SeriesChange) (api.Series,
 	if err := c.entries.update(func() (changes, error) {
 		all := changes{}
 		if change.Title != nil {
-			all[seriesKey(s.Title)] = &value{Renamed: *change.Title, Former: s.Title}
-			all[seriesKey(*change.Title)] = nil // which may be the same key
+			was, next := seriesKey(s.Title), seriesKey(*change.Title) // which may be the same key
+			all[was] = &value{Renamed: *change.Title, Former: s.Title}
+			all[next] = withPoster(cmp.Or(c.entries.get(next).Poster, c.entries.get(was).Poster))
 		}
 		for _, episode := range s.Episodes {
 			all[KindFilm.key(episode.Film)] = c.edited(KindFilm.key(episode.Film), e)
@@ -196,6 +197,26 @@ func (c *Catalog) EditSeries(title string, change api.SeriesChange) (api.Series,
 		return s, err
 	}
 	return c.Series(*cmp.Or(change.Title, &title))
+}
+
+// SetSeriesPoster gives the series of a title the image at a path, whichever episodes it has. "" takes that back.
+func (c *Catalog) SetSeriesPoster(title, path string) error {
+	return c.entries.update(func() (changes, error) {
+		key := seriesKey(title)
+		if was := c.entries.get(key).value; was.Renamed != "" { // a former series of this title
+			was.Poster = path
+			return changes{key: &was}, nil
+		}
+		return changes{key: withPoster(path)}, nil
+	})
+}
+
+// withPoster returns the value of a series that has not been renamed.
+func withPoster(path string) *value {
+	if path == "" {
+		return nil
+	}
+	return &value{Poster: path}
 }
 
 // checkFreeTitle refuses a title by which packages name another series than that of a slug: its present one, or a former one.

@@ -86,3 +86,25 @@ func TestARenamedSeriesKeepsItsSchedulesAndItsFolder(t *testing.T) {
 	r.open()
 	has("THE SHOW", 2, "the-show", "second", "third")
 }
+
+// A daily show keeps only its newest episodes, and gets another title.
+func TestASeriesKeepsItsPosterWhileEpisodesComeAndGo(t *testing.T) {
+	episodes := func(name string) []Film {
+		return []Film{{Name: name, Listing: Listing{Facts: api.Facts{Series: "News", Season: 1, Episode: 1}}}}
+	}
+	r := newRig(t, Contents{Films: episodes("monday")})
+	f := func(title, want string) {
+		t.Helper()
+		s, err := r.Series(title)
+		r.must(err)
+		same(t, s.Poster, want)
+	}
+	r.must(r.SetSeriesPoster("News", "/catalog/images/1"))
+	r.change(func(c *Contents) { c.Films = episodes("tuesday") })
+	f("news", "/catalog/images/1")
+	_, err := r.EditSeries("News", api.SeriesChange{Title: new("Tonight")})
+	r.must(err)
+	f("tonight", "/catalog/images/1")
+	r.must(r.SetSeriesPoster("Tonight", ""))
+	f("tonight", "")
+}

@@ -103,7 +103,7 @@ func TestABrowserPlaysAnEpisodeWithTheSubtitlesBesideIt(t *testing.T) {
 	}
 	signs := write("It.Follows.en.forced.vtt", "WEBVTT\n\n00:01.000 --> 00:02.000\nBakery\n")
 	weir("de Deutsch sidecar - en.forced English (forced) operator", "vod", "subtitles", "add", episode, signs)
-	weir("/series.jpg", "vod", "poster", "--series", "Драконы", ffmpeg("other.png", "smptebars=s=200x320 -frames:v 1"))
+	weir("/catalog/images/", "vod", "poster", "--series", "Драконы", ffmpeg("other.png", "smptebars=s=200x320 -frames:v 1"))
 	s.Go(n.LoginLink())
 	s.Click("Videos")
 	s.Click("Series")

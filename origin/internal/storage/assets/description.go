@@ -33,7 +33,6 @@ type description struct {
 	ID           string                 `json:"id,omitempty"`
 	Copied       bool                   `json:"copied,omitempty"` // from the other origin or the archive: no channel shares its files
 	Paired       bool                   `json:"paired,omitempty"` // an origin of a pair made it; only earlier releases read this
-	Open         bool                   `json:"open,omitempty"`   // a longer cut may replace it
 	Epoch        string                 `json:"epoch"`
 	Target       int                    `json:"target"` // seconds
 	Multivariant playlist.Multivariant  `json:"multivariant"`

@@ -38,21 +38,14 @@ type Draft struct {
 	l        *Library
 	name     string
 	replaces int64 // the version of the name's record
-	open     bool  // as [description.Open]
 	former   *Info // the programme that it replaces; nil: none
 }
 
 // Begin takes a name for a programme. [ErrExists] (409) where there is one.
 func (l *Library) Begin(name string) (*Draft, error) { return l.begin(name, false) }
 
-// BeginOpen is Begin for a programme that a longer cut may replace. With again it is such a cut.
-func (l *Library) BeginOpen(name string, again bool) (*Draft, error) {
-	d, err := l.begin(name, again)
-	if err == nil {
-		d.open = true
-	}
-	return d, err
-}
+// BeginAgain is Begin for a longer cut that replaces the programme of that name.
+func (l *Library) BeginAgain(name string) (*Draft, error) { return l.begin(name, true) }
 
 func (l *Library) begin(name string, again bool) (*Draft, error) {
 	r, err := l.opts.Records.Get(l.ctx, Kind, name)
@@ -127,7 +120,7 @@ const partialBy = 3
 
 // describe returns the description of the programme, but for its files, and which log files have its media.
 func (d *Draft) describe(c *Cut) (*description, map[uint64]bool, error) {
-	is := &description{ID: newID(), Paired: d.l.paired.Load(), Open: d.open, Epoch: c.Epoch, Multivariant: c.Multivariant}
+	is := &description{ID: newID(), Paired: d.l.paired.Load(), Epoch: c.Epoch, Multivariant: c.Multivariant}
 	info, files := &is.Info, map[uint64]bool{}
 	*info = Info{Asset: d.name, Channel: c.Channel, ID: is.ID, Made: time.Now().UTC().Truncate(time.Millisecond)}
 	lengths := map[string]time.Duration{} // by the URI of the rendition

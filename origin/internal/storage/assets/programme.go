@@ -15,11 +15,11 @@ import (
 	"weir/origin/internal/storage/recording"
 )
 
-// life is how long caches may keep what never changes, short of its being removed.
-const life = time.Hour
+// mediaLife is how long caches may keep a programme's media.
+const mediaLife = 24 * time.Hour
 
-// openLife is how long they may keep the playlists of a programme that a longer cut may replace.
-const openLife = 10 * time.Second
+// playlistLife is how long they may keep a programme's playlists, which end when it is removed or cut again.
+const playlistLife = 10 * time.Second
 
 // A programme is a finished programme, as it is served. Its segments are read when the first
 // viewer comes, and unloaded when others are watched.
@@ -49,10 +49,7 @@ type rendition struct {
 }
 
 func (l *Library) newProgramme(dir string, is description) *programme {
-	ofPlaylists := response.CacheFor(life, "", "")
-	if is.Open {
-		ofPlaylists = response.CacheFor(openLife, "", ", stale-if-error=3600")
-	}
+	ofPlaylists := response.CacheFor(playlistLife, "", ", stale-if-error=3600")
 	// The tag is for edges, which see nothing of the channel in the path.
 	return &programme{is: is, l: l, dir: dir, model: hls.Presentation(&is.Multivariant),
 		caching: media.Caching{Life: ofPlaylists, Fields: []string{"Cache-Tag", "weir-channel-" + is.Info.Channel}}}

@@ -120,7 +120,7 @@ func (p *programme) open(ctx context.Context, track, name string) (f media.File,
 		}
 		err = response.CountedAs(response.Segment, err)
 	case r.index.Init(name) != nil:
-		f = r.index.Init(name).File(24 * life)
+		f = r.index.Init(name).File(mediaLife)
 	default:
 		err = response.NoFile(name, time.Minute)
 	}
@@ -148,5 +148,5 @@ func (p *programme) openSegment(ctx context.Context, is *load, r *rendition, nam
 	case err != nil:
 		return f, p.unreadable(err)
 	}
-	return media.File{Body: buf, Segment: s.Segment, Header: response.SegmentHeader(&s.Segment, name), Left: 24 * life}, nil
+	return media.File{Body: buf, Segment: s.Segment, Header: response.SegmentHeader(&s.Segment, name), Left: mediaLife}, nil
 }
