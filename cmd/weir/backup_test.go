@@ -112,13 +112,13 @@ func TestAnOperatorBacksUpAndRestoresAnOrigin(t *testing.T) {
 	}
 
 	says(0, "later +cenc", "encryption list"+admin)
-	says(0, "", "vod remove other"+admin)
+	says(0, "", "vod remove other -y"+admin)
 	unlock, err := disk.LockDir("second", false) // as a backup does
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer unlock()
-	says(0, "", "vod remove new"+admin)
+	says(0, "", "vod remove new -y"+admin)
 	if left, _ := filepath.Glob("second/objects/films/*"); fmt.Sprint(left) != "[second/objects/films/film second/objects/films/new]" {
 		t.Errorf("the films %v are on the disk", left)
 	}

@@ -404,17 +404,21 @@ func (c *channelRemoveCmd) Run(ctx context.Context, e env) error {
 }
 
 func (c *channelRemoveCmd) remove(ctx context.Context, e env, client *api.Client) (api.Channel, error) {
-	if !c.Yes && atTerminal(e) {
+	asks := !c.Yes && atTerminal(e)
+	if asks {
 		what := "this removes channel " + c.Name + " and all its media"
 		if x, err := client.Channel(ctx, c.Name); err == nil && x.Stored > 0 { // the removal reports an error
 			what += ", with " + duration.Format(x.Stored.Duration()) + " of catch-up on the disk"
 		}
-		return api.Channel{}, confirm(e, false, what)
+		if err := insist(e, false, what); err != nil {
+			return api.Channel{}, err
+		}
 	}
+	client = client.Confirming(c.Yes || asks)
 	if c.Force {
-		return client.Confirming(c.Yes).ForceRemove(ctx, c.Name)
+		return client.ForceRemove(ctx, c.Name)
 	}
-	return client.Confirming(c.Yes).Remove(ctx, c.Name)
+	return client.Remove(ctx, c.Name)
 }
 
 // change does something to a channel, and prints its state after that.

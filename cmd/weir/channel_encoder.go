@@ -86,13 +86,13 @@ func (c *channelAddCmd) Run(ctx context.Context, e env) error {
 				d[key] = "0s"
 			}
 		}
-		return define(ctx, e, client.Confirming(c.Yes), c.Name, d)
+		return define(ctx, e, client, c.Yes, c.Name, d)
 	}, func(x api.Channel) string { return defined(&x, done) })
 }
 
 // define stores a channel's settings, and warns of those that do nothing.
-func define(ctx context.Context, e env, client *api.Client, name string, s api.Settings) (api.Channel, error) {
-	x, err := client.Define(ctx, name, s)
+func define(ctx context.Context, e env, client *api.Client, yes bool, name string, s api.Settings) (api.Channel, error) {
+	x, err := confirming(e, client, yes, func(a *api.Client) (api.Channel, error) { return a.Define(ctx, name, s) })
 	if err == nil {
 		d, _ := client.Definition(ctx, name) // an older node has none
 		for _, text := range d.Warnings {
@@ -177,7 +177,7 @@ func (c *channelSetCmd) Run(ctx context.Context, e env) error {
 		return err
 	}
 	return c.change(e, func(client *api.Client) (api.Channel, error) {
-		return define(ctx, e, client.Confirming(c.Yes), c.Name, d.Settings)
+		return define(ctx, e, client, c.Yes, c.Name, d.Settings)
 	}, func(x api.Channel) string { return defined(&x, "is changed") })
 }
 

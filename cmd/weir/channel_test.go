@@ -147,7 +147,7 @@ func TestAnOperatorAndAChannel(t *testing.T) {
 	// Without a store on disk there is nothing to cut from, and the origin says so.
 	does("No assets", on("vod list", admin...)...)
 	fails(1, "live to VOD needs store.dir", on("vod cut news show --start=-1h", keyed...)...)
-	fails(1, "live to VOD needs store.dir", on("vod remove show", keyed...)...)
+	fails(1, "live to VOD needs store.dir", on("vod remove show -y", keyed...)...)
 }
 
 // Nobody who types removes anything by one word; a script does.
@@ -204,7 +204,7 @@ func TestAnOperatorAndAssets(t *testing.T) {
 	f("vod cut news show --start 2026-11-25T20:00:00+01:00", "show is made: /vod/show/index.m3u8")
 	f("vod list", "30m 0s  2     1.0 GiB  hi,lo       0s ago")
 	f("vod list --json", `"asset": "show"`)
-	f("vod remove show", "show is removed")
+	f("vod remove show -y", "show is removed")
 	want := []string{`POST /api/v1/vod {"asset":"show","channel":"news","start":"2026-11-25T20:00:00+01:00"}`, "GET /api/v1/vod ", "GET /api/v1/vod ",
 		"GET /api/v1/vod/show ", "DELETE /api/v1/vod/show?version=7 "}
 	if strings.Join(asked, "\n") != strings.Join(want, "\n") {

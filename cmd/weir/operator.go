@@ -121,14 +121,6 @@ func atTerminal(e env) bool {
 	return ok && isatty.IsTerminal(f.Fd())
 }
 
-// confirm returns an error if something that cannot be undone is requested on a terminal without --yes.
-func confirm(e env, yes bool, what string) error {
-	if yes || !atTerminal(e) {
-		return nil
-	}
-	return usageError{errors.New(what + ", which cannot be undone: confirm with --yes")}
-}
-
 // when is a time on the command line.
 type when struct{ time.Time }
 

@@ -66,6 +66,7 @@ type scheduleSetCmd struct {
 	TimeZone        *string        `placeholder:"ZONE" help:"The time zone of the entries, as Europe/Berlin."`
 	DVR             *time.Duration `name:"dvr" placeholder:"DURATION" help:"How far back viewers can go."`
 	SegmentDuration *time.Duration `placeholder:"DURATION" help:"The longest segments that a programme may have. After a change viewers have to reload."`
+	Yes             bool           `short:"y" help:"Confirm: required if the change deletes catch-up."`
 	operatorFlags   `embed:""`
 }
 
@@ -80,17 +81,21 @@ func (c *scheduleSetCmd) Run(ctx context.Context, e env) error {
 		} else if !ok || failure.Reason != "no_such_schedule" {
 			return old, err
 		}
-		return a.SetSchedule(ctx, c.Channel, r)
+		return confirming(e, a, c.Yes, func(a *api.Client) (api.ScheduledChannel, error) { return a.SetSchedule(ctx, c.Channel, r) })
 	}, printScheduledChannel)
 }
 
 type scheduleRemoveCmd struct {
 	Channel       string `arg:"" channel:"" help:"The channel."`
+	Yes           bool   `short:"y" help:"Confirm: required on a terminal."`
 	operatorFlags `embed:""`
 }
 
 // Run implements the command.
 func (c *scheduleRemoveCmd) Run(ctx context.Context, e env) error {
+	if err := confirm(e, c.Yes, "this removes channel "+c.Channel+" with its schedule and its catch-up"); err != nil {
+		return err
+	}
 	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.RemovedSchedule, error) {
 		return api.RemovedSchedule{Removed: c.Channel}, a.RemoveSchedule(ctx, c.Channel)
 	}, func(e env, _ api.RemovedSchedule) error {

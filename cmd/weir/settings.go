@@ -66,7 +66,7 @@ func changeSettings(ctx context.Context, e env, f *operatorFlags, r api.Settings
 		named[key] = true
 	}
 	return askOrigin(f, e, func(a *api.Client) (api.ServiceSettings, error) {
-		return a.Confirming(r.Confirmed).ChangeSettings(ctx, r)
+		return confirming(e, a, r.Confirmed, func(a *api.Client) (api.ServiceSettings, error) { return a.ChangeSettings(ctx, r) })
 	},
 		func(e env, all api.ServiceSettings) error {
 			all.Settings = slices.DeleteFunc(all.Settings, func(x api.Setting) bool { return !named[x.Key] })

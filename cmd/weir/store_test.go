@@ -96,7 +96,7 @@ func TestAForeignStoreIsAdoptedAndItsConflictsAreSettled(t *testing.T) {
 	ours, trailer := own.add("intro", "Ours"), own.add("trailer", "Trailer")
 	theirs, extra := foreign.add("intro", "Theirs"), foreign.add("extra", "Extra")
 	foreign.add("trailer", "Test")
-	foreign.says(0, "is removed", "vod", "remove", "trailer")
+	foreign.says(0, "is removed", "vod", "remove", "-y", "trailer")
 	news := own.add("news", "Today")
 	foreign.add("news", "Yesterday")
 	own.says(0, "Nothing has changed", "store", "adopt")
@@ -112,7 +112,7 @@ func TestAForeignStoreIsAdoptedAndItsConflictsAreSettled(t *testing.T) {
 	}
 	own.plays("intro", ours, "Ours")
 	own.plays("trailer", trailer, "Trailer")
-	own.says(1, "no video", "vod", "remove", "extra", "--version", extra)
+	own.says(1, "no video", "vod", "remove", "-y", "extra", "--version", extra)
 	foreign.plays("intro", theirs, "Theirs")
 
 	foreign.says(0, `(?s)The store is adopted.*film +intro`, "store", "adopt")
@@ -149,9 +149,9 @@ func TestARemovalNamesItsVersion(t *testing.T) {
 	tier.Long(t)
 	o := runStoreOrigin(t, t.TempDir(), config.Peer{})
 	old, newer := o.add("film", "Old"), o.add("film", "Newer")
-	o.says(1, "changed", "vod", "remove", "film", "--version", old)
+	o.says(1, "changed", "vod", "remove", "-y", "film", "--version", old)
 	o.plays("film", newer, "Newer")
-	o.says(0, "film is removed", "vod", "remove", "film", "--version", newer)
+	o.says(0, "film is removed", "vod", "remove", "-y", "film", "--version", newer)
 	awaitAnswer(t, "http://"+o.Viewers+api.FilmPath("film"), 410, "")
-	o.says(1, "film", "vod", "remove", "film")
+	o.says(1, "film", "vod", "remove", "-y", "film")
 }

@@ -123,7 +123,7 @@ func (c *vodCutCmd) Run(ctx context.Context, e env) error {
 type vodRemoveCmd struct {
 	Asset   string `arg:"" name:"name" help:"The video or asset."`
 	Version string `placeholder:"VERSION" help:"Remove it only if it has this version, as weir vod list --json shows it."`
-	Yes     bool   `short:"y" help:"Confirm: required on a terminal."`
+	Yes     bool   `short:"y" help:"Confirm without being asked: required in a script."`
 
 	operatorFlags `embed:""`
 }
@@ -131,7 +131,7 @@ type vodRemoveCmd struct {
 // Help implements kong's HelpProvider.
 func (vodRemoveCmd) Help() string {
 	return `The origin responds with 410 for its playlists at once, and deletes its media when viewers who are watching
-have had time to finish. Edges and CDNs may serve what they have cached for up to another hour.
+have had time to finish. Edges and CDNs follow within seconds.
 The command removes only the version that it finds. A job that was to replace that video then fails.
 
 Examples:
@@ -140,7 +140,7 @@ Examples:
 
 // Run implements the command.
 func (c *vodRemoveCmd) Run(ctx context.Context, e env) error {
-	if err := confirm(e, c.Yes, "this removes "+c.Asset); err != nil {
+	if err := insist(e, c.Yes, "this removes "+c.Asset); err != nil {
 		return err
 	}
 	client, err := c.client()

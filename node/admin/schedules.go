@@ -109,6 +109,7 @@ func (a scheduleAPI) set(r *http.Request) (int, any, error) {
 	if err := api.ReadBody(r, &asked); err != nil {
 		return 0, nil, err
 	}
+	asked.Confirmed = api.IsConfirmed(r)
 	created, err := a.schedules.Set(r.Context(), r.PathValue("channel"), &asked)
 	if err != nil {
 		return 0, nil, err

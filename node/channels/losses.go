@@ -13,6 +13,7 @@ import (
 	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/origin"
+	"weir/origin/playout"
 )
 
 // A depthChange is what a change does to how much a channel keeps.
@@ -69,9 +70,7 @@ func (t *Transcoder) LossOfBatch(ctx context.Context, b *api.ChannelBatch) api.L
 	if b.Remove {
 		return t.LossOfRemoval(ctx, b.Channels...)
 	}
-	_, ofDVR := b.Settings["dvr"]
-	_, ofArchive := b.Settings["archive"]
-	if !ofDVR && !ofArchive {
+	if len(b.Settings) == 0 {
 		return ""
 	}
 	l, all := t.lineup, map[string]depthChange{}
@@ -89,7 +88,8 @@ func (t *Transcoder) LossOfBatch(ctx context.Context, b *api.ChannelBatch) api.L
 
 // LossOfConfig says which recorded media would be deleted if one config followed another.
 func (l *Lineup) LossOfConfig(ctx context.Context, was, next *config.Origin) api.Loss {
-	if loss := l.lossOfStore(was, next); loss != "" || reflect.DeepEqual(depthsIn(was), depthsIn(next)) {
+	disk := l.Origin.StoreStatus()
+	if loss := lossOfStore(was, next, disk.Bytes, disk.Assets, l.Fleet != nil); loss != "" || reflect.DeepEqual(depthsIn(was), depthsIn(next)) {
 		return loss
 	}
 	under := func(cfg *config.Origin) *Lineup {
@@ -105,6 +105,18 @@ func (l *Lineup) LossOfConfig(ctx context.Context, was, next *config.Origin) api
 	return l.lossOf(ctx, all)
 }
 
+// lossOfSchedule says how much of what a scheduled channel has aired a change would take out of its catch-up.
+func lossOfSchedule(name string, was, next *playout.Channel) api.Loss {
+	has, keeps := min(was.DVR, time.Since(was.Made)), max(next.DVR, next.Window)
+	if next.Segment != was.Segment { // its history begins anew
+		keeps = next.Window
+	}
+	if has <= keeps {
+		return ""
+	}
+	return api.Loss("up to " + duration.Format(roundedUp(has-keeps)) + " of the catch-up of channel " + name)
+}
+
 // depthsIn returns those of a config's channels, and the defaults at "".
 func depthsIn(cfg *config.Origin) map[string]depths {
 	all := map[string]depths{"": depthsOf(cfg.Channels.Defaults)}
@@ -115,17 +127,17 @@ func depthsIn(cfg *config.Origin) map[string]depths {
 }
 
 // lossOfStore says what a lower store.max would delete. A default one follows the disk, and may differ by itself.
-func (l *Lineup) lossOfStore(was, next *config.Origin) api.Loss {
-	disk := l.Origin.StoreStatus()
+// bytes is what the disk has, and assets the part of that in recordings.
+func lossOfStore(was, next *config.Origin, bytes, assets int64, inFleet bool) api.Loss {
 	if next.HasDefaultMax() {
-		disk.Bytes -= disk.Assets
+		bytes -= assets
 	}
 	counts := was.HasDefaultMax() && !next.HasDefaultMax() && next.Store.Max > 0 // recordings begin to count
-	switch excess := disk.Bytes - int64(next.Store.Max); {
+	switch excess := bytes - int64(next.Store.Max); {
 	case was.HasDefaultMax() && next.HasDefaultMax(), !counts && !isLower(next.Store.Max, was.Store.Max):
 	case excess > 0:
 		return api.Loss(fmt.Sprintf("up to %s of the oldest catch-up (store.max)", mebibytes(excess)))
-	case l.Fleet != nil:
+	case inFleet:
 		return "the oldest catch-up on each origin that has more than store.max"
 	}
 	return ""
@@ -157,7 +169,7 @@ func (l *Lineup) lossOf(ctx context.Context, all map[string]depthChange) api.Los
 	starts := l.Origin.RecordedSince(ctx)
 	var losses []string
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if amount := l.amountLost(name, all[name], starts); amount != "" {
+		if amount := all[name].amountLost(name, starts, l.Origin.Stored(name), l.Fleet != nil); amount != "" {
 			losses = append(losses, amount+" of the catch-up of channel "+name)
 		}
 	}
@@ -169,17 +181,17 @@ func (l *Lineup) lossOf(ctx context.Context, all map[string]depthChange) api.Los
 }
 
 // amountLost returns how much a channel would lose, or "". starts is the result of [origin.Origin.RecordedSince].
-func (l *Lineup) amountLost(name string, c depthChange, starts map[string]time.Time) string {
+func (c depthChange) amountLost(name string, starts map[string]time.Time, here origin.Stored, inFleet bool) string {
 	since, recorded := starts[name]
 	if !recorded && starts != nil && c.was.archive == 0 {
 		return ""
 	}
-	reach, here := c.was.reach(), l.Origin.Stored(name) // all of it, if an origin or the bucket does not tell
+	reach := c.was.reach() // all of it, if an origin or the bucket does not tell
 	if recorded {
 		reach = time.Since(since)
 	}
 	lost := reach - c.next.reach()
-	if recorded && here.Duration > 0 && c.was.archive == 0 && l.Fleet == nil { // it may have ended long ago
+	if recorded && here.Duration > 0 && c.was.archive == 0 && !inFleet { // it may have ended long ago
 		lost = min(lost, here.Duration)
 	}
 	switch {

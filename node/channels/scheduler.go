@@ -67,6 +67,9 @@ func (s Scheduler) Set(ctx context.Context, name string, r *api.ScheduleRequest)
 	c.Made = time.Now().UTC()
 	if was, exists := s.Lineup.Stored.all()[name]; exists {
 		c.Made = was.Made
+		if err := lossOfSchedule(name, &was.Channel, &c).Refusal(); err != nil && !r.Confirmed {
+			return false, err
+		}
 	}
 	value, _ := json.Marshal(c) // it has only plain fields
 	return s.write(ctx, name, r.Version, value)

@@ -39,6 +39,8 @@ type ScheduleRequest struct {
 	// Version is that of the schedule which the request replaces, or "0" if there must be none. With any other the
 	// response is 409 changed. Without it the request replaces any version.
 	Version string `json:"version,omitempty"`
+
+	Confirmed bool `json:"-"` // as [IsConfirmed]
 }
 
 // A ScheduledChannel is the settings of a channel that is made of videos and assets.
