@@ -129,7 +129,7 @@ func TestASlowOriginOpensNoBetterRendition(t *testing.T) {
 		s := newStudio()
 		layout{"%s.m3u8", "%s0.ts"}.publish(s, dir+"index.m3u8", "#EXT-X-ENDLIST\n")
 		e := awareEdge(t, live.PlaylistsOptions{}, Options{Tokens: src}, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-			if req.Path == dir+"low.m3u8" {
+			if req.Path == dir+"high.m3u8" {
 				time.Sleep(3 * time.Second)
 			}
 			return s.Serve(ctx, req)

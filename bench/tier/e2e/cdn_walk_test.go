@@ -310,6 +310,7 @@ func TestEveryURLThroughASharedCacheWithAndWithoutTheRight(t *testing.T) {
 	home.awaits(t, n.Viewers+bob+"/vod/green/index.m3u8", http.StatusOK, "SUBTITLES")
 	home.awaits(t, n.Viewers+bob+"/live/cam/index.m3u8", http.StatusOK, "")
 	home.awaits(t, n.Viewers+bob+"/playlist.m3u", http.StatusOK, "/live/tv/")
+	home.awaits(t, n.Viewers+bob+"/guide.xml", http.StatusOK, "<tv")
 
 	var media []string
 	for dir, files := range map[string]string{
