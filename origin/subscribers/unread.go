@@ -25,9 +25,10 @@ var harmlessHeadings = strings.Fields(`
 	nombre apellido apellidos correo correoelectrónico teléfono telefono móvil dirección direccion ciudad país pais idioma empresa
 	nom prénom prenom courriel téléphone ville pays langue société
 	nome sobrenome cognome telefone celular endereço indirizzo cidade città paese cpf cep
-	fname lname nicename fio description domain product productname productservice group groupname stbtype serialnumber
+	fname lname nicename fio description domain product productname productservice productid orderid stbtype serialnumber remark remarks
+	trial allowedips allowedua ismag ise2 isstalker isisplock lastconnection
 	start startdate startedat datestart createddate dateadded added dateregistered regdate joindate datejoined lastactive lastactivity
-	cycle interval period quantity total ordertotal recurringamount paymentmethodtitle postcodezip stateregion stateprovince
+	cycle interval quantity firstpaymentamount total ordertotal recurringamount paymentmethodtitle postcodezip stateregion stateprovince
 	emailadresse telefonnummer mobil mobilnummer handynummer hausnummer postleitzahl bundesland erstellt erstelltam angelegt angelegtam registriertam kundeseit
 	creado fechadecreación fechadecreacion fechadealta fechaderegistro códigopostal provincia
 	datedecréation crééle datedinscription portable codepostal criadoem datadecriação datadecadastro cadastro datadicreazione creatoil cellulare cap
@@ -77,7 +78,7 @@ func (s *sheet) isRegion(folded string) bool {
 
 // note takes in one of the column's cells.
 func (c *unreadColumn) note(cell string) {
-	if c.telling || cell == "" || isNull(cell) {
+	if c.telling || cell == "" || isNull(cell) || strings.HasPrefix(cell, "0000-00-00") {
 		return
 	}
 	c.telling = isClosingState(cell)

@@ -45,6 +45,7 @@ func TestAnUnreadColumnThatMayEndASubscriptionRefusesItsFile(t *testing.T) {
 	f("Customer", "Expired", "Customer")
 	f("Paid", "✗", "Paid")
 	f("Billing State", "overdue", "Billing State")
+	f("Period", "2025-02-01 - 2025-03-01", "Period")
 	f("Billing Date", "2025-03-01", "Billing Date")
 	f("Cancelled, or not (Q1)", "TRUE", "Cancelled  or not (Q1)")
 	f("", "2025-03-01", "2")
@@ -120,6 +121,8 @@ func TestExportsOfOtherSystemsAreReadAsTheyAre(t *testing.T) {
 			"cus_2,bob@example.com,Bob,month,9.99,unpaid,2020-01-31 10:00,2020-01-31 10:00,2099-01-31 10:00",
 		"customer_email,billing_phone,billing_city,billing_state,subscription_status,start_date,next_payment_date,order_total\n" +
 			"ann@example.com,0170 1,Austin,TX,wc-active,2020-01-31,2099-01-31,9\nbob@example.com,,Reno,NV,wc-on-hold,2020-01-31,0,9",
+		"id,username,password,exp_date,admin_enabled,allowed_ips,is_mag,created_at,deleted_at\n" +
+			"1,ann,tulips,4073500800,1,[],0,1600000000,0000-00-00 00:00:00\n2,bob,roses,1700000000,1,[],0,1600000000,NULL",
 		"Benutzername;Telefonnummer;Erstellt am;Gültig bis;Status\nann;0170 1;31.01.2020;31.01.2099;aktiv\nbob;;31.01.2020;31.01.2099;gekündigt",
 	} {
 		if got, err := start(t).load(file); err != nil || got.Added != 2 || got.Opened != 1 || got.Endless != 0 {
