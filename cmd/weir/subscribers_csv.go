@@ -69,9 +69,9 @@ func (c *subscriberImportCmd) Run(ctx context.Context, e env) error {
 	printWarnings(e, a.Warnings)
 	summary := "%d added, %d changed, %d unchanged; %d passwords were generated.\n"
 	suspended := "The import has suspended %d of these subscribers.\n"
-	opened := "The import has opened %d accounts, and left %d newly without an end.\n"
+	opened := "The import has opened %d of these accounts, and left %d newly without an end.\n"
 	if c.DryRun {
-		opened = "The import would open %d accounts, and leave %d newly without an end.\n"
+		opened = "The import would open %d of these accounts, and leave %d newly without an end.\n"
 		suspended = "The import would suspend %d of these subscribers.\n"
 		summary = "Dry run: %d would be added, %d changed, %d unchanged; %d passwords would be generated.\n"
 	}

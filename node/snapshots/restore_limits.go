@@ -30,5 +30,5 @@ func (p *pass) keepLimits(name string, parts []partVersions) (notes []string, er
 	if all == nil {
 		return nil, nil
 	}
-	return []string{"it keeps its present " + strings.Join(all, " and ") + ", since the snapshot would open it to more viewers, unless you allow that (--reopen)"}, nil
+	return []string{"the snapshot would open it to more viewers, so these stay unless you allow that (--reopen): " + strings.Join(all, ", ")}, nil
 }
