@@ -137,7 +137,7 @@ func TestPassesInChromium(t *testing.T) {
 	p.Click("Change…")
 	p.Fill("Ends", "2099-05-30T23:30")
 	p.Click("Save")
-	p.Shows("2099")
+	p.ShowsIn("table", "2099") // the message comes before the page has the new version
 	p.Click("Edit")
 	p.Fill("Concurrent streams", "3")
 	p.Click("Save")
@@ -149,7 +149,13 @@ func TestPassesInChromium(t *testing.T) {
 	p.Click("Change…")
 	p.Fill("Ends", "2098-05-30T23:30")
 	p.Click("Save")
-	p.Shows("2098")
+	p.ShowsIn("table", "2098")
+	endsAt(time.Date(2098, 5, 30, 23, 30, 0, 0, time.Local))
+
+	p.Click("Add a pass") // a second one, which would end tomorrow
+	p.Fill("Package", "all")
+	p.Click("Add pass")
+	p.Hides("Add pass")
 	endsAt(time.Date(2098, 5, 30, 23, 30, 0, 0, time.Local))
 
 	p.Click("Remove…")

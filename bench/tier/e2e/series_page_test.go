@@ -11,6 +11,7 @@ import (
 	"weir/bench/fixture/chromium"
 	"weir/bench/fixture/served"
 	"weir/bench/tier"
+	"weir/internal/protocol/api"
 )
 
 // A viewer finds an episode of the library, and plays it with the subtitles that lay beside its file. The operator then
@@ -112,8 +113,17 @@ func TestABrowserPlaysAnEpisodeWithTheSubtitlesBesideIt(t *testing.T) {
 	s.Click("Драконы")
 	s.Shows("Season 1", "Hatching", "Season 2")
 	s.Fill("Description", "Two dragons grow up.")
+	// Another operator rates the series while the form is open.
+	if _, err := n.API.EditSeries(t.Context(), "Драконы", api.SeriesChange{AgeRating: new("12")}); err != nil {
+		t.Fatal(err)
+	}
+	s.Holds(`(performance.clearResourceTimings(), true)`)
+	s.Holds(`performance.getEntriesByType('resource').filter((r) => r.name.includes('/catalog/series/')).length > 1`)
 	s.Click("Save")
 	s.Shows("The details are saved.")
+	if saved, err := n.API.EditSeries(t.Context(), "Драконы", api.SeriesChange{}); err != nil || saved.AgeRating != "12" || saved.Description == "" {
+		t.Errorf("%+v, %v", saved, err)
+	}
 	s.Screenshots("one-series")
 	s.Accessible()
 	s.Click("The Long Night")
