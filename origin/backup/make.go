@@ -26,9 +26,9 @@ const (
 	// journalEvery is how much work a backup loses when it is killed.
 	journalEvery = 30 * time.Second
 
-	// Files in a backup's directory while it is made.
-	newManifest = manifestFile + ".new"
-	newRecords  = recordsFile + ".new"
+	// Files while a backup is made.
+	newManifest = manifestFile + ".new" // in its directory
+	newRecords  = recordsFile + ".new"  // in maker.scratch
 )
 
 // A maker makes one backup.
@@ -36,6 +36,7 @@ type maker struct {
 	copier
 	Summary
 	store, dir directory
+	scratch    *os.Root // for the files that are made in the clear: dir, unless the backup is encrypted
 	key        PublicKey
 
 	copies    map[copyID]copyState
@@ -95,8 +96,18 @@ func Make(ctx context.Context, s Store, dir string, progress Progress) (_ Summar
 	}
 	defer func() { _, _, _ = m.dir.Remove(newManifest), m.dir.Remove(newRecords), m.dir.Remove(newProfiles) }()
 	h := header{Format: format, Made: time.Now().UTC().Truncate(time.Second), Owner: ownerOf(used), Key: s.Key.ID()}
+	m.scratch = m.dir.Root
 	if s.Key != "" {
 		h.Format = encryptedFormat
+		name, unmade := os.MkdirTemp("", "weir-backup-")
+		if unmade != nil {
+			return Summary{}, fmt.Errorf("the records need a directory on this machine until they are encrypted: set TMPDIR: %w", unmade)
+		}
+		defer func() { err = errors.Join(err, os.RemoveAll(name)) }()
+		if m.scratch, err = os.OpenRoot(name); err != nil {
+			return Summary{}, err
+		}
+		defer m.scratch.Close()
 	}
 	if h.Store, err = m.readFormer(ctx); err != nil {
 		return Summary{}, err
@@ -189,10 +200,10 @@ func (m *maker) storeID(ctx context.Context, name string) (string, error) {
 
 // copyRecords makes newRecords. The sum is nil unless a running origin has handed the copy out.
 func (m *maker) copyRecords(ctx context.Context, name string) (id string, sum []byte, err error) {
-	if err := m.dir.RemoveAll(newRecords); err != nil {
+	if err := m.scratch.RemoveAll(newRecords); err != nil {
 		return "", nil, err
 	}
-	return records.CopyAndSum(ctx, filepath.Join(m.store.Name(), name), filepath.Join(m.dir.Name(), newRecords), meter{&m.copier})
+	return records.CopyAndSum(ctx, filepath.Join(m.store.Name(), name), filepath.Join(m.scratch.Name(), newRecords), meter{&m.copier})
 }
 
 // A meter counts what is written to it as progress.
@@ -204,14 +215,14 @@ func (m meter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// addMade adds a file that was made in the backup's directory. With its sum, it becomes the copy, and is not read again.
+// addMade adds a file that was made in m.scratch. With its sum, it becomes the copy, and is not read again.
 func (m *maker) addMade(ctx context.Context, listedAs, name string, sum []byte) error {
-	info, err := m.dir.Stat(name)
+	info, err := m.scratch.Stat(name)
 	if err != nil {
 		return err
 	}
 	if sum == nil || m.encrypts(listedAs) {
-		return m.add(ctx, listedAs, info, m.dir.Root, name)
+		return m.add(ctx, listedAs, info, m.scratch, name)
 	}
 	e := entryOf(listedAs, info)
 	e.sum = [sha256.Size]byte(sum)
@@ -325,7 +336,7 @@ func (m *maker) write(ctx context.Context, h header, s Store) error {
 		}
 		if name == fleetFile && s.Refresh != nil {
 			sum = nil // the copy changes
-			if err := s.Refresh(ctx, filepath.Join(m.dir.Name(), newRecords)); err != nil {
+			if err := s.Refresh(ctx, filepath.Join(m.scratch.Name(), newRecords)); err != nil {
 				m.Notes = append(m.Notes, "the backup has the records as this origin last saw them: "+err.Error())
 			} else {
 				fresh = true

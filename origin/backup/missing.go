@@ -26,7 +26,7 @@ type titles struct {
 
 // readNamed reads the titles in newRecords.
 func (m *maker) readNamed() {
-	all, err := records.ReadKinds(filepath.Join(m.dir.Name(), newRecords), assets.Kind, film.Kind)
+	all, err := records.ReadKinds(filepath.Join(m.scratch.Name(), newRecords), assets.Kind, film.Kind)
 	if err != nil {
 		m.Notes = append(m.Notes, "cannot tell whether the backup has all assets and videos: "+err.Error())
 		return

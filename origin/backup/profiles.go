@@ -12,7 +12,7 @@ import (
 
 const (
 	profilesPath = storePrefix + records.ProfilesFile // in a manifest
-	newProfiles  = records.ProfilesFile + ".new"      // in a backup's directory while it is made
+	newProfiles  = records.ProfilesFile + ".new"      // in maker.scratch
 )
 
 // addProfiles adds viewers' profiles, from their file or else from the database. Fresh says that the database has responded
@@ -28,20 +28,20 @@ func (m *maker) addProfiles(ctx context.Context, s Store, fresh bool) error {
 	case !fresh:
 		return m.keepProfiles()
 	}
-	dump := records.NewTableFile(filepath.Join(m.dir.Name(), newProfiles))
+	dump := records.NewTableFile(filepath.Join(m.scratch.Name(), newProfiles))
 	err = errors.Join(s.DumpProfiles(ctx, dump), dump.Close())
 	if err == nil {
-		_, err = m.addProfilesFrom(ctx, m.dir.Root, newProfiles)
+		_, err = m.addProfilesFrom(ctx, m.scratch, newProfiles)
 	}
 	return errors.Join(err, dump.Remove())
 }
 
 // addProfilesFile adds the store's file. Only an origin that hands out no copy has to wait with its changes.
 func (m *maker) addProfilesFile(ctx context.Context, file string) (found bool, _ error) {
-	if err := m.dir.RemoveAll(newProfiles); err != nil {
+	if err := m.scratch.RemoveAll(newProfiles); err != nil {
 		return false, err
 	}
-	sum, err := records.CopyTable(ctx, file, filepath.Join(m.dir.Name(), newProfiles), meter{&m.copier})
+	sum, err := records.CopyTable(ctx, file, filepath.Join(m.scratch.Name(), newProfiles), meter{&m.copier})
 	switch {
 	case err == nil:
 		return true, m.addMade(ctx, profilesPath, newProfiles, sum)
