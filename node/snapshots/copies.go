@@ -283,6 +283,11 @@ func (c *copier) isOnOwnDisk() bool {
 	return found.kind == api.OnSameDisk && !c.k.o.Config().Backups.SameDisk
 }
 
+func (c *copier) hasClearCopies() bool {
+	found, _ := c.stock()
+	return slices.ContainsFunc(found.files, func(f file) bool { return f.key == "" })
+}
+
 func (c *copier) warnings() []string {
 	found, on := c.stock()
 	if !on {

@@ -30,7 +30,7 @@ const (
 // undo. Subscribers are too many for that file, and edges give their later changes back.
 func limitKinds() []string {
 	return []string{"operator", "publisher", "membership", "rights", "inputs", "encryption", "dead-link",
-		packageKind, settingKind, catalogKind, recoveryKind}
+		packageKind, settingKind, catalogKind, channelKind, scheduleKind, sourceKind, recoveryKind}
 }
 
 // Fallbacks returns the snapshots in a store.dir as [records.Options.Fallbacks] does, the newest first.

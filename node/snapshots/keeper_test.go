@@ -80,9 +80,10 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-func newBareRig(t *testing.T) *rig {
+func newBareRig(t *testing.T) *rig { return newRigIn(t, t.TempDir()) }
+
+func newRigIn(t *testing.T, state string) *rig {
 	r := &rig{t: t, cfg: config.DefaultOrigin(), disk: &smallDisk{FS: disk.Private()}, bucket: &moodyBucket{Store: blob.NewMemory()}}
-	state := t.TempDir()
 	r.cfg.Store.Dir = filepath.Join(state, config.OriginDir)
 	r.disk.free.Store(1 << 40)
 	var err error

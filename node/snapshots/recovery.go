@@ -45,14 +45,26 @@ func (r keyring) isProvisional(f file) bool {
 	return r.provisional != nil && f.key == r.provisional.Public().ID()
 }
 
-// outdates reports whether a copy is to be written again. One that a stored key opens never goes to a provisional key, as
-// after a restore from a snapshot that is older than the confirmation.
+// outdates reports whether a copy is to be written again. One that the operator can open never goes to a provisional key,
+// which would be lost with the machine.
 func (r keyring) outdates(f file) bool {
-	return f.key != r.target.ID() && (f.key == "" || r.isProvisional(f) || r.stored != "" && r.target != "")
+	return f.key != r.target.ID() && (r.isProvisional(f) || r.stored != "" && r.target != "")
 }
 
-// storedKey returns the key that an operator has confirmed, and the version of its record.
+// storedKey returns the key that an operator has confirmed, or has restored older records with, and the version of the record.
 func (k *Keeper) storedKey(ctx context.Context) (backup.PublicKey, int64, error) {
+	restored, made, err := readPublic(k.restoredPath())
+	if err != nil {
+		return "", 0, err
+	}
+	recorded, version, err := k.recordedKey(ctx)
+	if restored != "" && !time.UnixMilli(version).Truncate(time.Second).After(made) {
+		return restored, version, err
+	}
+	return recorded, version, err
+}
+
+func (k *Keeper) recordedKey(ctx context.Context) (backup.PublicKey, int64, error) {
 	var s storedKey
 	r, err := k.o.Records.Get(ctx, recoveryKind, recoveryRecord)
 	if err == nil && r.Value != nil {
@@ -60,6 +72,34 @@ func (k *Keeper) storedKey(ctx context.Context) (backup.PublicKey, int64, error)
 	}
 	return s.Public, r.Version, err
 }
+
+// recordKey makes a key that of the service. It ends the time of the one that a restore has noted.
+func (k *Keeper) recordKey(ctx context.Context, public backup.PublicKey, replaces int64) error {
+	value, _ := json.Marshal(storedKey{public}) // a string cannot fail
+	if err := k.o.Records.Write(ctx, records.Change{Kind: recoveryKind, Key: recoveryRecord, Value: value, Replaces: replaces}); err != nil {
+		return err
+	}
+	return os.RemoveAll(k.restoredPath())
+}
+
+// recordRestoredKey gives the service the key that has opened a restored copy. The records in that copy may name one
+// that was lost, and was replaced for that reason.
+func (k *Keeper) recordRestoredKey(ctx context.Context) error {
+	stored, version, err := k.storedKey(ctx)
+	if err != nil {
+		return err
+	}
+	recorded, _, err := k.recordedKey(ctx)
+	if err != nil {
+		return err
+	}
+	if stored != recorded {
+		return k.recordKey(ctx, stored, version)
+	}
+	return os.RemoveAll(k.restoredPath())
+}
+
+func (k *Keeper) restoredPath() string { return filepath.Join(k.dir, backup.RestoredKeyFile) }
 
 // keys returns the keys. If encrypt is true and none is stored, it makes the provisional one where that is missing.
 func (k *Keeper) keys(ctx context.Context, encrypt bool) (r keyring, err error) {
@@ -133,18 +173,28 @@ func (k *Keeper) notePublic(stored backup.PublicKey) error {
 
 // StoredKey returns the key that an operator has confirmed for the origin with a store.dir; "": there is none.
 func StoredKey(storeDir string) (backup.PublicKey, error) {
-	name := filepath.Join(storeDir, backup.SnapshotsDir, publicFile)
+	dir := filepath.Join(storeDir, backup.SnapshotsDir)
+	public, _, err := readPublic(filepath.Join(dir, publicFile))
+	if err == nil && public == "" {
+		public, _, err = readPublic(filepath.Join(dir, backup.RestoredKeyFile))
+	}
+	return public, err
+}
+
+// readPublic returns the key in a file, and the file's time; "": there is no file.
+func readPublic(name string) (_ backup.PublicKey, modified time.Time, _ error) {
+	info, unknown := os.Stat(name)
 	text, err := os.ReadFile(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil
+	if err = cmp.Or(unknown, err); errors.Is(err, fs.ErrNotExist) {
+		return "", modified, nil
 	} else if err != nil {
-		return "", err
+		return "", modified, err
 	}
 	public, err := backup.ParsePublicKey(strings.TrimSpace(string(text)))
 	if err != nil {
-		return "", fmt.Errorf("%s: %w: confirm the recovery key again", name, err)
+		return "", modified, fmt.Errorf("%s: %w: confirm the recovery key again", name, err)
 	}
-	return public, nil
+	return public, info.ModTime(), nil
 }
 
 // ShowKey returns the provisional key, or a new one that the origin does not keep.
@@ -183,12 +233,11 @@ func (k *Keeper) ConfirmKey(ctx context.Context, req api.RecoveryConfirmation) (
 	if err != nil {
 		return api.Recovery{}, api.Invalid("public", "%v", err)
 	}
-	_, version, err := k.storedKey(ctx)
+	_, version, err := k.recordedKey(ctx)
 	if err != nil {
 		return api.Recovery{}, err
 	}
-	value, _ := json.Marshal(storedKey{public}) // a string cannot fail
-	if err := k.o.Records.Write(ctx, records.Change{Kind: recoveryKind, Key: recoveryRecord, Value: value, Replaces: version}); err != nil {
+	if err := k.recordKey(ctx, public, version); err != nil {
 		return api.Recovery{}, err
 	}
 	if err := k.settleKey(ctx); err != nil {
@@ -206,16 +255,11 @@ func (k *Keeper) recovery(ctx context.Context) (api.Recovery, error) {
 func (k *Keeper) followKey(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := k.o.Records.Changed(recoveryKind)
-		var retry <-chan time.Time
-		err := k.settleKey(ctx)
-		if err != nil {
-			retry = time.After(retryAfter)
-		}
-		k.keyWork.end(err)
+		k.keyWork.end(cmp.Or(k.settleKey(ctx), k.recordRestoredKey(ctx)))
 		select {
 		case <-changed:
 			k.Wake()
-		case <-retry:
+		case <-time.After(retryAfter): // also without a failure, since weir backup goes by publicFile, which may be deleted
 		case <-ctx.Done():
 		}
 	}
@@ -230,6 +274,10 @@ func (k *Keeper) keyWarnings() []string {
 	if stored, _, err := k.storedKey(context.Background()); err != nil || stored != "" { // the copiers warn of that error
 		return nil
 	}
-	return []string{"the recovery key is not confirmed as stored, and no copy of a snapshot can be restored without it: " +
+	problem := "the recovery key is not confirmed as stored, and no copy of a snapshot can be restored without it"
+	if slices.ContainsFunc(k.copiers, (*copier).hasClearCopies) {
+		problem = "the recovery key is not confirmed as stored, so new copies of snapshots could not be restored, and earlier ones are not encrypted yet"
+	}
+	return []string{problem + ": " +
 		"keep what weir snapshots key show prints off this machine, and run weir snapshots key confirm FILE (or set backups.encrypt: false)"}
 }

@@ -2,6 +2,7 @@ package snapshots
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -122,11 +123,14 @@ func TestClearCopiesAreEncryptedAndFollowTheConfirmedKey(t *testing.T) {
 		r.loseLocalSnapshots()
 		r.cfg.Backups.Encrypt = true
 		defer r.start()()
-		r.after(time.Second)
-		r.opens(2, r.storeKey(api.RecoveryKeyRequest{}))
+		all := r.after(2 * time.Minute)
+		if names := fmt.Sprint(r.copies()); !warns(all, "earlier ones are not encrypted yet") || strings.Count(names, "00.zip") != 2 {
+			t.Fatalf("the copies that the operator can open must wait for the key: %+v, %v", all, names)
+		}
+		r.loseLocalSnapshots()
 		key := r.confirmNewKey()
 		r.after(time.Second)
-		r.opens(2, key)
+		r.opens(3, key)
 		if _, err := os.Stat(r.provisionalPath()); err == nil {
 			t.Error("the provisional key stays")
 		}
@@ -143,6 +147,55 @@ func TestACopyNeverGoesFromAStoredKeyToAProvisionalOne(t *testing.T) {
 		must(t, r.db.Write(t.Context(), records.Change{Kind: recoveryKind, Key: recoveryRecord, Replaces: version}))
 		r.after(time.Minute)
 		r.opens(1, r.key)
+	})
+}
+
+// The first key was lost, so the operator has replaced it. The records in an earlier snapshot still name it.
+func TestARestoredOriginEncryptsToTheKeyThatHasOpenedItsCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		stop := r.start()
+		r.after(2 * time.Minute)
+		key := r.confirmNewKey()
+		r.after(time.Second)
+		stop()
+		encrypted, err := blob.ReadAll(t.Context(), r.bucket, r.copies()[0], 1<<30)
+		must(t, err)
+		name, state := filepath.Join(t.TempDir(), "copy"), t.TempDir()
+		must(t, os.WriteFile(name, encrypted, 0o600))
+		store := backup.Store{Dir: filepath.Join(state, config.OriginDir), State: state}
+		_, err = backup.Restore(t.Context(), name, store, backup.ReadOptions{Key: &key, Progress: func(int64, int64) {}})
+		must(t, err)
+
+		next := newRigIn(t, state)
+		if next.noted() != key.Public() {
+			t.Error("weir backup would not use the key before the first start")
+		}
+		defer next.start()()
+		all := next.after(2 * time.Minute)
+		next.opens(1, key)
+		if recorded, _, err := next.recordedKey(t.Context()); recorded != key.Public() || err != nil || len(all.Warnings) > 0 {
+			t.Errorf("the other origins get the key %s: %v, %v", recorded.ID(), err, all.Warnings)
+		}
+		must(t, os.RemoveAll(next.dir))
+		next.after(time.Minute)
+		if next.noted() != key.Public() {
+			t.Error("weir backup would not use the key after the snapshots were deleted")
+		}
+	})
+}
+
+func TestALaterConfirmationOutweighsTheKeyOfARestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		former, made := r.key.Public(), time.Now()
+		time.Sleep(time.Hour)
+		key := r.confirmNewKey() // as the database of a fleet has it
+		must(t, os.WriteFile(r.restoredPath(), []byte(former), 0o600))
+		must(t, os.Chtimes(r.restoredPath(), made, made))
+		defer r.start()()
+		r.after(2 * time.Minute)
+		r.opens(1, key)
 	})
 }
 
@@ -266,11 +319,13 @@ func TestLostRecordsStartFromTheNewestSoundSnapshotAndKeepLaterLimits(t *testing
 			r, peer := newRig(t), newBareRig(t)
 			set(t, r.db, "subscriber", "ann", `"active"`)
 			set(t, r.db, "operator", "bob", `{}`)
+			set(t, r.db, "source", "partner", `{}`)
 			stop := r.start()
 			sound := r.after(2 * time.Minute).Snapshots[0].ID
 			set(t, r.db, "subscriber", "ann", `"suspended"`)
 			set(t, r.db, "operator", "bob", "")
 			set(t, r.db, "rights", "movie", `"DE"`)
+			set(t, r.db, "source", "partner", "")
 			stop()
 			must(t, peer.db.Mirror().Pull(t.Context(), r.db.Mirror()))
 			must(t, r.db.Mirror().Pull(t.Context(), peer.db.Mirror()))
@@ -290,6 +345,7 @@ func TestLostRecordsStartFromTheNewestSoundSnapshotAndKeepLaterLimits(t *testing
 			}
 			has("subscriber", "ann", `"active"`)
 			has("operator", "bob", "")
+			has("source", "partner", "")
 			has("rights", "movie", `"DE"`)
 			if all := db.Warnings(); len(all) != 1 || !strings.Contains(all[0], "snapshot "+sound) || db.FirstID() != r.db.FirstID() {
 				t.Errorf("%s: %q", how, all)

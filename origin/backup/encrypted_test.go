@@ -2,6 +2,7 @@ package backup
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -18,9 +19,18 @@ func TestABackupHasItsSecretsEncryptedToTheRecoveryKey(t *testing.T) {
 	s.State, s.StateDirs = t.TempDir(), []string{"keys"}
 	write(s.State, "keys/admin.token", "the token")
 	must(Make(t.Context(), s, dir, quiet))
+	scratch := t.TempDir()
+	t.Setenv("TMPDIR", scratch)
 	key, other := must(NewRecoveryKey()), must(NewRecoveryKey())
 	for _, s.Key = range []PublicKey{other.Public(), key.Public()} {
-		must(Make(t.Context(), s, dir, quiet))
+		must(Make(t.Context(), s, dir, func(int64, int64) {
+			if _, err := os.Stat(filepath.Join(dir, newRecords)); err == nil {
+				t.Fatal("the records are at the target in the clear")
+			}
+		}))
+	}
+	if left := must(os.ReadDir(scratch)); len(left) > 0 {
+		t.Errorf("%v stays", left)
 	}
 	all := fmt.Sprint(contents(dir))
 	for text, shown := range map[string]bool{"the media": true, "the password": false, "the token": false, "the customer": false} {
@@ -39,7 +49,8 @@ func TestABackupHasItsSecretsEncryptedToTheRecoveryKey(t *testing.T) {
 	wantError(t, err, "and not to")
 	o.Key = &key
 	must(Restore(t.Context(), dir, to, o))
-	wantContents(t, state, "origin/channels.json", "the password", "origin/live/news/1.weirlog", "the media", "keys/admin.token", "the token")
+	wantContents(t, state, "origin/channels.json", "the password", "origin/live/news/1.weirlog", "the media", "keys/admin.token", "the token",
+		"origin/snapshots/"+RestoredKeyFile, string(key.Public())+"\n")
 	db = must(records.Open(records.Options{File: filepath.Join(to.Dir, recordsFile)}))
 	defer db.Close()
 	if ann := must(db.Get(t.Context(), "subscriber", "ann")); ann.Value == nil {

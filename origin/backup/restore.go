@@ -165,6 +165,9 @@ func Restore(ctx context.Context, dir string, s Store, o ReadOptions) (Summary, 
 		}
 		return r.putOther(ctx, e, s.others()[e.path])
 	})
+	if err == nil && o.Key != nil {
+		err = r.noteKey(store)
+	}
 	if err == nil {
 		err = store.sync()
 	}
@@ -172,6 +175,16 @@ func Restore(ctx context.Context, dir string, s Store, o ReadOptions) (Summary, 
 		err = cmp.Or(store.Remove(restoringFile), store.sync())
 	}
 	return r.Summary, err
+}
+
+// RestoredKeyFile is in the [SnapshotsDir] of a restored store. It has the public half of the key that the restore was given,
+// and the time of the backup.
+const RestoredKeyFile = "restored.pub"
+
+func (r *reader) noteKey(store directory) error {
+	name := filepath.Join(SnapshotsDir, RestoredKeyFile)
+	return cmp.Or(store.MkdirAll(SnapshotsDir, 0o700), r.owner.give(store.Lchown, SnapshotsDir),
+		store.WriteFile(name, []byte(r.opts.Key.Public()+"\n"), 0o600), store.Chtimes(name, time.Time{}, r.Made), r.owner.give(store.Lchown, name))
 }
 
 // begin leaves nothing in the store but restoringFile.
