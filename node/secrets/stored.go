@@ -107,5 +107,11 @@ func writeLedger(name string, all []replacement) error {
 	if err != nil {
 		return err
 	}
-	return disk.ReplaceShared(disk.Private(), name, text)
+	if err := disk.ReplaceShared(disk.Private(), name, text); err != nil {
+		return err
+	}
+	if now, err := lockOf(name); err != nil || len(saved) == 0 || saved[0].unlock(now) == nil {
+		return err
+	}
+	return writeLedger(name, all) // another node with this directory has made the key at the same time
 }

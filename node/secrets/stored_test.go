@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -59,5 +60,23 @@ func TestANodeOfAnEarlierReleaseKeepsThePairsKey(t *testing.T) {
 	check(t, c.check([]api.NodeSecrets{edge}, "old", ""))
 	if err := c.check([]api.NodeSecrets{origin}, "old", ""); err == nil || !strings.Contains(err.Error(), "older weir") {
 		t.Error(err)
+	}
+}
+
+func TestNodesWithOneDirectoryAgreeOnItsKey(t *testing.T) {
+	all := replaced(t, api.SecretPull, pull).list()
+	for range 20 {
+		file := filepath.Join(t.TempDir(), FileName)
+		var nodes sync.WaitGroup
+		for range 4 {
+			nodes.Go(func() {
+				if err := writeLedger(file, all); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		nodes.Wait()
+		_, err := Open(file)
+		check(t, err)
 	}
 }
