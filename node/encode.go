@@ -22,6 +22,7 @@ import (
 	"weir/node/membership"
 	"weir/node/operators"
 	"weir/node/publishers"
+	"weir/node/secrets"
 	"weir/node/settings"
 )
 
@@ -41,14 +42,14 @@ func NewEncoder(o Options[config.Origin]) (*Node, error) {
 	layers := openLayers(n, &o, true)
 	b := &encodeNode{Node: n, o: o}
 	b.name = "encoder"
-	b.live = live[config.Origin]{prepare: b.prepare}
-	b.live.start(o.Config)
-	b.refresh = func() error { return nil }
-	b.secrets.parts = []string{api.PartEncoder}
-	b.secrets.ledger, err = OpenLedger(nil, nil)
-	if err != nil {
+	if b.secrets.ledger, err = OpenEncodersLedger(o.Config.ChannelsFile(true)); err != nil {
 		return nil, err
 	}
+	b.live = live[config.Origin]{prepare: b.prepare, secrets: b.secrets.ledger.Origin}
+	o.Config = b.live.start(o.Config)
+	b.refresh = b.live.refresh
+	b.secrets.parts = []string{api.PartEncoder}
+	b.secrets.held = append(b.secrets.held, func() []secrets.Held { return secrets.OfEncoder(b.live.get()) })
 	b.drain = func() config.Drain { return b.live.get().Drain }
 	if err := b.assemble(o.Config); err != nil {
 		return nil, errors.Join(err, n.Close())

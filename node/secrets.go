@@ -52,7 +52,15 @@ func OpenLedger(o *config.Origin, e *config.Edge) (*secrets.Ledger, error) {
 	return ledger, err
 }
 
-// HeldSecrets returns the secrets that the configs of such a node name, with their files.
+// OpenEncodersLedger is [OpenLedger] for a weir encode, which has its files beside that of its channels; "": it has none.
+func OpenEncodersLedger(channelsFile string) (*secrets.Ledger, error) {
+	if channelsFile == "" {
+		return secrets.Open()
+	}
+	return secrets.Open(channelsFile + "." + secrets.FileName)
+}
+
+// HeldSecrets returns the secrets that the configs of an origin, an edge or both name, with their files.
 func HeldSecrets(o *config.Origin, e *config.Edge) (all []secrets.Held) {
 	if o != nil {
 		all = heldByOrigin(o, "")
@@ -182,7 +190,5 @@ func (n *Node) keepSecrets(o *admin.Options) {
 		s.Warnings = append(s.Warnings, p.keeper.Warnings()...)
 		return s
 	}
-	if !slices.Contains(p.parts, api.PartEncoder) { // that only takes messages, and passes them on
-		o.API = slices.Concat(o.API, admin.SecretRoutes(p.keeper))
-	}
+	o.API = slices.Concat(o.API, admin.SecretRoutes(p.keeper))
 }

@@ -59,3 +59,23 @@ func TestTheSecretsOfOriginsAreReplacedOnJoinedMachines(t *testing.T) {
 		t.Error(out)
 	}
 }
+
+func TestAnEncodersAdminTokenIsReplaced(t *testing.T) {
+	tier.Long(t)
+	first := newMember(t).start("serve")
+	encoder := newMember(t).start("join", first.invite("encoder"))
+	token := encoder.secret("admin.token")
+	encoder.do("secret", "replace", "admin", "--yes")
+	isReplaced := func() {
+		t.Helper()
+		former, _ := encoder.ask("/api/v1/secrets", token)
+		current, _ := encoder.ask("/api/v1/secrets", encoder.secret("admin.token"))
+		if !strings.Contains(former, "401") || !strings.Contains(current, "200") {
+			t.Errorf("the former admin token gets %s, and the new one %s", former, current)
+		}
+	}
+	isReplaced()
+	encoder.stop()
+	encoder.start("serve")
+	isReplaced()
+}

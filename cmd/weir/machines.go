@@ -111,6 +111,7 @@ func (c *leaveCmd) Run(ctx context.Context, e env) error {
 	err := needsServe(callAPI(c, e, ask, func(m api.JoinedMachine) error {
 		if m.Role == api.PartOrigin {
 			fmt.Fprintf(e.out, "Catch-up that %s has recorded stays only if the other origin of its pair or a bucket has it too.\n", m.Name)
+			fmt.Fprintln(e.out, "It keeps its files, and so the secrets admin, links, subscribers, content, pair, fleet and service.")
 		}
 		_, err := fmt.Fprintf(e.out, "The %s %s has left the service. If you no longer trust it, shut it out of your network, and then run weir secret replace.\n", m.Role, m.Name)
 		return err

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,7 @@ type secretCmd struct {
 	Save    secretSaveCmd    `cmd:"" help:"Write new secrets to the files that this machine's node may not change."`
 }
 
-// secretFlags are those of a command that any origin or edge takes.
+// secretFlags are those of a command that any node takes.
 type secretFlags struct {
 	clientFlags `embed:""`
 
@@ -37,8 +38,11 @@ func (f *secretFlags) client() (*api.Client, error) {
 	has := func(kind string) bool {
 		return slices.ContainsFunc(nodes, func(n localNode) bool { return n.kind == kind })
 	}
-	if f.ofOrigins || has(config.KindOrigin) && !has(config.KindEdge) {
+	switch {
+	case f.ofOrigins, has(config.KindOrigin) && !has(config.KindEdge):
 		return f.clientFor(config.KindOrigin)
+	case has(kindEncoder) && !has(config.KindEdge) && !has(config.KindServe):
+		return f.clientFor(kindEncoder)
 	}
 	return f.clientFor(config.KindEdge)
 }
@@ -227,9 +231,6 @@ func localSecrets() (all []nodeSecrets, _ error) {
 	}
 	var failures []error
 	for _, n := range nodes {
-		if n.kind == kindEncoder {
-			continue
-		}
 		found, err := n.secrets()
 		if err == nil {
 			all = append(all, found)
@@ -240,6 +241,13 @@ func localSecrets() (all []nodeSecrets, _ error) {
 }
 
 func (n localNode) secrets() (nodeSecrets, error) {
+	if n.kind == kindEncoder {
+		c, _, err := config.LoadEncoder(filepath.Join(packageConfigs, n.kind+".yaml"))
+		if err != nil {
+			return nodeSecrets{}, withAdvice(usageError{err})
+		}
+		return encodersSecrets(c)
+	}
 	if n.kind != config.KindServe {
 		return readSecrets(filepath.Join(packageConfigs, n.kind+".yaml"), nil)
 	}
@@ -258,8 +266,17 @@ func readSecrets(file string, state flags) (nodeSecrets, error) {
 	if err != nil {
 		return nodeSecrets{}, withAdvice(usageError{err})
 	}
+	if edge == nil && origin.Store.Dir == "" { // as an origin it would have no ledger
+		return encodersSecrets(origin)
+	}
 	ledger, err := node.OpenLedger(origin, edge)
 	return nodeSecrets{node.HeldSecrets(origin, edge), ledger}, err
+}
+
+func encodersSecrets(c *config.Origin) (nodeSecrets, error) {
+	ofUnit := filepath.Join(config.DefaultState(), config.EncoderChannelsFile) // systemd tells only the unit its directory
+	ledger, err := node.OpenEncodersLedger(cmp.Or(c.ChannelsFile(true), ofUnit))
+	return nodeSecrets{secrets.OfEncoder(c), ledger}, err
 }
 
 // successorOf returns the key that the nodes on this machine use in the place of one, and whether that is another.

@@ -36,6 +36,11 @@ func OfOrigin(c *config.Origin, content, contentFile string) []Held {
 	return withOthers(all, config.NamedFiles(c))
 }
 
+// OfEncoder returns the secrets in an encoder's config.
+func OfEncoder(c *config.Origin) []Held {
+	return withOthers([]Held{{api.SecretAdmin, c.Admin.Token, c.Admin.TokenFile, "admin.token_file"}}, config.NamedFiles(c))
+}
+
 // OfEdge returns the secrets in an edge's config, and the keys that it has fetched from key sets. Of each kind, the one that
 // a command replaces comes first.
 func OfEdge(c *config.Edge, fetched []token.Key) []Held {

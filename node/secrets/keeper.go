@@ -153,7 +153,7 @@ func (k *Keeper) describe(h Held, all []Held) api.Secret {
 	if err != nil {
 		s.Obstacle = err.Error()
 	} else if len(k.o.Ledger.files) == 0 && h.Kind != api.SecretFleet { // the database keeps that
-		s.Obstacle = "it has no directory, so a restart would bring the former secret back: set store.dir or cluster.state_dir"
+		s.Obstacle = "it has no directory, so a restart would bring the former secret back: set store.dir, cluster.state_dir or encoder.channels_file"
 	}
 	return s
 }

@@ -59,7 +59,7 @@ func kinds() map[string]kind {
 			missing: "use an origin that has a database"},
 		api.SecretService: {fixed: true, users: []string{api.PartOrigin, api.PartEdge, api.PartEncoder}, next: seed,
 			missing: "use an origin of a service whose machines have joined"},
-		api.SecretAdmin: {fixed: true, shown: true, least: settle, late: true, users: []string{api.PartOrigin, api.PartEdge}, next: random,
+		api.SecretAdmin: {fixed: true, shown: true, least: settle, late: true, users: []string{api.PartOrigin, api.PartEdge, api.PartEncoder}, next: random,
 			missing: "use a node that has admin.token_file"},
 	}
 }

@@ -19,7 +19,7 @@ func Sections() []Section {
 		{"Subscribers", "Subscribers are customers with a name, a password and a link, and packages say what they may watch. They need subscribers.secret_file.", OnOrigin, subscriberOperations()},
 		{"Operators", "Operators log in to the page of any node with a name and a password.", OnOrigin, operatorOperations()},
 		{"Alerts", "The setting alerts.to lists where the service sends its problems.", OnOrigin, alertOperations()},
-		{"Secrets", "A node responds for its cluster, its pair or fleet, and its admin.origins. No response shows a secret.", OnOrigin | OnEdge, secretOperations()},
+		{"Secrets", "A node responds for its cluster, its pair or fleet, and its admin.origins. No response shows a secret, except for a new admin token that its file lacks.", OnAll, secretOperations()},
 		{"Membership", "Only weir serve has these, in whichever role it has joined.", OnServe, membershipOperations()},
 		{"Store", "An origin keeps operators' changes in its store of records.", OnOrigin, append(storeOperations(), keptOperations()...)},
 		{"Snapshots", "Each origin keeps its own snapshots of the records, the profiles and the keys. They need store.dir.", OnOrigin, snapshotOperations()},
