@@ -41,7 +41,7 @@ func TestTheInstallPageAsTyped(t *testing.T) {
 	says(t, m.Run("man weir-edge | cat"), "--config")
 
 	m.Run(start)
-	says(t, m.Run("ss -Hltn | awk '{print $4}' | grep -v ^127.0.0.1: | xargs echo public:"), "public:\n")
+	says(t, m.Run("ss -Hltn | awk '$4 !~ /^127.0.0.1:/ {print $4}' | xargs echo public:"), "public:\n")
 	m.Start("while sleep 0.2; do ffmpeg -v error -re -f lavfi -i testsrc=s=160x90:r=10 -g 10 -f hls -hls_time 1 -method PUT http://127.0.0.1:8081/ingest/news/index.m3u8 || true; done") // it ends when the origin stops
 	plays(m, "http://127.0.0.1:8090/live/news/index.m3u8")
 
