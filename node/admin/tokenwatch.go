@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -124,6 +125,9 @@ func (w *TokenWatch) load() error {
 func (w *TokenWatch) save() error {
 	text, err := json.Marshal(w.known)
 	if err != nil || w.file == "" {
+		return err
+	}
+	if err := disk.Private().MkdirAll(filepath.Dir(w.file)); err != nil { // a new edge has not made it yet
 		return err
 	}
 	return disk.Replace(disk.Private(), w.file, text)
