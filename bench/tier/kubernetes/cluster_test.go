@@ -163,7 +163,7 @@ func (c *cluster) awaitMembers(t *testing.T) {
 	members := slices.Concat(c.of("weir-edge"), c.of("weir-census"))
 	for _, p := range members {
 		eventually(t, p.host+" finds the others", func() error {
-			text, err := p.probe(p.container().ReadinessProbe)
+			text, err := p.admin(t, "/-/ready") // a probe gets only the state
 			var status struct {
 				Members  int
 				Warnings []string
