@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -68,9 +69,9 @@ func TestNodesWithOneDirectoryAgreeOnItsKey(t *testing.T) {
 	for range 20 {
 		file := filepath.Join(t.TempDir(), FileName)
 		var nodes sync.WaitGroup
-		for range 4 {
+		for _, n := range []int{300, 300, 1, 1} { // the long ones are written last
 			nodes.Go(func() {
-				if err := writeLedger(file, all); err != nil {
+				if err := writeLedger(file, slices.Repeat(all, n)); err != nil {
 					t.Error(err)
 				}
 			})
