@@ -167,8 +167,8 @@ func (c *channel) settle(now time.Time) {
 	m.Renditions.WithLabelValues(c.name).Set(float64(c.pub.Renditions().Alive()))
 	t := c.in.Tenure()
 	switch arriving := t != nil && t.Floor != nil; {
-	case arriving && t.Floor.At.Sub(t.Floor.Date) < time.Minute && c.in.State() == StateLive && !c.rests():
-		m.PublishedAt(c.name, t.Since) // it was on air at its former origin, so the alert on stalled channels has to see it
+	case arriving && !t.Floor.Date.IsZero() && c.in.State() == StateLive && !c.rests():
+		m.PublishedAt(c.name, t.Since) // it has published at its former origin, so the alert on stalled channels has to see it
 	case arriving || c.pub.Renditions().Stopped(): // ended or removed: no alert on a channel that has stalled
 		m.LastPublish.DeleteLabelValues(c.name)
 	}

@@ -20,7 +20,7 @@ func TestOnlyTheOriginThatHasAChannelReportsItsStall(t *testing.T) {
 	}{
 		"on air":          {segments: 3, stalls: true},
 		"never published": {},
-		"long silent":     {segments: 3, silence: 10 * time.Minute},
+		"long silent":     {segments: 3, silence: 10 * time.Minute, stalls: true},
 		"on demand":       {segments: 3, after: func(r *rig) { r.o.Rest("c", "") }},
 		"moved again":     {segments: 3, after: func(r *rig) { r.drained() }},
 	} {
