@@ -72,6 +72,12 @@ func (e *Edge) AnnouncedSettings() []*directory.Settings {
 	return e.router.defaultRoute.origins.Settings()
 }
 
+// AnnouncedRemovals returns the titles that the origins of the default route have removed lately. It is for package node,
+// and may change in any release.
+func (e *Edge) AnnouncedRemovals() directory.Removed {
+	return e.router.defaultRoute.origins.Removed()
+}
+
 // TakesReports reports whether an origin of the default route has announced that it takes the reports of its edges. It is for
 // package node, and may change in any release.
 func (e *Edge) TakesReports(origin string) bool {

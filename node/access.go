@@ -160,6 +160,7 @@ func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure
 		o.Accounts = a.accounts
 	}
 	o.Address = a.address
+	o.LogoutsFile = besideSettings(n.settings.File(), "logouts.json")
 	n.watchTokens(&o)
 	n.reportHealth(&o)
 	n.exchangeReports(&o)
@@ -269,6 +270,9 @@ func (e *edgeNode) openHistory(cfg *config.Edge) error {
 	e.links = admin.NewLinks(links, e.log)
 	e.life.background("changes of the edge", e.changes.Run)
 	e.life.background("links", e.links.Run)
+	e.life.background("links of removed titles", func(ctx context.Context) error {
+		return e.linking().FollowRemovals(ctx, e.edge.AnnouncedRemovals, e.log)
+	})
 	return nil
 }
 

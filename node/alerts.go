@@ -21,7 +21,7 @@ import (
 // tells other origins; nil: it is none.
 func (n *Node) sendAlerts(o *admin.Options) reports.Alerts {
 	origin := cmp.Or(o.Origin, o)
-	options := alerts.Options{Name: n.machineName, File: alertsFile(n.settings.File()), Log: n.log, Registerer: o.Registerer,
+	options := alerts.Options{Name: n.machineName, File: besideSettings(n.settings.File(), "alerts.json"), Log: n.log, Registerer: o.Registerer,
 		Config: func() config.Alerts {
 			cfg := n.alertsInForce()
 			if len(cfg.To) == 0 && n.formerAlerts != nil {
@@ -58,12 +58,12 @@ func (n *Node) alertsInForce() config.Alerts {
 	return config.AlertsOf(loaded)
 }
 
-// alertsFile returns the file beside a node's copy of the settings; "": it has none.
-func alertsFile(settings string) string {
+// besideSettings returns a file beside a node's copy of the settings; "": it has none.
+func besideSettings(settings, name string) string {
 	if settings == "" {
 		return ""
 	}
-	return strings.TrimSuffix(strings.TrimSuffix(settings, ".json"), "settings") + "alerts.json"
+	return strings.TrimSuffix(strings.TrimSuffix(settings, ".json"), "settings") + name
 }
 
 // findProblems asks the node's own admin listener what weir status would.

@@ -129,7 +129,7 @@ func (l *listenerUnderTest) admits(op *api.Operation, c kindOfCaller) bool {
 		return true
 	case op.ID == "page/live", op.ID == "page/vod":
 		return c.rank >= readOnlyToken || c.rank >= trustedLocal && !l.restricted
-	case op.ID == "listSecrets", op.ID == "previewInput":
+	case op.ID == "listSecrets", op.ID == "previewInput", op.ID == "logOut":
 		return c.rank >= readOnlyToken
 	case op.Reads() && op.ID != "getReplacements" && op.ID != "exportSettings": // those have the secrets themselves
 		return c.rank >= trustedLocal
@@ -191,6 +191,9 @@ func (l *listenerUnderTest) walk(t *testing.T, n *running, link string, planted 
 			if c.rank == operatorToken {
 				seenByOperators.WriteString(text)
 			}
+		}
+		if op.ID == "logOut" {
+			callers = l.kindsOfCaller(t, n)
 		}
 	}
 	for _, text := range append(planted, link) {

@@ -15,8 +15,8 @@ import (
 	"weir/node/machine"
 )
 
-// maxReportedCaps keeps an edge's report within what its origins accept.
-const maxReportedCaps = 64
+// These keep an edge's report within what its origins accept.
+const maxReportedCaps, maxReportedLost = 64, 64
 
 // report returns what the edge adds to the report of its machine.
 func (e *edgeNode) report() *api.MachineEdge {
@@ -36,7 +36,18 @@ func (e *edgeNode) report() *api.MachineEdge {
 	_, r.MaxHeight = cfg.Quality.Heights()
 	r.CDNs = e.reportCDNs(len(r.Certificates) > 0 || strings.HasPrefix(cfg.PublicURL, "https:"))
 	r.TLSProblem, r.NoCertificate = e.troubleWithOrders()
+	r.Lost = e.lostEdges()
 	return r
+}
+
+// lostEdges returns the names of those that the cluster misses. A separate origin has no other way to know them.
+func (e *edgeNode) lostEdges() (names []string) {
+	for _, m := range e.reporter.Snapshot().Members {
+		if m.State == "lost" && !m.Excused && len(names) < maxReportedLost {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 func firstCaps(all map[string]int) map[string]int {

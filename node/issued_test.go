@@ -171,6 +171,8 @@ func TestTheLinksOfARemovedChannelEnd(t *testing.T) {
 		s.as(annSecret, `PUT channels/`+name+`/encoder {"input": ["test"], "on_air": false}`, 200)
 		s.as(annSecret, `POST links {"channel": "`+name+`"}`, 201)
 	}
+	s.as(annSecret, `POST links {"channel": "gone"}`, 201)
+	s.as(annSecret, "DELETE channels/gone", 404, "are now revoked")
 	s.as(annSecret, "DELETE channels/one", 200)
 	s.as(annSecret, `POST channels-batch {"channels": ["two"], "remove": true}`, 200, `"done": 1`)
 	s.as(annSecret, `POST channels-batch {"channels": ["kept"], "hidden": true}`, 200, `"done": 1`)
@@ -179,4 +181,56 @@ func TestTheLinksOfARemovedChannelEnd(t *testing.T) {
 			t.Errorf("the link to %s is revoked: %v", l.Channel, l.Revoked)
 		}
 	}
+}
+
+// A separate origin does not know the links, so its edges learn of a removal from its directory.
+func TestAnEdgeEndsTheLinksOfAChannelThatItsOriginHasRemoved(t *testing.T) {
+	t.Parallel()
+	c := originConfig()
+	c.Admin.Token = adminToken
+	o := startOrigin(t, c)
+	e := startEdge(t, issuing(t, "http://"+o.Addrs().Viewers))
+	atOrigin, atEdge := walker{t, o, adminToken}, walker{t, e, adminToken}
+	link := func(channel string) string {
+		return fmt.Sprint(atEdge.call(`POST links {"channel": %q}`, channel)["id"])
+	}
+	isRevoked := func(id string) bool {
+		var all api.Links
+		say(t, "GET", "http://"+e.Addrs().Admin+api.LinksPath, adminToken, "", &all)
+		return slices.ContainsFunc(all.Links, func(l api.Link) bool { return l.ID == id && l.Revoked })
+	}
+	pushClip(t, o.Addrs().Ingest, "", "match")
+	pushClip(t, o.Addrs().Ingest, "", "news")
+	// An edge reads the directory of a single origin once that has served a viewer.
+	plays(t, e, signs(t, e, shopKey, `{"path": ["/live/news/"]}`).Token, "/live/news/main/index.m3u8", 200)
+
+	former, other := link("match"), link("news")
+	atOrigin.call("DELETE channels/match")
+	later := link("match")
+	eventually(t, "the link is revoked", func() bool { return isRevoked(former) })
+	if isRevoked(other) {
+		t.Error("the link to another channel is revoked")
+	}
+
+	atEdge.call(`POST revocations {"token": %q, "lift": true}`, former)
+	atOrigin.call("DELETE channels/news")
+	eventually(t, "the next removal", func() bool { return isRevoked(other) })
+	if isRevoked(former) || isRevoked(later) {
+		t.Errorf("the lifted link is revoked: %v; the later link: %v", isRevoked(former), isRevoked(later))
+	}
+}
+
+// Whoever has stolen the admin token cannot join a machine after it is replaced.
+func TestReplacingTheAdminTokenEndsItsInvitations(t *testing.T) {
+	t.Parallel()
+	s := startTokened(t, t.TempDir(), "")
+	c, _, err := config.LoadServe(filepath.Join(s.dir, "weir.yaml"))
+	s.must(err)
+	s.as(c.Edge.Admin.Token, inviteEdge, 201)
+	s.as(annSecret, inviteEdge, 201)
+	s.as(annSecret, "POST secrets/admin/replace {}", 200)
+	eventually(t, "only ann's invitation is left", func() bool {
+		list := s.as(annSecret, "GET "+api.MembershipPath, 200)
+		return strings.Contains(list, "token ann") && !strings.Contains(list, "token admin")
+	})
 }

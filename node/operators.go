@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"weir/node/admin"
 	"weir/node/operators"
@@ -18,11 +17,7 @@ func openOperators(env *originEnv, r *recordStore, dismiss func(ctx context.Cont
 
 // watchTokens has the status say what an admin token has issued when that ends.
 func (n *Node) watchTokens(o *admin.Options) {
-	file := ""
-	if beside := alertsFile(n.settings.File()); beside != "" {
-		file = strings.TrimSuffix(beside, "alerts.json") + "admin-tokens.json"
-	}
-	watch, others := admin.NewTokenWatch(file), o.Status
+	watch, others := admin.NewTokenWatch(besideSettings(n.settings.File(), "admin-tokens.json")), o.Status
 	o.Watch = watch
 	o.Status = func() admin.Status {
 		s := others()

@@ -104,6 +104,7 @@ type originNode struct {
 	outputs  *restream.Restreamer
 	delivery *delivery
 	api      []admin.Route
+	removals admin.Removals
 }
 
 // isBehindEdge reports whether the origin is in one node with an edge.
@@ -118,6 +119,8 @@ func (b *originNode) adminOptions() admin.Options {
 		Reload: func() (any, error) { return b.Reload() },
 		Debug:  map[string]func() any{"streams": func() any { return b.channels.origin.Streams() }},
 		API:    b.api,
+
+		Removals: &b.removals,
 		Page: admin.Page{Name: b.name, Version: b.o.Version, Media: b.delivery.toOperators(),
 			Licensers:  func() []string { return b.live.get().DRM.KeyServer.LicenceOrigins() },
 			Restricted: func() bool { return b.live.get().Access.Mode != config.AccessOpen }},

@@ -385,6 +385,7 @@ func (b *originNode) openDirectory(cfg *config.Origin, later *late[titleRights])
 	source := channelDirectory(b.others.fleet, b.titles, b.lineup)
 	source = b.encryption.service.Announcing(source)
 	source = b.rights.announcing(source)
+	source = b.removals.Announcing(source)
 	source = b.settings.Announcing(source, b.env.config)
 	return directory.NewServer(reports.Announcing(source))
 }

@@ -55,7 +55,9 @@ type Options struct {
 	// Accounts are the operators who have a password; nil: those of Origins, if the node is an edge.
 	Accounts operators.Checker
 
-	Watch *TokenWatch // nil: one without a file
+	Watch       *TokenWatch // nil: one without a file
+	LogoutsFile string      // keeps the logins that have logged out; "": a restart forgets them
+	Removals    *Removals   // of titles, for the edges to revoke their links; nil: the node is no origin
 
 	Part    Part
 	Origin  *Options              // of an origin in the same node as this edge: its API and Part count; nil: there is none
@@ -98,6 +100,10 @@ func New(o Options) *Server {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	o.Watch = cmp.Or(o.Watch, NewTokenWatch(""))
 	g := &guard{access: o.Access, metrics: newMetrics(o.Registerer), closed: o.Closed, pass: o.Pass, restricted: o.Page.Restricted}
+	g.logouts.file = o.LogoutsFile
+	if err := g.logouts.load(); err != nil {
+		o.Log.Warn("cannot tell which logins have logged out", "error", err)
+	}
 	a := &Server{o: o, log: o.Log, guard: g, logins: &logins{guard: g, site: o.Site, address: o.Address}}
 	if o.Origins != nil {
 		a.origins = &originsAPI{config: o.Origins, guard: g}

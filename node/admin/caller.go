@@ -56,6 +56,9 @@ func (g *guard) caller(r *http.Request) caller {
 			c.Caller = api.Caller{Name: c.token.Name, ReadOnly: c.token.ReadOnly, Expires: expires}
 		}
 	}
+	if login && c.token != nil && g.logouts.has(c.label(), expires) {
+		c.Caller, c.token, c.isToken = api.Caller{ReadOnly: true}, nil, false
+	}
 	if c.token != nil && !c.login && isPassedOn(r) {
 		said, err := url.ParseQuery(r.Header.Get(operatorField))
 		c.via, c.Name, c.address = c.Name, clip(said.Get("name"), 64), clip(said.Get("address"), 64)

@@ -45,6 +45,7 @@ type guard struct {
 	pass       string            // as in Options
 	restricted func() bool       // as in Page
 	accounts   operators.Checker // nil: the node takes no passwords
+	logouts    logouts
 }
 
 // checkHost refuses requests for host names that are not this listener's. A web page in a browser on
@@ -109,7 +110,7 @@ var (
 	refuseReadOnly = refusal{http.StatusForbidden, "this token is read-only (admin.tokens_file, or weir operators): it cannot change anything"}
 	refuseRight    = refusal{http.StatusForbidden, "this token may not invite machines, give operators access, get the recovery key or move the records: add the word invite to its line in admin.tokens_file, and reload. Through an edge, the token of its admin.origin_token_file needs that too"}
 	refuseWrong    = refusal{http.StatusUnauthorized, "this is not the token of the node's admin.token_file, nor one of its admin.tokens_file"}
-	refuseLogin    = refusal{http.StatusUnauthorized, "this login has expired, or its token or password was withdrawn: log in again (weir login prints a link)"}
+	refuseLogin    = refusal{http.StatusUnauthorized, "this login has expired or logged out, or its token or password was withdrawn: log in again (weir login prints a link)"}
 	refuseAfar     = refusal{http.StatusUnauthorized, "requests from other machines need the token of admin.token_file, as Authorization: Bearer TOKEN"}
 	refuseLocal    = refusal{http.StatusUnauthorized, "this needs an admin token (admin.token_file), even on the node's own machine: send Authorization: Bearer TOKEN, run weir's commands with sudo, or set admin.trust_local"}
 	refuseNoTokens = refusal{http.StatusForbidden, "requests that change something need a token, and none is configured: set admin.token_file (a reload by SIGHUP needs none)"}

@@ -32,7 +32,7 @@ const (
 )
 
 // loginToken returns a token that stands for t until it expires. It is signed with t's secret, so a node stores nothing
-// about it, and refuses it once t is gone.
+// about it until it logs out, and refuses it once t is gone.
 func loginToken(t Token, expires time.Time) string {
 	text := loginPrefix + strconv.FormatInt(expires.Unix(), 10) + "."
 	mac := hmac.New(sha256.New, []byte(t.Secret))
@@ -72,7 +72,7 @@ type loginCode struct {
 }
 
 func (l *logins) routes() []Route {
-	return []Route{{"makeLoginCode", l.makeCode}, {"logIn", l.login}}
+	return []Route{{"makeLoginCode", l.makeCode}, {"logIn", l.login}, {"logOut", l.logOut}}
 }
 
 func (l *logins) makeCode(r *http.Request) (int, any, error) {
@@ -136,7 +136,7 @@ func (l *logins) login(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	expires := loginEnd()
+	expires := l.guard.logouts.nextExpiry(api.TokenLabel + t.Name)
 	return http.StatusOK, api.Login{Token: loginToken(t, expires), Caller: api.Caller{Name: t.Name, ReadOnly: t.ReadOnly, Expires: expires}}, nil
 }
 

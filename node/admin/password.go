@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"crypto/rand"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -35,11 +36,24 @@ func (a Access) signer() (_ Token, ok bool) {
 	return all[i], true
 }
 
+// processKey is known to nobody, and ends with the process.
+var processKey = rand.Text()
+
+// passwordSigner returns what signs logins by password. A script's token does not do so alone, or its holder could log in
+// as any operator.
+func (a Access) passwordSigner() (_ Token, ok bool) {
+	t, ok := a.signer()
+	if !t.MayInvite {
+		t.Secret += processKey
+	}
+	return t, ok
+}
+
 // operatorOf returns the name and the present rights of the operator whose login by password is shown; nil: it is no such
 // login, or has ended. It checks the signature first, so strangers cause no look-up.
 func (g *guard) operatorOf(ctx context.Context, shown string, expires time.Time) (*Token, error) {
 	parts := strings.Split(shown, claimSeparator)
-	signer, ok := g.access().signer()
+	signer, ok := g.access().passwordSigner()
 	if len(parts) != 3 || !ok || g.accounts == nil || !time.Now().Before(expires) {
 		return nil, nil
 	}
@@ -63,7 +77,7 @@ func noPasswords(why string) error {
 func (l *logins) byPassword(r *http.Request, asked api.LoginRequest) (none api.Login, _ error) {
 	g := l.guard
 	by := g.caller(r)
-	signer, ok := g.access().signer()
+	signer, ok := g.access().passwordSigner()
 	switch {
 	case g.accounts == nil:
 		return none, noPasswords("it has joined no service or fleet")
@@ -80,7 +94,7 @@ func (l *logins) byPassword(r *http.Request, asked api.LoginRequest) (none api.L
 		}
 		return none, err
 	}
-	expires := loginEnd()
+	expires := g.logouts.nextExpiry(o.Name)
 	return api.Login{Token: passwordLogin(signer, o, expires), Operator: &o,
 		Caller: api.Caller{Name: o.Name, ReadOnly: o.ReadOnly, Expires: expires}}, nil
 }

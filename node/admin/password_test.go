@@ -85,6 +85,10 @@ func TestALoginByPasswordCannotBeForged(t *testing.T) {
 	f(passwordLogin(signer, carol, time.Now().Add(-time.Second)), 401)
 	f(passwordLogin(reader, carol, end), 401)
 	answers(t, post(h, api.LoginPath, carolLogsIn, asReader, operatorField+": address=192.0.2.9"), 403, "admin_token")
+	script := Token{Name: "shop", Secret: "shop-token-0123456789"}
+	access = Access{Named: []Token{script}}
+	f(passwordLogin(script, carol, end), 401)
+	answers(t, send(h, "POST", stopNews, logInCarol(t, h)), 200, "")
 	access = Access{Named: []Token{reader}}
 	f(passwordLogin(reader, carol, end), 401)
 	answers(t, post(h, api.LoginPath, carolLogsIn), 409, "admin.token_file")

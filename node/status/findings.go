@@ -75,6 +75,11 @@ func (s *Summary) find(joined []api.JoinedMachine) []Finding {
 	}
 	warned := map[string]bool{}
 	for _, m := range s.Machines {
+		if m.Edge != nil && s.members == nil { // a separate origin is in no cluster
+			for _, name := range m.Edge.Lost {
+				f.addGone(name, lostText)
+			}
+		}
 		for _, text := range m.Warnings {
 			warned[text] = true
 			f.addWarning(m.Name, text)

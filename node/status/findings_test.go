@@ -64,3 +64,11 @@ func TestAShortFirstClauseKeepsItsKeyToo(t *testing.T) {
 		}
 	}
 }
+
+// The cluster's warning ends after five minutes, and the edge is still dead.
+func TestASeparateOriginGoesOnMissingALostEdge(t *testing.T) {
+	s := Summary{Machines: []api.Machine{{Name: "origin"}, {Name: "e1", Edge: &api.MachineEdge{Lost: []string{"e2"}}}}}
+	if got, want := keysOf(s.find(nil)), []string{"edge e2[e2]"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

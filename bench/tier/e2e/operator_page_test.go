@@ -105,9 +105,11 @@ func watchFromAnEdge(t *testing.T, h *house, p *chromium.Page) {
 	p.Click("Overview")
 	p.Holds(hasPicture)
 	p.Holds(fmt.Sprintf(`localStorage['weir.login'] && !JSON.stringify(localStorage).includes(%q)`, pageEdgeToken))
+	p.Holds(`sessionStorage.copied = localStorage['weir.login'], true`)
 	p.Click("Log out")
 	p.Shows("Log in")
 	p.Holds(`localStorage.length === 0 && !` + hasPicture)
+	p.Holds(`fetch('api/v1/node', {headers: {Authorization: 'Bearer ' + sessionStorage.copied}}).then(r => { window.ofCopy = r.status }), window.ofCopy === 401`)
 }
 
 // runClusterFromPage comes from /debug/cluster, looks up who owns a URL, drains an edge and purges.

@@ -24,3 +24,22 @@ func (o *Stage) TakesReports(origin string) bool {
 	r := d.reports[origin]
 	return r != nil && r.Directory != nil && r.Reports
 }
+
+// Removed returns the last removal of each title in the directories of the origins.
+func (o *Stage) Removed() directory.Removed {
+	d := &o.directories
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	all := directory.Removed{}
+	for _, r := range d.reports {
+		if r.Directory == nil {
+			continue
+		}
+		for title, at := range r.Removed {
+			if at.After(all[title]) {
+				all[title] = at
+			}
+		}
+	}
+	return all
+}

@@ -50,6 +50,8 @@ type MachineEdge struct {
 	Draining bool   `json:"draining,omitempty"`  // True if an operator has drained it, or it is stopping.
 	NoOrigin bool   `json:"no_origin,omitempty"` // True if no origin responds to it.
 
+	Lost []string `json:"lost,omitempty"` // The first 64 edges that its cluster has lost, without those that are excused.
+
 	Bandwidth   int64   `json:"bandwidth,omitempty"` // Its overload.bandwidth in bits a second, if that is set.
 	Uplink      int64   `json:"uplink,omitempty"`    // The speed of its uplink in bits a second, if it has detected that.
 	Learned     bool    `json:"learned,omitempty"`   // True if it has learned that speed from its viewers' connections.

@@ -38,7 +38,12 @@ type Directory struct {
 	Settings *Settings `json:"settings,omitempty"` // nil: the service has none
 
 	Reports bool `json:"reports,omitempty"` // the origin takes the reports of its edges
+
+	Removed Removed `json:"removed,omitempty"` // lately, at this origin; edges revoke their links to those titles
 }
+
+// Removed says when titles were removed, by paths such as /live/news.
+type Removed map[string]time.Time
 
 // Settings are those of the service that concern edges.
 type Settings struct {

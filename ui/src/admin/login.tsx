@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { Wordmark } from "../design/icons";
 import { ApiError, api, asError, body, Card, Dialog, Field, Form, fieldError, Note, type Submit, toast } from "./ui";
-import { token, waiting } from "./ui/api";
+import { authorization, token, waiting } from "./ui/api";
 import { described } from "./ui/node";
 
 /** linkError says why the link that opened the page did not log in. */
@@ -29,10 +29,14 @@ export async function followLink() {
   }
 }
 
-/** logOut also drops all that the page has read. */
-export function logOut() {
+/** logOut ends the login at the node, and drops all that the page has read. */
+export async function logOut() {
+  // The typed client would ask for a new login if this one has ended already.
+  const request = { method: "POST", headers: authorization(), signal: AbortSignal.timeout(5000) };
+  const response = await fetch(new URL("api/v1/logout", document.baseURI), request).catch(() => null);
   token.value = "";
-  location.reload();
+  if (response?.ok || response?.status === 401) location.reload();
+  else toast("This browser has forgotten its login, but the node has not confirmed that it has ended.", "warn");
 }
 
 function release(loggedIn: boolean) {
