@@ -21,7 +21,7 @@ func TestAnOriginListsItsChannelsBehindTheAccessCheck(t *testing.T) {
 	pushClip(t, o.Addrs().Ingest, "", "news")
 	eventually(t, "the channel to be listed", func() bool {
 		_, body := ask(t, "GET", url, origin.PullKeyHeader, key)
-		return body == `{"channels":{"news":{}},"rights":[],"reports":true}`
+		return body == `{"channels":{"news":{}},"rights":[],"rights_versions":{},"reports":true}`
 	})
 
 	ec := edgeConfig("http://" + o.Addrs().Viewers)
