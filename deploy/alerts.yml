@@ -22,14 +22,14 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} had {{ $value }} refusals or losses in 5 min: {{ $labels.cause }}"
-          action: "weir status and the node's /-/ready say what to do.{{ with $labels.key }} The config key is {{ . }}.{{ end }}"
+          action: "weir status says what to do.{{ with $labels.key }} The config key is {{ . }}.{{ end }}"
 
       - alert: WeirRefusesOrLoses
         expr: weir_node_recent_losses > 0 unless weir_node_recent_losses{cause!~"client_.+|cache_disk_.+"} >= 20
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} had {{ $value }} refusals or losses in 5 min: {{ $labels.cause }}"
-          action: "weir status and the node's /-/ready say what to do.{{ with $labels.key }} The config key is {{ . }}.{{ end }}"
+          action: "weir status says what to do.{{ with $labels.key }} The config key is {{ . }}.{{ end }}"
 
       - alert: WeirLimitIsNear
         expr: weir_node_limit_near == 1 unless weir_node_recent_losses > 0
@@ -37,7 +37,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is close to a limit: {{ $labels.cause }}"
-          action: "weir status and the node's /-/ready say what to do.{{ with $labels.key }} The config key is {{ . }}.{{ end }}"
+          action: "weir status says what to do.{{ with $labels.key }} The config key is {{ . }}.{{ end }}"
 
       - alert: WeirNodesDiffer
         expr: max by (key) (weir_node_difference) == 1
@@ -116,7 +116,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} has no valid certificate for {{ $value }} of its names"
-          action: "Viewers cannot use HTTPS there. /-/ready and the log say why: docs/https.md."
+          action: "Viewers cannot use HTTPS there. weir status and the log say why: docs/https.md."
 
       - alert: WeirCertificateNotRenewed
         expr: weir_acme_names{state="renewing"} > 0
@@ -124,7 +124,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} cannot renew the certificates of {{ $value }} of its names"
-          action: "They are still valid. /-/ready and the log say why: docs/https.md."
+          action: "They are still valid. weir status and the log say why: docs/https.md."
 
       # Both origins of a pair count each gap and part, so a sum would count them twice.
       - alert: WeirGaps
@@ -164,7 +164,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} does not reach the other origin of its pair"
-          action: "It serves alone; /-/ready and its log say why. Start the other origin. If both report this, the pair is split: check the network, peer.origins and peer.key_file."
+          action: "It serves alone; weir status and its log say why. Start the other origin. If both report this, the pair is split: check the network, peer.origins and peer.key_file."
 
       # A new origin copies the whole DVR, which takes a while. Videos can take hours: where they are all that it
       # lacks, WeirPeerWarnings and WeirFilmsNotCopied report a copy that fails.
@@ -174,7 +174,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has been behind its peer for 15 minutes"
-          action: "Do not stop the peer: it alone has what /-/ready lists as behind. If weir_origin_peer_bytes_total grows faster than the channels' bitrates, wait. If not, check the link between the origins, the disk and the log."
+          action: "Do not stop the peer: it alone has what weir status lists as behind. If weir_origin_peer_bytes_total grows faster than the channels' bitrates, wait. If not, check the link between the origins, the disk and the log."
 
       - alert: WeirPeerWarnings
         expr: weir_origin_peer_warnings > 0
@@ -182,7 +182,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} warning(s) about its pair"
-          action: "/-/ready names each, such as clocks or configs that differ, or a full disk. Fix them before one origin has to stand in for the other."
+          action: "weir status names each, such as clocks or configs that differ, or a full disk. Fix them before one origin has to stand in for the other."
 
       # An encoder counts once, however many origins it pushes to. Origins forget an encoder an hour after its last
       # push, which ends this alert, unless channels.*.encoders names it.
@@ -209,7 +209,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "the disk of {{ $labels.instance }} is {{ $labels.state }}"
-          action: "Live goes on; DVR and restarts lose what is published now. /-/ready has the error: give it room (df, weir vod remove), or replace the disk."
+          action: "Live goes on; DVR and restarts lose what is published now. weir status has the error: give it room (df, weir vod remove), or replace the disk."
 
       - alert: WeirGuideRunsOut
         expr: (weir_catalog_guide_end_timestamp_seconds > 0) - time() < 6 * 3600
@@ -217,7 +217,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "the programme guide of {{ $labels.instance }} ends within six hours"
-          action: "Renew the sources of catalog.guide. If one is broken, /-/ready says why."
+          action: "Renew the sources of catalog.guide. If one is broken, weir status says why."
 
       - alert: WeirRecordingFailed
         expr: weir_catalog_recordings{state="failed"} > 0
@@ -240,7 +240,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} cannot use its bucket"
-          action: "Live channels go on. Videos and the archive play only from caches, and the archive falls behind. /-/ready has the cause; weir check --bucket tries a remedy."
+          action: "Live channels go on. Videos and the archive play only from caches, and the archive falls behind. weir status has the cause; weir check --bucket tries a remedy."
 
       - alert: WeirDatabaseFails
         expr: weir_database_up == 0
@@ -248,7 +248,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} cannot use its database"
-          action: "Channels stay on air, but changes are refused and no channel moves if an origin fails. /-/ready has the cause."
+          action: "Channels stay on air, but changes are refused and no channel moves if an origin fails. weir status has the cause."
 
       # A node without the database knows only what it saw last, so these rules leave it out.
       - alert: WeirFleetNodeDead
@@ -294,7 +294,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "the key server fails for {{ $value }} title(s) of {{ $labels.instance }}"
-          action: "Channels keep their last key, and titles that never had one are not served. /-/ready names the title, the key and the fault: check drm.key_server, and ask the vendor."
+          action: "Channels keep their last key, and titles that never had one are not served. weir status names the title, the key and the fault: check drm.key_server, and ask the vendor."
 
       - alert: WeirKeySecretFails
         expr: weir_origin_key_secret_failing == 1
@@ -302,7 +302,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} lacks the secret of its content keys"
-          action: "Encrypted titles are not served, at the latest after a restart. /-/ready names the file: copy it from a backup or another origin."
+          action: "Encrypted titles are not served, at the latest after a restart. weir status names the file: copy it from a backup or another origin."
 
       - alert: WeirChannelCannotBeEncrypted
         expr: weir_origin_unencryptable_channels > 0
@@ -310,7 +310,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} does not serve {{ $value }} channel(s) that it cannot encrypt"
-          action: "/-/ready names the channel and the cause. Choose encryption: aes-128, or let weir encode the channel."
+          action: "weir status names the channel and the cause. Choose encryption: aes-128, or let weir encode the channel."
 
       - alert: WeirStoreNotAdopted
         expr: weir_records_adopted == 0
@@ -318,7 +318,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "the store of {{ $labels.instance }}, or that of its peer, is foreign or restored"
-          action: "Live channels go on, but changes to videos and channels are refused or not copied. /-/ready says what weir found: correct store.dir, or run weir store adopt."
+          action: "Live channels go on, but changes to videos and channels are refused or not copied. weir status says what weir found: correct store.dir, or run weir store adopt."
 
       - alert: WeirStoreConflicts
         expr: weir_records_conflicts > 0
@@ -348,7 +348,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is more than 15 minutes behind with its uploads to the archive"
-          action: "The disk keeps what is not uploaded while it has room. /-/ready and the log have the error: fix the bucket (store.s3) or the way to it."
+          action: "The disk keeps what is not uploaded while it has room. weir status and the log have the error: fix the bucket (store.s3) or the way to it."
 
       - alert: WeirArchiveLoses
         expr: |
@@ -371,7 +371,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has found damaged or missing files of videos"
-          action: "/-/ready names the videos. Adding one again repairs it."
+          action: "weir status names the videos. Adding one again repairs it."
 
       - alert: WeirFilmsNotCopied
         expr: weir_films_uncopied > 0 and delta(weir_films_uncopied[1h]) >= 0
@@ -379,7 +379,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} cannot copy videos from the other origin, or into its bucket"
-          action: "They exist only once. /-/ready says why."
+          action: "They exist only once. weir status says why."
 
       - alert: WeirStoreDamaged
         expr: |

@@ -276,7 +276,7 @@ tests:
           - exp_labels: {severity: page, instance: edge2, state: missing}
             exp_annotations:
               summary: "edge2 has no valid certificate for 1 of its names"
-              action: "Viewers cannot use HTTPS there. /-/ready and the log say why: docs/https.md."
+              action: "Viewers cannot use HTTPS there. weir status and the log say why: docs/https.md."
       - alertname: WeirCertificateNotRenewed
         eval_time: 2h
       - alertname: WeirCertificateNotRenewed
@@ -285,7 +285,7 @@ tests:
           - exp_labels: {severity: ticket, instance: edge2, state: renewing}
             exp_annotations:
               summary: "edge2 cannot renew the certificates of 2 of its names"
-              action: "They are still valid. /-/ready and the log say why: docs/https.md."
+              action: "They are still valid. weir status and the log say why: docs/https.md."
 
   # One origin finds a damaged video and cannot copy another; the second moves many videos into its bucket.
   - interval: 5m
@@ -303,7 +303,7 @@ tests:
           - exp_labels: {severity: ticket, instance: origin1}
             exp_annotations:
               summary: "origin1 has found damaged or missing files of videos"
-              action: "/-/ready names the videos. Adding one again repairs it."
+              action: "weir status names the videos. Adding one again repairs it."
       - alertname: WeirFilmsNotCopied
         eval_time: 100m
       - alertname: WeirFilmsNotCopied
@@ -312,7 +312,7 @@ tests:
           - exp_labels: {severity: ticket, instance: origin1}
             exp_annotations:
               summary: "origin1 cannot copy videos from the other origin, or into its bucket"
-              action: "They exist only once. /-/ready says why."
+              action: "They exist only once. weir status says why."
 
   # The bucket of an origin is away until its disk is full.
   - interval: 1m
@@ -329,7 +329,7 @@ tests:
           - exp_labels: {severity: ticket, instance: origin}
             exp_annotations:
               summary: "origin is more than 15 minutes behind with its uploads to the archive"
-              action: "The disk keeps what is not uploaded while it has room. /-/ready and the log have the error: fix the bucket (store.s3) or the way to it."
+              action: "The disk keeps what is not uploaded while it has room. weir status and the log have the error: fix the bucket (store.s3) or the way to it."
       - alertname: WeirArchiveLoses
         eval_time: 20m
       - alertname: WeirArchiveLoses
@@ -353,7 +353,7 @@ tests:
           - exp_labels: {severity: page, instance: origin}
             exp_annotations:
               summary: "origin cannot use its bucket"
-              action: "Live channels go on. Videos and the archive play only from caches, and the archive falls behind. /-/ready has the cause; weir check --bucket tries a remedy."
+              action: "Live channels go on. Videos and the archive play only from caches, and the archive falls behind. weir status has the cause; weir check --bucket tries a remedy."
 
   # The database is away for five minutes.
   - interval: 1m
@@ -366,7 +366,7 @@ tests:
           - exp_labels: {severity: page, instance: origin}
             exp_annotations:
               summary: "origin cannot use its database"
-              action: "Channels stay on air, but changes are refused and no channel moves if an origin fails. /-/ready has the cause."
+              action: "Channels stay on air, but changes are refused and no channel moves if an origin fails. weir status has the cause."
       - alertname: WeirDatabaseFails
         eval_time: 6m
 
@@ -443,7 +443,7 @@ tests:
           - exp_labels: {severity: page, instance: origin}
             exp_annotations:
               summary: "the store of origin, or that of its peer, is foreign or restored"
-              action: "Live channels go on, but changes to videos and channels are refused or not copied. /-/ready says what weir found: correct store.dir, or run weir store adopt."
+              action: "Live channels go on, but changes to videos and channels are refused or not copied. weir status says what weir found: correct store.dir, or run weir store adopt."
       - alertname: WeirStoreNotAdopted
         eval_time: 6m
       - alertname: WeirStoreConflicts
@@ -489,7 +489,7 @@ tests:
           - exp_labels: {severity: page, instance: origin, state: full}
             exp_annotations:
               summary: "the disk of origin is full"
-              action: "Live goes on; DVR and restarts lose what is published now. /-/ready has the error: give it room (df, weir vod remove), or replace the disk."
+              action: "Live goes on; DVR and restarts lose what is published now. weir status has the error: give it room (df, weir vod remove), or replace the disk."
       - alertname: WeirStoreFullOrFailing
         eval_time: 14m
       - alertname: WeirStoreLoses
@@ -831,7 +831,7 @@ tests:
           - exp_labels: {severity: ticket, instance: origin1}
             exp_annotations:
               summary: "origin1 does not reach the other origin of its pair"
-              action: "It serves alone; /-/ready and its log say why. Start the other origin. If both report this, the pair is split: check the network, peer.origins and peer.key_file."
+              action: "It serves alone; weir status and its log say why. Start the other origin. If both report this, the pair is split: check the network, peer.origins and peer.key_file."
       - {alertname: WeirPeerBehind, eval_time: 11m}
       - alertname: WeirPeerBehind
         eval_time: 18m
@@ -839,7 +839,7 @@ tests:
           - exp_labels: {severity: ticket, instance: origin3}
             exp_annotations:
               summary: "origin3 has been behind its peer for 15 minutes"
-              action: "Do not stop the peer: it alone has what /-/ready lists as behind. If weir_origin_peer_bytes_total grows faster than the channels' bitrates, wait. If not, check the link between the origins, the disk and the log."
+              action: "Do not stop the peer: it alone has what weir status lists as behind. If weir_origin_peer_bytes_total grows faster than the channels' bitrates, wait. If not, check the link between the origins, the disk and the log."
       - {alertname: WeirPeerWarnings, eval_time: 2m}
       - alertname: WeirPeerWarnings
         eval_time: 7m
@@ -847,7 +847,7 @@ tests:
           - exp_labels: {severity: ticket, instance: origin3}
             exp_annotations:
               summary: "origin3 has 2 warning(s) about its pair"
-              action: "/-/ready names each, such as clocks or configs that differ, or a full disk. Fix them before one origin has to stand in for the other."
+              action: "weir status names each, such as clocks or configs that differ, or a full disk. Fix them before one origin has to stand in for the other."
 
   # A pair, where each origin reports every encoder. news loses b, sport one of three, and film never had a standby.
   # news flaps; sport has four failovers, which both origins count.
@@ -939,7 +939,7 @@ tests:
           - exp_labels: {severity: ticket, instance: origin1}
             exp_annotations:
               summary: "the programme guide of origin1 ends within six hours"
-              action: "Renew the sources of catalog.guide. If one is broken, /-/ready says why."
+              action: "Renew the sources of catalog.guide. If one is broken, weir status says why."
       - alertname: WeirRecordingFailed
         eval_time: 12m
         exp_alerts:
@@ -961,7 +961,7 @@ tests:
           - exp_labels: {severity: page, instance: origin1}
             exp_annotations:
               summary: "the key server fails for 1 title(s) of origin1"
-              action: "Channels keep their last key, and titles that never had one are not served. /-/ready names the title, the key and the fault: check drm.key_server, and ask the vendor."
+              action: "Channels keep their last key, and titles that never had one are not served. weir status names the title, the key and the fault: check drm.key_server, and ask the vendor."
       - {alertname: WeirKeySecretFails, eval_time: 4m}
       - alertname: WeirKeySecretFails
         eval_time: 8m
@@ -969,7 +969,7 @@ tests:
           - exp_labels: {severity: page, instance: origin1}
             exp_annotations:
               summary: "origin1 lacks the secret of its content keys"
-              action: "Encrypted titles are not served, at the latest after a restart. /-/ready names the file: copy it from a backup or another origin."
+              action: "Encrypted titles are not served, at the latest after a restart. weir status names the file: copy it from a backup or another origin."
 
   - name: a channel that cannot be encrypted
     interval: 1m
@@ -983,7 +983,7 @@ tests:
           - exp_labels: {severity: page, instance: origin1}
             exp_annotations:
               summary: "origin1 does not serve 1 channel(s) that it cannot encrypt"
-              action: "/-/ready names the channel and the cause. Choose encryption: aes-128, or let weir encode the channel."
+              action: "weir status names the channel and the cause. Choose encryption: aes-128, or let weir encode the channel."
 
   - name: a file that does not become a video
     interval: 1m
@@ -1030,7 +1030,7 @@ tests:
           - exp_labels: {severity: page, instance: tv, cause: store_memory, key: origin.store.memory}
             exp_annotations:
               summary: "tv had 60 refusals or losses in 5 min: store_memory"
-              action: "weir status and the node's /-/ready say what to do. The config key is origin.store.memory."
+              action: "weir status says what to do. The config key is origin.store.memory."
       - alertname: WeirRefusesOrLosesMuch
         eval_time: 6m
       - alertname: WeirRefusesOrLoses
@@ -1039,7 +1039,7 @@ tests:
           - exp_labels: {severity: ticket, instance: tv, cause: client_rate, key: edge.clients.rate}
             exp_annotations:
               summary: "tv had 900 refusals or losses in 5 min: client_rate"
-              action: "weir status and the node's /-/ready say what to do. The config key is edge.clients.rate."
+              action: "weir status says what to do. The config key is edge.clients.rate."
       - alertname: WeirRefusesOrLoses
         eval_time: 6m
       - alertname: WeirLimitIsNear
@@ -1048,7 +1048,7 @@ tests:
           - exp_labels: {severity: ticket, instance: tv, cause: open_files}
             exp_annotations:
               summary: "tv is close to a limit: open_files"
-              action: "weir status and the node's /-/ready say what to do."
+              action: "weir status says what to do."
       - alertname: WeirLimitIsNear
         eval_time: 6m
 

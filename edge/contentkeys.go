@@ -167,7 +167,7 @@ func (s *keyServer) fetch(ctx context.Context, name keyAddress) (key contentkey.
 	case resp.Status == http.StatusForbidden:
 		return key, contentkey.Refusal(http.StatusBadGateway, "the origin refuses keys to this edge: it needs an access.mode other than open, and drm.public if a proxy or another edge is between them")
 	case resp.Status != http.StatusOK || resp.Body == nil:
-		return key, contentkey.Refusal(http.StatusBadGateway, "the origin responds with %d to the request for a key: see its log and /-/ready", resp.Status)
+		return key, contentkey.Refusal(http.StatusBadGateway, "the origin responds with %d to the request for a key: see its log and weir status", resp.Status)
 	}
 	body, err := web.ReadAll(ctx, resp.Body, int64(len(key.Key)))
 	if err != nil || len(body) != len(key.Key) {

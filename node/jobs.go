@@ -208,7 +208,7 @@ func removeFilm(ctx context.Context, library *film.Library, name, version string
 	case isAsset && !listed: // an asset does not wait for the bucket
 		return false, nil
 	case !library.Loaded():
-		return false, api.Errorf(http.StatusServiceUnavailable, "storage", "the list of videos has not been read yet: /-/ready says why")
+		return false, api.Errorf(http.StatusServiceUnavailable, "storage", "the list of videos has not been read yet: weir status says why")
 	}
 	err := library.RemoveVersion(ctx, name, version)
 	if errors.Is(err, film.ErrNotFound) {

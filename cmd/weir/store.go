@@ -47,7 +47,7 @@ func (c *storeAdoptCmd) Run(ctx context.Context, e env) error {
 	}
 	return callAPI(&c.operatorFlags, e, func(client *api.Client) (api.Adoption, error) { return client.Adopt(ctx) }, func(a api.Adoption) error {
 		if !a.Adopted {
-			_, err := fmt.Fprintln(e.out, "Nothing has changed: this origin has not found its store foreign or restored. Its /-/ready says if the other origin's is.")
+			_, err := fmt.Fprintln(e.out, "Nothing has changed: this origin has not found its store foreign or restored. weir status says if the other origin's is.")
 			return err
 		}
 		fmt.Fprintln(e.out, "The store is adopted: it adds what only it had, and has yielded where the records differed.")

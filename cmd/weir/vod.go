@@ -45,7 +45,7 @@ func (c *vodListCmd) Run(ctx context.Context, e env) error {
 		return printJSON(e, all)
 	}
 	if all.FilmsUnknown {
-		fmt.Fprintln(e.err, "Videos may be missing here: the origin has not read their list yet, and its /-/ready says why.")
+		fmt.Fprintln(e.err, "Videos may be missing here: the origin has not read their list yet, and weir status says why.")
 	}
 	switch {
 	case len(all.Assets)+len(all.Films) == 0:

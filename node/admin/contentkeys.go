@@ -30,7 +30,7 @@ func (a Encryption) listKeys(r *http.Request, prefix string, kind catalog.Kind) 
 	for _, scheme := range setting.Each() {
 		uses, err := a.Keys.Uses(ctx, prefix+name, scheme, since)
 		if err != nil {
-			return 0, nil, api.Errorf(http.StatusServiceUnavailable, "content_key", "%w: /-/ready says why", err)
+			return 0, nil, api.Errorf(http.StatusServiceUnavailable, "content_key", "%w: weir status says why", err)
 		}
 		for _, u := range uses {
 			key := api.ContentKey{ID: u.ID.UUID(), Scheme: policy.SchemeName(scheme), Vendor: u.Vendors, From: u.From.UTC(), Until: u.Until.UTC()}

@@ -82,7 +82,7 @@ func (e *epg) current(ctx context.Context, v *view, now time.Time) (*epgText, er
 	if last := e.last.Load(); last != nil {
 		return last, nil
 	}
-	return nil, response.Errorf(http.StatusServiceUnavailable, "disk", "the EPG cannot be written: /-/ready says why")
+	return nil, response.Errorf(http.StatusServiceUnavailable, "disk", "the EPG cannot be written: weir status says why")
 }
 
 // hourAt returns the hour from which the EPG counts its past and its future. The caller holds e.mu.

@@ -37,7 +37,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Name: "weir_origin_peer_behind", Help: "Channels and collections that this origin is copying from the other.",
 		}, nil),
 		warnings: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "weir_origin_peer_warnings", Help: "Warnings about the pair of origins: /-/ready lists them.",
+			Name: "weir_origin_peer_warnings", Help: "Warnings about the pair of origins: weir status lists them.",
 		}, nil),
 		sent: bytes.WithLabelValues("sent"), received: bytes.WithLabelValues("received"),
 		wait: f.NewHistogram(prometheus.HistogramOpts{
