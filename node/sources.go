@@ -1,6 +1,7 @@
 package node
 
 import (
+	"weir/internal/transport/dns"
 	"weir/node/admin"
 	"weir/node/channels"
 	"weir/node/sources"
@@ -20,8 +21,8 @@ type sourcesOptions struct {
 func serveSources(env *originEnv, with sourcesOptions) {
 	o := sources.Options{Store: with.store, Lineup: with.channels.lineup, Sync: with.records.sync,
 		Leads: with.others.mayRefreshSources, Sells: with.subscribers.Sells, PackagesBy: with.subscribers.PackagesBy,
-		Begin: func() (*channels.Import, error) { return with.channels.transcoder.NewImport(with.listings.refresh()) },
-		Log:   env.log, Registerer: env.registry}
+		Begin:  func() (*channels.Import, error) { return with.channels.transcoder.NewImport(with.listings.refresh()) },
+		Lookup: dns.Lookup, Log: env.log, Registerer: env.registry}
 	if f := with.others.fleet; f != nil {
 		o.Leases = with.records.database
 		o.Node = f.Name()

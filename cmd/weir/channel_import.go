@@ -63,7 +63,8 @@ func runImport(f *operatorFlags, e env, dry bool, request func(*api.Client) (api
 
 // sendList reads a list on this machine, and imports its entries.
 func sendList(ctx context.Context, e env, client *api.Client, list string, r api.ImportRequest) (api.Import, error) {
-	all, err := readList(ctx, e, list, input.Rules{Fenced: r.AllowPrivate == nil || !*r.AllowPrivate, Unverified: r.VerifyTLS != nil && !*r.VerifyTLS})
+	rules := input.Rules{Fenced: r.AllowPrivate == nil || !*r.AllowPrivate, Own: iptv.Host(list), Unverified: r.VerifyTLS != nil && !*r.VerifyTLS}
+	all, err := readList(ctx, e, list, rules)
 	if err != nil {
 		return api.Import{}, err
 	}

@@ -22,7 +22,7 @@ import (
 var ErrNoURL = errors.New("it is no http or https URL")
 
 // Fetch returns the entries of the list at a URL. Its errors name only the host, since the rest is the operator's account.
-// The rules are for its redirects too, and their own host is the URL's.
+// The rules are for its redirects too.
 func Fetch(ctx context.Context, url string, limit int, rules input.Rules) ([]Entry, error) {
 	var all []Entry
 	text, err := download(ctx, url, limit, rules)
@@ -44,7 +44,6 @@ func download(ctx context.Context, url string, limit int, rules input.Rules) ([]
 	if err != nil || in.Address() == nil {
 		return nil, ErrNoURL
 	}
-	rules.Own = in.Host()
 	in = in.Under(rules)
 	text, err := get(ctx, &in, limit)
 	if e, ok := errors.AsType[*net.OpError](err); ok && e.Source != nil { // its port would make each error a new one

@@ -17,7 +17,7 @@ func (p *plan) setDetails(name string, m member, isFirst bool) bool {
 	}
 	before, _ := p.lineup.Catalog.Imported(name)
 	inFile := new(p.lineup.Config().Channels.Named[name].Listing).Entry()
-	next := catalog.Imported{Edit: p.detailsOf(m.Entry, inFile), Host: p.source.host()}
+	next := catalog.Imported{Edit: p.detailsOf(m.Entry, inFile), Host: p.source.own()}
 	next.Order = new(p.source.Rank*placesPerSource + m.Position)
 	if !m.Left.IsZero() {
 		next.Hidden = new(true)

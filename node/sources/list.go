@@ -20,6 +20,7 @@ type list struct {
 	from     place
 	entries  []iptv.Entry
 	complete bool // a channel that it lacks has left it
+	outside  bool // it has come from a public address
 	guides   []string
 	account  *iptv.Account // nil: none is known
 }
@@ -36,6 +37,7 @@ func fetch(ctx context.Context, from place, rules input.Rules) (l list, err erro
 	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
 	defer cancel()
 	l = list{from: from, complete: true}
+	ctx = l.noteOutside(ctx)
 	if from.Username == "" {
 		if l.entries, err = iptv.Fetch(ctx, from.URL, maxFetched, rules); err == nil {
 			l.guides = iptv.Guides(l.entries, nil)

@@ -34,6 +34,7 @@ type plan struct {
 	source  source
 	members map[string]member
 	removes bool
+	orphans []records.Change // of a removal
 
 	details map[string]catalog.Imported // that change
 	radios  []string                    // the new channels that are radio stations
@@ -115,6 +116,7 @@ func (p *plan) changes() (all []records.Change) {
 	switch {
 	case p.removes:
 		put(p.name, nil)
+		all = append(all, p.orphans...)
 	case len(all) > 0:
 		p.source.Changed = p.now
 		put(p.name, jsonOf(p.source))

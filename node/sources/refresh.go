@@ -79,7 +79,9 @@ func (s *Service) Run(ctx context.Context) error {
 	var refreshing sync.WaitGroup
 	defer refreshing.Wait()
 	refreshing.Go(func() {
+		located := map[string]string{}
 		for now := range loop.Every(ctx, lookEvery) {
+			s.locate(ctx, located)
 			s.refreshDue(ctx, now)
 		}
 	})

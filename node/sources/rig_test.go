@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -40,6 +41,7 @@ type rig struct {
 	db         *countingStore
 	lineup     *channels.Lineup
 	transcoder *channels.Transcoder
+	addresses  map[string][]netip.Addr // by host
 	log        strings.Builder
 }
 
@@ -87,10 +89,11 @@ func (r *rig) restart() {
 	store, err := Open(r.t.Context(), r.db)
 	r.ok(err)
 	r.Service = New(Options{Store: store, Lineup: r.lineup, Log: slog.New(slog.NewTextHandler(&r.log, nil)),
-		Begin: func() (*channels.Import, error) { return r.transcoder.NewImport(nil) },
-		Sync:  func(context.Context) error { return nil },
-		Leads: func() bool { return true },
-		Sells: func(group string) bool { return group == "Sold" },
+		Begin:  func() (*channels.Import, error) { return r.transcoder.NewImport(nil) },
+		Sync:   func(context.Context) error { return nil },
+		Lookup: func(_ context.Context, host string) ([]netip.Addr, error) { return r.addresses[host], nil },
+		Leads:  func() bool { return true },
+		Sells:  func(group string) bool { return group == "Sold" },
 		PackagesBy: func(_ string, groups []string) []string { // each of these groups has a package of its name
 			return slices.DeleteFunc([]string{"Basic", "Sold"}, func(name string) bool { return !slices.Contains(groups, name) })
 		}})

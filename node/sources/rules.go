@@ -1,7 +1,9 @@
 package sources
 
 import (
+	"cmp"
 	"context"
+	"strings"
 
 	"weir/encoder/input"
 	"weir/internal/protocol/api"
@@ -10,7 +12,7 @@ import (
 
 // rules returns those for the list's URL, its streams and its EPG.
 func (s *source) rules() input.Rules {
-	return input.Rules{Fenced: !s.AllowPrivate, Own: s.host(), Unverified: s.Unverified || input.IsUnverified(s.URL)}
+	return input.Rules{Fenced: !s.AllowPrivate, Own: s.own(), Unverified: s.Unverified || input.IsUnverified(s.URL)}
 }
 
 // rulesFor returns those for the URL of a request, before it is known which source it is for.
@@ -20,7 +22,8 @@ func (s *state) rulesFor(r *api.ImportRequest) input.Rules {
 		x = *named
 	}
 	x.trust(r.AllowPrivate, r.VerifyTLS)
-	return input.Rules{Fenced: !x.AllowPrivate, Unverified: x.Unverified}
+	x.URL = strings.TrimSpace(cmp.Or(r.URL, r.From))
+	return x.rules()
 }
 
 // trust takes the operator's choices; nil: there is no new one.
@@ -40,11 +43,15 @@ func (s *Store) Rules(ctx context.Context, channel, text string) (rules input.Ru
 	if err != nil {
 		return rules, err
 	}
+	isListed := false
 	for _, name := range all.names() {
 		m, isMember := all.members[name][channel]
 		if isMember && !rules.Fenced && iptv.Address(m.Input) == iptv.Address(text) {
-			rules = all.sources[name].rules()
+			rules, isListed = all.sources[name].rules(), true
 		}
+	}
+	if !isListed {
+		rules = all.orphans[channel].rulesOf(text)
 	}
 	return rules, nil
 }
@@ -55,6 +62,6 @@ func (p *plan) checkInput(text string) error {
 	if err != nil {
 		return err
 	}
-	in = in.Under(input.Rules{Fenced: !p.source.AllowPrivate, Own: p.source.host()})
+	in = in.Under(input.Rules{Fenced: !p.source.AllowPrivate, Own: p.source.own()})
 	return in.CheckAddress()
 }

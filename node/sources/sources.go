@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -38,6 +39,8 @@ type Options struct {
 	Sells func(group string) bool
 	// PackagesBy returns the packages that have a channel only because it is in these groups, by name.
 	PackagesBy func(channel string, groups []string) []string
+	// Lookup returns the addresses of a host.
+	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 
 	Leases records.Leases // decide which origin of a fleet refreshes a source; nil: there is no fleet
 	Node   string         // its name there
@@ -114,7 +117,7 @@ func (s *Service) Change(ctx context.Context, name string, to api.SourceSettings
 	return result.Source, err
 }
 
-// Remove forgets a source. Its channels stay as they are, but a backup takes its inputs with it.
+// Remove forgets a source. Its channels stay as they are, under its rules, but a backup takes its inputs with it.
 func (s *Service) Remove(ctx context.Context, name string) (*api.Source, error) {
 	result, err := s.changeSource(ctx, name, false, func(p *plan) error {
 		for _, other := range p.all.names() {
@@ -125,6 +128,7 @@ func (s *Service) Remove(ctx context.Context, name string) (*api.Source, error) 
 		if p.source.BackupOf != "" {
 			p.leaveAllBut(nil)
 		}
+		p.orphans = p.leaveRules()
 		clear(p.members)
 		p.removes = true
 		return nil

@@ -20,6 +20,7 @@ import (
 )
 
 // kind is that of the records: a source under its name, and each of its members under SOURCE/CHANNEL.
+// Orphans are stored like the members of [removed].
 const kind = "source"
 
 // A place is where a list comes from.
@@ -51,14 +52,14 @@ type source struct {
 	Allowed int           `json:"allowed,omitempty"` // connections
 	Hosts   []string      `json:"hosts,omitempty"`   // of its streams
 	Home    string        `json:"home,omitempty"`    // the one of those that all streams of a file once had
+	Outside string        `json:"outside,omitempty"` // its host, once that has had a public address
 	Guides  []string      `json:"guides,omitempty"`
 	Dropped []api.Dropped `json:"dropped,omitempty"`
 	Changed time.Time     `json:"changed,omitzero"`
 	Problem string        `json:"problem,omitempty"`
 }
 
-// host returns the one private host that the source's streams, logos and EPG may be on. A file has one if all its streams
-// have it, and keeps it when others join them.
+// host returns that of the list. A file has one if all its streams have it, and keeps it when others join them.
 func (s *source) host() string {
 	if s.URL == "" && len(s.Hosts) == 1 {
 		return s.Hosts[0]
@@ -88,6 +89,7 @@ func inOrder(members map[string]member) []string {
 type state struct {
 	sources  map[string]*source
 	members  map[string]map[string]member // by source and channel
+	orphans  map[string]orphan            // by channel
 	versions map[string]int64             // by key
 	limits   map[string]int               // of connections, by host
 	guides   *Guides
@@ -101,13 +103,17 @@ func (s *state) names() []string {
 
 // with returns the state after some changes.
 func (s *state) with(changes []records.Record) *state {
-	next := &state{sources: maps.Clone(s.sources), members: maps.Clone(s.members), versions: maps.Clone(s.versions), guides: s.guides}
+	next := &state{sources: maps.Clone(s.sources), members: maps.Clone(s.members), orphans: maps.Clone(s.orphans), versions: maps.Clone(s.versions), guides: s.guides}
 	copied := map[string]bool{}
 	for _, r := range changes {
 		next.versions[r.Key] = r.Version
 		name, channel, isMember := strings.Cut(r.Key, "/")
 		if !isMember {
 			decode(next.sources, name, r.Value)
+			continue
+		}
+		if name == removed {
+			decode(next.orphans, channel, r.Value)
 			continue
 		}
 		if !copied[name] {
@@ -206,7 +212,7 @@ type Store struct {
 func Open(ctx context.Context, from records.Store) (*Store, error) {
 	s := &Store{}
 	s.feed = records.NewFeed(from, kind, func(page []records.Record) { s.unread = append(s.unread, page...) })
-	empty := &state{sources: map[string]*source{}, members: map[string]map[string]member{}, versions: map[string]int64{}}
+	empty := &state{sources: map[string]*source{}, members: map[string]map[string]member{}, orphans: map[string]orphan{}, versions: map[string]int64{}}
 	s.current.Store(empty.with(nil))
 	_, err := s.read(ctx)
 	return s, err

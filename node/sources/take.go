@@ -42,6 +42,9 @@ func (p *plan) take(l list, entries []api.Entry, skipped []api.Imported) error {
 		return err
 	}
 	p.noteHosts(items, l.complete)
+	if l.outside {
+		p.putOutside(iptv.Host(l.from.URL))
+	}
 	if l.complete || l.from != (place{}) {
 		p.noteAccount(l)
 	}

@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -110,4 +112,67 @@ func TestAMoveBetweenPackagesWaitsForTheOperator(t *testing.T) {
 	r.is([]any{r.groups("b"), len(r.Warnings())}, "[[[Sold]] 1]")
 	r.set("partner", api.SourceSettings{FollowGroups: new(true)})
 	r.is([]any{r.groups("b", "e"), r.Warnings()}, "[[[Basic] [Basic]] []]")
+}
+
+// A partner's server can still redirect after the operator has removed the list.
+func TestARemovedListsInputsKeepItsRules(t *testing.T) {
+	r := newRig(t)
+	remove := func() {
+		_, err := r.Remove(t.Context(), "list")
+		r.ok(err)
+		r.restart()
+	}
+	r.is(r.file("A h/a", "B h/b"), "added a, added b")
+	r.set("list", api.SourceSettings{VerifyTLS: new(false)})
+	remove()
+	r.define("a", `{"input": ["http://h/a|User-Agent=P", "http://10.0.0.7/mine"]}`)
+	r.is(r.rules("a"), "[{true h true} {false  false}]")
+
+	r.define("b", `{"input": ["http://10.0.0.7/b"]}`)
+	r.send(api.ImportRequest{From: "list.m3u", AllowPrivate: new(true)}, "A h/a")
+	r.is(r.rules("a")[0], "{false h false}")
+	remove()
+	r.is([]any{r.rules("a")[0], len(r.store.current.Load().orphans)}, "[{false h false} 1]")
+}
+
+// A partner cannot point the name of their server at the operator's network, and a tuner there keeps its name.
+func TestAHostWithAPublicAddressGetsNoPrivateOne(t *testing.T) {
+	r := newRig(t)
+	private := []netip.Addr{netip.MustParseAddr("10.0.0.7")}
+	r.addresses = map[string][]netip.Addr{"far": {private[0], netip.MustParseAddr("203.0.113.7")}, "tuner": private}
+	r.is(r.file("A far/a tvg-logo=http://far/a.png"), "added a")
+	r.is(r.send(api.ImportRequest{Source: "tuner"}, "B tuner/b"), "added b")
+	r.locate(t.Context(), map[string]string{})
+	r.addresses["far"] = private
+	r.restart()
+	r.locate(t.Context(), map[string]string{})
+	logos, _ := r.lineup.Catalog.Imported("a")
+	r.is([]any{r.rules("a"), r.rules("b"), logos.Host}, "[[{true  false}] [{true tuner false}] ]")
+	r.is(r.file("A 10.0.0.7/a"), "skipped a")
+}
+
+type connectedTo struct {
+	net.Conn
+	address string
+}
+
+func (c connectedTo) RemoteAddr() net.Addr {
+	return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(c.address))
+}
+
+// The address that a list has come from counts, whatever the DNS says at another time.
+func TestAListFromAPublicAddressHasNoPrivateHost(t *testing.T) {
+	r := newRig(t)
+	p := r.addPartner(t, m3u("A h/a"))
+	r.is(r.rules("a"), "[{true 127.0.0.1 false}]")
+	_, err := r.changeSource(t.Context(), "partner", false, func(p *plan) error {
+		l := list{from: p.source.place}
+		trace := httptrace.ContextClientTrace(l.noteOutside(t.Context()))
+		trace.GotConn(httptrace.GotConnInfo{Conn: connectedTo{address: "203.0.113.7:80"}})
+		trace.GotConn(httptrace.GotConnInfo{Conn: connectedTo{address: "10.0.0.7:80"}})
+		return p.refresh(l)
+	})
+	r.ok(err)
+	r.is(r.rules("a"), "[{true  false}]")
+	r.is([]any{strings.Contains(r.refresh(), "--allow-private"), p.requests.Load()}, "[true 1]")
 }
