@@ -27,7 +27,24 @@ func (in *Input) access() ffmpeg.Access {
 			a.Files = append(a.Files, filesOf(name, maxListDepth)...)
 		}
 	}
+	if in.Kind == Args && slices.ContainsFunc(in.source, opensAgain) {
+		a.Files = append(a.Files, directoriesOf(a.Files)...)
+	}
 	return a
+}
+
+// opensAgain reports whether an argument has FFmpeg open a file for each frame, as the text of a ticker or a webcam's
+// image. A script replaces such a file by a new one, which only a rule for the directory covers.
+func opensAgain(word string) bool { return word == "-loop" || strings.Contains(word, "reload=") }
+
+// directoriesOf returns those of the regular files.
+func directoriesOf(files []string) (dirs []string) {
+	for _, name := range files {
+		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
+			dirs = append(dirs, filepath.Dir(name))
+		}
+	}
+	return dirs
 }
 
 // filesOf returns a file, or the directory of a pattern of images. A playlist comes with the files that it names, and with

@@ -372,3 +372,29 @@ func TestAnInputNamesTheFilesThatFFmpegNeeds(t *testing.T) {
 		}
 	}
 }
+
+// A camera that names its description by Content-Location does not redirect.
+func TestOnlyALocationIsARedirect(t *testing.T) {
+	got, err := io.ReadAll(&withoutRedirects{r: strings.NewReader("Content-Location: a\r\n")})
+	if string(got) != "Content-Location_ a\r\n" || err != nil {
+		t.Errorf("%q, %v", got, err)
+	}
+	if _, err := io.ReadAll(&withoutRedirects{r: strings.NewReader("Content-Location: a\r\nLocation: b\r\n")}); err == nil {
+		t.Error("a redirect passes")
+	}
+}
+
+// A ticker stays on air when a script replaces its text.
+func TestAFileThatIsReloadedMayBeReplaced(t *testing.T) {
+	dir := t.TempDir()
+	text := filepath.Join(dir, "ticker")
+	if err := os.WriteFile(text, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for option, want := range map[string]bool{":reload=1": true, "": false} {
+		in := parsed(t, "args: -f lavfi -i color,drawtext=textfile="+text+option)
+		if files := in.access().Files; slices.Contains(files, dir) != want {
+			t.Errorf("%q: %v", option, files)
+		}
+	}
+}

@@ -113,27 +113,33 @@ var errRedirects = errors.New("the RTSP server redirects, and weir cannot check 
 
 // withoutRedirects fails before the name of a Location header is complete, since FFmpeg would leave the tunnel to follow
 // it. It searches all bytes: FFmpeg accepts media between the lines of a response, and ignores each CR within them.
+// A name such as Content-Location, which FFmpeg does not read, only loses its colon.
 type withoutRedirects struct {
-	r       io.Reader
-	matched int
+	r        io.Reader
+	matched  int
+	previous byte // before the match
 }
 
 func (w *withoutRedirects) Read(p []byte) (int, error) {
 	const name = "location:"
 	n, err := w.r.Read(p)
-	for _, b := range p[:n] {
+	for i, b := range p[:n] {
 		switch lower := b | 0x20; {
 		case b == '\r':
 		case lower == name[w.matched]:
 			w.matched++
 		case lower == name[0]:
-			w.matched = 1
+			w.matched, w.previous = 1, 0
 		default:
-			w.matched = 0
+			w.matched, w.previous = 0, b
 		}
-		if w.matched == len(name) {
+		if w.matched < len(name) {
+			continue
+		}
+		if w.previous != '-' {
 			return 0, errRedirects
 		}
+		p[i], w.matched, w.previous = '_', 0, 0
 	}
 	return n, err
 }
