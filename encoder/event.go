@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"weir/encoder/input"
 	"weir/encoder/ladder"
 )
@@ -22,14 +24,21 @@ const (
 	startSlack = 100 * time.Millisecond
 )
 
-// A channel that is set up so long after its start has been restarted or moved while its file played. An older start is
-// one that was left in its settings.
+// A channel that is set up leastLate after its start has been restarted or moved. A start that is more than mostLate
+// before its file came to this machine was left in the settings by another event.
 const leastLate, mostLate = 15 * time.Second, 24 * time.Hour
 
 // joinLate has the file of an event that has started play from where it would be now. It is for a new channel.
 func (c *channel) joinLate(now time.Time) {
-	late := now.Sub(c.Start)
-	if len(c.sources) > 0 && c.sources[0].in.Kind == input.File && late > leastLate && late < mostLate {
+	if len(c.sources) == 0 || c.sources[0].in.Kind != input.File || now.Sub(c.Start) <= leastLate {
+		return
+	}
+	arrived := now
+	var file unix.Stat_t
+	if unix.Stat(c.sources[0].in.FileName(), &file) == nil { // FFmpeg reports a file that is missing
+		arrived = time.Unix(file.Ctim.Unix()) // a copy may keep the time of modification
+	}
+	if arrived.Sub(c.Start) < mostLate {
 		c.sources[0].began.Store(new(c.Start))
 	}
 }
