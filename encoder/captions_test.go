@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -67,7 +68,7 @@ func TestClosedCaptionsStayInTheVideo(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "a.h264"), withCaptions(film, "HELLO VIEWER"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	run("-r", "25", "-i", "a.h264", "-f", "lavfi", "-i", "sine=d=5", "-c:v", "copy", "-c:a", "aac", "a.ts")
+	run("-r", "25", "-i", "a.h264", "-f", "lavfi", "-i", "sine=d=5", "-c:v", "copy", "-c:a", "aac", "-metadata:s:a", "language=spa", "a.ts")
 	h := newHouse(t)
 	copied, encoded := h.channel(filepath.Join(dir, "a.ts"), "copy"), h.channel(filepath.Join(dir, "a.ts"), "180p")
 	encoded.Name = "d"
@@ -98,8 +99,8 @@ func TestClosedCaptionsStayInTheVideo(t *testing.T) {
 		if n := strings.Count(film, dtvcc); n < 50 {
 			t.Errorf("%s has CEA-708 in %d of its 50 frames", channel, n)
 		}
-		if _, text := h.get("/live/" + channel + "/index.m3u8"); !strings.Contains(text, `TYPE=CLOSED-CAPTIONS`) || !strings.Contains(text, `CLOSED-CAPTIONS="cc"`) {
-			t.Errorf("%s has no closed captions:\n%s", channel, text)
+		if _, text := h.get("/live/" + channel + "/index.m3u8"); !regexp.MustCompile(`TYPE=CLOSED-CAPTIONS.*LANGUAGE="es"`).MatchString(text) || !strings.Contains(text, `CLOSED-CAPTIONS="cc"`) {
+			t.Errorf("%s has no Spanish closed captions:\n%s", channel, text)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package encoder
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -20,10 +21,20 @@ func (r *run) renditions() []output.Rendition {
 		list[i] = output.Rendition{Name: t.Name, Title: t.Title, Named: t.Named, Track: i, Kind: t.Kind, Language: t.Language, Role: t.Role, Group: t.Codec, Rate: t.Rate, Place: t.Place}
 		list[i].Refreshes = t.Kind == cmaf.Video && t.Copied && r.obstacle == cmaf.IntraRefresh
 		if t.Captions {
-			list[i].Captions = "en"
+			list[i].Captions = r.captionLanguage()
 		}
 	}
 	return list
+}
+
+// captionLanguage returns that of the first audio, which CC1 transcribes. CEA-608 names none.
+func (r *run) captionLanguage() string {
+	for _, t := range r.plan.Tracks {
+		if t.Kind == cmaf.Audio {
+			return cmp.Or(t.Language, "und")
+		}
+	}
+	return "und"
 }
 
 // keepAtmos declares the Dolby Atmos of the tracks that FFmpeg copies, which FFmpeg 5.1 leaves out of its header.

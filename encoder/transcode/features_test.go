@@ -265,9 +265,9 @@ func TestClosedCaptionsAreKeptAndDeclared(t *testing.T) {
 	change(t, path, func(b []byte) []byte {
 		return bytes.ReplaceAll(b, []byte("\x00\x00\x01\x41"), []byte(sei+"\x00\x00\x01\x41"))
 	})
-	run(t, filepath.Dir(path), nil, "-r 5 -i a.h264 -c copy a.mp4")
+	run(t, filepath.Dir(path), nil, "-r 5 -i a.h264 -f lavfi -i sine=d=1 -c:v copy -metadata:s:a language=spa a.mp4")
 	film := transcode(t, filepath.Join(filepath.Dir(path), "a.mp4"), Settings{Ladder: []string{"90p"}})
-	film.has("index.m3u8", `TYPE=CLOSED-CAPTIONS,GROUP-ID="captions".*INSTREAM-ID="CC1"`, `CLOSED-CAPTIONS="captions"`)
+	film.has("index.m3u8", `TYPE=CLOSED-CAPTIONS,GROUP-ID="captions".*LANGUAGE="(es|spa)".*INSTREAM-ID="CC1"`, `CLOSED-CAPTIONS="captions"`)
 	if !strings.Contains(film.read("90p/0.m4s"), "\xfc\xc8\x49") {
 		t.Error("the captions are gone")
 	}

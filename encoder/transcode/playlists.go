@@ -100,7 +100,11 @@ func (a *assembly) multivariant() []byte {
 	}
 	if len(videos) > 0 && !slices.ContainsFunc(videos, func(r *rendition) bool { return !r.captions }) {
 		common.ClosedCaptions = "captions"
-		m.Renditions = append(m.Renditions, playlist.Rendition{Type: "CLOSED-CAPTIONS", GroupID: "captions", Name: "English", Language: "en", InstreamID: "CC1", Autoselect: true})
+		captions := playlist.Rendition{Type: "CLOSED-CAPTIONS", GroupID: "captions", Name: "CC1", InstreamID: "CC1", Autoselect: true}
+		if len(audioTracks) > 0 { // CC1 transcribes the first audio, and CEA-608 names no language
+			captions.Language = m.Renditions[0].Language
+		}
+		m.Renditions = append(m.Renditions, captions)
 	}
 	if audioTracks == nil {
 		audioTracks = []group{{}}

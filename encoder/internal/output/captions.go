@@ -28,6 +28,9 @@ func (s *Stream) noteCaptions(c *fragment.Chunk) {
 
 // captionMenu describes the closed captions in the video, of which CC1 has that language. Nothing tells that of the others.
 func (o *Output) captionMenu(language string) (menu []playlist.Rendition) {
+	if language == "und" {
+		language = ""
+	}
 	for i, used := range o.captions {
 		id := fmt.Sprint("CC", i+1)
 		if i == 0 {

@@ -21,7 +21,7 @@ type Rendition struct {
 	Named    bool      // the title is the operator's
 	Role     cmaf.Role // of audio
 	Group    string    // of audio: its codec
-	Captions string    // language of the closed captions in the video; "": there are none
+	Captions string    // language of the closed captions in the video, or "und"; "": there are none
 	Rate     int64     // bits a second, as far as is known
 	Place    int       // of video in the multivariant playlist; of equal places, the higher rate comes first
 
