@@ -57,3 +57,43 @@ func TestASourceInChromium(t *testing.T) {
 	p.Click("Restore")
 	p.Shows("1 added")
 }
+
+// A partner's list names a camera, and later moves its channels out of a package. The operator decides on both.
+func TestASourcesMovesAndAddressesInChromium(t *testing.T) {
+	story(t, tier.Admin)
+	tier.Need(t, "ffmpeg")
+	var group atomic.Value
+	group.Store("Sport")
+	partner := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, "#EXTINF:-1 group-title=%[1]q,One\nhttp://%[2]s/1.ts\n#EXTINF:-1 group-title=%[1]q,Two\nhttp://%[2]s/2.ts\n", group.Load(), r.Host)
+		fmt.Fprintf(w, "#EXTINF:-1 group-title=Sport,Three\nhttp://%s/3.ts\n#EXTINF:-1,Camera\nhttp://127.0.0.2:1/4.ts\n", r.Host)
+	}))
+	t.Cleanup(partner.Close)
+	n := served.Start(t, served.Options{Weir: weirBinary})
+	for _, args := range [][]string{{"source", "add", "arena", partner.URL}, {"packages", "add", "paid", "--group", "Sport"}} {
+		if out, err := n.Command(args...).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %v: %s", args, err, out)
+		}
+	}
+	group.Store("News")
+	p := chromium.Visit(t, n.LoginLink())
+	p.Click("Partner lists")
+	p.Click("arena")
+	p.Click("Refresh now")
+	p.Shows("The list has moved 2 channels", "from Sport (packages: paid) to News (packages: none)")
+	p.Screenshots("moves")
+	p.Accessible()
+	p.ClickIn("One", "Decline")
+	p.Shows("You declined its move", "The list has moved 1 channel")
+	p.Click("Accept all")
+	p.Hides("The list has moved")
+	p.Hides("Camera")
+
+	p.Click("Edit")
+	p.Click("Allow private addresses")
+	p.Click("Follow moves between packages")
+	p.Click("Save")
+	p.Hides("You declined its move")
+	p.Click("Refresh now")
+	p.Shows("Camera")
+}
