@@ -81,7 +81,8 @@ func (r *titleRights) warnings() (all []string) {
 }
 
 // announcing returns the source of a directory that also has the rights, once the origin has the records of the others.
-func (r *titleRights) announcing(source func() *directory.Directory) func() *directory.Directory {
+// It does not wait for the bucket, since edges serve no title without them.
+func (r *titleRights) announcing(source func() *directory.Directory, hasHeard func() bool) func() *directory.Directory {
 	var last, from *directory.Directory
 	return func() *directory.Directory {
 		d := source()
@@ -90,13 +91,13 @@ func (r *titleRights) announcing(source func() *directory.Directory) func() *dir
 		}
 		var rules *rights.Rules
 		var versions rights.Versions
-		if state, err := r.registry.Now(context.Background()); err == nil && !d.Unsure { // /-/ready reports an error
+		if state, err := r.registry.Now(context.Background()); err == nil && hasHeard() { // /-/ready reports an error
 			rules, versions = state.Rules, state.Versions
 		}
 		if d != from || rules != last.Rights {
 			last, from = new(*d), d
 			last.Rights, last.RightsVersions = rules, versions
-			last.Unsure = rules == nil // or edges would take this for an origin without territories
+			last.Unsure = d.Unsure || rules == nil // or edges would take this for an origin without territories
 		}
 		return last
 	}

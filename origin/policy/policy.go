@@ -265,10 +265,11 @@ var (
 // Known reports whether the origin knows all settings: those of the other origins, and those of its own past.
 func (p *Policy) Known() bool {
 	w := &p.witness
-	return p.hasHeard() && (!w.unread.Load() || w.hadFile && w.bucketDown.Load()) && !p.current.Load().unknown
+	return p.HasHeard() && (!w.unread.Load() || w.hadFile && w.bucketDown.Load()) && !p.current.Load().unknown
 }
 
-func (p *Policy) hasHeard() bool {
+// HasHeard reports whether the origin has the records of the other origins, or has found its peer away.
+func (p *Policy) HasHeard() bool {
 	if !p.known.Load() && p.o.Known() {
 		p.known.Store(true)
 	}
@@ -281,7 +282,7 @@ func (p *Policy) hasHeard() bool {
 func (p *Policy) Scheme(ctx context.Context, title string) (media.Scheme, error) {
 	w := &p.witness
 	for {
-		heard, awaited, unread := p.hasHeard(), w.awaitsBucket(), w.unread.Load() // before the settings, which then have what has come
+		heard, awaited, unread := p.HasHeard(), w.awaitsBucket(), w.unread.Load() // before the settings, which then have what has come
 		s, err := p.now(ctx)
 		if err != nil {
 			return media.Clear, err

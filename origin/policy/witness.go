@@ -202,7 +202,7 @@ func (p *Policy) attend(ctx context.Context) error {
 			return err
 		}
 	}
-	if !w.Settled() || !p.hasHeard() {
+	if !w.Settled() || !p.HasHeard() {
 		return nil
 	}
 	if err := p.restore(ctx); err != nil {
