@@ -674,6 +674,7 @@ func Reasons() []Reason {
 		{"cannot_move", "409", "A channel would go off the air, because the node that should take it cannot."},
 		{"node_alive", "409", "The node is alive. Stop it first."},
 		{"stopping", "409", "The edge is stopping."},
+		{"key_stored", "409", "You have stored the recovery key, and weir keeps only its public half."},
 		{"channel_removed", "410", "The channel was removed. Its name is free at its gone_at."},
 		{"lease_ended", "410", "Only weir encode receives this: another machine has taken over its piece of a job."},
 		{"too_large", "413", "The body is too large."},
