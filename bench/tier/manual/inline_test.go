@@ -62,7 +62,11 @@ func (s *speller) call(line string) (wrong []string) {
 		}
 		command += " " + choices[0]
 	}
-	known := flagInHelp.FindAllStringSubmatch(s.help(command), -1)
+	help := s.help(command)
+	if command == " check" && strings.Contains(line, " -- ") { // it takes a node's flags then
+		help += s.help(" origin") + s.help(" edge")
+	}
+	known := flagInHelp.FindAllStringSubmatch(help, -1)
 	for _, f := range flagWord.FindAllStringSubmatch(line, -1) {
 		if !slices.ContainsFunc(known, func(k []string) bool { return f[1] == "--"+k[2] || f[1] == "--"+k[1]+k[2] }) {
 			wrong = append(wrong, "weir"+command+" has no flag "+f[1])

@@ -126,8 +126,9 @@ func TestTheStateOfServeGoesOnAsMachinesAreAdded(t *testing.T) {
 		m.Write("origin2.yaml", byHand("[origin1:8082]"))
 		origin2 := m.Host("origin2").Start("weir origin --config origin2.yaml --data /var/lib/origin2") // the hosts share their files
 		m.Get("http://127.0.0.1:9180/-/ready", "in_sync")
+		const atOrigin2 = " --admin http://127.0.0.1:9180 --admin-token /etc/weir/admin.token"
 		m.Eventually("origin2 has all", func() error {
-			if out, _ := m.Host("origin2").Try("weir status --json --admin http://127.0.0.1:9180; weir vod list --admin http://127.0.0.1:9180"); !strings.Contains(out, "in_sync") || !strings.Contains(out, "sintel") {
+			if out, _ := m.Host("origin2").Try("weir status --json" + atOrigin2 + "; weir vod list" + atOrigin2); !strings.Contains(out, "in_sync") || !strings.Contains(out, "sintel") {
 				return fmt.Errorf("it says %s", out)
 			}
 			return nil

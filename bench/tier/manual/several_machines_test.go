@@ -60,7 +60,7 @@ func TestMachinesEncodeAFilm(t *testing.T) {
 		studio := m.Start("weir encode -c studio.yaml")
 		m.Eventually("the refusal", func() error { return hasText(studio.Log(), "publisher studio may not see videos") })
 
-		m.Write("leaving.yaml", `{encoder: {origins: ["http://origin1:8081"], key_file: farm.key, ffmpeg: held-ffmpeg}, vod: {workers: 1}}`)
+		m.Write("leaving.yaml", `{encoder: {origins: ["http://origin1:8081"], key_file: farm.key, ffmpeg: held-ffmpeg, confine: false}, vod: {workers: 1}}`)
 		leaving := m.Host("edge3").Start("weir encode -c leaving.yaml")
 		m.Eventually("the second piece", func() error { return linesIn("pieces", 2) })
 		m.jobWhere("sintel", func(j vodJob) bool { return slices.Equal(j.Machines, []string{"farm@edge3"}) })

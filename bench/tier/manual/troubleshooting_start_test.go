@@ -36,7 +36,7 @@ func TestStartWithARefusedPort(t *testing.T) {
 			if kind == "edge" {
 				config += "\norigins: [http://127.0.0.1:8080]"
 			}
-			m.Sh("cat > c.yaml <<E\n" + config + "\nE")
+			m.Sh("cat > c.yaml <<E\n" + config + "\npublic: true\nE")
 			out, code := m.Try(weir + kind + " -c c.yaml")
 			m.Contains(out, want...)
 			if code != 1 {

@@ -75,7 +75,8 @@ func (m *Machine) playsFilm(url string, seconds int) {
 }
 
 // heldFFmpeg puts the program held-ffmpeg on the PATH. It notes each piece of video in the file pieces, and its
-// priority in niceness. While there is a file named hold it goes on only with the first piece.
+// priority in niceness. While there is a file named hold it goes on only with the first piece. The sandbox would let
+// it write neither file.
 func (m *Machine) heldFFmpeg() {
 	m.Sh("rm -f pieces; touch pieces hold")
 	dir := strings.TrimSpace(m.Sh("pwd"))
@@ -177,7 +178,7 @@ func TestAFilmsJobSurvivesAKill(t *testing.T) {
 	On(t, vodPage, func(m *Machine) {
 		m.smallFilm("sintel.mkv", 36)
 		m.heldFFmpeg()
-		config := []any{vodStore, "vod: {preset: ultrafast, workers: 1}", "encoder: {ffmpeg: held-ffmpeg}"}
+		config := []any{vodStore, "vod: {preset: ultrafast, workers: 1}", "encoder: {ffmpeg: held-ffmpeg, confine: false}"}
 		origin := m.Origin(config...)
 		add := "weir vod add sintel.mkv" + vodToken
 		interrupted := m.Start(add)
@@ -358,7 +359,7 @@ func TestAFullDiskFailsOnlyTheFilm(t *testing.T) {
 		m.smallFilm("new.mkv", 24)
 		m.heldFFmpeg()
 		m.Sh("mkdir -p /var/small; mount -t tmpfs -o size=48m none /var/small")
-		m.Origin("store: {dir: /var/small, keep_free: 16MiB}", vodQuick, "encoder: {ffmpeg: held-ffmpeg}")
+		m.Origin("store: {dir: /var/small, keep_free: 16MiB}", vodQuick, "encoder: {ffmpeg: held-ffmpeg, confine: false}")
 		m.Sh("weir vod add old.mkv sintel" + vodToken)
 		add := m.Start("weir vod add new.mkv sintel --replace" + vodToken + " || true")
 		m.jobWhere("sintel", func(j vodJob) bool { return j.State == "encoding" })
