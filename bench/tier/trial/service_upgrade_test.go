@@ -72,7 +72,7 @@ type service struct {
 	partnerPort int
 	links       viewerLinks
 	match       *soldMatch // nil if the release had no events
-	changes     int // counts the calls of demandChanges
+	changes     int        // counts the calls of demandChanges
 }
 
 // viewerLinks are what a household's devices keep.
