@@ -81,7 +81,7 @@ func (r *titleRights) warnings() (all []string) {
 }
 
 // announcing returns the source of a directory that also has the rights, once the origin has the records of the others.
-// It does not wait for the bucket, since edges serve no title without them.
+// It does not wait for the bucket, since edges serve no title until they have the rights.
 func (r *titleRights) announcing(source func() *directory.Directory, hasHeard func() bool) func() *directory.Directory {
 	var last, from *directory.Directory
 	return func() *directory.Directory {
