@@ -111,7 +111,7 @@ func (c *viewerCounter) audienceRequest(req *web.Request, q *parsedRequest, now 
 		created = a.Created
 	}
 	return audience.Request{Now: now, Path: path, Suffix: c.suffix, Claims: q.Grant.Claims, Client: q.Grant.Client(),
-		Header: &req.Header, Catalog: c.live, IsWeir: c.isWeir, Subscriber: q.Grant.Account != nil, Created: created}
+		Header: &req.Header, Catalog: c.live, Foreign: !c.isWeir(), Subscriber: q.Grant.Account != nil, Created: created}
 }
 
 // cmsd has this edge's member of CMSD-Dynamic (CTA-5006).

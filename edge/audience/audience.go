@@ -109,7 +109,7 @@ type Request struct {
 	Header  *web.Header
 	CMCD    cmcd.Data
 	Catalog Catalog
-	IsWeir  func() bool // reports whether the origin is known to be weir's, whose directories are no secrets; nil: it is
+	Foreign bool // the origin is not known to be weir's, so its directories may be secrets
 
 	Subscriber bool  // Claims are those of a subscriber
 	Created    int64 // when that was added, in Unix seconds
@@ -220,7 +220,7 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 
 // mayBeSecret reports whether the log would hide a part of the directories that name a request's channel.
 func (c *Counter) mayBeSecret(r *Request) bool {
-	if r.IsWeir == nil || r.IsWeir() {
+	if !r.Foreign {
 		return false
 	}
 	var harmless redact.Prefixes

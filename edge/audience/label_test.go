@@ -19,7 +19,7 @@ func TestMetricsNameNoSecretOfAnotherServer(t *testing.T) {
 	watch := func(path string, isWeir bool) {
 		header := web.NewHeader()
 		c.Record(&Request{Now: time.Now(), Path: path, Kind: Segment, Client: netip.MustParseAddr("192.0.2.1"),
-			Header: &header, Catalog: picturesByName{}, IsWeir: func() bool { return isWeir }})
+			Header: &header, Catalog: picturesByName{}, Foreign: !isWeir})
 	}
 	watch("/live/4f1c9a0b7d2e6f38/1.ts", false)
 	watch("/ann/tulips/1.ts", false)
