@@ -212,7 +212,8 @@ func TestEachOperationSucceedsAsTheOpenAPIDocumentSays(t *testing.T) {
 			GET machines
 			GET headroom?channel=news&viewers=500k&bitrate=5Mbit/s&mpegts=30
 			GET changes?q=news&offset=0&limit=10`)
-		w.call(`POST login {"code": %q}`, w.call("POST login-codes")["code"])
+		login := w.call(`POST login {"code": %q}`, w.call("POST login-codes")["code"])
+		walker{t, w.node, fmt.Sprint(login["token"])}.call("POST logout")
 	}
 	if status, _ := ask(t, "POST", "http://"+origin.node.Addrs().Admin+"/-/reload"); status != http.StatusUnauthorized { // its errors are no JSON
 		t.Errorf("a reload without a token: %d", status)

@@ -79,7 +79,7 @@ func TestWriteAheadAnnouncesMoreThanABatch(t *testing.T) {
 			t.Errorf("the log was not told of %d", p.entry.Number)
 		}
 	}
-	r.removeAll()
+	r.removeAll(false)
 }
 
 // publisher notes what is durable.
