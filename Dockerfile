@@ -15,7 +15,7 @@ RUN command -v ffmpeg >/dev/null || { \
 RUN case "$(ffmpeg -hide_banner -h full 2>/dev/null)" in *-fps_mode*) ;; *) \
 	echo "The FFmpeg of BASE is too old: weir needs 5.1 or later." >&2; exit 1 ;; esac
 # A package may have left an ID here, which all containers of the image would share. weir encrypts with it.
-RUN rm -f /etc/machine-id
+RUN : >/etc/machine-id
 # Where a volume is mounted: the state of weir serve, or an origin's store.dir. An empty
 # volume takes its mode over, so that any user that weir runs as may write there.
 RUN mkdir -p -m 1777 /var/lib/weir
