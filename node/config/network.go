@@ -14,10 +14,18 @@ func (c *Edge) SendsSecrets() bool { return c.OriginKey != "" || len(c.OriginHea
 
 // checkNetwork refuses the addresses at which the edge would refuse plain HTTP. It cannot judge names.
 func (c *Edge) checkNetwork(s *source) {
-	if c.Fetch.TrustNetwork || s.hasJoined() {
+	if c.Fetch.TrustNetwork {
 		return
 	}
 	const keys, trust = "origin_key_file, origin_headers and content keys", "fetch.trust_network"
+	for key, hook := range map[string]string{"hooks.authorize": c.Hooks.Authorize, "hooks.events": c.Hooks.Events} {
+		if s.isEditable(key) {
+			checkPlainURLs(s, key, []string{hook}, "the hooks' secret and who watches", trust)
+		}
+	}
+	if s.hasJoined() {
+		return
+	}
 	if c.SendsSecrets() {
 		checkPlainURLs(s, "origins", c.Origins, keys, trust)
 	}
@@ -27,9 +35,6 @@ func (c *Edge) checkNetwork(s *source) {
 		}
 	}
 	checkPlainURLs(s, "admin.origins", c.Admin.Origins, "the admin token and passwords", trust)
-	const calls = "the hooks' secret and who watches"
-	checkPlainURLs(s, "hooks.authorize", []string{c.Hooks.Authorize}, calls, trust)
-	checkPlainURLs(s, "hooks.events", []string{c.Hooks.Events}, calls, trust)
 	if !c.Cluster.On() {
 		return
 	}
@@ -51,21 +56,21 @@ func (c *Edge) checkNetwork(s *source) {
 
 // checkNetwork is [Edge.checkNetwork] for an origin or an encoder.
 func (c *Origin) checkNetwork(s *source) {
-	if s.hasJoined() {
-		return
-	}
 	for key, address := range map[string]string{"database": c.Database, "database_file": c.DatabaseInFile} {
-		if err := postgres.CheckExposure(address); err != nil {
+		if err := postgres.CheckExposure(address); err != nil && s.isEditable(key) {
 			s.badf(key, "%v", err)
 		}
 	}
-	if !c.Encoder.TrustNetwork {
+	if !c.Encoder.TrustNetwork && !s.hasJoined() {
 		checkPlainURLs(s, "encoder.origins", c.Encoder.Origins, "the publisher's key and the media", "encoder.trust_network")
 	}
 }
 
 // hasJoined reports whether the service supplies the addresses, so that a refusal would name nothing to edit.
 func (s *source) hasJoined() bool { return s.from != nil && len(s.from.membership) > 0 }
+
+// isEditable reports whether the operator can change a key on this machine.
+func (s *source) isEditable(key string) bool { return !s.hasJoined() || s.inFile(key) }
 
 func checkPlainURLs(s *source, key string, urls []string, secrets, trust string) {
 	for _, text := range urls {

@@ -60,3 +60,24 @@ func TestAnEncoderAcrossTheInternetNeedsTrust(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// The package would restart a joined machine whose hook or database is then refused at each call.
+func TestAJoinedMachineChecksTheAddressesOfItsOwnFile(t *testing.T) {
+	edge, origin := DefaultEdge(), DefaultOrigin()
+	edge.Hooks.Authorize = "http://11.0.0.1/may"
+	origin.Database = "postgres://weir@11.0.0.1/weir"
+	f := func(key string, check func(*source)) {
+		t.Helper()
+		for line, want := range map[int]bool{1: true, inheritedLayer: false} {
+			s := newSource("")
+			s.from = &inputs{membership: Layer{"listen": ":8080"}}
+			s.lines[key] = line
+			check(s)
+			if refused := s.err() != nil; refused != want {
+				t.Errorf("%s in line %d: %v", key, line, s.err())
+			}
+		}
+	}
+	f("hooks.authorize", edge.checkNetwork)
+	f("database", origin.checkNetwork)
+}
