@@ -27,13 +27,19 @@ func isTLSUndecided(address string, c *pgconn.Config) bool {
 	return !strings.Contains("&"+query, "&sslmode=") && os.Getenv("PGSSLMODE") == "" && slices.ContainsFunc(byHost(attemptsOf(c)), isOptional)
 }
 
-// CheckExposure returns an error if a URL has an IP address of the internet and no sslmode. It cannot judge names.
+// CheckExposure returns an error if a URL has an IP address of the internet and neither an sslmode nor a CA. It cannot
+// judge names.
 func CheckExposure(address string) error {
 	cfg, err := parse(address)
 	if err != nil || cfg.ConnConfig.AfterNetConnect == nil {
 		return nil // [CheckURL] has that error
 	}
-	for _, attempt := range attemptsOf(&cfg.ConnConfig.Config) {
+	attempts := attemptsOf(&cfg.ConnConfig.Config)
+	namesCA := func(a *pgconn.FallbackConfig) bool { return a.TLSConfig != nil && a.TLSConfig.RootCAs != nil }
+	if slices.ContainsFunc(attempts, namesCA) {
+		return nil // [verifyOnInternet] uses it
+	}
+	for _, attempt := range attempts {
 		if a, err := netip.ParseAddr(attempt.Host); err == nil && hostaddr.IsOnInternet(a) {
 			return fmt.Errorf("%s is on the internet, where strangers could read the records or pose as the database: %s", a, chooseMode)
 		}

@@ -2,8 +2,12 @@ package postgres
 
 import (
 	"context"
+	"encoding/pem"
 	"fmt"
 	"net"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -48,4 +52,18 @@ func TestADatabaseOnTheInternetIsVerified(t *testing.T) {
 	f(undecided(url), true, "")
 	f(undecided(url)+"&host=other.invalid", true, "not other.invalid")
 	f(undecided(pg.URL)+"&host=db.invalid&hostaddr=127.0.0.1", true, "unknown authority")
+}
+
+// A connection verifies the database by that CA, so the config must not be refused beforehand.
+func TestACAIsEnoughForAnAddressOfTheInternet(t *testing.T) {
+	server := httptest.NewTLSServer(nil)
+	defer server.Close()
+	file := filepath.Join(t.TempDir(), "ca.pem")
+	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := CheckExposure("postgres://weir@11.0.0.1/weir?sslrootcert=" + file); err != nil {
+		t.Error(err)
+	}
 }
