@@ -2,6 +2,7 @@ package sources
 
 import (
 	"context"
+	"net"
 	"net/http/httptrace"
 	"net/netip"
 	"slices"
@@ -23,13 +24,28 @@ func (s *source) own() string {
 	return s.host()
 }
 
+// isOutside reports whether an address shows that its host is outside this machine's network.
+func isOutside(a netip.Addr) bool {
+	networks, _ := net.InterfaceAddrs() // without them each public address counts, which is the stricter verdict
+	return isOutsideOf(networks, a)
+}
+
+// isOutsideOf allows for the public IPv6 address that a host of a LAN has beside its private one.
+func isOutsideOf(networks []net.Addr, a netip.Addr) bool {
+	hasIt := func(network net.Addr) bool {
+		prefix, err := netip.ParsePrefix(network.String())
+		return err == nil && prefix.Addr().Is6() && prefix.Contains(a)
+	}
+	return hostaddr.LeadsOutside(a) && !slices.ContainsFunc(networks, hasIt)
+}
+
 // noteOutside returns a context for the requests of a list, which notes whether the first goes to a public address.
 func (l *list) noteOutside(ctx context.Context) context.Context {
 	var first sync.Once
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) {
 		first.Do(func() {
 			a, err := netip.ParseAddrPort(c.Conn.RemoteAddr().String())
-			l.outside = err == nil && hostaddr.LeadsOutside(a.Addr())
+			l.outside = err == nil && isOutside(a.Addr())
 		})
 	}})
 }
@@ -51,7 +67,7 @@ func (s *Service) locate(ctx context.Context, seen map[string]string) {
 		looking, cancel := context.WithTimeout(ctx, lookupWithin)
 		addresses, err := s.opts.Lookup(looking, host)
 		cancel()
-		if slices.ContainsFunc(addresses, hostaddr.LeadsOutside) {
+		if slices.ContainsFunc(addresses, isOutside) {
 			_, err = s.changeSource(ctx, name, false, func(p *plan) error {
 				p.putOutside(host)
 				return nil
