@@ -52,6 +52,8 @@ var (
 	titleInPath = regexp.MustCompile(`^(?:/[ts]/[^/]+)?(/(?:live|vod)/[^/]+)/`)
 	// idInPath finds the ID in a media URL of the Xtream Codes API.
 	idInPath = regexp.MustCompile(`^(?:/(?:live|movie|series)|/timeshift/[^/?]+/[^/?]+)?/[^/?]+/[^/?]+/(\d+)(?:\.\w+)?(?:\?|$)|^/streaming/timeshift\.php\?(?:.*&)?stream=(\d+)`)
+	// withoutID finds the paths that only look like those: weir's videos, and Tvheadend's channels.
+	withoutID = regexp.MustCompile(`^/(?:vod/|stream/channel)`)
 	// pastInURL finds the other ways to ask for catch-up.
 	pastInURL = regexp.MustCompile(`^/timeshift/|/timeshift(?:_abs|_rel|\.php)|/[a-z]+-\d{9,}-\w+\.\w+(?:\?|$)|[?&]utc=`)
 	// shortPath finds the channel in the catch-up URLs that leave out /live.
@@ -61,7 +63,7 @@ var (
 // relayedAt returns the title that this service has at a path with its query.
 func relayedAt(path string) (r catalog.Relayed, ok bool) {
 	r.CatchUp = pastInURL.MatchString(path)
-	if m := idInPath.FindStringSubmatch(path); m != nil && !strings.HasPrefix(path, "/vod/") {
+	if m := idInPath.FindStringSubmatch(path); m != nil && !withoutID.MatchString(path) {
 		r.StreamID, _ = strconv.Atoi(m[1] + m[2]) // one that is too large names nothing
 		return r, r.StreamID != 0
 	}

@@ -25,6 +25,7 @@ func TestAnInputIsAPartIfItIsATitleOfThisService(t *testing.T) {
 		"https://watch.example/streaming/timeshift.php?username=ann&stream=7": "[{ true 7}]",
 		"https://other.example/live/news/index.m3u8":                          "[]",
 		"https://other.example/live/ann/secret/7.ts":                          "[]",
+		"http://127.0.0.1:9981/stream/channelnumber/5":                        "[]",
 		"srt://127.0.0.1:9000":                                                "[]",
 	} {
 		if got := fmt.Sprint(l.relaysAmong([]string{input})); got != want {
