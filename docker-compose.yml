@@ -25,6 +25,7 @@ x-node: &node
 x-origin: &origin
   <<: *node
   command: [origin, --config, /etc/weir/origin.yaml]
+  tmpfs: [/tmp] # for the records of a backup, until they are encrypted
   secrets: [publishers, pull.key, peer.key, admin.token]
 
 x-edge: &edge

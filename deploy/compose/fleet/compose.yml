@@ -39,6 +39,7 @@ services:
     user: ${WEIR_USER:-65532:65532}
     restart: unless-stopped
     read_only: true
+    tmpfs: [/tmp]
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     hostname: origin3

@@ -82,7 +82,10 @@ spec:
             - {name: keys, mountPath: /run/secrets/weir, readOnly: true}
             - {name: origin-keys, mountPath: /run/secrets/origin, readOnly: true}
             - {name: data, mountPath: /var/lib/weir}
+            - {name: tmp, mountPath: /tmp}
       volumes:
+        - name: tmp # for the records of a backup, until they are encrypted
+          emptyDir: {sizeLimit: 4Gi}
         - name: config
           configMap: {name: weir-origin}
         - name: keys
