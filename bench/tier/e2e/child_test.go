@@ -13,7 +13,8 @@ import (
 	"weir/internal/protocol/api"
 )
 
-// Neither a second tab nor an operator who turns profiles off lets a child out. The service is below a proxy's path.
+// Neither the parent's link, a second tab nor an operator who turns profiles off lets a child out. The service is below
+// a proxy's path.
 func TestAChildsDeviceStaysInTheProfile(t *testing.T) {
 	story(t, tier.App)
 	s := startListed(t, 2, 1)
@@ -40,6 +41,12 @@ func TestAChildsDeviceStaysInTheProfile(t *testing.T) {
 	p.Hides("Who is watching?")
 	p.Holds(`JSON.parse(sessionStorage.child = localStorage['weir-account/tv']).household.child`)
 
+	p.Go("about:blank")
+	p.Go(parent)
+	p.Shows("Tim")
+	p.Holds(`JSON.parse(localStorage['weir-account/tv']).household.child`)
+
+	p.Holds(`!void localStorage.clear()`)
 	p.Go("about:blank")
 	p.Go(parent)
 	p.Shows("Who is watching?")
