@@ -139,3 +139,21 @@ func TestASlowOriginOpensNoBetterRendition(t *testing.T) {
 		wait(time.Minute)
 	})
 }
+
+// Another packager has paths like weir's, and redirects requests for files that it lacks. Its audio has to play.
+func TestARedirectIsNoFailureOfAMultivariantPlaylist(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, _, signed := signerOf(t)
+		few := signed(token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{"/live/news/"}, Most: token.Quality{Height: 720}})
+		s := newStudio()
+		s.cut("/live/news/sound", 1, 3, "Cache-Control", "max-age=3600")
+		e := awareEdge(t, live.PlaylistsOptions{NoPrefetch: true}, Options{Tokens: src}, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			if req.Path == "/live/news/index.m3u8" {
+				return web.NewResponse(302, nil, "Location", "/sorry.html"), nil
+			}
+			return s.Serve(ctx, req)
+		}))
+		says(t, e, "/t/"+few+"/live/news/sound/seg1.ts", 200, "")
+		wait(time.Minute)
+	})
+}

@@ -381,7 +381,7 @@ func (a *Stage) readPlaylist(ctx context.Context, key string, limit int64) ([]by
 	switch {
 	case resp.Status == http.StatusOK && resp.Body != nil:
 		return playlistio.TextOf(ctx, resp, limit)
-	case resp.Status/100 == 4 && resp.Status != http.StatusTooManyRequests: // S3 answers 403 for a missing object
+	case resp.Status/100 == 3, resp.Status/100 == 4 && resp.Status != http.StatusTooManyRequests: // S3 answers 403 for a missing object
 		return nil, nil
 	}
 	return nil, fmt.Errorf("upstream answered %d", resp.Status)
