@@ -119,6 +119,7 @@ func TestAnOriginReportsTheProblemsOfItsPeer(t *testing.T) {
 
 	c := edgeConfig("http://" + a.Addrs().Viewers)
 	c.Admin.Origins = []string{"http://" + a.Addrs().Admin, "http://" + b.Addrs().Admin}
+	c.Admin.OriginToken = adminToken
 	startEdge(t, c).awaitProblem(t, 3, `raise limits.connections 1 \[`+b.Addrs().Admin)
 }
 
@@ -151,12 +152,14 @@ func TestAnEdgeReportsTheProblemsOfItsClusterAndFleet(t *testing.T) {
 		c.Database = database
 		c.Fleet.Name, c.Fleet.Listen = fmt.Sprint("origin", i), "127.0.0.1:0"
 		c.Ingest.Connections = 1
+		c.Admin.Token = adminToken
 		origins = append(origins, startOrigin(t, c))
 	}
 	for i := range 3 {
 		c := edgeConfig("http://" + origins[0].Addrs().Viewers)
 		c.Name, c.Cluster.Secret = fmt.Sprint("edge", i), "cluster-secret-16"
 		c.Admin.Origins = []string{"http://" + origins[0].Addrs().Admin}
+		c.Admin.OriginToken = adminToken
 		c.Limits.Connections = 20
 		if i > 0 {
 			c.Cluster.Join = []string{edges[0].Addrs().Gossip}

@@ -51,6 +51,7 @@ func TestStallsOnOneEdgeMovePlayersOfThatNetwork(t *testing.T) {
 		c.Name, c.Cluster.Secret, c.Cluster.Ramp = fmt.Sprintf("edge%d", i), "cluster-secret-16", 0
 		c.Steering.Public = fmt.Sprintf("http://127.0.0.%d:8090", i+1)
 		c.Clients.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+		c.Public = true
 		if i > 0 {
 			c.Cluster.Join = []string{edges[0].Addrs().Gossip}
 		}
