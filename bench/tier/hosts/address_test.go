@@ -100,7 +100,8 @@ func (p *pair) at(text string) (addrs []string) {
 func (p *pair) start(i int, join string) {
 	p.Helper()
 	n := p.nodes[i]
-	n.args = []string{"edge", "--public", "--origin", "http://127.0.0.1:1", "--cluster-key", filepath.Join(p.dir, "cluster.key"), "--name", n.name}
+	p.file("trust.yaml", "fetch: {trust_network: true}\n") // the hosts' network has public addresses
+	n.args = []string{"edge", "--config", filepath.Join(p.dir, "trust.yaml"), "--public", "--origin", "http://127.0.0.1:1", "--cluster-key", filepath.Join(p.dir, "cluster.key"), "--name", n.name}
 	for _, addr := range p.at(join) {
 		if addr != "none" {
 			n.args = append(n.args, "--join", joinPort(addr))
