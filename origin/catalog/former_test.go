@@ -67,6 +67,7 @@ func TestNewTimesKeepTheFormerReplayForItsViewers(t *testing.T) {
 		})
 		m.claims(Claim{From: at(60), Held: at(60)})
 		time.Sleep(5 * time.Second)
+		synctest.Wait()
 		same(t, strings.Split(strings.Join(m.cuts, " "), " at ")[0], "{[final] [DE] false} 01:00-01:10")
 		l, err := m.Listing(KindFilm, "news-replay-20000101-0100")
 		m.must(err)
