@@ -60,6 +60,10 @@ func TestALoginOutlastsThePagesStorage(t *testing.T) {
 	p.Hides("Log out")
 	p.Holds(fmt.Sprintf(`%s === %q && %[2]q !== %q`, link, child, parent))
 
+	p.Go(site + "/play/?view=profiles") // the parent's link does not leave a child's profile
+	p.Fill("PIN", "2468")
+	p.Click("Continue")
+	p.Holds(fmt.Sprintf(`%s === %q`, link, parent))
 	for _, failing := range []string{"", "/play/login/"} {
 		logInAndChoose("ann")
 		p.Holds(cookieHasFollowed)
