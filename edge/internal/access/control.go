@@ -200,14 +200,14 @@ func (a *Control) verifyToken(req *web.Request, q *Request) (Grant, error) {
 			c, err = other, nil
 		}
 	}
-	if err == nil && q.unlocated && c.Countries != nil {
+	if err == nil && q.Unlocated && c.Countries != nil {
 		err = token.ErrCountry
 	}
 	if !req.Counted {
 		v.Count(err)
 	}
 	switch {
-	case q.unlocated && errors.Is(err, token.ErrCountry):
+	case q.Unlocated && errors.Is(err, token.ErrCountry):
 		return Grant{}, errCountryByProxy
 	case err == nil:
 		return Grant{verifier: v, Claims: c, client: client}, nil

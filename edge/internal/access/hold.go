@@ -28,8 +28,8 @@ type Hold struct {
 // Hold starts to follow the right of an admitted viewer. It keeps nothing of req and q, whose memory may be used again.
 func (a *Control) Hold(req *web.Request, q *Request) *Hold {
 	h := &Hold{a: a, Req: &web.Request{Method: req.Method, Remote: req.Remote, Header: web.NewHeader("User-Agent", strings.Clone(req.Header.Get("User-Agent")))},
-		Q: Request{Target: request.Target{Class: q.Class, Path: strings.Clone(q.TokenPath())}, Grant: q.Grant, MaxQuality: q.MaxQuality,
-			Token: strings.Clone(q.Token), host: strings.Clone(q.host), query: strings.Clone(q.query), tls: q.tls, unlocated: q.unlocated}}
+		Q: Request{Target: request.Target{Class: q.Class, Path: strings.Clone(q.TokenPath()), Unlocated: q.Unlocated}, Grant: q.Grant, MaxQuality: q.MaxQuality,
+			Token: strings.Clone(q.Token), host: strings.Clone(q.host), query: strings.Clone(q.query), tls: q.tls}}
 	if a.countsPlays(q.Grant) {
 		h.play = a.playOf(req, q.Grant, channelOf(q.Path))
 		if isEndless(q.Path) {

@@ -33,7 +33,7 @@ func (a *Control) hidesViewer(req *web.Request) bool {
 
 // errTerritory returns the refusal for a viewer who is not known to be in the right country.
 func (q *Request) errTerritory() error {
-	if q.unlocated {
+	if q.Unlocated {
 		return errTerritoryByProxy
 	}
 	return ErrTerritory
@@ -48,7 +48,7 @@ func (a *Control) NoteLogin(req *web.Request, q *Request) {
 
 // noteLocation notes whether a proxy has kept something from a viewer, whose request got t or was refused.
 func (a *Control) noteLocation(req *web.Request, q *Request, t *Grant, refused error) {
-	if !q.unlocated {
+	if !q.Unlocated {
 		if refused == nil {
 			a.proxies.located(q.Time())
 		}

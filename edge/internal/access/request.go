@@ -35,7 +35,6 @@ type Request struct {
 	HandsDownToken   bool // if the response is a playlist, the token has to be added to its URIs
 	ThisHostOnly     bool // the token is valid for URIs of this host only
 	tls              bool // the request came over TLS
-	unlocated        bool // it came through a proxy that is not trusted, so the viewer is in no country
 	qualityLookedUp  bool // the quality of the rendition was looked up already
 	ListsBelowPrefix bool // it is for a list of the catalogue on a route that strips a prefix: only territories apply to that
 }
@@ -82,7 +81,7 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 	} else if q.Carrier == token.Prefix {
 		q.cutCORSMark()
 	}
-	q.unlocated = a.hidesViewer(req)
+	q.Unlocated = a.hidesViewer(req)
 	q.Class, q.host, q.query, q.tls = request.ClassOf(q.Path), req.Host, rest, req.TLS || a.overTLS(req)
 	if q.Class != cache.Segment && (req.Method == http.MethodGet || req.Method == http.MethodHead) {
 		q.Browses = request.IsCatalog(q.Path) || lineup.IsImage(q.Path)

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"weir/edge/internal/request"
 	"weir/edge/subscribers"
 	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/rights"
@@ -46,7 +47,7 @@ func (a *Control) rights() *rights.Table {
 func (a *Control) knowsCountries() bool { return a.opts.Countries != nil && a.opts.Countries.Loaded() }
 
 func (a *Control) countryOf(q *Request, client netip.Addr) string {
-	if a.opts.Countries == nil || q.unlocated {
+	if a.opts.Countries == nil || q.Unlocated {
 		return ""
 	}
 	return a.opts.Countries.Lookup(client)
@@ -245,7 +246,7 @@ func (v View) ofChild(account *subscribers.Account) View {
 
 // ViewBelowPrefix returns what a request that [Request.ListsBelowPrefix] may list, and its path as the origins have it.
 func (a *Control) ViewBelowPrefix(req *web.Request, q *Request) (_ View, path string) {
-	return a.View(req, &Request{unlocated: q.unlocated}, true), a.titlePath(q.Path)
+	return a.View(req, &Request{Target: request.Target{Unlocated: q.Unlocated}}, true), a.titlePath(q.Path)
 }
 
 // FiltersList reports whether a viewer does not get a list of the catalogue as the origin has it.

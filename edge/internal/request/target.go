@@ -37,6 +37,7 @@ type Target struct {
 	NoPeer     bool   // do not ask other edges of this zone: one of them may be waiting for this request
 	ByPeer     bool   // another edge sent the request
 	Listed     bool   // a playlist lists the object, so a 404 of one upstream is not final
+	Unlocated  bool   // it came through a proxy that is not trusted, so the viewer is in no country
 }
 
 // Time returns the current time.
