@@ -142,10 +142,10 @@ func (n *node) startWith(peer *origin.Peer) {
 		n.w.Fatal(err)
 	}
 	p.ctx, p.stop = context.WithCancel(context.Background())
-	p.requests.Go(func() { _ = p.Run(p.ctx) })
 	n.mu.Lock()
-	n.run = p
-	n.mu.Unlock()
+	defer n.mu.Unlock()
+	n.run = p // before it runs, or its first call of the peer would be lost as that of a dead origin
+	p.requests.Go(func() { _ = p.Run(p.ctx) })
 }
 
 // kill ends the process without a word to anybody, and looks for memory that it did not give back.
