@@ -30,7 +30,7 @@ func TestSettingsAndMachinesInChromium(t *testing.T) {
 	if out, err := n.Command("operators", "remove", "ann").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	p.Shows("Log in to see this")
+	p.Shows("Without a password, run weir login")
 	p.Hides("Logged in as")
 }
 
@@ -56,8 +56,8 @@ func getAPassword(p *chromium.Page) {
 	}
 	p.Click("Log out")
 	p.Holds(`performance.getEntriesByType('navigation')[0].type === 'reload'`)
-	p.Shows("Log in to see this")
-	p.Click("Log in")
+	p.Shows("Without a password, run weir login")
+	p.Hides("Operators")
 	logInAsAnn(p, "not the password")
 	p.ShowsIn(".field .bad", "The name or the password is wrong")
 	p.Screenshots("login")
