@@ -80,7 +80,7 @@ function Shell({ banner, locked }: { banner: ComponentChildren; locked: boolean 
   const { login, origin = "", origin_error, unreached } = node.value;
   return (
     <div class="shell">
-      <Navigation current={first} />
+      <Navigation current={first} locked={locked} />
       <main ref={main} class={locked ? "stack locked" : "stack"} tabIndex={-1}>
         {banner}
         {!banner && origin_error && <Note tone="bad">{origin_error}</Note>}
@@ -127,7 +127,7 @@ function onKey(e: KeyboardEvent) {
   setTimeout(() => search()?.focus());
 }
 
-function Navigation({ current }: { current: string }) {
+function Navigation({ current, locked }: { current: string; locked: boolean }) {
   const [open, setOpen] = useState(false);
   const { name, version, caller, login } = node.value;
   const nextTheme = () => {
@@ -164,7 +164,7 @@ function Navigation({ current }: { current: string }) {
               {caller.name ? "Log out" : "Log in"}
             </button>
           )}
-          {caller.name && (
+          {caller.name && !locked && (
             <p>
               Logged in as <b>{caller.name}</b>
               {readOnly.value && ", read-only"}
