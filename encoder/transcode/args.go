@@ -104,13 +104,17 @@ func (w *work) filters(encoded []int) string {
 		b.WriteString(trim)
 	}
 	for i, track := range encoded {
-		fmt.Fprintf(&b, ",%s,setsar=1,%s,split[v%d]", p.Tracks[track].scale(i == 0 && w.addsBars()), ffmpeg.Upload("", hdr), track)
+		scale := p.Tracks[track].scale()
+		if i == 0 {
+			scale = w.fit(p.Tracks[track].Size)
+		}
+		fmt.Fprintf(&b, ",%s,setsar=1,%s,split[v%d]", scale, ffmpeg.Upload("", hdr), track)
 		fmt.Fprintf(&b, "[n%d];[n%[1]d]null", track)
 	}
 	if encoded == nil { // no rendition waits, and the frames are large
 		fmt.Fprintf(&b, ",select='not(mod(pts,%d))'", p.thumbnailStep())
 	}
-	fmt.Fprintf(&b, ",%s[thumbnails]", w.still(v.Thumbnail, false, hdr))
+	fmt.Fprintf(&b, ",%s,%s[thumbnails]", v.Thumbnail.scale(), w.still(hdr))
 	return b.String()
 }
 
@@ -128,28 +132,25 @@ func (w *work) progressive() string {
 	return fmt.Sprintf("fps=60000/1001,fps=%v,tpad=stop_mode=clone:stop=5,fieldmatch=combmatch=full,%s,trim=start_pts=%d,settb=AVTB,decimate", ntscRate, ladder.Deinterlace, w.piece.From/4*5)
 }
 
-// addsBars reports whether frames of another aspect ratio keep it. From version 7 on, FFmpeg gives all frames of a
-// broadcast the shape of pixels that the first has, so that bars would spoil the main part.
-func (w *work) addsBars() bool {
-	return w.plan.Video.Changes && (!w.plan.Broadcast || w.o.Tools.Before(7, 0))
-}
+// scale returns the filters that give a frame this size, whatever its aspect ratio.
+func (s Size) scale() string { return fmt.Sprintf("scale=%d:%d:out_range=tv", s.Width, s.Height) }
 
-// scale returns the filters that give a frame this size. With bars, a frame of another aspect ratio keeps it.
-func (s Size) scale(bars bool) string {
-	if !bars {
-		return fmt.Sprintf("scale=%d:%d:out_range=tv", s.Width, s.Height)
+// fit returns the filters that give a frame this size, with bars if it has another aspect ratio.
+func (w *work) fit(s Size) string {
+	if !w.plan.Video.Changes {
+		return s.scale()
 	}
-	return fmt.Sprintf("scale=w='if(lt(dar,0.96*%[1]d/%[2]d),2*ceil(%[2]d*dar/2),%[1]d)':h='if(gt(dar,1.04*%[1]d/%[2]d),2*ceil(%[1]d/dar/2),%[2]d)':eval=frame:out_range=tv,"+
-		"pad=%[1]d:%[2]d:-1:-1:eval=frame", s.Width, s.Height)
+	return fmt.Sprintf("scale=w='if(lt(st(0,%[3]s),0.96*%[1]d/%[2]d),2*ceil(%[2]d*ld(0)/2),%[1]d)':"+
+		"h='if(gt(st(0,%[3]s),1.04*%[1]d/%[2]d),2*ceil(%[1]d/ld(0)/2),%[2]d)':eval=frame:out_range=tv,"+
+		"pad=%[1]d:%[2]d:-1:-1:eval=frame", s.Width, s.Height, w.aspect())
 }
 
-// still returns the filters that make a frame into pixels for package image.
-func (w *work) still(s Size, bars, hdr bool) string {
-	filters := s.scale(bars) + ","
+// still returns the filters that make a scaled frame into pixels for package image.
+func (w *work) still(hdr bool) string {
 	if hdr && w.o.Tools.MapsTones() {
-		filters += ladder.ToneMap + ","
+		return ladder.ToneMap + ",format=rgba"
 	}
-	return filters + "format=rgba"
+	return "format=rgba"
 }
 
 // qualities are the constant rate factors at which the codecs look alike.

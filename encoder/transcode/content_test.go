@@ -134,16 +134,16 @@ func TestTheFastestPartDecidesTheAspectRatio(t *testing.T) {
 	part := func(t *testing.T, width, length, offset int) string {
 		return made(t, "a.ts", fmt.Sprintf("-f lavfi -i color=black:s=%dx144:r=25:d=%d,drawbox=40:32:80:80:white:fill,scale=176:144 -c:v mpeg2video -q:v 2 -mpegts_flags initial_discontinuity -output_ts_offset %d", width, length, offset))
 	}
-	for name, offset := range map[string]int{"in one go": 3, "with a jump": 100} {
+	for name, offsets := range map[string][]int{"in one go": {1, 3, 9}, "with jumps": {1, 100, 1}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			film := transcode(t, joined(t, part(t, 192, 2, 1), part(t, 256, 6, offset)), one("144p"))
+			s := one("144p")
+			s.Piece = 4 * time.Second
+			film := transcode(t, joined(t, part(t, 192, 2, offsets[0]), part(t, 256, 6, offsets[1]), part(t, 192, 1, offsets[2])), s)
 			film.has("index.m3u8", "RESOLUTION=256x144")
-			_, log := run(t, film.dir, nil, "-i 144p/index.m3u8 -vf select='eq(n,20)+eq(n,60)+eq(n,150)',bbox=128 -f null -")
-			matches(t, log, `(?s)(x1:(39|40) [^\n]* w:(79|80|81) h:80 .*){2}`)
-			if strings.HasPrefix(options(t).Tools.Version, "5.") { // later ones stretch the first part
-				matches(t, log, `x1:7[123] .* w:(79|80|81) h:80 `)
-			}
+			_, log := run(t, film.dir, nil, "-i 144p/index.m3u8 -vf select='eq(n,0)+eq(n,47)+eq(n,51)+eq(n,150)+eq(n,197)+eq(n,201)',bbox=128 -f null -")
+			const withBars, without = `x1:7[123] [^\n]* w:(79|80|81) h:80 .*`, `x1:(39|40) [^\n]* w:(79|80|81) h:80 .*`
+			matches(t, log, "(?s)("+withBars+"){2}("+without+"){3}"+withBars)
 		})
 	}
 }

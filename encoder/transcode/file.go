@@ -26,6 +26,7 @@ type File struct {
 	regular  bool          // the video has that rate throughout
 	telecine bool          // the video is a movie that is spread over the fields of NTSC
 	changes  bool          // its frames differ in size or shape
+	shapes   []Shape       // nil: no change of a broadcast's pixels is known
 	jumps    bool          // its timestamps do; the times of lead have them taken out
 	gaps     time.Duration // in lead, of more than longestStep and too short for a jump
 	damage   string        // where the container is damaged; "": nowhere
@@ -89,6 +90,9 @@ func (f *File) probe(ctx context.Context, src *Source, o *Options) error {
 	v.interlaced = len(v.Fields) == 2 // tt, bb, tb or bt
 	f.rate, f.regular = v.timing.frameRate(ratio(v.Rate))
 	if err := f.survey(ctx, program, src, o); err != nil {
+		return err
+	}
+	if err := f.findShapes(ctx, program, src, o); err != nil {
 		return err
 	}
 	f.telecine = f.rate != movieRate && v.timing.isMostlyPulldown()
@@ -207,7 +211,7 @@ func (f *File) scan(r io.Reader, o *Options) error {
 			case step < -time.Second:
 				f.damage = cmp.Or(f.damage, "at "+clock(last-s.timing.first)+", where its timestamps go back")
 			}
-			p.pts, p.dts = p.pts+shift, p.dts+shift
+			p.pts, p.dts, p.shift = p.pts+shift, p.dts+shift, shift
 			last = p.dts
 		}
 		if p.timed && !f.isBroadcast() && (s == f.lead || s.isAudio()) {

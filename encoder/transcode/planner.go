@@ -272,6 +272,7 @@ func (p *planner) setVideo(info *ladder.VideoInfo) {
 	p.Video.Width, p.Video.Height, p.Video.Last, p.Video.Open = info.Width, info.Height, p.Rate.frame(v.timing.last-p.Zero), v.timing.open
 	// A commercial break may lie between the frames that the probe has seen.
 	p.Video.HDR, p.Video.Colour, p.Video.Changes = info.Range != "", new(v.colour()), p.f.changes || p.Broadcast
+	p.Video.Shapes = p.f.shapes
 	if p.burnt != nil {
 		p.Video.Burn = &p.burnt.Index
 	}

@@ -149,7 +149,7 @@ func (w *work) lookAt(ctx context.Context, seek *time.Duration, best *candidate)
 				*best = candidate{frame, d}
 			}
 		}
-	}, "-map", fmt.Sprint("0:", v.Stream), "-vf", v.described()+ladder.Deinterlace+",select='isnan(prev_selected_t)+gte(t-prev_selected_t,1)',"+w.still(size, w.addsBars(), v.HDR),
+	}, "-map", fmt.Sprint("0:", v.Stream), "-vf", v.described()+ladder.Deinterlace+",select='isnan(prev_selected_t)+gte(t-prev_selected_t,1)',"+w.fit(size)+","+w.still(v.HDR),
 		"-fps_mode", "passthrough", "-frames:v", fmt.Sprint(frames), "-threads", "1", "-f", "rawvideo")
 	_, err := c.run(ctx, w.src, w.o)
 	return err

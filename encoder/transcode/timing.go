@@ -16,7 +16,8 @@ import (
 type packet struct {
 	stream        int
 	pts, dts      time.Duration
-	hasPTS, timed bool // timed: one of the two is known, and stands in for the other
+	shift         time.Duration // that was added to both, to take jumps out
+	hasPTS, timed bool          // timed: one of the two is known, and stands in for the other
 	duration      time.Duration
 	size, pos     int64
 	key, discard  bool
@@ -79,8 +80,8 @@ type timing struct {
 
 // A key is a frame at which a decoder can start.
 type key struct {
-	pts, dts time.Duration
-	packet   int64
+	pts, dts, shift time.Duration
+	packet          int64
 }
 
 // A show is the packets that change what bitmap subtitles display.
@@ -154,8 +155,8 @@ func (t *timing) addFrame(s *stream, p *packet) {
 	t.recent += p.size
 	t.peak, t.largest = max(t.peak, t.recent), max(t.largest, p.size)
 	n := len(t.keys)
-	if p.key && p.timed && n < maxKept && (n == 0 || p.pts-t.keys[n-1].pts >= keysApart) {
-		t.keys = append(t.keys, key{p.pts, p.dts, t.packets - 1})
+	if p.key && p.timed && n < maxKept && (n == 0 || p.pts-t.keys[n-1].pts >= keysApart || p.shift != t.keys[n-1].shift) {
+		t.keys = append(t.keys, key{p.pts, p.dts, p.shift, t.packets - 1})
 	} else if p.pts < t.keys[n-1].pts {
 		t.open = true
 	}
