@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"weir/bench/tier"
 	"weir/internal/protocol/api"
 )
 
@@ -16,7 +17,7 @@ func typing(t *testing.T, line string) env {
 	t.Helper()
 	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
-		t.Skip(err)
+		tier.Unsupported(t, "a pseudo-terminal: "+err.Error())
 	}
 	t.Cleanup(func() { keyboard.Close() })
 	must := func(err error) {
