@@ -137,12 +137,13 @@ func (s Size) scale() string { return fmt.Sprintf("scale=%d:%d:out_range=tv", s.
 
 // fit returns the filters that give a frame this size, with bars if it has another aspect ratio.
 func (w *work) fit(s Size) string {
-	if !w.plan.Video.Changes {
+	aspect := w.aspect()
+	if aspect == "" {
 		return s.scale()
 	}
 	return fmt.Sprintf("scale=w='if(lt(st(0,%[3]s),0.96*%[1]d/%[2]d),2*ceil(%[2]d*ld(0)/2),%[1]d)':"+
 		"h='if(gt(st(0,%[3]s),1.04*%[1]d/%[2]d),2*ceil(%[1]d/ld(0)/2),%[2]d)':eval=frame:out_range=tv,"+
-		"pad=%[1]d:%[2]d:-1:-1:eval=frame", s.Width, s.Height, w.aspect())
+		"pad=%[1]d:%[2]d:-1:-1:eval=frame", s.Width, s.Height, aspect)
 }
 
 // still returns the filters that make a scaled frame into pixels for package image.

@@ -148,6 +148,21 @@ func TestTheFastestPartDecidesTheAspectRatio(t *testing.T) {
 	}
 }
 
+// FFmpeg takes jumps and gaps out by the audio too, so the bars must follow its clock and not the video's.
+func TestBarsFollowTheirPartsThroughJumpsAndGaps(t *testing.T) {
+	t.Parallel()
+	part := func(width, offset int) string {
+		return made(t, "a.ts", fmt.Sprintf("-itsoffset 0.6 -f lavfi -i color=black:s=%dx144:r=25:d=2,drawbox=40:32:80:80:white:fill,scale=176:144 -f lavfi -i sine=d=2.6"+
+			" -c:v mpeg2video -q:v 2 -fps_mode passthrough -mpegts_flags initial_discontinuity -output_ts_offset %d", width, offset))
+	}
+	film := transcode(t, joined(t, part(256, 1), part(192, 100), part(256, 108), part(256, 1)), one("144p"))
+	_, log := run(t, film.dir, nil, "-i 144p/index.m3u8 -vf bbox=128 -f null -")
+	matches(t, log, `x1:7[123] [^\n]* w:(79|80|81) h:80 `)
+	if squeezed := regexp.MustCompile(` w:(6\d|10\d) h:80 `).FindAllString(log, -1); len(squeezed) > 0 {
+		t.Errorf("%d frames are distorted", len(squeezed))
+	}
+}
+
 // A recording starts with a commercial in SD, and goes on in HD.
 func TestMostOfTheFileDecidesSizeFieldsAndColour(t *testing.T) {
 	t.Parallel()

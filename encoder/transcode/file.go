@@ -26,7 +26,7 @@ type File struct {
 	regular  bool          // the video has that rate throughout
 	telecine bool          // the video is a movie that is spread over the fields of NTSC
 	changes  bool          // its frames differ in size or shape
-	shapes   []Shape       // nil: no change of a broadcast's pixels is known
+	shapes   []Shape       // of a broadcast; nil: it was not searched for them
 	jumps    bool          // its timestamps do; the times of lead have them taken out
 	gaps     time.Duration // in lead, of more than longestStep and too short for a jump
 	damage   string        // where the container is damaged; "": nowhere

@@ -77,7 +77,7 @@ type Video struct {
 	Thumbnail     Size
 	Colour        *Colour // nil: frames keep what they state
 	Changes       bool    // some frames may have another aspect ratio, and get bars
-	Shapes        []Shape `json:",omitempty"` // of a broadcast whose pixels change their shape
+	Shapes        []Shape `json:",omitempty"` // of a broadcast's pixels, where they may change
 	Telecine      bool    // it is a movie spread over the fields of NTSC, and Rate is the movie's
 	Fields        bool    // each of its fields becomes a frame
 	Uneven        bool    `json:",omitempty"` // its frame rate varies, up to Rate

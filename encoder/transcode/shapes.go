@@ -9,38 +9,37 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 )
 
 // A Shape is that of a broadcast's pixels, from a key frame until the next Shape.
 type Shape struct {
-	From  time.Duration // since the first frame
-	Width float64       // how many times as wide as high a pixel is shown
+	From   time.Duration // since the first frame
+	Packet int64         // the number of the video's packet that is a key frame at From, or shortly before
+	After  time.Duration // from that key frame to From
+	Width  float64       // how many times as wide as high a pixel is shown
 }
 
-const (
-	highestSD  = 576
-	mostShapes = 1000 // their filter must fit into one argument
-)
+// mostShapes bounds a file's shapes, whose filter must fit into one argument.
+const mostShapes = 1000
 
-// findShapes decodes all key frames of a broadcast whose aspect ratio may change, and notes where it does. Only SD
-// has two ratios at one size as a rule, and only its frames are cheap enough to decode them on suspicion.
+// hidesShapes reports whether FFmpeg hides the aspect ratio of a broadcast's frames from its filters. From version 7
+// on, it gives all of them the shape of pixels that the first has.
+func (o *Options) hidesShapes() bool { return !o.Tools.Before(7, 0) }
+
+// findShapes reads all key frames of a broadcast, and notes where the shape of their pixels changes.
 func (f *File) findShapes(ctx context.Context, program string, src *Source, o *Options) error {
 	v := f.video
-	if !f.isBroadcast() || v.Height > highestSD && !f.changes {
+	if !f.isBroadcast() || !o.hidesShapes() {
 		return nil
 	}
 	c := command{program: program, size: f.size, before: []string{"-of", "compact=p=0", "-select_streams", strconv.Itoa(v.Index),
-		"-skip_frame", "nokey", "-show_entries", "frame=pts_time,width,height,sample_aspect_ratio"}}
+		"-skip_frame", "nokey", "-skip_idct", "all", "-skip_loop_filter", "all", "-show_entries", "frame=pts_time,width,height,sample_aspect_ratio"}}
 	c.stdout = f.readShapes
 	if _, err := c.run(ctx, src, o); err != nil && !errors.As(err, &refusal{}) {
 		return err
 	}
-	if len(f.shapes) < 2 {
-		f.shapes = nil
-	}
-	f.changes = f.changes || f.shapes != nil
+	f.changes = f.changes || len(f.shapes) > 1
 	return nil
 }
 
@@ -52,11 +51,14 @@ func (f *File) readShapes(r io.Reader) error {
 	lines := bufio.NewScanner(r)
 	for lines.Scan() {
 		frame, _ := parsePacket(lines.Text())
+		if !frame.timed {
+			continue
+		}
 		at := slices.IndexFunc(keys, func(k key) bool {
 			since := frame.pts + k.shift - k.pts
 			return since >= 0 && since < keysApart
 		})
-		if !frame.timed || at < 0 {
+		if at < 0 {
 			continue
 		}
 		keys = keys[at:]
@@ -67,28 +69,79 @@ func (f *File) readShapes(r io.Reader) error {
 		if len(f.shapes) > mostShapes {
 			return bad("its aspect ratio changes more than %d times: divide the file", mostShapes)
 		}
-		f.shapes = append(f.shapes, Shape{frame.pts + keys[0].shift - t.first, width})
+		shown := frame.pts + keys[0].shift
+		f.shapes = append(f.shapes, Shape{From: shown - t.first, Packet: keys[0].packet, After: shown - keys[0].pts, Width: width})
 	}
 	return lines.Err()
 }
 
-// aspect returns an expression for the aspect ratio of the piece's frames, in a filter whose time is 0 at its first.
-// From version 7 on, FFmpeg gives all frames of one size the shape of pixels that the first has.
-func (w *work) aspect() string {
-	p, shapes := w.plan, w.plan.Video.Shapes
-	if shapes == nil || w.o.Tools.Before(7, 0) {
-		return "dar"
+// placeShapes notes the shapes that the piece's frames have.
+func (w *work) placeShapes(ctx context.Context) error {
+	p := w.plan
+	if p.Video == nil || !w.o.hidesShapes() {
+		return nil
 	}
 	start, end := p.Rate.time(w.piece.From), p.Rate.time(w.piece.To)
-	for len(shapes) > 1 && shapes[1].From <= start {
-		shapes = shapes[1:]
-	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "(iw/ih*(%.4f", shapes[0].Width)
-	for i, s := range shapes[1:] {
-		if s.From < end {
-			fmt.Fprintf(&b, "%+.4f*gt(t,%.3f)", s.Width-shapes[i].Width, (s.From - start - p.Rate.time(1)/2).Seconds())
+	for i, s := range p.Video.Shapes {
+		s.From -= start
+		if i == 0 || s.From <= 0 {
+			w.shapes = []Shape{s}
+		} else if p.Jumps || s.From < end-start {
+			w.shapes = append(w.shapes, s)
 		}
 	}
-	return b.String() + "))"
+	if !p.Jumps || len(w.shapes) < 2 {
+		return nil
+	}
+	// How FFmpeg closes jumps depends on the streams that it reads, so only FFmpeg can tell when a packet is shown.
+	args := []string{"-map", fmt.Sprint("0:", p.Video.Stream)}
+	for _, track := range w.piece.Tracks {
+		if t := &p.Tracks[track]; t.Audio && t.Stream >= 0 {
+			args = append(args, "-map", fmt.Sprint("0:", t.Stream))
+		}
+	}
+	c := w.input(nil)
+	c.output(w.timeShapes, append(args, "-c", "copy", "-avoid_negative_ts", "disabled", "-f", "framecrc")...)
+	_, err := c.run(ctx, w.src, w.o)
+	return err
+}
+
+// timeShapes reads FFmpeg's list of packets, whose lines start with the stream, the decode time and the time.
+func (w *work) timeShapes(r io.Reader) error {
+	const ticks = 90000 // a second, in MPEG-TS and MPEG-PS
+	shapes, packet := w.shapes, int64(0)
+	lines := bufio.NewScanner(r)
+	for len(shapes) > 0 && lines.Scan() {
+		var dts, pts int64
+		if _, err := fmt.Sscanf(lines.Text(), "0, %d, %d", &dts, &pts); err != nil {
+			continue // a comment, or audio
+		}
+		for len(shapes) > 0 && shapes[0].Packet == packet {
+			shapes[0].From = duration(float64(max(dts, pts))/ticks) + shapes[0].After
+			shapes = shapes[1:]
+		}
+		packet++
+	}
+	return lines.Err()
+}
+
+// aspect returns an expression for the aspect ratio of the piece's frames, in a filter whose time is 0 at its first;
+// "": they all have the video's.
+func (w *work) aspect() string {
+	switch {
+	case w.shapes != nil:
+		return "iw/ih*" + widthAt(w.shapes, w.plan.Rate.time(1)/2)
+	case w.plan.Video.Changes && !(w.plan.Broadcast && w.o.hidesShapes()):
+		return "dar"
+	}
+	return ""
+}
+
+// widthAt returns an expression that finds the shape at a time by halves, since FFmpeg refuses a long chain.
+func widthAt(shapes []Shape, slack time.Duration) string {
+	half := len(shapes) / 2
+	if half == 0 {
+		return fmt.Sprintf("%.4f", shapes[0].Width)
+	}
+	return fmt.Sprintf("if(lt(t,%.3f),%s,%s)", (shapes[half].From - slack).Seconds(), widthAt(shapes[:half], slack), widthAt(shapes[half:], slack))
 }

@@ -20,6 +20,7 @@ type work struct {
 	out    folder
 	result result
 	gains  map[int]float64 // in dB, by track
+	shapes []Shape         // of its frames, from its start on; nil: FFmpeg knows them, or they are unknown
 	log    *monitor        // of the latest run
 }
 
@@ -40,6 +41,9 @@ func EncodePiece(ctx context.Context, p *Plan, n int, src Source, dir string, o 
 
 func (w *work) do(ctx context.Context) error {
 	if err := os.MkdirAll(w.out.dir, 0o755); err != nil {
+		return err
+	}
+	if err := w.placeShapes(ctx); err != nil {
 		return err
 	}
 	step := w.encode
