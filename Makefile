@@ -167,7 +167,7 @@ ahead:
 	@nice -n 19 .ci/ahead $(TIERS)
 	+@$(if $(AHEAD),nice -n 19 $(submake) $(AHEAD))
 
-old-releases:
+last-release:
 	@go run ./bench/tier/oldweir
 
 lint: fmt-check
@@ -210,8 +210,8 @@ redundancy: pages ## a pair of origins suffers faults in random order while real
 outage: ## the S3 server killed under 20 live channels (FOR=10m)
 	@go test -count=1 -v -timeout 24h -run TestTheArchive ./bench/tier/trial -outage $(or $(FOR),10m)
 
-upgrade: ## what each release stored opens whole in this tree, alone and as a pair (REF=1.0.0 or a commit; ARGS=-specimen)
-	@go test -count=1 -vet=off -v -timeout 1h -parallel 4 -run TestWhatAnOlderWeir ./bench/tier/trial -from '$(or $(REF),all)' $(ARGS)
+upgrade: ## the last release is upgraded to this tree: alone, as a pair, a fleet and a service (ARGS=-specimen keeps what it stores)
+	@go test -count=1 -vet=off -v -timeout 1h -parallel 4 -run AnOlderWeir ./bench/tier/trial $(ARGS)
 
 soak: ## an origin with channels that restart and disks that fill, for SOAK (10m): goroutines, memory, descriptors must stay flat
 	@go test -count=1 -v -timeout 24h -run TestSoak ./bench/tier/trial -soak $(SOAK)

@@ -50,6 +50,15 @@ func Release(ref string) (weir string, err error) {
 	return weir, os.Rename(building, weir)
 }
 
+// LastWeir is [Release] for the last release, which is the only one that tests run.
+func LastWeir() (weir string, err error) {
+	last, err := LastRelease()
+	if err != nil {
+		return "", err
+	}
+	return Release(last.Commit)
+}
+
 // awaitLock waits until no other goroutine or process has the lock on a file. Closing the file frees it.
 func awaitLock(name string) (*os.File, error) {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {

@@ -118,7 +118,7 @@ var fences = []fence{
 	{path: "go.etcd.io/bbolt", places: []string{"internal/storage/records"}},
 	{path: "github.com/jackc/pgx/v5", places: []string{"internal/storage/records/postgres", "bench/fixture/pgserver"}},
 	{path: "github.com/klauspost/compress", places: []string{"internal/storage/pieces"}},
-	{path: "github.com/ulikunitz/xz", places: []string{"origin/catalog/internal/guide"}},
+	{path: "github.com/ulikunitz/xz", places: []string{"origin/catalog/internal/guide", "bench/fixture/specimens"}},
 	{path: "gopkg.in/ini.v1", places: []string{"internal/storage/blob/s3/shared.go"}},
 	{path: "github.com/maxmind/mmdbwriter", tests: true},
 	{path: "github.com/Eyevinn/mp4ff", places: []string{"internal/format/cmaf"}, tests: true},

@@ -2,8 +2,12 @@ package e2e
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/json"
 	"fmt"
-	"os/exec"
+	"net/http"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -15,22 +19,20 @@ import (
 	"weir/internal/transport/web"
 )
 
-// beforeViewerCounts is the last release whose edges do not count viewers.
-const beforeViewerCounts = "7712784"
-
-// In the middle of an upgrade the edge with the lowest name, which would be the keeper, is still of the first release,
-// which does not count viewers. Viewers play through all edges, the logs stay quiet, and operators are told whose
-// viewers are missing until that edge is upgraded too.
+// A cluster of the last release is upgraded one edge at a time, while viewers play behind a load balancer. At each step
+// all edges count all viewers, apply a purge, fetch from each other and list each other's secrets.
 func TestEdgesOfTheReleaseAndOfTodayFormOneCluster(t *testing.T) {
 	story(t, tier.Edge, tier.Timing)
 	tier.Need(t, "git", "tar")
-	old, err := tier.Release(beforeViewerCounts)
+	old, err := tier.LastWeir()
 	if err != nil {
 		t.Fatal(err)
 	}
 	h := build(t, 3)
-	began := time.Now()
-	h.replace("e1", old)
+	edges := []string{"e1", "e2", "e3"}
+	for _, edge := range edges {
+		h.replace(edge, old)
+	}
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer func() { stop(); running.Wait() }()
@@ -40,18 +42,15 @@ func TestEdgesOfTheReleaseAndOfTodayFormOneCluster(t *testing.T) {
 	}
 	running.Go(func() { _ = encoder.Run(ctx) })
 	h.eventually(15*time.Second, "the channel", func() error { _, err := h.get(h.url(1, "mixed")); return err })
-	edges := []string{"e1", "e2", "e3"}
-	logged, failures := map[string]int{}, map[string]float64{} // before viewers play: e1 has just been restarted
-	for _, edge := range edges {
-		logged[edge], failures[edge] = len(h.nodes[edge].tail(1<<20)), h.metric(edge, "weir_cluster_peer_failures_total")
-	}
 
+	f := newFront(h)
+	running.Go(func() { f.watch(ctx) })
 	var stats bench.Stats
 	for i, path := range h.sessionPaths(18, "/live/mixed/index.m3u8") {
 		if i%2 == 1 { // these send CMCD of their own
 			path, _, _ = strings.Cut(path, "?")
 		}
-		v, err := bench.NewViewer(bench.ViewerOptions{Edges: []web.Handler{client(t, h.edges[i%3])}, Path: path, Rung: i / 6, CMCD: i%2 == 1, Stats: &stats})
+		v, err := bench.NewViewer(bench.ViewerOptions{Edges: []web.Handler{f.door(i)}, Path: path, Rung: i / 6, CMCD: i%2 == 1, Stats: &stats})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -61,65 +60,80 @@ func TestEdgesOfTheReleaseAndOfTodayFormOneCluster(t *testing.T) {
 			}
 		})
 	}
-	for _, edge := range edges[1:] { // operators look all the time, as the page does
-		running.Go(func() {
-			for ctx.Err() == nil {
-				_, _ = get(ctx, h.admin[edge]+api.ViewersPath) // the answers are checked below
-				time.Sleep(200 * time.Millisecond)
-			}
-		})
-	}
-	const older = "an edge of a version that does not count viewers"
-	for _, edge := range edges[1:] {
-		h.awaitCensus(edge, 10*time.Second, "12: e1 0"+older+", e2 6, e3 6")
-		if out := h.weir("viewers", "--admin", h.admin[edge]); !strings.HasPrefix(out, "12 viewers") || !strings.Contains(out, "not counted: e1: "+older) {
-			t.Errorf("weir viewers at %s:\n%s", edge, out)
-		}
-	}
-	counted := time.Now()
-	for _, edge := range edges[1:] {
-		if n := h.awaitRound(edge, counted); n != 12 {
-			t.Errorf("the chart of %s has %d viewers", edge, n)
-		}
-		h.eventually(2*time.Second, "the totals at "+edge, func() error {
-			warnings := strings.Join(adminJSON[api.ViewerDays](h, edge, api.ViewerDaysPath).Warnings, "\n")
-			if peak := h.peak(edge); peak != 12 || !strings.Contains(warnings, "does not count viewers: 1;") {
-				return fmt.Errorf("peak %d, warnings %q", peak, warnings)
+	h.awaitCensus("e1", 10*time.Second, "18: e1 6, e2 6, e3 6")
+
+	for i, upgraded := range edges {
+		h.weir("cluster", "drain", "--admin", h.admin[upgraded], "--admin-token", filepath.Join(h.dir, "admin.token"))
+		h.eventually(5*time.Second, "the balancer notices the drain", func() error {
+			if f.ready[i].Load() {
+				return errNotYet
 			}
 			return nil
 		})
+		h.replace(upgraded, weirBinary)
+		f.takes(i)
+		h.demandOneCluster(edges)
 	}
-	for _, flags := range [][]string{nil, {"--days"}, {"--watch"}} {
-		out, err := exec.CommandContext(ctx, weirBinary, append([]string{"viewers", "--admin", h.admin["e1"]}, flags...)...).CombinedOutput()
-		if err == nil || !strings.Contains(string(out), "this edge's version does not count viewers") {
-			t.Errorf("weir viewers %v at e1: %v, %s", flags, err, out)
-		}
-	}
-
 	for _, edge := range edges {
-		h.weir("cluster", "status", "--check", "--admin", h.admin[edge])
-		if n := h.metric(edge, "weir_cluster_peer_failures_total") - failures[edge]; n != 0 {
-			t.Errorf("%s took a peer for failed %v times", edge, n)
-		}
 		h.neverCounted(t, edge, "weir_cluster_verify_failures_total")
-		if said := h.nodes[edge].tail(1 << 20)[logged[edge]:]; strings.Count(said, "\n") > 5 || strings.Contains(said, "level=ERROR") {
-			t.Errorf("%s logs too much:\n%s", edge, said)
-		}
-	}
-	refused, most := int(h.metric("e1", `weir_edge_peer_requests_total{outcome="refused"}`)), 2*(1+int(time.Since(began)/time.Minute))
-	if refused == 0 || refused > most {
-		t.Errorf("e1 has refused %d requests, want one a minute of each other edge", refused)
 	}
 	r := stats.Report()
 	tier.AtMost(t, "stalls", r.Stalls, 0)
 	if r.Started != 18 || len(r.Failures)+len(r.Broken) > 0 {
 		t.Errorf("viewers noticed: %v", r)
 	}
-	stop()
-	running.Wait()
-	h.replace("e1", weirBinary)
-	for _, edge := range edges { // the viewers count for 30 s more
-		h.awaitCensus(edge, 3*time.Second, "12: e1 0, e2 6, e3 6")
+}
+
+// demandOneCluster fails unless each edge works with all others.
+func (h *house) demandOneCluster(edges []string) {
+	h.t.Helper()
+	for i, edge := range edges {
+		h.weir("purge", "prefix", "/vod/", "--admin", h.admin[edge], "--admin-token", filepath.Join(h.dir, "admin.token"))
+		h.eventually(15*time.Second, edge+" fetches from each other edge after a purge", h.fetchesFromPeers(i, edges))
+		h.eventually(10*time.Second, edge+" lists the secrets of all edges", func() error {
+			out := h.weir("secret", "list", "--json", "--admin", h.admin[edge], "--admin-token", filepath.Join(h.dir, "admin.token"))
+			var secrets api.Secrets
+			err := json.Unmarshal([]byte(out), &secrets)
+			silent := slices.ContainsFunc(secrets.Nodes, func(n api.NodeSecrets) bool { return n.Error != "" })
+			if err != nil || silent || len(secrets.Nodes) != len(edges) {
+				return fmt.Errorf("%s (%v)", out, err)
+			}
+			return nil
+		})
+		h.eventually(10*time.Second, edge+" counts the viewers of all edges", func() error {
+			v := adminJSON[api.Viewers](h, edge, api.ViewersPath)
+			for _, e := range v.Edges {
+				if e.Error != "" || e.Viewers < 6 {
+					return fmt.Errorf("it has %+v", e)
+				}
+			}
+			if len(v.Edges) != len(edges) {
+				return fmt.Errorf("it has %d edges", len(v.Edges))
+			}
+			return nil
+		})
+		if log := h.nodes[edge].tail(1 << 20); strings.Contains(log, "level=ERROR") {
+			h.t.Errorf("%s logs an error:\n%s", edge, log)
+		}
+	}
+}
+
+// fetchesFromPeers returns a check that requests a new object at an edge. It passes once each other edge has supplied
+// one. An edge of 1.1 discards the response of a peer that does not echo the purges that it has applied.
+func (h *house) fetchesFromPeers(edge int, edges []string) func() error {
+	lacking := slices.Delete(slices.Clone(edges), edge, edge+1)
+	return func() error {
+		resp, err := http.Get(h.url(edge, "absent-"+strings.ToLower(rand.Text())))
+		if err != nil {
+			return err
+		}
+		resp.Body.Close()
+		caches := strings.Join(resp.Header.Values("Cache-Status"), ", ")
+		lacking = slices.DeleteFunc(lacking, func(peer string) bool { return strings.Contains(caches, peer) })
+		if len(lacking) > 0 {
+			return fmt.Errorf("nothing has come from %v; the last response is %s through %s", lacking, resp.Status, caches)
+		}
+		return nil
 	}
 }
 

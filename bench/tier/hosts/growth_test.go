@@ -10,18 +10,15 @@ import (
 	"weir/bench/tier"
 )
 
-// beforeInvitations is the last release whose machines were all set up by hand.
-const beforeInvitations = "319b528a"
-
-// One machine of an earlier release has subscribers, DVR, a recording and an encrypted channel. By invitations alone
+// One machine of the last release has subscribers, DVR, a recording and an encrypted channel. By invitations alone
 // it grows to three origins and two edges. Each node restarts in turn, and the first machine loses its power. All the
-// while an app, a browser and an old link keep playing, and the catch-up that the earlier release recorded stays.
+// while an app, a browser and an old link keep playing, and the catch-up that the last release recorded stays.
 // No media, key or subscriber travels between the machines in the clear.
 func TestAServiceGrowsByInvitationsAndLosesItsFirstMachine(test *testing.T) {
 	tier.In(test, tier.Timing)
 	t := story(test)
 	needHosts(t)
-	old, err := tier.Release(beforeInvitations)
+	old, err := tier.LastWeir()
 	if err != nil {
 		t.Fatal(err)
 	}

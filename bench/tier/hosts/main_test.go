@@ -28,11 +28,9 @@ func TestMain(m *testing.M) {
 	}
 	os.Exit(tier.WithBinary(func(weir string) int {
 		binary = weir
-		// Earlier releases need other modules, and Go cannot download them among the hosts.
-		for _, release := range []string{beforeInvitations, beforeRedirects} {
-			if _, err := tier.Release(release); err != nil {
-				fmt.Fprintln(os.Stderr, err) // only the story that needs it fails
-			}
+		// The last release may need other modules, and Go cannot download them among the hosts.
+		if _, err := tier.LastWeir(); err != nil {
+			fmt.Fprintln(os.Stderr, err) // only the tests that need it fail
 		}
 		code, err := enter()
 		if err != nil {

@@ -23,8 +23,6 @@ import (
 	"weir/bench/tier"
 )
 
-const beforeRedirects = "1.0.0"
-
 // The operator has a wildcard certificate on the first machine. A join and one setting send viewers to a new edge, also
 // those of Xtream URLs. They stay while the certificate is not for the edge's name. The edge joins as an autoscaler's does.
 func TestAJoinedEdgeTakesViewersUnderAWildcardCertificate(test *testing.T) {
@@ -58,30 +56,6 @@ func TestAJoinedEdgeTakesViewersUnderAWildcardCertificate(test *testing.T) {
 	for _, form := range []string{"m3u8", "ts"} {
 		v.comesTo("https://edge2.example.com", fmt.Sprintf("%s/live/ann/%s/%d.%s", site, password, channels[0].ID, form))
 	}
-}
-
-// Amid an upgrade, viewers go to an edge of 1.0.0 only at the URL that the operator has given it.
-func TestAnEdgeOfTheFirstReleaseTakesViewersOnlyAtItsPublicURL(test *testing.T) {
-	t := story(test)
-	needHosts(t)
-	old, err := tier.Release(beforeRedirects)
-	must(t, err)
-	s := newService(t)
-	first, edge, v := s.machine("origin1"), s.machine("edge2"), s.newcomer("viewer")
-	path := s.airNews(first, "")
-	edge.program = old
-	edge.boot("join", first.invite("edge"), "--foreground")
-	first.weir("settings", "set", "steering.zones={zone: ams, networks: [192.0.2.0/24]}") // which 1.0.0 does not know
-	first.reports("runs an earlier release")
-	edge.reports(first.addr)
-	v.comesTo(edge.url(""), edge.url(path))
-	first.weir("cluster", "drain")
-	must(t, v.startsAt(first.url(""), first.url(path)))
-
-	edge.stop()
-	s.configure(edge, fmt.Sprintf("edge: {steering: {public: %q}}", edge.url("")))
-	edge.boot("serve")
-	v.comesTo(edge.url(""), first.url(path))
 }
 
 // A viewer plays from the zone of their country. While its edge is behind a closed port, or dead, they play elsewhere.

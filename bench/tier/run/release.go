@@ -7,11 +7,8 @@ import (
 
 // releaseParts returns all that has to pass for a release.
 func releaseParts(tests set) []part {
-	before := []part{target(background, "old-releases"), target(background, "ahead"), target(background, "lint")}
-	after := []part{
-		target(alone, "upgrade", "REF=earlier"), // bench/tier/trial upgrades from the last release
-		target(alone, "evening"),
-	}
+	before := []part{target(background, "last-release"), target(background, "ahead"), target(background, "lint")}
+	after := []part{target(alone, "evening")}
 	return slices.Concat(before, partsOf(tests), after)
 }
 

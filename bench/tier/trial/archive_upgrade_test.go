@@ -14,33 +14,30 @@ import (
 	"weir/bench/fixture/s3server"
 )
 
-// What an older weir has stored opens whole: in a lone origin, in a pair whose other disk is empty, and in a bucket
-// that comes later. If the older one can be a pair, that is upgraded one origin after the other.
-func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
-	story(t)
-	upgrade{}.run(t, upgradeMedia)
+const mediaChannels = "channels: {defaults: {target_duration: 1s, window: 3s, retention: 3s, dvr: 10m%s}}\n"
+
+func writeMedia(t *testing.T, weir, dir string) any {
+	s3server.Program(t) // first, because its build on a new machine can outlast the DVR
+	n := newOperable(t, fmt.Sprintf(mediaChannels, ""))
+	n.startAs(weir)
+	n.ready()
+	stored := n.fill()
+	n.end(syscall.SIGTERM)
+	copyFiles(t, dir, n.data())
+	return stored
 }
 
-func upgradeMedia(t *testing.T, old string) {
-	const channels = "channels: {defaults: {target_duration: 1s, window: 3s, retention: 3s, dvr: 10m%s}}\n"
-	plain := fmt.Sprintf(channels, "")
-	server := s3server.Start(t) // first, because its build on a new machine can outlast the DVR
-
-	first := newOperable(t, plain)
-	first.startAs(old)
-	first.ready()
-	stored := first.fill()
-	first.end(syscall.SIGTERM)
-	if *writeSpecimens {
-		keepSpecimen(t, mediaSpecimens, os.DirFS(first.data()), stored)
-	}
-	archived := "store: {s3: " + server.Config() + "}\n" + fmt.Sprintf(channels, ", archive: 10m")
+// openMedia opens a store in a lone origin, in a pair whose other disk is empty, and in a bucket that comes later.
+func openMedia(t *testing.T, s specimen) {
+	var stored stock
+	s.readNotes(&stored)
+	server := s3server.Start(t)
+	plain := fmt.Sprintf(mediaChannels, "")
+	archived := "store: {s3: " + server.Config() + "}\n" + fmt.Sprintf(mediaChannels, ", archive: 10m")
 	alone, stranger := newOperable(t, plain), newOperable(t, archived)
 	a, b := newPair(t, archived, archived)
 	for _, n := range []*node{alone, a} {
-		if err := os.CopyFS(n.data(), os.DirFS(first.data())); err != nil {
-			t.Fatal(err)
-		}
+		copyFiles(t, n.data(), s.dir)
 	}
 	for _, n := range []*node{alone, a, b, stranger} {
 		n.start()
@@ -59,16 +56,19 @@ func upgradeMedia(t *testing.T, old string) {
 	a.end(syscall.SIGTERM)
 	server.Kill()
 	stored.demand(b, "")
+}
 
-	if !offers(old, "origin", "--peer") {
-		return
-	}
-	a, b = newPair(t, plain, plain)
+// A pair keeps its DVR and its asset while it is upgraded one origin after the other.
+func TestAnOlderWeirsPairKeepsItsMedia(t *testing.T) {
+	story(t)
+	old, _ := released(t)
+	plain := fmt.Sprintf(mediaChannels, "")
+	a, b := newPair(t, plain, plain)
 	for _, n := range []*node{a, b} {
 		n.startAs(old)
 		n.ready()
 	}
-	stored = a.fill()
+	stored := a.fill()
 	b.until("the copy of the asset", func() bool { _, err := os.Stat(filepath.Join(b.data(), "vod", "kept")); return err == nil })
 	for _, n := range [][2]*node{{a, b}, {b, a}} {
 		n[0].end(syscall.SIGTERM)
@@ -109,11 +109,17 @@ func (n *node) fill() *stock {
 		dirs = append(dirs, "/live/"+w.channel+"/"+w.span().String()+"/lo/")
 	}
 	n.command("channel", "end", "ts")
+	return n.stockOf(dirs, 3)
+}
+
+// stockOf returns what the playlists in some directories list. Each must have at least so many files.
+func (n *node) stockOf(dirs []string, files int) *stock {
+	n.Helper()
 	s := &stock{At: time.Now(), Lists: map[string]map[string]uint32{}}
 	for _, dir := range dirs {
 		var err error
 		s.Lists[dir], err = n.played(dir)
-		if len(s.Lists[dir]) < 3 {
+		if len(s.Lists[dir]) < files {
 			n.Fatalf("%s lists %v (%v)", dir, s.Lists[dir], err)
 		}
 	}

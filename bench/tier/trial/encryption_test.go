@@ -32,7 +32,7 @@ func TestVideosStayEncryptedWhateverIsLost(t *testing.T) {
 			n.command("encryption", "set", "aes-128", "--series", "Dragons")
 			n.command("encryption", "set", "none", "--video", "reset")
 			first := n.copyOfStore()
-			n.upload("pay", 2)()
+			n.finish(n.upload("pay", 2))
 			n.command("encryption", "set", "aes-128", "--video", "pay")
 			n.command("encryption", "reset", "--video", "reset")
 			second := n.copyOfStore()
@@ -90,7 +90,7 @@ func (n *operated) must(text []byte, err error) []byte {
 
 func (n *operated) addEpisode(video, series string) {
 	n.Helper()
-	n.upload(video, 2)()
+	n.finish(n.upload(video, 2))
 	n.call("PATCH", "/catalog/films/"+video, `{"series": "`+series+`", "season": 1, "episode": 1}`, nil)
 }
 

@@ -77,7 +77,7 @@ func TestAPlannedMoveStallsNoSteadyViewer(t *testing.T) {
 		viewers := map[string]func() bench.Report{}
 		for _, name := range channels {
 			for _, file := range []string{"steady.m3u8", "steady.mpd", "ts.m3u8"} {
-				viewers[name+"/"+file] = f.watchFile(file, true, name)
+				viewers[name+"/"+file] = f.edge.watchFile(file, true, name)
 			}
 		}
 		change()
@@ -127,7 +127,7 @@ func TestAStoppedOriginServesItsLastSegmentAfterASlowMove(t *testing.T) {
 	f.edge.awaitLive("news", time.Now().Add(8*time.Second))
 	var viewers []func() bench.Report
 	for _, file := range []string{"steady.m3u8", "steady.mpd", "ts.m3u8"} {
-		viewers = append(viewers, f.watchFile(file, true, "news"))
+		viewers = append(viewers, f.edge.watchFile(file, true, "news"))
 	}
 	admitsAt.Store(time.Now().Add(8 * time.Second).UnixMilli())
 	first.stopped()

@@ -31,6 +31,7 @@ import (
 type fleet struct {
 	*testing.T
 	db      *pgserver.Server
+	program string // the weir that nodes start as
 	source  string // the URL of an endless MPEG-TS
 	origins []*member
 	edge    *node
@@ -44,7 +45,7 @@ type member struct {
 }
 
 func newFleet(t *testing.T) *fleet {
-	f := &fleet{T: t, db: pgserver.Start(t)}
+	f := &fleet{T: t, db: pgserver.Start(t), program: binary}
 	clip := damagetest.Clapper{Options: "-g 25 -keyint_min 25"}.Clip(t)
 	ctx, stop := context.WithCancel(context.Background())
 	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -94,7 +95,7 @@ func (f *fleet) join(command, name, keys, config string) *member {
 	} else {
 		f.origins = append(f.origins, m)
 	}
-	m.start()
+	m.startAs(f.program)
 	return m
 }
 
@@ -120,14 +121,23 @@ func (f *fleet) awaitNodes(n int) {
 }
 
 func (f *fleet) startEdge(flags ...string) {
-	f.edge = newNode(f.T, false, "")
-	f.edge.args = []string{"edge", "--listen", strings.TrimPrefix(f.edge.view, "http://"), "--admin", strings.TrimPrefix(f.edge.admin, "http://")}
+	var origins []*node
 	for _, o := range f.origins {
-		f.edge.args = append(f.edge.args, "--origin", o.view)
+		origins = append(origins, o.node)
 	}
-	f.edge.args = append(f.edge.args, flags...)
-	f.edge.start()
-	f.edge.ready()
+	f.edge = startEdge(f.T, binary, origins, flags...)
+}
+
+func startEdge(t *testing.T, program string, origins []*node, flags ...string) *node {
+	edge := newNode(t, false, "")
+	edge.args = []string{"edge", "--listen", strings.TrimPrefix(edge.view, "http://"), "--admin", strings.TrimPrefix(edge.admin, "http://")}
+	for _, o := range origins {
+		edge.args = append(edge.args, "--origin", o.view)
+	}
+	edge.args = append(edge.args, flags...)
+	edge.startAs(program)
+	edge.ready()
+	return edge
 }
 
 // named returns an origin, and another one.
@@ -204,34 +214,35 @@ func (n *node) awaitLive(channel string, after time.Time) (m *playlist.Media) {
 // watch has a viewer play each channel at the edge. The result stops them and returns what they saw.
 func (f *fleet) watch(channels ...string) (stop func() bench.Report) {
 	f.Helper()
-	return f.watchFile("index.m3u8", false, channels...)
+	return f.edge.watchFile("index.m3u8", false, channels...)
 }
 
-// watchFile is watch for any of a channel's playlists and MPDs. audio: the viewers also load a separate audio track.
-func (f *fleet) watchFile(file string, audio bool, channels ...string) (stop func() bench.Report) {
-	f.Helper()
-	base, _ := url.Parse(f.edge.view)
+// watchFile is a fleet's watch for any edge, and any of a channel's playlists and MPDs.
+// audio: the viewers also load a separate audio track.
+func (n *node) watchFile(file string, audio bool, channels ...string) (stop func() bench.Report) {
+	n.Helper()
+	base, _ := url.Parse(n.view)
 	edge, err := upstream.New(upstream.Options{Base: base, MaxConns: 4096})
 	if err != nil {
-		f.Fatal(err)
+		n.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(f.Context())
+	ctx, cancel := context.WithCancel(n.Context())
 	var viewers sync.WaitGroup
 	stats := &bench.Stats{}
 	for _, name := range channels {
 		v, err := bench.NewViewer(bench.ViewerOptions{Edges: []web.Handler{edge}, Path: "/live/" + name + "/" + file, Audio: audio, Stats: stats})
 		if err != nil {
-			f.Fatal(err)
+			n.Fatal(err)
 		}
 		viewers.Go(func() {
 			if err := v.Play(ctx); err != nil {
-				f.Errorf("the viewer of %s gave up: %v", name, err)
+				n.Errorf("the viewer of %s gave up: %v", name, err)
 			}
 		})
 	}
 	stop = func() bench.Report { cancel(); viewers.Wait(); edge.Close(); return stats.Report() }
-	f.Cleanup(func() { stop() })
-	f.edge.until("the viewers", func() bool { return stats.Report().Playing == int64(len(channels)) })
+	n.Cleanup(func() { stop() })
+	n.until("the viewers", func() bool { return stats.Report().Playing == int64(len(channels)) })
 	return stop
 }
 

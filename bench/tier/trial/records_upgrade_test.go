@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -23,16 +24,11 @@ import (
 	"weir/playlist"
 )
 
-// What an operator told an older weir holds in this one: films, assets, added channels, titles and a job that is half
-// uploaded. It holds on the way back too, and forward again.
+// What an operator told an older weir holds in this one: films, assets, added channels, titles and a job that is
+// partly uploaded. It holds on the way back too, and forward again.
 func TestWhatAnOlderWeirWasToldHolds(t *testing.T) {
 	story(t)
-	// A release without a catalogue has only assets, which TestWhatAnOlderWeirStoredOpensWhole covers.
-	hasCatalogue := func(old string) bool { return offers(old, "catalog", "catalog set") }
-	upgrade{applies: hasCatalogue, also: beforeRecords}.run(t, upgradeRecords) // that one's files have to be migrated
-}
-
-func upgradeRecords(t *testing.T, old string) {
+	old, _ := released(t)
 	config := func(t *testing.T) string {
 		return fmt.Sprintf(shortChannels+"encoder: {channels_file: %s}\n", "3s", filepath.Join(t.TempDir(), "channels.json"))
 	}
@@ -103,15 +99,13 @@ func upgradePair(t *testing.T, configA, configB string, releases []string) {
 		}
 	}
 	b.become(releases[0])
-	for step, release := range releases {
+	for _, release := range releases {
 		a.become(release)
 		b.airs()
-		if step == 0 || release == binary { // on the way back the older weir is not in sync with this one
-			x.change(a)
-			y.change(b)
-			a.airs() // by then it has heard of those changes
-			a.inSync()
-		}
+		x.change(a)
+		y.change(b)
+		a.airs() // by then it has heard of those changes
+		a.inSync()
 		b.become(release)
 		a.airs()
 		same()
@@ -124,8 +118,9 @@ func upgradePair(t *testing.T, configA, configB string, releases []string) {
 // An operated is an origin with an encoder that pushes its channel "air" all the time.
 type operated struct {
 	*node
-	older bool // it runs as a release without records
-	rules bench.Rulebook
+	name   string // tells it from the other origin of a pair
+	wasOff bool   // it has the files of a specimen, and warns of the time that has passed since
+	rules  bench.Rulebook
 }
 
 func operate(n *node, pushTo string) *operated {
@@ -137,7 +132,7 @@ func operate(n *node, pushTo string) *operated {
 			_ = f.Step(n.Context()) // it fails while the origin restarts
 		}
 	})
-	return &operated{node: n}
+	return &operated{node: n, name: strings.ReplaceAll(pushTo, "@", "-")}
 }
 
 // call makes a request to the API that must succeed, and decodes the response into out, which may be nil. It reports
@@ -173,12 +168,11 @@ func (n *operated) become(release string) {
 		names, _ := filepath.Glob(filepath.Join(n.data(), pattern))
 		files = append(files, names...)
 	}
-	n.older = !offers(release, "store", "adopt")
 	n.startAs(release)
 	n.ready()
 	n.airs()
 	for _, file := range files {
-		if _, err := os.Stat(file); err != nil && !n.older {
+		if _, err := os.Stat(file); err != nil {
 			n.Errorf("after the upgrade: %v", err)
 		}
 	}
@@ -206,19 +200,22 @@ func (n *operated) inSync() {
 	n.Helper()
 	var status string
 	if !eventually(func() bool { status = n.text(n.admin + "/-/ready"); return strings.Contains(status, `"in_sync"`) }) {
-		n.Fatalf("the origin (older: %t) is not in sync: %s", n.older, status)
+		n.Fatalf("the origin is not in sync: %s", status)
 	}
 }
 
-// quiet fails unless this release comes to have no warning, no conflict and nothing to adopt.
+// quiet fails unless the origin comes to have no warning, no conflict and nothing to adopt.
 func (n *operated) quiet() {
 	n.Helper()
-	if n.older {
-		return
+	var warnings []string
+	isQuiet := func() bool {
+		var status struct{ Warnings []string }
+		must(n, json.Unmarshal([]byte(n.text(n.admin+"/-/ready")), &status))
+		warnings = slices.DeleteFunc(status.Warnings, func(w string) bool { return n.wasOff && strings.Contains(w, "jumped ahead") })
+		return len(warnings) == 0
 	}
-	var status string
-	if !eventually(func() bool { status = n.text(n.admin + "/-/ready"); return !strings.Contains(status, `"warnings"`) }) {
-		n.Errorf("the origin warns: %s", status)
+	if !eventually(isQuiet) {
+		n.Errorf("the origin warns: %q", warnings)
 	}
 	var a struct {
 		Adopted   bool
@@ -249,94 +246,123 @@ func (n *operated) folder(segments int) string {
 	return out.String()
 }
 
-// upload begins a job that adds or replaces a film, and sends half of it. finish sends the rest, and waits for the film.
-func (n *operated) upload(film string, segments int) (finish func()) {
+// An upload is a job that lacks the end of its source.
+type upload struct {
+	Film, ID string
+	Segments int
+	Offset   int
+	Rest     []byte
+}
+
+// upload begins a job that adds or replaces a film, and sends most of it.
+func (n *operated) upload(film string, segments int) *upload {
 	n.Helper()
-	var job struct{ ID, State, Error string }
 	source := n.folder(segments)
-	half := len(source) / 2
+	u := &upload{Film: film, Segments: segments, Offset: len(source) - 2000}
+	u.Rest = []byte(source[u.Offset:])
+	var job struct{ ID string }
 	n.call("POST", "/jobs", fmt.Sprintf(`{"film": %q, "size": %d, "replace": true}`, film, len(source)), &job)
-	target := "/jobs/" + film + "/source?id=" + job.ID + "&offset="
-	n.call("PUT", target+"0", source[:half], nil)
-	return func() {
-		n.Helper()
-		n.call("PUT", fmt.Sprint(target, half), source[half:], nil)
-		n.until("the job of "+film, func() bool { n.call("GET", "/jobs/"+film, "", &job); return job.State == "done" || job.Error != "" })
-		if job.State != "done" {
-			n.Fatalf("the job is %+v", job)
-		}
+	u.ID = job.ID
+	n.call("PUT", u.target(0), source[:u.Offset], nil)
+	return u
+}
+
+func (u *upload) target(offset int) string {
+	return fmt.Sprintf("/jobs/%s/source?id=%s&offset=%d", u.Film, u.ID, offset)
+}
+
+// finish sends the rest of an upload, and waits for the film.
+func (n *operated) finish(u *upload) {
+	n.Helper()
+	var job struct{ State, Error string }
+	n.call("PUT", u.target(u.Offset), string(u.Rest), nil)
+	n.until("the job of "+u.Film, func() bool {
+		n.call("GET", "/jobs/"+u.Film, "", &job)
+		return job.State == "done" || job.Error != ""
+	})
+	if job.State != "done" {
+		n.Fatalf("the job is %+v", job)
 	}
 }
 
-// A ledger makes rounds of changes to the names that begin with its prefix, and knows what must result.
+// A ledger makes rounds of changes to the names that begin with its prefix, and knows what must result. The notes of
+// specimens have ledgers, so the names of its fields cannot change.
 type ledger struct {
-	prefix    string
-	filmsOnly bool
-	round     int
-	want      map[string]string // by name: what holdings returns
-	// The older weir knows only the titles that it was told itself.
-	titles, olderTitles map[string]string
-	unfinished          map[string]func() // each origin's job, which its next round finishes
+	Prefix     string
+	FilmsOnly  bool
+	Round      int
+	Want       map[string]string  // by name: what holdings returns
+	Titles     map[string]string  // by name; "": it was removed
+	Unfinished map[string]*upload // by the name of the origin, whose next round finishes it
 }
 
 func newLedger(prefix string, filmsOnly bool) *ledger {
-	return &ledger{prefix: prefix + "-", filmsOnly: filmsOnly, want: map[string]string{}, titles: map[string]string{}, olderTitles: map[string]string{},
-		unfinished: map[string]func(){}}
+	return &ledger{Prefix: prefix + "-", FilmsOnly: filmsOnly, Want: map[string]string{}, Titles: map[string]string{},
+		Unfinished: map[string]*upload{}}
+}
+
+func (l *ledger) finish(n *operated, u *upload) {
+	n.Helper()
+	n.finish(u)
+	l.Want[u.Film] = fmt.Sprint(u.Segments, " files")
+}
+
+// finishJob finishes the job that the origin's last round has left.
+func (l *ledger) finishJob(n *operated) {
+	n.Helper()
+	if u := l.Unfinished[n.name]; u != nil {
+		l.finish(n, u)
+		delete(l.Unfinished, n.name)
+	}
 }
 
 // change adds two of each kind. Of the last round's two it changes one and removes the other.
 func (l *ledger) change(n *operated) {
 	n.Helper()
-	l.round++
-	name := func(kind string, round int) string { return fmt.Sprint(l.prefix, kind, round) }
-	now, last := l.round, l.round-1
-	film := func(name string, segments int) func() {
-		finish := n.upload(name, segments)
-		return func() { finish(); l.want[name] = fmt.Sprint(segments, " files") }
-	}
-	remove := func(name string) { n.call("DELETE", "/vod/"+name, "", nil); delete(l.want, name) }
+	l.Round++
+	name := func(kind string, round int) string { return fmt.Sprint(l.Prefix, kind, round) }
+	now, last := l.Round, l.Round-1
+	film := func(name string, segments int) { l.finish(n, n.upload(name, segments)) }
+	remove := func(name string) { n.call("DELETE", "/vod/"+name, "", nil); delete(l.Want, name) }
 	title := func(name, text string) {
 		if text == "" {
 			n.call("DELETE", "/catalog/films/"+name, "", nil)
 		} else {
 			n.call("PATCH", "/catalog/films/"+name, fmt.Sprintf(`{"title": %q}`, text), nil)
 		}
-		l.titles[name] = text
-		if n.older {
-			l.olderTitles[name] = text
-		}
+		l.Titles[name] = text
 	}
-	film(name("film", now), 2)()
-	film(name("doomed-film", now), 2)()
+	film(name("film", now), 2)
+	film(name("doomed-film", now), 2)
 	if last > 0 {
-		film(name("film", last), 3)()
+		film(name("film", last), 3)
 		remove(name("doomed-film", last))
 	}
-	if l.filmsOnly {
+	if l.FilmsOnly {
 		return
 	}
-	job := l.prefix + "job-" + n.admin[strings.LastIndexByte(n.admin, ':')+1:]
-	if l.unfinished[job] == nil {
-		l.unfinished[job] = film(job, 1)
+	job := l.Prefix + "job-" + n.name
+	l.finishJob(n)
+	if l.Want[job] == "" {
+		film(job, 1)
 	}
-	l.unfinished[job]()
-	l.unfinished[job] = film(job, 1+now)
+	l.Unfinished[n.name] = n.upload(job, 1+now)
 	for _, kind := range []string{"", "doomed-"} {
 		asset, channel := name(kind+"asset", now), name(kind+"channel", now)
 		cut := fmt.Sprintf(`{"asset": %q, "channel": "air", "start": %q}`, asset, time.Now().Add(-5*time.Second).Format(time.RFC3339))
 		n.until("a segment on disk", func() bool { return n.call("POST", "/vod", cut, nil) })
-		l.want[asset] = n.asset(asset)
+		l.Want[asset] = n.asset(asset)
 		n.call("PUT", "/channels/"+channel+"/encoder", `{"input": ["test"], "start": "2100-01-01T00:00:00Z"}`, nil)
-		l.want[channel] = "waiting"
+		l.Want[channel] = "waiting"
 		title(name(kind+"film", now), "A "+kind+"title")
 	}
 	if last > 0 {
 		remove(name("doomed-asset", last))
 		n.call("POST", "/channels/"+name("channel", last)+"/stop", "", nil)
-		l.want[name("channel", last)] = "stopped"
+		l.Want[name("channel", last)] = "stopped"
 		title(name("film", last), "")
 		n.call("DELETE", "/channels/"+name("doomed-channel", last)+"?confirm=true", "", nil)
-		delete(l.want, name("doomed-channel", last))
+		delete(l.Want, name("doomed-channel", last))
 	}
 }
 
@@ -382,11 +408,8 @@ func (n *operated) holdings() map[string]string {
 // demand fails unless the origin comes to have just what the rounds have left.
 func (l *ledger) demand(n *operated) {
 	n.Helper()
-	want, titles := maps.Clone(l.want), l.titles
-	if n.older {
-		titles = l.olderTitles
-	}
-	for name, title := range titles {
+	want := maps.Clone(l.Want)
+	for name, title := range l.Titles {
 		if title != "" && want[name] != "" {
 			want[name+" title"] = title
 		}
@@ -394,7 +417,7 @@ func (l *ledger) demand(n *operated) {
 	var has map[string]string
 	if !eventually(func() bool {
 		has = n.holdings()
-		maps.DeleteFunc(has, func(name, _ string) bool { return !strings.HasPrefix(name, l.prefix) })
+		maps.DeleteFunc(has, func(name, _ string) bool { return !strings.HasPrefix(name, l.Prefix) })
 		return maps.Equal(has, want)
 	}) {
 		maps.DeleteFunc(want, func(name, v string) bool {
@@ -404,6 +427,6 @@ func (l *ledger) demand(n *operated) {
 			}
 			return same
 		})
-		n.Fatalf("after round %d, where they differ, the origin (older: %t) has\n%q\nand should have\n%q", l.round, n.older, has, want)
+		n.Fatalf("after round %d, where they differ, the origin has\n%q\nand should have\n%q", l.Round, has, want)
 	}
 }

@@ -34,7 +34,7 @@ func newMachine(t *testing.T, state string) *machine {
 // configure writes the machine's config with a further line, and returns its path.
 func (m *machine) configure(line string) string {
 	config := filepath.Join(m.dir, "weir.yaml")
-	m.must(os.WriteFile(config, []byte("edge: {drain: {delay: 0s, timeout: 2s}}\n"+line+"\n"), 0o600))
+	m.must(os.WriteFile(config, []byte("edge: {drain: {delay: 0s, timeout: 2s}, xtream: {serve: true}}\n"+line+"\n"), 0o600))
 	return config
 }
 

@@ -1,109 +1,112 @@
 package trial
 
 import (
-	"archive/zip"
 	"encoding/json"
-	"fmt"
+	"errors"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"syscall"
 	"testing"
 
-	"weir/bench/fixture/testport"
-	"weir/bench/tier"
+	"weir/bench/fixture/pgserver"
 )
 
-// The state directories that releases have written open whole. This needs neither their binaries nor git.
-func TestTheServicesThatReleasesStoredOpenWhole(t *testing.T) {
-	t.Parallel()
-	last, err := tier.LastRelease()
-	if err != nil {
-		t.Fatal(err)
-	}
-	files, err := filepath.Glob(filepath.Join(serviceSpecimens, "*.zip"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !slices.Contains(files, filepath.Join(serviceSpecimens, shortHash(last.Commit)+".zip")) {
-		t.Errorf("the last release has no specimen: make upgrade REF=%s ARGS=-specimen", last.Version)
-	}
-	for _, file := range files {
-		t.Run(filepath.Base(file), func(t *testing.T) {
-			t.Parallel()
-			s := newService(t)
-			s.unpack(file)
-			s.first.configure("origin: {backups: {keep: 3650d}}") // the specimen's snapshot gets old
-			s.edge.start()
-			s.demandApp(s.edge) // before the origin can replace what the edge has stored
-			s.edge.end(syscall.SIGKILL)
-			s.first.start()
-			s.first.ready()
-			s.edge.start()
-			s.demand()
-			s.demandChanges()
-		})
-	}
-}
-
-// serviceNotes are the comment of a service's specimen.
+// serviceNotes describe the state directories of a first machine and of an edge that has joined it.
 type serviceNotes struct {
 	Links        viewerLinks
 	Match        *soldMatch
 	PartnerPort  int
 	MachinePorts []int // on which the machines reach each other
+	DatabasePort int   `json:",omitzero"`
 }
 
-// keep stops the machines, writes their state directories into a specimen, and starts them again as a weir.
-func (s *service) keep(weir string) {
+func writeService(t *testing.T, weir, dir string) any {
+	s := newService(t)
+	s.fill(weir)
+	s.demand()
+	return s.keep(dir)
+}
+
+// openService starts all machines at once as this tree's weir.
+func openService(t *testing.T, from specimen) {
+	s := newService(t)
+	s.unpack(from, portMap{})
+	s.open()
+}
+
+// writeDatabase is writeService for a service that has moved its records, profiles and activity into PostgreSQL.
+func writeDatabase(t *testing.T, weir, dir string) any {
+	s, db := newService(t), pgserver.Start(t)
+	s.fill(weir)
+	s.demand()
+	s.first.run(weir, "store", "move", "--database", db.URL)
+	s.demand()
+	notes := s.keep(dir)
+	notes.DatabasePort = portOf(t, db.Addr)
+	dumpDatabase(t, db, dir)
+	return notes
+}
+
+func openDatabase(t *testing.T, from specimen) {
+	s, db := newService(t), pgserver.Start(t)
+	var notes serviceNotes
+	from.readNotes(&notes)
+	s.unpack(from, portMap{notes.DatabasePort: portOf(t, db.Addr)})
+	loadDatabase(t, db, from.dir)
+	s.open()
+}
+
+// keep stops the machines, and copies their state directories.
+func (s *service) keep(dir string) serviceNotes {
 	notes := serviceNotes{Links: s.links, Match: s.match, PartnerPort: s.partnerPort}
 	for _, m := range s.machines() {
 		m.end(syscall.SIGTERM)
-		text, err := os.ReadFile(filepath.Join(m.state, "keys", "membership.json"))
-		m.must(err)
-		var stored struct {
-			Self struct{ Ports map[string]int }
-		}
-		m.must(json.Unmarshal(text, &stored))
-		notes.MachinePorts = slices.AppendSeq(notes.MachinePorts, maps.Values(stored.Self.Ports))
+		notes.MachinePorts = append(notes.MachinePorts, m.storedPorts()...)
 	}
-	keepSpecimen(s, serviceSpecimens, os.DirFS(s.dir), notes)
-	for _, m := range s.machines() {
-		m.startAs(weir)
-		m.ready()
-	}
+	copyFiles(s, dir, s.dir)
+	return notes
 }
 
-// storedPort matches a port in an address or in JSON. All ports here have five digits.
-var storedPort = regexp.MustCompile(`(: ?)(\d{5})\b`)
+// storedPorts returns the ports that the machine has chosen for other machines.
+func (m *machine) storedPorts() []int {
+	text, err := os.ReadFile(filepath.Join(m.state, "keys", "membership.json"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	m.must(err)
+	var stored struct {
+		Self struct{ Ports map[string]int }
+	}
+	m.must(json.Unmarshal(text, &stored))
+	return slices.Collect(maps.Values(stored.Self.Ports))
+}
 
-// unpack gives the machines the state directories of a specimen. It replaces the stored ports by reserved ones. It does
-// so byte for byte, because a file that today's code had rewritten would no longer have the release's format.
-func (s *service) unpack(specimen string) {
-	must := s.first.must
-	z, err := zip.OpenReader(specimen)
-	must(err)
-	defer z.Close()
+// unpack gives the machines the state directories of a specimen. It replaces the given ports, and the machines' own.
+func (s *service) unpack(from specimen, ports portMap) {
 	var notes serviceNotes
-	must(json.Unmarshal([]byte(z.Comment), &notes))
+	from.readNotes(&notes)
 	s.links = notes.Links
 	s.match = notes.Match
-	ports := map[string]int{fmt.Sprint(notes.PartnerPort): s.partnerPort}
-	for i, port := range testport.Reserve(s, "127.0.0.1", len(notes.MachinePorts)) {
-		ports[fmt.Sprint(notes.MachinePorts[i])] = port
-	}
-	replace := func(match []byte) []byte {
-		parts := storedPort.FindSubmatch(match)
-		if port, ok := ports[string(parts[2])]; ok {
-			return fmt.Appendf(nil, "%s%d", parts[1], port)
-		}
-		return match
-	}
-	for name, file := range storedFiles(s, z) {
-		name = filepath.Join(s.dir, name)
-		must(os.MkdirAll(filepath.Dir(name), 0o700))
-		must(os.WriteFile(name, storedPort.ReplaceAllFunc(file.Data, replace), file.Mode))
-	}
+	ports[notes.PartnerPort] = s.partnerPort
+	maps.Copy(ports, reservePorts(s, notes.MachinePorts))
+	ports.apply(s, from.dir)
+	copyFiles(s, s.dir, from.dir)
 }
+
+func (s *service) open() {
+	s.first.configure(keepSnapshots)
+	s.edge.start()
+	s.demandApp(s.edge) // before the origin can replace what the edge has stored
+	s.edge.end(syscall.SIGKILL)
+	s.first.start()
+	s.first.ready()
+	s.edge.start()
+	s.demand()
+	s.demandChanges()
+}
+
+// keepSnapshots is a line of a machine's config, by which the snapshot of a specimen does not expire.
+const keepSnapshots = "origin: {backups: {keep: 3650d}}"

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,23 +20,17 @@ import (
 // one machine at a time, and on the way back.
 func TestWhatAnOlderWeirKnewOfItsServiceHolds(t *testing.T) {
 	story(t)
-	hasMachines := func(old string) bool { return offers(old, "invite", "invite edge") }
-	upgrade{applies: hasMachines}.run(t, upgradeService)
-}
-
-func upgradeService(t *testing.T, old string) {
+	old, _ := released(t)
 	s := newService(t)
 	s.fill(old)
 	s.demand()
-	if *writeSpecimens {
-		s.keep(old)
-	}
 	for _, weir := range []string{binary, old} {
 		for _, m := range s.machines() {
 			m.end(syscall.SIGTERM)
 			m.startAs(weir)
 			s.demand()
 			s.demandChanges()
+			s.demandSealedChanges()
 		}
 	}
 }
@@ -127,10 +122,15 @@ func (s *service) fill(weir string) {
 		s.fillMatch(weir)
 	}
 
-	invitation := m.run(weir, "invite", "edge", "--address=127.0.0.1")
+	s.edge.join(weir, m)
+}
+
+// join starts the machine as an edge of another.
+func (m *machine) join(weir string, first *machine) {
+	invitation := first.run(weir, "invite", "edge", "--address=127.0.0.1")
 	join := []string{"join", invitation, "--name=joined-edge", "--no-start"}
-	s.edge.run(weir, append(join, s.edge.args[1:]...)...)
-	s.edge.startAs(weir)
+	m.run(weir, append(join, m.args[1:]...)...)
+	m.startAs(weir)
 }
 
 func (s *service) fillProfiles() {
@@ -246,4 +246,18 @@ func (s *service) demandChanges() {
 	s.first.must(json.Unmarshal([]byte(s.first.run(binary, "subscribers", "add", name, "--json")), &bob))
 	s.edge.asViewer("").await("GET /service", fmt.Sprintf(`{"contact": %q}`, name))
 	s.edge.asViewer(bob.Link).await("GET /profiles", fmt.Sprintf(`{"profiles": [{"name": %q}]}`, name))
+}
+
+// demandSealedChanges fails unless a new secret setting of each envelope reaches the joined edge.
+func (s *service) demandSealedChanges() {
+	heartbeat := fmt.Sprintf("http://127.0.0.1:%d/beat%d", s.partnerPort, s.changes)
+	host := fmt.Sprintf("cdn%d.invalid", s.changes)
+	s.first.run(binary, "settings", "set", "alerts.heartbeat="+heartbeat)
+	s.first.run(binary, "cdn", "set", "spare", "--kind=weir", "--host="+host, "--use=off")
+	s.edge.until("the sealed settings", func() bool {
+		saved, err := os.ReadFile(filepath.Join(s.edge.state, "edge", "edge-settings.json"))
+		s.edge.must(err)
+		return strings.Contains(string(saved), heartbeat) && strings.Contains(string(saved), host)
+	})
+	s.first.run(binary, "cdn", "remove", "spare", "--yes")
 }

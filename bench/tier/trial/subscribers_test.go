@@ -140,14 +140,10 @@ func startTogether(t *testing.T, links []string, edges []*node, playlists []stri
 	}
 }
 
-// A household watches through two edges of a cluster that still has one of a release without subscribers.
+// A household watches through two edges of a cluster that also has one without subscribers.
 func TestSubscribersAreCountedSuspendedAndOutlastOriginAndDatabase(t *testing.T) {
 	story(t)
 	tier.In(t, tier.Edge, tier.Timing)
-	old, err := tier.Release(beforeRecords)
-	if err != nil {
-		t.Fatal(err)
-	}
 	f, shared := newFleet(t), subscribersConfig(t)
 	origin := f.join("origin", "o1", "", shared)
 	f.awaitNodes(1)
@@ -164,11 +160,11 @@ func TestSubscribersAreCountedSuspendedAndOutlastOriginAndDatabase(t *testing.T)
 	if err := os.WriteFile(filepath.Join(two.dir, "k1.secret"), []byte("raw:"+strings.Repeat("0123456789abcdef", 2)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	former, _ := clusterEdge(t, "e0", origin.view, gossip, "")
+	third, _ := clusterEdge(t, "e0", origin.view, gossip, "")
 	one.start()
 	two.start()
-	former.startAs(old)
-	for _, e := range []*node{one, two, former} {
+	third.start()
+	for _, e := range []*node{one, two, third} {
 		e.until("the cluster", func() bool {
 			status, _, text, _ := e.get(e.admin + "/-/ready")
 			var s struct{ Members int }
@@ -179,7 +175,7 @@ func TestSubscribersAreCountedSuspendedAndOutlastOriginAndDatabase(t *testing.T)
 		t.Errorf("a viewer who is no subscriber: %q", why)
 	}
 
-	// Of a dozen subscribers, the old edge would count some.
+	// Of a dozen subscribers, the third edge would count some.
 	const password = "correct-horse"
 	var links, together []string
 	for i := range 12 {
@@ -191,7 +187,7 @@ func TestSubscribersAreCountedSuspendedAndOutlastOriginAndDatabase(t *testing.T)
 		e.until("the last subscriber", func() bool { return e.refusal(bob+lists[0]) == "" })
 	}
 	// The first streams get a head start, so that it is certain which ones must end. Edges report the age of a stream, not
-	// a time. So a report that is delayed, or that the old edge refuses, makes the stream seem younger.
+	// a time. So a report that is delayed, or that the third edge refuses, makes the stream seem younger.
 	for range 20 {
 		for _, link := range links {
 			if why := one.refusal(link + lists[0]); why != "" {
@@ -276,7 +272,7 @@ func TestSubscribersAreCountedSuspendedAndOutlastOriginAndDatabase(t *testing.T)
 	})
 	logsIn("after a restart without the origin")
 
-	for _, n := range []*node{one, two, former, origin.node} {
+	for _, n := range []*node{one, two, third, origin.node} {
 		_, _, metrics, _ := n.get(n.admin + "/metrics")
 		n.end(syscall.SIGKILL)
 		for line := range strings.Lines(n.out.String() + string(metrics)) {

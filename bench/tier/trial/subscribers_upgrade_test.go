@@ -9,13 +9,9 @@ import (
 
 // Subscribers that an older weir has stored keep their links and values while their pair is upgraded, and both origins
 // take changes meanwhile, which keep a pass. Afterwards changes to different fields of such a subscriber survive a partition.
-func TestAnOlderPairsSubscribersHold(t *testing.T) {
+func TestAnOlderWeirsSubscribersHold(t *testing.T) {
 	story(t)
-	hasSubscribers := func(old string) bool { return offers(old, "subscribers", "subscribers add") }
-	upgrade{applies: hasSubscribers}.run(t, upgradeSubscribers)
-}
-
-func upgradeSubscribers(t *testing.T, old string) {
+	old, _ := released(t)
 	config := fmt.Sprintf(shortChannels, "3s") + subscribersConfig(t)
 	one, other := newPair(t, config, config)
 	a, b := operate(one, "air@a"), operate(other, "air@b")
@@ -30,12 +26,11 @@ func upgradeSubscribers(t *testing.T, old string) {
 	a.become(old)
 	b.become(old)
 	a.inSync()
-	var ann struct{ Link string }
-	a.call("PUT", "/subscribers/ann", `{"password": "correct-horse", "streams": 1, "note": "old"}`, &ann)
+	link := a.addAnn()
 	both(`{"streams": 1, "note": "old"}`)
 
 	a.become(binary)
-	both(fmt.Sprintf(`{"link": %q}`, ann.Link))
+	both(fmt.Sprintf(`{"link": %q}`, link))
 	a.call("PATCH", "/subscribers/ann", `{"streams": 2}`, nil)
 	both(`{"streams": 2, "note": "old"}`)
 	a.call("PATCH", "/subscribers/ann", `{"passes": {"all": "2099-01-01"}, "packages": [], "max_height": 720}`, nil)
@@ -45,6 +40,20 @@ func upgradeSubscribers(t *testing.T, old string) {
 
 	b.become(binary)
 	both(`{"streams": 2, "note": "mixed", "packages": [], "passes": {"all": "2099-01-01T23:59:59Z"}}`)
+	changeAnnApart(a, b, link)
+}
+
+// addAnn adds a subscriber, and returns her link.
+func (n *operated) addAnn() (link string) {
+	n.Helper()
+	var ann struct{ Link string }
+	n.call("PUT", "/subscribers/ann", `{"password": "correct-horse", "streams": 1, "note": "old"}`, &ann)
+	return ann.Link
+}
+
+// changeAnnApart changes a field of the subscriber on each origin of a pair while the other is down. Both changes must hold.
+func changeAnnApart(a, b *operated, link string) {
+	a.Helper()
 	b.end(syscall.SIGTERM)
 	a.call("PATCH", "/subscribers/ann", `{"streams": 3}`, nil)
 	a.end(syscall.SIGTERM)
@@ -53,7 +62,11 @@ func upgradeSubscribers(t *testing.T, old string) {
 	b.call("PATCH", "/subscribers/ann", `{"note": "apart"}`, nil)
 	a.startAs(binary)
 	a.ready()
-	both(fmt.Sprintf(`{"streams": 3, "note": "apart", "link": %q}`, ann.Link))
+	for _, n := range []*operated{a, b} {
+		n.inSync()
+		n.awaitSubscriber("ann", fmt.Sprintf(`{"streams": 3, "note": "apart", "link": %q}`, link))
+		n.quiet()
+	}
 }
 
 // awaitSubscriber fails unless the subscriber comes to have the fields of a JSON object.
@@ -68,6 +81,6 @@ func (n *operated) awaitSubscriber(name, fields string) {
 		return includes(got, want)
 	}
 	if !eventually(has) {
-		n.Fatalf("the origin (older: %t) has %v, want %s", n.older, got, fields)
+		n.Fatalf("the origin has %v, want %s", got, fields)
 	}
 }

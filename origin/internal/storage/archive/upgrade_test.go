@@ -12,24 +12,21 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/fixture/specimens"
 	"weir/internal/format/mpegts/streamtest"
 	"weir/origin"
 	"weir/playlist"
 )
 
 // What older releases have stored opens whole: in a lone origin, in a pair whose other disk is empty, and in a bucket
-// that comes later. Each file in testdata is from `make upgrade REF=COMMIT ARGS=-specimen`.
+// that comes later. Each file in testdata is from `make upgrade ARGS=-specimen`.
 func TestWhatOlderReleasesStoredOpensWhole(t *testing.T) {
-	files, _ := filepath.Glob("testdata/*.zip")
+	files, _ := filepath.Glob("testdata/*" + specimens.Extension)
 	if len(files) < 2 {
 		t.Fatalf("the stores are %q", files)
 	}
 	for _, file := range files {
-		z, err := zip.OpenReader(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer z.Close()
+		z := specimens.Open(t, file)
 		var stock struct {
 			At    time.Time
 			Lists map[string]map[string]uint32
@@ -55,8 +52,8 @@ func TestWhatOlderReleasesStoredOpensWhole(t *testing.T) {
 			}
 			alone, a, b := w.machine(), w.machine(), w.machine()
 			alone.opts.Bucket = nil
-			demand(alone.unpack(&z.Reader).start(), "")
-			w.link(a.unpack(&z.Reader), b)
+			demand(alone.unpack(z).start(), "")
+			w.link(a.unpack(z), b)
 			time.Sleep(10 * time.Second)
 			demand(a, "")
 			a.stop()
@@ -72,9 +69,6 @@ func TestWhatOlderReleasesStoredOpensWhole(t *testing.T) {
 func (n *node) unpack(z *zip.Reader) *node {
 	fs := n.disk.FS()
 	for _, f := range z.File {
-		if f.FileInfo().IsDir() {
-			continue
-		}
 		name := path.Join("/data", f.Name)
 		dirErr := fs.MkdirAll(path.Dir(name))
 		from, openErr := f.Open()
@@ -104,4 +98,19 @@ func (n *node) sums(dir string) map[string]uint32 {
 		}
 	}
 	return all
+}
+
+// The archive that each release has uploaded plays at an origin with an empty disk.
+func TestWhatOlderReleasesUploadedOpensWhole(t *testing.T) {
+	for _, s := range specimens.Buckets(t, "../../../..") {
+		inWorldAt(t, s.Archive.At.Add(minute), origin.Channel{DVR: time.Hour, Archive: time.Hour}, func(w *world) {
+			s.Fill(w.T, w.bucket)
+			n := w.origin()
+			for dir, want := range s.Archive.Lists {
+				if got := n.sums(dir); strings.HasPrefix(dir, "/live/") && !maps.Equal(got, want) {
+					w.Errorf("%s: %s has %v for %v", s.Name, dir, got, want)
+				}
+			}
+		})
+	}
 }

@@ -1,7 +1,6 @@
 package hosts
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -11,9 +10,6 @@ import (
 
 	"weir/bench/tier"
 )
-
-// beforeTunnels is the last release whose joined machines talked in the clear.
-const beforeTunnels = beforeRedirects
 
 // hasPorts returns an error unless a machine accepts connections on all of some ports, or on none.
 func (m *machine) hasPorts(open bool, ports ...int) error {
@@ -29,12 +25,12 @@ func (m *machine) hasPorts(open bool, ports ...int) error {
 	return nil
 }
 
-// A pair with two edges is upgraded one machine at a time while a subscriber watches, and its plain ports close afterwards.
-// They open again for a machine that is taken back. A clone of an edge does not start.
-func TestAServiceOfTheFirstReleaseTurnsToTunnels(test *testing.T) {
+// A pair with two edges of the last release is upgraded one machine at a time while a subscriber watches, and an edge is
+// taken back. All the while all is well, and no plain port opens. A clone of an edge does not start.
+func TestJoinedMachinesAreUpgradedOneAtATime(test *testing.T) {
 	t := story(test)
 	needHosts(t)
-	old, err := tier.Release(beforeTunnels)
+	old, err := tier.LastWeir()
 	must(t, err)
 	s := newService(t)
 	first := s.machine("origin1")
@@ -54,6 +50,9 @@ func TestAServiceOfTheFirstReleaseTurnsToTunnels(test *testing.T) {
 		}
 	}
 	allPlay()
+	for _, m := range s.machines {
+		eventually(t, "the plain ports close", func() error { return m.hasPorts(false, 8080, 8082, 8091) })
+	}
 	viewer := startPlayer(t, "ann", "http://"+s.front.addr+path)
 	restartAs := func(m *machine, program string) {
 		m.stop()
@@ -62,22 +61,14 @@ func TestAServiceOfTheFirstReleaseTurnsToTunnels(test *testing.T) {
 		allPlay()
 		now := time.Now()
 		eventually(t, "the viewer plays on after "+m.name, func() error { return viewer.hasPlayed(now.Add(segmentDuration)) })
+		s.allIsWell()
+		for _, m := range s.machines { // a machine of 1.1 opens them for one that announces no tunnel
+			must(t, m.hasPorts(false, 8080, 8082, 8091))
+		}
 	}
-	for _, m := range []*machine{edge1, origin2, first} {
+	for _, m := range []*machine{edge1, origin2, first, edge2} {
 		restartAs(m, binary)
 	}
-	eventually(t, "weir status names the last machine", func() error {
-		if out, _ := first.try("status"); !strings.Contains(out, "edge2: upgrade weir there") {
-			return fmt.Errorf("it says %s", out)
-		}
-		return nil
-	})
-	restartAs(edge2, binary)
-	for _, m := range s.machines {
-		eventually(t, "the plain ports close", func() error { return m.hasPorts(false, 8080, 8082, 8091) })
-	}
-	s.allIsWell()
-	allPlay()
 
 	clone := s.machine("clone")
 	must(t, os.CopyFS(clone.state+"/keys", os.DirFS(edge1.state+"/keys")))
@@ -86,5 +77,4 @@ func TestAServiceOfTheFirstReleaseTurnsToTunnels(test *testing.T) {
 	}
 
 	restartAs(edge2, old)
-	must(t, errors.Join(first.hasPorts(true, 8080, 8091), edge1.hasPorts(true, 8091), first.hasPorts(false, 8082)))
 }

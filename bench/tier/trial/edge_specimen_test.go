@@ -1,0 +1,112 @@
+package trial
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"weir/internal/protocol/api"
+)
+
+// edgeNotes describe an edge's disk cache and its state directory.
+type edgeNotes struct {
+	Days []api.ViewerDay // none: the release did not count viewers
+}
+
+// Specimens have these objects, so they cannot change.
+const purgedObject = "/vod/gone/lo/0.ts"
+
+var cachedObjects = []string{"/live/news/lo/0.ts", "/live/news/lo/1.ts", "/vod/movie/lo/0.ts", "/poster.jpg"}
+
+// newCachingEdge prepares an edge with a disk cache. Its upstream responds with a label and the path, for decades.
+func newCachingEdge(t *testing.T, label string) *node {
+	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/-/") || strings.HasPrefix(r.URL.Path, "/catalog") {
+			http.NotFound(w, r)
+			return
+		}
+		w.Header().Set("Cache-Control", "max-age=2000000000")
+		w.Header().Set("ETag", `"`+label+`"`)
+		fmt.Fprint(w, label, r.URL.Path)
+	}))
+	t.Cleanup(upstream.Close)
+	n, _ := clusterEdge(t, "e1", upstream.URL, "", "cache: {memory: 256MiB, disk: {dir: cache, max: 256MiB, keep_free: 1MiB}}\n")
+	return n
+}
+
+func writeEdge(t *testing.T, weir, dir string) any {
+	n := newCachingEdge(t, "old")
+	n.startAs(weir)
+	n.ready()
+	for _, object := range append(cachedObjects, purgedObject) {
+		for range 3 { // the disk takes only what is requested again
+			n.serves(object, "old")
+		}
+	}
+	var notes edgeNotes
+	counts := offers(weir, "viewers", "--days")
+	if counts {
+		n.until("the totals of the day", func() bool {
+			n.serves(cachedObjects[0], "old")
+			return slices.ContainsFunc(n.days(""), func(d api.ViewerDay) bool { return d.Peak > 0 && d.Bytes > 0 })
+		})
+	}
+	n.end(syscall.SIGTERM) // the purge has to reach an object that is on the disk
+	n.startAs(weir)
+	n.ready()
+	for _, object := range append(cachedObjects, purgedObject) {
+		if _, header, _, _ := n.get(n.view + object); !strings.Contains(header.Get("Cache-Status"), "hit") {
+			t.Fatalf("the release has not kept %s on its disk: %v", object, header)
+		}
+	}
+	n.command("purge", "prefix", filepath.Dir(purgedObject)+"/")
+	n.keep(dir)
+	if counts { // the edge has added to the totals as it stopped
+		n.startAs(weir)
+		n.ready()
+		n.until("the saved totals", func() bool {
+			notes.Days = n.days("")
+			return len(notes.Days) > 0
+		})
+	}
+	return notes
+}
+
+func openEdge(t *testing.T, s specimen) {
+	var notes edgeNotes
+	s.readNotes(&notes)
+	n := newCachingEdge(t, "new")
+	copyFiles(t, n.dir, s.dir)
+	n.start()
+	n.ready()
+	for _, want := range notes.Days {
+		query := "?from=" + want.Day + "&to=" + want.Day
+		n.until(fmt.Sprintf("the totals %+v", want), func() bool { return slices.Contains(n.days(query), want) })
+	}
+	for _, object := range cachedObjects {
+		n.serves(object, "old")
+	}
+	n.serves(purgedObject, "new")
+}
+
+// serves fails unless the edge has an object from the upstream with this label.
+func (n *node) serves(object, label string) {
+	n.Helper()
+	status, header, body, err := n.get(n.view + object)
+	if status != http.StatusOK || string(body) != label+object || header.Get("ETag") != `"`+label+`"` {
+		n.Fatalf("%s is %d %q with %v (%v), want that of the %s upstream", object, status, body, header, err, label)
+	}
+}
+
+// days returns the edge's totals of viewers.
+func (n *node) days(query string) []api.ViewerDay {
+	n.Helper()
+	var totals api.ViewerDays
+	(&operated{node: n}).call("GET", "/viewers/days"+query, "", &totals)
+	return totals.Days
+}
