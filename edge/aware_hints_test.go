@@ -45,7 +45,7 @@ func TestTheNextPartIsThereBeforeItsPlaylist(t *testing.T) {
 			w.air()
 			for k, e := range watched {
 				lists[k].got(200)
-				resp, ok := e.TryServe(newRequest("GET", name))
+				resp, ok := atOnce(e, newRequest("GET", name))
 				if !ok && round > 0 {
 					t.Fatalf("round %d: %s is not at e%d when its playlist is", round, name, 3*k+1)
 				}

@@ -53,7 +53,7 @@ func TestWhatIsPublishedIsThereBeforeAnybodyComesBy(t *testing.T) {
 			name := fmt.Sprintf("/v/s%d.m4s", w.next-1)
 			want(t, name+" asked for", w.count(name), 1)
 			for _, e := range watched {
-				resp, ok := e.TryServe(newRequest("GET", name))
+				resp, ok := atOnce(e, newRequest("GET", name))
 				if !ok {
 					t.Fatalf("%s is not at %s", name, e.opts.Node)
 				}
@@ -205,7 +205,7 @@ func TestAVersionIsShownWhenItsMediaAreHere(t *testing.T) {
 			}
 			all.Wait()
 			want(t, "counted", counted(st.e, "weir_edge_ready_total", c.result)-before, 1)
-			resp, here := st.e.TryServe(newRequest("GET", st.segment(st.n)))
+			resp, here := atOnce(st.e, newRequest("GET", st.segment(st.n)))
 			want(t, "the segment is there", here, c.result == "here")
 			if here {
 				resp.Close()
@@ -341,7 +341,7 @@ func TestHundredsOfRenditionsAreFetchedAhead(t *testing.T) {
 			each(func(dir string) {
 				get(t, e, dir+"/index.m3u8")
 				name := fmt.Sprintf("%s/seg%d.ts", dir, n)
-				if resp, ok := e.TryServe(newRequest("GET", name)); ok {
+				if resp, ok := atOnce(e, newRequest("GET", name)); ok {
 					resp.Close()
 				} else if n > 10 {
 					t.Errorf("%s is not there", name)

@@ -91,13 +91,13 @@ func TestAHitMakesLittleGarbageWithAllOn(t *testing.T) {
 		}
 		serve := get(func() (*web.Response, error) { return e.Serve(context.Background(), req) })
 		quick := get(func() (*web.Response, error) {
-			resp, ok := e.TryServe(req)
+			resp, ok := atOnce(e, req)
 			if !ok {
 				return nil, request.ErrNoOrigin
 			}
 			return resp, nil
 		})
-		t.Logf("%s: %v allocations by Serve, %v by TryServe", path, serve, quick)
+		t.Logf("%s: %v allocations by Serve, %v by Start", path, serve, quick)
 		if max(serve, quick) > maxHitAllocs {
 			t.Errorf("%s: %v and %v allocations a hit, at most %v", path, serve, quick, maxHitAllocs)
 		}

@@ -14,7 +14,7 @@ func TestRequestCacheDirectivesAreIgnoredByDefault(t *testing.T) {
 		o.wants(t, e, 1, "/a")
 		for _, pairs := range [][]string{{"Cache-Control", "no-cache"}, {"Cache-Control", "max-age=0"}, {"Cache-Control", "no-store"}, {"Cache-Control", "min-fresh=60"}, {"Pragma", "no-cache"}} {
 			o.wants(t, e, 0, "/a", pairs...)
-			if resp, ok := e.TryServe(newRequest("GET", "/a", pairs...)); !ok || read(resp).text != "x" {
+			if resp, ok := atOnce(e, newRequest("GET", "/a", pairs...)); !ok || read(resp).text != "x" {
 				t.Errorf("%q: not answered at once", pairs)
 			}
 		}
@@ -58,7 +58,7 @@ func TestRequestCacheDirectivesWithHonourRequests(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			f := func(n int, pairs ...string) {
 				t.Helper()
-				if _, ok := e.TryServe(newRequest("GET", "/a", pairs...)); ok {
+				if _, ok := atOnce(e, newRequest("GET", "/a", pairs...)); ok {
 					t.Errorf("%q: answered without looking", pairs)
 				}
 				if g := o.wants(t, e, n, "/a", pairs...); g.Status != 200 || g.text != "x" {

@@ -19,7 +19,7 @@ func (q *parsedRequest) useSteadyForm() {
 }
 
 // SlowSegments returns how long a live segment has lately taken to arrive, and its target duration, if most live media
-// arrive more slowly than they play; 0: they do not. It is for package node.
+// arrive more slowly than they play; 0: they do not.
 func (e *Edge) SlowSegments() (took, target time.Duration) {
 	if e.opts.Aware == nil {
 		return 0, 0

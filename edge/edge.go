@@ -145,13 +145,13 @@ func (e *Edge) PrepareRoutes(list []Route) (commit func(), err error) {
 }
 
 // RouteAt reports whether a route other than the default one serves a host and path, and whether subscribers may watch
-// there. It is for package node.
+// there.
 func (e *Edge) RouteAt(host, path string) (routed, subscribers bool) {
 	r, err := e.router.match(host, path)
 	return !r.spec.isDefault(), err == nil && r.spec.opts.Subscribers != nil
 }
 
-// SubPath returns the path of [Options.PublicURL] if a request was made there; or "". It is for package node.
+// SubPath returns the path of [Options.PublicURL] if a request was made there; or "".
 func (e *Edge) SubPath(req *web.Request) string { return e.router.defaultRoute.access.SubPath(req) }
 
 // Run measures the load periodically until ctx is done. Load shedding and [Options.Quality] need it.
@@ -176,7 +176,7 @@ func (e *Edge) AwaitEncryption() {
 	all.Wait()
 }
 
-// Lineup returns the last good lineup of the origins, or nil. It is for package node.
+// Lineup returns the last good lineup of the origins, or nil.
 func (e *Edge) Lineup() *lineup.Lineup { return e.router.defaultRoute.viewers.apps.lineups.Load() }
 
 // RunLineup keeps that lineup current while there are subscribers, until ctx is done.

@@ -249,23 +249,23 @@ func TestAgeIsSentForCachedResponsesOnly(t *testing.T) {
 	})
 }
 
-func TestTryServeAnswersCachedObjectsOnly(t *testing.T) {
+func TestStartAnswersOnlyCachedObjectsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		src, sign := signer(t)
 		origin := &fake{answer: media}
 		e := newEdge(t, Options{Tokens: src}, origin)
 		good, bad := "/t/"+sign(time.Hour, "/l")+"/l/a.m4s", "/t/"+sign(time.Hour, "/other")+"/l/a.m4s"
-		if _, ok := e.TryServe(newRequest("GET", good)); ok || origin.count() != 0 {
-			t.Error("answered or asked although nothing is there")
+		if _, ok := atOnce(e, newRequest("GET", good)); ok {
+			t.Error("answered although nothing is there")
 		}
 		get(t, e, good)
-		if resp, ok := e.TryServe(newRequest("GET", good)); !ok || read(resp).text != "bytes of /l/a.m4s" {
+		if resp, ok := atOnce(e, newRequest("GET", good)); !ok || read(resp).text != "bytes of /l/a.m4s" {
 			t.Error("not answered although it is there")
 		}
-		if resp, ok := e.TryServe(newRequest("GET", bad)); !ok || read(resp).Status != 403 {
+		if resp, ok := atOnce(e, newRequest("GET", bad)); !ok || read(resp).Status != 403 {
 			t.Error("a hit for somebody whose token is for something else")
 		}
-		if resp, ok := e.TryServe(newRequest("OPTIONS", good)); !ok || resp.Status != 204 || origin.count() != 1 {
+		if resp, ok := atOnce(e, newRequest("OPTIONS", good)); !ok || resp.Status != 204 || origin.count() != 1 {
 			t.Error("a page that asks whether it may read has to wait")
 		}
 	})

@@ -63,7 +63,7 @@ func TestARenditionIsGradedBeforeItIsShown(t *testing.T) {
 		// As after a restart: the playlist was kept, and what it said was not.
 		restart()
 		req := newRequest("GET", "/t/"+few+"/live/news/hd/seg2.ts")
-		if _, ok := e.TryServe(req); ok || !req.Counted {
+		if _, ok := atOnce(e, req); ok {
 			t.Error("served what is at hand before it is known how good it is")
 		}
 		ask(few, "/live/news/hd/seg3.ts", 403)

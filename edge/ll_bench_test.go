@@ -91,7 +91,7 @@ func behindCase(tb testing.TB) (*Edge, *web.Request) {
 func TestAnAnswerFromANewerVersionMakesLittleGarbage(t *testing.T) {
 	e, req := behindCase(t)
 	n := testing.AllocsPerRun(200, func() {
-		resp, ok := e.TryServe(req)
+		resp, ok := atOnce(e, req)
 		if !ok || resp.Status != 200 {
 			t.Fatal("not at hand")
 		}
@@ -108,7 +108,7 @@ func BenchmarkBehind(b *testing.B) {
 	b.ReportAllocs()
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {
-			resp, ok := e.TryServe(req)
+			resp, ok := atOnce(e, req)
 			if !ok { // there should have been another version for long: upstream is asked once
 				resp, _ = e.Serve(context.Background(), req)
 			}

@@ -140,7 +140,7 @@ type Options struct {
 	// each request. nil: it is off.
 	Xtream func() *time.Location
 
-	// Service returns what the viewers' API says of the service. It is for package node, and may be nil.
+	// Service returns what the viewers' API says of the service. It may be nil.
 	Service func() viewerapi.Service
 
 	// Watched returns for how many hours each channel of Audience was watched lately. nil: apps get no most watched titles.
@@ -222,15 +222,15 @@ type Options struct {
 	CurrentSteering func() *Steering
 
 	// Redirects returns the edges to which starting players can be handed. It must not block, and may return nil only
-	// until the edge is in a cluster. It is for package node, and may be nil.
+	// until the edge is in a cluster. It may be nil.
 	Redirects func() *reach.Table
 
-	// CDNs send segments in the place of the default route. They need an Aware and Quality, and no QueryAll. It is for package
-	// node, and may be nil.
+	// CDNs send segments in the place of the default route. They need an Aware and Quality, and no QueryAll.
+	// It may be nil.
 	CDNs *cdn.Set
 
 	// TooFar reports whether the path from the origins cannot carry low latency. Viewers who start a channel in HLS then get
-	// its steady form. It must not block. It is for package node, and may be nil.
+	// its steady form. It must not block. It may be nil.
 	TooFar func() bool
 }
 

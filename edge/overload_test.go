@@ -217,7 +217,7 @@ func TestRateOfAnAddressIsLimited(t *testing.T) {
 	})
 }
 
-// A request that TryServe leaves to Serve is counted once.
+// A request that Start leaves pending is counted once.
 func TestRateLimitCountsARequestOnce(t *testing.T) {
 	for _, method := range []string{"GET", "POST"} {
 		e := newEdge(t, Options{QueryAll: true, Clients: limit.New(limit.Rules{Address: limit.Rate{PerSecond: 0.001, Burst: 4}})}, &fake{answer: media})
@@ -225,14 +225,7 @@ func TestRateLimitCountsARequestOnce(t *testing.T) {
 		for range 10 {
 			req := from("192.0.2.1", "/live/news/hi/seg1.m4s")
 			req.Method = method
-			resp, ok := e.TryServe(req)
-			if !ok {
-				var err error
-				if resp, err = e.Serve(context.Background(), req); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if read(resp).Status == 200 {
+			if starting(e, req).Status == 200 {
 				served++
 			}
 		}

@@ -41,6 +41,15 @@ func answerTo(ctx context.Context, h web.Handler, req *web.Request) (*web.Respon
 	return pending.Answer(ctx)
 }
 
+// atOnce returns the response if Start has it without waiting. Otherwise it cancels the request.
+func atOnce(e *Edge, req *web.Request) (*web.Response, bool) {
+	resp, pending := e.Start(req, func() {})
+	if pending != nil {
+		pending.Cancel()
+	}
+	return resp, pending == nil
+}
+
 // A thousand viewers who wait for one object need no goroutine each, and cause one upstream request.
 // Those who leave release everything.
 func TestStartWakesWhenTheResponseIsReady(t *testing.T) {
@@ -51,25 +60,25 @@ func TestStartWakesWhenTheResponseIsReady(t *testing.T) {
 		}}
 		e := newEdge(t, Options{}, o)
 		idle, woken := runtime.NumGoroutine(), 0
-		all := make([]web.Held, 1000)
+		all := make([]web.PendingRequest, 1000)
 		for i := range all {
-			var ok bool
-			if all[i], ok = e.Hold(newRequest(http.MethodGet, "/s.m4s"), func() { woken++ }); !ok {
-				t.Fatal("the viewer has to wait for their own request")
+			_, all[i] = e.Start(newRequest(http.MethodGet, "/s.m4s"), func() { woken++ })
+			if all[i] == nil {
+				t.Fatal("the request is not pending")
 			}
 		}
 		if n := runtime.NumGoroutine() - idle; n > 10 {
 			t.Errorf("%d goroutines", n)
 		}
 		for _, h := range all[:500] {
-			h.Leave()
+			h.Cancel()
 		}
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
 		if woken != 500 || o.count() != 1 {
 			t.Fatalf("%d were called back, upstream was asked %d times", woken, o.count())
 		}
-		all[999].Leave() // the viewer left as the response came
+		all[999].Cancel() // the viewer left as the response came
 		for _, h := range all[500:999] {
 			resp, ok := h.TryAnswer()
 			if !ok || resp.Status != http.StatusOK {
@@ -88,12 +97,7 @@ func TestStartWakesWhenTheResponseIsReady(t *testing.T) {
 func TestRefusalDoesNotBlock(t *testing.T) {
 	_, _, src := revocable(t)
 	e := newEdge(t, Options{Tokens: src}, &fake{answer: media})
-	woken := false
-	h, ok := e.Hold(newRequest(http.MethodGet, "/s.m4s"), func() { woken = true })
-	if !ok || !woken {
-		t.Fatal("the viewer waits")
-	}
-	if resp, ok := h.TryAnswer(); !ok || resp.Status != http.StatusForbidden {
+	if resp, ok := atOnce(e, newRequest(http.MethodGet, "/s.m4s")); !ok || resp.Status != http.StatusForbidden {
 		t.Errorf("%v %v", resp, ok)
 	}
 }

@@ -108,7 +108,7 @@ func (c *qualityControl) status(p QualityPolicy) qualityStatus {
 	return qualityStatus{steps: int(math.Ceil(c.Steps())), caps: strings.Join(caps, ", ")}
 }
 
-// QualityWarnings says why viewers get less than the highest quality. It is for package node.
+// QualityWarnings says why viewers get less than the highest quality.
 func (e *Edge) QualityWarnings() (all []string) {
 	c := e.shared.quality
 	if c.policy == nil {

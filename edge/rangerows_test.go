@@ -195,9 +195,9 @@ func TestRangesOfArrivingSegment(t *testing.T) {
 			go get(t, e, "/s.m4s") // somebody follows it already
 			time.Sleep(500 * time.Millisecond)
 			start := time.Now()
-			resp, ok := e.TryServe(newRequest("GET", "/s.m4s", "Range", field))
+			resp, ok := atOnce(e, newRequest("GET", "/s.m4s", "Range", field))
 			if ok {
-				t.Errorf("%s: TryServe answers %d, though it cannot know", field, resp.Status)
+				t.Errorf("%s: Start answers %d, though it cannot know", field, resp.Status)
 			}
 			resp, err := e.Serve(context.Background(), newRequest("GET", "/s.m4s", "Range", field))
 			if err != nil {

@@ -157,7 +157,7 @@ func TestLL17AnOlderDirectiveIsAnsweredFromTheNewestThroughAnEdge(t *testing.T) 
 			if g.Get("Age") != "1" || g.Get("Cache-Control") != life || g.Get("Date") != strings.Replace(born, "UTC", "GMT", 1) {
 				t.Errorf("%s: %v", target, g.Flatten())
 			}
-			resp, ok := e.TryServe(newRequest("GET", target))
+			resp, ok := atOnce(e, newRequest("GET", target))
 			if !ok {
 				t.Fatalf("%s is not at hand", target)
 			}

@@ -192,8 +192,8 @@ func TestConditionsForTheOriginGoThere(t *testing.T) {
 		if g := o.wants(t, e, 0, "/a.m4s", "If-Match", `"2"`); g.Status != 200 {
 			t.Errorf("an edge for HLS judged If-Match: %d", g.Status)
 		}
-		if resp, ok := e.TryServe(newRequest("GET", "/a.m4s", "If-Match", `"2"`)); !ok || read(resp).Status != 200 {
-			t.Error("TryServe judged If-Match")
+		if resp, ok := atOnce(e, newRequest("GET", "/a.m4s", "If-Match", `"2"`)); !ok || read(resp).Status != 200 {
+			t.Error("Start judged If-Match")
 		}
 	})
 }

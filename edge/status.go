@@ -24,7 +24,7 @@ func (e *Edge) OriginsUp() (up, all int) {
 	return up, all
 }
 
-// LimitsTitles reports whether a title of some route is limited to countries. It is for package node.
+// LimitsTitles reports whether a title of some route is limited to countries.
 func (e *Edge) LimitsTitles() bool {
 	for _, r := range e.router.byName() {
 		if table := r.origins.Rights(); table != nil && table.Limited > 0 {
@@ -67,19 +67,17 @@ func (e *Edge) Warnings() (all []string) {
 }
 
 // AnnouncedSettings returns what the origins of the default route say of the service's settings, in their order. Those of
-// other routes may be another party's. It is for package node, and may change in any release.
+// other routes may be another party's.
 func (e *Edge) AnnouncedSettings() []*directory.Settings {
 	return e.router.defaultRoute.origins.Settings()
 }
 
-// AnnouncedRemovals returns the titles that the origins of the default route have removed lately. It is for package node,
-// and may change in any release.
+// AnnouncedRemovals returns the titles that the origins of the default route have removed lately.
 func (e *Edge) AnnouncedRemovals() directory.Removed {
 	return e.router.defaultRoute.origins.Removed()
 }
 
-// TakesReports reports whether an origin of the default route has announced that it takes the reports of its edges. It is for
-// package node, and may change in any release.
+// TakesReports reports whether an origin of the default route has announced that it takes the reports of its edges.
 func (e *Edge) TakesReports(origin string) bool {
 	return e.router.defaultRoute.origins.TakesReports(origin)
 }

@@ -42,7 +42,7 @@ func TestSteeredPlaylistHasItsOwnETag(t *testing.T) {
 		says(t, e, "/a/index.m3u8", 304, "", "If-None-Match", tag, "Accept-Encoding", "gzip")
 		says(t, e, "/a/index.m3u8", 200, g.text, "If-None-Match", `"up"`, "Accept-Encoding", "gzip")
 		says(t, e, "/a/index.m3u8", 206, g.text[:9], "Range", "bytes=0-8", "If-Range", tag, "Accept-Encoding", "gzip")
-		if resp, ok := e.TryServe(newRequest("GET", "/a/index.m3u8", "Accept-Encoding", "gzip")); !ok || read(resp).text != g.text {
+		if resp, ok := atOnce(e, newRequest("GET", "/a/index.m3u8", "Accept-Encoding", "gzip")); !ok || read(resp).text != g.text {
 			t.Error("a hit is not one, or another")
 		}
 		wait(3 * time.Second)

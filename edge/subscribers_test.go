@@ -342,7 +342,7 @@ func BenchmarkAdmission(b *testing.B) {
 			for i := 0; b.Loop(); i++ {
 				req := requests[i%viewers]
 				req.Came = time.Now()
-				resp, ok := e.TryServe(req)
+				resp, ok := atOnce(e, req)
 				if !ok || resp.Status != 200 {
 					b.Fatal(resp)
 				}

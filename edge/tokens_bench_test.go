@@ -47,7 +47,7 @@ func BenchmarkTokens(b *testing.B) {
 			for b.Loop() {
 				var resp *web.Response
 				var ok bool
-				if resp, ok = e.TryServe(req); !ok {
+				if resp, ok = atOnce(e, req); !ok {
 					var err error
 					if resp, err = e.Serve(context.Background(), req); err != nil {
 						b.Fatal(err)

@@ -111,14 +111,14 @@ func TestTokenWithUnknownKeyWaitsForNewKeys(t *testing.T) {
 		}
 		src.Store(none)
 		e := newEdge(t, Options{Tokens: src}, &fake{answer: media})
-		if _, ok := e.TryServe(newRequest("GET", "/t/"+sign(time.Hour, "/")+"/s.m4s")); ok {
+		if _, ok := atOnce(e, newRequest("GET", "/t/"+sign(time.Hour, "/")+"/s.m4s")); ok {
 			t.Error("answered before anybody looked for the key")
 		}
 		if g := get(t, e, "/t/"+sign(time.Hour, "/")+"/s.m4s"); g.Status != 200 || asked != 1 {
 			t.Errorf("%d %q, asked %d times", g.Status, g.text, asked)
 		}
 		src.Store(none)
-		if _, ok := e.TryServe(newRequest("GET", "/t/"+sign(time.Hour, "/")+"/s.m4s")); ok {
+		if _, ok := atOnce(e, newRequest("GET", "/t/"+sign(time.Hour, "/")+"/s.m4s")); ok {
 			t.Error("refused at once: the key may be found")
 		}
 		// It may stand behind one that never will be good, as a cookie beside a bookmark.

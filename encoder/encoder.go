@@ -28,8 +28,6 @@
 //
 // Media time is a [time.Duration] on a stream's own timeline, and a date is wall-clock time; a clock converts the one
 // to the other. Locks are taken in the order Encoder, channel, feed or run, follower or a part of the feed.
-//
-// The exported names of this package and those below it are for cmd/weir, and may change in any release.
 package encoder
 
 import (

@@ -139,7 +139,7 @@ func checkChannel(c Channel) error {
 
 // An Origin receives pushed streams and serves them to viewers.
 //
-// Its many methods are the API that programs outside use. They leave the work to the registry and its channels.
+// Its methods leave the work to the registry and its channels.
 type Origin struct {
 	*registry
 	receiver *ingest.Receiver

@@ -13,8 +13,6 @@
 //   - if the CA may have issued a certificate that did not arrive: after 2 minutes, 30 minutes, 4 hours,
 //     then daily.
 //   - if the CA's rate limit is reached: after an hour, even after a reload.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package acme
 
 import (

@@ -5,8 +5,6 @@
 //
 // Each edge decides by itself. Its decisions are a series of plans, and a live segment keeps the plan under which it was
 // first listed. Viewers are divided into groups, by which they leave a full edge and return to it.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package cdn
 
 import (

@@ -11,8 +11,6 @@
 // all edges pick the same viewers. For a survey all edges share one limit on hashes. The last hour's counts are on every edge too, but only in memory.
 //
 // A file holds up to 128 channels. It is written under another name, and renamed when it is durable.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package census
 
 import (

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"weir/edge/cluster/auth"
 	"weir/bench/tier"
 	"weir/internal/base/synctest"
 )
@@ -93,7 +94,7 @@ func TestSecretsRotateWithoutARefusal(t *testing.T) {
 		w.within(0, all(4, names...))
 		req := ask("/x", "")
 		late.signer.Sign(req, "a", 1)
-		if err := w.nodes["a"].Verify(req); !errors.Is(err, ErrBadProof) {
+		if err := w.nodes["a"].Verify(req); !errors.Is(err, auth.ErrBadProof) {
 			t.Errorf("a node that has the old secret only: %v", err)
 		}
 	})

@@ -4,8 +4,6 @@
 // It promises one call for each session, however many requests it has, that no
 // viewer waits long for a service that does not respond, and that events arrive in
 // order, each at least once, unless too many wait.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package hooks
 
 import (

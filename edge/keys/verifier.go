@@ -5,8 +5,6 @@
 // It promises that what is in force stays in force while an issuer, a disk or
 // another edge does not respond, and that a token that is revoked on one edge is
 // refused by all, also after a restart.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package keys
 
 import (

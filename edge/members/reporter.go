@@ -3,8 +3,6 @@
 //
 // It promises that an edge which does not respond delays a response by a second at
 // most, and that concurrent requests cost no more than one.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package members
 
 import (

@@ -4,8 +4,6 @@
 // It promises that a link reaches only its own profiles, that a child gets the subscriber's link only for the PIN, and
 // that changes to a memory and logins are accepted while no origin responds. Reads, changes and codes travel in batches,
 // so a crowd at an edge causes about two calls a second at the origins, and more only with full ones.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package profiles
 
 import (

@@ -2,8 +2,6 @@
 //
 // It promises that an edge which has applied a purge serves nothing from before it,
 // also after a restart, and that operators can see which edges have.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package purge
 
 import (

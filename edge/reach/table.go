@@ -2,8 +2,6 @@
 //
 // It promises that a URL is offered only after the edge that it belongs to has responded there with a valid certificate,
 // that no viewer leaves HTTPS, and that no viewer is sent around a proxy or into a network that they are not in.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package reach
 
 import (

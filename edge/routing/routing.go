@@ -5,8 +5,6 @@
 //
 // The most specific host wins that has a route for the path: the name itself, then the longest wildcard, then the
 // routes without hosts. Among the routes of a host the longest path wins, by whole segments.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package routing
 
 import (

@@ -2,8 +2,6 @@
 // its customers' streams to the one edge that counts them, which responds with those that end.
 //
 // It promises that no viewer waits for a report, and that none is refused because an edge did not count.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package streamlimit
 
 import (

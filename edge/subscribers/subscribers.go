@@ -2,8 +2,6 @@
 //
 // It promises that a login and a link are checked without another machine, also after a restart; that a change holds as
 // soon as an origin has sent it, whatever the disk does; that an origin which lacks changes takes none away; and that wrong guesses are slowed in a fixed amount of memory.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package subscribers
 
 import (

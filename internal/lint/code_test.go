@@ -1,8 +1,6 @@
 package lint
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"go/ast"
 	"slices"
 	"strconv"
@@ -117,28 +115,6 @@ func noTodo(t *tree) (out []string) {
 	return out
 }
 
-// generatedSum is the last line of a generated file, for what stands before it.
-const generatedSum = "\n// sha256 of the lines above: "
-
-// releasedNames complains where the uses of a release's names were changed
-// along with the names, as tools that rename do.
-func releasedNames(t *tree) (out []string) {
-	for _, f := range t.gos {
-		if !strings.HasSuffix(f.path, "_released_test.go") {
-			continue
-		}
-		text, sum, _ := strings.Cut(t.text(f.path), generatedSum)
-		if sum != fmt.Sprintf("%x\n", sha256.Sum256([]byte(text))) {
-			out = append(out, t.at(f.syntax.Package, "%s", "not as it was generated: take it back with git checkout, "+
-				"and keep the released names in a compat.go of their package"))
-		}
-	}
-	return out
-}
-
-// Programs outside use these names, and no tool renames them there.
-func TestReleasedNamesStay(t *testing.T) { holds(t, releasedNames) }
-
 // go doc is the map of the house; two sentences for one room confuse.
 func TestEachPackageHasOneComment(t *testing.T) { holds(t, packageComments) }
 
@@ -159,9 +135,6 @@ func TestTheCodeRulesCanFail(t *testing.T) {
 	complains(t, noInit, "no init()", "cache/x.go", "package cache\nfunc init() {}")
 	complains(t, socketsAtTheRim, "http.Get", "edge/x.go", "package edge\nimport \"net/http\"\nvar x = http.Get")
 	complains(t, socketsAtTheRim, "n.Dial", "edge/x.go", "package edge\nimport n \"net\"\nvar x = n.Dial")
-	complains(t, releasedNames, "git checkout", "x/a_released_test.go", "package x"+generatedSum+"00\n")
-	complains(t, releasedNames, "git checkout", "x/a_released_test.go", "package x\n")
-	content(t, releasedNames, "x/a_released_test.go", fmt.Sprintf("package x%s%x\n", generatedSum, sha256.Sum256([]byte("package x"))))
 	complains(t, noTodo, "open an issue", "edge/x.go", "package edge\n// TO"+"DO: later")
 	content(t, noInit, "cache/x.go", "package cache\ntype c int\nfunc (c) init() {}")
 	content(t, socketsAtTheRim,

@@ -102,7 +102,7 @@ var fences = []fence{
 	{path: "github.com/valyala/fasthttp", places: []string{"internal/transport/wire", "internal/transport/wire/wiretest"}, tests: true},
 	{path: "github.com/quic-go/quic-go", places: []string{"internal/transport/wire/h3", "internal/transport/wire/wiretest"}, tests: true},
 	{path: "github.com/pires/go-proxyproto", places: []string{"internal/transport/wire/proxied"}},
-	{path: "github.com/hashicorp/memberlist", places: []string{"edge/cluster/...", "bench/tier/sim/...", "internal/lint/released"}}, // sim: its network in memory
+	{path: "github.com/hashicorp/memberlist", places: []string{"edge/cluster/...", "bench/tier/sim/..."}}, // sim: its network in memory
 	{path: "github.com/dgraph-io/ristretto/v2", places: []string{"cache/memory.go"}},
 	{path: "github.com/grafov/m3u8", places: []string{"playlist/parse.go"}},
 	{path: "github.com/golang-jwt/jwt/v5", places: []string{"token"}, tests: true},
@@ -153,7 +153,7 @@ var fences = []fence{
 	{path: "go.yaml.in/yaml/v3", places: []string{"cmd/...", "node/...", "bench/load/crowd"}, tests: true},
 	{path: "testing/synctest", places: []string{"internal/base/synctest"}}, // used directly, it can crash the race detector
 	{path: "os/signal", places: []string{"cmd/...", "bench/tier/run"}, tests: true},
-	{path: "os/exec", places: []string{"cmd/...", "node/...", "bench/...", "encoder/ffmpeg", "internal/lint/released", "internal/format/mpegts/damagetest"}, tests: true},
+	{path: "os/exec", places: []string{"cmd/...", "node/...", "bench/...", "encoder/ffmpeg", "internal/format/mpegts/damagetest"}, tests: true},
 }
 
 func (fe fence) admits(f *goFile) bool {

@@ -5,8 +5,6 @@
 //
 // It promises that neither a restart nor a successor repeats a message, that a problem which comes and goes causes few, that
 // a target which fails delays nothing else and becomes a warning, and that no message, log or error has a target's secret.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package alerts
 
 import (

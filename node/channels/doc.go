@@ -3,6 +3,4 @@
 //
 // It promises that the config file wins over the API, that a definition which this release cannot use erases no
 // recording, and that the channels which need no FFmpeg go on while it is missing.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package channels

@@ -2,8 +2,6 @@
 //
 // [Gather] collects what the nodes report, and [Judge] is a pure function of that. It promises the arithmetic of
 // docs/capacity.md, that what is not known counts as nothing and is named, and that each assumption is stated.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package headroom
 
 import (

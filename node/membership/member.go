@@ -7,8 +7,6 @@
 // It promises that a secret goes only to a machine that has a valid invitation for a role that needs it, that an
 // invitation goes only to the service that made it, that no machine is relied on before it has stored its secrets, and
 // that a machine starts and serves while no origin responds.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package membership
 
 import (

@@ -3,8 +3,6 @@
 //
 // It promises that a password is stored only as a salted Argon2id hash, that a record has nothing of which a login could
 // be made, and that attempts to log in are rate-limited for each client and in total.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package operators
 
 import (

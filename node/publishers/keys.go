@@ -2,8 +2,6 @@
 // admits the streams of RTMP and SRT by them.
 //
 // It promises that a stream ends when its key is withdrawn, and that a key of the API is stored only as a digest.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package publishers
 
 import (

@@ -5,8 +5,6 @@
 //
 // It promises that a difference is reported within about 20 seconds, that a change which reaches all nodes within 5 seconds
 // is not, and that fingerprints appear in no warning, log, metric or response of the API.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package reports
 
 import (

@@ -4,8 +4,6 @@
 // encoders request theirs where they push. It promises that a node starts with the last copy that it had, that an origin
 // which is behind takes no change back, and that an edge with the subscribers' secret heeds only origins that have it too.
 // No secret of a setting is in a directory in the clear.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package settings
 
 import (

@@ -3,8 +3,6 @@
 // It promises that no refresh undoes what an operator has changed or deleted, that it deletes no channel, that an
 // unchanged list writes nothing, that a bad one changes no channel, that none moves a channel between packages unasked,
 // and that it shows only the host of a source's URL.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package sources
 
 import (

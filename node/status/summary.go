@@ -2,8 +2,6 @@
 //
 // It promises that weir status and the alerts see the same problems, and that a problem keeps its key while its figures
 // change, whichever node is asked.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package status
 
 import (

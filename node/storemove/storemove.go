@@ -2,8 +2,6 @@
 //
 // It promises that the service names a database only after the origins of its pair have reached that and the records are in it,
 // and that the origins of a pair restart in turn (decision 082).
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package storemove
 
 import (

@@ -12,8 +12,6 @@
 //	copied         the durable copies of backups that were interrupted
 //
 // A [Snapshot] is such a directory without media, as one zip file. Its copies are encrypted to a [RecoveryKey].
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package backup
 
 import (

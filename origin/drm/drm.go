@@ -4,8 +4,6 @@
 // It promises that a date keeps its key for as long as its secret counts, on every origin that shares the records and
 // whatever the settings become; that no key is made under another secret than the recorded one, unless an operator says
 // so; and that a title which has had a vendor's key keeps one while the key server is away.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package drm
 
 import (

@@ -7,8 +7,6 @@
 //
 // It promises that a channel leaves a place that works only at an operator's request or to return to its home, that it
 // moves only to a place with room, and that a node without the database goes on with what it knew last.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package fleet
 
 import (

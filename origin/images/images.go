@@ -2,8 +2,6 @@
 //
 // It fetches an image when that is first requested, and then keeps it on the disk. It requests only URLs that the
 // catalogue has, and serves only what decodes as JPEG or PNG. Uploads are records, so all origins and backups have them.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package images
 
 import (

@@ -14,8 +14,6 @@
 //	film            the HLS folder that they make
 //
 // In a [Fleet] the database also lists each job and the bucket has its source, so that another origin can take it over.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package jobs
 
 import (

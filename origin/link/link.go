@@ -4,8 +4,6 @@
 // It promises that only a process with the shared key gets requests or responses, whatever the clocks say; that an origin
 // never takes itself for its peer; that connections which died in a partition do not delay the peer's return; and
 // that a wrong key or address gives a warning with the config key to change.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package link
 
 import (

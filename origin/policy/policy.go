@@ -10,8 +10,6 @@
 //  2. what the API has set for the title, or else what its last entry in a config file said;
 //  3. the strongest of the titles that it is made of, and of its series or else the defaults. A title that is set to
 //     none has neither a series nor defaults.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package policy
 
 import (

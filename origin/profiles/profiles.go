@@ -3,8 +3,6 @@
 //
 // It promises that a batch is durable when it is acknowledged, that an attempt at a PIN is stored before it is answered,
 // that a subscriber's profiles are deleted with them, and that it holds no profile in memory.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package profiles
 
 import (

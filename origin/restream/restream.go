@@ -2,8 +2,6 @@
 //
 // It promises that media leave at the pace of their timestamps, that a target which fails or blocks delays nothing but
 // itself and is tried again, and that no key is in a status, a metric or the log.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package restream
 
 import (

@@ -3,8 +3,6 @@
 // It promises that no password is stored, logged, quoted in an error or exported, that a repeated change writes nothing,
 // that a link which was replaced or removed never returns unasked, and that an import is stored whole or not at all. What only edges
 // have stays in force until an operator decides.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package subscribers
 
 import (

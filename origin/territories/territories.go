@@ -4,8 +4,6 @@
 // It promises that a title with the media of limited titles is limited too, unless it has countries of its own, that this
 // lasts as long as those media do, and that a setting which cannot be read closes its title. A title is a path such as
 // /live/news or /vod/sintel.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package territories
 
 import (

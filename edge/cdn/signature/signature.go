@@ -2,8 +2,6 @@
 //
 // It promises that a query opens the paths with one prefix until one time, whatever parameters a player adds. Equal
 // arguments give equal queries, so all edges list the same URLs.
-//
-// Its exported names are for cmd/weir, and may change in any release.
 package signature
 
 import (

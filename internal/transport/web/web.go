@@ -81,11 +81,3 @@ func (b *blockingRequest) Answer(ctx context.Context) (*Response, error) {
 }
 
 func (*blockingRequest) Cancel() {}
-
-// Held is a pending request as edge.Edge.Hold returns it. Leave is Cancel.
-//
-// Deprecated: use [PendingRequest].
-type Held interface {
-	PendingRequest
-	Leave()
-}

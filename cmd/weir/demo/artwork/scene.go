@@ -1,6 +1,6 @@
 // Package artwork draws the landscapes, posters and logos of the demo.
 //
-// It promises that a scene always looks the same. Its exported names are for cmd/weir, and may change in any release.
+// It promises that a scene always looks the same.
 package artwork
 
 import (
