@@ -27,9 +27,6 @@ func (b *blob) ref() { b.refs.Add(1) }
 
 func (b *blob) refN(n int) { b.refs.Add(n) }
 
-// TryRef adds a reference unless the last is gone.
-func (b *blob) TryRef() bool { return b.refs.Try() }
-
 // Close gives up a reference. With the last one the bytes are freed before their charge: the budget
 // never shows less than is used.
 func (b *blob) Close() {

@@ -47,7 +47,7 @@ type Options struct {
 	Probe Probe
 
 	// Hedge is how long to wait for an origin before a request for a live object is sent to the next
-	// one as well. 0: the 99th percentile of the origin's response times. HedgeOff: never, except
+	// one as well. 0: the 99th percentile of the origin's response times. Negative: never, except
 	// for a blocking request that one of weir's origins holds for too long.
 	Hedge time.Duration
 
@@ -266,13 +266,6 @@ type (
 	AwareOptions = live.PlaylistsOptions
 	// AwareStats are numbers about an [Aware].
 	AwareStats = live.Stats
-)
-
-const (
-	// HedgeOff as Options.Hedge disables hedged requests, except for overdue blocking ones.
-	HedgeOff = origins.HedgeOff
-	// LedgerPath is the path on the peer listener to which requests for the [Ledger] are posted.
-	LedgerPath = peers.LedgerPath
 )
 
 // NewAware returns an Aware that has not seen any playlist yet.

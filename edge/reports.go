@@ -23,15 +23,15 @@ const (
 	maxRecords     = 200
 )
 
-// ReasonReport is the reason code for event reports that an edge does not take.
-const ReasonReport = "report_refused"
+// reasonReport is the reason code for event reports that an edge does not take.
+const reasonReport = "report_refused"
 
 var (
-	errReportTooLarge = &web.Error{Status: http.StatusRequestEntityTooLarge, Reason: ReasonReport,
+	errReportTooLarge = &web.Error{Status: http.StatusRequestEntityTooLarge, Reason: reasonReport,
 		Err: errors.New("a CMCD report may have 200 records and 64 KiB: lower the player's batch size")}
-	errReportMixed = &web.Error{Status: http.StatusBadRequest, Reason: ReasonReport,
+	errReportMixed = &web.Error{Status: http.StatusBadRequest, Reason: reasonReport,
 		Err: errors.New("the records of a CMCD report must have the same sid")}
-	errReportLater = &web.Error{Status: http.StatusTooManyRequests, Reason: ReasonReport, RetryAfter: 10 * time.Second,
+	errReportLater = &web.Error{Status: http.StatusTooManyRequests, Reason: reasonReport, RetryAfter: 10 * time.Second,
 		Err: errors.New("this edge takes no CMCD report at the moment")}
 )
 
@@ -92,7 +92,7 @@ func (s *reportServer) read(req *web.Request, q *parsedRequest) (string, error) 
 	}
 	body, err := io.ReadAll(io.LimitReader(req.Body, maxReportBytes+1))
 	if err != nil {
-		return "", &web.Error{Status: http.StatusBadRequest, Reason: ReasonReport, Err: err}
+		return "", &web.Error{Status: http.StatusBadRequest, Reason: reasonReport, Err: err}
 	}
 	text := strings.TrimSpace(strings.TrimPrefix(string(body), "\uFEFF"))
 	if len(body) > maxReportBytes || strings.Count(text, "\n") >= maxRecords {

@@ -192,7 +192,7 @@ func BenchmarkSteeringAmong300Edges(b *testing.B) {
 	b.Run("choose", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			steering.Choose(edges, steering.Viewer{Key: 1, At: "edge150", Zone: "zone0"}, maxPathways)
+			steering.Verdicts(nil).Choose(edges, steering.Viewer{Key: 1, At: "edge150", Zone: "zone0"}, maxPathways)
 		}
 	})
 }

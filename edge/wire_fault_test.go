@@ -186,7 +186,7 @@ func TestBodyCutOnTheWireIsResumed(t *testing.T) {
 				origins = append(origins, second.start(t))
 			}
 			list, rename := renamedOrigins(origins...)
-			e := newEdge(t, Options{Origins: list, OriginTimeout: time.Minute, Hedge: HedgeOff}) // a hedge would be one more request
+			e := newEdge(t, Options{Origins: list, OriginTimeout: time.Minute, Hedge: -1}) // a hedge would be one more request
 			at := door(t, e)
 			for i, place := range cutPlaces(len(text), 25_000) {
 				rename()

@@ -296,7 +296,7 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 			play(t, "http://"+down.Addrs().Viewers+free)
 			down.end(t)
 
-			if err := s.origin.channels.origin.RemoveAsset("removed"); err != nil {
+			if err := s.origin.channels.origin.RemoveAssetByID("removed", ""); err != nil {
 				t.Fatal(err)
 			}
 			if err := s.origin.videos.library.Remove(ctx, "pilot"); err != nil {

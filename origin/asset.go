@@ -33,7 +33,7 @@ type AssetRequest struct {
 	Channel string    // that published the programme
 	Start   time.Time // zero: from the oldest on disk
 	End     time.Time // zero: until now
-	Again   bool      // it replaces the asset of that name, unless the channel has lost the start of that ([ErrNothingKept])
+	Again   bool      // it replaces the asset of that name, unless the channel has lost the start of that ([assets.ErrNothingKept])
 }
 
 // MakeAsset makes a VOD asset of what a channel published between two times, in whole segments. It copies
@@ -42,8 +42,8 @@ type AssetRequest struct {
 // returns an error (503), and the asset may still appear later. An asset that begins in the archive or
 // on another origin is copied to the disk instead, for which MakeAsset waits 4 minutes.
 //
-// Errors: [ErrNoStore] without a store on disk (409), [ErrNoChannel] (404), [ErrAssetExists]
-// (409), [ErrNothingKept] where no segment of that time is left (409), 400 for an invalid name or
+// Errors: [ErrNoStore] without a store on disk (409), [ErrNoChannel] (404), [assets.ErrExists]
+// (409), [assets.ErrNothingKept] where no segment of that time is left (409), 400 for an invalid name or
 // an End that is not after Start.
 func (o *Origin) MakeAsset(ctx context.Context, r AssetRequest) (AssetInfo, error) {
 	if err := o.checkAsset(r.Asset); err != nil {
@@ -132,13 +132,11 @@ func (o *Origin) CutFrom(asset string) []string { return o.assets.CutFrom(asset)
 // RemovedAssets returns the names of the assets that were removed, and whose media viewers can still fetch.
 func (o *Origin) RemovedAssets() []string { return o.assets.Removed() }
 
-// RemoveAsset removes an asset. Its playlists respond with 410 from now on. Its media stay until
+// RemoveAssetByID removes an asset. Its playlists respond with 410 from now on. Its media stay until
 // players that have a playlist can have played it to the end ("segments remain available for at least the
 // playlist duration", HLSbis 6.2.2), or until the disk is short of room; until then its name is taken.
-// [ErrNoAsset] (404) where there is none.
-func (o *Origin) RemoveAsset(name string) error { return o.RemoveAssetByID(name, "") }
-
-// RemoveAssetByID is RemoveAsset, but fails (409) if the asset of that name has another [AssetInfo.ID]. "" means any.
+// [assets.ErrNotFound] (404) where there is none.
+// It fails (409) if the asset of that name has another [AssetInfo.ID]. "" means any.
 func (o *Origin) RemoveAssetByID(name, id string) error {
 	if err := o.checkAsset(name); err != nil {
 		return err

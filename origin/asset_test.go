@@ -13,6 +13,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/web"
+	"weir/origin/internal/storage/assets"
 	"weir/playlist"
 )
 
@@ -80,7 +81,7 @@ func TestMakeAsset(t *testing.T) {
 			t.Fatalf("%d renditions, %d segments", len(first), len(first["180p"].Segments))
 		}
 		text := m.get("/vod/final/180p/index.m3u8").body
-		if _, err := m.o.MakeAsset(m.Context(), AssetRequest{Asset: "final", Channel: "c"}); !errors.Is(err, ErrAssetExists) {
+		if _, err := m.o.MakeAsset(m.Context(), AssetRequest{Asset: "final", Channel: "c"}); !errors.Is(err, assets.ErrExists) {
 			t.Errorf("made twice: %v", err)
 		}
 		m.kill()
@@ -95,7 +96,7 @@ func TestMakeAsset(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 		segment := "/vod/final/180p/" + first["180p"].Segments[0].URI
-		if err := m.o.RemoveAsset("final"); err != nil {
+		if err := m.o.RemoveAssetByID("final", ""); err != nil {
 			t.Fatal(err)
 		}
 		if a := m.get("/vod/final/index.m3u8"); a.status != 410 {
@@ -157,9 +158,9 @@ func TestMakeAssetErrors(t *testing.T) {
 		f(AssetRequest{Asset: "x", Channel: "c"}, ErrNoChannel)
 		m.run(m.encoder(bench.EncoderOptions{Continuous: true}), 5)
 		f(AssetRequest{Asset: "../x", Channel: "c"}, nil)
-		f(AssetRequest{Asset: "x", Channel: "c", Start: time.Now().Add(-2 * time.Hour), End: time.Now().Add(-time.Hour)}, ErrNothingKept)
+		f(AssetRequest{Asset: "x", Channel: "c", Start: time.Now().Add(-2 * time.Hour), End: time.Now().Add(-time.Hour)}, assets.ErrNothingKept)
 		f(AssetRequest{Asset: "x", Channel: "c", Start: time.Now(), End: time.Now().Add(-time.Hour)}, nil)
-		if err := m.o.RemoveAsset("x"); !errors.Is(err, ErrNoAsset) {
+		if err := m.o.RemoveAssetByID("x", ""); !errors.Is(err, assets.ErrNotFound) {
 			t.Error(err)
 		}
 	})
@@ -217,13 +218,13 @@ func TestAssetWhoseRequestTimedOut(t *testing.T) {
 		if _, err := m.o.MakeAsset(ctx, AssetRequest{Asset: "final", Channel: "c"}); err == nil {
 			t.Fatal("it was made on a disk that stalls")
 		}
-		if _, err := m.o.MakeAsset(m.Context(), AssetRequest{Asset: "final", Channel: "c"}); !errors.Is(err, ErrAssetExists) {
+		if _, err := m.o.MakeAsset(m.Context(), AssetRequest{Asset: "final", Channel: "c"}); !errors.Is(err, assets.ErrExists) {
 			t.Errorf("while it is being made: %v", err)
 		}
 		m.disk.Resume()
 		time.Sleep(time.Second)
 		m.asset("final")
-		if err := m.o.RemoveAsset("final"); err != nil {
+		if err := m.o.RemoveAssetByID("final", ""); err != nil {
 			t.Error(err)
 		}
 	})
@@ -260,11 +261,11 @@ func TestRemoveAssetOnAFailingDisk(t *testing.T) {
 		}
 		broken := errors.New("input/output error")
 		m.disk.FailSome(disktest.Remove, "asset.json", 1, broken)
-		if err := m.o.RemoveAsset("final"); !errors.Is(err, broken) {
+		if err := m.o.RemoveAssetByID("final", ""); !errors.Is(err, broken) {
 			t.Fatal(err)
 		}
 		m.asset("final")
-		if err := m.o.RemoveAsset("final"); err != nil {
+		if err := m.o.RemoveAssetByID("final", ""); err != nil {
 			t.Fatal(err)
 		}
 		m.disk.FailSome(disktest.Remove, "vod/final", 3, broken)
@@ -275,7 +276,7 @@ func TestRemoveAssetOnAFailingDisk(t *testing.T) {
 		if _, err := m.o.MakeAsset(m.Context(), AssetRequest{Asset: "final", Channel: "c"}); err != nil {
 			t.Fatal(err)
 		}
-		if err := m.o.RemoveAsset("final"); err != nil {
+		if err := m.o.RemoveAssetByID("final", ""); err != nil {
 			t.Fatal(err)
 		}
 		m.cut()

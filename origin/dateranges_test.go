@@ -208,7 +208,7 @@ func TestWhatIsNoDateRange(t *testing.T) {
 		f(nil, 400, daterange.ReasonBad, playlist.DateRange{Start: now})
 		f(nil, 400, daterange.ReasonBad, playlist.DateRange{ID: "1", Start: now, EndOnNext: true})
 		f(nil, 400, daterange.ReasonBad, playlist.DateRange{ID: "early", End: now.Add(-time.Hour)})
-		f(ErrRangeOver, 409, daterange.ReasonOver, playlist.DateRange{ID: "1", Start: now.Add(-time.Hour), Duration: new(time.Minute)})
+		f(daterange.ErrOver, 409, daterange.ReasonOver, playlist.DateRange{ID: "1", Start: now.Add(-time.Hour), Duration: new(time.Minute)})
 		big := playlist.DateRange{ID: "big", Start: now, X: []playlist.Attribute{{Name: "X-A", Value: `"` + strings.Repeat("a", 11<<10) + `"`}}}
 		for i := range 5 {
 			big.ID = fmt.Sprint("big", i)
@@ -217,13 +217,13 @@ func TestWhatIsNoDateRange(t *testing.T) {
 			}
 		}
 		big.ID = "big5"
-		f(ErrRangesFull, 409, daterange.ReasonFull, big)
+		f(daterange.ErrFull, 409, daterange.ReasonFull, big)
 		for i := range 40 {
 			if _, created, err := r.o.AddDateRange("c", playlist.DateRange{ID: fmt.Sprint(i), Start: now}); err != nil || !created {
 				t.Fatal(err)
 			}
 		}
-		f(ErrRangesFull, 409, daterange.ReasonFull, playlist.DateRange{ID: "1", X: big.X})
+		f(daterange.ErrFull, 409, daterange.ReasonFull, playlist.DateRange{ID: "1", X: big.X})
 		if err := r.o.End("c"); err != nil {
 			t.Fatal(err)
 		}
@@ -257,7 +257,7 @@ func TestWhatOneRenditionDroppedDoesNotComeBack(t *testing.T) {
 		}
 		r.is("a", r.told("a", t0), "")
 		r.is("b", r.told("b", t0), "1@0s")
-		if _, _, err := r.o.AddDateRange("c", playlist.DateRange{ID: "1", Duration: new(time.Hour)}); !errors.Is(err, ErrRangeSpent) {
+		if _, _, err := r.o.AddDateRange("c", playlist.DateRange{ID: "1", Duration: new(time.Hour)}); !errors.Is(err, daterange.ErrSpent) {
 			t.Error(err)
 		}
 		push("a", 20, tag(`ID="1",DURATION=3600`, t0))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/origin/internal/storage/assets"
 )
 
 // claiming returns options whose claim on channel c0 the test can change.
@@ -72,7 +73,7 @@ func TestARecordingOutlastsTheDVRAndGrows(t *testing.T) {
 		}
 		claim.Store(&Claim{})
 		e.play(5, 0, 1)
-		if _, err := m.o.MakeAsset(m.Context(), r); !errors.Is(err, ErrNothingKept) {
+		if _, err := m.o.MakeAsset(m.Context(), r); !errors.Is(err, assets.ErrNothingKept) {
 			t.Errorf("a cut without the start replaces the whole one: %v", err)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"weir/bench"
 	"weir/bench/tier"
 	"weir/internal/storage/disk/disktest"
+	"weir/origin/internal/storage/recording"
 	"weir/playlist"
 )
 
@@ -26,7 +27,7 @@ func TestStalledDiskDelaysNoPublisher(t *testing.T) {
 				t.Fatalf("segment %d of a stalled disk is not listed", i)
 			}
 		}
-		if s := m.o.StoreStatus(); s.State != StoreSlow || s.Behind < time.Minute || s.Queue == 0 {
+		if s := m.o.StoreStatus(); s.State != recording.StateSlow || s.Behind < time.Minute || s.Queue == 0 {
 			t.Errorf("%+v", s)
 		}
 		if n := m.metric("weir_store_state", "slow"); n != 1 {
@@ -34,7 +35,7 @@ func TestStalledDiskDelaysNoPublisher(t *testing.T) {
 		}
 		m.disk.Resume()
 		m.run(e, 1)
-		if s := m.o.StoreStatus(); s.State != StoreOK || s.Queue != 0 {
+		if s := m.o.StoreStatus(); s.State != recording.StateOK || s.Queue != 0 {
 			t.Errorf("%+v", s)
 		}
 		m.run(e, 10)
@@ -49,7 +50,7 @@ func TestStalledDiskDelaysNoPublisher(t *testing.T) {
 // room; a disk that fails likewise.
 func TestLiveSurvivesAFullOrFailingDisk(t *testing.T) {
 	tier.Long(t)
-	f := func(want StoreState, breaks, heals func(m *machine)) {
+	f := func(want recording.State, breaks, heals func(m *machine)) {
 		t.Helper()
 		onDisk(t, 32, Options{Defaults: Channel{Window: 12 * time.Second, DVR: 5 * time.Minute}}, func(m *machine) {
 			e := m.encoder(bench.EncoderOptions{Continuous: true})
@@ -66,7 +67,7 @@ func TestLiveSurvivesAFullOrFailingDisk(t *testing.T) {
 			m.logged("level=ERROR", "channel=c", "live goes on")
 			heals(m)
 			m.run(e, 5)
-			if s := m.o.StoreStatus(); s.State != StoreOK {
+			if s := m.o.StoreStatus(); s.State != recording.StateOK {
 				m.Errorf("healed: %+v", s)
 			}
 			m.logged("channel=c", "again")
@@ -76,10 +77,10 @@ func TestLiveSurvivesAFullOrFailingDisk(t *testing.T) {
 			}
 		})
 	}
-	f(StoreFull, func(m *machine) { m.disk.Full(1000) }, func(m *machine) { m.disk.Room(-1) })
+	f(recording.StateFull, func(m *machine) { m.disk.Full(1000) }, func(m *machine) { m.disk.Room(-1) })
 	broken := errors.New("input/output error")
-	f(StoreFailing, func(m *machine) { m.disk.Fail(disktest.Sync, broken) }, func(m *machine) { m.disk.Fail(disktest.Sync, nil) })
-	f(StoreFailing, func(m *machine) { m.disk.Fail(disktest.Write, broken) }, func(m *machine) { m.disk.Fail(disktest.Write, nil) })
+	f(recording.StateFailing, func(m *machine) { m.disk.Fail(disktest.Sync, broken) }, func(m *machine) { m.disk.Fail(disktest.Sync, nil) })
+	f(recording.StateFailing, func(m *machine) { m.disk.Fail(disktest.Write, broken) }, func(m *machine) { m.disk.Fail(disktest.Write, nil) })
 }
 
 // When the disk was stalled for so long that more waits than memory may hold, the oldest media

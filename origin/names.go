@@ -2,10 +2,7 @@ package origin
 
 import (
 	"weir/internal/storage/blob"
-	"weir/origin/internal/channel/daterange"
-	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/packager"
-	"weir/origin/internal/input/advice"
 	"weir/origin/internal/input/ingest"
 	"weir/origin/internal/input/publishers"
 	"weir/origin/internal/output/access"
@@ -13,7 +10,7 @@ import (
 	"weir/origin/internal/storage/recording"
 )
 
-// Names under which programs know types that live in packages below this one.
+// Types of internal packages that callers of this one have to name.
 type (
 	// State is the state of a channel, as its operator has set it.
 	State = ingest.State
@@ -31,33 +28,12 @@ type (
 	PublishedStreams = publishers.Streams
 	// Limits are [publishers.Limits].
 	Limits = publishers.Limits
-	// Warning says what a channel's encoder had better do otherwise.
-	Warning = advice.Warning
 	// Store says where an origin keeps what it publishes.
 	Store = recording.Config
 	// Bucket stores the archive of channels.
 	Bucket = blob.Store
-	// StoreStatus is how the disk does.
-	StoreStatus = recording.Status
-	// StoreState is how well the disk does.
-	StoreState = recording.State
 	// AssetInfo is a finished programme, to be played at /vod/{asset}/index.m3u8.
 	AssetInfo = assets.Info
-)
-
-// Why a date range is not listed.
-var (
-	ErrRangeAltered = daterange.ErrAltered
-	ErrRangeSpent   = daterange.ErrSpent
-	ErrRangeOver    = daterange.ErrOver
-	ErrRangesFull   = daterange.ErrFull
-)
-
-// Why an asset cannot be made, or is not there.
-var (
-	ErrNoAsset     = assets.ErrNotFound
-	ErrAssetExists = assets.ErrExists
-	ErrNothingKept = assets.ErrNothingKept
 )
 
 // The states of a channel. From each but StateRemoved a channel can go to every other.
@@ -84,17 +60,8 @@ const (
 	PullKeyHeader = access.PullKeyHeader
 )
 
-// Bounds of a channel's PART-TARGET.
+// The states of a store that callers tell apart.
 const (
-	MinPartTarget = live.MinPartTarget
-	MaxPartTarget = live.MaxPartTarget
-)
-
-// The states of a store.
-const (
-	StoreOff     = recording.StateOff
-	StoreOK      = recording.StateOK
-	StoreSlow    = recording.StateSlow
-	StoreFull    = recording.StateFull
-	StoreFailing = recording.StateFailing
+	StoreOff = recording.StateOff
+	StoreOK  = recording.StateOK
 )

@@ -92,7 +92,7 @@ func (o *Origin) Switch(channel, encoder string) error {
 // START-DATE may be left out; created reports that there was none. all is the whole date range of
 // that ID. Times are truncated to milliseconds.
 //
-// Errors are [ErrRangeAltered], [ErrRangeSpent], [ErrRangeOver] and [ErrRangesFull], those of
+// Errors are [daterange.ErrAltered], [daterange.ErrSpent], [daterange.ErrOver] and [daterange.ErrFull], those of
 // [playlist.DateRange.Check], [ErrNoChannel], [ErrEnded] and [ErrRemoved].
 func (o *Origin) AddDateRange(name string, d playlist.DateRange) (all playlist.DateRange, created bool, err error) {
 	res, err := o.command(pair.Command{Verb: pair.AddRange, Channel: name, Range: &d})

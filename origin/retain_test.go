@@ -38,7 +38,7 @@ func TestRetentionOnAStalledDiskDelaysNoPublisher(t *testing.T) {
 		if _, err := m.o.MakeAsset(m.Context(), AssetRequest{Asset: "final", Channel: "c"}); err != nil {
 			t.Fatal(err)
 		}
-		if err := m.o.RemoveAsset("final"); err != nil {
+		if err := m.o.RemoveAssetByID("final", ""); err != nil {
 			t.Fatal(err)
 		}
 		m.disk.Stall()

@@ -10,6 +10,7 @@ import (
 	"weir/bench"
 	"weir/bench/tier"
 	"weir/internal/transport/web"
+	"weir/origin/internal/channel/daterange"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/ingest"
 	"weir/playlist"
@@ -165,7 +166,7 @@ func TestPL29ADateRangeIsToldAsLongAsItIsSeen(t *testing.T) {
 			if i == 16 {
 				for _, d := range []playlist.DateRange{{Duration: new(8 * time.Second)}, {Class: "other"}, {Start: now}} {
 					d.ID = "break-1"
-					if _, _, err := r.o.AddDateRange("c", d); !errors.Is(err, ErrRangeAltered) || web.StatusOf(err) != 409 {
+					if _, _, err := r.o.AddDateRange("c", d); !errors.Is(err, daterange.ErrAltered) || web.StatusOf(err) != 409 {
 						t.Errorf("%+v: %v", d, err)
 					}
 				}
@@ -210,7 +211,7 @@ func TestPL29ADateRangeIsToldAsLongAsItIsSeen(t *testing.T) {
 		if told["DURATION"] != "9s" {
 			t.Error(told)
 		}
-		if _, _, err := r.o.AddDateRange("c", playlist.DateRange{ID: "break-1", Start: time.Now()}); !errors.Is(err, ErrRangeSpent) {
+		if _, _, err := r.o.AddDateRange("c", playlist.DateRange{ID: "break-1", Start: time.Now()}); !errors.Is(err, daterange.ErrSpent) {
 			t.Error("the ID can be used again: ", err)
 		}
 		if l, err := r.o.DateRanges("c"); err != nil || len(l) != 0 {

@@ -60,7 +60,7 @@ func TestHungSyncsDelayNoChannel(t *testing.T) {
 		syncs := m.disk.Calls(disktest.Sync)
 		m.disk.Resume()
 		time.Sleep(2 * time.Second)
-		if s := m.o.StoreStatus(); s.State != StoreOK || s.Queue != 0 {
+		if s := m.o.StoreStatus(); s.State != recording.StateOK || s.Queue != 0 {
 			t.Errorf("after it went on: %+v", s)
 		}
 		if n := m.disk.Calls(disktest.Sync) - syncs; n > 3*channels {
@@ -92,7 +92,7 @@ func TestManyChannelsDoNotCountAsASlowDisk(t *testing.T) {
 			m.run(e, 1)
 			s := m.o.StoreStatus()
 			longest = max(longest, s.Behind)
-			if s.State != StoreOK {
+			if s.State != recording.StateOK {
 				m.Fatalf("%v behind: %v", s.Behind, s.State)
 			}
 		}
@@ -101,7 +101,7 @@ func TestManyChannelsDoNotCountAsASlowDisk(t *testing.T) {
 		}
 		m.disk.Stall(disktest.Sync)
 		m.run(e, 14)
-		if s := m.o.StoreStatus(); s.State != StoreSlow {
+		if s := m.o.StoreStatus(); s.State != recording.StateSlow {
 			m.Errorf("a disk that hangs is %v, %v behind", s.State, s.Behind)
 		}
 		m.disk.Resume()

@@ -23,7 +23,7 @@ type DateRange struct {
 	// Start is required. A zero End is absent. Both are rendered in UTC with milliseconds.
 	Start, End time.Time
 	// Duration and Planned (PLANNED-DURATION) are nil if they are absent, which differs from 0: a
-	// point in time. They are rendered in microseconds, and at most MaxDateRange.
+	// point in time. They are rendered in microseconds, and at most maxDateRange.
 	Duration, Planned *time.Duration
 	// EndOnNext ends the range where the next of the same Class begins.
 	EndOnNext bool
@@ -40,7 +40,7 @@ type Attribute struct{ Name, Value string }
 
 // Bounds of a DateRange.
 const (
-	MaxDateRange   = 1e9 * time.Second // of Duration and Planned
+	maxDateRange   = 1e9 * time.Second // of Duration and Planned
 	maxDateRangeX  = 48                // attributes
 	maxRangeLength = 12 << 10          // bytes of all values: the tag is one line
 )
@@ -94,8 +94,8 @@ func (d *DateRange) checkTimes() error {
 		name string
 		is   *time.Duration
 	}{{"DURATION", d.Duration}, {"PLANNED-DURATION", d.Planned}} {
-		if p.is != nil && (*p.is < 0 || *p.is > MaxDateRange) {
-			return fmt.Errorf("%s is %v: it must be from 0 to %d seconds", p.name, *p.is, int64(MaxDateRange/time.Second))
+		if p.is != nil && (*p.is < 0 || *p.is > maxDateRange) {
+			return fmt.Errorf("%s is %v: it must be from 0 to %d seconds", p.name, *p.is, int64(maxDateRange/time.Second))
 		}
 	}
 	switch {

@@ -44,7 +44,7 @@ func TestADateRangeSaysWhatIsWrongWithIt(t *testing.T) {
 	f("START-DATE", DateRange{Start: start.AddDate(9000, 0, 0)})
 	f("before START-DATE", DateRange{End: start.Add(-time.Second)})
 	f("DURATION", DateRange{Duration: new(-time.Second)})
-	f("PLANNED-DURATION", DateRange{Planned: new(2 * MaxDateRange)})
+	f("PLANNED-DURATION", DateRange{Planned: new(2 * maxDateRange)})
 	f("needs a CLASS", DateRange{EndOnNext: true})
 	f("neither DURATION", DateRange{Class: "c", EndOnNext: true, Duration: new(time.Second)})
 	f("END-DATE is not", DateRange{Duration: new(30 * time.Second), End: start.Add(29 * time.Second)})

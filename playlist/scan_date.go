@@ -76,7 +76,7 @@ func dateRangeOf(l syntax.Attributes) (d DateRange, ok bool) {
 			}
 		case "DURATION", "PLANNED-DURATION":
 			f, err := strconv.ParseFloat(bare(a), 64)
-			if err != nil || !syntax.IsDecimal(a.Value) || f > MaxDateRange.Seconds() {
+			if err != nil || !syntax.IsDecimal(a.Value) || f > maxDateRange.Seconds() {
 				return d, false
 			}
 			length := time.Duration(math.Round(f*1e6)) * time.Microsecond

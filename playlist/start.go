@@ -13,7 +13,7 @@ import (
 // a playlist that has not ended.
 type Start struct {
 	// Offset is relative to the beginning of the playlist or, if it is negative, to its end. It is
-	// rendered in microseconds, and limited to MaxDateRange in both directions.
+	// rendered in microseconds, and limited to maxDateRange in both directions.
 	Offset time.Duration
 	// Precise asks players not to show the segment's media before the offset.
 	Precise bool
@@ -27,7 +27,7 @@ func (s *Start) append(dst []byte) []byte {
 	if s.Offset < 0 {
 		dst = append(dst, '-')
 	}
-	dst = appendSeconds(dst, min(s.Offset.Abs(), MaxDateRange))
+	dst = appendSeconds(dst, min(s.Offset.Abs(), maxDateRange))
 	if s.Precise {
 		dst = append(dst, ",PRECISE=YES"...)
 	}
@@ -44,7 +44,7 @@ func readStart(value string) *Start {
 	size, negative := strings.CutPrefix(a.Value, "-") // "signed-decimal-floating-point"
 	f, err := strconv.ParseFloat(size, 64)
 	precise, bad := list.Bool("PRECISE")
-	if err != nil || bad != nil || a.Quoted || !syntax.IsDecimal(size) || f > MaxDateRange.Seconds() {
+	if err != nil || bad != nil || a.Quoted || !syntax.IsDecimal(size) || f > maxDateRange.Seconds() {
 		return nil
 	}
 	s := &Start{Offset: time.Duration(math.Round(f*1e6)) * time.Microsecond, Precise: precise}

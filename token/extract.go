@@ -255,7 +255,7 @@ func bearer(field string) (string, error) {
 
 // cookie returns the token in our cookie, or in that of RFC 9246 if that comes first.
 func cookie(field string) (string, error) {
-	if raw := Renewed(field); raw != "" {
+	if raw := renewedToken(field); raw != "" {
 		return raw, nil
 	}
 	var err error
@@ -268,9 +268,9 @@ func cookie(field string) (string, error) {
 	return "", err
 }
 
-// Renewed returns the token that an earlier response has set (RFC 9246 section 3.1), from all
+// renewedToken returns the token that an earlier response has set (RFC 9246 section 3.1), from all
 // Cookie fields, joined.
-func Renewed(cookieHeader string) string {
+func renewedToken(cookieHeader string) string {
 	for value := range cookies(cookieHeader, SignedName) {
 		if value != "" {
 			return value

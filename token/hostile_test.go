@@ -305,7 +305,7 @@ func TestTK33SpellingsOfAGoodToken(t *testing.T) {
 	f(ErrMissing, "nothing", "")
 	f(ErrTooLong, "a million dots", strings.Repeat(".", 1_000_000))
 	f(ErrTooLong, "1 MB", p[0]+"."+strings.Repeat("A", 1<<20)+"."+p[2])
-	f(ErrMalformed, "4096 dots", strings.Repeat(".", MaxLen))
+	f(ErrMalformed, "4096 dots", strings.Repeat(".", maxLen))
 
 	// The last letter of a 32-byte signature carries two bits that mean nothing.
 	const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"

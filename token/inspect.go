@@ -9,7 +9,7 @@ import (
 // Inspect returns the header and the claims of a token as they are written, for people. It verifies
 // nothing. Numbers are json.Number.
 func Inspect(raw string) (header, claims map[string]any, err error) {
-	if len(raw) > MaxLen {
+	if len(raw) > maxLen {
 		return nil, nil, ErrTooLong
 	}
 	if !compact(raw) {

@@ -32,8 +32,8 @@ const (
 	PS256 Alg = "PS256" // RSASSA-PSS with SHA-256
 )
 
-// AlgNames lists the algorithms for messages.
-const AlgNames = "ES256, EdDSA, HS256, RS256 or PS256"
+// algNames lists the algorithms for messages.
+const algNames = "ES256, EdDSA, HS256, RS256 or PS256"
 
 // Sizes of RSA keys in bits: "A key of size 2048 bits or larger MUST be used" (RFC 7518 sections
 // 3.3 and 3.5), and above 4096 each new viewer takes too much time.
@@ -148,7 +148,7 @@ func ParseKey(id string, alg Alg, text []byte) (Key, error) {
 	case ES256, EdDSA, RS256, PS256:
 		err = k.parsePEM(text)
 	default:
-		err = errors.New("alg is " + AlgNames)
+		err = errors.New("alg is " + algNames)
 	}
 	if err != nil {
 		return Key{}, fmt.Errorf("token key %q for %q: %w", id, alg, err)
@@ -274,7 +274,7 @@ func GenerateKey(alg Alg, id string) (private, public []byte, err error) {
 		}
 		priv, pub = key, &key.PublicKey
 	default:
-		return nil, nil, fmt.Errorf("token key for %q: alg is %s", alg, AlgNames)
+		return nil, nil, fmt.Errorf("token key for %q: alg is %s", alg, algNames)
 	}
 	p, err := x509.MarshalPKCS8PrivateKey(priv)
 	if err != nil {

@@ -48,7 +48,7 @@ func ParseKeySet(text []byte) ([]Key, error) {
 	}
 	switch {
 	case len(keys) == 0 && len(set.Keys) > 0:
-		return nil, fmt.Errorf("key set: none of its %d keys has a kid and can verify %s", len(set.Keys), AlgNames)
+		return nil, fmt.Errorf("key set: none of its %d keys has a kid and can verify %s", len(set.Keys), algNames)
 	case len(keys) > MaxKeys:
 		return nil, fmt.Errorf("key set: %d keys, at most %d", len(keys), MaxKeys)
 	}

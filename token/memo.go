@@ -71,7 +71,7 @@ func shorten(raw string) string {
 }
 
 func sumOfLong(raw string) [sha256.Size]byte {
-	var p [MaxLen]byte // a conversion would allocate so many bytes
+	var p [maxLen]byte // a conversion would allocate so many bytes
 	return sha256.Sum256(p[:copy(p[:], raw)])
 }
 

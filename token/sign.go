@@ -75,8 +75,8 @@ func Sign(k Key, c Claims) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("sign with %s: %w", k, err)
 	}
-	if len(raw) > MaxLen {
-		return "", fmt.Errorf("sign with %s: %w: %d bytes, at most %d", k, ErrTooLong, len(raw), MaxLen)
+	if len(raw) > maxLen {
+		return "", fmt.Errorf("sign with %s: %w: %d bytes, at most %d", k, ErrTooLong, len(raw), maxLen)
 	}
 	return raw, nil
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// MaxLen is the largest length of a token, in bytes. Longer ones are refused unread.
-const MaxLen = 4 << 10
+// maxLen is the largest length of a token, in bytes. Longer ones are refused unread.
+const maxLen = 4 << 10
 
 // MaxKeys is the largest number of keys of a Verifier.
 const MaxKeys = 64
@@ -176,7 +176,7 @@ func (v *Verifier) verify(raw string) (*Claims, error) {
 	switch {
 	case raw == "":
 		return nil, ErrMissing
-	case len(raw) > MaxLen:
+	case len(raw) > maxLen:
 		return nil, ErrTooLong
 	}
 	if c, _, by, ok := v.good.get(raw); ok && (by == v.number || v.standsBy(raw, c)) {
@@ -214,7 +214,7 @@ func (v *Verifier) Forget() {
 // are the caller's own.
 func (v *Verifier) Read(raw string) (*Claims, error) {
 	switch {
-	case len(raw) > MaxLen:
+	case len(raw) > maxLen:
 		return nil, ErrTooLong
 	case !compact(raw):
 		return nil, ErrMalformed

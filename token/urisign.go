@@ -278,8 +278,8 @@ func RenewSigned(k Key, raw string, c *Claims, now time.Time) (string, error) {
 		t.Header["kid"] = k.ID
 	}
 	next, err := t.SignedString(k.Renewing(raw).sign)
-	if err == nil && len(next) > MaxLen {
-		err = fmt.Errorf("renew with %s: %w: %d bytes, at most %d", k, ErrTooLong, len(next), MaxLen)
+	if err == nil && len(next) > maxLen {
+		err = fmt.Errorf("renew with %s: %w: %d bytes, at most %d", k, ErrTooLong, len(next), maxLen)
 	}
 	return next, err
 }

@@ -189,9 +189,9 @@ func TestASmallerBoundHoldsAtOnce(t *testing.T) {
 		}
 		shut(t, s)
 		o := options(d.FS())
-		o.Max = MinMax
+		o.Max = minMax
 		s = open(t, o)
-		if n := s.Usage().Bytes; n > MinMax {
+		if n := s.Usage().Bytes; n > minMax {
 			t.Errorf("%d bytes", n)
 		}
 		has(t, s, "/k29", 1, 300<<10)

@@ -26,7 +26,7 @@ import (
 type Options struct {
 	FS  disk.FS // required
 	Dir string  // required; used by this Shelf alone
-	// Max is how many bytes the files may have together. Required, at least MinMax.
+	// Max is how many bytes the files may have together. Required, at least minMax.
 	Max int64
 	// KeepFree is how many bytes stay free on the file system.
 	KeepFree int64
@@ -45,8 +45,8 @@ type Options struct {
 	Log        *slog.Logger          // nil: discard
 }
 
-// MinMax is the smallest Max.
-const MinMax = 4 << 20
+// minMax is the smallest Max.
+const minMax = 4 << 20
 
 const (
 	minFile = 1 << 20
@@ -103,8 +103,8 @@ func New(o Options) (*Shelf, error) {
 	switch {
 	case o.FS == nil || o.Dir == "":
 		return nil, errors.New("shelf: FS and Dir must be given")
-	case o.Max < MinMax:
-		return nil, fmt.Errorf("shelf: Max is %d, want at least %d", o.Max, int64(MinMax))
+	case o.Max < minMax:
+		return nil, fmt.Errorf("shelf: Max is %d, want at least %d", o.Max, int64(minMax))
 	case o.FileSize < 4<<10 || o.FileSize > maxFile || o.FileSize > o.Max/4:
 		return nil, fmt.Errorf("shelf: FileSize is %d, want 4 KiB to 1 GiB and at most a quarter of Max", o.FileSize)
 	}

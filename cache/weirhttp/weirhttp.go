@@ -27,8 +27,6 @@ type (
 	Header = web.Header
 	// A Body is the payload of a response, which may still be arriving.
 	Body = web.Body
-	// Freshness says whether a cache may store a response, and for how long.
-	Freshness = web.Freshness
 
 	// A Server serves a Handler over HTTP/1.1 with net/http. It takes a listener and is no http.Handler,
 	// because it needs the connections to limit slow clients.

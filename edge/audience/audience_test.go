@@ -261,7 +261,7 @@ func TestAPlayerHasOneVoice(t *testing.T) {
 		if n := s.Networks; len(n) != 1 || n[0].Prefix.String() != "192.0.0.0/16" || n[0].Addresses != 2 || n[0].StallingAddresses != 1 || n[0].Quality.Stalling != 51 {
 			t.Errorf("%+v", n)
 		}
-		if len(s.Errors) != MaxErrors || s.Errors[0].Code != "e49" || s.Errors[0].Channel != "news" {
+		if len(s.Errors) != maxErrors || s.Errors[0].Code != "e49" || s.Errors[0].Channel != "news" {
 			t.Errorf("%+v", s.Errors)
 		}
 	})
@@ -311,7 +311,7 @@ func TestWhatIsRememberedIsBounded(t *testing.T) {
 	if news.Viewers != most || testutil.ToFloat64(c.metrics.uncounted) != most || len(news.Groups) != maxRenditions+1 {
 		t.Errorf("%d viewers in %d groups", news.Viewers, len(news.Groups))
 	}
-	if n := len(news.Samples); news.Shift != 1 || n > MaxSamples || n < news.Viewers*48/100 {
+	if n := len(news.Samples); news.Shift != 1 || n > maxSamples || n < news.Viewers*48/100 {
 		t.Errorf("%d samples, shift %d", n, news.Shift)
 	}
 }

@@ -140,7 +140,7 @@ func (c *Counter) beginCDNCounts() map[*cdnMeter]*cdnCount {
 // addCDNs adds the counts to a snapshot.
 func (s *Snapshot) addCDNs(counts map[*cdnMeter]*cdnCount) {
 	for m, c := range counts {
-		c.thinTo(MaxSamples)
+		c.thinTo(maxSamples)
 		m.lastShift = c.Shift
 		c.Bytes, c.Watched = m.bytes.Load(), time.Duration(m.watched.Load())
 		summary := CDN{Name: m.name, Viewers: c.Viewers, Bytes: c.Bytes, Reporting: len(c.addresses)}

@@ -114,7 +114,7 @@ func (n *count) addPlayer(ch *channelCount, s *session) {
 	}
 	p := &s.player
 	stalling := p.stalling(n.now)
-	q := Quality{1, one(stalling), s.watched, p.stalls, p.stalled, p.errors, one(p.firstFrame > 0), one(p.firstFrame > SlowStart),
+	q := Quality{1, one(stalling), s.watched, p.stalls, p.stalled, p.errors, one(p.firstFrame > 0), one(p.firstFrame > slowStart),
 		p.firstFrame, one(p.bitrate > 0), p.bitrate, one(p.latency > 0), p.latency}
 	ch.Quality.Add(q)
 	network := n.networks[s.site.network()]
@@ -152,7 +152,7 @@ func (n *count) largestNetworks() []Network {
 
 // finish passes the numbers on to the channel and its metrics.
 func (c *channelCount) finish(ch *channel, at time.Time) {
-	c.thinTo(MaxSamples)
+	c.thinTo(maxSamples)
 	c.Bytes, c.Watched = ch.bytes.Load(), ch.watched
 	if c.Viewers > 0 || c.Bytes != ch.counted {
 		ch.active = at

@@ -92,7 +92,7 @@ func ParseSnapshot(b []byte) (*Snapshot, error) {
 	s.Networks = readList(r, MaxNetworks, func() Network {
 		return Network{Prefix: r.prefix(), Quality: r.quality(), Addresses: r.count(), StallingAddresses: r.count()}
 	})
-	s.Errors = readList(r, MaxErrors, func() PlayerError {
+	s.Errors = readList(r, maxErrors, func() PlayerError {
 		return PlayerError{At: r.time(), Channel: r.text(), Network: r.prefix(), Code: r.text()}
 	})
 	for i := 1; i < len(s.Channels); i++ {
@@ -160,7 +160,7 @@ func (r *formReader) channel() Channel {
 		}
 		return g
 	})
-	c.Samples = readList(r, min(MaxSamples, c.Viewers), func() Sample {
+	c.Samples = readList(r, min(maxSamples, c.Viewers), func() Sample {
 		b := r.bytes(10)
 		return Sample{ID: binary.BigEndian.Uint64(b), Idle: binary.BigEndian.Uint16(b[8:]), Group: uint16(r.number(uint64(len(c.Groups) - 1)))}
 	})

@@ -48,7 +48,7 @@ func TestMalformedSnapshotsAreRefused(t *testing.T) {
 	f("a negative count", func(s *Snapshot) { s.Channels[1].Groups[0].Viewers = -1 })
 	f("a channel twice", func(s *Snapshot) { s.Channels[0].Name = "news" })
 	f("a long name", func(s *Snapshot) { s.Edge = strings.Repeat("e", 1025) })
-	f("too many errors", func(s *Snapshot) { s.Errors = slices.Repeat(s.Errors, MaxErrors) })
+	f("too many errors", func(s *Snapshot) { s.Errors = slices.Repeat(s.Errors, maxErrors) })
 	form := fullSnapshot().Append(nil)
 	for n := range form {
 		if _, err := ParseSnapshot(form[:n]); err == nil {

@@ -13,15 +13,15 @@ type Snapshot struct {
 	At       time.Time
 	Channels []Channel     // by name: those that it has sent bytes of in the last hour, or that have viewers
 	Networks []Network     // the largest first, MaxNetworks at most: those with players that report
-	Errors   []PlayerError // the newest first, MaxErrors at most
+	Errors   []PlayerError // the newest first, maxErrors at most
 	CDNs     []CDN         // that have had viewers. Each is among the Channels too, and only there in the wire form: see [CDNOf]
 }
 
 // Limits of a [Snapshot].
 const (
 	MaxNetworks = 256
-	MaxErrors   = 20
-	MaxSamples  = 16384 // of a channel
+	maxErrors   = 20
+	maxSamples  = 16384 // of a channel
 )
 
 // A Channel is the audience of one channel on one edge.
@@ -69,7 +69,7 @@ type Quality struct {
 	Errors  int
 
 	Starts     int // viewers whose time to the first frame is known
-	SlowStarts int // of these, those who waited longer than SlowStart
+	SlowStarts int // of these, those who waited longer than slowStart
 	FirstFrame time.Duration
 
 	Bitrates  int // viewers whose bitrate is known
@@ -78,8 +78,8 @@ type Quality struct {
 	Latency   time.Duration
 }
 
-// SlowStart is the longest wait for the first frame that is good.
-const SlowStart = 2 * time.Second
+// slowStart is the longest wait for the first frame that is good.
+const slowStart = 2 * time.Second
 
 // Add adds the sums of o.
 func (q *Quality) Add(o Quality) {
@@ -115,7 +115,7 @@ type playerErrors struct {
 func (p *playerErrors) add(e PlayerError) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.list = slices.Insert(p.list[:min(len(p.list), MaxErrors-1)], 0, e)
+	p.list = slices.Insert(p.list[:min(len(p.list), maxErrors-1)], 0, e)
 }
 
 func (p *playerErrors) latest() []PlayerError {

@@ -278,7 +278,7 @@ func (c *Cluster) Undrain(timeout time.Duration) error {
 		c.lacks.Store(allWithheld)
 	}
 	err := c.announce(timeout)
-	c.Rise()
+	c.rise()
 	if err != nil {
 		return fmt.Errorf("cluster: tell others that %s owns keys again: %w", c.opts.Name, err)
 	}

@@ -151,7 +151,7 @@ func BenchmarkGossipOfFifty(b *testing.B) {
 		})
 	}
 	b.Run("sockets-notes", func(b *testing.B) {
-		note := make([]byte, MaxNote)
+		note := make([]byte, maxNote)
 		rand.Read(note) // it does not get smaller by compression
 		for b.Loop() {
 			b.ReportMetric(100*gossipCost(b, 50, 2, 15*time.Second, nil, note), "%core/node")

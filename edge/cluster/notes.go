@@ -15,8 +15,8 @@ import (
 	"weir/edge/internal/fanout"
 )
 
-// MaxNote is the size of the largest note, in bytes: it fits in one packet.
-const MaxNote = 1024
+// maxNote is the size of the largest note, in bytes: it fits in one packet.
+const maxNote = 1024
 
 // NoteLife is for how long [Cluster.Notes] returns a note after it has arrived.
 const NoteLife = 12 * time.Second
@@ -52,7 +52,7 @@ type note struct {
 // Post sends a note to the other members that viewers can be sent to, one packet to each. In a large
 // cluster it goes to 64 of them, which are the same each time, of all zones, and post to this one in turn.
 // A packet may be lost, so the caller posts again within [NoteLife]. Members of a version without notes
-// get none. Post does nothing with a text that is empty or longer than [MaxNote].
+// get none. Post does nothing with a text that is empty or longer than maxNote.
 func (c *Cluster) Post(text []byte) {
 	ml, p := c.notePacket(text)
 	if ml == nil {
@@ -86,7 +86,7 @@ func (c *Cluster) PostToAll(text []byte) {
 
 // notePacket returns the packet of a note and what sends it, or nil if the note is not to be sent.
 func (c *Cluster) notePacket(text []byte) (*memberlist.Memberlist, []byte) {
-	if len(text) == 0 || len(text) > MaxNote || c.Twin() != "" {
+	if len(text) == 0 || len(text) > maxNote || c.Twin() != "" {
 		return nil, nil
 	}
 	p := binary.BigEndian.AppendUint64([]byte{messageNote}, uint64(c.opts.now().UnixMilli()))
@@ -145,7 +145,7 @@ func (c *Cluster) receiveNote(p []byte) (kept bool) {
 		return false
 	}
 	sent, end := time.UnixMilli(int64(binary.BigEndian.Uint64(p[1:]))), noteHead+int(p[noteHead-1])
-	if len(p) <= end || len(p)-end > MaxNote || c.opts.now().Sub(sent).Abs() > noteSkew {
+	if len(p) <= end || len(p)-end > maxNote || c.opts.now().Sub(sent).Abs() > noteSkew {
 		return false
 	}
 	from := c.view.Load().member(string(p[noteHead:end]))

@@ -19,9 +19,9 @@ func TestNotesReachThoseWhoReadThem(t *testing.T) {
 		b := w.start("b", func(o *Options) { o.Public = "https://b.example" })
 		c := w.start("c", nil)
 		w.within(joinTime, all(3, "a", "b", "c"))
-		for _, text := range []string{"first", strings.Repeat("x", MaxNote)} {
+		for _, text := range []string{"first", strings.Repeat("x", maxNote)} {
 			a.Post([]byte(text))
-			a.Post(make([]byte, MaxNote+1))
+			a.Post(make([]byte, maxNote+1))
 			time.Sleep(time.Second)
 			if got := b.Notes(); len(got) != 1 || string(got["a"]) != text || len(a.Notes())+len(c.Notes()) > 0 {
 				t.Errorf("a has %q, b %q, c %q", a.Notes(), got, c.Notes())
@@ -82,7 +82,7 @@ func TestBadNotesAreIgnored(t *testing.T) {
 		for i := range empty {
 			receive(empty[:i+1])
 		}
-		receive(packet("b", time.Second, strings.Repeat("x", MaxNote+1)))
+		receive(packet("b", time.Second, strings.Repeat("x", maxNote+1)))
 		receive(packet("b", -time.Second, "overtaken"))
 		receive(packet("b", time.Hour, "ahead"))
 		receive(packet("a", time.Second, "its own"))

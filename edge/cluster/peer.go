@@ -90,13 +90,6 @@ func (c *Cluster) Failed(name string) {
 	}
 }
 
-// Succeeded closes the circuit breaker of the named peer.
-func (c *Cluster) Succeeded(name string) {
-	if p := c.peer(name); p != nil {
-		c.succeeded(p)
-	}
-}
-
 func (c *Cluster) peer(name string) *peer {
 	if m := c.view.Load().member(name); m != nil {
 		return m.peer

@@ -92,7 +92,7 @@ func TestFailedPeerLosesItsKeysAtOnce(t *testing.T) {
 		broken = nil
 		time.Sleep(time.Second)
 		state(Failing) // 2 s the second time
-		a.Succeeded("b")
+		a.succeeded(a.peer("b"))
 		b, _ := a.Owner(key)
 		if err := serve(t.Context(), "b"); err != nil {
 			t.Fatal(err)
@@ -107,7 +107,6 @@ func TestFailedPeerLosesItsKeysAtOnce(t *testing.T) {
 		state(Alive)
 		a.Failed("b")
 		a.Failed("nobody")
-		a.Succeeded("nobody")
 		a.Failed("a") // this node cannot fail
 		state(Failing)
 		if got := testutil.ToFloat64(a.metrics.failures); got != 4 {

@@ -49,9 +49,9 @@ func (r *ramp) at(now time.Time) (lacks int, next time.Duration) {
 	return r.from + (r.to-r.from)*done/steps, r.began.Add(time.Duration(done+1) * pause).Sub(now)
 }
 
-// Rise raises this node's share of keys to its full weight, within Options.Ramp. Run does so by
+// rise raises this node's share of keys to its full weight, within Options.Ramp. Run does so by
 // itself, once the node is ready.
-func (c *Cluster) Rise() { c.startRamp(0, c.opts.Ramp) }
+func (c *Cluster) rise() { c.startRamp(0, c.opts.Ramp) }
 
 // Wane lowers this node's share of keys to nothing within over, or Options.Ramp if that is shorter,
 // so that the next owners can fetch objects from it step by step. A node that is about to leave
@@ -80,7 +80,7 @@ func (c *Cluster) runRamp(ctx context.Context) {
 				return
 			}
 		}
-		c.Rise()
+		c.rise()
 	}
 	var next time.Duration
 	var address *Address

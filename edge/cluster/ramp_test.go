@@ -195,7 +195,7 @@ func TestALeavingNodesShareShrinks(t *testing.T) {
 				t.Fatal("it still owns something")
 			}
 		}
-		w.nodes["c"].Rise()
+		w.nodes["c"].rise()
 		time.Sleep(11 * time.Second)
 		if w.lacking(t, "a", "b", "c")["c"] != 0 {
 			t.Error("it does not come back")
@@ -333,7 +333,9 @@ func TestHeirsAreTheFirstTwo(t *testing.T) {
 					t.Fatalf("%s is heir of %s: %v, of %v", name, k, got, owners)
 				}
 				for _, other := range names {
-					w.nodes[name].Succeeded(other)
+					if p := w.nodes[name].peer(other); p != nil {
+						w.nodes[name].succeeded(p)
+					}
 				}
 			}
 		}

@@ -14,8 +14,8 @@ func TestAShortListIsTheStartOfTheWholeList(t *testing.T) {
 	}
 	for key := range uint64(200) {
 		v := Viewer{Key: key, Zone: "1", At: edges[key].Name}
-		few, why := Choose(edges, v, 4)
-		all, whyAll := Choose(edges, v, len(edges))
+		few, why := Verdicts(nil).Choose(edges, v, 4)
+		all, whyAll := Verdicts(nil).Choose(edges, v, len(edges))
 		if !slices.Equal(few, all[:4]) || why != whyAll {
 			t.Fatalf("viewer %d: %v (%v), want %v (%v)", key, few, why, all[:4], whyAll)
 		}

@@ -56,7 +56,7 @@ func (c *crowd) run(d time.Duration) (moved int) {
 			}
 			v.asks, v.Coin = c.now.Add(ttl), c.dice.Float64()
 			// A player whose edge has died goes to the next one by itself.
-			if first, _ := Choose(c.edges, v.Viewer, 1); len(first) > 0 && first[0].Name != v.At {
+			if first, _ := Verdicts(nil).Choose(c.edges, v.Viewer, 1); len(first) > 0 && first[0].Name != v.At {
 				if v.At != "" {
 					v.moves++
 				}

@@ -167,11 +167,6 @@ func (a candidate) compare(b candidate) int {
 // is full, or it would pass them on.
 func (c candidate) hasRoom() bool { return c.tier <= far && c.Used < ample }
 
-// Choose is [Verdicts.Choose] without verdicts: it goes by load alone.
-func Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
-	return Verdicts(nil).Choose(edges, v, most)
-}
-
 // Choose returns up to most edges that v should play from, the best first, and the reason for the
 // first. The second and the fourth are of other zones than the first, if those have room. Edges that are
 // about to stop are only included if there is no other. It returns none if there is none.

@@ -26,7 +26,7 @@ func TestAViewerIsSentWhereThereIsRoom(t *testing.T) {
 			change(&edges[0], &edges[1], &edges[2])
 		}
 		for key := range uint64(200) {
-			got, reason := Choose(edges, Viewer{Key: key, At: at, Zone: "1", Coin: coin}, 3)
+			got, reason := Verdicts(nil).Choose(edges, Viewer{Key: key, At: at, Zone: "1", Coin: coin}, 3)
 			if first := names(got[:1]); want != "*" && !strings.Contains(want, first) || reason != why {
 				t.Fatalf("viewer %d at %q: %s, %s; want one of %s, %s", key, at, names(got), reason, want, why)
 			}
@@ -56,7 +56,7 @@ func TestAViewerIsSentWhereThereIsRoom(t *testing.T) {
 	f("far", 0.2, "far", Stays, nil)
 	f("far", 0, "far", Stays, func(a, b, _ *Edge) { a.Used, b.Used = roomy, roomy })
 
-	if got, why := Choose(nil, Viewer{}, 3); len(got) != 0 || why != Placed {
+	if got, why := Verdicts(nil).Choose(nil, Viewer{}, 3); len(got) != 0 || why != Placed {
 		t.Errorf("no edges: %v, %s", got, why)
 	}
 }
@@ -66,11 +66,11 @@ func TestAViewerIsSentWhereThereIsRoom(t *testing.T) {
 func TestTheFirstHasOthersBehindIt(t *testing.T) {
 	edges := []Edge{{Name: "a", Weight: 10}, {Name: "b", Weight: 10, Closed: true}, {Name: "c", Weight: 10, Used: 95}, {Name: "d", Weight: 10}, {Name: "e", Weight: 10, Silent: true}}
 	for key := range uint64(100) {
-		got, _ := Choose(edges, Viewer{Key: key, At: "c", Coin: 1}, 9)
+		got, _ := Verdicts(nil).Choose(edges, Viewer{Key: key, At: "c", Coin: 1}, 9)
 		if n := names(got); n != "c a d e" && n != "c d a e" {
 			t.Fatalf("viewer %d: %s", key, n)
 		}
-		got, _ = Choose(edges, Viewer{Key: key}, 2)
+		got, _ = Verdicts(nil).Choose(edges, Viewer{Key: key}, 2)
 		if len(got) != 2 {
 			t.Fatalf("%s, want two", names(got))
 		}
@@ -86,8 +86,8 @@ func TestViewersSpreadByCapacity(t *testing.T) {
 	dice := rand.New(rand.NewPCG(1, 25))
 	for range n {
 		v := Viewer{Key: dice.Uint64()}
-		first, _ := Choose(edges, v, 1)
-		if again, _ := Choose(edges, v, 1); again[0] != first[0] {
+		first, _ := Verdicts(nil).Choose(edges, v, 1)
+		if again, _ := Verdicts(nil).Choose(edges, v, 1); again[0] != first[0] {
 			t.Fatal("another answer to the same question")
 		}
 		got[first[0].Name] += 1. / n

@@ -29,7 +29,7 @@ func TestTheSecondEdgeIsOfAnotherZone(t *testing.T) {
 			abroad(&edges[i])
 		}
 		for key := range uint64(200) {
-			chosen, _ := Choose(edges, Viewer{Key: key, At: at, Zone: "a", Coin: 1}, 4)
+			chosen, _ := Verdicts(nil).Choose(edges, Viewer{Key: key, At: at, Zone: "a", Coin: 1}, 4)
 			got := ""
 			for _, e := range chosen {
 				got += map[bool]string{true: "a", false: "-"}[e.Zone == "a"]
@@ -55,7 +55,7 @@ func TestViewersOfOneEdgeFallBackToMany(t *testing.T) {
 	const viewers = 20_000
 	shares := map[string]float64{}
 	for key := range uint64(viewers) {
-		chosen, _ := Choose(edges, Viewer{Key: key, At: "a0", Zone: "a"}, 4)
+		chosen, _ := Verdicts(nil).Choose(edges, Viewer{Key: key, At: "a0", Zone: "a"}, 4)
 		shares[chosen[1].Name] += 1. / viewers
 	}
 	for _, e := range edges[5:] {

@@ -13,7 +13,7 @@ const (
 
 	// maxPlaces is how many places of one customer are remembered, so that a link that spread all
 	// over the world costs no more. Those beyond are ended.
-	maxPlaces = 2 * MaxLimit
+	maxPlaces = 2 * maxLimit
 )
 
 // A Counter counts the places of the customers that one edge is responsible for. It is safe for

@@ -50,7 +50,7 @@ func ParseReports(b []byte, now time.Time) ([]Report, error) {
 			Seen:     time.UnixMilli(int64(binary.BigEndian.Uint64(b[32:]))),
 			Limit:    int(binary.BigEndian.Uint16(b[40:])),
 		}
-		if r.Limit < 1 || r.Limit > MaxLimit {
+		if r.Limit < 1 || r.Limit > maxLimit {
 			return nil, errForm
 		}
 		if r.Began.After(now) { // a clock that is ahead must not change the order

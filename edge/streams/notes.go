@@ -40,7 +40,7 @@ func ParseNotes(b []byte, now time.Time) ([]Note, error) {
 		return now.Add(-time.Duration(binary.BigEndian.Uint16(b[at:])) * time.Millisecond)
 	}
 	for b = b[1:]; len(b) > 0; b = b[noteSize:] {
-		if b[40] > MaxLimit {
+		if b[40] > maxLimit {
 			return nil, errForm
 		}
 		notes = append(notes, Note{Play{id(0), id(8), id(16), id(24), id(32), int(b[40])}, Signs(b[41]), ago(42), ago(44)})

@@ -12,7 +12,7 @@ type Play struct {
 	Address         ID  // its last bit is set for IPv4
 	Player          ID  // of the User-Agent
 	Response        ID  // tells the endless responses to one device apart; 0: the play consists of many requests
-	Limit           int // how many the customer may have, up to MaxLimit; 0: any number
+	Limit           int // how many the customer may have, up to maxLimit; 0: any number
 }
 
 // place identifies a play but for its player.
@@ -53,7 +53,7 @@ type Verdict struct {
 const (
 	noteEvery    = 2 * time.Second
 	runningKept  = 15 * time.Second // how long a customer's number of streams is believed
-	maxResponses = 2 * MaxLimit     // endless ones of one device and title that are told apart
+	maxResponses = 2 * maxLimit     // endless ones of one device and title that are told apart
 	sparePlayers = 2                // that are told apart at one place, beyond the customer's limit
 )
 

@@ -31,12 +31,12 @@ const (
 type Report struct {
 	Customer, Place ID
 	Player          ID        // the same for the IPv4 and the IPv6 address of a player, except for the last bit
-	Limit           int       // at how many places the customer may watch, 1 to MaxLimit
+	Limit           int       // at how many places the customer may watch, 1 to maxLimit
 	Began, Seen     time.Time // when it was first and last in use, to the millisecond
 }
 
-// MaxLimit is the largest supported limit.
-const MaxLimit = 100
+// maxLimit is the largest supported limit.
+const maxLimit = 100
 
 // Places has the places at which customers watch through one edge. It is safe for concurrent use.
 type Places struct {

@@ -159,7 +159,7 @@ func TestAsManyAsTheLimitGoOn(t *testing.T) {
 	tier.Unraced(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 500 {
-		limit, n, newest := 1+rng.IntN(MaxLimit), 1+rng.IntN(300), rng.IntN(2) == 0
+		limit, n, newest := 1+rng.IntN(maxLimit), 1+rng.IntN(300), rng.IntN(2) == 0
 		var reports []Report
 		for i := range n {
 			reports = append(reports, Report{Customer: 1, Place: ID(i + 1), Player: ID(i) << 1, Limit: limit, Began: start.Add(time.Duration(rng.IntN(20)) * time.Second), Seen: start.Add(time.Minute)})
@@ -211,9 +211,9 @@ func TestMemoryIsBounded(t *testing.T) {
 }
 
 func TestReportsTravelWhole(t *testing.T) {
-	in := []Report{{1, 2, 3, 4, start, start}, {1 << 63, 1<<64 - 1, 0, MaxLimit, start.Add(time.Millisecond), start}}
+	in := []Report{{1, 2, 3, 4, start, start}, {1 << 63, 1<<64 - 1, 0, maxLimit, start.Add(time.Millisecond), start}}
 	out, err := ParseReports(AppendReports(nil, in), start.Add(time.Hour))
-	if err != nil || len(out) != 2 || !out[0].Began.Equal(in[0].Began) || out[1].Place != in[1].Place || out[1].Limit != MaxLimit || out[0].Player != 3 {
+	if err != nil || len(out) != 2 || !out[0].Began.Equal(in[0].Began) || out[1].Place != in[1].Place || out[1].Limit != maxLimit || out[0].Player != 3 {
 		t.Errorf("%v, %v", out, err)
 	}
 	if out, err = ParseReports(AppendReports(nil, in), start.Add(-time.Hour)); err != nil || !out[0].Began.Equal(start.Add(-time.Hour)) {
@@ -235,7 +235,7 @@ func FuzzParseReports(f *testing.F) {
 			return
 		}
 		for _, r := range reports {
-			if r.Limit < 1 || r.Limit > MaxLimit || r.Began.After(start) {
+			if r.Limit < 1 || r.Limit > maxLimit || r.Began.After(start) {
 				t.Errorf("%+v", r)
 			}
 		}

@@ -142,7 +142,7 @@ type programmes struct{ made []origin.AssetInfo }
 func (p *programmes) MakeAsset(_ context.Context, r origin.AssetRequest) (origin.AssetInfo, error) {
 	for _, i := range p.made {
 		if i.Asset == r.Asset {
-			e := web.Errorf(http.StatusConflict, "asset %s: %w", r.Asset, origin.ErrAssetExists)
+			e := web.Errorf(http.StatusConflict, "asset %s exists", r.Asset)
 			e.Reason = "asset_exists"
 			return origin.AssetInfo{}, e
 		}
@@ -161,7 +161,7 @@ func (p *programmes) RemoveAssetByID(name, id string) error {
 			return nil
 		}
 	}
-	return web.Errorf(http.StatusNotFound, "asset %s: %w", name, origin.ErrNoAsset)
+	return web.Errorf(http.StatusNotFound, "asset %s: no such asset", name)
 }
 
 // An operator makes a finished programme of a channel, sees it and removes it.

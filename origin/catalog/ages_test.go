@@ -43,7 +43,7 @@ func TestTheLineupHasTheProgrammesAboveTheirChannelsAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := ratedEvening(t)
 		same(t, r.periodsOf("news"), "-120 to -60: 18; -60 to 0: 12; ")
-		r.must(r.Edit(KindChannel, "news", Edit{Hidden: new(true), FactChanges: api.FactChanges{AgeRating: new("12")}}))
+		r.must(r.EditVersion(KindChannel, "news", "", Edit{Hidden: new(true), FactChanges: api.FactChanges{AgeRating: new("12")}}))
 		same(t, r.periodsOf("news"), "-120 to -60: 18; ")
 	})
 }
@@ -105,7 +105,7 @@ func TestARecordingKeepsTheStrictestRating(t *testing.T) {
 		r.record(RecordRequest{Name: "margin", Title: "Cartoon", After: time.Minute})
 		r.must(r.cut(t.Context(), "segment", "news", at(-180), at(-120).Add(4*time.Second)))
 		r.must(r.cut(t.Context(), "by-time", "news", at(-30), at(-20)))
-		r.must(r.Edit(KindFilm, "segment", Edit{FactChanges: api.FactChanges{AgeRating: new("FSK 0")}}))
+		r.must(r.EditVersion(KindFilm, "segment", "", Edit{FactChanges: api.FactChanges{AgeRating: new("FSK 0")}}))
 		check := func() {
 			t.Helper()
 			for name, want := range map[string]string{"horror": "18+", "margin": "18+", "segment": "FSK 6", "by-time": "12+"} {
@@ -136,7 +136,7 @@ func TestARecordingKeepsTheStrictestRating(t *testing.T) {
 func TestARecordingOfAnUnratedChannelStaysUnrated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := ratedEvening(t)
-		r.must(r.Edit(KindChannel, "news", Edit{FactChanges: api.FactChanges{AgeRating: new("")}}))
+		r.must(r.EditVersion(KindChannel, "news", "", Edit{FactChanges: api.FactChanges{AgeRating: new("")}}))
 		r.must(r.cut(t.Context(), "crime", "news", at(-5), at(30)))
 		r.change(func(c *Contents) {
 			c.Films = append(c.Films, Film{Name: "outage", Channel: "news", Start: at(-180), End: at(-110), Duration: 20 * time.Minute})

@@ -4,7 +4,7 @@
 // It promises that an answer is the same for all viewers, and on all origins that know the same; that caches keep it
 // no longer than until the next programme begins; and that no title breaks a format.
 //
-// What [Catalog.Edit] and [Catalog.SetProgrammes] say wins over [Catalog.Import], that over the [Contents], and those over XMLTV.
+// What [Catalog.EditVersion] and [Catalog.SetProgrammes] say wins over [Catalog.Import], that over the [Contents], and those over XMLTV.
 package catalog
 
 import (
@@ -363,26 +363,6 @@ func (c *Catalog) countFilms() float64 {
 	}
 	return float64(len(c.listedView().all.films))
 }
-
-// Shared returns the changes and recordings as an origin.Shared, which a pair of origins keeps the same. It returns nil
-// with Options.Records, whose owner mirrors that store.
-func (c *Catalog) Shared() interface {
-	Name() string
-	Digest() string
-	Pull(ctx context.Context, peer web.Handler) error
-	web.Handler
-} {
-	if c.own == nil {
-		return nil
-	}
-	return mirror{c.own.Mirror()}
-}
-
-// A mirror has a name that the mirrors of the origin's other stores do not have.
-type mirror struct{ *records.Mirror }
-
-// Name implements origin.Shared.
-func (mirror) Name() string { return "catalogue records" }
 
 // Warnings returns what operators should know about the guide and about recordings.
 func (c *Catalog) Warnings() (all []string) {

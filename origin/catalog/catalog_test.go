@@ -267,11 +267,11 @@ func TestPrecedenceOfSources(t *testing.T) {
 		p := r.page("/catalog.json")
 		same(t, p.Channels[0].GuideID+" "+p.Channels[1].GuideID+" "+p.Channels[1].Now.Title, "n.example news-hd.weir file")
 		same(t, len(r.Warnings()), 0)
-		r.must(r.Edit(KindChannel, "news-hd", Edit{GuideID: new("typo")}))
+		r.must(r.EditVersion(KindChannel, "news-hd", "", Edit{GuideID: new("typo")}))
 		time.Sleep(2 * time.Second)
 		same(t, strings.HasSuffix(fmt.Sprint(r.Warnings()), "(1): news-hd (typo)]"), true)
-		r.must(r.Edit(KindChannel, "news", Edit{Title: new("API")}))
-		r.must(r.Edit(KindChannel, "news", Edit{Image: new("/vod/bunny/poster.jpg")}))
+		r.must(r.EditVersion(KindChannel, "news", "", Edit{Title: new("API")}))
+		r.must(r.EditVersion(KindChannel, "news", "", Edit{Image: new("/vod/bunny/poster.jpg")}))
 		r.must(r.SetProgrammes("news", []Programme{programme("replaced", 15, 25)}))
 		r.must(r.SetProgrammes("news", []Programme{programme("told", 20, 30)}))
 		r.stop()
@@ -296,14 +296,14 @@ func TestBadEditsAreRefused(t *testing.T) {
 			t.Errorf("got %v, want %d", err, status)
 		}
 	}
-	f(r.Edit(KindFilm, "news", Edit{}), 404)
+	f(r.EditVersion(KindFilm, "news", "", Edit{}), 404)
 	f(r.Reset(KindChannel, "sport"), 404)
 	f(r.SetProgrammes("sport", []Programme{programme("A", 0, 1)}), 404)
 	for _, image := range []string{"javascript:alert(1)", "//other.example/a.png", `/\other.example`, "logo.png", "https://me:hunter2@a.example/a.png", "https://a.example/\n"} {
-		f(r.Edit(KindChannel, "news", Edit{Image: &image}), 400)
+		f(r.EditVersion(KindChannel, "news", "", Edit{Image: &image}), 400)
 	}
-	f(r.Edit(KindChannel, "news", Edit{GuideID: new(`a"b`)}), 400)
-	f(r.Edit(KindChannel, "news", Edit{Tags: &[]string{" "}}), 400)
+	f(r.EditVersion(KindChannel, "news", "", Edit{GuideID: new(`a"b`)}), 400)
+	f(r.EditVersion(KindChannel, "news", "", Edit{Tags: &[]string{" "}}), 400)
 	f(r.SetProgrammes("news", []Programme{programme("A", 1, 1)}), 400)
 	f(r.SetProgrammes("news", []Programme{programme("", 0, 1)}), 400)
 	f(r.SetProgrammes("news", []Programme{programme("A", 0, 2), programme("B", 1, 3)}), 400)

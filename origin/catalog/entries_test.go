@@ -45,8 +45,8 @@ func (r *rig) values() (n int) {
 func meet(a, b *rig) {
 	a.Helper()
 	for range 2 {
-		a.must(a.Shared().Pull(a.Context(), b.Shared()))
-		b.must(b.Shared().Pull(b.Context(), a.Shared()))
+		a.must(a.own.Mirror().Pull(a.Context(), b.own.Mirror()))
+		b.must(b.own.Mirror().Pull(b.Context(), a.own.Mirror()))
 	}
 }
 
@@ -196,13 +196,13 @@ func TestARestoredStoreRefusesChanges(t *testing.T) {
 	file := filepath.Join(a.dir, "records.db")
 	old, err := os.ReadFile(file)
 	a.must(err)
-	a.must(a.Edit(KindChannel, "news", Edit{Title: new("News")}))
+	a.must(a.EditVersion(KindChannel, "news", "", Edit{Title: new("News")}))
 	meet(a, b)
 	a.must(a.Close())
 	a.must(os.WriteFile(file, old, 0o600))
 	a.open()
 	meet(a, b)
-	err = a.Edit(KindChannel, "news", Edit{Title: new("Other")})
+	err = a.EditVersion(KindChannel, "news", "", Edit{Title: new("Other")})
 	same(t, errors.Is(err, records.ErrNotAdopted) && web.StatusOf(err) == 409, true)
 	same(t, a.Edited("news").Title, "News")
 }
@@ -226,14 +226,14 @@ func TestFilmsAreListedOnlyOnRequest(t *testing.T) {
 		r.run()
 		r.must(r.SetProgrammes("news", []Programme{programme("A", 0, 100)}))
 		r.record(RecordRequest{Title: "A"})
-		r.must(r.Edit(KindFilm, "film-0", Edit{Title: new("First")}))
+		r.must(r.EditVersion(KindFilm, "film-0", "", Edit{Title: new("First")}))
 		time.Sleep(time.Minute)
 		r.stop()
 		same(t, s.listed, 0)
 		same(t, r.page("/catalog.json").Films[0].Title, "First")
 
 		n := 0
-		edit := func() { n++; r.must(r.Edit(KindFilm, "film-0", Edit{Title: new(fmt.Sprint(n))})); r.view() }
+		edit := func() { n++; r.must(r.EditVersion(KindFilm, "film-0", "", Edit{Title: new(fmt.Sprint(n))})); r.view() }
 		few := testing.AllocsPerRun(10, edit)
 		var many []Programme
 		for i := range 5000 {

@@ -82,7 +82,7 @@ func TestALargeEPGKeepsItsVersionAtTheFullHour(t *testing.T) {
 		}
 		time.Sleep(10 * time.Minute)
 		same(t, status(), 304)
-		r.must(r.Edit(KindChannel, "c1", Edit{Description: new("It is not in the EPG")}))
+		r.must(r.EditVersion(KindChannel, "c1", "", Edit{Description: new("It is not in the EPG")}))
 		time.Sleep(hourDelay - time.Second)
 		same(t, status(), 304)
 		time.Sleep(time.Second)

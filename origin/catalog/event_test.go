@@ -163,7 +163,7 @@ func TestAnEventIsReplayedToItsRealEndWhileItsRecordingLasts(t *testing.T) {
 func TestTheLineupHasTheTimesOfAHiddenEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMatch(t)
-		m.must(m.Edit(KindChannel, "news", Edit{Hidden: new(true)}))
+		m.must(m.EditVersion(KindChannel, "news", "", Edit{Hidden: new(true)}))
 		e := m.lineup().Find("/live/news/")
 		if e == nil || e.Event == nil || e.Event.Start != at(60).Unix() || e.CatchUp == 0 || e.Title != "" {
 			t.Errorf("its entry is %+v", e)

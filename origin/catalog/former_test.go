@@ -49,7 +49,7 @@ func (m *soldMatch) claims(want Claim) {
 func TestNewTimesKeepTheFormerReplayForItsViewers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newSoldMatch(t)
-		m.must(m.Edit(KindChannel, "news", Edit{Tags: &[]string{"Cup"}}))
+		m.must(m.EditVersion(KindChannel, "news", "", Edit{Tags: &[]string{"Cup"}}))
 		m.change(func(c *Contents) {
 			c.Channels = []Channel{c.Channels[0]}
 			c.Channels[0].AgeRating = "16"
@@ -59,7 +59,7 @@ func TestNewTimesKeepTheFormerReplayForItsViewers(t *testing.T) {
 		m.claims(Claim{From: at(60)})
 		m.publish(70, true)
 
-		m.must(m.Edit(KindChannel, "news", Edit{Title: new("Next"), Tags: &[]string{"League"}}))
+		m.must(m.EditVersion(KindChannel, "news", "", Edit{Title: new("Next"), Tags: &[]string{"League"}}))
 		m.change(func(c *Contents) {
 			m.audience = Audience{Packages: []string{"next"}}
 			c.Channels = []Channel{c.Channels[0]}

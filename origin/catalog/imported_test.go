@@ -53,7 +53,7 @@ func TestEditsLieOverWhatAListSays(t *testing.T) {
 		l := r.Edited("one")
 		same(t, fmt.Sprintf("%s %s %d %t", l.Title, l.Tags, l.StreamID, l.Hidden), want)
 	}
-	r.must(r.Edit(KindChannel, "one", says("One", "Sold", 5))) // by an earlier release and its operator
+	r.must(r.EditVersion(KindChannel, "one", "", says("One", "Sold", 5))) // by an earlier release and its operator
 	r.imports("one", says("One", "General", 5))
 	is("One [Sold] 5 false")
 	same(t, r.imports("one", says("One", "General", 6)), false)
@@ -62,12 +62,12 @@ func TestEditsLieOverWhatAListSays(t *testing.T) {
 	r.imports("one", says("Uno", "Other", 6))
 	is("Uno [Sold] 5 false")
 
-	r.must(r.Edit(KindChannel, "one", Edit{Title: new("Mine"), Hidden: new(false)}))
+	r.must(r.EditVersion(KindChannel, "one", "", Edit{Title: new("Mine"), Hidden: new(false)}))
 	left := says("Eins", "Other", 5)
 	left.Hidden = new(true)
 	r.imports("one", left)
 	is("Mine [Sold] 5 true")
-	r.must(r.Edit(KindChannel, "one", Edit{Hidden: new(false)}))
+	r.must(r.EditVersion(KindChannel, "one", "", Edit{Hidden: new(false)}))
 	left.Order = new(2)
 	r.imports("one", left)
 	is("Mine [Sold] 5 false")
@@ -97,7 +97,7 @@ func TestChannelsKeepTheirOrderAndTheirTunerNumbers(t *testing.T) {
 	r.change(func(c *Contents) { *c = named("a", "b", "d", "new") })
 	r.open()
 	r.imports("new", Edit{Order: new(1)})
-	r.must(r.Edit(KindChannel, "d", Edit{Number: new(1004)}))
+	r.must(r.EditVersion(KindChannel, "d", "", Edit{Number: new(1004)}))
 	same(t, r.eachChannel(tuned), "d1004 new1005 b1003 a1006")
 }
 
@@ -105,7 +105,7 @@ func TestChannelsKeepTheirOrderAndTheirTunerNumbers(t *testing.T) {
 func TestAnUpgradeKeepsTheTunerNumbers(t *testing.T) {
 	r := newRig(t, named("new", "old", "xtream"))
 	id := r.entries.ids.of("/live/old/")
-	r.must(r.Edit(KindChannel, "xtream", Edit{StreamID: new(1001)}))
+	r.must(r.EditVersion(KindChannel, "xtream", "", Edit{StreamID: new(1001)}))
 	for range 2 {
 		r.saveIDs(t.Context())
 		r.open()
@@ -129,7 +129,7 @@ func TestChannelsFindTheirEPGByNameAndShiftIt(t *testing.T) {
 		r.imports("b", Edit{Title: new("B"), GuideID: new("h"), Image: new("http://b/")})
 		r.imports("c", Edit{Title: new("C"), GuideID: new("c.weir"), GuideName: new("Harbour_TV HD")})
 		r.imports("d", Edit{Title: new("News")})
-		r.must(r.Edit(KindChannel, "b", Edit{Image: new("http://own/")}))
+		r.must(r.EditVersion(KindChannel, "b", "", Edit{Image: new("http://own/")}))
 		airs := func(want string) {
 			t.Helper()
 			time.Sleep(3 * time.Second)
@@ -143,7 +143,7 @@ func TestChannelsFindTheirEPGByNameAndShiftIt(t *testing.T) {
 		r.run()
 		airs("c.weir=h@01:00 missing=true")
 		same(t, r.eachChannel(func(e *lineup.Entry) string { return e.Image }), "{http://a/ true list.example false } {http://own/ false  false } {http://epg.example/h true  false } ")
-		r.must(r.Edit(KindChannel, "d", Edit{GuideID: &r.Overview().Stations("Newz")[1].ID}))
+		r.must(r.EditVersion(KindChannel, "d", "", Edit{GuideID: &r.Overview().Stations("Newz")[1].ID}))
 		airs("c.weir=h@01:00 south=south@01:00")
 
 		r.stop()
@@ -151,7 +151,7 @@ func TestChannelsFindTheirEPGByNameAndShiftIt(t *testing.T) {
 		r.open()
 		r.run()
 		airs("c.weir=h@01:00 south=south@01:00")
-		r.must(r.Edit(KindChannel, "c", Edit{GuideID: new("none")}))
+		r.must(r.EditVersion(KindChannel, "c", "", Edit{GuideID: new("none")}))
 		airs("missing=false south=south@01:00")
 	})
 }
@@ -164,7 +164,7 @@ func TestAgeLimitsReachEpisodesAndRecordings(t *testing.T) {
 	}
 	c.Films = []Film{{Name: "cut", Channel: "late"}, episode("e1", false)}
 	r := newRig(t, c)
-	r.must(r.Edit(KindChannel, "late", Edit{Hidden: new(true), FactChanges: api.FactChanges{AgeRating: new("18"), Adult: new(true)}}))
+	r.must(r.EditVersion(KindChannel, "late", "", Edit{Hidden: new(true), FactChanges: api.FactChanges{AgeRating: new("18"), Adult: new(true)}}))
 	_, err := r.EditSeries("Show", api.SeriesChange{AgeRating: new("18"), Adult: new(true)})
 	r.must(err)
 	r.change(func(c *Contents) { c.Films = append(c.Films, episode("e2", false), episode("e3", true)) })

@@ -50,16 +50,16 @@ func TestAnIDNeverPassesToAnotherTitle(t *testing.T) {
 func TestAnOperatorSetsAChannelsID(t *testing.T) {
 	r := newRig(t, Contents{Channels: []Channel{{Name: "news", Listing: Listing{StreamID: 7}}, {Name: "sport"}, {Name: "kids"}}})
 	same(t, r.lineup().ByID(7).Name(), "news")
-	same(t, web.StatusOf(r.Edit(KindChannel, "sport", Edit{StreamID: new(7)})), 409)
-	same(t, web.StatusOf(r.Edit(KindChannel, "sport", Edit{StreamID: new(lineup.FirstID)})), 400)
+	same(t, web.StatusOf(r.EditVersion(KindChannel, "sport", "", Edit{StreamID: new(7)})), 409)
+	same(t, web.StatusOf(r.EditVersion(KindChannel, "sport", "", Edit{StreamID: new(lineup.FirstID)})), 400)
 	same(t, web.StatusOf(r.EditChannels(map[string]Edit{"sport": {StreamID: new(8)}, "kids": {StreamID: new(8)}})), 409)
-	r.must(r.Edit(KindChannel, "sport", Edit{StreamID: new(8)}))
+	r.must(r.EditVersion(KindChannel, "sport", "", Edit{StreamID: new(8)}))
 
 	r.change(func(c *Contents) { c.Channels = []Channel{{Name: "a", Listing: Listing{StreamID: 8}}, {Name: "kids"}} })
 	if l := r.lineup(); l.ByID(8) != nil || l.Find("/live/a/").ID < lineup.FirstID {
 		t.Errorf("the ID of a removed channel has passed to %+v", l.ByID(8))
 	}
-	same(t, web.StatusOf(r.Edit(KindChannel, "kids", Edit{StreamID: new(8)})), 409)
+	same(t, web.StatusOf(r.EditVersion(KindChannel, "kids", "", Edit{StreamID: new(8)})), 409)
 	r.must(r.Reset(KindChannel, "sport"))
 	same(t, r.lineup().ByID(8).Name(), "a")
 }

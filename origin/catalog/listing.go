@@ -264,16 +264,14 @@ func (c *Catalog) Listing(kind Kind, name string) (Listing, error) {
 	return Listing{}, kind.notFound(name)
 }
 
-// Edit changes what the catalogue says of a channel or video, until [Catalog.Reset].
-func (c *Catalog) Edit(kind Kind, name string, e Edit) error { return c.EditVersion(kind, name, "", e) }
-
 // Version returns a text that differs after each edit or reset of a channel or video. It is "0" before the first.
 func (c *Catalog) Version(kind Kind, name string) string {
 	_, _ = c.entries.catchUp() // after an error it is the last that could be read
 	return strconv.FormatInt(c.entries.get(kind.key(name)).version, 10)
 }
 
-// EditVersion is Edit, but fails (409) if [Catalog.Version] is another. "" means any.
+// EditVersion changes what the catalogue says of a channel or video, until [Catalog.Reset].
+// It fails (409) if [Catalog.Version] is another. "" means any.
 func (c *Catalog) EditVersion(kind Kind, name, version string, e Edit) error {
 	if _, err := c.Listing(kind, name); err != nil {
 		return err

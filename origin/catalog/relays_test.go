@@ -34,7 +34,7 @@ func TestARelayHasTheRatingsOfItsInputs(t *testing.T) {
 			same(t, fmt.Sprintf("%s %v %d", e.AgeRating, e.Adult, e.MinAge), want)
 		}
 		f("/live/second/", "6 false 0")
-		r.must(r.Edit(KindChannel, "night", Edit{Hidden: new(true), FactChanges: api.FactChanges{Adult: new(true)}}))
+		r.must(r.EditVersion(KindChannel, "night", "", Edit{Hidden: new(true), FactChanges: api.FactChanges{Adult: new(true)}}))
 		f("/live/first/", "18+ true 0")
 		f("/live/second/", "18+ true 0")
 		f("/vod/cut/", "18+ true 0")

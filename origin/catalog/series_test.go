@@ -40,8 +40,8 @@ func TestEpisodesAreListedInOrderUnderTheirSeries(t *testing.T) {
 		}
 	}
 
-	r.must(r.Edit(KindFilm, "zebra", Edit{FactChanges: api.FactChanges{Series: new("The Show"), Season: new(1), Episode: new(3)}}))
-	same(t, web.StatusOf(r.Edit(KindFilm, "ant", Edit{FactChanges: api.FactChanges{Rating: new(11.0)}})), http.StatusBadRequest)
+	r.must(r.EditVersion(KindFilm, "zebra", "", Edit{FactChanges: api.FactChanges{Series: new("The Show"), Season: new(1), Episode: new(3)}}))
+	same(t, web.StatusOf(r.EditVersion(KindFilm, "ant", "", Edit{FactChanges: api.FactChanges{Rating: new(11.0)}})), http.StatusBadRequest)
 	s, err := r.EditSeries("the-show", api.SeriesChange{Title: new("Renamed")})
 	r.must(err)
 	same(t, fmt.Sprint(s.Name, s.Seasons, s.Count), "renamed2 6")
@@ -78,7 +78,7 @@ func TestARenamedSeriesKeepsItsSchedulesAndItsFolder(t *testing.T) {
 	has("Third", 1, "the-show", "second", "third")
 	r.change(func(c *Contents) { c.Films = []Film{episode(1), episode(2)} })
 	has("Third", 2, "the-show", "second", "third")
-	r.must(r.Edit(KindFilm, "e1", Edit{Hidden: new(true)}))
+	r.must(r.EditVersion(KindFilm, "e1", "", Edit{Hidden: new(true)}))
 	for _, dir := range []string{"/vod/e1/", "/vod/e2/"} { // for packages
 		same(t, strings.Join(r.lineup().Find(dir).Former, ", "), "Second, The Show")
 	}

@@ -58,7 +58,7 @@ func TestARecordingKeepsTheSubtitleAndTheImageOfItsProgramme(t *testing.T) {
 		ref, _ := r.FindImage(e.Image)
 		same(t, ref, ImageRef{URL: "http://epg.example/a?b&c", Foreign: true, Frame: "/vod/match/946681200000-1800000"})
 
-		r.must(r.Edit(KindFilm, "match", Edit{Image: new("/vod/bunny/poster.jpg")}))
+		r.must(r.EditVersion(KindFilm, "match", "", Edit{Image: new("/vod/bunny/poster.jpg")}))
 		same(t, r.lineup().Find("/vod/match/").Image, "/vod/bunny/poster.jpg")
 	})
 }

@@ -47,7 +47,7 @@ func TestTheEPGIsPassedOnWhole(t *testing.T) {
 
 		written := r.epg.last.Load()
 		time.Sleep(2 * time.Minute)
-		r.must(r.Edit(KindChannel, "news", Edit{Description: new("It is not in the EPG")}))
+		r.must(r.EditVersion(KindChannel, "news", "", Edit{Description: new("It is not in the EPG")}))
 		r.get("/guide.xml")
 		same(t, r.epg.last.Load(), written)
 

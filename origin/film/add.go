@@ -35,18 +35,13 @@ const maxSpellings = 8
 //
 // Errors are those of [Library.CheckName], [ErrBadFolder] (422), 507 for a full disk and 503 for a store that fails.
 func (l *Library) Add(ctx context.Context, name string, folder fs.FS, progress func(done, total int64)) (Info, error) {
-	return l.AddOver(ctx, name, anyGeneration, folder, progress)
-}
-
-// AddOver is [Library.Add] for a name that must still have a [Library.Generation], unless it has this very video. Else
-// the error is [ErrChanged] (409).
-func (l *Library) AddOver(ctx context.Context, name string, generation int64, folder fs.FS, progress func(done, total int64)) (Info, error) {
-	info, _, err := l.AddWith(ctx, name, generation, folder, Sidecars{}, progress)
+	info, _, err := l.AddWith(ctx, name, anyGeneration, folder, Sidecars{}, progress)
 	return info, err
 }
 
-// AddWith is [Library.AddOver] and [Library.SetSidecars] in one step. The subtitles and posters that the operator has given
-// the name's former video stay.
+// AddWith is [Library.Add] and [Library.SetSidecars] in one step. The subtitles and posters that the operator has given
+// the name's former video stay. The name must still have that [Library.Generation], unless it has this very video. Else
+// the error is [ErrChanged] (409).
 func (l *Library) AddWith(ctx context.Context, name string, generation int64, folder fs.FS, s Sidecars, progress func(done, total int64)) (_ Info, notes []string, _ error) {
 	if err := l.CheckName(name); err != nil {
 		return Info{}, nil, err

@@ -164,7 +164,7 @@ func (w *world) change(m *machine, dies bool) {
 	} else {
 		w.serial++
 		var info Info
-		if info, err = m.AddOver(ctx, name, m.Generation(name), folderOf(w.serial, 1, 16), nil); err == nil {
+		if info, _, err = m.AddWith(ctx, name, m.Generation(name), folderOf(w.serial, 1, 16), Sidecars{}, nil); err == nil {
 			w.added[versionID{name, info.Version}] = w.serial
 		}
 		if _, now := m.listing.get(name); now.isFilm() && now != was && w.tried[now.id()] == 0 {

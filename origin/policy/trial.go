@@ -23,8 +23,8 @@ func (t Trial) Scheme(title string) media.Scheme {
 	return t.After.Of(title)
 }
 
-// Encrypts reports whether any title would get a scheme.
-func (t Trial) Encrypts() bool {
+// encryptsAny reports whether any title would get a scheme.
+func (t Trial) encryptsAny() bool {
 	for _, rules := range []Rules{t.Before, t.After} {
 		for title := range rules {
 			if t.Scheme(title) != media.Clear {
@@ -66,7 +66,7 @@ func (p *Policy) try(ctx context.Context, edit func(*settings)) error {
 		return err
 	}
 	t := Trial{Before: p.judge(s).all(), After: p.judge(s.with(edit)).all()}
-	if !t.Encrypts() {
+	if !t.encryptsAny() {
 		return nil
 	}
 	return p.o.Allow(ctx, t)

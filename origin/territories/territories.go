@@ -44,8 +44,8 @@ func (s Setting) hasCountries() bool { return s.Countries != nil || s.Everywhere
 // isUnreadable reports whether the setting stands for one that cannot be read. No operator can set an empty list.
 func (s Setting) isUnreadable() bool { return s.Countries != nil && len(s.Countries) == 0 }
 
-// Codes undoes [ParseSetting].
-func (s Setting) Codes() []string {
+// codes undoes [ParseSetting].
+func (s Setting) codes() []string {
 	if s.Everywhere {
 		return []string{api.AllCountries}
 	}
@@ -219,7 +219,7 @@ func (s *State) Describe(title string) api.Rights {
 	set, source := s.setting(title)
 	rule, parts := (*s.Rules)[title], s.limitedBy[title]
 	out := api.Rights{Kind: "videos", Limited: rule.Countries != nil, Countries: append([]string{}, rule.Countries...), Free: rule.Free,
-		Own: set.Codes(), Unreadable: set.isUnreadable(), Source: source, From: parts[:min(len(parts), maxNamed)], Version: fmt.Sprint(s.stored[title].version)}
+		Own: set.codes(), Unreadable: set.isUnreadable(), Source: source, From: parts[:min(len(parts), maxNamed)], Version: fmt.Sprint(s.stored[title].version)}
 	if strings.HasPrefix(title, "/live/") {
 		out.Kind = "channels"
 	}

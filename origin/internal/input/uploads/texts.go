@@ -34,9 +34,6 @@ func (t *Texts) Len() int { return len(t.byPath) }
 // Paths returns their paths, sorted.
 func (t *Texts) Paths() []string { return slices.Sorted(maps.Keys(t.byPath)) }
 
-// Bytes returns how much memory they hold.
-func (t *Texts) Bytes() int64 { return t.bytes }
-
 // Put stores a pushed playlist. Without room for it, the path has none: an encoder that fetches it
 // back then starts a new playlist, which is better than continuing an old one.
 func (t *Texts) Put(path string, text []byte) {

@@ -190,7 +190,7 @@ func TestGoldenAsset(t *testing.T) {
 		r.disk.Fail(disktest.Read, fmt.Errorf("broken"))
 		r.note("GET", beside(hi, m.Segments[1].URI))
 		r.disk.Fail(disktest.Read, nil)
-		r.must(r.RemoveAsset("a"))
+		r.must(r.RemoveAssetByID("a", ""))
 		r.get("/vod/a/", "index.m3u8", "hi/index.m3u8", "x/index.m3u8", "hi/a/index.m3u8", "hi/"+m.Segments[1].URI)
 	})
 }

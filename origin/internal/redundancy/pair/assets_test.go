@@ -104,7 +104,7 @@ func TestAssetsReachAnOriginThatWasAway(t *testing.T) {
 			stays.kill()
 			is(t, "the copy is the same", maps.Equal(away.assetFiles("final"), want), true)
 
-			is(t, "removal", away.process().RemoveAsset("final"), nil)
+			is(t, "removal", away.process().RemoveAssetByID("final", ""), nil)
 			away.kill()
 			away.start()
 			stays.start()

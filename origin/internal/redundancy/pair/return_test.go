@@ -14,6 +14,7 @@ import (
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/web"
 	"weir/origin"
+	"weir/origin/internal/channel/daterange"
 	"weir/playlist"
 )
 
@@ -197,7 +198,7 @@ func TestCommandsReachBothOrigins(t *testing.T) {
 			_, text := follower.get("/live/c/" + r + "/index.m3u8")
 			has(t, "the playlist", text, `ID="x"`)
 			_, _, err = o.AddDateRange("c", playlist.DateRange{ID: "x", Class: "two"})
-			is(t, "altering it", errors.Is(err, origin.ErrRangeAltered) && web.StatusOf(err) == 409, true)
+			is(t, "altering it", errors.Is(err, daterange.ErrAltered) && web.StatusOf(err) == 409, true)
 
 			is(t, "end", o.End("c"), nil)
 			is(t, "state", follower.stream().State, origin.StateEnded)

@@ -19,6 +19,7 @@ import (
 	"weir/internal/storage/blob/blobtest"
 	"weir/internal/storage/disk/disktest"
 	"weir/origin"
+	"weir/origin/internal/storage/assets"
 	"weir/playlist"
 )
 
@@ -343,7 +344,7 @@ func TestAnAssetIsCutFromTheBucket(t *testing.T) {
 		if gets := stranger.bucket.Calls(blobtest.Get); gets != 6 {
 			t.Errorf("%d requests for two indexes, and two renditions of each", gets)
 		}
-		if err := cut(stranger, "none", -time.Hour, -minute); !errors.Is(err, origin.ErrNothingKept) {
+		if err := cut(stranger, "none", -time.Hour, -minute); !errors.Is(err, assets.ErrNothingKept) {
 			t.Errorf("a time before the channel: %v", err)
 		}
 
