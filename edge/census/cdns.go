@@ -71,7 +71,7 @@ func cdnRowsOf(p *page) (rows []row) {
 
 // CDNViewers returns how many viewers of all edges each CDN has now.
 func (c *Census) CDNViewers(ctx context.Context) (map[string]int, error) {
-	r, err := c.survey.query(ctx, &c.o, c.others)
+	r, err := c.survey.query(ctx, &c.o)
 	if err != nil {
 		return nil, err
 	}

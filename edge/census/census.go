@@ -5,9 +5,9 @@
 // its square; and that no request waits for the disk.
 //
 // The keeper's round costs two requests for each edge, and more with over a thousand channels or for an
-// edge that lacks earlier days. In a large cluster most of them are made by relays. These requests neither mark an edge as failing nor clear that mark. An
-// edge that refuses them, as an older weir does, is retried after a minute, or at once if it left
-// in order and came back. Above 16,384 viewers of a channel an edge sends 8,000 to 16,384 hashes, and
+// edge that lacks earlier days. In a large cluster most of them are made by relays.
+// These requests neither mark an edge as failing nor clear that mark.
+// Above 16,384 viewers of a channel an edge sends 8,000 to 16,384 hashes, and
 // all edges pick the same viewers. For a survey all edges share one limit on hashes. The last hour's counts are on every edge too, but only in memory.
 //
 // A file holds up to 128 channels. It is written under another name, and renamed when it is durable.
@@ -18,7 +18,6 @@ import (
 	"context"
 	"log/slog"
 	"math/bits"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -56,7 +55,6 @@ type Audience interface {
 // A Census is one edge's part in counting the viewers of all.
 type Census struct {
 	o       Options
-	others  *others
 	survey  survey
 	meter   *meter
 	keeper  *keeper
@@ -65,14 +63,13 @@ type Census struct {
 	store   *store
 	cdns    cdnRows
 	led     atomic.Pointer[time.Time] // when an edge with a lower name has last collected
-	older   atomic.Int64              // edges that have refused the keeper in the latest round
 }
 
 // New returns a Census without any counts.
 func New(o Options) *Census {
-	c := &Census{o: o, others: newOthers(), book: newBook(), history: history{series: make(map[string]*series)},
+	c := &Census{o: o, book: newBook(), history: history{series: make(map[string]*series)},
 		meter: &meter{own: o.Own, last: new(audience.Snapshot), offers: make(map[uint64]offer)}}
-	c.keeper = newKeeper(o.Edge, c.meter, c.others, c.book)
+	c.keeper = newKeeper(o.Edge, c.meter, c.book)
 	c.store = &store{fs: cmp.Or(o.FS, disk.OS()), dir: o.Dir, book: c.book, log: o.Log, faults: newDiskFaults(o.Registerer), files: make(map[ref]bool)}
 	c.led.Store(new(time.Now()))
 	return c
@@ -89,9 +86,6 @@ func (c *Census) RunDisk(ctx context.Context) error {
 // and waits for other edges for lastTimeout at most.
 func (c *Census) Run(ctx context.Context) error {
 	c.led.Store(new(time.Now())) // a keeper could not collect before
-	var watching sync.WaitGroup
-	defer watching.Wait()
-	watching.Go(func() { c.others.watch(ctx, c.o.Peers) })
 	for {
 		at := time.Now().Truncate(step).Add(step)
 		if !backoff.Sleep(ctx, time.Until(at)) {
@@ -107,8 +101,7 @@ func (c *Census) Run(ctx context.Context) error {
 }
 
 // keeps reports whether this edge is the keeper: no edge with a lower name has collected lately. The more of those
-// there are, the longer it waits, so that not all edges step in at once. [cluster.Cluster.Keeper] would not do: it
-// may pick an edge whose release does not count viewers.
+// there are, the longer it waits, so that not all edges step in at once.
 func (c *Census) keeps(peers []cluster.Peer) bool {
 	var ahead uint
 	for _, p := range peers {
@@ -125,10 +118,6 @@ func (c *Census) round(ctx context.Context, peers []cluster.Peer, at time.Time) 
 	counts := h.counts()
 	c.history.record(slotOf(at), counts)
 	news := batch(slotOf(at), counts, c.keeper.write(h, at))
-	c.older.Store(int64(h.older))
-	for i := range news {
-		news[i].Older = h.older
-	}
 	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
 	defer cancel()
 	c.spread(ctx, h.responded, news)
@@ -167,7 +156,6 @@ func (c *Census) respond(q *request) (a *response, err error) {
 	c.compare(q, a)
 	if len(q.Counts) > 0 {
 		c.history.record(q.Slot, q.Counts)
-		c.older.Store(int64(q.Older))
 	}
 	if q.History != nil {
 		a.History = c.history.read(*q.History)

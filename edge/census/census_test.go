@@ -179,25 +179,6 @@ func TestRequestsGrowWithTheClusterAndNotWithItsSquare(t *testing.T) {
 	})
 }
 
-// During an upgrade the edge with the lowest name may not know how to count.
-func TestAnEdgeOfAnEarlierReleaseIsNamedAndRarelyAsked(t *testing.T) {
-	inFleet(t, edgeNames(2), func(f *fleet) {
-		f.change(func() { f.older = []string{"e00"} })
-		f.watch(10, 3*time.Minute, staying)
-		v, err := f.edge("e01").Viewers(f.t.Context(), "")
-		if err != nil || v.Viewers != 10 || len(v.Edges) != 3 || !strings.Contains(v.Edges[0].Error, "version") {
-			t.Errorf("%+v, %v", v, err)
-		}
-		time.Sleep(time.Minute)
-		f.bill(10, 10*178*time.Second, 10*178*time.Second, 0)
-		f.change(func() {
-			if f.requests["e00"] > 4 {
-				t.Errorf("it was asked %d times in four minutes", f.requests["e00"])
-			}
-		})
-	})
-}
-
 func TestOperatorsShareASurvey(t *testing.T) {
 	inFleet(t, edgeNames(3), func(f *fleet) {
 		f.watch(30, 4*time.Second, staying)

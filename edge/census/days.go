@@ -12,16 +12,13 @@ import (
 	"weir/internal/protocol/api"
 )
 
-// maxResponseRows keeps a response about days below the 16 MiB that the client of an earlier release reads, with names of usual length.
+// maxResponseRows keeps a response about days below 16 MiB, with names of usual length.
 const maxResponseRows = 64_000
 
 // Days returns the totals of a channel from one day to another; "": of all channels. Without to it ends today, and
 // without from it has 31 days.
 func (c *Census) Days(ctx context.Context, channel, from, to string) (api.ViewerDays, error) {
 	out := api.ViewerDays{Days: []api.ViewerDay{}, Warnings: c.store.warnings()}
-	if n := c.older.Load(); n > 0 {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("edges of a version that does not count viewers: %d; what they serve is missing from the totals, and weir viewers names them", n))
-	}
 	from, to, err := period(from, to)
 	if err != nil {
 		return out, err

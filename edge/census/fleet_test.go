@@ -1,7 +1,6 @@
 package census
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -19,7 +17,6 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/cluster"
-	"weir/edge/cluster/ledger"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/disk/disktest"
@@ -35,8 +32,6 @@ type fleet struct {
 
 	mu       sync.Mutex // guards what follows
 	edges    map[string]*testEdge
-	older    []string                    // members of an earlier release
-	noRelay  string                      // a member of a release that counts viewers and does not relay
 	silent   []string                    // members that never answer
 	fault    func(from, to string) fault // nil: none
 	requests map[string]int              // by the edge that is asked
@@ -107,7 +102,7 @@ func (f *fleet) start(name string) {
 		Peers: func() (peers []cluster.Peer) {
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			for _, to := range slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Keys(f.edges)), f.older, f.silent))) {
+			for _, to := range slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Keys(f.edges)), f.silent))) {
 				if to != name && f.edges[name] == e {
 					peers = append(peers, &link{f, name, to})
 				}
@@ -203,11 +198,9 @@ func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	}
 	var e *testEdge
 	var how fault
-	var older, noRelay bool
 	l.f.change(func() {
 		l.f.requests[l.to]++
-		noRelay = l.f.noRelay == l.to
-		e, older = l.f.edges[l.to], slices.Contains(l.f.older, l.to)
+		e = l.f.edges[l.to]
 		if l.f.fault != nil {
 			how = l.f.fault(l.from, l.to)
 		}
@@ -216,17 +209,11 @@ func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 		}
 	})
 	switch {
-	case older:
-		return web.NewResponse(http.StatusMethodNotAllowed, nil), nil
 	case how == hangs:
 		<-ctx.Done()
 		return nil, ctx.Err()
 	case e == nil || how == unreachable:
 		return nil, errors.New("connection refused")
-	}
-	if noRelay {
-		body, _ := io.ReadAll(req.Body)
-		req = ledger.Letter(Path, bytes.Replace(body, []byte(`"relay"`), []byte(`"unknown"`), 1))
 	}
 	resp, err := e.Serve(ctx, req)
 	if how == responseHangs {

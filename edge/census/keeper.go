@@ -2,7 +2,6 @@ package census
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -18,7 +17,6 @@ import (
 // of them works. It is for one goroutine.
 type keeper struct {
 	meter  *meter
-	others *others
 	writer writer
 
 	run    uint64
@@ -36,8 +34,8 @@ type receipt struct {
 	at       time.Time
 }
 
-func newKeeper(edge string, m *meter, o *others, b *book) *keeper {
-	return &keeper{meter: m, others: o, writer: writer{edge: edge, book: b}, run: rand.Uint64(),
+func newKeeper(edge string, m *meter, b *book) *keeper {
+	return &keeper{meter: m, writer: writer{edge: edge, book: b}, run: rand.Uint64(),
 		got: make(map[string]receipt), owing: make(map[string]time.Time)}
 }
 
@@ -47,14 +45,13 @@ type harvest struct {
 	usage     map[string]usage // by channel
 	seamless  map[string]bool  // by edge: its usage is exactly that since the last round
 	responded []cluster.Peer
-	older     int // edges that have refused, since their version does not count viewers
 }
 
 // collect reads the meters of this edge and of peers.
 func (k *keeper) collect(ctx context.Context, peers []cluster.Peer) *harvest {
 	k.round++
-	responses, older := k.query(ctx, peers, false)
-	h := &harvest{usage: make(map[string]usage), seamless: make(map[string]bool), older: older}
+	responses := k.query(ctx, peers, false)
+	h := &harvest{usage: make(map[string]usage), seamless: make(map[string]bool)}
 	if r, s, err := k.meter.read(k.request(k.writer.edge, false)); err == nil {
 		responses[k.writer.edge] = &response{Reading: r, snapshot: s}
 	}
@@ -95,28 +92,27 @@ func (k *keeper) settle(ctx context.Context, peers []cluster.Peer) *harvest {
 	k.round, k.before = k.round+1, nil
 	peers = slices.DeleteFunc(slices.Clone(peers), func(p cluster.Peer) bool { return k.owing[p.Name()].IsZero() })
 	h := &harvest{usage: make(map[string]usage)}
-	responses, _ := k.query(ctx, peers, true)
-	for name, a := range responses {
+	for name, a := range k.query(ctx, peers, true) {
 		k.got[name] = receipt{round: k.round, at: time.Now()}
 		h.add(a.Reading)
 	}
 	return h
 }
 
-// query returns the responses of peers by their names, and how many are of an earlier release. An edge that has
+// query returns the responses of peers by their names. An edge that has
 // responded to a relay is in the relay's response. It waits for requestTimeout in all.
-func (k *keeper) query(ctx context.Context, peers []cluster.Peer, settle bool) (responses map[string]*response, older int) {
+func (k *keeper) query(ctx context.Context, peers []cluster.Peer, settle bool) map[string]*response {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	responses = make(map[string]*response)
-	var mu sync.Mutex // guards answers, older and k.owing
+	responses := make(map[string]*response)
+	var mu sync.Mutex // guards responses and k.owing
 	ask := func(ctx context.Context, group []cluster.Peer) (left []cluster.Peer) {
 		name := group[0].Name()
 		q := &request{Snapshot: !settle, Collect: k.request(name, settle)}
 		for _, p := range group[1:] {
 			q.Relay = append(q.Relay, relayed{Edge: p.Name(), Got: k.got[p.Name()].round})
 		}
-		a, err := k.others.query(ctx, group[0], q)
+		a, err := query(ctx, group[0], q)
 		mu.Lock()
 		defer mu.Unlock()
 		switch {
@@ -128,9 +124,6 @@ func (k *keeper) query(ctx context.Context, peers []cluster.Peer, settle bool) (
 			}
 			return unreached(group[1:], a)
 		case len(group) > 1: // each is queried again
-		case errors.Is(err, errOlder):
-			older++
-			delete(k.owing, name)
 		default:
 			k.owing[name] = time.Now()
 		}
@@ -138,7 +131,7 @@ func (k *keeper) query(ctx context.Context, peers []cluster.Peer, settle bool) (
 	}
 	fanout.Each(ctx, peers, ask, func(p cluster.Peer) { ask(ctx, []cluster.Peer{p}) })
 	maps.DeleteFunc(k.owing, func(_ string, at time.Time) bool { return time.Since(at) > offerMemory })
-	return responses, older
+	return responses
 }
 
 func (k *keeper) request(edge string, settle bool) *collection {

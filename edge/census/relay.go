@@ -30,7 +30,7 @@ func (c *Census) relay(ctx context.Context, q *request, a *response) {
 	if q.Collect == nil {
 		a.Relayed = make([]relayed, len(peers))
 		each(peers, func(i int, p cluster.Peer) {
-			if _, err := c.reconcile(ctx, p, []request{{Slot: q.Slot, Counts: q.Counts, Older: q.Older, Pages: q.Pages}}); err == nil {
+			if _, err := c.reconcile(ctx, p, []request{{Slot: q.Slot, Counts: q.Counts, Pages: q.Pages}}); err == nil {
 				a.Relayed[i].Edge = p.Name()
 			}
 		})
@@ -43,7 +43,7 @@ func (c *Census) relay(ctx context.Context, q *request, a *response) {
 	each(peers, func(i int, p cluster.Peer) {
 		collect := *q.Collect
 		collect.Got = got[p.Name()]
-		responses[i], _ = c.others.query(ctx, p, &request{Snapshot: true, Collect: &collect}) // the keeper retries, and reports the error
+		responses[i], _ = query(ctx, p, &request{Snapshot: true, Collect: &collect}) // the keeper retries, and reports the error
 	})
 	sum, snapshots := &harvest{usage: make(map[string]usage)}, []*audience.Snapshot(nil)
 	add := func(edge string, r *response) {

@@ -36,16 +36,3 @@ func TestRelaysCountEachViewerAndByteOnce(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 3))
 	f("anything", staying, all, false, func(_, _ string) fault { return fault(rng.IntN(5)) })
 }
-
-// A release that does not know relaying ignores that part of a request, and the keeper asks the group itself.
-func TestAnOlderReleaseRelaysNothing(t *testing.T) {
-	inFleet(t, edgeNames(70), func(f *fleet) {
-		f.change(func() { f.noRelay = "e02" })
-		f.watch(140, 12*time.Second, staying)
-		if got := f.chart("e05", "news"); got != "00:00:10 140 " {
-			t.Error(got)
-		}
-		time.Sleep(step)
-		f.bill(140, 140*10*time.Second, 140*10*time.Second, 0)
-	})
-}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"sync"
@@ -16,8 +15,7 @@ import (
 	"weir/internal/transport/web"
 )
 
-// Path is where edges exchange counts of viewers, on their peer listeners. They use POST: an edge of an earlier
-// release refuses that, and would pass a GET on to an origin.
+// Path is where edges exchange counts of viewers, on their peer listeners. They use POST.
 const Path = "/-/viewers"
 
 const (
@@ -26,18 +24,15 @@ const (
 	maxResponse    = audience.MaxForm
 )
 
-var errOlder = errors.New("an edge of a version that does not count viewers")
-
 // A request comes from another edge, in JSON.
 type request struct {
 	Snapshot bool        `json:"snapshot,omitempty"` // send it
-	Samples  int         `json:"samples,omitempty"`  // thinned to so many samples; 0: with all. Release 1.0.0 ignores it
+	Samples  int         `json:"samples,omitempty"`  // thinned to so many samples; 0: with all
 	Collect  *collection `json:"collect,omitempty"`
 	History  *span       `json:"history,omitempty"`
 
 	Slot    int64    `json:"slot,omitempty"`
 	Counts  []count  `json:"counts,omitempty"`  // take them for that slot
-	Older   int      `json:"older,omitempty"`   // with Counts: how many edges have refused the keeper in that slot
 	Pages   [][]byte `json:"pages,omitempty"`   // take them
 	Digests *digests `json:"digests,omitempty"` // of the sender's book: say in what yours differs
 	Want    []uint64 `json:"want,omitempty"`    // send the pages with these IDs
@@ -121,10 +116,7 @@ func exchange(ctx context.Context, p cluster.Peer, q *request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, status, err := web.Fetch(ctx, cluster.Aside(p), ledger.Letter(Path, body), maxResponse)
-	if status == http.StatusMethodNotAllowed {
-		return nil, errOlder
-	}
+	text, _, err := web.Fetch(ctx, cluster.Aside(p), ledger.Letter(Path, body), maxResponse)
 	return text, err
 }
 

@@ -32,10 +32,10 @@ type result struct {
 
 // query returns the result of a moment ago, or of the survey that is under way, or of a new one. The caller that
 // begins a survey completes it even if its request ends, since others wait for it.
-func (s *survey) query(ctx context.Context, o *Options, others *others) (*result, error) {
+func (s *survey) query(ctx context.Context, o *Options) (*result, error) {
 	r, begins := s.join()
 	if begins {
-		r.fill(context.WithoutCancel(ctx), o, others)
+		r.fill(context.WithoutCancel(ctx), o)
 		return r, nil
 	}
 	select {
@@ -64,12 +64,12 @@ func (r *result) stale() bool {
 	}
 }
 
-func (r *result) fill(ctx context.Context, o *Options, others *others) {
+func (r *result) fill(ctx context.Context, o *Options) {
 	defer close(r.done)
 	peers := o.Peers()
 	responses, errs := make([]*response, len(peers)), make([]error, len(peers))
 	q := &request{Snapshot: true, Samples: samplesOfEach(len(peers))}
-	each(peers, func(i int, p cluster.Peer) { responses[i], errs[i] = others.query(ctx, p, q) })
+	each(peers, func(i int, p cluster.Peer) { responses[i], errs[i] = query(ctx, p, q) })
 	r.lasts = surveyIntervalOf(len(peers))
 	r.snapshots, r.silent = []*audience.Snapshot{o.Own.Snapshot()}, make(map[string]error)
 	for i, p := range peers {

@@ -17,7 +17,7 @@ const maxErrors = 100
 
 // Viewers returns who watches a channel through all edges; "": all channels.
 func (c *Census) Viewers(ctx context.Context, channel string) (api.Viewers, error) {
-	r, err := c.survey.query(ctx, &c.o, c.others)
+	r, err := c.survey.query(ctx, &c.o)
 	if err != nil {
 		return api.Viewers{}, err
 	}

@@ -35,8 +35,8 @@ var (
 	errWrongPassword = profile.Refusal(http.StatusForbidden, profile.WrongPassword, "the present password is wrong")
 	errBadPassword   = profile.Refusal(http.StatusBadRequest, "bad_password", "new_password must be one line of at least %d characters and at most %d bytes",
 		viewerapi.MinPassword, subscriber.MaxPassword)
-	errSamePassword   = profile.Refusal(http.StatusBadRequest, "same_password", "new_password must differ from the present one")
-	errEarlierRelease = errors.New("it has no store, or needs this release of weir")
+	errSamePassword = profile.Refusal(http.StatusBadRequest, "same_password", "new_password must differ from the present one")
+	errNoStore      = errors.New("it has no store")
 )
 
 // subscription responds from the edge's own copy.
@@ -153,7 +153,7 @@ func (s *Service) awaitLink(ctx context.Context, code string) bool {
 	return true
 }
 
-// changeLogin returns when an origin has stored or refused a change. It passes over origins of earlier releases, which
+// changeLogin returns when an origin has stored or refused a change. It passes over origins without a store, which
 // take the call for an empty batch.
 func (o *origins) changeLogin(ctx context.Context, change *subscriber.LoginChange) error {
 	all := o.list()
@@ -165,7 +165,7 @@ func (o *origins) changeLogin(ctx context.Context, change *subscriber.LoginChang
 		if reply.LoginStored || profile.IsRefusal(err) || ctx.Err() != nil {
 			return cmp.Or(err, ctx.Err())
 		}
-		failure = fmt.Errorf("%s: %w", origin.Name, cmp.Or(err, errEarlierRelease))
+		failure = fmt.Errorf("%s: %w", origin.Name, cmp.Or(err, errNoStore))
 	}
 	o.failures.Inc()
 	o.faults.Any("login").Warn(o.log, "no origin stores a subscriber's own change of their password or link: they have to try again", "error", failure)

@@ -191,8 +191,7 @@ func (a *activity) next(all bool) (_ []profile.Note, more bool) {
 	return b.notes(), more
 }
 
-// deliver returns the reply of the first origin that knows activity. Origins of earlier releases ignore it: if there are
-// only those, the reply is empty.
+// deliver returns the reply of the first origin that takes the notes.
 func (a *activity) deliver(ctx context.Context) (profile.Reply, error) {
 	all := a.origins.list()
 	if len(all) == 0 {
@@ -202,11 +201,10 @@ func (a *activity) deliver(ctx context.Context) (profile.Reply, error) {
 	for range min(len(all), maxOrigins) {
 		origin := all[a.first%len(all)]
 		reply, err := a.origins.send(ctx, origin, batchTimeout, &profile.Call{Op: profile.Store, Notes: a.held})
-		if err != nil {
-			failure = fmt.Errorf("%s: %w", origin.Name, err)
-		} else if reply.Receipt != "" {
+		if err == nil {
 			return reply, nil
 		}
+		failure = fmt.Errorf("%s: %w", origin.Name, err)
 		a.first = (a.first + 1) % len(all)
 	}
 	return profile.Reply{}, failure

@@ -40,12 +40,13 @@ func (o *noteTaker) respond(_ context.Context, c *profile.Call) (profile.Reply, 
 	return profile.Reply{Receipt: o.receipt, Pause: o.pause}, nil
 }
 
-// noting returns the service of an edge whose first origin is of an earlier release, and its second origin.
+// noting returns the service of an edge whose first origin is down, and its second origin.
 func noting() (*Service, *noteTaker) {
 	o := &noteTaker{receipt: profile.Kept, stored: map[subscriber.ID]profile.Activity{}}
+	down := &noteTaker{failure: errors.New("connection refused")}
 	s := alone(&Settings{})
 	s.origins.list = func() []request.Origin {
-		return []request.Origin{{Name: "old", Handler: profile.Handler(new(noteTaker).respond)}, {Name: "new", Handler: profile.Handler(o.respond)}}
+		return []request.Origin{{Name: "down", Handler: profile.Handler(down.respond)}, {Name: "up", Handler: profile.Handler(o.respond)}}
 	}
 	return s, o
 }

@@ -42,9 +42,6 @@ func (s *fakeStore) serve(c *profile.Call) (reply profile.Reply) {
 	for _, owner := range c.Owners {
 		reply.Stored = append(reply.Stored, s.rows[owner])
 	}
-	if c.Op == profile.Read && c.Owners == nil {
-		reply.Household, _ = s.rows[c.Owner].Decode()
-	}
 	return reply
 }
 
@@ -64,7 +61,6 @@ type fakeOrigin struct {
 	store     *fakeStore
 	storeName string
 	delay     time.Duration // of the store
-	isEarlier bool          // it is of a release without batches
 
 	logins       atomic.Pointer[profile.Logins]
 	storeIsDead  atomic.Bool
@@ -80,13 +76,10 @@ func newFakeOrigin(store *fakeStore, storeName string) *fakeOrigin {
 
 func (o *fakeOrigin) respond(ctx context.Context, c *profile.Call) (profile.Reply, error) {
 	o.calls.Add(1)
-	if o.isEarlier {
-		c.Owners, c.Meeting = nil, nil
-	}
 	switch {
 	case o.isDead.Load():
 		return profile.Reply{}, errors.New("connection refused")
-	case c.Op == profile.Poll || c.Op == profile.Confirm:
+	case c.Op == profile.Poll:
 		return o.logins.Load().Respond(ctx, c)
 	case o.storeIsDead.Load():
 		return profile.Reply{}, errors.New("the database is away")
@@ -374,27 +367,9 @@ func TestADeadDatabaseIsAWarningAndLosesNothing(t *testing.T) {
 func TestTheReadsThatWaitAreBounded(t *testing.T) {
 	s := alone(&Settings{Serve: true})
 	for i := range maxWaitingReads {
-		s.reader.order(fan(i).ID(), "")
+		s.reader.order(fan(i).ID())
 	}
 	if got := s.as(t, ann, memoryPath, ""); got != ErrUnavailable.Reason || len(s.reader.waiting) != maxWaitingReads || len(s.Warnings()) != 1 {
 		t.Error(got, len(s.reader.waiting), s.Warnings())
 	}
-}
-
-func TestAnOriginOfAnEarlierReleaseIsReadOneByOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o := newFakeOrigin(newFakeStore(), "")
-		o.isEarlier, o.delay = true, 250*time.Millisecond // too slow for a whole batch
-		s := runEdge(t, nil, o)
-		arrive(400, time.Second, func(i int) {
-			own := fmt.Sprintf("title-%d-", i)
-			o.store.put(fan(i).ID(), profile.Main, historyOf(own))
-			if i%10 == 0 {
-				s.as(t, fan(i), "profiles", "") // that read has no memory
-			}
-			if got := s.as(t, fan(i), memoryPath, ""); !strings.Contains(got, own) {
-				t.Error(i, got)
-			}
-		})
-	})
 }

@@ -67,7 +67,7 @@ func (s *Service) listOf(c *call, h profile.Household) viewerapi.Profiles {
 }
 
 func (s *Service) list(ctx context.Context, c *call) (any, error) {
-	h, err := s.reader.household(ctx, c.account.ID(), "")
+	h, err := s.reader.household(ctx, c.account.ID())
 	if err != nil {
 		return nil, err
 	}

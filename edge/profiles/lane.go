@@ -53,7 +53,7 @@ type lane struct {
 	lastStart time.Time
 	lagUntil  time.Time // the node knows that it may not hear of new codes until then
 	pace      pace
-	nodeRun   uint64 // 0: the node has not responded yet, or is of an earlier release
+	nodeRun   uint64 // 0: the node has not responded yet
 	calling   bool
 	failing   bool // the last call has failed
 	more      bool // the node has further confirmed codes
@@ -253,10 +253,7 @@ func (l *lane) take(room int, every time.Duration) *trip {
 func (l *lane) call(ctx context.Context, t *trip) {
 	reply, err := l.send(ctx, &profile.Call{Op: profile.Poll, Meeting: &t.Meeting})
 	met := reply.Met
-	if err == nil && met == nil {
-		met, err = meetOneByOne(ctx, l.send, &t.Meeting)
-	}
-	if err != nil || len(met.Verdicts) != len(t.confirmations) { // the node's other clients say that it is away
+	if err != nil || met == nil || len(met.Verdicts) != len(t.confirmations) { // the node's other clients say that it is away
 		l.fail(t)
 		return
 	}
@@ -288,12 +285,12 @@ func (l *lane) settle(t *trip, met *profile.Met) {
 		received = append(received, c.Code)
 	}
 	l.mu.Lock()
-	if met.Run == 0 || l.nodeRun != 0 && met.Run != l.nodeRun {
+	if l.nodeRun != 0 && met.Run != l.nodeRun {
 		l.forgetTold()
 	}
 	l.nodeRun = met.Run
 	l.received = received
-	l.more = met.Run != 0 && len(received) == profile.MaxConfirmed
+	l.more = len(received) == profile.MaxConfirmed
 	l.calling, l.failing = false, false
 	l.pace.noteResult()
 	l.mu.Unlock()

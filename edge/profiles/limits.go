@@ -40,7 +40,7 @@ func (s *Service) followLimits(ctx context.Context) {
 func (s *Service) checkLimits(ctx context.Context, accounts []*subscribers.Account) {
 	reads := make([]*read, len(accounts))
 	for i, a := range accounts {
-		reads[i] = s.reader.order(a.ID(), "")
+		reads[i] = s.reader.order(a.ID())
 	}
 	for i, a := range accounts {
 		h, err := s.reader.await(ctx, reads[i])

@@ -154,7 +154,6 @@ func TestACodeWorksWhateverHasFailed(t *testing.T) {
 	for name, fault := range map[string]func(*fakeOrigin){
 		"a dead database":    func(o *fakeOrigin) { o.storeIsDead.Store(true) },
 		"a hanging database": func(o *fakeOrigin) { o.delay = time.Minute },
-		"an earlier origin":  func(o *fakeOrigin) { o.isEarlier = true },
 		"a dead origin":      func(o *fakeOrigin) { o.isDead.Store(true) },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -19,7 +19,7 @@ const (
 
 func (s *Service) getMemory(ctx context.Context, c *call) (any, error) {
 	waiting := s.queue.of(c.account.ID()) // first, since it may leave the queue after the origin has read
-	h, err := s.reader.household(ctx, c.account.ID(), c.profile)
+	h, err := s.reader.household(ctx, c.account.ID())
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package profiles
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -50,12 +51,10 @@ type reader struct {
 
 // A read is that of one household, for all who wait for it.
 type read struct {
-	owner    subscriber.ID
-	memories []string // the profiles whose memory is wanted; an origin of an earlier release has to be told
+	owner subscriber.ID
 
 	done   chan struct{} // closed when the rest is set
 	stored profile.Stored
-	isPart bool // it has only those memories
 	err    error
 }
 
@@ -64,16 +63,16 @@ func newReader(origins *origins, meetings *meetings, recent *recent, trouble *tr
 		byOwner: map[subscriber.ID]*read{}, pace: pace{burst: readBurst}}
 }
 
-// household returns a subscriber's profiles, with the memory of at least the one that is named. Its errors are for the viewer.
-func (r *reader) household(ctx context.Context, owner subscriber.ID, memoryOf string) (profile.Household, error) {
-	return r.await(ctx, r.order(owner, memoryOf))
+// household returns a subscriber's profiles. Its errors are for the viewer.
+func (r *reader) household(ctx context.Context, owner subscriber.ID) (profile.Household, error) {
+	return r.await(ctx, r.order(owner))
 }
 
 // order adds a read to the next batch, unless a crowd's has just had it. It returns nil if too many wait.
-func (r *reader) order(owner subscriber.ID, memoryOf string) *read {
+func (r *reader) order(owner subscriber.ID) *read {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if one := r.served[owner]; one != nil && !one.isPart && time.Since(r.servedAt) < readEvery {
+	if one := r.served[owner]; one != nil && time.Since(r.servedAt) < readEvery {
 		return one
 	}
 	r.pace.noteRequest()
@@ -88,9 +87,6 @@ func (r *reader) order(owner subscriber.ID, memoryOf string) *read {
 		if len(r.waiting) == 1 || len(r.waiting) == maxReads {
 			loop.Wake(r.wake)
 		}
-	}
-	if memoryOf != "" && !slices.Contains(one.memories, memoryOf) {
-		one.memories = append(one.memories, memoryOf)
 	}
 	return one
 }
@@ -227,7 +223,7 @@ func (r *reader) readAt(ctx context.Context, to request.Origin, batch []*read, r
 		along.lane.alight(along, reply.Met)
 	}
 	if err == nil && len(reply.Stored) == 0 {
-		return r.origins.readOneByOne(ctx, to, batch)
+		return reply, errors.New("its reply has no profiles")
 	}
 	return reply, err
 }

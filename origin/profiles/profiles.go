@@ -173,7 +173,7 @@ func (s *Server) Before(next web.Handler) web.Handler {
 var errBusy = errors.New("too many calls wait for the disk or the database")
 
 func (s *Server) respond(ctx context.Context, c *profile.Call) (profile.Reply, error) {
-	if c.Op == profile.Poll || c.Op == profile.Confirm {
+	if c.Op == profile.Poll {
 		return s.logins.Respond(ctx, c)
 	}
 	reply, err := s.useStore(ctx, c)
@@ -239,9 +239,6 @@ func (s *Server) household(ctx context.Context, c *profile.Call) (h profile.Hous
 	}
 	var refusal error
 	switch c.Op {
-	case profile.Read:
-		h, err = s.store.read(ctx, c.Owner)
-		s.metrics.reads.Inc()
 	case profile.Add, profile.Replace, profile.Remove, profile.SetPIN, profile.TryPIN:
 		err = s.store.edit(ctx, []subscriber.ID{c.Owner}, func(_ subscriber.ID, stored *profile.Household) {
 			refusal = apply(stored, c, time.Now().UnixMilli())

@@ -78,7 +78,8 @@ func (s *Server) send(changes ...profile.Change) {
 }
 
 func (s *Server) history(owner subscriber.ID) []viewerapi.MemoryItem {
-	return must(s.call(profile.Call{Op: profile.Read, Owner: owner, Profile: profile.Main})).Household.Profiles[profile.Main].History
+	reply := must(s.call(profile.Call{Op: profile.Read, Owners: []subscriber.ID{owner}}))
+	return must(reply.Stored[0].Decode()).Profiles[profile.Main].History
 }
 
 // dump returns all rows as text.
@@ -131,7 +132,7 @@ func TestOnlyEdgesMayCall(t *testing.T) {
 		return server.Serve(ctx, req)
 	})
 	for credential, to := range map[string]web.Handler{"": server, "wrong": server, "edge": forwarded} {
-		if _, err := profile.Send(t.Context(), to, credential, &profile.Call{Op: profile.Read, Owner: "ann"}); err == nil {
+		if _, err := profile.Send(t.Context(), to, credential, &profile.Call{Op: profile.Read, Owners: []subscriber.ID{"ann"}}); err == nil {
 			t.Errorf("served with %q", credential)
 		}
 	}
@@ -205,7 +206,7 @@ func TestADamagedFileIsAWarning(t *testing.T) {
 	file, name := newFile(t)
 	check(os.WriteFile(name, []byte(strings.Repeat("damaged ", 4096)), 0o600))
 	s := New(Options{File: file, Subscribers: &allBut{}})
-	if _, err := s.call(profile.Call{Op: profile.Read, Owner: "ann"}); err == nil || !strings.Contains(fmt.Sprint(s.Warnings()), name) {
+	if _, err := s.call(profile.Call{Op: profile.Read, Owners: []subscriber.ID{"ann"}}); err == nil || !strings.Contains(fmt.Sprint(s.Warnings()), name) {
 		t.Error(err, s.Warnings())
 	}
 	check(os.Remove(name))

@@ -65,11 +65,6 @@ func (s *store) decode(values ...[]byte) profile.Household {
 	return h
 }
 
-func (s *store) read(ctx context.Context, owner subscriber.ID) (profile.Household, error) {
-	values, err := s.table.Get(ctx, keysOf(owner))
-	return s.decode(values...), err
-}
-
 // edit has change edit whole households, in one transaction.
 func (s *store) edit(ctx context.Context, owners []subscriber.ID, change func(subscriber.ID, *profile.Household)) error {
 	return s.table.Update(ctx, keysOf(owners...), func(values [][]byte) {

@@ -29,17 +29,16 @@ const (
 // An Op is the kind of a [Call].
 type Op string
 
-// The calls, and the fields that they need. Those from Read to SetPIN return the Household, with the memory of Profile alone.
+// The calls, and the fields that they need. Those from Add to SetPIN return the Household, with the memory of Profile alone.
 const (
 	Store   Op = "store"   // Changes, Notes or Login; returns Receipt for notes, and LoginStored
-	Read    Op = "read"    // Owner, perhaps Profile; or Owners, perhaps with a Meeting, which returns Stored
+	Read    Op = "read"    // Owners, perhaps with a Meeting; returns Stored
 	Add     Op = "add"     // Owner, Profile, Fields
 	Replace Op = "replace" // likewise
 	Remove  Op = "remove"  // Owner, Profile
 	SetPIN  Op = "set_pin" // Owner, PIN
 	TryPIN  Op = "try_pin" // likewise
-	Poll    Op = "poll"    // Code, Device; returns Link once the code is confirmed; or a Meeting, which returns Met
-	Confirm Op = "confirm" // Code, Owner, Link
+	Poll    Op = "poll"    // Meeting; returns Met
 	Pull    Op = "pull"    // Cursor; returns Changes and the next Cursor to the other origin of a pair
 
 	PullNotes Op = "pull_notes" // likewise with Notes
@@ -49,18 +48,14 @@ const (
 type Call struct {
 	Op      Op                      `json:"op"`
 	Changes []Change                `json:"changes,omitempty"`
-	Notes   []Note                  `json:"notes,omitempty"` // origins of earlier releases ignore them
-	Login   *subscriber.LoginChange `json:"login,omitempty"` // likewise
+	Notes   []Note                  `json:"notes,omitempty"`
+	Login   *subscriber.LoginChange `json:"login,omitempty"`
 	Owner   subscriber.ID           `json:"owner,omitempty"`
 	Profile string                  `json:"profile,omitempty"`
 	Fields  viewerapi.ProfileFields `json:"fields,omitzero"`
 	PIN     string                  `json:"pin,omitempty"` // its hash
-	Code    string                  `json:"code,omitempty"`
-	Device  string                  `json:"device,omitempty"` // the hash of its secret
-	Link    []byte                  `json:"link,omitempty"`   // encrypted
 	Cursor  string                  `json:"cursor,omitempty"`
 
-	// Nodes of earlier releases take these for a call about nobody. Their reply then lacks Stored and Met.
 	Owners  []subscriber.ID `json:"owners,omitempty"`
 	Meeting *Meeting        `json:"meeting,omitempty"`
 }
@@ -77,7 +72,7 @@ type Note struct {
 	Activity []byte        `json:"activity"` // packed
 }
 
-// A Receipt says what an origin does with notes. One of an earlier release sends none.
+// A Receipt says what an origin does with notes.
 type Receipt string
 
 // The receipts.
@@ -89,7 +84,6 @@ const (
 // A Reply is the result of a [Call].
 type Reply struct {
 	Household Household `json:"household,omitzero"`
-	Link      []byte    `json:"link,omitempty"`
 	Changes   []Change  `json:"changes,omitempty"`
 	Notes     []Note    `json:"notes,omitempty"`
 	Receipt   Receipt   `json:"receipt,omitempty"`

@@ -54,18 +54,12 @@ func NewLogins() *Logins {
 		byCode: map[string]*login{}, news: map[uint64]map[*login]bool{}}
 }
 
-// Respond is the [Handler] of [Poll] and [Confirm].
+// Respond is the [Handler] of [Poll].
 func (l *Logins) Respond(_ context.Context, c *Call) (Reply, error) {
-	switch {
-	case c.Op == Poll && c.Meeting != nil:
-		return Reply{Met: l.Meet(c.Meeting)}, nil
-	case c.Op == Poll:
-		link, _ := l.Show(Login{Code: c.Code, Device: c.Device})
-		return Reply{Link: link}, nil
-	case c.Op == Confirm:
-		return Reply{}, l.Confirm(Login{Code: c.Code, Owner: c.Owner, Link: c.Link}).Err()
+	if c.Op != Poll || c.Meeting == nil {
+		return Reply{}, ErrUnknownOp
 	}
-	return Reply{}, ErrUnknownOp
+	return Reply{Met: l.Meet(c.Meeting)}, nil
 }
 
 // Len returns how many codes it holds.
