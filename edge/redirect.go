@@ -137,9 +137,7 @@ func (r *redirector) reachable(
 		return nil, keptByPage
 	}
 	isBound := signsOrigin || q.Grant.Claims != nil && q.Grant.Claims.Networks != nil
-	isMarked := m == withCORSMark || r.reply.cors.isMarked(req)
-	arrival := reach.Arrival{Site: site, Client: q.Grant.Client(), TLS: req.TLS, Forwarded: r.access.IsForwarded(req),
-		Bound: isBound, NoLegacy: signsOrigin || isMarked || q.ThisHostOnly}
+	arrival := reach.Arrival{Site: site, Client: q.Grant.Client(), TLS: req.TLS, Forwarded: r.access.IsForwarded(req), Bound: isBound}
 	edges := table.For(ctx, arrival, lastResort)
 	if q.ThisHostOnly {
 		edges = slices.DeleteFunc(edges, func(e steering.Edge) bool { return !q.IsSignedFor(e.Host) })

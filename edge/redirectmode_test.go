@@ -47,8 +47,6 @@ func TestAListedPageIsHandedOnRatherThanRefused(t *testing.T) {
 		for _, malformed := range []string{"", "...", "99999999999.%.."} {
 			f(malformed, "", func(req *web.Request) { req.Query = signedOriginPrefix + malformed })
 		}
-		r.tables["e1"].Others[0].Legacy = true
-		want(t, "an edge of 1.0.0", r.start(matchPath, "Origin", shopOrigin), "e1 503")
 		time.Sleep(time.Minute)
 		f("too late", "", func(*web.Request) {})
 	})
@@ -130,16 +128,14 @@ func TestAPageWithOtherCookiesIsHandedOnRatherThanRefused(t *testing.T) {
 	good := sign(time.Hour, "/live/")
 	f := func(o Options, path string) {
 		t.Helper()
-		play := func(thirdIsLegacy bool, full ...string) string {
+		play := func(full ...string) string {
 			r := newTierWithSegments(t, 3, o)
 			r.tables["e1"].Others = r.tables["e1"].Others[:1]
-			r.tables["e2"].Others[1].Legacy = thirdIsLegacy
 			r.load(95, full...)
 			return browser{r, shopOrigin, map[string]string{"e1": "a=b", "e2": "a=b"}}.play(path)
 		}
-		want(t, path, play(false, "e1"), "e2 200")
-		want(t, "a second hop", play(false, "e1", "e2"), "e3 200")
-		want(t, "an edge of 1.0.0", play(true, "e1", "e2"), "e2 503")
+		want(t, path, play("e1"), "e2 200")
+		want(t, "a second hop", play("e1", "e2"), "e3 200")
 	}
 	f(Options{}, matchPath)
 	f(Options{Tokens: tokens}, "/t/"+good+matchPath)

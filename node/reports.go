@@ -107,7 +107,7 @@ func (e *edgeNode) neighbours() map[string]web.Handler {
 	}
 	var names []string
 	for _, m := range c.Members() {
-		if m.State != cluster.Lost && m.ExchangesSecrets { // an earlier release may not know the path
+		if m.State != cluster.Lost {
 			names = append(names, m.Name)
 		}
 	}

@@ -109,8 +109,6 @@ func (e *edgeNode) addSecrets(*config.Edge) error {
 			case m.State == cluster.Lost && e.transport.IsExpendable(m.Name): // if it returns, an origin tells it
 			case m.State == cluster.Lost:
 				all[m.Name] = secrets.Away()
-			case peer != nil && !m.ExchangesSecrets:
-				all[m.Name] = secrets.Older()
 			case peer != nil:
 				all[m.Name] = secrets.Peer(peer)
 			}

@@ -5,7 +5,7 @@ import (
 	"net"
 )
 
-// An Address is where viewers reach a node that has no [Options.Public]. Nodes of release 1.0.0 ignore it.
+// An Address is where viewers reach a node that has no [Options.Public].
 type Address struct {
 	Host        string // a name or an IP address, without brackets; "": there is none
 	HTTP, HTTPS uint16 // its ports; 0: it has no such listener
@@ -18,7 +18,7 @@ const addressHead = 5
 // MaxHost is the length of the longest [Address.Host].
 const MaxHost = maxPublic - addressHead
 
-// SetAddress announces where viewers reach this node, and that it proves its identity there or at Options.Public.
+// SetAddress announces where viewers reach this node.
 // An address with a malformed host counts as none.
 func (c *Cluster) SetAddress(a Address) {
 	if c.opts.Public != "" || !a.valid() {

@@ -7,7 +7,7 @@ import (
 
 // memberlist panics at more than 512 bytes, for which only the longest Public has room.
 func TestTheLongestAddressTravelsInThePlaceOfPublic(t *testing.T) {
-	m := meta{weight: 1, peer: ":1", used: 70, proves: true, address: Address{Host: strings.Repeat("a", MaxHost), HTTP: 80, HTTPS: 8443, Named: true}}
+	m := meta{weight: 1, peer: ":1", used: 70, address: Address{Host: strings.Repeat("a", MaxHost), HTTP: 80, HTTPS: 8443, Named: true}}
 	b := m.append(nil)
 	if got, err := parseMeta(b); err != nil || got != m {
 		t.Errorf("%+v, %v", got, err)

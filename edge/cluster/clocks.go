@@ -23,7 +23,7 @@ type skew struct {
 }
 
 // AckPayload implements [memberlist.PingDelegate]: the answer to a probe carries the time, as 1
-// byte version, 1, and 8 bytes nanoseconds since 1970. Older versions ignore it.
+// byte version, 1, and 8 bytes nanoseconds since 1970.
 func (d delegate) AckPayload() []byte {
 	return binary.BigEndian.AppendUint64([]byte{clockVersion}, uint64(d.c.opts.now().UnixNano()))
 }
@@ -33,7 +33,7 @@ func (d delegate) AckPayload() []byte {
 func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payload []byte) {
 	d.c.updateDistance(n.Name, rtt)
 	if len(payload) != 9 || payload[0] != clockVersion {
-		return // it does not send its time
+		return
 	}
 	there := time.Unix(0, int64(binary.BigEndian.Uint64(payload[1:])))
 	d.c.updateClock(n.Name, skew{by: there.Sub(d.c.opts.now().Add(-rtt / 2)), within: rtt / 2})

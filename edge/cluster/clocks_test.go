@@ -61,7 +61,7 @@ func TestClocksThatDifferAreTold(t *testing.T) {
 }
 
 // What the way there and back may account for is not held against a clock, and
-// what an older version answers is passed over.
+// a response without a time is passed over.
 func TestSlowNetworkIsNoWrongClock(t *testing.T) {
 	c := newCluster(t, Options{})
 	d := delegate{c}

@@ -109,13 +109,12 @@ func (c *Cluster) meta() meta {
 		started:  c.started,
 		lacks:    uint8(c.lacks.Load()),
 		public:   c.opts.Public,
-		secrets:  true,
 	}
 	if m.public != "" {
-		m.used, m.readsNotes, m.relaysNotes = uint8(c.used.Load()), true, true
+		m.used = uint8(c.used.Load())
 	}
 	if a := c.address.Load(); a != nil {
-		m.used, m.address, m.proves = uint8(c.used.Load()), *a, true
+		m.used, m.address = uint8(c.used.Load()), *a
 	}
 	if k := c.signer.Keys(); k != nil {
 		m.keys = k.Marks

@@ -100,8 +100,8 @@ func TestGossipRunsWithoutPacingIfTheQueueIsMissing(t *testing.T) {
 	})
 }
 
-// Each member confirms a purge within seconds, though one relay is silent and another is of a release
-// that does not relay. Only the silent member is named as missing.
+// Each member confirms a purge within seconds, though one relay is silent and another
+// relays nothing. Only the silent member is named as missing.
 func TestAFailedRelayHidesNoConfirmation(t *testing.T) {
 	tier.Long(t)
 	tier.Unraced(t)

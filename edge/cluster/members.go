@@ -40,8 +40,6 @@ type Member struct {
 	Lacks    int     `json:"lacks,omitempty"`               // percent of its weight that do not count at the moment
 
 	Gone time.Duration `json:"-"` // since it was lost or began to drain
-	// ExchangesSecrets says that its release can replace secrets. An earlier one warns of each message about them.
-	ExchangesSecrets bool `json:"-"`
 }
 
 // Members returns all members that are alive or lost, by name.
@@ -59,7 +57,6 @@ func (c *Cluster) Members() []Member {
 	for _, m := range v.members {
 		out := m.describe(c.opts.Zone)
 		out.Ahead = clocks[m.name]
-		out.ExchangesSecrets = m.secrets
 		if out.State == OtherZone && m.zone == c.opts.shield() {
 			out.Why = c.whyShield(m)
 		}
@@ -185,7 +182,6 @@ type Door struct {
 	Failing    bool // requests to it have just failed
 
 	Address Address // in the place of Public
-	Proves  bool    // it has called SetAddress, so others can check that they reach this very node
 }
 
 // Doors returns the addresses for viewers of all members that have one, by name.
@@ -199,7 +195,7 @@ func (c *Cluster) AppendDoors(doors []Door) []Door {
 			doors = slices.Grow(doors, len(members)-i)
 			doors = append(doors, Door{Name: m.name, Zone: m.zone, Self: m.self, Public: m.public, Started: time.UnixMilli(m.started),
 				Weight: m.weight, Lacks: int(m.lacks), Used: int(m.used), Closed: m.draining || m.used == Closed, Failing: failing(m),
-				Address: m.address, Proves: m.proves})
+				Address: m.address})
 		}
 	}
 	return doors
@@ -223,6 +219,6 @@ func sameButUsed(old, now *member) bool {
 		return false
 	}
 	was := old.meta
-	was.used, was.address, was.proves = now.used, now.address, now.proves
+	was.used, was.address = now.used, now.address
 	return was == now.meta && old.gossip == now.gossip && old.why == now.why
 }

@@ -18,7 +18,7 @@ import (
 //
 //	1 byte   version, 1
 //	1 byte   flags: bit 0 draining, bit 1 it reads notes, bit 2 it relays them, bit 3 it exchanges secrets,
-//	         bit 4 it proves its identity to viewers
+//	         bit 4 it proves its identity to viewers. Only release 1.1 reads bits 1 to 4
 //	1 byte   protocol between peers
 //	uvarint  weight, 1 to 1000
 //	1 byte length, then the zone
@@ -36,11 +36,6 @@ type meta struct {
 	public   string                  // address for viewers, "https://host[:port]"; "": none
 	used     uint8                   // percent of its capacity in use, only with public or address
 	address  Address                 // only without public
-
-	readsNotes  bool // see Post; versions that do not would log each note as an error
-	relaysNotes bool // see PostToAll; likewise
-	secrets     bool // see Member.ExchangesSecrets
-	proves      bool // see Door.Proves
 }
 
 // Optional fields.
@@ -69,21 +64,12 @@ const (
 // append encodes m in at most 24+4*auth.MaxKeys+maxZone+maxPeer+maxPublic bytes: memberlist panics
 // beyond 512.
 func (m meta) append(b []byte) []byte {
-	var flags byte
+	flags := byte(flagSecrets | flagProves)
 	if m.draining {
 		flags |= flagDraining
 	}
-	if m.readsNotes {
-		flags |= flagNotes
-	}
-	if m.relaysNotes {
-		flags |= flagRelays
-	}
-	if m.secrets {
-		flags |= flagSecrets
-	}
-	if m.proves {
-		flags |= flagProves
+	if m.public != "" {
+		flags |= flagNotes | flagRelays
 	}
 	b = append(b, metaVersion, flags, m.protocol)
 	b = binary.AppendUvarint(b, uint64(m.weight))
@@ -122,10 +108,7 @@ func parseMeta(b []byte) (m meta, err error) {
 	if b[0] != metaVersion {
 		return meta{}, fmt.Errorf("node meta of version %d: this weir reads version %d", b[0], metaVersion)
 	}
-	m.draining, m.readsNotes, m.protocol = b[1]&flagDraining != 0, b[1]&flagNotes != 0, b[2]
-	m.relaysNotes = b[1]&flagRelays != 0
-	m.secrets = b[1]&flagSecrets != 0
-	m.proves = b[1]&flagProves != 0
+	m.draining, m.protocol = b[1]&flagDraining != 0, b[2]
 	w, n := binary.Uvarint(b[3:])
 	if n <= 0 {
 		return meta{}, errMeta

@@ -51,8 +51,8 @@ type note struct {
 
 // Post sends a note to the other members that viewers can be sent to, one packet to each. In a large
 // cluster it goes to 64 of them, which are the same each time, of all zones, and post to this one in turn.
-// A packet may be lost, so the caller posts again within [NoteLife]. Members of a version without notes
-// get none. Post does nothing with a text that is empty or longer than maxNote.
+// A packet may be lost, so the caller posts again within [NoteLife].
+// Post does nothing with a text that is empty or longer than maxNote.
 func (c *Cluster) Post(text []byte) {
 	ml, p := c.notePacket(text)
 	if ml == nil {
@@ -76,7 +76,7 @@ func (c *Cluster) PostToAll(text []byte) {
 	}
 	for _, group := range fanout.Groups(c.readers()) {
 		relay := group[rand.IntN(len(group))]
-		if len(group) == 1 || !relay.relaysNotes {
+		if len(group) == 1 {
 			sendPacket(ml, p, group...)
 			continue
 		}
@@ -95,9 +95,9 @@ func (c *Cluster) notePacket(text []byte) (*memberlist.Memberlist, []byte) {
 
 func appendName(p []byte, name string) []byte { return append(append(p, byte(len(name))), name...) }
 
-// readers returns the other members that read notes, by name.
+// readers returns the other members that have a public address, by name.
 func (c *Cluster) readers() []*member {
-	return slices.DeleteFunc(slices.Clone(c.view.Load().members), func(m *member) bool { return !m.readsNotes || m.self })
+	return slices.DeleteFunc(slices.Clone(c.view.Load().members), func(m *member) bool { return m.public == "" || m.self })
 }
 
 func sendPacket(ml *memberlist.Memberlist, p []byte, to ...*member) {

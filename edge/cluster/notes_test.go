@@ -52,11 +52,12 @@ func refusedRecords(t *testing.T, n *node) (sum float64) {
 	return sum
 }
 
-// An edge of the released version steers, and does not announce that it reads notes.
-func TestReleasedEdgesDoNotReadNotes(t *testing.T) {
-	m, err := parseMeta([]byte("\x01\x00\x01\x0a\x00\x02:1\x04\x09\x00http://e"))
-	if err != nil || m.public != "http://e" || m.readsNotes {
-		t.Errorf("%+v, %v", m, err)
+// Without these flags, an edge of release 1.1 sends a member no notes, secrets or reports, and fewer viewers.
+func TestMetaHasTheFlagsOfAllFeatures(t *testing.T) {
+	for public, want := range map[string]byte{"": 0b11000, "http://e": 0b11110} {
+		if got := (meta{weight: 1, peer: ":1", public: public}).append(nil)[1]; got != want {
+			t.Errorf("with the public address %q the flags are %05b, want %05b", public, got, want)
+		}
 	}
 }
 

@@ -16,7 +16,7 @@ func TestTheOthersHearHowFullANodeIs(t *testing.T) {
 		defer w.end()
 		a := w.start("a", func(o *Options) { o.Public, o.Zone = "https://a.example", "fra" })
 		b := w.start("b", func(o *Options) { o.Public, o.Weight = "https://b.example:8443", 20 })
-		w.start("c", nil) // as one of an older version: viewers are not sent there
+		w.start("c", nil) // viewers are not sent there
 		w.within(joinTime, all(3, "a", "b", "c"))
 		time.Sleep(time.Second)
 		hash := a.Hash()

@@ -53,8 +53,7 @@ func (c *Cluster) hasMoved(existing, other *memberlist.Node) bool {
 	return existing.Name != c.opts.Name || slices.Contains(c.formerAddrs, other.Address())
 }
 
-// isYounger reports whether this node was started after the other one of its name. A node that does
-// not say is of an older version, and was there before.
+// isYounger reports whether this node was started after the other one of its name.
 func (c *Cluster) isYounger(other *memberlist.Node, own string) bool {
 	said, err := parseMeta(other.Meta)
 	if err != nil || said.started == c.started {

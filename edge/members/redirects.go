@@ -17,7 +17,7 @@ func (t *SteeringTable) Intake(edge string) *api.Intake {
 	view := t.current.Load()
 	intake, ok := view.intakes[edge]
 	if !ok {
-		intake.Why = cmp.Or(view.off, "it announces no URL for viewers: it is down, stands behind a balancer, has steering.redirect off, or runs an earlier release")
+		intake.Why = cmp.Or(view.off, "it announces no URL for viewers: it is down, stands behind a balancer, or has steering.redirect off")
 	}
 	return &intake
 }
@@ -25,7 +25,7 @@ func (t *SteeringTable) Intake(edge string) *api.Intake {
 // claimsOf returns the sites that an edge has announced.
 func claimsOf(d cluster.Door) (all []reach.Claim) {
 	add := func(site string) {
-		all = append(all, reach.Claim{Edge: d.Name, Site: site, Proves: d.Proves || d.Self})
+		all = append(all, reach.Claim{Edge: d.Name, Site: site})
 	}
 	if d.Public != "" {
 		add(d.Public)
@@ -67,7 +67,7 @@ func (t *SteeringTable) targets(doors []cluster.Door) (others []reach.Target, in
 
 // targetOf returns an edge with the sites at which it has been reached, and why it has not at the others.
 func (t *SteeringTable) targetOf(d cluster.Door) (to reach.Target, faults []string) {
-	to.Edge, to.Legacy = edgeOf(d, ""), !d.Proves
+	to.Edge = edgeOf(d, "")
 	if d.Public == "" && !d.Address.Named {
 		to.Guess, _ = netip.ParseAddr(d.Address.Host) // a name is always the operator's
 	} else {

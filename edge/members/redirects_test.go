@@ -14,7 +14,7 @@ import (
 	"weir/internal/base/synctest"
 )
 
-// threeDoors has two edges that steer, of which e2 runs release 1.0.0, and one that has only joined.
+// threeDoors has two edges that steer, and one that has only joined.
 type threeDoors struct{ used uint8 }
 
 func (c *threeDoors) SetUsed(percent uint8)    { c.used = percent }
@@ -22,7 +22,7 @@ func (*threeDoors) SetAddress(cluster.Address) {}
 
 func (*threeDoors) AppendDoors([]cluster.Door) []cluster.Door {
 	return []cluster.Door{{Name: "e1", Self: true, Public: "https://e1"}, {Name: "e2", Public: "https://e2"},
-		{Name: "e3", Address: cluster.Address{Host: "192.0.2.3", HTTP: 8090, HTTPS: 443}, Proves: true}}
+		{Name: "e3", Address: cluster.Address{Host: "192.0.2.3", HTTP: 8090, HTTPS: 443}}}
 }
 
 func TestOnlyEdgesThatAreReachedGetViewers(t *testing.T) {

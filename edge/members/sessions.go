@@ -119,8 +119,7 @@ func newestSessions(all []api.Session, most int) []api.Session {
 	return append([]api.Session{}, all[:min(len(all), most)]...)
 }
 
-// fetchSessions requests the newest sessions of an edge. One of release 1.0.0 ignores the limit and the words to search
-// for, and sends any 1,000. So both are applied here too.
+// fetchSessions requests the newest sessions of an edge.
 func fetchSessions(ctx context.Context, p cluster.Peer, filter *sessionFilter, limit int) (s api.Sessions, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sessionsTimeout)
 	defer cancel()
@@ -130,20 +129,11 @@ func fetchSessions(ctx context.Context, p cluster.Peer, filter *sessionFilter, l
 	if err != nil {
 		return s, err
 	}
-	if err = json.Unmarshal(text, &s); err != nil {
-		return s, err
-	}
-	sent := len(s.Sessions)
-	found := slices.DeleteFunc(s.Sessions, func(one api.Session) bool { return !filter.finds(&one) })
-	s.All = max(s.All, sent)
-	if len(found) < sent {
-		s.All = len(found)
-	}
-	s.Sessions = newestSessions(found, limit)
-	return s, nil
+	err = json.Unmarshal(text, &s)
+	return s, err
 }
 
-// Serve responds to another edge. One of release 1.0.0 sends no limit.
+// Serve responds to another edge.
 func (l *SessionList) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
 	query, err := url.ParseQuery(req.Query)
 	if err != nil {
@@ -153,7 +143,7 @@ func (l *SessionList) Serve(_ context.Context, req *web.Request) (*web.Response,
 	if err != nil {
 		return nil, err
 	}
-	limit, err := strconv.ParseUint(cmp.Or(query.Get("limit"), strconv.Itoa(api.MaxSessions)), 10, 30)
+	limit, err := strconv.ParseUint(query.Get("limit"), 10, 30)
 	if err != nil {
 		return nil, web.Errorf(http.StatusBadRequest, "read the limit of sessions: %w", err)
 	}

@@ -49,17 +49,12 @@ type sessionTraffic struct{ requests, bytes atomic.Int64 }
 type sessionPeer struct {
 	list    *SessionList
 	traffic *sessionTraffic
-	older   bool // it knows neither the limit nor the search
 }
 
 func (p *sessionPeer) Name() string { return p.list.Edge }
 
 func (p *sessionPeer) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
-	query := req.Query
-	if p.older {
-		query = strings.NewReplacer("limit=", "unknown=", "q=", "unknown=").Replace(query)
-	}
-	resp, err := p.list.Serve(ctx, &web.Request{Query: query})
+	resp, err := p.list.Serve(ctx, &web.Request{Query: req.Query})
 	if err == nil {
 		p.traffic.requests.Add(1)
 		p.traffic.bytes.Add(resp.Body.Len())
@@ -139,14 +134,13 @@ func TestAFilterFindsItsSessionAtAnyEdge(t *testing.T) {
 	}
 }
 
-func TestOlderAndSilentEdgesKeepTheLimit(t *testing.T) {
+func TestASilentEdgeLeavesItsShareToOthers(t *testing.T) {
 	l, peers, _ := sessionCluster(600, 600, 600, 600)
-	peers[0].(*sessionPeer).older = true
 	peers[2] = named("silent")
 	all := listed(t, l, "")
-	ofOlder := slices.DeleteFunc(slices.Clone(all.Sessions), func(s api.Session) bool { return s.Edge != "edge1" })
-	if len(all.Sessions) != api.MaxSessions || all.All != 1800 || len(ofOlder) != 333 || !slices.Equal(all.Silent, []string{"silent"}) {
-		t.Errorf("%d of %d sessions, %d of the older edge, silent: %v", len(all.Sessions), all.All, len(ofOlder), all.Silent)
+	ofOne := slices.DeleteFunc(slices.Clone(all.Sessions), func(s api.Session) bool { return s.Edge != "edge1" })
+	if len(all.Sessions) != api.MaxSessions || all.All != 1800 || len(ofOne) != 333 || !slices.Equal(all.Silent, []string{"silent"}) {
+		t.Errorf("%d of %d sessions, %d of one edge, silent: %v", len(all.Sessions), all.All, len(ofOne), all.Silent)
 	}
 	if found := listed(t, l, "q=viewer-1-oldest"); found.All != 1 || len(found.Sessions) != 1 {
 		t.Errorf("a search finds %d of %d sessions", len(found.Sessions), found.All)

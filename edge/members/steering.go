@@ -158,7 +158,7 @@ func (t *SteeringTable) announce(own *Own) {
 }
 
 func (t *SteeringTable) ownResult(public string) reach.Result {
-	return t.checker.Of(reach.Claim{Edge: t.o.Name, Site: public, Proves: true})
+	return t.checker.Of(reach.Claim{Edge: t.o.Name, Site: public})
 }
 
 // steered returns the edges for content steering.

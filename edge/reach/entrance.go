@@ -28,8 +28,7 @@ type Arrival struct {
 	TLS       bool // of the connection to this edge
 	Forwarded bool // the request has traces of a proxy
 
-	Bound    bool // their token or signed origin is valid only from this address
-	NoLegacy bool // an edge of release 1.0.0 would refuse them
+	Bound bool // their token or signed origin is valid only from this address
 }
 
 // A way is what an arrival shows of where else the viewer can go.

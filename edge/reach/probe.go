@@ -12,7 +12,6 @@ import (
 // A Claim is an edge's word that viewers reach it at a site.
 type Claim struct {
 	Edge, Site string
-	Proves     bool // it responds at [Path]; for an edge of release 1.0.0 any response but a server error counts
 }
 
 // A Prober requests the sites of edges as a new viewer would, and sends no credential.
@@ -49,7 +48,7 @@ func (p *Prober) Probe(ctx context.Context, c Claim) (private bool, _ error) {
 	if err != nil {
 		return false, err
 	}
-	if resp.StatusCode >= http.StatusInternalServerError || c.Proves && !p.Secrets().accept(c, query, string(body)) {
+	if resp.StatusCode >= http.StatusInternalServerError || !p.Secrets().accept(c, query, string(body)) {
 		return false, fmt.Errorf("another server responds there, with status %d", resp.StatusCode)
 	}
 	return private, nil

@@ -116,14 +116,13 @@ func TestAProbeNeedsTheEdgeItselfAndAValidCertificate(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	f("unknown authority", Claim{"e2", server.URL, true})
+	f("unknown authority", Claim{"e2", server.URL})
 	own.AddCert(server.Certificate())
-	f("<nil>", Claim{"e2", server.URL, true})
-	f("not e2.example", Claim{"e2", "https://e2.example", false})
-	f("another server", Claim{"e3", server.URL, true})
-	f("<nil>", Claim{"of 1.0.0", server.URL, false})
+	f("<nil>", Claim{"e2", server.URL})
+	f("not e2.example", Claim{"e2", "https://e2.example"})
+	f("another server", Claim{"e3", server.URL})
 	secrets = Secrets{"of another service"}
-	f("another server", Claim{"e2", server.URL, true})
+	f("another server", Claim{"e2", server.URL})
 }
 
 func TestTheCheckerFollowsAnEdgeThatFails(t *testing.T) {

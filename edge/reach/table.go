@@ -28,10 +28,9 @@ type Table struct {
 // A Target is an edge that viewers can be sent to.
 type Target struct {
 	steering.Edge
-	Sites  []string   // such as "https://edge2.example.com"
-	Guess  netip.Addr // their host, if the edge has chosen that itself; zero: the operator has
-	Given  netip.Addr // their host, if the operator has given an address
-	Legacy bool       // it runs release 1.0.0
+	Sites []string   // such as "https://edge2.example.com"
+	Guess netip.Addr // their host, if the edge has chosen that itself; zero: the operator has
+	Given netip.Addr // their host, if the operator has given an address
 }
 
 // ZoneOf returns the zone from which a viewer should play.
@@ -56,7 +55,7 @@ func (t *Table) For(ctx context.Context, a Arrival, lastResort bool) []steering.
 	edges := make([]steering.Edge, 0, len(t.Others))
 	for i := range t.Others {
 		to := &t.Others[i]
-		if to.Legacy && a.NoLegacy || to.Given.IsValid() && !way.hasVersionOf(to.Given) {
+		if to.Given.IsValid() && !way.hasVersionOf(to.Given) {
 			continue
 		}
 		site := to.site(way.scheme)

@@ -229,12 +229,4 @@ func Away() Neighbour {
 	return func(context.Context, Message, *Response) error { return errAway }
 }
 
-// Older returns a neighbour whose release cannot replace secrets. It receives no message.
-func Older() Neighbour {
-	return func(context.Context, Message, *Response) error { return errOlder }
-}
-
-var (
-	errAway  = errors.New("it is away")
-	errOlder = errors.New("its release cannot replace secrets")
-)
+var errAway = errors.New("it is away")

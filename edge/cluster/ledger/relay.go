@@ -11,7 +11,6 @@ import (
 
 // relayField lists members, separated by spaces. In a request they are those to which the receiver
 // is to relay the records. In the response they are those that have applied all that the request names.
-// Older releases ignore it.
 const relayField = "Weir-Relay"
 
 // syncAll sends new records to every member. Records that are issued during a pass share the next one.

@@ -2,8 +2,8 @@
 //
 // In a large cluster the members form about as many groups as each group has members. The edge sends
 // its request to the first of each group, which relays it to the others. Relays keep no state, and
-// the edge itself asks whichever member a relay has not reached. So a relay that fails, or is of a
-// release that does not relay, costs time and requests but no answer (decision 041).
+// the edge itself asks whichever member a relay has not reached. So a relay that fails
+// costs time and requests but no answer (decision 041).
 package fanout
 
 import (
