@@ -254,8 +254,8 @@ func (s *peerServer) refuseOverloaded() *web.Response {
 }
 
 // serveAfterPurges calls h for a peer's request, unless the peer knows of purges that are not applied
-// here yet: then it refuses. The response of h gets a field that says so, which edges of older versions
-// do not send.
+// here yet: then it refuses. The response of h gets a field that says so, without which an edge of release 1.1
+// discards it.
 func (s *peerServer) serveAfterPurges(ctx context.Context, req *web.Request, h func(context.Context, *web.Request) (*web.Response, error)) (*web.Response, error) {
 	said := req.Header.Get(request.PurgesField)
 	if said == "" {

@@ -159,24 +159,6 @@ func TestSoftPurgedObjectIsStaleOnAllEdges(t *testing.T) {
 	})
 }
 
-// An owner of an older version without support for purges is skipped once there was one.
-func TestOwnerWithoutPurgeSupportIsSkippedAfterAPurge(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		origin := versions()
-		edges, rings := cluster(t, 2, owned("e2"), Options{}, origin)
-		all := books(edges[:1])
-		all[0].others["e2"] = &book{edge: edges[1]}
-		rings[0].peers["e2"].Handler = web.HandlerFunc(answering(200, "old", request.NodeField, "e2", "Cache-Control", "max-age=3600"))
-		if g := get(t, edges[0], "/l/s.m4s"); g.text != "old" {
-			t.Fatal(g.text)
-		}
-		all[0].purge(1)
-		if g := get(t, edges[0], "/l/s.m4s"); g.text != "v1" || len(rings[0].failures()) != 0 {
-			t.Errorf("%q, marked as failing: %v", g.text, rings[0].failures())
-		}
-	})
-}
-
 // Viewers cannot use the header fields for purges, and the ledger only accepts members of the cluster.
 func TestViewersCannotSendPurgeFields(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

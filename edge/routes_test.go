@@ -132,11 +132,10 @@ func TestHostsShareObjectsOnlyWithinARoute(t *testing.T) {
 func TestAPeerWithOtherRoutesNeverAnswers(t *testing.T) {
 	others := map[string]func(other *Edge, wrong web.Handler) web.Handler{
 		"no routes":    func(other *Edge, _ web.Handler) web.Handler { return other.PeerHandler() },
-		"older":        func(other *Edge, _ web.Handler) web.Handler { return other.router.defaultRoute.peerServer },
 		"other name":   withRoute(t, Route{Name: "z", Hosts: []string{"a.example"}}),
 		"other source": withRoute(t, Route{Name: "a", Hosts: []string{"a.example"}, Source: "another bucket"}),
 		"other strip":  withRoute(t, Route{Name: "a", Hosts: []string{"a.example"}, Strip: "/x"}),
-		"too old to read Weir-Purges": func(*Edge, web.Handler) web.Handler {
+		"no echo of the route": func(*Edge, web.Handler) web.Handler {
 			return web.HandlerFunc(answering(200, "flat /x/1.ts", request.NodeField, "e2"))
 		},
 	}

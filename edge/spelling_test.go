@@ -2,7 +2,6 @@ package edge
 
 import (
 	"context"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -102,31 +101,6 @@ func TestAPathWithoutItsTokenStaysBelowItsRoot(t *testing.T) {
 	}
 	if g := ask(t, e, spelt("/t/a.b.c/live/%2bx.ts")); g.text != "/live/%2bx.ts" {
 		t.Errorf("%d %q", g.Status, g.text)
-	}
-}
-
-// Edges of older versions decode each path, and would request another object from the origin. They are
-// skipped, but not marked as failed.
-func TestOlderPeersAreSkippedForPathsTheyMisread(t *testing.T) {
-	origin := &fake{answer: echo}
-	edges, rings := cluster(t, 2, owned("e2"), Options{}, origin)
-	older, asked := rings[0].peers["e2"].Handler, 0
-	rings[0].peers["e2"].Handler = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		asked++
-		path, err := web.CleanPath(web.EscapePath(req.Path)) // as their listener reads it
-		if err != nil {
-			return web.ErrorResponse(web.Errorf(http.StatusBadRequest, "%w", err)), nil
-		}
-		req.Path = path
-		return older.Serve(ctx, req)
-	})
-	for i, path := range []string{"/a+b.ts", "/a%2Bb.ts", "/a(b).ts", "/a%20b.ts"} {
-		if g := ask(t, edges[0], spelt(path)); g.text != path || asked != i+1 {
-			t.Errorf("%s: %d %q, the peer was asked %d times", path, g.Status, g.text, asked)
-		}
-	}
-	if failed := rings[0].failures(); len(failed) > 0 {
-		t.Errorf("%v count as failed", failed)
 	}
 }
 

@@ -198,8 +198,8 @@ func TestTheTreeHoldsWhenAllEdgesAreOverloaded(t *testing.T) {
 	})
 }
 
-// Older releases send no Weir-Tree. The owner serves them all, and refers no edge to them.
-func TestOlderEdgesAreNeitherReferredNorRelays(t *testing.T) {
+// The owner serves all requests without Weir-Tree, and refers no edge to their senders.
+func TestEdgesOutsideTheTreeAreNeitherReferredNorRelays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newBigCluster(t, 64, Options{}, media)
 		for _, r := range c.rings[2:22] {

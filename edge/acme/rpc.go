@@ -18,7 +18,7 @@ import (
 )
 
 // Path is where edges exchange certificates, on their peer listeners. They use POST, which an edge
-// without tls.acme or of an earlier release refuses with 405.
+// without tls.acme refuses with 405.
 const Path = "/-/acme"
 
 const (

@@ -28,7 +28,7 @@ type exchange[R, V any] struct {
 	protocol[R, V]
 	o Options
 
-	// Until when an edge gets no reports: it is down, or of a release without this protocol. Only report uses it.
+	// Until when an edge gets no reports, because it has failed. Only report uses it.
 	skipped map[string]time.Time
 }
 

@@ -168,16 +168,3 @@ func TestTheNextEdgeCountsWhileOneFails(t *testing.T) {
 		}
 	})
 }
-
-// An edge of a release without plays goes on counting places, which the other edges of its release report to it.
-func TestAnEdgeThatKnowsOneProtocolCountsByThat(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		edges := newCluster(4)
-		edges[0].refuses = []string{PlaysPath}
-		share(t, PlaysPath, edges[2], edges[3])
-		share(t, PlacesPath, edges[2], edges[3])
-		if older, next := edges[0].received[PlacesPath], edges[1].received[PlacesPath]; older == 0 || next > 0 {
-			t.Errorf("the older edge got %d reports of places, and the next one %d", older, next)
-		}
-	})
-}

@@ -36,10 +36,6 @@ func (s *Sender) Send(ctx context.Context, cancel context.CancelCauseFunc, h web
 		resp.Close()
 		err = request.ErrTimeout
 	}
-	if err == nil && request.IsPathRefusal(req, who, resp) {
-		resp.Close()
-		err = request.ErrPeerTooOld
-	}
 	// A Handler in this process returns an error where one across the network responds with a status.
 	// Only errors that say that it could not be reached, or was not asked, are failures.
 	if we, ok := errors.AsType[*web.Error](err); ok && we.Status != http.StatusBadGateway && we.Status != http.StatusGatewayTimeout && we.Reason != request.ReasonPool {

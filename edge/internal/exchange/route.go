@@ -24,8 +24,7 @@ type Route struct {
 // routeField has the ID of the route in a request to a peer, and in the response of a peer that has this route.
 const routeField = "Weir-Route"
 
-// routeMark stands before the value of Weir-Purges in such a request. An edge that knows no routes cannot read
-// that, and refuses at once. Otherwise it would take the request for one of its only route.
+// routeMark is what an edge of release 1.1 puts before the value of Weir-Purges in such a request.
 const routeMark = "route:"
 
 // ReasonNoRoute is the reason code for requests that match no route.
@@ -42,7 +41,6 @@ func (r *Route) serve(ctx context.Context, h web.Handler, who string, req *web.R
 	}
 	if r.ID != "" {
 		req.Header.Set(routeField, r.ID)
-		req.Header.Set(request.PurgesField, routeMark+req.Header.Get(request.PurgesField))
 	}
 	resp, err := h.Serve(ctx, req)
 	if err != nil || resp.Get(request.NodeField) == "" { // the caller refuses what no edge has sent

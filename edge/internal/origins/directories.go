@@ -60,7 +60,7 @@ type directories struct {
 // A report is what one origin has said.
 type report struct {
 	*directory.Directory               // nil: none is known
-	none                 bool          // it is no origin of weir, or an older one
+	none                 bool          // it is no origin of weir
 	failing              time.Time     // since when it cannot be read; zero: it can
 	rights               *rights.Rules // the last that it has stated; nil: none
 	asked                bool
@@ -157,7 +157,7 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 			allAsked()
 		}
 		switch {
-		case errors.Is(err, directory.ErrNone): // an origin of weir may have refused a pull key, or is upgraded later
+		case errors.Is(err, directory.ErrNone): // an origin of weir may have refused a pull key
 			for backoff.Sleep(ctx, retryUnknown) && !d.inFleet.Load() && !d.isWeir.Load() && time.Since(began) < retryNone {
 			}
 		case err != nil:

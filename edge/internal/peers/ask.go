@@ -113,7 +113,7 @@ func (p *Stage) askPeerOnce(ctx context.Context, peer Peer, whose func(key strin
 		resp.Close()
 		err = request.ErrOwnerChanged
 	}
-	if err == nil && missesPurges(sent, resp) {
+	if err == nil && missesPurges(resp) {
 		resp.Close()
 		return nil, errMissedPurges
 	}

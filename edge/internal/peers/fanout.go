@@ -40,7 +40,7 @@ func (p *Stage) Admit(req *web.Request, key string) (refusal *web.Response, done
 	done = func() {}
 	depth, names := parseTreeField(req.Header.Get(request.TreeField))
 	if len(names) != 1 {
-		return nil, done // an older release
+		return nil, done // the request is not part of a tree
 	}
 	room := maxFanout - 1 // one place is the next owner's
 	if depth > depthOwner {

@@ -47,7 +47,7 @@ func (p *Stage) askFormer(ctx context.Context, r *request.Request, req *web.Requ
 	if r.Range != nil {
 		fits = r.Range.Matches(resp)
 	}
-	if resp.Get(request.NodeField) == "" || !fits || missesPurges(ask, resp) { // without having applied the purge it may send what was purged
+	if resp.Get(request.NodeField) == "" || !fits {
 		resp.Close()
 		return nil
 	}

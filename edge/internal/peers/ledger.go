@@ -54,9 +54,7 @@ func (p *Stage) withPurgeVersion(req *web.Request) *web.Request {
 	return req
 }
 
-// missesPurges reports whether a peer may have responded without having applied the purges that the
-// request names. Peers of older versions, which do not know the field, always may.
-func missesPurges(req *web.Request, resp *web.Response) bool {
-	return req.Header.Has(request.PurgesField) && resp.Get(request.NodeField) != "" &&
-		(resp.Get(request.RefusedField) == ReasonPurges || resp.Get(request.RefusedField) == "" && resp.Get(request.PurgesField) == "")
+// missesPurges reports whether a peer has refused a request because it has not applied the purges that it names.
+func missesPurges(resp *web.Response) bool {
+	return resp.Get(request.NodeField) != "" && resp.Get(request.RefusedField) == ReasonPurges
 }

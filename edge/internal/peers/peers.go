@@ -256,7 +256,7 @@ func (p *Stage) Shown(ctx context.Context, by, path, query string, header *web.H
 		}
 		return nil, nil
 	}
-	if resp.Status != 200 || resp.Body == nil || resp.Get(request.NodeField) == "" || resp.Get(request.RefusedField) != "" || missesPurges(req, resp) {
+	if resp.Status != 200 || resp.Body == nil || resp.Get(request.NodeField) == "" || resp.Get(request.RefusedField) != "" {
 		resp.Close()
 		return nil, nil
 	}

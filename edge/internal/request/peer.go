@@ -2,8 +2,6 @@ package request
 
 import (
 	"cmp"
-	"errors"
-	"net/http"
 	"strings"
 
 	"weir/internal/transport/web"
@@ -53,8 +51,7 @@ func IsNodeName(s string) bool {
 // use the strict reading.
 const spellingField = "Weir-Spelling"
 
-// emptySegmentPrefix begins the path of a request to a peer if older edges, which know only one
-// reading of a path, would take it for another path: they refuse paths with an empty segment.
+// emptySegmentPrefix begins the path of a request to a peer if that path is not plain.
 const emptySegmentPrefix = "/" + web.EmptySegment
 
 // ForUpstream returns a copy of req as it is sent to who, "origin" or a peer's name: only how the
@@ -87,13 +84,4 @@ func (r *Target) ReadPeerPath(req *web.Request) {
 	if sent := req.Header.Get(spellingField); sent != "" {
 		r.useRawPath(sent)
 	}
-}
-
-// ErrPeerTooOld says that a peer refused a request because of its path. It counts as not asked.
-var ErrPeerTooOld = &web.Error{Status: http.StatusServiceUnavailable, Reason: ReasonPool,
-	Err: errors.New("the peer runs an older version that would misread the path")}
-
-// IsPathRefusal reports whether a response is that of an older peer to a path that it cannot read.
-func IsPathRefusal(req *web.Request, who string, resp *web.Response) bool {
-	return who != "origin" && resp.Status == http.StatusBadRequest && resp.Get(NodeField) == "" && !web.IsPlain(req.Path)
 }
