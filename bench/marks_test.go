@@ -17,10 +17,10 @@ import (
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge"
-	"weir/edge/schedule"
 	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/origin"
+	"weir/playlist"
 )
 
 // A troubled cluster is edges in a ring that is cut in two and mended at random, each
@@ -42,8 +42,8 @@ type troubledEdge struct {
 	origin *laggard
 
 	mu     sync.Mutex
-	told   schedule.Mark // the highest mark that a peer said to it, guarded by mu
-	shown  schedule.Mark // the highest that its viewers saw, guarded by mu
+	told   mark // the highest mark that a peer said to it, guarded by mu
+	shown  mark // the highest that its viewers saw, guarded by mu
 	failed map[string]time.Time
 }
 
@@ -114,8 +114,14 @@ func (l *laggard) Serve(ctx context.Context, req *web.Request) (*web.Response, e
 	return nil, web.Errorf(http.StatusServiceUnavailable, "nothing yet")
 }
 
+// A mark is how far a playlist goes.
+type mark struct {
+	Next  uint64 // the number after the last segment
+	Parts int    // after that segment
+}
+
 // newer reports whether mark m goes farther than n.
-func newer(m, n schedule.Mark) bool {
+func newer(m, n mark) bool {
 	return m.Next > n.Next || m.Next == n.Next && m.Parts > n.Parts
 }
 
@@ -200,16 +206,18 @@ func (w way) Serve(ctx context.Context, req *web.Request) (*web.Response, error)
 }
 
 func (e *troubledEdge) hears(text string) {
-	m, ok := schedule.ParseMark(text)
+	var m mark
+	_, numbers, _ := strings.Cut(text, ";") // after the name of the publishing
+	_, err := fmt.Sscanf(numbers, "%d;%d", &m.Next, &m.Parts)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if ok && newer(m, e.told) {
+	if err == nil && newer(m, e.told) {
 		e.told = m
 	}
 }
 
 // least is how far a playlist is at least that the edge shows from now on.
-func (e *troubledEdge) least() schedule.Mark {
+func (e *troubledEdge) least() mark {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if newer(e.shown, e.told) {
@@ -218,7 +226,7 @@ func (e *troubledEdge) least() schedule.Mark {
 	return e.told
 }
 
-func (e *troubledEdge) shows(m schedule.Mark) {
+func (e *troubledEdge) shows(m mark) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if newer(m, e.shown) {
@@ -279,7 +287,7 @@ type mover struct {
 	c     *troubled
 	path  string
 	rules bench.Rulebook
-	seen  schedule.Mark
+	seen  mark
 	rnd   *rand.Rand
 
 	answers, failures atomic.Int64
@@ -293,7 +301,7 @@ func (m *mover) step(ctx context.Context) {
 		return
 	}
 	query := ""
-	if m.seen.Known() && m.rnd.IntN(2) == 0 {
+	if m.seen != (mark{}) && m.rnd.IntN(2) == 0 {
 		query = fmt.Sprintf("_HLS_msn=%d", m.seen.Next)
 		if m.seen.Parts > 0 {
 			query += fmt.Sprintf("&_HLS_part=%d", m.seen.Parts)
@@ -311,12 +319,15 @@ func (m *mover) step(ctx context.Context) {
 		m.failures.Add(1)
 		return
 	}
-	l, err := schedule.Scan(text)
+	l, err := playlist.ParseUpdate(text)
 	if err != nil {
 		m.c.t.Errorf("%s: %v", e.name, err)
 		return
 	}
-	got := schedule.Mark{Publishing: resp.Get("Weir-Publishing"), Next: l.Next(), Parts: l.Tail}
+	got := mark{Next: l.Next()}
+	if l.Partial != nil {
+		got.Parts = len(l.Partial.Parts)
+	}
 	if newer(least, got) && query == "" { // by a number he may get what he has not seen where there is no more
 		m.c.t.Errorf("%s?%s at %s: shown up to %d.%d, although %d.%d was heard of", m.path, query, e.name, got.Next, got.Parts, least.Next, least.Parts)
 	}
