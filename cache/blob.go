@@ -5,7 +5,7 @@ import (
 	"io"
 	"sync/atomic"
 
-	"weir/cache/shelf"
+	"weir/cache/internal/shelf"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"
 )

@@ -39,7 +39,7 @@ import (
 
 	"weir/cache/internal/header"
 	"weir/cache/internal/purge"
-	"weir/cache/shelf"
+	"weir/cache/internal/shelf"
 	"weir/internal/base/faultlog"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"

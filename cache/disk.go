@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/cache/internal/purge"
-	"weir/cache/shelf"
+	"weir/cache/internal/shelf"
 	"weir/internal/storage/disk"
 	"weir/internal/transport/web"
 )

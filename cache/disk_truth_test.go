@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/cache/shelf"
+	"weir/cache/internal/shelf"
 	"weir/internal/base/synctest"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/web"

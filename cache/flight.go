@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"weir/cache/internal/purge"
-	"weir/cache/shelf"
+	"weir/cache/internal/shelf"
 	"weir/internal/base/redact"
 	"weir/internal/transport/web"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/cache/shelf"
+	"weir/cache/internal/shelf"
 )
 
 // Load is what the cache uses that cannot be evicted. It is cheaper than [Stats], for load

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cache/shelf"
+	"weir/cache/internal/shelf"
 	"weir/internal/transport/web"
 )
 

@@ -12,7 +12,7 @@ import (
 	"weir/bench/tier"
 	"weir/edge/internal/live"
 	"weir/edge/internal/playlistio"
-	"weir/edge/schedule"
+	"weir/edge/internal/schedule"
 	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/edge/schedule"
+	"weir/edge/internal/schedule"
 	"weir/internal/base/synctest"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"

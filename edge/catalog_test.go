@@ -14,8 +14,8 @@ import (
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/playlistio"
+	"weir/edge/internal/visits"
 	"weir/edge/streams"
-	"weir/edge/visits"
 	"weir/internal/base/synctest"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/web"

@@ -9,7 +9,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/edge/schedule"
+	"weir/edge/internal/schedule"
 	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )

@@ -9,7 +9,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/audience"
-	"weir/edge/visits"
+	"weir/edge/internal/visits"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/spool"

@@ -12,9 +12,9 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/internal/request"
+	"weir/edge/internal/visits"
 	"weir/edge/streams"
 	"weir/edge/subscribers"
-	"weir/edge/visits"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/subscriber"

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unique"
 
-	"weir/edge/visits"
+	"weir/edge/internal/visits"
 	"weir/internal/transport/limit"
 )
 

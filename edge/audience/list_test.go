@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/edge/visits"
+	"weir/edge/internal/visits"
 	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/token"

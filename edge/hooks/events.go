@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/edge/visits"
+	"weir/edge/internal/visits"
 	"weir/internal/base/backoff"
 )
 

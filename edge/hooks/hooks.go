@@ -20,7 +20,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/edge/visits"
+	"weir/edge/internal/visits"
 	"weir/internal/base/loop"
 )
 

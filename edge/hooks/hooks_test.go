@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"weir/edge/visits"
+	"weir/edge/internal/visits"
 	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )

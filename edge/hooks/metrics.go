@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/edge/visits"
+	"weir/edge/internal/visits"
 	"weir/internal/base/metric"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"weir/edge/cluster"
+	"weir/edge/internal/visits"
 	"weir/edge/subscribers"
-	"weir/edge/visits"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 )

@@ -94,7 +94,7 @@ func TestChangesPickTheirTiers(t *testing.T) {
 	f("origin/ingest.go", "origin")
 	f("origin/internal/channel/live/playlist.go", "origin players")
 	f("origin/internal/output/muxed/chunk.go", "origin players devices")
-	f("docs/edges.md cache/shelf/new.go", "edge docs")
+	f("docs/edges.md cache/internal/shelf/new.go", "edge docs")
 	f("ui/src/player/main.tsx", "app")
 	f("ui/src/design/base.css", "app admin")
 	f("docs/install.md", "deploy docs")

@@ -8,8 +8,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"weir/edge/internal/visits"
 	"weir/edge/streams"
-	"weir/edge/visits"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/web"
 )

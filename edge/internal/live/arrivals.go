@@ -8,7 +8,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/edge/schedule"
+	"weir/edge/internal/schedule"
 	"weir/internal/transport/web"
 )
 

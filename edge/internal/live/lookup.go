@@ -6,7 +6,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/edge/schedule"
+	"weir/edge/internal/schedule"
 	"weir/playlist"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
+	"weir/edge/internal/schedule"
 	"weir/edge/internal/stitch"
-	"weir/edge/schedule"
 	"weir/internal/transport/web"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/edge/schedule"
+	"weir/edge/internal/schedule"
 	"weir/internal/base/redact"
 	"weir/internal/transport/web"
 )

@@ -3,8 +3,8 @@ package live
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/edge/internal/schedule"
 	"weir/edge/internal/stitch"
-	"weir/edge/schedule"
 	"weir/internal/base/metric"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/edge/schedule"
+	"weir/edge/internal/schedule"
 	"weir/internal/format/dash"
 	"weir/internal/transport/web"
 	"weir/token"

@@ -7,7 +7,7 @@ import (
 
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
-	"weir/edge/schedule"
+	"weir/edge/internal/schedule"
 	"weir/internal/transport/web"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/edge/schedule"
+	"weir/edge/internal/schedule"
 	"weir/internal/protocol/contentkey"
 	"weir/playlist"
 )

@@ -11,7 +11,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
-	"weir/edge/schedule"
+	"weir/edge/internal/schedule"
 	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 	"weir/playlist"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/edge/schedule"
+	"weir/edge/internal/schedule"
 	"weir/internal/format/dash"
 	"weir/internal/media"
 	"weir/internal/transport/web"

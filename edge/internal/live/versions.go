@@ -7,7 +7,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/edge/schedule"
+	"weir/edge/internal/schedule"
 )
 
 // versionTable remembers under which cache keys the newest versions of playlists are stored. So a

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/edge/schedule"
+	"weir/edge/internal/schedule"
 )
 
 // Once the schedule has forgotten a rendition, its former newest version does not outrank what comes next.
