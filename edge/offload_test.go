@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weir/edge/cdn"
-	"weir/edge/streams"
 	"weir/internal/base/synctest"
+	"weir/internal/protocol/streams"
 	"weir/internal/protocol/subscriber"
 	"weir/token"
 )

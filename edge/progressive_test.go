@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/edge/streams"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/presence"
 	"weir/internal/protocol/progressive"
+	"weir/internal/protocol/streams"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
 	"weir/token"

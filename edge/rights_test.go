@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"weir/edge/streams"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/contentkey"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/rights"
+	"weir/internal/protocol/streams"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
 	"weir/token"

@@ -25,8 +25,8 @@ import (
 	"weir/edge/purge"
 	"weir/edge/steering"
 	"weir/edge/streamlimit"
-	"weir/edge/streams"
 	"weir/internal/base/synctest"
+	"weir/internal/protocol/streams"
 	"weir/internal/transport/web"
 	"weir/token"
 )

@@ -13,7 +13,7 @@ import (
 
 	"weir/edge/cluster"
 	"weir/edge/cluster/ledger"
-	"weir/edge/streams"
+	"weir/internal/protocol/streams"
 	"weir/internal/transport/web"
 )
 

@@ -3,7 +3,7 @@ package streamlimit
 import (
 	"time"
 
-	"weir/edge/streams"
+	"weir/internal/protocol/streams"
 )
 
 // A protocol is one way to count streams. R is the report of one stream, and V the verdict on a batch of them.

@@ -15,8 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/cluster"
-	"weir/edge/streams"
 	"weir/internal/base/synctest"
+	"weir/internal/protocol/streams"
 	"weir/internal/transport/web"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/edge/streams"
+	"weir/internal/protocol/streams"
 	"weir/internal/transport/web"
 	"weir/token"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"weir/edge/internal/visits"
-	"weir/edge/streams"
+	"weir/internal/protocol/streams"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/web"
 )

@@ -8,8 +8,8 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/edge/streams"
 	"weir/edge/subscribers"
+	"weir/internal/protocol/streams"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/web"
 	"weir/playlist"
