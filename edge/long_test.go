@@ -17,9 +17,9 @@ import (
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/live"
+	"weir/internal/format/m3u8/rewrite"
 	"weir/internal/transport/web"
 	"weir/playlist"
-	"weir/playlist/rewrite"
 )
 
 // pastOf returns a playlist of that many hours of recording, as weir's origin writes it.

@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"weir/internal/format/m3u8/syntax"
 	"weir/internal/format/scte35"
-	"weir/playlist/internal/syntax"
 )
 
 // Broadcast encoders mark advertising breaks with tags that are in no version of HLS, before the

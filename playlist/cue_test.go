@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // message is an SCTE 35 message of this command and these descriptors, without its sum.

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // DateRange is EXT-X-DATERANGE (HLSbis 4.4.5.1): a range of wall-clock time with attributes.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // Directives are the delivery directives of a playlist request (HLSbis 6.2.5). Without directives

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // Limits of what is parsed, beside MaxBytes. A playlist that exceeds them is an error.

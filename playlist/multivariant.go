@@ -3,7 +3,7 @@ package playlist
 import (
 	"strconv"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // Multivariant is a multivariant playlist: the variants of a presentation, best first or in

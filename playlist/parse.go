@@ -7,7 +7,7 @@ import (
 
 	"github.com/grafov/m3u8"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // grafov/m3u8 is archived and implements HLS up to version 5. It only gets text that was checked

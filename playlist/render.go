@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // Append appends the playlist's text to dst and returns it. It allocates only to grow dst. Any

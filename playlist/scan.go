@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // mediaScan reads a media playlist before grafov's parser does. It checks the syntax with errors

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // dateRange reads EXT-X-DATERANGE. "Clients SHOULD ignore EXT-X-DATERANGE tags with illegal syntax"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // low reads the low-latency tags.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // multiScan is to multivariant playlists what mediaScan is to media playlists.

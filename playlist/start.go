@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // Start is EXT-X-START (HLSbis 4.4.2.2): where players begin. Without it they begin near the end of

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 const (

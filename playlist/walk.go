@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // WalkMedia parses a media playlist of at most MaxPushed bytes, as that of a long film, and calls visit for each

@@ -16,8 +16,8 @@ import (
 
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
+	"weir/internal/format/m3u8/rewrite"
 	"weir/playlist"
-	"weir/playlist/rewrite"
 )
 
 // A viewer who starts an event over after four hours gets its playlist with their token in each URI, whatever their

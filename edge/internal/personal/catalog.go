@@ -12,8 +12,8 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/internal/base/redact"
+	"weir/internal/format/m3u8/rewrite"
 	"weir/internal/transport/web"
-	"weir/playlist/rewrite"
 )
 
 const (

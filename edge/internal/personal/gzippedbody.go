@@ -6,8 +6,8 @@ import (
 	"io"
 	"sync"
 
+	"weir/internal/format/m3u8/rewrite"
 	"weir/internal/transport/web"
-	"weir/playlist/rewrite"
 )
 
 // maxCopied is the largest gzipped playlist, in bytes, that is copied for a viewer, to be sent in one

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"weir/edge/internal/playlistio"
+	"weir/internal/format/m3u8/rewrite"
 	"weir/internal/transport/web"
-	"weir/playlist/rewrite"
 	"weir/token"
 )
 

@@ -7,10 +7,10 @@ import (
 	"fmt"
 
 	"weir/edge/internal/playlistio"
+	"weir/internal/format/m3u8/rewrite"
 	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 	"weir/playlist"
-	"weir/playlist/rewrite"
 	"weir/token"
 )
 

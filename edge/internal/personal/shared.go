@@ -11,9 +11,9 @@ import (
 	"net/http"
 	"sort"
 
+	"weir/internal/format/m3u8/rewrite"
 	"weir/internal/storage/spill"
 	"weir/internal/transport/web"
-	"weir/playlist/rewrite"
 )
 
 // Hole stands for a viewer's credentials in the text of a [Shared].

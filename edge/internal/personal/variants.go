@@ -11,8 +11,8 @@ import (
 
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/quality"
+	"weir/internal/format/m3u8/rewrite"
 	"weir/internal/transport/web"
-	"weir/playlist/rewrite"
 	"weir/token"
 )
 

@@ -22,9 +22,9 @@ import (
 	"weir/edge/internal/quality"
 	"weir/edge/internal/request"
 	"weir/internal/format/dash"
+	"weir/internal/format/m3u8/rewrite"
 	"weir/internal/transport/web"
 	"weir/playlist"
-	"weir/playlist/rewrite"
 	"weir/token"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/internal/base/redact"
+	"weir/internal/format/m3u8/rewrite"
 	"weir/internal/transport/web"
 	"weir/playlist"
-	"weir/playlist/rewrite"
 )
 
 // MaxTextBytes is the longest playlist that is rewritten for single viewers, in bytes of text, and

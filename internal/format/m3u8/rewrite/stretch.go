@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"hash/crc32"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // Limits of the length that [Cut] returns, in bytes; the last stretch may be shorter. Between them

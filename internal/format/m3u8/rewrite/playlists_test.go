@@ -10,7 +10,7 @@ import (
 // playlists returns the playlists of all cases that package playlist is tested with.
 func playlists(t testing.TB) (all [][]byte) {
 	t.Helper()
-	files, err := filepath.Glob("../testdata/*.txt")
+	files, err := filepath.Glob("../../../../playlist/testdata/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no cases in ../testdata: %v", err)
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/format/m3u8/rewrite"
 	"weir/playlist"
-	"weir/playlist/rewrite"
 )
 
 // A steering server can name each variant, its sound and its I-frames, whoever wrote the

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // Define appends a playlist to dst in which every URI gets the named query parameter of the

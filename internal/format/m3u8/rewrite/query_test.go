@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/format/m3u8/rewrite"
 	"weir/playlist"
-	"weir/playlist/rewrite"
 )
 
 // A viewer whose token came in the query gets every segment, map and key with it.

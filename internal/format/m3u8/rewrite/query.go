@@ -6,7 +6,7 @@ package rewrite
 import (
 	"bytes"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // A Mark is a place in a playlist where a query can be inserted into a URI.

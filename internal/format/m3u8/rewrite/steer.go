@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strings"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // Steer appends a multivariant playlist to dst with the tags for Content Steering (HLSbis 4.4.6.6):

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/format/m3u8/rewrite"
 	"weir/playlist"
-	"weir/playlist/rewrite"
 )
 
 const ladderOfThree = `#EXTM3U

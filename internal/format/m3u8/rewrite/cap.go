@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/playlist/internal/syntax"
+	"weir/internal/format/m3u8/syntax"
 )
 
 // Cap appends a multivariant playlist to dst without the variants with more lines than height, or a
