@@ -123,6 +123,7 @@ var paths = map[string][]tier.Name{
 	"internal/format/duration":  {docs},
 	"internal/format/imagefile": {origin},
 	"internal/format/language":  {encoder},
+	"internal/format/m3u8":      {players, origin, edge},
 	"internal/format/mpegts":    {encoder, origin},
 	"internal/format/plaintext": {edge, origin},
 	"internal/format/scte35":    {encoder, origin},
@@ -144,6 +145,7 @@ var paths = map[string][]tier.Name{
 	"internal/protocol/progressive": {origin, edge, players},
 	"internal/protocol/rights":      {origin, edge},
 	"internal/protocol/seam":        {encoder, origin},
+	"internal/protocol/streams":     {edge},
 	"internal/protocol/subscriber":  {origin, edge},
 	"internal/protocol/viewerapi":   {app},
 
@@ -253,7 +255,7 @@ func isSuite(dir string) bool {
 // concurrent are the packages, with those below them, whose short tests make race runs.
 var concurrent = []string{
 	"cache", "edge", "encoder", "node", "origin", "token", "internal/base/loadcache",
-	"internal/protocol/presence", "internal/protocol/progressive", "internal/protocol/subscriber",
+	"internal/protocol/presence", "internal/protocol/progressive", "internal/protocol/streams", "internal/protocol/subscriber",
 	"internal/storage/records", "internal/storage/seglog", "internal/transport",
 }
 
