@@ -799,7 +799,7 @@ clients:
 # state. (all live)
 overload:
   # The bytes a second that this machine can send to viewers and edges, such as 1150MB
-  # for an uplink of 10 Gbit/s. With 0B an edge on Linux detects the speed of its
+  # for an uplink of 10 Gbit/s. With 0B an edge detects the speed of its
   # uplink, and refuses no running session for it.
   bandwidth: 0B
   # How many requests may be in flight, without those that wait for the next part of a

@@ -31,9 +31,6 @@ func (n *Node) openAdmin(address string) (err error) {
 // listener does, so that the next node on that address finds the name free.
 func (n *Node) issuePass() {
 	issuer, err := pass.Listen(n.addrs.Admin)
-	if errors.Is(err, errors.ErrUnsupported) {
-		return
-	}
 	if err != nil {
 		n.log.Warn("commands need --admin-token for this node, even on its machine", "error", err)
 		return

@@ -100,7 +100,7 @@ func memoryLimit(root string) (limit int64, from string) {
 // process's memory limit, and collects garbage only when there is enough of it.
 func (n *Node) limitHeap(slab *spool.Slab) {
 	life, log := n.life, n.log
-	if runtime.GOOS == "linux" && !slab.Sends() {
+	if !slab.Sends() {
 		log.Warn("memory: segments are copied when they are sent, which costs more processor time: the system refused to map so much memory (memfd, RLIMIT_AS, vm.overcommit_memory)")
 	}
 	if there, on := spool.LargePages(); there && !on && slab.Sends() {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -25,12 +24,6 @@ func TestEdgesShareAPort(t *testing.T) {
 		c := edgeConfig(origin.URL)
 		c.Name, c.Listen, c.SharePort = name, listen, share
 		return NewEdge(Options[config.Edge]{Config: c, Registry: prometheus.NewRegistry()})
-	}
-	if runtime.GOOS != "linux" {
-		if _, err := open("a", "127.0.0.1:0", true); err == nil || !strings.Contains(err.Error(), "share_port") {
-			t.Errorf("shared where nothing can be: %v", err)
-		}
-		return
 	}
 	first, err := open("a", "127.0.0.1:0", true)
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"runtime"
 	"sync"
 	"syscall"
 	"testing"
@@ -70,7 +69,7 @@ const offlineKey = "WEIR_TEST_OFFLINE"
 // reach no other machine. It is for TestMain. The tests find the weir under test by [BinaryKey].
 func Offline(m *testing.M) int {
 	flag.Parse()
-	if testing.Short() || runtime.GOOS != "linux" || os.Getenv(offlineKey) != "" {
+	if testing.Short() || os.Getenv(offlineKey) != "" {
 		return m.Run()
 	}
 	return WithBinary(func(weir string) int {

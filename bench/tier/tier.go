@@ -83,7 +83,7 @@ func Unraced(t testing.TB) {
 	}
 }
 
-// Unsupported skips a test for what the operating system or the processor cannot do. A tool that
+// Unsupported skips a test for what the kernel or the CPU cannot do. A tool that
 // could be installed is a case for [Need].
 func Unsupported(t testing.TB, why ...any) {
 	t.Helper()

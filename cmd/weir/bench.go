@@ -39,7 +39,7 @@ func (benchConnectionsCmd) Help() string {
 	return `Starts an origin, as many edges as it takes on one port, and clients that each hold thousands of
 connections, all on loopback. Each connection asks once for a playlist of 2 KiB that is in the cache,
 and then idles; when all are open, requests go on being made on some of them. Everything that is
-started ends with the command. Linux only.
+started ends with the command.
 
 Over TLS each viewer sends a browser's header fields and a token of its own in the path, and at the
 end each connection has to answer another request.
@@ -95,7 +95,7 @@ func (benchPlayersCmd) Help() string {
 	return `Starts an origin, an encoder that pushes one rendition by chunks, an edge, and players, all on
 loopback. Each player has its own token and one HTTP/2 connection, on which it keeps a blocking playlist
 request and a request for the hinted part waiting. A part is timed from when the encoder sends it until
-the last player has all of it. Everything that is started ends with the command. Linux only.
+the last player has all of it. Everything that is started ends with the command.
 
 Exit codes: 0 every player got every part, 1 not so, 2 wrong command line.
 
@@ -139,7 +139,7 @@ func (benchStormCmd) Help() string {
 	return `Starts an origin, as many edges as it takes on one port, and clients, all on loopback. Watchers
 request a cached playlist ten times a second over HTTP/2. Then the other viewers all connect at once:
 each makes a TLS handshake and one request with its own token, waits a minute at most and does not try
-again. Everything that is started ends with the command. Linux only.
+again. Everything that is started ends with the command.
 
 Exit codes: 0 all viewers were served, 1 not so, 2 wrong command line.
 

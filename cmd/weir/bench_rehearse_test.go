@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -162,9 +161,6 @@ func TestARehearsalTakesEachStepAndLeavesNothing(t *testing.T) {
 
 // However a rehearsal ends, its subscribers go, and those of one that runs stay.
 func TestAnInterruptedRehearsalLeavesNothing(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		tier.Unsupported(t, "only Linux tells that the process of a rehearsal is gone")
-	}
 	v := newVenue(t, roomyEdge, "match")
 	running, log := v.startRehearsal()
 	during := v.subscribers()

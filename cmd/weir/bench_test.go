@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/url"
 	"os"
-	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -36,12 +35,6 @@ func TestIdleViewersAreHeldAndServed(t *testing.T) {
 	tier.In(t, tier.Timing)
 	t.Setenv(asWeir, "1")
 	code, out, errs := weir(t, "", "bench", "connections", "--count", "400", "--edges", "2", "--for", "1s", "--json")
-	if runtime.GOOS != "linux" {
-		if code != 1 || !strings.Contains(errs, "Linux") {
-			t.Error(code, errs)
-		}
-		return
-	}
 	var r crowd.Report
 	if err := json.Unmarshal([]byte(out), &r); err != nil || code != 0 {
 		t.Fatalf("exit code %d, %v:\n%s%s", code, err, out, errs)
@@ -56,9 +49,6 @@ func TestIdleViewersAreHeldAndServed(t *testing.T) {
 // An operator who interrupts a measurement has their machine back.
 func TestAnInterruptedMeasurementLeavesNothing(t *testing.T) {
 	tier.Long(t)
-	if runtime.GOOS != "linux" {
-		return // it does not even begin
-	}
 	t.Setenv(asWeir, "1")
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()

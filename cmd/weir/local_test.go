@@ -4,11 +4,9 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 
-	"weir/bench/tier"
 	"weir/node/statedir"
 )
 
@@ -80,9 +78,6 @@ func TestATokenGoesOnlyToItsOwnNode(t *testing.T) {
 }
 
 func TestThePackagesTokenIsUsedWhileItsNodeListens(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		tier.Unsupported(t, "only Linux tells who listens on a port")
-	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

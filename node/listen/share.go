@@ -6,8 +6,8 @@ import (
 	"syscall"
 )
 
-// errNotShared is returned on systems without SO_REUSEPORT as Linux has it.
-var errNotShared = errors.New("this system does not distribute the connections to one port among processes, as Linux does: delete share_port")
+// errNotShared is returned by a kernel without SO_REUSEPORT.
+var errNotShared = errors.New("this kernel does not distribute the connections to one port among processes: delete share_port")
 
 // socketConfig returns how to open a listening socket. With share other processes may listen on the
 // same port.

@@ -9,7 +9,6 @@ import (
 	"os/user"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,18 +42,13 @@ func Advice(err error, own ...string) (lines []string) {
 }
 
 func portAdvice(network, port, refusal string) string {
-	linux := runtime.GOOS == "linux"
 	switch number, _ := strconv.Atoi(port); {
-	case strings.HasSuffix(refusal, "in use") && linux:
-		return fmt.Sprintf("%s port %s is taken. Root sees by which program: ss -l%cnp 'sport = :%s'", strings.ToUpper(network), port, network[0], port)
 	case strings.HasSuffix(refusal, "in use"):
-		return fmt.Sprintf("%s port %s is taken. Root sees by which program: lsof -nP -i %s:%s", strings.ToUpper(network), port, network, port)
+		return fmt.Sprintf("%s port %s is taken. Root sees by which program: ss -l%cnp 'sport = :%s'", strings.ToUpper(network), port, network[0], port)
 	case strings.HasSuffix(refusal, "address"):
 		return "this machine does not have that address. To listen on all that it has, leave out the host: :" + port
 	case number >= 1024:
 		return "a security policy, such as SELinux, forbids port " + port + ": see the system's audit log"
-	case !linux:
-		return "port " + port + " is for root only: choose one from 1024 on"
 	}
 	program, err := os.Executable()
 	if err != nil {

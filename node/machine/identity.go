@@ -19,7 +19,7 @@ func Host() string {
 
 // Network returns a text that those processes of a [Host] share which have the same interfaces.
 func Network() string {
-	name, _ := os.Readlink("/proc/self/ns/net") // only Linux has it
+	name, _ := os.Readlink("/proc/self/ns/net") // a sandbox may hide it
 	return name
 }
 

@@ -13,7 +13,7 @@ import (
 
 // ServiceListens reports whether there are listeners on the TCP port of an address, and all of them belong to the
 // package's user or to the owner of a file. Any user can listen on the port of a service that is stopped, and must not
-// receive the secret in that file. Only Linux tells: elsewhere it reports false.
+// receive the secret in that file.
 func ServiceListens(address, file string) bool {
 	_, text, _ := net.SplitHostPort(address)
 	port, err := strconv.Atoi(text)
@@ -42,7 +42,7 @@ func ServiceListens(address, file string) bool {
 func listenerOwners(table string, port int) (uids []string) {
 	f, err := os.Open(table)
 	if err != nil {
-		return nil // there is no IPv6, or no Linux
+		return nil // there is no IPv6
 	}
 	defer f.Close()
 	const local, state, uid, listening = 1, 3, 7, "0A"

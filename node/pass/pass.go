@@ -2,8 +2,7 @@
 // visitors. Each node hands out a random pass on a Unix socket that is named after its admin listener.
 //
 // It promises that only those two users receive a pass, and that a pass is worth nothing at another listener or after
-// the node has stopped. The socket has an abstract name: it needs no directory, and ends with its process. Only Linux
-// has such names. Elsewhere there are no passes.
+// the node has stopped. The socket has an abstract name: it needs no directory, and ends with its process.
 package pass
 
 import (
@@ -41,11 +40,8 @@ type Issuer struct {
 	user   int // who receives it, beside root
 }
 
-// Listen opens the socket for the listener at an address. The error is [errors.ErrUnsupported] if the system has none.
+// Listen opens the socket for the listener at an address.
 func Listen(address string) (*Issuer, error) {
-	if !supported {
-		return nil, errors.ErrUnsupported
-	}
 	listener, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return nil, err
@@ -113,7 +109,7 @@ func For(admin string) (to, handedOut string) {
 // Fetch returns the pass of the node that listens at an address of loopback; "": there is none for this user.
 // Any user can take the name of a socket that is free, but learns nothing by it: a command sends nothing there.
 func Fetch(address netip.AddrPort) string {
-	if !supported || !address.Addr().IsLoopback() {
+	if !address.Addr().IsLoopback() {
 		return ""
 	}
 	if pass := read(socketOf(address)); pass != "" {

@@ -7,8 +7,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const supported = true
-
 // peerOf returns the user at the other end of a connection, by the kernel's word.
 func peerOf(conn *net.UnixConn) (user int, err error) {
 	raw, err := conn.SyscallConn()

@@ -65,7 +65,7 @@ func (s *scratch) named(err error) error {
 // checkRoom returns an error if fewer bytes are free.
 func (s *scratch) checkRoom(least int64) error {
 	free, err := s.fs.Free(s.dir)
-	if err == nil && free >= 0 && free < least {
+	if err == nil && free < least {
 		err = blob.ErrNoSpace
 	}
 	return s.named(err)

@@ -172,14 +172,14 @@ func (l *links) speed() int64 {
 }
 
 func isVirtual() bool {
-	text, _ := os.ReadFile("/proc/cpuinfo") // only Linux has it
+	text, _ := os.ReadFile("/proc/cpuinfo") // a sandbox may hide it
 	return strings.Contains(string(text), " hypervisor")
 }
 
 // readCounters returns the bytes that each interface has sent.
 func readCounters() map[string]int64 {
 	const sentBytes = 8
-	text, _ := os.ReadFile("/proc/net/dev") // only Linux has it
+	text, _ := os.ReadFile("/proc/net/dev") // a sandbox may hide it
 	counters := map[string]int64{}
 	for line := range strings.Lines(string(text)) {
 		name, rest, _ := strings.Cut(line, ":")

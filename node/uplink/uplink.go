@@ -2,8 +2,7 @@
 //
 // It reads the speed of the viewers' interface and of its shaper, and learns a lower limit further on from the kernel's
 // statistics of their TCP connections. It promises that requests cost no more for it, that connections within the
-// machine do not count, and that viewers who read slowly, and the slow line of one household, teach it nothing. It works on
-// Linux only.
+// machine do not count, and that viewers who read slowly, and the slow line of one household, teach it nothing.
 package uplink
 
 import (

@@ -26,7 +26,7 @@ func (r Room) check(n int64) error {
 	if err != nil {
 		return fmt.Errorf("read the free space of the disk: %w", err)
 	}
-	if left := free - r.KeepFree - roomSlack; free >= 0 && n > left {
+	if left := free - r.KeepFree - roomSlack; n > left {
 		return api.Errorf(http.StatusInsufficientStorage, "disk_full", "there is no room in %s: store.keep_free leaves %d bytes, and %d are needed; free some room, or lower it", r.Dir, max(left, 0), n)
 	}
 	return nil

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -88,9 +87,6 @@ func TestRTMPAddsSilenceToVideoWithoutAudio(t *testing.T) {
 // What is sent here would take minutes to fill the socket.
 func TestATargetThatAcceptsAndThenTakesNothingFails(t *testing.T) {
 	tier.Long(t)
-	if runtime.GOOS != "linux" {
-		tier.Unsupported(t, "TCP_USER_TIMEOUT")
-	}
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

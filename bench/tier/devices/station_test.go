@@ -10,7 +10,6 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -34,9 +33,6 @@ type station struct {
 func newStation(t *testing.T, channels string) *station {
 	t.Helper()
 	tier.Long(t)
-	if runtime.GOOS != "linux" {
-		tier.Unsupported(t, "network namespaces are Linux's")
-	}
 	tier.Need(t, "ffmpeg")
 	config := fmt.Sprintf("origin: {catalog: {max_age: 1s}, vod: {preset: veryfast}, channels: {%s}}", channels)
 	return &station{served.Start(t, served.Options{Weir: os.Getenv(tier.BinaryKey), Config: config, OnlyWarnings: true}), t}

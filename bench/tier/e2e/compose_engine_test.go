@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -47,9 +46,6 @@ func awaitTurnForEngine(t *testing.T) {
 // the reason.
 func startEngine(t *testing.T, ctx context.Context) *engine {
 	t.Helper()
-	if runtime.GOOS != "linux" {
-		tier.Unsupported(t, "images are made of this machine's FFmpeg and libraries, which needs Linux")
-	}
 	tier.Need(t, "ffmpeg", "prometheus") // to make images of
 	e := docker(ctx)
 	if e == nil {

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"runtime"
 	"testing"
 
 	"weir/bench/tier"
@@ -61,10 +60,7 @@ var why string
 // needHosts ends a test of what a loopback address cannot do.
 func needHosts(t testing.TB) {
 	t.Helper()
-	switch {
-	case runtime.GOOS != "linux":
-		tier.Unsupported(t, why)
-	case why != "":
+	if why != "" {
 		t.Fatalf("no hosts to cut off from each other: %s", why)
 	}
 }

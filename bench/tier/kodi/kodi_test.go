@@ -12,7 +12,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -73,9 +72,6 @@ type channel struct {
 // pauses and starts over on a scheduled channel.
 func TestKodiPlaysLiveAndCatchUpAsASubscriber(t *testing.T) {
 	tier.Long(t)
-	if runtime.GOOS != "linux" {
-		tier.Unsupported(t, "network namespaces are Linux's")
-	}
 	tier.Need(t, "kodi", "Xvfb", "ffmpeg")
 	ctx := t.Context()
 	must := func(_ any, err error) {

@@ -56,9 +56,6 @@ func runIsolated(m *testing.M) (code int, err error) {
 	if err := errors.Join(os.Chmod(dir, 0o755), os.Setenv(binKey, dir)); err != nil {
 		return 0, err
 	}
-	if isolated() == nil {
-		return m.Run(), nil
-	}
 	cmd := exec.Command(os.Args[0], os.Args[1:]...)
 	cmd.Env = append(os.Environ(), insideKey+"=1")
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
@@ -105,7 +102,7 @@ func needPods(t *testing.T) {
 	t.Helper()
 	need(t, "ip", "nft", "nsenter", "setpriv", "ffmpeg", "promtool")
 	if os.Getenv(insideKey) == "" {
-		t.Fatal("pods need the right to make namespaces: root on Linux")
+		t.Fatal("pods need the right to make namespaces: run as root")
 	}
 }
 

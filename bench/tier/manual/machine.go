@@ -88,7 +88,7 @@ func On(t *testing.T, page string, test func(m *Machine)) {
 	cmd.ExtraFiles, cmd.SysProcAttr = []*os.File{ledger}, namespaces()
 	out, err := cmd.CombinedOutput()
 	if cmd.Process == nil {
-		t.Fatalf("this test needs Linux, and the right to make namespaces: %v", err)
+		t.Fatalf("this test needs the right to make namespaces: %v", err)
 	}
 	if err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()+" ") {
 		t.Fatalf("on the machine of %s: %v\n%s", page, err, out)

@@ -301,5 +301,4 @@ type variant struct {
 
 var variants = []variant{
 	{"edge", "viewers are called back", []string{"-held"}},
-	{"internal/transport/wire", "without epoll", []string{"-tags", "portable", "-run", "HTTP2Conforms/as_a_rule|RestsAndEnds|AStopCuts|Malformed|OP0[12]"}},
 }

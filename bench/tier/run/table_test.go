@@ -19,18 +19,16 @@ func repository() fs.FS { return os.DirFS("../../..") }
 func strays(t *testing.T, files fs.FS) (names []string) {
 	t.Helper()
 	inTier := map[id]bool{}
-	for _, target := range []struct{ os, tag string }{{"linux", "race"}, {"linux", "portable"}, {"darwin", "race"}} {
-		context := build.Default
-		context.GOOS, context.BuildTags = target.os, []string{target.tag}
-		tests, err := scan(files, context)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, test := range tests {
-			inTier[test.id] = test.in(areas()...)
-		}
+	raced := build.Default
+	raced.BuildTags = []string{"race"}
+	built, err := scan(files, raced)
+	if err != nil {
+		t.Fatal(err)
 	}
-	err := eachTestFile(files, func(file string) error {
+	for _, test := range built {
+		inTier[test.id] = test.in(areas()...)
+	}
+	err = eachTestFile(files, func(file string) error {
 		tests, err := scanFile(files, file)
 		for _, test := range tests {
 			if !inTier[test.id] {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -152,17 +151,9 @@ func (s *site) keep(name, text string) {
 	}
 }
 
-func needLinux(t *testing.T) {
-	t.Helper()
-	if runtime.GOOS != "linux" {
-		tier.Unsupported(t, "only Linux drops the packets of a socket")
-	}
-}
-
 // needPlayers fails the test where a player is missing.
 func needPlayers(t *testing.T) {
 	t.Helper()
-	needLinux(t)
 	tier.Need(t, "ffmpeg", chromium.Program())
 	if _, err := os.Stat(hlsJS); err != nil {
 		t.Fatalf("%v: make deps installs hls.js", err)

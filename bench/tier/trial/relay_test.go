@@ -141,7 +141,6 @@ func pass(to, from *net.TCPConn) {
 // An origin that is cut off must learn it from silence alone, and get late what was sent meanwhile.
 func TestPairIsCutInSilence(t *testing.T) {
 	story(t)
-	needLinux(t)
 	port := testport.Loopback(t, 2)
 	r := newRelay(t, port(), port())
 	l, err := net.Listen("tcp", r.to)

@@ -12,7 +12,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -289,9 +288,6 @@ func TestSubscribersAreCountedSuspendedAndOutlastOriginAndDatabase(t *testing.T)
 func TestAnEdgeHoldsAMillionSubscribers(t *testing.T) {
 	story(t)
 	tier.In(t, tier.Edge, tier.Timing)
-	if runtime.GOOS != "linux" {
-		tier.Unsupported(t, "the memory of a process is read from /proc")
-	}
 	const million = 1_000_000
 	keys := subscriber.NewKeys(subscribersSecret)
 	name := func(i int) string { return fmt.Sprintf("customer.%07d@example.com", i) }

@@ -378,7 +378,7 @@ func (s *Shelf) makeRoom() error {
 			if err != nil {
 				return err
 			}
-			if free < 0 || free >= s.opts.KeepFree+s.opts.FileSize {
+			if free >= s.opts.KeepFree+s.opts.FileSize {
 				return nil
 			}
 			if !some {

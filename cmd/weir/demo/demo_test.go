@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"regexp"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -166,9 +165,6 @@ func TestLowLatencyDemoWithoutFFmpeg(t *testing.T) {
 // was made.
 func TestALinkOfTheDemoIsOneStream(t *testing.T) {
 	tier.Long(t)
-	if runtime.GOOS != "linux" {
-		tier.Unsupported(t, "only Linux has 127.0.0.2 on loopback")
-	}
 	s := begin(t, Options{})
 	url := s.says(`(http://\S+/t/\S+/index\.m3u8)`)
 	plays := func(from string) (int, string) {

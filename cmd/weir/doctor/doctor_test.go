@@ -30,7 +30,7 @@ type fake struct {
 
 func newFake(t *testing.T) *fake {
 	m := &fake{t: t, files: fstest.MapFS{}, units: map[string]string{}}
-	m.Options = Options{Viewers: 100_000, Configs: Configs{Dir: t.TempDir()}, System: System{OS: "linux", Root: m.files, PageSize: 4096,
+	m.Options = Options{Viewers: 100_000, Configs: Configs{Dir: t.TempDir()}, System: System{Root: m.files, PageSize: 4096,
 		OpenFiles: func() (int64, error) { return 524288, nil },
 		Clock:     func() (bool, time.Duration, error) { return true, 20 * time.Millisecond, nil },
 		Unit:      func(_ context.Context, name string) (string, error) { return m.units[name], nil },
@@ -224,12 +224,11 @@ func TestAContainerIsToldWhatOnlyItsHostCanDo(t *testing.T) {
 		"On the host: sysctl -w net.core.wmem_max", "On the host: sysctl -w net.ipv4.tcp_allowed_congestion_control='reno bbr cubic'")
 }
 
-func TestNothingIsGuessedOnMacOS(t *testing.T) {
+func TestNothingIsGuessedWithoutProc(t *testing.T) {
 	m := newFake(t)
-	m.System.OS = "darwin"
-	m.System.Clock = func() (bool, time.Duration, error) { return false, 0, errors.ErrUnsupported }
+	m.System.Clock = func() (bool, time.Duration, error) { return false, 0, fs.ErrPermission }
 	clear(m.files)
-	m.finds(0, "only Linux has net.core.somaxconn", "! ok ", "!sysctl -w")
+	m.finds(0, "net.core.somaxconn cannot be read", "!sysctl -w")
 }
 
 func TestConfigsChangeWhatIsNeeded(t *testing.T) {

@@ -100,7 +100,7 @@ func (x *exam) unit(ctx context.Context, kind string) (p process, ok bool) {
 // shell returns what a node would get if the doctor's caller started it.
 func (x *exam) shell() process {
 	p := process{name: "a node started from this shell"}
-	if files, err := x.System.OpenFiles(); err == nil && x.System.OS == "linux" { // macOS has a lower limit beside this one
+	if files, err := x.System.OpenFiles(); err == nil {
 		p.files = files
 	}
 	p.memory, p.capped = x.memoryOf("self")

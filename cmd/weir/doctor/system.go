@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -21,7 +20,6 @@ import (
 
 // A System is all that the checks may ask of a machine. None of it changes anything.
 type System struct {
-	OS       string // as runtime.GOOS
 	Root     fs.FS
 	PageSize int64
 
@@ -37,7 +35,7 @@ type Space struct{ Free, Used int64 }
 
 // Local returns the machine that this process runs on.
 func Local() System {
-	return System{OS: runtime.GOOS, Root: os.DirFS("/"), PageSize: int64(os.Getpagesize()),
+	return System{Root: os.DirFS("/"), PageSize: int64(os.Getpagesize()),
 		OpenFiles: openFilesLimit, Clock: kernelClock, Unit: showUnit, Lookup: net.DefaultResolver.LookupHost, Space: space}
 }
 
@@ -138,10 +136,7 @@ func (x *exam) numbers(name string, n int) (all []int64) {
 
 // unreadable is the finding of a check whose setting cannot be read.
 func (x *exam) unreadable(check, name string) []Finding {
-	switch {
-	case x.System.OS != "linux":
-		return unknown(check, "only Linux has %s", name)
-	case x.guest():
+	if x.guest() {
 		return unknown(check, "%s cannot be seen from here: run weir doctor on the host too", name)
 	}
 	return unknown(check, "%s cannot be read", name)

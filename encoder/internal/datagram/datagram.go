@@ -1,7 +1,7 @@
 // Package datagram receives MPEG-TS by UDP and RTP, unicast and multicast.
 //
 // It promises that a receiver gets only what was sent to its own group, that RTP comes out in order and without
-// duplicates, and that a datagram costs no allocation and, on Linux, no wake-up of its own.
+// duplicates, and that a datagram costs no allocation and no wake-up of its own.
 package datagram
 
 import (

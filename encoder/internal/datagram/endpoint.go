@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"golang.org/x/net/ipv4"
@@ -190,22 +189,16 @@ func (e *endpoint) bind() (*os.File, error) {
 	} else {
 		local = &unix.SockaddrInet6{Port: e.port, Addr: e.addr.As16(), ZoneId: uint32(cmp.Or(e.via, &net.Interface{}).Index)}
 	}
-	syscall.ForkLock.RLock() // no FFmpeg may inherit the socket
-	fd, err := unix.Socket(family, unix.SOCK_DGRAM, 0)
-	if err == nil {
-		unix.CloseOnExec(fd)
-	}
-	syscall.ForkLock.RUnlock()
+	fd, err := unix.Socket(family, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0) // no FFmpeg may inherit it
 	if err != nil {
 		return nil, err
 	}
 	file := os.NewFile(uintptr(fd), "udp")
-	// Linux grants as much as it may, while other systems refuse a size that is too large.
-	for size := e.buffer; size > 0 && unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, size) != nil; {
-		size /= 2
+	if e.buffer > 0 {
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, e.buffer) // the kernel grants as much as it may
 	}
 	if family == unix.AF_INET6 {
-		_ = unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_V6ONLY, 0) // some systems have no dual sockets
+		_ = unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_V6ONLY, 0) // the socket still receives IPv6 if this fails
 	}
 	if e.reuse {
 		err = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)

@@ -11,7 +11,7 @@ import (
 // batch is how many datagrams one system call reads.
 const batch = 32
 
-// prepare sets the options that only Linux has. A kernel that lacks one still delivers the datagrams.
+// prepare sets the options for timestamps and groups. A kernel that lacks one still delivers the datagrams.
 func (e *endpoint) prepare(fd int) {
 	_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1)
 	// By default a group also arrives from the interfaces at which other sockets have joined it.

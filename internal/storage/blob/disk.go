@@ -132,7 +132,7 @@ func (d *Disk) checkRoom(reserved int64) error {
 		return err
 	}
 	least := d.keepFree + d.keepFree/10
-	if free >= 0 && free-reserved < least {
+	if free-reserved < least {
 		return fmt.Errorf("%w in %s: %d MiB are free, and %d MiB must stay free for store.keep_free", ErrNoSpace, d.dir, free>>20, least>>20)
 	}
 	return nil

@@ -44,11 +44,11 @@ type FS interface {
 	// linked and removed there.
 	SyncDir(dir string) error
 	// Free returns how many bytes an unprivileged writer has left on the file
-	// system that holds dir; -1 where the system does not tell.
+	// system that holds dir.
 	Free(dir string) (int64, error)
 	// Lock takes the advisory lock of a file, which it makes if it is missing, or
 	// returns ErrLocked. The lock ends with unlock, or with the process, however
-	// that dies (on systems without flock a stale file is to be removed by hand).
+	// that dies.
 	Lock(name string) (unlock func() error, err error)
 }
 

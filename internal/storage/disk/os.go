@@ -28,7 +28,7 @@ func (s system) Create(name string) (File, error) {
 func (s system) Append(name string) (File, error) { return s.open(name, os.O_RDWR|os.O_APPEND) }
 
 func (system) Rename(from, to string) error {
-	// Some systems let a directory replace an empty one.
+	// rename(2) lets a directory replace an empty one.
 	if st, err := os.Lstat(to); err == nil && st.IsDir() {
 		return &os.LinkError{Op: "rename", Old: from, New: to, Err: fs.ErrExist}
 	}
@@ -98,7 +98,7 @@ func (system) ReadDir(dir string) ([]Info, error) {
 	return out, nil
 }
 
-// A file is an os.File; Sync differs between systems.
+// A file is an os.File; its Sync is that of a syncer.
 type file struct {
 	*os.File
 	by syncer

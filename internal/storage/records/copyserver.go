@@ -73,9 +73,7 @@ func (s copyServer) run(ctx context.Context) {
 	slots := make(chan struct{}, maxCopies)
 	accept := func(socket *net.UnixListener) { s.accept(ctx, socket, slots, &serving) }
 	socket, err := s.listen()
-	if errors.Is(err, errors.ErrUnsupported) {
-		return
-	} else if err != nil {
+	if err != nil {
 		s.log.Warn("weir backup has to read this file between its changes, and may fail while there are many", "file", s.file, "error", err)
 		return
 	}

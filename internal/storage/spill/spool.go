@@ -30,7 +30,7 @@ func (d Disk) Room(n int) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return err
 	}
-	if free, err := disk.OS().Free(dir); err == nil && free >= 0 && free-int64(n) < d.KeepFree {
+	if free, err := disk.OS().Free(dir); err == nil && free-int64(n) < d.KeepFree {
 		return errors.New("the disk has no more than store.keep_free left")
 	}
 	return nil

@@ -71,7 +71,7 @@ func Guess() netip.Addr {
 		if err != nil || i.Flags&net.FlagUp == 0 {
 			continue
 		}
-		_, err = os.Stat(filepath.Join("/sys/class/net", i.Name, "bridge")) // Linux only; elsewhere bridges are not recognised
+		_, err = os.Stat(filepath.Join("/sys/class/net", i.Name, "bridge"))
 		for _, a := range addrs {
 			if n, ok := a.(*net.IPNet); ok {
 				ip, _ := netip.AddrFromSlice(n.IP)
@@ -82,7 +82,7 @@ func Guess() netip.Addr {
 	return choose(cards)
 }
 
-// defaultRoutes returns the interfaces of default routes. It works on Linux only.
+// defaultRoutes returns the interfaces of default routes.
 func defaultRoutes() (names []string) {
 	read := func(file string, isDefault func(f []string) (name string, ok bool)) {
 		f, err := os.Open(file)

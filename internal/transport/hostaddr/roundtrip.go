@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// RoundTrip opens a TCP connection, and returns how long its handshake took. It sends nothing. On Linux the kernel has
+// RoundTrip opens a TCP connection, and returns how long its handshake took. It sends nothing. The kernel has
 // measured that, so neither DNS nor a busy CPU adds to it.
 func RoundTrip(ctx context.Context, d *net.Dialer, address string) (time.Duration, error) {
 	began := time.Now()

@@ -10,6 +10,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	_ "weir/internal/base/linuxonly" // every part that serves media imports spool
 )
 
 // A pool is memory that is also a file, without a name and not on disk, so that the kernel can send
@@ -99,7 +101,7 @@ func mapPieces(fd int, n int64) ([]byte, error) {
 // pages: the system's administrator writes "advise" to it.
 const LargePagesKnob = "/sys/kernel/mm/transparent_hugepage/hugepages-32kB/shmem_enabled"
 
-// LargePages reports whether this system has large pages for what is sent without a copy, and
+// LargePages reports whether the kernel has large pages for what is sent without a copy, and
 // whether they are switched on.
 func LargePages() (there, on bool) {
 	text, err := os.ReadFile(LargePagesKnob)

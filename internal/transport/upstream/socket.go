@@ -31,7 +31,7 @@ const (
 // earlier is unsolicited, and as nothing was sent yet the request can go to another connection.
 type socket struct {
 	net.Conn
-	raw        syscall.RawConn       // nil: there is no descriptor, or the system cannot tell whether it has data
+	raw        syscall.RawConn       // nil: there is no descriptor
 	readable   func(fd uintptr) bool // s.isReadable, made once
 	checkEmpty func(fd uintptr)      // s.peek, made once
 	onClose    func()                // called once, when it closes

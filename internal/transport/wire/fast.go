@@ -36,7 +36,7 @@ type FastOptions struct {
 	MinSendRate   int64           // bytes/s a client must take on average while it is sent to. 0: 8 KiB/s
 	WriteStall    time.Duration   // how long a client may take nothing, or lag behind MinSendRate. 0: 15 s
 	Concurrency   int             // connections at once; more get 503. 0: 262,144
-	Loops         int             // event loops for plain requests, where the system has them. 0: one for each processor; negative: none
+	Loops         int             // event loops for plain requests. 0: one for each processor; negative: none
 	AccessLog     bool            // one line for each request at level Info instead of Debug
 	Harmless      redact.Prefixes // of the paths that the log has in full
 	AnyPath       bool            // paths are read by web.ParsePath instead of web.CleanPath: the Handler hands them on
@@ -53,7 +53,7 @@ type FastOptions struct {
 }
 
 // A Fast serves a Handler over HTTP/1.1: many connections, small requests, answers of any size.
-// On Linux plain requests are answered by event loops of ours, see package eventloop, and all
+// Plain requests are answered by event loops of ours, see package eventloop, and all
 // others by fasthttp. A request's body is read whole before the Handler
 // is asked; what a client sends beyond that waits in the socket.
 type Fast struct {
@@ -164,7 +164,7 @@ func (f *Fast) Serve(ln net.Listener) error {
 		f.mu.Unlock()
 		return nil
 	}
-	looped = looped && eventloop.Native && f.nloops >= 0 && f.ln == nil
+	looped = looped && f.nloops >= 0 && f.ln == nil
 	if looped {
 		f.ln = ln
 		f.accepting.Add(1)

@@ -216,7 +216,7 @@ func (t *TLS) shake(h *handshake) {
 		return
 	}
 	_ = h.SetDeadline(time.Time{})
-	if s.HTTP2 || eventloop.Native && t.fast.nloops >= 0 {
+	if s.HTTP2 || t.fast.nloops >= 0 {
 		t.fast.adopt(c)
 		return
 	}

@@ -19,7 +19,6 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/transport/web"
-	"weir/internal/transport/wire/eventloop"
 	"weir/internal/transport/wire/h2"
 )
 
@@ -75,9 +74,6 @@ func manyViewers(t *testing.T, addr, protocol string, n int) {
 // records more. This also fails if a new release of Go has switched the shortcuts into crypto/tls off.
 func TestViewersOverTLSCostLittle(t *testing.T) {
 	tier.Long(t)
-	if !eventloop.Native {
-		tier.Unsupported(t, "this system has goroutines for each connection")
-	}
 	f := func(protocol string, many, size int, most int64) {
 		t.Run(protocol, func(t *testing.T) {
 			var asked atomic.Int64
@@ -108,9 +104,6 @@ func TestViewersOverTLSCostLittle(t *testing.T) {
 
 // An unusual request over TLS is answered by fasthttp, and its connection comes back to a loop.
 func TestAConnectionOverTLSComesBackFromFasthttp(t *testing.T) {
-	if !eventloop.Native {
-		tier.Unsupported(t, "this system has no loops for HTTP/1.1")
-	}
 	s, addr := startTLS(t, TLSOptions{AltSvc: `h3=":443"`, FastOptions: FastOptions{Handler: hello}})
 	c, err := tls.Dial("tcp", addr, insecure("http/1.1"))
 	if err != nil {

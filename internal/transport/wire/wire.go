@@ -10,7 +10,7 @@
 //
 // # The way of a request
 //
-//   - A cache hit never blocks and needs no goroutine. An event loop, one for each processor on Linux
+//   - A cache hit never blocks and needs no goroutine. An event loop, one for each processor
 //     (decision 016), calls the edge's Start and gets a response, or a pending request that calls back. A
 //     hit makes at most 3 allocations, and a viewer who waits for the next part takes less than 2 KiB.
 //   - No request is understood in two ways. Of HTTP/1.1 the loops read only GET, HEAD and OPTIONS without a

@@ -255,7 +255,7 @@ func closed(t *testing.T, fsys disk.FS, dir string) {
 }
 
 func room(t *testing.T, fsys disk.FS, dir string) {
-	if n := must(fsys.Free(dir))(t); n == 0 || n < -1 {
+	if n := must(fsys.Free(dir))(t); n <= 0 {
 		t.Fatal(n, "bytes free")
 	}
 }

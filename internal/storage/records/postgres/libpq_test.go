@@ -12,13 +12,11 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
 
 	"weir/bench/fixture/pgserver"
-	"weir/bench/tier"
 )
 
 // opens checks that a URL works, or fails with an error that has want.
@@ -58,9 +56,6 @@ func TestTheURLTakesLibpqsParameters(t *testing.T) {
 }
 
 func TestRequirepeerChecksTheServersUser(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		tier.Unsupported(t, "SO_PEERCRED")
-	}
 	pg := server(t)
 	dir := filepath.Dir(pg.WriteFile("postgresql.auto.conf", "unix_socket_directories = '.'\n"))
 	pg.Restart()

@@ -1,5 +1,3 @@
-//go:build !portable
-
 package eventloop
 
 import (

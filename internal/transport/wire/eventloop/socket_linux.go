@@ -1,5 +1,3 @@
-//go:build !portable
-
 package eventloop
 
 import (
@@ -11,10 +9,6 @@ import (
 
 	"golang.org/x/sys/unix"
 )
-
-// Native says that the kernel tells the loops of their sockets. Elsewhere goroutines do, and the loops are
-// only worth it for HTTP/2.
-const Native = true
 
 // A socket is the descriptor of a connection that is read and written without waiting.
 //

@@ -1,8 +1,0 @@
-//go:build !darwin && !linux
-
-package eventloop
-
-import "net"
-
-// limitBacklog cannot be done on this system.
-func limitBacklog(net.Conn, int) {}
