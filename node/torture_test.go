@@ -122,7 +122,7 @@ func ours() (stacks []string) {
 	all := make([]byte, 4<<20)
 	for g := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
 		waits := strings.Contains(g, "testing.(*M).Run") || strings.Contains(g, "testing.(*T).Parallel")
-		if strings.Contains(g, "weir/") && !waits && !strings.Contains(g, "ffmpeg/spawn_linux.go") {
+		if strings.Contains(g, "weir/") && !waits && !strings.Contains(g, "ffmpeg/spawn.go") {
 			stacks = append(stacks, g)
 		}
 	}

@@ -114,7 +114,7 @@ var fences = []fence{
 	{path: "github.com/emersion/go-sasl", tests: true},
 	{path: "github.com/prometheus/procfs", places: []string{"node/machine"}, tests: true},
 	{path: "filippo.io/age", places: []string{"origin/backup/recovery.go"}, tests: true},
-	{path: "github.com/landlock-lsm/go-landlock", places: []string{"encoder/ffmpeg/sandbox_linux.go"}, tests: true},
+	{path: "github.com/landlock-lsm/go-landlock", places: []string{"encoder/ffmpeg/landlock.go"}, tests: true},
 	{path: "go.etcd.io/bbolt", places: []string{"internal/storage/records"}},
 	{path: "github.com/jackc/pgx/v5", places: []string{"internal/storage/records/postgres", "bench/fixture/pgserver"}},
 	{path: "github.com/klauspost/compress", places: []string{"internal/storage/pieces"}},

@@ -26,6 +26,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"weir/internal/base/backoff"
 	"weir/internal/storage/disk"
 	"weir/internal/storage/records"
@@ -268,3 +270,5 @@ func (c *copier) copy(ctx context.Context, to io.Writer, from io.Reader, size in
 	}
 	return [sha256.Size]byte(hash.Sum(nil)), context.Cause(ctx)
 }
+
+func syncFileSystem(f *os.File) error { return os.NewSyscallError("syncfs", unix.Syncfs(int(f.Fd()))) }

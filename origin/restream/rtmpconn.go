@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/bluenviron/gortmplib/pkg/amf0"
@@ -16,6 +17,7 @@ import (
 	"github.com/bluenviron/gortmplib/pkg/handshake"
 	"github.com/bluenviron/gortmplib/pkg/message"
 	"github.com/bluenviron/gortmplib/pkg/rawmessage"
+	"golang.org/x/sys/unix"
 )
 
 // firstStream is the ID of stream 1 as the library has it. All media are sent there.
@@ -182,4 +184,13 @@ func (c *rtmpConn) send(t tag) error {
 		return errClosed
 	}
 	return err
+}
+
+// limitStall has the kernel end a connection whose target takes nothing. A write blocks only when megabytes are queued,
+// which for radio takes minutes.
+func limitStall(_, _ string, c syscall.RawConn) (failed error) {
+	err := c.Control(func(fd uintptr) {
+		failed = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(timeout.Milliseconds()))
+	})
+	return cmp.Or(err, failed)
 }

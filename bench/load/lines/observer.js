@@ -1,4 +1,4 @@
-// Notes what the viewer of a page sees, ten times a second. The type seen in browser_linux_test.go has the fields.
+// Notes what the viewer of a page sees, ten times a second. The type seen in browser_test.go has the fields.
 (rateByHeight => {
   const stallAfter = 0.3; // seconds for which a frame stands
   const skipFrom = 0.5; // seconds by which the position runs ahead of the clock between two looks

@@ -152,3 +152,11 @@ func eventually(t *testing.T, what string, f func() error) {
 		t.Logf("%s after %.0f s", what, took.Seconds())
 	}
 }
+
+// isolated starts a process with a network, mounts, a host name and process IDs of its own.
+func isolated() *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{
+		Cloneflags:   syscall.CLONE_NEWPID | syscall.CLONE_NEWUTS | syscall.CLONE_NEWNET,
+		Unshareflags: syscall.CLONE_NEWNS, // which Go makes private
+	}
+}

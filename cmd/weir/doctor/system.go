@@ -152,3 +152,10 @@ func (x *exam) container() bool {
 func (x *exam) guest() bool {
 	return x.container() || x.sysctl("net.core.somaxconn") != "" && x.sysctl("net.ipv4.tcp_mem") == ""
 }
+
+// kernelClock calls adjtimex(2) without modes, which only reads.
+func kernelClock() (synced bool, maxError time.Duration, err error) {
+	var t unix.Timex
+	_, err = unix.Adjtimex(&t)
+	return t.Status&unix.STA_UNSYNC == 0, time.Duration(t.Maxerror) * time.Microsecond, err
+}

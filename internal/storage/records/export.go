@@ -8,6 +8,7 @@ import (
 	"time"
 
 	bolt "go.etcd.io/bbolt"
+	"golang.org/x/sys/unix"
 )
 
 // An Export is all that an embedded store has, on its way into a shared one.
@@ -126,3 +127,12 @@ func (x *Export) Receipts() []Record {
 
 // IsMoved reports, by the record of its ID among the members, whether the shared store has all of it.
 func (x *Export) IsMoved(member Record) bool { return member.Version >= x.Receipts()[0].Version }
+
+// namelessFile returns a file in memory: a container may have no directory to write to.
+func namelessFile() (*os.File, error) {
+	fd, err := unix.MemfdCreate("records", unix.MFD_CLOEXEC)
+	if err != nil {
+		return nil, os.NewSyscallError("memfd_create", err)
+	}
+	return os.NewFile(uintptr(fd), "records"), nil
+}

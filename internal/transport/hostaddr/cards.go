@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // RouteTo returns the address of this machine from which packets to another one are sent; the zero
@@ -109,4 +110,13 @@ func defaultRoutes() (names []string) {
 		return f[9], true
 	})
 	return names
+}
+
+// preferPublic has a socket leave from an address of IPv6 that lasts, not from one of
+// those that change every day for the sake of privacy (RFC 5014, section 5).
+func preferPublic(_, _ string, c syscall.RawConn) error {
+	const addrPreferences, preferSrcPublic = 72, 2 // IPV6_ADDR_PREFERENCES, IPV6_PREFER_SRC_PUBLIC
+	return c.Control(func(fd uintptr) {
+		_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_IPV6, addrPreferences, preferSrcPublic) // one of IPv4 has no such option
+	})
 }

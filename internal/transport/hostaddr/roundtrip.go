@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // RoundTrip opens a TCP connection, and returns how long its handshake took. It sends nothing. The kernel has
@@ -20,4 +22,17 @@ func RoundTrip(ctx context.Context, d *net.Dialer, address string) (time.Duratio
 		return measured, nil
 	}
 	return took, nil
+}
+
+func kernelRoundTrip(conn *net.TCPConn) (took time.Duration, ok bool) {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return 0, false
+	}
+	err = raw.Control(func(fd uintptr) {
+		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			took = time.Duration(info.Rtt) * time.Microsecond
+		}
+	})
+	return took, err == nil && took > 0
 }

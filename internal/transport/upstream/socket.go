@@ -5,6 +5,8 @@ import (
 	"net"
 	"sync"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // errUnsolicited is why a response is refused that came before its request.
@@ -170,4 +172,30 @@ func (s *socket) Close() error {
 	s.markClosed()
 	s.once.Do(s.onClose)
 	return s.Conn.Close()
+}
+
+// hasData reports whether there is something to read from fd: data, its end or an error. It reads nothing and
+// never blocks.
+func hasData(fd int) bool {
+	for {
+		p := [1]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
+		// Unlike a peek of recvfrom this allocates nothing: it is done for each request.
+		n, err := unix.Poll(p[:], 0)
+		if err != unix.EINTR {
+			return n != 0 || err != nil
+		}
+	}
+}
+
+// rawConn returns the descriptor of c for hasData; nil: it has none.
+func rawConn(c net.Conn) syscall.RawConn {
+	sc, ok := c.(syscall.Conn)
+	if !ok {
+		return nil
+	}
+	raw, err := sc.SyscallConn()
+	if err != nil {
+		return nil
+	}
+	return raw
 }
