@@ -12,6 +12,7 @@ SOAK     ?= 10m
 COUNT    ?= 10
 ARGS     ?=
 RUN       =
+BASE     ?= origin/main
 FFMPEGS  ?= 7.1 newest
 PREFIX   ?= /usr/local
 export PATH := $(PATH):$(CURDIR)/bin/debian/usr/bin:$(CURDIR)/bin/debian/usr/sbin:/usr/sbin
@@ -23,7 +24,6 @@ ifeq ($(MAKELEVEL),0)
 export GOFLAGS := '-toolexec=env GOGC=off GOMEMLIMIT=768MiB' -gcflags=all=-dwarf=false $(shell go env GOFLAGS 2>/dev/null)
 endif
 TIERS     = origin edge wire encoder node players app admin deploy docs kodi devices
-SCOPE     = tiers
 tests     = go run ./bench/tier/run -run '$(value RUN)'
 # With these variables a target checks less than by default, or another binary.
 NARROWING = MAKEFLAGS ARGS AT_ONCE CHANNELS FFMPEGS FOR MEMORY QUERY REF RETURNS TRACES VIEWERS WEIR WEIR_DIST WEIR_TEST_BINARY WEIR_TEST_PAGES
@@ -93,10 +93,11 @@ race: ## the short tests of the concurrent packages under the race detector
 	@.ci/deps race
 	@$(tests) race
 
-changed: ## the linters, the short tests, and the tiers that the changes since a commit call for (BASE=origin/main)
-	@tiers=$$($(tests) changed '$(or $(BASE),$(error name the commit to compare with: BASE=origin/main))') && \
-	echo "tiers for the changes since $(BASE): $${tiers:-none}" && \
-	$(submake) tiers TIERS="$$tiers" TOOLS="test check $$tiers" SCOPE=short+tiers AHEAD=lint
+changed: ## the linters, make test, and the long and end-to-end tests of what differs from a commit (BASE=origin/main)
+	@git rev-parse --verify --quiet --end-of-options '$(BASE)' >/dev/null || { echo "$(BASE) is no commit: set BASE" >&2; exit 1; }
+	@$(submake) deps TOOLS="test check"
+	@$(submake) lint
+	@$(tests) changed '$(BASE)'
 
 test-origin: ## tier: ingest, storage, crashes, the pair, older stores
 test-edge: ## tier: caching, tokens, the cluster, other CDNs
@@ -122,8 +123,9 @@ test-schema: need-schema ## validate every kind of MPD against the standard's sc
 	go test -count=1 ./bench/tier ./origin/internal/output/mpd ./origin/internal/output/playback ./origin/playout && \
 	go test -count=1 -timeout 20m -run 'DASH|TheSamePeriods|PlayersWatchLive' ./origin/internal/redundancy/pair ./bench/tier/e2e
 
-test-all: ## every test once, and the linters; as root
-	@$(submake) tiers AHEAD=lint
+test-all: ## every test once, and the linters, with one table; as root (RUN=regexp repeats parts or tests)
+	@$(submake) deps TOOLS="$(TIERS) check"
+	@$(tests) all
 
 timing: ## the figures that depend on the machine, beside those of the last release; on an idle machine
 	@$(submake) deps
@@ -160,12 +162,11 @@ tiers:
 	@$(submake) -j2 run-tiers ahead
 
 run-tiers:
-	@$(tests) $(SCOPE) $(TIERS)
+	@$(tests) tiers $(TIERS)
 
 # The first tests mostly wait. Meanwhile this builds, at the lowest priority, what later ones need.
 ahead:
 	@nice -n 19 .ci/ahead $(TIERS)
-	+@$(if $(AHEAD),nice -n 19 $(submake) $(AHEAD))
 
 last-release:
 	@go run ./bench/tier/oldweir

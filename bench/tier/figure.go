@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// TimingKey names the variable of the environment that make timing sets.
+	// TimingKey names the variable of the environment that the runner sets for a test that runs alone.
 	TimingKey = "WEIR_TEST_TIMING"
 	// FigureAttr is the key of the test attribute that carries a [Figure] as JSON.
 	FigureAttr = "figure"
@@ -21,13 +21,14 @@ type Figure struct {
 	Missed           bool
 }
 
-// Timed reports whether make timing runs this test, alone on the machine. A test may then watch
+// Timed reports whether this test runs alone on the machine, to be measured. It may then watch
 // for longer. It must assert the same either way.
 func Timed() bool { return os.Getenv(TimingKey) != "" }
 
 // AtMost reports a figure that depends on the machine's speed, such as a real duration or a count
-// of stalls. It never fails the test: make timing compares the figure with its bar and with the
-// last release. The test must name [Timing], and name must be the same in every run.
+// of stalls. If the figure misses its bar, make changed and the tiers run the test again on the idle
+// machine, and fail if it misses there too. The test must name [Timing], and name must be the same in
+// every run. A bound that holds on any machine is a plain assertion.
 func AtMost[N ~int | ~int64 | ~float64](t testing.TB, name string, got, bar N) {
 	t.Helper()
 	text, err := json.Marshal(Figure{Name: name, Value: format(got), Bar: format(bar), Missed: !(got <= bar)}) // NaN misses

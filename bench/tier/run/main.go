@@ -1,14 +1,14 @@
 // Command run runs weir's tests for the Makefile, from the root of the repository.
 //
-//	run short                the short tests of every package, then the smoke tests
-//	run race                 the short tests of the concurrent packages, under the race detector
-//	run tiers TIER...        each test of these tiers once
-//	run short+tiers TIER...  each test of short and of these tiers once
-//	run ffmpeg DIR...        the tests that start FFmpeg, with the one in each of these directories
-//	run timing               the tests that measure, against this tree and against the last release
-//	run release              all that a release needs, as a table of parts
-//	run periodic             the checks that take long and seldom find a fault, as such a table
-//	run changed COMMIT       prints the tiers that the changes since a commit call for
+//	run short           the short tests of every package, then the smoke tests
+//	run race            the short tests of the concurrent packages, under the race detector
+//	run changed COMMIT  those of short, and the long and end-to-end tests of what differs from a commit
+//	run tiers TIER...   each test of these tiers once
+//	run ffmpeg DIR...   the tests that start FFmpeg, with the one in each of these directories
+//	run timing          the tests that measure, against this tree and against the last release
+//	run all             the linters and each test once, as a table of parts
+//	run release         all that a release needs, as such a table
+//	run periodic        the checks that take long and seldom find a fault, as such a table
 //
 // It builds weir once for all tests, and ends with the slowest tests and the counts. The flag -run
 // takes a regular expression, and leaves out the tests whose names do not match. For a table it also
@@ -30,14 +30,11 @@ import (
 	"weir/bench/tier"
 )
 
-const commands = "short, race, tiers, short+tiers, ffmpeg, timing, release, periodic, changed"
+const commands = "short, race, changed, tiers, ffmpeg, timing, all, release, periodic"
 
 func main() {
 	only := flag.String("run", "", "run only the tests whose names match this regular expression")
 	flag.Parse()
-	if flag.Arg(0) == "changed" {
-		os.Exit(exitCode(printChanged(flag.Arg(1))))
-	}
 	os.Exit(tier.WithBinary(func(weir string) int { return exitCode(run(weir, *only, flag.Args())) }))
 }
 
@@ -78,16 +75,19 @@ func run(weir, only string, args []string) error {
 			return err
 		}
 		r.tiers(tiers, tests)
-	case "short+tiers":
-		tiers, err := parseTiers(args[1:])
-		if err != nil {
+	case "changed":
+		if len(args) != 2 {
+			return errors.New("name one commit to compare with: BASE=origin/main")
+		}
+		if err := r.changedSince(args[1], tests); err != nil {
 			return err
 		}
-		r.shortAndTiers(tiers, tests)
 	case "ffmpeg":
 		r.ffmpeg(args[1:], tests)
 	case "timing":
 		r.timing(tests)
+	case "all":
+		return errors.Join(runChecklist(r, "bin/test-all", choose(allParts(all), pattern)), context.Cause(ctx))
 	case "release":
 		return errors.Join(runChecklist(r, "bin/release", choose(releaseParts(all), pattern)), context.Cause(ctx))
 	case "periodic":

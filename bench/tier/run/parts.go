@@ -15,7 +15,7 @@ const (
 	alone                   // at the end, on the idle machine
 )
 
-// A part is a row of the table of make release: a group of tests, or a target of the Makefile.
+// A part is a row of the table of make test-all or make release: a group of tests, or a target of the Makefile.
 type part struct {
 	name   string
 	phase  phase

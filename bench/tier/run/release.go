@@ -5,11 +5,15 @@ import (
 	"strings"
 )
 
+// allParts returns the linters and each test. The builds that later tests need run beside the first ones.
+func allParts(tests set) []part {
+	before := []part{target(background, "last-release"), target(background, "ahead"), target(background, "lint")}
+	return slices.Concat(before, partsOf(tests))
+}
+
 // releaseParts returns all that has to pass for a release.
 func releaseParts(tests set) []part {
-	before := []part{target(background, "last-release"), target(background, "ahead"), target(background, "lint")}
-	after := []part{target(alone, "evening")}
-	return slices.Concat(before, partsOf(tests), after)
+	return append(allParts(tests), target(alone, "evening"))
 }
 
 // periodicParts returns the checks that take long and seldom find a fault.

@@ -22,6 +22,8 @@ type runner struct {
 	report *report
 	env    []string // of each call
 
+	unraced bool // once does not use the race detector, for which Go compiles everything again
+
 	interrupted <-chan struct{} // closed by Ctrl-C
 }
 
@@ -88,26 +90,36 @@ func (r *runner) tiers(tiers []tier.Name, tests set) {
 	if len(tests) == len(r.all) { // else the manual's audit must not expect all of its blocks
 		r.env = append(r.env, tier.TiersKey+"="+join(tiers, ","))
 	}
-	schedule(partsOf(tests.where(func(t test) bool { return t.in(tiers...) })), func(p part) {
+	tests = tests.where(func(t test) bool { return t.in(tiers...) })
+	r.inParts(tests)
+	r.judgeMissed(tests)
+}
+
+// shortAnd runs what make test has beyond the chosen tests, and if that passes, the chosen ones in full.
+func (r *runner) shortAnd(chosen, tests set) {
+	r.short(tests.without(chosen.has))
+	if r.report.failed() {
+		return
+	}
+	r.unraced = true
+	r.inParts(chosen)
+	r.judgeMissed(tests)
+}
+
+func (r *runner) inParts(tests set) {
+	schedule(partsOf(tests), func(p part) {
 		r.report.step(p.name)
 		p.run(r, p.tests)
 	})
 }
 
-// shortAndTiers runs what make test has beyond the tiers, and if that passes, the tiers.
-func (r *runner) shortAndTiers(tiers []tier.Name, tests set) {
-	r.short(tests.without(func(t test) bool { return t.in(tiers...) }))
-	if !r.report.failed() {
-		r.tiers(tiers, tests)
-	}
-}
-
 // once runs each test once: those of make race under the race detector, and the others without it.
 func (r *runner) once(c call, tests set) {
-	r.run(c.raced().with("-short"), tests.where(isConcurrent))
+	isRaced := func(t test) bool { return isConcurrent(t) && !r.unraced }
+	r.run(c.raced().with("-short"), tests.where(isRaced))
 	var running errgroup.Group
 	running.SetLimit(max(1, c.atOnce))
-	for _, dir := range r.largestFirst(tests.where(isConcurrent).dirs()) {
+	for _, dir := range r.largestFirst(tests.where(isRaced).dirs()) {
 		if names := r.report.leftOut(tests.of(dir)); len(names) > 0 {
 			running.Go(func() error {
 				r.goTest(c, []string{dir}, "-run", exactly(names))
@@ -116,7 +128,7 @@ func (r *runner) once(c call, tests set) {
 		}
 	}
 	_ = running.Wait() // the report has the failures
-	r.run(c, tests.without(isConcurrent))
+	r.run(c, tests.without(isRaced))
 	r.report.expect(tests)
 
 	for _, v := range variants {

@@ -95,12 +95,12 @@ func TestChangedRunsNoTestTwice(t *testing.T) {
 	tests["token"] = `func TestElsewhere(t *testing.T) { ran(t) }
 		func TestLongElsewhere(t *testing.T) { tier.Long(t); ran(t) }`
 	r, printed, runs := project(t, tests)
-	r.shortAndTiers([]tier.Name{origin}, r.all)
+	r.shortAnd(r.all.where(func(t test) bool { return t.dir == "origin" || t.name == "TestStory" }), r.all)
 	if err := r.report.close(); err != nil {
 		t.Errorf("%v:\n%s", err, printed)
 	}
-	want := strings.Fields(`TestBytes:false TestElsewhere:false TestLong:false TestQuick:true
-		TestSizes/large_(1+):false TestSizes/small:true TestSmoke:false TestStory:false`)
+	want := strings.Fields(`TestBytes:false TestElsewhere:false TestLong:false TestQuick:false
+		TestSizes/large_(1+):false TestSizes/small:false TestSmoke:false TestStory:false`)
 	if got := runs(); !slices.Equal(got, want) {
 		t.Errorf("ran %q, want %q", got, want)
 	}
@@ -146,7 +146,25 @@ func TestEveryKindOfFailureFailsTheRun(t *testing.T) {
 		"FAILED: origin/skips TestSkips was skipped", "FAILED: origin/leaves TestNeverRuns did not run\n", "FAILED: origin/untimed TestUntimed calls tier.AtMost")
 }
 
-// A slow machine fails no tier. Only make timing and make release judge figures.
+func TestChangedFailsForAFigureThatAnIdleMachineMisses(t *testing.T) {
+	r, printed, runs := project(t, map[string]string{"origin": `
+		func stalls(t *testing.T, busy, idle int) {
+			ran(t)
+			if tier.Timed() { busy = idle }
+			tier.AtMost(t, "stalls", busy, 0)
+		}
+		func TestMet(t *testing.T) { tier.In(t, tier.Timing); stalls(t, 0, 0) }
+		func TestBusy(t *testing.T) { tier.In(t, tier.Timing); stalls(t, 1, 0) }
+		func TestSlow(t *testing.T) { tier.In(t, tier.Timing); stalls(t, 1, 2) }`})
+	r.shortAnd(nil, r.all)
+	if got, want := r.report.failures(), []string{"origin TestSlow: stalls is 2, and the bar is 0"}; !slices.Equal(got, want) {
+		t.Errorf("the failures are %q, want %q:\n%s", got, want, printed)
+	}
+	if got, want := runs(), strings.Fields("TestBusy:false TestBusy:false TestMet:false TestSlow:false TestSlow:false"); !slices.Equal(got, want) {
+		t.Errorf("ran %q, want %q", got, want)
+	}
+}
+
 func TestFiguresAreJudgedBesideTheRelease(t *testing.T) {
 	r, printed, _ := project(t, map[string]string{"origin": `func TestStart(t *testing.T) {
 		tier.In(t, tier.Timing)

@@ -41,6 +41,22 @@ func (s set) without(drop func(test) bool) set { return slices.DeleteFunc(slices
 
 func (s set) of(dir string) set { return s.where(func(t test) bool { return t.dir == dir }) }
 
+func (s set) has(t test) bool {
+	return slices.ContainsFunc(s, func(other test) bool { return other.id == t.id })
+}
+
+// tiers returns tiers that together have all these tests.
+func (s set) tiers() (tiers []tier.Name) {
+	for _, area := range areas() {
+		rest := s.without(func(t test) bool { return t.in(area) })
+		if len(rest) < len(s) {
+			tiers = append(tiers, area)
+		}
+		s = rest
+	}
+	return tiers
+}
+
 func (s set) dirs() (dirs []string) {
 	for _, t := range s {
 		dirs = append(dirs, t.dir)

@@ -28,14 +28,12 @@ func areas() []tier.Name {
 	return []tier.Name{origin, edge, wire, encoder, node, players, app, admin, deploy, docs, kodi, devices}
 }
 
-// paths gives the tiers of a file, or of a directory and all below it; the longest path counts. The
-// tests there belong to these tiers, and a change there calls for them. A change to a path that is
-// not listed calls for every tier, and a test there must name its own.
+// paths gives the tiers of the tests in a directory and below it; the longest path counts. A test in a directory that is
+// not listed must name its own.
 var paths = map[string][]tier.Name{
-	"cmd/weir":            {node, docs},
-	"cmd/weir/demo":       {deploy},
-	"cmd/weir/doctor":     {docs, deploy},
-	"cmd/weir/hits.pprof": {deploy},
+	"cmd/weir":        {node, docs},
+	"cmd/weir/demo":   {deploy},
+	"cmd/weir/doctor": {docs, deploy},
 
 	"node":            {node, docs},
 	"node/admin":      {node, admin},
@@ -55,7 +53,6 @@ var paths = map[string][]tier.Name{
 	"origin/internal/channel/live":         {origin, players},
 	"origin/internal/channel/multivariant": {origin, players},
 	"origin/internal/output/frames":        {origin, players, devices},
-	"origin/internal/output/matroska":      {origin, players, devices},
 	"origin/internal/output/mpd":           {origin, players, devices},
 	"origin/internal/output/muxed":         {origin, players, devices},
 	"origin/internal/output/playback":      {origin, players},
@@ -82,26 +79,15 @@ var paths = map[string][]tier.Name{
 	"edge/steering":        {edge, app},
 	"edge/streamlimit":     {node},
 
-	"ui":                   {app, admin},
-	"ui/package-lock.json": {players, app, admin, devices},
-	"ui/src/admin":         {admin},
-	"ui/src/player":        {app},
-	// Firefox and WebKit run these.
-	"ui/src/player/playback": {app, players},
-	"ui/src/player/watch":    {app, players},
-	"ui/src/player/webkit":   {app, players},
+	"ui": {app, admin},
 
-	"encoder":              {encoder},
-	"encoder/added":        {encoder, node},
-	"encoder/capacity.go":  {encoder, node},
-	"encoder/headstart.go": {encoder, node},
-	"encoder/relay":        {node},
-	"encoder/viewers.go":   {encoder, node},
+	"encoder":       {encoder},
+	"encoder/added": {encoder, node},
+	"encoder/relay": {node},
 
-	"cache":          {edge},
-	"cache/weirhttp": {origin, edge},
-	"playlist":       {players, origin, edge},
-	"token":          {edge, docs},
+	"cache":    {edge},
+	"playlist": {players, origin, edge},
+	"token":    {edge, docs},
 
 	"internal/base/backoff":    {origin, edge, encoder},
 	"internal/base/cowmap":     {origin},
@@ -131,9 +117,8 @@ var paths = map[string][]tier.Name{
 	"internal/format/timedtext": {origin, encoder},
 	"internal/format/useragent": {edge},
 
-	"internal/lint":          {docs},
-	"internal/media/adbreak": {encoder, origin},
-	"internal/media/tap":     {origin},
+	"internal/lint":      {docs},
+	"internal/media/tap": {origin},
 
 	"internal/protocol/api":         {node, admin},
 	"internal/protocol/catchup":     {origin, edge},
@@ -147,7 +132,6 @@ var paths = map[string][]tier.Name{
 	"internal/protocol/seam":        {encoder, origin},
 	"internal/protocol/streams":     {edge},
 	"internal/protocol/subscriber":  {origin, edge},
-	"internal/protocol/viewerapi":   {app},
 
 	"internal/storage/blob":    {origin},
 	"internal/storage/disk":    {origin, edge},
@@ -167,50 +151,28 @@ var paths = map[string][]tier.Name{
 	"internal/transport/web":       {wire, origin, edge},
 	"internal/transport/wire":      {wire},
 
-	"bench":                  areas(),
-	"bench/fixture/nginxcdn": {edge, players, devices},
-	"bench/tier/e2e":         nil,
-	"bench/load/evening":     {edge},
-	"bench/load/growth":      {edge},
-	"bench/load/lines":       {app},
-	"bench/load/crowd":       {node},
-	"bench/load/swarm":       {node},
-	"bench/load/rehearsal":   {node},
-	"bench/tier/run":         {docs},
-	"bench/tier/devices":     {devices},
-	"bench/tier/hosts":       {edge},
-	"bench/tier/install":     {deploy},
-	"bench/tier/kodi":        {kodi},
-	"bench/tier/kubernetes":  {deploy},
-	"bench/tier/manual":      {docs},
-	"bench/load/peers":       {wire},
-	"bench/tier/sim":         {edge},
-	"bench/tier/partition":   {origin},
-	"bench/tier/trial":       {origin},
-
-	"bench/fixture/webdriver": {players},
-
-	"deploy":             {deploy, docs},
-	"Dockerfile":         {deploy},
-	"docker-compose.yml": {deploy},
-	"docs":               {docs},
-	"CHANGELOG.md":       {},
-	"CONTRIBUTING.md":    {},
-	// bench/tier/install and bench/tier/kubernetes run blocks of these pages.
-	"README.md":                      {docs, deploy},
-	"docs/tokens.md":                 {docs, deploy},
-	"docs/machines.md":               {docs, deploy},
-	"docs/install.md":                {docs, deploy},
-	"docs/kubernetes.md":             {docs, deploy},
-	"docs/https.md":                  {docs, deploy},
-	"docs/storage.md":                {docs, deploy},
-	"docs/upgrade.md":                {docs, deploy},
-	"docs/reference/admin-access.md": {docs, deploy},
-	"docs/reference/nodes.md":        {docs, deploy},
-	"docs/quickstart.md":             {docs, deploy},
+	"bench":                 areas(),
+	"bench/tier/e2e":        nil,
+	"bench/load/evening":    {edge},
+	"bench/load/growth":     {edge},
+	"bench/load/lines":      {app},
+	"bench/load/crowd":      {node},
+	"bench/load/swarm":      {node},
+	"bench/load/rehearsal":  {node},
+	"bench/tier/run":        {docs},
+	"bench/tier/devices":    {devices},
+	"bench/tier/hosts":      {edge},
+	"bench/tier/install":    {deploy},
+	"bench/tier/kodi":       {kodi},
+	"bench/tier/kubernetes": {deploy},
+	"bench/tier/manual":     {docs},
+	"bench/load/peers":      {wire},
+	"bench/tier/sim":        {edge},
+	"bench/tier/partition":  {origin},
+	"bench/tier/trial":      {origin},
 }
 
-// tiersOf returns the tiers of a path, or nil if it is not listed.
+// tiersOf returns the tiers of a directory, or nil if it is not listed.
 func tiersOf(path string) []tier.Name {
 	for {
 		if tiers, ok := paths[path]; ok {

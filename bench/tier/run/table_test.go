@@ -63,7 +63,7 @@ func TestATestOutsideTheTiersIsFound(t *testing.T) {
 	}
 }
 
-// After a package has moved, its old row would pick nothing.
+// After a package has moved, its old row would match no test.
 func TestTheTablesNameOnlyWhatExists(t *testing.T) {
 	named := slices.Concat(slices.Collect(maps.Keys(paths)), concurrent, patient, punctual, unpooled, drivingFFmpeg, usingFFmpeg)
 	for _, s := range suites {
@@ -77,29 +77,6 @@ func TestTheTablesNameOnlyWhatExists(t *testing.T) {
 			t.Errorf("table.go: %v", err)
 		}
 	}
-}
-
-func TestChangesPickTheirTiers(t *testing.T) {
-	f := func(files, want string) {
-		t.Helper()
-		if got := join(pick(strings.Fields(files)), " "); got != want {
-			t.Errorf("%s picks %q, want %q", files, got, want)
-		}
-	}
-	const all = "origin edge wire encoder node players app admin deploy docs kodi devices"
-	f("", "")
-	f("CHANGELOG.md", "")
-	f("origin/ingest.go", "origin")
-	f("origin/internal/channel/live/playlist.go", "origin players")
-	f("origin/internal/output/muxed/chunk.go", "origin players devices")
-	f("docs/edges.md cache/internal/shelf/new.go", "edge docs")
-	f("ui/src/player/main.tsx", "app")
-	f("ui/src/design/base.css", "app admin")
-	f("docs/install.md", "deploy docs")
-	f("origins/new.go", all)
-	f("go.mod", all)
-	f("Makefile", all)
-	f("bench/tier/e2e/house_test.go", all)
 }
 
 func TestAnUnknownTierIsRefused(t *testing.T) {

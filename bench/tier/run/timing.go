@@ -59,6 +59,14 @@ func (r *runner) timing(tests set) {
 	compare(r.report, release.report)
 }
 
+// judgeMissed measures again, on the idle machine, those tests that have missed a threshold beside other tests.
+func (r *runner) judgeMissed(tests set) {
+	if missed := r.report.missed(tests); len(missed) > 0 {
+		r.report.step("missed figures")
+		r.judgeAlone(missed)
+	}
+}
+
 // judgeAlone runs each test alone, and fails the run if a figure misses its threshold.
 func (r *runner) judgeAlone(tests set) {
 	for _, t := range tests {
