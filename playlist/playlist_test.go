@@ -156,17 +156,16 @@ func TestASegmentWithoutURIIsAGap(t *testing.T) {
 // Ten megabytes of anything cost a look at their length; what is within the limits costs
 // no more than its size.
 func TestHugePlaylistsAreRefusedWithTheReason(t *testing.T) {
-	tier.In(t, tier.Timing)
-	var slowest time.Duration
 	f := func(want string, p []byte) {
 		t.Helper()
-		began := time.Now()
-		_, err := ParseMedia(p)
-		_, err2 := ParseMultivariant(p)
+		var err, err2 error
+		tier.WithinCPU(t, 5*time.Second, func() {
+			_, err = ParseMedia(p)
+			_, err2 = ParseMultivariant(p)
+		})
 		if err == nil || err2 == nil || !strings.Contains(err.Error()+err2.Error(), want) {
 			t.Errorf("errors %v and %v, want %q", err, err2, want)
 		}
-		slowest = max(slowest, time.Since(began))
 	}
 	f("playlist too large: 10485760 bytes, at most 524288 are read", bytes.Repeat([]byte("#"), 10<<20))
 	f("line 2 has 500000 bytes, at most 16384 are read", []byte("#EXTM3U\n"+strings.Repeat("a", 500000)))
@@ -178,7 +177,6 @@ func TestHugePlaylistsAreRefusedWithTheReason(t *testing.T) {
 	if _, err := ParseMedia([]byte("#EXTM3U\n#EXT-X-SKIP:SKIPPED-SEGMENTS=1\n")); !errors.Is(err, ErrDelta) {
 		t.Errorf("%v is not ErrDelta", err)
 	}
-	tier.AtMost(t, "slowest playlist", slowest, 5*time.Second)
 }
 
 func manyAttributes() string {

@@ -331,7 +331,11 @@ func TestAnEdgeHoldsAMillionSubscribers(t *testing.T) {
 			if f := strings.Fields(lines.Text()); f[0] == "VmHWM:" || f[0] == "VmRSS:" {
 				var kib float64
 				_, _ = fmt.Sscan(f[1], &kib)
-				tier.AtMost(t, "MB of an edge with a million subscribers from "+from+", "+strings.TrimSuffix(f[0], ":"), kib*1024/1e6, 250)
+				megabytes := kib * 1024 / 1e6
+				t.Logf("with a million subscribers from %s, %s %.0f MB", from, f[0], megabytes)
+				if megabytes > 250 {
+					t.Errorf("the edge needs %.0f MB, want at most 250", megabytes)
+				}
 			}
 		}
 		status.Close()

@@ -44,15 +44,13 @@ func TestAMultivariantPlaylistNamesItsRenditions(t *testing.T) {
 // What a player may put up with is read; what makes no sense at all, or too much,
 // is not.
 func TestHostilePlaylistsAreNotRead(t *testing.T) {
-	tier.In(t, tier.Timing)
-	var slowest time.Duration
 	f := func(text string, want error) {
 		t.Helper()
-		begin := time.Now()
-		if _, err := Scan([]byte(text)); !errors.Is(err, want) {
+		var err error
+		tier.WithinCPU(t, time.Second, func() { _, err = Scan([]byte(text)) })
+		if !errors.Is(err, want) {
 			t.Errorf("%.60q: %v, want %v", text, err, want)
 		}
-		slowest = max(slowest, time.Since(begin))
 	}
 	const head = "#EXTM3U\n#EXT-X-TARGETDURATION:2\n"
 	f("", ErrMalformed)
@@ -78,7 +76,6 @@ func TestHostilePlaylistsAreNotRead(t *testing.T) {
 	f(head+strings.Repeat("#X\n", 600_000), nil)
 	f(head+"stray.ts\n#EXTINF:2,\na.ts\n", nil)
 	f("#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=99999999999999999999999\nv.m3u8\n", nil)
-	tier.AtMost(t, "slowest playlist", slowest, time.Second)
 }
 
 // Of a rendition that is cut in parts, and reported by another that ends with a whole segment,

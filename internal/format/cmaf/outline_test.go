@@ -123,21 +123,18 @@ func TestTheKeyFrameIsTheFirstSampleOfItsTrack(t *testing.T) {
 
 // 64 MiB of chunks of 16 bytes, or of empty boxes, cost no more than what is looked at.
 func TestAnOutlineIsBounded(t *testing.T) {
-	tier.In(t, tier.Timing)
 	moof := makeBox("moof", makeBox("traf", makeBox("tfhd", []byte{0, 0, 0, 0, 0, 0, 0, 1}), makeBox("trun", []byte{0, 0, 0, 0, 0, 0, 0, 1})))
 	init := &Init{Tracks: []Track{{ID: 1, Kind: Video, Timescale: 10}}}
-	var longest time.Duration
-	defer func() { tier.AtMost(t, "an outline of 64 MiB of tiny boxes", longest, 10*time.Second) }()
 	f := func(unit []byte) {
 		t.Helper()
 		p := bytes.Repeat(unit, (64<<20)/len(unit))
-		began := time.Now()
-		o := outline(t, p, 1<<20)
-		got := o.Segment(init)
-		longest = max(longest, time.Since(began)) // hours if each box were looked at from the start
-		if !o.full || len(o.chunks) > maxShares || got.End != got.Start {
-			t.Errorf("%d chunks, %+v", len(o.chunks), got)
-		}
+		tier.WithinCPU(t, 10*time.Second, func() { // hours if each box were looked at from the start
+			o := outline(t, p, 1<<20)
+			got := o.Segment(init)
+			if !o.full || len(o.chunks) > maxShares || got.End != got.Start {
+				t.Errorf("%d chunks, %+v", len(o.chunks), got)
+			}
+		})
 	}
 	f(append(makeBox("moof"), makeBox("mdat")...))
 	f(append(moof, makeBox("mdat")...))

@@ -268,7 +268,6 @@ func TestWhatIsNoTransportStreamIsRefused(t *testing.T) {
 // astits copies what it has of a unit again with each packet: a picture of a megabyte would
 // cost a second. Nor may tables that never end.
 func TestTheCostIsThatOfTheBytes(t *testing.T) {
-	tier.In(t, tier.Timing)
 	p := sample(t, "h264-aac.ts")
 	filler := bytes.Repeat([]byte{0x55}, packetSize)
 	var units, tables []byte
@@ -278,15 +277,12 @@ func TestTheCostIsThatOfTheBytes(t *testing.T) {
 		copy(filler, []byte{syncByte, 0x10, 0x00, 0x10 | byte(i&15)})
 		tables = append(tables, filler...)
 	}
-	var longest time.Duration
-	defer func() { tier.AtMost(t, "inspecting a segment of tiny units", longest, 20*time.Second) }()
 	f := func(p []byte) {
 		t.Helper()
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		began := time.Now()
-		_, err := Inspect(p)
-		longest = max(longest, time.Since(began))
+		var err error
+		tier.WithinCPU(t, 20*time.Second, func() { _, err = Inspect(p) })
 		runtime.ReadMemStats(&after)
 		if spent := after.TotalAlloc - before.TotalAlloc; spent > 8<<20 {
 			t.Errorf("%d bytes took %d bytes of memory (%v)", len(p), spent, err)

@@ -112,16 +112,13 @@ func TestTemplatesOfAnMPD(t *testing.T) {
 
 // An MPD is refused where it is none, and costs what its bytes do.
 func TestHostileMPDs(t *testing.T) {
-	tier.In(t, tier.Timing)
-	var slowest time.Duration
 	f := func(want, text string) {
 		t.Helper()
-		begun := time.Now()
-		_, err := Parse("c", "x.mpd", []byte(text))
+		var err error
+		tier.WithinCPU(t, 5*time.Second, func() { _, err = Parse("c", "x.mpd", []byte(text)) })
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
-		slowest = max(slowest, time.Since(begun))
 	}
 	f("no MPD", "")
 	f("no MPD", "#EXTM3U\n")
@@ -140,7 +137,6 @@ func TestHostileMPDs(t *testing.T) {
 	if err != nil || len(m.Representations) != 0 {
 		t.Errorf("%+v %v", m, err)
 	}
-	tier.AtMost(t, "slowest MPD", slowest, 5*time.Second)
 }
 
 // FuzzMPD: what is read of an MPD is within bounds, and a path that it names lies in the
