@@ -62,6 +62,7 @@ func (r *Result) arrival() report.Section {
 		startFigure("in the whole run", all),
 		r.refusedFigure("before any loss", before),
 		r.refusedFigure("until the zone is lost", r.Between(0, r.Losses[len(r.Losses)-1].At)),
+		r.refusedFigure("in the whole run", all),
 		r.stallsBeforeLosses(),
 	}
 	return report.Section{Title: "The arrival", Figures: append(figures, before.work()...), Plots: r.Plots(0, loss), List: r.causes(before.Second),
@@ -98,7 +99,7 @@ func (r *Result) firstLosses() report.Section {
 
 func (r *Result) playedTime() report.Section {
 	return report.Section{Title: "The time that is played", Figures: r.playedFigures(),
-		Text: []string{fmt.Sprintf("The threshold is for the time from each viewer's first frame, since start-ups have their own. The second figure counts those too. "+
+		Text: []string{fmt.Sprintf("The first figure counts from each viewer's first frame. The second counts from their first request, so start-ups are time that is not played. "+
 			"The first %g s of the match are simulated, with all arrivals and losses. The other %g s are extrapolated: they are taken to be like the last %g s of the run, "+
 			"with the whole audience, with the zone still lost, and without a further loss.",
 			r.Length.Seconds(), (matchLength - r.Length).Seconds(), extrapolatedFrom.Seconds())}}

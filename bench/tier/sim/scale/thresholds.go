@@ -16,8 +16,8 @@ const (
 	// its own viewers on weir's player for under 3 s at the median.
 	stalledBar, ownZoneBar = 0.01, 3 * time.Second
 
-	// Of all time that viewers want to watch in a match of two hours with these losses, 99.98 % is played. That is from
-	// their first frame: a start-up of 2 s, which startupBar allows, would alone be 0.028 % of the match.
+	// Of all time that viewers want to watch in a match of two hours with these losses, 99.98 % is played. That holds
+	// from their first frame, and also from their first request.
 	playedBar, matchLength = 0.9998, 2 * time.Hour
 
 	// After a mishap, logins and playback go on: no login fails, and this share of the viewers plays at the end.
@@ -142,15 +142,17 @@ func (r *Result) lostZoneFigures() []report.Figure {
 	}
 }
 
+func playedFigure(name string, played float64) report.Figure {
+	return report.Figure{Name: name, Value: percent(played), Bar: fmt.Sprintf("%.2f %%", 100*playedBar), Missed: played < playedBar}
+}
+
 // playedFigures judges the whole match.
 func (r *Result) playedFigures() []report.Figure {
 	v := r.wholeMatch()
-	played := v.playedOnceStarted()
 	share := func(seconds float64) string { return percent(seconds / v.wanted) }
 	return []report.Figure{
-		{Name: "Share of the time from the first frame that is played in a match of two hours, extrapolated", Value: percent(played),
-			Bar: fmt.Sprintf("%.2f %%", 100*playedBar), Missed: played < playedBar},
-		{Name: "The same if start-ups count as time that is not played", Value: percent(v.played())},
+		playedFigure("Share of the time from the first frame that is played in a match of two hours, extrapolated", v.playedOnceStarted()),
+		playedFigure("The same if start-ups count as time that is not played", v.played()),
 		appsFigure("Share of that time that start-ups take", v.starting, share),
 		appsFigure("Share of that time that stalls take", v.stalled, share),
 		{Name: "Share that is played in the simulated time alone, with start-ups", Value: percent(r.viewing(0, r.Length).played())},

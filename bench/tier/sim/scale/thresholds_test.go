@@ -94,10 +94,10 @@ func TestStallsBeyondAThresholdFailTheMatch(t *testing.T) {
 
 	// Two hours of a million viewers allow for 1.4 million seconds without video.
 	f(zone, 200, 300, 14)
-	f(zone, 200, 300, 15, "match of two hours")
+	f(zone, 200, 300, 15, "match of two hours", "if start-ups count")
 	// What the last 30 s have is taken to go on.
 	f(520*time.Second, 200, 201, 6)
-	f(520*time.Second, 200, 201, 7, "match of two hours")
+	f(520*time.Second, 200, 201, 7, "match of two hours", "if start-ups count")
 }
 
 func TestSlowStartsAndRefusalsFailTheMatch(t *testing.T) {
@@ -112,7 +112,7 @@ func TestSlowStartsAndRefusalsFailTheMatch(t *testing.T) {
 	slow(500, 2*time.Second)
 	slow(4, 3*time.Second)
 	slow(6, 2010*time.Millisecond, "in the first surge")
-	slow(1000, 1500*time.Millisecond) // the played time counts from the first frame
+	slow(1000, 1500*time.Millisecond, "if start-ups count")
 
 	refused := func(at time.Duration, want ...string) {
 		t.Helper()
@@ -120,9 +120,9 @@ func TestSlowStartsAndRefusalsFailTheMatch(t *testing.T) {
 		r.Refusals = []time.Duration{at}
 		checkMisses(t, Report(r), want...)
 	}
-	refused(time.Minute, "refused, before any loss", "refused, until the zone is lost")
-	refused(7*time.Minute, "refused, until the zone is lost")
-	refused(8 * time.Minute) // only reported
+	refused(time.Minute, "refused, before any loss", "refused, until the zone is lost", "refused, in the whole run")
+	refused(7*time.Minute, "refused, until the zone is lost", "refused, in the whole run")
+	refused(8*time.Minute, "refused, in the whole run")
 }
 
 func TestAMishapFailsUnlessLoginsAndPlaybackGoOn(t *testing.T) {
