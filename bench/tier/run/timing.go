@@ -91,6 +91,7 @@ func transplant(commit, dir string) error {
 		return err
 	}
 	const script = `find "$1" -name '*_test.go' -delete
+		rm -r "$1/bench"
 		git ls-files -z --cached --others --exclude-standard -- '*_test.go' '*/testdata/*' '*test/*.go' bench |
 			tar -c --null --ignore-failed-read -T - | tar -x -C "$1"`
 	if text, err := exec.Command("bash", "-eo", "pipefail", "-c", script, "transplant", dir).CombinedOutput(); err != nil {
