@@ -125,9 +125,8 @@ func catchUp(status int) web.Handler {
 	})
 }
 
-// An origin of an earlier release may receive the request for a file that the other of its pair has offered.
 func TestCatchUpHasRangesUnlessTheOriginLacksItsFile(t *testing.T) {
-	for status, want := range map[int]string{http.StatusOK: "206 file", http.StatusNotFound: "200 the stream", http.StatusUnprocessableEntity: "200 the stream"} {
+	for status, want := range map[int]string{http.StatusOK: "206 file", http.StatusUnprocessableEntity: "200 the stream"} {
 		e := newEdge(t, Options{}, catchUp(status))
 		got := ask(t, e, newRequest(http.MethodGet, "/live/news"+evening+"/index.ts", "Range", "bytes=4-"))
 		if is := fmt.Sprint(got.Status, " ", got.text); is != want {

@@ -67,8 +67,6 @@ type catalogSources struct {
 	encrypted   *policy.Rules
 	guides      *sources.Guides
 	refusals    time.Time
-	noSteady    bool
-	noTS        bool
 	unavailable error
 }
 
@@ -188,9 +186,6 @@ func (p *catalogFeed) contents() *catalog.Contents {
 	from.edge, from.restreams = p.lineup.EdgeConfig(), p.lineup.Restreams()
 	from.guides = p.sources.Guides()
 	from.refusals = p.refusals.Revised()
-	peer := p.others.peer.status()
-	from.noSteady = from.fleet != nil && from.fleet.NoSteady || peer.NoSteady
-	from.noTS = from.fleet != nil && from.fleet.NoTS || peer.NoTS
 	if p.from.fleet != nil { // changes brings the difference
 		p.from.fleet = from.fleet
 	}
@@ -207,7 +202,7 @@ func (p *catalogFeed) contents() *catalog.Contents {
 	c := &catalog.Contents{Unavailable: from.unavailable, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL,
 		PublicURL: web.PublicURL(cfg.PublicURL), OnPort80: config.OnPort80(cfg.Listen),
 		GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
-		Encrypted: encryption.ForDirectory(*from.encrypted), NoSteady: from.noSteady, NoTS: from.noTS}
+		Encrypted: encryption.ForDirectory(*from.encrypted)}
 	c.TakesFrames = hasFFmpeg(cfg)
 	c.PastInputs = p.inputs.Of
 	c.RefusesImage = func(ref catalog.ImageRef) bool { return p.refusals.Has(images.Source(ref)) }

@@ -112,9 +112,8 @@ func (b *encodeNode) openAlone(cfg *config.Origin) error {
 		if err != nil {
 			return fmt.Errorf("encoder.origins: %w", err)
 		}
-		ingest := &settings.Ingest{Client: c}
-		origins = append(origins, ingest)
-		ingests = append(ingests, ingest)
+		origins = append(origins, c)
+		ingests = append(ingests, &settings.Ingest{Client: c})
 	}
 	b.settings.follow = func(ctx context.Context) error { return b.settings.FollowIngest(ctx, ingests) }
 	b.reportTo(&cfg.Encoder, ingests)

@@ -64,10 +64,8 @@ func openEncryption(env *originEnv, cfg *config.Origin, o encryptionOptions) (*t
 		Keys:             o.keys,
 		Config:           env.config,
 		Others:           o.others.encryptionPeers,
-		Peer:             o.others.peer.status,
 		AbilitiesChanged: o.others.refreshOffer,
 		HasMetOthers:     func() bool { return o.videos.get().hasMetOthers() },
-		Fleet:            e.fleetAbilities,
 		FollowFleet:      func() { o.listings.get().refresh() },
 		Finder:           func() media.Finder { return o.finder.get() },
 		Running:          func() []string { return o.titles.get().running() },
@@ -75,7 +73,6 @@ func openEncryption(env *originEnv, cfg *config.Origin, o encryptionOptions) (*t
 		Log:              env.log,
 	})
 	e.encrypter.Log = env.log
-	e.encrypter.HasOlderOrigin = e.service.HasOlderOrigin
 	exportUnencryptable(env.registry, e.service.Unencryptable)
 	env.warnOf(e.service.Warnings)
 	return e, e.service.AdoptDefinitions(o.records.added)
@@ -124,15 +121,6 @@ func (e *titleEncryption) witness(cfg *config.Origin, log *slog.Logger) (policy.
 		return recorded[video] || isAsset || e.videos.get().library.IsInFormer(video)
 	}
 	return w, nil
-}
-
-// fleetAbilities returns what some origin of the fleet cannot do.
-func (e *titleEncryption) fleetAbilities() encryption.Fleet {
-	m := e.listings.get().last()
-	if m == nil {
-		return encryption.Fleet{}
-	}
-	return encryption.Fleet{NoTS: m.NoTS, Unprotecting: m.Unprotecting}
 }
 
 // forgetPeer drops the rules that came from the config file of the other origin of a pair.

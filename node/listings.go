@@ -47,12 +47,9 @@ func (l *listingMerger) refresh() *channels.FleetListings {
 	return m
 }
 
-// last returns what refresh returned last. It takes no lock.
-func (l *listingMerger) last() *channels.FleetListings { return l.merged.Load() }
-
 // nodeListings returns those of the origin's fleet, or nil.
 func (l *listingMerger) nodeListings() *channels.NodeListings {
-	if m := l.last(); m != nil {
+	if m := l.merged.Load(); m != nil {
 		return m.NodeListings
 	}
 	return nil

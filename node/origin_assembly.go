@@ -148,7 +148,7 @@ func (b *originNode) openAccess(cfg *config.Origin, later *lateParts) (err error
 		return err
 	}
 	b.admin.accounts = openOperators(b.env, b.records, b.withdrawInvitationsOf)
-	b.countries = &countrySupport{peer: b.others.peer, listings: &later.listings, edge: later.edge}
+	b.countries = &countrySupport{edge: later.edge}
 	b.subscribers = openSubscribers(b.env, cfg, b.records, b.countries, &later.catalog)
 	b.profiles, err = openProfiles(b.env, cfg, b.records, b.subscribers)
 	if err != nil {

@@ -140,7 +140,7 @@ func (b *encodeNode) reportTo(cfg *config.Encoder, origins []*settings.Ingest) {
 		all := map[string]web.Handler{}
 		for i, origin := range origins {
 			if origin.TakesReports() {
-				all[hostOfOrigin(cfg.Origins[i])] = origin
+				all[hostOfOrigin(cfg.Origins[i])] = origin.Client
 			}
 		}
 		return all, nil // the clients send the key

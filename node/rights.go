@@ -71,9 +71,6 @@ func (r *titleRights) noteInputs(ctx context.Context) error {
 }
 
 func (r *titleRights) warnings() (all []string) {
-	if older := r.countries.olderOriginWarnings(); older != nil && len(r.subscribers.LimitedPackages()) > 0 {
-		all = older
-	}
 	if _, err := r.registry.Now(context.Background()); err != nil {
 		all = append(all, "edges learn of no change of rights: "+err.Error())
 	}
@@ -97,7 +94,7 @@ func (r *titleRights) announcing(source func() *directory.Directory, hasHeard fu
 		if d != from || rules != last.Rights {
 			last, from = new(*d), d
 			last.Rights, last.RightsVersions = rules, versions
-			last.Unsure = d.Unsure || rules == nil // or edges would take this for an origin without territories
+			last.Unsure = d.Unsure || rules == nil // or edges would conclude that no title is limited
 		}
 		return last
 	}
@@ -128,11 +125,9 @@ func (r *titleRights) marking(next web.Handler) web.Handler {
 	})
 }
 
-// countrySupport warns of the nodes that cannot enforce a limit to countries.
+// countrySupport warns of an edge that cannot enforce a limit to countries.
 type countrySupport struct {
-	peer     *peerClient
-	listings *late[listingMerger]
-	edge     *late[localEdge] // nil: the node has no edge
+	edge *late[localEdge] // nil: the node has no edge
 }
 
 // edgeWarnings says if the edge of this node refuses whatever is limited to countries.
@@ -141,23 +136,4 @@ func (c *countrySupport) edgeWarnings() []string {
 		return nil
 	}
 	return []string{"the edge cannot tell where a viewer is, and refuses what is limited to countries to all of them: set edge.tokens.countries_file"}
-}
-
-func (c *countrySupport) packageWarnings() []string {
-	return append(c.edgeWarnings(), c.olderOriginWarnings()...)
-}
-
-// olderOriginWarnings says if another origin would hand out packages without their countries.
-func (c *countrySupport) olderOriginWarnings() []string {
-	var who string
-	switch m := c.listings.get().last(); {
-	case m != nil && m.NoRights != "":
-		who = "origin " + m.NoRights
-	case c.peer.status().NoRights:
-		who = "the other origin"
-	default:
-		return nil
-	}
-	return []string{who + " is of a release without territories: edges that follow it open packages everywhere, and a change of a package there " +
-		"erases its countries, so upgrade it"}
 }

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"bytes"
-	"context"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -13,7 +11,6 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
-	"weir/internal/transport/web"
 )
 
 // startWithStore starts an origin of a pair that can keep rights. more is a further line of its config.
@@ -78,47 +75,6 @@ func TestRightsHoldWhenTheirOriginOfAPairStops(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the peer lifts the limit", func() bool { return !isBarred(t, e, news) })
-}
-
-// withoutTerritories makes the other origin report as an earlier release does.
-func withoutTerritories(peer web.Handler) web.Handler {
-	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		resp, err := patiently(peer).Serve(ctx, req)
-		if err != nil || !strings.HasSuffix(req.Path, "/report") {
-			return resp, err
-		}
-		defer resp.Close()
-		text, err := web.ReadAll(context.WithoutCancel(ctx), resp.Body, 1<<20)
-		if err != nil {
-			return nil, err
-		}
-		return web.NewResponse(resp.Status, web.Bytes(bytes.Replace(text, []byte(`"rights":true,`), nil, 1))), nil
-	})
-}
-
-func TestLimitingAPackageWarnsOfAnOlderPeer(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	const warning = "release without territories"
-	a, b := newPairSites(t)
-	a.toPeer = withoutTerritories
-	for _, s := range []*pairSite{a, b} {
-		s.write("subscribers.secret", "the-secret-of-the-subscribers-of-the-pair")
-		s.startWithStore("subscribers: {secret_file: subscribers.secret}")
-	}
-	for s, name := range map[*pairSite]string{a: "beside an older one", b: "beside a new one"} {
-		eventually(t, "the pair is in sync", func() bool { _, status := s.readiness(); return status.Peer.State == "in_sync" })
-		p, err := s.Package(t.Context(), http.MethodPut, name, api.PackageRequest{All: true, Countries: []string{"DE"}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, status := s.readiness()
-		for _, warnings := range [][]string{p.Warnings, status.Warnings} {
-			if strings.Contains(strings.Join(warnings, "\n"), warning) != (s == a) {
-				t.Errorf("an origin %s warns of %q", name, warnings)
-			}
-		}
-	}
 }
 
 // Players that have the playlist of a removed asset still get its media, and a removed channel leaves recordings behind.

@@ -25,7 +25,7 @@ func openSubscribers(env *originEnv, cfg *config.Origin, r *recordStore, countri
 		Events:          func() []subscribers.Event { return eventsOf(served.get()) },
 		UndoFor:         func() time.Duration { return env.config().Backups.Keep },
 		NoCatalog:       !cfg.Catalog.Serve,
-		CountryWarnings: countries.packageWarnings,
+		CountryWarnings: countries.edgeWarnings,
 		Log:             env.log,
 		Registerer:      env.registry,
 	})

@@ -27,10 +27,12 @@ type listings struct {
 	Films    []config.FilmListing `json:"films,omitempty"`
 	Gone     []string             `json:"gone,omitempty"` // channels that it no longer has, and that are still placed on it
 
-	Encryption policy.Rules `json:"encryption"` // nil: the node is of a release without it
-	Steady     bool         `json:"steady"`     // false: likewise, for the steady form of channels
-	TS         bool         `json:"ts"`         // false: likewise, for HLS in MPEG-TS
-	Rights     bool         `json:"rights"`     // false: likewise, for territories
+	Encryption policy.Rules `json:"encryption"`
+
+	// These are always true. Without them, an origin of 1.1 lists no steady.m3u8 and no ts.m3u8, and warns about territories.
+	Steady bool `json:"steady"`
+	TS     bool `json:"ts"`
+	Rights bool `json:"rights"`
 }
 
 // A Listing is what a config file says of a channel to apps.
@@ -95,11 +97,7 @@ type NodeListings struct {
 	inFile map[string]bool      // the channels that a config file names
 	Films  []config.FilmListing // a later one wins
 
-	Encryption   []policy.Rules
-	Unprotecting string // an origin that knows no encryption
-	NoSteady     bool   // an origin lacks the steady form of channels
-	NoTS         bool   // likewise, HLS in MPEG-TS
-	NoRights     string // an origin that knows no territories
+	Encryption []policy.Rules
 }
 
 func readListings(texts map[string]json.RawMessage) *NodeListings {
@@ -112,18 +110,6 @@ func readListings(texts map[string]json.RawMessage) *NodeListings {
 		}
 		m.Films = append(m.Films, x.Films...)
 		m.Encryption = append(m.Encryption, x.Encryption)
-		if x.Encryption == nil && x.Defaults != nil {
-			m.Unprotecting = node
-		}
-		if !x.Steady && x.Defaults != nil {
-			m.NoSteady = true
-		}
-		if !x.TS && x.Defaults != nil {
-			m.NoTS = true
-		}
-		if !x.Rights && x.Defaults != nil {
-			m.NoRights = node
-		}
 		for name := range x.Channels {
 			m.inFile[name] = true
 		}

@@ -53,35 +53,3 @@ func TestListingsDifferOnlyInWhatHasChanged(t *testing.T) {
 	f(`{}`, `{"channels": {"two": {"depth": 1}}, "gone": ["one"]}`, "one", "two")
 	f(`{}`, `{"defaults": {"depth": 1}}`, "added", "one", "two")
 }
-
-// Apps are not sent to the steady form while an origin of the fleet would respond with 404. Encoders serve no viewers.
-func TestAnOlderOriginKeepsTheSteadyFormOutOfTheLists(t *testing.T) {
-	f := func(other string, want bool) {
-		t.Helper()
-		m := readListings(map[string]json.RawMessage{"a": []byte(`{"defaults": {}, "steady": true}`), "b": []byte(other)})
-		if m.NoSteady != want {
-			t.Errorf("beside %s, noSteady is %v", other, m.NoSteady)
-		}
-	}
-	f(`{"defaults": {}, "steady": true}`, false)
-	f(`{"defaults": {}}`, true)
-	f(`{}`, false)
-}
-
-// Such an origin hands out packages without their countries. Encoders hand out none.
-func TestAnOriginWithoutTerritoriesIsNamed(t *testing.T) {
-	for other, want := range map[string]string{`{"defaults": {}, "rights": true}`: "", `{"defaults": {}, "ts": true}`: "b", `{}`: ""} {
-		if m := readListings(map[string]json.RawMessage{"b": []byte(other)}); m.NoRights != want {
-			t.Errorf("beside %s, %q lacks territories", other, m.NoRights)
-		}
-	}
-}
-
-// The release before HLS in MPEG-TS has the steady form, and only that may be listed.
-func TestAnOlderOriginKeepsMPEGTSOutOfTheLists(t *testing.T) {
-	for other, want := range map[string]bool{`{"defaults": {}, "steady": true, "ts": true}`: false, `{"defaults": {}, "steady": true}`: true, `{}`: false} {
-		if m := readListings(map[string]json.RawMessage{"b": []byte(other)}); m.NoTS != want || m.NoSteady {
-			t.Errorf("beside %s, noTS is %v and noSteady %v", other, m.NoTS, m.NoSteady)
-		}
-	}
-}

@@ -23,7 +23,6 @@ import (
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 	"weir/node/config"
-	"weir/origin"
 	"weir/origin/drm"
 	"weir/origin/encrypt"
 	"weir/origin/policy"
@@ -44,29 +43,19 @@ type Options struct {
 	HasVideo func(name string) bool
 	// HasMetOthers reports whether the origin may write records.
 	HasMetOthers func() bool
-	// Peer returns the state of the other origin of a pair.
-	Peer func() origin.PeerStatus
 	// Others returns the other origins of the pair or the fleet, which reach [Service.Serve], by their names.
 	Others func() map[string]web.Handler
-	// FollowFleet brings the policy and Fleet up to date with the other origins of a fleet.
+	// FollowFleet brings the policy up to date with the other origins of a fleet.
 	FollowFleet func()
-	Fleet       func() Fleet
 	// AbilitiesChanged is called when [Service.Unable] or [Service.Requires] may have other results.
 	AbilitiesChanged func()
 	Log              *slog.Logger
 }
 
-// Fleet says what the releases of a fleet's origins lack. It is zero without a fleet.
-type Fleet struct {
-	NoTS         bool   // HLS in MPEG-TS
-	Unprotecting string // an origin without encryption
-}
-
 // A Service is safe for concurrent use.
 type Service struct {
 	*policy.Policy
-	o         Options
-	olderPeer atomic.Bool // when it was last heard
+	o Options
 
 	// Only Watch replaces these.
 	problems atomic.Pointer[map[string]string] // by channel
@@ -111,18 +100,6 @@ func (s *Service) AdoptDefinitions(channels *added.Channels) error {
 	return nil
 }
 
-// HasOlderOrigin reports whether another origin lacks the clear init segments of aes-128, and the I-frames of
-// encrypted titles. They came with HLS in MPEG-TS.
-func (s *Service) HasOlderOrigin() bool {
-	if s.o.Fleet().NoTS {
-		return true
-	}
-	if peer := s.o.Peer(); peer.State == origin.PeerInSync || peer.State == origin.PeerCatchingUp { // one that is away may return as it was
-		s.olderPeer.Store(peer.NoTS)
-	}
-	return s.olderPeer.Load()
-}
-
 // ProtectUpload sets the encryption of a video before its job starts. An episode that is replaced without one keeps that
 // of its series, which the new file may not name.
 func (s *Service) ProtectUpload(ctx context.Context, name, text string) error {
@@ -151,7 +128,6 @@ func (s *Service) Watch(ctx context.Context) error {
 	var remembered *config.Origin
 	for first := true; first || backoff.Sleep(ctx, time.Second); first = false {
 		s.o.FollowFleet()
-		s.HasOlderOrigin() // it notes the peer's release also while no viewer asks
 
 		if titles, err := s.Titles(ctx); err == nil && !maps.Equal(*titles, *s.listed.Load()) { // /-/ready reports an error
 			s.listed.Store(titles)
@@ -205,17 +181,13 @@ func (s *Service) Warnings() (all []string) {
 	for _, name := range slices.Sorted(maps.Keys(problems)) {
 		all = append(all, fmt.Sprintf("channel %s is not served (channels.%[1]s.encryption): %s", name, problems[name]))
 	}
-	var ofOthers string
-	if s.o.Pair != nil {
-		ofOthers = s.o.Pair.Warning(s.o.Peer().State == origin.PeerInSync)
-	}
-	if titles, err := s.Titles(context.Background()); err != nil {
+	if _, err := s.Titles(context.Background()); err != nil {
 		all = append(all, err.Error())
-	} else if older := s.o.Fleet().Unprotecting; older != "" && len(*titles) > 0 {
-		ofOthers = "origin " + older + " is of a release without encryption, and serves protected titles in the clear: upgrade it"
 	}
-	if ofOthers != "" {
-		all = append(all, ofOthers)
+	if s.o.Pair != nil {
+		if differs := s.o.Pair.Warning(); differs != "" {
+			all = append(all, differs)
+		}
 	}
 	return append(all, s.Policy.Warnings()...)
 }

@@ -117,7 +117,7 @@ func (k *Keeper) hear(all []*directory.Settings, cfg *config.Edge) (refusal erro
 				refusal = errors.New("its origins cannot prove theirs: give them the same subscribers.secret_file")
 			}
 		default:
-			if err := d.unseal(shared.Secrets(), k.current.Load().Settings); err != nil {
+			if err := d.unseal(shared.Secrets()); err != nil {
 				refusal = err
 				continue
 			}
@@ -127,7 +127,6 @@ func (k *Keeper) hear(all []*directory.Settings, cfg *config.Edge) (refusal erro
 	if len(trusted) == 0 {
 		return refusal
 	}
-	slices.SortStableFunc(trusted, func(a, b *edgeDocument) int { return a.unknown() - b.unknown() }) // the first of one version wins
 	var documents []*document
 	for _, d := range trusted {
 		documents = append(documents, &d.document)

@@ -21,13 +21,14 @@ import (
 // encoderPath is where an origin's ingest listener serves the settings of encoders.
 const encoderPath = "/-/settings"
 
-// servedField, in the response to an upload, says that the origin has that path.
+// servedField, in the response to an upload, says that the origin has that path. After a refusal, an encoder of 1.1
+// requests settings again only once it has seen the field.
 const servedField = "Weir-Settings"
 
 const (
 	maxWait  = 20 * time.Second // of a request for a change; proxies take a longer silence for a failure
 	askEvery = 2 * time.Second  // at most
-	// afterRefusal spares the older origins behind a load balancer that has newer ones too.
+	// afterRefusal is the pause after a refusal, as by a proxy that passes on only uploads.
 	afterRefusal = time.Minute
 )
 
@@ -107,22 +108,12 @@ func (s *EncoderServer) awaitChange(ctx context.Context, req *web.Request) {
 	}
 }
 
-// An Ingest is an origin as an encoder sees it. An earlier release logs a request for settings as a refused upload, so it
-// is not asked again until the response to an upload shows that it has been upgraded.
+// An Ingest is an origin as an encoder sees it.
 type Ingest struct {
 	Client web.Handler
 
-	refuses, takesReports atomic.Bool
-	query                 string // of the next request
-}
-
-// Serve passes a request on to the origin.
-func (in *Ingest) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
-	resp, err := in.Client.Serve(ctx, req)
-	if err == nil && in.refuses.Load() && resp.Get(servedField) != "" {
-		in.refuses.Store(false)
-	}
-	return resp, err
+	takesReports atomic.Bool
+	query        string // of the next request
 }
 
 // TakesReports reports whether the origin has said that it takes this encoder's reports.
@@ -171,7 +162,7 @@ func (k *Keeper) FollowIngest(ctx context.Context, origins []*Ingest) error {
 func (k *Keeper) followOne(ctx context.Context, origin *Ingest, hear func(*document)) {
 	var lastRefusal time.Time
 	for range loop.Every(ctx, askEvery) {
-		if origin.refuses.Load() || time.Since(lastRefusal) < afterRefusal {
+		if time.Since(lastRefusal) < afterRefusal {
 			continue
 		}
 		d, refused, err := origin.next(ctx)
@@ -180,7 +171,6 @@ func (k *Keeper) followOne(ctx context.Context, origin *Ingest, hear func(*docum
 		}
 		if refused {
 			lastRefusal = time.Now()
-			origin.refuses.Store(true)
 		}
 		hear(d)
 	}

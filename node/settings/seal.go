@@ -18,7 +18,7 @@ import (
 type edgeDocument struct {
 	document
 	// Each of these has its settings once for each secret of subscribers that counts. It is empty if the service has no such
-	// setting, and nil if the origin is of a release that does not know them.
+	// setting, but never missing, since an edge of 1.1 would then keep the values that it has.
 	Sealed       [][]byte `json:"sealed,omitzero"`
 	SealedAlerts [][]byte `json:"sealed_alerts,omitzero"`
 }
@@ -29,8 +29,7 @@ type envelope struct {
 	keys   []string
 }
 
-// envelopes returns one for each release that has added secret settings, since an edge reads the absence of a key from an
-// envelope as "not set".
+// envelopes returns both envelopes. Edges of 1.1 look for each key in its own.
 func (d *edgeDocument) envelopes() []envelope {
 	return []envelope{{&d.Sealed, []string{config.CDNsKey}}, {&d.SealedAlerts, []string{config.AlertsKey, config.HeartbeatKey}}}
 }
@@ -55,24 +54,16 @@ func seal(d *document, secrets []string) *edgeDocument {
 	return out
 }
 
-// unseal puts the secret settings back among the others. Of those that its origin does not know, the edge keeps its own.
-func (d *edgeDocument) unseal(secrets []string, own config.Values) error {
+// unseal puts the secret settings back among the others.
+func (d *edgeDocument) unseal(secrets []string) error {
 	for _, e := range d.envelopes() {
 		values, err := e.open(secrets)
 		if err != nil {
 			return err
 		}
-		if *e.sealed == nil {
-			values = own
-		}
 		e.copy(d.Settings, values)
 	}
 	return nil
-}
-
-// unknown returns how many envelopes the origin does not know.
-func (d *edgeDocument) unknown() int {
-	return len(slices.DeleteFunc(d.envelopes(), func(e envelope) bool { return *e.sealed != nil }))
 }
 
 func (e envelope) open(secrets []string) (config.Values, error) {

@@ -69,19 +69,11 @@ func TestTheKeysOfCDNsReachEdgesOnlySealed(t *testing.T) {
 			t.Errorf("with %s, the edge has %v: %v", secret, got, err)
 		}
 	}
-	if err := d.unseal([]string{"a-third-secret"}, nil); err == nil {
+	if err := d.unseal([]string{"a-third-secret"}); err == nil {
 		t.Error("another secret opens the setting")
 	}
 	if got := k.Warnings(); len(got) > 0 {
 		t.Errorf("the origin warns: %q", got)
-	}
-}
-
-func TestAnEdgeOfAnEarlierReleaseReadsTheOtherSettings(t *testing.T) {
-	s := announced(t, documentWithCDN(t, 1), oneSecret)
-	var d document
-	if err := json.Unmarshal(s.Document, &d); err != nil || !isProven(s, []string{oneSecret}) || len(d.Settings) != 1 || d.Version != 1 {
-		t.Errorf("%v: %v", d, err)
 	}
 }
 
@@ -101,26 +93,6 @@ func TestNodesWithoutTheSecretSayThatCDNsAreMissing(t *testing.T) {
 	if text := string(encode(dir)); strings.Contains(text, "hush") {
 		t.Errorf("its directory is %s", text)
 	}
-}
-
-// Viewers stay on their CDN while a pair is upgraded.
-func TestAnOriginOfAnEarlierReleaseTakesNoCDNAway(t *testing.T) {
-	earlier := func(version int64) *directory.Settings {
-		text := (&document{Version: version}).text()
-		return &directory.Settings{Document: text, Proofs: [][]byte{proof(oneSecret, text)}}
-	}
-	edge, hear := edgeWith(t, oneSecret)
-	f := func(want int, all ...*directory.Settings) {
-		t.Helper()
-		err := hear(all...)
-		if got := len(edge.loaded.CDN.Providers); err != nil || got != want {
-			t.Errorf("the edge has %d CDNs, want %d: %v", got, want, err)
-		}
-	}
-	f(1, earlier(1), announced(t, documentWithCDN(t, 1), oneSecret))
-	f(1, earlier(1))
-	f(1, earlier(2), announced(t, documentWithCDN(t, 1), oneSecret))
-	f(0, earlier(3), announced(t, &document{Version: 3}, oneSecret))
 }
 
 // A client sends the whole list back, so an empty one would make it delete the stored entries.
@@ -146,10 +118,6 @@ func TestTheTargetsOfAlertsReachEdgesOnlySealed(t *testing.T) {
 	if text := string(dir.Settings.Document) + string(k.Copy(api.OnEncoder)); strings.Contains(text, "hush") || !strings.Contains(text, `"sealed":[]`) {
 		t.Errorf("others read %s", text)
 	}
-	earlier := func(version int64) *directory.Settings { // it knows CDNs, and no alerts
-		text := encode(&edgeDocument{document: document{Version: version}, Sealed: [][]byte{}})
-		return &directory.Settings{Document: text, Proofs: [][]byte{proof(oneSecret, text)}}
-	}
 	edge, hear := edgeWith(t, oneSecret)
 	f := func(want bool, all ...*directory.Settings) {
 		t.Helper()
@@ -158,9 +126,8 @@ func TestTheTargetsOfAlertsReachEdgesOnlySealed(t *testing.T) {
 			t.Errorf("the edge has %v: %v", got, err)
 		}
 	}
-	f(true, earlier(1), dir.Settings)
-	f(true, earlier(2))
-	f(false, earlier(3), announced(t, &document{Version: 3}, oneSecret))
+	f(true, dir.Settings)
+	f(false, announced(t, &document{Version: 3}, oneSecret))
 	edge, hear = edgeWith(t, "") // it cannot tell who has chosen the targets
 	f(false, dir.Settings)
 }

@@ -94,8 +94,6 @@ type Contents struct {
 	OnPort80  bool          // the origin has that port itself
 
 	Encrypted directory.Encrypted
-	NoSteady  bool // another origin is of a release without steady.m3u8, so the lists name index.m3u8
-	NoTS      bool // likewise without ts.m3u8
 
 	Unavailable error // why viewers get 503 for now, so that caches keep what they have; nil: they do not
 }

@@ -40,7 +40,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 	set := v.streamIDs()
 	for i, c := range v.all.channels {
 		e := &lineup.Entry{Dir: "/live/" + c.Name + "/", ID: c.StreamID, Title: c.Title, Description: c.Description, Image: c.Image,
-			Groups: groups(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second), Steady: !v.contents.NoSteady}
+			Groups: groups(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second), Steady: true}
 		e.SubNumber, e.Radio = c.SubNumber, c.Radio
 		e.Tuner, e.Lowest = numbers[i], v.entries.get(qualityKey(c.Name)).Lowest
 		e.Backdrop, e.Featured = v.image(ImageRef{URL: c.Backdrop}), c.Featured
@@ -76,7 +76,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 	}
 	for _, e := range slices.Concat(l.Channels, l.Videos) {
 		e.Encrypted = v.contents.Encrypted.Of(e.Dir) != ""
-		e.TS = !v.contents.NoTS
+		e.TS = true
 	}
 	for _, item := range v.filmsByName() {
 		if !item.Hidden {

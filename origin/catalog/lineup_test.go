@@ -80,24 +80,16 @@ func TestTheLineupKeepsHiddenNames(t *testing.T) {
 	}
 }
 
-// Apps receive HLS in MPEG-TS or the steady form, but not while an origin of an older release may have to serve it.
-func TestListsNameAFormOnceAllOriginsHaveIt(t *testing.T) {
+// Apps receive HLS in MPEG-TS or the steady form. An edge of 1.1 sends them there only if the entry says so.
+func TestListsNameTheFormsThatAppsPlayBest(t *testing.T) {
 	r := newRig(t, news())
-	f := func(apps, want string) {
-		t.Helper()
-		_, list := r.get("/playlist.m3u")
-		same(t, strings.HasSuffix(list, apps+"\n"), true)
-		c := r.page("/catalog.json").Channels[0]
-		same(t, c.URL, want)
-		same(t, c.LowLatency, "/live/news/index.m3u8")
-		same(t, r.lineup().Channels[0].Playlist(), want)
-		same(t, r.lineup().Channels[0].AppPlaylist(""), apps)
-	}
-	f("/live/news/ts.m3u8", "/live/news/steady.m3u8")
-	r.change(func(c *Contents) { c.NoTS = true })
-	f("/live/news/steady.m3u8", "/live/news/steady.m3u8")
-	r.change(func(c *Contents) { c.NoSteady = true })
-	f("/live/news/index.m3u8", "/live/news/index.m3u8")
-	r.change(func(c *Contents) { c.NoSteady, c.NoTS = false, false })
-	f("/live/news/ts.m3u8", "/live/news/steady.m3u8")
+	_, list := r.get("/playlist.m3u")
+	same(t, strings.HasSuffix(list, "/live/news/ts.m3u8\n"), true)
+	c := r.page("/catalog.json").Channels[0]
+	same(t, c.URL, "/live/news/steady.m3u8")
+	same(t, c.LowLatency, "/live/news/index.m3u8")
+	e := r.lineup().Channels[0]
+	same(t, e.Playlist(), "/live/news/steady.m3u8")
+	same(t, e.AppPlaylist(""), "/live/news/ts.m3u8")
+	same(t, e.TS && e.Steady, true)
 }

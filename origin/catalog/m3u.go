@@ -58,9 +58,9 @@ func (v *view) m3u(base string) []byte {
 		if c.CatchUp > 0 {
 			m.attribute("catchup", "default")
 			m.attribute("catchup-days", strconv.Itoa(int((c.CatchUp+day-1)/day))) // apps read whole days
-			m.attribute("catchup-source", base+v.appPlaylist(catchUpPath(c.Name)))
+			m.attribute("catchup-source", base+appPlaylist(catchUpPath(c.Name)))
 		}
-		m.end(c.Title, v.appPlaylist(v.steadyPath(c.Name)))
+		m.end(c.Title, appPlaylist(steadyPath(c.Name)))
 	}
 	for _, f := range v.all.films {
 		m.WriteString("#EXTINF:" + strconv.Itoa(int(math.Ceil(f.Duration.Seconds()))))
@@ -68,18 +68,13 @@ func (v *view) m3u(base string) []byte {
 		m.listing(&l)
 		m.attribute("media", "true") // Kodi shows it among its recordings
 		m.attribute("media-dir", attributeText(f.folder()))
-		m.end(l.Title, v.appPlaylist(filmPath(f.Name)))
+		m.end(l.Title, appPlaylist(filmPath(f.Name)))
 	}
 	return m.Bytes()
 }
 
-// appPlaylist returns HLS in MPEG-TS beside a playlist, if all origins have that. It is the form in which most apps play on.
-func (v *view) appPlaylist(playlist string) string {
-	if v.contents.NoTS {
-		return playlist
-	}
-	return path.Dir(playlist) + "/" + progressive.Playlist
-}
+// appPlaylist returns HLS in MPEG-TS beside a playlist. It is the form in which most apps play on.
+func appPlaylist(playlist string) string { return path.Dir(playlist) + "/" + progressive.Playlist }
 
 func (m *m3u) listing(l *Listing) {
 	m.attribute("tvg-name", attributeText(l.Title))

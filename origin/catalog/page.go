@@ -86,12 +86,7 @@ type seriesEntry struct {
 }
 
 // steadyPath returns the form of a channel that the catalogue names. It has no low latency, which stalls apps on a weak line.
-func (v *view) steadyPath(name string) string {
-	if v.contents.NoSteady {
-		return channelPath(name)
-	}
-	return "/live/" + name + "/steady.m3u8"
-}
+func steadyPath(name string) string { return "/live/" + name + "/steady.m3u8" }
 
 func channelPath(name string) string { return "/live/" + name + "/index.m3u8" }
 func filmPath(name string) string    { return "/vod/" + name + "/index.m3u8" }
@@ -168,7 +163,7 @@ func (v *view) page(l *list, dir string, n int, now time.Time) (text []byte, cha
 
 func (v *view) channelEntry(c *channel, now time.Time) channelEntry {
 	e := channelEntry{Name: c.Name, Title: c.Title, Description: c.Description, Logo: c.Image, Tags: c.Tags, Number: c.Number, GuideID: c.id,
-		SubNumber: c.SubNumber, URL: v.steadyPath(c.Name), LowLatency: channelPath(c.Name)}
+		SubNumber: c.SubNumber, URL: steadyPath(c.Name), LowLatency: channelPath(c.Name)}
 	if c.CatchUp > 0 {
 		e.CatchUp = &catchUpEntry{int64(c.CatchUp / time.Second), catchUpPath(c.Name)}
 	}

@@ -36,9 +36,6 @@ const (
 // An Encrypter encrypts the titles that a policy protects. All mounts of an origin share one.
 type Encrypter struct {
 	Log *slog.Logger // of titles that cannot be encrypted; it may be replaced before the first request
-	// HasOlderOrigin reports whether viewers may also reach an origin that serves neither clear init segments under aes-128
-	// nor I-frames. Playlists name none of those meanwhile. It may be replaced likewise.
-	HasOlderOrigin func() bool
 
 	policy  media.Policy
 	keys    media.Keys
@@ -52,8 +49,7 @@ type Encrypter struct {
 
 // New returns an Encrypter, and registers its metrics unless reg is nil.
 func New(policy media.Policy, keys media.Keys, reg prometheus.Registerer) *Encrypter {
-	return &Encrypter{Log: slog.New(slog.DiscardHandler), HasOlderOrigin: func() bool { return false },
-		policy: policy, keys: keys, metrics: newMetrics(reg),
+	return &Encrypter{Log: slog.New(slog.DiscardHandler), policy: policy, keys: keys, metrics: newMetrics(reg),
 		files: loadcache.New(loadcache.Options{Bytes: 32 << 20}), inits: loadcache.New(loadcache.Options{Bytes: 4 << 20}),
 		reading: semaphore.NewWeighted(maxFile)}
 }
@@ -147,7 +143,7 @@ func (e *Encrypter) Try(ctx context.Context, title string, src media.Source, set
 		}
 		for _, scheme := range setting.Each() {
 			s := source{Encrypter: e, title: title, dir: title, setting: setting, scheme: scheme, clear: src, whole: src, quiet: true}
-			if _, err := s.list(ctx, track, l, false); err != nil && web.ReasonOf(err) != reasonClear {
+			if _, err := s.list(ctx, track, l); err != nil && web.ReasonOf(err) != reasonClear {
 				return err
 			}
 		}

@@ -17,9 +17,6 @@ const listFor = 30 * time.Second
 
 // keyFrameVariants returns the tracks of a clear presentation that have I-frame playlists.
 func (s *source) keyFrameVariants(p *media.Presentation) (all []media.Variant) {
-	if s.HasOlderOrigin() {
-		return nil
-	}
 	if !s.stored {
 		return p.KeyFrames
 	}

@@ -73,11 +73,10 @@ func (s *source) List(ctx context.Context, track string, q media.Query) (*media.
 func (s *source) protected(ctx context.Context, track string, l *media.Listing) (*media.Listing, error) {
 	kept := media.Once(&l.Memo, string(s.scheme), func() *atomic.Pointer[listing] { return new(atomic.Pointer[listing]) })
 	was := kept.Load()
-	keyless := s.scheme == media.AES128 && !s.HasOlderOrigin()
-	if was != nil && was.keyless == keyless && was.holds(ctx, s) {
+	if was != nil && was.holds(ctx, s) {
 		return &was.Listing, nil
 	}
-	x, err := s.list(ctx, track, l, keyless)
+	x, err := s.list(ctx, track, l)
 	if err != nil {
 		return nil, err
 	}
@@ -133,8 +132,8 @@ func (r *run) holds(ctx context.Context, s *source) bool {
 	return err == nil && key.KeyID == r.protection.KeyID
 }
 
-func (s *source) list(ctx context.Context, track string, l *media.Listing, keyless bool) (*listing, error) {
-	x := &listing{clear: l.Segments, stored: s.stored, keyless: keyless, Listing: media.Listing{Track: l.Track, Span: l.Span, Events: l.Events, Target: l.Target,
+func (s *source) list(ctx context.Context, track string, l *media.Listing) (*listing, error) {
+	x := &listing{clear: l.Segments, stored: s.stored, keyless: s.scheme == media.AES128, Listing: media.Listing{Track: l.Track, Span: l.Span, Events: l.Events, Target: l.Target,
 		Independent: l.Independent, Ended: l.Ended, Publishing: l.Publishing, Runs: l.Runs, BitRate: l.BitRate}}
 	var last media.Segment
 	for last = range x.candidates(l) {

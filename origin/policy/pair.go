@@ -75,14 +75,10 @@ func (s *Shared) Pull(ctx context.Context, peer web.Handler) error {
 	return nil
 }
 
-// Warning returns how the other origin could serve in the clear what this one protects, or "". inSync says that all its
-// collections have been pulled.
-func (s *Shared) Warning(inSync bool) string {
+// Warning returns how the other origin could serve in the clear what this one protects, or "".
+func (s *Shared) Warning() string {
 	now := s.p.current.Load()
 	if len(now.others) == 0 {
-		if inSync && now.protects {
-			return "the other origin is of a release without encryption, and serves protected titles in the clear: upgrade it"
-		}
 		return ""
 	}
 	for _, subject := range slices.Sorted(maps.Keys(now.files)) {

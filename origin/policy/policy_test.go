@@ -122,17 +122,6 @@ func TestVerdictsOutlastTheStore(t *testing.T) {
 	}
 }
 
-func TestAnOlderPeerGetsAWarning(t *testing.T) {
-	p := newPolicy(t, func() bool { return true })
-	s := NewShared(p)
-	before := s.Warning(true)
-	p.Configure(Rules{Video: media.CBCS})
-	older, starting := s.Warning(true), s.Warning(false)
-	if err := s.Pull(t.Context(), s); err != nil || before+starting+s.Warning(true) != "" || !strings.Contains(older, "upgrade it") {
-		t.Errorf("%q, %q, %q, %q, %v", before, starting, older, s.Warning(true), err)
-	}
-}
-
 // Nothing that the other origin sends takes the encryption from a title.
 func FuzzPull(f *testing.F) {
 	f.Add([]byte(`{"/live/news": "", "/live/": "later", "": "cenc"}`))

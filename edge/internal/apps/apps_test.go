@@ -308,24 +308,6 @@ func TestAppsReceiveHLSOfEncryptedTitles(t *testing.T) {
 	r.has(r.get("/s/all/lineup.json"), "red-128/ts.m3u8", "red-126/index.ts")
 }
 
-// An edge sends no app to a playlist that its origin, which is of an older release, does not have.
-func TestAppsOfAnOlderOriginReceiveItsOnlyPlaylist(t *testing.T) {
-	r := newRig(t)
-	r.origin = web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
-		if req.Path != lineup.Path {
-			return web.Text(http.StatusNotFound, "no_such_page"), nil
-		}
-		resp := web.Text(http.StatusOK, `{"channels": [{"dir": "/live/news/", "id": 1, "encrypted": true}], "videos": []}`)
-		resp.Header.Set("Weir-Catalog", "1")
-		return resp, nil
-	})
-	r.start("")
-	r.has(r.get("/live/all/PASS/1.m3u8"), "to "+site+"/s/all/live/news/index.m3u8")
-	r.has(r.get("/timeshift/all/PASS/30/1795637700/1.m3u8"), "news/@1795637700-1795639500/index.m3u8")
-	r.has(r.get("/s/all/lineup.json"), "/live/news/index.m3u8")
-	r.has(r.browse("all", "/catalog.json"), `"url":"/live/news/index.m3u8"`)
-}
-
 // An app that sends the EPG's start back without a zone gets that programme.
 func TestAllTimesAreInOneZone(t *testing.T) {
 	r := newRig(t)
@@ -383,7 +365,7 @@ func FuzzMedia(f *testing.F) {
 	f.Add("/timeshift/u/p/30/2026-11-25:20-15/1.ts", "")
 	f.Add("/u/p%2F/1", "utc=1795637700")
 	f.Add(timeshiftPath, "username=u&password=%&stream=1.m3u8&start=1795637700&duration=1e99")
-	own := regexp.MustCompile(`^/live/news/(@\d{10}-\d{10}/)?index\.(ts|m3u8)$`)
+	own := regexp.MustCompile(`^/live/news/(@\d{10}-\d{10}/)?(index\.ts|ts\.m3u8)$`)
 	f.Fuzz(func(t *testing.T, raw, query string) {
 		path, _, err := web.ParsePath(raw)
 		if err != nil || !isXtream(path) {

@@ -8,7 +8,6 @@ import (
 	"hash/crc32"
 	"net/http"
 	"regexp"
-	"strconv"
 
 	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
@@ -83,23 +82,16 @@ func describeDevice(base string, id uint32) (*web.Response, error) {
 		"Content-Type", "application/xml; charset=utf-8", "Cache-Control", "no-store", "X-Content-Type-Options", "nosniff"), nil
 }
 
-// tunerLineup responds with the viewer's channels. It numbers them itself only for an origin of an earlier release.
+// tunerLineup responds with the viewer's channels.
 func tunerLineup(v *Viewer, l *lineup.Lineup) (*web.Response, error) {
 	type channel struct{ GuideNumber, GuideName, URL string }
-	all, taken := []channel{}, map[int]bool{0: true}
+	all := []channel{}
 	for _, e := range v.opened(l.Channels, nil) {
-		number := e.Number
-		if taken[number] { // media servers know a channel by its number
-			number = e.ID
-		}
-		for taken[number] {
-			number++
-		}
 		path := e.Dir + "index.ts"
 		if e.Encrypted {
 			path = e.AppPlaylist("")
 		}
-		all, taken[number] = append(all, channel{cmp.Or(e.Tuner, strconv.Itoa(number)), e.Title, v.Site + v.Prefix + path + v.Query}), true
+		all = append(all, channel{e.Tuner, e.Title, v.Site + v.Prefix + path + v.Query})
 	}
 	return jsonResponse(all)
 }

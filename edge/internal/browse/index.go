@@ -137,7 +137,7 @@ func (x *index) addVideos(l *lineup.Lineup) (works []*item) {
 	return works
 }
 
-// entryOf describes a series. Its first episode supplies what older origins do not say.
+// entryOf describes a series. Its first episode supplies its groups, and the ratings that it lacks.
 func entryOf(s *lineup.Set, first *lineup.Entry) *lineup.Entry {
 	return &lineup.Entry{Title: s.Name, Description: s.Description, Year: s.Year, Credits: s.Credits, Groups: first.Groups,
 		Adult: s.Adult, Featured: s.Featured, Rating: cmp.Or(s.Rating, first.Rating), AgeRating: cmp.Or(s.AgeRating, first.AgeRating)}

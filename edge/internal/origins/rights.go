@@ -230,7 +230,7 @@ func (c *rightsCopy) save() {
 	}
 }
 
-// hearRights returns what the origins say of rights. Other servers and earlier releases are silent on them.
+// hearRights returns what the origins say of rights. Other servers are silent on them.
 func (d *directories) hearRights() hearing {
 	d.mu.Lock()
 	defer d.mu.Unlock()

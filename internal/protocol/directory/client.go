@@ -19,7 +19,7 @@ const contentType = "application/vnd.weir.directory+json"
 const maxBytes = 8 << 20
 
 var (
-	// ErrNone says that a server has no directory: it is no origin of weir, or an older one.
+	// ErrNone says that a server has no directory: it is no origin of weir.
 	ErrNone = errors.New("the server has no directory of channels")
 	// ErrUnreadable says that a server has sent a directory that is damaged or too large.
 	ErrUnreadable = errors.New("the directory of channels cannot be read")

@@ -32,7 +32,7 @@ type Directory struct {
 	Encrypted Encrypted `json:"encrypted,omitempty"`
 	Unsure    bool      `json:"unsure,omitempty"` // the origin does not know yet what is encrypted
 
-	Rights         *rights.Rules   `json:"rights,omitempty"`         // nil: the origin does not know them yet, or is of an earlier release
+	Rights         *rights.Rules   `json:"rights,omitempty"`         // nil: the origin does not know them yet
 	RightsVersions rights.Versions `json:"rights_versions,omitzero"` // nil: likewise
 
 	Settings *Settings `json:"settings,omitempty"` // nil: the service has none

@@ -57,7 +57,7 @@ func NewServer(current func() *Directory) *Server {
 func (s *Server) Dismiss() { s.dismiss() }
 
 // Before returns a handler that serves [Path], and passes all other requests on to next. So it does with the requests
-// that a CDN or an older edge forwards for its viewers, which have CDN-Loop.
+// that a CDN forwards for its viewers, which have CDN-Loop.
 func (s *Server) Before(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if req.Path != Path || req.Method != http.MethodGet && req.Method != http.MethodHead || req.Header.Has("CDN-Loop") {

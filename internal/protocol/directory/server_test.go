@@ -77,7 +77,7 @@ func TestARequestWaitsNoLongerThanMaxWaitOrTheOriginRuns(t *testing.T) {
 	})
 }
 
-func TestViewersOfACDNOrAnOlderEdgeDoNotGetTheDirectory(t *testing.T) {
+func TestViewersOfACDNDoNotGetTheDirectory(t *testing.T) {
 	h := NewServer(func() *Directory { return &Directory{} }).Before(notFound)
 	if _, err := h.Serve(t.Context(), &web.Request{Method: http.MethodGet, Path: Path, Header: web.NewHeader("CDN-Loop", "weir")}); web.StatusOf(err) != http.StatusNotFound {
 		t.Errorf("got %v, want 404", err)
@@ -93,7 +93,7 @@ func TestReadTellsOtherServersFromFailuresAndDamage(t *testing.T) {
 		resp *web.Response
 		want error // nil: another error
 	}{
-		"an older origin":       {web.Text(http.StatusNotFound, "no"), ErrNone},
+		"another server":        {web.Text(http.StatusNotFound, "no"), ErrNone},
 		"a bucket":              {web.Text(http.StatusForbidden, "no"), ErrNone},
 		"a page for every path": {web.NewResponse(http.StatusOK, web.String("{}"), "Content-Type", "application/json"), ErrNone},
 		"an origin that starts": {web.Text(http.StatusServiceUnavailable, "later"), nil},

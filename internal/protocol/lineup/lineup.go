@@ -34,7 +34,7 @@ type Lineup struct {
 	// Hidden has only the groups, the series, the age limits and the event of each, under the [Digest] of its directory.
 	Hidden map[string]*Entry `json:"hidden,omitempty"`
 
-	// ProgrammeImages says that the origin serves each [ProgrammeImage]. Older origins do not.
+	// ProgrammeImages says that the origin serves each [ProgrammeImage].
 	ProgrammeImages bool `json:"programme_images,omitempty"`
 
 	// Version stands for the text that it was read from.
@@ -58,7 +58,7 @@ type Entry struct {
 	Series      string   `json:"series,omitempty"`     // the Name of one of the lineup's Series
 	Former      []string `json:"former,omitempty"`     // the titles that its series had before, which packages may still name
 	Encrypted   bool     `json:"encrypted,omitempty"`  // it is no MPEG-TS stream and no file
-	TS          bool     `json:"ts,omitempty"`         // it has ts.m3u8, which older origins lack
+	TS          bool     `json:"ts,omitempty"`         // always true: an edge of 1.1 sends apps to ts.m3u8 only then
 	AgeRating   string   `json:"age_rating,omitempty"` // its own or its series'; for a recording the strictest with its channel's and its programmes'
 	Adult       bool     `json:"adult,omitempty"`      // likewise
 
@@ -69,8 +69,8 @@ type Entry struct {
 	GuideID   string  `json:"guide_id,omitempty"` // its ID in /guide.xml
 	CatchUp   int64   `json:"catchup,omitempty"`  // in seconds
 	Recorded  int64   `json:"recorded,omitempty"` // its catch-up has nothing before then, in Unix seconds; 0: not known
-	Steady    bool    `json:"steady,omitempty"`   // it has steady.m3u8, which older origins lack
-	Tuner     string  `json:"tuner,omitempty"`    // its number in /guide.xml, which no other has; older origins give none
+	Steady    bool    `json:"steady,omitempty"`   // always true, like TS, for steady.m3u8
+	Tuner     string  `json:"tuner,omitempty"`    // its number in /guide.xml, which no other has
 	Lowest    Quality `json:"lowest,omitzero"`    // when it was last published; zero: not known
 	Event     *Event  `json:"event,omitempty"`    // nil: it is always on air
 
@@ -158,19 +158,11 @@ func (e *Entry) Name() string {
 
 // AppPlaylist returns the path of the multivariant playlist that IPTV apps play for a listed entry. span is "", or the
 // element of a path that names a span of a channel, with a slash after it.
-func (e *Entry) AppPlaylist(span string) string {
-	switch {
-	case e.TS:
-		return e.Dir + span + "ts.m3u8"
-	case span != "":
-		return e.Dir + span + "index.m3u8"
-	}
-	return e.Playlist()
-}
+func (e *Entry) AppPlaylist(span string) string { return e.Dir + span + "ts.m3u8" }
 
 // Playlist returns the path of the multivariant playlist that the catalogue names for a listed entry.
 func (e *Entry) Playlist() string {
-	if e.Steady {
+	if strings.HasPrefix(e.Dir, "/live/") {
 		return e.Dir + "steady.m3u8"
 	}
 	return e.Dir + "index.m3u8"

@@ -31,7 +31,7 @@ const (
 const (
 	StreamOffer = prefix + "ts.json"
 	FileOffer   = prefix + "mp4.json"
-	Whole       = prefix + "whole.mp4" // the file of one variant in any format: edges of all releases hide this name
+	Whole       = prefix + "whole.mp4" // the file of one variant in any format: edges hide this name
 
 	prefix = "weir-"
 )
@@ -46,7 +46,7 @@ const OfferType = "application/vnd.weir.offer+json"
 const (
 	NextField   = "Weir-Next"   // the name of the next chunk; also in the 404 for a lost one
 	KeyField    = "Weir-Key"    // the offset at which a decoder can start; absent: nowhere
-	FormatField = "Weir-Format" // its [Format]; absent: the origin is of an earlier release
+	FormatField = "Weir-Format" // its [Format]
 	SkipsField  = "Weir-Skips"  // the number of segments that this origin lacks, and for which the chunk is a pause; absent: none
 )
 
@@ -66,7 +66,7 @@ type Variant struct {
 	End      int64  `json:"end,omitempty"`      // the time at which the stream ends; 0: it goes on
 	Live     bool   `json:"live,omitempty"`     // a viewer who connects again goes on at the live edge, and does not start over
 	Whole    string `json:"whole,omitempty"`    // the path of the stream as a file with a length; "": it has none
-	Matroska string `json:"matroska,omitempty"` // the path of the file as Matroska; "": the origin is of an earlier release
+	Matroska string `json:"matroska,omitempty"` // the path of the file as Matroska; "": it is a stream
 
 	Estimated bool  `json:"estimated,omitempty"` // Bitrate tends to be too high, since the channel has no segment yet
 	AtLeast   int64 `json:"at_least,omitempty"`  // the lowest Bitrate that can replace the estimate
@@ -81,9 +81,8 @@ func (v *Variant) Preferred(viewers string) string {
 }
 
 // Refuses reports whether the status of the response for [Variant.Preferred] says that the origin has only the Path.
-// An origin of an earlier release responds with 404.
 func Refuses(status int) bool {
-	return status == http.StatusNotFound || status == http.StatusUnprocessableEntity
+	return status == http.StatusUnprocessableEntity
 }
 
 // ChunkName returns the name of the chunk of the segment with a number, which starts at a time in 90 kHz.

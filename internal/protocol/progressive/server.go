@@ -60,10 +60,10 @@ func (g *Group) Viewers(next web.Handler) web.Handler {
 		case len(list) == 0:
 			return next.Serve(ctx, req)
 		}
-		// A cache may be an edge of an earlier release, which would not limit the quality or count the stream.
+		// A cache neither limits the quality nor counts the stream, so it receives only video.mp4.
 		isCache := req.Header.Has("CDN-Loop")
 		if isCache && nameOf(req.Path) == Matroska {
-			return web.Text(http.StatusNotFound, "video.mkv cannot pass through a cache: request it from an edge of this version of weir, or request video.mp4\n"), nil
+			return web.Text(http.StatusNotFound, "video.mkv cannot pass through a cache: request it from an edge, or request video.mp4\n"), nil
 		}
 		if path := list[0].Preferred(req.Path); path != "" && !isCache {
 			resp, err = serveFile(ctx, next, req, path)
@@ -76,7 +76,7 @@ func (g *Group) Viewers(next web.Handler) web.Handler {
 		case IsFile(req.Path):
 			return serveFile(ctx, next, req, list[0].Path)
 		case isCache: // each viewer of that cache would be one of the origin
-			resp = web.Text(http.StatusNotImplemented, "endless MPEG-TS cannot pass through a cache: request it from an edge of this version of weir\n")
+			resp = web.Text(http.StatusNotImplemented, "endless MPEG-TS cannot pass through a cache: request it from an edge\n")
 		case req.Method == http.MethodHead:
 			resp = Header()
 		default:

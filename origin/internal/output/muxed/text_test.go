@@ -168,8 +168,8 @@ func TestAVideoPlaysWithoutItsFaultySubtitles(t *testing.T) {
 	}
 }
 
-// An edge of an earlier release would pass the best rendition on to a viewer who may not have it.
-func TestTheNewFilesDoNotPassThroughACache(t *testing.T) {
+// A CDN would pass the best rendition on to a viewer who may not have it.
+func TestMatroskaAndCatchUpDoNotPassThroughACache(t *testing.T) {
 	f := encode(t, withAudio)
 	if resp, _ := get(t, f.viewers(), progressive.Matroska, "CDN-Loop", "weir"); resp.Status != http.StatusNotFound {
 		t.Errorf("Matroska is %d", resp.Status)

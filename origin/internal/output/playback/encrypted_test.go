@@ -283,28 +283,6 @@ func TestInitSegmentsStayClearUnderAES128(t *testing.T) {
 	})
 }
 
-// A viewer's next request may reach the older origin of a pair, which refuses the new names.
-func TestNothingIsListedThatAnOlderOriginLacks(t *testing.T) {
-	scheme, older := media.AES128, true
-	o := encrypting(recorded, &scheme, keys{}, nil)
-	o.Encrypter.HasOlderOrigin = func() bool { return older }
-	inRig(t, o, &strings.Builder{}, func(r *rig) {
-		r.push(r.feed(bench.FeedOptions{}), 20)
-		for _, older = range []bool{true, false} {
-			for _, dir := range []string{"/live/c/", r.span(0, 0)} {
-				for _, s := range r.list(dir + "hi/index.m3u8").Segments {
-					if (s.Map.Key != nil) != older || strings.Contains(s.Map.URI, media.KeylessMark) == older {
-						r.Fatalf("%s%s has %+v, with an older origin: %v", dir, s.URI, s.Map, older)
-					}
-				}
-			}
-			if bytes.Contains(r.body("/live/c/index.m3u8"), []byte("I-FRAME")) == older {
-				r.Errorf("I-frames are listed with an older origin: %v", older)
-			}
-		}
-	})
-}
-
 // Apple's players show these frames while a viewer seeks (authoring 6.1).
 func TestEncryptedChannelsHaveIFramePlaylists(t *testing.T) {
 	for _, c := range []struct {

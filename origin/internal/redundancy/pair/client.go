@@ -41,15 +41,15 @@ const (
 type report struct {
 	ID       string              `json:"id"`
 	Clock    time.Time           `json:"clock"`
-	Store    string              `json:"store,omitempty"` // see [recording.Owners]; older releases send neither
+	Store    string              `json:"store,omitempty"` // see [recording.Owners]
 	Peers    []string            `json:"peers,omitempty"`
 	Disk     recording.State     `json:"disk"`
 	Lacked   time.Duration       `json:"lacked,omitempty"` // see [Origin.LackedRoom]
 	Full     bool                `json:"full,omitempty"`   // it cannot create channels
 	Deaf     bool                `json:"deaf,omitempty"`   // it is queried, and gets no responses
-	Steady   bool                `json:"steady,omitempty"` // it serves the steady form of channels, which older releases lack
-	TS       bool                `json:"ts,omitempty"`     // likewise, HLS in MPEG-TS
-	Rights   bool                `json:"rights,omitempty"` // likewise, territories
+	Steady   bool                `json:"steady,omitempty"` // always true: an origin of 1.1 lists steady.m3u8 only then
+	TS       bool                `json:"ts,omitempty"`     // likewise, for ts.m3u8
+	Rights   bool                `json:"rights,omitempty"` // always true, or an origin of 1.1 warns about territories
 	Channels map[string]Standing `json:"channels"`
 	Shared   map[string]string   `json:"shared,omitempty"` // digests by name
 }
@@ -122,7 +122,7 @@ func (c client) post(ctx context.Context, path string, in, out any) error {
 	return c.call(ctx, path, bytes.NewReader(text), int64(len(text)), out)
 }
 
-// PeerStarts asks the peer where the recordings on its disk begin. An earlier release refuses that.
+// PeerStarts asks the peer where the recordings on its disk begin.
 func (l *Link) PeerStarts(ctx context.Context) (starts dvr.Starts, err error) {
 	err = l.client.call(ctx, startsPath, nil, 0, &starts)
 	return starts, err

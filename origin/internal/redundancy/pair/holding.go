@@ -47,7 +47,7 @@ type Holding struct {
 	Batch      int64                       `json:"batch"` // bytes of media that it takes in one update
 	Renditions map[string]RenditionHolding `json:"renditions,omitempty"`
 
-	// As in [recording.ChannelState]. Older releases send neither.
+	// As in [recording.ChannelState].
 	Target       int       `json:"target,omitempty"`
 	TargetChosen time.Time `json:"target_chosen,omitzero"`
 

@@ -7,8 +7,7 @@ import (
 	"weir/origin/internal/redundancy/failover"
 )
 
-// A Standing is what an origin reports of one channel. Its many fields are one message of the link, which
-// earlier releases read too.
+// A Standing is what an origin reports of one channel. Its many fields are one message of the link.
 type Standing struct {
 	Leads     bool `json:"leads,omitempty"`
 	HandsOver bool `json:"hands_over,omitempty"` // it has stopped publishing, and the follower has not confirmed that it leads

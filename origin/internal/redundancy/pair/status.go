@@ -27,9 +27,6 @@ type Status struct {
 	// Ready is false from the start until the origin has caught up, or has found its peer away.
 	Ready    bool
 	Arbiter  bool     // this origin decides where both could
-	NoSteady bool     // the peer is there, and of a release without the steady form of channels
-	NoTS     bool     // likewise, without HLS in MPEG-TS
-	NoRights bool     // likewise, without territories
 	Behind   []string // the channels and shared collections that this origin is catching up with
 	Warnings []string
 }
@@ -57,7 +54,6 @@ func (l *Link) updateStatus(h *hearing) {
 		s.Behind, s.Warnings, waits = l.compare(h.report)
 		s.Warnings = slices.Concat(l.machineWarnings(h), s.Warnings)
 		s.Arbiter = l.isArbiter(h.report)
-		s.NoSteady, s.NoTS, s.NoRights = !h.report.Steady, !h.report.TS, !h.report.Rights
 		s.State = InSync
 		if len(s.Behind) > 0 {
 			s.State = CatchingUp
