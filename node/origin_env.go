@@ -30,7 +30,7 @@ type originEnv struct {
 func (e *originEnv) route(routes ...admin.Route) { e.routes = append(e.routes, routes...) }
 
 // shareWithPeer adds to what the origins of a pair keep the same.
-func (e *originEnv) shareWithPeer(shared ...origin.Shared) { e.shared = append(e.shared, shared...) }
+func (e *originEnv) shareWithPeer(s origin.Shared) { e.shared = append(e.shared, s) }
 
 // warnOf adds sources of the warnings that /-/ready shows.
 func (e *originEnv) warnOf(warners ...func() []string) { e.warners = append(e.warners, warners...) }

@@ -44,7 +44,7 @@ func TestAnOriginWaitsForTheRecordsOfAPeerThatResponds(t *testing.T) {
 		})
 	}
 	b.start(pairKey)
-	time.Sleep(8 * time.Second) // far longer than it waits for a peer of an earlier release
+	time.Sleep(8 * time.Second) // far longer than it takes to start encoding
 	if strings.Contains(b.log.String(), "found FFmpeg") {
 		t.Error("the origin encodes without the records")
 	}

@@ -40,7 +40,7 @@ func RecordsFile(cfg *config.Origin) string {
 	return ""
 }
 
-// wasPaired reports whether there are files that only an origin of a pair wrote, before there were records.
+// wasPaired is for a migration. It reports whether there are files that only a pair wrote, before there were records.
 func wasPaired(cfg *config.Origin) bool {
 	name := cfg.ChannelsFile(false) + ".changes"
 	if cfg.Store.Dir != "" {
@@ -128,7 +128,7 @@ func openEmbeddedRecords(env *originEnv, cfg *config.Origin, bucket blob.Store,
 	env.life.background("records", db.Run)
 	env.life.background("copies of the records", db.ServeCopies)
 	r := &recordStore{store: db, embedded: db, volatile: RecordsFile(cfg) == "", peer: peer}
-	env.shareWithPeer(db.Mirror(), added.EarlierPeer{Records: db})
+	env.shareWithPeer(db.Mirror())
 	env.warnOf(db.Warnings)
 	r.added, err = added.Open(added.Options{Records: db, File: cfg.ChannelsFile(false), Paired: cfg.Peer.On(),
 		Fetch: r.sync, Log: env.log})

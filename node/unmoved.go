@@ -22,7 +22,7 @@ func Embedded(ctx context.Context, cfg *config.Origin, encoder bool) (*records.E
 			return x, err
 		}
 	}
-	// An encoder and an origin of an earlier release have only the file of channels.
+	// An encoder, and an origin whose store is not migrated yet, have only the file of channels.
 	file := cfg.ChannelsFile(encoder)
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -6,13 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
-	"strconv"
-	"time"
 
 	"weir/internal/storage/records"
-	"weir/internal/transport/web"
 )
 
 // A history is how releases without records kept the channels of a pair: the last change of each key.
@@ -22,10 +18,8 @@ type history map[string]struct {
 	After int64           `json:"after"` // the Time of the change that it replaces, until the other origin has seen it
 }
 
-const (
-	historySuffix = ".changes" // after the name of the channels' file
-	maxHistory    = 64 << 20
-)
+// historySuffix follows the name of the channels' file.
+const historySuffix = ".changes"
 
 func (h history) records() (all []records.Record) {
 	for key, c := range h {
@@ -34,8 +28,8 @@ func (h history) records() (all []records.Record) {
 	return all
 }
 
-// migrate merges the history beside the file, if there is one, and leaves it there. It reports whether the file was
-// edited after the history was written.
+// migrate is the migration of a history beside the file: it merges that, and leaves it there. It reports whether the file
+// was edited after the history was written.
 func (c *Channels) migrate(ctx context.Context) (edited bool, _ error) {
 	name := c.opts.File + historySuffix
 	var h history
@@ -62,42 +56,4 @@ func (c *Channels) migrate(ctx context.Context) (edited bool, _ error) {
 		return false, err
 	}
 	return !equal(c.saved, entriesOf(values)) && !file.ModTime().Before(noted.ModTime()), nil
-}
-
-// An EarlierPeer is an origin.Shared that takes the channels from a peer whose release has no records. Without a file
-// that peer has the only copy, and loses it when it is upgraded.
-type EarlierPeer struct{ Records *records.DB }
-
-// Name implements origin.Shared.
-func (EarlierPeer) Name() string { return "added channels" }
-
-// Digest implements origin.Shared.
-func (EarlierPeer) Digest() string { return "none" }
-
-// Serve implements origin.Shared. It sends no changes: such a peer cannot tell whether this origin's store is foreign.
-func (EarlierPeer) Serve(context.Context, *web.Request) (*web.Response, error) {
-	return web.NewResponse(http.StatusOK, web.Bytes(fmt.Appendf(nil, `{"now":%d}`, time.Now().UnixMicro())), "Content-Type", "application/json"), nil
-}
-
-// Pull implements origin.Shared.
-func (p EarlierPeer) Pull(ctx context.Context, peer web.Handler) error {
-	resp, err := peer.Serve(ctx, &web.Request{Method: http.MethodGet, Path: "/all", Query: "now=" + strconv.FormatInt(time.Now().UnixMicro(), 10)})
-	if err != nil {
-		return err
-	}
-	defer resp.Close()
-	if resp.Status != http.StatusOK || resp.Body == nil {
-		return fmt.Errorf("the other origin responds with status %d", resp.Status)
-	}
-	var theirs struct {
-		Changes history `json:"changes"`
-	}
-	text, err := web.ReadAll(ctx, resp.Body, maxHistory)
-	if err == nil {
-		err = json.Unmarshal(text, &theirs)
-	}
-	if err != nil {
-		return fmt.Errorf("read the other origin's response: %w", err)
-	}
-	return p.Records.MergeEarlierPeer(theirs.Changes.records())
 }

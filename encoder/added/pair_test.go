@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"os"
@@ -218,7 +217,7 @@ func upgraded(t *testing.T, file, history string) *site {
 	return s
 }
 
-func TestAPairIsUpgradedOneOriginAtATime(t *testing.T) {
+func TestTheHistoriesOfAPairAreMigrated(t *testing.T) {
 	a := upgraded(t, earlierFile, earlierHistory)
 	a.has("news=one sport=two(stopped)")
 	a.must(a.SetOnAir("sport", true))
@@ -244,37 +243,6 @@ func TestAnEditThatUndoesAllChangesSinceTheUpgradeIsAChange(t *testing.T) {
 	agree(a, b, "news=typo sport=two(stopped)")
 	a.startWith(strings.NewReplacer("typo", "one", "\n", "\r\n").Replace(a.read()))
 	agree(a, b, "news=one sport=two(stopped)")
-}
-
-func pullEarlier(s *site, status int, body string) error {
-	return EarlierPeer{s.db}.Pull(s.t.Context(), web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return web.Text(status, body), nil }))
-}
-
-// A new machine takes the channels from a peer that is not upgraded yet, and still belongs to it afterwards.
-func TestChannelsComeFromAnEarlierPeer(t *testing.T) {
-	a := newSite(t)
-	a.restart()
-	if pullEarlier(a, 503, "{}") == nil || pullEarlier(a, 200, `{"changes": {"news"`) == nil {
-		t.Error("a bad response is no error")
-	}
-	a.must(pullEarlier(a, 200, fmt.Sprintf(`{"now": 1, "changes": %s}`, earlierHistory)))
-	a.CatchUp()
-	a.has("news=one sport=two(stopped)")
-	agree(a, upgraded(t, earlierFile, earlierHistory), "news=one sport=two(stopped)")
-}
-
-func FuzzEarlierPeer(f *testing.F) {
-	f.Add(`{"changes": ` + earlierHistory + `}`)
-	f.Add(`{"changes": {"a": {"value": [], "time": -1}, "a/on_air": {"value": {}}}}`)
-	f.Fuzz(func(t *testing.T, body string) {
-		s := &site{t: t}
-		s.restart()
-		_ = pullEarlier(s, 200, body)
-		s.CatchUp()
-		if _, err := json.Marshal(s.all()); err != nil {
-			t.Error(err)
-		}
-	})
 }
 
 func TestAnOriginThatCannotWriteRunsTheOthersChannelsAndRetries(t *testing.T) {

@@ -131,7 +131,7 @@ func (a detailsAPI) setSeriesPoster(ctx context.Context, s api.Series, image []b
 		return err
 	}
 	for _, e := range s.Episodes {
-		if i, _ := a.library.Get(e.Film); i.ChosenSeriesPoster { // as earlier releases stored it
+		if i, _ := a.library.Get(e.Film); i.ChosenSeriesPoster { // a migration: earlier releases stored it with the episode
 			if err := a.library.SetPoster(ctx, e.Film, true, nil); err != nil {
 				return err
 			}

@@ -395,15 +395,11 @@ func (t *Transcoder) PeerCanContinue() bool {
 	})
 }
 
-// pullWithin is how long an origin of a pair that starts waits for the added channels of an earlier release, which has
-// no records.
-const pullWithin = 3 * time.Second
-
 // RunPaired is Run for an origin of a pair. pulled reports whether it has the other origin's records.
 func (t *Transcoder) RunPaired(ctx context.Context, pulled func() bool) error {
 	// An encoder would begin a channel anew that was removed while this origin was down.
 	shared := t.lineup.Added
-	for limit := time.Now().Add(pullWithin); shared.Len() > 0 && !pulled() && t.awaitsPeer(limit); {
+	for shared.Len() > 0 && !pulled() && t.awaitsPeer() {
 		backoff.Sleep(ctx, 20*time.Millisecond)
 		if ctx.Err() != nil {
 			return nil
@@ -414,9 +410,9 @@ func (t *Transcoder) RunPaired(ctx context.Context, pulled func() bool) error {
 }
 
 // awaitsPeer reports whether the other origin's channels are still on their way. That origin keeps them on air meanwhile.
-func (t *Transcoder) awaitsPeer(limit time.Time) bool {
+func (t *Transcoder) awaitsPeer() bool {
 	s := t.lineup.Origin.PeerStatus()
-	return !s.Ready && (s.State == origin.PeerStarting || slices.Contains(s.Behind, records.MirrorName) || time.Now().Before(limit))
+	return !s.Ready && (s.State == origin.PeerStarting || slices.Contains(s.Behind, records.MirrorName))
 }
 
 // Refresh implements [admin.Encoder].

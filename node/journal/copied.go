@@ -26,7 +26,7 @@ func (s *copiedStore) Append(ctx context.Context, lines []Line) error {
 	return s.own.Append(ctx, lines)
 }
 
-// Next implements [Store]. Its first call also copies what an earlier release has saved.
+// Next implements [Store]. Its first call also migrates what an earlier release has saved.
 func (s *copiedStore) Next(ctx context.Context) ([]Line, error) {
 	lines, failure := s.own.Next(ctx)
 	s.uncopied = append(s.uncopied, lines...)

@@ -111,6 +111,6 @@ func (v value) logoRef(url string) ImageRef {
 	if v.Imported != nil && v.Imported.Image != nil && v.Own.Image == nil {
 		return ImageRef{URL: url, Foreign: true, Host: v.Imported.Host}
 	}
-	// Earlier releases stored a list's logo as an edit, with no sign of that.
+	// A migration: earlier releases stored a list's logo as an edit, with no sign of that.
 	return ImageRef{URL: url, Foreign: v.Edit != nil && v.Edit.Image != nil && !v.OwnImage}
 }

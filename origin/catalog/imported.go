@@ -90,7 +90,7 @@ func (v value) importing(next Imported) (_ *value, differs bool) {
 	case next == Imported{}: // its ID must not pass to another channel
 		own.StreamID = cmp.Or(own.StreamID, v.Imported.StreamID)
 		return v.layered(own, nil), true
-	case v.Imported == nil: // earlier releases stored a list's details as edits
+	case v.Imported == nil: // a migration: earlier releases stored a list's details as edits
 		return v.layered(own.without(next.Edit), &next), true
 	}
 	next.StreamID = cmp.Or(v.Imported.StreamID, next.StreamID) // viewers' favourites rest on it

@@ -88,8 +88,6 @@ func (s *Shared) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 	query, _ := url.ParseQuery(req.Query) // what is malformed is missing
 	switch {
 	case req.Method != http.MethodGet:
-	case req.Path == recordsPath:
-		return web.Text(http.StatusConflict, "it runs a later release: changes are copied when this origin is upgraded too"), nil
 	case s.l.mirror != nil && strings.HasPrefix(req.Path, recordsPath):
 		if s.l.opts.Exclusive && !s.l.Loaded() { // an empty list would put the other origin in sync
 			if err := s.l.Refresh(ctx); err != nil {

@@ -95,7 +95,8 @@ func (l *inventory) Refresh(ctx context.Context) error {
 	return cmp.Or(l.refresh(ctx, l.main), err)
 }
 
-// refresh reads a store's index, and merges into the records what other origins or earlier releases wrote there.
+// refresh reads a store's index, and merges into the records what other origins wrote there. That also
+// migrates the videos of releases without records.
 func (l *inventory) refresh(ctx context.Context, d *depot) error {
 	if (d != l.main || l.opts.Exclusive) && !d.index.state().loaded {
 		ctx = context.WithoutCancel(ctx) // a store whose videos are not taken in yet would pass for a blank one
@@ -133,7 +134,7 @@ func (l *inventory) mergeIndex(ctx context.Context, d *depot, read []*record, yi
 	}
 	var news []records.Record
 	for _, r := range read {
-		if _, want := l.listing.get(r.Name); r.equals(want) || want.completes(r) || yield && r != d.index.get(r.Name) {
+		if _, want := l.listing.get(r.Name); r.equals(want) || yield && r != d.index.get(r.Name) {
 			continue
 		}
 		s, err := r.toStore()

@@ -74,7 +74,7 @@ type Want struct {
 }
 
 // StoredSchedule is the Digest of a scheduled channel that the API has made. Each origin that can air it names it in
-// [Node.File], so the fleet never gives it to an earlier release.
+// [Node.File].
 const StoredSchedule = "schedule"
 
 // Options configures a [Fleet].

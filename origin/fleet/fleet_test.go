@@ -184,13 +184,11 @@ func (w *world) start(address string, offer fleet.Node, onDisk ...string) *node 
 	}
 	o.ReturnAfter, o.Requires = w.returnAfter, w.requires
 	o.Database = func() string { return fmt.Sprint(n.moved.Load()) }
-	if o.Origin != nil && offer.Version != earlierRelease {
+	if o.Origin != nil {
 		o.OnAir = func(channel string) bool { return n.Runs(channel) && !n.silent.Load() }
 	}
 	n.Fleet = fleet.New(o)
-	if offer.Version != earlierRelease {
-		n.OfferInputs(n)
-	}
+	n.OfferInputs(n)
 	n.viewers = n.Router().Viewers(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if n.slow.Load() && !backoff.Sleep(ctx, 2*time.Second) {
 			return nil, context.Cause(ctx)

@@ -18,9 +18,6 @@ import (
 	"weir/origin/fleet"
 )
 
-// earlierRelease is the version of a node that preloads nothing.
-const earlierRelease = "earlier"
-
 func (w *world) requires(channel, ability string) bool {
 	defer w.lock()()
 	return channel == w.encrypted && ability == "encrypt"
@@ -123,7 +120,7 @@ func TestAMoveTakesAnyKindOfNode(t *testing.T) {
 		w.add(small, "a")
 		w.start("e1", usual)
 		w.start("o2", fleet.Node{})
-		w.start("o3", fleet.Node{Capacity: 100, Version: earlierRelease})
+		w.start("o3", fleet.Node{Capacity: 100})
 		w.start("p1", fleet.Node{Capacity: 100, Pair: "p"}).cannotRead("a")
 		w.start("p2", fleet.Node{Capacity: 100, Pair: "p"})
 		f := func(to, want string) {

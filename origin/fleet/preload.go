@@ -166,7 +166,7 @@ func (f *Fleet) callPlaces(ctx context.Context, s Service, channels map[string][
 	return results
 }
 
-// callNode returns a result for each channel, or nil if the node does not offer the service.
+// callNode returns a result for each channel.
 func (f *Fleet) callNode(ctx context.Context, node string, s Service, channels []string) []error {
 	var h web.Handler = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		return f.Send(ctx, node, s, req)
@@ -175,10 +175,7 @@ func (f *Fleet) callNode(ctx context.Context, node string, s Service, channels [
 		h = own
 	}
 	req := &web.Request{Method: http.MethodPost, Path: "/", Body: bytes.NewReader(encode(channels))}
-	text, status, err := web.Fetch(ctx, h, req, maxPlacements)
-	if status == http.StatusNotImplemented {
-		return nil
-	}
+	text, _, err := web.Fetch(ctx, h, req, maxPlacements)
 	var failures []string
 	if err == nil && (json.Unmarshal(text, &failures) != nil || len(failures) != len(channels)) {
 		err = fmt.Errorf("the response of node %s cannot be read", node)

@@ -26,7 +26,7 @@ func (f *Fleet) OnAir() []string {
 }
 
 // AwaitSuccessors waits until those of some channels that have left this node are on air at their next origins. It does
-// not wait for an origin that is dead, is stopping or runs an earlier release.
+// not wait for an origin that is dead or is stopping.
 func (f *Fleet) AwaitSuccessors(ctx context.Context, channels []string) {
 	v, moved := f.view.Load(), map[string][]string{}
 	for _, channel := range channels {

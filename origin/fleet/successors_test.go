@@ -10,23 +10,22 @@ import (
 func TestAStoppingOriginWaitsForItsSuccessor(t *testing.T) {
 	const soon, limit = 7 * time.Second, 10 * time.Second
 	for _, c := range []struct {
-		name, version string
-		offAir        bool
-		then          func(next *node) // happens soon
-		waits         time.Duration
+		name   string
+		offAir bool
+		then   func(next *node) // happens soon
+		waits  time.Duration
 	}{
 		{name: "until it is on air", then: func(n *node) { n.silent.Store(false) }, waits: soon},
 		{name: "until it stops too", then: (*node).stop, waits: soon},
 		{name: "not for ever", waits: limit},
 		{name: "not for a channel that was off air", offAir: true},
-		{name: "not for an earlier release", version: earlierRelease},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
 				first := w.start("o1", fleet.Node{})
 				first.silent.Store(c.offAir)
 				w.add(fleet.Want{}, "news")
-				next := w.start("o2", fleet.Node{Version: c.version})
+				next := w.start("o2", fleet.Node{})
 				next.silent.Store(true)
 				settle()
 

@@ -93,7 +93,7 @@ func (s *scan) look(ctx context.Context, v video, name string, moved bool) {
 	}
 	stored, exists := s.q.o.Library.Newest(name)
 	p, t := provenanceOf(stored), s.ledger[escape(v.Path)]
-	// A title of an earlier release does not say what it was made of.
+	// A migration: a title of an earlier release does not say what it was made of.
 	if p.fingerprint == v.fingerprint && (p.key == v.key || moved) || exists && stored.Source == "" && t.Fingerprint == v.fingerprint && t.Version == stored.Version && t.Error == "" {
 		s.Published++
 		s.ignoreSidecars(v, s.keep(ctx, v, seen, stored))

@@ -3,13 +3,11 @@ package playout
 import (
 	"context"
 	"maps"
-	"net/http"
 	"slices"
 	"time"
 
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loop"
-	"weir/internal/transport/web"
 )
 
 const (
@@ -40,7 +38,7 @@ func (p *Playout) followFleet(ctx context.Context) {
 				if slices.ContainsFunc(young, func(name string) bool { return h.states[name].Unread }) {
 					pulled = nil
 				}
-			case web.StatusOf(err) != http.StatusNotImplemented && ctx.Err() == nil: // an earlier release does not offer them
+			case ctx.Err() == nil:
 				pulled = nil
 				faults.Of("states", origin).Warn(p.opts.Log, "cannot read what the schedules of another origin have aired, retrying", "origin", origin, "error", err)
 			}

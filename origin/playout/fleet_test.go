@@ -1,9 +1,7 @@
 package playout
 
 import (
-	"context"
 	"errors"
-	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -23,22 +21,16 @@ func TestAnOriginOfAFleetTakesThePastFromTheEldest(t *testing.T) {
 		watch(13*time.Minute, 30*time.Second, eldest)
 		younger := l.origin(Channel{DVR: time.Hour}, nil, "b")
 		time.Sleep(time.Minute)
-		older := web.HandlerFunc(notOffered)
 		joined := l.origin(Channel{DVR: time.Hour}, nil, "b")
 		joined.stop()
 		joined.journal = blob.NewMemory()
 		joined.others = func() map[string]web.Handler {
-			return map[string]web.Handler{"1": older, "2": younger.Shared(), "3": eldest.Shared()}
+			return map[string]web.Handler{"2": younger.Shared(), "3": eldest.Shared()}
 		}
 		joined.start()
 		time.Sleep(2 * watchFleetEvery)
 		samePast(eldest, joined)
 	})
-}
-
-// notOffered responds as an earlier release does.
-func notOffered(context.Context, *web.Request) (*web.Response, error) {
-	return web.NewResponse(http.StatusNotImplemented, nil), nil
 }
 
 func TestAProgrammeThatNoOriginCanServeIsNotListed(t *testing.T) {

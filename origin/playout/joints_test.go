@@ -2,18 +2,15 @@ package playout
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
-	"regexp"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"weir/internal/media"
 	"weir/internal/storage/blob"
-	"weir/internal/transport/web"
 	"weir/playlist"
 )
 
@@ -152,128 +149,78 @@ func TestAChangeThatMovesNoProgrammeIsNoDiscontinuity(t *testing.T) {
 	})
 }
 
-// earlierRelease is the other origin of a pair, as it responds before its upgrade.
-func earlierRelease(s *site) web.Handler {
-	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		text, err := requestAll(ctx, s.Shared(), req.Path, maxStates)
-		return web.NewResponse(http.StatusOK, web.Bytes(asEarlier(text))), err
-	})
-}
-
-// asEarlier returns JSON without the keys that earlier releases lack.
-func asEarlier(text []byte) []byte {
-	return regexp.MustCompile(`,"joins":true|,"exact":true|,"setups":\[[^]]*]`).ReplaceAll(text, nil)
-}
-
-// unjoined returns an origin that airs two films as an earlier release does, and one of that release.
-func (l *library) unjoined(bucket blob.Store) (s *site, peer web.Handler) {
+// startFrom returns an origin of two films that has started with a journal in testdata. Earlier releases wrote those at noon.
+func (l *library) startFrom(journal string) *site {
 	l.add(film{name: "a", length: 20 * time.Second})
 	l.add(film{name: "b", length: 25 * time.Second})
-	peer = earlierRelease(l.joining("a", "b"))
-	s = l.origin(Channel{}, bucket, "a", "b")
+	s := l.origin(Channel{}, nil, "a", "b")
 	s.stop()
-	s.journal = blob.NewMemory()
-	s.startUnready()
-	s.pull(peer)
-	s.hasSeams("640x360", "a|b", "b|a")
-	return s, peer
+	text, err := os.ReadFile("testdata/" + journal)
+	if err == nil {
+		err = s.journal.Put(l.t.Context(), "playout/tv/journal.json", bytes.NewReader(text), int64(len(text)))
+	}
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	s.start()
+	s.look()
+	return s
 }
 
-// Viewers watch through an upgrade: the playlists keep their rules and their numbers, and the discontinuities stop. So they
-// do after a downgrade that was taken back.
+// servesFilesOf fails unless the origin has the same bytes under all names that another has served.
+func (s *site) servesFilesOf(other *site) {
+	s.t.Helper()
+	for file, want := range other.bodies {
+		if got := s.text(file); got != want {
+			s.t.Errorf("it has %q for %s, want %q", got, file, want)
+		}
+	}
+}
+
+// Viewers watch through an upgrade: the playlists keep their rules and their numbers, and the discontinuities stop.
 func TestAnUpgradeGoesOnFromTheJournal(t *testing.T) {
 	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
-		s, _ := l.unjoined(nil)
-		s.pair = nil
-		s.look()
-		for range 2 {
-			s.stop()
-			const key = "playout/tv/journal.json"
-			text, err := blob.ReadAll(t.Context(), s.journal, key, maxJournal)
-			text = asEarlier(text)
-			if err != nil || s.journal.Put(t.Context(), key, bytes.NewReader(text), int64(len(text))) != nil {
-				t.Fatal(err)
-			}
-			s.start()
-			watch(3*time.Minute, 5*time.Second, s)
-			s.restart()
-			s.look()
-			s.hasSeams("640x360", "a-b", "b-a")
-			if n := s.lists["640x360"].DiscontinuitySequence; n < 1e6 {
-				t.Errorf("the discontinuity number has fallen to %d", n)
-			}
-			s.forget() // the earlier release lists other names
-		}
-	})
-}
-
-// An edge may request a segment from either origin of a pair, so they air the same until both are upgraded.
-func TestAPairJoinsOnceBothOriginsCan(t *testing.T) {
-	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
-		s, _ := l.unjoined(nil)
-		watch(2*time.Minute, 5*time.Second, s)
+		s := l.startFrom("journal-unjoined.json")
 		s.hasSeams("640x360", "a|b", "b|a")
-		other := l.joining("a", "b")
-		other.pull(s.Shared())
-		s.pull(other.Shared())
-		for range 36 {
-			time.Sleep(5 * time.Second)
-			same(s, other)
-		}
+		l.origin(Channel{}, nil, "a", "b").servesFilesOf(s)
+		watch(3*time.Minute, 5*time.Second, s)
+		s.restart()
+		s.look()
 		s.hasSeams("640x360", "a-b", "b-a")
+		if n := s.lists["640x360"].DiscontinuitySequence; n < 1e6 {
+			t.Errorf("the discontinuity number has fallen to %d", n)
+		}
 	})
 }
 
-// A release that joins programmes, but has no grid, makes other bytes. So the names change with the grid, but only once
-// both origins have it, and viewers get no discontinuity for that.
-func TestAPairTakesTheGridOnceBothOriginsCan(t *testing.T) {
+// A release that joined programmes, but had no grid, made other bytes. So the names change with the grid, but viewers get
+// no discontinuity for that.
+func TestAnUpgradeTakesTheGrid(t *testing.T) {
 	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
-		l.add(film{name: "a", length: 20 * time.Second})
-		l.add(film{name: "b", length: 25 * time.Second})
-		other, s := l.joining("a", "b"), l.joining("a", "b")
-		s.pull(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-			text, err := requestAll(ctx, other.Shared(), req.Path, maxStates)
-			return web.NewResponse(http.StatusOK, web.Bytes(bytes.ReplaceAll(text, []byte(`,"exact":true`), nil))), err
-		}))
-		onAir := func() *plan { return s.channel("tv").history.Load().newest().plan }
-		watch(time.Minute, 5*time.Second, s)
-		if onAir().Exact {
-			t.Fatal("the origin airs what the other cannot serve")
-		}
-		fresh := l.origin(Channel{}, nil, "a", "b")
-		for file, want := range s.bodies {
-			if got := fresh.text(file); got != want {
-				t.Errorf("an origin with the grid has %q for %s, want %q", got, file, want)
-			}
-		}
-		other.pull(s.Shared())
-		s.pull(other.Shared())
+		s := l.startFrom("journal-gridless.json")
+		l.origin(Channel{}, nil, "a", "b").servesFilesOf(s)
 		for range 24 {
 			watch(5*time.Second, 5*time.Second, s)
 			if text := s.text("640x360/index.m3u8"); strings.Contains(text, "#EXT-X-DISCONTINUITY\n") {
 				t.Fatal(text)
 			}
 		}
-		if !onAir().Exact {
+		if !s.channel("tv").history.Load().newest().plan.Exact {
 			t.Error("the channel has not taken the grid")
 		}
 	})
 }
 
-// A channel of a fleet moves from an origin of an earlier release to one that has never aired it.
-func TestANewOriginGoesOnFromAnEarlierRelease(t *testing.T) {
+// After an upgrade, a channel of a fleet starts on an origin that has never aired it.
+func TestANewOriginGoesOnFromTheNumbersOfAnEarlierRelease(t *testing.T) {
 	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
-		bucket := blob.NewMemory()
-		s, _ := l.unjoined(bucket)
-		watch(time.Minute, 5*time.Second, s)
-		stale := l.origin(Channel{}, nil, "a", "b")
-		for file, want := range s.bodies {
-			if got := stale.text(file); got != want {
-				t.Errorf("an origin that joins programmes has %q for %s, want %q", got, file, want)
-			}
-		}
+		s := l.startFrom("journal-unjoined.json")
+		first := s.channel("tv").history.Load().editions[0]
 		s.stop()
-		s.journal, s.pair = blob.NewMemory(), nil
+		s.journal, s.bucket = blob.NewMemory(), blob.NewMemory()
+		if err := putJSON(t.Context(), s.bucket, "playout/tv/note.json", numbering{Plan: first.Plan}); err != nil {
+			t.Fatal(err)
+		}
 		s.start()
 		watch(3*time.Minute, 5*time.Second, s)
 		s.hasSeams("640x360", "a-b", "b-a")

@@ -55,7 +55,6 @@ func (c *planner) store(ctx context.Context, h *history) error {
 
 func (c *channel) journalOf(h *history) *journal {
 	j := &journal{c.segmentDuration, h.born, h.editions, map[string]schedule{}, h.outlines(), maps.Clone(h.renditions)}
-	maps.DeleteFunc(j.Renditions, func(_ string, r rendition) bool { return r.Twin != "" }) // earlier releases would refuse them; the plans have them
 	for _, e := range h.editions {
 		if e.plan != nil {
 			j.Schedules[e.Plan] = e.plan.schedule
@@ -91,7 +90,7 @@ func (c *planner) restore(ctx context.Context) (*history, error) {
 	}
 	maps.Copy(c.outlines, h.outlines())
 	for i, e := range h.editions {
-		if e.plan != nil { // an earlier release may have written the journal since, without what it does not know
+		if e.plan != nil { // a migration: an earlier release has left out the fields that it did not know
 			h.editions[i].Plan = e.plan.id
 		}
 	}

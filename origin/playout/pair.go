@@ -35,8 +35,8 @@ type channelState struct {
 	Born     int64     `json:"born,omitempty"`
 	Until    int64     `json:"until,omitempty"`  // as in a [past]; never, once the origin airs the channel
 	Listed   bool      `json:"listed,omitempty"` // players may know its numbers
-	Joins    bool      `json:"joins,omitempty"`  // its release can air a schedule that has Joins
-	Exact    bool      `json:"exact,omitempty"`  // and one that has Exact
+	Joins    bool      `json:"joins,omitempty"`  // always true: an origin of 1.1 airs a schedule with Joins only then
+	Exact    bool      `json:"exact,omitempty"`  // likewise, with Exact
 	// Programmes is the digest of the programmes that it has for its schedule; "": its history needs others too.
 	Programmes string `json:"programmes,omitempty"`
 }

@@ -32,7 +32,7 @@ type schedule struct {
 	Exact bool `json:"exact,omitempty"`
 }
 
-// earlier returns the schedule as earlier releases air it, the newest first.
+// earlier returns the schedule as earlier releases aired it, the newest first, for a migration.
 func (s schedule) earlier() []schedule {
 	s.Exact = false
 	unjoined := s

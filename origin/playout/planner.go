@@ -55,12 +55,8 @@ type survey struct {
 	series  map[string][]string
 	plan    *plan    // nil: nothing can be aired
 	skipped []string // why, for each programme that is left out
-	allowed features
-	settled bool // no programme is to be tried again
+	settled bool     // no programme is to be tried again
 }
-
-// features are those of a schedule that earlier releases lack.
-type features struct{ joins, exact bool }
 
 func newPlanner(c *channel) *planner {
 	return &planner{channel: c, outlines: map[string]*outline{}, failures: map[string]*failure{}, holds: map[string]func(){}}
@@ -158,11 +154,10 @@ func (c *planner) survey(ctx context.Context) error {
 		return err
 	}
 	unavailable := c.dropUnavailable(found)
-	allowed := c.allowed()
-	if c.surveyed.settled && c.surveyed.allowed == allowed && c.surveyed.config == cfg && maps.Equal(c.surveyed.found, found) && maps.EqualFunc(c.surveyed.series, series, slices.Equal) {
+	if c.surveyed.settled && c.surveyed.config == cfg && maps.Equal(c.surveyed.found, found) && maps.EqualFunc(c.surveyed.series, series, slices.Equal) {
 		return nil
 	}
-	next := survey{config: cfg, found: found, series: series, allowed: allowed, settled: true}
+	next := survey{config: cfg, found: found, series: series, settled: true}
 	var fit []*outline
 	for began, i := time.Now(), 0; i < len(names); i++ {
 		if why := unavailable[names[i]]; why != nil {
@@ -258,17 +253,6 @@ func (c *planner) withdrawRemoved() error {
 	}
 	c.withdrawn = gone
 	return nil
-}
-
-// allowed leaves out the features that the other origin of the pair lacks, which could not serve their segments. A channel
-// that has begun with a feature goes on with it.
-func (c *planner) allowed() features {
-	theirs, known := c.peer.Load().states[c.name]
-	if !known {
-		return features{joins: true, exact: true}
-	}
-	on := c.onAir()
-	return features{joins: theirs.Joins || on != nil && on.Joins, exact: theirs.Exact || on != nil && on.Exact}
 }
 
 // onAir returns the plan that is in force; nil: none is.
@@ -376,7 +360,7 @@ func (c *planner) outline(ctx context.Context, is Programme) (*outline, *failure
 // scheduleOf returns the schedule with the programmes of one format: that which is on the air as long as any has it, else
 // that of the first.
 func (c *planner) scheduleOf(into *survey, fit []*outline) schedule {
-	s := schedule{Zone: into.config.Zone, Keys: map[string]string{}, Joins: into.allowed.joins, Exact: into.allowed.exact}
+	s := schedule{Zone: into.config.Zone, Keys: map[string]string{}, Joins: true, Exact: true}
 	if len(fit) == 0 {
 		return s
 	}
@@ -449,8 +433,8 @@ func (c *planner) revised(surveyed bool) *history {
 	return h.with(list)
 }
 
-// first returns the plan with which a channel without a journal begins. If an earlier release has aired the schedule on
-// another origin, the channel goes on from there, so that its discontinuity numbers do not fall.
+// first returns the plan with which a channel without a journal begins. It migrates the numbering that an earlier
+// release has left in the bucket: the channel goes on from that plan, so that its discontinuity numbers do not fall.
 func (c *planner) first(want *plan) *plan {
 	if _, aired := c.others(want.id); aired {
 		return want

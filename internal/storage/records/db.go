@@ -35,7 +35,7 @@ const bulkPuts = 100
 type Options struct {
 	// File holds the records. "": they are in memory, and the DB fits any peer and any bucket.
 	File string
-	// WasPaired says that an earlier release ran this origin in a pair. If File is new, the DB belongs to the first peer
+	// WasPaired is for a migration: an earlier release ran this origin in a pair. If File is new, the DB belongs to the first peer
 	// that says the same.
 	WasPaired bool
 	// Fallbacks returns what the DB may start from if File is damaged, empty or missing, the best first. It may be nil.
@@ -311,17 +311,6 @@ func (db *DB) Merge(_ context.Context, yield bool, records ...Record) error {
 		}
 	}
 	return nil
-}
-
-// MergeEarlierPeer is Merge for what a peer of an earlier release sends. A blank DB stays one that belongs to that peer.
-func (db *DB) MergeEarlierPeer(records []Record) error {
-	if len(records) == 0 {
-		return nil
-	}
-	return db.update(func(t *txn) error {
-		t.is.WasPaired = t.is.WasPaired || !t.is.Used
-		return t.merge(records, false)
-	})
 }
 
 func (t *txn) merge(records []Record, yield bool) error {

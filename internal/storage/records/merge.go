@@ -61,7 +61,7 @@ func merge(ours, theirs Record, yield bool) (result Record, lost *Record) {
 	case unversioned && (bytes.Equal(ours.Value, theirs.Value) || earlier.Version == 0 && later.Version > 0),
 		unversioned && later.Version > earlier.Version && (!yield || later.Seen[""] == earlier.Version),
 		!unversioned && later.knows(&earlier),
-		!unversioned && !yield && later.Seen[""] >= earlier.Version: // by way of an earlier release, which drops Seen
+		!unversioned && !yield && later.Seen[""] >= earlier.Version: // a migrated record has lost its Seen
 	case !unversioned && earlier.knows(&later): // later is the outcome of a conflict, whose winner was replaced meanwhile
 		result = earlier
 	case bytes.Equal(ours.Value, theirs.Value) && (ours.Value == nil || !haveOneBase(&ours, &theirs)): // both made the same change

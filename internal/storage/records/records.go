@@ -45,7 +45,7 @@ type Record struct {
 	// writer's time in milliseconds.
 	Version int64 `json:"version"`
 	// Seen has the last version of this key from each process that wrote it, as far as the record's writer knew.
-	// It is nil for a record of an earlier release.
+	// It is nil for a record that was migrated from an earlier release.
 	Seen map[string]int64 `json:"seen,omitempty"`
 	By   string           `json:"by,omitempty"` // the one of them that wrote the value
 	// Fields has the last change of each field that was changed by itself. It is nil if the value was written as a whole.

@@ -16,7 +16,7 @@ import (
 //
 //	{"head": HEAD, "channels": {KEY: {"programmes": [PROGRAMME, ...]}, ...}}
 //
-// Older releases wrote no head, and had the title and logo beside the programmes.
+// [restore] migrates an older form, which has no head, the title and logo beside the programmes, and no XMLTV.
 
 // A head is what an origin needs of a copy before it has read the programmes.
 type head struct {
@@ -29,10 +29,11 @@ type head struct {
 	Stations   map[string]*Station `json:"stations"`
 }
 
-// A savedProgramme has its XMLTV, and for older releases its title.
+// A savedProgramme is a programme in a copy.
 type savedProgramme struct {
-	Programme
-	XMLTV string `json:"xmltv,omitempty"`
+	Start time.Time `json:"start"`
+	End   time.Time `json:"end"`
+	XMLTV string    `json:"xmltv"`
 }
 
 // save replaces a copy.
@@ -75,8 +76,7 @@ func writeCopy(ctx context.Context, to io.Writer, h head) (err error) {
 				return err
 			}
 			text, err = AppendXMLTV(text[:0], &p)
-			p.fill(text)
-			write(comma(i), savedProgramme{Programme{Title: p.Title, Start: p.Start, End: p.End}, string(text)})
+			write(comma(i), savedProgramme{p.Start, p.End, string(text)})
 		}
 		_, _ = w.WriteString("]}")
 	}
@@ -120,7 +120,10 @@ func restore(ctx context.Context, name string, disk Disk, whole bool) (h head, r
 				return d.Decode(&c.Logo)
 			case "programmes":
 				return each(func(string) error {
-					var p savedProgramme
+					var p struct {
+						Programme        // the older form has all its fields
+						XMLTV     string `json:"xmltv"`
+					}
 					err := d.Decode(&p)
 					text := []byte(p.XMLTV)
 					if err == nil && len(text) == 0 {

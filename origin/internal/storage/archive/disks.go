@@ -275,7 +275,7 @@ func (a *Archive) request(ctx context.Context, origin, path, byteRange string, r
 	if err == nil {
 		return nil
 	}
-	if status := web.StatusOf(err); status == http.StatusNotFound || status == http.StatusNotImplemented { // the latter from an earlier release
+	if web.StatusOf(err) == http.StatusNotFound {
 		return fmt.Errorf("%s: %w", path, seglog.ErrGone)
 	}
 	return a.diskFailed(origin, err)

@@ -32,7 +32,6 @@ type description struct {
 	// ID tells the programme from others that had or will have its name. It is the same on both origins of a pair.
 	ID           string                 `json:"id,omitempty"`
 	Copied       bool                   `json:"copied,omitempty"` // from the other origin or the archive: no channel shares its files
-	Paired       bool                   `json:"paired,omitempty"` // an origin of a pair made it; only earlier releases read this
 	Epoch        string                 `json:"epoch"`
 	Target       int                    `json:"target"` // seconds
 	Multivariant playlist.Multivariant  `json:"multivariant"`

@@ -120,7 +120,7 @@ const partialBy = 3
 
 // describe returns the description of the programme, but for its files, and which log files have its media.
 func (d *Draft) describe(c *Cut) (*description, map[uint64]bool, error) {
-	is := &description{ID: newID(), Paired: d.l.paired.Load(), Epoch: c.Epoch, Multivariant: c.Multivariant}
+	is := &description{ID: newID(), Epoch: c.Epoch, Multivariant: c.Multivariant}
 	info, files := &is.Info, map[uint64]bool{}
 	*info = Info{Asset: d.name, Channel: c.Channel, ID: is.ID, Made: time.Now().UTC().Truncate(time.Millisecond)}
 	lengths := map[string]time.Duration{} // by the URI of the rendition

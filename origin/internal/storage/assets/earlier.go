@@ -8,7 +8,7 @@ import (
 	"weir/internal/storage/records"
 )
 
-// readTombstones reads the empty files, named {serial}.{name}.{ID}, with which earlier releases noted removals in a pair.
+// readTombstones is a migration. It reads the empty files, named {serial}.{name}.{ID}, with which earlier releases noted removals in a pair.
 func (l *Library) readTombstones(dir string) error {
 	infos, err := l.fs.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {

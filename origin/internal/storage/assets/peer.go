@@ -53,7 +53,7 @@ func (s remote) get(ctx context.Context, path string, size int64, read func(cont
 	switch resp.Status {
 	case http.StatusOK:
 		return read(ctx, resp)
-	case http.StatusGone, http.StatusNotImplemented: // an earlier release offers no copies to a fleet
+	case http.StatusGone:
 		return errGone
 	case http.StatusNoContent:
 		return errDamaged

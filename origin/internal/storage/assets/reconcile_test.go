@@ -7,7 +7,6 @@ import (
 	"maps"
 	"os"
 	"path"
-	"strings"
 	"testing"
 	"time"
 
@@ -308,11 +307,6 @@ func TestUpgradeOfAPairInSync(t *testing.T) {
 		a.serves("after the upgrade", want)
 		if names, _ := a.onDisk("/data/removed"); state() != was || len(names) != 1 {
 			t.Errorf("%s became %s, and the tombstones are %q", was, state(), names)
-		}
-		resp, err := a.shared.Serve(a.Context(), &web.Request{Method: "GET", Path: "/changes/none/0"})
-		a.must(err)
-		if text, _ := web.ReadAll(a.Context(), resp.Body, 100); string(text) != `{"run":"`+strings.Repeat("0", 32)+`"}` {
-			t.Errorf("an earlier release gets the journal %s", text)
 		}
 	})
 }

@@ -40,8 +40,6 @@ func (s *Shared) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 	parts := strings.SplitN(strings.TrimPrefix(req.Path, "/"), "/", 6)
 	switch {
 	case req.Method != http.MethodGet:
-	case len(parts) == 3 && parts[0] == "changes": // an earlier release reads a journal here, and warns unless it gets one
-		return sendJSON(map[string]string{"run": strings.Repeat("0", idLength)})
 	case (len(parts) == 3 || len(parts) == 6) && parts[0] == "asset":
 		p := s.l.find(parts[1], parts[2])
 		if p == nil {

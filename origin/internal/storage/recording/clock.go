@@ -69,7 +69,7 @@ func NewClock(log *slog.Logger) *Clock {
 // load continues where the last origin of a directory stopped.
 func (c *Clock) load(d *directory) {
 	c.fs, c.file = d.FS, path.Join(d.Dir, clockFile)
-	s := clockState{Date: d.stopped} // older releases leave no file
+	s := clockState{Date: d.stopped} // a migration: older releases left no file
 	f, err := c.fs.Open(c.file)
 	if err == nil {
 		err = errors.Join(json.NewDecoder(io.NewSectionReader(f, 0, math.MaxUint16)).Decode(&s), f.Close())
