@@ -246,7 +246,7 @@ func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
 		Pieces:     workers,
 		Room:       room,
 		Transcoder: filmTranscoder(cfg, b.log),
-		Client:     &http.Client{Transport: b.keepingOnlyTunnels(transport), CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+		Client:     &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 		Log:        b.log,
 	}
 	for _, text := range cfg.Encoder.Origins {

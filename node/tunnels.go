@@ -1,8 +1,6 @@
 package node
 
 import (
-	"net/http"
-
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/transport/tunnel"
@@ -37,27 +35,4 @@ func openPort(life *lifecycle, o listen.Options, t listen.Tunnel) (*listen.Port,
 		life.onStop(o.Key+" socket", p.Shutdown)
 	}
 	return p, err
-}
-
-// keepingOnlyTunnels has a joined encoder close each connection without a tunnel after its request. The worker polls, and
-// would go on using one that it has opened while its origin was being upgraded.
-func (n *Node) keepingOnlyTunnels(next http.RoundTripper) http.RoundTripper {
-	if !n.transport.IsJoined() {
-		return next
-	}
-	return tunnelKeeper{n.transport.Router(membership.Ingest), next}
-}
-
-type tunnelKeeper struct {
-	router tunnel.Router
-	next   http.RoundTripper
-}
-
-// RoundTrip implements [http.RoundTripper].
-func (k tunnelKeeper) RoundTrip(req *http.Request) (*http.Response, error) {
-	if route, _ := k.router(req.Context(), req.URL.Host); route.IsDirect() { // dialling returns the same error
-		req = req.Clone(req.Context())
-		req.Close = true
-	}
-	return k.next.RoundTrip(req)
 }

@@ -75,9 +75,6 @@ const formerWithin = 2 * time.Second
 // noteMove records another origin's new address. That origin records it too, but a pair copies the record only by the new
 // address. One that still responds at its former address has not moved, or can be copied from there.
 func (m *Member) noteMove(ctx context.Context, was machine, q inquiry) {
-	if q.Address == was.Address && was.Tunnel && !q.Tunnel { // an earlier release does not correct its own record
-		m.note(ctx, was, q)
-	}
 	if q.Address == was.Address || q.place.check() != nil {
 		return
 	}

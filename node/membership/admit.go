@@ -94,13 +94,13 @@ func (m *Member) preview(ctx context.Context, sender string, a application) (off
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	m.held = cmp.Or(m.held, new(heldPorts))
-	_ = m.held.hold(o.Origin.place, o.sockets(a.Tunnel)) // it fails for those that the node has open already
+	_ = m.held.hold(o.Origin.place, o.sockets()) // it fails for those that the node has open already
 	return o, nil
 }
 
 // sockets returns the origin's ports that the new machine tests. Gossip responds to no stranger by UDP.
-func (o offer) sockets(tunnelled bool) []socket {
-	return slices.DeleteFunc(o.Origin.socketsFor(o.Role, o.InFleet, tunnelled), func(s socket) bool { return s.Network == "udp" })
+func (o offer) sockets() []socket {
+	return slices.DeleteFunc(o.Origin.socketsFor(o.Role, o.InFleet), func(s socket) bool { return s.Network == "udp" })
 }
 
 // admit uses an invitation, and responds with the secrets. No machine relies on the new one yet.
@@ -118,7 +118,7 @@ func (m *Member) admit(ctx context.Context, sender string, a application) (out a
 	if newcomer.isLoopback() && !self.Self.isLoopback() {
 		return out, cannotJoin("the other machines cannot reach %s: name another address with --address", a.Address)
 	}
-	if err := probe(ctx, newcomer.place, newcomer.socketsFor(api.PartOrigin, m.Database() != "", a.Tunnel)); err != nil {
+	if err := probe(ctx, newcomer.place, newcomer.socketsFor(api.PartOrigin, m.Database() != "")); err != nil {
 		return out, cannotJoin("the origin %s does not reach the new machine, because %v. Open them in the firewall, or name another address with --address", self.Self.Name, err)
 	}
 	m.changing.Lock()

@@ -92,11 +92,6 @@ func (c *client) prefer(via []string) {
 	}
 }
 
-// passOver has the next call begin with the origin behind the one that has responded last.
-func (c *client) passOver(origins []string) {
-	c.last = origins[(slices.Index(origins, c.last)+1)%len(origins)]
-}
-
 // call sends a request to the origins in turn, until one decides it.
 func (c *client) call(ctx context.Context, origins []string, path string, request, response any) error {
 	failure := errors.New("this machine knows no other origin")
@@ -171,6 +166,6 @@ func unreachable(origin string, err error) error {
 		return fmt.Errorf("nothing was sent to %s: %w", origin, err)
 	}
 	host, port, _ := net.SplitHostPort(origin)
-	return fmt.Errorf("port %s of %s is closed or does not respond (%w): check that weir runs there, in no earlier release, "+
+	return fmt.Errorf("port %s of %s is closed or does not respond (%w): check that weir runs there, "+
 		"that the firewall lets TCP through, and that this is the right address (weir invite --address)", port, host, err)
 }

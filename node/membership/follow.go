@@ -35,7 +35,7 @@ type news struct {
 	Shared   *shared           `json:"shared,omitempty"` // nil: the member has it
 	Contents map[string][]byte `json:"contents,omitempty"`
 	Ledger   string            `json:"ledger,omitempty"`  // the digest of the origin's
-	Tunnels  bool              `json:"tunnels,omitempty"` // the origin's release has them
+	Tunnels  bool              `json:"tunnels,omitempty"` // always true: a machine of 1.1 takes a roster only then
 	Roster   *roster           `json:"roster,omitempty"`  // nil: the member has it, or a later one
 	Service  string            `json:"service,omitempty"` // the key that has replaced the one that the member trusts; "": none has
 }
@@ -47,8 +47,6 @@ const (
 	seenEvery = forgetAfter / 4
 	// leastInterval is the shortest pause between two inquiries, however many strangers call the machine.
 	leastInterval = interval / 10
-	// reachWithin is how long an origin tries a machine's port for tunnels.
-	reachWithin = time.Second
 )
 
 // follow asks the other origins for changes, until ctx is done. Origins do so too: one that was away learns here that it
@@ -154,15 +152,12 @@ func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 		return m.change((*state).leave)
 	}
 	m.report(ctx, "the list of machines cannot be stored", m.change(func(s *state) {
-		s.takeRosterOf(c.last, n)
+		s.takeRosterOf(n)
 		s.Forgotten = false
 		if n.Service != "" && s.ServiceKey == nil { // an origin goes by its ledger
 			s.trust(n.Service)
 		}
 	}))
-	if !n.Tunnels { // another origin may know of new machines
-		c.passOver(s.contacts())
-	}
 	err = m.change(func(s *state) { s.takeView(n.View) })
 	if n.Shared != nil && !s.isFirst() && m.state.Load().Succession == nil {
 		err = errors.Join(err, m.takeShared(*n.Shared, n.Contents))
@@ -238,7 +233,7 @@ func (m *Member) note(ctx context.Context, was machine, q inquiry) {
 	from := was
 	if q.place.check() == nil {
 		from.Address, from.Ports = q.Address, q.Ports
-		from.Tunnel = q.Tunnel && (was.Tunnel || m.reachesTunnel(ctx, from))
+		m.migrateRecord(ctx, &from)
 	}
 	if q.Edge != "" && from.Role == api.PartEdge && q.Edge != from.edge() && len(q.Edge) <= maxEdgeName {
 		from.Edge = q.Edge
@@ -260,19 +255,11 @@ func (m *Member) note(ctx context.Context, was machine, q inquiry) {
 	}
 }
 
-// reachesTunnel reports whether a machine's port for tunnels is open. A firewall that was set up for an earlier release
-// lets that through only to origins, and the machine then goes on without tunnels.
-func (m *Member) reachesTunnel(ctx context.Context, to machine) bool {
-	ctx, cancel := context.WithTimeout(ctx, reachWithin)
-	defer cancel()
-	return to.isCalled(m.Database() != "") && reaches(ctx, "tcp", to.at(to.Ports.Join))
-}
-
 // newsFor returns what a machine of a role lacks.
 func (m *Member) newsFor(role string, q inquiry) (news, error) {
 	s := m.state.Load()
 	n := news{View: s.View.seenBy(role), Tunnels: true, Service: s.successorOf(q.Service)}
-	if q.Tunnel && q.Roster != s.Roster.Digest && q.RosterVersion <= s.Roster.Version {
+	if q.Roster != s.Roster.Digest && q.RosterVersion <= s.Roster.Version {
 		n.Roster = &s.Roster
 	}
 	if m.o.Ledger != nil && needsLedger(role) && !s.hasLeft() {

@@ -148,7 +148,7 @@ func (m *Member) issue(ctx context.Context, caller string, r api.InvitationReque
 	}
 	made.Text = text.Text()
 	made.Command = "weir join " + made.Text
-	for _, socket := range s.Self.socketsFor(r.Role, s.View.Database.URL != "", true) {
+	for _, socket := range s.Self.socketsFor(r.Role, s.View.Database.URL != "") {
 		made.Ports = append(made.Ports, socket.String())
 	}
 	return made, nil
@@ -159,7 +159,7 @@ func (m *Member) issue(ctx context.Context, caller string, r api.InvitationReque
 func (i issued) isStranded(v view) bool {
 	origins := joined(v.Origins)
 	isNamed := func(o machine) bool { return slices.Contains(i.Via, o.at(o.Ports.Join)) }
-	if i.Via == nil { // an earlier release has named the origins of that time
+	if i.Via == nil { // a migration: an earlier release has named the origins of that time
 		isNamed = func(o machine) bool { return !o.Joined.After(i.Made) }
 	}
 	isName := func(address string) bool {

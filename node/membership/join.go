@@ -190,7 +190,7 @@ func (o *JoinOptions) join(ctx context.Context, c *client, was, s *state) error 
 		}
 		return err
 	}
-	if err := probe(ctx, offered.Origin.place, offered.sockets(offered.Origin.Tunnel)); err != nil {
+	if err := probe(ctx, offered.Origin.place, offered.sockets()); err != nil {
 		return fmt.Errorf("this machine does not reach the origin %s, because %w. Open them in the firewall", offered.Origin.Name, err)
 	}
 	s.Self.Key, s.Self.Role, s.Self.Address = s.OwnKey.Fingerprint(), offered.Role, cmp.Or(o.Address, *c.local.Load())
@@ -202,7 +202,7 @@ func (o *JoinOptions) join(ctx context.Context, c *client, was, s *state) error 
 		return err
 	}
 	a.Name, a.Exact, a.place = cmp.Or(o.Name, ownName(offered.Role)), o.Name != "", s.Self.place
-	admitted, err := o.apply(ctx, c, was, s, a, s.Self.socketsFor(api.PartOrigin, offered.InFleet, offered.Origin.Tunnel))
+	admitted, err := o.apply(ctx, c, was, s, a, s.Self.socketsFor(api.PartOrigin, offered.InFleet))
 	if err != nil {
 		return err
 	}
@@ -242,7 +242,7 @@ func (o *JoinOptions) store(ctx context.Context, s *state, a admission) error {
 		s.FormerKeys = a.FormerKeys
 		s.trust(a.ServiceKey.Fingerprint())
 	}
-	s.takeRosterOf("", a.news)
+	s.takeRosterOf(a.news)
 	_, s.HasContentKey = a.Secrets[keyPath("", contentKeyFile)]
 	if err := writeFiles(dir, a.Secrets); err != nil {
 		return err

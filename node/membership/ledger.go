@@ -38,7 +38,7 @@ func (m *Member) exchangeLedger(ctx context.Context, _ string, theirs secrets.Me
 	return m.o.Ledger.Exchange(ctx, theirs), nil
 }
 
-// followLedger catches up with the origin that has responded last, whose ledger has a digest. An earlier release sends none.
+// followLedger catches up with the origin that has responded last, whose ledger has a digest.
 func (m *Member) followLedger(ctx context.Context, c *client, digest string) error {
 	if digest == "" || m.o.Ledger == nil || digest == m.o.Ledger.Digest() {
 		return nil

@@ -33,7 +33,7 @@ type machine struct {
 	Removed time.Time `json:"removed,omitzero"`
 	// Seen is about when a machine that came by a reusable invitation has last called; zero: it came otherwise.
 	Seen time.Time `json:"seen,omitzero"`
-	// Autoscaled stands for Seen in a roster, which must not change with each call. An earlier release leaves it out.
+	// Autoscaled stands for Seen in a roster, which must not change with each call.
 	Autoscaled bool `json:"autoscaled,omitempty"`
 	// Drain is its drain.delay, for which it keeps its access when it is removed.
 	Drain time.Duration `json:"drain,omitempty"`
@@ -47,9 +47,10 @@ type machine struct {
 type place struct {
 	Address string `json:"address"`
 	Ports   ports  `json:"ports"`
-	Node    string `json:"node,omitempty"`   // its name in a fleet that was set up by hand
-	Edge    string `json:"edge,omitempty"`   // the name of its edge, unless that is the machine's
-	Tunnel  bool   `json:"tunnel,omitempty"` // it accepts tunnels on Ports.Join, which an earlier release does not
+	Node    string `json:"node,omitempty"` // its name in a fleet that was set up by hand
+	Edge    string `json:"edge,omitempty"` // the name of its edge, unless that is the machine's
+	// Tunnel is true, but for a record that awaits [Member.migrateRecord]. A machine of 1.1 opens tunnels only then.
+	Tunnel bool `json:"tunnel,omitempty"`
 	// Clients says who else fetches from an origin, such as [clientsShareKey]; "": only joined machines do.
 	Clients string `json:"clients,omitempty"`
 	// OwnCluster says that an origin's file has set its cluster up, so that its plain port for peers stays open.

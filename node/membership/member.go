@@ -178,7 +178,7 @@ func (m *Member) maintain(ctx context.Context) {
 		return
 	}
 	m.report(ctx, "a change of the service's machines is not in force", m.followRecords(ctx))
-	m.report(ctx, "some machines have no tunnel, so media and keys travel unencrypted", m.state.Load().checkTunnels())
+	m.report(ctx, "the origins do not reach some machines", m.state.Load().checkMigrated())
 	m.keepShared(ctx)
 	m.report(ctx, "this origin still shows the service's former key", m.followServiceKey())
 	m.report(ctx, "the other origins do not learn of a new admin token", m.announceAdminToken(ctx))

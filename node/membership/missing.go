@@ -15,7 +15,7 @@ import (
 )
 
 // An origin compares the machines that should be there with those that send it requests. A machine polls one origin each
-// second, and sends the others greetings and reports. A machine of an earlier release sends no greetings.
+// second, and sends the others greetings and reports.
 
 const (
 	// missingAfter is how long a machine may be silent. A restart takes less.

@@ -1,11 +1,8 @@
 package membership
 
 import (
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -35,38 +32,11 @@ func (s *state) closedPorts() (closed []tunnel.Service) {
 
 // hasPlainCaller reports whether the state has a node that reaches a service of this machine without a tunnel.
 func (s *state) hasPlainCaller(service tunnel.Service) bool {
-	calls := func(m machine) bool { return slices.Contains(callers(service), m.Role) }
 	needs := func(o outsider) bool { return o.needs(service) }
 	if service == Media && s.hasClients(clientsHaveKeys, clientsShareKey) {
 		return true
 	}
-	return s.Forgotten || slices.ContainsFunc(s.withoutTunnel(), calls) || slices.ContainsFunc(s.Outsiders, needs)
-}
-
-// withoutTunnel returns the machines that run an earlier release, or whose port for tunnels the origins do not reach.
-func (s *state) withoutTunnel() (all []machine) {
-	for _, m := range s.Roster.Machines {
-		if m.isAdmitted() && !m.Tunnel && m.isCalled(s.View.Database.URL != "") {
-			all = append(all, m)
-		}
-	}
-	return all
-}
-
-// checkTunnels returns an error if this origin lists machines that keep plain ports open.
-func (s *state) checkTunnels() error {
-	var names []string
-	for _, m := range s.withoutTunnel() {
-		names = append(names, m.Name)
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	const most = 5
-	if len(names) > most {
-		names = append(names[:most], fmt.Sprint(len(names)-most, " more"))
-	}
-	return errors.New(strings.Join(names, ", ") + ": upgrade weir there and open ports.join (8084) in the firewall, or run weir leave for a machine that is gone")
+	return s.Forgotten || slices.ContainsFunc(s.Outsiders, needs)
 }
 
 // An outsider is a node that works with the service without having joined it.
@@ -147,7 +117,7 @@ func (m *Member) keepPorts(now time.Time) error {
 	if s.hasLeft() {
 		return nil
 	}
-	client, span := m.plain.fetches(now, len(s.withoutTunnel()) > 0 || m.awaitsNewSecret(api.SecretPull) && !s.hasClients(clientsShareKey))
+	client, span := m.plain.fetches(now, m.awaitsNewSecret(api.SecretPull) && !s.hasClients(clientsShareKey))
 	seen := m.unlistedNodes(s, now)
 	if span >= fetchingFor {
 		seen = append(seen, outsider{Kind: outsideClient, Name: client})

@@ -24,44 +24,6 @@ func wantOpen(t *testing.T, m *Member, now time.Time, when string, want ...tunne
 	}
 }
 
-// setTunnel records whether the second machine has a release with tunnels.
-func setTunnel(t *testing.T, m *Member, has bool) {
-	second, _ := m.registry.named("second")
-	second.Tunnel = has
-	must(t, m.registry.write(t.Context(), second.change()))
-	must(t, m.followRecords(t.Context()))
-}
-
-func TestPlainPortsCloseAfterTheLastUpgrade(t *testing.T) {
-	m, now := firstMachine(t, ""), time.Now()
-	withSecond(t, m, api.PartEdge)
-	wantOpen(t, m, now, "in a new service")
-	setTunnel(t, m, false)
-	wantOpen(t, m, now, "with an earlier release", Media, Peers)
-	if err := m.state.Load().checkTunnels(); !strings.Contains(fmt.Sprint(err), "second: upgrade") {
-		t.Errorf("the warning is %v", err)
-	}
-	setTunnel(t, m, true)
-	wantOpen(t, m, now.Add(closeAfter-time.Second), "just after the upgrade", Media, Peers)
-	wantOpen(t, m, now.Add(closeAfter), "later")
-}
-
-// The firewall of an edge is as it was for the earlier release.
-func TestAMachineGetsNoTunnelThroughAClosedPort(t *testing.T) {
-	m := firstMachine(t, "")
-	edge, c := running(t, m, withSecond(t, m, api.PartEdge))
-	setTunnel(t, m, false)
-	for _, isOpen := range []bool{false, true} {
-		if isOpen {
-			must(t, edge.o.Transport.listen())
-		}
-		must(t, edge.followOnce(t.Context(), c, edge.state.Load()))
-		if listed, _ := m.registry.named("second"); listed.Tunnel != isOpen {
-			t.Errorf("its port is open: %v, and it has a tunnel: %v", isOpen, listed.Tunnel)
-		}
-	}
-}
-
 func TestAnEdgeThatWasSetUpByHandKeepsItsPorts(t *testing.T) {
 	m, now := firstMachine(t, ""), time.Now()
 	withSecond(t, m, api.PartEdge)

@@ -106,23 +106,16 @@ type socket struct {
 
 func (s socket) String() string { return fmt.Sprint(s.Port, "/", s.Network) }
 
-// socketsFor returns the ports of m that a machine of a role connects to, with or without a tunnel.
-func (m machine) socketsFor(role string, inFleet, tunnelled bool) (all []socket) {
+// socketsFor returns the ports of m that a machine of a role connects to.
+func (m machine) socketsFor(role string, inFleet bool) (all []socket) {
 	add := func(needed bool, network string, port int, key string) {
 		if needed {
 			all = append(all, socket{network, port, key})
 		}
 	}
-	p, isOrigin := m.Ports, m.Role == api.PartOrigin
+	p := m.Ports
 	haveEdges := m.Role != api.PartEncoder && role != api.PartEncoder
-	add(isOrigin || tunnelled && m.isCalled(inFleet), "tcp", p.Join, "ports.join")
-	if !tunnelled {
-		add(isOrigin && haveEdges, "tcp", p.Origin, "origin.listen")
-		add(isOrigin && role == api.PartEncoder && !inFleet, "tcp", p.Ingest, "ports.ingest")
-		add(isOrigin && role == api.PartOrigin && !inFleet, "tcp", p.Pair, "origin.peer.listen")
-		add(m.Role != api.PartEdge && role != api.PartEdge && inFleet, "tcp", p.Fleet, "origin.fleet.listen")
-		add(haveEdges, "tcp", p.Peers, "edge.cluster.peers")
-	}
+	add(m.isCalled(inFleet), "tcp", p.Join, "ports.join")
 	add(haveEdges, "tcp", p.Gossip, "edge.cluster.bind")
 	add(haveEdges, "udp", p.Gossip, "edge.cluster.bind")
 	return all

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"math"
 	"os"
 	"path/filepath"
 	"reflect"
-	"slices"
 	"syscall"
 	"time"
 
@@ -65,9 +63,7 @@ func Resume(ctx context.Context, cfg *config.Serve) error {
 		return err
 	}
 	s := *was
-	if !was.Self.Tunnel && was.Self.State == api.MachineJoined { // an earlier release has had all plain ports open
-		s.Open = slices.Sorted(maps.Keys(plainKeys()))
-	}
+	s.migrateOpenPorts()
 	if err := s.checkNoClone(ctx, s.Self.Address); err != nil {
 		return err
 	}
@@ -121,7 +117,7 @@ func (s *state) catchUp(ctx context.Context, dir string) error {
 			n.View.Database = database{}
 		}
 		s.takeView(n.View)
-		s.takeRosterOf(c.last, n)
+		s.takeRosterOf(n)
 		s.Forgotten = false
 	case hasReason(err, reasonRemoved):
 		s.leave()

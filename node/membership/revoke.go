@@ -96,8 +96,6 @@ func (m *Member) awaitsNewSecret(kind string) bool {
 func (s *state) obstacle(kind string) error {
 	hasOwnCluster := func(m machine) bool { return m.isAdmitted() && m.OwnCluster }
 	switch {
-	case len(s.withoutTunnel()) > 0:
-		return errors.New("weir replaces it once all machines use tunnels")
 	case !slices.Contains(s.closedPorts(), Peers), slices.ContainsFunc(s.Roster.Machines, hasOwnCluster):
 		return fmt.Errorf("it could learn a new one at edge.cluster.peers, which is open for edges that have not joined. "+
 			"If you do not trust that machine, shut it out in the firewall, and run weir secret replace %s", kind)

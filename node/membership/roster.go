@@ -14,7 +14,7 @@ import (
 // [api.MachineLeft] once its access has ended.
 type roster struct {
 	Version  int64     `json:"version"` // the highest of its records, so that a stale origin changes nothing
-	Digest   string    `json:"digest"`  // "": an origin of an earlier release has sent none
+	Digest   string    `json:"digest"`
 	Machines []machine `json:"machines"`
 }
 
@@ -86,25 +86,9 @@ func (s *state) takeRoster(next roster) {
 	s.Roster = next
 }
 
-// takeRosterOf takes what the origin at an address has said of the machines. At the same version an origin goes by its
-// own records.
-func (s *state) takeRosterOf(origin string, n news) {
-	switch {
-	case !n.Tunnels:
-		s.noteNoTunnel(origin)
-	case n.Roster != nil && (n.Roster.Version > s.Roster.Version || s.Role != api.PartOrigin):
+// takeRosterOf takes what another origin has said of the machines. At the same version an origin goes by its own records.
+func (s *state) takeRosterOf(n news) {
+	if n.Roster != nil && (n.Roster.Version > s.Roster.Version || s.Role != api.PartOrigin) {
 		s.takeRoster(*n.Roster)
 	}
-}
-
-// noteNoTunnel has an edge or an encoder connect directly to an origin that was taken back to an earlier release.
-func (s *state) noteNoTunnel(origin string) {
-	i := slices.IndexFunc(s.Roster.Machines, func(m machine) bool {
-		return m.Tunnel && m.State == api.MachineJoined && m.at(m.Ports.Join) == origin
-	})
-	if i < 0 || s.Role == api.PartOrigin {
-		return
-	}
-	s.Roster.Digest, s.Roster.Machines = "", slices.Clone(s.Roster.Machines)
-	s.Roster.Machines[i].Tunnel = false
 }

@@ -69,7 +69,7 @@ func (r *routes) add(m machine) {
 		if port != 0 {
 			r.byAddress[serviceAt{s, m.at(port)}] = m
 		}
-		if port != 0 && m.Tunnel && m.isAdmitted() {
+		if port != 0 && m.isAdmitted() {
 			r.tunnelPorts[servicePort{s, port}] = m.Ports.Join
 		}
 	}

@@ -192,7 +192,7 @@ func (t *Transport) route(to machine, address string, s tunnel.Service) (tunnel.
 	switch {
 	case to.State == api.MachineLeft && time.Since(to.Left) < bannedFor:
 		return tunnel.Route{}, fmt.Errorf("the machine %s was removed from the service", to.Name)
-	case !to.isAdmitted() || !to.Tunnel || t.current.Load().forgotten:
+	case !to.isAdmitted() || t.current.Load().forgotten:
 		return tunnel.Route{}, nil
 	}
 	host, _, _ := net.SplitHostPort(address)

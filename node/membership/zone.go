@@ -45,7 +45,7 @@ func (m *Member) landmarks() landmarks {
 	listed := m.o.Transport.current.Load().byEdge
 	for _, e := range m.edges() {
 		address := e.Peers
-		if o := listed[e.Name]; o.Tunnel {
+		if o, isListed := listed[e.Name]; isListed {
 			address = o.at(o.Ports.Join)
 		}
 		if e.Name != self.edge() && address != "" && len(all[e.Zone]) < landmarksPerZone {
