@@ -38,8 +38,8 @@ func TestAChannelIsWatchedUntilAllWhoFetchItHaveNoViewers(t *testing.T) {
 	f("a player at the origin", target+lateReload, func(v *viewers) { v.request("", now) })
 	f("a stream at an edge of the same name", target+lateReload, func(v *viewers) { v.report("edge", &presence.Report{ID: "2", Streaming: true}, now) })
 	f("a player at another edge", target, func(v *viewers) { v.report("other", &presence.Report{ID: "2", Idle: lateReload}, now) })
-	f("an edge of an earlier release", 2*target, func(v *viewers) { v.request("old", now) })
-	f("a peer of an earlier release", 2*target, servesPeer)
+	f("an edge that has not reported", 2*target, func(v *viewers) { v.request("old", now) })
+	f("a peer that has not reported", 2*target, servesPeer)
 	f("a peer without viewers", 0, func(v *viewers) {
 		servesPeer(v)
 		v.report("peer", &presence.Report{ID: "2", Idle: time.Hour}, now)

@@ -32,7 +32,7 @@ func (c *alertsTestCmd) Run(ctx context.Context, e env) error {
 	err := askOrigin(&c.operatorFlags, e, func(client *api.Client) (api.AlertTest, error) {
 		result, err := client.TestAlerts(ctx)
 		if reasonOf(err) == "no_such_path" {
-			err = errors.New("this node sends no alerts: upgrade it, or name an origin with --admin")
+			err = errors.New("this node sends no alerts: name an origin with --admin")
 		}
 		passed = result.Passed
 		return result, err

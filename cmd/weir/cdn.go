@@ -43,8 +43,7 @@ func (c *cdnListCmd) Run(ctx context.Context, e env) error {
 		return usageError{errors.New("--from and --to need --days")}
 	}
 	return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.CDNs, error) {
-		all, err := client.CDNs(ctx, c.From, c.To)
-		return all, explainEdgeWithoutCDNs(err)
+		return client.CDNs(ctx, c.From, c.To)
 	}, func(all api.CDNs) error {
 		printWarnings(e, all.Warnings)
 		if c.Days {
@@ -52,14 +51,6 @@ func (c *cdnListCmd) Run(ctx context.Context, e env) error {
 		}
 		return printCDNs(e, all.CDNs)
 	})
-}
-
-// explainEdgeWithoutCDNs replaces the error of a node that has an edge's API without the paths about CDNs.
-func explainEdgeWithoutCDNs(err error) error {
-	if reasonOf(err) == "no_such_path" && strings.Contains(err.Error(), api.ClusterPath) {
-		return errors.New("this edge's version knows no CDNs: upgrade it, or query another edge with --admin")
-	}
-	return err
 }
 
 func printCDNs(e env, all []api.CDN) error {
@@ -153,7 +144,7 @@ func (c *cdnCheckCmd) Run(ctx context.Context, e env) error {
 	}
 	requests, err := c.requests(ctx, client)
 	if err != nil {
-		return explainEdgeWithoutCDNs(err)
+		return err
 	}
 	all := cdnChecks{Passed: true}
 	for _, r := range requests {
@@ -162,7 +153,7 @@ func (c *cdnCheckCmd) Run(ctx context.Context, e env) error {
 			return fmt.Errorf("this edge does not know the CDN %q: a new one reaches it within seconds, so try again. "+
 				"weir cdn lists the names, weir status says why a setting does not arrive, and a URL begins with https://", r.CDN)
 		} else if err != nil {
-			return explainEdgeWithoutCDNs(err)
+			return err
 		}
 		all.Checks = append(all.Checks, check)
 		all.Passed = all.Passed && check.Passed

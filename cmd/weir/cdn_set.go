@@ -29,7 +29,7 @@ func changeCDNs(ctx context.Context, client *api.Client, name string, edit func(
 	}
 	at := slices.IndexFunc(all.Settings, func(x api.Setting) bool { return x.Key == config.CDNsKey })
 	if at < 0 {
-		return nil, errors.New("this origin's version knows no CDNs: upgrade it")
+		return nil, errors.New("the origin has no setting " + config.CDNsKey)
 	}
 	list, _ := all.Settings[at].Value.([]any)
 	list, err = edit(list, slices.IndexFunc(list, func(x any) bool {

@@ -94,7 +94,7 @@ func (c *channelAddCmd) Run(ctx context.Context, e env) error {
 func define(ctx context.Context, e env, client *api.Client, yes bool, name string, s api.Settings) (api.Channel, error) {
 	x, err := confirming(e, client, yes, func(a *api.Client) (api.Channel, error) { return a.Define(ctx, name, s) })
 	if err == nil {
-		d, _ := client.Definition(ctx, name) // an older node has none
+		d, _ := client.Definition(ctx, name) // the channel is stored, and weir channel show has the warnings too
 		for _, text := range d.Warnings {
 			fmt.Fprintf(e.err, "warning: %s\n", text)
 		}

@@ -83,25 +83,11 @@ func sendList(ctx context.Context, e env, client *api.Client, list string, r api
 		printWarnings(e, []string{"the list is too long to be sent whole, so the channels that have left it are not found"})
 	}
 	result, err := client.Import(ctx, r)
-	if err != nil && r.Source == "" && strings.Contains(err.Error(), "unknown field") {
-		printWarnings(e, []string{"the origin is of an earlier release, which does not remember lists"})
-		result, err = client.Import(ctx, forEarlierRelease(r))
-	}
 	if refusal, ok := errors.AsType[*api.Error](err); ok && (refusal.Reason == "too_many" || refusal.Reason == "too_large") {
 		err = fmt.Errorf("%w\nChoose fewer channels with --group. %s", err, groupsOf(iptv.Groups(all)))
 	}
 	result.Entries = append(result.Entries, skipped...)
 	return result, err
-}
-
-// forEarlierRelease returns a request without the fields that came with sources.
-func forEarlierRelease(r api.ImportRequest) api.ImportRequest {
-	out := api.ImportRequest{Prefix: r.Prefix, OnDemand: r.OnDemand, DryRun: r.DryRun}
-	for _, e := range iptv.Shorten(r.Entries) {
-		out.Entries = append(out.Entries, api.Entry{Input: e.Input, Title: e.Title, Logo: e.Logo, Tags: e.Tags, Number: e.Number,
-			GuideID: e.GuideID, StreamID: e.StreamID, Radio: e.Radio, Omit: e.Omit})
-	}
-	return out
 }
 
 // Limits of a list.

@@ -283,7 +283,7 @@ func (c *clusterKeysCmd) Run(ctx context.Context, e env) error {
 	return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.Keys, error) { return client.Keys(ctx) },
 		func(k api.Keys) error {
 			if len(k.Keys) == 0 {
-				_, err := fmt.Fprintln(e.out, "No member reports a secret: there is no cluster.secret_file, or they are of an older version.")
+				_, err := fmt.Fprintln(e.out, "No member reports a secret: there is no cluster.secret_file.")
 				return err
 			}
 			t := newTable("KEY", "OF "+k.Node, "USED BY", "KNOWN TO", "MISSING AT")

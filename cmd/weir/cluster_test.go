@@ -120,14 +120,6 @@ func TestAnEdgeAloneFailsNoCheck(t *testing.T) {
 	if code != 0 || errs != "" || !containsAll(squeezed(out), []string{"state ready\n", "agreement alone:", "e1 alive - 10 100%"}) {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
-	answers := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { // an older edge's
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(api.Cluster{Node: "e1", Ready: true, Agree: api.Unknown, Members: []api.Member{{Name: "e1", Self: true, State: "alive"}}})
-	}))
-	defer answers.Close()
-	if code, _, errs := weir(t, "", "cluster", "status", "--check", "--admin", answers.URL); code != 0 {
-		t.Errorf("exit code %d: %s", code, errs)
-	}
 }
 
 // squeezed has one space where columns have many.

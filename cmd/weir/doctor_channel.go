@@ -51,9 +51,6 @@ func (c *doctorCmd) askHeadroom(ctx context.Context, query url.Values) (api.Head
 			return api.Headroom{}, err
 		}
 		answer, err := client.Headroom(ctx, query)
-		if refused, ok := errors.AsType[*api.Error](err); ok && refused.Reason == "no_such_path" {
-			return answer, fmt.Errorf("the node at %s has an older version of weir: restart it after the upgrade, or name another by --admin", client.URL())
-		}
 		if !isAbsent(err) {
 			return answer, err
 		}

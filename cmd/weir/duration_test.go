@@ -29,7 +29,7 @@ func TestFlagsTakeDays(t *testing.T) {
 	}
 }
 
-// Problems speak in days, and the config that weir check prints stays readable for scripts and older releases.
+// Problems speak in days, and the config that weir check prints stays readable for scripts.
 func TestConfigKeysTakeDays(t *testing.T) {
 	t.Chdir(t.TempDir())
 	check := func(stale string) (out, errs string) {

@@ -133,7 +133,7 @@ func callFleet(f *operatorFlags, e env, call func(*api.Client) (api.Fleet, error
 // explainNoFleet replaces the error of a node that lacks an operation about a fleet.
 func explainNoFleet(err error) error {
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Reason == "no_such_path" {
-		return errors.New("this node is in no fleet: it has no database (docs/fleet.md), or its release lacks this command")
+		return errors.New("this node is in no fleet: it has no database (docs/fleet.md)")
 	}
 	return err
 }

@@ -121,8 +121,7 @@ func usesOf(i api.Invitation) string {
 // needsServe explains why a node has no API about machines.
 func needsServe(err error) error {
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Reason == "no_such_path" {
-		return errors.New("this node runs an earlier release of weir, or is no weir serve, so no machine joins it by an invitation: " +
-			"upgrade and restart it, or set machines up by hand (docs/machines.md)")
+		return errors.New("this node is no weir serve, so no machine joins it by an invitation: set machines up by hand (docs/machines.md)")
 	}
 	return err
 }

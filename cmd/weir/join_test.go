@@ -450,16 +450,16 @@ func TestAJoinThatFailsLosesNothing(t *testing.T) {
 	}
 }
 
-// The package was upgraded, and its service still runs the former binary.
-func TestCommandsForGrowingNameAnEarlierRelease(t *testing.T) {
-	earlier := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+// The node is an edge that was set up by hand.
+func TestCommandsForGrowingSayWhatTheNodeIsNot(t *testing.T) {
+	edge := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusNotFound)
 		_ = json.NewEncoder(w).Encode(api.Error{Text: "that is not in this node's API", Reason: "no_such_path"})
 	}))
-	defer earlier.Close()
+	defer edge.Close()
 	for _, command := range []string{"invite edge", "invite list", "machines", "leave", "store move --database postgres://db.example/weir"} {
-		newMember(t).refuses("earlier release", append(strings.Fields(command), "--admin", earlier.URL)...)
+		newMember(t).refuses("this node is no ", append(strings.Fields(command), "--admin", edge.URL)...)
 	}
 }
 

@@ -57,7 +57,7 @@ func printSessions(e env, all *api.Sessions) error {
 		fmt.Fprintf(e.out, "%d sessions\n", all.All)
 	}
 	for _, name := range all.Silent {
-		fmt.Fprintf(e.err, "%s did not respond: it is down, or is of an older version and has no hooks.sessions\n", name)
+		fmt.Fprintf(e.err, "%s did not respond\n", name)
 	}
 	return nil
 }

@@ -129,10 +129,6 @@ func TestStatusAsksEachNodeOfTheMachine(t *testing.T) {
 	}
 	absent, hung := "http://"+unusedAddr(t), node(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	well := node(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"name": "one"}`) })
-	old := node(func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(http.StatusNotFound)
-		fmt.Fprint(w, `{"error": "no", "reason": "no_such_path"}`)
-	})
 	f := func(want string, urls ...string) {
 		t.Helper()
 		var clients []*api.Client
@@ -146,7 +142,5 @@ func TestStatusAsksEachNodeOfTheMachine(t *testing.T) {
 		}
 	}
 	f(`^1 \[\] <nil>`, absent, well)
-	f(`^1 \[.*older version.*\] <nil>`, well, old)
-	f(`^0 .*\] .*older version`, absent, old)
 	f(`^1 \[.*no response within.*\] <nil>`, well, hung)
 }

@@ -95,7 +95,7 @@ func (c *storeMoveCmd) moveService(ctx context.Context, e env) error {
 	return callAPI(&c.operatorFlags, e, func(client *api.Client) (api.StoreMove, error) {
 		move, err := client.MoveStore(ctx, asked)
 		if reasonOf(err) == "no_such_path" {
-			return move, errors.New("this node runs an earlier release of weir, or is no origin: upgrade and restart it, or run this on an origin")
+			return move, errors.New("this node is no origin: run this on an origin")
 		}
 		if err != nil || !move.Moving {
 			return move, err

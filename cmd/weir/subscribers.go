@@ -277,7 +277,7 @@ func (c *subscriberShowCmd) Run(ctx context.Context, e env) error {
 			return s, err
 		}
 		activity, err := client.SubscriberActivity(ctx, c.Name)
-		if err != nil { // as at a node of an earlier release
+		if err != nil {
 			s.Warnings = append(s.Warnings, "their playbacks and refusals cannot be read: "+err.Error())
 			return s, nil
 		}

@@ -53,8 +53,7 @@ func (c *audienceCmd) Run(ctx context.Context, e env) error {
 	switch {
 	case c.Days:
 		return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.ViewerDays, error) {
-			days, err := client.ViewerDays(ctx, c.Channel, c.From, c.To)
-			return days, explainOlderEdge(err)
+			return client.ViewerDays(ctx, c.Channel, c.From, c.To)
 		}, func(days api.ViewerDays) error { return printDays(e, &days) })
 	case c.From != "" || c.To != "":
 		return usageError{errors.New("--from and --to need --days")}
@@ -62,17 +61,8 @@ func (c *audienceCmd) Run(ctx context.Context, e env) error {
 		return c.watch(ctx, e)
 	}
 	return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.Viewers, error) {
-		v, err := client.Viewers(ctx, c.Channel)
-		return v, explainOlderEdge(err)
+		return client.Viewers(ctx, c.Channel)
 	}, func(v api.Viewers) error { return printViewers(e.out, &v, c.Channel) })
-}
-
-// explainOlderEdge replaces the error of a node that has an edge's API without the paths about viewers.
-func explainOlderEdge(err error) error {
-	if e, ok := errors.AsType[*api.Error](err); ok && e.Reason == "no_such_path" && strings.Contains(e.Text, api.ClusterPath) {
-		return errors.New("this edge's version does not count viewers: upgrade it, or query another edge with --admin")
-	}
-	return err
 }
 
 // watch fails only if its first request does: an edge that restarts does not end it.
@@ -83,7 +73,6 @@ func (c *audienceCmd) watch(ctx context.Context, e env) error {
 	}
 	for first := true; ; first = false {
 		v, err := client.Viewers(ctx, c.Channel)
-		err = explainOlderEdge(err)
 		switch {
 		case ctx.Err() != nil:
 			return nil

@@ -159,10 +159,10 @@ func (c *vodRemoveCmd) Run(ctx context.Context, e env) error {
 
 func (c *vodRemoveCmd) remove(ctx context.Context, client *api.Client) error {
 	version, err := client.VersionOf(ctx, c.Asset)
-	switch reason := reasonOf(err); {
+	switch {
 	case err == nil:
 		return client.RemoveVersion(ctx, c.Asset, cmp.Or(c.Version, version))
-	case c.Version == "" && (reason == "no_such_asset" || reason == "method"): // a film that is not listed, or an older origin
+	case c.Version == "" && reasonOf(err) == "no_such_asset": // a video that is not listed
 		return client.RemoveAsset(ctx, c.Asset)
 	}
 	return err
@@ -185,7 +185,7 @@ func (c *vodJobsCmd) Run(ctx context.Context, e env) error {
 	if c.JSON {
 		return printJSON(e, api.Jobs{Jobs: all})
 	}
-	if f, err := client.Folders(ctx, "limit=0"); err == nil && len(f.Folders) > 0 { // an earlier release has no such list
+	if f, err := client.Folders(ctx, "limit=0"); err == nil && len(f.Folders) > 0 { // the jobs are listed also without it
 		defer func() {
 			fmt.Fprintln(e.err)
 			if printFolders(e.err, f.Folders) == nil && f.Total > 0 {

@@ -126,7 +126,7 @@ func (c *vodAddCmd) submit(ctx context.Context, a *addition, dir string, v api.T
 		return err
 	}
 	err = a.sendSidecars(ctx, dir, v)
-	if _, away := errors.AsType[*api.UnreachableError](err); err != nil && !away && ctx.Err() == nil { // as with an earlier release
+	if _, away := errors.AsType[*api.UnreachableError](err); err != nil && !away && ctx.Err() == nil { // the video is encoded all the same
 		a.meter.note([]string{"its name and the files beside it are left out: " + err.Error()})
 		return nil
 	}

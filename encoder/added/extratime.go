@@ -9,7 +9,7 @@ import (
 	"weir/internal/storage/records"
 )
 
-// extraTimeKind is that of the records with an [ExtraTime], by channel. Earlier releases do not read them.
+// extraTimeKind is that of the records with an [ExtraTime], by channel.
 const extraTimeKind = "extra_time"
 
 // An ExtraTime moves the end of an event that a config file defines. It holds while the file has the planned end.

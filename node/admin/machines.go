@@ -125,7 +125,7 @@ func fetchMachine(ctx context.Context, name string, node web.Handler) (m api.Mac
 		err = json.Unmarshal(text, &m)
 	}
 	if err != nil {
-		m = api.Machine{Error: fmt.Sprintf("it does not respond, or runs an older weir: %v", err)}
+		m = api.Machine{Error: fmt.Sprintf("it does not respond: %v", err)}
 	}
 	isServe := slices.Contains(m.Parts, api.PartOrigin) && slices.Contains(m.Parts, api.PartEdge)
 	if !isServe { // weir serve has a name for each part, so the machine's name that it reports stays
@@ -151,11 +151,11 @@ func (o Origins) machines(ctx context.Context, origin string, header http.Header
 		return all.Machines
 	}
 	m := api.Machine{Name: host, Parts: []string{api.PartOrigin}}
-	status, failure := o.status(ctx, origin) // an older weir has that too, and it needs no token
+	status, failure := o.status(ctx, origin) // it needs no token
 	if failure == nil {
 		m.Warnings = status.Warnings
 	}
-	if err != nil && web.ReasonOf(err) != "no_such_path" {
+	if err != nil {
 		m.Error = err.Error()
 	}
 	return []api.Machine{m}

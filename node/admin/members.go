@@ -36,7 +36,7 @@ func MemberRoutes(s ClusterService, self string, peer func(name string) web.Hand
 			}
 			d, err := askToDrain(r.Context(), p, verb)
 			if err != nil {
-				return 0, nil, api.Errorf(http.StatusBadGateway, "member", "%s edge %s: %v (an older weir does it only at its own admin listener)", verb, name, err)
+				return 0, nil, api.Errorf(http.StatusBadGateway, "member", "%s edge %s: %v", verb, name, err)
 			}
 			return http.StatusOK, d, nil
 		}

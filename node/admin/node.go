@@ -107,9 +107,7 @@ func (a *Server) describeOrigin(r *http.Request, n *api.Node) {
 	n.Parts = append(n.Parts, api.PartOrigin)
 	var there api.Node
 	origin, err := a.origins.get(r, api.NodePath, &there)
-	if e, ok := errors.AsType[*api.Error](err); ok && e.Reason == "no_such_path" { // an older weir, which has the rest of the API
-		err = nil
-	} else if err == nil && !there.Has(api.PartOrigin) {
+	if err == nil && !there.Has(api.PartOrigin) {
 		err = errors.New(origin + " is not the admin listener of an origin (admin.origins)")
 	}
 	n.Origin = origin

@@ -8,7 +8,6 @@ import (
 	"net/netip"
 
 	"weir/internal/protocol/api"
-	"weir/internal/transport/web"
 )
 
 // originAccounts are the operators of an edge's admin.origins.
@@ -28,11 +27,11 @@ func (a originAccounts) Verify(ctx context.Context, name, password string, clien
 	request := api.Forwarded{Method: http.MethodPost, Target: api.LoginPath, Header: header, Body: bytes.NewReader(body), Size: int64(len(body))}
 	var login api.Login
 	err = a.send(ctx, request, &login)
-	switch reason := web.ReasonOf(err); {
-	case reason == "bad_request", reason == "no_such_path", err == nil && login.Operator == nil:
-		return none, noPasswords("its origin runs an earlier release")
-	case err != nil:
+	if err != nil {
 		return none, err
+	}
+	if login.Operator == nil {
+		return none, noPasswords("its origin has named no operator")
 	}
 	return *login.Operator, nil
 }

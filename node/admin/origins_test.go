@@ -136,7 +136,7 @@ func (d *drainable) SetDrained(on bool) (api.Drained, error) {
 	return api.Drained{Node: d.name, Draining: on}, nil
 }
 
-// An operator drains any edge from any other. An older edge that does not know how is named.
+// An operator drains any edge from any other. An edge that refuses is named.
 func TestAnEdgeDrainsOtherMembers(t *testing.T) {
 	self, other := &drainable{name: "e1"}, &drainable{name: "e2"}
 	peers := map[string]web.Handler{"e2": PeerDrain(other),
@@ -154,5 +154,5 @@ func TestAnEdgeDrainsOtherMembers(t *testing.T) {
 	f("e1/drain", asAdmin, 200, `"node": "e1"`, true, true)
 	f("e2/undrain", asAdmin, 200, `"draining": false`, true, false)
 	f("e3/drain", asAdmin, 404, "no_such_member", true, false)
-	f("old/drain", asAdmin, 502, "an older weir", true, false)
+	f("old/drain", asAdmin, 502, "drain edge old", true, false)
 }

@@ -33,7 +33,7 @@ func (t *Transcoder) Preview(ctx context.Context, name string, query url.Values)
 	query.Set("channel", name)
 	text, _, failed := web.Fetch(ctx, t.lineup.Peer, &web.Request{Method: http.MethodGet, Path: PeerPreviewPath, Query: query.Encode()}, maxPeerPreview)
 	var theirs api.Preview
-	if failed != nil || json.Unmarshal(text, &theirs) != nil { // it is away, of an earlier release, or has no such input
+	if failed != nil || json.Unmarshal(text, &theirs) != nil { // it is away, or has no such input
 		return own, err
 	}
 	return theirs, nil

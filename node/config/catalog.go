@@ -158,7 +158,7 @@ func isGuideURL(source string) bool {
 	return isURL
 }
 
-// shownGuides returns the sources of the EPG without their secrets. A single one is no list, as older releases wrote it.
+// shownGuides returns the sources of the EPG without their secrets. A single one is no list, as in a config file.
 func shownGuides(sources []string) any {
 	all := make([]string, len(sources))
 	for i, source := range sources {

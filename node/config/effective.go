@@ -88,7 +88,7 @@ func nodeOf(v reflect.Value) *yaml.Node {
 	case string:
 		n.SetString(x)
 	case time.Duration:
-		n.Value = duration.InHours(x) // scripts and older releases read this
+		n.Value = duration.InHours(x) // scripts read this
 	case Size:
 		n.Value = x.String()
 	case netip.Prefix:

@@ -109,7 +109,7 @@ func (s *Service) tryAt(ctx context.Context, name string, origin web.Handler, t 
 		err = json.Unmarshal(text, &o)
 	}
 	if err != nil {
-		s.o.Log.Info("another origin has not checked a change of encryption: it does not respond, or runs an older weir", "node", name, "error", err)
+		s.o.Log.Info("another origin has not checked a change of encryption: it does not respond", "node", name, "error", err)
 	}
 	if o.Text != "" {
 		return errors.New("on origin " + name + ", " + o.Text)

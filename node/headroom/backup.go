@@ -20,7 +20,7 @@ func (j *judgement) checkBackup() []finding {
 		f.Found, f.Advice, f.Fix = "the origin makes no snapshots", "Set its store.dir, and restart it.", nil
 	case s == nil:
 		f.Status, f.Found = api.FindingUnknown, "no origin has listed its snapshots"
-		f.Advice, f.Fix = "Ask at an origin of this release.", []string{"weir snapshots list"}
+		f.Advice, f.Fix = "Run this on an origin.", []string{"weir snapshots list"}
 		if err := j.facts.SnapshotsError; err != nil && reasonOf(err) != "no_such_path" {
 			f.Why = err.Error()
 		}

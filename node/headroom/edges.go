@@ -30,7 +30,7 @@ const (
 	noOrigin
 	strained // another limit than its bandwidth refuses viewers now
 	cutOff   // the other edges do not reach it where viewers should
-	older
+	unreported
 	unmeasured
 )
 
@@ -57,7 +57,7 @@ func sortEdges(f *Facts) *edges {
 	for _, m := range f.Machines {
 		switch {
 		case m.Edge == nil && len(f.Members) < 2 && slices.Contains(m.Parts, api.PartEdge): // a cluster lists its edges itself
-			all.leaveOut(older, m.Name)
+			all.leaveOut(unreported, m.Name)
 		case m.Edge != nil && !seen[m.Edge.Name]: // an origin may still have its report from before a restart
 			e := &edge{MachineEdge: m.Edge, use: cmp.Or(m.Use, &api.MachineUse{}), member: members[m.Edge.Name],
 				hasOrigin: slices.Contains(m.Parts, api.PartOrigin)}
@@ -112,7 +112,7 @@ func (all *edges) addUnreported(m api.Member) {
 	if why == noFlaw && m.Vitals == nil {
 		why = silent
 	} else if why == noFlaw {
-		why = older
+		why = unreported
 		all.zones = append(all.zones, m.Zone)
 	}
 	if !m.Excused {
@@ -170,7 +170,7 @@ var flawFindings = map[flaw]finding{
 			"This command says what fails.", Fix: []string{"weir cluster status"}},
 	strained: {Status: api.FindingNote, Found: "not counted, since another limit than bandwidth refuses viewers there: %s",
 		Advice: "Run weir status on each, which names the limit."},
-	older: {Status: api.FindingUnknown, Found: "not counted, since an earlier release reports no limits: %s", Advice: "Upgrade weir there, and restart it."},
+	unreported: {Status: api.FindingUnknown, Found: "not counted, since no report of the limits has arrived: %s", Advice: "Run weir status on each."},
 	unmeasured: {Status: api.FindingUnknown, Found: "not counted, since the bandwidth is not known: %s",
 		Why: "A virtual network card does not state its speed, so the edge learns it only when viewers fill the link.", Advice: setBandwidth},
 }

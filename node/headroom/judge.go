@@ -68,7 +68,7 @@ func (j *judgement) answer(room outcome, findings []finding) (yes bool, line str
 	}
 	comparison := fmt.Sprintf("can carry %s, and you expect %s.", capacity, count(j.Viewers))
 	problem := slices.IndexFunc(findings, func(f finding) bool { return f.Status == api.FindingProblem })
-	doubtful := len(j.edges.leftOut[unmeasured]) + len(j.edges.leftOut[older]) + len(j.edges.leftOut[cutOff])
+	doubtful := len(j.edges.leftOut[unmeasured]) + len(j.edges.leftOut[unreported]) + len(j.edges.leftOut[cutOff])
 	fits, surelyFits := room.viewers >= j.Viewers, j.roomAt(j.stream.highest) >= j.Viewers
 	switch {
 	case fits && problem >= 0:

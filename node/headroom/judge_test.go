@@ -197,8 +197,8 @@ func TestADoubtfulEdgeIsNamedAndNotCounted(t *testing.T) {
 	f("edges unknown", "the bandwidth is not known", func(s *service) { s.edge(2).Uplink = 0 })
 	f("edges unknown", "ports for viewers there", func(s *service) { s.Members[1].Intake = &api.Intake{CutOff: true} })
 	f("edges note", "no origin responds there", func(s *service) { s.edge(2).NoOrigin = true })
-	f("edges unknown", "reports no limits", func(s *service) { s.Machines[1].Edge = nil })
-	f("edges unknown", "reports no limits", func(s *service) { s.Machines[1].Edge, s.Members = nil, nil }) // an origin was asked
+	f("edges unknown", "no report of the limits has arrived", func(s *service) { s.Machines[1].Edge = nil })
+	f("edges unknown", "no report of the limits has arrived", func(s *service) { s.Machines[1].Edge, s.Members = nil, nil }) // an origin was asked
 	f("edges note", "while draining", func(s *service) { s.edge(2).Draining = true })
 	f("edges note", "until ready", func(s *service) { s.edge(2).Ready = false })
 	f("edges note", "refuses viewers there", func(s *service) { s.edge(2).Load = 0.95 })
@@ -271,7 +271,7 @@ func TestACDNTakesOnlyWhatItCan(t *testing.T) {
 func TestAViewerTakesTheBestRenditionThatIsAllowed(t *testing.T) {
 	s := newService(t, "")
 	s.Channel.Renditions = []api.Rendition{
-		{Name: "360p", Codecs: "avc1.4d401e", Average: 900e3}, // an earlier release states no height
+		{Name: "360p", Codecs: "avc1.4d401e", Average: 900e3}, // a schedule states no height
 		{Name: "hd", Codecs: "avc1.640028", Height: 1080, Average: 4900e3},
 		{Name: "720p", Codecs: "avc1.64001f", Height: 720, Average: 2400e3},
 		{Name: "uhd", Codecs: "hvc1.2.4.L153", Height: 2160, Average: 15e6, Dead: true},

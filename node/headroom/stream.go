@@ -109,7 +109,7 @@ func measured(c *api.Channel) *stream {
 
 func rateOf(r api.Rendition) float64 { return float64(cmp.Or(r.Average, r.Bandwidth)) }
 
-// heightOf goes by a name such as 720p where an earlier release or a schedule states no height.
+// heightOf goes by a name such as 720p where a schedule states no height.
 func heightOf(r api.Rendition) int {
 	digits, named := strings.CutSuffix(r.Name, "p")
 	if n, err := strconv.Atoi(digits); r.Height == 0 && named && err == nil {

@@ -44,13 +44,13 @@ const (
 	maxResponse = 16 << 20 // bytes
 	// queryAll requests also the machines that a node has heard from.
 	queryAll = "all"
-	// queryRound requests the report of the node's last round, which costs it nothing. An earlier release sends a new one.
+	// queryRound requests the report of the node's last round, which costs it nothing.
 	queryRound = "round"
-	// queryAlerts requests also what an origin has announced. An earlier release sends its report without that.
+	// queryAlerts requests also what an origin has announced.
 	queryAlerts = "alerts"
 )
 
-// A report is what a node says of itself. Earlier releases send and read only the machine.
+// A report is what a node says of itself.
 type report struct {
 	api.Machine
 	Traits Traits          `json:"traits,omitempty"`
@@ -299,7 +299,7 @@ func (x *Exchange) overviews(ctx context.Context, nodes map[string]web.Handler, 
 		calls.Go(func() {
 			r, _, err := fetch(ctx, nodes[name], &web.Request{Method: http.MethodGet, Path: path, Query: queryAll, Header: credentials(secrets)})
 			if err != nil || r.ID == "" {
-				x.o.Log.Debug("another node has sent no report", "node", name, "error", err) // it may be an earlier release, or have another secret
+				x.o.Log.Debug("another node has sent no report", "node", name, "error", err) // it may have another secret
 				return
 			}
 			if r.Name == api.PartOrigin {

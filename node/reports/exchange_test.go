@@ -125,7 +125,7 @@ func TestNeighboursThatAgreeArePolledLessOften(t *testing.T) {
 	})
 }
 
-func TestANodeOfAnEarlierReleaseDiffersInNothing(t *testing.T) {
+func TestANodeWithoutTraitsDiffersInNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		earlier := web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
 			return web.Text(http.StatusOK, `{"id": "b", "name": "b"}`), nil

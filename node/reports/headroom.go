@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// queryHeadroom precedes the parameters of [api.HeadroomPath]. An earlier release responds with its overview.
+	// queryHeadroom precedes the parameters of [api.HeadroomPath].
 	queryHeadroom = "headroom&"
 	// headroomTimeout is longer than an origin polls the other nodes, and shorter than the default of fetch.head_timeout.
 	headroomTimeout = 8 * time.Second
@@ -100,9 +100,6 @@ func askHeadroom(ctx context.Context, origin web.Handler, query url.Values, secr
 	text, _, err := web.Fetch(ctx, origin, req, maxResponse)
 	if err == nil {
 		err = json.Unmarshal(text, &r)
-	}
-	if err == nil && r == (headroomResponse{}) {
-		err = errors.New("it runs an earlier release")
 	}
 	return r, err
 }

@@ -20,7 +20,7 @@ type Trait struct {
 	Accepts []string `json:"accepts,omitempty"`
 }
 
-// Traits are those of a node, by key. A node is not compared in a key that it leaves out, as an earlier release does with all.
+// Traits are those of a node, by key. A node is not compared in a key that it leaves out.
 // So a release that writes a value differently has to give it another key.
 type Traits map[string]Trait
 

@@ -105,7 +105,7 @@ func (k *Keeper) spread(ctx context.Context, m Message) []api.NodeSecrets {
 			response, err := k.ask(ctx, send, m)
 			reports := response.Nodes
 			if err != nil || len(reports) == 0 {
-				reports = []api.NodeSecrets{{Name: name, Secrets: []api.Secret{}, Error: fmt.Sprintf("it does not respond, or runs an older weir: %v", err)}}
+				reports = []api.NodeSecrets{{Name: name, Secrets: []api.Secret{}, Error: fmt.Sprintf("it does not respond: %v", err)}}
 			}
 			mu.Lock()
 			defer mu.Unlock()

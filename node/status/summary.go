@@ -49,9 +49,6 @@ func Summarize(ctx context.Context, clients []*api.Client) (Summary, error) {
 			absence = cmp.Or(absence, err)
 			continue
 		}
-		if reasonOf(err) == "no_such_path" {
-			err = fmt.Errorf("the node at %s has an older version of weir: restart it after the upgrade", client.URL())
-		}
 		failure = cmp.Or(failure, err)
 		s.note("", err.Error())
 	}
@@ -129,9 +126,7 @@ func (s *Summary) add(ctx context.Context, c *api.Client) error {
 	s.Nodes, s.Pages = append(s.Nodes, n), append(s.Pages, c.URL())
 	s.note(n.Name+" is not ready: ", n.Status.Reasons...)
 	all, err := c.Machines(ctx)
-	// An older edge passes the request on to an origin, whose list lacks the edge.
-	if !s.has("the machines", err) || len(all.Machines) == 0 ||
-		n.Has(api.PartEdge) && !slices.Contains(all.Machines[0].Parts, api.PartEdge) {
+	if !s.has("the machines", err) || len(all.Machines) == 0 {
 		s.Machines = append(s.Machines, api.Machine{Name: n.Name, Warnings: n.Status.Warnings})
 	}
 	s.Machines = append(s.Machines, all.Machines...)
@@ -162,12 +157,10 @@ func (s *Summary) add(ctx context.Context, c *api.Client) error {
 func (s *Summary) addOrigin(ctx context.Context, c *api.Client, n *api.Node) {
 	if list, err := c.FindChannels(ctx, url.Values{"state": {api.WithProblems}}); s.has("the channels", err) {
 		s.Channels = &list.Counts
-		var problems api.Problems // an older node does not group them
 		for _, channel := range list.Channels {
-			problems.Add(channel.Name, channel.Cause())
 			s.findings = append(s.findings, named(Channel, channel.Name, channel.Cause()))
 		}
-		for _, p := range problems.List() {
+		for _, p := range list.Problems {
 			s.list(affected("channel", p)+": ", p.Text)
 		}
 	}

@@ -3,7 +3,6 @@ package storemove
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -87,10 +86,7 @@ func ask(ctx context.Context, peer web.Handler, url string) (s standing, _ error
 	if url != "" {
 		req.Method, req.Body = http.MethodPost, strings.NewReader(url)
 	}
-	text, status, err := web.Fetch(ctx, peer, req, maxMessage)
-	if status == http.StatusNotFound {
-		return s, errors.New("it runs an earlier release")
-	}
+	text, _, err := web.Fetch(ctx, peer, req, maxMessage)
 	if err == nil {
 		err = json.Unmarshal(text, &s)
 	}

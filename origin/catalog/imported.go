@@ -60,8 +60,7 @@ func (c *Catalog) Imported(name string) (said Imported, ok bool) {
 	return Imported{}, false
 }
 
-// layered returns v with the operator's edits over what a list says, which may be nil. It also has their result,
-// which is all that earlier releases read.
+// layered returns v with the operator's edits over what a list says, which may be nil. It also has their result.
 func (v value) layered(own Edit, said *Imported) *value {
 	if said == nil {
 		return &value{Edit: &own, OwnImage: v.OwnImage}

@@ -141,7 +141,7 @@ func fetchSecret(ctx context.Context, name string, origin web.Handler) (string, 
 	case status == http.StatusConflict:
 		return "", fmt.Errorf("origin %s has its secret in drm.secret_file, so all origins need that key and a copy of the file", name)
 	case err != nil:
-		return "", fmt.Errorf("origin %s does not respond, or runs an older weir, which shares no secret: %w", name, err)
+		return "", fmt.Errorf("origin %s does not respond: %w", name, err)
 	}
 	return string(text), nil
 }

@@ -20,7 +20,7 @@ type Placement struct {
 	Home       Site   `json:"home,omitzero"` // where it was until that stopped, died or was drained
 }
 
-// equal ignores Ladder, which the records of earlier releases lack: an upgrade moves no channel.
+// equal ignores Ladder, which stored records may lack: their migration moves no channel.
 func (w Want) equal(x Want) bool {
 	return w.Cost == x.Cost && slices.Equal(w.Needs, x.Needs) && w.Pair == x.Pair && w.Local == x.Local &&
 		w.Pushed == x.Pushed && w.By == x.By && w.Digest == x.Digest

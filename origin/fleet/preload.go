@@ -138,7 +138,7 @@ func (f *Fleet) refuseUnreachable(ctx context.Context, moves []move) {
 }
 
 // callPlaces has places serve [forChannels], each for its list, and returns the results by channel. In a pair, one success
-// is enough. A dead node and one of an earlier release give no result.
+// is enough. A dead node gives no result.
 func (f *Fleet) callPlaces(ctx context.Context, s Service, channels map[string][]string, within time.Duration) map[string]error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

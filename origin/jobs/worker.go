@@ -301,7 +301,7 @@ type refusal struct {
 // Error implements error.
 func (r *refusal) Error() string { return fmt.Sprintf("the origin answers %d: %s", r.status, r.text) }
 
-// knowsNoPieces reports whether the response is that of an older weir, or of a proxy that passes on only /ingest/.
+// knowsNoPieces reports whether the response is that of a proxy that passes on only /ingest/.
 func (r *refusal) knowsNoPieces() bool {
 	return r.status == http.StatusNotFound || r.status == http.StatusForbidden && !strings.Contains(r.text, "vod.encoders")
 }

@@ -206,8 +206,8 @@ func (r *Registry) setHoldings(t *terms, req *api.SubscriberRequest, isNew bool)
 // earliestListedEnd is the least number after a package's name that counts as Unix seconds. A smaller one is a typed date.
 const earliestListedEnd = 1e9
 
-// withPackages returns h with other packages. An origin of an earlier release lists and exports passes among the packages,
-// so the names may have those too.
+// withPackages returns h with other packages. A file that 1.0.0 has exported has passes among the packages, so the names
+// may have those too.
 func (r *Registry) withPackages(h holdings, given []string, now time.Time) (holdings, error) {
 	var names []string
 	for i, name := range given {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -88,34 +87,8 @@ func removeSome(ctx context.Context, admin *api.Client, run string) (removed int
 		return 0, false, err
 	}
 	result, err := admin.RemoveSubscribers(ctx, versions)
-	if reasonOf(err) == "no_such_path" { // an origin of an earlier release
-		result, err = removeSingly(ctx, admin, versions)
-	}
 	if err == nil && len(result.Changed) == len(versions) {
 		err = errors.New("something else keeps changing them")
 	}
 	return len(result.Removed), true, err
-}
-
-func removeSingly(ctx context.Context, admin *api.Client, versions map[string]string) (result api.SubscribersRemoval, _ error) {
-	for _, name := range slices.Sorted(maps.Keys(versions)) {
-		switch _, err := admin.RemoveSubscriber(ctx, name, versions[name]); {
-		case err == nil:
-			result.Removed = append(result.Removed, name)
-		case reasonOf(err) == "no_such_subscriber":
-			result.Missing = append(result.Missing, name)
-		case reasonOf(err) == "changed":
-			result.Changed = append(result.Changed, name)
-		default:
-			return result, err
-		}
-	}
-	return result, nil
-}
-
-func reasonOf(err error) string {
-	if refusal, ok := errors.AsType[*api.Error](err); ok {
-		return refusal.Reason
-	}
-	return ""
 }

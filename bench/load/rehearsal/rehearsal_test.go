@@ -15,8 +15,8 @@ import (
 	"weir/internal/protocol/api"
 )
 
-// oldOrigin is the API of a release that removes subscribers only one by one. It returns the names that it still has.
-func oldOrigin(t *testing.T, all ...api.Subscriber) (admin *api.Client, names func() []string) {
+// fakeOrigin is an API that lists and removes subscribers. It returns the names that it still has.
+func fakeOrigin(t *testing.T, all ...api.Subscriber) (admin *api.Client, names func() []string) {
 	var mu sync.Mutex
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
@@ -27,13 +27,15 @@ func oldOrigin(t *testing.T, all ...api.Subscriber) (admin *api.Client, names fu
 		case http.MethodGet:
 			page := slices.DeleteFunc(slices.Clone(all), func(s api.Subscriber) bool { return s.Name <= r.URL.Query().Get("after") })
 			response = api.Subscribers{Subscribers: page, Total: len(all)}
-		case http.MethodDelete:
+		case http.MethodPost:
+			var request api.SubscribersRemovalRequest
+			if err := json.NewDecoder(r.Body).Decode(&request); err != nil {
+				t.Error(err)
+			}
 			all = slices.DeleteFunc(all, func(s api.Subscriber) bool {
-				return r.URL.RequestURI() == api.SubscribersPath+"/"+s.Name+"?version="+s.Version
+				version, named := request.Subscribers[s.Name]
+				return named && version == s.Version
 			})
-		default:
-			w.WriteHeader(http.StatusNotFound)
-			response = api.Error{Text: "it is not in this node's API", Reason: "no_such_path"}
 		}
 		_ = json.NewEncoder(w).Encode(response)
 	}))
@@ -56,7 +58,7 @@ func oldOrigin(t *testing.T, all ...api.Subscriber) (admin *api.Client, names fu
 func TestOnlyWhatIsOverIsCleanedUp(t *testing.T) {
 	const active, expired = api.SubscriberActive, api.SubscriberExpired
 	far := "\nMachine: far\nProcess: 4194305 in another/space" // no process here has this ID
-	admin, names := oldOrigin(t,
+	admin, names := fakeOrigin(t,
 		api.Subscriber{Name: namePrefix + "1", State: active, Note: viewerNote("a") + far},
 		api.Subscriber{Name: namePrefix + "1-0000001", State: active, Note: viewerNote("a")},
 		api.Subscriber{Name: namePrefix + "10", State: expired, Note: viewerNote("b") + far},
@@ -90,7 +92,7 @@ func TestTestSubscribersHaveTheMixesOfThoseWhoMayWatch(t *testing.T) {
 	}
 	f := func(want string, customers ...api.Subscriber) {
 		t.Helper()
-		admin, _ := oldOrigin(t, customers...)
+		admin, _ := fakeOrigin(t, customers...)
 		mixes, err := all.mixes(t.Context(), admin, &api.Channel{Name: "match", Tags: []string{"Sport"}})
 		slices.SortFunc(mixes, func(a, b mix) int { return strings.Compare(a.packages, b.packages) })
 		if got := fmt.Sprint(mixes); err != nil || got != want {
@@ -125,37 +127,22 @@ func TestOnlyWhatEdgesCountDuringTheRunIsNoticed(t *testing.T) {
 	}
 }
 
-// The import cannot change a customer who takes a name at the last moment. An earlier release lacks that guard, and still
-// gets its test subscribers.
+// The import cannot change a customer who takes a name at the last moment.
 func TestAnImportOnlyAdds(t *testing.T) {
-	f := func(isOld bool, want ...string) {
-		t.Helper()
-		queries := make(chan string, 2)
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			queries <- r.URL.RawQuery
-			w.Header().Set("Content-Type", "application/json")
-			file, _ := io.ReadAll(r.Body)
-			var response any = api.SubscribersImport{Added: strings.Count(string(file), "\n") - 1}
-			if isOld && r.URL.RawQuery != "" {
-				w.WriteHeader(http.StatusBadRequest)
-				response = api.Error{Text: "unknown parameter", Reason: "bad_request"}
-			}
-			_ = json.NewEncoder(w).Encode(response)
-		}))
-		defer server.Close()
-		admin, err := api.New(api.Options{URL: server.URL})
-		if err == nil {
-			err = importNew(t.Context(), admin, [][]string{{"a"}, {"b"}})
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.RawQuery != "only_new=true" {
+			t.Errorf("the query is %q", r.URL.RawQuery)
 		}
-		if err != nil || len(queries) != len(want) {
-			t.Fatalf("%d requests, want %q: %v", len(queries), want, err)
-		}
-		for _, query := range want {
-			if got := <-queries; got != query {
-				t.Errorf("the query is %q, want %q", got, query)
-			}
-		}
+		w.Header().Set("Content-Type", "application/json")
+		file, _ := io.ReadAll(r.Body)
+		_ = json.NewEncoder(w).Encode(api.SubscribersImport{Added: strings.Count(string(file), "\n") - 1})
+	}))
+	defer server.Close()
+	admin, err := api.New(api.Options{URL: server.URL})
+	if err == nil {
+		err = importNew(t.Context(), admin, [][]string{{"a"}, {"b"}})
 	}
-	f(false, "only_new=true")
-	f(true, "only_new=true", "")
+	if err != nil {
+		t.Fatal(err)
+	}
 }

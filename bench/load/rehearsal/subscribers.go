@@ -107,10 +107,7 @@ func importNew(ctx context.Context, admin *api.Client, rows [][]string) error {
 	var file bytes.Buffer
 	header := []string{"name", "plain_password", "packages", "streams", "expires", "note"}
 	_ = csv.NewWriter(&file).WriteAll(append([][]string{header}, rows...)) // it writes to memory
-	result, err := admin.ImportSubscribers(ctx, bytes.NewReader(file.Bytes()), url.Values{"only_new": {"true"}})
-	if reasonOf(err) == "bad_request" { // an origin of an earlier release, on which claim has found the names free
-		result, err = admin.ImportSubscribers(ctx, &file, nil)
-	}
+	result, err := admin.ImportSubscribers(ctx, &file, url.Values{"only_new": {"true"}})
 	if err == nil && result.Added != len(rows) {
 		return errors.New("something else has just added some of their names")
 	}

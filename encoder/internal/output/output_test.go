@@ -31,7 +31,7 @@ type ingest struct {
 }
 
 func (g *ingest) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
-	if req.Method == "GET" { // as an origin of an earlier release, which tells no edge
+	if req.Method == "GET" { // as an origin that has no edge of the channel
 		return web.NewResponse(404, nil), nil
 	}
 	file := strings.TrimPrefix(req.Path, "/ingest/c/")

@@ -85,7 +85,7 @@ func (o *Output) lacksEdge() bool {
 	return !o.placed
 }
 
-// edge requests the channel's edge. An origin that has none, or is of an earlier release, responds with 404.
+// edge requests the channel's edge. An origin that has none responds with 404.
 func (t *target) edge(ctx context.Context) (edge seam.Edge, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, stall)
 	defer cancel()

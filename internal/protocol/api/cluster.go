@@ -53,7 +53,7 @@ func (c *Cluster) Wrong() []string {
 	switch {
 	case c.Agree == Disagreed:
 		wrong = append(wrong, "members see different owners: that is normal for some seconds after a change, and a partition if it lasts")
-	case c.Agree == Unknown && c.On: // an older weir says so of an edge alone
+	case c.Agree == Unknown:
 		wrong = append(wrong, "not all members of the zone report which owners they see")
 	}
 	return wrong
@@ -167,7 +167,7 @@ type Keys struct {
 	Node    string       `json:"node"`             // The edge that responds.
 	Keys    []Key        `json:"keys"`             // This edge's keys in its order, then the others by fingerprint.
 	Members []MemberKeys `json:"members"`          // The keys of each member.
-	Silent  []string     `json:"silent,omitempty"` // The members that report no key, because they have none or run an older version.
+	Silent  []string     `json:"silent,omitempty"` // The members that report no key, because they have none.
 }
 
 // A Key is one of the cluster's keys.

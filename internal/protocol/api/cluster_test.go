@@ -22,6 +22,6 @@ func TestACheckDoesNotWaitForWhoIsGone(t *testing.T) {
 	f("lost", 6*time.Minute, "")
 	f("draining", time.Minute, "member e2 is draining")
 	f("draining", 24*time.Hour, "")
-	f("lost", 0, "member e2 is lost") // an older weir does not say for how long
+	f("lost", 0, "member e2 is lost")
 	f("unroutable", 0, "member e2 is unroutable")
 }

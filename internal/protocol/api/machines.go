@@ -20,12 +20,12 @@ type Machine struct {
 	ID       string      `json:"id,omitempty"`       // It tells nodes of the same name apart, and changes at a restart.
 	Name     string      `json:"name"`               // The node's name, or the host of an origin that has none.
 	Parts    []string    `json:"parts,omitempty"`    // What it is: origin, edge, both, or encoder.
-	Use      *MachineUse `json:"use,omitempty"`      // What is in use. Older versions do not report that.
-	Causes   []Cause     `json:"causes,omitempty"`   // Its refusals and losses of the last five minutes, and the limits that it is close to. Older versions do not report them.
+	Use      *MachineUse `json:"use,omitempty"`      // What is in use.
+	Causes   []Cause     `json:"causes,omitempty"`   // Its refusals and losses of the last five minutes, and the limits that it is close to.
 	Warnings []string    `json:"warnings,omitempty"` // Those of its /-/ready.
 	Error    string      `json:"error,omitempty"`    // Why it has reported nothing.
 
-	Edge *MachineEdge `json:"edge,omitempty"` // The limits of its edge, if it has one. Older versions do not report them.
+	Edge *MachineEdge `json:"edge,omitempty"` // The limits of its edge, if it has one.
 }
 
 // MachineUse is how much of a machine is in use, or of a cgroup where that sets the limit. A figure that the system

@@ -683,7 +683,7 @@ func Reasons() []Reason {
 		{"rate", "429", "The client has exceeded its rate. Wait for Retry-After."},
 		{"queue_full", "429", "vod.queue jobs are under way. Wait for Retry-After."},
 		{"internal", "500", "The node has failed in another way."},
-		{"member", "502", "The other edge has failed, or runs an older version of weir."},
+		{"member", "502", "The other edge has failed."},
 		{"origins", "502", "Every origin has failed."},
 		{"starting", "503", "The node has not read its state yet."},
 		{"closing", "503", "The node is stopping."},

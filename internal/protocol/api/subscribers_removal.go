@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"net/http"
-	"net/url"
 )
 
 // SubscribersRemovalPath is where an origin removes many subscribers by one request.
@@ -27,12 +26,6 @@ type SubscribersRemoval struct {
 // RemoveSubscribers removes those of the subscribers who have the versions.
 func (c *Client) RemoveSubscribers(ctx context.Context, versions map[string]string) (a SubscribersRemoval, err error) {
 	_, err = c.request(ctx, http.MethodPost, SubscribersRemovalPath, SubscribersRemovalRequest{Subscribers: versions}, &a)
-	return a, err
-}
-
-// RemoveSubscriber removes one, if they have the version.
-func (c *Client) RemoveSubscriber(ctx context.Context, name, version string) (a Subscriber, err error) {
-	_, err = c.request(ctx, http.MethodDelete, SubscribersPath+"/"+url.PathEscape(name)+"?version="+url.QueryEscape(version), nil, &a)
 	return a, err
 }
 

@@ -81,7 +81,7 @@ func NewKeys(secret string) *Keys {
 	_, text, _ := strings.Cut(secret, inherits)
 	if kept, err := hex.DecodeString(text); err == nil && len(kept) == idBytes+sha256.Size {
 		k.hashID, k.hash = kept[:idBytes], kept[idBytes:]
-		// An earlier release would refuse all passwords with this secret. So it gets no feed, and says why.
+		// The key of the feed is part of the protocol, so this name stays.
 		k.feed = derive("feed with inherited passwords")
 	}
 	k.child, _ = aes.NewCipher(k.Sum("child", "")) // the key has a valid size

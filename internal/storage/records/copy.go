@@ -110,5 +110,5 @@ func readBetweenCommits(ctx context.Context, f io.ReaderAt, size int64) ([]byte,
 			return nil, context.Cause(ctx)
 		}
 	}
-	return nil, errors.New("it changes without a pause, and its origin hands out no copy: run this on the origin's machine as root or as its user, restart an origin that was upgraded, or try again later")
+	return nil, errors.New("it changes without a pause, and its origin hands out no copy: run this on the origin's machine as root or as its user, or try again later")
 }

@@ -17,7 +17,7 @@ import (
 const greetWithin = 10 * time.Second
 
 // ErrNotServed says that no process hands out copies of a file, or that it has stopped in the middle of one. Its origin
-// may be stopped, of an earlier release, or on another machine. One that runs has logged its own failure.
+// may be stopped, or on another machine. One that runs has logged its own failure.
 var ErrNotServed = errors.New("no running origin hands out a copy")
 
 // A servedFile is a connection to the [copyServer] of a file.
