@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
-	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -29,7 +28,6 @@ type bundle struct {
 	html    string           // the page, with the marks that [bundle.page] replaces
 	files   map[string]*file // by name
 	version string           // a hash of all files, which the page has in their paths
-	inline  string           // the page's inline script, as a source of a Content-Security-Policy
 }
 
 type file struct {
@@ -60,7 +58,6 @@ func readBundle(files fs.FS) (*bundle, error) {
 	}
 	b := &bundle{files: map[string]*file{}, version: hex.EncodeToString(sum.Sum(nil)[:8])}
 	b.html = strings.ReplaceAll(string(texts[pageName]), "VERSION", b.version)
-	b.inline = inlineSource(b.html)
 	for name, text := range texts {
 		contentType := contentTypes[path.Ext(name)]
 		if contentType == "" { // the page, or the Brotli of another file
@@ -75,16 +72,8 @@ func readBundle(files fs.FS) (*bundle, error) {
 	return b, nil
 }
 
-// inlineSource returns the hash by which a policy allows a page's one inline script.
-func inlineSource(html string) string {
-	_, rest, _ := strings.Cut(html, "<script>")
-	script, _, _ := strings.Cut(rest, "</script>")
-	sum := sha256.Sum256([]byte(script))
-	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
-}
-
 // splitFile returns the parts of /play/files/VERSION/NAME. The version is in the path, since a CDN may leave the query
-// out of its cache key. It is missing in the URLs of earlier releases' pages, and in those that the manual names.
+// out of its cache key. It is missing in the URLs that the manual names, and when a page of 1.1 retries a file.
 func splitFile(urlPath string) (version, name string) {
 	rest := strings.TrimPrefix(urlPath, filesPath)
 	version, name, versioned := strings.Cut(rest, "/")

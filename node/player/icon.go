@@ -39,7 +39,7 @@ const (
 	logoTimeout = 5 * time.Second
 )
 
-// iconPrefix is followed by the size, and except in the pages of earlier releases by a hash.
+// iconPrefix is followed by the size, and usually by a hash.
 const iconPrefix = "/play/icon-"
 
 // iconURL changes with the icon, since phones renew an installed one only then.

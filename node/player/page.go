@@ -34,7 +34,7 @@ func (b *bundle) page(req *web.Request, kind string, s *Settings, subPath, marks
 		filesPath, subPath+filesPath,
 	).Replace(b.html)
 	// The tag covers the policy, since a browser would keep the former one after a 304.
-	tag := fmt.Sprintf(`"%.12x"`, sha256.Sum256([]byte(text+s.policy(b))))
+	tag := fmt.Sprintf(`"%.12x"`, sha256.Sum256([]byte(text+s.policy())))
 	fields = append(fields, "Vary", "User-Agent", "Content-Type", "text/html; charset=utf-8", "ETag", tag)
 	return web.NewResponse(http.StatusOK, web.Bytes([]byte(text)), fields...)
 }

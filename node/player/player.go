@@ -215,7 +215,7 @@ func (h *Handler) respond(ctx context.Context, req *web.Request, kind string) (*
 	h.ready.Store(true)
 	settings := h.settings.Load()
 	// The page's URL has the viewer's token, so no request may name it as its referrer.
-	fields := []string{"Content-Security-Policy", settings.policy(b), "Referrer-Policy", "no-referrer", "X-Content-Type-Options", "nosniff"}
+	fields := []string{"Content-Security-Policy", settings.policy(), "Referrer-Policy", "no-referrer", "X-Content-Type-Options", "nosniff"}
 	var resp *web.Response
 	version, name := splitFile(req.Path)
 	switch f := b.files[name]; {
@@ -249,7 +249,7 @@ func (h *Handler) respond(ctx context.Context, req *web.Request, kind string) (*
 
 // policy returns the Content-Security-Policy. Media Chrome puts style elements into its shadow trees, and Media Source
 // Extensions play from blob: URLs. hls.js gives subtitle tracks a data: URL.
-func (s *Settings) policy(b *bundle) string {
+func (s *Settings) policy() string {
 	edges, worker := "'self'", ""
 	if s.Steered {
 		edges, worker = "*", "; worker-src 'self'" // the service worker removes itself when a page lacks this
@@ -259,7 +259,7 @@ func (s *Settings) policy(b *bundle) string {
 	if s.MayRedirect || s.HasCDN {
 		media = "*"
 	}
-	p := "default-src 'none'; script-src 'self' " + b.inline + "; style-src 'self' 'unsafe-inline'; img-src " + edges + " data:" +
+	p := "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src " + edges + " data:" +
 		"; manifest-src 'self'; base-uri 'none'; form-action 'none'" + worker +
 		"; connect-src " + strings.Join(append([]string{media}, s.Licensers...), " ") + "; media-src blob: data: " + media
 	if len(s.FrameOrigins) > 0 {

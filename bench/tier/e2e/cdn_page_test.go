@@ -2,9 +2,7 @@ package e2e
 
 import (
 	"fmt"
-	"mime"
 	"net/http"
-	"path"
 	"strings"
 	"testing"
 	"time"
@@ -18,38 +16,6 @@ import (
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 )
-
-// During an upgrade a balancer sends the page's requests for its files to an edge of 1.0.0, which has no version in
-// their paths. The viewer can still browse and watch.
-func TestThePageFindsItsScriptsAtAnEarlierEdge(t *testing.T) {
-	story(t, tier.App)
-	tier.Need(t, "ffmpeg")
-	h := playerHouse(t, "channels: {sport: {title: Sport}}\n") // with one channel, the app would be just that
-	h.push(t, "news")
-	h.awaitListed("news", 3)
-	f := func(name, missing string, former ...string) {
-		t.Run(name, func(t *testing.T) {
-			g := newGate(t, h.edges[0])
-			g.on(`^/play/files/\w+/`+missing, func(w http.ResponseWriter, r *http.Request) {
-				// With another type the browser would log an error, and so fail the test.
-				w.Header().Set("Content-Type", mime.TypeByExtension(path.Ext(r.URL.Path)))
-				w.WriteHeader(http.StatusNotFound)
-			})
-			s := spectate(t, g.url+"/play/?token="+h.sign("--path /live/"))
-			s.Shows("On now")
-			s.Click("news")
-			s.Holds(control("play-button"))
-			s.playsOn(10)
-			for _, file := range former {
-				g.await(t, `^GET /play/files/`+file+`\?v=\w{16}$`, 1)
-			}
-			s.Holds(`['main', 'app', 'controls'].every((name) => [...document.styleSheets].some((s) => s.href?.includes(name + '.css') && s.cssRules.length))`)
-		})
-	}
-	others := []string{"app.js", "app.css", "en.json", "hls.js", "controls.js", "controls.css"}
-	f("all files", "", append(others, "main.js", "main.css")...)
-	f("all but the first", "[^m]", others...)
-}
 
 // The service worker's copy has the files with a version in their path, also once the browser's cache has dropped them.
 func TestTheWorkerServesTheVersionedScripts(t *testing.T) {
@@ -206,7 +172,7 @@ func TestAnOperatorAddsAndChecksACDN(t *testing.T) {
 	p.Shows("There are no CDNs")
 }
 
-// The tab has the totals of a CDN that is gone, and an edge of an earlier release is no error.
+// The tab has the totals of a CDN that is gone.
 func TestTheTabOfCDNsShowsWhatTheEdgeHas(t *testing.T) {
 	story(t, tier.Admin)
 	n := served.Start(t, served.Options{Weir: weirBinary})
@@ -217,10 +183,6 @@ func TestTheTabOfCDNsShowsWhatTheEdgeHas(t *testing.T) {
 	p.Click("CDNs")
 	p.ShowsIn("[aria-label=days]", "2027-01-01 gone 1,200 30 3.0 GiB")
 	p.Screenshots("days")
-	g.on(api.CDNsPath, func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, `{"error": "no such path", "reason": "no_such_path"}`, http.StatusNotFound)
-	})
-	p.Shows("This edge runs an earlier release")
 }
 
 // A CDN that pulls from lost edges holds segments up. The edge then sends them, as the player asks.

@@ -9,7 +9,6 @@ import {
   Figure,
   format,
   has,
-  ifServed,
   Loaded,
   Note,
   paged,
@@ -50,9 +49,8 @@ export function Backups() {
 }
 
 function Snapshots() {
-  const poll = usePoll((signal) => ifServed(api.GET("/api/v1/snapshots", { signal })), [], 5000);
-  const outdated = <Note>The origin runs an earlier release, which makes no snapshots.</Note>;
-  return <Loaded of={poll}>{(all) => (all ? <List of={all} /> : outdated)}</Loaded>;
+  const poll = usePoll((signal) => api.GET("/api/v1/snapshots", { signal }), [], 5000);
+  return <Loaded of={poll}>{(all) => <List of={all} />}</Loaded>;
 }
 
 const kinds: Record<Schema<"SnapshotPlace">["kind"], string> = {

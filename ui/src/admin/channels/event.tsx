@@ -62,7 +62,7 @@ export function EventCard({ of: c }: { of: Channel }) {
 /** EndingEvents warns in every view before an end cuts a running feed. */
 export function EndingEvents() {
   const params = { query: { state: "ending", limit: 5 } };
-  // An origin of an earlier release refuses that state, and the views say what else fails.
+  // The views say when the channels cannot be listed.
   const { data } = usePoll((signal) => hasChannels() && api.GET("/api/v1/channels", { params, signal }), [], 5000);
   return (
     <>

@@ -1,6 +1,6 @@
 // Whether the service can carry an event's audience. The node judges, as it does for weir doctor.
 import { useState } from "preact/hooks";
-import { api, Badge, body, Card, Field, Form, format, ifServed, Note, type Schema, type Submit } from "../ui";
+import { api, Badge, body, Card, Field, Form, format, Note, type Schema, type Submit } from "../ui";
 import type { Channel } from "./parts";
 
 type Finding = Schema<"HeadroomFinding">;
@@ -20,9 +20,7 @@ export function HeadroomCard({ of: c }: { of: Channel }) {
   const submit: Submit = async (value) => {
     const query = { channel: c.channel, viewers: value("viewers"), bitrate: value("bitrate"), mpegts: value("mpegts") };
     setAnswer(undefined);
-    const found = await body(ifServed(api.GET("/api/v1/headroom", { params: { query } })));
-    if (!found) throw new Error("This node runs an earlier release, which cannot tell.");
-    setAnswer(found);
+    setAnswer(await body(api.GET("/api/v1/headroom", { params: { query } })));
   };
   return (
     <Card title="Capacity">

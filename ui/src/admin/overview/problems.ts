@@ -57,10 +57,7 @@ export function differences(origins: Schema<"OriginReport">[] = []): Problem[] {
 export function channelProblems(list?: Schema<"Channels">): Problem[] {
   const channels = list?.channels ?? [];
   const title = (name: string) => channels.find((c) => c.channel === name)?.title ?? name;
-  // An origin of an older version does not group them.
-  const causes =
-    list?.problems ?? channels.map((c) => ({ names: [c.channel], count: 1, text: (c.problems ?? []).join(" ") }));
-  return causes.map((p) => ({
+  return (list?.problems ?? []).map((p) => ({
     about: affected("channel", p.names.map(title), p.count),
     text: p.text,
     href: p.count === 1 ? href(["channels", ...p.names]) : href(["channels"], { state: "problem" }),

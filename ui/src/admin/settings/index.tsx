@@ -6,7 +6,6 @@ import {
   Empty,
   has,
   Icon,
-  ifServed,
   Loaded,
   listQuery,
   Note,
@@ -52,9 +51,8 @@ export function Settings() {
 }
 
 function Service() {
-  const poll = usePoll((signal) => ifServed(api.GET("/api/v1/settings", { signal })), [], 5000);
-  const outdated = <Note>The origin runs an earlier release, which has its settings only in its config file.</Note>;
-  return <Loaded of={poll}>{(all) => (all ? <Groups of={all} /> : outdated)}</Loaded>;
+  const poll = usePoll((signal) => api.GET("/api/v1/settings", { signal }), [], 5000);
+  return <Loaded of={poll}>{(all) => <Groups of={all} />}</Loaded>;
 }
 
 function Groups({ of: { settings, version, warnings } }: { of: Schema<"ServiceSettings"> }) {

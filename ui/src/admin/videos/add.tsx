@@ -37,7 +37,7 @@ function turnedOff(value: Values): Options["off"] {
   if (value("accept_damage") === "off") off.push("accept_damage");
   if (value("field_rate") === "off") off.push("field_rate");
   if (value("loudness") && Number(value("loudness")) === 0) off.push("loudness");
-  return off.length ? off : undefined; // an origin of an earlier release refuses the field
+  return off;
 }
 
 /** useAdding returns a function that opens the dialog, and the dialog. Files that are dropped on the page open it too. */

@@ -1,39 +1,24 @@
 // What the CDNs carry in the edges' place.
-import {
-  api,
-  Badge,
-  format,
-  has,
-  ifServed,
-  Loaded,
-  Note,
-  type Poll,
-  paged,
-  type Schema,
-  Table,
-  type Tone,
-  usePoll,
-} from "../ui";
+import { api, Badge, format, has, Loaded, Note, type Poll, paged, type Schema, Table, type Tone, usePoll } from "../ui";
 import { DayRange } from "./records";
 
 type CDN = Schema<"CDN">;
 
 export const uses: Record<string, string> = { overflow: "Overflow", always: "Always", off: "Off" };
 
-/** useCDNs has no data on a machine without an edge, and null at an edge of an earlier release. */
+/** useCDNs has no data on a machine without an edge. */
 export const useCDNs = (query: { from?: string; to?: string } = {}) =>
-  usePoll((signal) => has("edge") && ifServed(api.GET("/api/v1/cdns", { params: { query }, signal })), [query], 5000);
+  usePoll((signal) => has("edge") && api.GET("/api/v1/cdns", { params: { query }, signal }), [query], 5000);
 
 const tones: Record<string, Tone> = { ready: "good", failed: "bad", checking: "info" };
 
 export const StateOf = ({ of }: { of?: CDN }) => (of ? <Badge tone={tones[of.state]}>{of.state}</Badge> : <>–</>);
 
-export function CDNs({ of }: { of: Poll<Schema<"CDNs"> | null> }) {
-  const outdated = <Note>This edge runs an earlier release, which uses no CDNs.</Note>;
+export function CDNs({ of }: { of: Poll<Schema<"CDNs">> }) {
   return (
     <>
-      <Loaded of={of}>{(all) => (all ? <Now of={all} /> : outdated)}</Loaded>
-      {of.data !== null && <DayRange />}
+      <Loaded of={of}>{(all) => <Now of={all} />}</Loaded>
+      <DayRange />
       {of.data && <Days of={of.data.days} />}
     </>
   );

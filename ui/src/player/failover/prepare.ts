@@ -4,7 +4,7 @@ import { fileURL, prefetch } from "../page/scripts.ts";
 import { isWebKit } from "../playback/platform.ts";
 import type { Playback } from "../playback/playback.ts";
 import { subPath } from "../service/link.ts";
-import { abortAfter, problemOf, request } from "../service/problem.ts";
+import { abortAfter, request } from "../service/problem.ts";
 import { substitute } from "../service/site.ts";
 import { language } from "../texts/texts.ts";
 import { cacheName, keptMark } from "./kept.ts";
@@ -14,7 +14,6 @@ import { recall, remember, usable } from "./remembered.ts";
 const refreshAfter = 3600_000;
 const retryAfter = 300_000;
 
-// The main.js of an earlier release has the version in its query, and lends only fileURL.
 const main = fileURL("main.js");
 const version = main.pathname + main.search;
 const root = `${subPath}/`;
@@ -40,13 +39,8 @@ export async function prepare(playback: Playback) {
 }
 
 async function listBeside(playlist: string) {
-  try {
-    const response = await request(new URL("weir-edges.json", playlist), { cache: "no-store" });
-    return usable((await response.json()).edges);
-  } catch (error) {
-    if (problemOf(error) === "unknown") return []; // The edge is of 1.0.0.
-    throw error;
-  }
+  const response = await request(new URL("weir-edges.json", playlist), { cache: "no-store" });
+  return usable((await response.json()).edges);
 }
 
 /** The worker's copy needs these also when an embedded player renews it. */

@@ -1,5 +1,5 @@
 // How the history has a past programme or an event: as a video with the name CHANNEL/@START, whose position counts from
-// that start in Unix seconds. Older releases keep and merge it like any video, and list it nowhere, as no title has the name.
+// that start in Unix seconds.
 
 import type { Item } from "./merge.ts";
 

@@ -11,17 +11,11 @@ const deadline = 20;
 
 const main = new URL(import.meta.url);
 
-/** The version in the path of main.js. The pages of earlier releases have it in the query. */
+/** The version in the path of main.js. The edge also serves the file without one. */
 export const version = /\/play\/files\/(\w+)\/[^/]*$/.exec(main.pathname)?.[1];
 
 /** The URL of one of the player's files, with the page's version. */
 export const fileURL = (name: string) => new URL(name + main.search, main);
-
-/** Loads a file, and after a failure tries the URL that an edge of an earlier release has for it. */
-export const loadFile = <T>(name: string, load: (url: URL) => Promise<T>) =>
-  load(fileURL(name)).catch((error) =>
-    version ? load(new URL(`../${name}?v=${version}`, main)) : Promise.reject(error),
-  );
 
 /** Adds a script or a style sheet to the page, and waits for it. */
 const add = (tag: string, properties: object) =>
@@ -58,11 +52,10 @@ function loader<T>(name: string, exported: () => T | undefined): () => Promise<T
     };
     if (exported()) return arrived();
     const current = arrived;
-    loadFile(name, (url) => {
-      // A browser would join the request that hangs, if the URL were the same.
-      if (hung) url.searchParams.set("retry", `${hung}`);
-      return add("script", { src: url });
-    }).then(
+    const src = fileURL(name);
+    // A browser would join the request that hangs, if the URL were the same.
+    if (hung) src.searchParams.set("retry", `${hung}`);
+    add("script", { src }).then(
       () => arrived(),
       () => arrived === current && arrived(),
     );
@@ -75,7 +68,7 @@ export function loadPart<T>(name: string, { styles = false } = {}): () => Promis
   const loadScript = loader<T>(`${name}.js`, () => Reflect.get(window, "weirParts")?.[name]);
   let styled: Promise<unknown> | undefined;
   return async () => {
-    if (styles) styled ??= loadFile(`${name}.css`, (href) => add("link", { rel: "stylesheet", href }));
+    if (styles) styled ??= add("link", { rel: "stylesheet", href: fileURL(`${name}.css`) });
     styled?.catch(() => (styled = undefined));
     const [exports] = await Promise.all([loadScript(), styled]);
     return exports;
@@ -87,7 +80,7 @@ export type Engine = typeof Hls & { FetchLoader: HlsConfig["loader"] };
 
 const loadWebKit = loadPart("webkit");
 
-/** Is like `loader`, but adds what WebKit needs. An engine starts without that too, since older edges lack it. */
+/** Is like `loader`, but adds what WebKit needs. An engine also starts if that does not load. */
 function engineLoader<T>(name: string, global: string): () => Promise<T> {
   const load = loader<T>(name, () => Reflect.get(window, global));
   return async () => (await Promise.all([load(), isWebKit() && loadWebKit().catch(() => {})]))[0];

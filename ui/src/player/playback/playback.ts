@@ -432,7 +432,7 @@ export class Playback {
     return this.#steadyURL ?? url;
   }
 
-  /** Returns whether the channel is there, but its steady form is not. Older origins and other makers' lack it. */
+  /** Returns whether the channel is there, but its steady form is not. Other makers' origins lack it. */
   async #lacksSteady() {
     if (!this.#steadyURL) return false;
     const problem = await inspect(this.#steadyURL).catch(problemOf);

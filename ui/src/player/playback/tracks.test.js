@@ -28,7 +28,7 @@ test("a role that was chosen with one engine is found with the others, under ano
       assert.equal(findChoice(next.slice(0, -1), choice).label, "en", kind);
       assert.equal(findChoice(next, "en").label, "en", kind);
     }
-    assert.equal(new Intl.Locale(choice).language, "en", "older releases read the language so");
+    assert.equal(new Intl.Locale(choice).language, "en", "the choice is a language tag");
   }
 });
 

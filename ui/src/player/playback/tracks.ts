@@ -1,7 +1,7 @@
 // Finds a viewer's choice among the tracks of a title.
 //
 // A choice is a language tag. Its private subtags have the track's role and a checksum of its name, unless the language
-// alone finds it, as in "en-x-ad-n1k9z". Older releases keep such a tag whole, and read its language.
+// alone finds it, as in "en-x-ad-n1k9z".
 
 /** Returns "de" for "de-AT", and in newer browsers also for "ger" and "deu". An unknown language is "". */
 function baseOf(tag: string): string {

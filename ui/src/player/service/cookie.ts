@@ -13,7 +13,7 @@ const checksum = (text: string) => [...text].reduce((sum, letter) => (131 * sum 
 
 const usesCookie = () => window === top && !new URLSearchParams(location.search).get("token");
 
-/** The edge is away or of an earlier release, or the browser allows this page no storage. */
+/** The edge is away, or the browser allows this page no storage. */
 const warn = (error: unknown) => console.warn("Only the page's storage keeps the login.", error);
 
 async function post(action: string, body = "{}") {

@@ -1,7 +1,7 @@
 // The app's texts in the browser's language. Only the player's English is in the script.
 
 import { signal } from "@preact/signals";
-import { loadFile } from "../page/scripts.ts";
+import { fileURL } from "../page/scripts.ts";
 import { request } from "../service/problem.ts";
 import { type browsing, type controls, player as english } from "./en.json";
 import { directions, localeFor } from "./languages.ts";
@@ -42,7 +42,7 @@ export function loadTexts(): Promise<void> {
 }
 
 async function readTexts() {
-  const file = await (await loadFile(`${language}.json`, request)).json();
+  const file = await (await request(fileURL(`${language}.json`))).json();
   texts.value = { ...english, ...file.player, ...file.controls, ...file.browsing };
   document.documentElement.lang = language;
   document.documentElement.dir = rightToLeft ? "rtl" : "ltr";

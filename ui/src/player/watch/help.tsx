@@ -21,7 +21,6 @@ export function LateHelp(props: { problem: Problem; retry: () => void }) {
     if (wanted) load();
     return () => clearTimeout(timer);
   }, [wanted]);
-  // The app.js of 1.0.0 has no Help.
-  if (app?.Help) return <app.Help {...props} />;
+  if (app) return <app.Help {...props} />;
   return contact ? <p dir="auto">{contact}</p> : null;
 }

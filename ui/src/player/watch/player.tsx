@@ -114,7 +114,6 @@ export function Player(props: Props) {
   const hasChrome = !!controls;
   const earlyKeys = useEarlyKeys(!controls && !embedded);
   const Screen = embedded ? controls?.EmbeddedScreen : controls?.Screen;
-  // The controls of an earlier release lack it.
   const EventNotice = controls?.EventNotice;
   usePrefetch(hasChrome && (!autoplay || event.held) && !started);
 

@@ -20,7 +20,7 @@ function logIn({ name, link }: Account) {
   next.searchParams.delete("token");
   if (account && account.name !== name) forgetDevice();
   try {
-    if (account?.name === name) moveCopy?.(link); // The main.js of 1.0.0 lacks it.
+    if (account?.name === name) moveCopy(link);
     setAccount({ name, link }, next.href);
   } catch {
     throw new Failure("no_storage");

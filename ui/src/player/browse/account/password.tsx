@@ -32,7 +32,7 @@ async function change(send: () => Promise<Account>, name: string, password: stri
   const next = { ...account, name, link, household: undefined }; // Its profiles have the former links.
   try {
     keepAccount(next); // The page may be closed while it waits.
-    moveCopy?.(link); // The main.js of 1.0.0 lacks it.
+    moveCopy(link);
     await awaitLink(link);
     setAccount(next, changedURL({ done: 1 }));
   } catch {

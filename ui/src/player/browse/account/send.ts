@@ -16,7 +16,7 @@ export async function post<R extends keyof Routes>(
   const path = apiRoot + route.replace("{id}", encodeURIComponent(id));
   const init = { method: "POST", body: JSON.stringify(body ?? {}), signal: abortAfter(20) };
   const url = anonymous ? location.origin + subPath + path : edgeURL(path);
-  const response = await fetch(atSite?.(url) ?? url, init); // The main.js of 1.0.0 lacks atSite.
+  const response = await fetch(atSite(url), init);
   if (!response.ok) throw new Failure(/^[a-z_]+/.exec(await response.text())?.[0] ?? "unreachable");
   return response.json();
 }

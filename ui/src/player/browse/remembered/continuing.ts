@@ -34,8 +34,7 @@ export function useContinuing(): Reading<Entry[]> {
   if (!begun.data) return begun;
   if (ids && !following.data && !following.problem) return {};
 
-  // An older edge responds with the finished episodes themselves, and an older main.js lacks isForgotten.
-  const added = following.data?.titles.filter((entry) => !viewingOf(entry)?.finished && !isForgotten?.(entry)) ?? [];
+  const added = following.data?.titles.filter((entry) => !viewingOf(entry)?.finished && !isForgotten(entry)) ?? [];
   const lastSeen = (entry: Entry) =>
     (finished.find(({ series }) => series === entry.series) ?? viewingOf(entry))?.at ?? 0;
   const entries = [

@@ -37,8 +37,7 @@ export async function replayOn(channel: Entry, start: number): Promise<Replay | 
   const end = (event ?? programme)?.end ?? (event ? now() : start + viewing.duration);
   const isOn = event ? event.state === "live" : end > now();
   const plays = event ? event.state === "replay" : !programme || programme.url;
-  // An older main.js has no places on channels.
-  if (programme?.locked || !(isOn ? placeOn?.(channel.name, now()) >= start : plays)) return undefined;
+  if (programme?.locked || !(isOn ? placeOn(channel.name, now()) >= start : plays)) return undefined;
   return {
     ...channel,
     ...item,

@@ -68,7 +68,7 @@ function verbOf(entry: Entry): string {
   if (event?.state === "replay") return playOrResume(replayOf(name, event.start));
   if (event?.state === "upcoming") return t("live.wait");
   if (event?.state === "over") return t("title.details");
-  return t(placeOn?.(name, now()) ? "title.resume" : "live.watch"); // An older main.js has no places on channels.
+  return t(placeOn(name, now()) ? "title.resume" : "live.watch");
 }
 
 export function Play({ entry }: { entry: Entry }) {

@@ -15,7 +15,7 @@ async function draw(canvas: HTMLCanvasElement, url: string, second: number) {
     video.onloadeddata = video.onerror = done;
     setTimeout(done, 10_000);
     if (Hls) hls?.on(Hls.Events.ERROR, (_, { fatal, response }) => (fatal || response) && done(undefined));
-    // The smallest rendition obeys any ceiling. The main.js of 1.0.0 cannot lend obeyingURL.
+    // The smallest rendition obeys any ceiling.
     hls?.loadSource(`${spanURL(url, second, second + 1)}?weir_cmsd=1`);
     hls?.attachMedia(video);
     if (!hls) video.src = spanURL(url, second, second + 1);

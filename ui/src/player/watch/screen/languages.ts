@@ -8,13 +8,11 @@ export function useChosenLanguages(media: WeirVideo) {
   useLayoutEffect(() => {
     const lifetime = new Lifetime();
     const video: HTMLVideoElement & { webkitDisplayingFullscreen?: boolean } = media.nativeEl;
-    // The element of an older main.js knows only languages.
     const noteAudio = () => {
-      const audio = media.audioChoice ?? [...media.audioTracks].find((track) => track.enabled)?.language;
+      const audio = media.audioChoice;
       if (audio) setLanguages({ audio });
     };
-    const subtitlesNow = () =>
-      media.subtitles?.choice ?? [...video.textTracks].find((track) => track.mode === "showing")?.language ?? "off";
+    const subtitlesNow = () => media.subtitles?.choice ?? "off";
     const noteSubtitles = () => setLanguages({ subtitles: subtitlesNow() });
     const after = (request: string, note: () => void) =>
       lifetime.on(media.parentElement as HTMLElement, `media${request}request`, () => setTimeout(note));
