@@ -9,7 +9,7 @@ import { problemOf, request } from "../../service/problem.ts";
 import { clock, length } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { Panel } from "./panel.tsx";
-import type { Showing } from "./screen.tsx";
+import type { Showing } from "./showing.ts";
 
 export function About({ kind, name, entry, past, media, close }: Showing & { close(): void }) {
   const programme = past ?? entry?.now;

@@ -12,7 +12,7 @@ import { frames } from "./frames.ts";
 import { useLiftedSubtitles } from "./lift.ts";
 import { useFadingUnderPointer } from "./pointer.ts";
 import { usePolled } from "./polled.ts";
-import type { Showing } from "./screen.tsx";
+import type { Showing } from "./showing.ts";
 import { canSeek } from "./transport.ts";
 
 export function Controls({ media, problem, children }: Showing & { children?: ComponentChildren }) {

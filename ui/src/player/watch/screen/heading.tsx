@@ -11,7 +11,7 @@ import { fullTitle } from "../../texts/programmes.ts";
 import { rightToLeft, t } from "../../texts/texts.ts";
 import { roundDown } from "../timeshift.ts";
 import { usePolled } from "./polled.ts";
-import type { Showing } from "./screen.tsx";
+import type { Showing } from "./showing.ts";
 
 export function Heading({ hasMore, ...showing }: Showing & { hasMore: boolean }) {
   const { kind, name, entry, problem } = showing;

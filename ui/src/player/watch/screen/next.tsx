@@ -5,7 +5,7 @@ import { back, depth } from "../../page/router.ts";
 import { placeOf } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { usePolled } from "./polled.ts";
-import type { Showing } from "./screen.tsx";
+import type { Showing } from "./showing.ts";
 import { switchTo } from "./zapping.ts";
 
 /** The next episode is announced for so many seconds, and for at most a tenth of the present one. */

@@ -2,6 +2,8 @@ import type { ComponentChildren } from "preact";
 import { Icon } from "../../../design/icons.tsx";
 import { rightToLeft, t } from "../../texts/texts.ts";
 
+export type PanelName = "channels" | "episodes" | "about";
+
 interface Props {
   heading: string;
   close(): void;

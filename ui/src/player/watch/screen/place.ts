@@ -10,7 +10,7 @@ import { type Details, endpoint, get, type Programme } from "../../service/api.t
 import { pageURL } from "../../service/link.ts";
 import { now } from "../../service/service.ts";
 import type { Timeshift } from "../timeshift.ts";
-import type { Showing } from "./screen.tsx";
+import type { Showing } from "./showing.ts";
 
 /** Fewer seconds than these are not worth resuming, and make no channel a watched one. */
 const glimpse = 5;

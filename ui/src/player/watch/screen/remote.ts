@@ -8,7 +8,8 @@ import { moveFocus } from "../../remote/focus.ts";
 import { isDigit, isDirection, isTelevision, type Key, keyOf } from "../../remote/keys.ts";
 import { linkHasMore, pageURL } from "../../service/link.ts";
 import { rightToLeft } from "../../texts/texts.ts";
-import type { PanelName, Showing } from "./screen.tsx";
+import type { PanelName } from "./panel.tsx";
+import type { Showing } from "./showing.ts";
 import { play, skip, togglePause } from "./transport.ts";
 import type { Dial, Zap } from "./zapping.ts";
 

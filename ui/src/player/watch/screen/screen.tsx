@@ -1,10 +1,7 @@
 // All that lies over the picture once the controls have loaded.
 
 import { useState } from "preact/hooks";
-import type { Details, Programme } from "../../service/api.ts";
-import { linkHasMore, type Title } from "../../service/link.ts";
-import type { Problem } from "../../service/problem.ts";
-import type { WeirVideo } from "../video.ts";
+import { linkHasMore } from "../../service/link.ts";
 import { About } from "./about.tsx";
 import { Actions } from "./actions.tsx";
 import { Controls } from "./controls.tsx";
@@ -12,25 +9,13 @@ import { Heading } from "./heading.tsx";
 import { useChosenLanguages } from "./languages.ts";
 import { Channels, Episodes } from "./lists.tsx";
 import { UpNext } from "./next.tsx";
+import type { PanelName } from "./panel.tsx";
 import { usePlace } from "./place.ts";
 import { useRemote } from "./remote.ts";
 import { useMediaSession } from "./session.ts";
+import type { Showing } from "./showing.ts";
 import { Touch } from "./touch.tsx";
 import { useDial, useLastChannel, useZap } from "./zapping.ts";
-
-/** What the player shows. */
-export interface Showing extends Title {
-  media: WeirVideo;
-  /** What the catalogue says. It is null if the title is not listed, and undefined until that is known. */
-  entry: Details | null | undefined;
-  /** A channel's programme that is over, and plays like a video. */
-  past?: Programme;
-  problem?: Problem;
-  /** The service has nothing but this channel. */
-  alone?: boolean;
-}
-
-export type PanelName = "channels" | "episodes" | "about";
 
 export function EmbeddedScreen(showing: Showing) {
   const { entry, past, media } = showing;

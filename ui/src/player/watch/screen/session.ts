@@ -2,7 +2,7 @@
 
 import { useEffect, useRef } from "preact/hooks";
 import { imageURL } from "../../service/api.ts";
-import type { Showing } from "./screen.tsx";
+import type { Showing } from "./showing.ts";
 import { canSeek, play, skip } from "./transport.ts";
 import type { Zap } from "./zapping.ts";
 

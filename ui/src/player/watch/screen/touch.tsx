@@ -6,7 +6,7 @@ import { Lifetime } from "../../playback/lifetime.ts";
 import { isTelevision } from "../../remote/keys.ts";
 import { t } from "../../texts/texts.ts";
 import type { WeirVideo } from "../video.ts";
-import type { Showing } from "./screen.tsx";
+import type { Showing } from "./showing.ts";
 import { canSeek, skip } from "./transport.ts";
 
 /** The seconds of a skip. */

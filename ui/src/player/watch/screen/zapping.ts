@@ -8,7 +8,7 @@ import { explain } from "../../service/explain.ts";
 import { type Kind, pageURL } from "../../service/link.ts";
 import { problemOf } from "../../service/problem.ts";
 import { t } from "../../texts/texts.ts";
-import type { Showing } from "./screen.tsx";
+import type { Showing } from "./showing.ts";
 
 /** A number is complete after so many milliseconds without a digit. */
 const digitPause = 1500;
