@@ -1,18 +1,8 @@
 // Repeats a request that has failed or hangs. The first one stays open, since a channel on demand may just be opening.
 
 import { abortAfter } from "../service/problem.ts";
-import { atSite, patience, sleep } from "../service/site.ts";
+import { atSite, patience, sleep, type Unanswered } from "../service/site.ts";
 import { findSite } from "./search.ts";
-
-interface Unanswered {
-  /** The URL at the page's address, and the one that was requested for it. */
-  url: string;
-  sent: string;
-  init: RequestInit;
-  wanted: () => boolean;
-  /** Whether it starts a stream. A browser does not tell if it was redirected to an edge that has just died. */
-  starts: boolean;
-}
 
 /** With their pauses, so many repetitions outlast the time that gossip takes to notice a dead edge. */
 const maxRepetitions = 6;

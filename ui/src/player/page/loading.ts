@@ -1,9 +1,12 @@
 // When the pages load what playing does not need, and what playing will need.
 
+import type { ComponentType } from "preact";
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { pageLine } from "../playback/line.ts";
 import { native } from "../playback/playback.ts";
+import type * as ControlsScript from "../scripts/controls.ts";
 import { wantsDASH } from "../service/link.ts";
+import type { Problem } from "../service/problem.ts";
 import { retryIn } from "../service/retry.ts";
 import { loadTexts } from "../texts/texts.ts";
 import { loadPart, prefetch } from "./scripts.ts";
@@ -36,9 +39,15 @@ export function useLineIsFree(starting: boolean): boolean {
   return free;
 }
 
-export const loadApp = loadPart<typeof import("../scripts/app.tsx")>("app", { styles: true });
+/** What main.js uses of app.js. */
+export interface AppScript {
+  App: ComponentType;
+  Help: ComponentType<{ problem: Problem; retry: () => void }>;
+}
 
-type Controls = typeof import("../scripts/controls.ts");
+export const loadApp = loadPart<AppScript>("app", { styles: true });
+
+type Controls = typeof ControlsScript;
 
 const loadControls = loadPart<Controls>("controls", { styles: true });
 let loaded: Controls | undefined;

@@ -43,6 +43,11 @@ export interface Source {
 /** Shaka takes a while to free the video element, also for the next title. */
 let detached: Promise<unknown> | undefined;
 
+/** What a playback uses of failover.js. */
+export interface Follower {
+  follow: (playback: Playback) => void;
+}
+
 export class Playback {
   native = native;
   /** Its end frees the video element for another title. */
@@ -282,7 +287,7 @@ export class Playback {
 
   /** Without that script, the recovery still finds another edge, but takes longer. */
   async #follow() {
-    (await loadFailover().catch(() => undefined))?.follow(this);
+    (await loadFailover<Follower>().catch(() => undefined))?.follow(this);
   }
 
   async #loadNatively() {

@@ -1,6 +1,10 @@
+import { Help } from "../browse/account/shop.tsx";
+import { App } from "../browse/shell/app.tsx";
+import type { AppScript } from "../page/loading.ts";
 import { registerKeys } from "../remote/tizen.ts";
 
-export { Help } from "../browse/account/shop.tsx";
-export { App } from "../browse/shell/app.tsx";
+export { App, Help };
+
+({ App, Help }) satisfies AppScript;
 
 registerKeys();

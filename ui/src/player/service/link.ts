@@ -1,8 +1,8 @@
 // The viewer's link: its token or their subscription, and the URLs that carry it.
 
+import type { components } from "../../viewerapi.d.ts";
 import { version } from "../page/scripts.ts";
 import { linkedPreference } from "../playback/preference.ts";
-import type { Schema } from "./api.ts";
 
 export type Kind = "live" | "vod";
 
@@ -27,7 +27,7 @@ export interface Account {
   /** The ID of the profile that they have chosen on this device. */
   profile?: string;
   /** Their profiles, as the edge listed them last. */
-  household?: Schema<"Profiles">;
+  household?: components["schemas"]["Profiles"];
 }
 
 /** Services below different paths of one host share the browser's storage. */

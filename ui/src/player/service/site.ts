@@ -8,7 +8,8 @@ export const inCluster = () => "cluster" in document.documentElement.dataset;
 /** Whether it had any when it sent the page. One may join while the page is open. */
 export const hasPeers = () => document.documentElement.dataset.cluster === "";
 
-export const loadFailover = loadPart<typeof import("../scripts/failover.ts")>("failover");
+/** Loads failover.js. Each caller declares the part that it uses, and the script is checked against all of them. */
+export const loadFailover: <Part>() => Promise<Part> = loadPart<never>("failover");
 
 /** The edge that stands in for the page's address. Its proof expires by the wall clock, since timers stop in standby. */
 export const substitute = { origin: "", until: 0 };
@@ -26,6 +27,22 @@ export const sleep = (seconds: number) => new Promise<undefined>((done) => setTi
 
 /** After so many seconds without a response, an edge may be dead. */
 export const patience = 2;
+
+/** A request that has failed or hangs. */
+export interface Unanswered {
+  /** The URL at the page's address, and the one that was requested for it. */
+  url: string;
+  sent: string;
+  init: RequestInit;
+  wanted: () => boolean;
+  /** Whether it starts a stream. A browser does not tell if it was redirected to an edge that has just died. */
+  starts: boolean;
+}
+
+/** What `send` uses of failover.js. */
+export interface Repeater {
+  repeat: (request: Unanswered) => Promise<Response | undefined>;
+}
 
 /**
  * Is fetch, but in a cluster a GET that fails or hangs is repeated where that can help. A request that starts a stream
@@ -46,7 +63,7 @@ export function send(url: string, init: RequestInit, awaited?: () => boolean): P
     );
     Promise.race([ended, sleep(patience)]).then(async () => {
       if (done) return;
-      const failover = await loadFailover().catch(() => undefined);
+      const failover = await loadFailover<Repeater>().catch(() => undefined);
       const wanted = () => !done && (awaited?.() ?? true);
       const response = await failover?.repeat({ url, sent, init, wanted, starts: !!awaited });
       if (response) resolve(response);

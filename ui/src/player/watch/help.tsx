@@ -1,14 +1,14 @@
 // Adds the operator's shop and contact to a message. They are part of app.js, so that the first frame does not wait for them.
 
 import { useEffect, useState } from "preact/hooks";
-import { loadApp } from "../page/loading.ts";
+import { type AppScript, loadApp } from "../page/loading.ts";
 import type { Problem } from "../service/problem.ts";
 import { retryIn } from "../service/retry.ts";
 import { service } from "../service/service.ts";
 import { loadTexts } from "../texts/texts.ts";
 
 export function LateHelp(props: { problem: Problem; retry: () => void }) {
-  const [app, setApp] = useState<Awaited<ReturnType<typeof loadApp>>>();
+  const [app, setApp] = useState<AppScript>();
   const { contact, sign_up_url, renew_url } = service.value ?? {};
   const wanted = !!(contact || sign_up_url || renew_url) || props.problem === "subscriber_expired";
   useEffect(() => {
