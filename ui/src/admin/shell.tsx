@@ -62,7 +62,7 @@ export function App() {
 function Shell({ banner, locked }: { banner: ComponentChildren; locked: boolean }) {
   const [first = "", ...rest] = route.value.path;
   const entry = views.find((v) => v.path === first);
-  const place = href(route.value.path);
+  const page = href(route.value.path);
   const main = useRef<HTMLElement>(null);
   const title = [...rest.slice(0, 1), entry?.title, node.value.name, "weir"].filter(Boolean).join(" · ");
   useEffect(() => {
@@ -72,7 +72,7 @@ function Shell({ banner, locked }: { banner: ComponentChildren; locked: boolean 
   useLayoutEffect(() => {
     if (!document.querySelector("dialog[open]")) main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
-  }, [place]);
+  }, [page]);
   useEffect(() => {
     addEventListener("keydown", onKey);
     return () => removeEventListener("keydown", onKey);
@@ -96,7 +96,7 @@ function Shell({ banner, locked }: { banner: ComponentChildren; locked: boolean 
           </Note>
         )}
         <EndingEvents />
-        <Boundary key={place}>
+        <Boundary key={page}>
           {entry ? (
             <entry.view path={rest} />
           ) : (

@@ -8,7 +8,7 @@ import { startSync } from "./memory/sync.ts";
 import { loadApp } from "./page/loading.ts";
 import { renewPolicy, revalidatePage } from "./page/revalidate.ts";
 import { routeTitle, startRouter } from "./page/router.ts";
-import { markUseOfKeys } from "./remote/keys.ts";
+import { trackKeyUse } from "./remote/keys.ts";
 import { followChildsProfile, reloadIfAccountChanged, subPath } from "./service/link.ts";
 import { retryIn } from "./service/retry.ts";
 import { loadService } from "./service/service.ts";
@@ -49,7 +49,7 @@ function Page() {
 // Any other page that imports this script gets only the element weir-video.
 if (/^\/(play|embed)\b/.test(location.pathname.slice(subPath.length))) {
   revalidatePage();
-  markUseOfKeys();
+  trackKeyUse();
   startRouter();
   if (!isEmbedded()) startSync(routeTitle()?.kind === "live"); // An iframe neither resumes nor keeps a history.
   addEventListener("pageshow", (event) => event.persisted && reloadIfAccountChanged());

@@ -14,10 +14,10 @@ export function countryNames(codes: string[]) {
   return codes.map((code) => names.of(code)).join(", ");
 }
 
-function placesOf(r: Rights) {
+function countriesOf(r: Rights) {
   if (!r.limited) return "Everywhere";
-  const places = countryNames(r.countries) || "Nowhere";
-  return r.from ? `${places}, since it has the media of ${r.from.join(", ")}` : places;
+  const names = countryNames(r.countries) || "Nowhere";
+  return r.from ? `${names}, since it has the media of ${r.from.join(", ")}` : names;
 }
 
 /** Keeps the version that a form has opened with, while the card goes on polling. */
@@ -73,7 +73,7 @@ export function RightsCard({ kind, name }: Pick<Rights, "kind" | "name">) {
                 {sentence(text)}
               </Note>
             ))}
-            <Facts of={{ Countries: placesOf(r), "Free to all": r.free ? "Yes" : "No" }} />
+            <Facts of={{ Countries: countriesOf(r), "Free to all": r.free ? "Yes" : "No" }} />
           </>
         )}
       </Loaded>

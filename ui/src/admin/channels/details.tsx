@@ -91,20 +91,20 @@ function stateOf({ input, state }: Schema<"Input">) {
 export function Inputs({ of: { encoder: e } }: Of) {
   if (!e) return null;
   const said = [...new Set([...e.inputs.flatMap((i) => i.said ?? []), ...(e.said ?? [])])].slice(-10);
-  const rows = e.inputs.map((input, i) => ({ ...input, place: i + 1 }));
+  const rows = e.inputs.map((input, i) => ({ ...input, order: i + 1 }));
   return (
     <Card title="Inputs">
       <Table
         label="inputs"
         rows={rows}
-        id={(i) => String(i.place)}
+        id={(i) => String(i.order)}
         columns={[
           {
             title: "Input",
             kind: "title",
             cell: (i) => (
               <>
-                {rows.length > 1 && `${i.place}. `}
+                {rows.length > 1 && `${i.order}. `}
                 {inputName(i.input)}
                 {i.error && (
                   <small class={i.state === "on_air" ? undefined : "bad"}>
@@ -143,15 +143,15 @@ export function Outputs({ of: { outputs } }: Of) {
     <Card title="Outputs">
       <Table
         label="outputs"
-        rows={outputs.map((output, i) => ({ ...output, place: i + 1 }))}
-        id={(o) => String(o.place)}
+        rows={outputs.map((output, i) => ({ ...output, order: i + 1 }))}
+        id={(o) => String(o.order)}
         columns={[
           {
             title: "Target",
             kind: "title",
             cell: (o) => (
               <>
-                {outputs.length > 1 && `${o.place}. `}
+                {outputs.length > 1 && `${o.order}. `}
                 {o.target}
                 {o.error && <small class="bad">{o.error}</small>}
               </>

@@ -117,7 +117,7 @@ function Result(props: {
   const { source } = result;
   const changes = count("added") + count("updated");
   const groups = result.groups?.filter((g) => g.channels) ?? [];
-  const rows = result.entries.map((e, place) => ({ ...e, place }));
+  const rows = result.entries.map((e, index) => ({ ...e, index }));
   async function run() {
     const { entries, warnings } = await send(request);
     for (const text of warnings ?? []) toast(text, "warn");
@@ -173,7 +173,7 @@ function Result(props: {
         <Table
           label="entries"
           {...paged(rows, (e) => `${e.title} ${e.channel} ${e.result}`)}
-          id={(e) => String(e.place)}
+          id={(e) => String(e.index)}
           columns={[
             { title: "Title", kind: "title", cell: (e) => e.title },
             { title: "Name", cell: (e) => e.channel },

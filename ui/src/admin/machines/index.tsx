@@ -18,7 +18,7 @@ export function Machines() {
   const machines = useMachines();
   const { data: membership, error } = useMembership();
   const own = warningsOf(status);
-  const passedTo = origins.data?.origins.find((o) => o.origin === origin);
+  const selected = origins.data?.origins.find((o) => o.origin === origin);
   const roles = origins.data || origin ? ["edge"] : parts;
   return (
     <View title="Machines" actions={membership?.may_invite && <Invite to={membership} />}>
@@ -50,8 +50,8 @@ export function Machines() {
       <Failure error={origins.error ?? fleet.error} />
       {origins.data && <Origins of={origins.data.origins} />}
       {fleet.data && <Fleet of={fleet.data} />}
-      {has("origin") && <Store warnings={origin ? warningsOf(passedTo?.status) : own} />}
-      {has("origin") && <Kept warnings={origin ? warningsOf(passedTo?.status) : own} />}
+      {has("origin") && <Store warnings={origin ? warningsOf(selected?.status) : own} />}
+      {has("origin") && <Kept warnings={origin ? warningsOf(selected?.status) : own} />}
       {has("edge") && (status.members ?? 0) > 0 && <Owners />}
     </View>
   );

@@ -39,8 +39,8 @@ function Results({ of: { passed, targets } }: { of: Schema<"AlertTest"> }) {
         {passed ? "The test was sent. Check that it has arrived." : "Not all targets have taken the test."}
       </Note>
       <ul class="lines">
-        {[...targets.entries()].map(([place, { target, format, error }]) => (
-          <li key={place}>
+        {[...targets.entries()].map(([index, { target, format, error }]) => (
+          <li key={index}>
             <div class="row">
               <Badge tone={error ? "bad" : "good"}>{error ? "failed" : "sent"}</Badge>
               {target}

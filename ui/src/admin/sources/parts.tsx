@@ -15,18 +15,18 @@ const base64 = (list: Blob) =>
     reader.readAsDataURL(list);
   });
 
-const places = { file: "A file", url: "A URL", xtream: "An Xtream login", text: "Text that I paste" };
+const kinds = { file: "A file", url: "A URL", xtream: "An Xtream login", text: "Text that I paste" };
 
 /** ListFields asks where a list is, for listOf. */
 export function ListFields({ initial = "file" }: { initial?: string }) {
-  const [place, setPlace] = useState(initial);
+  const [kind, setKind] = useState(initial);
   return (
     <div class="columns">
-      <Field label="The list is" name="place" options={places} value={place} onInput={setPlace} />
-      {place === "file" && <Field label="M3U file" name="list" type="file" required />}
-      {place === "text" && <Field label="M3U text" name="list" rows={6} required placeholder="#EXTM3U" />}
-      {place === "url" && <Field label="URL" name="url" required hint="The origin fetches and refreshes it." />}
-      {place === "xtream" && (
+      <Field label="The list is" name="kind" options={kinds} value={kind} onInput={setKind} />
+      {kind === "file" && <Field label="M3U file" name="list" type="file" required />}
+      {kind === "text" && <Field label="M3U text" name="list" rows={6} required placeholder="#EXTM3U" />}
+      {kind === "url" && <Field label="URL" name="url" required hint="The origin fetches and refreshes it." />}
+      {kind === "xtream" && (
         <>
           <Field label="Server" name="url" required placeholder="http://partner.example:8080" />
           <Field label="Username" name="username" required />
@@ -57,7 +57,7 @@ export const countOf = (result: Schema<"Import">, kind: string) =>
 
 export const refreshed = (s: Source) => (s.every ? `every ${format.duration(s.every)}` : "on request");
 
-export const origin = (s: Source) => [places[s.kind], s.from].filter(Boolean).join(": ");
+export const origin = (s: Source) => [kinds[s.kind], s.from].filter(Boolean).join(": ");
 
 export function Dropped({ all }: { all?: Schema<"Dropped">[] }) {
   if (!all?.length) return null;

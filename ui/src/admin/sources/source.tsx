@@ -58,7 +58,7 @@ async function decideAll(name: string, decision: Decision) {
   return decide(name, decision, waiting);
 }
 
-const place = (groups?: string[], packages?: string[]) =>
+const grouping = (groups?: string[], packages?: string[]) =>
   `${groups?.join(", ") ?? "no group"} (packages: ${packages?.join(", ") ?? "none"})`;
 
 export function SourceView({ name }: { name: string }) {
@@ -240,7 +240,7 @@ function Members({ source }: { source: Source }) {
                 {c.move && (
                   <small>
                     {c.move.declined ? "You declined its move" : "The list moves it"} from{" "}
-                    {place(c.move.from, c.move.from_packages)} to {place(c.move.to, c.move.to_packages)}.
+                    {grouping(c.move.from, c.move.from_packages)} to {grouping(c.move.to, c.move.to_packages)}.
                   </small>
                 )}
                 {c.own_input && <small>It has your inputs instead of the list's.</small>}

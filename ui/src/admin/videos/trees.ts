@@ -63,15 +63,15 @@ effect(() => {
 /** startVideo starts the job of a folder's video, and returns a function that uploads its file. */
 async function startVideo(video: Schema<"TreeVideo">, files: Files, options: Options) {
   const file = files.get(video.path) ?? new File([], video.path);
-  const mark = await fingerprint(file);
-  const request = { ...options, film: video.film, file: video.path, size: file.size, fingerprint: mark };
+  const digest = await fingerprint(file);
+  const request = { ...options, film: video.film, file: video.path, size: file.size, fingerprint: digest };
   try {
     const job = await body(api.POST("/api/v1/jobs", { body: request }));
-    await sendSidecars(video, files, mark);
+    await sendSidecars(video, files, digest);
     return () => job.state === "uploading" && start(file, job);
   } catch (e) {
     if (!(e instanceof ApiError) || e.reason !== "film_exists") throw e;
-    await sendSidecars(video, files, mark).catch(() => Promise.reject(e)); // they are refused if it is another file's
+    await sendSidecars(video, files, digest).catch(() => Promise.reject(e)); // they are refused if it is another file's
     return () => false;
   }
 }

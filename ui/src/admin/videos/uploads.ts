@@ -96,8 +96,8 @@ export function start(file: File, job: Schema<"Job">) {
   return queue;
 }
 
-/** passes tells whether the node or the network may get over an error without the operator. */
-const passes = (e: unknown) =>
+/** isTransient tells whether the node or the network may get over an error without the operator. */
+const isTransient = (e: unknown) =>
   e instanceof ApiError && ([0, 400, 408, 409, 429].includes(e.status) || (e.status >= 500 && e.status !== 507));
 
 async function run(upload: Upload) {
@@ -120,7 +120,7 @@ async function run(upload: Upload) {
       known = await sendPiece(upload);
     } catch (e) {
       if (e instanceof ApiError && e.status === 401 && (await askForLogin())) continue;
-      if (!passes(e)) throw e;
+      if (!isTransient(e)) throw e;
       update(upload, { state: "interrupted", sent: upload.job.received, rate: undefined, error: asError(e).message });
       await new Promise((resolve) => setTimeout(resolve, Math.min(5000, 500 * 2 ** failures++)));
     }

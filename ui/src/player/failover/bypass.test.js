@@ -28,7 +28,7 @@ function player(t, { lost = false } = {}) {
       hls.config.xhrSetup(xhr, url, { frag: { baseurl, sn: 7 }, part });
       return xhr;
     },
-    async pass(milliseconds) {
+    async advance(milliseconds) {
       t.mock.timers.tick(milliseconds);
       await settle();
     },
@@ -38,10 +38,10 @@ function player(t, { lost = false } = {}) {
 test("a segment that hangs after a redirect comes from the edge, and later ones from the CDN again", async (t) => {
   const p = player(t);
   p.request(atEdge);
-  await p.pass(1500);
+  await p.advance(1500);
   assert.deepEqual(p.restarts(), [12]);
   assert.equal(p.request(atEdge).url, `${atEdge}?weir_direct=1`);
-  await p.pass(1500);
+  await p.advance(1500);
   assert.deepEqual(p.restarts(), [12]);
   const later = performance.now() + 5000;
   t.mock.method(performance, "now", () => later);
@@ -50,11 +50,11 @@ test("a segment that hangs after a redirect comes from the edge, and later ones 
 
 test("a segment that is listed at the CDN gets the playlist's credential, and not the signature", async (t) => {
   const p = player(t);
-  const marked = `${playlist}?token=t&weir_cdn=m`;
-  Object.assign(p.request(atCDN, marked), { status: 502, responseURL: atCDN }).dispatchEvent(new Event("load"));
-  assert.equal(p.request(atCDN, marked).url, `${atEdge}?token=t&weir_cdn=m&weir_direct=1`);
+  const viaCDN = `${playlist}?token=t&weir_cdn=m`;
+  Object.assign(p.request(atCDN, viaCDN), { status: 502, responseURL: atCDN }).dispatchEvent(new Event("load"));
+  assert.equal(p.request(atCDN, viaCDN).url, `${atEdge}?token=t&weir_cdn=m&weir_direct=1`);
   assert.equal(p.request(atCDN).url, atCDN); // Another maker's origin has listed that host.
-  assert.equal(p.request("http://adverts/spot/1.m4s", marked).url, "http://adverts/spot/1.m4s");
+  assert.equal(p.request("http://adverts/spot/1.m4s", viaCDN).url, "http://adverts/spot/1.m4s");
   assert.equal(p.request("http://other/1.m4s", "http://other/a.m3u8").url, "http://other/1.m4s");
 });
 
@@ -65,7 +65,7 @@ test("a CDN that is late three times in a row is reported", async (t) => {
   const hangs = async (times) => {
     for (let i = 0; i < times; i++) {
       p.request(atEdge);
-      await p.pass(1500);
+      await p.advance(1500);
       now += 5000;
     }
   };
@@ -80,7 +80,7 @@ test("a CDN that is late three times in a row is reported", async (t) => {
 test("the CDN is not blamed for a lost edge", async (t) => {
   const p = player(t, { lost: true });
   p.request(atEdge).dispatchEvent(new Event("error"));
-  await p.pass(1500);
+  await p.advance(1500);
   assert.deepEqual(p.restarts(), []);
   assert.equal(p.request(atEdge).url, atEdge);
 });
@@ -91,7 +91,7 @@ test("the CDN is not blamed for a full edge, a long download or a part", async (
   refused.dispatchEvent(new Event("load"));
   p.request(atEdge).readyState = 3;
   p.request(atEdge, playlist, {});
-  await p.pass(1500);
+  await p.advance(1500);
   assert.deepEqual(p.restarts(), []);
   assert.equal(p.request(atEdge).url, atEdge);
 });

@@ -7,4 +7,4 @@
 export const cacheName = (subPath: string) => `weir-app${subPath}`;
 
 /** It ends the URLs of the files of a page that the worker has served. The worker leaves all other files alone. */
-export const keptMark = "&kept";
+export const keptSuffix = "&kept";

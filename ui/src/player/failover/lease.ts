@@ -64,9 +64,9 @@ export class Lease {
   #hasPlayedUnwatched() {
     const before = this.#checked;
     this.#checked = { position: this.playback.video.currentTime, at: Date.now() / 1000 };
-    const passed = this.#checked.at - before.at;
+    const elapsed = this.#checked.at - before.at;
     const played = this.#checked.position - before.position;
-    return passed > renewAfter && Math.abs(passed - played) < passed / 10;
+    return elapsed > renewAfter && Math.abs(elapsed - played) < elapsed / 10;
   }
 
   #hear(url: string, serves = false) {

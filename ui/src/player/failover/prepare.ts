@@ -7,7 +7,7 @@ import { subPath } from "../service/link.ts";
 import { abortAfter, request } from "../service/problem.ts";
 import { substitute } from "../service/site.ts";
 import { language } from "../texts/texts.ts";
-import { cacheName, keptMark } from "./kept.ts";
+import { cacheName, keptSuffix } from "./kept.ts";
 import { recall, remember, usable } from "./remembered.ts";
 
 /** The milliseconds after which the list is requested again: usually, and after a failure. */
@@ -25,7 +25,7 @@ export async function prepare(playback: Playback) {
   const known = recall(subPath);
   const isRecent = Math.abs(Date.now() - known.at) < refreshAfter && known.version === version;
   // A substitute's list would lack the substitute.
-  const isAway = substitute.until > 0 || version.endsWith(keptMark);
+  const isAway = substitute.until > 0 || version.endsWith(keptSuffix);
   if (isRecent || isAway || performance.now() - tried < retryAfter) return;
   tried = performance.now();
   try {

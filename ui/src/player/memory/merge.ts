@@ -5,7 +5,7 @@ export interface Item {
   name: string;
 }
 
-/** The latest change to an item. A removal stays as a mark, so that an older copy cannot bring the item back. */
+/** The latest change to an item. A removal stays as a tombstone, so that an older copy cannot bring the item back. */
 export interface Change extends Item {
   /** Unix milliseconds, by the server's clock. */
   at: number;
@@ -39,12 +39,12 @@ const latestFirst = (a: Change, b: Change) =>
   b.at - a.at || Number(!!b.removed) - Number(!!a.removed) || (b.position ?? 0) - (a.position ?? 0);
 
 /** Keeps the latest change of each item, as far as there is room. Channels may have room of their own. */
-function latest(changes: Change[], room: { titles: number; marks: number; live?: number }): Change[] {
+function latest(changes: Change[], room: { titles: number; gone: number; live?: number }): Change[] {
   const seen = new Set<string>();
   return changes.sort(latestFirst).filter((change) => {
     if (seen.has(idOf(change))) return false;
     seen.add(idOf(change));
-    if (change.removed) return room.marks-- > 0;
+    if (change.removed) return room.gone-- > 0;
     return change.kind === "live" && room.live !== undefined ? room.live-- > 0 : room.titles-- > 0;
   });
 }
@@ -53,8 +53,8 @@ export function merge(a: Memory, b: Memory): Memory {
   const cleared = Math.max(a.cleared ?? 0, b.cleared ?? 0);
   const history = [...(a.history ?? []), ...(b.history ?? [])].filter(({ at }) => at > cleared);
   return {
-    history: latest(history, { titles: 300, live: 50, marks: 100 }),
-    favourites: latest([...(a.favourites ?? []), ...(b.favourites ?? [])], { titles: 200, marks: 100 }),
+    history: latest(history, { titles: 300, live: 50, gone: 100 }),
+    favourites: latest([...(a.favourites ?? []), ...(b.favourites ?? [])], { titles: 200, gone: 100 }),
     languages: (b.languages?.at ?? 0) > (a.languages?.at ?? 0) ? b.languages : a.languages,
     cleared,
   };

@@ -59,7 +59,7 @@ export function leaveSilentEdges(hls: Hls, video: HTMLVideoElement): () => void 
   };
   const updated = (event: string, { details }: { details: LevelDetails }) => {
     if (edges.hasJustMoved)
-      markBuffered(details, event === Events.LEVEL_UPDATED ? hls.mainForwardBufferInfo?.end : bufferEnd(video));
+      declareBuffered(details, event === Events.LEVEL_UPDATED ? hls.mainForwardBufferInfo?.end : bufferEnd(video));
   };
   hls.on(Events.STEERING_MANIFEST_LOADED, steered);
   hls.on(Events.LEVEL_UPDATED, updated);
@@ -77,7 +77,7 @@ export function leaveSilentEdges(hls: Hls, video: HTMLVideoElement): () => void 
  * Tells hls.js which parts of a new edge's playlist it has from the former edge: those before the last one at which it
  * can continue. Otherwise it neither loads them nor gets past their segment, until the playlist drops them.
  */
-function markBuffered({ partList }: LevelDetails, end: number | undefined) {
+function declareBuffered({ partList }: LevelDetails, end: number | undefined) {
   if (!partList || end === undefined) return;
   const next = partList.filter((part) => part.independent && part.start < end + part.duration / 3).pop();
   for (const part of partList.slice(0, next ? partList.indexOf(next) : 0)) {

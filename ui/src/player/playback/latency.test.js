@@ -18,12 +18,12 @@ class Viewer {
     this.offer = offer;
     this.policy = Object.assign(new Policy(0, reserve, weak), { preference });
     this.distance = this.buffer = this.policy.target(offer);
-    this.policy.place(offer, this.distance, this.buffer);
+    this.policy.plan(offer, this.distance, this.buffer);
   }
 
   watch(seconds, { rate = 10, weak = false, paused = false, busy = 0 } = {}) {
     const { policy, offer } = this;
-    for (let passed = tick; passed <= seconds; passed += tick) {
+    for (let elapsed = tick; elapsed <= seconds; elapsed += tick) {
       const { speed } = policy;
       const played = Math.min(this.buffer, tick * speed);
       const stalled = played < tick * speed;
@@ -36,7 +36,7 @@ class Viewer {
       this.distance += (paused ? 0 : tick) - played;
       this.buffer = Math.min(this.buffer - played + rate * tick, this.distance);
       const { now, distance, buffer } = this;
-      policy.observe(offer, { now, distance, buffer, age: paused ? passed : 0, weak, busy });
+      policy.observe(offer, { now, distance, buffer, age: paused ? elapsed : 0, weak, busy });
       this.leftParts ||= !policy.parts;
       this.speeds.add(policy.speed);
       if (policy.speed !== speed) this.changes++;

@@ -106,7 +106,7 @@ export class Policy {
   }
 
   /** Sets `parts` and `filling` for playing at a distance. */
-  place(offer: Offer, distance: number, buffer: number) {
+  plan(offer: Offer, distance: number, buffer: number) {
     const limit = this.parts ? 2.75 : 2.25;
     this.parts = offer.part > 0 && distance < limit * offer.segment;
     const wary = this.#doubt > 0 || this.#reserve > 0;
@@ -129,12 +129,12 @@ export class Policy {
 
   /** Learns from a moment of playback, and sets `speed`, `parts` and `filling`. */
   observe(offer: Offer, moment: Moment) {
-    const passed = moment.now - this.#observed;
+    const elapsed = moment.now - this.#observed;
     this.#observed = moment.now;
-    this.#doubt = Math.max(0, Math.min(this.#doubt + (moment.weak ? passed : -passed), leastPatience));
+    this.#doubt = Math.max(0, Math.min(this.#doubt + (moment.weak ? elapsed : -elapsed), leastPatience));
     this.#measureDip(offer, moment);
     this.#busyDistance = moment.busy >= 1 ? moment.distance : Math.min(this.#busyDistance, moment.distance);
-    this.place(offer, this.#distanceToLoadFor(offer, moment), moment.buffer);
+    this.plan(offer, this.#distanceToLoadFor(offer, moment), moment.buffer);
     this.speed = this.keepsSpeed ? 1 : this.#speedFor(offer, moment);
   }
 

@@ -55,7 +55,7 @@ export class Live {
   readonly #policy: Policy;
   readonly #timer: number;
   readonly #sought = () => this.#policy.sought();
-  #placed = false;
+  #hasStartPosition = false;
   #started = false;
   #startedWeak: boolean;
 
@@ -76,8 +76,8 @@ export class Live {
     hls.on(Events.BUFFER_FLUSHED, () => this.#policy.sought());
     hls.on(Events.LEVEL_UPDATED, (_, { details }) => {
       if (!details.live) return;
-      if (this.#placed) this.#check();
-      else this.#place(details);
+      if (this.#hasStartPosition) this.#check();
+      else this.#setStartPosition(details);
     });
     video.addEventListener("seeking", this.#sought);
     hls.on(Events.ERROR, (_, { details }) => {
@@ -101,13 +101,13 @@ export class Live {
   }
 
   /** Tells hls.js where to start. */
-  #place(details: LevelDetails) {
+  #setStartPosition(details: LevelDetails) {
     const { hls, options } = this;
     const policy = this.#policy;
     const offer = offerOf(details);
     const resumes = options.from !== undefined && details.hasProgramDateTime;
     let distance = resumes ? policy.landing(offer, distanceOf(details, options.from ?? 0)) : policy.target(offer);
-    policy.place(offer, distance, 0);
+    policy.plan(offer, distance, 0);
     if (!resumes && !policy.parts && distance > offer.holdBack) {
       // The first segment then lasts until the second has come. The start itself adds to the distance.
       hls.config.startOnSegmentBoundary = true;
@@ -115,7 +115,7 @@ export class Live {
     }
     this.#setLoading();
     hls.targetLatency = distance;
-    this.#placed = true;
+    this.#hasStartPosition = true;
   }
 
   #check() {

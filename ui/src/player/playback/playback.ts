@@ -20,7 +20,7 @@ import { Lifetime } from "./lifetime.ts";
 import { pageLine } from "./line.ts";
 import { Live } from "./live.ts";
 import { isWebKit, startsSteady } from "./platform.ts";
-import { inspect, placedURL, steadyURL } from "./playlists.ts";
+import { inspect, pinnedURL, steadyURL } from "./playlists.ts";
 import { preference } from "./preference.ts";
 import { FirstSegment } from "./progressive.ts";
 import { Recovery } from "./recovery.ts";
@@ -85,7 +85,7 @@ export class Playback {
     this.#recovery = new Recovery(
       video,
       {
-        source: () => (this.edge && !this.#edgeFailed ? { ...this.source, url: placedURL(this.url) } : this.source),
+        source: () => (this.edge && !this.#edgeFailed ? { ...this.source, url: pinnedURL(this.url) } : this.source),
         wanted: () => this.wanted && !this.#opening && !this.#suspended,
         load: () => this.load(),
         stop: () => this.#stop(),
@@ -298,7 +298,7 @@ export class Playback {
     if (inCluster()) await this.#open(form);
     if (detached) await detached;
     if (load !== this.#loads) return;
-    const url = this.edge ? placedURL(this.atEdge(form)) : atSite(form);
+    const url = this.edge ? pinnedURL(this.atEdge(form)) : atSite(form);
     this.video.src = position ? `${url}#t=${position}` : url;
     this.#play();
   }

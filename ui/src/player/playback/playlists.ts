@@ -38,7 +38,7 @@ export async function inspect(url: string) {
 }
 
 /** Returns a URL that says that the viewer has had all three redirects, so that the edge which has taken them keeps them. */
-export const placedURL = (url: string) => `${url}${url.includes("?") ? "&" : "?"}weir_via=0-0-0`;
+export const pinnedURL = (url: string) => `${url}${url.includes("?") ? "&" : "?"}weir_via=0-0-0`;
 
 /** Returns the URL of a channel without low latency. */
 export const steadyURL = (url: string) => url.replace(/index(?=\.m3u8($|\?))/, "steady");

@@ -99,11 +99,11 @@ export class HeadStart {
   /** hls.js requests a channel's first audio segment only when it has the video. This requests both together. */
   #requestAudio(hls: Hls) {
     const { Events } = hls.constructor as typeof Hls;
-    let placed = false;
+    let hasStartPosition = false;
     let requested = false;
     const request = () => {
       const details = hls.audioTracks[hls.audioTrack]?.details;
-      if (requested || !placed || !details?.live || hls.lowLatencyMode) return;
+      if (requested || !hasStartPosition || !details?.live || hls.lowLatencyMode) return;
       requested = true;
       const position = hls.startPosition;
       const audio = details.fragments.find((fragment) => fragment.end > position);
@@ -112,7 +112,7 @@ export class HeadStart {
       }
     };
     hls.once(Events.FRAG_LOADING, () => {
-      placed = true;
+      hasStartPosition = true;
       request();
     });
     hls.once(Events.AUDIO_TRACK_UPDATED, request);

@@ -43,7 +43,7 @@ export function keyOf(event: KeyboardEvent): Key | undefined {
 }
 
 /** Gives the root the class `keys` while the viewer uses keys, which shows the focus. Chromium 79 has no `:focus-visible`. */
-export function markUseOfKeys() {
+export function trackKeyUse() {
   const { classList } = document.documentElement;
   classList.toggle("keys", isTelevision());
   addEventListener("keydown", () => classList.add("keys"), true);

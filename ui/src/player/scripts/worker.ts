@@ -1,7 +1,7 @@
 // The service worker. It serves the copy of the app that failover/prepare.ts has stored, but only while the page's address
 // is dead, so it never holds a viewer at an old release. It has no main.js, and may import none of its modules.
 
-import { cacheName, keptMark } from "../failover/kept.ts";
+import { cacheName, keptSuffix } from "../failover/kept.ts";
 
 // TypeScript cannot load the types of workers beside those of pages.
 interface FetchEvent {
@@ -37,7 +37,7 @@ self.oninstall = (event) => {
   // Where the browser has such routes, media do not even wake the worker.
   const routes = [
     { condition: { requestMode: "navigate" }, source: "fetch-event" },
-    { condition: { urlPattern: { pathname: "*", search: `*${keptMark}` } }, source: "fetch-event" },
+    { condition: { urlPattern: { pathname: "*", search: `*${keptSuffix}` } }, source: "fetch-event" },
     { condition: { requestMode: "cors" }, source: "network" },
     { condition: { requestMode: "no-cors" }, source: "network" },
   ];
@@ -49,7 +49,7 @@ self.onfetch = (event) => {
   if (request.method !== "GET" || !request.url.startsWith(`${root}/`)) return;
   const path = new URL(request.url).pathname.slice(subPath.length);
   if (path.startsWith("/play/files/")) {
-    if (request.url.endsWith(keptMark)) event.respondWith(file(request.url.slice(0, -keptMark.length)));
+    if (request.url.endsWith(keptSuffix)) event.respondWith(file(request.url.slice(0, -keptSuffix.length)));
   } else if (request.mode === "navigate" && entrances.test(path)) {
     event.respondWith(open(request, path));
   }
@@ -60,7 +60,7 @@ const kept = (url: string) =>
 
 async function file(url: string) {
   const response = (await kept(url)) ?? (await fetch(url));
-  // A new response has the request's URL, from which main.js takes the mark for the other files.
+  // A new response has the request's URL, from which main.js takes the suffix for the other files.
   return new Response(response.body, response);
 }
 
@@ -79,7 +79,7 @@ async function open(request: Request, path: string): Promise<Response> {
   const page = dead && (await kept(home));
   if (!page) return coming;
   controller.abort(); // The browser's cache would make the next visit wait for this request.
-  if (isPage) return new Response((await page.text()).replace(/\.(js|css)\?v=\w+/g, `$&${keptMark}`), page);
+  if (isPage) return new Response((await page.text()).replace(/\.(js|css)\?v=\w+/g, `$&${keptSuffix}`), page);
   // The edge would redirect in the same way.
   redirected = performance.now();
   const code = path.split("/")[2];

@@ -40,7 +40,7 @@ export function length(seconds: number): string {
 export const seasonName = (season = 0) => (season ? t("series.season", { season }) : t("series.specials"));
 
 /** Returns where an episode stands in its series, such as "S1 E2". */
-export function placeOf({ season, episode }: { season?: number; episode?: number }): string {
+export function episodeLabel({ season, episode }: { season?: number; episode?: number }): string {
   const part = season ? t("series.seasonShort", { season }) : t("series.special");
   return episode ? `${part} ${t("series.episodeShort", { episode })}` : part;
 }

@@ -16,10 +16,10 @@ export function markOf({ event }: Entry): string | undefined {
 /** Returns the programme that stands for a channel: the one that is on, or that with which its event will start. */
 export const programmeOf = ({ event, now, next }: Entry) => (event?.state === "upcoming" ? next : now);
 
-/** Returns the title of a programme with its sub-title, for a place that has one line. */
+/** Returns the title of a programme with its sub-title, for a view that has one line. */
 export const fullTitle = ({ title, subtitle }: Programme) => (subtitle ? `${title}: ${subtitle}` : title);
 
-/** Returns the title and the sub-title of a programme or a recording, for a place that shows them apart. */
+/** Returns the title and the sub-title of a programme or a recording, for a view that shows them apart. */
 export function namesOf({ title, subtitle }: { title: string; subtitle?: string }): [string, string | undefined] {
   const ending = `: ${subtitle}`;
   return [subtitle && title.endsWith(ending) ? title.slice(0, -ending.length) : title, subtitle];

@@ -5,7 +5,7 @@ import { favourites } from "../../memory/memory.ts";
 import { copyIsRecent } from "../../memory/sync.ts";
 import { type Entry, endpoint, useAPI } from "../../service/api.ts";
 import { pageURL } from "../../service/link.ts";
-import { placeOf } from "../../texts/format.ts";
+import { episodeLabel } from "../../texts/format.ts";
 import { namesOf, programmeOf } from "../../texts/programmes.ts";
 import { t } from "../../texts/texts.ts";
 import { useContinuing } from "../remembered/continuing.ts";
@@ -74,7 +74,7 @@ function Featured({ why, entry }: { why: string; entry: Entry }) {
   const programme = programmeOf(entry);
   const [title, subtitle] = namesOf(programme ?? entry);
   const facts = series
-    ? [placeOf(entry), entry.title]
+    ? [episodeLabel(entry), entry.title]
     : [...factsOf(entry), programme && timesOf(programme), kind !== "live" && entry.genres?.[0]];
   return (
     <Hero entry={entry}>

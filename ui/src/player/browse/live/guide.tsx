@@ -111,7 +111,7 @@ function Ruler({
   present: number;
   shift: (by: number) => void;
 }) {
-  const marks = Array.from({ length: (to - from) / halfHour }, (_, i) => from + i * halfHour);
+  const ticks = Array.from({ length: (to - from) / halfHour }, (_, i) => from + i * halfHour);
   return (
     <div class="epg-ruler epg-row lrud-ignore">
       <div>
@@ -121,9 +121,9 @@ function Ruler({
         </button>
       </div>
       <div class="epg-slots">
-        {marks.map((mark) => (
-          <small key={mark - from} style={spanStyle({ from: mark, to: mark + halfHour }, from, to)}>
-            {clock(1000 * mark)}
+        {ticks.map((tick) => (
+          <small key={tick - from} style={spanStyle({ from: tick, to: tick + halfHour }, from, to)}>
+            {clock(1000 * tick)}
           </small>
         ))}
         {present > from && <span class="elapsed" style={spanStyle({ from, to: Math.min(to, present) }, from, to)} />}

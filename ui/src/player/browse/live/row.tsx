@@ -12,7 +12,7 @@ import { type Slot, slotsOf } from "./slots.ts";
 
 export type Row = Schema<"GridRow">;
 
-/** Returns the style that puts a span of time at its place in a window. */
+/** Returns the style that puts a span of time at its position in a window. */
 export function spanStyle(span: { from: number; to: number }, from: number, to: number) {
   const percent = (seconds: number) => `${(100 * seconds) / (to - from)}%`;
   return { [rightToLeft ? "right" : "left"]: percent(span.from - from), width: percent(span.to - span.from) };
@@ -81,7 +81,7 @@ interface SlotProps extends Slot<Programme> {
   state: string;
 }
 
-/** When the window moves, most slots only change their place. */
+/** When the window moves, most slots only change their position. */
 function SlotLink({ channel, from, to, style, state, ...slot }: SlotProps) {
   const programme = useStable(slot.programme);
   const href = useMemo(() => (programme ? programmeURL(channel, programme) : playURL(channel)), [channel, programme]);

@@ -32,8 +32,8 @@ import { Library } from "../videos/library.tsx";
 import { useCookie } from "./cookie.ts";
 import { Dial } from "./dial.tsx";
 import { ConfirmExit, useExit } from "./exit.tsx";
+import { useRestoredFocus } from "./focus.ts";
 import { Header } from "./header.tsx";
-import { useKeptPlace } from "./place.ts";
 import { Prefetch } from "./prefetch.ts";
 import { useRemoteControl } from "./remote.ts";
 
@@ -95,7 +95,7 @@ function onlyChannel({ counts, only_free, on_now }: Schema<"Home">) {
 
 function Shell({ counts, children }: { counts?: Schema<"Counts">; children: ComponentChildren }) {
   useRemoteControl();
-  useKeptPlace();
+  useRestoredFocus();
   return (
     <div class="app">
       <Header counts={counts} />

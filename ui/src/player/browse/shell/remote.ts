@@ -6,8 +6,8 @@ import { back, navigate } from "../../page/router.ts";
 import { focus, moveFocus } from "../../remote/focus.ts";
 import { type Direction, isDirection, type Key, keyOf } from "../../remote/keys.ts";
 import { currentView, playURL, viewURL } from "../urls.ts";
+import { firstControl } from "./focus.ts";
 import { neighbour } from "./neighbour.ts";
-import { firstControl } from "./place.ts";
 
 /** Calls a function for each key that nothing else has used. It returns whether it has used the key. */
 export function useKeys(use: (key: Key, target: HTMLElement) => boolean, { first = false } = {}) {

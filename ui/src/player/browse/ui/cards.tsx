@@ -6,7 +6,7 @@ import { Icon } from "../../../design/icons.tsx";
 import { viewingOf } from "../../memory/memory.ts";
 import { type Entry, idOf, type Programme } from "../../service/api.ts";
 import { now } from "../../service/service.ts";
-import { clock, day, length, placeOf } from "../../texts/format.ts";
+import { clock, day, episodeLabel, length } from "../../texts/format.ts";
 import { markOf, namesOf, programmeOf } from "../../texts/programmes.ts";
 import { t } from "../../texts/texts.ts";
 import type { Replay } from "../remembered/replays.ts";
@@ -30,7 +30,7 @@ export function factsOf(entry: Entry & Partial<Replay>): Fact[] {
     const channel = programme && programme.title !== entry.title && entry.title;
     return [entry.number, channel, programme?.categories?.[0] ?? (!channel && entry.genres?.[0])];
   }
-  if (entry.series) return [entry.series_title, placeOf(entry)];
+  if (entry.series) return [entry.series_title, episodeLabel(entry)];
   const extent = entry.episodes
     ? t("series.episodes", { count: entry.episodes })
     : entry.duration && length(entry.duration);

@@ -6,7 +6,7 @@ import { type Item, isFavourite, placeOn, setFavourite, viewingOf } from "../../
 import { replayOf } from "../../memory/replays.ts";
 import { type Entry, imageURL, type Programme } from "../../service/api.ts";
 import { now } from "../../service/service.ts";
-import { placeOf } from "../../texts/format.ts";
+import { episodeLabel } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { playURL } from "../urls.ts";
 import { Mark, Progress } from "./cards.tsx";
@@ -77,7 +77,7 @@ export function Play({ entry }: { entry: Entry }) {
   return (
     <a id={plays ? "play" : "event"} class="button primary" href={playURL(entry)} data-first>
       <Icon name={plays ? "play" : state === "upcoming" ? "clock" : "info"} />
-      {verbOf(entry)} {entry.series && placeOf(entry)}
+      {verbOf(entry)} {entry.series && episodeLabel(entry)}
     </a>
   );
 }

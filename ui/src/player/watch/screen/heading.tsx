@@ -6,7 +6,7 @@ import { back } from "../../page/router.ts";
 import { endpoint, imageURL, type Programme, useAPI } from "../../service/api.ts";
 import { pageURL } from "../../service/link.ts";
 import { now } from "../../service/service.ts";
-import { clock, day, placeOf } from "../../texts/format.ts";
+import { clock, day, episodeLabel } from "../../texts/format.ts";
 import { fullTitle } from "../../texts/programmes.ts";
 import { rightToLeft, t } from "../../texts/texts.ts";
 import { roundDown } from "../timeshift.ts";
@@ -37,7 +37,7 @@ export function Heading({ hasMore, ...showing }: Showing & { hasMore: boolean })
         )}
         {entry?.series && (
           <p>
-            <bdi>{entry.series_title}</bdi> · {placeOf(entry)}
+            <bdi>{entry.series_title}</bdi> · {episodeLabel(entry)}
           </p>
         )}
         {kind === "live" && <Programmes key={name} {...showing} />}

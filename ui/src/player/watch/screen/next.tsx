@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { back, depth } from "../../page/router.ts";
-import { placeOf } from "../../texts/format.ts";
+import { episodeLabel } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { usePolled } from "./polled.ts";
 import type { Showing } from "./showing.ts";
@@ -36,7 +36,7 @@ export function UpNext({ kind, name, entry, past, media }: Showing) {
     <section class="up-next" aria-label={t("screen.nextEpisode")} {...{ noautohide: "" }}>
       <small>{t("screen.nextIn", { seconds })}</small>
       <h2>
-        {placeOf(next)} · <bdi>{next.title}</bdi>
+        {episodeLabel(next)} · <bdi>{next.title}</bdi>
       </h2>
       <button type="button" class="primary" ref={takeFocus} onClick={() => switchTo(next)}>
         {t("screen.playNow")}

@@ -7,12 +7,12 @@ import type { WeirVideo } from "../video.ts";
  */
 export function useFadingUnderPointer(media: WeirVideo) {
   useEffect(() => {
-    const passOn = (move: PointerEvent) => {
+    const forward = (move: PointerEvent) => {
       if (move.pointerType !== "mouse") return;
       move.stopPropagation();
       media.dispatchEvent(new PointerEvent(move.type, move));
     };
-    media.nativeEl.addEventListener("pointermove", passOn);
-    return () => media.nativeEl.removeEventListener("pointermove", passOn);
+    media.nativeEl.addEventListener("pointermove", forward);
+    return () => media.nativeEl.removeEventListener("pointermove", forward);
   }, [media]);
 }

@@ -3,15 +3,15 @@
 import { useLayoutEffect } from "preact/hooks";
 import { depth, route } from "../../page/router.ts";
 
-interface Place {
+interface ViewState {
   url: string;
   top: number;
   /** The id of the element with the focus. */
   id?: string;
 }
 
-/** The places of the history's entries, by depth. */
-const places: Place[] = [];
+/** The states of the history's entries, by depth. */
+const states: ViewState[] = [];
 
 /** A hasty OK on Home should play, and not lead to the shop. */
 const controls = 'main a:not([tabindex="-1"]):not(#renew), main button, main input';
@@ -23,17 +23,17 @@ export function firstControl(): HTMLElement | undefined {
   return onScreen("main [data-first]") ?? onScreen("main [aria-current]") ?? onScreen(controls);
 }
 
-export function useKeptPlace() {
+export function useRestoredFocus() {
   const url = route.value.href;
   useLayoutEffect(() => {
     history.scrollRestoration = "manual";
     const at = depth();
-    const last = places[at];
-    places.length = at + 1;
-    // Content arrives in steps, so the place is sought after each, until the viewer acts.
+    const last = states[at];
+    states.length = at + 1;
+    // Content arrives in steps, so the state is sought after each, until the viewer acts.
     let sought = last?.url === url ? last : undefined;
     if (!last) scrollTo(0, 0);
-    places[at] = sought ?? { url, top: scrollY };
+    states[at] = sought ?? { url, top: scrollY };
 
     const settle = () => {
       if (sought) scrollTo(0, sought.top);
@@ -48,7 +48,7 @@ export function useKeptPlace() {
     };
     const note = ({ target }: Event) => {
       sought = undefined;
-      places[at] = { url, top: scrollY, id: target instanceof Element ? target.closest("[id]")?.id : undefined };
+      states[at] = { url, top: scrollY, id: target instanceof Element ? target.closest("[id]")?.id : undefined };
     };
     const observer = new MutationObserver(settle);
     observer.observe(document.body, { childList: true, subtree: true });
