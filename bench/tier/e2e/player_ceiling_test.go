@@ -15,16 +15,27 @@ import (
 // A viewer's picture follows the operator's cap down and up without a new load, also if they have chosen a quality.
 func TestTheAppFollowsACeiling(t *testing.T) {
 	story(t, tier.App, tier.Timing)
-	if tier.Timed() { // on a busy machine the encoder falls behind, and a player that stalls does not rise
-		t.Run("channel", func(t *testing.T) {
-			h := keyedHouse(t, "none", `news: {input: ["test:320x180@10"], ladder: [180p, 90p]}`)
-			h.awaitListed("news", 3)
-			followCeiling(t, h, "live/news", "caps: ['news:90p']")
-		})
-	}
+	t.Run("channel", func(t *testing.T) {
+		followCeiling(t, houseWithRelay(t), "live/news", "caps: ['news:90p']")
+	})
 	t.Run("video", func(t *testing.T) {
 		followCeiling(t, houseWithFilm(t), "vod/film", "max_height: 90p")
 	})
+}
+
+// houseWithRelay has the channel news, of low latency in 180p and 90p. Its video is encoded beforehand, and is pushed by
+// the clock. An encoder would fall behind on a busy machine, and a player that keeps stalling does not rise.
+func houseWithRelay(t *testing.T) *house {
+	t.Helper()
+	h := keyedHouse(t, "none")
+	file := filepath.Join(h.dir, "news.mp4")
+	plays(t, launch(t, "ffmpeg making a file", smokeFFmpeg("-f lavfi -i testsrc2=s=320x180:r=10:d=10 -map 0 -map 0 -s:v:1 160x90 "+
+		"-b:v:0 200k -b:v:1 60k -pix_fmt yuv420p -preset ultrafast -g 20", file)), smokeBound, true)
+	launch(t, "ffmpeg pushing news", smokeFFmpeg("-re -stream_loop -1 -i "+file+" -re -f lavfi -i "+smokeAudio+" -map 0 -map 1 -c:v copy -c:a aac -b:a 32k "+
+		"-f dash -streaming 1 -ldash 1 -seg_duration 2 -frag_type duration -frag_duration 0.5 -use_template 1 -use_timeline 0 -hls_playlist 1 -window_size 10",
+		"-adaptation_sets", "id=0,streams=v id=1,streams=a", "-method", "PUT", h.ingest+"/ingest/k/"+publishKey+"/news/x.mpd"))
+	h.awaitListed("news", 3)
+	return h
 }
 
 // houseWithFilm has the video film, of 400 s in 180p and 90p.
