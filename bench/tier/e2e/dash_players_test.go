@@ -13,7 +13,6 @@ import (
 
 	"weir/bench/load/swarm"
 	"weir/bench/tier"
-	"weir/playlist"
 )
 
 // keyPeriod is how often the keys of a keyedHouse rotate.
@@ -119,18 +118,10 @@ func TestPlayersWatchLiveCatchUpAndAVideo(t *testing.T) {
 			}
 
 			from := time.Now().Add(-4 * time.Second)
-			if slices.Contains(seatings, shakaOnHLS) {
-				from = h.evenSegment("news")
-			}
 			for i := range live {
 				live[i].restarts = true
 			}
 			h.operate("channel", "stop", "news")
-			held := 0                                  // frames for which the fill holds one picture, at most
-			if slices.Contains(seatings, shakaOnHLS) { // it reports no end of a span whose dates took steps, so no media may repeat
-				time.Sleep(3 * time.Second)
-				held = 2 * smokeRate
-			}
 			h.operate("channel", "start", "news")
 			h.eventually(smokeBound, "the restart", func() error {
 				if h.metric("origin", "weir_origin_segments_filled_total") == 0 {
@@ -160,12 +151,16 @@ func TestPlayersWatchLiveCatchUpAndAVideo(t *testing.T) {
 					frames += int(s.Duration.Seconds() * smokeRate)
 				}
 			}
-			recorded := j.playAll(h.link(span), seatings)
+			onSpan := slices.Clone(seatings)
+			if i := slices.Index(onSpan, shakaOnHLS); i >= 0 {
+				onSpan[i].settings = shakaForSpans // see TestShakaEndsASpanInHLSOnlyIfItIgnoresUnevenDates
+			}
+			recorded := j.playAll(h.link(span), onSpan)
 			for _, p := range recorded {
 				ask[int](p, "video.defaultPlaybackRate = video.playbackRate = 2")
 			}
 			for _, p := range recorded {
-				p.seesAll(frames - held - smokeRate) // players cut what overlaps at a discontinuity
+				p.seesAll(frames - smokeRate) // players cut what overlaps at a discontinuity
 			}
 			sent, published := h.metric("origin", `weir_origin_answers_total{code_class="2xx",kind="segment"}`), h.metric("origin", "weir_origin_segments_total")
 			if scheme == "cbcs-cenc" { // each format has its own
@@ -184,30 +179,6 @@ func TestPlayersWatchLiveCatchUpAndAVideo(t *testing.T) {
 			}
 		})
 	}
-}
-
-// evenSegment returns a whole second within the newest segment of a channel whose video and audio start together. Shaka
-// reports the end of a span in HLS only if the shorter of its playlists does not start later.
-func (h *house) evenSegment(channel string) (within time.Time) {
-	h.t.Helper()
-	h.eventually(smokeBound, "a segment whose video and audio start together", func() error {
-		video, err := h.media(h.link("/live/"+channel+"/"), "90p/index.m3u8")
-		if err != nil {
-			return err
-		}
-		audio, err := h.media(h.link("/live/"+channel+"/"), "audio/index.m3u8")
-		if err != nil {
-			return err
-		}
-		for _, v := range slices.Backward(video.Segments) {
-			if slices.ContainsFunc(audio.Segments, func(a playlist.Segment) bool { return a.ProgramDateTime.Equal(v.ProgramDateTime) }) {
-				within = v.ProgramDateTime.Add(time.Second).Truncate(time.Second)
-				return nil
-			}
-		}
-		return errNotYet
-	})
-	return within
 }
 
 // hls.js and Shaka play the parts of encrypted channels, across a rotation of the keys.
