@@ -13,6 +13,7 @@ import (
 	"weir/encoder/input"
 	"weir/encoder/internal/hlsinput"
 	"weir/internal/format/mpegts"
+	"weir/internal/format/textfile"
 )
 
 // sniffLength is how much of a response tells what it is.
@@ -59,7 +60,7 @@ func (r *reading) readHTTP(ctx context.Context) error {
 	receive := func(to *receiver) error { return r.in.Explain(to.copyFrom(ctx, body)) }
 	finite := resp.ContentLength >= 0
 	f.memory.noteResponse(finite)
-	switch text := bytes.TrimLeft(head, "\xef\xbb\xbf \t\r\n"); {
+	switch text := bytes.TrimSpace(textfile.UTF8(head)); {
 	case hlsinput.Detect(head):
 		resp.Body = struct {
 			io.Reader

@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/term"
 
-	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 )
 
@@ -148,7 +147,7 @@ func readNewPassword(e env) (string, error) {
 	if len(text) == 0 {
 		return "", usageError{errors.New("standard input has no password: run this on a terminal, or add < FILE")}
 	}
-	return string(textfile.UTF8(text)), nil
+	return secretText(text)
 }
 
 // askNewPassword asks twice, without an echo. In raw mode Ctrl-C is an error and no signal, so the echo is always restored.

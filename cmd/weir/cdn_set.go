@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"weir/edge/cdn/signature"
 	"weir/internal/format/textfile"
@@ -125,6 +126,8 @@ func (c *cdnSetCmd) readKey(e env) (string, error) {
 		return "", err
 	case len(text) > maxKeyFile:
 		return "", errors.New("it is too large for a key")
+	case !utf8.ValidString(key):
+		return "", errors.New("it is not UTF-8: save it as that")
 	case key == "":
 		return "", errors.New("it is empty")
 	}

@@ -8,8 +8,11 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/term"
+
+	"weir/internal/format/textfile"
 )
 
 // fromInput stands for a line of standard input, as an argument or behind its first =. Arguments show in ps and in the
@@ -40,13 +43,26 @@ func withSecrets(e env, args []string) ([]string, error) {
 	return args, nil
 }
 
+// secretText decodes a password or a key from standard input. It refuses other encodings than Unicode: a guess could
+// change the secret, and JSON would replace its bytes.
+func secretText(input []byte) (string, error) {
+	text := textfile.UTF8(input)
+	if !utf8.Valid(text) {
+		return "", usageError{errors.New("standard input is not UTF-8: save the file as UTF-8")}
+	}
+	return string(text), nil
+}
+
 // readSecretLine reads one line and no more, on a terminal without an echo.
 func readSecretLine(e env) (line string, err error) {
 	in, isFile := e.in.(*os.File)
 	if !isFile || !term.IsTerminal(int(in.Fd())) {
 		lines := bufio.NewScanner(bytewise{e.in})
 		lines.Scan()
-		return lines.Text(), lines.Err()
+		if err := lines.Err(); err != nil {
+			return "", err
+		}
+		return secretText(lines.Bytes())
 	}
 	before, err := term.MakeRaw(int(in.Fd())) // so Ctrl-C is an error and no signal, and the echo is always restored
 	if err != nil {

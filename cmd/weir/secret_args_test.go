@@ -18,3 +18,13 @@ func TestASecretArgumentComesFromStandardInput(t *testing.T) {
 		t.Error("without a line, the key would be removed")
 	}
 }
+
+// A password in Windows-1252 would reach the node with other letters than it has.
+func TestASecretInAnotherEncodingIsRefused(t *testing.T) {
+	if _, err := readNewPassword(env{in: strings.NewReader("gr\xfc\xdfe aus k\xf6ln\n")}); err == nil || !strings.Contains(err.Error(), "not UTF-8") {
+		t.Error(err)
+	}
+	if line, err := readSecretLine(env{in: strings.NewReader("\uFEFFgrüße\r\n")}); err != nil || line != "grüße" {
+		t.Errorf("%q, %v", line, err)
+	}
+}

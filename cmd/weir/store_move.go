@@ -90,7 +90,9 @@ func (c *storeMoveCmd) moveService(ctx context.Context, e env) error {
 		if err != nil {
 			return fmt.Errorf("--database: read standard input: %w", err)
 		}
-		asked.Database = string(text)
+		if asked.Database, err = secretText(text); err != nil {
+			return fmt.Errorf("--database: %w", err)
+		}
 	}
 	return callAPI(&c.operatorFlags, e, func(client *api.Client) (api.StoreMove, error) {
 		move, err := client.MoveStore(ctx, asked)

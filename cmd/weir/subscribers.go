@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"weir/internal/format/duration"
-	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 	"weir/origin/subscribers"
 )
@@ -159,7 +158,11 @@ func (f *subscriberFlags) request(e env) (api.SubscriberRequest, error) {
 	}
 	if f.PasswordStdin {
 		text, err := io.ReadAll(io.LimitReader(e.in, 4<<10))
-		r.Password = new(strings.TrimRight(string(textfile.UTF8(text)), "\r\n"))
+		if err != nil {
+			return r, err
+		}
+		password, err := secretText(text)
+		r.Password = new(strings.TrimRight(password, "\r\n"))
 		return r, err
 	}
 	return r, nil

@@ -17,6 +17,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"weir/internal/format/textfile"
 )
 
 const (
@@ -201,7 +203,7 @@ func (g *gateway) forward(w http.ResponseWriter, r *http.Request) error {
 
 // isManifest reports whether the start of a body is that of an HLS playlist or an MPD.
 func isManifest(start []byte) bool {
-	start = bytes.TrimLeft(start, "\xef\xbb\xbf \t\r\n")
+	start = bytes.TrimSpace(textfile.UTF8(start))
 	return bytes.HasPrefix(start, []byte("#EXTM3U")) || bytes.HasPrefix(start, []byte("<")) && bytes.Contains(start, []byte("MPD"))
 }
 

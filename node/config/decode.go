@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -67,6 +68,13 @@ var (
 // syntax reports a text that is not YAML, with the parser's line put right:
 // of errors of structure it counts from 0, and of unknown anchors not at all.
 func (s *source) syntax(text []byte, err error) {
+	for i, line := range strings.Split(string(text), "\n") {
+		if !utf8.ValidString(line) { // a guess could change a secret
+			s.broken = true
+			s.badAt(i+1, "", "this line is not UTF-8: save the file as UTF-8")
+			return
+		}
+	}
 	msg := err.Error()
 	m := yamlLine.FindStringSubmatch(msg)
 	line := 0

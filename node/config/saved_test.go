@@ -123,6 +123,14 @@ func TestSecretsThatAreNoText(t *testing.T) {
 	}
 }
 
+// A config may hold secrets, so its encoding is not guessed.
+func TestAConfigInAnotherEncodingIsRefusedWithItsLine(t *testing.T) {
+	dir := write(t, "edge.yaml", "origins: [http://o:1]\n# M\xfcnchen\n")
+	if _, _, err := LoadEdge(filepath.Join(dir, "edge.yaml")); err == nil || !strings.Contains(err.Error(), ":2: this line is not UTF-8") {
+		t.Error(err)
+	}
+}
+
 // Booleans are what people type, where one is wanted; elsewhere these words are text.
 func TestBooleansAsPeopleWriteThem(t *testing.T) {
 	f := func(text string, want bool) {

@@ -58,6 +58,11 @@ func TestListsAsProvidersWriteThem(t *testing.T) {
 }
 
 func TestListsAsEditorsSaveThem(t *testing.T) {
+	for saved, want := range map[string]string{"\xd0\xee\xf1\xf1\xe8\xff 1": "Россия 1", "E\xf0itim": "Eğitim"} { // Windows-1251 and 1254
+		if got := described(t, "#EXTINF:-1,"+saved+"\nhttp://h/1\n"); got != want+" [] 0 http://h/1" {
+			t.Errorf("%s is read as %s", want, got)
+		}
+	}
 	const list = "#EXTINF:-1,Télé\nhttp://h/1\n"
 	wide := "\xff\xfe"
 	for _, u := range utf16.Encode([]rune(list)) {

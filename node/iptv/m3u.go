@@ -15,9 +15,6 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding/charmap"
 
 	"weir/encoder/input"
 	"weir/internal/format/textfile"
@@ -40,8 +37,8 @@ func Parse(text []byte) ([]Entry, error) {
 	var guides []string
 	seen := map[[2]string]int{}
 	isList := false
-	for line := range strings.FieldsFuncSeq(string(textfile.UTF8(text)), func(r rune) bool { return r == '\n' || r == '\r' }) {
-		line = strings.TrimSpace(asUTF8(line))
+	for line := range strings.FieldsFuncSeq(string(textfile.Decode(text, textfile.Options{})), func(r rune) bool { return r == '\n' || r == '\r' }) {
+		line = strings.TrimSpace(line)
 		tag, value, _ := strings.Cut(line, ":")
 		tag = strings.ToUpper(tag)
 		switch {
@@ -90,14 +87,6 @@ func Parse(text []byte) ([]Entry, error) {
 		all[i].guides = guides
 	}
 	return all, nil
-}
-
-// asUTF8 reads a line that is not UTF-8 as Windows-1252, which includes Latin-1. Joined lists have both.
-func asUTF8(line string) string {
-	if !utf8.ValidString(line) {
-		line, _ = charmap.Windows1252.NewDecoder().String(line) // every byte has a character
-	}
-	return line
 }
 
 // pending is what the lines in front of a URL say.

@@ -145,7 +145,7 @@ func (l Login) request(ctx context.Context, action string, limit int, into any) 
 		return l.failed(err)
 	case action == "" && string(text) == "[]":
 		return l.failed(errRefused)
-	case json.Unmarshal(textfile.UTF8(text), into) != nil: // its error would quote the response
+	case json.Unmarshal(textfile.Decode(text, textfile.Options{}), into) != nil: // its error would quote the response
 		return l.failed(errors.New("the response of player_api.php is not that of the Xtream Codes API"))
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/internal/storage/records/postgres"
@@ -78,7 +79,7 @@ func (m *Mover) url() string {
 // Move copies the records into a database, and makes that the service's. If the origin uses it already, Move only
 // changes the URL.
 func (m *Mover) Move(ctx context.Context, url string) error {
-	url = strings.TrimSpace(strings.TrimPrefix(url, "\ufeff"))
+	url = strings.TrimSpace(string(textfile.UTF8([]byte(url))))
 	if err := checkURL(url); err != nil {
 		return api.About("database", api.BadRequest("database: %w", err))
 	}

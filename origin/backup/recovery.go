@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"filippo.io/age"
+
+	"weir/internal/format/textfile"
 )
 
 // The layout of a file in age's format (https://age-encryption.org/v1).
@@ -42,7 +44,7 @@ func ReadRecoveryKey(name string) (RecoveryKey, error) {
 	if err != nil {
 		return RecoveryKey{}, err
 	}
-	for word := range strings.FieldsSeq(string(text)) { // a password manager may have joined the lines
+	for word := range strings.FieldsSeq(string(textfile.UTF8(text))) { // a password manager may have joined the lines
 		if identity, err := age.ParseX25519Identity(word); err == nil {
 			return RecoveryKey{identity}, nil
 		}

@@ -65,6 +65,19 @@ func TestAFileIsReadAsSpreadsheetsAndOtherSystemsSaveIt(t *testing.T) {
 	}
 }
 
+// No guess changes a password, however late its accent comes, and whatever language the other cells suggest.
+func TestAPasswordInWindows1252StaysWhatItWas(t *testing.T) {
+	r := start(t)
+	file := "name,password,note\n"
+	for i := range 500 {
+		file += fmt.Sprintf("user%d,password%d,\n", i, i)
+	}
+	got, err := r.load(file + "ann,\xe4\xf6\xfc\xdf\xe4\xf6\xfc\xdf,\n")
+	if err != nil || !r.logsIn("ann", "äöüßäöüß") || !strings.Contains(fmt.Sprint(got.Warnings), "Windows-1252") {
+		t.Errorf("%v, %v", got.Warnings, err)
+	}
+}
+
 func TestDatesAreReadOrRefused(t *testing.T) {
 	const day, six = "2030-02-01T23:59:59Z", "2030-02-01T18:00:00Z"
 	for _, c := range []struct {

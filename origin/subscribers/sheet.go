@@ -12,8 +12,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
-
 	"weir/internal/format/textfile"
 )
 
@@ -139,24 +137,15 @@ func readSheet(file []byte, ignore []string) (*sheet, error) {
 	return best, best.checkHeader()
 }
 
-// asUTF8 returns a file in UTF-8 with line feeds, and whether it had lines in Windows-1252.
+// asUTF8 returns a file in UTF-8 with line feeds, and whether it had text in Windows-1252. It does not let the detector
+// guess: names are no language, and a wrong guess would change logins and passwords.
 func asUTF8(file []byte) (text []byte, legacy bool) {
 	text = textfile.UTF8(file)
 	if bytes.Count(text, []byte("\n"))*2 < bytes.Count(text, []byte("\r")) { // from a Mac
 		text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 	}
-	text = bytes.TrimSuffix(text, []byte("\x1a"))
-	if utf8.Valid(text) { // copy on Windows ends joined files so
-		return text, false
-	}
-	out := make([]byte, 0, len(text)+len(text)/8)
-	for line := range bytes.Lines(text) {
-		if !utf8.Valid(line) {
-			line, _ = charmap.Windows1252.NewDecoder().Bytes(line) // every byte has a character
-		}
-		out = append(out, line...)
-	}
-	return out, true
+	text = bytes.TrimSuffix(text, []byte("\x1a")) // copy on Windows ends joined files so
+	return textfile.Decode(text, textfile.Western), !utf8.Valid(text)
 }
 
 func (s *sheet) reader(text []byte, lazy bool) *csv.Reader {

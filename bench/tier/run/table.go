@@ -113,7 +113,7 @@ var paths = map[string][]tier.Name{
 	"internal/format/mpegts":    {encoder, origin},
 	"internal/format/plaintext": {edge, origin},
 	"internal/format/scte35":    {encoder, origin},
-	"internal/format/textfile":  {docs},
+	"internal/format/textfile":  {docs, origin, encoder},
 	"internal/format/timedtext": {origin, encoder},
 	"internal/format/useragent": {edge},
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"weir/internal/format/textfile"
 	"weir/playlist"
 )
 
@@ -20,11 +21,12 @@ const (
 
 // Detect reports whether the first KiB of a response is that of an HLS playlist. A list of channels has no tag of HLS.
 func Detect(head []byte) bool {
+	head = textfile.UTF8(head)
 	return isM3U(head) && (bytes.Contains(head, []byte("#EXT-X-")) || !bytes.Contains(head, []byte("#EXTINF"))) // comments may come first
 }
 
 func isM3U(text []byte) bool {
-	return bytes.HasPrefix(bytes.TrimLeft(text, "\ufeff \t\r\n"), []byte("#EXTM3U"))
+	return bytes.HasPrefix(bytes.TrimSpace(text), []byte("#EXTM3U"))
 }
 
 var (
@@ -36,6 +38,7 @@ var (
 // tidy leaves only what a follower needs of a playlist. Package playlist is strict, and players accept titles in
 // Latin-1, malformed dates, repeated tags and variants without a bandwidth.
 func tidy(text []byte) ([]byte, error) {
+	text = textfile.UTF8(text)
 	if !isM3U(text) {
 		return nil, errors.New("the response is no HLS playlist")
 	}
@@ -45,7 +48,7 @@ func tidy(text []byte) ([]byte, error) {
 	whole := 0 // the length of body up to its last URI
 	hasRanges := bytes.Contains(text, []byte("#EXT-X-DATERANGE")) && bytes.Contains(text, []byte("#EXTINF"))
 	for line := range strings.Lines(strings.ToValidUTF8(string(text), "\ufffd")) {
-		line = strings.Trim(line, "\ufeff\x00 \t\r\n")
+		line = strings.Trim(line, "\x00 \t\r\n")
 		tag, value, _ := strings.Cut(line, ":")
 		value = strings.TrimSpace(value)
 		switch tag {

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/internal/format/textfile"
 )
 
 const (
@@ -74,7 +76,8 @@ func Parse(file []byte, language string, frameRate float64) ([]Cue, error) {
 	if strings.HasPrefix(string(file[:min(len(file), 4)]), "\x00\x00\x01\xba") || strings.HasPrefix(string(file[:min(len(file), 3)]), "PG\x00") {
 		return nil, errors.New("it has bitmaps and no text")
 	}
-	text := strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n", "\x00", "", "\ufeff", "", "\x1a", "", "\u00a0", " ").Replace(decode(file, language))
+	file = textfile.Decode(file, textfile.Options{Language: language})
+	text := strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n", "\x00", "", "\ufeff", "", "\x1a", "", "\u00a0", " ").Replace(string(file))
 	var cues []Cue
 	for _, read := range []func(string) []Cue{readASS, readBlocks, func(s string) []Cue { return readFrames(s, frameRate) }, readSAMI, readTTML} {
 		if found := read(text); len(found) > len(cues) { // a cue may quote another format

@@ -63,7 +63,38 @@ func TestViewersReadTheWordsOfEachFormatAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestTheEncodingIsGuessedWithAndWithoutTheLanguage(t *testing.T) {
+// A few cues are enough for the detector, also where the language is unknown or is English by a muxer's default.
+func TestTheEncodingIsDetectedWithoutTheLanguage(t *testing.T) {
+	for _, c := range [][3]string{
+		{"de", "windows-1252", "Ich weiß nicht, wo die Schlüssel sind.|Wir müssen früh nach Köln fahren.|Das wäre schön, aber ich höre nichts.|Grüße an die Brüder!"},
+		{"fr", "windows-1252", "Je ne sais pas où sont les clés.|À bientôt, mon cœur.|Ça va être un très bel été.|Il est déjà parti à la gare."},
+		{"pl", "windows-1250 iso-8859-2", "Nie wiem, gdzie są moje książki.|Może już śpią i nie przyjdą na kolację.|Powiedział, że nie ma pieniędzy na podróż.|Przepraszam, ale muszę się przygotować do pracy.|Dziękuję, że się pani o mnie nie martwiła.|To się nie stanie, dopóki jesteśmy w domu."},
+		{"cs", "windows-1250 iso-8859-2", "Nevím, kde jsou moje klíče.|Proč jsi mi to neřekl, když jsme přišli domů?|Myslím, že se na to podíváme později.|Potřebuji, aby ses o něj postaral.|Je to pro nás poslední příležitost.|Přijde na nádraží a počká na ostatní."},
+		{"hu", "windows-1250", "Először a tűzről beszélünk.|Nem tudom, hogy hol van a kulcs és a pénz.|Azt mondta, hogy megvárja az első vonatot.|Ez egy nagyon szép és erős történet.|Meg kell találnunk az öreg házat az erdőben.|Szeretnék még egy kérdést feltenni az ügyről."},
+		{"tr", "windows-1254", "Yarın ışıkları açacağız, değil mi?|Anahtarların nerede olduğunu bilmiyorum.|Çocuklar için bir şey aldım."},
+		{"ru", "windows-1251 koi8-r iso-8859-5 ibm866", "Привет, как у тебя сегодня дела?|Я не знаю, что он сказал на работе.|Почему ты не пришёл домой после этого?|Нам надо поговорить о том, что произошло."},
+		{"uk", "windows-1251 koi8-u", "Ми їдемо до міста, і це є добре.|Я не знаю, що він сказав на роботі.|Чому ти не прийшов додому після того?|Нам треба поговорити про те, що сталося."},
+		{"el", "windows-1253 iso-8859-7", "Άκου, δεν ξέρω πού είναι το σπίτι.|Πρέπει να πάμε στην πόλη με το τρένο.|Αυτό είναι για τον πατέρα και τη μητέρα του."},
+		{"he", "windows-1255", "אני לא יודע איפה הבית שלך|הוא אמר את זה לכל הילדים של השכנים|אנחנו צריכים לדבר על מה שהיה שם"},
+		{"ar", "windows-1256 iso-8859-6", "لا أعرف أين هو المنزل|يجب أن نذهب إلى المدينة في الصباح|هذا هو الرجل الذي كان في السيارة"},
+		{"zh", "gbk", "我不知道你们的房子在哪里。|他说明天会来这个地方。"},
+		{"zh-Hant", "big5", "我不知道你們的房子在哪裡。|他說明天會來這個地方。"},
+		{"ja", "shift_jis euc-jp", "あなたの家がどこにあるか知りません。|明日また来てください。"},
+		{"ko", "euc-kr", "나는 당신의 집이 어디에 있는지 모릅니다.|그는 내일 다시 온다고 했습니다."},
+	} {
+		for name := range strings.FieldsSeq(c[1]) {
+			e, _ := htmlindex.Get(name)
+			file, err := e.NewEncoder().String("1\n00:00:01,000 --> 00:00:02,000\n" + strings.ReplaceAll(c[2], "|", "\n"))
+			for _, language := range []string{c[0], "", "en"} {
+				if got := shown(t, file, language); err != nil || got != "1s-2s "+c[2] {
+					t.Errorf("%s as %q: %s, %v", name, language, got, err)
+				}
+			}
+		}
+	}
+}
+
+func TestOneSentenceIsDecodedWithItsLanguage(t *testing.T) {
 	const times = "1\n00:00:01,000 --> 00:00:02,000\n"
 	for _, c := range [][3]string{
 		{"de", "windows-1252", "Grüße aus Köln"},
@@ -87,10 +118,8 @@ func TestTheEncodingIsGuessedWithAndWithoutTheLanguage(t *testing.T) {
 		for name := range strings.FieldsSeq(c[1] + " utf-8 utf-16le utf-16be") {
 			e, _ := htmlindex.Get(name)
 			file, err := e.NewEncoder().String(times + c[2])
-			for _, language := range []string{c[0], "", "en"} { // the last is wrong
-				if got := shown(t, file, language); err != nil || got != "1s-2s "+c[2] {
-					t.Errorf("%s as %q: %s, %v", name, language, got, err)
-				}
+			if got := shown(t, file, c[0]); err != nil || got != "1s-2s "+c[2] {
+				t.Errorf("%s as %q: %s, %v", name, c[0], got, err)
 			}
 		}
 	}

@@ -110,7 +110,7 @@ func (s *scanner) tag(piece []byte) {
 // cutValue cuts an attribute's value from a tag. It may lack its quotes, or have quotes within it.
 func cutValue(b []byte) (value, rest []byte, ok bool) {
 	if b[0] != '"' && b[0] != '\'' {
-		n := bytes.IndexAny(b, " \r\n>")
+		n := bytes.IndexFunc(b, func(r rune) bool { return r <= ' ' || r == '>' })
 		return b[:max(n, 0)], b[max(n, 0):], n > 0
 	}
 	for i := 1; i < len(b); i++ {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"weir/internal/format/textfile"
 )
 
 // Bounds of a source.
@@ -90,7 +92,10 @@ func read(ctx context.Context, r io.Reader, w *Wants, d Disk) (_ *reading, err e
 	if r, err = unpacked(r); err != nil {
 		return nil, err
 	}
-	if r, err = asUTF8(&limited{ctx: ctx, r: r, limit: w.Limit}); err != nil {
+	r, err = textfile.NewReader(&limited{ctx: ctx, r: r, limit: w.Limit})
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return nil, errCutShort
+	} else if err != nil {
 		return nil, err
 	}
 	p := &parser{reading: newReading(d), s: newScanner(r), wants: w, rankOf: ranks(w.Languages)}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"weir/internal/format/cmaf"
+	"weir/internal/format/textfile"
 	"weir/internal/format/timedtext"
 	"weir/internal/media"
 	"weir/internal/transport/web"
@@ -187,7 +188,7 @@ func (r reader) read(ctx context.Context, number uint64) (f media.File, text str
 	}
 	defer body.Close()
 	p, err := web.ReadAll(ctx, body, maxFile)
-	text = strings.TrimLeft(string(p), "\ufeff \t\r\n")
+	text = strings.TrimLeft(string(textfile.UTF8(p)), "\t\r\n")
 	if !strings.HasPrefix(text, "WEBVTT") {
 		text = ""
 	}

@@ -10,17 +10,15 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/cases"
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/language"
 	"golang.org/x/text/unicode/norm"
+
+	"weir/internal/format/textfile"
 )
 
-// AsText returns a name or a text as composed UTF-8. Older systems wrote Windows-1252, and macOS decomposes accents.
+// AsText returns a name as composed UTF-8. Older systems wrote Windows-1252, and macOS decomposes accents.
 func AsText(s string) string {
-	if !utf8.ValidString(s) {
-		s, _ = charmap.Windows1252.NewDecoder().String(s) // it has a letter for each byte
-	}
-	return norm.NFC.String(s)
+	return norm.NFC.String(string(textfile.Decode([]byte(s), textfile.Western)))
 }
 
 // folded returns what two spellings of a title have in common.

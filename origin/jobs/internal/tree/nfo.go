@@ -1,7 +1,6 @@
 package tree
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/xml"
 	"errors"
@@ -11,9 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
-	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/unicode/norm"
 
 	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
@@ -49,26 +47,17 @@ type NFO struct {
 	} `xml:"uniqueid"`
 }
 
-var (
-	nfoRoot  = regexp.MustCompile(`<(?:movie|tvshow|episodedetails|musicvideo)[\s>/]`)
-	declared = regexp.MustCompile(`^\s*<\?xml[^>]*\sencoding\s*=\s*["']([^"']+)`)
-)
+var nfoRoot = regexp.MustCompile(`<(?:movie|tvshow|episodedetails|musicvideo)[\s>/]`)
 
 // ParseNFO reads a file. One that only has a link, as Kodi allows, says nothing: weir requests no details from elsewhere.
 // A file with several episodes has an element for each.
 func ParseNFO(data []byte) (n NFO, err error) {
-	data = textfile.UTF8(data)
-	if m := declared.FindSubmatch(data); m != nil && !utf8.Valid(data) {
-		if e, err := htmlindex.Get(string(m[1])); err == nil && !bytes.HasPrefix(bytes.ToLower(m[1]), []byte("utf")) {
-			data, _ = e.NewDecoder().Bytes(data) // it replaces what it cannot decode
-		}
-	}
 	text := strings.Map(func(r rune) rune {
 		if r < ' ' && r != '\n' { // XML forbids most of them
 			return ' '
 		}
 		return r
-	}, AsText(string(data)))
+	}, norm.NFC.String(string(textfile.Decode(data, textfile.Options{}))))
 	m := nfoRoot.FindStringIndex(text)
 	if m == nil && strings.Contains(text, "://") && !strings.HasPrefix(strings.TrimSpace(text), "<") {
 		return n, nil
