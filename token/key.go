@@ -17,7 +17,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"weir/internal/format/textfile"
+	"weir/internal/format/pemfile"
 )
 
 // An Alg is a signature algorithm, by its name in RFC 7518 and RFC 8037.
@@ -169,7 +169,7 @@ func checkID(id string) error {
 }
 
 func (k *Key) parsePEM(text []byte) error {
-	text, err := textfile.PEM(text)
+	text, err := pemfile.Text(text)
 	if err != nil {
 		return err
 	}
@@ -178,7 +178,7 @@ func (k *Key) parsePEM(text []byte) error {
 		block, rest = pem.Decode(rest)
 	}
 	if block == nil {
-		return errors.New("what stands between the lines BEGIN and END is no base64: was it cut off?")
+		return errors.New("the file has EC PARAMETERS and no key")
 	}
 	if more, _ := pem.Decode(rest); more != nil {
 		return errors.New("more than one PEM block: a key file holds one key")

@@ -14,6 +14,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"weir/internal/format/pemfile"
 	"weir/internal/format/textfile"
 )
 
@@ -85,7 +86,7 @@ var publicText = regexp.MustCompile(`"kty"|(?i)(BEGIN|END) [A-Z0-9 ]*(PUBLIC KEY
 // isKey reports whether a secret is a key for another algorithm: its public half is public, and
 // everybody could sign with that.
 func isKey(secret []byte) bool {
-	return textfile.IsPEM(secret) || publicText.Match(secret) || bytes.HasPrefix(secret, []byte("{")) && json.Valid(secret) ||
+	return pemfile.Is(secret) || publicText.Match(secret) || bytes.HasPrefix(secret, []byte("{")) && json.Valid(secret) ||
 		isPublic(secret) || isPublic(decode64(string(bytes.Join(bytes.Fields(secret), nil)))) // PEM without its first and last line
 }
 

@@ -20,7 +20,7 @@ import (
 	"weir/bench/load/swarm"
 	"weir/internal/base/backoff"
 	"weir/internal/base/redact"
-	"weir/internal/format/textfile"
+	"weir/internal/format/pemfile"
 )
 
 type benchViewersCmd struct {
@@ -276,7 +276,7 @@ func (c *benchViewersCmd) trust() (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--ca: %w", err)
 	}
-	pem, err := textfile.PEM(text)
+	pem, err := pemfile.Text(text)
 	if err != nil {
 		return nil, fmt.Errorf("--ca: %s: %w", c.CA, err)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/oschwald/maxminddb-golang/v2"
 
+	"weir/internal/format/pemfile"
 	"weir/internal/format/textfile"
 	"weir/internal/transport/web"
 	"weir/token"
@@ -260,7 +261,7 @@ func ParseTokenKey(id, alg string, text []byte) (k token.Key, err error) {
 	algs := []token.Alg{token.Alg(alg)}
 	if alg == "" {
 		algs = []token.Alg{token.HS256}
-		if textfile.IsPEM(text) {
+		if pemfile.Is(text) {
 			algs = []token.Alg{token.ES256, token.EdDSA, token.RS256}
 		}
 	}

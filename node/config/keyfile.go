@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/format/pemfile"
 	"weir/internal/format/textfile"
 )
 
@@ -203,7 +204,7 @@ func (s *source) readPEM(key, file string, secret bool) ([]byte, bool) {
 	if !ok {
 		return nil, false
 	}
-	text, err := textfile.PEM(text)
+	text, err := pemfile.Text(text)
 	if err != nil {
 		s.badf(key, "%s: %v", file, err)
 		return nil, false

@@ -111,6 +111,7 @@ var paths = map[string][]tier.Name{
 	"internal/format/language":  {encoder},
 	"internal/format/m3u8":      {players, origin, edge},
 	"internal/format/mpegts":    {encoder, origin},
+	"internal/format/pemfile":   {docs},
 	"internal/format/plaintext": {edge, origin},
 	"internal/format/scte35":    {encoder, origin},
 	"internal/format/textfile":  {docs, origin, encoder},

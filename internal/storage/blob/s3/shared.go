@@ -17,6 +17,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"gopkg.in/ini.v1"
 
+	"weir/internal/format/pemfile"
 	"weir/internal/format/textfile"
 )
 
@@ -61,7 +62,7 @@ func (f sharedFiles) complete(o *Options) (*url.URL, error) {
 	if file := cmp.Or(f.getenv("AWS_CA_BUNDLE"), settings["ca_bundle"]); o.Roots == nil && file != "" {
 		text, err := readFile(file)
 		if err == nil {
-			text, err = textfile.PEM(text)
+			text, err = pemfile.Text(text)
 		}
 		o.Roots = x509.NewCertPool()
 		if err == nil && !o.Roots.AppendCertsFromPEM(text) {

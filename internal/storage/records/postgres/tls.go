@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"weir/internal/format/pemfile"
 )
 
 // restrictTLS applies the protocol versions and the certificate revocation lists.
@@ -77,11 +79,10 @@ func (r revocations) read(file string) error {
 	if err != nil {
 		return err
 	}
-	block, rest := pem.Decode(text)
-	if block == nil {
-		return errors.New("it is not in PEM format")
+	if text, err = pemfile.Text(text); err != nil {
+		return err
 	}
-	for ; block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		list, err := x509.ParseRevocationList(block.Bytes)
 		if err != nil {
 			return err
