@@ -6,6 +6,7 @@ package textfile
 
 import (
 	"bytes"
+	"encoding/binary"
 	"iter"
 	"regexp"
 	"strings"
@@ -91,6 +92,7 @@ func declaredIn(head []byte) string {
 type legacyDecoder struct {
 	Options
 	detector detector
+	text     []byte // of the last part, which the next one overwrites
 }
 
 // decode keeps the words that are UTF-8, because joined lists and merged EPGs have several encodings.
@@ -101,17 +103,18 @@ func (d *legacyDecoder) decode(part []byte) []byte {
 	}
 	decoder := e.NewDecoder()
 	if e != charmap.Windows1252 && !isMixed(part) {
-		text, _ := decoder.Bytes(part) // it replaces what is invalid
-		return text
+		d.text, _, _ = transform.Append(decoder, d.text[:0], part) // it replaces what is invalid
+		return d.text
 	}
-	text, done := make([]byte, 0, len(part)+len(part)/8), 0
+	text, done := d.text[:0], 0
 	for from, to := range foreignRuns(part, endsWord) {
 		if !utf8.Valid(part[from:to]) {
 			text, _, _ = transform.Append(decoder, append(text, part[done:from]...), part[from:to])
 			done = to
 		}
 	}
-	return append(text, part[done:]...)
+	d.text = append(text, part[done:]...)
+	return d.text
 }
 
 // isMixed reports whether more words are UTF-8 than chance explains. In Windows-1251, the word "Ні" is valid UTF-8.
@@ -134,6 +137,9 @@ func endsWord(c byte) bool { return c < '@' }
 func foreignRuns(text []byte, ends func(byte) bool) iter.Seq2[int, int] {
 	return func(yield func(from, to int) bool) {
 		for at := 0; at < len(text); at++ {
+			for at+8 < len(text) && binary.LittleEndian.Uint64(text[at:])&0x8080808080808080 == 0 { // most of an EPG is ASCII
+				at += 8
+			}
 			if text[at] < utf8.RuneSelf {
 				continue
 			}
