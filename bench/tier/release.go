@@ -3,17 +3,12 @@ package tier
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 )
-
-// pagesBuilds are the paths at which commits have the script that bundles their pages. The first two releases have
-// no such script.
-var pagesBuilds = []string{"ui/build", "cmd/weir/pages/build"}
 
 // Release returns the path of the weir of a version in RELEASES, or of any commit. It builds it into bin/releases of
 // this checkout unless it is there.
@@ -101,29 +96,19 @@ const PagesKey = "WEIR_TEST_PAGES"
 
 // Pages returns the directory of the pages that [Unpack] has bundled in dir.
 func Pages(dir string) (string, error) {
-	for _, script := range pagesBuilds {
-		dist := filepath.Join(dir, filepath.Dir(script), "dist")
-		if _, err := os.Stat(dist); !errors.Is(err, fs.ErrNotExist) {
-			return dist, err
-		}
-	}
-	return "", fmt.Errorf("%s has no bundled pages", dir)
+	dist := filepath.Join(dir, "ui", "dist")
+	_, err := os.Stat(dist)
+	return dist, err
 }
 
-// bundlePages runs the pages' build of the source in dir, if it has one.
+// bundlePages runs the pages' build of the source in dir.
 func bundlePages(dir string) error {
-	for _, path := range pagesBuilds {
-		script := filepath.Join(dir, path)
-		if _, err := os.Stat(script); errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		// Without npm the script succeeds, and a binary without pages would stay in bin/releases.
-		if _, err := exec.LookPath("npm"); err != nil {
-			return fmt.Errorf("%w (make deps installs it)", err)
-		}
-		if text, err := exec.Command(script).CombinedOutput(); err != nil {
-			return fmt.Errorf("%w\n%s", err, text)
-		}
+	// Without npm the script succeeds, and a binary without pages would stay in bin/releases.
+	if _, err := exec.LookPath("npm"); err != nil {
+		return fmt.Errorf("%w (make deps installs it)", err)
+	}
+	if text, err := exec.Command(filepath.Join(dir, "ui", "build")).CombinedOutput(); err != nil {
+		return fmt.Errorf("%w\n%s", err, text)
 	}
 	return nil
 }

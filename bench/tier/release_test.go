@@ -36,6 +36,7 @@ func scratchRepository(t *testing.T) (sh func(script string) string) {
 		return strings.TrimSpace(string(out))
 	}
 	sh(`git init -q -b main; tar -c -C "$0" .gitattributes deploy/package/version | tar -x
+		mkdir ui; printf '#!/bin/sh\nprintf released >"$0.out"' >ui/build; chmod +x ui/build
 		echo /bin >.gitignore; commit 2020-01-01; record 1.0.0`)
 	return sh
 }
@@ -82,24 +83,17 @@ func TestASnapshotAfterAReleaseCandidateCanBeRecorded(t *testing.T) {
 func TestAReleaseIsUnpackedWithItsOwnPages(t *testing.T) {
 	Need(t, "npm")
 	sh := scratchRepository(t)
-	if err := Unpack("1.0.0", t.TempDir()); err != nil {
-		t.Errorf("a release without a build of pages: %v", err)
+	sh("rm -r ui; commit 2020-01-02")
+	dir := t.TempDir()
+	if err := Unpack("1.0.0", dir); err != nil {
+		t.Fatal(err)
 	}
-	for version, pages := range map[string]string{"1.1.0": "cmd/weir/pages", "1.2.0": "ui"} {
-		sh("pages=" + pages + " version=" + version + `
-			mkdir -p $pages; printf '#!/bin/sh\nprintf %s >"$0.out"' $version >$pages/build; chmod +x $pages/build
-			commit 2020-01-02; record $version; rm -r $pages; commit 2020-01-03`)
-		dir := t.TempDir()
-		if err := Unpack(version, dir); err != nil {
-			t.Fatal(err)
-		}
-		if got, err := os.ReadFile(filepath.Join(dir, pages, "build.out")); string(got) != version {
-			t.Errorf("release %s has the pages %q (%v)", version, got, err)
-		}
+	if got, err := os.ReadFile(filepath.Join(dir, "ui", "build.out")); string(got) != "released" {
+		t.Errorf("the release has the pages %q (%v)", got, err)
 	}
 }
 
-// make upgrade REF=main must not get the binary of a commit that main has left.
+// A test must not get the binary of a commit that main has left.
 func TestBinariesAreCachedByTheirCommit(t *testing.T) {
 	sh := scratchRepository(t)
 	commit := sh("git rev-parse HEAD")
@@ -120,6 +114,7 @@ func TestBinariesAreCachedByTheirCommit(t *testing.T) {
 
 // A build takes minutes, and the upgrade tests all start with the last release.
 func TestTestsThatStartTogetherBuildAReleaseOnce(t *testing.T) {
+	Need(t, "npm")
 	sh := scratchRepository(t)
 	bin := sh(`mkdir bin; cd bin; pwd
 		printf '#!/bin/sh\necho built >>"$0.log"; sleep 0.2; touch "$3"' >go; chmod +x go`)

@@ -48,14 +48,10 @@ func writeEdge(t *testing.T, weir, dir string) any {
 			n.serves(object, "old")
 		}
 	}
-	var notes edgeNotes
-	counts := offers(weir, "viewers", "--days")
-	if counts {
-		n.until("the totals of the day", func() bool {
-			n.serves(cachedObjects[0], "old")
-			return slices.ContainsFunc(n.days(""), func(d api.ViewerDay) bool { return d.Peak > 0 && d.Bytes > 0 })
-		})
-	}
+	n.until("the totals of the day", func() bool {
+		n.serves(cachedObjects[0], "old")
+		return slices.ContainsFunc(n.days(""), func(d api.ViewerDay) bool { return d.Peak > 0 && d.Bytes > 0 })
+	})
 	n.end(syscall.SIGTERM) // the purge has to reach an object that is on the disk
 	n.startAs(weir)
 	n.ready()
@@ -66,14 +62,14 @@ func writeEdge(t *testing.T, weir, dir string) any {
 	}
 	n.command("purge", "prefix", filepath.Dir(purgedObject)+"/")
 	n.keep(dir)
-	if counts { // the edge has added to the totals as it stopped
-		n.startAs(weir)
-		n.ready()
-		n.until("the saved totals", func() bool {
-			notes.Days = n.days("")
-			return len(notes.Days) > 0
-		})
-	}
+
+	n.startAs(weir) // the edge has added to the totals as it stopped
+	n.ready()
+	var notes edgeNotes
+	n.until("the saved totals", func() bool {
+		notes.Days = n.days("")
+		return len(notes.Days) > 0
+	})
 	return notes
 }
 

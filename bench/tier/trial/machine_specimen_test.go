@@ -54,14 +54,12 @@ func writeMachine(t *testing.T, weir, dir string) any {
 	var ann api.Subscriber
 	m.must(json.Unmarshal(admin.expect("PUT /subscribers/ann", `{"password": "correct-horse", "packages": ["basic"]}`, `{}`), &ann))
 
-	if offers(weir, "secret", "secret replace") { // the links then depend on the ledger of secrets
-		m.run(weir, "secret", "replace", "links", "--yes")
-	}
+	m.run(weir, "secret", "replace", "links", "--yes") // the links then depend on the ledger of secrets
 	link, revoked := admin.makeLink(), admin.makeLink()
 	_, err := admin.send("DELETE /links/"+revoked.ID, "")
 	m.must(err)
 	notes := machineNotes{StreamKey: publisher.Secret, Subscriber: m.pathOf(ann.Link), Link: m.pathOf(link.URLs.HLS),
-		RevokedLink: m.pathOf(revoked.URLs.HLS), LinksExpire: link.Expires, Backups: []string{"backup"}}
+		RevokedLink: m.pathOf(revoked.URLs.HLS), LinksExpire: link.Expires, Backups: []string{"backup", "encrypted-backup"}}
 	m.until("the encrypted recording and the app's list", func() bool {
 		notes.Recording = m.encrypted(notes.Subscriber + recordingDir)
 		notes.XtreamIDs = m.xtreamIDs()
@@ -70,13 +68,10 @@ func writeMachine(t *testing.T, weir, dir string) any {
 	notes.demand(m)
 
 	m.run(weir, "backup", filepath.Join(dir, "backup"), "--state", m.state)
-	if offers(weir, "snapshots", "snapshots key") {
-		key := filepath.Join(dir, recoveryKeyFile)
-		m.must(os.WriteFile(key, []byte(m.run(weir, "snapshots", "key", "show")+"\n"), 0o600))
-		m.run(weir, "snapshots", "key", "confirm", key)
-		m.run(weir, "backup", filepath.Join(dir, "encrypted-backup"), "--state", m.state)
-		notes.Backups = append(notes.Backups, "encrypted-backup")
-	}
+	key := filepath.Join(dir, recoveryKeyFile)
+	m.must(os.WriteFile(key, []byte(m.run(weir, "snapshots", "key", "show")+"\n"), 0o600))
+	m.run(weir, "snapshots", "key", "confirm", key)
+	m.run(weir, "backup", filepath.Join(dir, "encrypted-backup"), "--state", m.state)
 	m.end(syscall.SIGTERM)
 	notes.Ports = m.storedPorts()
 	copyFiles(t, filepath.Join(dir, "state"), m.state)

@@ -24,7 +24,7 @@ type originNotes struct {
 	Ledgers    []*ledger
 	Media      *stock // of the videos and assets
 	Archive    *stock `json:",omitzero"`
-	Subscriber string `json:",omitzero"` // the link of ann
+	Subscriber string `json:",omitzero"` // the link of ann; "": there is none
 	Ports      []int  `json:",omitzero"`
 }
 
@@ -57,18 +57,14 @@ func openOrigin(t *testing.T, s specimen) {
 }
 
 // newOperatedPair returns a pair of which only the first origin has encoder.channels_file.
-func newOperatedPair(t *testing.T, config string) (a, b *operated) {
-	config += fmt.Sprintf(shortChannels, "3s")
+func newOperatedPair(t *testing.T) (a, b *operated) {
+	config := subscribersConfig(t) + fmt.Sprintf(shortChannels, "3s")
 	one, other := newPair(t, config+channelsFile, config)
 	return operate(one, "air@a"), operate(other, "air@b")
 }
 
 func writePair(t *testing.T, weir, dir string) any {
-	var config string
-	if offers(weir, "subscribers", "subscribers add") {
-		config = subscribersConfig(t)
-	}
-	a, b := newOperatedPair(t, config)
+	a, b := newOperatedPair(t)
 	x, y := newLedger("x", false), newLedger("y", false)
 	a.become(weir)
 	b.become(weir)
@@ -78,10 +74,7 @@ func writePair(t *testing.T, weir, dir string) any {
 		x.change(a)
 		y.change(b)
 	}
-	notes := originNotes{Ledgers: []*ledger{x, y}, Media: &stock{}}
-	if config != "" {
-		notes.Subscriber = a.addAnn()
-	}
+	notes := originNotes{Ledgers: []*ledger{x, y}, Media: &stock{}, Subscriber: a.addAnn()}
 	notes.demand(a)
 	notes.Media = a.media()
 	notes.demand(b)
@@ -94,7 +87,7 @@ func writePair(t *testing.T, weir, dir string) any {
 func openPair(t *testing.T, s specimen) {
 	var notes originNotes
 	s.readNotes(&notes)
-	a, b := newOperatedPair(t, subscribersConfig(t))
+	a, b := newOperatedPair(t)
 	a.load(filepath.Join(s.dir, "a"))
 	b.load(filepath.Join(s.dir, "b"))
 	a.start()

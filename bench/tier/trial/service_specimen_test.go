@@ -2,8 +2,6 @@ package trial
 
 import (
 	"encoding/json"
-	"errors"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -73,9 +71,6 @@ func (s *service) keep(dir string) serviceNotes {
 // storedPorts returns the ports that the machine has chosen for other machines.
 func (m *machine) storedPorts() []int {
 	text, err := os.ReadFile(filepath.Join(m.state, "keys", "membership.json"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
 	m.must(err)
 	var stored struct {
 		Self struct{ Ports map[string]int }

@@ -118,9 +118,7 @@ func (s *service) fill(weir string) {
 	m.must(json.Unmarshal([]byte(m.run(weir, "subscribers", "add", "ann", "--json")), &ann))
 	s.links.Subscriber = ann.Link
 	s.fillProfiles()
-	if offers(weir, "snapshots", "snapshots restore") {
-		s.fillMatch(weir)
-	}
+	s.fillMatch(weir)
 
 	s.edge.join(weir, m)
 }
