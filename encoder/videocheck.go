@@ -7,6 +7,7 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/ladder"
 	"weir/internal/format/cmaf"
+	"weir/internal/format/units"
 )
 
 // A videoCheck measures an input's video, and decides whether browsers can play it, and whether it can be a ladder's top
@@ -60,7 +61,7 @@ func (v *videoCheck) judge(h *fragment.Header, segment time.Duration) {
 	case v.gops.openGOP:
 		v.refuseCopy("its GOPs are open")
 	case v.bitRate() > ladder.MostCopiedRate(min(t.Width, t.Height), t.FrameRate):
-		v.refuseCopy(fmt.Sprintf("it has %.1f Mbit/s", float64(v.bitRate())/1e6))
+		v.refuseCopy("it has " + units.BitRate(v.bitRate()))
 	}
 }
 

@@ -35,7 +35,7 @@ func TestRecordingsDoNotUseUpTheDVRUnnoticed(t *testing.T) {
 			}
 		})
 	}
-	f(Store{Max: 6 << 20}, "of store.max, which is 6 MiB: remove recordings")
+	f(Store{Max: 6 << 20}, "of store.max, which is 6.0 MiB: remove recordings")
 	f(Store{Max: 6 << 20, AssetsApart: true}, "")
 	f(Store{Max: 3 << 20, AssetsApart: true}, "shorten dvr")
 	f(Store{Max: 50 << 20, AssetsApart: true, Headroom: 94 << 20}, "the disk is nearly full")

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/internal/storage/records/postgres"
@@ -151,7 +152,7 @@ func (c *backupCmd) Run(ctx context.Context, e env) error {
 		made.Notes = append(made.Notes, "the backup is not encrypted before you have stored a recovery key: see weir snapshots key show")
 	}
 	m.note(append(made.Notes, rest))
-	_, err = fmt.Fprintf(e.out, "%s is backed up in %s: %d files with %s, of which %s were new.\n", covered(store), c.Dir, made.Files, bytesOf(made.Bytes), bytesOf(made.Copied))
+	_, err = fmt.Fprintf(e.out, "%s is backed up in %s: %d files with %s, of which %s were new.\n", covered(store), c.Dir, made.Files, units.Size(made.Bytes), units.Size(made.Copied))
 	return err
 }
 
@@ -252,7 +253,7 @@ func (c *restoreCmd) check(ctx context.Context, e env, m *meter, o backup.ReadOp
 	case err != nil:
 		return withAdvice(err)
 	}
-	_, err = fmt.Fprintf(e.out, "The backup of %s in %s is intact: %d files with %s.\n", got.Made.Format(time.RFC3339), c.Dir, got.Files, bytesOf(got.Bytes))
+	_, err = fmt.Fprintf(e.out, "The backup of %s in %s is intact: %d files with %s.\n", got.Made.Format(time.RFC3339), c.Dir, got.Files, units.Size(got.Bytes))
 	return err
 }
 
@@ -265,9 +266,9 @@ func (m *meter) bytes(step api.JobState) backup.Progress {
 			began = time.Now()
 			return
 		}
-		details := bytesOf(done) + " of " + bytesOf(total)
+		details := units.Size(done) + " of " + units.Size(total)
 		if took := time.Since(began).Seconds(); took > 0.5 {
-			details += fmt.Sprintf(", %s/s, %s left", bytesOf(int64(float64(done)/took)), span(time.Duration(took*float64(total-done)/float64(done))*time.Second))
+			details += fmt.Sprintf(", %s/s, %s left", units.Size(int64(float64(done)/took)), span(time.Duration(took*float64(total-done)/float64(done))*time.Second))
 		}
 		m.bar(step, float64(done)/float64(total), details)
 	}

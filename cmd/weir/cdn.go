@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 )
 
@@ -65,9 +66,9 @@ func printCDNs(e env, all []api.CDN) error {
 			use += " in " + strings.Join(c.Countries, ",")
 		}
 		if c.MonthlyLimit > 0 {
-			limit = fmt.Sprintf("%s (%s used)", billedBytes(c.MonthlyLimit), percentOf(float64(c.MonthBytes)/float64(c.MonthlyLimit)))
+			limit = fmt.Sprintf("%s (%s used)", units.BilledSize(c.MonthlyLimit), percentOf(float64(c.MonthBytes)/float64(c.MonthlyLimit)))
 		}
-		t.line(printable(c.Name), printable(use), printable(c.State), c.Viewers, billedBytes(c.MonthBytes), limit)
+		t.line(printable(c.Name), printable(use), printable(c.State), c.Viewers, units.BilledSize(c.MonthBytes), limit)
 	}
 	if err := t.print(e.out); err != nil {
 		return err
@@ -87,7 +88,7 @@ func printCDNDays(e env, days []api.CDNDay) error {
 	var sent int64
 	t := newTable("DAY", "CDN", "PEAK", "HOURS", "SENT")
 	for _, d := range days {
-		t.line(printable(d.Day), printable(d.CDN), d.Peak, fmt.Sprintf("%.2f", d.Hours), billedBytes(d.Bytes))
+		t.line(printable(d.Day), printable(d.CDN), d.Peak, fmt.Sprintf("%.2f", d.Hours), units.BilledSize(d.Bytes))
 		hours, sent = hours+d.Hours, sent+d.Bytes
 	}
 	if len(days) > 0 {
@@ -95,19 +96,8 @@ func printCDNDays(e env, days []api.CDNDay) error {
 			return err
 		}
 	}
-	fmt.Fprintf(e.out, "%.2f hours watched, %s sent\n%s\n", hours, billedBytes(sent), cdnBytesNote)
+	fmt.Fprintf(e.out, "%.2f hours watched, %s sent\n%s\n", hours, units.BilledSize(sent), cdnBytesNote)
 	return nil
-}
-
-// billedBytes returns a size in powers of 1000, as price lists have them.
-func billedBytes(n int64) string {
-	size, unit := float64(n)/1e6, "MB"
-	for _, next := range []string{"GB", "TB", "PB"} {
-		if size >= 1000 {
-			size, unit = size/1000, next
-		}
-	}
-	return fmt.Sprintf("%.1f %s", size, unit)
 }
 
 type cdnCheckCmd struct {

@@ -185,8 +185,8 @@ func twoCDNs() api.CDNs {
 
 func TestCDNsAreListedWithTheirCostAndProblems(t *testing.T) {
 	o := operatorOfStubEdge(t, twoCDNs())
-	o.run("cdn", exitOK, "main   always in CA,US  ready   1200     40.0 TB     50.0 TB (80% used)", "spare: it serves unsigned requests", "estimates")
-	o.run("cdn --days", exitOK, "2026-12-01  main  900   1.50   3.0 GB", "2.50 hours watched, 5.0 GB sent", "estimates")
+	o.run("cdn", exitOK, "main   always in CA,US  ready   1200     40 TB       50 TB (80% used)", "spare: it serves unsigned requests", "estimates")
+	o.run("cdn --days", exitOK, "2026-12-01  main  900   1.50   3 GB", "2.50 hours watched, 5 GB sent", "estimates")
 	operatorOfStubEdge(t, api.CDNs{}).run("cdn", exitOK, "weir cdn set")
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/format/duration"
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 )
 
@@ -75,7 +76,7 @@ func (c *channelListCmd) Run(ctx context.Context, e env) error {
 		for _, r := range x.Renditions {
 			gaps += r.Gaps
 		}
-		cells := []any{x.Name, stateOf(x, now), len(x.Renditions), ago(x.LastPush, now), gaps, bytesOf(x.Bytes), onAir(x)}
+		cells := []any{x.Name, stateOf(x, now), len(x.Renditions), ago(x.LastPush, now), gaps, units.Size(x.Bytes), onAir(x)}
 		if all[0].Placement != nil {
 			cells = append(cells, placementOf(x.Placement))
 		}
@@ -255,7 +256,7 @@ func (c *channelShowCmd) Run(ctx context.Context, e env) error {
 		t.line("last push", at(x.LastPush, now))
 		t.line("target duration", span(x.TargetDuration.Duration()))
 		t.line("low latency", parts(&x))
-		t.line("memory", bytesOf(x.Bytes))
+		t.line("memory", units.Size(x.Bytes))
 	}
 	addOutputs(t, &x, now)
 	for _, warning := range x.Warnings {

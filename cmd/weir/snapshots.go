@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode"
 
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 )
 
@@ -31,7 +32,7 @@ func (c *snapshotListCmd) Run(ctx context.Context, e env) error {
 		if len(all.Snapshots) > 0 {
 			t := newTable("SNAPSHOT", "MADE", "SIZE", "COPIES")
 			for _, s := range all.Snapshots {
-				t.line(s.ID, ago(s.Made, now), bytesOf(s.Bytes), dash(strings.Join(s.Copies, ", ")))
+				t.line(s.ID, ago(s.Made, now), units.Size(s.Bytes), dash(strings.Join(s.Copies, ", ")))
 			}
 			if err := t.print(e.out); err != nil {
 				return err
@@ -78,7 +79,7 @@ type snapshotMakeCmd struct {
 // Run implements the command.
 func (c *snapshotMakeCmd) Run(ctx context.Context, e env) error {
 	return callAPI(&c.operatorFlags, e, func(client *api.Client) (api.Snapshot, error) { return client.MakeSnapshot(ctx) }, func(s api.Snapshot) error {
-		_, err := fmt.Fprintf(e.out, "Snapshot %s is made, and has %s.\n", s.ID, bytesOf(s.Bytes))
+		_, err := fmt.Fprintf(e.out, "Snapshot %s is made, and has %s.\n", s.ID, units.Size(s.Bytes))
 		return err
 	})
 }

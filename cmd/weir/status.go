@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 	"weir/node/status"
 )
@@ -74,7 +75,7 @@ func printSummary(w io.Writer, s *status.Summary) error {
 		t.line("Node", fmt.Sprintf("%s (%s), weir %s, %s", n.Name, strings.Join(n.Parts, " and "), n.Version, n.Status.State))
 		t.line("Page", s.Pages[i])
 		if store := n.Status.Store; store != nil {
-			t.line("Disk", fmt.Sprintf("%s used, %s free", bytesOf(store.Bytes), bytesOf(store.Free)))
+			t.line("Disk", fmt.Sprintf("%s used, %s free", units.Size(store.Bytes), units.Size(store.Free)))
 		}
 		if peer := n.Status.Peer; peer != nil {
 			t.line("Other origin", strings.ReplaceAll(peer.State, "_", " "))
@@ -130,7 +131,7 @@ func printMachines(w io.Writer, all []api.Machine) error {
 		u := cmp.Or(m.Use, &api.MachineUse{})
 		disk := "-"
 		if u.DiskSize > 0 {
-			disk = bytesOf(u.DiskFree) + " free"
+			disk = units.Size(u.DiskFree) + " free"
 		}
 		if u.MemoryLimit == 0 { // it has not reported, or its system has no /proc
 			t.line(printable(m.Name), "-", "-", disk, "-", "-")
@@ -141,7 +142,7 @@ func printMachines(w io.Writer, all []api.Machine) error {
 			processor = strings.TrimSuffix(processor, "s")
 		}
 		in, out := rate(max(1, u.Received)), rate(max(1, u.Sent)) // rate takes 0 for unknown
-		t.line(printable(m.Name), processor, bytesOf(u.Memory)+" of "+bytesOf(u.MemoryLimit), disk, in, out)
+		t.line(printable(m.Name), processor, units.Size(u.Memory)+" of "+units.Size(u.MemoryLimit), disk, in, out)
 	}
 	return t.print(w)
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"text/tabwriter"
 	"time"
+
+	"weir/internal/format/units"
 )
 
 // A table is lines of columns for people.
@@ -77,30 +79,12 @@ func span(d time.Duration) string {
 	return fmt.Sprintf("%dd %dh", d/(24*time.Hour), d%(24*time.Hour)/time.Hour)
 }
 
-// bytesOf returns a size for people.
-func bytesOf(n int64) string {
-	f := float64(n)
-	for _, unit := range []string{"B", "KiB", "MiB", "GiB"} {
-		if f < 1000 {
-			if f < 10 && unit != "B" {
-				return fmt.Sprintf("%.1f %s", f, unit)
-			}
-			return fmt.Sprintf("%.0f %s", f, unit)
-		}
-		f /= 1024
-	}
-	return fmt.Sprintf("%.1f TiB", f)
-}
-
 // rate returns a bit rate for people.
 func rate(n int64) string {
 	if n == 0 {
 		return "-"
 	}
-	if n >= 1e6 {
-		return fmt.Sprintf("%.1f Mbit/s", float64(n)/1e6)
-	}
-	return fmt.Sprintf("%d kbit/s", n/1000)
+	return units.BitRate(n)
 }
 
 // percentOf returns a share in percent.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"weir/edge"
+	"weir/internal/format/units"
 	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/token"
@@ -31,7 +33,7 @@ type signCmd struct {
 	JTI       string        `name:"jti" help:"jti: the token's ID."`
 	IP        []string      `name:"ip" sep:"none" placeholder:"ADDR" help:"Valid only from this address or network, as in 192.0.2.0/24. May be repeated."`
 	MaxHeight int           `placeholder:"LINES" help:"Open only renditions up to this height, as in 720."`
-	MaxRate   int64         `name:"max-bitrate" placeholder:"BITS" help:"Open only renditions up to this BANDWIDTH, in bits a second."`
+	MaxRate   string        `name:"max-bitrate" placeholder:"RATE" help:"Open only renditions up to this BANDWIDTH, as in 2.5Mbit/s."`
 	Country   []string      `sep:"none" placeholder:"CODE" help:"Valid only in this country, as in DE. May be repeated."`
 	Streams   int           `placeholder:"N" help:"Number of concurrent streams that --subject may have."`
 	From      time.Time     `placeholder:"TIME" help:"Open nothing from before this time, as in 2026-11-25T20:15:00Z."`
@@ -65,7 +67,10 @@ func (c *signCmd) Run(e env) error {
 	now := time.Now()
 	claims := token.Claims{ID: c.JTI, Subject: c.Subject, Issuer: c.Issuer, Audience: c.Audience,
 		Expires: now.Add(c.TTL), IssuedAt: now, Paths: token.Readings(c.Path), From: c.From, Until: c.Until, Session: c.Session, Streams: c.Streams,
-		Most: token.Quality{Height: c.MaxHeight, Bitrate: c.MaxRate}, Countries: c.Country}
+		Most: token.Quality{Height: c.MaxHeight}, Countries: c.Country}
+	if claims.Most.Bitrate, err = units.ParseBitRate(cmp.Or(c.MaxRate, "0")); err != nil {
+		return usageError{fmt.Errorf("--max-bitrate: %w", err)}
+	}
 	if claims.Networks, err = token.ParseNetworks(c.IP); err != nil {
 		return usageError{fmt.Errorf("--ip: %w", err)}
 	}

@@ -38,6 +38,10 @@ func TestSignedLinksOpen(t *testing.T) {
 	if got := opens("http://e:8090", "--path", "/"); !strings.HasSuffix(got, "/") {
 		t.Error(got)
 	}
+	capped := opens("http://e:8090/a.m3u8", "--path", "/", "--max-bitrate", "2.5Mbit/s")
+	if _, out, _ := weir(t, "", "token", "explain", "--key", "k1.pub.pem", capped); !strings.Contains(out, "2500000") {
+		t.Errorf("the token lacks its bit rate: %s", out)
+	}
 	old := opens("http://e:8090/my%20film/a.ts?x=1", "--path", "/")
 	if got := opens(old, "--path", "/my film/"); strings.Count(got, "/t/") != 1 || !strings.HasSuffix(got, "/my%20film/a.ts?x=1") {
 		t.Errorf("%s from %s", got, old)

@@ -19,6 +19,7 @@ import (
 	"github.com/mattn/go-isatty"
 
 	"weir/internal/base/backoff"
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 )
 
@@ -202,7 +203,7 @@ func printDays(e env, all *api.ViewerDays) error {
 		if d.Peak > 0 {
 			at = d.PeakAt.UTC().Format(time.TimeOnly)
 		}
-		t.line(d.Day, printable(d.Channel), d.Peak, at, fmt.Sprintf("%.2f", d.Hours), bytesOf(d.Bytes))
+		t.line(d.Day, printable(d.Channel), d.Peak, at, fmt.Sprintf("%.2f", d.Hours), units.Size(d.Bytes))
 		hours, sent = hours+d.Hours, sent+d.Bytes
 	}
 	if len(all.Days) > 0 {
@@ -210,7 +211,7 @@ func printDays(e env, all *api.ViewerDays) error {
 			return err
 		}
 	}
-	fmt.Fprintf(e.out, "%.2f hours watched, %s sent\n", hours, bytesOf(sent))
+	fmt.Fprintf(e.out, "%.2f hours watched, %s sent\n", hours, units.Size(sent))
 	for _, w := range all.Warnings {
 		fmt.Fprintln(e.err, "warning:", w)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 )
 
@@ -65,7 +66,7 @@ func printFilms(e env, all []api.Film) error {
 	now := time.Now()
 	t := newTable("FILM", "LENGTH", "SIZE", "RENDITIONS", "LANGUAGES", "MADE")
 	for _, f := range all {
-		t.line(f.Name, span(f.Duration.Duration()), bytesOf(f.Bytes), dash(strings.Join(f.Renditions, ",")), dash(strings.Join(f.Languages, ",")), ago(f.Made, now))
+		t.line(f.Name, span(f.Duration.Duration()), units.Size(f.Bytes), dash(strings.Join(f.Renditions, ",")), dash(strings.Join(f.Languages, ",")), ago(f.Made, now))
 	}
 	return t.print(e.out)
 }
@@ -74,7 +75,7 @@ func printAssets(e env, all []api.Asset) error {
 	now := time.Now()
 	t := newTable("ASSET", "CHANNEL", "START", "LENGTH", "GAPS", "DISK", "RENDITIONS", "MADE")
 	for _, a := range all {
-		t.line(a.Name, a.Channel, a.Start.UTC().Format("2006-01-02 15:04:05Z"), span(a.Duration.Duration()), a.Gaps, bytesOf(a.Bytes),
+		t.line(a.Name, a.Channel, a.Start.UTC().Format("2006-01-02 15:04:05Z"), span(a.Duration.Duration()), a.Gaps, units.Size(a.Bytes),
 			strings.Join(a.Renditions, ","), ago(a.Made, now))
 	}
 	return t.print(e.out)

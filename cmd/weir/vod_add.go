@@ -15,6 +15,7 @@ import (
 
 	"github.com/mattn/go-isatty"
 
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 	"weir/origin/jobs"
 )
@@ -278,9 +279,9 @@ type uploadMeter struct {
 // Write implements [io.Writer].
 func (u *uploadMeter) Write(p []byte) (int, error) {
 	done, took := u.job.Received+u.sent, time.Since(u.began).Seconds()
-	details := bytesOf(done) + " of " + bytesOf(u.job.Size)
+	details := units.Size(done) + " of " + units.Size(u.job.Size)
 	if perSecond := float64(u.sent) / took; took > 0.5 && u.sent > 0 {
-		details += fmt.Sprintf(", %s/s, %s left", bytesOf(int64(perSecond)), span(time.Duration(float64(u.job.Size-done)/perSecond)*time.Second))
+		details += fmt.Sprintf(", %s/s, %s left", units.Size(int64(perSecond)), span(time.Duration(float64(u.job.Size-done)/perSecond)*time.Second))
 	}
 	u.meter.bar(api.JobUploading, float64(done)/float64(u.job.Size), details)
 	n, err := u.to.Write(p)

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"weir/internal/format/units"
 )
 
 // The words of a ladder, besides heights such as 720p.
@@ -65,7 +67,7 @@ type rung struct {
 	rate   int64 // bits a second; 0: what is usual
 }
 
-var rungForm = regexp.MustCompile(`^(?i)(\d{2,4})p(?:\s*:\s*([0-9.]+)\s*([kM])bit/s)?$`)
+var rungForm = regexp.MustCompile(`^(?i)(\d{2,4})p(?:\s*:\s*(.+))?$`)
 
 func parseRung(word string) (r rung, err error) {
 	m := rungForm.FindStringSubmatch(strings.TrimSpace(word))
@@ -81,16 +83,27 @@ func parseRung(word string) (r rung, err error) {
 		return r, fmt.Errorf("%q: a height is an even number from 90 to 4320", word)
 	}
 	if m[2] != "" {
-		n, err := strconv.ParseFloat(m[2], 64)
-		if strings.EqualFold(m[3], "k") {
-			n /= 1000
+		if r.rate, err = units.ParseBitRateWithUnit(m[2]); err != nil {
+			return r, fmt.Errorf("%q is no rendition: %w", word, err)
 		}
-		if err != nil || n < 0.05 || n > 200 {
+		if r.rate < 50e3 || r.rate > 200e6 {
 			return r, fmt.Errorf("%q: a bit rate is 50kbit/s to 200Mbit/s", word)
 		}
-		r.rate = int64(math.Round(n * 1e6))
 	}
 	return r, nil
+}
+
+// storedForm matches a bit rate as records have it, and as nodes of 1.1 read it.
+var storedForm = regexp.MustCompile(`(?i):\s*[0-9.]+\s*[kM]bit/s\s*$`)
+
+// Stored returns a word of a ladder as records have it: 720p:2.5M becomes 720p:2500kbit/s. A word that [Parse] refuses
+// stays as it is.
+func Stored(word string) string {
+	r, err := parseRung(word)
+	if err != nil || r.rate == 0 || storedForm.MatchString(word) {
+		return word
+	}
+	return fmt.Sprintf("%dp:%gkbit/s", r.height, float64(r.rate)/1000)
 }
 
 // A Ladder is what an operator requests.

@@ -10,6 +10,7 @@ import (
 
 	"weir/encoder/ladder"
 	"weir/internal/format/language"
+	"weir/internal/format/units"
 )
 
 // Tolerances, and bounds of a plan.
@@ -321,7 +322,7 @@ func (p *planner) whyEncoded(info *ladder.VideoInfo) string {
 	case t.shown != p.Frames:
 		return "it ends before the audio"
 	case t.bitRate() > 5*ladder.UsualRate(info.Side(), info.FrameRate)/2:
-		return fmt.Sprintf("it has %.1f Mbit/s", float64(t.bitRate())/1e6)
+		return "it has " + units.BitRate(t.bitRate())
 	}
 	return ""
 }

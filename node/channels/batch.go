@@ -114,6 +114,7 @@ func (t *Transcoder) withSettings(name string, changes api.Settings) (json.RawMe
 	if _, given := own["on_air"]; given { // a stop is recognised only as a boolean
 		own["on_air"] = c.OnAir
 	}
+	c.Normalize(own)
 	l.keepOnDemand(name, own, c)
 	return jsonOf(own), nil
 }

@@ -167,6 +167,7 @@ func (d definitions) accept(name string, own api.Settings, whole bool, check vet
 	if err := d.takeEncryption(name, own, &c, whole); err != nil {
 		return nil, err
 	}
+	c.Normalize(own)
 	d.keepOnDemand(name, own, c)
 	if d.Catalog != nil && !(slices.Equal(c.Input, before.Input) && reflect.DeepEqual(c.Ladder, before.Ladder)) {
 		if err := d.Catalog.ForgetQuality(name); err != nil {

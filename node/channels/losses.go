@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/internal/format/duration"
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/origin"
@@ -136,14 +137,12 @@ func lossOfStore(was, next *config.Origin, bytes, assets int64, inFleet bool) ap
 	switch excess := bytes - int64(next.Store.Max); {
 	case was.HasDefaultMax() && next.HasDefaultMax(), !counts && !isLower(next.Store.Max, was.Store.Max):
 	case excess > 0:
-		return api.Loss(fmt.Sprintf("up to %s of the oldest catch-up (store.max)", mebibytes(excess)))
+		return api.Loss(fmt.Sprintf("up to %s of the oldest catch-up (store.max)", units.Size(excess)))
 	case inFleet:
 		return "the oldest catch-up on each origin that has more than store.max"
 	}
 	return ""
 }
-
-func mebibytes(n int64) string { return fmt.Sprintf("%d MiB", (n+1<<20-1)>>20) }
 
 // isKnown reports whether a channel may have been published, here or elsewhere.
 func (l *Lineup) isKnown(name string) bool {
@@ -199,7 +198,7 @@ func (c depthChange) amountLost(name string, starts map[string]time.Time, here o
 		return "up to " + duration.Format(roundedUp(lost))
 	case !isLower(c.next.bytes, c.was.bytes) || c.next.archive > 0:
 	case here.Bytes > int64(c.next.bytes):
-		return "up to " + mebibytes(here.Bytes-int64(c.next.bytes))
+		return "up to " + units.Size(here.Bytes-int64(c.next.bytes))
 	case here.Bytes == 0: // another origin has it
 		return "what exceeds dvr_max"
 	}

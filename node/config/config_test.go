@@ -285,8 +285,9 @@ func TestSizes(t *testing.T) {
 	ok("0", 0, "0B")
 	ok("1MB", 1e6, "1000000B")
 	ok("1536KiB", 1536*KiB, "1536KiB")
+	ok("1.5GiB", 1536*MiB, "1536MiB")
 	ok("100B", 100, "100B")
-	for _, in := range []string{"", "8", "8G", "8gib", "-1B", "1.5GiB", "GiB", "9223372036854775807KiB", "8  GiB", "+1B"} {
+	for _, in := range []string{"", "8", "8G", "8gib", "-1B", "1,5GiB", "GiB", "9223372036854775807KiB", "8  GiB", "+1B"} {
 		if n, err := ParseSize(in); err == nil {
 			t.Errorf("%q is %d", in, n)
 		}

@@ -80,6 +80,18 @@ func (c Channel) Settings() map[string]any {
 	return all
 }
 
+// Normalize rewrites the sizes and bit rates in the settings that c was read from, as records have them.
+func (c Channel) Normalize(settings map[string]any) {
+	for f := range fields(reflect.TypeFor[Channel]()) {
+		key := f.Tag.Get("yaml")
+		_, isText := settings[key].(string)
+		_, isList := settings[key].([]any)
+		if isText && f.Type == sizeType || isList && f.Tag.Get("kind") == "ladder" {
+			settings[key] = plain(reflect.ValueOf(c).FieldByIndex(f.Index))
+		}
+	}
+}
+
 // plain returns a value of the config as maps, slices, strings, numbers and booleans.
 func plain(v reflect.Value) any {
 	switch x := v.Interface().(type) {

@@ -87,13 +87,13 @@ func defaultEncoding() Encoding {
 		ForBrowsers: true, ReturnAfter: 30 * time.Second, Standby: true, TSSubtitles: true, SCTE35: true, Linger: 30 * time.Second, OnAir: true}
 }
 
-// checkRung checks one word of a ladder: whether they fit together is checked with the channel.
-func checkRung(s string) error {
+// parseRung reads one word of a ladder: whether they fit together is checked with the channel.
+func parseRung(s string) (string, error) {
 	if strings.EqualFold(s, ladder.Source) {
-		return nil
+		return s, nil
 	}
 	_, err := ladder.Parse([]string{s})
-	return err
+	return ladder.Stored(s), err
 }
 
 // CheckChannelName returns an error that says what a channel may be called, if that is no name for one.

@@ -1,10 +1,11 @@
 package config
 
 import (
-	"math"
 	"regexp"
 	"strconv"
 	"strings"
+
+	"weir/internal/format/units"
 )
 
 // A Publisher is a line of a publishers' file:
@@ -38,40 +39,23 @@ func (p Publisher) GoString() string { return p.String() }
 // Rate is bits a second. It is written with its unit, as in 20Mbit/s.
 type Rate int64
 
-var rateUnits = []struct {
-	name string
-	bits Rate
-}{{"Gbit/s", 1e9}, {"Mbit/s", 1e6}, {"kbit/s", 1e3}}
-
 // The bounds of a Rate: less is no video, more no encoder.
 const minRate, maxRate = Rate(64e3), Rate(1e12)
 
-// ParseRate reads a Rate.
+// ParseRate reads a Rate, and rounds it to whole kbit/s, which is what nodes of 1.1 read in a record.
 func ParseRate(s string) (Rate, error) {
-	for _, u := range rateUnits {
-		if digits, ok := strings.CutSuffix(s, u.name); ok {
-			n, err := strconv.ParseUint(digits, 10, 63)
-			if err != nil || Rate(n) > math.MaxInt64/u.bits {
-				break
-			}
-			if r := Rate(n) * u.bits; r < minRate || r > maxRate {
-				return 0, errorf("%s is out of range: allowed is %s to %s", s, minRate, maxRate)
-			}
-			return Rate(n) * u.bits, nil
-		}
+	n, err := units.ParseBitRateWithUnit(s)
+	if err != nil {
+		return 0, err
 	}
-	return 0, errorf("%q is not a rate: a rate is a whole number and its unit: kbit/s, Mbit/s or Gbit/s, as in 20Mbit/s", s)
+	if Rate(n) < minRate || Rate(n) > maxRate {
+		return 0, errorf("%s is out of range: allowed is %s to %s", s, minRate, maxRate)
+	}
+	return Rate((n + 500) / 1000 * 1000), nil
 }
 
 // String writes r in the largest unit that leaves no fraction.
-func (r Rate) String() string {
-	for _, u := range rateUnits {
-		if r != 0 && r%u.bits == 0 {
-			return strconv.FormatInt(int64(r/u.bits), 10) + u.name
-		}
-	}
-	return strconv.FormatInt(int64(r), 10) + "bit/s"
-}
+func (r Rate) String() string { return units.ExactBitRate(int64(r)) }
 
 // Bytes returns r in bytes a second.
 func (r Rate) Bytes() int64 { return int64(r / 8) }

@@ -62,7 +62,7 @@ var kinds = map[string]kind{
 
 	"input":    {input.Forms, checkInput},
 	"output":   {restream.Forms, asIs(checkOutput)},
-	"ladder":   {"a height, as in 1080p, or copy, source or audio", asIs(checkRung)},
+	"ladder":   {"a height, as in 1080p, or copy, source or audio", parseRung},
 	"language": {"the code of a language, as in en or eng", trackLanguage},
 	"height":   {heightExample, parseHeight},
 	"cap":      {capExample, parseCap},

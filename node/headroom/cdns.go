@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 )
 
@@ -86,7 +87,7 @@ func (j *judgement) cdnShare(names []string) finding {
 	if alone < j.Viewers {
 		f.Status = api.FindingNote
 		f.Advice = fmt.Sprintf("weir cannot see a CDN's own limits, so have its vendor confirm that it can send at least %s.",
-			bitRate(float64(j.Viewers-alone)*j.stream.rate))
+			units.BitRate(float64(j.Viewers-alone)*j.stream.rate))
 	}
 	return f
 }

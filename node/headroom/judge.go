@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 )
 
@@ -62,7 +63,7 @@ func timesOf(f *Facts) (start, end time.Time) {
 
 // answer returns yes or no, and the line that says so.
 func (j *judgement) answer(room outcome, findings []finding) (yes bool, line string) {
-	capacity := fmt.Sprintf("%s of %s at %s", plural(room.viewers, "viewer"), j.Channel, bitRate(j.stream.rate))
+	capacity := fmt.Sprintf("%s of %s at %s", plural(room.viewers, "viewer"), j.Channel, units.BitRate(j.stream.rate))
 	if room.lost != "" {
 		capacity += " with " + room.lost + " lost"
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 	"weir/node/config"
 )
@@ -53,9 +54,7 @@ var (
 	wholeForm = regexp.MustCompile(`^(?:\d{1,15}|[1-9]\d{0,2}(?:[,. _'’]\d{3}){1,4}|[1-9]\d?(?:,\d\d){1,3},\d{3})$`)
 	// 500k, 1.5m or 1,5 million. Three digits after the mark could be a fraction or thousands.
 	scaledForm = regexp.MustCompile(`^(\d{1,6}(?:[.,]\d\d?)?) ?(k|thousand|m|mio|million)$`)
-	// 5mbit/s, 4,5 mbps, 800k or 5000000
-	bitRateForm = regexp.MustCompile(`^(\d{1,10}(?:\.\d{1,3}|,\d\d?)?) ?([km]?)(?:bit/s|bits?|bps)?$`)
-	shareForm   = regexp.MustCompile(`^(\d{1,3}|\d{1,3}[.,]\d\d? ?%)(?: ?%)?$`)
+	shareForm  = regexp.MustCompile(`^(\d{1,3}|\d{1,3}[.,]\d\d? ?%)(?: ?%)?$`)
 )
 
 // plain returns text in lower case, with one plain space for each run of white space within it.
@@ -70,8 +69,6 @@ func decimal(text string) float64 {
 // factorOf returns what a unit such as k or million stands for.
 func factorOf(unit string) float64 {
 	switch unit {
-	case "":
-		return 1
 	case "k", "thousand":
 		return 1e3
 	}
@@ -105,14 +102,11 @@ func parseBitRate(text string) (int64, error) {
 	if plain(text) == "" {
 		return 0, nil
 	}
-	var n float64
-	if m := bitRateForm.FindStringSubmatch(plain(text)); m != nil {
-		n = math.Round(decimal(m[1]) * factorOf(m[2]))
-	}
-	if n < 32e3 || n > mostBitRate { // a bare 5 or 5000 lacks its unit
+	n, err := units.ParseBitRate(text)
+	if err != nil || n < 32e3 || n > mostBitRate { // a bare 5 or 5000 lacks its unit
 		return 0, fmt.Errorf("%.40q is no bit rate from 32kbit/s to 200Mbit/s: write it with its unit, as in 5Mbit/s or 800kbit/s", text)
 	}
-	return int64(n), nil
+	return n, nil
 }
 
 // parseShare reads a percentage, and returns nil for an empty text. A fraction needs the sign, since 0.3 may mean 30 %.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 )
 
@@ -225,7 +226,7 @@ func (j *judgement) checkRoom(room outcome) []finding {
 		f.Found += fmt.Sprintf(", and %s with %s lost", count(room.viewers), room.lost)
 	}
 	if m.otherViewers > 0 || m.others >= j.stream.rate {
-		f.Why += fmt.Sprintf(" They now send %s to %s and to each other, which is deducted.", bitRate(m.others), plural(m.otherViewers, "other viewer"))
+		f.Why += fmt.Sprintf(" They now send %s to %s and to each other, which is deducted.", units.BitRate(m.others), plural(m.otherViewers, "other viewer"))
 	}
 	planned := m.carry(j.plannedLoad(), everyEdge).viewers
 	switch {
@@ -272,9 +273,9 @@ func (j *judgement) remedy(room outcome) string {
 	}
 	uplink := float64(missing) * j.stream.rate / refusesFrom / usableShare
 	if j.roomWithoutCDNs() < room.viewers { // the CDN takes a part of those too
-		steps = append(steps, fmt.Sprintf("For the other %s, join edges with up to %s of uplink%s.", count(missing), bitRate(uplink), where))
+		steps = append(steps, fmt.Sprintf("For the other %s, join edges with up to %s of uplink%s.", count(missing), units.BitRate(uplink), where))
 	} else {
-		steps = append(steps, fmt.Sprintf("For the other %s, join edges with %s of uplink%s.", count(missing), bitRate(uplink), where),
+		steps = append(steps, fmt.Sprintf("For the other %s, join edges with %s of uplink%s.", count(missing), units.BitRate(uplink), where),
 			"A CDN for the overflow can take viewers too (weir cdn set).")
 	}
 	return strings.Join(steps, " ")

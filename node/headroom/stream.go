@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weir/encoder/ladder"
+	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 )
 
@@ -202,14 +203,14 @@ func feedRate(e *api.Encoder) (highest float64) {
 // checkBitRate says what is counted for a viewer, and why.
 func (j *judgement) checkBitRate() []finding {
 	s := j.stream
-	f := finding{Check: "bit-rate", Status: api.FindingNote, Found: fmt.Sprintf("each viewer takes %s, %s", bitRate(s.rate), s.basis), Why: s.caveat,
+	f := finding{Check: "bit-rate", Status: api.FindingNote, Found: fmt.Sprintf("each viewer takes %s, %s", units.BitRate(s.rate), s.basis), Why: s.caveat,
 		Advice: "Give the mean bit rate that you expect (--bitrate), or check again when the feed runs."}
 	switch {
 	case s.isGuess:
 		f.Status, f.Found = api.FindingUnknown, "weir has measured no feed, and no ladder says what viewers get"
 	case s.highest > s.rate:
 		f.Why += fmt.Sprintf(" The top rendition may also be a copy of the feed, with up to %s, which leaves room for %s.",
-			bitRate(s.highest), plural(j.roomAt(s.highest), "viewer"))
+			units.BitRate(s.highest), plural(j.roomAt(s.highest), "viewer"))
 	case s.caveat == "":
 		f.Status, f.Advice = api.FindingOK, ""
 	}

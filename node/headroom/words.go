@@ -23,17 +23,6 @@ func plural[N int | int64](n N, noun string) string {
 	return count(n) + " " + noun + "s"
 }
 
-// bitRate returns bits a second with one decimal at most.
-func bitRate(rate float64) string {
-	units := []string{"kbit/s", "Mbit/s", "Gbit/s", "Tbit/s"}
-	rate /= 1000
-	for rate >= 1000 && len(units) > 1 {
-		rate /= 1000
-		units = units[1:]
-	}
-	return strings.TrimSuffix(fmt.Sprintf("%.1f", rate), ".0") + " " + units[0]
-}
-
 func date(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 // mostNames is how many names a finding lists.

@@ -29,6 +29,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/internal/base/backoff"
+	"weir/internal/format/units"
 	"weir/internal/storage/disk"
 	"weir/internal/storage/records"
 )
@@ -217,7 +218,7 @@ func (d directory) sync() error {
 func (d directory) checkRoom(bytes, keepFree int64) error {
 	// Some network file systems always report 0. A full disk is noticed by the first write.
 	if free, err := disk.OS().Free(d.Name()); err == nil && (free > 0 || keepFree > 0) && free-keepFree < bytes {
-		err := fmt.Errorf("%w: %s needs %d MiB and has %d MiB", syscall.ENOSPC, d.Name(), bytes>>20+1, max(0, free-keepFree)>>20)
+		err := fmt.Errorf("%w: %s needs %s and has %s", syscall.ENOSPC, d.Name(), units.Size(bytes), units.Size(max(0, free-keepFree)))
 		if keepFree > 0 {
 			err = fmt.Errorf("%w beside store.keep_free", err)
 		}

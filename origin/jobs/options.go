@@ -3,6 +3,7 @@ package jobs
 import (
 	"strings"
 
+	"weir/encoder/ladder"
 	"weir/encoder/transcode"
 	"weir/internal/protocol/api"
 )
@@ -25,7 +26,7 @@ func (s Settings) of(req api.JobRequest) transcode.Settings {
 		t.Ladder = strings.Split(strings.Trim(req.Ladder, "[] "), ",")
 		t.Exact = strings.HasPrefix(req.Ladder, "[") // as in the config file, where [720p] is that alone
 		for i, word := range t.Ladder {
-			t.Ladder[i] = strings.TrimSpace(word)
+			t.Ladder[i] = ladder.Stored(strings.TrimSpace(word))
 		}
 	}
 	return t

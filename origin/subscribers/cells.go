@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"weir/internal/format/units"
 )
 
 var (
@@ -16,7 +18,6 @@ var (
 	// Europe, starts a cell there, and ignores the quotes around the text.
 	innerFormula = regexp.MustCompile(`([;\t\n])(['" ]*[=+@＝＋－＠-])`)
 	innerMark    = regexp.MustCompile(`([;\t\n])'(['" ]*[=+@＝＋－＠-])`)
-	bitrate      = regexp.MustCompile(`^(\d+(?:[.,]\d{1,2})?) ?([km])(?:bit/s|bps|bit)?$`)
 )
 
 func isMangled(cell string) bool {
@@ -138,18 +139,16 @@ func readHeight(cell string) (int64, error) {
 	return n, nil
 }
 
-// ParseBitrate reads a number of bits a second, which may have a unit, as in 3Mbit/s.
+// ParseBitrate reads a bit rate, or a number of bits a second as a spreadsheet writes it.
 func ParseBitrate(text string) (int64, error) {
-	m := bitrate.FindStringSubmatch(strings.ToLower(text))
-	if m == nil {
-		n, err := readNumber(text)
-		if err != nil {
-			err = errors.New("it is not a bit rate, such as 3000000 or 3Mbit/s")
-		}
-		return n, err
+	if n, err := readNumber(text); err == nil {
+		return n, nil
 	}
-	n, _ := strconv.ParseFloat(strings.Replace(m[1], ",", ".", 1), 64) // too large is infinite
-	return int64(min(n*map[string]float64{"k": 1e3, "m": 1e6}[m[2]]+0.5, 2*maxBitrate)), nil
+	n, err := units.ParseBitRate(text)
+	if err != nil { // its text has the cell, which may be a password in the wrong column
+		return 0, errors.New("it is not a bit rate, such as 3000000 or 2.5Mbit/s")
+	}
+	return n, nil
 }
 
 // readSuspended reports whether a cell of one of the fields about suspension suspends.

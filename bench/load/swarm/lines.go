@@ -5,6 +5,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"weir/internal/format/units"
 )
 
 // A Line is a speed that a part of the viewers has.
@@ -17,17 +19,14 @@ type Line struct {
 func ParseLines(text string) (lines []Line, err error) {
 	total := 0.0
 	for item := range strings.SplitSeq(text, ",") {
-		percent, speed, ok := strings.Cut(strings.ToLower(strings.ReplaceAll(item, " ", "")), ":")
+		percent, speed, ok := strings.Cut(strings.ReplaceAll(item, " ", ""), ":")
 		if !ok {
 			percent, speed = "100%", percent
 		}
-		for _, unit := range []string{"bit/s", "bit", "bps"} {
-			speed = strings.TrimSuffix(speed, unit)
-		}
-		var l Line
-		l.Speed, ok = quantity(speed)
+		bits, noRate := units.ParseBitRate(speed)
+		l := Line{Speed: bits}
 		l.Percent, err = strconv.ParseFloat(strings.TrimSuffix(percent, "%"), 64)
-		if !ok || err != nil || !strings.HasSuffix(percent, "%") || !(l.Percent > 0) || l.Speed < 10_000 {
+		if noRate != nil || err != nil || !strings.HasSuffix(percent, "%") || !(l.Percent > 0) || l.Speed < 10_000 {
 			return nil, fmt.Errorf("%q is not a line: write 30%%:4M for 30 %% of the viewers at 4 Mbit/s, and 10k at least", strings.TrimSpace(item))
 		}
 		total += l.Percent
@@ -50,15 +49,4 @@ func speedOf(lines []Line, n int) int64 {
 		}
 	}
 	return 0
-}
-
-// rate returns a bit rate as people read it.
-func rate(bits float64) string {
-	switch {
-	case bits >= 999.5e6:
-		return fmt.Sprintf("%.2f Gbit/s", bits/1e9)
-	case bits >= 999.5e3:
-		return fmt.Sprintf("%.3g Mbit/s", bits/1e6)
-	}
-	return fmt.Sprintf("%.0f kbit/s", bits/1e3)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/bench/report"
+	"weir/internal/format/units"
 )
 
 // Page returns the result as a report with plots.
@@ -55,7 +56,7 @@ func (r *Result) figures() []report.Figure {
 		{Name: "Start-up p50, p99", Value: fmt.Sprintf("%s, %s", ms(r.Startup[0]), ms(r.Startup[1]))},
 		{Name: "Time in stalls", Value: ms(r.Stalled).String()},
 		{Name: "Requests", Value: strconv.FormatInt(r.Requests, 10)},
-		{Name: "Mean bit rate played", Value: rate(r.bitrate())},
+		{Name: "Mean bit rate played", Value: units.BitRate(r.bitrate())},
 		{Name: "Switches of variant", Value: strconv.FormatInt(r.Switches, 10)},
 	}
 }
@@ -103,7 +104,7 @@ func (r *Result) generators() report.Section {
 				cpu[at], lag[at] = max(cpu[at], 100*m.CPU[i]), max(lag[at], 1000*m.Lag[i].Seconds())
 			}
 		}
-		s.List = append(s.List, fmt.Sprintf("%s: at the peak %.0f %% of %d cores, and %s", m.Name, 100*slices.Max(append([]float64{0}, m.CPU...)), m.Cores, rate(float64(8*m.PeakBytes))))
+		s.List = append(s.List, fmt.Sprintf("%s: at the peak %.0f %% of %d cores, and %s", m.Name, 100*slices.Max(append([]float64{0}, m.CPU...)), m.Cores, units.BitRate(float64(8*m.PeakBytes))))
 	}
 	busiest := func(values []float64) []report.Series {
 		return []report.Series{{Name: "the busiest generator", Start: time.Second, Step: time.Second, Values: values}}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"weir/internal/format/units"
 )
 
 func ms(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
@@ -27,7 +29,7 @@ func (r *Result) String() string {
 		b.add("audio stalls", "%d", r.Silences)
 	}
 	b.add("requests", "%d (%.0f/s), %.0f Mbit/s, %d moves to another edge", r.Requests, float64(r.Requests)/r.Took.Seconds(), float64(r.Bytes)*8/1e6/r.Took.Seconds(), r.Moves)
-	b.add("played", "%s on average, %d switches", rate(r.bitrate()), r.Switches)
+	b.add("played", "%s on average, %d switches", units.BitRate(r.bitrate()), r.Switches)
 	for _, row := range slices.Concat(r.lines(), r.edges(5), r.faults()) {
 		b.add(row[0], "%s", row[1])
 	}
@@ -45,14 +47,14 @@ func (r *Result) String() string {
 
 func (t Tally) summary() string {
 	return fmt.Sprintf("%d played at %s, start-up p99 %s, %d switches, %d stalls, %d failed requests",
-		t.Started, rate(t.bitrate()), ms(t.Startup[1]), t.Switches, t.Stalls, sum(t.Failures))
+		t.Started, units.BitRate(t.bitrate()), ms(t.Startup[1]), t.Switches, t.Stalls, sum(t.Failures))
 }
 
 // lines returns a row for each speed of line, if any has a limit.
 func (r *Result) lines() (all [][2]string) {
 	for _, speed := range slices.Sorted(maps.Keys(r.ByLine)) {
 		if speed > 0 {
-			all = append(all, [2]string{"line", rate(float64(speed)) + ": " + r.ByLine[speed].summary()})
+			all = append(all, [2]string{"line", units.BitRate(float64(speed)) + ": " + r.ByLine[speed].summary()})
 		} else if len(r.ByLine) > 1 {
 			all = append(all, [2]string{"line", "no limit: " + r.ByLine[speed].summary()})
 		}
@@ -124,8 +126,8 @@ func (r *Result) Screen() string {
 	b.add("time", "%s of %s", r.Took.Round(time.Second), r.Setup.Length)
 	row("viewers", func(_ int, t Tally) float64 { return float64(t.Playing) }, "%d play, %d gave up", now.Playing, sum(r.GaveUp))
 	row("start-up", func(_ int, t Tally) float64 { return float64(t.Startup[1]) }, "p50 %s, p99 %s", ms(r.Startup[0]), ms(r.Startup[1]))
-	row("received", func(_ int, t Tally) float64 { return float64(t.Bytes) }, "%s, %d requests/s", rate(float64(8*now.Bytes)), now.Requests)
-	row("played", func(_ int, t Tally) float64 { return t.bitrate() }, "%s, %d switches", rate(now.bitrate()), r.Switches)
+	row("received", func(_ int, t Tally) float64 { return float64(t.Bytes) }, "%s, %d requests/s", units.BitRate(float64(8*now.Bytes)), now.Requests)
+	row("played", func(_ int, t Tally) float64 { return t.bitrate() }, "%s, %d switches", units.BitRate(now.bitrate()), r.Switches)
 	row("stalls", func(_ int, t Tally) float64 { return float64(t.Stalls) }, "%d", r.Stalls)
 	row("failed", func(_ int, t Tally) float64 { return float64(sum(t.Failures)) }, "%d requests", sum(r.Failures))
 	cpu := m.CPU[len(m.CPU)-len(recent):]

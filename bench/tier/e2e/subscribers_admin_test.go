@@ -44,7 +44,7 @@ func TestSubscribersByCommandsAndThroughABackup(t *testing.T) {
 		return text
 	}
 	added := regexp.MustCompile(`password ([a-z]{10}) link (\S+/s/([a-z]{14})) `).FindStringSubmatch(
-		run("", "subscribers add ann --expires 30d --streams 2 --max-bitrate 3M", `link http://`, `packages all streams 2 max bit rate 3.0 Mbit/s`))
+		run("", "subscribers add ann --expires 30d --streams 2 --max-bitrate 3M", `link http://`, `packages all streams 2 max bit rate 3 Mbit/s`))
 	run("", "subscribers add Ann", `already.* FAILS`)
 	run("", "packages add basic --channels news,sport --group Kids", `does not have these channels now`, `channels news, sport groups Kids`)
 	run("", "packages drop basic --channels sport", `channels news groups Kids`)

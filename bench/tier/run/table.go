@@ -116,6 +116,7 @@ var paths = map[string][]tier.Name{
 	"internal/format/scte35":    {encoder, origin},
 	"internal/format/textfile":  {docs, origin, encoder},
 	"internal/format/timedtext": {origin, encoder},
+	"internal/format/units":     {docs},
 	"internal/format/useragent": {edge},
 
 	"internal/lint":      {docs},

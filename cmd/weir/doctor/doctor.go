@@ -87,11 +87,3 @@ func ok(check, format string, args ...any) []Finding {
 func unknown(check, format string, args ...any) []Finding {
 	return []Finding{{Check: check, Status: Unknown, Found: fmt.Sprintf(format, args...)}}
 }
-
-// size returns bytes for people.
-func size(n int64) string {
-	if n < 1<<30 {
-		return fmt.Sprintf("%d MiB", n>>20)
-	}
-	return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
-}

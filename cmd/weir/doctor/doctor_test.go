@@ -242,7 +242,7 @@ func TestConfigsChangeWhatIsNeeded(t *testing.T) {
 	}
 	f(0, "!rmem_max", "edge", edge)
 	f(1, "Add memory, lower cache.memory in edge.yaml", "edge", edge+"cache: {memory: 12GiB}")
-	f(1, "need 21.0 GiB together", "edge", edge+"cache: {memory: 8GiB}", "origin", "store: {memory: 7500MiB}")
+	f(1, "need 21 GiB together", "edge", edge+"cache: {memory: 8GiB}", "origin", "store: {memory: 7500MiB}")
 	f(0, "needs 5.7 GiB with store.memory", "origin", "")
 	f(0, "needs 589 MiB with store.memory", "origin", "access: {mode: cidr, cidrs: [10.0.0.0/8]}")
 	f(0, "needs 589 MiB with store.memory", "origin", "listen: 127.0.0.1:8080")
@@ -252,7 +252,7 @@ func TestConfigsChangeWhatIsNeeded(t *testing.T) {
 	f(0, "note ports", "edge", edge+"clients: {trusted_proxies: [127.0.0.1/32]}")
 	f(0, "note ports", "edge", edge+"proxy_protocol: [127.0.0.1/32]")
 	f(0, "has 5.0 GiB free, and holds 6.0 GiB", "edge", edge+"cache: {disk: {dir: cache}}")
-	f(1, "needs 11.0 GiB for cache.disk.max", "edge", edge+"cache: {disk: {dir: cache, max: 11GiB}}")
+	f(1, "needs 11 GiB for cache.disk.max", "edge", edge+"cache: {disk: {dir: cache, max: 11GiB}}")
 	f(1, "cannot rewind", "origin", "store: {dir: data, keep_free: 11GiB}")
 	f(1, "weir check -q edge.yaml", "edge", "origins: 7")
 }

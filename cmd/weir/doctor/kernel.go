@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/units"
 	"weir/node/config"
 	"weir/node/machine"
 )
@@ -123,10 +124,10 @@ func (x *exam) tcpBuffers() (found []Finding) {
 	if rate == 0 {
 		rate, line = 10e9/8, "10 Gbit/s (no overload.bandwidth is set)"
 	}
-	f := ok(check, "%s lets all connections have %s", all, size(is[1]*x.System.PageSize))[0]
+	f := ok(check, "%s lets all connections have %s", all, units.Size(is[1]*x.System.PageSize))[0]
 	if pages := inFlight(rate)/x.System.PageSize + 1; is[1] < pages {
 		f.Status, f.Fix, f.OnHost = Problem, []string{set(all, pages*3/4, pages, max(is[2], pages*3/2))}, x.guest()
-		f.Why = fmt.Sprintf("Above that the kernel shrinks all buffers. Sending %s over round trips of %v, counted twice as the kernel does, needs %s.", line, roundTrip, size(inFlight(rate)))
+		f.Why = fmt.Sprintf("Above that the kernel shrinks all buffers. Sending %s over round trips of %v, counted twice as the kernel does, needs %s.", line, roundTrip, units.Size(inFlight(rate)))
 	}
 	return append(found, f)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/format/units"
 	"weir/node/config"
 	"weir/node/machine"
 )
@@ -101,12 +102,12 @@ type demand struct {
 func (d demand) total() int64 { return d.media + d.viewers*viewerMemory + d.buffers + baseMemory }
 
 func (d demand) String() string {
-	s := fmt.Sprintf("%s for %s and %s for the process", size(d.media), d.key, size(baseMemory))
+	s := fmt.Sprintf("%s for %s and %s for the process", units.Size(d.media), d.key, units.Size(baseMemory))
 	if d.buffers > 0 {
-		s = fmt.Sprintf("%s of send buffers for overload.bandwidth, %s", size(d.buffers), s)
+		s = fmt.Sprintf("%s of send buffers for overload.bandwidth, %s", units.Size(d.buffers), s)
 	}
 	if d.viewers > 0 {
-		s = fmt.Sprintf("%s for %d viewers at %d kB, %s", size(d.viewers*viewerMemory), d.viewers, int(viewerMemory/1e3), s)
+		s = fmt.Sprintf("%s for %d viewers at %d kB, %s", units.Size(d.viewers*viewerMemory), d.viewers, int(viewerMemory/1e3), s)
 	}
 	return s
 }
@@ -144,7 +145,7 @@ func (x *exam) memory() (found []Finding) {
 	}
 	each := !slices.ContainsFunc(found, func(f Finding) bool { return f.Status == Problem })
 	if total := machine.MemoryTotal(x.System.Root); each && total > 0 && sum > total {
-		found = append(found, Finding{Check: "memory", Status: Problem, Found: fmt.Sprintf("the nodes need %s together, and the machine has %s", size(sum), size(total)),
+		found = append(found, Finding{Check: "memory", Status: Problem, Found: fmt.Sprintf("the nodes need %s together, and the machine has %s", units.Size(sum), units.Size(total)),
 			Why: "Each node counts on all of the memory, so the kernel kills one when they fill it.", Advice: "Lower cache.memory or store.memory, or add memory."})
 	}
 	return found
@@ -174,7 +175,7 @@ func (x *exam) fits(d demand, all []process) []Finding {
 	if p.memory == 0 {
 		return x.unreadable("memory", "/proc/meminfo")
 	}
-	found := ok("memory", "%s has %s, and needs %s with %s", p.name, size(p.memory), size(need), d.key)
+	found := ok("memory", "%s has %s, and needs %s with %s", p.name, units.Size(p.memory), units.Size(need), d.key)
 	if p.memory >= need {
 		return found
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/encoder/ffmpeg"
+	"weir/internal/format/units"
 	"weir/node/config"
 	"weir/node/machine"
 )
@@ -148,14 +149,14 @@ func (x *exam) disk(ctx context.Context, n node, section, dir string, most, keep
 	if err != nil {
 		return unknown("disk", "%s: %v", n.key(section+".dir"), err)[0]
 	}
-	f := ok("disk", "%s has %s free, and holds %s", dir, size(s.Free), size(s.Used))[0]
+	f := ok("disk", "%s has %s free, and holds %s", dir, units.Size(s.Free), units.Size(s.Used))[0]
 	media := section + ".max"
 	if most == 0 {
 		most, media = leastStore, "a little media"
 	}
 	if s.Free+s.Used < int64(most+keepFree) {
 		f.Status = Problem
-		f.Why = fmt.Sprintf("%s It needs %s for %s and %s for %s.", harm, size(int64(most)), media, size(int64(keepFree)), n.key(section+".keep_free"))
+		f.Why = fmt.Sprintf("%s It needs %s for %s and %s for %s.", harm, units.Size(int64(most)), media, units.Size(int64(keepFree)), n.key(section+".keep_free"))
 		f.Advice = fmt.Sprintf("Make room (df -h %s), lower those keys, or move %s.dir to a larger disk.", machine.Quote(dir), section)
 	}
 	return f

@@ -17,7 +17,7 @@ A dotted name stands for nested YAML: ` + "`store.dir` is written as `store: {di
 
 SIGHUP or ` + "`POST /-/reload`" + ` applies the keys that have "yes" under reload, and reads the files that they name again. The other keys need a restart, and a reload lists those that you have changed.
 
-A size is a whole number with ` + "`B`, `KiB`, `MiB`, `GiB` or `TiB`, or in powers of ten with `kB`, `MB`, `GB` or `TB`. A duration has the units `ms`, `s`, `m`, `h` and `d`, as in `500ms`, `1h30m`, `7d` or `0.5d`" + `. A day is always 24 hours. Commands' flags take the same durations.
+A size is a number with ` + "`B`, `KiB`, `MiB`, `GiB` or `TiB`, or in powers of ten with `kB`, `MB`, `GB` or `TB`, as in `512MiB` or `1.5GiB`. `1,5GiB` and `1.500GB` are refused, since the mark could separate thousands. A bit rate is a number with `kbit/s`, `Mbit/s` or `Gbit/s`, as in `2.5Mbit/s`, for which `2.5Mbps` and `2.5M` stand too. A duration has the units `ms`, `s`, `m`, `h` and `d`, as in `500ms`, `1h30m`, `7d` or `0.5d`" + `. A day is always 24 hours. Commands' flags take the same durations.
 `
 
 // A page is a Markdown page that is being written.

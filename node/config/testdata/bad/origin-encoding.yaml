@@ -4,5 +4,5 @@ channels:
   number: {input: 5}
   scheme: {input: "strt://host:9000"}
   port: {input: [publish, "srt://host"]}
-  order: {input: [slate, test], ladder: [720p, 1000p: 3 Mbps]}
+  order: {input: [slate, test], ladder: [720p, 1000p: 3 MB/s]}
   codec: {input: test, codec: h265, start: "31.12.2026 20:00"}

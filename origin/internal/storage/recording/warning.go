@@ -3,6 +3,8 @@ package recording
 import (
 	"fmt"
 	"time"
+
+	"weir/internal/format/units"
 )
 
 // A cut is a removal of media before their time.
@@ -62,24 +64,17 @@ func (s *Store) dvrWarnings() []string {
 		return nil
 	case c.reason == removedByFree:
 		cause = fmt.Sprintf("the disk is nearly full (store.keep_free), with %s of DVR and %s of recordings",
-			size(dvr), size(assets))
+			units.Size(dvr), units.Size(assets))
 		remedy = "remove recordings or videos, or give store.dir a larger disk"
 	case limits.AssetsApart:
-		cause = fmt.Sprintf("it has reached its default limit of %s, towards which recordings do not count", size(most))
+		cause = fmt.Sprintf("it has reached its default limit of %s, towards which recordings do not count", units.Size(most))
 		remedy = "shorten dvr, or set store.max"
 	case assets >= most/10:
-		cause = fmt.Sprintf("recordings take %s of store.max, which is %s", size(assets), size(most))
+		cause = fmt.Sprintf("recordings take %s of store.max, which is %s", units.Size(assets), units.Size(most))
 		remedy = "remove recordings (weir vod remove), or raise store.max"
 	default:
 		return nil
 	}
 	return []string{"the oldest part of the DVR is deleted early, so new recordings may lack their start, because " +
 		cause + ": " + remedy}
-}
-
-func size(bytes int64) string {
-	if bytes < 1<<30 {
-		return fmt.Sprintf("%d MiB", bytes>>20)
-	}
-	return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
 }
