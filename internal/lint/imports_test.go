@@ -121,6 +121,7 @@ var fences = []fence{
 	{path: "github.com/ulikunitz/xz", places: []string{"origin/catalog/internal/guide", "bench/fixture/specimens"}},
 	{path: "gopkg.in/ini.v1", places: []string{"internal/storage/blob/s3/shared.go"}},
 	{path: "github.com/dustin/go-humanize", places: []string{"internal/format/units"}},
+	{path: "github.com/xhit/go-str2duration/v2", places: []string{"internal/format/duration"}},
 	{path: "github.com/maxmind/mmdbwriter", tests: true},
 	{path: "github.com/Eyevinn/mp4ff", places: []string{"internal/format/cmaf"}, tests: true},
 	{path: "github.com/asticode/go-astits", places: []string{"internal/format/mpegts"}, tests: true},

@@ -9,31 +9,31 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/xhit/go-str2duration/v2"
 )
 
 // Day is 24 hours, also when the clocks change.
 const Day = 24 * time.Hour
 
-const number = `(?:\d+\.?\d*|\.\d+)`
+const (
+	number = `(?:\d+\.?\d*|\.\d+)`
+	short  = `ns|us|µs|μs|ms|s|m|h`
+)
 
-// form captures the sign, the number of days and the rest.
-var form = regexp.MustCompile(`^([+-]?)(?:0|(?:(` + number + `)d)?((?:` + number + `(?:ns|us|µs|μs|ms|s|m|h))*))$`)
+// form leaves out weeks and days after other units, which the library would take and a node of 1.1 would not.
+var form = regexp.MustCompile(`^[+-]?(?:0|` + number + `(?:d|` + short + `)(?:` + number + `(?:` + short + `))*)$`)
 
 // Parse reads a duration such as 500ms, 1h30m, 7d, 1d12h or 0.5d.
 func Parse(text string) (time.Duration, error) {
-	m := form.FindStringSubmatch(text)
-	if m == nil || text == m[1] {
+	if !form.MatchString(text) {
 		return 0, fmt.Errorf("%.40q is not a duration: write a number and its unit (ms, s, m, h or d), as in 30s, 1h30m or 7d", text)
 	}
-	perHour, daysErr := time.ParseDuration("0" + m[2] + "h")
-	rest, restErr := time.ParseDuration("0s" + m[3])
-	if daysErr != nil || restErr != nil || perHour > (math.MaxInt64-rest)/24 {
+	d, err := str2duration.ParseDuration(text)
+	if err != nil {
 		return 0, fmt.Errorf("%.40q is too long: a duration has %dd at most", text, math.MaxInt64/Day)
 	}
-	if m[1] == "-" {
-		return -(24*perHour + rest), nil
-	}
-	return 24*perHour + rest, nil
+	return d, nil
 }
 
 // Format writes a duration for people: in days from 48 hours on, and otherwise as [InHours] does.
