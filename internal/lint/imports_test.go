@@ -123,6 +123,7 @@ var fences = []fence{
 	{path: "github.com/dustin/go-humanize", places: []string{"internal/format/units"}},
 	{path: "github.com/xhit/go-str2duration/v2", places: []string{"internal/format/duration"}},
 	{path: "github.com/agnivade/levenshtein", places: []string{"node/config/problem.go"}},
+	{path: "github.com/mileusna/useragent", places: []string{"internal/format/useragent"}},
 	{path: "github.com/maxmind/mmdbwriter", tests: true},
 	{path: "github.com/Eyevinn/mp4ff", places: []string{"internal/format/cmaf"}, tests: true},
 	{path: "github.com/asticode/go-astits", places: []string{"internal/format/mpegts"}, tests: true},

@@ -6,36 +6,50 @@ package useragent
 import (
 	"cmp"
 	"strings"
+
+	"github.com/mileusna/useragent"
 )
 
-// A sign is a part of a User-Agent, and what it stands for.
-type sign struct{ part, name string }
-
-// firstOf returns the name of the first sign that a text has. Browsers also name those that they descend from.
-func firstOf(text string, signs ...sign) string {
-	for _, s := range signs {
-		if strings.Contains(text, s.part) {
-			return s.name
-		}
-	}
-	return ""
+// televisions have a part of a User-Agent, and its device. The library takes them for Linux, Android or a Mac.
+var televisions = []struct{ part, name string }{
+	{"Tizen", "a Samsung TV"}, {"Web0S", "an LG TV"}, {"; AFT", "a Fire TV"}, {"CrKey", "a Chromecast"}, {"Apple TV", "an Apple TV"},
 }
 
 // Device returns a short name, such as "Firefox on Windows" or "TiviMate/5.1 on Android".
 func Device(agent string) string {
-	system := firstOf(agent, sign{"Tizen", "a Samsung TV"}, sign{"Web0S", "an LG TV"}, sign{"; AFT", "a Fire TV"}, sign{"CrKey", "a Chromecast"},
-		sign{"Apple TV", "an Apple TV"}, sign{"iPhone", "an iPhone"}, sign{"iPad", "an iPad"}, sign{"Android", "Android"},
-		sign{"Windows", "Windows"}, sign{"Macintosh", "a Mac"}, sign{"CrOS", "ChromeOS"}, sign{"Linux", "Linux"})
-	app, _, _ := strings.Cut(agent, " (")
-	if strings.HasPrefix(agent, "Mozilla/") {
-		app = cmp.Or(firstOf(agent, sign{"Edg", "Edge"}, sign{"OPR/", "Opera"}, sign{"SamsungBrowser/", "Samsung Internet"}, sign{"Firefox/", "Firefox"},
-			sign{"FxiOS/", "Firefox"}, sign{"Chrome/", "Chrome"}, sign{"CriOS/", "Chrome"}, sign{"Mac OS X", "Safari"}), "A browser")
-	} else if product, _, _ := strings.Cut(app, " "); strings.Contains(product, "/") {
-		app = product
+	parsed := useragent.Parse(agent)
+	if system := systemOf(parsed); system != "" {
+		return appOf(parsed) + " on " + system
 	}
-	app = cmp.Or(app, "An unknown app")
-	if system == "" {
-		return app
+	return appOf(parsed)
+}
+
+func systemOf(agent useragent.UserAgent) string {
+	for _, tv := range televisions {
+		if strings.Contains(agent.String, tv.part) {
+			return tv.name
+		}
 	}
-	return app + " on " + system
+	switch agent.OS {
+	case useragent.IOS:
+		return "an " + agent.Device
+	case useragent.MacOS:
+		return "a Mac"
+	}
+	return agent.OS
+}
+
+func appOf(agent useragent.UserAgent) string {
+	if strings.HasPrefix(agent.String, "Mozilla/") {
+		// The library returns the whole text where it finds no name. All engines that descend from WebKit say Safari.
+		if agent.Name == agent.String || strings.Contains(agent.Name, useragent.Safari) && !agent.IsIOS() && !agent.IsMacOS() {
+			return "A browser"
+		}
+		return agent.Name
+	}
+	app, _, _ := strings.Cut(agent.String, " (")
+	if product, _, _ := strings.Cut(app, " "); strings.Contains(product, "/") {
+		return product
+	}
+	return cmp.Or(app, "An unknown app")
 }
