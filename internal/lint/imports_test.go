@@ -124,6 +124,7 @@ var fences = []fence{
 	{path: "github.com/xhit/go-str2duration/v2", places: []string{"internal/format/duration"}},
 	{path: "github.com/agnivade/levenshtein", places: []string{"node/config/problem.go"}},
 	{path: "github.com/mileusna/useragent", places: []string{"internal/format/useragent"}},
+	{path: "golang.org/x/time", places: []string{"edge/internal/origins/retry.go", "edge/internal/peers/fallback.go", "edge/profiles/pace.go", "origin/internal/input/publishers/accounts.go"}},
 	{path: "github.com/maxmind/mmdbwriter", tests: true},
 	{path: "github.com/Eyevinn/mp4ff", places: []string{"internal/format/cmaf"}, tests: true},
 	{path: "github.com/asticode/go-astits", places: []string{"internal/format/mpegts"}, tests: true},

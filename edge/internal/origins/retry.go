@@ -1,6 +1,11 @@
 package origins
 
-import "time"
+import (
+	"math"
+	"time"
+
+	"golang.org/x/time/rate"
+)
 
 // The retry budget of an origin, for requests that another origin, or a previous attempt, has not
 // answered. Retries that succeed are unlimited; those that fail are limited to retryRate a second and a
@@ -12,27 +17,18 @@ const (
 	retryShare = 0.1
 )
 
-// A tokenBucket limits a rate. It starts full.
-type tokenBucket struct {
-	max, rate float64
-	spent     float64 // tokens taken and not earned back
-	at        time.Time
+// A budget is a token bucket that also gains fractions of a token by events. It starts full.
+type budget struct{ hundredths *rate.Limiter }
+
+func newBudget(burst int, perSecond float64) budget {
+	return budget{rate.NewLimiter(rate.Limit(100*perSecond), 100*burst)}
 }
 
 // take takes a token, and reports whether there was one.
-func (b *tokenBucket) take(now time.Time) bool {
-	if !b.at.IsZero() {
-		b.earn(b.rate * now.Sub(b.at).Seconds())
-	}
-	b.at = now
-	if b.spent > b.max-1 {
-		return false
-	}
-	b.spent++
-	return true
-}
+func (b budget) take(now time.Time) bool { return b.hundredths.AllowN(now, 100) }
 
-func (b *tokenBucket) earn(n float64) { b.spent = max(0, b.spent-n) }
+// earn adds tokens, by taking a negative number.
+func (b budget) earn(tokens float64) { b.hundredths.AllowN(time.Now(), -int(math.Round(100*tokens))) }
 
 // earnRetries adds to the retry budget of an origin that is asked as the first choice.
 func (o *Stage) earnRetries(name string) {

@@ -57,7 +57,8 @@ func (s *spare) step(now time.Time, u Usage, firm, all float64) {
 	s.quiet.Store(all < quietShare*limit)
 }
 
-// A lane is a token bucket, at which responses take turns.
+// A lane is a token bucket, at which responses take turns. It keeps its debt as a time. A rate.Limiter keeps it as bytes,
+// so that a queue of seconds would block the lane for minutes once viewers take the bandwidth and the rate falls.
 type lane struct {
 	mu     sync.Mutex // guards what follows
 	rate   float64    // bytes a second

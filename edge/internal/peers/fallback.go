@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"weir/edge/internal/request"
 	"weir/internal/base/backoff"
 	"weir/internal/base/redact"
@@ -23,10 +25,10 @@ const (
 	fallbackWait    = 500 * time.Millisecond // a request that would have to wait longer is refused
 )
 
-// A fallbackLimiter is this edge's share of the rate limit, as a leaky bucket (GCRA).
+// A fallbackLimiter is this edge's share of the rate limit.
 type fallbackLimiter struct {
-	mu  sync.Mutex // guards due
-	due time.Time  // when the bucket is empty again
+	mu     sync.Mutex    // guards bucket, so that a refused request returns all that it took
+	bucket *rate.Limiter // nil until the first request
 }
 
 // reserve returns how long the caller has to wait until it may send a request, at one request per
@@ -34,17 +36,19 @@ type fallbackLimiter struct {
 func (f *fallbackLimiter) reserve(now time.Time, pause time.Duration) (time.Duration, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	due := f.due
-	if due.Before(now) {
-		due = now
+	limit, burst := rate.Every(pause), int(max(fallbackBurst/max(pause, 1), 1))
+	if f.bucket == nil {
+		f.bucket = rate.NewLimiter(limit, burst)
 	}
-	due = due.Add(pause)
-	wait := due.Sub(now) - max(fallbackBurst, pause)
+	f.bucket.SetLimitAt(now, limit)
+	f.bucket.SetBurstAt(now, burst)
+	turn := f.bucket.ReserveN(now, 1)
+	wait := turn.DelayFrom(now)
 	if wait > fallbackWait {
+		turn.CancelAt(now)
 		return 0, false
 	}
-	f.due = due
-	return max(0, wait), true
+	return wait, true
 }
 
 // errFallback says that the rate limit for fallback requests is exceeded.

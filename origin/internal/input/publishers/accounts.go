@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"weir/origin/internal/response"
 )
 
@@ -29,10 +31,10 @@ type Upload struct {
 
 // An account is what a publisher uses now.
 type account struct {
-	under int       // uploads
-	level float64   // bytes that may come at once; below 0: that are still to be waited for
-	at    time.Time // when level was right
-	dry   time.Time // since when it is held back without a pause; zero: it is not
+	under int           // uploads
+	bytes *rate.Limiter // that may come at once; below 0: that are still to be waited for
+	at    time.Time     // of its last use
+	dry   time.Time     // since when it is held back without a pause; zero: it is not
 }
 
 // Accounts are what publishers use now, against their limits. The zero value is ready to use.
@@ -56,22 +58,25 @@ func (a *Accounts) of(u *Upload, now time.Time) *account {
 			}
 			a.many = 2 * len(a.byName) // so that a new one costs the same among any number
 		}
-		x = &account{at: now, level: float64(u.Limits.Rate) * rateBurst.Seconds()}
+		x = &account{bytes: rate.NewLimiter(rate.Limit(u.Limits.Rate), burstOf(u.Limits.Rate))}
 		if a.byName == nil {
 			a.byName = map[string]*account{}
 		}
 		a.byName[u.Publisher] = x
 	}
-	x.fill(u.Limits.Rate, now)
+	x.update(u.Limits.Rate, now)
 	return x
 }
 
-// fill adds what time has brought.
-func (x *account) fill(rate int64, now time.Time) {
-	r := float64(rate)
-	x.level = min(x.level+r*now.Sub(x.at).Seconds(), r*rateBurst.Seconds())
+// burstOf returns the bytes that pass unpaced.
+func burstOf(perSecond int64) int { return int(float64(perSecond) * rateBurst.Seconds()) }
+
+// update applies the publisher's rate, which may have changed.
+func (x *account) update(perSecond int64, now time.Time) {
+	x.bytes.SetLimitAt(now, rate.Limit(perSecond))
+	x.bytes.SetBurstAt(now, burstOf(perSecond))
 	x.at = now
-	if rate <= 0 || x.level >= r {
+	if perSecond <= 0 || x.bytes.TokensAt(now) >= float64(perSecond) {
 		x.dry = time.Time{} // there is a second's worth again
 	}
 }
@@ -96,8 +101,8 @@ func (x *account) may(u *Upload, now time.Time) error {
 	if !x.dry.IsZero() && now.Sub(x.dry) >= rateGrace {
 		e := response.Errorf(http.StatusTooManyRequests, ReasonRate, "channel %s: %s: publisher %s has been above %d kbit/s for %v (rate in ingest.keys_file)",
 			u.Channel, u.Path, u.Publisher, u.Limits.Rate*8/1000, rateGrace)
-		rate := float64(u.Limits.Rate)
-		e.RetryAfter = time.Duration((rate - x.level) / rate * float64(time.Second))
+		perSecond := float64(u.Limits.Rate)
+		e.RetryAfter = time.Duration((perSecond - x.bytes.TokensAt(now)) / perSecond * float64(time.Second))
 		return e
 	}
 	return nil
@@ -126,22 +131,20 @@ func (a *Accounts) Begin(u *Upload) (end func(), err error) {
 // Pacer returns a function that is called with the bytes that arrived, and returns how long
 // nothing more may be read; nil: the publisher has no rate.
 func (a *Accounts) Pacer(u *Upload) func(n int) time.Duration {
-	rate := u.Limits.Rate
-	if rate <= 0 {
+	if u.Limits.Rate <= 0 {
 		return nil
 	}
-	return func(n int) time.Duration {
+	return func(n int) (wait time.Duration) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		now := time.Now()
 		x := a.of(u, now)
-		x.level -= float64(n)
-		if x.level >= 0 {
-			return 0
+		for burst := x.bytes.Burst(); n > 0; n -= burst { // the limiter grants a burst at most
+			wait = x.bytes.ReserveN(now, min(n, burst)).DelayFrom(now)
 		}
-		if x.dry.IsZero() {
+		if wait > 0 && x.dry.IsZero() {
 			x.dry = now
 		}
-		return time.Duration(-x.level / float64(rate) * float64(time.Second))
+		return wait
 	}
 }
