@@ -97,6 +97,7 @@ var paths = map[string][]tier.Name{
 	"internal/base/loadcache":  {origin, edge},
 	"internal/base/localtime":  {origin},
 	"internal/base/loop":       {origin, edge, encoder},
+	"internal/base/lru":        {origin, edge},
 	"internal/base/metric":     {deploy},
 	"internal/base/redact":     {wire, origin, edge, encoder, docs},
 	"internal/base/synctest":   {origin, edge},

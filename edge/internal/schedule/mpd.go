@@ -143,7 +143,7 @@ func (b *Book) listTracks(mpd *rendition, v *Version, all *Report) {
 		case len(r.entries) > 0 && len(t.Segments) > 0 && r.entries[len(r.entries)-1].uri == t.Segments[len(t.Segments)-1].URI:
 			rep.Verdict = Same
 		}
-		b.recent.MoveToFront(r.at)
+		b.recent.Get(r)
 		if rep.Verdict != Same {
 			r.since = v.Now
 		}
@@ -156,5 +156,5 @@ func (b *Book) listTracks(mpd *rendition, v *Version, all *Report) {
 		rep.Target, all.Elsewhere = t.Target, all.Elsewhere+rep.Elsewhere
 		all.Tracks = append(all.Tracks, rep)
 	}
-	b.recent.MoveToFront(mpd.at)
+	b.recent.Get(mpd)
 }

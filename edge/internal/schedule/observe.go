@@ -109,7 +109,7 @@ func (b *Book) Observe(v Version) Report {
 	if rep.Verdict == First {
 		b.add(r)
 	} else {
-		b.recent.MoveToFront(r.at)
+		b.recent.Get(r)
 	}
 	if rep.Verdict != Same {
 		r.laggingSince, r.suspect, r.tags = time.Time{}, suspect{}, nil

@@ -9,10 +9,11 @@ package schedule
 
 import (
 	"cmp"
-	"container/list"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/base/lru"
 )
 
 // Options configures a [Book]. The zero value of a field is its default.
@@ -34,7 +35,7 @@ type Book struct {
 
 	mu         sync.RWMutex // guards the rest, and everything it refers to
 	renditions map[string]*rendition
-	recent     list.List // of *rendition, the last updated first
+	recent     *lru.List[*rendition, struct{}] // by their last update
 	objects    map[string]*object
 	patterns   map[affix]*rendition
 	longLists  map[affix]time.Time    // by names in lists that were too long to be tracked: when they were listed
@@ -50,7 +51,8 @@ type Book struct {
 func New(o Options) *Book {
 	o.Bytes = cmp.Or(o.Bytes, 32<<20)
 	o.Renditions = cmp.Or(o.Renditions, 8192)
-	return &Book{opts: o, renditions: map[string]*rendition{}, objects: map[string]*object{},
+	return &Book{recent: lru.New[*rendition, struct{}](),
+		opts: o, renditions: map[string]*rendition{}, objects: map[string]*object{},
 		patterns: map[affix]*rendition{}, longLists: map[affix]time.Time{}, variants: map[string]variantInfo{},
 		peerMarks: map[string]*peerMark{}}
 }
@@ -71,7 +73,6 @@ func (k Kind) String() string { return [...]string{"unknown", "live", "vod"}[k] 
 type rendition struct {
 	id          string
 	whole       string // see [Options.Whole]; it is kept because each hit on a segment needs it
-	at          *list.Element
 	mark        mark
 	kind        Kind
 	iframesOnly bool      // it lists key frames only, which are parts of another one's objects
@@ -112,7 +113,8 @@ type rendition struct {
 
 // add remembers a new rendition. The caller holds b.mu.
 func (b *Book) add(r *rendition) {
-	b.renditions[r.id], r.at = r, b.recent.PushFront(r)
+	b.renditions[r.id] = r
+	b.recent.Add(r, struct{}{})
 	r.charge(b, int64(len(r.id))+copyCost)
 	r.whole = b.wholeRendition(r.id)
 	if r.whole != r.id {
@@ -140,7 +142,7 @@ func (b *Book) Size() (renditions int, bytes int64) {
 // drop forgets a rendition and its objects, without reporting them as expired: it is not known
 // whether they are still needed. The caller holds b.mu.
 func (b *Book) drop(r *rendition) {
-	b.recent.Remove(r.at)
+	b.recent.Remove(r)
 	delete(b.renditions, r.id)
 	if b.patterns[r.pattern.affix] == r {
 		delete(b.patterns, r.pattern.affix)
@@ -157,10 +159,10 @@ func (b *Book) drop(r *rendition) {
 // shrink forgets renditions other than keep until the rest fits.
 func (b *Book) shrink(keep *rendition) {
 	for b.bytes > b.opts.Bytes || len(b.renditions) > b.opts.Renditions {
-		last := b.recent.Back()
-		if last == nil || last.Value.(*rendition) == keep {
+		last, _, ok := b.recent.GetOldest()
+		if !ok || last == keep {
 			return
 		}
-		b.drop(last.Value.(*rendition))
+		b.drop(last)
 	}
 }

@@ -3,6 +3,7 @@ package seglog
 import (
 	"sync"
 
+	"weir/internal/base/lru"
 	"weir/internal/storage/disk"
 )
 
@@ -11,17 +12,15 @@ type handles struct {
 	max int
 
 	mu     sync.Mutex
-	open   map[uint64]*handle // guarded by mu
-	clock  uint64             // guarded by mu; counts uses
-	closed bool               // guarded by mu
+	open   *lru.List[uint64, *handle] // guarded by mu
+	closed bool                       // guarded by mu
 }
 
 type handle struct {
 	f    disk.File
 	id   uint64
-	refs int    // number of readers
-	used uint64 // time of the last use
-	gone bool   // no longer in open: the last reader closes it
+	refs int  // number of readers
+	gone bool // no longer in open: the last reader closes it
 }
 
 // get returns the open file id; open is called, without the lock, if it is not open.
@@ -34,19 +33,15 @@ func (h *handles) get(id uint64, open func() (disk.File, error)) (*handle, error
 		return nil, err
 	}
 	h.mu.Lock()
-	if x := h.open[id]; x != nil && !h.closed { // another goroutine was faster
-		h.use(x)
+	if x, ok := h.open.Get(id); ok && !h.closed { // another goroutine was faster
+		x.refs++
 		h.mu.Unlock()
 		_ = f.Close()
 		return x, nil
 	}
-	x := &handle{f: f, id: id, gone: h.closed}
-	h.use(x)
+	x := &handle{f: f, id: id, refs: 1, gone: h.closed}
 	if !h.closed {
-		if h.open == nil {
-			h.open = map[uint64]*handle{}
-		}
-		h.open[id] = x
+		h.open.Add(id, x)
 	}
 	idle := h.evict()
 	h.mu.Unlock()
@@ -60,16 +55,11 @@ func (h *handles) lookup(id uint64) (*handle, error) {
 	if h.closed {
 		return nil, ErrClosed
 	}
-	x := h.open[id]
-	if x != nil {
-		h.use(x)
+	x, ok := h.open.Get(id)
+	if ok {
+		x.refs++
 	}
 	return x, nil
-}
-
-func (h *handles) use(x *handle) {
-	h.clock++
-	x.refs, x.used = x.refs+1, h.clock
 }
 
 // put is called when a reader is done.
@@ -87,18 +77,14 @@ func (h *handles) put(x *handle) {
 // evict removes the files beyond max without readers, the least recently used first. The caller
 // holds h.mu, and closes them without it.
 func (h *handles) evict() (idle []*handle) {
-	for len(h.open) > h.max {
-		var old *handle
-		for _, x := range h.open {
-			if x.refs == 0 && (old == nil || x.used < old.used) {
-				old = x
-			}
+	if h.open.Len() <= h.max {
+		return nil
+	}
+	for _, x := range h.open.Values() {
+		if x.refs == 0 && h.open.Len() > h.max {
+			h.open.Remove(x.id)
+			idle = append(idle, x)
 		}
-		if old == nil {
-			return idle
-		}
-		delete(h.open, old.id)
-		idle = append(idle, old)
 	}
 	return idle
 }
@@ -106,7 +92,8 @@ func (h *handles) evict() (idle []*handle) {
 // drop forgets a file.
 func (h *handles) drop(id uint64) {
 	h.mu.Lock()
-	idle := h.out(h.open[id])
+	x, _ := h.open.Peek(id)
+	idle := h.out(x)
 	h.mu.Unlock()
 	closeAll(idle)
 }
@@ -116,7 +103,7 @@ func (h *handles) out(x *handle) []*handle {
 	if x == nil {
 		return nil
 	}
-	delete(h.open, x.id)
+	h.open.Remove(x.id)
 	x.gone = true
 	if x.refs > 0 {
 		return nil
@@ -128,7 +115,7 @@ func (h *handles) close() {
 	h.mu.Lock()
 	h.closed = true
 	var idle []*handle
-	for _, x := range h.open {
+	for _, x := range h.open.Values() {
 		idle = append(idle, h.out(x)...)
 	}
 	h.mu.Unlock()

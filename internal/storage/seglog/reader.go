@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/lru"
 	"weir/internal/storage/disk"
 )
 
@@ -39,6 +40,7 @@ func Read(o Options) (*Reader, *Recovered, error) {
 
 func (r *Reader) start(rec *recovery) {
 	r.fs, r.dir = rec.o.FS, rec.o.Dir
+	r.open.open = lru.New[uint64, *handle]()
 	r.open.max = rec.o.Handles
 	if r.open.max <= 0 {
 		r.open.max = 8

@@ -2,11 +2,11 @@ package response
 
 import (
 	"cmp"
-	"container/list"
 	"context"
 	"errors"
 	"sync"
 
+	"weir/internal/base/lru"
 	"weir/internal/transport/web"
 )
 
@@ -20,14 +20,13 @@ type InFlight[K comparable] struct {
 
 	mu     sync.Mutex // guards what follows, and the segments
 	all    map[K]*sentSegment
-	recent list.List // of the segments that have data, the latest first
+	recent *lru.List[*sentSegment, struct{}] // the segments that have data
 	bytes  int
 }
 
 type sentSegment struct {
 	responses int
-	data      []byte        // nil: it was dropped
-	place     *list.Element // in recent
+	data      []byte // nil: it was dropped
 }
 
 // Body returns the body of a response with data, which remake can make again.
@@ -35,6 +34,7 @@ func (s *InFlight[K]) Body(key K, data []byte, remake func(context.Context) ([]b
 	s.mu.Lock()
 	if s.all == nil {
 		s.all = map[K]*sentSegment{}
+		s.recent = lru.New[*sentSegment, struct{}]()
 	}
 	seg := s.all[key]
 	if seg == nil {
@@ -65,12 +65,15 @@ func (s *InFlight[K]) use(seg *sentSegment, data []byte) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if seg.data != nil {
-		s.recent.MoveToFront(seg.place)
+		s.recent.Get(seg)
 	} else if data != nil {
 		for s.recent.Len() > 0 && s.bytes+cap(data) > cmp.Or(s.Limit, maxInFlight) {
-			s.drop(s.recent.Back().Value.(*sentSegment))
+			oldest, _, _ := s.recent.GetOldest()
+			s.drop(oldest)
 		}
-		seg.data, seg.place, s.bytes = data, s.recent.PushFront(seg), s.bytes+cap(data)
+		s.recent.Add(seg, struct{}{})
+		seg.data = data
+		s.bytes += cap(data)
 	}
 	return seg.data
 }
@@ -88,7 +91,7 @@ func (s *InFlight[K]) release(key K, seg *sentSegment) {
 // drop needs s.mu.
 func (s *InFlight[K]) drop(seg *sentSegment) {
 	if seg.data != nil {
-		s.recent.Remove(seg.place)
+		s.recent.Remove(seg)
 		s.bytes, seg.data = s.bytes-cap(seg.data), nil
 	}
 }

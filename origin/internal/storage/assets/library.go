@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"weir/internal/base/faultlog"
+	"weir/internal/base/lru"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
 	"weir/origin/internal/input/paths"
@@ -91,15 +92,15 @@ type Library struct {
 	folder
 	follower
 
-	mu        sync.Mutex              // guards what follows
-	all       map[string]*programme   // by name: those that play
-	dirs      map[string][]*directory // by name: all that are on disk, the newest last
-	lacking   map[string]string       // by name: the ID in a record that no directory has
-	wanted    map[string]string       // likewise, with those that no origin offered when they were last requested
-	making    map[string]bool         // names that are being made or copied
-	recent    []*programme            // those that are loaded, least recently used first
-	paused    map[string]*transfer    // by name: copies that go on when the other origin answers again
-	abandoned []*transfer             // copies whose files are still to be removed
+	mu        sync.Mutex                      // guards what follows
+	all       map[string]*programme           // by name: those that play
+	dirs      map[string][]*directory         // by name: all that are on disk, the newest last
+	lacking   map[string]string               // by name: the ID in a record that no directory has
+	wanted    map[string]string               // likewise, with those that no origin offered when they were last requested
+	making    map[string]bool                 // names that are being made or copied
+	recent    *lru.List[*programme, struct{}] // those that are loaded
+	paused    map[string]*transfer            // by name: copies that go on when the other origin answers again
+	abandoned []*transfer                     // copies whose files are still to be removed
 }
 
 // A directory is a programme on disk. The Library's turn guards it; retired and expired change under its lock too.
@@ -118,7 +119,8 @@ func Open(o Options) (*Library, error) {
 	if o.Store == nil || o.Reader == nil || o.Playlists == nil || o.Log == nil {
 		return nil, errors.New("assets.Options: Store, Reader, Playlists and Log must be given")
 	}
-	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, dirs: map[string][]*directory{},
+	l := &Library{opts: o, recent: lru.New[*programme, struct{}](),
+		slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, dirs: map[string][]*directory{},
 		lacking: map[string]string{}, wanted: map[string]string{}, making: map[string]bool{}, paused: map[string]*transfer{}}
 	l.paired.Store(o.Paired)
 	l.shared = Shared{l: l, wake: make(chan struct{}, 1)}
@@ -394,12 +396,9 @@ func (l *Library) release(name string) {
 func (l *Library) touch(p *programme) (idle *programme) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if i := slices.Index(l.recent, p); i >= 0 {
-		l.recent = slices.Delete(l.recent, i, i+1)
-	}
-	l.recent = append(l.recent, p)
-	if len(l.recent) > maxLoaded {
-		idle, l.recent = l.recent[0], slices.Delete(l.recent, 0, 1)
+	l.recent.Add(p, struct{}{})
+	if l.recent.Len() > maxLoaded {
+		idle, _, _ = l.recent.RemoveOldest()
 	}
 	return idle
 }

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
+	"weir/internal/base/lru"
 	"weir/internal/storage/seglog"
 	"weir/internal/transport/spool"
 	"weir/origin/internal/response"
@@ -41,7 +41,7 @@ type Reader struct {
 
 	mu     sync.Mutex // guards what follows
 	all    map[readKey]*read
-	used   []readKey // those that are cached, least recently used first
+	used   *lru.List[readKey, *read] // those that are cached
 	size   int64
 	coming int64 // bytes of those that are being read
 	closed bool
@@ -64,7 +64,7 @@ type read struct {
 func NewReader(slab *spool.Slab, memory int64, m *Metrics) *Reader {
 	return &Reader{
 		slab: slab.Apart(), m: m, limit: memory / 16, most: memory / 4,
-		slots: make(chan struct{}, readsAtOnce), all: map[readKey]*read{},
+		slots: make(chan struct{}, readsAtOnce), all: map[readKey]*read{}, used: lru.New[readKey, *read](),
 	}
 }
 
@@ -77,7 +77,7 @@ func (c *Reader) get(ctx context.Context, from Source, ref seglog.Ref) (*spool.B
 	for {
 		c.mu.Lock()
 		r := c.all[key]
-		if r == nil && len(c.all)-len(c.used) >= maxReads {
+		if r == nil && len(c.all)-c.used.Len() >= maxReads {
 			c.mu.Unlock()
 			return nil, ErrBusy
 		}
@@ -108,8 +108,8 @@ func (c *Reader) cached(key readKey) *spool.Buffer {
 	c.touch(key)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if slices.Contains(c.used, key) && c.all[key].buf.TryRef() {
-		return c.all[key].buf
+	if r, ok := c.used.Peek(key); ok && r.buf.TryRef() {
+		return r.buf
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func (c *Reader) read(key readKey, r *read) {
 		delete(c.all, key)
 		gone = append(gone, r.buf)
 	default:
-		c.used = append(c.used, key)
+		c.used.Add(key, r)
 		c.size += r.buf.Cost()
 		r.used = time.Now()
 	}
@@ -164,7 +164,7 @@ func (c *Reader) reserve(size int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for c.slab.InUse()+c.coming > 0 && c.slab.InUse()+c.coming+size > c.most {
-		if len(c.used) == 0 {
+		if c.used.Len() == 0 {
 			return false
 		}
 		c.evict().Close()
@@ -192,15 +192,14 @@ func resultOf(err error) string {
 func (c *Reader) touch(key readKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if i := slices.Index(c.used, key); i >= 0 {
-		c.all[key].used = time.Now()
-		c.used = append(slices.Delete(c.used, i, i+1), key)
+	if r, ok := c.used.Get(key); ok {
+		r.used = time.Now()
 	}
 }
 
 // shrink evicts the least recently used segments until the rest fits; the newest stays.
 func (c *Reader) shrink(limit int64) (gone []*spool.Buffer) {
-	for len(c.used) > 0 && c.size > limit && (limit == 0 || len(c.used) > 1) {
+	for c.used.Len() > 0 && c.size > limit && (limit == 0 || c.used.Len() > 1) {
 		gone = append(gone, c.evict())
 	}
 	return gone
@@ -208,9 +207,8 @@ func (c *Reader) shrink(limit int64) (gone []*spool.Buffer) {
 
 // evict removes the least recently used segment, and returns the reference to it.
 func (c *Reader) evict() *spool.Buffer {
-	r := c.all[c.used[0]]
-	delete(c.all, c.used[0])
-	c.used = c.used[1:]
+	key, r, _ := c.used.RemoveOldest()
+	delete(c.all, key)
 	c.size -= r.buf.Cost()
 	return r.buf
 }
@@ -222,7 +220,11 @@ const cachedFor = 10 * time.Second
 func (c *Reader) Trim(now time.Time, short bool) {
 	var gone []*spool.Buffer
 	c.mu.Lock()
-	for len(c.used) > 0 && (short || now.Sub(c.all[c.used[0]].used) > cachedFor) {
+	for {
+		_, oldest, ok := c.used.GetOldest()
+		if !ok || !short && now.Sub(oldest.used) <= cachedFor {
+			break
+		}
 		gone = append(gone, c.evict())
 	}
 	c.mu.Unlock()
