@@ -14,6 +14,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/cluster"
+	"weir/internal/storage/disk"
 )
 
 // maxPurges is how many purges are remembered, for operators to look at.
@@ -126,11 +127,7 @@ func (a *Applier) SaveLedger(state []byte) {
 		return
 	}
 	name := filepath.Join(a.dir, LedgerFile)
-	err := os.WriteFile(name+".new", state, 0o600)
-	if err == nil {
-		err = os.Rename(name+".new", name)
-	}
-	if err != nil {
+	if err := disk.Replace(disk.Private(), name, state); err != nil {
 		a.log.Warn("which purges were applied cannot be saved: after a restart they are applied again", "file", name, "error", err)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"io/fs"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -98,38 +97,26 @@ func (f *file) append(frames []byte) error {
 		return err
 	}
 	f.room -= int64(len(frames))
-	return writeMember(to, func(w io.Writer) error {
+	err = writeMember(to, func(w io.Writer) error {
 		_, err := w.Write(frames)
 		return err
 	})
+	return errors.Join(err, to.Sync(), to.Close())
 }
 
-// writeMember appends what write writes, makes it durable and closes the file.
-func writeMember(to disk.File, write func(io.Writer) error) error {
+// writeMember appends what write writes, as one member of a gzip file.
+func writeMember(to io.Writer, write func(io.Writer) error) error {
 	out := bufio.NewWriterSize(to, 64<<10)
 	packed, _ := gzip.NewWriterLevel(out, gzip.NoCompression) // the level is valid
-	return errors.Join(write(packed), packed.Close(), out.Flush(), to.Sync(), to.Close())
+	return errors.Join(write(packed), packed.Close(), out.Flush())
 }
 
 func (c *Copy) replaceFile() error {
-	fsys, name, temp := disk.Private(), c.file.name, c.file.name+".new"
+	fsys, name := disk.Private(), c.file.name
 	if err := fsys.MkdirAll(filepath.Dir(name)); err != nil {
 		return err
 	}
-	if err := fsys.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) { // left by a crash
-		return err
-	}
-	to, err := fsys.Create(temp)
-	if err != nil {
-		return err
-	}
-	if err = writeMember(to, c.writeWhole); err == nil {
-		err = fsys.Rename(temp, name)
-	}
-	if err != nil {
-		return errors.Join(err, fsys.Remove(temp))
-	}
-	return fsys.SyncDir(filepath.Dir(name))
+	return disk.ReplaceBy(fsys, name, func(to io.Writer) error { return writeMember(to, c.writeWhole) })
 }
 
 // writeWhole writes the copy while changes go on. Those are saved afterwards, and until then the file has no cursor.

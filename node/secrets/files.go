@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/google/renameio/v2"
+
 	"weir/internal/protocol/api"
 	"weir/internal/storage/disk"
 	"weir/node/config"
@@ -117,18 +119,18 @@ func rewrite(file, text string) error {
 	if err != nil {
 		return err
 	}
-	temp, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+".*.new")
+	temp, err := renameio.TempFile(filepath.Dir(file), file)
 	if err != nil {
 		return err
 	}
 	owner := info.Sys().(*syscall.Stat_t)
 	_, err = temp.WriteString(text)
-	err = errors.Join(err, temp.Chown(int(owner.Uid), int(owner.Gid)), temp.Chmod(info.Mode().Perm()), temp.Sync(), temp.Close())
+	err = errors.Join(err, temp.Chown(int(owner.Uid), int(owner.Gid)), temp.Chmod(info.Mode().Perm()))
 	if err == nil {
-		err = os.Rename(temp.Name(), file)
+		err = temp.CloseAtomicallyReplace()
 	}
 	if err != nil {
-		return errors.Join(err, os.Remove(temp.Name()))
+		return errors.Join(err, temp.Cleanup())
 	}
 	return disk.OS().SyncDir(filepath.Dir(file))
 }

@@ -6,9 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -210,29 +210,21 @@ type journalLine struct {
 }
 
 func writeJournal(name string, planned int64, edits []edit) error {
-	temp := name + ".new"
-	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	out := bufio.NewWriterSize(f, 256<<10)
-	lines := json.NewEncoder(out)
-	err = lines.Encode(planned)
-	for i := 0; i < len(edits) && err == nil; i++ {
-		line := journalLine{Next: edits[i].next.stored(), OnlyNew: edits[i].onlyNew}
-		if edits[i].old != nil {
-			line.Old = edits[i].old.stored()
+	err := disk.ReplaceBy(disk.Private(), name, func(to io.Writer) error {
+		out := bufio.NewWriterSize(to, 256<<10)
+		lines := json.NewEncoder(out)
+		err := lines.Encode(planned)
+		for i := 0; i < len(edits) && err == nil; i++ {
+			line := journalLine{Next: edits[i].next.stored(), OnlyNew: edits[i].onlyNew}
+			if edits[i].old != nil {
+				line.Old = edits[i].old.stored()
+			}
+			err = lines.Encode(line)
 		}
-		err = lines.Encode(line)
-	}
-	if err = errors.Join(err, out.Flush(), f.Sync(), f.Close()); err == nil {
-		err = os.Rename(temp, name)
-	}
-	if err == nil {
-		err = disk.OS().SyncDir(filepath.Dir(name))
-	}
+		return errors.Join(err, out.Flush())
+	})
 	if err != nil {
-		return errors.Join(err, os.RemoveAll(temp), os.RemoveAll(name))
+		return errors.Join(err, os.RemoveAll(name))
 	}
 	return nil
 }

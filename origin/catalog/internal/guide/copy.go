@@ -10,6 +10,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"weir/internal/storage/disk"
 )
 
 // The copy of a source's last good EPG is JSON, which is written and read one programme at a time:
@@ -41,16 +43,8 @@ func save(ctx context.Context, name string, h head, r *reading) error {
 	if err := r.spool.Disk.Room(int(r.spool.Len()) * 3 / 2); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // a no-op after the rename
 	h.Channels, h.Stations = r.Channels, r.stations
-	if err := errors.Join(writeCopy(ctx, f, h), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), name)
+	return disk.ReplaceBy(disk.OS(), name, func(to io.Writer) error { return writeCopy(ctx, to, h) })
 }
 
 func writeCopy(ctx context.Context, to io.Writer, h head) (err error) {
