@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/encoder/input"
+	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
 	"weir/node/iptv"
 )
@@ -155,11 +156,7 @@ func printImport(e env, result api.Import, dry bool) error {
 		return err
 	}
 	for _, why := range slices.Sorted(maps.Keys(skipped)) {
-		titles := skipped[why]
-		if len(titles) > 3 {
-			titles = append(titles[:3], fmt.Sprint(len(titles)-3, " more"))
-		}
-		fmt.Fprintf(e.out, "skipped %s: %s\n", strings.Join(titles, ", "), why)
+		fmt.Fprintf(e.out, "skipped %s: %s\n", abridge.List(skipped[why], 3), why)
 	}
 	for _, d := range result.Dropped {
 		fmt.Fprintf(e.out, "dropped %s\n", droppedText(d))
@@ -180,9 +177,5 @@ func printImport(e env, result api.Import, dry bool) error {
 }
 
 func droppedText(d api.Dropped) string {
-	text := printable(d.What + ": " + d.Example)
-	if d.Entries > 1 {
-		text += fmt.Sprintf(" and %d more", d.Entries-1)
-	}
-	return text
+	return abridge.AndMore(printable(d.What+": "+d.Example), d.Entries-1)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
 )
 
@@ -304,14 +305,7 @@ func (c *clusterKeysCmd) Run(ctx context.Context, e env) error {
 
 // list returns some of the names, and how many more there are.
 func list(names []string) string {
-	const most = 6
-	switch {
-	case len(names) == 0:
-		return "-"
-	case len(names) > most:
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
+	return dash(abridge.List(names, 6))
 }
 
 // ofRoute names a route unless it is the default one.

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 	"unique"
 
 	"weir/edge/internal/visits"
+	"weir/internal/base/abridge"
 	"weir/internal/transport/limit"
 )
 
@@ -26,7 +26,7 @@ type viewer struct {
 
 func viewerOfRequest(r *Request, now time.Duration) *viewer {
 	player := r.Header.Get("User-Agent")
-	v := &viewer{client: limit.Of(r.Client), player: unique.Make(strings.ToValidUTF8(player[:min(len(player), maxPlayer)], "")), began: now}
+	v := &viewer{client: limit.Of(r.Client), player: unique.Make(abridge.Text(player, maxPlayer)), began: now}
 	if c := r.Claims; c != nil {
 		v.issuer, v.subject, v.session = c.Signer(), c.Subject, c.Session
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
 )
 
@@ -61,7 +62,7 @@ func (g *guard) caller(r *http.Request) caller {
 	}
 	if c.token != nil && !c.login && isPassedOn(r) {
 		said, err := url.ParseQuery(r.Header.Get(operatorField))
-		c.via, c.Name, c.address = c.Name, clip(said.Get("name"), 64), clip(said.Get("address"), 64)
+		c.via, c.Name, c.address = c.Name, abridge.Text(said.Get("name"), 64), abridge.Text(said.Get("address"), 64)
 		c.isToken = false // an edge does not say
 		c.ReadOnly = c.ReadOnly || err != nil || said.Get("read_only") != "false" || c.Name == ""
 	}
@@ -96,6 +97,3 @@ func sameSecret(shown, secret string) bool {
 	a, b := sha256.Sum256([]byte(shown)), sha256.Sum256([]byte(secret))
 	return subtle.ConstantTimeCompare(a[:], b[:]) == 1 && secret != ""
 }
-
-// clip returns at most so many bytes of s, as valid UTF-8.
-func clip(s string, most int) string { return strings.ToValidUTF8(s[:min(len(s), most)], "") }

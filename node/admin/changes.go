@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/abridge"
 	"weir/internal/base/redact"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
@@ -55,7 +56,7 @@ func (a *Server) listChanges(r *http.Request) (int, any, error) {
 		sources = append(sources, func() rows[api.Change] {
 			var theirs api.Changes
 			if _, err := a.origins.get(r, api.ChangesPath+"?"+s.fromTop().Encode(), &theirs); err != nil {
-				return rows[api.Change]{Missing: []string{"the origin: " + clip(err.Error(), 200)}}
+				return rows[api.Change]{Missing: []string{"the origin: " + abridge.Text(err.Error(), 200)}}
 			}
 			return rows[api.Change]{theirs.Changes, theirs.Total, theirs.Missing}
 		})
@@ -104,7 +105,7 @@ func markDry(dry bool, response any) any {
 func (a *Server) note(p *Part, c caller, action, object string, status int, err error) {
 	result := "done"
 	change := api.Change{Time: time.Now().UTC(), By: c.Name, Via: c.via, Address: c.address, Node: p.Node,
-		Action: action, Object: clip(object, 200), Status: status}
+		Action: action, Object: abridge.Text(object, 200), Status: status}
 	if err != nil { // without its text, which may quote a secret of the request
 		change.Status, change.Reason, result = web.StatusOf(err), cmp.Or(web.ReasonOf(err), "internal"), "failed"
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
 )
 
@@ -61,7 +62,7 @@ func (a *Server) issuedBy(ctx context.Context, name string) api.Issued {
 	read := func(id, query string, response any) {
 		err := a.read(ctx, id, query, response)
 		if e, ok := errors.AsType[*api.Error](err); err != nil && (!ok || e.Reason != "no_such_path") {
-			out.Missing = append(out.Missing, api.Lookup(id).Path()+": "+clip(err.Error(), 200))
+			out.Missing = append(out.Missing, api.Lookup(id).Path()+": "+abridge.Text(err.Error(), 200))
 		}
 	}
 	var links api.Links
@@ -125,10 +126,7 @@ func textOfIssued(x *api.Issued) string {
 		ids = append(ids, l.ID)
 	}
 	add := func(kind string, names []string, total int) {
-		list := strings.Join(names[:min(len(names), namedInText)], ", ")
-		if total > namedInText {
-			list += fmt.Sprintf(" and %d more", total-namedInText)
-		}
+		list := abridge.AndMore(strings.Join(names[:min(len(names), namedInText)], ", "), total-namedInText)
 		if total > 0 {
 			parts = append(parts, kind+" "+list)
 		}

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 )
@@ -154,7 +155,7 @@ func askOrigins(ctx context.Context, urls []string, ask func(context.Context, *a
 			r := &out.Origins[i]
 			r.Origin = strings.TrimRight(url, "/")
 			if err := ask(ctx, r); err != nil {
-				r.Error = clip(err.Error(), 500)
+				r.Error = abridge.Text(err.Error(), 500)
 				if !strings.HasPrefix(r.Error, r.Origin) {
 					r.Error = r.Origin + ": " + r.Error
 				}
@@ -224,7 +225,7 @@ func (o Origins) send(ctx context.Context, origin string, f api.Forwarded, respo
 	if err == nil {
 		return status, nil
 	}
-	text := clip(o.mask(err.Error()), 500)
+	text := abridge.Text(o.mask(err.Error()), 500)
 	if e, ok := errors.AsType[*api.Error](err); ok && (e.Status == http.StatusUnauthorized || e.Reason == reasonToken || e.Reason == reasonReadOnly) {
 		text = origin + " refuses this edge: put the token of its admin.token_file into admin.origin_token_file, or one that is not read-only"
 	} else if ok && e.Status >= http.StatusBadRequest {

@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode"
 
+	"weir/internal/base/abridge"
 	"weir/internal/base/redact"
 	"weir/internal/protocol/api"
 	"weir/node/status"
@@ -98,10 +99,8 @@ func subjectOf(f status.Finding) string {
 		return ""
 	case n == 1:
 		return f.Kind + " " + f.Names[0] + ": "
-	case n <= maxNames:
-		return fmt.Sprintf("%d %ss (%s): ", n, f.Kind, strings.Join(f.Names, ", "))
 	default:
-		return fmt.Sprintf("%d %ss (%s and %d more): ", n, f.Kind, strings.Join(f.Names[:maxNames], ", "), n-maxNames)
+		return fmt.Sprintf("%d %ss (%s): ", n, f.Kind, abridge.List(f.Names, maxNames))
 	}
 }
 
@@ -137,5 +136,5 @@ func clip(text string, most int) string {
 	if len(text) <= most {
 		return text
 	}
-	return strings.ToValidUTF8(text[:most-len(more)], "") + more
+	return abridge.Text(text, most-len(more)) + more
 }

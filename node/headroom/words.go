@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
+
+	"weir/internal/base/abridge"
 )
 
 // count returns a number that is not negative, with commas between its thousands.
@@ -31,10 +32,7 @@ const mostNames = 20
 // list returns names in their order, each once.
 func list(names []string) string {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if len(names) > mostNames {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:mostNames], ", "), len(names)-mostNames)
-	}
-	return strings.Join(names, ", ")
+	return abridge.List(names, mostNames)
 }
 
 func zoneName(zone string) string {

@@ -17,6 +17,7 @@ import (
 	"unicode"
 
 	"weir/encoder/input"
+	"weir/internal/base/abridge"
 	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 )
@@ -270,6 +271,6 @@ const maxText = 256
 
 // printable returns a text on one line, without what would control a terminal.
 func printable(s string) string {
-	s = strings.ToValidUTF8(s[:min(len(s), maxText)], "")
+	s = abridge.Text(s, maxText)
 	return strings.Join(strings.FieldsFunc(s, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
 }

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"weir/internal/base/abridge"
 	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
 	"weir/node/config"
@@ -163,9 +163,9 @@ func missingWarning(names []string) []string {
 	if len(names) == 0 {
 		return nil
 	}
-	list := strings.Join(names[:min(len(names), mostNamed)], ", ")
+	list := abridge.List(names, mostNamed)
 	if len(names) > mostNamed {
-		list += fmt.Sprintf(" and %d more (weir machines)", len(names)-mostNamed)
+		list += " (weir machines)"
 	}
 	remedy := "start weir there and check the network, or remove those that are gone for good with weir leave NAME"
 	if len(names) == 1 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
 )
 
@@ -132,8 +133,5 @@ func list(all []string) string {
 	const most = 3
 	all = distinct(all)
 	text := fmt.Sprintf("%.200s", strings.Join(all[:min(most, len(all))], ", "))
-	if len(all) > most {
-		text += fmt.Sprintf(" and %d more", len(all)-most)
-	}
-	return text
+	return abridge.AndMore(text, len(all)-most)
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 
+	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
 )
 
@@ -83,10 +84,7 @@ func affected(kind string, p api.Problem) string {
 	if p.Count == 1 {
 		return kind + " " + names
 	}
-	if more := p.Count - len(p.Names); more > 0 {
-		names += fmt.Sprintf(" and %d more", more)
-	}
-	return fmt.Sprintf("%d %ss (%s)", p.Count, kind, names)
+	return fmt.Sprintf("%d %ss (%s)", p.Count, kind, abridge.AndMore(names, p.Count-len(p.Names)))
 }
 
 // note adds problems that are told apart by their causes.

@@ -6,8 +6,8 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
+	"weir/internal/base/abridge"
 	"weir/internal/storage/records"
 	"weir/origin/film"
 	"weir/origin/internal/storage/assets"
@@ -74,9 +74,6 @@ func lackNote(what string, names []string) []string {
 		return nil
 	}
 	slices.Sort(names)
-	if len(names) > most {
-		names = append(names[:most], fmt.Sprint("and ", len(names)-most, " more"))
-	}
 	return []string{fmt.Sprintf("these %s are not in the backup, because this origin has no copy of them: %s; back up an origin that has them",
-		what, strings.Join(names, ", "))}
+		what, abridge.List(names, most))}
 }

@@ -23,7 +23,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -34,6 +33,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/base/abridge"
 	"weir/internal/base/backoff"
 	"weir/internal/base/loop"
 	"weir/internal/storage/blob"
@@ -289,10 +289,7 @@ func (l *Library) Warnings() []string {
 func some(names []string) string {
 	const most = 5
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
+	return abridge.List(names, most)
 }
 
 // repeat calls a task at each signal, and after a pause while it fails.

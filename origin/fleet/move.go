@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
 )
 
@@ -209,8 +210,5 @@ func refusalsOf(moves []move) string {
 const maxRefusals = 8
 
 func joinRefusals(all []string) string {
-	if len(all) > maxRefusals {
-		all = append(all[:maxRefusals], fmt.Sprintf("and %d more", len(all)-maxRefusals))
-	}
-	return strings.Join(all, "; ")
+	return abridge.AndMore(strings.Join(all[:min(len(all), maxRefusals)], "; "), len(all)-maxRefusals)
 }

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/rights"
 	"weir/internal/storage/records"
@@ -259,8 +260,5 @@ func playsNowhere(r rights.Rule) bool { return r.Countries != nil && len(r.Count
 // someOf names the first of some titles, which it sorts.
 func someOf(titles []string) string {
 	slices.Sort(titles)
-	if len(titles) > maxNamed {
-		return fmt.Sprintf("%s and %d more", strings.Join(titles[:maxNamed], ", "), len(titles)-maxNamed)
-	}
-	return strings.Join(titles, ", ")
+	return abridge.List(titles, maxNamed)
 }

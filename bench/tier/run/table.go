@@ -89,6 +89,7 @@ var paths = map[string][]tier.Name{
 	"playlist": {players, origin, edge},
 	"token":    {edge, docs},
 
+	"internal/base/abridge":    {origin, edge},
 	"internal/base/backoff":    {origin, edge, encoder},
 	"internal/base/cowmap":     {origin},
 	"internal/base/crc":        {origin, edge},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
+	"weir/internal/base/abridge"
 )
 
 // mismatchAfter is how long an origin may lack a channel of another: its encoder may start later, or it catches up
@@ -58,10 +59,7 @@ func (m *mismatch) describe(now time.Time) error {
 		slices.Sort(channels)
 		named := channels[:min(3, len(channels))]
 		part := origin + " lacks " + strings.Trim(fmt.Sprintf("%.64q", named), "[]")
-		if more := len(channels) - len(named); more > 0 {
-			part += fmt.Sprintf(" and %d more", more)
-		}
-		parts = append(parts, part)
+		parts = append(parts, abridge.AndMore(part, len(channels)-len(named)))
 	}
 	slices.Sort(parts)
 	if len(parts) == 0 {

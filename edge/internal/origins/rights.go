@@ -19,6 +19,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
+	"weir/internal/base/abridge"
 	"weir/internal/base/loop"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/rights"
@@ -296,10 +297,7 @@ func (c *rightsCopy) warnings() (all []string) {
 	for _, title := range slices.Sorted(maps.Keys(*lost))[:min(len(*lost), maxNamed)] {
 		named = append(named, fmt.Sprint(title, " ", (*lost)[title].Countries))
 	}
-	if more := len(*lost) - len(named); more > 0 {
-		named = append(named, fmt.Sprintf("and %d more", more))
-	}
-	return append(all, rights.LostWarning+strings.Join(named, ", ")+
+	return append(all, rights.LostWarning+abridge.AndMore(strings.Join(named, ", "), len(*lost)-len(named))+
 		": restore a snapshot, set them again with weir rights set, or lift them with weir rights reset")
 }
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"weir/internal/base/abridge"
 )
 
 // The highest numbers of a season and of an episode.
@@ -70,7 +72,7 @@ func listOr(list, other []string) []string {
 func (d Details) Bounded() Details {
 	cut := func(s string, most int) string {
 		s = strings.TrimSpace(s)
-		return strings.ToValidUTF8(s[:min(len(s), most)], "")
+		return abridge.Text(s, most)
 	}
 	within := func(n, most int) int {
 		if n < 0 || n > most {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"weir/internal/base/abridge"
 )
 
 const (
@@ -110,7 +112,7 @@ func (a Activity) Recent(now time.Time) Activity {
 
 // Printable returns a client's text as one line of UTF-8 with at most [MaxText] bytes. It may share the memory of text.
 func Printable(text string) string {
-	text = strings.ToValidUTF8(text[:min(len(text), MaxText)], "")
+	text = abridge.Text(text, MaxText)
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
 			return r

@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode"
 
+	"weir/internal/base/abridge"
 	"weir/internal/protocol/lineup"
 )
 
@@ -319,5 +320,5 @@ func (p *Programme) fill(xmltv []byte) {
 
 // cut returns at most n bytes of a text, in whole characters and in memory of their own.
 func cut(text string, n int) string {
-	return strings.Clone(strings.ToValidUTF8(text[:min(n, len(text))], ""))
+	return strings.Clone(abridge.Text(text, n))
 }

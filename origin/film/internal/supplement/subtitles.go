@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/abridge"
 	"weir/internal/format/language"
 	"weir/internal/format/timedtext"
 	"weir/internal/media/menu"
@@ -149,7 +150,7 @@ func (s *State) convert(l language.Label, file []byte) (track, error) {
 }
 
 func parseLabel(words string) language.Label {
-	return language.ParseLabel(strings.ToValidUTF8(words[:min(len(words), maxLabel)], ""))
+	return language.ParseLabel(abridge.Text(words, maxLabel))
 }
 
 // AddSidecar adds subtitles that lie beside the video's file.

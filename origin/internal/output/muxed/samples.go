@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/abridge"
 	"weir/internal/format/cmaf"
 	"weir/internal/format/timedtext"
 )
@@ -58,7 +59,7 @@ func inTurn(cues []timedtext.Cue, from, to time.Duration) (samples []cmaf.TextSa
 			samples = append(samples, cmaf.TextSample{End: start})
 		}
 		text := strings.Join(lines, "\n")
-		text = strings.ToValidUTF8(text[:min(len(text), maxSampleText)], "")
+		text = abridge.Text(text, maxSampleText)
 		samples, at = append(samples, cmaf.TextSample{Phrases: []cmaf.Phrase{{Text: text}}, End: end}), end
 	}
 	if at < to {
