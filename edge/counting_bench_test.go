@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
@@ -24,6 +23,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/edge/audience"
+	"weir/internal/transport/certificate"
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire"
 )
@@ -149,11 +149,11 @@ func timeOfOtherThreads() time.Duration {
 func serveTLS(b *testing.B, h web.Handler) int {
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	template := &x509.Certificate{NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	pair, err := certificate.ForKey(key, template, nil)
 	if err != nil {
 		b.Fatal(err)
 	}
-	config, err := wire.ServerConfig(wire.Identity{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}})
+	config, err := wire.ServerConfig(wire.Identity{Certificates: []tls.Certificate{pair.TLS}})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -1,16 +1,12 @@
 package node
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
-	"math/big"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -23,15 +19,15 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/internal/transport/certificate"
 	"weir/node/config"
 )
 
 // An issuer makes certificates, as files of PEM in dir.
 type issuer struct {
-	t    *testing.T
-	dir  string
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
+	t   *testing.T
+	dir string
+	own *tls.Certificate
 }
 
 // newIssuer writes its own certificate into NAME.pem.
@@ -43,36 +39,27 @@ func newIssuer(t *testing.T, dir, name string) *issuer {
 }
 
 // issue writes NAME.pem and NAME.key.
-func (a *issuer) issue(name string, c *x509.Certificate) (pair tls.Certificate) {
+func (a *issuer) issue(name string, c *x509.Certificate) tls.Certificate {
 	a.t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	c.SerialNumber = big.NewInt(time.Now().UnixNano())
 	c.NotBefore, c.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
-	parent, signer := a.cert, a.key
-	if parent == nil {
-		parent, signer = c, key
+	pair := writePair(a.t, filepath.Join(a.dir, name), c, a.own)
+	if a.own == nil {
+		a.own = &pair
 	}
-	der, err := x509.CreateCertificate(rand.Reader, c, parent, &key.PublicKey, signer)
+	return pair
+}
+
+// writePair writes a new certificate into FILE.pem, and its key into FILE.key.
+func writePair(t *testing.T, file string, template *x509.Certificate, issuer *tls.Certificate) tls.Certificate {
+	t.Helper()
+	pair, err := certificate.New(template, issuer)
+	if err == nil {
+		err = errors.Join(os.WriteFile(file+".pem", pair.CertPEM, 0o600), os.WriteFile(file+".key", pair.KeyPEM, 0o600))
+	}
 	if err != nil {
-		a.t.Fatal(err)
+		t.Fatal(err)
 	}
-	if a.cert == nil {
-		a.key = key
-		a.cert, _ = x509.ParseCertificate(der)
-	}
-	private, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	for file, block := range map[string]*pem.Block{name + ".pem": {Type: "CERTIFICATE", Bytes: der}, name + ".key": {Type: "PRIVATE KEY", Bytes: private}} {
-		if err := os.WriteFile(filepath.Join(a.dir, file), pem.EncodeToMemory(block), 0o600); err != nil {
-			a.t.Fatal(err)
-		}
-	}
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
+	return pair.TLS
 }
 
 // fromFile is an edge's config from a file, on free ports of loopback.
@@ -100,7 +87,7 @@ func TestAnEdgeAsksAnOriginBehindMutualTLS(t *testing.T) {
 	newIssuer(t, dir, "stranger")
 	ca.issue("edge", &x509.Certificate{Subject: pkix.Name{CommonName: "edge"}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 	pool := x509.NewCertPool()
-	pool.AddCert(ca.cert)
+	pool.AddCert(ca.own.Leaf)
 	var asked atomic.Int64
 	srv := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked.Add(1)

@@ -2,16 +2,11 @@ package node
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"fmt"
 	"io"
-	"math/big"
 	"net"
 	"net/http"
 	"os"
@@ -29,71 +24,38 @@ import (
 
 // authority signs certificates for a test.
 type authority struct {
-	t    *testing.T
-	dir  string
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
-	n    int64
+	t   *testing.T
+	dir string
+	own tls.Certificate
 }
 
 func newAuthority(t *testing.T, dir, name string) *authority {
 	t.Helper()
 	a := &authority{t: t, dir: dir}
-	a.cert, a.key = a.sign(name, time.Now().Add(time.Hour), true)
-	a.write(name+".pem", "CERTIFICATE", a.cert.Raw)
+	template := certificateFor(name, time.Now().Add(time.Hour))
+	template.IsCA = true
+	a.own = writePair(t, filepath.Join(dir, name), template, nil)
 	return a
 }
 
-func (a *authority) sign(name string, until time.Time, ca bool) (*x509.Certificate, *ecdsa.PrivateKey) {
-	a.t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	a.n++
-	tmpl := &x509.Certificate{SerialNumber: big.NewInt(a.n), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour),
-		NotAfter: until, IsCA: ca, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign}
-	by, signer := tmpl, key
-	if !ca {
-		tmpl.DNSNames, tmpl.IPAddresses = []string{name}, []net.IP{net.IPv4(127, 0, 0, 1)}
-		by, signer = a.cert, a.key
-	}
-	der, err := x509.CreateCertificate(rand.Reader, tmpl, by, &key.PublicKey, signer)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	return cert, key
-}
-
-func (a *authority) write(file, kind string, der []byte) {
-	a.t.Helper()
-	if err := os.WriteFile(filepath.Join(a.dir, file), pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600); err != nil {
-		a.t.Fatal(err)
-	}
+func certificateFor(name string, until time.Time) *x509.Certificate {
+	return &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: until,
+		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign}
 }
 
 // pair writes FILE.pem and FILE.key for a name.
 func (a *authority) pair(file, name string, until time.Time) *x509.Certificate {
 	a.t.Helper()
-	cert, key := a.sign(name, until, false)
-	der, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	a.write(file+".pem", "CERTIFICATE", cert.Raw)
-	a.write(file+".key", "PRIVATE KEY", der)
-	return cert
+	template := certificateFor(name, until)
+	template.DNSNames, template.IPAddresses = []string{name}, []net.IP{net.IPv4(127, 0, 0, 1)}
+	return writePair(a.t, filepath.Join(a.dir, file), template, &a.own).Leaf
 }
 
 // client trusts a, and shows the pair that is in FILE, if there is one.
 func (a *authority) client(h2 bool, file string) *http.Client {
 	a.t.Helper()
 	cfg := &tls.Config{RootCAs: x509.NewCertPool()}
-	cfg.RootCAs.AddCert(a.cert)
+	cfg.RootCAs.AddCert(a.own.Leaf)
 	if file != "" {
 		pair, err := tls.LoadX509KeyPair(filepath.Join(a.dir, file+".pem"), filepath.Join(a.dir, file+".key"))
 		if err != nil {

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/internal/transport/certificate"
 )
 
 // A secret means the same bytes here and in the shop that signs.
@@ -121,11 +123,11 @@ func TestReadingsKeepTheGuards(t *testing.T) {
 		t.Fatal(err)
 	}
 	f(base64.StdEncoding.EncodeToString(x509.MarshalPKCS1PublicKey(&key.PublicKey)), "no secret")
-	certificate, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{SerialNumber: big.NewInt(1)}, &x509.Certificate{}, &key.PublicKey, key)
+	pair, err := certificate.ForKey(key, &x509.Certificate{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	f(base64.StdEncoding.EncodeToString(certificate), "no secret") // the x5c of a key set
+	f(base64.StdEncoding.EncodeToString(pair.TLS.Leaf.Raw), "no secret") // the x5c of a key set
 }
 
 // A key in the wrong place is refused when it is read, with what to do.

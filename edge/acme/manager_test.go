@@ -3,16 +3,11 @@ package acme
 import (
 	"bytes"
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
-	"encoding/pem"
 	"errors"
 	"io"
-	"math/big"
 	"net"
 	"net/http"
 	"os"
@@ -26,6 +21,7 @@ import (
 	"weir/bench/fixture/testca"
 	"weir/edge/cluster"
 	"weir/internal/base/synctest"
+	certificates "weir/internal/transport/certificate"
 	"weir/internal/transport/web"
 )
 
@@ -44,11 +40,8 @@ func must[T any](v T, err error) T {
 
 // issued returns a certificate for tv that lasts 90 days.
 func issued(ca string, at time.Time) *certificate {
-	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{tv}, NotBefore: at, NotAfter: at.Add(90 * day)}
-	der := must(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))
-	return must(newCertificate(tv, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(key))}), provenance{CA: ca, Obtained: at}))
+	pair := must(certificates.New(&x509.Certificate{DNSNames: []string{tv}, NotBefore: at, NotAfter: at.Add(90 * day)}, nil))
+	return must(newCertificate(tv, pair.CertPEM, pair.KeyPEM, provenance{CA: ca, Obtained: at}))
 }
 
 func edge(name, ca, secret string, peers ...cluster.Peer) *Manager {

@@ -1,14 +1,9 @@
 package config
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/x509"
 	"encoding/binary"
-	"encoding/pem"
 	"fmt"
-	"math/big"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"weir/internal/transport/certificate"
 	"weir/token"
 )
 
@@ -46,22 +42,14 @@ func TestFilesMeanTheSameWhicheverEditorSavedThem(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	signer, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
 	now := time.Now()
-	template := x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"edge.example"}, NotBefore: now, NotAfter: now.Add(30 * 24 * time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, &template, &template, &signer.PublicKey, signer)
+	template := x509.Certificate{DNSNames: []string{"edge.example"}, NotBefore: now, NotAfter: now.Add(30 * 24 * time.Hour)}
+	pair, err := certificate.New(&template, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	signerDER, err := x509.MarshalPKCS8PrivateKey(signer)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
-	key := string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: signerDER}))
+	cert := string(pair.CertPEM)
+	key := string(pair.KeyPEM)
 	files := map[string]string{
 		"k1.pem": string(private), "k1.pub.pem": string(public), "cert.pem": cert, "key.pem": key,
 		"secret": "# now\nedges 0123456789abcdef\n", "clients": "# shops\nshop 4f1c2b9a8e7d6c5b path=/live/ ttl=4h\n",

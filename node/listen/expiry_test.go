@@ -2,7 +2,6 @@ package listen
 
 import (
 	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/base/synctest"
+	"weir/internal/transport/certificate"
 )
 
 const day = 24 * time.Hour
@@ -19,15 +19,11 @@ func dated(t *testing.T, name string, from, until time.Duration) tls.Certificate
 	t.Helper()
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	template := &x509.Certificate{DNSNames: []string{name}, NotBefore: time.Now().Add(from), NotAfter: time.Now().Add(until)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	pair, err := certificate.ForKey(key, template, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	leaf, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return tls.Certificate{Certificate: [][]byte{der}, Leaf: leaf, PrivateKey: key}
+	return pair.TLS
 }
 
 // A renewal has failed, and the operator hears of it before browsers refuse the service.

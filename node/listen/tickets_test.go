@@ -11,13 +11,13 @@ import (
 	"crypto/x509"
 	"encoding/hex"
 	"io"
-	"math/big"
 	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"weir/internal/base/synctest"
+	"weir/internal/transport/certificate"
 )
 
 // certificatesOf returns certificates that are made in memory, from words such as "rsa a.example".
@@ -37,13 +37,12 @@ func certificatesOf(t *testing.T, files Files, pairs ...string) *Certificates {
 		if err != nil {
 			return tls.Certificate{}, err
 		}
-		template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{name}, NotAfter: time.Now().AddDate(1, 0, 0)}
-		der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+		template := &x509.Certificate{DNSNames: []string{name}, NotAfter: time.Now().AddDate(1, 0, 0)}
+		pair, err := certificate.ForKey(key, template, nil)
 		if err != nil {
 			return tls.Certificate{}, err
 		}
-		leaf, err := x509.ParseCertificate(der)
-		return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, err
+		return pair.TLS, err
 	}})
 	if err != nil {
 		t.Fatal(err)

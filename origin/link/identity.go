@@ -12,6 +12,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"sync/atomic"
+
+	"weir/internal/transport/certificate"
 )
 
 // protocol is the link's name in ALPN (RFC 7301), by which the ends tell an origin from other programs.
@@ -56,8 +58,8 @@ func (id *identity) certify(shared []string) (*credentials, error) {
 		c.keys = append(c.keys, key)
 		template.Subject.OrganizationalUnit = append(template.Subject.OrganizationalUnit, proof(key, id.public))
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, id.public, id.private)
-	c.certificate = tls.Certificate{Certificate: [][]byte{der}, PrivateKey: id.private}
+	pair, err := certificate.ForKey(id.private, template, nil)
+	c.certificate = pair.TLS
 	return c, err
 }
 

@@ -1,20 +1,18 @@
 package lines
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
-	"encoding/pem"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
+
+	certificates "weir/internal/transport/certificate"
 )
 
 const domain = "tv.test"
@@ -26,25 +24,20 @@ type certificate struct {
 }
 
 func newCertificate(t testing.TB) certificate {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
 	template := &x509.Certificate{
 		DNSNames:    []string{domain},
 		IPAddresses: []net.IP{net.ParseIP(serverAddress)},
 		NotBefore:   time.Now().Add(-time.Hour),
 		NotAfter:    time.Now().AddDate(0, 3, 0),
 	}
-	signed, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	must(t, err)
-	private, err := x509.MarshalPKCS8PrivateKey(key)
+	pair, err := certificates.New(template, nil)
 	must(t, err)
 
 	dir := t.TempDir()
 	c := certificate{file: filepath.Join(dir, "cert.pem"), keyFile: filepath.Join(dir, "key.pem")}
-	must(t, os.WriteFile(c.file, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed}), 0o600))
-	must(t, os.WriteFile(c.keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), 0o600))
-	c.Certificate, err = tls.LoadX509KeyPair(c.file, c.keyFile)
-	must(t, err)
+	must(t, os.WriteFile(c.file, pair.CertPEM, 0o600))
+	must(t, os.WriteFile(c.keyFile, pair.KeyPEM, 0o600))
+	c.Certificate = pair.TLS
 	return c
 }
 

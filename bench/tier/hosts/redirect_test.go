@@ -2,13 +2,9 @@ package hosts
 
 import (
 	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/json"
-	"encoding/pem"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -21,6 +17,7 @@ import (
 	"github.com/maxmind/mmdbwriter/mmdbtype"
 
 	"weir/bench/tier"
+	"weir/internal/transport/certificate"
 )
 
 // The operator has a wildcard certificate on the first machine. A join and one setting send viewers to a new edge, also
@@ -105,16 +102,12 @@ func (s *service) airNews(m *machine, config string) string {
 // certify writes a self-signed cert.pem and its key.pem, and returns the path of the first.
 func (s *service) certify(name string) string {
 	s.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(s, err)
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, DNSNames: []string{name},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 3, 0)}
-	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	pair, err := certificate.New(template, nil)
 	must(s, err)
-	private, err := x509.MarshalPKCS8PrivateKey(key)
-	must(s, err)
-	s.file("cert.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})))
-	s.file("key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})))
+	s.file("cert.pem", string(pair.CertPEM))
+	s.file("key.pem", string(pair.KeyPEM))
 	return filepath.Join(s.dir, "cert.pem")
 }
 

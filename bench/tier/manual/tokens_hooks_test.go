@@ -1,13 +1,9 @@
 package manual
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"io"
 	"maps"
@@ -18,18 +14,18 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weir/internal/transport/certificate"
 )
 
 // hooksShop serves https://shop.example, with a certificate that the machine's programs trust.
 func hooksShop(m *Machine, h http.HandlerFunc) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	m.Must(err)
 	cert := &x509.Certificate{DNSNames: []string{"shop.example"}, NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, cert, cert, key.Public(), key)
+	pair, err := certificate.New(cert, nil)
 	m.Must(err)
-	m.Write("shop.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
+	m.Write("shop.pem", string(pair.CertPEM))
 	m.Sh("export SSL_CERT_FILE=$PWD/shop.pem")
-	l, err := tls.Listen("tcp", ":443", &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}})
+	l, err := tls.Listen("tcp", ":443", &tls.Config{Certificates: []tls.Certificate{pair.TLS}})
 	m.Must(err)
 	go func() { _ = http.Serve(l, h) }() // until the machine ends
 }

@@ -8,6 +8,8 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/hex"
+
+	"weir/internal/transport/certificate"
 )
 
 // A Key is the seed of an Ed25519 key, which is the identity of a service or of a machine. The TLS handshake proves
@@ -41,10 +43,10 @@ func fingerprintOf(public ed25519.PublicKey) string {
 func (k Key) Config() (*tls.Config, error) {
 	private := ed25519.NewKeyFromSeed(k)
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: certificateName}}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
+	pair, err := certificate.ForKey(private, template, nil)
 	return &tls.Config{
 		MinVersion:                  tls.VersionTLS13,
-		Certificates:                []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}},
+		Certificates:                []tls.Certificate{pair.TLS},
 		ClientAuth:                  tls.RequireAnyClientCert,
 		SessionTicketsDisabled:      true,
 		DynamicRecordSizingDisabled: true,

@@ -3,15 +3,11 @@ package upstream
 import (
 	"bytes"
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"io"
 	"log/slog"
-	"math/big"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -21,48 +17,39 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/internal/transport/certificate"
 	"weir/internal/transport/web"
 )
 
 // An authority signs certificates for a test.
 type authority struct {
-	t    *testing.T
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
+	t   *testing.T
+	own *tls.Certificate
 }
 
 func newAuthority(t *testing.T) *authority {
 	t.Helper()
 	a := &authority{t: t}
-	der, key := a.make(&x509.Certificate{Subject: pkix.Name{CommonName: "test CA"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign})
-	a.key = key
-	a.cert, _ = x509.ParseCertificate(der)
+	own := a.make(&x509.Certificate{Subject: pkix.Name{CommonName: "test CA"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign})
+	a.own = &own
 	return a
 }
 
-func (a *authority) make(template *x509.Certificate) (der []byte, key *ecdsa.PrivateKey) {
+func (a *authority) make(template *x509.Certificate) tls.Certificate {
 	a.t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	template.SerialNumber = big.NewInt(time.Now().UnixNano())
 	if template.NotAfter.IsZero() {
 		template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
 	}
-	parent, signer := a.cert, a.key
-	if parent == nil {
-		parent, signer = template, key
-	}
-	if der, err = x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, signer); err != nil {
+	pair, err := certificate.New(template, a.own)
+	if err != nil {
 		a.t.Fatal(err)
 	}
-	return der, key
+	return pair.TLS
 }
 
 func (a *authority) pool() *x509.CertPool {
 	p := x509.NewCertPool()
-	p.AddCert(a.cert)
+	p.AddCert(a.own.Leaf)
 	return p
 }
 
@@ -73,8 +60,7 @@ func (a *authority) leaf(change func(*x509.Certificate), names ...string) tls.Ce
 	if change != nil {
 		change(c)
 	}
-	der, key := a.make(c)
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
+	return a.make(c)
 }
 
 // An origin's certificate is for its name, of today, and signed by somebody

@@ -2,13 +2,9 @@ package scale
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
-	"encoding/pem"
 	"flag"
 	"fmt"
 	"io"
@@ -28,6 +24,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/internal/transport/certificate"
 	"weir/internal/transport/upstream"
 	"weir/internal/transport/web"
 )
@@ -166,20 +163,16 @@ func (s *site) shape(viewers int) {
 }
 
 func (s *site) certify() (cert, key string) {
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	s.must(err)
 	template := &x509.Certificate{DNSNames: []string{commonName}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0)}
 	for e := 1; e <= s.Edges; e++ { // edges redirect only to those whose certificate is valid
 		template.IPAddresses = append(template.IPAddresses, net.IPv4(127, 0, byte(e), 1))
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
+	pair, err := certificate.New(template, nil)
 	s.must(err)
-	secret, err := x509.MarshalPKCS8PrivateKey(private)
-	s.must(err)
-	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+	text := pair.CertPEM
 	s.roots = x509.NewCertPool()
 	s.roots.AppendCertsFromPEM(text)
-	return s.file("cert.pem", string(text)), s.file("key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})))
+	return s.file("cert.pem", string(text)), s.file("key.pem", string(pair.KeyPEM))
 }
 
 func (s *site) start(kind, name, config string) *exec.Cmd {

@@ -1,8 +1,7 @@
 package postgres
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
+	"crypto"
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"weir/bench/fixture/pgserver"
+	"weir/internal/transport/certificate"
 )
 
 // opens checks that a URL works, or fails with an error that has want.
@@ -71,30 +71,23 @@ func TestRequirepeerChecksTheServersUser(t *testing.T) {
 // certify restarts the server with a new certificate, which is also the only one that it accepts from clients. It
 // returns a URL that names those files, and a list that revokes the certificate.
 func certify(t *testing.T, pg *pgserver.Server) (url, crl string) {
-	write := func(name, kind string, der []byte) string {
-		return pg.WriteFile(name, string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})))
-	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
-	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-	must(t, err)
 	now := time.Now()
 	c := &x509.Certificate{SerialNumber: big.NewInt(7), Subject: pkix.Name{CommonName: "weir"}, DNSNames: []string{"db.invalid"},
 		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(time.Hour), IsCA: true, BasicConstraintsValid: true, SubjectKeyId: []byte{1},
 		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign | x509.KeyUsageCRLSign}
-	der, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
+	pair, err := certificate.New(c, nil)
 	must(t, err)
 	list, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: now, NextUpdate: c.NotAfter,
-		RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: c.SerialNumber, RevocationTime: now}}}, c, key)
+		RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: c.SerialNumber, RevocationTime: now}}}, c, pair.TLS.PrivateKey.(crypto.Signer))
 	must(t, err)
 
 	pg.Stop()
 	url = fmt.Sprintf("%s&host=db.invalid&hostaddr=127.0.0.1&sslmode=verify-full&sslrootcert=%s&sslcert=%[2]s&sslkey=%s",
-		pg.URL, write("server.crt", "CERTIFICATE", der), write("server.key", "PRIVATE KEY", keyDER))
+		pg.URL, pg.WriteFile("server.crt", string(pair.CertPEM)), pg.WriteFile("server.key", string(pair.KeyPEM)))
 	pg.WriteFile("postgresql.conf", "ssl = on\nssl_ca_file = 'server.crt'\nssl_min_protocol_version = 'TLSv1.3'\n")
 	pg.WriteFile("pg_hba.conf", "hostssl all all 127.0.0.1/32 cert\nhost all all 127.0.0.1/32 scram-sha-256\n")
 	pg.Restart()
-	return url, write("0123abcd.r0", "X509 CRL", list)
+	return url, pg.WriteFile("0123abcd.r0", string(pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: list})))
 }
 
 func TestEachConnectionReadsTheCertificates(t *testing.T) {

@@ -2,14 +2,10 @@ package h3
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"flag"
 	"io"
-	"math/big"
 	"net"
 	"net/http"
 	"testing"
@@ -21,6 +17,7 @@ import (
 	"github.com/quic-go/quic-go/http3"
 	"go.uber.org/goleak"
 
+	"weir/internal/transport/certificate"
 	"weir/internal/transport/web"
 )
 
@@ -33,13 +30,9 @@ func TestMain(m *testing.M) {
 }
 
 func selfSigned() (*tls.Config, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, err
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"weir.example"}, NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	c := &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
+	template := &x509.Certificate{DNSNames: []string{"weir.example"}, NotAfter: time.Now().Add(time.Hour)}
+	pair, err := certificate.New(template, nil)
+	c := &tls.Config{Certificates: []tls.Certificate{pair.TLS}}
 	c.SetSessionTicketKeys([][32]byte{{1}})
 	return c, err
 }
