@@ -28,6 +28,8 @@ type sfMember struct {
 
 // parseDictionary reads a Dictionary (RFC 9651 section 4.2.2). One error makes the whole field invalid, as the
 // specification demands. Parameters are checked and dropped.
+//
+// A hit on a low-latency playlist may parse CDN-Cache-Control, and dunglas/httpsfv would double the time of that [Judge].
 func parseDictionary(s string) ([]sfMember, bool) {
 	p := sfParser{strings.Trim(s, " ")}
 	var members []sfMember
