@@ -12,7 +12,7 @@ import (
 )
 
 // A cache with one of the recipes in deploy/cdn passes every request on to the edge, and still sends the segments itself
-// (decision 077):
+// (docs/internals/decisions/caching.md):
 //
 //  1. It adds "Weir-Cache: ask". If the edge admits the viewer to a segment, it responds with 305 and "Weir-Cache: KEY".
 //  2. The cache sends what it has under that key. If it has nothing, it repeats the request with "Weir-Cache: KEY".

@@ -21,8 +21,8 @@
 //     the same strong ETag. If there is none, the viewer's connection is cut.
 //   - Ranges of a body that is still arriving wait for their last byte. "bytes=0-" does not, because FFmpeg
 //     sends it with every request. Between edges an open range follows the body (RFC 8673).
-//   - New objects stay in a young tier before ristretto judges them (decision 005). Objects that were
-//     requested twice move on to disk (decision 012).
+//   - New objects stay in a young tier before ristretto judges them. Objects that were
+//     requested twice move on to disk (docs/internals/decisions/caching.md).
 //   - Uncacheable requests are received whole, and repeated only if they are idempotent. The edge
 //     invalidates what they may have changed before it responds.
 //   - One edge owns all requests for a media playlist, whatever their directives, so that it knows every
@@ -34,7 +34,7 @@
 //     room. Connections are counted when they are accepted. A viewer who reads far below a segment's bit
 //     rate is disconnected.
 //   - A response is private unless any viewer would be admitted to it. A cache in front can still send the segments, if it
-//     asks the edge about each request (decision 077).
+//     asks the edge about each request (docs/internals/decisions/caching.md).
 //   - The answer to a steering request depends only on gossip and on that request, so any edge can continue
 //     for another.
 //   - Personal playlists are made from the shared copy. If a token limits quality and a rendition is still

@@ -22,8 +22,9 @@ import (
 	"weir/token"
 )
 
-// An offloader has CDNs send the segments of admitted viewers (decision 098). One who starts a live channel in HLS gets a
-// mark, and by it playlists with signed URLs. All others request each segment here, and are redirected.
+// An offloader has CDNs send the segments of admitted viewers (docs/internals/decisions/caching.md). One who starts a
+// live channel in HLS gets a mark, and by it playlists with signed URLs. All others request each segment here, and are
+// redirected.
 type offloader struct {
 	cdns      *cdn.Set // nil: the route has none
 	countries Countries

@@ -49,7 +49,8 @@ func (r *redirector) modeOf(req *web.Request, q *parsedRequest, site string) red
 }
 
 // crossOriginMode is the mode for a script on another host. Its cookie's token moves only if it may read responses to
-// requests with cookies (decision 020), since it can read the URL of the redirect too.
+// requests with cookies (docs/internals/decisions/access-and-encryption.md), since it can read the URL of the redirect
+// too.
 func (r *redirector) crossOriginMode(req *web.Request, q *parsedRequest, origin string) redirectMode {
 	cors := r.reply.cors
 	switch {

@@ -8,7 +8,7 @@
 //
 // memberlist says only which edges are alive. It cannot change its advertised address, so a new instance
 // takes over its sockets when the route to the seeds changes. Each edge announces its own changing share of
-// the keys, so that all agree (decision 008).
+// the keys, so that all agree (docs/internals/decisions/caching.md).
 //
 // If its address keeps changing, an edge follows ever less often, finally every ten minutes.
 package cluster

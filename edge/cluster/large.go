@@ -15,7 +15,8 @@ import (
 )
 
 // This file bounds the work that would grow with the cluster: after a burst of changes, as when all
-// edges start, that work made probes time out, and each timeout was another change (decision 041).
+// edges start, that work made probes time out, and each timeout was another change
+// (docs/internals/decisions/caching.md).
 
 const (
 	largeCluster = fanout.Direct // members beyond which the limits below apply

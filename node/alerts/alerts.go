@@ -1,7 +1,7 @@
 // Package alerts tells operators by mail and by webhooks when a problem of the service begins, and when it ends.
 //
 // Of the origins that hear each other, the one that has run longest looks for problems and sends. The others keep a copy of
-// what it has announced. An edge sends only that no origin responds (decision 103).
+// what it has announced. An edge sends only that no origin responds (docs/internals/decisions/operations.md).
 //
 // It promises that neither a restart nor a successor repeats a message, that a problem which comes and goes causes few, that
 // a target which fails delays nothing else and becomes a warning, and that no message, log or error has a target's secret.

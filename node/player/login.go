@@ -16,8 +16,8 @@ import (
 )
 
 // loginPath is followed by keep, restore or forget. With those the app has a cookie hold a copy of the device's login,
-// which outlasts the page's storage in Safari (decision 110). The cookie has only what the app has sent, so any edge
-// reads it, and it opens nothing: the edge checks the link in it when the app uses that.
+// which outlasts the page's storage in Safari (docs/internals/decisions/player.md). The cookie has only what the app
+// has sent, so any edge reads it, and it opens nothing: the edge checks the link in it when the app uses that.
 const loginPath = "/play/login/"
 
 const (

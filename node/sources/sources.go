@@ -1,4 +1,5 @@
-// Package sources remembers partners' lists, refreshes them, and keeps their channels up to date (decision 086).
+// Package sources remembers partners' lists, refreshes them, and keeps their channels up to date
+// (docs/internals/decisions/inputs.md).
 //
 // It promises that no refresh undoes what an operator has changed or deleted, that it deletes no channel, that an
 // unchanged list writes nothing, that a bad one changes no channel, that none moves a channel between packages unasked,

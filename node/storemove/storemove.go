@@ -1,7 +1,7 @@
 // Package storemove takes a running service, with one origin or a pair, into PostgreSQL, or from a lost database into a new one.
 //
 // It promises that the service names a database only after the origins of its pair have reached that and the records are in it,
-// and that the origins of a pair restart in turn (decision 082).
+// and that the origins of a pair restart in turn (docs/internals/decisions/shared-state.md).
 package storemove
 
 import (

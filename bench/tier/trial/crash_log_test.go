@@ -18,8 +18,8 @@ const logWithin = 5 * time.Second
 // freezeWhenLogged stops the process at the first moment at which its logs have an entry for all that the audiences have
 // seen listed. It reports whether that was not at once.
 //
-// A kill before that moment takes a playlist back, which is the price of decision 011. It may still fall before the
-// media are written, and before anything is synced.
+// A kill before that moment takes a playlist back, as docs/internals/decisions/live-channels.md explains. It may still
+// fall before the media are written, and before anything is synced.
 func freezeWhenLogged(n *node, pid int, all ...*audience) (postponed bool) {
 	signal := func(sig syscall.Signal) {
 		if err := syscall.Kill(pid, sig); err != nil {

@@ -42,7 +42,7 @@ const (
 	// slowPeer is by how much a peer may lag that has let this time pass.
 	slowPeer = time.Second
 	// pageLooksEvery is by how much the page may notice a frame late. It matters where hls.js holds one for exactly a
-	// segment, as it can after parts with both audio and video (docs/internals/decisions/047-evidence.md).
+	// segment, as it can after parts with both audio and video (docs/internals/performance/discontinuities.md).
 	pageLooksEvery = 100 * time.Millisecond
 )
 

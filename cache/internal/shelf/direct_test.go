@@ -19,7 +19,7 @@ func aligned(n int) []byte {
 	return p[skip : skip+n : skip+n]
 }
 
-// BenchmarkDirect is what decision 012 rests on: the same bytes in objects of
+// BenchmarkDirect is what the table in docs/internals/decisions/caching.md rests on: the same bytes in objects of
 // three sizes, written one after the other and read at random, through the page
 // cache and past it. Before it is read a file is flushed and taken out of the
 // page cache, so that "cold" comes from the disk.

@@ -3,7 +3,7 @@
 // In a large cluster the members form about as many groups as each group has members. The edge sends
 // its request to the first of each group, which relays it to the others. Relays keep no state, and
 // the edge itself asks whichever member a relay has not reached. So a relay that fails
-// costs time and requests but no answer (decision 041).
+// costs time and requests but no answer (docs/internals/decisions/caching.md).
 package fanout
 
 import (

@@ -11,7 +11,7 @@
 //
 // # Blocking requests
 //
-// The stage follows each watched rendition with one blocking request (decision 015).
+// The stage follows each watched rendition with one blocking request (docs/internals/decisions/caching.md).
 //
 //   - If the edge has the requested version or a newer one, it answers at once with its newest. After 1.5
 //     target durations without news it asks upstream again. With query: all it always asks.

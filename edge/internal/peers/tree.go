@@ -12,8 +12,8 @@ import (
 	"weir/internal/transport/web"
 )
 
-// The tree of a hot object (decision 040). Every edge asks the owner first. An edge that already sends the
-// object to as many others as it may refers the next one to some of those, its relays, and they do the
+// The tree of a hot object (docs/internals/decisions/caching.md). Every edge asks the owner first. An edge that already
+// sends the object to as many others as it may refers the next one to some of those, its relays, and they do the
 // same. So only edges that want an object carry it, and an object that few edges want has no tree.
 //
 // A request states its depth in the tree. At depth 1 it goes to the owner, and deeper ones go to relays.

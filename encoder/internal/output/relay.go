@@ -9,8 +9,9 @@ import (
 	"weir/internal/format/mpegts"
 )
 
-// Relay has each track of video carry the DVB and teletext subtitles of the input, for viewers of MPEG-TS (decision 100).
-// later is how far the stream's media time is ahead of the input's. It is called before the first Write.
+// Relay has each track of video carry the DVB and teletext subtitles of the input, for viewers of MPEG-TS
+// (docs/internals/decisions/output-formats.md). later is how far the stream's media time is ahead of the input's. It is
+// called before the first Write.
 func (s *Stream) Relay(from *subtitle.Relay, later time.Duration) {
 	s.o.mu.Lock()
 	defer s.o.mu.Unlock()

@@ -2,7 +2,7 @@
 //
 // It promises to show only what is known to be harmless: a scheme and a host, the name of a title in one of weir's own
 // paths, and what consists of the words in this file. Everything else becomes ***. It does not look for secrets, since
-// servers and apps put those anywhere and in any form (decision 073).
+// servers and apps put those anywhere and in any form (docs/internals/decisions/deployment.md).
 package redact
 
 import (

@@ -10,7 +10,8 @@ import (
 	"github.com/asticode/go-astits"
 )
 
-// SubtitleScheme names the messages in which segments of video carry [Subtitles] (decision 100).
+// SubtitleScheme names the messages in which segments of video carry [Subtitles]
+// (docs/internals/decisions/output-formats.md).
 const SubtitleScheme = "urn:weir:subtitles:2027"
 
 // SubtitlePID is the PID of a programme's first subtitles. They may come and go without moving the audio.

@@ -1,7 +1,8 @@
 // Package tap hands an encoder's newest media to the origin of its process, before they make a segment.
 //
 // An origin lists nothing of a channel until its first GOP is complete. The viewer who opens a channel as endless MPEG-TS
-// reads a [Tap] instead, in batches of a fraction of a second (decision 094). A batch never changes, so it can be cached.
+// reads a [Tap] instead, in batches of a fraction of a second (docs/internals/decisions/inputs.md). A batch never
+// changes, so it can be cached.
 package tap
 
 import (

@@ -2,7 +2,7 @@
 //
 // The encoder asks its origin for the channel's [Edge], begins each stream behind the one before, and says with a [Mark]
 // whether players can go on. The origin then closes the hole between the two with a [Filler]. So media times never go
-// back (decision 065). The dates follow them, but for each [Step] towards the clock.
+// back (docs/internals/decisions/live-channels.md). The dates follow them, but for each [Step] towards the clock.
 package seam
 
 import (

@@ -3,7 +3,7 @@ package seam
 import "time"
 
 // A source's clock never runs at quite the speed of the wall clock. So the date of a segment may be a step away from the
-// end of the one before (decision 099).
+// end of the one before (docs/internals/decisions/live-channels.md).
 
 // FarAhead is how far ahead of the clock dates have to be for a new stream to set them back at once, which hides the
 // overlap from catch-up. Steps take back a smaller lead.

@@ -11,16 +11,16 @@
 // # The way of a request
 //
 //   - A cache hit never blocks and needs no goroutine. An event loop, one for each processor
-//     (decision 016), calls the edge's Start and gets a response, or a pending request that calls back. A
-//     hit makes at most 3 allocations, and a viewer who waits for the next part takes less than 2 KiB.
+//     (docs/internals/decisions/http.md), calls the edge's Start and gets a response, or a pending request that calls
+//     back. A hit makes at most 3 allocations, and a viewer who waits for the next part takes less than 2 KiB.
 //   - No request is understood in two ways. Of HTTP/1.1 the loops read only GET, HEAD and OPTIONS without a
 //     body, in the usual spelling. fasthttp gets everything else, and a fuzzer compares the two. fasthttp
 //     does not notice clients that leave, so a sweep cancels their requests.
 //   - Plain bodies are not copied. Pieces from 128 KiB on go out by splice or sendfile. Their memory is
 //     reused only after the socket has sent it.
 //   - A handler's panic ends only its request.
-//   - After the handshake a TLS connection lives in a loop (decision 024). Records are encrypted only as
-//     far as the socket has room, so a slow reader holds little memory. An idle connection frees its read
+//   - After the handshake a TLS connection lives in a loop (docs/internals/decisions/http.md). Records are encrypted
+//     only as far as the socket has room, so a slow reader holds little memory. An idle connection frees its read
 //     buffers and HPACK decoder after 3 s.
 //
 // Handshakes use at most half of the processors. When 64 wait for each of those, weir stops accepting. With

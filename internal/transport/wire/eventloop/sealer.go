@@ -14,7 +14,7 @@ import (
 // It has no key and no counter of its own. It points to those of the connection, which crypto/tls goes on using
 // for tickets, alerts and KeyUpdate. So a sequence number is used once, whichever of the two makes a record. It takes no
 // lock: while a loop has a session, no other goroutine may touch its tls.Conn. See
-// docs/internals/decisions/024-tls-in-the-loops.md.
+// docs/internals/decisions/http.md.
 type sealer struct {
 	cipher *any     // a cipher.AEAD that mixes the IV into the sequence number; a KeyUpdate replaces it
 	seq    *[8]byte // of the next record

@@ -7,9 +7,9 @@
 // A hinted part that will not come is a 404 at once. A channel of whole segments offers blocking reload
 // without parts.
 //
-// A rendition that arrives in chunks is published in parts (decision 014). Readers see only whole chunks,
-// so an interrupted upload is a shorter segment. The open segment has its number from the first part on,
-// and becomes a gap after a kill. Blocking requests wait for block_for and then get 503; the default is 9
+// A rendition that arrives in chunks is published in parts (docs/internals/decisions/live-channels.md). Readers see
+// only whole chunks, so an interrupted upload is a shorter segment. The open segment has its number from the first part
+// on, and becomes a gap after a kill. Blocking requests wait for block_for and then get 503; the default is 9
 // s, because players give up after 10 s.
 package live
 

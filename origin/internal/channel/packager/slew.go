@@ -10,8 +10,9 @@ import (
 	"weir/origin/internal/input/pushed"
 )
 
-// Dates follow the clock in steps, whose sum is a segment's slew (decision 099). The first rendition to begin a segment
-// decides on a step. The others find it in that rendition's segments, so the origin keeps nothing else for it.
+// Dates follow the clock in steps, whose sum is a segment's slew (docs/internals/decisions/live-channels.md). The first
+// rendition to begin a segment decides on a step. The others find it in that rendition's segments, so the origin keeps
+// nothing else for it.
 
 // sameCut is how far apart renditions may begin the same segment.
 const sameCut = 2 * pushed.Continuity

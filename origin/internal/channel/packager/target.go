@@ -17,9 +17,7 @@ import (
 // playlist. Apple's players stop when it changes, so a longer segment is split at its key frames.
 // Only where that is impossible does the target duration rise, since frames would be lost otherwise.
 // It never falls while the channel runs. It is set anew when a channel that has ended starts again,
-// and when the operator has configured another value ([decision 018]).
-//
-// [decision 018]: docs/internals/decisions/018-the-target-follows-the-encoder.md
+// and when the operator has configured another value (docs/internals/decisions/live-channels.md).
 type targets struct {
 	pub      *Publication
 	onDemand bool         // [Publication.Rest] was called

@@ -39,7 +39,7 @@
 //     upload or a DELETE. Any other DELETE only hides a file from the encoder. An ended channel stays
 //     closed even when only its name is left: FFmpeg does not notice refusals and would bring it back.
 //   - TARGETDURATION never falls, and rises only for a segment that package remux cannot split at key
-//     frames (decision 018). Much shorter segments are merged.
+//     frames (docs/internals/decisions/live-channels.md). Much shorter segments are merged.
 //   - Tracks are taken from all segments of a run, since only the first may have parameter sets and audio
 //     may start late.
 package sequence

@@ -23,7 +23,7 @@ const (
 	guessFrom = 8
 	// maxLatency is well above the latency of a viewer who has waited through the longest hole that is filled. Beyond
 	// it, or 12 s beyond the target if the MPD states none, dash.js seeks to the live edge by way of the end of its
-	// buffer. While it appends a fill, that seek can stay there forever (decision 055).
+	// buffer. While it appends a fill, that seek can stay there forever (docs/internals/decisions/output-formats.md).
 	maxLatency = 2 * seam.MaxHole
 )
 

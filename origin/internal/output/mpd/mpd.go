@@ -1,8 +1,9 @@
 // Package mpd renders the MPDs of DASH that viewers receive, from any [media.Source] whose tracks are fragmented MP4.
 //
 // An MPD names the segments that the playlists name, and is rendered once for each version of its listings. It depends
-// on those alone, so that it is the same after a restart and on both origins of a pair (decision 055). Only during
-// an outage does the clock count too: the time-shift buffer then grows in steps, each of which is rendered once.
+// on those alone, so that it is the same after a restart and on both origins of a pair
+// (docs/internals/decisions/output-formats.md). Only during an outage does the clock count too: the time-shift buffer
+// then grows in steps, each of which is rendered once.
 //
 // A track is cut into runs, each of which fits one template. A period begins wherever a run of video or audio does, and is
 // named by its date. A live source says where the first run of its window began. Media times are those of the segments in

@@ -12,7 +12,8 @@ import (
 )
 
 // The simple MPD is for GStreamer and FFmpeg, which misread a timeline and a period that does not start at 0. It has one
-// period for the channel's newest timeline, and slots in place of segments (decision 064).
+// period for the channel's newest timeline, and slots in place of segments
+// (docs/internals/decisions/output-formats.md).
 
 // ffmpegBack is the minBufferTime. FFmpeg starts as many segments behind the clock as that has seconds.
 const ffmpegBack = 2 * time.Second

@@ -2,7 +2,7 @@
 //
 // Slot n is the time from n to n+1 durations after Unix time 0. It has the segments of one timeline whose middles lie in
 // it by their media dates: usually one, and several or none where segments are irregular. So its media begin within half a segment of its
-// time however long the channel runs, and it depends on no state (decision 064).
+// time however long the channel runs, and it depends on no state (docs/internals/decisions/output-formats.md).
 package slot
 
 import (

@@ -13,9 +13,9 @@
 // even where nothing can be written.
 //
 // Publishing never waits for the disk: each channel appends to its log from a bounded queue, and channels
-// take turns to sync (decision 021). A segment that was not durable at a crash returns as a gap with its
-// number and name. The clock bounds the numbers while the disk hangs (decision 011). Memory holds only the
-// newest segments, unwritten ones and an index.
+// take turns to sync (docs/internals/decisions/videos-and-storage.md). A segment that was not durable at a crash
+// returns as a gap with its number and name. The clock bounds the numbers while the disk hangs
+// (docs/internals/decisions/live-channels.md). Memory holds only the newest segments, unwritten ones and an index.
 package recording
 
 import (
