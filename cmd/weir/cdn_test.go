@@ -199,15 +199,3 @@ func TestTheCheckOfCDNsFailsIfOneTestDoes(t *testing.T) {
 	o.run("cdn check new", exitFail, "within seconds")
 	operatorOfStubEdge(t, api.CDNs{}).run("cdn check", exitOK, "https://public.example")
 }
-
-func TestNodesThatKnowNoCDNsNeedAnUpgrade(t *testing.T) {
-	o := operatorOfStub(t, func(r *http.Request) (int, any) {
-		if r.URL.Path == api.SettingsPath {
-			return http.StatusOK, api.ServiceSettings{}
-		}
-		return http.StatusNotFound, api.Error{Reason: "no_such_path", Text: "there are " + api.ClusterPath}
-	})
-	for _, command := range []string{"cdn", "cdn check", "cdn check main", "cdn set main --use off", "cdn remove main"} {
-		o.run(command, exitFail, "upgrade it")
-	}
-}

@@ -18,7 +18,7 @@ import (
 )
 
 // Save puts the secrets that are in use into the files that have earlier ones, and returns which files it has changed.
-// New machines are set up from those files, and earlier releases know no ledger. A file stays as it is if it is also
+// New machines are set up from those files. A file stays as it is if it is also
 // named for something else, which would change with it at the next start. nearby is what other nodes of the machine name.
 func (l *Ledger) Save(own []Held, nearby ...Held) (changed []string, _ error) {
 	return l.save(own, nearby, rewrite)
