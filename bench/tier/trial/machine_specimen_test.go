@@ -29,13 +29,9 @@ type machineNotes struct {
 	Recording         map[string]uint32 // the checksums of an encrypted asset's segments and key
 	XtreamIDs         map[string]int
 	Backups           []string // directories
-	Ports             []int
 }
 
-const (
-	recoveryKeyFile = "recovery.key"
-	recordingDir    = "/vod/bulletin/lo/"
-)
+const recordingDir = "/vod/bulletin/lo/"
 
 func writeMachine(t *testing.T, weir, dir string) any {
 	m := newMachine(t, filepath.Join(t.TempDir(), "state"))
@@ -59,7 +55,7 @@ func writeMachine(t *testing.T, weir, dir string) any {
 	_, err := admin.send("DELETE /links/"+revoked.ID, "")
 	m.must(err)
 	notes := machineNotes{StreamKey: publisher.Secret, Subscriber: m.pathOf(ann.Link), Link: m.pathOf(link.URLs.HLS),
-		RevokedLink: m.pathOf(revoked.URLs.HLS), LinksExpire: link.Expires, Backups: []string{"backup", "encrypted-backup"}}
+		RevokedLink: m.pathOf(revoked.URLs.HLS), LinksExpire: link.Expires, Backups: []string{"backup"}}
 	m.until("the encrypted recording and the app's list", func() bool {
 		notes.Recording = m.encrypted(notes.Subscriber + recordingDir)
 		notes.XtreamIDs = m.xtreamIDs()
@@ -68,12 +64,7 @@ func writeMachine(t *testing.T, weir, dir string) any {
 	notes.demand(m)
 
 	m.run(weir, "backup", filepath.Join(dir, "backup"), "--state", m.state)
-	key := filepath.Join(dir, recoveryKeyFile)
-	m.must(os.WriteFile(key, []byte(m.run(weir, "snapshots", "key", "show")+"\n"), 0o600))
-	m.run(weir, "snapshots", "key", "confirm", key)
-	m.run(weir, "backup", filepath.Join(dir, "encrypted-backup"), "--state", m.state)
 	m.end(syscall.SIGTERM)
-	notes.Ports = m.storedPorts()
 	copyFiles(t, filepath.Join(dir, "state"), m.state)
 	return notes
 }
@@ -84,7 +75,6 @@ func openMachine(t *testing.T, s specimen) {
 	var notes machineNotes
 	s.readNotes(&notes)
 	open := func(m *machine) {
-		reservePorts(t, notes.Ports).apply(t, m.state)
 		m.start()
 		m.ready()
 		notes.demand(m)
@@ -97,11 +87,7 @@ func openMachine(t *testing.T, s specimen) {
 	open(first)
 	for _, backup := range notes.Backups {
 		m := newMachine(t, filepath.Join(t.TempDir(), "restored"))
-		restore := []string{"restore", filepath.Join(s.dir, backup), "--state", m.state}
-		if strings.HasPrefix(backup, "encrypted") {
-			restore = append(restore, "--key", filepath.Join(s.dir, recoveryKeyFile))
-		}
-		m.run(binary, restore...)
+		m.run(binary, "restore", filepath.Join(s.dir, backup), "--state", m.state)
 		open(m)
 	}
 	if tier.Short(t) {

@@ -257,5 +257,5 @@ func (s *service) demandSealedChanges() {
 		s.edge.must(err)
 		return strings.Contains(string(saved), heartbeat) && strings.Contains(string(saved), host)
 	})
-	s.first.run(binary, "cdn", "remove", "spare", "--yes")
+	s.first.run(binary, "cdn", "remove", "spare")
 }
