@@ -72,8 +72,8 @@ func TestAPasswordInWindows1252StaysWhatItWas(t *testing.T) {
 	for i := range 500 {
 		file += fmt.Sprintf("user%d,password%d,\n", i, i)
 	}
-	got, err := r.load(file + "ann,\xe4\xf6\xfc\xdf\xe4\xf6\xfc\xdf,\n")
-	if err != nil || !r.logsIn("ann", "äöüßäöüß") || !strings.Contains(fmt.Sprint(got.Warnings), "Windows-1252") {
+	got, err := r.load(file + "ann,\xe4\xf6\xfc\xdf\xe4\xf6\xfc\xdf,\nbob,schön-in-utf8,\n")
+	if err != nil || !r.logsIn("bob", "schön-in-utf8") || !r.logsIn("ann", "äöüßäöüß") || !strings.Contains(fmt.Sprint(got.Warnings), "Windows-1252") {
 		t.Errorf("%v, %v", got.Warnings, err)
 	}
 }

@@ -145,7 +145,14 @@ func asUTF8(file []byte) (text []byte, legacy bool) {
 		text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 	}
 	text = bytes.TrimSuffix(text, []byte("\x1a")) // copy on Windows ends joined files so
-	return textfile.Decode(text, textfile.Western), !utf8.Valid(text)
+	if utf8.Valid(text) {
+		return text, false
+	}
+	var decoded []byte
+	for line := range bytes.Lines(text) { // each row is a record of its own
+		decoded = append(decoded, textfile.Decode(line, textfile.Western)...)
+	}
+	return decoded, true
 }
 
 func (s *sheet) reader(text []byte, lazy bool) *csv.Reader {
