@@ -6,8 +6,6 @@ package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
-	"iter"
 	"regexp"
 	"strings"
 	"unicode"
@@ -18,13 +16,14 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 	wide "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+	"golang.org/x/text/unicode/norm"
 )
 
 // Options say how to read text that is neither UTF-8 nor UTF-16. With the zero value, the declaration of an XML
 // document decides, or else ICU's detector.
 type Options struct {
 	Encoding encoding.Encoding // of such text; nil: it is unknown
-	Language string            // a BCP 47 tag, which narrows the detector's choice; "": it is unknown
+	Language string            // a BCP 47 tag, which decides where the text fits several encodings; "": it is unknown
 }
 
 // Western reads such text as Windows-1252. It suits names that identify something, and so must not depend on a guess.
@@ -37,12 +36,13 @@ func Decode(file []byte, o Options) []byte {
 	if o.Encoding == encoding.Nop || utf8.Valid(file) {
 		return file
 	}
-	if declared, err := htmlindex.Get(declaredIn(file)); err == nil && o.Encoding == nil {
-		file, _ = declared.NewDecoder().Bytes(file) // it replaces what is invalid
-		return file
+	if o.Encoding != nil {
+		return decodeAs(o.Encoding, file)
 	}
-	d := legacyDecoder{Options: o}
-	return d.decode(file)
+	if declared, err := htmlindex.Get(declaredIn(file)); err == nil {
+		return decodeAs(declared, file)
+	}
+	return decodeAs(detect(sampleOf(nil, file), o.Language), file)
 }
 
 // UTF8 is [Decode] for a file that may hold a key or a password, which a wrong guess would change. It returns the
@@ -88,71 +88,8 @@ func declaredIn(head []byte) string {
 	return string(m[1])
 }
 
-// A legacyDecoder decodes the parts of a file that are not valid UTF-8.
-type legacyDecoder struct {
-	Options
-	detector detector
-	text     []byte // of the last part, which the next one overwrites
-}
-
-// decode keeps the words that are UTF-8, because joined lists and merged EPGs have several encodings.
-func (d *legacyDecoder) decode(part []byte) []byte {
-	e := d.Encoding
-	if e == nil {
-		e = d.detector.detect(part, d.Language)
-	}
-	decoder := e.NewDecoder()
-	if e != charmap.Windows1252 && !isMixed(part) {
-		d.text, _, _ = transform.Append(decoder, d.text[:0], part) // it replaces what is invalid
-		return d.text
-	}
-	text, done := d.text[:0], 0
-	for from, to := range foreignRuns(part, endsWord) {
-		if !utf8.Valid(part[from:to]) {
-			text, _, _ = transform.Append(decoder, append(text, part[done:from]...), part[from:to])
-			done = to
-		}
-	}
-	d.text = append(text, part[done:]...)
-	return d.text
-}
-
-// isMixed reports whether more words are UTF-8 than chance explains. In Windows-1251, the word "Ні" is valid UTF-8.
-func isMixed(text []byte) bool {
-	valid, all := 0, 0
-	for from, to := range foreignRuns(text, endsWord) {
-		all++
-		if utf8.Valid(text[from:to]) {
-			valid++
-		}
-	}
-	return valid*10 > all
-}
-
-// endsWord reports whether c is a blank, a digit or punctuation. Shift JIS, GBK and Big5 use the bytes from @ on
-// within their characters.
-func endsWord(c byte) bool { return c < '@' }
-
-// foreignRuns yields the bounds of each run of bytes between two ends that is not ASCII.
-func foreignRuns(text []byte, ends func(byte) bool) iter.Seq2[int, int] {
-	return func(yield func(from, to int) bool) {
-		for at := 0; at < len(text); at++ {
-			for at+8 < len(text) && binary.LittleEndian.Uint64(text[at:])&0x8080808080808080 == 0 { // most of an EPG is ASCII
-				at += 8
-			}
-			if text[at] < utf8.RuneSelf {
-				continue
-			}
-			from := at
-			for from > 0 && !ends(text[from-1]) {
-				from--
-			}
-			for at < len(text) && !ends(text[at]) {
-				at++
-			}
-			if !yield(from, at) {
-				return
-			}
-		}
-	}
+// decodeAs also composes the accents that Windows-1258 has apart.
+func decodeAs(e encoding.Encoding, text []byte) []byte {
+	text, _ = e.NewDecoder().Bytes(text) // it replaces what is invalid
+	return norm.NFC.Bytes(text)
 }

@@ -67,22 +67,17 @@ func TestListsOfChannelsAreDecoded(t *testing.T) {
 	}
 }
 
-// Lists are joined from several sources, and editors add lines in UTF-8.
-func TestUTF8StaysBesideAnotherEncoding(t *testing.T) {
-	f := func(name, legacy, added string) {
-		t.Helper()
-		if got := Decode(append(savedAs(t, name, legacy), added...), Options{}); string(got) != legacy+added {
-			t.Errorf("%s: %q", name, got)
-		}
+// A tool that cuts a text within a character does not garble the rest.
+func TestUTF8WithADamagedByteStaysUTF8(t *testing.T) {
+	text := channelNames[0][1]
+	if got := Decode([]byte(text+"\xd0\n"), Options{}); string(got) != text+"\uFFFD\n" {
+		t.Errorf("%q", got)
 	}
-	f("windows-1252", strings.Repeat("Grüße\n", 50), "Schön\n")
-	f("windows-1251", "Первый канал\nРоссия 1\n", "Télé\nЗвезда\n")
-	f("windows-1251", "Ні.\n"+strings.Repeat("Ми їдемо до міста.\n", 5), "") // its first line is UTF-8 by chance
 }
 
-func TestEachFamilyNamesEncodingsThatExist(t *testing.T) {
-	for _, f := range families {
-		for name := range strings.FieldsSeq(f.encodings) {
+func TestEachAlphabetNamesEncodingsThatExist(t *testing.T) {
+	for _, a := range alphabets {
+		for name := range strings.FieldsSeq(a.encodings) {
 			savedAs(t, name, "")
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/net/html/charset"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
@@ -38,9 +40,11 @@ func NewReader(file io.Reader) (io.Reader, error) {
 }
 
 type reader struct {
-	parts  *bufio.Scanner
-	legacy legacyDecoder
-	unread []byte
+	parts   *bufio.Scanner
+	sample  []byte // of the parts that were not UTF-8
+	found   encoding.Encoding
+	foundAt int // the length of the sample at that time
+	unread  []byte
 }
 
 // Read implements [io.Reader].
@@ -51,12 +55,24 @@ func (r *reader) Read(p []byte) (int, error) {
 		}
 		r.unread = r.parts.Bytes()
 		if !utf8.Valid(r.unread) {
-			r.unread = r.legacy.decode(r.unread)
+			r.unread = r.decode(r.unread)
 		}
 	}
 	n := copy(p, r.unread)
 	r.unread = r.unread[n:]
 	return n, nil
+}
+
+// decode converts a part that is not UTF-8. It detects the encoding again whenever the sample has doubled.
+func (r *reader) decode(part []byte) []byte {
+	if r.found == unicode.UTF8 { // a damaged part says nothing about the next
+		r.sample, r.foundAt = nil, 0
+	}
+	r.sample = sampleOf(r.sample, part)
+	if len(r.sample) >= 2*r.foundAt {
+		r.found, r.foundAt = detect(r.sample, ""), len(r.sample)
+	}
+	return decodeAs(r.found, part)
 }
 
 // splitParts cuts behind a word, or else before a character of UTF-8.
@@ -68,7 +84,7 @@ func splitParts(data []byte, atEOF bool) (int, []byte, error) {
 		return len(data), data, nil
 	}
 	for n := len(data); n > 0; n-- {
-		if endsWord(data[n-1]) {
+		if data[n-1] < '@' {
 			return n, data[:n], nil
 		}
 	}

@@ -77,6 +77,8 @@ func TestTheEncodingIsDetectedWithoutTheLanguage(t *testing.T) {
 		{"el", "windows-1253 iso-8859-7", "Άκου, δεν ξέρω πού είναι το σπίτι.|Πρέπει να πάμε στην πόλη με το τρένο.|Αυτό είναι για τον πατέρα και τη μητέρα του."},
 		{"he", "windows-1255", "אני לא יודע איפה הבית שלך|הוא אמר את זה לכל הילדים של השכנים|אנחנו צריכים לדבר על מה שהיה שם"},
 		{"ar", "windows-1256 iso-8859-6", "لا أعرف أين هو المنزل|يجب أن نذهب إلى المدينة في الصباح|هذا هو الرجل الذي كان في السيارة"},
+		{"lt", "windows-1257", "Nežinau, kur yra mano raktai.|Aš tavęs laukiau prie upės.|Jų vaikai grįžo į mokyklą.|Ačiū, kad atėjai."},
+		{"th", "windows-874", "ฉันไม่รู้ว่าบ้านของคุณอยู่ที่ไหน|พรุ่งนี้เราจะไปโรงเรียนด้วยกัน|ผู้หญิงคนนั้นเป็นเพื่อนของฉัน"},
 		{"zh", "gbk", "我不知道你们的房子在哪里。|他说明天会来这个地方。"},
 		{"zh-Hant", "big5", "我不知道你們的房子在哪裡。|他說明天會來這個地方。"},
 		{"ja", "shift_jis euc-jp", "あなたの家がどこにあるか知りません。|明日また来てください。"},
@@ -127,7 +129,6 @@ func TestOneSentenceIsDecodedWithItsLanguage(t *testing.T) {
 	for _, c := range [][3]string{
 		{marked, "", "Köln"},
 		{times + "Da\xe8a", "hr", "Dača"}, {times + "Da\xe8a", "it", "Daèa"}, // only the language tells
-		{times + "Schön\nGr\xfc\xdfe", "", "Schön|Grüße"},
 	} {
 		if got := shown(t, c[0], c[1]); got != "1s-2s "+c[2] {
 			t.Errorf("%q as %q: %s", c[0], c[1], got)
