@@ -124,7 +124,7 @@ var fences = []fence{
 	{path: "github.com/xhit/go-str2duration/v2", places: []string{"internal/format/duration"}},
 	{path: "github.com/agnivade/levenshtein", places: []string{"node/config/problem.go"}},
 	{path: "github.com/mileusna/useragent", places: []string{"internal/format/useragent"}},
-	{path: "golang.org/x/time", places: []string{"edge/internal/origins/retry.go", "edge/internal/peers/fallback.go", "edge/profiles/pace.go", "origin/internal/input/publishers/accounts.go"}},
+	{path: "golang.org/x/time", places: []string{"edge/internal/peers/fallback.go", "edge/profiles/pace.go", "origin/internal/input/publishers/accounts.go"}},
 	{path: "github.com/hashicorp/golang-lru/v2", places: []string{"internal/base/lru"}},
 	{path: "github.com/google/renameio/v2", places: []string{"node/secrets/files.go"}},
 	{path: "github.com/maxmind/mmdbwriter", tests: true},

@@ -59,7 +59,7 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 	start := time.Now()
 	delay := overdue(r, pace, start)
 	if !r.Blocking {
-		o.hedges.earn(hedgeShare)
+		o.hedges.earn()
 		delay = o.hedgeDelay(first.Name, r.Class, start)
 	}
 	c := &race{done: make(chan struct{}), firstDone: make(chan struct{})}
@@ -323,4 +323,23 @@ func (s *racer) callOff() {
 	if cancel != nil {
 		cancel(exchange.ErrCancelled)
 	}
+}
+
+// hedgeBudget limits the share of requests that are hedged.
+type hedgeBudget struct {
+	mu     sync.Mutex // guards budget
+	budget tokenBucket
+}
+
+// earn adds to the budget for one more request that could be hedged.
+func (h *hedgeBudget) earn() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.budget.earn(hedgeShare)
+}
+
+func (h *hedgeBudget) take(now time.Time) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.budget.take(now)
 }

@@ -70,7 +70,7 @@ const maxHedgesLost = 3
 // hedging.
 type Stage struct {
 	opts    Options
-	hedges  budget
+	hedges  hedgeBudget
 	reader  playlistio.Reader // of the playlists that hedged requests bring
 	faults  faultlog.Log
 	metrics *originMetrics
@@ -86,7 +86,7 @@ type Stage struct {
 func New(o Options) *Stage {
 	o.Probe.complete()
 	o.Encrypted = cmp.Or(o.Encrypted, &Encrypted{})
-	s := &Stage{opts: o, hedges: newBudget(hedgeBurst, 0)}
+	s := &Stage{opts: o, hedges: hedgeBudget{budget: tokenBucket{max: hedgeBurst}}}
 	s.metrics = newOriginMetrics(s, o.Registerer)
 	s.directories = directories{list: o.List, log: o.Log, moves: s.metrics.moves, reports: map[string]*report{},
 		encryption: o.Encrypted, rights: newRightsCopy(o.RightsFile, o.Encrypted, o.Log), wake: make(chan struct{}, 1), asked: make(chan struct{})}
@@ -103,7 +103,7 @@ type originState struct {
 	backoff    *backoffState // nil: the last request succeeded
 	probe      health
 	liveness   liveness
-	retries    budget
+	retries    tokenBucket          // budget for retries
 	headTimes  [headKinds]quantiles // response times, up to the head
 	hedgesLost int                  // hedged requests lost in a row
 	refused    time.Time            // when its access.mode last refused the edge
@@ -151,7 +151,7 @@ func (o *Stage) stateOf(name string) *originState {
 		if o.states == nil {
 			o.states = map[string]*originState{}
 		}
-		s = &originState{retries: newBudget(retryBurst, retryRate)}
+		s = &originState{retries: tokenBucket{max: retryBurst, rate: retryRate}}
 		o.states[name] = s
 	}
 	return s

@@ -90,7 +90,7 @@ func TestOldTimesAreForgotten(t *testing.T) {
 
 func TestABucketFillsByTheClockAndIsNeverOverfull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBudget(3, 2)
+		b := tokenBucket{max: 3, rate: 2}
 		takes := func(want int) {
 			t.Helper()
 			got := 0

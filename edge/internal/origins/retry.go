@@ -1,11 +1,6 @@
 package origins
 
-import (
-	"math"
-	"time"
-
-	"golang.org/x/time/rate"
-)
+import "time"
 
 // The retry budget of an origin, for requests that another origin, or a previous attempt, has not
 // answered. Retries that succeed are unlimited; those that fail are limited to retryRate a second and a
@@ -17,18 +12,27 @@ const (
 	retryShare = 0.1
 )
 
-// A budget is a token bucket that also gains fractions of a token by events. It starts full.
-type budget struct{ hundredths *rate.Limiter }
-
-func newBudget(burst int, perSecond float64) budget {
-	return budget{rate.NewLimiter(rate.Limit(100*perSecond), 100*burst)}
+// A tokenBucket limits a rate. It starts full. It also earns by events, for which a rate.Limiter has no documented call.
+type tokenBucket struct {
+	max, rate float64
+	spent     float64 // tokens taken and not earned back
+	at        time.Time
 }
 
 // take takes a token, and reports whether there was one.
-func (b budget) take(now time.Time) bool { return b.hundredths.AllowN(now, 100) }
+func (b *tokenBucket) take(now time.Time) bool {
+	if !b.at.IsZero() {
+		b.earn(b.rate * now.Sub(b.at).Seconds())
+	}
+	b.at = now
+	if b.spent > b.max-1 {
+		return false
+	}
+	b.spent++
+	return true
+}
 
-// earn adds tokens, by taking a negative number.
-func (b budget) earn(tokens float64) { b.hundredths.AllowN(time.Now(), -int(math.Round(100*tokens))) }
+func (b *tokenBucket) earn(n float64) { b.spent = max(0, b.spent-n) }
 
 // earnRetries adds to the retry budget of an origin that is asked as the first choice.
 func (o *Stage) earnRetries(name string) {
