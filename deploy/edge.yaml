@@ -752,6 +752,7 @@ limits:
   # docs/internals/http-server.md.
   write_stall: 15s
   # A client that reads fewer bytes a second than this on average is disconnected.
+  # A bit rate such as 64kbit/s works too.
   min_send_rate: 8KiB
 
 # Limits on single viewers. There are none by default, because thousands of viewers
@@ -799,7 +800,7 @@ clients:
 # state. (all live)
 overload:
   # The bytes a second that this machine can send to viewers and edges, such as 1150MB
-  # for an uplink of 10 Gbit/s. With 0B an edge detects the speed of its
+  # or 9.2Gbit/s for an uplink of 10 Gbit/s. With 0B an edge detects the speed of its
   # uplink, and refuses no running session for it.
   bandwidth: 0B
   # How many requests may be in flight, without those that wait for the next part of a

@@ -830,6 +830,7 @@ limits:
   # docs/internals/http-server.md.
   write_stall: 15s
   # A client that reads fewer bytes a second than this on average is disconnected.
+  # A bit rate such as 64kbit/s works too.
   min_send_rate: 8KiB
 
 # The admin listener serves the operator's page (docs/reference/operators-page.md), the API (docs/reference/api.md),

@@ -445,7 +445,7 @@ type Limits struct {
 	HeaderTimeout time.Duration `yaml:"header_timeout" min:"1s" max:"5m" live:"true"`
 	IdleTimeout   time.Duration `yaml:"idle_timeout" min:"1s" max:"1h" live:"true"`
 	WriteStall    time.Duration `yaml:"write_stall" min:"1s" max:"10m" live:"true"`
-	MinSendRate   Size          `yaml:"min_send_rate" min:"1B" max:"1GiB" live:"true"`
+	MinSendRate   Size          `yaml:"min_send_rate" per:"second" min:"1B" max:"1GiB" live:"true"`
 }
 
 // Balancers are the networks of load balancers that speak the PROXY protocol to viewers' listeners.
@@ -472,7 +472,7 @@ type Clients struct {
 
 // Overload is the capacity of an edge, beyond which it sheds the least important load.
 type Overload struct {
-	Bandwidth Size `yaml:"bandwidth" min:"0B" max:"1TiB" live:"true"`
+	Bandwidth Size `yaml:"bandwidth" per:"second" min:"0B" max:"1TiB" live:"true"`
 	Requests  int  `yaml:"requests" min:"0" max:"10000000" live:"true"`
 	Fills     int  `yaml:"fills" min:"0" max:"10000000" live:"true"`
 

@@ -281,7 +281,11 @@ func (s *source) set(v reflect.Value, text string, tag reflect.StructTag) error 
 		v.SetInt(int64(d))
 		return nil
 	case t == sizeType:
-		n, err := ParseSize(text)
+		parse := ParseSize
+		if tag.Get("per") == "second" {
+			parse = parseSizePerSecond
+		}
+		n, err := parse(text)
 		if err != nil {
 			return err
 		}

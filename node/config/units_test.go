@@ -3,6 +3,7 @@ package config
 import (
 	"encoding/json"
 	"fmt"
+	"path/filepath"
 	"testing"
 )
 
@@ -32,4 +33,24 @@ func TestSizesAndBitRatesAreStoredAsTheLastReleaseReadsThem(t *testing.T) {
 	c, _, err := ReadChannel(text, DefaultOrigin().Channels.Defaults, nil)
 	c.Normalize(own)
 	f(own, err, "map[dvr_max:1536MiB input:test ladder:[720p:2500kbit/s 360p]]")
+}
+
+func TestBytesASecondMayBeWrittenAsABitRate(t *testing.T) {
+	load := func(bandwidth string) (*Edge, error) {
+		dir := write(t, "edge.yaml", "origins: [http://o:1]\nlimits: {min_send_rate: 64kbit/s}\noverload: {bandwidth: "+bandwidth+"}\n")
+		c, _, err := LoadEdge(filepath.Join(dir, "edge.yaml"))
+		return c, err
+	}
+	for typed, want := range map[string]Size{"10Gbit/s": 1250e6, "2.5 Mbps": 312500, "1150MB": 1150e6, "1.5GiB": 1536 * MiB, "1bit/s": 1} {
+		if c, err := load(typed); err != nil {
+			t.Errorf("%s: %v", typed, err)
+		} else if c.Overload.Bandwidth != want || c.Limits.MinSendRate != 8000 {
+			t.Errorf("%s is %s, and 64kbit/s is %s", typed, c.Overload.Bandwidth, c.Limits.MinSendRate)
+		}
+	}
+	for _, typed := range []string{"1150M", "1000000", "8MBps", "10Gb", "9Tbit/s"} {
+		if _, err := load(typed); err == nil {
+			t.Errorf("%s is accepted", typed)
+		}
+	}
 }

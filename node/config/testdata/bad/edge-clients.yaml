@@ -8,6 +8,6 @@ clients:
   forwarded: X-Real-IP
   min_rate_percent: 101
 overload:
-  bandwidth: 10Gbit/s
+  bandwidth: 10G
   requests: many
 proxy_protocol: [10.0.0.0/24, 0.0.0.0/0]
