@@ -31,13 +31,13 @@ func (s *sheet) noteUnread(column int, folded string) {
 func (im *importer) contradiction(row *row) error {
 	for _, r := range im.rivals {
 		if im.differ(r.field, row.cells[r.field], row.all[r.column]) {
-			return problem{row.line, fmt.Sprintf("the columns %q and %q differ: have the one ignored that should not count (--ignore-columns)",
+			return lineError{row.line, fmt.Sprintf("the columns %q and %q differ: have the one ignored that should not count (--ignore-columns)",
 				im.header[im.columns[r.field]], im.header[r.column])}
 		}
 	}
 	allows, suspends := im.opposed(row)
 	if allows >= 0 && suspends >= 0 {
-		return problem{row.line, fmt.Sprintf("column %q lets them watch, and column %q suspends them: delete the one that means something else, such as open connections",
+		return lineError{row.line, fmt.Sprintf("column %q lets them watch, and column %q suspends them: delete the one that means something else, such as open connections",
 			im.header[im.columns[allows]], im.header[im.columns[suspends]])}
 	}
 	if im.showsOnline && row.cells[fieldEnabled] == "0" && im.hasHeading(fieldEnabled, "active") {

@@ -42,7 +42,7 @@ type importer struct {
 	dryRun, onlyNew, endless bool
 
 	names, ids map[string]int // the lines that have them
-	problems   []problem
+	problems   []lineError
 	edits      []edit
 	passwords  strings.Builder
 	result     api.SubscribersImport
@@ -82,15 +82,15 @@ func (r *Registry) Import(ctx context.Context, file []byte, o ImportOptions) (ou
 	return im.result, nil
 }
 
-// refuse notes a [problem].
+// refuse notes a [lineError].
 func (im *importer) refuse(err error) {
-	if p, _ := errors.AsType[problem](err); len(im.problems) <= maxProblems {
+	if p, _ := errors.AsType[lineError](err); len(im.problems) <= maxProblems {
 		im.problems = append(im.problems, p)
 	}
 }
 
 func (im *importer) refusal() error {
-	slices.SortStableFunc(im.problems, func(a, b problem) int { return a.line - b.line })
+	slices.SortStableFunc(im.problems, func(a, b lineError) int { return a.line - b.line })
 	text := "nothing was imported:"
 	var fields []api.FieldError
 	for i, p := range im.problems {
@@ -120,11 +120,11 @@ func (im *importer) survey() {
 		}
 		name, _ := readText(row.cells[fieldName])
 		if key := subscriber.Fold(name); im.names[key] != 0 && key != "" {
-			im.refuse(problem{row.line, fmt.Sprintf("line %d has the same name, and case does not count: delete or rename one", im.names[key])})
+			im.refuse(lineError{row.line, fmt.Sprintf("line %d has the same name, and case does not count: delete or rename one", im.names[key])})
 		} else {
 			im.names[key] = row.line
 			if len(im.names) > maxRows {
-				im.refuse(problem{row.line, fmt.Sprintf("a file may have %d subscribers: split it", maxRows)})
+				im.refuse(lineError{row.line, fmt.Sprintf("a file may have %d subscribers: split it", maxRows)})
 				return
 			}
 		}
@@ -162,7 +162,7 @@ func (im *importer) survey() {
 
 // about returns the problem of a cell.
 func (im *importer) about(line, field int, err error) error {
-	return problem{line, im.header[im.columns[field]] + ": " + err.Error()}
+	return lineError{line, im.header[im.columns[field]] + ": " + err.Error()}
 }
 
 func (im *importer) plan(ctx context.Context) ([]edit, error) {
@@ -269,7 +269,7 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 	}
 	old, _ = im.find(name)
 	if old != nil && im.onlyNew {
-		return nil, nil, "", problem{row.line, "a subscriber has this name already, and only_new is set"}
+		return nil, nil, "", lineError{row.line, "a subscriber has this name already, and only_new is set"}
 	}
 	removeOtherPasses(req.Passes, old)
 	if row.saysExpired() >= 0 && !*req.Suspended { // that lifts no suspension
@@ -277,7 +277,7 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 	}
 	if old == nil && req.Password == nil { // else the name is free
 		if _, marked := readText(row.cells[fieldName]); !marked && row.cells[fieldSuspended] == "" && (row.alone && strings.ContainsAny(name, " :#") || footer.MatchString(name)) {
-			return nil, nil, "", problem{row.line, `it looks like a total or a remark: delete the line, or write the name as ="NAME" if it is a subscriber`}
+			return nil, nil, "", lineError{row.line, `it looks like a total or a remark: delete the line, or write the name as ="NAME" if it is a subscriber`}
 		}
 		generated = subscriber.NewPassword()
 		req.Password = &generated
@@ -289,7 +289,7 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 		im.repeated++
 	}
 	if e, err = im.edited(old, name, &req); err != nil {
-		return nil, nil, "", problem{row.line, api.FieldsOf(err)[0].Error()}
+		return nil, nil, "", lineError{row.line, api.FieldsOf(err)[0].Error()}
 	}
 	if e != old {
 		im.pastPasses += len(pastPasses(req.Passes, time.Now()))
@@ -300,7 +300,7 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 		}
 	}
 	if line := im.ids[e.externalID]; line != 0 && e != old {
-		return nil, nil, "", problem{row.line, fmt.Sprintf("line %d has the same ID: each subscriber needs their own", line)}
+		return nil, nil, "", lineError{row.line, fmt.Sprintf("line %d has the same ID: each subscriber needs their own", line)}
 	} else if e.externalID != "" {
 		im.ids[e.externalID] = row.line
 	}

@@ -95,13 +95,13 @@ type sheet struct {
 	warnings    []string
 }
 
-// A problem is why a line of a file is refused.
-type problem struct {
+// A lineError is why a line of a file is refused.
+type lineError struct {
 	line int
 	text string
 }
 
-func (p problem) Error() string { return fmt.Sprintf("line %d: %s", p.line, p.text) }
+func (p lineError) Error() string { return fmt.Sprintf("line %d: %s", p.line, p.text) }
 
 // readSheet finds the encoding, the delimiter and the header of a file. The columns with these labels do not count.
 func readSheet(file []byte, ignore []string) (*sheet, error) {
@@ -111,7 +111,7 @@ func readSheet(file []byte, ignore []string) (*sheet, error) {
 	}
 	text, legacy := asUTF8(file)
 	if bytes.IndexByte(text, 0) >= 0 {
-		return nil, problem{1 + bytes.Count(text[:bytes.IndexByte(text, 0)], []byte("\n")), "this is not text: save the sheet as CSV UTF-8"}
+		return nil, lineError{1 + bytes.Count(text[:bytes.IndexByte(text, 0)], []byte("\n")), "this is not text: save the sheet as CSV UTF-8"}
 	}
 	var best *sheet
 	most, skipped, rest := 0, 0, text
@@ -129,7 +129,7 @@ func readSheet(file []byte, ignore []string) (*sheet, error) {
 		}
 	}
 	if best == nil {
-		return nil, problem{1, "the file has no header with a column name or username: add a first line such as name,password,expires,packages,streams"}
+		return nil, lineError{1, "the file has no header with a column name or username: add a first line such as name,password,expires,packages,streams"}
 	}
 	if legacy {
 		best.warnings = append(best.warnings, "the file is not UTF-8, so it was read as Windows-1252: if it has letters of other than Western European languages, save it as CSV UTF-8")
@@ -189,7 +189,7 @@ func (s *sheet) checkHeader() error {
 		s.header = s.header[:len(s.header)-1]
 	}
 	if len(s.header) > maxColumns {
-		return problem{s.skipped + 1, fmt.Sprintf("a file may have %d columns: delete some", maxColumns)}
+		return lineError{s.skipped + 1, fmt.Sprintf("a file may have %d columns: delete some", maxColumns)}
 	}
 	var unread []string
 	for i, heading := range s.header {
@@ -199,9 +199,9 @@ func (s *sheet) checkHeader() error {
 		switch {
 		case s.ignores(i) || slices.Contains(s.columns[:], i):
 		case twin:
-			return problem{s.skipped + 1, fmt.Sprintf("two columns are named %q: delete one", s.header[i])}
+			return lineError{s.skipped + 1, fmt.Sprintf("two columns are named %q: delete one", s.header[i])}
 		case s.columns[fieldExpires] < 0 && strings.Contains(folded, "expir"), s.columns[fieldPassword] < 0 && strings.Contains(folded, "passw"):
-			return problem{s.skipped + 1, fmt.Sprintf("it is not clear what column %q is: name it expires, or password if it has the passwords themselves, or have it ignored (--ignore-columns)", s.header[i])}
+			return lineError{s.skipped + 1, fmt.Sprintf("it is not clear what column %q is: name it expires, or password if it has the passwords themselves, or have it ignored (--ignore-columns)", s.header[i])}
 		default:
 			s.noteUnread(i, folded)
 			if folded != "" && len(unread) < 50 {
@@ -232,7 +232,7 @@ type row struct {
 	alone bool     // only one of its cells has a value
 }
 
-// rows yields the rows below the header, without empty ones and repeated headers. An error is a [problem].
+// rows yields the rows below the header, without empty ones and repeated headers. An error is a [lineError].
 func (s *sheet) rows() iter.Seq2[*row, error] {
 	return func(yield func(*row, error) bool) {
 		r := s.reader(s.body, false)
@@ -246,7 +246,7 @@ func (s *sheet) rows() iter.Seq2[*row, error] {
 			if bad, ok := errors.AsType[*csv.ParseError](err); ok {
 				out.line = s.skipped + bad.StartLine
 				if !errors.Is(err, csv.ErrBareQuote) {
-					yield(nil, problem{out.line, `a cell that starts with " does not end with one: write "" for each " within it`})
+					yield(nil, lineError{out.line, `a cell that starts with " does not end with one: write "" for each " within it`})
 					return // what follows cannot be told from that cell
 				}
 				cells, err = s.reader(s.body[start:r.InputOffset()], true).Read() // as in pa"ss or ="007"
@@ -261,7 +261,7 @@ func (s *sheet) rows() iter.Seq2[*row, error] {
 			if err == nil {
 				has, err = s.fill(&out, cells)
 			}
-			if err != nil && !yield(nil, problem{out.line, err.Error()}) || err == nil && has && !yield(&out, nil) {
+			if err != nil && !yield(nil, lineError{out.line, err.Error()}) || err == nil && has && !yield(&out, nil) {
 				return
 			}
 		}

@@ -113,7 +113,7 @@ func (s *sheet) checkUnread() error {
 	if len(labels) == 0 {
 		return nil
 	}
-	return problem{s.skipped + 1, fmt.Sprintf("these columns are not read, and may say when a subscription ends or that it is suspended: %s. "+
+	return lineError{s.skipped + 1, fmt.Sprintf("these columns are not read, and may say when a subscription ends or that it is suspended: %s. "+
 		"If one does, name it expires or status. Have the others ignored (--ignore-columns %q)", strings.Join(labels, ", "), strings.Join(labels, ","))}
 }
 
