@@ -14,6 +14,7 @@ import (
 	"weir/edge/internal/overload"
 	"weir/edge/internal/quality"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 )
 
 // QualityPolicy says when an edge offers less than the highest quality.
@@ -109,7 +110,7 @@ func (c *qualityControl) status(p QualityPolicy) qualityStatus {
 }
 
 // QualityWarnings says why viewers get less than the highest quality.
-func (e *Edge) QualityWarnings() (all []string) {
+func (e *Edge) QualityWarnings() (all problem.List) {
 	c := e.shared.quality
 	if c.policy == nil {
 		return nil
@@ -120,11 +121,12 @@ func (e *Edge) QualityWarnings() (all []string) {
 		if s.steps > 1 {
 			missing = fmt.Sprintf("%d highest renditions", s.steps)
 		}
-		all = append(all, "quality is lowered for lack of bandwidth, so viewers do not get the "+missing+
-			": add edges, or limit this by the setting quality.min_height")
+		all = append(all, problem.New(problem.QualityLowered, "", "quality is lowered for lack of bandwidth, so viewers do not get the "+missing+
+			": add edges, or limit this by the setting quality.min_height"))
 	}
 	if s.caps != "" {
-		all = append(all, fmt.Sprintf("quality is capped (%.200s): to lift that, unset quality.caps or quality.max_height", s.caps))
+		all = append(all, problem.Newf(problem.QualityCapped, "",
+			"quality is capped (%.200s): to lift that, unset quality.caps or quality.max_height", s.caps))
 	}
 	return all
 }

@@ -24,7 +24,7 @@ func wantAbroad(t *testing.T, e *Edge, channel, want string) {
 
 func wantWarning(t *testing.T, e *Edge, text string, want bool) {
 	t.Helper()
-	if all := strings.Join(e.Warnings(), "\n"); strings.Contains(all, text) != want {
+	if all := strings.Join(e.Warnings().Texts(), "\n"); strings.Contains(all, text) != want {
 		t.Errorf("the warnings are %q, and a warning with %q is wanted: %t", all, text, want)
 	}
 }

@@ -229,7 +229,7 @@ func TestRightsOutlastTheOriginsAndARestart(t *testing.T) {
 		first.down.Store(false)
 		is("shared")
 
-		if w := following(t, Options{Subscribers: newRegister(t).Copy}, newLicensor()).Warnings(); !strings.Contains(strings.Join(w, ""), "tokens.countries_file") {
+		if w := following(t, Options{Subscribers: newRegister(t).Copy}, newLicensor()).Warnings().Texts(); !strings.Contains(strings.Join(w, ""), "tokens.countries_file") {
 			t.Errorf("an edge without a database warns of %q", w)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/edge/internal/overload"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/directory"
 )
 
@@ -38,7 +39,7 @@ const noCountriesWarning = "titles or packages are limited to countries, and the
 	"set tokens.countries_file"
 
 // Warnings returns what is wrong with the origins of each route and with the subscribers, although the edge serves viewers.
-func (e *Edge) Warnings() (all []string) {
+func (e *Edge) Warnings() (all problem.List) {
 	if e.opts.Subscribers != nil {
 		all = e.opts.Subscribers.Warnings()
 	}
@@ -46,7 +47,7 @@ func (e *Edge) Warnings() (all []string) {
 		all = append(all, e.opts.Profiles.Warnings()...)
 	}
 	if !e.opts.knowsCountries() && (e.LimitsTitles() || e.opts.limitsPackages()) {
-		all = append(all, noCountriesWarning)
+		all = append(all, problem.New(problem.CountriesUnknown, "", noCountriesWarning))
 	}
 
 	routes := e.router.byName()
@@ -57,10 +58,10 @@ func (e *Edge) Warnings() (all []string) {
 			return append(wrong, all...)
 		}
 		if up, _ := routes[name].origins.Up(time.Now()); up == 0 {
-			wrong = append(wrong, "no origin responds")
+			wrong = append(wrong, problem.New(problem.NoOrigin, "", "no origin responds"))
 		}
-		for _, text := range wrong {
-			all = append(all, "route "+name+": "+text)
+		for _, p := range wrong {
+			all = append(all, p.Within(name, "route "+name))
 		}
 	}
 	return all

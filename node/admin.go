@@ -122,14 +122,14 @@ func (e *edgeNode) status() admin.Status {
 		s.Reasons = append(s.Reasons, "starting: reading the subscribers")
 	}
 	c := e.reporter.Snapshot()
-	s.Warnings = append(c.Wrong(), e.domain.warnings()...)
-	s.Warnings = append(s.Warnings, e.usual.warnings()...)
-	s.Warnings = append(s.Warnings, e.unreached()...)
-	s.Warnings = append(s.Warnings, e.farApart()...)
-	s.Warnings = append(s.Warnings, e.slowPath()...)
-	s.Warnings = append(s.Warnings, e.edge.QualityWarnings()...)
-	s.Warnings = append(s.Warnings, e.cdns.Warnings()...)
-	s.Warnings = append(s.Warnings, e.revocations.Warnings()...)
+	s.Problems = append(c.Wrong(), e.domain.warnings()...)
+	s.Problems = append(s.Problems, e.usual.warnings()...)
+	s.Problems = append(s.Problems, e.unreached()...)
+	s.Problems = append(s.Problems, e.farApart()...)
+	s.Problems = append(s.Problems, e.slowPath()...)
+	s.Problems = append(s.Problems, e.edge.QualityWarnings()...)
+	s.Problems = append(s.Problems, e.cdns.Warnings()...)
+	s.Problems = append(s.Problems, e.revocations.Warnings()...)
 	return e.Node.status(e.viewers.status(s))
 }
 

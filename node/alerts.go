@@ -43,7 +43,7 @@ func (n *Node) sendAlerts(o *admin.Options) reports.Alerts {
 	others := o.Status
 	o.Status = func() admin.Status {
 		s := others()
-		s.Warnings = slices.Concat(s.Warnings, a.Warnings())
+		s.Problems = slices.Concat(s.Problems, a.Warnings())
 		return s
 	}
 	if options.Deputy != nil {

@@ -1,10 +1,10 @@
 package node
 
 import (
-	"fmt"
 	"sync"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/storage/disk"
 )
 
@@ -31,13 +31,14 @@ func (h *backupHold) isOn() bool {
 	return !h.since.IsZero()
 }
 
-func (h *backupHold) warnings() []string {
+func (h *backupHold) warnings() problem.List {
 	h.mu.Lock()
 	since := h.since
 	h.mu.Unlock()
 	if since.IsZero() || !h.isOn() || time.Since(since) < holdPatience {
 		return nil
 	}
-	return []string{fmt.Sprintf("weir backup has locked store.dir, so no removed or replaced video has been erased for %v: stop the backup if it hangs",
+	return problem.List{problem.Newf(problem.BackupHangs, "",
+		"weir backup has locked store.dir, so no removed or replaced video has been erased for %v: stop the backup if it hangs",
 		time.Since(since).Round(time.Minute))}
 }

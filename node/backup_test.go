@@ -15,7 +15,7 @@ func TestABackupThatKeepsFilmsFromBeingErasedForLongGetsAWarning(t *testing.T) {
 		after := func(d time.Duration, want string) {
 			t.Helper()
 			time.Sleep(d)
-			if got := strings.Join(h.warnings(), ""); !strings.Contains(got, want) || (got == "") != (want == "") {
+			if got := strings.Join(h.warnings().Texts(), ""); !strings.Contains(got, want) || (got == "") != (want == "") {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		}

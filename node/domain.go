@@ -2,13 +2,13 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"sync/atomic"
 	"time"
 
 	"weir/edge/acme"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/wire"
 	"weir/node/config"
@@ -106,9 +106,9 @@ func (p *domainPart) close(ctx context.Context) {
 	}
 }
 
-func (p *domainPart) warnings() []string {
+func (p *domainPart) warnings() problem.List {
 	if fault := p.fault.Load(); fault != nil {
-		return []string{fmt.Sprintf("the setting domain needs ports 80 and 443, and is not served: %v", *fault)}
+		return problem.List{problem.Newf(problem.DomainNotServed, "", "the setting domain needs ports 80 and 443, and is not served: %v", *fault)}
 	}
 	if l := p.open.Load(); l != nil {
 		return l.acme.Warnings()

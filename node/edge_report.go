@@ -91,11 +91,11 @@ func (e *edgeNode) firstCertificates() (first []api.EdgeCertificate) {
 }
 
 // troubleWithOrders returns the first warning about the certificates that weir orders, and whether a name lacks one.
-func (e *edgeNode) troubleWithOrders() (problem string, lacking bool) {
+func (e *edgeNode) troubleWithOrders() (text string, lacking bool) {
 	warnings := e.domain.warnings()
 	if e.viewers.acme != nil {
 		warnings = append(warnings, e.viewers.acme.Warnings()...)
 	}
 	isLacking := func(v *viewerListeners) bool { return v.acme != nil && v.acme.Lacking() }
-	return fmt.Sprintf("%.500s", cmp.Or(warnings...)), e.domain.fault.Load() != nil || slices.ContainsFunc(e.allViewers(), isLacking)
+	return fmt.Sprintf("%.500s", cmp.Or(warnings...).Text), e.domain.fault.Load() != nil || slices.ContainsFunc(e.allViewers(), isLacking)
 }

@@ -10,6 +10,7 @@ import (
 	"net/url"
 
 	"weir/encoder/added"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/internal/storage/records/postgres"
@@ -68,8 +69,8 @@ type encodeNode struct {
 	transcoder *channels.Transcoder
 	database   *postgres.Store // nil: the encoder is in no fleet
 	routes     []admin.Route
-	warners    []func() []string // of /-/ready
-	listeners  viewerListeners   // none: it has only the certificates for RTMPS
+	warners    []func() problem.List // of /-/ready
+	listeners  viewerListeners       // none: it has only the certificates for RTMPS
 }
 
 func (b *encodeNode) assemble(cfg *config.Origin) error {
@@ -169,7 +170,7 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 func (b *encodeNode) status() admin.Status {
 	s := admin.Status{Streams: len(b.transcoder.All())}
 	for _, warnings := range b.warners {
-		s.Warnings = append(s.Warnings, warnings()...)
+		s.Problems = append(s.Problems, warnings()...)
 	}
 	return b.Node.status(b.listeners.status(s))
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
 	"weir/node/config"
@@ -95,9 +96,10 @@ func (v *videoLibrary) shareAssets(env *originEnv, assets *fleet.Assets, next we
 // shareVideos copies the videos that the store lacks from the other origins of the fleet, as in a pair.
 func (v *videoLibrary) shareVideos(env *originEnv, f *fleet.Fleet) error {
 	if !v.hasStore {
-		env.warnOf(func() []string {
+		env.warnOf(func() problem.List {
 			for range records.All(context.Background(), v.records.store, film.Kind) {
-				return []string{"this origin neither lists nor serves the videos of its fleet: set store.dir or store.s3"}
+				return problem.List{problem.New(problem.FleetVideosNotServed, "",
+					"this origin neither lists nor serves the videos of its fleet: set store.dir or store.s3")}
 			}
 			return nil
 		})

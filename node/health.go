@@ -51,7 +51,7 @@ func (n *Node) reportHealth(o *admin.Options) {
 	n.life.background("health", monitor.Run)
 	o.Status = func() admin.Status {
 		s := status()
-		s.Warnings = monitor.Warnings(s.Warnings...)
+		s.Problems = monitor.Warnings(s.Problems...)
 		return s
 	}
 	id := rand.Text()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/base/problem"
 	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/channels"
@@ -129,7 +130,7 @@ func (c *liveChannels) status() admin.Status {
 			if disk.Err != nil {
 				warning += ": " + disk.Err.Error()
 			}
-			s.Warnings = append(s.Warnings, warning)
+			s.Problems = append(s.Problems, problem.New(problem.DiskFailing, "", warning))
 		}
 	}
 	return s

@@ -75,7 +75,7 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 	status := o.Status
 	o.Status = func() admin.Status {
 		s := status()
-		s.Warnings = append(s.Warnings, n.member.Warnings()...)
+		s.Problems = append(s.Problems, n.member.Warnings()...)
 		return s
 	}
 	o.API, o.Closed = slices.Concat(o.API, admin.MembershipRoutes(n.member)), true

@@ -26,6 +26,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/members"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/progressive"
 	"weir/internal/storage/records"
 	"weir/internal/transport/handover"
@@ -52,7 +53,7 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 	Version  string         // for metrics; "": unknown
 
 	// Warnings are added to those that /-/ready shows; nil: none.
-	Warnings func() []string
+	Warnings func() problem.List
 
 	// Outdated is called when a weir serve has to stop because the service's machines have changed: it has left, or its
 	// parts have to be made anew. It may be nil.
@@ -133,7 +134,7 @@ type Node struct {
 
 	edgeTLS func() *tls.Config // of the edge's viewers, for an origin in the same node; nil: the node is not both
 
-	warnings func() []string // beside the node's own; nil: none
+	warnings func() problem.List // beside the node's own; nil: none
 }
 
 // newNode fills in the defaults of o and returns a node without parts.
@@ -180,11 +181,11 @@ func (n *Node) Ready() bool { return n.state.Ready() }
 // status completes what /-/ready shows.
 func (n *Node) status(s admin.Status) admin.Status {
 	if n.warnings != nil {
-		s.Warnings = append(s.Warnings, n.warnings()...)
+		s.Problems = append(s.Problems, n.warnings()...)
 	}
-	s.Warnings = append(s.Warnings, n.settings.Warnings()...)
+	s.Problems = append(s.Problems, n.settings.Warnings()...)
 	if own := n.admin.certificates.Load(); own != nil && n.admin.exposure().admin.TLS.CertFile != "" {
-		s.Warnings = append(s.Warnings, own.Warnings()...)
+		s.Problems = append(s.Problems, own.Warnings()...)
 	}
 	return n.state.status(s)
 }

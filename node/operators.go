@@ -21,7 +21,7 @@ func (n *Node) watchTokens(o *admin.Options) {
 	o.Watch = watch
 	o.Status = func() admin.Status {
 		s := others()
-		s.Warnings = slices.Concat(s.Warnings, watch.Warnings())
+		s.Problems = slices.Concat(s.Problems, watch.Warnings())
 		return s
 	}
 	n.life.background("admin tokens", func(ctx context.Context) error { return n.admin.server.WatchTokens(ctx) })

@@ -157,7 +157,7 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 // status is what /-/ready shows.
 func (b *originNode) status() admin.Status {
 	s := b.channels.status()
-	s.Warnings = append(s.Warnings, b.env.warnings()...)
+	s.Problems = append(s.Problems, b.env.warnings()...)
 	return b.Node.status(b.delivery.listeners.status(b.pair.status(s)))
 }
 

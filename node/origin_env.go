@@ -3,6 +3,7 @@ package node
 import (
 	"log/slog"
 
+	"weir/internal/base/problem"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/health"
@@ -22,7 +23,7 @@ type originEnv struct {
 
 	routes    []admin.Route
 	shared    []origin.Shared
-	warners   []func() []string
+	warners   []func() problem.List
 	preparers []func(c *changes, next *config.Origin) error
 }
 
@@ -33,7 +34,7 @@ func (e *originEnv) route(routes ...admin.Route) { e.routes = append(e.routes, r
 func (e *originEnv) shareWithPeer(s origin.Shared) { e.shared = append(e.shared, s) }
 
 // warnOf adds sources of the warnings that /-/ready shows.
-func (e *originEnv) warnOf(warners ...func() []string) { e.warners = append(e.warners, warners...) }
+func (e *originEnv) warnOf(warners ...func() problem.List) { e.warners = append(e.warners, warners...) }
 
 // onPrepare adds a step that may refuse a reload.
 func (e *originEnv) onPrepare(prepare func(c *changes, next *config.Origin) error) {
@@ -58,7 +59,7 @@ func (e *originEnv) prepare(c *changes, next *config.Origin) error {
 	return nil
 }
 
-func (e *originEnv) warnings() (all []string) {
+func (e *originEnv) warnings() (all problem.List) {
 	for _, warnings := range e.warners {
 		all = append(all, warnings()...)
 	}

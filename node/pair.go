@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/profile"
 	"weir/internal/transport/web"
 	"weir/node/admin"
@@ -134,9 +135,9 @@ func (p *pairLink) status(s admin.Status) admin.Status {
 		if err := now.link.Failure(); err != nil {
 			warning += ": " + err.Error()
 		}
-		s.Warnings = append(s.Warnings, warning)
+		s.Problems = append(s.Problems, problem.New(problem.PeerAway, "", warning))
 	}
-	s.Warnings = slices.Concat(s.Warnings, now.link.Warnings(), peer.Warnings, p.channels.transcoder.Warnings())
+	s.Problems = slices.Concat(s.Problems, now.link.Warnings(), peer.Warnings, p.channels.transcoder.Warnings())
 	return s
 }
 

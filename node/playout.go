@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/internal/base/faultlog"
+	"weir/internal/base/problem"
 	"weir/internal/media"
 	"weir/internal/protocol/directory"
 	"weir/internal/storage/blob"
@@ -138,7 +139,7 @@ func (p *scheduledChannels) load(env *originEnv, cfg *config.Origin, videos web.
 
 // air plays the schedules while the node runs, and follows their changes by a reload.
 func (p *scheduledChannels) air(env *originEnv, l *channels.Lineup, listings *listingMerger) {
-	env.warnOf(func() []string { return p.warnings(l) })
+	env.warnOf(func() problem.List { return p.warnings(l) })
 	env.onPrepare(func(c *changes, next *config.Origin) error {
 		if err := p.check(l, next); err != nil {
 			return err
@@ -193,15 +194,16 @@ func (p *scheduledChannels) check(l *channels.Lineup, next *config.Origin) error
 	return nil
 }
 
-func (p *scheduledChannels) warnings(l *channels.Lineup) []string {
+func (p *scheduledChannels) warnings(l *channels.Lineup) problem.List {
 	all := p.stored.Warnings(l.Config())
 	for _, name := range p.Names() {
 		s, _ := p.Status(name)
 		for _, warning := range s.Warnings {
-			all = append(all, fmt.Sprintf("channels.%s.schedule: %s", name, warning))
+			all = append(all, warning.Within(name, "channels."+name+".schedule"))
 		}
 		if l.IsPublished(name) { // from before the start, from the live folder, or from the other origin
-			all = append(all, fmt.Sprintf("channels.%s.schedule: an encoder's channel has that name too, and viewers do not get it: stop its encoder, and run weir channel remove %[1]s", name))
+			all = append(all, problem.Newf(problem.ScheduleNameTaken, name,
+				"channels.%s.schedule: an encoder's channel has that name too, and viewers do not get it: stop its encoder, and run weir channel remove %[1]s", name))
 		}
 	}
 	return all

@@ -45,7 +45,7 @@ func (n *Node) exchangeReports(o *admin.Options) {
 	status := o.Status
 	o.Status = func() admin.Status {
 		s := status()
-		s.Warnings = slices.Concat(x.Warnings(), s.Warnings) // they often explain the others
+		s.Problems = slices.Concat(x.Warnings(), s.Problems) // they often explain the others
 		return s
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weir/bench/tier"
+	"weir/internal/base/problem"
 	"weir/node/config"
 	"weir/node/reports"
 )
@@ -81,7 +82,9 @@ func TestAnEdgeWithAnotherSecretIsNoticed(t *testing.T) {
 	origin.awaitProblem(t, 1, `differ in subscribers.secret_file, .*the edge at 127.0.0.1`)
 }
 
-func warnsOf(text string) func() []string { return func() []string { return []string{text} } }
+func warnsOf(text string) func() problem.List {
+	return func() problem.List { return problem.List{problem.New(problem.SourceFailing, text, text)} }
+}
 
 // Each weir serve has made its own keys, so the links of one fail at the other.
 func TestTwoMachinesWithTheirOwnKeysWarn(t *testing.T) {

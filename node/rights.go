@@ -9,6 +9,7 @@ import (
 	"weir/internal/base/backoff"
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/rights"
 	"weir/internal/transport/web"
@@ -70,9 +71,9 @@ func (r *titleRights) noteInputs(ctx context.Context) error {
 	return nil
 }
 
-func (r *titleRights) warnings() (all []string) {
+func (r *titleRights) warnings() (all problem.List) {
 	if _, err := r.registry.Now(context.Background()); err != nil {
-		all = append(all, "edges learn of no change of rights: "+err.Error())
+		all = append(all, problem.New(problem.RightsUnreadable, "", "edges learn of no change of rights: "+err.Error()))
 	}
 	return all
 }

@@ -185,7 +185,7 @@ func (n *Node) keepSecrets(o *admin.Options) {
 	status := o.Status
 	o.Status = func() admin.Status {
 		s := status()
-		s.Warnings = append(s.Warnings, p.keeper.Warnings()...)
+		s.Problems = append(s.Problems, p.keeper.Warnings()...)
 		return s
 	}
 	o.API = slices.Concat(o.API, admin.SecretRoutes(p.keeper))

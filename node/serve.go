@@ -189,7 +189,8 @@ func (s *serveNode) adminOptions() admin.Options {
 func (s *serveNode) status() admin.Status {
 	all, origin := s.edge.status(), s.origin.status()
 	all.Streams, all.Store, all.Peer = origin.Streams, origin.Store, origin.Peer
-	all.Reasons, all.Warnings = union(all.Reasons, origin.Reasons), union(all.Warnings, origin.Warnings)
+	all.Reasons = union(all.Reasons, origin.Reasons)
+	all.Problems = append(all.Problems, slices.DeleteFunc(origin.Problems, all.Problems.Contains)...)
 	return all
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/node/admin"
 	"weir/node/config"
@@ -79,7 +80,7 @@ func (p *settingsPart) readRecords(env *originEnv, r *recordStore, checker *late
 	loss := func(ctx context.Context, next any) api.Loss { return checker.get().loss(ctx, next) }
 	p.editor = &settings.Editor{Store: store, Check: check, Loss: loss, Volatile: r.volatile}
 	env.route(admin.SettingsRoutes(p.editor)...)
-	env.warnOf(func() []string {
+	env.warnOf(func() problem.List {
 		if !r.pulled() { // a new origin has its copy before its records
 			return nil
 		}

@@ -16,6 +16,7 @@ import (
 	"weir/edge/members"
 	"weir/edge/reach"
 	"weir/edge/steering"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/dns"
 	"weir/node/config"
@@ -78,7 +79,7 @@ func (p *clusterPart) intake(edge string) *api.Intake {
 }
 
 // unreached returns the warnings about edges that should take viewers, and are not reached.
-func (p *clusterPart) unreached() []string {
+func (p *clusterPart) unreached() problem.List {
 	if table := p.table.Load(); table != nil {
 		return table.Warnings()
 	}

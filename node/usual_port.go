@@ -1,8 +1,7 @@
 package node
 
 import (
-	"fmt"
-
+	"weir/internal/base/problem"
 	"weir/internal/transport/wire"
 	"weir/node/config"
 )
@@ -36,9 +35,10 @@ func (p *usualPort) prepare(c *changes, old, new serverLimits) error {
 	return p.viewerListeners.prepare(c, old, new, identity{})
 }
 
-func (p *usualPort) warnings() []string {
+func (p *usualPort) warnings() problem.List {
 	if p.fault == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("apps that have stored port 8090 are not served (%v): free it and restart weir, or set ports.http to 80 to do without it", p.fault)}
+	return problem.List{problem.Newf(problem.UsualPortTaken, "",
+		"apps that have stored port 8090 are not served (%v): free it and restart weir, or set ports.http to 80 to do without it", p.fault)}
 }

@@ -253,14 +253,14 @@ func (v *viewerListeners) acmeSettings(id identity) acme.Settings {
 
 // status adds to s which certificates the node lacks, and which end soon.
 func (v *viewerListeners) status(s admin.Status) admin.Status {
-	s.Warnings = append(s.Warnings, v.certificates.Warnings()...)
+	s.Problems = append(s.Problems, v.certificates.Warnings()...)
 	if v.acme == nil {
 		return s
 	}
 	if v.acme.Starting() {
 		s.Reasons = append(s.Reasons, "starting: requesting certificates from the other edges")
 	}
-	s.Warnings = append(s.Warnings, v.acme.Warnings()...)
+	s.Problems = append(s.Problems, v.acme.Warnings()...)
 	return s
 }
 

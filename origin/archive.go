@@ -3,6 +3,7 @@ package origin
 import (
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/transport/web"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/storage/archive"
@@ -58,7 +59,7 @@ func (c *channel) forArchive() *archive.Channel {
 }
 
 // ArchiveWarnings returns what is wrong with the archive, for operators.
-func (o *Origin) ArchiveWarnings() []string {
+func (o *Origin) ArchiveWarnings() problem.List {
 	if o.archive == nil {
 		return nil
 	}

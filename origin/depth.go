@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/format/duration"
 	"weir/origin/internal/storage/recording"
 )
@@ -67,7 +68,7 @@ func (c *channel) hasMediaBefore(t time.Time) bool {
 }
 
 // DepthWarnings tells operators which channels are about to lose media to a shorter DVR. See [Options.Grace].
-func (o *Origin) DepthWarnings() []string {
+func (o *Origin) DepthWarnings() problem.List {
 	var some []string
 	for name, c := range *o.channels.Load() {
 		if d := c.depth; time.Now().Before(d.Until) && c.in.State() != StateRemoved {
@@ -79,6 +80,7 @@ func (o *Origin) DepthWarnings() []string {
 		return nil
 	}
 	slices.Sort(some)
-	return []string{fmt.Sprintf("weir has started with a shorter dvr, and will delete the older catch-up of these channels (%d): %s; "+
-		"to keep it, set dvr back and restart", len(some), strings.Join(some[:min(len(some), 3)], ", "))}
+	return problem.List{problem.Newf(problem.DVRShortened, "",
+		"weir has started with a shorter dvr, and will delete the older catch-up of these channels (%d): %s; "+
+			"to keep it, set dvr back and restart", len(some), strings.Join(some[:min(len(some), 3)], ", "))}
 }

@@ -39,7 +39,7 @@ func TestCatchUpMakesRoomBeforeAReplay(t *testing.T) {
 			}
 			e.play(100, 1, 2)
 			whole := m.o.RecordedSince(m.Context())["c0"].Before(start)
-			got := strings.Join(m.o.RoomWarnings(), "\n")
+			got := strings.Join(m.o.RoomWarnings().Texts(), "\n")
 			lost := strings.Contains(got, "channel c0 has lost")
 			if whole != (warning == "") || lost == whole || !strings.Contains(got, warning) {
 				t.Errorf("%+v: the replay is whole: %v, and the warnings are %q", store, whole, got)

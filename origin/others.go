@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/archive"
@@ -67,12 +68,13 @@ func (reg *registry) removePast(name string) {
 }
 
 // AssetWarnings tells operators why this origin cannot copy the assets of [Options.Others].
-func (o *Origin) AssetWarnings() []string {
+func (o *Origin) AssetWarnings() problem.List {
 	if o.assets == nil || o.link.Load().Active() { // the status of a pair says so
 		return nil
 	}
 	if _, err := o.assets.Shared().Lacks(); err != nil {
-		return []string{"cannot copy the assets of the other origins, so they may be lost with those: " + err.Error()}
+		return problem.List{problem.New(problem.AssetsNotCopied, "",
+			"cannot copy the assets of the other origins, so they may be lost with those: "+err.Error())}
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func TestRecordingsDoNotUseUpTheDVRUnnoticed(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			got := strings.Join(m.o.RoomWarnings(), "")
+			got := strings.Join(m.o.RoomWarnings().Texts(), "")
 			whole := last.Duration > 150*time.Second
 			if whole != (warning == "") || whole != (got == "") || !strings.Contains(got, warning) {
 				t.Errorf("%+v: the second recording has %v, and the warning is %q", store, last.Duration, got)

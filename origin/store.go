@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/sequence"
 	"weir/origin/internal/storage/assets"
@@ -133,7 +134,7 @@ func (reg *registry) storeStatus() recording.Status {
 }
 
 // RoomWarnings tells operators that the DVR is cut short for want of room on disk, and which share assets have in that.
-func (o *Origin) RoomWarnings() []string {
+func (o *Origin) RoomWarnings() problem.List {
 	if o.store == nil {
 		return nil
 	}
@@ -141,7 +142,7 @@ func (o *Origin) RoomWarnings() []string {
 }
 
 // ClockWarnings tells operators that the machine's clock has jumped lately.
-func (o *Origin) ClockWarnings() []string { return o.env.Clock.Warnings() }
+func (o *Origin) ClockWarnings() problem.List { return o.env.Clock.Warnings() }
 
 // ClockJumped returns how far the machine's clock has jumped, in sum, during the last d that origins have run on the
 // Store. A downtime of more than five minutes counts as a jump ahead. What is erased at an age of d has to be older by that much.

@@ -107,7 +107,7 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 	case config.KindServe:
 		var o *config.Serve
 		if o, places, err = config.CheckServe(file, stateFlag()...); err == nil {
-			effective, warn = o.Effective(), slices.Concat(o.Warnings(), bucketWarnings(&o.Origin.Store.S3), nearbyStoreWarnings(o.Origin.Store.Dir), backupWarnings(&o.Origin))
+			effective, warn = o.Effective(), slices.Concat(o.Warnings(), bucketWarnings(&o.Origin.Store.S3), nearbyStoreWarnings(o.Origin.Store.Dir).Texts(), backupWarnings(&o.Origin))
 		}
 	case config.KindOrigin:
 		var o *config.Origin
@@ -116,7 +116,7 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 			// An origin may share its file with encoders, so the keys alone do not tell.
 			if c.Kind != "auto" || len(o.Encoder.Origins) == 0 && !o.InFleet() || filepath.Base(file) != kindEncoder+".yaml" {
 				err = o.CheckOpen()
-				warn = slices.Concat(o.Warnings(), bucketWarnings(&o.Store.S3), nearbyStoreWarnings(o.Store.Dir), backupWarnings(o))
+				warn = slices.Concat(o.Warnings(), bucketWarnings(&o.Store.S3), nearbyStoreWarnings(o.Store.Dir).Texts(), backupWarnings(o))
 				if o.Subscribers.On() && !o.InFleet() && node.RecordsFile(o) == "" {
 					warn = append(warn, "subscribers.secret_file: this origin has nowhere to keep subscribers, and refuses to add any: set store.dir")
 				}
@@ -210,7 +210,7 @@ func checkBucket(ctx context.Context, e env, file string) (ok bool) {
 		fmt.Fprintf(e.err, "%s: %v\n", file, err)
 		return false
 	}
-	for _, w := range bucket.Warnings() {
+	for _, w := range bucket.Warnings().Texts() {
 		fmt.Fprintf(e.err, "warning: %s: %s\n", file, w)
 	}
 	fmt.Fprintf(e.out, "%s: can be listed, written, read and deleted from, with the credentials in %s\n", bucket, credentials)

@@ -198,7 +198,7 @@ func (c *joinCmd) checkStart(ctx context.Context) error {
 		return err
 	}
 	if cfg.Role() == api.PartEncoder && cfg.LacksFFmpeg() {
-		return errors.New(ffmpegWarnings(cfg)[0])
+		return ffmpegWarnings(cfg)[0]
 	}
 	if !cfg.Origin.InFleet() {
 		return nil

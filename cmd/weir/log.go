@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/base/problem"
 	"weir/node/config"
 	"weir/node/logqueue"
 )
@@ -70,11 +70,11 @@ func newLogger(lines io.Writer, l config.Log) (*slog.Logger, *slog.LevelVar) {
 }
 
 // logWarnings returns what /-/ready says of the log.
-func logWarnings(lines *logqueue.Writer) func() []string {
+func logWarnings(lines *logqueue.Writer) func() problem.List {
 	began, never := logqueue.File()
-	return func() (out []string) {
+	return func() (out problem.List) {
 		if now, deleted := logqueue.File(); !never && (deleted || now != began) {
-			out = append(out, movedLog(began, now, deleted))
+			out = append(out, problem.New(problem.LogMoved, "", movedLog(began, now, deleted)))
 		}
 		return append(out, lateLog(lines)...)
 	}
@@ -90,7 +90,7 @@ func movedLog(began, now string, deleted bool) string {
 	return "the log's file, " + began + ", " + is + ": restart, and have logrotate use copytruncate"
 }
 
-func lateLog(lines *logqueue.Writer) []string {
+func lateLog(lines *logqueue.Writer) problem.List {
 	behind, err := lines.Behind()
 	if behind < 2*time.Second {
 		return nil
@@ -99,5 +99,6 @@ func lateLog(lines *logqueue.Writer) []string {
 	if err != nil {
 		why = err.Error()
 	}
-	return []string{fmt.Sprintf("the log has not been written for %v, %d lines are lost so far: %s", behind.Round(time.Second), lines.Lost(), why)}
+	return problem.List{problem.Newf(problem.LogLate, "",
+		"the log has not been written for %v, %d lines are lost so far: %s", behind.Round(time.Second), lines.Lost(), why)}
 }

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"strings"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
-	"weir/internal/protocol/rights"
 )
 
 type rightsCmd struct {
@@ -44,9 +44,9 @@ func listRights(ctx context.Context, e env, a *api.Client) (api.RightsList, erro
 		printWarnings(e, []string{"cannot tell whether edges keep further limits: " + err.Error()})
 	}
 	for _, m := range service.Machines {
-		for _, text := range m.Warnings {
-			if strings.Contains(text, rights.LostWarning) {
-				printWarnings(e, []string{m.Name + ": " + text})
+		for _, p := range m.AllProblems() {
+			if p.Code == problem.TerritoriesLost {
+				printWarnings(e, []string{m.Name + ": " + p.Text})
 			}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/base/problem"
 	"weir/node"
 	"weir/node/config"
 	"weir/node/logqueue"
@@ -246,8 +247,8 @@ func (c *originCmd) Run(ctx context.Context, e env) error {
 	}
 	return runNode(ctx, e, load, (*config.Origin).Warnings, func(o node.Options[config.Origin]) (*node.Node, error) {
 		nearby, others := nearbyStoreWarnings(o.Config.Store.Dir), o.Warnings // before the origin writes to the directory
-		warn(o.Log, nearby, nil)
-		o.Warnings = func() []string { return append(others(), nearby...) }
+		warn(o.Log, nearby.Texts(), nil)
+		o.Warnings = func() problem.List { return append(others(), nearby...) }
 		return node.NewOrigin(o)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"weir/internal/base/problem"
 	"weir/node"
 	"weir/node/config"
 	"weir/node/listen"
@@ -131,8 +132,8 @@ func (c *serveCmd) serve(ctx context.Context, e env, dir *statedir.Dir, state st
 	}
 	return runNode(ctx, e, load, (*config.Serve).Warnings, func(o node.Options[config.Serve]) (*node.Node, error) {
 		nearby, others := nearbyStoreWarnings(o.Config.Origin.Store.Dir), o.Warnings // before the origin writes to the directory
-		warn(o.Log, nearby, nil)
-		o.Warnings = func() []string { return slices.Concat(others(), nearby, dir.Warnings(), ffmpegWarnings(o.Config)) }
+		warn(o.Log, nearby.Texts(), nil)
+		o.Warnings = func() problem.List { return slices.Concat(others(), nearby, dir.Warnings(), ffmpegWarnings(o.Config)) }
 		o.Outdated, o.Sockets = outdated, c.keptSockets()
 		n, err := node.NewServe(o)
 		if err != nil {
@@ -151,11 +152,12 @@ func (c *serveCmd) serve(ctx context.Context, e env, dir *statedir.Dir, state st
 }
 
 // ffmpegWarnings says how to get FFmpeg, while it is missing.
-func ffmpegWarnings(cfg *config.Serve) []string {
+func ffmpegWarnings(cfg *config.Serve) problem.List {
 	if !cfg.LacksFFmpeg() {
 		return nil
 	}
-	return []string{"FFmpeg is missing (" + cfg.Origin.Encoder.FFmpeg + "), and channels and uploaded videos need it: install it, as with apt-get install ffmpeg"}
+	return problem.List{problem.New(problem.FFmpegMissing, "",
+		"FFmpeg is missing ("+cfg.Origin.Encoder.FFmpeg+"), and channels and uploaded videos need it: install it, as with apt-get install ffmpeg")}
 }
 
 // withPortFlag has the error of a listener name the flag and the short key that move it.

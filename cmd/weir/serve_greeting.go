@@ -60,5 +60,5 @@ func briefing(cfg *config.Serve) string {
 		lines = append(lines, "HTTPS works once the certificate authority has reached "+a.Names[0]+" on port 80 or 443.",
 			"By ordering a certificate you accept the authority's terms of service, "+a.Terms()+".")
 	}
-	return strings.Join(append(lines, ffmpegWarnings(cfg)...), "\n") + "\n\n"
+	return strings.Join(append(lines, ffmpegWarnings(cfg).Texts()...), "\n") + "\n\n"
 }

@@ -1,12 +1,13 @@
 package main
 
 import (
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
+
+	"weir/internal/base/problem"
 )
 
 // Limits of the search for a store near store.dir.
@@ -17,7 +18,7 @@ const (
 
 // nearbyStoreWarnings warns if dir is empty or missing while a directory below, above or beside it holds an origin's
 // data, as after typing /var/lib/weir for /var/lib/weir/store. It only reads.
-func nearbyStoreWarnings(dir string) []string {
+func nearbyStoreWarnings(dir string) problem.List {
 	abs, err := filepath.Abs(dir)
 	if dir == "" || err != nil {
 		return nil
@@ -27,7 +28,8 @@ func nearbyStoreWarnings(dir string) []string {
 	select {
 	case full := <-found:
 		if full != "" {
-			return []string{fmt.Sprintf("store.dir %s is empty, but %s holds an origin's data: if you meant that one, correct store.dir and restart", abs, full)}
+			return problem.List{problem.Newf(problem.StoreDirEmpty, "",
+				"store.dir %s is empty, but %s holds an origin's data: if you meant that one, correct store.dir and restart", abs, full)}
 		}
 	case <-time.After(nearbyWithin):
 	}

@@ -32,6 +32,7 @@ import (
 	"weir/edge/cluster"
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 )
 
 const (
@@ -325,21 +326,22 @@ func (m *Manager) started() bool {
 }
 
 // Warnings says which names lack a certificate or cannot renew it, and why.
-func (m *Manager) Warnings() (all []string) {
+func (m *Manager) Warnings() (all problem.List) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, name := range m.configured.Names {
 		switch e := m.names[name]; {
 		case e.held == nil && e.problem == "":
-			all = append(all, fmt.Sprintf("tls.acme: %s has no certificate yet: it is being ordered", name))
+			all = append(all, problem.Newf(problem.CertificateMissing, name, "tls.acme: %s has no certificate yet: it is being ordered", name))
 		case e.held == nil:
-			all = append(all, fmt.Sprintf("tls.acme: %s has no certificate yet: %s", name, e.problem))
+			all = append(all, problem.Newf(problem.CertificateMissing, name, "tls.acme: %s has no certificate yet: %s", name, e.problem))
 		case e.problem != "" && e.due(m.settings.CA):
-			all = append(all, fmt.Sprintf("tls.acme: the certificate of %s, valid until %s, is not renewed yet: %s", name, e.held.pair.Leaf.NotAfter.UTC().Format(time.RFC3339), e.problem))
+			all = append(all, problem.Newf(problem.CertificateNotRenewed, name,
+				"tls.acme: the certificate of %s, valid until %s, is not renewed yet: %s", name, e.held.pair.Leaf.NotAfter.UTC().Format(time.RFC3339), e.problem))
 		}
 	}
 	if m.diskProblem != nil {
-		all = append(all, fmt.Sprintf("tls.acme.dir cannot be written to: %v", m.diskProblem))
+		all = append(all, problem.Newf(problem.CertificatesUnsaved, "", "tls.acme.dir cannot be written to: %v", m.diskProblem))
 	}
 	return all
 }

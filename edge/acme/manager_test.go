@@ -203,7 +203,7 @@ func TestSavingIsTriedAgain(t *testing.T) {
 	}
 	m.adopt(tv, issued(someCA, time.Now()), false)
 	m.save()
-	if len(m.Certificates()) != 1 || !strings.Contains(strings.Join(m.Warnings(), ""), "tls.acme.dir") {
+	if len(m.Certificates()) != 1 || !strings.Contains(strings.Join(m.Warnings().Texts(), ""), "tls.acme.dir") {
 		t.Errorf("warnings: %q", m.Warnings())
 	}
 	removed := os.Remove(blocked)

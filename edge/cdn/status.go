@@ -3,13 +3,13 @@ package cdn
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )
 
@@ -23,7 +23,7 @@ func (s *Set) List() []api.CDN {
 	all := []api.CDN{}
 	for _, e := range s.entries {
 		all = append(all, api.CDN{Name: e.Name, Kind: e.Kind, URL: e.Site, Use: e.Use, Countries: e.Countries,
-			State: e.state(), Problem: cmp.Or(e.trouble(), s.limitWarning(e)), MonthlyLimit: e.MonthlyLimit})
+			State: e.state(), Problem: cmp.Or(e.trouble(), s.limitWarning(e)).Text, MonthlyLimit: e.MonthlyLimit})
 	}
 	return all
 }
@@ -41,50 +41,51 @@ func (e *entry) state() string {
 }
 
 // trouble says what is wrong with a CDN, and what that means for viewers.
-func (e *entry) trouble() string {
+func (e *entry) trouble() problem.Problem {
 	switch {
 	case e.Use == Off:
-		return ""
+		return problem.Problem{}
 	case e.leaks:
-		return "it gets no viewers, and its pull key opens no segments, since " + e.problem
+		return problem.New(problem.CDNLeaks, "", "it gets no viewers, and its pull key opens no segments, since "+e.problem)
 	case e.serving == nil && e.problem != "":
-		return "it gets no viewers, since " + e.problem
+		return problem.New(problem.CDNFailing, "", "it gets no viewers, since "+e.problem)
 	case e.serving != nil && e.serving.fingerprint != e.fingerprint() && e.problem != "":
-		return "it keeps its former settings, since with the new ones " + e.problem
-	case e.serving != nil:
-		return e.warning
+		return problem.New(problem.CDNFailing, "", "it keeps its former settings, since with the new ones "+e.problem)
+	case e.serving != nil && e.warning != "":
+		return problem.New(problem.CDNDoubtful, "", e.warning)
 	}
-	return ""
+	return problem.Problem{}
 }
 
 // limitWarning needs s.mu.
-func (s *Set) limitWarning(e *entry) string {
+func (s *Set) limitWarning(e *entry) problem.Problem {
 	if e.MonthlyLimit == 0 || e.Use == Off {
-		return ""
+		return problem.Problem{}
 	}
 	percent := int(100 * float64(s.totals[e.Name].Month) / float64(e.MonthlyLimit))
 	switch {
 	case !s.isSpent(e) && percent >= warnFrom:
-		return fmt.Sprintf("it has sent about %d %% of its monthly_limit", percent)
+		return problem.Newf(problem.CDNLimitClose, "", "it has sent about %d %% of its monthly_limit", percent)
 	case !s.isSpent(e):
-		return ""
+		return problem.Problem{}
 	case e.Use == Always:
-		return "it has reached its monthly_limit, and keeps its viewers because its use is always"
+		return problem.New(problem.CDNLimitReached, "", "it has reached its monthly_limit, and keeps its viewers because its use is always")
 	}
-	return "it has reached its monthly_limit, and takes no overflow until next month: raise that limit, or add edges"
+	return problem.New(problem.CDNLimitReached, "", "it has reached its monthly_limit, and takes no overflow until next month: raise that limit, or add edges")
 }
 
 // Warnings says what is wrong with the CDNs.
-func (s *Set) Warnings() (all []string) {
+func (s *Set) Warnings() (all problem.List) {
 	if site := s.front.sharing.Load(); site != nil {
-		all = append(all, fmt.Sprintf("the CDN at %s can give a subscriber's password to others, since %s; weir cdn check %[1]s tests it", *site, sharesPrivate))
+		all = append(all, problem.Newf(problem.CDNSharesPrivate, *site,
+			"the CDN at %s can give a subscriber's password to others, since %s; weir cdn check %[1]s tests it", *site, sharesPrivate))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range s.entries {
-		for _, text := range []string{e.trouble(), s.limitWarning(e)} {
-			if text != "" {
-				all = append(all, fmt.Sprintf("CDN %s: %s", e.Name, text))
+		for _, p := range (problem.List{e.trouble(), s.limitWarning(e)}) {
+			if p.Code != "" {
+				all = append(all, p.Within(e.Name, "CDN "+e.Name))
 			}
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"weir/edge/cluster"
 	"weir/internal/base/backoff"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/storage/disk"
 	"weir/token"
 )
@@ -114,12 +115,13 @@ func (r *Revocations) Run(ctx context.Context) error {
 }
 
 // Warnings says if there will soon be no room for revocations.
-func (r *Revocations) Warnings() []string {
+func (r *Revocations) Warnings() problem.List {
 	if r.Set.HasRoom(token.MaxRevocations/10, time.Now()) {
 		return nil
 	}
-	return []string{"over 90,000 revocations are in force, and beyond 100,000 new ones are refused: " +
-		"lift those whose tokens have expired (weir token revoke --lift), and give new ones a --for that matches your tokens"}
+	return problem.List{problem.New(problem.RevocationsNearlyFull, "",
+		"over 90,000 revocations are in force, and beyond 100,000 new ones are refused: "+
+			"lift those whose tokens have expired (weir token revoke --lift), and give new ones a --for that matches your tokens")}
 }
 
 // CheckWaiting calls check after revocations were added, until ctx is done: once for all that came

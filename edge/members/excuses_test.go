@@ -21,7 +21,7 @@ func TestAnAutoscaledEdgeThatVanishesIsNoProblem(t *testing.T) {
 				{Name: "auto4", State: "alive"}, {Name: "fixed", State: "lost"}}}
 			e.grant(c.Members)
 			c.Agree = agreement(&c, e.covers)
-			if got := c.Wrong(); !slices.Equal(got, want) {
+			if got := c.Wrong().Texts(); !slices.Equal(got, want) {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		}

@@ -19,6 +19,7 @@ import (
 
 	"weir/edge"
 	"weir/edge/cluster"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )
 
@@ -89,9 +90,11 @@ func (r *Reporter) Cluster(ctx context.Context) api.Cluster {
 
 // Snapshot returns what this edge knows of its cluster without requests to the others.
 func (r *Reporter) Snapshot() api.Cluster {
+	problems := r.warnings()
 	out := api.Cluster{
 		Node: r.o.Name, Zone: r.o.Zone, Shield: r.shield(), On: r.o.Cluster() != nil, Ready: r.o.State.Ready(), Draining: r.o.State.Draining(),
-		Requests: r.o.Requests(), Hash: r.hash(), Members: []api.Member{}, Warnings: r.warnings(),
+		Requests: r.o.Requests(), Hash: r.hash(), Members: []api.Member{},
+		Problems: problems, Warnings: append([]string{}, problems.Texts()...),
 	}
 	for _, m := range r.members() {
 		out.Members = append(out.Members, api.Member{
@@ -105,14 +108,14 @@ func (r *Reporter) Snapshot() api.Cluster {
 
 // warnings returns what is wrong with this edge though it serves viewers. What is wrong with single
 // members is beside them.
-func (r *Reporter) warnings() []string {
-	out := []string{}
+func (r *Reporter) warnings() problem.List {
+	var out problem.List
 	if up, _ := r.o.Edge.OriginsUp(); up == 0 {
-		out = append(out, "no origin responds")
+		out = append(out, problem.New(problem.NoOrigin, "", "no origin responds"))
 	}
 	out = append(out, r.o.Edge.Warnings()...)
 	for _, url := range r.o.MissingKeys() {
-		out = append(out, "no keys from "+url+": viewers whose tokens are signed with them are refused")
+		out = append(out, problem.New(problem.TokenKeysMissing, url, "no keys from "+url+": viewers whose tokens are signed with them are refused"))
 	}
 	if r.o.Cluster() != nil {
 		out = append(out, clusterWarnings(r.o.Cluster())...)
@@ -121,21 +124,24 @@ func (r *Reporter) warnings() []string {
 }
 
 // clusterWarnings returns what keeps an edge that serves viewers from working with the others.
-func clusterWarnings(c *cluster.Cluster) (out []string) {
+func clusterWarnings(c *cluster.Cluster) (out problem.List) {
 	if why := c.Alone(); why != "" {
-		out = append(out, "alone in the cluster: "+why)
+		out = append(out, problem.New(problem.ClusterAlone, "", "alone in the cluster: "+why))
 	}
 	if at := c.Twin(); at != "" {
-		out = append(out, "not admitted to the cluster: the edge at "+at+" has the same name: give each its own (name); after a restart at another address this resolves itself within a minute")
+		out = append(out, problem.New(problem.ClusterNameTaken, "",
+			"not admitted to the cluster: the edge at "+at+" has the same name: give each its own (name); after a restart at another address this resolves itself within a minute"))
 	}
 	if why := c.Unreachable(); why != "" {
-		out = append(out, why)
+		out = append(out, problem.New(problem.ClusterUnreachable, "", why))
 	}
 	if off := c.ClockSkew(); off >= maxClockSkew {
-		out = append(out, fmt.Sprintf("clocks in the cluster differ by %v: at 30s edges refuse each other's requests", off.Round(100*time.Millisecond)))
+		out = append(out, problem.Newf(problem.ClusterClocksDiffer, "",
+			"clocks in the cluster differ by %v: at 30s edges refuse each other's requests", off.Round(100*time.Millisecond)))
 	}
 	if s := c.Shield(); s != nil && s.Alive() == 0 {
-		out = append(out, fmt.Sprintf("no edge of zone %q is alive, which should be tried before the origins (cluster.shield): each zone fetches from the origins itself", s.Zone()))
+		out = append(out, problem.Newf(problem.ShieldDown, s.Zone(),
+			"no edge of zone %q is alive, which should be tried before the origins (cluster.shield): each zone fetches from the origins itself", s.Zone()))
 	}
 	return out
 }

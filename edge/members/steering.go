@@ -14,6 +14,7 @@ import (
 	"weir/edge/reach"
 	"weir/edge/steering"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )
 
@@ -75,7 +76,7 @@ type steeringView struct {
 	redirects *reach.Table
 	intakes   map[string]api.Intake // by edge
 	off       string
-	warnings  []string
+	warnings  problem.List
 }
 
 // NewSteeringTable returns an empty table, which Run fills.

@@ -9,6 +9,7 @@ import (
 
 	"weir/edge/cluster"
 	"weir/edge/reach"
+	"weir/internal/base/problem"
 )
 
 const (
@@ -24,11 +25,11 @@ type outage struct {
 }
 
 // Warnings says if an edge should take viewers, and is not reached.
-func (t *SteeringTable) Warnings() []string { return t.current.Load().warnings }
+func (t *SteeringTable) Warnings() problem.List { return t.current.Load().warnings }
 
 // reviewOutages returns one warning for all edges that are needed and not reached. A host that the operator has given for
 // redirects is always needed. Any other may be closed on purpose, as behind a balancer, so only viewers show the need.
-func (t *SteeringTable) reviewOutages(doors []cluster.Door, own *Own) []string {
+func (t *SteeringTable) reviewOutages(doors []cluster.Door, own *Own) problem.List {
 	now, former, couldGo := time.Now(), t.outages, t.arrivals.Take()
 	t.outages = map[reach.Claim]outage{}
 	var faults []string
@@ -79,7 +80,7 @@ func (t *SteeringTable) isCutOff(d cluster.Door) bool {
 }
 
 // summarize leaves the errors out, since those differ from node to node, and equal warnings share a line.
-func summarize(faults []string) []string {
+func summarize(faults []string) problem.List {
 	if len(faults) == 0 {
 		return nil
 	}
@@ -87,5 +88,6 @@ func summarize(faults []string) []string {
 	if len(faults) > 1 {
 		text += fmt.Sprintf(", nor to %d more", len(faults)-1)
 	}
-	return []string{text + ": check its firewall, DNS record and certificate (weir cluster status says why)"}
+	return problem.List{problem.New(problem.EdgesUnreached, "",
+		text+": check its firewall, DNS record and certificate (weir cluster status says why)")}
 }

@@ -26,6 +26,7 @@ import (
 	"weir/edge/cluster"
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/viewerapi"
@@ -127,7 +128,7 @@ func (s *Service) Run(ctx context.Context) error {
 }
 
 // Warnings returns why reads fail, and why changes have been waiting for long.
-func (s *Service) Warnings() []string {
+func (s *Service) Warnings() problem.List {
 	return slices.Concat(s.reader.trouble.warnings(), s.sender.warnings())
 }
 

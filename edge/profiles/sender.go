@@ -16,6 +16,7 @@ import (
 	"weir/internal/base/backoff"
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/profile"
 	"weir/internal/storage/disk"
 )
@@ -123,9 +124,10 @@ func (s *sender) sendBatch(ctx context.Context) (stored int) {
 	return 0
 }
 
-func (s *sender) warnings() []string {
+func (s *sender) warnings() problem.List {
 	if o := s.outage.Load(); o != nil && time.Since(o.since) >= warnAfter {
-		return []string{"no origin stores viewers' profiles, so their changes do not reach other devices: " + o.err.Error()}
+		return problem.List{problem.New(problem.ProfilesUnsent, "",
+			"no origin stores viewers' profiles, so their changes do not reach other devices: "+o.err.Error())}
 	}
 	return nil
 }

@@ -2,11 +2,12 @@ package profiles
 
 import (
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/base/problem"
 )
 
 const (
@@ -46,11 +47,12 @@ func (t *trouble) note(err error) error {
 	return ErrUnavailable
 }
 
-func (t *trouble) warnings() []string {
+func (t *trouble) warnings() problem.List {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if time.Since(t.last) >= troubleFor || t.works && t.count < manyFailures {
 		return nil
 	}
-	return []string{fmt.Sprintf("viewers' profiles cannot be read, so their devices use their own copies: %v", t.cause)}
+	return problem.List{problem.Newf(problem.ProfilesUnreadable, "",
+		"viewers' profiles cannot be read, so their devices use their own copies: %v", t.cause)}
 }

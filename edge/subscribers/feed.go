@@ -14,6 +14,7 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/internal/base/backoff"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/upstream"
 	"weir/internal/transport/web"
@@ -197,11 +198,14 @@ func (c *Copy) ready(changes int) {
 func (c *Copy) Starting() bool { return !c.started.Load() }
 
 // Warnings returns what keeps the copy from being current, or from surviving a restart.
-func (c *Copy) Warnings() (all []string) {
-	for _, text := range [...]*string{c.trouble.Load(), c.unoffered.Load(), c.file.trouble.Load()} {
+func (c *Copy) Warnings() (all problem.List) {
+	add := func(code problem.Code, text *string) {
 		if text != nil {
-			all = append(all, *text)
+			all = append(all, problem.New(code, "", *text))
 		}
 	}
+	add(problem.SubscribersStale, c.trouble.Load())
+	add(problem.SubscribersNotReturned, c.unoffered.Load())
+	add(problem.SubscribersCopyUnsaved, c.file.trouble.Load())
 	return all
 }

@@ -209,7 +209,7 @@ func TestARestartNeedsNoOrigin(t *testing.T) {
 		logsIn(t, c, "cat", "pw", nil)
 		logsIn(t, c, "bob", "pw", ErrUnknown)
 		time.Sleep(3 * time.Second)
-		if w := c.Warnings(); len(w) != 1 || !strings.Contains(w[0], "origin1: connection refused") {
+		if w := c.Warnings().Texts(); len(w) != 1 || !strings.Contains(w[0], "origin1: connection refused") {
 			t.Errorf("warnings without an origin: %q", w)
 		}
 		o.down.Store(false)

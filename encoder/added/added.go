@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/storage/records"
 )
 
@@ -326,9 +327,9 @@ func (c *Channels) Run(ctx context.Context, changed func()) {
 }
 
 // Warnings returns what operators should know about the channels.
-func (c *Channels) Warnings() []string {
+func (c *Channels) Warnings() problem.List {
 	if why := c.failure.Load(); why != nil {
-		return []string{"added channels cannot be brought up to date: " + *why}
+		return problem.List{problem.New(problem.AddedChannelsStale, "", "added channels cannot be brought up to date: "+*why)}
 	}
 	return nil
 }

@@ -257,7 +257,7 @@ func TestAnOriginThatCannotWriteRunsTheOthersChannelsAndRetries(t *testing.T) {
 		b.must(os.Remove(filepath.Dir(b.file)))
 		a.add("news", "one")
 		b.must(b.db.Mirror().Pull(ctx, a.db.Mirror()))
-		if names, w := <-told, b.Warnings(); len(names) != 1 || len(w) != 1 || !strings.Contains(w[0], "encoder.channels_file") {
+		if names, w := <-told, b.Warnings().Texts(); len(names) != 1 || len(w) != 1 || !strings.Contains(w[0], "encoder.channels_file") {
 			t.Errorf("channels %q, warnings %q", names, w)
 		}
 		b.must(os.Mkdir(filepath.Dir(b.file), 0o700))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/origin/catalog"
 	"weir/origin/drm"
@@ -130,7 +131,7 @@ func (a Encryption) describe(ctx context.Context, subject string, v policy.Verdi
 
 // Marking returns routes that say of each channel and video how it is encrypted. problem returns why a channel is not served, or "".
 // The setting of a series follows it to its new title.
-func (a Encryption) Marking(routes []Route, problem func(channel string) string) []Route {
+func (a Encryption) Marking(routes []Route, whyUnserved func(channel string) string) []Route {
 	return wrapped(routes, func(_ *api.Operation, call Call) Call {
 		return func(r *http.Request) (int, any, error) {
 			status, answer, err := call(r)
@@ -141,8 +142,8 @@ func (a Encryption) Marking(routes []Route, problem func(channel string) string)
 			of := func(title string) string { return string(verdict(title).Scheme) }
 			mark := func(c *api.Channel) {
 				c.Encryption = of(policy.Channel + c.Name)
-				if problem(c.Name) != "" {
-					c.Problems = append(slices.Clip(c.Problems), "It is not served: "+problem(c.Name)+".")
+				if why := whyUnserved(c.Name); why != "" {
+					c.SetProblems(append(slices.Clip(c.AllProblems()), problem.New(problem.ChannelNotServed, "", "It is not served: "+why+".")))
 				}
 			}
 			switch x := answer.(type) {

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 	"weir/origin/fleet"
@@ -210,7 +211,7 @@ func (a fleetAPI) list(local Call) Call {
 			c.Encoder = cmp.Or(lists[p.Encoder][name].Encoder, c.Encoder)
 			if err := cmp.Or(failures[p.Origin], failures[p.Encoder]); err != nil {
 				c.Warnings = append(c.Warnings, "its status is missing: "+err.Error())
-				c.Problems = []string{"Its status is missing: " + err.Error()}
+				c.SetProblems(problem.List{problem.New(problem.ChannelStatusMissing, "", "Its status is missing: "+err.Error())})
 			}
 			out.Channels = append(out.Channels, a.placed(c))
 		}

@@ -110,7 +110,7 @@ func (a *Server) Machine() api.Machine {
 		m.Parts = []string{api.PartOrigin}
 	}
 	m.Parts = append(m.Parts, a.o.Part.Name)
-	m.Warnings = a.o.Status().Warnings
+	m.SetProblems(a.o.Status().Problems)
 	if a.o.Edge != nil {
 		m.Edge = a.o.Edge()
 	}
@@ -153,7 +153,7 @@ func (o Origins) machines(ctx context.Context, origin string, header http.Header
 	m := api.Machine{Name: host, Parts: []string{api.PartOrigin}}
 	status, failure := o.status(ctx, origin) // it needs no token
 	if failure == nil {
-		m.Warnings = status.Warnings
+		m.SetProblems(status.AllProblems())
 	}
 	if err != nil {
 		m.Error = err.Error()

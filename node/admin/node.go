@@ -58,8 +58,15 @@ func openAPI(*http.Request) (int, any, error) {
 
 func healthy(*http.Request) (int, any, error) { return http.StatusOK, plainText("healthy\n"), nil }
 
-func (a *Server) ready(*http.Request) (int, any, error) {
+// status returns how the node is. Its parts report problems, and the warnings are the texts of those.
+func (a *Server) status() Status {
 	s := a.o.Status()
+	s.Warnings = s.Problems.Texts()
+	return s
+}
+
+func (a *Server) ready(*http.Request) (int, any, error) {
+	s := a.status()
 	if len(s.Reasons) > 0 {
 		return http.StatusServiceUnavailable, s, nil
 	}
@@ -86,7 +93,7 @@ func (a *Server) describe(r *http.Request) (int, any, error) {
 			return 0, nil, a.guard.asError(refused.status, refused.reason(), refused.text)
 		}
 	}
-	n := api.Node{Name: a.o.Page.Name, Version: a.o.Page.Version, Status: a.o.Status(), Parts: []string{}, Caller: a.guard.caller(r).Caller,
+	n := api.Node{Name: a.o.Page.Name, Version: a.o.Page.Version, Status: a.status(), Parts: []string{}, Caller: a.guard.caller(r).Caller,
 		Login: len(a.guard.access().tokens()) > 0, LinksError: "only edges make links: open the page of an edge that has this node in its admin.origins"}
 	for _, o := range a.parts(r) {
 		if p := o.Part; p.Describe != nil {

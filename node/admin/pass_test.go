@@ -4,6 +4,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )
 
@@ -15,7 +16,9 @@ const (
 // A proxy in front of a node without tokens gets nothing. Root's commands read, and their login link opens the page.
 func TestANodeWithoutTokensAdmitsOnlyItsCommands(t *testing.T) {
 	s := listener(Options{Access: func() Access { return Access{} }, Pass: testPass, Part: partOf(api.PartOrigin),
-		Status: func() Status { return Status{State: "ready", Warnings: []string{"channel news fails"}} }})
+		Status: func() Status {
+			return Status{State: "ready", Problems: problem.List{problem.New(problem.ChannelUnencodable, "news", "channel news fails")}}
+		}})
 	h := s.http.Handler
 	for _, path := range []string{api.NodePath, api.ChangesPath, "/debug/", "/debug/pprof/heap"} {
 		answers(t, send(h, "GET", path), 401, "admin.trust_local")

@@ -184,7 +184,7 @@ func scheduledChannel(p *playout.Playout, name string) (api.Channel, bool) {
 	}
 	now := time.Now()
 	c := api.Channel{Name: name, State: api.Live, TargetDuration: api.Seconds(s.TargetDuration), Since: s.Since, LastPush: s.Published, Renditions: []api.Rendition{},
-		Schedule: &api.Schedule{Next: []api.Airing{}, Changes: s.Changes, Warnings: s.Warnings}}
+		Schedule: &api.Schedule{Next: []api.Airing{}, Changes: s.Changes, Warnings: s.Warnings.Texts()}}
 	for _, r := range s.Renditions {
 		c.Renditions = append(c.Renditions, api.Rendition{Name: r.Name, Codecs: r.Codecs, Bandwidth: r.Bandwidth, First: s.First, Last: s.Last, LastPublished: s.Published})
 	}

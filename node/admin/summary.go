@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"weir/encoder"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/origin/catalog"
 )
@@ -69,7 +71,7 @@ func summarize(c api.Channel, l catalog.Listing, now time.Time) api.Channel {
 		c.Title = l.Title
 	}
 	c.Status = channelStatus(&c, now)
-	c.Problems = append(problemsOf(&c, now), c.Problems...)
+	c.SetProblems(append(problemsOf(&c, now), c.AllProblems()...))
 	if e := c.Encoder; e != nil && isSlow(e, now) && len(e.Renditions) == 0 { // a copy has the pace of its source
 		c.Warnings = append(c.Warnings, fmt.Sprintf("its input arrives at %.2f times real time: check the source and its network", e.Speed))
 	}
@@ -112,48 +114,62 @@ func channelStatus(c *api.Channel, now time.Time) string {
 }
 
 // problemsOf returns what is wrong with a channel that has its status. docs/reference/operators-page.md lists the sentences.
-func problemsOf(c *api.Channel, now time.Time) (all []string) {
+func problemsOf(c *api.Channel, now time.Time) (all problem.List) {
 	if c.Status != api.Live && c.Status != api.Failing {
 		return nil
 	}
 	if c.Refused != "" { // all else follows from that
-		return []string{"It is refused: " + c.Refused}
+		return problem.List{problem.New(problem.ChannelRefused, "", "It is refused: "+c.Refused)}
 	}
-	add := func(applies bool, format string, args ...any) {
+	add := func(applies bool, code problem.Code, subject, format string, args ...any) {
 		if applies {
-			all = append(all, fmt.Sprintf(format, args...))
+			all = append(all, problem.Newf(code, subject, format, args...))
 		}
 	}
 	quiet := isQuiet(c, now) && len(c.Renditions) > 0
-	add(quiet, api.NoUpload+" for %v.", now.Sub(c.LastPush).Round(time.Second))
+	add(quiet, problem.NoUpload, "", "No upload has come for %v.", now.Sub(c.LastPush).Round(time.Second))
 	for _, r := range c.Renditions {
-		add(r.Dead && !quiet, "Rendition %s has stopped.", r.Name)
+		add(r.Dead && !quiet, problem.RenditionStopped, r.Name, "Rendition %s has stopped.", r.Name)
 	}
 	if p := c.Placement; p != nil {
-		add(p.Problem != "", "It does not run: %s.", p.Problem)
+		add(p.Problem != "", problem.ChannelNotRunning, "", "It does not run: %s.", p.Problem)
 	}
 	if f := c.Failover; f != nil {
 		if on := f.OnAir(); on != nil {
-			add(f.OnBackup, "Backup encoder %s is on air.", cmp.Or(on.Name, "(no name)"))
+			add(f.OnBackup, problem.BackupEncoderOnAir, "", "Backup encoder %s is on air.", cmp.Or(on.Name, "(no name)"))
 		}
-		add(f.BackupLost, "No backup encoder is left.")
+		add(f.BackupLost, problem.BackupEncoderLost, "", "No backup encoder is left.")
 		for _, p := range f.Encoders {
-			add(p.Health != api.Healthy && (p.Name != "" || !quiet), "Encoder %s is %s.", cmp.Or(p.Name, "(no name)"), p.Health)
+			name := cmp.Or(p.Name, "(no name)")
+			add(p.Health != api.Healthy && (p.Name != "" || !quiet), problem.EncoderUnhealthy, name+" "+p.Health, "Encoder %s is %s.", name, p.Health)
 		}
 	}
 	if e := c.Encoder; e != nil {
-		add(e.State == string(encoder.Failing), "The encoder fails: %s", cmp.Or(e.Error, "no input works."))
+		add(e.State == string(encoder.Failing), problem.EncoderFailing, sourceOf(e), "The encoder fails: %s", cmp.Or(e.Error, "no input works."))
 		onAir := e.State == string(encoder.OnAir)
-		add(isSlow(e, now) && len(e.Renditions) > 0, "The encoder or its input is too slow: it runs at %.2f times real time.", e.Speed)
+		add(isSlow(e, now) && len(e.Renditions) > 0, problem.EncoderSlow, "",
+			"The encoder or its input is too slow: it runs at %.2f times real time.", e.Speed)
 		for i, in := range e.Inputs {
-			add(onAir && in.Fault != "", "Input %d is %s.", i+1, in.Fault)
-			add(onAir && in.State == "on_air" && i > 0, "Backup input %d is on air.", i+1)
+			add(onAir && in.Fault != "", problem.InputFaulty, strconv.Itoa(i+1)+" "+in.Fault, "Input %d is %s.", i+1, in.Fault)
+			add(onAir && in.State == "on_air" && i > 0, problem.BackupInputOnAir, "", "Backup input %d is on air.", i+1)
 		}
 	}
 	for i, o := range c.Outputs {
-		add(o.State == api.Failing, "Output %d fails: %s.", i+1, o.Error)
+		add(o.State == api.Failing, problem.OutputFailing, strconv.Itoa(i+1), "Output %d fails: %s.", i+1, o.Error)
 	}
 	return slices.Compact(all) // an encoder may push to both origins of a pair
+}
+
+// sourceOf returns the host of an encoder's first input, so that the channels of one server which fails are one problem.
+func sourceOf(e *api.Encoder) string {
+	if len(e.Inputs) == 0 {
+		return ""
+	}
+	u, err := url.Parse(e.Inputs[0].Input)
+	if err != nil { // it is a name
+		return ""
+	}
+	return u.Hostname()
 }
 
 // channelOrders are the values of the parameter order. Channels that are equal by one are in the order of their names.
@@ -201,9 +217,9 @@ func findChannels(all []api.Channel, r *http.Request) (out api.Channels, _ error
 		slices.SortStableFunc(found, func(a, b *api.Channel) int { return rank[a] - rank[b] })
 	}
 	if state == api.WithProblems {
-		var problems api.Problems
+		var problems api.ProblemGroups
 		for _, c := range found {
-			problems.Add(c.Name, c.Cause())
+			problems.AddChannel(c)
 		}
 		out.Problems = problems.List()
 	}

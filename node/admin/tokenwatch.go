@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/disk"
 )
@@ -44,12 +45,12 @@ func NewTokenWatch(file string) *TokenWatch {
 }
 
 // Warnings returns what is left of the tokens that have ended lately.
-func (w *TokenWatch) Warnings() (all []string) {
+func (w *TokenWatch) Warnings() (all problem.List) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(w.ended)) {
 		if e := w.ended[name]; time.Now().Before(e.until) {
-			all = append(all, "the token "+name+" has ended. "+e.text)
+			all = append(all, problem.New(problem.AdminTokenEnded, name, "the token "+name+" has ended. "+e.text))
 		}
 	}
 	return all

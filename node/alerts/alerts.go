@@ -9,7 +9,6 @@ package alerts
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -18,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/node/status"
@@ -167,19 +167,21 @@ func (a *Announcer) look(ctx context.Context, now time.Time) {
 }
 
 // Warnings says which targets do not take their messages.
-func (a *Announcer) Warnings() (all []string) {
+func (a *Announcer) Warnings() (all problem.List) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, b := range a.outboxes {
 		if b.err != nil {
-			all = append(all, fmt.Sprintf("alerts do not reach %s: %v (%s; weir alerts test)", b.name(), b.err, config.AlertsKey))
+			all = append(all, problem.Newf(problem.AlertsUndelivered, b.id(),
+				"alerts do not reach %s: %v (%s; weir alerts test)", b.name(), b.err, config.AlertsKey))
 		}
 	}
 	if a.heartbeat.failures >= missedBeats {
-		all = append(all, fmt.Sprintf("the heartbeat does not reach its monitor: %v (%s)", a.heartbeat.err, config.HeartbeatKey))
+		all = append(all, problem.Newf(problem.HeartbeatUndelivered, "",
+			"the heartbeat does not reach its monitor: %v (%s)", a.heartbeat.err, config.HeartbeatKey))
 	}
 	if a.unsaved != nil {
-		all = append(all, fmt.Sprintf("a restart would repeat or lose alerts: %v", a.unsaved))
+		all = append(all, problem.Newf(problem.AlertsUnsaved, "", "a restart would repeat or lose alerts: %v", a.unsaved))
 	}
 	return all
 }

@@ -160,7 +160,7 @@ func (s *service) expect(want ...string) {
 }
 
 func finding(kind, name, text string) status.Finding {
-	return status.Finding{Key: kind + " " + name, Kind: kind, Names: []string{name}, Text: text}
+	return status.Finding{Key: kind + " " + name, Kind: kind, Names: []string{name}, Text: text, Cause: text}
 }
 
 func missing(name string) status.Finding { return finding(status.Machine, name, "missing") }
@@ -334,7 +334,7 @@ func TestADeadMailServerIsAWarningAndGetsItsMessagesLater(t *testing.T) {
 		a := s.origins["m1"]
 		want := "alerts do not reach the mail server mail.example: 535 *** is wrong (alerts.to; weir alerts test)"
 		failures := testutil.ToFloat64(a.metrics.messages.WithLabelValues(failed))
-		if got := a.Warnings(); !slices.Equal(got, []string{want}) || a.failing() != 1 || failures < 3 || failures > 15 {
+		if got := a.Warnings().Texts(); !slices.Equal(got, []string{want}) || a.failing() != 1 || failures < 3 || failures > 15 {
 			t.Errorf("warnings %q after %v failures", got, failures)
 		}
 		s.stop("m1")

@@ -210,7 +210,7 @@ func sendQueued(t *testing.T, url string, texts ...string) (*Announcer, *outbox)
 func TestAMailboxThatIsGoneKeepsNoMailFromTheOthers(t *testing.T) {
 	server := serveMail(t, "")
 	a, b := sendQueued(t, "smtp://"+server.addr+"?from=weir@example.com&to=a@example.com,gone@example.com,b@example.com", "news")
-	if got := a.Warnings(); len(server.letters) != 2 || len(b.queue) != 0 || len(got) != 1 || !strings.Contains(got[0], "no mail for gone@example.com (") {
+	if got := a.Warnings().Texts(); len(server.letters) != 2 || len(b.queue) != 0 || len(got) != 1 || !strings.Contains(got[0], "no mail for gone@example.com (") {
 		t.Errorf("%d mails, %d to be sent again, and the warnings %q", len(server.letters), len(b.queue), got)
 	}
 	if _, b := sendQueued(t, "smtp://"+server.addr+"?from=weir@example.com&to=gone@example.com,gone@example.org", "news"); len(b.queue) != 1 {

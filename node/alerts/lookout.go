@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/transport/upstream"
 	"weir/internal/transport/web"
 	"weir/node/status"
@@ -35,7 +36,8 @@ func (l *Lookout) Find(ctx context.Context) (all []status.Finding, complete bool
 	}
 	l.alone.Store(new(time.Now()))
 	names := strings.Join(slices.Sorted(maps.Keys(origins)), ", ")
-	return []status.Finding{{Key: "origins", Text: "no origin responds (" + names + "), so this edge serves only what it has cached"}}, true
+	return []status.Finding{{Key: "origins", Cause: string(problem.NoOrigin),
+		Text: "no origin responds (" + names + "), so this edge serves only what it has cached"}}, true
 }
 
 // StandsIn is an [Options.Deputy].

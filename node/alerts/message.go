@@ -11,7 +11,6 @@ import (
 
 	"weir/internal/base/abridge"
 	"weir/internal/base/redact"
-	"weir/internal/protocol/api"
 	"weir/node/status"
 )
 
@@ -73,7 +72,7 @@ func linesOf(all []status.Finding) []string {
 	var groups []status.Finding
 	index := map[string]int{}
 	for _, f := range all {
-		cause := f.Kind + " " + api.CauseOf(cmp.Or(f.Names...), f.Text)
+		cause := f.Kind + " " + cmp.Or(f.Cause, f.Key)
 		i, known := index[cause]
 		if !known || f.Kind == "" || f.Kind == status.Node { // those are one for each cause already
 			i = len(groups)
@@ -110,8 +109,11 @@ func cleaned(all []status.Finding, secrets redact.Secrets) []status.Finding {
 	out := make([]status.Finding, len(all))
 	for i, f := range all {
 		out[i] = status.Finding{Key: f.Key, Kind: f.Kind, Text: plain(secrets.Text(f.Text), maxText)}
-		if !slices.Contains([]string{status.Machine, status.Edge, status.Channel}, f.Kind) { // its key may be long, or have words of an error
-			out[i].Key = fmt.Sprintf("%.12x", sha256.Sum256([]byte(f.Key)))
+		if !slices.Contains([]string{status.Machine, status.Edge, status.Channel}, f.Kind) { // its subject may be long, or have a secret
+			out[i].Key = digest(f.Key)
+		}
+		if f.Cause != "" {
+			out[i].Cause = digest(f.Cause)
 		}
 		for _, name := range f.Names[:min(len(f.Names), mostNames)] {
 			out[i].Names = append(out[i].Names, plain(name, maxName))
@@ -119,6 +121,8 @@ func cleaned(all []status.Finding, secrets redact.Secrets) []status.Finding {
 	}
 	return out
 }
+
+func digest(text string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))) }
 
 // plain returns a text as one line of at most so many bytes, without the characters that steer a terminal or the direction of writing.
 func plain(text string, most int) string {

@@ -2,9 +2,7 @@ package alerts
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -44,7 +42,7 @@ func newOutbox(url string) *outbox {
 }
 
 // id stands for the target in the file.
-func (b *outbox) id() string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(b.url))) }
+func (b *outbox) id() string { return digest(b.url) }
 
 // name returns what warnings call the target.
 func (b *outbox) name() string {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/node/status"
 )
 
@@ -92,12 +93,13 @@ func (t *tracker) see(now time.Time, found []status.Finding, complete bool) {
 	maps.DeleteFunc(t.pending, func(_ string, s sighting) bool { return t.isOpen(s.Finding) || now.Sub(s.last) > firstHold })
 	present := map[string]bool{}
 	tracked := t.open() + len(t.pending)
-	for _, f := range found {
+	for _, f := range t.continued(found) {
 		s, isPending := t.pending[f.Key]
 		if !isPending && !t.isOpen(f) {
 			tracked++
 			if tracked > 2*maxOpen || tracked > maxOpen && f.Kind != status.Machine {
-				f = status.Finding{Key: overflow, Text: "there are more problems than alerts keep track of (weir status)"}
+				f = status.Finding{Key: overflow, Cause: string(problem.TooManyProblems),
+					Text: "there are more problems than alerts keep track of (weir status)"}
 				s = t.pending[overflow]
 			}
 		}

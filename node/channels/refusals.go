@@ -2,8 +2,9 @@ package channels
 
 import (
 	"context"
-	"fmt"
 	"time"
+
+	"weir/internal/base/problem"
 )
 
 const (
@@ -13,7 +14,7 @@ const (
 )
 
 // Refusals returns a warning for each input whose server weir refuses, which no retry will change.
-func (t *Transcoder) Refusals() (warnings []string) {
+func (t *Transcoder) Refusals() (warnings problem.List) {
 	e := t.encoder.Load()
 	if e == nil {
 		return nil
@@ -22,9 +23,11 @@ func (t *Transcoder) Refusals() (warnings []string) {
 	defer cancel()
 	for i, r := range e.RefusedInputs(ctx) {
 		if i == maxRefusals {
-			return append(warnings, "weir refuses the inputs of further channels for their certificates or addresses")
+			return append(warnings, problem.New(problem.MoreInputsRefused, "",
+				"weir refuses the inputs of further channels for their certificates or addresses"))
 		}
-		warnings = append(warnings, fmt.Sprintf("channel %s: weir refuses its input %s: %v", r.Channel, r.Input, r.Err))
+		warnings = append(warnings, problem.Newf(problem.InputRefused, r.Channel+" "+r.Input,
+			"channel %s: weir refuses its input %s: %v", r.Channel, r.Input, r.Err))
 	}
 	return warnings
 }

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/node/config"
@@ -89,15 +89,16 @@ func (s *Schedules) names(cfg *config.Origin) (names []string) {
 }
 
 // Warnings returns why stored schedules are not aired.
-func (s *Schedules) Warnings(cfg *config.Origin) (all []string) {
+func (s *Schedules) Warnings(cfg *config.Origin) (all problem.List) {
 	for name, x := range s.all() {
 		if x.err != nil {
-			all = append(all, fmt.Sprintf("channel %s: its schedule from the API cannot be aired: %v", name, x.err))
+			all = append(all, problem.Newf(problem.ScheduleUnusable, name, "channel %s: its schedule from the API cannot be aired: %v", name, x.err))
 		} else if definesChannel(cfg, name) {
-			all = append(all, fmt.Sprintf("channel %s: the config file defines it, and wins over its schedule from the API: run weir schedule remove %[1]s", name))
+			all = append(all, problem.Newf(problem.ScheduleOverridden, name,
+				"channel %s: the config file defines it, and wins over its schedule from the API: run weir schedule remove %[1]s", name))
 		}
 	}
-	slices.Sort(all)
+	slices.SortFunc(all, problem.Compare)
 	return all
 }
 

@@ -24,6 +24,7 @@ import (
 	"weir/encoder/publish"
 	"weir/internal/base/backoff"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
@@ -374,14 +375,15 @@ func (t *Transcoder) logUnusable(name string) {
 }
 
 // Warnings returns why added channels do not run or are not kept here, although the other origin of a pair may run them.
-func (t *Transcoder) Warnings() []string {
+func (t *Transcoder) Warnings() problem.List {
 	all := t.lineup.Added.Warnings()
 	if why := t.failure.Load(); why != nil && t.lineup.Added.Len() > 0 {
-		all = append(all, "added channels cannot be encoded on this origin (encoder.ffmpeg): "+*why)
+		all = append(all, problem.New(problem.EncoderUnavailable, "", "added channels cannot be encoded on this origin (encoder.ffmpeg): "+*why))
 	}
 	unusable := t.lineup.unusable()
 	for _, name := range slices.Sorted(maps.Keys(unusable)) {
-		all = append(all, fmt.Sprintf("added channel %.64s cannot be encoded on this origin: %s", name, unusable[name]))
+		all = append(all, problem.Newf(problem.ChannelUnencodable, name,
+			"added channel %.64s cannot be encoded on this origin: %s", name, unusable[name]))
 	}
 	return all
 }

@@ -19,6 +19,7 @@ import (
 	"weir/encoder/added"
 	"weir/internal/base/backoff"
 	"weir/internal/base/faultlog"
+	"weir/internal/base/problem"
 	"weir/internal/media"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
@@ -176,17 +177,18 @@ func (s *Service) WhyNotEncrypted(ctx context.Context, title string) string {
 }
 
 // Warnings returns what operators have to settle.
-func (s *Service) Warnings() (all []string) {
+func (s *Service) Warnings() (all problem.List) {
 	problems := *s.problems.Load()
 	for _, name := range slices.Sorted(maps.Keys(problems)) {
-		all = append(all, fmt.Sprintf("channel %s is not served (channels.%[1]s.encryption): %s", name, problems[name]))
+		all = append(all, problem.Newf(problem.ChannelUnencryptable, name,
+			"channel %s is not served (channels.%[1]s.encryption): %s", name, problems[name]))
 	}
 	if _, err := s.Titles(context.Background()); err != nil {
-		all = append(all, err.Error())
+		all = append(all, problem.New(problem.EncryptedTitlesUnknown, "", err.Error()))
 	}
 	if s.o.Pair != nil {
 		if differs := s.o.Pair.Warning(); differs != "" {
-			all = append(all, differs)
+			all = append(all, problem.New(problem.PeerEncryptionDiffers, "", differs))
 		}
 	}
 	return append(all, s.Policy.Warnings()...)

@@ -1,6 +1,10 @@
 package health
 
-import "time"
+import (
+	"time"
+
+	"weir/internal/base/problem"
+)
 
 // A cause is one reason of weir's own for refusing viewers or losing media. It has events, a limit, or both.
 type cause struct {
@@ -10,14 +14,14 @@ type cause struct {
 	events  []selector // counters of the harm that is done
 	harm    harm       // what they count
 	because string
-	ongoing string // in a warning of a part which says that the harm goes on
+	ongoing problem.Code // of a part's problem which says that the harm goes on
 
 	use, of selector      // gauges of a limit; without of, use is a share
 	room    bool          // of is what is left, so 0 is nothing; otherwise 0 is no limit
 	near    string        // continues "85 % of"
 	from    float64       // the share from which it is reported; 0: usualShare
 	lasting time.Duration // for how long the share must have been that high
-	topic   string        // in a warning of a part which says that the limit is reached
+	reached problem.Code  // of a part's problem which says that the limit is reached
 	shared  bool          // the machine's other programs count towards the limit
 
 	unless selector // a gauge that is 1 while a part has a more detailed warning about this cause
@@ -229,7 +233,7 @@ var causes = []cause{
 		events:  events("weir_edge_gateway_errors_total"),
 		harm:    harm{"request", "answered with 502 or 504"},
 		because: "an origin or another edge was unreachable, too slow or faulty",
-		ongoing: "no origin responds",
+		ongoing: problem.NoOrigin,
 		remedy:  "check the node that the log names, and the network to it",
 	},
 	{
@@ -298,7 +302,7 @@ var causes = []cause{
 		events:  events(viewersRefused, "reason=subscribers_loading"),
 		harm:    refusedRequest,
 		because: "the edge has started without a saved copy of the subscribers, and had none from an origin yet",
-		ongoing: "no origin sends changes of subscribers",
+		ongoing: problem.SubscribersStale,
 		remedy:  "set {edge.cluster.state_dir}, and send a new edge viewers only once it is ready",
 	},
 	{
@@ -341,7 +345,7 @@ var causes = []cause{
 		room:    true,
 		near:    "the disk's free space is the reserve that weir leaves, so the disk is nearly full",
 		from:    0.5,
-		topic:   "store.keep_free",
+		reached: problem.DVRDiskFull,
 		remedy:  "free space, or move {origin.store.dir} to a better disk; the reserve is {origin.store.keep_free}",
 		unless:  pick("weir_store_state", "state=slow|full|failing"),
 	},

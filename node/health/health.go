@@ -10,11 +10,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )
 
@@ -95,33 +95,32 @@ func (m *Monitor) isDue() bool {
 	return time.Since(m.asked) >= interval
 }
 
-// A warning is left out while a part has one that mentions its topic.
+// A warning is a problem that the monitor has found. Its subject is the name of its cause.
 type warning struct {
-	text, topic string
-	cause       string // its name; "": it has none
-	total       int64  // events of the cause since the start; 0: its limit is only close
+	problem.Problem
+	yieldsTo problem.Code // it is left out while a part has that problem
+	total    int64        // events of the cause since the start; 0: its limit is only close
 }
 
 // storeKey matches a key of the origin's disk or memory in a warning of a part, which knows no prefixes.
 var storeKey = regexp.MustCompile(`(^|[ (])(store\.(?:dir|max|keep_free|memory|s3)\b)`)
 
-// Warnings takes a sample, and returns a line for each cause: first those that have done harm, then the limits that
+// Warnings takes a sample, and returns a problem for each cause: first those that have done harm, then the limits that
 // are close, then the given warnings of the node's parts.
-func (m *Monitor) Warnings(ofParts ...string) (all []string) {
+func (m *Monitor) Warnings(ofParts ...problem.Problem) (all problem.List) {
 	m.mu.Lock()
 	m.asked = time.Now()
 	m.mu.Unlock()
 	for _, w := range m.current() {
-		mentions := func(text string) bool { return strings.Contains(text, w.topic) }
-		if w.topic == "" || !slices.ContainsFunc(ofParts, mentions) {
-			all = append(all, w.text)
+		if !problem.List(ofParts).Has(w.yieldsTo) {
+			all = append(all, w.Problem)
 		}
 	}
-	for _, text := range ofParts {
+	for _, p := range ofParts {
 		if m.o.Prefixed {
-			text = storeKey.ReplaceAllString(text, "${1}origin.$2")
+			p.Text = storeKey.ReplaceAllString(p.Text, "${1}origin.$2")
 		}
-		all = append(all, text)
+		all = append(all, p)
 	}
 	return all
 }
@@ -129,8 +128,8 @@ func (m *Monitor) Warnings(ofParts ...string) (all []string) {
 // Causes takes a sample, and returns the causes of the monitor's own warnings in a form for programs.
 func (m *Monitor) Causes() (all []api.Cause) {
 	for _, w := range m.current() {
-		if w.cause != "" {
-			all = append(all, api.Cause{Name: w.cause, Total: w.total, Warning: w.text})
+		if w.Subject != "" {
+			all = append(all, api.Cause{Name: w.Subject, Total: w.total, Warning: w.Text})
 		}
 	}
 	return all
@@ -150,7 +149,8 @@ func (m *Monitor) sample(now time.Time) []warning {
 	var harms, nears []warning
 	all, err := m.o.Registry.read()
 	if err != nil {
-		harms = append(harms, warning{text: "some metrics cannot be read, so problems may go unreported: " + err.Error()})
+		harms = append(harms, warning{Problem: problem.New(problem.MetricsUnreadable, "",
+			"some metrics cannot be read, so problems may go unreported: "+err.Error())})
 	}
 	for i := range m.watches {
 		w := &m.watches[i]
@@ -169,10 +169,10 @@ func (m *Monitor) sample(now time.Time) []warning {
 		switch {
 		case told > 0:
 		case count > 0:
-			harms = append(harms, warning{text: w.harmText(count, now), topic: w.ongoing, cause: w.name, total: w.total})
+			harms = append(harms, warning{problem.New(problem.RecentLosses, w.name, w.harmText(count, now)), w.ongoing, w.total})
 		case near:
 			text := fmt.Sprintf("%.0f %% of %s: %s", 100*min(1, share), w.near, w.remedy)
-			nears = append(nears, warning{text: text, topic: w.topic, cause: w.name})
+			nears = append(nears, warning{Problem: problem.New(problem.LimitClose, w.name, text), yieldsTo: w.reached})
 		}
 	}
 	return append(harms, nears...)

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/internal/base/metric"
+	"weir/internal/base/problem"
 	"weir/internal/base/synctest"
 )
 
@@ -21,7 +22,7 @@ func monitor(prefixed bool) (*Monitor, metric.Factory) {
 // says checks all warnings, each on a line, against a regular expression.
 func says(t *testing.T, m *Monitor, want string) {
 	t.Helper()
-	if got := strings.Join(m.Warnings(), "\n"); !regexp.MustCompile("^" + want + "$").MatchString(got) {
+	if got := strings.Join(m.Warnings().Texts(), "\n"); !regexp.MustCompile("^" + want + "$").MatchString(got) {
 		t.Errorf("got %q, want %s", got, want)
 	}
 }
@@ -65,7 +66,7 @@ func TestCausesHaveNamesAndTotals(t *testing.T) {
 		for _, total := range []int64{3, 6} {
 			refusals.Add(3)
 			got := m.Causes()
-			if len(got) != 2 || got[0].Name != "overload_bandwidth" || got[0].Total != total || got[0].Warning != m.Warnings()[0] ||
+			if len(got) != 2 || got[0].Name != "overload_bandwidth" || got[0].Total != total || got[0].Warning != m.Warnings()[0].Text ||
 				got[1].Name != "overload_processor" || got[1].Total != 0 {
 				t.Errorf("want a total of %d: %+v", total, got)
 			}
@@ -118,7 +119,7 @@ func TestAPartsWarningReplacesTheEarlyOneAndHasTheKeysOfServe(t *testing.T) {
 	f.Gauge("weir_store_keep_free_bytes", "").Set(10)
 	f.Gauge("weir_store_free_bytes", "").Set(20)
 	says(t, m, "50 % of the disk's free space .*origin.store.keep_free")
-	got := m.Warnings("full (store.keep_free): move store.dir, or lower origin.store.max")
+	got := m.Warnings(problem.New(problem.DVRDiskFull, "", "full (store.keep_free): move store.dir, or lower origin.store.max")).Texts()
 	if len(got) != 1 || got[0] != "full (origin.store.keep_free): move origin.store.dir, or lower origin.store.max" {
 		t.Errorf("got %q", got)
 	}
@@ -161,7 +162,7 @@ func TestAnIgnoredMachineIsReportedOnlyForItsHarm(t *testing.T) {
 func TestAnOutageIsReportedOnceAndAlsoAfterItsEnd(t *testing.T) {
 	m, f := monitor(false)
 	f.Counter("weir_edge_gateway_errors_total", "").Add(3)
-	if got := m.Warnings("no origin responds"); len(got) != 1 {
+	if got := m.Warnings(problem.New(problem.NoOrigin, "", "in any words")); len(got) != 1 {
 		t.Errorf("got %q", got)
 	}
 	says(t, m, "an origin .*3 requests were answered with 502 or 504.*")

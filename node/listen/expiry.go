@@ -3,9 +3,10 @@ package listen
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"fmt"
 	"slices"
 	"time"
+
+	"weir/internal/base/problem"
 )
 
 // A certificate ends soon in the last quarter of its life, within these limits. Tools renew it when a third is left.
@@ -15,7 +16,7 @@ const (
 )
 
 // Warnings returns a line for each certificate of the files that clients refuse, or soon will. The Certificates may be nil.
-func (c *Certificates) Warnings() (all []string) {
+func (c *Certificates) Warnings() (all problem.List) {
 	if c == nil {
 		return nil
 	}
@@ -29,7 +30,8 @@ func (c *Certificates) Warnings() (all []string) {
 			continue
 		}
 		// It names no file, since each machine has its copy elsewhere, and equal warnings share a line.
-		all = append(all, fmt.Sprintf("the certificate for %.100s (%s) %s: replace its files, which weir reads again within %v",
+		all = append(all, problem.Newf(problem.CertificateExpiring, loaded.files.Pairs[i].configKey()+" "+nameOfCertificate(one.Leaf),
+			"the certificate for %.100s (%s) %s: replace its files, which weir reads again within %v",
 			nameOfCertificate(one.Leaf), loaded.files.Pairs[i].configKey(), fault, CertificateInterval))
 	}
 	return all

@@ -32,7 +32,7 @@ func TestACertificateThatEndsSoonIsAWarning(t *testing.T) {
 		f := func(want string, issued []tls.Certificate, files ...tls.Certificate) {
 			t.Helper()
 			c := &Certificates{issued: issued, loaded: loadedCertificates{all: files, files: Files{Pairs: make([]KeyPair, len(files))}}}
-			got := strings.Join(c.Warnings(), "\n")
+			got := strings.Join(c.Warnings().Texts(), "\n")
 			if !strings.Contains(got, want) || (got == "") != (want == "") {
 				t.Errorf("got %q, want %q", got, want)
 			}

@@ -74,13 +74,13 @@ func (m *Member) follow(ctx context.Context) {
 		}
 		end(err != nil && m.registry == nil)
 		if c != nil && !s.hasLeft() && m.registry != nil {
-			m.report(ctx, "this origin still accepts the former admin token", m.followAdminToken(ctx, c))
+			m.report(ctx, formerAdminTokenAccepted, m.followAdminToken(ctx, c))
 		}
 		if err == nil {
 			responded = time.Now()
 		}
 		if err == nil || m.registry == nil && time.Since(responded) > patience { // origins warn of each other already
-			m.report(ctx, "this machine does not learn of changes to the service's machines", err)
+			m.report(ctx, machinesStale, err)
 		}
 	}
 	if c != nil {
@@ -138,10 +138,10 @@ func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 	if err != nil && !hasReason(err, reasonRemoved) {
 		return err
 	}
-	m.report(ctx, "this machine may lack a secret that has replaced another", m.followLedger(ctx, c, n.Ledger))
+	m.report(ctx, secretsStale, m.followLedger(ctx, c, n.Ledger))
 	if s.entersFleet(n.View) {
 		unreached := tryDatabase(ctx, n.View.Database.URL)
-		m.report(ctx, "this encoder does not reach the service's database, and runs its own channels until it does", unreached)
+		m.report(ctx, encoderWithoutDatabase, unreached)
 		if unreached != nil {
 			n.View.Database = database{}
 		}
@@ -151,7 +151,7 @@ func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 	if err != nil {
 		return m.change((*state).leave)
 	}
-	m.report(ctx, "the list of machines cannot be stored", m.change(func(s *state) {
+	m.report(ctx, machinesUnsaved, m.change(func(s *state) {
 		s.takeRosterOf(n)
 		s.Forgotten = false
 		if n.Service != "" && s.ServiceKey == nil { // an origin goes by its ledger
@@ -162,7 +162,7 @@ func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 	if n.Shared != nil && !s.isFirst() && m.state.Load().Succession == nil {
 		err = errors.Join(err, m.takeShared(*n.Shared, n.Contents))
 	}
-	m.report(ctx, "a change that an origin has sent is not in force", err)
+	m.report(ctx, originChangeNotApplied, err)
 	return nil
 }
 

@@ -13,7 +13,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"reflect"
@@ -27,6 +26,7 @@ import (
 
 	"weir/internal/base/backoff"
 	"weir/internal/base/faultlog"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/internal/transport/tunnel"
@@ -118,8 +118,8 @@ type Member struct {
 
 	inherited *source // of a successor, as it was at the last reload; nil: it is not read yet
 
-	mu     sync.Mutex        // guards faults
-	faults map[string]string // by what has failed
+	mu     sync.Mutex                 // guards faults
+	faults map[string]problem.Problem // by their IDs
 }
 
 // New returns the member whose state is in a directory. It starts nothing.
@@ -128,7 +128,7 @@ func New(o Options) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &Member{o: o, faults: map[string]string{}, attendance: newAttendance(s)}
+	m := &Member{o: o, faults: map[string]problem.Problem{}, attendance: newAttendance(s)}
 	m.plain.needed = map[tunnel.Service]time.Time{}
 	m.state.Store(s)
 	if o.Origin == nil {
@@ -172,21 +172,21 @@ func (m *Member) maintain(ctx context.Context) {
 	if m.held != nil && time.Since(m.held.since) > holdFor {
 		m.releasePorts()
 	}
-	m.report(ctx, "other machines cannot reach this one", m.listen())
-	m.report(ctx, "this machine cannot store which of its ports are needed", m.keepPorts(time.Now()))
+	m.report(ctx, machineUnreachable, m.listen())
+	m.report(ctx, portsUnsaved, m.keepPorts(time.Now()))
 	if m.registry == nil {
 		return
 	}
-	m.report(ctx, "a change of the service's machines is not in force", m.followRecords(ctx))
-	m.report(ctx, "the origins do not reach some machines", m.state.Load().checkMigrated())
+	m.report(ctx, machinesNotApplied, m.followRecords(ctx))
+	m.report(ctx, machinesUnreached, m.state.Load().checkMigrated())
 	m.keepShared(ctx)
-	m.report(ctx, "this origin still shows the service's former key", m.followServiceKey())
-	m.report(ctx, "the other origins do not learn of a new admin token", m.announceAdminToken(ctx))
-	m.report(ctx, "an invitation whose token or password has ended is still listed", m.withdrawOrphans(ctx))
-	m.report(ctx, "new machines cannot use an invitation", m.checkInvitations())
-	m.report(ctx, "a machine that has left is still in the fleet", m.forgetNodes(ctx))
-	m.report(ctx, "the pair has only one origin", m.registry.view().checkPair(&m.o.Origin.Config().Origin.Fleet))
-	m.report(ctx, "this origin cannot store which machines are missing", m.keepMissing())
+	m.report(ctx, formerServiceKeyShown, m.followServiceKey())
+	m.report(ctx, adminTokenUnshared, m.announceAdminToken(ctx))
+	m.report(ctx, invitationOrphaned, m.withdrawOrphans(ctx))
+	m.report(ctx, invitationUnusable, m.checkInvitations())
+	m.report(ctx, leftMachineInFleet, m.forgetNodes(ctx))
+	m.report(ctx, pairIncomplete, m.registry.view().checkPair(&m.o.Origin.Config().Origin.Fleet))
+	m.report(ctx, missingUnsaved, m.keepMissing())
 }
 
 // followRecords puts in force what this origin's records say. The caller holds m.changing.
@@ -279,36 +279,36 @@ func (m *Member) apply() error {
 	if len(pending) > 0 {
 		waiting = errors.New(strings.Join(pending, ", "))
 	}
-	m.report(context.Background(), "restart this machine, because these keys have changed", waiting)
+	m.report(context.Background(), restartNeeded, waiting)
 	return nil
 }
 
 // report notes the outcome of a task, and logs a failure once.
-func (m *Member) report(ctx context.Context, what string, err error) {
+func (m *Member) report(ctx context.Context, what problem.Problem, err error) {
 	if ctx.Err() != nil {
 		return
 	}
 	m.mu.Lock()
-	_, known := m.faults[what]
-	delete(m.faults, what)
+	_, known := m.faults[what.ID()]
+	delete(m.faults, what.ID())
 	if err != nil {
-		m.faults[what] = fmt.Sprintf("%s: %v", what, err)
+		m.faults[what.ID()] = what.Because(err)
 	}
 	m.mu.Unlock()
 	if err != nil && !known {
-		m.o.Log.Warn(what, "error", err)
+		m.o.Log.Warn(what.Text, "error", err)
 	}
 }
 
 // Warnings returns what operators have to fix.
-func (m *Member) Warnings() []string {
-	var missing []string
+func (m *Member) Warnings() problem.List {
+	var missing problem.List
 	if m.registry != nil {
 		missing = missingWarning(m.missingNames())
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return append(missing, slices.Sorted(maps.Values(m.faults))...)
+	return append(missing, slices.SortedFunc(maps.Values(m.faults), problem.Compare)...)
 }
 
 // List returns the machines and the invitations that this machine knows of.

@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/base/abridge"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/node/config"
 )
@@ -159,7 +160,7 @@ func (m *Member) missingNames() (names []string) {
 }
 
 // missingWarning has no time in it, so that all origins say the same.
-func missingWarning(names []string) []string {
+func missingWarning(names []string) problem.List {
 	if len(names) == 0 {
 		return nil
 	}
@@ -171,7 +172,7 @@ func missingWarning(names []string) []string {
 	if len(names) == 1 {
 		remedy = "start weir there and check the network, or remove it with weir leave " + names[0] + " if it is gone for good"
 	}
-	return []string{api.MachinesMissing + list + ": " + remedy}
+	return problem.List{problem.New(problem.MachinesMissing, "", "machines are missing: "+list+": "+remedy)}
 }
 
 // checkPair returns an error if one origin of a fleet's pair has left, and no other has taken its place.

@@ -37,7 +37,7 @@ func (m *Member) after(t *testing.T, d time.Duration, want string) {
 		time.Sleep(interval)
 		m.reviewAttendance()
 	}
-	got, _, _ := strings.Cut(strings.TrimPrefix(strings.Join(m.Warnings(), "\n"), api.MachinesMissing), ":")
+	got, _, _ := strings.Cut(strings.TrimPrefix(strings.Join(m.Warnings().Texts(), "\n"), "machines are missing: "), ":")
 	if got != want {
 		t.Fatalf("missing are %q, want %q", got, want)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )
 
@@ -32,7 +33,7 @@ func (m *Member) revoke(ctx context.Context) {
 			continue
 		}
 		for _, kind := range []string{api.SecretPull, api.SecretCluster} {
-			what := "a removed machine still has the " + kind + " secret"
+			what := problem.New(problem.RemovedMachineHasSecret, kind, "a removed machine still has the "+kind+" secret")
 			removed, found := m.formerHolder(kind)
 			if !found {
 				delete(due, kind)

@@ -37,7 +37,7 @@ func (s shared) seenBy(role string) shared {
 
 // keepShared is publishShared with its warning. The caller holds m.changing.
 func (m *Member) keepShared(ctx context.Context) {
-	m.report(ctx, "other machines do not receive the keys of this one's config", m.publishShared())
+	m.report(ctx, configUnshared, m.publishShared())
 }
 
 // publishShared has the first machine or its successor pass on a change of its config, or of a file such as a renewed

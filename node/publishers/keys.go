@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -19,6 +18,7 @@ import (
 	"time"
 
 	"weir/internal/base/faultlog"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/node/config"
@@ -142,13 +142,14 @@ func publisherOf(p config.Publisher, digest string) origin.Publisher {
 }
 
 // Warnings returns why keys of the API are not in force.
-func (k *Keys) Warnings() []string {
+func (k *Keys) Warnings() problem.List {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.ignored) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("publishers' keys of the API are ignored on this node (%d): %s", len(k.ignored), strings.Join(k.ignored[:min(len(k.ignored), 3)], "; "))}
+	return problem.List{problem.Newf(problem.PublisherKeysIgnored, "",
+		"publishers' keys of the API are ignored on this node (%d): %s", len(k.ignored), strings.Join(k.ignored[:min(len(k.ignored), 3)], "; "))}
 }
 
 func (k *Keys) isInFile(name string) bool {

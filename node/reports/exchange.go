@@ -23,6 +23,7 @@ import (
 
 	"weir/internal/base/backoff"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/upstream"
 	"weir/internal/transport/web"
@@ -101,7 +102,7 @@ type Exchange struct {
 
 	mu       sync.Mutex         // guards the rest
 	heard    map[string]*report // by the sender's name, with its ID if it has posted
-	warnings []string
+	warnings problem.List
 }
 
 // New returns an Exchange that has heard from no node yet.
@@ -228,7 +229,7 @@ func (x *Exchange) reports() (all []*report) {
 }
 
 // Warnings returns a line for each key in which nodes differ.
-func (x *Exchange) Warnings() []string {
+func (x *Exchange) Warnings() problem.List {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return x.warnings

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
@@ -30,7 +31,9 @@ type node struct {
 func startNode(t *testing.T, name string, o Options, warnings ...string) *node {
 	n := new(node)
 	o.Log = slog.New(slog.DiscardHandler)
-	o.Machine = func() api.Machine { return api.Machine{ID: fmt.Sprintf("%p", n), Name: name, Warnings: warnings} }
+	m := api.Machine{ID: fmt.Sprintf("%p", n), Name: name}
+	m.SetProblems(problem.Received(nil, warnings))
+	o.Machine = func() api.Machine { return m }
 	o.Traits = func(*Fingerprints) Traits {
 		all := Traits{}
 		all.set("player.serve", n.player.Load())
@@ -142,7 +145,7 @@ func TestAnOriginHearsOnlyNodesThatShareASecret(t *testing.T) {
 		stranger := startNode(t, "stranger", posting(origin, "wrong", ""))
 		time.Sleep(interval)
 		got := b.Survey(t.Context())
-		if len(got) != 3 || got[1].Name != "a" || !strings.Contains(fmt.Sprint(got[1].Warnings), "is full it has 9138 more") {
+		if len(got) != 3 || got[1].Name != "a" || !strings.Contains(fmt.Sprint(got[1].Warnings), "is full it has 9826 more") {
 			t.Errorf("%.200s", fmt.Sprint(got))
 		}
 		if got := stranger.Survey(t.Context()); got != nil {
@@ -165,7 +168,9 @@ func TestAPullKeyAloneShowsOnlyADifference(t *testing.T) {
 		start := func(name, secret string) *Exchange {
 			o := posting(origin, secret)
 			o.Log = slog.New(slog.DiscardHandler)
-			o.Machine = func() api.Machine { return api.Machine{ID: "same", Name: name, Warnings: []string{name}} }
+			o.Machine = func() api.Machine {
+				return api.Machine{ID: "same", Name: name, Problems: problem.Received(nil, []string{name})}
+			}
 			o.Traits = func(*Fingerprints) Traits {
 				all := Traits{}
 				for _, key := range []string{"subscribers.secret_file", "tokens", "cors.origins"} {
@@ -185,7 +190,7 @@ func TestAPullKeyAloneShowsOnlyADifference(t *testing.T) {
 		if got := own.Survey(t.Context()); len(got) != 2 {
 			t.Errorf("the machines are %v", got)
 		}
-		if got := origin.Warnings(); len(got) != 1 || !strings.Contains(got[0], "subscribers.secret_file") || strings.Contains(got[0], "CDN") {
+		if got := origin.Warnings().Texts(); len(got) != 1 || !strings.Contains(got[0], "subscribers.secret_file") || strings.Contains(got[0], "CDN") {
 			t.Errorf("the warnings are %q", got)
 		}
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/base/abridge"
-	"weir/internal/protocol/api"
+	"weir/internal/base/problem"
 )
 
 // grace is how long nodes may differ while a change spreads: two rounds, which may come a little early.
@@ -32,7 +32,7 @@ func newJudge(log *slog.Logger, reg prometheus.Registerer) *judge {
 }
 
 // review returns the warnings for the reports of a round.
-func (j *judge) review(all []*report) (warnings []string) {
+func (j *judge) review(all []*report) (warnings problem.List) {
 	all = newestOfEach(all)
 	current := slices.DeleteFunc(slices.Clone(all), func(r *report) bool { return !r.isCurrent() })
 	since := map[difference]time.Time{}
@@ -51,7 +51,7 @@ func (j *judge) review(all []*report) (warnings []string) {
 			since[d] = first
 			if warning == "" && time.Since(first) >= grace {
 				warning = rule.describe(among, value)
-				warnings = append(warnings, warning)
+				warnings = append(warnings, problem.New(problem.NodesDiffer, rule.key, warning))
 			}
 		}
 		j.publish(rule.key, warning)
@@ -120,7 +120,7 @@ func (r rule) describe(all []*report, value string) string {
 			otherValues = append(otherValues, t.Accepts[0])
 		}
 	}
-	start := fmt.Sprintf("%s%s, so %s", api.NodesDiffer, r.key, r.effect)
+	start := fmt.Sprintf("nodes differ in %s, so %s", r.key, r.effect)
 	if r.remedy != "" {
 		return fmt.Sprintf("%s: one that is in use on %s is missing on %s: %s, or list it in admin.may_differ", start, list(users), list(others), r.remedy)
 	}

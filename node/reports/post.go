@@ -8,7 +8,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -19,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/directory"
 	"weir/internal/transport/hostaddr"
@@ -36,7 +36,7 @@ const (
 	afterRefusal = time.Minute
 
 	maxPost     = 32 << 10 // bytes
-	maxWarnings = 16 << 10 // bytes of those, as JSON
+	maxWarnings = 16 << 10 // bytes of those, as JSON with and without their codes
 	maxSenders  = 2048
 	maxDoubtful = 64 // of those
 )
@@ -80,7 +80,7 @@ func (s *originState) post(ctx context.Context, origin web.Handler, own report, 
 	if time.Now().Before(s.nextPost) {
 		return nil
 	}
-	own.Warnings = shortened(own.Warnings)
+	own.SetProblems(shortened(own.Problems))
 	text, err := json.Marshal(own)
 	if err != nil {
 		return err
@@ -96,13 +96,13 @@ func (s *originState) post(ctx context.Context, origin web.Handler, own report, 
 }
 
 // shortened returns as many warnings as fit into a post.
-func shortened(all []string) []string {
+func shortened(all problem.List) problem.List {
 	size := 0
 	for i, warning := range all {
-		text, _ := json.Marshal(warning) // it is a string
-		size += len(text) + len(",")
+		text, _ := json.Marshal([]any{warning, warning.Text}) // it has only strings
+		size += len(text)
 		if size > maxWarnings {
-			return append(all[:i:i], fmt.Sprintf("it has %d more warnings (weir status on its machine)", len(all)-i))
+			return append(all[:i:i], problem.Newf(problem.WarningsLeftOut, "", "it has %d more warnings (weir status on its machine)", len(all)-i))
 		}
 	}
 	return all

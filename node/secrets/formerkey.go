@@ -3,11 +3,11 @@ package secrets
 import (
 	"context"
 	"crypto/subtle"
-	"fmt"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 	"weir/node/config"
@@ -82,11 +82,12 @@ func (s *Stragglers) note(req *web.Request, formers []formerKey) {
 }
 
 // Warnings names the last of those clients.
-func (s *Stragglers) Warnings() []string {
+func (s *Stragglers) Warnings() problem.List {
 	last := s.last.Load()
 	if last == nil || time.Since(last.at) > warnFor || time.Now().After(last.until) {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s still sends the former pull key, which ends at %s: give it the one in access.keys_file",
+	return problem.List{problem.Newf(problem.FormerPullKeyUsed, "",
+		"%s still sends the former pull key, which ends at %s: give it the one in access.keys_file",
 		last.client, last.until.UTC().Format(time.RFC3339))}
 }

@@ -3,7 +3,6 @@ package secrets
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )
 
@@ -103,9 +103,9 @@ func (k *Keeper) apply() error {
 }
 
 // Warnings returns what operators have to settle.
-func (k *Keeper) Warnings() []string {
+func (k *Keeper) Warnings() problem.List {
 	if fault := k.fault.Load(); fault != nil {
-		return []string{fmt.Sprintf("a change of secrets is not in force: %v", *fault)}
+		return problem.List{problem.Newf(problem.SecretsNotApplied, "", "a change of secrets is not in force: %v", *fault)}
 	}
 	return nil
 }

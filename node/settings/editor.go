@@ -47,7 +47,7 @@ func (e *Editor) List(ctx context.Context) (api.ServiceSettings, error) {
 	if err != nil {
 		return api.ServiceSettings{}, err
 	}
-	out := api.ServiceSettings{Settings: e.list(now), Version: now.version(), Warnings: append(e.Store.keeper.Warnings(), e.Store.Warnings()...)}
+	out := api.ServiceSettings{Settings: e.list(now), Version: now.version(), Warnings: append(e.Store.keeper.Warnings(), e.Store.Warnings()...).Texts()}
 	if e.Volatile && len(now.values) > 0 {
 		out.Warnings = append(out.Warnings, "this origin has no directory, so a restart forgets the settings: set store.dir")
 	}

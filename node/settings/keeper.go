@@ -26,6 +26,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/disk"
 	"weir/node/config"
@@ -75,7 +76,7 @@ type Options struct {
 type Keeper struct {
 	o       Options
 	current atomic.Pointer[document]
-	faults  sync.Map // errors, by what fails
+	faults  sync.Map // errors, by the codes of their problems
 
 	mu             sync.Mutex // is held while a document is applied and saved; guards the rest
 	applied, saved []byte
@@ -83,11 +84,11 @@ type Keeper struct {
 }
 
 // What may fail, as warnings begin.
-const (
-	applying  = "the service's settings are not in force"
-	saving    = "a restart would lose the service's settings"
-	receiving = "this node keeps the last settings that it had"
-	sealing   = "edges do not receive the setting " + config.CDNsKey
+var (
+	applying  = problem.New(problem.SettingsNotApplied, "", "the service's settings are not in force")
+	saving    = problem.New(problem.SettingsUnsaved, "", "a restart would lose the service's settings")
+	receiving = problem.New(problem.SettingsStale, "", "this node keeps the last settings that it had")
+	sealing   = problem.New(problem.SettingsUnsealed, "", "edges do not receive the setting "+config.CDNsKey)
 )
 
 const retryEvery = 2 * time.Second
@@ -177,7 +178,7 @@ func (k *Keeper) apply(d *document) error {
 
 // Err returns why the node has refused its current settings as a whole, or nil.
 func (k *Keeper) Err() error {
-	fault, _ := k.faults.Load(applying)
+	fault, _ := k.faults.Load(applying.Code)
 	err, _ := fault.(error)
 	return err
 }
@@ -198,27 +199,27 @@ func (k *Keeper) save(d *document) error {
 }
 
 // report notes how something has ended, and logs when it starts to fail.
-func (k *Keeper) report(what string, err error) {
+func (k *Keeper) report(what problem.Problem, err error) {
 	if err == nil {
-		k.faults.Delete(what)
+		k.faults.Delete(what.Code)
 		return
 	}
-	_, known := k.faults.Swap(what, err)
+	_, known := k.faults.Swap(what.Code, err)
 	if !known {
-		k.o.Log.Warn(what, "error", err)
+		k.o.Log.Warn(what.Text, "error", err)
 	}
 }
 
 // Warnings says which settings are not in effect on this node, and why.
-func (k *Keeper) Warnings() (all []string) {
-	for _, what := range []string{applying, saving, receiving, sealing} {
-		if err, fails := k.faults.Load(what); fails {
-			all = append(all, fmt.Sprintf("%s: %v", what, err))
+func (k *Keeper) Warnings() (all problem.List) {
+	for _, what := range (problem.List{applying, saving, receiving, sealing}) {
+		if err, fails := k.faults.Load(what.Code); fails {
+			all = append(all, what.Because(err.(error)))
 		}
 	}
 	unfit := k.o.Node.Unfit()
 	for _, key := range slices.Sorted(maps.Keys(unfit)) {
-		all = append(all, fmt.Sprintf("this node ignores the setting %s: %s", key, unfit[key]))
+		all = append(all, problem.Newf(problem.SettingIgnored, key, "this node ignores the setting %s: %s", key, unfit[key]))
 	}
 	return all
 }

@@ -87,7 +87,7 @@ func TestNodesWithoutTheSecretSayThatCDNsAreMissing(t *testing.T) {
 		t.Errorf("its player.latency is %s", got)
 	}
 	k, dir := originWith(t, documentWithCDN(t, 1))
-	if got := k.Warnings(); len(got) != 1 || !strings.Contains(got[0], "cdn.providers") || !strings.Contains(got[0], "subscribers.secret_file") {
+	if got := k.Warnings().Texts(); len(got) != 1 || !strings.Contains(got[0], "cdn.providers") || !strings.Contains(got[0], "subscribers.secret_file") {
 		t.Errorf("the origin says: %q", got)
 	}
 	if text := string(encode(dir)); strings.Contains(text, "hush") {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/node/config"
@@ -85,12 +86,13 @@ func (s *Store) now(ctx context.Context) (*stored, error) {
 }
 
 // Warnings names the settings that the records have lost.
-func (s *Store) Warnings() []string {
+func (s *Store) Warnings() problem.List {
 	now := s.last.Load()
 	lost := slices.DeleteFunc(slices.Sorted(maps.Keys(now.values)), func(key string) bool { return now.versions[key] > 0 })
 	if len(lost) == 0 {
 		return nil
 	}
-	return []string{"the store has lost these settings, and only this node's copy has them: " + strings.Join(lost, ", ") +
-		"; set or unset them with weir settings"}
+	return problem.List{problem.New(problem.SettingsLost, "",
+		"the store has lost these settings, and only this node's copy has them: "+strings.Join(lost, ", ")+
+			"; set or unset them with weir settings")}
 }

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/blob"
 	"weir/node/config"
@@ -51,7 +52,8 @@ func (c *copier) stock() (*stock, bool) {
 
 func (k *Keeper) newCopier(label string, p func() (place, bool)) *copier {
 	c := &copier{k: k, label: label, place: p, wake: make(chan struct{}, 1)}
-	c.work = work{failing: "snapshots are not copied to " + c.key(), log: k.o.Log, failures: k.metrics.failures.WithLabelValues(label)}
+	c.work = work{failing: problem.New(problem.SnapshotsNotCopied, c.key(), "snapshots are not copied to "+c.key()),
+		log: k.o.Log, failures: k.metrics.failures.WithLabelValues(label)}
 	return c
 }
 
@@ -288,17 +290,18 @@ func (c *copier) hasClearCopies() bool {
 	return slices.ContainsFunc(found.files, func(f file) bool { return f.key == "" })
 }
 
-func (c *copier) warnings() []string {
+func (c *copier) warnings() problem.List {
 	found, on := c.stock()
 	if !on {
 		return nil
 	}
 	all := c.work.warnings()
 	if c.isOnOwnDisk() {
-		all = append(all, config.OwnDiskWarning)
+		all = append(all, problem.New(problem.SnapshotsOnOwnDisk, "", config.OwnDiskWarning))
 	}
 	if found.inClear != "" {
-		all = append(all, "another origin has copies of snapshots that are not encrypted: upgrade it, give it a place of its own, or delete "+found.inClear)
+		all = append(all, problem.New(problem.SnapshotsUnencrypted, c.key(),
+			"another origin has copies of snapshots that are not encrypted: upgrade it, give it a place of its own, or delete "+found.inClear))
 	}
 	return all
 }

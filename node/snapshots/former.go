@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/storage/blob"
 	"weir/internal/storage/records"
 	"weir/origin/backup"
@@ -76,14 +77,15 @@ func (k *Keeper) formerStock() (newest *stock) {
 	return newest
 }
 
-func (k *Keeper) formerWarnings() []string {
+func (k *Keeper) formerWarnings() problem.List {
 	found := k.formerStock()
 	if found == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("this origin has started with an empty state, although a former one has left snapshots: mount the state's disk and restart, "+
-		"or stop weir, move the empty state away and run weir restore with %s/%s. If it is meant to be empty, run weir store adopt, "+
-		"until which no snapshot is copied there", found.former.where, found.former.newest().name())}
+	return problem.List{problem.Newf(problem.FormerStateFound, "",
+		"this origin has started with an empty state, although a former one has left snapshots: mount the state's disk and restart, "+
+			"or stop weir, move the empty state away and run weir restore with %s/%s. If it is meant to be empty, run weir store adopt, "+
+			"until which no snapshot is copied there", found.former.where, found.former.newest().name())}
 }
 
 // Adopt accepts that the store has started empty beside the snapshots of a former one, and reports whether it had.

@@ -24,6 +24,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/blob"
 	"weir/internal/storage/disk"
@@ -104,9 +105,12 @@ func New(o Options) *Keeper {
 	if dir := o.Config().Store.Dir; dir != "" {
 		k.dir = filepath.Join(dir, backup.SnapshotsDir)
 	}
-	k.work = work{failing: "snapshots fail", log: o.Log, failures: k.metrics.failures.WithLabelValues(placeLocal)}
-	k.laterWork = work{failing: "the changes since the last snapshot are not saved", log: o.Log, failures: k.work.failures}
-	k.keyWork = work{failing: "the recovery key is not in force", log: o.Log, failures: k.work.failures}
+	k.work = work{failing: problem.New(problem.SnapshotsFailing, "", "snapshots fail"),
+		log: o.Log, failures: k.metrics.failures.WithLabelValues(placeLocal)}
+	k.laterWork = work{failing: problem.New(problem.ChangesUnsaved, "", "the changes since the last snapshot are not saved"),
+		log: o.Log, failures: k.work.failures}
+	k.keyWork = work{failing: problem.New(problem.RecoveryKeyNotApplied, "", "the recovery key is not in force"),
+		log: o.Log, failures: k.work.failures}
 	k.copiers = []*copier{k.newCopier(placeDir, k.directoryPlace), k.newCopier(placeBucket, k.bucketPlace)}
 	k.exportRisks(o.Registerer)
 	return k
@@ -321,7 +325,7 @@ func (k *Keeper) List() (api.Snapshots, error) {
 	if err != nil {
 		return api.Snapshots{}, failure("the snapshots cannot be listed", err)
 	}
-	out := api.Snapshots{Snapshots: []api.Snapshot{}, Places: []api.SnapshotPlace{}, Dir: k.dir, Next: k.next().UTC(), Warnings: k.Warnings()}
+	out := api.Snapshots{Snapshots: []api.Snapshot{}, Places: []api.SnapshotPlace{}, Dir: k.dir, Next: k.next().UTC(), Warnings: k.Warnings().Texts()}
 	for _, f := range slices.Backward(all) {
 		out.Snapshots = append(out.Snapshots, api.Snapshot{ID: f.id(), Made: f.made, Bytes: f.size, Copies: []string{}})
 	}
@@ -333,8 +337,8 @@ func (k *Keeper) List() (api.Snapshots, error) {
 }
 
 // Warnings says why snapshots are not made, are not copied, or would not help after a loss.
-func (k *Keeper) Warnings() []string {
-	var all []string
+func (k *Keeper) Warnings() problem.List {
+	var all problem.List
 	if k.o.Config().Backups.Every > 0 { // else no retry would end the warning, and an operator who makes one sees the error
 		all = k.work.warnings()
 	}

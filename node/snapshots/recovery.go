@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/disk"
 	"weir/internal/storage/records"
@@ -266,7 +267,7 @@ func (k *Keeper) followKey(ctx context.Context) {
 }
 
 // keyWarnings says that the copies could not be opened if the machine were lost now.
-func (k *Keeper) keyWarnings() []string {
+func (k *Keeper) keyWarnings() problem.List {
 	b := &k.o.Config().Backups
 	if !b.Encrypt || b.Dir == "" && k.o.Bucket == nil {
 		return nil
@@ -274,10 +275,10 @@ func (k *Keeper) keyWarnings() []string {
 	if stored, _, err := k.storedKey(context.Background()); err != nil || stored != "" { // the copiers warn of that error
 		return nil
 	}
-	problem := "the recovery key is not confirmed as stored, and no copy of a snapshot can be restored without it"
+	text := "the recovery key is not confirmed as stored, and no copy of a snapshot can be restored without it"
 	if slices.ContainsFunc(k.copiers, (*copier).hasClearCopies) {
-		problem = "the recovery key is not confirmed as stored, so new copies of snapshots could not be restored, and earlier ones are not encrypted yet"
+		text = "the recovery key is not confirmed as stored, so new copies of snapshots could not be restored, and earlier ones are not encrypted yet"
 	}
-	return []string{problem + ": " +
-		"keep what weir snapshots key show prints off this machine, and run weir snapshots key confirm FILE (or set backups.encrypt: false)"}
+	return problem.List{problem.New(problem.RecoveryKeyUnconfirmed, "", text+": "+
+		"keep what weir snapshots key show prints off this machine, and run weir snapshots key confirm FILE (or set backups.encrypt: false)")}
 }

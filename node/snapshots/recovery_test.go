@@ -347,7 +347,7 @@ func TestLostRecordsStartFromTheNewestSoundSnapshotAndKeepLaterLimits(t *testing
 			has("operator", "bob", "")
 			has("source", "partner", "")
 			has("rights", "movie", `"DE"`)
-			if all := db.Warnings(); len(all) != 1 || !strings.Contains(all[0], "snapshot "+sound) || db.FirstID() != r.db.FirstID() {
+			if all := db.Warnings().Texts(); len(all) != 1 || !strings.Contains(all[0], "snapshot "+sound) || db.FirstID() != r.db.FirstID() {
 				t.Errorf("%s: %q", how, all)
 			}
 			must(t, db.Mirror().Pull(t.Context(), peer.db.Mirror()))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/blob"
 	"weir/internal/storage/disk"
@@ -21,7 +22,7 @@ const patience = 15 * time.Minute
 
 // A work is something that is done again and again, and how it has gone.
 type work struct {
-	failing  string // begins its warnings
+	failing  problem.Problem // begins its warnings
 	log      *slog.Logger
 	failures prometheus.Counter
 
@@ -55,7 +56,7 @@ func (w *work) end(err error) {
 	w.why = why
 	w.mu.Unlock()
 	if err != nil && before == "" {
-		w.log.Warn("a snapshot cannot be made or copied, retrying", "error", w.failing+": "+why)
+		w.log.Warn("a snapshot cannot be made or copied, retrying", "error", w.failing.Because(err).Text)
 	}
 }
 
@@ -65,14 +66,14 @@ func (w *work) hasFailed() bool {
 	return w.why != ""
 }
 
-func (w *work) warnings() []string {
+func (w *work) warnings() problem.List {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
 	case !w.began.IsZero() && time.Since(w.began) > patience:
-		return []string{fmt.Sprintf("%s: one has not been written within %.0f minutes, as on a disk or a network that hangs", w.failing, patience.Minutes())}
+		return problem.List{w.failing.Because(fmt.Errorf("one has not been written within %.0f minutes, as on a disk or a network that hangs", patience.Minutes()))}
 	case w.why != "":
-		return []string{w.failing + ": " + w.why}
+		return problem.List{w.failing.Because(errors.New(w.why))}
 	}
 	return nil
 }

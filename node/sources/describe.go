@@ -81,7 +81,7 @@ func (s *Service) describe(name string, x *source, members map[string]member) ap
 	}
 	out := api.Source{Name: name, Kind: "file", From: x.shownFile(), Prefix: x.Prefix, Groups: x.Groups, BackupOf: x.BackupOf,
 		Connections: cmp.Or(x.Connections, x.Allowed), EPG: !x.NoEPG, Listed: count[api.InList],
-		Changed: x.Changed, Checked: s.lastChecked(name), Problem: x.Problem, Dropped: x.Dropped,
+		Changed: x.Changed, Checked: s.lastChecked(name), Problem: x.Problem, ProblemCode: x.problemCode(), Dropped: x.Dropped,
 		AllowPrivate: x.AllowPrivate, FollowGroups: x.FollowGroups, Unverified: x.rules().Unverified, Moves: movesWaiting(members)}
 	if x.BackupOf == "" {
 		out.Gone, out.Deleted = count[api.Gone], count[api.Deleted]

@@ -171,7 +171,7 @@ func (s *source) set(to api.SourceSettings) error {
 	s.Every = *cmp.Or(to.Every, &s.Every)
 	s.Connections = *cmp.Or(to.Connections, &s.Connections)
 	if to.Every != nil && s.Every == 0 { // no refresh would end the warning
-		s.Problem = ""
+		s.Problem, s.ProblemCode = "", ""
 	}
 	s.trust(to.AllowPrivate, to.VerifyTLS)
 	s.FollowGroups = *cmp.Or(to.FollowGroups, &s.FollowGroups)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
@@ -58,14 +59,19 @@ func (s *Service) refreshFrom(ctx context.Context, name string, from *source, r 
 }
 
 // noteProblem stores why a refresh failed, so that every origin shows it, and logs only the first of a series.
-func (s *Service) noteProblem(ctx context.Context, name string, problem error) {
+func (s *Service) noteProblem(ctx context.Context, name string, failure error) {
+	code := problem.SourceFailing
+	if web.ReasonOf(failure) == "list_shrunk" {
+		code = problem.SourceShrunk
+	}
 	isFirst := false
 	_, err := s.changeSource(ctx, name, false, func(p *plan) error {
-		isFirst, p.source.Problem = p.source.Problem == "", problem.Error()
+		isFirst = p.source.Problem == ""
+		p.source.Problem, p.source.ProblemCode = failure.Error(), code
 		return nil
 	})
 	if isFirst || err != nil && web.ReasonOf(err) != "no_such_source" {
-		s.opts.Log.Warn("a source cannot be refreshed", "list", name, "error", errors.Join(problem, err))
+		s.opts.Log.Warn("a source cannot be refreshed", "list", name, "error", errors.Join(failure, err))
 	}
 }
 

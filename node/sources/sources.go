@@ -9,7 +9,6 @@ package sources
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/node/channels"
@@ -162,14 +162,14 @@ func (s *Service) Restore(ctx context.Context, source string, names []string) (a
 }
 
 // Warnings returns what was wrong with the last refresh of each source, and which have moves that wait.
-func (s *Service) Warnings() (warnings []string) {
+func (s *Service) Warnings() (warnings problem.List) {
 	all := s.store.current.Load()
 	for _, name := range all.names() {
-		if problem := all.sources[name].Problem; problem != "" {
-			warnings = append(warnings, fmt.Sprintf("source %s: %s", name, problem))
+		if x := all.sources[name]; x.Problem != "" {
+			warnings = append(warnings, problem.Newf(x.problemCode(), name, "source %s: %s", name, x.Problem))
 		}
 		if movesWaiting(all.members[name]) > 0 {
-			warnings = append(warnings, movesWarning(name))
+			warnings = append(warnings, problem.New(problem.SourceMovesWaiting, name, movesWarning(name)))
 		}
 	}
 	return warnings

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/encoder/input"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/node/iptv"
@@ -48,15 +49,24 @@ type source struct {
 	Unverified   bool `json:"unverified,omitempty"`
 
 	// What the list said last.
-	Entries int           `json:"entries,omitempty"` // in all groups
-	Allowed int           `json:"allowed,omitempty"` // connections
-	Hosts   []string      `json:"hosts,omitempty"`   // of its streams
-	Home    string        `json:"home,omitempty"`    // the one of those that all streams of a file once had
-	Outside string        `json:"outside,omitempty"` // its host, once that has had a public address
-	Guides  []string      `json:"guides,omitempty"`
-	Dropped []api.Dropped `json:"dropped,omitempty"`
-	Changed time.Time     `json:"changed,omitzero"`
-	Problem string        `json:"problem,omitempty"`
+	Entries     int           `json:"entries,omitempty"` // in all groups
+	Allowed     int           `json:"allowed,omitempty"` // connections
+	Hosts       []string      `json:"hosts,omitempty"`   // of its streams
+	Home        string        `json:"home,omitempty"`    // the one of those that all streams of a file once had
+	Outside     string        `json:"outside,omitempty"` // its host, once that has had a public address
+	Guides      []string      `json:"guides,omitempty"`
+	Dropped     []api.Dropped `json:"dropped,omitempty"`
+	Changed     time.Time     `json:"changed,omitzero"`
+	Problem     string        `json:"problem,omitempty"`
+	ProblemCode problem.Code  `json:"problem_code,omitempty"` // 1.1 stores none
+}
+
+// problemCode returns the code of the source's problem, or "" if it has none.
+func (x source) problemCode() problem.Code {
+	if x.Problem == "" {
+		return ""
+	}
+	return cmp.Or(x.ProblemCode, problem.SourceFailing)
 }
 
 // host returns that of the list. A file has one if all its streams have it, and keeps it when others join them.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/node/iptv"
 	"weir/origin/catalog"
@@ -36,7 +37,7 @@ func (p *plan) take(l list, entries []api.Entry, skipped []api.Imported) error {
 		if err := p.checkSize(items); err != nil {
 			return err
 		}
-		p.source.Problem, p.source.Entries = "", len(items)
+		p.source.Problem, p.source.ProblemCode, p.source.Entries = "", "", len(items)
 	}
 	if err := p.checkRoom(items); err != nil {
 		return err
@@ -253,6 +254,7 @@ func (p *plan) checkRoom(items []item) error {
 	case added <= p.channels.Room():
 	case p.refreshes:
 		p.source.Problem = p.channels.TooMany(added, "the last ones are left out").Error()
+		p.source.ProblemCode = problem.SourceTooLong
 	default:
 		return p.channels.TooMany(added, "nothing is imported")
 	}

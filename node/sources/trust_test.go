@@ -96,7 +96,7 @@ func TestAMoveBetweenPackagesWaitsForTheOperator(t *testing.T) {
 	r.restart()
 	r.refresh()
 	r.is(r.groups("a", "b", "c", "d", "e"), "[[Sold] [Sold] [Sold HD] [Sold] [Other]]")
-	r.is(len(r.Warnings()) == 1 && strings.Contains(r.Warnings()[0], "--follow-groups"), "true")
+	r.is(len(r.Warnings()) == 1 && strings.Contains(r.Warnings()[0].Text, "--follow-groups"), "true")
 	all, err := r.Channels(t.Context(), "partner")
 	r.ok(err)
 	r.is(*all[0].Move, "{[Sold] [Basic] [Sold] [Basic] false}")

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 )
 
 // Announce lets [Find] return n until Close, or until the process ends. It may be called once. After an error it
@@ -38,9 +39,9 @@ func (d *Dir) Announce(n Node) error {
 }
 
 // Warnings says why commands do not find the node.
-func (d *Dir) Warnings() []string {
+func (d *Dir) Warnings() problem.List {
 	if err := d.failure.Load(); err != nil {
-		return []string{(*err).Error()}
+		return problem.List{problem.New(problem.StateDirUnwritable, "", (*err).Error())}
 	}
 	return nil
 }

@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"context"
 	"net"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"weir/internal/base/backoff"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )
 
@@ -29,13 +28,16 @@ type Finding struct {
 	Kind  string   `json:"kind,omitempty"` // of what Names are; "": it is about the whole service
 	Names []string `json:"names,omitempty"`
 	Text  string   `json:"text,omitempty"`
+	// Cause is what findings with the same code and subject share. It is "" if 1.1 has stored or reported the problem.
+	Cause string `json:"cause,omitempty"`
 }
 
 // MachineKey returns the key of the finding that a machine is missing.
-func MachineKey(name string) string { return named(Machine, name, "").Key }
+func MachineKey(name string) string { return Machine + " " + name }
 
-func named(kind, name, text string) Finding {
-	return Finding{Key: kind + " " + name, Kind: kind, Names: []string{name}, Text: text}
+// named returns the finding of something that has one at most, whatever is wrong with it.
+func named(kind, name, cause, text string) Finding {
+	return Finding{Key: kind + " " + name, Kind: kind, Names: []string{name}, Text: text, Cause: cause}
 }
 
 const (
@@ -65,30 +67,26 @@ func (s *Summary) find(joined []api.JoinedMachine) []Finding {
 	f := finder{joined: joined, members: s.members, index: map[string]int{}}
 	for _, m := range joined {
 		if !m.Missing.IsZero() {
-			f.add(named(Machine, m.Name, "missing since "+m.Missing.UTC().Format("2 Jan 15:04 MST")+" (weir machines)"))
+			f.add(named(Machine, m.Name, string(problem.MachineMissing), "missing since "+m.Missing.UTC().Format("2 Jan 15:04 MST")+" (weir machines)"))
 		}
 	}
 	for _, m := range s.members {
 		if m.State == "lost" { // a cluster's warning ends after five minutes, though the edge is not back
-			f.addGone(m.Name, lostText)
+			f.addGone(m.Name, problem.MemberLost, lostText)
 		}
 	}
-	warned := map[string]bool{}
 	for _, m := range s.Machines {
 		if m.Edge != nil && s.members == nil { // a separate origin is in no cluster
 			for _, name := range m.Edge.Lost {
-				f.addGone(name, lostText)
+				f.addGone(name, problem.MemberLost, lostText)
 			}
 		}
-		for _, text := range m.Warnings {
-			warned[text] = true
-			f.addWarning(m.Name, text)
+		for _, p := range m.AllProblems() {
+			f.addWarning(m.Name, p)
 		}
 	}
-	for _, text := range s.notes {
-		if !warned[text] {
-			f.addWarning("", text)
-		}
+	for _, p := range s.notes {
+		f.addWarning("", p)
 	}
 	for _, x := range s.findings {
 		if x.Kind != FleetNode || !f.has(MachineKey(x.Names[0])) {
@@ -121,33 +119,34 @@ func (f *finder) add(x Finding) {
 	}
 }
 
-// goneMember matches what [api.Cluster.Wrong] says of an edge that does not respond.
-var goneMember = regexp.MustCompile(`^member (\S+) is (lost|failing)`)
-
 // addWarning adds a warning of a node; "": of none in particular.
-func (f *finder) addWarning(node, text string) {
-	member := goneMember.FindStringSubmatch(text)
+func (f *finder) addWarning(node string, p problem.Problem) {
+	x := Finding{Key: "warning " + p.ID(), Text: p.Text}
+	if p.Code != problem.Uncoded {
+		x.Cause = p.ID()
+	}
 	switch {
-	case strings.HasPrefix(text, api.MachinesMissing) && len(f.joined) > 0: // each has a finding of its own
-	case member != nil && member[2] == "lost":
-		f.addGone(member[1], lostText)
-	case member != nil:
-		f.addGone(member[1], "failing the requests of other edges (weir cluster status)")
-	case node == "" || strings.HasPrefix(text, api.NodesDiffer): // that names the nodes
-		f.add(Finding{Key: warningKey(node, text), Text: text})
+	case p.Code == problem.MachinesMissing && len(f.joined) > 0: // each has a finding of its own
+	case p.Code == problem.MemberLost:
+		f.addGone(p.Subject, p.Code, lostText)
+	case p.Code == problem.MemberFailing:
+		f.addGone(p.Subject, p.Code, "failing the requests of other edges (weir cluster status)")
+	case node == "" || p.Code == problem.NodesDiffer: // that names the nodes
+		f.add(x)
 	default:
-		f.add(Finding{Key: warningKey(node, text), Kind: Node, Names: []string{node}, Text: text})
+		x.Kind, x.Names = Node, []string{node}
+		f.add(x)
 	}
 }
 
 const lostText = "lost by the other edges (weir cluster status)"
 
 // addGone adds an edge that does not respond to its cluster, unless it is autoscaled or has left.
-func (f *finder) addGone(edge, text string) {
+func (f *finder) addGone(edge string, code problem.Code, text string) {
 	if slices.ContainsFunc(f.members, func(m api.Member) bool { return m.Name == edge && m.Excused }) {
 		return
 	}
-	gone := named(Edge, edge, text)
+	gone := named(Edge, edge, string(code), text)
 	if machine := f.machineOf(edge); machine != "" { // gossip is the first to notice a death, which is one problem
 		gone.Key = MachineKey(machine)
 	}
@@ -171,14 +170,4 @@ func (f *finder) machineOf(edge string) (name string) {
 		}
 	}
 	return name
-}
-
-// warningKey leaves out the error that follows a clause, since one outage is first a timeout, and then a refused connection.
-func warningKey(node, text string) string {
-	clause, rest, _ := strings.Cut(text, ": ")
-	if len(strings.Fields(clause)) < 3 && !strings.HasSuffix(clause, " fail") { // a label, such as "route films"
-		next, _, _ := strings.Cut(rest, ": ")
-		clause += " " + next
-	}
-	return "warning " + api.CauseOf(node, clause)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )
 
@@ -17,11 +18,12 @@ func keysOf(all []Finding) (keys []string) {
 }
 
 func TestADeadMachineIsOneFindingHoweverManySeeIt(t *testing.T) {
-	gone := []string{"member host-8090 is lost: no ping", "member m3 is failing", "member auto is lost", "member byhand is lost"}
-	s := Summary{notes: gone, findings: []Finding{named(FleetNode, "m1", "dead")},
+	gone := problem.List{{Code: problem.MemberLost, Subject: "host-8090"}, {Code: problem.MemberFailing, Subject: "m3"},
+		{Code: problem.MemberLost, Subject: "auto"}, {Code: problem.MemberLost, Subject: "byhand"}}
+	s := Summary{notes: gone, findings: []Finding{named(FleetNode, "m1", "", "dead")},
 		members: []api.Member{{Name: "host-8090", State: "lost", Gossip: "10.0.0.1:7946"}, {Name: "long-ago", State: "lost"},
 			{Name: "auto", State: "lost", Excused: true}},
-		Machines: []api.Machine{{Name: "m2", Warnings: append(gone, api.MachinesMissing+"m1 and m3")}, {Name: "m4", Warnings: gone}}}
+		Machines: []api.Machine{{Name: "m2", Problems: append(gone, problem.Problem{Code: problem.MachinesMissing})}, {Name: "m4", Problems: gone}}}
 	got := keysOf(s.find([]api.JoinedMachine{{Name: "m1", Role: api.PartOrigin, Address: "10.0.0.1", Missing: time.Now()},
 		{Name: "m2"}, {Name: "m3", Missing: time.Now()}, {Name: "auto"}}))
 	want := []string{"machine m1[m1]", "machine m3[m3]", "edge long-ago[long-ago]", "edge byhand[byhand]"}
@@ -30,11 +32,11 @@ func TestADeadMachineIsOneFindingHoweverManySeeIt(t *testing.T) {
 	}
 }
 
-func TestAWarningKeepsItsKeyWhileItsFiguresAndErrorsChange(t *testing.T) {
+func TestAWarningWithoutACodeKeepsItsKeyWhileItsFiguresAndErrorsChange(t *testing.T) {
 	s := Summary{Machines: []api.Machine{
 		{Name: "m1", Warnings: []string{"the disk of m1 is 91 % full", "cannot reach the bucket: timeout"}},
 		{Name: "m2", Warnings: []string{"the disk of m2 is 97 % full", "cannot reach the bucket: connection refused", "clocks differ"}}}}
-	want := []string{"warning the disk of i % full[m1 m2]", "warning cannot reach the bucket[m1 m2]", "warning clock differ[m2]"}
+	want := []string{"warning uncoded the disk of m is % full[m1 m2]", "warning uncoded cannot reach the bucket[m1 m2]", "warning uncoded clocks differ[m2]"}
 	if got := keysOf(s.find(nil)); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -42,26 +44,11 @@ func TestAWarningKeepsItsKeyWhileItsFiguresAndErrorsChange(t *testing.T) {
 
 // Gossip keeps an edge as lost long after weir leave, or after the origins have forgotten an autoscaler's.
 func TestAnEdgeThatHasLeftIsNoFindingAndOneThatOnlyGossipLosesIsOne(t *testing.T) {
-	s := Summary{notes: []string{"member m2 is failing: requests to it failed"},
+	s := Summary{notes: problem.List{{Code: problem.MemberFailing, Subject: "m2"}},
 		members: []api.Member{{Name: "left", State: "lost", Excused: true}, {Name: "firewalled", State: "lost"}}}
 	got := keysOf(s.find([]api.JoinedMachine{{Name: "m1"}, {Name: "m2"}, {Name: "firewalled"}}))
 	if want := []string{"machine firewalled[firewalled]", "machine m2[m2]"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestAShortFirstClauseKeepsItsKeyToo(t *testing.T) {
-	for _, c := range []struct {
-		a, b string
-		same bool
-	}{
-		{"snapshots fail: mkdir: no space left on device", "snapshots fail: write: no space left on device", true},
-		{"origin m1: it does not respond: timeout", "origin m1: it does not respond: connection refused", true},
-		{"route films: no origin responds", "route films: origins serve different channels", false},
-	} {
-		if (warningKey("m1", c.a) == warningKey("m1", c.b)) != c.same {
-			t.Errorf("%q and %q are one problem: %v", c.a, c.b, !c.same)
-		}
 	}
 }
 

@@ -1,7 +1,7 @@
 // Package status asks nodes by their API whether all is well.
 //
 // It promises that weir status and the alerts see the same problems, and that a problem keeps its key while its figures
-// change, whichever node is asked.
+// or its wording change, whichever node is asked.
 package status
 
 import (
@@ -15,12 +15,14 @@ import (
 	"syscall"
 
 	"weir/internal/base/abridge"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )
 
 // A Summary is what weir status shows. The parts that no node serves are absent.
 type Summary struct {
 	Problems   []string           `json:"problems"`
+	Details    []Detail           `json:"problem_details"` // one for each of Problems
 	Nodes      []api.Node         `json:"nodes"`
 	Channels   *api.ChannelCounts `json:"channels,omitempty"`
 	Videos     *int               `json:"videos,omitempty"`
@@ -33,14 +35,22 @@ type Summary struct {
 	Pages []string `json:"-"` // the admin listener of each node
 
 	findings   []Finding    // of channels, videos and the fleet
-	notes      []string     // the problems that have no such finding, without the machines' warnings
+	notes      problem.List // the problems that have no such finding, without the machines' warnings
 	members    []api.Member // of the cluster
 	incomplete bool         // a request has failed
 }
 
+// A Detail is a line of a [Summary] with its code and its subject.
+type Detail struct {
+	problem.Problem
+	Kind  string   `json:"kind,omitempty"`  // of what has the problem: node or channel; "": the subject says all
+	Count int      `json:"count,omitempty"` // how many of those have it
+	Names []string `json:"names,omitempty"` // the first three
+}
+
 // Summarize asks all nodes. The error says why none has responded.
 func Summarize(ctx context.Context, clients []*api.Client) (Summary, error) {
-	s := Summary{Problems: []string{}}
+	s := Summary{Problems: []string{}, Details: []Detail{}}
 	var failure, absence error
 	for _, client := range clients {
 		err := s.add(ctx, client)
@@ -51,7 +61,7 @@ func Summarize(ctx context.Context, clients []*api.Client) (Summary, error) {
 			continue
 		}
 		failure = cmp.Or(failure, err)
-		s.note("", err.Error())
+		s.note(problem.New(problem.NodeSilent, client.URL(), err.Error()))
 	}
 	if len(s.Nodes) == 0 {
 		return s, cmp.Or(failure, absence)
@@ -62,24 +72,24 @@ func Summarize(ctx context.Context, clients []*api.Client) (Summary, error) {
 
 // noteMachines puts the warnings of all nodes before the other problems, which they often explain.
 func (s *Summary) noteMachines() {
-	all, rest := api.ListMachines(s.Machines), s.Problems
-	s.Machines, s.Problems = all.Machines, []string{}
+	all, rest := api.ListMachines(s.Machines), s.Details
+	s.Machines, s.Problems, s.Details = all.Machines, []string{}, []Detail{}
 	for _, p := range all.Problems {
-		if len(s.Machines) == 1 || strings.HasPrefix(p.Text, api.NodesDiffer) { // that names the nodes
-			s.list("", p.Text)
+		if len(s.Machines) == 1 || p.Code == problem.NodesDiffer { // that names the nodes
+			s.listGroup(Node, "", p)
 		} else {
-			s.list(affected("node", p)+": ", p.Text)
+			s.listGroup(Node, affected(Node, p)+": ", p)
 		}
 	}
-	for _, text := range rest {
-		if !slices.ContainsFunc(s.Machines, func(m api.Machine) bool { return slices.Contains(m.Warnings, text) }) {
-			s.list("", text)
+	for _, d := range rest {
+		if !slices.ContainsFunc(s.Machines, func(m api.Machine) bool { return m.AllProblems().Contains(d.Problem) }) {
+			s.list(d)
 		}
 	}
 }
 
 // affected names the channels, videos or nodes that have a problem.
-func affected(kind string, p api.Problem) string {
+func affected(kind string, p api.ProblemGroup) string {
 	names := strings.Join(p.Names, ", ")
 	if p.Count == 1 {
 		return kind + " " + names
@@ -87,30 +97,32 @@ func affected(kind string, p api.Problem) string {
 	return fmt.Sprintf("%d %ss (%s)", p.Count, kind, abridge.AndMore(names, p.Count-len(p.Names)))
 }
 
-// note adds problems that are told apart by their causes.
-func (s *Summary) note(about string, texts ...string) {
-	s.list(about, texts...)
-	for _, text := range texts {
-		if text != "" {
-			s.notes = append(s.notes, about+text)
+// note adds problems that have no finding yet. Several nodes may report the same.
+func (s *Summary) note(all ...problem.Problem) {
+	for _, p := range all {
+		if !slices.Contains(s.notes, p) {
+			s.notes = append(s.notes, p)
+			s.list(Detail{Problem: p})
 		}
 	}
 }
 
-// list adds problems that are not listed yet.
-func (s *Summary) list(about string, texts ...string) {
-	for _, text := range texts {
-		if text != "" && !slices.Contains(s.Problems, about+text) {
-			s.Problems = append(s.Problems, about+text)
-		}
-	}
+// listGroup adds the line of a group. The label starts its text.
+func (s *Summary) listGroup(kind, label string, g api.ProblemGroup) {
+	code := cmp.Or(g.Code, problem.Uncoded) // a node of 1.1 may have made the group
+	s.list(Detail{problem.New(code, g.Subject, label+g.Text), kind, g.Count, g.Names})
+}
+
+func (s *Summary) list(d Detail) {
+	s.Problems = append(s.Problems, d.Text)
+	s.Details = append(s.Details, d)
 }
 
 // has reports whether a request has succeeded, and notes why not unless the node lacks that part.
 func (s *Summary) has(what string, err error) bool {
 	if err != nil && !slices.Contains([]string{"no_such_path", "no_store"}, reasonOf(err)) {
 		s.incomplete = true
-		s.note(what+" cannot be listed: ", err.Error())
+		s.note(problem.New(problem.ListingFailed, what, what+" cannot be listed: "+err.Error()))
 	}
 	return err == nil
 }
@@ -122,30 +134,34 @@ func (s *Summary) add(ctx context.Context, c *api.Client) error {
 		return err
 	}
 	s.Nodes, s.Pages = append(s.Nodes, n), append(s.Pages, c.URL())
-	s.note(n.Name+" is not ready: ", n.Status.Reasons...)
+	for _, reason := range n.Status.Reasons {
+		s.note(problem.New(problem.NodeNotReady, n.Name, n.Name+" is not ready: "+reason))
+	}
 	all, err := c.Machines(ctx)
 	if !s.has("the machines", err) || len(all.Machines) == 0 {
-		s.Machines = append(s.Machines, api.Machine{Name: n.Name, Warnings: n.Status.Warnings})
+		s.Machines = append(s.Machines, api.Machine{Name: n.Name, Warnings: n.Status.Warnings, Problems: n.Status.Problems})
 	}
 	s.Machines = append(s.Machines, all.Machines...)
 	for _, m := range all.Machines {
-		if n.OriginError == "" && slices.Contains(m.Parts, api.PartOrigin) { // cluster and fleet report the others
-			s.note("origin "+m.Name+": ", m.Error)
+		if m.Error != "" && n.OriginError == "" && slices.Contains(m.Parts, api.PartOrigin) { // cluster and fleet report the others
+			s.note(problem.New(problem.OriginSilent, m.Name, "origin "+m.Name+": "+m.Error))
 		}
 	}
-	s.note("", n.OriginError)
+	if n.OriginError != "" {
+		s.note(problem.New(problem.OriginSilent, "", n.OriginError))
+	}
 	if s.Channels == nil && (n.Has(api.PartOrigin) || n.Has(api.PartEncoder) || n.Origin != "") {
 		s.addOrigin(ctx, c, &n)
 	}
 	if n.Has(api.PartEdge) {
 		if cluster, err := c.Cluster(ctx); s.has("the edges", err) {
-			s.note("", cluster.Wrong()...)
+			s.note(cluster.Wrong()...)
 			s.members = cluster.Members
 		}
 		if v, err := c.Viewers(ctx, ""); s.has("the viewers", err) {
 			s.Viewers = &v.Viewers
 			if q := v.Quality; q.Stalling > 1 && 10*q.Stalling >= q.Reporting {
-				s.note("", fmt.Sprintf("%d of %d players stall (weir viewers)", q.Stalling, q.Reporting))
+				s.note(problem.Newf(problem.PlayersStall, "", "%d of %d players stall (weir viewers)", q.Stalling, q.Reporting))
 			}
 		}
 	}
@@ -156,21 +172,24 @@ func (s *Summary) addOrigin(ctx context.Context, c *api.Client, n *api.Node) {
 	if list, err := c.FindChannels(ctx, url.Values{"state": {api.WithProblems}}); s.has("the channels", err) {
 		s.Channels = &list.Counts
 		for _, channel := range list.Channels {
-			s.findings = append(s.findings, named(Channel, channel.Name, channel.Cause()))
+			key, cause := channel.Cause()
+			s.findings = append(s.findings, named(Channel, channel.Name, key, cause.Text))
 		}
 		for _, p := range list.Problems {
-			s.list(affected("channel", p)+": ", p.Text)
+			s.listGroup(Channel, affected(Channel, p)+": ", p)
 		}
 	}
 	if fleet, err := c.Fleet(ctx); s.has("the fleet", err) {
 		s.Fleet = fleet.Nodes
 		for _, node := range fleet.Nodes {
-			s.list("node "+node.Name+": ", node.Trouble)
+			if node.Trouble != "" {
+				s.list(Detail{Problem: problem.New(problem.FleetNodeUnreachable, node.Name, "node "+node.Name+": "+node.Trouble)})
+			}
 			if node.State == "dead" {
-				s.list("", "node "+node.Name+" is dead (weir fleet status)")
-				s.findings = append(s.findings, named(FleetNode, node.Name, "dead (weir fleet status)"))
+				s.list(Detail{Problem: problem.New(problem.FleetNodeDead, node.Name, "node "+node.Name+" is dead (weir fleet status)")})
+				s.findings = append(s.findings, named(FleetNode, node.Name, string(problem.FleetNodeDead), "dead (weir fleet status)"))
 			} else if node.Trouble != "" {
-				s.findings = append(s.findings, named(FleetNode, node.Name, node.Trouble))
+				s.findings = append(s.findings, named(FleetNode, node.Name, string(problem.FleetNodeUnreachable), node.Trouble))
 			}
 		}
 	}
@@ -181,21 +200,14 @@ func (s *Summary) addOrigin(ctx context.Context, c *api.Client, n *api.Node) {
 		s.Videos, s.Recordings = &videos, recordings
 	}
 	if jobs, err := c.Jobs(ctx); s.has("the jobs", err) {
-		var failed api.Problems
 		for _, j := range jobs {
 			if j.State == api.JobFailed {
-				failed.Add(j.Film, j.Error)
-				s.findings = append(s.findings, named(Video, j.Film, "failed: "+j.Error))
+				failed := problem.New(problem.VideoFailed, j.Film, "video "+j.Film+" has failed: "+j.Error)
+				s.list(Detail{Problem: failed})
+				s.findings = append(s.findings, named(Video, j.Film, failed.ID(), "failed: "+j.Error))
 			} else if !j.State.Ended() {
 				s.Jobs++
 			}
-		}
-		for _, p := range failed.List() {
-			verb := " have failed: "
-			if p.Count == 1 {
-				verb = " has failed: "
-			}
-			s.list(affected("video", p)+verb, p.Text)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"weir/internal/base/problem"
 	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
@@ -185,9 +186,10 @@ func (m *Mover) Status(ctx context.Context) (s api.StoreMove) {
 }
 
 // Warnings returns why the origin does not use the service's database.
-func (m *Mover) Warnings() []string {
+func (m *Mover) Warnings() problem.List {
 	if fault := m.fault.Load(); fault != nil {
-		return []string{"this origin cannot move into the service's database, and keeps trying: " + *fault}
+		return problem.List{problem.New(problem.StoreMoveFailing, "",
+			"this origin cannot move into the service's database, and keeps trying: "+*fault)}
 	}
 	return nil
 }

@@ -23,6 +23,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/directory"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
@@ -363,23 +364,23 @@ func (c *Catalog) countFilms() float64 {
 }
 
 // Warnings returns what operators should know about the guide and about recordings.
-func (c *Catalog) Warnings() (all []string) {
+func (c *Catalog) Warnings() (all problem.List) {
 	for _, s := range c.Guides() {
 		if s.Problem != "" {
-			all = append(all, s.Problem)
+			all = append(all, problem.New(problem.EPGSourceFailing, s.Source, s.Problem))
 		}
 	}
 	if w := c.warning.Load(); w != nil && *w != "" && all == nil {
-		all = append(all, *w)
+		all = append(all, problem.New(problem.EPGIDsUnknown, "", *w))
 	}
 	if w := c.epg.warning.Load(); w != nil {
-		all = append(all, *w)
+		all = append(all, problem.New(problem.EPGFailing, "", *w))
 	}
 	if w := c.recorder.warning.Load(); w != nil {
-		all = append(all, *w)
+		all = append(all, problem.New(problem.RecordingsFailed, "", *w))
 	}
 	if w := c.lost.Load(); w != nil && *w != "" {
-		all = append(all, *w)
+		all = append(all, problem.New(problem.ReplaysLost, "", *w))
 	}
 	return all
 }

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"weir/internal/base/problem"
 	"weir/internal/media"
 	"weir/internal/storage/records"
 )
@@ -164,7 +165,7 @@ func (v *vendor) failing() int {
 	return len(v.faults) + len(v.doubts)
 }
 
-func (v *vendor) warnings() (all []string) {
+func (v *vendor) warnings() (all problem.List) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for t, f := range v.faults {
@@ -172,14 +173,15 @@ func (v *vendor) warnings() (all []string) {
 		if len(v.sets[t]) == 0 {
 			effect = "has no key from the vendor yet"
 		}
-		all = append(all, fmt.Sprintf("%s %s, because the key server (drm.key_server) fails: %v", describe(t.title), effect, f.err))
+		all = append(all, problem.Newf(problem.KeyServerFailing, t.title,
+			"%s %s, because the key server (drm.key_server) fails: %v", describe(t.title), effect, f.err))
 	}
 	for t, f := range v.doubts {
-		all = append(all, fmt.Sprintf("%s has a doubtful key from drm.key_server: %v", describe(t.title), f.err))
+		all = append(all, problem.Newf(problem.KeyDoubtful, t.title, "%s has a doubtful key from drm.key_server: %v", describe(t.title), f.err))
 	}
-	slices.Sort(all)
+	slices.SortFunc(all, problem.Compare)
 	if len(all) > maxWarnings {
-		all = append(all[:maxWarnings], fmt.Sprintf("the key server fails for %d more titles", len(all)-maxWarnings))
+		all = append(all[:maxWarnings], problem.Newf(problem.MoreKeysFailing, "", "the key server fails for %d more titles", len(all)-maxWarnings))
 	}
 	return all
 }

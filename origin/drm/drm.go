@@ -9,7 +9,6 @@ package drm
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -21,6 +20,7 @@ import (
 
 	"weir/internal/base/backoff"
 	"weir/internal/base/faultlog"
+	"weir/internal/base/problem"
 	"weir/internal/media"
 	"weir/internal/protocol/contentkey"
 	"weir/internal/storage/records"
@@ -307,20 +307,22 @@ func (k *Keys) ownKey(s *secret, t stream, tracks contentkey.Tracks, start, rota
 }
 
 // Warnings returns what operators have to settle.
-func (k *Keys) Warnings() (all []string) {
+func (k *Keys) Warnings() (all problem.List) {
 	if fault := k.fault.Load(); fault != nil {
 		effect := "encrypted channels and videos are not served: "
 		if _, s := k.current(); s != nil {
 			effect = "encrypted channels and videos play only until this origin restarts: "
 		}
-		all = append(all, effect+(*fault).Error())
+		all = append(all, problem.New(problem.ContentKeysFailing, "", effect+(*fault).Error()))
 	}
 	p, s := k.current()
 	if f := &k.o.Settings().Secret; s != nil && s.id == f.Replaces {
-		all = append(all, fmt.Sprintf("the secret that drm.replaces_secret names is still in use: delete %s, or put a new secret into it", f.Name))
+		all = append(all, problem.Newf(problem.DRMSecretNotReplaced, "",
+			"the secret that drm.replaces_secret names is still in use: delete %s, or put a new secret into it", f.Name))
 	}
 	if p != nil && !p.last().sameSettings(eraOf(k.o.Settings())) {
-		all = append(all, "drm.rotate, drm.keys or drm.key_server of this origin is not in force: another origin has other values, or the key server has not sent the first keys")
+		all = append(all, problem.New(problem.DRMSettingsNotApplied, "",
+			"drm.rotate, drm.keys or drm.key_server of this origin is not in force: another origin has other values, or the key server has not sent the first keys"))
 	}
 	return append(all, k.vendor.warnings()...)
 }

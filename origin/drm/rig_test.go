@@ -155,7 +155,7 @@ func (m *machine) refuses(title string) {
 // warns fails unless the warnings have all these words; none: there is no warning.
 func (m *machine) warns(words ...string) {
 	m.Helper()
-	all := strings.Join(m.Warnings(), "\n")
+	all := strings.Join(m.Warnings().Texts(), "\n")
 	for _, w := range words {
 		if !strings.Contains(all, w) {
 			m.Errorf("no %q in the warnings: %s", w, all)

@@ -122,7 +122,7 @@ func TestTheReasonOfARefusalIsReported(t *testing.T) {
 				io.WriteString(w, body)
 			})))
 			m := s.start(s.withVendor, func(c *Settings) { c.Server.URL.RawQuery = "v=2&token=a%2Fb%2Bcd" })
-			if got := strings.Join(m.Warnings(), "\n") + "\n"; !strings.Contains(got, want) {
+			if got := strings.Join(m.Warnings().Texts(), "\n") + "\n"; !strings.Contains(got, want) {
 				s.Errorf("%.400s, want %s", got, want)
 			}
 		})
@@ -268,7 +268,7 @@ func TestTheQueryOfTheServerIsSentAndNeverShown(t *testing.T) {
 			c.Server.dial = func(context.Context, string, string) (net.Conn, error) { return nil, io.EOF }
 		})
 		time.Sleep(time.Minute)
-		if all := s.logged() + strings.Join(m.Warnings(), ""); strings.Contains(all, "4f1c%") {
+		if all := s.logged() + strings.Join(m.Warnings().Texts(), ""); strings.Contains(all, "4f1c%") {
 			s.Error(all)
 		}
 	})

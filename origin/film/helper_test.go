@@ -265,7 +265,7 @@ func (s *site) plays(path string, folder fstest.MapFS) {
 // warns checks that there is a warning with these words, or none at all for "".
 func (s *site) warns(words string) {
 	s.t.Helper()
-	if all := strings.Join(s.Warnings(), "\n"); !strings.Contains(all, words) || words == "" && all != "" {
+	if all := strings.Join(s.Warnings().Texts(), "\n"); !strings.Contains(all, words) || words == "" && all != "" {
 		s.t.Errorf("warnings %q, want %q", all, words)
 	}
 }

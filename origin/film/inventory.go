@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/storage/records"
 )
 
@@ -33,8 +34,8 @@ type inventory struct {
 	looked     atomic.Pointer[time.Time]
 	faults     faultlog.Log
 
-	mu       sync.Mutex        // guards what follows
-	problems map[string]string // warnings by their subject
+	mu       sync.Mutex // guards what follows
+	problems map[problem.Code]problem.Problem
 	damaged  map[string]string // versions by the name of their video
 }
 
@@ -90,15 +91,15 @@ func (l *inventory) addToIndex(ctx context.Context, all ...*record) error {
 }
 
 // report logs a failure and keeps it as a warning; nil ends the warning.
-func (l *inventory) report(subject, failure string, err error) {
+func (l *inventory) report(code problem.Code, failure string, err error) {
 	if err != nil {
-		l.faults.Of("report", subject).Warn(l.opts.Log, failure, "error", err)
+		l.faults.Of("report", string(code)).Warn(l.opts.Log, failure, "error", err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delete(l.problems, subject)
+	delete(l.problems, code)
 	if err != nil {
-		l.problems[subject] = failure + ": " + err.Error()
+		l.problems[code] = problem.New(code, "", failure).Because(err)
 	}
 }
 

@@ -36,6 +36,7 @@ import (
 	"weir/internal/base/abridge"
 	"weir/internal/base/backoff"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/storage/blob"
 	"weir/internal/storage/records"
 	"weir/origin/encrypt"
@@ -101,7 +102,7 @@ func New(o Options) (*Library, error) {
 		o.Assets = func() []string { return nil }
 	}
 	l := &inventory{opts: o, run: strings.ToLower(rand.Text()), losers: map[string]func(){},
-		look: make(chan struct{}, 1), copy: make(chan struct{}, 1), move: make(chan struct{}, 1), problems: map[string]string{}, damaged: map[string]string{},
+		look: make(chan struct{}, 1), copy: make(chan struct{}, 1), move: make(chan struct{}, 1), problems: map[problem.Code]problem.Problem{}, damaged: map[string]string{},
 		listing: listing{wanted: map[string]*record{}, shown: map[string]*record{}, pending: map[string]task{}, substitutes: map[versionID]*record{}, failures: map[versionID]failure{}}}
 	if o.Records == nil {
 		db, err := records.Open(records.Options{Log: o.Log})
@@ -135,22 +136,22 @@ func (l *Library) Run(ctx context.Context) error {
 	defer tasks.Wait()
 	for _, feed := range []*records.Feed{l.feed, l.conflicts} {
 		tasks.Go(func() {
-			feed.Run(ctx, func(err error) { l.report("records", "the records of videos cannot be read", err) })
+			feed.Run(ctx, func(err error) { l.report(problem.VideoRecordsUnreadable, "the records of videos cannot be read", err) })
 		})
 	}
 	tasks.Go(func() {
-		l.repeat(ctx, l.copy, "copy", "videos cannot be copied into this origin's store, retrying", l.copier.copyLacking)
+		l.repeat(ctx, l.copy, problem.VideosNotCopied, "videos cannot be copied into this origin's store, retrying", l.copier.copyLacking)
 	})
 	if l.former != nil {
 		tasks.Go(func() {
-			l.repeat(ctx, l.move, "move", "videos cannot be moved into the bucket from store.dir", l.copier.moveFormer)
+			l.repeat(ctx, l.move, problem.VideosNotMoved, "videos cannot be moved into the bucket from store.dir", l.copier.moveFormer)
 		})
 	}
 	tasks.Go(func() {
-		l.every(ctx, sweepEvery, "erase", "old versions of videos cannot be erased", l.sweeper.sweep)
+		l.every(ctx, sweepEvery, problem.VideosNotErased, "old versions of videos cannot be erased", l.sweeper.sweep)
 	})
 	tasks.Go(func() {
-		l.every(ctx, renewEvery, "claim", "other origins cannot be informed which versions of videos are in use", l.main.claims.renew)
+		l.every(ctx, renewEvery, problem.VideosNotClaimed, "other origins cannot be informed which versions of videos are in use", l.main.claims.renew)
 	})
 	var changes uint64
 	for pause, checked := time.Duration(0), !l.opts.Exclusive; ; pause = backoff.Next(pause, lookEvery, maxLookEvery) {
@@ -173,11 +174,11 @@ func (l *Library) Run(ctx context.Context) error {
 }
 
 // every calls task at an interval, and warns while it fails.
-func (l *Library) every(ctx context.Context, interval time.Duration, subject, failure string, task func(context.Context) error) {
+func (l *Library) every(ctx context.Context, interval time.Duration, code problem.Code, failure string, task func(context.Context) error) {
 	for backoff.Sleep(ctx, interval) {
 		err := task(ctx)
 		if ctx.Err() == nil {
-			l.report(subject, failure, err)
+			l.report(code, failure, err)
 		}
 	}
 }
@@ -258,7 +259,7 @@ func storeError(step string, err error) error {
 }
 
 // Warnings returns what operators have to know or settle.
-func (l *Library) Warnings() []string {
+func (l *Library) Warnings() problem.List {
 	if l.main == nil {
 		return nil
 	}
@@ -267,19 +268,21 @@ func (l *Library) Warnings() []string {
 		shown, _ := l.listing.get(name)
 		return !shown.names(versionID{name, version})
 	})
-	all, damaged := slices.Sorted(maps.Values(l.problems)), slices.Collect(maps.Keys(l.damaged))
+	all, damaged := slices.SortedFunc(maps.Values(l.problems), problem.Compare), slices.Collect(maps.Keys(l.damaged))
 	l.mu.Unlock()
 	if len(damaged) > 0 {
-		all = append(all, "stored files are damaged or missing in the videos "+some(damaged)+": add each again to repair it")
+		all = append(all, problem.New(problem.VideosDamaged, "",
+			"stored files are damaged or missing in the videos "+some(damaged)+": add each again to repair it"))
 	}
 	for _, d := range l.depots() {
 		s := d.index.state()
 		if s.err != nil {
-			all = append(all, "the list of videos cannot be read: "+s.err.Error())
+			all = append(all, problem.New(problem.VideoListUnreadable, "", "the list of videos cannot be read: "+s.err.Error()))
 		}
 		if len(s.damaged) > 0 {
-			all = append(all, "a part of the list of videos is damaged, so videos may be missing and nothing is erased: restore "+some(s.damaged)+
-				" from a backup, or delete it and add the missing videos again")
+			all = append(all, problem.New(problem.VideoListDamaged, "",
+				"a part of the list of videos is damaged, so videos may be missing and nothing is erased: restore "+some(s.damaged)+
+					" from a backup, or delete it and add the missing videos again"))
 		}
 	}
 	return all
@@ -293,13 +296,13 @@ func some(names []string) string {
 }
 
 // repeat calls a task at each signal, and after a pause while it fails.
-func (l *Library) repeat(ctx context.Context, wake chan struct{}, subject, failure string, task func(context.Context) error) {
+func (l *Library) repeat(ctx context.Context, wake chan struct{}, code problem.Code, failure string, task func(context.Context) error) {
 	for pause := time.Duration(0); ctx.Err() == nil; {
 		err := task(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		l.report(subject, failure, err)
+		l.report(code, failure, err)
 		if err != nil {
 			pause = backoff.Next(pause, copyAgainAfter, maxCopyPause)
 			backoff.Sleep(ctx, copyAgainAfter) // failing viewers signal at each request

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	model "weir/internal/media"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
@@ -131,19 +132,20 @@ func (a *Assets) Unavailable(name string) error {
 }
 
 // Warnings tells operators of the assets that do not play.
-func (a *Assets) Warnings() []string {
+func (a *Assets) Warnings() problem.List {
 	unlock := a.lock()
 	names := slices.Sorted(maps.Keys(a.holdings))
 	unlock()
-	var lost []string
+	var lost problem.List
 	for _, name := range names {
 		if err := a.Unavailable(name); err != nil {
-			lost = append(lost, fmt.Sprintf("asset %s does not play: %v: start that origin, restore its backup, or remove the asset", name, err))
+			lost = append(lost, problem.Newf(problem.AssetUnavailable, name,
+				"asset %s does not play: %v: start that origin, restore its backup, or remove the asset", name, err))
 		}
 	}
 	const most = 3
 	if len(lost) > most {
-		return append(lost[:most], fmt.Sprintf("%d more assets do not play", len(lost)-most))
+		return append(lost[:most], problem.Newf(problem.MoreAssetsUnavailable, "", "%d more assets do not play", len(lost)-most))
 	}
 	return lost
 }

@@ -287,7 +287,7 @@ func (w *world) has(want string) {
 
 func (n *node) warns(want string) {
 	n.w.Helper()
-	if got := strings.Join(n.Warnings(), "\n"); !strings.Contains(got, want) || want == "" && got != "" {
+	if got := strings.Join(n.Warnings().Texts(), "\n"); !strings.Contains(got, want) || want == "" && got != "" {
 		n.w.Errorf("%s warns %q, want %q", n.name, got, want)
 	}
 }

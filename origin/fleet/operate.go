@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 )
@@ -18,7 +19,7 @@ import (
 // Status returns the nodes, and the channels that have a problem. It checks that this node reaches the others.
 func (f *Fleet) Status(ctx context.Context) api.Fleet {
 	v := f.view.Load()
-	out := api.Fleet{Node: f.o.Name, Nodes: []api.FleetNode{}, Problems: v.problems()}
+	out := api.Fleet{Node: f.o.Name, Nodes: []api.FleetNode{}, Problems: v.problems().Texts()}
 	if f.o.ReturnAfter > 0 {
 		out.Moves = describe(v.movesHome())
 	}
@@ -54,18 +55,19 @@ func (v *view) usage(place string) (channels int, load float64) {
 	return v.plan.usage[place].hosted, v.plan.loadOf(place)
 }
 
-func (v *view) problems() (all []string) {
+func (v *view) problems() (all problem.List) {
 	if v.pulse.takenBy != "" {
-		all = append(all, "this node runs no channels: the one on "+v.pulse.takenBy+" has its name (fleet.name)")
+		all = append(all, problem.New(problem.FleetNameTaken, "",
+			"this node runs no channels: the one on "+v.pulse.takenBy+" has its name (fleet.name)"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.plan.problems)) {
-		all = append(all, "channel "+name+": "+v.plan.problems[name])
+		all = append(all, problem.New(problem.ChannelMisplaced, name, "channel "+name+": "+v.plan.problems[name]))
 	}
 	return all
 }
 
 // lonePair returns a warning if a node is the only one of its pair, and channels rely on that pair.
-func (v *view) lonePair(node string) []string {
+func (v *view) lonePair(node string) problem.List {
 	pair := v.nodes[node].value.Pair
 	if pair == "" {
 		return nil
@@ -77,7 +79,8 @@ func (v *view) lonePair(node string) []string {
 	}
 	for channel, w := range v.plan.wants.All() {
 		if w.Pair && v.placed.Get(channel).value.Origin == pair {
-			return []string{"this is the only origin of its pair, so channels with pair: true have no backup: add another, as by weir invite origin"}
+			return problem.List{problem.New(problem.FleetPairIncomplete, "",
+				"this is the only origin of its pair, so channels with pair: true have no backup: add another, as by weir invite origin")}
 		}
 	}
 	return nil
@@ -87,11 +90,12 @@ func (v *view) lonePair(node string) []string {
 const maxWarnings = 5
 
 // Warnings returns what operators have to fix.
-func (f *Fleet) Warnings() []string {
+func (f *Fleet) Warnings() problem.List {
 	v := f.view.Load()
 	all := append(v.lonePair(f.o.Name), v.problems()...)
 	if len(all) > maxWarnings {
-		return append(all[:maxWarnings], fmt.Sprintf("%d more channels are not placed as they should be (weir fleet status)", len(all)-maxWarnings))
+		return append(all[:maxWarnings], problem.Newf(problem.MoreChannelsMisplaced, "",
+			"%d more channels are not placed as they should be (weir fleet status)", len(all)-maxWarnings))
 	}
 	return all
 }

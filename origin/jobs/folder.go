@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"weir/internal/base/backoff"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/origin/jobs/internal/tree"
 )
@@ -128,10 +129,11 @@ func (q *Queue) Folders() api.Folders {
 }
 
 // Warnings returns why a folder cannot be watched, if it cannot.
-func (q *Queue) Warnings() (all []string) {
+func (q *Queue) Warnings() (all problem.List) {
 	for _, r := range q.reports() {
 		if r.Error != "" {
-			all = append(all, "the folder of vod."+r.Folder.Folder+" cannot be watched: "+r.Error)
+			all = append(all, problem.New(problem.FolderUnwatched, r.Folder.Folder,
+				"the folder of vod."+r.Folder.Folder+" cannot be watched: "+r.Error))
 		}
 	}
 	return all

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weir/internal/base/faultlog"
+	"weir/internal/base/problem"
 	"weir/internal/transport/tunnel"
 )
 
@@ -176,7 +177,7 @@ func (d *dialer) attempt(e *entry) (net.Conn, error) {
 	}
 	d.mu.Unlock()
 	for _, w := range d.warnings() {
-		d.faults.Of("peer", w).Warn(d.log, "the other origin cannot be reached", "error", w)
+		d.faults.Of("peer", w.ID()).Warn(d.log, "the other origin cannot be reached", "error", w.Text)
 	}
 	return conn, err
 }
@@ -262,22 +263,25 @@ func (d *dialer) handshake(ctx context.Context, socket net.Conn) (net.Conn, ed25
 }
 
 // warnings returns the mistakes in the config that the last attempts show.
-func (d *dialer) warnings() (all []string) {
+func (d *dialer) warnings() (all problem.List) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !slices.ContainsFunc(d.entries, func(e *entry) bool { return e.err != errSelf }) {
-		return []string{"peer.origins names only this origin: add the other one"}
+		return problem.List{problem.New(problem.PeerNotNamed, "", "peer.origins names only this origin: add the other one")}
 	}
 	if e := d.entries; len(e) == 2 && e[0].public != nil && e[1].public != nil && !e[0].public.Equal(e[1].public) && e[0].tried.Sub(e[1].tried).Abs() < dialTimeout {
-		return []string{fmt.Sprintf("peer.origins names two other origins, %s and %s, and a pair is two: name the other origin, or it and this one", e[0].address, e[1].address)}
+		return problem.List{problem.Newf(problem.PeersTooMany, "",
+			"peer.origins names two other origins, %s and %s, and a pair is two: name the other origin, or it and this one", e[0].address, e[1].address)}
 	}
 	for _, e := range d.entries {
 		switch {
 		case d.peer != nil: // the other entry is meant to be this origin, which need not reach itself
 		case errors.Is(e.err, errWrongKey):
-			all = append(all, fmt.Sprintf("the origin at %s has another key: give both origins the same peer.key_file", e.address))
+			all = append(all, problem.Newf(problem.PeerKeyDiffers, e.address,
+				"the origin at %s has another key: give both origins the same peer.key_file", e.address))
 		case errors.Is(e.err, errNoOrigin):
-			all = append(all, fmt.Sprintf("what responds at %s is no peer of an origin: peer.origins needs the port of the other origin's peer.listen", e.address))
+			all = append(all, problem.Newf(problem.PeerAddressWrong, e.address,
+				"what responds at %s is no peer of an origin: peer.origins needs the port of the other origin's peer.listen", e.address))
 		}
 	}
 	return all

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"weir/internal/base/faultlog"
+	"weir/internal/base/problem"
 	"weir/internal/transport/tunnel"
 )
 
@@ -154,11 +154,12 @@ func (g *gate) closeUnproved() {
 	}
 }
 
-func (g *gate) warnings() []string {
+func (g *gate) warnings() problem.List {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.refused == "" || time.Since(g.refusedAt) > warnFor {
 		return nil
 	}
-	return []string{fmt.Sprintf("an origin at %s connects with another key: give both origins the same peer.key_file", g.refused)}
+	return problem.List{problem.Newf(problem.PeerRefused, "",
+		"an origin at %s connects with another key: give both origins the same peer.key_file", g.refused)}
 }

@@ -152,7 +152,7 @@ func (e *end) fails(t *testing.T, want error) {
 
 func (e *end) warns(t *testing.T, want string) {
 	t.Helper()
-	until(t, e.name+" warns: "+want, func() bool { return strings.Contains(strings.Join(e.Warnings(), "\n"), want) })
+	until(t, e.name+" warns: "+want, func() bool { return strings.Contains(strings.Join(e.Warnings().Texts(), "\n"), want) })
 }
 
 func (e *end) isQuiet(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/base/problem"
 	"weir/internal/transport/dns"
 	"weir/internal/transport/tunnel"
 	"weir/internal/transport/web"
@@ -113,7 +114,7 @@ func (l *Link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 }
 
 // Warnings returns what is wrong with the keys or the addresses. A peer that is merely away is not among them.
-func (l *Link) Warnings() []string { return slices.Concat(l.dialer.warnings(), l.gate.warnings()) }
+func (l *Link) Warnings() problem.List { return slices.Concat(l.dialer.warnings(), l.gate.warnings()) }
 
 // Failure returns why the last connection to the other origin could not be made; nil: it was.
 func (l *Link) Failure() error { return l.dialer.lastFailure() }

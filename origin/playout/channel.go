@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/media"
 )
 
@@ -28,7 +29,7 @@ type channel struct {
 	config   atomic.Pointer[Channel]
 	history  atomic.Pointer[history]   // nil: nothing has been on the air
 	remade   atomic.Pointer[time.Time] // as [succession.Made]
-	warnings atomic.Pointer[[]string]
+	warnings atomic.Pointer[problem.List]
 	highest  atomic.Int64 // of the segments that the clock has made due
 	floor    atomic.Int64 // live playlists list no segment before it
 	tried    atomic.Bool  // the schedule has been worked out
@@ -53,7 +54,7 @@ func newChannel(shared *common, name string, cfg Channel) *channel {
 	c.versions.starts = map[string]*version{}
 	c.configure(&cfg)
 	c.remade.Store(new(time.Time))
-	c.warnings.Store(new([]string))
+	c.warnings.Store(new(problem.List))
 	c.programmes.Store(new(string))
 	return c
 }

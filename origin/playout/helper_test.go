@@ -369,7 +369,7 @@ func (s *site) newest(rendition string) string {
 func (s *site) warns(want string) {
 	s.t.Helper()
 	status, _ := s.Status("tv")
-	if all := strings.Join(status.Warnings, "\n"); !strings.Contains(all, want) || want == "" && all != "" {
+	if all := strings.Join(status.Warnings.Texts(), "\n"); !strings.Contains(all, want) || want == "" && all != "" {
 		s.t.Fatalf("warnings: %q, want %q", all, want)
 	}
 }

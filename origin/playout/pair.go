@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/transport/web"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/response"
@@ -199,7 +200,7 @@ func (s Shared) Lacks() (lacks bool, err error) {
 
 // Warnings returns, and logs once, how the configs have differed for a minute. It counts only time in which it is
 // called often, which is while the other origin responds.
-func (s Shared) Warnings() (all []string) {
+func (s Shared) Warnings() (all problem.List) {
 	found, now, m := s.compare(), time.Now(), &s.p.mismatches
 	var news []string
 	m.mu.Lock()
@@ -213,7 +214,9 @@ func (s Shared) Warnings() (all []string) {
 			if is.warned != found[name] {
 				news = append(news, name)
 			}
-			is.warned, all = found[name], append(all, "scheduled channel "+name+" has another config on the other origin, and each origin airs its own: "+found[name])
+			is.warned = found[name]
+			all = append(all, problem.New(problem.PeerScheduleDiffers, name,
+				"scheduled channel "+name+" has another config on the other origin, and each origin airs its own: "+found[name]))
 		}
 		next[name] = is
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/internal/base/faultlog"
+	"weir/internal/base/problem"
 )
 
 const (
@@ -53,9 +54,9 @@ type survey struct {
 	config  *Channel
 	found   map[string]Programme
 	series  map[string][]string
-	plan    *plan    // nil: nothing can be aired
-	skipped []string // why, for each programme that is left out
-	settled bool     // no programme is to be tried again
+	plan    *plan        // nil: nothing can be aired
+	skipped problem.List // why, for each programme that is left out
+	settled bool         // no programme is to be tried again
 }
 
 func newPlanner(c *channel) *planner {
@@ -161,13 +162,15 @@ func (c *planner) survey(ctx context.Context) error {
 	var fit []*outline
 	for began, i := time.Now(), 0; i < len(names); i++ {
 		if why := unavailable[names[i]]; why != nil {
-			next.skipped = append(next.skipped, fmt.Sprintf("%s is left out: %v", names[i], why))
+			next.skipped = append(next.skipped, problem.Newf(problem.ProgrammeSkipped, names[i],
+				"%s is left out: %v", names[i], why))
 			next.settled = false
 			continue
 		}
 		p, ok := found[names[i]]
 		if !ok {
-			next.skipped = append(next.skipped, fmt.Sprintf("%s is left out: there is no video, series or asset of that name (weir vod list)", names[i]))
+			next.skipped = append(next.skipped, problem.Newf(problem.ProgrammeSkipped, names[i],
+				"%s is left out: there is no video, series or asset of that name (weir vod list)", names[i]))
 			continue
 		}
 		if time.Since(began) > readTimeout {
@@ -184,7 +187,8 @@ func (c *planner) survey(ctx context.Context) error {
 		default:
 			next.settled = false
 		}
-		next.skipped = append(next.skipped, fmt.Sprintf("%s is left out: %v", p.Name, f.err))
+		next.skipped = append(next.skipped, problem.Newf(problem.ProgrammeSkipped, p.Name,
+			"%s is left out: %v", p.Name, f.err))
 	}
 	s := c.scheduleOf(&next, fit)
 	if was := c.surveyed.plan; was != nil && was.equal(&s) {
@@ -373,7 +377,8 @@ func (c *planner) scheduleOf(into *survey, fit []*outline) schedule {
 			s.Keys[o.Name], s.Joins = o.key(), s.Joins && o.hasSetups()
 			continue
 		}
-		into.skipped = append(into.skipped, fmt.Sprintf("%s is left out: it has %v, but %s has %v, and players cannot change between them: store both in one way",
+		into.skipped = append(into.skipped, problem.Newf(problem.ProgrammeSkipped, o.Name,
+			"%s is left out: it has %v, but %s has %v, and players cannot change between them: store both in one way",
 			o.Name, o.Format, model.Name, model.Format))
 	}
 	missing := func(name string) bool { return s.Keys[name] == "" }
@@ -556,7 +561,7 @@ func (c *planner) report(blocked error) {
 	skipped := c.surveyed.skipped
 	all := slices.Clone(skipped[:min(len(skipped), most)])
 	if len(skipped) > most {
-		all = append(all, fmt.Sprintf("%d more programmes are left out", len(skipped)-most))
+		all = append(all, problem.Newf(problem.MoreProgrammesSkipped, "", "%d more programmes are left out", len(skipped)-most))
 	}
 	var on bool
 	if h := c.history.Load(); h != nil {
@@ -566,17 +571,18 @@ func (c *planner) report(blocked error) {
 		}
 	}
 	if !on && c.tried.Load() {
-		all = append(all, "it is off the air")
+		all = append(all, problem.New(problem.ScheduleOffAir, "", "it is off the air"))
 	}
 	if blocked != nil && !errors.Is(blocked, context.Canceled) {
-		all = append(all, "its schedule waits: "+blocked.Error())
+		all = append(all, problem.New(problem.ScheduleBlocked, "", "its schedule waits: "+blocked.Error()))
 	}
 	if c.unsaved != nil {
-		all = append(all, "its journal cannot be written (store.dir), so a restart may disturb its viewers: "+c.unsaved.Error())
+		all = append(all, problem.New(problem.ScheduleUnsaved, "",
+			"its journal cannot be written (store.dir), so a restart may disturb its viewers: "+c.unsaved.Error()))
 	}
 	for _, warning := range all {
-		if !slices.Contains(*c.warnings.Load(), warning) {
-			c.faults.Of("schedule", c.name+warning[:min(len(warning), 20)]).Warn(c.opts.Log, "a scheduled channel does not air all that it should", "channel", c.name, "error", warning)
+		if !c.warnings.Load().Contains(warning) {
+			c.faults.Of("schedule", c.name+" "+warning.ID()).Warn(c.opts.Log, "a scheduled channel does not air all that it should", "channel", c.name, "error", warning.Text)
 		}
 	}
 	c.warnings.Store(&all)

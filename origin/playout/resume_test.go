@@ -402,7 +402,7 @@ func TestConfigsThatDifferForAMinuteAreNamed(t *testing.T) {
 			var got string
 			for range length / time.Second {
 				time.Sleep(time.Second)
-				got = strings.Join(two.Shared().Warnings(), "\n")
+				got = strings.Join(two.Shared().Warnings().Texts(), "\n")
 				if want == "" && got != "" {
 					break
 				}

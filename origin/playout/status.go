@@ -3,6 +3,8 @@ package playout
 import (
 	"slices"
 	"time"
+
+	"weir/internal/base/problem"
 )
 
 // An Airing is one showing of a programme.
@@ -21,7 +23,7 @@ type Status struct {
 	Window         time.Duration // how much a live playlist lists
 	First, Last    uint64        // the numbers of the listed segments
 	Renditions     []Rendition   // none: it is off the air
-	Warnings       []string
+	Warnings       problem.List
 }
 
 // A Rendition is a playlist of a channel. Audio and subtitles have only a name.

@@ -18,6 +18,7 @@ import (
 
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/media"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/blob"
@@ -355,12 +356,12 @@ func (s *settings) hasOffer() bool {
 }
 
 // Warnings returns what operators have to settle.
-func (p *Policy) Warnings() (all []string) {
+func (p *Policy) Warnings() (all problem.List) {
 	if p.current.Load().unknown {
-		all = append(all, errWithheld.Error())
+		all = append(all, problem.New(problem.EncryptionSettingsUnknown, "", errWithheld.Error()))
 	}
 	if fault := p.witness.fault.Load(); fault != nil {
-		all = append(all, *fault)
+		all = append(all, problem.New(problem.EncryptionSettingsUnsaved, "", *fault))
 	}
 	return all
 }

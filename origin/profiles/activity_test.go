@@ -160,7 +160,7 @@ func TestADamagedFileOfActivityIsAWarningAndHarmsNoProfile(t *testing.T) {
 	s := New(o)
 	_, err := s.call(profile.Call{Op: profile.Store, Notes: []profile.Note{{Owner: "ann"}}})
 	s.send(watched("ann", "sintel", 1))
-	if all := s.Warnings(); err == nil || len(all) != 1 || !strings.Contains(all[0], "playbacks") || !strings.Contains(all[0], name) {
+	if all := s.Warnings().Texts(); err == nil || len(all) != 1 || !strings.Contains(all[0], "playbacks") || !strings.Contains(all[0], name) {
 		t.Error(err, all)
 	}
 }

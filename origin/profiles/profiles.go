@@ -21,6 +21,7 @@ import (
 
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"
@@ -148,12 +149,13 @@ func (s *Server) noteOfActivity(ctx context.Context, err error) {
 }
 
 // Warnings returns why profiles or activity have failed within the last minute.
-func (s *Server) Warnings() (all []string) {
+func (s *Server) Warnings() (all problem.List) {
 	if f := s.failure.Load(); f != nil && time.Since(f.at) < warnFor {
-		all = append(all, "viewers' profiles cannot be read or stored: "+f.err.Error())
+		all = append(all, problem.New(problem.ProfilesFailing, "", "viewers' profiles cannot be read or stored: "+f.err.Error()))
 	}
 	if f := s.activityFailure.Load(); f != nil && time.Since(f.at) < warnFor {
-		all = append(all, "subscribers' playbacks and refusals cannot be stored (activity.keep): "+f.err.Error())
+		all = append(all, problem.New(problem.ActivityUnsaved, "",
+			"subscribers' playbacks and refusals cannot be stored (activity.keep): "+f.err.Error()))
 	}
 	return all
 }

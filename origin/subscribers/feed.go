@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weir/internal/base/backoff"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
@@ -286,9 +287,10 @@ func (f *Feed) await(ctx context.Context, event <-chan struct{}, deadline time.T
 	return false
 }
 
-func (f *Feed) warnings() []string {
+func (f *Feed) warnings() problem.List {
 	if time.Since(time.Unix(f.wrongSecret.Load(), 0)) > warnFor {
 		return nil
 	}
-	return []string{"an edge has another subscribers.secret_file than this origin, and receives no changes of subscribers: give both the same secret"}
+	return problem.List{problem.New(problem.SubscribersSecretDiffers, "",
+		"an edge has another subscribers.secret_file than this origin, and receives no changes of subscribers: give both the same secret")}
 }

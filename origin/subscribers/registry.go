@@ -22,6 +22,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/base/faultlog"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"
@@ -317,34 +318,39 @@ func (r *Registry) snapshot() (frames []byte, digest uint64) {
 }
 
 // Warnings returns what operators have to fix.
-func (r *Registry) Warnings() (all []string) {
+func (r *Registry) Warnings() (all problem.List) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.o.Secret == "" {
 		if len(r.byKey) > 0 {
-			all = append(all, fmt.Sprintf("the store has %d subscribers, and edges cannot fetch them: set subscribers.secret_file", len(r.byKey)))
+			all = append(all, problem.Newf(problem.SubscribersSecretMissing, "",
+				"the store has %d subscribers, and edges cannot fetch them: set subscribers.secret_file", len(r.byKey)))
 		}
 		return all
 	}
 	if n := len(r.byKey) - r.bySecret[r.keys.HashID()]; n > 0 {
-		all = append(all, fmt.Sprintf("the passwords and links of %d subscribers were made with another secret, and do not work with this one: "+
-			"put the former secret back into subscribers.secret_file (keys/subscribers.secret of weir serve), or give them new passwords", n))
+		all = append(all, problem.Newf(problem.SubscribersSecretChanged, "",
+			"the passwords and links of %d subscribers were made with another secret, and do not work with this one: "+
+				"put the former secret back into subscribers.secret_file (keys/subscribers.secret of weir serve), or give them new passwords", n))
 	}
 	for _, name := range r.packageNames() {
 		if p := r.packages[name]; r.o.NoCatalog && len(p.Groups)+len(p.Series) > 0 {
-			all = append(all, fmt.Sprintf("the package %s has groups or series, and edges cannot learn which titles those are: set catalog.serve", name))
+			all = append(all, problem.Newf(problem.PackagesNeedCatalog, "",
+				"the package %s has groups or series, and edges cannot learn which titles those are: set catalog.serve", name))
 			break
 		}
 	}
 	if n := len(r.unreadable); n > 0 { // anybody may read a warning, so it names no customer
-		all = append(all, fmt.Sprintf("%d subscribers or packages cannot be read: add them again. The log has their names", n))
+		all = append(all, problem.Newf(problem.SubscribersUnreadable, "",
+			"%d subscribers or packages cannot be read: add them again. The log has their names", n))
 	}
 	if r.kept > 0 {
-		all = append(all, fmt.Sprintf("edges had changes of subscribers or packages that the store lacks (%d), as after a restore or while the other origin "+
-			"is away. They stay in force: weir store kept lists them, and takes them back", r.kept))
+		all = append(all, problem.Newf(problem.SubscribersKept, "",
+			"edges had changes of subscribers or packages that the store lacks (%d), as after a restore or while the other origin "+
+				"is away. They stay in force: weir store kept lists them, and takes them back", r.kept))
 	}
 	if text := r.passTrouble.Load(); text != nil {
-		all = append(all, *text)
+		all = append(all, problem.New(problem.PassesStale, "", *text))
 	}
 	return slices.Concat(all, r.imports.warnings(), r.feed.warnings())
 }

@@ -234,7 +234,7 @@ func TestARecordThatCannotBeReadKeepsNoOtherFromEdges(t *testing.T) {
 	check(t, r.ready(t.Context()))
 	var e edge
 	check(t, e.fetch(r))
-	warnings := strings.Join(r.Warnings(), "\n") // /-/ready shows them without a token, so they name nobody
+	warnings := strings.Join(r.Warnings().Texts(), "\n") // /-/ready shows them without a token, so they name nobody
 	if e.String() != "ann:0 | all" || !strings.Contains(warnings, "1 subscribers or packages cannot be read") || strings.Contains(warnings, "bob") {
 		t.Errorf("%s, %q", &e, r.Warnings())
 	}

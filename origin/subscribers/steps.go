@@ -16,6 +16,7 @@ import (
 
 	"weir/internal/base/backoff"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/disk"
 	"weir/internal/storage/records"
@@ -195,9 +196,9 @@ func (r *Registry) finishImports(ctx context.Context) {
 	}
 }
 
-func (im *imports) warnings() []string {
+func (im *imports) warnings() problem.List {
 	if text := im.trouble.Load(); text != nil {
-		return []string{*text}
+		return problem.List{problem.New(problem.ImportUnfinished, "", *text)}
 	}
 	return nil
 }

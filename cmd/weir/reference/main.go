@@ -43,7 +43,11 @@ func generate() (files map[string][]byte, lacking []string, err error) {
 			return nil, nil, err
 		}
 	}
-	doc, err := describeAPI(roots[0])
+	codes, err := readCodes()
+	if err != nil {
+		return nil, nil, err
+	}
+	doc, err := describeAPI(roots[0], codes)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -55,12 +59,13 @@ func generate() (files map[string][]byte, lacking []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	keys, fields := configPage(roots), apiPage(doc)
+	keys, fields, problems := configPage(roots), apiPage(doc), problemsPage(codes)
 	return map[string][]byte{
 		"internal/protocol/api/openapi.json":       text,
 		"internal/protocol/viewerapi/openapi.json": viewerText,
 		"docs/reference/config.md":                 []byte(keys.String()),
+		"docs/reference/problems.md":               []byte(problems.String()),
 		"docs/reference/api-operations.md":         []byte(fields.String()),
 		"docs/reference/viewer-api-operations.md":  []byte(viewerFields.String()),
-	}, slices.Concat(keys.lacking, fields.lacking, viewerFields.lacking), nil
+	}, slices.Concat(keys.lacking, fields.lacking, problems.lacking, viewerFields.lacking), nil
 }

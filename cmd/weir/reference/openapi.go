@@ -32,11 +32,12 @@ type document struct {
 }
 
 // describeAPI describes the operator's API.
-func describeAPI(origin key) (*document, error) {
-	s, err := newSchemas("internal/protocol/api")
+func describeAPI(origin key, codes []codeGroup) (*document, error) {
+	s, err := newSchemas("internal/protocol/api", problemDir)
 	if err != nil {
 		return nil, err
 	}
+	s.named["Code"] = codeSchema(codes)
 	s.named["Seconds"] = &schema{Type: "number", Description: "A duration in seconds."}
 	if s.named[settingsName], err = settingsSchema(origin.below("channels.defaults")); err != nil {
 		return nil, err

@@ -19,6 +19,7 @@ type schema = jsonschema.Schema
 const (
 	schemasPath  = "#/components/schemas/"
 	settingsName = "Settings"
+	problemDir   = "internal/base/problem"
 )
 
 // schemas collects the schemas of the API's named types.

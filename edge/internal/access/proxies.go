@@ -2,7 +2,6 @@ package access
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"weir/internal/base/problem"
 	"weir/internal/transport/web"
 	"weir/token"
 )
@@ -130,7 +130,7 @@ func (u *untrustedProxies) unlocated(proxy netip.Addr, customer uint64, now time
 }
 
 // Warnings says if a proxy that is not trusted keeps viewers from what is limited to countries.
-func (a *Control) Warnings() []string {
+func (a *Control) Warnings() problem.List {
 	u, now := &a.proxies, time.Now()
 	located := u.lastLocated.Load()
 	isAlone := now.Sub(time.Unix(located, 0)) > aloneAfter
@@ -148,6 +148,6 @@ func (a *Control) Warnings() []string {
 		return nil
 	}
 	slices.SortFunc(named, netip.Addr.Compare)
-	return []string{fmt.Sprintf("viewers behind a proxy get nothing that is limited to countries: "+
+	return problem.List{problem.Newf(problem.ProxyUntrusted, "", "viewers behind a proxy get nothing that is limited to countries: "+
 		"if the proxy at %v is yours, list it in clients.trusted_proxies, and have it send X-Forwarded-For", named[:min(len(named), 3)])}
 }

@@ -9,6 +9,7 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/internal/base/abridge"
+	"weir/internal/base/problem"
 )
 
 // mismatchAfter is how long an origin may lack a channel of another: its encoder may start later, or it catches up
@@ -86,13 +87,13 @@ func (m *mismatch) news(now time.Time) error {
 }
 
 // Warnings returns what is wrong with the list of origins, and with their rights.
-func (o *Stage) Warnings() []string {
+func (o *Stage) Warnings() problem.List {
 	d := &o.directories
 	all := append(o.refusals(), d.rights.warnings()...)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err := d.mismatch.describe(time.Now()); err != nil {
-		all = append(all, err.Error())
+		all = append(all, problem.New(problem.OriginsDiffer, "", err.Error()))
 	}
 	return all
 }

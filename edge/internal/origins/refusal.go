@@ -2,10 +2,10 @@ package origins
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/directory"
 	"weir/internal/transport/hostaddr"
 	"weir/internal/transport/web"
@@ -32,7 +32,7 @@ func (o *Stage) noteExposure(name string, err error) {
 }
 
 // refusals returns a warning for each origin that has just refused this edge, or that the edge refuses.
-func (o *Stage) refusals() (all []string) {
+func (o *Stage) refusals() (all problem.List) {
 	list := o.opts.List()
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -40,10 +40,12 @@ func (o *Stage) refusals() (all []string) {
 		switch s := o.states[origin.Name]; {
 		case s == nil:
 		case s.exposed && s.backoff != nil:
-			all = append(all, fmt.Sprintf("the origin %s is on the internet, where this edge sends it no keys by plain HTTP: "+
-				"use https or a private network, or set fetch.trust_network: true", origin.Name))
+			all = append(all, problem.Newf(problem.OriginExposed, origin.Name,
+				"the origin %s is on the internet, where this edge sends it no keys by plain HTTP: "+
+					"use https or a private network, or set fetch.trust_network: true", origin.Name))
 		case time.Since(s.refused) < refusalFor:
-			all = append(all, fmt.Sprintf("the origin %s refuses this edge, so viewers receive 403: compare origin_key_file with the origin's access", origin.Name))
+			all = append(all, problem.Newf(problem.OriginRefusesEdge, origin.Name,
+				"the origin %s refuses this edge, so viewers receive 403: compare origin_key_file with the origin's access", origin.Name))
 		}
 	}
 	return all

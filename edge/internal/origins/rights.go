@@ -21,6 +21,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/internal/base/abridge"
 	"weir/internal/base/loop"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/rights"
 	"weir/internal/storage/disk"
@@ -284,10 +285,11 @@ func (d *directories) checkRights(path string, a request.Answer) error {
 // maxNamed is how many titles a warning names.
 const maxNamed = 10
 
-func (c *rightsCopy) warnings() (all []string) {
+func (c *rightsCopy) warnings() (all problem.List) {
 	if c.withheld.Load() && !c.stating.Load() {
-		all = append(all, "the edge has no current rights of titles, and refuses those that may be limited to countries: "+
-			"its origins must be origins of weir that are ready, with no proxy or edge between that hides "+directory.Path)
+		all = append(all, problem.New(problem.RightsStale, "",
+			"the edge has no current rights of titles, and refuses those that may be limited to countries: "+
+				"its origins must be origins of weir that are ready, with no proxy or edge between that hides "+directory.Path))
 	}
 	lost := c.lost.Load()
 	if lost == nil || len(*lost) == 0 {
@@ -297,8 +299,9 @@ func (c *rightsCopy) warnings() (all []string) {
 	for _, title := range slices.Sorted(maps.Keys(*lost))[:min(len(*lost), maxNamed)] {
 		named = append(named, fmt.Sprint(title, " ", (*lost)[title].Countries))
 	}
-	return append(all, rights.LostWarning+abridge.AndMore(strings.Join(named, ", "), len(*lost)-len(named))+
-		": restore a snapshot, set them again with weir rights set, or lift them with weir rights reset")
+	return append(all, problem.New(problem.TerritoriesLost, "",
+		"the origins have lost territories, which the edge keeps: "+abridge.AndMore(strings.Join(named, ", "), len(*lost)-len(named))+
+			": restore a snapshot, set them again with weir rights set, or lift them with weir rights reset"))
 }
 
 // lacksRights reports whether the edge is about to learn the rights for the first time.

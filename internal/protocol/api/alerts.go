@@ -27,9 +27,6 @@ func (c *Client) TestAlerts(ctx context.Context) (a AlertTest, err error) {
 	return a, err
 }
 
-// CauseOf returns what the problems of several channels or nodes have in common if [Problems] groups them.
-func CauseOf(name, text string) string { return causeOf(name, text) }
-
 func alertOperations() []Operation {
 	return []Operation{
 		{ID: "testAlerts", Route: "POST " + AlertTestsPath, Summary: "Send a test message to all targets of alerts",

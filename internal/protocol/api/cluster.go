@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/internal/base/backoff"
+	"weir/internal/base/problem"
 )
 
 // ClusterPath is the path of the API about an edge's cluster.
@@ -26,9 +27,10 @@ type Cluster struct {
 	Requests int64  `json:"requests"`         // The requests in flight at this edge, without those that wait for a part.
 	Hash     string `json:"hash"`             // A digest of the zone's owners and their weights. Edges that agree have the same one.
 	// Whether all members of the zone have that hash. "no" is normal for some seconds after a change. It is empty if they were not polled.
-	Agree    string   `json:"agree" enum:"yes,no,unknown,"`
-	Members  []Member `json:"members"`  // The edges of the cluster, by name.
-	Warnings []string `json:"warnings"` // This edge's own problems, with the config keys to check.
+	Agree    string       `json:"agree" enum:"yes,no,unknown,"`
+	Members  []Member     `json:"members"`            // The edges of the cluster, by name.
+	Warnings []string     `json:"warnings"`           // This edge's own problems, with the config keys to check.
+	Problems problem.List `json:"problems,omitempty"` // The warnings, each with its code and subject.
 }
 
 // goneFor is how long a member that is lost or drained is expected back. After that it is assumed
@@ -37,8 +39,8 @@ const goneFor = 5 * time.Minute
 
 // Wrong returns what is wrong with an edge and its cluster: its warnings, members that are
 // neither alive nor excused, and that they disagree. It does not include that the edge is not ready.
-func (c *Cluster) Wrong() []string {
-	wrong := slices.Clone(c.Warnings)
+func (c *Cluster) Wrong() problem.List {
+	wrong := slices.Clone(problem.Received(c.Problems, c.Warnings))
 	for i := range c.Members {
 		m := &c.Members[i]
 		if m.State == "alive" || m.State == "other_zone" || m.Self && c.Draining || m.Excused || m.Gone.Duration() > goneFor {
@@ -48,21 +50,35 @@ func (c *Cluster) Wrong() []string {
 		if m.Why != "" {
 			text += ": " + m.Why
 		}
-		wrong = append(wrong, text)
+		wrong = append(wrong, problem.New(m.problemCode(), m.Name, text))
 	}
 	switch {
 	case c.Agree == Disagreed:
-		wrong = append(wrong, "members see different owners: that is normal for some seconds after a change, and a partition if it lasts")
+		wrong = append(wrong, problem.New(problem.OwnersDiffer, "",
+			"members see different owners: that is normal for some seconds after a change, and a partition if it lasts"))
 	case c.Agree == Unknown:
-		wrong = append(wrong, "not all members of the zone report which owners they see")
+		wrong = append(wrong, problem.New(problem.OwnersUnknown, "", "not all members of the zone report which owners they see"))
 	}
 	return wrong
+}
+
+// problemCode returns the code for the state of a member that is not alive.
+func (m *Member) problemCode() problem.Code {
+	switch m.State {
+	case "lost":
+		return problem.MemberLost
+	case "failing":
+		return problem.MemberFailing
+	case "draining":
+		return problem.MemberDraining
+	}
+	return problem.MemberUnroutable
 }
 
 // Check returns why an edge is not ready, and what is wrong with it and its cluster; nil:
 // nothing.
 func (c *Cluster) Check() error {
-	wrong := c.Wrong()
+	wrong := c.Wrong().Texts()
 	switch {
 	case c.Draining:
 		wrong = append([]string{"not ready: it is draining"}, wrong...)

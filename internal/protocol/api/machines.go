@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"slices"
+
+	"weir/internal/base/problem"
 )
 
 // MachinesPath is where a node lists the machines of its service.
@@ -11,22 +13,29 @@ const MachinesPath = "/api/v1/machines"
 
 // Machines lists a node, the other edges of its cluster, its origins with their pair or fleet, and the edges and encoders of those.
 type Machines struct {
-	Machines []Machine `json:"machines"` // One for each node, starting with the one that responds.
-	Problems []Problem `json:"problems"` // Their warnings, with one entry for each cause.
+	Machines []Machine      `json:"machines"` // One for each node, starting with the one that responds.
+	Problems []ProblemGroup `json:"problems"` // Their warnings, with one entry for each code and subject.
 }
 
 // A Machine is what a node reports of itself and of the machine that it runs on.
 type Machine struct {
-	ID       string      `json:"id,omitempty"`       // It tells nodes of the same name apart, and changes at a restart.
-	Name     string      `json:"name"`               // The node's name, or the host of an origin that has none.
-	Parts    []string    `json:"parts,omitempty"`    // What it is: origin, edge, both, or encoder.
-	Use      *MachineUse `json:"use,omitempty"`      // What is in use.
-	Causes   []Cause     `json:"causes,omitempty"`   // Its refusals and losses of the last five minutes, and the limits that it is close to.
-	Warnings []string    `json:"warnings,omitempty"` // Those of its /-/ready.
-	Error    string      `json:"error,omitempty"`    // Why it has reported nothing.
+	ID       string       `json:"id,omitempty"`       // It tells nodes of the same name apart, and changes at a restart.
+	Name     string       `json:"name"`               // The node's name, or the host of an origin that has none.
+	Parts    []string     `json:"parts,omitempty"`    // What it is: origin, edge, both, or encoder.
+	Use      *MachineUse  `json:"use,omitempty"`      // What is in use.
+	Causes   []Cause      `json:"causes,omitempty"`   // Its refusals and losses of the last five minutes, and the limits that it is close to.
+	Warnings []string     `json:"warnings,omitempty"` // Those of its /-/ready.
+	Problems problem.List `json:"problems,omitempty"` // The warnings, each with its code and subject.
+	Error    string       `json:"error,omitempty"`    // Why it has reported nothing.
 
 	Edge *MachineEdge `json:"edge,omitempty"` // The limits of its edge, if it has one.
 }
+
+// AllProblems returns a machine's problems, also if a node of 1.1 has sent or relayed them.
+func (m *Machine) AllProblems() problem.List { return problem.Received(m.Problems, m.Warnings) }
+
+// SetProblems sets both fields that have a machine's problems.
+func (m *Machine) SetProblems(all problem.List) { m.Problems, m.Warnings = all, all.Texts() }
 
 // MachineUse is how much of a machine is in use, or of a cgroup where that sets the limit. A figure that the system
 // does not report is 0.
@@ -55,12 +64,12 @@ type Cause struct {
 // ListMachines returns each of these machines once, with their problems.
 func ListMachines(all []Machine) Machines {
 	out := Machines{Machines: []Machine{}}
-	var problems Problems
+	var problems ProblemGroups
 	for _, m := range all {
 		same := func(x Machine) bool { return x.ID == m.ID && (m.ID != "" || x.Name == m.Name) }
 		if !slices.ContainsFunc(out.Machines, same) {
 			out.Machines = append(out.Machines, m)
-			problems.Add(m.Name, m.Warnings...)
+			problems.AddNode(m.Name, m.AllProblems())
 		}
 	}
 	out.Problems = problems.List()

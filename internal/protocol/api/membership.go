@@ -32,9 +32,6 @@ const (
 	MachineLeft    = "left"
 )
 
-// MachinesMissing begins an origin's warning about the machines that have joined and are silent.
-const MachinesMissing = "machines are missing: "
-
 // A JoinedMachine is the first machine of a service, or one that has taken an invitation.
 type JoinedMachine struct {
 	Name    string    `json:"name"`    // Its name in the service.

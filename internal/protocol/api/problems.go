@@ -2,87 +2,86 @@ package api
 
 import (
 	"slices"
+	"strconv"
 	"strings"
+
+	"weir/internal/base/problem"
 )
 
-// A Problem is one cause, with the channels or nodes that it affects.
-type Problem struct {
-	Text  string   `json:"text"`  // What is wrong with the first of them. The others may differ in figures and addresses.
-	Count int      `json:"count"` // How many it affects.
-	Names []string `json:"names"` // The names of the first three.
+// A ProblemGroup is one code and subject, with the channels or nodes that have that problem.
+type ProblemGroup struct {
+	Code    problem.Code `json:"code"`              // The kind of problem. For channels with several problems, it is that of the first.
+	Subject string       `json:"subject,omitempty"` // What it concerns, if that is not each of them itself.
+	Text    string       `json:"text"`              // What is wrong with the first of them. The others may differ in figures and errors.
+	Count   int          `json:"count"`             // How many it affects.
+	Names   []string     `json:"names"`             // The names of the first three.
 }
 
 const maxProblemNames = 3
 
-// Problems groups the problems of many channels or nodes by their cause. The zero value is empty.
-type Problems struct {
-	list  []Problem
-	index map[string]int // in list, by cause
+// ProblemGroups groups the problems of many channels or nodes by their codes and subjects. The zero value is empty.
+type ProblemGroups struct {
+	list  []ProblemGroup
+	index map[string]int // in list, by key
 }
 
-// Add adds all problems of one channel or node.
-func (p *Problems) Add(name string, texts ...string) {
-	if p.index == nil {
-		p.index = map[string]int{}
-	}
-	own := map[string]bool{}
-	for _, text := range texts {
-		cause := causeOf(name, text)
-		if own[cause] { // it has two that are alike, as about two addresses
-			cause = text
-		}
-		own[cause] = true
-		i, known := p.index[cause]
-		if !known {
-			i = len(p.list)
-			p.index[cause] = i
-			p.list = append(p.list, Problem{Text: text})
-		}
-		group := &p.list[i]
-		group.Count++
-		if len(group.Names) < maxProblemNames {
-			group.Names = append(group.Names, name)
-		}
+// AddNode adds each problem of a node.
+func (g *ProblemGroups) AddNode(name string, all problem.List) {
+	seen := map[string]int{}
+	for _, p := range all {
+		seen[p.ID()]++ // a node may have two that are alike, and both are shown
+		g.add(strconv.Itoa(seen[p.ID()])+" "+p.ID(), name, p)
 	}
 }
 
-// List returns the causes. Those that affect the most come first.
-func (p *Problems) List() []Problem {
-	list := append([]Problem{}, p.list...)
-	slices.SortStableFunc(list, func(a, b Problem) int { return b.Count - a.Count })
+// AddChannel adds a channel to those that have all of its problems.
+func (g *ProblemGroups) AddChannel(c *Channel) {
+	key, cause := c.Cause()
+	g.add(key, c.Name, cause)
+}
+
+func (g *ProblemGroups) add(key, name string, p problem.Problem) {
+	if g.index == nil {
+		g.index = map[string]int{}
+	}
+	i, known := g.index[key]
+	if !known {
+		i = len(g.list)
+		g.index[key] = i
+		g.list = append(g.list, ProblemGroup{Code: p.Code, Subject: p.Subject, Text: p.Text})
+	}
+	group := &g.list[i]
+	group.Count++
+	if len(group.Names) < maxProblemNames {
+		group.Names = append(group.Names, name)
+	}
+}
+
+// List returns the groups. Those that affect the most come first.
+func (g *ProblemGroups) List() []ProblemGroup {
+	list := append([]ProblemGroup{}, g.list...)
+	slices.SortStableFunc(list, func(a, b ProblemGroup) int { return b.Count - a.Count })
 	return list
 }
 
-// NodesDiffer starts the warning about a config key that must agree. The key and a comma follow.
-const NodesDiffer = "nodes differ in "
+// AllProblems returns a channel's problems, also if a node of 1.1 has sent it.
+func (c *Channel) AllProblems() problem.List { return problem.Received(c.ProblemDetails, c.Problems) }
 
-// NoUpload starts the problem of a channel whose uploads are overdue.
-const NoUpload = "No upload has come"
+// SetProblems sets both fields that have a channel's problems.
+func (c *Channel) SetProblems(all problem.List) { c.ProblemDetails, c.Problems = all, all.Texts() }
 
-// Cause returns a channel's problems as one text. Overdue uploads are left out if its own encoder says why.
-func (c *Channel) Cause() string {
-	all := c.Problems
-	if len(all) > 1 && strings.HasPrefix(all[0], NoUpload) && c.Encoder != nil && c.Encoder.State == Failing {
+// Cause returns a channel's problems as one, and a key that channels with the same problems share. Overdue uploads are
+// left out if its own encoder says why.
+func (c *Channel) Cause() (key string, cause problem.Problem) {
+	all := c.AllProblems()
+	if len(all) == 0 {
+		return "", cause
+	}
+	if all[0].Code == problem.NoUpload && all.Has(problem.EncoderFailing) {
 		all = all[1:]
 	}
-	return strings.Join(all, " ")
-}
-
-// causeOf returns a text without what differs between those who share its cause: their name, figures, addresses and
-// files, and the plural after a figure.
-func causeOf(name, text string) string {
-	if strings.HasPrefix(text, NodesDiffer) { // each node names those that it hears from
-		cause, _, _ := strings.Cut(text, ",")
-		return cause
+	for _, p := range all {
+		key += p.ID() + "\n"
 	}
-	var words []string
-	for word := range strings.FieldsSeq(text) {
-		word = strings.Trim(word, `.,:;()[]"'`)
-		digit := strings.IndexAny(word, "0123456789")
-		address := strings.Contains(word, "/") || digit > 0 && strings.ContainsAny(word, ".:")
-		if word != name && digit != 0 && !address && word != "was" && word != "were" {
-			words = append(words, strings.TrimSuffix(word, "s"))
-		}
-	}
-	return strings.Join(words, " ")
+	return key, problem.New(all[0].Code, all[0].Subject, strings.Join(all.Texts(), " "))
 }

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"weir/internal/base/problem"
 )
 
 // SourcesPath lists the partners' lists that weir remembers. An [ImportRequest] makes one.
@@ -28,13 +30,14 @@ type Source struct {
 	Unverified   bool `json:"unverified,omitempty"`    // It has verify_tls false, or its URL has.
 	Moves        int  `json:"moves,omitempty"`         // How many moves of channels between packages wait for an operator.
 
-	Listed  int       `json:"listed"`            // How many of its channels the list has.
-	Gone    int       `json:"gone"`              // How many have left the list, and are hidden.
-	Deleted int       `json:"deleted"`           // How many an operator has deleted.
-	Changed time.Time `json:"changed,omitzero"`  // When its channels last changed.
-	Checked time.Time `json:"checked,omitzero"`  // When this origin last requested the list, if it has since its start.
-	Problem string    `json:"problem,omitempty"` // What was wrong with the last refresh.
-	Dropped []Dropped `json:"dropped,omitempty"` // What the list says, and weir does not keep.
+	Listed      int          `json:"listed"`                 // How many of its channels the list has.
+	Gone        int          `json:"gone"`                   // How many have left the list, and are hidden.
+	Deleted     int          `json:"deleted"`                // How many an operator has deleted.
+	Changed     time.Time    `json:"changed,omitzero"`       // When its channels last changed.
+	Checked     time.Time    `json:"checked,omitzero"`       // When this origin last requested the list, if it has since its start.
+	Problem     string       `json:"problem,omitempty"`      // What was wrong with the last refresh.
+	ProblemCode problem.Code `json:"problem_code,omitempty"` // The code of that problem.
+	Dropped     []Dropped    `json:"dropped,omitempty"`      // What the list says, and weir does not keep.
 }
 
 // Sources is a list of sources.

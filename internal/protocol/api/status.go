@@ -1,12 +1,17 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"weir/internal/base/problem"
+)
 
 // Status is how a node is, as /-/ready shows it. A node with Reasons is not ready.
 type Status struct {
 	State      string            `json:"state"`                // It is starting, ready or draining.
 	Reasons    []string          `json:"reasons,omitempty"`    // Why the node is not ready.
 	Warnings   []string          `json:"warnings,omitempty"`   // What is wrong although the node serves.
+	Problems   problem.List      `json:"problems,omitempty"`   // The warnings, each with its code and subject.
 	Origins    *OriginsStatus    `json:"origins,omitempty"`    // The origins of an edge.
 	Members    int               `json:"members,omitempty"`    // How many edges of the cluster are alive.
 	Advertised *AdvertisedStatus `json:"advertised,omitempty"` // Where the other edges reach this one.
@@ -14,6 +19,9 @@ type Status struct {
 	Store      *StoreStatus      `json:"store,omitempty"`      // The disk of an origin.
 	Peer       *PeerStatus       `json:"peer,omitempty"`       // The other origin of a pair.
 }
+
+// AllProblems returns a node's problems, also if it runs 1.1.
+func (s *Status) AllProblems() problem.List { return problem.Received(s.Problems, s.Warnings) }
 
 // PeerStatus is how an origin stands with the other one of its pair.
 type PeerStatus struct {

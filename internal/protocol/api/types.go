@@ -12,6 +12,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"weir/internal/base/problem"
 )
 
 // The paths, below which a name follows.
@@ -81,13 +83,14 @@ type Channel struct {
 	Refused   string     `json:"refused,omitempty"`   // Why the origin has no room for the channel now.
 	Warnings  []string   `json:"warnings,omitempty"`  // What should be changed, such as encoder settings.
 	// How it is, in one word. Failing: it should be on air, and publishes nothing. Stopped: its encoder was stopped on purpose.
-	Status   string   `json:"status,omitempty" enum:"live,failing,waiting,idle,stopped,ended,removed"`
-	Problems []string `json:"problems,omitempty"` // What needs an operator's attention now, each as a sentence.
-	Title    string   `json:"title,omitempty"`    // Its title in the catalogue, unless that is its name.
-	Logo     string   `json:"logo,omitempty"`     // The URL or path of its logo.
-	Number   int      `json:"number,omitempty"`   // Its number in the catalogue.
-	Tags     []string `json:"tags,omitempty"`     // Its groups in the catalogue.
-	Warning  string   `json:"warning,omitempty"`  // In the response to a change, why a restart would forget that change.
+	Status         string       `json:"status,omitempty" enum:"live,failing,waiting,idle,stopped,ended,removed"`
+	Problems       []string     `json:"problems,omitempty"`        // What needs an operator's attention now, each as a sentence.
+	ProblemDetails problem.List `json:"problem_details,omitempty"` // The problems, each with its code and subject.
+	Title          string       `json:"title,omitempty"`           // Its title in the catalogue, unless that is its name.
+	Logo           string       `json:"logo,omitempty"`            // The URL or path of its logo.
+	Number         int          `json:"number,omitempty"`          // Its number in the catalogue.
+	Tags           []string     `json:"tags,omitempty"`            // Its groups in the catalogue.
+	Warning        string       `json:"warning,omitempty"`         // In the response to a change, why a restart would forget that change.
 
 	Encryption string `json:"encryption,omitempty" enum:"cbcs,cenc,cbcs-cenc,aes-128"` // How it is encrypted, if it is.
 }
@@ -246,7 +249,7 @@ type (
 		Total    int           `json:"total"`           // How many match, on all pages.
 		Counts   ChannelCounts `json:"counts,omitzero"` // The sums over all channels.
 		// With state=problem, the problems of the channels on all pages, with one entry for each cause.
-		Problems []Problem `json:"problems,omitempty"`
+		Problems []ProblemGroup `json:"problems,omitempty"`
 	}
 	// DateRanges is a list of date ranges.
 	DateRanges struct {

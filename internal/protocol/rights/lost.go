@@ -12,9 +12,6 @@ type Versions map[string]int64
 // Configured is the version of a title whose rights are in a config file. It is above all others, and is never lost.
 const Configured = 1<<53 - 1
 
-// LostWarning begins the warning in which an edge names the limits that it keeps.
-const LostWarning = "the origins have lost territories, which the edge keeps: "
-
 // A Copy is rules with the versions of their titles.
 type Copy struct {
 	Rules    Rules

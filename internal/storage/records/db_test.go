@@ -75,7 +75,7 @@ func TestADamagedFileIsSetAside(t *testing.T) {
 			db = open(t, records.Options{File: file})
 			fill(t, db, 1)
 			aside := must(filepath.Glob(strings.ReplaceAll(file, "[", `\[`) + ".damaged-*"))
-			if len(aside) != 1 || !strings.Contains(strings.Join(db.Warnings(), ""), aside[0]) {
+			if len(aside) != 1 || !strings.Contains(strings.Join(db.Warnings().Texts(), ""), aside[0]) {
 				t.Fatal(aside, db.Warnings())
 			}
 			if err := os.Remove(aside[0]); err != nil || db.Warnings() != nil {

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/transport/web"
 )
 
@@ -73,7 +74,7 @@ func (m *Mirror) Pulled() bool { return m.pulled.Load() }
 // Lacks returns why the peer's changes are not taken, if they are not.
 func (m *Mirror) Lacks() (bool, error) {
 	if _, _, s := m.db.state(); s.peer != "" {
-		return true, errors.New(s.peer)
+		return true, problem.New(problem.PeerStoreForeign, "", s.peer)
 	}
 	return false, nil
 }

@@ -104,7 +104,7 @@ func meet(a, b *site) {
 // says checks the warnings for some words; "": there are none.
 func (s *site) says(words string) {
 	s.t.Helper()
-	all := strings.Join(s.Warnings(), "\n")
+	all := strings.Join(s.Warnings().Texts(), "\n")
 	if _, err := s.Mirror().Lacks(); err != nil {
 		all += err.Error()
 	}

@@ -12,6 +12,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"weir/internal/base/problem"
 	"weir/internal/storage/disk"
 )
 
@@ -92,13 +93,15 @@ func (db *DB) replaceLost(why error) error {
 }
 
 // damageWarning says what the DB has started from in the place of a file that was set aside.
-func (db *DB) damageWarning(aside string) string {
+func (db *DB) damageWarning(aside string) problem.Problem {
 	if is, _, _ := db.state(); is.Recovered != "" {
-		return "the records were damaged, so the origin has started from " + is.Recovered + ": check the later changes of subscribers, channels and videos " +
-			"(weir store kept lists what edges have given back), and then delete " + aside
+		return problem.New(problem.RecordsRecovered, aside,
+			"the records were damaged, so the origin has started from "+is.Recovered+": check the later changes of subscribers, channels and videos "+
+				"(weir store kept lists what edges have given back), and then delete "+aside)
 	}
-	return "the records were damaged, so added channels and the catalogue's entries may be missing: restore a backup, or delete " + aside +
-		", and run weir store adopt if the peer or the bucket asks for it"
+	return problem.New(problem.RecordsDamaged, aside,
+		"the records were damaged, so added channels and the catalogue's entries may be missing: restore a backup, or delete "+aside+
+			", and run weir store adopt if the peer or the bucket asks for it")
 }
 
 // A Birth is when a DB started empty, or its peer if that was earlier.

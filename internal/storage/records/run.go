@@ -2,7 +2,6 @@ package records
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"weir/internal/base/backoff"
 	"weir/internal/base/faultlog"
+	"weir/internal/base/problem"
 )
 
 const (
@@ -88,12 +88,12 @@ func (db *DB) readConflicts(ctx context.Context, faults *faultlog.Log) error {
 }
 
 // Warnings returns what operators have to settle. The pair reports why the peer's changes are not taken.
-func (db *DB) Warnings() (all []string) {
+func (db *DB) Warnings() (all problem.List) {
 	if err := db.refusal(); err != nil {
-		all = append(all, err.Error())
+		all = append(all, problem.New(problem.StoreNotAdopted, "", err.Error()))
 	}
 	if db.full != nil {
-		all = append(all, db.full.Error())
+		all = append(all, problem.New(problem.RecordsFull, "", db.full.Error()))
 	}
 	for _, name := range db.damaged {
 		if _, err := os.Stat(name); err == nil {
@@ -109,7 +109,8 @@ func (db *DB) Warnings() (all []string) {
 				kinds = append(kinds, c.Lost.Kind)
 			}
 		}
-		all = append(all, fmt.Sprintf("changes lost a conflict and are kept (%d, of the kind %s): weir store conflicts lists them", n, strings.Join(kinds, " or ")))
+		all = append(all, problem.Newf(problem.RecordsConflict, "",
+			"changes lost a conflict and are kept (%d, of the kind %s): weir store conflicts lists them", n, strings.Join(kinds, " or ")))
 	}
 	return all
 }

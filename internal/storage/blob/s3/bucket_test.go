@@ -249,7 +249,7 @@ func TestWarningsFollowAKilledServer(t *testing.T) {
 	says(t, err, "read s3://media/a")
 	says(t, b.Delete(t.Context(), "c"), "delete s3://media/c")
 	b.probe(t.Context())
-	if w := b.Warnings(); len(w) != 1 || !strings.Contains(w[0], "cannot be reached") {
+	if w := b.Warnings().Texts(); len(w) != 1 || !strings.Contains(w[0], "cannot be reached") {
 		t.Errorf("warnings: %q", w)
 	}
 	server.Restart()

@@ -32,7 +32,7 @@ func allSay(t *testing.T, b *Bucket, words ...string) {
 	says(t, errStat, append(words, "read s3://")...)
 	says(t, b.Delete(t.Context(), "a"), append(words, "delete s3://")...)
 	says(t, errCheck, append(words, "list s3://")...)
-	says(t, errors.New(strings.Join(b.Warnings(), "")), words...)
+	says(t, errors.New(strings.Join(b.Warnings().Texts(), "")), words...)
 }
 
 func TestMistakesNameTheirKnob(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/base/backoff"
 	"weir/internal/base/faultlog"
+	"weir/internal/base/problem"
 	"weir/internal/storage/blob"
 )
 
@@ -109,15 +110,17 @@ func (b *Bucket) note(ctx context.Context, o op, err error) error {
 }
 
 // Warnings says what is wrong with the bucket now.
-func (b *Bucket) Warnings() (all []string) {
+func (b *Bucket) Warnings() (all problem.List) {
 	if err := b.health.failure(); err != nil {
-		all = append(all, fmt.Sprintf("the bucket %s (store.s3) fails, which affects videos and the archive, and no live playback: %v", b.name, err))
+		all = append(all, problem.Newf(problem.BucketFailing, b.name,
+			"the bucket %s (store.s3) fails, which affects videos and the archive, and no live playback: %v", b.name, err))
 	}
 	if err := b.keys.current().err; err != nil {
-		all = append(all, fmt.Sprintf("the bucket %s (store.s3) is used with the credentials that were read earlier: %v", b.name, err))
+		all = append(all, problem.Newf(problem.BucketCredentialsStale, b.name,
+			"the bucket %s (store.s3) is used with the credentials that were read earlier: %v", b.name, err))
 	}
 	if b.transport.versioned.Load() && b.hoards.Load() {
-		all = append(all, b.hoardingWarning())
+		all = append(all, problem.New(problem.BucketKeepsVersions, b.name, b.hoardingWarning()))
 	}
 	return all
 }

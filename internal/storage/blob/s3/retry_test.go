@@ -74,7 +74,7 @@ func TestALastingOverloadFailsViewersAtOnceAndUploadsAfterAMinute(t *testing.T) 
 		defer cancel()
 		err := b.Delete(ctx, "a") // a caller with less patience learns the cause, and so does the operator
 		says(t, err, "deadline", "503 SlowDown")
-		says(t, errors.New(strings.Join(b.Warnings(), "")), "503 SlowDown")
+		says(t, errors.New(strings.Join(b.Warnings().Texts(), "")), "503 SlowDown")
 
 		began := time.Now()
 		*requests = 0

@@ -168,7 +168,7 @@ func TestOnlyTheEndpointIsEverAsked(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), probeIdle+probeFailing/2)
 			defer cancel()
 			must(t, b.Run(ctx))
-			warnings = b.Warnings()
+			warnings = b.Warnings().Texts()
 			if !slices.Equal(*seen, want) {
 				t.Errorf("requests: %q, want %q", *seen, want)
 			}

@@ -51,7 +51,7 @@ func TestABucketThatKeepsDeletedObjectsGetsAWarningUntilARuleDeletesThem(t *test
 			go b.Run(ctx)
 			must(t, b.Delete(ctx, "a"))
 			time.Sleep(2 * probeFailing)
-			if all := b.Warnings(); len(all) > 0 != want || want && !strings.Contains(all[0], "lifecycle rule") {
+			if all := b.Warnings().Texts(); len(all) > 0 != want || want && !strings.Contains(all[0], "lifecycle rule") {
 				t.Errorf("version %q, rule %q: warnings %q", version, first, all)
 			}
 			rule.Store(new(enabled + expires))

@@ -26,6 +26,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/base/backoff"
+	"weir/internal/base/problem"
 	"weir/internal/storage/blob"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
@@ -328,16 +329,20 @@ func (s *Store) Adopt(ctx context.Context, merge func(yield bool) error) (adopte
 func (s *Store) isForeign() bool { return errors.Is(s.MayWrite(), records.ErrNotAdopted) }
 
 // Warnings returns what operators have to know or to settle.
-func (s *Store) Warnings() []string {
+func (s *Store) Warnings() problem.List {
 	all := s.local.Warnings()
 	if err := s.Err(); err != nil {
-		all = append(all, "this node serves from its local copy, and refuses changes: "+err.Error())
+		code := problem.DatabaseFailing
+		if errors.Is(err, errEmpty) || errors.Is(err, errForeign) {
+			code = problem.DatabaseForeign
+		}
+		all = append(all, problem.New(code, "", "this node serves from its local copy, and refuses changes: "+err.Error()))
 	}
 	if s.isForeign() {
-		all = append(all, s.MayWrite().Error())
+		all = append(all, problem.New(problem.StoreNotAdopted, "bucket", s.MayWrite().Error()))
 	}
 	if at := s.refilled.Load(); at != nil && time.Since(*at) < warnOfRefillFor {
-		all = append(all, refilledWarning)
+		all = append(all, problem.New(problem.DatabaseRefilled, "", refilledWarning))
 	}
 	return all
 }

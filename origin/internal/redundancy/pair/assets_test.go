@@ -136,7 +136,7 @@ func TestAssetsOfOneNameAfterASplit(t *testing.T) {
 			is(t, n.name+" serves the later asset", maps.Equal(n.assetFiles("final"), want), true)
 		}
 		has(t, "log of A", w.a.log.String(), "both origins made an asset of this name", "asset=final")
-		has(t, "warnings of B", strings.Join(w.b.process().PeerStatus().Warnings, "\n"), "lost a conflict", "final")
+		has(t, "warnings of B", strings.Join(w.b.process().PeerStatus().Warnings.Texts(), "\n"), "lost a conflict", "final")
 		is(t, "removal of another asset", web.StatusOf(w.b.process().RemoveAssetByID("final", "other")), 409)
 		is(t, "removal", w.b.process().RemoveAssetByID("final", w.b.process().Assets()[0].ID), nil)
 		time.Sleep(5 * time.Second)
@@ -161,7 +161,7 @@ func TestAssetThatDoesNotFitIsAWarning(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		status := w.b.process().PeerStatus()
 		is(t, "ready", status.Ready, true)
-		has(t, "warnings", strings.Join(status.Warnings, "\n"), "asset final", "store.keep_free")
+		has(t, "warnings", strings.Join(status.Warnings.Texts(), "\n"), "asset final", "store.keep_free")
 		is(t, "viewers get the asset", maps.Equal(w.b.assetFiles("final"), w.a.assetFiles("final")), true)
 		is(t, "assets without room", w.b.assetNames(), "")
 		disk.Room(-1)

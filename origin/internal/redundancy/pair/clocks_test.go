@@ -99,7 +99,7 @@ func TestAFailoverToAnotherClockKeepsDatesAndDVR(t *testing.T) {
 		w.b.awaitReady()
 		w.whole("c@b", bench.FeedOptions{TS: true, Start: time.Hour}, w.b)
 		time.Sleep(20 * time.Second)
-		has(w, "the warnings", strings.Join(w.a.process().PeerStatus().Warnings, "\n"), "differs from this one's by "+ahead.String())
+		has(w, "the warnings", strings.Join(w.a.process().PeerStatus().Warnings.Texts(), "\n"), "differs from this one's by "+ahead.String())
 		before, known := dvr(w.a, 0)
 		a.stop()
 		w.a.kill()

@@ -97,7 +97,7 @@ func TestALinkThatWorksOneWay(t *testing.T) {
 			time.Sleep(12 * time.Second)
 			w.leader()
 			w.same(ts.playlists()...)
-			has(t, "the warnings", strings.Join(w.a.process().PeerStatus().Warnings, "\n"), "does not reach this one", "peer.listen")
+			has(t, "the warnings", strings.Join(w.a.process().PeerStatus().Warnings.Texts(), "\n"), "does not reach this one", "peer.listen")
 		})
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"weir/internal/base/faultlog"
+	"weir/internal/base/problem"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"
 	"weir/origin/internal/input/paths"
@@ -80,7 +81,7 @@ type Channel interface {
 	// Behind reports whether the peer has shown more of it, or other segments in a split that is not over yet.
 	Behind() bool
 	// Warnings returns what the operator should know about it in this pair.
-	Warnings() []string
+	Warnings() problem.List
 
 	// Greet returns the greeting of a leader; Begin takes the follower's response and begins the session.
 	Greet() Greeting

@@ -317,7 +317,7 @@ func TestAFullDiskCostsViewersNothing(t *testing.T) {
 			disks[full].Fail(disktest.Write, syscall.ENOSPC)
 			time.Sleep(2 * time.Minute)
 			viewers.saw(0, 0, target+polled)
-			has(t, "the warnings", strings.Join(full.other().process().PeerStatus().Warnings, "\n"), "other origin's disk", "full")
+			has(t, "the warnings", strings.Join(full.other().process().PeerStatus().Warnings.Texts(), "\n"), "other origin's disk", "full")
 			if n := full.playsAll(past(began, "hi"), "hi"); n < 60 {
 				t.Errorf("the DVR has %d segments", n)
 			}
@@ -343,7 +343,7 @@ func TestAnOriginThatLacksRoomAnswersWithThePeersDVR(t *testing.T) {
 			began := time.Now()
 			ts.push(w, "c", 0, w.a)
 			time.Sleep(5*time.Minute + time.Second)
-			warnings := strings.Join(w.a.process().PeerStatus().Warnings, "\n")
+			warnings := strings.Join(w.a.process().PeerStatus().Warnings.Texts(), "\n")
 			is(t, "a warning of store.max", strings.Contains(warnings, "store.max"), !both)
 			w.b.playsAll(past(time.Now().Add(-10*time.Second), "hi"), "hi")
 			is(t, "viewers of the recent past that B passed on", w.b.metric("weir_origin_peer_forwarded_total"), 0)
@@ -368,7 +368,7 @@ func TestOriginsWithDifferentConfigsPublishTheSame(t *testing.T) {
 		ts.push(w, "c", 0, w.a)
 		time.Sleep(91 * time.Second)
 		w.same(ts.playlists()...)
-		has(t, "the warnings", strings.Join(w.a.process().PeerStatus().Warnings, "\n"), "channel c", "window is 30s here and 1m0s there", "target_duration", "return_after is 30s here", "store.dir")
+		has(t, "the warnings", strings.Join(w.a.process().PeerStatus().Warnings.Texts(), "\n"), "channel c", "window is 30s here and 1m0s there", "target_duration", "return_after is 30s here", "store.dir")
 		has(t, "the log", w.b.log.String(), "another config", "window is 1m0s here and 30s there")
 		is(t, "warnings", w.b.metric("weir_origin_peer_warnings"), 2)
 	})
@@ -388,7 +388,7 @@ func TestAnOriginWithoutRoomPassesViewersOn(t *testing.T) {
 		w.b.playsAll("hi/index.m3u8", "hi")
 		status := w.b.process().PeerStatus()
 		is(t, "ready", status.Ready, true)
-		has(t, "the warnings", strings.Join(status.Warnings, "\n"), "channel c", "ingest.max_channels")
+		has(t, "the warnings", strings.Join(status.Warnings.Texts(), "\n"), "channel c", "ingest.max_channels")
 	})
 }
 
@@ -408,7 +408,7 @@ func TestDatesContinueWhateverTheClocksSay(t *testing.T) {
 			t.Errorf("the dates moved by %v", off)
 		}
 		has(t, "the log", w.b.log.String(), "the encoder's dates differ from the channel's")
-		has(t, "the warnings", strings.Join(w.a.process().PeerStatus().Warnings, "\n"), "clock differs", "7m0s", "scheduled channels are that far apart")
+		has(t, "the warnings", strings.Join(w.a.process().PeerStatus().Warnings.Texts(), "\n"), "clock differs", "7m0s", "scheduled channels are that far apart")
 	})
 }
 
@@ -490,7 +490,7 @@ func TestAReloadComparesTheConfigsAgain(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			viewers := append(low.watch(w, w.a), low.watch(w, w.b)...)
 			first := map[bool]*node{true: w.a, false: w.b}[leaderFirst]
-			warnings := func(n *node) string { return strings.Join(n.process().PeerStatus().Warnings, "\n") }
+			warnings := func(n *node) string { return strings.Join(n.process().PeerStatus().Warnings.Texts(), "\n") }
 			is(t, "reload", first.process().Configure(origin.Channel{Silent: -1}, nil), nil)
 			time.Sleep(2 * time.Second)
 			has(t, "the warnings", warnings(first), "silent is off here and 30s there")

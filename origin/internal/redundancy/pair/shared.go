@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/base/backoff"
+	"weir/internal/base/problem"
 	"weir/internal/transport/web"
 )
 
@@ -29,7 +30,7 @@ type Shared interface {
 type Copier interface{ Lacks() (bool, error) }
 
 // A Comparer is a [Shared] that finds differences which only the operator can remove. Warnings must not block.
-type Comparer interface{ Warnings() []string }
+type Comparer interface{ Warnings() problem.List }
 
 const (
 	pullAgainAfter = time.Second // a failure; it doubles up to maxPullPause

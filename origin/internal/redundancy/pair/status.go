@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/origin/internal/storage/recording"
 )
 
@@ -28,7 +29,7 @@ type Status struct {
 	Ready    bool
 	Arbiter  bool     // this origin decides where both could
 	Behind   []string // the channels and shared collections that this origin is catching up with
-	Warnings []string
+	Warnings problem.List
 }
 
 const (
@@ -61,7 +62,8 @@ func (l *Link) updateStatus(h *hearing) {
 	}
 	l.export(&s)
 	if n := len(s.Warnings); n > maxWarnings {
-		s.Warnings = append(s.Warnings[:maxWarnings], fmt.Sprintf("%d more warnings about the other origin are in the log", n-maxWarnings))
+		s.Warnings = append(s.Warnings[:maxWarnings], problem.Newf(problem.PeerWarningsLeftOut, "",
+			"%d more warnings about the other origin are in the log", n-maxWarnings))
 	}
 	l.mu.Lock()
 	was := l.status
@@ -88,7 +90,7 @@ func (l *Link) export(s *Status) {
 }
 
 // compare returns what this origin lacks. waits: some of it is on its way, and is not held up by a fault.
-func (l *Link) compare(r *report) (behind, warnings []string, waits bool) {
+func (l *Link) compare(r *report) (behind []string, warnings problem.List, waits bool) {
 	for name, s := range r.Channels {
 		c := l.opts.Origin.Channel(name)
 		if c != nil {
@@ -99,12 +101,13 @@ func (l *Link) compare(r *report) (behind, warnings []string, waits bool) {
 		}
 		behind = append(behind, name)
 		if s.Refused != "" {
-			warnings = append(warnings, "this origin does not copy a channel, and passes its viewers to the other: "+s.Refused)
+			warnings = append(warnings, problem.New(problem.ChannelNotCopied, name,
+				"this origin does not copy a channel, and passes its viewers to the other: "+s.Refused))
 		}
 		waits = waits || s.Refused == "" && !r.Deaf
 	}
 	slices.Sort(behind)
-	slices.Sort(warnings)
+	slices.SortFunc(warnings, problem.Compare)
 	for _, s := range l.shares {
 		lacks, err := s.behind(r)
 		if lacks {
@@ -112,7 +115,8 @@ func (l *Link) compare(r *report) (behind, warnings []string, waits bool) {
 		}
 		waits = waits || lacks && err == nil
 		if err != nil {
-			warnings = append(warnings, fmt.Sprintf("cannot copy the %s of the other origin: %v", s.Name(), err))
+			warnings = append(warnings, problem.Newf(problem.CodeOf(err, problem.PeerCopyFailing), s.Name(),
+				"cannot copy the %s of the other origin: %v", s.Name(), err))
 		}
 		if c, ok := s.Shared.(Comparer); ok {
 			warnings = append(warnings, c.Warnings()...)
@@ -131,28 +135,32 @@ func (l *Link) hasDeleted(channel string) bool {
 }
 
 // machineWarnings returns, and logs, what is wrong with the clocks, the network and the disks of the two.
-func (l *Link) machineWarnings(h *hearing) (list []string) {
+func (l *Link) machineWarnings(h *hearing) (list problem.List) {
 	logged := l.warned
 	l.warned = nil
-	warn := func(kind, text string) {
-		list, l.warned = append(list, text), append(l.warned, kind)
+	warn := func(code problem.Code, kind, text string) {
+		list, l.warned = append(list, problem.New(code, "", text)), append(l.warned, kind)
 		if !slices.Contains(logged, kind) {
 			l.opts.Log.Warn("pair of origins: "+text, "reason", kind)
 		}
 	}
 	if h.skew.Abs() > maxSkew {
-		warn("clock", fmt.Sprintf("the other origin's clock differs from this one's by %v: encoders' channels keep their dates, but scheduled channels are that far apart, so run NTP on both", h.skew.Round(time.Second)))
+		warn(problem.PeerClockDiffers, "clock",
+			fmt.Sprintf("the other origin's clock differs from this one's by %v: encoders' channels keep their dates, but scheduled channels are that far apart, so run NTP on both", h.skew.Round(time.Second)))
 	}
 	if h.report.Deaf {
-		warn("one_way", "the other origin responds, but does not reach this one: check peer.listen here, peer.origins there, and firewalls between")
+		warn(problem.PeerOneWay, "one_way",
+			"the other origin responds, but does not reach this one: check peer.listen here, peer.origins there, and firewalls between")
 	}
 	switch own, peer := l.opts.Origin.Disk(), h.report.Disk; {
 	case (own == recording.StateOff) != (peer == recording.StateOff):
-		warn("store", "only one of the two origins has store.dir: DVR and assets are lost with it")
+		warn(problem.PeerStoreDiffers, "store", "only one of the two origins has store.dir: DVR and assets are lost with it")
 	case peer > recording.StateOK:
-		warn("disk", fmt.Sprintf("the other origin's disk (store.dir) is %v: what is published now is recorded here alone", peer))
+		warn(problem.PeerDiskFailing, "disk",
+			fmt.Sprintf("the other origin's disk (store.dir) is %v: what is published now is recorded here alone", peer))
 	case within(h.report.Lacked, warnOfRoom) && !within(l.opts.Origin.LackedRoom(), 24*time.Hour): // else both bound the DVR by size
-		warn("room", "the other origin's disk is full up to store.max or store.keep_free: it removes recordings early, and this one serves them")
+		warn(problem.PeerDiskFull, "room",
+			"the other origin's disk is full up to store.max or store.keep_free: it removes recordings early, and this one serves them")
 	}
 	return list
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"weir/internal/base/problem"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/redundancy/pair"
 	"weir/origin/internal/redundancy/splice"
@@ -52,14 +53,15 @@ func (ro *Role) CompareAgain() {
 }
 
 // Warnings implements [pair.Channel].
-func (ro paired) Warnings() (list []string) {
+func (ro paired) Warnings() (list problem.List) {
 	ro.mu.Lock()
 	defer ro.mu.Unlock()
 	if m := ro.mismatch; m != "" {
-		list = append(list, "channel "+ro.pub.Name+" has another config on the other origin, and its playlists follow the origin that leads: "+m)
+		list = append(list, problem.New(problem.PeerChannelDiffers, ro.pub.Name,
+			"channel "+ro.pub.Name+" has another config on the other origin, and its playlists follow the origin that leads: "+m))
 	}
 	if why := ro.refused; why != "" {
-		list = append(list, "the other origin does not copy a channel: "+why)
+		list = append(list, problem.New(problem.PeerRefusesChannel, ro.pub.Name, "the other origin does not copy a channel: "+why))
 	}
 	return list
 }

@@ -24,7 +24,6 @@ package archive
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"math"
 	"sync"
@@ -34,6 +33,7 @@ import (
 	"weir/internal/base/backoff"
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loadcache"
+	"weir/internal/base/problem"
 	"weir/internal/format/duration"
 	"weir/internal/storage/blob"
 	"weir/internal/storage/records"
@@ -221,12 +221,14 @@ func (a *Archive) tick(ctx context.Context, wg *sync.WaitGroup, was map[*live.Ch
 }
 
 // Warnings returns what is wrong with the archive, for operators.
-func (a *Archive) Warnings() (list []string) {
+func (a *Archive) Warnings() (list problem.List) {
 	if err := a.bucket.failure(); err != nil {
-		list = append(list, "the archive (store.s3) cannot be read: live playback goes on, and the disk keeps what is not uploaded while it has room: "+err.Error())
+		list = append(list, problem.New(problem.ArchiveUnreadable, "",
+			"the archive (store.s3) cannot be read: live playback goes on, and the disk keeps what is not uploaded while it has room: "+err.Error()))
 	}
 	if d := a.behind.Load(); d.by > warnBehind {
-		list = append(list, fmt.Sprintf("the archive (store.s3) is behind by %v, worst for channel %s: the log says whether uploads fail", duration.Format(d.by.Round(time.Minute)), d.channel))
+		list = append(list, problem.Newf(problem.ArchiveBehind, "",
+			"the archive (store.s3) is behind by %v, worst for channel %s: the log says whether uploads fail", duration.Format(d.by.Round(time.Minute)), d.channel))
 	}
 	return list
 }

@@ -135,7 +135,7 @@ func TestAnOutageOfHoursIsCaughtUp(t *testing.T) {
 			t.Errorf("%d requests went to a bucket that is down", asked)
 		}
 		n.has(13*minute, 20*minute)
-		warnings := strings.Join(n.run.Load().ArchiveWarnings(), "\n")
+		warnings := strings.Join(n.run.Load().ArchiveWarnings().Texts(), "\n")
 		if behind := n.metric("weir_archive_behind_seconds"); behind < 2*3600 || !strings.Contains(warnings, blobtest.ErrOutage.Error()) || !strings.Contains(warnings, "behind by 2h") {
 			t.Errorf("it is %v s behind, and warns: %s", behind, warnings)
 		}

@@ -87,7 +87,7 @@ func TestAWrongClockLosesAndHidesNothing(t *testing.T) {
 					time.Sleep(10 * time.Second)
 					n.is("/live/c/index.m3u8", 200)
 					n.logged("clock has jumped")
-					if list := n.run.Load().ClockWarnings(); len(list) != 1 || !strings.Contains(list[0], "NTP") {
+					if list := n.run.Load().ClockWarnings().Texts(); len(list) != 1 || !strings.Contains(list[0], "NTP") {
 						t.Errorf("it warns: %q", list)
 					}
 				})

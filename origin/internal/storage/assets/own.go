@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"math"
 	"path"
 
+	"weir/internal/base/problem"
 	"weir/internal/storage/disk"
 	"weir/internal/storage/records"
 )
@@ -89,7 +89,7 @@ func (l *Library) Mirror() *records.Mirror {
 }
 
 // Warnings returns the conflicts in the Library's own records.
-func (l *Library) Warnings() []string {
+func (l *Library) Warnings() problem.List {
 	if l.own == nil {
 		return nil
 	}
@@ -97,5 +97,6 @@ func (l *Library) Warnings() []string {
 	if len(all) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("changes to assets lost a conflict (%d, such as %s): their files are kept until the asset of that name is removed", len(all), all[0].Lost.Key)}
+	return problem.List{problem.Newf(problem.AssetsConflict, "",
+		"changes to assets lost a conflict (%d, such as %s): their files are kept until the asset of that name is removed", len(all), all[0].Lost.Key)}
 }

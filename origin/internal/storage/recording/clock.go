@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/format/duration"
 	"weir/internal/storage/disk"
 )
@@ -123,12 +124,12 @@ func (c *Clock) look() (unlock func()) {
 }
 
 // Warnings returns the last jump for operators, if it was within [WarnFor].
-func (c *Clock) Warnings() []string {
+func (c *Clock) Warnings() problem.List {
 	defer c.look()()
 	if c.jumped.IsZero() || c.read.Sub(c.jumped) >= WarnFor {
 		return nil
 	}
-	return []string{c.warning}
+	return problem.List{problem.New(problem.ClockJumped, "", c.warning)}
 }
 
 // Jumped returns how far the clock has jumped, in sum, during the last d that origins have run.

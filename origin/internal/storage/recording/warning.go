@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/format/units"
 )
 
@@ -26,7 +27,7 @@ type brokenClaim struct {
 const warnOfClaimFor = time.Hour
 
 // Warnings tells operators what has been removed for want of room.
-func (s *Store) Warnings() []string {
+func (s *Store) Warnings() problem.List {
 	all := s.dvrWarnings()
 	if b := s.broken.Load(); b != nil && time.Since(b.at) < warnOfClaimFor {
 		remedy := map[string]string{
@@ -34,7 +35,7 @@ func (s *Store) Warnings() []string {
 			removedByTotal:   "remove recordings (weir vod remove), or raise store.max",
 			removedByFree:    "remove recordings or videos, or give store.dir a larger disk",
 		}
-		all = append(all, fmt.Sprintf("channel %s has lost a part of an event or of a planned recording, "+
+		all = append(all, problem.Newf(problem.RecordingCut, b.channel, "channel %s has lost a part of an event or of a planned recording, "+
 			"because no other catch-up was left to make room: %s", b.channel, remedy[b.reason]))
 	}
 	return all
@@ -42,7 +43,7 @@ func (s *Store) Warnings() []string {
 
 // dvrWarnings says that the DVR is being cut short, which share the assets have in that, and what helps. It is
 // silent about a configured Max that the channels fill by themselves, since that is what the limit is for.
-func (s *Store) dvrWarnings() []string {
+func (s *Store) dvrWarnings() problem.List {
 	c, limits := s.cut.Load(), s.dir.limits.Load()
 	if c == nil && !limits.AssetsApart {
 		return nil
@@ -59,10 +60,12 @@ func (s *Store) dvrWarnings() []string {
 	// A full store swings between lowMax and 100 %, and a large one takes long to do so.
 	full := c.reason == removedByTotal && most > 0 && counted >= most/100*(lowMax-2)
 	var cause, remedy string
+	code := problem.DVRLimitReached
 	switch {
 	case !full && time.Since(c.at) > warnFor:
 		return nil
 	case c.reason == removedByFree:
+		code = problem.DVRDiskFull
 		cause = fmt.Sprintf("the disk is nearly full (store.keep_free), with %s of DVR and %s of recordings",
 			units.Size(dvr), units.Size(assets))
 		remedy = "remove recordings or videos, or give store.dir a larger disk"
@@ -75,6 +78,6 @@ func (s *Store) dvrWarnings() []string {
 	default:
 		return nil
 	}
-	return []string{"the oldest part of the DVR is deleted early, so new recordings may lack their start, because " +
-		cause + ": " + remedy}
+	return problem.List{problem.New(code, "", "the oldest part of the DVR is deleted early, so new recordings may lack their start, because "+
+		cause+": "+remedy)}
 }

@@ -79,7 +79,8 @@ export function ChannelView({ name }: { name: string }) {
 
 function Now({ of: c, definition }: { of: Channel; definition?: Definition }) {
   const advice = [...(definition?.warnings ?? []), ...(c.warnings ?? []), ...(c.schedule?.warnings ?? [])];
-  const unsaid = advice.filter((text) => !c.problems?.some((p) => p.includes(text.slice(1))));
+  const unplaced = c.problem_details?.some((p) => p.code === "channel_not_running"); // its placement's warning says the same
+  const unsaid = advice.filter((text) => !unplaced || text !== c.placement?.problem);
   return (
     <>
       <Sentences tone={c.status === "live" ? "warn" : "bad"} all={c.problems} />

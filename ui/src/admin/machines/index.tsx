@@ -1,11 +1,12 @@
 import { machineProblems } from "../overview/problems";
+import { offersAdoption, offersKept } from "../remedies";
 import { Card, Facts, Failure, format, has, Note, node, View } from "../ui";
 import { Edges, Owners } from "./edges";
 import { Invite } from "./invite";
 import { Kept } from "./kept";
 import { Invitations, Members, useMembership } from "./members";
 import { Disk, Fleet, Origins, Peer, State, Store } from "./origins";
-import { useFleet, useMachines, useOrigins, warningsOf } from "./status";
+import { useFleet, useMachines, useOrigins } from "./status";
 import { Resources } from "./use";
 
 export { MoveChannel } from "./moves";
@@ -17,8 +18,8 @@ export function Machines() {
   const fleet = useFleet(parts.some((part) => part !== "edge"));
   const machines = useMachines();
   const { data: membership, error } = useMembership();
-  const own = warningsOf(status);
   const selected = origins.data?.origins.find((o) => o.origin === origin);
+  const ofOrigin = origin ? selected?.status : status;
   const roles = origins.data || origin ? ["edge"] : parts;
   return (
     <View title="Machines" actions={membership?.may_invite && <Invite to={membership} />}>
@@ -50,8 +51,8 @@ export function Machines() {
       <Failure error={origins.error ?? fleet.error} />
       {origins.data && <Origins of={origins.data.origins} />}
       {fleet.data && <Fleet of={fleet.data} />}
-      {has("origin") && <Store warnings={origin ? warningsOf(selected?.status) : own} />}
-      {has("origin") && <Kept warnings={origin ? warningsOf(selected?.status) : own} />}
+      {has("origin") && <Store foreign={offersAdoption(ofOrigin)} />}
+      {has("origin") && offersKept(ofOrigin) && <Kept />}
       {has("edge") && (status.members ?? 0) > 0 && <Owners />}
     </View>
   );

@@ -2,11 +2,7 @@
 import { Action, api, body, Card, Failure, format, ifServed, Table, usePoll } from "../ui";
 import { Differences } from "./differences";
 
-export function Kept({ warnings }: { warnings: string[] }) {
-  return warnings.some((text) => text.includes("weir store kept")) ? <Changes /> : null;
-}
-
-function Changes() {
+export function Kept() {
   const { data, error } = usePoll((signal) => ifServed(api.GET("/api/v1/store/kept", { signal })), [], 10_000);
   if (!data?.total && !error) return null;
   return (

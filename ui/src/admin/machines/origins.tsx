@@ -166,10 +166,9 @@ function NodeAction({ of: { name, state } }: { of: Schema<"FleetNode"> }) {
   );
 }
 
-/** Store appears only while a warning asks for an adoption, or while changes have lost a conflict. */
-export function Store({ warnings }: { warnings: string[] }) {
+/** Store appears only while a problem asks for an adoption, or while changes have lost a conflict. */
+export function Store({ foreign }: { foreign: boolean }) {
   const { data, error } = usePoll((signal) => ifServed(api.GET("/api/v1/store/conflicts", { signal })), [], 10_000);
-  const foreign = warnings.some((text) => text.includes("weir store adopt"));
   const loggedOut = node.value.login && !node.value.caller.name; // a warning tells them of conflicts
   if (!foreign && !data?.conflicts.length && (!error || loggedOut)) return null;
   async function adopt() {

@@ -88,14 +88,14 @@ function AddChannel() {
   );
 }
 
-/** A problem's key is without its count and age, so that its link keeps the focus while they change. */
+/** A problem's key is not its text, so that its link keeps the focus while its figures change. */
 function Problems({ problems, total }: { problems: Problem[]; total: number }) {
   return (
     <Note tone="warn">
       <h2>{total === 1 ? "1 problem needs" : `${format.count(total)} problems need`} attention</h2>
       <ul class="problems">
         {problems.map((p) => (
-          <li key={p.about + p.text.replace(/\(\d.* ago\)/, "")}>
+          <li key={p.id}>
             <a href={p.href}>{p.about}</a>: {p.text}
           </li>
         ))}

@@ -2,9 +2,12 @@
 import { format, href, type Schema } from "../ui";
 import { stallTone } from "../viewers/quality";
 
-export type Problem = { about: string; text: string; href: string };
+/** The id is made of a code and a subject, and is the same for problems that share a line. */
+export type Problem = { id: string; about: string; text: string; href: string };
 
 const machines = href(["machines"]);
+
+const idOf = (p: Schema<"ProblemGroup">) => [p.code, p.subject, p.names[0]].join(" ");
 
 /** affected names the one channel or machine that has a problem, or the first of many. */
 function affected(kind: string, names: string[], count = names.length) {
@@ -13,13 +16,13 @@ function affected(kind: string, names: string[], count = names.length) {
   return count === 1 ? first.join() : `${format.plural(count, kind)} (${first.join(", ")}${more})`;
 }
 
-/** merged makes one problem of those that have the same text, with a link to `all`. */
+/** merged makes one problem of those that have the same id, with a link to `all`. */
 function merged(kind: string, all: string, problems: Problem[]): Problem[] {
-  const texts = new Set(problems.map((p) => p.text));
-  return [...texts].flatMap((text) => {
-    const same = problems.filter((p) => p.text === text);
+  return problems.flatMap((first) => {
+    const same = problems.filter((p) => p.id === first.id);
+    if (same[0] !== first) return [];
     const names = same.map((p) => p.about);
-    return same.length === 1 ? same : [{ about: affected(kind, names), text, href: all }];
+    return same.length === 1 ? same : [{ ...first, about: affected(kind, names), href: all }];
   });
 }
 
@@ -29,10 +32,16 @@ export function machineProblems(
   origins: Schema<"OriginReport">[] = [],
 ): Problem[] {
   const unready = (status?: Schema<"Status">) => (status?.reasons ?? []).map((reason) => `Not ready: ${reason}`);
-  const of = (about: string, texts: string[]) => texts.map((text) => ({ about, text, href: machines }));
+  const of = (about: string, texts: string[]) =>
+    texts.map((text, i) => ({ id: `node_not_ready ${about} ${i}`, about, text, href: machines }));
   return [
     ...of(node.name || "This node", unready(node.status)),
-    ...(all?.problems ?? []).flatMap((p) => of(affected("machine", p.names, p.count), [p.text])),
+    ...(all?.problems ?? []).map((p) => ({
+      id: idOf(p),
+      about: affected("machine", p.names, p.count),
+      text: p.text,
+      href: machines,
+    })),
     ...origins.flatMap((o) => of(format.host(o.origin), o.error ? [o.error] : unready(o.status))),
   ];
 }
@@ -46,6 +55,7 @@ export function differences(origins: Schema<"OriginReport">[] = []): Problem[] {
     return [...live]
       .filter((name) => states.get(name) !== "live")
       .map((name) => ({
+        id: `channel_differs ${o.origin} ${states.get(name)}`,
         about: name,
         text: `It is ${states.get(name) ?? "missing"} on ${format.host(o.origin)}, and live on another origin.`,
         href: href(["channels", name]),
@@ -58,6 +68,7 @@ export function channelProblems(list?: Schema<"Channels">): Problem[] {
   const channels = list?.channels ?? [];
   const title = (name: string) => channels.find((c) => c.channel === name)?.title ?? name;
   return (list?.problems ?? []).map((p) => ({
+    id: idOf(p),
     about: affected("channel", p.names.map(title), p.count),
     text: p.text,
     href: p.count === 1 ? href(["channels", ...p.names]) : href(["channels"], { state: "problem" }),
@@ -68,11 +79,17 @@ export function viewerProblems(viewers?: Schema<"Viewers">): Problem[] {
   const { edges = [], channels = [] } = viewers ?? {};
   const uncounted = edges
     .filter((e) => e.error)
-    .map((e) => ({ about: e.edge, text: `Its viewers are not counted: ${e.error}`, href: machines }));
+    .map((e) => ({
+      id: "viewers_uncounted",
+      about: e.edge,
+      text: `Its viewers are not counted: ${e.error}`,
+      href: machines,
+    }));
   const stalled = channels.filter((c) => c.quality.stalling > 1 && stallTone(c.quality) === "bad");
   const sum = (field: "stalling" | "reporting") => format.count(stalled.reduce((n, c) => n + c.quality[field], 0));
   const text = `${sum("stalling")} of ${sum("reporting")} players stall.`;
   const stalls = stalled.map(({ channel }) => ({
+    id: "players_stall",
     about: channel,
     text,
     href: href(["viewers"], { channel, tab: "edges" }),

@@ -1,4 +1,5 @@
 // One source, with its channels.
+import { offersShorterList } from "../remedies";
 import {
   Action,
   api,
@@ -75,7 +76,7 @@ export function SourceView({ name }: { name: string }) {
             {s.problem && (
               <Note tone="warn">
                 {format.capital(s.problem)}.{" "}
-                {s.problem.includes("--force") && (
+                {offersShorterList(s) && (
                   <ChangeButton onClick={() => refresh(name, true)}>Take the shorter list</ChangeButton>
                 )}
               </Note>
