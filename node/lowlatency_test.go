@@ -57,7 +57,7 @@ func TestLowLatencyOverFailingConnections(t *testing.T) {
 	}))
 	t.Cleanup(tap.Close)
 	var edges []*running
-	var doors []web.Handler
+	var endpoints []web.Handler
 	for i := range 2 {
 		c := edgeConfig(tap.URL)
 		c.Name, c.Cluster.Secret = fmt.Sprint("e", i+1), "abcdefghijklmnop"
@@ -65,7 +65,7 @@ func TestLowLatencyOverFailingConnections(t *testing.T) {
 			c.Cluster.Join = []string{edges[0].Addrs().Gossip}
 		}
 		e := startEdge(t, c)
-		edges, doors = append(edges, e), append(doors, client(t, e.Addrs().Viewers))
+		edges, endpoints = append(edges, e), append(endpoints, client(t, e.Addrs().Viewers))
 	}
 	for _, e := range edges {
 		eventually(t, "two members", func() bool {
@@ -88,7 +88,7 @@ func TestLowLatencyOverFailingConnections(t *testing.T) {
 		}
 		feeds.Go(func() { _ = feed.Run(ctx); feed.Kill() })
 		for i := range 12 {
-			v, err := bench.NewViewer(bench.ViewerOptions{Edges: []web.Handler{doors[i%2]}, Path: "/live/" + name + "/index.m3u8", Rung: i / 2 % 2,
+			v, err := bench.NewViewer(bench.ViewerOptions{Edges: []web.Handler{endpoints[i%2]}, Path: "/live/" + name + "/index.m3u8", Rung: i / 2 % 2,
 				Stats: stats, Low: bench.Low{On: true, Hints: i%4 < 2, Clock: clock}})
 			if err != nil {
 				t.Fatal(err)

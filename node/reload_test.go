@@ -224,7 +224,7 @@ func TestReloadOfLimitsDropsNoConnection(t *testing.T) {
 	close(stop)
 	viewers.Wait()
 
-	// And they are in force: the second connection finds the door full.
+	// And they are in force: the second connection finds the listener full.
 	src.set(func(c *config.Edge) { c.Limits.Connections = 1 })
 	if _, err := e.Reload(); err != nil {
 		t.Fatal(err)

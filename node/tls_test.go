@@ -89,7 +89,7 @@ func write(t *testing.T, file, text string) string {
 	return file
 }
 
-// An origin whose only door wants certificates of edges: one that the authority signed
+// An origin whose only listener wants certificates of edges: one that the authority signed
 // gets streams, over both protocols, and nobody else.
 func TestOriginRequiresClientCertificates(t *testing.T) {
 	dir := t.TempDir()

@@ -747,9 +747,9 @@ func TestAConflictOfPlacementsIsSettledByAHigherGeneration(t *testing.T) {
 
 func TestAPublishersLimitOfChannelsHoldsForTheWholeFleet(t *testing.T) {
 	inWorld(t, func(w *world) {
-		doors := []*node{w.start("o1", usual), w.start("o2", usual)}
+		receivers := []*node{w.start("o1", usual), w.start("o2", usual)}
 		for i, channel := range []string{"a", "b", "c", "a"} {
-			h := doors[i%2].Router().Publishers(doors[i%2].viewers, func(req *web.Request) error {
+			h := receivers[i%2].Router().Publishers(receivers[i%2].viewers, func(req *web.Request) error {
 				to := ingest.Target{Channel: channel, Publisher: "studio"}
 				to.Limits.Channels = 2
 				req.Admitted = to

@@ -18,7 +18,7 @@ import (
 	"weir/bench/tier"
 )
 
-// deliveredWithin bounds how much later than at the origin's own door a part may be with a
+// deliveredWithin bounds how much later than at the origin's own listener a part may be with a
 // viewer behind two hops, for 99 of 100 parts.
 const deliveredWithin = 30 * time.Millisecond
 
@@ -51,9 +51,9 @@ func (h *house) deliver(t *testing.T, uris []string, parts int) {
 	var clients sync.WaitGroup
 	at := map[string]*follower{}
 	for _, uri := range uris {
-		for door, base := range map[string]string{"origin": h.origin + "/live/live/", "edge": strings.TrimSuffix(h.url(0, "live"), "index.m3u8")} {
+		for server, base := range map[string]string{"origin": h.origin + "/live/live/", "edge": strings.TrimSuffix(h.url(0, "live"), "index.m3u8")} {
 			f := newFollower(base + uri)
-			at[door+" "+uri] = f
+			at[server+" "+uri] = f
 			clients.Go(func() { f.follow(ctx, parts) })
 		}
 	}
@@ -62,9 +62,9 @@ func (h *house) deliver(t *testing.T, uris []string, parts int) {
 	var lists, media, relayed []time.Duration
 	for _, uri := range uris {
 		first, behind := at["origin "+uri], at["edge "+uri]
-		for door, f := range map[string]*follower{"the origin": first, "the edge": behind} {
+		for server, f := range map[string]*follower{"the origin": first, "the edge": behind} {
 			if f.err != nil || len(f.parts) < parts {
-				t.Errorf("%s of %s: %d of %d parts, %v", uri, door, len(f.parts), parts, f.err)
+				t.Errorf("%s of %s: %d of %d parts, %v", uri, server, len(f.parts), parts, f.err)
 			}
 		}
 		m, l := delays(behind.parts, first.parts, nil), delays(behind.lists, first.lists, nil)

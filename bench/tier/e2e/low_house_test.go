@@ -13,7 +13,7 @@ import (
 )
 
 // buildLow is a house of n edges that speak TLS beside plain HTTP, and what their encrypted
-// doors are called.
+// listeners are called.
 func buildLow(t *testing.T, n int) (h *house, encrypted []string) {
 	t.Helper()
 	port := testport.Loopback(t, n)

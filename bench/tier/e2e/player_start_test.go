@@ -19,9 +19,9 @@ import (
 	"weir/bench/tier"
 )
 
-// A doorway stands before an edge. It notes the requests for the player's pages and files, and can refuse one
+// A spyProxy stands before an edge. It notes the requests for the player's pages and files, and can refuse one
 // file, or leave one request without an answer.
-type doorway struct {
+type spyProxy struct {
 	url string
 
 	mu      sync.Mutex // guards the fields below
@@ -30,12 +30,12 @@ type doorway struct {
 	ignored string // the file whose next request hangs
 }
 
-func newDoorway(t *testing.T, edge string) *doorway {
+func newSpyProxy(t *testing.T, edge string) *spyProxy {
 	target, err := url.Parse(edge)
 	if err != nil {
 		t.Fatal(err)
 	}
-	d, proxy := &doorway{}, httputil.NewSingleHostReverseProxy(target)
+	d, proxy := &spyProxy{}, httputil.NewSingleHostReverseProxy(target)
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
 	proxy.ModifyResponse = func(r *http.Response) error {
 		d.mu.Lock()
@@ -64,19 +64,19 @@ func newDoorway(t *testing.T, edge string) *doorway {
 	return d
 }
 
-func (d *doorway) refuse(name string) {
+func (d *spyProxy) refuse(name string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.refused = name
 }
 
-func (d *doorway) ignore(name string) {
+func (d *spyProxy) ignore(name string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.ignored = name
 }
 
-func (d *doorway) ignores(name string) bool {
+func (d *spyProxy) ignores(name string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if name != d.ignored {
@@ -87,7 +87,7 @@ func (d *doorway) ignores(name string) bool {
 }
 
 // saw checks the responses since its last call, in any order.
-func (d *doorway) saw(t *testing.T, want ...string) {
+func (d *spyProxy) saw(t *testing.T, want ...string) {
 	t.Helper()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -122,8 +122,8 @@ func TestThePlayerLoadsFirstWhatPlayingNeeds(t *testing.T) {
 	s, query := spectate(t, "about:blank"), "?token="+h.sign("--path /live/")
 	s.atEachLoad(t, `addEventListener('loadeddata', () => { window.first ??= performance.now(); }, true)`)
 
-	// Each doorway has a port of its own, and so starts with an empty cache.
-	d := newDoorway(t, h.edges[0])
+	// Each spyProxy has a port of its own, and so starts with an empty cache.
+	d := newSpyProxy(t, h.edges[0])
 	s.Go(d.url + "/play/live/news" + query)
 	s.Holds(control("play-button"))
 	s.playsOn(10)
@@ -137,7 +137,7 @@ func TestThePlayerLoadsFirstWhatPlayingNeeds(t *testing.T) {
 	s.Holds(control("play-button"))
 	d.saw(t, "news 304")
 
-	d = newDoorway(t, h.edges[0])
+	d = newSpyProxy(t, h.edges[0])
 	s.Go(d.url + "/play/" + query)
 	s.Shows("On now")
 	s.Holds(`new Promise((done) => requestAnimationFrame(() => setTimeout(done, 0, true)))`) // Preact adds listeners after it has painted
@@ -148,7 +148,7 @@ func TestThePlayerLoadsFirstWhatPlayingNeeds(t *testing.T) {
 	s.Holds(control("play-button"))
 	d.saw(t, "controls.css 200 br")
 
-	d = newDoorway(t, h.edges[0])
+	d = newSpyProxy(t, h.edges[0])
 	d.refuse("controls.js")
 	s.Go(d.url + "/play/live/news")
 	s.Shows("You need a link to watch")
@@ -164,14 +164,14 @@ func TestThePlayerLoadsFirstWhatPlayingNeeds(t *testing.T) {
 	s.press("play-button")
 	s.Holds(theVideo + `.paused`)
 
-	d = newDoorway(t, h.edges[0])
+	d = newSpyProxy(t, h.edges[0])
 	d.refuse("hls.js")
 	s.Go(d.url + "/embed/live/news" + query)
 	d.refuse("")
 	s.playsOn(10)
 
 	// The event load would wait for the script that hangs, and so would s.Go.
-	d = newDoorway(t, h.edges[0])
+	d = newSpyProxy(t, h.edges[0])
 	d.ignore("hls.js")
 	s.Allow(d.url)
 	s.Holds(fmt.Sprintf(`setTimeout(() => location.assign(%q))`, d.url+"/embed/live/news"+query))

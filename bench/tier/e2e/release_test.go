@@ -50,7 +50,7 @@ func TestEdgesOfTheReleaseAndOfTodayFormOneCluster(t *testing.T) {
 		if i%2 == 1 { // these send CMCD of their own
 			path, _, _ = strings.Cut(path, "?")
 		}
-		v, err := bench.NewViewer(bench.ViewerOptions{Edges: []web.Handler{f.door(i)}, Path: path, Rung: i / 6, CMCD: i%2 == 1, Stats: &stats})
+		v, err := bench.NewViewer(bench.ViewerOptions{Edges: []web.Handler{f.handlerFor(i)}, Path: path, Rung: i / 6, CMCD: i%2 == 1, Stats: &stats})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -42,7 +42,7 @@ func TestRollingRestart(t *testing.T) {
 	running.Go(func() { f.watch(ctx) })
 	var stats bench.Stats
 	for i := range 12 {
-		v, err := bench.NewViewer(bench.ViewerOptions{Edges: []web.Handler{f.door(i)}, Path: strings.TrimPrefix(h.url(0, "roll"), h.edges[0]), Rung: i % 2, Stats: &stats})
+		v, err := bench.NewViewer(bench.ViewerOptions{Edges: []web.Handler{f.handlerFor(i)}, Path: strings.TrimPrefix(h.url(0, "roll"), h.edges[0]), Rung: i % 2, Stats: &stats})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -198,8 +198,8 @@ func (f *front) watch(ctx context.Context) {
 	}
 }
 
-// door is where one viewer asks.
-func (f *front) door(viewer int) web.Handler {
+// handlerFor is where one viewer asks.
+func (f *front) handlerFor(viewer int) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		for i := range f.edges {
 			if at := (viewer + i) % len(f.edges); f.ready[at].Load() {

@@ -32,7 +32,7 @@ func (h *house) selfSigned(file, name string) {
 	h.file(file+".key", string(pair.KeyPEM))
 }
 
-// An edge whose only door is encrypted: FFmpeg and mpv play through it (HTTP/1.1), a client
+// An edge whose only listener is encrypted: FFmpeg and mpv play through it (HTTP/1.1), a client
 // of HTTP/2 gets the same, a certificate that was renewed is shown after SIGHUP, and the
 // edge ends in good order under its viewers.
 func TestPlayersOverTLS(t *testing.T) {

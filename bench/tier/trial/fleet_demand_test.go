@@ -23,7 +23,7 @@ func TestAViewerChangesChannelsOnTheLastConnectionOfAFleetsPair(t *testing.T) {
 		t.Fatal(err)
 	}
 	const limit = "encoder: {source_hosts: [{host: 127.0.0.1, connections: 1}]}\n"
-	door := f.join("origin", "o1", "", limit)
+	receiver := f.join("origin", "o1", "", limit)
 	a, b := port(), port()
 	for name, own := range map[string]string{"p1": a, "p2": b} {
 		f.join("origin", name, "pair: studio", limit+fmt.Sprintf("peer: {listen: %s, origins: [%s, %s], key_file: %s}\n", own, a, b, key))
@@ -31,7 +31,7 @@ func TestAViewerChangesChannelsOnTheLastConnectionOfAFleetsPair(t *testing.T) {
 	f.awaitNodes(3)
 	names := []string{"one", "two", "three", "unseen"}
 	for _, name := range names {
-		f.add(door, name, map[string]any{"on_demand": true, "pair": true, "target_duration": "10s"})
+		f.add(receiver, name, map[string]any{"on_demand": true, "pair": true, "target_duration": "10s"})
 	}
 	f.startEdge()
 	tune := func(at *node, channel string, want int) io.Closer {
@@ -48,16 +48,16 @@ func TestAViewerChangesChannelsOnTheLastConnectionOfAFleetsPair(t *testing.T) {
 		return resp.Body
 	}
 	_ = tune(f.edge, "one", http.StatusOK).Close()
-	_ = tune(door.node, "two", http.StatusOK).Close()
+	_ = tune(receiver.node, "two", http.StatusOK).Close()
 	tune(f.edge, "three", http.StatusOK)
 	tune(f.edge, "one", http.StatusServiceUnavailable)
 
-	result, err := door.api.ChangeChannels(t.Context(), api.ChannelBatch{Channels: names, Remove: true})
+	result, err := receiver.api.ChangeChannels(t.Context(), api.ChannelBatch{Channels: names, Remove: true})
 	if err != nil || result.Done != len(names) {
 		t.Fatalf("%+v, %v", result, err)
 	}
-	door.until("the channel that played is removed at its origin", func() bool {
-		c, _ := door.api.Channel(t.Context(), "three")
+	receiver.until("the channel that played is removed at its origin", func() bool {
+		c, _ := receiver.api.Channel(t.Context(), "three")
 		return c.State == api.Removed
 	})
 }

@@ -46,14 +46,14 @@ func TestAPlannedMoveStallsNoSteadyViewer(t *testing.T) {
 	if err := os.WriteFile(key, []byte(strings.Repeat("3f9c1b7e5a2d48f6", 4)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	door := f.join("origin", "o1", "", "")
+	receiver := f.join("origin", "o1", "", "")
 	f.awaitNodes(1)
 	channels := []string{"copied", "encoded", "demanded", "pushed"}
-	f.add(door, "copied", map[string]any{"input": slow})
-	f.add(door, "encoded", map[string]any{"input": slow, "ladder": "240p"})
-	f.add(door, "demanded", map[string]any{"input": slow, "on_demand": true})
-	f.ffmpeg("-g 20 -f flv rtmp://" + door.rtmp + "/live/pushed")
-	door.placement("pushed", anywhere)
+	f.add(receiver, "copied", map[string]any{"input": slow})
+	f.add(receiver, "encoded", map[string]any{"input": slow, "ladder": "240p"})
+	f.add(receiver, "demanded", map[string]any{"input": slow, "on_demand": true})
+	f.ffmpeg("-g 20 -f flv rtmp://" + receiver.rtmp + "/live/pushed")
+	receiver.placement("pushed", anywhere)
 	second := f.join("origin", "o2", "", "")
 	a, b := port(), port()
 	for name, own := range map[string]string{"p1": a, "p2": b} {
@@ -94,8 +94,8 @@ func TestAPlannedMoveStallsNoSteadyViewer(t *testing.T) {
 	moveTo := func(node string) func() {
 		return func() {
 			for _, name := range channels {
-				door.command("fleet", "move", name, node)
-				door.placement(name, func(p api.Placement) bool { return p.Origin == node })
+				receiver.command("fleet", "move", name, node)
+				receiver.placement(name, func(p api.Placement) bool { return p.Origin == node })
 			}
 		}
 	}
@@ -105,7 +105,7 @@ func TestAPlannedMoveStallsNoSteadyViewer(t *testing.T) {
 	watched("the return", func() {
 		second.start()
 		for _, name := range channels {
-			door.placement(name, func(p api.Placement) bool { return p.Origin == "o2" })
+			receiver.placement(name, func(p api.Placement) bool { return p.Origin == "o2" })
 		}
 	})
 }

@@ -212,36 +212,36 @@ func TestPublishersPushToAnyOrigin(t *testing.T) {
 	story(t)
 	f := newFleet(t)
 	f.startOrigins(2, "")
-	door, other := f.origins[0], f.origins[1]
+	receiver, other := f.origins[0], f.origins[1]
 	ended := []<-chan struct{}{
-		f.ffmpeg("-f hls -hls_time 1 -hls_segment_type fmp4 -hls_flags program_date_time -method PUT -ignore_io_errors 1 " + door.ingest + "/ingest/pushed/index.m3u8"),
-		f.ffmpeg("-f flv rtmp://" + door.rtmp + "/live/streamed"),
+		f.ffmpeg("-f hls -hls_time 1 -hls_segment_type fmp4 -hls_flags program_date_time -method PUT -ignore_io_errors 1 " + receiver.ingest + "/ingest/pushed/index.m3u8"),
+		f.ffmpeg("-f flv rtmp://" + receiver.rtmp + "/live/streamed"),
 	}
 	at := func(origin *member, generation uint64) {
 		t.Helper()
 		for _, name := range []string{"pushed", "streamed"} {
-			door.placement(name, func(p api.Placement) bool { return p.Origin == origin.name && p.Generation == generation })
+			receiver.placement(name, func(p api.Placement) bool { return p.Origin == origin.name && p.Generation == generation })
 		}
 		moved := time.Now()
 		f.edge.awaitLive("pushed", moved)
 		f.edge.awaitLive("streamed", moved)
 	}
-	at(door, 1)
-	if said := other.command("fleet", "drain", door.name); !strings.Contains(said, "draining") {
+	at(receiver, 1)
+	if said := other.command("fleet", "drain", receiver.name); !strings.Contains(said, "draining") {
 		t.Errorf("weir fleet drain says %s", said)
 	}
 	at(other, 2)
 	// Its last uploads would otherwise go on air when the channel returns.
-	door.until("the drained origin's encoder to release the channel", func() bool {
-		_, _, metrics, err := door.get(door.admin + "/metrics")
+	receiver.until("the drained origin's encoder to release the channel", func() bool {
+		_, _, metrics, err := receiver.get(receiver.admin + "/metrics")
 		return err == nil && !strings.Contains(string(metrics), `weir_encoder_on_air{channel="streamed"}`)
 	})
-	if said := door.command("channel", "list"); strings.Count(said, other.name) != 2 {
+	if said := receiver.command("channel", "list"); strings.Count(said, other.name) != 2 {
 		t.Errorf("weir channel list says %s", said)
 	}
-	door.command("fleet", "undrain", door.name)
+	receiver.command("fleet", "undrain", receiver.name)
 	other.end(syscall.SIGKILL)
-	at(door, 3)
+	at(receiver, 3)
 	for i, c := range ended {
 		select {
 		case <-c:
@@ -249,8 +249,8 @@ func TestPublishersPushToAnyOrigin(t *testing.T) {
 		default:
 		}
 	}
-	door.command("fleet", "remove", other.name)
-	if said := door.command("fleet", "status"); strings.Contains(said, other.name) {
+	receiver.command("fleet", "remove", other.name)
+	if said := receiver.command("fleet", "status"); strings.Contains(said, other.name) {
 		t.Errorf("weir fleet status says %s", said)
 	}
 }

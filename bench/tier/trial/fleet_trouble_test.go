@@ -40,14 +40,14 @@ func TestAnOriginWithoutTheDatabasePassesPushesOnToItsSuccessor(t *testing.T) {
 	way := newRelay(t, testport.Loopback(t, 1)(), u.Host)
 	way.open()
 	f.db.URL = strings.Replace(direct, u.Host, way.addr, 1)
-	door := f.join("origin", "o1", "", "")
+	receiver := f.join("origin", "o1", "", "")
 	f.db.URL = direct
 	other := f.join("origin", "o2", "", "")
 	f.awaitNodes(2)
 	f.startEdge()
-	f.ffmpeg("-f hls -hls_time 1 -hls_flags program_date_time -method PUT -ignore_io_errors 1 " + door.ingest + "/ingest/pushed/index.m3u8")
-	f.ffmpeg("-f flv rtmp://" + door.rtmp + "/live/streamed")
-	f.add(door, "read", nil)
+	f.ffmpeg("-f hls -hls_time 1 -hls_flags program_date_time -method PUT -ignore_io_errors 1 " + receiver.ingest + "/ingest/pushed/index.m3u8")
+	f.ffmpeg("-f flv rtmp://" + receiver.rtmp + "/live/streamed")
+	f.add(receiver, "read", nil)
 	names := []string{"pushed", "streamed", "read"}
 	for _, name := range names {
 		f.edge.awaitLive(name, time.Now())

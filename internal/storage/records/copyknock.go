@@ -29,15 +29,15 @@ const (
 	knockEvery  = 50 * time.Millisecond
 )
 
-// A door is the directory of a file, as the server of its copies or a client has opened it.
-type door struct {
+// A signalDir is the directory of a file, as the server of its copies or a client has opened it.
+type signalDir struct {
 	dir    *os.File
 	socket string
 
 	served, knocked int64 // the bytes that the server and its clients lock
 }
 
-func openDoor(file string) (*door, error) {
+func openSignalDir(file string) (*signalDir, error) {
 	dir, err := os.Open(filepath.Dir(file))
 	if err != nil {
 		return nil, err
@@ -46,12 +46,12 @@ func openDoor(file string) (*door, error) {
 	at := int64(binary.BigEndian.Uint32(sum[:])>>2) * 2
 	// The path of a socket has at most 107 bytes, and that of the store may be longer.
 	socket := fmt.Sprintf("/proc/self/fd/%d/%s%s", dir.Fd(), filepath.Base(file), SocketSuffix)
-	return &door{dir: dir, socket: socket, served: at, knocked: at + 1}, nil
+	return &signalDir{dir: dir, socket: socket, served: at, knocked: at + 1}, nil
 }
 
 // knock connects to the server of a file by way of its directory. It returns nil if there is none, or none opens.
 func knock(ctx context.Context, file string) *net.UnixConn {
-	d, err := openDoor(file)
+	d, err := openSignalDir(file)
 	if err != nil {
 		return nil
 	}
@@ -72,7 +72,7 @@ func knock(ctx context.Context, file string) *net.UnixConn {
 // answerKnocks has accept serve a socket beside a file while clients knock, until ctx is done. Accept returns when the
 // socket is closed.
 func (s copyServer) answerKnocks(ctx context.Context, accept func(*net.UnixListener)) error {
-	d, err := openDoor(s.file)
+	d, err := openSignalDir(s.file)
 	if err != nil {
 		return err
 	}

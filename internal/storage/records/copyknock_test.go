@@ -28,7 +28,7 @@ func TestABackupInAnotherContainerGetsACopyAndLeavesNoSocket(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	d, err := openDoor(file)
+	d, err := openSignalDir(file)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,16 +8,18 @@ import (
 	"time"
 )
 
-// A doorway checks passwords as an edge does. Each name has the password "right".
-type doorway struct {
+// A passwordChecker checks passwords as an edge does. Each name has the password "right".
+type passwordChecker struct {
 	*Guesses
 	now time.Time
 }
 
-func newDoorway(clients *Clients) *doorway { return &doorway{NewGuesses(clients, start), start} }
+func newPasswordChecker(clients *Clients) *passwordChecker {
+	return &passwordChecker{NewGuesses(clients, start), start}
+}
 
 // try reports whether a password was checked.
-func (d *doorway) try(client netip.Addr, player, name, password string) bool {
+func (d *passwordChecker) try(client netip.Addr, player, name, password string) bool {
 	x := Guess{client, player, name, password}
 	switch {
 	case d.Wait(x, d.now) > 0:
@@ -46,7 +48,7 @@ func (b *plainBucket) admits(now time.Time, burst int, each time.Duration) bool 
 func TestLoginsEarnAGuesserNothing(t *testing.T) {
 	pauses := []time.Duration{0, 0, 0, 300 * time.Millisecond, 5 * time.Second, 40 * time.Second, 3 * time.Minute}
 	for seed := range uint64(10) {
-		random, d := rand.New(rand.NewPCG(seed, 1)), newDoorway(nil)
+		random, d := rand.New(rand.NewPCG(seed, 1)), newPasswordChecker(nil)
 		var all plainBucket
 		var atVictim plainBucket
 		attempts, guesses := 0, 0
@@ -94,7 +96,7 @@ func TestLoginsEarnAGuesserNothing(t *testing.T) {
 
 // Time has paid these typos off, so their correction returns nothing.
 func TestTyposCannotBeSavedUp(t *testing.T) {
-	d, client := newDoorway(nil), addr("192.0.2.1")
+	d, client := newPasswordChecker(nil), addr("192.0.2.1")
 	for i := range 40 {
 		d.try(client, "script", fmt.Sprint("own", i%5), fmt.Sprint(i))
 	}
@@ -116,7 +118,7 @@ func TestTyposCannotBeSavedUp(t *testing.T) {
 // Some tens of customers at a time are typing their password again, in any order. Nobody is refused.
 func TestCorrectedTyposSlowNoNeighbour(t *testing.T) {
 	for seed := range uint64(5) {
-		random, d, client := rand.New(rand.NewPCG(seed, 2)), newDoorway(nil), addr("192.0.2.1")
+		random, d, client := rand.New(rand.NewPCG(seed, 2)), newPasswordChecker(nil), addr("192.0.2.1")
 		var typing []string
 		f := func(name, password string) {
 			t.Helper()
@@ -144,7 +146,7 @@ func TestCorrectedTyposSlowNoNeighbour(t *testing.T) {
 
 // A hundred apps keep the password that their owners have replaced.
 func TestWhatWasRightIsNoGuess(t *testing.T) {
-	d, client := newDoorway(nil), addr("192.0.2.1")
+	d, client := newPasswordChecker(nil), addr("192.0.2.1")
 	for i := range 100 {
 		x := Guess{client, "tv", fmt.Sprint("fan", i), "former"}
 		d.Right(x, start)
@@ -157,7 +159,7 @@ func TestWhatWasRightIsNoGuess(t *testing.T) {
 
 // Logins earn no guess at a link, and neither bucket is spent by what the other counts.
 func TestLinksAreLimitedApartFromPasswords(t *testing.T) {
-	d, client := newDoorway(nil), addr("192.0.2.1")
+	d, client := newPasswordChecker(nil), addr("192.0.2.1")
 	for i := range 100 {
 		d.try(client, "script", fmt.Sprint("fan", i), "123456")
 	}
@@ -189,7 +191,7 @@ func TestLinksAreLimitedApartFromPasswords(t *testing.T) {
 }
 
 func TestASharedAddressIsLimitedOnlyAtEachName(t *testing.T) {
-	d, client := newDoorway(New(Rules{Exempt: prefixes("192.0.2.0/24")})), addr("192.0.2.1")
+	d, client := newPasswordChecker(New(Rules{Exempt: prefixes("192.0.2.0/24")})), addr("192.0.2.1")
 	atOne := 0
 	for i := range 2000 {
 		name := fmt.Sprint("fan", i)
@@ -206,7 +208,7 @@ func TestASharedAddressIsLimitedOnlyAtEachName(t *testing.T) {
 }
 
 func TestTheListsOfTyposAreBounded(t *testing.T) {
-	d := newDoorway(nil)
+	d := newPasswordChecker(nil)
 	for i := range 2 * maxTypoLists {
 		client := netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)})
 		d.try(client, "tv", "ann", "typo")

@@ -21,15 +21,15 @@ import (
 	"weir/internal/transport/web"
 )
 
-// A doorman counts each address to a bound.
-type doorman struct {
+// A boundedGate counts each address to a bound.
+type boundedGate struct {
 	most int
 	mu   sync.Mutex
 	in   map[netip.Addr]int
 	left int // Leaves of what never came in
 }
 
-func (d *doorman) Enter(a netip.Addr) bool {
+func (d *boundedGate) Enter(a netip.Addr) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.in == nil {
@@ -42,7 +42,7 @@ func (d *doorman) Enter(a netip.Addr) bool {
 	return true
 }
 
-func (d *doorman) Leave(a netip.Addr) {
+func (d *boundedGate) Leave(a netip.Addr) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.in[a]--
@@ -51,7 +51,7 @@ func (d *doorman) Leave(a netip.Addr) {
 	}
 }
 
-func (d *doorman) count() (n int) {
+func (d *boundedGate) count() (n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, k := range d.in {
@@ -76,7 +76,7 @@ func statusOf(t *testing.T, c net.Conn) int {
 // are there again, also at a listener that took the first one's place.
 func TestConnectionsOfOneAddressAreBounded(t *testing.T) {
 	tier.Long(t)
-	gate, reg := &doorman{most: 3}, prometheus.NewRegistry()
+	gate, reg := &boundedGate{most: 3}, prometheus.NewRegistry()
 	var book logBook
 	start := func() (string, *Fast, func()) {
 		f := newFast(t, FastOptions{Handler: ok200("in"), Gate: gate, Name: "viewers", Registerer: reg, Log: slog.New(slog.NewTextHandler(&book, nil))})
@@ -152,7 +152,7 @@ func TestConnectionsOfOneAddressAreBounded(t *testing.T) {
 // without a word to the operator.
 func TestViewersBeyondAllConnectionsAreTurnedAway(t *testing.T) {
 	tier.Long(t)
-	gate := &doorman{most: 100}
+	gate := &boundedGate{most: 100}
 	f := newFast(t, FastOptions{Handler: ok200("in"), Concurrency: 2, Gate: gate})
 	addr, stop := run(t, f)
 	for range 2 {

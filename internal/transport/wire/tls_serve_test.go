@@ -370,7 +370,7 @@ func TestTLSCounts(t *testing.T) {
 // Who has as many connections as an address may is turned away before a handshake, over
 // whichever protocol he has them, and is let in again when one of them ends.
 func TestGateIsAskedBeforeTheHandshake(t *testing.T) {
-	d := &doorman{most: 2}
+	d := &boundedGate{most: 2}
 	s := newTLSFor(t, TLSOptions{FastOptions: FastOptions{Handler: hello, Gate: d}})
 	addr, stop := run(t, s)
 	var open []*tls.Conn

@@ -21,7 +21,7 @@ import (
 func TestShutdownOutOfPatienceEndsTLS(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	gate := &doorman{most: 1000}
+	gate := &boundedGate{most: 1000}
 	parked, causes := make(chan bool, 8), make(chan error, 8)
 	var closed atomic.Int32
 	big := web.Bytes(make([]byte, 32<<20))

@@ -53,13 +53,13 @@ type Gate interface {
 
 // A Server serves one UDP socket.
 type Server struct {
-	o        Options
-	calls    adapter.Calls
-	settings atomic.Pointer[settings]
-	door     door
-	metrics  *metrics
-	faults   faultlog.Log
-	uploaded atomic.Int64 // bytes of requests' bodies that the handlers of open exchanges have read
+	o           Options
+	calls       adapter.Calls
+	settings    atomic.Pointer[settings]
+	connLimiter connLimiter
+	metrics     *metrics
+	faults      faultlog.Log
+	uploaded    atomic.Int64 // bytes of requests' bodies that the handlers of open exchanges have read
 
 	draining context.Context // done when Shutdown has begun
 	drain    context.CancelFunc
@@ -78,7 +78,7 @@ func New(o Options) (*Server, error) {
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &Server{o: o, calls: adapter.Calls{Handler: o.Handler}, metrics: newMetrics(o.Registerer, o.Name)}
-	s.door = door{gate: o.Gate, limits: func() *Limits { return &s.settings.Load().Limits }, log: o.Log, metrics: s.metrics}
+	s.connLimiter = connLimiter{gate: o.Gate, limits: func() *Limits { return &s.settings.Load().Limits }, log: o.Log, metrics: s.metrics}
 	commit, err := s.Prepare(o.Limits)
 	if err != nil {
 		return nil, err
@@ -128,7 +128,7 @@ func (s *Server) listen(socket net.PacketConn) (*quic.Listener, error) {
 	if s.draining.Err() != nil {
 		return nil, nil
 	}
-	s.transport = &quic.Transport{Conn: socket, ConnectionIDLength: 8, VerifySourceAddress: s.door.mustValidate, ConnContext: s.door.knock}
+	s.transport = &quic.Transport{Conn: socket, ConnectionIDLength: 8, VerifySourceAddress: s.connLimiter.mustValidate, ConnContext: s.connLimiter.beginHandshake}
 	ln, err := s.transport.Listen(
 		&tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 			c := s.o.Config().Clone()
@@ -157,7 +157,7 @@ func (s *Server) serveQueued(ln *quic.Listener) {
 
 // serve serves a connection whose handshake is complete, if there is room for it.
 func (s *Server) serve(qc *quic.Conn) {
-	if !s.door.admit(qc.Context()) {
+	if !s.connLimiter.admit(qc.Context()) {
 		closeWith(qc, http3.ErrCodeExcessiveLoad)
 		return
 	}

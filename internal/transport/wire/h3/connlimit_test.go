@@ -76,7 +76,7 @@ func TestUnprovenAddressesTakeNoPlace(t *testing.T) {
 		s.beginHandshake(0)
 	}
 	eventually(t, "Retry packets", func() bool { return testutil.ToFloat64(s.metrics.retries) >= 6 })
-	if n, open := s.door.shaking.Load(), gate.open.Load(); n != 2 || open != 0 {
+	if n, open := s.connLimiter.shaking.Load(), gate.open.Load(); n != 2 || open != 0 {
 		t.Errorf("%d handshakes are under way, want 2; %d count against their address, want 0", n, open)
 	}
 	if !s.serves() {
@@ -91,7 +91,7 @@ func TestHandshakesAreBounded(t *testing.T) {
 	s := start(t, Options{Limits: Limits{Handshakes: 2, HeaderTimeout: 8 * time.Second}})
 	for n := range int64(2) {
 		s.beginHandshake(1)
-		eventually(t, "a handshake to begin", func() bool { return s.door.shaking.Load() > n })
+		eventually(t, "a handshake to begin", func() bool { return s.connLimiter.shaking.Load() > n })
 	}
 	if s.serves() || testutil.ToFloat64(s.metrics.outcomes[crowded]) == 0 {
 		t.Error("a third handshake was not refused as crowded")

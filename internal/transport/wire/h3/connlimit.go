@@ -15,22 +15,22 @@ import (
 	"weir/internal/transport/wire/adapter"
 )
 
-// A door bounds handshakes and connections. The source address of a first packet may be forged, so a
-// connection takes its place, and counts against its address, only once that address is proven: by a
+// A connLimiter bounds handshakes and connections. The source address of a first packet may be forged, so a
+// connection takes its slot, and counts against its address, only once that address is proven: by a
 // token or by the end of the handshake (RFC 9000 section 8.1).
-type door struct {
+type connLimiter struct {
 	gate    Gate // nil: all pass
 	limits  func() *Limits
 	log     *slog.Logger
 	metrics *metrics
 
 	shaking atomic.Int64 // handshakes under way
-	open    atomic.Int64 // connections that have a place
+	open    atomic.Int64 // connections that have a slot
 	warned  [outcomes]faultlog.Log
 }
 
-// A visit records which of the door's limits one connection counts against.
-type visit struct {
+// A connUsage records which of the connLimiter's limits one connection counts against.
+type connUsage struct {
 	remote netip.AddrPort // of its first packet
 
 	mu      sync.Mutex // guards what follows
@@ -38,14 +38,14 @@ type visit struct {
 	placed  bool
 }
 
-// visitKey finds the visit in a connection's context: quic-go offers no other way.
-type visitKey struct{}
+// connUsageKey finds the connUsage in a connection's context: quic-go offers no other way.
+type connUsageKey struct{}
 
 var errRefused = errors.New("no room for the connection")
 
 // mustValidate implements [quic.Transport.VerifySourceAddress]. Under load a client without a token is
 // sent a Retry, which costs it a round trip and the server no state (RFC 9000 section 8.1.2).
-func (d *door) mustValidate(net.Addr) bool {
+func (d *connLimiter) mustValidate(net.Addr) bool {
 	busy := d.shaking.Load() >= int64(max(d.limits().Handshakes/16, 1))
 	if busy {
 		d.metrics.retries.Inc()
@@ -53,10 +53,10 @@ func (d *door) mustValidate(net.Addr) bool {
 	return busy
 }
 
-// knock implements [quic.Transport.ConnContext]: it is called before any cryptography is spent on a
+// beginHandshake implements [quic.Transport.ConnContext]: it is called before any cryptography is spent on a
 // connection, for one at a time. ctx ends with the connection, also if its handshake fails.
-func (d *door) knock(ctx context.Context, client *quic.ClientInfo) (context.Context, error) {
-	v := &visit{remote: addrPort(client.RemoteAddr)}
+func (d *connLimiter) beginHandshake(ctx context.Context, client *quic.ClientInfo) (context.Context, error) {
+	v := &connUsage{remote: addrPort(client.RemoteAddr)}
 	switch l := d.limits(); {
 	case d.shaking.Load() >= int64(l.Handshakes):
 		d.refuse(v, crowded)
@@ -64,19 +64,19 @@ func (d *door) knock(ctx context.Context, client *quic.ClientInfo) (context.Cont
 	case d.open.Load() >= int64(l.Connections):
 		d.refuse(v, full)
 		return nil, errRefused
-	case client.AddrVerified && !d.place(v):
+	case client.AddrVerified && !d.takeSlot(v):
 		return nil, errRefused
 	}
 	v.shaking = true
 	d.shaking.Add(1)
 	context.AfterFunc(ctx, func() { d.leave(v) })
-	return context.WithValue(ctx, visitKey{}, v), nil
+	return context.WithValue(ctx, connUsageKey{}, v), nil
 }
 
 // admit is called when the handshake of the connection with the context ctx is complete. It reports whether the
 // limits on connections allow this one.
-func (d *door) admit(ctx context.Context) bool {
-	v := ctx.Value(visitKey{}).(*visit)
+func (d *connLimiter) admit(ctx context.Context) bool {
+	v := ctx.Value(connUsageKey{}).(*connUsage)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if !v.shaking { // it has left already
@@ -84,16 +84,16 @@ func (d *door) admit(ctx context.Context) bool {
 	}
 	v.shaking = false
 	d.shaking.Add(-1)
-	if !v.placed && !d.place(v) {
+	if !v.placed && !d.takeSlot(v) {
 		return false
 	}
 	d.metrics.outcomes[served].Inc()
 	return true
 }
 
-// place counts v against the limits of the listener and of its address. If either is reached it counts the refusal
+// takeSlot counts v against the limits of the listener and of its address. If either is reached it counts the refusal
 // and reports false.
-func (d *door) place(v *visit) bool {
+func (d *connLimiter) takeSlot(v *connUsage) bool {
 	why := full
 	open := d.open.Add(1)
 	if open <= int64(d.limits().Connections) {
@@ -110,7 +110,7 @@ func (d *door) place(v *visit) bool {
 }
 
 // leave gives back what a connection that has ended held.
-func (d *door) leave(v *visit) {
+func (d *connLimiter) leave(v *connUsage) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.shaking {
@@ -127,7 +127,7 @@ func (d *door) leave(v *visit) {
 	}
 }
 
-func (d *door) refuse(v *visit, why outcome) {
+func (d *connLimiter) refuse(v *connUsage, why outcome) {
 	d.metrics.outcomes[why].Inc()
 	ok, suppressed := d.warned[why].Allow("refused", adapter.WarnEvery)
 	switch remote := v.remote.String(); {
