@@ -87,12 +87,12 @@ func printCluster(e env, c *api.Cluster) error {
 	if err := t.print(e.out); err != nil {
 		return err
 	}
-	printIntakes(e, c.Members)
+	printRedirects(e, c.Members)
 	return nil
 }
 
-// printIntakes says which edges take the viewers of others, and why the rest do not.
-func printIntakes(e env, members []api.Member) {
+// printRedirects says which edges take the viewers of others, and why the rest do not.
+func printRedirects(e env, members []api.Member) {
 	heading := "\nRedirected viewers:\n"
 	for _, m := range members {
 		if m.Intake == nil {

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"weir/internal/storage/blob"
-	"weir/origin/film/internal/intake"
+	"weir/origin/film/internal/hlsfolder"
 	"weir/origin/film/internal/manifest"
 	"weir/origin/internal/response"
 )
@@ -50,7 +50,7 @@ func (l *Library) AddWith(ctx context.Context, name string, generation int64, fo
 	if progress == nil {
 		progress = func(int64, int64) {}
 	}
-	checked, err := intake.Check(ctx, folder, func(done, total int64) { progress(done, 2*total) })
+	checked, err := hlsfolder.Check(ctx, folder, func(done, total int64) { progress(done, 2*total) })
 	if err != nil {
 		return Info{}, nil, addError(ctx, name, sourceError{err})
 	}
@@ -89,10 +89,10 @@ func (l *Library) claim(ctx context.Context, u *upload, name string, digest []by
 	return err
 }
 
-func infoOf(id versionID, f *intake.Folder) Info {
+func infoOf(id versionID, f *hlsfolder.Folder) Info {
 	return Info{Name: id.name, Version: id.version, Title: f.Title, Description: f.Description, Tags: f.Tags, Facts: f.Facts,
 		Duration: f.Duration, Bytes: f.Bytes, Renditions: f.Renditions, Languages: f.Languages, Subtitles: f.Subtitles, Subtitled: f.Subtitled,
-		Poster: f.Has(intake.Poster), Thumbnails: f.Has(intake.Thumbnails), Chapters: f.Has(intake.Chapters)}
+		Poster: f.Has(hlsfolder.Poster), Thumbnails: f.Has(hlsfolder.Thumbnails), Chapters: f.Has(hlsfolder.Chapters)}
 }
 
 // store writes the files, then the record, and then the index. A video that is published just so keeps its record.

@@ -10,7 +10,7 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/storage/blob"
-	"weir/origin/film/internal/intake"
+	"weir/origin/film/internal/hlsfolder"
 	"weir/origin/film/internal/manifest"
 	"weir/origin/film/internal/supplement"
 	"weir/origin/internal/response"
@@ -84,7 +84,7 @@ func (s *Sidecars) applyTo(d *draft) error {
 			d.Sidecars.Posters[path] = was.Posters[path]
 		}
 	}
-	setPoster("the poster", intake.Poster, s.Poster)
+	setPoster("the poster", hlsfolder.Poster, s.Poster)
 	setPoster("the poster of the series", supplement.SeriesPoster, s.SeriesPoster)
 	setPoster("the backdrop", supplement.Backdrop, s.Backdrop)
 	setPoster("the backdrop of the series", supplement.SeriesBackdrop, s.SeriesBackdrop)
@@ -153,7 +153,7 @@ func (l *Library) amendSubtitles(ctx context.Context, name string, change func(*
 
 // SetPoster gives a video the operator's poster, or that of its series. nil takes it back.
 func (l *Library) SetPoster(ctx context.Context, name string, ofSeries bool, image []byte) error {
-	file := intake.Poster
+	file := hlsfolder.Poster
 	if ofSeries {
 		file = supplement.SeriesPoster
 	}
@@ -266,12 +266,12 @@ func (l *Library) storeSupplement(ctx context.Context, d *draft, then func() err
 	if err != nil {
 		return err
 	}
-	d.Supplement, d.Subtitles, d.Poster, d.SeriesPoster = "", built.Languages, built.Has(intake.Poster), built.Has(supplement.SeriesPoster)
+	d.Supplement, d.Subtitles, d.Poster, d.SeriesPoster = "", built.Languages, built.Has(hlsfolder.Poster), built.Has(supplement.SeriesPoster)
 	d.Backdrop, d.SeriesBackdrop = built.Has(supplement.Backdrop), built.Has(supplement.SeriesBackdrop)
 	d.Subtitled = built.Subtitled
 	d.ChosenSeriesPoster = d.Operator.Posters[supplement.SeriesPoster] != nil
 	if !d.Poster {
-		_, err := l.reader.row(ctx, versionID{d.Name, d.Version}, intake.Poster, 0)
+		_, err := l.reader.row(ctx, versionID{d.Name, d.Version}, hlsfolder.Poster, 0)
 		d.Poster = err == nil
 		if err != nil && !errors.Is(err, errNoFile) {
 			return err

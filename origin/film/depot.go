@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"weir/internal/storage/blob"
-	"weir/origin/film/internal/intake"
+	"weir/origin/film/internal/hlsfolder"
 	"weir/origin/film/internal/manifest"
 )
 
@@ -119,7 +119,7 @@ func (d *depot) whole(ctx context.Context, id versionID) (*Info, error) {
 	}
 	for _, f := range files {
 		i.Bytes += f.Size
-		i.Poster, i.Thumbnails, i.Chapters = i.Poster || f.Path == intake.Poster, i.Thumbnails || f.Path == intake.Thumbnails, i.Chapters || f.Path == intake.Chapters
+		i.Poster, i.Thumbnails, i.Chapters = i.Poster || f.Path == hlsfolder.Poster, i.Thumbnails || f.Path == hlsfolder.Thumbnails, i.Chapters || f.Path == hlsfolder.Chapters
 	}
 	return i, nil
 }

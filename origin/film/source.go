@@ -14,7 +14,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/storage/blob"
 	"weir/internal/transport/web"
-	"weir/origin/film/internal/intake"
+	"weir/origin/film/internal/hlsfolder"
 	"weir/origin/film/internal/supplement"
 	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"
@@ -50,7 +50,7 @@ type title struct {
 
 // Playlist implements [hls.Stored].
 func (t title) Playlist(ctx context.Context, file string) (hls.Text, media.Caching, error) {
-	if !intake.IsPlaylist(file) {
+	if !hlsfolder.IsPlaylist(file) {
 		return nil, media.Caching{}, nil
 	}
 	return fromPlaylist(ctx, t, file, "text", func(text []byte) (*response.Playlist, int64, error) {
@@ -64,7 +64,7 @@ func (uncounted) Inc() {}
 
 // Describe implements [media.Source].
 func (t title) Describe(ctx context.Context) (*media.Presentation, media.Caching, error) {
-	return fromPlaylist(ctx, t, intake.Index, "presentation", func(text []byte) (*media.Presentation, int64, error) {
+	return fromPlaylist(ctx, t, hlsfolder.Index, "presentation", func(text []byte) (*media.Presentation, int64, error) {
 		p, err := hls.ParsePresentation(text)
 		return p, 4 * int64(len(text)), err
 	})
@@ -111,7 +111,7 @@ func fromPlaylist[T any](ctx context.Context, t title, file, form string, conver
 	switch {
 	case t.removed && !t.main.claims.isHeld(t.id): // its media stay: HLSbis 6.2.2
 		return none, caching, errRemoved
-	case t.stable && file != intake.Index:
+	case t.stable && file != hlsfolder.Index:
 		return none, caching, response.NoFile(file, stableLife)
 	case t.stable:
 		caching = stableCaching
@@ -144,11 +144,11 @@ func (t title) Open(ctx context.Context, track, name string) (media.File, error)
 	if t.stable {
 		f.Life.All = "max-age=60" + stableStale
 		switch file {
-		case intake.Poster, supplement.SeriesPoster, supplement.Backdrop, supplement.SeriesBackdrop:
+		case hlsfolder.Poster, supplement.SeriesPoster, supplement.Backdrop, supplement.SeriesBackdrop:
 			f.Fields = []string{"Weir-Catalog", "1"} // edges show it to every viewer who may read the catalogue
-		case intake.Thumbnails:
+		case hlsfolder.Thumbnails:
 			return t.openThumbnails(ctx, f)
-		case intake.Chapters:
+		case hlsfolder.Chapters:
 		default:
 			return media.File{}, response.NoFile(file, stableLife)
 		}
@@ -171,18 +171,18 @@ func (t title) text(ctx context.Context, file string) ([]byte, error) {
 	if err != nil || !t.stable {
 		return p, err
 	}
-	p, err = intake.Below(t.media, file, p)
+	p, err = hlsfolder.Below(t.media, file, p)
 	return bytes.ReplaceAll(p, []byte(`URI="`+t.media+"/"+supplement.SubtitlesDir), []byte(`URI="`+t.id.version+"/"+supplement.SubtitlesDir)), err
 }
 
 // openThumbnails gives f the thumbnails whose URIs lead into the directory of the version.
 func (t title) openThumbnails(ctx context.Context, f media.File) (media.File, error) {
-	p, err := loadcache.Load(ctx, t.cache, t.id.key(intake.Thumbnails), loadcache.Forever, func(ctx context.Context) ([]byte, int64, error) {
-		p, err := t.text(ctx, intake.Thumbnails)
+	p, err := loadcache.Load(ctx, t.cache, t.id.key(hlsfolder.Thumbnails), loadcache.Forever, func(ctx context.Context) ([]byte, int64, error) {
+		p, err := t.text(ctx, hlsfolder.Thumbnails)
 		return p, int64(cap(p)), err
 	})
 	f.Body = web.Bytes(p)
-	return f, t.viewerError(ctx, t.id, intake.Thumbnails, err)
+	return f, t.viewerError(ctx, t.id, hlsfolder.Thumbnails, err)
 }
 
 // viewerError returns what a viewer receives if a file could not be read; nil stays nil.

@@ -10,7 +10,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
-	"weir/origin/film/internal/intake"
+	"weir/origin/film/internal/hlsfolder"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/output/mpd"
 	"weir/origin/internal/output/playback"
@@ -69,7 +69,7 @@ func (l *reader) findListed(ctx context.Context, area, name, rest string) (media
 	if area != playback.VOD {
 		return nil, "", nil
 	}
-	if _, is := l.Get(name); is && (rest == intake.Index || rest == progressive.Playlist || mpd.Is(rest)) {
+	if _, is := l.Get(name); is && (rest == hlsfolder.Index || rest == progressive.Playlist || mpd.Is(rest)) {
 		l.catchUp(ctx, stableLife)
 	}
 	if r, _ := l.listing.get(name); r.isFilm() {

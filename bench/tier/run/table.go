@@ -233,7 +233,7 @@ var drivingFFmpeg = []string{"encoder", "origin/jobs"}
 // usingFFmpeg are those whose tests have FFmpeg make or judge media. make test-ffmpeg runs their short tests.
 var usingFFmpeg = []string{
 	"encoder/internal/transmux", "internal/format/audio", "internal/format/cmaf", "internal/format/mpegts", "origin/encrypt",
-	"origin/film/internal/intake", "origin/folder", "origin/internal/output/muxed", "origin/internal/input/pushed",
+	"origin/film/internal/hlsfolder", "origin/folder", "origin/internal/output/muxed", "origin/internal/input/pushed",
 }
 
 // patient are the packages, with those below them, whose tests only compute, use a fake clock or wait for minutes.

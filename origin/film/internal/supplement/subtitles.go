@@ -18,7 +18,7 @@ import (
 	"weir/internal/format/timedtext"
 	"weir/internal/media/menu"
 	"weir/internal/protocol/api"
-	"weir/origin/film/internal/intake"
+	"weir/origin/film/internal/hlsfolder"
 	"weir/playlist"
 )
 
@@ -49,7 +49,7 @@ type index struct {
 }
 
 func (x *index) read(m Media) (err error) {
-	if x.text, err = m.Read(intake.Index, 0, playlist.MaxPushed); err != nil {
+	if x.text, err = m.Read(hlsfolder.Index, 0, playlist.MaxPushed); err != nil {
 		return err
 	}
 	parsed, err := playlist.ParseMultivariant(x.text)
@@ -270,7 +270,7 @@ func (s *State) buildSubtitles(f *Folder) error {
 	if s.err != nil {
 		return s.err
 	}
-	start := sync.OnceValues(func() (time.Duration, error) { return intake.Start(s.index.first.URI, s.media.Read) })
+	start := sync.OnceValues(func() (time.Duration, error) { return hlsfolder.Start(s.index.first.URI, s.media.Read) })
 	renditions := renditionsOf(shown)
 	f.Subtitled = len(shown) > 0
 	for i, t := range shown {
@@ -290,7 +290,7 @@ func (s *State) buildSubtitles(f *Folder) error {
 		f.texts[fmt.Sprint(SubtitlesDir, i+1, "/0.vtt")] = segmentOf(t.Cues, at)
 	}
 	if slices.ContainsFunc(shown, func(t track) bool { return t.own == nil }) || len(shown) != len(s.index.subtitles) {
-		f.texts[intake.Index] = s.index.with(renditions)
+		f.texts[hlsfolder.Index] = s.index.with(renditions)
 	}
 	return nil
 }

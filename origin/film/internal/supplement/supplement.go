@@ -14,11 +14,11 @@ import (
 	"slices"
 	"time"
 
-	"weir/origin/film/internal/intake"
+	"weir/origin/film/internal/hlsfolder"
 	"weir/origin/film/internal/manifest"
 )
 
-// Files of a supplement, beside [intake.Index] and [intake.Poster].
+// Files of a supplement, beside [hlsfolder.Index] and [hlsfolder.Poster].
 const (
 	SeriesPoster   = "series.jpg"
 	Backdrop       = "backdrop.jpg"
@@ -105,8 +105,8 @@ func (s *State) Build() (*Folder, error) {
 	if err := s.buildSubtitles(f); err != nil {
 		return nil, err
 	}
-	if !f.Has(intake.Index) {
-		f.texts[intake.Index] = s.index.text
+	if !f.Has(hlsfolder.Index) {
+		f.texts[hlsfolder.Index] = s.index.text
 	}
 	digest := sha256.New()
 	for _, path := range slices.Sorted(maps.Keys(f.texts)) {

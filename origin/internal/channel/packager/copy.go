@@ -44,7 +44,7 @@ func (r Writer) Copy(x *Copy, now time.Time) bool {
 	}
 	r.tracks, r.format, r.rate, r.Language, r.BitRate = from.tracks, from.format, from.rate, from.Language, from.BitRate
 	r.independent = r.independent && from.independent
-	r.Intake.Patience = from.Intake.Patience
+	r.Reorder.Patience = from.Reorder.Patience
 	seg := &live.Segment{Epoch: x.Epoch, Duration: s.Duration, KeyFrame: s.KeyFrame, Start: s.Start, Timed: s.Timed, Parts: x.Parts, Tags: r.sharedTags(s.Tags)}
 	var body *spool.Writer
 	switch {

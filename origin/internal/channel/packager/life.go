@@ -64,7 +64,7 @@ func (pub *Publication) dropDeadRenditions(now time.Time) {
 // If its encoder cuts segments longer than the target duration, it has the time of three of them
 // (Patience is two). A lost segment, for which those after it wait, never makes a rendition dead.
 func (r *Rendition) deadAfter() time.Duration {
-	return max(6*r.TargetDuration(), 2*r.TargetDuration()+r.rule.Hold, r.Intake.Patience*3/2, minDeadAfter)
+	return max(6*r.TargetDuration(), 2*r.TargetDuration()+r.rule.Hold, r.Reorder.Patience*3/2, minDeadAfter)
 }
 
 // noteResumed is called when a segment or a part is about to be published. It notes when publishing resumes after

@@ -452,7 +452,7 @@ func (r *Rendition) Ahead(now time.Time) bool {
 // the start of r's last segment.
 func (r *Rendition) siblingStart(s *sequence.Step) time.Time {
 	begins := r.date.Add(-r.log[len(r.log)-1].Duration)
-	if ahead, near := r.Intake.Ahead(s.Number); near {
+	if ahead, near := r.Reorder.Ahead(s.Number); near {
 		begins = begins.Add(-time.Duration(ahead) * s.Duration)
 	}
 	return begins

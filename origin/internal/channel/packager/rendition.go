@@ -49,13 +49,13 @@ type Rendition struct {
 // Upstream is what the supplier of a rendition's media knows: ingest, a splice or the leader of a pair. The supplier
 // writes it, and the packager records it and describes the rendition by it.
 type Upstream struct {
-	Path          string           // where the encoder pushes its playlist
-	MapPath       string           // of the init segment listed last
-	Language      string           // that its encoder's MPD gives; "": none
-	BitRate       int64            // that the encoder aims at; 0: it is not known
-	Managed       bool             // weir's own encoder pushes it, so the operator has no FFmpeg options to set
-	ParameterSets []byte           // the newest ones of a transport stream, with start codes
-	Intake        *sequence.Intake // orders its uploads
+	Path          string                  // where the encoder pushes its playlist
+	MapPath       string                  // of the init segment listed last
+	Language      string                  // that its encoder's MPD gives; "": none
+	BitRate       int64                   // that the encoder aims at; 0: it is not known
+	Managed       bool                    // weir's own encoder pushes it, so the operator has no FFmpeg options to set
+	ParameterSets []byte                  // the newest ones of a transport stream, with start codes
+	Reorder       *sequence.ReorderBuffer // orders its uploads
 
 	Stem      string              // of the uploads that are published chunk by chunk; "": none are
 	CloseFeed func(now time.Time) // completes the open segment of such an upload; nil: none are
@@ -116,7 +116,7 @@ type stats struct {
 // newRendition appends a rendition that viewers do not get yet.
 func (pub *Publication) newRendition(name, path string) *Rendition {
 	r := pub.rule
-	x := &Rendition{Name: name, Order: len(pub.renditions), gate: pub.gate, ranges: pub.status.Ranges.List(), Upstream: Upstream{Path: path, Intake: sequence.New(r.Hold, 0)}}
+	x := &Rendition{Name: name, Order: len(pub.renditions), gate: pub.gate, ranges: pub.status.Ranges.List(), Upstream: Upstream{Path: path, Reorder: sequence.New(r.Hold, 0)}}
 	pub.renditions = append(pub.renditions, x)
 	x.before = pub.before[name]
 	x.rule, x.next, x.independent, x.index = r, r.first, true, dvr.NewIndex()

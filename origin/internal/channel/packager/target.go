@@ -212,7 +212,7 @@ func (t *targets) change(target int) {
 // publish brings a new target duration into the playlists of all renditions.
 func (t *targets) publish() {
 	for _, r := range t.pub.renditions {
-		r.Intake.SetHold(r.rule.Hold)
+		r.Reorder.SetHold(r.rule.Hold)
 		r.bandwidth.Target, r.iframeBandwidth.Target = r.rule.targetDuration(), r.rule.targetDuration()
 		if len(r.log) > r.from && !r.gone && !r.ended {
 			r.publishVersion()

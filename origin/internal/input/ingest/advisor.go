@@ -146,7 +146,7 @@ func (a *Advisor) logStartupProblem(now time.Time) {
 func (a *Advisor) startupProblem() (missing, do string) {
 	listed, init := "", ""
 	for _, r := range a.c.seq.all() {
-		listed = cmp.Or(r.Intake.LastListed(), listed)
+		listed = cmp.Or(r.Reorder.LastListed(), listed)
 		if path := a.c.missingInits.Needs(r.Path); path != "" && a.pub.Store.Complete(path) == nil {
 			init = path
 		}

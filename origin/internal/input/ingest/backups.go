@@ -159,7 +159,7 @@ func (ss *streams) chunkComplete(a *arrival, x pushed.Chunk, now time.Time) {
 	if s.r == nil || a.feed == nil {
 		return
 	}
-	s.r.Intake.Ended = false
+	s.r.Reorder.Ended = false
 	if ss.seq.advance(s.r, nil, now) || s.r.feed.hasPending() {
 		ss.seq.changed = true
 	}

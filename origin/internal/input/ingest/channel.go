@@ -150,7 +150,7 @@ func (c *Channel) Tick(now time.Time, short bool) {
 	q, store := c.seq, c.Pub.Store
 	for _, r := range q.all() {
 		if !q.stopped {
-			q.advance(r, r.Intake.Ready(now, store), now)
+			q.advance(r, r.Reorder.Ready(now, store), now)
 		}
 	}
 	c.Expire(now, short)
@@ -177,7 +177,7 @@ func (c *Channel) Settled(now, due time.Time) time.Time {
 		}
 	}
 	for _, r := range c.seq.all() {
-		sooner(r.Intake.Due())
+		sooner(r.Reorder.Due())
 		sooner(r.joinBy)
 		if len(r.held) > 0 && r.joinBy.IsZero() || r.feed.hasPending() {
 			sooner(now.Add(TickEvery))
@@ -214,7 +214,7 @@ func (c *Channel) Flush(now time.Time) {
 func (c *Channel) EndRendition(rendition *packager.Rendition, now time.Time) {
 	r := c.seq.of(rendition)
 	r.ending = true
-	c.seq.apply(r, r.Intake.Finish(c.Pub.Store), now)
+	c.seq.apply(r, r.Reorder.Finish(c.Pub.Store), now)
 }
 
 // End publishes what the encoder has listed and uploaded, and ends the channel.
@@ -243,7 +243,7 @@ func (c *Channel) Resume(now time.Time) {
 		// The encoder may be the same one, which kept pushing while it was refused, or another.
 		// What it uploaded before is not published any more, but for the init segment, which it
 		// sends only once.
-		r.Intake, r.ending = sequence.New(r.Rule().Hold, c.Pub.Store.Generation), false
+		r.Reorder, r.ending = sequence.New(r.Rule().Hold, c.Pub.Store.Generation), false
 	}
 	c.NotePush(now)
 	c.SetState(StateLive, now)
@@ -254,7 +254,7 @@ func (c *Channel) Remove(now time.Time) {
 	c.leaveLive(StateRemoved, now, func() { c.Pub.Withdraw(now) })
 	c.texts.Clear()
 	for _, r := range c.seq.all() {
-		r.Intake.Discard()
+		r.Reorder.Discard()
 		r.discardHeld(c.Pub.Store)
 	}
 }
@@ -293,7 +293,7 @@ func (c *Channel) Stop() {
 			c.seq.removeFeed(r.feed)
 		}
 		r.discardHeld(c.Pub.Store)
-		r.Intake, r.MapPath = sequence.New(r.Rule().Hold, 0), ""
+		r.Reorder, r.MapPath = sequence.New(r.Rule().Hold, 0), ""
 		r.stream, r.Final, r.incremental = nil, false, incrementalSource{}
 	}
 	c.seq.stopped, c.seq.learnBy = true, time.Time{}

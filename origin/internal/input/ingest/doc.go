@@ -1,7 +1,7 @@
 // Package ingest turns what an encoder uploads into the segments, gaps and parts that package packager publishes.
 //
 // A [Receiver] admits requests and reads their bodies, outside the channel's lock. A [Channel] stores the uploads under
-// that lock. For each rendition a [sequence.Intake] decides which listed segment comes next, or a feed publishes chunks
+// that lock. For each rendition a [sequence.ReorderBuffer] decides which listed segment comes next, or a feed publishes chunks
 // while they arrive; media without playlists are streams. A chunk whose time does not continue the last one starts a
 // new segment. An encoder that restarts, aborts an upload or sends garbage harms only its own stream.
 //

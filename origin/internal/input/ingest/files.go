@@ -101,7 +101,7 @@ func (c *Channel) stored(u *pushed.Upload) result {
 		return res
 	}
 	for _, r := range c.seq.all() {
-		c.seq.advance(r, r.Intake.UploadCompleted(now, c.Pub.Store), now)
+		c.seq.advance(r, r.Reorder.UploadCompleted(now, c.Pub.Store), now)
 	}
 	c.streams.tick(now) // u may be the init segment that chunks wait for
 	if c.Pub.Store.NeedsSpill() {

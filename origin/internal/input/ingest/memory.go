@@ -44,7 +44,7 @@ func (c *Channel) Interrupt() {
 		if r.Status().Open == nil {
 			r.feed.dropAll()
 		}
-		r.Intake.Interrupt()
+		r.Reorder.Interrupt()
 	}
 	for _, u := range store.ByPath {
 		if u.Format != pushed.InitSegment && u.Holders == 1 {

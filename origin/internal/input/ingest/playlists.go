@@ -100,7 +100,7 @@ func (c *Channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playl
 	}
 	if r != nil && r.stream != nil {
 		c.texts.Put(path, text)
-		r.Intake.Ended = r.Intake.Ended || p.EndList
+		r.Reorder.Ended = r.Reorder.Ended || p.EndList
 		c.seq.advance(r, nil, now)
 		c.seq.applyRanges(r, p, now)
 		return nil
@@ -114,10 +114,10 @@ func (c *Channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playl
 	r.abandoned = false
 	r.Final, r.Managed, r.BitRate = p.Final, p.PartTarget > 0, p.BitRate
 	c.missingInits.Note(path, p, c.Pub.Store, now)
-	if r.Intake.NothingUploaded(p) {
+	if r.Reorder.NothingUploaded(p) {
 		c.findAlias(path, p)
 	}
-	steps, stale := r.Intake.AddPlaylist(p, c.Pub.Store)
+	steps, stale := r.Reorder.AddPlaylist(p, c.Pub.Store)
 	if !stale {
 		c.texts.Put(path, text)
 	}
@@ -256,7 +256,7 @@ func (c *Channel) applyEnd(end, now time.Time) {
 			continue
 		}
 		c.Pub.Log.Info("rendition ends because its event is over (channels.*.end)", "rendition", r.Name)
-		r.Final, r.Intake.Ended = true, true
+		r.Final, r.Reorder.Ended = true, true
 		c.seq.advance(r, nil, now)
 	}
 	c.Settle(now)

@@ -92,7 +92,7 @@ func checkPushed(t *testing.T, p *sequence.Playlist, within func(string), now ti
 			t.Fatalf("entry %d: %v, listed %v", i, e.Duration, e.Listed)
 		}
 	}
-	// What was read is taken in whole by an intake that knows nothing else.
+	// What was read is taken in whole by a reorder buffer that knows nothing else.
 	in, uploads := sequence.New(3*time.Second, 0), uploads.New(uploads.Limits{})
 	steps, _ := in.AddPlaylist(p, uploads)
 	if in.Pending() > sequence.MaxQueue || len(steps) > len(p.Entries)+sequence.MaxMissed {

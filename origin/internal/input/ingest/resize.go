@@ -80,7 +80,7 @@ func (q *sequencer) mergeShort(r *Input, now time.Time) bool {
 		n++
 	}
 	until := first.Upload.Done.Add(target)
-	if lasts < enough && n == len(r.held) && !r.ending && !q.leaving && !r.Intake.Drained() && now.Before(until) {
+	if lasts < enough && n == len(r.held) && !r.ending && !q.leaving && !r.Reorder.Drained() && now.Before(until) {
 		r.joinBy = until
 		return false
 	}

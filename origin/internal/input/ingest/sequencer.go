@@ -129,14 +129,14 @@ func (q *sequencer) advance(r *Input, steps []sequence.Step, now time.Time) (clo
 	return closed
 }
 
-// apply publishes steps of an intake, after those that had to wait, as one update of the playlist.
+// apply publishes steps of a reorder buffer, after those that had to wait, as one update of the playlist.
 func (q *sequencer) apply(r *Input, steps []sequence.Step, now time.Time) {
 	for i := range steps {
 		steps[i].DropUnloaded()
 		steps[i].EachUpload(q.pub.Store.Retain)
 	}
 	r.held = append(r.held, steps...)
-	r.Intake.SetHold(r.Rule().Hold)
+	r.Reorder.SetHold(r.Rule().Hold)
 	q.pub.Batch(now, func() {
 		for len(r.held) > 0 && !q.pub.Status().Sealed {
 			s := r.held[0]
@@ -164,7 +164,7 @@ func (q *sequencer) publishFirst(r *Input, s *sequence.Step, now time.Time) bool
 		return false
 	}
 	if s.Upload != nil {
-		q.pub.Start(max(1, r.Intake.FirstTarget, sequence.Seconds(s.Duration)), now)
+		q.pub.Start(max(1, r.Reorder.FirstTarget, sequence.Seconds(s.Duration)), now)
 		if sequence.Seconds(s.Duration) > q.maxSegment() {
 			q.split(r)
 		}
@@ -217,7 +217,7 @@ func (q *sequencer) hasEnded(r *Input, now time.Time) bool {
 }
 
 // Drained reports whether the encoder ended its playlist and all segments it listed are published.
-func (r *Input) Drained() bool { return r.Intake.Drained() && len(r.held) == 0 }
+func (r *Input) Drained() bool { return r.Reorder.Drained() && len(r.held) == 0 }
 
 // discardHeld drops the segments that wait to be published.
 func (r *Input) discardHeld(store *uploads.Store) {
@@ -231,7 +231,7 @@ func (r *Input) discardHeld(store *uploads.Store) {
 // its init segment. Some come more than once.
 func (q *sequencer) neededPaths(yield func(path string) bool) {
 	for _, r := range q.pub.Renditions() {
-		for path := range r.Intake.Awaited {
+		for path := range r.Reorder.Awaited {
 			if !yield(path) {
 				return
 			}
@@ -269,5 +269,5 @@ func (q *sequencer) users() func(*pushed.Upload) bool {
 
 // needs reports whether a listed segment that is not published yet has the upload as its init segment.
 func (q *sequencer) needs(u *pushed.Upload) bool {
-	return slices.ContainsFunc(q.pub.Renditions(), func(r *packager.Rendition) bool { return r.Intake.Needs(u) })
+	return slices.ContainsFunc(q.pub.Renditions(), func(r *packager.Rendition) bool { return r.Reorder.Needs(u) })
 }

@@ -204,7 +204,7 @@ func (ss *streams) end(s *stream, now time.Time) {
 		return
 	}
 	s.endSignalled = false
-	s.r.Intake.Ended = true
+	s.r.Reorder.Ended = true
 	ss.seq.advance(s.r, nil, now)
 }
 

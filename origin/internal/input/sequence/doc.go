@@ -2,13 +2,13 @@
 // gaps.
 //
 // Playlists and uploads arrive over separate connections, in any order, in part or not at all; and an
-// encoder that restarts reuses its file names and media sequence numbers. An [Intake] works out the true
+// encoder that restarts reuses its file names and media sequence numbers. A [ReorderBuffer] works out the true
 // sequence of segments. It does no I/O, holds no lock and starts no timer: its caller reports each
 // playlist and upload, and gets back what to publish.
 //
 // A run is the lifetime of one encoder process; the current run is the one that is published. An entry of
 // a playlist belongs to the upload that has its path and began in the same run: each upload has a
-// generation, counted as uploads begin, and Intake.floor is the last generation of earlier runs.
+// generation, counted as uploads begin, and ReorderBuffer.floor is the last generation of earlier runs.
 //
 // # What FFmpeg sends
 //

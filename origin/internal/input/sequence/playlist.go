@@ -50,7 +50,7 @@ type Playlist struct {
 	BitRate        int64         // bits a second that the encoder aims at; 0: not declared
 	Fault          string        // what the encoder says is wrong with its newest media; "": nothing
 	Received       time.Time
-	ordinal        int // Intake.ordinal when it arrived
+	ordinal        int // ReorderBuffer.ordinal when it arrived
 	DateRanges     []playlist.DateRange
 }
 

@@ -14,34 +14,34 @@ import (
 // higher numbers. It returns the index of the first segment uploaded again, or -1, and how many
 // after it were not: the last one may still be on its way, while a playlist that lists more
 // of them is an old one that came late.
-func (in *Intake) findRestart(p *Playlist, f Files) (from, missing int) {
-	if p.ordinal < in.newest.ordinal {
+func (rb *ReorderBuffer) findRestart(p *Playlist, f Files) (from, missing int) {
+	if p.ordinal < rb.newest.ordinal {
 		return -1, 0 // a segment was published after this playlist arrived
 	}
-	if n := in.compare(p); n.dated > 0 && n.conflicts == 0 {
+	if n := rb.compare(p); n.dated > 0 && n.conflicts == 0 {
 		return -1, 0 // its dates prove that it is the current run's
 	}
-	if in.isOnBeat(p) {
+	if rb.isOnBeat(p) {
 		return -1, 0 // a restarted encoder cannot have got so far yet
 	}
 	from = -1
 	proof := false
 	for i := range p.Entries {
 		e := &p.Entries[i]
-		u, t := f.Complete(e.Path), in.published[e.Path]
-		if u == nil || u.Generation <= in.maxPublished {
+		u, t := f.Complete(e.Path), rb.published[e.Path]
+		if u == nil || u.Generation <= rb.maxPublished {
 			// A restarted encoder begins its uploads after all of the old run's.
 			if from >= 0 && !e.Gap && !f.Arriving(e.Path) {
 				missing++
 			}
 			continue
 		}
-		if in.isOfRunningRival(e.Number, u) || u.Renamed && p.sharesName(i) {
+		if rb.isOfRunningRival(e.Number, u) || u.Renamed && p.sharesName(i) {
 			continue
 		}
-		fellBack := i == len(p.Entries)-1 && e.Number < in.newest.seq && in.known[e.Number].path == e.Path && !in.isLate(p)
-		again := t.gen > 0 && t.run == in.runNumber && t.seq == e.Number
-		if !again && !(fellBack && (t.gen == 0 || t.run < in.runNumber)) {
+		fellBack := i == len(p.Entries)-1 && e.Number < rb.newest.seq && rb.known[e.Number].path == e.Path && !rb.isLate(p)
+		again := t.gen > 0 && t.run == rb.runNumber && t.seq == e.Number
+		if !again && !(fellBack && (t.gen == 0 || t.run < rb.runNumber)) {
 			continue
 		}
 		if from < 0 {
@@ -49,7 +49,7 @@ func (in *Intake) findRestart(p *Playlist, f Files) (from, missing int) {
 		}
 		proof = proof || fellBack || u.Digest != t.sum
 	}
-	if !proof || in.newest.run != in.runNumber && in.runUnpublished {
+	if !proof || rb.newest.run != rb.runNumber && rb.runUnpublished {
 		return -1, 0
 	}
 	return from, missing
@@ -63,9 +63,9 @@ func (p *Playlist) sharesName(i int) bool {
 
 // isOfRunningRival reports whether u may be an upload of a former run that is still active, and so
 // proves no restart.
-func (in *Intake) isOfRunningRival(seq uint64, u *pushed.Upload) bool {
-	for _, x := range in.former {
-		if x.mayHaveUploaded(seq, u, in.Hold, in.Patience) && x.lastActive.After(in.currentSince) {
+func (rb *ReorderBuffer) isOfRunningRival(seq uint64, u *pushed.Upload) bool {
+	for _, x := range rb.former {
+		if x.mayHaveUploaded(seq, u, rb.Hold, rb.Patience) && x.lastActive.After(rb.currentSince) {
 			return true
 		}
 	}
@@ -95,16 +95,16 @@ func (x *run) hasOtherDates(p *Playlist) bool {
 // another run: the distance in media time, or else in dates, does not match the distance in numbers, so
 // the numbers between are not lost segments. Where neither is known, a playlist that is much shorter
 // than the one before it also begins a new run.
-func (in *Intake) isDiscontiguous(p *Playlist, f Files) bool {
-	e, last := &p.Entries[0], in.known[in.max]
-	if e.Number <= in.max {
+func (rb *ReorderBuffer) isDiscontiguous(p *Playlist, f Files) bool {
+	e, last := &p.Entries[0], rb.known[rb.max]
+	if e.Number <= rb.max {
 		return false
 	}
-	lost := time.Duration(min(e.Number-in.max-1, MaxMissed)) * e.Duration
+	lost := time.Duration(min(e.Number-rb.max-1, MaxMissed)) * e.Duration
 	slack := (lost + e.Duration) / 2
-	was, ok := in.expectedStart(in.max)
-	if u := f.Complete(e.Path); ok && u != nil && u.Generation > in.floor {
-		if at, ok := in.startOf(u); ok {
+	was, ok := rb.expectedStart(rb.max)
+	if u := f.Complete(e.Path); ok && u != nil && u.Generation > rb.floor {
+		if at, ok := rb.startOf(u); ok {
 			return (pushed.TimeDifference(at, was, u.Format.Wraps()) - last.dur - lost).Abs() > slack
 		}
 	}
@@ -114,53 +114,53 @@ func (in *Intake) isDiscontiguous(p *Playlist, f Files) bool {
 			return off
 		}
 	}
-	return 2*uint64(len(p.Entries)) <= in.max+1-in.first
+	return 2*uint64(len(p.Entries)) <= rb.max+1-rb.first
 }
 
 // restart ends the current run and begins the next with the entries of p from index from on. Complete
 // segments of the old run are published first; its incomplete ones will not come any more.
-func (in *Intake) restart(p *Playlist, from int, f Files) []Step {
-	steps := in.flush(f)
+func (rb *ReorderBuffer) restart(p *Playlist, from int, f Files) []Step {
+	steps := rb.flush(f)
 	if p.listsWholeRun() {
 		from = 0 // segments of the new run that are not uploaded yet are on their way
 	}
-	deferred := slices.DeleteFunc(in.deferred, func(x *Playlist) bool { return x == p || in.isLate(x) })
-	in.deferred = nil
-	in.begin(p, from, f)
+	deferred := slices.DeleteFunc(rb.deferred, func(x *Playlist) bool { return x == p || rb.isLate(x) })
+	rb.deferred = nil
+	rb.begin(p, from, f)
 	for _, x := range deferred { // they may be early playlists of the new run
-		sure := in.confirmedExtension(x, f)
-		if sure != nil && x.First() <= in.max+1 && in.compare(x).conflicts == 0 {
-			steps = append(steps, in.extend(sure, f)...)
+		sure := rb.confirmedExtension(x, f)
+		if sure != nil && x.First() <= rb.max+1 && rb.compare(x).conflicts == 0 {
+			steps = append(steps, rb.extend(sure, f)...)
 		}
 		if sure != x {
-			in.deferPlaylist(x)
+			rb.deferPlaylist(x)
 		}
 	}
 	return steps
 }
 
 // isLate reports whether a playlist came late: its last segment was already listed a moment ago.
-func (in *Intake) isLate(p *Playlist) bool {
-	t, ok := in.known[p.Last().Number]
-	return ok && t.path == p.Last().Path && p.Received.Sub(t.listedAt) < in.Hold && in.compare(p).conflicts == 0
+func (rb *ReorderBuffer) isLate(p *Playlist) bool {
+	t, ok := rb.known[p.Last().Number]
+	return ok && t.path == p.Last().Path && p.Received.Sub(t.listedAt) < rb.Hold && rb.compare(p).conflicts == 0
 }
 
 // flush publishes all complete segments, with gaps between them, and drops the rest of the queue.
-func (in *Intake) flush(f Files) (steps []Step) {
+func (rb *ReorderBuffer) flush(f Files) (steps []Step) {
 	complete := func(e *Entry) bool {
-		return in.usable(e, f) != nil && (e.InitPath == "" || e.Init != nil)
+		return rb.usable(e, f) != nil && (e.InitPath == "" || e.Init != nil)
 	}
-	n := len(in.queue)
-	for n > 0 && !complete(&in.queue[n-1]) {
+	n := len(rb.queue)
+	for n > 0 && !complete(&rb.queue[n-1]) {
 		n--
 	}
 	for range n {
-		if e := &in.queue[0]; complete(e) {
-			steps = append(steps, in.take(in.usable(e, f)))
+		if e := &rb.queue[0]; complete(e) {
+			steps = append(steps, rb.take(rb.usable(e, f)))
 		} else {
-			steps = append(steps, in.gap(GapLost))
+			steps = append(steps, rb.gap(GapLost))
 		}
 	}
-	in.queue = nil
+	rb.queue = nil
 	return steps
 }

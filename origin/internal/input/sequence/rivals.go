@@ -30,14 +30,14 @@ func (x *run) isOnBeat(p *Playlist) bool {
 }
 
 // rivalOf returns the former run that still pushes, and whose beat p keeps better than the current run's; nil: none does.
-func (in *Intake) rivalOf(p *Playlist) (rival *run) {
-	best, ok := in.offBeat(p)
+func (rb *ReorderBuffer) rivalOf(p *Playlist) (rival *run) {
+	best, ok := rb.offBeat(p)
 	if !ok {
-		best = in.Patience
+		best = rb.Patience
 	}
-	for _, x := range slices.Backward(in.former) {
+	for _, x := range slices.Backward(rb.former) {
 		off, ok := x.offBeat(p)
-		if ok && off < best && (x.isOnBeat(p) || x.lastActive.After(in.currentSince)) {
+		if ok && off < best && (x.isOnBeat(p) || x.lastActive.After(rb.currentSince)) {
 			rival, best = x, off
 		}
 	}
@@ -45,17 +45,17 @@ func (in *Intake) rivalOf(p *Playlist) (rival *run) {
 }
 
 // cameWithRival reports whether u came together with x's listing of segment seq, and clearly not with the current run's.
-func (in *Intake) cameWithRival(x *run, seq uint64, u *pushed.Upload) bool {
+func (rb *ReorderBuffer) cameWithRival(x *run, seq uint64, u *pushed.Upload) bool {
 	its, listed := x.known[seq]
-	ours, both := in.known[seq]
+	ours, both := rb.known[seq]
 	return listed && both && its.path == u.Path && distance(u, its.listedAt)+sameMoment < distance(u, ours.listedAt)
 }
 
 // cameWithUpload reports whether the last segment of p was uploaded together with p, and after it was published. So p is
 // no late playlist of the current run.
-func (in *Intake) cameWithUpload(p *Playlist, f Files) bool {
+func (rb *ReorderBuffer) cameWithUpload(p *Playlist, f Files) bool {
 	path := p.Last().Path
-	u, was := f.Complete(path), in.published[path]
+	u, was := f.Complete(path), rb.published[path]
 	return u != nil && was.gen > 0 && u.Digest != was.sum && distance(u, p.Received) <= sameMoment
 }
 

@@ -34,7 +34,7 @@ func (w *world) pushes(start time.Duration, count int, content string, random *r
 			w.files[name] = &pushed.Upload{Path: name, Generation: w.gen, Begun: w.now, Done: w.now,
 				Digest: pushed.Digest{Size: int64(content[0]), Hash: uint64(n)}}
 			w.files[name].Start, w.files[name].Timed = time.Duration(n)*2*time.Second, true
-			w.note(w.in.UploadCompleted(w.now, w))
+			w.note(w.rb.UploadCompleted(w.now, w))
 		}
 		acts = append(acts, act{cut + within(10*time.Millisecond), upload},
 			act{cut + within(10*time.Millisecond), func() { w.list(uint64(first), listed) }})

@@ -10,7 +10,7 @@ import (
 
 // Two encoders can push the same names with overlapping media sequence numbers at the same time: the old
 // one was not stopped when the new one was started, or drains while its supervisor has already
-// replaced it. The last playlists of a stopped one may also come late. So an Intake remembers
+// replaced it. The last playlists of a stopped one may also come late. So a ReorderBuffer remembers
 // several runs, each by what its own playlists listed, and decides for each playlist which run it
 // belongs to.
 //
@@ -167,20 +167,20 @@ func (x *run) mayHaveUploaded(seq uint64, u *pushed.Upload, hold, patience time.
 // Matching dates prove it. Without them, p belongs to the run that it continues: it lists one
 // segment more than the last playlist of that run. If p lists several segments that the
 // current run never uploaded and a former one did, it belongs to the former one. If p continues
-// both, and [Intake.rivalOf] could not tell them apart, it is taken for the current run's.
-func (in *Intake) formerRunOf(p *Playlist, f Files) *run {
-	ours := in.compare(p)
+// both, and [ReorderBuffer.rivalOf] could not tell them apart, it is taken for the current run's.
+func (rb *ReorderBuffer) formerRunOf(p *Playlist, f Files) *run {
+	ours := rb.compare(p)
 	if ours.dated > 0 && ours.conflicts == 0 {
 		return nil
 	}
-	for _, x := range slices.Backward(in.former) {
+	for _, x := range slices.Backward(rb.former) {
 		its := x.compare(p)
 		switch {
 		case its.conflicts > 0 || its.same+its.dated == 0 && p.First() != x.max+1 || !x.windowFits(p):
 		case its.dated > 0:
 			return x
-		case in.listsReuploads(x, p, f):
-		case ours.conflicts > 0 || in.prefersFormer(x, p, &ours, f):
+		case rb.listsReuploads(x, p, f):
+		case ours.conflicts > 0 || rb.prefersFormer(x, p, &ours, f):
 			return x
 		}
 	}
@@ -188,37 +188,37 @@ func (in *Intake) formerRunOf(p *Playlist, f Files) *run {
 }
 
 // prefersFormer decides by numbers and uploads alone whether p belongs to x rather than to the current run.
-func (in *Intake) prefersFormer(x *run, p *Playlist, ours *agreement, f Files) bool {
+func (rb *ReorderBuffer) prefersFormer(x *run, p *Playlist, ours *agreement, f Files) bool {
 	last := p.Last().Number
-	if u := f.Complete(p.Last().Path); u != nil && in.published[u.Path].gen != u.Generation && x.mayHaveUploaded(last, u, in.Hold, in.Patience) {
-		mine, ok := in.startDeviation(last, u)
+	if u := f.Complete(p.Last().Path); u != nil && rb.published[u.Path].gen != u.Generation && x.mayHaveUploaded(last, u, rb.Hold, rb.Patience) {
+		mine, ok := rb.startDeviation(last, u)
 		its, both := x.startDeviation(last, u)
 		if ok && both && (mine-its).Abs() > 2*pushed.Continuity {
 			return its < mine
 		}
 	}
-	next := last == x.max+1 && p.Received.Sub(x.lastActive) <= in.Patience
+	next := last == x.max+1 && p.Received.Sub(x.lastActive) <= rb.Patience
 	switch {
-	case last <= in.max && ours.same == len(p.Entries):
-		return next && last < in.max
-	case last <= in.max:
+	case last <= rb.max && ours.same == len(p.Entries):
+		return next && last < rb.max
+	case last <= rb.max:
 		return true
-	case last == in.max+1 && p.First() <= in.max+1:
+	case last == rb.max+1 && p.First() <= rb.max+1:
 		return false
 	}
-	return next || x.max > in.max && in.countUnclaimed(x, p, f) > 1
+	return next || x.max > rb.max && rb.countUnclaimed(x, p, f) > 1
 }
 
 // countUnclaimed counts the segments that p lists beyond the current run and that the current run did not
 // upload, or x may have uploaded.
-func (in *Intake) countUnclaimed(x *run, p *Playlist, f Files) (n int) {
+func (rb *ReorderBuffer) countUnclaimed(x *run, p *Playlist, f Files) (n int) {
 	for i := range p.Entries {
 		e := &p.Entries[i]
 		u := f.Complete(e.Path)
-		if e.Number <= in.max || e.Gap || f.Arriving(e.Path) {
+		if e.Number <= rb.max || e.Gap || f.Arriving(e.Path) {
 			continue
 		}
-		if u == nil || u.Generation <= in.floor || x.mayHaveUploaded(e.Number, u, in.Hold, in.Patience) {
+		if u == nil || u.Generation <= rb.floor || x.mayHaveUploaded(e.Number, u, rb.Hold, rb.Patience) {
 			n++
 		}
 	}
@@ -227,15 +227,15 @@ func (in *Intake) countUnclaimed(x *run, p *Playlist, f Files) (n int) {
 
 // listsReuploads reports whether p cannot be of x: it lists segments that were uploaded again long after x
 // listed them, and not by the current run. So it is of a new run.
-func (in *Intake) listsReuploads(x *run, p *Playlist, f Files) bool {
+func (rb *ReorderBuffer) listsReuploads(x *run, p *Playlist, f Files) bool {
 	for i := range p.Entries {
 		e := &p.Entries[i]
 		t, ok := x.known[e.Number]
 		u := f.Complete(e.Path)
-		if !ok || u == nil || !u.Begun.After(t.listedAt.Add(in.Hold)) || e.Number == in.max+1 {
+		if !ok || u == nil || !u.Begun.After(t.listedAt.Add(rb.Hold)) || e.Number == rb.max+1 {
 			continue
 		}
-		if own, ok := in.known[e.Number]; !ok || u.Done.Sub(own.listedAt).Abs() > in.Hold {
+		if own, ok := rb.known[e.Number]; !ok || u.Done.Sub(own.listedAt).Abs() > rb.Hold {
 			return true
 		}
 	}
@@ -245,12 +245,12 @@ func (in *Intake) listsReuploads(x *run, p *Playlist, f Files) bool {
 // isOfFormerRun reports whether u is a former run's upload rather than the current run's segment e. Media
 // times decide if the two runs have different clocks; otherwise, which of them listed the segment when u
 // arrived. If both did, u is used: for viewers, media that may be the other run's are better than none.
-func (in *Intake) isOfFormerRun(e *Entry, u *pushed.Upload) bool {
-	for _, x := range in.former {
+func (rb *ReorderBuffer) isOfFormerRun(e *Entry, u *pushed.Upload) bool {
+	for _, x := range rb.former {
 		if t := x.known[e.Number]; t.gen > 0 && t.gen != u.Generation {
 			continue // x has another upload for this number
 		}
-		mine, ok := in.startDeviation(e.Number, u)
+		mine, ok := rb.startDeviation(e.Number, u)
 		its, both := x.startDeviation(e.Number, u)
 		if ok && both && (mine-its).Abs() > 2*pushed.Continuity {
 			if its <= e.Duration/2 && its < mine {
@@ -258,13 +258,13 @@ func (in *Intake) isOfFormerRun(e *Entry, u *pushed.Upload) bool {
 			}
 			continue
 		}
-		if in.cameWithRival(x, e.Number, u) {
+		if rb.cameWithRival(x, e.Number, u) {
 			return true
 		}
-		if !x.mayHaveUploaded(e.Number, u, in.Hold, in.Patience) {
+		if !x.mayHaveUploaded(e.Number, u, rb.Hold, rb.Patience) {
 			continue
 		}
-		if t, ok := in.known[e.Number]; ok && u.Done.Sub(t.listedAt).Abs() > in.Hold {
+		if t, ok := rb.known[e.Number]; ok && u.Done.Sub(t.listedAt).Abs() > rb.Hold {
 			return true
 		}
 	}
@@ -273,7 +273,7 @@ func (in *Intake) isOfFormerRun(e *Entry, u *pushed.Upload) bool {
 
 // listedByFormerRun takes in a playlist of a former run. If the current run has fallen silent, the former
 // one becomes current again, with what it uploaded since.
-func (in *Intake) listedByFormerRun(x *run, p *Playlist, f Files) (steps []Step) {
+func (rb *ReorderBuffer) listedByFormerRun(x *run, p *Playlist, f Files) (steps []Step) {
 	news := p.Last().Number > x.max
 	x.add(p)
 	for i := range p.Entries { // learn its media times, which tell its uploads from those of other runs
@@ -282,20 +282,20 @@ func (in *Intake) listedByFormerRun(x *run, p *Playlist, f Files) (steps []Step)
 		if u == nil || t.gen > 0 {
 			continue
 		}
-		if at, ok := x.startOf(u); ok && in.published[e.Path].gen != u.Generation && u.Done.Sub(t.listedAt).Abs() <= in.Hold {
-			if _, ok := in.known[e.Number]; !ok {
+		if at, ok := x.startOf(u); ok && rb.published[e.Path].gen != u.Generation && u.Done.Sub(t.listedAt).Abs() <= rb.Hold {
+			if _, ok := rb.known[e.Number]; !ok {
 				t.gen, t.start, t.timed = u.Generation, at, true
 				x.known[e.Number] = t
 			}
 		}
 	}
-	over := in.Ended && len(in.queue) == 0
-	if !news || !over && p.Received.Sub(in.lastActive) < in.Patience {
+	over := rb.Ended && len(rb.queue) == 0
+	if !news || !over && p.Received.Sub(rb.lastActive) < rb.Patience {
 		return nil
 	}
 	from := slices.IndexFunc(p.Entries, func(e Entry) bool {
 		u := f.Complete(e.Path)
-		if u == nil || u.Generation <= in.maxPublished || in.published[e.Path].gen == u.Generation {
+		if u == nil || u.Generation <= rb.maxPublished || rb.published[e.Path].gen == u.Generation {
 			return false
 		}
 		off, ok := x.startDeviation(e.Number, u)
@@ -304,38 +304,38 @@ func (in *Intake) listedByFormerRun(x *run, p *Playlist, f Files) (steps []Step)
 	if from < 0 {
 		return nil
 	}
-	steps = in.flush(f)
-	in.former = slices.DeleteFunc(in.former, func(y *run) bool { return y == x })
-	in.switchTo(x)
+	steps = rb.flush(f)
+	rb.former = slices.DeleteFunc(rb.former, func(y *run) bool { return y == x })
+	rb.switchTo(x)
 	if u := f.Complete(p.Last().InitPath); u != nil { // it may be the other run's
-		in.initFloor = max(in.initFloor, u.Generation)
+		rb.initFloor = max(rb.initFloor, u.Generation)
 	}
-	in.queueFirst(p, from, f)
+	rb.queueFirst(p, from, f)
 	return steps
 }
 
 // switchTo makes x the current run.
-func (in *Intake) switchTo(x *run) {
-	if in.started {
-		in.former = append(in.former, in.run)
-		if len(in.former) > maxFormer {
-			in.former = slices.Delete(in.former, 0, 1)
+func (rb *ReorderBuffer) switchTo(x *run) {
+	if rb.started {
+		rb.former = append(rb.former, rb.run)
+		if len(rb.former) > maxFormer {
+			rb.former = slices.Delete(rb.former, 0, 1)
 		}
-		in.runNumber++
-		in.firstProven, in.firstOfRun, in.previousActive = math.MaxUint64, pushed.Mark{}, in.lastActive
-		in.floor = max(in.floor, in.maxPublished)
-		if !in.interrupted { // else the same encoder may go on, with the init segment that it has sent
-			in.initFloor = max(in.initFloor, in.maxPublished)
+		rb.runNumber++
+		rb.firstProven, rb.firstOfRun, rb.previousActive = math.MaxUint64, pushed.Mark{}, rb.lastActive
+		rb.floor = max(rb.floor, rb.maxPublished)
+		if !rb.interrupted { // else the same encoder may go on, with the init segment that it has sent
+			rb.initFloor = max(rb.initFloor, rb.maxPublished)
 		}
 	}
-	in.run, in.currentSince = x, x.lastActive
+	rb.run, rb.currentSince = x, x.lastActive
 }
 
 // Needs reports whether u is an init segment that may still be needed, though another upload may have
 // replaced it at its path.
-func (in *Intake) Needs(u *pushed.Upload) bool {
-	return in.run.init == u || slices.ContainsFunc(in.former, func(x *run) bool { return x.init == u }) ||
-		slices.ContainsFunc(in.queue, func(e Entry) bool { return e.Init == u })
+func (rb *ReorderBuffer) Needs(u *pushed.Upload) bool {
+	return rb.run.init == u || slices.ContainsFunc(rb.former, func(x *run) bool { return x.init == u }) ||
+		slices.ContainsFunc(rb.queue, func(e Entry) bool { return e.Init == u })
 }
 
 // Later returns the later of two moments.

@@ -77,5 +77,5 @@ func (sw *Switcher) Pending(r *packager.Rendition) int {
 	if sw != nil && sw.OnAir != nil {
 		r = cmp.Or(sw.OnAir.from.In.Pub.Renditions().Named(r.Name), r)
 	}
-	return r.Intake.Pending()
+	return r.Reorder.Pending()
 }

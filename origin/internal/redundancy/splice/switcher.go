@@ -64,7 +64,7 @@ func New(in *ingest.Channel, role Leadership, air recording.Air, direct bool, no
 	sw := &Switcher{Pub: in.Pub, In: in, Role: role, Air: air, Since: now}
 	sw.Pub.Env.Metrics.Failovers.WithLabelValues(sw.Pub.Name)
 	if !direct {
-		sw.stopIntake()
+		sw.divertPushes()
 		return sw
 	}
 	s := &Source{In: in, hadAudio: map[*packager.Rendition]bool{}}
@@ -86,8 +86,8 @@ func (sw *Switcher) Snapshot() recording.ChannelState {
 	return s
 }
 
-// stopIntake leaves the channel to splices: what is pushed from now on goes to hidden channels.
-func (sw *Switcher) stopIntake() {
+// divertPushes leaves the channel to splices: what is pushed from now on goes to hidden channels.
+func (sw *Switcher) divertPushes() {
 	if !sw.In.Stopped() {
 		sw.keepPreamble(&Source{In: sw.In})
 	}
@@ -102,7 +102,7 @@ func (sw *Switcher) stopIntake() {
 func (sw *Switcher) EndDirect() {
 	if !sw.In.Stopped() {
 		sw.OnAir = nil
-		sw.stopIntake()
+		sw.divertPushes()
 	}
 }
 

@@ -10,10 +10,10 @@ import (
 	"weir/origin/internal/input/pushed"
 )
 
-// world is what an intake sees: uploads that are there or under way, and a clock.
+// world is what a reorder buffer sees: uploads that are there or under way, and a clock.
 type world struct {
 	t     *testing.T
-	in    *Intake
+	rb    *ReorderBuffer
 	now   time.Time
 	gen   uint64
 	began map[uint64]time.Time // by generation
@@ -33,7 +33,7 @@ func (w *world) After(path string, gen uint64) *pushed.Upload {
 }
 
 func newWorld(t *testing.T) *world {
-	w := &world{t: t, in: New(3*time.Second, 0), now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), files: map[string]*pushed.Upload{}, began: map[uint64]time.Time{}, under: map[string]bool{}, names: NewNames()}
+	w := &world{t: t, rb: New(3*time.Second, 0), now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), files: map[string]*pushed.Upload{}, began: map[uint64]time.Time{}, under: map[string]bool{}, names: NewNames()}
 	return w
 }
 
@@ -74,7 +74,7 @@ func (w *world) upAs(gen uint64, path, content string) {
 			w.names.Keep(old, u)
 		}
 	}
-	w.note(w.in.UploadCompleted(w.now, w))
+	w.note(w.rb.UploadCompleted(w.now, w))
 }
 
 // list pushes a playlist that begins with number seq. A path that ends in ! lasts on: the
@@ -98,13 +98,13 @@ func (w *world) list(seq uint64, words string) {
 		p.Entries = append(p.Entries, e)
 		seq++
 	}
-	steps, _ := w.in.AddPlaylist(p, w)
+	steps, _ := w.rb.AddPlaylist(p, w)
 	w.note(steps)
 }
 
 func (w *world) wait(d time.Duration) {
 	w.now = w.now.Add(d)
-	w.note(w.in.Ready(w.now, w))
+	w.note(w.rb.Ready(w.now, w))
 }
 
 // is compares what was published since the last call.
@@ -168,21 +168,21 @@ func TestEndListSurvivesPlaylistsOutOfOrder(t *testing.T) {
 	w.up("x1", "b")
 	w.list(0, "x0")
 	w.list(0, "x0 x1 END")
-	if !w.in.Ended {
+	if !w.rb.Ended {
 		t.Error("the end was lost")
 	}
 	w.list(0, "x0 x1")
 	w.list(0, "x0")
-	if !w.in.Ended {
+	if !w.rb.Ended {
 		t.Error("the end was lost to a late playlist")
 	}
 	w.up("x2", "c")
 	w.list(0, "x0 x1 x2")
-	if w.in.Ended {
+	if w.rb.Ended {
 		t.Error("the end stands before a segment")
 	}
 	w.list(0, "x0 x1 END")
-	if w.in.Ended {
+	if w.rb.Ended {
 		t.Error("a late end was believed")
 	}
 }
@@ -200,7 +200,7 @@ func TestALostSegmentIsAGapInPlace(t *testing.T) {
 	w.is("|x0:a")
 	w.wait(time.Second - 1)
 	w.is("")
-	if due := w.in.Due(); !due.Equal(w.now.Add(time.Nanosecond)) {
+	if due := w.rb.Due(); !due.Equal(w.now.Add(time.Nanosecond)) {
 		t.Errorf("due at %v, now %v", due, w.now)
 	}
 	w.wait(1)
@@ -437,10 +437,10 @@ func TestTheQueueIsBounded(t *testing.T) {
 	for i := 1; i < 3*MaxQueue; i++ {
 		w.list(uint64(i), fmt.Sprintf("y%d", i))
 	}
-	if n := len(w.in.queue); n != MaxQueue {
+	if n := len(w.rb.queue); n != MaxQueue {
 		t.Errorf("%d entries are queued", n)
 	}
-	if n := len(w.in.known); n > 2*maxKnown {
+	if n := len(w.rb.known); n > 2*maxKnown {
 		t.Errorf("%d numbers are known", n)
 	}
 }

@@ -1,9 +1,9 @@
-// Package intake checks a folder of HLS files and describes the video in it.
+// Package hlsfolder checks a folder of HLS files and describes the video in it.
 //
 // It reads only what the top playlist leads to, and the extras, and nothing outside the folder. Media stay as they are.
 // Playlists lose a byte order mark and CR, their URIs get one spelling, and a target duration that is too low is raised.
 // An error names the step and the file.
-package intake
+package hlsfolder
 
 import (
 	"bytes"
