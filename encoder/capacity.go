@@ -19,33 +19,33 @@ var ErrNoCapacity = errors.New("its source has to be encoded, and the server has
 type capacity struct {
 	limit func() int // in percent of a core; nil: there is none
 
-	mu     sync.Mutex
-	claims map[*run]claim
-	extras map[*run]claim // what runs take beyond their claims
+	mu           sync.Mutex
+	reservations map[*run]reservation
+	extras       map[*run]reservation // what runs take beyond their reservations
 }
 
-// A claim is the processor time of a run.
-type claim struct {
+// A reservation is the processor time of a run.
+type reservation struct {
 	channel  *channel
 	cost     float64 // as in [ladder.Plan]
 	optional bool    // it is refused if there is no room
 	video    bool    // it encodes more than audio
 }
 
-// claimFor returns the claim of a run. A channel that is always open is refused only for the video of its plan: audio
+// reservationFor returns the reservation of a run. A channel that is always open is refused only for the video of its plan: audio
 // costs little, and its reading would go on anyway.
-func (c *channel) claimFor(r *run) claim {
+func (c *channel) reservationFor(r *run) reservation {
 	cost, asRead := r.plan.Cost, r.feed.launcher.isConverting()
 	if asRead {
 		cost += r.plan.ReadingCost()
 	}
 	converts := r.plan.Encoder != "" || c.demand != nil && (asRead || !r.plan.Silent)
-	return claim{c, cost, c.Ladder.Copies() && converts && r.feed.in.Kind != input.Slate, asRead || r.plan.Encoder != ""}
+	return reservation{c, cost, c.Ladder.Copies() && converts && r.feed.in.Kind != input.Slate, asRead || r.plan.Encoder != ""}
 }
 
-// acquire puts a claim in force until release. Channels that only linger give way to one that is watched. A channel that
+// acquire puts a reservation in force until release. Channels that only linger give way to one that is watched. A channel that
 // is encoded alone always has room, and so has one that needs no more than it has.
-func (k *capacity) acquire(r *run, want claim, now time.Time) error {
+func (k *capacity) acquire(r *run, want reservation, now time.Time) error {
 	if k.limit == nil || want.cost == 0 {
 		return nil
 	}
@@ -53,7 +53,7 @@ func (k *capacity) acquire(r *run, want claim, now time.Time) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	costs := map[*channel]float64{}
-	for _, x := range k.claims {
+	for _, x := range k.reservations {
 		if want.video || x.optional { // audio is too cheap to be refused because of the operator's ladders
 			costs[x.channel] = max(costs[x.channel], x.cost) // it has two runs for a moment at a failover
 		}
@@ -64,10 +64,10 @@ func (k *capacity) acquire(r *run, want claim, now time.Time) error {
 			return err
 		}
 	}
-	if k.claims == nil {
-		k.claims = map[*run]claim{}
+	if k.reservations == nil {
+		k.reservations = map[*run]reservation{}
 	}
-	k.claims[r] = want
+	k.reservations[r] = want
 	if d := want.channel.demand; d != nil && want.optional {
 		d.contested.Store(true)
 	}
@@ -84,10 +84,10 @@ func (k *capacity) extend(r *run, c *channel, cost float64, now time.Time) bool 
 	limit := float64(k.limit())
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	kept := map[*run]claim{r: {channel: c, cost: cost}}
+	kept := map[*run]reservation{r: {channel: c, cost: cost}}
 	maps.Copy(kept, k.extras)
 	if k.used(kept) > limit && c.isWatched(now) {
-		maps.DeleteFunc(kept, func(_ *run, x claim) bool { return !x.channel.isWatched(now) })
+		maps.DeleteFunc(kept, func(_ *run, x reservation) bool { return !x.channel.isWatched(now) })
 	}
 	if k.used(kept) > limit {
 		return false
@@ -102,11 +102,11 @@ func (k *capacity) extend(r *run, c *channel, cost float64, now time.Time) bool 
 }
 
 // used returns what all channels take with these extras. Of a channel's two runs only one stays. The caller holds k.mu.
-func (k *capacity) used(extras map[*run]claim) (sum float64) {
+func (k *capacity) used(extras map[*run]reservation) (sum float64) {
 	costs := map[*channel]float64{}
-	for _, all := range []map[*run]claim{k.claims, extras} {
+	for _, all := range []map[*run]reservation{k.reservations, extras} {
 		for r, x := range all {
-			costs[x.channel] = max(costs[x.channel], k.claims[r].cost+extras[r].cost)
+			costs[x.channel] = max(costs[x.channel], k.reservations[r].cost+extras[r].cost)
 		}
 	}
 	for _, cost := range costs {
@@ -127,8 +127,8 @@ func (k *capacity) shedExtras(limit float64) {
 	}
 }
 
-// makeRoom closes as many of the other channels as a claim needs, or none if too few only linger. The caller holds k.mu.
-func (k *capacity) makeRoom(want claim, others map[*channel]float64, limit float64, now time.Time) error {
+// makeRoom closes as many of the other channels as a reservation needs, or none if too few only linger. The caller holds k.mu.
+func (k *capacity) makeRoom(want reservation, others map[*channel]float64, limit float64, now time.Time) error {
 	used := 0.0
 	for _, cost := range others {
 		used += cost
@@ -147,15 +147,15 @@ func (k *capacity) makeRoom(want claim, others map[*channel]float64, limit float
 	for c := range evicted {
 		c.demand.evicted.Store(true)
 	}
-	maps.DeleteFunc(k.claims, func(_ *run, x claim) bool { return evicted[x.channel] })
+	maps.DeleteFunc(k.reservations, func(_ *run, x reservation) bool { return evicted[x.channel] })
 	return nil
 }
 
-// release ends the claim of a run, if it has one.
+// release ends the reservation of a run, if it has one.
 func (k *capacity) release(r *run) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	delete(k.claims, r)
+	delete(k.reservations, r)
 	delete(k.extras, r)
 }
 
@@ -163,10 +163,10 @@ func (k *capacity) release(r *run) {
 func (k *capacity) isBusy(since time.Time) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for _, x := range k.claims {
+	for _, x := range k.reservations {
 		if d := x.channel.demand; d != nil && !d.hadViewerSince(since) {
 			return false
 		}
 	}
-	return len(k.claims) > 0
+	return len(k.reservations) > 0
 }

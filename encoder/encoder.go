@@ -16,7 +16,7 @@
 //   - A demand tracks the viewers of an on-demand channel, whose loop runs only while it has some.
 //   - Before and after its event a channel stands by: it reads its inputs for a preview, and publishes nothing.
 //   - A lease lets a source connect to a host that allows only so many connections.
-//   - A claim is a run's share of the machine's capacity.
+//   - A reservation is a run's share of the machine's capacity.
 //   - A feed keeps an input open. It starts one reading after another, and buffers the latest GOPs in its fanout.
 //   - A reading is one connection to the input, or a publisher's session, as chunks of fragmented MP4. Package transmux
 //     makes them of a live source, which an FFmpeg first turns into MPEG-TS if weir does not speak its protocol.

@@ -83,7 +83,7 @@ func (c *channel) planWithin(r *run, settings ladder.Settings) (err error) {
 	if r.plan, err = plan(&c.Ladder, m, &settings); err != nil {
 		return err
 	}
-	if err := c.env.capacity.acquire(r, c.claimFor(r), time.Now()); err != nil {
+	if err := c.env.capacity.acquire(r, c.reservationFor(r), time.Now()); err != nil {
 		return err
 	}
 	for thrift := range settings.Thrift {

@@ -225,7 +225,7 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 		Publishers:  b.publishers.All,
 		OpenIngest:  !cfg.Ingest.Keyed(),
 		Event:       b.lineup.Times,
-		Claims:      b.catalog.claims,
+		Pins:        b.catalog.pins,
 		Grace:       dvrGrace,
 		NamedOnly:   !cfg.Ingest.Create,
 		MaxChannels: cfg.Ingest.MaxChannels,

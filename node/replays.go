@@ -17,11 +17,11 @@ import (
 // dvrGrace is how long a channel keeps its media after a start with a shorter dvr. No one can confirm what a file says.
 const dvrGrace = 24 * time.Hour
 
-// claims returns what events and planned recordings need of some channels.
-func (p *catalogFeed) claims(channels []string) map[string]origin.Claim {
-	all := map[string]origin.Claim{}
-	for name, c := range p.served.Claims(channels) {
-		all[name] = origin.Claim(c)
+// pins returns what events and planned recordings need of some channels.
+func (p *catalogFeed) pins(channels []string) map[string]origin.Pin {
+	all := map[string]origin.Pin{}
+	for name, c := range p.served.Pins(channels) {
+		all[name] = origin.Pin(c)
 	}
 	return all
 }

@@ -11,8 +11,8 @@ import (
 	"weir/origin/internal/storage/recording"
 )
 
-// A Claim is the part of a channel's past that is more than catch-up. See [Options.Claims].
-type Claim = recording.Claim
+// A Pin is the part of a channel's past that is more than catch-up. See [Options.Pins].
+type Pin = recording.Pin
 
 // Stored says what an origin's disk has of a channel.
 type Stored struct {

@@ -11,12 +11,12 @@ import (
 	"weir/origin/internal/storage/assets"
 )
 
-// claiming returns options whose claim on channel c0 the test can change.
-func claiming(o Options) (Options, *atomic.Pointer[Claim]) {
-	claim := new(atomic.Pointer[Claim])
-	claim.Store(&Claim{})
-	o.Claims = func([]string) map[string]Claim { return map[string]Claim{"c0": *claim.Load()} }
-	return o, claim
+// pinning returns options whose pin on channel c0 the test can change.
+func pinning(o Options) (Options, *atomic.Pointer[Pin]) {
+	pin := new(atomic.Pointer[Pin])
+	pin.Store(&Pin{})
+	o.Pins = func([]string) map[string]Pin { return map[string]Pin{"c0": *pin.Load()} }
+	return o, pin
 }
 
 // A match has ended, and another channel's catch-up fills the store. The replay stays whole under each kind of limit, also
@@ -25,12 +25,12 @@ func TestCatchUpMakesRoomBeforeAReplay(t *testing.T) {
 	tier.LongIfRaced(t)
 	f := func(store Store, warning string) {
 		t.Helper()
-		o, claim := claiming(Options{Store: &store, Defaults: Channel{Window: 6 * time.Second, Retention: 6 * time.Second, DVR: time.Hour}})
+		o, pin := pinning(Options{Store: &store, Defaults: Channel{Window: 6 * time.Second, Retention: 6 * time.Second, DVR: time.Hour}})
 		onDisk(t, 4, o, func(m *machine) {
 			m.disk.Full(100 << 20)
 			e := &evening{rig: m.rig}
 			start := time.Now()
-			claim.Store(&Claim{From: start})
+			pin.Store(&Pin{From: start})
 			e.play(50, 0, 1) // 3 MiB
 			if warning == "" {
 				m.halt()
@@ -58,11 +58,11 @@ func TestCatchUpMakesRoomBeforeAReplay(t *testing.T) {
 // A programme overruns the DVR while it is recorded, and then goes on after it was cut.
 func TestARecordingOutlastsTheDVRAndGrows(t *testing.T) {
 	tier.LongIfRaced(t)
-	o, claim := claiming(Options{Defaults: Channel{Window: 6 * time.Second, Retention: 6 * time.Second, DVR: 20 * time.Second}})
+	o, pin := pinning(Options{Defaults: Channel{Window: 6 * time.Second, Retention: 6 * time.Second, DVR: 20 * time.Second}})
 	onDisk(t, 4, o, func(m *machine) {
 		e := &evening{rig: m.rig}
 		r := AssetRequest{Asset: "match", Channel: "c0", Start: time.Now()}
-		claim.Store(&Claim{From: r.Start, Held: r.Start})
+		pin.Store(&Pin{From: r.Start, Held: r.Start})
 		for i, want := range []time.Duration{80 * time.Second, 160 * time.Second} {
 			e.play(40, 0, 1)
 			r.Again = i > 0
@@ -71,7 +71,7 @@ func TestARecordingOutlastsTheDVRAndGrows(t *testing.T) {
 				t.Fatalf("cut %d has %v of %v: %v", i, got.Duration, want, err)
 			}
 		}
-		claim.Store(&Claim{})
+		pin.Store(&Pin{})
 		e.play(5, 0, 1)
 		if _, err := m.o.MakeAsset(m.Context(), r); !errors.Is(err, assets.ErrNothingKept) {
 			t.Errorf("a cut without the start replaces the whole one: %v", err)

@@ -175,16 +175,16 @@ func (c *channel) accountMemory(now time.Time) {
 	c.logAdmission()
 }
 
-// claimMemory reports whether an ingest of the channel may publish a segment. Until the channel is on air, it claims
+// acquireMemory reports whether an ingest of the channel may publish a segment. Until the channel is on air, it acquires
 // the room that its segments so far call for, so that no viewer starts on a channel that is then refused. The caller
 // holds the lock.
-func (c *channel) claimMemory(in *ingest.Channel, now time.Time) bool {
+func (c *channel) acquireMemory(in *ingest.Channel, now time.Time) bool {
 	m := c.memory
 	if m.Refused() || c.onAir(now) {
 		return !m.Refused()
 	}
 	m.need = c.withStandby(in.Need(), in, now)
-	return m.of.Claim(&m.Ticket, c.memoryNeed(), now)
+	return m.of.Acquire(&m.Ticket, c.memoryNeed(), now)
 }
 
 // onAir reports whether viewers can start to watch the channel.

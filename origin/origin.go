@@ -69,9 +69,9 @@ type Options struct {
 	// It is called at each upload and must not block. nil: all channels always do.
 	Event func(channel string) (start, end time.Time)
 
-	// Claims returns what some channels keep for more than catch-up. A Store that lacks room deletes that last. It is
+	// Pins returns what some channels keep for more than catch-up. A Store that lacks room deletes that last. It is
 	// called every few seconds. nil: all is catch-up.
-	Claims func(channels []string) map[string]Claim
+	Pins func(channels []string) map[string]Pin
 	// Grace is how long a channel keeps its media by its former DVR if the origin starts with a shorter one.
 	// [Origin.Reconfigure] grants none. 0: no time.
 	Grace time.Duration

@@ -206,7 +206,7 @@ func (reg *registry) assemble(c, viewed *channel, o packager.Options, now time.T
 	if c.hidden {
 		parent = viewed.pub
 	}
-	admits := func(now time.Time) bool { return viewed.claimMemory(c.in, now) }
+	admits := func(now time.Time) bool { return viewed.acquireMemory(c.in, now) }
 	c.in = ingest.New(c.pub, parent, c.mu, ingest.Owner{Settle: c.settle, Admits: admits})
 }
 

@@ -17,7 +17,7 @@ import (
 // openStore opens the store, and restores the channels and assets that it has.
 func (o *Origin) openStore() (err error) {
 	o.store, err = recording.Open(recording.Options{Config: *o.opts.Store, Pending: o.opts.Memory / 4, Turns: &o.turns, Clock: o.env.Clock,
-		Claims: o.opts.Claims, Metrics: o.recorded, Log: o.opts.Log})
+		Pins: o.opts.Pins, Metrics: o.recorded, Log: o.opts.Log})
 	if err != nil {
 		return err
 	}

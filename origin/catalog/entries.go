@@ -71,7 +71,7 @@ type entries struct {
 	guides    map[string]*channelGuide // by channel
 	undone    map[string]*Recording    // the recordings that are pending or have failed, by key
 	edited    map[string]bool          // the channels whose entries have changed since takeEdited
-	streamIDs claims                   // of edits
+	streamIDs idOwners                 // of edits
 	bytes     int
 	revision  uint64 // rises with each change
 }
@@ -84,7 +84,7 @@ type channelGuide struct {
 
 func readEntries(store records.Store, log *slog.Logger) (*entries, error) {
 	s := &entries{store: store, ids: newIDs(store), log: log, all: map[string]entry{}, guides: map[string]*channelGuide{}, undone: map[string]*Recording{}}
-	s.streamIDs = claims{}
+	s.streamIDs = idOwners{}
 	s.feed = records.NewFeed(store, recordKind, func(page []records.Record) {
 		for _, r := range page {
 			s.set(r.Key, entryOf(r))

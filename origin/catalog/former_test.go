@@ -37,11 +37,11 @@ func newSoldMatch(t *testing.T) *soldMatch {
 	return m
 }
 
-func (m *soldMatch) claims(want Claim) {
+func (m *soldMatch) pins(want Pin) {
 	m.Helper()
-	got := m.Claims([]string{"news"})["news"]
+	got := m.Pins([]string{"news"})["news"]
 	if !got.From.Equal(want.From) || !got.Held.Equal(want.Held) {
-		m.Errorf("at %v the claim is %+v, want %+v", time.Now(), got, want)
+		m.Errorf("at %v the pin is %+v, want %+v", time.Now(), got, want)
 	}
 }
 
@@ -54,9 +54,9 @@ func TestNewTimesKeepTheFormerReplayForItsViewers(t *testing.T) {
 			c.Channels = []Channel{c.Channels[0]}
 			c.Channels[0].AgeRating = "16"
 		})
-		m.claims(Claim{})
+		m.pins(Pin{})
 		m.publish(61, false)
-		m.claims(Claim{From: at(60)})
+		m.pins(Pin{From: at(60)})
 		m.publish(70, true)
 
 		m.must(m.EditVersion(KindChannel, "news", "", Edit{Title: new("Next"), Tags: &[]string{"League"}}))
@@ -65,14 +65,14 @@ func TestNewTimesKeepTheFormerReplayForItsViewers(t *testing.T) {
 			c.Channels = []Channel{c.Channels[0]}
 			c.Channels[0].AgeRating, c.Channels[0].Event = "", Event{Start: at(80), End: at(90)}
 		})
-		m.claims(Claim{From: at(60), Held: at(60)})
+		m.pins(Pin{From: at(60), Held: at(60)})
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		same(t, strings.Split(strings.Join(m.cuts, " "), " at ")[0], "{[final] [DE] false} 01:00-01:10")
 		l, err := m.Listing(KindFilm, "news-replay-20000101-0100")
 		m.must(err)
 		same(t, fmt.Sprint(l.Title, l.Tags, l.AgeRating), "Final[Cup]16")
-		m.claims(Claim{})
+		m.pins(Pin{})
 
 		m.publish(90, true)
 		m.plan(Event{Start: at(82), End: at(90)}) // a correction of the same event
@@ -91,7 +91,7 @@ func TestAReplayThatLacksSecondsOfItsBeginningIsAProblem(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		same(t, m.lineup().Channels[0].Event.NoReplay, true)
 		same(t, strings.Contains(fmt.Sprint(m.Warnings()), "have lost their beginning, so apps no longer offer them: news"), true)
-		m.claims(Claim{})
+		m.pins(Pin{})
 	})
 }
 
@@ -101,7 +101,7 @@ func TestARecordingGetsTheExtraTimeAfterItsEnd(t *testing.T) {
 		m.plan(Event{Start: at(1), End: at(5)})
 		m.record(RecordRequest{Title: "Final", Name: "final", Before: 30 * time.Second})
 		m.publish(2, false)
-		m.claims(Claim{From: at(1).Add(-30 * time.Second), Held: at(1).Add(-30 * time.Second)})
+		m.pins(Pin{From: at(1).Add(-30 * time.Second), Held: at(1).Add(-30 * time.Second)})
 		m.publish(5, true)
 		m.plan(Event{Start: at(1), End: at(9)})
 		m.publish(6, false)

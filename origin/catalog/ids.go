@@ -56,7 +56,7 @@ func (s *ids) of(name string) int {
 	for sum := sha256.Sum256([]byte(name)); ; sum = sha256.Sum256(sum[:]) {
 		id := lineup.FirstID + int(binary.BigEndian.Uint64(sum[:])%(lineup.LastID-lineup.FirstID+1))
 		if s.names[id] == "" {
-			s.claim(id, name)
+			s.assign(id, name)
 		}
 		if s.names[id] == name {
 			return id
@@ -64,8 +64,8 @@ func (s *ids) of(name string) int {
 	}
 }
 
-// claim gives a free ID to a name. The caller holds s.mu.
-func (s *ids) claim(id int, name string) {
+// assign gives a free ID to a name. The caller holds s.mu.
+func (s *ids) assign(id int, name string) {
 	value, _ := json.Marshal(name) // a string always has a form
 	s.names[id], s.unsaved = name, append(s.unsaved, records.Record{Kind: idKind, Key: strconv.Itoa(id), Value: value})
 }
@@ -103,7 +103,7 @@ func (c *Catalog) StreamIDs() map[int]string { return c.view().streamIDs() }
 
 func (v *view) streamIDs() map[int]string {
 	all := map[int]string{}
-	v.readClaims(func(c claims) {
+	v.readOwners(func(c idOwners) {
 		for id, names := range c {
 			all[id] = slices.Min(names)
 		}
@@ -113,7 +113,7 @@ func (v *view) streamIDs() map[int]string {
 
 // ownerOf is streamIDs for one ID.
 func (v *view) ownerOf(id int) (channel string) {
-	v.readClaims(func(c claims) {
+	v.readOwners(func(c idOwners) {
 		if len(c[id]) > 0 {
 			channel = slices.Min(c[id])
 		}
@@ -145,8 +145,8 @@ func (v *view) titleOf(id int) string {
 	return ""
 }
 
-// readClaims passes the claims of the channels to read, and then those of the edits, which win.
-func (v *view) readClaims(read func(claims)) {
+// readOwners passes the IDs of the channels to read, and then those of the edits, which win.
+func (v *view) readOwners(read func(idOwners)) {
 	v.table.mu.Lock()
 	read(v.table.streamIDs)
 	v.table.mu.Unlock()
@@ -155,16 +155,16 @@ func (v *view) readClaims(read func(claims)) {
 	v.entries.mu.Unlock()
 }
 
-// claims are the channels that have each stream ID.
-type claims map[int][]string
+// idOwners are the channels that have each stream ID.
+type idOwners map[int][]string
 
-func (c claims) add(id int, channel string) {
+func (c idOwners) add(id int, channel string) {
 	if id != 0 {
 		c[id] = append(c[id], channel)
 	}
 }
 
-func (c claims) remove(id int, channel string) {
+func (c idOwners) remove(id int, channel string) {
 	c[id] = slices.DeleteFunc(c[id], func(name string) bool { return name == channel })
 	if len(c[id]) == 0 {
 		delete(c, id)

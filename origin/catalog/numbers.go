@@ -59,7 +59,7 @@ func (v *view) tunerNumbers() []string {
 		for s.names[next] != "" || streamIDs[next] != "" || isTaken(next) {
 			next++
 		}
-		s.claim(next, numberPrefix+c.Name)
+		s.assign(next, numberPrefix+c.Name)
 		numbers[i] = strconv.Itoa(next)
 	}
 	return numbers

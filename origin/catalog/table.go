@@ -18,11 +18,11 @@ type table struct {
 
 	mu        sync.Mutex          // guards what follows
 	merged    map[string]*channel // each is replaced, and never changed
-	streamIDs claims
+	streamIDs idOwners
 }
 
 func newTable(given map[string]*Channel, all *entries, g *guide.Guide) *table {
-	t := &table{entries: all, guide: g, given: given, merged: make(map[string]*channel, len(given)), streamIDs: claims{}}
+	t := &table{entries: all, guide: g, given: given, merged: make(map[string]*channel, len(given)), streamIDs: idOwners{}}
 	for name := range given {
 		t.refresh(name)
 	}

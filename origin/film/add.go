@@ -65,7 +65,7 @@ func (l *Library) AddWith(ctx context.Context, name string, generation int64, fo
 			progress(done, 2*checked.Bytes)
 		}}
 	var added draft
-	err = l.claim(ctx, u, name, checked.Digest, versionDigits, func() (err error) {
+	err = l.withLease(ctx, u, name, checked.Digest, versionDigits, func() (err error) {
 		added, err = l.store(ctx, u, infoOf(u.id, checked), generation, &s)
 		return err
 	})
@@ -77,12 +77,12 @@ func (l *Library) AddWith(ctx context.Context, name string, generation int64, fo
 	return added.Info, added.notes, nil
 }
 
-// claim gives an upload its version, and calls f while no origin erases that.
-func (l *Library) claim(ctx context.Context, u *upload, name string, digest []byte, digits int, f func() error) (err error) {
+// withLease gives an upload its version, and calls f while no origin erases that.
+func (l *Library) withLease(ctx context.Context, u *upload, name string, digest []byte, digits int, f func() error) (err error) {
 	for spelling := range byte(maxSpellings) {
 		sum := sha256.Sum256(slices.Concat(digest, u.manifest, []byte{spelling}))
 		u.id = versionID{name, hex.EncodeToString(sum[:digits/2])}
-		if err = l.main.claims.toWrite(ctx, u.id, f); !errors.Is(err, errClaimed) {
+		if err = l.main.leases.toWrite(ctx, u.id, f); !errors.Is(err, errLeased) {
 			break
 		}
 	}
@@ -138,7 +138,7 @@ func (l *Library) abandon(ctx context.Context, u *upload, why error) {
 	if ctx.Err() != nil || !u.fresh || !altered && !errors.Is(why, blob.ErrNoSpace) {
 		return
 	}
-	if err := l.sweeper.erase(ctx, l.main, u.id); err != nil && !errors.Is(err, errClaimed) {
+	if err := l.sweeper.erase(ctx, l.main, u.id); err != nil && !errors.Is(err, errLeased) {
 		l.opts.Log.Warn("cannot erase the files of a video that was not added: they go within a day", "film", u.id.name, "error", err)
 	}
 }

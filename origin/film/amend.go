@@ -281,7 +281,7 @@ func (l *Library) storeSupplement(ctx context.Context, d *draft, then func() err
 		return then()
 	}
 	u := &upload{manifest: manifest.EncodeOver(d.Version, d.Duration, built.Files), files: built.Files, open: built.Open, stored: func(int64) {}}
-	return l.claim(ctx, u, d.Name, built.Digest, supplementDigits, func() error {
+	return l.withLease(ctx, u, d.Name, built.Digest, supplementDigits, func() error {
 		if err := l.main.write(ctx, u); err != nil {
 			return err
 		}

@@ -75,7 +75,7 @@ func (c *copier) copyAll(ctx context.Context, t task, stored, copied func()) (fa
 	var lost []string
 	failures := 0
 	for _, r := range all {
-		if _, now := v.get(r.Name); now != r || c.main.claims.isWritten(r.edition()) {
+		if _, now := v.get(r.Name); now != r || c.main.leases.isWritten(r.edition()) {
 			continue // it has been replaced meanwhile, or Add is about to index it
 		}
 		err := c.copyFilm(ctx, r, stored)
@@ -135,7 +135,7 @@ func (c *copier) copyFilm(ctx context.Context, r *record, stored func()) error {
 
 // copyVersion stores a version unless the store has it whole, and calls then while no origin erases it.
 func (c *copier) copyVersion(ctx context.Context, id versionID, stored func(), then func() error) error {
-	return c.main.claims.toWrite(ctx, id, func() error {
+	return c.main.leases.toWrite(ctx, id, func() error {
 		whole, err := c.main.whole(ctx, id)
 		if err == nil && whole == nil {
 			err = c.fetch(ctx, id, stored)

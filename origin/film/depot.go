@@ -25,7 +25,7 @@ const filesAtOnce = 4
 type depot struct {
 	store  blob.Store
 	index  *index
-	claims *claims
+	leases *leases
 
 	merged atomic.Bool // the store of records has all that was read of the index
 
@@ -39,7 +39,7 @@ func newDepot(store blob.Store, run string, exclusive bool) *depot {
 	if exclusive {
 		shared = nil
 	}
-	return &depot{store: store, index: newIndex(store), claims: newClaims(shared, run)}
+	return &depot{store: store, index: newIndex(store), leases: newLeases(shared, run)}
 }
 
 // Get implements source.

@@ -11,7 +11,7 @@ import (
 
 const maxIdleBytes = 256 << 20
 
-// An idleVersion is one that no record names and no origin claims.
+// An idleVersion is one that no record names and no origin leases.
 //
 // Its time is what running origins have counted since one first saw it so. No date is compared with a clock, so a wrong
 // clock erases nothing early.

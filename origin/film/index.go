@@ -25,7 +25,7 @@ const (
 	maxObjects     = 32
 
 	listTimeout   = 5 * time.Second
-	objectTimeout = time.Minute // for an object of the index, or a claim
+	objectTimeout = time.Minute // for an object of the index, or a lease
 	rereadDamaged = time.Minute
 )
 

@@ -67,8 +67,8 @@ func (l *inventory) Hold(name, version string) (release func()) {
 		return func() {}
 	}
 	id := versionID{name, version}
-	l.main.claims.hold(id, 1)
-	return sync.OnceFunc(func() { l.main.claims.hold(id, -1) })
+	l.main.leases.hold(id, 1)
+	return sync.OnceFunc(func() { l.main.leases.hold(id, -1) })
 }
 
 // addToIndex writes records into the index of the store, which has their versions whole.

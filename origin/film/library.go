@@ -131,7 +131,7 @@ func (l *Library) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	defer l.main.claims.leave(ctx)
+	defer l.main.leases.leave(ctx)
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	for _, feed := range []*records.Feed{l.feed, l.conflicts} {
@@ -151,7 +151,7 @@ func (l *Library) Run(ctx context.Context) error {
 		l.every(ctx, sweepEvery, problem.VideosNotErased, "old versions of videos cannot be erased", l.sweeper.sweep)
 	})
 	tasks.Go(func() {
-		l.every(ctx, renewEvery, problem.VideosNotClaimed, "other origins cannot be informed which versions of videos are in use", l.main.claims.renew)
+		l.every(ctx, renewEvery, problem.VideosNotClaimed, "other origins cannot be informed which versions of videos are in use", l.main.leases.renew)
 	})
 	var changes uint64
 	for pause, checked := time.Duration(0), !l.opts.Exclusive; ; pause = backoff.Next(pause, lookEvery, maxLookEvery) {

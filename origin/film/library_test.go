@@ -52,8 +52,8 @@ func TestAFilmPlaysAlsoAfterARestart(t *testing.T) {
 		}
 		s.plays(filmPath, folder)
 		s.plays(info.Path()+"index.m3u8", folder)
-		if keys := keysOf(t, store, claimPrefix); keys != nil {
-			t.Errorf("claims are left: %v", keys)
+		if keys := keysOf(t, store, leasePrefix); keys != nil {
+			t.Errorf("leases are left: %v", keys)
 		}
 	})
 }

@@ -74,7 +74,7 @@ const (
 	filesPrefix    = "films/"
 	manifestPrefix = "film-manifests/"
 	indexPrefix    = "film-index/"
-	claimPrefix    = "film-claims/"
+	leasePrefix    = "film-claims/"
 	idleKey        = "film-idle.json"
 )
 

@@ -109,7 +109,7 @@ func (t title) within(file string) (title, string) {
 func fromPlaylist[T any](ctx context.Context, t title, file, form string, convert func(text []byte) (T, int64, error)) (none T, _ media.Caching, _ error) {
 	caching := listCaching
 	switch {
-	case t.removed && !t.main.claims.isHeld(t.id): // its media stay: HLSbis 6.2.2
+	case t.removed && !t.main.leases.isHeld(t.id): // its media stay: HLSbis 6.2.2
 		return none, caching, errRemoved
 	case t.stable && file != hlsfolder.Index:
 		return none, caching, response.NoFile(file, stableLife)

@@ -41,8 +41,8 @@ func (s *sweeper) sweep(ctx context.Context) error {
 		}
 	}
 	s.report("clash", "videos hide programmes that were cut from a channel and have their names; remove one of each", namesError(clashes))
-	used := s.main.claims.takeUsed()
-	others, err := s.main.claims.others(ctx)
+	used := s.main.leases.takeUsed()
+	others, err := s.main.leases.others(ctx)
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (s *sweeper) sweepDepot(ctx context.Context, d *depot, used map[versionID]b
 		default:
 			if err := s.erase(ctx, d, id); err == nil {
 				delete(idle, id)
-			} else if !errors.Is(err, errClaimed) {
+			} else if !errors.Is(err, errLeased) {
 				failed = fmt.Errorf("video %s: %w", id.name, err)
 			}
 		}
@@ -157,7 +157,7 @@ func (d *depot) judge(ctx context.Context, id versionID, v *idleVersion) error {
 func (s *sweeper) needs(d *depot, id versionID) bool {
 	shown, _ := s.listing.get(id.name)
 	switch {
-	case len(d.index.state().damaged)+len(s.main.index.state().damaged) > 0 || s.main.claims.isHeld(id):
+	case len(d.index.state().damaged)+len(s.main.index.state().damaged) > 0 || s.main.leases.isHeld(id):
 		return true
 	case d == s.former && s.main.index.get(id.name).names(id):
 		return false
@@ -179,14 +179,14 @@ func (s *sweeper) eraseNow(ctx context.Context, d *depot, removals []*record) er
 		if !ok || removed[id.name] == nil {
 			continue
 		}
-		err := s.main.claims.toErase(ctx, id, func() error {
+		err := s.main.leases.toErase(ctx, id, func() error {
 			if _, now := s.listing.get(id.name); !now.equals(removed[id.name]) || s.opts.Paused() {
-				return errClaimed
+				return errLeased
 			}
 			s.opts.Log.Warn("the disk is short of room, so a removed video is erased at once", "film", id.name, "version", id.version)
 			return d.erase(ctx, id)
 		})
-		if err != nil && !errors.Is(err, errClaimed) {
+		if err != nil && !errors.Is(err, errLeased) {
 			return fmt.Errorf("video %s: %w", id.name, err)
 		}
 	}
@@ -195,16 +195,16 @@ func (s *sweeper) eraseNow(ctx context.Context, d *depot, removals []*record) er
 
 // erase erases a version, unless an origin has begun to use it.
 func (s *sweeper) erase(ctx context.Context, d *depot, id versionID) error {
-	return d.claims.toErase(ctx, id, func() error {
-		// A writer withdraws its claim after it has stored the record.
+	return d.leases.toErase(ctx, id, func() error {
+		// A writer withdraws its lease after it has stored the record.
 		if err := s.Refresh(ctx); err != nil {
 			return err
 		}
 		if s.needs(d, id) {
-			return errClaimed
+			return errLeased
 		}
 		if is, err := d.isSupplemented(ctx, id); is || err != nil { // a schedule may hold the supplement
-			return cmp.Or(err, errClaimed)
+			return cmp.Or(err, errLeased)
 		}
 		if err := d.erase(ctx, id); err != nil {
 			return err

@@ -79,14 +79,14 @@ func TestAHeldVersionIsErasedByNoOrigin(t *testing.T) {
 		info := a.add("film", short(1))
 		release := b.Hold("film", info.Version)
 		a.remove("film")
-		pass(erasedAfter + claimLife)
+		pass(erasedAfter + leaseLife)
 		b.plays(info.Path()+"index.m3u8", short(1))
 		release()
 		release()
 		pass(time.Hour)
 		a.answers(200, info.Path()+"v/0.ts")
 		pass(erasedAfter - time.Hour)
-		if n := stored(t, store, info) + len(keysOf(t, store, claimPrefix)); n != 0 {
+		if n := stored(t, store, info) + len(keysOf(t, store, leasePrefix)); n != 0 {
 			t.Errorf("%d objects are left", n)
 		}
 	})
@@ -121,12 +121,12 @@ func TestLeftoversAreErasedButNoRunningUpload(t *testing.T) {
 		if keysOf(t, store, "films/dead/") == nil {
 			t.Error("the interrupted upload cannot go on")
 		}
-		pass(claimLife + 4*sweepEvery)
+		pass(leaseLife + 4*sweepEvery)
 		close(goOn)
 		<-done
 		pass(lookEvery)
 		sweeper.plays(filmPath, short(2))
-		if left := append(keysOf(t, store, "films/dead/"), keysOf(t, store, claimPrefix)...); left != nil || len(keysOf(t, store, manifestPrefix)) != 1 {
+		if left := append(keysOf(t, store, "films/dead/"), keysOf(t, store, leasePrefix)...); left != nil || len(keysOf(t, store, manifestPrefix)) != 1 {
 			t.Errorf("left: %v", left)
 		}
 	})
@@ -195,7 +195,7 @@ func TestAnOriginThatRestartsOftenErasesToo(t *testing.T) {
 		old, again := s.add("film", short(1)), s.add("again", short(1))
 		s.add("film", short(2))
 		s.remove("again")
-		s.Hold("film", old.Version) // its claim must not outlive the process
+		s.Hold("film", old.Version) // its lease must not outlive the process
 		pass(renewEvery)
 		restarts := func(n int) {
 			for range n {

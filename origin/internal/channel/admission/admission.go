@@ -1,6 +1,6 @@
 // Package admission decides which channels an origin's memory has room for.
 //
-// It goes by what each channel will need, and by seniority. A new channel claims its room before it publishes, and is
+// It goes by what each channel will need, and by seniority. A new channel acquires its room before it publishes, and is
 // refused if it does not fit. After that it is refused only if its next segments show that it needs far more, or when
 // memory really is full, the youngest first. A refused channel returns when it fits with a margin, and after a backoff,
 // so that it does not flap.
@@ -129,9 +129,9 @@ func (c *Control) fits(t *Ticket) bool {
 	return others+need <= c.budget
 }
 
-// Claim reports whether a channel may go on air with that need, and refuses it if not. A channel that claims more than
+// Acquire reports whether a channel may go on air with that need, and refuses it if not. A channel that acquires more than
 // it has becomes the youngest, however early its upload began: the others may have viewers by now.
-func (c *Control) Claim(t *Ticket, need int64, now time.Time) bool {
+func (c *Control) Acquire(t *Ticket, need int64, now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if t.state.Load() != admitted || need <= t.Need() {

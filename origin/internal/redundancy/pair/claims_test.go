@@ -20,7 +20,7 @@ func TestAFullDiskKeepsAReplayOnBothOrigins(t *testing.T) {
 		for _, n := range []*node{w.a, w.b} {
 			n.withDisk().Full(100 << 20)
 			n.opts.Store.Max, n.opts.Store.KeepFree = 16<<20, 95<<20
-			n.opts.Claims = func([]string) map[string]origin.Claim { return map[string]origin.Claim{"c": {From: start}} }
+			n.opts.Pins = func([]string) map[string]origin.Pin { return map[string]origin.Pin{"c": {From: start}} }
 			n.start()
 		}
 		feed := bench.FeedOptions{TS: true, Pad: 48 << 10}

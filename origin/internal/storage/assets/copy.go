@@ -28,7 +28,7 @@ func (d *Draft) Copy(ctx context.Context, c Cut, read ReadFunc) (Info, error) {
 	}
 	desc, _, err := d.describe(&c)
 	if err == nil {
-		err = d.l.opts.Store.Claim(ctx, 0, desc.Info.Bytes)
+		err = d.l.opts.Store.TakeIfFree(ctx, 0, desc.Info.Bytes)
 	}
 	if err != nil {
 		d.Cancel()
@@ -124,7 +124,7 @@ func (t *transfer) writeSegment(ctx context.Context, log *seglog.Log, rendition 
 		e.Blob, inits[s.Init.Name] = s.Init.Name, s.Init.Raw
 	}
 	size := s.Body.Size + int64(2*len(meta)) + entryBytes
-	if err := t.l.opts.Store.Claim(ctx, size, t.is.Bytes); err != nil {
+	if err := t.l.opts.Store.TakeIfFree(ctx, size, t.is.Bytes); err != nil {
 		return err
 	}
 	t.count(size)

@@ -311,8 +311,8 @@ func (l *Library) directories() (all []*directory) {
 func (l *Library) eraseDue(now time.Time, list []*directory) {
 	short := sync.OnceValue(func() bool {
 		ctx, cancel := context.WithCancel(l.ctx)
-		cancel() // Claim then does not wait for the first count of the files
-		return errors.Is(l.opts.Store.Claim(ctx, 0, 0), recording.ErrNoRoom) || l.opts.Store.Status().State == recording.StateFull || l.shared.lacksRoom.Load()
+		cancel() // TakeIfFree then does not wait for the first count of the files
+		return errors.Is(l.opts.Store.TakeIfFree(ctx, 0, 0), recording.ErrNoRoom) || l.opts.Store.Status().State == recording.StateFull || l.shared.lacksRoom.Load()
 	})
 	for _, d := range list {
 		if d.expired || !d.retired.IsZero() && (now.Sub(d.retired) > d.is.Info.Duration || short()) {

@@ -56,7 +56,7 @@ func (l *Library) transferOf(ctx context.Context, from remote, c ref) (*transfer
 		return nil, invalid(err)
 	}
 	if from.name != "" {
-		return t, l.opts.Store.Claim(ctx, 0, t.rest())
+		return t, l.opts.Store.TakeIfFree(ctx, 0, t.rest())
 	}
 	return t, l.opts.Store.Fits(ctx, t.rest())
 }
@@ -159,7 +159,7 @@ func (t *transfer) copySegment(ctx context.Context, from remote, log *seglog.Log
 	size := s.Size + int64(2*len(meta)+len(inits[s.Init])) + entryBytes
 	take := t.l.opts.Store.Take
 	if from.name != "" {
-		take = t.l.opts.Store.Claim
+		take = t.l.opts.Store.TakeIfFree
 	}
 	if err := take(ctx, size, t.rest()); err != nil && ctx.Err() != nil {
 		return fromPeer{err}

@@ -84,7 +84,7 @@ type Recorder struct {
 	before    *Recorder // of the same channel, which may still remove its files; nil: there is none
 	backlog   backlog
 	disk      atomic.Pointer[seglog.Log] // written by run alone; nil: not yet open
-	claim     atomic.Pointer[Claim]      // as of the last [Store.Expire]
+	pin       atomic.Pointer[Pin]        // as of the last [Store.Expire]
 	wake      chan struct{}
 	ended     chan struct{} // closed when it has ended
 	clean     bool          // it ended with everything on disk; read after ended

@@ -53,8 +53,8 @@ func (s *Store) Take(ctx context.Context, n, rest int64) error {
 	return err
 }
 
-// Claim is Take without making room: it returns [ErrNoRoom] unless all the rest fits beside what channels have.
-func (s *Store) Claim(ctx context.Context, n, rest int64) error {
+// TakeIfFree is Take without making room: it returns [ErrNoRoom] unless all the rest fits beside what channels have.
+func (s *Store) TakeIfFree(ctx context.Context, n, rest int64) error {
 	var err error
 	waited := s.await(ctx, func(free int64) bool {
 		err = s.fits(max(n, rest), free, 0)

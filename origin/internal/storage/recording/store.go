@@ -8,7 +8,7 @@
 // A recorder whose queue exceeds a quarter of the origin's memory drops its oldest segments. A slow,
 // full or broken disk is reported by one log line and in the store's state, and is tried again every
 // 2 s. When the store exceeds its size, the oldest files are removed until it is at 97 %, and those
-// of a [Claim] last. A clean end
+// of a [Pin] last. A clean end
 // is marked by a file that is removed before anything is published again, because a name can be removed
 // even where nothing can be written.
 //
@@ -48,8 +48,8 @@ type Options struct {
 	Pending int64  // bytes of media that may wait for the disk, over all channels
 	Turns   *Turns // nil: its own
 	Clock   *Clock // continues from the directory's; may be nil
-	// Claims returns the claim on each of some channels. It is called without a lock. nil: there are none.
-	Claims  func(channels []string) map[string]Claim
+	// Pins returns the pin on each of some channels. It is called without a lock. nil: there are none.
+	Pins    func(channels []string) map[string]Pin
 	Metrics *Metrics
 	Log     *slog.Logger
 }
@@ -59,15 +59,15 @@ type Store struct {
 	opts    Options
 	dir     *directory
 	faults  faultlog.Log
-	pending atomic.Int64                // bytes that wait for the disk
-	bytes   atomic.Int64                // of all files, as last counted
-	assets  atomic.Int64                // of these, the bytes that assets hold
-	spare   atomic.Int64                // of these, the bytes that MakeRoom may still remove
-	counted atomic.Bool                 // MakeRoom has set all three
-	wanted  atomic.Int64                // bytes for which Take waits
-	lacked  atomic.Pointer[time.Time]   // when MakeRoom last found a bound broken
-	cut     atomic.Pointer[cut]         // when it last removed media early
-	broken  atomic.Pointer[brokenClaim] // when it last removed claimed ones
+	pending atomic.Int64              // bytes that wait for the disk
+	bytes   atomic.Int64              // of all files, as last counted
+	assets  atomic.Int64              // of these, the bytes that assets hold
+	spare   atomic.Int64              // of these, the bytes that MakeRoom may still remove
+	counted atomic.Bool               // MakeRoom has set all three
+	wanted  atomic.Int64              // bytes for which Take waits
+	lacked  atomic.Pointer[time.Time] // when MakeRoom last found a bound broken
+	cut     atomic.Pointer[cut]       // when it last removed media early
+	broken  atomic.Pointer[brokenPin] // when it last removed pinned ones
 
 	mu     sync.Mutex             // guards what follows
 	ctx    context.Context        // of Run; nil: it does not run
@@ -210,12 +210,12 @@ type FileID struct {
 
 // Files are the files of a Store at one time.
 type Files struct {
-	Bytes   int64
-	dvr     int64           // of Bytes, those that only channels hold
-	held    map[FileID]bool // log files that are counted; true: a finished programme has a link to it
-	old     []oldFile       // that may be removed, the oldest first in each channel
-	claimed []oldFile       // likewise, once nothing else can make room
-	young   []oldFile       // that are not claimed, and may be removed soon
+	Bytes  int64
+	dvr    int64           // of Bytes, those that only channels hold
+	held   map[FileID]bool // log files that are counted; true: a finished programme has a link to it
+	old    []oldFile       // that may be removed, the oldest first in each channel
+	pinned []oldFile       // likewise, once nothing else can make room
+	young  []oldFile       // that are not pinned, and may be removed soon
 }
 
 // Hold notes that a finished programme has a link to a log file, and counts the file unless a channel or another
@@ -267,10 +267,10 @@ const (
 func (s *Store) Expire(now time.Time) Files {
 	left := Files{held: map[FileID]bool{}}
 	recorders := s.recorders()
-	claims := s.claimsOn(recorders)
+	pins := s.pinsOn(recorders)
 	for _, r := range recorders {
-		claim := claims[r.channel.Name]
-		r.claim.Store(&claim)
+		pin := pins[r.channel.Name]
+		r.pin.Store(&pin)
 		files := r.Files()
 		if len(files) == 0 {
 			continue
@@ -288,15 +288,15 @@ func (s *Store) Expire(now time.Time) Files {
 		}
 		mayGo := func(f seglog.FileInfo) bool { return f.Sealed && (available == 0 || f.ID < available) }
 		for most := r.channel.MaxBytes; most > 0 && bytes > most && len(files) > 0 && mayGo(files[0]); files = files[1:] {
-			if claim.first(files) == 0 {
-				s.broken.Store(&brokenClaim{time.Now(), r.channel.Name, removedByChannel})
+			if pin.first(files) == 0 {
+				s.broken.Store(&brokenPin{time.Now(), r.channel.Name, removedByChannel})
 			}
 			r.remove(files[0], removedByChannel)
 			bytes -= files[0].Bytes
 		}
 		left.Bytes += bytes
 		var last time.Time
-		firstClaimed := claim.first(files)
+		firstPinned := pin.first(files)
 		for i, f := range files {
 			// A channel's files go in their order, also where it has recorded older segments after newer ones.
 			if f.Last.Before(last) {
@@ -304,12 +304,12 @@ func (s *Store) Expire(now time.Time) Files {
 			}
 			last = f.Last
 			switch x := (oldFile{r, f}); {
-			case i < firstClaimed && mayGo(f):
+			case i < firstPinned && mayGo(f):
 				left.old = append(left.old, x)
-			case i < firstClaimed:
+			case i < firstPinned:
 				left.young = append(left.young, x)
 			case mayGo(f):
-				left.claimed = append(left.claimed, x)
+				left.pinned = append(left.pinned, x)
 			}
 		}
 	}
@@ -317,25 +317,25 @@ func (s *Store) Expire(now time.Time) Files {
 	return left
 }
 
-func (s *Store) claimsOn(recorders []*Recorder) map[string]Claim {
-	if s.opts.Claims == nil {
+func (s *Store) pinsOn(recorders []*Recorder) map[string]Pin {
+	if s.opts.Pins == nil {
 		return nil
 	}
 	names := make([]string, len(recorders))
 	for i, r := range recorders {
 		names[i] = r.channel.Name
 	}
-	return s.opts.Claims(names)
+	return s.opts.Pins(names)
 }
 
 // MakeRoom removes the oldest files of all channels while there are more bytes than may be, or less room on
-// the file system. The bytes for which [Store.Take] waits count as written. Claimed files go only if they themselves break a
+// the file system. The bytes for which [Store.Take] waits count as written. Pinned files go only if they themselves break a
 // bound: not for a margin, a copy, a default limit, or catch-up that is about to go.
 func (s *Store) MakeRoom(f Files) {
 	s.dir.lookForRoom()
 	byAge := func(a, b oldFile) int { return a.info.Last.Compare(b.info.Last) }
 	slices.SortStableFunc(f.old, byAge)
-	slices.SortStableFunc(f.claimed, byAge)
+	slices.SortStableFunc(f.pinned, byAge)
 	old, total, wanted := f.old, f.Bytes, s.wanted.Load()
 	free, limits := s.dir.free.Load(), s.dir.limits.Load()
 	knowsFree := free >= 0
@@ -367,7 +367,7 @@ func (s *Store) MakeRoom(f Files) {
 		}
 	}
 	soon := f.freeAll(f.young)
-	for _, x := range f.claimed {
+	for _, x := range f.pinned {
 		if knowsFree && free+min(soon, least/2) < least { // the other half keeps the disk writable
 			reason = removedByFree
 		} else if !limits.AssetsApart && limits.Max > 0 && total-soon > limits.Max {
@@ -376,7 +376,7 @@ func (s *Store) MakeRoom(f Files) {
 			break
 		}
 		remove(x, reason)
-		s.broken.Store(&brokenClaim{time.Now(), x.r.channel.Name, reason})
+		s.broken.Store(&brokenPin{time.Now(), x.r.channel.Name, reason})
 	}
 	s.bytes.Store(total)
 	s.assets.Store(f.assets())

@@ -17,19 +17,19 @@ type cut struct {
 // warnFor is how long a cut is warned of at least.
 const warnFor = 10 * time.Minute
 
-// A brokenClaim is a removal of claimed media.
-type brokenClaim struct {
+// A brokenPin is a removal of pinned media.
+type brokenPin struct {
 	at              time.Time
 	channel, reason string
 }
 
-// warnOfClaimFor is how long that is warned of.
-const warnOfClaimFor = time.Hour
+// warnOfPinFor is how long that is warned of.
+const warnOfPinFor = time.Hour
 
 // Warnings tells operators what has been removed for want of room.
 func (s *Store) Warnings() problem.List {
 	all := s.dvrWarnings()
-	if b := s.broken.Load(); b != nil && time.Since(b.at) < warnOfClaimFor {
+	if b := s.broken.Load(); b != nil && time.Since(b.at) < warnOfPinFor {
 		remedy := map[string]string{
 			removedByChannel: "raise its dvr_max",
 			removedByTotal:   "remove recordings (weir vod remove), or raise store.max",

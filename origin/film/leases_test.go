@@ -13,13 +13,13 @@ import (
 )
 
 // R2 and Google refuse a second change of an object within a second.
-func TestFilmsInARowChangeNoClaimTwiceWithinASecondAndDoNotWait(t *testing.T) {
+func TestFilmsInARowChangeNoLeaseTwiceWithinASecondAndDoNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := blob.NewMemory()
 		way := via(store)
 		var changed sync.Map
 		way.fail(func(_ context.Context, op, key string) error {
-			if (op == "put" || op == "delete") && strings.HasPrefix(key, claimPrefix) {
+			if (op == "put" || op == "delete") && strings.HasPrefix(key, leasePrefix) {
 				last, ok := changed.Swap(key, time.Now())
 				if ok && time.Since(last.(time.Time)) < time.Second {
 					t.Errorf("%s %s after %v", op, key, time.Since(last.(time.Time)))
@@ -37,27 +37,27 @@ func TestFilmsInARowChangeNoClaimTwiceWithinASecondAndDoNotWait(t *testing.T) {
 			t.Errorf("ten films take %v", time.Since(began))
 		}
 		pass(writeGap)
-		if left := keysOf(t, store, claimPrefix); left != nil {
-			t.Errorf("claims are left: %v", left)
+		if left := keysOf(t, store, leasePrefix); left != nil {
+			t.Errorf("leases are left: %v", left)
 		}
 	})
 }
 
 // Otherwise other origins would keep the version for as long as this one runs.
-func TestAClaimThatCannotBeDeletedGoesAtTheNextRenewal(t *testing.T) {
+func TestALeaseThatCannotBeDeletedGoesAtTheNextRenewal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := blob.NewMemory()
 		way := via(store)
 		newSite(t, Options{Store: way}).add("film", short(1))
 		way.fail(refuse)
 		pass(time.Minute)
-		if len(keysOf(t, store, claimPrefix)) != 1 {
-			t.Fatal("there is no claim")
+		if len(keysOf(t, store, leasePrefix)) != 1 {
+			t.Fatal("there is no lease")
 		}
 		way.heal()
 		pass(renewEvery)
-		if keysOf(t, store, claimPrefix) != nil {
-			t.Error("the claim is left")
+		if keysOf(t, store, leasePrefix) != nil {
+			t.Error("the lease is left")
 		}
 	})
 }

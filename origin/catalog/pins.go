@@ -2,13 +2,13 @@ package catalog
 
 import "time"
 
-// A Claim says from when a channel's past is more than catch-up.
-type Claim struct {
+// A Pin says from when a channel's past is more than catch-up.
+type Pin struct {
 	From time.Time // an event or a planned recording needs the media from then on; zero: none does
 	Held time.Time // those from then on must also outlast the DVR, until they are cut; zero: none must
 }
 
-func (c *Claim) add(from time.Time, held bool) {
+func (c *Pin) add(from time.Time, held bool) {
 	if c.From.IsZero() || from.Before(c.From) {
 		c.From = from
 	}
@@ -17,14 +17,14 @@ func (c *Claim) add(from time.Time, held bool) {
 	}
 }
 
-// Claims returns the claims on some channels. They follow from the records, so they hold from the origin's start, and on
+// Pins returns the pins on some channels. They follow from the records, so they hold from the origin's start, and on
 // each origin that has a part of a channel.
-func (c *Catalog) Claims(channels []string) map[string]Claim {
-	v, now, all := c.view(), time.Now(), map[string]Claim{}
+func (c *Catalog) Pins(channels []string) map[string]Pin {
+	v, now, all := c.view(), time.Now(), map[string]Pin{}
 	add := func(channel string, from time.Time, held bool) {
-		if claim := all[channel]; !from.After(now) {
-			claim.add(from, held)
-			all[channel] = claim
+		if pin := all[channel]; !from.After(now) {
+			pin.add(from, held)
+			all[channel] = pin
 		}
 	}
 	for _, name := range channels {

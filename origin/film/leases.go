@@ -17,29 +17,29 @@ import (
 
 const (
 	renewEvery = 5 * time.Minute
-	// claimLife is for how long an origin has to see a claim unchanged before it takes its writer for dead.
-	claimLife     = time.Hour
-	maxClaimBytes = 16 << 20
+	// leaseLife is for how long an origin has to see a lease unchanged before it takes its writer for dead.
+	leaseLife     = time.Hour
+	maxLeaseBytes = 16 << 20
 	leaveWithin   = time.Second
 	// writeGap is the least time between two changes of one object. R2 and Google refuse more than one a second.
 	writeGap = time.Second
 )
 
-// errClaimed says that a version is being erased when it should be written, or the reverse.
-var errClaimed = errors.New("another task is at work on this version")
+// errLeased says that a version is being erased when it should be written, or the reverse.
+var errLeased = errors.New("another task is at work on this version")
 
-// claims are the versions in a store that this origin writes, holds or erases. It informs other origins by objects: one
+// leases are the versions in a store that this origin writes, holds or erases. It informs other origins by objects: one
 // for all that it holds, and one for each version while it writes or erases that, so that no task waits for writeGap.
-// A writer and an eraser each store their claim and then read the others', so at least one of them sees the other.
-type claims struct {
+// A writer and an eraser each store their lease and then read the others', so at least one of them sees the other.
+type leases struct {
 	store  blob.Store // nil: no other origin uses it
 	prefix string     // of the keys of this origin's objects
 
-	turn   chan struct{} // held while claims are written or read; guards what follows
+	turn   chan struct{} // held while leases are written or read; guards what follows
 	serial uint64
-	holds  *ownClaim
-	stored map[*ownClaim]bool  // those whose object the store may have
-	seen   map[string]sighting // by the key of another origin's claim
+	holds  *ownLease
+	stored map[*ownLease]bool  // those whose object the store may have
+	seen   map[string]sighting // by the key of another origin's lease
 
 	mu      sync.Mutex // guards what follows
 	writing map[versionID]int
@@ -48,16 +48,16 @@ type claims struct {
 	used    map[versionID]bool // written or held since the last sweep
 }
 
-// A claim is the content of an object.
-type claim struct {
+// A lease is the content of an object.
+type lease struct {
 	Serial  uint64   `json:"serial"`
 	Using   []string `json:"using,omitempty"`
 	Erasing []string `json:"erasing,omitempty"`
 }
 
-// An ownClaim is one of this origin's objects.
-type ownClaim struct {
-	claim
+// An ownLease is one of this origin's objects.
+type ownLease struct {
+	lease
 	key       string
 	written   time.Time
 	withdrawn atomic.Bool
@@ -68,14 +68,14 @@ type sighting struct {
 	since  time.Time
 }
 
-func newClaims(store blob.Store, run string) *claims {
-	return &claims{store: store, prefix: claimPrefix + run, turn: make(chan struct{}, 1),
-		holds: &ownClaim{key: claimPrefix + run + ".json"}, stored: map[*ownClaim]bool{},
+func newLeases(store blob.Store, run string) *leases {
+	return &leases{store: store, prefix: leasePrefix + run, turn: make(chan struct{}, 1),
+		holds: &ownLease{key: leasePrefix + run + ".json"}, stored: map[*ownLease]bool{},
 		writing: map[versionID]int{}, held: map[versionID]int{}, erasing: map[versionID]bool{}, used: map[versionID]bool{}}
 }
 
 // count changes one of the counters. The caller holds mu.
-func (c *claims) count(in map[versionID]int, id versionID, by int) {
+func (c *leases) count(in map[versionID]int, id versionID, by int) {
 	in[id] += by
 	if in[id] == 0 {
 		delete(in, id)
@@ -84,26 +84,26 @@ func (c *claims) count(in map[versionID]int, id versionID, by int) {
 }
 
 // hold counts a holder. Other origins learn of it at the next renewal, long before they would erase the version.
-func (c *claims) hold(id versionID, by int) {
+func (c *leases) hold(id versionID, by int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.count(c.held, id, by)
 }
 
-func (c *claims) isHeld(id versionID) bool {
+func (c *leases) isHeld(id versionID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.held[id] > 0
 }
 
-func (c *claims) isWritten(id versionID) bool {
+func (c *leases) isWritten(id versionID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.writing[id] > 0
 }
 
 // takeUsed returns the versions that this origin has used since the last call.
-func (c *claims) takeUsed() map[versionID]bool {
+func (c *leases) takeUsed() map[versionID]bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	used := c.used
@@ -117,20 +117,20 @@ func (c *claims) takeUsed() map[versionID]bool {
 }
 
 // toWrite calls f while no origin erases the version.
-func (c *claims) toWrite(ctx context.Context, id versionID, f func() error) error {
+func (c *leases) toWrite(ctx context.Context, id versionID, f func() error) error {
 	c.mu.Lock()
 	taken := c.erasing[id]
 	c.count(c.writing, id, 1)
 	c.mu.Unlock()
 	defer c.locked(func() { c.count(c.writing, id, -1) })
 	if taken {
-		return errClaimed
+		return errLeased
 	}
-	return c.unless(ctx, claim{Using: []string{id.String()}}, func(others claim) bool { return slices.Contains(others.Erasing, id.String()) }, f)
+	return c.unless(ctx, lease{Using: []string{id.String()}}, func(others lease) bool { return slices.Contains(others.Erasing, id.String()) }, f)
 }
 
 // toErase calls f while no origin writes or holds the version.
-func (c *claims) toErase(ctx context.Context, id versionID, f func() error) error {
+func (c *leases) toErase(ctx context.Context, id versionID, f func() error) error {
 	c.mu.Lock()
 	taken := c.erasing[id] || c.writing[id]+c.held[id] > 0
 	if !taken {
@@ -138,24 +138,24 @@ func (c *claims) toErase(ctx context.Context, id versionID, f func() error) erro
 	}
 	c.mu.Unlock()
 	if taken {
-		return errClaimed
+		return errLeased
 	}
 	defer c.locked(func() { delete(c.erasing, id) })
-	return c.unless(ctx, claim{Erasing: []string{id.String()}}, func(others claim) bool { return slices.Contains(others.Using, id.String()) }, f)
+	return c.unless(ctx, lease{Erasing: []string{id.String()}}, func(others lease) bool { return slices.Contains(others.Using, id.String()) }, f)
 }
 
-func (c *claims) locked(f func()) {
+func (c *leases) locked(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f()
 }
 
-// unless stores a claim, and calls f unless the claims of other origins conflict with it.
-func (c *claims) unless(ctx context.Context, mine claim, conflicts func(others claim) bool, f func() error) error {
+// unless stores a lease, and calls f unless the leases of other origins conflict with it.
+func (c *leases) unless(ctx context.Context, mine lease, conflicts func(others lease) bool, f func() error) error {
 	if c.store == nil {
 		return f()
 	}
-	own := &ownClaim{claim: mine, key: c.prefix + "-" + strings.ToLower(rand.Text()) + ".json"}
+	own := &ownLease{lease: mine, key: c.prefix + "-" + strings.ToLower(rand.Text()) + ".json"}
 	defer c.withdraw(ctx, own)
 	if err := inTurn(ctx, c.turn, func() error { return c.write(ctx, own) }); err != nil {
 		return err
@@ -165,13 +165,13 @@ func (c *claims) unless(ctx context.Context, mine claim, conflicts func(others c
 		return err
 	}
 	if conflicts(others) {
-		return errClaimed
+		return errLeased
 	}
 	return f()
 }
 
-// withdraw has a claim deleted after writeGap. If the store fails, the claim stays until the next renewal, which reports that.
-func (c *claims) withdraw(ctx context.Context, own *ownClaim) {
+// withdraw has a lease deleted after writeGap. If the store fails, the lease stays until the next renewal, which reports that.
+func (c *leases) withdraw(ctx context.Context, own *ownLease) {
 	own.withdrawn.Store(true)
 	time.AfterFunc(writeGap, func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), listTimeout)
@@ -180,8 +180,8 @@ func (c *claims) withdraw(ctx context.Context, own *ownClaim) {
 	})
 }
 
-// leave deletes this origin's claims as it stops. If the store fails, others delete them after claimLife.
-func (c *claims) leave(ctx context.Context) {
+// leave deletes this origin's leases as it stops. If the store fails, others delete them after leaseLife.
+func (c *leases) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWithin)
 	defer cancel()
 	_ = inTurn(ctx, c.turn, func() error {
@@ -193,18 +193,18 @@ func (c *claims) leave(ctx context.Context) {
 	})
 }
 
-// write stores a claim with a new serial, by which others see that its origin is alive. The caller holds turn.
-func (c *claims) write(ctx context.Context, own *ownClaim) error {
+// write stores a lease with a new serial, by which others see that its origin is alive. The caller holds turn.
+func (c *leases) write(ctx context.Context, own *ownLease) error {
 	c.serial++
 	own.Serial, c.stored[own] = c.serial, true
-	text, _ := json.Marshal(own.claim) // strings and numbers cannot fail
+	text, _ := json.Marshal(own.lease) // strings and numbers cannot fail
 	err := writeObject(ctx, c.store, own.key, text)
 	own.written = time.Now()
 	return err
 }
 
-// delete deletes a claim. The caller holds turn.
-func (c *claims) delete(ctx context.Context, own *ownClaim) error {
+// delete deletes a lease. The caller holds turn.
+func (c *leases) delete(ctx context.Context, own *ownLease) error {
 	if !c.stored[own] {
 		return nil
 	}
@@ -215,8 +215,8 @@ func (c *claims) delete(ctx context.Context, own *ownClaim) error {
 	return err
 }
 
-// renew stores this origin's claims again, and deletes those that are withdrawn.
-func (c *claims) renew(ctx context.Context) error {
+// renew stores this origin's leases again, and deletes those that are withdrawn.
+func (c *leases) renew(ctx context.Context) error {
 	if c.store == nil {
 		return nil
 	}
@@ -244,8 +244,8 @@ func (c *claims) renew(ctx context.Context) error {
 	})
 }
 
-// others returns the claims of all other origins as one, and deletes those of dead ones.
-func (c *claims) others(ctx context.Context) (all claim, err error) {
+// others returns the leases of all other origins as one, and deletes those of dead ones.
+func (c *leases) others(ctx context.Context) (all lease, err error) {
 	if c.store == nil {
 		return all, nil
 	}
@@ -253,26 +253,26 @@ func (c *claims) others(ctx context.Context) (all claim, err error) {
 		ctx, cancel := context.WithTimeout(ctx, objectTimeout)
 		defer cancel()
 		seen := map[string]sighting{}
-		for object, err := range c.store.List(ctx, claimPrefix, "") {
+		for object, err := range c.store.List(ctx, leasePrefix, "") {
 			if err != nil {
 				return err
 			}
 			if strings.HasPrefix(object.Key, c.prefix) {
 				continue
 			}
-			text, err := blob.ReadAll(ctx, c.store, object.Key, maxClaimBytes)
+			text, err := blob.ReadAll(ctx, c.store, object.Key, maxLeaseBytes)
 			if errors.Is(err, blob.ErrNotFound) {
 				continue
 			} else if err != nil {
 				return err
 			}
-			var one claim
-			_ = json.Unmarshal(text, &one) // a damaged one claims nothing until its writer renews it
+			var one lease
+			_ = json.Unmarshal(text, &one) // a damaged one leases nothing until its writer renews it
 			last, known := c.seen[object.Key]
 			if !known || last.serial != one.Serial {
 				last = sighting{one.Serial, time.Now()}
 			}
-			if time.Since(last.since) > claimLife {
+			if time.Since(last.since) > leaseLife {
 				if err := c.store.Delete(ctx, object.Key); err != nil {
 					return err
 				}
