@@ -127,7 +127,7 @@ type adminPart struct {
 	viewers      *viewerListeners                    // whose certificates admin.tls.as_viewers takes
 	certificates atomic.Pointer[listen.Certificates] // of admin.tls.cert_file; nil: there were never any
 	observe      observer
-	pass         string              // as in admin.Options
+	credential   string              // as in admin.Options
 	accounts     *operators.Accounts // nil: the node has no records of the service
 }
 
@@ -155,7 +155,7 @@ func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure
 	if err := n.openMember(&o); err != nil {
 		return err
 	}
-	o.Pass = a.pass
+	o.Credential = a.credential
 	if a.accounts != nil {
 		o.Accounts = a.accounts
 	}

@@ -12,7 +12,7 @@ import (
 	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/listen"
-	"weir/node/pass"
+	"weir/node/localauth"
 )
 
 // openAdmin opens the admin listener. It comes before all other parts, and so is the first to be served and the last
@@ -23,21 +23,21 @@ func (n *Node) openAdmin(address string) (err error) {
 	}
 	n.life.serve("admin listener", n.admin.listener)
 	n.addrs.Admin = n.admin.listener.Addr()
-	n.issuePass()
+	n.issueCredential()
 	return nil
 }
 
-// issuePass lets the commands of root and of the node's user read without a token. Its socket closes before the admin
+// issueCredential lets the commands of root and of the node's user read without a token. Its socket closes before the admin
 // listener does, so that the next node on that address finds the name free.
-func (n *Node) issuePass() {
-	issuer, err := pass.Listen(n.addrs.Admin)
+func (n *Node) issueCredential() {
+	issuer, err := localauth.Listen(n.addrs.Admin)
 	if err != nil {
 		n.log.Warn("commands need --admin-token for this node, even on its machine", "error", err)
 		return
 	}
-	n.admin.pass = issuer.Pass()
+	n.admin.credential = issuer.Credential()
 	n.life.onStop("socket for commands", func(context.Context) error { return issuer.Close() }) // also of a node that never ran
-	n.life.background("passes for commands", issuer.Run)
+	n.life.background("local credential for commands", issuer.Run)
 }
 
 // adminOptions returns what the admin listener shows of the edge.

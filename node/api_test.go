@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/commandpass"
+	"weir/bench/fixture/commandauth"
 	"weir/internal/protocol/api"
 )
 
@@ -25,7 +25,7 @@ func say(t *testing.T, method, url, token, body string, answer any) int {
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
-	commandpass.Show(req)
+	commandauth.Show(req)
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		t.Fatal(err)

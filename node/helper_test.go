@@ -15,7 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/bench/fixture/commandpass"
+	"weir/bench/fixture/commandauth"
 	"weir/bench/fixture/testport"
 	"weir/node/config"
 )
@@ -180,7 +180,7 @@ func try(method, url string, header ...string) (status int, body string, err err
 		}
 		req.Header.Set(header[i], header[i+1])
 	}
-	commandpass.Show(req)
+	commandauth.Show(req)
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return 0, "", err

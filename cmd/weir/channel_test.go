@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/commandpass"
+	"weir/bench/fixture/commandauth"
 	"weir/internal/protocol/api"
 	"weir/node"
 	"weir/node/config"
@@ -55,7 +55,7 @@ func put(t *testing.T, url, body string) int {
 
 func fetch(t *testing.T, url string) (int, string) {
 	t.Helper()
-	resp, err := commandpass.Get(http.DefaultClient, url)
+	resp, err := commandauth.Get(http.DefaultClient, url)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/commandpass"
+	"weir/bench/fixture/commandauth"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 	"weir/node"
@@ -203,7 +203,7 @@ func TestStatusCheckFailsWhereReadyWarns(t *testing.T) {
 		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 			var code int
 			code, _, errs = weir(t, "", "cluster", "status", "--check", "--admin", "http://"+a.Admin)
-			if resp, err := commandpass.Get(http.DefaultClient, "http://"+a.Admin+"/-/ready"); err == nil {
+			if resp, err := commandauth.Get(http.DefaultClient, "http://"+a.Admin+"/-/ready"); err == nil {
 				text, _ := io.ReadAll(resp.Body)
 				_ = resp.Body.Close()
 				ready = string(text)

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/commandpass"
+	"weir/bench/fixture/commandauth"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 	"weir/node/statedir"
@@ -140,7 +140,7 @@ func (m *member) address(listener string) string {
 }
 
 func (m *member) get(listener, path string) string {
-	resp, err := commandpass.Get(http.DefaultClient, "http://"+m.address(listener)+path)
+	resp, err := commandauth.Get(http.DefaultClient, "http://"+m.address(listener)+path)
 	if err != nil {
 		return err.Error()
 	}

@@ -15,8 +15,8 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/node/config"
+	"weir/node/localauth"
 	"weir/node/machine"
-	"weir/node/pass"
 	"weir/node/statedir"
 )
 
@@ -109,7 +109,7 @@ func (f finder) target(kind, admin, tokenFile string) (o api.Options, err error)
 	case o.URL == "":
 		o.URL = usualAdmin[kind]
 	}
-	o.URL, o.Pass = pass.For(o.URL)
+	o.URL, o.Credential = localauth.For(o.URL)
 	const give = "give its admin token by " + envToken + " or --admin-token FILE"
 	wrong := func(source string) string { return o.URL + " does not accept the token " + source + ": " + give }
 	switch named := f.getenv(envAdmin); {
@@ -125,7 +125,7 @@ func (f finder) target(kind, admin, tokenFile string) (o api.Options, err error)
 		o.Refused = wrong("in " + envToken)
 	case own >= 0 && nodes[own].TokenFile != "":
 		o.Refused = wrong("in " + nodes[own].TokenFile)
-		if o.Token, err = nodes[own].Token(); err != nil { // the pass may do
+		if o.Token, err = nodes[own].Token(); err != nil { // the local credential may do
 			o.Refused = fmt.Sprintf("this command needs the admin token of %s, and cannot read it (%v): run it with sudo, or %s", o.URL, err, give)
 		}
 	case f.getenv(envToken) != "":

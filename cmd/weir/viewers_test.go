@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/commandpass"
+	"weir/bench/fixture/commandauth"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 	"weir/node"
@@ -116,7 +116,7 @@ func TestAnOperatorAndTheViewers(t *testing.T) {
 	if code := run(ctx, env{out: out, err: io.Discard}, []string{"viewers", "--watch", "--json", "--admin", "http://" + one.Admin}); code != 0 || lines != 2 {
 		t.Errorf("--watch: exit code %d after %d lines", code, lines)
 	}
-	client, _ := api.New(api.Options{URL: "http://" + two.Admin, Pass: commandpass.Of("http://" + two.Admin)})
+	client, _ := api.New(api.Options{URL: "http://" + two.Admin, Credential: commandauth.Of("http://" + two.Admin)})
 	if h, err := client.ViewerHistory(t.Context(), "news"); err != nil || h.Step.Duration() != 10*time.Second || h.Viewers == nil {
 		t.Errorf("history: %+v, %v", h, err)
 	}

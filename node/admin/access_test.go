@@ -88,7 +88,7 @@ func anOrigin(access *Access) Options {
 func TestNamedTokens(t *testing.T) {
 	var log bytes.Buffer
 	o := anOrigin(new(Access))
-	o.Log, o.Pass = slog.New(slog.NewTextHandler(&log, nil)), testPass
+	o.Log, o.Credential = slog.New(slog.NewTextHandler(&log, nil)), testCredential
 	h := listener(o).http.Handler
 	answers(t, send(h, "POST", stopNews, asReader), 403, "read_only")
 	answers(t, send(h, "POST", "/-/reload", asReader), 403, "read-only")

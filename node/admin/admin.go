@@ -3,7 +3,7 @@
 //
 // It serves only the operations of the table in package api, each by the rules that it has there. So it promises that
 // a change needs an admin token that is not read-only, and is noted under the token's name. Without a token
-// or the pass, even this machine gets only the login page, health, metrics and public documents. No web page
+// or the local credential, even this machine gets only the login page, health, metrics and public documents. No web page
 // in a browser can use the listener under a name of its own.
 // It reads no cookie. docs/reference/admin-access.md describes tokens, logins and TLS.
 //
@@ -49,8 +49,8 @@ type Options struct {
 	// of inputs from clients on this machine that show no token, whatever Access.TrustLocal says.
 	Closed bool
 
-	// Pass lets a client on this machine read as under Access.TrustLocal. Package pass hands it out. "": there is none.
-	Pass string
+	// Credential lets a client on this machine read as under Access.TrustLocal. Package localauth hands it out. "": there is none.
+	Credential string
 
 	// Accounts are the operators who have a password; nil: those of Origins, if the node is an edge.
 	Accounts operators.Checker
@@ -99,7 +99,7 @@ type Server struct {
 func New(o Options) *Server {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	o.Watch = cmp.Or(o.Watch, NewTokenWatch(""))
-	g := &guard{access: o.Access, metrics: newMetrics(o.Registerer), closed: o.Closed, pass: o.Pass, restricted: o.Page.Restricted}
+	g := &guard{access: o.Access, metrics: newMetrics(o.Registerer), closed: o.Closed, credential: o.Credential, restricted: o.Page.Restricted}
 	g.logouts.file = o.LogoutsFile
 	if err := g.logouts.load(); err != nil {
 		o.Log.Warn("cannot tell which logins have logged out", "error", err)

@@ -16,18 +16,18 @@ import (
 // operatorField says for whom an edge passes a request on. It is a query with name, address and read_only.
 const operatorField = "Weir-Operator"
 
-// passHolder is the name of a command that has a pass and no token, in its logins and in what an edge passes on.
-const passHolder = "local command"
+// credentialHolder is the name of a command that has a local credential and no token, in its logins and in what an edge passes on.
+const credentialHolder = "local command"
 
 // A caller is who sent a request.
 type caller struct {
 	api.Caller
-	address string
-	token   *Token // that the request shows, itself or by a login; nil: none
-	login   bool   // the request has the token of a login, which is valid only if token is set
-	via     string // the name of the token of the edge that passes the request on; "": none does
-	isToken bool   // the name is that of an admin token, and not of an operator
-	hasPass bool   // it is a command of root or of the node's user
+	address       string
+	token         *Token // that the request shows, itself or by a login; nil: none
+	login         bool   // the request has the token of a login, which is valid only if token is set
+	via           string // the name of the token of the edge that passes the request on; "": none does
+	isToken       bool   // the name is that of an admin token, and not of an operator
+	hasCredential bool   // it is a command of root or of the node's user
 
 	unchecked error // why the operator of a login by password could not be looked up
 }
@@ -36,7 +36,7 @@ type caller struct {
 func (g *guard) caller(r *http.Request) caller {
 	c := caller{Caller: api.Caller{ReadOnly: true}}
 	c.address, _, _ = net.SplitHostPort(r.RemoteAddr) // "" for a request that came by no socket
-	c.hasPass = g.pass != "" && isLocal(r) && !isPassedOn(r) && sameSecret(r.Header.Get(api.PassField), g.pass)
+	c.hasCredential = g.credential != "" && isLocal(r) && !isPassedOn(r) && sameSecret(r.Header.Get(api.CredentialField), g.credential)
 	scheme, shown, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	shown = strings.TrimSpace(shown)
 	if !strings.EqualFold(scheme, "Bearer") {
@@ -44,7 +44,7 @@ func (g *guard) caller(r *http.Request) caller {
 	}
 	expires, login := loginExpiry(shown)
 	for _, t := range g.loginTokens() {
-		if t.Secret != g.pass && sameSecret(shown, t.Secret) { // the pass counts only on this machine
+		if t.Secret != g.credential && sameSecret(shown, t.Secret) { // the local credential counts only on this machine
 			c.Caller, c.token, login = api.Caller{Name: t.Name, ReadOnly: t.ReadOnly}, &t, false
 		} else if login && isLogin(shown, t, expires) {
 			c.Caller, c.token = api.Caller{Name: t.Name, ReadOnly: t.ReadOnly, Expires: expires}, &t
@@ -86,8 +86,8 @@ func isPassedOn(r *http.Request) bool { return r.Header.Get(operatorField) != ""
 // header returns the fields with which an edge passes a request of c on.
 func (c caller) header() http.Header {
 	name := c.Name
-	if name == "" && c.hasPass {
-		name = passHolder
+	if name == "" && c.hasCredential {
+		name = credentialHolder
 	}
 	return http.Header{operatorField: {url.Values{"name": {name}, "address": {c.address}, "read_only": {strconv.FormatBool(c.ReadOnly)}}.Encode()}}
 }

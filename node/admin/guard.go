@@ -42,7 +42,7 @@ type guard struct {
 	access     func() Access
 	metrics    *metrics          // nil: nothing is counted
 	closed     bool              // as in Options
-	pass       string            // as in Options
+	credential string            // as in Options
 	restricted func() bool       // as in Page
 	accounts   operators.Checker // nil: the node takes no passwords
 	logouts    logouts
@@ -79,13 +79,13 @@ func (g *guard) isOwn(hostport string) bool {
 	return slices.ContainsFunc(g.access().Hosts, func(name string) bool { return strings.EqualFold(strings.TrimSuffix(name, "."), host) })
 }
 
-// loginTokens returns the tokens that a login can stand for. A node that has none takes its pass for a read-only one, so
+// loginTokens returns the tokens that a login can stand for. A node that has none takes its local credential for a read-only one, so
 // that weir login opens its page too.
 func (g *guard) loginTokens() []Token {
-	if all := g.access().tokens(); len(all) > 0 || g.pass == "" {
+	if all := g.access().tokens(); len(all) > 0 || g.credential == "" {
 		return all
 	}
-	return []Token{{Name: passHolder, Secret: g.pass, ReadOnly: true}}
+	return []Token{{Name: credentialHolder, Secret: g.credential, ReadOnly: true}}
 }
 
 // challenge is the WWW-Authenticate field of a 401.
@@ -137,7 +137,7 @@ func (r *refusal) reason() string {
 	return reasonToken
 }
 
-// mayRead lets clients read that show a token or the pass, and the node itself. Under admin.trust_local so do all on this
+// mayRead lets clients read that show a token or the local credential, and the node itself. Under admin.trust_local so do all on this
 // machine, unless a proxy says that it has forwarded the request.
 func (g *guard) mayRead(r *http.Request) *refusal {
 	switch c := g.caller(r); {
@@ -147,7 +147,7 @@ func (g *guard) mayRead(r *http.Request) *refusal {
 		return c.loginRefusal()
 	case !isLocal(r):
 		return &refuseAfar
-	case c.hasPass, g.access().TrustLocal, isFromWithin(r):
+	case c.hasCredential, g.access().TrustLocal, isFromWithin(r):
 		return nil
 	case r.Header.Get("Authorization") != "":
 		return &refuseWrong

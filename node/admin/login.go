@@ -86,7 +86,7 @@ func (l *logins) makeCode(r *http.Request) (int, any, error) {
 // lastingToken returns the token that a request shows. A login does not count, or it would never have to end.
 func (l *logins) lastingToken(r *http.Request) (Token, error) {
 	c := l.guard.caller(r)
-	if c.hasPass && len(l.guard.access().tokens()) == 0 {
+	if c.hasCredential && len(l.guard.access().tokens()) == 0 {
 		return l.guard.loginTokens()[0], nil
 	}
 	if refused := l.guard.needToken(r); refused != nil {

@@ -85,19 +85,19 @@ func TestAnOriginGuardsPersonalDataBehindAnOpenEdge(t *testing.T) {
 	answers(t, send(edge, "GET", api.ChangesPath), 200, `"by": "ann"`)
 }
 
-// The edge's own user reads the origin's subscribers through it. A pass changes nothing, and counts only on the machine.
-func TestAPassOnlyReadsOnItsMachine(t *testing.T) {
+// The edge's own user reads the origin's subscribers through it. A local credential changes nothing, and counts only on the machine.
+func TestACredentialOnlyReadsOnItsMachine(t *testing.T) {
 	var access Access
 	o := anOrigin(&access)
 	o.API = append(o.API, Route{"listSubscribers", func(*http.Request) (int, any, error) { return 200, "carol", nil }})
 	origins := Origins{URLs: []string{serveHTTP(t, listener(o).http.Handler).URL}, Token: originToken}
-	edge := listener(Options{Pass: "PASS", Access: func() Access { return Access{Token: "token-of-the-edge"} }, Origins: func() Origins { return origins }}).http.Handler
+	edge := listener(Options{Credential: "PASS", Access: func() Access { return Access{Token: "token-of-the-edge"} }, Origins: func() Origins { return origins }}).http.Handler
 
-	const pass = api.PassField + ": PASS"
-	answers(t, send(edge, "GET", api.SubscribersPath, pass), 200, "carol")
-	answers(t, send(edge, "GET", api.SubscribersPath, api.PassField+": OTHER"), 401, "admin.trust_local")
-	answers(t, send(edge, "GET", api.SubscribersPath, pass, "Via: 1.1 proxy"), 401, "admin_token")
-	answers(t, send(edge, "POST", stopNews, pass), 401, "admin_token")
+	const credential = api.CredentialField + ": PASS"
+	answers(t, send(edge, "GET", api.SubscribersPath, credential), 200, "carol")
+	answers(t, send(edge, "GET", api.SubscribersPath, api.CredentialField+": OTHER"), 401, "admin.trust_local")
+	answers(t, send(edge, "GET", api.SubscribersPath, credential, "Via: 1.1 proxy"), 401, "admin_token")
+	answers(t, send(edge, "POST", stopNews, credential), 401, "admin_token")
 }
 
 // What the table lacks does not exist, whatever an origin would respond to it.

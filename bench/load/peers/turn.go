@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/bench/fixture/commandpass"
+	"weir/bench/fixture/commandauth"
 )
 
 // settle is how long h2load runs before a turn begins: handshakes and first answers are not measured.
@@ -163,7 +163,7 @@ func (o *options) profile(s *server, c secureCell, each time.Duration) error {
 }
 
 func download(url, file string) error {
-	resp, err := commandpass.Get(&http.Client{Timeout: time.Minute}, url)
+	resp, err := commandauth.Get(&http.Client{Timeout: time.Minute}, url)
 	if err != nil {
 		return err
 	}

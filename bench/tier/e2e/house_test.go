@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/commandpass"
+	"weir/bench/fixture/commandauth"
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 )
@@ -284,7 +284,7 @@ func get(ctx context.Context, url string) (string, error) {
 	if strings.Contains(url, "/t/") {
 		req.Header.Del("Authorization")
 	}
-	commandpass.Show(req)
+	commandauth.Show(req)
 	resp, err := (&http.Client{Timeout: patience(15 * time.Second)}).Do(req)
 	if err != nil {
 		return "", err

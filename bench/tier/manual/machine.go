@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/commandpass"
+	"weir/bench/fixture/commandauth"
 	"weir/bench/tier"
 )
 
@@ -259,10 +259,10 @@ func (m *Machine) Eventually(what string, try func() error) {
 	}
 }
 
-// Fetch returns the status and body of a GET, which shows an admin listener the commands' pass. If there is no answer, 0 and the error.
+// Fetch returns the status and body of a GET, which shows an admin listener the commands' local credential. If there is no answer, 0 and the error.
 func (m *Machine) Fetch(url string) (status int, body string) {
 	client := http.Client{Timeout: Patience, Transport: &http.Transport{DisableKeepAlives: true}}
-	resp, err := commandpass.Get(&client, url)
+	resp, err := commandauth.Get(&client, url)
 	if err != nil {
 		return 0, err.Error()
 	}

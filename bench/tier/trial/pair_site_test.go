@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/commandpass"
+	"weir/bench/fixture/commandauth"
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 	"weir/origin"
@@ -230,7 +230,7 @@ func (s *site) get(ctx context.Context, url string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	commandpass.Show(req)
+	commandauth.Show(req)
 	resp, err := s.client.Do(req)
 	if err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/bench/fixture/commandpass"
+	"weir/bench/fixture/commandauth"
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 	"weir/internal/transport/upstream"
@@ -224,7 +224,7 @@ func (n *node) Write(b []byte) (int, error) {
 
 // get returns an answer with its whole body.
 func (n *node) get(target string) (status int, header http.Header, body []byte, err error) {
-	resp, err := commandpass.Get(n.client, target)
+	resp, err := commandauth.Get(n.client, target)
 	if err != nil {
 		return 0, nil, nil, err
 	}

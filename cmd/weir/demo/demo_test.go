@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/bench/fixture/commandpass"
+	"weir/bench/fixture/commandauth"
 	"weir/bench/tier"
 	"weir/playlist"
 )
@@ -279,7 +279,7 @@ func media(t *testing.T, url string) *playlist.Media {
 
 func fetch(t *testing.T, url string) []byte {
 	t.Helper()
-	resp, err := commandpass.Get(http.DefaultClient, url)
+	resp, err := commandauth.Get(http.DefaultClient, url)
 	if err != nil {
 		t.Fatal(err)
 	}

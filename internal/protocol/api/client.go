@@ -27,17 +27,17 @@ const (
 	slow        = 5 * time.Minute // to make an asset of many files
 )
 
-// PassField is the header field by which a command proves that root or the node's own user runs it.
-const PassField = "Weir-Pass"
+// CredentialField is the header field by which a command proves that root or the node's own user runs it.
+const CredentialField = "Weir-Pass"
 
 // Options configures a [Client].
 type Options struct {
-	URL     string        // of a node's admin listener, as in http://127.0.0.1:9180
-	Token   string        // of its admin.token_file; "": none is sent
-	Pass    string        // that the node has handed out on its machine; "": none is sent
-	Timeout time.Duration // of one request, connecting included. 0: 15 s
-	Kind    string        // of node, for errors: "origin" or "edge". "": origin
-	Refused string        // the text of the error if the node refuses a request for its token; "": the node's own
+	URL        string        // of a node's admin listener, as in http://127.0.0.1:9180
+	Token      string        // of its admin.token_file; "": none is sent
+	Credential string        // that the node has handed out on its machine; "": none is sent
+	Timeout    time.Duration // of one request, connecting included. 0: 15 s
+	Kind       string        // of node, for errors: "origin" or "edge". "": origin
+	Refused    string        // the text of the error if the node refuses a request for its token; "": the node's own
 
 	Roots *x509.CertPool // who may sign the certificate of an https listener; nil: the system's CAs
 
@@ -52,14 +52,14 @@ var usualPorts = map[string]int{"origin": 9180, "edge": 9190}
 
 // A Client makes requests to one node.
 type Client struct {
-	kind    string
-	base    string
-	token   string
-	pass    string
-	refused string
-	timeout time.Duration
-	http    http.Client
-	pieces  pieces
+	kind       string
+	base       string
+	token      string
+	credential string
+	refused    string
+	timeout    time.Duration
+	http       http.Client
+	pieces     pieces
 
 	confirmed bool
 }
@@ -75,7 +75,7 @@ func New(o Options) (*Client, error) {
 		return nil, fmt.Errorf("%q: leave out everything after the port", u.Redacted())
 	}
 	base := u.Scheme + "://" + u.Host + strings.TrimRight(u.EscapedPath(), "/")
-	c := &Client{base: base, token: o.Token, pass: o.Pass, refused: o.Refused, timeout: o.Timeout, kind: kind}
+	c := &Client{base: base, token: o.Token, credential: o.Credential, refused: o.Refused, timeout: o.Timeout, kind: kind}
 	c.timeout = cmp.Or(c.timeout, 15*time.Second)
 	dial := dns.Dial(5 * time.Second)
 	if o.Private && u.Scheme == "http" {
@@ -219,8 +219,8 @@ func (c *Client) do(req *http.Request) (*http.Response, error) {
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
-	if c.pass != "" {
-		req.Header.Set(PassField, c.pass)
+	if c.credential != "" {
+		req.Header.Set(CredentialField, c.credential)
 	}
 	return c.http.Do(req)
 }

@@ -49,5 +49,5 @@ func (l Loss) Refusal() error {
 
 // Confirming returns a client like c whose changes may delete recorded media if yes is true.
 func (c *Client) Confirming(yes bool) *Client {
-	return &Client{kind: c.kind, base: c.base, token: c.token, pass: c.pass, refused: c.refused, timeout: c.timeout, http: c.http, confirmed: yes}
+	return &Client{kind: c.kind, base: c.base, token: c.token, credential: c.credential, refused: c.refused, timeout: c.timeout, http: c.http, confirmed: yes}
 }

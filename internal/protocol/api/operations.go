@@ -65,7 +65,7 @@ func nodeOperations() []Operation {
 		headroomOperation(),
 		{ID: "makeLoginCode", Route: "POST /api/v1/login-codes", Summary: "Make the code of a login link",
 			Allow: Readers, Redact: Nothing, Audit: Logged, Forward: Nowhere,
-			Description: "It needs a lasting admin token, which may be read-only. A node that has none takes the commands' pass. The code works once, within 15 minutes.", Responses: []Response{{201, LoginCode{}, ""}}},
+			Description: "It needs a lasting admin token, which may be read-only. A node that has none takes the commands' local credential. The code works once, within 15 minutes.", Responses: []Response{{201, LoginCode{}, ""}}},
 		{ID: "logIn", Route: "POST /api/v1/login", Summary: "Log in",
 			Allow: Anyone, Redact: Nothing, Audit: Logged, Forward: Nowhere,
 			Body: LoginRequest{}, Responses: ok(Login{}),

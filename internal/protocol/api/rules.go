@@ -13,7 +13,7 @@ type Callers int
 const (
 	Anyone       Callers = iota + 1
 	Monitors             // anyone, but under weir serve a local client or an admin token
-	Readers              // an admin token, the commands' pass, or a local client under admin.trust_local
+	Readers              // an admin token, the commands' local credential, or a local client under admin.trust_local
 	Private              // personal data and the config: as Readers, but not a client that an edge passes on without a name
 	Watchers             // as Readers, but only an admin token where viewers need a permission
 	TokenHolders         // an admin token

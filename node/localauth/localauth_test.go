@@ -1,4 +1,4 @@
-package pass
+package localauth
 
 import (
 	"context"
@@ -21,7 +21,7 @@ func freePort(t *testing.T) string {
 }
 
 // issue runs an issuer for a node of that user, until stop is called or the test ends.
-func issue(t *testing.T, address string, user int) (pass string, stop func()) {
+func issue(t *testing.T, address string, user int) (credential string, stop func()) {
 	t.Helper()
 	i, err := Listen(address)
 	if err != nil {
@@ -39,14 +39,14 @@ func issue(t *testing.T, address string, user int) (pass string, stop func()) {
 		<-ended
 	}
 	t.Cleanup(stop)
-	return i.Pass(), stop
+	return i.Credential(), stop
 }
 
-func TestEachListenerHasAPassOfItsOwnWhileItsNodeRuns(t *testing.T) {
+func TestEachListenerHasACredentialOfItsOwnWhileItsNodeRuns(t *testing.T) {
 	f := func(address, want string) {
 		t.Helper()
 		if got := Fetch(netip.MustParseAddrPort(address)); got != want {
-			t.Errorf("%s has the pass %q, want %q", address, got, want)
+			t.Errorf("%s has the credential %q, want %q", address, got, want)
 		}
 	}
 	one, two := freePort(t), freePort(t)
@@ -60,11 +60,11 @@ func TestEachListenerHasAPassOfItsOwnWhileItsNodeRuns(t *testing.T) {
 	stop()
 	f("127.0.0.1:"+one, "")
 	if first == second {
-		t.Error("two nodes have one pass")
+		t.Error("two nodes have one credential")
 	}
 }
 
-func TestOnlyRootAndTheNodesUserReceiveThePass(t *testing.T) {
+func TestOnlyRootAndTheNodesUserReceiveTheCredential(t *testing.T) {
 	i := Issuer{user: 999}
 	if !i.serves(0) || !i.serves(999) || i.serves(1000) {
 		t.Errorf("root: %v, its user: %v, another: %v", i.serves(0), i.serves(999), i.serves(1000))

@@ -1,9 +1,9 @@
-// Package pass lets commands prove to a node that root or the node's own user runs them, which no proxy can do for its
+// Package localauth lets commands prove to a node that root or the node's own user runs them, which no proxy can do for its
 // visitors. Each node hands out a random pass on a Unix socket that is named after its admin listener.
 //
-// It promises that only those two users receive a pass, and that a pass is worth nothing at another listener or after
+// It promises that only those two users receive a credential, and that a credential is worth nothing at another listener or after
 // the node has stopped. The socket has an abstract name: it needs no directory, and ends with its process.
-package pass
+package localauth
 
 import (
 	"cmp"
@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	timeout = 2 * time.Second        // for a node that hangs
-	pause   = 100 * time.Millisecond // after Accept has failed, as when no more files may be opened
-	maxPass = 64
+	timeout       = 2 * time.Second        // for a node that hangs
+	pause         = 100 * time.Millisecond // after Accept has failed, as when no more files may be opened
+	maxCredential = 64
 )
 
 // socketOf returns the name of the socket for a listener. Like loopback, it belongs to a network namespace.
@@ -36,11 +36,11 @@ func socketOf(listener netip.AddrPort) string {
 	return "@weir/admin/" + listener.String()
 }
 
-// An Issuer hands out the pass of one admin listener.
+// An Issuer hands out the credential of one admin listener.
 type Issuer struct {
-	socket *net.UnixListener
-	pass   string
-	user   int // who receives it, beside root
+	socket     *net.UnixListener
+	credential string
+	user       int // who receives it, beside root
 }
 
 // Listen opens the socket for the listener at an address.
@@ -53,13 +53,13 @@ func Listen(address string) (*Issuer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Issuer{socket: socket, pass: rand.Text(), user: os.Geteuid()}, nil
+	return &Issuer{socket: socket, credential: rand.Text(), user: os.Geteuid()}, nil
 }
 
-// Pass returns what is handed out.
-func (i *Issuer) Pass() string { return i.pass }
+// Credential returns what is handed out.
+func (i *Issuer) Credential() string { return i.credential }
 
-// Run hands out the pass until ctx is done, and closes the socket then.
+// Run hands out the credential until ctx is done, and closes the socket then.
 func (i *Issuer) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { _ = i.Close() })()
 	for {
@@ -72,7 +72,7 @@ func (i *Issuer) Run(ctx context.Context) error {
 			continue
 		}
 		if user, err := peerOf(conn); err == nil && i.serves(user) {
-			_, _ = io.WriteString(conn, i.pass) // it fits into the buffer, and fails only if the command has gone
+			_, _ = io.WriteString(conn, i.credential) // it fits into the buffer, and fails only if the command has gone
 		}
 		_ = conn.Close()
 	}
@@ -90,7 +90,7 @@ func (i *Issuer) Close() error {
 
 var wellFormed = regexp.MustCompile(`^[A-Z2-7]+$`)
 
-// For returns the pass of the node at a URL, if it hands one out to this user, and the URL to send that to.
+// For returns the credential of the node at a URL, if it hands one out to this user, and the URL to send that to.
 func For(admin string) (to, handedOut string) {
 	u, err := url.Parse(admin)
 	if err != nil {
@@ -109,19 +109,19 @@ func For(admin string) (to, handedOut string) {
 	return u.String(), handedOut
 }
 
-// Fetch returns the pass of the node that listens at an address of loopback; "": there is none for this user.
+// Fetch returns the credential of the node that listens at an address of loopback; "": there is none for this user.
 // Any user can take the name of a socket that is free, but learns nothing by it: a command sends nothing there.
 func Fetch(address netip.AddrPort) string {
 	if !address.Addr().IsLoopback() {
 		return ""
 	}
-	if pass := read(socketOf(address)); pass != "" {
-		return pass
+	if credential := read(socketOf(address)); credential != "" {
+		return credential
 	}
 	return read(socketOf(netip.AddrPortFrom(netip.IPv6Unspecified(), address.Port())))
 }
 
-// read returns the pass that a socket hands out. It reports no error, since the node's refusal says what helps.
+// read returns the credential that a socket hands out. It reports no error, since the node's refusal says what helps.
 func read(socket string) string {
 	conn, err := net.DialTimeout("unix", socket, timeout)
 	if err != nil {
@@ -129,7 +129,7 @@ func read(socket string) string {
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(timeout))
-	text, err := io.ReadAll(io.LimitReader(conn, maxPass))
+	text, err := io.ReadAll(io.LimitReader(conn, maxCredential))
 	if err != nil || !wellFormed.Match(text) {
 		return ""
 	}

@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	testPass  = "THEPASS"
-	asCommand = api.PassField + ": " + testPass
+	testCredential = "THEPASS"
+	asCommand      = api.CredentialField + ": " + testCredential
 )
 
 // A proxy in front of a node without tokens gets nothing. Root's commands read, and their login link opens the page.
 func TestANodeWithoutTokensAdmitsOnlyItsCommands(t *testing.T) {
-	s := listener(Options{Access: func() Access { return Access{} }, Pass: testPass, Part: partOf(api.PartOrigin),
+	s := listener(Options{Access: func() Access { return Access{} }, Credential: testCredential, Part: partOf(api.PartOrigin),
 		Status: func() Status {
 			return Status{State: "ready", Problems: problem.List{problem.New(problem.ChannelUnencodable, "news", "channel news fails")}}
 		}})
@@ -23,7 +23,7 @@ func TestANodeWithoutTokensAdmitsOnlyItsCommands(t *testing.T) {
 	for _, path := range []string{api.NodePath, api.ChangesPath, "/debug/", "/debug/pprof/heap"} {
 		answers(t, send(h, "GET", path), 401, "admin.trust_local")
 		answers(t, send(h, "GET", path, asCommand, fromAfar), 401, "")
-		answers(t, send(h, "GET", path, bearer(testPass), fromAfar), 401, "")
+		answers(t, send(h, "GET", path, bearer(testCredential), fromAfar), 401, "")
 		answers(t, send(h, "GET", path, asCommand), 200, "")
 	}
 	if s := decoded[Status](t, send(h, "GET", "/-/ready")); s.State != "ready" || s.Warnings != nil {
@@ -46,9 +46,9 @@ func TestANodeWithoutTokensAdmitsOnlyItsCommands(t *testing.T) {
 	}
 }
 
-// Where there are tokens, the pass only reads, so that weir login never prints a read-only link unasked.
-func TestThePassMakesNoLoginOnANodeWithTokens(t *testing.T) {
+// Where there are tokens, the local credential only reads, so that weir login never prints a read-only link unasked.
+func TestTheCredentialMakesNoLoginOnANodeWithTokens(t *testing.T) {
 	o := anOrigin(new(Access))
-	o.Pass = testPass
+	o.Credential = testCredential
 	answers(t, send(listener(o).http.Handler, "POST", api.LoginCodesPath, asCommand), 401, "admin_token")
 }
