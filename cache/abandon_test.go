@@ -154,7 +154,7 @@ func TestAFillThatCannotBeKeptEndsWithItsLastReader(t *testing.T) {
 		})
 	}
 	f(Miss, "Cache-Control", "max-age=0")
-	f(Pass, "Cache-Control", "no-store")
+	f(Bypass, "Cache-Control", "no-store")
 }
 
 // Everybody left before the head was there: when it comes it is seen that this
@@ -227,7 +227,7 @@ func TestABackgroundRefreshIsNobodys(t *testing.T) {
 func TestAPassedFillEndsWithItsAsker(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		c := newCache(t, Options{})
-		get(t, c, q("/a"), says(200, "x", "Cache-Control", "no-store"), Pass, "x")
+		get(t, c, q("/a"), says(200, "x", "Cache-Control", "no-store"), Bypass, "x")
 		var fill context.Context
 		leave := c.Ask(q("/a"), func(ctx context.Context, p *Object) (*web.Response, error) {
 			fill = ctx

@@ -104,7 +104,7 @@ func TestDrainedBodies(t *testing.T) {
 			f(size, announced, Miss)
 		}
 	}
-	f(most+1, true, Pass)
+	f(most+1, true, Bypass)
 
 	cut := func(name string, d *drained) {
 		t.Helper()
@@ -145,7 +145,7 @@ func TestHopelessFillEvictsNothing(t *testing.T) {
 			get(t, c, q(fmt.Sprint("/", i)), says(200, small, "Cache-Control", "max-age=600"), Miss, small)
 		}
 		large := string(make([]byte, 1000<<10))
-		get(t, c, q("/large"), says(200, large, "Cache-Control", "max-age=600"), Pass, large)
+		get(t, c, q("/large"), says(200, large, "Cache-Control", "max-age=600"), Bypass, large)
 		for i := range 5 {
 			get(t, c, q(fmt.Sprint("/", i)), nil, Hit, small)
 		}
@@ -277,7 +277,7 @@ func TestReadersKeepTheirBytesAndTheirCharge(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if want := map[bool]Outcome{true: Miss, false: Pass}[i < 4]; how != want {
+			if want := map[bool]Outcome{true: Miss, false: Bypass}[i < 4]; how != want {
 				t.Errorf("segment %d: %v, want %v: %+v", i, how, want, c.Stats())
 			}
 			reading, keys = append(reading, o.Response(time.Now())), append(keys, key)
@@ -326,7 +326,7 @@ func TestNoRoomInTheMiddle(t *testing.T) {
 		}
 		resp.Close()
 		synctest.Wait()
-		get(t, c, q("/a"), u, Pass, string(body))
+		get(t, c, q("/a"), u, Bypass, string(body))
 		held.Release()
 	})
 }

@@ -271,7 +271,7 @@ func TestWhatIsRememberedIsBounded(t *testing.T) {
 		if len(s.failed) > maxRemembered || len(s.unshareable) > maxRemembered {
 			t.Errorf("%d failures and %d passes are remembered", len(s.failed), len(s.unshareable))
 		}
-		time.Sleep(passTTL)
+		time.Sleep(bypassTTL)
 		s.remember(0, failure{err: errCut, until: time.Now().Add(time.Second)}, time.Now())
 		s.markUnshareable(0, time.Now())
 		if len(s.failed) != 1 || len(s.unshareable) != 1 {

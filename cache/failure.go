@@ -7,9 +7,9 @@ import (
 	"weir/internal/transport/web"
 )
 
-// passTTL is how long it is remembered that responses for a key are private, so that requests for
+// bypassTTL is how long it is remembered that responses for a key are private, so that requests for
 // it do not wait for each other in vain. The first response that could be shared ends it.
-const passTTL = 5 * time.Second
+const bypassTTL = 5 * time.Second
 
 // maxRemembered bounds how many failures, and how many private keys, a shard remembers.
 const maxRemembered = 1024

@@ -57,7 +57,7 @@ func (f *flight) run() error {
 			return askAgain
 		}})
 	case !a.may.Store:
-		return f.passThrough(a, result{pass: true, deliveryOf: alwaysAskAlone})
+		return f.passThrough(a, result{bypass: true, deliveryOf: alwaysAskAlone})
 	}
 	return f.share(a, result{shared: !a.may.NoCache, deliveryOf: f.deliveryFor(a)})
 }
@@ -220,7 +220,7 @@ func (f *flight) passThrough(a response, o result) error {
 		f.dropStale()
 	}
 	f.passedThrough = true
-	o.lead, o.how, o.joined = &Object{head: f.c.newHead(a), private: &private{raw: newPassThroughBody(a.resp.Body, f.cancel)}}, Pass, Joined
+	o.lead, o.how, o.joined = &Object{head: f.c.newHead(a), private: &private{raw: newPassThroughBody(a.resp.Body, f.cancel)}}, Bypass, Joined
 	if !f.settle(o) {
 		o.lead.Release()
 		return errAlreadySettled
@@ -234,7 +234,7 @@ func (f *flight) share(a response, o result) error {
 	size := a.resp.Body.Len()
 	if size > f.c.opts.MaxObject {
 		f.c.metrics.rejected[tooLarge].Inc()
-		o.pass = o.remember == nil
+		o.bypass = o.remember == nil
 		return f.passThroughToLeader(a, o)
 	}
 	f.group = groupOf(f.q, a.resp.Get("Last-Modified"), a.received, a.may.InitialAge)

@@ -229,7 +229,7 @@ func (f *flight) fail(err error) {
 		}
 	}
 	if f.private {
-		o.how = Pass
+		o.how = Bypass
 	}
 	if f.settle(o) && f.body.Load() == nil && !errors.Is(err, errAbandoned) && !errors.Is(err, ErrClosed) {
 		f.c.metrics.fillFailed(err)

@@ -78,7 +78,7 @@ const (
 	Stale                      // with a stale stored response, as it allows (RFC 5861)
 	Miss                       // by a fill that this request started
 	Revalidated                // with a stored response that upstream confirmed
-	Pass                       // by a fill for this request alone: the response cannot be shared, or not be stored
+	Bypass                     // by a fill for this request alone: the response cannot be shared, or not be stored
 	outcomes
 )
 

@@ -106,7 +106,7 @@ func (f *flight) refresh(a response) error {
 	o := result{object: k.filled, how: Revalidated, joined: Joined, vary: a.vary, renews: old.head, also: also}
 	switch {
 	case !a.may.Store:
-		o.lead, o.object, o.pass, o.deliveryOf = o.object, nil, true, alwaysAskAlone
+		o.lead, o.object, o.bypass, o.deliveryOf = o.object, nil, true, alwaysAskAlone
 		f.dropStale()
 	default:
 		o.deliveryOf, o.shared = f.deliveryFor(a), !a.may.NoCache

@@ -22,7 +22,7 @@ type result struct {
 	vary       []string                 // request fields that the response depends on
 	shared     bool                     // it also serves the waiters of the twin flight
 	remember   error                    // error for requests that come right after
-	pass       bool                     // responses for this key are private: remember that
+	bypass     bool                     // responses for this key are private: remember that
 	deliveryOf func(w *waiter) delivery // for waiters other than the leader; nil: all get the object
 }
 
@@ -93,7 +93,7 @@ func (f *flight) publish(o result) (displaced []*kept) {
 		until := now.Add(f.c.failureTTL(f.q.Class, o.remember))
 		f.s.remember(f.c.flightHash(f.fk), failure{err: o.remember, until: until, hidden: o.how == Stale}, now)
 	}
-	if o.pass && !f.private && !f.outdated {
+	if o.bypass && !f.private && !f.outdated {
 		f.s.markUnshareable(f.c.hash(f.q.Key), now)
 	}
 	if f.outdated {

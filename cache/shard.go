@@ -72,7 +72,7 @@ func (s *shard) isUnshareable(hash uint64, now time.Time) bool {
 
 func (s *shard) markUnshareable(hash uint64, now time.Time) {
 	limitSize(s.unshareable, func(until time.Time) bool { return !now.Before(until) })
-	s.unshareable[hash] = now.Add(passTTL)
+	s.unshareable[hash] = now.Add(bypassTTL)
 }
 
 // joinable returns the flight that a request may wait for. A request that must not wait for a peer

@@ -109,7 +109,7 @@ func TestCO06PrivateAnswersReleaseTheOthers(t *testing.T) {
 			seen := map[string]bool{}
 			start := time.Now()
 			for _, r := range crowd(c, 200, func(int) (Query, Fill) { return q("/a"), u.fill }) {
-				if r.err != nil || r.how != Pass || !r.o.Passed() {
+				if r.err != nil || r.how != Bypass || !r.o.Passed() {
 					t.Fatalf("%s: got %v, %v", name, r.how, r.err)
 				}
 				body := read(t, r.o)
@@ -160,8 +160,8 @@ func TestPassingEndsWithTheFirstShareableAnswer(t *testing.T) {
 			}
 			return web.NewResponse(200, web.String("x"), "Cache-Control", "max-age=60"), nil
 		}}
-		get(t, c, q("/a"), u, Pass, "x")
-		get(t, c, q("/a"), u, Pass, "x")
+		get(t, c, q("/a"), u, Bypass, "x")
+		get(t, c, q("/a"), u, Bypass, "x")
 		get(t, c, q("/a"), u, Miss, "x")
 		get(t, c, q("/a"), u, Hit, "x")
 	})
@@ -175,7 +175,7 @@ func TestPrivateAnswerOfOneWhoLeftGoesToNobody(t *testing.T) {
 		cancel := c.Ask(q("/a"), u.fill, func(*Object, Outcome, error) { t.Error("called") })
 		mine := says(200, "mine", "Cache-Control", "private")
 		go func() { time.Sleep(time.Millisecond); cancel() }()
-		get(t, c, q("/a"), mine, Pass, "mine")
+		get(t, c, q("/a"), mine, Bypass, "mine")
 	})
 }
 
@@ -187,7 +187,7 @@ func TestCA12Authorization(t *testing.T) {
 		bubble(t, func(t *testing.T) {
 			c := newCache(t, Options{})
 			u := says(200, "x", "Cache-Control", cc)
-			get(t, c, q("/a", "Authorization", "Bearer 1"), u, map[bool]Outcome{true: Pass, false: Miss}[fills > 1], "x")
+			get(t, c, q("/a", "Authorization", "Bearer 1"), u, map[bool]Outcome{true: Bypass, false: Miss}[fills > 1], "x")
 			o, _, err := c.Get(context.Background(), q("/a", "Authorization", "Bearer 2"), u.fill)
 			if err != nil {
 				t.Fatal(err)
@@ -205,7 +205,7 @@ func TestCA12Authorization(t *testing.T) {
 		c := newCache(t, Options{})
 		u := says(200, "x", "Cache-Control", "max-age=60")
 		cancel := c.Ask(q("/a", "Authorization", "Bearer 1"), u.fill, func(o *Object, how Outcome, err error) {
-			if err != nil || how != Pass {
+			if err != nil || how != Bypass {
 				t.Errorf("%v, %v", how, err)
 			}
 			o.Release()
@@ -255,7 +255,7 @@ func TestLargeObjectsArePassedThrough(t *testing.T) {
 		u := says(200, large, "Cache-Control", "max-age=60")
 		all := crowd(c, 10, func(int) (Query, Fill) { return q("/a"), u.fill })
 		for _, r := range all {
-			if r.how != Pass || read(t, r.o) != large {
+			if r.how != Bypass || read(t, r.o) != large {
 				t.Errorf("got %v", r.how)
 			}
 		}
@@ -279,7 +279,7 @@ func TestLargeObjectsArePassedThrough(t *testing.T) {
 		resp.Close()
 		synctest.Wait()
 		for range 3 { // every one of them, and not every other
-			get(t, c, q("/b"), u, Pass, large)
+			get(t, c, q("/b"), u, Bypass, large)
 		}
 
 		fits := strings.Repeat("x", 100<<10)

@@ -324,11 +324,11 @@ func TestWhatUpstreamReplacedIsNotServedStaleAnyMore(t *testing.T) {
 			get(t, c, q("/a"), u, Stale, "old")
 			time.Sleep(2 * time.Second)
 			get(t, c, q("/a"), u, want, body)
-			time.Sleep(2 * passTTL)
+			time.Sleep(2 * bypassTTL)
 			get(t, c, q("/a"), u, want, body)
 		}
 		f(404, "gone", Miss)
 		f(200, "new", Miss, "Cache-Control", "max-age=0")
-		f(200, "new", Pass, "Cache-Control", "no-store")
+		f(200, "new", Bypass, "Cache-Control", "no-store")
 	})
 }

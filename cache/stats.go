@@ -64,7 +64,7 @@ type Flight struct {
 	Bytes      int64         `json:"bytes"`     // arrived
 	Length     int64         `json:"length"`    // of the whole body; -1: not known
 	NoPeer     bool          `json:"no_peer"`
-	Pass       bool          `json:"pass"`       // for one request only
+	Bypass     bool          `json:"pass"`       // for one request only
 	Revalidate bool          `json:"revalidate"` // a stale response is stored
 }
 
@@ -94,7 +94,7 @@ func (c *Cache) Stats() Stats {
 func (f *flight) stats() Flight {
 	age := time.Since(f.started)
 	s := Flight{Key: f.fk.key, Age: age, Idle: age - time.Duration(f.progress.Load()),
-		Length: -1, NoPeer: f.fk.noPeer, Pass: f.private, Revalidate: f.stale != nil}
+		Length: -1, NoPeer: f.fk.noPeer, Bypass: f.private, Revalidate: f.stale != nil}
 	f.s.mu.RLock()
 	s.Class = min(f.q.Class, classes-1).String()
 	s.Waiters = len(f.waiters)

@@ -142,7 +142,7 @@ func (x *torture) look(c *Cache, query Query, o *Object, how Outcome, floor int,
 		}
 		return
 	}
-	if !strings.HasPrefix(g.key, "/m") && how != Pass && c == x.c {
+	if !strings.HasPrefix(g.key, "/m") && how != Bypass && c == x.c {
 		x.seen[g.key+query.Header.Get("X")] = max(g.version, x.seen[g.key+query.Header.Get("X")])
 		for _, m := range x.said[g] {
 			// What is said to one who identified himself need not be kept, and a version that was purged meanwhile is not.

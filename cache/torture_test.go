@@ -386,7 +386,7 @@ func TestTruthUnderTorture(t *testing.T) {
 		}
 	}
 	t.Logf("%v, %d from the disk", checked, old)
-	for _, how := range []Outcome{Hit, Joined, Stale, Miss, Revalidated, Pass} {
+	for _, how := range []Outcome{Hit, Joined, Stale, Miss, Revalidated, Bypass} {
 		if checked[how] == 0 || old == 0 {
 			t.Errorf("no answer was a %v: this test tests nothing", how)
 		}

@@ -33,7 +33,7 @@ func TestVariantsAreFilledOnceEach(t *testing.T) {
 			return q, fill(q)
 		}
 		for i, r := range crowd(c, 1000, ask) {
-			if r.err != nil || r.how == Pass {
+			if r.err != nil || r.how == Bypass {
 				t.Fatalf("%v, %v", r.how, r.err)
 			}
 			if got, want := read(t, r.o), fmt.Sprint("l", i%5); got != want {
@@ -167,11 +167,11 @@ func TestCA13VaryNeverMatchesStar(t *testing.T) {
 	ask("two lines", Miss, h("X", "1", "Y", "1"), h("X", "1", "Y", "2"), "X", "Y")
 	ask("empty members", Hit, h("X", "1"), h("X", "1"), ", X ,,")
 	ask("empty", Hit, h("X", "1"), h("X", "2"), "")
-	ask("*", Pass, h("X", "1"), h("X", "1"), "*")
-	ask("*, x", Pass, h("X", "1"), h("X", "1"), "*, X")
-	ask("x, *", Pass, h("X", "1"), h("X", "1"), "X, *")
-	ask(", *", Pass, h("X", "1"), h("X", "1"), ", *")
-	ask("second line", Pass, h("X", "1"), h("X", "1"), "X", "*")
+	ask("*", Bypass, h("X", "1"), h("X", "1"), "*")
+	ask("*, x", Bypass, h("X", "1"), h("X", "1"), "*, X")
+	ask("x, *", Bypass, h("X", "1"), h("X", "1"), "X, *")
+	ask(", *", Bypass, h("X", "1"), h("X", "1"), ", *")
+	ask("second line", Bypass, h("X", "1"), h("X", "1"), "X", "*")
 }
 
 // Two variants live beside each other (row CA-14), and of many the one that

@@ -23,11 +23,11 @@ import (
 type outcome uint8
 
 const (
-	refused   = outcome(cache.Pass) + 1 + iota // the viewer may not make this request
-	failed                                     // no upstream had an answer
-	preflight                                  // a CORS preflight was answered
-	directed                                   // a steering manifest or a redirect to another edge or a CDN was sent
-	reported                                   // a player's event report was read
+	refused   = outcome(cache.Bypass) + 1 + iota // the viewer may not make this request
+	failed                                       // no upstream had an answer
+	preflight                                    // a CORS preflight was answered
+	directed                                     // a steering manifest or a redirect to another edge or a CDN was sent
+	reported                                     // a player's event report was read
 	outcomes
 )
 

@@ -116,11 +116,11 @@ func (p *proxy) pass(ctx context.Context, req *web.Request, q *parsedRequest) (*
 		p.refreshFromHead(q, resp, asked)
 	}
 	untag(resp)
-	p.reply.status.add(resp, statusParams{how: cache.Pass, fwd: q.fwd, from: request.FromOrigin})
+	p.reply.status.add(resp, statusParams{how: cache.Bypass, fwd: q.fwd, from: request.FromOrigin})
 	if isRead(req.Method) {
 		p.reply.cors.add(req, resp)
 	}
-	p.reply.count(q.Class, outcome(cache.Pass), resp.Status)
+	p.reply.count(q.Class, outcome(cache.Bypass), resp.Status)
 	return resp, nil
 }
 
