@@ -32,7 +32,7 @@ func TestDatesAreRightAgainAfterAPushFasterThanTime(t *testing.T) {
 		if off := s.aheadBy("hi"); off < 4*time.Minute {
 			t.Fatalf("the push was not faster than time: %v", off)
 		}
-		s.pass(10 * time.Second)
+		s.elapse(10 * time.Second)
 		s.logged("level=WARN", "reason=dates_ahead", "-re")
 		e.restart(0)
 		e.step(8)

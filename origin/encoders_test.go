@@ -25,7 +25,7 @@ func encodes(t *testing.T, script func(e *encoder), stories ...string) {
 			e := s.encoder(bench.FeedOptions{TS: ts})
 			e.step(5)
 			script(e)
-			s.pass(4 * time.Second) // what is held comes out
+			s.elapse(4 * time.Second) // what is held comes out
 			got := s.seen("hi")
 			if !slices.Contains(stories, got) {
 				t.Errorf("TS %v: viewers see %q, want one of %q", ts, got, stories)
@@ -60,7 +60,7 @@ func TestAnEncoderIsStoppedAndStarted(t *testing.T) {
 	encodes(t, func(e *encoder) {
 		e.truthful = true
 		e.ok(e.End(e.ctx))
-		e.s.pass(5 * time.Second)
+		e.s.elapse(5 * time.Second)
 		e.restart(0)
 		e.step(4)
 	}, run0+"|0.0 0.1 0.2 0.3") // the very same bytes again
@@ -75,7 +75,7 @@ func TestAnEncoderIsKilledInAnUpload(t *testing.T) {
 		if err == nil {
 			t.Error("half an upload was taken")
 		}
-		e.s.pass(3 * time.Second)
+		e.s.elapse(3 * time.Second)
 		e.restart(30 * time.Minute)
 		e.step(4)
 	}, run0+"|1.0 1.1 1.2 1.3")
@@ -86,7 +86,7 @@ func TestAnEncoderIsKilledBeforeItsPlaylist(t *testing.T) {
 	encodes(t, func(e *encoder) {
 		e.truthful = true
 		e.push(e.Cut(5))
-		e.s.pass(3 * time.Second)
+		e.s.elapse(3 * time.Second)
 		e.restart(30 * time.Minute)
 		e.step(6)
 	}, run0+"|1.0 1.1 1.2 1.3 1.4 1.5", run0+"0.5 |1.0 1.1 1.2 1.3 1.4 1.5")
@@ -129,7 +129,7 @@ func TestAnEncoderOfOneClockNumbersAnew(t *testing.T) {
 func TestAnEncoderNumbersByTheClock(t *testing.T) {
 	encodes(t, func(e *encoder) {
 		e.truthful = true
-		e.s.pass(4 * time.Second)
+		e.s.elapse(4 * time.Second)
 		e.restart(time.Minute)
 		e.From(1_700_000_000)
 		e.step(3)
@@ -140,7 +140,7 @@ func TestAnEncoderNumbersByTheClock(t *testing.T) {
 func TestAnEncoderIsAwayForThreeSegments(t *testing.T) {
 	encodes(t, func(e *encoder) {
 		e.truthful = true
-		e.s.pass(6 * time.Second)
+		e.s.elapse(6 * time.Second)
 		e.restart(16 * time.Second)
 		e.step(3)
 	}, run0+"- - - 1.0 1.1 1.2", run0+"|1.0 1.1 1.2")
@@ -174,7 +174,7 @@ func TestAnEncodersClockJumpsAhead(t *testing.T) {
 	encodes(t, func(e *encoder) {
 		e.truthful = true
 		e.Jump(6 * time.Second)
-		e.s.pass(6 * time.Second)
+		e.s.elapse(6 * time.Second)
 		e.step(3)
 	}, run0+"- - - 0.5 0.6 0.7", run0+"|0.5 0.6 0.7")
 }
@@ -209,7 +209,7 @@ func TestAnEncodersClockJitters(t *testing.T) {
 // It stands still and goes on where it was: nothing was lost.
 func TestAnEncoderStandsStill(t *testing.T) {
 	encodes(t, func(e *encoder) {
-		e.s.pass(7 * time.Second)
+		e.s.elapse(7 * time.Second)
 		e.step(3)
 	}, run0+"0.5 0.6 0.7")
 }
@@ -221,9 +221,9 @@ func TestAnEncodersUploadsOvertakeEachOther(t *testing.T) {
 		a, b, c := e.Cut(5), e.Cut(5), e.Cut(5)
 		e.tell(b)
 		e.tell(a)
-		e.s.pass(time.Second)
+		e.s.elapse(time.Second)
 		e.push(b)
-		e.s.pass(time.Second)
+		e.s.elapse(time.Second)
 		e.push(a)
 		e.push(c)
 		e.tell(c)
@@ -240,9 +240,9 @@ func TestAnEncoderRestartsAndItsUploadsOvertakeEachOther(t *testing.T) {
 		e.restart(time.Hour)
 		c := e.Cut(5)
 		e.tell(c) // its media come after it
-		e.s.pass(time.Second)
+		e.s.elapse(time.Second)
 		e.push(c)
-		e.s.pass(time.Second)
+		e.s.elapse(time.Second)
 		e.step(4)
 	}, run0+"|1.0 1.1 1.2 1.3 1.4", run0+"- |1.0 1.1 1.2 1.3 1.4")
 }
@@ -257,7 +257,7 @@ func TestTheLastWordOfAStoppedEncoderComesLate(t *testing.T) {
 			e.ok(old.List(e.ctx, i, bench.Cut{Number: 3}, false))
 		}
 		e.truthful = true
-		e.s.pass(time.Second)
+		e.s.elapse(time.Second)
 		e.restart(time.Hour)
 		e.step(4)
 	}, run0+"|1.0 1.1 1.2 1.3")
@@ -269,14 +269,14 @@ func TestASegmentComesLate(t *testing.T) {
 	encodes(t, func(e *encoder) {
 		c := e.Cut(5)
 		e.tell(c)
-		e.s.pass(2500 * time.Millisecond)
+		e.s.elapse(2500 * time.Millisecond)
 		e.push(c)
 		e.step(2)
 	}, run0+"0.5 0.6 0.7")
 	encodes(t, func(e *encoder) {
 		c := e.Cut(5)
 		e.tell(c)
-		e.s.pass(3500 * time.Millisecond)
+		e.s.elapse(3500 * time.Millisecond)
 		e.push(c)
 		e.step(2)
 	}, run0+"- 0.6 0.7")
@@ -287,14 +287,14 @@ func TestASegmentIsLost(t *testing.T) {
 	encodes(t, func(e *encoder) {
 		e.truthful = true
 		e.tell(e.Cut(5))
-		e.s.pass(segment2s)
+		e.s.elapse(segment2s)
 		e.step(3)
 	}, run0+"- 0.6 0.7 0.8")
 	encodes(t, func(e *encoder) {
 		c := e.Cut(5)
 		e.pushTo(1, c)
 		e.tell(c)
-		e.s.pass(segment2s)
+		e.s.elapse(segment2s)
 		e.step(3)
 	}, run0+"- 0.6 0.7 0.8")
 }
@@ -306,7 +306,7 @@ func TestAShortPlaylistSkipsSegments(t *testing.T) {
 		e.step(3)
 		e.Cut(5)
 		e.Cut(5)
-		s.pass(2 * segment2s)
+		s.elapse(2 * segment2s)
 		e.step(3)
 		s.is("viewers see", s.seen("hi"), "0.0 0.1 0.2 - - 0.5 0.6 0.7")
 		s.counted(map[string]float64{"untold": 4}, 0)
@@ -320,10 +320,10 @@ func TestAPublishedSegmentIsUploadedAgain(t *testing.T) {
 		c := e.Cut(5)
 		e.push(c)
 		e.tell(c)
-		e.s.pass(time.Second)
+		e.s.elapse(time.Second)
 		e.push(c)
 		e.tell(c)
-		e.s.pass(time.Second)
+		e.s.elapse(time.Second)
 		e.step(2)
 	}, run0+"0.5 0.6 0.7")
 }
@@ -339,18 +339,18 @@ func TestTwoEncodersAtOnce(t *testing.T) {
 				old.step(5)
 				young := s.encoder(bench.FeedOptions{TS: ts, Start: 3 * time.Hour})
 				young.run = 1
-				s.pass(offset)
+				s.elapse(offset)
 				for range 4 { // both
 					a, b := old.Cut(5), young.Cut(5)
 					old.push(a)
 					old.tell(a)
-					s.pass(time.Second)
+					s.elapse(time.Second)
 					young.push(b)
 					young.tell(b)
-					s.pass(time.Second)
+					s.elapse(time.Second)
 				}
 				young.step(6)
-				s.pass(4 * time.Second)
+				s.elapse(4 * time.Second)
 				want := run0 + "0.5 |1.0 1.1 1.2 1.3 1.4 1.5 1.6 1.7 1.8 1.9"
 				for _, name := range []string{"hi", "lo"} {
 					s.is(fmt.Sprintf("TS %v, %v apart, %s", ts, offset, name), s.seen(name), want)
@@ -372,13 +372,13 @@ func TestTheOtherOfTwoEncodersDies(t *testing.T) {
 			a, b := old.Cut(5), young.Cut(5)
 			young.push(b)
 			young.tell(b)
-			s.pass(time.Second)
+			s.elapse(time.Second)
 			old.push(a)
 			old.tell(a)
-			s.pass(time.Second)
+			s.elapse(time.Second)
 		}
 		old.step(8)
-		s.pass(4 * time.Second)
+		s.elapse(4 * time.Second)
 		got := s.seen("hi")
 		if !strings.HasPrefix(got, run0+"|1.0 1.1 |0.") || !strings.HasSuffix(got, " 0.10 0.11 0.12 0.13 0.14") || strings.Contains(got, "-") {
 			t.Errorf("viewers see %q", got)

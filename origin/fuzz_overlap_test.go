@@ -43,14 +43,14 @@ func FuzzOverlap(f *testing.F) {
 			d.es[0].step(3)
 			// Equal dates for equal numbers mean equal media, and one of the two is enough: never
 			// do these encoders say so.
-			s.pass(500 * time.Millisecond)
+			s.elapse(500 * time.Millisecond)
 			for _, op := range ops[1:] {
 				d.do(op)
 			}
 			last := d.es[ops[1]&1]
-			s.pass(10 * time.Second)
+			s.elapse(10 * time.Second)
 			last.step(8)
-			s.pass(4 * time.Second)
+			s.elapse(4 * time.Second)
 			for _, name := range []string{"hi", "lo"} {
 				got := strings.Fields(s.seen(name))
 				for _, word := range got[max(0, len(got)-4):] {
@@ -110,7 +110,7 @@ func (d *duel) do(op byte) {
 		d.push(e, 0, c)
 		d.push(e, 1, c)
 	}
-	d.pass([]time.Duration{time.Second, 2 * time.Second, time.Second, 3 * time.Second}[op>>4&3])
+	d.elapse([]time.Duration{time.Second, 2 * time.Second, time.Second, 3 * time.Second}[op>>4&3])
 }
 
 func (d *duel) cut(who int) bench.Cut {

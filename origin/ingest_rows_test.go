@@ -20,14 +20,14 @@ import (
 
 // clipThrough returns an encoder of one rendition of fragmented MP4 in channel c, of which
 // only those files arrive that pass lets through.
-func (r *rig) clipThrough(pass func(path, body string) bool) *bench.Encoder {
+func (r *rig) clipThrough(allow func(path, body string) bool) *bench.Encoder {
 	r.Helper()
 	h := web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		body, err := io.ReadAll(req.Body)
 		if err != nil {
 			return nil, err
 		}
-		if !pass(strings.TrimPrefix(req.Path, "/ingest/c/"), string(body)) {
+		if !allow(strings.TrimPrefix(req.Path, "/ingest/c/"), string(body)) {
 			return web.Text(200, ""), nil
 		}
 		req.Body = bytes.NewReader(body)

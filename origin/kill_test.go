@@ -20,7 +20,7 @@ func TestSegmentsPublishedDuringASyncSurviveAKill(t *testing.T) {
 		m.run(e, 6)
 		m.disk.Stall(disktest.Sync)
 		m.run(e, 2)
-		m.disk.Pass() // what was told of meanwhile is to be synced, too
+		m.disk.ReleaseBlocked() // what was told of meanwhile is to be synced, too
 		m.run(e, 2)
 		was := m.watch("180p")
 		m.disk.Kill(m.rng)

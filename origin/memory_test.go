@@ -180,7 +180,7 @@ func TestLaggingDiskCostsOnlyTheYoungestChannels(t *testing.T) {
 		m.disk.Stall(disktest.Sync)
 		for range 6 {
 			e.play(4, 0, 16)
-			m.disk.Pass()
+			m.disk.ReleaseBlocked()
 		}
 		m.disk.Resume()
 		e.play(35, 0, 16)
@@ -202,7 +202,7 @@ func TestLaggingDiskFailsNoUploadOfAChannelOnAir(t *testing.T) {
 			m.disk.Stall(disktest.Sync)
 			for range 6 {
 				e.play(4, 0, channels)
-				m.disk.Pass()
+				m.disk.ReleaseBlocked()
 			}
 			e.went(0, 4, "+")
 		})

@@ -371,7 +371,7 @@ func TestARemovedChannelPublishesNothingThatWaited(t *testing.T) {
 			c := e.Cut(units)
 			e.push(c)
 			e.tell(c)
-			s.pass(time.Duration(units) * bench.Unit)
+			s.elapse(time.Duration(units) * bench.Unit)
 		}
 		if err := s.o.Remove("c"); err != nil {
 			t.Fatal(err)

@@ -31,7 +31,7 @@ func overlaps(t *testing.T, script func(p *twoEncoders), stories ...string) {
 			p.young.run = 1
 			p.old.step(5)
 			script(p)
-			s.pass(4 * time.Second)
+			s.elapse(4 * time.Second)
 			for _, name := range []string{"hi", "lo"} {
 				got, ok := s.seen(name), false
 				for _, want := range stories {
@@ -58,14 +58,14 @@ func (p *twoEncoders) one(e *encoder, playlistFirst bool) {
 	c := e.Cut(5)
 	if playlistFirst {
 		e.tell(c)
-		p.pass(20 * time.Millisecond)
+		p.elapse(20 * time.Millisecond)
 		e.push(c)
-		p.pass(980 * time.Millisecond)
+		p.elapse(980 * time.Millisecond)
 		return
 	}
 	e.push(c)
 	e.tell(c)
-	p.pass(time.Second)
+	p.elapse(time.Second)
 }
 
 // The old one drains while the new one runs, and ends with its last word.
@@ -87,7 +87,7 @@ func TestOverlappingEncodersTellBeforeTheyPush(t *testing.T) {
 		}
 		for range 6 {
 			p.one(p.young, true)
-			p.pass(time.Second)
+			p.elapse(time.Second)
 		}
 	}, run0+"0.5 |1.0 1.1 1.2 1.3 1.4 1.5 1.6 1.7 1.8 1.9")
 }
@@ -98,7 +98,7 @@ func TestAnOldEncoderGoesOnWhereTheNewOneFails(t *testing.T) {
 	tier.LongIfRaced(t)
 	overlaps(t, func(p *twoEncoders) {
 		p.both(3)
-		p.pass(time.Second)
+		p.elapse(time.Second)
 		p.old.step(4)
 	}, run0+"0.5 |1.0 1.1 1.2 |0.8 0.9 0.10 0.11")
 }
@@ -108,7 +108,7 @@ func TestAThirdEncoderTakesOver(t *testing.T) {
 	tier.LongIfRaced(t)
 	overlaps(t, func(p *twoEncoders) {
 		p.both(3)
-		p.pass(time.Second)
+		p.elapse(time.Second)
 		p.old.step(3)
 		p.young.restart(9 * time.Hour)
 		p.young.run = 2
@@ -150,7 +150,7 @@ func TestTheLastWordComesLateAtAnyMoment(t *testing.T) {
 	for last := range 5 {
 		for after := range 4 {
 			overlaps(t, func(p *twoEncoders) {
-				p.pass(time.Second)
+				p.elapse(time.Second)
 				p.young.step(after)
 				for i := range 2 {
 					p.old.ok(p.old.List(p.old.ctx, i, bench.Cut{Number: last}, last == 4))
@@ -173,7 +173,7 @@ func TestAnOldEncoderGoesOnWithItsOwnInit(t *testing.T) {
 		p.young.ok(p.young.Use(0, "big"))
 		p.old.step(5)
 		p.both(3)
-		p.pass(time.Second)
+		p.elapse(time.Second)
 		p.old.step(6)
 		m := s.media("hi")
 		var maps []string
@@ -208,7 +208,7 @@ func TestRenditionsChangeHandsApart(t *testing.T) {
 							p.young.ok(p.young.List(p.young.ctx, k, c, false))
 						}
 					}
-					p.pass(time.Second)
+					p.elapse(time.Second)
 				}
 				p.young.step(4)
 				what := fmt.Sprintf("TS %v, %d segments later", ts, late)
@@ -232,16 +232,16 @@ func TestFillersStandWhereTheOthersAre(t *testing.T) {
 		e.step(3)
 		for run := range 2 {
 			e.restart(time.Duration(run+1) * 3 * time.Hour)
-			s.pass(time.Second)
+			s.elapse(time.Second)
 			for range 2 { // hi alone
 				c := e.Cut(5)
 				e.pushTo(0, c)
 				e.ok(e.List(e.ctx, 0, c, false))
-				s.pass(segment2s)
+				s.elapse(segment2s)
 			}
 		}
 		e.restart(9 * time.Hour)
-		s.pass(time.Second)
+		s.elapse(time.Second)
 		e.step(4)
 		s.is("hi", s.seen("hi"), "0.0 0.1 0.2 |1.0 1.1 |2.0 2.1 |3.0 3.1 3.2 3.3")
 		s.is("lo", s.seen("lo"), "0.0 0.1 0.2 |- |- |3.0 3.1 3.2 3.3")

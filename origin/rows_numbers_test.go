@@ -19,7 +19,7 @@ func TestPL04TargetDurationIsConstant(t *testing.T) {
 		c := e.Cut(7) // 2.8 s: the encoder's own playlist says 3 from here on
 		e.push(c)
 		e.tell(c)
-		s.pass(7 * bench.Unit)
+		s.elapse(7 * bench.Unit)
 		e.step(14)
 		s.each(func(x *reader, v version) {
 			tags := regexp.MustCompile(`(?m)^#EXT-X-TARGETDURATION:(.*)$`).FindAllStringSubmatch(v.answer.body, -1)
@@ -43,7 +43,7 @@ func TestPL05NoSegmentIsLongerThanTheTarget(t *testing.T) {
 			c := e.Cut([]int{5, 6, 4, 3, 7, 5, 13, 1}[i%8]) // 0.4 s to 5.2 s
 			e.push(c)
 			e.tell(c)
-			s.pass(c.Duration())
+			s.elapse(c.Duration())
 		}
 		n := 0
 		s.each(func(x *reader, v version) {
@@ -97,15 +97,15 @@ func TestPL07ANumberMeansTheSameForEver(t *testing.T) {
 	inBoth(t, Options{}, func(s *show, e *encoder) {
 		e.step(8)
 		e.tell(e.Cut(5)) // its media never come
-		s.pass(segment2s)
+		s.elapse(segment2s)
 		e.step(3)
 		e.restart(10 * time.Hour)
-		s.pass(3 * time.Second)
+		s.elapse(3 * time.Second)
 		e.step(8)
 		c := e.Cut(7)
 		e.push(c)
 		e.tell(c)
-		s.pass(3 * time.Second)
+		s.elapse(3 * time.Second)
 		e.step(8)
 		type is struct{ uri, duration string }
 		for _, x := range s.readers {
@@ -141,7 +141,7 @@ func TestPL08TheListIsNeverShort(t *testing.T) {
 				c := e.Cut(units)
 				e.push(c)
 				e.tell(c)
-				s.pass(c.Duration())
+				s.elapse(c.Duration())
 			}
 			for _, x := range s.readers {
 				for _, v := range x.versions[1:] {
@@ -187,7 +187,7 @@ func TestPL16DiscontinuityNumbersStay(t *testing.T) {
 		for run := range 4 {
 			e.step(6)
 			e.restart(time.Duration(run) * time.Hour)
-			s.pass(time.Second)
+			s.elapse(time.Second)
 		}
 		e.step(20)
 		for _, x := range s.readers {

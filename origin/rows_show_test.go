@@ -110,8 +110,8 @@ func (s *show) label(body string) string {
 	return ""
 }
 
-// pass lets time go by and polls.
-func (s *show) pass(d time.Duration) {
+// elapse lets time go by and polls.
+func (s *show) elapse(d time.Duration) {
 	s.Helper()
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(min(500*time.Millisecond, time.Until(end))) {
 		s.poll()
@@ -220,7 +220,7 @@ type encoder struct {
 	truthful bool // in the end the date of the newest segment must be that of its media
 }
 
-// pass lets a segment's time go by.
+// elapse lets a segment's time go by.
 const segment2s = 2 * time.Second
 
 func (s *show) encoder(o bench.FeedOptions) *encoder {
@@ -289,7 +289,7 @@ func (e *encoder) step(n int) {
 		c := e.Cut(5)
 		e.push(c)
 		e.tell(c)
-		e.s.pass(segment2s)
+		e.s.elapse(segment2s)
 	}
 }
 

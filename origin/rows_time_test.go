@@ -21,14 +21,14 @@ func TestPL10ASteadyEncoderMakesASteadyList(t *testing.T) {
 				c := e.Cut(5)
 				if late { // FFmpeg's playlists overtake their media
 					e.tell(c)
-					s.pass(500 * time.Millisecond)
+					s.elapse(500 * time.Millisecond)
 					e.push(c)
-					s.pass(segment2s - 500*time.Millisecond)
+					s.elapse(segment2s - 500*time.Millisecond)
 					continue
 				}
 				e.push(c)
 				e.tell(c)
-				s.pass(segment2s)
+				s.elapse(segment2s)
 			}
 			for _, x := range s.readers {
 				for i, v := range x.versions[1:] {
@@ -176,7 +176,7 @@ func TestPL20DatesAddUp(t *testing.T) {
 				c := e.Cut([]int{5, 4, 6, 3, 5}[i%5])
 				e.push(c)
 				e.tell(c)
-				s.pass(c.Duration())
+				s.elapse(c.Duration())
 			}
 			began := time.Now().Add(-24 * 46 * time.Second / 25)
 			s.each(func(x *reader, v version) {
@@ -206,7 +206,7 @@ func TestPL21EachDiscontinuityHasItsDate(t *testing.T) {
 		for range 3 {
 			e.step(5)
 			e.restart(5 * time.Hour)
-			s.pass(3 * time.Second)
+			s.elapse(3 * time.Second)
 		}
 		e.step(5)
 		n := 0
@@ -239,7 +239,7 @@ func TestPL23APauseIsToldAndNothingIsRepeated(t *testing.T) {
 		e.step(6)
 		e.Jump(3 * segment2s)
 		stood := s.readers[0].versions[len(s.readers[0].versions)-1].answer.body
-		s.pass(3 * segment2s)
+		s.elapse(3 * segment2s)
 		s.is("in silence", s.get("/live/c/hi/index.m3u8").body, stood)
 		e.step(6)
 		for _, x := range s.readers {

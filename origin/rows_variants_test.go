@@ -40,7 +40,7 @@ func TestPL17ANewEncoderIsTold(t *testing.T) {
 			e.step(5)
 			e.restart(7 * time.Hour)
 			change(e)
-			s.pass(2 * time.Second)
+			s.elapse(2 * time.Second)
 			e.step(5)
 			for _, x := range s.readers {
 				v := x.versions[len(x.versions)-1]
@@ -187,24 +187,24 @@ func TestPL25VariantsAreInStep(t *testing.T) {
 		e.step(4)
 		for run := range 4 {
 			e.restart(time.Duration(run+1) * time.Hour)
-			s.pass(time.Second)
+			s.elapse(time.Second)
 			e.step(2)
 			c := e.Cut(5)
 			e.pushTo(run%2, c) // the other's media are lost
 			e.tell(c)
-			s.pass(segment2s)
+			s.elapse(segment2s)
 			e.step(2)
 		}
 		e.restart(50 * time.Hour) // one rendition is not there in this run
-		s.pass(time.Second)
+		s.elapse(time.Second)
 		for range 2 {
 			c := e.Cut(5)
 			e.pushTo(0, c)
 			e.ok(e.List(e.ctx, 0, c, false))
-			s.pass(segment2s)
+			s.elapse(segment2s)
 		}
 		e.restart(80 * time.Hour)
-		s.pass(time.Second)
+		s.elapse(time.Second)
 		e.step(6)
 		a, b := s.readers[0].versions, s.readers[1].versions
 		hi, lo := a[len(a)-1], b[len(b)-1]

@@ -188,7 +188,7 @@ func TestShortSegmentsAreGatheredBesideLongOnes(t *testing.T) {
 				s.long[name] += string(e.Bytes(i, c))
 			}
 			e.tell(c)
-			s.pass(time.Duration(units) * bench.Unit)
+			s.elapse(time.Duration(units) * bench.Unit)
 		}
 		for range 3 {
 			step(25) // 10 s
@@ -295,13 +295,13 @@ func TestWhatIsGatheredIsPublishedAtTheEnd(t *testing.T) {
 			c := e.Cut(units)
 			e.push(c)
 			e.tell(c)
-			s.pass(time.Duration(units) * bench.Unit)
+			s.elapse(time.Duration(units) * bench.Unit)
 		}
 		if n := len(s.media("hi").Segments); n != 3 {
 			t.Errorf("%d segments are listed while more may come", n)
 		}
 		e.ok(e.End(e.ctx))
-		s.pass(time.Second)
+		s.elapse(time.Second)
 		if m := s.media("hi"); len(m.Segments) != 4 || !m.EndList {
 			t.Errorf("%d segments, ended %v", len(m.Segments), m.EndList)
 		}

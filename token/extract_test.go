@@ -130,7 +130,7 @@ func TestTK28ExtractRefusesWhatIsAmbiguous(t *testing.T) {
 func TestCarriedTokensAreTakenAsTheyAre(t *testing.T) {
 	priv, pub := newKey(t, "k", HS256)
 	v := newVerifier(t, Options{Keys: []Key{pub}})
-	good := sign(t, priv, pass("/live"))
+	good := sign(t, priv, claimsFor("/live"))
 	f := func(want error, path, query, cookies, auth string) {
 		t.Helper()
 		raw, _, p, _, err := Extract(path, query, cookies, auth)

@@ -12,7 +12,7 @@ import (
 func FuzzVerify(f *testing.F) {
 	b := newBench(f)
 	for _, k := range []Key{b.hs, b.esPriv, b.edPriv} {
-		f.Add(sign(f, k, pass("/live/")))
+		f.Add(sign(f, k, claimsFor("/live/")))
 	}
 	f.Add("eyJhbGciOiJub25lIn0.e30.")
 	f.Add(forge(`{"alg":"HS256","kid":"h","crit":[]}`, goodClaims, hs(b.secret())))

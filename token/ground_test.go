@@ -15,7 +15,7 @@ func TestVerdictsOutliveAChangeOfKeys(t *testing.T) {
 	priv, pub := newKey(t, "k1", ES256)
 	other, otherPub := newKey(t, "k2", ES256)
 	first := Options{Keys: []Key{pub, otherPub}, Issuers: []string{"shop"}, Memo: 100}
-	raw, second := sign(t, priv, pass("/live/news/")), sign(t, other, pass("/live/news/"))
+	raw, second := sign(t, priv, claimsFor("/live/news/")), sign(t, other, claimsFor("/live/news/"))
 	f := func(what string, known bool, want error, change func(*Options)) {
 		t.Helper()
 		before := newVerifier(t, first)
@@ -74,7 +74,7 @@ func TestVerdictsOutliveAChangeOfKeys(t *testing.T) {
 // whoever was known before.
 func TestATokenWithoutAKidNeedsASoleKey(t *testing.T) {
 	priv, pub := newKey(t, "", HS256)
-	raw := sign(t, priv, pass("/"))
+	raw := sign(t, priv, claimsFor("/"))
 	one := newVerifier(t, Options{Keys: []Key{pub}})
 	if _, err := one.Verify(raw); err != nil {
 		t.Fatal(err)
@@ -90,7 +90,7 @@ func TestATokenWithoutAKidNeedsASoleKey(t *testing.T) {
 func TestARenewedTokenLosesItsFirstKey(t *testing.T) {
 	_, firstPub := newKey(t, "first", ES256)
 	priv, pub := newKey(t, "own", ES256)
-	c := pass("/live/")
+	c := claimsFor("/live/")
 	c.Root = Root{KeyID: "first", Issuer: "shop", IssuedAt: now.Add(-time.Hour)}
 	raw := sign(t, priv, c)
 	both := newVerifier(t, Options{Keys: []Key{firstPub, pub}})
@@ -112,7 +112,7 @@ func TestARenewedTokenLosesItsFirstKey(t *testing.T) {
 // what the second one had read from memory a moment earlier.
 func TestAVerdictIsNotStoodByForAnotherOne(t *testing.T) {
 	priv, pub := newKey(t, "k1", ES256)
-	raw := sign(t, priv, pass("/live/"))
+	raw := sign(t, priv, claimsFor("/live/"))
 	before := newVerifier(t, Options{Keys: []Key{pub}})
 	old, err := before.Verify(raw)
 	if err != nil {

@@ -64,7 +64,7 @@ func TestSecretsThatCanBeReadInSeveralWays(t *testing.T) {
 				t.Errorf("%q: signed with %q: %v, want %v", file, s, err, want)
 			}
 		}
-		raw, err := Sign(k, pass("/live/"))
+		raw, err := Sign(k, claimsFor("/live/"))
 		if _, wrong := v.Verify(raw); err != nil || wrong != nil {
 			t.Errorf("%q: signed here: %v, %v", file, err, wrong)
 		}

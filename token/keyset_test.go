@@ -44,7 +44,7 @@ func TestPublishedKeysVerify(t *testing.T) {
 		if err != nil || len(keys) != 1 || keys[0].Alg != alg || keys[0].CanSign() {
 			t.Fatalf("%s: %v, %v", alg, keys, err)
 		}
-		if _, err := newVerifier(t, Options{Keys: keys}).Verify(sign(t, priv, pass("/"))); err != nil {
+		if _, err := newVerifier(t, Options{Keys: keys}).Verify(sign(t, priv, claimsFor("/"))); err != nil {
 			t.Errorf("%s: %v", alg, err)
 		}
 	}
@@ -74,7 +74,7 @@ func TestAKeyIsPublishedAsItIsRead(t *testing.T) {
 		if err != nil || len(keys) != 1 || keys[0].ID != "k" || keys[0].Alg != alg || keys[0].CanSign() {
 			t.Fatalf("%s: %s is read as %v, %v", alg, text, keys, err)
 		}
-		if _, err := newVerifier(t, Options{Keys: keys}).Verify(sign(t, priv, pass("/"))); err != nil {
+		if _, err := newVerifier(t, Options{Keys: keys}).Verify(sign(t, priv, claimsFor("/"))); err != nil {
 			t.Errorf("%s: %v", alg, err)
 		}
 	}
@@ -133,7 +133,7 @@ func TestKeysForSomethingElseArePassedOver(t *testing.T) {
 func TestWithoutAnyKeyNobodyGetsIn(t *testing.T) {
 	priv, _ := newKey(t, "k", EdDSA)
 	v := newVerifier(t, Options{})
-	if _, err := v.Verify(sign(t, priv, pass("/"))); !errors.Is(err, ErrKey) {
+	if _, err := v.Verify(sign(t, priv, claimsFor("/"))); !errors.Is(err, ErrKey) {
 		t.Error(err)
 	}
 }
@@ -160,8 +160,8 @@ func FuzzParseKeySet(f *testing.F) {
 func FuzzAgainstAnotherImplementation(f *testing.F) {
 	b := newBench(f)
 	for _, k := range []Key{b.hs, b.esPriv, b.edPriv} {
-		f.Add(sign(f, k, pass("/live/")), uint16(0), byte(0))
-		f.Add(sign(f, k, pass("/live/")), uint16(30), byte(1))
+		f.Add(sign(f, k, claimsFor("/live/")), uint16(0), byte(0))
+		f.Add(sign(f, k, claimsFor("/live/")), uint16(30), byte(1))
 	}
 	f.Add(forge(`{"alg":"HS256","kid":"h"}`, `{"exp":1800003600,"path":["/live/"],"ip":"192.0.2.0/24","x":1}`, hs(b.secret())), uint16(0), byte(0))
 	f.Add(forge(`{"kid":"h","alg":"HS256","typ":"JWT"}`, ` {"exp": 1800003600, "path":["\u002flive"]} `, hs(b.secret())), uint16(0), byte(0))
@@ -212,7 +212,7 @@ func TestIssuersMayNameTheirKeysAlike(t *testing.T) {
 		{ours, "shop", nil}, {theirs, "club", nil}, {rsa, "fan", nil},
 		{ours, "club", ErrIssuer}, {theirs, "shop", ErrIssuer}, {rsa, "shop", ErrIssuer},
 	} {
-		claims := pass("/")
+		claims := claimsFor("/")
 		claims.Issuer = c.issuer
 		if _, err := v.Check(sign(t, c.key, claims), Ask{Now: now, Path: "/x"}); !errors.Is(err, c.want) {
 			t.Errorf("%s of %s: %v, want %v", c.key, c.issuer, err, c.want)
@@ -222,14 +222,14 @@ func TestIssuersMayNameTheirKeysAlike(t *testing.T) {
 	two.Issuer, two.Paths = "partner", []string{"/partner/"}
 	shared := newVerifier(t, Options{Keys: []Key{one, two}})
 	for issuer, want := range map[string]error{"shop": nil, "partner": ErrPath, "club": ErrIssuer} {
-		claims := pass("/")
+		claims := claimsFor("/")
 		claims.Issuer = issuer
 		if _, err := shared.Check(sign(t, ours, claims), Ask{Now: now, Path: "/x"}); !errors.Is(err, want) {
 			t.Errorf("%s, with the key of two: %v, want %v", issuer, err, want)
 		}
 	}
 	stranger, _ := newKey(t, "1", ES256)
-	if _, err := v.Verify(sign(t, stranger, pass("/"))); !errors.Is(err, ErrSignature) {
+	if _, err := v.Verify(sign(t, stranger, claimsFor("/"))); !errors.Is(err, ErrSignature) {
 		t.Error(err)
 	}
 	theirPub.Issuer = ""

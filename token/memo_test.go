@@ -148,7 +148,7 @@ func TestKnownViewersCostNoSignature(t *testing.T) {
 	v := newVerifier(t, Options{Keys: []Key{pub}, Memo: viewers})
 	raws := make([]string, viewers)
 	for i := range raws {
-		c := pass("/live/news/")
+		c := claimsFor("/live/news/")
 		c.ID, c.Subject = fmt.Sprintf("%032d", i), fmt.Sprint("viewer", i)
 		raws[i] = sign(t, priv, c)
 	}
@@ -194,7 +194,7 @@ func TestTooManyViewersAreNoCliff(t *testing.T) {
 func TestForgeriesDoNotCrowdOutViewers(t *testing.T) {
 	priv, pub := newKey(t, "k", HS256)
 	v := newVerifier(t, Options{Keys: []Key{pub}, Memo: 1024})
-	raw := sign(t, priv, pass("/"))
+	raw := sign(t, priv, claimsFor("/"))
 	if _, err := v.Verify(raw); err != nil {
 		t.Fatal(err)
 	}
@@ -221,9 +221,9 @@ func TestRememberedVerdictsDoNotAllocate(t *testing.T) {
 	for _, alg := range []Alg{HS256, ES256, EdDSA} {
 		priv, pub := newKey(t, "k1", alg)
 		v := newVerifier(t, Options{Keys: []Key{pub}})
-		raw := sign(t, priv, pass("/live/news/"))
+		raw := sign(t, priv, claimsFor("/live/news/"))
 		bad := raw[:len(raw)-9] + "AAAAAAAA" + raw[len(raw)-1:]
-		wordy := pass("/live/news/")
+		wordy := claimsFor("/live/news/")
 		wordy.Subject, wordy.Session = strings.Repeat("s", 1000), strings.Repeat("t", 1000)
 		long := sign(t, priv, wordy)
 		if _, err := v.Verify(long); err != nil {
@@ -255,7 +255,7 @@ func TestVerifierMayBeShared(t *testing.T) {
 	src.Store(newVerifier(t, Options{Keys: []Key{pub}, Memo: 64}))
 	raws := make([]string, 16)
 	for i := range raws {
-		raws[i] = sign(t, priv, pass(fmt.Sprintf("/live/%d", i)))
+		raws[i] = sign(t, priv, claimsFor(fmt.Sprintf("/live/%d", i)))
 	}
 	var wg sync.WaitGroup
 	for g := range 4 {
@@ -278,7 +278,7 @@ func BenchmarkVerify(b *testing.B) {
 	for _, alg := range []Alg{HS256, ES256, EdDSA} {
 		priv, pub := newKey(b, "k1", alg)
 		v := newVerifier(b, Options{Keys: []Key{pub}})
-		raw := sign(b, priv, pass("/live/news/"))
+		raw := sign(b, priv, claimsFor("/live/news/"))
 		b.Run(string(alg)+"/examined", func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {

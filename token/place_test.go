@@ -14,7 +14,7 @@ func TestATokenIsBoundToAddresses(t *testing.T) {
 	v := newVerifier(t, Options{Keys: []Key{pub}})
 	f := func(want error, client string, networks ...string) {
 		t.Helper()
-		c := pass("/")
+		c := claimsFor("/")
 		var err error
 		if c.Networks, err = ParseNetworks(networks); err != nil {
 			t.Fatal(err)
@@ -72,7 +72,7 @@ func TestATokenIsBoundToCountries(t *testing.T) {
 	without := newVerifier(t, Options{Keys: []Key{pub}})
 	f := func(want error, client string, countries ...string) {
 		t.Helper()
-		c := pass("/")
+		c := claimsFor("/")
 		c.Countries = countries
 		raw, ask := sign(t, priv, c), Ask{Now: now, Path: "/x", Client: netip.MustParseAddr(client)}
 		before := asked
@@ -119,7 +119,7 @@ func TestATokenIsBoundToATime(t *testing.T) {
 	begin, end := now.Add(-time.Hour), now.Add(time.Hour)
 	f := func(want error, at, from, until time.Time) {
 		t.Helper()
-		c := pass("/")
+		c := claimsFor("/")
 		c.NotBefore, c.Expires, c.From, c.Until = time.Time{}, now.Add(24*time.Hour), begin, end
 		if err := c.Allows(Ask{Now: at, Path: "/x", From: from, Until: until}); !errors.Is(err, want) {
 			t.Errorf("%v to %v at %v: %v, want %v", from, until, at, err, want)
@@ -136,7 +136,7 @@ func TestATokenIsBoundToATime(t *testing.T) {
 	f(ErrTime, now, time.Time{}, now)                           // all there ever was
 	f(ErrTime, end.Add(time.Hour), begin, end.Add(time.Second)) // a second too long
 
-	c := pass("/")
+	c := claimsFor("/")
 	c.From, c.Until = end, begin
 	priv, _ := newKey(t, "k", EdDSA)
 	if _, err := Sign(priv, c); !errors.Is(err, ErrClaims) {
@@ -158,11 +158,11 @@ func TestAnIssuerOpensNothingButHisOwn(t *testing.T) {
 			}
 		}
 	}
-	all := sign(t, theirs, pass("/"))
+	all := sign(t, theirs, claimsFor("/"))
 	is(all, "/live/news/1.ts", nil)
 	is(all, "/vod/news", nil)
 	is(all, "/live/news2/1.ts", ErrPath)
-	is(sign(t, ours, pass("/")), "/live/news2/1.ts", nil)
+	is(sign(t, ours, claimsFor("/")), "/live/news2/1.ts", nil)
 
 	raw := sign(t, theirs, Claims{Expires: now.Add(time.Hour), Signed: Signed{Container: "regex:.*", Renew: time.Minute, Transport: 1}})
 	c, err := v.Verify(raw)

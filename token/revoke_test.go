@@ -21,7 +21,7 @@ func TestRevokedTokensAreRefused(t *testing.T) {
 		t.Helper()
 		r := &Revocations{}
 		v := newVerifier(t, Options{Keys: []Key{pub}, Revoked: r})
-		c := pass("/")
+		c := claimsFor("/")
 		c.Session, c.IssuedAt = "m", now
 		mine, other, fresh := sign(t, priv, c), sign(t, priv, Claims{ID: "j2", Subject: "s2", Session: "m2", Issuer: "club", Expires: now.Add(time.Hour), Paths: c.Paths}), c
 		fresh.IssuedAt = now.Add(time.Minute)
@@ -229,7 +229,7 @@ func TestRevokingWhileOthersPlay(t *testing.T) {
 	priv, pub := newKey(t, "k", EdDSA)
 	r := &Revocations{}
 	v := newVerifier(t, Options{Keys: []Key{pub}, Revoked: r})
-	raw := sign(t, priv, pass("/"))
+	raw := sign(t, priv, claimsFor("/"))
 	var all sync.WaitGroup
 	for i := range 8 {
 		all.Go(func() {

@@ -45,7 +45,7 @@ func sign(t testing.TB, k Key, c Claims) string {
 	return raw
 }
 
-func pass(paths ...string) Claims {
+func claimsFor(paths ...string) Claims {
 	return Claims{ID: "j", Subject: "s", Issuer: "shop", Expires: now.Add(time.Hour), NotBefore: now.Add(-time.Hour),
 		IssuedAt: now.Add(-time.Hour), Paths: paths}
 }
@@ -60,11 +60,11 @@ func TestSignedTokenVerifiesWithEachAlgorithm(t *testing.T) {
 		}
 		v := newVerifier(t, Options{Keys: []Key{pub}, Issuers: []string{"shop"}})
 		for range 2 { // examined, then remembered
-			c, err := v.Check(sign(t, priv, pass("/live/news/")), Ask{Now: now, Path: "/live/news/1.m4s"})
+			c, err := v.Check(sign(t, priv, claimsFor("/live/news/")), Ask{Now: now, Path: "/live/news/1.m4s"})
 			if err != nil {
 				t.Fatalf("%s: %v", alg, err)
 			}
-			want := pass("/live/news/")
+			want := claimsFor("/live/news/")
 			if c.ID != "j" || c.Subject != "s" || c.Issuer != "shop" || c.KeyID != "k1" || !c.Expires.Equal(want.Expires) ||
 				!c.NotBefore.Equal(want.NotBefore) || !c.IssuedAt.Equal(want.IssuedAt) || c.Paths[0] != "/live/news/" {
 				t.Errorf("%s: claims %+v", alg, c)
@@ -82,7 +82,7 @@ func TestSignedTokenVerifiesWithEachAlgorithm(t *testing.T) {
 func TestTK25PathScopeKeepsToWholeSegments(t *testing.T) {
 	f := func(want error, path string, scopes ...string) {
 		t.Helper()
-		c := pass(scopes...)
+		c := claimsFor(scopes...)
 		if err := c.Allows(Ask{Now: now, Path: path}); !errors.Is(err, want) {
 			t.Errorf("%v for %q: got %v, want %v", scopes, path, err, want)
 		}
@@ -142,7 +142,7 @@ func TestRememberedTokenStillExpires(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	priv, pub := newKey(t, "k1", EdDSA)
 	v := newVerifier(t, Options{Keys: []Key{pub}, Registerer: reg})
-	raw := sign(t, priv, pass("/live/a"))
+	raw := sign(t, priv, claimsFor("/live/a"))
 	f := func(want error, at time.Time, path string) {
 		t.Helper()
 		if _, err := v.Check(raw, Ask{Now: at, Path: path}); !errors.Is(err, want) {
@@ -173,7 +173,7 @@ func TestTK10AndTK14IssuerAndAudience(t *testing.T) {
 	v := newVerifier(t, Options{Keys: []Key{pub, pub2}, Issuers: []string{"shop", "club"}, Audience: "weir"})
 	f := func(want error, k Key, iss string, aud ...string) {
 		t.Helper()
-		c := pass("/")
+		c := claimsFor("/")
 		c.Issuer, c.Audience = iss, aud
 		k.Issuer = "" // the forger signs what he likes
 		if _, err := v.Verify(sign(t, k, c)); !errors.Is(err, want) {
@@ -189,7 +189,7 @@ func TestTK10AndTK14IssuerAndAudience(t *testing.T) {
 	f(ErrAudience, priv, "shop")
 	f(ErrAudience, priv, "shop", "we")
 	f(ErrAudience, priv, "shop", "weir2")
-	if _, err := Sign(priv, pass("/")); err != nil {
+	if _, err := Sign(priv, claimsFor("/")); err != nil {
 		t.Error(err)
 	}
 	if _, err := Sign(priv, Claims{Issuer: "club", Expires: now, Paths: []string{"/"}}); !errors.Is(err, ErrIssuer) {
@@ -197,7 +197,7 @@ func TestTK10AndTK14IssuerAndAudience(t *testing.T) {
 	}
 
 	any := newVerifier(t, Options{Keys: []Key{pub2}})
-	c := pass("/")
+	c := claimsFor("/")
 	if _, err := any.Verify(sign(t, priv2, c)); err != nil {
 		t.Error(err)
 	}
@@ -218,7 +218,7 @@ func TestRemovedKeyAdmitsNobody(t *testing.T) {
 		t.Fatal("an empty source holds a verifier")
 	}
 	src.Store(newVerifier(t, Options{Keys: []Key{oldPub, newPub}, Registerer: reg}))
-	a, b := sign(t, oldPriv, pass("/")), sign(t, newPriv, pass("/"))
+	a, b := sign(t, oldPriv, claimsFor("/")), sign(t, newPriv, claimsFor("/"))
 	f := func(want error, raw string) {
 		t.Helper()
 		if _, err := src.Load().Verify(raw); !errors.Is(err, want) {

@@ -36,7 +36,7 @@ func TestAPowerCutLosesAtMostARound(t *testing.T) {
 			f.disks["e01"].Stall()
 			f.watch(10, 2*time.Second, staying)
 			for range calls {
-				f.disks["e01"].Pass()
+				f.disks["e01"].ReleaseBlocked()
 				synctest.Wait()
 			}
 			f.kill("e01")

@@ -34,9 +34,9 @@ func (g *gate) enter(c net.Conn) (oldest net.Conn, ok bool) {
 	return oldest, true
 }
 
-// pass counts a connection as a publisher, or returns false if it was evicted. After true, the caller must call
+// promote counts a connection as a publisher, or returns false if it was evicted. After true, the caller must call
 // leave.
-func (g *gate) pass(c net.Conn) bool {
+func (g *gate) promote(c net.Conn) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !g.forget(c) {

@@ -10,7 +10,7 @@ func TestHandshakesHaveALimitOfTheirOwn(t *testing.T) {
 	g := gate{most: 10_000}
 	for i := range 300 {
 		c := new(net.TCPConn)
-		if oldest, ok := g.enter(c); !ok || oldest != nil || !g.pass(c) {
+		if oldest, ok := g.enter(c); !ok || oldest != nil || !g.promote(c) {
 			t.Fatalf("publisher %d found no room", i)
 		}
 	}

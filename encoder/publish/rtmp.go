@@ -96,7 +96,7 @@ func (r *RTMP) serve(ctx context.Context, conn net.Conn) {
 	}
 	p := newRTMPStream(in)
 	session, why := r.authenticate(p, remote)
-	if why == nil && !r.gate.pass(conn) {
+	if why == nil && !r.gate.promote(conn) {
 		why = r.handshakeRefusal(net.ErrClosed)
 	}
 	if why != nil {

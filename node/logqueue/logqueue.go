@@ -42,14 +42,14 @@ type Writer struct {
 	born    time.Time
 	moved   atomic.Int64 // when something was last written or began to wait, in ns since born, and 1; 0: nothing waits
 
-	mu      sync.Mutex    // guards what follows
-	queue   []byte        // lines that wait
-	busy    []byte        // lines that are being written
-	missed  int64         // lines that found no room behind those of queue
-	lost    int64         // lines, in all
-	passing chan struct{} // closed when the goroutine ends; nil: there is none
-	trouble error         // why nothing is written; nil: the write takes long
-	closed  bool
+	mu         sync.Mutex    // guards what follows
+	queue      []byte        // lines that wait
+	busy       []byte        // lines that are being written
+	missed     int64         // lines that found no room behind those of queue
+	lost       int64         // lines, in all
+	writingOut chan struct{} // closed when the goroutine ends; nil: there is none
+	trouble    error         // why nothing is written; nil: the write takes long
+	closed     bool
 
 	torn bool // of the goroutine alone: what was written last ended within a line
 }
@@ -86,10 +86,10 @@ func (w *Writer) Write(p []byte) (int, error) {
 	default:
 		w.queue = append(w.queue, p...)
 	}
-	if w.passing == nil {
-		w.passing = make(chan struct{})
+	if w.writingOut == nil {
+		w.writingOut = make(chan struct{})
 		w.move()
-		go w.pass(w.passing)
+		go w.writeOut(w.writingOut)
 	}
 	return len(p), nil
 }
@@ -116,19 +116,19 @@ func (w *Writer) Behind() (time.Duration, error) {
 // dropped.
 func (w *Writer) Close() error {
 	w.mu.Lock()
-	passing := w.passing
+	writingOut := w.writingOut
 	if !w.closed {
 		w.closed = true
 		close(w.closing)
 	}
 	w.mu.Unlock()
-	if passing == nil {
+	if writingOut == nil {
 		return nil
 	}
 	bound := time.NewTimer(w.o.Flush)
 	defer bound.Stop()
 	select {
-	case <-passing:
+	case <-writingOut:
 		return nil
 	case <-bound.C:
 		return errors.New("logqueue: the output hangs: queued lines are lost")

@@ -26,9 +26,9 @@ const (
 
 // The cost of a hash. Stored hashes depend on it, so another cost needs another scheme beside this one.
 const (
-	scheme    = "argon2id,m=19456,t=2,p=1"
-	memoryKiB = 19456
-	passes    = 2
+	scheme     = "argon2id,m=19456,t=2,p=1"
+	memoryKiB  = 19456
+	iterations = 2
 )
 
 // maxQueueing is how long a request waits while the passwords of others are hashed.
@@ -47,7 +47,7 @@ type hash struct {
 // hashOf normalises the password, because keyboards differ in how they encode accents.
 func hashOf(password, salt string) hash {
 	text := norm.NFC.String(trimmed(password))
-	return hash{scheme, salt, argon2.IDKey([]byte(text), []byte(salt), passes, memoryKiB, 1, 32)}
+	return hash{scheme, salt, argon2.IDKey([]byte(text), []byte(salt), iterations, memoryKiB, 1, 32)}
 }
 
 // matches takes as long for the zero hash, so that its time does not tell which names exist.

@@ -119,7 +119,7 @@ func (r *Restorer) Restore(ctx context.Context, id string, req api.SnapshotResto
 		return out, err
 	}
 	err = r.Keeper.read(ctx, id, func(from *opened) error {
-		preview := r.newPass(from, req, choices, true)
+		preview := r.newRun(from, req, choices, true)
 		if err := preview.run(ctx); err != nil {
 			return err
 		}
@@ -134,7 +134,7 @@ func (r *Restorer) Restore(ctx context.Context, id string, req api.SnapshotResto
 				return fmt.Errorf("nothing was restored, since the present state has to be saved first: %w", err)
 			}
 		}
-		real := r.newPass(from, req, choices, false)
+		real := r.newRun(from, req, choices, false)
 		real.later = preview.later
 		err := real.run(ctx)
 		out = real.out
@@ -147,8 +147,8 @@ func (r *Restorer) Restore(ctx context.Context, id string, req api.SnapshotResto
 	return out, err
 }
 
-// A pass goes through all that a request chooses. A restore is a dry pass, which finds all that is wrong, and a real one.
-type pass struct {
+// A restoreRun goes through all that a request chooses. A restore is a dry run, which finds all that is wrong, and a real one.
+type restoreRun struct {
 	*Restorer
 	from    *opened
 	req     api.SnapshotRestore
@@ -162,13 +162,13 @@ type pass struct {
 	listed map[string]int // by action
 }
 
-func (r *Restorer) newPass(from *opened, req api.SnapshotRestore, choices map[string]choice, dry bool) *pass {
-	return &pass{Restorer: r, from: from, req: req, choices: choices, dry: dry,
+func (r *Restorer) newRun(from *opened, req api.SnapshotRestore, choices map[string]choice, dry bool) *restoreRun {
+	return &restoreRun{Restorer: r, from: from, req: req, choices: choices, dry: dry,
 		out: api.Restored{Snapshot: from.id, Items: []api.RestoredItem{}}, listed: map[string]int{}}
 }
 
 // run restores what others depend on first.
-func (p *pass) run(ctx context.Context) error {
+func (p *restoreRun) run(ctx context.Context) error {
 	brief, cancel := context.WithTimeout(ctx, syncWithin)
 	defer cancel()
 	if err := p.Sync(brief); err != nil {
@@ -183,7 +183,7 @@ func (p *pass) run(ctx context.Context) error {
 }
 
 // report counts an item, and lists it while there is room. Only then it calls differences.
-func (p *pass) report(item api.RestoredItem, differences func() []api.Difference) {
+func (p *restoreRun) report(item api.RestoredItem, differences func() []api.Difference) {
 	counts := map[string]*int{api.RestoreAdds: &p.out.Added, api.RestoreChanges: &p.out.Changed, api.RestoreKeeps: &p.out.Kept}
 	*counts[item.Action]++
 	switch {
@@ -197,7 +197,7 @@ func (p *pass) report(item api.RestoredItem, differences func() []api.Difference
 	}
 }
 
-func (p *pass) note(text string) {
+func (p *restoreRun) note(text string) {
 	if !slices.Contains(p.out.Notes, text) {
 		p.out.Notes = append(p.out.Notes, text)
 	}
@@ -214,13 +214,13 @@ func actionOf(changes, exists bool) string {
 }
 
 // lacks is the error for a name of which the snapshot has nothing.
-func (p *pass) lacks(kind, name, advice string) error {
+func (p *restoreRun) lacks(kind, name, advice string) error {
 	return api.About(kind+"s", api.Errorf(http.StatusNotFound, "not_in_snapshot",
 		"snapshot %s has no %s %.80q, so nothing was changed: check the name, or choose another snapshot%s", p.from.id, kind, name, advice))
 }
 
 // savedKeys returns the keys of a kind that have a value in the snapshot.
-func (p *pass) savedKeys(kind string) (keys []string, _ error) {
+func (p *restoreRun) savedKeys(kind string) (keys []string, _ error) {
 	for page, err := range p.from.records.ByKey(kind) {
 		if err != nil {
 			return nil, err

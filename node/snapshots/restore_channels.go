@@ -45,7 +45,7 @@ type partVersions struct {
 	now, saved records.Record
 }
 
-func (p *pass) restoreChannels(ctx context.Context) error {
+func (p *restoreRun) restoreChannels(ctx context.Context) error {
 	names, err := p.chosenChannels()
 	if err != nil || len(names) == 0 {
 		return err
@@ -87,7 +87,7 @@ func isStart(c records.Change) bool {
 	return c.Kind == channelKind && strings.HasSuffix(c.Key, onAirSuffix) && string(c.Value) != "false"
 }
 
-func (p *pass) chosenChannels() ([]string, error) {
+func (p *restoreRun) chosenChannels() ([]string, error) {
 	c := p.choices[channelKind]
 	if !c.all {
 		return c.names, nil
@@ -107,7 +107,7 @@ func (p *pass) chosenChannels() ([]string, error) {
 	return slices.Compact(names), nil
 }
 
-func (p *pass) readChannel(ctx context.Context, name string) (parts []partVersions, err error) {
+func (p *restoreRun) readChannel(ctx context.Context, name string) (parts []partVersions, err error) {
 	for _, part := range channelParts() {
 		v := partVersions{channelPart: part}
 		key := fmt.Sprintf(part.key, name)
@@ -123,7 +123,7 @@ func (p *pass) readChannel(ctx context.Context, name string) (parts []partVersio
 }
 
 // planChannel reports a channel, and returns the changes that make it as in the snapshot.
-func (p *pass) planChannel(ctx context.Context, name string) (changes []records.Change, _ error) {
+func (p *restoreRun) planChannel(ctx context.Context, name string) (changes []records.Change, _ error) {
 	parts, err := p.readChannel(ctx, name)
 	if err != nil {
 		return nil, err

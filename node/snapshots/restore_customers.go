@@ -14,7 +14,7 @@ import (
 )
 
 // restoreCustomers restores packages, and then subscribers.
-func (p *pass) restoreCustomers(ctx context.Context) error {
+func (p *restoreRun) restoreCustomers(ctx context.Context) error {
 	if p.later == nil {
 		later, err := p.lookAhead(ctx)
 		if err != nil {
@@ -52,7 +52,7 @@ func (p *pass) restoreCustomers(ctx context.Context) error {
 }
 
 // noteExtent says what happens to subscribers and packages that exist.
-func (p *pass) noteExtent(item api.RestoredItem) {
+func (p *restoreRun) noteExtent(item api.RestoredItem) {
 	switch {
 	case p.req.Overwrite && item.Kind == subscriberKind && item.Action != api.RestoreKeeps:
 		p.note("subscribers get their former values, which undoes their renewals since the snapshot")
@@ -62,7 +62,7 @@ func (p *pass) noteExtent(item api.RestoredItem) {
 }
 
 // chosen yields the snapshot's records that the request chooses of a kind, as many as one write takes.
-func (p *pass) chosen(ctx context.Context, kind string) iter.Seq2[[]records.Record, error] {
+func (p *restoreRun) chosen(ctx context.Context, kind string) iter.Seq2[[]records.Record, error] {
 	c := p.choices[kind]
 	var named []records.Record
 	for _, key := range c.names {
@@ -89,7 +89,7 @@ func (p *pass) chosen(ctx context.Context, kind string) iter.Seq2[[]records.Reco
 
 // restoreProfiles comes after the subscribers are stored, since the profiles of those who are deleted are refused. Those
 // who were there already count too, so that a repeated request makes up for a failure here.
-func (p *pass) restoreProfiles(ctx context.Context, outcomes []subscribers.Outcome) error {
+func (p *restoreRun) restoreProfiles(ctx context.Context, outcomes []subscribers.Outcome) error {
 	var owners []subscriber.ID
 	for _, o := range outcomes {
 		if o.ID != "" {

@@ -23,7 +23,7 @@ type hindsight struct {
 }
 
 // lookAhead reads the snapshots after the chosen one, as far as any is the last that has something which is to return.
-func (p *pass) lookAhead(ctx context.Context) (h hindsight, _ error) {
+func (p *restoreRun) lookAhead(ctx context.Context) (h hindsight, _ error) {
 	removed, err := p.removals(ctx)
 	if err != nil || len(removed) == 0 {
 		return h, err
@@ -66,7 +66,7 @@ func (h *hindsight) take(ctx context.Context, from *opened, wanted map[recordID]
 
 // removals returns when those of the chosen were removed whose last state the store does not have. Subscribers may bring
 // any package.
-func (p *pass) removals(ctx context.Context) (map[recordID]time.Time, error) {
+func (p *restoreRun) removals(ctx context.Context) (map[recordID]time.Time, error) {
 	all := map[recordID]time.Time{}
 	packages := p.chosen(ctx, packageKind)
 	if c := p.choices[subscriberKind]; c.all || len(c.names) > 0 {

@@ -9,7 +9,7 @@ import (
 )
 
 // keepLimits changes the saved parts of a channel so that they lift no later limit, and returns a note if any would have.
-func (p *pass) keepLimits(name string, parts []partVersions) (notes []string, err error) {
+func (p *restoreRun) keepLimits(name string, parts []partVersions) (notes []string, err error) {
 	if p.req.Reopen {
 		return nil, nil
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // noteLoss returns err, unless it says what the restore would delete and the request is only a preview. That notes it.
-func (p *pass) noteLoss(err error) error {
+func (p *restoreRun) noteLoss(err error) error {
 	loss, ok := errors.AsType[api.Loss](err)
 	if !ok || !p.req.DryRun {
 		return err
@@ -19,7 +19,7 @@ func (p *pass) noteLoss(err error) error {
 }
 
 // checkLoss refuses the parts of a channel if their definition deletes recorded media, unless that is confirmed.
-func (p *pass) checkLoss(ctx context.Context, name string, parts []partVersions) error {
+func (p *restoreRun) checkLoss(ctx context.Context, name string, parts []partVersions) error {
 	for _, v := range parts {
 		if v.kind == channelKind && !strings.HasSuffix(v.key, onAirSuffix) && !p.req.Confirmed {
 			return p.noteLoss(p.LossOfDefinition(ctx, name, v.saved.Value).Refusal())

@@ -13,7 +13,7 @@ import (
 )
 
 // restoreSettings makes one change of the settings, which is checked as an operator's own.
-func (p *pass) restoreSettings(ctx context.Context) error {
+func (p *restoreRun) restoreSettings(ctx context.Context) error {
 	keys, err := p.chosenSettings(ctx)
 	if err != nil || len(keys) == 0 {
 		return err
@@ -46,7 +46,7 @@ func (p *pass) restoreSettings(ctx context.Context) error {
 }
 
 // chosenSettings counts those among all that were set only after the snapshot.
-func (p *pass) chosenSettings(ctx context.Context) ([]string, error) {
+func (p *restoreRun) chosenSettings(ctx context.Context) ([]string, error) {
 	c := p.choices[settingKind]
 	if !c.all {
 		return c.names, nil
@@ -65,7 +65,7 @@ func (p *pass) chosenSettings(ctx context.Context) ([]string, error) {
 	return slices.Compact(keys), nil
 }
 
-func (p *pass) planSetting(ctx context.Context, key string, caution []string, change *api.SettingsRequest) error {
+func (p *restoreRun) planSetting(ctx context.Context, key string, caution []string, change *api.SettingsRequest) error {
 	saved, err := p.from.records.Get(ctx, settingKind, key)
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 const sourceKind = "source"
 
 // readSources finds the sources of the snapshot that still exist.
-func (p *pass) readSources(ctx context.Context) error {
+func (p *restoreRun) readSources(ctx context.Context) error {
 	keys, err := p.savedKeys(sourceKind)
 	if err != nil {
 		return err
@@ -32,7 +32,7 @@ func (p *pass) readSources(ctx context.Context) error {
 }
 
 // planMemberships returns the changes by which a channel that returns follows its lists again.
-func (p *pass) planMemberships(ctx context.Context, channel string) (changes []records.Change, _ error) {
+func (p *restoreRun) planMemberships(ctx context.Context, channel string) (changes []records.Change, _ error) {
 	for _, source := range p.sources {
 		key := source + "/" + channel
 		saved, err := p.from.records.Get(ctx, sourceKind, key)

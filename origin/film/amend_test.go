@@ -78,7 +78,7 @@ func TestSubtitlesChangeWhileTheMediaStay(t *testing.T) {
 		s.offers(filmDir, "English: Own; Deutsch: Grüße; Deutsch (forced): Schild")
 		s.must(s.SetSubtitles(ctx, "film", "en", srt("Better")))
 		s.must(s.RemoveSubtitles(ctx, "film", "de"))
-		pass(erasedAfter)
+		elapse(erasedAfter)
 		now, _ := other.Get("film")
 		other.offers(filmDir, "English: Better; Deutsch (forced): Schild")
 		other.offers(now.Path(), "English: Better; Deutsch (forced): Schild")
@@ -100,7 +100,7 @@ func TestSubtitlesChangeWhileTheMediaStay(t *testing.T) {
 		s.must(s.RemoveSubtitles(ctx, "film", "de.forced"))
 		s.offers(filmDir, "")
 		s.remove("film")
-		pass(2 * erasedAfter)
+		elapse(2 * erasedAfter)
 		if left := keysOf(t, bucket, filesPrefix); left != nil {
 			t.Errorf("the bucket has %v", left)
 		}
@@ -169,7 +169,7 @@ func TestAPairCopiesOnlyWhatWasAdded(t *testing.T) {
 		c.b.must(c.b.SetSubtitles(t.Context(), "film", "de", srt("Eins")))
 		c.settle()
 		c.split.Store(true)
-		pass(erasedAfter)
+		elapse(erasedAfter)
 		c.a.offers(filmDir, "English: Own; Deutsch: Eins")
 		c.a.plays(filmPath, short(1))
 		if n := c.wayA.files.Load() - before; n != 4 {
@@ -187,10 +187,10 @@ func TestAHeldSupplementKeepsItsMedia(t *testing.T) {
 		old, _ := s.Get("film")
 		release := s.Hold("film", old.Edition())
 		s.add("film", subtitled(2))
-		pass(2 * erasedAfter)
+		elapse(2 * erasedAfter)
 		s.plays(old.Path()+"index.m3u8", short(1))
 		release()
-		pass(erasedAfter + time.Hour)
+		elapse(erasedAfter + time.Hour)
 		if left := keysOf(t, s.opts.Store, manifestPrefix); len(left) != 2 {
 			t.Errorf("the store has %v", left)
 		}

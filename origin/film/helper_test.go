@@ -272,8 +272,8 @@ func (s *site) warns(words string) {
 
 const filmPath = "/vod/film/index.m3u8"
 
-// pass lets time pass, and all happen that is due at its end.
-func pass(d time.Duration) {
+// elapse lets time pass, and all happen that is due at its end.
+func elapse(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }

@@ -28,7 +28,7 @@ func TestFilmsInARowChangeNoLeaseTwiceWithinASecondAndDoNotWait(t *testing.T) {
 			return nil
 		})
 		s := newSite(t, Options{Store: way})
-		pass(renewEvery - time.Second/2) // a renewal follows at once
+		elapse(renewEvery - time.Second/2) // a renewal follows at once
 		began := time.Now()
 		for i := range 10 {
 			s.add(fmt.Sprint("film", i), short(1))
@@ -36,7 +36,7 @@ func TestFilmsInARowChangeNoLeaseTwiceWithinASecondAndDoNotWait(t *testing.T) {
 		if time.Since(began) > 0 {
 			t.Errorf("ten films take %v", time.Since(began))
 		}
-		pass(writeGap)
+		elapse(writeGap)
 		if left := keysOf(t, store, leasePrefix); left != nil {
 			t.Errorf("leases are left: %v", left)
 		}
@@ -50,12 +50,12 @@ func TestALeaseThatCannotBeDeletedGoesAtTheNextRenewal(t *testing.T) {
 		way := via(store)
 		newSite(t, Options{Store: way}).add("film", short(1))
 		way.fail(refuse)
-		pass(time.Minute)
+		elapse(time.Minute)
 		if len(keysOf(t, store, leasePrefix)) != 1 {
 			t.Fatal("there is no lease")
 		}
 		way.heal()
-		pass(renewEvery)
+		elapse(renewEvery)
 		if keysOf(t, store, leasePrefix) != nil {
 			t.Error("the lease is left")
 		}

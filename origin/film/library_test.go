@@ -35,7 +35,7 @@ func TestAFilmPlaysAlsoAfterARestart(t *testing.T) {
 			t.Fatalf("%+v, %d of %d: %v", info, done, total, err)
 		}
 		s.plays(filmPath, folder)
-		pass(time.Minute)
+		elapse(time.Minute)
 		if again := s.add("film", folder); !reflect.DeepEqual(again, info) {
 			t.Errorf("the same folder is another film: %+v", again)
 		}
@@ -156,7 +156,7 @@ func TestOriginsOfOneBucketEndTheSame(t *testing.T) {
 		sites := []*site{newSite(t, Options{Store: store}), newSite(t, Options{Store: store}), newSite(t, Options{Store: store})}
 		info := sites[0].add("film", short(1))
 		sites[1].plays(info.Path()+"index.m3u8", short(1)) // an edge has the multivariant playlist of one, and asks another
-		pass(lookEvery)
+		elapse(lookEvery)
 		sites[2].plays(filmPath, short(1))
 
 		var changes sync.WaitGroup
@@ -174,7 +174,7 @@ func TestOriginsOfOneBucketEndTheSame(t *testing.T) {
 			})
 		}
 		changes.Wait()
-		pass(lookEvery)
+		elapse(lookEvery)
 		late := newSite(t, Options{Store: store})
 		for i, s := range sites {
 			late.plays(fmt.Sprintf("/vod/own-%d/index.m3u8", i), short(1))
@@ -230,22 +230,22 @@ func TestTenThousandFilmsCostFewRequestsAndLittleMemory(t *testing.T) {
 			t.Logf("%d bytes a film", each)
 		}
 		revision := s.Revision()
-		pass(4 * time.Minute)
+		elapse(4 * time.Minute)
 		if way.requests.Load() != 2+10 || s.Revision() != revision {
 			t.Errorf("%d requests after four idle minutes, or the list was made anew", way.requests.Load())
 		}
 		first = newSite(t, Options{Store: store})
 		first.add("film", short(1))
-		pass(lookEvery + time.Second)
+		elapse(lookEvery + time.Second)
 		s.plays(filmPath, short(1))
-		pass(2 * time.Minute)
+		elapse(2 * time.Minute)
 		first.add("film", short(2))
-		pass(stableLife + time.Second)
+		elapse(stableLife + time.Second)
 		s.plays(filmPath, short(2))
-		pass(2 * time.Minute)
+		elapse(2 * time.Minute)
 		former := s.get("/vod/film/ts.m3u8") // which is all that apps request
 		first.add("film", short(3))
-		pass(stableLife + time.Second)
+		elapse(stableLife + time.Second)
 		if now := s.get("/vod/film/ts.m3u8"); now.Status != http.StatusOK || now.text == former.text {
 			t.Errorf("ts.m3u8 of a replaced film: %d\n%s", now.Status, now.text)
 		}
@@ -262,7 +262,7 @@ func TestFilmsAre503WhileTheBucketIsDown(t *testing.T) {
 			way.fail(fault)
 			started := newSite(t, Options{Store: way})
 			started.answers(503, filmPath)
-			pass(lookEvery + listTimeout + time.Second)
+			elapse(lookEvery + listTimeout + time.Second)
 			for _, s := range []*site{running, started} {
 				for _, path := range []string{filmPath, info.Path() + "v/0.ts", "/vod/other/index.m3u8"} {
 					began := time.Now()
@@ -278,7 +278,7 @@ func TestFilmsAre503WhileTheBucketIsDown(t *testing.T) {
 				t.Error("the list is taken for empty")
 			}
 			way.heal()
-			pass(listTimeout + lookPause)
+			elapse(listTimeout + lookPause)
 			started.plays(filmPath, short(1))
 			started.answers(404, "/vod/other/index.m3u8")
 			started.warns("")
@@ -301,13 +301,13 @@ func TestADamagedOrLostIndexErasesNoFilm(t *testing.T) {
 		if err := store.Delete(t.Context(), key); err != nil {
 			t.Fatal(err)
 		}
-		pass(3 * time.Hour)
+		elapse(3 * time.Hour)
 		s.warns("its list of videos lacks; add each again, or remove it: film")
 		if n := len(keysOf(t, store, "films/film/")); n != 8 {
 			t.Fatalf("%d files are left", n)
 		}
 		s.remove("film")
-		pass(sweepEvery + time.Second)
+		elapse(sweepEvery + time.Second)
 		s.warns("")
 		if keys := keysOf(t, store, "films/film/"); keys != nil {
 			t.Error(keys)

@@ -16,10 +16,10 @@ func TestNoVersionIsErasedWhileErasingIsPaused(t *testing.T) {
 		s := newSite(t, Options{Store: store, Exclusive: true, Paused: func() bool { return !resumed.Load() }})
 		old := s.add("film", short(1))
 		s.add("film", short(2))
-		pass(2 * erasedAfter)
+		elapse(2 * erasedAfter)
 		s.plays(old.Path()+"index.m3u8", short(1))
 		resumed.Store(true)
-		pass(2 * sweepEvery)
+		elapse(2 * sweepEvery)
 		if n := stored(t, store, old); n != 0 {
 			t.Errorf("%d objects are left", n)
 		}

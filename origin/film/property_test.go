@@ -133,7 +133,7 @@ func (w *world) settle() {
 	for range 3 {
 		w.pull(w.pair[0], w.pair[1])
 		w.pull(w.pair[1], w.pair[0])
-		pass(maxCopyPause)
+		elapse(maxCopyPause)
 	}
 }
 
@@ -191,7 +191,7 @@ func (w *world) visit(m, other *machine) {
 	m.kill()
 	w.start(m, w.bucket)
 	w.settle()
-	pass(erasedAfter)
+	elapse(erasedAfter)
 	if after := other.List(); !reflect.DeepEqual(before, after) {
 		w.t.Fatalf("a foreign store has changed\n%+v to\n%+v", before, after)
 	}
@@ -232,19 +232,19 @@ func (w *world) step() {
 	case 10:
 		w.visit(m, other)
 	case 11:
-		pass(erasedAfter)
+		elapse(erasedAfter)
 	case 12, 13, 14, 15:
 		w.pull(m, other)
 	default:
 		w.change(m, false)
 	}
-	pass(time.Duration(w.random.IntN(3)) * time.Second)
+	elapse(time.Duration(w.random.IntN(3)) * time.Second)
 }
 
 // check has the operator adopt what asks for it, and then looks for every film that they were told is stored.
 func (w *world) check() {
 	w.adopt()
-	pass(erasedAfter)
+	elapse(erasedAfter)
 	a, b := w.pair[0], w.pair[1]
 	if !reflect.DeepEqual(a.List(), b.List()) {
 		w.t.Fatalf("the origins differ:\n%+v\n%+v", a.List(), b.List())

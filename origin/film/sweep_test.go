@@ -31,14 +31,14 @@ func TestAReplacedVersionStaysForThoseWhoWatch(t *testing.T) {
 		s.plays(filmPath, short(2))
 		s.stop()
 		s = newSite(t, Options{Store: store})
-		pass(time.Hour + linger - time.Minute)
+		elapse(time.Hour + linger - time.Minute)
 		s.plays(old.Path()+"index.m3u8", short(1))
 
 		s.add("film", short(1)) // back and forth: its time begins anew
 		s.add("film", short(2))
-		pass(time.Hour + linger - time.Minute)
+		elapse(time.Hour + linger - time.Minute)
 		s.plays(old.Path()+"index.m3u8", short(1))
-		pass(4 * sweepEvery)
+		elapse(4 * sweepEvery)
 		s.answers(404, old.Path()+"v/0.ts")
 		s.plays(filmPath, short(2))
 		s.warns("")
@@ -59,9 +59,9 @@ func TestARemovedFilmLosesItsPlaylistsAndThenItsMedia(t *testing.T) {
 			t.Error("it is listed")
 		}
 		s.answers(410, filmPath, info.Path()+"v/index.m3u8")
-		pass(time.Hour)
+		elapse(time.Hour)
 		s.answers(200, info.Path()+"v/0.ts")
-		pass(erasedAfter - time.Hour)
+		elapse(erasedAfter - time.Hour)
 		s.answers(404, info.Path()+"v/0.ts")
 		if n := stored(t, store, info); n != 0 {
 			t.Errorf("%d objects are left", n)
@@ -79,13 +79,13 @@ func TestAHeldVersionIsErasedByNoOrigin(t *testing.T) {
 		info := a.add("film", short(1))
 		release := b.Hold("film", info.Version)
 		a.remove("film")
-		pass(erasedAfter + leaseLife)
+		elapse(erasedAfter + leaseLife)
 		b.plays(info.Path()+"index.m3u8", short(1))
 		release()
 		release()
-		pass(time.Hour)
+		elapse(time.Hour)
 		a.answers(200, info.Path()+"v/0.ts")
-		pass(erasedAfter - time.Hour)
+		elapse(erasedAfter - time.Hour)
 		if n := stored(t, store, info) + len(keysOf(t, store, leasePrefix)); n != 0 {
 			t.Errorf("%d objects are left", n)
 		}
@@ -117,14 +117,14 @@ func TestLeftoversAreErasedButNoRunningUpload(t *testing.T) {
 			}
 		}()
 		sweeper := newSite(t, Options{Store: store})
-		pass(resumeWithin)
+		elapse(resumeWithin)
 		if keysOf(t, store, "films/dead/") == nil {
 			t.Error("the interrupted upload cannot go on")
 		}
-		pass(leaseLife + 4*sweepEvery)
+		elapse(leaseLife + 4*sweepEvery)
 		close(goOn)
 		<-done
-		pass(lookEvery)
+		elapse(lookEvery)
 		sweeper.plays(filmPath, short(2))
 		if left := append(keysOf(t, store, "films/dead/"), keysOf(t, store, leasePrefix)...); left != nil || len(keysOf(t, store, manifestPrefix)) != 1 {
 			t.Errorf("left: %v", left)
@@ -171,7 +171,7 @@ func TestAnOldIndexErasesNoFilm(t *testing.T) {
 		s.add("film", short(1))
 		backup := keysOf(t, store, indexPrefix)[0]
 		only := s.add("film", short(2))
-		pass(erasedAfter)
+		elapse(erasedAfter)
 		s.stop()
 		for _, key := range keysOf(t, store, indexPrefix) {
 			if key == backup {
@@ -182,7 +182,7 @@ func TestAnOldIndexErasesNoFilm(t *testing.T) {
 			}
 		}
 		s = newSite(t, Options{Store: store})
-		pass(erasedAfter)
+		elapse(erasedAfter)
 		s.plays(only.Path()+"index.m3u8", short(2))
 		s.warns("its list of videos lacks; add each again, or remove it: film")
 	})
@@ -196,13 +196,13 @@ func TestAnOriginThatRestartsOftenErasesToo(t *testing.T) {
 		s.add("film", short(2))
 		s.remove("again")
 		s.Hold("film", old.Version) // its lease must not outlive the process
-		pass(renewEvery)
+		elapse(renewEvery)
 		restarts := func(n int) {
 			for range n {
 				s.stop()
-				pass(time.Hour) // which does not count
+				elapse(time.Hour) // which does not count
 				s = newSite(t, Options{Store: store})
-				pass(7 * sweepEvery) // of which the first does not count
+				elapse(7 * sweepEvery) // of which the first does not count
 			}
 		}
 		restarts(3)

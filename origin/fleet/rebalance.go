@@ -101,7 +101,7 @@ func balance(k *facts) []move {
 	})
 	for _, load := range []measure{encodingLoad(), publishingLoad()} {
 		for again := true; again; {
-			again = b.pass(load)
+			again = b.sweep(load)
 		}
 	}
 	var moves []move
@@ -116,8 +116,8 @@ func balance(k *facts) []move {
 	return moves
 }
 
-// pass tries each channel once, always one of the busiest place next. It reports whether it has moved any.
-func (b *balancer) pass(load measure) (moved bool) {
+// sweep tries each channel once, always one of the busiest place next. It reports whether it has moved any.
+func (b *balancer) sweep(load measure) (moved bool) {
 	untried := map[string][]*move{}
 	for _, m := range b.channels {
 		untried[load.bearer(m.to)] = append(untried[load.bearer(m.to)], m)

@@ -32,7 +32,7 @@ func TestJoinedProgrammesHaveNoHoleAndNoOverlap(t *testing.T) {
 		live := s.dash("/live/tv/")
 		live.Within = 100 * time.Millisecond // by which B-frames are decoded early
 		for range 60 {
-			s.pass(2 * time.Second)
+			s.elapse(2 * time.Second)
 			if m := live.Load(); len(m.Periods) != 1 {
 				t.Fatalf("the MPD is\n%s", m.Text)
 			}

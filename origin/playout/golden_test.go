@@ -121,7 +121,7 @@ func (s *station) find(names []string) (map[string]playout.Programme, error) {
 	return found, nil
 }
 
-func (s *station) pass(d time.Duration) {
+func (s *station) elapse(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 	fmt.Fprintf(&s.out, "=== %s\n\n", time.Now().UTC().Format(time.TimeOnly))
@@ -428,7 +428,7 @@ func TestScheduleResponsesMatchTheGoldenFile(t *testing.T) {
 		s.addAsset("match")
 		channels := map[string]string{"tv": "ladder,ranges,12:00:45 match", "ts": "ts", "slow": "ladder", "empty": "none"}
 		s.air(channels)
-		s.pass(41 * time.Second)
+		s.elapse(41 * time.Second)
 		list, segment := s.play("/live/tv/index.m3u8", 3)
 		s.play("/live/ts/index.m3u8", 7)
 		s.get("/live/slow/index.m3u8")
@@ -458,12 +458,12 @@ func TestScheduleResponsesMatchTheGoldenFile(t *testing.T) {
 
 		channels["tv"], channels["ts"] = "ranges", "none"
 		s.air(channels)
-		s.pass(24 * time.Second)
+		s.elapse(24 * time.Second)
 		s.get("/live/tv/index.m3u8", list, "/live/ts/index.m3u8", "/live/ts/audio-fr/index.m3u8", span("ts", -30, -8)+"audio-fr/index.m3u8", span("ts", -10, -8)+"index.m3u8")
 		s.toPeer("/notes", "/journal/tv", "/journal/ts")
 		s.must(s.films.Remove(s.Context(), "ladder"))
 		s.get(segment)
-		s.pass(11 * time.Minute)
+		s.elapse(11 * time.Minute)
 		s.get(segment, "/live/ts/audio-fr/index.m3u8", "/live/tv/subtitles-de/index.m3u8")
 		s.playout.Dismiss()
 		status, _ = s.playout.Status("tv")

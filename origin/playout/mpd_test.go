@@ -70,11 +70,11 @@ func TestASchedulesPeriodsStay(t *testing.T) {
 		}
 		s.add("long", append(files, "film.m3u8", finished(list))...)
 		s.air(map[string]string{"tv": "ladder,ranges,match,long"})
-		s.pass(10 * time.Second)
+		s.elapse(10 * time.Second)
 		live, fewest := s.dash("/live/tv/"), 100
 		live.Within = 2 * time.Millisecond // the times follow from dates in milliseconds
 		for range 100 {
-			s.pass(2 * time.Second)
+			s.elapse(2 * time.Second)
 			fewest = min(fewest, len(live.Load().Periods))
 		}
 		if fewest != 1 {

@@ -191,7 +191,7 @@ func TestChangesContradictNothingAndOriginsEndInStep(t *testing.T) {
 			}
 			one, two := l.origin(Channel{}, bucket, "a", "b", "c"), l.origin(Channel{}, bucket, "a", "b", "c")
 			two.bodies = one.bodies
-			pass := func(d time.Duration) {
+			elapse := func(d time.Duration) {
 				for range d / (5 * time.Second) {
 					watch(5*time.Second, 5*time.Second, one, two)
 					if seed%3 == 1 && (one.Shared().Pull(t.Context(), two.Shared()) != nil || two.Shared().Pull(t.Context(), one.Shared()) != nil) {
@@ -210,13 +210,13 @@ func TestChangesContradictNothingAndOriginsEndInStep(t *testing.T) {
 				default:
 					schedule := []string{name, "a", time.Now().UTC().Add(time.Duration(r.IntN(90))*time.Second).Format(time.TimeOnly) + " b", "c"}[:2+r.IntN(3)]
 					one.reload(schedule...)
-					pass(time.Duration(r.IntN(60)) * time.Second)
+					elapse(time.Duration(r.IntN(60)) * time.Second)
 					two.reload(schedule...)
 				}
-				pass(time.Duration(r.IntN(60)) * time.Second)
+				elapse(time.Duration(r.IntN(60)) * time.Second)
 			}
 			l.add(film{name: "a", version: "last", length: 70 * time.Second})
-			pass(6 * time.Minute)
+			elapse(6 * time.Minute)
 			if seed%3 == 2 {
 				without := regexp.MustCompile(`DISCONTINUITY-SEQUENCE:\d+`)
 				if a, b := one.text("audio-en/index.m3u8"), two.text("audio-en/index.m3u8"); without.ReplaceAllString(a, "") != without.ReplaceAllString(b, "") {

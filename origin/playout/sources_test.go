@@ -67,7 +67,7 @@ func TestSchedulesAreSources(t *testing.T) {
 		s.addTS("ts")
 		s.addAsset("match")
 		s.air(map[string]string{"tv": "ladder,ranges,match", "ts": "ts"})
-		s.pass(time.Minute)
+		s.elapse(time.Minute)
 		for channel, inSpan := range map[string]int{"tv": 15, "ts": 16} {
 			whole := s.source("/live/" + channel + "/")
 			s.conforms(whole, whole, 3, 3*14)

@@ -32,7 +32,7 @@ func newBalancer(t testing.TB) *balancer {
 	var all sync.WaitGroup
 	all.Go(func() {
 		for client, err := ln.Accept(); err == nil; client, err = ln.Accept() {
-			all.Go(func() { b.pass(client) })
+			all.Go(func() { b.forward(client) })
 		}
 	})
 	t.Cleanup(func() {
@@ -65,7 +65,7 @@ func (b *balancer) rotate() []balanced {
 	return b.servers
 }
 
-func (b *balancer) pass(client net.Conn) {
+func (b *balancer) forward(client net.Conn) {
 	defer client.Close()
 	for _, s := range b.rotate() {
 		server, err := new(net.Dialer).DialContext(s.ctx, "tcp", s.addr)

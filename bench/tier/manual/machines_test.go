@@ -77,15 +77,15 @@ func (m *Machine) onNetwork(database string) string {
 	ln, err := net.Listen("tcp", "10.0.0.1:5432")
 	m.Must(err)
 	m.Cleanup(func() { ln.Close() })
-	pass := func(to, from net.Conn) {
+	forward := func(to, from net.Conn) {
 		defer to.Close()
 		_, _ = io.Copy(to, from)
 	}
 	go func() {
 		for client, err := ln.Accept(); err == nil; client, err = ln.Accept() {
 			if server, err := net.Dial("tcp", local); err == nil {
-				go pass(client, server)
-				go pass(server, client)
+				go forward(client, server)
+				go forward(server, client)
 			}
 		}
 	}()

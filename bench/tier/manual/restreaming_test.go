@@ -90,9 +90,9 @@ func terminateTLS(m *Machine, listen, to string) {
 				_ = in.Close()
 				continue
 			}
-			pass := func(to, from net.Conn) { _, _ = io.Copy(to, from); _ = to.Close() }
-			go pass(in, out)
-			go pass(out, in)
+			forward := func(to, from net.Conn) { _, _ = io.Copy(to, from); _ = to.Close() }
+			go forward(in, out)
+			go forward(out, in)
 		}
 	}()
 }

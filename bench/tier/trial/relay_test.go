@@ -119,8 +119,8 @@ func (r *relay) carry(in *net.TCPConn) {
 	}
 	r.mu.Unlock()
 	var both sync.WaitGroup
-	both.Go(func() { pass(out, in) })
-	pass(in, out)
+	both.Go(func() { forward(out, in) })
+	forward(in, out)
 	both.Wait()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -128,9 +128,9 @@ func (r *relay) carry(in *net.TCPConn) {
 	delete(r.conns, out)
 }
 
-// pass copies one direction, with its end. FFmpeg hangs up without reading the answer: what it has
+// forward copies one direction, with its end. FFmpeg hangs up without reading the answer: what it has
 // sent is passed on all the same.
-func pass(to, from *net.TCPConn) {
+func forward(to, from *net.TCPConn) {
 	_, err := io.Copy(struct{ io.Writer }{to}, struct{ io.Reader }{from})
 	_ = to.CloseWrite()
 	if failed := new(net.OpError); errors.As(err, &failed) && failed.Op == "write" {

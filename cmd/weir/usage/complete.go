@@ -57,7 +57,7 @@ func Complete(app *kong.Application, words []string) Completion {
 	at, word := cursor{node: app.Node}, words[len(words)-1]
 	for i, w := range words[:len(words)-1] {
 		if i > 0 || w != "help" { // help CMD is CMD --help
-			at.pass(w)
+			at.advance(w)
 		}
 	}
 	c := at.offer(word)
@@ -73,7 +73,7 @@ type cursor struct {
 	noFlags   bool       // after --
 }
 
-func (at *cursor) pass(word string) {
+func (at *cursor) advance(word string) {
 	switch {
 	case at.awaiting != nil:
 		at.awaiting = nil

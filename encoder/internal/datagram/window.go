@@ -56,7 +56,7 @@ func (w *window) add(h header, payload []byte, arrived time.Time) {
 		}
 		w.stop()
 		w.start(w.strayHeader)
-		w.pass(w.stray.payload, w.stray.arrived)
+		w.forward(w.stray.payload, w.stray.arrived)
 		ahead = int(h.sequence - w.next)
 	}
 	if ahead < 0 {
@@ -71,7 +71,7 @@ func (w *window) add(h header, payload []byte, arrived time.Time) {
 		w.skip(h.sequence - windowSize + 1)
 	}
 	if h.sequence == w.next {
-		w.pass(payload, arrived)
+		w.forward(payload, arrived)
 		w.release()
 		return
 	}
@@ -128,7 +128,7 @@ func (w *window) release() {
 	for ; w.held > 0 && w.slots[w.next%windowSize].held; w.held-- {
 		p := &w.slots[w.next%windowSize]
 		p.held = false
-		w.pass(p.payload, p.arrived)
+		w.forward(p.payload, p.arrived)
 	}
 	if w.held > 0 && w.held < before {
 		w.since = w.lastSeen
@@ -140,7 +140,7 @@ func (w *window) release() {
 	}
 }
 
-func (w *window) pass(payload []byte, arrived time.Time) {
+func (w *window) forward(payload []byte, arrived time.Time) {
 	w.written[int(w.next)%len(w.written)] = true
 	w.next++
 	w.write(payload, arrived)

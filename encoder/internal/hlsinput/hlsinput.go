@@ -148,7 +148,7 @@ func (s *Source) readVariant(ctx context.Context, x *index, v playlist.Variant, 
 	texts := s.announceTexts(x, v, to)
 	textsEnded := make(chan struct{})
 	for first := true; ; b, first = video.receive(ctx), false {
-		m.pass(ctx, b)
+		m.forward(ctx, b)
 		if first { // the sink can place cues once it has frames
 			running.Go(func() {
 				s.readTexts(ctx, texts, start, to)

@@ -67,8 +67,8 @@ func (m *merger) start(ctx context.Context) error {
 // resume says up to which time an earlier Read has passed on the audio.
 func (m *merger) resume(dts int64) { m.timed, m.now, m.floor = true, dts, dts }
 
-// pass passes on a segment of the variant.
-func (m *merger) pass(ctx context.Context, b batch) {
+// forward passes on a segment of the variant.
+func (m *merger) forward(ctx context.Context, b batch) {
 	m.offset = b.begin
 	for i := range b.units {
 		u := &b.units[i]

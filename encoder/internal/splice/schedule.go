@@ -253,7 +253,7 @@ func (s *Schedule) apply(e event) {
 	on := s.open
 	switch {
 	case e.Kind == scte35.Other:
-		s.pass(e)
+		s.announce(e)
 	case on != nil && e.from == byPlaylist && e.Kind == scte35.In:
 		if e.at > on.at {
 			s.end(e)
@@ -270,7 +270,7 @@ func (s *Schedule) apply(e event) {
 			s.end(event{Event: scte35.Event{Kind: scte35.In}, at: e.at, key: e.key})
 		}
 		s.open = &e
-		s.pass(e)
+		s.announce(e)
 		end := event{Event: scte35.Event{Kind: scte35.In, Level: e.Level}, from: byDuration, at: e.at + cmp.Or(e.Duration, maxBreak)}
 		if e.from == byPlaylist { // its reader tells whether it ends as planned
 			end.at = e.at + max(e.Duration, maxBreak)
@@ -286,11 +286,11 @@ func (s *Schedule) apply(e event) {
 func (s *Schedule) end(e event) {
 	e.stray, s.open = s.open == nil, nil
 	s.pending = slices.DeleteFunc(s.pending, func(o event) bool { return o.from == byDuration })
-	s.pass(e)
+	s.announce(e)
 }
 
-// pass makes an event known to markers.
-func (s *Schedule) pass(e event) {
+// announce makes an event known to markers.
+func (s *Schedule) announce(e event) {
 	s.passed = append(s.passed, e)
 	if len(s.passed) > maxEvents {
 		s.passed = slices.Delete(s.passed, 0, 1)

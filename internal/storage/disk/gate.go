@@ -14,7 +14,7 @@ const gateHeld = 20 * time.Millisecond
 
 func newGate() gate { return make(gate, 1) }
 
-func (g gate) pass(f func() error) error {
+func (g gate) run(f func() error) error {
 	g <- struct{}{} // the runtime wakes goroutines that wait for a channel in order
 	late := time.AfterFunc(gateHeld, func() { <-g })
 	defer func() {

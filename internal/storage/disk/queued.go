@@ -19,7 +19,7 @@ type queued struct {
 
 // change runs a call that changes something, and sync one that waits for the disk.
 func (q queued) change(f func() error) error {
-	return in(q.changes, func() error { return q.gate.pass(f) })
+	return in(q.changes, func() error { return q.gate.run(f) })
 }
 
 func (q queued) sync(f func() error) error { return in(q.syncs, f) }

@@ -27,7 +27,7 @@ func (s syncer) sync(f *os.File) error {
 // block is sync where the kernel has no rings, or a sandbox forbids them.
 func (s syncer) block(f *os.File) error {
 	var did error
-	err := s.blocking.pass(func() error {
+	err := s.blocking.run(func() error {
 		return within(f, func(fd int) {
 			did = again(func() error { return unix.Fdatasync(fd) })
 		})

@@ -30,7 +30,7 @@ func FreezeTable(ctx context.Context, file string) (thaw func() error, err error
 	if _, err := os.Stat(write); errors.Is(err, fs.ErrNotExist) { // no origin has written since a restore
 		return func() error { return nil }, nil
 	}
-	return passLocks(ctx, gate, write, gate)
+	return takeLocks(ctx, gate, write, gate)
 }
 
 func lockForWrite(ctx context.Context, file string) (unlock func() error, err error) {
@@ -38,15 +38,15 @@ func lockForWrite(ctx context.Context, file string) (unlock func() error, err er
 	if err := os.MkdirAll(write, 0o750); err != nil {
 		return nil, err
 	}
-	unlock, err = passLocks(ctx, gate, write, write)
+	unlock, err = takeLocks(ctx, gate, write, write)
 	if errors.Is(err, disk.ErrLocked) {
 		return nil, fmt.Errorf("weir backup is copying it: %w", err)
 	}
 	return unlock, err
 }
 
-// passLocks takes both locks in turn, and keeps one of them.
-func passLocks(ctx context.Context, gate, write, keep string) (unlock func() error, err error) {
+// takeLocks takes both locks in turn, and keeps one of them.
+func takeLocks(ctx context.Context, gate, write, keep string) (unlock func() error, err error) {
 	unlock, err = awaitLock(ctx, gate)
 	if err != nil {
 		return nil, err

@@ -87,13 +87,13 @@ func (f *Fast) acceptAll(ln net.Listener, pause func(), serve serveFunc) error {
 		case !f.reserve():
 			f.limiter.turnAway(c, tooMany)
 		case !f.awaitHeader(c, serve):
-			f.pass(c, serve)
+			f.serveReserved(c, serve)
 		}
 	}
 }
 
-// pass has a connection served for which a place is reserved, unless its address has too many.
-func (f *Fast) pass(c net.Conn, serve serveFunc) {
+// serveReserved has a connection served for which a place is reserved, unless its address has too many.
+func (f *Fast) serveReserved(c net.Conn, serve serveFunc) {
 	if remote, ok := f.enter(c); ok {
 		serve(c, remote)
 	}
@@ -118,7 +118,7 @@ func (f *Fast) awaitHeader(c net.Conn, serve serveFunc) bool {
 			f.open.Add(-1)
 			return
 		}
-		f.pass(c, serve)
+		f.serveReserved(c, serve)
 	})
 	return true
 }

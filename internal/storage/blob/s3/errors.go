@@ -25,9 +25,9 @@ var (
 // maxSkew is how far clocks may differ before S3 refuses a signature.
 const maxSkew = 15 * time.Minute
 
-// mayPass reports whether a request that failed is worth sending again at once. One that stalled is not:
+// isRetryable reports whether a request that failed is worth sending again at once. One that stalled is not:
 // its caller has waited long enough.
-func mayPass(err error) bool {
+func isRetryable(err error) bool {
 	if answer, ok := errors.AsType[minio.ErrorResponse](err); ok {
 		switch answer.Code {
 		case "RequestTimeout", "BadDigest", "XAmzContentSHA256Mismatch":

@@ -29,13 +29,13 @@ func (b *Bucket) call(ctx context.Context, op op, send func() error) (err error)
 	began := time.Now()
 	defer func() { b.metrics.requested(op, outcomeOf(ctx, err), time.Since(began)) }()
 	err = send()
-	for try := 1; try < tries && mayPass(err) && backoff.Sleep(ctx, rand.N(retryWithin)); try++ {
+	for try := 1; try < tries && isRetryable(err) && backoff.Sleep(ctx, rand.N(retryWithin)); try++ {
 		err = send()
 	}
 	if !blob.IsPatient(ctx) || !isOverload(err) {
 		return b.note(ctx, op, err)
 	}
-	for n := 0; mayPass(err) && ctx.Err() == nil && time.Since(began) < patience; n++ {
+	for n := 0; isRetryable(err) && ctx.Err() == nil && time.Since(began) < patience; n++ {
 		cause := b.note(ctx, op, err) // the operator is warned meanwhile
 		if !backoff.Sleep(ctx, backoff.Jitter(backoff.Doubled(n, firstPause, maxPause))) {
 			return fmt.Errorf("%w: %w", ctx.Err(), cause)

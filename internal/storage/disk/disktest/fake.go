@@ -122,8 +122,8 @@ func (d *Fake) Resume() {
 	}
 }
 
-// Pass lets what is blocked go on, and blocks what comes after it.
-func (d *Fake) Pass() {
+// ReleaseBlocked lets what is blocked go on, and blocks what comes after it.
+func (d *Fake) ReleaseBlocked() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.stall != nil {

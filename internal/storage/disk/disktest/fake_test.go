@@ -200,7 +200,7 @@ func TestAStalledDiskLetsSomePass(t *testing.T) {
 		done := make(chan error, 2)
 		go func() { done <- f.Sync(); done <- f.Sync() }()
 		synctest.Wait()
-		d.Pass()
+		d.ReleaseBlocked()
 		synctest.Wait()
 		if len(done) != 1 || d.Blocked(Sync) != 1 {
 			t.Error(len(done), d.Blocked(Sync))

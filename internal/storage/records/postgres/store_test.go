@@ -206,7 +206,7 @@ func (m *meter) before(t *testing.T, pg *pgserver.Server) (url string) {
 				return
 			}
 			var answered atomic.Bool
-			pass := func(to, from net.Conn) {
+			forward := func(to, from net.Conn) {
 				defer to.Close()
 				_, _ = io.Copy(to, io.TeeReader(from, writerFunc(func(p []byte) {
 					m.bytes.Add(int64(len(p)))
@@ -216,8 +216,8 @@ func (m *meter) before(t *testing.T, pg *pgserver.Server) (url string) {
 					}
 				})))
 			}
-			go pass(db, client)
-			go pass(client, db)
+			go forward(db, client)
+			go forward(client, db)
 		}
 	}()
 	return strings.Replace(pg.URL, pg.Addr, ln.Addr().String(), 1)

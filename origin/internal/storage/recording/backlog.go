@@ -293,7 +293,7 @@ func (b *backlog) repeats() (list []seglog.Key) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i := range b.queue {
-		if e := &b.queue[i].entry; strings.Contains(e.Stream, passMark) {
+		if e := &b.queue[i].entry; strings.Contains(e.Stream, roundSeparator) {
 			list = append(list, e.Key())
 		}
 	}

@@ -96,7 +96,7 @@ type Recorder struct {
 	reopens   bool       // it is to end, and another Recorder continues its log
 	tasks     []func(*seglog.Log)
 	health    health
-	passes    map[string]passes // by rendition
+	rounds    map[string]rounds // by rendition
 	removing  uint64            // log files up to this one are being removed
 	removed   uint64            // and up to this one the publisher has forgotten
 }

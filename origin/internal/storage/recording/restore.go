@@ -243,7 +243,7 @@ func (p *Programme) Segments(rendition string, last uint64) []RestoredSegment {
 	return withoutSkipped(out)
 }
 
-// byRendition returns the entries of each rendition, by number. Of those with one number it keeps the latest pass.
+// byRendition returns the entries of each rendition, by number. Of those with one number it keeps the latest round.
 func byRendition(list []seglog.Entry) map[string][]*seglog.Entry {
 	out := map[string][]*seglog.Entry{}
 	for i := range list {

@@ -121,11 +121,11 @@ func (s *Store) Record(c Channel, p Publisher, from *Restored) *Recorder {
 	r := &Recorder{
 		channel: c, publisher: p, dir: s.dir, turns: s.opts.Turns, faults: &s.faults, log: s.opts.Log.With("channel", c.Name), m: s.opts.Metrics,
 		backlog: backlog{limit: s.opts.Pending, total: &s.pending, m: s.opts.Metrics, states: map[string]state{}},
-		wake:    make(chan struct{}, 1), ended: make(chan struct{}), passes: map[string]passes{},
+		wake:    make(chan struct{}, 1), ended: make(chan struct{}), rounds: map[string]rounds{},
 	}
 	if from != nil {
 		r.disk.Store(from.log)
-		r.passes = from.passes()
+		r.rounds = from.rounds()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

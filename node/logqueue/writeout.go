@@ -19,8 +19,8 @@ const (
 	kept = 64 << 10
 )
 
-// pass writes what waits, until nothing does.
-func (w *Writer) pass(done chan struct{}) {
+// writeOut writes what waits, until nothing does.
+func (w *Writer) writeOut(done chan struct{}) {
 	defer close(done)
 	var untold int64 // lines that were lost, and the reader does not know yet
 	for {
@@ -54,7 +54,7 @@ func (w *Writer) next() (lines []byte, missed int64) {
 	defer w.mu.Unlock()
 	w.queue, w.busy, missed, w.missed = w.busy[:0], w.queue, w.missed, 0
 	if len(w.busy) == 0 && missed == 0 {
-		w.passing = nil
+		w.writingOut = nil
 		w.moved.Store(0)
 		if cap(w.queue)+cap(w.busy) > kept {
 			w.queue, w.busy = nil, nil
@@ -73,7 +73,7 @@ func (w *Writer) drop() (n int64, end bool) {
 	n += w.missed
 	w.queue, w.missed = w.queue[:0], 0
 	if w.closed {
-		w.passing = nil
+		w.writingOut = nil
 	}
 	return n, w.closed
 }
