@@ -42,8 +42,8 @@ type troubledEdge struct {
 	origin *laggard
 
 	mu     sync.Mutex
-	told   mark // the highest mark that a peer said to it, guarded by mu
-	shown  mark // the highest that its viewers saw, guarded by mu
+	told   playlistEnd // the farthest end that a peer said to it, guarded by mu
+	shown  playlistEnd // the highest that its viewers saw, guarded by mu
 	failed map[string]time.Time
 }
 
@@ -114,14 +114,14 @@ func (l *laggard) Serve(ctx context.Context, req *web.Request) (*web.Response, e
 	return nil, web.Errorf(http.StatusServiceUnavailable, "nothing yet")
 }
 
-// A mark is how far a playlist goes.
-type mark struct {
+// A playlistEnd is how far a playlist goes.
+type playlistEnd struct {
 	Next  uint64 // the number after the last segment
 	Parts int    // after that segment
 }
 
-// newer reports whether mark m goes farther than n.
-func newer(m, n mark) bool {
+// newer reports whether m goes farther than n.
+func newer(m, n playlistEnd) bool {
 	return m.Next > n.Next || m.Next == n.Next && m.Parts > n.Parts
 }
 
@@ -190,7 +190,7 @@ func (w way) Serve(ctx context.Context, req *web.Request) (*web.Response, error)
 	if !w.from.of.joined(w.from, w.to) {
 		return nil, cut
 	}
-	mark := req.Header.Get("Weir-Mark")
+	end := req.Header.Get("Weir-Mark")
 	resp, err := w.to.PeerHandler().Serve(ctx, req)
 	if !w.from.of.joined(w.from, w.to) {
 		if err == nil {
@@ -198,7 +198,7 @@ func (w way) Serve(ctx context.Context, req *web.Request) (*web.Response, error)
 		}
 		return nil, cut
 	}
-	w.to.hears(mark)
+	w.to.hears(end)
 	if err == nil {
 		w.from.hears(resp.Get("Weir-Mark"))
 	}
@@ -206,7 +206,7 @@ func (w way) Serve(ctx context.Context, req *web.Request) (*web.Response, error)
 }
 
 func (e *troubledEdge) hears(text string) {
-	var m mark
+	var m playlistEnd
 	_, numbers, _ := strings.Cut(text, ";") // after the name of the publishing
 	_, err := fmt.Sscanf(numbers, "%d;%d", &m.Next, &m.Parts)
 	e.mu.Lock()
@@ -217,7 +217,7 @@ func (e *troubledEdge) hears(text string) {
 }
 
 // least is how far a playlist is at least that the edge shows from now on.
-func (e *troubledEdge) least() mark {
+func (e *troubledEdge) least() playlistEnd {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if newer(e.shown, e.told) {
@@ -226,7 +226,7 @@ func (e *troubledEdge) least() mark {
 	return e.told
 }
 
-func (e *troubledEdge) shows(m mark) {
+func (e *troubledEdge) shows(m playlistEnd) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if newer(m, e.shown) {
@@ -287,7 +287,7 @@ type mover struct {
 	c     *troubled
 	path  string
 	rules bench.Rulebook
-	seen  mark
+	seen  playlistEnd
 	rnd   *rand.Rand
 
 	answers, failures atomic.Int64
@@ -301,7 +301,7 @@ func (m *mover) step(ctx context.Context) {
 		return
 	}
 	query := ""
-	if m.seen != (mark{}) && m.rnd.IntN(2) == 0 {
+	if m.seen != (playlistEnd{}) && m.rnd.IntN(2) == 0 {
 		query = fmt.Sprintf("_HLS_msn=%d", m.seen.Next)
 		if m.seen.Parts > 0 {
 			query += fmt.Sprintf("&_HLS_part=%d", m.seen.Parts)
@@ -324,7 +324,7 @@ func (m *mover) step(ctx context.Context) {
 		m.c.t.Errorf("%s: %v", e.name, err)
 		return
 	}
-	got := mark{Next: l.Next()}
+	got := playlistEnd{Next: l.Next()}
 	if l.Partial != nil {
 		got.Parts = len(l.Partial.Parts)
 	}
@@ -338,7 +338,7 @@ func (m *mover) step(ctx context.Context) {
 	m.seen = got
 	_, broken, err := m.rules.Read(text)
 	for _, b := range broken {
-		if !strings.Contains(b, "LL-26") { // reports are of other renditions, which have their own marks
+		if !strings.Contains(b, "LL-26") { // reports are of other renditions, which have their own ends
 			m.c.t.Errorf("at %s after %v: %s", e.name, time.Since(began), b)
 		}
 	}

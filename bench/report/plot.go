@@ -15,7 +15,7 @@ type Plot struct {
 	Title  string
 	Unit   string
 	Series []Series // each has a colour of its own, up to five
-	Marks  []Mark
+	Marks  []Annotation
 	Limit  float64 // a dashed line at this value, such as a bar or a capacity; 0: none
 }
 
@@ -26,8 +26,8 @@ type Series struct {
 	Values      []float64
 }
 
-// A Mark is an event, such as the loss of an edge.
-type Mark struct {
+// An Annotation is an event, such as the loss of an edge.
+type Annotation struct {
 	At   time.Duration
 	Name string
 }

@@ -28,7 +28,7 @@ func image(t *testing.T, plots ...Plot) string {
 // A URL or a server's error message ends up in a report, and must not run in the reader's browser.
 func TestTextStaysText(t *testing.T) {
 	const s = "<script>\"&\x00\xff"
-	plot := Plot{Title: s, Unit: s, Marks: []Mark{{Name: s}}, Series: []Series{{Name: s}}}
+	plot := Plot{Title: s, Unit: s, Marks: []Annotation{{Name: s}}, Series: []Series{{Name: s}}}
 	var page strings.Builder
 	err := Report{Title: s, Sections: []Section{{Title: s, Text: []string{s}, List: []string{s}, Plots: []Plot{plot},
 		Figures: []Figure{{Name: s, Value: s, Bar: s}, {Bar: s, Missed: true}}}}}.WriteHTML(&page)

@@ -48,7 +48,7 @@ func plots(group []*viewing, length time.Duration) []report.Plot {
 	ahead := plot("Distance from the playlist's end", "s", func(s sample) float64 { return whilePlaying(s, s.Behind) })
 	if slices.Contains(videoViewers, group[0].viewer) {
 		ahead = plot("Buffer", "s", func(s sample) float64 { return s.Buffer })
-		ahead.Marks = []report.Mark{{At: length / 2, Name: "seek"}}
+		ahead.Marks = []report.Annotation{{At: length / 2, Name: "seek"}}
 	}
 	return []report.Plot{
 		{Title: "Rate of the line", Unit: "bit/s", Series: []report.Series{lineSeries(group[0].trace, length)}},

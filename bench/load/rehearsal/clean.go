@@ -38,7 +38,7 @@ func Clean(ctx context.Context, admin *api.Client, named []string, say func(stri
 			return all, err
 		}
 		after = s.Name
-		m, isTest := markOf(s)
+		m, isTest := tagOf(s)
 		if !isTest {
 			continue
 		}
@@ -79,7 +79,7 @@ func removeSome(ctx context.Context, admin *api.Client, run string) (removed int
 	page, err := admin.Subscribers(ctx, url.Values{"q": {namePrefix + " " + run}, "limit": {strconv.Itoa(api.MaxRemovedSubscribers)}})
 	versions := map[string]string{}
 	for _, s := range page.Subscribers {
-		if m, isTest := markOf(&s); isTest && m.run == run {
+		if m, isTest := tagOf(&s); isTest && m.run == run {
 			versions[s.Name] = s.Version
 		}
 	}

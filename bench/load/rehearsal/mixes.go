@@ -114,7 +114,7 @@ func sample(ctx context.Context, admin *api.Client) (mixes []mix, _ error) {
 			return nil, err
 		}
 		for _, s := range page.Subscribers {
-			if _, isTest := markOf(&s); !isTest && s.State == api.SubscriberActive {
+			if _, isTest := tagOf(&s); !isTest && s.State == api.SubscriberActive {
 				mixes = append(mixes, mixOf(&s, time.Now()))
 			}
 		}

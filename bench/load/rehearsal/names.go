@@ -36,8 +36,8 @@ func headNote(run string) string {
 	return fmt.Sprintf("%s\nMachine: %s\nProcess: %d in %s", viewerNote(run), host, os.Getpid(), processSpace())
 }
 
-// A mark is what the name and the note of a test subscriber say.
-type mark struct {
+// A subscriberTag is what the name and the note of a test subscriber say.
+type subscriberTag struct {
 	head, run string
 	isHead    bool
 
@@ -47,13 +47,13 @@ type mark struct {
 	space   string
 }
 
-func markOf(s *api.Subscriber) (m mark, isTest bool) {
+func tagOf(s *api.Subscriber) (m subscriberTag, isTest bool) {
 	name, note := namePattern.FindStringSubmatch(s.Name), notePattern.FindStringSubmatch(s.Note)
 	if name == nil || note == nil {
 		return m, false
 	}
 	pid, _ := strconv.Atoi(note[3]) // 0: there is none
-	return mark{head: name[1], run: note[1], isHead: name[2] == "", machine: note[2], pid: pid, space: note[4]}, true
+	return subscriberTag{head: name[1], run: note[1], isHead: name[2] == "", machine: note[2], pid: pid, space: note[4]}, true
 }
 
 const unknownSpace = "unknown"
@@ -73,7 +73,7 @@ func processSpace() string {
 }
 
 // hasDied reports whether the rehearsal is known to have run on this machine, in a process that is gone.
-func (m mark) hasDied() bool {
+func (m subscriberTag) hasDied() bool {
 	if m.pid <= 0 || m.space == unknownSpace || m.space != processSpace() {
 		return false
 	}

@@ -12,7 +12,7 @@ const glance = time.Second / 10
 
 // A moment is what a viewer sees and hears at one glance.
 type moment struct {
-	seen  mark
+	seen  frameLabel
 	heard source
 }
 
@@ -97,7 +97,7 @@ func TestPlaybackNeedsMovingPicturesAndTheirTone(t *testing.T) {
 		t.Helper()
 		var r record
 		for _, n := range seconds {
-			r = append(r, moment{mark{second, n}, heard})
+			r = append(r, moment{frameLabel{second, n}, heard})
 		}
 		if (r.untilItPlays(second) != nil) != want || r.untilItPlays(first) != nil {
 			t.Errorf("%v: want %v", r, want)

@@ -113,7 +113,7 @@ func perceive(screen *xvfb.Screen, sound *os.File) (m moment, err error) {
 	if err != nil {
 		return m, err
 	}
-	return moment{seen: readMark(upper, lower), heard: readTone(left)}, nil
+	return moment{seen: readLabel(upper, lower), heard: readTone(left)}, nil
 }
 
 // record returns all moments so far.

@@ -25,13 +25,13 @@ func (s source) String() string { return string("-ABC"[s]) }
 // pitch returns the source's tone in Hz. They are far apart, because players resample to keep in sync.
 func (s source) pitch() float64 { return 250 * math.Exp2(float64(s)) }
 
-// A mark is what a picture says of itself. The zero mark is no picture of ours.
-type mark struct {
+// A frameLabel is what a picture says of itself. The zero label is no picture of ours.
+type frameLabel struct {
 	source source
 	second int
 }
 
-// Two bands cross the picture. The upper one has the mark in black and white bars, and the lower one its negative.
+// Two bands cross the picture. The upper one has the label in black and white bars, and the lower one its negative.
 const (
 	width, height = 160, 90
 	band          = 16 // the height of each
@@ -55,8 +55,8 @@ func (s source) encoder(live bool, output ...string) *exec.Cmd {
 	return exec.Command("ffmpeg", append(strings.Fields(args), output...)...)
 }
 
-// readMark reads a row of each band.
-func readMark(upper, lower []color.RGBA) mark {
+// readLabel reads a row of each band.
+func readLabel(upper, lower []color.RGBA) frameLabel {
 	black := func(c color.RGBA) bool { return max(c.R, c.G, c.B) < 64 }
 	white := func(c color.RGBA) bool { return min(c.R, c.G, c.B) > 192 }
 	code := 0
@@ -65,13 +65,13 @@ func readMark(upper, lower []color.RGBA) mark {
 		if white(upper[x]) && black(lower[x]) {
 			code |= 1 << bar
 		} else if !black(upper[x]) || !white(lower[x]) {
-			return mark{}
+			return frameLabel{}
 		}
 	}
 	if s := source(code >> secondBits); s < sources {
-		return mark{s, code % (1 << secondBits)}
+		return frameLabel{s, code % (1 << secondBits)}
 	}
-	return mark{}
+	return frameLabel{}
 }
 
 // readTone returns the source whose tone fills the samples, by how often they swing.
@@ -108,7 +108,7 @@ func TestOnlyASourceIsSeenOrHeard(t *testing.T) {
 		t.Errorf("the tone of %v is %v", second, got)
 	}
 	row := make([]color.RGBA, width)
-	if got := readMark(row, row); got != (mark{}) {
+	if got := readLabel(row, row); got != (frameLabel{}) {
 		t.Errorf("a black screen is %v", got)
 	}
 }

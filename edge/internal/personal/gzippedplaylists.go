@@ -129,9 +129,9 @@ func packStretch(lines []byte, how int) (*rewrite.Stretch, error) {
 	case moreVariables:
 		return rewrite.Pack(rewrite.DefineNext(nil, lines, token.QueryName), nil, 0), nil
 	}
-	var marks []rewrite.Mark
+	var marks []rewrite.QuerySlot
 	if how > 0 {
-		marks = rewrite.Marks(lines)
+		marks = rewrite.QuerySlots(lines)
 	}
 	return rewrite.Pack(lines, marks, how), nil
 }

@@ -151,7 +151,7 @@ func (w *Writer) rewriteMPD(ctx context.Context, t *playlistio.Text, key mpdKey)
 		return made, size, err
 	}
 	made.sited = changes.UseSite(source)
-	marks := make([]rewrite.Mark, len(holes))
+	marks := make([]rewrite.QuerySlot, len(holes))
 	for i, at := range holes {
 		marks[i].At = at
 	}

@@ -164,14 +164,14 @@ func (w *Writer) remember(ctx context.Context, key sharedKey, write func() (shar
 
 func writePart(part Part, fill int) (t sharedText, size int, err error) {
 	var text []byte
-	var holes []rewrite.Mark
+	var holes []rewrite.QuerySlot
 	out := lineWriter{take: func(p []byte) {
 		for more := true; more; {
 			var piece []byte
 			piece, p, more = bytes.Cut(p, []byte(Hole))
 			text = append(text, piece...)
 			if more {
-				holes = append(holes, rewrite.Mark{At: len(text)})
+				holes = append(holes, rewrite.QuerySlot{At: len(text)})
 			}
 		}
 		if fill > 0 {
@@ -241,7 +241,7 @@ func (b spooled) Section(off, n int64) web.Body {
 // A template is a text without what belongs in its holes.
 type template struct {
 	text  []byte
-	holes []rewrite.Mark
+	holes []rewrite.QuerySlot
 }
 
 // A filled is one viewer's copy of a template. It makes its bytes while they are sent.

@@ -33,7 +33,7 @@ type Writer struct {
 	steered         *rewriteCache // adds the steering manifest
 	qualitySteered  memo[steeredKey, rewrittenText]
 	defined         *rewriteCache // adds the token by a variable
-	marks           memo[uint64, []rewrite.Mark]
+	marks           memo[uint64, []rewrite.QuerySlot]
 	gzipped         *gzippedPlaylists
 	documents       memo[uint64, document]      // decompressed texts that are no playlists of HLS
 	copies          memo[string, privateCopy]   // of documents, by their entity tags
@@ -178,10 +178,10 @@ const maxMarks = 16 << 20
 
 // marksOf returns the positions in a playlist at which a query can be inserted. Each version is parsed
 // once for all viewers.
-func (w *Writer) marksOf(text []byte) []rewrite.Mark {
-	marks, _ := w.marks.get(maphash.Bytes(w.gzipped.seed, text), func() ([]rewrite.Mark, int, error) {
-		marks := rewrite.Marks(text)
-		return marks, cap(marks) * int(unsafe.Sizeof(rewrite.Mark{})), nil
+func (w *Writer) marksOf(text []byte) []rewrite.QuerySlot {
+	marks, _ := w.marks.get(maphash.Bytes(w.gzipped.seed, text), func() ([]rewrite.QuerySlot, int, error) {
+		marks := rewrite.QuerySlots(text)
+		return marks, cap(marks) * int(unsafe.Sizeof(rewrite.QuerySlot{})), nil
 	})
 	return marks
 }

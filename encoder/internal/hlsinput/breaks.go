@@ -41,8 +41,8 @@ type bound struct {
 	kind playlist.CueKind
 }
 
-// A mark is a cue with its time. One with the zero cue is a segment without a tag about a break.
-type mark struct {
+// A timedCue is a cue with its time. One with the zero cue is a segment without a tag about a break.
+type timedCue struct {
 	playlist.Cue
 	at time.Duration
 }
@@ -51,7 +51,7 @@ type mark struct {
 func (b *breaks) read(m *playlist.Media, number uint64, offset time.Duration) []playlist.Cue {
 	g := &m.Segments[number-m.First()]
 	marks := slices.Concat(b.readRanges(m.DateRanges, g, offset), b.readTags(m, number, offset))
-	slices.SortStableFunc(marks, func(x, y mark) int { return cmp.Compare(x.at, y.at) })
+	slices.SortStableFunc(marks, func(x, y timedCue) int { return cmp.Compare(x.at, y.at) })
 	target := max(g.Duration, time.Duration(m.TargetDuration)*time.Second)
 	l := &ledger{last: b.last, start: joined.Add(offset), length: g.Duration}
 	rules := adbreak.Rules{Ledger: l, State: &b.state, Near: rounding, Target: target}
@@ -79,8 +79,8 @@ func (b *breaks) read(m *playlist.Media, number uint64, offset time.Duration) []
 	return l.cues
 }
 
-// readTags returns the marks of the segments up to one that were not read yet.
-func (b *breaks) readTags(m *playlist.Media, number uint64, offset time.Duration) (marks []mark) {
+// readTags returns the timed cues of the segments up to one that were not read yet.
+func (b *breaks) readTags(m *playlist.Media, number uint64, offset time.Duration) (marks []timedCue) {
 	from := min(max(b.next, m.First()), number)
 	b.next = number + 1
 	segments := m.Segments[from-m.First() : b.next-m.First()]
@@ -88,18 +88,18 @@ func (b *breaks) readTags(m *playlist.Media, number uint64, offset time.Duration
 	for i := range segments {
 		cues := playlist.ReadCues(segments[i].Marks)
 		if !slices.ContainsFunc(cues, adbreak.IsAboutBreak) {
-			marks = append(marks, mark{at: at})
+			marks = append(marks, timedCue{at: at})
 		}
 		for _, c := range cues {
-			marks = append(marks, mark{c, at - c.Late})
+			marks = append(marks, timedCue{c, at - c.Late})
 		}
 		at += segments[i].Duration
 	}
 	return marks
 }
 
-// readRanges returns the marks of date ranges that are new, and before the end of a segment.
-func (b *breaks) readRanges(ranges []playlist.DateRange, g *playlist.Segment, offset time.Duration) (marks []mark) {
+// readRanges returns the timed cues of date ranges that are new, and before the end of a segment.
+func (b *breaks) readRanges(ranges []playlist.DateRange, g *playlist.Segment, offset time.Duration) (marks []timedCue) {
 	if len(ranges) == 0 || g.ProgramDateTime.IsZero() {
 		return nil
 	}
@@ -115,7 +115,7 @@ func (b *breaks) readRanges(ranges []playlist.DateRange, g *playlist.Segment, of
 			key := bound{ranges[i].ID, x.Kind}
 			done[key] = true
 			if !b.done[key] {
-				marks = append(marks, mark{x.Cue, offset + max(within, -24*time.Hour)})
+				marks = append(marks, timedCue{x.Cue, offset + max(within, -24*time.Hour)})
 			}
 		}
 	}
@@ -124,7 +124,7 @@ func (b *breaks) readRanges(ranges []playlist.DateRange, g *playlist.Segment, of
 }
 
 // marksOf returns what a date range says of ad breaks, with times from its start (HLSbis 4.4.5.1.1).
-func marksOf(d *playlist.DateRange) (marks []mark) {
+func marksOf(d *playlist.DateRange) (marks []timedCue) {
 	var lasts time.Duration
 	if d.Duration != nil {
 		lasts = *d.Duration
@@ -132,14 +132,14 @@ func marksOf(d *playlist.DateRange) (marks []mark) {
 		lasts = d.End.Sub(d.Start)
 	}
 	if d.SCTE35Cmd != "" {
-		marks = append(marks, mark{Cue: playlist.Cue{Splice: d.SCTE35Cmd}})
+		marks = append(marks, timedCue{Cue: playlist.Cue{Splice: d.SCTE35Cmd}})
 	}
 	starts := d.SCTE35Out != "" || d.Class == adbreak.Class && d.SCTE35Cmd == ""
 	if starts {
-		marks = append(marks, mark{Cue: playlist.Cue{Kind: playlist.CueOut, Duration: *cmp.Or(d.Planned, &lasts), Splice: d.SCTE35Out}})
+		marks = append(marks, timedCue{Cue: playlist.Cue{Kind: playlist.CueOut, Duration: *cmp.Or(d.Planned, &lasts), Splice: d.SCTE35Out}})
 	}
 	if starts && lasts > 0 || !starts && d.SCTE35In != "" {
-		marks = append(marks, mark{playlist.Cue{Kind: playlist.CueIn, Splice: d.SCTE35In}, lasts})
+		marks = append(marks, timedCue{playlist.Cue{Kind: playlist.CueIn, Splice: d.SCTE35In}, lasts})
 	}
 	return marks
 }

@@ -151,7 +151,7 @@ func (s *Stream) write(c *fragment.Chunk) {
 	}
 	for _, r := range s.tracks[c.Track] {
 		if r.open == nil {
-			s.o.open(r, c.Start, s.zero, s.tags(c.Track), s.mark(r, c.Start))
+			s.o.open(r, c.Start, s.zero, s.tags(c.Track), s.segmentInfo(r, c.Start))
 		}
 		r.open.file.body.add(pieces...)
 		r.open.end = c.End()

@@ -52,7 +52,7 @@ func (s *Stream) publishTexts(until time.Duration) {
 			if later := s.place.later; later != 0 {
 				text = timedtext.Move(text, later)
 			}
-			s.o.publishText(r, x, s.zero, text, s.mark(r, x.start))
+			s.o.publishText(r, x, s.zero, text, s.segmentInfo(r, x.start))
 		}
 	}
 }

@@ -331,9 +331,9 @@ func (s *Stream) noteEnd(r *rendition) {
 	}
 }
 
-// mark returns what the encoder tells an origin of a rendition's next segment, which starts then on the stream's clock.
-func (s *Stream) mark(r *rendition, at time.Duration) string {
-	m := seam.Mark{Format: s.place.format, First: r.unmarked, Continues: r.unmarked && s.place.continues, At: at + s.place.later, Clock: s.clock.date(at)}
+// segmentInfo returns what the encoder tells an origin of a rendition's next segment, which starts then on the stream's clock.
+func (s *Stream) segmentInfo(r *rendition, at time.Duration) string {
+	m := seam.SegmentInfo{Format: s.place.format, First: r.unmarked, Continues: r.unmarked && s.place.continues, At: at + s.place.later, Clock: s.clock.date(at)}
 	m.Dependent = r.Refreshes
 	r.unmarked = false
 	return m.String()

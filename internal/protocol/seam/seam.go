@@ -1,6 +1,6 @@
 // Package seam keeps a channel on one timeline where one stream of weir's encoder follows another.
 //
-// The encoder asks its origin for the channel's [Edge], begins each stream behind the one before, and says with a [Mark]
+// The encoder asks its origin for the channel's [Edge], begins each stream behind the one before, and says with a [SegmentInfo]
 // whether players can go on. The origin then closes the hole between the two with a [Filler]. So media times never go
 // back (docs/internals/decisions/live-channels.md). The dates follow them, but for each [Step] towards the clock.
 package seam
@@ -62,8 +62,8 @@ func Format(inits [][]byte) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// A Mark is what the encoder says of a segment. The zero value is that of other encoders.
-type Mark struct {
+// A SegmentInfo is what the encoder says of a segment. The zero value is that of other encoders.
+type SegmentInfo struct {
 	Format    string        // of its stream
 	First     bool          // it is the first of its rendition in that stream
 	Continues bool          // it is the first, and its stream continues the timeline
@@ -72,8 +72,8 @@ type Mark struct {
 	Clock     time.Time     // when it began, by the clock that the dates are to follow; zero: the encoder does not say
 }
 
-// String returns the mark as the value of a header field.
-func (m Mark) String() string {
+// String returns the info as the value of a header field.
+func (m SegmentInfo) String() string {
 	fields := url.Values{"format": {m.Format}}
 	switch {
 	case m.Continues:
@@ -90,17 +90,17 @@ func (m Mark) String() string {
 	return fields.Encode()
 }
 
-// maxMark bounds the bytes of a mark, which an origin keeps with each segment.
-const maxMark = 128
+// maxSegmentInfo bounds the bytes of a SegmentInfo, which an origin keeps with each segment.
+const maxSegmentInfo = 128
 
-// ParseMark reads what [Mark.String] returns. What it cannot read says nothing.
-func ParseMark(field string) Mark {
-	if field == "" || len(field) > maxMark {
-		return Mark{}
+// ParseSegmentInfo reads what [SegmentInfo.String] returns. What it cannot read says nothing.
+func ParseSegmentInfo(field string) SegmentInfo {
+	if field == "" || len(field) > maxSegmentInfo {
+		return SegmentInfo{}
 	}
 	fields, _ := url.ParseQuery(field) // it returns those that are valid
 	at, err := time.ParseDuration(fields.Get("continues"))
-	m := Mark{Format: fields.Get("format"), First: err == nil || fields.Has("breaks"), Continues: err == nil, At: at, Dependent: fields.Has("dependent")}
+	m := SegmentInfo{Format: fields.Get("format"), First: err == nil || fields.Has("breaks"), Continues: err == nil, At: at, Dependent: fields.Has("dependent")}
 	if millis, err := strconv.ParseInt(fields.Get("clock"), 10, 48); err == nil {
 		m.Clock = time.UnixMilli(millis).UTC()
 	}

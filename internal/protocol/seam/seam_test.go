@@ -12,14 +12,14 @@ import (
 	"weir/internal/format/cmaf"
 )
 
-func TestMarkSurvivesItsHeaderField(t *testing.T) {
-	for _, m := range []Mark{{Format: "f"}, {Format: "f", First: true}, {First: true}, {Format: "f", First: true, Continues: true, At: 9000*time.Hour + time.Nanosecond}} {
-		if got := ParseMark(m.String()); got != m {
+func TestSegmentInfoSurvivesItsHeaderField(t *testing.T) {
+	for _, m := range []SegmentInfo{{Format: "f"}, {Format: "f", First: true}, {First: true}, {Format: "f", First: true, Continues: true, At: 9000*time.Hour + time.Nanosecond}} {
+		if got := ParseSegmentInfo(m.String()); got != m {
 			t.Errorf("%+v, want %+v", got, m)
 		}
 	}
-	for _, field := range []string{"", "%", "continues=soon", "breaks=1&format=" + strings.Repeat("f", maxMark)} {
-		if got := ParseMark(field); got != (Mark{}) {
+	for _, field := range []string{"", "%", "continues=soon", "breaks=1&format=" + strings.Repeat("f", maxSegmentInfo)} {
+		if got := ParseSegmentInfo(field); got != (SegmentInfo{}) {
 			t.Errorf("%q says %+v", field, got)
 		}
 	}

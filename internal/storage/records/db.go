@@ -60,11 +60,11 @@ type DB struct {
 	mirror  Mirror
 
 	writing   sync.Mutex // is held through a transaction, until what follows shows it
-	admitting sync.Mutex // is held while the DB's mark in the bucket is read or written
+	admitting sync.Mutex // is held while the DB's cursor in the bucket is read or written
 
 	mu        sync.Mutex // guards what follows
 	is        identity
-	at        mark
+	at        cursor
 	changed   map[string]chan struct{} // by kind; "" for any
 	standing  standing
 	conflicts []Conflict
@@ -122,7 +122,7 @@ type txn struct {
 	*bolt.Tx
 	run   string
 	is    identity
-	at    mark
+	at    cursor
 	kinds map[string]bool // that it has changed
 	draft *Draft          // collects what it changes; nil: it is to be committed
 	puts  int
@@ -232,7 +232,7 @@ func (t *txn) put(old Record, r *Record) error {
 	if err != nil {
 		return err
 	}
-	t.at, t.kinds[old.Kind], t.is.Used = mark{t.run, r.Position}, true, t.is.Used || r.Version > 0
+	t.at, t.kinds[old.Kind], t.is.Used = cursor{t.run, r.Position}, true, t.is.Used || r.Version > 0
 	text, err := json.Marshal(r)
 	if err != nil {
 		return err

@@ -25,7 +25,7 @@ const (
 	recordsBucket = "records" // a bucket for each kind: key -> Record
 	feedsBucket   = "feeds"   // a bucket for each kind: position -> key; its sequence is the last position
 	runsBucket    = "runs"    // position -> the process that made the changes from there on
-	membersBucket = "members" // ID of a store that belongs to this one -> the mark up to which its changes were merged
+	membersBucket = "members" // ID of a store that belongs to this one -> the cursor up to which its changes were merged
 	metaBucket    = "meta"    // identityKey -> identity
 )
 

@@ -21,9 +21,9 @@ import (
 const (
 	identityKey = "identity"
 
-	// marksPrefix begins the keys of a bucket's identity: each store that uses the bucket has its mark there.
-	marksPrefix   = "stores/"
-	maxMarks      = 10_000
+	// cursorsPrefix begins the keys of a bucket's identity: each store that uses the bucket has its cursor there.
+	cursorsPrefix = "stores/"
+	maxCursors    = 10_000
 	bucketTimeout = 30 * time.Second
 
 	adoptRemedy = "correct store.dir or store.s3 if one is wrong, else run weir store adopt against this origin, which changes nothing until then"
@@ -38,7 +38,7 @@ type identity struct {
 	First     string `json:"first,omitempty"`      // the ID before its first adoption
 	Used      bool   `json:"used,omitempty"`       // it has had a record that could replace another
 	WasPaired bool   `json:"was_paired,omitempty"` // [Options.WasPaired], until it meets a peer
-	Marked    bool   `json:"marked,omitempty"`     // a bucket has had its mark
+	Marked    bool   `json:"marked,omitempty"`     // a bucket has had its cursor
 
 	Born      int64  `json:"born,omitempty"`      // in Unix seconds; see [Birth]
 	Founder   string `json:"founder,omitempty"`   // likewise
@@ -47,17 +47,17 @@ type identity struct {
 	Former    string `json:"former,omitempty"`    // the ID that it had in that
 }
 
-// A mark is a position of a DB, and the process that wrote it. A DB that was restored from a copy lacks later marks,
+// A cursor is a position of a DB, and the process that wrote it. A DB that was restored from a copy lacks later cursors,
 // also after it has passed their positions again.
-type mark struct {
+type cursor struct {
 	Run      string `json:"run,omitempty"`
 	Position uint64 `json:"position,omitempty"`
 }
 
 // A standing is what the DB has found since it was opened.
 type standing struct {
-	admitted bool   // the bucket has its mark
-	marked   mark   // that mark
+	admitted bool   // the bucket has its cursor
+	inBucket cursor // that cursor
 	bucket   string // why the bucket does not take its changes
 	restored string // why the peer does not
 	peer     string // why it does not take the peer's changes
@@ -71,7 +71,7 @@ func (db *DB) readIdentity() error {
 			return nil
 		}
 		last := t.bucket(feedsBucket).Sequence()
-		db.at = mark{t.runAt(last), last}
+		db.at = cursor{t.runAt(last), last}
 		return json.Unmarshal(t.bucket(metaBucket).Get([]byte(identityKey)), &db.is)
 	})
 	if err != nil || db.is.ID != "" {
@@ -88,7 +88,7 @@ func (db *DB) readIdentity() error {
 	})
 }
 
-func (db *DB) state() (identity, mark, standing) {
+func (db *DB) state() (identity, cursor, standing) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	return db.is, db.at, db.standing
@@ -126,13 +126,13 @@ func (t *txn) runAt(n uint64) string {
 	return string(run)
 }
 
-// has reports whether the DB has passed a mark.
-func (t *txn) has(m mark) bool {
+// has reports whether the DB has passed a cursor.
+func (t *txn) has(m cursor) bool {
 	return m.Position == 0 || m.Position <= t.bucket(feedsBucket).Sequence() && t.runAt(m.Position) == m.Run
 }
 
 // member returns up to where the changes of another store were merged, and whether it belongs to this one.
-func (t *txn) member(id string) (read mark, is bool, err error) {
+func (t *txn) member(id string) (read cursor, is bool, err error) {
 	if text := t.bucket(membersBucket).Get([]byte(id)); text != nil {
 		return read, true, json.Unmarshal(text, &read)
 	}
@@ -143,7 +143,7 @@ func (t *txn) member(id string) (read mark, is bool, err error) {
 func (t *txn) admit(ids ...string) error {
 	for _, id := range ids {
 		if t.bucket(membersBucket).Get([]byte(id)) == nil {
-			if err := t.putJSON(membersBucket, id, mark{}); err != nil {
+			if err := t.putJSON(membersBucket, id, cursor{}); err != nil {
 				return err
 			}
 		}
@@ -180,7 +180,7 @@ func (db *DB) Admit(ctx context.Context, kind string, merge func(yield bool) err
 	if s.admitted || db.opts.Bucket == nil {
 		return merge(db.refusal() != nil)
 	}
-	ids, own, err := readMarks(ctx, db.opts.Bucket, is.ID)
+	ids, own, err := readCursors(ctx, db.opts.Bucket, is.ID)
 	if err != nil {
 		return fmt.Errorf("read which stores use the bucket: %w", err)
 	}
@@ -208,10 +208,10 @@ func (db *DB) Admit(ctx context.Context, kind string, merge func(yield bool) err
 		err = merge(own == nil || db.refusal() != nil)
 	}
 	if err == nil {
-		err = db.writeMark(ctx)
+		err = db.writeCursor(ctx)
 	}
-	if err == nil && !is.Used { // a peer that started at the same time has its mark there now, or will see this one
-		ids, _, err = readMarks(ctx, db.opts.Bucket, is.ID)
+	if err == nil && !is.Used { // a peer that started at the same time has its cursor there now, or will see this one
+		ids, _, err = readCursors(ctx, db.opts.Bucket, is.ID)
 	}
 	if err == nil && !is.Marked {
 		err = db.update(func(t *txn) error {
@@ -233,46 +233,46 @@ func hasKeys(b *bolt.Bucket) bool {
 	return key != nil
 }
 
-// readMarks returns the stores that use the bucket, and the mark of one of them; nil: it has none.
-func readMarks(ctx context.Context, bucket blob.Store, id string) (ids []string, own *mark, _ error) {
+// readCursors returns the stores that use the bucket, and the cursor of one of them; nil: it has none.
+func readCursors(ctx context.Context, bucket blob.Store, id string) (ids []string, own *cursor, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
-	for object, err := range bucket.List(ctx, marksPrefix, "") {
+	for object, err := range bucket.List(ctx, cursorsPrefix, "") {
 		if err != nil {
 			return nil, nil, err
 		}
-		if other := strings.TrimPrefix(object.Key, marksPrefix); other != "" && (len(ids) < maxMarks || other == id) {
+		if other := strings.TrimPrefix(object.Key, cursorsPrefix); other != "" && (len(ids) < maxCursors || other == id) {
 			ids = append(ids, other)
 		}
 	}
 	if !slices.Contains(ids, id) {
 		return ids, nil, nil
 	}
-	text, err := blob.ReadAll(ctx, bucket, marksPrefix+id, 1<<10)
-	own = new(mark)
+	text, err := blob.ReadAll(ctx, bucket, cursorsPrefix+id, 1<<10)
+	own = new(cursor)
 	if err == nil && json.Unmarshal(text, own) != nil {
 		own.Position = 1<<64 - 1 // no DB has passed it, so the operator decides
 	}
 	return ids, own, err
 }
 
-// writeMark tells the bucket how far the DB is. The caller holds db.admitting.
-func (db *DB) writeMark(ctx context.Context) error {
+// writeCursor tells the bucket how far the DB is. The caller holds db.admitting.
+func (db *DB) writeCursor(ctx context.Context) error {
 	is, at, s := db.state()
-	if db.opts.File != "" && (!s.admitted || s.marked != at) {
-		if err := putMark(ctx, db.opts.Bucket, is.ID, at); err != nil {
+	if db.opts.File != "" && (!s.admitted || s.inBucket != at) {
+		if err := putCursor(ctx, db.opts.Bucket, is.ID, at); err != nil {
 			return err
 		}
 	}
-	db.find(func(s *standing) { s.admitted, s.marked = true, at })
+	db.find(func(s *standing) { s.admitted, s.inBucket = true, at })
 	return nil
 }
 
-func putMark(ctx context.Context, bucket blob.Store, id string, at mark) error {
+func putCursor(ctx context.Context, bucket blob.Store, id string, at cursor) error {
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	text, _ := json.Marshal(at) // a string and a number cannot fail
-	if err := bucket.Put(ctx, marksPrefix+id, bytes.NewReader(text), int64(len(text))); err != nil {
+	if err := bucket.Put(ctx, cursorsPrefix+id, bytes.NewReader(text), int64(len(text))); err != nil {
 		return fmt.Errorf("note this store in the bucket: %w", err)
 	}
 	return nil
@@ -300,7 +300,7 @@ func (db *DB) Adopt(ctx context.Context, merge func(yield bool) error) (adopted 
 			return false, err
 		}
 	}
-	// Under a new ID no mark of the store's lost history counts, and a second restore of the same copy is found again.
+	// Under a new ID no cursor of the store's lost history counts, and a second restore of the same copy is found again.
 	err = db.update(func(t *txn) error {
 		former := t.is.ID
 		t.is.ID, t.is.First, t.is.WasPaired = newID(), cmp.Or(t.is.First, former), false
@@ -311,7 +311,7 @@ func (db *DB) Adopt(ctx context.Context, merge func(yield bool) error) (adopted 
 	}
 	db.find(func(s *standing) { *s = standing{} })
 	if db.opts.Bucket != nil {
-		if err := db.writeMark(ctx); err != nil {
+		if err := db.writeCursor(ctx); err != nil {
 			return false, err
 		}
 	}

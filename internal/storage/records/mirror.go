@@ -41,7 +41,7 @@ type hello struct {
 	Volatile bool          `json:"volatile,omitempty"`
 	Age      time.Duration `json:"age"`                // since it was opened
 	Knows    bool          `json:"knows,omitempty"`    // the other store is a member
-	Read     mark          `json:"read,omitzero"`      // of the other store's changes
+	Read     cursor        `json:"read,omitzero"`      // of the other store's changes
 	Stranger bool          `json:"stranger,omitempty"` // it is not adopted
 }
 
@@ -50,10 +50,10 @@ func (h hello) accepts(other hello) bool {
 	return h.Knows || !h.Used || h.Volatile || h.WasPaired && other.WasPaired
 }
 
-// A page is the next changes, and the mark of the last.
+// A page is the next changes, and the cursor of the last.
 type page struct {
 	Records []Record `json:"records"`
-	End     mark     `json:"end"`
+	End     cursor   `json:"end"`
 }
 
 // MirrorName is the name of the collection.
@@ -110,7 +110,7 @@ func (m *Mirror) Serve(_ context.Context, req *web.Request) (*web.Response, erro
 		body, err = m.helloTo(query.Get("id"), query.Get("former"))
 	case "/changes":
 		after, _ := strconv.ParseUint(query.Get("after"), 10, 63)
-		body, err = m.changes(query.Get("id"), mark{query.Get("run"), after})
+		body, err = m.changes(query.Get("id"), cursor{query.Get("run"), after})
 	default:
 		err = web.Errorf(http.StatusNotFound, "the records of a pair have no such path")
 	}
@@ -124,7 +124,7 @@ func (m *Mirror) Serve(_ context.Context, req *web.Request) (*web.Response, erro
 	return web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/json"), nil
 }
 
-func (m *Mirror) changes(id string, after mark) (p page, err error) {
+func (m *Mirror) changes(id string, after cursor) (p page, err error) {
 	if is, _, _ := m.db.state(); id != is.ID {
 		return p, web.Errorf(http.StatusServiceUnavailable, "the other origin's store has changed its identity")
 	}
@@ -137,7 +137,7 @@ func (m *Mirror) changes(id string, after mark) (p page, err error) {
 		p.Records, err = t.changes(t.allKinds(), after.Position)
 		if len(p.Records) > 0 {
 			last := p.Records[len(p.Records)-1].Position
-			p.End = mark{t.runAt(last), last}
+			p.End = cursor{t.runAt(last), last}
 		}
 		return err
 	})
@@ -261,8 +261,8 @@ func (m *Mirror) pull(ctx context.Context) error {
 	return err
 }
 
-// merge takes in the changes of the peer's store after a mark. With note, it stores how far it has come.
-func (m *Mirror) merge(ctx context.Context, id string, after mark, yield, note bool) error {
+// merge takes in the changes of the peer's store after a cursor. With note, it stores how far it has come.
+func (m *Mirror) merge(ctx context.Context, id string, after cursor, yield, note bool) error {
 	for {
 		var p page
 		query := url.Values{"id": {id}, "run": {after.Run}, "after": {strconv.FormatUint(after.Position, 10)}}

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	markEvery   = 5 * time.Second // at most, while records change
+	cursorEvery = 5 * time.Second // at most, while records change
 	leaveWithin = time.Second
 )
 
-// Run reports conflicts, and keeps the DB's mark in the bucket up to date. It returns when ctx is done.
+// Run reports conflicts, and keeps the DB's cursor in the bucket up to date. It returns when ctx is done.
 func (db *DB) Run(ctx context.Context) error {
 	var faults faultlog.Log
 	var tasks sync.WaitGroup
@@ -36,11 +36,11 @@ func (db *DB) Run(ctx context.Context) error {
 	for db.opts.File != "" && ctx.Err() == nil {
 		changed := db.Changed("")
 		db.reserve()
-		err := db.renewMark(ctx)
+		err := db.renewCursor(ctx)
 		if err != nil && ctx.Err() == nil {
 			faults.Any("mark").Warn(db.opts.Log, "cannot tell the bucket how far this store is, retrying", "error", err)
 		}
-		backoff.Sleep(ctx, markEvery)
+		backoff.Sleep(ctx, cursorEvery)
 		if err == nil {
 			select {
 			case <-changed:
@@ -51,11 +51,11 @@ func (db *DB) Run(ctx context.Context) error {
 	<-ctx.Done()
 	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWithin)
 	defer cancel()
-	_ = db.renewMark(leaving) // an older mark only misses that a very recent copy was restored
+	_ = db.renewCursor(leaving) // an older cursor only misses that a very recent copy was restored
 	return nil
 }
 
-func (db *DB) renewMark(ctx context.Context) error {
+func (db *DB) renewCursor(ctx context.Context) error {
 	if _, _, s := db.state(); !s.admitted {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (db *DB) renewMark(ctx context.Context) error {
 	if db.refusal() != nil {
 		return nil
 	}
-	return db.writeMark(ctx)
+	return db.writeCursor(ctx)
 }
 
 func (db *DB) readConflicts(ctx context.Context, faults *faultlog.Log) error {

@@ -22,7 +22,7 @@ var errForeignBucket = &web.Error{Status: http.StatusConflict, Reason: "not_adop
 		"else run weir store adopt against this origin, which changes nothing in the bucket until then", ErrNotAdopted)}
 
 // A Tenancy decides whether a store that several machines share belongs to this machine's bucket. The store has one
-// mark there for all of them. The mark has no position: a restored store takes in the bucket's later records.
+// cursor there for all of them. The cursor has no position: a restored store takes in the bucket's later records.
 type Tenancy struct {
 	Store  Store
 	ID     func() string // of the Store
@@ -53,7 +53,7 @@ func (t *Tenancy) Admit(ctx context.Context, kind string, merge func(yield bool)
 	case t.Bucket == nil || t.admitted.Load():
 		return merge(false)
 	}
-	// This comes before the marks are read: another machine writes the mark first, and then merges the bucket's records.
+	// This comes before the cursors are read: another machine writes the cursor first, and then merges the bucket's records.
 	used, err := t.Store.Changes(ctx, kind, 0)
 	if err != nil {
 		return err
@@ -65,7 +65,7 @@ func (t *Tenancy) Admit(ctx context.Context, kind string, merge func(yield bool)
 		}
 		members = append(members, r.Key)
 	}
-	ids, own, err := readMarks(ctx, t.Bucket, t.ID())
+	ids, own, err := readCursors(ctx, t.Bucket, t.ID())
 	if err != nil {
 		return fmt.Errorf("read which stores use the bucket: %w", err)
 	}
@@ -75,7 +75,7 @@ func (t *Tenancy) Admit(ctx context.Context, kind string, merge func(yield bool)
 		return errForeignBucket
 	}
 	if own == nil {
-		if err := t.mark(ctx); err != nil {
+		if err := t.ensureCursor(ctx); err != nil {
 			return err
 		}
 	}
@@ -83,8 +83,8 @@ func (t *Tenancy) Admit(ctx context.Context, kind string, merge func(yield bool)
 	return merge(!known)
 }
 
-func (t *Tenancy) mark(ctx context.Context) error {
-	if err := putMark(ctx, t.Bucket, t.ID(), mark{}); err != nil {
+func (t *Tenancy) ensureCursor(ctx context.Context) error {
+	if err := putCursor(ctx, t.Bucket, t.ID(), cursor{}); err != nil {
 		return err
 	}
 	return t.Store.Merge(ctx, false, Member(t.ID()))
@@ -105,7 +105,7 @@ func (t *Tenancy) Adopt(ctx context.Context, merge func(yield bool) error) (adop
 	if err := merge(true); err != nil {
 		return false, err
 	}
-	if err := t.mark(ctx); err != nil {
+	if err := t.ensureCursor(ctx); err != nil {
 		return false, err
 	}
 	t.admitted.Store(true)

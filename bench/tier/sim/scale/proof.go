@@ -205,9 +205,9 @@ func (r *Result) Plots(from, to time.Duration) []report.Plot {
 			return quantile(s.Startups, share).Seconds()
 		})
 	}
-	var marks []report.Mark
+	var marks []report.Annotation
 	for _, l := range r.Losses {
-		marks = append(marks, report.Mark{At: l.At, Name: string(l.What) + " lost"})
+		marks = append(marks, report.Annotation{At: l.At, Name: string(l.What) + " lost"})
 	}
 	plot := func(title, unit string, limit float64, s ...report.Series) report.Plot {
 		return report.Plot{Title: title, Unit: unit, Limit: limit, Marks: marks, Series: s}

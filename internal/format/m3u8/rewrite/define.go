@@ -15,12 +15,12 @@ import (
 //
 // It returns false, and appends nothing, if there is no playlist or no such URI.
 func Define(dst, playlist []byte, name string) (_ []byte, ok bool) {
-	marks := Marks(playlist)
+	slots := QuerySlots(playlist)
 	first, _ := syntax.CutLine(playlist)
-	if len(marks) == 0 || string(bytes.TrimRight(first, " \t\r\n")) != "#EXTM3U" {
+	if len(slots) == 0 || string(bytes.TrimRight(first, " \t\r\n")) != "#EXTM3U" {
 		return dst, false
 	}
-	text := splice(nil, playlist, marks, variable(name))[len(first):]
+	text := splice(nil, playlist, slots, variable(name))[len(first):]
 	version := 11 // "if it contains: The EXT-X-DEFINE tag with a QUERYPARAM attribute" (section 8)
 	out := append(dst, "#EXTM3U\n"...)
 	at := len(out)
@@ -44,7 +44,7 @@ func Define(dst, playlist []byte, name string) (_ []byte, ok bool) {
 
 // DefineNext is Define for lines that follow others.
 func DefineNext(dst, lines []byte, name string) []byte {
-	return splice(dst, lines, Marks(lines), variable(name))
+	return splice(dst, lines, QuerySlots(lines), variable(name))
 }
 
 // variable returns a query parameter that takes its value from the playlist's own URI.

@@ -9,8 +9,8 @@ import (
 	"weir/internal/format/m3u8/syntax"
 )
 
-// A Mark is a place in a playlist where a query can be inserted into a URI.
-type Mark struct {
+// A QuerySlot is a place in a playlist where a query can be inserted into a URI.
+type QuerySlot struct {
 	At   int  // position in the playlist
 	Sign byte // '?' or '&', to be written before the query; 0: the URI ends with it
 }
@@ -21,20 +21,20 @@ type Mark struct {
 // that cannot be part of a URI are escaped. The text grows by up to three times the query for each
 // URI: callers limit the query (a token has at most 4 KiB).
 func AppendQuery(dst, playlist []byte, query string) []byte {
-	return Splice(dst, playlist, Marks(playlist), query)
+	return Splice(dst, playlist, QuerySlots(playlist), query)
 }
 
-// Splice is [AppendQuery] for a playlist whose [Marks] are known.
-func Splice(dst, playlist []byte, marks []Mark, query string) []byte {
+// Splice is [AppendQuery] for a playlist whose [QuerySlots] are known.
+func Splice(dst, playlist []byte, slots []QuerySlot, query string) []byte {
 	if query == "" {
 		return append(dst, playlist...)
 	}
-	return splice(dst, playlist, marks, EscapeQuery(query))
+	return splice(dst, playlist, slots, EscapeQuery(query))
 }
 
-func splice(dst, playlist []byte, marks []Mark, query string) []byte {
+func splice(dst, playlist []byte, slots []QuerySlot, query string) []byte {
 	at := 0
-	for _, m := range marks {
+	for _, m := range slots {
 		dst = append(dst, playlist[at:m.At]...)
 		at = m.At
 		if m.Sign != 0 {
@@ -45,8 +45,8 @@ func splice(dst, playlist []byte, marks []Mark, query string) []byte {
 	return append(dst, playlist[at:]...)
 }
 
-// Marks returns the places for a query in a playlist, in order.
-func Marks(playlist []byte) (marks []Mark) {
+// QuerySlots returns the places for a query in a playlist, in order.
+func QuerySlots(playlist []byte) (slots []QuerySlot) {
 	start := len(playlist) - len(bytes.TrimPrefix(playlist, syntax.ByteOrderMark)) // it is not part of a URI
 	for start < len(playlist) {
 		end := start + bytes.IndexByte(playlist[start:], '\n') + 1
@@ -57,15 +57,15 @@ func Marks(playlist []byte) (marks []Mark) {
 		switch {
 		case len(text) == 0:
 		case text[0] != '#':
-			marks = appendMark(marks, start, text)
+			slots = appendSlot(slots, start, text)
 		case bytes.HasPrefix(text, []byte("#EXT")):
 			if from, to, ok := uriAttribute(text); ok {
-				marks = appendMark(marks, start+from, text[from:to])
+				slots = appendSlot(slots, start+from, text[from:to])
 			}
 		}
 		start = end
 	}
-	return marks
+	return slots
 }
 
 // uriAttribute finds the URI attribute of a tag, outside of other attributes' quotes.
@@ -87,24 +87,24 @@ func uriAttribute(tag []byte) (from, to int, ok bool) {
 	return 0, 0, false
 }
 
-// appendMark adds the mark of a URI that begins at start, if it may have a query.
-func appendMark(marks []Mark, start int, uri []byte) []Mark {
+// appendSlot adds the slot of a URI that begins at start, if it may have a query.
+func appendSlot(slots []QuerySlot, start int, uri []byte) []QuerySlot {
 	if !sameHost(uri) {
-		return marks
+		return slots
 	}
 	uri = bytes.TrimRight(uri, " ") // they are not part of it
 	at := bytes.IndexByte(uri, '#')
 	if at < 0 {
 		at = len(uri)
 	}
-	m := Mark{At: start + at}
+	m := QuerySlot{At: start + at}
 	switch mark := bytes.IndexByte(uri[:at], '?'); {
 	case mark < 0:
 		m.Sign = '?'
 	case mark < at-1:
 		m.Sign = '&'
 	}
-	return append(marks, m)
+	return append(slots, m)
 }
 
 // EscapeQuery escapes what cannot be part of a URI.

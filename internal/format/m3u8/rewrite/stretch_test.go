@@ -49,7 +49,7 @@ func TestStretchesMakeTheSplicedPlaylist(t *testing.T) {
 		n := []int{1, 20, 300, 700}[r.IntN(4)]
 		var list []*Stretch
 		for _, lines := range cutAll(text) {
-			list = append(list, Pack(lines, Marks(lines), n))
+			list = append(list, Pack(lines, QuerySlots(lines), n))
 		}
 		z := Join(list...)
 		for seed := range uint64(2) {

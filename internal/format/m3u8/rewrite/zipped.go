@@ -38,15 +38,15 @@ const (
 	gzipTail = len(gzipLast) + 8
 )
 
-// Zip compresses a playlist with the given [Marks] for queries of n bytes, as [EscapeQuery] returns
+// Zip compresses a playlist with the given [QuerySlots] for queries of n bytes, as [EscapeQuery] returns
 // them.
-func Zip(playlist []byte, marks []Mark, n int) *Zipped { return Join(Pack(playlist, marks, n)) }
+func Zip(playlist []byte, slots []QuerySlot, n int) *Zipped { return Join(Pack(playlist, slots, n)) }
 
 // Pack compresses a part that [Cut] has cut from a playlist.
-func Pack(text []byte, marks []Mark, n int) *Stretch {
-	p := packer{query: n, holes: make([]int, 0, len(marks)), text: make([]byte, 0, len(text)+len(marks))}
+func Pack(text []byte, slots []QuerySlot, n int) *Stretch {
+	p := packer{query: n, holes: make([]int, 0, len(slots)), text: make([]byte, 0, len(text)+len(slots))}
 	at := 0
-	for _, m := range marks {
+	for _, m := range slots {
 		p.text = append(p.text, text[at:m.At]...)
 		at = m.At
 		if m.Sign != 0 {
@@ -55,7 +55,7 @@ func Pack(text []byte, marks []Mark, n int) *Stretch {
 		p.holes = append(p.holes, len(p.text))
 	}
 	p.text = append(p.text, text[at:]...)
-	s := &Stretch{query: n, plain: len(p.text) + n*len(marks), pieces: p.pack()}
+	s := &Stretch{query: n, plain: len(p.text) + n*len(slots), pieces: p.pack()}
 	s.size = (len(s.pieces) - 1) * n
 	for _, piece := range s.pieces {
 		s.size += len(piece)

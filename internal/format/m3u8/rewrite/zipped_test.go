@@ -50,9 +50,9 @@ func liveWindow(segments, parts int) string {
 func TestZippedIsTheSplicedPlaylist(t *testing.T) {
 	f := func(text string, lengths ...int) {
 		t.Helper()
-		marks := Marks([]byte(text))
+		slots := QuerySlots([]byte(text))
 		for _, n := range lengths {
-			z := Zip([]byte(text), marks, n)
+			z := Zip([]byte(text), slots, n)
 			for seed := range uint64(2) {
 				query := aQuery(n, seed)
 				packed := z.Append([]byte("before"), query)[len("before"):]
@@ -88,7 +88,7 @@ func FuzzZipped(f *testing.F) {
 			t.Skip()
 		}
 		query := aQuery(n, 0)
-		packed := Zip([]byte(text), Marks([]byte(text)), n).Append(nil, query)
+		packed := Zip([]byte(text), QuerySlots([]byte(text)), n).Append(nil, query)
 		if got := unzip(t, packed); !bytes.Equal(got, AppendQuery(nil, []byte(text), query)) {
 			t.Error("it unpacks to something else")
 		}
@@ -103,9 +103,9 @@ func BenchmarkPersonalPlaylist(b *testing.B) {
 		segments, parts int
 	}{{"live", 10, 0}, {"low-latency", 10, 8}, {"film", 900, 0}} {
 		text := []byte(liveWindow(c.segments, c.parts))
-		marks, query := Marks(text), aQuery(350, 0)
+		slots, query := QuerySlots(text), aQuery(350, 0)
 		spliced := func() []byte {
-			return Splice(make([]byte, 0, len(text)+len(marks)*(len(query)+1)), text, marks, query)
+			return Splice(make([]byte, 0, len(text)+len(slots)*(len(query)+1)), text, slots, query)
 		}
 		b.Run(c.name+"/plain", func(b *testing.B) {
 			b.ReportAllocs()
@@ -131,7 +131,7 @@ func BenchmarkPersonalPlaylist(b *testing.B) {
 			})
 		}
 		b.Run(c.name+"/zipped", func(b *testing.B) {
-			z := Zip(text, marks, len(query))
+			z := Zip(text, slots, len(query))
 			b.ReportAllocs()
 			n := 0
 			for b.Loop() {
@@ -142,7 +142,7 @@ func BenchmarkPersonalPlaylist(b *testing.B) {
 		b.Run(c.name+"/zip", func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				Zip(text, marks, len(query))
+				Zip(text, slots, len(query))
 			}
 		})
 	}

@@ -78,7 +78,7 @@ func (rcv *Receiver) receive(ctx context.Context, c *Channel, t Target, req *web
 	}
 	u := &pushed.Upload{Path: t.path, Generation: gen, Buffer: buf, Cost: buf.Cost(), Digest: body.digest(), Begun: begun, Done: time.Now(), Probe: pushed.Inspect(buf)}
 	c.Pub.Store.Charge(u.Cost)
-	u.Seam = seam.ParseMark(req.Header.Get(web.MediaSeam))
+	u.Seam = seam.ParseSegmentInfo(req.Header.Get(web.MediaSeam))
 	u.FromFFmpeg = u.FromFFmpeg || strings.HasPrefix(req.Header.Get("User-Agent"), "Lavf/")
 	c.seq.remuxer.SplitOnArrival(u, c.Pub.SplitAbove())
 	return u, nil
@@ -89,7 +89,7 @@ func (rcv *Receiver) receiveChunks(c *Channel, t Target, req *web.Request, body 
 	a, p := c.beginArrival(t.path, gen, begun, max(0, coding.Length(req)))
 	p.up.Date, _ = time.Parse(time.RFC3339Nano, req.Header.Get(web.MediaDate))
 	p.up.Marks = playlist.SplitMarks(req.Header.Get(web.MediaMarks))
-	p.up.Seam = seam.ParseMark(req.Header.Get(web.MediaSeam))
+	p.up.Seam = seam.ParseSegmentInfo(req.Header.Get(web.MediaSeam))
 	x := &chunkReader{t: body, a: a, p: p, scan: cmaf.NewFollower()}
 	x.sum.SetSeed(rcv.Seed)
 	defer x.charge(0)

@@ -21,11 +21,11 @@ type Upload struct {
 	Buffer     *spool.Buffer
 	Cost       int64 // bytes of memory that Buffer holds, until it is unloaded
 	Digest     Digest
-	Begun      time.Time // when the upload began
-	Done       time.Time // when its last byte arrived
-	Date       time.Time // of its first frame, by an encoder that says it with the upload; zero: none
-	Marks      []string  // tags of ad breaks before it, likewise
-	Seam       seam.Mark // likewise
+	Begun      time.Time        // when the upload began
+	Done       time.Time        // when its last byte arrived
+	Date       time.Time        // of its first frame, by an encoder that says it with the upload; zero: none
+	Marks      []string         // tags of ad breaks before it, likewise
+	Seam       seam.SegmentInfo // likewise
 	Probe
 	Cuts     []Cut     // where it is split, if it is too long
 	Pieces   []*Upload // what it is split into
@@ -34,7 +34,7 @@ type Upload struct {
 	Counted  bool      // it is counted among those that wait to be published
 	Deleted  bool      // its encoder deleted it, and cannot read it back
 	Renamed  bool      // it took over the path of the segment before it
-	Replaced Mark      // the upload with other bytes that it replaced at its path
+	Replaced Arrival   // the upload with other bytes that it replaced at its path
 	Copied   bool      // a copy of it is published
 
 	Shared   *Upload    // has the same Buffer in the channel that it was spliced into; nil: none has
@@ -77,8 +77,8 @@ type Cut struct {
 	Duration time.Duration
 }
 
-// A Mark is the place of an upload among those of its channel.
-type Mark struct {
+// An Arrival is the position of an upload among those of its channel.
+type Arrival struct {
 	Generation uint64
 	At         time.Time
 }

@@ -77,7 +77,7 @@ func (m *Remuxer) pieces(u *pushed.Upload, cuts []pushed.Cut) []*pushed.Upload {
 			end = cuts[i+1].Offset
 		}
 		w, buf := m.Slab.New(end - cuts[i].Offset)
-		writers[i], pieces[i] = w, &pushed.Upload{Path: u.Path, Generation: u.Generation, Buffer: buf, Begun: u.Begun, Done: u.Done, Seam: seam.Mark{Format: u.Seam.Format}, Holders: 1}
+		writers[i], pieces[i] = w, &pushed.Upload{Path: u.Path, Generation: u.Generation, Buffer: buf, Begun: u.Begun, Done: u.Done, Seam: seam.SegmentInfo{Format: u.Seam.Format}, Holders: 1}
 		if i == 0 {
 			pieces[i].Seam = u.Seam
 		}

@@ -75,7 +75,7 @@ func (rb *ReorderBuffer) isProven(path string, u *pushed.Upload) bool {
 		return false
 	}
 	if u.Generation < rb.firstProven {
-		rb.firstProven, rb.firstOfRun = u.Generation, pushed.Mark{Generation: u.Generation, At: u.Begun}
+		rb.firstProven, rb.firstOfRun = u.Generation, pushed.Arrival{Generation: u.Generation, At: u.Begun}
 	}
 	return true
 }

@@ -55,7 +55,7 @@ type ReorderBuffer struct {
 	initFloor      uint64               // likewise for init segments
 	previousActive time.Time            // when the previous run last listed or uploaded something new
 	firstProven    uint64               // generation of the first upload proven to be of the current run; MaxUint64: none
-	firstOfRun     pushed.Mark          // the first upload known to be of the current run: published, or proven to be
+	firstOfRun     pushed.Arrival       // the first upload known to be of the current run: published, or proven to be
 	published      map[string]published // by path, of all runs
 	publishedPaths []string             // keys of published, the oldest first, for eviction
 	newest         published
@@ -482,7 +482,7 @@ func (rb *ReorderBuffer) take(u *pushed.Upload) Step {
 		// isOfCurrentRun uses this to tell older uploads as the previous run's.
 		rb.runUnpublished = false
 		if rb.firstOfRun.Generation == 0 {
-			rb.firstOfRun = pushed.Mark{Generation: u.Generation, At: u.Begun}
+			rb.firstOfRun = pushed.Arrival{Generation: u.Generation, At: u.Begun}
 		}
 	}
 	if _, ok := rb.published[e.Path]; !ok {

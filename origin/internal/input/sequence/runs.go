@@ -322,7 +322,7 @@ func (rb *ReorderBuffer) switchTo(x *run) {
 			rb.former = slices.Delete(rb.former, 0, 1)
 		}
 		rb.runNumber++
-		rb.firstProven, rb.firstOfRun, rb.previousActive = math.MaxUint64, pushed.Mark{}, rb.lastActive
+		rb.firstProven, rb.firstOfRun, rb.previousActive = math.MaxUint64, pushed.Arrival{}, rb.lastActive
 		rb.floor = max(rb.floor, rb.maxPublished)
 		if !rb.interrupted { // else the same encoder may go on, with the init segment that it has sent
 			rb.initFloor = max(rb.initFloor, rb.maxPublished)

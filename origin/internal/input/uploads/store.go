@@ -113,7 +113,7 @@ func (s *Store) Put(u *pushed.Upload) (old *pushed.Upload, ok bool) {
 		return nil, true
 	}
 	if old != nil && old.Digest != u.Digest && u.Format != pushed.InitSegment {
-		u.Replaced = pushed.Mark{Generation: old.Generation, At: old.Done}
+		u.Replaced = pushed.Arrival{Generation: old.Generation, At: old.Done}
 	}
 	return old, true
 }

@@ -215,7 +215,7 @@ func (sp *Splice) align(pub *packager.Publication, f *pair.Floor, first *live.Se
 // the splice continues the timeline. It returns by how much that delays the encoder beyond what align has chosen.
 func (sp *Splice) follow(pub *packager.Publication, edge seam.Edge, may bool) (delay time.Duration) {
 	first := sp.first
-	if edge.Date.IsZero() || !first.Timed || first.Upload.Seam == (seam.Mark{}) {
+	if edge.Date.IsZero() || !first.Timed || first.Upload.Seam == (seam.SegmentInfo{}) {
 		return 0
 	}
 	sp.later = (edge.At + edge.Hole(sp.begins) - first.Start).Round(time.Millisecond) // subtitles have no finer times
