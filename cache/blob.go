@@ -16,7 +16,7 @@ type blob struct {
 	*spool.Buffer
 	budget  *budget
 	refs    spool.Refs
-	at      shelf.Place            // its place on disk, if it came from there; set before it is stored
+	at      shelf.Location         // its location on disk, if it came from there; set before it is stored
 	charged atomic.Int64           // bytes of the budget; changed by the flight that fills it
 	filling atomic.Pointer[flight] // told when a reader closes; nil: the body is complete
 }

@@ -56,7 +56,7 @@ func (c *Cache) toDisk(k *kept, vary []string) {
 	t := diskItem{k, vary}
 	if !c.shelf.Put(shelf.Item{
 		Key: k.key(), Sub: variantID(vary, k.variant), Stamp: versionID(o.head), Len: o.body.Len(),
-		Wanted: k.touched.Load() != 0 || at != (shelf.Place{}), At: at, Thing: t,
+		Wanted: k.touched.Load() != 0 || at != (shelf.Location{}), At: at, Thing: t,
 	}) {
 		t.Close()
 	}
@@ -102,7 +102,7 @@ func versionID(h *head) uint32 { return uint32(h.born.UnixMilli()) }
 func (c *Cache) forgetReplaced(s *shard, k *kept, was *head) {
 	switch {
 	case c.shelf == nil:
-	case k.stored.body.at != (shelf.Place{}) && (was == nil || !k.stored.stricterThan(was)): // k's body is there
+	case k.stored.body.at != (shelf.Location{}) && (was == nil || !k.stored.stricterThan(was)): // k's body is there
 	case len(s.varyOf(k.key())) == 0:
 		c.shelf.Forget(k.key()) // there are no variants
 	default:

@@ -90,7 +90,7 @@ func (x *torture) look(c *Cache, query Query, o *Object, how Outcome, floor int,
 	if o.Status() == 304 {
 		x.t.Errorf("a viewer got 304")
 	}
-	fromDisk := o.body != nil && o.body.at != (shelf.Place{})
+	fromDisk := o.body != nil && o.body.at != (shelf.Location{})
 	if x.one(6) || o.Status() != 200 {
 		time.Sleep(x.pause(time.Second))
 		o.Release()

@@ -29,15 +29,15 @@ type mediaScan struct {
 	ranged  string
 	dated   bool
 	keys    []Key
-	keyed   bool  // there was an EXT-X-KEY, also one of METHOD=NONE
-	shared  *Key  // keys as one, shared by the segments they apply to
-	last    place // of the segment before, for BYTERANGE without offset
-	part    place // of the part before, of the same segment
-	copied  []int // reports without attributes that are the same as in this playlist
+	keyed   bool     // there was an EXT-X-KEY, also one of METHOD=NONE
+	shared  *Key     // keys as one, shared by the segments they apply to
+	last    rangeEnd // of the segment before, for BYTERANGE without offset
+	part    rangeEnd // of the part before, of the same segment
+	copied  []int    // reports without attributes that are the same as in this playlist
 }
 
-// place is the end of a byte range.
-type place struct {
+// rangeEnd is the end of a byte range.
+type rangeEnd struct {
 	uri string
 	end int64
 }
@@ -88,13 +88,13 @@ func (s *mediaScan) uri(line string) error {
 	}
 	seg := s.next
 	after := s.last
-	s.last, s.part = place{}, place{}
+	s.last, s.part = rangeEnd{}, rangeEnd{}
 	if s.ranged != "" {
 		r, err := s.byteRange(s.ranged, line, after)
 		if err != nil {
 			return err
 		}
-		seg.ByteRange, s.last = r, place{line, r.Offset + r.Length}
+		seg.ByteRange, s.last = r, rangeEnd{line, r.Offset + r.Length}
 	}
 	seg.Key = s.shared
 	s.media.Segments = append(s.media.Segments, seg)
@@ -277,10 +277,10 @@ func (s *mediaScan) mapTag(value string) error {
 	m := &Map{URI: syntax.CleanURI(uri), Key: s.shared}
 	if r := list.Text("BYTERANGE"); r != "" {
 		// Here the offset is required (4.4.4.5), and there is nothing it could follow.
-		if m.ByteRange, err = s.byteRange(r, uri, place{}); err != nil {
+		if m.ByteRange, err = s.byteRange(r, uri, rangeEnd{}); err != nil {
 			return err
 		}
-		s.last = place{}
+		s.last = rangeEnd{}
 	}
 	s.next.Map = m
 	return nil
@@ -289,7 +289,7 @@ func (s *mediaScan) mapTag(value string) error {
 // byteRange reads n[@o]. "If o is not present, the sub-range begins at the next byte
 // following the sub-range of the previous Media Segment", which "MUST appear in the
 // Playlist and MUST be a sub-range of the same media resource" (4.4.4.2): that is after.
-func (s *mediaScan) byteRange(value, uri string, after place) (*ByteRange, error) {
+func (s *mediaScan) byteRange(value, uri string, after rangeEnd) (*ByteRange, error) {
 	length, offset, given := strings.Cut(value, "@")
 	n, err := syntax.ParseInteger(length)
 	if err != nil || n > maxResource {

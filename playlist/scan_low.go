@@ -115,12 +115,12 @@ func (s *mediaScan) partTag(list syntax.Attributes) error {
 	// "If o is not present, the sub-range begins at the next byte following the sub-range of
 	// the previous Partial Segment [...] of the same Parent Segment".
 	after := s.part
-	s.part = place{}
+	s.part = rangeEnd{}
 	if r := list.Text("BYTERANGE"); r != "" {
 		if p.ByteRange, err = s.byteRange(r, uri, after); err != nil {
 			return err
 		}
-		s.part = place{uri, p.ByteRange.Offset + p.ByteRange.Length}
+		s.part = rangeEnd{uri, p.ByteRange.Offset + p.ByteRange.Length}
 	}
 	s.next.Parts = append(s.next.Parts, p)
 	return nil

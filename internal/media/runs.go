@@ -33,7 +33,7 @@ func (s *Segment) StartsRun(before *Segment, rotation time.Duration) bool {
 	case s.StartsPeriod(before), s.Epoch != before.Epoch, s.Ext != before.Ext, (s.Init == nil) != (before.Init == nil):
 		return true
 	}
-	return s.Init != nil && s.Init.Place != before.Init.Place || rotation > 0 && s.KeyDate().UnixNano()/int64(rotation) != before.KeyDate().UnixNano()/int64(rotation)
+	return s.Init != nil && s.Init.Location != before.Init.Location || rotation > 0 && s.KeyDate().UnixNano()/int64(rotation) != before.KeyDate().UnixNano()/int64(rotation)
 }
 
 // Began is where the run of a segment began.

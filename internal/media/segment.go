@@ -29,17 +29,17 @@ type Segment struct {
 	Timescale    uint32
 	Start, Ticks int64
 
-	Init  *Init                 // nil: it needs none
-	Tags  *playlist.SegmentTags // the keys and ad markers that it arrived with; nil: none
-	Place *Place                // nil: it is the whole file that Epoch, Number and Ext name
+	Init     *Init                 // nil: it needs none
+	Tags     *playlist.SegmentTags // the keys and ad markers that it arrived with; nil: none
+	Location *Location             // nil: it is the whole file that Epoch, Number and Ext name
 
 	// Protection is how weir has encrypted it; nil: it has not. Consecutive segments with one key share the pointer. Ext
 	// changes with it, and so does Init unless that is keyless.
 	Protection *Protection
 }
 
-// A Place is where a segment lies that has a name of its own, or is only some of a file.
-type Place struct {
+// A Location is where a segment lies that has a name of its own, or is only some of a file.
+type Location struct {
 	Name           string // relative to the track's directory
 	Offset, Length int64  // Length 0: the whole file
 }
@@ -49,7 +49,7 @@ const InitPrefix = "init-"
 
 // An Init is an init segment. Segments that need the same one share the pointer.
 type Init struct {
-	Place
+	Location
 	Tracks []cmaf.Track // none: only its bytes tell
 	Raw    []byte       // nil: only [Source.Open] has its bytes
 	Header *web.Header  // of responses with Raw
@@ -67,18 +67,18 @@ func (s *Segment) Name() string { return string(s.AppendName(make([]byte, 0, 64)
 
 // AppendName appends the name to b.
 func (s *Segment) AppendName(b []byte) []byte {
-	if s.Place != nil {
-		return append(b, s.Place.Name...)
+	if s.Location != nil {
+		return append(b, s.Location.Name...)
 	}
 	return append(strconv.AppendUint(append(append(b, s.Epoch...), '-'), s.Number, 10), s.Ext...)
 }
 
 // Where returns where the segment lies.
-func (s *Segment) Where() Place {
-	if s.Place != nil {
-		return *s.Place
+func (s *Segment) Where() Location {
+	if s.Location != nil {
+		return *s.Location
 	}
-	return Place{Name: s.Name()}
+	return Location{Name: s.Name()}
 }
 
 // End returns the date at which the segment ends.

@@ -68,7 +68,7 @@ func (sel Selection) Exact(ctx context.Context, track string, s Segment) (Segmen
 	return s, nil
 }
 
-func readTimes(ctx context.Context, src Source, track string, at Place, s *Segment) error {
+func readTimes(ctx context.Context, src Source, track string, at Location, s *Segment) error {
 	if w, ok := src.(Wrapper); ok {
 		inner, stored, err := w.Unwrap(ctx, track, *s)
 		if err == nil {
@@ -84,7 +84,7 @@ func readTimes(ctx context.Context, src Source, track string, at Place, s *Segme
 	var is cmaf.Segment
 	timescale := uint32(MPEGTimescale)
 	if s.Init != nil {
-		raw, err := Read(ctx, src, track, s.Init.Place)
+		raw, err := Read(ctx, src, track, s.Init.Location)
 		if err != nil {
 			return err
 		}
@@ -119,8 +119,8 @@ func Timescale(tracks []cmaf.Track) (timescale uint32) {
 	return timescale
 }
 
-// Open returns the file at a place of a track, with only the bytes of that place.
-func Open(ctx context.Context, src Source, track string, at Place) (File, error) {
+// Open returns the file at a location of a track, with only the bytes of that location.
+func Open(ctx context.Context, src Source, track string, at Location) (File, error) {
 	f, err := src.Open(ctx, track, at.Name)
 	if err == nil && at.Length > 0 {
 		f.Body = web.Section(f.Body, at.Offset, at.Length)
@@ -128,8 +128,8 @@ func Open(ctx context.Context, src Source, track string, at Place) (File, error)
 	return f, err
 }
 
-// Read returns the bytes at a place of a track.
-func Read(ctx context.Context, src Source, track string, at Place) ([]byte, error) {
+// Read returns the bytes at a location of a track.
+func Read(ctx context.Context, src Source, track string, at Location) ([]byte, error) {
 	f, err := Open(ctx, src, track, at)
 	if err != nil {
 		return nil, err

@@ -226,7 +226,7 @@ func (a fleetAPI) gather(ctx context.Context) (lists map[string]map[string]api.C
 	lists, failures = map[string]map[string]api.Channel{}, map[string]error{}
 	var mu sync.Mutex
 	var calls sync.WaitGroup
-	for place, node := range a.fleet.Places() {
+	for place, node := range a.fleet.NodeGroups() {
 		calls.Go(func() {
 			var all api.Channels
 			resp, err := a.fleet.Send(ctx, node, fleet.API, &web.Request{Method: http.MethodGet, Path: api.ChannelsPath})

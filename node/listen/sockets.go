@@ -9,15 +9,15 @@ import (
 // Sockets stay open between two nodes of one process. Connections wait in them, and none is refused.
 type Sockets struct {
 	mu   sync.Mutex
-	kept map[place]net.Listener // guarded by mu
+	kept map[socketKey]net.Listener // guarded by mu
 }
 
-// A place is a config key with its value.
-type place struct{ key, address string }
+// A socketKey is a config key with its value.
+type socketKey struct{ key, address string }
 
 // Keep duplicates the sockets of those listeners that are not nil.
 func Keep(all ...*Listener) (*Sockets, error) {
-	s := &Sockets{kept: map[place]net.Listener{}}
+	s := &Sockets{kept: map[socketKey]net.Listener{}}
 	for _, l := range all {
 		if l == nil {
 			continue
@@ -27,7 +27,7 @@ func Keep(all ...*Listener) (*Sockets, error) {
 			s.Close()
 			return nil, err
 		}
-		s.kept[place{l.key, l.address}] = duplicate
+		s.kept[socketKey{l.key, l.address}] = duplicate
 	}
 	return s, nil
 }
@@ -54,8 +54,8 @@ func (s *Sockets) take(key, address string) net.Listener {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_, wanted, _ := net.SplitHostPort(address) // opening it reports a wrong address
-	if ln := s.kept[place{key, address}]; ln != nil {
-		delete(s.kept, place{key, address})
+	if ln := s.kept[socketKey{key, address}]; ln != nil {
+		delete(s.kept, socketKey{key, address})
 		return ln
 	}
 	for at, ln := range s.kept {

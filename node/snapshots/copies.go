@@ -20,17 +20,17 @@ import (
 	"weir/origin/backup"
 )
 
-// A copier keeps the snapshots in one place up to date.
+// A copier keeps the snapshots in one destination up to date.
 type copier struct {
-	k     *Keeper
-	label string               // in metrics; its config key is below backups
-	place func() (place, bool) // by the config in force; false: it has none
-	wake  chan struct{}
-	work  work
-	found atomic.Pointer[stock] // nil: the place has not been listed
+	k           *Keeper
+	label       string                     // in metrics; its config key is below backups
+	destination func() (destination, bool) // by the config in force; false: it has none
+	wake        chan struct{}
+	work        work
+	found       atomic.Pointer[stock] // nil: the destination has not been listed
 }
 
-// A stock is what a place had at one time.
+// A stock is what a destination had at one time.
 type stock struct {
 	where, kind string
 	listed      bool
@@ -41,17 +41,17 @@ type stock struct {
 	inClear      string     // the directory of another store with copies that are not encrypted; "": there is none
 }
 
-// stock returns what is known of the place, and whether the config has one.
+// stock returns what is known of the destination, and whether the config has one.
 func (c *copier) stock() (*stock, bool) {
-	p, on := c.place()
+	p, on := c.destination()
 	if found := c.found.Load(); on && found != nil && found.where == c.k.whereIn(p) {
 		return found, true
 	}
 	return &stock{where: c.k.whereIn(p), kind: p.kind}, on
 }
 
-func (k *Keeper) newCopier(label string, p func() (place, bool)) *copier {
-	c := &copier{k: k, label: label, place: p, wake: make(chan struct{}, 1)}
+func (k *Keeper) newCopier(label string, p func() (destination, bool)) *copier {
+	c := &copier{k: k, label: label, destination: p, wake: make(chan struct{}, 1)}
 	c.work = work{failing: problem.New(problem.SnapshotsNotCopied, c.key(), "snapshots are not copied to "+c.key()),
 		log: k.o.Log, failures: k.metrics.failures.WithLabelValues(label)}
 	return c
@@ -84,7 +84,7 @@ func (c *copier) run(ctx context.Context) {
 }
 
 func (c *copier) round(ctx context.Context) error {
-	p, on := c.place()
+	p, on := c.destination()
 	if !on {
 		c.k.metrics.note(c.label, time.Time{}, nil)
 		return nil
@@ -105,8 +105,8 @@ func (c *copier) round(ctx context.Context) error {
 	return nil
 }
 
-// visit brings a place up to date. It leaves one as it is that has the copies of a store which may have been lost.
-func (c *copier) visit(ctx context.Context, p place, local []file) error {
+// visit brings a destination up to date. It leaves one as it is that has the copies of a store which may have been lost.
+func (c *copier) visit(ctx context.Context, p destination, local []file) error {
 	kind, own, others, err := p.open(ctx)
 	if err != nil {
 		return err
@@ -138,7 +138,7 @@ func (c *copier) visit(ctx context.Context, p place, local []file) error {
 	return cmp.Or(err, c.k.settleKey(ctx))
 }
 
-// A shelf is this store's directory in an open place.
+// A shelf is this store's directory in an open destination.
 type shelf struct {
 	*copier
 	folder
@@ -146,7 +146,7 @@ type shelf struct {
 	keys keyring
 }
 
-// update writes those snapshots that the place is to keep and lacks, or has with another key, the newest first.
+// update writes those snapshots that the destination is to keep and lacks, or has with another key, the newest first.
 func (s *shelf) update(ctx context.Context, local []file) error {
 	// A key that may not delete, as is wise for backups, must not keep new copies out.
 	undeleted := s.prune(ctx)
@@ -171,7 +171,7 @@ func (s *shelf) update(ctx context.Context, local []file) error {
 	return undeleted
 }
 
-// hasCurrent reports whether the place has a copy of a snapshot that can stay as it is.
+// hasCurrent reports whether the destination has a copy of a snapshot that can stay as it is.
 func (s *shelf) hasCurrent(f file) bool {
 	return slices.ContainsFunc(s.now.files, func(there file) bool { return sameTime(f, there) && !s.keys.outdates(there) })
 }
@@ -250,7 +250,7 @@ func (d folder) put(ctx context.Context, f file, content io.Reader, to backup.Pu
 	return made, d.store.Put(ctx, d.prefix+made.name(), encrypted, made.size)
 }
 
-// prune goes by what the place has, so no copy is deleted for one that has not arrived.
+// prune goes by what the destination has, so no copy is deleted for one that has not arrived.
 func (s *shelf) prune(ctx context.Context) error {
 	var current, replaced []file
 	for _, f := range s.now.files {
@@ -306,7 +306,7 @@ func (c *copier) warnings() problem.List {
 	return all
 }
 
-// describe adds the place and its copies to a list.
+// describe adds the destination and its copies to a list.
 func (c *copier) describe(out *api.Snapshots) {
 	found, on := c.stock()
 	if !on {

@@ -63,7 +63,7 @@ func (k *Keeper) findFormer(all []neighbour) (former *neighbour) {
 	return former
 }
 
-// formerStock returns what the place has that holds the newest copy of a former store; nil: none has any.
+// formerStock returns what the destination has that holds the newest copy of a former store; nil: none has any.
 func (k *Keeper) formerStock() (newest *stock) {
 	for _, c := range k.copiers {
 		found, _ := c.stock()
@@ -122,7 +122,7 @@ func (k *Keeper) readAlerts(ctx context.Context, all []neighbour) ([]string, err
 	return nil, nil
 }
 
-// saveAlerts leaves the recipients of alerts at the place, since the settings that have them are lost with the state.
+// saveAlerts leaves the recipients of alerts at the destination, since the settings that have them are lost with the state.
 func (s *shelf) saveAlerts(ctx context.Context) error {
 	if s.k.o.MachineID == "" {
 		return nil

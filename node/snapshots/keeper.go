@@ -2,7 +2,7 @@
 // parts of them while the origin runs.
 //
 // It promises that a snapshot is whole or absent, that its copies are encrypted, that no store deletes the snapshots of another,
-// that a place which fails or hangs delays neither another place nor the
+// that a destination which fails or hangs delays neither another destination nor the
 // stop, and that a restore changes nothing before it has verified the snapshot and the request. A restore writes ordinary
 // changes, so a pair, a fleet and the edges follow it.
 package snapshots
@@ -62,7 +62,7 @@ type Options struct {
 	// Profiles is the table of viewers' profiles; nil: there is none.
 	Profiles records.Table
 	Bucket   blob.Store // that of backups.s3; nil: there is none
-	// MachineID is a secret that outlasts the state; "": the machine has none. With it, the places get what Alerts returns.
+	// MachineID is a secret that outlasts the state; "": the machine has none. With it, the destinations get what Alerts returns.
 	MachineID string
 	Alerts    func() []string // where alerts go
 	// FS is for tests of the directory backups.dir, and of the room in store.dir. nil: that of the operating system.
@@ -106,12 +106,12 @@ func New(o Options) *Keeper {
 		k.dir = filepath.Join(dir, backup.SnapshotsDir)
 	}
 	k.work = work{failing: problem.New(problem.SnapshotsFailing, "", "snapshots fail"),
-		log: o.Log, failures: k.metrics.failures.WithLabelValues(placeLocal)}
+		log: o.Log, failures: k.metrics.failures.WithLabelValues(destinationLocal)}
 	k.laterWork = work{failing: problem.New(problem.ChangesUnsaved, "", "the changes since the last snapshot are not saved"),
 		log: o.Log, failures: k.work.failures}
 	k.keyWork = work{failing: problem.New(problem.RecoveryKeyNotApplied, "", "the recovery key is not in force"),
 		log: o.Log, failures: k.work.failures}
-	k.copiers = []*copier{k.newCopier(placeDir, k.directoryPlace), k.newCopier(placeBucket, k.bucketPlace)}
+	k.copiers = []*copier{k.newCopier(destinationDir, k.directoryDestination), k.newCopier(destinationBucket, k.bucketDestination)}
 	k.exportRisks(o.Registerer)
 	return k
 }
@@ -186,7 +186,7 @@ func (k *Keeper) survey() ([]file, error) {
 		return nil, err
 	}
 	last := newestOf(all, time.Now()).made
-	k.metrics.note(placeLocal, last, all)
+	k.metrics.note(destinationLocal, last, all)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.last = last
@@ -316,7 +316,7 @@ func (k *Keeper) isInUse(f file) bool {
 	return sameTime(f, k.opened) && time.Since(k.openedAt) < time.Hour
 }
 
-// List returns the snapshots, and what is known of their copies. It does not wait for the places.
+// List returns the snapshots, and what is known of their copies. It does not wait for the destinations.
 func (k *Keeper) List() (api.Snapshots, error) {
 	if k.dir == "" {
 		return api.Snapshots{}, errNoStore

@@ -150,7 +150,7 @@ func TestSnapshotsComeHourlyAndThinOutHereAndInTheBucket(t *testing.T) {
 		if keys := r.copies(); len(keys) != len(all.Snapshots)+1 || !slices.Contains(keys, foreign) {
 			t.Errorf("the bucket has %v", keys)
 		}
-		if got := testutil.ToFloat64(r.metrics.newest.WithLabelValues(placeBucket)); got != float64(all.Away.Unix()) {
+		if got := testutil.ToFloat64(r.metrics.newest.WithLabelValues(destinationBucket)); got != float64(all.Away.Unix()) {
 			t.Errorf("the metric says %v", got)
 		}
 	})

@@ -9,11 +9,11 @@ import (
 	"weir/internal/base/metric"
 )
 
-// The places of snapshots.
+// The destinations of snapshots.
 const (
-	placeLocal  = "local"
-	placeDir    = "dir"
-	placeBucket = "s3"
+	destinationLocal  = "local"
+	destinationDir    = "dir"
+	destinationBucket = "s3"
 )
 
 type metrics struct {
@@ -28,19 +28,19 @@ func newMetrics(reg prometheus.Registerer) metrics {
 		bytes:    with.GaugeVec("weir_snapshot_bytes", "The size of the snapshots in a place.", "place"),
 		failures: with.CounterVec("weir_snapshot_failures_total", "Attempts to make or to copy a snapshot that have failed, by place.", "place"),
 	}
-	for _, place := range []string{placeLocal, placeDir, placeBucket} {
-		m.note(place, time.Time{}, nil)
+	for _, destination := range []string{destinationLocal, destinationDir, destinationBucket} {
+		m.note(destination, time.Time{}, nil)
 	}
 	return m
 }
 
-func (m metrics) note(place string, newest time.Time, all []file) {
+func (m metrics) note(destination string, newest time.Time, all []file) {
 	var total int64
 	for _, f := range all {
 		total += f.size
 	}
-	m.newest.WithLabelValues(place).Set(float64(max(0, newest.Unix())))
-	m.bytes.WithLabelValues(place).Set(float64(total))
+	m.newest.WithLabelValues(destination).Set(float64(max(0, newest.Unix())))
+	m.bytes.WithLabelValues(destination).Set(float64(total))
 }
 
 // exportRisks exports what would keep the copies from helping after a loss.

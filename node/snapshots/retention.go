@@ -24,7 +24,7 @@ const (
 	clockSlack = time.Minute
 )
 
-// A file is a snapshot in some place. Lists of them have the oldest first.
+// A file is a snapshot in some destination. Lists of them have the oldest first.
 type file struct {
 	made time.Time
 	size int64

@@ -65,15 +65,15 @@ func check(r *api.ImportRequest) error {
 
 func listOf(ctx context.Context, r *api.ImportRequest, rules input.Rules) (list, error) {
 	if r.URL != "" {
-		l, err := fetch(ctx, place{URL: strings.TrimSpace(r.URL), Username: strings.TrimSpace(r.Username), Password: strings.TrimSpace(r.Password)}, rules)
+		l, err := fetch(ctx, location{URL: strings.TrimSpace(r.URL), Username: strings.TrimSpace(r.Username), Password: strings.TrimSpace(r.Password)}, rules)
 		if err != nil {
 			return l, api.Invalid("url", "%v", err)
 		}
 		return l, nil
 	}
-	l := list{from: place{File: fmt.Sprintf("%.200s", r.From)}, guides: r.Guides, complete: r.Complete}
+	l := list{from: location{File: fmt.Sprintf("%.200s", r.From)}, guides: r.Guides, complete: r.Complete}
 	if strings.Contains(r.From, "://") {
-		l.from = place{URL: r.From}
+		l.from = location{URL: r.From}
 	}
 	for _, e := range r.Entries {
 		l.entries = append(l.entries, iptv.Entry{Entry: e})
@@ -101,7 +101,7 @@ func (p *plan) importList(r *api.ImportRequest, l list) error {
 		found, isPart := p.all.recognise(r, l)
 		name = cmp.Or(found, p.all.newName(r.Prefix, l.from))
 		if isPart {
-			l.from, l.complete = place{}, false
+			l.from, l.complete = location{}, false
 		}
 	}
 	p.open(name)
@@ -121,7 +121,7 @@ func (p *plan) importList(r *api.ImportRequest, l list) error {
 }
 
 // configure gives the source what a request says of it.
-func (p *plan) configure(r *api.ImportRequest, from place) error {
+func (p *plan) configure(r *api.ImportRequest, from location) error {
 	s := &p.source
 	switch {
 	case p.isNew():
@@ -130,13 +130,13 @@ func (p *plan) configure(r *api.ImportRequest, from place) error {
 		}
 	case r.Prefix != "" && r.Prefix != s.Prefix, r.BackupOf != "" && r.BackupOf != s.BackupOf:
 		return api.Invalid("source", "there is a source %s already, with another prefix or role: choose another name", p.name)
-	case len(r.Groups) == 0 && r.Source == "" && from != place{}:
+	case len(r.Groups) == 0 && r.Source == "" && from != location{}:
 		s.Groups = nil
 	case len(s.Groups) > 0: // imports add up
 		s.Groups = distinct(slices.Concat(s.Groups, r.Groups))
 	}
 	if from.URL != "" || from.File != "" && s.URL == "" { // a saved copy does not end the schedule
-		s.place = from
+		s.location = from
 	}
 	if r.OnDemand != nil {
 		s.AlwaysOpen = !*r.OnDemand
@@ -206,14 +206,14 @@ func (s *state) recognise(r *api.ImportRequest, l list) (found string, isPart bo
 	most := -1
 	for _, name := range candidates {
 		x := s.sources[name]
-		if x.URL != "" && x.place == l.from {
+		if x.URL != "" && x.location == l.from {
 			return name, false
 		}
 		listed, shared, namesakes := overlap(s.members[name], marks, titles)
-		sameFile := x.File != "" && x.place == l.from
+		sameFile := x.File != "" && x.location == l.from
 		// Two URLs that share some channels may be two lists, and to take them for one would end the refreshes of the first.
 		whole := 2*shared > listed && (l.from.URL == "" || 10*shared >= 9*listed) || sameFile && (shared > 0 || 2*namesakes > listed)
-		part := 2*shared > len(titles) || !l.complete && x.place == l.from
+		part := 2*shared > len(titles) || !l.complete && x.location == l.from
 		if (whole || part) && shared > most {
 			found, isPart, most = name, !whole, shared
 		}
@@ -239,7 +239,7 @@ func overlap(members map[string]member, marks, titles map[string]bool) (listed, 
 }
 
 // newName returns a name for a source that the operator has not named.
-func (s *state) newName(prefix string, from place) string {
+func (s *state) newName(prefix string, from location) string {
 	from.File = strings.TrimSuffix(from.File, ".gz")
 	stem := iptv.Stem("", cmp.Or(strings.TrimRight(prefix, "-_"), iptv.Host(from.URL), strings.TrimSuffix(from.shownFile(), path.Ext(from.File)), "list"))
 	name := stem
@@ -251,6 +251,6 @@ func (s *state) newName(prefix string, from place) string {
 
 // shownFile returns the name of the file without what may be a login: wget keeps the query, and Xtream servers send
 // tv_channels_USERNAME.m3u.
-func (p place) shownFile() string {
+func (p location) shownFile() string {
 	return p.File[:strings.IndexAny(p.File+"?", "?@&=%_")]
 }

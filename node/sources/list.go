@@ -17,7 +17,7 @@ const (
 
 // A list is what a partner has sent.
 type list struct {
-	from     place
+	from     location
 	entries  []iptv.Entry
 	complete bool // a channel that it lacks has left it
 	outside  bool // it has come from a public address
@@ -25,15 +25,15 @@ type list struct {
 	account  *iptv.Account // nil: none is known
 }
 
-// login returns the place's Xtream login, which may be in the URL of an M3U list.
-func (p place) login() (iptv.Login, bool) {
+// login returns the location's Xtream login, which may be in the URL of an M3U list.
+func (p location) login() (iptv.Login, bool) {
 	if p.Username != "" {
 		return iptv.Login{Server: p.URL, Username: p.Username, Password: p.Password}, true
 	}
 	return iptv.LoginOf(p.URL)
 }
 
-func fetch(ctx context.Context, from place, rules input.Rules) (l list, err error) {
+func fetch(ctx context.Context, from location, rules input.Rules) (l list, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
 	defer cancel()
 	l = list{from: from, complete: true}

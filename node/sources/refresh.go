@@ -45,12 +45,12 @@ func (s *Service) Refresh(ctx context.Context, name string, r api.RefreshRequest
 }
 
 func (s *Service) refreshFrom(ctx context.Context, name string, from *source, r api.RefreshRequest) (api.Import, error) {
-	l, err := fetch(ctx, from.place, from.rules())
+	l, err := fetch(ctx, from.location, from.rules())
 	if err != nil {
 		return api.Import{}, api.Errorf(http.StatusConflict, "bad_list", "%v, so no channel is changed", err)
 	}
 	return s.changeSource(ctx, name, r.DryRun, func(p *plan) error {
-		if p.source.place != from.place {
+		if p.source.location != from.location {
 			return api.Changed("source " + name)
 		}
 		p.force = r.Force

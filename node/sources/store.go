@@ -24,8 +24,8 @@ import (
 // Orphans are stored like the members of [removed].
 const kind = "source"
 
-// A place is where a list comes from.
-type place struct {
+// A location is where a list comes from.
+type location struct {
 	File     string `json:"file,omitempty"` // only its name: the operator sends the text
 	URL      string `json:"url,omitempty"`
 	Username string `json:"username,omitempty"` // with it, URL is that of an Xtream server
@@ -34,7 +34,7 @@ type place struct {
 
 // A source is a list's record.
 type source struct {
-	place
+	location
 	Rank        int         `json:"rank"` // among the sources, in apps' lists
 	Prefix      string      `json:"prefix,omitempty"`
 	Groups      []string    `json:"groups,omitempty"`

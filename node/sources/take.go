@@ -46,7 +46,7 @@ func (p *plan) take(l list, entries []api.Entry, skipped []api.Imported) error {
 	if l.outside {
 		p.putOutside(iptv.Host(l.from.URL))
 	}
-	if l.complete || l.from != (place{}) {
+	if l.complete || l.from != (location{}) {
 		p.noteAccount(l)
 	}
 	if !l.complete {

@@ -166,7 +166,7 @@ func TestAListFromAPublicAddressHasNoPrivateHost(t *testing.T) {
 	p := r.addPartner(t, m3u("A h/a"))
 	r.is(r.rules("a"), "[{true 127.0.0.1 false}]")
 	_, err := r.changeSource(t.Context(), "partner", false, func(p *plan) error {
-		l := list{from: p.source.place}
+		l := list{from: p.source.location}
 		trace := httptrace.ContextClientTrace(l.noteOutside(t.Context()))
 		trace.GotConn(httptrace.GotConnInfo{Conn: connectedTo{address: "203.0.113.7:80"}})
 		trace.GotConn(httptrace.GotConnInfo{Conn: connectedTo{address: "10.0.0.7:80"}})

@@ -72,9 +72,9 @@ func (s *source) openClear(ctx context.Context, track, name string) (media.File,
 	if err != nil {
 		return media.File{}, err
 	}
-	at := seg.Place
+	at := seg.Location
 	if ok && seg.Init != nil && name == folderInit(number) {
-		at = &seg.Init.Place
+		at = &seg.Init.Location
 	} else if !ok || seg.Gap || name != folderName(&seg) {
 		return media.File{}, response.NoFile(name, response.Soon)
 	}
@@ -91,7 +91,7 @@ func (s *source) Unwrap(ctx context.Context, track string, seg media.Segment) (_
 		seg.Ext, seg.Protection = strings.TrimPrefix(seg.Ext, seg.Protection.Mark()), nil
 		if seg.Init != nil {
 			name, _, _ := media.CutMark(seg.Init.Name)
-			seg.Init = &media.Init{Place: media.Place{Name: name}}
+			seg.Init = &media.Init{Location: media.Location{Name: name}}
 		}
 	}
 	return s.whole, seg, err

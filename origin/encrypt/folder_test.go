@@ -125,7 +125,7 @@ func TestWhatStaysClearOfAFolder(t *testing.T) {
 			t.Errorf("%s lists %+v", track, s)
 		}
 	}
-	if got, err := media.Read(t.Context(), sel, "all.m3u8", segments(t, sel, "all.m3u8")[0].Init.Place); !bytes.Equal(got, init) {
+	if got, err := media.Read(t.Context(), sel, "all.m3u8", segments(t, sel, "all.m3u8")[0].Init.Location); !bytes.Equal(got, init) {
 		t.Errorf("a clear init segment has %d bytes, and %d without its samples: %v", len(got), len(init), err)
 	}
 	for name := range f {
@@ -152,7 +152,7 @@ func TestAudioChangesKeysWithItsVideo(t *testing.T) {
 	src := listed{tracks: map[string]*media.Listing{}}
 	for track, off := range map[string]time.Duration{"video": 0, "early": -21 * time.Millisecond, "late": 21 * time.Millisecond} {
 		var list media.Slice
-		init := &media.Init{Place: media.Place{Name: "init-a.mp4"}, Tracks: []cmaf.Track{{Kind: cmaf.Audio, Codec: "mp4a.40.2"}}}
+		init := &media.Init{Location: media.Location{Name: "init-a.mp4"}, Tracks: []cmaf.Track{{Kind: cmaf.Audio, Codec: "mp4a.40.2"}}}
 		for n := range 3 {
 			list = append(list, media.Segment{Number: uint64(n), Epoch: "e", Ext: ".m4s", Init: init, Date: time.Unix(int64(58+2*n), 0).Add(off)})
 		}

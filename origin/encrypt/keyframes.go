@@ -50,12 +50,12 @@ func (s *source) KeyFrames(track string) (*media.Listing, media.Caching, error) 
 	}
 	return media.Once(&l.Memo, media.KeyFrameMark, func() *media.Listing {
 		return relisted(l, func(seg *media.Segment) {
-			if seg.Place == nil {
+			if seg.Location == nil {
 				seg.Ext = media.KeyFrameMark + seg.Ext
 				return
 			}
-			stem, rest, _ := strings.Cut(seg.Place.Name, ".")
-			seg.Place = &media.Place{Name: stem + media.KeyFrameMark + "." + rest}
+			stem, rest, _ := strings.Cut(seg.Location.Name, ".")
+			seg.Location = &media.Location{Name: stem + media.KeyFrameMark + "." + rest}
 		})
 	}), caching, nil
 }
@@ -68,7 +68,7 @@ func (s *source) segmentsOfKeyFrames(ctx context.Context, track string) (*media.
 			return nil, caching, err
 		}
 		return media.Once(&l.Memo, "whole segments", func() *media.Listing {
-			return relisted(l, func(seg *media.Segment) { seg.Ext, seg.Place = strings.TrimPrefix(seg.Ext, media.KeyFrameMark), nil })
+			return relisted(l, func(seg *media.Segment) { seg.Ext, seg.Location = strings.TrimPrefix(seg.Ext, media.KeyFrameMark), nil })
 		}), caching, nil
 	}
 	if s.stored {

@@ -118,7 +118,7 @@ func (c *count) Add(n float64) { c.n += n }
 
 // past returns segments of a channel, a cache for their playlists, and the count of the segments that it renders.
 func past(t *testing.T, n int, duration time.Duration) (list media.Slice, _ *dvr.Cache, rendered *count) {
-	init := &media.Init{Place: media.Place{Name: "init-a.mp4"}, Tracks: []cmaf.Track{{Kind: cmaf.Audio, Codec: "mp4a.40.2"}}}
+	init := &media.Init{Location: media.Location{Name: "init-a.mp4"}, Tracks: []cmaf.Track{{Kind: cmaf.Audio, Codec: "mp4a.40.2"}}}
 	for i := range n {
 		list = append(list, media.Segment{Number: uint64(i), Epoch: "e", Ext: ".m4s", Init: init, Duration: duration, Date: time.Unix(1800, 0).Add(time.Duration(i) * duration).UTC()})
 	}

@@ -235,7 +235,7 @@ func (x *listing) listedInit(seg *media.Segment, tracks []cmaf.Track, mark strin
 	if keyless {
 		mark = media.KeylessMark
 	}
-	return &media.Init{Place: media.Place{Name: marked(name, mark)}, Tracks: tracks, Keyless: keyless}
+	return &media.Init{Location: media.Location{Name: marked(name, mark)}, Tracks: tracks, Keyless: keyless}
 }
 
 // mayStayClear reports whether the init segment with these tracks needs no key under aes-128. VLC and inputstream.adaptive
@@ -250,8 +250,8 @@ func marked(name, mark string) string {
 
 func isText(seg *media.Segment) bool {
 	ext := seg.Ext
-	if seg.Place != nil {
-		ext = path.Ext(seg.Place.Name)
+	if seg.Location != nil {
+		ext = path.Ext(seg.Location.Name)
 	}
 	return strings.EqualFold(ext, ".vtt") || strings.EqualFold(ext, ".webvtt")
 }
@@ -275,9 +275,9 @@ func (x *listing) encrypt(seg *media.Segment) {
 	case r.text:
 		return
 	case x.stored:
-		seg.Place = &media.Place{Name: marked(folderName(seg), r.ext)}
+		seg.Location = &media.Location{Name: marked(folderName(seg), r.ext)}
 	default:
-		seg.Ext, seg.Place = r.ext, nil
+		seg.Ext, seg.Location = r.ext, nil
 	}
 	seg.Init, seg.Protection = r.init, r.protection
 }

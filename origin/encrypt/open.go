@@ -84,7 +84,7 @@ func (s *source) read(ctx context.Context, track, name string) (none media.File,
 		return none, nil, err
 	}
 	if key != nil {
-		f.Segment.Ext, f.Segment.Place = key.Mark()+f.Segment.Ext, nil
+		f.Segment.Ext, f.Segment.Location = key.Mark()+f.Segment.Ext, nil
 	}
 	if isKeyFrame {
 		f.Segment.Ext = media.KeyFrameMark + f.Segment.Ext

@@ -78,11 +78,11 @@ func (s *source) typeOfStream(ctx context.Context, track string, seg *media.Segm
 		return media.AudioTrack, nil
 	}
 	kind, err := cached(ctx, s.inits, fmt.Sprint(s.dir, "/", track, " ", seg.Epoch, " ", seg.Timeline), func() (kind []byte, missing error) {
-		places, err := s.around(ctx, track, seg)
+		locations, err := s.around(ctx, track, seg)
 		if err != nil {
 			return nil, err
 		}
-		for _, at := range places {
+		for _, at := range locations {
 			tracks, err := s.streamTracks(ctx, track, at, seg.Timeline)
 			if web.StatusOf(err) == http.StatusNotFound || web.StatusOf(err) == http.StatusGone {
 				missing = cmp.Or(missing, err)
@@ -108,34 +108,34 @@ const maxLooks = 16
 
 // around returns the files that may tell the type of a segment's timeline. Those of a folder, whose size may change without
 // a discontinuity, are always the first of the timeline.
-func (s *source) around(ctx context.Context, track string, seg *media.Segment) (places []media.Place, _ error) {
+func (s *source) around(ctx context.Context, track string, seg *media.Segment) (locations []media.Location, _ error) {
 	if s.stored {
 		l, _, err := s.whole.List(ctx, track, media.Query{})
 		if err != nil {
 			return nil, err
 		}
 		for x := range l.Segments.All() {
-			if x.Timeline == seg.Timeline && !x.Gap && len(places) < maxLooks {
-				places = append(places, x.Where())
+			if x.Timeline == seg.Timeline && !x.Gap && len(locations) < maxLooks {
+				locations = append(locations, x.Where())
 			}
 		}
-		return places, nil
+		return locations, nil
 	}
-	places = append(places, seg.Where())
+	locations = append(locations, seg.Where())
 	for n := uint64(1); n < maxLooks; n++ {
 		for _, number := range []uint64{seg.Number - min(n, seg.Number), seg.Number + n} {
-			places = append(places, (&media.Segment{Epoch: seg.Epoch, Number: number, Ext: seg.Ext}).Where())
+			locations = append(locations, (&media.Segment{Epoch: seg.Epoch, Number: number, Ext: seg.Ext}).Where())
 		}
 	}
 	// The first segment of a timeline may have only parts yet. A channel that has ended has no listing, and no parts.
 	if l, _, err := s.whole.List(ctx, track, media.Query{}); err == nil && l.Live != nil && len(l.Live.OpenParts) > 0 {
-		places = append(places, media.Place{Name: l.Live.OpenParts[0].Name})
+		locations = append(locations, media.Location{Name: l.Live.OpenParts[0].Name})
 	}
-	return places, nil
+	return locations, nil
 }
 
 // streamTracks returns the tracks at the start of a file of a timeline; none: it is not MPEG-TS.
-func (s *source) streamTracks(ctx context.Context, track string, at media.Place, timeline uint64) ([]cmaf.Track, error) {
+func (s *source) streamTracks(ctx context.Context, track string, at media.Location, timeline uint64) ([]cmaf.Track, error) {
 	f, err := media.Open(ctx, s.whole, track, at)
 	if err != nil {
 		return nil, err
@@ -159,5 +159,5 @@ func (s *source) clearInit(ctx context.Context, track string, i *media.Init) ([]
 	if i.Raw != nil {
 		return i.Raw, nil
 	}
-	return cached(ctx, s.inits, fmt.Sprint(s.dir, "/", track, "/", i.Place), func() ([]byte, error) { return media.Read(ctx, s.whole, track, i.Place) })
+	return cached(ctx, s.inits, fmt.Sprint(s.dir, "/", track, "/", i.Location), func() ([]byte, error) { return media.Read(ctx, s.whole, track, i.Location) })
 }

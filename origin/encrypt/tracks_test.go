@@ -58,7 +58,7 @@ func TestAnySegmentOfMPEGTSLeadsToTheSameKey(t *testing.T) {
 // Where keys change between the starts of a segment's audio and its video, each playlist names the key of each segment.
 func TestTracksThatChangeKeysASegmentApart(t *testing.T) {
 	change := time.Unix(60, 0).Add(time.Time{}.Sub(new(media.Segment).KeyDate()))
-	init := &media.Init{Place: media.Place{Name: "init-a.mp4"}, Tracks: []cmaf.Track{{Kind: cmaf.Audio, Codec: "mp4a.40.2"}}}
+	init := &media.Init{Location: media.Location{Name: "init-a.mp4"}, Tracks: []cmaf.Track{{Kind: cmaf.Audio, Codec: "mp4a.40.2"}}}
 	for off, first := range map[time.Duration]int{0: 1, -time.Nanosecond: 2} {
 		var list media.Slice
 		for n := range 3 {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// inability returns why a place that lacks some abilities cannot take a channel; "": the channel requires none of them.
+// inability returns why a node group that lacks some abilities cannot take a channel; "": the channel requires none of them.
 func (p *plan) inability(lacked map[string]string, channel string) string {
 	if len(lacked) == 0 || p.requires == nil {
 		return ""
@@ -19,7 +19,7 @@ func (p *plan) inability(lacked map[string]string, channel string) string {
 }
 
 // addAbilities gives a pair those of its second origin.
-func (at *place) addAbilities(n *Node) {
+func (at *nodeGroup) addAbilities(n *Node) {
 	at.Slowness = max(at.Slowness, n.Slowness)
 	at.Unable = lackedByBoth(at.Unable, n.Unable)
 	at.UnableToEncode = lackedByBoth(at.UnableToEncode, n.UnableToEncode)
@@ -45,7 +45,7 @@ func (k *facts) anyUnable() bool {
 // lacks that, and it fits on no other.
 func (f *Fleet) CanEncode(channel, ability string) error {
 	v := f.view.Load()
-	if at := v.plan.places[v.placed.Get(channel).value.Encoder]; at == nil || at.UnableToEncode[ability] == "" {
+	if at := v.plan.groups[v.placed.Get(channel).value.Encoder]; at == nil || at.UnableToEncode[ability] == "" {
 		return nil
 	}
 	k := v.facts

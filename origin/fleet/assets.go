@@ -24,7 +24,7 @@ import (
 // kindHolding is the kind of the records that say where an asset's files are. The key is its name.
 const kindHolding = "holding"
 
-// A holding says which place has the files of an asset.
+// A holding says which node group has the files of an asset.
 type holding struct {
 	Place string           `json:"place"`
 	ID    string           `json:"id"`
@@ -184,8 +184,8 @@ func (a *Assets) Announce(ctx context.Context) {
 	}
 }
 
-// elsewhere returns the other place that has the asset of a viewer's path, or had it until its removal; "": none has.
-func (a *Assets) elsewhere(v *view, path string) (name, place string) {
+// elsewhere returns the other node group that has the asset of a viewer's path, or had it until its removal; "": none has.
+func (a *Assets) elsewhere(v *view, path string) (name, group string) {
 	name = channelOf(path, "/vod/")
 	if name == "" {
 		return "", ""
@@ -219,27 +219,27 @@ type assetViewers struct {
 // Serve implements [web.Handler].
 func (a assetViewers) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	v := a.f.view.Load()
-	name, place := a.elsewhere(v, req.Path)
-	if place == "" || req.Method != http.MethodGet && req.Method != http.MethodHead {
+	name, group := a.elsewhere(v, req.Path)
+	if group == "" || req.Method != http.MethodGet && req.Method != http.MethodHead {
 		return a.next.Serve(ctx, req)
 	}
 	out := viewersRequest(req)
 	if model.IsInternal(ctx) {
 		out.Header.Set(model.InternalField, "1")
 	}
-	for _, node := range v.nodesOf(place) {
+	for _, node := range v.nodesOf(group) {
 		if v.alive(node) {
 			if resp, err := a.f.Send(ctx, node, assetMedia, out); err == nil { // else Send has logged why
 				return resp, nil
 			}
 		}
 	}
-	return nil, unavailable(fmt.Errorf("asset %s is on the disk of %s, which cannot be reached", name, place))
+	return nil, unavailable(fmt.Errorf("asset %s is on the disk of %s, which cannot be reached", name, group))
 }
 
 // Source implements [model.Finder]. It has none for the assets of other origins.
 func (a assetViewers) Source(ctx context.Context, path string) (model.Source, string, error) {
-	if _, place := a.elsewhere(a.f.view.Load(), path); place == "" {
+	if _, group := a.elsewhere(a.f.view.Load(), path); group == "" {
 		if next, ok := a.next.(model.Finder); ok {
 			return next.Source(ctx, path)
 		}

@@ -5,8 +5,8 @@
 // version that they replace, so two nodes that place at once do no harm. Each node runs what the records give it, and
 // passes requests for other channels on to their nodes.
 //
-// It promises that a channel leaves a place that works only at an operator's request or to return to its home, that it
-// moves only to a place with room, and that a node without the database goes on with what it knew last.
+// It promises that a channel leaves a node group that works only at an operator's request or to return to its home, that it
+// moves only to a node group with room, and that a node without the database goes on with what it knew last.
 package fleet
 
 import (
@@ -339,7 +339,7 @@ func (f *Fleet) announce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	here, had := placeOf(f.o.Name, &f.self), map[string]Placement{}
+	here, had := groupOf(f.o.Name, &f.self), map[string]Placement{}
 	for _, name := range f.o.Origin.RunningChannels() {
 		if !f.known.placed.Has(name) {
 			had[name] = Placement{Origin: here, Encoder: here, Want: Want{Pushed: true}}

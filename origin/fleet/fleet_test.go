@@ -450,7 +450,7 @@ func TestAnOriginThatStopsHandsOverItsFinalCheckpoints(t *testing.T) {
 		if o1.inherited["b"] != "o2, on air: false" {
 			t.Errorf("b continues from %q", o1.inherited["b"])
 		}
-		o1.Leave(w.Context()) // with no other place, its channels wait for its restart
+		o1.Leave(w.Context()) // with no other node group, its channels wait for its restart
 		o1.kill()
 		o2.kill()
 		settle()
@@ -473,8 +473,8 @@ func TestAnHourWithoutTheDatabaseMovesNothing(t *testing.T) {
 		if got := o1.get("/live/b/index.m3u8"); got != "o2" {
 			t.Errorf("b is served by %s", got)
 		}
-		if o2.Places()["o1"] != "o1" || o2.Placement("a").Problem != "" {
-			t.Errorf("the origin that has restarted knows of %v and %+v", o2.Places(), o2.Placement("a"))
+		if o2.NodeGroups()["o1"] != "o1" || o2.Placement("a").Problem != "" {
+			t.Errorf("the origin that has restarted knows of %v and %+v", o2.NodeGroups(), o2.Placement("a"))
 		}
 		for _, err := range []error{o1.Writable(), o1.Drain(w.Context(), "o2", true), o1.Place(w.Context(), "new", &fleet.Want{})} {
 			if web.StatusOf(err) != http.StatusServiceUnavailable || !strings.Contains(err.Error(), "database") {

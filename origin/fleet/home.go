@@ -13,7 +13,7 @@ import (
 // A channel that has to leave a node which stops, dies or is drained keeps that as its home. The origin that has the
 // channel meanwhile gives it back, so a restart leaves the load as it was.
 
-// A Site is the places that publish and encode a channel.
+// A Site is the node groups that publish and encode a channel.
 type Site struct {
 	Origin  string `json:"origin"`
 	Encoder string `json:"encoder"`
@@ -21,9 +21,9 @@ type Site struct {
 
 func (x Placement) site() Site { return Site{x.Origin, x.Encoder} }
 
-// isOpen reports whether all of some places take channels.
-func (p *plan) isOpen(places ...string) bool {
-	return !slices.ContainsFunc(places, func(name string) bool { return p.places[name] == nil || !p.places[name].open })
+// isOpen reports whether all of some node groups take channels.
+func (p *plan) isOpen(groups ...string) bool {
+	return !slices.ContainsFunc(groups, func(name string) bool { return p.groups[name] == nil || !p.groups[name].open })
 }
 
 // homeAfter returns the home of a channel that has to move from old to next.
@@ -31,7 +31,7 @@ func (p *plan) homeAfter(old, next Placement) Site {
 	switch home := old.Home; {
 	case home == next.site():
 		return Site{}
-	case p.places[home.Origin] != nil && p.places[home.Encoder] != nil:
+	case p.groups[home.Origin] != nil && p.groups[home.Encoder] != nil:
 		return home
 	case !p.isOpen(old.Origin, old.Encoder):
 		return old.site()

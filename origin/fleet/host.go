@@ -55,7 +55,7 @@ type checkpoint struct {
 const (
 	sweepEvery   = 2 * time.Second
 	keepFormer   = time.Minute // for the successor to read
-	releaseAfter = time.Minute // an idle channel loses its place
+	releaseAfter = time.Minute // an idle channel loses its node group
 )
 
 func newHost(o *Options) *host {
@@ -109,7 +109,7 @@ func (h *host) yieldLost(v *view, names []string) (left bool) {
 	return left
 }
 
-// isNew reports whether a channel has only just got its first place, so that no origin has a checkpoint of it. A node
+// isNew reports whether a channel has only just got its first node group, so that no origin has a checkpoint of it. A node
 // that has been away from the database cannot tell.
 func isNew(old, v *view, name string) bool {
 	return v.placed.Get(name).value.Generation == 1 && !old.recorded.Has(name) && old.pulse.steady

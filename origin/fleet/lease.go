@@ -192,7 +192,7 @@ func statesOf(leases []records.Lease) map[string]State {
 // together is how far apart nodes may be stopped, and still hand no channels to each other.
 const together = 200 * time.Millisecond
 
-// Leave moves the node's channels to others that have room, because it is about to stop. What has no other place stays,
+// Leave moves the node's channels to others that have room, because it is about to stop. What has no other node group stays,
 // and continues when the node is back.
 func (f *Fleet) Leave(ctx context.Context) {
 	f.stopping.Store(true)

@@ -13,7 +13,7 @@ import (
 	"weir/internal/protocol/api"
 )
 
-// A move is a planned change of a channel's place.
+// A move is a planned change of a channel's node group.
 type move struct {
 	channel  string
 	from, to Placement
@@ -47,9 +47,9 @@ func (f *Fleet) Move(ctx context.Context, channel, to string, force bool) (api.M
 		return api.Moves{}, err
 	}
 	p := newPlan(&v.facts)
-	at := p.places[to]
+	at := p.groups[to]
 	if n, known := v.nodes[to]; known {
-		at = p.places[placeOf(to, &n.value)]
+		at = p.groups[groupOf(to, &n.value)]
 	}
 	if at == nil {
 		return api.Moves{}, api.About("to", errNoNode(to))
@@ -79,9 +79,9 @@ func (f *Fleet) Move(ctx context.Context, channel, to string, force bool) (api.M
 	return api.Moves{Moves: describe(moves)}, nil
 }
 
-// chooseAt returns a placement that gives a channel to a place, and why that is refused. An encoder machine keeps a
+// chooseAt returns a placement that gives a channel to a node group, and why that is refused. An encoder machine keeps a
 // channel whose origin changes, and takes one that its new origin cannot encode.
-func (p *plan) chooseAt(at *place, name string, old Placement) (_ Placement, refusal string) {
+func (p *plan) chooseAt(at *nodeGroup, name string, old Placement) (_ Placement, refusal string) {
 	x := Placement{Origin: at.name, Encoder: at.name, Want: p.wants.Get(name)}
 	if !at.Origin {
 		x.Origin = cmp.Or(p.chooseOrigin(name, x.Want, old), at).name
@@ -147,7 +147,7 @@ func (f *Fleet) commit(ctx context.Context, moves []move) error {
 	})
 }
 
-// counted returns the placement with which a channel counts in the load of the places.
+// counted returns the placement with which a channel counts in the load of the node groups.
 func (p *plan) counted(k *facts, name string) Placement {
 	if x, moves := p.moves[name]; moves {
 		return x
@@ -171,12 +171,12 @@ func (v *view) movesOff(node string) (possible, refused []move) {
 	k := v.facts
 	k.drained = maps.Clone(k.drained)
 	k.drained[node] = stored[bool]{value: true}
-	p, place := newPlan(&k), placeOf(node, new(k.nodes[node].value))
+	p, group := newPlan(&k), groupOf(node, new(k.nodes[node].value))
 	for _, name := range slices.Sorted(maps.Keys(p.unsettled)) {
 		from := k.placed.Get(name).value
 		to, moves := p.moves[name]
 		switch {
-		case from.Origin != place && from.Encoder != place, p.isOpen(place):
+		case from.Origin != group && from.Encoder != group, p.isOpen(group):
 		case moves:
 			possible = append(possible, move{channel: name, from: from, to: to})
 		default:

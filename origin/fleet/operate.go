@@ -25,7 +25,7 @@ func (f *Fleet) Status(ctx context.Context) api.Fleet {
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.nodes)) {
 		n := v.nodes[name].value
-		at := v.plan.places[placeOf(name, &n)]
+		at := v.plan.groups[groupOf(name, &n)]
 		x := api.FleetNode{Name: name, State: string(v.state(name)), Origin: n.Origin, Pair: n.Pair, Address: n.Address, Version: n.Version,
 			Labels: n.Labels, Capacity: n.Capacity}
 		x.Channels, x.Load = v.usage(at.name)
@@ -50,9 +50,9 @@ func (f *Fleet) Status(ctx context.Context) api.Fleet {
 	return out
 }
 
-// usage returns how many channels a place publishes or encodes, and what encoding them costs.
-func (v *view) usage(place string) (channels int, load float64) {
-	return v.plan.usage[place].hosted, v.plan.loadOf(place)
+// usage returns how many channels a node group publishes or encodes, and what encoding them costs.
+func (v *view) usage(group string) (channels int, load float64) {
+	return v.plan.usage[group].hosted, v.plan.loadOf(group)
 }
 
 func (v *view) problems() (all problem.List) {
@@ -111,17 +111,17 @@ func (f *Fleet) Placement(channel string) *api.Placement {
 		return nil
 	}
 	p := v.placed.Get(channel).value
-	out := &api.Placement{Origin: p.Origin, Generation: p.Generation, Cost: v.plan.places[p.Encoder].costOf(&w), Problem: v.plan.problems[channel]}
+	out := &api.Placement{Origin: p.Origin, Generation: p.Generation, Cost: v.plan.groups[p.Encoder].costOf(&w), Problem: v.plan.problems[channel]}
 	if w.Cost > 0 {
 		out.Encoder = p.Encoder
 	}
 	return out
 }
 
-// Places returns a node that is not dead for each place but this node's.
-func (f *Fleet) Places() map[string]string {
+// NodeGroups returns a node that is not dead for each node group but this node's.
+func (f *Fleet) NodeGroups() map[string]string {
 	v, nodes := f.view.Load(), map[string]string{}
-	for name, at := range v.plan.places {
+	for name, at := range v.plan.groups {
 		if name != v.here && v.state(at.nodes[0]) != Dead {
 			nodes[name] = at.nodes[0]
 		}
@@ -129,13 +129,13 @@ func (f *Fleet) Places() map[string]string {
 	return nodes
 }
 
-// Published returns how many channels this node's place publishes.
+// Published returns how many channels this node's node group publishes.
 func (f *Fleet) Published() int {
 	v := f.view.Load()
 	return v.plan.usage[v.here].published
 }
 
-// Here returns the name of this node's place.
+// Here returns the name of this node's node group.
 func (f *Fleet) Here() string { return f.view.Load().here }
 
 // Writable returns an error with status 503 while the node does not reach the database.
@@ -187,9 +187,9 @@ func (f *Fleet) setDrained(ctx context.Context, node string, drained bool) error
 // evacuate writes the moves that the plan has for a node's channels.
 func (f *Fleet) evacuate(ctx context.Context, node string) error {
 	return f.place(ctx, func(v *view) map[string]Placement {
-		place, moves := placeOf(node, new(v.nodes[node].value)), maps.Clone(v.plan.moves)
+		group, moves := groupOf(node, new(v.nodes[node].value)), maps.Clone(v.plan.moves)
 		maps.DeleteFunc(moves, func(name string, _ Placement) bool {
-			return v.placed.Get(name).value.Origin != place && v.placed.Get(name).value.Encoder != place
+			return v.placed.Get(name).value.Origin != group && v.placed.Get(name).value.Encoder != group
 		})
 		return moves
 	})

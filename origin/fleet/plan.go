@@ -10,10 +10,10 @@ import (
 	"weir/internal/base/cowmap"
 )
 
-// A Placement says where a channel runs. A place is a node, or a pair of origins.
+// A Placement says where a channel runs. A node group is a node, or a pair of origins.
 type Placement struct {
-	Origin     string `json:"origin"`           // the place that publishes it; "": the record only keeps the generation
-	Encoder    string `json:"encoder"`          // the place that encodes it: the same, or an encoder machine
+	Origin     string `json:"origin"`           // the node group that publishes it; "": the record only keeps the generation
+	Encoder    string `json:"encoder"`          // the node group that encodes it: the same, or an encoder machine
 	Former     string `json:"former,omitempty"` // the origin of the generation before
 	Generation uint64 `json:"generation"`
 	Want       Want   `json:"want,omitzero"`
@@ -26,8 +26,8 @@ func (w Want) equal(x Want) bool {
 		w.Pushed == x.Pushed && w.By == x.By && w.Digest == x.Digest
 }
 
-// A place is a node, or the two origins of a pair, each of which has all of the pair's channels.
-type place struct {
+// A nodeGroup is a node, or the two origins of a pair, each of which has all of the pair's channels.
+type nodeGroup struct {
 	Node
 	name     string
 	nodes    []string // those that are alive come first
@@ -36,15 +36,15 @@ type place struct {
 	channels int
 }
 
-// costOf returns what encoding a channel costs at the place, which may be nil.
-func (at *place) costOf(w *Want) float64 {
+// costOf returns what encoding a channel costs at the node group, which may be nil.
+func (at *nodeGroup) costOf(w *Want) float64 {
 	if at != nil && w.Ladder {
 		return w.Cost * max(1, at.Slowness)
 	}
 	return w.Cost
 }
 
-func placeOf(name string, n *Node) string { return cmp.Or(n.Pair, name) }
+func groupOf(name string, n *Node) string { return cmp.Or(n.Pair, name) }
 
 // state returns the state of a node. One that has never reached the database takes all for alive.
 func (k *facts) state(name string) State {
@@ -62,41 +62,41 @@ func (k *facts) state(name string) State {
 
 // A plan is where the channels should be.
 type plan struct {
-	places   map[string]*place
-	order    []*place
+	groups   map[string]*nodeGroup
+	order    []*nodeGroup
 	moves    map[string]Placement // what differs from the records
 	problems map[string]string    // why a channel is not where it should be, or may be the wrong one
 	requires func(channel, ability string) bool
 
 	// These follow from the config files.
 	files     map[string]Want     // the channels of config files
-	only      map[string][]string // the places whose config files define a channel
+	only      map[string][]string // the node groups whose config files define a channel
 	conflicts map[string]string   // the problems of the channels that files define differently
 
 	// These follow from the records, before any move.
 	wants     cowmap.Map[Want]
 	undefined cowmap.Map[bool] // the placed channels that neither the API nor a config file defines
 	unsettled map[string]bool  // the channels that cannot stay as they are
-	usage     map[string]usage // by place
+	usage     map[string]usage // by node group
 }
 
-// A usage is what the records give a place to do.
+// A usage is what the records give a node group to do.
 type usage struct {
 	load      float64 // of encoding, in percent of a core, by the estimates
-	ladders   float64 // the share of that which a slow place takes more for
+	ladders   float64 // the share of that which a slow node group takes more for
 	published int     // channels
 	hosted    int     // channels that it publishes, encodes, or both
 }
 
-// loadOf returns what the records give a place to encode, in percent of its cores.
+// loadOf returns what the records give a node group to encode, in percent of its cores.
 func (p *plan) loadOf(name string) float64 {
 	u := p.usage[name]
-	return u.load + (p.places[name].costOf(&Want{Cost: u.ladders, Ladder: true}) - u.ladders)
+	return u.load + (p.groups[name].costOf(&Want{Cost: u.ladders, Ladder: true}) - u.ladders)
 }
 
 func newPlan(k *facts) *plan {
 	p := &plan{unsettled: map[string]bool{}, usage: map[string]usage{}, requires: k.requires}
-	p.findPlaces(k)
+	p.findGroups(k)
 	p.readFiles(k)
 	return p.after(&facts{}, k, distinct(k.placed.Keys(), k.added.Keys(), slices.Collect(maps.Keys(p.files))))
 }
@@ -105,7 +105,7 @@ func newPlan(k *facts) *plan {
 // config file defines. changed has each of those once.
 func (p *plan) after(old, k *facts, changed []string) *plan {
 	next := new(*p)
-	next.findPlaces(k)
+	next.findGroups(k)
 	next.usage = maps.Clone(p.usage)
 	next.unsettled = maps.Clone(p.unsettled)
 	wants := make(map[string]*Want, len(changed))
@@ -137,7 +137,7 @@ func (p *plan) isInFile(name string) bool { return p.only[name] != nil }
 // defines reports whether the API or a config file has a channel.
 func (p *plan) defines(k *facts, name string) bool { return k.added.Has(name) || p.isInFile(name) }
 
-// isRemoved reports whether a channel has a place only until its media expire.
+// isRemoved reports whether a channel has a node group only until its media expire.
 func (p *plan) isRemoved(k *facts, name string) bool {
 	s, placed := k.placed.Lookup(name)
 	return placed && !s.value.Want.Pushed && !p.defines(k, name)
@@ -160,7 +160,7 @@ func (p *plan) want(k *facts, name string) *Want {
 	return nil
 }
 
-// addUsage adds the placement that a channel has in k to the usage of its places, or takes it away.
+// addUsage adds the placement that a channel has in k to the usage of its node groups, or takes it away.
 func (p *plan) addUsage(k *facts, name string, sign int) {
 	s, placed := k.placed.Lookup(name)
 	if !placed {
@@ -237,20 +237,20 @@ func (p *plan) findMoves(k *facts) {
 	}
 }
 
-// isDead reports whether all nodes of a place are dead.
-func (p *plan) isDead(k *facts, place string) bool {
-	at := p.places[place]
+// isDead reports whether all nodes of a node group are dead.
+func (p *plan) isDead(k *facts, group string) bool {
+	at := p.groups[group]
 	return at == nil || !slices.ContainsFunc(at.nodes, func(node string) bool { return k.state(node) != Dead })
 }
 
-func (p *plan) findPlaces(k *facts) {
-	p.places, p.order = map[string]*place{}, nil
+func (p *plan) findGroups(k *facts) {
+	p.groups, p.order = map[string]*nodeGroup{}, nil
 	for _, name := range slices.Sorted(maps.Keys(k.nodes)) {
 		n, state := k.nodes[name].value, k.state(name)
-		at := p.places[placeOf(name, &n)]
+		at := p.groups[groupOf(name, &n)]
 		if at == nil {
-			at = &place{name: placeOf(name, &n), Node: n}
-			p.places[at.name], p.order = at, append(p.order, at)
+			at = &nodeGroup{name: groupOf(name, &n), Node: n}
+			p.groups[at.name], p.order = at, append(p.order, at)
 		}
 		if state == Alive && at.open {
 			at.addAbilities(&n)
@@ -264,12 +264,12 @@ func (p *plan) findPlaces(k *facts) {
 }
 
 // readFiles finds the channels of config files, which win over those of the API. Where files differ, the one counts whose
-// place has the channel, and else the first.
+// node group has the channel, and else the first.
 func (p *plan) readFiles(k *facts) {
 	p.files = map[string]Want{}
 	p.only = map[string][]string{}
 	p.conflicts = map[string]string{}
-	claims := map[string][]*place{}
+	claims := map[string][]*nodeGroup{}
 	for _, at := range p.order {
 		for name, w := range at.File {
 			if w.Digest != StoredSchedule || !p.isDead(k, at.name) { // a dead origin does not learn of a removal
@@ -278,7 +278,7 @@ func (p *plan) readFiles(k *facts) {
 		}
 	}
 	for name, all := range claims {
-		first := all[max(0, slices.IndexFunc(all, func(at *place) bool { return at.name == k.placed.Get(name).value.Encoder }))]
+		first := all[max(0, slices.IndexFunc(all, func(at *nodeGroup) bool { return at.name == k.placed.Get(name).value.Encoder }))]
 		p.files[name] = first.File[name]
 		for _, at := range all {
 			if at.File[name].Digest == first.File[name].Digest {
@@ -290,26 +290,26 @@ func (p *plan) readFiles(k *facts) {
 	}
 }
 
-// count adds a placement of a channel to the load of its places, or takes it away.
+// count adds a placement of a channel to the load of its node groups, or takes it away.
 func (p *plan) count(name string, x Placement, sign int) {
 	x.Want.Ladder = p.wants.Get(name).Ladder
-	if at := p.places[x.Encoder]; at != nil {
+	if at := p.groups[x.Encoder]; at != nil {
 		at.load += float64(sign) * at.costOf(&x.Want)
 	}
-	if at := p.places[x.Origin]; at != nil {
+	if at := p.groups[x.Origin]; at != nil {
 		at.channels += sign
 	}
 }
 
 // suits reports whether a channel can stay where it is.
 func (p *plan) suits(name string, x Placement) bool {
-	o, e, w := p.places[x.Origin], p.places[x.Encoder], p.wants.Get(name)
+	o, e, w := p.groups[x.Origin], p.groups[x.Encoder], p.wants.Get(name)
 	return o != nil && e != nil && o.open && e.open && o.Origin && (!w.Pair || o.Pair != "") && (o == e || !e.Origin) &&
 		p.lacks(e, name, w) == "" && p.inability(o.Unable, name) == ""
 }
 
-// lacks returns why a place cannot encode a channel, however much room it has.
-func (p *plan) lacks(at *place, name string, w Want) string {
+// lacks returns why a node group cannot encode a channel, however much room it has.
+func (p *plan) lacks(at *nodeGroup, name string, w Want) string {
 	only, inFile := p.only[name]
 	missing := slices.IndexFunc(w.Needs, func(label string) bool { return !slices.Contains(at.Labels, label) })
 	switch {
@@ -327,8 +327,8 @@ func (p *plan) lacks(at *place, name string, w Want) string {
 	return ""
 }
 
-// refusesToPublish returns why a place cannot be the origin of one more channel.
-func (p *plan) refusesToPublish(at *place, name string, w Want) string {
+// refusesToPublish returns why a node group cannot be the origin of one more channel.
+func (p *plan) refusesToPublish(at *nodeGroup, name string, w Want) string {
 	switch {
 	case !at.open:
 		return "is dead or draining"
@@ -345,8 +345,8 @@ func (p *plan) refusesToPublish(at *place, name string, w Want) string {
 // tolerance is the difference of two loads that rounding may cause.
 const tolerance = 1e-9
 
-// refusesToEncode returns why a place cannot encode one more channel.
-func (p *plan) refusesToEncode(at *place, name string, w Want) string {
+// refusesToEncode returns why a node group cannot encode one more channel.
+func (p *plan) refusesToEncode(at *nodeGroup, name string, w Want) string {
 	switch lack := p.lacks(at, name, w); {
 	case lack != "":
 		return lack
@@ -360,9 +360,9 @@ func (p *plan) refusesToEncode(at *place, name string, w Want) string {
 	return ""
 }
 
-// refuses returns which place cannot take its part of a placement, and why. The channel's load must not be counted.
+// refuses returns which node group cannot take its part of a placement, and why. The channel's load must not be counted.
 func (p *plan) refuses(name string, x Placement) string {
-	origin, encoder := p.places[x.Origin], p.places[x.Encoder]
+	origin, encoder := p.groups[x.Origin], p.groups[x.Encoder]
 	if origin == nil || encoder == nil {
 		return "its node has left the fleet"
 	}
@@ -379,7 +379,7 @@ func (p *plan) refuses(name string, x Placement) string {
 }
 
 // chooseOrigin returns the best origin for a channel of an encoder machine, or nil.
-func (p *plan) chooseOrigin(name string, w Want, old Placement) (best *place) {
+func (p *plan) chooseOrigin(name string, w Want, old Placement) (best *nodeGroup) {
 	var bestRank []int
 	for _, at := range p.order {
 		rank := at.rank(w, at.name != old.Origin, false, 0)
@@ -432,7 +432,7 @@ func (p *plan) choose(name string, w Want, old Placement) (best Placement, why s
 
 // rank orders the origins of possible placements, the best one first. A pair does all work twice, so it comes last among
 // equals.
-func (at *place) rank(w Want, newOrigin, newEncoder bool, share int) []int {
+func (at *nodeGroup) rank(w Want, newOrigin, newEncoder bool, share int) []int {
 	return []int{oneIf(newOrigin), oneIf(newEncoder), share, at.channels, oneIf(at.Pair != "" && !w.Pair)}
 }
 

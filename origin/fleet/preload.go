@@ -85,7 +85,7 @@ func forChannels(do func(ctx context.Context, channel string) error) web.Handler
 	})
 }
 
-// preload has the next encoders of channels open their inputs, and refuses the moves where that fails or a next place
+// preload has the next encoders of channels open their inputs, and refuses the moves where that fails or a next node group
 // does not respond. A channel whose input does not deliver now has nothing to lose, and moves anyway.
 func (f *Fleet) preload(ctx context.Context, moves []move) {
 	leaving, coming := map[string][]string{}, map[string][]string{}
@@ -96,7 +96,7 @@ func (f *Fleet) preload(ctx context.Context, moves []move) {
 	}
 	var calls sync.WaitGroup
 	calls.Go(func() { f.refuseUnreachable(ctx, moves) })
-	shared := f.callPlaces(ctx, shares, leaving, respondWithin)
+	shared := f.callGroups(ctx, shares, leaving, respondWithin)
 	calls.Wait()
 	for i, m := range moves {
 		err, offered := shared[m.channel]
@@ -109,7 +109,7 @@ func (f *Fleet) preload(ctx context.Context, moves []move) {
 			coming[m.to.Encoder] = append(coming[m.to.Encoder], m.channel)
 		}
 	}
-	preloaded := f.callPlaces(ctx, preloads, coming, preloadWithin+respondWithin)
+	preloaded := f.callGroups(ctx, preloads, coming, preloadWithin+respondWithin)
 	for i, m := range moves {
 		if err := preloaded[m.channel]; err != nil {
 			moves[i].refusal = fmt.Sprintf("%s cannot read its input: %v", m.to.Encoder, err)
@@ -117,7 +117,7 @@ func (f *Fleet) preload(ctx context.Context, moves []move) {
 	}
 }
 
-// refuseUnreachable refuses the moves to places of which no node responds. One that has just died still has its lease.
+// refuseUnreachable refuses the moves to node groups of which no node responds. One that has just died still has its lease.
 func (f *Fleet) refuseUnreachable(ctx context.Context, moves []move) {
 	if len(moves) == 0 {
 		return
@@ -129,24 +129,24 @@ func (f *Fleet) refuseUnreachable(ctx context.Context, moves []move) {
 		}
 	}
 	for i, m := range moves {
-		for _, place := range []string{m.to.Origin, m.to.Encoder} {
-			if !reached[place] {
-				moves[i].refusal = place + " cannot be reached (weir fleet status)"
+		for _, group := range []string{m.to.Origin, m.to.Encoder} {
+			if !reached[group] {
+				moves[i].refusal = group + " cannot be reached (weir fleet status)"
 			}
 		}
 	}
 }
 
-// callPlaces has places serve [forChannels], each for its list, and returns the results by channel. In a pair, one success
+// callGroups has node groups serve [forChannels], each for its list, and returns the results by channel. In a pair, one success
 // is enough. A dead node gives no result.
-func (f *Fleet) callPlaces(ctx context.Context, s Service, channels map[string][]string, within time.Duration) map[string]error {
+func (f *Fleet) callGroups(ctx context.Context, s Service, channels map[string][]string, within time.Duration) map[string]error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	v, results := f.view.Load(), map[string]error{}
 	var mu sync.Mutex // guards results
 	var calls sync.WaitGroup
-	for place, names := range channels {
-		for _, node := range v.nodesOf(place) {
+	for group, names := range channels {
+		for _, node := range v.nodesOf(group) {
 			if v.state(node) == Dead {
 				continue
 			}

@@ -29,12 +29,12 @@ func (f *Fleet) Rebalance(ctx context.Context, dryRun bool) (api.Moves, error) {
 
 // A measure is one kind of load that a balancer evens out.
 type measure struct {
-	bearer func(Placement) string            // the place that has this load of a channel; "": none has
-	of     func(*place, *Want) float64       // the load of a place, with one more channel unless that is nil
-	moved  func(Placement, *place) Placement // the placement that gives the load to another place
+	bearer func(Placement) string                // the node group that has this load of a channel; "": none has
+	of     func(*nodeGroup, *Want) float64       // the load of a node group, with one more channel unless that is nil
+	moved  func(Placement, *nodeGroup) Placement // the placement that gives the load to another node group
 }
 
-// encodingLoad is the share of its capacity that a place uses.
+// encodingLoad is the share of its capacity that a node group uses.
 func encodingLoad() measure {
 	return measure{
 		bearer: func(x Placement) string {
@@ -43,10 +43,10 @@ func encodingLoad() measure {
 			}
 			return x.Encoder
 		},
-		of: func(at *place, w *Want) float64 {
+		of: func(at *nodeGroup, w *Want) float64 {
 			return (at.load + at.costOf(cmp.Or(w, &Want{}))) / max(at.Capacity, tolerance)
 		},
-		moved: func(x Placement, to *place) Placement {
+		moved: func(x Placement, to *nodeGroup) Placement {
 			x.Encoder = to.name
 			if to.Origin {
 				x.Origin = to.name
@@ -65,13 +65,13 @@ func publishingLoad() measure {
 			}
 			return x.Origin
 		},
-		of: func(at *place, w *Want) float64 {
+		of: func(at *nodeGroup, w *Want) float64 {
 			if w != nil {
 				return float64(at.channels + 1)
 			}
 			return float64(at.channels)
 		},
-		moved: func(x Placement, to *place) Placement {
+		moved: func(x Placement, to *nodeGroup) Placement {
 			x.Origin = to.name
 			if x.Want.Cost == 0 {
 				x.Encoder = to.name
@@ -87,7 +87,7 @@ type balancer struct {
 	channels []*move // all that may move, the most costly first
 }
 
-// balance returns the moves after which no further one would lower the load of the busier of its two places.
+// balance returns the moves after which no further one would lower the load of the busier of its two node groups.
 func balance(k *facts) []move {
 	b := balancer{plan: newPlan(k)}
 	for name, s := range k.placed.All() {
@@ -116,14 +116,14 @@ func balance(k *facts) []move {
 	return moves
 }
 
-// sweep tries each channel once, always one of the busiest place next. It reports whether it has moved any.
+// sweep tries each channel once, always one of the busiest node group next. It reports whether it has moved any.
 func (b *balancer) sweep(load measure) (moved bool) {
 	untried := map[string][]*move{}
 	for _, m := range b.channels {
 		untried[load.bearer(m.to)] = append(untried[load.bearer(m.to)], m)
 	}
 	for {
-		var busiest *place
+		var busiest *nodeGroup
 		for _, at := range b.plan.order {
 			if len(untried[at.name]) > 0 && (busiest == nil || load.of(at, nil) > load.of(busiest, nil)) {
 				busiest = at
@@ -137,8 +137,8 @@ func (b *balancer) sweep(load measure) (moved bool) {
 	}
 }
 
-// relieve gives a channel to the place that then has the least load, if that is less than its present place has.
-func (b *balancer) relieve(from *place, m *move, load measure) (moved bool) {
+// relieve gives a channel to the node group that then has the least load, if that is less than its present node group has.
+func (b *balancer) relieve(from *nodeGroup, m *move, load measure) (moved bool) {
 	least, was := load.of(from, nil), m.to
 	b.plan.count(m.channel, was, -1)
 	for _, at := range b.plan.order {

@@ -23,20 +23,20 @@ type Router struct{ *Fleet }
 // Router returns the node's Router.
 func (f *Fleet) Router() Router { return Router{f} }
 
-// sendTo has a node of a place serve a request about a channel. It stops waiting for a dead node once another has the
+// sendTo has a node of a node group serve a request about a channel. It stops waiting for a dead node once another has the
 // channel. Of a pair, the second origin gets a request that the first has not begun to read.
-func (f Router) sendTo(ctx context.Context, v *view, place, channel string, s Service, req *web.Request) (resp *web.Response, err error) {
+func (f Router) sendTo(ctx context.Context, v *view, group, channel string, s Service, req *web.Request) (resp *web.Response, err error) {
 	was := v.placed.Get(channel).value
 	body := &watchedBody{Reader: req.Body}
 	if req.Body != nil {
 		req = new(*req)
 		req.Body = body
 	}
-	err = unavailable(fmt.Errorf("%s has left the fleet", place))
-	for _, node := range v.nodesOf(place) {
+	err = unavailable(fmt.Errorf("%s has left the fleet", group))
+	for _, node := range v.nodesOf(group) {
 		attempt, cancel := f.until(ctx, v, func(v *view) bool {
 			is := v.placed.Get(channel).value
-			return !v.alive(node) && (is.Origin != was.Origin || is.Encoder != was.Encoder || slices.ContainsFunc(v.nodesOf(place), v.alive))
+			return !v.alive(node) && (is.Origin != was.Origin || is.Encoder != was.Encoder || slices.ContainsFunc(v.nodesOf(group), v.alive))
 		})
 		resp, err = f.Send(attempt, node, s, req)
 		cancel()
@@ -95,11 +95,11 @@ func (f Router) Viewers(local web.Handler) web.Handler {
 		case !placed:
 			return local.Serve(ctx, req) // the bucket may have its past
 		}
-		from := func(ctx context.Context, v *view, place string) (*web.Response, error) {
-			if place == v.here {
+		from := func(ctx context.Context, v *view, group string) (*web.Response, error) {
+			if group == v.here {
 				return local.Serve(ctx, req)
 			}
-			return f.sendTo(ctx, v, place, channel, viewers, viewersRequest(req))
+			return f.sendTo(ctx, v, group, channel, viewers, viewersRequest(req))
 		}
 		switch {
 		case progressive.IsChunk(req.Path):
@@ -111,15 +111,15 @@ func (f Router) Viewers(local web.Handler) web.Handler {
 	})
 }
 
-// A placeFetch has a place respond to one request of a viewer.
-type placeFetch func(ctx context.Context, v *view, place string) (*web.Response, error)
+// A groupFetch has a node group respond to one request of a viewer.
+type groupFetch func(ctx context.Context, v *view, group string) (*web.Response, error)
 
 // formerChunkWithin is how long a stream waits for a segment that it would otherwise skip.
 const formerChunkWithin = time.Second
 
 // chunk is [Router.playlist] for a chunk of an endless stream. Where the channel's origin would skip segments, the former
 // one may have them.
-func (f Router) chunk(ctx context.Context, v *view, channel string, from placeFetch) (*web.Response, error) {
+func (f Router) chunk(ctx context.Context, v *view, channel string, from groupFetch) (*web.Response, error) {
 	resp, err := f.playlist(ctx, v, channel, from)
 	if err != nil || resp.Get(progressive.SkipsField) == "" {
 		return resp, err
@@ -131,7 +131,7 @@ func (f Router) chunk(ctx context.Context, v *view, channel string, from placeFe
 
 // playlist has a channel's origin serve a playlist, and its successor if it fails. Players give up after a few errors,
 // so the request waits for the successor of an origin that cannot be reached.
-func (f Router) playlist(ctx context.Context, v *view, channel string, from placeFetch) (*web.Response, error) {
+func (f Router) playlist(ctx context.Context, v *view, channel string, from groupFetch) (*web.Response, error) {
 	p := v.placed.Get(channel).value
 	resp, err := from(ctx, v, p.Origin)
 	if statusOf(resp, err) != http.StatusServiceUnavailable {
@@ -152,7 +152,7 @@ func (f Router) playlist(ctx context.Context, v *view, channel string, from plac
 }
 
 // media has a channel's origin serve a file, or else its former one: a player may still request what that has listed.
-func media(ctx context.Context, v *view, channel string, from placeFetch) (*web.Response, error) {
+func media(ctx context.Context, v *view, channel string, from groupFetch) (*web.Response, error) {
 	resp, err := from(ctx, v, v.placed.Get(channel).value.Origin)
 	status := statusOf(resp, err) // 204: this origin takes the segment for abandoned
 	lacks := status == http.StatusNotFound || status == http.StatusNoContent || web.ReasonOf(err) == reasonNoOrigin
@@ -163,7 +163,7 @@ func media(ctx context.Context, v *view, channel string, from placeFetch) (*web.
 }
 
 // orFormers returns the response of a channel's former origin if that has the file, and else resp and err.
-func orFormers(ctx context.Context, v *view, channel string, from placeFetch, resp *web.Response, err error) (*web.Response, error) {
+func orFormers(ctx context.Context, v *view, channel string, from groupFetch, resp *web.Response, err error) (*web.Response, error) {
 	p := v.placed.Get(channel).value
 	if !slices.ContainsFunc(v.nodesOf(p.Former), func(node string) bool { return v.state(node) != Dead }) {
 		return resp, err
@@ -311,12 +311,12 @@ func (f Router) receive(ctx context.Context, channel string, local web.Handler, 
 func (f Router) Call(ctx context.Context, channel string, encoder bool, req *web.Request) (*web.Response, error) {
 	v := f.view.Load()
 	p := v.placed.Get(channel).value
-	place := p.Origin
+	group := p.Origin
 	if encoder {
-		place = cmp.Or(p.Encoder, place)
+		group = cmp.Or(p.Encoder, group)
 	}
-	if nodes := v.nodesOf(place); place == v.here || len(nodes) == 0 || v.state(nodes[0]) == Dead {
+	if nodes := v.nodesOf(group); group == v.here || len(nodes) == 0 || v.state(nodes[0]) == Dead {
 		return nil, nil
 	}
-	return f.sendTo(ctx, v, place, channel, API, req)
+	return f.sendTo(ctx, v, group, channel, API, req)
 }

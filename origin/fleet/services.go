@@ -35,7 +35,7 @@ const (
 	ping       Service = "ping"
 )
 
-// fromField names the place that sends a request.
+// fromField names the node group that sends a request.
 const fromField = "Weir-From"
 
 // Offer has h serve the other nodes. It is called before the node runs.

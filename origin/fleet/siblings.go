@@ -51,8 +51,8 @@ func (s *Siblings) expected(v *view) (nodes []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for node, at := range s.left {
-		place := placeOf(node, new(v.nodes[node].value))
-		if node != s.f.o.Name && time.Since(at) < expectBack && !slices.ContainsFunc(v.nodesOf(place), v.alive) {
+		group := groupOf(node, new(v.nodes[node].value))
+		if node != s.f.o.Name && time.Since(at) < expectBack && !slices.ContainsFunc(v.nodesOf(group), v.alive) {
 			nodes = append(nodes, node)
 		}
 	}

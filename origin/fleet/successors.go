@@ -30,11 +30,11 @@ func (f *Fleet) OnAir() []string {
 func (f *Fleet) AwaitSuccessors(ctx context.Context, channels []string) {
 	v, moved := f.view.Load(), map[string][]string{}
 	for _, channel := range channels {
-		if place := v.placed.Get(channel).value.Origin; place != v.here {
-			moved[place] = append(moved[place], channel)
+		if group := v.placed.Get(channel).value.Origin; group != v.here {
+			moved[group] = append(moved[group], channel)
 		}
 	}
-	for channel, err := range f.callPlaces(ctx, airings, moved, successorsWithin+2*checkOnAirEvery) {
+	for channel, err := range f.callGroups(ctx, airings, moved, successorsWithin+2*checkOnAirEvery) {
 		if err != nil {
 			f.faults.Any("successor").Warn(f.o.Log, "stopping: a channel's next origin has not continued it, so viewers may miss its last segment", "channel", channel, "error", err)
 		}

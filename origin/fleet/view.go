@@ -23,7 +23,7 @@ type view struct {
 	recorded  cowmap.Map[stored[Placement]] // the placements as the records have them
 	located   cowmap.Map[directory.Placement]
 	plan      *plan
-	here      string // this node's place; "": its name is taken
+	here      string // this node's node group; "": its name is taken
 	placer    string // the node that writes the plan's moves
 	fleetID   string
 	directory func() *directory.Directory // builds it at the first call
@@ -41,7 +41,7 @@ func (f *Fleet) newView(old *view) *view {
 	v.drained = maps.Clone(v.drained)
 	v.placed = v.placementsInForce(old)
 	if v.pulse.takenBy == "" {
-		v.here = placeOf(f.o.Name, &f.self)
+		v.here = groupOf(f.o.Name, &f.self)
 	}
 	for name, n := range v.nodes {
 		if n.value.Origin && v.pulse.states[name] == Alive && (v.placer == "" || name < v.placer) {
@@ -98,8 +98,8 @@ func (v *view) placementsInForce(old *view) cowmap.Map[stored[Placement]] {
 
 // locate returns the placements as edges receive them. The result is old if none of them has changed.
 func (v *view) locate(old cowmap.Map[directory.Placement]) cowmap.Map[directory.Placement] {
-	nodes := map[string][]string{} // the channels of a place share the list
-	for name, at := range v.plan.places {
+	nodes := map[string][]string{} // the channels of a node group share the list
+	for name, at := range v.plan.groups {
 		nodes[name] = slices.Clip(slices.Sorted(slices.Values(at.nodes)))
 	}
 	changes := map[string]*directory.Placement{}
@@ -131,9 +131,9 @@ func newDirectory(v *view, node string) func() *directory.Directory {
 	})
 }
 
-// nodesOf returns the nodes of a place, one that is alive first.
-func (v *view) nodesOf(place string) []string {
-	if at := v.plan.places[place]; at != nil {
+// nodesOf returns the nodes of a node group, one that is alive first.
+func (v *view) nodesOf(group string) []string {
+	if at := v.plan.groups[group]; at != nil {
 		return at.nodes
 	}
 	return nil
@@ -227,8 +227,8 @@ func (f *Fleet) place(ctx context.Context, pick func(*view) map[string]Placement
 	return err
 }
 
-// Place gives a channel a place now if it has none. For one without a definition, which a publisher starts, w says what
-// it needs, and this node is preferred; with nil such a channel stays without a place.
+// Place gives a channel a node group now if it has none. For one without a definition, which a publisher starts, w says what
+// it needs, and this node is preferred; with nil such a channel stays without a node group.
 func (f *Fleet) Place(ctx context.Context, channel string, w *Want) error {
 	if f.view.Load().placed.Has(channel) {
 		return nil

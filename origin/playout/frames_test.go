@@ -43,7 +43,7 @@ func TestJoinedProgrammesHaveNoHoleAndNoOverlap(t *testing.T) {
 		l, _, err := past.List(s.Context(), "320x180", media.Query{})
 		s.must(err)
 		all := slices.Collect(l.Segments.All())
-		init, err := media.Read(s.Context(), whole, "320x180", all[0].Init.Place)
+		init, err := media.Read(s.Context(), whole, "320x180", all[0].Init.Location)
 		s.must(err)
 		u, err := cmaf.NewUnpacker(init)
 		s.must(err)

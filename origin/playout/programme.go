@@ -238,10 +238,10 @@ func (r reader) readTrack(ctx context.Context, t *track, dir *directory) error {
 		}
 		var init, f file
 		if s.Init != nil {
-			init = file{dir, s.Init.Place}
+			init = file{dir, s.Init.Location}
 		}
 		if !s.Gap {
-			f = file{dir, *cmp.Or(s.Place, &media.Place{Name: s.Name()})}
+			f = file{dir, *cmp.Or(s.Location, &media.Location{Name: s.Name()})}
 		}
 		if last == nil || s.StartsPeriod(&before) || !s.Gap && last.init.exists() && init != last.init {
 			last, at = &period{starts: []millis{0}}, 0

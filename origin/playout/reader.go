@@ -20,7 +20,7 @@ type reader struct {
 // A file is a segment or an init segment of a programme. The zero value is none.
 type file struct {
 	*directory
-	media.Place
+	media.Location
 }
 
 // A directory is where the files of a track are.

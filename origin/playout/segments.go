@@ -93,7 +93,7 @@ func (c *channel) open(ctx context.Context, h *history, r rendition, name string
 	}
 	f, left := media.File{Header: response.MediaHeader(contentType, name)}, c.depth
 	if isInit {
-		f.Segment.Init = &media.Init{Place: media.Place{Name: name}}
+		f.Segment.Init = &media.Init{Location: media.Location{Name: name}}
 	} else {
 		f.Segment, left = media.Segment{Number: uint64(n), Timeline: uint64(s.timeline), Epoch: id, Ext: rest[len(digits):]}, left-(last-n)
 	}

@@ -35,7 +35,7 @@ func (c *composition) becomesAFleet(ctx context.Context, playlists []string) {
 			return err
 		})
 	}
-	playsAfter := func(t time.Time) (is place) {
+	playsAfter := func(t time.Time) (is listedSegment) {
 		c.t.Helper()
 		for _, list := range playlists {
 			c.eventually(30*time.Second, "a new segment", func() (err error) {

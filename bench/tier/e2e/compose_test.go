@@ -71,7 +71,7 @@ func TestTheComposeFilePlays(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var is place
+		var is listedSegment
 		c.eventually(20*time.Second, "the channel to go on without "+origin, func() (err error) {
 			if is, err = c.newest(ctx, playlists[0]); err == nil && is.number < was.number+2 {
 				err = fmt.Errorf("it is at %v, before it was at %v", is, was)
@@ -231,15 +231,15 @@ func newComposition(t *testing.T, ctx context.Context, e *engine) *composition {
 	return c
 }
 
-// A place is a segment of a channel.
-type place struct {
+// A listedSegment is a segment of a channel.
+type listedSegment struct {
 	name   string
 	number uint64
 	date   time.Time
 }
 
 // newest returns the last segment that a channel lists.
-func (c *composition) newest(ctx context.Context, multivariant string) (p place, err error) {
+func (c *composition) newest(ctx context.Context, multivariant string) (p listedSegment, err error) {
 	text, err := c.fetch(ctx, strings.TrimSuffix(multivariant, "index.m3u8")+"144p/index.m3u8")
 	if err != nil {
 		return p, err
@@ -249,7 +249,7 @@ func (c *composition) newest(ctx context.Context, multivariant string) (p place,
 		return p, fmt.Errorf("%w in\n%s", err, text)
 	}
 	last := m.Segments[len(m.Segments)-1]
-	return place{last.URI, m.MediaSequence + uint64(len(m.Segments)) - 1, last.ProgramDateTime}, nil
+	return listedSegment{last.URI, m.MediaSequence + uint64(len(m.Segments)) - 1, last.ProgramDateTime}, nil
 }
 
 func (c *composition) must(cmd *exec.Cmd) {

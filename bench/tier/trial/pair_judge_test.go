@@ -62,8 +62,8 @@ func (r *record) versions(of reader) []reading {
 	return slices.CompactFunc(good, func(a, b reading) bool { return a.media == b.media })
 }
 
-// A place is a sequence number of a rendition, live or in the DVR.
-type place struct {
+// A segmentKey is a sequence number of a rendition, live or in the DVR.
+type segmentKey struct {
 	rendition string
 	number    uint64
 }
@@ -73,7 +73,9 @@ var (
 	numberInName = regexp.MustCompile(`-(\d+)\.\w+$`)
 )
 
-func (r reader) at(number uint64) place { return place{dvrTime.ReplaceAllString(r.path, ""), number} }
+func (r reader) at(number uint64) segmentKey {
+	return segmentKey{dvrTime.ReplaceAllString(r.path, ""), number}
+}
 
 // An entry is a segment of a playlist, whole or open.
 type entry struct {
@@ -118,9 +120,9 @@ func (r *record) originsNumber(of reader, e entry) uint64 {
 
 // judgeNumbers holds all nodes to one meaning of each sequence number and of each of its parts. It
 // returns the numbers of splits: those that were first listed, or still open, in one.
-func (r *record) judgeNumbers() (split map[place]bool) {
+func (r *record) judgeNumbers() (split map[segmentKey]bool) {
 	type slot struct {
-		place
+		segmentKey
 		of string // the segment, its timeline or one of its parts
 	}
 	type meaning struct {
@@ -156,15 +158,15 @@ func (r *record) judgeNumbers() (split map[place]bool) {
 			}
 		}
 	}
-	split = map[place]bool{}
+	split = map[segmentKey]bool{}
 	first := func(meanings map[string]meaning) time.Time {
 		return slices.MinFunc(slices.Collect(maps.Values(meanings)), func(a, b meaning) int { return a.seen.Compare(b.seen) }).seen
 	}
 	for s, meanings := range slots {
-		split[s.place] = split[s.place] || r.inSplit(first(meanings))
+		split[s.segmentKey] = split[s.segmentKey] || r.inSplit(first(meanings))
 	}
 	for s, meanings := range slots {
-		if len(meanings) == 1 || split[s.place] {
+		if len(meanings) == 1 || split[s.segmentKey] {
 			continue
 		}
 		var all []string
@@ -312,7 +314,7 @@ func (r *record) tape(of reader) (tape []entry) {
 }
 
 // judgeMedia looks into the segments that each reader was given, one after the other.
-func (r *record) judgeMedia(split map[place]bool) string {
+func (r *record) judgeMedia(split map[segmentKey]bool) string {
 	reels := map[string]*reel{}
 	for _, of := range r.readers() {
 		for _, e := range r.tape(of) {

@@ -85,8 +85,8 @@ func readFooter(f disk.File, number uint32, size int64) ([]record, bool) {
 	for i := range records {
 		e := p[i*listedSize:]
 		u := func(at int) uint32 { return le.Uint32(e[8+4*at:]) }
-		r := record{hash: le.Uint64(e), kind: kind(u(0)), sub: u(1), stamp: u(2), at: Place{number, u(3)},
-			key: u(4), meta: u(5), body: u(6), bodyAt: Place{u(7), u(8)}, sums: u(9)}
+		r := record{hash: le.Uint64(e), kind: kind(u(0)), sub: u(1), stamp: u(2), at: Location{number, u(3)},
+			key: u(4), meta: u(5), body: u(6), bodyAt: Location{u(7), u(8)}, sums: u(9)}
 		if r.kind < kindObject || r.kind > kindRemoval || r.key > maxKey || r.meta > maxMeta || r.body > maxFile ||
 			int64(r.at.Off)+r.size() > off {
 			return nil, false

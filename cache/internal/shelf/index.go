@@ -12,8 +12,8 @@ type entry struct {
 	sibling uint32 // entry whose body is in the same file, as a slot
 	sub     uint32
 	stamp   uint32
-	head    Place
-	body    Place
+	head    Location
+	body    Location
 	headLen uint32 // 0: the slot is free, or its object is gone
 	bodyLen uint32
 }

@@ -39,7 +39,7 @@ func synthetic(t testing.TB, o Options, n, size int, footers, flush bool) (files
 		off := int64(fileHeader)
 		for ; i < n; i++ {
 			key := fmt.Sprintf("/live/channel-%03d/1080p/seg-%08d.m4s", i%500, i)
-			r := record{kind: kindObject, hash: Hash(key), stamp: uint32(i), at: Place{number, uint32(off)},
+			r := record{kind: kindObject, hash: Hash(key), stamp: uint32(i), at: Location{number, uint32(off)},
 				key: uint32(len(key)), meta: 300, body: uint32(size)}
 			if off+r.size() > o.FileSize {
 				break

@@ -16,11 +16,11 @@ type Thing interface {
 // An Item is an object that is offered to the disk.
 type Item struct {
 	Key    string
-	Sub    uint32 // tells objects with the same key apart
-	Stamp  uint32 // version: one that is on disk already is not written again
-	Len    int64  // of the body
-	Wanted bool   // it was requested more than once. Others are only remembered, and written the next time
-	At     Place  // place of the body on disk, if it was read from there
+	Sub    uint32   // tells objects with the same key apart
+	Stamp  uint32   // version: one that is on disk already is not written again
+	Len    int64    // of the body
+	Wanted bool     // it was requested more than once. Others are only remembered, and written the next time
+	At     Location // location of the body on disk, if it was read from there
 	Thing  Thing
 }
 

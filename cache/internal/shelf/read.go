@@ -26,7 +26,7 @@ const ReadBytes = 3 * chunkSize
 type Found struct {
 	Meta []byte
 	Len  int64
-	At   Place
+	At   Location
 
 	s      *Shelf
 	key    string
@@ -104,7 +104,7 @@ func (s *Shelf) candidates(h uint64) (tried []entry, files map[uint32]*file) {
 	}
 	for e := s.index.first(h); e != nil && len(tried) < maxCandidates; e = s.index.slot(e.next) {
 		tried = append(tried, *e)
-		for _, p := range [...]Place{e.head, e.body} {
+		for _, p := range [...]Location{e.head, e.body} {
 			if f := s.fileOf(p.File); f != nil && files[p.File] == nil {
 				if files == nil {
 					files = map[uint32]*file{}
@@ -181,7 +181,7 @@ func (r *reader) head(e *entry) (head, error) {
 		return head{}, err
 	}
 	h, ok := parseHead(p, e.head)
-	if !ok || h.hash != e.hash || h.place() != e.body || h.body != e.bodyLen {
+	if !ok || h.hash != e.hash || h.location() != e.body || h.body != e.bodyLen {
 		return head{}, ErrBad
 	}
 	return h, nil

@@ -15,12 +15,12 @@ import (
 //	 8 hash      8   of the key
 //	16 sub       4   tells objects with the same key apart
 //	20 stamp     4   version of the object
-//	24 file      4   place of this record: a block of an older file that the
+//	24 file      4   location of this record: a block of an older file that the
 //	28 off       4   file system left here is not taken for one of ours
 //	32 key       4   lengths in bytes
 //	36 meta      4
 //	40 body      4
-//	44 body file 4   kindHead only: place of the body
+//	44 body file 4   kindHead only: location of the body
 //	48 body off  4
 //	52 zero      4
 //	56 sums      4   of the block checksums, key and meta
@@ -55,17 +55,17 @@ func Hash(key string) uint64 {
 	return binary.LittleEndian.Uint64(h[:])
 }
 
-// A Place is where a record or body begins. The zero Place is nowhere.
-type Place struct{ File, Off uint32 }
+// A Location is where a record or body begins. The zero Location is nowhere.
+type Location struct{ File, Off uint32 }
 
 // A record is the fixed part of a record.
 type record struct {
 	kind            kind
 	hash            uint64
 	sub, stamp      uint32
-	at              Place
+	at              Location
 	key, meta, body uint32
-	bodyAt          Place // of kindHead
+	bodyAt          Location // of kindHead
 	sums            uint32
 }
 
@@ -85,12 +85,12 @@ func (r *record) size() int64 {
 	return r.head()
 }
 
-// place returns where the body begins.
-func (r *record) place() Place {
+// location returns where the body begins.
+func (r *record) location() Location {
 	if r.kind == kindHead {
 		return r.bodyAt
 	}
-	return Place{r.at.File, r.at.Off + uint32(r.head())}
+	return Location{r.at.File, r.at.Off + uint32(r.head())}
 }
 
 // appendRecord appends the fixed part. Sums must be set.
@@ -105,17 +105,17 @@ func appendRecord(dst []byte, r *record) []byte {
 	return le.AppendUint32(dst, sum(dst[start:]))
 }
 
-// parseRecord reads the fixed part of the record at the given place.
-func parseRecord(p []byte, at Place) (record, bool) {
+// parseRecord reads the fixed part of the record at the given location.
+func parseRecord(p []byte, at Location) (record, bool) {
 	le := binary.LittleEndian
 	if len(p) < recordSize || le.Uint32(p) != recordMagic || le.Uint32(p[60:]) != sum(p[:60]) {
 		return record{}, false
 	}
 	r := record{
 		kind: kind(le.Uint32(p[4:])), hash: le.Uint64(p[8:]), sub: le.Uint32(p[16:]), stamp: le.Uint32(p[20:]),
-		at:  Place{le.Uint32(p[24:]), le.Uint32(p[28:])},
+		at:  Location{le.Uint32(p[24:]), le.Uint32(p[28:])},
 		key: le.Uint32(p[32:]), meta: le.Uint32(p[36:]), body: le.Uint32(p[40:]),
-		bodyAt: Place{le.Uint32(p[44:]), le.Uint32(p[48:])}, sums: le.Uint32(p[56:]),
+		bodyAt: Location{le.Uint32(p[44:]), le.Uint32(p[48:])}, sums: le.Uint32(p[56:]),
 	}
 	ok := r.kind >= kindObject && r.kind <= kindRemoval && r.at == at && r.key <= maxKey && r.meta <= maxMeta && r.body <= maxFile
 	return r, ok
@@ -130,7 +130,7 @@ type head struct {
 }
 
 // parseHead reads everything before the body.
-func parseHead(p []byte, at Place) (head, bool) {
+func parseHead(p []byte, at Location) (head, bool) {
 	r, ok := parseRecord(p, at)
 	if !ok || r.kind == kindRemoval || int64(len(p)) != r.head() || sum(p[recordSize:]) != r.sums {
 		return head{}, false

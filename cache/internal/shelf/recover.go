@@ -219,7 +219,7 @@ func (s *Shelf) install(r *record) {
 	}
 	s.index.remove(r.hash, same)
 	if f := s.fileOf(r.at.File); f != nil {
-		s.index.add(entry{hash: r.hash, sub: r.sub, stamp: r.stamp, head: r.at, body: r.place(),
+		s.index.add(entry{hash: r.hash, sub: r.sub, stamp: r.stamp, head: r.at, body: r.location(),
 			headLen: uint32(r.head()), bodyLen: r.body}, f)
 	}
 }
@@ -243,7 +243,7 @@ func scan(f disk.File, number uint32, size int64) (records []record) {
 	}
 	for off := int64(fileHeader); off+recordSize <= size; {
 		n, _ := f.ReadAt(buf, off)
-		at := Place{number, uint32(off)}
+		at := Location{number, uint32(off)}
 		r, ok := parseRecord(buf[:n], at)
 		if !ok || off+r.size() > size {
 			return records

@@ -199,7 +199,7 @@ func (s *Shelf) writeItem(it *Item) {
 // toWrite returns what has to be written of an object: nothing if this version is in a file that
 // stays for long; only the head if the body is; otherwise everything. So objects that are requested
 // again and again move to the newest file before the oldest one is removed.
-func (s *Shelf) toWrite(r *record, at Place) put {
+func (s *Shelf) toWrite(r *record, at Location) put {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := s.index.find(r.hash, r.sub)
@@ -232,7 +232,7 @@ func (s *Shelf) writeRemovals(removals []removal) {
 			if err := s.ensureFile(recordSize); err != nil {
 				return err
 			}
-			r := record{kind: kindRemoval, hash: d.hash, at: Place{s.w.active.number, uint32(s.w.off)}, sums: sum(nil)}
+			r := record{kind: kindRemoval, hash: d.hash, at: Location{s.w.active.number, uint32(s.w.off)}, sums: sum(nil)}
 			if err := s.w.put(appendRecord(nil, &r)); err != nil {
 				return err
 			}
@@ -301,7 +301,7 @@ func (s *Shelf) finishFile() error {
 // writeRecord writes a record. The body is read twice: its checksums are written before it.
 func (s *Shelf) writeRecord(r *record, it *Item, meta []byte) error {
 	w := &s.w
-	r.at = Place{w.active.number, uint32(w.off)}
+	r.at = Location{w.active.number, uint32(w.off)}
 	tail := make([]byte, 0, int(r.head())-recordSize)
 	tail = append(append(tail, it.Key...), meta...)
 	var err error

@@ -200,10 +200,10 @@ func TestViewersGetPlaylistsInOrder(t *testing.T) {
 					}
 					s.Write(c)
 					pushed[c.Track] += c.Duration
-					if s.place.continues {
-						filled[c.Track] += c.Start + s.place.later - ends[c.Track]
+					if s.alignment.continues {
+						filled[c.Track] += c.Start + s.alignment.later - ends[c.Track]
 					}
-					ends[c.Track] = c.End() + s.place.later
+					ends[c.Track] = c.End() + s.alignment.later
 				}
 				s.End()
 			}

@@ -173,7 +173,7 @@ func (o *Output) Begin(h *fragment.Header, list []Rendition, at time.Time, exact
 		s.tracks[r.Track] = append(s.tracks[r.Track], r)
 		r.needs = []*file{master, complete(r.Name+"/"+r.initName, r.init)}
 	}
-	s.place = place{format: o.format(), nudges: make([]time.Duration, len(h.Tracks)), begun: make([]bool, len(h.Tracks))}
+	s.alignment = alignment{format: o.format(), nudges: make([]time.Duration, len(h.Tracks)), begun: make([]bool, len(h.Tracks))}
 	return s
 }
 

@@ -22,18 +22,18 @@ import (
 // last segment that is not committed is left out, and needs no gaps. A whole part never waits, so a stream that ends
 // right after one can still leave a gap in another track.
 type Stream struct {
-	o       *Output
-	header  *fragment.Header
-	tracks  [][]*rendition // that each track is published as
-	texts   texts
-	relayed map[int]*subtitle.Reader // by track of video
-	breaks  breaks
-	place   place
-	clock   inputClock
-	leader  int
-	exact   bool      // key frames are exactly a segment apart, so that its end is known when it comes
-	tapped  bool      // it writes to the tap of o
-	zero    time.Time // date of time 0 on the stream's clock
+	o         *Output
+	header    *fragment.Header
+	tracks    [][]*rendition // that each track is published as
+	texts     texts
+	relayed   map[int]*subtitle.Reader // by track of video
+	breaks    breaks
+	alignment alignment
+	clock     inputClock
+	leader    int
+	exact     bool      // key frames are exactly a segment apart, so that its end is known when it comes
+	tapped    bool      // it writes to the tap of o
+	zero      time.Time // date of time 0 on the stream's clock
 
 	starts    []time.Duration // where the newest segments start
 	first     uint64          // number of the first of them
@@ -64,7 +64,7 @@ func (s *Stream) Write(c fragment.Chunk) bool {
 	if s.o.stream != s {
 		return false
 	}
-	if s.place.begun[c.Track] || s.join(&c) {
+	if s.alignment.begun[c.Track] || s.join(&c) {
 		s.noteCaptions(&c)
 		s.restart(&c)
 		s.take(c)

@@ -49,7 +49,7 @@ func (s *Stream) publishTexts(until time.Duration) {
 			if r.Text != nil {
 				text = r.Text.Segment(x.start, x.end)
 			}
-			if later := s.place.later; later != 0 {
+			if later := s.alignment.later; later != 0 {
 				text = timedtext.Move(text, later)
 			}
 			s.o.publishText(r, x, s.zero, text, s.segmentInfo(r, x.start))

@@ -27,8 +27,8 @@ const (
 	smallLag = 3 * time.Second
 )
 
-// A place is where a stream lies on the channel's timeline.
-type place struct {
+// An alignment is where a stream lies on the channel's timeline.
+type alignment struct {
 	format    string          // as [seam.Format] returns it
 	taken     bool            // its first chunk has decided the rest
 	continues bool            // it needs no discontinuity
@@ -121,20 +121,20 @@ func (o *Output) format() string {
 func (s *Stream) Follows(date time.Time) {
 	s.o.mu.Lock()
 	defer s.o.mu.Unlock()
-	s.place.follows = date
+	s.alignment.follows = date
 }
 
 // Lead returns by how much the stream is dated late, because it or those before it have repeated media.
 func (s *Stream) Lead() time.Duration {
 	s.o.mu.Lock()
 	defer s.o.mu.Unlock()
-	return s.place.lead
+	return s.alignment.lead
 }
 
-// takePlace puts a stream that begins with a chunk behind the channel's edge, as far as its date is behind that of the edge.
+// align puts a stream that begins with a chunk behind the channel's edge, as far as its date is behind that of the edge.
 // The channel's first stream keeps its own times.
-func (s *Stream) takePlace(first *fragment.Chunk) {
-	edge, date, p := s.o.edge, s.zero.Add(first.Start), &s.place
+func (s *Stream) align(first *fragment.Chunk) {
+	edge, date, p := s.o.edge, s.zero.Add(first.Start), &s.alignment
 	p.taken, s.o.placed = true, true
 	if edge.Date.IsZero() {
 		return
@@ -182,10 +182,10 @@ func (s *Stream) abuts() (end time.Duration, ok bool) {
 
 // join fits the first chunk of a track to what its renditions have published, and reports whether any of it is left.
 func (s *Stream) join(c *fragment.Chunk) bool {
-	if !s.place.taken {
-		s.takePlace(c)
+	if !s.alignment.taken {
+		s.align(c)
 	}
-	p, track := &s.place, &s.header.Tracks[c.Track]
+	p, track := &s.alignment, &s.header.Tracks[c.Track]
 	switch {
 	case p.after == 0:
 	case track.Kind == cmaf.Audio && c.Track != s.leader:
@@ -204,7 +204,7 @@ func (s *Stream) join(c *fragment.Chunk) bool {
 // decoder at a discontinuity too.
 func (s *Stream) joinVideo(c *fragment.Chunk) {
 	init := s.header.Tracks[c.Track].Init
-	if s.place.continues { // players that keep their first init segment need the new parameter sets
+	if s.alignment.continues { // players that keep their first init segment need the new parameter sets
 		var x cmaf.Retimer
 		if _, err := x.Read(init, c.Bytes); err == nil {
 			c.Bytes = x.WithParameterSets(slices.Clone(c.Bytes))
@@ -215,13 +215,13 @@ func (s *Stream) joinVideo(c *fragment.Chunk) {
 		s.o.targets[0].fail(fmt.Errorf("reading the first frame of the video: %w", err))
 	}
 	if restarter != nil {
-		s.place.restarters[c.Track] = restarter
+		s.alignment.restarters[c.Track] = restarter
 	}
 }
 
 // restart rewrites a chunk of video that has begun with an open GOP.
 func (s *Stream) restart(c *fragment.Chunk) {
-	restarter := s.place.restarters[c.Track]
+	restarter := s.alignment.restarters[c.Track]
 	if restarter.Done() {
 		return
 	}
@@ -235,7 +235,7 @@ func (s *Stream) restart(c *fragment.Chunk) {
 
 // trim removes the frames of audio that would overlap the past of their renditions, and reports whether any are left.
 func (s *Stream) trim(c *fragment.Chunk) bool {
-	p, end := &s.place, s.endOf(c.Track)
+	p, end := &s.alignment, s.endOf(c.Track)
 	each := max(1, c.Duration/time.Duration(max(1, c.Samples)))
 	over := end - c.Start - p.later
 	if p.continues {
@@ -259,7 +259,7 @@ func (s *Stream) trim(c *fragment.Chunk) bool {
 // nudge returns what moves the first chunk of audio onto the grid of its past, which ends then. Browsers play frames back
 // to back, so a hole of half a frame would cost lip sync at each stream. each is the duration of a frame.
 func (s *Stream) nudge(c *fragment.Chunk, end, each time.Duration) time.Duration {
-	start := c.Start + s.place.later
+	start := c.Start + s.alignment.later
 	if slices.ContainsFunc(s.tracks[c.Track], func(r *rendition) bool { return r.end > 0 }) {
 		if start-end <= each { // that spares it a segment for the hole
 			return end - start
@@ -276,7 +276,7 @@ func (s *Stream) nudge(c *fragment.Chunk, end, each time.Duration) time.Duration
 // endOf returns the channel's media time at which the renditions of a track have ended before the stream.
 func (s *Stream) endOf(track int) (end time.Duration) {
 	for _, r := range s.tracks[track] {
-		end = max(end, cmp.Or(r.end, s.place.after))
+		end = max(end, cmp.Or(r.end, s.alignment.after))
 	}
 	return end
 }
@@ -284,7 +284,7 @@ func (s *Stream) endOf(track int) (end time.Duration) {
 // pad writes silence before the first chunk of audio, if that leaves a short hole and the video leaves none. An origin
 // would fill the hole with a segment that the video does not have.
 func (s *Stream) pad(first *fragment.Chunk) {
-	p, track := &s.place, &s.header.Tracks[first.Track]
+	p, track := &s.alignment, &s.header.Tracks[first.Track]
 	from := s.endOf(first.Track) - p.later - p.nudges[first.Track]
 	hole := first.Start - from
 	if !p.abuts || hole <= 0 || hole > s.o.opts.Segment/2 {
@@ -315,7 +315,7 @@ func silenceBefore(next *fragment.Chunk, d time.Duration, track *cmaf.Single) (c
 
 // ticks returns how far the channel's media times are ahead of those of a track of the stream.
 func (s *Stream) ticks(track int) int64 {
-	later, timescale := s.place.later+s.place.nudges[track], s.header.Tracks[track].Timescale
+	later, timescale := s.alignment.later+s.alignment.nudges[track], s.header.Tracks[track].Timescale
 	if later < 0 {
 		return -media.TicksOf(-later, timescale)
 	}
@@ -324,16 +324,16 @@ func (s *Stream) ticks(track int) int64 {
 
 // noteEnd moves the channel's edge to the end of a rendition's open segment, if that is later.
 func (s *Stream) noteEnd(r *rendition) {
-	end := r.open.end + s.place.nudges[r.Track]
-	r.end = end + s.place.later
+	end := r.open.end + s.alignment.nudges[r.Track]
+	r.end = end + s.alignment.later
 	if r.end > s.o.edge.At {
-		s.o.edge = seam.Edge{At: r.end, Date: s.zero.Add(end), Format: s.place.format}
+		s.o.edge = seam.Edge{At: r.end, Date: s.zero.Add(end), Format: s.alignment.format}
 	}
 }
 
 // segmentInfo returns what the encoder tells an origin of a rendition's next segment, which starts then on the stream's clock.
 func (s *Stream) segmentInfo(r *rendition, at time.Duration) string {
-	m := seam.SegmentInfo{Format: s.place.format, First: r.unmarked, Continues: r.unmarked && s.place.continues, At: at + s.place.later, Clock: s.clock.date(at)}
+	m := seam.SegmentInfo{Format: s.alignment.format, First: r.unmarked, Continues: r.unmarked && s.alignment.continues, At: at + s.alignment.later, Clock: s.clock.date(at)}
 	m.Dependent = r.Refreshes
 	r.unmarked = false
 	return m.String()

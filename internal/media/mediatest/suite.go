@@ -109,7 +109,7 @@ func segment(t *testing.T, sel media.Selection, s media.Segment) media.Segment {
 func joinParts(t *testing.T, sel media.Selection, s *media.Segment, parts []media.Part) {
 	t.Helper()
 	read := func(name string) []byte {
-		p, err := media.Read(t.Context(), sel.Whole, sel.Track, media.Place{Name: name})
+		p, err := media.Read(t.Context(), sel.Whole, sel.Track, media.Location{Name: name})
 		if err != nil {
 			t.Errorf("Read %s/%s: %v", sel.Track, name, err)
 		}

@@ -44,11 +44,11 @@ type Places struct {
 	n      atomic.Int64
 	shards [shards]struct {
 		mu     sync.Mutex // guards places
-		places map[ID]*place
+		places map[ID]*openStream
 	}
 }
 
-type place struct {
+type openStream struct {
 	Report
 	told  time.Time // when it was last reported
 	ended bool
@@ -73,9 +73,9 @@ func (p *Places) Seen(r Report, now time.Time) (ended bool) {
 			return false
 		}
 		if s.places == nil {
-			s.places = map[ID]*place{}
+			s.places = map[ID]*openStream{}
 		}
-		x = &place{}
+		x = &openStream{}
 		s.places[r.Place] = x
 		p.n.Add(1)
 	}
@@ -83,7 +83,7 @@ func (p *Places) Seen(r Report, now time.Time) (ended bool) {
 	r.Began, r.Seen = x.Began, now.Truncate(time.Millisecond)
 	if silence >= Idle || x.ended && silence >= anew {
 		r.Began = r.Seen
-		*x = place{}
+		*x = openStream{}
 	}
 	x.Report = r
 	return x.ended

@@ -56,8 +56,8 @@ type slot struct {
 	age           uint8  // of its highest rating
 }
 
-// A place has a programme's XMLTV, from behind the attributes start, stop and channel to before the end tag.
-type place struct {
+// A spooledText has a programme's XMLTV, from behind the attributes start, stop and channel to before the end tag.
+type spooledText struct {
 	spool *Spool
 	off   int64
 	size  int32
@@ -75,7 +75,7 @@ func (s slot) begins() time.Time { return time.Unix(int64(s.start), 0).UTC() }
 func (c *Channel) programmes(slots []slot) []Programme {
 	all := make([]Programme, len(slots))
 	for i, s := range slots {
-		all[i] = Programme{Start: s.begins(), End: time.Unix(s.end(), 0).UTC(), text: place{c.spool, int64(s.off), s.size, s.age}}
+		all[i] = Programme{Start: s.begins(), End: time.Unix(s.end(), 0).UTC(), text: spooledText{c.spool, int64(s.off), s.size, s.age}}
 	}
 	return all
 }
@@ -88,7 +88,7 @@ func (c *Channel) add(start, end time.Time, text []byte) error {
 	if c.spool.Len() > math.MaxUint32 {
 		return errors.New("the programmes of this origin's channels take more than 4 GiB")
 	}
-	c.settled = append(c.settled, slotOf(&Programme{Start: start, End: end, text: place{off: c.spool.Len(), size: int32(len(text)), age: lineup.AgeIn(text)}}))
+	c.settled = append(c.settled, slotOf(&Programme{Start: start, End: end, text: spooledText{off: c.spool.Len(), size: int32(len(text)), age: lineup.AgeIn(text)}}))
 	_, err := c.spool.Write(text)
 	return err
 }

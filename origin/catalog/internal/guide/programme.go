@@ -31,7 +31,7 @@ type Programme struct {
 	Still     string  `json:"-"`                // the backdrop or the poster of its video, which may be a path on the origin
 	Salt      string  `json:"-"`                // is digested with such a path, so that strangers cannot guess the digest
 
-	text place // zero unless it comes from XMLTV. Then it has only its times until [Load]
+	text spooledText // zero unless it comes from XMLTV. Then it has only its times until [Load]
 }
 
 // Picture returns the image that the viewers' app shows for the programme, or "".

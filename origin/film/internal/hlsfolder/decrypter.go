@@ -30,7 +30,7 @@ func (r *rendition) decryption(key *playlist.Key, size int64) (func(io.Reader) i
 	if f == nil || f.size != aes.BlockSize {
 		return nil, fmt.Errorf("its key %s is not 16 bytes", r.pathOf(key.URI))
 	}
-	secret, err := r.read(place{source: f.source, size: f.size}, aes.BlockSize)
+	secret, err := r.read(regularFile{source: f.source, size: f.size}, aes.BlockSize)
 	if err != nil {
 		return nil, err
 	}

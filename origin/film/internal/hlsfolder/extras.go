@@ -86,8 +86,8 @@ func (c *checker) addThumbnails(text []byte) error {
 }
 
 // checkImage keeps a cue from publishing any other file of the folder.
-func (c *checker) checkImage(at place) error {
-	head, err := c.read(place{source: at.source, size: min(at.size, 16)}, 16)
+func (c *checker) checkImage(at regularFile) error {
+	head, err := c.read(regularFile{source: at.source, size: min(at.size, 16)}, 16)
 	if err == nil && kindOf(head) != image && !strings.HasPrefix(http.DetectContentType(head), "image/") && !bytes.Contains(head, []byte("ftypavi")) {
 		err = fmt.Errorf("%s is no image", at.name)
 	}

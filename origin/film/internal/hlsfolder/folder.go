@@ -116,7 +116,7 @@ func Check(ctx context.Context, fsys fs.FS, progress func(done, total int64)) (*
 }
 
 // need adds a file of the folder to the video, unless the video has it.
-func (c *checker) need(at place) (*file, error) {
+func (c *checker) need(at regularFile) (*file, error) {
 	if f := c.files[at.name]; f != nil && f.source == at.source {
 		return f, nil
 	} else if f != nil || at.name == Index {
@@ -169,7 +169,7 @@ func (c *checker) sum(f *file) error {
 }
 
 // read returns a whole file of at most limit bytes.
-func (c *checker) read(at place, limit int64) ([]byte, error) {
+func (c *checker) read(at regularFile, limit int64) ([]byte, error) {
 	if at.size > limit {
 		return nil, fmt.Errorf("it has %d bytes, at most %d are read", at.size, limit)
 	}

@@ -43,7 +43,7 @@ func pathOf(dir, uri string) string {
 }
 
 // readMedia reads a media playlist, once, and finds the files that it names.
-func (c *checker) readMedia(at place) (*mediaList, error) {
+func (c *checker) readMedia(at regularFile) (*mediaList, error) {
 	if l := c.listOf[at.name]; l != nil {
 		return l, nil
 	}
@@ -55,7 +55,7 @@ func (c *checker) readMedia(at place) (*mediaList, error) {
 	return l, nil
 }
 
-func (c *checker) parseMedia(at place) (*mediaList, error) {
+func (c *checker) parseMedia(at regularFile) (*mediaList, error) {
 	text, err := c.readPlaylist(at)
 	if err != nil {
 		return nil, err
@@ -130,7 +130,7 @@ func (c *checker) mediaURI(dir, tag, uri string) (string, error) {
 }
 
 // convertSubtitles has a file stored as UTF-8 if it is UTF-16, which players do not read.
-func (c *checker) convertSubtitles(f *file, at place) error {
+func (c *checker) convertSubtitles(f *file, at regularFile) error {
 	text, err := c.read(at, maxSubtitles)
 	if err != nil {
 		return fmt.Errorf("%s: %w", at.name, err)

@@ -24,10 +24,10 @@ const (
 
 // A top is where a video begins: a multivariant playlist, or a lone media playlist with those that packagers put beside it.
 type top struct {
-	place
+	regularFile
 	multi             *playlist.Multivariant // set by readTop; nil: it is a media playlist
 	lone              bool
-	iframes, captions []place // beside a lone one
+	iframes, captions []regularFile // beside a lone one
 }
 
 // findTop searches the folder, one depth after the other, until it has found playlists.
@@ -61,7 +61,7 @@ func (c *checker) findTop() (*top, error) {
 // chooseTop chooses among the playlists of one depth.
 func (c *checker) chooseTop(names []string) (*top, error) {
 	var (
-		multi, media []place
+		multi, media []regularFile
 		t            top
 		unreadable   error
 	)
@@ -84,15 +84,15 @@ func (c *checker) chooseTop(names []string) (*top, error) {
 			media = append(media, at)
 		}
 	}
-	isUsual := func(at place) bool {
+	isUsual := func(at regularFile) bool {
 		return slices.Contains([]string{"index", "master", "main", "playlist"}, strings.TrimSuffix(strings.ToLower(at.name), ".m3u8"))
 	}
-	if usual := slices.DeleteFunc(slices.Clone(multi), func(at place) bool { return !isUsual(at) }); len(usual) == 1 {
+	if usual := slices.DeleteFunc(slices.Clone(multi), func(at regularFile) bool { return !isUsual(at) }); len(usual) == 1 {
 		multi = usual
 	}
 	switch {
 	case len(multi) == 1:
-		return &top{place: multi[0]}, nil
+		return &top{regularFile: multi[0]}, nil
 	case len(multi) > 1:
 		return nil, fmt.Errorf("there are several multivariant playlists (%s): keep one", listOf(multi))
 	case unreadable != nil: // it may be the multivariant playlist
@@ -100,11 +100,11 @@ func (c *checker) chooseTop(names []string) (*top, error) {
 	case len(media) != 1:
 		return nil, fmt.Errorf("no multivariant playlist says how to play %s: add one", listOf(slices.Concat(media, t.captions, t.iframes)))
 	}
-	t.place, t.lone = media[0], true
+	t.regularFile, t.lone = media[0], true
 	return &t, nil
 }
 
-func listOf(all []place) string {
+func listOf(all []regularFile) string {
 	var names []string
 	for _, at := range all[:min(len(all), namesInError)] {
 		names = append(names, at.name)
@@ -115,7 +115,7 @@ func listOf(all []place) string {
 	return strings.Join(names, ", ")
 }
 
-func (c *checker) readPlaylist(at place) ([]byte, error) {
+func (c *checker) readPlaylist(at regularFile) ([]byte, error) {
 	text, err := c.read(at, playlist.MaxPushed)
 	if err == nil {
 		text, err = plain(text)
@@ -129,14 +129,14 @@ func (c *checker) readPlaylist(at place) ([]byte, error) {
 // readTop reads all playlists, and finds the files that they name.
 func (c *checker) readTop(t *top) error {
 	if t.lone {
-		for _, at := range slices.Concat([]place{t.place}, t.iframes, t.captions) {
+		for _, at := range slices.Concat([]regularFile{t.regularFile}, t.iframes, t.captions) {
 			if _, err := c.readMedia(at); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	text, err := c.readPlaylist(t.place)
+	text, err := c.readPlaylist(t.regularFile)
 	if err == nil {
 		text, err = mapURIs(text, func(tag, uri string) (string, error) { return c.topURI(path.Dir(t.name), tag, uri) })
 	}

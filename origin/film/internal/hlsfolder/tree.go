@@ -28,8 +28,8 @@ type tree struct {
 	dirs map[string]string // the paths of directories without symbolic links
 }
 
-// A place is a regular file of the folder.
-type place struct {
+// A regularFile is a regular file of the folder.
+type regularFile struct {
 	name   string // as playlists reach it
 	source string // without symbolic links
 	size   int64
@@ -44,9 +44,9 @@ func isRemote(uri string) bool {
 
 // resolve finds the file that a URI in a directory names. FFmpeg writes names without escaping them, with backslashes
 // on Windows, and macOS stores accents decomposed: each reading is tried.
-func (t tree) resolve(dir, uri string) (place, error) {
+func (t tree) resolve(dir, uri string) (regularFile, error) {
 	if isRemote(uri) {
-		return place{}, fmt.Errorf("%s is an absolute URL or path: a video must be whole in its folder", withoutQuery(uri))
+		return regularFile{}, fmt.Errorf("%s is an absolute URL or path: a video must be whole in its folder", withoutQuery(uri))
 	}
 	bare := strings.ReplaceAll(withoutQuery(uri), `\`, "/")
 	names := []string{strings.ReplaceAll(uri, `\`, "/"), bare}
@@ -60,11 +60,11 @@ func (t tree) resolve(dir, uri string) (place, error) {
 				return at, nil
 			}
 			if !errors.Is(err, fs.ErrNotExist) {
-				return place{}, fmt.Errorf("%s: %w", bare, err)
+				return regularFile{}, fmt.Errorf("%s: %w", bare, err)
 			}
 		}
 	}
-	return place{}, fmt.Errorf("%s: %w", path.Join(dir, names[0]), fs.ErrNotExist)
+	return regularFile{}, fmt.Errorf("%s: %w", path.Join(dir, names[0]), fs.ErrNotExist)
 }
 
 // withoutQuery also keeps the secrets of signed URLs out of errors.
@@ -80,21 +80,21 @@ func withoutQuery(uri string) string {
 }
 
 // find returns the regular file at a clean path.
-func (t tree) find(name string) (place, error) {
+func (t tree) find(name string) (regularFile, error) {
 	switch {
 	case !utf8.ValidString(name) || len(name) > maxPath || strings.ContainsFunc(name, func(r rune) bool { return r == '\\' || unicode.IsControl(r) }):
-		return place{}, fmt.Errorf("a path must be UTF-8 without control characters, of at most %d bytes", maxPath)
+		return regularFile{}, fmt.Errorf("a path must be UTF-8 without control characters, of at most %d bytes", maxPath)
 	case !fs.ValidPath(name):
-		return place{}, errOutside
+		return regularFile{}, errOutside
 	}
 	source, info, err := t.follow(name, new(int))
 	if err != nil {
-		return place{}, err
+		return regularFile{}, err
 	}
 	if !info.Mode().IsRegular() {
-		return place{}, errors.New("it is not a regular file")
+		return regularFile{}, errors.New("it is not a regular file")
 	}
-	return place{name, source, info.Size()}, nil
+	return regularFile{name, source, info.Size()}, nil
 }
 
 // follow resolves the symbolic links in a path, and counts them in links.

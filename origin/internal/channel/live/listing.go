@@ -76,7 +76,7 @@ func (c *Playlist) keyFrames() (*media.Listing, media.Caching, error) {
 		for i, seg := range s.Window {
 			frames[i] = seg.model
 			frames[i].Gap = frames[i].Gap || seg.KeyFrame.Length <= 0
-			frames[i].Place = &media.Place{Name: seg.Name, Offset: seg.KeyFrame.Offset, Length: seg.KeyFrame.Length}
+			frames[i].Location = &media.Location{Name: seg.Name, Offset: seg.KeyFrame.Offset, Length: seg.KeyFrame.Length}
 		}
 		return &media.Listing{Track: c.name, Segments: frames, Events: daterange.Events(s.Ranges), Target: s.TargetDuration(),
 			KeyFrames: true, Ended: s.Ended, Publishing: s.Epoch, Live: &media.Live{}}
@@ -159,8 +159,8 @@ func (w window) All() iter.Seq[media.Segment] {
 // describe sets the model of a complete segment, with the media times that ingest has read. It is for the publisher,
 // which alone may read those in the upload.
 func (s *Segment) describe() {
-	s.model, s.place = s.Past(), media.Place{Name: s.Name}
-	s.model.Place = &s.place
+	s.model, s.location = s.Past(), media.Location{Name: s.Name}
+	s.model.Location = &s.location
 	switch u := s.Upload; {
 	case u == nil || !u.Timed || u.Start != s.Start || (u.End-u.Start-s.Duration).Abs() > frameOff: // only its bytes tell
 	case s.Init != nil:

@@ -242,11 +242,11 @@ func (c *Playlist) prepare(s *Version) {
 		s.revision++
 	}
 	fresh := s.Window
-	if s.revision == c.Latest().revision && len(fresh) > 0 && fresh[0].model.Place != nil { // it has only grown
-		fresh = fresh[sort.Search(len(fresh), func(i int) bool { return fresh[i].model.Place == nil }):]
+	if s.revision == c.Latest().revision && len(fresh) > 0 && fresh[0].model.Location != nil { // it has only grown
+		fresh = fresh[sort.Search(len(fresh), func(i int) bool { return fresh[i].model.Location == nil }):]
 	}
 	for _, seg := range fresh {
-		if seg.model.Place == nil {
+		if seg.model.Location == nil {
 			seg.describe()
 		}
 	}

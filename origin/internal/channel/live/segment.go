@@ -61,8 +61,8 @@ type Segment struct {
 	Recorded bool                       // it is on disk, with its media if Disk is set; the publisher's
 	Disk     atomic.Pointer[seglog.Ref] // where its media are on disk, once they are durable
 
-	model media.Segment // set when a version lists it first
-	place media.Place   // of model
+	model    media.Segment  // set when a version lists it first
+	location media.Location // of model
 }
 
 // Past returns the segment as the model has it, without its media times.

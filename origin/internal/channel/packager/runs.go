@@ -36,7 +36,7 @@ func restoredRun(began media.Began, list []recording.RestoredSegment, video bool
 			continue
 		}
 		s := &media.Segment{Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Ext: x.Ext, Date: x.Date, Slew: x.Slew, Gap: x.Body.IsZero(), Start: int64(x.Start),
-			Init: &media.Init{Place: media.Place{Name: x.Init}}}
+			Init: &media.Init{Location: media.Location{Name: x.Init}}}
 		if x.Timed {
 			s.Timescale = uint32(time.Second)
 		}

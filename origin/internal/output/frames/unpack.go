@@ -46,8 +46,8 @@ func unpack(ctx context.Context, src media.Source, track string, s *media.Segmen
 	if err != nil {
 		return nil, err
 	}
-	if s.Place != nil && s.Place.Length > 0 {
-		f.Body = web.Section(f.Body, s.Place.Offset, s.Place.Length)
+	if s.Location != nil && s.Location.Length > 0 {
+		f.Body = web.Section(f.Body, s.Location.Offset, s.Location.Length)
 	}
 	defer f.Body.Close()
 	size := min(max(f.Body.Len(), 0), maxSegment)
@@ -56,7 +56,7 @@ func unpack(ctx context.Context, src media.Source, track string, s *media.Segmen
 	if s.Init != nil && err == nil {
 		init = s.Init.Raw
 		if init == nil {
-			init, err = media.Read(ctx, src, track, s.Init.Place)
+			init, err = media.Read(ctx, src, track, s.Init.Location)
 		}
 	}
 	if err != nil {

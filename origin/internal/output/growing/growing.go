@@ -73,7 +73,7 @@ func Abandoned(ctx context.Context, src media.Source, track, name string) bool {
 		if last.Init == nil || !s.Skipped && (s.Gap || s.Epoch == last.Epoch) {
 			return false
 		}
-		last.Number, last.Place = last.Number+1, nil
+		last.Number, last.Location = last.Number+1, nil
 		is, under, _ := media.CutMark(last.Name())
 		return is == clear && under == scheme
 	}

@@ -85,7 +85,7 @@ func NewLines(dir string, n int) *Lines { return &Lines{dir: dir, n: n} }
 
 // Next sets x, which is empty, to the lines of the next segment, and returns it.
 func (l *Lines) Next(x *playlist.Segment, s *media.Segment) *playlist.Segment {
-	x.URI, x.ByteRange, x.Duration, x.ProgramDateTime, x.Gap = l.uri(s), byteRange(s.Place), s.Duration, s.Date, s.Gap
+	x.URI, x.ByteRange, x.Duration, x.ProgramDateTime, x.Gap = l.uri(s), byteRange(s.Location), s.Duration, s.Date, s.Gap
 	// The first has no predecessor to differ from: its number says it all. Players stall at a tag in front (hls.js 1096).
 	x.Discontinuity = l.started && s.StartsPeriod(&l.before)
 	switch {
@@ -93,7 +93,7 @@ func (l *Lines) Next(x *playlist.Segment, s *media.Segment) *playlist.Segment {
 	case s.Init == l.before.Init && s.Tags == l.before.Tags:
 		x.Map = l.section
 	default:
-		x.Map = &playlist.Map{URI: l.dir + s.Init.Name, ByteRange: byteRange(&s.Init.Place)}
+		x.Map = &playlist.Map{URI: l.dir + s.Init.Name, ByteRange: byteRange(&s.Init.Location)}
 	}
 	s.Tags.Apply(x)
 	if s.Protection != l.before.Protection {
@@ -112,8 +112,8 @@ func (l *Lines) Next(x *playlist.Segment, s *media.Segment) *playlist.Segment {
 }
 
 func (l *Lines) uri(s *media.Segment) string {
-	if s.Place != nil && l.dir == "" {
-		return s.Place.Name
+	if s.Location != nil && l.dir == "" {
+		return s.Location.Name
 	}
 	name, from := s.AppendName(make([]byte, 0, 64)), l.uris.Len()
 	if from == 0 {
@@ -124,7 +124,7 @@ func (l *Lines) uri(s *media.Segment) string {
 	return l.uris.String()[from:]
 }
 
-func byteRange(at *media.Place) *playlist.ByteRange {
+func byteRange(at *media.Location) *playlist.ByteRange {
 	if at == nil || at.Length == 0 {
 		return nil
 	}

@@ -62,7 +62,7 @@ func ParseListing(track string, text []byte) (*media.Listing, error) {
 	if PathOf(track) == track {
 		dir = "../"
 	}
-	place := func(uri string, part *playlist.ByteRange) (at media.Place, err error) {
+	location := func(uri string, part *playlist.ByteRange) (at media.Location, err error) {
 		at.Name, err = fileOf(uri)
 		if part != nil {
 			at.Offset, at.Length = part.Offset, part.Length
@@ -81,13 +81,13 @@ func ParseListing(track string, text []byte) (*media.Listing, error) {
 		}
 		tags := playlist.SegmentTags{Key: x.Key, Marks: x.Marks}
 		if x.Map != nil {
-			at, err := place(x.Map.URI, x.Map.ByteRange)
+			at, err := location(x.Map.URI, x.Map.ByteRange)
 			if err != nil {
 				return err
 			}
 			s.Init, tags.MapKey = before.Init, x.Map.Key
-			if s.Init == nil || s.Init.Place != at {
-				s.Init = &media.Init{Place: at}
+			if s.Init == nil || s.Init.Location != at {
+				s.Init = &media.Init{Location: at}
 			}
 		}
 		if was := before.Tags; was != nil && was.Key == tags.Key && was.MapKey == tags.MapKey && was.Marks == nil && tags.Marks == nil {
@@ -97,10 +97,10 @@ func ParseListing(track string, text []byte) (*media.Listing, error) {
 		}
 		if x.Gap { // its URI may name anything
 			s.Epoch = "gap"
-		} else if at, err := place(x.URI, x.ByteRange); err != nil {
+		} else if at, err := location(x.URI, x.ByteRange); err != nil {
 			return err
 		} else {
-			s.Place = &at
+			s.Location = &at
 		}
 		list, before = append(list, s), s
 		return nil

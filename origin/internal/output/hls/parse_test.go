@@ -46,7 +46,7 @@ func TestStoredPlaylistsBecomeTheModel(t *testing.T) {
 	}
 	var got strings.Builder
 	for s := range l.Segments.All() {
-		fmt.Fprintln(&got, s.Number, s.Timeline, s.Date.Format("04:05.0"), s.Name(), s.Place, s.Init.Place, s.Gap, s.Tags.FullyEncrypted())
+		fmt.Fprintln(&got, s.Number, s.Timeline, s.Date.Format("04:05.0"), s.Name(), s.Location, s.Init.Location, s.Gap, s.Tags.FullyEncrypted())
 	}
 	const want = `7 3 00:00.0 ../all.mp4 &{../all.mp4 10 20} {../all.mp4 0 10} false false
 8 3 00:02.0 ../all.mp4 &{../all.mp4 30 30} {../all.mp4 0 10} false false

@@ -41,14 +41,14 @@ func (d *document) bandwidth(r *representation) int64 {
 // A rateKey names the segments that a bit rate was measured in.
 type rateKey struct {
 	initKey
-	first media.Place
+	first media.Location
 	count int
 }
 
 // measured returns the segments of a run that tell its bit rate. That of a span or a video depends on those alone. That of
 // a schedule's window is kept for its init segment, so that it does not change with every version.
 func measured(title string, t *track, r *run) (rateKey, []media.Segment) {
-	key, list := rateKey{initKey: initKey{title, t.Track, r.segments[0].Init.Place}}, r.segments
+	key, list := rateKey{initKey: initKey{title, t.Track, r.segments[0].Init.Location}}, r.segments
 	if t.Live != nil {
 		return key, list
 	}

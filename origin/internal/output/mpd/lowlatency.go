@@ -33,7 +33,7 @@ func openOf(l *media.Listing) (s media.Segment, ok bool) {
 		return s, false
 	}
 	s = *l.Live.Open
-	s.Place, s.Duration = &media.Place{Name: l.Live.OpenParts[0].Name}, l.Target
+	s.Location, s.Duration = &media.Location{Name: l.Live.OpenParts[0].Name}, l.Target
 	return s, true
 }
 

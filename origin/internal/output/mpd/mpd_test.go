@@ -42,7 +42,7 @@ func newTitle(t testing.TB, p *media.Presentation, n int, change func(l *media.L
 	}
 	for _, track := range p.Tracks() {
 		l, list := &media.Listing{Track: track, Target: 2 * time.Second, Ended: true}, make(media.Slice, n)
-		init := &media.Init{Place: media.Place{Name: "init.mp4"}}
+		init := &media.Init{Location: media.Location{Name: "init.mp4"}}
 		for i := range list {
 			list[i] = media.Segment{Number: uint64(i), Epoch: "e", Ext: ".m4s", Date: noon.Add(time.Duration(i) * 2 * time.Second), Duration: 2 * time.Second, Init: init}
 			if change != nil {

@@ -33,11 +33,11 @@ func (d *document) writeSegments(w *writer, r *representation) {
 		w.attr("initialization", literal(r.url(first.Init.Name))).attr("media", template).number("startNumber", int64(number)).children()
 	} else {
 		w.children()
-		w.open("Initialization").attr("sourceURL", r.url(first.Init.Name)).attr("range", byteRange(&first.Init.Place)).end()
+		w.open("Initialization").attr("sourceURL", r.url(first.Init.Name)).attr("range", byteRange(&first.Init.Location)).end()
 	}
 	writeTimeline(w, d.timeline(r), fits)
 	for i := 0; !fits && i < len(r.segments); i++ {
-		w.open("SegmentURL").attr("media", r.url(r.segments[i].Name())).attr("mediaRange", byteRange(r.segments[i].Place)).end()
+		w.open("SegmentURL").attr("media", r.url(r.segments[i].Name())).attr("mediaRange", byteRange(r.segments[i].Location)).end()
 	}
 	w.close(name)
 }
@@ -82,7 +82,7 @@ func escapePath(p string) string {
 // literal returns a URL as it stands in a template.
 func literal(url string) string { return strings.ReplaceAll(url, "$", "$$") }
 
-func byteRange(at *media.Place) string {
+func byteRange(at *media.Location) string {
 	if at == nil || at.Length == 0 {
 		return ""
 	}
@@ -95,7 +95,7 @@ func (r *representation) template() (template string, number uint64, fits bool) 
 	if first.Epoch != "" {
 		return literal(r.url(first.Epoch+"-")) + "$Number$" + first.Ext, first.Number, true
 	}
-	if first.Init.Length > 0 || slices.ContainsFunc(r.segments, func(s media.Segment) bool { return s.Place.Length > 0 }) {
+	if first.Init.Length > 0 || slices.ContainsFunc(r.segments, func(s media.Segment) bool { return s.Location.Length > 0 }) {
 		return "", 0, false
 	}
 	return templateOf(len(r.segments), func(i int) string { return path.Join(r.Track, r.segments[i].Name()) })

@@ -10,7 +10,7 @@ import (
 
 // GStreamer reloads the MPD, and would lose its place if the period changed at a slate or a new programme.
 func TestANewInitSegmentChangesNothingElseInTheSimpleMPD(t *testing.T) {
-	next := &media.Init{Place: media.Place{Name: "init-next.mp4"}}
+	next := &media.Init{Location: media.Location{Name: "init-next.mp4"}}
 	text := func(n int) string {
 		return newTitle(t, simple(), n, func(l *media.Listing, s *media.Segment) {
 			l.Ended, l.Live = false, &media.Live{Depth: time.Minute}

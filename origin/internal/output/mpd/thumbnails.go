@@ -34,7 +34,7 @@ func (d *document) readThumbnails(ctx context.Context) error {
 	if !d.ended || len(d.periods) > 1 || !d.periods[0].Date.Equal(time.Unix(0, 0)) {
 		return nil
 	}
-	text, err := media.Read(ctx, d.sel.Whole, "", media.Place{Name: thumbnailsFile})
+	text, err := media.Read(ctx, d.sel.Whole, "", media.Location{Name: thumbnailsFile})
 	if web.StatusOf(err) == http.StatusNotFound {
 		return nil
 	} else if err != nil {

@@ -258,13 +258,13 @@ type inits struct {
 
 type initKey struct {
 	title, track string
-	at           media.Place
+	at           media.Location
 }
 
 // get returns the format of a run; nil: it is not fragmented MP4.
 func (x *inits) get(ctx context.Context, sel media.Selection, track string, r *run) (*format, error) {
 	first := &r.segments[0]
-	key := initKey{sel.Title, track, first.Init.Place}
+	key := initKey{sel.Title, track, first.Init.Location}
 	x.mu.Lock()
 	f, ok := x.all[key]
 	x.mu.Unlock()
@@ -280,7 +280,7 @@ func (x *inits) get(ctx context.Context, sel media.Selection, track string, r *r
 		return f, nil
 	}
 	if f != nil && f.lead.Kind == cmaf.Video && !r.Shown {
-		at := cmp.Or(first.Place, &media.Place{Name: first.Name()})
+		at := cmp.Or(first.Location, &media.Location{Name: first.Name()})
 		p, err := media.Read(ctx, sel.Whole, track, *at)
 		if err != nil {
 			return nil, fmt.Errorf("read %s/%s/%s: %w", sel.Title, track, at.Name, err)

@@ -44,7 +44,7 @@ type part struct {
 	cmaf.Piece
 	timeline uint64
 	track    string
-	place    media.Place
+	location media.Location
 	member   *cmaf.Member  // nil: it stays as it is
 	by       time.Duration // its times are moved
 	text     *textPart     // nil: it is not of subtitles
@@ -94,7 +94,7 @@ func (f *Files) Serve(ctx context.Context, req *web.Request, sel media.Selection
 
 // read returns the bytes that are stored for a part of video or audio.
 func (p *part) read(ctx context.Context, src media.Source) ([]byte, error) {
-	data, err := media.Read(ctx, src, p.track, p.place)
+	data, err := media.Read(ctx, src, p.track, p.location)
 	if err == nil && int64(len(data)) != p.Size {
 		err = fmt.Errorf("it has %d bytes instead of %d", len(data), p.Size)
 	}
@@ -104,7 +104,7 @@ func (p *part) read(ctx context.Context, src media.Source) ([]byte, error) {
 // failure adds the name of the part's file to an error; nil stays nil.
 func (p *part) failure(err error) error {
 	if err != nil {
-		return fmt.Errorf("read %s/%s: %w", p.track, p.place.Name, err)
+		return fmt.Errorf("read %s/%s: %w", p.track, p.location.Name, err)
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func lay(ctx context.Context, sel media.Selection, lead *media.Listing, isMatros
 	case x.members[0] == nil:
 		x.render = renderAsStored
 		x.group()
-		return x.finish(response.ContentType(path.Ext(x.parts[0].place.Name), true), sizeOfGroup), nil
+		return x.finish(response.ContentType(path.Ext(x.parts[0].location.Name), true), sizeOfGroup), nil
 	}
 	if err := x.arrange(ctx, subtitlesOf(p, lead.Track)); err != nil {
 		return nil, err
@@ -211,14 +211,14 @@ func (x *laying) add(ctx context.Context, l *media.Listing, about media.Alternat
 			at += s.Duration
 			continue
 		}
-		p := part{Piece: cmaf.Piece{Member: len(x.members), Duration: s.Duration}, track: l.Track, place: placeOf(&s), timeline: s.Timeline}
+		p := part{Piece: cmaf.Piece{Member: len(x.members), Duration: s.Duration}, track: l.Track, location: locationOf(&s), timeline: s.Timeline}
 		switch {
 		case s.Tags.Encrypted():
 			return noFile(l.Track, "it is encrypted")
 		case s.Init == nil && (len(x.members) > 0 || member != nil), len(x.members) > 0 && x.members[0] == nil:
 			return noFile(l.Track, "its tracks are separate, and not all fragmented MP4")
-		case s.Init != nil && (before == nil || before.Init == nil || s.Init.Place != before.Init.Place):
-			raw, err := media.Read(ctx, x.sel.Whole, l.Track, s.Init.Place)
+		case s.Init != nil && (before == nil || before.Init == nil || s.Init.Location != before.Init.Location):
+			raw, err := media.Read(ctx, x.sel.Whole, l.Track, s.Init.Location)
 			switch {
 			case err != nil:
 				return err
@@ -268,7 +268,7 @@ func (x *laying) add(ctx context.Context, l *media.Listing, about media.Alternat
 // segment. So the first segment after a change needs its own, and the last under other ones stands for those before it.
 func (x *laying) needSets(ctx context.Context, member *cmaf.Member, track string, segments ...*media.Segment) error {
 	for _, s := range segments {
-		data, err := media.Read(ctx, x.sel.Whole, track, placeOf(s))
+		data, err := media.Read(ctx, x.sel.Whole, track, locationOf(s))
 		if err != nil {
 			return err
 		}
@@ -282,16 +282,16 @@ func (x *laying) needSets(ctx context.Context, member *cmaf.Member, track string
 	return nil
 }
 
-func placeOf(s *media.Segment) media.Place {
-	if s.Place != nil {
-		return *s.Place
+func locationOf(s *media.Segment) media.Location {
+	if s.Location != nil {
+		return *s.Location
 	}
-	return media.Place{Name: s.Name()}
+	return media.Location{Name: s.Name()}
 }
 
 // start returns the media time of a track's first segment on a timeline, which is listed so long after the track's start.
 func (x *laying) start(ctx context.Context, member *cmaf.Member, p *part, listed time.Duration) (time.Duration, error) {
-	data, err := media.Read(ctx, x.sel.Whole, p.track, p.place)
+	data, err := media.Read(ctx, x.sel.Whole, p.track, p.location)
 	if err != nil {
 		return 0, err
 	}
@@ -312,19 +312,19 @@ func (x *laying) start(ctx context.Context, member *cmaf.Member, p *part, listed
 
 // sizeOf reads no media.
 func (x *laying) sizeOf(ctx context.Context, p *part) (int64, error) {
-	if p.place.Length > 0 && x.media != nil {
-		return p.place.Length, nil
+	if p.location.Length > 0 && x.media != nil {
+		return p.location.Length, nil
 	}
 	if s, ok := x.sel.Whole.(media.Sized); ok {
-		return s.Size(ctx, p.track, p.place.Name)
+		return s.Size(ctx, p.track, p.location.Name)
 	}
-	f, err := x.sel.Whole.Open(ctx, p.track, p.place.Name)
+	f, err := x.sel.Whole.Open(ctx, p.track, p.location.Name)
 	if err != nil {
 		return 0, err
 	}
 	defer f.Body.Close()
 	x.media = []byte(f.Header.Get("ETag"))
-	return cmp.Or(p.place.Length, f.Body.Len()), nil
+	return cmp.Or(p.location.Length, f.Body.Len()), nil
 }
 
 // arrange gives the parts their times in the file, adds subtitles, and makes the groups.
@@ -398,7 +398,7 @@ func (x *laying) finish(contentType string, size func(group []part) int64) *layo
 	}
 	x.sum.Write(slices.Concat(x.head, x.media))
 	for i := range x.parts {
-		fmt.Fprintln(x.sum, x.parts[i].place, x.parts[i].Size)
+		fmt.Fprintln(x.sum, x.parts[i].location, x.parts[i].Size)
 	}
 	x.header = response.MediaHeader(contentType, fmt.Sprintf("%.12x", x.sum.Sum(nil)))
 	return new(x.layout)

@@ -37,7 +37,7 @@ func rename(s *media.Segment) {
 	if ext := strings.TrimPrefix(s.Ext, mark); ext != "" {
 		stem += ext[len("."):] + "-" + s.Epoch + "-"
 	}
-	s.Epoch, s.Ext, s.Init, s.Place = strings.TrimSuffix(stem, "-"), mark+".ts", nil, nil
+	s.Epoch, s.Ext, s.Init, s.Location = strings.TrimSuffix(stem, "-"), mark+".ts", nil, nil
 }
 
 // original is the inverse of rename, for a name without a mark. Each segment has one spelling.

@@ -139,7 +139,7 @@ func (m *measurer) tracksOf(ctx context.Context, track string, s *media.Segment,
 	if s.Init != nil && len(tracks) == 0 {
 		key := [2]string{track, s.Init.Name}
 		if _, known := m.inits[key]; !known && len(m.inits) < maxInits {
-			raw, err := media.Read(ctx, m.src, track, s.Init.Place)
+			raw, err := media.Read(ctx, m.src, track, s.Init.Location)
 			if err != nil {
 				return nil, err
 			}

@@ -36,11 +36,11 @@ type textPart struct {
 
 // A textFile is a WebVTT segment.
 type textFile struct {
-	place media.Place
-	size  int64
-	start time.Duration // as it is listed, from the track's start
-	end   time.Duration
-	by    time.Duration // its times are moved
+	location media.Location
+	size     int64
+	start    time.Duration // as it is listed, from the track's start
+	end      time.Duration
+	by       time.Duration // its times are moved
 }
 
 // subtitlesOf returns the subtitles of the variants that have a track.
@@ -79,7 +79,7 @@ func (x *laying) addText(ctx context.Context, a media.Alternative, video []part)
 	}
 	var listed time.Duration
 	for s := range l.Segments.All() {
-		f := textFile{place: placeOf(&s), start: listed, end: listed + s.Duration}
+		f := textFile{location: locationOf(&s), start: listed, end: listed + s.Duration}
 		listed = f.end
 		on := x.periods[s.Timeline]
 		if s.Gap || on == nil {
@@ -108,10 +108,10 @@ func during(parts []part, from, to time.Duration) []part {
 
 // addShortText reads no text. Twice the size of a file holds its cues: their times take more room there than in samples.
 func (x *laying) addShortText(ctx context.Context, parts []part, f textFile) (err error) {
-	if f.size, err = x.sizeOf(ctx, &part{track: parts[0].track, place: f.place}); err != nil {
+	if f.size, err = x.sizeOf(ctx, &part{track: parts[0].track, location: f.location}); err != nil {
 		return err
 	}
-	fmt.Fprintln(x.sum, f.place)
+	fmt.Fprintln(x.sum, f.location)
 	parts = during(parts, f.start, f.end+textReach)
 	for i := range parts {
 		parts[i].text.files = append(parts[i].text.files, f)
@@ -121,7 +121,7 @@ func (x *laying) addShortText(ctx context.Context, parts []part, f textFile) (er
 }
 
 func (x *laying) addLongText(ctx context.Context, parts []part, f textFile) error {
-	text, err := media.Read(ctx, x.sel.Whole, parts[0].track, f.place)
+	text, err := media.Read(ctx, x.sel.Whole, parts[0].track, f.location)
 	if err != nil {
 		return err
 	}
@@ -161,9 +161,9 @@ func (p *part) readCues(ctx context.Context, src media.Source) ([]timedtext.Cue,
 	from, to := p.window()
 	cues := slices.Clone(p.text.cues)
 	for _, f := range slices.Backward(p.text.files) {
-		text, err := media.Read(ctx, src, p.track, f.place)
+		text, err := media.Read(ctx, src, p.track, f.location)
 		if err != nil {
-			return nil, fmt.Errorf("read %s/%s: %w", p.track, f.place.Name, err)
+			return nil, fmt.Errorf("read %s/%s: %w", p.track, f.location.Name, err)
 		}
 		more, repeats := f.cues(text, from, to)
 		cues = append(more, cues...)

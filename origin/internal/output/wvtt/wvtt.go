@@ -53,7 +53,7 @@ var (
 )
 
 func initOf(codec string) *media.Init {
-	return &media.Init{Place: media.Place{Name: media.InitPrefix + codec + ".mp4"}, Tracks: []cmaf.Track{{ID: 1, Kind: cmaf.Text, Codec: codec, Timescale: timescale}}}
+	return &media.Init{Location: media.Location{Name: media.InitPrefix + codec + ".mp4"}, Tracks: []cmaf.Track{{ID: 1, Kind: cmaf.Text, Codec: codec, Timescale: timescale}}}
 }
 
 // twinName has the date of media time 0, and the segment's epoch and number. Each twin has one spelling.
@@ -66,7 +66,7 @@ func (x *Format) Of(s media.Segment, zero time.Time) media.Segment {
 	s.Start = max(0, millis(s.MediaDate())-at)
 	s.Timescale, s.Ticks = timescale, max(1, millis(s.MediaEnd())-at-s.Start)
 	s.Epoch = strings.TrimSuffix(x.prefix+strings.Replace(strconv.FormatInt(at, 10), "-", "n", 1)+"-"+s.Epoch, "-")
-	s.Ext, s.Init, s.Place, s.Tags = ".m4s", x.init, nil, nil
+	s.Ext, s.Init, s.Location, s.Tags = ".m4s", x.init, nil, nil
 	return s
 }
 
@@ -183,8 +183,8 @@ func (r reader) read(ctx context.Context, number uint64) (f media.File, text str
 	if r.listing != nil {
 		f.Segment = s
 	}
-	if s.Place != nil && s.Place.Length > 0 {
-		body = web.Section(body, s.Place.Offset, s.Place.Length)
+	if s.Location != nil && s.Location.Length > 0 {
+		body = web.Section(body, s.Location.Offset, s.Location.Length)
 	}
 	defer body.Close()
 	p, err := web.ReadAll(ctx, body, maxFile)

@@ -30,7 +30,7 @@ func newTrack(epoch string, texts ...string) *track {
 	for i := range texts {
 		s := media.Segment{Number: uint64(i), Epoch: epoch, Ext: ".vtt", Duration: 2 * time.Second, Date: date.Add(time.Duration(i) * 2 * time.Second)}
 		if epoch == "" {
-			s.Place, s.Date = &media.Place{Name: fmt.Sprintf("../text %c.webvtt", 'a'+i)}, time.Time{}
+			s.Location, s.Date = &media.Location{Name: fmt.Sprintf("../text %c.webvtt", 'a'+i)}, time.Time{}
 		}
 		x.segments = append(x.segments, s)
 	}

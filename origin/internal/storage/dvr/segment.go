@@ -12,7 +12,7 @@ import (
 
 // NewInit returns the init segment of that name, which describes the tracks. raw is nil if it is too large to be kept.
 func NewInit(name string, raw []byte, tracks []cmaf.Track) *media.Init {
-	return &media.Init{Place: media.Place{Name: name}, Tracks: tracks, Raw: raw, Header: response.MediaHeader(response.ContentType(".mp4", cmaf.HasVideo(tracks)), name)}
+	return &media.Init{Location: media.Location{Name: name}, Tracks: tracks, Raw: raw, Header: response.MediaHeader(response.ContentType(".mp4", cmaf.HasVideo(tracks)), name)}
 }
 
 // ParseInit is NewInit for stored bytes. What cannot be parsed is served as video.

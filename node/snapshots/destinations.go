@@ -14,18 +14,18 @@ import (
 	"weir/internal/storage/blob"
 )
 
-// maxStores bounds the directories of a place that are looked at.
+// maxStores bounds the directories of a destination that are looked at.
 const maxStores = 200
 
 // storeID matches the name of a store's directory.
 var storeID = regexp.MustCompile(`^[a-z2-7]{16}$`)
 
-// A place is where copies go. Each store has its own directory there, so that an origin which has lost its disk, or
-// another machine, never deletes the copies of the former.
-type place struct {
+// A destination is where copies go. Each store has its own directory there, so that an origin which has lost its disk, or
+// another machine, never deletes the copies of the former. The API and the metrics call it a place.
+type destination struct {
 	root string // the directory, or the bucket with its prefix
 	kind string // as far as the config says
-	// open returns the place's kind, and the directories of this store and of the others. It may hang.
+	// open returns the destination's kind, and the directories of this store and of the others. It may hang.
 	open func(context.Context) (kind string, own folder, others []folder, _ error)
 }
 
@@ -36,11 +36,11 @@ type folder struct {
 	prefix string // of its keys
 }
 
-func (k *Keeper) whereIn(p place) string { return p.root + "/" + k.o.Records.FirstID() }
+func (k *Keeper) whereIn(p destination) string { return p.root + "/" + k.o.Records.FirstID() }
 
-func (k *Keeper) bucketPlace() (place, bool) {
+func (k *Keeper) bucketDestination() (destination, bool) {
 	c := k.o.Config().Backups.S3
-	p := place{root: "s3://" + path.Join(c.Bucket, c.Prefix), kind: api.InBucket}
+	p := destination{root: "s3://" + path.Join(c.Bucket, c.Prefix), kind: api.InBucket}
 	p.open = func(ctx context.Context) (string, folder, []folder, error) {
 		names, err := directoriesOf(ctx, k.o.Bucket)
 		own, others := k.folders(names, func(id string) folder { return folder{p.root + "/" + id, k.o.Bucket, id + "/"} })
@@ -80,9 +80,9 @@ func (k *Keeper) folders(names []string, of func(id string) folder) (own folder,
 
 var errNotMounted = errors.New("the directory does not exist, and would be on this machine's own disk: mount it, or set backups.same_disk: true")
 
-func (k *Keeper) directoryPlace() (place, bool) {
+func (k *Keeper) directoryDestination() (destination, bool) {
 	cfg := k.o.Config()
-	p := place{root: filepath.Clean(cfg.Backups.Dir), kind: api.OnAnyDisk}
+	p := destination{root: filepath.Clean(cfg.Backups.Dir), kind: api.OnAnyDisk}
 	p.open = func(context.Context) (kind string, own folder, others []folder, _ error) {
 		same, err := cfg.BackupsAreOnOwnDisk()
 		if err != nil {
