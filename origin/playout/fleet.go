@@ -53,7 +53,7 @@ func (p *Playout) followFleet(ctx context.Context) {
 // young returns the channels whose DVR reaches further back than this origin has aired them.
 func (p *Playout) young() (names []string) {
 	for name, c := range *p.channels.Load() {
-		if h := c.history.Load(); c.dvr > 0 && h != nil && h.born > c.last()-c.depth {
+		if h := c.history.Load(); c.dvr > 0 && h != nil && h.firstListed > c.last()-c.depth {
 			names = append(names, name)
 		}
 	}

@@ -7,15 +7,17 @@ import (
 	"sort"
 )
 
-// A history says what a channel has aired and will air. It never changes: the channel replaces it.
+// A history maps each segment number of a scheduled channel to the programme that it shows. A [plan] is one version of
+// the schedule, and an [airing] is one showing of a programme in it. Each change of the schedule starts an [edition], so
+// segments that players have seen keep their content. A history is immutable: the channel replaces it.
 type history struct {
-	born       int64     // the first segment that this origin, or the other of its pair, has listed
-	editions   []edition // in order; at least one
-	renditions map[string]rendition
-	titles     []string // of the editions' programmes
+	firstListed int64     // the first segment that this origin, or the other of its pair, has listed
+	editions    []edition // in order; at least one
+	renditions  map[string]rendition
+	titles      []string // of the editions' programmes
 }
 
-// An edition is the time during which one plan is in force.
+// An edition is the range of segments to which one plan applies. It ends where the next edition starts.
 type edition struct {
 	From int64  `json:"from"` // its first segment
 	Plan string `json:"plan"` // the id of plan; "": the channel is off the air
@@ -29,7 +31,7 @@ type edition struct {
 	plan *plan
 }
 
-// A stretch is the segments from first to before next, which are of one airing and one edition.
+// A stretch is a run of consecutive segments, from first to before next, within one airing and one edition.
 type stretch struct {
 	airing
 	first, next int64
@@ -38,7 +40,7 @@ type stretch struct {
 	timeline    int64 // the discontinuity number
 }
 
-// epoch returns what the names of the stretch's segments begin with. With a number it covers all that decides their bytes.
+// epoch returns the prefix of the stretch's segment names. Together with a segment's number it determines the bytes.
 // The airings of a run share it, because a period of DASH has one template.
 func (s *stretch) epoch() string {
 	switch {
@@ -62,15 +64,15 @@ func (s stretch) withEpoch(epoch string) (stretch, bool) {
 	return s, s.epoch() == epoch
 }
 
-func (h *history) newest() *edition { return &h.editions[len(h.editions)-1] }
+func (h *history) newestEdition() *edition { return &h.editions[len(h.editions)-1] }
 
-// at returns the index of the edition that segment n is of; that of the first for any earlier one.
-func (h *history) at(n int64) int {
+// editionAt returns the index of the edition that contains segment n, or 0 if n is before the first edition.
+func (h *history) editionAt(n int64) int {
 	return max(0, sort.Search(len(h.editions), func(i int) bool { return h.editions[i].From > n })-1)
 }
 
-// end returns the segment after the last of an edition.
-func (h *history) end(i int) int64 {
+// editionEnd returns the segment after the last of an edition.
+func (h *history) editionEnd(i int) int64 {
 	if i+1 < len(h.editions) {
 		return h.editions[i+1].From
 	}
@@ -81,21 +83,21 @@ func (h *history) end(i int) int64 {
 func (h *history) stretches(first, last int64) iter.Seq[stretch] {
 	return func(yield func(stretch) bool) {
 		for n := max(first, h.editions[0].From); n <= last; {
-			i := h.at(n)
+			i := h.editionAt(n)
 			e := &h.editions[i]
 			if e.plan == nil {
-				n = h.end(i)
+				n = h.editionEnd(i)
 				continue
 			}
 			if since := e.plan.segmentDuration.from(e.plan.since); n < since {
-				n = min(since, h.end(i))
+				n = min(since, h.editionEnd(i))
 				continue
 			}
 			if !e.plan.covers(n) {
 				return
 			}
 			a := e.plan.at(n)
-			s := stretch{a, n, min(e.plan.segmentDuration.from(a.end), h.end(i), last+1), i, e.plan, max(0, a.count+e.Offset)}
+			s := stretch{a, n, min(e.plan.segmentDuration.from(a.end), h.editionEnd(i), last+1), i, e.plan, max(0, a.count+e.Offset)}
 			n = s.next
 			if !yield(s) {
 				return
@@ -104,45 +106,45 @@ func (h *history) stretches(first, last int64) iter.Seq[stretch] {
 	}
 }
 
-// stretch returns the one that begins with segment n.
-func (h *history) stretch(n int64) (stretch, bool) {
+// stretchFrom returns a stretch of segment n alone, and false if that is not on the air.
+func (h *history) stretchFrom(n int64) (stretch, bool) {
 	for s := range h.stretches(n, n) {
 		return s, true
 	}
 	return stretch{}, false
 }
 
-// follows reports whether one playlist can list b after a.
-func follows(a, b *stretch) bool { return a.next == b.first && a.of.Format == b.of.Format }
+// canFollow reports whether one playlist can list b after a.
+func canFollow(a, b *stretch) bool { return a.next == b.first && a.of.Format == b.of.Format }
 
-// breaks reports whether there is a discontinuity between two stretches. Where the histories of two origins are joined,
+// hasDiscontinuity reports whether there is a discontinuity between two stretches. Where the histories of two origins are joined,
 // two plans may have one number.
-func (h *history) breaks(a, b *stretch) bool {
+func (h *history) hasDiscontinuity(a, b *stretch) bool {
 	samePlan := h.editions[a.edition].Plan == h.editions[b.edition].Plan
 	return a.timeline != b.timeline || !samePlan && !a.goesOnAs(&b.airing, b.first, b.plan.segmentDuration)
 }
 
-// find returns the airing with an id that segment n is of, if that is from oldest to last. For an init segment n is the
-// airing's first, and any of its segments will do.
-func (h *history) find(id string, n int64, isInit bool, oldest, last int64) (stretch, bool) {
+// findStretch resolves the name of a requested segment: its epoch id and its number n, which must not be before oldest.
+// For an init segment n is the airing's first number, and any segment of the airing from oldest to last will do.
+func (h *history) findStretch(id string, n int64, isInit bool, oldest, last int64) (stretch, bool) {
 	if !isInit {
-		if s, ok := h.stretch(n); ok && n >= oldest {
+		if s, ok := h.stretchFrom(n); ok && n >= oldest {
 			return s.withEpoch(id)
 		}
 		return stretch{}, false
 	}
-	for i := h.at(max(n, oldest)); i < len(h.editions) && h.editions[i].From <= last; i++ {
-		if s, ok := h.stretch(max(n, oldest, h.editions[i].From)); ok && s.id(s.plan.segmentDuration) == id {
+	for i := h.editionAt(max(n, oldest)); i < len(h.editions) && h.editions[i].From <= last; i++ {
+		if s, ok := h.stretchFrom(max(n, oldest, h.editions[i].From)); ok && s.id(s.plan.segmentDuration) == id {
 			return s.withEpoch(id)
 		}
 	}
 	return stretch{}, false
 }
 
-// with returns the history with other editions. Renditions are never forgotten: a player keeps the multivariant
+// withEditions returns the history with other editions. Renditions are never forgotten: a player keeps the multivariant
 // playlist that it began with.
-func (h *history) with(editions []edition) *history {
-	next := &history{born: h.born, editions: editions, renditions: map[string]rendition{}, titles: titlesOf(editions)}
+func (h *history) withEditions(editions []edition) *history {
+	next := &history{firstListed: h.firstListed, editions: editions, renditions: map[string]rendition{}, titles: titlesOf(editions)}
 	for i := range editions {
 		if x := editions[i].plan; x != nil {
 			for _, r := range x.renditions {
@@ -158,13 +160,13 @@ func (h *history) with(editions []edition) *history {
 	return next
 }
 
-// joined returns the history that is h before segment n, and next from there on.
-func (h *history) joined(next *history, n int64, p segmentDuration) *history {
+// joinedAt returns the history that is h before segment n, and next from there on.
+func (h *history) joinedAt(next *history, n int64, p segmentDuration) *history {
 	list := slices.Clone(h.editions[:sort.Search(len(h.editions), func(i int) bool { return h.editions[i].From >= n })])
-	rest := slices.Clone(next.editions[next.at(n):])
+	rest := slices.Clone(next.editions[next.editionAt(n):])
 	switch e := &rest[0]; {
 	case len(list) == 0, e.From >= n:
-	case list[len(list)-1].continues(e):
+	case list[len(list)-1].sameNumbering(e):
 		rest = rest[1:]
 	case list[len(list)-1].Plan == e.Plan:
 		e.From, e.Seam = n, 0
@@ -173,23 +175,23 @@ func (h *history) joined(next *history, n int64, p segmentDuration) *history {
 	}
 	renditions := maps.Clone(h.renditions)
 	maps.Copy(renditions, next.renditions)
-	return (&history{born: min(h.born, next.born), renditions: renditions}).with(append(list, rest...))
+	return (&history{firstListed: min(h.firstListed, next.firstListed), renditions: renditions}).withEditions(append(list, rest...))
 }
 
-// continues reports whether two editions list a segment alike.
-func (e *edition) continues(other *edition) bool {
+// sameNumbering reports whether two editions list a segment alike.
+func (e *edition) sameNumbering(other *edition) bool {
 	return e.Plan == other.Plan && e.Offset == other.Offset
 }
 
-// lead is how many segments lie between the newest that is listed and the first that a change of plan may decide. The
+// changeLead is how many segments lie between the newest that is listed and the first that a change of plan may decide. The
 // change also ends the segment before that one, and has to be stored first.
-const lead = 3
+const changeLead = 3
 
-// changed returns the editions by which the channel changes to a plan, or to none. last is the newest listed segment.
+// editionsAfterChange returns the editions by which the channel changes to a plan, or to none. last is the newest listed segment.
 // The programme on air is shown to its end, unless cutShort says otherwise of it or the new plan has a fixed time before.
-func (h *history) changed(to *plan, last, window int64, cutShort func(*outline) bool) []edition {
-	from := last + lead
-	list := slices.Clone(h.editions[:h.at(from-1)+1]) // without a change that can still be taken back
+func (h *history) editionsAfterChange(to *plan, last, window int64, cutShort func(*outline) bool) []edition {
+	from := last + changeLead
+	list := slices.Clone(h.editions[:h.editionAt(from-1)+1]) // without a change that can still be taken back
 	old := list[len(list)-1]
 	next := edition{plan: to}
 	if to != nil {
@@ -206,9 +208,9 @@ func (h *history) changed(to *plan, last, window int64, cutShort func(*outline) 
 		next.Offset = old.Offset - to.at(max(next.From, to.segmentDuration.from(to.since))).count
 		return append(list, next)
 	}
-	p, on := old.plan.segmentDuration, old.plan.at(from-1)
-	next.From = p.from(on.end)
-	if cutShort(on.of) {
+	p, onAir := old.plan.segmentDuration, old.plan.at(from-1)
+	next.From = p.from(onAir.end)
+	if cutShort(onAir.of) {
 		next.From = from
 	}
 	if to != nil {
@@ -217,11 +219,11 @@ func (h *history) changed(to *plan, last, window int64, cutShort func(*outline) 
 		}
 	}
 	// Off the air, Offset is the number with which the channel goes on.
-	next.Seam, next.Offset = min(on.until(), p.at(next.From)), on.count+old.Offset+1
+	next.Seam, next.Offset = min(onAir.until(), p.at(next.From)), onAir.count+old.Offset+1
 	if to != nil {
 		first := to.at(next.From)
 		next.Offset -= first.count
-		if on.goesOnAs(&first, next.From, p) {
+		if onAir.goesOnAs(&first, next.From, p) {
 			next.Seam, next.Offset = 0, next.Offset-1
 		}
 	}
@@ -232,25 +234,25 @@ func (h *history) changed(to *plan, last, window int64, cutShort func(*outline) 
 // Where the plan changes, the programmes on both sides may overlap by a segment. The last one before is then dated
 // as if it were shorter, and so are the first ones after: dates that go back make players seek.
 func (h *history) dateAtSeam(edition int, n int64, t millis) millis {
-	if e := &h.editions[h.began(edition)]; e.Seam > 0 {
+	if e := &h.editions[h.firstEditionOfPlan(edition)]; e.Seam > 0 {
 		t = max(t, e.Seam+e.plan.segmentDuration.at(n-e.From)/4)
 	}
-	if n == h.end(edition) && h.editions[edition+1].Seam > 0 {
+	if n == h.editionEnd(edition) && h.editions[edition+1].Seam > 0 {
 		t = min(t, h.editions[edition+1].Seam)
 	}
 	return t
 }
 
-// began returns the edition with which the plan of another came into force.
-func (h *history) began(i int) int {
+// firstEditionOfPlan returns the index of the edition with which the plan of edition i took effect.
+func (h *history) firstEditionOfPlan(i int) int {
 	for i > 0 && h.editions[i].Seam == 0 && h.editions[i-1].Plan == h.editions[i].Plan {
 		i--
 	}
 	return i
 }
 
-// agrees reports whether h lists the segments up to n as was does, where that has any.
-func (h *history) agrees(was *history, n int64) bool {
-	a, b := was.editions[was.at(n)], h.editions[h.at(n)]
+// agreesUpTo reports whether h lists the segments up to n like the earlier history was, or was had no plan at n.
+func (h *history) agreesUpTo(was *history, n int64) bool {
+	a, b := was.editions[was.editionAt(n)], h.editions[h.editionAt(n)]
 	return a.plan == nil || a.From == b.From && a.Plan == b.Plan && a.Offset == b.Offset
 }

@@ -205,7 +205,7 @@ func TestAnUpgradeTakesTheGrid(t *testing.T) {
 				t.Fatal(text)
 			}
 		}
-		if !s.channel("tv").history.Load().newest().plan.Exact {
+		if !s.channel("tv").history.Load().newestEdition().plan.Exact {
 			t.Error("the channel has not taken the grid")
 		}
 	})

@@ -54,7 +54,7 @@ func (c *planner) store(ctx context.Context, h *history) error {
 }
 
 func (c *channel) journalOf(h *history) *journal {
-	j := &journal{c.segmentDuration, h.born, h.editions, map[string]schedule{}, h.outlines(), maps.Clone(h.renditions)}
+	j := &journal{c.segmentDuration, h.firstListed, h.editions, map[string]schedule{}, h.outlines(), maps.Clone(h.renditions)}
 	for _, e := range h.editions {
 		if e.plan != nil {
 			j.Schedules[e.Plan] = e.plan.schedule
@@ -113,7 +113,7 @@ func (c *planner) historyOf(ctx context.Context, j *journal) (*history, error) {
 		}
 		j.Editions[i].plan = plans[e.Plan]
 	}
-	return (&history{born: j.Born, renditions: j.Renditions}).with(j.Editions), nil
+	return (&history{firstListed: j.Born, renditions: j.Renditions}).withEditions(j.Editions), nil
 }
 
 // check returns an error if no origin with that segment duration writes such a journal, or its plans would take too much work.

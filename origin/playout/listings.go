@@ -78,7 +78,7 @@ func (c *channel) segments(h *history, r rendition, list []stretch, programmes [
 		x, id, first := t.periods[s.index], s.epoch(), c.segmentDuration.from(s.start)
 		lead := p.lead().periods[s.index].starts
 		end, cuts := s.shown(c.segmentDuration, lead), s.cuts(c.segmentDuration, x.starts, lead)
-		if i > 0 && h.breaks(&list[i-1], s) {
+		if i > 0 && h.hasDiscontinuity(&list[i-1], s) {
 			timeline++
 		}
 		name := initName(id, first)

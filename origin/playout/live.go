@@ -31,7 +31,7 @@ func cacheFor(d time.Duration, meanwhile string) media.Caching {
 // Describe implements [media.Source]. Like List, Open and Past, it needs a channel that has a history.
 func (c *channel) Describe(context.Context) (*media.Presentation, media.Caching, error) {
 	h := c.history.Load()
-	x := h.editions[h.at(c.last())].plan
+	x := h.editions[h.editionAt(c.last())].plan
 	if x == nil {
 		return nil, media.Caching{}, errOffAir
 	}
@@ -57,7 +57,7 @@ func (c *channel) List(ctx context.Context, track string, q media.Query) (_ *med
 	last := c.last() // before the history, which is replaced before its changes are due
 	h := c.history.Load()
 	listed := last
-	if e := h.editions[h.at(last)]; e.plan == nil { // the listing stalls while its media can be fetched
+	if e := h.editions[h.editionAt(last)]; e.plan == nil { // the listing stalls while its media can be fetched
 		listed = e.From - 1
 		if listed-c.window < last-c.depth {
 			return nil, none, errOffAir
@@ -119,7 +119,7 @@ func (c *channel) listLive(h *history, r rendition, last int64) (*media.Listing,
 	programmes := make([]*programme, len(list))
 	for i := len(list) - 1; i >= 0; i-- {
 		p, err := c.cache.peek(list[i].of)
-		if i+1 < len(list) && (isGone(err) || !follows(&list[i], &list[i+1])) {
+		if i+1 < len(list) && (isGone(err) || !canFollow(&list[i], &list[i+1])) {
 			list, programmes = list[i+1:], programmes[i+1:]
 			break
 		}

@@ -27,11 +27,11 @@ func (c *planner) numbering() (numbering, bool) {
 	if h == nil || !c.listed.Load() {
 		return numbering{}, false
 	}
-	return h.numbering(), h.newest().plan != nil
+	return h.numbering(), h.newestEdition().plan != nil
 }
 
 func (h *history) numbering() numbering {
-	e := h.newest()
+	e := h.newestEdition()
 	return numbering{e.Plan, e.From, e.Offset}
 }
 
@@ -79,7 +79,7 @@ func (c *planner) converge(list []edition, last int64) []edition {
 	case !c.listed.Load() && len(list) == 1:
 		e.Offset = theirs.Offset
 		return []edition{e}
-	case theirs.Offset <= e.Offset, theirs.Offset > e.Offset+maxSteps, e.From+lead >= n && e.Seam > 0, e.From >= n:
+	case theirs.Offset <= e.Offset, theirs.Offset > e.Offset+maxSteps, e.From+changeLead >= n && e.Seam > 0, e.From >= n:
 	case e.plan.covers(n) && c.canBreak(e.plan.at(n), n):
 		return append(slices.Clip(list), edition{From: n, Plan: e.Plan, Offset: e.Offset + 1, plan: e.plan})
 	}

@@ -110,7 +110,7 @@ func (s Shared) states() map[string]channelState {
 		own := c.known()
 		a.Unread = own == nil
 		if own != nil && own.history != nil {
-			a.Aired, a.Newest, a.Born, a.Until = true, own.numbering(), own.born, own.until
+			a.Aired, a.Newest, a.Born, a.Until = true, own.numbering(), own.firstListed, own.until
 		}
 		all[name] = a
 	}

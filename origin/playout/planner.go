@@ -229,7 +229,7 @@ func (c *planner) withdrawRemoved() error {
 	}
 	past := h.outlines()
 	maps.DeleteFunc(past, func(_ string, o *outline) bool { return c.surveyed.found[o.Name].Name != "" })
-	for s := range h.stretches(last-c.window, last+lead) {
+	for s := range h.stretches(last-c.window, last+changeLead) {
 		delete(past, s.of.key())
 	}
 	var names []string
@@ -253,7 +253,7 @@ func (c *planner) withdrawRemoved() error {
 		}
 	}
 	if !maps.Equal(gone, c.withdrawn) {
-		c.setHistory(h.with(h.editions)) // listings are kept for as long as their history
+		c.setHistory(h.withEditions(h.editions)) // listings are kept for as long as their history
 	}
 	c.withdrawn = gone
 	return nil
@@ -262,7 +262,7 @@ func (c *planner) withdrawRemoved() error {
 // onAir returns the plan that is in force; nil: none is.
 func (c *planner) onAir() *plan {
 	if h := c.history.Load(); h != nil {
-		return h.editions[h.at(c.last())].plan
+		return h.editions[h.editionAt(c.last())].plan
 	}
 	return nil
 }
@@ -405,14 +405,14 @@ func (c *planner) revised(surveyed bool) *history {
 			born = last - c.depth
 		}
 		// The first plan counts as having always been in force, as it may have been on other origins.
-		return (&history{born: born}).with(c.converge([]edition{{Plan: want.id, plan: want}}, last))
+		return (&history{firstListed: born}).withEditions(c.converge([]edition{{Plan: want.id, plan: want}}, last))
 	}
-	if h.born > last { // it began by a fast clock
-		h = (&history{born: last - c.window, renditions: h.renditions}).with(h.editions)
+	if h.firstListed > last { // it began by a fast clock
+		h = (&history{firstListed: last - c.window, renditions: h.renditions}).withEditions(h.editions)
 	}
 	// What has aired ages only while the origin runs.
 	jumped := max(0, c.opts.ClockJumped(c.segmentDuration.at(c.depth).duration()))
-	list := slices.Clone(h.editions[h.at(last-c.depth-c.segmentDuration.from(millisOf(jumped))):])
+	list := slices.Clone(h.editions[h.editionAt(last-c.depth-c.segmentDuration.from(millisOf(jumped))):])
 	plans := map[*plan]*plan{}
 	for i, e := range list {
 		if e.plan != nil && want != nil && e.Plan == want.id && e.plan.details < want.details {
@@ -424,8 +424,8 @@ func (c *planner) revised(surveyed bool) *history {
 		list[i].plan = plans[e.plan]
 	}
 	// A change drops the editions after it. Those may have aired, if the clock is behind.
-	if behind := h.newest().From > last+lead && c.opts.ClockJumped(distrustClockFor) < 0; surveyed && !behind {
-		known := (&history{editions: list}).changed(want, c.decidesAt(last), c.window, func(o *outline) bool { return c.cutsShort(o, want, last) })
+	if behind := h.newestEdition().From > last+changeLead && c.opts.ClockJumped(distrustClockFor) < 0; surveyed && !behind {
+		known := (&history{editions: list}).editionsAfterChange(want, c.decidesAt(last), c.window, func(o *outline) bool { return c.cutsShort(o, want, last) })
 		if n := len(known) - 1; n < len(list) && list[n].Plan == known[n].Plan {
 			known[n].plan = list[n].plan // the same, as the journal had it
 		}
@@ -435,7 +435,7 @@ func (c *planner) revised(surveyed bool) *history {
 	if slices.Equal(list, h.editions) {
 		return h
 	}
-	return h.with(list)
+	return h.withEditions(list)
 }
 
 // first returns the plan with which a channel without a journal begins. It migrates the numbering that an earlier
@@ -472,7 +472,7 @@ func (c *planner) decidesAt(last int64) int64 {
 // cutsShort reports whether the programme on air gives way to a plan at once: it is gone, it is of a removed channel
 // of this name, or another origin has changed.
 func (c *planner) cutsShort(on *outline, to *plan, last int64) bool {
-	if h := c.history.Load(); h.born < c.firstOwn() && h.newest().From < c.segmentDuration.listed(c.made()) && time.Since(c.made()) < time.Minute {
+	if h := c.history.Load(); h.firstListed < c.firstOwn() && h.newestEdition().From < c.segmentDuration.listed(c.made()) && time.Since(c.made()) < time.Minute {
 		return true
 	}
 	if _, err := c.cache.peek(on); isGone(err) {
@@ -491,18 +491,18 @@ func (c *planner) cutsShort(on *outline, to *plan, last int64) bool {
 func (c *planner) publish(ctx context.Context, h *history) {
 	was := c.history.Load()
 	c.unsaved = c.store(ctx, h)
-	if was != nil && c.listed.Load() && !h.agrees(was, c.last()+1) {
+	if was != nil && c.listed.Load() && !h.agreesUpTo(was, c.last()+1) {
 		c.unsaved = c.store(ctx, was)
 		return
 	}
 	c.hold(h)
 	c.setHistory(h)
-	if e := h.newest(); was == nil || was.newest().Plan != e.Plan {
+	if e := h.newestEdition(); was == nil || was.newestEdition().Plan != e.Plan {
 		state := "on the air"
 		if e.plan == nil {
 			state = "off the air"
 		}
-		c.opts.Log.Info("a scheduled channel has a new plan", "channel", c.name, "state", state, "segment", max(e.From, h.born))
+		c.opts.Log.Info("a scheduled channel has a new plan", "channel", c.name, "state", state, "segment", max(e.From, h.firstListed))
 	}
 }
 
@@ -565,7 +565,7 @@ func (c *planner) report(blocked error) {
 	}
 	var on bool
 	if h := c.history.Load(); h != nil {
-		if s, ok := h.stretch(c.last()); ok {
+		if s, ok := h.stretchFrom(c.last()); ok {
 			_, err := c.cache.peek(s.of)
 			on = err == nil
 		}

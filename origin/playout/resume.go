@@ -165,14 +165,14 @@ func (c *planner) cannotTake(ctx context.Context, err error) {
 func (c *planner) resumed(own *past, theirs *history) *history {
 	oldest := c.last() - c.window
 	if own.history == nil {
-		theirs.born = min(theirs.born, oldest) // its clock may be ahead
+		theirs.firstListed = min(theirs.firstListed, oldest) // its clock may be ahead
 		return theirs
 	}
 	switch n := own.until + 1; {
-	case own.editions[own.at(n)].continues(&theirs.editions[theirs.at(n)]):
-		return own.joined(theirs, n, c.segmentDuration)
-	case n <= oldest-lead:
-		return own.joined(theirs, max(n, min(theirs.born, oldest)-lead), c.segmentDuration)
+	case own.editions[own.editionAt(n)].sameNumbering(&theirs.editions[theirs.editionAt(n)]):
+		return own.joinedAt(theirs, n, c.segmentDuration)
+	case n <= oldest-changeLead:
+		return own.joinedAt(theirs, max(n, min(theirs.firstListed, oldest)-changeLead), c.segmentDuration)
 	}
 	return own.history
 }
@@ -180,7 +180,7 @@ func (c *planner) resumed(own *past, theirs *history) *history {
 // lacksPast reports whether the other origin began to air the channel earlier, at a time that viewers can still reach.
 func (c *channel) lacksPast(peer *peerState) bool {
 	h, a := c.history.Load(), peer.states[c.name]
-	return h != nil && c.canTake(a) && a.Born < h.born && h.born > c.last()-c.depth
+	return h != nil && c.canTake(a) && a.Born < h.firstListed && h.firstListed > c.last()-c.depth
 }
 
 // takePast puts another origin's older history before the channel's own, or in its place if nothing of that has
@@ -191,18 +191,18 @@ func (c *planner) takePast(ctx context.Context) {
 		return
 	}
 	theirs, err := c.fetch(ctx, peer)
-	if err == nil && theirs.born >= own.born {
+	if err == nil && theirs.firstListed >= own.firstListed {
 		err = errors.New("its journal begins later than it has said")
 	}
 	if err != nil {
 		c.cannotTake(ctx, err)
 		return
 	}
-	h := theirs.joined(own, own.born-lead, c.segmentDuration) // a seam moves the dates of the segments after it
-	if !c.listed.Load() && peer.states[c.name].Until == int64(never) && theirs.editions[0].From <= own.born && c.readDue(ctx, theirs) == nil {
+	h := theirs.joinedAt(own, own.firstListed-changeLead, c.segmentDuration) // a seam moves the dates of the segments after it
+	if !c.listed.Load() && peer.states[c.name].Until == int64(never) && theirs.editions[0].From <= own.firstListed && c.readDue(ctx, theirs) == nil {
 		c.listing.Lock()
 		if !c.listed.Load() {
-			h = (&history{born: theirs.born, renditions: h.renditions}).with(theirs.editions) // with the renditions of both
+			h = (&history{firstListed: theirs.firstListed, renditions: h.renditions}).withEditions(theirs.editions) // with the renditions of both
 			c.setHistory(h)
 			c.listed.Store(true)
 		}

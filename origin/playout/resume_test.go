@@ -321,7 +321,7 @@ func FuzzAJournalOfTheOtherOriginNeverPanics(f *testing.F) {
 			return
 		}
 		if h, err := newPlanner(c).historyOf(t.Context(), &j); err == nil {
-			h = h.joined(h, c.last()-5, c.segmentDuration)
+			h = h.joinedAt(h, c.last()-5, c.segmentDuration)
 			for s := range h.stretches(c.last()-c.depth, c.last()) {
 				h.times(&s, c.segmentDuration)
 			}

@@ -59,7 +59,7 @@ func (c *channel) open(ctx context.Context, h *history, r rendition, name string
 		return none, response.Absent("not_yet", "the segment is not published yet: "+response.Quote(name), response.Soon)
 	}
 	isShared := name == sharedInitName(id) && r.Kind != kindSubtitles
-	s, ok := h.find(id, n, isInit, c.oldest(last), last)
+	s, ok := h.findStretch(id, n, isInit, c.oldest(last), last)
 	if !ok && !isShared {
 		return unknown()
 	}

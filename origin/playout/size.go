@@ -20,7 +20,7 @@ func (c *channel) Size(ctx context.Context, track, name string) (int64, error) {
 	if err != nil || !known || n > last {
 		return 0, response.NoFile(name, response.Soon)
 	}
-	s, ok := h.find(id, n, false, c.oldest(last), last)
+	s, ok := h.findStretch(id, n, false, c.oldest(last), last)
 	if !ok {
 		return 0, response.NoFile(name, response.Soon)
 	}

@@ -54,7 +54,7 @@ func (c *channel) Past(text string) (media.Source, error) {
 		end = start + millisOf(min(c.dvr, maxSpan))
 	}
 	// A segment lies within a segment duration of its instant.
-	oldest, first, final := max(h.born, c.oldest(last)), every.from(start)-2, every.from(end)+1
+	oldest, first, final := max(h.firstListed, c.oldest(last)), every.from(start)-2, every.from(end)+1
 	switch {
 	case first > last:
 		return nil, response.Absent("not_yet", "nothing of that time is published yet", response.Soon)
@@ -122,7 +122,7 @@ func (p *span) list(ctx context.Context, r rendition) (*media.Listing, error) {
 		if err != nil && !isGone(err) {
 			return nil, err
 		}
-		if n := len(list); n > 0 && (err != nil || !follows(&list[n-1], &s)) {
+		if n := len(list); n > 0 && (err != nil || !canFollow(&list[n-1], &s)) {
 			if c.segmentDuration.at(list[n-1].next) > p.start {
 				over = true
 				break

@@ -44,9 +44,9 @@ func (p *Playout) Status(channel string) (Status, bool) {
 	if h == nil {
 		return s, true
 	}
-	s.Since = c.segmentDuration.at(h.born + c.window).time()
-	on := h.editions[h.at(last)]
-	if next := h.newest(); next.Plan != on.Plan {
+	s.Since = c.segmentDuration.at(h.firstListed + c.window).time()
+	on := h.editions[h.editionAt(last)]
+	if next := h.newestEdition(); next.Plan != on.Plan {
 		s.Changes = c.segmentDuration.at(next.From).time()
 	}
 	if on.plan == nil {
@@ -79,7 +79,7 @@ func (p *Playout) Airings(channel string, from, to time.Time, most int) (list []
 		return nil
 	}
 	var before stretch
-	for s := range h.stretches(max(h.born, c.firstOwn(), c.segmentDuration.from(instant(from))-2), c.segmentDuration.from(instant(to))+1) {
+	for s := range h.stretches(max(h.firstListed, c.firstOwn(), c.segmentDuration.from(instant(from))-2), c.segmentDuration.from(instant(to))+1) {
 		start, end := h.times(&s, c.segmentDuration)
 		n := len(list) - 1
 		if n >= 0 && before.next == s.first && before.of.key() == s.of.key() && (before.start == s.start && before.index == s.index || before.index+1 == s.index) {
@@ -115,10 +115,10 @@ func (h *history) times(s *stretch, p segmentDuration) (start, end millis) {
 	for _, length := range s.of.Periods[:s.index] {
 		start -= length
 	}
-	if seam := h.editions[h.began(s.edition)].Seam; seam > s.start || seam > start && s.index > 0 {
+	if seam := h.editions[h.firstEditionOfPlan(s.edition)].Seam; seam > s.start || seam > start && s.index > 0 {
 		start = seam
 	}
-	if next := h.end(s.edition); next < p.from(end) {
+	if next := h.editionEnd(s.edition); next < p.from(end) {
 		end = p.at(next)
 	}
 	return start, end

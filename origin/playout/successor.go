@@ -67,6 +67,6 @@ func (c *planner) succeed(ctx context.Context, former *history) error {
 
 // airsOnly reports whether the newest plan has some of these entries, and no others.
 func (h *history) airsOnly(entries []Entry) bool {
-	p := h.newest().plan
+	p := h.newestEdition().plan
 	return p != nil && !slices.ContainsFunc(p.Entries, func(e Entry) bool { return !slices.Contains(entries, e) })
 }
