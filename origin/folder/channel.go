@@ -21,13 +21,13 @@ type channel struct {
 	all     bool            // guarded by mu; look at all that are known
 
 	// Used by its goroutine alone.
-	lists map[string]*list
+	lists map[string]*playlistFile
 	sent  map[string]stamp // what was pushed of media that a playlist lists
 	alive bool             // a playlist was taken
 }
 
 func (f *Folder) newChannel(ctx context.Context, name string) *channel {
-	c := &channel{f: f, name: name, wake: make(chan struct{}, 1), touched: map[string]bool{}, lists: map[string]*list{}, sent: map[string]stamp{}}
+	c := &channel{f: f, name: name, wake: make(chan struct{}, 1), touched: map[string]bool{}, lists: map[string]*playlistFile{}, sent: map[string]stamp{}}
 	ctx, c.cancel = context.WithCancel(ctx)
 	f.working.Go(func() { c.run(ctx) })
 	return c
@@ -89,14 +89,14 @@ func (c *channel) note() {
 				c.f.warn("channel of the folder has too many playlists: this one is not watched", "channel", c.name, "file", file, "most", maxPlaylists)
 				continue
 			}
-			l = &list{file: file}
+			l = &playlistFile{file: file}
 			c.lists[file] = l
 		}
-		l.look, l.event = true, l.event || event
+		l.due, l.notified = true, l.notified || event
 	}
 	if all {
 		for _, l := range c.lists {
-			l.look = true
+			l.due = true
 		}
 	}
 }
@@ -106,11 +106,11 @@ func (c *channel) note() {
 func (c *channel) work(ctx context.Context, now time.Time) (next time.Duration) {
 	for _, master := range []bool{true, false} {
 		for _, l := range c.lists {
-			if !l.look || l.master != master || ctx.Err() != nil {
+			if !l.due || l.master != master || ctx.Err() != nil {
 				continue
 			}
-			wait := c.look(ctx, l, now)
-			l.look = wait > 0
+			wait := c.check(ctx, l, now)
+			l.due = wait > 0
 			if wait > 0 && (next == 0 || wait < next) {
 				next = wait
 			}

@@ -12,92 +12,93 @@ import (
 )
 
 const (
-	// settle is how long a playlist must be unchanged. FFmpeg renames it into place, whole;
-	// others write it at once, in place.
-	settle = 20 * time.Millisecond
-	// settleOpen is settle for one whose last line does not end.
-	settleOpen = time.Second
-	// again is when something is looked at again that was not whole, and later when something
-	// is pushed again for which the origin had no room.
-	again = 100 * time.Millisecond
-	later = time.Second
-	// tooOld is how old a playlist may be when weir starts: an older one is what an encoder
-	// left behind that is gone. It is taken when it changes.
-	tooOld = 2 * time.Minute
-	// maxListed is how many segments of a playlist are looked at: the last ones. Those before
-	// them were pushed when they were the last, or are too old to be of use.
+	// settleTime is how long a playlist must be unchanged before it is read. FFmpeg renames a complete file into
+	// place, but other encoders overwrite it.
+	settleTime = 20 * time.Millisecond
+	// settleTimeUnterminated replaces settleTime for a playlist whose last line has no line break.
+	settleTimeUnterminated = time.Second
+	// recheckDelay is the wait before an incomplete file is checked again.
+	recheckDelay = 100 * time.Millisecond
+	// busyDelay is the wait before a push is retried for which the origin had no room.
+	busyDelay = time.Second
+	// maxAgeAtStart is how old a playlist may be when weir starts. An older one is stale: a stopped encoder left it
+	// behind. It is pushed only once it changes.
+	maxAgeAtStart = 2 * time.Minute
+	// maxListed is how many of a playlist's newest segments are checked. Earlier ones were pushed when they were new,
+	// or are too old to be of use.
 	maxListed = 64
 )
 
-// A list is a playlist of a channel.
-type list struct {
-	file   string // below the channel
-	master bool   // by its last text
-	look   bool   // it is to be looked at
-	event  bool   // the kernel reported it
+// A playlistFile tracks one playlist that an encoder writes into the watched folder. Whenever the file has changed and
+// settled, the channel pushes the media that it lists to the origin, and then the playlist.
+type playlistFile struct {
+	file     string // the path in the channel's directory
+	master   bool   // it was a multivariant playlist when it was last read
+	due      bool   // it needs a check
+	notified bool   // the kernel reported its change
 
-	seen   stamp // state at the last look
-	since  time.Time
-	done   stamp // state that was dealt with
-	old    bool  // it is from before weir, and may be nobody's
-	left   bool  // it was left out, and the log says so
-	media  []string
-	maps   map[string]bool // those of media that are init segments
-	wanted []want          // listed, and not whole yet
-	until  time.Time       // when what is wanted is given up
-	next   time.Time       // when to try again; zero: at any time
-	target time.Duration
+	seen     stamp // its state at the last check
+	since    time.Time
+	handled  stamp // the last state that needs no further push
+	stale    bool  // see maxAgeAtStart
+	skipped  bool  // it was skipped as stale, which is logged once
+	media    []string
+	inits    map[string]bool // those of media that are init segments
+	pending  []pendingFile   // listed, but incomplete
+	giveUpAt time.Time       // when the pending files count as missing
+	retryAt  time.Time       // when to try again; zero: at any time
+	target   time.Duration
 }
 
-// A want is media that is listed and not whole.
-type want struct {
+// A pendingFile is a media file that is listed, but missing or incomplete.
+type pendingFile struct {
 	file  string
 	seen  stamp
-	since time.Time // when it was in state seen first
+	since time.Time // when it entered the state seen
 }
 
-// look looks at a playlist and what it waits for, and returns when to look again; 0: when it
-// is touched.
-func (c *channel) look(ctx context.Context, l *list, now time.Time) time.Duration {
-	is, err := c.f.stat(c.name + "/" + l.file)
+// check pushes a playlist that has changed, or else its pending files. It returns the delay until the next check,
+// or 0 to wait for a change.
+func (c *channel) check(ctx context.Context, l *playlistFile, now time.Time) time.Duration {
+	state, err := c.f.stat(c.name + "/" + l.file)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		c.forget(l)
 		return 0
 	case err != nil:
 		return 0 // the next poll looks again
-	case is.is(l.done):
-		l.event = false
-		return c.supply(ctx, l, now)
-	case !is.is(l.seen):
+	case state.is(l.handled):
+		l.notified = false
+		return c.pushPending(ctx, l, now)
+	case !state.is(l.seen):
 		first := l.seen.info == nil
-		l.seen, l.since = is, now
-		l.old = first && is.written().Before(c.f.began.Add(-tooOld))
+		l.seen, l.since = state, now
+		l.stale = first && state.written().Before(c.f.began.Add(-maxAgeAtStart))
 	}
-	if l.old && !(l.master && c.alive) {
-		return c.leave(l)
+	if l.stale && !(l.master && c.alive) {
+		return c.skipStale(l)
 	}
-	if wait := max(l.since.Add(settle).Sub(now), l.next.Sub(now)); wait > 0 {
+	if wait := max(l.since.Add(settleTime).Sub(now), l.retryAt.Sub(now)); wait > 0 {
 		return wait
 	}
-	l.next = time.Time{}
-	return c.take(ctx, l, is, now)
+	l.retryAt = time.Time{}
+	return c.pushPlaylist(ctx, l, state, now)
 }
 
-// postpone is for what the origin has no room for.
-func (l *list) postpone(now time.Time) time.Duration {
-	l.next = now.Add(later)
-	return later
+// postpone schedules a retry after the origin had no room.
+func (l *playlistFile) postpone(now time.Time) time.Duration {
+	l.retryAt = now.Add(busyDelay)
+	return busyDelay
 }
 
-// leave leaves out what an encoder left behind that is gone. A multivariant playlist is
-// written once: it is taken with the first of the others.
-func (c *channel) leave(l *list) time.Duration {
-	if l.left {
+// skipStale skips a playlist that a stopped encoder left behind. Encoders write a multivariant playlist only once, so a
+// stale one is pushed with the first fresh media playlist.
+func (c *channel) skipStale(l *playlistFile) time.Duration {
+	if l.skipped {
 		return 0
 	}
-	l.left = true
-	text, err := c.text(l, l.seen)
+	l.skipped = true
+	text, err := c.readText(l, l.seen)
 	l.master = err == nil && playlist.Kind(text) == playlist.KindMultivariant
 	if !l.master {
 		c.f.opts.Log.Info("playlist in the folder is old: it is taken when it changes", "channel", c.name, "file", l.file, "written", l.seen.written())
@@ -105,9 +106,9 @@ func (c *channel) leave(l *list) time.Duration {
 	return 0
 }
 
-// text reads a playlist in the state is, or the end of a long one.
-func (c *channel) text(l *list, is stamp) ([]byte, error) {
-	x, err := c.f.openAs(c.name+"/"+l.file, is)
+// readText reads a playlist, or the end of a long one. It fails if the file is no longer in that state.
+func (c *channel) readText(l *playlistFile, state stamp) ([]byte, error) {
+	x, err := c.f.openAs(c.name+"/"+l.file, state)
 	if err != nil {
 		return nil, err
 	}
@@ -116,12 +117,12 @@ func (c *channel) text(l *list, is stamp) ([]byte, error) {
 	return c.f.asPushed(text), err
 }
 
-// take pushes what a playlist lists, and then the playlist.
-func (c *channel) take(ctx context.Context, l *list, is stamp, now time.Time) time.Duration {
-	text, err := c.text(l, is)
+// pushPlaylist pushes what a playlist lists, and then the playlist.
+func (c *channel) pushPlaylist(ctx context.Context, l *playlistFile, state stamp, now time.Time) time.Duration {
+	text, err := c.readText(l, state)
 	switch {
 	case errors.Is(err, errChanged), errors.Is(err, fs.ErrNotExist):
-		return again
+		return recheckDelay
 	case err != nil:
 		if errors.Is(err, playlist.ErrTooLarge) {
 			err = fmt.Errorf("%w (the encoder's -hls_list_size)", err)
@@ -132,20 +133,20 @@ func (c *channel) take(ctx context.Context, l *list, is stamp, now time.Time) ti
 		return 0
 	}
 	if !bytes.HasSuffix(text, []byte("\n")) {
-		if wait := l.since.Add(settleOpen).Sub(now); wait > 0 {
+		if wait := l.since.Add(settleTimeUnterminated).Sub(now); wait > 0 {
 			return wait
 		}
 	}
 	l.master = playlist.Kind(text) == playlist.KindMultivariant
 	if !l.master {
-		c.wakeMasters(ctx, now)
+		c.pushStaleMasters(ctx, now)
 	}
-	c.list(l, text, is, now)
-	if l.done.info == nil && c.known(l) {
-		l.done, l.event, l.old = is, false, false
+	c.readEntries(l, text, state, now)
+	if l.handled.info == nil && c.skipPublished(l) {
+		l.handled, l.notified, l.stale = state, false, false
 		return 0
 	}
-	if !c.supplyAll(ctx, l, is, now) {
+	if !c.pushListed(ctx, l, state, now) {
 		return l.postpone(now)
 	}
 	status, err := c.f.put(ctx, c.name+"/"+l.file, int64(len(text)), bytes.NewReader(text))
@@ -154,30 +155,30 @@ func (c *channel) take(ctx context.Context, l *list, is stamp, now time.Time) ti
 	if out == busy || err != nil {
 		return l.postpone(now)
 	}
-	if !l.event && l.done.info != nil && !c.f.noEvents {
+	if !l.notified && l.handled.info != nil && !c.f.noEvents {
 		c.f.metrics.unseen.Inc()
 	}
-	l.done, l.event, l.old = is, false, false
-	return c.supply(ctx, l, now)
+	l.handled, l.notified, l.stale = state, false, false
+	return c.pushPending(ctx, l, now)
 }
 
-// wakeMasters takes the multivariant playlists that waited for the first of the others.
-func (c *channel) wakeMasters(ctx context.Context, now time.Time) {
+// pushStaleMasters pushes the stale multivariant playlists when the first fresh media playlist arrives.
+func (c *channel) pushStaleMasters(ctx context.Context, now time.Time) {
 	if c.alive {
 		return
 	}
 	c.alive = true
 	for _, m := range c.lists {
-		if m.old && m.master {
-			m.look = c.look(ctx, m, now) > 0
+		if m.stale && m.master {
+			m.due = c.check(ctx, m, now) > 0
 		}
 	}
 }
 
-// list reads what a playlist lists. Where it cannot be read the origin will say why.
-func (c *channel) list(l *list, text []byte, is stamp, now time.Time) {
+// readEntries notes the media files that a playlist lists. It ignores a parse error, which the origin reports.
+func (c *channel) readEntries(l *playlistFile, text []byte, state stamp, now time.Time) {
 	before := l.media
-	l.media, l.maps, l.wanted, l.target = nil, map[string]bool{}, nil, 0
+	l.media, l.inits, l.pending, l.target = nil, map[string]bool{}, nil, 0
 	if m, err := playlist.ParseMedia(text); err == nil && !l.master {
 		segments := m.Segments[max(0, len(m.Segments)-maxListed):]
 		listed := map[string]bool{}
@@ -186,7 +187,7 @@ func (c *channel) list(l *list, text []byte, is stamp, now time.Time) {
 				listed[name] = true
 				l.media = append(l.media, name)
 				if init {
-					l.maps[name] = true
+					l.inits[name] = true
 				}
 			}
 		}
@@ -200,14 +201,13 @@ func (c *channel) list(l *list, text []byte, is stamp, now time.Time) {
 		}
 		l.target = time.Duration(max(1, min(m.TargetDuration, 60))) * time.Second
 	}
-	l.until = now.Add(2 * l.target)
-	c.unlist(before)
+	l.giveUpAt = now.Add(2 * l.target)
+	c.forgetUnlisted(before)
 }
 
-// known takes what the origin has published of a playlist, before it was started again, for
-// pushed. It reports whether that is all that the playlist lists: then it tells nothing, and
-// pushed it would tell of a last segment that never comes.
-func (c *channel) known(l *list) bool {
+// skipPublished counts as pushed the files that the origin published before its restart. It reports whether the
+// playlist lists nothing newer. Such a playlist must not be pushed: the origin would wait for its last segment.
+func (c *channel) skipPublished(l *playlistFile) bool {
 	published := c.f.opts.Published(c.name, l.file)
 	if published.IsZero() || l.master {
 		return false
@@ -215,7 +215,7 @@ func (c *channel) known(l *list) bool {
 	last := false
 	for _, name := range l.media {
 		x, err := c.f.stat(name)
-		last = err == nil && !l.maps[name] && !x.written().After(published)
+		last = err == nil && !l.inits[name] && !x.written().After(published)
 		if last {
 			c.sent[name] = x
 		}
@@ -223,8 +223,8 @@ func (c *channel) known(l *list) bool {
 	return last
 }
 
-// unlist forgets what was pushed of files that no playlist lists any more.
-func (c *channel) unlist(files []string) {
+// forgetUnlisted forgets what was pushed of files that no playlist lists any more.
+func (c *channel) forgetUnlisted(files []string) {
 	if len(files) == 0 {
 		return
 	}
@@ -241,45 +241,45 @@ func (c *channel) unlist(files []string) {
 	}
 }
 
-func (c *channel) forget(l *list) {
+func (c *channel) forget(l *playlistFile) {
 	delete(c.lists, l.file)
-	c.unlist(l.media)
+	c.forgetUnlisted(l.media)
 }
 
-// supplyAll pushes what a playlist in the state is lists and is whole. It reports false where
-// the origin has no room now: then the playlist has to wait too.
-func (c *channel) supplyAll(ctx context.Context, l *list, is stamp, now time.Time) bool {
+// pushListed pushes the complete files that a playlist lists, and notes the others as pending. It reports false if
+// the origin has no room, and then the playlist has to wait too.
+func (c *channel) pushListed(ctx context.Context, l *playlistFile, state stamp, now time.Time) bool {
 	for _, name := range l.media {
 		x, err := c.f.stat(name)
 		if err == nil && x.is(c.sent[name]) {
 			continue
 		}
 		// "What is newer than its playlist belongs to the next one": see the package.
-		if err != nil || x.info.Size() == 0 || x.written().After(is.written()) {
-			l.wanted = append(l.wanted, want{name, x, now})
+		if err != nil || x.info.Size() == 0 || x.written().After(state.written()) {
+			l.pending = append(l.pending, pendingFile{name, x, now})
 			if errors.Is(err, errNotPlain) {
 				c.f.warn("what a playlist of the folder lists is no plain file: links are not followed", "channel", c.name, "file", name)
 			}
 			continue
 		}
-		switch c.push(ctx, name, x) {
+		switch c.pushMedia(ctx, name, x) {
 		case busy:
 			return false
 		case changed, missing:
-			l.wanted = append(l.wanted, want{name, stamp{}, now})
+			l.pending = append(l.pending, pendingFile{name, stamp{}, now})
 		}
 	}
 	return ctx.Err() == nil
 }
 
-// push pushes media.
-func (c *channel) push(ctx context.Context, name string, is stamp) outcome {
-	out, err := c.f.send(ctx, name, is)
+// pushMedia pushes one media file, and counts the outcome.
+func (c *channel) pushMedia(ctx context.Context, name string, state stamp) outcome {
+	out, err := c.f.send(ctx, name, state)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		c.f.warn("file of the folder cannot be read", "channel", c.name, "err", err)
 	}
 	if out == pushed || out == refused {
-		c.sent[name] = is
+		c.sent[name] = state
 	}
 	if out != missing {
 		c.f.metrics.files.WithLabelValues("media", string(out)).Inc()
@@ -287,32 +287,32 @@ func (c *channel) push(ctx context.Context, name string, is stamp) outcome {
 	return out
 }
 
-// supply pushes what was not whole when its playlist came and is by now, and returns when to
-// look again.
-func (c *channel) supply(ctx context.Context, l *list, now time.Time) time.Duration {
-	keep := l.wanted[:0]
-	for _, w := range l.wanted {
-		is, err := c.f.stat(w.file)
-		if err != nil || is.info.Size() == 0 || !is.is(w.seen) {
-			w.seen, w.since = is, now
-			if err == nil && is.info.Size() > 0 && !is.written().After(l.done.written()) {
+// pushPending pushes the pending files that have become complete. It returns the delay until the next check, or 0
+// if none is left.
+func (c *channel) pushPending(ctx context.Context, l *playlistFile, now time.Time) time.Duration {
+	keep := l.pending[:0]
+	for _, w := range l.pending {
+		state, err := c.f.stat(w.file)
+		if err != nil || state.info.Size() == 0 || !state.is(w.seen) {
+			w.seen, w.since = state, now
+			if err == nil && state.info.Size() > 0 && !state.written().After(l.handled.written()) {
 				w.since = time.Time{} // renamed into place, and older than its playlist
 			}
 		}
 		if w.seen.info != nil && w.seen.info.Size() > 0 && now.Sub(w.since) >= l.target {
-			if out := c.push(ctx, w.file, is); out == pushed || out == refused {
+			if out := c.pushMedia(ctx, w.file, state); out == pushed || out == refused {
 				continue
 			}
 		}
 		keep = append(keep, w)
 	}
-	l.wanted = keep
-	if len(keep) > 0 && now.After(l.until) { // by now it is a gap
+	l.pending = keep
+	if len(keep) > 0 && now.After(l.giveUpAt) { // by now it is a gap
 		c.f.metrics.files.WithLabelValues("media", string(missing)).Add(float64(len(keep)))
-		l.wanted = nil
+		l.pending = nil
 	}
-	if len(l.wanted) == 0 {
+	if len(l.pending) == 0 {
 		return 0
 	}
-	return again
+	return recheckDelay
 }
