@@ -15,7 +15,7 @@ type audioTrack struct {
 	stream   mpegts.Stream
 	splitter audio.Splitter
 	queue    []audioFrame
-	interleave
+	audioWait
 
 	// Where its frames belong.
 	begun         bool
@@ -109,7 +109,7 @@ func (a *audioTrack) add(m *Muxer, u *mpegts.Unit) {
 		}
 		a.queue = append(a.queue, audioFrame{at: a.next(), samples: int64(p.Samples), config: p.Config, data: slices.Clone(p.Data), lost: lost})
 		a.alone += int64(p.Samples) * second / a.perSec
-		a.arrive(abs(a.next()-expected) <= maxJitter, a.alone)
+		a.onAudio(abs(a.next()-expected) <= maxJitter, a.alone)
 		a.since += int64(p.Samples)
 		lost = false
 	})
@@ -127,7 +127,7 @@ func (a *audioTrack) add(m *Muxer, u *mpegts.Unit) {
 func (a *audioTrack) place(t *timeline, timestamp int64) {
 	next, own := a.next(), t.time(timestamp+a.corrected, a.offset+a.bias)
 	shared := t.time(timestamp+a.corrected, t.offset)
-	fits := func(at int64) bool { return abs(t.newest-at-a.skew) < 2*second+a.scatter() }
+	fits := func(at int64) bool { return abs(t.newest-at-a.skew) < 2*second+a.jitter() }
 	if jump := mpegts.Since(a.offset, t.offset); (jump < 0 || jump > maxOutage) && !fits(shared) && fits(shared-a.corrected) {
 		shared -= a.corrected // the source has restarted, which has undone its drift
 		a.bias, a.corrected, a.drift, a.videoDrift = a.bias+a.corrected, 0, drift{}, drift{}
@@ -136,7 +136,7 @@ func (a *audioTrack) place(t *timeline, timestamp int64) {
 	i := slices.IndexFunc(biases, func(bias int64) bool { return fits(t.time(shared, bias)) })
 	continues := abs(own-next) < second/2
 	switch behind := a.era != t.era; {
-	case !a.begun && shared <= t.newest+maxSkew && shared >= t.newest-max(maxSkew, min(a.missing+second, maxBlock)):
+	case !a.begun && shared <= t.newest+maxSkew && shared >= t.newest-max(maxSkew, min(a.videoAhead+second, maxBlock)):
 		a.adopt(t, 0)
 	case !a.begun:
 		a.adopt(t, t.newest-shared)
@@ -264,7 +264,7 @@ func (a *audioTrack) take(m *Muxer, until int64) {
 			}
 			write(a.silence, int64(a.latest.Samples))
 			a.fixing = true
-			if a.hasSource || a.missing > maxMissing { // silence before a track's first frame repairs nothing
+			if a.hasSource || a.videoAhead > minWait { // silence before a track's first frame repairs nothing
 				filled += length
 			}
 			continue
@@ -288,7 +288,7 @@ func (a *audioTrack) take(m *Muxer, until int64) {
 // report reports the repairs of a chunk.
 func (a *audioTrack) report(m *Muxer, filled, dropped int64) {
 	switch {
-	case filled > 0 && a.missing > a.patience():
+	case filled > 0 && a.videoAhead > a.waitLimit():
 		m.report(Filled, duration(filled), "%v has stopped: viewers get silence", a)
 	case filled > 0:
 		m.report(Filled, duration(filled), "frames of %v are missing: weir adds silence", a)

@@ -68,7 +68,7 @@ func (m *Muxer) spanLength() int {
 func (m *Muxer) waits(until int64) bool {
 	first := m.header == nil && !slices.ContainsFunc(m.audio, func(a *audioTrack) bool { return a.begun })
 	return slices.ContainsFunc(m.audio, func(a *audioTrack) bool {
-		return (!a.begun || a.next() < until) && a.isExpected(m.arrived, first)
+		return (!a.begun || a.next() < until) && a.expectsAudio(m.arrived, first)
 	})
 }
 

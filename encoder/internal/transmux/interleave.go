@@ -2,11 +2,12 @@ package transmux
 
 import "time"
 
-// How much video may come without any frame of an audio track until the video no longer waits for it.
+// Limits on how much video may arrive without a frame of an audio track, before the audio counts as stopped.
 const (
-	maxMissing = second
-	// maxFirstMissing holds while no audio has come at all: a source that starts sends its video well ahead.
-	maxFirstMissing = 3 * second
+	// minWait applies to a source that interleaves its tracks finely.
+	minWait = second
+	// maxWaitAtStart holds while no audio has come at all: a source that starts sends its video well ahead.
+	maxWaitAtStart = 3 * second
 	// maxBlock holds for any source, however far apart its tracks arrive.
 	maxBlock = 12 * second
 )
@@ -14,59 +15,61 @@ const (
 // burstTime is how long a block of video may take to arrive, however much it holds.
 const burstTime = time.Second
 
-// forgetRatio is how many seconds pass until a track's blocks count as one second shorter.
-const forgetRatio = 200
+// decayRatio is how many seconds of video shorten the learned block length by one second.
+const decayRatio = 200
 
-// An interleave tells audio that has stopped from audio that arrives in blocks. Fragmented MP4, for one, has seconds
-// of video and then the audio for them. Media times are in ticks.
-type interleave struct {
-	missing      int64     // how much the leading track has advanced since the last frame of audio
-	missingSince time.Time // when it started to
-	pause        int64     // what missing was when the audio last resumed
-	block        int64     // the longest recent pause that cost no audio
+// An audioWait decides how long the transmuxer holds video back for one audio track. Some sources interleave coarsely:
+// fragmented MP4 has a block of seconds of video, and then the audio for it. So the audioWait learns the length of
+// these blocks, and takes the audio for stopped only after a longer pause. Media times are in ticks, and "video" means
+// the leading track.
+type audioWait struct {
+	videoAhead  int64     // how much the leading track has advanced since the last frame of audio
+	aheadSince  time.Time // when that advance started
+	lastPause   int64     // the value of videoAhead when the audio last resumed
+	blockLength int64     // the longest recent pause that cost no audio
 }
 
-// advance records a step of the leading track.
-func (l *interleave) advance(step int64, now time.Time) {
-	if l.missing < second/4 { // these frames may be the end of the block before
-		l.missingSince = now
+// onVideo records a step of the leading track.
+func (l *audioWait) onVideo(step int64, now time.Time) {
+	if l.videoAhead < second/4 { // these frames may be the end of the block before
+		l.aheadSince = now
 	}
-	l.missing += step
-	l.block = max(0, l.block-step/forgetRatio)
+	l.videoAhead += step
+	l.blockLength = max(0, l.blockLength-step/decayRatio)
 }
 
-// arrive records a frame of audio. seamless: it follows the one before without a hole. alone is how much audio has come
+// onAudio records a frame of audio. seamless: it follows the one before without a gap. audioAhead is how much audio has come
 // since the last frame of the leading track.
-func (l *interleave) arrive(seamless bool, alone int64) {
-	if l.missing > 0 {
-		l.pause = min(l.missing, maxBlock)
+func (l *audioWait) onAudio(seamless bool, audioAhead int64) {
+	if l.videoAhead > 0 {
+		l.lastPause = min(l.videoAhead, maxBlock)
 	}
-	l.block = max(l.block, min(l.pause, alone))
-	if seamless && l.missing <= maxBlock {
-		l.block = max(l.block, l.missing)
+	l.blockLength = max(l.blockLength, min(l.lastPause, audioAhead))
+	if seamless && l.videoAhead <= maxBlock {
+		l.blockLength = max(l.blockLength, l.videoAhead)
 	}
-	l.missing = 0
+	l.videoAhead = 0
 }
 
-// patience returns how much video waits for the track.
-func (l *interleave) patience() int64 { return max(maxMissing, l.block*3/2) }
+// waitLimit returns how much video is held back for the audio track.
+func (l *audioWait) waitLimit() int64 { return max(minWait, l.blockLength*3/2) }
 
-// scatter returns by how much the distance between the tracks varies because of blocks; 0: there are none.
-func (l *interleave) scatter() int64 {
-	if l.patience() == maxMissing {
+// jitter returns by how much the distance between the tracks varies because of blocks; 0: there are none.
+func (l *audioWait) jitter() int64 {
+	if l.waitLimit() == minWait {
 		return 0
 	}
-	return l.block
+	return l.blockLength
 }
 
-// isExpected reports whether more audio is likely to come. first: the source has sent none yet.
-func (l *interleave) isExpected(now time.Time, first bool) bool {
+// expectsAudio reports whether more audio is likely to come. first: the source has sent none yet.
+func (l *audioWait) expectsAudio(now time.Time, first bool) bool {
 	switch {
-	case l.missing > maxBlock:
+	case l.videoAhead > maxBlock:
 		return false
-	case l.missing <= l.patience(), first && l.missing <= maxFirstMissing:
+	case l.videoAhead <= l.waitLimit(), first && l.videoAhead <= maxWaitAtStart:
 		return true
 	}
 	// A block may be longer than all before it, since GOPs vary.
-	return (first || l.scatter() > 0) && now.Sub(l.missingSince) < burstTime
+	return (first || l.jitter() > 0) && now.Sub(l.aheadSince) < burstTime
 }

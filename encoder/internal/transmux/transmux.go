@@ -248,7 +248,7 @@ func (m *Muxer) lead(timestamp int64) int64 {
 		}
 	}
 	for _, a := range m.audio {
-		a.advance(min(step, m.timeline.step), m.arrived) // a longer step is an outage of all tracks
+		a.onVideo(min(step, m.timeline.step), m.arrived) // a longer step is an outage of all tracks
 	}
 	if a := m.anchor.Load(); a == nil || a.offset != m.timeline.offset || at-a.at > 600*second {
 		m.anchor.Store(&anchor{offset: m.timeline.offset, at: at})
