@@ -79,7 +79,7 @@ func (n *Node) findProblems(ctx context.Context) ([]status.Finding, bool) {
 func (n *Node) originsByName() map[string]web.Handler {
 	var joined api.Membership
 	if n.member != nil {
-		joined, _ = n.member.List(context.Background()) // on an edge it reads no store, and so does not fail
+		joined, _ = n.member.Service.List(context.Background()) // on an edge it reads no store, and so does not fail
 	}
 	all := map[string]web.Handler{}
 	for _, o := range n.reports.fetchesFrom() {

@@ -72,7 +72,7 @@ func (n *Node) reportHealth(o *admin.Options) {
 func (n *Node) machineName() string {
 	var joinedAs string
 	if n.member != nil {
-		joinedAs = n.member.Name()
+		joinedAs = n.member.Service.MachineName()
 	}
 	return cmp.Or(n.health.fleetName, joinedAs, n.name)
 }

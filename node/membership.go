@@ -70,7 +70,7 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 	}
 	n.life.background("membership", n.member.Run)
 	if n.admin.accounts == nil { // it has joined as an edge or an encoder
-		o.Accounts = operators.NewCopy(n.member.Operators(), n.log)
+		o.Accounts = operators.NewCopy(n.member.Operators, n.log)
 	}
 	status := o.Status
 	o.Status = func() admin.Status {
@@ -78,7 +78,7 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 		s.Problems = append(s.Problems, n.member.Warnings()...)
 		return s
 	}
-	o.API, o.Closed = slices.Concat(o.API, admin.MembershipRoutes(n.member)), true
+	o.API, o.Closed = slices.Concat(o.API, admin.MembershipRoutes(n.member.Service, n.member.Invitations, n.member.Removals)), true
 	return nil
 }
 
@@ -104,7 +104,7 @@ func (n *Node) reloadInherited() error {
 	if n.member == nil {
 		return nil
 	}
-	err := n.member.Reload()
+	err := n.member.SharedConfig.Reload()
 	if err != nil {
 		n.log.Error("reload: the inherited config cannot be applied, and the former one stays in force", "error", err)
 	}

@@ -32,5 +32,5 @@ func (n *Node) withdrawInvitationsOf(ctx context.Context, operator string) error
 	if n.member == nil {
 		return nil
 	}
-	return n.member.WithdrawAllOf(ctx, operator)
+	return n.member.Makers.WithdrawAllOf(ctx, operator)
 }

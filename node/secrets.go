@@ -171,7 +171,7 @@ func (n *Node) keepSecrets(o *admin.Options) {
 				all = append(all, held()...)
 			}
 			if n.member != nil {
-				all = append(all, n.member.Held()...)
+				all = append(all, n.member.Rotation.Held()...)
 			}
 			return all
 		},

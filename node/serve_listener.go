@@ -105,7 +105,7 @@ func (s *serveNode) outerServer(plain bool) wire.FastOptions {
 func (s *serveNode) notingFetches(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if s.transport.IsJoined() && secrets.SendsPullKey(req, s.edge.live.get().OriginKey) {
-			s.member.NotePlainFetch(req.Remote.Addr().String())
+			s.member.PlainPorts.NoteFetch(req.Remote.Addr().String())
 		}
 		return next.Serve(ctx, req)
 	})

@@ -30,7 +30,7 @@ func (n *Node) newMover(cfg *config.Origin, r *recordStore, peer *peerClient,
 			if n.member == nil {
 				return nil
 			}
-			return n.member
+			return n.member.Service
 		},
 		Peer: func() web.Handler {
 			if !peer.isPaired() {

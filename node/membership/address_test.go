@@ -14,16 +14,16 @@ const lostAddress = "127.0.0.2"
 func TestAnOriginTakesOnlyAnAddressThatLeadsToIt(t *testing.T) {
 	m := firstMachine(t, "")
 	edge, c := running(t, m, withSecond(t, m, api.PartEdge))
-	_, err := m.SetAddress(t.Context(), api.AddressRequest{Address: lostAddress})
+	_, err := m.Service.SetAddress(t.Context(), api.AddressRequest{Address: lostAddress})
 	wantError(t, err, "does not reach itself")
-	_, err = edge.SetAddress(t.Context(), api.AddressRequest{Address: "localhost"})
+	_, err = edge.Service.SetAddress(t.Context(), api.AddressRequest{Address: "localhost"})
 	wantError(t, err, "weir join")
 
-	_, err = m.SetAddress(t.Context(), api.AddressRequest{Address: " LocalHost "})
+	_, err = m.Service.SetAddress(t.Context(), api.AddressRequest{Address: " LocalHost "})
 	must(t, err)
-	must(t, m.followRecords(t.Context())) // as it does each second
-	must(t, edge.followOnce(t.Context(), c, edge.state.Load()))
-	if origins := fmt.Sprint(edge.state.Load().Layer["edge.origins"]); !strings.Contains(origins, "//localhost:") {
+	must(t, m.recorder.followRecords(t.Context())) // as it does each second
+	must(t, edge.follower.followOnce(t.Context(), c, edge.store.state.Load()))
+	if origins := fmt.Sprint(edge.store.state.Load().Layer["edge.origins"]); !strings.Contains(origins, "//localhost:") {
 		t.Errorf("the edge fetches from %s", origins)
 	}
 }
@@ -31,19 +31,19 @@ func TestAnOriginTakesOnlyAnAddressThatLeadsToIt(t *testing.T) {
 // The only origin has rebooted with another address, and its edge has found the others by gossip.
 func TestAnEdgeFindsAnOriginThatHasMoved(t *testing.T) {
 	m := firstMachine(t, "")
-	m.o.Edge = "first-8090"
+	m.recorder.edge = "first-8090"
 	edge, c := running(t, m, withSecond(t, m, api.PartEdge))
-	must(t, edge.change(func(s *state) {
+	must(t, edge.store.change(func(s *state) {
 		moved := s.View.Origins[0]
 		moved.Address = lostAddress
 		s.View.Origins, s.Via = []machine{moved}, nil
 	}))
-	edge.o.Edges = func() []Edge { return []Edge{{Name: "another", Gossip: "127.0.0.1:7946"}} }
-	wantError(t, edge.followOnce(t.Context(), c, edge.state.Load()), lostAddress)
+	edge.follower.edges = func() []Edge { return []Edge{{Name: "another", Gossip: "127.0.0.1:7946"}} }
+	wantError(t, edge.follower.followOnce(t.Context(), c, edge.store.state.Load()), lostAddress)
 
-	edge.o.Edges = func() []Edge { return []Edge{{Name: "first-8090", Gossip: "127.0.0.1:7946"}} }
-	must(t, edge.followOnce(t.Context(), c, edge.state.Load()))
-	if origins := fmt.Sprint(edge.state.Load().Layer["edge.origins"]); !strings.Contains(origins, "127.0.0.1") {
+	edge.follower.edges = func() []Edge { return []Edge{{Name: "first-8090", Gossip: "127.0.0.1:7946"}} }
+	must(t, edge.follower.followOnce(t.Context(), c, edge.store.state.Load()))
+	if origins := fmt.Sprint(edge.store.state.Load().Layer["edge.origins"]); !strings.Contains(origins, "127.0.0.1") {
 		t.Errorf("the edge fetches from %s", origins)
 	}
 }
@@ -54,7 +54,7 @@ func TestAnOriginRecordsThatItsPeerHasMovedOnlyOnceThatIsGone(t *testing.T) {
 	q := second.inquiry()
 	q.Address = lostAddress
 	listedAt := func() string {
-		_, err := m.inform(t.Context(), second.Self.Key, q)
+		_, err := m.server.informer.inform(t.Context(), second.Self.Key, q)
 		must(t, err)
 		listed, _ := m.registry.machine(second.Self.Key)
 		return listed.Address
@@ -72,12 +72,12 @@ func TestAnOriginRecordsThatItsPeerHasMovedOnlyOnceThatIsGone(t *testing.T) {
 func TestACopyOfARunningOriginDoesNotStart(t *testing.T) {
 	m := firstMachine(t, "")
 	withSecond(t, m, api.PartEdge)
-	copied := *m.state.Load()
+	copied := *m.store.state.Load()
 	copied.Self.Address = "localhost" // which is no address of an interface
 	cfg := emptyMachine(t)
 	must(t, copied.write(cfg.State))
 	wantError(t, Resume(t.Context(), cfg), "clone or a restored copy")
-	m.closePorts()
+	m.server.closePorts()
 	must(t, Resume(t.Context(), cfg))
 }
 

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 
 	"weir/internal/protocol/api"
@@ -33,30 +34,40 @@ func (s *state) tokenDigest(token string) string {
 	return hex.EncodeToString(mac.Sum(nil)[:tunnel.FingerprintSize])
 }
 
-// announceAdminToken records that this origin has another admin token than before. The caller holds m.changing.
-func (m *Member) announceAdminToken(ctx context.Context) error {
-	s := m.state.Load()
-	own := s.tokenDigest(m.o.Origin.Config().Edge.Admin.Token)
+// adminToken gives all origins the admin token that has replaced the former one at any of them.
+type adminToken struct {
+	store    *store
+	registry *registry // nil: the machine is no origin
+	origin   *Origin
+	dir      string
+	ledger   Ledger
+	log      *slog.Logger
+}
+
+// announceAdminToken records that this origin has another admin token than before. The caller holds tk.store.changing.
+func (tk *adminToken) announceAdminToken(ctx context.Context) error {
+	s := tk.store.state.Load()
+	own := s.tokenDigest(tk.origin.Config().Edge.Admin.Token)
 	if own == s.TokenDigest || s.hasLeft() {
 		return nil
 	}
-	if last := m.registry.tokenReplacement(); s.TokenDigest != "" && last.Digest != own {
+	if last := tk.registry.tokenReplacement(); s.TokenDigest != "" && last.Digest != own {
 		next := tokenReplacement{Digest: own, Former: s.TokenDigest, On: s.Self.Name, version: last.version}
-		if m.o.Ledger != nil && m.o.Ledger.IsSuccessor(api.SecretAdmin, m.o.Origin.Config().Edge.Admin.Token) {
+		if tk.ledger != nil && tk.ledger.IsSuccessor(api.SecretAdmin, tk.origin.Config().Edge.Admin.Token) {
 			next.On = "another origin" // all announce it at once, and the same record is no conflict
 		}
-		if err := m.registry.write(ctx, next.change()); err != nil {
+		if err := tk.registry.write(ctx, next.change()); err != nil {
 			return err
 		}
-		m.o.Log.Info("the admin token was replaced, and the other origins take the new one")
+		tk.log.Info("the admin token was replaced, and the other origins take the new one")
 	}
-	return m.change(func(s *state) { s.TokenDigest = own })
+	return tk.store.change(func(s *state) { s.TokenDigest = own })
 }
 
 // followAdminToken takes the admin token that another origin has announced.
-func (m *Member) followAdminToken(ctx context.Context, c *client) error {
-	s, last, admin := m.state.Load(), m.registry.tokenReplacement(), m.o.Origin.Config().Edge.Admin
-	own, file := s.tokenDigest(admin.Token), keyPath(m.o.Dir, config.AdminTokenFile)
+func (tk *adminToken) followAdminToken(ctx context.Context, c *client) error {
+	s, last, admin := tk.store.state.Load(), tk.registry.tokenReplacement(), tk.origin.Config().Edge.Admin
+	own, file := s.tokenDigest(admin.Token), keyPath(tk.dir, config.AdminTokenFile)
 	switch {
 	case last.Digest == "", last.Digest == own, own != s.TokenDigest: // in the last case this origin has yet to announce its own
 		return nil
@@ -72,25 +83,25 @@ func (m *Member) followAdminToken(ctx context.Context, c *client) error {
 	if s.tokenDigest(token) != last.Digest {
 		return errors.New("an origin has sent another token than the records name")
 	}
-	m.changing.Lock()
-	defer m.changing.Unlock()
+	tk.store.changing.Lock()
+	defer tk.store.changing.Unlock()
 	if err := writeFile(file, []byte(token+"\n")); err != nil {
 		return err
 	}
-	if err := m.change(func(s *state) { s.TokenDigest, s.ReceivedToken = last.Digest, last.version }); err != nil {
+	if err := tk.store.change(func(s *state) { s.TokenDigest, s.ReceivedToken = last.Digest, last.version }); err != nil {
 		return err
 	}
-	m.o.Log.Info("this origin has taken the new admin token", "node", last.On)
+	tk.log.Info("this origin has taken the new admin token", "node", last.On)
 	return nil
 }
 
 // sendAdminToken gives another origin the admin token with a digest.
-func (m *Member) sendAdminToken(_ context.Context, sender, digest string) (string, error) {
-	if from, _ := m.registry.machine(sender); from.State != api.MachineJoined {
+func (tk *adminToken) sendAdminToken(_ context.Context, sender, digest string) (string, error) {
+	if from, _ := tk.registry.machine(sender); from.State != api.MachineJoined {
 		return "", api.Errorf(http.StatusForbidden, reasonRole, "an origin gets the admin token once its join is complete")
 	}
-	token := m.o.Origin.Config().Edge.Admin.Token
-	if m.state.Load().tokenDigest(token) != digest {
+	token := tk.origin.Config().Edge.Admin.Token
+	if tk.store.state.Load().tokenDigest(token) != digest {
 		return "", api.Errorf(http.StatusNotFound, reasonUnknown, "this origin does not have that admin token")
 	}
 	return token, nil

@@ -10,15 +10,15 @@ func TestOnlyAnOriginGetsTheAdminToken(t *testing.T) {
 	f := func(role string, removed bool, refusal string) {
 		t.Helper()
 		m := firstMachine(t, "")
-		m.o.Origin.Publishers = oneKey{}
+		m.origin.Publishers = oneKey{}
 		other, c := running(t, m, withSecond(t, m, role))
 		if removed {
-			_, err := m.Remove(t.Context(), "second", true)
+			_, err := m.Removals.Remove(t.Context(), "second", true)
 			must(t, err)
 		}
-		want := m.o.Origin.Config().Edge.Admin.Token
+		want := m.origin.Config().Edge.Admin.Token
 		var got string
-		err := c.call(t.Context(), other.state.Load().contacts(), adminTokenPath, m.state.Load().tokenDigest(want), &got)
+		err := c.call(t.Context(), other.store.state.Load().contacts(), adminTokenPath, m.store.state.Load().tokenDigest(want), &got)
 		if (got == want) != (refusal == "") || refusal != "" && !hasReason(err, refusal) {
 			t.Errorf("the %s receives %q, %v", role, got, err)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/subtle"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"time"
@@ -46,12 +47,26 @@ type admission struct {
 // resumeWithin is how long after its invitation has expired a machine may go on with its join.
 const resumeWithin = time.Hour
 
+// admissions takes a new machine through the steps of its join.
+type admissions struct {
+	store     *store
+	recorder  *recorder
+	keyring   *keyring
+	makers    *Makers
+	registry  *registry // nil: the machine is no origin
+	origin    *Origin
+	transport *Transport
+	ledger    Ledger
+	edges     func() []Edge
+	log       *slog.Logger
+}
+
 // valid returns the invitation with a secret, if the sender may use it. The same machine may use it again until the
 // join is complete, since the response can get lost.
-func (m *Member) valid(ctx context.Context, sender string, secret []byte) (issued, error) {
-	i, found := m.registry.invitation(idOf(secret))
-	was, _ := m.registry.machine(sender)
-	lost, err := m.hasLostMaker(ctx, i)
+func (ad *admissions) valid(ctx context.Context, sender string, secret []byte) (issued, error) {
+	i, found := ad.registry.invitation(idOf(secret))
+	was, _ := ad.registry.machine(sender)
+	lost, err := ad.makers.hasLostMaker(ctx, i)
 	if err != nil {
 		return i, err
 	}
@@ -67,34 +82,34 @@ func (m *Member) valid(ctx context.Context, sender string, secret []byte) (issue
 	case !time.Now().Before(i.Expires) && !resumes, time.Since(i.Expires) > resumeWithin:
 		return i, expired(i.Expires)
 	}
-	return i, m.checkRoom(i.Role)
+	return i, ad.checkRoom(i.Role)
 }
 
 // preview tells a machine what its invitation is for, and opens the ports that it will test.
-func (m *Member) preview(ctx context.Context, sender string, a application) (offer, error) {
-	if err := m.registry.feed.Sync(ctx); err != nil {
+func (ad *admissions) preview(ctx context.Context, sender string, a application) (offer, error) {
+	if err := ad.registry.feed.Sync(ctx); err != nil {
 		return offer{}, err
 	}
-	i, err := m.valid(ctx, sender, a.Secret)
-	if was, _ := m.registry.machine(sender); was.State == api.MachineJoined { // it only starts again
+	i, err := ad.valid(ctx, sender, a.Secret)
+	if was, _ := ad.registry.machine(sender); was.State == api.MachineJoined { // it only starts again
 		return offer{Role: cmp.Or(i.Role, was.Role), Listed: true}, nil
 	}
 	if err != nil {
 		return offer{}, err
 	}
-	o := offer{Role: i.Role, InFleet: m.Database() != "", Origin: m.state.Load().Self, Taken: map[string][]int{}, Zone: i.Zone}
+	o := offer{Role: i.Role, InFleet: ad.store.inFleet(), Origin: ad.store.state.Load().Self, Taken: map[string][]int{}, Zone: i.Zone}
 	if i.Role != api.PartEncoder {
-		o.Landmarks = m.landmarks()
+		o.Landmarks = ad.landmarks()
 	}
-	for _, other := range m.registry.machines() {
+	for _, other := range ad.registry.machines() {
 		if other.State == api.MachineJoined && other.Role != api.PartEdge || other.isAdmitted() && other.isLoopback() {
 			o.Taken[other.Address] = append(o.Taken[other.Address], other.Ports.all()...)
 		}
 	}
-	m.changing.Lock()
-	defer m.changing.Unlock()
-	m.held = cmp.Or(m.held, new(heldPorts))
-	_ = m.held.hold(o.Origin.place, o.sockets()) // it fails for those that the node has open already
+	ad.store.changing.Lock()
+	defer ad.store.changing.Unlock()
+	ad.store.held = cmp.Or(ad.store.held, new(heldPorts))
+	_ = ad.store.held.hold(o.Origin.place, o.sockets()) // it fails for those that the node has open already
 	return o, nil
 }
 
@@ -104,41 +119,41 @@ func (o offer) sockets() []socket {
 }
 
 // admit uses an invitation, and responds with the secrets. No machine relies on the new one yet.
-func (m *Member) admit(ctx context.Context, sender string, a application) (out admission, _ error) {
-	i, err := m.valid(ctx, sender, a.Secret)
+func (ad *admissions) admit(ctx context.Context, sender string, a application) (out admission, _ error) {
+	i, err := ad.valid(ctx, sender, a.Secret)
 	if err != nil {
 		return out, err
 	}
 	if err := cmp.Or(checkName(a.Name), a.place.check()); err != nil {
 		return out, api.BadRequest("%v", err)
 	}
-	self := m.state.Load()
+	self := ad.store.state.Load()
 	newcomer := machine{Key: sender, Name: a.Name, Role: i.Role, State: api.MachineJoining, Invitation: i.ID, InvitedBy: i.MadeBy, Joined: timestamp(),
 		place: place{Address: a.Address, Ports: a.Ports, Tunnel: a.Tunnel}}
 	if newcomer.isLoopback() && !self.Self.isLoopback() {
 		return out, cannotJoin("the other machines cannot reach %s: name another address with --address", a.Address)
 	}
-	if err := probe(ctx, newcomer.place, newcomer.socketsFor(api.PartOrigin, m.Database() != "")); err != nil {
+	if err := probe(ctx, newcomer.place, newcomer.socketsFor(api.PartOrigin, ad.store.inFleet())); err != nil {
 		return out, cannotJoin("the origin %s does not reach the new machine, because %v. Open them in the firewall, or name another address with --address", self.Self.Name, err)
 	}
-	m.changing.Lock()
-	defer m.changing.Unlock()
-	out.Self, err = m.enter(ctx, newcomer, a)
+	ad.store.changing.Lock()
+	defer ad.store.changing.Unlock()
+	out.Self, err = ad.enter(ctx, newcomer, a)
 	if err != nil {
 		return out, err
 	}
-	if err := m.followRecords(ctx); err != nil { // for the roster
+	if err := ad.recorder.followRecords(ctx); err != nil { // for the roster
 		return out, err
 	}
-	out.Secrets, err = m.secretsFor(ctx, out.Self)
+	out.Secrets, err = ad.keyring.secretsFor(ctx, out.Self)
 	if err != nil {
 		return out, err
 	}
 	if i.Role == api.PartOrigin {
 		out.ServiceKey, out.FormerKeys = self.ServiceKey, self.FormerKeys
 	}
-	m.o.Log.Info("a machine has taken an invitation for an "+i.Role, "node", out.Self.Name, "address", a.Address, "id", i.ID)
-	out.news, err = m.newsFor(i.Role, inquiry{place: a.place})
+	ad.log.Info("a machine has taken an invitation for an "+i.Role, "node", out.Self.Name, "address", a.Address, "id", i.ID)
+	out.news, err = ad.store.newsFor(i.Role, inquiry{place: a.place}, ad.ledger)
 	return out, err
 }
 
@@ -151,20 +166,20 @@ func (p place) check() error {
 	return err
 }
 
-// enter lists a machine as joining and uses its invitation up, both or neither. The caller holds m.changing.
-func (m *Member) enter(ctx context.Context, newcomer machine, a application) (machine, error) {
-	if err := m.registry.sync(ctx); err != nil {
+// enter lists a machine as joining and uses its invitation up, both or neither. The caller holds ad.store.changing.
+func (ad *admissions) enter(ctx context.Context, newcomer machine, a application) (machine, error) {
+	if err := ad.registry.sync(ctx); err != nil {
 		return newcomer, err
 	}
-	if err := m.registry.prune(ctx, time.Now()); err != nil {
+	if err := ad.registry.prune(ctx, time.Now()); err != nil {
 		return newcomer, err
 	}
-	i, err := m.valid(ctx, newcomer.Key, a.Secret) // another machine may have been quicker
+	i, err := ad.valid(ctx, newcomer.Key, a.Secret) // another machine may have been quicker
 	if err != nil {
 		return newcomer, err
 	}
 	for n := 2; ; n++ {
-		other, taken := m.registry.named(newcomer.Name)
+		other, taken := ad.registry.named(newcomer.Name)
 		if !taken || other.Key == newcomer.Key {
 			break
 		}
@@ -173,7 +188,7 @@ func (m *Member) enter(ctx context.Context, newcomer machine, a application) (ma
 		}
 		newcomer.Name = fmt.Sprint(a.Name, "-", n)
 	}
-	was, err := m.registry.store.Get(ctx, recordKind, machineKey+newcomer.Key) // a removed record has a version too
+	was, err := ad.registry.store.Get(ctx, recordKind, machineKey+newcomer.Key) // a removed record has a version too
 	if err != nil {
 		return newcomer, err
 	}
@@ -185,26 +200,26 @@ func (m *Member) enter(ctx context.Context, newcomer machine, a application) (ma
 		i.User, i.UsedBy = newcomer.Key, newcomer.Name
 		changes = append(changes, i.change())
 	}
-	return newcomer, m.registry.write(ctx, append(changes, newcomer.change())...)
+	return newcomer, ad.registry.write(ctx, append(changes, newcomer.change())...)
 }
 
 // complete has the service rely on a machine that has stored its secrets. This origin opens its ports first, so a port
 // that is not free leaves all as it was.
-func (m *Member) complete(ctx context.Context, key string) error {
-	m.changing.Lock()
-	defer m.changing.Unlock()
-	newcomer, _ := m.registry.machine(key)
+func (ad *admissions) complete(ctx context.Context, key string) error {
+	ad.store.changing.Lock()
+	defer ad.store.changing.Unlock()
+	newcomer, _ := ad.registry.machine(key)
 	if newcomer.State != api.MachineJoining {
 		return nil
 	}
-	if i, found := m.registry.invitation(newcomer.Invitation); !found || time.Since(i.Expires) > resumeWithin {
+	if i, found := ad.registry.invitation(newcomer.Invitation); !found || time.Since(i.Expires) > resumeWithin {
 		return cannotJoin("its invitation has expired or was withdrawn meanwhile: run weir join with a new one")
 	}
-	if err := m.checkRoom(newcomer.Role); err != nil {
+	if err := ad.checkRoom(newcomer.Role); err != nil {
 		return err
 	}
 	newcomer.State = api.MachineJoined
-	was := m.registry.view()
+	was := ad.registry.view()
 	next := was.with(newcomer)
 	next.Version = was.Version // so that the records take over again if they cannot be written
 	changes := []records.Change{newcomer.change()}
@@ -212,12 +227,31 @@ func (m *Member) complete(ctx context.Context, key string) error {
 		next.Database.Pair = []string{survivor.Key, newcomer.Key}
 		changes = append(changes, next.Database.change())
 	}
-	if err := m.change(func(s *state) { s.View = next }); err != nil {
-		return cannotJoin("the origin %s cannot take another machine: %v", m.state.Load().Self.Name, err)
+	if err := ad.store.change(func(s *state) { s.View = next }); err != nil {
+		return cannotJoin("the origin %s cannot take another machine: %v", ad.store.state.Load().Self.Name, err)
 	}
-	if err := m.registry.write(ctx, changes...); err != nil {
+	if err := ad.registry.write(ctx, changes...); err != nil {
 		return err
 	}
-	m.o.Log.Info("a machine has joined as an "+newcomer.Role, "node", newcomer.Name, "address", newcomer.Address)
-	return m.followRecords(ctx)
+	ad.log.Info("a machine has joined as an "+newcomer.Role, "node", newcomer.Name, "address", newcomer.Address)
+	return ad.recorder.followRecords(ctx)
+}
+
+// checkRoom returns why the service cannot take another machine of a role.
+func (ad *admissions) checkRoom(role string) error {
+	v := ad.registry.view()
+	hasLeft := func(o machine) bool { return o.State == api.MachineLeft }
+	switch paired := len(joined(v.Origins)) > 1; {
+	case len(slices.DeleteFunc(ad.registry.machines(), hasLeft)) >= maxMachines:
+		return cannotJoin("the service has %d machines, which is the limit", maxMachines)
+	case role != api.PartEdge && v.Database.URL != "" && ad.origin.Fleet == nil:
+		return cannotJoin("this origin is still moving into the database: try again when weir fleet status lists it")
+	case role != api.PartOrigin || v.Database.URL != "":
+		return nil
+	case paired || slices.Contains(ad.store.state.Load().ByHand, byHandPair):
+		return cannotJoin("the service has a pair of origins, and a third origin needs PostgreSQL. Create an empty database that all origins reach, " +
+			"run weir store move --database postgres://USER:PASSWORD@HOST/DATABASE on an origin, and invite again. " +
+			"To replace an origin instead, first remove it with weir leave NAME")
+	}
+	return nil
 }

@@ -45,7 +45,7 @@ func (s *state) showsOwnKeyAt(ctx context.Context, address string) bool {
 }
 
 // identify responds to a member that has another key than this origin.
-func (m *Member) identify(context.Context, string, struct{}) (none struct{}, _ error) {
+func (sv *server) identify(context.Context, string, struct{}) (none struct{}, _ error) {
 	return none, nil
 }
 

@@ -15,11 +15,11 @@ const greetEvery = 8 * time.Second
 
 // greet lets all origins hear an edge or an encoder, until ctx is done. Its inquiries go to only one of them, and its
 // reports only to those that its config names.
-func (m *Member) greet(ctx context.Context) {
+func (fo *follower) greet(ctx context.Context) {
 	var c *client
 	for range loop.OnBeat(ctx, greetEvery) {
-		s := m.state.Load()
-		if s == nil || !m.informed.Load() { // else its inquiries try all origins
+		s := fo.store.state.Load()
+		if s == nil || !fo.inquiries.informed.Load() { // else its inquiries try all origins
 			continue
 		}
 		c, _ = clientFor(s, c) // follow reports that error

@@ -7,16 +7,13 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"weir/internal/protocol/api"
-	"weir/internal/transport/tunnel"
 	"weir/node/config"
 )
 
@@ -31,33 +28,44 @@ func cannotJoin(format string, args ...any) error {
 	return api.Errorf(http.StatusConflict, "cannot_join", format, args...)
 }
 
-// Invite makes an invitation for a caller. The first one gives the service its identity, and opens the port for joining.
-func (m *Member) Invite(ctx context.Context, caller string, r api.InvitationRequest) (made api.Invitation, _ error) {
-	if err := cmp.Or(m.checkIsOrigin(), checkRequest(&r)); err != nil {
-		return made, err
-	}
-	m.changing.Lock()
-	defer m.changing.Unlock()
-	if err := m.prepareService(ctx, r.Address); err != nil {
-		return made, err
-	}
-	if err := cmp.Or(m.checkReachable(), m.checkRoom(r.Role)); err != nil {
-		return made, err
-	}
-	if err := errors.Join(m.listen(), m.publishShared(), m.registry.prune(ctx, time.Now())); err != nil {
-		return made, cannotJoin("%v", err)
-	}
-	if len(m.registry.invitations()) >= maxInvitations {
-		return made, cannotJoin("there are %d invitations: withdraw some, and make one with --reusable for many edges", maxInvitations)
-	}
-	return m.issue(ctx, caller, r)
+// Invitations makes and withdraws invitations.
+type Invitations struct {
+	store        *store
+	recorder     *recorder
+	sharedConfig *SharedConfig
+	admissions   *admissions
+	server       *server
+	registry     *registry // nil: the machine is no origin
+	origin       *Origin
 }
 
-func (m *Member) checkIsOrigin() error {
-	if m.registry != nil {
+// Invite makes an invitation for a caller. The first one gives the service its identity, and opens the port for joining.
+func (iv *Invitations) Invite(ctx context.Context, caller string, r api.InvitationRequest) (made api.Invitation, _ error) {
+	if err := cmp.Or(iv.checkIsOrigin(), checkRequest(&r)); err != nil {
+		return made, err
+	}
+	iv.store.changing.Lock()
+	defer iv.store.changing.Unlock()
+	if err := iv.recorder.prepareService(ctx, r.Address); err != nil {
+		return made, err
+	}
+	if err := cmp.Or(iv.checkReachable(), iv.admissions.checkRoom(r.Role)); err != nil {
+		return made, err
+	}
+	if err := errors.Join(iv.server.listen(), iv.sharedConfig.publishShared(), iv.registry.prune(ctx, time.Now())); err != nil {
+		return made, cannotJoin("%v", err)
+	}
+	if len(iv.registry.invitations()) >= maxInvitations {
+		return made, cannotJoin("there are %d invitations: withdraw some, and make one with --reusable for many edges", maxInvitations)
+	}
+	return iv.issue(ctx, caller, r)
+}
+
+func (iv *Invitations) checkIsOrigin() error {
+	if iv.registry != nil {
 		return nil
 	}
-	s := m.state.Load()
+	s := iv.store.state.Load()
 	return cannotJoin("this machine is an %s, and only origins keep invitations: use %s", s.Role, namesOf(s.otherOrigins()))
 }
 
@@ -97,39 +105,20 @@ func checkRequest(r *api.InvitationRequest) (err error) {
 }
 
 // checkReachable returns why the config keeps other machines from fetching from this origin.
-func (m *Member) checkReachable() error {
-	c := m.o.Origin.Config()
+func (iv *Invitations) checkReachable() error {
+	c := iv.origin.Config()
 	o := &c.Origin
 	if o.Access.Mode != config.AccessPullKey {
 		return cannotJoin("origin.access.mode is %s, and joined machines fetch with the pull key: delete that key from the config, and reload", o.Access.Mode)
 	}
-	if c.InFile("origin.listen") && (portOf(o.Listen) == 0 || config.Loopback(o.Listen) && !m.state.Load().Self.isLoopback()) {
+	if c.InFile("origin.listen") && (portOf(o.Listen) == 0 || config.Loopback(o.Listen) && !iv.store.state.Load().Self.isLoopback()) {
 		return cannotJoin("origin.listen is %s, which other machines do not reach: delete that key from the config, and restart", o.Listen)
 	}
 	return nil
 }
 
-// checkRoom returns why the service cannot take another machine of a role.
-func (m *Member) checkRoom(role string) error {
-	v := m.registry.view()
-	hasLeft := func(o machine) bool { return o.State == api.MachineLeft }
-	switch paired := len(joined(v.Origins)) > 1; {
-	case len(slices.DeleteFunc(m.registry.machines(), hasLeft)) >= maxMachines:
-		return cannotJoin("the service has %d machines, which is the limit", maxMachines)
-	case role != api.PartEdge && v.Database.URL != "" && m.o.Origin.Fleet == nil:
-		return cannotJoin("this origin is still moving into the database: try again when weir fleet status lists it")
-	case role != api.PartOrigin || v.Database.URL != "":
-		return nil
-	case paired || slices.Contains(m.state.Load().ByHand, byHandPair):
-		return cannotJoin("the service has a pair of origins, and a third origin needs PostgreSQL. Create an empty database that all origins reach, " +
-			"run weir store move --database postgres://USER:PASSWORD@HOST/DATABASE on an origin, and invite again. " +
-			"To replace an origin instead, first remove it with weir leave NAME")
-	}
-	return nil
-}
-
-func (m *Member) issue(ctx context.Context, caller string, r api.InvitationRequest) (api.Invitation, error) {
-	s := m.state.Load()
+func (iv *Invitations) issue(ctx context.Context, caller string, r api.InvitationRequest) (api.Invitation, error) {
+	s := iv.store.state.Load()
 	now := timestamp()
 	expires := now.Add(r.ExpiresIn.Duration())
 	addresses := append([]string{s.Self.at(s.Self.Ports.Join)}, s.contacts()...)
@@ -143,7 +132,7 @@ func (m *Member) issue(ctx context.Context, caller string, r api.InvitationReque
 	if r.Credential != "" {
 		record.Credential = s.tokenDigest(r.Credential)
 	}
-	if err := m.registry.write(ctx, record.change()); err != nil {
+	if err := iv.registry.write(ctx, record.change()); err != nil {
 		return api.Invitation{}, err
 	}
 	made.Text = text.Text()
@@ -170,9 +159,9 @@ func (i issued) isStranded(v view) bool {
 }
 
 // checkInvitations returns an error if an autoscaler's invitation leads to no origin.
-func (m *Member) checkInvitations() error {
-	v := m.state.Load().View
-	for _, i := range m.registry.invitations() {
+func (iv *Invitations) checkInvitations() error {
+	v := iv.store.state.Load().View
+	for _, i := range iv.registry.invitations() {
 		if i.Reusable && time.Now().Before(i.Expires) && i.isStranded(v) {
 			return fmt.Errorf("%s names only origins that were removed or have moved: make a new one, and run weir invite withdraw %[1]s", i.ID)
 		}
@@ -181,90 +170,20 @@ func (m *Member) checkInvitations() error {
 }
 
 // Withdraw makes an invitation useless.
-func (m *Member) Withdraw(ctx context.Context, id string) (was api.Invitation, _ error) {
-	if err := m.checkIsOrigin(); err != nil {
+func (iv *Invitations) Withdraw(ctx context.Context, id string) (was api.Invitation, _ error) {
+	if err := iv.checkIsOrigin(); err != nil {
 		return was, err
 	}
-	m.changing.Lock()
-	defer m.changing.Unlock()
-	if err := m.registry.sync(ctx); err != nil {
+	iv.store.changing.Lock()
+	defer iv.store.changing.Unlock()
+	if err := iv.registry.sync(ctx); err != nil {
 		return was, err
 	}
-	i, found := m.registry.invitation(id)
+	i, found := iv.registry.invitation(id)
 	if !found {
 		return was, api.Errorf(http.StatusNotFound, "no_such_invitation", "no invitation has the ID %.12q: weir invite list shows them", id)
 	}
-	return i.Invitation, m.registry.write(ctx, removal(i.change()))
-}
-
-// prepareService makes this origin the first machine of a service, unless it belongs to one. The caller holds m.changing.
-func (m *Member) prepareService(ctx context.Context, address string) error {
-	if err := m.registry.sync(ctx); err != nil {
-		return err
-	}
-	if m.state.Load() == nil {
-		if err := m.found(cmp.Or(address, ownAddress())); err != nil {
-			return err
-		}
-	}
-	s := m.state.Load()
-	_, listed := m.registry.machine(s.Self.Key)
-	switch moves := address != "" && address != s.Self.Address; {
-	case s.hasLeft():
-		return cannotJoin("this origin is leaving the service: use %s", namesOf(s.otherOrigins()))
-	case !listed && len(s.otherOrigins()) > 0:
-		return cannotJoin("this origin has not received the service's records yet: use %s", namesOf(s.otherOrigins()))
-	case moves && s.Grown && !hasMoved(s.Self.Address, address):
-		return api.About("address", cannotJoin("the other machines know this one as %s: leave the address out, or change it with weir machines address", s.Self.Address))
-	}
-	c := m.o.Origin.Config()
-	err := m.change(func(s *state) {
-		if address != "" && address != s.Self.Address {
-			s.setAddress(address)
-		}
-		s.noteByHand(c, m.o.Origin.Fleet)
-	})
-	if err == nil && !listed {
-		err = m.registry.write(ctx, m.state.Load().Self.change())
-	}
-	if d := m.registry.view().Database; err == nil && slices.Contains(m.state.Load().ByHand, byHandDatabase) && d.URL != c.Origin.DatabaseURL() {
-		d.URL = c.Origin.DatabaseURL()
-		err = m.registry.write(ctx, d.change())
-	}
-	if err != nil {
-		return err
-	}
-	return m.followRecords(ctx)
-}
-
-// found makes the identity and the keys of a new service. The caller holds m.changing.
-func (m *Member) found(address string) error {
-	if others := joined(m.registry.view().Origins); len(others) > 0 {
-		return cannotJoin("this origin has not joined by an invitation, and lacks the service's identity: use %s", namesOf(others))
-	}
-	s := &state{ServiceKey: tunnel.NewKey(), OwnKey: tunnel.NewKey()}
-	s.Service = s.ServiceKey.Fingerprint()
-	s.Self = machine{Key: s.OwnKey.Fingerprint(), Name: ownName(api.PartOrigin), Role: api.PartOrigin, State: api.MachineJoined,
-		place: place{Address: address}, Joined: timestamp()}
-	if err := s.Self.choosePorts(m.o.Origin.Config(), nil); err != nil {
-		return cannotJoin("%v", err)
-	}
-	for _, name := range []string{clusterKeyFile, peerKeyFile} {
-		_, err := os.Stat(keyPath(m.o.Dir, name))
-		if errors.Is(err, fs.ErrNotExist) {
-			err = writeFile(keyPath(m.o.Dir, name), []byte(rand.Text()+rand.Text()+"\n"))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	s.derive(time.Now())
-	s.followInterface()
-	if err := s.write(m.o.Dir); err != nil {
-		return err
-	}
-	m.state.Store(s)
-	return m.o.Transport.use(s)
+	return i.Invitation, iv.registry.write(ctx, removal(i.change()))
 }
 
 // How the keys of a cluster, of a pair and of a database begin.

@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -28,28 +29,41 @@ func cannotLeave(format string, args ...any) error {
 	return api.Errorf(http.StatusConflict, "cannot_leave", format, args...)
 }
 
+// Removals takes machines out of the service, and stops this one when it was removed.
+type Removals struct {
+	store        *store
+	recorder     *recorder
+	sharedConfig *SharedConfig
+	keyring      *keyring
+	registry     *registry // nil: the machine is no origin
+	origin       *Origin
+	busy         func() bool
+	stop         func()
+	log          *slog.Logger
+}
+
 // Remove removes a machine from the service. That machine drains and stops as soon as it learns of it.
-func (m *Member) Remove(ctx context.Context, name string, force bool) (api.JoinedMachine, error) {
+func (rm *Removals) Remove(ctx context.Context, name string, force bool) (api.JoinedMachine, error) {
 	name = strings.TrimSpace(name)
-	s := m.state.Load()
+	s := rm.store.state.Load()
 	if s != nil && strings.EqualFold(name, s.Self.Name) {
-		return m.resign(ctx, s, force)
+		return rm.resign(ctx, s, force)
 	}
-	if m.registry == nil {
+	if rm.registry == nil {
 		return api.JoinedMachine{}, cannotLeave("an %s removes only itself: use %s", s.Role, namesOf(s.otherOrigins()))
 	}
-	if err := m.registry.sync(ctx); err != nil {
+	if err := rm.registry.sync(ctx); err != nil {
 		return api.JoinedMachine{}, err
 	}
-	found, known := m.registry.named(name)
+	found, known := rm.registry.named(name)
 	if !known || s == nil {
 		return api.JoinedMachine{}, api.Errorf(http.StatusNotFound, "no_such_machine", "no machine has joined as %.64q: weir machines shows those that have", name)
 	}
-	return m.remove(ctx, found.Key, force, false)
+	return rm.remove(ctx, found.Key, force, false)
 }
 
 // resign has another origin remove this machine, so that the record is on one that stays.
-func (m *Member) resign(ctx context.Context, s *state, force bool) (api.JoinedMachine, error) {
+func (rm *Removals) resign(ctx context.Context, s *state, force bool) (api.JoinedMachine, error) {
 	if len(s.otherOrigins()) == 0 {
 		return api.JoinedMachine{}, cannotLeave("%s is the service's only origin: invite another first, or just stop weir", s.Self.Name)
 	}
@@ -63,35 +77,35 @@ func (m *Member) resign(ctx context.Context, s *state, force bool) (api.JoinedMa
 	case err == nil, hasReason(err, reasonRemoved):
 	case isRefusal(err):
 		return api.JoinedMachine{}, cannotLeave("%v", err)
-	case hasReason(err, reasonUnknown) && m.registry != nil:
+	case hasReason(err, reasonUnknown) && rm.registry != nil:
 		return api.JoinedMachine{}, cannotLeave("the other origin has not copied the service's records yet: wait until weir status shows that they are in sync")
-	case !force || m.registry != nil: // this origin may be the last that has the service's data
+	case !force || rm.registry != nil: // this origin may be the last that has the service's data
 		return api.JoinedMachine{}, cannotLeave("no other origin has removed this machine (an edge or an encoder can leave anyway with --force): %v", err)
 	}
-	m.changing.Lock()
-	defer m.changing.Unlock()
-	err = m.change((*state).leave)
-	return m.state.Load().Self.shown(), err
+	rm.store.changing.Lock()
+	defer rm.store.changing.Unlock()
+	err = rm.store.change((*state).leave)
+	return rm.store.state.Load().Self.shown(), err
 }
 
 // removeSender removes a machine at its own request.
-func (m *Member) removeSender(ctx context.Context, key string, r resignation) (api.JoinedMachine, error) {
-	return m.remove(ctx, key, r.Force, true)
+func (rm *Removals) removeSender(ctx context.Context, key string, r resignation) (api.JoinedMachine, error) {
+	return rm.remove(ctx, key, r.Force, true)
 }
 
 // remove removes the machine with a key, which is not this one.
-func (m *Member) remove(ctx context.Context, key string, force, resigns bool) (api.JoinedMachine, error) {
-	m.changing.Lock()
-	defer m.changing.Unlock()
-	if m.state.Load().hasLeft() {
+func (rm *Removals) remove(ctx context.Context, key string, force, resigns bool) (api.JoinedMachine, error) {
+	rm.store.changing.Lock()
+	defer rm.store.changing.Unlock()
+	if rm.store.state.Load().hasLeft() {
 		return api.JoinedMachine{}, cannotLeave("this origin is leaving the service itself")
 	}
-	leaver, err := m.member(key)
+	leaver, err := rm.registry.member(key)
 	if err == nil && leaver.State == api.MachineJoined && leaver.Role != api.PartEdge {
-		err = m.relieve(ctx, leaver, force)
+		err = rm.relieve(ctx, leaver, force)
 	}
 	if err == nil && leaver.Role == api.PartEncoder {
-		err = m.withdrawKey(ctx, leaver)
+		err = rm.keyring.withdrawKey(ctx, leaver)
 	}
 	if err != nil {
 		return api.JoinedMachine{}, err
@@ -106,32 +120,32 @@ func (m *Member) remove(ctx context.Context, key string, force, resigns bool) (a
 		leaver.Drain = 0
 	}
 	leaver.State = api.MachineLeft
-	if err := m.registry.write(ctx, leaver.change()); err != nil {
+	if err := rm.registry.write(ctx, leaver.change()); err != nil {
 		return api.JoinedMachine{}, err
 	}
-	m.o.Log.Info("a machine was removed", "node", leaver.Name, "address", leaver.Address)
-	err = m.followRecords(ctx)
-	m.keepShared(ctx) // the operator's next edit must find the successor in its role
+	rm.log.Info("a machine was removed", "node", leaver.Name, "address", leaver.Address)
+	err = rm.recorder.followRecords(ctx)
+	rm.sharedConfig.keepShared(ctx) // the operator's next edit must find the successor in its role
 	return leaver.shown(), err
 }
 
 // relieve has the other machines take over from an origin or an encoder, or returns why they cannot.
-func (m *Member) relieve(ctx context.Context, leaver machine, force bool) error {
-	fleet := m.o.Origin.Fleet
+func (rm *Removals) relieve(ctx context.Context, leaver machine, force bool) error {
+	fleet := rm.origin.Fleet
 	if fleet == nil {
 		if leaver.Channels > 0 && !force {
 			return cannotLeave("%s encodes channels (%d) that would go off the air: remove them there and add them on another machine, or give --force", leaver.Name, leaver.Channels)
 		}
-		if leaver.Role == api.PartOrigin && !force && !m.o.Origin.InSync() {
+		if leaver.Role == api.PartOrigin && !force && !rm.origin.InSync() {
 			return notInSync(leaver)
 		}
 		return nil
 	}
-	if leaver.Role == api.PartOrigin && !force && m.o.Origin.LacksMedia() {
-		return cannotLeave("%s has not copied all videos and recordings yet, so %s may have the only copy: wait for that, or give --force", m.state.Load().Self.Name, leaver.Name)
+	if leaver.Role == api.PartOrigin && !force && rm.origin.LacksMedia() {
+		return cannotLeave("%s has not copied all videos and recordings yet, so %s may have the only copy: wait for that, or give --force", rm.store.state.Load().Self.Name, leaver.Name)
 	}
-	if peer, paired := m.registry.view().peerOf(leaver, time.Now()); paired && peer.State == api.MachineJoined && fleet.Alive(peer.node()) {
-		if peer.Key == m.state.Load().Self.Key && !force && !m.o.Origin.InSync() {
+	if peer, paired := rm.registry.view().peerOf(leaver, time.Now()); paired && peer.State == api.MachineJoined && fleet.Alive(peer.node()) {
+		if peer.Key == rm.store.state.Load().Self.Key && !force && !rm.origin.InSync() {
 			return notInSync(leaver)
 		}
 		return nil // that has the same channels
@@ -151,15 +165,15 @@ func notInSync(leaver machine) error {
 }
 
 // forgetNodes takes the machines that have left and stopped out of the fleet, where they would count as dead for a day.
-func (m *Member) forgetNodes(ctx context.Context) error {
-	fleet := m.o.Origin.Fleet
+func (rm *Removals) forgetNodes(ctx context.Context) error {
+	fleet := rm.origin.Fleet
 	if fleet == nil {
 		return nil
 	}
 	var failures []error
 	isRecent := func(o machine) bool { return o.Role != api.PartEdge && time.Since(o.Left) < forgetAfter }
-	for _, o := range slices.DeleteFunc(m.registry.machines(), func(o machine) bool { return !isRecent(o) }) {
-		if _, reused := m.registry.named(o.Name); reused || fleet.Alive(o.node()) {
+	for _, o := range slices.DeleteFunc(rm.registry.machines(), func(o machine) bool { return !isRecent(o) }) {
+		if _, reused := rm.registry.named(o.Name); reused || fleet.Alive(o.node()) {
 			continue
 		}
 		if err := fleet.Remove(ctx, o.node()); !isConflict(err) { // it is still stopping, or another origin was quicker
@@ -171,23 +185,15 @@ func (m *Member) forgetNodes(ctx context.Context) error {
 
 func isConflict(err error) bool { return err != nil && web.StatusOf(err) == http.StatusConflict }
 
-// drainDelay returns what the machine's record has as its Drain. The default is left out, which spares each join a write.
-func (m *Member) drainDelay() time.Duration {
-	if m.o.DrainDelay == nil || m.o.DrainDelay() <= interval {
-		return 0
-	}
-	return m.o.DrainDelay()
-}
-
 // stopIfRemoved stops the node of a machine that was removed, once the others have taken over.
-func (m *Member) stopIfRemoved() {
-	s := m.state.Load()
+func (rm *Removals) stopIfRemoved() {
+	s := rm.store.state.Load()
 	if s == nil || !s.hasLeft() {
 		return
 	}
 	since := time.Since(s.Self.Left)
-	if s.Role == api.PartOrigin && since < notice || since < maxHandover && m.o.Busy() {
+	if s.Role == api.PartOrigin && since < notice || since < maxHandover && rm.busy() {
 		return
 	}
-	m.o.Stop()
+	rm.stop()
 }

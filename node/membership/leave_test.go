@@ -55,19 +55,19 @@ func TestAnOriginWithTheOnlyCopyLeavesOnlyByForce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := firstMachine(t, "")
 			withSecond(t, m, api.PartOrigin)
-			m.o.Origin.InSync = func() bool { return c.inSync }
-			m.o.Origin.LacksMedia = func() bool { return c.lacksMedia }
+			m.origin.InSync = func() bool { return c.inSync }
+			m.origin.LacksMedia = func() bool { return c.lacksMedia }
 			if c.inFleet {
-				must(t, m.SetDatabase(t.Context(), "postgres://db.example/weir"))
-				m.o.Origin.Fleet = liveFleet{}
+				must(t, m.Service.SetDatabase(t.Context(), "postgres://db.example/weir"))
+				m.origin.Fleet = liveFleet{}
 			}
-			_, err := m.Remove(t.Context(), "second", false)
+			_, err := m.Removals.Remove(t.Context(), "second", false)
 			if c.refusal != "" {
 				wantError(t, err, c.refusal)
-				_, err = m.Remove(t.Context(), "second", true)
+				_, err = m.Removals.Remove(t.Context(), "second", true)
 			}
 			must(t, err)
-			if others := m.state.Load().otherOrigins(); len(others) > 0 {
+			if others := m.store.state.Load().otherOrigins(); len(others) > 0 {
 				t.Errorf("the service still relies on %v", others)
 			}
 		})
@@ -77,7 +77,7 @@ func TestAnOriginWithTheOnlyCopyLeavesOnlyByForce(t *testing.T) {
 func TestAMachineThatWasRemovedWhileDownTakesANewInvitation(t *testing.T) {
 	m := firstMachine(t, "")
 	o := withSecond(t, m, api.PartEdge)
-	_, err := m.Remove(t.Context(), o.Name, false)
+	_, err := m.Removals.Remove(t.Context(), o.Name, false)
 	must(t, err)
 	o.Invitation = invited(t, m, api.InvitationRequest{Role: api.PartOrigin}).Invitation
 	if role := loaded(t, o).Role(); role != api.PartOrigin {
@@ -107,7 +107,7 @@ func TestAnOriginDoesNotJoinAgainWithItsFormerStore(t *testing.T) {
 	o := withSecond(t, m, api.PartOrigin)
 	o.Config.Origin.Store.Dir = t.TempDir()
 	must(t, writeFile(filepath.Join(o.Config.Origin.Store.Dir, "records.db"), nil))
-	_, err := m.Remove(t.Context(), o.Name, true)
+	_, err := m.Removals.Remove(t.Context(), o.Name, true)
 	must(t, err)
 	o.Invitation = invited(t, m, api.InvitationRequest{Role: api.PartOrigin}).Invitation
 	_, err = Join(t.Context(), o)
@@ -129,9 +129,9 @@ func TestAMachineAtTheAddressOfAFormerOriginHasTheServicesPorts(t *testing.T) {
 func TestANewOriginCompletesThePairOfAFleet(t *testing.T) {
 	m := firstMachine(t, "")
 	withSecond(t, m, api.PartOrigin)
-	must(t, m.SetDatabase(t.Context(), "postgres://db.example/weir"))
-	m.o.Origin.Fleet = liveFleet{}
-	_, err := m.Remove(t.Context(), "second", true)
+	must(t, m.Service.SetDatabase(t.Context(), "postgres://db.example/weir"))
+	m.origin.Fleet = liveFleet{}
+	_, err := m.Removals.Remove(t.Context(), "second", true)
 	must(t, err)
 
 	origin := api.InvitationRequest{Role: api.PartOrigin}
@@ -140,7 +140,7 @@ func TestANewOriginCompletesThePairOfAFleet(t *testing.T) {
 	if edge.Origin.Peer.On() || third.Origin.Fleet.Pair != pairName || fourth.Origin.Peer.On() {
 		t.Errorf("the third origin has the peer %v, and the fourth %v", third.Origin.Peer.Origins, fourth.Origin.Peer.Origins)
 	}
-	peers := fmt.Sprint(m.state.Load().Layer["origin.peer.origins"])
+	peers := fmt.Sprint(m.store.state.Load().Layer["origin.peer.origins"])
 	if want := fmt.Sprint([]string{third.Origin.Peer.Listen}); peers != want {
 		t.Errorf("the first origin has the peer %s, want %s", peers, want)
 	}

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"time"
 
@@ -30,20 +31,31 @@ type Ledger interface {
 // needsLedger reports whether a machine of a role has secrets that can be replaced.
 func needsLedger(role string) bool { return role != api.PartEncoder }
 
-func (m *Member) exchangeLedger(ctx context.Context, _ string, theirs secrets.Message) (none secrets.Response, _ error) {
-	if m.o.Ledger == nil {
+// Rotation follows the secrets that were replaced, and replaces those that a removed machine has.
+type Rotation struct {
+	faults   *faults
+	store    *store
+	registry *registry // nil: the machine is no origin
+	origin   *Origin
+	dir      string
+	ledger   Ledger
+	log      *slog.Logger
+}
+
+func (ro *Rotation) exchangeLedger(ctx context.Context, _ string, theirs secrets.Message) (none secrets.Response, _ error) {
+	if ro.ledger == nil {
 		return none, api.Errorf(http.StatusNotFound, reasonUnknown, "this origin has no secrets that can be replaced")
 	}
 	theirs.Hops = 0 // each machine asks for itself
-	return m.o.Ledger.Exchange(ctx, theirs), nil
+	return ro.ledger.Exchange(ctx, theirs), nil
 }
 
 // followLedger catches up with the origin that has responded last, whose ledger has a digest.
-func (m *Member) followLedger(ctx context.Context, c *client, digest string) error {
-	if digest == "" || m.o.Ledger == nil || digest == m.o.Ledger.Digest() {
+func (ro *Rotation) followLedger(ctx context.Context, c *client, digest string) error {
+	if digest == "" || ro.ledger == nil || digest == ro.ledger.Digest() {
 		return nil
 	}
-	return m.o.Ledger.Reconcile(ctx, func(ctx context.Context, ours secrets.Message, response *secrets.Response) error {
+	return ro.ledger.Reconcile(ctx, func(ctx context.Context, ours secrets.Message, response *secrets.Response) error {
 		return c.callOne(ctx, c.last, ledgerPath, ours, response)
 	})
 }

@@ -27,12 +27,16 @@ func (l *fixedLedger) Reconcile(ctx context.Context, send secrets.Neighbour) err
 	return err
 }
 
+func setLedger(m *Member, l Ledger) {
+	m.Rotation.ledger, m.adminToken.ledger, m.server.admissions.ledger, m.server.informer.ledger = l, l, l, l
+}
+
 // running returns the member of a machine that has joined m, and its client.
 func running(t *testing.T, m *Member, o JoinOptions) (*Member, *client) {
 	t.Helper()
-	other, err := New(Options{Dir: o.Config.State, Transport: transportOf(t, o.Config.State), Log: m.o.Log, Apply: m.o.Apply})
+	other, err := New(Options{Dir: o.Config.State, Transport: transportOf(t, o.Config.State), Log: m.faults.log, Apply: m.store.applyLayer})
 	must(t, err)
-	c, err := newClient(other.state.Load())
+	c, err := newClient(other.store.state.Load())
 	must(t, err)
 	t.Cleanup(c.close)
 	return other, c
@@ -42,18 +46,19 @@ func TestOnlyMembersThatHaveSecretsLearnWhatHasReplacedThem(t *testing.T) {
 	f := func(role string, removed bool, want string) {
 		t.Helper()
 		m := firstMachine(t, "")
-		m.o.Origin.Publishers, m.o.Ledger = oneKey{}, &fixedLedger{digest: "current"}
+		m.origin.Publishers = oneKey{}
+		setLedger(m, &fixedLedger{digest: "current"})
 		other, c := running(t, m, withSecond(t, m, role))
-		other.o.Ledger = &fixedLedger{digest: "former"}
+		setLedger(other, &fixedLedger{digest: "former"})
 		if removed {
-			_, err := m.Remove(t.Context(), "second", true)
+			_, err := m.Removals.Remove(t.Context(), "second", true)
 			must(t, err)
 		}
-		must(t, other.followOnce(t.Context(), c, other.state.Load()))
-		if got := other.o.Ledger.Digest(); got != want {
+		must(t, other.follower.followOnce(t.Context(), c, other.store.state.Load()))
+		if got := other.Rotation.ledger.Digest(); got != want {
 			t.Errorf("the %s has the %s ledger", role, got)
 		}
-		err := other.followLedger(t.Context(), c, "unasked")
+		err := other.Rotation.followLedger(t.Context(), c, "unasked")
 		if (err == nil) != (want == "current") {
 			t.Errorf("the %s requests the ledger: %v", role, err)
 		}

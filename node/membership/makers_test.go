@@ -13,20 +13,20 @@ func TestAnInvitationEndsWithItsToken(t *testing.T) {
 	f := func(maker, credential string, end func(*config.Admin)) {
 		t.Helper()
 		m := firstMachine(t, "")
-		admin := &m.o.Origin.Config().Edge.Admin.Admin
+		admin := &m.origin.Config().Edge.Admin.Admin
 		admin.Token, admin.Tokens = "first", []config.AdminToken{{Name: "scaler", Secret: "first"}}
-		made, err := m.Invite(t.Context(), maker, api.InvitationRequest{Role: api.PartEdge, Address: "127.0.0.1", Reusable: true, Credential: credential})
+		made, err := m.Invitations.Invite(t.Context(), maker, api.InvitationRequest{Role: api.PartEdge, Address: "127.0.0.1", Reusable: true, Credential: credential})
 		must(t, err)
 		i, err := ParseInvitation(made.Text)
 		must(t, err)
-		must(t, m.withdrawOrphans(t.Context()))
-		_, err = m.valid(t.Context(), "newcomer", i.head.Secret[:])
+		must(t, m.Makers.withdrawOrphans(t.Context()))
+		_, err = m.server.admissions.valid(t.Context(), "newcomer", i.head.Secret[:])
 		must(t, err)
 		end(admin)
-		if _, err := m.valid(t.Context(), "newcomer", i.head.Secret[:]); err == nil || !strings.Contains(err.Error(), "withdrawn") {
+		if _, err := m.server.admissions.valid(t.Context(), "newcomer", i.head.Secret[:]); err == nil || !strings.Contains(err.Error(), "withdrawn") {
 			t.Errorf("the invitation of %s: %v", maker, err)
 		}
-		must(t, m.withdrawOrphans(t.Context()))
+		must(t, m.Makers.withdrawOrphans(t.Context()))
 		if left := m.registry.invitations(); len(left) > 0 {
 			t.Errorf("the record of %s stays", maker)
 		}

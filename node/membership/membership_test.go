@@ -56,14 +56,14 @@ func firstMachine(t *testing.T, file string) *Member {
 			Config: func() *config.Serve { return cfg },
 			Files:  func(string) (map[string][]byte, error) { return map[string][]byte{}, nil }}})
 	must(t, err)
-	t.Cleanup(m.closePorts)
+	t.Cleanup(m.server.closePorts)
 	return m
 }
 
 // invited returns the options with which a new machine joins.
 func invited(t *testing.T, m *Member, r api.InvitationRequest) JoinOptions {
 	r.Address = "127.0.0.1"
-	made, err := m.Invite(t.Context(), "token admin", r)
+	made, err := m.Invitations.Invite(t.Context(), "token admin", r)
 	must(t, err)
 	o := JoinOptions{Config: emptyMachine(t), Check: func(context.Context) error { return nil }}
 	o.Invitation, err = ParseInvitation(made.Command)
@@ -150,7 +150,7 @@ func TestOfMachinesThatJoinAtOnceOnlyOneUsesAnInvitation(t *testing.T) {
 func TestAJoinIsNotCompleteWhileTheOriginCannotOpenItsPorts(t *testing.T) {
 	m := firstMachine(t, "")
 	var free atomic.Bool
-	m.o.Apply = func() ([]string, error) {
+	m.store.applyLayer = func() ([]string, error) {
 		if free.Load() {
 			return nil, nil
 		}
@@ -160,7 +160,7 @@ func TestAJoinIsNotCompleteWhileTheOriginCannotOpenItsPorts(t *testing.T) {
 	_, err := Join(t.Context(), o)
 	must(t, err)
 	failure := Resume(t.Context(), o.Config)
-	stored, err := config.ReadMembership(m.o.Dir)
+	stored, err := config.ReadMembership(m.store.dir)
 	must(t, err)
 	if !strings.Contains(fmt.Sprint(failure), "peer.listen") || len(stored.Layer) > 0 || m.registry.view().Grown {
 		t.Errorf("%v; the origin would restart with %v", failure, stored.Layer)
@@ -174,7 +174,7 @@ func TestAWithdrawnInvitationCompletesNoJoin(t *testing.T) {
 	o := invited(t, m, api.InvitationRequest{Role: api.PartEdge})
 	_, err := Join(t.Context(), o)
 	must(t, err)
-	_, err = m.Withdraw(t.Context(), o.Invitation.id())
+	_, err = m.Invitations.Withdraw(t.Context(), o.Invitation.id())
 	must(t, err)
 	if err := Resume(t.Context(), o.Config); !strings.Contains(fmt.Sprint(err), "withdrawn") {
 		t.Error(err)
@@ -216,12 +216,12 @@ origin:
     news: {input: "http://provider.example/hunter2.ts", title: "007", ladder: {720p: 3Mbit/s, 360p: 1Mbit/s}}`)}))
 	m := firstMachine(t, filepath.Join(dir, "weir.yaml"))
 	second := loaded(t, invited(t, m, api.InvitationRequest{Role: api.PartOrigin}))
-	got, want := second.Origin.Channels.Named, m.o.Origin.Config().Origin.Channels.Named
+	got, want := second.Origin.Channels.Named, m.origin.Config().Origin.Channels.Named
 	if len(got) != 2 || !reflect.DeepEqual(got["news"], want["news"]) || second.Edge.Issue.Key.ID != "shop" || second.Origin.DRM.SecretFile == "" {
 		t.Errorf("the second origin has\n%s", second.Effective())
 	}
 
-	must(t, m.SetDatabase(t.Context(), "postgres://weir:hunter2@db.example/weir"))
+	must(t, m.Service.SetDatabase(t.Context(), "postgres://weir:hunter2@db.example/weir"))
 	edge := loaded(t, invited(t, m, api.InvitationRequest{Role: api.PartEdge}))
 	keys := edge.Edge.Tokens.Options().Keys
 	if len(keys) != 3 || len(edge.Edge.CORS.Origins) != 1 || len(edge.Edge.Origins) != 2 || edge.Edge.Cache.Memory == 512*config.MiB {

@@ -9,11 +9,11 @@ import (
 
 type metrics struct{ refused prometheus.Counter }
 
-func newMetrics(reg prometheus.Registerer, m *Member) *metrics {
+func newMetrics(reg prometheus.Registerer, r *registry, w *watcher) *metrics {
 	metric.With(reg).GaugeFunc("weir_node_joined_machines", "Machines that have joined the service, with the first one.",
-		func() float64 { return float64(len(joined(m.registry.machines()))) })
+		func() float64 { return float64(len(joined(r.machines()))) })
 	metric.With(reg).GaugeFunc("weir_node_missing_machines", "Machines that have joined and are silent, without autoscaled edges.",
-		func() float64 { return float64(len(m.missingNames())) })
+		func() float64 { return float64(len(w.missingNames())) })
 	return &metrics{refused: metric.With(reg).Counter("weir_node_joins_refused_total", "Attempts to join that this origin has refused.")}
 }
 

@@ -26,8 +26,8 @@ func (s *state) migrateOpenPorts() {
 }
 
 // migrateRecord sets [place.Tunnel] once this origin reaches the machine's port.
-func (m *Member) migrateRecord(ctx context.Context, of *machine) {
-	if of.Tunnel || !of.isCalled(m.Database() != "") {
+func (in *informer) migrateRecord(ctx context.Context, of *machine) {
+	if of.Tunnel || !of.isCalled(in.store.inFleet()) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachWithin)

@@ -17,18 +17,18 @@ func TestAClosedPortIsNamedUntilAnOriginReachesIt(t *testing.T) {
 	second.Tunnel = false
 	must(t, m.registry.write(t.Context(), second.change()))
 	check := func() error {
-		must(t, edge.followOnce(t.Context(), c, edge.state.Load()))
-		must(t, m.followRecords(t.Context()))
-		return m.state.Load().checkMigrated()
+		must(t, edge.follower.followOnce(t.Context(), c, edge.store.state.Load()))
+		must(t, m.recorder.followRecords(t.Context()))
+		return m.store.state.Load().checkMigrated()
 	}
 	if err := check(); !strings.Contains(fmt.Sprint(err), "second: open ports.join (8084)") {
 		t.Errorf("the warning is %v", err)
 	}
 	wantOpen(t, m, time.Now().Add(closeAfter), "while its port is closed")
-	if route, err := m.o.Transport.RouterTo("second")(t.Context(), second.at(second.Ports.Peers)); err != nil || route.IsDirect() {
+	if route, err := m.store.transport.RouterTo("second")(t.Context(), second.at(second.Ports.Peers)); err != nil || route.IsDirect() {
 		t.Errorf("the edge is called without a tunnel: %v", err)
 	}
-	must(t, edge.o.Transport.listen())
+	must(t, edge.store.transport.listen())
 	must(t, check())
 }
 
@@ -36,7 +36,7 @@ func TestAClosedPortIsNamedUntilAnOriginReachesIt(t *testing.T) {
 func TestPlainPortsStayOpenForAWhileAfterTheMigration(t *testing.T) {
 	m, now := firstMachine(t, ""), time.Now()
 	withSecond(t, m, api.PartEdge)
-	must(t, m.change(func(s *state) {
+	must(t, m.store.change(func(s *state) {
 		s.Self.Tunnel = false
 		s.migrateOpenPorts()
 	}))

@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -94,64 +95,73 @@ func (a *attendance) absent() map[string]time.Time {
 // isAutoscaled reports whether a machine's record says that it came by a reusable invitation.
 func (m machine) isAutoscaled() bool { return !m.Seen.IsZero() }
 
+// A watcher finds the machines that are missing. Only an origin runs it.
+type watcher struct {
+	store      *store
+	registry   *registry // nil: the machine is no origin
+	attendance *attendance
+	reported   func() map[string]time.Time
+	log        *slog.Logger
+}
+
 // expected returns the other machines that should be there, by name.
-func (m *Member) expected() []machine {
-	s := m.state.Load()
+func (w *watcher) expected() []machine {
+	s := w.store.state.Load()
 	if s == nil || s.hasLeft() {
 		return nil
 	}
-	all := slices.DeleteFunc(joined(m.registry.machines()), func(o machine) bool { return o.isAutoscaled() || o.Key == s.Self.Key })
+	all := slices.DeleteFunc(joined(w.registry.machines()), func(o machine) bool { return o.isAutoscaled() || o.Key == s.Self.Key })
 	slices.SortFunc(all, byName)
 	return all
 }
 
 // watch reviews who is there, until ctx is done. It waits neither for the disk nor for other machines.
-func (m *Member) watch(ctx context.Context) {
+func (w *watcher) watch(ctx context.Context) {
 	for range loop.OnBeat(ctx, interval) {
-		m.reviewAttendance()
+		w.reviewAttendance()
 	}
 }
 
-func (m *Member) reviewAttendance() {
-	if m.state.Load() == nil || m.registry.rosterVersion() == 0 { // without the records it would forget who was missing
+func (w *watcher) reviewAttendance() {
+	if w.store.state.Load() == nil || w.registry.rosterVersion() == 0 { // without the records it would forget who was missing
 		return
 	}
-	expected := m.expected()
-	if len(expected) > 0 && m.o.Reported != nil {
-		reported := m.o.Reported()
+	expected := w.expected()
+	if len(expected) > 0 && w.reported != nil {
+		reported := w.reported()
 		for _, o := range expected {
-			m.attendance.hear(o.Key, reported[o.Name])
-			m.attendance.hear(o.Key, reported[o.node()])
+			w.attendance.hear(o.Key, reported[o.Name])
+			w.attendance.hear(o.Key, reported[o.node()])
 		}
 	}
-	before := m.attendance.review(expected)
-	now := m.attendance.absent()
+	before := w.attendance.review(expected)
+	now := w.attendance.absent()
 	for _, o := range expected {
 		switch was, is := !before[o.Key].IsZero(), !now[o.Key].IsZero(); {
 		case is && !was:
-			m.o.Log.Warn("a machine is missing", "node", o.Name, "address", o.Address)
+			w.log.Warn("a machine is missing", "node", o.Name, "address", o.Address)
 		case was && !is:
-			m.o.Log.Info("a missing machine has returned", "node", o.Name, "address", o.Address)
+			w.log.Info("a missing machine has returned", "node", o.Name, "address", o.Address)
 		}
 	}
 }
 
-// keepMissing stores who is missing, so that a restart of this origin ends no warning. The caller holds m.changing.
-func (m *Member) keepMissing() error {
-	missing := m.attendance.absent()
-	if maps.EqualFunc(missing, m.state.Load().Missing, time.Time.Equal) {
+// keepMissing stores who is missing, so that a restart of this origin ends no warning. The caller holds w.store.changing.
+func (w *watcher) keepMissing() error {
+	missing := w.attendance.absent()
+	if maps.EqualFunc(missing, w.store.state.Load().Missing, time.Time.Equal) {
 		return nil
 	}
-	return m.change(func(s *state) { s.Missing = missing })
+	return w.store.change(func(s *state) { s.Missing = missing })
 }
 
 // missingNames returns the names of the machines that are missing, in order.
-func (m *Member) missingNames() (names []string) {
-	missing := m.attendance.absent()
+func (w *watcher) missingNames() (names []string) {
+	missing := w.attendance.absent()
 	if len(missing) == 0 {
 		return nil
 	}
-	for _, o := range m.expected() {
+	for _, o := range w.expected() {
 		if !missing[o.Key].IsZero() {
 			names = append(names, o.Name)
 		}

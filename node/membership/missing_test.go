@@ -19,7 +19,7 @@ import (
 func originOf(t *testing.T, others ...machine) *Member {
 	m := firstMachine(t, "")
 	self := machine{Key: "self", Name: "self", Role: api.PartOrigin, State: api.MachineJoined}
-	m.state.Store(&state{Self: self, OwnKey: tunnel.NewKey(), ServiceKey: tunnel.NewKey()})
+	m.store.state.Store(&state{Self: self, OwnKey: tunnel.NewKey(), ServiceKey: tunnel.NewKey()})
 	for _, o := range append(others, self) {
 		must(t, m.registry.write(t.Context(), o.change()))
 	}
@@ -35,7 +35,7 @@ func (m *Member) after(t *testing.T, d time.Duration, want string) {
 	t.Helper()
 	for range d / interval {
 		time.Sleep(interval)
-		m.reviewAttendance()
+		m.watcher.reviewAttendance()
 	}
 	got, _, _ := strings.Cut(strings.TrimPrefix(strings.Join(m.Warnings().Texts(), "\n"), "machines are missing: "), ":")
 	if got != want {
@@ -49,14 +49,14 @@ func TestAFixedMachineIsMissingUntilItReturnsOrLeaves(t *testing.T) {
 		scaled, joining, encoder := fixedEdge("scaled"), fixedEdge("joining"), fixedEdge("encoder")
 		scaled.Seen, joining.State, encoder.Node = time.Now(), api.MachineJoining, "in-fleet"
 		m := originOf(t, fixedEdge("a"), fixedEdge("b"), fixedEdge("posts"), scaled, joining, encoder)
-		m.o.Reported = func() map[string]time.Time {
+		m.watcher.reported = func() map[string]time.Time {
 			return map[string]time.Time{"posts": time.Now(), "in-fleet": time.Now()}
 		}
 		began := time.Now()
 		m.after(t, missingAfter, "")
 		m.after(t, interval, "a, b")
 		m.after(t, time.Hour, "a, b")
-		list, err := m.List(t.Context())
+		list, err := m.Service.List(t.Context())
 		must(t, err)
 		for _, o := range list.Machines {
 			if o.Missing.Equal(began.Add(interval)) != (len(o.Name) == 1) {
@@ -64,7 +64,7 @@ func TestAFixedMachineIsMissingUntilItReturnsOrLeaves(t *testing.T) {
 			}
 		}
 
-		_, err = m.inform(t.Context(), "key of a", inquiry{})
+		_, err = m.server.informer.inform(t.Context(), "key of a", inquiry{})
 		must(t, err)
 		m.after(t, interval, "b")
 		b, _ := m.registry.named("b")
@@ -90,13 +90,13 @@ func TestARestartOfTheOriginEndsNoWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := originOf(t, fixedEdge("a"), fixedEdge("b"))
 		m.after(t, time.Minute, "a, b")
-		must(t, m.keepMissing())
-		restarted, err := New(m.o)
+		must(t, m.watcher.keepMissing())
+		restarted, err := New(Options{Dir: m.store.dir, Transport: m.store.transport, Log: m.faults.log, Apply: m.store.applyLayer, Origin: m.origin})
 		must(t, err)
-		restarted.reviewAttendance()
+		restarted.watcher.reviewAttendance()
 		must(t, restarted.registry.feed.Sync(t.Context()))
 		restarted.after(t, interval, "a, b")
-		restarted.attendance.hear("key of a", time.Now())
+		restarted.watcher.attendance.hear("key of a", time.Now())
 		restarted.after(t, interval, "b")
 	})
 }
@@ -109,13 +109,13 @@ func TestOneShortWarningNamesManyMissingMachines(t *testing.T) {
 		}
 		m := originOf(t, all...)
 		var reviews atomic.Int32
-		m.o.Reported = func() map[string]time.Time {
+		m.watcher.reported = func() map[string]time.Time {
 			reviews.Add(1)
 			return nil
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
-		m.watch(ctx)
+		m.watcher.watch(ctx)
 		m.after(t, 0, "e00, e01, e02, e03, e04 and 46 more (weir machines)")
 		if n := reviews.Load(); n > 31 {
 			t.Errorf("%d reviews in 30 s", n)
@@ -169,9 +169,9 @@ func TestAnEdgeGreetsTheOriginsThatItDoesNotFollow(t *testing.T) {
 	defer c.close()
 	version, began := m.registry.rosterVersion(), time.Now()
 	s.greetOrigins(t.Context(), c)
-	m.attendance.mu.Lock()
-	defer m.attendance.mu.Unlock()
-	if heard := m.attendance.heard[s.Self.Key]; heard.Before(began) || m.registry.rosterVersion() != version {
+	m.watcher.attendance.mu.Lock()
+	defer m.watcher.attendance.mu.Unlock()
+	if heard := m.watcher.attendance.heard[s.Self.Key]; heard.Before(began) || m.registry.rosterVersion() != version {
 		t.Errorf("it was heard at %v, and the records went from version %d to %d", heard, version, m.registry.rosterVersion())
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	"weir/internal/protocol/api"
-	"weir/node/operators"
 )
 
 // The requests by which an edge or an encoder lets operators log in to its own page.
@@ -17,23 +16,21 @@ const (
 	passwordPath  = "/v1/password"
 )
 
-func (m *Member) listOperators(ctx context.Context, _ string, _ struct{}) (api.OperatorList, error) {
-	return m.o.Origin.Operators.List(ctx)
+func (sv *server) listOperators(ctx context.Context, _ string, _ struct{}) (api.OperatorList, error) {
+	return sv.origin.Operators.List(ctx)
 }
 
 // verifyPassword counts all wrong passwords of a machine together, under an address that is made of its fingerprint.
 // If the machine could name its clients, an intruder there could guess without a limit.
-func (m *Member) verifyPassword(ctx context.Context, sender string, r api.LoginRequest) (api.Operator, error) {
+func (sv *server) verifyPassword(ctx context.Context, sender string, r api.LoginRequest) (api.Operator, error) {
 	sum := sha256.Sum256([]byte(sender))
-	return m.o.Origin.Operators.Verify(ctx, r.Name, r.Password, netip.AddrFrom16([16]byte(sum[:])))
+	return sv.origin.Operators.Verify(ctx, r.Name, r.Password, netip.AddrFrom16([16]byte(sum[:])))
 }
 
-// Operators returns those of the service, for a machine that has joined it.
-func (m *Member) Operators() operators.Source { return &originsOperators{member: m} }
-
+// originsOperators are those of the service, for a machine that has joined it.
 type originsOperators struct {
-	member *Member
-	last   atomic.Pointer[string] // the origin that has responded last; a client takes only one request at a time
+	store *store
+	last  atomic.Pointer[string] // the origin that has responded last; a client takes only one request at a time
 }
 
 // List implements [operators.Source].
@@ -49,7 +46,7 @@ func (o *originsOperators) Verify(ctx context.Context, name, password string, _ 
 }
 
 func (o *originsOperators) call(ctx context.Context, path string, request, response any) error {
-	s := o.member.state.Load()
+	s := o.store.state.Load()
 	c, err := newClient(s)
 	if err != nil {
 		return err

@@ -76,9 +76,16 @@ const (
 	maxOutsiders  = 100
 )
 
-// plainUse is what a member has seen of the need for its plain ports since its start.
-type plainUse struct {
-	needed   map[tunnel.Service]time.Time // when each was last; guarded by Member.changing
+// PlainPorts decides which plain ports stay open, by the need for them that it has seen since the start.
+type PlainPorts struct {
+	store     *store
+	rotation  *Rotation
+	registry  *registry // nil: the machine is no origin
+	inquiries *inquiries
+	edges     func() []Edge
+	nodes     func() []string
+
+	needed   map[tunnel.Service]time.Time // when each was last; guarded by store.changing
 	unlisted map[outsider]time.Time       // since when the roster has lacked each, which has no Seen; likewise
 
 	mu                    sync.Mutex // guards what follows
@@ -86,52 +93,52 @@ type plainUse struct {
 	firstFetch, lastFetch time.Time
 }
 
-// NotePlainFetch says that a client has fetched with the machines' pull key on the origin's plain port.
-func (m *Member) NotePlainFetch(client string) {
-	u, now := &m.plain, time.Now()
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if now.Sub(u.lastFetch) > closeAfter {
-		u.firstFetch = now
+// NoteFetch says that a client has fetched with the machines' pull key on the origin's plain port.
+func (pp *PlainPorts) NoteFetch(client string) {
+	now := time.Now()
+	pp.mu.Lock()
+	defer pp.mu.Unlock()
+	if now.Sub(pp.lastFetch) > closeAfter {
+		pp.firstFetch = now
 	}
-	u.client, u.lastFetch = client, now
+	pp.client, pp.lastFetch = client, now
 }
 
 // fetches returns the client that has fetched within closeAfter, and for how long there have been such fetches. With
 // reset they count as those of a listed machine.
-func (u *plainUse) fetches(now time.Time, reset bool) (client string, span time.Duration) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
+func (pp *PlainPorts) fetches(now time.Time, reset bool) (client string, span time.Duration) {
+	pp.mu.Lock()
+	defer pp.mu.Unlock()
 	if reset {
-		u.firstFetch, u.lastFetch = time.Time{}, time.Time{}
+		pp.firstFetch, pp.lastFetch = time.Time{}, time.Time{}
 	}
-	if now.Sub(u.lastFetch) > closeAfter {
+	if now.Sub(pp.lastFetch) > closeAfter {
 		return "", 0
 	}
-	return u.client, u.lastFetch.Sub(u.firstFetch)
+	return pp.client, pp.lastFetch.Sub(pp.firstFetch)
 }
 
-// keepPorts notes which plain ports are needed. The caller holds m.changing.
-func (m *Member) keepPorts(now time.Time) error {
-	s := m.state.Load()
+// keepPorts notes which plain ports are needed. The caller holds pp.store.changing.
+func (pp *PlainPorts) keepPorts(now time.Time) error {
+	s := pp.store.state.Load()
 	if s.hasLeft() {
 		return nil
 	}
-	client, span := m.plain.fetches(now, m.awaitsNewSecret(api.SecretPull) && !s.hasClients(clientsShareKey))
-	seen := m.unlistedNodes(s, now)
+	client, span := pp.fetches(now, pp.rotation.awaitsNewSecret(api.SecretPull) && !s.hasClients(clientsShareKey))
+	seen := pp.unlistedNodes(s, now)
 	if span >= fetchingFor {
 		seen = append(seen, outsider{Kind: outsideClient, Name: client})
 	}
-	return m.change(func(s *state) {
+	return pp.store.change(func(s *state) {
 		s.noteOutsiders(seen, now)
 		var open []tunnel.Service
 		for _, service := range slices.Sorted(maps.Keys(plainKeys())) {
-			last, known := m.plain.needed[service]
+			last, known := pp.needed[service]
 			stillOpen := slices.Contains(s.Open, service) && !known // as it was before the start
 			if stillOpen || s.hasPlainCaller(service) || len(s.Roster.Machines) == 0 || service == Media && client != "" {
 				last = now
 			}
-			m.plain.needed[service] = last
+			pp.needed[service] = last
 			if now.Sub(last) < closeAfter {
 				open = append(open, service)
 			}
@@ -146,21 +153,6 @@ const (
 	clientsShareKey = "shared_key" // one of them may use that of the machines
 )
 
-// clients returns who fetches from this origin beside the joined machines.
-func (m *Member) clients() string {
-	c := m.o.Origin.Config()
-	isClient := func(o outsider) bool { return o.Kind == outsideClient }
-	switch {
-	case slices.ContainsFunc(m.state.Load().Outsiders, isClient), c.Origin.TLS.On(), !m.o.Origin.SeesFetches:
-		return clientsShareKey
-	case hasSeveralPullKeys(c):
-		return clientsHaveKeys
-	case c.InFile("origin.listen"):
-		return clientsShareKey
-	}
-	return ""
-}
-
 // hasClients reports whether any origin has clients of a kind. A CDN turns to another origin when its own fails.
 func (s *state) hasClients(kinds ...string) bool {
 	return slices.ContainsFunc(s.Roster.Machines, func(m machine) bool { return m.isAdmitted() && slices.Contains(kinds, m.Clients) })
@@ -173,24 +165,24 @@ func hasSeveralPullKeys(c *config.Serve) bool {
 }
 
 // unlistedNodes returns the living edges and nodes of the fleet that have not joined. Without news from an origin it
-// cannot tell them from new machines. The caller holds m.changing.
-func (m *Member) unlistedNodes(s *state, now time.Time) (all []outsider) {
+// cannot tell them from new machines. The caller holds pp.store.changing.
+func (pp *PlainPorts) unlistedNodes(s *state, now time.Time) (all []outsider) {
 	var living []outsider
-	for _, e := range m.edges() {
+	for _, e := range pp.edges() {
 		living = append(living, outsider{Kind: outsideEdge, Name: e.Name})
 	}
-	if m.o.Nodes != nil {
-		for _, name := range m.o.Nodes() {
+	if pp.nodes != nil {
+		for _, name := range pp.nodes() {
 			living = append(living, outsider{Kind: outsideNode, Name: name})
 		}
 	}
-	if m.registry == nil && !m.informed.Load() || len(s.Roster.Machines) == 0 {
+	if pp.registry == nil && !pp.inquiries.informed.Load() || len(s.Roster.Machines) == 0 {
 		living = nil
 	}
 	listed := namesIn(append(slices.Clip(s.Roster.Machines), s.Self), now)
 	since := map[outsider]time.Time{}
 	for _, o := range slices.DeleteFunc(living, func(o outsider) bool { return listed[o] }) {
-		first, known := m.plain.unlisted[o]
+		first, known := pp.unlisted[o]
 		if !known {
 			first = now
 		}
@@ -199,7 +191,7 @@ func (m *Member) unlistedNodes(s *state, now time.Time) (all []outsider) {
 			all = append(all, o)
 		}
 	}
-	m.plain.unlisted = since
+	pp.unlisted = since
 	return all
 }
 

@@ -184,14 +184,6 @@ func (h *heldPorts) release() {
 	h.echoing.Wait()
 }
 
-// releasePorts frees the ports for the listeners that they stood in for. The caller holds m.changing.
-func (m *Member) releasePorts() {
-	if m.held != nil {
-		m.held.release()
-		m.held = nil
-	}
-}
-
 // probe returns an error that names the sockets of another machine which this one does not reach.
 func probe(ctx context.Context, p place, sockets []socket) error {
 	ctx, cancel := context.WithTimeout(ctx, probeFor)

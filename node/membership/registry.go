@@ -215,3 +215,9 @@ func (r *registry) prune(ctx context.Context, now time.Time) error {
 	}
 	return r.write(ctx, stale...)
 }
+
+// member returns the machine that has sent a request, as the records have it now.
+func (r *registry) member(sender string) (machine, error) {
+	found, _ := r.machine(sender)
+	return found, authorize(found, followPath)
+}

@@ -25,24 +25,24 @@ const (
 )
 
 // revoke replaces the secrets with which removed machines could still gossip or fetch, until ctx is done.
-func (m *Member) revoke(ctx context.Context) {
+func (ro *Rotation) revoke(ctx context.Context) {
 	due := map[string]time.Time{} // by the kind of secret
 	for now := range loop.OnBeat(ctx, interval/2) {
-		s := m.state.Load()
+		s := ro.store.state.Load()
 		if s == nil || s.hasLeft() {
 			continue
 		}
 		for _, kind := range []string{api.SecretPull, api.SecretCluster} {
 			what := problem.New(problem.RemovedMachineHasSecret, kind, "a removed machine still has the "+kind+" secret")
-			removed, found := m.formerHolder(kind)
+			removed, found := ro.formerHolder(kind)
 			if !found {
 				delete(due, kind)
-				m.report(ctx, what, nil)
+				ro.faults.report(ctx, what, nil)
 				continue
 			}
 			if err := s.obstacle(kind); err != nil {
 				delete(due, kind)
-				m.report(ctx, what, fmt.Errorf("%s, and %w", removed.Name, err))
+				ro.faults.report(ctx, what, fmt.Errorf("%s, and %w", removed.Name, err))
 				continue
 			}
 			if due[kind].IsZero() {
@@ -52,10 +52,10 @@ func (m *Member) revoke(ctx context.Context) {
 			if now.Before(due[kind]) {
 				continue
 			}
-			err := m.replace(ctx, kind, removed)
+			err := ro.replace(ctx, kind, removed)
 			due[kind] = time.Now().Add(retryAfter)
 			if err != nil && time.Since(removed.Removed) > maxHandover { // an earlier replacement may have been in the way
-				m.report(ctx, what, err)
+				ro.faults.report(ctx, what, err)
 			}
 		}
 	}
@@ -63,19 +63,19 @@ func (m *Member) revoke(ctx context.Context) {
 
 // formerHolder returns the removed machine whose access ends last, if it has the secret that is in use. It finds none while
 // any still has access, and so could learn the next one.
-func (m *Member) formerHolder(kind string) (last machine, found bool) {
-	if m.registry == nil || m.o.Ledger == nil {
+func (ro *Rotation) formerHolder(kind string) (last machine, found bool) {
+	if ro.registry == nil || ro.ledger == nil {
 		return last, false
 	}
 	var end time.Time
-	for _, o := range m.registry.machines() {
-		if _, mayRejoin := m.registry.invitation(o.Invitation); o.Removed.IsZero() && !o.Seen.IsZero() && !mayRejoin {
+	for _, o := range ro.registry.machines() {
+		if _, mayRejoin := ro.registry.invitation(o.Invitation); o.Removed.IsZero() && !o.Seen.IsZero() && !mayRejoin {
 			o.Removed = o.Left
 		}
 		if o.Removed.IsZero() || !needsLedger(o.Role) {
 			continue
 		}
-		if o.hasAccess(time.Now(), m.o.Origin.Fleet) {
+		if o.hasAccess(time.Now(), ro.origin.Fleet) {
 			return last, false
 		}
 		for _, t := range []time.Time{o.Removed, o.accessEnds()} { // one that was still joining has had no access left
@@ -84,12 +84,12 @@ func (m *Member) formerHolder(kind string) (last machine, found bool) {
 			}
 		}
 	}
-	return last, found && !m.o.Ledger.ReplacedAfter(kind, end)
+	return last, found && !ro.ledger.ReplacedAfter(kind, end)
 }
 
 // awaitsNewSecret reports whether a removed machine has the secret that is in use.
-func (m *Member) awaitsNewSecret(kind string) bool {
-	_, found := m.formerHolder(kind)
+func (ro *Rotation) awaitsNewSecret(kind string) bool {
+	_, found := ro.formerHolder(kind)
 	return found
 }
 
@@ -108,10 +108,10 @@ func (s *state) obstacle(kind string) error {
 }
 
 // replace ends a secret as soon as the nodes can change over. A machine that is away gets the new one when it returns.
-func (m *Member) replace(ctx context.Context, kind string, removed machine) error {
-	_, err := m.o.Ledger.Replace(ctx, kind, api.SecretRequest{Grace: new(api.Seconds(0)), Force: true})
+func (ro *Rotation) replace(ctx context.Context, kind string, removed machine) error {
+	_, err := ro.ledger.Replace(ctx, kind, api.SecretRequest{Grace: new(api.Seconds(0)), Force: true})
 	if err == nil {
-		m.o.Log.Info("the "+kind+" secret is replaced, because a machine was removed", "node", removed.Name)
+		ro.log.Info("the "+kind+" secret is replaced, because a machine was removed", "node", removed.Name)
 	}
 	return err
 }

@@ -32,8 +32,8 @@ func TestASecretIsReplacedAfterTheLastRemovedMachineHasLostItsAccess(t *testing.
 		for name, ago := range map[string]time.Duration{"first": time.Minute, "second": secondLeft} {
 			m.registry.byKey[name] = machine{Key: name, Role: api.PartEdge, State: api.MachineLeft, Left: now.Add(-ago), Removed: now.Add(-ago)}
 		}
-		m.o.Ledger = &datedLedger{made: now.Add(-replaced)}
-		if got := m.awaitsNewSecret(api.SecretCluster); got != want {
+		setLedger(m, &datedLedger{made: now.Add(-replaced)})
+		if got := m.Rotation.awaitsNewSecret(api.SecretCluster); got != want {
 			t.Errorf("removed %v ago and replaced %v ago: a new secret is due: %v", secondLeft, replaced, got)
 		}
 	}
@@ -47,16 +47,16 @@ func TestASecretIsReplacedAfterTheLastRemovedMachineHasLostItsAccess(t *testing.
 func TestASecretThatARemovedMachineHasStaysAProblem(t *testing.T) {
 	m, left := firstMachine(t, ""), time.Date(1999, 12, 1, 0, 0, 0, 0, time.UTC) // the fake clock starts in 2000
 	withSecond(t, m, api.PartEdge)
-	m.o.Ledger = &datedLedger{}
+	setLedger(m, &datedLedger{})
 	m.registry.byKey["gone"] = machine{Key: "gone", Name: "gone", Role: api.PartEdge, State: api.MachineLeft, Left: left, Removed: left}
-	s, own := *m.state.Load(), machine{Key: "own", State: api.MachineJoined}
+	s, own := *m.store.state.Load(), machine{Key: "own", State: api.MachineJoined}
 	own.OwnCluster = true
 	s.Roster.Machines = append(slices.Clone(s.Roster.Machines), own)
-	m.state.Store(&s)
+	m.store.state.Store(&s)
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithTimeout(t.Context(), 2*interval)
 		defer stop()
-		m.revoke(ctx)
+		m.Rotation.revoke(ctx)
 	})
 	if all := fmt.Sprint(m.Warnings()); !strings.Contains(all, "a removed machine still has the cluster secret: gone") {
 		t.Errorf("the warnings are %s", all)
@@ -70,18 +70,18 @@ func TestARemovedMachineIsRefusedAlsoOnAFullDisk(t *testing.T) {
 	second, _ := m.registry.named("second")
 	second.State = api.MachineLeft
 	must(t, m.registry.write(t.Context(), second.change()))
-	dir := m.o.Dir
-	m.o.Dir = os.DevNull
+	dir := m.store.dir
+	m.store.dir = os.DevNull
 	for range 2 {
-		if m.followRecords(t.Context()) == nil {
+		if m.recorder.followRecords(t.Context()) == nil {
 			t.Error("the failure to write is not reported")
 		}
-		if err := m.o.Transport.admit(t.Context(), second.Key, Media); err != errRemoved {
+		if err := m.store.transport.admit(t.Context(), second.Key, Media); err != errRemoved {
 			t.Errorf("the machine gets %v", err)
 		}
 	}
-	m.o.Dir = dir
-	must(t, m.followRecords(t.Context()))
+	m.store.dir = dir
+	must(t, m.recorder.followRecords(t.Context()))
 	if err := transportOf(t, dir).admit(t.Context(), second.Key, Media); err != errRemoved {
 		t.Errorf("after a restart it gets %v", err)
 	}
@@ -89,14 +89,14 @@ func TestARemovedMachineIsRefusedAlsoOnAFullDisk(t *testing.T) {
 
 func TestAnAutoscalersEdgeNeedsNewSecretsOnlyOnceItsInvitationIsWithdrawn(t *testing.T) {
 	m := firstMachine(t, "")
-	m.o.Ledger = &datedLedger{}
+	setLedger(m, &datedLedger{})
 	id := invited(t, m, api.InvitationRequest{Role: api.PartEdge, Reusable: true}).Invitation.id()
 	left := time.Now().Add(-time.Minute)
 	must(t, m.registry.write(t.Context(), machine{Key: "a", Role: api.PartEdge, State: api.MachineLeft, Invitation: id, Seen: left, Left: left}.change()))
-	before := m.awaitsNewSecret(api.SecretCluster)
-	_, err := m.Withdraw(t.Context(), id)
+	before := m.Rotation.awaitsNewSecret(api.SecretCluster)
+	_, err := m.Invitations.Withdraw(t.Context(), id)
 	must(t, err)
-	if after := m.awaitsNewSecret(api.SecretCluster); before || !after {
+	if after := m.Rotation.awaitsNewSecret(api.SecretCluster); before || !after {
 		t.Errorf("a new secret is due: %v, and then %v", before, after)
 	}
 }

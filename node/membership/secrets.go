@@ -13,21 +13,28 @@ import (
 	"weir/token"
 )
 
+// A keyring collects the secrets that an origin sends to a new machine.
+type keyring struct {
+	store  *store
+	origin *Origin
+	dir    string
+}
+
 // secretsFor returns the files that a machine needs in its role, by their paths in its state directory. They are the
 // files that weir serve has anyway, so weir secret replace changes them as on the first machine.
-func (m *Member) secretsFor(ctx context.Context, to machine) (map[string][]byte, error) {
-	files, err := m.o.Origin.Files(to.Role)
+func (k *keyring) secretsFor(ctx context.Context, to machine) (map[string][]byte, error) {
+	files, err := k.origin.Files(to.Role)
 	if err != nil {
 		return nil, err
 	}
 	var keys map[string]string
 	switch to.Role {
 	case api.PartEdge:
-		keys, err = m.keysOfEdge()
+		keys, err = k.keysOfEdge()
 	case api.PartOrigin:
-		keys, err = m.keysOfOrigin()
+		keys, err = k.keysOfOrigin()
 	case api.PartEncoder:
-		keys, err = m.keysOfEncoder(ctx, to)
+		keys, err = k.keysOfEncoder(ctx, to)
 	}
 	for name, text := range keys {
 		files[keyPath("", name)] = []byte(strings.TrimSpace(text) + "\n")
@@ -36,15 +43,15 @@ func (m *Member) secretsFor(ctx context.Context, to machine) (map[string][]byte,
 }
 
 // keysOfEdge returns what checks viewers and fetches for them. None of it signs a token or changes a record.
-func (m *Member) keysOfEdge() (map[string]string, error) {
-	e := &m.o.Origin.Config().Edge
-	own, err := m.readKeys(config.SigningKeyFile, clusterKeyFile)
+func (k *keyring) keysOfEdge() (map[string]string, error) {
+	e := &k.origin.Config().Edge
+	own, err := k.readKeys(config.SigningKeyFile, clusterKeyFile)
 	if err != nil {
 		return nil, err
 	}
 	links, err := config.ParseTokenKey("links", string(token.ES256), []byte(own[config.SigningKeyFile]))
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", keyPath(m.o.Dir, config.SigningKeyFile), err)
+		return nil, fmt.Errorf("%s: %w", keyPath(k.dir, config.SigningKeyFile), err)
 	}
 	if e.Cluster.On() && e.Cluster.Secret == "" {
 		return nil, cannotJoin("the origin's cluster has no secret: set edge.cluster.secret_file on its edges first")
@@ -61,13 +68,13 @@ func (m *Member) keysOfEdge() (map[string]string, error) {
 }
 
 // keysOfOrigin returns all that it takes to run the service without the first machine.
-func (m *Member) keysOfOrigin() (map[string]string, error) {
-	c := m.o.Origin.Config()
-	keys, err := m.keysOfEdge()
+func (k *keyring) keysOfOrigin() (map[string]string, error) {
+	c := k.origin.Config()
+	keys, err := k.keysOfEdge()
 	if err != nil {
 		return nil, err
 	}
-	own, err := m.readKeys(config.SigningKeyFile, peerKeyFile)
+	own, err := k.readKeys(config.SigningKeyFile, peerKeyFile)
 	if err != nil {
 		return nil, err
 	}
@@ -90,19 +97,19 @@ func (m *Member) keysOfOrigin() (map[string]string, error) {
 }
 
 // keysOfEncoder makes a stream key for this encoder alone. In a fleet it needs only the database.
-func (m *Member) keysOfEncoder(ctx context.Context, to machine) (map[string]string, error) {
-	if m.Database() != "" {
+func (k *keyring) keysOfEncoder(ctx context.Context, to machine) (map[string]string, error) {
+	if k.store.inFleet() {
 		return nil, nil
 	}
-	if err := m.withdrawKey(ctx, to); err != nil { // of an attempt that was interrupted
+	if err := k.withdrawKey(ctx, to); err != nil { // of an attempt that was interrupted
 		return nil, err
 	}
-	made, err := m.o.Origin.Publishers.Add(ctx, api.PublisherRequest{Name: to.publisher(), Channels: []string{"*"}})
+	made, err := k.origin.Publishers.Add(ctx, api.PublisherRequest{Name: to.publisher(), Channels: []string{"*"}})
 	return map[string]string{encoderKeyFile: made.Secret}, err
 }
 
-func (m *Member) withdrawKey(ctx context.Context, encoder machine) error {
-	_, err := m.o.Origin.Publishers.Withdraw(ctx, encoder.publisher())
+func (k *keyring) withdrawKey(ctx context.Context, encoder machine) error {
+	_, err := k.origin.Publishers.Withdraw(ctx, encoder.publisher())
 	return unlessNotFound(err)
 }
 
@@ -113,10 +120,10 @@ func unlessNotFound(err error) error {
 	return err
 }
 
-func (m *Member) readKeys(names ...string) (map[string]string, error) {
+func (k *keyring) readKeys(names ...string) (map[string]string, error) {
 	keys := map[string]string{}
 	for _, name := range names {
-		text, err := os.ReadFile(keyPath(m.o.Dir, name))
+		text, err := os.ReadFile(keyPath(k.dir, name))
 		if err != nil {
 			return nil, err
 		}

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/base/faultlog"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/tunnel"
 	"weir/internal/transport/web"
@@ -42,44 +43,57 @@ const (
 	idleTimeout = 10 * time.Second
 )
 
-// A server serves the requests of membership that reach an origin.
-type server struct {
-	http    *http.Server
-	serving sync.WaitGroup
-}
-
 // senderKey finds the tunnel of a request in its context.
 type senderKey struct{}
 
-// listen opens the port for other machines, unless it is open. The caller holds m.changing.
-func (m *Member) listen() error {
-	if m.server == nil && m.registry != nil {
-		m.serve()
-	}
-	return m.o.Transport.listen()
+// A server authorizes the requests of membership that reach an origin, and routes them.
+type server struct {
+	store      *store
+	rotation   *Rotation
+	adminToken *adminToken
+	admissions *admissions
+	informer   *informer
+	removals   *Removals
+	registry   *registry // nil: the machine is no origin
+	metrics    *metrics
+	origin     *Origin
+	transport  *Transport
+	log        *slog.Logger
+
+	refusals faultlog.Log
+	http     *http.Server // nil: none listens; guarded by store.changing
+	serving  sync.WaitGroup
 }
 
-// serve starts an origin's server. The caller holds m.changing.
-func (m *Member) serve() {
+// listen opens the port for other machines, unless it is open. The caller holds sv.store.changing.
+func (sv *server) listen() error {
+	if sv.http == nil && sv.registry != nil {
+		sv.serve()
+	}
+	return sv.transport.listen()
+}
+
+// serve starts an origin's server. The caller holds sv.store.changing.
+func (sv *server) serve() {
 	mux := http.NewServeMux()
-	mux.Handle("POST "+previewPath, handler(m, m.preview))
-	mux.Handle("POST "+admitPath, handler(m, m.admit))
-	mux.Handle("POST "+followPath, handler(m, m.inform))
-	mux.Handle("POST "+removePath, handler(m, m.removeSender))
-	mux.Handle("POST "+identityPath, handler(m, m.identify))
-	mux.Handle("POST "+ledgerPath, handler(m, m.exchangeLedger))
-	mux.Handle("POST "+adminTokenPath, handler(m, m.sendAdminToken))
-	mux.Handle("POST "+operatorsPath, handler(m, m.listOperators))
-	mux.Handle("POST "+passwordPath, handler(m, m.verifyPassword))
-	next := &server{http: &http.Server{Handler: mux, MaxHeaderBytes: maxRequest, ReadTimeout: readTimeout, IdleTimeout: idleTimeout,
+	mux.Handle("POST "+previewPath, handler(sv, sv.admissions.preview))
+	mux.Handle("POST "+admitPath, handler(sv, sv.admissions.admit))
+	mux.Handle("POST "+followPath, handler(sv, sv.informer.inform))
+	mux.Handle("POST "+removePath, handler(sv, sv.removals.removeSender))
+	mux.Handle("POST "+identityPath, handler(sv, sv.identify))
+	mux.Handle("POST "+ledgerPath, handler(sv, sv.rotation.exchangeLedger))
+	mux.Handle("POST "+adminTokenPath, handler(sv, sv.adminToken.sendAdminToken))
+	mux.Handle("POST "+operatorsPath, handler(sv, sv.listOperators))
+	mux.Handle("POST "+passwordPath, handler(sv, sv.verifyPassword))
+	next := &http.Server{Handler: mux, MaxHeaderBytes: maxRequest, ReadTimeout: readTimeout, IdleTimeout: idleTimeout,
 		ConnContext: withSender, ConnState: limitConns(maxConns),
-		ErrorLog: slog.NewLogLogger(m.o.Log.Handler(), slog.LevelDebug)}} // port scanners must not fill the log
-	ln := m.o.Transport.Tunnel(tunnel.Unnamed).Listen()
-	next.serving.Go(func() {
+		ErrorLog: slog.NewLogLogger(sv.log.Handler(), slog.LevelDebug)} // port scanners must not fill the log
+	ln := sv.transport.Tunnel(tunnel.Unnamed).Listen()
+	sv.serving.Go(func() {
 		defer ln.Close()
-		_ = next.http.Serve(ln) // it ends by closeServer
+		_ = next.Serve(ln) // it ends by closeServer
 	})
-	m.server = next
+	sv.http = next
 }
 
 func withSender(ctx context.Context, c net.Conn) context.Context {
@@ -102,26 +116,26 @@ func limitConns(most int64) func(net.Conn, http.ConnState) {
 	}
 }
 
-// closeServer cuts requests off, which machines repeat. The caller holds m.changing.
-func (m *Member) closeServer() {
-	if m.server != nil {
-		_ = m.server.http.Close()
-		m.server.serving.Wait()
-		m.server = nil
+// closeServer cuts requests off, which machines repeat. The caller holds sv.store.changing.
+func (sv *server) closeServer() {
+	if sv.http != nil {
+		_ = sv.http.Close()
+		sv.serving.Wait()
+		sv.http = nil
 	}
 }
 
-func (m *Member) closePorts() {
-	m.changing.Lock()
-	defer m.changing.Unlock()
-	m.closeServer()
-	m.releasePorts()
+func (sv *server) closePorts() {
+	sv.store.changing.Lock()
+	defer sv.store.changing.Unlock()
+	sv.closeServer()
+	sv.store.releasePorts()
 }
 
 // handler serves a request by a function that gets the fingerprint of its sender, if that may call it.
-func handler[Q, A any](m *Member, serve func(ctx context.Context, sender string, request Q) (A, error)) http.HandlerFunc {
+func handler[Q, A any](sv *server, serve func(ctx context.Context, sender string, request Q) (A, error)) http.HandlerFunc {
 	respond := func(w http.ResponseWriter, r *http.Request, sender string) (any, error) {
-		if err := m.checkSender(r.Context(), sender, r.URL.Path); err != nil {
+		if err := sv.checkSender(r.Context(), sender, r.URL.Path); err != nil {
 			return nil, err
 		}
 		var request Q
@@ -139,7 +153,7 @@ func handler[Q, A any](m *Member, serve func(ctx context.Context, sender string,
 		response, err := respond(w, r, from.Key())
 		w.Header().Set("Content-Type", "application/json")
 		if err != nil {
-			m.noteRefusal(from.RemoteAddr(), r.URL.Path, err)
+			sv.noteRefusal(from.RemoteAddr(), r.URL.Path, err)
 			response = api.Error{Text: err.Error(), Reason: web.ReasonOf(err)}
 			w.Header().Set("Connection", "close") // strangers keep no connection
 			w.WriteHeader(web.StatusOf(err))
@@ -151,8 +165,8 @@ func handler[Q, A any](m *Member, serve func(ctx context.Context, sender string,
 func isStepOfJoin(path string) bool { return path == previewPath || path == admitPath }
 
 // checkSender returns why the machine with a key may not call a path. An origin that is leaving decides nothing.
-func (m *Member) checkSender(ctx context.Context, sender, path string) error {
-	s := m.state.Load()
+func (sv *server) checkSender(ctx context.Context, sender, path string) error {
+	s := sv.store.state.Load()
 	switch {
 	case s.hasLeft() && path == followPath:
 		return nil
@@ -163,21 +177,21 @@ func (m *Member) checkSender(ctx context.Context, sender, path string) error {
 	case sender == s.Self.Key && path == identityPath:
 		return errSelf
 	}
-	if err := m.registry.feed.Sync(ctx); err != nil {
+	if err := sv.registry.feed.Sync(ctx); err != nil {
 		return err
 	}
-	from, _ := m.registry.machine(sender)
+	from, _ := sv.registry.machine(sender)
 	return authorize(from, path)
 }
 
-func (m *Member) noteRefusal(remote net.Addr, path string, err error) {
+func (sv *server) noteRefusal(remote net.Addr, path string, err error) {
 	switch {
 	case isStepOfJoin(path):
-		m.metrics.refused.Inc()
-		m.refusals.Logger(m.o.Log, "join", "", time.Minute).Warn("a machine could not join", "remote", remote.String(), "error", err)
+		sv.metrics.refused.Inc()
+		sv.refusals.Logger(sv.log, "join", "", time.Minute).Warn("a machine could not join", "remote", remote.String(), "error", err)
 	case errors.Is(err, errRemoved) && path == followPath: // so a machine learns of its removal
-		m.o.Transport.refused.WithLabelValues(reasonRemoved).Inc()
+		sv.transport.refused.WithLabelValues(reasonRemoved).Inc()
 	case errors.Is(err, errStranger), errors.Is(err, errRemoved), web.ReasonOf(err) == reasonRole:
-		m.o.Transport.noteRefusal(remote, tunnel.Unnamed, err)
+		sv.transport.noteRefusal(remote, tunnel.Unnamed, err)
 	}
 }

@@ -18,34 +18,34 @@ import (
 // to show them to a machine that was off meanwhile, and to tell it the one in use.
 
 // Held returns the secrets that an origin has as a member, and that its config may not name.
-func (m *Member) Held() (all []secrets.Held) {
-	s := m.state.Load()
+func (ro *Rotation) Held() (all []secrets.Held) {
+	s := ro.store.state.Load()
 	if s == nil || s.ServiceKey == nil {
 		return nil
 	}
 	all = []secrets.Held{{Kind: api.SecretService, Text: hex.EncodeToString(s.ServiceKey)}}
-	file := keyPath(m.o.Dir, peerKeyFile) // an origin that is in no pair gives it to the next
-	text, _ := os.ReadFile(file)          // an invitation and a reload report one that cannot be read
+	file := keyPath(ro.dir, peerKeyFile) // an origin that is in no pair gives it to the next
+	text, _ := os.ReadFile(file)         // an invitation and a reload report one that cannot be read
 	if words := strings.Fields(string(text)); len(words) == 1 {
 		all = append(all, secrets.Held{Kind: api.SecretPair, Text: words[0], File: file, Key: "peer.key_file"})
 	}
 	return all
 }
 
-// followServiceKey has an origin show the key that has replaced its own. The caller holds m.changing.
-func (m *Member) followServiceKey() error {
-	own := m.state.Load().ServiceKey
-	if m.o.Ledger == nil || own == nil {
+// followServiceKey has an origin show the key that has replaced its own. The caller holds ro.store.changing.
+func (ro *Rotation) followServiceKey() error {
+	own := ro.store.state.Load().ServiceKey
+	if ro.ledger == nil || own == nil {
 		return nil
 	}
-	next, err := hex.DecodeString(m.o.Ledger.InUse(api.SecretService, hex.EncodeToString(own)))
+	next, err := hex.DecodeString(ro.ledger.InUse(api.SecretService, hex.EncodeToString(own)))
 	switch {
 	case err != nil || len(next) != ed25519.SeedSize:
 		return errors.New("the ledger has no key in its place")
 	case slices.Equal(next, own):
 		return nil
 	}
-	return m.change(func(s *state) {
+	return ro.store.change(func(s *state) {
 		s.FormerKeys = append(slices.Clip(s.FormerKeys), own)
 		s.ServiceKey = next
 		s.trust(s.ServiceKey.Fingerprint())

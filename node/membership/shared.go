@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -35,38 +36,50 @@ func (s shared) seenBy(role string) shared {
 	return s
 }
 
-// keepShared is publishShared with its warning. The caller holds m.changing.
-func (m *Member) keepShared(ctx context.Context) {
-	m.report(ctx, configUnshared, m.publishShared())
+// SharedConfig distributes the keys of the first machine's config, and takes them over when that machine is removed.
+type SharedConfig struct {
+	faults    *faults
+	store     *store
+	inquiries *inquiries
+	origin    *Origin
+	dir       string
+	log       *slog.Logger
+
+	inherited *source // of a successor, as it was at the last reload; nil: it is not read yet; guarded by store.changing
+}
+
+// keepShared is publishShared with its warning. The caller holds sh.store.changing.
+func (sh *SharedConfig) keepShared(ctx context.Context) {
+	sh.faults.report(ctx, configUnshared, sh.publishShared())
 }
 
 // publishShared has the first machine or its successor pass on a change of its config, or of a file such as a renewed
-// certificate. The caller holds m.changing.
-func (m *Member) publishShared() error {
-	s := m.state.Load()
-	mayBeStale := s.Succession == nil && len(s.otherOrigins()) > 0 && !m.followed.Load() // another origin may have a later version
+// certificate. The caller holds sh.store.changing.
+func (sh *SharedConfig) publishShared() error {
+	s := sh.store.state.Load()
+	mayBeStale := s.Succession == nil && len(s.otherOrigins()) > 0 && !sh.inquiries.followed.Load() // another origin may have a later version
 	if !s.isFirst() && (!s.isSuccessor() || mayBeStale) {
 		return nil
 	}
-	keys, files, err := m.o.Origin.Config().ServiceKeys(inKeys(sharedDir))
+	keys, files, err := sh.origin.Config().ServiceKeys(inKeys(sharedDir))
 	if err != nil {
 		return err
 	}
 	own := source{keys, files}
 	if s.isFirst() {
-		return m.publish(own, nil)
+		return sh.publish(own, nil)
 	}
-	inherited, err := m.inherit(own)
+	inherited, err := sh.inherit(own)
 	if err != nil {
 		return err
 	}
-	local := m.localKeys()
-	return m.publish(inherited.below(own, local), &succession{Inherited: inherited.Keys, Local: local})
+	local := sh.localKeys()
+	return sh.publish(inherited.below(own, local), &succession{Inherited: inherited.Keys, Local: local})
 }
 
-// publish makes a new version of the shared keys, if they have changed. The caller holds m.changing.
-func (m *Member) publish(from source, succeeded *succession) error {
-	was := m.state.Load()
+// publish makes a new version of the shared keys, if they have changed. The caller holds sh.store.changing.
+func (sh *SharedConfig) publish(from source, succeeded *succession) error {
+	was := sh.store.state.Load()
 	files, changed, err := readChanged(from.Files, was.Shared.Files)
 	if err != nil {
 		return err
@@ -79,17 +92,17 @@ func (m *Member) publish(from source, succeeded *succession) error {
 	}
 	var former map[string][]byte
 	if succeeded != nil { // its own config names these files, and its next start needs some that work
-		former, err = readFiles(keyPath(m.o.Dir, sharedDir), was.Shared.Files)
+		former, err = readFiles(keyPath(sh.dir, sharedDir), was.Shared.Files)
 	}
 	if err != nil {
 		return err
 	}
-	err = storeShared(m.o.Dir, was.Shared, next, changed)
+	err = storeShared(sh.dir, was.Shared, next, changed)
 	if err == nil {
-		err = m.change(func(s *state) { s.Shared, s.Succession = next, succeeded })
+		err = sh.store.change(func(s *state) { s.Shared, s.Succession = next, succeeded })
 	}
 	if err != nil && succeeded != nil {
-		err = errors.Join(err, storeShared(m.o.Dir, next, was.Shared, former))
+		err = errors.Join(err, storeShared(sh.dir, next, was.Shared, former))
 	}
 	return err
 }
@@ -139,12 +152,12 @@ func readShared(name, original string) ([]byte, error) {
 	return content, nil
 }
 
-// takeShared puts a later version in force. The caller holds m.changing.
-func (m *Member) takeShared(next shared, contents map[string][]byte) error {
-	if err := storeShared(m.o.Dir, m.state.Load().Shared, next, contents); err != nil {
+// takeShared puts a later version in force. The caller holds sh.store.changing.
+func (sh *SharedConfig) takeShared(next shared, contents map[string][]byte) error {
+	if err := storeShared(sh.dir, sh.store.state.Load().Shared, next, contents); err != nil {
 		return err
 	}
-	return m.change(func(s *state) { s.Shared = next })
+	return sh.store.change(func(s *state) { s.Shared = next })
 }
 
 // storeShared writes the files of a later version. It deletes those that are gone from a directory of keys, where they

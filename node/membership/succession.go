@@ -56,14 +56,14 @@ func (s *state) isSuccessor() bool {
 	return found && author.Key == s.Self.Key && !s.isFirst() && !s.hasLeft()
 }
 
-// succeed takes over the config that this origin has received last. The caller holds m.changing.
-func (m *Member) succeed(own source) error {
-	s := m.state.Load()
-	contents, err := readFiles(keyPath(m.o.Dir, sharedDir), s.Shared.Files)
+// succeed takes over the config that this origin has received last. The caller holds sh.store.changing.
+func (sh *SharedConfig) succeed(own source) error {
+	s := sh.store.state.Load()
+	contents, err := readFiles(keyPath(sh.dir, sharedDir), s.Shared.Files)
 	if err != nil {
 		return err
 	}
-	if err := writeFiles(keyPath(m.o.Dir, inheritedDir), contents); err != nil {
+	if err := writeFiles(keyPath(sh.dir, inheritedDir), contents); err != nil {
 		return err
 	}
 	text, err := s.Shared.Keys.YAML()
@@ -71,52 +71,52 @@ func (m *Member) succeed(own source) error {
 		return err
 	}
 	text = bytes.ReplaceAll(text, []byte(inKeys(sharedDir)+"/"), []byte(inheritedDir+"/"))
-	if err := writeFile(keyPath(m.o.Dir, inheritedFile), append([]byte(inheritedHead), text...)); err != nil {
+	if err := writeFile(keyPath(sh.dir, inheritedFile), append([]byte(inheritedHead), text...)); err != nil {
 		return err
 	}
 	next := &succession{Inherited: s.Shared.Keys, Local: own}
-	m.inherited = nil
-	if err := m.change(func(s *state) { s.Succession = next }); err != nil {
+	sh.inherited = nil
+	if err := sh.store.change(func(s *state) { s.Succession = next }); err != nil {
 		return err
 	}
-	m.o.Log.Info("this origin has taken over the service's config", "file", keyPath(m.o.Dir, inheritedFile))
+	sh.log.Info("this origin has taken over the service's config", "file", keyPath(sh.dir, inheritedFile))
 	return nil
 }
 
 // hasServicesCertificate reports whether this origin's certificate is valid for all names of the inherited one.
-func (m *Member) hasServicesCertificate() bool {
-	dir := keyPath(m.o.Dir, inheritedDir)
+func (sh *SharedConfig) hasServicesCertificate() bool {
+	dir := keyPath(sh.dir, inheritedDir)
 	inherited, err := config.LoadCertificate(config.KeyPair{CertFile: filepath.Join(dir, certKey), KeyFile: filepath.Join(dir, certKeyKey)})
 	if err != nil { // the service has none
 		return false
 	}
-	own := m.o.Origin.Config().Edge.TLS.Certificate
+	own := sh.origin.Config().Edge.TLS.Certificate
 	names := inherited.TLS().Leaf.DNSNames
 	return len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return !own.IsFor(name) })
 }
 
-// inherit returns the inherited config. The caller holds m.changing.
-func (m *Member) inherit(own source) (source, error) {
-	if m.state.Load().Succession == nil {
-		if err := m.succeed(own); err != nil {
+// inherit returns the inherited config. The caller holds sh.store.changing.
+func (sh *SharedConfig) inherit(own source) (source, error) {
+	if sh.store.state.Load().Succession == nil {
+		if err := sh.succeed(own); err != nil {
 			return source{}, err
 		}
 	}
-	if m.inherited == nil {
-		keys, files, err := config.ReadServiceKeys(keyPath(m.o.Dir, inheritedFile), inKeys(sharedDir))
+	if sh.inherited == nil {
+		keys, files, err := config.ReadServiceKeys(keyPath(sh.dir, inheritedFile), inKeys(sharedDir))
 		if err != nil {
 			return source{}, err
 		}
-		m.inherited = &source{keys, files}
+		sh.inherited = &source{keys, files}
 	}
-	return *m.inherited, nil
+	return *sh.inherited, nil
 }
 
 // localKeys returns the keys that the successor keeps to itself while they are unchanged. A certificate for the service is
 // none, since the operator renews it here, and may have done so before the succession.
-func (m *Member) localKeys() source {
-	local := m.state.Load().Succession.Local
-	if local.Keys[certKey] != nil && m.hasServicesCertificate() {
+func (sh *SharedConfig) localKeys() source {
+	local := sh.store.state.Load().Succession.Local
+	if local.Keys[certKey] != nil && sh.hasServicesCertificate() {
 		local.Keys = maps.Clone(local.Keys)
 		delete(local.Keys, certKey)
 		delete(local.Keys, certKeyKey)
@@ -152,17 +152,17 @@ func isFileOf(key, name string) bool {
 }
 
 // Reload has a successor read the inherited config again, and pass it on. After an error the former one stays in force.
-func (m *Member) Reload() error {
-	m.changing.Lock()
-	defer m.changing.Unlock()
-	if s := m.state.Load(); s == nil || s.Succession == nil {
+func (sh *SharedConfig) Reload() error {
+	sh.store.changing.Lock()
+	defer sh.store.changing.Unlock()
+	if s := sh.store.state.Load(); s == nil || s.Succession == nil {
 		return nil
 	}
-	former := m.inherited
-	m.inherited = nil
-	err := m.publishShared()
+	former := sh.inherited
+	sh.inherited = nil
+	err := sh.publishShared()
 	if err != nil {
-		m.inherited = former
+		sh.inherited = former
 	}
 	return err
 }

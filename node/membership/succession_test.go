@@ -51,20 +51,20 @@ func newSuccessor(t *testing.T, own string) (*successor, shared) {
 	}
 	_, err = load()
 	must(t, err)
-	origin := *first.o.Origin // with the same records
+	origin := *first.origin // with the same records
 	origin.Config = func() *config.Serve { return s.cfg }
-	s.Member, err = New(Options{Dir: state, Transport: transportOf(t, state), Log: first.o.Log, Apply: load, Origin: &origin})
+	s.Member, err = New(Options{Dir: state, Transport: transportOf(t, state), Log: first.faults.log, Apply: load, Origin: &origin})
 	must(t, err)
-	must(t, s.publishShared())
-	if s.state.Load().Succession != nil {
+	must(t, s.SharedConfig.publishShared())
+	if s.store.state.Load().Succession != nil {
 		t.Fatal("it takes over while the first machine is a member")
 	}
-	_, err = s.Remove(t.Context(), first.Name(), true)
+	_, err = s.Removals.Remove(t.Context(), first.Service.MachineName(), true)
 	must(t, err)
 	if warnings := s.Warnings(); len(warnings) > 0 {
 		t.Fatal(warnings)
 	}
-	return s, first.state.Load().Shared
+	return s, first.store.state.Load().Shared
 }
 
 // edit replaces a text in a file, and reloads.
@@ -75,17 +75,17 @@ func (s *successor) edit(file, former, next string) error {
 		s.t.Fatalf("%q is not in\n%s", former, text)
 	}
 	must(s.t, os.WriteFile(file, []byte(strings.Replace(string(text), former, next, 1)), 0o600))
-	if err := s.Reload(); err != nil {
+	if err := s.SharedConfig.Reload(); err != nil {
 		return err
 	}
-	_, err = s.o.Apply()
+	_, err = s.store.applyLayer()
 	must(s.t, err)
-	return s.publishShared()
+	return s.SharedConfig.publishShared()
 }
 
 func (s *successor) shares(key, want string) {
 	s.t.Helper()
-	if got := fmt.Sprint(s.state.Load().Shared.Keys[key]); got != want {
+	if got := fmt.Sprint(s.store.state.Load().Shared.Keys[key]); got != want {
 		s.t.Errorf("the other machines get %s: %s, want %s", key, got, want)
 	}
 }
@@ -93,18 +93,18 @@ func (s *successor) shares(key, want string) {
 // No edge notices the succession, although the second origin has always had keys of its own.
 func TestASuccessorPassesOnWhatTheFirstMachineHad(t *testing.T) {
 	s, was := newSuccessor(t, "edge: {cors: {origins: [https://test.example.com]}, cache_status: false}")
-	now := s.state.Load().Shared
+	now := s.store.state.Load().Shared
 	if !reflect.DeepEqual(now.Keys, was.Keys) || len(now.Files) != len(was.Files) {
 		t.Errorf("it shares %v, and the first machine has shared %v", now, was)
 	}
-	if list, _ := s.List(t.Context()); list.Successor != "second" || len(s.cfg.Edge.Tokens.Options().Keys) != 3 {
+	if list, _ := s.Service.List(t.Context()); list.Successor != "second" || len(s.cfg.Edge.Tokens.Options().Keys) != 3 {
 		t.Errorf("the successor is %q, and has\n%s", list.Successor, s.cfg.Effective())
 	}
 }
 
 func TestAnOperatorChangesTheServicesConfigOnTheSuccessor(t *testing.T) {
 	s, _ := newSuccessor(t, "edge: {cors: {origins: [https://test.example.com]}}")
-	inherited := keyPath(s.o.Dir, inheritedFile)
+	inherited := keyPath(s.store.dir, inheritedFile)
 
 	must(t, s.edit(s.file, "test.example", "new.example"))
 	s.shares("edge.cors.origins", "[https://new.example.com]")
@@ -118,14 +118,14 @@ func TestAnOperatorChangesTheServicesConfigOnTheSuccessor(t *testing.T) {
 	}
 
 	wantError(t, s.edit(inherited, "dvr:", "dwr:"), inheritedFile)
-	must(t, s.publishShared())
+	must(t, s.SharedConfig.publishShared())
 	s.shares("origin.channels.defaults.dvr", "1d")
 
 	must(t, s.edit(inherited, "dwr:", "dvr:"))
 	wantError(t, s.edit(inherited, inheritedHead, "state: /srv/weir\n"), "only one machine can have state")
 	must(t, s.edit(inherited, "state: /srv/weir\n", ""))
 	wantError(t, s.edit(inherited, inheritedDir+"/edge.tokens.keys.0.file", s.file), "tokens.keys")
-	_, err := s.o.Apply() // the next start needs the former key
+	_, err := s.store.applyLayer() // the next start needs the former key
 	must(t, err)
 }
 

@@ -18,9 +18,9 @@ import (
 
 // greet has a machine send "hello" to each caller of its services.
 func greet(t *testing.T, m *Member) {
-	m.o.Transport.news.failing = true // it does not run, and so asks for no news
+	m.store.transport.news.failing = true // it does not run, and so asks for no news
 	for _, s := range []tunnel.Service{Media, Ingest, Pair, Nodes, Peers} {
-		ln := m.o.Transport.Tunnel(s).Listen()
+		ln := m.store.transport.Tunnel(s).Listen()
 		t.Cleanup(func() { ln.Close() })
 		go func() {
 			for c, err := ln.Accept(); err == nil; c, err = ln.Accept() {
@@ -34,9 +34,9 @@ func greet(t *testing.T, m *Member) {
 // isGreeted reports whether a machine gets a response from a service of another, which it knows by a host.
 func isGreeted(t *testing.T, from *Member, to machine, host string, s tunnel.Service) bool {
 	t.Helper()
-	router := from.o.Transport.Router(s)
+	router := from.store.transport.Router(s)
 	if s == Peers {
-		router = from.o.Transport.RouterTo(to.edge())
+		router = from.store.transport.RouterTo(to.edge())
 	}
 	c, err := router.Dial(dns.Dial(time.Minute))(t.Context(), "tcp", place{Address: host}.at(to.portFor(s)))
 	must(t, err)
@@ -46,17 +46,17 @@ func isGreeted(t *testing.T, from *Member, to machine, host string, s tunnel.Ser
 }
 
 func refusals(m *Member, reason string) float64 {
-	return testutil.ToFloat64(m.o.Transport.refused.WithLabelValues(reason))
+	return testutil.ToFloat64(m.store.transport.refused.WithLabelValues(reason))
 }
 
 func TestEachRoleCallsOnlyWhatItNeeds(t *testing.T) {
 	f := func(role string, want ...tunnel.Service) {
 		t.Helper()
 		m := firstMachine(t, "")
-		m.o.Origin.Publishers = oneKey{}
+		m.origin.Publishers = oneKey{}
 		greet(t, m)
 		other, _ := running(t, m, withSecond(t, m, role))
-		first := m.state.Load().Self
+		first := m.store.state.Load().Self
 		all := []tunnel.Service{Media, Ingest, Pair, Nodes, Peers}
 		for _, s := range all {
 			if got := isGreeted(t, other, first, first.Address, s); got != slices.Contains(want, s) {
@@ -84,25 +84,25 @@ func TestARemovedMachineAndAStrangerAreRefusedAndCounted(t *testing.T) {
 	m := firstMachine(t, "")
 	greet(t, m)
 	edge, _ := running(t, m, withSecond(t, m, api.PartEdge))
-	first := m.state.Load().Self
-	_, err := m.Remove(t.Context(), "second", false)
+	first := m.store.state.Load().Self
+	_, err := m.Removals.Remove(t.Context(), "second", false)
 	must(t, err)
 	if !isGreeted(t, edge, first, first.Address, Media) {
 		t.Error("it cannot serve its viewers while it drains")
 	}
-	must(t, m.change(func(s *state) { s.takeRoster(rosterOf(m.registry.machines(), time.Now().Add(5*time.Second), nil)) }))
+	must(t, m.store.change(func(s *state) { s.takeRoster(rosterOf(m.registry.machines(), time.Now().Add(5*time.Second), nil)) }))
 	if isGreeted(t, edge, first, first.Address, Media) {
 		t.Error("it still fetches")
 	}
 	awaitCount(t, m, reasonRemoved, 1)
-	if _, err := m.o.Transport.RouterTo("second")(t.Context(), "127.0.0.1:8091"); !strings.Contains(fmt.Sprint(err), "removed") {
+	if _, err := m.store.transport.RouterTo("second")(t.Context(), "127.0.0.1:8091"); !strings.Contains(fmt.Sprint(err), "removed") {
 		t.Errorf("it still gets requests: %v", err)
 	}
 
-	stranger := *edge.state.Load()
+	stranger := *edge.store.state.Load()
 	stranger.OwnKey = tunnel.NewKey()
-	edge.o.Transport = transportOf(t, t.TempDir())
-	must(t, edge.o.Transport.use(&stranger))
+	edge.store.transport = transportOf(t, t.TempDir())
+	must(t, edge.store.transport.use(&stranger))
 	if isGreeted(t, edge, first, first.Address, Media) {
 		t.Error("a stranger fetches")
 	}
@@ -114,10 +114,10 @@ func TestAnOriginIsFoundUnderAnotherName(t *testing.T) {
 	m := firstMachine(t, "")
 	greet(t, m)
 	edge, _ := running(t, m, withSecond(t, m, api.PartEdge))
-	if !isGreeted(t, edge, m.state.Load().Self, "localhost", Media) {
+	if !isGreeted(t, edge, m.store.state.Load().Self, "localhost", Media) {
 		t.Error("it gets no media")
 	}
-	if route, err := edge.o.Transport.Router(Media)(t.Context(), net.JoinHostPort("localhost", "1")); err != nil || !route.IsDirect() {
+	if route, err := edge.store.transport.Router(Media)(t.Context(), net.JoinHostPort("localhost", "1")); err != nil || !route.IsDirect() {
 		t.Errorf("the route to another server is %v, %v", route, err)
 	}
 }
@@ -125,12 +125,12 @@ func TestAnOriginIsFoundUnderAnotherName(t *testing.T) {
 func TestTheCloneOfAnEdgeFindsItsOriginal(t *testing.T) {
 	m := firstMachine(t, "")
 	edge, _ := running(t, m, withSecond(t, m, api.PartEdge))
-	s := edge.state.Load()
+	s := edge.store.state.Load()
 	if s.respondsAt(t.Context(), s.Self.Address) {
 		t.Error("an edge that is off responds")
 	}
 	greet(t, edge)
-	must(t, edge.o.Transport.listen())
+	must(t, edge.store.transport.listen())
 	if !s.respondsAt(t.Context(), s.Self.Address) {
 		t.Error("the running edge is not found")
 	}

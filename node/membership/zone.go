@@ -39,11 +39,11 @@ func checkZone(zone string) error {
 }
 
 // landmarks returns this origin and some edges of each zone. An operator chooses the edges of a shield.
-func (m *Member) landmarks() landmarks {
-	self, own := m.state.Load().Self, m.o.Origin.Config().Edge.Cluster
+func (ad *admissions) landmarks() landmarks {
+	self, own := ad.store.state.Load().Self, ad.origin.Config().Edge.Cluster
 	all := landmarks{own.Zone: {self.at(self.Ports.Join)}}
-	listed := m.o.Transport.current.Load().byEdge
-	for _, e := range m.edges() {
+	listed := ad.transport.current.Load().byEdge
+	for _, e := range ad.edges() {
 		address := e.Peers
 		if o, isListed := listed[e.Name]; isListed {
 			address = o.at(o.Ports.Join)

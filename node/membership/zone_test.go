@@ -32,7 +32,7 @@ func TestANewEdgeJoinsANearZoneOrElseGetsItsOwn(t *testing.T) {
 
 func TestTheZoneIsThatOfTheFlagTheInvitationOrTheNearestEdge(t *testing.T) {
 	m := firstMachine(t, "")
-	m.o.Origin.Config().Edge.Cluster.Zone = "home"
+	m.origin.Config().Edge.Cluster.Zone = "home"
 	f := func(ofInvitation, ofFlag, want string) {
 		t.Helper()
 		o := invited(t, m, api.InvitationRequest{Role: api.PartEdge, Zone: ofInvitation})
@@ -44,6 +44,6 @@ func TestTheZoneIsThatOfTheFlagTheInvitationOrTheNearestEdge(t *testing.T) {
 	f("", "", "home")
 	f(" ams ", "", "ams")
 	f("ams", "fra", "fra")
-	_, err := m.Invite(t.Context(), "token admin", api.InvitationRequest{Role: api.PartEdge, Zone: strings.Repeat("a", maxName+1)})
+	_, err := m.Invitations.Invite(t.Context(), "token admin", api.InvitationRequest{Role: api.PartEdge, Zone: strings.Repeat("a", maxName+1)})
 	wantError(t, err, "--zone")
 }
