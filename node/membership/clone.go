@@ -11,10 +11,10 @@ import (
 )
 
 // respondsAt reports whether a machine with this one's key listens at an address.
-func (s *state) respondsAt(ctx context.Context, address string) bool {
+func respondsAt(ctx context.Context, s *state, address string) bool {
 	at := place{Address: address}.at(s.Self.Ports.Join)
 	if s.Role != api.PartOrigin {
-		return s.showsOwnKeyAt(ctx, at)
+		return showsOwnKeyAt(ctx, s, at)
 	}
 	c, err := newClient(s)
 	if err != nil {
@@ -25,7 +25,7 @@ func (s *state) respondsAt(ctx context.Context, address string) bool {
 }
 
 // showsOwnKeyAt reports whether a tunnel to an edge or an encoder leads to this machine's key.
-func (s *state) showsOwnKeyAt(ctx context.Context, address string) bool {
+func showsOwnKeyAt(ctx context.Context, s *state, address string) bool {
 	config, err := s.OwnKey.Config()
 	if err != nil || s.listenAddress() == "" {
 		return false
@@ -50,13 +50,13 @@ func (sv *server) identify(context.Context, string, struct{}) (none struct{}, _ 
 }
 
 // checkNoClone returns an error if a machine that has not started yet runs at an address. Each would take the other's place.
-func (s *state) checkNoClone(ctx context.Context, address string) error {
+func checkNoClone(ctx context.Context, s *state, address string) error {
 	if isOwnAddress(address) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, startPatience)
 	defer cancel()
-	if !s.respondsAt(ctx, address) {
+	if !respondsAt(ctx, s, address) {
 		return nil
 	}
 	return fmt.Errorf("the %s %s runs at %s already, so one of the two machines is a clone or a restored copy. To replace that one, stop it first. "+

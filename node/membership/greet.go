@@ -24,7 +24,7 @@ func (fo *follower) greet(ctx context.Context) {
 		}
 		c, _ = clientFor(s, c) // follow reports that error
 		if c != nil {
-			s.greetOrigins(ctx, c)
+			greetOrigins(ctx, s, c)
 		}
 	}
 	if c != nil {
@@ -33,7 +33,7 @@ func (fo *follower) greet(ctx context.Context) {
 }
 
 // greetOrigins sends each origin an inquiry that tells nothing and asks for nothing, so that none changes a record.
-func (s *state) greetOrigins(ctx context.Context, c *client) {
+func greetOrigins(ctx context.Context, s *state, c *client) {
 	origins := s.otherOrigins()
 	isOwnAndAutoscaled := func(o machine) bool { return o.Key == s.Self.Key && o.Autoscaled }
 	if len(origins) < 2 || s.hasLeft() || slices.ContainsFunc(s.Roster.Machines, isOwnAndAutoscaled) {

@@ -168,7 +168,7 @@ func TestAnEdgeGreetsTheOriginsThatItDoesNotFollow(t *testing.T) {
 	must(t, err)
 	defer c.close()
 	version, began := m.registry.rosterVersion(), time.Now()
-	s.greetOrigins(t.Context(), c)
+	greetOrigins(t.Context(), s, c)
 	m.watcher.attendance.mu.Lock()
 	defer m.watcher.attendance.mu.Unlock()
 	if heard := m.watcher.attendance.heard[s.Self.Key]; heard.Before(began) || m.registry.rosterVersion() != version {

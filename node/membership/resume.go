@@ -64,18 +64,18 @@ func Resume(ctx context.Context, cfg *config.Serve) error {
 	}
 	s := *was
 	s.migrateOpenPorts()
-	if err := s.checkNoClone(ctx, s.Self.Address); err != nil {
+	if err := checkNoClone(ctx, &s, s.Self.Address); err != nil {
 		return err
 	}
 	s.followInterface()
 	if err := s.Self.choosePorts(cfg, nil); err != nil {
 		return err
 	}
-	if err := s.catchUp(ctx, dir); err != nil {
+	if err := catchUp(ctx, &s, dir); err != nil {
 		return err
 	}
 	if listed := s.listedAddress(); listed != was.Self.Address { // a copy may have replaced this machine while it was off
-		if err := s.checkNoClone(ctx, listed); err != nil {
+		if err := checkNoClone(ctx, &s, listed); err != nil {
 			return err
 		}
 	}
@@ -89,7 +89,7 @@ func Resume(ctx context.Context, cfg *config.Serve) error {
 	return Check(dir)
 }
 
-func (s *state) catchUp(ctx context.Context, dir string) error {
+func catchUp(ctx context.Context, s *state, dir string) error {
 	c, err := newClient(s)
 	if err != nil {
 		return err

@@ -122,7 +122,7 @@ func (se *Service) SetAddress(ctx context.Context, r api.AddressRequest) (none a
 	if (place{Address: address}).isLoopback() && !s.Self.isLoopback() {
 		return none, api.About("address", cannotJoin("the other machines cannot reach %s", address))
 	}
-	if !r.Force && !s.respondsAt(ctx, address) {
+	if !r.Force && !respondsAt(ctx, s, address) {
 		return none, api.About("address", cannotJoin("this origin does not reach itself at %s, on port %d: correct the address, "+
 			"or give --force if only the other machines reach it there", address, s.Self.Ports.Join))
 	}

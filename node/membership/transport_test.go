@@ -126,12 +126,12 @@ func TestTheCloneOfAnEdgeFindsItsOriginal(t *testing.T) {
 	m := firstMachine(t, "")
 	edge, _ := running(t, m, withSecond(t, m, api.PartEdge))
 	s := edge.store.state.Load()
-	if s.respondsAt(t.Context(), s.Self.Address) {
+	if respondsAt(t.Context(), s, s.Self.Address) {
 		t.Error("an edge that is off responds")
 	}
 	greet(t, edge)
 	must(t, edge.store.transport.listen())
-	if !s.respondsAt(t.Context(), s.Self.Address) {
+	if !respondsAt(t.Context(), s, s.Self.Address) {
 		t.Error("the running edge is not found")
 	}
 	awaitCount(t, edge, reasonSelf, 1)
