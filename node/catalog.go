@@ -44,18 +44,19 @@ type catalogFeed struct {
 }
 
 type catalogOptions struct {
-	records     records.Store
-	lineup      *channels.Lineup
-	titles      *titleIndex
-	videos      *videoLibrary
-	schedules   *scheduledChannels
-	listings    *listingMerger
-	others      *otherOrigins
-	encryption  *encryption.Service
-	sources     *sources.Store
-	subscribers *subscribers.Registry
-	jobs        *late[videoJobs] // cuts recordings
-	rights      *late[titleRights]
+	records    records.Store
+	lineup     *channels.Lineup
+	titles     *titleIndex
+	videos     *videoLibrary
+	schedules  *scheduledChannels
+	listings   *listingMerger
+	others     *otherOrigins
+	encryption *encryption.Service
+	sources    *sources.Store
+	accounts   *subscribers.Accounts
+	packages   *subscribers.Packages
+	jobs       *late[videoJobs] // cuts recordings
+	rights     *late[titleRights]
 }
 
 type catalogSources struct {
@@ -133,7 +134,7 @@ func (p *catalogFeed) cut(ctx context.Context, name, channel string, start, end 
 // qualities returns the lowest quality of each channel here. Only subscribers' lists need that, and a store without records
 // may still join a pair.
 func (p *catalogFeed) qualities() map[string]catalog.Quality {
-	if p.subscribers.IsEmpty() {
+	if p.accounts.IsEmpty() {
 		return nil
 	}
 	return channels.LowestQualities(p.lineup.Origin.Streams())

@@ -150,11 +150,11 @@ func (b *originNode) openAccess(cfg *config.Origin, later *lateParts) (err error
 	b.admin.accounts = openOperators(b.env, b.records, b.withdrawInvitationsOf)
 	b.countries = &countrySupport{edge: later.edge}
 	b.subscribers = openSubscribers(b.env, cfg, b.records, b.countries, &later.catalog)
-	b.profiles, err = openProfiles(b.env, cfg, b.records, b.subscribers)
+	b.profiles, err = openProfiles(b.env, cfg, b.records, b.subscribers.Owners, b.subscribers.SelfService)
 	if err != nil {
 		return err
 	}
-	serveActivity(b.env, b.subscribers, b.profiles, &later.catalog)
+	serveActivity(b.env, b.subscribers.Accounts, b.profiles, &later.catalog)
 	b.encryption, err = openEncryption(b.env, cfg, encryptionOptions{
 		records:  b.records,
 		bucket:   b.stores.bucket,
@@ -196,18 +196,19 @@ func (b *originNode) openTitles(cfg *config.Origin, later *lateParts) (err error
 	b.listings = &listingMerger{log: b.log, lineup: b.lineup, playout: b.schedules.Playout, others: b.others}
 	later.listings.bind(b.listings)
 	b.catalog, err = openCatalog(b.env, cfg, catalogOptions{
-		records:     b.records.store,
-		lineup:      b.lineup,
-		titles:      b.titles,
-		videos:      b.videos,
-		schedules:   b.schedules,
-		listings:    b.listings,
-		others:      b.others,
-		encryption:  b.encryption.service,
-		sources:     b.sources,
-		subscribers: b.subscribers,
-		jobs:        &later.jobs,
-		rights:      &later.rights,
+		records:    b.records.store,
+		lineup:     b.lineup,
+		titles:     b.titles,
+		videos:     b.videos,
+		schedules:  b.schedules,
+		listings:   b.listings,
+		others:     b.others,
+		encryption: b.encryption.service,
+		sources:    b.sources,
+		accounts:   b.subscribers.Accounts,
+		packages:   b.subscribers.Packages,
+		jobs:       &later.jobs,
+		rights:     &later.rights,
 	})
 	if err != nil {
 		return err
@@ -361,12 +362,12 @@ func (b *originNode) serveCatalog(cfg *config.Origin, next web.Handler) (web.Han
 	b.env.route(admin.CatalogRoutes(b.catalog.served)...)
 	b.env.route(admin.ScheduleRoutes(b.schedules.Playout, b.listings.scheduler(b.records.store), b.catalog.served)...)
 	serveSources(b.env, sourcesOptions{
-		store:       b.sources,
-		records:     b.records,
-		others:      b.others,
-		channels:    b.channels,
-		listings:    b.listings,
-		subscribers: b.subscribers,
+		store:    b.sources,
+		records:  b.records,
+		others:   b.others,
+		channels: b.channels,
+		listings: b.listings,
+		packages: b.subscribers.Packages,
 	})
 	return b.catalog.serve(b.env, cfg, next)
 }
@@ -374,12 +375,12 @@ func (b *originNode) serveCatalog(cfg *config.Origin, next web.Handler) (web.Han
 // openDirectory makes the rights, and the server that sends edges the channels, their rules and the settings.
 func (b *originNode) openDirectory(cfg *config.Origin, later *late[titleRights]) *directory.Server {
 	b.rights = serveRights(b.env, cfg, rightsOptions{
-		records:     b.records,
-		titles:      b.titles,
-		videos:      b.videos,
-		catalog:     b.catalog.served,
-		subscribers: b.subscribers,
-		countries:   b.countries,
+		records:   b.records,
+		titles:    b.titles,
+		videos:    b.videos,
+		catalog:   b.catalog.served,
+		packages:  b.subscribers.Packages,
+		countries: b.countries,
 	})
 	later.bind(b.rights)
 	source := channelDirectory(b.others.fleet, b.titles, b.lineup)
@@ -396,7 +397,7 @@ func (b *originNode) serveViewers(cfg *config.Origin, public web.Handler, dir *d
 		media:       b.rights.marking(b.channels.viewers(public)),
 		keys:        b.keys,
 		directory:   dir,
-		subscribers: b.subscribers.Feed(),
+		subscribers: b.subscribers.Feed,
 		profiles:    b.profiles,
 		reports:     &b.reports,
 		stragglers:  stragglers,

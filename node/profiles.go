@@ -27,12 +27,12 @@ func tableFile(cfg *config.Origin, name string) string {
 
 // openProfiles makes the store of viewers' profiles. It returns nil if the origin cannot have subscribers.
 func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore,
-	registry *subscribers.Registry) (*profiles.Server, error) {
+	owners *subscribers.Owners, own *subscribers.SelfService) (*profiles.Server, error) {
 	file := tableFile(cfg, records.ProfilesFile)
 	if cfg.Subscribers.Secret == "" || file == "" && r.database == nil {
 		return nil, nil
 	}
-	o := profiles.Options{Subscribers: registry, ChangeLogin: registry.ChangeLogin, Peer: r.peerWithSameRecords, Log: env.log, Registerer: env.registry,
+	o := profiles.Options{Subscribers: owners, ChangeLogin: own.ChangeLogin, Peer: r.peerWithSameRecords, Log: env.log, Registerer: env.registry,
 		Activity: profiles.ActivityOptions{Keeps: func() bool { return env.config().Activity.Keep }}}
 	if file != "" {
 		o.File = records.NewTableFile(file)
@@ -57,8 +57,8 @@ func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore,
 }
 
 // serveActivity has the API show subscribers' playbacks and refusals. The store may be nil.
-func serveActivity(env *originEnv, registry *subscribers.Registry, store *profiles.Server, served *late[catalog.Catalog]) {
-	a := admin.Activity{Subscriber: registry.Get, Title: func(isVideo bool, name string) string {
+func serveActivity(env *originEnv, accounts *subscribers.Accounts, store *profiles.Server, served *late[catalog.Catalog]) {
+	a := admin.Activity{Subscriber: accounts.Get, Title: func(isVideo bool, name string) string {
 		kind := catalog.KindChannel
 		if isVideo {
 			kind = catalog.KindFilm

@@ -43,7 +43,7 @@ func (p *catalogFeed) audienceOf(ctx context.Context, channel string) (a catalog
 		return a, fmt.Errorf("channel %s plays nowhere", channel)
 	}
 	a.Countries, a.Free = append(a.Countries, rights.Countries...), rights.Free
-	a.Packages, err = p.subscribers.PackagesOf(ctx, channel)
+	a.Packages, err = p.packages.Naming(ctx, channel)
 	return a, err
 }
 
@@ -65,7 +65,7 @@ func (p *catalogFeed) admit(ctx context.Context, name string, a catalog.Audience
 }
 
 func (p *catalogFeed) addToPackage(ctx context.Context, name, video string) error {
-	was, err := p.subscribers.Package(ctx, name)
+	was, err := p.packages.Get(ctx, name)
 	if err != nil && web.ReasonOf(err) == "no_such_package" {
 		return nil
 	}
@@ -74,6 +74,6 @@ func (p *catalogFeed) addToPackage(ctx context.Context, name, video string) erro
 	}
 	next := was.PackageRequest
 	next.Videos = append(slices.Clone(was.Videos), video)
-	_, _, err = p.subscribers.SetPackage(ctx, name, next)
+	_, _, err = p.packages.Set(ctx, name, next)
 	return err
 }

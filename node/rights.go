@@ -30,12 +30,12 @@ type titleRights struct {
 }
 
 type rightsOptions struct {
-	records     *recordStore
-	titles      *titleIndex
-	videos      *videoLibrary
-	catalog     *catalog.Catalog
-	subscribers *subscribers.Registry
-	countries   *countrySupport
+	records   *recordStore
+	titles    *titleIndex
+	videos    *videoLibrary
+	catalog   *catalog.Catalog
+	packages  *subscribers.Packages
+	countries *countrySupport
 }
 
 // serveRights reads the rights, and adds them to the API.
@@ -47,7 +47,7 @@ func serveRights(env *originEnv, cfg *config.Origin, o rightsOptions) *titleRigh
 		Configured: r.configured.Load, Parts: o.titles.sourcesOf, Composed: o.titles.withSources,
 		Recorded: o.videos.recordedAt})
 	a := admin.Rights{Registry: r.registry, Catalog: o.catalog, CheckName: config.CheckChannelName,
-		Packages: o.subscribers.LimitedPackages, CountryWarnings: o.countries.edgeWarnings}
+		Packages: o.packages.Limited, CountryWarnings: o.countries.edgeWarnings}
 	env.route(a.Routes()...)
 	env.warnOf(r.warnings)
 	env.life.background("inputs of channels", r.noteInputs)

@@ -9,18 +9,18 @@ import (
 )
 
 type sourcesOptions struct {
-	store       *sources.Store
-	records     *recordStore
-	others      *otherOrigins
-	channels    *liveChannels
-	listings    *listingMerger
-	subscribers *subscribers.Registry
+	store    *sources.Store
+	records  *recordStore
+	others   *otherOrigins
+	channels *liveChannels
+	listings *listingMerger
+	packages *subscribers.Packages
 }
 
 // serveSources adds the partners' lists to the API, and refreshes them while the node runs.
 func serveSources(env *originEnv, with sourcesOptions) {
 	o := sources.Options{Store: with.store, Lineup: with.channels.lineup, Sync: with.records.sync,
-		Leads: with.others.mayRefreshSources, Sells: with.subscribers.Sells, PackagesBy: with.subscribers.PackagesBy,
+		Leads: with.others.mayRefreshSources, Sells: with.packages.Sells, PackagesBy: with.packages.ByGroups,
 		Begin:  func() (*channels.Import, error) { return with.channels.transcoder.NewImport(with.listings.refresh()) },
 		Lookup: dns.Lookup, Log: env.log, Registerer: env.registry}
 	if f := with.others.fleet; f != nil {

@@ -29,10 +29,10 @@ func openSubscribers(env *originEnv, cfg *config.Origin, r *recordStore, countri
 		Log:             env.log,
 		Registerer:      env.registry,
 	})
-	registry.SetSecrets(cfg.Subscribers.Secrets())
-	env.onReload(func(next *config.Origin) { registry.SetSecrets(next.Subscribers.Secrets()) })
-	env.route(admin.SubscriberRoutes(registry)...)
-	env.route(admin.KeptRoutes(registry)...)
+	registry.Feed.SetSecrets(cfg.Subscribers.Secrets())
+	env.onReload(func(next *config.Origin) { registry.Feed.SetSecrets(next.Subscribers.Secrets()) })
+	env.route(admin.SubscriberRoutes(registry.Accounts, registry.Packages, registry.Bulk)...)
+	env.route(admin.KeptRoutes(registry.Offers)...)
 	env.warnOf(registry.Warnings)
 	env.life.background("subscribers", registry.Run)
 	return registry

@@ -13,7 +13,7 @@ import (
 const maxKept = 1000
 
 // KeptRoutes returns the API about those changes.
-func KeptRoutes(s *subscribers.Registry) []Route {
+func KeptRoutes(s *subscribers.Offers) []Route {
 	list := func(r *http.Request) (int, any, error) {
 		first, total, err := s.Kept(r.Context(), maxKept)
 		out := api.KeptChanges{Total: total, Changes: []api.KeptChange{}}
@@ -22,7 +22,7 @@ func KeptRoutes(s *subscribers.Registry) []Route {
 		}
 		return http.StatusOK, out, err
 	}
-	return []Route{{"listKept", list}, {"takeBackKept", settleKept(s.TakeBack)}, {"discardKept", settleKept(s.DiscardKept)}}
+	return []Route{{"listKept", list}, {"takeBackKept", settleKept(s.TakeBack)}, {"discardKept", settleKept(s.Discard)}}
 }
 
 func keptChangeOf(k subscribers.Kept) api.KeptChange {

@@ -21,11 +21,15 @@ const (
 	maxCSV           = 256 << 20
 )
 
-type subscriberAPI struct{ *subscribers.Registry }
+type subscriberAPI struct {
+	accounts *subscribers.Accounts
+	packages *subscribers.Packages
+	bulk     *subscribers.Bulk
+}
 
 // SubscriberRoutes returns the API about subscribers and packages.
-func SubscriberRoutes(registry *subscribers.Registry) []Route {
-	a := subscriberAPI{registry}
+func SubscriberRoutes(accounts *subscribers.Accounts, packages *subscribers.Packages, bulk *subscribers.Bulk) []Route {
+	a := subscriberAPI{accounts, packages, bulk}
 	return []Route{
 		{"listSubscribers", a.list},
 		{"getSubscriber", a.get},
@@ -34,7 +38,9 @@ func SubscriberRoutes(registry *subscribers.Registry) []Route {
 		{"removeSubscriber", a.remove},
 		{"removeSubscribers", a.removeMany},
 		{"newPassword", a.newPassword},
-		{"newLink", func(r *http.Request) (int, any, error) { return okWith(a.NewLink(r.Context(), r.PathValue("name"))) }},
+		{"newLink", func(r *http.Request) (int, any, error) {
+			return okWith(a.accounts.NewLink(r.Context(), r.PathValue("name")))
+		}},
 		{"importSubscribers", a.importCSV},
 		{"exportSubscribers", a.export},
 		{"listPackages", a.listPackages},
@@ -71,7 +77,7 @@ func (a subscriberAPI) list(r *http.Request) (int, any, error) {
 	if q.Has("external_id") {
 		query.ExternalID = new(q.Get("external_id"))
 	}
-	return okWith(a.List(r.Context(), query))
+	return okWith(a.accounts.List(r.Context(), query))
 }
 
 // onlyParameters refuses other names in a query: a misspelt filter would select the wrong customers.
@@ -87,7 +93,7 @@ func onlyParameters(r *http.Request, names ...string) error {
 }
 
 func (a subscriberAPI) get(r *http.Request) (int, any, error) {
-	return okWith(a.Get(r.Context(), r.PathValue("name")))
+	return okWith(a.accounts.Get(r.Context(), r.PathValue("name")))
 }
 
 func (a subscriberAPI) set(r *http.Request) (int, any, error) {
@@ -103,11 +109,11 @@ func (a subscriberAPI) set(r *http.Request) (int, any, error) {
 	if json.Unmarshal(text, &raw) == nil && string(raw.Expires) == "null" { // as billing systems say never
 		req.Expires = new("")
 	}
-	return createdOrOK(a.Set(r.Context(), r.PathValue("name"), req, r.Method == http.MethodPut))
+	return createdOrOK(a.accounts.Set(r.Context(), r.PathValue("name"), req, r.Method == http.MethodPut))
 }
 
 func (a subscriberAPI) remove(r *http.Request) (int, any, error) {
-	return okWith(a.Remove(r.Context(), r.PathValue("name"), r.URL.Query().Get("version")))
+	return okWith(a.accounts.Remove(r.Context(), r.PathValue("name"), r.URL.Query().Get("version")))
 }
 
 func (a subscriberAPI) removeMany(r *http.Request) (int, any, error) {
@@ -119,15 +125,15 @@ func (a subscriberAPI) removeMany(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	return okWith(a.RemoveMany(r.Context(), req.Subscribers))
+	return okWith(a.bulk.RemoveMany(r.Context(), req.Subscribers))
 }
 
 func (a subscriberAPI) newPassword(r *http.Request) (int, any, error) {
-	return okWith(a.NewPassword(r.Context(), r.PathValue("name")))
+	return okWith(a.accounts.NewPassword(r.Context(), r.PathValue("name")))
 }
 
 func (a subscriberAPI) export(r *http.Request) (int, any, error) {
-	return okWith(a.Export(r.Context(), r.URL.Query().Get("after")))
+	return okWith(a.bulk.Export(r.Context(), r.URL.Query().Get("after")))
 }
 
 func (a subscriberAPI) importCSV(r *http.Request) (int, any, error) {
@@ -143,7 +149,7 @@ func (a subscriberAPI) importCSV(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	result, err := a.Import(r.Context(), file, o)
+	result, err := a.bulk.Import(r.Context(), file, o)
 	return okWith(markDry(o.DryRun, result), err)
 }
 
@@ -163,23 +169,23 @@ func (a subscriberAPI) listPackages(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	all, err := a.Packages(r.Context())
+	all, err := a.packages.List(r.Context())
 	page, total := pageOf(p, all, func(p api.Package) string { return p.Name })
 	return okWith(api.Packages{Packages: append([]api.Package{}, page...), Total: total}, err)
 }
 
 func (a subscriberAPI) listChoices(r *http.Request) (int, any, error) {
 	p, err := pagingOf(r)
-	page, total := pageOf(p, a.Choices(), func(c api.PackageChoice) string { return strings.ToLower(c.Name + " " + c.Title) })
+	page, total := pageOf(p, a.packages.Choices(), func(c api.PackageChoice) string { return strings.ToLower(c.Name + " " + c.Title) })
 	return okWith(api.PackageChoices{Choices: append([]api.PackageChoice{}, page...), Total: total}, err)
 }
 
 func (a subscriberAPI) getPackage(r *http.Request) (int, any, error) {
-	return okWith(a.Package(r.Context(), r.PathValue("name")))
+	return okWith(a.packages.Get(r.Context(), r.PathValue("name")))
 }
 
 func (a subscriberAPI) removePackage(r *http.Request) (int, any, error) {
-	return okWith(a.RemovePackage(r.Context(), r.PathValue("name"), r.URL.Query().Get("version")))
+	return okWith(a.packages.Remove(r.Context(), r.PathValue("name"), r.URL.Query().Get("version")))
 }
 
 func (a subscriberAPI) setPackage(r *http.Request) (int, any, error) {
@@ -191,5 +197,5 @@ func (a subscriberAPI) setPackage(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	return createdOrOK(a.SetPackage(r.Context(), r.PathValue("name"), req))
+	return createdOrOK(a.packages.Set(r.Context(), r.PathValue("name"), req))
 }

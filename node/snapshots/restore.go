@@ -40,8 +40,9 @@ type Restorer struct {
 	Records records.Store
 	// Sync fetches what other origins have written.
 	Sync        func(context.Context) error
-	Subscribers *subscribers.Registry
-	Profiles    *profiles.Server // nil: there are none
+	Subscribers *subscribers.Restores
+	Sells       func(group string) bool // whether a package contains it
+	Profiles    *profiles.Server        // nil: there are none
 	Settings    *settings.Editor
 	// FollowChannels returns when the origin goes by the records of its channels, and has resumed those that were stopped.
 	FollowChannels func(ctx context.Context, started []string) error

@@ -18,7 +18,7 @@ func (p *restoreRun) keepLimits(name string, parts []partVersions) (notes []stri
 		var kept []string
 		switch v := &parts[i]; v.kind {
 		case catalogKind:
-			v.saved.Value, kept, err = catalog.KeepLimits(p.Listing(name), v.now.Value, v.saved.Value, p.Subscribers.Sells)
+			v.saved.Value, kept, err = catalog.KeepLimits(p.Listing(name), v.now.Value, v.saved.Value, p.Sells)
 		case rightsKind:
 			v.saved.Value, kept, err = territories.KeepLimits(v.now.Value, v.saved.Value)
 		}

@@ -5,10 +5,12 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
 
+	"weir/internal/base/faultlog"
 	"weir/internal/base/loop"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"
@@ -20,12 +22,23 @@ import (
 // departuresEvery is how often an origin looks for such records that are no longer needed.
 const departuresEvery = time.Hour
 
-func (r *Registry) departureKey(e *entry) string {
-	return hex.EncodeToString(r.keys.Sum("departure", string(subscriber.NewID(e.key, e.created)))[:12])
+// departures writes and reads the records that removals leave.
+type departures struct {
+	writer  *writer
+	keys    *subscriber.Keys
+	records records.Store
+	undoFor func() time.Duration
+	log     *slog.Logger
+
+	faults faultlog.Log
+}
+
+func (d *departures) departureKey(e *entry) string {
+	return hex.EncodeToString(d.keys.Sum("departure", string(subscriber.NewID(e.key, e.created)))[:12])
 }
 
 // remove appends the changes that remove a subscriber, and end their link for whoever gets their name and password.
-func (r *Registry) remove(ctx context.Context, changes []records.Change, e *entry) ([]records.Change, error) {
+func (d *departures) remove(ctx context.Context, changes []records.Change, e *entry) ([]records.Change, error) {
 	changes = append(changes, records.Change{Kind: subscriberKind, Key: e.key, Replaces: e.version, ByField: true})
 	if e.isRehearsal() { // there are many, and none returns
 		return changes, nil
@@ -36,11 +49,11 @@ func (r *Registry) remove(ctx context.Context, changes []records.Change, e *entr
 	if err != nil {
 		return nil, err
 	}
-	changes, err = r.put(ctx, changes, departureKind, r.departureKey(e), value)
+	changes, err = d.writer.put(ctx, changes, departureKind, d.departureKey(e), value)
 	if err != nil {
 		return nil, err
 	}
-	return r.put(ctx, changes, deadLinkKind, deadLinkKey(e.hash), deadLinkMark())
+	return d.writer.put(ctx, changes, deadLinkKind, deadLinkKey(e.hash), deadLinkMark())
 }
 
 func (e *entry) isRehearsal() bool {
@@ -48,8 +61,8 @@ func (e *entry) isRehearsal() bool {
 }
 
 // asRemoved returns a subscriber of a snapshot with the terms that they had at their removal, or nil if none is recorded.
-func (r *Registry) asRemoved(ctx context.Context, saved *entry) (*entry, error) {
-	rec, err := r.o.Records.Get(ctx, departureKind, r.departureKey(saved))
+func (d *departures) asRemoved(ctx context.Context, saved *entry) (*entry, error) {
+	rec, err := d.records.Get(ctx, departureKind, d.departureKey(saved))
 	if err != nil || rec.Value == nil {
 		return nil, err
 	}
@@ -61,41 +74,23 @@ func (r *Registry) asRemoved(ctx context.Context, saved *entry) (*entry, error) 
 	return last.entry(records.Record{Key: saved.key})
 }
 
-// UnrecordedRemoval returns when a subscriber or a package of a snapshot was removed, if the store does not have their
-// last state. Otherwise it returns the zero time.
-func (r *Registry) UnrecordedRemoval(ctx context.Context, saved records.Record) (at time.Time, _ error) {
-	now, err := r.o.Records.Get(ctx, saved.Kind, saved.Key)
-	if err != nil || now.Value != nil {
-		return at, err
-	}
-	if e, unreadable := decodeEntry(saved); saved.Kind == subscriberKind && unreadable == nil {
-		if last, err := r.asRemoved(ctx, e); err != nil || last != nil {
-			return at, err
-		}
-	}
-	if now.Version == 0 { // the store has lost the record
-		return time.Now(), nil
-	}
-	return time.UnixMilli(now.Version), nil
-}
-
 // forgetDepartures deletes the records of removals that are older than all snapshots, until ctx is done.
-func (r *Registry) forgetDepartures(ctx context.Context) {
-	if r.o.UndoFor == nil {
+func (d *departures) forgetDepartures(ctx context.Context) {
+	if d.undoFor == nil {
 		return
 	}
 	for now := range loop.Every(ctx, departuresEvery) {
-		if err := r.forgetBefore(ctx, now.Add(-r.o.UndoFor())); err != nil && ctx.Err() == nil {
-			r.faults.Any("departures").Warn(r.o.Log, "the last terms of removed subscribers cannot be deleted, retrying", "error", err)
+		if err := d.forgetBefore(ctx, now.Add(-d.undoFor())); err != nil && ctx.Err() == nil {
+			d.faults.Any("departures").Warn(d.log, "the last terms of removed subscribers cannot be deleted, retrying", "error", err)
 		}
 	}
 }
 
 // forgetBefore leaves no removal behind, so each origin does that for itself.
-func (r *Registry) forgetBefore(ctx context.Context, t time.Time) error {
+func (d *departures) forgetBefore(ctx context.Context, t time.Time) error {
 	var old []records.Change
 	for after := uint64(0); ; {
-		page, err := r.o.Records.Changes(ctx, departureKind, after)
+		page, err := d.records.Changes(ctx, departureKind, after)
 		if err != nil {
 			return err
 		}
@@ -110,7 +105,7 @@ func (r *Registry) forgetBefore(ctx context.Context, t time.Time) error {
 		}
 	}
 	for some := range slices.Chunk(old, importStep) {
-		if err := r.o.Records.Write(ctx, some...); err != nil {
+		if err := d.records.Write(ctx, some...); err != nil {
 			return err
 		}
 	}

@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unique"
 
@@ -46,15 +48,6 @@ type eventTimes struct {
 
 	Before int64 `json:"before,omitempty"` // the end that it had until Moved
 	Moved  int64 `json:"moved,omitempty"`
-}
-
-// knownEvents has the times that this origin has seen last. It writes only when those change, since another origin's config
-// file may have others.
-type knownEvents struct {
-	mu    sync.Mutex // is held while they are stored; it comes before Registry.writing
-	times map[string]eventTimes
-
-	covered sync.Map // by channel, the change (Moved and End) whose longer passes have been moved
 }
 
 func unixOrZero(t time.Time) int64 { return max(t.Unix(), 0) }
@@ -126,47 +119,65 @@ type move struct {
 	soldBy int64
 }
 
+// An eventFollower moves passes with the ends of their events. It stores an event's times only when they differ from those
+// that this origin has seen last, since another origin's config file may have others.
+type eventFollower struct {
+	replica  *replica
+	writer   *writer
+	isOff    bool // subscribers are off
+	records  records.Store
+	volatile bool
+	events   func() []Event
+	log      *slog.Logger
+
+	trouble atomic.Pointer[string] // why passes do not follow their events
+	covered sync.Map               // by channel, the change (Moved and End) whose longer passes have been moved
+
+	mu    sync.Mutex // is held while times are stored; it comes before writer.writing
+	times map[string]eventTimes
+}
+
 // followEvents moves passes until ctx is done.
-func (r *Registry) followEvents(ctx context.Context) {
-	if r.o.Events == nil {
+func (ev *eventFollower) followEvents(ctx context.Context) {
+	if ev.events == nil {
 		return
 	}
 	for range loop.OnBeat(ctx, eventsEvery) {
-		r.movePasses(ctx)
+		ev.movePasses(ctx)
 	}
 }
 
 // movePasses notes the times of all events, and moves the passes that end with their former ends.
-func (r *Registry) movePasses(ctx context.Context) {
-	if r.o.Events == nil || r.o.Secret == "" || r.o.Volatile || r.IsEmpty() { // a store without records may still join a pair
+func (ev *eventFollower) movePasses(ctx context.Context) {
+	if ev.events == nil || ev.isOff || ev.volatile || ev.replica.size() == 0 { // a store without records may still join a pair
 		return
 	}
 	var failed error
-	for _, e := range r.o.Events() {
-		times, err := r.noteEvent(ctx, e)
+	for _, e := range ev.events() {
+		times, err := ev.noteEvent(ctx, e)
 		if err == nil {
-			err = r.movePassesOf(ctx, e, times)
+			err = ev.movePassesOf(ctx, e, times)
 		}
 		if err != nil && !errors.Is(err, records.ErrChanged) { // then another origin was first
 			failed = err
 		}
 	}
 	if failed == nil || ctx.Err() != nil {
-		r.passTrouble.Store(nil)
+		ev.trouble.Store(nil)
 		return
 	}
-	r.passTrouble.Store(new("passes cannot follow the ends of their events, and the origin keeps trying: " + failed.Error()))
+	ev.trouble.Store(new("passes cannot follow the ends of their events, and the origin keeps trying: " + failed.Error()))
 }
 
 // noteEvent returns the times of an event, and stores them if they have changed.
-func (r *Registry) noteEvent(ctx context.Context, e Event) (times eventTimes, _ error) {
-	r.events.mu.Lock()
-	defer r.events.mu.Unlock()
-	if known, ok := r.events.times[e.Channel]; ok && known.areOf(known.withEnd(e, time.Now())) {
+func (ev *eventFollower) noteEvent(ctx context.Context, e Event) (times eventTimes, _ error) {
+	ev.mu.Lock()
+	defer ev.mu.Unlock()
+	if known, ok := ev.times[e.Channel]; ok && known.areOf(known.withEnd(e, time.Now())) {
 		return known, nil
 	}
-	err := r.change(ctx, func() ([]records.Change, error) {
-		rec, err := r.o.Records.Get(ctx, eventKind, e.Channel)
+	err := ev.writer.change(ctx, func() ([]records.Change, error) {
+		rec, err := ev.records.Get(ctx, eventKind, e.Channel)
 		if err == nil && rec.Value != nil {
 			err = json.Unmarshal(rec.Value, &times)
 		}
@@ -179,39 +190,39 @@ func (r *Registry) noteEvent(ctx context.Context, e Event) (times eventTimes, _ 
 		return []records.Change{{Kind: eventKind, Key: e.Channel, Value: value, Replaces: rec.Version}}, err
 	})
 	if err == nil {
-		r.events.times[e.Channel] = times
+		ev.times[e.Channel] = times
 	}
 	return times, err
 }
 
-func (r *Registry) movePassesOf(ctx context.Context, e Event, times eventTimes) error {
+func (ev *eventFollower) movePassesOf(ctx context.Context, e Event, times eventTimes) error {
 	if len(times.Former) == 0 || times.End <= time.Now().Unix() {
 		return nil
 	}
 	change := [2]int64{times.Moved, times.End}
-	covered, _ := r.events.covered.Load(e.Channel)
+	covered, _ := ev.covered.Load(e.Channel)
 	if covered == change { // the passes of later buyers stay, and would have all subscribers searched again and again
 		times.Before = 0
 	}
-	moves, holders := r.dueMoves(e, times)
+	moves, holders := ev.replica.dueMoves(e, times)
 	for some := range slices.Chunk(holders, importStep) {
-		if err := r.change(ctx, func() ([]records.Change, error) { return r.planMoves(ctx, some, moves) }); err != nil {
+		if err := ev.writer.change(ctx, func() ([]records.Change, error) { return ev.planMoves(ctx, some, moves) }); err != nil {
 			return err
 		}
 	}
-	r.events.covered.Store(e.Channel, change)
+	ev.covered.Store(e.Channel, change)
 	if len(holders) > 0 {
-		r.o.Log.Info("passes follow the new end of their event", "channel", e.Channel, "records", len(holders))
+		ev.log.Info("passes follow the new end of their event", "channel", e.Channel, "records", len(holders))
 	}
 	return nil
 }
 
 // dueMoves returns the new ends of the passes that follow an event, and the subscribers who have one of them.
-func (r *Registry) dueMoves(e Event, times eventTimes) (moves map[subscriber.Pass]move, holders []*entry) {
+func (rp *replica) dueMoves(e Event, times eventTimes) (moves map[subscriber.Pass]move, holders []*entry) {
 	moves = map[subscriber.Pass]move{}
-	r.mu.Lock()
-	for name, ends := range r.allPasses {
-		p := r.packages[name]
+	rp.mu.Lock()
+	for name, ends := range rp.allPasses {
+		p := rp.packages[name]
 		if p == nil || !opens(p, e) {
 			continue
 		}
@@ -226,9 +237,9 @@ func (r *Registry) dueMoves(e Event, times eventTimes) (moves map[subscriber.Pas
 	}
 	var all []*entry
 	if len(moves) > 0 {
-		all = r.sorted()
+		all = rp.sorted()
 	}
-	r.mu.Unlock()
+	rp.mu.Unlock()
 	for _, s := range all {
 		if s.withMoves(moves) != s {
 			holders = append(holders, s)
@@ -245,14 +256,14 @@ func opens(p *api.Package, e Event) bool {
 	return p.All || slices.Contains(p.Channels, e.Channel) || slices.ContainsFunc(e.Groups, isNamed)
 }
 
-func (r *Registry) planMoves(ctx context.Context, holders []*entry, moves map[subscriber.Pass]move) (changes []records.Change, err error) {
+func (ev *eventFollower) planMoves(ctx context.Context, holders []*entry, moves map[subscriber.Pass]move) (changes []records.Change, err error) {
 	for _, holder := range holders {
-		old, missing := r.find(holder.key)
+		old, missing := ev.replica.find(holder.key)
 		if missing != nil {
 			continue
 		}
 		if e := old.withMoves(moves); e != old {
-			if changes, err = r.store(ctx, changes, old, e); err != nil {
+			if changes, err = ev.writer.store(ctx, changes, old, e); err != nil {
 				return nil, err
 			}
 		}

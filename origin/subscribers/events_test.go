@@ -23,7 +23,7 @@ func newMatch(t *testing.T, start, end int) match {
 	m.running = m.origin(t, func(*Options) {})
 	m.addPackages("final")
 	for name, p := range map[string]api.PackageRequest{"sport": {Groups: []string{"sport"}}, "other": {Channels: []string{"other"}}} {
-		_, _, err := m.SetPackage(t.Context(), name, p)
+		_, _, err := m.Packages.Set(t.Context(), name, p)
 		check(t, err)
 	}
 	return m
@@ -47,7 +47,7 @@ func (m match) sell(name, pack string, end int) {
 func (m match) endsAre(want string) {
 	m.t.Helper()
 	time.Sleep(2 * eventsEvery)
-	all, err := m.List(m.t.Context(), Query{Limit: 100})
+	all, err := m.Accounts.List(m.t.Context(), Query{Limit: 100})
 	check(m.t, err)
 	var ends []float64
 	for _, s := range all.Subscribers {

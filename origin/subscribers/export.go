@@ -19,13 +19,11 @@ const (
 )
 
 // Export returns the part of a CSV file with all subscribers that follows a name; "": the first.
-func (r *Registry) Export(ctx context.Context, after string) (part api.SubscribersExport, _ error) {
-	if err := r.ready(ctx); err != nil {
+func (b *Bulk) Export(ctx context.Context, after string) (part api.SubscribersExport, _ error) {
+	if err := b.replica.ready(ctx); err != nil {
 		return part, err
 	}
-	r.mu.Lock()
-	all := r.sorted()
-	r.mu.Unlock()
+	all := b.replica.all()
 	var text strings.Builder
 	if after == "" {
 		text.WriteString(exportHeader)

@@ -41,7 +41,8 @@ const (
 // origins that have the same records accept each other's cursors, in whichever order they have received the changes.
 type Feed struct {
 	metrics
-	o           *Options
+	isOff       bool                               // subscribers are off
+	whyStale    func() error                       // [Options.Stale]
 	secrets     atomic.Pointer[[]*subscriber.Keys] // that edges may have; links are shown by the first
 	render      func() (frames []byte, digest uint64)
 	take        func(ctx context.Context, offered io.Reader) (frames []byte, _ error)
@@ -73,9 +74,10 @@ type snapshot struct {
 	digest uint64
 }
 
-func newFeed(r *Registry, m metrics) *Feed {
-	f := &Feed{o: &r.o, render: r.snapshot, take: r.takeOffers, changed: make(chan struct{}), metrics: m}
-	f.secrets.Store(&[]*subscriber.Keys{r.keys})
+func newFeed(o *Options, keys *subscriber.Keys, rp *replica, offers *Offers) *Feed {
+	f := &Feed{isOff: o.Secret == "", whyStale: o.Stale, render: rp.snapshot, take: offers.takeOffers, changed: make(chan struct{}),
+		metrics: newMetrics(o.Registerer, rp.size, rp.keptSize)}
+	f.secrets.Store(&[]*subscriber.Keys{keys})
 	f.loaded, f.setLoaded = context.WithCancel(context.Background())
 	f.dismissed, f.dismiss = context.WithCancel(context.Background())
 	return f
@@ -176,7 +178,7 @@ func (f *Feed) all() ([]byte, delta) {
 func (f *Feed) Before(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		offers := req.Method == http.MethodPost && req.Body != nil
-		if req.Path != subscriber.FeedPath || f.o.Secret == "" || req.Method != http.MethodGet && !offers || req.Header.Has("CDN-Loop") || !req.Header.Has(subscriber.CredentialField) {
+		if req.Path != subscriber.FeedPath || f.isOff || req.Method != http.MethodGet && !offers || req.Header.Has("CDN-Loop") || !req.Header.Has(subscriber.CredentialField) {
 			return next.Serve(ctx, req)
 		}
 		if !f.admits(req.Header.Get(subscriber.CredentialField)) {
@@ -265,10 +267,10 @@ func (f *Feed) serve(ctx context.Context, cursor string) (all []byte, d delta, e
 }
 
 func (f *Feed) stale() error {
-	if f.o.Stale == nil {
+	if f.whyStale == nil {
 		return nil
 	}
-	return f.o.Stale()
+	return f.whyStale()
 }
 
 func (f *Feed) mayWait(ctx context.Context, deadline time.Time) bool {
@@ -293,4 +295,19 @@ func (f *Feed) warnings() problem.List {
 	}
 	return problem.List{problem.New(problem.SubscribersSecretDiffers, "",
 		"an edge has another subscribers.secret_file than this origin, and receives no changes of subscribers: give both the same secret")}
+}
+
+func (f *Feed) link(e *entry) string {
+	inUse := (*f.secrets.Load())[0]
+	return subscriber.LinkPrefix + inUse.Code(e.hash).Text()
+}
+
+// SetSecrets has links shown by the first secret, and the feed served to edges that have any of them. All must check the
+// same passwords as [Options.Secret].
+func (f *Feed) SetSecrets(secrets []string) {
+	all := make([]*subscriber.Keys, len(secrets))
+	for i, secret := range secrets {
+		all[i] = subscriber.NewKeys(secret)
+	}
+	f.secrets.Store(&all)
 }

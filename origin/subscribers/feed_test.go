@@ -37,7 +37,7 @@ var notFound = web.HandlerFunc(func(context.Context, *web.Request) (*web.Respons
 })
 
 func (e *edge) fetch(r running) error {
-	return subscriber.Fetch(r.t.Context(), r.Feed().Before(notFound), subscriber.NewKeys(cmp.Or(e.secret, secret)), e.cursor, func(c *subscriber.Change) error {
+	return subscriber.Fetch(r.t.Context(), r.Feed.Before(notFound), subscriber.NewKeys(cmp.Or(e.secret, secret)), e.cursor, func(c *subscriber.Change) error {
 		switch c.Op {
 		case subscriber.Reset:
 			e.streams, e.packages, e.resets = map[string]int{}, map[string]bool{}, e.resets+1
@@ -72,7 +72,7 @@ func (e *edge) has(r running, want string, resets int) {
 }
 
 func (r running) counted(result string) float64 {
-	return testutil.ToFloat64(r.feed.requests.WithLabelValues(result))
+	return testutil.ToFloat64(r.Feed.requests.WithLabelValues(result))
 }
 
 // mirror gives a store the records of another, in the opposite order.
@@ -103,8 +103,8 @@ func TestChangesReachHundredsOfWaitingEdgesInOneResponseEach(t *testing.T) {
 		began := time.Now()
 		r.put("bob", `{"streams": 2}`)
 		r.addPackages("basic")
-		_, err := r.Remove(t.Context(), "ann", "")
-		_, err2 := r.RemovePackage(t.Context(), "old", "")
+		_, err := r.Accounts.Remove(t.Context(), "ann", "")
+		_, err2 := r.Packages.Remove(t.Context(), "old", "")
 		check(t, errors.Join(err, err2))
 		waiting.Wait()
 		if took := time.Since(began); took != gather || r.counted(resultAll) != 500 || r.counted(resultChanges) != 500 {
@@ -191,13 +191,13 @@ func TestAnEdgeThatIsFarBehindLoadsAllAgain(t *testing.T) {
 	near = far
 	near.streams, near.packages = map[string]int{}, map[string]bool{"all": true}
 	for i := range 12 {
-		_, _, err := r.SetPackage(t.Context(), "large", api.PackageRequest{Groups: groups(i)})
+		_, _, err := r.Packages.Set(t.Context(), "large", api.PackageRequest{Groups: groups(i)})
 		check(t, err)
 		near.has(r, "| all large", 1)
 	}
 	far.has(r, "| all large", 2)
-	if len(r.feed.log) > maxLog {
-		t.Error("the log has", len(r.feed.log))
+	if len(r.Feed.log) > maxLog {
+		t.Error("the log has", len(r.Feed.log))
 	}
 }
 
@@ -217,8 +217,8 @@ func TestOnlyAnEdgeWithTheSecretGetsTheFeed(t *testing.T) {
 	if err := (&edge{}).fetch(start(t, func(o *Options) { o.Secret = "" })); !errors.Is(err, subscriber.ErrNoFeed) {
 		t.Error(err)
 	}
-	for _, header := range [][]string{{}, {subscriber.CredentialField, r.keys.Credential(), "CDN-Loop", "weir"}} {
-		resp, err := r.Feed().Before(notFound).Serve(t.Context(), &web.Request{Method: http.MethodGet, Path: subscriber.FeedPath, Header: web.NewHeader(header...)})
+	for _, header := range [][]string{{}, {subscriber.CredentialField, r.replica.keys.Credential(), "CDN-Loop", "weir"}} {
+		resp, err := r.Feed.Before(notFound).Serve(t.Context(), &web.Request{Method: http.MethodGet, Path: subscriber.FeedPath, Header: web.NewHeader(header...)})
 		if err != nil || resp.Status != http.StatusNotFound {
 			t.Errorf("%q: %v, %v", header, resp, err)
 		}

@@ -172,19 +172,19 @@ func carryHoldings(list *string, found, next string) {
 }
 
 // setHoldings applies the packages and the passes of a request. Ended passes leave the list only when it changes anyway, so
-// that a repeated request writes nothing. The caller holds r.mu.
-func (r *Registry) setHoldings(t *terms, req *api.SubscriberRequest, isNew bool) error {
+// that a repeated request writes nothing. The caller holds ed.replica.mu.
+func (ed *editor) setHoldings(t *terms, req *api.SubscriberRequest, isNew bool) error {
 	if req.Packages == nil && len(req.Passes) == 0 {
-		if isNew && len(r.packages) == 1 {
+		if isNew && len(ed.replica.packages) == 1 {
 			t.packages = allPackage
 		}
 		return nil
 	}
 	now := time.Now()
 	was := parseHoldings(t.packages).remembered(now)
-	h, err := r.withPasses(was, req.Passes, now)
+	h, err := ed.withPasses(was, req.Passes, now)
 	if err == nil && req.Packages != nil {
-		h, err = r.withPackages(h, *req.Packages, now)
+		h, err = ed.withPackages(h, *req.Packages, now)
 	}
 	if err != nil {
 		return err
@@ -208,18 +208,18 @@ const earliestListedEnd = 1e9
 
 // withPackages returns h with other packages. A file that 1.0.0 has exported has passes among the packages, so the names
 // may have those too.
-func (r *Registry) withPackages(h holdings, given []string, now time.Time) (holdings, error) {
+func (ed *editor) withPackages(h holdings, given []string, now time.Time) (holdings, error) {
 	var names []string
 	for i, name := range given {
 		name = subscriber.Fold(strings.TrimSpace(name))
 		pass, isPass := subscriber.ParsePass(name)
 		switch {
-		case isPass && pass.Ends >= earliestListedEnd && r.mayGive(h, pass, now):
+		case isPass && pass.Ends >= earliestListedEnd && ed.mayGive(h, pass, now):
 			h = h.withPass(pass)
-		case r.packages[name] != nil || slices.Contains(h.packages, name):
+		case ed.replica.packages[name] != nil || slices.Contains(h.packages, name):
 			names = append(names, name)
 		default:
-			return h, api.Invalid("packages", "name %d in the list is no package: add it first, or choose among %.200s", i+1, strings.Join(r.packageNames(), ", "))
+			return h, api.Invalid("packages", "name %d in the list is no package: add it first, or choose among %.200s", i+1, strings.Join(ed.replica.packageNames(), ", "))
 		}
 	}
 	slices.Sort(names)
@@ -228,7 +228,7 @@ func (r *Registry) withPackages(h holdings, given []string, now time.Time) (hold
 }
 
 // withPasses returns h with the passes of a request.
-func (r *Registry) withPasses(h holdings, given map[string]string, now time.Time) (holdings, error) {
+func (ed *editor) withPasses(h holdings, given map[string]string, now time.Time) (holdings, error) {
 	if len(given) > 2*subscriber.MaxPackages { // enough to replace them all
 		return h, api.Invalid("passes", "has more than %d names", 2*subscriber.MaxPackages)
 	}
@@ -241,8 +241,8 @@ func (r *Registry) withPasses(h holdings, given map[string]string, now time.Time
 			return h, api.Invalid("passes", "an end must be a date such as 2027-01-31, or a time such as 2027-01-31T23:00:00Z: a package without an end belongs to packages")
 		case slices.Contains(names, pass.Package):
 			return h, api.Invalid("passes", "has two for one package, and case does not count")
-		case ends != 0 && !r.mayGive(h, pass, now):
-			return h, api.Invalid("passes", "one is for a package that does not exist: add that first, or choose among %.200s", strings.Join(r.packageNames(), ", "))
+		case ends != 0 && !ed.mayGive(h, pass, now):
+			return h, api.Invalid("passes", "one is for a package that does not exist: add that first, or choose among %.200s", strings.Join(ed.replica.packageNames(), ", "))
 		}
 		names = append(names, pass.Package)
 		h = h.withPass(pass)
@@ -251,8 +251,8 @@ func (r *Registry) withPasses(h holdings, given map[string]string, now time.Time
 }
 
 // mayGive reports whether the package of a pass exists, or need not: an export has ended passes of removed packages.
-func (r *Registry) mayGive(h holdings, pass subscriber.Pass, now time.Time) bool {
-	return r.packages[pass.Package] != nil || h.endOf(pass.Package) == pass.Ends || pass.Ended(now) && packageName.MatchString(pass.Package)
+func (ed *editor) mayGive(h holdings, pass subscriber.Pass, now time.Time) bool {
+	return ed.replica.packages[pass.Package] != nil || h.endOf(pass.Package) == pass.Ends || pass.Ended(now) && packageName.MatchString(pass.Package)
 }
 
 // pastPasses returns a warning for each pass of a request whose end is past, as after a slip in the year.

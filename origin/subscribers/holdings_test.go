@@ -28,7 +28,7 @@ func startWithPackages(t *testing.T) running {
 // holds compares a subscriber's packages and passes, as in "basic | final=2000-01-02T23:59:59Z".
 func (r running) holds(name, want string) {
 	r.t.Helper()
-	s, err := r.Get(r.t.Context(), name)
+	s, err := r.Accounts.Get(r.t.Context(), name)
 	check(r.t, err)
 	var passes []string
 	for _, name := range slices.Sorted(maps.Keys(s.Passes)) {
@@ -127,9 +127,9 @@ func TestOnlyARunningPassHoldsItsPackage(t *testing.T) {
 		r.put("ann", `{"passes": {"final": "2000-01-01"}}`)
 		f := func(want int) {
 			t.Helper()
-			list, err := r.List(t.Context(), Query{Package: "final", Limit: 10})
+			list, err := r.Accounts.List(t.Context(), Query{Package: "final", Limit: 10})
 			check(t, err)
-			was, err := r.RemovePackage(t.Context(), "final", "")
+			was, err := r.Packages.Remove(t.Context(), "final", "")
 			if list.Total != want || was.Subscribers != want || (err != nil) != (want > 0) {
 				t.Errorf("%d are listed and %d counted, want %d; the removal: %v", list.Total, was.Subscribers, want, err)
 			}
@@ -150,7 +150,7 @@ func TestEndedPassesDoNotPileUp(t *testing.T) {
 		buy := func(name string) int {
 			r.addPackages(name)
 			r.put("ann", fmt.Sprintf(`{"passes": {%q: %q}}`, name, time.Now().Add(time.Minute).Format(time.RFC3339)))
-			e, _ := r.find("ann")
+			e, _ := r.replica.find("ann")
 			return len(e.change().Subscriber.Packages)
 		}
 		for i := range 100 {
@@ -164,8 +164,8 @@ func TestEndedPassesDoNotPileUp(t *testing.T) {
 		if got, err := r.load(r.export()); err != nil || got.Unchanged != 1 {
 			t.Errorf("the export: %+v, %v", got, err)
 		}
-		if n := buy("final"); n != 1 || len(r.byPass) != 1 {
-			t.Errorf("a month later, edges receive %d passes, and the index has %v", n, r.byPass)
+		if n := buy("final"); n != 1 || len(r.replica.byPass) != 1 {
+			t.Errorf("a month later, edges receive %d passes, and the index has %v", n, r.replica.byPass)
 		}
 	})
 }
@@ -267,7 +267,7 @@ func TestAnEdgeGivesAPassBack(t *testing.T) {
 		mirror(t, a, b)
 		time.Sleep(time.Minute)
 		a.put("ann", `{"passes": {"final": "2000-01-02"}}`)
-		e, _ := a.find("ann")
+		e, _ := a.replica.find("ann")
 		b.isOffered(e.change())
 		b.holds("ann", "basic | final=2000-01-02T23:59:59Z")
 	})
@@ -281,13 +281,13 @@ func TestARestoredPassBringsItsPackage(t *testing.T) {
 		final, err := r.o.Records.Get(t.Context(), packageKind, "final")
 		check(t, err)
 		r.removes("ann")
-		_, err = r.RemovePackage(t.Context(), "final", "")
+		_, err = r.Packages.Remove(t.Context(), "final", "")
 		check(t, err)
 		r.restores(saved, RestoreOptions{Saved: func(_ context.Context, _, key string) (records.Record, error) {
 			return map[string]records.Record{"final": final}[key], nil
 		}})
 		r.holds("ann", "| final=2000-01-02T23:59:59Z")
-		_, err = r.Package(t.Context(), "final")
+		_, err = r.Packages.Get(t.Context(), "final")
 		check(t, err)
 	})
 }

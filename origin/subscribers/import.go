@@ -36,7 +36,12 @@ type ImportOptions struct {
 
 // An importer turns the rows of a sheet into changes.
 type importer struct {
-	*Registry
+	replica *replica
+	writer  *writer
+	editor  *editor
+	feed    *Feed
+	keys    *subscriber.Keys
+
 	*sheet
 	calendar
 	dryRun, onlyNew, endless bool
@@ -52,8 +57,9 @@ type importer struct {
 }
 
 // Import adds the subscribers of a CSV file, and changes those that exist. A column that the file lacks changes nothing.
-func (r *Registry) Import(ctx context.Context, file []byte, o ImportOptions) (out api.SubscribersImport, err error) {
-	im := &importer{Registry: r, calendar: calendar{order: o.DateOrder}, dryRun: o.DryRun, onlyNew: o.OnlyNew,
+func (b *Bulk) Import(ctx context.Context, file []byte, o ImportOptions) (out api.SubscribersImport, err error) {
+	im := &importer{replica: b.replica, writer: b.writer, editor: b.editor, feed: b.feed, keys: b.keys,
+		calendar: calendar{order: o.DateOrder}, dryRun: o.DryRun, onlyNew: o.OnlyNew,
 		endless: o.Expires == never, names: map[string]int{}, ids: map[string]int{}}
 	if im.zone, err = time.LoadLocation(o.TimeZone); err != nil || o.TimeZone == "Local" {
 		return out, api.Invalid("time_zone", "%.60q is not a zone, such as Europe/Berlin", o.TimeZone)
@@ -72,7 +78,7 @@ func (r *Registry) Import(ctx context.Context, file []byte, o ImportOptions) (ou
 	if len(im.names) > maxRows {
 		return out, im.refusal()
 	}
-	rest, err := r.storeImport(ctx, im.plan)
+	rest, err := b.storeImport(ctx, im.plan)
 	if err != nil {
 		return out, err
 	}
@@ -193,14 +199,14 @@ func (im *importer) plan(ctx context.Context) ([]edit, error) {
 		}
 		im.countAccess(old, e)
 		if !im.dryRun && len(im.problems) == 0 {
-			if err := im.avoidDeadLink(ctx, old, e); err != nil {
+			if err := im.writer.avoidDeadLink(ctx, old, e); err != nil {
 				return nil, err
 			}
 			im.edits = append(im.edits, edit{old, e, im.onlyNew})
 		}
 		if password != "" {
 			im.result.Generated++
-			_ = generated.Write([]string{escape(e.name), password, im.link(e)}) // it writes to memory
+			_ = generated.Write([]string{escape(e.name), password, im.feed.link(e)}) // it writes to memory
 		}
 	}
 	generated.Flush()
@@ -267,7 +273,7 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 	if err := im.contradiction(row); err != nil {
 		return nil, nil, "", err
 	}
-	old, _ = im.find(name)
+	old, _ = im.replica.find(name)
 	if old != nil && im.onlyNew {
 		return nil, nil, "", lineError{row.line, "a subscriber has this name already, and only_new is set"}
 	}
@@ -285,10 +291,10 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 	if field := im.lostZeros(row, old); field >= 0 {
 		return nil, nil, "", im.about(row.line, field, errors.New("weir has this number with zeros in front, which a spreadsheet has dropped: "+asText))
 	}
-	if im.repeatsReplaced(old, req.Password) {
+	if im.editor.repeatsReplaced(old, req.Password) {
 		im.repeated++
 	}
-	if e, err = im.edited(old, name, &req); err != nil {
+	if e, err = im.editor.edited(old, name, &req); err != nil {
 		return nil, nil, "", lineError{row.line, api.FieldsOf(err)[0].Error()}
 	}
 	if e != old {
@@ -320,7 +326,7 @@ func (im *importer) lostZeros(row *row, old *entry) int {
 		}
 	}
 	for name := "0" + row.cells[fieldName]; old == nil && len(name) <= 16 && isDigits(name); name = "0" + name {
-		if other, _ := im.find(name); other != nil && im.names[name] == 0 {
+		if other, _ := im.replica.find(name); other != nil && im.names[name] == 0 {
 			return fieldName
 		}
 	}

@@ -15,12 +15,12 @@ import (
 )
 
 func (r running) load(file string, o ...ImportOptions) (api.SubscribersImport, error) {
-	return r.Import(r.t.Context(), []byte(file), append(o, ImportOptions{})[0])
+	return r.Bulk.Import(r.t.Context(), []byte(file), append(o, ImportOptions{})[0])
 }
 
 func (r running) export() (text string) {
 	for after := ""; ; {
-		part, err := r.Export(r.t.Context(), after)
+		part, err := r.Bulk.Export(r.t.Context(), after)
 		check(r.t, err)
 		text, after = text+part.CSV, part.Next
 		if after == "" {
@@ -159,7 +159,7 @@ func TestAnImportGeneratesMissingPasswordsAndKeepsWhatTheFileLacks(t *testing.T)
 	got, err := r.load("name,password,expires,quality,max_bitrate\nann,,never,720p,\"2,5 Mbit/s\"\n=bob,,,,\n")
 	check(t, err)
 	rows, err := csv.NewReader(strings.NewReader(got.Passwords)).ReadAll()
-	bob, _ := r.Get(t.Context(), "=bob")
+	bob, _ := r.Accounts.Get(t.Context(), "=bob")
 	if err != nil || len(rows) != 2 || rows[1][0] != "'=bob" || !r.logsIn("=bob", rows[1][1]) || rows[1][2] != bob.Link || got.Updated != 1 || got.Generated != 1 {
 		t.Errorf("%+v, %v", got, err)
 	}
@@ -206,7 +206,7 @@ func FuzzImport(f *testing.F) {
 	f.Add(wide("name\tmax_bitrate\tquality\n=\"007\"\t3M\t720p\r\n"))
 	r := start(f)
 	f.Fuzz(func(t *testing.T, file string) {
-		if _, err := r.Import(t.Context(), []byte(file), ImportOptions{DryRun: true}); err != nil && (web.ReasonOf(err) != "bad_csv" || api.FieldsOf(err)[0].Field == "line 0") {
+		if _, err := r.Bulk.Import(t.Context(), []byte(file), ImportOptions{DryRun: true}); err != nil && (web.ReasonOf(err) != "bad_csv" || api.FieldsOf(err)[0].Field == "line 0") {
 			t.Fatal(err)
 		}
 	})
@@ -220,7 +220,7 @@ func TestALargeExportComesInPartsThatJoin(t *testing.T) {
 		file = fmt.Appendf(file, "c%d,%01000d\n", i, 1)
 	}
 	_, err := r.load(string(file))
-	first, _ := r.Export(t.Context(), "")
+	first, _ := r.Bulk.Export(t.Context(), "")
 	if again, err2 := r.load(r.export()); err != nil || err2 != nil || first.Next == "" || again.Unchanged != 5000 {
 		t.Errorf("%v, %v, %q, %+v", err, err2, first.Next, again)
 	}

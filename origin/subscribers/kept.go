@@ -19,17 +19,17 @@ type Kept struct {
 }
 
 // Kept returns the first few of them by name, and how many there are.
-func (r *Registry) Kept(ctx context.Context, limit int) (first []Kept, total int, _ error) {
-	if err := r.ready(ctx); err != nil {
+func (of *Offers) Kept(ctx context.Context, limit int) (first []Kept, total int, _ error) {
+	if err := of.replica.ready(ctx); err != nil {
 		return nil, 0, err
 	}
-	all := r.offersInForce()
+	all := of.replica.offersInForce()
 	for _, o := range all[:min(limit, len(all))] {
-		rec, err := r.o.Records.Get(ctx, o.kind, o.key)
+		rec, err := of.records.Get(ctx, o.kind, o.key)
 		if err != nil {
 			return nil, 0, err
 		}
-		c, err := r.changeFor(o)
+		c, err := of.replica.changeFor(o)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -39,52 +39,52 @@ func (r *Registry) Kept(ctx context.Context, limit int) (first []Kept, total int
 }
 
 // offersInForce returns them by name, with the packages first.
-func (r *Registry) offersInForce() (all []*offer) {
-	r.mu.Lock()
-	for _, o := range r.offers {
+func (rp *replica) offersInForce() (all []*offer) {
+	rp.mu.Lock()
+	for _, o := range rp.offers {
 		if o.inForce {
 			all = append(all, o)
 		}
 	}
-	r.mu.Unlock()
+	rp.mu.Unlock()
 	slices.SortFunc(all, func(a, b *offer) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.key, b.key)) })
 	return all
 }
 
 // changeFor returns the change that stores what an offer has put in force.
-func (r *Registry) changeFor(o *offer) (c records.Change, err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (rp *replica) changeFor(o *offer) (c records.Change, err error) {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
 	c = records.Change{Kind: o.kind, Key: o.key, Value: o.Package, Replaces: o.shownVersion(), ByField: true}
-	if e := r.byKey[o.key]; e != nil && o.kind == subscriberKind {
+	if e := rp.byKey[o.key]; e != nil && o.kind == subscriberKind {
 		c.Value, err = json.Marshal(e.stored())
 	}
 	return c, err
 }
 
 // TakeBack stores what only edges had: of these names, or else all. It returns how many that were.
-func (r *Registry) TakeBack(ctx context.Context, names []string) (int, error) {
-	chosen, err := r.chooseOffers(ctx, names)
+func (of *Offers) TakeBack(ctx context.Context, names []string) (int, error) {
+	chosen, err := of.chooseOffers(ctx, names)
 	if err != nil {
 		return 0, err
 	}
 	for some := range slices.Chunk(chosen, importStep) {
-		if err := r.change(ctx, func() ([]records.Change, error) { return r.changesFor(some) }); err != nil {
+		if err := of.writer.change(ctx, func() ([]records.Change, error) { return of.changesFor(some) }); err != nil {
 			return 0, err
 		}
 	}
 	return len(chosen), nil
 }
 
-func (r *Registry) changesFor(offers []*offer) (changes []records.Change, _ error) {
+func (of *Offers) changesFor(offers []*offer) (changes []records.Change, _ error) {
 	for _, o := range offers {
-		r.mu.Lock()
+		of.replica.mu.Lock()
 		inForce := o.inForce // the real record may have arrived meanwhile
-		r.mu.Unlock()
+		of.replica.mu.Unlock()
 		if !inForce {
 			continue
 		}
-		c, err := r.changeFor(o)
+		c, err := of.replica.changeFor(o)
 		if err != nil {
 			return nil, err
 		}
@@ -93,20 +93,20 @@ func (r *Registry) changesFor(offers []*offer) (changes []records.Change, _ erro
 	return changes, nil
 }
 
-// DiscardKept has all edges go by the store again: for these names, or else for all. It returns how many that were.
-func (r *Registry) DiscardKept(ctx context.Context, names []string) (int, error) {
-	chosen, err := r.chooseOffers(ctx, names)
+// Discard has all edges go by the store again: for these names, or else for all. It returns how many that were.
+func (of *Offers) Discard(ctx context.Context, names []string) (int, error) {
+	chosen, err := of.chooseOffers(ctx, names)
 	if err != nil {
 		return 0, err
 	}
-	return len(chosen), r.settle(ctx, chosen)
+	return len(chosen), of.replica.settle(ctx, chosen)
 }
 
-func (r *Registry) chooseOffers(ctx context.Context, names []string) ([]*offer, error) {
-	if err := r.ready(ctx); err != nil {
+func (of *Offers) chooseOffers(ctx context.Context, names []string) ([]*offer, error) {
+	if err := of.replica.ready(ctx); err != nil {
 		return nil, err
 	}
-	all := r.offersInForce()
+	all := of.replica.offersInForce()
 	if len(names) == 0 {
 		return all, nil
 	}

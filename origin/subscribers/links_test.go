@@ -24,7 +24,7 @@ func TestAReplacedLinkStaysDead(t *testing.T) {
 		seen[link] = true
 	}
 	isNew("at first", r.put("ann", tulips).Link)
-	alone, err := r.NewLink(t.Context(), "Ann")
+	alone, err := r.Accounts.NewLink(t.Context(), "Ann")
 	check(t, err)
 	isNew("alone", alone.Link)
 	if again := r.put("ann", tulips); again.Link != alone.Link || again.Version != alone.Version || !r.logsIn("ann", "tulips") {
@@ -34,13 +34,13 @@ func TestAReplacedLinkStaysDead(t *testing.T) {
 		isNew("another password", r.put("ann", roses).Link)
 		isNew("the former password", r.put("ann", tulips).Link)
 	}
-	_, err = r.Remove(t.Context(), "ann", "")
+	_, err = r.Accounts.Remove(t.Context(), "ann", "")
 	check(t, err)
 	r = start(t, on(store))
 	isNew("added again", r.put("ann", roses).Link)
-	_, err = r.Import(t.Context(), []byte("name,password\nann,tulips\n"), ImportOptions{})
+	_, err = r.Bulk.Import(t.Context(), []byte("name,password\nann,tulips\n"), ImportOptions{})
 	check(t, err)
-	imported, err := r.Get(t.Context(), "ann")
+	imported, err := r.Accounts.Get(t.Context(), "ann")
 	check(t, err)
 	isNew("imported", imported.Link)
 	if !r.logsIn("ann", "tulips") || r.logsIn("ann", "roses") {
@@ -51,7 +51,7 @@ func TestAReplacedLinkStaysDead(t *testing.T) {
 func TestALinkStaysDeadAfterARemovalThatLeftNoMark(t *testing.T) {
 	r := start(t)
 	link := r.put("ann", `{"password": "tulips"}`).Link
-	e, err := r.find("ann")
+	e, err := r.replica.find("ann")
 	check(t, err)
 	check(t, r.o.Records.Write(t.Context(), records.Change{Kind: subscriberKind, Key: "ann", Replaces: e.version}))
 	if r.put("ann", `{"password": "tulips"}`).Link == link {
@@ -74,21 +74,21 @@ func TestTheFeedAdmitsTheSecretsThatCount(t *testing.T) {
 	before := r.put("ann", `{"password": "tulips"}`)
 	status := func(secret string) int {
 		req := &web.Request{Method: http.MethodGet, Path: subscriber.FeedPath, Header: web.NewHeader(subscriber.CredentialField, subscriber.NewKeys(secret).Credential())}
-		resp, err := r.Feed().Before(nil).Serve(t.Context(), req)
+		resp, err := r.Feed.Before(nil).Serve(t.Context(), req)
 		check(t, err)
 		defer resp.Close()
 		return resp.Status
 	}
-	r.SetSecrets([]string{next, secret})
+	r.Feed.SetSecrets([]string{next, secret})
 	if old, new := status(secret), status(next); old != http.StatusOK || new != http.StatusOK {
 		t.Errorf("while both count: %d and %d", old, new)
 	}
-	r.SetSecrets([]string{next})
+	r.Feed.SetSecrets([]string{next})
 	if old, new := status(secret), status(next); old != http.StatusConflict || new != http.StatusOK {
 		t.Errorf("afterwards: %d and %d", old, new)
 	}
 	restarted := start(t, on(r.o.Records), func(o *Options) { o.Secret = next })
-	after, err := restarted.Get(t.Context(), "ann")
+	after, err := restarted.Accounts.Get(t.Context(), "ann")
 	check(t, err)
 	if after.Link == before.Link || !restarted.logsIn("ann", "tulips") || len(after.Warnings)+len(restarted.Warnings()) > 0 {
 		t.Errorf("%+v, %q", after, restarted.Warnings())

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"strings"
 
+	"weir/internal/base/faultlog"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"
@@ -28,7 +30,7 @@ type offer struct {
 
 	removal subscriber.Stamp // by which the edge that has sent it remembers that the subscriber is gone
 
-	// Registry.mu guards these.
+	// replica.mu guards these.
 	kind, key string // of the real record
 	replaces  int64  // its version
 	judged    bool   // the offer was compared with it
@@ -50,13 +52,24 @@ func (o *offer) stamp() subscriber.Stamp {
 // shownVersion returns the version that clients see while the offer is in force.
 func (o *offer) shownVersion() int64 { return max(o.replaces+1, o.Version) }
 
+// Offers takes in the changes that only edges had, and lets operators keep or discard them.
+type Offers struct {
+	replica *replica
+	writer  *writer
+	keys    *subscriber.Keys
+	records records.Store
+	log     *slog.Logger
+
+	faults faultlog.Log
+}
+
 // offerOf returns what an edge has sent as an offer.
-func (r *Registry) offerOf(c *subscriber.Change) (*offer, error) {
+func (of *Offers) offerOf(c *subscriber.Change) (*offer, error) {
 	o := &offer{Writer: c.Stamp.Writer, Version: c.Stamp.Version, Edits: []byte(c.Stamp.Edits), kind: subscriberKind}
 	switch s, p := &c.Subscriber, &c.Package; c.Op {
 	case subscriber.SetSubscriber:
 		o.key = subscriber.Fold(s.Name)
-		o.Subscriber = &stored{Name: s.Name, Hash: append([]byte{}, s.Hash[:]...), Secret: r.keys.HashID(), Created: s.Created, Expires: s.Expires,
+		o.Subscriber = &stored{Name: s.Name, Hash: append([]byte{}, s.Hash[:]...), Secret: of.keys.HashID(), Created: s.Created, Expires: s.Expires,
 			Packages: strings.Join(s.Packages, ","), Streams: s.Streams, MaxHeight: s.MaxHeight, MaxBitrate: s.MaxBitrate, Suspended: s.Suspended}
 		return o, checkName(s.Name)
 	case subscriber.RemoveSubscriber:
@@ -118,8 +131,8 @@ func (o *offer) over(rec *records.Record, real content) (c content, differs bool
 }
 
 // takeOffers stores those of an edge's changes that the store lacks, and returns what holds for each from now on.
-func (r *Registry) takeOffers(ctx context.Context, frames io.Reader) (answers []byte, _ error) {
-	if err := r.ready(ctx); err != nil {
+func (of *Offers) takeOffers(ctx context.Context, frames io.Reader) (answers []byte, _ error) {
+	if err := of.replica.ready(ctx); err != nil {
 		return nil, err
 	}
 	var all []*offer
@@ -128,7 +141,7 @@ func (r *Registry) takeOffers(ctx context.Context, frames io.Reader) (answers []
 		if err != nil {
 			return nil, fmt.Errorf("read the edge's subscribers: %w", err)
 		}
-		o, invalid := r.offerOf(change)
+		o, invalid := of.offerOf(change)
 		if o == nil {
 			return nil, invalid
 		}
@@ -136,32 +149,32 @@ func (r *Registry) takeOffers(ctx context.Context, frames io.Reader) (answers []
 		if invalid != nil { // no origin has sent it, and the answer takes it away
 			continue
 		}
-		if news, err = r.appendIfNew(ctx, news, o); err != nil {
+		if news, err = of.appendIfNew(ctx, news, o); err != nil {
 			return nil, err
 		}
 	}
-	if err := r.storeOffers(ctx, news); err != nil {
+	if err := of.storeOffers(ctx, news); err != nil {
 		return nil, err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	of.replica.mu.Lock()
+	defer of.replica.mu.Unlock()
 	for _, o := range all {
-		answers = r.answerTo(o).Append(answers)
+		answers = of.replica.answerTo(o).Append(answers)
 	}
 	return answers, nil
 }
 
-// answerTo returns the change that gives an edge what holds for its offer. The caller holds r.mu.
-func (r *Registry) answerTo(o *offer) *subscriber.Change {
+// answerTo returns the change that gives an edge what holds for its offer. The caller holds rp.mu.
+func (rp *replica) answerTo(o *offer) *subscriber.Change {
 	if o.kind == packageKind {
-		return r.servedPackage(o.key)
+		return rp.servedPackage(o.key)
 	}
-	return content{entry: r.byKey[o.key], stamp: o.removal}.subscriberChange(o.key)
+	return content{entry: rp.byKey[o.key], stamp: o.removal}.subscriberChange(o.key)
 }
 
 // appendIfNew appends the record of an offer, unless the store knows as much.
-func (r *Registry) appendIfNew(ctx context.Context, news []records.Record, o *offer) ([]records.Record, error) {
-	rec, err := r.o.Records.Get(ctx, o.kind, o.key)
+func (of *Offers) appendIfNew(ctx context.Context, news []records.Record, o *offer) ([]records.Record, error) {
+	rec, err := of.records.Get(ctx, o.kind, o.key)
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +185,7 @@ func (r *Registry) appendIfNew(ctx context.Context, news []records.Record, o *of
 		return news, nil
 	}
 	next := records.Record{Kind: offerKind, Key: offerKey(o.kind, o.key), Version: 2*o.Version + 2}
-	former, err := r.o.Records.Get(ctx, next.Kind, next.Key)
+	former, err := of.records.Get(ctx, next.Kind, next.Key)
 	if err != nil || former.Version >= next.Version {
 		return news, err
 	}
@@ -180,91 +193,91 @@ func (r *Registry) appendIfNew(ctx context.Context, news []records.Record, o *of
 	return append(news, next), err
 }
 
-func (r *Registry) storeOffers(ctx context.Context, news []records.Record) error {
+func (of *Offers) storeOffers(ctx context.Context, news []records.Record) error {
 	if len(news) == 0 {
 		return nil
 	}
-	r.mu.Lock()
-	full := len(r.offers) >= maxOffers
-	r.mu.Unlock()
+	of.replica.mu.Lock()
+	full := len(of.replica.offers) >= maxOffers
+	of.replica.mu.Unlock()
 	if full {
 		return errors.New("it keeps too many subscribers of edges already: weir store kept takes them back, or discards them")
 	}
-	if err := r.o.Records.Merge(ctx, false, news...); err != nil {
+	if err := of.records.Merge(ctx, false, news...); err != nil {
 		return err
 	}
-	r.faults.Any("kept").Warn(r.o.Log, "an edge had changes of subscribers or packages that the store lacks: they stay in force, and weir store kept lists them", "records", len(news))
-	return r.catchUp(ctx)
+	of.faults.Any("kept").Warn(of.log, "an edge had changes of subscribers or packages that the store lacks: they stay in force, and weir store kept lists them", "records", len(news))
+	return of.replica.catchUp(ctx)
 }
 
-// applyOffer takes in the record of an offer. The caller holds r.applying.
-func (r *Registry) applyOffer(rec records.Record) {
+// applyOffer takes in the record of an offer. The caller holds rp.applying.
+func (rp *replica) applyOffer(rec records.Record) {
 	o := new(offer)
 	o.kind, o.key, _ = strings.Cut(rec.Key, "/")
 	isOpen := json.Unmarshal(rec.Value, o) == nil && (o.kind == subscriberKind || o.kind == packageKind)
-	r.mu.Lock()
-	former := r.offers[rec.Key]
+	rp.mu.Lock()
+	former := rp.offers[rec.Key]
 	if former != nil {
-		r.judge(former, false)
-		delete(r.offers, rec.Key)
+		rp.judge(former, false)
+		delete(rp.offers, rec.Key)
 	}
 	if isOpen {
-		r.offers[rec.Key] = o
+		rp.offers[rec.Key] = o
 	}
-	r.mu.Unlock()
+	rp.mu.Unlock()
 	if former == nil && !isOpen {
 		return
 	}
-	real, err := r.o.Records.Get(context.Background(), o.kind, o.key)
+	real, err := rp.records.Get(context.Background(), o.kind, o.key)
 	if err != nil {
-		r.o.Log.Error("a subscriber or a package that an edge had takes effect only after a restart", "record", o.kind+" "+o.key, "error", err)
+		rp.log.Error("a subscriber or a package that an edge had takes effect only after a restart", "record", o.kind+" "+o.key, "error", err)
 		return
 	}
-	r.applyRecord(real)
+	rp.applyRecord(real)
 }
 
-// withOffer returns the content of a record with its offer, if it has one. The caller holds r.mu.
-func (r *Registry) withOffer(rec *records.Record, real content) content {
-	if len(r.offers) == 0 {
+// withOffer returns the content of a record with its offer, if it has one. The caller holds rp.mu.
+func (rp *replica) withOffer(rec *records.Record, real content) content {
+	if len(rp.offers) == 0 {
 		return real
 	}
-	o := r.offers[offerKey(rec.Kind, rec.Key)]
+	o := rp.offers[offerKey(rec.Kind, rec.Key)]
 	if o == nil {
 		return real
 	}
 	c, differs := o.over(rec, real)
 	o.replaces = rec.Version
-	r.judge(o, differs)
+	rp.judge(o, differs)
 	return c
 }
 
-// judge notes whether an offer is in force. The caller holds r.mu.
-func (r *Registry) judge(o *offer, inForce bool) {
+// judge notes whether an offer is in force. The caller holds rp.mu.
+func (rp *replica) judge(o *offer, inForce bool) {
 	if o.inForce {
-		r.kept--
+		rp.kept--
 	}
 	if inForce {
-		r.kept++
+		rp.kept++
 	}
 	o.judged, o.inForce = true, inForce
 }
 
-func (r *Registry) keptSize() float64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return float64(r.kept)
+func (rp *replica) keptSize() float64 {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	return float64(rp.kept)
 }
 
 // replaceOffers has the changes that were planned on offers replace the real records, and returns those offers.
-func (r *Registry) replaceOffers(changes []records.Change) (replaced []*offer) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.kept == 0 {
+func (rp *replica) replaceOffers(changes []records.Change) (replaced []*offer) {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	if rp.kept == 0 {
 		return nil
 	}
 	for i := range changes {
 		c := &changes[i]
-		o := r.offers[offerKey(c.Kind, c.Key)]
+		o := rp.offers[offerKey(c.Kind, c.Key)]
 		if o == nil || !o.inForce {
 			continue
 		}
@@ -277,33 +290,33 @@ func (r *Registry) replaceOffers(changes []records.Change) (replaced []*offer) {
 }
 
 // settle ends offers, and returns when the index has all that the store has.
-func (r *Registry) settle(ctx context.Context, offers []*offer) error {
+func (rp *replica) settle(ctx context.Context, offers []*offer) error {
 	ends := make([]records.Record, len(offers))
 	for i, o := range offers {
 		ends[i] = records.Record{Kind: offerKind, Key: offerKey(o.kind, o.key), Value: json.RawMessage(settledOffer), Version: 2*o.Version + 3}
 	}
 	if len(ends) > 0 {
-		if err := r.o.Records.Merge(ctx, false, ends...); err != nil {
+		if err := rp.records.Merge(ctx, false, ends...); err != nil {
 			return err
 		}
 	}
-	return r.catchUp(ctx)
+	return rp.catchUp(ctx)
 }
 
 // settleVoid ends the offers that the real records have caught up with, so that no copy of a subscriber outlives them.
-func (r *Registry) settleVoid(ctx context.Context) error {
+func (rp *replica) settleVoid(ctx context.Context) error {
 	var void []*offer
-	r.mu.Lock()
-	if len(r.offers) > r.kept {
-		for _, o := range r.offers {
+	rp.mu.Lock()
+	if len(rp.offers) > rp.kept {
+		for _, o := range rp.offers {
 			if o.judged && !o.inForce {
 				void = append(void, o)
 			}
 		}
 	}
-	r.mu.Unlock()
+	rp.mu.Unlock()
 	if len(void) == 0 {
 		return nil
 	}
-	return r.settle(ctx, void)
+	return rp.settle(ctx, void)
 }

@@ -3,11 +3,12 @@ package subscribers
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/profile"
@@ -45,38 +46,49 @@ func (e *entry) describeOwn(s *api.Subscriber) {
 
 var errLoginChanged = profile.Refusal(http.StatusConflict, "login_changed", "the password or the link has changed meanwhile: log in again")
 
+// SelfService stores subscribers' own changes of their password or link.
+type SelfService struct {
+	replica *replica
+	writer  *writer
+	editor  *editor
+	keys    *subscriber.Keys
+
+	limit  *ratelimit.Keyed
+	counts *prometheus.CounterVec
+}
+
 // ChangeLogin stores a subscriber's own change, and leaves all their other fields alone. Only its refusals are for viewers.
-func (r *Registry) ChangeLogin(ctx context.Context, c *subscriber.LoginChange) error {
-	if !r.keys.VerifyChange(c) {
+func (ss *SelfService) ChangeLogin(ctx context.Context, c *subscriber.LoginChange) error {
+	if !ss.keys.VerifyChange(c) {
 		return errors.New("a subscriber's change of their login lacks the proof of subscribers.secret_file")
 	}
 	var refusal error
 	var stored bool
 	err := records.ErrChanged
 	for try := 0; try < maxOvertaken && errors.Is(err, records.ErrChanged); try++ {
-		err = r.change(ctx, func() ([]records.Change, error) {
+		err = ss.writer.change(ctx, func() ([]records.Change, error) {
 			var old, e *entry
-			old, e, refusal = r.afterOwnChange(c)
+			old, e, refusal = ss.afterOwnChange(c)
 			stored = e != nil
 			if !stored {
 				return nil, nil
 			}
-			return r.store(ctx, nil, old, e)
+			return ss.writer.store(ctx, nil, old, e)
 		})
 	}
 	if err != nil {
 		return fmt.Errorf("storing a subscriber's own change of their login: %s", err.Error()) // its status is for operators
 	}
 	if stored {
-		r.ownCounts.WithLabelValues(actionOf(c)).Inc()
+		ss.counts.WithLabelValues(actionOf(c)).Inc()
 	}
 	return refusal
 }
 
 // afterOwnChange returns a subscriber before and after a change, or nil for both if they have it already.
-func (r *Registry) afterOwnChange(c *subscriber.LoginChange) (old, next *entry, refusal error) {
+func (ss *SelfService) afterOwnChange(c *subscriber.LoginChange) (old, next *entry, refusal error) {
 	key, created := c.Owner.Parts()
-	old, missing := r.find(key)
+	old, missing := ss.replica.find(key)
 	switch {
 	case missing != nil, old.created != created:
 		return nil, nil, errLoginChanged
@@ -85,7 +97,7 @@ func (r *Registry) afterOwnChange(c *subscriber.LoginChange) (old, next *entry, 
 	case old.hash != c.From:
 		return nil, nil, errLoginChanged
 	}
-	if wait := r.ownLimit.Take(string(c.Owner), time.Now()); wait > 0 {
+	if wait := ss.limit.Take(string(c.Owner), time.Now()); wait > 0 {
 		return nil, nil, profile.TooMany("rate_profiles", "changes of this password or link", wait)
 	}
 	e, own := *old, old.ownChanges()
@@ -93,7 +105,7 @@ func (r *Registry) afterOwnChange(c *subscriber.LoginChange) (old, next *entry, 
 		own.Logout = c.At
 	} else {
 		own.Password = c.At
-		own.Replaced = cmp.Or(own.Replaced, r.fingerprint(old.hash))
+		own.Replaced = cmp.Or(own.Replaced, ss.editor.fingerprint(old.hash))
 	}
 	e.hash, e.own = c.To, &own
 	return old, &e, nil
@@ -112,22 +124,7 @@ func actionOf(c *subscriber.LoginChange) string {
 	return actionPassword
 }
 
-// fingerprint recognises the password of a hash. It is of no use without the secret.
-func (r *Registry) fingerprint(h subscriber.Hash) string {
-	return hex.EncodeToString(r.keys.Sum("replaced password", string(h.PasswordPart()))[:8])
-}
-
 const ownPasswordStays = "they have replaced this password by one of their own, which stays: to overrule that, give them another one"
-
-// repeatsReplaced reports whether a request has the operator's password that the subscriber has since replaced. A billing
-// system may send that with each renewal. Both e and password may be nil.
-func (r *Registry) repeatsReplaced(e *entry, password *string) bool {
-	if e == nil || e.own == nil || password == nil {
-		return false
-	}
-	hash := r.keys.Hash(e.name, *password)
-	return !hash.SamePassword(e.hash) && e.own.Replaced == r.fingerprint(hash)
-}
 
 // forgetReplaced is called when the operator has set the password.
 func (e *entry) forgetReplaced() {

@@ -5,11 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"weir/internal/protocol/api"
@@ -49,64 +47,35 @@ func packageChange(p *api.Package) *subscriber.Change {
 		Series: p.Series, Countries: p.Countries}}
 }
 
-// setPackage replaces a package in memory, or with nil removes it. The caller holds r.mu.
-func (r *Registry) setPackage(name string, p *api.Package, stamp subscriber.Stamp, version int64) {
-	before := packageChange(r.packages[name])
-	r.packages[name], r.packageStamps[name] = p, stamp
-	if p == nil {
-		delete(r.packages, name)
-		delete(r.packageStamps, name)
-	}
-	r.feed.publish(before, r.servedPackage(name), version)
+// Packages lists and changes the packages.
+type Packages struct {
+	replica         *replica
+	writer          *writer
+	isOff           bool // subscribers are off
+	choices         func() []api.PackageChoice
+	countryWarnings func() []string
 }
 
-// servedPackage returns the change that gives an edge a package as it is now. The caller holds r.mu.
-func (r *Registry) servedPackage(name string) *subscriber.Change {
-	c := packageChange(r.packages[name])
-	if c == nil {
-		return &subscriber.Change{Op: subscriber.RemovePackage, Name: name}
-	}
-	c.Stamp = r.packageStamps[name]
-	return c
-}
-
-// packageNames returns the names in order. The caller holds r.mu.
-func (r *Registry) packageNames() []string { return slices.Sorted(maps.Keys(r.packages)) }
-
-// findPackage returns a package with its count, and its version; 0: it is in no store.
-func (r *Registry) findPackage(name string) (p api.Package, version int64, _ error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	found := r.packages[subscriber.Fold(name)]
-	if found == nil {
-		return p, 0, api.Errorf(http.StatusNotFound, "no_such_package", "there is no package %.80q: weir packages list has their names", name)
-	}
-	p = *found
-	p.Subscribers = r.holders(p.Name)
-	version, _ = strconv.ParseInt(p.Version, 10, 64) // the package all has none
-	return p, version, nil
-}
-
-// Packages returns all packages, by name.
-func (r *Registry) Packages(ctx context.Context) (all []api.Package, _ error) {
-	if err := r.ready(ctx); err != nil {
+// List returns all packages, by name.
+func (ps *Packages) List(ctx context.Context) (all []api.Package, _ error) {
+	if err := ps.replica.ready(ctx); err != nil {
 		return nil, err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for i, name := range r.packageNames() {
-		all = append(all, *r.packages[name])
-		all[i].Subscribers = r.holders(name)
+	ps.replica.mu.Lock()
+	defer ps.replica.mu.Unlock()
+	for i, name := range ps.replica.packageNames() {
+		all = append(all, *ps.replica.packages[name])
+		all[i].Subscribers = ps.replica.holders(name)
 	}
 	return all, nil
 }
 
-// LimitedPackages returns those that have countries, by name.
-func (r *Registry) LimitedPackages() (all []api.LimitedPackage) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, name := range r.packageNames() {
-		if p := r.packages[name]; len(p.Countries) > 0 {
+// Limited returns those that have countries, by name.
+func (ps *Packages) Limited() (all []api.LimitedPackage) {
+	ps.replica.mu.Lock()
+	defer ps.replica.mu.Unlock()
+	for _, name := range ps.replica.packageNames() {
+		if p := ps.replica.packages[name]; len(p.Countries) > 0 {
 			all = append(all, api.LimitedPackage{Name: p.Name, Countries: p.Countries})
 		}
 	}
@@ -114,36 +83,36 @@ func (r *Registry) LimitedPackages() (all []api.LimitedPackage) {
 }
 
 // Sells reports whether a package contains a group of the catalogue.
-func (r *Registry) Sells(group string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.ContainsFunc(r.packageNames(), func(name string) bool {
-		return slices.ContainsFunc(r.packages[name].Groups, func(g string) bool { return strings.EqualFold(g, group) })
+func (ps *Packages) Sells(group string) bool {
+	ps.replica.mu.Lock()
+	defer ps.replica.mu.Unlock()
+	return slices.ContainsFunc(ps.replica.packageNames(), func(name string) bool {
+		return slices.ContainsFunc(ps.replica.packages[name].Groups, func(g string) bool { return strings.EqualFold(g, group) })
 	})
 }
 
-// Package returns one package.
-func (r *Registry) Package(ctx context.Context, name string) (p api.Package, err error) {
-	if err = r.ready(ctx); err == nil {
-		p, err = r.withWarnings(name)
+// Get returns one package.
+func (ps *Packages) Get(ctx context.Context, name string) (p api.Package, err error) {
+	if err = ps.replica.ready(ctx); err == nil {
+		p, err = ps.withWarnings(name)
 	}
 	return p, err
 }
 
 // Choices returns what packages can contain.
-func (r *Registry) Choices() []api.PackageChoice { return r.o.Choices() }
+func (ps *Packages) Choices() []api.PackageChoice { return ps.choices() }
 
 // withWarnings returns a package, and says which of its names open nothing now. They may be misspelt, or be added later.
-func (r *Registry) withWarnings(name string) (api.Package, error) {
-	p, _, err := r.findPackage(name)
-	if len(p.Countries) > 0 && r.o.CountryWarnings != nil {
-		p.Warnings = r.o.CountryWarnings()
+func (ps *Packages) withWarnings(name string) (api.Package, error) {
+	p, _, err := ps.replica.findPackage(name)
+	if len(p.Countries) > 0 && ps.countryWarnings != nil {
+		p.Warnings = ps.countryWarnings()
 	}
 	if err != nil || p.All {
 		return p, err
 	}
 	has := map[[2]string]bool{}
-	for _, c := range r.Choices() {
+	for _, c := range ps.Choices() {
 		has[[...]string{c.Field, strings.ToLower(c.Name)}] = true
 	}
 	for field, list := range listsOf(&p.PackageRequest) {
@@ -162,17 +131,17 @@ func listsOf(p *api.PackageRequest) map[string]*[]string {
 
 var errAll = api.About("name", api.Errorf(http.StatusConflict, "exists", "the package all is built in, and always has everything: choose another name"))
 
-// SetPackage adds or replaces a package, and reports whether it is new.
-func (r *Registry) SetPackage(ctx context.Context, name string, req api.PackageRequest) (p api.Package, added bool, err error) {
+// Set adds or replaces a package, and reports whether it is new.
+func (ps *Packages) Set(ctx context.Context, name string, req api.PackageRequest) (p api.Package, added bool, err error) {
 	name = subscriber.Fold(name)
-	err = r.change(ctx, func() ([]records.Change, error) {
-		old, version, missing := r.findPackage(name)
+	err = ps.writer.change(ctx, func() ([]records.Change, error) {
+		old, version, missing := ps.replica.findPackage(name)
 		if err := cmp.Or(checkPackage(name, &req), checkVersion(packageKind, name, req.Version, version)); err != nil {
 			return nil, err
 		}
-		r.mu.Lock()
-		full := len(r.packages) > maxPackages
-		r.mu.Unlock()
+		ps.replica.mu.Lock()
+		full := len(ps.replica.packages) > maxPackages
+		ps.replica.mu.Unlock()
 		req.Version, added = "", missing != nil
 		switch {
 		case added && full:
@@ -182,11 +151,11 @@ func (r *Registry) SetPackage(ctx context.Context, name string, req api.PackageR
 		case name == allPackage:
 			return nil, errAll
 		}
-		c, err := r.record(ctx, packageKind, name, version, req)
+		c, err := ps.writer.record(ctx, packageKind, name, version, req)
 		return []records.Change{c}, err
 	})
 	if err == nil {
-		p, err = r.withWarnings(name)
+		p, err = ps.withWarnings(name)
 	}
 	return p, added, err
 }
@@ -221,11 +190,11 @@ func checkPackage(name string, p *api.PackageRequest) error {
 	return nil
 }
 
-// RemovePackage removes a package that no subscriber has, and returns how it was. version may be "".
-func (r *Registry) RemovePackage(ctx context.Context, name, version string) (was api.Package, _ error) {
-	err := r.change(ctx, func() (_ []records.Change, err error) {
+// Remove removes a package that no subscriber has, and returns how it was. version may be "".
+func (ps *Packages) Remove(ctx context.Context, name, version string) (was api.Package, _ error) {
+	err := ps.writer.change(ctx, func() (_ []records.Change, err error) {
 		var current int64
-		was, current, err = r.findPackage(name)
+		was, current, err = ps.replica.findPackage(name)
 		switch {
 		case err != nil:
 			return nil, err
@@ -237,4 +206,40 @@ func (r *Registry) RemovePackage(ctx context.Context, name, version string) (was
 		return []records.Change{{Kind: packageKind, Key: was.Name, Replaces: current, ByField: true}}, checkVersion(packageKind, name, version, current)
 	})
 	return was, err
+}
+
+// Naming returns the packages that name a channel, in order.
+func (ps *Packages) Naming(ctx context.Context, channel string) (names []string, _ error) {
+	if ps.isOff { // subscribers are off
+		return nil, nil
+	}
+	if err := ps.replica.catchUp(ctx); err != nil {
+		return nil, err
+	}
+	ps.replica.mu.Lock()
+	defer ps.replica.mu.Unlock()
+	for name, p := range ps.replica.packages {
+		if slices.Contains(p.Channels, channel) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names, nil
+}
+
+// ByGroups returns the packages that have a channel only because it is in these groups.
+func (ps *Packages) ByGroups(channel string, groups []string) (names []string) {
+	isAmong := func(sold string) bool {
+		return slices.ContainsFunc(groups, func(g string) bool { return strings.EqualFold(g, sold) })
+	}
+	ps.replica.mu.Lock()
+	defer ps.replica.mu.Unlock()
+	for _, name := range ps.replica.packageNames() {
+		p := ps.replica.packages[name]
+		if !p.All && !slices.Contains(p.Channels, channel) && slices.ContainsFunc(p.Groups, isAmong) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }

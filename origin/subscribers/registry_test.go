@@ -23,6 +23,7 @@ const secret = "a secret of subscribers"
 // A running is a Registry that follows its store until the test ends.
 type running struct {
 	*Registry
+	o Options
 	t testing.TB
 }
 
@@ -55,7 +56,7 @@ func start(t testing.TB, change ...func(*Options)) running {
 	ctx, stop := context.WithCancel(context.Background())
 	go func() { done <- r.Run(ctx) }()
 	t.Cleanup(func() { stop(); check(t, <-done) })
-	return running{r, t}
+	return running{r, o, t}
 }
 
 func on(store records.Store) func(*Options) { return func(o *Options) { o.Records = store } }
@@ -64,7 +65,7 @@ func on(store records.Store) func(*Options) { return func(o *Options) { o.Record
 func (r running) try(name, body string) (api.Subscriber, error) {
 	var req api.SubscriberRequest
 	check(r.t, api.Decode([]byte(body), &req))
-	s, _, err := r.Set(r.t.Context(), name, req, true)
+	s, _, err := r.Accounts.Set(r.t.Context(), name, req, true)
 	return s, err
 }
 
@@ -77,14 +78,14 @@ func (r running) put(name, body string) api.Subscriber {
 
 func (r running) addPackages(names ...string) {
 	for _, name := range names {
-		_, _, err := r.SetPackage(r.t.Context(), name, api.PackageRequest{Channels: []string{"news"}})
+		_, _, err := r.Packages.Set(r.t.Context(), name, api.PackageRequest{Channels: []string{"news"}})
 		check(r.t, err)
 	}
 }
 
 func (r running) logsIn(name, password string) bool {
-	e, _ := r.find(name)
-	return e != nil && r.keys.Verify(name, password, e.hash)
+	e, _ := r.replica.find(name)
+	return e != nil && r.replica.keys.Verify(name, password, e.hash)
 }
 
 // A billing system repeats a request whose response it has lost. The customer keeps their link through renewals.
@@ -102,14 +103,14 @@ func TestARepeatedRequestChangesNothingAndOnlyAPasswordChangesTheLink(t *testing
 	if renewed.Link != first.Link || renewed.Streams != 2 || renewed.State != api.SubscriberSuspended || renewed.Version == first.Version {
 		t.Errorf("%+v", renewed)
 	}
-	other, err := r.NewPassword(t.Context(), "ann")
+	other, err := r.Accounts.NewPassword(t.Context(), "ann")
 	if err != nil || other.Link == first.Link || r.logsIn("ann", first.Password) || !r.logsIn("ann", other.Password) {
 		t.Errorf("%+v, %v", other, err)
 	}
 	if rec, err := r.o.Records.Get(t.Context(), subscriberKind, "ann"); err != nil || strings.Contains(string(rec.Value), other.Password) {
 		t.Errorf("%s, %v", rec.Value, err)
 	}
-	_, err = r.Remove(t.Context(), "ann", "")
+	_, err = r.Accounts.Remove(t.Context(), "ann", "")
 	check(t, err)
 	if back := r.put("ann", `{"external_id": "17"}`); back.Streams != 0 || back.Password == "" {
 		t.Errorf("%+v", back)
@@ -145,10 +146,10 @@ func TestWrongRequestsNameTheirFieldAndChangeNothing(t *testing.T) {
 			t.Errorf("%s %s: %s: %v", c.name, c.body, got, err)
 		}
 	}
-	if _, _, err := r.Set(t.Context(), "bob", api.SubscriberRequest{}, false); web.ReasonOf(err) != "no_such_subscriber" {
+	if _, _, err := r.Accounts.Set(t.Context(), "bob", api.SubscriberRequest{}, false); web.ReasonOf(err) != "no_such_subscriber" {
 		t.Error(err)
 	}
-	if all, err := r.List(t.Context(), Query{Limit: 10}); err != nil || all.Total != 1 || all.Subscribers[0].Version != ann.Version {
+	if all, err := r.Accounts.List(t.Context(), Query{Limit: 10}); err != nil || all.Total != 1 || all.Subscribers[0].Version != ann.Version {
 		t.Errorf("%+v, %v", all, err)
 	}
 	if bob := r.put("bob", `{}`); len(bob.Packages) != 0 || len(bob.Warnings) != 1 {
@@ -170,7 +171,7 @@ func TestListsAreSearchedAndPagedWhileTheyChange(t *testing.T) {
 	r.put("ann", `{"external_id": "X-1"}`)
 	list := func(q Query) string {
 		q.Limit = 2
-		page, err := r.List(t.Context(), q)
+		page, err := r.Accounts.List(t.Context(), q)
 		check(t, err)
 		var names []string
 		for _, s := range page.Subscribers {
@@ -186,7 +187,7 @@ func TestListsAreSearchedAndPagedWhileTheyChange(t *testing.T) {
 			t.Errorf("%+v: %q, want %q", q, got, want)
 		}
 	}
-	_, err := r.Remove(t.Context(), "bob", "")
+	_, err := r.Accounts.Remove(t.Context(), "bob", "")
 	check(t, err)
 	if list(Query{After: "bob"}) != "[cy dan] 3 " {
 		t.Error(list(Query{After: "bob"}))
@@ -196,19 +197,19 @@ func TestListsAreSearchedAndPagedWhileTheyChange(t *testing.T) {
 func TestAPackageStaysWhileSubscribersHaveIt(t *testing.T) {
 	r := start(t)
 	req := api.PackageRequest{Channels: []string{"news", "nwes", "news"}, Groups: []string{"sport"}}
-	p, added, err := r.SetPackage(t.Context(), "Fußball HD", req)
+	p, added, err := r.Packages.Set(t.Context(), "Fußball HD", req)
 	if err != nil || !added || fmt.Sprint(p.Name, p.Channels, p.Warnings) != "fußball hd[news nwes] [the catalogue does not have these channels now: nwes]" {
 		t.Fatalf("%+v, %v", p, err)
 	}
 	r.put("ann", `{"packages": ["fußball hd"]}`)
-	if again, added, err := r.SetPackage(t.Context(), p.Name, req); err != nil || added || again.Version != p.Version || again.Subscribers != 1 {
+	if again, added, err := r.Packages.Set(t.Context(), p.Name, req); err != nil || added || again.Version != p.Version || again.Subscribers != 1 {
 		t.Errorf("%+v, %v", again, err)
 	}
-	_, _, builtIn := r.SetPackage(t.Context(), "all", req)
-	_, _, comma := r.SetPackage(t.Context(), "a,b", req)
-	_, used := r.RemovePackage(t.Context(), p.Name, "")
+	_, _, builtIn := r.Packages.Set(t.Context(), "all", req)
+	_, _, comma := r.Packages.Set(t.Context(), "a,b", req)
+	_, used := r.Packages.Remove(t.Context(), p.Name, "")
 	r.put("ann", `{"packages": []}`)
-	_, free := r.RemovePackage(t.Context(), p.Name, p.Version)
+	_, free := r.Packages.Remove(t.Context(), p.Name, p.Version)
 	if web.ReasonOf(builtIn) != "exists" || web.ReasonOf(comma) != "bad_request" || web.ReasonOf(used) != "in_use" || free != nil {
 		t.Error(builtIn, comma, used, free)
 	}
@@ -222,7 +223,7 @@ func TestAnotherSecretIsReportedAndLosesNothing(t *testing.T) {
 	if s := wrong.put("ann", `{"streams": 2}`); len(s.Warnings) != 1 || !strings.Contains(fmt.Sprint(wrong.Warnings()), "of 1 subscribers were made with another secret") {
 		t.Errorf("%q, %q", s.Warnings, wrong.Warnings())
 	}
-	if s, err := right.Get(t.Context(), "ann"); err != nil || s.Link != ann.Link || s.Streams != 2 || !right.logsIn("ann", "hunter2") || len(right.Warnings()) > 0 {
+	if s, err := right.Accounts.Get(t.Context(), "ann"); err != nil || s.Link != ann.Link || s.Streams != 2 || !right.logsIn("ann", "hunter2") || len(right.Warnings()) > 0 {
 		t.Errorf("%+v, %v, %q", s, err, right.Warnings())
 	}
 }
@@ -231,7 +232,7 @@ func TestARecordThatCannotBeReadKeepsNoOtherFromEdges(t *testing.T) {
 	r := start(t)
 	r.put("ann", `{}`)
 	check(t, r.o.Records.Write(t.Context(), records.Change{Kind: subscriberKind, Key: "bob", Value: []byte(`{"name": "bob", "hash": "AA=="}`)}))
-	check(t, r.ready(t.Context()))
+	check(t, r.replica.ready(t.Context()))
 	var e edge
 	check(t, e.fetch(r))
 	warnings := strings.Join(r.Warnings().Texts(), "\n") // /-/ready shows them without a token, so they name nobody
@@ -269,7 +270,7 @@ func TestChangesAtTwoOriginsAtOnceBothHold(t *testing.T) {
 	}
 	abandoned, giveUp := context.WithCancel(t.Context())
 	giveUp()
-	if _, err := r.Remove(abandoned, "ann", ""); err == nil || !r.logsIn("ann", first.Password) {
+	if _, err := r.Accounts.Remove(abandoned, "ann", ""); err == nil || !r.logsIn("ann", first.Password) {
 		t.Error("a request that was given up has changed something:", err)
 	}
 }
@@ -289,13 +290,13 @@ func BenchmarkAMillion(b *testing.B) {
 	name := filepath.Join(b.TempDir(), "records.db")
 	db := newStore(b, name)
 	timed("s/import", func() {
-		_, err := New(Options{Records: db, Secret: secret}).Import(b.Context(), file, ImportOptions{})
+		_, err := New(Options{Records: db, Secret: secret}).Bulk.Import(b.Context(), file, ImportOptions{})
 		check(b, err)
 	})
 	check(b, db.Close())
 	var r running
 	timed("s/open", func() { db = newStore(b, name) })
-	timed("s/load", func() { r = start(b, on(db)); check(b, r.ready(b.Context())) })
+	timed("s/load", func() { r = start(b, on(db)); check(b, r.replica.ready(b.Context())) })
 	var m runtime.MemStats
 	file = nil
 	runtime.GC()
@@ -303,10 +304,10 @@ func BenchmarkAMillion(b *testing.B) {
 	b.ReportMetric(float64(m.HeapAlloc)/1e6, "MB")
 	timed("s/change", func() { r.put("customer17", `{"suspended": true}`) })
 	for unit, q := range map[string]Query{"s/page": {Offset: n / 2, Limit: 100}, "s/search": {Words: []string{"99999"}, Limit: 100}} {
-		timed(unit, func() { _, err := r.List(b.Context(), q); check(b, err) })
+		timed(unit, func() { _, err := r.Accounts.List(b.Context(), q); check(b, err) })
 	}
 	timed("s/feed", func() {
-		check(b, subscriber.Fetch(b.Context(), r.Feed().Before(nil), r.keys, "", func(*subscriber.Change) error { return nil }))
+		check(b, subscriber.Fetch(b.Context(), r.Feed.Before(nil), r.replica.keys, "", func(*subscriber.Change) error { return nil }))
 	})
 }
 

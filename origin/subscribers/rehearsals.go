@@ -16,27 +16,25 @@ const leftoversEvery = time.Minute
 
 // removeLeftovers removes test subscribers once they have expired, until ctx is done. A rehearsal removes its own, unless it
 // is killed or its machine is lost. A restore may also bring them back.
-func (r *Registry) removeLeftovers(ctx context.Context) {
+func (b *Bulk) removeLeftovers(ctx context.Context) {
 	for now := range loop.Every(ctx, leftoversEvery) {
-		versions := r.leftovers(now)
-		if len(versions) == 0 || r.o.Secret == "" {
+		versions := b.leftovers(now)
+		if len(versions) == 0 || b.isOff {
 			continue
 		}
-		done, err := r.RemoveMany(ctx, versions)
+		done, err := b.RemoveMany(ctx, versions)
 		if len(done.Removed) > 0 {
-			r.o.Log.Info("removed expired test subscribers of weir bench viewers", "records", len(done.Removed))
+			b.log.Info("removed expired test subscribers of weir bench viewers", "records", len(done.Removed))
 		}
 		if err != nil && ctx.Err() == nil {
-			r.faults.Any("leftovers").Warn(r.o.Log, "expired test subscribers cannot be removed, retrying", "error", err)
+			b.faults.Any("leftovers").Warn(b.log, "expired test subscribers cannot be removed, retrying", "error", err)
 		}
 	}
 }
 
 // leftovers returns the versions of as many expired test subscribers as one removal takes.
-func (r *Registry) leftovers(now time.Time) map[string]string {
-	r.mu.Lock()
-	all := r.sorted()
-	r.mu.Unlock()
+func (b *Bulk) leftovers(now time.Time) map[string]string {
+	all := b.replica.all()
 	versions := map[string]string{}
 	for _, e := range all[upTo(all, subscriber.RehearsalName):] {
 		if !strings.HasPrefix(e.key, subscriber.RehearsalName) || len(versions) == api.MaxRemovedSubscribers {

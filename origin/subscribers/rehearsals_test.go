@@ -18,7 +18,7 @@ func TestOnlyExpiredTestSubscribersAreRemoved(t *testing.T) {
 		}
 		stay := func(want string) {
 			t.Helper()
-			page, err := r.List(t.Context(), Query{Limit: 10})
+			page, err := r.Accounts.List(t.Context(), Query{Limit: 10})
 			var names []string
 			for _, s := range page.Subscribers {
 				names = append(names, s.Name)

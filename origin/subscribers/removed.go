@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
 )
 
 const (
-	// maxRemovals bounds the IDs that wait for [Registry.TakeRemoved].
+	// maxRemovals bounds the IDs that wait for [Owners.TakeRemoved].
 	maxRemovals = 1000
 	// clockSlack is by how many seconds a time of creation may be ahead of this origin's clock.
 	clockSlack = 60
@@ -51,33 +52,41 @@ func (r *removals) creationTime(key string) int64 {
 	return max(time.Now().Unix(), r.young[key]+1)
 }
 
+// Owners tells the store of profiles which subscribers are gone, and which requests come from edges.
+type Owners struct {
+	replica *replica
+	feed    *Feed
+	isOff   bool // subscribers are off
+	records records.Store
+}
+
 // TakeRemoved returns who was deleted since the last call, and whether those are all.
-func (r *Registry) TakeRemoved() (ids []subscriber.ID, all bool) {
-	r.removals.mu.Lock()
-	defer r.removals.mu.Unlock()
-	ids, all = r.removals.ids, !r.removals.overflow
-	r.removals.ids, r.removals.overflow = nil, false
+func (ow *Owners) TakeRemoved() (ids []subscriber.ID, all bool) {
+	ow.replica.removals.mu.Lock()
+	defer ow.replica.removals.mu.Unlock()
+	ids, all = ow.replica.removals.ids, !ow.replica.removals.overflow
+	ow.replica.removals.ids, ow.replica.removals.overflow = nil, false
 	return ids, all
 }
 
 // Admits reports whether a credential is that of an edge.
-func (r *Registry) Admits(credential string) bool {
-	return r.o.Secret != "" && r.feed.admits(credential)
+func (ow *Owners) Admits(credential string) bool {
+	return !ow.isOff && ow.feed.admits(credential)
 }
 
 // Gone returns those of some subscribers whom a record shows to be deleted. One whom the store merely lacks is not among
 // them, since it may be behind, restored or damaged.
-func (r *Registry) Gone(ctx context.Context, ids []subscriber.ID) (gone []subscriber.ID, err error) {
-	missing := slices.DeleteFunc(slices.Clone(ids), r.has)
+func (ow *Owners) Gone(ctx context.Context, ids []subscriber.ID) (gone []subscriber.ID, err error) {
+	missing := slices.DeleteFunc(slices.Clone(ids), ow.replica.has)
 	if len(missing) == 0 {
 		return nil, nil
 	}
-	if err := r.ready(ctx); err != nil {
+	if err := ow.replica.ready(ctx); err != nil {
 		return nil, err
 	}
 	for _, id := range missing {
 		key, created := id.Parts()
-		rec, err := r.o.Records.Get(ctx, subscriberKind, key)
+		rec, err := ow.records.Get(ctx, subscriberKind, key)
 		if err != nil {
 			return nil, err
 		}
@@ -88,12 +97,4 @@ func (r *Registry) Gone(ctx context.Context, ids []subscriber.ID) (gone []subscr
 		}
 	}
 	return gone, nil
-}
-
-func (r *Registry) has(id subscriber.ID) bool {
-	key, created := id.Parts()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	e := r.byKey[key]
-	return e != nil && e.created == created
 }

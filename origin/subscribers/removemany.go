@@ -13,7 +13,7 @@ import (
 
 // RemoveMany removes the subscribers with these names and versions; "" is any version. Like an import it writes in steps,
 // between which other changes pass. With an error it returns what it has done until then.
-func (r *Registry) RemoveMany(ctx context.Context, versions map[string]string) (api.SubscribersRemoval, error) {
+func (b *Bulk) RemoveMany(ctx context.Context, versions map[string]string) (api.SubscribersRemoval, error) {
 	out := api.SubscribersRemoval{Removed: []string{}, Missing: []string{}, Changed: []string{}}
 	if len(versions) > api.MaxRemovedSubscribers {
 		return out, api.Invalid("subscribers", "has more than %d names: send several requests", api.MaxRemovedSubscribers)
@@ -26,10 +26,10 @@ func (r *Registry) RemoveMany(ctx context.Context, versions map[string]string) (
 		return out, api.Invalid("subscribers", "has a name twice, and case does not count")
 	}
 	// An import goes on after its client has left. That client must find all of it once this request has returned.
-	r.imports.mu.Lock()
-	defer r.imports.mu.Unlock()
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	for names := range slices.Chunk(slices.Sorted(maps.Keys(versions)), importStep) {
-		step, err := r.removeStep(ctx, names, versions)
+		step, err := b.removeStep(ctx, names, versions)
 		if err != nil {
 			return out, err
 		}
@@ -41,11 +41,11 @@ func (r *Registry) RemoveMany(ctx context.Context, versions map[string]string) (
 }
 
 // removeStep removes some subscribers in one write.
-func (r *Registry) removeStep(ctx context.Context, names []string, versions map[string]string) (out api.SubscribersRemoval, err error) {
+func (b *Bulk) removeStep(ctx context.Context, names []string, versions map[string]string) (out api.SubscribersRemoval, err error) {
 	plan := func() (changes []records.Change, err error) {
 		out = api.SubscribersRemoval{}
 		for _, name := range names {
-			e, missing := r.find(name)
+			e, missing := b.replica.find(name)
 			switch {
 			case missing != nil:
 				out.Missing = append(out.Missing, name)
@@ -53,7 +53,7 @@ func (r *Registry) removeStep(ctx context.Context, names []string, versions map[
 				out.Changed = append(out.Changed, name)
 			default:
 				out.Removed = append(out.Removed, name)
-				if changes, err = r.remove(ctx, changes, e); err != nil {
+				if changes, err = b.departures.remove(ctx, changes, e); err != nil {
 					return nil, err
 				}
 			}
@@ -61,7 +61,7 @@ func (r *Registry) removeStep(ctx context.Context, names []string, versions map[
 		return changes, nil
 	}
 	for range maxOvertaken {
-		if err = r.change(ctx, plan); !errors.Is(err, records.ErrChanged) {
+		if err = b.writer.change(ctx, plan); !errors.Is(err, records.ErrChanged) {
 			break
 		}
 	}

@@ -18,7 +18,7 @@ import (
 type RestoreOptions struct {
 	// Saved returns a record of the snapshot.
 	Saved func(ctx context.Context, kind, key string) (records.Record, error)
-	// Later returns the record that a later snapshot has, where [Registry.UnrecordedRemoval] has a time. It may be nil.
+	// Later returns the record that a later snapshot has, where [Restores.UnrecordedRemoval] has a time. It may be nil.
 	Later func(kind, key string) records.Record
 	// Chosen reports whether the subscriber of a key is to be restored, if the snapshot has them.
 	Chosen func(key string) bool
@@ -44,14 +44,24 @@ type Outcome struct {
 
 // A Restorer restores from one snapshot. It is not safe for concurrent use.
 type Restorer struct {
-	r        *Registry
-	o        RestoreOptions
-	packages map[string]bool // those that earlier pages have restored, which a dry run does not find in the registry
+	replica    *replica
+	writer     *writer
+	departures *departures
+	o          RestoreOptions
+	packages   map[string]bool // those that earlier pages have restored, which a dry run does not find in the registry
+}
+
+// Restores brings subscribers and packages back from snapshots.
+type Restores struct {
+	replica    *replica
+	writer     *writer
+	departures *departures
+	records    records.Store
 }
 
 // NewRestorer returns a Restorer.
-func (r *Registry) NewRestorer(o RestoreOptions) *Restorer {
-	return &Restorer{r: r, o: o, packages: map[string]bool{}}
+func (rs *Restores) NewRestorer(o RestoreOptions) *Restorer {
+	return &Restorer{replica: rs.replica, writer: rs.writer, departures: rs.departures, o: o, packages: map[string]bool{}}
 }
 
 // A restoration is one write of a Restorer.
@@ -69,7 +79,7 @@ func (x *Restorer) Restore(ctx context.Context, page []records.Record) ([]Outcom
 	err := records.ErrChanged
 	for try := 0; try < maxOvertaken && errors.Is(err, records.ErrChanged); try++ {
 		w = &restoration{Restorer: x, planned: map[string]bool{}}
-		err = x.r.change(ctx, func() ([]records.Change, error) { return w.plan(ctx, page) })
+		err = x.writer.change(ctx, func() ([]records.Change, error) { return w.plan(ctx, page) })
 	}
 	if err != nil {
 		return nil, err
@@ -107,7 +117,7 @@ func (w *restoration) addPackage(ctx context.Context, rec records.Record) error 
 		out.Notes = []string{unreadableNote}
 		return nil
 	}
-	now, version, missing := w.r.findPackage(rec.Key)
+	now, version, missing := w.replica.findPackage(rec.Key)
 	if missing == nil && (!w.o.OverwritePackages || packageChange(&now).Package.Equal(&packageChange(saved).Package)) {
 		return nil
 	}
@@ -123,7 +133,7 @@ func (w *restoration) addPackage(ctx context.Context, rec records.Record) error 
 		saved = last
 	}
 	saved.Version = ""
-	c, err := w.r.record(ctx, packageKind, rec.Key, version, saved.PackageRequest)
+	c, err := w.writer.record(ctx, packageKind, rec.Key, version, saved.PackageRequest)
 	if err == nil && missing == nil {
 		now.Version = ""
 		out.Before, err = json.Marshal(now.PackageRequest)
@@ -161,7 +171,7 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 		out.Notes = []string{unreadableNote}
 		return nil
 	}
-	old, _ := w.r.find(rec.Key) // nil says as much as the error
+	old, _ := w.replica.find(rec.Key) // nil says as much as the error
 	out.Name = e.name
 	isEdit := old != nil && old.created == e.created
 	if old != nil && !isEdit && !w.o.Overwrite {
@@ -201,7 +211,7 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 			return err
 		}
 	}
-	c, err := w.r.record(ctx, subscriberKind, e.key, e.version, e.stored())
+	c, err := w.writer.record(ctx, subscriberKind, e.key, e.version, e.stored())
 	// A return is no edit. It must neither lose to a removal that so far only edges have told of, nor mix with a namesake.
 	c.ByField = isEdit
 	out.After = c.Value
@@ -211,9 +221,9 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 
 // takeDeparture returns how a subscriber who returns was at their removal, or nil, and drops that record.
 func (w *restoration) takeDeparture(ctx context.Context, e *entry) (*entry, error) {
-	last, err := w.r.asRemoved(ctx, e)
+	last, err := w.departures.asRemoved(ctx, e)
 	if err == nil && last != nil {
-		w.changes, err = w.r.put(ctx, w.changes, departureKind, w.r.departureKey(e), nil)
+		w.changes, err = w.writer.put(ctx, w.changes, departureKind, w.departures.departureKey(e), nil)
 	}
 	return last, err
 }
@@ -274,28 +284,28 @@ func (w *restoration) settleLink(ctx context.Context, old, last, e *entry, isLat
 	if old != nil && old.hash == e.hash {
 		return nil
 	}
-	dead, err := w.r.isDead(ctx, e.hash)
+	dead, err := w.writer.isDead(ctx, e.hash)
 	switch {
 	case err != nil:
 		return err
 	case !dead:
 	case isLatest || w.o.ReplacedLinks:
-		w.changes, err = w.r.put(ctx, w.changes, deadLinkKind, deadLinkKey(e.hash), nil)
+		w.changes, err = w.writer.put(ctx, w.changes, deadLinkKind, deadLinkKey(e.hash), nil)
 	default:
 		e.hash = e.hash.WithNewLink()
 		out.Notes = append(out.Notes, "their link was replaced after the snapshot, so they get its password and a new link, unless you restore replaced links")
 	}
 	if err == nil && old != nil {
-		w.changes, err = w.r.put(ctx, w.changes, deadLinkKind, deadLinkKey(old.hash), deadLinkMark())
+		w.changes, err = w.writer.put(ctx, w.changes, deadLinkKind, deadLinkKey(old.hash), deadLinkMark())
 	}
 	return err
 }
 
 // settleExternalID does not restore an external ID that another subscriber has now, so that a billing system finds only one.
 func (w *restoration) settleExternalID(ctx context.Context, old, e *entry, out *Outcome) error {
-	w.r.mu.Lock()
-	other := w.r.byExternalID[e.externalID]
-	w.r.mu.Unlock()
+	w.replica.mu.Lock()
+	other := w.replica.byExternalID[e.externalID]
+	w.replica.mu.Unlock()
 	if other == nil || other.key == e.key || old != nil && old.externalID == e.externalID {
 		return nil
 	}
@@ -314,11 +324,11 @@ func (w *restoration) settleExternalID(ctx context.Context, old, e *entry, out *
 
 func (w *restoration) addPackagesOf(ctx context.Context, e *entry) error {
 	now := time.Now()
-	w.r.mu.Lock()
+	w.replica.mu.Lock()
 	missing := slices.DeleteFunc(e.holdings(now).held(now), func(name string) bool {
-		return w.r.packages[name] != nil || w.packages[name] || w.planned[name]
+		return w.replica.packages[name] != nil || w.packages[name] || w.planned[name]
 	})
-	w.r.mu.Unlock()
+	w.replica.mu.Unlock()
 	for _, name := range missing {
 		saved, err := w.o.Saved(ctx, packageKind, name)
 		if err == nil && saved.Value != nil {
@@ -329,4 +339,22 @@ func (w *restoration) addPackagesOf(ctx context.Context, e *entry) error {
 		}
 	}
 	return nil
+}
+
+// UnrecordedRemoval returns when a subscriber or a package of a snapshot was removed, if the store does not have their
+// last state. Otherwise it returns the zero time.
+func (rs *Restores) UnrecordedRemoval(ctx context.Context, saved records.Record) (at time.Time, _ error) {
+	now, err := rs.records.Get(ctx, saved.Kind, saved.Key)
+	if err != nil || now.Value != nil {
+		return at, err
+	}
+	if e, unreadable := decodeEntry(saved); saved.Kind == subscriberKind && unreadable == nil {
+		if last, err := rs.departures.asRemoved(ctx, e); err != nil || last != nil {
+			return at, err
+		}
+	}
+	if now.Version == 0 { // the store has lost the record
+		return time.Now(), nil
+	}
+	return time.UnixMilli(now.Version), nil
 }

@@ -19,10 +19,10 @@ func TestAStaleOriginKeepsASubscriberWhoWasRestored(t *testing.T) {
 		}
 		a.restores(saved, RestoreOptions{})
 		for renewals, b := range stale {
-			e, err := a.find("ann")
+			e, err := a.replica.find("ann")
 			check(t, err)
 			b.isOffered(e.change())
-			if b.IsEmpty() {
+			if b.Accounts.IsEmpty() {
 				t.Errorf("after %d renewals the edge is told to forget the subscriber", renewals)
 			}
 			a.put("ann", `{"expires": "2090-01-31"}`)

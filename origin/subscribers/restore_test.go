@@ -21,13 +21,13 @@ func (r running) saves(key string) records.Record {
 
 func (r running) restores(saved records.Record, o RestoreOptions) Outcome {
 	r.t.Helper()
-	all, err := r.NewRestorer(o).Restore(r.t.Context(), []records.Record{saved})
+	all, err := r.Restores.NewRestorer(o).Restore(r.t.Context(), []records.Record{saved})
 	check(r.t, err)
 	return all[len(all)-1]
 }
 
 func (r running) removes(name string) {
-	_, err := r.Remove(r.t.Context(), name, "")
+	_, err := r.Accounts.Remove(r.t.Context(), name, "")
 	check(r.t, err)
 	time.Sleep(time.Hour)
 }
@@ -35,7 +35,7 @@ func (r running) removes(name string) {
 // isOffered gives the origin a change as an edge offers it.
 func (r running) isOffered(c *subscriber.Change) {
 	r.t.Helper()
-	_, err := r.takeOffers(r.t.Context(), bytes.NewReader(c.Append(nil)))
+	_, err := r.Offers.takeOffers(r.t.Context(), bytes.NewReader(c.Append(nil)))
 	check(r.t, err)
 }
 
@@ -80,7 +80,7 @@ func TestARestoreLiftsNoLaterSuspensionOrExpiry(t *testing.T) {
 				r.removes("ann")
 			}
 			r.restores(saved, o)
-			ann, err := r.Get(t.Context(), "ann")
+			ann, err := r.Accounts.Get(t.Context(), "ann")
 			check(t, err)
 			if got := fmt.Sprint(ann.Suspended, ann.Expires.Year(), ann.Streams, ann.Link == link, r.logsIn("ann", "tulips")); got != want || ann.Note != "VIP" {
 				t.Errorf("removed %v, %+v: %s, want %s", removed, o, got, want)
@@ -101,7 +101,7 @@ func TestARemovedLinkReturnsOnlyByARestore(t *testing.T) {
 		r := start(t)
 		link := r.put("ann", `{"password": "tulips"}`).Link
 		saved := r.saves("ann")
-		_, err := r.RemoveMany(t.Context(), map[string]string{"ann": ""})
+		_, err := r.Bulk.RemoveMany(t.Context(), map[string]string{"ann": ""})
 		check(t, err)
 		r.put("ann", `{"password": "roses"}`)
 		if r.put("ann", `{"password": "tulips"}`).Link == link {
@@ -109,7 +109,7 @@ func TestARemovedLinkReturnsOnlyByARestore(t *testing.T) {
 		}
 		r.removes("ann")
 		r.restores(saved, RestoreOptions{})
-		if ann, err := r.Get(t.Context(), "ann"); err != nil || ann.Link != link {
+		if ann, err := r.Accounts.Get(t.Context(), "ann"); err != nil || ann.Link != link {
 			t.Errorf("after the restore: %+v, %v", ann, err)
 		}
 	})
@@ -130,7 +130,7 @@ func TestARestoreOutlastsTheRemovalThatItUndoes(t *testing.T) {
 		}
 		mirror(t, b, a)
 		mirror(t, a, b)
-		if a.IsEmpty() || b.IsEmpty() {
+		if a.Accounts.IsEmpty() || b.Accounts.IsEmpty() {
 			t.Error("the subscriber is gone again")
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"unique"
 
 	"weir/internal/base/backoff"
+	"weir/internal/base/faultlog"
 	"weir/internal/base/loop"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/subscriber"
@@ -28,17 +30,6 @@ const (
 	importStep  = 500 // subscribers; a new customer waits for one step
 	importRetry = 5 * time.Second
 )
-
-// imports is what a Registry knows of the import that it is storing.
-type imports struct {
-	wake    chan struct{}
-	trouble atomic.Pointer[string] // why the rest is not stored
-
-	mu      sync.Mutex // is held through an import; guards the rest; it comes before Registry.writing
-	read    bool       // the journal was looked for since the start
-	rest    []edit
-	planned int64 // when, in Unix milliseconds
-}
 
 // An edit is what a row of an import does to a subscriber. old is nil for a new one.
 type edit struct {
@@ -87,46 +78,67 @@ func carry[T comparable](field *T, found, next T) {
 	}
 }
 
+// Bulk imports, exports and removes many subscribers at once.
+type Bulk struct {
+	replica    *replica
+	writer     *writer
+	editor     *editor
+	departures *departures
+	feed       *Feed
+	keys       *subscriber.Keys
+	isOff      bool // subscribers are off
+	journal    string
+	log        *slog.Logger
+
+	faults  faultlog.Log
+	wake    chan struct{}
+	trouble atomic.Pointer[string] // why the rest is not stored
+
+	mu      sync.Mutex // is held through an import; guards the rest; it comes before writer.writing
+	read    bool       // the journal was looked for since the start
+	rest    []edit
+	planned int64 // when, in Unix milliseconds
+}
+
 // storeImport stores what plan returns. After an error nothing is stored. If the store fails halfway, rest says so.
-func (r *Registry) storeImport(ctx context.Context, plan func(context.Context) ([]edit, error)) (rest string, _ error) {
-	im := &r.imports
-	im.mu.Lock()
-	defer im.mu.Unlock()
-	if err := r.readyToChange(ctx); err != nil {
+func (b *Bulk) storeImport(ctx context.Context, plan func(context.Context) ([]edit, error)) (rest string, _ error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if err := b.writer.readyToChange(ctx); err != nil {
 		return "", err
 	}
-	if err := r.storeRest(ctx); err != nil {
+	if err := b.storeRest(ctx); err != nil {
 		return "", fmt.Errorf("nothing was imported, because the former import is not all stored yet: %w", err)
 	}
-	im.planned = time.Now().UnixMilli()
+	b.planned = time.Now().UnixMilli()
 	edits, err := plan(ctx)
 	if err != nil {
 		return "", err
 	}
-	if len(edits) <= importStep || r.o.Journal == "" {
-		return "", r.storeStep(ctx, edits)
+	if len(edits) <= importStep || b.journal == "" {
+		return "", b.storeStep(ctx, edits)
 	}
-	if err := writeJournal(r.o.Journal, im.planned, edits); err != nil {
+	if err := writeJournal(b.journal, b.planned, edits); err != nil {
 		return "", fmt.Errorf("nothing was imported, because store.dir does not take the import's journal: %w", err)
 	}
-	if err := r.storeStep(ctx, edits[:importStep]); err != nil {
-		return "", errors.Join(err, os.Remove(r.o.Journal))
+	if err := b.storeStep(ctx, edits[:importStep]); err != nil {
+		return "", errors.Join(err, os.Remove(b.journal))
 	}
-	im.rest = edits[importStep:]
-	if r.storeRest(context.WithoutCancel(ctx)) != nil {
-		loop.Wake(im.wake)
-		return *im.trouble.Load(), nil
+	b.rest = edits[importStep:]
+	if b.storeRest(context.WithoutCancel(ctx)) != nil {
+		loop.Wake(b.wake)
+		return *b.trouble.Load(), nil
 	}
 	return "", nil
 }
 
-// storeStep stores some edits in one write. The caller holds r.imports.mu.
-func (r *Registry) storeStep(ctx context.Context, edits []edit) error {
+// storeStep stores some edits in one write. The caller holds b.mu.
+func (b *Bulk) storeStep(ctx context.Context, edits []edit) error {
 	err := records.ErrChanged
 	for try := 0; try < maxOvertaken && errors.Is(err, records.ErrChanged); try++ {
-		err = r.change(ctx, func() (changes []records.Change, err error) {
+		err = b.writer.change(ctx, func() (changes []records.Change, err error) {
 			for _, x := range edits {
-				if changes, err = r.appendEdit(ctx, changes, x); err != nil {
+				if changes, err = b.appendEdit(ctx, changes, x); err != nil {
 					return nil, err
 				}
 			}
@@ -136,68 +148,67 @@ func (r *Registry) storeStep(ctx context.Context, edits []edit) error {
 	return err
 }
 
-func (r *Registry) appendEdit(ctx context.Context, changes []records.Change, x edit) ([]records.Change, error) {
-	now, _ := r.find(x.next.key)
+func (b *Bulk) appendEdit(ctx context.Context, changes []records.Change, x edit) ([]records.Change, error) {
+	now, _ := b.replica.find(x.next.key)
 	e := x.over(now)
 	if e == nil {
 		return changes, nil
 	}
-	more, err := r.store(ctx, changes, now, e)
+	more, err := b.writer.store(ctx, changes, now, e)
 	if err != nil {
 		return nil, err
 	}
-	if removed := more[len(more)-1].Replaces; now == nil && removed > r.imports.planned+clockSlack*1000 { // as under the journal of an old backup
+	if removed := more[len(more)-1].Replaces; now == nil && removed > b.planned+clockSlack*1000 { // as under the journal of an old backup
 		return changes, nil
 	}
 	return more, nil
 }
 
-// storeRest stores what is left of an import, and then removes its journal. The caller holds r.imports.mu.
-func (r *Registry) storeRest(ctx context.Context) (err error) {
-	im := &r.imports
-	if !im.read && r.o.Journal != "" {
-		im.planned, im.rest, err = readJournal(r.o.Journal)
-		im.read = err == nil
+// storeRest stores what is left of an import, and then removes its journal. The caller holds b.mu.
+func (b *Bulk) storeRest(ctx context.Context) (err error) {
+	if !b.read && b.journal != "" {
+		b.planned, b.rest, err = readJournal(b.journal)
+		b.read = err == nil
 	}
-	for err == nil && len(im.rest) > 0 {
-		n := min(importStep, len(im.rest))
-		err = r.storeStep(ctx, im.rest[:n])
+	for err == nil && len(b.rest) > 0 {
+		n := min(importStep, len(b.rest))
+		err = b.storeStep(ctx, b.rest[:n])
 		if err == nil {
-			clear(im.rest[:n])
-			im.rest = im.rest[n:]
+			clear(b.rest[:n])
+			b.rest = b.rest[n:]
 		}
 	}
-	if err == nil && im.rest != nil {
-		err = os.RemoveAll(r.o.Journal)
+	if err == nil && b.rest != nil {
+		err = os.RemoveAll(b.journal)
 	}
 	if err != nil {
-		im.trouble.Store(new(fmt.Sprintf("an import of subscribers is not all stored yet (%d are left), and the origin keeps trying: %v", len(im.rest), err)))
+		b.trouble.Store(new(fmt.Sprintf("an import of subscribers is not all stored yet (%d are left), and the origin keeps trying: %v", len(b.rest), err)))
 		return err
 	}
-	im.rest = nil
-	im.trouble.Store(nil)
+	b.rest = nil
+	b.trouble.Store(nil)
 	return nil
 }
 
 // finishImports stores the rest of an import that a failure or a restart has cut off, until ctx is done.
-func (r *Registry) finishImports(ctx context.Context) {
-	for r.o.Journal != "" && ctx.Err() == nil {
-		r.imports.mu.Lock()
-		err := r.storeRest(ctx)
-		r.imports.mu.Unlock()
+func (b *Bulk) finishImports(ctx context.Context) {
+	for b.journal != "" && ctx.Err() == nil {
+		b.mu.Lock()
+		err := b.storeRest(ctx)
+		b.mu.Unlock()
 		if err != nil {
 			backoff.Sleep(ctx, importRetry)
 			continue
 		}
 		select {
-		case <-r.imports.wake:
+		case <-b.wake:
 		case <-ctx.Done():
 		}
 	}
 }
 
-func (im *imports) warnings() problem.List {
-	if text := im.trouble.Load(); text != nil {
+func (b *Bulk) warnings() problem.List {
+	if text := b.trouble.Load(); text != nil {
 		return problem.List{problem.New(problem.ImportUnfinished, "", *text)}
 	}
 	return nil

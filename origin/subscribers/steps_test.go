@@ -43,9 +43,9 @@ func sheetOf(streams int) []byte {
 func withJournal(name string) func(*Options) { return func(o *Options) { o.Journal = name } }
 
 func (r running) withStreams(streams int) (n int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, e := range r.byKey {
+	r.replica.mu.Lock()
+	defer r.replica.mu.Unlock()
+	for _, e := range r.replica.byKey {
 		if e.terms.Value().streams == streams {
 			n++
 		}
@@ -65,22 +65,22 @@ func TestALargeImportLetsChangesPassAndOutlastsARestart(t *testing.T) {
 			return nil
 		}}
 		r := start(t, on(full), withJournal(journal))
-		_, err := r.Import(t.Context(), sheetOf(1), ImportOptions{})
+		_, err := r.Bulk.Import(t.Context(), sheetOf(1), ImportOptions{})
 		check(t, err)
-		result, err := r.Import(t.Context(), sheetOf(2), ImportOptions{})
+		result, err := r.Bulk.Import(t.Context(), sheetOf(2), ImportOptions{})
 		if err != nil || !strings.Contains(fmt.Sprint(result.Warnings), fmt.Sprint(large-importStep, " are left")) || len(r.Warnings()) != 1 || r.withStreams(2) != importStep {
 			t.Fatalf("%+v, %v, %q", result, err, r.Warnings())
 		}
 		r.put("fan01000", `{"suspended": true}`)
 		r.put("fan01001", `{"streams": 5}`)
-		_, err = r.Remove(t.Context(), "fan01002", "")
+		_, err = r.Accounts.Remove(t.Context(), "fan01002", "")
 		check(t, err)
 
 		r = start(t, on(db), withJournal(journal))
 		synctest.Wait()
-		suspended, _ := r.Get(t.Context(), "fan01000")
-		if _, kept := os.Stat(journal); r.withStreams(2) != large-2 || r.withStreams(5) != 1 || r.size() != large-1 || !suspended.Suspended || kept == nil {
-			t.Errorf("%d are renewed, of %v; %+v; %v", r.withStreams(2), r.size(), suspended, kept)
+		suspended, _ := r.Accounts.Get(t.Context(), "fan01000")
+		if _, kept := os.Stat(journal); r.withStreams(2) != large-2 || r.withStreams(5) != 1 || r.replica.size() != large-1 || !suspended.Suspended || kept == nil {
+			t.Errorf("%d are renewed, of %v; %+v; %v", r.withStreams(2), r.replica.size(), suspended, kept)
 		}
 	})
 }
@@ -95,14 +95,14 @@ func TestANewCustomerWaitsForOneStepOfAnImport(t *testing.T) {
 			if step == 1 {
 				go r.put("new", `{"password": "password"}`)
 				synctest.Wait()
-			} else if _, err := r.find("new"); err != nil {
+			} else if _, err := r.replica.find("new"); err != nil {
 				t.Errorf("step %d has overtaken the customer", step)
 			}
 			return nil
 		}
-		_, err := r.Import(t.Context(), sheetOf(1), ImportOptions{})
-		if err != nil || store.steps.Load() != 3 || r.size() != large+1 {
-			t.Errorf("%v subscribers in %d steps: %v", r.size(), store.steps.Load(), err)
+		_, err := r.Bulk.Import(t.Context(), sheetOf(1), ImportOptions{})
+		if err != nil || store.steps.Load() != 3 || r.replica.size() != large+1 {
+			t.Errorf("%v subscribers in %d steps: %v", r.replica.size(), store.steps.Load(), err)
 		}
 	})
 }
@@ -110,8 +110,8 @@ func TestANewCustomerWaitsForOneStepOfAnImport(t *testing.T) {
 func TestALargeImportThatCannotBeginStoresNothing(t *testing.T) {
 	journal := filepath.Join(t.TempDir(), "import")
 	r := start(t, on(&stepStore{Store: newStore(t, ""), before: func(int64) error { return errors.New("no space") }}), withJournal(journal))
-	_, err := r.Import(t.Context(), sheetOf(1), ImportOptions{})
-	if _, kept := os.Stat(journal); err == nil || !r.IsEmpty() || kept == nil {
+	_, err := r.Bulk.Import(t.Context(), sheetOf(1), ImportOptions{})
+	if _, kept := os.Stat(journal); err == nil || !r.Accounts.IsEmpty() || kept == nil {
 		t.Errorf("%v, %v", err, kept)
 	}
 }
@@ -127,19 +127,19 @@ func TestAnImportOfOnlyNewSubscribersChangesNoCustomer(t *testing.T) {
 			return nil
 		}}))
 		r.put("FAN00007", `{}`)
-		_, err := r.Import(t.Context(), sheetOf(1), ImportOptions{OnlyNew: true})
-		if err == nil || !strings.Contains(err.Error(), "has this name already") || r.size() != 1 {
-			t.Fatalf("%v subscribers: %v", r.size(), err)
+		_, err := r.Bulk.Import(t.Context(), sheetOf(1), ImportOptions{OnlyNew: true})
+		if err == nil || !strings.Contains(err.Error(), "has this name already") || r.replica.size() != 1 {
+			t.Fatalf("%v subscribers: %v", r.replica.size(), err)
 		}
-		_, err = r.Remove(t.Context(), "fan00007", "")
+		_, err = r.Accounts.Remove(t.Context(), "fan00007", "")
 		check(t, err)
-		_, err = r.Import(t.Context(), sheetOf(1), ImportOptions{OnlyNew: true})
+		_, err = r.Bulk.Import(t.Context(), sheetOf(1), ImportOptions{OnlyNew: true})
 		check(t, err)
 		late := r.put("fan01000", `{}`)
 
 		r = start(t, on(db), withJournal(journal))
 		synctest.Wait()
-		if now, _ := r.Get(t.Context(), late.Name); now.Version != late.Version || r.withStreams(1) != large-1 {
+		if now, _ := r.Accounts.Get(t.Context(), late.Name); now.Version != late.Version || r.withStreams(1) != large-1 {
 			t.Errorf("%d are imported, and the customer is %+v", r.withStreams(1), now)
 		}
 	})

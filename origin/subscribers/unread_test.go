@@ -14,7 +14,7 @@ func TestTheUsualHeadingsOfExpiriesAndStatesAreRead(t *testing.T) {
 		t.Helper()
 		r := start(t)
 		_, err := r.load("name," + heading + "\nann," + cell)
-		if ann, _ := r.Get(t.Context(), "ann"); err != nil || ann.State != want {
+		if ann, _ := r.Accounts.Get(t.Context(), "ann"); err != nil || ann.State != want {
 			t.Errorf("%s: %+v, %v", heading, ann, err)
 		}
 	}
@@ -29,7 +29,7 @@ func TestAnUnreadColumnThatMayEndASubscriptionRefusesItsFile(t *testing.T) {
 		t.Helper()
 		r, file := start(t), fmt.Sprintf("name,%q,expires\nann,,2099-01-31\nbob,%q,2099-01-31\n", heading, cell)
 		_, err := r.load(file)
-		if !strings.Contains(fmt.Sprint(err), fmt.Sprintf("--ignore-columns %q", label)) || !r.IsEmpty() {
+		if !strings.Contains(fmt.Sprint(err), fmt.Sprintf("--ignore-columns %q", label)) || !r.Accounts.IsEmpty() {
 			t.Errorf("%s: %v", heading, err)
 		}
 		if got, err := r.load(file, ImportOptions{IgnoreColumns: []string{"other", label}}); err != nil || got.Added != 2 {
@@ -105,7 +105,7 @@ func TestThePreviewCountsWhomAnImportOpens(t *testing.T) {
 	if err != nil || got.Opened != 3 || got.Endless != 2 {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if all, err := r.List(t.Context(), Query{Expires: "never", Limit: 10}); err != nil || all.Total != 1 || all.Subscribers[0].Name != "dan" {
+	if all, err := r.Accounts.List(t.Context(), Query{Expires: "never", Limit: 10}); err != nil || all.Total != 1 || all.Subscribers[0].Name != "dan" {
 		t.Errorf("without an end: %+v, %v", all, err)
 	}
 }

@@ -22,10 +22,10 @@ func afterARestore(s *service) {
 	s.put(0, "gone", customer)
 	backup := s.backUp(0)
 	s.put(0, "ann", `{"expires": "2037-01-31"}`)
-	_, _, err := s.at(0).SetPackage(s.Context(), "final", api.PackageRequest{Channels: []string{"sport"}})
+	_, _, err := s.at(0).Packages.Set(s.Context(), "final", api.PackageRequest{Channels: []string{"sport"}})
 	s.ok(err)
 	s.put(0, "today", `{"password": "pw", "expires": "2031-01-31", "packages": ["final"]}`)
-	_, err = s.at(0).Remove(s.Context(), "gone", "")
+	_, err = s.at(0).Accounts.Remove(s.Context(), "gone", "")
 	s.ok(err)
 	s.settle()
 	s.start(0, backup)
@@ -44,14 +44,14 @@ func TestCustomersPlayOnAfterARestoreAndAreTakenBack(t *testing.T) {
 		s.startEdge()
 		s.admits("ann:2037,1 today:2031,0 gone:-", "ann", "today", "gone")
 
-		_, err := s.at(0).TakeBack(s.Context(), nil)
+		_, err := s.at(0).Offers.TakeBack(s.Context(), nil)
 		s.ok(err)
 		s.keeps(0, 0)
 		s.start(0, s.backUp(0))
 		s.reach(0)
 		s.admits("ann:2037,1 today:2031,0 gone:-", "ann", "today", "gone")
-		today, err := s.at(0).Get(s.Context(), "today")
-		if _, missing := s.at(0).Package(s.Context(), "final"); err != nil || missing != nil || !strings.HasSuffix(today.Link, link) {
+		today, err := s.at(0).Accounts.Get(s.Context(), "today")
+		if _, missing := s.at(0).Packages.Get(s.Context(), "final"); err != nil || missing != nil || !strings.HasSuffix(today.Link, link) {
 			s.Errorf("%+v, %v, %v", today, err, missing)
 		}
 	})
@@ -63,7 +63,7 @@ func TestWhatIsDiscardedStaysAway(t *testing.T) {
 		afterARestore(s)
 		s.reach(0)
 		s.reach(-1)
-		_, err := s.at(0).DiscardKept(s.Context(), nil)
+		_, err := s.at(0).Offers.Discard(s.Context(), nil)
 		s.ok(err)
 		s.start(0, s.backUp(0))
 		s.reach(0)
@@ -101,7 +101,7 @@ func TestAStaleOriginLosesNobodyAndItsPeerEndsTheWarning(t *testing.T) {
 		s.meet()
 		s.keeps(0, 0)
 		s.keeps(1, 0)
-		newer, err := s.at(1).Get(s.Context(), "newer")
+		newer, err := s.at(1).Accounts.Get(s.Context(), "newer")
 		if conflicts, _ := records.Conflicts(s.Context(), s.at(1).db); err != nil || newer.Note != "paid" || len(conflicts) > 0 {
 			s.Errorf("%+v, %v, %v", newer, conflicts, err)
 		}
@@ -118,7 +118,7 @@ func TestANewCustomerPlaysWhileTheEdgeGivesManyBack(t *testing.T) {
 		for i := range many {
 			sheet = fmt.Appendf(sheet, "%s%d,pw\n", strings.Repeat("fan", 40), i)
 		}
-		_, err := s.at(0).Import(s.Context(), sheet, subscribers.ImportOptions{})
+		_, err := s.at(0).Bulk.Import(s.Context(), sheet, subscribers.ImportOptions{})
 		s.ok(err)
 		s.settle()
 		s.start(0, backup)
@@ -128,7 +128,7 @@ func TestANewCustomerPlaysWhileTheEdgeGivesManyBack(t *testing.T) {
 		s.ok(s.try(0, "fresh", customer))
 		time.Sleep(2 * time.Second)
 		s.admits("fresh:2030,1", "fresh")
-		if _, kept, err := s.at(0).Kept(s.Context(), 0); err != nil || kept == 0 || kept == many {
+		if _, kept, err := s.at(0).Offers.Kept(s.Context(), 0); err != nil || kept == 0 || kept == many {
 			s.Errorf("the edge is not halfway, with %d: %v", kept, err)
 		}
 		time.Sleep(time.Minute)
@@ -142,7 +142,7 @@ func TestARemovalReachesAnEdgeThatWasAway(t *testing.T) {
 		s.put(0, "ann", customer)
 		s.put(0, "bob", customer)
 		s.reach(-1)
-		_, err := s.at(0).Remove(s.Context(), "ann", "")
+		_, err := s.at(0).Accounts.Remove(s.Context(), "ann", "")
 		s.ok(err)
 		s.put(0, "bob", `{"streams": 2}`)
 		s.start(0, s.backUp(0))
@@ -183,7 +183,7 @@ func (s *service) playAtRandom(seed uint64) {
 			c.value *= 100_000
 		}
 		time.Sleep(time.Second) // the edge makes its offers
-		found, missing := s.at(i).Get(s.Context(), c.name)
+		found, missing := s.at(i).Accounts.Get(s.Context(), c.name)
 		switch op := random.IntN(20); {
 		case step == restoreAt:
 			s.reach(victim)
@@ -201,7 +201,7 @@ func (s *service) playAtRandom(seed uint64) {
 		case missing != nil:
 		case op == 7:
 			s.settle()
-			_, err := s.at(i).Remove(s.Context(), c.name, "")
+			_, err := s.at(i).Accounts.Remove(s.Context(), c.name, "")
 			s.ok(err)
 			history = append(history, change{name: c.name})
 			story = append(story, fmt.Sprint("remove ", i, c.name))
@@ -261,7 +261,7 @@ func (s *service) holds(history []change) {
 func (s *service) valuesOf(c change) [3]int {
 	all := [...]int{-1, -1, -1}
 	for i := range 2 {
-		if found, err := s.at(i).Get(s.Context(), c.name); err == nil {
+		if found, err := s.at(i).Accounts.Get(s.Context(), c.name); err == nil {
 			text, _ := json.Marshal(found)
 			all[i] = fieldOf(text, c.field)
 		}

@@ -136,7 +136,7 @@ func (s *service) serveEdge(ctx context.Context, req *web.Request) (*web.Respons
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(link, cancel)()
-	return s.at(i).Feed().Before(nil).Serve(ctx, req)
+	return s.at(i).Feed.Before(nil).Serve(ctx, req)
 }
 
 // reach lets the edge reach only one origin, or with -1 none.
@@ -159,7 +159,7 @@ func (s *service) try(i int, name, body string) error {
 	var req api.SubscriberRequest
 	s.ok(api.Decode([]byte(body), &req))
 	time.Sleep(time.Second)
-	_, _, err := s.at(i).Set(s.Context(), name, req, true)
+	_, _, err := s.at(i).Accounts.Set(s.Context(), name, req, true)
 	return err
 }
 
@@ -196,7 +196,7 @@ func (s *service) admits(want string, names ...string) {
 
 func (s *service) keeps(i, want int) {
 	s.Helper()
-	all, got, err := s.at(i).Kept(s.Context(), 10)
+	all, got, err := s.at(i).Offers.Kept(s.Context(), 10)
 	if err != nil || got != want || (len(s.at(i).Warnings()) > 0) != (want > 0) {
 		s.Errorf("the origin keeps %s, want %d: %v, %q", all, want, err, s.at(i).Warnings())
 	}
