@@ -60,7 +60,7 @@ func TestAnOriginRecordsThatItsPeerHasMovedOnlyOnceThatIsGone(t *testing.T) {
 		return listed.Address
 	}
 	var original heldPorts
-	must(t, original.hold(second.Self.place, []socket{{Network: "tcp", Port: second.Self.Ports.Join}}))
+	must(t, original.hold(second.Self.location, []socket{{Network: "tcp", Port: second.Self.Ports.Join}}))
 	whileItRuns := listedAt()
 	original.release()
 	if afterwards := listedAt(); whileItRuns != "127.0.0.1" || afterwards != lostAddress {
@@ -84,7 +84,7 @@ func TestACopyOfARunningOriginDoesNotStart(t *testing.T) {
 func TestAnInvitationIsStrandedOnceItsOriginsAreGone(t *testing.T) {
 	made := timestamp()
 	origin := func(address, state string, joined int) machine {
-		return machine{State: state, place: place{Address: address, Ports: ports{Join: 8084}}, Joined: made.AddDate(0, 0, joined)}
+		return machine{State: state, location: location{Address: address, Ports: ports{Join: 8084}}, Joined: made.AddDate(0, 0, joined)}
 	}
 	v := view{Origins: []machine{origin("192.0.2.1", api.MachineLeft, -1), origin("192.0.2.2", api.MachineJoined, 1)}}
 	f := func(want bool, v view, via ...string) {

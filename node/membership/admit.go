@@ -20,7 +20,7 @@ type application struct {
 	Secret []byte `json:"secret"`
 	Name   string `json:"name"`
 	Exact  bool   `json:"exact"` // an operator has chosen the name, so no number is appended to it
-	place
+	location
 }
 
 // An offer says what an invitation is for.
@@ -109,7 +109,7 @@ func (ad *admissions) preview(ctx context.Context, sender string, a application)
 	ad.store.changing.Lock()
 	defer ad.store.changing.Unlock()
 	ad.store.held = cmp.Or(ad.store.held, new(heldPorts))
-	_ = ad.store.held.hold(o.Origin.place, o.sockets()) // it fails for those that the node has open already
+	_ = ad.store.held.hold(o.Origin.location, o.sockets()) // it fails for those that the node has open already
 	return o, nil
 }
 
@@ -124,16 +124,16 @@ func (ad *admissions) admit(ctx context.Context, sender string, a application) (
 	if err != nil {
 		return out, err
 	}
-	if err := cmp.Or(checkName(a.Name), a.place.check()); err != nil {
+	if err := cmp.Or(checkName(a.Name), a.location.check()); err != nil {
 		return out, api.BadRequest("%v", err)
 	}
 	self := ad.store.state.Load()
 	newcomer := machine{Key: sender, Name: a.Name, Role: i.Role, State: api.MachineJoining, Invitation: i.ID, InvitedBy: i.MadeBy, Joined: timestamp(),
-		place: place{Address: a.Address, Ports: a.Ports, Tunnel: a.Tunnel}}
+		location: location{Address: a.Address, Ports: a.Ports, Tunnel: a.Tunnel}}
 	if newcomer.isLoopback() && !self.Self.isLoopback() {
 		return out, cannotJoin("the other machines cannot reach %s: name another address with --address", a.Address)
 	}
-	if err := probe(ctx, newcomer.place, newcomer.socketsFor(api.PartOrigin, ad.store.inFleet())); err != nil {
+	if err := probe(ctx, newcomer.location, newcomer.socketsFor(api.PartOrigin, ad.store.inFleet())); err != nil {
 		return out, cannotJoin("the origin %s does not reach the new machine, because %v. Open them in the firewall, or name another address with --address", self.Self.Name, err)
 	}
 	ad.store.changing.Lock()
@@ -153,12 +153,12 @@ func (ad *admissions) admit(ctx context.Context, sender string, a application) (
 		out.ServiceKey, out.FormerKeys = self.ServiceKey, self.FormerKeys
 	}
 	ad.log.Info("a machine has taken an invitation for an "+i.Role, "node", out.Self.Name, "address", a.Address, "id", i.ID)
-	out.news, err = ad.store.newsFor(i.Role, inquiry{place: a.place}, ad.ledger)
+	out.news, err = ad.store.newsFor(i.Role, inquiry{location: a.location}, ad.ledger)
 	return out, err
 }
 
-// check returns what is wrong with the place that another machine has sent, which goes into the configs of all.
-func (p place) check() error {
+// check returns what is wrong with the location that another machine has sent, which goes into the configs of all.
+func (p location) check() error {
 	clean, err := cleanAddress(p.Address)
 	if err == nil && (clean != p.Address || slices.Min(p.Ports.all()) < 0 || slices.Max(p.Ports.all()) > 65535) {
 		return fmt.Errorf("%q has no valid address and ports", p.Address)

@@ -39,7 +39,7 @@ func (a *aliases) find(ctx context.Context, r *routes, at serviceAt) machine {
 	if !possible {
 		return machine{}
 	}
-	found := a.refresh(at, place{Address: host}.at(tunnelPort))
+	found := a.refresh(at, location{Address: host}.at(tunnelPort))
 	select {
 	case <-found.first:
 	case <-ctx.Done():

@@ -12,7 +12,7 @@ import (
 
 // respondsAt reports whether a machine with this one's key listens at an address.
 func respondsAt(ctx context.Context, s *state, address string) bool {
-	at := place{Address: address}.at(s.Self.Ports.Join)
+	at := location{Address: address}.at(s.Self.Ports.Join)
 	if s.Role != api.PartOrigin {
 		return showsOwnKeyAt(ctx, s, at)
 	}

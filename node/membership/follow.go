@@ -14,7 +14,7 @@ import (
 
 // An inquiry is a member's request for what has changed.
 type inquiry struct {
-	place
+	location
 	Shared   int64 `json:"shared"`             // the version that it has
 	Channels *int  `json:"channels,omitempty"` // as in machine; nil: no news
 
@@ -27,7 +27,7 @@ type inquiry struct {
 }
 
 func (s *state) inquiry() inquiry {
-	return inquiry{place: s.Self.place, Shared: s.Shared.Version, Roster: s.Roster.Digest, RosterVersion: s.Roster.Version, Service: s.Service}
+	return inquiry{location: s.Self.location, Shared: s.Shared.Version, Roster: s.Roster.Digest, RosterVersion: s.Roster.Version, Service: s.Service}
 }
 
 // news is an origin's response.
@@ -210,7 +210,7 @@ func (fo *follower) gossipedOrigins(s *state) (contacts []string) {
 	for _, o := range s.otherOrigins() {
 		for _, e := range edges {
 			if host, _, _ := net.SplitHostPort(e.Gossip); e.Name == o.edge() && host != o.Address {
-				contacts = append(contacts, place{Address: host}.at(o.Ports.Join))
+				contacts = append(contacts, location{Address: host}.at(o.Ports.Join))
 			}
 		}
 	}

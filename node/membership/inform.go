@@ -62,7 +62,7 @@ func (in *informer) lastNews(sender string, q inquiry) (news, error) {
 // note records what a machine says of itself. The machine gets its response also while the records take no change.
 func (in *informer) note(ctx context.Context, was machine, q inquiry) {
 	from := was
-	if q.place.check() == nil {
+	if q.location.check() == nil {
 		from.Address, from.Ports = q.Address, q.Ports
 		in.migrateRecord(ctx, &from)
 	}
@@ -92,7 +92,7 @@ const formerWithin = 2 * time.Second
 // noteMove records another origin's new address. That origin records it too, but a pair copies the record only by the new
 // address. One that still responds at its former address has not moved, or can be copied from there.
 func (in *informer) noteMove(ctx context.Context, was machine, q inquiry) {
-	if q.Address == was.Address || q.place.check() != nil {
+	if q.Address == was.Address || q.location.check() != nil {
 		return
 	}
 	trying, cancel := context.WithTimeout(ctx, formerWithin)

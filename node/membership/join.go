@@ -182,7 +182,7 @@ func (o *JoinOptions) rejoin(ctx context.Context, c *client, was, s *state) (non
 }
 
 func (o *JoinOptions) join(ctx context.Context, c *client, was, s *state) error {
-	a := application{Secret: o.Invitation.head.Secret[:], place: place{Tunnel: true}}
+	a := application{Secret: o.Invitation.head.Secret[:], location: location{Tunnel: true}}
 	var offered offer
 	if err := c.call(ctx, s.Via, previewPath, a, &offered); err != nil {
 		if !isRefusal(err) && !errors.Is(err, errOtherService) && was == nil && time.Now().After(o.Invitation.expires()) {
@@ -190,7 +190,7 @@ func (o *JoinOptions) join(ctx context.Context, c *client, was, s *state) error 
 		}
 		return err
 	}
-	if err := probe(ctx, offered.Origin.place, offered.sockets()); err != nil {
+	if err := probe(ctx, offered.Origin.location, offered.sockets()); err != nil {
 		return fmt.Errorf("this machine does not reach the origin %s, because %w. Open them in the firewall", offered.Origin.Name, err)
 	}
 	s.Self.Key, s.Self.Role, s.Self.Address = s.OwnKey.Fingerprint(), offered.Role, cmp.Or(o.Address, *c.local.Load())
@@ -201,7 +201,7 @@ func (o *JoinOptions) join(ctx context.Context, c *client, was, s *state) error 
 	if err := s.Self.choosePorts(o.Config, offered.Taken[s.Self.Address]); err != nil {
 		return err
 	}
-	a.Name, a.Exact, a.place = cmp.Or(o.Name, ownName(offered.Role)), o.Name != "", s.Self.place
+	a.Name, a.Exact, a.location = cmp.Or(o.Name, ownName(offered.Role)), o.Name != "", s.Self.location
 	admitted, err := o.apply(ctx, c, was, s, a, s.Self.socketsFor(api.PartOrigin, offered.InFleet))
 	if err != nil {
 		return err
@@ -214,7 +214,7 @@ func (o *JoinOptions) apply(ctx context.Context, c *client, was, s *state, a app
 	dir := o.Config.State
 	var held heldPorts
 	defer held.release()
-	if err := held.hold(s.Self.place, sockets); err != nil {
+	if err := held.hold(s.Self.location, sockets); err != nil {
 		return admitted, err
 	}
 	if was != nil && (was.hasLeft() || was.Service != s.Service || was.Self.Role != s.Self.Role) {

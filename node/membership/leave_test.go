@@ -115,9 +115,9 @@ func TestAnOriginDoesNotJoinAgainWithItsFormerStore(t *testing.T) {
 }
 
 func TestAMachineAtTheAddressOfAFormerOriginHasTheServicesPorts(t *testing.T) {
-	here, now := place{Address: "192.0.2.1"}, timestamp()
-	s := state{Invitation: "1", Self: machine{Key: "new", Role: api.PartOrigin, place: here, Joined: now},
-		View:   view{Origins: []machine{{Key: "former", State: api.MachineLeft, place: here, Left: now.Add(-forgetAfter)}}},
+	here, now := location{Address: "192.0.2.1"}, timestamp()
+	s := state{Invitation: "1", Self: machine{Key: "new", Role: api.PartOrigin, location: here, Joined: now},
+		View:   view{Origins: []machine{{Key: "former", State: api.MachineLeft, location: here, Left: now.Add(-forgetAfter)}}},
 		Shared: shared{Keys: config.Layer{"ports.http": "80"}}}
 	s.derive(now)
 	if s.Layer["ports.http"] != "80" {

@@ -24,7 +24,7 @@ type machine struct {
 	Name  string `json:"name"`
 	Role  string `json:"role"`
 	State string `json:"state"` // such as api.MachineJoined
-	place
+	location
 	Invitation string    `json:"invitation,omitempty"` // the ID of the one that it has taken
 	InvitedBy  string    `json:"invited_by,omitempty"` // who has made that
 	Joined     time.Time `json:"joined,omitzero"`
@@ -43,8 +43,8 @@ type machine struct {
 	version int64 // of its record
 }
 
-// A place is where the others reach a machine.
-type place struct {
+// A location is where the others reach a machine.
+type location struct {
 	Address string `json:"address"`
 	Ports   ports  `json:"ports"`
 	Node    string `json:"node,omitempty"` // its name in a fleet that was set up by hand
@@ -58,12 +58,12 @@ type place struct {
 }
 
 // at returns the address of one of its ports.
-func (p place) at(port int) string { return net.JoinHostPort(p.Address, strconv.Itoa(port)) }
+func (p location) at(port int) string { return net.JoinHostPort(p.Address, strconv.Itoa(port)) }
 
-func (p place) isLoopback() bool { return config.Loopback(p.at(0)) }
+func (p location) isLoopback() bool { return config.Loopback(p.at(0)) }
 
 // bind returns the address on which the machine listens on a port. Its own may be that of a router.
-func (p place) bind(port int) string {
+func (p location) bind(port int) string {
 	if p.Address == "localhost" { // so that a socket stays when the name takes the place of the address
 		p.Address = "127.0.0.1"
 	}

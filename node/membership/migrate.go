@@ -25,7 +25,7 @@ func (s *state) migrateOpenPorts() {
 	}
 }
 
-// migrateRecord sets [place.Tunnel] once this origin reaches the machine's port.
+// migrateRecord sets [location.Tunnel] once this origin reaches the machine's port.
 func (in *informer) migrateRecord(ctx context.Context, of *machine) {
 	if of.Tunnel || !of.isCalled(in.store.inFleet()) {
 		return

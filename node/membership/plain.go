@@ -147,7 +147,7 @@ func (pp *PlainPorts) keepPorts(now time.Time) error {
 	})
 }
 
-// The values of [place.Clients].
+// The values of [location.Clients].
 const (
 	clientsHaveKeys = "own_keys"   // CDNs fetch, with pull keys of their own
 	clientsShareKey = "shared_key" // one of them may use that of the machines

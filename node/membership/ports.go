@@ -88,7 +88,7 @@ func (m *machine) freePort(usual int, taken []int) (int, error) {
 	var failure error
 	for _, port := range slices.DeleteFunc(candidates, func(port int) bool { return slices.Contains(taken, port) }) {
 		var trial heldPorts
-		failure = trial.hold(m.place, []socket{{Network: "tcp", Port: port}, {Network: "udp", Port: port}})
+		failure = trial.hold(m.location, []socket{{Network: "tcp", Port: port}, {Network: "udp", Port: port}})
 		trial.release()
 		if failure == nil {
 			return port, nil
@@ -137,7 +137,7 @@ const (
 )
 
 // hold opens the sockets that it can, and returns why it cannot open the others.
-func (h *heldPorts) hold(p place, sockets []socket) error {
+func (h *heldPorts) hold(p location, sockets []socket) error {
 	h.since = time.Now()
 	var failures []error
 	for _, s := range sockets {
@@ -185,7 +185,7 @@ func (h *heldPorts) release() {
 }
 
 // probe returns an error that names the sockets of another machine which this one does not reach.
-func probe(ctx context.Context, p place, sockets []socket) error {
+func probe(ctx context.Context, p location, sockets []socket) error {
 	ctx, cancel := context.WithTimeout(ctx, probeFor)
 	defer cancel()
 	closed := make([]string, len(sockets))

@@ -56,10 +56,10 @@ func (rc *recorder) followRecords(ctx context.Context) error {
 			s.View = v
 		}
 	})
-	if err = cmp.Or(err, unsaved); err != nil || listed.State == api.MachineLeft || listed.place == self.place && listed.Drain == rc.drainDelay() {
+	if err = cmp.Or(err, unsaved); err != nil || listed.State == api.MachineLeft || listed.location == self.location && listed.Drain == rc.drainDelay() {
 		return err
 	}
-	listed.place, listed.Drain = self.place, rc.drainDelay()
+	listed.location, listed.Drain = self.location, rc.drainDelay()
 	if err := rc.registry.write(ctx, listed.change()); err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (rc *recorder) found(address string) error {
 	s := &state{ServiceKey: tunnel.NewKey(), OwnKey: tunnel.NewKey()}
 	s.Service = s.ServiceKey.Fingerprint()
 	s.Self = machine{Key: s.OwnKey.Fingerprint(), Name: ownName(api.PartOrigin), Role: api.PartOrigin, State: api.MachineJoined,
-		place: place{Address: address}, Joined: timestamp()}
+		location: location{Address: address}, Joined: timestamp()}
 	if err := s.Self.choosePorts(rc.origin.Config(), nil); err != nil {
 		return cannotJoin("%v", err)
 	}

@@ -48,7 +48,7 @@ func rosterOf(all []machine, now time.Time, fleet Fleet) (r roster) {
 	slices.SortFunc(all, byName)
 	for _, m := range all {
 		r.Version = max(r.Version, m.version)
-		listed := machine{Key: m.Key, Name: m.Name, Role: m.Role, State: api.MachineJoined, place: m.place, Autoscaled: m.isAutoscaled()}
+		listed := machine{Key: m.Key, Name: m.Name, Role: m.Role, State: api.MachineJoined, location: m.location, Autoscaled: m.isAutoscaled()}
 		if m.State == api.MachineJoining {
 			listed.State = m.State
 		} else if !m.hasAccess(now, fleet) {

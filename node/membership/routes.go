@@ -49,7 +49,7 @@ func newRoutes(s *state, former *routes) (r *routes, err error) {
 	if err == nil && s.ServiceKey != nil && (r.service == nil || former.of.Service != s.Service) {
 		r.service, err = s.serviceConfig()
 	}
-	for _, state := range []string{api.MachineLeft, api.MachineJoining, api.MachineJoined} { // the last one at a place has it
+	for _, state := range []string{api.MachineLeft, api.MachineJoining, api.MachineJoined} { // the last one at a location has it
 		for _, m := range s.Roster.Machines {
 			if m.State == state && m.Key != r.self {
 				r.add(m)

@@ -119,7 +119,7 @@ func (se *Service) SetAddress(ctx context.Context, r api.AddressRequest) (none a
 	if err != nil {
 		return none, api.About("address", api.BadRequest("%v", err))
 	}
-	if (place{Address: address}).isLoopback() && !s.Self.isLoopback() {
+	if (location{Address: address}).isLoopback() && !s.Self.isLoopback() {
 		return none, api.About("address", cannotJoin("the other machines cannot reach %s", address))
 	}
 	if !r.Force && !respondsAt(ctx, s, address) {

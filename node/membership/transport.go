@@ -196,7 +196,7 @@ func (t *Transport) route(to machine, address string, s tunnel.Service) (tunnel.
 		return tunnel.Route{}, nil
 	}
 	host, _, _ := net.SplitHostPort(address)
-	return tunnel.Route{From: t.endpoint, Address: place{Address: host}.at(to.Ports.Join), Key: to.Key, Service: s}, nil
+	return tunnel.Route{From: t.endpoint, Address: location{Address: host}.at(to.Ports.Join), Key: to.Key, Service: s}, nil
 }
 
 // A Tunnel brings the other machines' connections to one service of this one.

@@ -38,7 +38,7 @@ func isGreeted(t *testing.T, from *Member, to machine, host string, s tunnel.Ser
 	if s == Peers {
 		router = from.store.transport.RouterTo(to.edge())
 	}
-	c, err := router.Dial(dns.Dial(time.Minute))(t.Context(), "tcp", place{Address: host}.at(to.portFor(s)))
+	c, err := router.Dial(dns.Dial(time.Minute))(t.Context(), "tcp", location{Address: host}.at(to.portFor(s)))
 	must(t, err)
 	defer c.Close()
 	text, _ := io.ReadAll(c)
@@ -155,10 +155,10 @@ func TestAStaleOriginGivesNoAccessBack(t *testing.T) {
 
 // A join has failed, and the operator has emptied the machine and joined it under another name.
 func TestAnAbandonedJoinHidesNoMachine(t *testing.T) {
-	at := place{Address: "192.0.2.2", Ports: ports{Join: 8084, Origin: 8080}, Tunnel: true}
+	at := location{Address: "192.0.2.2", Ports: ports{Join: 8084, Origin: 8080}, Tunnel: true}
 	s := &state{OwnKey: tunnel.NewKey(), Roster: rosterOf([]machine{
-		{Key: "real", Name: "origin2", State: api.MachineJoined, place: at},
-		{Key: "gone", Name: "zeta", State: api.MachineJoining, place: at}}, time.Now(), nil)}
+		{Key: "real", Name: "origin2", State: api.MachineJoined, location: at},
+		{Key: "gone", Name: "zeta", State: api.MachineJoining, location: at}}, time.Now(), nil)}
 	transport := transportOf(t, t.TempDir())
 	must(t, transport.use(s))
 	if route, err := transport.Router(Media)(t.Context(), "192.0.2.2:8080"); route.Key != "real" {

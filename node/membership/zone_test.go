@@ -11,7 +11,7 @@ import (
 func TestANewEdgeJoinsANearZoneOrElseGetsItsOwn(t *testing.T) {
 	const near, nearer, far = nearby, nearby / 2, 3 * nearby
 	type distances = map[string]time.Duration
-	self := machine{Key: "abcdef01", place: place{Address: "192.0.2.7"}}
+	self := machine{Key: "abcdef01", location: location{Address: "192.0.2.7"}}
 	site := siteOf("192.0.2.200")
 	f := func(to distances, want string) {
 		t.Helper()

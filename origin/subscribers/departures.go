@@ -53,7 +53,7 @@ func (d *departures) remove(ctx context.Context, changes []records.Change, e *en
 	if err != nil {
 		return nil, err
 	}
-	return d.writer.put(ctx, changes, deadLinkKind, deadLinkKey(e.hash), deadLinkMark())
+	return d.writer.put(ctx, changes, deadLinkKind, deadLinkKey(e.hash), deadLinkValue())
 }
 
 func (e *entry) isRehearsal() bool {

@@ -58,13 +58,13 @@ type Feed struct {
 	mu      sync.Mutex // guards the rest
 	digest  uint64
 	newest  int64
-	log     []byte // frames; only appended to, or replaced
-	marks   []mark // one for each of them
+	log     []byte     // frames; only appended to, or replaced
+	starts  []logStart // one for each of them
 	changed chan struct{}
 }
 
-// A mark says where in the log the changes start for a content.
-type mark struct {
+// A logStart says where in the log the changes start for a content.
+type logStart struct {
 	digest uint64
 	offset int
 }
@@ -95,15 +95,15 @@ func (f *Feed) publish(before, after *subscriber.Change, version int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if plus != minus && f.isLoaded() {
-		f.marks, f.log = append(f.marks, mark{f.digest, len(f.log)}), after.Append(f.log)
+		f.starts, f.log = append(f.starts, logStart{f.digest, len(f.log)}), after.Append(f.log)
 	}
 	f.digest, f.newest = f.digest+plus-minus, max(f.newest, version)
 	if len(f.log) > maxLog {
-		f.marks = slices.Clone(f.marks[len(f.marks)/2:])
-		cut := f.marks[0].offset
+		f.starts = slices.Clone(f.starts[len(f.starts)/2:])
+		cut := f.starts[0].offset
 		f.log = slices.Clone(f.log[cut:])
-		for i := range f.marks {
-			f.marks[i].offset -= cut
+		for i := range f.starts {
+			f.starts[i].offset -= cut
 		}
 	}
 }
@@ -145,9 +145,9 @@ func (f *Feed) since(digest uint64) delta {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	d := delta{known: digest == f.digest, digest: f.digest, newest: f.newest, changed: f.changed}
-	for i := len(f.marks) - 1; i >= 0 && !d.known; i-- {
-		if f.marks[i].digest == digest {
-			d.known, d.frames = true, slices.Clip(f.log[f.marks[i].offset:])
+	for i := len(f.starts) - 1; i >= 0 && !d.known; i-- {
+		if f.starts[i].digest == digest {
+			d.known, d.frames = true, slices.Clip(f.log[f.starts[i].offset:])
 		}
 	}
 	return d
@@ -173,7 +173,7 @@ func (f *Feed) all() ([]byte, delta) {
 	}
 }
 
-// Before returns a handler that serves the feed, and passes all other requests on to next. So it does with the requests
+// Before returns a handler that serves the feed, and forwards all other requests to next. So it does with the requests
 // that an edge or a CDN forwards for its viewers, which have CDN-Loop.
 func (f *Feed) Before(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {

@@ -28,7 +28,7 @@ func (wr *writer) avoidDeadLink(ctx context.Context, old, e *entry) error {
 		return nil
 	}
 	dead, err := wr.isDead(ctx, e.hash)
-	if err == nil && !dead && old == nil { // not each removal has left a mark
+	if err == nil && !dead && old == nil { // not each removal has left such a record
 		var former records.Record
 		former, err = wr.records.Get(ctx, subscriberKind, e.key)
 		dead = former.Version != 0
@@ -42,7 +42,7 @@ func (wr *writer) avoidDeadLink(ctx context.Context, old, e *entry) error {
 // store is replace for an entry that has its link.
 func (wr *writer) store(ctx context.Context, changes []records.Change, old, e *entry) (_ []records.Change, err error) {
 	if old != nil && e.hash != old.hash {
-		if changes, err = wr.put(ctx, changes, deadLinkKind, deadLinkKey(old.hash), deadLinkMark()); err != nil {
+		if changes, err = wr.put(ctx, changes, deadLinkKind, deadLinkKey(old.hash), deadLinkValue()); err != nil {
 			return nil, err
 		}
 	}
@@ -50,11 +50,11 @@ func (wr *writer) store(ctx context.Context, changes []records.Change, old, e *e
 	return append(changes, c), err
 }
 
-func deadLinkMark() json.RawMessage { return json.RawMessage("{}") }
+func deadLinkValue() json.RawMessage { return json.RawMessage("{}") }
 
 func (wr *writer) isDead(ctx context.Context, h subscriber.Hash) (bool, error) {
-	mark, err := wr.records.Get(ctx, deadLinkKind, deadLinkKey(h))
-	return mark.Value != nil, err
+	rec, err := wr.records.Get(ctx, deadLinkKind, deadLinkKey(h))
+	return rec.Value != nil, err
 }
 
 // deadLinkKey hides the hash, of which the link and the check of a password follow.

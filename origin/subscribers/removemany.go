@@ -12,7 +12,7 @@ import (
 )
 
 // RemoveMany removes the subscribers with these names and versions; "" is any version. Like an import it writes in steps,
-// between which other changes pass. With an error it returns what it has done until then.
+// between which other changes are stored. With an error it returns what it has done until then.
 func (b *Bulk) RemoveMany(ctx context.Context, versions map[string]string) (api.SubscribersRemoval, error) {
 	out := api.SubscribersRemoval{Removed: []string{}, Missing: []string{}, Changed: []string{}}
 	if len(versions) > api.MaxRemovedSubscribers {

@@ -296,7 +296,7 @@ func (w *restoration) settleLink(ctx context.Context, old, last, e *entry, isLat
 		out.Notes = append(out.Notes, "their link was replaced after the snapshot, so they get its password and a new link, unless you restore replaced links")
 	}
 	if err == nil && old != nil {
-		w.changes, err = w.writer.put(ctx, w.changes, deadLinkKind, deadLinkKey(old.hash), deadLinkMark())
+		w.changes, err = w.writer.put(ctx, w.changes, deadLinkKind, deadLinkKey(old.hash), deadLinkValue())
 	}
 	return err
 }

@@ -24,7 +24,7 @@ import (
 	"weir/internal/storage/records"
 )
 
-// A large import is stored in steps, and other changes pass between those. It is still stored whole: it is first written to
+// A large import is stored in steps, and other changes are stored between those. It is still stored whole: it is first written to
 // a journal, from which the origin goes on after a failure or a restart.
 const (
 	importStep  = 500 // subscribers; a new customer waits for one step
@@ -37,7 +37,7 @@ type edit struct {
 	onlyNew   bool // it leaves alone a subscriber who has taken the name meanwhile
 }
 
-// over returns what the edit makes of the subscriber as they are now; nil: nothing. A change that has passed the import
+// over returns what the edit makes of the subscriber as they are now; nil: nothing. A change that has overtaken the import
 // counts as the later one, so an edit that is repeated does nothing.
 func (x edit) over(now *entry) *entry {
 	old := x.old
