@@ -32,7 +32,8 @@ func member(t *testing.T, secret string) *cluster.Cluster {
 
 // proof returns the Weir-Peer field of a request that a member makes.
 func proof(c *cluster.Cluster, method, path string) string {
-	req := &web.Request{Method: method, Path: path}
+	path, query, _ := strings.Cut(path, "?")
+	req := &web.Request{Method: method, Path: path, Query: query}
 	c.Sign(req)
 	return req.Header.Get(auth.Header)
 }
@@ -99,7 +100,7 @@ func TestPeerListenerRequiresProofOfMembership(t *testing.T) {
 	}
 
 	// Who watches, and who was thrown out, is for members alone.
-	for _, path := range []string{members.SessionsPath, keys.RevocationsPath, admin.PeerMachinePath} {
+	for _, path := range []string{members.SessionsPath + "?limit=1", keys.RevocationsPath, admin.PeerMachinePath} {
 		f(403, peers, path, "GET")
 		f(403, peers, path, "GET", field, proof(them, "GET", path))
 		f(403, viewers, path, "GET", field, proof(us, "GET", path))
