@@ -32,7 +32,7 @@ func TestChannelsGoLiveFromOBS(t *testing.T) {
 		m.Get(viewersLive+"news/index.m3u8", "RESOLUTION=160x90")
 
 		m.Get(viewersLive+"news/90p/index.m3u8", "#EXTINF")
-		m.Run(Read(m, epgPage).Block(m, "sh", "vod cut"))
+		m.Run(Read(m, catchUpPage).Block(m, "sh", "vod cut"))
 		m.Contains(m.Sh("ffmpeg -v error -i http://edge1:8090/vod/bulletin/index.m3u8 -frames:v 5 -f null -progress - -"), "frame=5")
 
 		push.Stop(syscall.SIGKILL)
@@ -41,7 +41,7 @@ func TestChannelsGoLiveFromOBS(t *testing.T) {
 		m.Get(viewersLive+"news/index.m3u8", "RESOLUTION=1280x720", "RESOLUTION=640x360")
 		push.Stop(syscall.SIGKILL)
 
-		m.Run(m.Block("sh", "When an input fails"))
+		m.Run(Read(m, "docs/failover.md").Block(m, "sh", "slate"))
 		m.Eventually("the slate on air", func() error { return hasText(node.Log(), "input=slate renditions=") })
 	})
 }

@@ -23,7 +23,7 @@ func TestEncryptAChannel(t *testing.T) {
 }
 
 func TestUsingADRMVendor(t *testing.T) {
-	On(t, "docs/encryption.md", func(m *Machine) {
+	On(t, "docs/drm.md", func(m *Machine) {
 		installWithoutGroup(m)
 		m.Save(m.Block("yaml", "key_server"), "/etc/weir/weir.yaml")
 		m.Sh("export VENDOR_TOKEN=4f1c2b9a8e7d")

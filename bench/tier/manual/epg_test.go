@@ -16,7 +16,10 @@ import (
 	"time"
 )
 
-const epgPage = "docs/epg.md"
+const (
+	epgPage     = "docs/epg.md"
+	catchUpPage = "docs/catch-up.md"
+)
 
 // A channel gets its programmes from a URL, a command and the config file, and apps learn of its details and its DVR.
 func TestAChannelGetsItsEPG(t *testing.T) {
@@ -33,9 +36,9 @@ func TestAChannelGetsItsEPG(t *testing.T) {
 		m.Run(m.Block("sh", "Add an EPG"))
 		m.Get(epg, "Headlines")
 		m.Contains(m.Run(m.Block("sh", "catalog programme")), "Headlines", "Election Special")
-		m.Run(m.Block("sh", "dvr="))
-		m.Contains(m.Run(m.Block("sh", "weir vod record")), "election is cut at", "pending", "election is cancelled")
-		m.Contains(m.Run(m.Block("sh", "--number")), "Around the clock")
+		m.Run(Read(m, catchUpPage).Block(m, "sh", "dvr="))
+		m.Contains(m.Run(Read(m, catchUpPage).Block(m, "sh", "weir vod record")), "election is cut at", "pending", "election is cancelled")
+		m.Contains(m.Run(Read(m, "docs/catalogue.md").Block(m, "sh", "--number")), "Around the clock")
 		m.Get("http://edge1:8090/playlist.m3u", `tvg-name="News 24" tvg-chno="1" group-title="News"`, `catchup-days="7"`, `catchup-days="2"`)
 
 		m.Configure(m.Block("yaml", "programmes"))

@@ -9,7 +9,7 @@ import (
 
 // Each config starts without a warning, and its channel plays at the URLs of its section.
 func TestTheConfigsForOtherServersPlay(t *testing.T) {
-	On(t, "docs/migrating.md", func(m *Machine) {
+	On(t, "docs/reference/other-servers.md", func(m *Machine) {
 		hints := map[string]string{"flussonic": "dvr: 7d", "mediamtx": "rtsp://", "nginx-rtmp": "publish, ladder"}
 		begin := func(server string) *Process {
 			m.Helper()

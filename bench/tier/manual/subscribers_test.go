@@ -29,21 +29,21 @@ func TestSellingSubscriptions(t *testing.T) {
 		m.Get(link+"/live/news/index.m3u8", "#EXTM3U")
 		m.Contains(m.Sh("curl -fsS http://tv.example.com:8090/s/login -d username=ann -d password="+password), `"link"`)
 		m.Run(m.Block("sh", "subscribers renew"))
-		m.Contains(m.Run(m.Block("sh", "--pass final")), "final until")
-		m.Run(m.Block("sh", "brand.renew_url"))
+		m.Contains(m.Run(Read(m, "docs/passes.md").Block(m, "sh", "--pass final")), "final until")
+		m.Run(Read(m, "docs/billing.md").Block(m, "sh", "brand.renew_url"))
 		m.Get("http://tv.example.com:8090/catalog/viewer/v1/service", "https://shop.example.com/renew?name={subscriber}")
-		m.Contains(m.Run(m.Block("sh", "tokens.streams")), "refuse-newest")
-		m.Save(m.Block("text", "exp_date"), "customers.csv")
-		m.Run(m.Block("sh", "subscribers import"))
+		m.Contains(m.Run(Read(m, "docs/concurrent-streams.md").Block(m, "sh", "tokens.streams")), "refuse-newest")
+		m.Save(Read(m, "docs/import-subscribers.md").Block(m, "text", "exp_date"), "customers.csv")
+		m.Run(Read(m, "docs/import-subscribers.md").Block(m, "sh", "subscribers import"))
 		m.Contains(m.Sh("weir subscribers export"), "bob,,basic,2030-01-31T23:59:59Z,1,")
-		m.Contains(m.Run(m.Block("sh", "subscribers show")), "active", "refusals")
-		m.Run(m.Block("sh", "activity.keep"))
+		m.Contains(m.Run(Read(m, "docs/support.md").Block(m, "sh", "subscribers show")), "active", "refusals")
+		m.Run(Read(m, "docs/support.md").Block(m, "sh", "activity.keep"))
 		m.Contains(m.Sh("weir subscribers show ann"), "not kept")
 	})
 }
 
 func TestABillingSystemsRequest(t *testing.T) {
-	On(t, "docs/subscribers.md", func(m *Machine) {
+	On(t, "docs/billing.md", func(m *Machine) {
 		m.Start("weir serve")
 		m.Contains(m.Run(m.Block("sh", "curl")), `"password"`)
 		m.Contains(m.getAs("/var/lib/weir/keys/admin.token", "http://127.0.0.1:9180/api/v1/subscribers?external_id=1017"), `"ann"`)
@@ -65,7 +65,7 @@ func placeInGermany(m *Machine, file string) {
 }
 
 func TestSetTheRightsOfTitles(t *testing.T) {
-	On(t, "docs/subscribers.md", func(m *Machine) {
+	On(t, "docs/geo-blocking.md", func(m *Machine) {
 		node := m.Serve(m.Studio(), "public: true")
 		m.Channel("news")
 		m.Sh("weir packages add basic --all")
@@ -77,7 +77,7 @@ func TestSetTheRightsOfTitles(t *testing.T) {
 		placeInGermany(m, "/etc/weir/countries.mmdb")
 		m.Configure(m.Studio(), "public: true", m.Block("yaml", "countries_file"))
 		m.Must(syscall.Kill(node.PID, syscall.SIGHUP))
-		m.Run(m.Block("sh", "--free"))
+		m.Run(Read(m, "docs/subscribers.md").Block(m, "sh", "--free"))
 		m.Contains(m.Run(m.Block("sh", "weir rights list")), "AT,CH,DE", "trailer", "countries")
 		m.Get(inGermany, "#EXTM3U")
 		m.answers(nowhere, 403, "territory")

@@ -32,7 +32,7 @@ func hooksShop(m *Machine, h http.HandlerFunc) {
 
 // A service that is written from the page's samples gets just those fields, and its answers count.
 func TestHooksSendWhatThePageShows(t *testing.T) {
-	On(t, "docs/tokens.md", func(m *Machine) {
+	On(t, "docs/hooks.md", func(m *Machine) {
 		installWithoutGroup(m)
 		m.Run(m.Block("sh", "hooks.secret"))
 		secret := strings.TrimSpace(m.read("/etc/weir/hooks.secret"))
@@ -76,7 +76,7 @@ func TestHooksSendWhatThePageShows(t *testing.T) {
 		m.Get(ann, "#EXTM3U")
 
 		m.Sh("export WEIR_TOKEN=" + AdminToken)
-		m.Contains(m.Run(Read(m, "docs/subscribers.md").Block(m, "sh", "weir sessions")), "ann", "tv-1", "edge1")
+		m.Contains(m.Run(Read(m, "docs/support.md").Block(m, "sh", "weir sessions")), "ann", "tv-1", "edge1")
 		m.Sh("weir sessions end --subject ann")
 		_, refusal = m.Fetch(ann)
 		m.Contains(refusal, "token_revoked")

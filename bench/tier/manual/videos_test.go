@@ -20,6 +20,7 @@ import (
 
 const (
 	vodPage      = "docs/videos.md"
+	libraryPage  = "docs/library.md"
 	vodReference = "docs/reference/video-files.md"
 	vodStore     = "store: {dir: /var/lib/weir/origin}"
 	vodToken     = " --admin-token admin.token"
@@ -283,14 +284,14 @@ func hasText(log, want string) error {
 
 // With only the page's config, weir serve takes a video by the command and from each folder, and subtitles later.
 func TestServeTakesVideosAndSubtitles(t *testing.T) {
-	On(t, vodPage, func(m *Machine) {
+	On(t, libraryPage, func(m *Machine) {
 		m.smallFilm("sintel.mkv", 2)
 		m.Sh(`mount -t tmpfs tmpfs /srv; mkdir -p /srv/media /var/spool/videos
 			cp sintel.mkv /srv/media/spring.mkv; cp sintel.mkv /var/spool/videos/tears.mkv`)
 		m.Serve(m.Block("yaml", "library:"), m.Block("yaml", "watch:"), "public: true")
-		m.Run(m.Block("sh", "Add a video"))
+		m.Run(Read(m, vodPage).Block(m, "sh", "Add a video"))
 		m.Write("sintel.de.srt", "1\n00:00:00,100 --> 00:00:00,900\nHallo\n")
-		m.Contains(m.Run(m.Block("sh", "Subtitles")), "Deutsch")
+		m.Contains(m.Run(Read(m, "docs/subtitles.md").Block(m, "sh", "subtitles add")), "Deutsch")
 		m.Get("http://edge1:8090/vod/sintel/index.m3u8", "RESOLUTION=160x90", `LANGUAGE="de"`)
 		for _, name := range []string{"spring", "tears"} {
 			m.jobEnds(name, "done")
@@ -301,7 +302,7 @@ func TestServeTakesVideosAndSubtitles(t *testing.T) {
 
 // A file that is copied into the folder plays, and is not taken again after a restart, but when it changes.
 func TestADropFolderMakesVideos(t *testing.T) {
-	On(t, vodPage, func(m *Machine) {
+	On(t, libraryPage, func(m *Machine) {
 		m.Sh("mkdir -p /var/spool/videos; echo text > /var/spool/videos/bad.avi")
 		m.smallFilm("a.mkv", 2)
 		m.smallFilm("b.mkv", 3)
@@ -329,7 +330,7 @@ func TestADropFolderMakesVideos(t *testing.T) {
 
 // A library and an uploaded tree become movies and episodes, and subtitles that come later need no second job.
 func TestALibraryMakesFilms(t *testing.T) {
-	On(t, vodPage, func(m *Machine) {
+	On(t, libraryPage, func(m *Machine) {
 		const movie, episode = "/srv/media/Movies/Sintel (2010)/Sintel (2010)", "Shows/Caminandes/Season 1/S01E02 - Gran Dillama"
 		m.Sh("mount -t tmpfs tmpfs /srv; mkdir -p '/srv/media/Movies/Sintel (2010)/Extras' 'Shows/Caminandes/Season 1'; ln -s .. /srv/media/Movies/loop")
 		m.smallFilm(movie+".mkv", 2)
