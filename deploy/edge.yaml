@@ -558,7 +558,7 @@ tokens:
   streams: end-oldest
   # What the streams claim of a token counts. With address, a household is one stream.
   # With channel, each device and channel is one, as for subscribers. Set it alike on
-  # all edges. See docs/subscribers.md.
+  # all edges. See docs/concurrent-streams.md.
   streams_per: address
   # The file that keeps revocations (weir token revoke). Each line is a JSON list, and
   # weir merges them into one when it stops. The default is revoked.json in
@@ -635,7 +635,7 @@ alerts:
   #heartbeat: https://monitor.example/ping/SECRET
 
 # Your own services can decide who may watch, and receive events about viewers. See
-# docs/tokens.md.
+# docs/hooks.md.
 hooks:
   # The URL that receives a POST when a viewer starts a channel. A 2xx response admits
   # them, and a 3xx or a 4xx other than 429 refuses them. Only starting viewers wait for it.
@@ -682,7 +682,7 @@ brand:
   # as a QR code. It replaces {title} by what they have opened, such as live/final.
   #sign_up_url: https://shop.example.com/join?title={title}
   # Where subscribers renew, or buy a package that they lack. The app also replaces
-  # {subscriber} by their name. See docs/subscribers.md.
+  # {subscriber} by their name. See docs/billing.md.
   #renew_url: https://shop.example.com/renew?name={subscriber}&title={title}
 
 # The viewers' app at /play/, with a page for each channel and video,
@@ -718,7 +718,7 @@ xtream:
   # show the EPG or play catch-up some hours off.
   time_zone: UTC
 
-# What the viewers' app remembers. See docs/player.md.               (all live)
+# What the viewers' app remembers. See docs/profiles.md.             (all live)
 profiles:
   # Subscribers have profiles, which origins store. Turn it off to store nothing
   # more about them: each device then remembers for itself.

@@ -402,7 +402,7 @@ channels:
     # If true, weir publishes in parts what an encoder sends chunk by chunk, and
     # players are one or two seconds behind instead of ten. An encoder that sends
     # whole segments gets no parts either way. Set it to false for players that fail
-    # on parts. See docs/transcoding.md.
+    # on parts. See docs/latency.md.
     low_latency: true
     # The longest that a part may be, from 100ms to 5s (PART-TARGET). 0s takes as many
     # of the encoder's chunks as fit into about a third of a second. Longer parts mean
@@ -555,7 +555,7 @@ channels:
     segment_duration: 0s
     # The channel's name in apps and in the player. The default comes from
     # catalog.guide, or else is its name in URLs. Set title, number and the IDs only
-    # below a channel's name. See docs/epg.md. (live)
+    # below a channel's name. See docs/catalogue.md. (live)
     #title: News 24
     # What the channel is about. (live)
     #description: Around the clock
@@ -713,14 +713,14 @@ subscribers:
   # weir secret replace has made, and any other needs a restart. (live)
   #secret_file: /etc/weir/subscribers.secret
 
-# Subscribers' playbacks and refusals, for when they call. See docs/subscribers.md. (all live)
+# Subscribers' playbacks and refusals, for when they call. See docs/support.md. (all live)
 activity:
   # Keep them for two weeks. Turn it off if you may not store what customers watch:
   # that also erases what is stored. Give all origins the same.
   keep: true
 
 # Channels and videos that are limited to countries, or free to all. An entry wins over
-# what the page and weir rights have set. Give all origins the same. See docs/subscribers.md.
+# what the page and weir rights have set. Give all origins the same. See docs/geo-blocking.md.
 # (all live)
 #rights:
   #-
