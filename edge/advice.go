@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/cache"
+	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
 	"weir/edge/internal/personal"
 	"weir/edge/internal/quality"
@@ -30,7 +31,7 @@ const (
 type adviser struct {
 	governor *quality.Governor
 	live     *live.Stage
-	counter  *viewerCounter
+	counter  *counting.Counter
 	sharing  *sharingPolicy
 	ladders  backgroundCache[string, titleLadder]    // by the directory of the multivariant playlist
 	caching  smallMemo[cacheControls, cacheControls] // the results of shortLived
@@ -69,16 +70,7 @@ func (a *adviser) ceiling(req *web.Request, q *parsedRequest) quality.Ceiling {
 	if !a.governor.DiffersByGroup() {
 		return q.ownCeiling(a.governor.Ceiling(q.Path, 0))
 	}
-	return q.ownCeiling(a.governor.Ceiling(q.Path, a.counter.group(req, q)))
-}
-
-// group returns the same group for all requests of a session.
-func (c *viewerCounter) group(req *web.Request, q *parsedRequest) quality.Group {
-	if !c.enabled() {
-		return quality.GroupOf(uint64(q.Grant.Client().As16()[15]))
-	}
-	session, _ := c.session(req, q)
-	return quality.GroupOf(session)
+	return q.ownCeiling(a.governor.Ceiling(q.Path, groupOf(a.counter, req, q)))
 }
 
 // mayTrust reports whether a player needs no lowered list of renditions, since it says that it obeys CMSD, and will get that.
@@ -126,7 +118,7 @@ func (a *adviser) ladder(dir string, now time.Time) *backgroundLoad[titleLadder]
 // mayReachOthers reports whether a cache in front of the edge may repeat the response to other viewers. Such a cache saves
 // more bandwidth than a ceiling, so it gets the response that it may keep.
 func (p *sharingPolicy) mayReachOthers(req *web.Request, q *parsedRequest) bool {
-	if req.Header.Has(cacheField) || request.HasPassedEdge(q.CDNLoop) || p.cdnChecksViewers != nil && p.cdnChecksViewers() {
+	if req.Header.Has(request.CacheField) || request.HasPassedEdge(q.CDNLoop) || p.cdnChecksViewers != nil && p.cdnChecksViewers() {
 		return true
 	}
 	proxied := req.Header.Has("CDN-Loop") || req.Header.Has("Via") || req.Header.Has("X-Forwarded-For") || req.Header.Has("Forwarded")
@@ -149,7 +141,7 @@ func (a *adviser) expireSoon(resp *web.Response, now time.Time) {
 		short = a.caching.get(usual, shortLived)
 	default: // the lifetime depends on other fields
 		live.CapLifetime(resp, adviceLife, now)
-		hideFields(resp, "ETag", "Last-Modified")
+		request.HideFields(resp, "ETag", "Last-Modified")
 		return
 	}
 	if short.all != usual.all {
@@ -158,15 +150,7 @@ func (a *adviser) expireSoon(resp *web.Response, now time.Time) {
 	if short.cdn != usual.cdn {
 		resp.Header.Set("CDN-Cache-Control", short.cdn)
 	}
-	hideFields(resp, "ETag", "Last-Modified", "Expires")
-}
-
-func hideFields(resp *web.Response, names ...string) {
-	for _, name := range names {
-		if resp.Get(name) != "" {
-			resp.Header.Set(name, "")
-		}
-	}
+	request.HideFields(resp, "ETag", "Last-Modified", "Expires")
 }
 
 // cacheControls has the values of Cache-Control and CDN-Cache-Control.
@@ -223,4 +207,13 @@ func (l *titleLadder) adviceFor(k adviceKey) bitrateAdvice {
 // maxBitrateParameter rounds up to kbit/s.
 func maxBitrateParameter(bitrate int64) string {
 	return ";mb=" + strconv.FormatInt((bitrate-1)/1000+1, 10)
+}
+
+// groupOf returns the same group for all requests of a session.
+func groupOf(c *counting.Counter, req *web.Request, q *parsedRequest) quality.Group {
+	if !c.Enabled() {
+		return quality.GroupOf(uint64(q.Grant.Client().As16()[15]))
+	}
+	session, _ := c.Session(req, &q.Request)
+	return quality.GroupOf(session)
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"weir/edge/internal/access"
+	"weir/edge/internal/counting"
 	"weir/edge/internal/holding"
 	"weir/edge/internal/origins"
 	"weir/edge/internal/overload"
@@ -87,8 +88,8 @@ func newDispatcher(
 
 	// What several kinds of request need.
 	sharing := &sharingPolicy{access: control, cdnChecksViewers: o.CDNChecksViewers}
-	counter := &viewerCounter{audience: o.Audience, suffix: s.suffix, live: c.live, shedder: shared.shedder,
-		isWeir: c.origins.AreWeir, titles: offloader.titles, cmsd: newCMSD(o)}
+	counter := &counting.Counter{Audience: o.Audience, Suffix: s.suffix, Live: c.live, Shedder: shared.shedder,
+		IsWeir: c.origins.AreWeir, CMSD: counting.NewCMSD(o.publicName())}
 	offloader.access, offloader.counter, offloader.reply = control, counter, reply
 	watcher := &watcher{access: control, counter: counter, metrics: reply.metrics, refusals: reply.refusals}
 	videos := &videoBudget{held: shared.videos, suffix: s.suffix, access: control, shedder: shared.shedder,
@@ -112,14 +113,14 @@ func newDispatcher(
 		queryVariables: o.QueryVariables, publicURL: o.PublicURL, governor: shared.quality.Governor, counter: counter}
 	adviser := &adviser{governor: shared.quality.Governor, live: c.live, counter: counter, sharing: sharing}
 	delegator := &delegator{routeID: s.upstream.ID, metrics: reply.metrics}
-	deliverer := &deliverer{access: control, live: c.live, presence: c.presence, catalog: catalog, minRate: o.MinRate,
+	deliverer := &deliverer{titles: offloader.titles, access: control, live: c.live, presence: c.presence, catalog: catalog, minRate: o.MinRate,
 		personaliser: personaliser, adviser: adviser, delegator: delegator, videos: videos, counter: counter, reply: reply,
 		signer: newPlaylistSigner(offloader)}
 
 	// Requests that may wait for upstream.
 	proxy := &proxy{access: control, queryAll: o.QueryAll, headers: c.headers, origins: c.origins, cache: s.cache,
 		reply: reply}
-	misses := &missServer{queryAll: o.QueryAll, honourRequests: o.HonourRequests, access: control, cache: s.cache,
+	misses := &missServer{titles: offloader.titles, queryAll: o.QueryAll, honourRequests: o.HonourRequests, access: control, cache: s.cache,
 		live: c.live, objects: objects, proxy: proxy, watcher: watcher, deliverer: deliverer, counter: counter,
 		sharing: sharing, reply: reply}
 	negotiator := &negotiator{queryAll: o.QueryAll, honourRequests: o.HonourRequests, cache: s.cache, live: c.live,
@@ -131,6 +132,7 @@ func newDispatcher(
 		origins: c.origins, objects: objects, reply: reply, public: shared.publicKeys}
 
 	return &dispatcher{
+		titles: offloader.titles,
 		access: control, live: c.live, counter: counter, sharing: sharing, reply: reply,
 		deliverer: deliverer, misses: misses, negotiator: negotiator, progressive: progressive, proxy: proxy,
 		steerer: steerer, redirector: redirector, offloader: offloader, keys: keys, apps: appServer, tooFar: o.TooFar,

@@ -96,7 +96,7 @@ func (s *keyServer) serve(ctx context.Context, req *web.Request) (*web.Response,
 	} else if err != nil {
 		return s.reply.failUnlessGone(ctx, req, &q, err)
 	}
-	s.reply.cors.add(req, resp)
+	s.reply.cors.Add(req, resp)
 	s.reply.count(cache.Other, outcome(how), resp.Status)
 	return resp, nil
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/edge/internal/cors"
 	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
@@ -209,7 +210,7 @@ func TestCORSAllowsCredentialsOfConfiguredOriginsOnly(t *testing.T) { // CR-04, 
 func TestCORSKeepsSharedFieldsThatAreRight(t *testing.T) {
 	base := web.NewResponse(200, nil, web.AllowOrigin, "*", web.ExposeHeaders, "Age").Header
 	resp := &web.Response{Status: 200, Base: &base}
-	new(cors).add(newRequest("GET", "/a.m4s"), resp)
+	new(cors.Policy).Add(newRequest("GET", "/a.m4s"), resp)
 	if resp.Header.Has(web.AllowOrigin) || resp.Get(web.AllowOrigin) != "*" || resp.Joined(web.ExposeHeaders) != web.ExposedHeaders {
 		t.Errorf("own fields %v, shared %v", resp.Header, base)
 	}

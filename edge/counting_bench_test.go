@@ -62,7 +62,7 @@ func benchmarkCounting(b *testing.B, path, contentType string, size int, cmcd bo
 		server.edges[i], req = hitCase(b, size, path, contentType)
 	}
 	counter := audience.New(audience.Options{})
-	server.edges[1].router.defaultRoute.viewers.counter.audience = counter
+	server.edges[1].router.defaultRoute.viewers.counter.Audience = counter
 	port := serveTLS(b, &server)
 	clients := make([]*h2Viewer, viewers)
 	for i := range clients {

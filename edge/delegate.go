@@ -8,6 +8,8 @@ import (
 
 	"weir/cache"
 	"weir/edge/audience"
+	"weir/edge/internal/request"
+	"weir/edge/internal/vlc"
 	"weir/internal/transport/web"
 )
 
@@ -23,10 +25,8 @@ import (
 // A cache that passes a segment on to all its viewers while it arrives adds "Weir-Cache: ask-growing" instead. Only such a
 // cache receives the key of a segment that still grows, which another would hold back until it is whole.
 const (
-	cacheField      = "Weir-Cache"
-	wantsKey        = "ask"
-	wantsAnyKey     = "ask-growing"
-	statusDelegated = http.StatusUseProxy
+	wantsKey    = "ask"
+	wantsAnyKey = "ask-growing"
 )
 
 // A delegator lets such a cache send segments in the edge's place.
@@ -40,7 +40,7 @@ type delegator struct {
 func (d *delegator) delegate(
 	req *web.Request, q *parsedRequest, resp *web.Response, viewer *audience.Request,
 ) *web.Response {
-	asked := req.Header.Get(cacheField)
+	asked := req.Header.Get(request.CacheField)
 	if asked == "" || !mayDelegate(req, q, resp) {
 		return resp
 	}
@@ -51,11 +51,11 @@ func (d *delegator) delegate(
 	case wantsKey, wantsAnyKey:
 		d.metrics.delegated.Inc()
 		resp.Close()
-		return web.NewResponse(statusDelegated, nil, cacheField, key, "Cache-Control", "no-store")
+		return web.NewResponse(request.StatusDelegated, nil, request.CacheField, key, "Cache-Control", "no-store")
 	case key:
 		d.metrics.filled.Inc()
 		viewer.Kind = audience.File // it was counted with the key
-		resp.Header.Set(cacheField, key)
+		resp.Header.Set(request.CacheField, key)
 		resp.MakePrivate() // the cache repeats this header to later viewers, who may need a right that this one did not
 	}
 	return resp
@@ -66,7 +66,7 @@ func (d *delegator) delegate(
 func mayDelegate(req *web.Request, q *parsedRequest, resp *web.Response) bool {
 	isMedia := q.Class == cache.Segment || q.Class == cache.Init
 	return isMedia && req.Method == http.MethodGet && resp.Status == http.StatusOK && strings.HasPrefix(resp.Get("ETag"), `"`) &&
-		!q.guarded && q.Renewable == nil && resp.Get("Set-Cookie") == "" && !needsHiddenLength(req, q)
+		!q.guarded && q.Renewable == nil && resp.Get("Set-Cookie") == "" && !vlc.NeedsHiddenLength(req, &q.Target)
 }
 
 // key names the bytes of a response. It has their strong ETag, so a cache never has to revalidate or purge them,

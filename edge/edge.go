@@ -101,7 +101,7 @@ func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 		return r.reply.refuse(req, cache.Other, err), nil
 	}
 	switch {
-	case r.reply.cors.isMarked(req):
+	case r.reply.cors.IsMarked(req):
 		return r.viewers.serveMarked(ctx, req)
 	case hasSignedOrigin(req):
 		return r.viewers.serveSignedOrigin(ctx, req)
@@ -121,7 +121,7 @@ func (e *Edge) Start(req *web.Request, wake func()) (*web.Response, web.PendingR
 	if err != nil {
 		return r.reply.refuse(req, cache.Other, err), nil
 	}
-	if hasSignedOrigin(req) || r.reply.cors.isMarked(req) {
+	if hasSignedOrigin(req) || r.reply.cors.IsMarked(req) {
 		return web.StartBlocking(e, req, wake)
 	}
 	return r.viewers.Start(req, wake)

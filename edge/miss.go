@@ -8,6 +8,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/access"
+	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
 	"weir/internal/transport/web"
@@ -24,7 +25,8 @@ type missServer struct {
 	proxy          *proxy
 	watcher        *watcher
 	deliverer      *deliverer
-	counter        *viewerCounter
+	counter        *counting.Counter
+	titles         *titleReader
 	sharing        *sharingPolicy
 	reply          *responder
 
@@ -114,7 +116,7 @@ func (m *missServer) respond(
 		if resp, ok := m.staleOnError(ctx, req, q, f.Err); ok {
 			return resp, nil
 		}
-		return m.counter.readFailed(req, q, m.reply.fail(req, q, f.Err)), nil
+		return m.counter.ReadFailed(req, &q.Request, m.titles.senderOf(q), m.reply.fail(req, q, f.Err)), nil
 	}
 	// The wait may have been long: the token may have expired, or the keys or the rights may have changed.
 	t, err := m.access.Recheck(t, &q.Request)

@@ -38,28 +38,15 @@ func needsMeasuredRate(list []progressive.Variant, most token.Quality, method st
 		return false
 	}
 	for _, v := range list {
-		if withinLimit(list, v, most) {
+		if access.WithinLimit(list, v, most) {
 			return v.Estimated && method == http.MethodHead
 		}
 		v.Bitrate = v.AtLeast
-		if v.Estimated && withinLimit(list, v, most) {
+		if v.Estimated && access.WithinLimit(list, v, most) {
 			return true
 		}
 	}
 	return false
-}
-
-// bestWithin returns the index of the best variant that a limit allows, or -1.
-func bestWithin(list []progressive.Variant, most token.Quality) int {
-	return slices.IndexFunc(list, func(v progressive.Variant) bool { return withinLimit(list, v, most) })
-}
-
-// withinLimit reports whether a limit allows a variant of an offer.
-func withinLimit(list []progressive.Variant, v progressive.Variant, most token.Quality) bool {
-	if len(list) == 1 { // the tolerance of a rendition's own path
-		v.Bitrate -= v.Bitrate / 5
-	}
-	return token.Quality{Height: v.Height, Bitrate: v.Bitrate}.Within(most)
 }
 
 // confirmEstimate ends a stream that has started on an estimate, unless the origin measures a bit rate within the limit.
@@ -73,7 +60,7 @@ func (s *progressiveServer) confirmEstimate(w *watch, stream string, chosen prog
 		if refusal != nil {
 			refusal.Close()
 		}
-		if slices.ContainsFunc(list, func(v progressive.Variant) bool { return isMeasured(v) && withinLimit(list, v, most) }) {
+		if slices.ContainsFunc(list, func(v progressive.Variant) bool { return isMeasured(v) && access.WithinLimit(list, v, most) }) {
 			return
 		}
 		if slices.ContainsFunc(list, isMeasured) {

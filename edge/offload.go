@@ -13,8 +13,10 @@ import (
 	"weir/edge/cdn"
 	"weir/edge/cdn/signature"
 	"weir/edge/internal/access"
+	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
+	"weir/edge/internal/vlc"
 	"weir/internal/format/dash"
 	"weir/internal/protocol/presence"
 	"weir/internal/protocol/progressive"
@@ -32,7 +34,7 @@ type offloader struct {
 	live      *live.Stage
 	presence  *presence.Reporter
 	titles    *titleReader
-	counter   *viewerCounter
+	counter   *counting.Counter
 	reply     *responder
 }
 
@@ -86,7 +88,7 @@ func (o *offloader) routePlaylist(req *web.Request, q *parsedRequest) (progress,
 // start places a viewer who requests a title's multivariant playlist or MPD.
 func (o *offloader) start(req *web.Request, q *parsedRequest) (progress, bool) {
 	isLive := !request.IsRecorded(q.Path)
-	if isLive && q.isMPD() && o.counter.reloadsMPD(req, q) {
+	if isLive && q.isMPD() && o.counter.ReloadsMPD(req, &q.Request) {
 		return progress{}, false
 	}
 	dir := q.Path[:strings.LastIndexByte(q.Path, '/')]
@@ -158,7 +160,7 @@ func (o *offloader) routeFinished(req *web.Request, q *parsedRequest) (progress,
 
 // redirectSegment sends a viewer to their CDN for one segment.
 func (o *offloader) redirectSegment(req *web.Request, q *parsedRequest) (progress, bool) {
-	if !o.mayRedirect(req, &q.Request) || needsHiddenLength(req, q) {
+	if !o.mayRedirect(req, &q.Request) || vlc.NeedsHiddenLength(req, &q.Target) {
 		return progress{}, false
 	}
 	v := o.viewer(req, &q.Request, true)
@@ -182,18 +184,18 @@ func (o *offloader) redirectSegment(req *web.Request, q *parsedRequest) (progres
 	if o.live.Recorded(q.Path) {
 		o.access.MarkReplay(&q.Request, q.Now)
 	}
-	if o.counter.enabled() {
+	if o.counter.Enabled() {
 		var viewer audience.Request
 		q.offload.to = to
-		o.counter.expect(&viewer, req, q, q.Now)
-		resp.Sent = o.counter.record(&viewer)
+		o.counter.Expect(&viewer, req, &q.Request, o.titles.senderOf(q), q.Now)
+		resp.Sent = o.counter.Record(&viewer)
 	}
 	return progress{resp: resp}, true
 }
 
 func (o *offloader) redirect(req *web.Request, q *parsedRequest, location string) *web.Response {
 	resp := web.NewResponse(http.StatusFound, nil, "Location", location, "Cache-Control", "private, no-store", timingField, "*")
-	o.reply.cors.add(req, resp)
+	o.reply.cors.Add(req, resp)
 	o.reply.count(q.Class, directed, resp.Status)
 	return resp
 }
@@ -261,7 +263,7 @@ func (o *offloader) isEligible(req *web.Request, q *access.Request) bool {
 		return false
 	case c != nil && c.Signed.Container != "": // such a token is bound to URLs, and segments renew it
 		return false
-	case req.Header.Has(cacheField), request.HasPassedEdge(q.CDNLoop): // a cache has to get the bytes
+	case req.Header.Has(request.CacheField), request.HasPassedEdge(q.CDNLoop): // a cache has to get the bytes
 		return false
 	case !isFromPage(req):
 		return true
@@ -269,7 +271,7 @@ func (o *offloader) isEligible(req *web.Request, q *access.Request) bool {
 		return false
 	}
 	// A browser refuses a response for all pages to a request with credentials (Fetch, 3.2.5).
-	asksWithCookies := req.Header.Has("Origin") && req.Header.Has("Cookie") || o.reply.cors.isMarked(req)
+	asksWithCookies := req.Header.Has("Origin") && req.Header.Has("Cookie") || o.reply.cors.IsMarked(req)
 	return !asksWithCookies && q.Carrier != token.Cookie && q.Carrier != token.Authorization
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"weir/edge/cdn"
 	"weir/edge/internal/playlistio"
+	"weir/edge/internal/vlc"
 	"weir/internal/transport/web"
 	"weir/playlist"
 )
@@ -40,7 +41,7 @@ func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *parsedRe
 		return false
 	}
 	digest, isWhole := t.Digest(s.seed)
-	if !isWhole || listsHiddenLengths(req, &t) {
+	if !isWhole || vlc.ListsHiddenLengths(req, &t) {
 		return false
 	}
 	if q.offload.finished {

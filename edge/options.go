@@ -311,3 +311,11 @@ func (o *Options) knowsCountries() bool { return o.Countries != nil && o.Countri
 
 // limitsPackages reports whether a package of the subscribers is limited to countries.
 func (o *Options) limitsPackages() bool { return o.Subscribers != nil && o.Subscribers.HasCountries() }
+
+// publicName returns the name by which players know this edge.
+func (o *Options) publicName() string {
+	if o.HideCacheStatus {
+		return o.Cluster
+	}
+	return o.Node
+}

@@ -6,6 +6,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/access"
+	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
 	"weir/edge/internal/personal"
 	"weir/edge/internal/quality"
@@ -21,7 +22,7 @@ type personaliser struct {
 	live           *live.Stage
 	steerer        *steerer
 	governor       *quality.Governor
-	counter        *viewerCounter
+	counter        *counting.Counter
 	queryVariables func() bool   // nil: no
 	publicURL      func() string // nil: there is none
 }
@@ -90,15 +91,15 @@ func (p *personaliser) mayLower(q *parsedRequest) bool {
 // lost a representation. So its ceiling holds for the session, and it has none where sessions are not known.
 func (p *personaliser) ceiling(req *web.Request, q *parsedRequest) quality.Ceiling {
 	if !q.isMPD() || strings.HasPrefix(q.Path, "/vod/") {
-		return q.ownCeiling(p.governor.Ceiling(q.Path, p.counter.group(req, q)))
+		return q.ownCeiling(p.governor.Ceiling(q.Path, groupOf(p.counter, req, q)))
 	}
-	if !p.counter.enabled() {
+	if !p.counter.Enabled() {
 		return quality.Ceiling{}
 	}
 	if req.Header.Has("CDN-Loop") || req.Header.Has("Via") { // a cache hides the sessions, and spares the edge its viewers' reloads
 		return quality.Ceiling{Height: p.governor.Ceiling(q.Path, 0).Height}
 	}
-	session, playing := p.counter.session(req, q)
+	session, playing := p.counter.Session(req, &q.Request)
 	return p.governor.SessionCeiling(q.Path, session, playing)
 }
 

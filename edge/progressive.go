@@ -52,7 +52,7 @@ func (s *progressiveServer) serve(ctx context.Context, req *web.Request, q *pars
 	if _, refused := s.access.Recheck(q.Grant, &q.Request); refused != nil && (len(list) > 0 || err != nil) {
 		return s.reply.refuse(req, q.Class, refused), nil
 	}
-	best := bestWithin(list, q.MaxQuality)
+	best := access.BestWithin(list, q.MaxQuality)
 	if best >= 0 {
 		q.fileRate = int32(list[best].Bitrate / 8)
 	}
@@ -82,7 +82,7 @@ func (s *progressiveServer) serve(ctx context.Context, req *web.Request, q *pars
 		return s.reply.failUnlessGone(ctx, req, q, err)
 	}
 	untag(resp)
-	s.reply.cors.add(req, resp)
+	s.reply.cors.Add(req, resp)
 	s.reply.count(q.Class, outcome(cache.Joined), resp.Status)
 	return resp, nil
 }
@@ -121,7 +121,7 @@ func (s *progressiveServer) openStream(
 	}
 	resp.MayPause = mayPause
 	if request.IsRecorded(q.Path) {
-		s.access.LimitReadAhead(req, &q.Request, resp, list[bestWithin(list, q.MaxQuality)].Bitrate/8) // it may switch up to that
+		s.access.LimitReadAhead(req, &q.Request, resp, list[access.BestWithin(list, q.MaxQuality)].Bitrate/8) // it may switch up to that
 	}
 	s.reply.metrics.endless.Inc()
 	context.AfterFunc(g.watch.Context(), s.reply.metrics.endless.Dec)

@@ -118,7 +118,7 @@ func (p *proxy) pass(ctx context.Context, req *web.Request, q *parsedRequest) (*
 	untag(resp)
 	p.reply.status.add(resp, statusParams{how: cache.Bypass, fwd: q.fwd, from: request.FromOrigin})
 	if isRead(req.Method) {
-		p.reply.cors.add(req, resp)
+		p.reply.cors.Add(req, resp)
 	}
 	p.reply.count(q.Class, outcome(cache.Bypass), resp.Status)
 	return resp, nil

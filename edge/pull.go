@@ -9,6 +9,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/cdn"
+	"weir/edge/internal/request"
 	"weir/internal/transport/web"
 )
 
@@ -44,7 +45,7 @@ func (d *dispatcher) beginPull(req *web.Request, q *parsedRequest) progress {
 	cdns := d.offloader.cdns
 	if req.Method == http.MethodOptions {
 		resp := d.reply.preflight(req)
-		put(resp, web.AllowOrigin, "*")
+		request.PutField(resp, web.AllowOrigin, "*")
 		web.Preflight(req, resp)
 		return progress{resp: resp}
 	}
@@ -69,7 +70,7 @@ func (d *dispatcher) beginPull(req *web.Request, q *parsedRequest) progress {
 }
 
 func (d *dispatcher) testObject(req *web.Request) *web.Response {
-	resp, err := d.offloader.cdns.TestObject(req, req.Header.Has(cacheField))
+	resp, err := d.offloader.cdns.TestObject(req, req.Header.Has(request.CacheField))
 	if err != nil {
 		return d.reply.refuse(req, cache.Other, err)
 	}
@@ -89,13 +90,13 @@ func (d *deliverer) answerPull(
 	if err != nil {
 		return d.reply.failUnlessGone(ctx, req, q, err)
 	}
-	hideFields(resp, "Access-Control-Allow-Credentials")
-	put(resp, web.AllowOrigin, "*")
-	put(resp, web.ExposeHeaders, web.ExposedHeaders)
-	put(resp, timingField, "*")
-	put(resp, "Vary", strings.TrimPrefix(resp.Joined("Vary")+", "+cdn.KeyField, ", ")) // for any other cache on the way
+	request.HideFields(resp, "Access-Control-Allow-Credentials")
+	request.PutField(resp, web.AllowOrigin, "*")
+	request.PutField(resp, web.ExposeHeaders, web.ExposedHeaders)
+	request.PutField(resp, timingField, "*")
+	request.PutField(resp, "Vary", strings.TrimPrefix(resp.Joined("Vary")+", "+cdn.KeyField, ", ")) // for any other cache on the way
 	resp.Sent = q.pulled
-	d.counter.noteFailure(q.Path, resp)
+	d.counter.NoteFailure(q.Path, resp)
 	d.reply.count(q.Class, outcome(how), resp.Status)
 	return resp, nil
 }

@@ -61,7 +61,7 @@ func (r *redirector) redirect(ctx context.Context, req *web.Request, q *parsedRe
 		return nil
 	}
 	resp := web.NewResponse(http.StatusFound, nil, "Location", location, "Cache-Control", "private, no-store")
-	r.reply.cors.add(req, resp)
+	r.reply.cors.Add(req, resp)
 	r.reply.count(q.Class, directed, resp.Status)
 	return resp
 }

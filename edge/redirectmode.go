@@ -3,6 +3,7 @@ package edge
 import (
 	"net/url"
 
+	"weir/edge/internal/cors"
 	"weir/internal/transport/web"
 	"weir/token"
 )
@@ -33,16 +34,16 @@ func (r *redirector) modeOf(req *web.Request, q *parsedRequest, site string) red
 	case origin != "" && origin != site:
 		return r.crossOriginMode(req, q, origin)
 	}
-	mode, cors := h.Get("Sec-Fetch-Mode"), r.reply.cors
+	mode := h.Get("Sec-Fetch-Mode")
 	needsCORS := mode != "no-cors" && mode != "navigate" // a video element does not
 	switch {
-	case needsCORS && len(cors.origins) > 0 && !cors.lists(site):
+	case needsCORS && r.reply.cors.HasList() && !r.reply.cors.Lists(site):
 		return neverRedirect
 	case q.Carrier != token.Cookie:
 		return plainRedirect
-	case isCrossSite(req) && !cors.lists(refererOrigin(req)): // a page can learn the URLs of segments, as from reports of its CSP
+	case cors.IsCrossSite(req) && !r.reply.cors.Lists(refererOrigin(req)): // a page can learn the URLs of segments, as from reports of its CSP
 		return neverRedirect
-	case needsCORS && cors.honoursMark(): // the request does not show whether the script asks with credentials
+	case needsCORS && r.reply.cors.HonoursMark(): // the request does not show whether the script asks with credentials
 		return withCORSMark
 	}
 	return withQueryToken
@@ -52,15 +53,14 @@ func (r *redirector) modeOf(req *web.Request, q *parsedRequest, site string) red
 // requests with cookies (docs/internals/decisions/access-and-encryption.md), since it can read the URL of the redirect
 // too.
 func (r *redirector) crossOriginMode(req *web.Request, q *parsedRequest, origin string) redirectMode {
-	cors := r.reply.cors
 	switch {
-	case cors.lists(origin):
+	case r.reply.cors.Lists(origin):
 		return withSignedOrigin
-	case len(cors.origins) > 0:
+	case r.reply.cors.HasList():
 		return neverRedirect
 	case !req.Header.Has("Cookie"):
 		return plainRedirect
-	case cors.honoursMark() && isSameSiteScript(req) && !q.ThisHostOnly:
+	case r.reply.cors.HonoursMark() && cors.IsSameSiteScript(req) && !q.ThisHostOnly:
 		return withCORSMark
 	}
 	return neverRedirect
@@ -68,13 +68,6 @@ func (r *redirector) crossOriginMode(req *web.Request, q *parsedRequest, origin 
 
 func isFromPage(req *web.Request) bool {
 	return req.Header.Has("Origin") || req.Header.Has("Sec-Fetch-Mode") || req.Header.Has("Referer")
-}
-
-func isCrossSite(req *web.Request) bool { return req.Header.Get("Sec-Fetch-Site") == "cross-site" }
-
-// isSameSiteScript reports whether a request with cookies and an Origin is from the edge's own site: see [cors.sameSite].
-func isSameSiteScript(req *web.Request) bool {
-	return req.Header.Get("Origin") != "null" && !isCrossSite(req)
 }
 
 // refererOrigin returns the web origin of the page that has a video element; "": not known.

@@ -11,6 +11,7 @@ import (
 	"weir/edge/audience"
 	"weir/edge/internal/access"
 	"weir/edge/internal/cmcd"
+	"weir/edge/internal/counting"
 	"weir/edge/internal/overload"
 	"weir/internal/transport/web"
 )
@@ -39,13 +40,13 @@ var (
 type reportServer struct {
 	access  *access.Control
 	shedder *overload.Shedder
-	counter *viewerCounter
+	counter *counting.Counter
 	reply   *responder
 }
 
 // serves reports whether a request is for the path of event reports.
 func (s *reportServer) serves(req *web.Request) bool {
-	return s.counter.enabled() && strings.HasSuffix(req.Path, "/"+reportsName)
+	return s.counter.Enabled() && strings.HasSuffix(req.Path, "/"+reportsName)
 }
 
 // serve reads an event report. Under overload these are the first requests that are refused.
@@ -55,7 +56,7 @@ func (s *reportServer) serve(req *web.Request) *web.Response {
 	if err != nil {
 		return s.reply.refuse(req, cache.Other, err)
 	}
-	r := s.counter.audienceRequest(req, &q, time.Now())
+	r := s.counter.Describe(req, &q.Request, time.Now())
 	r.Kind = audience.Event
 	first := cmcd.OfEvent(strings.TrimSpace(strings.SplitN(text, "\n", 2)[0]))
 	session, _ := first.Skim()
@@ -67,10 +68,10 @@ func (s *reportServer) serve(req *web.Request) *web.Response {
 		if sid, _ := r.CMCD.Skim(); sid != session {
 			return s.reply.refuse(req, cache.Other, errReportMixed)
 		}
-		s.counter.record(&r)
+		s.counter.Record(&r)
 	}
 	resp := web.NewResponse(http.StatusNoContent, nil, "Cache-Control", "no-store")
-	s.reply.cors.add(req, resp)
+	s.reply.cors.Add(req, resp)
 	s.reply.count(cache.Other, reported, resp.Status)
 	return resp
 }

@@ -157,7 +157,7 @@ func steadyCMCD(viewer int) string {
 func countedHits(t testing.TB, viewers int, counts bool) (*Edge, []*web.Request) {
 	e, req := hitCase(t, 2<<10, "/live/news/v/seg-00001234.m4s", "video/mp4")
 	if counts {
-		e.router.defaultRoute.viewers.counter.audience = audience.New(audience.Options{})
+		e.router.defaultRoute.viewers.counter.Audience = audience.New(audience.Options{})
 	}
 	var all []*web.Request
 	for i := range viewers {

@@ -9,6 +9,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/access"
+	"weir/edge/internal/cors"
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/holding"
 	"weir/edge/internal/live"
@@ -27,7 +28,7 @@ type responder struct {
 	slices   *slicing.Stage
 	live     *live.Stage
 	patience time.Duration // how long to wait for a range that is still arriving
-	cors     *cors
+	cors     *cors.Policy
 	status   cacheStatus
 	metrics  *metrics
 	refusals refusalNoter
@@ -93,7 +94,7 @@ func (r *responder) refuse(req *web.Request, class cache.Class, err error) *web.
 		r.log.Info("viewer refused", "reason", reason, "status", resp.Status, "method", req.Method, "path", redact.Path(path),
 			"remote", req.Remote, "suppressed", before)
 	}
-	r.cors.add(req, resp)
+	r.cors.Add(req, resp)
 	r.refusals.ofLink(req, req.Path, err)
 	r.metrics.refused.WithLabelValues(reason).Inc()
 	r.count(class, refused, resp.Status)
@@ -111,7 +112,7 @@ func (r *responder) fail(req *web.Request, q *parsedRequest, err error) *web.Res
 	if ok, before := r.quiet.Allow("fail", time.Second); ok {
 		r.log.Warn("request failed", "path", redact.Path(q.Path), "status", resp.Status, "error", err, "suppressed", before)
 	}
-	r.cors.add(req, resp)
+	r.cors.Add(req, resp)
 	r.count(q.Class, failed, resp.Status)
 	return resp
 }
@@ -143,7 +144,7 @@ func (r *responder) finish(
 	if req.Method != http.MethodPost {
 		resp = web.Select(req, resp)
 	}
-	r.cors.add(req, resp)
+	r.cors.Add(req, resp)
 	r.count(cache.Other, outcome(cache.Hit), resp.Status)
 	return resp, nil
 }
@@ -152,7 +153,7 @@ func (r *responder) finish(
 // ("credentials … never included", Fetch 3.2.2) and is not forwarded.
 func (r *responder) preflight(req *web.Request) *web.Response {
 	resp := web.NewResponse(http.StatusNoContent, nil, "Allow", web.ReadMethods)
-	r.cors.add(req, resp)
+	r.cors.Add(req, resp)
 	if resp.Get(web.AllowOrigin) != "" {
 		web.Preflight(req, resp)
 	}
@@ -163,12 +164,12 @@ func (r *responder) preflight(req *web.Request) *web.Response {
 // tellTime answers a DASH player's request for the time. It needs no token, and is not forwarded.
 func (r *responder) tellTime(req *web.Request) *web.Response {
 	resp := utc.Response(req)
-	r.cors.add(req, resp)
+	r.cors.Add(req, resp)
 	r.count(cache.Other, directed, resp.Status)
 	return resp
 }
 
 // untag removes the header fields with cache tags, which are for caches only.
 func untag(resp *web.Response) {
-	hideFields(resp, "Cache-Tag", "Surrogate-Key")
+	request.HideFields(resp, "Cache-Tag", "Surrogate-Key")
 }

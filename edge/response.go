@@ -8,8 +8,10 @@ import (
 	"weir/cache"
 	"weir/edge/audience"
 	"weir/edge/internal/access"
+	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
+	"weir/edge/internal/vlc"
 	"weir/internal/protocol/presence"
 	"weir/internal/transport/web"
 	"weir/token"
@@ -26,7 +28,8 @@ type deliverer struct {
 	delegator    *delegator
 	signer       *playlistSigner
 	videos       *videoBudget
-	counter      *viewerCounter
+	counter      *counting.Counter
+	titles       *titleReader
 	reply        *responder
 	minRate      func(path string) int64 // nil: there is no minimum
 }
@@ -40,8 +43,8 @@ func (d *deliverer) answer(
 	}
 	now := q.Time()
 	var viewer audience.Request
-	if d.counter.enabled() {
-		d.counter.expect(&viewer, req, q, now)
+	if d.counter.Enabled() {
+		d.counter.Expect(&viewer, req, &q.Request, d.titles.senderOf(q), now)
 	}
 	s := statusParams{how: how, fwd: q.fwd, upstream: int(q.upstream), ttl: o.TTL(now), from: from}
 	s.stored = how == cache.Hit || o.Stored(now)
@@ -120,7 +123,7 @@ func (d *deliverer) answer(
 	if q.Class == cache.Segment && d.minRate != nil {
 		resp.MinRate = d.minRate(q.Path) // a client that reads more slowly cannot play the rendition
 	}
-	hideLengthFromVLC(req, q, resp)
+	vlc.HideLength(req, &q.Target, resp)
 	recorded := q.Class != cache.Playlist && d.live.Recorded(q.Path)
 	if sliced || recorded && q.Class == cache.Segment {
 		d.access.MarkReplay(&q.Request, now)
@@ -133,9 +136,9 @@ func (d *deliverer) answer(
 	}
 	resp.Header.Grow(4)
 	d.reply.status.add(resp, s)
-	d.reply.cors.add(req, resp)
-	if d.counter.enabled() {
-		d.counter.count(&viewer, resp)
+	d.reply.cors.Add(req, resp)
+	if d.counter.Enabled() {
+		d.counter.Count(&viewer, resp)
 	}
 	if d.adviser.governor.Advises() {
 		d.adviser.advise(req, q, resp, now)

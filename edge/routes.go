@@ -13,6 +13,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/access"
+	"weir/edge/internal/cors"
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
@@ -71,7 +72,7 @@ type routeSpec struct {
 	upstream exchange.Route
 	suffix   string // of its channels' names, for viewer counts and hooks
 	cache    request.Cache
-	cors     *cors
+	cors     *cors.Policy
 	metrics  *prometheus.Registry // see [routeMetrics]
 
 	// The default route has neither of these.
@@ -82,7 +83,7 @@ type routeSpec struct {
 // defaultSpec describes the route of Options.Origins.
 func defaultSpec(o Options) (_ *routeSpec, err error) {
 	s := &routeSpec{opts: o, cache: o.Cache, metrics: prometheus.NewRegistry()}
-	s.cors, err = newCORS(o.CORSOrigins, o.QueryAll, o.Log)
+	s.cors, err = cors.New(o.CORSOrigins, o.QueryAll, o.Log)
 	return s, err
 }
 
@@ -125,7 +126,7 @@ func namedSpec(r Route, o Options, defaultAccess *access.Control) (_ *routeSpec,
 	s.cache = request.RouteCache(o.Cache, s.upstream.ID, judge)
 	s.origins.Store(&r.Origins)
 	s.opts = o
-	s.cors, err = newCORS(o.CORSOrigins, o.QueryAll, o.Log)
+	s.cors, err = cors.New(o.CORSOrigins, o.QueryAll, o.Log)
 	return s, err
 }
 

@@ -9,6 +9,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/access"
 	"weir/edge/internal/apps"
+	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
 	"weir/internal/protocol/contentkey"
@@ -21,7 +22,8 @@ import (
 type dispatcher struct {
 	access  *access.Control
 	live    *live.Stage
-	counter *viewerCounter
+	counter *counting.Counter
+	titles  *titleReader
 	sharing *sharingPolicy
 	reply   *responder
 
@@ -179,7 +181,7 @@ func (d *dispatcher) proceed(req *web.Request, q *parsedRequest, err error) prog
 	case d.access.MayAdmitLater(err), q.mayStepDown(err):
 		return progress{next: admission, err: err}
 	}
-	return progress{resp: d.counter.readFailed(req, q, d.reply.refuse(req, q.Class, err))}
+	return progress{resp: d.counter.ReadFailed(req, &q.Request, d.titles.senderOf(q), d.reply.refuse(req, q.Class, err))}
 }
 
 // admitAfterWait waits once for what access control has lacked.

@@ -9,6 +9,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/audience"
+	"weir/edge/internal/request"
 	"weir/edge/internal/visits"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/subscriber"
@@ -59,7 +60,7 @@ func TestOnlyWhatIsOpenToAllMayBeShared(t *testing.T) {
 					{"index.m3u8", 200, nil}, {"index.m3u8", 200, nil}, {"1.m4s", 200, nil}, {"1.m4s", 200, nil}, {"init.mp4", 200, nil},
 					{"preview.jpg", 200, nil}, {"missing.m4s", 404, nil}, {"missing.m4s", 404, nil},
 					{"1.m4s", 206, []string{"Range", "bytes=1-2"}}, {"1.m4s", 304, []string{"If-None-Match", `"/live/news/1.m4s"`}},
-					{"2.m4s", 200, []string{"If-Match", "*"}}, {"1.m4s", 200, []string{cacheField, "a guess"}},
+					{"2.m4s", 200, []string{"If-Match", "*"}}, {"1.m4s", 200, []string{request.CacheField, "a guess"}},
 				} {
 					g := through(e, newRequest("GET", prefix+"/live/news/"+c.file+query, append(c.fields, fields...)...))
 					status := g.Status
@@ -125,11 +126,11 @@ func TestACacheSendsTheSegmentsThatTheViewerMayHave(t *testing.T) {
 	const segment = "/live/news/hd/1.m4s"
 	keyOf := func(path string) string {
 		t.Helper()
-		g := get(t, e, path, cacheField, wantsKey, "Range", "bytes=1-")
-		if g.Status != statusDelegated || g.text != "" || isShared(g) || g.Get(web.AllowOrigin) != "*" {
+		g := get(t, e, path, request.CacheField, wantsKey, "Range", "bytes=1-")
+		if g.Status != request.StatusDelegated || g.text != "" || isShared(g) || g.Get(web.AllowOrigin) != "*" {
 			t.Errorf("%s: %d %q with %v", path, g.Status, g.text, flat(g))
 		}
-		return g.Get(cacheField)
+		return g.Get(request.CacheField)
 	}
 	key := keyOf(links[0] + segment)
 	if keyOf(links[1]+segment) != key || keyOf(links[0]+"/live/sport/hd/1.m4s") == key {
@@ -138,13 +139,13 @@ func TestACacheSendsTheSegmentsThatTheViewerMayHave(t *testing.T) {
 	if _, all := viewers.List(func(*visits.Visit) bool { return true }, 10); all != 2 {
 		t.Errorf("they count as %d sessions", all)
 	}
-	if g := get(t, e, links[1]+segment, cacheField, key); g.text != "bytes of "+segment || g.Get(cacheField) != key || isShared(g) {
+	if g := get(t, e, links[1]+segment, request.CacheField, key); g.text != "bytes of "+segment || g.Get(request.CacheField) != key || isShared(g) {
 		t.Errorf("the fill is %d %q with %v", g.Status, g.text, flat(g))
 	}
 
 	unconfirmed := func(status int, path, asked string) {
 		t.Helper()
-		if g := get(t, e, path, cacheField, asked); g.Status != status || g.Get(cacheField) != "" || isShared(g) {
+		if g := get(t, e, path, request.CacheField, asked); g.Status != status || g.Get(request.CacheField) != "" || isShared(g) {
 			t.Errorf("%s with %s: %d with %v", path, asked, g.Status, flat(g))
 		}
 	}
@@ -158,7 +159,7 @@ func TestACacheSendsTheSegmentsThatTheViewerMayHave(t *testing.T) {
 		unconfirmed(404, links[0]+"/live/news/hd/missing.m4s", asked)
 	}
 	unconfirmed(200, links[0]+"/live/news/hd/2.m4s", key)
-	if g := get(t, e, links[0]+"/live/news/hd/1.aes-128-1.m4s", cacheField, wantsKey, "User-Agent", "VLC/3.0.21 LibVLC/3.0.21"); g.Status != 200 {
+	if g := get(t, e, links[0]+"/live/news/hd/1.aes-128-1.m4s", request.CacheField, wantsKey, "User-Agent", "VLC/3.0.21 LibVLC/3.0.21"); g.Status != 200 {
 		t.Errorf("VLC would receive a length from the cache: %d", g.Status)
 	}
 	if delegated, filled := counted(e, "weir_edge_cdn_segments_total", "delegated"), counted(e, "weir_edge_cdn_segments_total", "filled"); delegated != 3 || filled != 1 {
@@ -179,8 +180,8 @@ func TestACacheSendsTheSegmentsThatTheViewerMayHave(t *testing.T) {
 func TestAFillIsPrivateAlsoOnAnOpenEdge(t *testing.T) {
 	e := newEdge(t, Options{}, &fake{answer: forCaches})
 	const segment = "/live/news/hd/1.m4s"
-	key := get(t, e, segment, cacheField, wantsKey).Get(cacheField)
-	if g := get(t, e, segment, cacheField, key); key == "" || g.Get(cacheField) != key || isShared(g) {
+	key := get(t, e, segment, request.CacheField, wantsKey).Get(request.CacheField)
+	if g := get(t, e, segment, request.CacheField, key); key == "" || g.Get(request.CacheField) != key || isShared(g) {
 		t.Errorf("the fill for %q has %v", key, flat(g))
 	}
 	if g := get(t, e, segment); !isShared(g) {
@@ -198,14 +199,14 @@ func TestAGrowingSegmentIsDelegatedOnlyToACacheThatWantsIt(t *testing.T) {
 			return web.NewResponse(http.StatusOK, body, web.GrowingField, "1", "ETag", `"1"`, "Cache-Control", "max-age=60"), nil
 		}))
 		const segment = "/live/news/hd/1.m4s"
-		early := get(t, e, segment, cacheField, wantsAnyKey)
-		if early.Status != statusDelegated {
+		early := get(t, e, segment, request.CacheField, wantsAnyKey)
+		if early.Status != request.StatusDelegated {
 			t.Errorf("a cache that wants it: %d", early.Status)
 		}
-		if g := get(t, e, segment, cacheField, wantsKey); g.Status != http.StatusOK || g.text != "a part" {
+		if g := get(t, e, segment, request.CacheField, wantsKey); g.Status != http.StatusOK || g.text != "a part" {
 			t.Errorf("another cache: %d %q", g.Status, g.text)
 		}
-		if g := get(t, e, segment, cacheField, wantsKey); g.Status != statusDelegated || g.Get(cacheField) != early.Get(cacheField) {
+		if g := get(t, e, segment, request.CacheField, wantsKey); g.Status != request.StatusDelegated || g.Get(request.CacheField) != early.Get(request.CacheField) {
 			t.Errorf("once it is whole: %d with %v", g.Status, flat(g))
 		}
 	})

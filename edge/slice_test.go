@@ -39,20 +39,20 @@ func (f *film) handler() web.Handler {
 			resp = web.Select(req, resp)
 		}
 		if resp.Body != nil {
-			resp.Body = &counting{rottenDrainer{&rottenBody{resp.Body, -1, true}}, &f.sent}
+			resp.Body = &countedBody{rottenDrainer{&rottenBody{resp.Body, -1, true}}, &f.sent}
 		}
 		return resp, nil
 	}
 	return &f.fake
 }
 
-// counting counts what is taken of a body.
-type counting struct {
+// countedBody counts what is taken of a body.
+type countedBody struct {
 	rottenDrainer
 	sent *atomic.Int64
 }
 
-func (c *counting) Drain(ctx context.Context, w io.Writer) (int64, error) {
+func (c *countedBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 	n, err := c.rottenDrainer.Drain(ctx, w)
 	c.sent.Add(n)
 	return n, err

@@ -44,7 +44,7 @@ func (r *redirector) listSpares(ctx context.Context, req *web.Request, q *parsed
 		return r.reply.fail(req, q, err)
 	}
 	resp := web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/json", "Cache-Control", "private, no-store")
-	r.reply.cors.add(req, resp)
+	r.reply.cors.Add(req, resp)
 	r.reply.count(cache.Other, directed, resp.Status)
 	return resp
 }

@@ -148,7 +148,7 @@ func (s *steerer) steer(ctx context.Context, req *web.Request, q *parsedRequest,
 		return s.reply.fail(req, q, err)
 	}
 	resp := web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/vnd.apple.steering-list", "Cache-Control", "private, no-store")
-	s.reply.cors.add(req, resp)
+	s.reply.cors.Add(req, resp)
 	s.reply.count(cache.Other, directed, resp.Status)
 	return resp
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"weir/edge/internal/access"
+	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
 	"weir/edge/internal/personal"
 	"weir/edge/internal/quality"
@@ -34,7 +35,7 @@ type qualitySteerer struct {
 	access   *access.Control
 	live     *live.Stage
 	writer   *personal.Writer
-	counter  *viewerCounter
+	counter  *counting.Counter
 	sharing  *sharingPolicy
 	queryAll bool
 	variants backgroundCache[string, personal.Variants] // by the path of the multivariant playlist
@@ -99,7 +100,7 @@ func qualityRequestOf(req *web.Request) qualityRequest {
 
 // lower puts a pathway within the viewer's ceiling before the best one of a manifest, which stays as the fallback. It may block.
 func (s *qualitySteerer) lower(ctx context.Context, req *web.Request, q *parsedRequest, r qualityRequest, m *manifest) {
-	ceiling := s.governor.Ceiling(q.Path, s.counter.group(req, q))
+	ceiling := s.governor.Ceiling(q.Path, groupOf(s.counter, req, q))
 	site := s.site(req, q)
 	path := strings.TrimSuffix(q.Path, steeringName) + r.list
 	if !ceiling.IsSet() || site == nil || !isChannelList(path) || len(path) > maxListPath {

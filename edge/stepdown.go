@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"weir/cache"
+	"weir/edge/internal/access"
 	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 	"weir/token"
@@ -37,12 +38,12 @@ func (s *progressiveServer) stepDown(ctx context.Context, req *web.Request, q *p
 	if !q.mayStepDown(refusal) {
 		return nil
 	}
-	if _, playing := s.watcher.counter.session(req, q); !playing {
+	if _, playing := s.watcher.counter.Session(req, &q.Request); !playing {
 		return nil
 	}
 	channel, rendition, file := splitRendition(q.Path)
 	list := s.objects.variantsOf(ctx, channel)
-	best := bestWithin(list, q.MaxQuality)
+	best := access.BestWithin(list, q.MaxQuality)
 	if best < 0 || list[best].Dir() == channel+rendition {
 		return nil
 	}
@@ -66,7 +67,7 @@ func (r *responder) redirectToRendition(req *web.Request, q *parsedRequest, path
 		location += "?" + req.Query
 	}
 	resp := web.NewResponse(http.StatusFound, nil, "Location", location, "Cache-Control", "private, no-store")
-	r.cors.add(req, resp)
+	r.cors.Add(req, resp)
 	r.count(q.Class, outcome(cache.Joined), resp.Status)
 	return resp
 }

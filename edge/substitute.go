@@ -55,7 +55,7 @@ func (s *substituter) mayApply(req *web.Request, q *parsedRequest) bool {
 			return false
 		}
 	}
-	_, playing := s.adviser.counter.session(req, q)
+	_, playing := s.adviser.counter.Session(req, &q.Request)
 	return playing
 }
 
@@ -99,7 +99,7 @@ func (s *substituter) find(segment boundedSegment) string {
 		return ""
 	}
 	for _, v := range list[best:] {
-		if !withinLimit(list, v, segment.own) || !s.awaitListed(ctx, v.Dir(), name) {
+		if !access.WithinLimit(list, v, segment.own) || !s.awaitListed(ctx, v.Dir(), name) {
 			continue
 		}
 		if lower := s.inspect(ctx, v.Dir()+name); lower != nil && interchangeable(requested, lower) {

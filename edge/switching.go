@@ -50,7 +50,7 @@ func (c *variantChooser) start(list []progressive.Variant, own token.Quality) pr
 // best returns the index of the best variant within the bounds, or -1.
 func (b bounds) best(list []progressive.Variant, governor *quality.Governor) int {
 	if !b.ceiling.IsSet() {
-		return bestWithin(list, b.own)
+		return access.BestWithin(list, b.own)
 	}
 	ladder := make([]quality.Rendition, len(list))
 	for i, v := range list {
@@ -58,7 +58,7 @@ func (b bounds) best(list []progressive.Variant, governor *quality.Governor) int
 	}
 	limit, depth := b.ceiling.Limit(ladder, b.own)
 	governor.NoteDepth(depth)
-	return bestWithin(list, limit)
+	return access.BestWithin(list, limit)
 }
 
 // beforeChunk is the [progressive.Switcher] of the stream.
@@ -78,7 +78,7 @@ func (c *variantChooser) beforeChunk(ctx context.Context, try func(progressive.V
 		return
 	}
 	hopeless := len(list) > 0 && best < 0 || c.tried.Sub(c.pending) >= switchGrace
-	if hopeless && !withinLimit(list, c.playing, b.own) { // the player reconnects, and gets what it may have now
+	if hopeless && !access.WithinLimit(list, c.playing, b.own) { // the player reconnects, and gets what it may have now
 		c.watcher.revoke(c.watch, access.Forbidden(token.ErrRendition))
 	}
 }
@@ -103,7 +103,7 @@ func (c *variantChooser) switchTowards(list []progressive.Variant, best int, try
 	higher := slices.Clone(list[:best])
 	slices.Reverse(higher)
 	for _, v := range slices.Concat(list[best:], higher) {
-		if withinLimit(list, v, c.bounds.own) && (v.Dir() == c.playing.Dir() || try(v)) {
+		if access.WithinLimit(list, v, c.bounds.own) && (v.Dir() == c.playing.Dir() || try(v)) {
 			c.playing = v
 			return v.Dir() == list[best].Dir()
 		}

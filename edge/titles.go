@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
 	"weir/internal/protocol/progressive"
@@ -157,4 +158,12 @@ func (r *titleReader) bitrateOf(q *parsedRequest) int64 {
 		return progressive.GrossRate(bitrate)
 	}
 	return bitrate
+}
+
+// senderOf returns the CDN that sends the segments of a request's viewer, if one does.
+func (r *titleReader) senderOf(q *parsedRequest) counting.CDN {
+	if q.offload.to == nil {
+		return counting.CDN{}
+	}
+	return counting.CDN{Name: q.offload.to.Name, Bitrate: r.bitrateOf(q)}
 }

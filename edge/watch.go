@@ -8,6 +8,7 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/internal/access"
+	"weir/edge/internal/counting"
 	"weir/edge/subscribers"
 	"weir/internal/base/loop"
 	"weir/internal/transport/web"
@@ -20,7 +21,7 @@ const watchEvery = 500 * time.Millisecond
 // A watcher goes on checking a viewer's right to watch during a long response or a long wait.
 type watcher struct {
 	access   *access.Control
-	counter  *viewerCounter
+	counter  *counting.Counter
 	metrics  *metrics
 	refusals refusalNoter
 }
@@ -46,12 +47,12 @@ func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest
 	hold.Switches = q.switches
 	w.limit.Store(new(q.MaxQuality))
 	count := func(now time.Time) *atomic.Int64 {
-		if !wr.counter.enabled() {
+		if !wr.counter.Enabled() {
 			return nil
 		}
-		r := wr.counter.audienceRequest(hold.Req, &parsedRequest{Request: hold.Q}, now)
+		r := wr.counter.Describe(hold.Req, &hold.Q, now)
 		r.Kind = audience.Segment
-		return wr.counter.record(&r)
+		return wr.counter.Record(&r)
 	}
 	w.Sent = count(time.Now())
 	w.Progress()

@@ -1,4 +1,5 @@
-package edge
+// Package vlc works around a fault of VLC 3 with segments of MP4 under aes-128. It changes no response for another player.
+package vlc
 
 import (
 	"bytes"
@@ -9,19 +10,20 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/playlistio"
+	"weir/edge/internal/request"
 	model "weir/internal/media"
 	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 )
 
-// hideLengthFromVLC has a segment of MP4 under aes-128 sent to VLC without a Content-Length.
+// HideLength has a segment of MP4 under aes-128 sent to VLC without a Content-Length.
 //
 // VLC 3 removes the padding of AES-128 only from a block that it knows to be the last. With a length, its downloader learns
 // that a moment after it has passed the block on, and the demuxer is often quicker, above all with the small segments of
 // audio. The padding then lies between the boxes of MP4, and the track never plays again. Without a length, the short read
 // of the last block tells it in time. In MPEG-TS, VLC finds the next packet by itself.
-func hideLengthFromVLC(req *web.Request, q *parsedRequest, resp *web.Response) {
-	if !needsHiddenLength(req, q) || req.Method != http.MethodGet || resp.Status != http.StatusOK || resp.Body == nil {
+func HideLength(req *web.Request, q *request.Target, resp *web.Response) {
+	if !NeedsHiddenLength(req, q) || req.Method != http.MethodGet || resp.Status != http.StatusOK || resp.Body == nil {
 		return
 	}
 	if _, drains := resp.Body.(web.Drainer); drains {
@@ -31,14 +33,15 @@ func hideLengthFromVLC(req *web.Request, q *parsedRequest, resp *web.Response) {
 	}
 }
 
-func needsHiddenLength(req *web.Request, q *parsedRequest) bool {
+// NeedsHiddenLength reports whether a request is VLC's, for such a segment.
+func NeedsHiddenLength(req *web.Request, q *request.Target) bool {
 	return q.Class == cache.Segment && strings.Contains(q.Path, aes128Mark) && !strings.HasSuffix(q.Path, ".ts") && isVLC3(req)
 }
 
 const aes128Mark = "." + string(model.AES128) + "-"
 
-// listsHiddenLengths reports whether a playlist has such segments for the viewer, which only the edge can send.
-func listsHiddenLengths(req *web.Request, t *playlistio.Text) bool {
+// ListsHiddenLengths reports whether a playlist has such segments for the viewer, which only the edge can send.
+func ListsHiddenLengths(req *web.Request, t *playlistio.Text) bool {
 	return !progressive.IsPlaylist(t.Path) && isVLC3(req) && bytes.Contains(t.Prefix(4<<10), []byte(aes128Mark))
 }
 
