@@ -22,7 +22,7 @@ func advisedHit(t testing.TB, capped bool, file string, header ...string) func()
 	s.put("/live/news/hd/ts.m3u8", windowOf(1, 3), "Cache-Control", "max-age=1", "CDN-Cache-Control", "max-age=1", "ETag", `"3"`)
 	e := awareEdge(t, live.PlaylistsOptions{NoPrefetch: true}, Options{Tokens: src, Audience: audience.New(audience.Options{})}, s)
 	if capped {
-		e.shared.quality.Step(time.Now(), capNews(), 0, 0)
+		e.shared.placement.Governor.Step(time.Now(), capNews(), 0, 0)
 	}
 	req := newRequest(http.MethodGet, "/t/"+sign(time.Hour, "/live/news/")+"/live/news/"+file, header...)
 	ask(t, e, req)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"weir/internal/base/synctest"
-	"weir/internal/transport/web"
 )
 
 func newsStudio() *studio {
@@ -53,27 +52,6 @@ func TestCMSDTellsRunningPlayersTheCeiling(t *testing.T) {
 		wait(15 * time.Minute)
 		f(segment, "")
 	})
-}
-
-func TestNoCacheKeepsASuggestedBitRateForLong(t *testing.T) {
-	var a adviser
-	f := func(usual, short cacheControls) {
-		t.Helper()
-		for range 2 {
-			resp := web.NewResponse(http.StatusOK, nil, "Cache-Control", usual.all, "CDN-Cache-Control", usual.cdn,
-				"ETag", `"a"`, "Expires", web.FormatHTTPDate(time.Now().Add(time.Hour)))
-			a.expireSoon(resp, time.Now())
-			want(t, usual.all, cacheControls{resp.Get("Cache-Control"), resp.Get("CDN-Cache-Control")}, short)
-			want(t, usual.all+", other fields", resp.Get("ETag")+resp.Get("Expires"), "")
-		}
-	}
-	f(cacheControls{all: "max-age=11, immutable"}, cacheControls{all: "max-age=10"})
-	f(cacheControls{all: "max-age=3, immutable"}, cacheControls{all: "max-age=3, immutable"})
-	f(cacheControls{all: "max-age=60, private, immutable"}, cacheControls{all: "max-age=10, private"})
-	f(cacheControls{all: "no-store"}, cacheControls{all: "no-store"})
-	f(cacheControls{"max-age=1", "max-age=1"}, cacheControls{"max-age=1", "max-age=1"})
-	f(cacheControls{"max-age=1", "max-age=60"}, cacheControls{all: "max-age=1"})
-	f(cacheControls{}, cacheControls{all: "max-age=10"})
 }
 
 // While quality returns, some sessions have it back, and none goes to and fro.

@@ -79,7 +79,7 @@ func (a *appBackend) Fetch(ctx context.Context, path string) (*web.Response, err
 	if a.isDefault {
 		return a.routes.fetchCatalog(ctx, path)
 	}
-	return a.objects.fetchWhole(ctx, path)
+	return a.objects.FetchWhole(ctx, path)
 }
 
 // Serve implements [apps.Edge]. The path may belong to another route than the app's URL did.

@@ -9,6 +9,7 @@ import (
 	"weir/edge/internal/apps"
 	"weir/edge/internal/overload"
 	"weir/edge/internal/personal"
+	"weir/edge/internal/placement"
 	"weir/internal/transport/web"
 )
 
@@ -47,7 +48,7 @@ func (a *appServer) serve(ctx context.Context, kind apps.Kind, req *web.Request)
 	if err == nil && (kind == apps.CatchUp || kind == apps.Form) {
 		resp.Header.Set("Location", a.backend.access.SubPath(req)+resp.Get("Location"))
 	}
-	if err == nil && kind == apps.Media && (resp.Status != http.StatusFound || leadsToAnotherEdge(resp)) { // it is one of the edge's own
+	if err == nil && kind == apps.Media && (resp.Status != http.StatusFound || placement.LeadsToAnotherEdge(resp)) { // it is one of the edge's own
 		return resp, nil
 	}
 	if kind == apps.Media { // an app may have put the password anywhere in it

@@ -10,7 +10,7 @@ import (
 	"weir/edge/internal/origins"
 	"weir/edge/internal/overload"
 	"weir/edge/internal/personal"
-	"weir/edge/internal/quality"
+	"weir/edge/internal/placement"
 	"weir/edge/internal/request"
 	"weir/internal/transport/web"
 )
@@ -19,20 +19,18 @@ import (
 type sharedState struct {
 	shedder    *overload.Shedder
 	videos     *holding.Budget
-	overflow   *overflow
-	quality    *qualityControl
+	placement  *placement.Control
 	publicKeys *atomic.Bool // as Options.PublicKeys
 }
 
 func newSharedState(o *Options) sharedState {
 	videos := holding.New(cmp.Or(o.SliceHeld, o.Cache.Load().Limit/2))
-	governor := new(quality.Governor)
-	shedder := overload.New(withLowered(o.Usage, governor), videos.Share, o.Log, o.Registerer)
+	control := placement.NewControl(placement.ControlOptions{Quality: o.Quality, CDNs: o.CDNs, Redirects: o.redirects,
+		Log: o.Log, Registerer: o.Registerer})
+	shedder := overload.New(control.WithLowered(o.Usage), videos.Share, o.Log, o.Registerer)
 	publicKeys := new(atomic.Bool)
 	publicKeys.Store(o.PublicKeys)
-	overflow := &overflow{table: o.redirects}
-	return sharedState{shedder: shedder, videos: videos, publicKeys: publicKeys, overflow: overflow,
-		quality: newQualityControl(o, governor, shedder, overflow.hasRoom)}
+	return sharedState{shedder: shedder, videos: videos, publicKeys: publicKeys, placement: control}
 }
 
 // A route has parts of its own, so that it knows nothing of the playlists, origins and tokens of another. All routes
@@ -58,7 +56,7 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 	}
 	c.headers.Guarded = routes.isGuarded
 	o := &s.opts
-	offloader := &offloader{cdns: o.CDNs, countries: o.Countries, live: c.live, presence: c.presence, titles: &titleReader{live: c.live}}
+	var viewers *dispatcher // its placer needs access control, which calls it only for requests
 	control := access.New(access.Options{Parser: c.parser, Shedder: shared.shedder, Videos: shared.videos,
 		Tokens: o.Tokens, RenewWith: o.RenewWith, Clients: o.Clients, Sessions: o.Sessions,
 		Subscribers: o.Subscribers, Public: o.Public, Plays: o.Plays, TokenPlays: o.TokenPlays, Streams: o.Streams,
@@ -66,13 +64,14 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 		Default: s.defaultAccess, Suffix: s.suffix, Strip: s.upstream.Strip,
 		Redirects: o.redirects, IsMedia: func(key string) bool { return c.live.Media(&request.Target{Key: key}) },
 		Renditions: c.live, Rights: c.origins, Countries: o.Countries, Log: o.Log,
-		Offloaded: func(req *web.Request, q access.Request) bool { return offloader.takes(req, &q) }})
+		Offloaded: func(req *web.Request, q access.Request) bool { return viewers.placer.Offloads(req, &q) }})
 	reply := &responder{slices: c.slices, live: c.live, patience: o.OriginTimeout, cors: s.cors, log: o.Log, refusals: newRefusalNoter(o),
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer, c.origins.Rights)}
 	objects := &sharedObjects{parser: c.parser, cache: s.cache, live: c.live, reply: reply}
+	viewers = newDispatcher(s, shared, c, control, objects, reply, routes)
 	return &route{
 		spec: s, origins: c.origins, access: control, objects: objects, reply: reply,
-		viewers: newDispatcher(s, shared, c, control, objects, reply, offloader, routes),
+		viewers: viewers,
 		peerServer: &peerServer{node: o.Node, cluster: o.Peers, shielded: o.Shield != nil, ledger: o.Ledger,
 			vitals: o.Vitals, cache: s.cache, parser: c.parser, live: c.live, slices: c.slices, peers: c.peers,
 			shedder: shared.shedder, reply: reply, presence: c.presence},
@@ -82,7 +81,7 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 // newDispatcher assembles the parts that serve the viewers of a route. Each gets only parts that were made before it.
 func newDispatcher(
 	s *routeSpec, shared sharedState, c *chain,
-	control *access.Control, objects *sharedObjects, reply *responder, offloader *offloader, routes appRouter,
+	control *access.Control, objects *sharedObjects, reply *responder, routes appRouter,
 ) *dispatcher {
 	o := &s.opts
 
@@ -90,16 +89,14 @@ func newDispatcher(
 	sharing := &sharingPolicy{access: control, cdnChecksViewers: o.CDNChecksViewers}
 	counter := &counting.Counter{Audience: o.Audience, Suffix: s.suffix, Live: c.live, Shedder: shared.shedder,
 		IsWeir: c.origins.AreWeir, CMSD: counting.NewCMSD(o.publicName())}
-	offloader.access, offloader.counter, offloader.reply = control, counter, reply
 	watcher := &watcher{access: control, counter: counter, metrics: reply.metrics, refusals: reply.refusals}
 	videos := &videoBudget{held: shared.videos, suffix: s.suffix, access: control, shedder: shared.shedder,
 		metrics: reply.metrics}
-	writer := personal.New(steeringName, entryPathway, o.Packed, o.Registerer)
-	steerer := &steerer{opts: o.steering, redirects: o.redirects, node: o.Node, access: control, reply: reply,
-		quality: &qualitySteerer{governor: shared.quality.Governor, access: control, live: c.live, writer: writer,
-			counter: counter, sharing: sharing, queryAll: o.QueryAll}}
-	redirector := &redirector{table: o.redirects, queryAll: o.QueryAll, access: control, steerer: steerer,
-		overflow: shared.overflow, reply: reply}
+	writer := personal.New(placement.SteeringName, placement.EntryPathway, o.Packed, o.Registerer)
+	placer := placement.New(placement.Options{Control: shared.placement, Access: control, Live: c.live, Presence: c.presence,
+		Counter: counter, Writer: writer, CORS: s.cors, Objects: objects, Reply: reply,
+		Steering: o.steering, Redirects: o.redirects, Node: o.Node, QueryAll: o.QueryAll, CDNs: o.CDNs, Countries: o.Countries,
+		CDNChecksViewers: o.CDNChecksViewers, TooFar: o.TooFar, Registerer: o.Registerer})
 
 	// Apps and the catalogue.
 	backend := &appBackend{subscribers: o.Subscribers, access: control, objects: objects, routes: routes,
@@ -109,36 +106,32 @@ func newDispatcher(
 		writer: writer, reply: reply}
 
 	// From a cached object to a response.
-	personaliser := &personaliser{writer: writer, access: control, live: c.live, steerer: steerer,
-		queryVariables: o.QueryVariables, publicURL: o.PublicURL, governor: shared.quality.Governor, counter: counter}
-	adviser := &adviser{governor: shared.quality.Governor, live: c.live, counter: counter, sharing: sharing}
+	personaliser := &personaliser{writer: writer, access: control, live: c.live, placer: placer,
+		queryVariables: o.QueryVariables, publicURL: o.PublicURL}
 	delegator := &delegator{routeID: s.upstream.ID, metrics: reply.metrics}
-	deliverer := &deliverer{titles: offloader.titles, access: control, live: c.live, presence: c.presence, catalog: catalog, minRate: o.MinRate,
-		personaliser: personaliser, adviser: adviser, delegator: delegator, videos: videos, counter: counter, reply: reply,
-		signer: newPlaylistSigner(offloader)}
+	deliverer := &deliverer{placer: placer, access: control, live: c.live, presence: c.presence, catalog: catalog, minRate: o.MinRate,
+		personaliser: personaliser, delegator: delegator, videos: videos, counter: counter, reply: reply}
 
 	// Requests that may wait for upstream.
 	proxy := &proxy{access: control, queryAll: o.QueryAll, headers: c.headers, origins: c.origins, cache: s.cache,
 		reply: reply}
-	misses := &missServer{titles: offloader.titles, queryAll: o.QueryAll, honourRequests: o.HonourRequests, access: control, cache: s.cache,
+	misses := &missServer{placer: placer, queryAll: o.QueryAll, honourRequests: o.HonourRequests, access: control, cache: s.cache,
 		live: c.live, objects: objects, proxy: proxy, watcher: watcher, deliverer: deliverer, counter: counter,
 		sharing: sharing, reply: reply}
 	negotiator := &negotiator{queryAll: o.QueryAll, honourRequests: o.HonourRequests, cache: s.cache, live: c.live,
 		proxy: proxy, misses: misses, deliverer: deliverer}
 	progressive := &progressiveServer{access: control, parser: c.parser, objects: objects, endless: o.Endless,
 		presence: c.presence, watcher: watcher, videos: videos, deliverer: deliverer, reply: reply,
-		governor: shared.quality.Governor}
+		placer: placer}
 	keys := &keyServer{strip: s.upstream.Strip, originTimeout: o.OriginTimeout, access: control, parser: c.parser,
 		origins: c.origins, objects: objects, reply: reply, public: shared.publicKeys}
 
 	return &dispatcher{
-		titles: offloader.titles,
-		access: control, live: c.live, counter: counter, sharing: sharing, reply: reply,
+		access: control, placer: placer, live: c.live, counter: counter, sharing: sharing, reply: reply,
 		deliverer: deliverer, misses: misses, negotiator: negotiator, progressive: progressive, proxy: proxy,
-		steerer: steerer, redirector: redirector, offloader: offloader, keys: keys, apps: appServer, tooFar: o.TooFar,
-		substituter: &substituter{adviser: adviser, access: control, objects: objects, reply: reply},
-		reports:     &reportServer{access: control, shedder: shared.shedder, counter: counter, reply: reply},
-		profiles:    newProfileServer(o, control, reply),
-		browser:     newBrowseServer(s, appServer.api, backend, reply),
+		keys: keys, apps: appServer,
+		reports:  &reportServer{access: control, shedder: shared.shedder, counter: counter, reply: reply},
+		profiles: newProfileServer(o, control, reply),
+		browser:  newBrowseServer(s, appServer.api, backend, reply),
 	}
 }

@@ -32,14 +32,14 @@ func (c *catalogFilter) browse(
 	if base == "" && resp.Status < http.StatusBadRequest {
 		if err := c.access.EndBrowsing(ctx, req, &q.Request); err != nil {
 			resp.Close()
-			return c.reply.refuse(req, q.Class, err), nil
+			return c.reply.Refuse(req, q.Class, err), nil
 		}
 	}
 	ownLists := q.FiltersList(q.Grant)
 	// The origin's would show which names exist.
 	if ownLists && resp.Status == http.StatusNotFound && !c.access.View(req, &q.Request, q.ListsAll()).Opens(q.Path) {
 		resp.Close()
-		return c.reply.refuse(req, cache.Other, apps.ErrNoPage), nil
+		return c.reply.Refuse(req, cache.Other, apps.ErrNoPage), nil
 	}
 	// The EPG of a viewer without a token stays one that other caches can share.
 	needsLogos := q.Path == apps.GuidePath && q.Grant.Claims != nil && resp.Header.Has(request.LogosField)
@@ -60,7 +60,7 @@ func (c *catalogFilter) browse(
 		list := personal.List{Base: base, Opens: view.Opens, Reach: view.Reach, Gzip: q.Gzip}
 		if list.Site, err = c.access.Site(req, &q.Request); err != nil {
 			resp.Close()
-			return c.reply.refuse(req, q.Class, err), nil
+			return c.reply.Refuse(req, q.Class, err), nil
 		}
 		list.Prefix, list.Query = tokenInList(req, q)
 		q.HandsDownToken, q.MaxQuality = false, token.Quality{} // it is no playlist of HLS
@@ -75,7 +75,7 @@ func (c *catalogFilter) browse(
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	return c.reply.fail(req, q, err), nil
+	return c.reply.Fail(req, q.Class, q.Path, err), nil
 }
 
 // listBelowPrefix returns a list of a route that strips a prefix, without the titles that are not for the viewer's country.

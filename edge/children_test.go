@@ -54,7 +54,7 @@ func TestAChildGetsNoSegmentOfARatedProgramme(t *testing.T) {
 			if control.Parse(req, &q.Request) != nil || control.Authorize(req, &q.Request) != nil {
 				t.Fatal(channel, "is refused")
 			}
-			if got := opensDirectory(&q, dirOf(q.Path)); got != want {
+			if got := q.MaySign(pathpkg.Dir(q.Path) + "/"); got != want {
 				t.Errorf("a CDN may send all of %s to the child: %t", channel, got)
 			}
 		}

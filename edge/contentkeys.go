@@ -64,14 +64,14 @@ func (s *keyServer) serve(ctx context.Context, req *web.Request) (*web.Response,
 	}
 	var q parsedRequest
 	if err := admit(ctx, s.access, req, &q); err != nil {
-		return s.reply.refuse(req, cache.Other, err), nil
+		return s.reply.Refuse(req, cache.Other, err), nil
 	}
 	if q.Grant.Claims == nil && !q.Grant.IsFree() && !s.public.Load() {
 		if ok, before := s.reply.quiet.Allow("keys closed", time.Second); ok {
 			s.reply.log.Warn("viewers cannot play an encrypted title", "path", redact.Path(q.Path),
 				"error", errKeysClosed, "suppressed", before)
 		}
-		return s.reply.refuse(req, cache.Other, errKeysClosed), nil
+		return s.reply.Refuse(req, cache.Other, errKeysClosed), nil
 	}
 	title, how := s.titleOf(q.Path), cache.Hit
 	resp, err := contentkey.Respond(ctx, req, func(ctx context.Context, id contentkey.ID) (none contentkey.Found, _ error) {
@@ -92,7 +92,7 @@ func (s *keyServer) serve(ctx context.Context, req *web.Request) (*web.Response,
 		}
 	})
 	if err != nil && web.StatusOf(err) < http.StatusInternalServerError {
-		return s.reply.refuse(req, cache.Other, err), nil
+		return s.reply.Refuse(req, cache.Other, err), nil
 	} else if err != nil {
 		return s.reply.failUnlessGone(ctx, req, &q, err)
 	}
@@ -107,7 +107,7 @@ func (s *keyServer) checkQuality(ctx context.Context, title string, tracks conte
 	if tracks.Within(maxHeight) {
 		return nil
 	}
-	resp, err := s.objects.fetch(ctx, title+"/index.m3u8")
+	resp, err := s.objects.Fetch(ctx, title+"/index.m3u8")
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@
 // [New] takes [Options] and returns an [Edge], which is the handler for viewers. [Edge.PeerHandler] is the
 // handler for other edges. What the cache lacks passes through a chain of stages below edge/internal, each
 // of which has an answer or asks the next one: live, slicing, peers, origins. Each [Route] has a chain of its own.
+// Package edge/internal/placement decides where a viewer plays and at which quality.
 //
 // # The cache
 //
@@ -50,7 +51,7 @@ import (
 	"sync"
 
 	"weir/cache"
-	"weir/edge/reach"
+	"weir/edge/internal/placement"
 	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
 )
@@ -90,46 +91,41 @@ func New(o Options) (*Edge, error) {
 // Serve implements [web.Handler] for viewers. Refusals and failures are responses like any other, with
 // the header fields that let a player read them. The only error is that of ctx.
 func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
-	if e.isProbed(req) {
-		return e.opts.redirects().Prove(req), nil
+	if e.shared.placement.IsProbe(req) {
+		return e.shared.placement.Prove(req), nil
 	}
-	if e.isFromCDN(req) {
+	if e.shared.placement.IsPull(req) {
 		return e.router.defaultRoute.viewers.servePull(ctx, req)
 	}
 	r, err := e.router.match(req.Host, req.Path)
 	if err != nil {
-		return r.reply.refuse(req, cache.Other, err), nil
+		return r.reply.Refuse(req, cache.Other, err), nil
 	}
 	switch {
 	case r.reply.cors.IsMarked(req):
 		return r.viewers.serveMarked(ctx, req)
-	case hasSignedOrigin(req):
-		return r.viewers.serveSignedOrigin(ctx, req)
+	case placement.HasSignedOrigin(req):
+		return r.viewers.placer.ServeSignedOrigin(ctx, req, r.viewers)
 	}
 	return r.viewers.Serve(ctx, req)
 }
 
 // Start implements [web.AsyncHandler].
 func (e *Edge) Start(req *web.Request, wake func()) (*web.Response, web.PendingRequest) {
-	if e.isProbed(req) {
-		return e.opts.redirects().Prove(req), nil
+	if e.shared.placement.IsProbe(req) {
+		return e.shared.placement.Prove(req), nil
 	}
-	if e.isFromCDN(req) {
+	if e.shared.placement.IsPull(req) {
 		return web.StartBlocking(e, req, wake)
 	}
 	r, err := e.router.match(req.Host, req.Path)
 	if err != nil {
-		return r.reply.refuse(req, cache.Other, err), nil
+		return r.reply.Refuse(req, cache.Other, err), nil
 	}
-	if hasSignedOrigin(req) || r.reply.cors.IsMarked(req) {
+	if placement.HasSignedOrigin(req) || r.reply.cors.IsMarked(req) {
 		return web.StartBlocking(e, req, wake)
 	}
 	return r.viewers.Start(req, wake)
-}
-
-// isProbed reports whether another edge or the app checks that this is the edge that it expects. That holds for all routes.
-func (e *Edge) isProbed(req *web.Request) bool {
-	return req.Path == reach.Path && e.opts.redirects() != nil
 }
 
 // PeerHandler returns the handler for requests of other edges. They are authenticated as members of the
@@ -158,7 +154,7 @@ func (e *Edge) SubPath(req *web.Request) string { return e.router.defaultRoute.a
 func (e *Edge) Run(ctx context.Context) error {
 	var governing sync.WaitGroup
 	defer governing.Wait()
-	governing.Go(func() { e.shared.quality.run(ctx) })
+	governing.Go(func() { e.shared.placement.Run(ctx, e.shared.shedder) })
 	return e.shared.shedder.Run(ctx)
 }
 

@@ -11,8 +11,8 @@ import (
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/holding"
 	"weir/edge/internal/overload"
+	"weir/edge/internal/placement"
 	"weir/edge/internal/request"
-	"weir/edge/steering"
 	"weir/edge/subscribers"
 	"weir/internal/base/metric"
 	"weir/internal/protocol/rights"
@@ -62,27 +62,19 @@ type metrics struct {
 	stalled     prometheus.Counter
 	gateway     prometheus.Counter
 	invalidated prometheus.Counter
-	lowered     prometheus.Counter
 	endless     prometheus.Gauge
-	steered     []prometheus.Counter // by steering.Reason
-	redirects   *prometheus.CounterVec
 }
 
 // refusals returns all reasons for refusing viewers.
 func refusals() []string {
 	all := append(token.Reasons(), access.ReasonAddressRate, access.ReasonTokenRate, access.ReasonSession, request.ReasonMethod, request.ReasonLoop, request.ReasonDirective,
-		request.ReasonNotStored, errUnsteered.Reason, "bad_path", "bad_host", errNoRoute.Reason)
-	all = append(all, holding.ErrFull.Reason, reasonPaused, reasonPull, access.ErrTerritory.Reason)
+		request.ReasonNotStored, placement.ReasonUnsteered, "bad_path", "bad_host", errNoRoute.Reason)
+	all = append(all, holding.ErrFull.Reason, reasonPaused, placement.ReasonPull, access.ErrTerritory.Reason)
 	all = append(all, subscribers.Reasons()...)
 	for p := range overload.Priorities {
 		all = append(all, access.ReasonOverload+"_"+p.String())
 	}
 	return all
-}
-
-func exportQualitySteps(r prometheus.Registerer, steps func() float64) {
-	metric.With(r).GaugeFunc("weir_edge_quality_steps",
-		"By how many renditions the edge has lowered the highest quality, because its bandwidth is nearly used up.", steps)
 }
 
 func newMetrics(r prometheus.Registerer, table func() *rights.Table) *metrics {
@@ -101,7 +93,6 @@ func newMetrics(r prometheus.Registerer, table func() *rights.Table) *metrics {
 			"Viewers' requests for what the encoder did not send in time: the origin held them back, and answered 503."),
 		gateway: f.Counter("weir_edge_gateway_errors_total",
 			"Viewers' requests that got 502 or 504, because an upstream was unreachable, too slow or faulty."),
-		lowered: f.Counter("weir_edge_lowered_segments_total", "Requests for segments of MPEG-TS that were redirected to a lower rendition."),
 		endless: f.Gauge("weir_edge_endless_streams", "Viewers who are receiving endless MPEG-TS."),
 		invalidated: f.Counter("weir_edge_invalidations_total",
 			"Requests with an unsafe method that an origin obeyed, so that what was kept of their URIs was forgotten."),
@@ -112,15 +103,6 @@ func newMetrics(r prometheus.Registerer, table func() *rights.Table) *metrics {
 	for o := range outcomes {
 		m.peers.WithLabelValues(o.String())
 	}
-	steered := f.CounterVec("weir_edge_steered_total",
-		"Responses to players that asked which edge to play from, by why it is that one: placed (they begin), stays, unknown (this edge does not know theirs: they stay), or they are to leave theirs: gone (or about to stop), full, home (there is room in their own zone again).", "why")
-	for _, why := range steering.Reasons() {
-		m.steered = append(m.steered, steered.WithLabelValues(why.String()))
-	}
-	m.redirects = f.CounterVec("weir_edge_redirects_total",
-		"Starting players for whom the edge has looked for another. They were redirected: placed, full, gone, home. Or not: stays, unreachable, cors.", "why")
-	metric.Begin(m.redirects, steering.Placed.String(), steering.Full.String(), steering.Gone.String(), steering.Home.String(),
-		steering.Stays.String(), keptByNetwork, keptByPage)
 	for k := range m.requests {
 		for o := range m.requests[k] {
 			for c := range m.requests[k][o] {

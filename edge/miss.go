@@ -10,6 +10,7 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
+	"weir/edge/internal/placement"
 	"weir/edge/internal/request"
 	"weir/internal/transport/web"
 )
@@ -26,7 +27,7 @@ type missServer struct {
 	watcher        *watcher
 	deliverer      *deliverer
 	counter        *counting.Counter
-	titles         *titleReader
+	placer         *placement.Placer
 	sharing        *sharingPolicy
 	reply          *responder
 
@@ -108,7 +109,7 @@ func (m *missServer) respond(
 ) (*web.Response, error) {
 	if f.Err != nil {
 		if refused, ok := errors.AsType[revocation](f.Err); ok {
-			return m.reply.refuse(req, q.Class, refused.error), nil
+			return m.reply.Refuse(req, q.Class, refused.error), nil
 		}
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -116,13 +117,13 @@ func (m *missServer) respond(
 		if resp, ok := m.staleOnError(ctx, req, q, f.Err); ok {
 			return resp, nil
 		}
-		return m.counter.ReadFailed(req, &q.Request, m.titles.senderOf(q), m.reply.fail(req, q, f.Err)), nil
+		return m.counter.ReadFailed(req, &q.Request, m.placer.Sender(&q.Decision), m.reply.Fail(req, q.Class, q.Path, f.Err)), nil
 	}
 	// The wait may have been long: the token may have expired, or the keys or the rights may have changed.
 	t, err := m.access.Recheck(t, &q.Request)
 	if err != nil {
 		f.Object.Release()
-		return m.reply.refuse(req, q.Class, err), nil
+		return m.reply.Refuse(req, q.Class, err), nil
 	}
 	q.Grant, q.upstream = t, int32(f.Trace.Status())
 	return m.deliverer.answer(ctx, req, q, f.Object, f.Outcome, f.Trace.Source())
@@ -144,7 +145,7 @@ func (m *missServer) serveOnlyIfCached(ctx context.Context, req *web.Request, q 
 		return nil, false
 	}
 	if o == nil {
-		return m.reply.refuse(req, q.Class, errNotStored), true
+		return m.reply.Refuse(req, q.Class, errNotStored), true
 	}
 	resp, err := m.deliverer.answer(ctx, req, q, o, cache.Stale, request.FromNone)
 	return resp, err == nil

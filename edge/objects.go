@@ -32,8 +32,8 @@ func (s *sharedObjects) get(
 	return f.Object, f.Outcome, f.Trace.Source(), f.Err
 }
 
-// fetch is the [progressive.Fetch] of the edge.
-func (s *sharedObjects) fetch(ctx context.Context, path string) (*web.Response, error) {
+// Fetch is the [progressive.Fetch] of the edge.
+func (s *sharedObjects) Fetch(ctx context.Context, path string) (*web.Response, error) {
 	r := s.parser.Own(path)
 	r.Blocking = progressive.IsChunk(path) // an origin holds it until the segment is there
 	o, _, _, err := s.get(ctx, &r)
@@ -44,8 +44,8 @@ func (s *sharedObjects) fetch(ctx context.Context, path string) (*web.Response, 
 	return o.Response(time.Now()), nil
 }
 
-// fetchWhole is like fetch, but gives an object in slices its body, and does not wait for a channel to open.
-func (s *sharedObjects) fetchWhole(ctx context.Context, path string) (*web.Response, error) {
+// FetchWhole is like Fetch, but gives an object in slices its body, and does not wait for a channel to open.
+func (s *sharedObjects) FetchWhole(ctx context.Context, path string) (*web.Response, error) {
 	target := s.parser.Own(path)
 	o, ok := s.live.Lookup(&target)
 	if !ok {

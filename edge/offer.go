@@ -24,7 +24,7 @@ func (s *progressiveServer) offerFor(
 	}
 	var wait presence.Wait
 	for {
-		list, refusal, err := progressive.Offer(ctx, s.objects.fetch, q.Path)
+		list, refusal, err := progressive.Offer(ctx, s.objects.Fetch, q.Path)
 		if !needsMeasuredRate(list, q.MaxQuality, req.Method) || !wait.Again(ctx) {
 			return list, refusal, err
 		}
@@ -56,7 +56,7 @@ func (s *progressiveServer) confirmEstimate(w *watch, stream string, chosen prog
 	var wait presence.Wait
 	for wait.Again(w.Context()) {
 		// After an error, the edge asks again.
-		list, refusal, _ := progressive.Offer(w.Context(), s.objects.fetch, stream)
+		list, refusal, _ := progressive.Offer(w.Context(), s.objects.Fetch, stream)
 		if refusal != nil {
 			refusal.Close()
 		}

@@ -17,6 +17,8 @@ import (
 	"weir/edge/internal/origins"
 	"weir/edge/internal/overload"
 	"weir/edge/internal/peers"
+	"weir/edge/internal/placement"
+	"weir/edge/internal/quality"
 	"weir/edge/internal/request"
 	"weir/edge/profiles"
 	"weir/edge/reach"
@@ -254,6 +256,10 @@ type (
 	Doorkeeper = access.Doorkeeper
 	// Countries knows in which country an address is.
 	Countries = access.Countries
+	// Steering configures content steering, for HLS and DASH.
+	Steering = placement.Steering
+	// QualityPolicy says when an edge offers less than the highest quality.
+	QualityPolicy = quality.Policy
 	// Usage is what a node uses at the moment, and its limits. A limit of 0 means none.
 	Usage = overload.Usage
 	// Overload is the current load level, and what is refused because of it: see [Edge.Overload].
@@ -318,4 +324,20 @@ func (o *Options) publicName() string {
 		return o.Cluster
 	}
 	return o.Node
+}
+
+// steering returns how the edge steers players now; nil: it does not.
+func (o *Options) steering() *Steering {
+	if o.CurrentSteering != nil {
+		return o.CurrentSteering()
+	}
+	return o.Steering
+}
+
+// redirects returns the edges that viewers can be handed to; nil: the edge is alone.
+func (o *Options) redirects() *reach.Table {
+	if o.Redirects == nil {
+		return nil
+	}
+	return o.Redirects()
 }

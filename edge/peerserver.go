@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"weir/cache"
-	"weir/edge/internal/access"
 	"weir/edge/internal/live"
 	"weir/edge/internal/overload"
 	"weir/edge/internal/peers"
@@ -64,7 +63,8 @@ func AskVitals(ctx context.Context, peer Peer) (string, error) { return peers.As
 
 // serveRequest answers a peer's request for an object.
 func (s *peerServer) serveRequest(ctx context.Context, req *web.Request) (*web.Response, error) {
-	q := parsedRequest{Request: access.Request{Target: request.Target{Class: request.ClassOf(req.Path), NoPeer: true, ByPeer: true, Listed: req.Header.Has(request.ListedField)}}}
+	var q parsedRequest
+	q.Target = request.Target{Class: request.ClassOf(req.Path), NoPeer: true, ByPeer: true, Listed: req.Header.Has(request.ListedField)}
 	q.ReadPeerPath(req)
 	if err := s.parser.Parse(&q.Target, req, req.Query); err != nil {
 		return s.refuse(req, err), nil

@@ -51,11 +51,11 @@ func (s *profileServer) serve(ctx context.Context, req *web.Request) (*web.Respo
 	if code != "" {
 		r.Account = func() (*subscribers.Account, error) { return s.access.Link(req, code) }
 	} else if err := s.access.LimitAddress(req); err != nil {
-		return s.reply.refuse(req, cache.Other, err), nil
+		return s.reply.Refuse(req, cache.Other, err), nil
 	}
 	resp, err := s.service.Respond(ctx, r)
 	if errors.Is(err, profiles.ErrUnavailable) || errors.Is(err, profiles.ErrUnconfirmed) { // the service has logged why
-		return s.reply.refuse(req, cache.Other, err), nil
+		return s.reply.Refuse(req, cache.Other, err), nil
 	}
 	return s.reply.finish(ctx, req, resp, err)
 }

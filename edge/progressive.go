@@ -9,19 +9,13 @@ import (
 	"weir/cache"
 	"weir/edge/internal/access"
 	"weir/edge/internal/holding"
-	"weir/edge/internal/quality"
+	"weir/edge/internal/placement"
 	"weir/edge/internal/request"
 	"weir/internal/protocol/presence"
 	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 	"weir/token"
 )
-
-// isProgressive reports whether a viewer may be requesting endless MPEG-TS or a video as one file, or what those are
-// made of.
-func (q *parsedRequest) isProgressive() bool {
-	return !q.ordinary && (progressive.IsStream(q.Path) || progressive.IsFile(q.Path) || progressive.IsInternal(q.Path))
-}
 
 var errInternal = &web.Error{Status: http.StatusForbidden, Reason: "bad_path", Err: errors.New("only edges request this file: viewers request index.ts or video.mp4")}
 
@@ -36,7 +30,7 @@ type progressiveServer struct {
 	presence  *presence.Reporter
 	watcher   *watcher
 	videos    *videoBudget
-	governor  *quality.Governor
+	placer    *placement.Placer
 	deliverer *deliverer
 	reply     *responder
 }
@@ -45,12 +39,12 @@ type progressiveServer struct {
 // errNoOffer if the path is that of an ordinary object, which the viewer may have.
 func (s *progressiveServer) serve(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, error) {
 	if progressive.IsInternal(q.Path) { // their paths do not say which times and qualities they lead to
-		return s.reply.refuse(req, q.Class, errInternal), nil
+		return s.reply.Refuse(req, q.Class, errInternal), nil
 	}
 	list, resp, err := s.offerFor(ctx, req, q)
 	// The edge may have learned the rights meanwhile.
 	if _, refused := s.access.Recheck(q.Grant, &q.Request); refused != nil && (len(list) > 0 || err != nil) {
-		return s.reply.refuse(req, q.Class, refused), nil
+		return s.reply.Refuse(req, q.Class, refused), nil
 	}
 	best := access.BestWithin(list, q.MaxQuality)
 	if best >= 0 {
@@ -61,11 +55,11 @@ func (s *progressiveServer) serve(ctx context.Context, req *web.Request, q *pars
 	case len(list) == 0:
 		refused := s.access.CheckWithoutOffer(ctx, &q.Request)
 		if refused != nil {
-			return s.reply.refuse(req, q.Class, refused), nil
+			return s.reply.Refuse(req, q.Class, refused), nil
 		}
 		return nil, errNoOffer
 	case best < 0:
-		return s.reply.refuse(req, q.Class, access.Forbidden(token.ErrRendition)), nil
+		return s.reply.Refuse(req, q.Class, access.Forbidden(token.ErrRendition)), nil
 	case list[best].Preferred(q.Path) != "":
 		resp, err = s.serveFile(ctx, req, q, list[best].Preferred(q.Path), true)
 		if !errors.Is(err, errRefused) {
@@ -95,29 +89,30 @@ func (s *progressiveServer) openStream(
 	}
 	q.switches = true
 	g := s.watcher.guard(ctx, req, q)
-	chooser := &variantChooser{governor: s.governor, watcher: s.watcher, fetch: s.objects.fetch, watch: g.watch,
-		path: strings.Clone(q.Path), group: quality.NewGroup()}
-	v := chooser.start(list, q.MaxQuality)
+	path := strings.Clone(q.Path)
+	chooser := s.placer.NewChooser(placement.Stream{Path: path, Fetch: s.objects.Fetch, Limit: g.watch.Limit,
+		Revoke: func(why error) { s.watcher.revoke(g.watch, why) }})
+	v := chooser.Start(list, q.MaxQuality)
 	life, end := context.WithCancel(g.watch.Context())
 	stop := context.AfterFunc(s.endless.Life(), end)
 	context.AfterFunc(life, func() { stop() })
 	if v.Live {
 		context.AfterFunc(g.watch.Context(), s.presence.Stream(q.Path))
 	}
-	fetch := s.objects.fetch
+	fetch := s.objects.Fetch
 	var mayPause func() bool
 	if request.IsRecorded(q.Path) {
 		chunk := &chunkClaim{videos: s.videos, objects: s.objects, rank: holding.Newcomer}
 		fetch, mayPause = chunk.fetch, chunk.mayPause
 		g.release = chunk.end
 	}
-	resp, err := progressive.OpenSwitching(ctx, life, fetch, v, chooser.beforeChunk)
+	resp, err := progressive.OpenSwitching(ctx, life, fetch, v, chooser.BeforeChunk)
 	if err != nil || !resp.Endless {
 		g.Close()
 		return resp, err
 	}
 	if v.Estimated && q.MaxQuality.Bitrate > 0 {
-		go s.confirmEstimate(g.watch, chooser.path, v, q.MaxQuality)
+		go s.confirmEstimate(g.watch, path, v, q.MaxQuality)
 	}
 	resp.MayPause = mayPause
 	if request.IsRecorded(q.Path) {
@@ -153,7 +148,7 @@ func (s *progressiveServer) serveFile(
 	claim := s.videos.claim(file.Key, size, s.videos.recipient(req, q).rank())
 	if claim == nil {
 		o.Release()
-		return s.reply.refuse(req, q.Class, holding.ErrFull), nil
+		return s.reply.Refuse(req, q.Class, holding.ErrFull), nil
 	}
 	resp, err := s.deliverer.answer(ctx, req, &file, o, how, from)
 	if err != nil || resp.Status >= http.StatusBadRequest {

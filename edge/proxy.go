@@ -73,10 +73,10 @@ func (p *proxy) passesOptions(req *web.Request) bool {
 // serve passes a request through whose method a cache does not handle.
 func (p *proxy) serve(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, error) {
 	if err := admit(ctx, p.access, req, q); err != nil {
-		return p.reply.refuse(req, q.Class, err), nil
+		return p.reply.Refuse(req, q.Class, err), nil
 	}
 	if err := p.access.CheckWithoutOffer(ctx, &q.Request); err != nil {
-		return p.reply.refuse(req, q.Class, err), nil
+		return p.reply.Refuse(req, q.Class, err), nil
 	}
 	q.fwd = fwdMethod
 	return p.pass(ctx, req, q)
@@ -87,7 +87,7 @@ func (p *proxy) serve(ctx context.Context, req *web.Request, q *parsedRequest) (
 // through" (RFC 9111 section 4).
 func (p *proxy) pass(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, error) {
 	if err := p.access.EndBrowsing(ctx, req, &q.Request); err != nil {
-		return p.reply.refuse(req, q.Class, err), nil
+		return p.reply.Refuse(req, q.Class, err), nil
 	}
 	out := &web.Request{Method: req.Method, Path: q.Path, Sent: q.RawPath, Query: q.Query, Header: p.headers.ProxyHeader(req, &q.Target), Inform: req.Inform}
 	body, err := origins.WholeBody(req.Body)
@@ -100,7 +100,7 @@ func (p *proxy) pass(ctx context.Context, req *web.Request, q *parsedRequest) (*
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		resp := p.reply.fail(req, q, err)
+		resp := p.reply.Fail(req, q.Class, q.Path, err)
 		p.hideCORS(req, resp)
 		return resp, nil
 	}
@@ -126,7 +126,7 @@ func (p *proxy) pass(ctx context.Context, req *web.Request, q *parsedRequest) (*
 
 func isRead(method string) bool { return method == http.MethodGet || method == http.MethodHead }
 
-// hideCORS removes the CORS fields that responder.fail has added: which pages may write is for the
+// hideCORS removes the CORS fields that responder.Fail has added: which pages may write is for the
 // origin to say.
 func (p *proxy) hideCORS(req *web.Request, resp *web.Response) {
 	if !isRead(req.Method) {

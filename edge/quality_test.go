@@ -122,7 +122,7 @@ func TestEndlessMPEGTSFollowsTheBandwidth(t *testing.T) {
 		read := tuneIn(t, e, "")
 		want(t, "a running stream", read(4), "hsss")
 		want(t, "a new stream", tuneIn(t, e, "")(1), "s")
-		want(t, "steps", e.shared.quality.Steps(), 1.0)
+		want(t, "steps", e.shared.placement.Governor.Steps(), 1.0)
 		want(t, "warnings", len(e.QualityWarnings()), 1)
 		read(35)
 		want(t, "after the surge", read(2), "hh")

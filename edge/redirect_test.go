@@ -180,7 +180,9 @@ func TestARedirectDoesNotSplitTheCache(t *testing.T) {
 
 func TestOnlyTheListedEdgeHasTheProofThatTheAppExpects(t *testing.T) {
 	r := newTierOfEdges(t, 2, Options{})
-	var list struct{ Edges []spare }
+	var list struct {
+		Edges []struct{ URL, Check, Proof string }
+	}
 	g := ask(t, r, requestTo("e1", "/live/news/"+sparesName))
 	if err := json.Unmarshal([]byte(g.text), &list); err != nil || len(list.Edges) != 1 {
 		t.Fatalf("%s: %v", g.text, err)
@@ -201,7 +203,7 @@ func TestRoomElsewhereCountsOnlyIfViewersCanGoThere(t *testing.T) {
 		for range recentStarts {
 			r.start(matchPath, pairs...)
 		}
-		want(t, "room", r.fleet["e1"].shared.quality.RoomElsewhere(70), room)
+		want(t, "room", r.fleet["e1"].shared.placement.Governor.RoomElsewhere(70), room)
 	}
 	f(false, "Via", "1.1 cdn")
 	f(true)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/edge/internal/placement"
 	"weir/edge/reach"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/subscriber"
@@ -151,7 +152,7 @@ func TestASteeredMPDKeepsTheMark(t *testing.T) {
 	base := "http://e1.example:8090" + prefix + "/live/news/"
 	g := ask(t, f, requestTo("e1.example:8090", prefix+newsMPD, "Origin", "null"))
 	want(t, "the MPD", []any{g.Get(web.AllowOrigin), strings.Contains(g.text, base+"</BaseURL>")}, "[null true]")
-	for _, name := range []string{"hd/1-10.m4s", steeringName + "?dash=1"} {
+	for _, name := range []string{"hd/1-10.m4s", placement.SteeringName + "?dash=1"} {
 		g = ask(t, f, requestTo("e2.example:8090", prefix+"/live/news/"+name, "Origin", shopOrigin))
 		want(t, name, []any{g.Status, g.Get(web.AllowOrigin)}, "[200 "+shopOrigin+"]")
 	}
@@ -226,7 +227,7 @@ func TestASignedURLGoesOnlyWhereItIsValid(t *testing.T) {
 	}
 	f("e[13]", "e1 e3 200")
 	f("e1", "e1 200")
-	want(t, "others have room for them", r.fleet["e1"].shared.quality.RoomElsewhere(70), false)
+	want(t, "others have room for them", r.fleet["e1"].shared.placement.Governor.RoomElsewhere(70), false)
 }
 
 func TestAViewerOnIPv6TriesIPv4RatherThanBeingRefused(t *testing.T) {

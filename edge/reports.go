@@ -54,7 +54,7 @@ func (s *reportServer) serve(req *web.Request) *web.Response {
 	var q parsedRequest
 	text, err := s.read(req, &q)
 	if err != nil {
-		return s.reply.refuse(req, cache.Other, err)
+		return s.reply.Refuse(req, cache.Other, err)
 	}
 	r := s.counter.Describe(req, &q.Request, time.Now())
 	r.Kind = audience.Event
@@ -66,7 +66,7 @@ func (s *reportServer) serve(req *web.Request) *web.Response {
 			continue
 		}
 		if sid, _ := r.CMCD.Skim(); sid != session {
-			return s.reply.refuse(req, cache.Other, errReportMixed)
+			return s.reply.Refuse(req, cache.Other, errReportMixed)
 		}
 		s.counter.Record(&r)
 	}

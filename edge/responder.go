@@ -85,8 +85,8 @@ func (r *responder) count(class cache.Class, o outcome, status int) {
 	}
 }
 
-// refuse answers a request that the viewer may not make, and logs why.
-func (r *responder) refuse(req *web.Request, class cache.Class, err error) *web.Response {
+// Refuse answers a request that the viewer may not make, and logs why.
+func (r *responder) Refuse(req *web.Request, class cache.Class, err error) *web.Response {
 	resp := web.ErrorResponse(err)
 	reason := web.ReasonOf(err)
 	if ok, before := r.quiet.Allow(reason, time.Second); ok {
@@ -101,30 +101,30 @@ func (r *responder) refuse(req *web.Request, class cache.Class, err error) *web.
 	return resp
 }
 
-// fail answers a request that failed, and logs why.
-func (r *responder) fail(req *web.Request, q *parsedRequest, err error) *web.Response {
+// Fail answers a request for a path that failed, and logs why.
+func (r *responder) Fail(req *web.Request, class cache.Class, path string, err error) *web.Response {
 	if errors.Is(err, holding.ErrFull) {
-		return r.refuse(req, q.Class, err)
+		return r.Refuse(req, class, err)
 	}
 	failure := request.StatusError(err)
 	resp := web.ErrorResponse(failure)
 	r.refusals.ofLink(req, req.Path, failure)
 	if ok, before := r.quiet.Allow("fail", time.Second); ok {
-		r.log.Warn("request failed", "path", redact.Path(q.Path), "status", resp.Status, "error", err, "suppressed", before)
+		r.log.Warn("request failed", "path", redact.Path(path), "status", resp.Status, "error", err, "suppressed", before)
 	}
 	r.cors.Add(req, resp)
-	r.count(q.Class, failed, resp.Status)
+	r.count(class, failed, resp.Status)
 	return resp
 }
 
-// failUnlessGone is fail, but returns the error of ctx if the viewer has left.
+// failUnlessGone is Fail, but returns the error of ctx if the viewer has left.
 func (r *responder) failUnlessGone(
 	ctx context.Context, req *web.Request, q *parsedRequest, err error,
 ) (*web.Response, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	return r.fail(req, q, err), nil
+	return r.Fail(req, q.Class, q.Path, err), nil
 }
 
 // finish does for the result of package apps, browse or profiles what the edge does for all its responses.
@@ -136,10 +136,9 @@ func (r *responder) finish(
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case web.StatusOf(err) < http.StatusInternalServerError, errors.Is(err, subscribers.ErrLoading), access.IsOverload(err):
-		return r.refuse(req, cache.Other, err), nil
+		return r.Refuse(req, cache.Other, err), nil
 	default:
-		target := request.Target{Class: cache.Other, Path: req.Path}
-		return r.fail(req, &parsedRequest{Request: access.Request{Target: target}}, err), nil
+		return r.Fail(req, cache.Other, req.Path, err), nil
 	}
 	if req.Method != http.MethodPost {
 		resp = web.Select(req, resp)
@@ -163,9 +162,20 @@ func (r *responder) preflight(req *web.Request) *web.Response {
 
 // tellTime answers a DASH player's request for the time. It needs no token, and is not forwarded.
 func (r *responder) tellTime(req *web.Request) *web.Response {
-	resp := utc.Response(req)
+	return r.Direct(req, cache.Other, utc.Response(req))
+}
+
+// Direct implements [placement.Responder].
+func (r *responder) Direct(req *web.Request, class cache.Class, resp *web.Response) *web.Response {
 	r.cors.Add(req, resp)
-	r.count(cache.Other, directed, resp.Status)
+	r.count(class, directed, resp.Status)
+	return resp
+}
+
+// Substitute implements [placement.Responder].
+func (r *responder) Substitute(req *web.Request, class cache.Class, resp *web.Response) *web.Response {
+	r.cors.Add(req, resp)
+	r.count(class, outcome(cache.Joined), resp.Status)
 	return resp
 }
 

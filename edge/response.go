@@ -10,6 +10,7 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
+	"weir/edge/internal/placement"
 	"weir/edge/internal/request"
 	"weir/edge/internal/vlc"
 	"weir/internal/protocol/presence"
@@ -24,12 +25,10 @@ type deliverer struct {
 	presence     *presence.Reporter
 	catalog      *catalogFilter
 	personaliser *personaliser
-	adviser      *adviser
+	placer       *placement.Placer
 	delegator    *delegator
-	signer       *playlistSigner
 	videos       *videoBudget
 	counter      *counting.Counter
-	titles       *titleReader
 	reply        *responder
 	minRate      func(path string) int64 // nil: there is no minimum
 }
@@ -38,13 +37,13 @@ type deliverer struct {
 func (d *deliverer) answer(
 	ctx context.Context, req *web.Request, q *parsedRequest, o *cache.Object, how cache.Outcome, from request.Source,
 ) (*web.Response, error) {
-	if q.pulled != nil {
+	if q.IsPull() {
 		return d.answerPull(ctx, req, q, o, how)
 	}
 	now := q.Time()
 	var viewer audience.Request
 	if d.counter.Enabled() {
-		d.counter.Expect(&viewer, req, &q.Request, d.titles.senderOf(q), now)
+		d.counter.Expect(&viewer, req, &q.Request, d.placer.Sender(&q.Decision), now)
 	}
 	s := statusParams{how: how, fwd: q.fwd, upstream: int(q.upstream), ttl: o.TTL(now), from: from}
 	s.stored = how == cache.Hit || o.Stored(now)
@@ -64,7 +63,7 @@ func (d *deliverer) answer(
 	o.Release()
 	if err := q.CheckAired(resp); err != nil && !q.guarded { // the path of catch-up as one file has told its times
 		resp.Close()
-		return d.reply.refuse(req, q.Class, err), nil
+		return d.reply.Refuse(req, q.Class, err), nil
 	}
 	if q.MaxAge > 0 {
 		live.CapLifetime(resp, q.MaxAge, now)
@@ -80,13 +79,10 @@ func (d *deliverer) answer(
 	}
 	// The field may also be that of a playlist on disk from before steering was switched off.
 	made := q.Class != cache.Segment && resp.Get(request.SteerableField) != "" && d.personaliser.steer(ctx, q, resp)
-	if q.offload.finished || q.offload.mark != 0 && !q.offload.starts {
-		q.offload.signed = d.signer.sign(ctx, req, q, resp, now)
-		if !q.offload.signed { // the viewer is counted by their requests for segments
-			q.offload.to, viewer.Kind = nil, audience.File
-		}
+	if q.NeedsSigning() && !d.placer.Sign(ctx, req, &q.Decision, resp, now) {
+		viewer.Kind = audience.File // the viewer is counted by their requests for segments
 	}
-	if q.HandsDownToken || q.LimitsRenditions() || q.lowered || q.steered || q.isMarked() || q.isMPD() {
+	if q.HandsDownToken || q.LimitsRenditions() || q.NeedsAdapting() || q.IsMPD() {
 		own, err := d.personaliser.personalise(ctx, req, q, resp)
 		made = made || own
 		if err != nil {
@@ -95,15 +91,15 @@ func (d *deliverer) answer(
 			case ctx.Err() != nil:
 				return nil, context.Cause(ctx)
 			case errors.Is(err, token.ErrRendition):
-				return d.reply.refuse(req, q.Class, access.Forbidden(err)), nil
+				return d.reply.Refuse(req, q.Class, access.Forbidden(err)), nil
 			}
-			return d.reply.fail(req, q, err), nil
+			return d.reply.Fail(req, q.Class, q.Path, err), nil
 		}
 	}
 	if made {
 		if err := d.personaliser.gzip(q, resp); err != nil {
 			resp.Close()
-			return d.reply.fail(req, q, err), nil
+			return d.reply.Fail(req, q.Class, q.Path, err), nil
 		}
 	}
 	sliced := size == 0 && resp.Get(request.SlicesField) != ""
@@ -140,8 +136,8 @@ func (d *deliverer) answer(
 	if d.counter.Enabled() {
 		d.counter.Count(&viewer, resp)
 	}
-	if d.adviser.governor.Advises() {
-		d.adviser.advise(req, q, resp, now)
+	if d.placer.Advises() && !q.guarded {
+		d.placer.Advise(req, &q.Decision, resp, now)
 	}
 	d.reply.count(q.Class, outcome(how), resp.Status)
 	if resp.Status >= http.StatusNotFound {
@@ -185,4 +181,23 @@ func hasOriginCondition(req *web.Request) bool {
 		}
 	}
 	return false
+}
+
+// answerPull is answer for a CDN, which may keep the segment for all pages.
+func (d *deliverer) answerPull(
+	ctx context.Context, req *web.Request, q *parsedRequest, o *cache.Object, how cache.Outcome,
+) (*web.Response, error) {
+	now := q.Time()
+	d.live.RecordRequest(&q.Target, now)
+	resp := o.Response(now)
+	o.Release()
+	untag(resp)
+	resp, err := d.reply.present(ctx, withoutOriginConditions(req), &q.Target, resp, recipient{})
+	if err != nil {
+		return d.reply.failUnlessGone(ctx, req, q, err)
+	}
+	q.FinishPull(resp)
+	d.counter.NoteFailure(q.Path, resp)
+	d.reply.count(q.Class, outcome(how), resp.Status)
+	return resp, nil
 }

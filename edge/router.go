@@ -87,7 +87,7 @@ func (rt *router) servePeer(ctx context.Context, req *web.Request) (*web.Respons
 func (rt *router) serveOwnPath(ctx context.Context, req *web.Request) (*web.Response, error) {
 	r, err := rt.match(req.Host, req.Path)
 	if err != nil {
-		return r.reply.refuse(req, cache.Other, err), nil
+		return r.reply.Refuse(req, cache.Other, err), nil
 	}
 	return r.viewers.serveOwnPath(ctx, req)
 }
@@ -95,11 +95,11 @@ func (rt *router) serveOwnPath(ctx context.Context, req *web.Request) (*web.Resp
 // fetchCatalog implements [appRouter]. Without default origins, it uses the first route that admits subscribers.
 func (rt *router) fetchCatalog(ctx context.Context, path string) (*web.Response, error) {
 	if !rt.onlyRoutes() {
-		return rt.defaultRoute.objects.fetchWhole(ctx, path)
+		return rt.defaultRoute.objects.FetchWhole(ctx, path)
 	}
 	for _, r := range rt.named() {
 		if r.spec.settings.Subscribers {
-			return r.objects.fetchWhole(ctx, path)
+			return r.objects.FetchWhole(ctx, path)
 		}
 	}
 	return nil, errNoRoute

@@ -11,19 +11,20 @@ import (
 	"weir/edge/internal/apps"
 	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
+	"weir/edge/internal/placement"
 	"weir/edge/internal/request"
 	"weir/internal/protocol/contentkey"
 	"weir/internal/protocol/utc"
 	"weir/internal/transport/web"
 )
 
-// A dispatcher is the [web.AsyncHandler] of a route. It admits viewers, looks in the cache, and passes each request
-// to the part that responds to its kind.
+// A dispatcher is the [web.AsyncHandler] of a route. It parses a request, admits its viewer, places them, looks the object up
+// and sends it. Requests for anything but an object go to the part that responds to their kind.
 type dispatcher struct {
 	access  *access.Control
 	live    *live.Stage
 	counter *counting.Counter
-	titles  *titleReader
+	placer  *placement.Placer
 	sharing *sharingPolicy
 	reply   *responder
 
@@ -31,18 +32,12 @@ type dispatcher struct {
 	misses      *missServer
 	negotiator  *negotiator
 	progressive *progressiveServer
-	substituter *substituter
 	proxy       *proxy
-	steerer     *steerer
-	redirector  *redirector
-	offloader   *offloader
 	keys        *keyServer
 	reports     *reportServer
 	profiles    *profileServer
 	browser     *browseServer
 	apps        *appServer
-
-	tooFar func() bool // as in Options
 }
 
 // Serve implements [web.Handler].
@@ -95,93 +90,88 @@ type progress struct {
 type step uint8
 
 const (
-	done            step = iota
-	admission            // the viewer may be admitted after a wait
-	placement            // the viewer may be handed to another edge
-	spareList            // the edges that the app remembers
-	loweredManifest      // a steering manifest that follows a ceiling
-	titleRead            // the offloader has to know the title first
-	passThrough          // pass the request through to an origin
-	eventReport          // read what a player reports
-	profileCall          // a subscriber's profiles, or a login by code
-	keyDelivery          // a content key, or a ClearKey licence
-	browsing             // an operation of the viewers' API
-	muxing               // endless MPEG-TS, or a video as one file
-	substitution         // a segment above the ceiling may be redirected to a lower rendition
-	ladderRead           // a player that obeys CMSD has to get its ceiling with its first response
-	negotiation          // the request has conditions, or directives for caches
-	delivery             // the object is cached, but making the response may block
-	awaitFetch           // nothing fresh is cached: wait for a fetch
+	done        step = iota
+	admission        // the viewer may be admitted after a wait
+	redirection      // the viewer may be handed to another edge
+	edgeList         // a steering manifest, or the edges that the app remembers
+	placing          // the placer has to read something first
+	passThrough      // pass the request through to an origin
+	eventReport      // read what a player reports
+	profileCall      // a subscriber's profiles, or a login by code
+	keyDelivery      // a content key, or a ClearKey licence
+	browsing         // an operation of the viewers' API
+	muxing           // endless MPEG-TS, or a video as one file
+	negotiation      // the request has conditions, or directives for caches
+	delivery         // the object is cached, but making the response may block
+	awaitFetch       // nothing fresh is cached: wait for a fetch
 )
 
-// begin does everything that does not block: it parses the request, checks the token, and only then
-// looks in the cache.
+// begin does everything that does not block. It parses the request and admits the viewer, and only then goes on to place
+// and lookUp. Each step ends the way early if it has the response, or has to wait.
 func (d *dispatcher) begin(req *web.Request, q *parsedRequest) progress {
-	if contentkey.Is(req.Path) {
-		if req.Method == http.MethodOptions {
-			return progress{resp: d.reply.preflight(req)}
-		}
-		return progress{next: keyDelivery}
-	}
-	switch req.Method {
-	case http.MethodGet, http.MethodHead:
-	case http.MethodOptions:
-		if !d.proxy.passesOptions(req) || d.reports.serves(req) {
-			return progress{resp: d.reply.preflight(req)}
-		}
-		return progress{next: passThrough}
-	default:
-		if req.Method == http.MethodPost && d.reports.serves(req) {
-			return progress{next: eventReport}
-		}
-		if d.profiles.serves(req) {
-			return progress{next: profileCall}
-		}
-		if !d.proxy.passesMethod(req.Method) {
-			return progress{resp: d.reply.refuse(req, cache.Other, d.proxy.refusedMethod())}
-		}
-		return progress{next: passThrough}
+	if contentkey.Is(req.Path) || !isRead(req.Method) {
+		return d.beginOther(req)
 	}
 	q.Now = req.Came
 	if err := d.access.Parse(req, &q.Request); err != nil {
-		return progress{resp: d.reply.refuse(req, q.Class, err)}
+		return progress{resp: d.reply.Refuse(req, q.Class, err)}
 	}
-	if q.Browses && d.profiles.serves(req) {
+	switch { // these are no objects, and admit viewers by their own rules
+	case q.Browses && d.profiles.serves(req):
 		return progress{next: profileCall}
-	}
-	if q.Class == cache.Other && utc.Is(req) {
+	case q.Class == cache.Other && utc.Is(req):
 		return progress{resp: d.reply.tellTime(req)}
-	}
-	if q.Browses && d.browser.serves(q.Path) {
+	case q.Browses && d.browser.serves(q.Path):
 		return progress{next: browsing}
-	}
-	if q.steering() {
-		if d.steerer.mayBlock(req) {
-			return progress{next: loweredManifest}
-		}
-		return progress{resp: d.steerer.steer(context.Background(), req, q, false)}
-	}
-	if q.listsSpares() {
-		return progress{next: spareList}
+	case q.AsksForEdges():
+		return d.listEdges(req, q)
 	}
 	q.Movable = true
 	if err := d.access.Enter(req, &q.Request); err != nil {
 		return d.proceed(req, q, err)
 	}
-	return d.lookUp(req, q)
+	return d.place(req, q)
+}
+
+// beginOther is begin for content keys, and for methods other than GET and HEAD.
+func (d *dispatcher) beginOther(req *web.Request) progress {
+	isKey, isOptions := contentkey.Is(req.Path), req.Method == http.MethodOptions
+	switch {
+	case isOptions && (isKey || !d.proxy.passesOptions(req) || d.reports.serves(req)):
+		return progress{resp: d.reply.preflight(req)}
+	case isOptions:
+		return progress{next: passThrough}
+	case isKey:
+		return progress{next: keyDelivery}
+	case req.Method == http.MethodPost && d.reports.serves(req):
+		return progress{next: eventReport}
+	case d.profiles.serves(req):
+		return progress{next: profileCall}
+	case !d.proxy.passesMethod(req.Method):
+		return progress{resp: d.reply.Refuse(req, cache.Other, d.proxy.refusedMethod())}
+	}
+	return progress{next: passThrough}
+}
+
+// listEdges responds with the edges at which a viewer can play, if that does not block.
+func (d *dispatcher) listEdges(req *web.Request, q *parsedRequest) progress {
+	if resp := d.placer.TryServe(req, &q.Decision); resp != nil {
+		return progress{resp: resp}
+	}
+	return progress{next: edgeList}
 }
 
 // proceed goes on with what access control has decided.
 func (d *dispatcher) proceed(req *web.Request, q *parsedRequest, err error) progress {
 	switch {
 	case err == nil:
-		return d.lookUp(req, q)
+		return d.place(req, q)
 	case errors.Is(err, access.ErrMayMove):
-		return progress{next: placement}
-	case d.access.MayAdmitLater(err), q.mayStepDown(err):
+		return progress{next: redirection}
+	case d.access.MayAdmitLater(err), q.MayStepDown(err):
 		return progress{next: admission, err: err}
 	}
-	return progress{resp: d.counter.ReadFailed(req, &q.Request, d.titles.senderOf(q), d.reply.refuse(req, q.Class, err))}
+	return progress{resp: d.counter.ReadFailed(req, &q.Request, d.placer.Sender(&q.Decision), d.reply.Refuse(req, q.Class, err))}
 }
 
 // admitAfterWait waits once for what access control has lacked.
@@ -190,36 +180,29 @@ func (d *dispatcher) admitAfterWait(ctx context.Context, req *web.Request, q *pa
 	if err == nil || errors.Is(err, access.ErrMayMove) {
 		return d.proceed(req, q, err)
 	}
-	if resp := d.progressive.stepDown(ctx, req, q, err); resp != nil {
+	if resp := d.placer.StepDown(ctx, req, &q.Decision, err); resp != nil {
 		return progress{resp: resp}
 	}
-	return progress{resp: d.reply.refuse(req, q.Class, err)}
+	return progress{resp: d.reply.Refuse(req, q.Class, err)}
 }
 
-// lookUp answers an admitted viewer from the cache, if that does not block.
-func (d *dispatcher) lookUp(req *web.Request, q *parsedRequest) progress {
+// place has the placer decide where an admitted viewer plays, and at which quality.
+func (d *dispatcher) place(req *web.Request, q *parsedRequest) progress {
 	q.Movable = false
-	if d.offloader.cdns.InUse() {
-		if s, isRouted := d.offloader.route(req, q); isRouted {
-			return s
-		}
-	}
-	if q.Class != cache.Playlist && q.isProgressive() {
+	switch next, resp := d.placer.Place(req, &q.Decision); next {
+	case placement.LookUp:
+		return d.lookUp(req, q)
+	case placement.Mux:
 		return progress{next: muxing}
+	case placement.Wait:
+		return progress{next: placing}
+	default:
+		return progress{resp: resp}
 	}
-	if q.Class == cache.Playlist && d.tooFar != nil && d.tooFar() {
-		q.useSteadyForm()
-	}
-	if p := d.deliverer.personaliser; p.governor.Active() {
-		if d.substituter.mayApply(req, q) {
-			return progress{next: substitution}
-		}
-		q.lowered = q.Class == cache.Playlist && !q.trusted && p.mayLower(q)
-		if q.lowered && !q.ordinary && d.deliverer.adviser.mayTrust(req, q) {
-			return progress{next: ladderRead}
-		}
-	}
-	q.steered = q.Class == cache.Playlist && isChannelList(q.Path) && !q.offload.starts && d.steerer.quality.applies(req, q)
+}
+
+// lookUp sends an object from the cache, if that does not block.
+func (d *dispatcher) lookUp(req *web.Request, q *parsedRequest) progress {
 	if d.negotiator.serves(req) {
 		return d.miss(req, q, negotiation)
 	}
@@ -240,7 +223,7 @@ func (d *dispatcher) lookUp(req *web.Request, q *parsedRequest) progress {
 // miss goes on with a step that may reach an origin.
 func (d *dispatcher) miss(req *web.Request, q *parsedRequest, next step) progress {
 	if err := d.access.LimitImageMisses(req, &q.Request); err != nil {
-		return progress{resp: d.reply.refuse(req, q.Class, err)}
+		return progress{resp: d.reply.Refuse(req, q.Class, err)}
 	}
 	return progress{next: next}
 }
@@ -255,18 +238,18 @@ func (d *dispatcher) complete(
 		return s.resp, nil
 	case admission:
 		return d.complete(ctx, req, q, d.admitAfterWait(ctx, req, q, s.err))
-	case placement:
-		if resp := d.redirector.redirect(ctx, req, q); resp != nil {
+	case redirection:
+		if resp := d.placer.Redirect(ctx, req, &q.Decision); resp != nil {
 			return resp, nil
 		}
 		return d.complete(ctx, req, q, d.proceed(req, q, d.access.Stay(req, &q.Request)))
-	case spareList:
-		return d.redirector.listSpares(ctx, req, q), nil
-	case loweredManifest:
-		return d.steerer.steer(ctx, req, q, true), nil
-	case titleRead:
-		d.offloader.awaitTitle(ctx, q)
-		return d.complete(ctx, req, q, d.lookUp(req, q))
+	case edgeList:
+		return d.placer.Serve(ctx, req, &q.Decision), nil
+	case placing:
+		if resp := d.placer.Await(ctx, req, &q.Decision); resp != nil {
+			return resp, nil
+		}
+		return d.complete(ctx, req, q, d.place(req, q))
 	case passThrough:
 		return d.proxy.serve(ctx, req, q)
 	case eventReport:
@@ -282,18 +265,8 @@ func (d *dispatcher) complete(
 		if !errors.Is(err, errNoOffer) {
 			return resp, err
 		}
-		q.ordinary = true
-		return d.complete(ctx, req, q, d.lookUp(req, q))
-	case substitution:
-		if resp := d.substituter.redirect(ctx, req, q); resp != nil {
-			return resp, nil
-		}
-		q.ordinary = true
-		return d.complete(ctx, req, q, d.lookUp(req, q))
-	case ladderRead:
-		q.ordinary = true
-		d.deliverer.adviser.trust(ctx, q)
-		return d.complete(ctx, req, q, d.lookUp(req, q))
+		q.Ordinary = true
+		return d.complete(ctx, req, q, d.place(req, q))
 	case negotiation:
 		return d.negotiator.serve(ctx, req, *q, q.Grant)
 	case delivery:

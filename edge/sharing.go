@@ -18,7 +18,7 @@ type sharingPolicy struct {
 // Every response to a viewer passes here as it leaves the edge. A request that no check has found open to all gets a
 // private one, so a new kind of response needs no line here. resp may be nil.
 func (p *sharingPolicy) restrictCaching(q *parsedRequest, resp *web.Response) *web.Response {
-	if resp == nil || q.pulled != nil || q.offload.signed || p.access.IsOpenToAll(&q.Request) {
+	if resp == nil || q.HasOwnCaching() || p.access.IsOpenToAll(&q.Request) {
 		return resp
 	}
 	if p.cdnChecksViewers == nil || !p.cdnChecksViewers() {

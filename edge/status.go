@@ -82,3 +82,15 @@ func (e *Edge) AnnouncedRemovals() directory.Removed {
 func (e *Edge) TakesReports(origin string) bool {
 	return e.router.defaultRoute.origins.TakesReports(origin)
 }
+
+// SlowSegments returns how long a live segment has lately taken to arrive, and its target duration, if most live media
+// arrive more slowly than they play; 0: they do not.
+func (e *Edge) SlowSegments() (took, target time.Duration) {
+	if e.opts.Aware == nil {
+		return 0, 0
+	}
+	return e.opts.Aware.SlowSegments(time.Now())
+}
+
+// QualityWarnings says why viewers get less than the highest quality.
+func (e *Edge) QualityWarnings() problem.List { return e.shared.placement.Warnings() }

@@ -55,7 +55,7 @@ func TestSegmentsAreFetchedAheadWhicheverFormListsThemFirst(t *testing.T) {
 				s.list(dir+owned, first, 3)
 				s.list(dir+played, first, 3)
 				s.cut("/live/news/hd", first, 3)
-				resp, err := e.router.defaultRoute.objects.fetch(t.Context(), dir+owned)
+				resp, err := e.router.defaultRoute.objects.Fetch(t.Context(), dir+owned)
 				if err != nil {
 					t.Fatal(err)
 				}

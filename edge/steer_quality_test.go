@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/edge/internal/placement"
 	"weir/internal/base/synctest"
 	"weir/token"
 )
@@ -52,7 +53,7 @@ func openPage(t *testing.T, e *Edge, address string) *steeredPage {
 		t.Fatalf("%s is not steered: %d\n%s", address, g.Status, g.text)
 	}
 	next, _ := u.Parse(server[1])
-	return &steeredPage{t, e, next, entryPathway}
+	return &steeredPage{t, e, next, placement.EntryPathway}
 }
 
 // reload returns the URIs that the preferred pathway replaces.
@@ -101,7 +102,7 @@ func TestAPageIsSteeredBelowACeiling(t *testing.T) {
 
 		set(QualityPolicy{Auto: true})
 		early.reload()
-		want(t, "after the cap", early.pathway, entryPathway)
+		want(t, "after the cap", early.pathway, placement.EntryPathway)
 	})
 }
 
@@ -133,7 +134,8 @@ func TestALoweredPathwayLeadsToThePlayersEdge(t *testing.T) {
 		set(capAt(720))
 		for range 2 {
 			want(t, "substitutes", p.reload(), map[string]string{"high": "http://e1.example:8090/live/news/mid/index.m3u8"})
-			want(t, "the usual pathway", usualPathway(p.pathway), usual)
+			_, base, _ := strings.Cut(p.pathway, ".")
+			want(t, "the usual pathway", base, usual)
 		}
 		set(QualityPolicy{Auto: true})
 		p.reload()

@@ -12,6 +12,7 @@ import (
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/overload"
+	"weir/edge/internal/placement"
 	"weir/edge/steering"
 	"weir/internal/base/synctest"
 	"weir/internal/transport/limit"
@@ -47,7 +48,7 @@ func launch(t *testing.T, edges []steering.Edge, o Options, s web.Handler) fleet
 
 // Serve implements [web.Handler].
 func (f fleet) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
-	host, _ := splitAuthority(req.Host)
+	host, _, _ := strings.Cut(req.Host, ":")
 	return f[host].Serve(ctx, req)
 }
 
@@ -75,7 +76,7 @@ func asked(t *testing.T, e web.Handler, req *web.Request) manifest {
 		t.Errorf("%s", g.text)
 	}
 	for _, c := range m.Clones {
-		if c.Base != entryPathway || c.Replacement.Host == "" || !slices.Contains(m.Priority, c.ID) {
+		if c.Base != placement.EntryPathway || c.Replacement.Host == "" || !slices.Contains(m.Priority, c.ID) {
 			t.Errorf("a clone of nothing, or for nothing: %s", g.text)
 		}
 	}
@@ -114,12 +115,12 @@ func TestCS02CS03PlayerStaysAtHealthyEdge(t *testing.T) {
 				t.Fatalf("it was sent to %s, asked again by %s and is sent to %s", first, quoted, m.Priority[0])
 			}
 			// Where it plays from nobody could tell it that this has vanished.
-			if host, _, _ := strings.Cut(req.Host, ":"); host == strings.Replace(strings.TrimSuffix(first, ".a"), entryPathway, "e1", 1)+".example" {
+			if host, _, _ := strings.Cut(req.Host, ":"); host == strings.Replace(strings.TrimSuffix(first, ".a"), placement.EntryPathway, "e1", 1)+".example" {
 				t.Fatalf("it plays from %s and asks %s", first, host)
 			}
 		}
 	}
-	if placed[entryPathway] < 8 || placed["e2.a"] < 8 || placed["e3.a"] < 8 || s.total() != 0 {
+	if placed[placement.EntryPathway] < 8 || placed["e2.a"] < 8 || placed["e3.a"] < 8 || s.total() != 0 {
 		t.Errorf("placed %v", placed)
 	}
 	if n := len(asked(t, e, requestTo("e1.example", "/weir-steering.json?%zz&_HLS_pathway=%&via=a%26b%0A")).Priority); n == 0 {
@@ -136,15 +137,15 @@ func TestDrainingEdgeSteersPlayersAway(t *testing.T) {
 		req := requestTo("e1.example:8090", "/t/TOKEN/live/\u00e4/weir-steering.json?_HLS_pathway=_entry", "X-Playback-Session-Id", strings.Repeat("x", i))
 		m := asked(t, f, req)
 		for range 6 {
-			plays := strings.Replace(m.Priority[0], entryPathway, "e1.a", 1)
+			plays := strings.Replace(m.Priority[0], placement.EntryPathway, "e1.a", 1)
 			for i := range edges {
-				edges[i].Closed = edges[i].Name == edgeOf(plays)
+				edges[i].Closed = edges[i].Name == steering.EdgeOf(plays)
 			}
 			req = next(t, req, m, m.Priority[0])
 			m = asked(t, f, req)
-			now := strings.Replace(m.Priority[0], entryPathway, "e1.a", 1)
+			now := strings.Replace(m.Priority[0], placement.EntryPathway, "e1.a", 1)
 			if now == plays || len(m.Priority) != 2 || !strings.HasPrefix(m.Reload, "http://e") ||
-				strings.Contains(m.Reload, edgeOf(plays)+".example") || strings.Contains(m.Reload, edgeOf(now)+".example") ||
+				strings.Contains(m.Reload, steering.EdgeOf(plays)+".example") || strings.Contains(m.Reload, steering.EdgeOf(now)+".example") ||
 				!strings.HasSuffix(m.Reload, ".example:8090/t/TOKEN/live/%C3%A4/weir-steering.json?via=e1.a") || req.Path != "/t/TOKEN/live/\u00e4/weir-steering.json" {
 				t.Fatalf("%s drains: %+v", plays, m)
 			}
@@ -160,14 +161,14 @@ func TestSteeringBehindSharedHostName(t *testing.T) {
 	e := awareEdge(t, live.PlaylistsOptions{}, Options{Steering: steeringOf(threeEdges())}, newStudio())
 	req := requestTo("live.example", "/live/a/weir-steering.json?_HLS_pathway=_entry")
 	m := asked(t, e, req)
-	if len(m.Priority) != 4 || m.Priority[3] != entryPathway || len(m.Clones) != 3 || m.Reload != "weir-steering.json?via=-" {
+	if len(m.Priority) != 4 || m.Priority[3] != placement.EntryPathway || len(m.Clones) != 3 || m.Reload != "weir-steering.json?via=-" {
 		t.Errorf("%+v", m)
 	}
 	if again := asked(t, e, next(t, req, m, m.Priority[0])); again.Priority[0] != m.Priority[0] {
 		t.Errorf("%+v, then %+v", m, again)
 	}
 	alone := awareEdge(t, live.PlaylistsOptions{}, Options{Steering: steeringOf(nil)}, newStudio())
-	if m := asked(t, alone, req); len(m.Priority) != 1 || m.Priority[0] != entryPathway {
+	if m := asked(t, alone, req); len(m.Priority) != 1 || m.Priority[0] != placement.EntryPathway {
 		t.Errorf("nobody is known, and players are sent to %+v", m)
 	}
 }
@@ -188,7 +189,7 @@ func TestRestartedEdgeHasANewPathwayID(t *testing.T) {
 	}
 	f("e2.a", "e2.a", "e1.b", "e3.b")
 	f("e3.a", "e3.a", "e1.b", "e2.a")
-	f(entryPathway, entryPathway, "e2.a", "e3.b")
+	f(placement.EntryPathway, placement.EntryPathway, "e2.a", "e3.b")
 	edges = edges[:2] // where it has not heard of an edge yet, or no more, the player's word counts
 	*e.opts.Steering = *steeringOf(edges)
 	f("e3.a", "e3.a", "e1.b", "e2.a")
@@ -210,11 +211,11 @@ func TestCS04PathwayClonesResolveToExistingObjects(t *testing.T) {
 		base, _ := url.Parse("http://e1.example" + target)
 		var uris []string // the steering server's first
 		for _, part := range strings.Split(strings.ReplaceAll(text, "\n", "\x00\""), `"`) {
-			if p := strings.TrimSuffix(part, "\x00"); strings.Contains(p, ".m3u8") || strings.Contains(p, steeringName) {
+			if p := strings.TrimSuffix(part, "\x00"); strings.Contains(p, ".m3u8") || strings.Contains(p, placement.SteeringName) {
 				uris = append(uris, p)
 			}
 		}
-		if len(uris) != 4 || strings.Count(text, "#EXT-X-CONTENT-STEERING:") != 1 || strings.Count(text, `PATHWAY-ID="`+entryPathway+`"`) != 3 {
+		if len(uris) != 4 || strings.Count(text, "#EXT-X-CONTENT-STEERING:") != 1 || strings.Count(text, `PATHWAY-ID="`+placement.EntryPathway+`"`) != 3 {
 			t.Fatalf("%q in %s", uris, text)
 		}
 		server, _ := base.Parse(uris[0])
@@ -267,7 +268,7 @@ func TestOverloadedEdgeStillSteers(t *testing.T) {
 		if g := get(t, e, "/live/a/index.m3u8"); g.Status != 503 {
 			t.Errorf("not full: %d", g.Status)
 		}
-		if m := asked(t, e, requestTo("e1.example", "/live/a/weir-steering.json")); m.Priority[0] == entryPathway {
+		if m := asked(t, e, requestTo("e1.example", "/live/a/weir-steering.json")); m.Priority[0] == placement.EntryPathway {
 			t.Errorf("%+v", m)
 		}
 	})
@@ -299,10 +300,10 @@ func TestPlayerRemembersTheEdgeThatItLeft(t *testing.T) {
 	f("left=e1&_HLS_pathway=e2.a", "e2.a", "&left=e1")
 	f("left=nobody&_HLS_pathway=e2.a", "e2.a", "")
 	for verdict = (steering.Verdict{Back: 90, Well: true}); verdict.Back > 0; verdict.Back -= 10 { // until it is its turn
-		if first, _ := ask("left=e1&_HLS_pathway=e2.a"); first == entryPathway {
+		if first, _ := ask("left=e1&_HLS_pathway=e2.a"); first == placement.EntryPathway {
 			break
 		}
 	}
-	f("left=e1&_HLS_pathway=e2.a", entryPathway, "&left=e1")
-	f("left=e1&_HLS_pathway=_entry", entryPathway, "")
+	f("left=e1&_HLS_pathway=e2.a", placement.EntryPathway, "&left=e1")
+	f("left=e1&_HLS_pathway=_entry", placement.EntryPathway, "")
 }

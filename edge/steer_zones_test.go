@@ -57,28 +57,6 @@ func TestPlayerStaysInItsZoneWhenItsFirstEdgeIsForgotten(t *testing.T) {
 	}
 }
 
-// The MPDs of a zone list edges of the other zone early, and between them all of those equally often.
-func TestMPDsListAnotherZone(t *testing.T) {
-	edges := twoZones()
-	times := map[string]int{}
-	for _, e := range edges[:10] {
-		listed := listedEdges(edges, e.Name, "")
-		zones := ""
-		for _, l := range listed {
-			zones += l.Zone
-			times[l.Name]++
-		}
-		if zones != "abababab" || listed[0].Name != e.Name {
-			t.Errorf("%s lists the zones %s, first %s", e.Name, zones, listed[0].Name)
-		}
-	}
-	for _, e := range edges {
-		want(t, "lists with "+e.Name, times[e.Name], 4)
-	}
-	want(t, "edges listed in one zone", len(listedEdges(edges[:10], "a3", "")), 8)
-	want(t, "edges listed by a zone of one", len(listedEdges(edges[9:], "a9", "")), 8)
-}
-
 // Shaka skips the edges of a manifest that its MPD lacks. Of the rest, the first is in its zone and the second is not.
 func TestShakaFindsItsZoneAndAnotherInAManifest(t *testing.T) {
 	edges := twoZones()
@@ -89,7 +67,7 @@ func TestShakaFindsItsZoneAndAnotherInAManifest(t *testing.T) {
 			m := asked(t, f, requestTo(host, "/live/a/weir-steering.json?dash=1"+query, "X-Playback-Session-Id", strconv.Itoa(i)))
 			zones := ""
 			for _, id := range m.Priority {
-				if slices.ContainsFunc(listedEdges(edges, "a0", ""), func(e *steering.Edge) bool { return pathwayID(e) == id }) {
+				if slices.ContainsFunc(steering.ListedInMPD(edges, "a0", ""), func(e *steering.Edge) bool { return e.PathwayID() == id }) {
 					zones += id[:1]
 				}
 			}
@@ -105,7 +83,7 @@ func TestShakaFindsItsZoneAndAnotherInAManifest(t *testing.T) {
 // listedPathways returns the pathways of a manifest that an MPD lists.
 func listedPathways(m manifest, listed []*steering.Edge) []string {
 	return slices.DeleteFunc(slices.Clone(m.Priority), func(id string) bool {
-		return !slices.ContainsFunc(listed, func(e *steering.Edge) bool { return pathwayID(e) == id })
+		return !slices.ContainsFunc(listed, func(e *steering.Edge) bool { return e.PathwayID() == id })
 	})
 }
 
@@ -115,10 +93,10 @@ func TestShakaFindsItsZoneAndAnotherAfterAMove(t *testing.T) {
 	f := func(form, lister string, drained bool) {
 		t.Helper()
 		edges := twoZones()
-		listed := listedEdges(twoZones(), lister, "")
+		listed := steering.ListedInMPD(twoZones(), lister, "")
 		edges[3].Closed = drained
 		if form == "1" {
-			listed = listedEdges(edges, lister, "")
+			listed = steering.ListedInMPD(edges, lister, "")
 		}
 		e := launch(t, edges, Options{}, newStudio())
 		for i := range 100 {
@@ -155,7 +133,7 @@ func TestShakaPrefersItsZoneToAFullOne(t *testing.T) {
 	f := launch(t, edges, Options{}, newStudio())
 	for i := range 100 {
 		m := asked(t, f, requestTo("a0.example", "/a/weir-steering.json?dash=1&via=a0.r&_DASH_pathway=a0.r", "X-Playback-Session-Id", strconv.Itoa(i)))
-		if ids := listedPathways(m, listedEdges(edges, "a0", "")); len(ids) < 2 || ids[1][0] != 'a' {
+		if ids := listedPathways(m, steering.ListedInMPD(edges, "a0", "")); len(ids) < 2 || ids[1][0] != 'a' {
 			t.Fatalf("the MPD lists %q of %q", ids, m.Priority)
 		}
 	}
@@ -186,7 +164,7 @@ func BenchmarkSteeringAmong300Edges(b *testing.B) {
 	b.Run("list", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			listedEdges(edges, "edge150", "")
+			steering.ListedInMPD(edges, "edge150", "")
 		}
 	})
 	b.Run("choose", func(b *testing.B) {

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"weir/internal/base/synctest"
-	"weir/internal/format/cmaf"
-	"weir/internal/format/mpegts"
 	"weir/token"
 )
 
@@ -81,21 +79,4 @@ func TestSomeRequestsKeepTheirSegmentUnderACeiling(t *testing.T) {
 	f(200, "User-Agent", "AppleCoreMedia/1.0.0.21A329 (iPhone; U; CPU OS 17_0 like Mac OS X; en_us)")
 	f(302, "Range", "bytes=0-")
 	f(206, "Range", "bytes=188-")
-}
-
-func TestInterchangeableSegmentsHaveTheSameTimesAndAudio(t *testing.T) {
-	f := func(what string, is bool, change func(*mpegts.Info)) {
-		t.Helper()
-		segment := func() *mpegts.Info {
-			return &mpegts.Info{StartsIndependent: true, LastPTS: 2 * time.Second, Tracks: []cmaf.Track{{Kind: cmaf.Audio, SampleRate: 48000}}}
-		}
-		other := segment()
-		change(other)
-		want(t, what, interchangeable(segment(), other), is)
-	}
-	f("two frames later", true, func(i *mpegts.Info) { i.FirstPTS = 80 * time.Millisecond })
-	f("a second later", false, func(i *mpegts.Info) { i.FirstPTS = time.Second })
-	f("shorter", false, func(i *mpegts.Info) { i.LastPTS = time.Second })
-	f("no key frame", false, func(i *mpegts.Info) { i.StartsIndependent = false })
-	f("another sample rate", false, func(i *mpegts.Info) { i.Tracks[0].SampleRate = 44100 })
 }

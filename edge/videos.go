@@ -52,7 +52,7 @@ type chunkClaim struct {
 
 // fetch is the [progressive.Fetch] of the stream. It can refuse only the first chunk.
 func (c *chunkClaim) fetch(ctx context.Context, path string) (*web.Response, error) {
-	resp, err := c.objects.fetch(ctx, path)
+	resp, err := c.objects.Fetch(ctx, path)
 	if err != nil || resp.Body == nil {
 		return resp, err
 	}

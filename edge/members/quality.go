@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/edge"
 	"weir/edge/audience"
 	"weir/edge/cluster"
 	"weir/edge/steering"
@@ -44,7 +43,7 @@ func (q *QualitySteering) Run(ctx context.Context) error {
 			q.verdicts.Store(nil)
 			continue
 		}
-		verdicts, note := judge.Review(time.Now(), q.Name, edge.Tallies(q.Audience.Snapshot()), q.Cluster.Notes())
+		verdicts, note := judge.Review(time.Now(), q.Name, steering.Tallies(q.Audience.Snapshot()), q.Cluster.Notes())
 		PostNote(q.Cluster, q.Name, verdicts, note)
 		q.logChanges(q.Verdicts(), verdicts)
 		q.verdicts.Store(&verdicts)

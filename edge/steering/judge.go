@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"weir/edge/audience"
 )
 
 // ReviewInterval is how often [Judge.Review] is to be called.
@@ -157,4 +159,13 @@ func entriesOf(self string, byNetwork map[netip.Prefix]*evidence) (entries []ent
 		}
 	}
 	return entries
+}
+
+// Tallies returns what a [Judge] needs to know of an edge's audience.
+func Tallies(s *audience.Snapshot) []Tally {
+	tallies := make([]Tally, len(s.Networks))
+	for i, n := range s.Networks {
+		tallies[i] = Tally{Network: n.Prefix, Addresses: n.Addresses, Stalling: n.StallingAddresses}
+	}
+	return tallies
 }

@@ -56,7 +56,7 @@ func (w *world) steer(n *edgeNode, o *edge.Options) {
 				judge = steering.Judge{}
 			} else {
 				var note []byte
-				v, note = judge.Review(time.Now(), n.name, edge.Tallies(counter.Snapshot()), n.cluster.Notes())
+				v, note = judge.Review(time.Now(), n.name, steering.Tallies(counter.Snapshot()), n.cluster.Notes())
 				if v.Concern(n.name) {
 					n.cluster.PostToAll(note)
 				} else {

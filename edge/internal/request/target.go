@@ -144,3 +144,6 @@ func (r *Target) SetDirectives(d playlist.Directives) {
 	r.Query = d.Canonical()
 	r.Key = Key(r.Path, r.Query)
 }
+
+// IsMPD reports whether the target is an MPD.
+func (r *Target) IsMPD() bool { return r.Class == cache.Playlist && IsMPD(r.Path) }

@@ -1,4 +1,4 @@
-package edge
+package placement
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/cache"
+	"weir/edge/internal/access"
 	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
 	"weir/edge/internal/personal"
@@ -32,18 +33,18 @@ type adviser struct {
 	governor *quality.Governor
 	live     *live.Stage
 	counter  *counting.Counter
-	sharing  *sharingPolicy
+	front    *frontCaches
 	ladders  backgroundCache[string, titleLadder]    // by the directory of the multivariant playlist
 	caching  smallMemo[cacheControls, cacheControls] // the results of shortLived
 }
 
 // advise adds the viewer's ceiling to a response with media, a media playlist or an MPD. It does not block.
-func (a *adviser) advise(req *web.Request, q *parsedRequest, resp *web.Response, now time.Time) {
-	if resp.Status != http.StatusOK && resp.Status != http.StatusPartialContent || q.guarded || q.Browses || q.Class == cache.Other {
+func (a *adviser) advise(req *web.Request, q *Decision, resp *web.Response, now time.Time) {
+	if resp.Status != http.StatusOK && resp.Status != http.StatusPartialContent || q.Browses || q.Class == cache.Other {
 		return
 	}
 	dir := ladderDir(q)
-	if dir == "" || a.sharing.mayReachOthers(req, q) {
+	if dir == "" || a.front.mayReachOthers(req, q) {
 		return
 	}
 	member := cmp.Or(resp.Header.Get(cmsdField), `"weir"`) // for a player with CMCD the edge has named itself
@@ -66,7 +67,7 @@ func (a *adviser) advise(req *web.Request, q *parsedRequest, resp *web.Response,
 }
 
 // ceiling returns the one that a running viewer has now.
-func (a *adviser) ceiling(req *web.Request, q *parsedRequest) quality.Ceiling {
+func (a *adviser) ceiling(req *web.Request, q *Decision) quality.Ceiling {
 	if !a.governor.DiffersByGroup() {
 		return q.ownCeiling(a.governor.Ceiling(q.Path, 0))
 	}
@@ -74,13 +75,13 @@ func (a *adviser) ceiling(req *web.Request, q *parsedRequest) quality.Ceiling {
 }
 
 // mayTrust reports whether a player needs no lowered list of renditions, since it says that it obeys CMSD, and will get that.
-func (a *adviser) mayTrust(req *web.Request, q *parsedRequest) bool {
+func (a *adviser) mayTrust(req *web.Request, q *Decision) bool {
 	isOwn := strings.HasPrefix(q.Path, "/live/") || strings.HasPrefix(q.Path, "/vod/")
-	return isOwn && len(q.Path) <= maxListPath && obeysCMSD(req) && !a.sharing.mayReachOthers(req, q)
+	return isOwn && len(q.Path) <= maxListPath && obeysCMSD(req) && !a.front.mayReachOthers(req, q)
 }
 
 // trust waits for the ladder, without which the response could state no ceiling. If that cannot be read, the list is lowered.
-func (a *adviser) trust(ctx context.Context, q *parsedRequest) {
+func (a *adviser) trust(ctx context.Context, q *Decision) {
 	q.trusted = true
 	if ladder := a.ladder(ladderDir(q), time.Now()).await(ctx); ladder == nil || len(ladder.renditions) == 0 {
 		q.trusted = false
@@ -90,7 +91,7 @@ func (a *adviser) trust(ctx context.Context, q *parsedRequest) {
 func obeysCMSD(req *web.Request) bool { return strings.Contains(req.Query, personal.ObeysCMSD) }
 
 // ladderDir returns the directory of the multivariant playlist by which a response gets its ceiling; "": it gets none.
-func ladderDir(q *parsedRequest) string {
+func ladderDir(q *Decision) string {
 	dir := live.MultivariantDir(q.Path)
 	if dir == "" && q.trusted {
 		return q.Path[:strings.LastIndexByte(q.Path, '/')]
@@ -115,9 +116,15 @@ func (a *adviser) ladder(dir string, now time.Time) *backgroundLoad[titleLadder]
 	})
 }
 
+// frontCaches tells whether a viewer's request has come through a cache in front of the edge.
+type frontCaches struct {
+	access           *access.Control
+	cdnChecksViewers func() bool // nil: no
+}
+
 // mayReachOthers reports whether a cache in front of the edge may repeat the response to other viewers. Such a cache saves
 // more bandwidth than a ceiling, so it gets the response that it may keep.
-func (p *sharingPolicy) mayReachOthers(req *web.Request, q *parsedRequest) bool {
+func (p *frontCaches) mayReachOthers(req *web.Request, q *Decision) bool {
 	if req.Header.Has(request.CacheField) || request.HasPassedEdge(q.CDNLoop) || p.cdnChecksViewers != nil && p.cdnChecksViewers() {
 		return true
 	}
@@ -210,7 +217,7 @@ func maxBitrateParameter(bitrate int64) string {
 }
 
 // groupOf returns the same group for all requests of a session.
-func groupOf(c *counting.Counter, req *web.Request, q *parsedRequest) quality.Group {
+func groupOf(c *counting.Counter, req *web.Request, q *Decision) quality.Group {
 	if !c.Enabled() {
 		return quality.GroupOf(uint64(q.Grant.Client().As16()[15]))
 	}

@@ -1,4 +1,4 @@
-package edge
+package placement
 
 import (
 	"context"
@@ -6,16 +6,15 @@ import (
 	"net/http"
 	"strings"
 
-	"weir/cache"
 	"weir/edge/internal/access"
 	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 	"weir/token"
 )
 
-// mayStepDown reports whether a subscriber is refused a rendition of a live channel in HLS with MPEG-TS, because of their
+// MayStepDown reports whether a subscriber is refused a rendition of a live channel in HLS with MPEG-TS, because of their
 // limit of quality.
-func (q *parsedRequest) mayStepDown(refusal error) bool {
+func (q *Decision) MayStepDown(refusal error) bool {
 	return q.Grant.Account != nil && errors.Is(refusal, token.ErrRendition) && isInLiveRendition(q.Path) &&
 		(progressive.IsPlaylist(q.Path) || progressive.IsSegment(q.Path))
 }
@@ -31,28 +30,28 @@ func splitRendition(path string) (channel, rendition, file string) {
 	return "/live/" + parts[2], parts[3], parts[4]
 }
 
-// stepDown redirects such a request to the best rendition that the subscriber may have, if they are watching the channel.
+// StepDown redirects such a request to the best rendition that the subscriber may have, if they are watching the channel.
 // It returns nil if the refusal stands. Players that are built on FFmpeg never change their rendition, and quit at a 403.
 // They can follow, since each segment has its own parameter sets, and the same name in all renditions.
-func (s *progressiveServer) stepDown(ctx context.Context, req *web.Request, q *parsedRequest, refusal error) *web.Response {
-	if !q.mayStepDown(refusal) {
+func (p *Placer) StepDown(ctx context.Context, req *web.Request, q *Decision, refusal error) *web.Response {
+	if !q.MayStepDown(refusal) {
 		return nil
 	}
-	if _, playing := s.watcher.counter.Session(req, &q.Request); !playing {
+	if _, playing := p.counter.Session(req, &q.Request); !playing {
 		return nil
 	}
 	channel, rendition, file := splitRendition(q.Path)
-	list := s.objects.variantsOf(ctx, channel)
+	list := variantsOf(ctx, p.objects, channel)
 	best := access.BestWithin(list, q.MaxQuality)
 	if best < 0 || list[best].Dir() == channel+rendition {
 		return nil
 	}
-	return s.reply.redirectToRendition(req, q, list[best].Dir()+file)
+	return redirectToRendition(p.reply, req, q, list[best].Dir()+file)
 }
 
 // variantsOf returns the variants in the directory of a channel; none if they are not known now.
-func (s *sharedObjects) variantsOf(ctx context.Context, channel string) []progressive.Variant {
-	list, refusal, _ := progressive.Offer(ctx, s.fetch, channel+progressive.Stream) // an error leaves no list
+func variantsOf(ctx context.Context, objects Objects, channel string) []progressive.Variant {
+	list, refusal, _ := progressive.Offer(ctx, objects.Fetch, channel+progressive.Stream) // an error leaves no list
 	if refusal != nil {
 		refusal.Close()
 	}
@@ -60,14 +59,12 @@ func (s *sharedObjects) variantsOf(ctx context.Context, channel string) []progre
 }
 
 // redirectToRendition redirects to a path in another rendition. The URL is relative, so it keeps a token or a link.
-func (r *responder) redirectToRendition(req *web.Request, q *parsedRequest, path string) *web.Response {
+func redirectToRendition(reply Responder, req *web.Request, q *Decision, path string) *web.Response {
 	channel, _, _ := splitRendition(q.Path)
 	location := "../" + web.EscapePath(strings.TrimPrefix(path, channel))
 	if req.Query != "" {
 		location += "?" + req.Query
 	}
 	resp := web.NewResponse(http.StatusFound, nil, "Location", location, "Cache-Control", "private, no-store")
-	r.cors.Add(req, resp)
-	r.count(q.Class, outcome(cache.Joined), resp.Status)
-	return resp
+	return reply.Substitute(req, q.Class, resp)
 }

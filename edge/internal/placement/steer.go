@@ -1,4 +1,4 @@
-package edge
+package placement
 
 import (
 	"cmp"
@@ -36,31 +36,14 @@ type Steering struct {
 	Verdicts func() steering.Verdicts
 }
 
-// steering returns how the edge steers players now; nil: it does not.
-func (o *Options) steering() *Steering {
-	if o.CurrentSteering != nil {
-		return o.CurrentSteering()
-	}
-	return o.Steering
-}
-
-// Tallies returns what a [steering.Judge] needs to know of an edge's audience.
-func Tallies(s *audience.Snapshot) []steering.Tally {
-	tallies := make([]steering.Tally, len(s.Networks))
-	for i, n := range s.Networks {
-		tallies[i] = steering.Tally{Network: n.Prefix, Addresses: n.Addresses, Stalling: n.StallingAddresses}
-	}
-	return tallies
-}
-
 const (
-	// steeringName is the name of the steering manifest. It is beside each multivariant playlist, so
+	// SteeringName is the name of the steering manifest. It is beside each multivariant playlist, so
 	// that a token for the one is valid for the other, and a token in the path is inherited.
-	steeringName = "weir-steering.json"
+	SteeringName = "weir-steering.json"
 
-	// entryPathway is the pathway ID of the host from which a player got the multivariant playlist. All
+	// EntryPathway is the pathway ID of the host from which a player got the multivariant playlist. All
 	// edges use the same ID, so that the playlist is the same everywhere. No edge can have this name.
-	entryPathway = "_entry"
+	EntryPathway = "_entry"
 
 	// viaParameter is a query parameter of the manifest's URI. It names the edge that the entry pathway
 	// leads to, or viaNone if several edges share that host name. A player that sends it has been
@@ -74,7 +57,10 @@ const (
 	maxPathways = 4 // in a manifest; players use the first one, and the others if that fails
 )
 
-var errUnsteered = &web.Error{Status: http.StatusGone, Reason: "unsteered",
+// ReasonUnsteered is the reason code for requests of a steering manifest while steering is off.
+const ReasonUnsteered = "unsteered"
+
+var errUnsteered = &web.Error{Status: http.StatusGone, Reason: ReasonUnsteered,
 	Err: errors.New("content steering is off at this edge (steering.public)")}
 
 // A manifest is a steering manifest (HLSbis 7.1).
@@ -112,7 +98,8 @@ type steerer struct {
 	node      string
 	access    *access.Control
 	quality   *qualitySteerer
-	reply     *responder
+	reply     Responder
+	metrics   *metrics
 }
 
 // mayBlock reports whether a manifest may have to follow a ceiling, for which the edge reads a playlist.
@@ -122,20 +109,20 @@ func (s *steerer) mayBlock(req *web.Request) bool {
 
 // steer returns a steering manifest. It does so under overload as well: that is when it is needed most. It blocks only if
 // it lowers.
-func (s *steerer) steer(ctx context.Context, req *web.Request, q *parsedRequest, lowers bool) *web.Response {
+func (s *steerer) steer(ctx context.Context, req *web.Request, q *Decision, lowers bool) *web.Response {
 	asked := qualityRequestOf(req)
 	if s.opts() == nil && asked.list == "" {
-		return s.reply.refuse(req, q.Class, errUnsteered) // "410 (Gone)": the player does not ask again
+		return s.reply.Refuse(req, q.Class, errUnsteered) // "410 (Gone)": the player does not ask again
 	}
 	err := s.access.Authorize(req, &q.Request)
 	if err != nil {
-		return s.reply.refuse(req, q.Class, err)
+		return s.reply.Refuse(req, q.Class, err)
 	}
-	m := manifest{Version: 1, TTL: int(qualityTTL / time.Second), Priority: []string{entryPathway}}
+	m := manifest{Version: 1, TTL: int(qualityTTL / time.Second), Priority: []string{EntryPathway}}
 	if s.opts() != nil {
 		var why steering.Reason
 		m, why = s.manifest(req, q, s.viewerKey(req, q))
-		s.reply.metrics.steered[why].Inc()
+		s.metrics.steered[why].Inc()
 	}
 	if asked.list != "" && m.Reload != "" {
 		m.Reload += "&" + personal.QualityQuery(asked.list, asked.top)
@@ -145,17 +132,15 @@ func (s *steerer) steer(ctx context.Context, req *web.Request, q *parsedRequest,
 	}
 	text, err := json.Marshal(m)
 	if err != nil {
-		return s.reply.fail(req, q, err)
+		return s.reply.Fail(req, q.Class, q.Path, err)
 	}
 	resp := web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/vnd.apple.steering-list", "Cache-Control", "private, no-store")
-	s.reply.cors.Add(req, resp)
-	s.reply.count(cache.Other, directed, resp.Status)
-	return resp
+	return s.reply.Direct(req, cache.Other, resp)
 }
 
 // viewerKey returns a hash that tells viewers apart without a cookie: of the token, the address, and the
 // session ID that Apple's players send.
-func (s *steerer) viewerKey(req *web.Request, q *parsedRequest) uint64 {
+func (s *steerer) viewerKey(req *web.Request, q *Decision) uint64 {
 	who := s.access.Client(req).String() + req.Header.Get("X-Playback-Session-Id")
 	if q.Grant.Claims != nil {
 		who += access.TokenID(q.Grant.Claims, q.Token)
@@ -164,7 +149,7 @@ func (s *steerer) viewerKey(req *web.Request, q *parsedRequest) uint64 {
 }
 
 // manifest returns the steering manifest for a viewer, and why its first pathway was chosen.
-func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (manifest, steering.Reason) {
+func (s *steerer) manifest(req *web.Request, q *Decision, key uint64) (manifest, steering.Reason) {
 	edges := s.opts().Edges()
 	self := edgeNamed(edges, s.node)
 	host, port := splitAuthority(req.Host)
@@ -180,15 +165,15 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 	if via == "" { // the first request of this player
 		via, at = viaNone, ""
 		if direct {
-			via = pathwayID(self)
+			via = self.PathwayID()
 		}
 	}
 	v := steering.Viewer{Key: key, Coin: rand.Float64(), Network: audience.NetworkOf(s.access.Client(req)), Left: asked.Get(leftParameter)}
-	v.At = edgeOf(at)
-	if at == entryPathway {
-		v.At = edgeOf(via)
+	v.At = steering.EdgeOf(at)
+	if at == EntryPathway {
+		v.At = steering.EdgeOf(via)
 	}
-	home := edgeNamed(edges, edgeOf(via))
+	home := edgeNamed(edges, steering.EdgeOf(via))
 	if home == nil && direct {
 		// Its first edge is unknown. This edge's zone is no substitute: the player asks here because it plays elsewhere.
 		home = edgeNamed(edges, v.At)
@@ -207,9 +192,9 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 	case asked.Get(personal.DASHParameter) == personal.StaticMPD:
 		// The player loaded its MPD once, from its first edge, and the edge that it plays from was open then.
 		form = personal.StaticMPD
-		chosen = s.withListed(chosen, listedEdges(edges, cmp.Or(edgeOf(via), s.node), v.At), v)
+		chosen = s.withListed(chosen, steering.ListedInMPD(edges, cmp.Or(steering.EdgeOf(via), s.node), v.At), v)
 	case isDASH: // it reloads its MPD where it plays
-		chosen = s.withListed(chosen, listedEdges(edges, cmp.Or(v.At, s.node), ""), v)
+		chosen = s.withListed(chosen, steering.ListedInMPD(edges, cmp.Or(v.At, s.node), ""), v)
 	}
 
 	m := manifest{Version: 1, TTL: int(s.opts().TTL / time.Second)}
@@ -219,15 +204,15 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 		m.Priority = append(m.Priority, at)
 	}
 	for i, edge := range chosen {
-		id := pathwayID(edge)
+		id := edge.PathwayID()
 		switch {
-		case edge.Name == v.At && at != entryPathway:
+		case edge.Name == v.At && at != EntryPathway:
 			id = at // the ID that the player knows it by
 		case isDASH: // each MPD names the edge that sends it as the entry, so that may no longer be the first one
 		case edge.Name == v.At || id == via:
-			id = entryPathway
+			id = EntryPathway
 		}
-		if id != entryPathway {
+		if id != EntryPathway {
 			to := replacement{Host: edge.Host}
 			if isDASH { // dash.js keeps only the scheme and the path of a URL that it moves
 				to.Host += port
@@ -235,7 +220,7 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 					to.Params = map[string]string{q.Parameter(): q.Token}
 				}
 			}
-			m.Clones = append(m.Clones, pathway{entryPathway, id, to})
+			m.Clones = append(m.Clones, pathway{EntryPathway, id, to})
 		}
 		if len(m.Priority) == 0 {
 			m.host = edge.Host
@@ -245,10 +230,10 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 			m.Near = append(m.Near, id)
 		}
 	}
-	if !slices.Contains(m.Priority, entryPathway) && (via == viaNone || len(chosen) == 0) {
-		m.Priority = append(m.Priority, entryPathway) // whichever edge responds there
+	if !slices.Contains(m.Priority, EntryPathway) && (via == viaNone || len(chosen) == 0) {
+		m.Priority = append(m.Priority, EntryPathway) // whichever edge responds there
 	}
-	m.Reload = steeringName
+	m.Reload = SteeringName
 	if direct { // else a load balancer may have set the host
 		m.Reload = s.opts().Scheme + "://" + nextSteeringEdge(self, chosen).Host + port + web.EscapePath(req.Path)
 	}
@@ -293,48 +278,10 @@ func (s *steerer) pathways(req *web.Request) (pathways []dash.Pathway) {
 	if !req.Header.Has("Origin") && !req.Header.Has("Sec-Fetch-Mode") {
 		return nil
 	}
-	for _, e := range listedEdges(s.opts().Edges(), s.node, "") {
-		pathways = append(pathways, dash.Pathway{ID: pathwayID(e), Host: e.Host})
+	for _, e := range steering.ListedInMPD(s.opts().Edges(), s.node, "") {
+		pathways = append(pathways, dash.Pathway{ID: e.PathwayID(), Host: e.Host})
 	}
 	return pathways
-}
-
-// listedEdges returns the open edges that the MPDs of the named edge list: that edge and the next ones of its zone, in
-// turns with edges of other zones. All of its viewers get the same list, so that they share one rendering.
-// The edge named wasOpen counts as open.
-func listedEdges(edges []steering.Edge, name, wasOpen string) []*steering.Edge {
-	self := slices.IndexFunc(edges, func(e steering.Edge) bool { return e.Name == name })
-	if self < 0 {
-		return nil
-	}
-	near, far := make([]*steering.Edge, 0, 128), make([]*steering.Edge, 0, 256) // on the stack
-	before := 0                                                                 // open edges of its zone that precede it
-	for i := range edges {
-		switch e := &edges[i]; {
-		case e.Closed && e.Name != wasOpen:
-		case e.Zone != edges[self].Zone:
-			far = append(far, e)
-		default:
-			near = append(near, e)
-			if i < self {
-				before++
-			}
-		}
-	}
-	nears := min(len(near), max(dash.MaxPathways/2, dash.MaxPathways-len(far)))
-	fars := min(len(far), dash.MaxPathways-nears)
-	// Each edge of a zone starts elsewhere among the others and takes even steps, so a lost zone's viewers reach them all.
-	start := before * len(far) / max(len(near), 1)
-	listed := make([]*steering.Edge, 0, nears+fars)
-	for i := range max(nears, fars) {
-		if i < nears {
-			listed = append(listed, near[(before+i)%len(near)])
-		}
-		if i < fars {
-			listed = append(listed, far[(start+i*len(far)/fars)%len(far)])
-		}
-	}
-	return listed
 }
 
 func (s *steerer) verdicts() steering.Verdicts {
@@ -386,13 +333,6 @@ func edgeNamed(edges []steering.Edge, name string) *steering.Edge {
 	}
 	return nil
 }
-
-// pathwayID returns the pathway ID of an edge. It changes with each start: players avoid a pathway that
-// failed for minutes (HLSbis 7.5), and after a few edges had been restarted none would be left.
-func pathwayID(e *steering.Edge) string { return e.Name + "." + e.Run }
-
-// edgeOf returns the name of the edge that a pathway ID stands for; "" for none.
-func edgeOf(id string) string { return id[:max(0, strings.LastIndexByte(id, '.'))] }
 
 // splitAuthority splits a host into the name and the port with its colon.
 func splitAuthority(s string) (host, port string) {

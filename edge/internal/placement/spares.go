@@ -1,4 +1,4 @@
-package edge
+package placement
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 	"weir/internal/transport/web"
 )
 
-// sparesName is the list of edges that the app remembers. It is beside each multivariant playlist, as steeringName is.
+// sparesName is the list of edges that the app remembers. It is beside each multivariant playlist, as SteeringName is.
 const sparesName = "weir-edges.json"
 
 // A spare is an edge at which the app can start while its first address is dead. By then the URL may be a stranger's, so
@@ -21,14 +21,14 @@ type spare struct {
 	Proof string `json:"proof"`
 }
 
-func (q *parsedRequest) listsSpares() bool {
+func (q *Decision) listsSpares() bool {
 	return q.Class == cache.Other && strings.HasSuffix(q.Path, "/"+sparesName)
 }
 
 // listSpares responds with the best other edges for a viewer.
-func (r *redirector) listSpares(ctx context.Context, req *web.Request, q *parsedRequest) *web.Response {
+func (r *redirector) listSpares(ctx context.Context, req *web.Request, q *Decision) *web.Response {
 	if err := r.access.Authorize(req, &q.Request); err != nil {
-		return r.reply.refuse(req, q.Class, err)
+		return r.reply.Refuse(req, q.Class, err)
 	}
 	spares := []spare{}
 	if table := r.table(); table != nil && !q.ThisHostOnly {
@@ -41,10 +41,8 @@ func (r *redirector) listSpares(ctx context.Context, req *web.Request, q *parsed
 	}
 	text, err := json.Marshal(map[string][]spare{"edges": spares})
 	if err != nil {
-		return r.reply.fail(req, q, err)
+		return r.reply.Fail(req, q.Class, q.Path, err)
 	}
 	resp := web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/json", "Cache-Control", "private, no-store")
-	r.reply.cors.Add(req, resp)
-	r.reply.count(cache.Other, directed, resp.Status)
-	return resp
+	return r.reply.Direct(req, cache.Other, resp)
 }

@@ -1,4 +1,4 @@
-package edge
+package placement
 
 import (
 	"cmp"
@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
 	"weir/internal/protocol/progressive"
@@ -67,7 +66,7 @@ type titleReader struct {
 }
 
 // peek returns the title in a directory, and false if the request should wait for it. It does not block.
-func (r *titleReader) peek(dir string, q *parsedRequest) (_ *title, isRead bool) {
+func (r *titleReader) peek(dir string, q *Decision) (_ *title, isRead bool) {
 	l := r.load(dir, q.Time())
 	if l == nil {
 		return nil, true
@@ -148,7 +147,7 @@ func titleOf(list *playlist.Multivariant, dir string) *title {
 }
 
 // bitrateOf returns the bits a second that a viewer takes who requests a media playlist or a segment; 0: that does not tell.
-func (r *titleReader) bitrateOf(q *parsedRequest) int64 {
+func (r *titleReader) bitrateOf(q *Decision) int64 {
 	t, _ := r.peek(live.MultivariantDir(q.Path), q)
 	if t == nil || len(t.renditions) == 0 {
 		return 8 * r.live.Rate(q.Path)
@@ -158,12 +157,4 @@ func (r *titleReader) bitrateOf(q *parsedRequest) int64 {
 		return progressive.GrossRate(bitrate)
 	}
 	return bitrate
-}
-
-// senderOf returns the CDN that sends the segments of a request's viewer, if one does.
-func (r *titleReader) senderOf(q *parsedRequest) counting.CDN {
-	if q.offload.to == nil {
-		return counting.CDN{}
-	}
-	return counting.CDN{Name: q.offload.to.Name, Bitrate: r.bitrateOf(q)}
 }

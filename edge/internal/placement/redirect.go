@@ -1,4 +1,4 @@
-package edge
+package placement
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/internal/access"
+	"weir/edge/internal/cors"
 	"weir/edge/reach"
 	"weir/edge/steering"
 	"weir/internal/transport/web"
@@ -41,39 +42,31 @@ type redirector struct {
 	access   *access.Control
 	steerer  *steerer
 	overflow *overflow
-	reply    *responder
-}
-
-// redirects returns the edges that viewers can be handed to; nil: the edge is alone.
-func (o *Options) redirects() *reach.Table {
-	if o.Redirects == nil {
-		return nil
-	}
-	return o.Redirects()
+	reply    Responder
+	cors     *cors.Policy
+	metrics  *metrics
 }
 
 // redirect returns the response that sends a viewer to another edge; nil: they stay. It may wait a moment for DNS.
-func (r *redirector) redirect(ctx context.Context, req *web.Request, q *parsedRequest) *web.Response {
+func (r *redirector) redirect(ctx context.Context, req *web.Request, q *Decision) *web.Response {
 	location, why := r.place(ctx, req, q)
-	r.reply.metrics.redirects.WithLabelValues(why).Inc()
+	r.metrics.redirects.WithLabelValues(why).Inc()
 	r.overflow.note(why != keptByNetwork && why != keptByPage)
 	if location == "" {
 		return nil
 	}
 	resp := web.NewResponse(http.StatusFound, nil, "Location", location, "Cache-Control", "private, no-store")
-	r.reply.cors.Add(req, resp)
-	r.reply.count(q.Class, directed, resp.Status)
-	return resp
+	return r.reply.Direct(req, q.Class, resp)
 }
 
 // place returns the URL at which a viewer should start, and why; "": here.
-func (r *redirector) place(ctx context.Context, req *web.Request, q *parsedRequest) (location, why string) {
+func (r *redirector) place(ctx context.Context, req *web.Request, q *Decision) (location, why string) {
 	table := r.table()
 	via, query := access.CutVia(req.Query)
 	passed := strings.FieldsFunc(via, func(c rune) bool { return c == '-' })
 	refused := r.access.WouldRefuse(req, &q.Request)
 	// A page that steering has just moved here reloads its MPD, which looks like a start.
-	isSteered := q.isMPD() && r.steerer.opts() != nil && req.Header.Has("Origin")
+	isSteered := q.IsMPD() && r.steerer.opts() != nil && req.Header.Has("Origin")
 	if len(passed) >= maxHops || isSteered && !refused {
 		return "", steering.Stays.String()
 	}
@@ -107,7 +100,7 @@ func (r *redirector) place(ctx context.Context, req *web.Request, q *parsedReque
 
 // withCredentials returns the path and the query for another host. They have the token if players would not send it there,
 // and what a page needs for CORS.
-func (r *redirector) withCredentials(req *web.Request, q *parsedRequest, table *reach.Table, query string) (_, _ string) {
+func (r *redirector) withCredentials(req *web.Request, q *Decision, table *reach.Table, query string) (_, _ string) {
 	site, _ := r.access.Site(req, &q.Request) // without one, no edge is reachable
 	switch r.modeOf(req, q, site) {
 	case withCORSMark:
@@ -125,7 +118,7 @@ func (r *redirector) withCredentials(req *web.Request, q *parsedRequest, table *
 // reachable returns the other edges at which a viewer could play, or else why there are none. As a last resort it includes
 // those at which they probably could.
 func (r *redirector) reachable(
-	ctx context.Context, req *web.Request, q *parsedRequest, table *reach.Table, lastResort bool,
+	ctx context.Context, req *web.Request, q *Decision, table *reach.Table, lastResort bool,
 ) (_ []steering.Edge, why string) {
 	site, err := r.access.Site(req, &q.Request)
 	if err != nil {
@@ -147,7 +140,7 @@ func (r *redirector) reachable(
 
 // viewer draws anew for each start, so that a second attempt can end at another edge, and viewers who share a link spread.
 // A request that a player repeats leads to the same edge each time.
-func (r *redirector) viewer(req *web.Request, q *parsedRequest, table *reach.Table) steering.Viewer {
+func (r *redirector) viewer(req *web.Request, q *Decision, table *reach.Table) steering.Viewer {
 	client := q.Grant.Client()
 	v := steering.Viewer{Key: rand.Uint64(), Zone: table.ZoneOf(client), Network: audience.NetworkOf(client)}
 	if r.access.IsRepeated(req, &q.Request) {
@@ -156,8 +149,8 @@ func (r *redirector) viewer(req *web.Request, q *parsedRequest, table *reach.Tab
 	return v
 }
 
-// leadsToAnotherEdge reports whether a redirect is a redirector's.
-func leadsToAnotherEdge(resp *web.Response) bool {
+// LeadsToAnotherEdge reports whether a redirect is a redirector's.
+func LeadsToAnotherEdge(resp *web.Response) bool {
 	return strings.Contains(resp.Get("Location"), access.ViaParameter+"=")
 }
 

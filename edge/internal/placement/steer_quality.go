@@ -1,4 +1,4 @@
-package edge
+package placement
 
 import (
 	"cmp"
@@ -36,7 +36,7 @@ type qualitySteerer struct {
 	live     *live.Stage
 	writer   *personal.Writer
 	counter  *counting.Counter
-	sharing  *sharingPolicy
+	front    *frontCaches
 	queryAll bool
 	variants backgroundCache[string, personal.Variants] // by the path of the multivariant playlist
 }
@@ -60,11 +60,11 @@ func channelList(name string) string {
 }
 
 // applies reports whether the player that requests such a playlist is steered.
-func (s *qualitySteerer) applies(req *web.Request, q *parsedRequest) bool {
+func (s *qualitySteerer) applies(req *web.Request, q *Decision) bool {
 	if !s.governor.MayLower() || !isFromScript(req) || obeysCMSD(req) || s.queryAll || q.ThisHostOnly {
 		return false
 	}
-	return !s.sharing.mayReachOthers(req, q) && !s.live.Media(&q.Target) && s.site(req, q) != nil
+	return !s.front.mayReachOthers(req, q) && !s.live.Media(&q.Target) && s.site(req, q) != nil
 }
 
 // isFromScript is false for a script on the edge's own host without TLS, whose requests look like those of a video element.
@@ -74,7 +74,7 @@ func isFromScript(req *web.Request) bool {
 }
 
 // site returns what the viewer's absolute URLs begin with; nil: that is not certain.
-func (s *qualitySteerer) site(req *web.Request, q *parsedRequest) *url.URL {
+func (s *qualitySteerer) site(req *web.Request, q *Decision) *url.URL {
 	site, err := s.access.Site(req, &q.Request)
 	if err != nil || s.access.IsForwarded(req) && !s.access.IsPublicSite(req) {
 		return nil
@@ -99,10 +99,10 @@ func qualityRequestOf(req *web.Request) qualityRequest {
 }
 
 // lower puts a pathway within the viewer's ceiling before the best one of a manifest, which stays as the fallback. It may block.
-func (s *qualitySteerer) lower(ctx context.Context, req *web.Request, q *parsedRequest, r qualityRequest, m *manifest) {
+func (s *qualitySteerer) lower(ctx context.Context, req *web.Request, q *Decision, r qualityRequest, m *manifest) {
 	ceiling := s.governor.Ceiling(q.Path, groupOf(s.counter, req, q))
 	site := s.site(req, q)
-	path := strings.TrimSuffix(q.Path, steeringName) + r.list
+	path := strings.TrimSuffix(q.Path, SteeringName) + r.list
 	if !ceiling.IsSet() || site == nil || !isChannelList(path) || len(path) > maxListPath {
 		return
 	}
@@ -117,7 +117,7 @@ func (s *qualitySteerer) lower(ctx context.Context, req *web.Request, q *parsedR
 	host, port := splitAuthority(site.Host)
 	host = cmp.Or(m.host, host) // in a clone without one, video.js would request a host called "undefined"
 	site.Host = host + port
-	dir := site.String() + web.EscapePath(strings.TrimSuffix(req.Path, steeringName))
+	dir := site.String() + web.EscapePath(strings.TrimSuffix(req.Path, SteeringName))
 	for _, id := range slices.Sorted(maps.Keys(uris)) {
 		_, _ = fmt.Fprintln(sum, id, uris[id])
 		uris[id] = q.withQueryToken(dir + uris[id])
@@ -125,7 +125,7 @@ func (s *qualitySteerer) lower(ctx context.Context, req *web.Request, q *parsedR
 	// A player keeps a pathway as it has first read it, so other URIs need another ID.
 	id := loweredPrefix + strconv.FormatUint(sum.Sum64()>>32, 36) + "." + m.Priority[0]
 	m.Priority = slices.Insert(m.Priority, 0, id)
-	m.Clones = append(m.Clones, pathway{entryPathway, id, replacement{Host: host, Variants: uris}})
+	m.Clones = append(m.Clones, pathway{EntryPathway, id, replacement{Host: host, Variants: uris}})
 }
 
 // variantsAt returns the variants of a multivariant playlist; none if it cannot be read.

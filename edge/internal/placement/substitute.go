@@ -1,4 +1,4 @@
-package edge
+package placement
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/edge/internal/access"
+	"weir/edge/internal/live"
 	"weir/internal/base/backoff"
 	"weir/internal/format/cmaf"
 	"weir/internal/format/mpegts"
@@ -31,8 +32,10 @@ const (
 type substituter struct {
 	adviser *adviser
 	access  *access.Control
-	objects *sharedObjects
-	reply   *responder
+	objects Objects
+	reply   Responder
+	live    *live.Stage
+	metrics *metrics
 	found   backgroundCache[boundedSegment, string] // the paths of the substitutes; "": there is none
 }
 
@@ -42,8 +45,8 @@ type boundedSegment struct {
 }
 
 // mayApply reports whether a request has to go to redirect. It does not block.
-func (s *substituter) mayApply(req *web.Request, q *parsedRequest) bool {
-	if q.ordinary || !progressive.IsSegment(q.Path) || !isInLiveRendition(q.Path) || s.adviser.sharing.mayReachOthers(req, q) {
+func (s *substituter) mayApply(req *web.Request, q *Decision) bool {
+	if q.Ordinary || !progressive.IsSegment(q.Path) || !isInLiveRendition(q.Path) || s.adviser.front.mayReachOthers(req, q) {
 		return false
 	}
 	ceiling := s.adviser.ceiling(req, q)
@@ -60,7 +63,7 @@ func (s *substituter) mayApply(req *web.Request, q *parsedRequest) bool {
 }
 
 // takesSubstitute reports whether a player can go on with a segment of another rendition.
-func takesSubstitute(req *web.Request, q *parsedRequest) bool {
+func takesSubstitute(req *web.Request, q *Decision) bool {
 	if q.Carrier == token.Cookie { // the path of a cookie may be that of one rendition
 		return false
 	}
@@ -73,14 +76,14 @@ func takesSubstitute(req *web.Request, q *parsedRequest) bool {
 }
 
 // redirect returns nil if the viewer gets the segment that they have requested.
-func (s *substituter) redirect(ctx context.Context, req *web.Request, q *parsedRequest) *web.Response {
+func (s *substituter) redirect(ctx context.Context, req *web.Request, q *Decision) *web.Response {
 	segment := boundedSegment{strings.Clone(q.Path), bounds{s.adviser.ceiling(req, q), q.MaxQuality}}
 	lower := s.found.start(segment, time.Now(), func() *string { return new(s.find(segment)) }).await(ctx)
 	if lower == nil || *lower == "" || !s.access.View(req, &q.Request, false).Opens(*lower) {
 		return nil
 	}
-	s.reply.metrics.lowered.Inc()
-	return s.reply.redirectToRendition(req, q, *lower)
+	s.metrics.lowered.Inc()
+	return redirectToRendition(s.reply, req, q, *lower)
 }
 
 // find returns the path of the best segment within the bounds that a player can take for the given one; "": none.
@@ -88,7 +91,7 @@ func (s *substituter) find(segment boundedSegment) string {
 	ctx, cancel := context.WithTimeout(context.Background(), substituteWithin)
 	defer cancel()
 	channel, rendition, name := splitRendition(segment.path)
-	list := s.objects.variantsOf(ctx, channel)
+	list := variantsOf(ctx, s.objects, channel)
 	best := segment.best(list, s.adviser.governor)
 	current := slices.IndexFunc(list, func(v progressive.Variant) bool { return v.Dir() == channel+rendition })
 	if current < 0 || best <= current {
@@ -113,7 +116,7 @@ func (s *substituter) find(segment boundedSegment) string {
 // would leave a 404 in caches.
 func (s *substituter) awaitListed(ctx context.Context, dir, name string) bool {
 	for {
-		text, _ := s.objects.live.ReadPlaylist(ctx, dir+progressive.Playlist) // an error leaves no text
+		text, _ := s.live.ReadPlaylist(ctx, dir+progressive.Playlist) // an error leaves no text
 		if bytes.Contains(text, []byte("\n"+name+"\n")) {
 			return true
 		}
@@ -125,7 +128,7 @@ func (s *substituter) awaitListed(ctx context.Context, dir, name string) bool {
 
 // inspect returns nil for a segment that cannot be fetched, has no media, or is encrypted.
 func (s *substituter) inspect(ctx context.Context, segment string) *mpegts.Info {
-	resp, err := s.objects.fetchWhole(ctx, segment)
+	resp, err := s.objects.FetchWhole(ctx, segment)
 	if err != nil {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package edge
+package placement
 
 import (
 	"context"
@@ -19,13 +19,10 @@ const (
 	offerWithin = time.Second
 )
 
-// A variantChooser keeps an endless stream at the best variant that the ceiling and the viewer's limit allow.
-type variantChooser struct {
+// A Chooser keeps an endless stream at the best variant that the ceiling and the viewer's limit allow.
+type Chooser struct {
 	governor *quality.Governor
-	watcher  *watcher
-	fetch    progressive.Fetch
-	watch    *watch
-	path     string // that the viewer has requested
+	stream   Stream
 	group    quality.Group
 
 	playing progressive.Variant
@@ -34,15 +31,28 @@ type variantChooser struct {
 	tried   time.Time // when a switch was last tried
 }
 
+// A Stream is an endless response that can switch between variants.
+type Stream struct {
+	Path   string // that the viewer has requested; the chooser keeps it
+	Fetch  progressive.Fetch
+	Limit  func() token.Quality // the viewer's own limit now
+	Revoke func(why error)      // ends the stream
+}
+
+// NewChooser returns the chooser for one stream.
+func (p *Placer) NewChooser(s Stream) *Chooser {
+	return &Chooser{governor: p.governor, stream: s, group: quality.NewGroup()}
+}
+
 // bounds are all that the choice of a variant depends on, beside the offer.
 type bounds struct {
 	ceiling quality.Ceiling
 	own     token.Quality
 }
 
-// start returns the first variant. The viewer's limit has to allow one of the list.
-func (c *variantChooser) start(list []progressive.Variant, own token.Quality) progressive.Variant {
-	c.bounds = bounds{c.governor.Ceiling(c.path, c.group), own}
+// Start returns the first variant. The viewer's limit has to allow one of the list.
+func (c *Chooser) Start(list []progressive.Variant, own token.Quality) progressive.Variant {
+	c.bounds = bounds{c.governor.Ceiling(c.stream.Path, c.group), own}
 	c.playing = list[c.bounds.best(list, c.governor)]
 	return c.playing
 }
@@ -61,9 +71,9 @@ func (b bounds) best(list []progressive.Variant, governor *quality.Governor) int
 	return access.BestWithin(list, limit)
 }
 
-// beforeChunk is the [progressive.Switcher] of the stream.
-func (c *variantChooser) beforeChunk(ctx context.Context, try func(progressive.Variant) bool) {
-	b := bounds{c.governor.Ceiling(c.path, c.group), c.watch.Limit()}
+// BeforeChunk is the [progressive.Switcher] of the stream.
+func (c *Chooser) BeforeChunk(ctx context.Context, try func(progressive.Variant) bool) {
+	b := bounds{c.governor.Ceiling(c.stream.Path, c.group), c.stream.Limit()}
 	if b != c.bounds {
 		c.bounds, c.pending = b, time.Now()
 	}
@@ -79,15 +89,15 @@ func (c *variantChooser) beforeChunk(ctx context.Context, try func(progressive.V
 	}
 	hopeless := len(list) > 0 && best < 0 || c.tried.Sub(c.pending) >= switchGrace
 	if hopeless && !access.WithinLimit(list, c.playing, b.own) { // the player reconnects, and gets what it may have now
-		c.watcher.revoke(c.watch, access.Forbidden(token.ErrRendition))
+		c.stream.Revoke(access.Forbidden(token.ErrRendition))
 	}
 }
 
 // offer returns the variants; none if they are not known now.
-func (c *variantChooser) offer(ctx context.Context) []progressive.Variant {
+func (c *Chooser) offer(ctx context.Context) []progressive.Variant {
 	ctx, cancel := context.WithTimeout(ctx, offerWithin)
 	defer cancel()
-	list, refusal, _ := progressive.Offer(ctx, c.fetch, c.path) // after an error, the edge asks again
+	list, refusal, _ := progressive.Offer(ctx, c.stream.Fetch, c.stream.Path) // after an error, the edge asks again
 	if refusal != nil {
 		refusal.Close()
 	}
@@ -99,7 +109,7 @@ func (c *variantChooser) offer(ctx context.Context) []progressive.Variant {
 
 // switchTowards switches to the best variant, or else to the nearest one that the player can follow. It reports whether the
 // stream has the best one.
-func (c *variantChooser) switchTowards(list []progressive.Variant, best int, try func(progressive.Variant) bool) bool {
+func (c *Chooser) switchTowards(list []progressive.Variant, best int, try func(progressive.Variant) bool) bool {
 	higher := slices.Clone(list[:best])
 	slices.Reverse(higher)
 	for _, v := range slices.Concat(list[best:], higher) {

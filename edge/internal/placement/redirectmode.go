@@ -1,4 +1,4 @@
-package edge
+package placement
 
 import (
 	"net/url"
@@ -22,7 +22,7 @@ const (
 )
 
 // modeOf returns the mode for a request that was made at a site.
-func (r *redirector) modeOf(req *web.Request, q *parsedRequest, site string) redirectMode {
+func (r *redirector) modeOf(req *web.Request, q *Decision, site string) redirectMode {
 	h := &req.Header
 	switch origin := h.Get("Origin"); {
 	case r.queryAll && q.Grant.Claims == nil && (h.Has("Cookie") || h.Has("Authorization")): // they are for the origin
@@ -37,13 +37,13 @@ func (r *redirector) modeOf(req *web.Request, q *parsedRequest, site string) red
 	mode := h.Get("Sec-Fetch-Mode")
 	needsCORS := mode != "no-cors" && mode != "navigate" // a video element does not
 	switch {
-	case needsCORS && r.reply.cors.HasList() && !r.reply.cors.Lists(site):
+	case needsCORS && r.cors.HasList() && !r.cors.Lists(site):
 		return neverRedirect
 	case q.Carrier != token.Cookie:
 		return plainRedirect
-	case cors.IsCrossSite(req) && !r.reply.cors.Lists(refererOrigin(req)): // a page can learn the URLs of segments, as from reports of its CSP
+	case cors.IsCrossSite(req) && !r.cors.Lists(refererOrigin(req)): // a page can learn the URLs of segments, as from reports of its CSP
 		return neverRedirect
-	case needsCORS && r.reply.cors.HonoursMark(): // the request does not show whether the script asks with credentials
+	case needsCORS && r.cors.HonoursMark(): // the request does not show whether the script asks with credentials
 		return withCORSMark
 	}
 	return withQueryToken
@@ -52,15 +52,15 @@ func (r *redirector) modeOf(req *web.Request, q *parsedRequest, site string) red
 // crossOriginMode is the mode for a script on another host. Its cookie's token moves only if it may read responses to
 // requests with cookies (docs/internals/decisions/access-and-encryption.md), since it can read the URL of the redirect
 // too.
-func (r *redirector) crossOriginMode(req *web.Request, q *parsedRequest, origin string) redirectMode {
+func (r *redirector) crossOriginMode(req *web.Request, q *Decision, origin string) redirectMode {
 	switch {
-	case r.reply.cors.Lists(origin):
+	case r.cors.Lists(origin):
 		return withSignedOrigin
-	case r.reply.cors.HasList():
+	case r.cors.HasList():
 		return neverRedirect
 	case !req.Header.Has("Cookie"):
 		return plainRedirect
-	case r.reply.cors.HonoursMark() && cors.IsSameSiteScript(req) && !q.ThisHostOnly:
+	case r.cors.HonoursMark() && cors.IsSameSiteScript(req) && !q.ThisHostOnly:
 		return withCORSMark
 	}
 	return neverRedirect

@@ -1,4 +1,4 @@
-package edge
+package placement
 
 import (
 	"context"
@@ -13,18 +13,19 @@ import (
 // sites, a browser sends "Origin: null" (Fetch, 2.2.5). So the first edge signs the origin that it has seen.
 const signedOriginPrefix = "weir_page="
 
-func hasSignedOrigin(req *web.Request) bool { return strings.HasPrefix(req.Query, signedOriginPrefix) }
+// HasSignedOrigin reports whether a request is for [Placer.ServeSignedOrigin].
+func HasSignedOrigin(req *web.Request) bool { return strings.HasPrefix(req.Query, signedOriginPrefix) }
 
-// serveSignedOrigin serves a request as one of its signed origin, so this edge's own rules for CORS apply.
-func (d *dispatcher) serveSignedOrigin(ctx context.Context, req *web.Request) (*web.Response, error) {
-	table := d.redirector.table()
+// ServeSignedOrigin has next serve a request as one of its signed origin, so this edge's own rules for CORS apply.
+func (p *Placer) ServeSignedOrigin(ctx context.Context, req *web.Request, next web.Handler) (*web.Response, error) {
+	table := p.redirector.table()
 	if table == nil {
-		return d.Serve(ctx, req)
+		return next.Serve(ctx, req)
 	}
 	signed, query, _ := strings.Cut(req.Query[len(signedOriginPrefix):], "&")
 	req.Query = query
-	origin := d.redirector.restoreOrigin(req, table.Secrets, signed)
-	resp, err := d.Serve(ctx, req)
+	origin := p.redirector.restoreOrigin(req, table.Secrets, signed)
+	resp, err := next.Serve(ctx, req)
 	if err == nil && origin != "" && resp.Get(web.AllowOrigin) == origin {
 		resp.Header.Set(web.AllowOrigin, "null")
 		resp.Header.Set("Cache-Control", "private, no-store")

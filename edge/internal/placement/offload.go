@@ -1,4 +1,4 @@
-package edge
+package placement
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"weir/edge/cdn"
 	"weir/edge/cdn/signature"
 	"weir/edge/internal/access"
+	"weir/edge/internal/cors"
 	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
@@ -29,13 +30,14 @@ import (
 // redirected.
 type offloader struct {
 	cdns      *cdn.Set // nil: the route has none
-	countries Countries
+	countries access.Countries
 	access    *access.Control
 	live      *live.Stage
 	presence  *presence.Reporter
 	titles    *titleReader
 	counter   *counting.Counter
-	reply     *responder
+	reply     Responder
+	cors      *cors.Policy
 }
 
 // An offloading is what the offloader has decided for a request.
@@ -52,10 +54,10 @@ type offloading struct {
 // isOnCDN reports whether the viewer needs none of the edge's bandwidth.
 func (o *offloading) isOnCDN() bool { return o.starts || o.to != nil }
 
-// route decides where the segments of a request's viewer come from. It returns false if the edge goes on as usual.
-func (o *offloader) route(req *web.Request, q *parsedRequest) (progress, bool) {
+// route decides where the segments of a request's viewer come from. It returns LookUp if the edge goes on as usual.
+func (o *offloader) route(req *web.Request, q *Decision) (Next, *web.Response) {
 	if req.Method != http.MethodGet || q.Browses || q.offload.decided {
-		return progress{}, false
+		return LookUp, nil
 	}
 	if q.Now.IsZero() {
 		q.Now = time.Now()
@@ -70,10 +72,10 @@ func (o *offloader) route(req *web.Request, q *parsedRequest) (progress, bool) {
 	case q.Class == cache.Playlist:
 		return o.routePlaylist(req, q)
 	}
-	return progress{}, false
+	return LookUp, nil
 }
 
-func (o *offloader) routePlaylist(req *web.Request, q *parsedRequest) (progress, bool) {
+func (o *offloader) routePlaylist(req *web.Request, q *Decision) (Next, *web.Response) {
 	switch mark := cdn.MarkIn(req.Query, q.Now); {
 	case o.access.IsEntry(&q.Request):
 		return o.start(req, q)
@@ -82,25 +84,25 @@ func (o *offloader) routePlaylist(req *web.Request, q *parsedRequest) (progress,
 	case isApple(req) && strings.HasPrefix(q.Path, "/vod/"):
 		return o.routeFinished(req, q)
 	}
-	return progress{}, false
+	return LookUp, nil
 }
 
 // start places a viewer who requests a title's multivariant playlist or MPD.
-func (o *offloader) start(req *web.Request, q *parsedRequest) (progress, bool) {
+func (o *offloader) start(req *web.Request, q *Decision) (Next, *web.Response) {
 	isLive := !request.IsRecorded(q.Path)
-	if isLive && q.isMPD() && o.counter.ReloadsMPD(req, &q.Request) {
-		return progress{}, false
+	if isLive && q.IsMPD() && o.counter.ReloadsMPD(req, &q.Request) {
+		return LookUp, nil
 	}
 	dir := q.Path[:strings.LastIndexByte(q.Path, '/')]
 	t, isRead := o.titles.peek(dir, q)
 	if !isRead {
-		return progress{next: titleRead}, true
+		return q.waitFor(lacksTitle), nil
 	}
 	q.offload.decided = true
 	takesMark := o.takesMark(&q.Request)
 	if !o.isEligible(req, &q.Request) || !takesMark && isApple(req) {
 		o.cdns.Expect(t.topBitrate(), q.Now)
-		return progress{}, false
+		return LookUp, nil
 	}
 	v := o.viewer(req, &q.Request, !takesMark)
 	q.offload.starts = o.cdns.Start(&v, t.topBitrate(), takesMark, q.Now)
@@ -112,9 +114,9 @@ func (o *offloader) start(req *web.Request, q *parsedRequest) (progress, bool) {
 			q.useSteadyForm()
 		}
 	case q.Path == dir+"/index.mpd" && t.hasSteadyForm(): // players reload an MPD where they were redirected to
-		return progress{resp: o.redirect(req, q, strings.TrimSuffix("steady.mpd?"+req.Query, "?"))}, true
+		return Respond, o.redirect(req, q, strings.TrimSuffix("steady.mpd?"+req.Query, "?"))
 	}
-	return progress{}, false
+	return LookUp, nil
 }
 
 // takesMark reports whether a request is for a live channel's multivariant playlist.
@@ -123,9 +125,9 @@ func (o *offloader) takesMark(q *access.Request) bool {
 }
 
 // follow lets the media playlist of a viewer who was placed be signed.
-func (o *offloader) follow(q *parsedRequest, mark cdn.Mark) {
+func (o *offloader) follow(q *Decision, mark cdn.Mark) {
 	dir := dirOf(q.Path)
-	if !opensDirectory(q, dir) || !q.MaxQuality.Any() && live.MultivariantDir(q.Path) == "" {
+	if !q.MaySign(dir) || !q.MaxQuality.Any() && live.MultivariantDir(q.Path) == "" {
 		return
 	}
 	v := o.markedViewer(&q.Request, mark)
@@ -135,9 +137,9 @@ func (o *offloader) follow(q *parsedRequest, mark cdn.Mark) {
 // routeFinished decides about a video's media playlist for a player that must not be redirected for segments. Only
 // video with separate audio is signed. The audio then tells the edge that the viewer watches, and ends with their right.
 // Catch-up shares its directory with the live channel, which a signature must not open for so long.
-func (o *offloader) routeFinished(req *web.Request, q *parsedRequest) (progress, bool) {
+func (o *offloader) routeFinished(req *web.Request, q *Decision) (Next, *web.Response) {
 	if !q.Gzip || !o.isEligible(req, &q.Request) {
-		return progress{}, false
+		return LookUp, nil
 	}
 	v := o.viewer(req, &q.Request, false)
 	if o.cdns.IsOverflowing(q.Now) {
@@ -145,39 +147,39 @@ func (o *offloader) routeFinished(req *web.Request, q *parsedRequest) (progress,
 	}
 	to := o.cdns.For(&v, q.Now)
 	if to == nil {
-		return progress{}, false
+		return LookUp, nil
 	}
 	t, isRead := o.titles.peek(live.MultivariantDir(q.Path), q)
 	if !isRead {
-		return progress{next: titleRead}, true
+		return q.waitFor(lacksTitle), nil
 	}
 	dir := dirOf(q.Path)
-	if r := t.rendition(dir); r.isAlone && r.hasSeparateAudio && opensDirectory(q, dir) {
+	if r := t.rendition(dir); r.isAlone && r.hasSeparateAudio && q.MaySign(dir) {
 		q.offload.to, q.offload.finished = to, true
 	}
-	return progress{}, false
+	return LookUp, nil
 }
 
 // redirectSegment sends a viewer to their CDN for one segment.
-func (o *offloader) redirectSegment(req *web.Request, q *parsedRequest) (progress, bool) {
+func (o *offloader) redirectSegment(req *web.Request, q *Decision) (Next, *web.Response) {
 	if !o.mayRedirect(req, &q.Request) || vlc.NeedsHiddenLength(req, &q.Target) {
-		return progress{}, false
+		return LookUp, nil
 	}
 	v := o.viewer(req, &q.Request, true)
 	to := o.cdns.For(&v, q.Now)
 	if to == nil {
-		return progress{}, false
+		return LookUp, nil
 	}
 	t, isRead := o.titles.peek(live.MultivariantDir(q.Path), q)
 	if !isRead {
-		return progress{next: titleRead}, true
+		return q.waitFor(lacksTitle), nil
 	}
 	prefix := prefixFor(q, t)
 	switch {
 	case prefix == "", !t.hasDirectory(dirOf(q.Path)) && !o.live.Knows(q.Path): // any name would cost a signature, and count as a title
-		return progress{}, false
+		return LookUp, nil
 	case prefix == q.Path && !q.offload.awaited: // no other request shares its signature, which is too slow for an event loop
-		return progress{next: titleRead}, true
+		return q.waitFor(lacksTitle), nil
 	}
 	resp := o.redirect(req, q, to.Redirect(web.EscapePath(q.Path), prefix, q.Now))
 	o.presence.Served(q.Path, q.CDNLoop, q.Now)
@@ -187,21 +189,24 @@ func (o *offloader) redirectSegment(req *web.Request, q *parsedRequest) (progres
 	if o.counter.Enabled() {
 		var viewer audience.Request
 		q.offload.to = to
-		o.counter.Expect(&viewer, req, &q.Request, o.titles.senderOf(q), q.Now)
+		o.counter.Expect(&viewer, req, &q.Request, o.sender(q), q.Now)
 		resp.Sent = o.counter.Record(&viewer)
 	}
-	return progress{resp: resp}, true
+	return Respond, resp
 }
 
-func (o *offloader) redirect(req *web.Request, q *parsedRequest, location string) *web.Response {
+// sender describes the CDN of a viewer who has one.
+func (o *offloader) sender(q *Decision) counting.CDN {
+	return counting.CDN{Name: q.offload.to.Name, Bitrate: o.titles.bitrateOf(q)}
+}
+
+func (o *offloader) redirect(req *web.Request, q *Decision, location string) *web.Response {
 	resp := web.NewResponse(http.StatusFound, nil, "Location", location, "Cache-Control", "private, no-store", timingField, "*")
-	o.reply.cors.Add(req, resp)
-	o.reply.count(q.Class, directed, resp.Status)
-	return resp
+	return o.reply.Direct(req, q.Class, resp)
 }
 
 // awaitTitle waits until a request's title has been read.
-func (o *offloader) awaitTitle(ctx context.Context, q *parsedRequest) {
+func (o *offloader) awaitTitle(ctx context.Context, q *Decision) {
 	dir := live.MultivariantDir(q.Path)
 	if o.access.IsEntry(&q.Request) {
 		dir = q.Path[:strings.LastIndexByte(q.Path, '/')]
@@ -212,9 +217,9 @@ func (o *offloader) awaitTitle(ctx context.Context, q *parsedRequest) {
 
 // prefixFor returns what the signature for a segment may open; "": there can be none. It is the segment's directory if the
 // viewer may have all of that, so that one signature serves many requests.
-func prefixFor(q *parsedRequest, t *title) string {
+func prefixFor(q *Decision, t *title) string {
 	switch dir := dirOf(q.Path); {
-	case opensDirectory(q, dir) && (q.MaxQuality.Any() || t.rendition(dir).isAlone):
+	case q.MaySign(dir) && (q.MaxQuality.Any() || t.rendition(dir).isAlone):
 		return dir
 	case signature.Plain(q.Path):
 		return q.Path
@@ -222,8 +227,8 @@ func prefixFor(q *parsedRequest, t *title) string {
 	return ""
 }
 
-// opensDirectory reports whether a directory can be signed, is within one title, and is open to an admitted viewer's token.
-func opensDirectory(q *parsedRequest, dir string) bool {
+// MaySign reports whether a directory can be signed, is within one title, and is open to an admitted viewer's token.
+func (q *Decision) MaySign(dir string) bool {
 	if !isTitlePath(dir) || strings.Count(dir, "/") < 3 || !signature.Plain(dir) || q.IsLimitedInTime() {
 		return false
 	}
@@ -271,7 +276,7 @@ func (o *offloader) isEligible(req *web.Request, q *access.Request) bool {
 		return false
 	}
 	// A browser refuses a response for all pages to a request with credentials (Fetch, 3.2.5).
-	asksWithCookies := req.Header.Has("Origin") && req.Header.Has("Cookie") || o.reply.cors.IsMarked(req)
+	asksWithCookies := req.Header.Has("Origin") && req.Header.Has("Cookie") || o.cors.IsMarked(req)
 	return !asksWithCookies && q.Carrier != token.Cookie && q.Carrier != token.Authorization
 }
 

@@ -1,4 +1,4 @@
-package edge
+package placement
 
 import (
 	"bytes"
@@ -32,7 +32,7 @@ func newPlaylistSigner(o *offloader) *playlistSigner {
 
 // sign replaces the body of a playlist for which the offloader has decided so, and reports whether it has. One that cannot
 // be read stays as it is.
-func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *parsedRequest, resp *web.Response, now time.Time) bool {
+func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *Decision, resp *web.Response, now time.Time) bool {
 	if resp.Status != http.StatusOK || resp.Body == nil {
 		return false
 	}
@@ -60,7 +60,7 @@ func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *parsedRe
 	}
 }
 
-func (s *playlistSigner) signFinished(ctx context.Context, q *parsedRequest, t playlistio.Text, digest uint64, now time.Time) web.Body {
+func (s *playlistSigner) signFinished(ctx context.Context, q *Decision, t playlistio.Text, digest uint64, now time.Time) web.Body {
 	read := func() ([]byte, error) { return copyOf(ctx, t) }
 	return q.offload.to.SignFinished(cdn.Playlist{Path: q.Path, Digest: digest}, read, s.offloader.access.EndOfRight(&q.Request), now)
 }
