@@ -11,6 +11,7 @@ import (
 	"weir/internal/base/backoff"
 	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/threshold"
 )
 
 const (
@@ -195,7 +196,7 @@ func (s *Set) keepProbing(ctx context.Context, e *entry) {
 	probed := time.Now()
 	for now := range loop.OnBeat(ctx, probeEvery) {
 		s.mu.Lock()
-		at, isBusy := e.serving, s.control.load.Share >= urgentFrom
+		at, isBusy := e.serving, s.control.load.Share >= threshold.CDNUrgent
 		s.mu.Unlock()
 		if at == nil || now.Sub(time.Unix(at.used.Load(), 0)) >= idleProbeEvery && now.Sub(probed) < idleProbeEvery {
 			continue

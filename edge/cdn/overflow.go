@@ -4,14 +4,8 @@ import (
 	"math"
 	"slices"
 	"time"
-)
 
-// Shares of what the edge can carry. It lowers quality from 75 % if nothing else helps, and refuses viewers from 80 %.
-const (
-	returnUpTo   = 0.60 // what returning viewers may fill
-	overflowFrom = 0.70 // starting viewers go to a CDN, unless another edge has room
-	moveFrom     = 0.75 // running viewers do too
-	urgentFrom   = 0.85 // another edge's room does not count any more
+	"weir/internal/protocol/threshold"
 )
 
 const (
@@ -37,7 +31,7 @@ type Load struct {
 }
 
 // RoomBelow is the load, in percent, below which another edge has room.
-const RoomBelow = 100 * overflowFrom
+const RoomBelow = 100 * threshold.CDNOverflow
 
 // An overflowControl decides which viewers are too many for the edge. Set.mu guards it.
 type overflowControl struct {
@@ -59,9 +53,9 @@ func (c *overflowControl) expected(now time.Time, moreBytes float64) float64 {
 	return c.load.Share + (c.rush.rate(now)+moreBytes)/c.load.Bandwidth
 }
 
-// exceeds reports whether a share calls for a CDN by a threshold.
-func (c *overflowControl) exceeds(share, threshold float64) bool {
-	return share >= threshold && !c.load.RoomElsewhere || share >= urgentFrom
+// exceeds reports whether a share calls for a CDN by a limit.
+func (c *overflowControl) exceeds(share, limit float64) bool {
+	return share >= limit && !c.load.RoomElsewhere || share >= threshold.CDNUrgent
 }
 
 // Start reports whether a viewer who starts now is for a CDN. If they take a mark, the edge expects no load of them then.
@@ -75,7 +69,7 @@ func (s *Set) Start(v *Viewer, bitrate int64, takesMark bool, now time.Time) boo
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := &s.control
-	isMoved, isFull := v.group() < c.moved, c.exceeds(c.expected(now, bytes), overflowFrom)
+	isMoved, isFull := v.group() < c.moved, c.exceeds(c.expected(now, bytes), threshold.CDNOverflow)
 	if hasSpare && isFull {
 		c.needed = now
 	}
@@ -96,7 +90,7 @@ func (s *Set) Expect(bitrate int64, now time.Time) {
 func (s *Set) IsOverflowing(now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.hasSpare() && s.control.exceeds(s.control.expected(now, 0), overflowFrom)
+	return s.hasSpare() && s.control.exceeds(s.control.expected(now, 0), threshold.CDNOverflow)
 }
 
 // HasRoom reports whether a CDN can still relieve the edge, so that it need not lower quality.
@@ -107,7 +101,7 @@ func (s *Set) HasRoom(now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := &s.control
-	isExhausted := c.moved == groups && now.Sub(c.movedAt) >= lastResortAfter && c.load.Share >= moveFrom
+	isExhausted := c.moved == groups && now.Sub(c.movedAt) >= lastResortAfter && c.load.Share >= threshold.CDNMove
 	return s.hasSpare() && !isExhausted
 }
 
@@ -124,10 +118,10 @@ func (s *Set) Step(now time.Time, load Load) {
 	before := c.shares
 	c.load = load
 	expected := c.expected(now, 0)
-	if s.hasSpare() && c.exceeds(expected, overflowFrom) {
+	if s.hasSpare() && c.exceeds(expected, threshold.CDNOverflow) {
 		c.needed = now
 	}
-	if !c.exceeds(expected, moveFrom) {
+	if !c.exceeds(expected, threshold.CDNMove) {
 		c.moves = 0
 	} else if s.hasSpare() {
 		c.move(now, expected)
@@ -149,12 +143,12 @@ func (s *Set) Step(now time.Time, load Load) {
 func (c *overflowControl) move(now time.Time, expected float64) {
 	since := now.Sub(c.movedAt)
 	left := expected - c.relief*max(0, 1-since.Seconds()/moveShows.Seconds())
-	if c.moved == groups || since < moveEvery || left < moveFrom {
+	if c.moved == groups || since < moveEvery || left < threshold.CDNMove {
 		return
 	}
 	c.moves++
-	staying := float64(groups-c.moved) * math.Pow(returnUpTo/left, float64(c.moves))
-	c.moved, c.movedAt, c.relief = groups-int(staying), now, expected-returnUpTo
+	staying := float64(groups-c.moved) * math.Pow(threshold.CDNReturn/left, float64(c.moves))
+	c.moved, c.movedAt, c.relief = groups-int(staying), now, expected-threshold.CDNReturn
 }
 
 // review takes back as many groups as fit. A CDN that has reached its monthly limit loses at least one each time.
@@ -190,12 +184,12 @@ func (s *Set) review(now time.Time, expected float64) {
 // fitting returns how many of some groups the edge has room for, if together they take a rate.
 func (c *overflowControl) fitting(occupied int, rate, expected float64) int {
 	switch {
-	case expected >= returnUpTo:
+	case expected >= threshold.CDNReturn:
 		return 0
 	case c.load.Bandwidth == 0 || rate == 0:
 		return blindReturn
 	}
-	room := (returnUpTo - expected) * c.load.Bandwidth
+	room := (threshold.CDNReturn - expected) * c.load.Bandwidth
 	return int(math.Min(room/rate, 1) * float64(occupied))
 }
 

@@ -10,12 +10,12 @@ import (
 	"weir/edge/cluster"
 	"weir/edge/reach"
 	"weir/internal/base/problem"
+	"weir/internal/protocol/threshold"
 )
 
 const (
 	outageGrace = 2 * time.Minute // in which a new edge gets its DNS record and its certificate
 	missLasts   = time.Hour       // for so long a viewer shows that a site is needed
-	needsRoom   = 0.7             // the load from which this edge needs each site of the others
 )
 
 // An outage is the time in which a site fails its checks.
@@ -51,7 +51,7 @@ func (t *SteeringTable) reviewOutages(doors []cluster.Door, own *Own) problem.Li
 			// An edge in DNS or with content steering has its viewers, although its address lacks a certificate or NAT hides it.
 			_, isForAnotherHost := errors.AsType[x509.HostnameError](err)
 			isCutOff := len(to.Sites) == 0 && d.Public == "" && !isForAnotherHost
-			if (isCutOff || own.Load >= needsRoom) && couldGo(claim.Site, to.Guess) {
+			if (isCutOff || own.Load >= threshold.SitesNeeded) && couldGo(claim.Site, to.Guess) {
 				o.missed = now
 			}
 			t.outages[claim] = o

@@ -61,6 +61,8 @@ import (
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
+
+	"weir/internal/protocol/threshold"
 )
 
 // An Edge is one that viewers can be sent to.
@@ -76,12 +78,11 @@ type Edge struct {
 	Silent bool // other edges cannot reach it at the moment
 }
 
-// Load in percent from which on an edge accepts no viewers, from which on it gives some away and
-// how many, and below which viewers of its zone return.
+// The thresholds in percent, as edges announce their load.
 const (
-	full  = 90
-	ample = 80
-	roomy = 50
+	full  = int(100 * threshold.EdgeFull)
+	ample = int(100 * threshold.EdgeAmple)
+	roomy = int(100 * threshold.EdgeRoomy)
 )
 
 // A Viewer is a player that asks where to play.

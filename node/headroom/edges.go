@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/threshold"
 )
 
 // An edge is one that has reported its limits.
@@ -93,7 +94,7 @@ func (all *edges) add(e *edge, failed bool) {
 		why = cutOff
 	case e.ownBandwidth() == 0:
 		why = unmeasured
-	case e.Load >= refusesFrom && float64(e.Sent) < plannedShare*e.ownBandwidth():
+	case e.Load >= threshold.RefuseNewViewers && float64(e.Sent) < threshold.Planned*e.ownBandwidth():
 		why = strained
 	}
 	if why == noFlaw || why >= strained {

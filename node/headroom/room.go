@@ -9,12 +9,7 @@ import (
 
 	"weir/internal/format/units"
 	"weir/internal/protocol/api"
-)
-
-// Shares of an edge's limits, as docs/capacity.md and edge/internal/overload have them.
-const (
-	plannedShare = 0.70
-	refusesFrom  = 0.90
+	"weir/internal/protocol/threshold"
 )
 
 const (
@@ -94,13 +89,13 @@ type load struct {
 
 // fullLoad is that at which edges refuse new viewers.
 func (j *judgement) fullLoad() load {
-	return load{rate: j.stream.rate, share: refusesFrom, bitTime: fastBitTime, cdns: true}
+	return load{rate: j.stream.rate, share: threshold.RefuseNewViewers, bitTime: fastBitTime, cdns: true}
 }
 
 // plannedLoad is the one that docs/capacity.md advises.
 func (j *judgement) plannedLoad() load {
 	l := j.fullLoad()
-	l.share = plannedShare
+	l.share = threshold.Planned
 	return l
 }
 
@@ -182,7 +177,7 @@ func (m *model) fill(e *edge, room amounts, l load) (alone, more float64, first 
 	}
 	early := 0.0 // viewers who have come before the overflow, and whom no CDN can take while they watch in low latency
 	if m.lowLatency && !slices.ContainsFunc(e.CDNs, takesAllAtOnce) {
-		early = alone * plannedShare / refusesFrom
+		early = alone * threshold.Planned / threshold.RefuseNewViewers
 	}
 	bits := l.rate * m.staying()
 	late, first := room.plus(-early, direct).fits(amounts{bits, bits*l.bitTime + playlistTime, steadyConnections})
@@ -271,7 +266,7 @@ func (j *judgement) remedy(room outcome) string {
 	if room.lost != "" {
 		where = " outside " + room.lost + ", and check again for the other zones"
 	}
-	uplink := float64(missing) * j.stream.rate / refusesFrom / usableShare
+	uplink := float64(missing) * j.stream.rate / threshold.RefuseNewViewers / usableShare
 	if j.roomWithoutCDNs() < room.viewers { // the CDN takes a part of those too
 		steps = append(steps, fmt.Sprintf("For the other %s, join edges with up to %s of uplink%s.", count(missing), units.BitRate(uplink), where))
 	} else {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/protocol/threshold"
 )
 
 // A Priority says which requests are served first under load: running sessions go before new ones.
@@ -70,10 +72,6 @@ func (l load) shares() []float64 {
 
 func (l load) most() float64 { return slices.Max(l.shares()) }
 
-// endPausesAt is the share of requests or memory from which on paused viewers are disconnected. They use no other limit,
-// and new viewers are refused well before.
-const endPausesAt = 0.95
-
 // The load levels: each refuses more priorities than the one before. A level is entered when the load has
 // been at enter or above for the time after, and left, one at a time, when it has stayed below leave for
 // calmTime. So what was refused returns step by step, and does not bring the overload back at once.
@@ -83,12 +81,12 @@ var levels = [...]struct {
 	enter, leave float64
 	after        time.Duration
 }{
-	{},                         // 0: everything is served
-	{enter: 0.70, leave: 0.60}, // 1: no prefetch
-	{enter: 0.80, leave: 0.70}, // 2: nor EPGs, images and new sessions of DVR and VOD
-	{enter: 0.90, leave: 0.80}, // 3: nor any new sessions
-	{enter: 1.10, leave: 1.00, after: 5 * time.Second}, // 4: nor segments: players switch to a lower bitrate
-	{enter: 1.30, leave: 1.20, after: 5 * time.Second}, // 5: nothing is served
+	{}, // 0: everything is served
+	{enter: threshold.PrefetchStops, leave: threshold.PrefetchResumes},                        // 1: no prefetch
+	{enter: threshold.RefuseRecordings, leave: threshold.AdmitRecordings},                     // 2: nor EPGs, images and new sessions of DVR and VOD
+	{enter: threshold.RefuseNewViewers, leave: threshold.AdmitNewViewers},                     // 3: nor any new sessions
+	{enter: threshold.RefuseSegments, leave: threshold.AdmitSegments, after: 5 * time.Second}, // 4: nor segments: players switch to a lower bitrate
+	{enter: threshold.RefuseAll, leave: threshold.AdmitPlaylists, after: 5 * time.Second},     // 5: nothing is served
 }
 
 const (
@@ -196,7 +194,8 @@ func (o *levelControl) step(now time.Time, u Usage) (load, int) {
 	o.onlySending.Store(max(l.requests, l.fills, l.waiters, l.memory) < levels[1].leave)
 	o.onlyLink.Store(o.onlySending.Load() && l.processor < levels[1].leave)
 	o.besideLink.Store(max(l.requests, l.fills, l.waiters, l.memory, l.processor) >= levels[refusedFrom[Joining]].enter)
-	o.endsPauses.Store(max(l.requests, l.memory) >= endPausesAt)
+	// Paused viewers use no other limit, and new viewers are refused well before.
+	o.endsPauses.Store(max(l.requests, l.memory) >= threshold.EndPauses)
 	if l.most() >= levels[2].enter {
 		o.cause.Store(int32(slices.Index(l.shares(), l.most())))
 	}

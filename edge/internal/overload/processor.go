@@ -3,6 +3,8 @@ package overload
 import (
 	"sync/atomic"
 	"time"
+
+	"weir/internal/protocol/threshold"
 )
 
 // The processor's load is the mean over rateWindow, but at most burstMargin above the mean over burstWindow. So it
@@ -47,7 +49,6 @@ func mean(values []float64) float64 {
 const (
 	slowStartGrowth = 1.03 // at each measurement, which doubles the rate in six seconds
 	slowStartEnd    = 1000 // new sessions between two measurements
-	slowStartLoad   = 0.5  // of the processor, below which new sessions are not paced
 )
 
 // A slowStart paces new sessions after the processor was full. Refused players keep retrying, and would otherwise all be
@@ -61,7 +62,7 @@ type slowStart struct {
 // step takes the processor's load, and whether new sessions are refused because of it.
 func (s *slowStart) step(load float64, refusing bool) {
 	switch {
-	case load < slowStartLoad || s.rate > slowStartEnd:
+	case load < threshold.PaceNewViewers || s.rate > slowStartEnd:
 		s.rate = 0
 	case refusing:
 		s.rate = 1

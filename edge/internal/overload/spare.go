@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/protocol/threshold"
 )
 
 // A Lane is a kind of response that gets only the bandwidth which viewers and the lanes before it leave.
@@ -21,9 +23,6 @@ const (
 var laneFloors = [lanes]float64{listStart: 0.05, List: 0.05, Extra: 0.02}
 
 const (
-	fillTo = 0.85 // the share of the limit up to which the lanes fill the link
-	// Below this share of the limit, short responses are not looked at, so that they cost no more.
-	quietShare = 0.3
 	// An idle lane saves up its rate for laneBurst.
 	laneBurst = 250 * time.Millisecond
 	// Extras are refused while those under way need longer than maxQueue.
@@ -36,7 +35,7 @@ const (
 type spare struct {
 	limit      atomic.Int64 // bytes a second; 0: nothing is slowed
 	configured atomic.Bool  // the limit also holds for loopback
-	quiet      atomic.Bool  // less than quietShare is in use
+	quiet      atomic.Bool  // less than threshold.QuietLink is in use
 	sent       atomic.Int64 // bytes of all lanes since the start
 	lanes      [lanes]lane
 	at         time.Time // of the last step
@@ -45,7 +44,7 @@ type spare struct {
 // step sets the rates of the lanes. Firm and all are the bytes a second without and with them.
 func (s *spare) step(now time.Time, u Usage, firm, all float64) {
 	limit := float64(u.limit())
-	left := fillTo*limit - firm
+	left := threshold.FillLink*limit - firm
 	passed := max(now.Sub(s.at), measureInterval)
 	for i := range s.lanes {
 		used := s.lanes[i].setRate(max(left, laneFloors[i]*limit))
@@ -54,7 +53,7 @@ func (s *spare) step(now time.Time, u Usage, firm, all float64) {
 	s.at = now
 	s.limit.Store(u.limit())
 	s.configured.Store(u.MaxRate > 0)
-	s.quiet.Store(all < quietShare*limit)
+	s.quiet.Store(all < threshold.QuietLink*limit)
 }
 
 // A lane is a token bucket, at which responses take turns. It keeps its debt as a time. A rate.Limiter keeps it as bytes,

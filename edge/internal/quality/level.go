@@ -1,26 +1,19 @@
 package quality
 
-import "time"
+import (
+	"time"
+
+	"weir/internal/protocol/threshold"
+)
 
 // groups is into how many groups viewers are divided. Quality falls for all at once, and returns for a few at a time.
 const groups = 10
-
-// Shares of the bandwidth. Edges refuse new viewers of recordings from 80 %, and all from 90 %.
-const (
-	raiseBelow = 0.60
-	surgeFrom  = 0.60 // in the place of lowerFrom during a surge
-	planned    = 0.70 // another edge has room below this, and in a surge below surgeFrom
-	raiseUpTo  = 0.72 // what a rise may lead to
-	lowerFrom  = 0.75
-	hurryFrom  = 0.82
-	fullFrom   = 0.90
-)
 
 const (
 	// A step down shows in full after a segment and the window of the mean. In a hurry there is no time for that.
 	lowerEvery, hurryEvery = 6 * time.Second, 3 * time.Second
 	// A surge is a rise of the share by surgeRise within surgeWindow. Many players keep the quality with which they start,
-	// so it cannot wait for lowerFrom. It is taken to last for surgeFor, since a step down hides that viewers still arrive.
+	// so it cannot wait for threshold.QualityLower. It is taken to last for surgeFor, since a step down hides that viewers still arrive.
 	surgeRise, surgeWindow, surgeFor = 0.12, 8 * time.Second, 15 * time.Second
 	// surgeSteps bounds what a surge alone takes, since viewers who reconnect after a restart look like one.
 	surgeSteps = 2
@@ -39,9 +32,9 @@ type levelControl struct {
 	level int // the steps of all groups together
 
 	lowered, raised time.Time     // when it last did so
-	hadRoom         time.Time     // when the share was last below fullFrom
+	hadRoom         time.Time     // when the share was last below threshold.QualityFull
 	surged          time.Time     // when a surge was last seen
-	busy            time.Time     // when it was last at raiseBelow or above
+	busy            time.Time     // when it was last at threshold.QualityRaise or above
 	calm            time.Duration // that has to pass after that
 	peak            float64       // the highest share since the last rise, or at the end of the calm
 }
@@ -51,10 +44,10 @@ func (l *levelControl) step(now time.Time, share, rise float64, depth int, roomE
 	if rise >= surgeRise {
 		l.surged = now
 	}
-	if share < fullFrom || l.hadRoom.IsZero() {
+	if share < threshold.QualityFull || l.hadRoom.IsZero() {
 		l.hadRoom = now
 	}
-	if share < raiseBelow {
+	if share < threshold.QualityRaise {
 		if now.Sub(l.busy) >= l.calm-raiseEvery {
 			l.peak = max(l.peak, share)
 		}
@@ -62,17 +55,17 @@ func (l *levelControl) step(now time.Time, share, rise float64, depth int, roomE
 		return
 	}
 	l.busy, l.peak = now, 0
-	from, pause := lowerFrom, lowerEvery
+	from, pause := threshold.QualityLower, lowerEvery
 	if now.Sub(l.surged) < surgeFor && l.level < surgeSteps*groups {
-		from = surgeFrom
+		from = threshold.QualitySurge
 	}
-	if share >= hurryFrom {
+	if share >= threshold.QualityHurry {
 		pause = hurryEvery
 	}
 	if share < from || now.Sub(l.lowered) < pause || l.level >= max(depth, 1)*groups {
 		return
 	}
-	if now.Sub(l.hadRoom) >= fullFor || roomElsewhere == nil || !roomElsewhere(int(100*min(from, planned))) {
+	if now.Sub(l.hadRoom) >= fullFor || roomElsewhere == nil || !roomElsewhere(int(100*min(from, threshold.Planned))) {
 		l.lower(now)
 	}
 }
@@ -94,7 +87,7 @@ func (l *levelControl) raise(now time.Time) {
 	if l.level == 0 || now.Sub(l.busy) < l.calm || now.Sub(l.raised) < raiseEvery {
 		return
 	}
-	fitting := min(1, (raiseUpTo-l.peak)/(rungGrowth*l.peak)) // the share of all viewers
+	fitting := min(1, (threshold.QualityRaiseUpTo-l.peak)/(rungGrowth*l.peak)) // the share of all viewers
 	l.level = max(0, l.level-max(1, int(fitting*groups)))
 	l.raised, l.peak = now, 0
 }

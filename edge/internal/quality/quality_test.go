@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/protocol/threshold"
 	"weir/token"
 )
 
@@ -115,7 +116,7 @@ func TestASurgeStaysBelowTheLoadThatRefusesViewers(t *testing.T) {
 		falls := m.falls
 		m.run(3600, 0)
 		t.Logf("%v: at most %.2f of the link, %.1f steps", ladder, m.peak, m.Steps())
-		if m.peak >= fullFrom || m.falls != falls {
+		if m.peak >= threshold.QualityFull || m.falls != falls {
 			t.Errorf("%v: the share has reached %.2f, and quality has fallen %d more times", ladder, m.peak, m.falls-falls)
 		}
 		m.viewers = m.viewers[:10]

@@ -1,0 +1,46 @@
+// Package threshold has the loads at which the controllers of an edge act, and by which an origin plans an event.
+//
+// Each controller has its own timing, and reads only its loads here. A test compares this table with the one in
+// docs/reference/load.md.
+package threshold
+
+const (
+	// Load shedding. Shares of the edge's fullest limit: bandwidth, CPU, requests, fetches, waiting viewers or memory.
+	PrefetchStops    = 0.70 // The edge stops prefetching, unless only bandwidth or CPU are short.
+	PrefetchResumes  = 0.60 // Below this, it prefetches again.
+	RefuseRecordings = 0.80 // It refuses EPGs, images and new viewers of videos and catch-up.
+	AdmitRecordings  = 0.70 // Below this, it admits them again.
+	RefuseNewViewers = 0.90 // It refuses all new viewers.
+	AdmitNewViewers  = 0.80 // Below this, it admits them again.
+	RefuseSegments   = 1.10 // After 5 s it refuses segments too, so that players step down.
+	AdmitSegments    = 1.00 // Below this, it sends segments again.
+	RefuseAll        = 1.30 // After 5 s it refuses all requests.
+	AdmitPlaylists   = 1.20 // Below this, it sends playlists again.
+	EndPauses        = 0.95 // At this share of its requests or memory, it disconnects paused viewers.
+	PaceNewViewers   = 0.50 // Below this share of its CPU, it no longer paces new viewers after an overload.
+	FillLink         = 0.85 // Lists, EPGs and what players read ahead fill the bandwidth up to this.
+	QuietLink        = 0.30 // Below this share of the bandwidth, short responses do not give way.
+
+	// Steering and redirects. Shares of the capacity that an edge announces to the others.
+	EdgeRoomy   = 0.50 // Below this, an edge keeps the viewers of its zone, and those in other zones return.
+	SitesNeeded = 0.70 // The edge needs every site of the other edges, and warns of those that it cannot reach.
+	EdgeAmple   = 0.80 // Below this, an edge has room for the viewers of others. A full one sheds viewers down to this.
+	EdgeFull    = 0.90 // An edge is full, and viewers are steered away from it.
+
+	// CDN overflow. Shares of what the edge can carry.
+	CDNReturn   = 0.60 // Viewers return from a CDN until they fill this.
+	CDNOverflow = 0.70 // Starting viewers go to a CDN, unless another edge is below this.
+	CDNMove     = 0.75 // Running viewers go there too.
+	CDNUrgent   = 0.85 // Room at another edge no longer keeps viewers from a CDN.
+
+	// Quality. Shares of the bandwidth.
+	QualityRaise     = 0.60 // Below this, quality returns after a calm.
+	QualitySurge     = 0.60 // During a surge the edge lowers quality, unless another edge is below this.
+	QualityRaiseUpTo = 0.72 // Quality returns only for as many viewers as fit below this.
+	QualityLower     = 0.75 // The edge lowers quality, unless a CDN or another edge has room.
+	QualityHurry     = 0.82 // It lowers quality twice as fast.
+	QualityFull      = 0.90 // After 6 s it lowers quality even if there is room elsewhere.
+
+	// Planning. A share of the edge's limits.
+	Planned = 0.70 // Edges are planned for this. Below it, an edge has room for viewers whose quality would be lowered.
+)
