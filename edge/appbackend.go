@@ -2,7 +2,6 @@ package edge
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"weir/edge/internal/access"
@@ -85,20 +84,4 @@ func (a *appBackend) Fetch(ctx context.Context, path string) (*web.Response, err
 // Serve implements [apps.Edge]. The path may belong to another route than the app's URL did.
 func (a *appBackend) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	return a.routes.serveOwnPath(ctx, req)
-}
-
-// appViewer describes an admitted viewer to package apps.
-func appViewer(c *access.Control, req *web.Request, q *parsedRequest, view access.View) (v *apps.Viewer, err error) {
-	v = &apps.Viewer{Opens: view.Opens, Reach: view.Reach, Guest: view.Guest, Free: view.Free, Barred: view.Barred, AgeLimit: view.AgeLimit}
-	v.Prefix, v.Query = tokenInList(req, q)
-	if q.Grant.Claims != nil {
-		v.Streams = q.Grant.Claims.Streams
-	}
-	if account := q.Grant.Account; account != nil && !account.Claims.Most.Any() {
-		v.Most = account.Claims.Most
-		v.Reach += fmt.Sprint(" up to ", v.Most)
-	}
-	v.PublicSite = c.IsPublicSite(req)
-	v.Site, err = c.Site(req, &q.Request)
-	return v, err
 }

@@ -105,24 +105,3 @@ func (c *catalogFilter) finish(
 	c.access.GiveWay(req, own, access.LaneOf(q.Path))
 	return own, err
 }
-
-// mayBeScript reports whether a page's script may have sent a request. Browsers send Sec-Fetch-Dest only to secure
-// origins.
-func mayBeScript(req *web.Request) bool {
-	dest := req.Header.Get("Sec-Fetch-Dest")
-	return req.Header.Has("Origin") || dest == "empty" || dest == "" && req.Header.Has("Referer")
-}
-
-// tokenInList returns how the URLs of a list carry the viewer's token. Apps send the header fields of the list's
-// request with no other, so a token from there goes into the path.
-func tokenInList(req *web.Request, q *parsedRequest) (prefix, query string) {
-	switch {
-	case q.Grant.Claims == nil:
-		return "", ""
-	case q.Carrier == token.Query, q.Carrier == token.SignedQuery:
-		return "", "?" + q.Parameter() + "=" + q.Token
-	case q.Carrier == token.Cookie && mayBeScript(req):
-		return "", "" // a page's script asks: it must not learn an HttpOnly cookie, which the browser sends anyway
-	}
-	return q.Prefix(), ""
-}

@@ -65,6 +65,12 @@ type metrics struct {
 	endless     prometheus.Gauge
 }
 
+// reasonPaused is the reason code for paused viewers whom an edge disconnects.
+const reasonPaused = "overload_paused"
+
+// browsingKind is how weir_edge_app_requests_total names the requests of package browse.
+const browsingKind = "browse"
+
 // refusals returns all reasons for refusing viewers.
 func refusals() []string {
 	all := append(token.Reasons(), access.ReasonAddressRate, access.ReasonTokenRate, access.ReasonSession, request.ReasonMethod, request.ReasonLoop, request.ReasonDirective,

@@ -129,11 +129,6 @@ func (m *missServer) respond(
 	return m.deliverer.answer(ctx, req, q, f.Object, f.Outcome, f.Trace.Source())
 }
 
-// errNotStored answers only-if-cached if nothing suitable is cached: "SHOULD either respond using a
-// stored response [...] or respond with a 504" (RFC 9111 section 5.2.1.7).
-var errNotStored = &web.Error{Status: http.StatusGatewayTimeout, Reason: request.ReasonNotStored,
-	Err: errors.New("only-if-cached was requested, and no suitable response is cached")}
-
 // serveOnlyIfCached answers requests with only-if-cached. For all others it records why they are
 // forwarded.
 func (m *missServer) serveOnlyIfCached(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, bool) {
@@ -189,28 +184,4 @@ func (m *missServer) readmit() {
 			p.cancel()
 		}
 	}
-}
-
-// noteForwardReason records why the cache cannot answer. If a stale object may be served while it is
-// revalidated, it returns that, for the caller to release.
-func noteForwardReason(c request.Cache, q *parsedRequest) *cache.Object {
-	o, others := c.Peek(q.CacheQuery())
-	behind := o != nil && !q.Validate && o.StaleWhileRevalidate(time.Now())
-	if q.fwd == fwdMiss {
-		switch {
-		case behind:
-			q.fwd = fwdBehind
-		case o != nil:
-			q.fwd = fwdStale
-		case others:
-			q.fwd = fwdVary
-		default:
-			q.fwd = fwdURI
-		}
-	}
-	if o != nil && !behind {
-		o.Release()
-		o = nil
-	}
-	return o
 }

@@ -7,20 +7,7 @@ import (
 	"weir/edge/internal/holding"
 )
 
-const (
-	pauseLease   = 3 * time.Second // listeners ask at least once a second whether a client may go on pausing
-	reasonPaused = "overload_paused"
-)
-
-// mayPause reports whether the edge can go on waiting for a paused viewer, and counts a refusal. Fits says that the
-// budget has room for what they hold.
-func (b *videoBudget) mayPause(fits bool) bool {
-	if fits && !b.shedder.EndsPauses() {
-		return true
-	}
-	b.metrics.refused.WithLabelValues(reasonPaused).Inc()
-	return false
-}
+const pauseLease = 3 * time.Second // listeners ask at least once a second whether a client may go on pausing
 
 // A pause claims a segment only while its viewer is paused, so that the usual response, which is over in a moment,
 // costs the budget nothing. Nothing reports the end of a pause, so the claim expires unless it is renewed.

@@ -124,8 +124,6 @@ func (p *proxy) pass(ctx context.Context, req *web.Request, q *parsedRequest) (*
 	return resp, nil
 }
 
-func isRead(method string) bool { return method == http.MethodGet || method == http.MethodHead }
-
 // hideCORS removes the CORS fields that responder.Fail has added: which pages may write is for the
 // origin to say.
 func (p *proxy) hideCORS(req *web.Request, resp *web.Response) {

@@ -2,9 +2,13 @@ package edge
 
 import (
 	"context"
+	"net/http"
+	"time"
 
+	"weir/cache"
 	"weir/edge/internal/access"
 	"weir/edge/internal/placement"
+	"weir/edge/internal/request"
 	"weir/internal/transport/web"
 )
 
@@ -28,4 +32,30 @@ func admit(ctx context.Context, control *access.Control, req *web.Request, q *pa
 		err = control.AdmitAfterWait(ctx, req, &q.Request, err)
 	}
 	return err
+}
+
+func isRead(method string) bool { return method == http.MethodGet || method == http.MethodHead }
+
+// noteForwardReason records why the cache cannot answer. If a stale object may be served while it is
+// revalidated, it returns that, for the caller to release.
+func noteForwardReason(c request.Cache, q *parsedRequest) *cache.Object {
+	o, others := c.Peek(q.CacheQuery())
+	behind := o != nil && !q.Validate && o.StaleWhileRevalidate(time.Now())
+	if q.fwd == fwdMiss {
+		switch {
+		case behind:
+			q.fwd = fwdBehind
+		case o != nil:
+			q.fwd = fwdStale
+		case others:
+			q.fwd = fwdVary
+		default:
+			q.fwd = fwdURI
+		}
+	}
+	if o != nil && !behind {
+		o.Release()
+		o = nil
+	}
+	return o
 }

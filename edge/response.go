@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 
 	"weir/cache"
 	"weir/edge/audience"
 	"weir/edge/internal/access"
 	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
+	"weir/edge/internal/overload"
 	"weir/edge/internal/placement"
 	"weir/edge/internal/request"
 	"weir/edge/internal/vlc"
@@ -163,26 +165,6 @@ func mayBlock(req *web.Request, o *cache.Object) bool {
 	return false
 }
 
-// withoutOriginConditions returns the request without the conditions that only an origin can check.
-func withoutOriginConditions(req *web.Request) *web.Request {
-	if !hasOriginCondition(req) {
-		return req
-	}
-	req = req.Clone()
-	req.Header.Del("If-Match")
-	req.Header.Del("If-Unmodified-Since")
-	return req
-}
-
-func hasOriginCondition(req *web.Request) bool {
-	for f := range req.Header.All() {
-		if n := len(f.Name); (n == len("If-Match") || n == len("If-Unmodified-Since")) && isOriginCondition(f.Name) {
-			return true
-		}
-	}
-	return false
-}
-
 // answerPull is answer for a CDN, which may keep the segment for all pages.
 func (d *deliverer) answerPull(
 	ctx context.Context, req *web.Request, q *parsedRequest, o *cache.Object, how cache.Outcome,
@@ -200,4 +182,20 @@ func (d *deliverer) answerPull(
 	d.counter.NoteFailure(q.Path, resp)
 	d.reply.count(q.Class, outcome(how), resp.Status)
 	return resp, nil
+}
+
+// giveWay has a cached response for the catalogue or for a video leave the bandwidth to live viewers.
+func (d *deliverer) giveWay(req *web.Request, q *parsedRequest, resp *web.Response, sliced bool) {
+	switch {
+	case !d.access.MaySlow(req, resp):
+	case q.Browses, q.ListsBelowPrefix:
+		d.access.GiveWay(req, resp, access.LaneOf(q.Path))
+	case q.guarded:
+		d.access.LimitReadAhead(req, &q.Request, resp, int64(q.fileRate))
+	case q.Class == cache.Segment && !d.live.Recorded(q.Path) && d.live.Rate(q.Path) > 0: // a live segment in slices
+	case q.Class == cache.Segment, sliced:
+		d.access.LimitReadAhead(req, &q.Request, resp, d.live.Rate(q.Path))
+	case strings.HasSuffix(q.Path, ".jpg"): // the thumbnails of a seek bar
+		d.access.GiveWay(req, resp, overload.Extra)
+	}
 }

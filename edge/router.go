@@ -2,9 +2,7 @@ package edge
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,9 +15,6 @@ import (
 	"weir/internal/transport/web"
 	"weir/token"
 )
-
-var errNoRoute = &web.Error{Status: http.StatusNotFound, Reason: exchange.ReasonNoRoute,
-	Err: errors.New("no route of this edge has this host and path (routes)")}
 
 // A router has the current routes of an edge, and finds the one for a request.
 type router struct {

@@ -90,3 +90,13 @@ func (c *chunkClaim) end() {
 	c.ended = true
 	c.claim.Release()
 }
+
+// mayPause reports whether the edge can go on waiting for a paused viewer, and counts a refusal. Fits says that the
+// budget has room for what they hold.
+func (b *videoBudget) mayPause(fits bool) bool {
+	if fits && !b.shedder.EndsPauses() {
+		return true
+	}
+	b.metrics.refused.WithLabelValues(reasonPaused).Inc()
+	return false
+}

@@ -11,9 +11,6 @@ import (
 	"weir/internal/transport/web"
 )
 
-// browsingKind is how weir_edge_app_requests_total names the requests of package browse.
-const browsingKind = "browse"
-
 // A browseServer responds to the operations of the viewers' API that list and find titles.
 type browseServer struct {
 	api    *browse.Server

@@ -46,12 +46,6 @@ func (n *negotiator) serves(req *web.Request) bool {
 	return false
 }
 
-// isOriginCondition reports whether a header field is a condition that is "not applicable to a cache"
-// (RFC 9111 section 4.3.2).
-func isOriginCondition(name string) bool {
-	return strings.EqualFold(name, "If-Match") || strings.EqualFold(name, "If-Unmodified-Since")
-}
-
 // serve answers a request with conditions or cache directives: from the cache if the request accepts
 // that, else by asking upstream, if need be for this request only.
 func (n *negotiator) serve(
