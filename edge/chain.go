@@ -54,7 +54,7 @@ func newChain(s *routeSpec, shared sharedState) (_ *chain, err error) {
 	c.presence = newReporter(o, loop, c.origins)
 	c.live = live.New(live.Options{Playlists: o.Aware, Stitcher: shown, Cache: s.cache, QueryAll: o.QueryAll,
 		Steering: func() bool { return o.steering() != nil }, Headers: c.headers, Parser: c.parser,
-		MayPrefetch: shared.shedder.MayPrefetch, TooFar: o.TooFar, Placed: c.origins.Placed, Responds: c.origins.Responds,
+		MayPrefetch: shared.shedder.MayPrefetch, TooFar: o.TooFar, Position: c.origins.Position, Responds: c.origins.Responds,
 		Next: presenceStage{c.presence, c.slices}, Peers: c.peers, Log: o.Log})
 	return c, nil
 }

@@ -540,7 +540,7 @@ func TestAnEdgeWarnsOfOriginsThatServeDifferentChannels(t *testing.T) {
 			wait(2 * time.Minute)
 			want(w.T, "warnings", e.router.defaultRoute.origins.Warnings(), []string{`the origins serve different channels, so viewers may receive 404 (http://a lacks "sport"; ` +
 				`http://b lacks "1" "2" "3" and 1 more): give each origin its own paths under routes, or make them one fleet with database`})
-			want(w.T, "placed", e.router.defaultRoute.origins.Placed(sportList).Fleet, "")
+			want(w.T, "placed", e.router.defaultRoute.origins.Position(sportList).Fleet, "")
 		}
 		want(w.T, "lines in the log", strings.Count(w.log.String(), "level=WARN"), 1)
 

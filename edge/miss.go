@@ -41,8 +41,8 @@ func (m *missServer) serve(
 	if resp, ok := m.serveOnlyIfCached(ctx, req, &q); ok {
 		return resp, nil
 	}
-	if m.passesHead(req, &q) {
-		return m.proxy.pass(ctx, req, &q)
+	if m.forwardsHead(req, &q) {
+		return m.proxy.forward(ctx, req, &q)
 	}
 	q.Blocking = q.Blocking || m.live.Hinted(&q.Target)
 	if f := m.live.CatchUp(ctx, &q.Target); f.Object != nil || f.Err != nil {
@@ -75,16 +75,16 @@ func (m *missServer) needsOnlyFetch(req *web.Request, q *parsedRequest) bool {
 	if o := noteForwardReason(m.cache, q); o != nil {
 		o.Release()
 	}
-	if _, behind := m.live.ReportedNewer(&q.Target); behind || m.passesHead(req, q) {
+	if _, behind := m.live.ReportedNewer(&q.Target); behind || m.forwardsHead(req, q) {
 		return false
 	}
 	q.Blocking = q.Blocking || m.live.Hinted(&q.Target)
 	return true
 }
 
-// passesHead reports whether HEAD is passed through to an origin, since nothing is known about the
+// forwardsHead reports whether HEAD is forwarded to an origin, since nothing is known about the
 // object.
-func (m *missServer) passesHead(req *web.Request, q *parsedRequest) bool {
+func (m *missServer) forwardsHead(req *web.Request, q *parsedRequest) bool {
 	return m.queryAll && req.Method == http.MethodHead && !q.Browses && (q.fwd == fwdURI || q.fwd == fwdVary)
 }
 

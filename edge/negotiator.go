@@ -51,11 +51,11 @@ func (n *negotiator) serves(req *web.Request) bool {
 func (n *negotiator) serve(
 	ctx context.Context, req *web.Request, q parsedRequest, t access.Grant,
 ) (*web.Response, error) {
-	// What passes through is not adapted to the viewer, so it would have too many renditions, or be refused to a subscriber.
-	mayPass := n.queryAll && !q.LimitsRenditions() && !q.FiltersList(t)
-	if mayPass && (req.Header.Has("If-Match") || req.Header.Has("If-Unmodified-Since")) {
+	// What is forwarded is not adapted to the viewer, so it would have too many renditions, or be refused to a subscriber.
+	mayForward := n.queryAll && !q.LimitsRenditions() && !q.FiltersList(t)
+	if mayForward && (req.Header.Has("If-Match") || req.Header.Has("If-Unmodified-Since")) {
 		q.fwd = fwdRequest
-		return n.proxy.pass(ctx, req, &q)
+		return n.proxy.forward(ctx, req, &q)
 	}
 	n.live.EvictIfPeerAhead(&q.Target)
 	rc := web.ParseRequestControl(&req.Header)
@@ -75,11 +75,11 @@ func (n *negotiator) serve(
 		q.Validate = rc.NoCache || !satisfiesAge(&rc, o, now)
 		o.Release()
 	}
-	if rc.NoStore && !rc.OnlyIfCached && mayPass {
+	if rc.NoStore && !rc.OnlyIfCached && mayForward {
 		// "MUST NOT store any part of either this request or any response to it"
 		// (RFC 9111 section 5.2.1.5).
 		q.fwd = fwdRequest
-		return n.proxy.pass(ctx, req, &q)
+		return n.proxy.forward(ctx, req, &q)
 	}
 	if fresh && q.Validate {
 		q.fwd = fwdRequest

@@ -382,7 +382,7 @@ func TestAnEdgeWithoutAwareAnswersPeersThatReadPlaylists(t *testing.T) {
 	edges, _ := cluster(t, 2, owned("e2"), Options{}, &fake{answer: versioned(`"v1"`)})
 	for _, path := range []string{"/a.m4s", "/a.m3u8"} {
 		g := ask(t, edges[1].PeerHandler(), newRequest("GET", path, "Weir-Peer", "proof",
-			request.ListedField, "1", request.MarkField, schedule.Mark{Publishing: "1", Next: 5}.String(), request.NodeField, "e1"))
+			request.ListedField, "1", request.MarkField, schedule.HighWaterMark{Publishing: "1", Next: 5}.String(), request.NodeField, "e1"))
 		if g.text != whole {
 			t.Errorf("%s: %d %q", path, g.Status, g.text)
 		}

@@ -15,36 +15,36 @@ import (
 	"weir/internal/transport/web"
 )
 
-// A proxy passes requests that a cache does not handle through to an origin.
+// A proxy forwards requests that a cache does not handle to an origin.
 type proxy struct {
 	access   *access.Control
-	queryAll bool // all methods are passed through; else none
+	queryAll bool // all methods are forwarded; else none
 	headers  *request.HeaderPolicy
 	origins  *origins.Stage
 	cache    request.Cache
 	reply    *responder
 }
 
-// passMethods lists the common methods among those that Options.QueryAll passes through, for Allow.
-const passMethods = "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS"
+// forwardedMethods lists the common methods among those that Options.QueryAll forwards, for Allow.
+const forwardedMethods = "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS"
 
 // refusedMethod returns the error that lists the allowed methods.
 func (p *proxy) refusedMethod() error {
 	if p.queryAll {
-		return errPassMethod
+		return errForwardMethod
 	}
 	return request.ErrMethod
 }
 
-var errPassMethod = &web.Error{Status: http.StatusMethodNotAllowed, Reason: request.ReasonMethod,
-	Header: web.NewHeader("Allow", passMethods), Err: errors.New("this method is not passed through to the origin")}
+var errForwardMethod = &web.Error{Status: http.StatusMethodNotAllowed, Reason: request.ReasonMethod,
+	Header: web.NewHeader("Allow", forwardedMethods), Err: errors.New("this method is not passed through to the origin")}
 
-// maxMethod is the longest method that is passed through, in bytes.
+// maxMethod is the longest method that is forwarded, in bytes.
 const maxMethod = 32
 
-// passesMethod reports whether a method is passed through: all but TRACE, which is about the proxy
+// forwardsMethod reports whether a method is forwarded: all but TRACE, which is about the proxy
 // itself, and CONNECT, which opens a tunnel.
-func (p *proxy) passesMethod(method string) bool {
+func (p *proxy) forwardsMethod(method string) bool {
 	if !p.queryAll || method == "" || len(method) > maxMethod {
 		return false
 	}
@@ -56,10 +56,10 @@ func (p *proxy) passesMethod(method string) bool {
 	return method != http.MethodTrace && method != http.MethodConnect
 }
 
-// passesOptions reports whether OPTIONS is passed through to the origin. A CORS preflight for reading is
+// forwardsOptions reports whether OPTIONS is forwarded to the origin. A CORS preflight for reading is
 // answered here; for writing, the origin has to agree. "If the Max-Forwards value is 0 the recipient
 // MUST NOT forward the message" (RFC 9110 section 7.6.2).
-func (p *proxy) passesOptions(req *web.Request) bool {
+func (p *proxy) forwardsOptions(req *web.Request) bool {
 	if n, ok := request.MaxForwards(req); !p.queryAll || ok && n == 0 {
 		return false
 	}
@@ -70,7 +70,7 @@ func (p *proxy) passesOptions(req *web.Request) bool {
 	return true
 }
 
-// serve passes a request through whose method a cache does not handle.
+// serve forwards a request whose method a cache does not handle.
 func (p *proxy) serve(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, error) {
 	if err := admit(ctx, p.access, req, q); err != nil {
 		return p.reply.Refuse(req, q.Class, err), nil
@@ -79,13 +79,13 @@ func (p *proxy) serve(ctx context.Context, req *web.Request, q *parsedRequest) (
 		return p.reply.Refuse(req, q.Class, err), nil
 	}
 	q.fwd = fwdMethod
-	return p.pass(ctx, req, q)
+	return p.forward(ctx, req, q)
 }
 
-// pass sends one viewer's request to an origin and returns the response. Neither is stored. What the
+// forward sends one viewer's request to an origin and returns the response. Neither is stored. What the
 // request may have changed is invalidated in the cache before the response is sent: a write is "written
 // through" (RFC 9111 section 4).
-func (p *proxy) pass(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, error) {
+func (p *proxy) forward(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, error) {
 	if err := p.access.EndBrowsing(ctx, req, &q.Request); err != nil {
 		return p.reply.Refuse(req, q.Class, err), nil
 	}
@@ -94,7 +94,7 @@ func (p *proxy) pass(ctx context.Context, req *web.Request, q *parsedRequest) (*
 	var resp *web.Response
 	asked := time.Now()
 	if err == nil {
-		resp, err = p.origins.Pass(ctx, out, body)
+		resp, err = p.origins.Forward(ctx, out, body)
 	}
 	if err != nil {
 		if ctx.Err() != nil {

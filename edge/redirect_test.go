@@ -146,7 +146,7 @@ func TestRedirectsOnStaleGossipEnd(t *testing.T) {
 // A thousand viewers come before the edge has measured any load. Its uplink of 1 Gbit/s is half full with 125.
 func TestARushSpreadsBeforeItShowsInTheLoad(t *testing.T) {
 	r := newTierOfEdges(t, 3, Options{})
-	r.tables["e1"].Rush.Pass(0, 1e9/8)
+	r.tables["e1"].Rush.Advance(0, 1e9/8)
 	at := map[string]int{}
 	for i := range 1000 {
 		req := requestTo("e1", matchPath)
@@ -172,9 +172,9 @@ func TestAViewerStartsInTheZoneOfTheirNetwork(t *testing.T) {
 
 func TestARedirectDoesNotSplitTheCache(t *testing.T) {
 	r := newTierOfEdges(t, 1, Options{QueryAll: true})
-	place, err := r.fleet["e1"].Place(matchPath + "?a=1&weir_via=0")
-	if err != nil || place.Query != "a=1" {
-		t.Errorf("%+v, %v", place, err)
+	location, err := r.fleet["e1"].Locate(matchPath + "?a=1&weir_via=0")
+	if err != nil || location.Query != "a=1" {
+		t.Errorf("%+v, %v", location, err)
 	}
 }
 

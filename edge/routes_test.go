@@ -118,10 +118,10 @@ func TestHostsShareObjectsOnlyWithinARoute(t *testing.T) {
 		}
 		o.Release()
 
-		place, err := edges[0].Place("https://b.example/x/1.ts")
-		want(t, "route of the URL", fmt.Sprint(place.Route, err), "b<nil>")
+		location, err := edges[0].Locate("https://b.example/x/1.ts")
+		want(t, "route of the URL", fmt.Sprint(location.Route, err), "b<nil>")
 		for _, e := range edges {
-			want(t, "purge", e.Purge(cache.Purge{Scope: cache.URL, Value: PurgeKey(place.Path, place.Query)}), nil)
+			want(t, "purge", e.Purge(cache.Purge{Scope: cache.URL, Value: PurgeKey(location.Path, location.Query)}), nil)
 		}
 		all()
 		want(t, "requests after a purge", fmt.Sprint(a.count(), b.count(), flat.count()), "2 2 2")

@@ -95,7 +95,7 @@ const (
 	redirection      // the viewer may be handed to another edge
 	edgeList         // a steering manifest, or the edges that the app remembers
 	placing          // the placer has to read something first
-	passThrough      // pass the request through to an origin
+	forwarding       // forward the request to an origin
 	eventReport      // read what a player reports
 	profileCall      // a subscriber's profiles, or a login by code
 	keyDelivery      // a content key, or a ClearKey licence
@@ -137,20 +137,20 @@ func (d *dispatcher) begin(req *web.Request, q *parsedRequest) progress {
 func (d *dispatcher) beginOther(req *web.Request) progress {
 	isKey, isOptions := contentkey.Is(req.Path), req.Method == http.MethodOptions
 	switch {
-	case isOptions && (isKey || !d.proxy.passesOptions(req) || d.reports.serves(req)):
+	case isOptions && (isKey || !d.proxy.forwardsOptions(req) || d.reports.serves(req)):
 		return progress{resp: d.reply.preflight(req)}
 	case isOptions:
-		return progress{next: passThrough}
+		return progress{next: forwarding}
 	case isKey:
 		return progress{next: keyDelivery}
 	case req.Method == http.MethodPost && d.reports.serves(req):
 		return progress{next: eventReport}
 	case d.profiles.serves(req):
 		return progress{next: profileCall}
-	case !d.proxy.passesMethod(req.Method):
+	case !d.proxy.forwardsMethod(req.Method):
 		return progress{resp: d.reply.Refuse(req, cache.Other, d.proxy.refusedMethod())}
 	}
-	return progress{next: passThrough}
+	return progress{next: forwarding}
 }
 
 // listEdges responds with the edges at which a viewer can play, if that does not block.
@@ -250,7 +250,7 @@ func (d *dispatcher) complete(
 			return resp, nil
 		}
 		return d.complete(ctx, req, q, d.place(req, q))
-	case passThrough:
+	case forwarding:
 		return d.proxy.serve(ctx, req, q)
 	case eventReport:
 		return d.reports.serve(req), nil

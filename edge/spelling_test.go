@@ -115,7 +115,7 @@ func TestPurgesReachAllSpellings(t *testing.T) {
 			ask(t, e, spelt(raw))
 		}
 		before := origin.count()
-		p, err := e.Place(target)
+		p, err := e.Locate(target)
 		if err == nil {
 			err = e.Purge(cache.Purge{Scope: scope, Value: peers.PurgeKey(p.Path, p.Query)})
 		}

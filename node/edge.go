@@ -332,7 +332,7 @@ func (e *edgeNode) openOperations(cfg *config.Edge) error {
 		Cluster: e.seat.Cluster, Edge: e.edge, State: &e.state, Requests: e.capacity.Requests, MissingKeys: e.missingKeys, Intake: e.intake,
 		Expendable: e.transport.IsExpendable, Log: e.log})
 	ledger := &edgeLedger{edge: e.name, records: e.records, seat: &e.seat, run: uint64(time.Now().UnixNano())}
-	e.purger = purge.NewPurger(purge.PurgerOptions{Applier: e.purges, Ledger: ledger, Place: e.edge.Place})
+	e.purger = purge.NewPurger(purge.PurgerOptions{Applier: e.purges, Ledger: ledger, Locate: e.edge.Locate})
 	e.revoker = keys.NewRevoker(keys.RevokerOptions{Revocations: e.revocations, Ledger: ledger, Log: e.log})
 	e.sessions = &members.SessionList{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Log: e.log}
 	if e.hooks != nil {

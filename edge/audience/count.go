@@ -73,7 +73,7 @@ func (n *count) addShard(sh *shard) {
 		switch ch := n.channels[s.channel]; {
 		case n.now-s.lastSeen > Window && !stuck, n.now-s.lastSeen > cmcd.MaxWait:
 			n.unsettled.set(s, false)
-			n.playbacks.pass(s, n.now, true)
+			n.playbacks.report(s, n.now, true)
 			return false
 		case ch == nil || !s.watches: // nil: the channel began during the count
 		case n.now-s.last <= Window:
@@ -86,7 +86,7 @@ func (n *count) addShard(sh *shard) {
 		case stuck && s.player.stalling(n.now):
 			n.addPlayer(ch, s)
 		}
-		n.playbacks.pass(s, n.now, false)
+		n.playbacks.report(s, n.now, false)
 		return true
 	})
 }

@@ -57,8 +57,8 @@ func subscriptionOf(r *Request, ch *channel) subscription {
 	return s
 }
 
-// passed is what a session had when it was last passed on.
-type passed struct {
+// lastReport is what a session had when it was last reported.
+type lastReport struct {
 	at       time.Duration
 	troubles int32
 	ever     bool
@@ -68,9 +68,9 @@ type passed struct {
 
 // isDue reports whether a session that goes on is to be passed on.
 func (s *session) isDue(now time.Duration) bool {
-	since := now - s.passed.at
-	return !s.passed.ever || since >= profile.NewsAfter(s.passed.seldom) || !s.passed.started && s.player.firstFrame > 0 ||
-		since >= troubleEvery && s.passed.troubles != s.player.troubles()
+	since := now - s.lastReport.at
+	return !s.lastReport.ever || since >= profile.NewsAfter(s.lastReport.seldom) || !s.lastReport.started && s.player.firstFrame > 0 ||
+		since >= troubleEvery && s.lastReport.troubles != s.player.troubles()
 }
 
 func (p *player) troubles() int32 { return int32(p.stalls + p.errors) }
@@ -91,9 +91,9 @@ func (w *playbacks) expect(running int) {
 	w.seldom = running > largeAudience
 }
 
-// pass adds a session if it is a subscriber's playback, and due. The caller holds the mutex of its shard.
-func (w *playbacks) pass(s *session, now time.Duration, ended bool) {
-	if !s.subscribes || !s.watches && !s.passed.ever || !ended && !s.isDue(now) {
+// report adds a session if it is a subscriber's playback, and due. The caller holds the mutex of its shard.
+func (w *playbacks) report(s *session, now time.Duration, ended bool) {
+	if !s.subscribes || !s.watches && !s.lastReport.ever || !ended && !s.isDue(now) {
 		return
 	}
 	w.mu.Lock()
@@ -102,9 +102,9 @@ func (w *playbacks) pass(s *session, now time.Duration, ended bool) {
 		return
 	}
 	v, p := s.viewer, &s.player
-	s.passed = passed{at: now, troubles: p.troubles(), ever: true, started: p.firstFrame > 0, seldom: w.seldom && !ended}
+	s.lastReport = lastReport{at: now, troubles: p.troubles(), ever: true, started: p.firstFrame > 0, seldom: w.seldom && !ended}
 	w.all = append(w.all, Playback{Subscriber: subscriber.NewID(v.subject, v.created), Title: v.title, CatchUp: v.catchUp, Player: v.player.Value(),
-		Began: w.began.Add(v.began), Last: w.began.Add(max(s.last, v.began)), Ended: ended, Seldom: s.passed.seldom,
+		Began: w.began.Add(v.began), Last: w.began.Add(max(s.last, v.began)), Ended: ended, Seldom: s.lastReport.seldom,
 		Reports: s.reports, FirstFrame: p.firstFrame, Stalled: p.stalled, Stalls: p.stalls, Errors: p.errors})
 }
 
@@ -113,7 +113,7 @@ func (w *playbacks) pass(s *session, now time.Duration, ended bool) {
 func (c *Counter) TakePlaybacks(stopping bool) []Playback {
 	if stopping {
 		now := time.Since(c.began)
-		c.eachWatching(now, func(s *session) { c.playbacks.pass(s, now, true) })
+		c.eachWatching(now, func(s *session) { c.playbacks.report(s, now, true) })
 	}
 	c.playbacks.mu.Lock()
 	defer c.playbacks.mu.Unlock()

@@ -37,7 +37,7 @@ type session struct {
 	cdn       offload
 
 	subscribes bool // the viewer is a subscriber
-	passed     passed
+	lastReport lastReport
 }
 
 // isPlaying is false for nil.

@@ -69,7 +69,7 @@ type Totals struct{ Day, Month int64 }
 type Set struct {
 	o       Options
 	metrics *metrics
-	passes  *passFile
+	file    *stateFile
 	front   frontWatch
 	changed chan struct{} // wakes Run
 
@@ -103,9 +103,9 @@ type entry struct {
 // New returns a Set without CDNs.
 func New(o Options) *Set {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	s := &Set{o: o, passes: openPassFile(o.File, o.Log), changed: make(chan struct{}, 1)}
+	s := &Set{o: o, file: openStateFile(o.File, o.Log), changed: make(chan struct{}, 1)}
 	s.state.Store(&state{plans: []*plan{{}}})
-	s.control = overflowControl{shares: s.passes.shares(), needed: time.Now(), reviewed: time.Now()}
+	s.control = overflowControl{shares: s.file.shares(), needed: time.Now(), reviewed: time.Now()}
 	s.metrics = newMetrics(o.Registerer, s)
 	return s
 }
@@ -138,7 +138,7 @@ func (s *Set) updateEntry(p Provider, sign signature.Signer) *entry {
 	e := s.entry(p.Name)
 	if e == nil {
 		e = &entry{Provider: p, sign: sign, meters: s.metrics.of(p.Name), recheck: make(chan struct{}, 1)}
-		if skew, passed := s.passes.take(p.fingerprint()); passed && p.Use != Off {
+		if skew, passed := s.file.takeApproval(p.fingerprint()); passed && p.Use != Off {
 			e.serving = newEndpoint(e, skew)
 		}
 		return e
@@ -192,7 +192,7 @@ func (s *Set) Run(ctx context.Context) error {
 		again = nil
 		if s.InUse() {
 			s.keepBooks(time.Now())
-			s.savePasses()
+			s.saveState()
 			again = time.After(loop.ToBeat(booksEvery))
 		}
 		select {
@@ -200,7 +200,7 @@ func (s *Set) Run(ctx context.Context) error {
 		case <-again:
 		case <-ctx.Done():
 			if s.InUse() {
-				s.savePasses()
+				s.saveState()
 			}
 			return nil
 		}

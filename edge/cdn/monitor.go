@@ -95,7 +95,7 @@ func (s *Set) check(ctx context.Context, e *entry, final bool) api.CDNCheck {
 	if former != nil && !isSame && s.probeOnce(ctx, former, probeWithin, "former").problemOfSigned() != "" {
 		former.failed.Store(true)
 	}
-	s.pass(e, &p, c.skew, firstProblem(result))
+	s.approve(e, &p, c.skew, firstProblem(result))
 	return result
 }
 
@@ -113,8 +113,8 @@ func (s *Set) noteFailedCheck(e *entry, checked *Provider, c *offloadChecker) {
 	}
 }
 
-// pass lets an entry have viewers, unless it has changed since it was checked.
-func (s *Set) pass(e *entry, checked *Provider, skew time.Duration, warning string) {
+// approve lets an entry have viewers, unless it has changed since it was checked.
+func (s *Set) approve(e *entry, checked *Provider, skew time.Duration, warning string) {
 	s.mu.Lock()
 	isCurrent := e.fingerprint() == checked.fingerprint()
 	isNew := e.serving == nil || e.serving.fingerprint != e.fingerprint() || (e.serving.skew-skew).Abs() > skewStep
@@ -128,7 +128,7 @@ func (s *Set) pass(e *entry, checked *Provider, skew time.Duration, warning stri
 	}
 	s.publish(time.Now())
 	s.mu.Unlock()
-	s.savePasses()
+	s.saveState()
 }
 
 // fail takes an endpoint's viewers away, unless another has replaced it.
@@ -145,7 +145,7 @@ func (s *Set) fail(e *entry, at *Endpoint, by, problem string) {
 		s.publish(time.Now())
 	}
 	s.mu.Unlock()
-	s.savePasses()
+	s.saveState()
 	loop.Wake(e.recheck)
 }
 
@@ -178,8 +178,8 @@ func (s *Set) changeKey(ctx context.Context, e *entry, at *Endpoint) bool {
 	return true
 }
 
-func (s *Set) savePasses() {
-	s.passes.save(func() passes {
+func (s *Set) saveState() {
+	s.file.save(func() savedState {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		skews := map[string]time.Duration{}
@@ -188,7 +188,7 @@ func (s *Set) savePasses() {
 				skews[e.serving.fingerprint] = e.serving.skew
 			}
 		}
-		return passes{skews, s.control.moved, s.control.returned}
+		return savedState{skews, s.control.moved, s.control.returned}
 	})
 }
 

@@ -17,54 +17,56 @@ const plansKept = 5 * time.Minute
 
 // A Viewer is what decides where somebody gets their segments.
 type Viewer struct {
-	Mark
+	ViewerMark
 	Country string // only needed while [Set.GoesByCountry]
 	Secure  bool   // they use HTTPS, so their player may refuse HTTP
 	Plain   bool   // they use HTTP, and have to be redirected by a player that may refuse HTTPS then
 }
 
-// A Mark has a viewer's group, and when they were placed on a CDN, if they were. It travels in the URLs of their media
+// A ViewerMark has a viewer's group, and when they were placed on a CDN, if they were. It travels in the URLs of their media
 // playlists, so it holds at any edge. A viewer who makes one up gains nothing but a place on the CDN.
-type Mark int64
+type ViewerMark int64
 
-// MarkParameter is the query parameter with a [Mark].
+// MarkParameter is the query parameter with a [ViewerMark].
 const MarkParameter = "weir_cdn"
 
 // Direct is in the query of a player that wants a segment from the edge, since its CDN has just held one up.
 const Direct = request.Direct + "=1"
 
 // GroupMark returns the mark of a viewer who was not placed, by a hash that is the same for all their requests.
-func GroupMark(hash uint64) Mark { return Mark(hash % groups) }
+func GroupMark(hash uint64) ViewerMark { return ViewerMark(hash % groups) }
 
 // PlacedAt returns the mark of a viewer of that group who is placed on a CDN.
-func (m Mark) PlacedAt(now time.Time) Mark { return Mark(now.UnixMilli()*groups) + Mark(m.group()) }
+func (m ViewerMark) PlacedAt(now time.Time) ViewerMark {
+	return ViewerMark(now.UnixMilli()*groups) + ViewerMark(m.group())
+}
 
 // IsPlaced reports whether the viewer was placed on a CDN.
-func (m Mark) IsPlaced() bool { return m >= groups }
+func (m ViewerMark) IsPlaced() bool { return m >= groups }
 
-func (m Mark) group() int { return int(m % groups) }
+func (m ViewerMark) group() int { return int(m % groups) }
 
 // placed is in Unix milliseconds.
-func (m Mark) placed() int64 { return int64(m / groups) }
+func (m ViewerMark) placed() int64 { return int64(m / groups) }
 
 // Query returns the parameter with its value.
-func (m Mark) Query() string { return MarkParameter + "=" + strconv.FormatInt(int64(m), 32) }
+func (m ViewerMark) Query() string { return MarkParameter + "=" + strconv.FormatInt(int64(m), 32) }
 
 // maxClockGap is by how much the clock of the edge that has made a mark may be ahead.
 const maxClockGap = 5 * time.Minute
 
 // MarkIn returns the mark in a query; 0: it has none, or one that no edge can have made.
-func MarkIn(query string, now time.Time) Mark {
+func MarkIn(query string, now time.Time) ViewerMark {
 	_, text, found := strings.Cut(query, MarkParameter+"=")
 	if !found {
 		return 0
 	}
 	text, _, _ = strings.Cut(text, "&")
 	n, err := strconv.ParseUint(text, 32, 62)
-	if err != nil || Mark(n).placed() > now.UnixMilli()+maxClockGap.Milliseconds() {
+	if err != nil || ViewerMark(n).placed() > now.UnixMilli()+maxClockGap.Milliseconds() {
 		return 0
 	}
-	return Mark(n)
+	return ViewerMark(n)
 }
 
 // A plan says where each viewer gets their segments. It never changes.

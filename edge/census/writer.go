@@ -11,12 +11,12 @@ type writer struct {
 	edge string
 	book *book
 
-	day    string
-	places map[string]place // of the channels of that day
-	open   *content         // the page of that day that has room
+	day     string
+	rowRefs map[string]rowRef // of the channels of that day
+	open    *content          // the page of that day that has room
 }
 
-type place struct {
+type rowRef struct {
 	page *content
 	row  int
 }
@@ -24,11 +24,11 @@ type place struct {
 // write adds rows to the totals of a day, and returns the pages that have changed.
 func (w *writer) write(day string, rows []row) (pages []*page) {
 	if day != w.day && len(rows) > 0 {
-		w.day, w.places, w.open = day, make(map[string]place), nil
+		w.day, w.rowRefs, w.open = day, make(map[string]rowRef), nil
 	}
 	changed := make(map[*content]bool)
 	for _, r := range rows {
-		p := w.placeOf(r.Channel)
+		p := w.rowOf(r.Channel)
 		own := &p.page.Rows[p.row]
 		before := *own
 		own.add(r)
@@ -48,17 +48,17 @@ func (w *writer) write(day string, rows []row) (pages []*page) {
 // maxChannels is how many channels a writer tells apart in a day.
 const maxChannels = 50_000
 
-func (w *writer) placeOf(channel string) place {
-	if _, known := w.places[channel]; !known && (len(channel) > maxChannel || len(w.places) >= maxChannels) {
+func (w *writer) rowOf(channel string) rowRef {
+	if _, known := w.rowRefs[channel]; !known && (len(channel) > maxChannel || len(w.rowRefs) >= maxChannels) {
 		channel = audience.Other
 	}
-	p, known := w.places[channel]
+	p, known := w.rowRefs[channel]
 	if !known {
 		if w.open == nil || len(w.open.Rows) == maxRows {
 			w.open = &content{ref: ref{Day: w.day, ID: rand.Uint64()}, Edge: w.edge}
 		}
-		p = place{w.open, len(w.open.Rows)}
-		w.places[channel], w.open.Rows = p, append(w.open.Rows, row{Channel: channel})
+		p = rowRef{w.open, len(w.open.Rows)}
+		w.rowRefs[channel], w.open.Rows = p, append(w.open.Rows, row{Channel: channel})
 	}
 	return p
 }

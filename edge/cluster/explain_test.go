@@ -157,7 +157,7 @@ func TestClaimsAreWhatOwnersGoBy(t *testing.T) {
 // Which keys each member tells of can be seen, and not the keys.
 func TestKeyMarksAreShown(t *testing.T) {
 	v := newView("", "", map[string]*member{
-		"a": {name: "a", self: true, meta: meta{keys: [auth.MaxKeys]auth.Mark{0x1a2b, 0xfffffff0}}},
+		"a": {name: "a", self: true, meta: meta{keys: [auth.MaxKeys]auth.Fingerprint{0x1a2b, 0xfffffff0}}},
 		"b": {name: "b"},
 	})
 	c := &Cluster{}

@@ -131,7 +131,7 @@ func (c *Cluster) Keys() KeyReport {
 	return report
 }
 
-func texts(marks [auth.MaxKeys]auth.Mark) []string {
+func texts(marks [auth.MaxKeys]auth.Fingerprint) []string {
 	out := []string{}
 	for _, k := range marks {
 		if k != 0 {

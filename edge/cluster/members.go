@@ -169,8 +169,8 @@ func (c *Cluster) SetUsed(percent uint8) {
 	}
 }
 
-// A Door is the address at which viewers reach a member, with its load.
-type Door struct {
+// A Frontend is the address at which viewers reach a member, with its load.
+type Frontend struct {
 	Name, Zone string
 	Self       bool
 	Public     string // "https://host[:port]"
@@ -184,21 +184,21 @@ type Door struct {
 	Address Address // in the place of Public
 }
 
-// Doors returns the addresses for viewers of all members that have one, by name.
-func (c *Cluster) Doors() []Door { return c.AppendDoors(nil) }
+// Frontends returns the addresses for viewers of all members that have one, by name.
+func (c *Cluster) Frontends() []Frontend { return c.AppendDoors(nil) }
 
 // AppendDoors appends [Cluster.Doors] to doors.
-func (c *Cluster) AppendDoors(doors []Door) []Door {
+func (c *Cluster) AppendDoors(frontends []Frontend) []Frontend {
 	members := c.view.Load().members
 	for i, m := range members {
 		if m.public != "" || m.address.Host != "" {
-			doors = slices.Grow(doors, len(members)-i)
-			doors = append(doors, Door{Name: m.name, Zone: m.zone, Self: m.self, Public: m.public, Started: time.UnixMilli(m.started),
+			frontends = slices.Grow(frontends, len(members)-i)
+			frontends = append(frontends, Frontend{Name: m.name, Zone: m.zone, Self: m.self, Public: m.public, Started: time.UnixMilli(m.started),
 				Weight: m.weight, Lacks: int(m.lacks), Used: int(m.used), Closed: m.draining || m.used == Closed, Failing: failing(m),
 				Address: m.address})
 		}
 	}
-	return doors
+	return frontends
 }
 
 // checkPublic accepts http:// or https://, a host, and an optional port.

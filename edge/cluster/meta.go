@@ -29,13 +29,13 @@ type meta struct {
 	protocol byte
 	weight   int
 	zone     string
-	peer     string                  // host:port, or :port on the node's gossip address
-	lacks    uint8                   // percent of its weight that do not count at the moment, 0 to 100
-	keys     [auth.MaxKeys]auth.Mark // marks of its keys, the one in use first; 0: no more
-	started  int64                   // start of the node, milliseconds since 1970; 0: not known
-	public   string                  // address for viewers, "https://host[:port]"; "": none
-	used     uint8                   // percent of its capacity in use, only with public or address
-	address  Address                 // only without public
+	peer     string                         // host:port, or :port on the node's gossip address
+	lacks    uint8                          // percent of its weight that do not count at the moment, 0 to 100
+	keys     [auth.MaxKeys]auth.Fingerprint // marks of its keys, the one in use first; 0: no more
+	started  int64                          // start of the node, milliseconds since 1970; 0: not known
+	public   string                         // address for viewers, "https://host[:port]"; "": none
+	used     uint8                          // percent of its capacity in use, only with public or address
+	address  Address                        // only without public
 }
 
 // Optional fields.
@@ -141,7 +141,7 @@ func (m *meta) parseRest(b []byte) {
 			m.lacks = what[0]
 		case which == fieldKeys && len(what)%4 == 0 && len(what) <= 4*auth.MaxKeys:
 			for i := range len(what) / 4 {
-				m.keys[i] = auth.Mark(binary.BigEndian.Uint32(what[4*i:]))
+				m.keys[i] = auth.Fingerprint(binary.BigEndian.Uint32(what[4*i:]))
 			}
 		case which == fieldStarted && len(what) == 8:
 			m.started = int64(binary.BigEndian.Uint64(what))

@@ -33,9 +33,9 @@ func TestMetaRoundTrips(t *testing.T) {
 	f(meta{draining: true, protocol: 255, weight: maxWeight, zone: strings.Repeat("z", maxZone), peer: strings.Repeat("h", maxPeer-6) + ":65535"})
 	f(meta{weight: 10, zone: "fra", peer: "10.1.2.3:8091"})
 	f(meta{weight: 10, zone: "fra", peer: "10.1.2.3:8091", lacks: 100})
-	f(meta{weight: 10, zone: "fra", peer: "10.1.2.3:8091", lacks: 1, keys: [auth.MaxKeys]auth.Mark{1 << 31, 7, 8, 9}})
+	f(meta{weight: 10, zone: "fra", peer: "10.1.2.3:8091", lacks: 1, keys: [auth.MaxKeys]auth.Fingerprint{1 << 31, 7, 8, 9}})
 	f(meta{draining: true, weight: maxWeight, zone: strings.Repeat("z", maxZone), peer: strings.Repeat("h", maxPeer-6) + ":65535",
-		lacks: 99, keys: [auth.MaxKeys]auth.Mark{1, 2, 3, 4}, started: 1 << 62, used: Closed, public: "https://" + strings.Repeat("h", maxPublic-8)})
+		lacks: 99, keys: [auth.MaxKeys]auth.Fingerprint{1, 2, 3, 4}, started: 1 << 62, used: Closed, public: "https://" + strings.Repeat("h", maxPublic-8)})
 	f(meta{weight: 10, peer: ":1", public: "http://[::1]:8090"})
 	f(meta{weight: 10, peer: ":1", started: 1_800_000_000_000})
 	f(meta{weight: 10, peer: "[2001:db8::1]:8091"})

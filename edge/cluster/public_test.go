@@ -26,12 +26,12 @@ func TestTheOthersHearHowFullANodeIs(t *testing.T) {
 
 		a.SetUsed(70)
 		time.Sleep(time.Second)
-		want := []Door{{Name: "a", Zone: "fra", Public: "https://a.example", Weight: 10, Used: 70},
+		want := []Frontend{{Name: "a", Zone: "fra", Public: "https://a.example", Weight: 10, Used: 70},
 			{Name: "b", Self: true, Public: "https://b.example:8443", Weight: 20}}
 		for i := range want {
 			want[i].Started = time.UnixMilli(w.nodes[want[i].Name].started)
 		}
-		if got := b.Doors(); len(got) != 2 || got[0] != want[0] || got[1] != want[1] {
+		if got := b.Frontends(); len(got) != 2 || got[0] != want[0] || got[1] != want[1] {
 			t.Errorf("b knows of %+v, want %+v", got, want)
 		}
 		b.mu.Lock()
@@ -46,7 +46,7 @@ func TestTheOthersHearHowFullANodeIs(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		for _, n := range []*node{a, b, w.nodes["c"]} {
-			if d := n.Doors(); !d[0].Closed || !d[1].Closed {
+			if d := n.Frontends(); !d[0].Closed || !d[1].Closed {
 				t.Errorf("%s does not know that both are closed: %+v", n.opts.Name, d)
 			}
 		}

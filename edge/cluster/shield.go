@@ -47,12 +47,12 @@ func (s *Shield) Zone() string { return s.c.opts.Shield }
 // Alive returns the number of edges there that may own keys, whether or not requests to them fail.
 func (s *Shield) Alive() int { return len(s.c.view.Load().shield.members) }
 
-func (s *Shield) at(key string, place int) Peer {
+func (s *Shield) at(key string, position int) Peer {
 	var top [2]*member
-	if rank(top[:place+1], pointOf(key), &s.c.view.Load().shield, failing) <= place {
+	if rank(top[:position+1], pointOf(key), &s.c.view.Load().shield, failing) <= position {
 		return nil
 	}
-	return top[place].peer
+	return top[position].peer
 }
 
 // whyShield describes a member of the shield zone.

@@ -12,20 +12,23 @@ import (
 	"weir/internal/protocol/api"
 )
 
-// Intake says whether this edge redirects viewers to the named one.
+// This file finds the edges that viewers can be redirected to. Each edge announces its sites, such as https://edge2.example.com.
+// This edge checks them, and redirects only to those that it has reached.
+
+// Intake tells operators whether this edge redirects viewers to the named one, and if not, why.
 func (t *SteeringTable) Intake(edge string) *api.Intake {
 	view := t.current.Load()
-	intake, ok := view.intakes[edge]
+	status, ok := view.statuses[edge]
 	if !ok {
-		intake.Why = cmp.Or(view.off, "it announces no URL for viewers: it is down, stands behind a balancer, or has steering.redirect off")
+		status.Why = cmp.Or(view.off, "it announces no URL for viewers: it is down, stands behind a balancer, or has steering.redirect off")
 	}
-	return &intake
+	return &status
 }
 
-// claimsOf returns the sites that an edge has announced.
-func claimsOf(d cluster.Door) (all []reach.Claim) {
+// announcedSites returns the sites that an edge has announced.
+func announcedSites(d cluster.Frontend) (all []reach.EdgeSite) {
 	add := func(site string) {
-		all = append(all, reach.Claim{Edge: d.Name, Site: site})
+		all = append(all, reach.EdgeSite{Edge: d.Name, Site: site})
 	}
 	if d.Public != "" {
 		add(d.Public)
@@ -40,53 +43,54 @@ func claimsOf(d cluster.Door) (all []reach.Claim) {
 	return all
 }
 
-// claimsToCheck returns the sites that this edge may send viewers to, and its own.
-func claimsToCheck(doors []cluster.Door, own *Own) (all []reach.Claim) {
-	for _, d := range doors {
+// sitesToCheck returns the sites that this edge may send viewers to, and its own.
+func sitesToCheck(frontends []cluster.Frontend, own *Own) (all []reach.EdgeSite) {
+	for _, d := range frontends {
 		if own.Off == "" || own.Entrance.Public != "" && d.Public != "" {
-			all = append(all, claimsOf(d)...)
+			all = append(all, announcedSites(d)...)
 		}
 	}
 	return all
 }
 
-// targets returns the other edges that have been reached, and what operators see of all.
-func (t *SteeringTable) targets(doors []cluster.Door) (others []reach.Target, intakes map[string]api.Intake) {
-	intakes = make(map[string]api.Intake, len(doors))
-	for _, d := range doors {
+// targets returns the other edges that have been reached, and the status of every edge by its name.
+func (t *SteeringTable) targets(frontends []cluster.Frontend) (others []reach.Target, statuses map[string]api.Intake) {
+	statuses = make(map[string]api.Intake, len(frontends))
+	for _, d := range frontends {
 		to, faults := t.targetOf(d)
 		if !d.Self && len(to.Sites) > 0 {
 			others = append(others, to)
 		}
-		intake := intakeOf(&to, faults)
-		intake.CutOff = len(to.Sites) == 0 && t.isCutOff(d)
-		intakes[d.Name] = intake
+		status := redirectStatusOf(&to, faults)
+		status.CutOff = len(to.Sites) == 0 && t.isCutOff(d)
+		statuses[d.Name] = status
 	}
-	return others, intakes
+	return others, statuses
 }
 
 // targetOf returns an edge with the sites at which it has been reached, and why it has not at the others.
-func (t *SteeringTable) targetOf(d cluster.Door) (to reach.Target, faults []string) {
+func (t *SteeringTable) targetOf(d cluster.Frontend) (to reach.Target, faults []string) {
 	to.Edge = edgeOf(d, "")
 	if d.Public == "" && !d.Address.Named {
 		to.Guess, _ = netip.ParseAddr(d.Address.Host) // a name is always the operator's
 	} else {
 		to.Given, _ = netip.ParseAddr(cmp.Or(d.Address.Host, reach.HostOf(d.Public)))
 	}
-	for _, claim := range claimsOf(d) {
-		r := t.checker.Of(claim)
+	for _, announced := range announcedSites(d) {
+		r := t.checker.Of(announced)
 		if r.Err != nil {
-			faults = append(faults, fmt.Sprintf("%s is not reached: %.300v", claim.Site, r.Err))
+			faults = append(faults, fmt.Sprintf("%s is not reached: %.300v", announced.Site, r.Err))
 			continue
 		}
-		to.Sites = append(to.Sites, claim.Site)
+		to.Sites = append(to.Sites, announced.Site)
 		to.Silent = to.Silent || r.Slow
 	}
 	return to, faults
 }
 
-func intakeOf(to *reach.Target, faults []string) api.Intake {
-	intake := api.Intake{URLs: to.Sites}
+// redirectStatusOf says whether an edge takes redirected viewers. faults are those of its sites.
+func redirectStatusOf(to *reach.Target, faults []string) api.Intake {
+	status := api.Intake{URLs: to.Sites}
 	switch {
 	case len(to.Sites) == 0:
 	case to.Closed:
@@ -96,11 +100,11 @@ func intakeOf(to *reach.Target, faults []string) api.Intake {
 	case to.Silent:
 		faults = append(faults, "it does not respond in time")
 	default:
-		intake.Open = true
+		status.Open = true
 	}
-	if intake.Open && to.Guess.IsValid() && !reach.IsPublic(to.Guess) {
+	if status.Open && to.Guess.IsValid() && !reach.IsPublic(to.Guess) {
 		faults = append(faults, "only viewers in its own network reach this address (steering.host)")
 	}
-	intake.Why = strings.Join(faults, "; ")
-	return intake
+	status.Why = strings.Join(faults, "; ")
+	return status
 }

@@ -20,8 +20,8 @@ type threeDoors struct{ used uint8 }
 func (c *threeDoors) SetUsed(percent uint8)    { c.used = percent }
 func (*threeDoors) SetAddress(cluster.Address) {}
 
-func (*threeDoors) AppendDoors([]cluster.Door) []cluster.Door {
-	return []cluster.Door{{Name: "e1", Self: true, Public: "https://e1"}, {Name: "e2", Public: "https://e2"},
+func (*threeDoors) AppendDoors([]cluster.Frontend) []cluster.Frontend {
+	return []cluster.Frontend{{Name: "e1", Self: true, Public: "https://e1"}, {Name: "e2", Public: "https://e2"},
 		{Name: "e3", Address: cluster.Address{Host: "192.0.2.3", HTTP: 8090, HTTPS: 443}}}
 }
 
@@ -32,7 +32,7 @@ func TestOnlyEdgesThatAreReachedGetViewers(t *testing.T) {
 			own.Ready, own.Entrance.Public = true, "https://e1"
 			c := new(threeDoors)
 			table := NewSteeringTable(SteeringOptions{Name: "e1", Cluster: c, Own: func() Own { return own }, Log: slog.New(slog.DiscardHandler),
-				Probe: func(_ context.Context, claim reach.Claim) (bool, error) {
+				Probe: func(_ context.Context, claim reach.EdgeSite) (bool, error) {
 					if slices.Contains(closed, claim.Site) {
 						return false, errors.New("refused")
 					}

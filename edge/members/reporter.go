@@ -215,24 +215,24 @@ func (r *Reporter) shield() string {
 
 // Owner returns which edge owns the object of a URL, and why.
 func (r *Reporter) Owner(url string) (api.Ownership, error) {
-	place, err := r.o.Edge.Place(url)
+	location, err := r.o.Edge.Locate(url)
 	if err != nil {
 		return api.Ownership{}, err
 	}
-	if place.Route == "" {
+	if location.Route == "" {
 		return api.Ownership{}, api.BadRequest("url: no route has this host and path: give the whole URL, as viewers request it")
 	}
 	out := api.Ownership{
-		Node: r.o.Name, Zone: r.o.Zone, Path: place.Path, Query: place.Query, Kind: place.Kind,
-		Key: api.FormatKey(place.Key), Hashed: api.FormatKey(place.Owner), Why: "the object itself", Owners: []api.Claim{}, Shield: r.shield(),
+		Node: r.o.Name, Zone: r.o.Zone, Path: location.Path, Query: location.Query, Kind: location.Kind,
+		Key: api.FormatKey(location.Key), Hashed: api.FormatKey(location.Owner), Why: "the object itself", Owners: []api.Claim{}, Shield: r.shield(),
 	}
-	if place.Route != edge.DefaultRoute {
-		out.Route = place.Route
+	if location.Route != edge.DefaultRoute {
+		out.Route = location.Route
 	}
-	if place.Owner != place.Key {
+	if location.Owner != location.Key {
 		out.Why = "a playlist and its variants for delivery directives have one owner"
 	}
-	for _, c := range r.claims(place.Owner) {
+	for _, c := range r.claims(location.Owner) {
 		out.Owners = append(out.Owners, api.Claim{
 			Name: c.Member.Name, Self: c.Member.Self, Rank: c.Rank, Shield: c.Shield, Score: c.Score, Weight: c.Member.Weight,
 			Zone: c.Member.Zone, State: string(c.Member.State), Why: c.Member.Why,

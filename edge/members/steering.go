@@ -29,12 +29,12 @@ type SteeringTable struct {
 	arrivals reach.Arrivals
 
 	// Of Run alone.
-	doors   []cluster.Door // reused by each update
-	checker *reach.Checker
-	gauge   steering.Gauge
-	roll    steering.Roll
-	outages map[reach.Claim]outage
-	warned  string // the edges that the log last named as unusable
+	frontends []cluster.Frontend // reused by each update
+	checker   *reach.Checker
+	gauge     steering.Gauge
+	roll      steering.Roll
+	outages   map[reach.EdgeSite]outage
+	warned    string // the edges that the log last named as unusable
 }
 
 // SteeringOptions configures a [SteeringTable]. All must be given.
@@ -42,7 +42,7 @@ type SteeringOptions struct {
 	Name, Zone string
 	Cluster    steeringCluster
 	Own        func() Own
-	Probe      func(context.Context, reach.Claim) (private bool, _ error)
+	Probe      func(context.Context, reach.EdgeSite) (private bool, _ error)
 	Log        *slog.Logger
 }
 
@@ -50,7 +50,7 @@ type SteeringOptions struct {
 type steeringCluster interface {
 	SetUsed(percent uint8)
 	SetAddress(cluster.Address)
-	AppendDoors([]cluster.Door) []cluster.Door
+	AppendDoors([]cluster.Frontend) []cluster.Frontend
 }
 
 // Own is the state of this edge.
@@ -71,10 +71,10 @@ type Own struct {
 }
 
 type steeringView struct {
-	doors     []cluster.Door
+	frontends []cluster.Frontend
 	steered   []steering.Edge
 	redirects *reach.Table
-	intakes   map[string]api.Intake // by edge
+	statuses  map[string]api.Intake // by edge
 	off       string
 	warnings  problem.List
 }
@@ -104,18 +104,18 @@ func (t *SteeringTable) Run(ctx context.Context) error {
 
 func (t *SteeringTable) update(ctx context.Context) {
 	own := t.o.Own()
-	t.rush.Pass(steeringInterval, own.Link)
+	t.rush.Advance(steeringInterval, own.Link)
 	table := &reach.Table{Zones: own.Zones, Verdicts: own.Verdicts, Entrance: own.Entrance, Secrets: own.Secrets, Rush: &t.rush,
 		Self: steering.Edge{Name: t.o.Name, Zone: t.o.Zone, Used: int(100 * own.Load), Closed: !own.Ready}}
-	t.doors = t.o.Cluster.AppendDoors(t.doors[:0])
-	doors := t.doors
+	t.frontends = t.o.Cluster.AppendDoors(t.frontends[:0])
+	frontends := t.frontends
 	need := needOf(table.Now(), &own)
 	view := &steeringView{redirects: table, off: own.Off}
-	if last := t.current.Load(); need == reach.Resting && t.checker.IsResting() && last.isOf(doors, &own) {
-		table.Others, view.intakes, view.doors = last.redirects.Others, last.intakes, last.doors
+	if last := t.current.Load(); need == reach.Resting && t.checker.IsResting() && last.isOf(frontends, &own) {
+		table.Others, view.statuses, view.frontends = last.redirects.Others, last.statuses, last.frontends
 	} else {
-		t.checker.Round(ctx, claimsToCheck(doors, &own), need)
-		t.describe(view, doors, &own)
+		t.checker.Round(ctx, sitesToCheck(frontends, &own), need)
+		t.describe(view, frontends, &own)
 	}
 	t.current.Store(view)
 	t.announce(&own) // only now can the edge respond to the probes of the others
@@ -132,18 +132,18 @@ func needOf(self steering.Edge, own *Own) reach.Need {
 }
 
 // isOf reports whether a view has what an edge without content steering would make of these doors.
-func (v *steeringView) isOf(doors []cluster.Door, own *Own) bool {
-	return v.redirects != nil && v.steered == nil && v.off == own.Off && slices.Equal(v.doors, doors)
+func (v *steeringView) isOf(frontends []cluster.Frontend, own *Own) bool {
+	return v.redirects != nil && v.steered == nil && v.off == own.Off && slices.Equal(v.frontends, frontends)
 }
 
 // describe adds the other edges to a view.
-func (t *SteeringTable) describe(view *steeringView, doors []cluster.Door, own *Own) {
+func (t *SteeringTable) describe(view *steeringView, frontends []cluster.Frontend, own *Own) {
 	table := view.redirects
-	view.doors, view.steered = slices.Clone(doors), t.steered(doors, own.Entrance.Public)
+	view.frontends, view.steered = slices.Clone(frontends), t.steered(frontends, own.Entrance.Public)
 	if own.Off == "" {
-		table.Others, view.intakes = t.targets(doors)
+		table.Others, view.statuses = t.targets(frontends)
 	}
-	view.warnings = t.reviewOutages(doors, own)
+	view.warnings = t.reviewOutages(frontends, own)
 	if len(t.outages) > 0 {
 		table.Arrivals = &t.arrivals
 	}
@@ -159,16 +159,16 @@ func (t *SteeringTable) announce(own *Own) {
 }
 
 func (t *SteeringTable) ownResult(public string) reach.Result {
-	return t.checker.Of(reach.Claim{Edge: t.o.Name, Site: public})
+	return t.checker.Of(reach.EdgeSite{Edge: t.o.Name, Site: public})
 }
 
 // steered returns the edges for content steering.
-func (t *SteeringTable) steered(doors []cluster.Door, public string) []steering.Edge {
+func (t *SteeringTable) steered(frontends []cluster.Frontend, public string) []steering.Edge {
 	if public == "" {
 		return nil
 	}
-	doors = slices.DeleteFunc(slices.Clone(doors), func(d cluster.Door) bool { return d.Public == "" })
-	usable, others := steerableFrom(public, doors)
+	frontends = slices.DeleteFunc(slices.Clone(frontends), func(d cluster.Frontend) bool { return d.Public == "" })
+	usable, others := steerableFrom(public, frontends)
 	if names := strings.Join(others, ", "); names != t.warned {
 		t.warned = names
 		if names != "" {
@@ -183,8 +183,8 @@ func (t *SteeringTable) steered(doors []cluster.Door, public string) []steering.
 		return usable
 	}
 	unreached := map[string]bool{}
-	for _, d := range doors {
-		err := t.checker.Of(claimsOf(d)[0]).Err
+	for _, d := range frontends {
+		err := t.checker.Of(announcedSites(d)[0]).Err
 		unreached[d.Name] = err != nil && !(own.Private && reach.HasUnknownSigner(err))
 	}
 	// The viewers of a missing edge stay if they can, and those of a closed one have to be told to leave.
@@ -193,7 +193,7 @@ func (t *SteeringTable) steered(doors []cluster.Door, public string) []steering.
 
 // steerableFrom returns the edges whose public address differs from own by the host alone, which is
 // all that a player can replace in a URL (HLSbis 7.3, HOST), and the names of the others.
-func steerableFrom(own string, all []cluster.Door) (usable []steering.Edge, others []string) {
+func steerableFrom(own string, all []cluster.Frontend) (usable []steering.Edge, others []string) {
 	scheme, _, port := SplitPublic(own)
 	for _, d := range all {
 		s, host, p := SplitPublic(d.Public)
@@ -206,7 +206,7 @@ func steerableFrom(own string, all []cluster.Door) (usable []steering.Edge, othe
 	return usable, others
 }
 
-func edgeOf(d cluster.Door, host string) steering.Edge {
+func edgeOf(d cluster.Frontend, host string) steering.Edge {
 	return steering.Edge{Name: d.Name, Run: strconv.FormatInt(d.Started.Unix(), 36), Host: host, Zone: d.Zone,
 		Weight: d.Weight, Lacks: d.Lacks, Used: d.Used, Closed: d.Closed, Silent: d.Failing}
 }

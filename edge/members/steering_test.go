@@ -11,7 +11,7 @@ import (
 func TestSteeringNeedsSameSchemeAndPort(t *testing.T) {
 	f := func(own, other, host string) {
 		t.Helper()
-		open, odd := steerableFrom(own, []cluster.Door{{Name: "x", Public: other, Weight: 3, Used: 70, Closed: true}})
+		open, odd := steerableFrom(own, []cluster.Frontend{{Name: "x", Public: other, Weight: 3, Used: 70, Closed: true}})
 		if host == "" {
 			if len(open) != 0 || len(odd) != 1 || odd[0] != "x" {
 				t.Errorf("%s from %s: %+v, %v", other, own, open, odd)

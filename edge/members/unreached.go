@@ -29,35 +29,35 @@ func (t *SteeringTable) Warnings() problem.List { return t.current.Load().warnin
 
 // reviewOutages returns one warning for all edges that are needed and not reached. A host that the operator has given for
 // redirects is always needed. Any other may be closed on purpose, as behind a balancer, so only viewers show the need.
-func (t *SteeringTable) reviewOutages(doors []cluster.Door, own *Own) problem.List {
+func (t *SteeringTable) reviewOutages(frontends []cluster.Frontend, own *Own) problem.List {
 	now, former, couldGo := time.Now(), t.outages, t.arrivals.Take()
-	t.outages = map[reach.Claim]outage{}
+	t.outages = map[reach.EdgeSite]outage{}
 	var faults []string
-	for _, d := range doors {
+	for _, d := range frontends {
 		if own.Off != "" || d.Self || d.Closed || d.Failing { // other warnings name an edge that is down
 			continue
 		}
 		to, _ := t.targetOf(d)
 		fault := ""
-		for i, claim := range claimsOf(d) {
-			err := t.checker.Of(claim).Err
+		for i, announced := range announcedSites(d) {
+			err := t.checker.Of(announced).Err
 			if err == nil || err == reach.ErrUnchecked {
 				continue
 			}
-			o, known := former[claim]
+			o, known := former[announced]
 			if !known {
 				o.began = now
 			}
 			// An edge in DNS or with content steering has its viewers, although its address lacks a certificate or NAT hides it.
 			_, isForAnotherHost := errors.AsType[x509.HostnameError](err)
 			isCutOff := len(to.Sites) == 0 && d.Public == "" && !isForAnotherHost
-			if (isCutOff || own.Load >= threshold.SitesNeeded) && couldGo(claim.Site, to.Guess) {
+			if (isCutOff || own.Load >= threshold.SitesNeeded) && couldGo(announced.Site, to.Guess) {
 				o.missed = now
 			}
-			t.outages[claim] = o
+			t.outages[announced] = o
 			isNeeded := d.Address.Named && i == 0 || now.Sub(o.missed) < missLasts // port 80 may be closed beside 443
 			if fault == "" && isNeeded && now.Sub(o.began) >= outageGrace {
-				fault = fmt.Sprintf("edge %s is not reached at %s, so no viewers are redirected there", d.Name, claim.Site)
+				fault = fmt.Sprintf("edge %s is not reached at %s, so no viewers are redirected there", d.Name, announced.Site)
 			}
 		}
 		if fault != "" {
@@ -69,13 +69,13 @@ func (t *SteeringTable) reviewOutages(doors []cluster.Door, own *Own) problem.Li
 
 // isCutOff reports whether another edge has responded at none of its sites. One that shows the certificate of another host
 // may get its viewers by DNS.
-func (t *SteeringTable) isCutOff(d cluster.Door) bool {
-	mayWork := func(claim reach.Claim) bool {
-		err := t.checker.Of(claim).Err
+func (t *SteeringTable) isCutOff(d cluster.Frontend) bool {
+	mayWork := func(announced reach.EdgeSite) bool {
+		err := t.checker.Of(announced).Err
 		_, isForAnotherHost := errors.AsType[x509.HostnameError](err)
 		return err == nil || err == reach.ErrUnchecked || isForAnotherHost
 	}
-	claims := claimsOf(d)
+	claims := announcedSites(d)
 	return !d.Self && len(claims) > 0 && !slices.ContainsFunc(claims, mayWork)
 }
 

@@ -15,12 +15,14 @@ import (
 	"weir/internal/base/synctest"
 )
 
-type oneDoor cluster.Door
+type oneDoor cluster.Frontend
 
 func (oneDoor) SetUsed(uint8)              {}
 func (oneDoor) SetAddress(cluster.Address) {}
 
-func (d oneDoor) AppendDoors(to []cluster.Door) []cluster.Door { return append(to, cluster.Door(d)) }
+func (d oneDoor) AppendDoors(to []cluster.Frontend) []cluster.Frontend {
+	return append(to, cluster.Frontend(d))
+}
 
 func TestAnUnreachedEdgeWarnsOnlyIfItIsNeeded(t *testing.T) {
 	self, client := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("203.0.113.7")
@@ -31,7 +33,7 @@ func TestAnUnreachedEdgeWarnsOnlyIfItIsNeeded(t *testing.T) {
 			own.Entrance = reach.Entrance{Guess: self, Addresses: []netip.Addr{self}, Ports: []string{"443"}}
 			opens := time.Now().Add(outageGrace + 10*time.Second)
 			table := NewSteeringTable(SteeringOptions{Cluster: d, Own: func() Own { return own }, Log: slog.New(slog.DiscardHandler),
-				Probe: func(_ context.Context, claim reach.Claim) (bool, error) {
+				Probe: func(_ context.Context, claim reach.EdgeSite) (bool, error) {
 					if strings.HasPrefix(claim.Site, closed) && time.Now().Before(opens) {
 						return false, fault
 					}
@@ -86,9 +88,9 @@ func TestAnEdgeIsCutOffIfNoSiteResponds(t *testing.T) {
 	f := func(want bool, own Own, closed string, fault error) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
-			door := oneDoor{Name: "e2", Address: cluster.Address{Host: "192.0.2.2", HTTP: 80, HTTPS: 443}}
-			table := NewSteeringTable(SteeringOptions{Cluster: door, Own: func() Own { return own }, Log: slog.New(slog.DiscardHandler),
-				Probe: func(_ context.Context, claim reach.Claim) (bool, error) {
+			frontend := oneDoor{Name: "e2", Address: cluster.Address{Host: "192.0.2.2", HTTP: 80, HTTPS: 443}}
+			table := NewSteeringTable(SteeringOptions{Cluster: frontend, Own: func() Own { return own }, Log: slog.New(slog.DiscardHandler),
+				Probe: func(_ context.Context, claim reach.EdgeSite) (bool, error) {
 					if strings.HasPrefix(claim.Site, closed) {
 						return false, fault
 					}

@@ -29,8 +29,8 @@ type Ledger interface {
 // PurgerOptions configures a purger. All must be given.
 type PurgerOptions struct {
 	Applier *Applier
-	Ledger  Ledger                               // its records go to Applier
-	Place   func(url string) (edge.Place, error) // where the edge keeps the object of a URL
+	Ledger  Ledger                                  // its records go to Applier
+	Locate  func(url string) (edge.Location, error) // where the edge keeps the object of a URL
 }
 
 // A Purger purges the caches of all edges of a cluster.
@@ -132,11 +132,11 @@ func (p *Purger) parse(r *api.PurgeRequest) (out purge, err error) {
 // keyOfURL returns what a URL is purged by. Its viewer's token, which it may contain, is no part of
 // that, and of its query only what the edge uses.
 func (p *Purger) keyOfURL(raw string) (string, error) {
-	place, err := p.o.Place(raw)
+	location, err := p.o.Locate(raw)
 	if err != nil {
 		return "", api.BadRequest("url: %w", err)
 	}
-	return edge.PurgeKey(place.Path, place.Query), nil
+	return edge.PurgeKey(location.Path, location.Query), nil
 }
 
 // keyOfPrefix returns what a path, or the path of a URL, is purged by.
@@ -144,12 +144,12 @@ func (p *Purger) keyOfPrefix(raw string) (string, error) {
 	if strings.Contains(raw, "?") {
 		return "", api.BadRequest("prefix: %.80q: a prefix has no query", redact.TextWithPaths(raw))
 	}
-	place, err := p.o.Place(raw)
+	location, err := p.o.Locate(raw)
 	if err != nil {
 		return "", api.BadRequest("prefix: %w", err)
 	}
-	if place.Path == "/" && strings.Contains(raw, token.PathPrefix) {
+	if location.Path == "/" && strings.Contains(raw, token.PathPrefix) {
 		return "", api.BadRequest("prefix: contains only a viewer's token and no path")
 	}
-	return edge.PurgeKey(place.Path, ""), nil
+	return edge.PurgeKey(location.Path, ""), nil
 }

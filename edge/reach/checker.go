@@ -35,9 +35,9 @@ type Result struct {
 
 // A Checker is the health check of the edges' sites. Only one goroutine may call its methods.
 type Checker struct {
-	probe   func(context.Context, Claim) (private bool, _ error)
+	probe   func(context.Context, EdgeSite) (private bool, _ error)
 	log     *slog.Logger
-	checks  map[Claim]*check
+	checks  map[EdgeSite]*check
 	running sync.WaitGroup
 	rested  time.Time // when a site that was reached may be probed again
 	doubts  bool      // a site has failed, is slow, or is being probed
@@ -45,7 +45,7 @@ type Checker struct {
 
 type check struct {
 	Result
-	claim   Claim
+	claim   EdgeSite
 	began   time.Time
 	doubted time.Time   // when the first of the probes began that have timed out in a row; zero: the last one has not
 	outcome chan Result // of the probe that is running; nil: none is
@@ -61,16 +61,16 @@ const (
 )
 
 // NewChecker returns a Checker that knows no site.
-func NewChecker(probe func(context.Context, Claim) (private bool, _ error), log *slog.Logger) *Checker {
+func NewChecker(probe func(context.Context, EdgeSite) (private bool, _ error), log *slog.Logger) *Checker {
 	return &Checker{probe: probe, log: log}
 }
 
 // Round takes the outcomes of earlier probes, starts those that are due, and forgets all other claims. It does not wait,
 // and should be called a few times a second.
-func (c *Checker) Round(ctx context.Context, claims []Claim, need Need) {
+func (c *Checker) Round(ctx context.Context, claims []EdgeSite, need Need) {
 	busy := need == Redirecting
 	now, former := time.Now(), c.checks
-	c.checks = make(map[Claim]*check, len(claims))
+	c.checks = make(map[EdgeSite]*check, len(claims))
 	c.doubts = false
 	var due []*check
 	for _, claim := range claims {
@@ -98,7 +98,7 @@ func (c *Checker) Round(ctx context.Context, claims []Claim, need Need) {
 func (c *Checker) IsResting() bool { return !c.doubts && time.Now().Before(c.rested) }
 
 // Of returns the result for a claim of the last round.
-func (c *Checker) Of(claim Claim) Result {
+func (c *Checker) Of(claim EdgeSite) Result {
 	if one := c.checks[claim]; one != nil {
 		return one.Result
 	}

@@ -9,8 +9,8 @@ import (
 	"net/http"
 )
 
-// A Claim is an edge's word that viewers reach it at a site.
-type Claim struct {
+// An EdgeSite is a site at which an edge has announced that viewers reach it.
+type EdgeSite struct {
 	Edge, Site string
 }
 
@@ -27,7 +27,7 @@ type Prober struct {
 const maxBody = 1 << 10 // bytes that are read of a response
 
 // Probe returns why a claim does not hold. Private says that no authority of the system vouches for the certificate.
-func (p *Prober) Probe(ctx context.Context, c Claim) (private bool, _ error) {
+func (p *Prober) Probe(ctx context.Context, c EdgeSite) (private bool, _ error) {
 	query := newChallenge()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.Site+Path+"?"+query, nil)
 	if err != nil {

@@ -35,7 +35,7 @@ func (t *Table) Prove(req *web.Request) *web.Response {
 		"Content-Type", "text/plain", "Cache-Control", "no-store", web.AllowOrigin, "*")
 }
 
-func (s Secrets) accept(c Claim, query, body string) bool {
+func (s Secrets) accept(c EdgeSite, query, body string) bool {
 	return slices.ContainsFunc(s, func(secret string) bool { return proof(secret, c.Edge, HostOf(c.Site), query) == body })
 }
 

@@ -110,25 +110,25 @@ func TestAProbeNeedsTheEdgeItselfAndAValidCertificate(t *testing.T) {
 		Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, server.Listener.Addr().String())
 		}}}
-	f := func(want string, c Claim) {
+	f := func(want string, c EdgeSite) {
 		t.Helper()
 		if _, err := p.Probe(t.Context(), c); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	f("unknown authority", Claim{"e2", server.URL})
+	f("unknown authority", EdgeSite{"e2", server.URL})
 	own.AddCert(server.Certificate())
-	f("<nil>", Claim{"e2", server.URL})
-	f("not e2.example", Claim{"e2", "https://e2.example"})
-	f("another server", Claim{"e3", server.URL})
+	f("<nil>", EdgeSite{"e2", server.URL})
+	f("not e2.example", EdgeSite{"e2", "https://e2.example"})
+	f("another server", EdgeSite{"e3", server.URL})
 	secrets = Secrets{"of another service"}
-	f("another server", Claim{"e2", server.URL})
+	f("another server", EdgeSite{"e2", server.URL})
 }
 
 func TestTheCheckerFollowsAnEdgeThatFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var state atomic.Value
-		c := NewChecker(func(ctx context.Context, _ Claim) (bool, error) {
+		c := NewChecker(func(ctx context.Context, _ EdgeSite) (bool, error) {
 			switch state.Load() {
 			case "closed":
 				return false, errors.New("refused")
@@ -142,10 +142,10 @@ func TestTheCheckerFollowsAnEdgeThatFails(t *testing.T) {
 			t.Helper()
 			state.Store(is)
 			for range d / (time.Second / 4) {
-				c.Round(t.Context(), []Claim{{}}, Redirecting)
+				c.Round(t.Context(), []EdgeSite{{}}, Redirecting)
 				time.Sleep(time.Second / 4)
 			}
-			if r := c.Of(Claim{}); (r.Err == nil) != usable || usable && r.Slow != slow {
+			if r := c.Of(EdgeSite{}); (r.Err == nil) != usable || usable && r.Slow != slow {
 				t.Errorf("%s for %v: %+v", is, d, r)
 			}
 		}
@@ -162,11 +162,11 @@ func TestTheCheckerFollowsAnEdgeThatFails(t *testing.T) {
 func TestAnIdleEdgeOfALargeClusterProbesLittle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var probes atomic.Int64
-		c := NewChecker(func(context.Context, Claim) (bool, error) {
+		c := NewChecker(func(context.Context, EdgeSite) (bool, error) {
 			probes.Add(1)
 			return false, nil
 		}, slog.New(slog.DiscardHandler))
-		claims := make([]Claim, 320)
+		claims := make([]EdgeSite, 320)
 		for i := range claims {
 			claims[i].Edge = fmt.Sprint(i)
 		}
@@ -192,13 +192,13 @@ func TestAnIdleEdgeOfALargeClusterProbesLittle(t *testing.T) {
 func TestASiteThatFailsLeavesTheOthersTheirTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		c := NewChecker(func(_ context.Context, c Claim) (bool, error) {
+		c := NewChecker(func(_ context.Context, c EdgeSite) (bool, error) {
 			if c.Edge == "first" || time.Since(began) > time.Minute {
 				return false, net.ErrClosed
 			}
 			return false, nil
 		}, slog.New(slog.DiscardHandler))
-		claims := []Claim{{Edge: "first"}, {Edge: "second"}}
+		claims := []EdgeSite{{Edge: "first"}, {Edge: "second"}}
 		for range 4 * 80 {
 			c.Round(t.Context(), claims, Resting)
 			time.Sleep(time.Second / 4)

@@ -23,8 +23,8 @@ type Rush struct {
 // Add counts a viewer who starts at this edge.
 func (r *Rush) Add() { r.starts.Add(1) }
 
-// Pass forgets the share of viewers that has come to show in the load within d. Link is the uplink in bytes a second, or 0.
-func (r *Rush) Pass(d time.Duration, link int64) {
+// Advance forgets the share of viewers that has come to show in the load within d. Link is the uplink in bytes a second, or 0.
+func (r *Rush) Advance(d time.Duration, link int64) {
 	r.starts.Add(-r.starts.Load() * int64(min(d, loadLags)) / int64(loadLags))
 	r.link.Store(link)
 }

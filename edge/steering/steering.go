@@ -262,20 +262,20 @@ func (v *Viewer) spares(edges []Edge, zone string, verdicts map[string]Verdict) 
 func withSpares(chosen []*Edge, spares [2]candidate) []*Edge {
 	last := len(chosen) - 1
 	for i, spare := range spares {
-		place := 2*i + 1
+		position := 2*i + 1
 		if i == 0 && spare.tier > far {
-			place = last
+			position = last
 		}
-		if spare.Edge == nil || place > last || i > 0 && spare.tier > far {
+		if spare.Edge == nil || position > last || i > 0 && spare.tier > far {
 			break
 		}
 		from := slices.Index(chosen, spare.Edge)
 		if from < 0 {
 			from = last
 		}
-		if from >= place {
-			copy(chosen[place+1:], chosen[place:from])
-			chosen[place] = spare.Edge
+		if from >= position {
+			copy(chosen[position+1:], chosen[position:from])
+			chosen[position] = spare.Edge
 		}
 	}
 	return chosen

@@ -41,7 +41,7 @@ func (w *world) steer(n *edgeNode, o *edge.Options) {
 	o.Audience = counter
 	o.Steering = &edge.Steering{TTL: steeringTTL, Scheme: "http", Verdicts: func() steering.Verdicts { return *verdicts.Load() },
 		Edges: func() (edges []steering.Edge) {
-			for _, d := range n.cluster.Doors() {
+			for _, d := range n.cluster.Frontends() {
 				edges = append(edges, steering.Edge{Name: d.Name, Run: "1", Host: d.Name, Zone: d.Zone, Weight: d.Weight, Used: d.Used, Closed: d.Closed})
 			}
 			return edges

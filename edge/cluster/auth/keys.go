@@ -15,15 +15,15 @@ const MaxKeys = 4
 
 const minSecret = 16 // bytes
 
-// A Mark identifies a key without revealing it. It is not 0.
-type Mark uint32
+// A Fingerprint identifies a key without revealing it. It is not 0.
+type Fingerprint uint32
 
-func (k Mark) String() string { return fmt.Sprintf("%08x", uint32(k)) }
+func (k Fingerprint) String() string { return fmt.Sprintf("%08x", uint32(k)) }
 
 // Keys are derived from the secrets of a cluster. They never change.
 type Keys struct {
 	Gossip [][]byte // keys that encrypt gossip; the first is used, the others are accepted
-	Marks  [MaxKeys]Mark
+	Marks  [MaxKeys]Fingerprint
 
 	secrets  [][]byte
 	requests [][]byte // keys that sign requests, in the same order
@@ -54,7 +54,7 @@ func NewKeys(secrets [][]byte, label string) (*Keys, error) {
 		}
 		k.secrets = append(k.secrets, bytes.Clone(secret))
 		k.Gossip, k.requests = append(k.Gossip, gossip), append(k.requests, request)
-		k.Marks[i] = Mark(max(binary.BigEndian.Uint32(mark), 1))
+		k.Marks[i] = Fingerprint(max(binary.BigEndian.Uint32(mark), 1))
 	}
 	return k, nil
 }

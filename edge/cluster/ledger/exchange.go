@@ -274,7 +274,7 @@ func (l *Ledger) exchange(ctx context.Context, name string, group ...string) (mo
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	moved := slices.ContainsFunc(s.marks, func(m mark) bool { return m.applied > before[m.id] })
+	moved := slices.ContainsFunc(s.marks, func(m runProgress) bool { return m.applied > before[m.id] })
 	return moved && (missing || !l.upToDate(name)), nil
 }
 

@@ -27,8 +27,8 @@ const (
 	maxSend   = 48 << 10 // bytes of a state in a request, which may have 64 KiB
 )
 
-// A mark is the progress of a node with one run.
-type mark struct {
+// A runProgress is the progress of a node with one run.
+type runProgress struct {
 	id                       runID
 	first, received, applied uint64
 }
@@ -36,7 +36,7 @@ type mark struct {
 // An update is a parsed state.
 type update struct {
 	from    string
-	marks   []mark
+	marks   []runProgress
 	records []Record
 }
 
@@ -91,7 +91,7 @@ func parseState(p []byte) (s update, err error) {
 	}
 	s.from = r.name()
 	for n := r.uint(maxRuns); n > 0 && !r.bad; n-- {
-		m := mark{id: r.run()}
+		m := runProgress{id: r.run()}
 		m.first, m.received, m.applied = r.uint(maxSeq), r.uint(maxSeq), r.uint(maxSeq)
 		r.bad = r.bad || m.first == 0 || m.first > m.received+1 || m.applied > m.received
 		s.marks = append(s.marks, m)

@@ -94,7 +94,7 @@ type Ledger struct {
 	acks      map[string]map[runID]uint64
 	knownSums []uint64 // sums of other nodes whose records are all applied here
 	syncing   map[string]bool
-	passes    int // of syncAll: one that runs, and one that waits for it
+	syncs     int // of syncAll: one that runs, and one that waits for it
 	catchUps  map[string]*catchUp
 	saved     time.Time
 	faults    faultlog.Log

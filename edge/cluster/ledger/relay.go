@@ -17,19 +17,19 @@ const relayField = "Weir-Relay"
 func (l *Ledger) syncAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.closed || l.passes == 2 {
+	if l.closed || l.syncs == 2 {
 		return
 	}
-	l.passes++
-	if l.passes > 1 {
+	l.syncs++
+	if l.syncs > 1 {
 		return
 	}
 	l.work.Go(func() {
 		for more := true; more; {
 			fanout.Each(l.ctx, l.opts.Members.Others(), l.syncGroup, l.sync)
 			l.mu.Lock()
-			l.passes--
-			more = l.passes > 0
+			l.syncs--
+			more = l.syncs > 0
 			l.mu.Unlock()
 		}
 	})
@@ -50,7 +50,7 @@ func (l *Ledger) syncGroup(ctx context.Context, group []string) (left []string) 
 
 // relay sends the named members the records that they lack, and returns those that have applied all
 // records up to marks.
-func (l *Ledger) relay(ctx context.Context, field string, marks []mark) (applied string) {
+func (l *Ledger) relay(ctx context.Context, field string, marks []runProgress) (applied string) {
 	ctx, cancel := context.WithTimeout(ctx, fanout.RelayTime)
 	defer cancel()
 	names := strings.Fields(field)
@@ -64,7 +64,7 @@ func (l *Ledger) relay(ctx context.Context, field string, marks []mark) (applied
 }
 
 // relayed notes which members of a group have applied all records up to marks, by their relay's response.
-func (l *Ledger) relayed(group []string, field string, marks []mark) {
+func (l *Ledger) relayed(group []string, field string, marks []runProgress) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for name := range strings.FieldsSeq(field) {
@@ -81,17 +81,17 @@ func (l *Ledger) relayed(group []string, field string, marks []mark) {
 }
 
 // hasAcknowledged reports whether a member has applied all records that marks count as received.
-func (l *Ledger) hasAcknowledged(name string, marks []mark) bool {
+func (l *Ledger) hasAcknowledged(name string, marks []runProgress) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !slices.ContainsFunc(marks, func(m mark) bool { return l.acks[name][m.id] < m.received })
+	return !slices.ContainsFunc(marks, func(m runProgress) bool { return l.acks[name][m.id] < m.received })
 }
 
 // marks returns this node's progress. The caller holds l.mu.
-func (l *Ledger) marks() []mark {
-	marks := make([]mark, 0, len(l.runs))
+func (l *Ledger) marks() []runProgress {
+	marks := make([]runProgress, 0, len(l.runs))
 	for id, r := range l.runs {
-		marks = append(marks, mark{id, r.first, r.received, r.applied})
+		marks = append(marks, runProgress{id, r.first, r.received, r.applied})
 	}
 	return marks
 }

@@ -249,7 +249,7 @@ func container(e *lineup.Entry) string {
 	return "mp4"
 }
 
-func (l *lister) movie(e *lineup.Entry, place int) any {
+func (l *lister) movie(e *lineup.Entry, position int) any {
 	return struct {
 		stream
 		Title     string  `json:"title"`
@@ -258,7 +258,7 @@ func (l *lister) movie(e *lineup.Entry, place int) any {
 		Rating    float64 `json:"rating"`
 		OutOfFive float64 `json:"rating_5based"`
 		Extension string  `json:"container_extension"`
-	}{l.stream(e, "movie", place), e.Title, year(e.Year), minutes(e), e.Rating, e.Rating / 2, container(e)}
+	}{l.stream(e, "movie", position), e.Title, year(e.Year), minutes(e), e.Rating, e.Rating / 2, container(e)}
 }
 
 func year(n int) string {
@@ -288,7 +288,7 @@ func (v *Viewer) cover(s *lineup.Set, first *lineup.Entry) string {
 	return s.Image
 }
 
-func (l *lister) show(episodes []*lineup.Entry, place int) object {
+func (l *lister) show(episodes []*lineup.Entry, position int) object {
 	first, groups := episodes[0], groupsOf(episodes)
 	s, c := l.SeriesOf(first), l.categories(groups)
 	newest := slices.MaxFunc(episodes, func(a, b *lineup.Entry) int { return cmp.Compare(a.Added, b.Added) })
@@ -296,7 +296,7 @@ func (l *lister) show(episodes []*lineup.Entry, place int) object {
 	if len(genres) == 0 {
 		genres = groups
 	}
-	return object{"num": place, "name": s.Name, "title": s.Name, "stream_type": "series", "series_id": s.ID, "cover": l.image(l.cover(s, first)),
+	return object{"num": position, "name": s.Name, "title": s.Name, "stream_type": "series", "series_id": s.ID, "cover": l.image(l.cover(s, first)),
 		"plot": s.Description, "genre": commas(genres), "year": year(s.Year), "releaseDate": released, "release_date": released,
 		"cast": commas(s.Cast), "director": commas(s.Directors), "tmdb_id": s.TMDBID, "is_adult": flag(s.Adult),
 		"last_modified": digits(newest.Added), "rating": fmt.Sprint(s.Rating), "rating_5based": s.Rating / 2, "backdrop_path": l.backdrops(l.Backdrop(s)), "episode_run_time": digits(minutes(first)),

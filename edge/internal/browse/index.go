@@ -33,10 +33,10 @@ type id struct{ kind, name string }
 // An item is a channel, a movie, an episode or a series.
 type item struct {
 	id
-	place  int           // in the items of its index
-	entry  *lineup.Entry // that of a series is made from its set, and has no directory
-	number int           // of a channel
-	traits []*trait
+	position int           // in the items of its index
+	entry    *lineup.Entry // that of a series is made from its set, and has no directory
+	number   int           // of a channel
+	traits   []*trait
 
 	foldedTitle string
 	keywords    string // folded: the title, and what else a search matches
@@ -88,7 +88,7 @@ func newestFirst(a, b *item) int { return cmp.Compare(b.entry.Added, a.entry.Add
 
 func (x *index) add(kind, name string, e *lineup.Entry) *item {
 	title := searchable(cmp.Or(e.Title, name))
-	added := &item{id: id{kind, name}, place: len(x.items), entry: e, foldedTitle: title, keywords: title}
+	added := &item{id: id{kind, name}, position: len(x.items), entry: e, foldedTitle: title, keywords: title}
 	if e.Subtitle != "" {
 		added.keywords += " " + searchable(e.Subtitle)
 	}

@@ -54,17 +54,17 @@ func (v *view) listGenres(query) (any, error) {
 
 // genresOf returns the genres of items in the order in which they appear.
 func genresOf(all []*item) []viewerapi.Genre {
-	genres, places := []viewerapi.Genre{}, map[*trait]int{}
+	genres, positions := []viewerapi.Genre{}, map[*trait]int{}
 	for _, x := range all {
 		for _, t := range x.traits {
 			if t.isPerson {
 				continue
 			}
-			if _, known := places[t]; !known {
-				places[t] = len(genres)
+			if _, known := positions[t]; !known {
+				positions[t] = len(genres)
 				genres = append(genres, viewerapi.Genre{Name: t.name})
 			}
-			genres[places[t]].Count++
+			genres[positions[t]].Count++
 		}
 	}
 	return genres

@@ -9,7 +9,7 @@ import (
 // sorted returns a sorted copy, in which equal items have the catalogue's order.
 func sorted(all []*item, compare func(a, b *item) int) []*item {
 	all = slices.Clone(all)
-	slices.SortFunc(all, func(a, b *item) int { return cmp.Or(compare(a, b), a.place-b.place) })
+	slices.SortFunc(all, func(a, b *item) int { return cmp.Or(compare(a, b), a.position-b.position) })
 	return all
 }
 

@@ -23,10 +23,10 @@ func newRanking(x *index, watched map[string]float64) *ranking {
 	for _, it := range x.items {
 		switch it.kind {
 		case viewerapi.Live:
-			r.popularity[it.place] = watched[it.name]
+			r.popularity[it.position] = watched[it.name]
 		case viewerapi.Video:
 			work := cmp.Or(it.series, it)
-			r.popularity[work.place] += watched["/vod/"+it.name]
+			r.popularity[work.position] += watched["/vod/"+it.name]
 		}
 	}
 	r.popularChannels = r.rank(x.channels)
@@ -36,13 +36,13 @@ func newRanking(x *index, watched map[string]float64) *ranking {
 
 // rank sorts items by their hours, and turns those into shares of the highest.
 func (r *ranking) rank(all []*item) []*item {
-	all = sorted(all, func(a, b *item) int { return cmp.Compare(r.popularity[b.place], r.popularity[a.place]) })
-	if len(all) == 0 || r.popularity[all[0].place] == 0 {
+	all = sorted(all, func(a, b *item) int { return cmp.Compare(r.popularity[b.position], r.popularity[a.position]) })
+	if len(all) == 0 || r.popularity[all[0].position] == 0 {
 		return all
 	}
-	highest := r.popularity[all[0].place]
+	highest := r.popularity[all[0].position]
 	for _, x := range all {
-		r.popularity[x.place] /= highest
+		r.popularity[x.position] /= highest
 	}
 	return all
 }
@@ -59,13 +59,13 @@ func (v *view) similar(q query) (any, error) {
 	for _, t := range title.traits {
 		weight := math.Log1p(float64(len(v.worksByTitle)) / float64(len(t.works)))
 		for _, w := range t.works {
-			scores[w.place] += weight
+			scores[w.position] += weight
 		}
 	}
 	best := top[*item]{limit: viewerapi.RowLength}
 	for _, w := range v.worksByRating {
-		if scores[w.place] > 0 && w != title && v.lists(w) && w.entry.Adult == title.entry.Adult {
-			best.add(w, scores[w.place]*(1+math.Sqrt(v.popularity[w.place])/2))
+		if scores[w.position] > 0 && w != title && v.lists(w) && w.entry.Adult == title.entry.Adult {
+			best.add(w, scores[w.position]*(1+math.Sqrt(v.popularity[w.position])/2))
 		}
 	}
 	return viewerapi.Titles{Total: len(best.values), Titles: v.titlesOf(best.values)}, nil

@@ -54,14 +54,14 @@ func newSelection(x *index, viewer *apps.Viewer) *selection {
 		if it.kind == viewerapi.Series || !viewer.Lists(it.entry) {
 			continue
 		}
-		s.listed[it.place] = true
+		s.listed[it.position] = true
 		switch {
 		case it.kind == viewerapi.Live:
 			s.counts.Channels++
 		case it.series == nil:
 			s.counts.Movies++
 		case !s.lists(it.series):
-			s.listed[it.series.place] = true
+			s.listed[it.series.position] = true
 			s.counts.Series++
 		}
 	}
@@ -69,12 +69,12 @@ func newSelection(x *index, viewer *apps.Viewer) *selection {
 }
 
 // lists reports whether the viewers may watch an item, or an episode of it.
-func (s *selection) lists(x *item) bool { return s.listed[x.place] }
+func (s *selection) lists(x *item) bool { return s.listed[x.position] }
 
 // filter returns the items that the viewers may watch, and that pass all tests.
 func (s *selection) filter(all []*item, tests ...func(*item) bool) (out []*item) {
 	for _, x := range all {
-		if s.lists(x) && !slices.ContainsFunc(tests, func(passes func(*item) bool) bool { return !passes(x) }) {
+		if s.lists(x) && !slices.ContainsFunc(tests, func(matches func(*item) bool) bool { return !matches(x) }) {
 			out = append(out, x)
 		}
 	}

@@ -89,8 +89,8 @@ func (f *attempt) isOutdated(resp *web.Response) bool {
 		return false
 	}
 	var at directory.Position
-	if f.opts.Placed != nil {
-		at = f.opts.Placed(f.r.Path)
+	if f.opts.Position != nil {
+		at = f.opts.Position(f.r.Path)
 	}
 	if f.source == request.FromOrigin || number >= at.Generation || now.Sub(at.Moved) < directory.MoveTime {
 		if ok, outdated := f.generations.accept(channel, at.Fleet, number, now); ok {

@@ -41,12 +41,12 @@ func (f *attempt) holdUntilListed(ctx context.Context, resp *web.Response, start
 	if deadline.Sub(now) < 0 || due.At.After(deadline) {
 		return resp, nil // upstream has held the request already, or it is too early
 	}
-	place := f.holds.add(f.r.Key)
-	if place == nil {
+	hold := f.holds.add(f.r.Key)
+	if hold == nil {
 		f.metrics.holds.WithLabelValues("full").Inc()
 		return resp, nil
 	}
-	defer f.holds.remove(f.r.Key, place)
+	defer f.holds.remove(f.r.Key, hold)
 	resp, err := buffered(ctx, resp)
 	if err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (f *attempt) holdUntilListed(ctx context.Context, resp *web.Response, start
 	}
 	for {
 		select {
-		case <-place.listed:
+		case <-hold.listed:
 			return f.refetchListed(ctx)
 		case <-look.C:
 			if due.Listed {

@@ -16,7 +16,7 @@ import (
 // passes on what it has read itself, never what a peer reported, so an edge that is wrong misleads only
 // its direct peers. These fields are never sent to viewers or origins, nor accepted from them.
 type peerProgress struct {
-	mark   schedule.Mark
+	mark   schedule.HighWaterMark
 	node   string // name of the peer
 	behind bool   // all of its upstreams are behind what was served
 }
@@ -45,9 +45,9 @@ func (a *Stage) SetMarkOfVersion(h *web.Header, q *request.Target, version uint1
 }
 
 // currentMark returns how far the playlist q has got here.
-func (a *Stage) currentMark(q *request.Target) schedule.Mark {
+func (a *Stage) currentMark(q *request.Target) schedule.HighWaterMark {
 	if a.Playlists == nil || !q.MayBePlaylist() {
-		return schedule.Mark{}
+		return schedule.HighWaterMark{}
 	}
 	id := a.rendition(q.Key)
 	a.forgetPurged(id) // else a restarted playlist would count as behind
@@ -75,7 +75,7 @@ func (a *Stage) ReadPeerMark(req *web.Request, q *request.Target) {
 
 // recordPeerMark records how far a playlist has got at another edge. If that is farther than here,
 // cached versions are no longer served: see EvictIfPeerAhead.
-func (a *Stage) recordPeerMark(id string, m schedule.Mark, node string) {
+func (a *Stage) recordPeerMark(id string, m schedule.HighWaterMark, node string) {
 	if !m.Known() {
 		return
 	}

@@ -49,7 +49,7 @@ func (f *attempt) read(ctx context.Context, resp *web.Response) (*web.Response, 
 		return nil, err
 	}
 	if raw == nil {
-		return f.passUnread(resp), nil
+		return f.relayUnread(resp), nil
 	}
 	if f.mediaLost(ctx, resp, raw) {
 		resp.Close()
@@ -96,9 +96,9 @@ func (f *attempt) maxPlaylistBytes() int {
 // second has 9 MB.
 const maxLiveBytes = 16 << 20
 
-// passUnread passes on a playlist that is too long to be read. If it is of a recording, it forgets
+// relayUnread relays a playlist that is too long to be read. If it is of a recording, it forgets
 // the earlier versions: they say nothing about this one, and must not be served after it.
-func (f *attempt) passUnread(resp *web.Response) *web.Response {
+func (f *attempt) relayUnread(resp *web.Response) *web.Response {
 	f.metrics.playlists.WithLabelValues("too_large").Inc()
 	if f.maxPlaylistBytes() <= schedule.MaxBytes {
 		f.schedule.Forget(f.rendition(f.r.Key))
@@ -127,10 +127,10 @@ func (f *attempt) judge(ctx context.Context, resp *web.Response, raw []byte, fir
 			return f.handleKnownVersion(ctx, resp, body, id, lim, first)
 		}
 	}
-	text, passed, digest, err := f.textOf(raw, coding)
+	text, skipped, digest, err := f.textOf(raw, coding)
 	switch {
 	case errors.Is(err, schedule.ErrTooLarge):
-		return f.passUnread(resp), nil
+		return f.relayUnread(resp), nil
 	case err != nil:
 		f.metrics.playlists.WithLabelValues("malformed").Inc()
 		return resp, nil
@@ -145,7 +145,7 @@ func (f *attempt) judge(ctx context.Context, resp *web.Response, raw []byte, fir
 	l, err := schedule.Scan(text)
 	switch {
 	case errors.Is(err, schedule.ErrTooLarge):
-		return f.passUnread(resp), nil
+		return f.relayUnread(resp), nil
 	case err != nil:
 		f.metrics.playlists.WithLabelValues("malformed").Inc()
 		return resp, nil
@@ -162,7 +162,7 @@ func (f *attempt) judge(ctx context.Context, resp *web.Response, raw []byte, fir
 		}
 		return resp, nil
 	}
-	l.Passed = passed
+	l.Unread = skipped
 	if l.MPD != nil {
 		f.recordMPD(resp, l)
 	}
@@ -208,7 +208,7 @@ func (f *attempt) judge(ctx context.Context, resp *web.Response, raw []byte, fir
 
 // textOf returns the text of a playlist, or what [schedule.Shorten] leaves of a long one, and a
 // digest of the whole text.
-func (f *attempt) textOf(raw []byte, coding string) (text []byte, passed int, digest uint64, err error) {
+func (f *attempt) textOf(raw []byte, coding string) (text []byte, skipped int, digest uint64, err error) {
 	text, long := raw, len(raw) > schedule.MaxBytes
 	if coding == "gzip" && !long {
 		text, err = playlistio.Gunzip(raw, schedule.MaxBytes)
@@ -236,8 +236,8 @@ func (f *attempt) textOf(raw []byte, coding string) (text []byte, passed int, di
 	}
 	var h maphash.Hash
 	h.SetSeed(f.requested.seed)
-	text, passed, err = schedule.Shorten(io.TeeReader(io.LimitReader(r, playlistio.MaxTextBytes), &h))
-	return text, passed, h.Sum64(), err
+	text, skipped, err = schedule.Shorten(io.TeeReader(io.LimitReader(r, playlistio.MaxTextBytes), &h))
+	return text, skipped, h.Sum64(), err
 }
 
 // handleEmpty handles an empty file where a playlist should be: some packagers truncate the file

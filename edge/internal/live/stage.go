@@ -24,7 +24,7 @@ type Options struct {
 	Parser      *request.Parser
 	MayPrefetch func() bool                                 // reports whether the node has capacity to spare for prefetching
 	TooFar      func() bool                                 // reports whether the origins are too far for low latency; nil: they never are
-	Placed      func(path string) directory.Position        // where a fleet has the channel of a path; nil: not known
+	Position    func(path string) directory.Position        // where a fleet has the channel of a path; nil: not known
 	Responds    func(ctx context.Context, path string) bool // reports whether the origin of that channel is alive
 	Next        request.Fetcher                             // the next stage
 

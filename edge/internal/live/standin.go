@@ -14,7 +14,7 @@ const StandInAfter = 300 * time.Millisecond
 // When its origin dies, the fetch takes seconds to fail or to reach the successor.
 func (a *Stage) MayStandIn(q *request.Target) bool {
 	return q.Class == cache.Playlist && q.Query == "" && !q.Validate && a.tracksVersions() && !request.IsRecorded(q.Path) &&
-		a.opts.Placed != nil && a.opts.Placed(q.Path).Generation > 0
+		a.opts.Position != nil && a.opts.Position(q.Path).Generation > 0
 }
 
 // StandIn returns the newest cached version of a playlist whose fetch is late, if that may be served while upstream fails;

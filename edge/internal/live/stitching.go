@@ -41,13 +41,13 @@ func (f *attempt) stitched(ctx context.Context, resp *web.Response, raw []byte) 
 		}
 		res := f.opts.Stitcher.Stitch(stitch.Version{Path: f.r.Path, Publishing: resp.Get(PublishingField), Text: text,
 			Generation: generationOf(resp), FromOrigin: f.source == request.FromOrigin, Now: time.Now()})
-		if res.Outcome != stitch.Passed {
+		if res.Outcome != stitch.Unchanged {
 			f.recordStitch(res.Outcome, generationOf(resp) > 0)
 		}
 		want := playlist.Directives{MSN: -1, Part: -1}
 		switch {
 		case res.Outcome != stitch.NeedWhole && !f.lacksAnswer(res, text):
-			if res.Outcome != stitch.Passed {
+			if res.Outcome != stitch.Unchanged {
 				resp, raw = rendered(resp, res)
 			}
 			return resp, raw, nil

@@ -216,8 +216,8 @@ func (d *directories) update() {
 	now, old := time.Now(), d.view.Load()
 	next, moved := merge(d.reports, old, now, (*d.first.Load()).Err() == nil)
 	d.view.Store(next)
-	for name, p := range old.places {
-		if next.places[name].current != p.current {
+	for name, p := range old.assignments {
+		if next.assignments[name].current != p.current {
 			p.end()
 		}
 	}

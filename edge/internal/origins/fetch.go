@@ -35,7 +35,7 @@ func (o *Stage) Fetch(ctx context.Context, r *request.Request, prior *cache.Obje
 	if r.Range != nil {
 		a.Response, err = o.fetchPart(ctx, r, req)
 	} else if rt, placed := o.routeOf(v, r.Path); placed {
-		a.Response, err = (&placedFetch{o, r, req, &a.Early}).fetch(ctx, rt)
+		a.Response, err = (&fleetFetch{o, r, req, &a.Early}).fetch(ctx, rt)
 	} else {
 		a.Response, err = o.fetchAmong(ctx, o.opts.List(), r, req, &a.Early)
 	}

@@ -13,9 +13,9 @@ import (
 // A view says where the channels of a fleet are. It never changes, and is empty unless all origins that respond belong
 // to one fleet.
 type view struct {
-	fleet   string
-	members map[string]*member // by the name of the origin in the config
-	places  map[string]place   // by channel
+	fleet       string
+	members     map[string]*member    // by the name of the origin in the config
+	assignments map[string]assignment // by channel
 }
 
 // A member is an origin of the fleet.
@@ -24,11 +24,11 @@ type member struct {
 	responds             bool
 }
 
-// A place is the placement of a channel with the highest generation.
-type place struct {
+// An assignment is the placement of a channel with the highest generation.
+type assignment struct {
 	directory.Placement
 	moved   time.Time       // when the edge learned of it; zero: it knew no earlier one
-	current context.Context // ends when another place replaces it
+	current context.Context // ends when another assignment replaces it
 	end     context.CancelFunc
 	outage  *outage
 }
@@ -59,23 +59,23 @@ func (o *outage) end() {
 // merge returns the view after old, and how many channels have moved since. While the edge starts, old may be the
 // word of one origin that lags.
 func merge(reports map[string]*report, old *view, now time.Time, starting bool) (v *view, moved int) {
-	v = &view{fleet: fleetOf(reports, old.fleet), members: map[string]*member{}, places: map[string]place{}}
+	v = &view{fleet: fleetOf(reports, old.fleet), members: map[string]*member{}, assignments: map[string]assignment{}}
 	for origin, r := range reports {
 		if v.fleet == "" || r.Directory == nil || r.Fleet != v.fleet {
 			continue
 		}
 		v.members[origin] = &member{r.Directory, r.current()}
 		for channel, p := range r.Channels {
-			if have, ok := v.places[channel]; !ok || later(p, have.Placement) {
-				v.places[channel] = place{Placement: p}
+			if have, ok := v.assignments[channel]; !ok || later(p, have.Placement) {
+				v.assignments[channel] = assignment{Placement: p}
 			}
 		}
 	}
-	for channel, p := range v.places {
-		was, known := old.places[channel]
+	for channel, p := range v.assignments {
+		was, known := old.assignments[channel]
 		if known && v.fleet == old.fleet && was.Generation == p.Generation && slices.Equal(was.Origins, p.Origins) {
 			was.Placement = p.Placement
-			v.places[channel] = was
+			v.assignments[channel] = was
 			continue
 		}
 		p.outage = new(outage)
@@ -84,7 +84,7 @@ func merge(reports map[string]*report, old *view, now time.Time, starting bool) 
 			p.moved = now
 			moved++
 		}
-		v.places[channel] = p
+		v.assignments[channel] = p
 	}
 	return v, moved
 }
@@ -108,9 +108,9 @@ func fleetOf(reports map[string]*report, was string) string {
 	return fleet
 }
 
-// placeOf returns the place of the channel that path belongs to, if the fleet has that.
-func (v *view) placeOf(path string) (place, bool) {
-	p, ok := v.places[directory.Channel(path)]
+// assignmentOf returns the assignment of the channel that path belongs to, if the fleet has that.
+func (v *view) assignmentOf(path string) (assignment, bool) {
+	p, ok := v.assignments[directory.Channel(path)]
 	return p, ok
 }
 
@@ -127,20 +127,20 @@ func (v *view) named(all []request.Origin, names []string) (some []request.Origi
 // relays reports whether an origin passes the requests for path on to the origin of their channel. Their failures then
 // say nothing about its own health.
 func (v *view) relays(origin, path string) bool {
-	p, placed := v.placeOf(path)
+	p, placed := v.assignmentOf(path)
 	m := v.members[origin]
 	return placed && m != nil && !slices.Contains(p.Origins, m.Self)
 }
 
 // mayRelay is relays, but also true for the paths of which the directory says nothing, such as those of videos.
 func (v *view) mayRelay(origin, path string) bool {
-	_, placed := v.placeOf(path)
+	_, placed := v.assignmentOf(path)
 	return v.relays(origin, path) || !placed && v.members[origin] != nil
 }
 
-// Placed returns what the directories say of the channel that path belongs to; zero: it is in no fleet.
-func (o *Stage) Placed(path string) directory.Position {
+// Position returns what the directories say of the channel that path belongs to; zero: it is in no fleet.
+func (o *Stage) Position(path string) directory.Position {
 	v := o.directories.view.Load()
-	p, _ := v.placeOf(path)
+	p, _ := v.assignmentOf(path)
 	return directory.Position{Fleet: v.fleet, Generation: p.Generation, Moved: p.moved}
 }

@@ -25,11 +25,11 @@ type processorMeter struct {
 func (m *processorMeter) step(now time.Time, u Usage) float64 {
 	// The backlogs of several listeners add up to more than the time that has passed. The next sample takes over one
 	// interval of the excess, because the listeners report at their own pace.
-	passed := now.Sub(m.at)
-	behind := min(u.Backlog-m.backlog, passed)
+	elapsed := now.Sub(m.at)
+	behind := min(u.Backlog-m.backlog, elapsed)
 	used := 0.0
-	if u.MaxProcessor > 0 && passed > 0 {
-		used = max(u.Processor/u.MaxProcessor, behind.Seconds()/passed.Seconds())
+	if u.MaxProcessor > 0 && elapsed > 0 {
+		used = max(u.Processor/u.MaxProcessor, behind.Seconds()/elapsed.Seconds())
 	}
 	m.at = now
 	m.backlog = max(m.backlog+behind, u.Backlog-measureInterval)

@@ -45,10 +45,10 @@ type spare struct {
 func (s *spare) step(now time.Time, u Usage, firm, all float64) {
 	limit := float64(u.limit())
 	left := threshold.FillLink*limit - firm
-	passed := max(now.Sub(s.at), measureInterval)
+	elapsed := max(now.Sub(s.at), measureInterval)
 	for i := range s.lanes {
 		used := s.lanes[i].setRate(max(left, laneFloors[i]*limit))
-		left -= float64(used) / passed.Seconds()
+		left -= float64(used) / elapsed.Seconds()
 	}
 	s.at = now
 	s.limit.Store(u.limit())

@@ -125,7 +125,7 @@ type frontCaches struct {
 // mayReachOthers reports whether a cache in front of the edge may repeat the response to other viewers. Such a cache saves
 // more bandwidth than a ceiling, so it gets the response that it may keep.
 func (p *frontCaches) mayReachOthers(req *web.Request, q *Decision) bool {
-	if req.Header.Has(request.CacheField) || request.HasPassedEdge(q.CDNLoop) || p.cdnChecksViewers != nil && p.cdnChecksViewers() {
+	if req.Header.Has(request.CacheField) || request.CameThroughEdge(q.CDNLoop) || p.cdnChecksViewers != nil && p.cdnChecksViewers() {
 		return true
 	}
 	proxied := req.Header.Has("CDN-Loop") || req.Header.Has("Via") || req.Header.Has("X-Forwarded-For") || req.Header.Has("Forwarded")

@@ -42,13 +42,13 @@ type offloader struct {
 
 // An offloading is what the offloader has decided for a request.
 type offloading struct {
-	mark     cdn.Mark      // the response is a live playlist for a viewer who was placed on a CDN
-	to       *cdn.Endpoint // sends the viewer's segments now; nil: the edge does
-	starts   bool          // the response lists renditions for a viewer who starts on a CDN
-	finished bool          // it is a finished playlist that may get signed URLs
-	signed   bool          // it has got them, and is private already
-	decided  bool          // a viewer who starts has been placed, and counted
-	awaited  bool          // the request has waited for its title
+	mark     cdn.ViewerMark // the response is a live playlist for a viewer who was placed on a CDN
+	to       *cdn.Endpoint  // sends the viewer's segments now; nil: the edge does
+	starts   bool           // the response lists renditions for a viewer who starts on a CDN
+	finished bool           // it is a finished playlist that may get signed URLs
+	signed   bool           // it has got them, and is private already
+	decided  bool           // a viewer who starts has been placed, and counted
+	awaited  bool           // the request has waited for its title
 }
 
 // isOnCDN reports whether the viewer needs none of the edge's bandwidth.
@@ -125,7 +125,7 @@ func (o *offloader) takesMark(q *access.Request) bool {
 }
 
 // follow lets the media playlist of a viewer who was placed be signed.
-func (o *offloader) follow(q *Decision, mark cdn.Mark) {
+func (o *offloader) follow(q *Decision, mark cdn.ViewerMark) {
 	dir := dirOf(q.Path)
 	if !q.MaySign(dir) || !q.MaxQuality.Any() && live.MultivariantDir(q.Path) == "" {
 		return
@@ -143,7 +143,7 @@ func (o *offloader) routeFinished(req *web.Request, q *Decision) (Next, *web.Res
 	}
 	v := o.viewer(req, &q.Request, false)
 	if o.cdns.IsOverflowing(q.Now) {
-		v.Mark = v.PlacedAt(q.Now)
+		v.ViewerMark = v.PlacedAt(q.Now)
 	}
 	to := o.cdns.For(&v, q.Now)
 	if to == nil {
@@ -268,7 +268,7 @@ func (o *offloader) isEligible(req *web.Request, q *access.Request) bool {
 		return false
 	case c != nil && c.Signed.Container != "": // such a token is bound to URLs, and segments renew it
 		return false
-	case req.Header.Has(request.CacheField), request.HasPassedEdge(q.CDNLoop): // a cache has to get the bytes
+	case req.Header.Has(request.CacheField), request.CameThroughEdge(q.CDNLoop): // a cache has to get the bytes
 		return false
 	case !isFromPage(req):
 		return true
@@ -334,8 +334,8 @@ func (o *offloader) viewer(req *web.Request, q *access.Request, isRedirected boo
 	return v
 }
 
-func (o *offloader) markedViewer(q *access.Request, mark cdn.Mark) cdn.Viewer {
-	v := cdn.Viewer{Mark: mark, Secure: q.IsSecure()}
+func (o *offloader) markedViewer(q *access.Request, mark cdn.ViewerMark) cdn.Viewer {
+	v := cdn.Viewer{ViewerMark: mark, Secure: q.IsSecure()}
 	if o.countries != nil && o.cdns.GoesByCountry() {
 		v.Country = o.countries.Lookup(q.Grant.Client())
 	}

@@ -48,7 +48,7 @@ func (p *Placer) Sign(ctx context.Context, req *web.Request, q *Decision, resp *
 // mayLower reports whether a playlist may need a ceiling. An edge that has this one as its origin needs the whole ladder,
 // to enforce the limits of its own viewers.
 func (p *Placer) mayLower(q *Decision) bool {
-	return !q.Browses && (q.IsMPD() || !p.live.Media(&q.Target)) && !request.HasPassedEdge(q.CDNLoop)
+	return !q.Browses && (q.IsMPD() || !p.live.Media(&q.Target)) && !request.CameThroughEdge(q.CDNLoop)
 }
 
 // ceiling returns the ceiling for a list of renditions. A player reloads a live MPD, and FFmpeg quits if that has gained or

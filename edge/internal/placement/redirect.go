@@ -63,11 +63,11 @@ func (r *redirector) redirect(ctx context.Context, req *web.Request, q *Decision
 func (r *redirector) place(ctx context.Context, req *web.Request, q *Decision) (location, why string) {
 	table := r.table()
 	via, query := access.CutVia(req.Query)
-	passed := strings.FieldsFunc(via, func(c rune) bool { return c == '-' })
+	visited := strings.FieldsFunc(via, func(c rune) bool { return c == '-' })
 	refused := r.access.WouldRefuse(req, &q.Request)
 	// A page that steering has just moved here reloads its MPD, which looks like a start.
 	isSteered := q.IsMPD() && r.steerer.opts() != nil && req.Header.Has("Origin")
-	if len(passed) >= maxHops || isSteered && !refused {
+	if len(visited) >= maxHops || isSteered && !refused {
 		return "", steering.Stays.String()
 	}
 	self := table.Now()
@@ -77,10 +77,10 @@ func (r *redirector) place(ctx context.Context, req *web.Request, q *Decision) (
 		if len(others) == 0 {
 			return nil, why
 		}
-		if len(passed) > 0 {
-			others = slices.DeleteFunc(others, func(e steering.Edge) bool { return slices.Contains(passed, markOf(e.Name)) })
+		if len(visited) > 0 {
+			others = slices.DeleteFunc(others, func(e steering.Edge) bool { return slices.Contains(visited, markOf(e.Name)) })
 		}
-		to, reason := table.Verdicts.Redirect(&self, others, r.viewer(req, q, table), len(passed) > 0)
+		to, reason := table.Verdicts.Redirect(&self, others, r.viewer(req, q, table), len(visited) > 0)
 		return to, reason.String()
 	}
 	to, why := draw(false)
@@ -95,7 +95,7 @@ func (r *redirector) place(ctx context.Context, req *web.Request, q *Decision) (
 		mark = markOf(self.Name)
 	}
 	path, query := r.withCredentials(req, q, table, query)
-	return to.Host + path + "?" + withParameter(query, access.ViaParameter, strings.Join(append(passed, mark), "-")), why
+	return to.Host + path + "?" + withParameter(query, access.ViaParameter, strings.Join(append(visited, mark), "-")), why
 }
 
 // withCredentials returns the path and the query for another host. They have the token if players would not send it there,

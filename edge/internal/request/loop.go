@@ -19,8 +19,8 @@ func (l Loop) Add(field string) string {
 	return field + ", " + own
 }
 
-// HasPassedEdge reports whether field names an edge of any cluster.
-func HasPassedEdge(field string) bool { return strings.Contains(field, "; node=") }
+// CameThroughEdge reports whether field names an edge of any cluster.
+func CameThroughEdge(field string) bool { return strings.Contains(field, "; node=") }
 
 // Contains reports whether field says that the request has passed this node. Text in quotes is a
 // parameter's value and names no node. In a field with an unterminated quote, quotes are ignored:

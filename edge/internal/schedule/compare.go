@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A mark is the position of a version: the numbers of its first and last segment.
-type mark struct {
+// A versionSpan is the position of a version: the numbers of its first and last segment.
+type versionSpan struct {
 	publishing    string // that the numbers belong to, if upstream names it
 	sequence      uint64 // the first number
 	next          uint64 // the number after the last
@@ -28,7 +28,7 @@ const (
 )
 
 // compareTo returns the order of m relative to was.
-func (m mark) compareTo(was mark) order {
+func (m versionSpan) compareTo(was versionSpan) order {
 	back := m.sequence < was.sequence || m.discontinuity < was.discontinuity
 	switch {
 	case m.next < was.next:
@@ -86,7 +86,7 @@ func (v Verdict) String() string {
 //
 // A restarted encoder may use its old names again, and then looks like an origin that lags. But no
 // origin that is still running lags that far.
-func (r *rendition) compare(m mark, last string, now time.Time) Verdict {
+func (r *rendition) compare(m versionSpan, last string, now time.Time) Verdict {
 	how := m.compareTo(r.mark)
 	named := m.publishing != "" && r.mark.publishing != "" && m.publishing != r.mark.publishing && !(how == behind && r.sameStream(m, last))
 	resumed := r.mark.end && !m.end && m.next == r.mark.next // ENDLIST is gone, and that is all
@@ -116,7 +116,7 @@ func (r *rendition) compare(m mark, last string, now time.Time) Verdict {
 // this playlist all the same. A pair of origins goes on under a new publishing when its leader changes,
 // and never uses a name twice that has the segment's number after a hyphen. An edge that has renumbered
 // such segments says so by ".n" in the publishing.
-func (r *rendition) sameStream(m mark, last string) bool {
+func (r *rendition) sameStream(m versionSpan, last string) bool {
 	unique := strings.Contains(last, "-"+strconv.FormatUint(m.next-1, 10)+".") || strings.Contains(m.publishing, ".n")
 	return m.publishing != "" && unique && r.lists(last)
 }
@@ -126,7 +126,7 @@ const maxLag = 12
 
 // tooFarBehind reports whether m lists only segments that are older than those of any origin that
 // merely lags.
-func (r *rendition) tooFarBehind(m mark) bool {
+func (r *rendition) tooFarBehind(m versionSpan) bool {
 	if r.dated {
 		return r.mark.next-m.next > maxLag*uint64(r.target/time.Second)
 	}

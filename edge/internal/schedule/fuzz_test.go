@@ -30,7 +30,7 @@ func FuzzObserve(f *testing.F) {
 				continue
 			}
 			id := fmt.Sprintf("/v/%d", i%7/3)
-			var was mark
+			var was versionSpan
 			if r := b.renditions[id]; r != nil {
 				was = r.mark
 			}

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// A Mark is the newest version of a rendition that an edge has shown. It is sent to other edges,
-// which from then on show nothing older. The zero Mark says nothing.
-type Mark struct {
+// A HighWaterMark is the newest version of a rendition that an edge has shown. It is sent to other edges,
+// which from then on show nothing older. The zero HighWaterMark says nothing.
+type HighWaterMark struct {
 	Publishing    string // that the numbers belong to; "": upstream does not name it
 	Next          uint64 // the number after the last segment
 	Parts         int    // after that segment
@@ -24,16 +24,16 @@ const (
 )
 
 // Known reports whether the mark says anything.
-func (m Mark) Known() bool { return m != Mark{} }
+func (m HighWaterMark) Known() bool { return m != HighWaterMark{} }
 
 // Of reports whether the mark belongs to a version with the given number (see [Reach.Version]).
-func (m Mark) Of(version uint16) bool {
+func (m HighWaterMark) Of(version uint16) bool {
 	return m.Known() && Reach{Next: m.Next, Tail: m.Parts}.Version()|1 == version|1
 }
 
 // String returns the mark as it is sent: "publishing;next;parts;sequence;discontinuity". It is ""
 // for one that cannot be sent.
-func (m Mark) String() string {
+func (m HighWaterMark) String() string {
 	if !m.Known() || !m.valid() {
 		return ""
 	}
@@ -47,13 +47,13 @@ func (m Mark) String() string {
 
 // ParseMark reads exactly what String writes: no sign, no space, no leading zero, and no number
 // beyond its limit.
-func ParseMark(s string) (m Mark, ok bool) {
+func ParseMark(s string) (m HighWaterMark, ok bool) {
 	if len(s) > maxMark {
-		return Mark{}, false
+		return HighWaterMark{}, false
 	}
 	name, rest, ok := strings.Cut(s, ";")
 	if !ok {
-		return Mark{}, false
+		return HighWaterMark{}, false
 	}
 	m.Publishing = name
 	var parts uint64
@@ -61,18 +61,18 @@ func ParseMark(s string) (m Mark, ok bool) {
 		var digits string
 		digits, rest, ok = strings.Cut(rest, ";")
 		if ok != (i < 3) {
-			return Mark{}, false
+			return HighWaterMark{}, false
 		}
 		if *n, ok = parseNumber(digits); !ok {
-			return Mark{}, false
+			return HighWaterMark{}, false
 		}
 	}
 	if parts > maxMarkParts {
-		return Mark{}, false
+		return HighWaterMark{}, false
 	}
 	m.Parts = int(parts)
 	if !m.Known() || !m.valid() {
-		return Mark{}, false
+		return HighWaterMark{}, false
 	}
 	return m, true
 }
@@ -96,7 +96,7 @@ func parseNumber(s string) (n uint64, ok bool) {
 }
 
 // valid reports whether the mark keeps to its limits.
-func (m Mark) valid() bool {
+func (m HighWaterMark) valid() bool {
 	if len(m.Publishing) > maxPublishing || m.Parts < 0 || m.Parts > maxMarkParts ||
 		m.Next >= maxMarkNumber || m.Sequence > m.Next || m.Discontinuity >= maxMarkNumber {
 		return false
@@ -110,12 +110,12 @@ func (m Mark) valid() bool {
 	return true
 }
 
-func (m Mark) internal() mark {
-	return mark{publishing: m.Publishing, sequence: m.Sequence, next: m.Next, discontinuity: m.Discontinuity, parts: m.Parts}
+func (m HighWaterMark) internal() versionSpan {
+	return versionSpan{publishing: m.Publishing, sequence: m.Sequence, next: m.Next, discontinuity: m.Discontinuity, parts: m.Parts}
 }
 
-func (m mark) exported() Mark {
-	return Mark{m.publishing, m.next, m.parts, m.sequence, m.discontinuity}
+func (m versionSpan) exported() HighWaterMark {
+	return HighWaterMark{m.publishing, m.next, m.parts, m.sequence, m.discontinuity}
 }
 
 // olderThan reports whether a version with mark m is older than the version h that another edge has
@@ -123,7 +123,7 @@ func (m mark) exported() Mark {
 // whichever origin sends it. Otherwise only the ends can be compared, since the windows of foreign
 // origins differ. The end of a programme is not compared: players that have seen it do not return,
 // and it may go on.
-func (m mark) olderThan(h Mark) bool {
+func (m versionSpan) olderThan(h HighWaterMark) bool {
 	switch {
 	case m.publishing != h.Publishing:
 		return false

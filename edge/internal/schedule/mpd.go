@@ -86,7 +86,7 @@ func trackOf(m *dash.MPD, last *dash.Representation) Track {
 		if r.Growing && n == len(m.Periods)-1 {
 			listed = listed[:max(0, len(listed)-guessed)]
 		}
-		t.Passed = int(min(uint64(t.Passed)+before, maxSkipped))
+		t.Unread = int(min(uint64(t.Unread)+before, maxSkipped))
 		if len(listed) == 0 {
 			continue
 		}
@@ -102,14 +102,14 @@ func trackOf(m *dash.MPD, last *dash.Representation) Track {
 			want = 0
 		}
 	}
-	t.Sequence -= min(t.Sequence, uint64(t.Passed+len(t.Segments)))
+	t.Sequence -= min(t.Sequence, uint64(t.Unread+len(t.Segments)))
 	return t
 }
 
 // datedMark returns the position of an MPD whose newest version is r, or nil. Times mean the same at all origins, so
 // the publishing does not count. A static MPD follows whatever came before it.
-func (l *Listing) datedMark(r *rendition) (mark, Reach) {
-	m := mark{next: l.Sequence, parts: l.Tail, end: l.End}
+func (l *Listing) datedMark(r *rendition) (versionSpan, Reach) {
+	m := versionSpan{next: l.Sequence, parts: l.Tail, end: l.End}
 	if l.End && r != nil {
 		m.next, m.parts = r.mark.next, r.mark.parts
 	}
@@ -148,7 +148,7 @@ func (b *Book) listTracks(mpd *rendition, v *Version, all *Report) {
 			r.since = v.Now
 		}
 		// It shares the MPD's copy, by which a request for its next segment has the MPD reloaded.
-		r.mark, r.target, r.seen, r.copied = mark{sequence: t.Sequence, next: t.Next()}, t.Target, v.Now, mpd.copied
+		r.mark, r.target, r.seen, r.copied = versionSpan{sequence: t.Sequence, next: t.Next()}, t.Target, v.Now, mpd.copied
 		b.list(r, &Version{Listing: &t.Listing, Now: v.Now, Key: v.Key}, &rep)
 		if t.Bandwidth > 0 {
 			b.recordVariant(b.wholeRendition(id), t.Variant, v.Now)

@@ -74,7 +74,7 @@ func (b *Book) Observe(v Version) Report {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	l := v.Listing
-	m := mark{v.Publishing, l.Sequence, l.Next(), l.Discontinuity, l.Tail, l.End}
+	m := versionSpan{v.Publishing, l.Sequence, l.Next(), l.Discontinuity, l.Tail, l.End}
 	r := b.renditions[v.ID]
 	rep := Report{Verdict: First, Reach: l.Reach()}
 	if l.MPD != nil {
@@ -146,7 +146,7 @@ func (b *Book) Observe(v Version) Report {
 }
 
 // keepCopy keeps the caller's copy of a whole version.
-func (r *rendition) keepCopy(b *Book, v *Version, m mark) {
+func (r *rendition) keepCopy(b *Book, v *Version, m versionSpan) {
 	if v.Listing.Skipped == 0 && (v.Copy != nil || m != r.copyMark) { // a copy of an older version is useless
 		r.charge(b, v.CopyBytes-r.copyBytes)
 		r.copied, r.copyBytes, r.copyMark = v.Copy, v.CopyBytes, m
@@ -240,7 +240,7 @@ func (b *Book) list(r *rendition, v *Version, rep *Report) {
 		now = append(now, e)
 	}
 	r.entries, r.first = now, begin
-	r.total = time.Duration(l.Skipped+l.Passed-carried) * r.target
+	r.total = time.Duration(l.Skipped+l.Unread-carried) * r.target
 	for i := range l.Segments {
 		r.total += l.Segments[i].Duration
 	}

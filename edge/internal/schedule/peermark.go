@@ -22,11 +22,11 @@ const (
 
 // A peerMark is the highest mark of another edge that no version here has reached yet.
 type peerMark struct {
-	mark        Mark      // zero: none
-	node        string    // edge that sent it last
-	received    time.Time // when
-	behindSince time.Time // when upstream was first found to have less; zero: it was not asked
-	ignoreUntil time.Time // no marks are accepted before
+	mark        HighWaterMark // zero: none
+	node        string        // edge that sent it last
+	received    time.Time     // when
+	behindSince time.Time     // when upstream was first found to have less; zero: it was not asked
+	ignoreUntil time.Time     // no marks are accepted before
 }
 
 // A Hearing is the result of [Book.RecordPeerMark].
@@ -45,7 +45,7 @@ func (h Hearing) String() string {
 }
 
 // RecordPeerMark handles the mark of another edge for a rendition.
-func (b *Book) RecordPeerMark(id string, m Mark, by string, now time.Time) Hearing {
+func (b *Book) RecordPeerMark(id string, m HighWaterMark, by string, now time.Time) Hearing {
 	if !m.Known() || len(id) > maxPeerMarkID {
 		return Nothing
 	}
@@ -79,7 +79,7 @@ func (b *Book) RecordPeerMark(id string, m Mark, by string, now time.Time) Heari
 const maxPeerMarkID = 512
 
 // accept accepts m if it is plausible. R is nil if the rendition is not known.
-func (h *peerMark) accept(m Mark, by string, r *rendition, now time.Time) Hearing {
+func (h *peerMark) accept(m HighWaterMark, by string, r *rendition, now time.Time) Hearing {
 	switch {
 	case now.Before(h.ignoreUntil):
 		return Unbelieved
@@ -119,7 +119,7 @@ func (r *rendition) targetOrDefault() time.Duration {
 }
 
 // plausible reports whether a version as new as m can exist by now.
-func (r *rendition) plausible(m Mark, now time.Time) bool {
+func (r *rendition) plausible(m HighWaterMark, now time.Time) bool {
 	elapsed := max(0, now.Sub(r.since))
 	if r.dated {
 		return m.Next <= r.mark.next+uint64((elapsed+aheadMargin*r.target)/time.Second)
@@ -148,7 +148,7 @@ func (b *Book) evictPeerMarks(now time.Time) {
 // A Shortfall says that another edge has shown a newer version than the one here.
 type Shortfall struct {
 	By     string        // the edge that sent the mark
-	Mark   Mark          // its mark
+	Mark   HighWaterMark // its mark
 	Tried  bool          // upstream was found to have nothing newer
 	For    time.Duration // since when
 	Target time.Duration // of the rendition
@@ -170,7 +170,7 @@ func (b *Book) PeerAhead(id string, now time.Time) (Shortfall, bool) {
 }
 
 // peerAhead is PeerAhead for a version with mark m. The caller holds b.mu.
-func (b *Book) peerAhead(r *rendition, m mark, now time.Time) (Shortfall, bool) {
+func (b *Book) peerAhead(r *rendition, m versionSpan, now time.Time) (Shortfall, bool) {
 	h := b.peerMarks[r.id]
 	if h == nil || now.Before(h.ignoreUntil) || !m.olderThan(h.mark) || h.timedOut(r, now) || !r.plausible(h.mark, now) {
 		return Shortfall{}, false
@@ -215,12 +215,12 @@ func (b *Book) settlePeerMark(r *rendition, how Verdict, now time.Time) {
 	}
 }
 
-// Mark returns the mark of a rendition's newest version here; the zero Mark if there is none.
-func (b *Book) Mark(id string) Mark {
+// Mark returns the mark of a rendition's newest version here; the zero HighWaterMark if there is none.
+func (b *Book) Mark(id string) HighWaterMark {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	if r := b.renditions[id]; r != nil {
 		return r.mark.exported()
 	}
-	return Mark{}
+	return HighWaterMark{}
 }

@@ -10,7 +10,7 @@ import (
 const id = "/v/index.m3u8"
 
 // hear has the book hear of a mark of /v/index.m3u8 some seconds after start.
-func hear(b *Book, seconds float64, m Mark) Hearing {
+func hear(b *Book, seconds float64, m HighWaterMark) Hearing {
 	return b.RecordPeerMark(id, m, "e2", at(seconds))
 }
 
@@ -29,30 +29,30 @@ func TestWhatAPeerHasShownIsTheLeast(t *testing.T) {
 	b := New(Options{})
 	newest := window(10, 5)
 	tell(t, b, 0, newest, published("p1"))
-	f := func(m Mark, want bool) {
+	f := func(m HighWaterMark, want bool) {
 		t.Helper()
 		b := New(Options{})
 		tell(t, b, 0, window(10, 5, "#EXT-X-PART:DURATION=1,URI=\"a\"\n"), published("p1"))
 		hear(b, 1, m)
 		expect(t, fmt.Sprint(m, " makes it short"), short(b, 1), want)
 	}
-	f(Mark{"p1", 15, 1, 10, 0}, false)
-	f(Mark{"p1", 15, 0, 10, 0}, false)
-	f(Mark{"p1", 14, 9, 9, 0}, false)
-	f(Mark{"p1", 15, 2, 10, 0}, true)
-	f(Mark{"p1", 16, 0, 10, 0}, true)
-	f(Mark{"p1", 15, 1, 11, 0}, true)
-	f(Mark{"p1", 15, 1, 10, 1}, true)
-	f(Mark{"p2", 16, 0, 10, 0}, false) // other numbers
-	f(Mark{"", 16, 0, 10, 0}, false)
+	f(HighWaterMark{"p1", 15, 1, 10, 0}, false)
+	f(HighWaterMark{"p1", 15, 0, 10, 0}, false)
+	f(HighWaterMark{"p1", 14, 9, 9, 0}, false)
+	f(HighWaterMark{"p1", 15, 2, 10, 0}, true)
+	f(HighWaterMark{"p1", 16, 0, 10, 0}, true)
+	f(HighWaterMark{"p1", 15, 1, 11, 0}, true)
+	f(HighWaterMark{"p1", 15, 1, 10, 1}, true)
+	f(HighWaterMark{"p2", 16, 0, 10, 0}, false) // other numbers
+	f(HighWaterMark{"", 16, 0, 10, 0}, false)
 
-	expect(t, "more than is here", hear(b, 2, Mark{"p1", 16, 0, 11, 0}), Raised)
+	expect(t, "more than is here", hear(b, 2, HighWaterMark{"p1", 16, 0, 11, 0}), Raised)
 	short(b, 2)
 	s, _ := b.PeerAhead(id, at(3))
-	expect(t, "short", s, Shortfall{"e2", Mark{"p1", 16, 0, 11, 0}, true, time.Second, 2 * time.Second})
+	expect(t, "short", s, Shortfall{"e2", HighWaterMark{"p1", 16, 0, 11, 0}, true, time.Second, 2 * time.Second})
 	expect(t, "the copy is not to be shown", b.CopyToServe(id, at(3)), nil)
 	expect(t, "and is not told of as the newest", tell(t, b, 3, window(9, 5), published("p1")).Newest, nil)
-	expect(t, "what is here is told on, not what was heard", b.Mark(id), Mark{"p1", 15, 0, 10, 0})
+	expect(t, "what is here is told on, not what was heard", b.Mark(id), HighWaterMark{"p1", 15, 0, 10, 0})
 	tell(t, b, 3, newest, published("p1"))
 	expect(t, "the same again", short(b, 3), true)
 	tell(t, b, 3, window(11, 5), published("p1"))
@@ -67,27 +67,27 @@ func TestWhatAPeerHasShownIsTheLeast(t *testing.T) {
 func TestForeignWindowsAreNotCompared(t *testing.T) {
 	b := New(Options{})
 	tell(t, b, 0, window(10, 5))
-	expect(t, "other window", hear(b, 0, Mark{"", 15, 0, 12, 3}), Nothing)
-	expect(t, "farther", hear(b, 0, Mark{"", 16, 0, 12, 3}), Raised)
+	expect(t, "other window", hear(b, 0, HighWaterMark{"", 15, 0, 12, 3}), Nothing)
+	expect(t, "farther", hear(b, 0, HighWaterMark{"", 16, 0, 12, 3}), Raised)
 }
 
 // A mark may come before anything of the rendition: an edge that has just become its
 // owner is asked by those who have seen more than its origin has.
 func TestAMarkIsRememberedForWhatComesLater(t *testing.T) {
 	b := New(Options{})
-	hear(b, 0, Mark{"p1", 16, 0, 11, 0})
+	hear(b, 0, HighWaterMark{"p1", 16, 0, 11, 0})
 	expect(t, "nothing is here to be short", short(b, 0), false)
 	tell(t, b, 1, window(10, 5), published("p1"))
 	expect(t, "what comes is", short(b, 1), true)
 	b = New(Options{})
-	hear(b, 0, Mark{"p2", 16, 0, 11, 0})
+	hear(b, 0, HighWaterMark{"p2", 16, 0, 11, 0})
 	tell(t, b, 1, window(40, 5), published("p1"))
 	expect(t, "another publishing", short(b, 1), false)
 	tell(t, b, 1.5, window(10, 5), published("p2"))
 	tell(t, b, 4, window(10, 5), published("p2"))
 	expect(t, "that publishing", short(b, 4), true)
 	b = New(Options{})
-	hear(b, 0, Mark{"p1", 1 << 50, 0, 11, 0})
+	hear(b, 0, HighWaterMark{"p1", 1 << 50, 0, 11, 0})
 	tell(t, b, 1, window(10, 5), published("p1"))
 	expect(t, "nonsense", short(b, 1), false)
 	expect(t, "is forgotten", len(b.peerMarks), 0)
@@ -103,7 +103,7 @@ func TestALieIsNotBelievedForLong(t *testing.T) {
 		n++
 	}
 	lie := func(seconds float64, ahead uint64) Hearing {
-		return hear(b, seconds, Mark{"p1", b.Mark(id).Next + ahead, 0, 10, 0})
+		return hear(b, seconds, HighWaterMark{"p1", b.Mark(id).Next + ahead, 0, 10, 0})
 	}
 	step(0)
 	expect(t, "a number that cannot be", lie(1, 1<<52), Implausible)
@@ -136,7 +136,7 @@ func TestALieIsNotForgivenBecauseTimeCatchesUp(t *testing.T) {
 	for s := range 660 {
 		tell(t, b, float64(s), window(10+s/2, 5), published("p1"))
 		if s%20 == 0 {
-			hear(b, float64(s), Mark{"p1", b.Mark(id).Next + 8, 0, 10, 0})
+			hear(b, float64(s), HighWaterMark{"p1", b.Mark(id).Next + 8, 0, 10, 0})
 		}
 		if short(b, float64(s)) {
 			down++
@@ -152,8 +152,8 @@ func TestALieIsNotForgivenBecauseTimeCatchesUp(t *testing.T) {
 func TestWhatWasHeardHoldsUntilSomebodyAsks(t *testing.T) {
 	b := New(Options{})
 	tell(t, b, 0, window(10, 5), published("p1"))
-	expect(t, "heard", hear(b, 1, Mark{"p1", 16, 0, 11, 0}), Raised)
-	expect(t, "much later", hear(b, 60, Mark{"p1", 45, 0, 40, 0}), Raised)
+	expect(t, "heard", hear(b, 1, HighWaterMark{"p1", 16, 0, 11, 0}), Raised)
+	expect(t, "much later", hear(b, 60, HighWaterMark{"p1", 45, 0, 40, 0}), Raised)
 	s, is := b.PeerAhead(id, at(70))
 	expect(t, "short", fmt.Sprint(is, s.For, s.Mark.Next), "true 0s 45")
 	expect(t, "is tried", short(b, 70), true)
@@ -169,28 +169,28 @@ func TestANewBeginningIsNotHeldToTheOneBefore(t *testing.T) {
 	anew := strings.ReplaceAll(window(8, 5), "seg", "new")
 	tell(t, b, 1, anew)
 	expect(t, "verdict", tell(t, b, 3, anew).Verdict, Restarted)
-	expect(t, "the others", hear(b, 4, Mark{"", 17, 0, 12, 0}), Unbelieved)
+	expect(t, "the others", hear(b, 4, HighWaterMark{"", 17, 0, 12, 0}), Unbelieved)
 	expect(t, "short", short(b, 4), false)
-	expect(t, "later", hear(b, 13.1, Mark{"", 17, 0, 12, 0}), Raised)
+	expect(t, "later", hear(b, 13.1, HighWaterMark{"", 17, 0, 12, 0}), Raised)
 }
 
 func TestWhatIsHeardIsBounded(t *testing.T) {
 	b := New(Options{})
 	for i := range 3 * maxPeerMarks {
-		b.RecordPeerMark(fmt.Sprint("/", i), Mark{"p1", 5, 0, 0, 0}, "e2", at(0))
+		b.RecordPeerMark(fmt.Sprint("/", i), HighWaterMark{"p1", 5, 0, 0, 0}, "e2", at(0))
 	}
-	expect(t, "long names", b.RecordPeerMark(strings.Repeat("x", 1<<10), Mark{"p1", 5, 0, 0, 0}, "e2", at(0)), Nothing)
+	expect(t, "long names", b.RecordPeerMark(strings.Repeat("x", 1<<10), HighWaterMark{"p1", 5, 0, 0, 0}, "e2", at(0)), Nothing)
 	expect(t, "heard of", len(b.peerMarks), maxPeerMarks)
 	expect(t, "counted", b.peerMarkCount.Load(), int64(maxPeerMarks))
 	for name := range b.peerMarks {
 		b.RecordStillBehind(name, at(0))
 	}
-	hear(b, 3600, Mark{"p1", 5, 0, 0, 0})
+	hear(b, 3600, HighWaterMark{"p1", 5, 0, 0, 0})
 	expect(t, "an hour later", len(b.peerMarks), 1)
 }
 
 func TestMarksAsText(t *testing.T) {
-	f := func(m Mark, text string) {
+	f := func(m HighWaterMark, text string) {
 		t.Helper()
 		expect(t, "text", m.String(), text)
 		got, ok := ParseMark(text)
@@ -198,10 +198,10 @@ func TestMarksAsText(t *testing.T) {
 			t.Errorf("%q: %v %v", text, got, ok)
 		}
 	}
-	f(Mark{"20261126-a.b_c", 1234, 3, 1200, 7}, "20261126-a.b_c;1234;3;1200;7")
-	f(Mark{"", 1, 0, 0, 0}, ";1;0;0;0")
-	f(Mark{"p", 0, 0, 0, 0}, "p;0;0;0;0")
-	f(Mark{strings.Repeat("p", 64), 1<<53 - 1, 4096, 1<<53 - 1, 1<<53 - 1}, strings.Repeat("p", 64)+";9007199254740991;4096;9007199254740991;9007199254740991")
+	f(HighWaterMark{"20261126-a.b_c", 1234, 3, 1200, 7}, "20261126-a.b_c;1234;3;1200;7")
+	f(HighWaterMark{"", 1, 0, 0, 0}, ";1;0;0;0")
+	f(HighWaterMark{"p", 0, 0, 0, 0}, "p;0;0;0;0")
+	f(HighWaterMark{strings.Repeat("p", 64), 1<<53 - 1, 4096, 1<<53 - 1, 1<<53 - 1}, strings.Repeat("p", 64)+";9007199254740991;4096;9007199254740991;9007199254740991")
 }
 
 var wrongMarks = []string{"", ";", ";;;;", ";0;0;0;0", "p;1;0;0", "p;1;0;0;0;", "p;1;0;0;0;0", "p;01;0;0;0", "p;+1;0;0;0", "p;-1;0;0;0", "p;1;0;0; 0",
@@ -214,7 +214,7 @@ func TestWrongMarksAreNone(t *testing.T) {
 			t.Errorf("%.80q is %v", text, m)
 		}
 	}
-	for _, m := range []Mark{{}, {Publishing: "a;b", Next: 1}, {Publishing: strings.Repeat("p", 65), Next: 1}, {Next: 1 << 53}, {Next: 1, Parts: -1}, {Next: 1, Sequence: 2}} {
+	for _, m := range []HighWaterMark{{}, {Publishing: "a;b", Next: 1}, {Publishing: strings.Repeat("p", 65), Next: 1}, {Next: 1 << 53}, {Next: 1, Parts: -1}, {Next: 1, Sequence: 2}} {
 		expect(t, fmt.Sprint(m), m.String(), "")
 	}
 }
@@ -242,7 +242,7 @@ func FuzzMark(f *testing.F) {
 func TestWhatIsForgottenIsNotShort(t *testing.T) {
 	b := New(Options{})
 	tell(t, b, 0, window(10, 5), published("p1"))
-	hear(b, 1, Mark{"p1", 17, 0, 12, 0})
+	hear(b, 1, HighWaterMark{"p1", 17, 0, 12, 0})
 	expect(t, "short", short(b, 1), true)
 	b.Forget(id)
 	tell(t, b, 2, window(9, 5), published("p1"))
@@ -255,10 +255,10 @@ func TestWhatIsForgottenIsNotShort(t *testing.T) {
 func TestAMarkOfAnotherPublishingIsForgotten(t *testing.T) {
 	b := New(Options{})
 	tell(t, b, 0, window(10, 5), published("p2"))
-	hear(b, 1, Mark{"p1", 16, 0, 11, 0})
+	hear(b, 1, HighWaterMark{"p1", 16, 0, 11, 0})
 	tell(t, b, 2, window(11, 5), published("p2"))
 	expect(t, "remembered", len(b.peerMarks), 1)
-	hear(b, 4, Mark{"p1", 16, 0, 11, 0})
+	hear(b, 4, HighWaterMark{"p1", 16, 0, 11, 0})
 	tell(t, b, 8, window(14, 5), published("p2"))
 	expect(t, "told of again", len(b.peerMarks), 1)
 	tell(t, b, 12, window(16, 5), published("p2"))

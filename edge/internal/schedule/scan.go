@@ -41,7 +41,7 @@ type Listing struct {
 	Target                  time.Duration
 	Sequence, Discontinuity uint64
 	Skipped                 int // segments at the beginning that a delta update skips
-	Passed                  int // segments at the beginning that were not read
+	Unread                  int // segments at the beginning that were not read
 	End                     bool
 	Frames                  bool          // only key frames (EXT-X-I-FRAMES-ONLY)
 	Blocks                  bool          // upstream supports blocking playlist reload (CAN-BLOCK-RELOAD)
@@ -86,7 +86,7 @@ type Variant struct {
 }
 
 // Next returns the number after the last segment.
-func (l *Listing) Next() uint64 { return l.Sequence + uint64(l.Skipped+l.Passed+len(l.Segments)) }
+func (l *Listing) Next() uint64 { return l.Sequence + uint64(l.Skipped+l.Unread+len(l.Segments)) }
 
 // scanner reads the lines of a playlist.
 type scanner struct {

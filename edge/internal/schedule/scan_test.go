@@ -26,7 +26,7 @@ func TestAPlaylistIsReadForNamesNumbersAndTimes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	expect(t, "listing", fmt.Sprintf("%+v", *l), "{Multivariant:false Variants:[] Target:4s Sequence:7 Discontinuity:3 Skipped:0 Passed:0 End:false Frames:false Blocks:true PartTarget:1s "+
+	expect(t, "listing", fmt.Sprintf("%+v", *l), "{Multivariant:false Variants:[] Target:4s Sequence:7 Discontinuity:3 Skipped:0 Unread:0 End:false Frames:false Blocks:true PartTarget:1s "+
 		"Segments:[{URI:seg7.m4s Map:init,1.mp4 Key:k Duration:3.5s Gap:false} {URI:seg8.m4s Map:init,1.mp4 Key:k Duration:4s Gap:true}] "+
 		"Parts:[p1 p2] Last:0 Tail:2 Hints:[p3] Reports:[{URI:../b.m3u8 Last:8 Parts:0} {URI:../c.m3u8 Last:9 Parts:2}] MPD:<nil>}")
 	expect(t, "next", l.Next(), 9)

@@ -73,7 +73,7 @@ func (k Kind) String() string { return [...]string{"unknown", "live", "vod"}[k] 
 type rendition struct {
 	id          string
 	whole       string // see [Options.Whole]; it is kept because each hit on a segment needs it
-	mark        mark
+	mark        versionSpan
 	kind        Kind
 	iframesOnly bool      // it lists key frames only, which are parts of another one's objects
 	dated       bool      // it is an MPD, whose numbers are seconds
@@ -91,10 +91,10 @@ type rendition struct {
 	total       time.Duration
 	longest     time.Duration // duration of the longest version so far
 
-	digest       uint64   // of the newest version's text
-	tags         []string // upstream's entity tags of the newest version
-	copied       any      // the caller's copy of it
-	copyMark     mark     // of held: delta updates may have shown newer versions since
+	digest       uint64      // of the newest version's text
+	tags         []string    // upstream's entity tags of the newest version
+	copied       any         // the caller's copy of it
+	copyMark     versionSpan // of held: delta updates may have shown newer versions since
 	copyBytes    int64
 	entryCost    int64
 	laggingSince time.Time

@@ -14,7 +14,7 @@ const (
 // Shorten reads a playlist to its end and returns it. Of a media playlist of more than MaxBytes it
 // returns the lines before the first segment and the last segments, with the section and key in
 // force; passed is the number of segments left out. Memory does not grow with the list.
-func Shorten(r io.Reader) (text []byte, passed int, err error) {
+func Shorten(r io.Reader) (text []byte, skipped int, err error) {
 	text, err = io.ReadAll(io.LimitReader(r, MaxBytes+1))
 	if err != nil || len(text) <= MaxBytes {
 		return text, 0, err
@@ -31,7 +31,7 @@ func Shorten(r io.Reader) (text []byte, passed int, err error) {
 			return nil, 0, ErrTooLarge
 		}
 		if done {
-			return append(append(append(head, s.section...), s.key...), rest...), s.passed, nil
+			return append(append(append(head, s.section...), s.key...), rest...), s.skipped, nil
 		}
 		have := copy(buf, rest)
 		n, err := fill(r, buf[have:have+mostTail])
@@ -56,12 +56,12 @@ func fill(r io.Reader, p []byte) (n int, err error) {
 
 type shortener struct {
 	section, key []byte // the last EXT-X-MAP and EXT-X-KEY that were left out
-	passed       int    // segments
+	skipped      int    // segments
 }
 
 // skip returns the length of the first segments of a list, so that about mostTail bytes are left
 // after them.
-func (s *shortener) skip(list []byte) (bytesPassed int) {
+func (s *shortener) skip(list []byte) (bytesSkipped int) {
 	section, key, timed := s.section, s.key, false // for the segment that begins
 	for at := 0; at < len(list)-mostTail; {
 		n := bytes.IndexByte(list[at:], '\n') + 1
@@ -78,9 +78,9 @@ func (s *shortener) skip(list []byte) (bytesPassed int) {
 		case bytes.HasPrefix(line, []byte("#EXT-X-KEY:")):
 			key = bytes.Clone(line)
 		case line[0] != '#' && timed && len(bytes.TrimSpace(line)) > 0:
-			s.section, s.key, timed, bytesPassed = section, key, false, at
-			s.passed++
+			s.section, s.key, timed, bytesSkipped = section, key, false, at
+			s.skipped++
 		}
 	}
-	return bytesPassed
+	return bytesSkipped
 }

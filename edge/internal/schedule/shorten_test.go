@@ -26,11 +26,11 @@ func day(first, n int) string {
 
 func shortened(t testing.TB, text string) *Listing {
 	t.Helper()
-	short, passed, err := Shorten(iotest.OneByteReader(bytes.NewReader([]byte(text[:1000]))))
-	if err != nil || passed != 0 || string(short) != text[:1000] {
+	short, skipped, err := Shorten(iotest.OneByteReader(bytes.NewReader([]byte(text[:1000]))))
+	if err != nil || skipped != 0 || string(short) != text[:1000] {
 		t.Fatalf("a short one: %v", err)
 	}
-	short, passed, err = Shorten(strings.NewReader(text))
+	short, skipped, err = Shorten(strings.NewReader(text))
 	if err != nil || len(short) > 2*mostTail {
 		t.Fatalf("%d bytes are left: %v", len(short), err)
 	}
@@ -38,7 +38,7 @@ func shortened(t testing.TB, text string) *Listing {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.Passed = passed
+	l.Unread = skipped
 	return l
 }
 
@@ -49,8 +49,8 @@ func TestALongPlaylistIsReadByItsEnds(t *testing.T) {
 	if l.Sequence != 7 || l.Next() != 7+86_400 || last.URI != "seg86406.m4s" || last.Map != "init80000.mp4" || !l.Blocks || len(l.Segments) < maxTracked {
 		t.Errorf("from %d to %d, %d are left, the last is %+v", l.Sequence, l.Next(), len(l.Segments), last)
 	}
-	if first := l.Segments[0]; first.URI != fmt.Sprintf("seg%d.m4s", 7+l.Passed) || first.Map != "init70000.mp4" {
-		t.Errorf("%d were passed, and the first left is %+v", l.Passed, first)
+	if first := l.Segments[0]; first.URI != fmt.Sprintf("seg%d.m4s", 7+l.Unread) || first.Map != "init70000.mp4" {
+		t.Errorf("%d were passed, and the first left is %+v", l.Unread, first)
 	}
 	for _, text := range []string{"#EXTM3U\n" + strings.Repeat("#EXT-X-STREAM-INF:BANDWIDTH=1\nx.m3u8\n", 1e5), day(1, 100) + strings.Repeat("#\n", 2e6)} {
 		if _, _, err := Shorten(strings.NewReader(text)); !errors.Is(err, ErrTooLarge) {

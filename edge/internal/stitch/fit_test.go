@@ -12,15 +12,15 @@ func (e *edge) fits(rendition string, from *origin, publishing string, want Fit)
 // The video has gone on with a new leader. Audio from the former one would take the channel back there.
 func TestARenditionDoesNotFitThatTheOthersHaveLeft(t *testing.T) {
 	e, a := newEdge(t), newOrigin("a", true)
-	e.loads("v", a, Passed)
-	e.loads("audio", a, Passed)
+	e.loads("v", a, Unchanged)
+	e.loads("audio", a, Unchanged)
 	b := a.fork("b")
 	a.air(1)
 	e.fits("audio", a, "a", Seamless)
 	b.changeEncoder()
 	b.air(1)
 	e.now = e.now.Add(partTime)
-	e.loads("v", b, Passed)
+	e.loads("v", b, Unchanged)
 	e.fits("audio", a, "a", Forked)
 }
 
@@ -40,7 +40,7 @@ func TestOtherMediaDoNotFitUnderTheSameName(t *testing.T) {
 func TestARenamedSegmentIsNotShownAgain(t *testing.T) {
 	e, a := newEdge(t), newOrigin("a", true)
 	a.air(3)
-	e.loads("v", a, Passed)
+	e.loads("v", a, Unchanged)
 	b := a.fork("b")
 	for i := range b.entries {
 		b.entries[i].timeline--
@@ -64,7 +64,7 @@ func TestAStitchedPlaylistStaysLongEnough(t *testing.T) {
 		a.air(1)
 		a.cut()
 	}
-	e.loads("v", a, Passed)
+	e.loads("v", a, Unchanged)
 	b.changeEncoder()
 	b.air(3*perSegment + 1)
 	b.first, b.entries = b.next()-4, b.entries[len(b.entries)-5:]

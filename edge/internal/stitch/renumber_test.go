@@ -17,7 +17,7 @@ func ahead(t *testing.T, low bool) (e *edge, a, b *origin) {
 	b.changeEncoder()
 	b.air(3 * perSegment)
 	a.air(2 * perSegment)
-	e.loads("v", b, Passed)
+	e.loads("v", b, Unchanged)
 	return e, a, b
 }
 
@@ -104,7 +104,7 @@ func TestEqualDiscontinuityNumbersByChance(t *testing.T) {
 	b.air(perSegment)
 	b.changeEncoder()
 	b.air(2 * perSegment)
-	e.loads("v", a, Passed)
+	e.loads("v", a, Unchanged)
 	e.loads("v", b, Broken)
 }
 
@@ -120,7 +120,7 @@ func TestTimelinesThatBeganInASplitDoNotContinue(t *testing.T) {
 		b.changeEncoder()
 		a.air(parts)
 		b.air(parts + 1)
-		e.loads("v", a, Passed)
+		e.loads("v", a, Unchanged)
 		e.loads("v", b, Broken)
 		e.has("v", 110, want)
 	}
@@ -136,7 +136,7 @@ func TestATimelineThatBeganBeforeASplitContinues(t *testing.T) {
 	b := a.fork("b")
 	a.air(perSegment)
 	b.air(perSegment + 1)
-	e.loads("v", a, Passed)
+	e.loads("v", a, Unchanged)
 	e.loads("v", b, Continued)
 }
 
@@ -146,7 +146,7 @@ func TestATwinThatLagsIsNotRenumbered(t *testing.T) {
 	b := a.fork("b")
 	a.air(2*perSegment + 1)
 	b.air(perSegment + 1)
-	e.loads("v", a, Passed)
+	e.loads("v", a, Unchanged)
 	e.now = e.now.Add(3 * time.Second)
 	e.loads("v", b, Held)
 	b.air(perSegment + 1)
@@ -167,7 +167,7 @@ func TestASegmentKeepsItsDateAtTheOtherOrigin(t *testing.T) {
 			winner.air(1)
 			last = e.load("video", winner, false)
 		}
-		if last != Passed || e.outcomes[Broken] > 0 {
+		if last != Unchanged || e.outcomes[Broken] > 0 {
 			t.Errorf("%v off: outcomes %v, the last %v", by, e.outcomes, last)
 		}
 	}
@@ -186,7 +186,7 @@ func TestASegmentThatWasOverIsNotRepeated(t *testing.T) {
 		if s := &b.entries[len(b.entries)-2]; gaps > 0 {
 			s.Gap, s.Parts = true, nil
 		}
-		e.loads("v", a, Passed)
+		e.loads("v", a, Unchanged)
 		e.now = e.now.Add(since)
 		e.loads("v", b, Broken)
 		e.has("v", 110, want)

@@ -89,7 +89,7 @@ type Outcome uint8
 
 // The outcomes.
 const (
-	Passed    Outcome = iota // viewers get it as it is
+	Unchanged Outcome = iota // viewers get it as it is
 	Continued                // it contradicts what was shown, and its media continue that
 	Broken                   // it contradicts what was shown, and follows after a discontinuity
 	Kept                     // entries or discontinuity numbers from before such a change are still in force

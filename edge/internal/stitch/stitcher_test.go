@@ -60,13 +60,13 @@ func (e *edge) take(rendition string, v Version) Outcome {
 		w = &viewer{}
 		e.viewers[rendition] = w
 	}
-	if m, err := playlist.ParseUpdate(v.Text); err == nil && res.Outcome == Passed && w.list != nil && before(m, w.list) {
-		return Passed // the edge shows no older version
+	if m, err := playlist.ParseUpdate(v.Text); err == nil && res.Outcome == Unchanged && w.list != nil && before(m, w.list) {
+		return Unchanged // the edge shows no older version
 	}
 	m, broken, err := w.rules.Read(v.Text)
 	for _, rule := range broken {
 		// A hinted part may never come, an origin's reports are its own, and so is the length of its window.
-		if !strings.HasSuffix(rule, "was hinted at") && !(res.Outcome == Passed && strings.HasPrefix(rule, "LL-27: ../")) {
+		if !strings.HasSuffix(rule, "was hinted at") && !(res.Outcome == Unchanged && strings.HasPrefix(rule, "LL-27: ../")) {
 			err = fmt.Errorf("%s", rule)
 		}
 	}
@@ -121,13 +121,13 @@ func (e *edge) loads(rendition string, from *origin, want Outcome) {
 func TestANewLeaderPasses(t *testing.T) {
 	e, a := newEdge(t), newOrigin("a", true)
 	a.air(2)
-	e.loads("v", a, Passed)
+	e.loads("v", a, Unchanged)
 	b := a.fork("b")
 	for range 3 * perSegment {
 		b.air(1)
-		e.loads("v", b, Passed)
+		e.loads("v", b, Unchanged)
 	}
-	e.loads("v", a, Passed) // it lags
+	e.loads("v", a, Unchanged) // it lags
 	e.has("v", 109, "|5 abbb(bb)")
 }
 
@@ -137,7 +137,7 @@ func TestTheSameMediaContinue(t *testing.T) {
 	b := a.fork("b")
 	a.air(6)
 	b.air(7)
-	e.loads("v", a, Passed)
+	e.loads("v", a, Unchanged)
 	e.loads("v", b, Continued)
 	e.has("v", 109, "|5 aa(aab)")
 	b.air(1)
@@ -147,7 +147,7 @@ func TestTheSameMediaContinue(t *testing.T) {
 		b.air(perSegment)
 		e.load("v", b, true)
 	}
-	e.loads("v", b, Passed) // its own entries have left the window
+	e.loads("v", b, Unchanged) // its own entries have left the window
 }
 
 // Another encoder feeds the other origin: one discontinuity, whatever that origin's numbers are.
@@ -162,7 +162,7 @@ func TestOtherMediaFollowAfterOneDiscontinuity(t *testing.T) {
 		}
 		a.air(6)
 		b.air(7)
-		e.loads("v", a, Passed)
+		e.loads("v", a, Unchanged)
 		e.loads("v", b, Broken)
 		e.has("v", 109, "|5 aa_|6 (bbb)")
 		b.air(2)
@@ -193,7 +193,7 @@ func TestRepeatedTimeIsSkipped(t *testing.T) {
 	}
 	a.air(2 * perSegment)
 	b.air(2 * perSegment)
-	e.loads("v", a, Passed)
+	e.loads("v", a, Unchanged)
 	e.loads("v", b, Broken)
 	e.has("v", 110, "|5 aa___|6 b")
 }
@@ -204,9 +204,9 @@ func TestRenditionsEndUpWithTheSameNumbers(t *testing.T) {
 	e, a := newEdge(t), newOrigin("a", false)
 	b := a.fork("b")
 	b.changeEncoder()
-	e.loads("audio", b, Passed)
+	e.loads("audio", b, Unchanged)
 	b.air(perSegment)
-	e.loads("video", b, Passed)
+	e.loads("video", b, Unchanged)
 	a.air(perSegment)
 	for range 3 {
 		a.air(perSegment)
@@ -223,7 +223,7 @@ func TestAnOddVersionCostsNoShift(t *testing.T) {
 	b := a.fork("b")
 	b.changeEncoder()
 	b.air(perSegment)
-	e.loads("v", b, Passed)
+	e.loads("v", b, Unchanged)
 	a.air(2 * perSegment)
 	e.loads("v", a, Broken)
 	e.Stitch(Version{Path: "/live/c/v/index.m3u8", Publishing: "a", Text: []byte("#EXTM3U\n#EXTINF:"), Now: start})
@@ -268,7 +268,7 @@ func TestNoOrderOfEventsBreaksARule(t *testing.T) {
 			}
 		})
 	}
-	for how := Passed; how <= NeedWhole; how++ {
+	for how := Unchanged; how <= NeedWhole; how++ {
 		if all[how] == 0 {
 			t.Errorf("no version was %v", how)
 		}
@@ -295,7 +295,7 @@ func playSeed(t *testing.T, seed uint64) map[Outcome]int {
 			}
 			owner.load(r, pair[asked], rnd.IntN(2) == 0)
 			w := owner.viewers[r]
-			if how := behind.take(r, Version{Publishing: w.name, Text: w.text}); how != Passed {
+			if how := behind.take(r, Version{Publishing: w.name, Text: w.text}); how != Unchanged {
 				t.Fatalf("the edge behind the owner: %v\n%s", how, w.text)
 			}
 		}
@@ -396,7 +396,7 @@ func TestAGapOfAnotherDateDoesNotContinue(t *testing.T) {
 	e, a := newEdge(t), newOrigin("a", true)
 	b := a.fork("b")
 	a.air(perSegment + 3)
-	e.loads("v", a, Passed)
+	e.loads("v", a, Unchanged)
 	b.air(perSegment)
 	gap := b.open()
 	gap.URI, gap.Duration, gap.Gap = "a-111.m4s", filler, true
@@ -413,7 +413,7 @@ func TestADeltaUpdateDoesNotMoveADiscontinuity(t *testing.T) {
 	e, a := newEdge(t), newOrigin("a", false)
 	a.changeEncoder()
 	a.air(6 * perSegment)
-	e.loads("v", a, Passed)
+	e.loads("v", a, Unchanged)
 	b := a.lateJoiner("b")
 	for range 3 {
 		b.air(perSegment)
@@ -427,22 +427,22 @@ func TestADeltaUpdateDoesNotMoveADiscontinuity(t *testing.T) {
 func TestPartsDoNotComeBack(t *testing.T) {
 	e, a := newEdge(t), newOrigin("a", true)
 	b := a.fork("a")
-	e.loads("v", a, Passed)
+	e.loads("v", a, Unchanged)
 	b.dropParts(0)
-	e.loads("v", b, Passed)
+	e.loads("v", b, Unchanged)
 	a.air(1)
 	e.loads("v", a, Kept)
 	for range 3 * perSegment {
 		a.air(1)
 		e.load("v", a, false)
 	}
-	e.loads("v", a, Passed)
+	e.loads("v", a, Unchanged)
 }
 
 // An origin that has just caught up may list fewer segments. The edge does not return to it yet.
 func TestAShorterWindowDoesNotAgree(t *testing.T) {
 	e, a := newEdge(t), newOrigin("a", true)
-	e.loads("v", a, Passed)
+	e.loads("v", a, Unchanged)
 	f := func(want bool) {
 		t.Helper()
 		if got, _ := e.Compare(Version{Path: "/live/c/v/index.m3u8", Publishing: "a", Text: a.text(false)}); got != want {

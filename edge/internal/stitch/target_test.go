@@ -9,7 +9,7 @@ func TestTheTargetDurationDoesNotFallWithAnotherOrigin(t *testing.T) {
 		e, a := newEdge(t), newOrigin("a", low)
 		b := a.fork("b")
 		a.raised = 1
-		e.loads("v", a, Passed)
+		e.loads("v", a, Unchanged)
 		for range 2 * window {
 			e.pass(perSegment, b)
 			e.load("v", b, true)
@@ -19,6 +19,6 @@ func TestTheTargetDurationDoesNotFallWithAnotherOrigin(t *testing.T) {
 		}
 		b.raised = 1
 		e.pass(perSegment, b)
-		e.loads("v", b, Passed)
+		e.loads("v", b, Unchanged)
 	}
 }

@@ -177,7 +177,7 @@ func (e *edgeNode) usage() edge.Usage {
 // announceLoad does what a node's table of edges does: it probes the others, and tells them this edge's load.
 func (e *edgeNode) announceLoad(ctx context.Context) error {
 	var gauge steering.Gauge
-	var claims []reach.Claim
+	var claims []reach.EdgeSite
 	var others []reach.Target
 	var listed time.Time
 	rush := new(reach.Rush)
@@ -189,7 +189,7 @@ func (e *edgeNode) announceLoad(ctx context.Context) error {
 			listed = now
 		}
 		o := e.edge.Overload()
-		rush.Pass(steeringInterval, o.Usage.MaxRate/int64(e.w.Party)) // each start stands for a party
+		rush.Advance(steeringInterval, o.Usage.MaxRate/int64(e.w.Party)) // each start stands for a party
 		table := &reach.Table{Self: steering.Edge{Name: e.name, Zone: strconv.Itoa(e.zone), Used: int(100 * o.Ahead)}, Others: others, Rush: rush}
 		checker.Round(ctx, claims, e.needOf(table.Now()))
 		e.redirects.Store(table)
@@ -214,12 +214,12 @@ func (e *edgeNode) needOf(self steering.Edge) reach.Need {
 }
 
 // targets returns the sites of the other edges, and those of the edges that starting players can be redirected to.
-func (e *edgeNode) targets(checker *reach.Checker) (claims []reach.Claim, reached []reach.Target) {
-	for _, d := range e.cluster.Doors() {
+func (e *edgeNode) targets(checker *reach.Checker) (claims []reach.EdgeSite, reached []reach.Target) {
+	for _, d := range e.cluster.Frontends() {
 		if d.Self {
 			continue
 		}
-		claim := reach.Claim{Edge: d.Name, Site: d.Public}
+		claim := reach.EdgeSite{Edge: d.Name, Site: d.Public}
 		claims = append(claims, claim)
 		if result := checker.Of(claim); result.Err == nil {
 			to := reach.Target{Edge: edgeOf(d), Sites: []string{d.Public}}
@@ -231,7 +231,7 @@ func (e *edgeNode) targets(checker *reach.Checker) (claims []reach.Claim, reache
 }
 
 // probeSite stands for a request to another edge's site, which takes no time while that is alive.
-func (e *edgeNode) probeSite(ctx context.Context, c reach.Claim) (private bool, _ error) {
+func (e *edgeNode) probeSite(ctx context.Context, c reach.EdgeSite) (private bool, _ error) {
 	switch {
 	case e.w.hosts[c.Edge].ctx.Err() == nil:
 		return false, nil
@@ -242,7 +242,7 @@ func (e *edgeNode) probeSite(ctx context.Context, c reach.Claim) (private bool, 
 	return false, ctx.Err()
 }
 
-func edgeOf(d cluster.Door) steering.Edge {
+func edgeOf(d cluster.Frontend) steering.Edge {
 	return steering.Edge{Name: d.Name, Run: "1", Host: d.Name, Zone: d.Zone, Weight: d.Weight, Lacks: d.Lacks,
 		Used: d.Used, Closed: d.Closed, Silent: d.Failing}
 }
@@ -254,7 +254,7 @@ func (e *edgeNode) steeringTable() []steering.Edge {
 	defer e.mu.Unlock()
 	if now := time.Now(); now.Sub(e.tabled) >= time.Second {
 		e.table = e.table[:0] // the only caller, the clock's goroutine, is done with it
-		for _, d := range e.cluster.Doors() {
+		for _, d := range e.cluster.Frontends() {
 			e.table = append(e.table, edgeOf(d))
 		}
 		e.table, e.tabled = e.roll.Call(now, e.table), now

@@ -51,7 +51,7 @@ func TestPassedThroughRequestIsComplete(t *testing.T) {
 func TestMethodsThatAreNotPassedThrough(t *testing.T) {
 	rowAll(t, func(t *testing.T, e *Edge, o *fo) {
 		for _, method := range []string{"TRACE", "CONNECT", "", "A B", "GET\r\nX: y", "(", strings.Repeat("M", 33), "é"} {
-			if g := ask(t, e, newRequest(method, "/a")); g.Status != 405 || g.Get("Allow") != passMethods {
+			if g := ask(t, e, newRequest(method, "/a")); g.Status != 405 || g.Get("Allow") != forwardedMethods {
 				t.Errorf("%q: %d Allow %q", method, g.Status, g.Get("Allow"))
 			}
 		}

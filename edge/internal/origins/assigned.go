@@ -20,7 +20,7 @@ const minHeldPause, maxHeldPause = 250 * time.Millisecond, time.Second
 
 // A route is the origins that requests for one channel of a fleet go to.
 type route struct {
-	place
+	assignment
 	own    []request.Origin // they have the channel
 	relay  []request.Origin // none or one, which passes requests on
 	former []request.Origin // the healthy ones of those that had it before
@@ -29,12 +29,12 @@ type route struct {
 
 // routeOf returns the route of the channel that path belongs to, if a fleet has that.
 func (o *Stage) routeOf(v *view, path string) (route, bool) {
-	p, ok := v.placeOf(path)
+	p, ok := v.assignmentOf(path)
 	if !ok {
 		return route{}, false
 	}
 	all, now, channel := o.opts.List(), time.Now(), directory.Channel(path)
-	rt := route{place: p, own: v.named(all, p.Origins)}
+	rt := route{assignment: p, own: v.named(all, p.Origins)}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	healthy := func(one request.Origin) bool { return !o.states[one.Name].unhealthy(now) }
@@ -75,8 +75,8 @@ func (o *Stage) serving(path string) []request.Origin {
 // isMedia reports whether the objects of a class never change, so that a former origin's are as good as any.
 func isMedia(c cache.Class) bool { return c == cache.Segment || c == cache.Init }
 
-// A placedFetch is a fetch for a channel of a fleet.
-type placedFetch struct {
+// A fleetFetch is a fetch for a channel of a fleet.
+type fleetFetch struct {
 	*Stage
 	r     *request.Request
 	req   *web.Request
@@ -85,7 +85,7 @@ type placedFetch struct {
 
 // fetch asks the channel's origins. While they fail it holds the request and repeats it, because the fleet is about to
 // move the channel. A stale playlist is better than that wait.
-func (f *placedFetch) fetch(ctx context.Context, rt route) (*web.Response, error) {
+func (f *fleetFetch) fetch(ctx context.Context, rt route) (*web.Response, error) {
 	deadline := f.r.Started.Add(f.opts.Timeouts.Head)
 	if f.r.Blocking {
 		deadline = f.r.Started.Add(f.opts.Timeouts.Block * 4 / 5) // other edges wait for all of it
@@ -119,7 +119,7 @@ func (f *placedFetch) fetch(ctx context.Context, rt route) (*web.Response, error
 
 // worthHolding reports whether a later request may succeed where this one has failed. A channel that has failed for
 // longer than a move takes is off the air.
-func (f *placedFetch) worthHolding(rt route, resp *web.Response, err error) bool {
+func (f *fleetFetch) worthHolding(rt route, resp *web.Response, err error) bool {
 	if err == nil && resp.Status < http.StatusBadRequest {
 		rt.outage.end()
 		return false
@@ -129,7 +129,7 @@ func (f *placedFetch) worthHolding(rt route, resp *web.Response, err error) bool
 
 // looksLikeMove reports whether a move may explain a failure. A 404 that names no generation comes from a successor
 // that has not started the channel yet, perhaps before the edge has learned of the move.
-func (f *placedFetch) looksLikeMove(rt route, resp *web.Response, err error) bool {
+func (f *fleetFetch) looksLikeMove(rt route, resp *web.Response, err error) bool {
 	switch {
 	case err != nil:
 		return !f.r.HasStale && web.ReasonOf(err) != request.ReasonPool
@@ -145,7 +145,7 @@ var errMoved = errors.New("the fleet has moved the channel")
 
 // ask sends the request along the route once. It returns errMoved as soon as the channel moves, and ends a repeated
 // request at the deadline.
-func (f *placedFetch) ask(outer context.Context, rt route, repeated bool, deadline time.Time) (*web.Response, error) {
+func (f *fleetFetch) ask(outer context.Context, rt route, repeated bool, deadline time.Time) (*web.Response, error) {
 	ctx, cancel := context.WithCancelCause(outer) // the body goes on using it, until outer ends
 	stop := context.AfterFunc(rt.current, func() { cancel(errMoved) })
 	if repeated {
@@ -166,7 +166,7 @@ func (f *placedFetch) ask(outer context.Context, rt route, repeated bool, deadli
 }
 
 // askOrigins asks the channel's own origins, and another one if those cannot be reached.
-func (f *placedFetch) askOrigins(ctx context.Context, rt route) (*web.Response, error) {
+func (f *fleetFetch) askOrigins(ctx context.Context, rt route) (*web.Response, error) {
 	if rt.down && rt.relay != nil {
 		f.splitSilent(rt.own, f.r.Path) // so that the edge notices when they are back
 	} else if len(rt.own) > 0 {
@@ -194,7 +194,7 @@ func (f *placedFetch) askOrigins(ctx context.Context, rt route) (*web.Response, 
 }
 
 // askFormer returns the media of an origin that had the channel before, or else resp and err.
-func (f *placedFetch) askFormer(ctx context.Context, rt route, resp *web.Response, err error) (*web.Response, error) {
+func (f *fleetFetch) askFormer(ctx context.Context, rt route, resp *web.Response, err error) (*web.Response, error) {
 	for _, one := range rt.former {
 		late := &racer{}
 		timer := time.AfterFunc(recoveryTimeout, late.callOff)
@@ -216,7 +216,7 @@ func (f *placedFetch) askFormer(ctx context.Context, rt route, resp *web.Respons
 
 // noteGeneration has the edge look at each playlist of a channel that has moved before it blocks for the next version,
 // even if the same origin passes it on: see [Stage.look].
-func (f *placedFetch) noteGeneration(path string, generation uint64) {
+func (f *fleetFetch) noteGeneration(path string, generation uint64) {
 	if f.r.Class != cache.Playlist || request.IsRecorded(path) {
 		return
 	}

@@ -23,9 +23,9 @@ func TestPlaceMatchesRequests(t *testing.T) {
 	edges, _ := cluster(t, 1, owner, Options{Tokens: tokens}, origin)
 	e := edges[0]
 	raw := sign(time.Hour, "/live/")
-	f := func(target string, want Place) {
+	f := func(target string, want Location) {
 		t.Helper()
-		got, err := e.Place(target)
+		got, err := e.Locate(target)
 		if err != nil || got != want {
 			t.Errorf("%s: %+v, %v; want %+v", target, got, err, want)
 		}
@@ -43,15 +43,15 @@ func TestPlaceMatchesRequests(t *testing.T) {
 			t.Errorf("%s: the owner of %q was asked for, want %q", target, asked, want.Owner)
 		}
 	}
-	f("/live/a/main/seg_1.m4s", Place{DefaultRoute, "/live/a/main/seg_1.m4s", "", "segment", "/live/a/main/seg_1.m4s", "/live/a/main/seg_1.m4s"})
-	f("https://tv.example/t/"+raw+"/live/b/init.mp4?x=1", Place{DefaultRoute, "/live/b/init.mp4", "", "init", "/live/b/init.mp4", "/live/b/init.mp4"})
+	f("/live/a/main/seg_1.m4s", Location{DefaultRoute, "/live/a/main/seg_1.m4s", "", "segment", "/live/a/main/seg_1.m4s", "/live/a/main/seg_1.m4s"})
+	f("https://tv.example/t/"+raw+"/live/b/init.mp4?x=1", Location{DefaultRoute, "/live/b/init.mp4", "", "init", "/live/b/init.mp4", "/live/b/init.mp4"})
 	list := "/live/a/main/index.m3u8"
-	f(list, Place{DefaultRoute, list, "", "playlist", list, list})
-	f(list+"?_HLS_part=3&_HLS_msn=7", Place{DefaultRoute, list, "_HLS_msn=7&_HLS_part=3", "playlist", list + request.KeySeparator + "_HLS_msn=7&_HLS_part=3", list})
+	f(list, Location{DefaultRoute, list, "", "playlist", list, list})
+	f(list+"?_HLS_part=3&_HLS_msn=7", Location{DefaultRoute, list, "_HLS_msn=7&_HLS_part=3", "playlist", list + request.KeySeparator + "_HLS_msn=7&_HLS_part=3", list})
 
 	refuse := func(target, reason string) {
 		t.Helper()
-		if p, err := e.Place(target); err == nil || web.StatusOf(err) != 400 || web.ReasonOf(err) != reason {
+		if p, err := e.Locate(target); err == nil || web.StatusOf(err) != 400 || web.ReasonOf(err) != reason {
 			t.Errorf("%s: %+v %v", target, p, err)
 		}
 	}
@@ -61,10 +61,10 @@ func TestPlaceMatchesRequests(t *testing.T) {
 	refuse("https://tv.example", "bad_path")
 	refuse("mailto:a@b", "bad_path")
 	refuse(list+"?_HLS_msn=x", "bad_directive")
-	if _, err := e.Place("https://tv.example//t/" + raw + "/x"); err == nil || strings.Contains(err.Error(), raw) {
+	if _, err := e.Locate("https://tv.example//t/" + raw + "/x"); err == nil || strings.Contains(err.Error(), raw) {
 		t.Errorf("a token is told on: %v", err)
 	}
-	if p, err := e.Place(" /live/c.ts#t=10 "); err != nil || p.Path != "/live/c.ts" {
+	if p, err := e.Locate(" /live/c.ts#t=10 "); err != nil || p.Path != "/live/c.ts" {
 		t.Errorf("%+v %v", p, err)
 	}
 }
@@ -77,7 +77,7 @@ func TestPlaceOfAViewersURL(t *testing.T) {
 	e := newEdge(t, Options{Tokens: tokens, Subscribers: r.Copy, PublicURL: atPublicSite, Xtream: func() *time.Location { return time.UTC }}, &fake{answer: media})
 	f := func(target, want string) {
 		t.Helper()
-		if p, err := e.Place(target); p.Path != want || (err == nil) != (want != "") || err != nil && strings.Contains(err.Error(), "tulips") {
+		if p, err := e.Locate(target); p.Path != want || (err == nil) != (want != "") || err != nil && strings.Contains(err.Error(), "tulips") {
 			t.Errorf("%s is at %q, want %q: %v", target, p.Path, want, err)
 		}
 	}

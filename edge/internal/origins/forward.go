@@ -17,11 +17,11 @@ import (
 // Limits for requests that are passed through: the size of the body in bytes, whatever the listener
 // allows, and the lowest rate at which an origin may read it, in bytes a second.
 const (
-	maxPassed  = 64 << 20
-	passedRate = 64 << 10
+	maxForwarded  = 64 << 20
+	forwardedRate = 64 << 10
 )
 
-var errPassedLarge = &web.Error{Status: http.StatusRequestEntityTooLarge, Reason: "body_too_large",
+var errForwardedLarge = &web.Error{Status: http.StatusRequestEntityTooLarge, Reason: "body_too_large",
 	Err: errors.New("the request's body is too large to be passed through")}
 
 // WholeBody reads the body of a request; nil if it has none. It is read completely before an origin gets
@@ -31,22 +31,22 @@ func WholeBody(r io.Reader) ([]byte, error) {
 	if r == nil {
 		return nil, nil
 	}
-	body, err := io.ReadAll(io.LimitReader(r, maxPassed+1))
+	body, err := io.ReadAll(io.LimitReader(r, maxForwarded+1))
 	switch {
 	case err != nil:
 		return nil, err
-	case len(body) > maxPassed:
-		return nil, errPassedLarge
+	case len(body) > maxForwarded:
+		return nil, errForwardedLarge
 	case body == nil:
 		body = []byte{}
 	}
 	return body, nil
 }
 
-// Pass sends a viewer's request to an origin. Another origin is tried only if the first gave no response
+// Forward sends a viewer's request to an origin. Another origin is tried only if the first gave no response
 // and the request may be repeated: "A proxy MUST NOT automatically retry non-idempotent requests" (RFC
 // 9110 section 9.2.2).
-func (o *Stage) Pass(ctx context.Context, out *web.Request, body []byte) (*web.Response, error) {
+func (o *Stage) Forward(ctx context.Context, out *web.Request, body []byte) (*web.Response, error) {
 	if body != nil {
 		out.Header.Set("Content-Length", strconv.Itoa(len(body))) // so that the body need not be chunked
 	}
@@ -59,7 +59,7 @@ func (o *Stage) Pass(ctx context.Context, out *web.Request, body []byte) (*web.R
 			}
 			o.opts.Sender.Failover("origin")
 		}
-		resp, err := o.passToOrigin(ctx, one, out, body)
+		resp, err := o.forwardToOrigin(ctx, one, out, body)
 		switch {
 		case err == nil:
 			return resp, nil
@@ -71,14 +71,14 @@ func (o *Stage) Pass(ctx context.Context, out *web.Request, body []byte) (*web.R
 	return nil, last
 }
 
-// passToOrigin sends a viewer's request to one origin.
-func (o *Stage) passToOrigin(ctx context.Context, one request.Origin, out *web.Request, body []byte) (*web.Response, error) {
+// forwardToOrigin sends a viewer's request to one origin.
+func (o *Stage) forwardToOrigin(ctx context.Context, one request.Origin, out *web.Request, body []byte) (*web.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	if body != nil {
 		out = out.Clone()
 		out.Body = bytes.NewReader(body)
 	}
-	timeout := o.opts.Timeouts.Head + time.Duration(len(body))*time.Second/passedRate
+	timeout := o.opts.Timeouts.Head + time.Duration(len(body))*time.Second/forwardedRate
 	resp, err := o.opts.Sender.Send(ctx, cancel, one.Handler, "origin", out, timeout)
 	if err != nil {
 		switch web.ReasonOf(err) {
@@ -92,22 +92,22 @@ func (o *Stage) passToOrigin(ctx context.Context, one request.Origin, out *web.R
 	}
 	if h, ok := resp.Body.(*exchange.UpstreamBody); ok {
 		if d, ok := h.Body.(web.Drainer); ok {
-			resp.Body = &passedBody{h, d}
+			resp.Body = &forwardedBody{h, d}
 		}
 	}
 	return resp, nil
 }
 
-// passedBody streams from upstream to one viewer without being buffered here.
-type passedBody struct {
+// forwardedBody streams from upstream to one viewer without being buffered here.
+type forwardedBody struct {
 	*exchange.UpstreamBody
 	from web.Drainer
 }
 
 // Drain implements [web.Drainer].
-func (p *passedBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
+func (p *forwardedBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 	return p.from.Drain(ctx, w)
 }
 
 // Err returns why the body was aborted, if it says.
-func (p *passedBody) Err() error { return web.AbortReason(p.Body) }
+func (p *forwardedBody) Err() error { return web.AbortReason(p.Body) }

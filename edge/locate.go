@@ -15,8 +15,8 @@ import (
 	"weir/token"
 )
 
-// A Place says where an object is cached, and what decides which edge owns it.
-type Place struct {
+// A Location says where an object is cached, and what decides which edge owns it.
+type Location struct {
 	Route       string // name of the route; "": none has the URL
 	Path, Query string // as sent to origins: without a token, and with sorted parameters
 	Kind        string // kind of object, as in the metrics
@@ -24,10 +24,10 @@ type Place struct {
 	Owner       string // key that determines the owner edge: the cache key, or for playlist requests with HLS directives that of the playlist
 }
 
-// Place returns the place of an object. Target is a path with its query, or a URL, and may contain a
+// Locate returns the location of an object. Target is a path with its query, or a URL, and may contain a
 // token or a link. A URL may be below the public URL. A path alone matches only routes without hosts. An error says why
 // a viewer's request for it would be malformed, or that it stands for no object of its own.
-func (e *Edge) Place(target string) (Place, error) {
+func (e *Edge) Locate(target string) (Location, error) {
 	target, _, _ = strings.Cut(strings.TrimSpace(target), "#") // players do not send fragments
 	raw, query, _ := strings.Cut(target, "?")
 	var host string
@@ -35,7 +35,7 @@ func (e *Edge) Place(target string) (Place, error) {
 	if !strings.HasPrefix(raw, "/") {
 		u, err := url.Parse(raw)
 		if err != nil || u.Host == "" {
-			return Place{}, badTarget("it is neither a path that begins with / nor a URL")
+			return Location{}, badTarget("it is neither a path that begins with / nor a URL")
 		}
 		_, raw, _ = strings.Cut(raw, "://")
 		host, raw = u.Host, raw[len(u.Host):] // as it is written; a URL with user information has no valid path
@@ -44,24 +44,24 @@ func (e *Edge) Place(target string) (Place, error) {
 	raw = cutSubPath(e.opts.PublicURL, e.router.defaultRoute.access, host, secure, raw)
 	path, sent, err := web.ParsePath(raw)
 	if err != nil {
-		return Place{}, badTarget("%.200q: %w", redact.Path(raw), err)
+		return Location{}, badTarget("%.200q: %w", redact.Path(raw), err)
 	}
 	r, err := e.router.match(host, path)
 	route := r.name()
 	if errors.Is(err, errNoRoute) {
 		route = ""
 	} else if err != nil {
-		return Place{}, err
+		return Location{}, err
 	}
 	if r.viewers.apps.api.HasPassword(path) {
-		return Place{}, badTarget("it is a URL of the Xtream Codes API: give weir's own path, as in /live/news/index.m3u8")
+		return Location{}, badTarget("it is a URL of the Xtream Codes API: give weir's own path, as in /live/news/index.m3u8")
 	}
 	var q access.Request
 	req := &web.Request{Method: http.MethodGet, Path: path, Sent: sent, Query: query}
 	if err := r.access.Parse(req, &q); err != nil {
-		return Place{}, err
+		return Location{}, err
 	}
-	return Place{Route: route, Path: q.Path, Query: q.Query, Kind: q.Class.String(), Key: q.Key, Owner: q.OwnerKey()}, nil
+	return Location{Route: route, Path: q.Path, Query: q.Query, Kind: q.Class.String(), Key: q.Key, Owner: q.OwnerKey()}, nil
 }
 
 // cutSubPath returns the path of a target as the edge would receive it, without what a proxy removes. A path without a host
