@@ -121,7 +121,9 @@ func (d *deliverer) answer(
 	if q.Class == cache.Segment && d.minRate != nil {
 		resp.MinRate = d.minRate(q.Path) // a client that reads more slowly cannot play the rendition
 	}
-	vlc.HideLength(req, &q.Target, resp)
+	if vlc.NeedsHiddenLength(req, &q.Target) {
+		vlc.HideLength(req, resp)
+	}
 	recorded := q.Class != cache.Playlist && d.live.Recorded(q.Path)
 	if sliced || recorded && q.Class == cache.Segment {
 		d.access.MarkReplay(&q.Request, now)

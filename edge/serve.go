@@ -106,8 +106,8 @@ const (
 	awaitFetch       // nothing fresh is cached: wait for a fetch
 )
 
-// begin does everything that does not block. It parses the request and admits the viewer, and only then goes on to place
-// and lookUp. Each step ends the way early if it has the response, or has to wait.
+// begin does everything that does not block. It parses the request, admits the viewer, places them, and only then looks in
+// the cache. It returns early if a step has the response, or has to wait.
 func (d *dispatcher) begin(req *web.Request, q *parsedRequest) progress {
 	if contentkey.Is(req.Path) || !isRead(req.Method) {
 		return d.beginOther(req)
@@ -130,7 +130,11 @@ func (d *dispatcher) begin(req *web.Request, q *parsedRequest) progress {
 	if err := d.access.Enter(req, &q.Request); err != nil {
 		return d.proceed(req, q, err)
 	}
-	return d.place(req, q)
+	q.Movable = false // what follows is place, which would cost each hit a call
+	if next, resp := d.placer.Place(req, &q.Decision); next != placement.LookUp {
+		return progressAfter(next, resp)
+	}
+	return d.lookUp(req, q)
 }
 
 // beginOther is begin for content keys, and for methods other than GET and HEAD.
@@ -189,16 +193,21 @@ func (d *dispatcher) admitAfterWait(ctx context.Context, req *web.Request, q *pa
 // place has the placer decide where an admitted viewer plays, and at which quality.
 func (d *dispatcher) place(req *web.Request, q *parsedRequest) progress {
 	q.Movable = false
-	switch next, resp := d.placer.Place(req, &q.Decision); next {
-	case placement.LookUp:
-		return d.lookUp(req, q)
+	if next, resp := d.placer.Place(req, &q.Decision); next != placement.LookUp {
+		return progressAfter(next, resp)
+	}
+	return d.lookUp(req, q)
+}
+
+// progressAfter returns the progress of a request that the placer has kept from the cache.
+func progressAfter(next placement.Next, resp *web.Response) progress {
+	switch next {
 	case placement.Mux:
 		return progress{next: muxing}
 	case placement.Wait:
 		return progress{next: placing}
-	default:
-		return progress{resp: resp}
 	}
+	return progress{resp: resp}
 }
 
 // lookUp sends an object from the cache, if that does not block.

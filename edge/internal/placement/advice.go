@@ -38,12 +38,12 @@ type adviser struct {
 	caching  smallMemo[cacheControls, cacheControls] // the results of shortLived
 }
 
-// advise adds the viewer's ceiling to a response with media, a media playlist or an MPD. It does not block.
-func (a *adviser) advise(req *web.Request, q *Decision, resp *web.Response, now time.Time) {
+// Advise adds the viewer's ceiling to a response with media, a media playlist or an MPD. It does not block.
+func (p *Placer) Advise(req *web.Request, q *Decision, resp *web.Response, now time.Time) {
 	if resp.Status != http.StatusOK && resp.Status != http.StatusPartialContent || q.Browses || q.Class == cache.Other {
 		return
 	}
-	dir := ladderDir(q)
+	a, dir := p.adviser, ladderDir(q)
 	if dir == "" || a.front.mayReachOthers(req, q) {
 		return
 	}

@@ -15,7 +15,6 @@ package placement
 
 import (
 	"context"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -194,17 +193,12 @@ func (p *Placer) Serve(ctx context.Context, req *web.Request, q *Decision) *web.
 func (p *Placer) Offloads(req *web.Request, q *access.Request) bool { return p.offloader.takes(req, q) }
 
 // Sender returns the CDN that sends the segments of a request's viewer, if one does.
-func (p *Placer) Sender(q *Decision) (via counting.CDN) {
-	if q.offload.to != nil {
-		via = p.offloader.sender(q)
+func (p *Placer) Sender(q *Decision) counting.CDN {
+	if q.offload.to == nil {
+		return counting.CDN{}
 	}
-	return via
+	return p.offloader.sender(q)
 }
 
 // Advises reports whether responses need [Placer.Advise].
 func (p *Placer) Advises() bool { return p.governor.Advises() }
-
-// Advise tells a running player its ceiling, in a response with media, a media playlist or an MPD.
-func (p *Placer) Advise(req *web.Request, q *Decision, resp *web.Response, now time.Time) {
-	p.adviser.advise(req, q, resp, now)
-}

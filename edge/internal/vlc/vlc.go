@@ -16,14 +16,14 @@ import (
 	"weir/internal/transport/web"
 )
 
-// HideLength has a segment of MP4 under aes-128 sent to VLC without a Content-Length.
+// HideLength has a segment of MP4 under aes-128 sent without a Content-Length, for a request that [NeedsHiddenLength].
 //
 // VLC 3 removes the padding of AES-128 only from a block that it knows to be the last. With a length, its downloader learns
 // that a moment after it has passed the block on, and the demuxer is often quicker, above all with the small segments of
 // audio. The padding then lies between the boxes of MP4, and the track never plays again. Without a length, the short read
 // of the last block tells it in time. In MPEG-TS, VLC finds the next packet by itself.
-func HideLength(req *web.Request, q *request.Target, resp *web.Response) {
-	if !NeedsHiddenLength(req, q) || req.Method != http.MethodGet || resp.Status != http.StatusOK || resp.Body == nil {
+func HideLength(req *web.Request, resp *web.Response) {
+	if req.Method != http.MethodGet || resp.Status != http.StatusOK || resp.Body == nil {
 		return
 	}
 	if _, drains := resp.Body.(web.Drainer); drains {
@@ -35,7 +35,11 @@ func HideLength(req *web.Request, q *request.Target, resp *web.Response) {
 
 // NeedsHiddenLength reports whether a request is VLC's, for such a segment.
 func NeedsHiddenLength(req *web.Request, q *request.Target) bool {
-	return q.Class == cache.Segment && strings.Contains(q.Path, aes128Mark) && !strings.HasSuffix(q.Path, ".ts") && isVLC3(req)
+	return q.Class == cache.Segment && isEncryptedForVLC(req, q.Path)
+}
+
+func isEncryptedForVLC(req *web.Request, path string) bool {
+	return strings.Contains(path, aes128Mark) && !strings.HasSuffix(path, ".ts") && isVLC3(req)
 }
 
 const aes128Mark = "." + string(model.AES128) + "-"
