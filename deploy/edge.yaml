@@ -26,7 +26,7 @@ public: false
 # in lists, redirects and MPDs for viewers who have come by it. It may have a path, which
 # the proxy removes. Without it, links have the certificate's name, or else the host name
 # in the page's URL, or this machine's address if only it can open the page. Set it behind
-# NAT, a proxy or a CDN. See docs/https.md. (live)
+# NAT, a proxy or a CDN. See docs/proxy.md. (live)
 #public_url: https://tv.example.com
 
 # If true, other edges on this machine may use the ports of listen and tls.listen too,
@@ -38,7 +38,7 @@ share_port: false
 
 # The load balancers that start each connection to listen and tls.listen with a PROXY
 # protocol header (version 1 or 2), which carries the client's address. They must send
-# it, and weir refuses it from other addresses. See docs/https.md. (live)
+# it, and weir refuses it from other addresses. See docs/proxy.md. (live)
 #proxy_protocol: [10.0.0.0/24]
 
 # HTTPS on a port of its own, beside listen or instead of it. Clients choose between
@@ -479,7 +479,7 @@ cluster:
   ramp: 30s
 
 # Edges redirect starting players to where there is room. With content steering, those
-# of a draining or full edge also move while they play. See docs/edges.md.
+# of a draining or full edge also move while they play. See docs/steering.md.
 steering:
   # The URL at which players reach this edge. Without it, content steering is off. Each
   # edge needs its own host name, and all need the same scheme and port, because a

@@ -31,7 +31,7 @@ public: false
 
 # The load balancers that start each connection to listen and tls.listen with a PROXY
 # protocol header (version 1 or 2), which carries the client's address. They must send
-# it, and weir refuses it from other addresses. See docs/https.md. (live)
+# it, and weir refuses it from other addresses. See docs/proxy.md. (live)
 #proxy_protocol: [10.0.0.0/24]
 
 # HTTPS on a port of its own, beside listen or instead of it. Clients choose between
@@ -113,7 +113,7 @@ access:
   # must send a key of keys_file: edges send their origin_key_file, and a CDN sends
   # "Weir-Pull-Key: SECRET" or "Authorization: Bearer SECRET". With cidr, a client
   # must connect from one of cidrs, and web pages of other hosts play only through an
-  # edge or a CDN (docs/edges.md). With mtls, a client must present a certificate signed
+  # edge or a CDN (docs/cache.md). With mtls, a client must present a certificate signed
   # by tls.client_ca_file. The default is open, for which other machines need public.
   #mode: pull-key
   # The keys for pull-key, as one NAME SECRET a line, in 16 MiB at most. A # starts a
@@ -292,7 +292,7 @@ store:
   # of a disk that is smaller than 10GiB.
   #keep_free: 5GiB
   # A bucket for videos and for the archive of channels. Live channels never wait
-  # for it. Test it with weir check --bucket. See docs/storage.md.
+  # for it. Test it with weir check --bucket. See docs/bucket.md.
   s3:
     # The name of the bucket, which must exist. Without it, videos are kept in
     # store.dir.
@@ -323,7 +323,7 @@ store:
     timeout: 20s
 
 # Snapshots of the records, the profiles and the keys, without media. They are in
-# store.dir/snapshots. See docs/backups.md.
+# store.dir/snapshots. See docs/snapshots.md.
 backups:
   # How often one is made. If the last one took more than a hundredth of this, weir waits
   # up to four times as long. With 0s, one is made only on request or before a restore. (live)

@@ -155,7 +155,7 @@ func (c *joinCmd) checkHTTPS() error {
 		return nil
 	}
 	return fmt.Errorf("viewers come to %s (public_url), but this machine has no certificate, and serves plain HTTP on %s. "+
-		"Do not add it to that name in DNS. Add it to the proxy that serves your HTTPS, and list that proxy in edge.clients.trusted_proxies (docs/https.md)",
+		"Do not add it to that name in DNS. Add it to the proxy that serves your HTTPS, and list that proxy in edge.clients.trusted_proxies (docs/proxy.md)",
 		edge.PublicURL, edge.Listen)
 }
 

@@ -5,7 +5,7 @@
 # The edge decides about every request, and Varnish sends the segments from its cache.
 # What to change: the edge's address and port.
 # The edge needs this machine's address in clients.trusted_proxies.
-# docs/edges.md says how this works; a test plays through this very file.
+# docs/cache.md says how this works; a test plays through this very file.
 vcl 4.1;
 
 backend edge {

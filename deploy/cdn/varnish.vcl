@@ -1,6 +1,6 @@
 # Varnish as a CDN before a weir origin: varnishd -a :80 -f varnish.vcl -s malloc,4g
 # What to change: the origin's address and port, the pull key.
-# docs/edges.md says what a cache must do; a test plays through this very file.
+# docs/cache.md says what a cache must do; a test plays through this very file.
 vcl 4.1;
 
 backend origin {

@@ -15,7 +15,7 @@ import (
 
 // With low latency a player has less than a second in store, and here audio that has renditions
 // of its own. It is sent from edge to edge all the same and plays on: now and then it stands for
-// a moment (docs/edges.md), and never for so long that it falls far behind.
+// a moment (docs/steering.md), and never for so long that it falls far behind.
 func TestPlayersMoveInLowLatency(t *testing.T) {
 	story(t, tier.Edge, tier.Timing)
 	tier.Need(t, "ffmpeg")

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Where two edges are that are configured as docs/edges.md says: nothing in the config tells how
+// Where two edges are that are configured as docs/reference/by-hand.md says: nothing in the config tells how
 // others reach them, and what their machines have beside that address is the same on both.
 func TestEdgesAdvertiseWhereOthersReachThem(test *testing.T) {
 	t := story(test)

@@ -59,9 +59,9 @@ func TestTheHowTosKeepAServiceRunning(t *testing.T) {
 		m.Run("grep /srv/videos /etc/weir/weir.yaml")
 	}
 
-	typed(m, stepOf(t, "storage", "weir backup"))
-	typed(m, stepOf(t, "storage", "weir backup")) // the next night
-	says(t, typed(m, stepOf(t, "storage", "--check")), "is intact")
+	typed(m, stepOf(t, "backups", "weir backup"))
+	typed(m, stepOf(t, "backups", "weir backup")) // the next night
+	says(t, typed(m, stepOf(t, "backups", "--check")), "is intact")
 	if open := m.Run("sudo -u reader find /var/backups/weir -type f -readable 2>/dev/null || true"); open != "" {
 		t.Errorf("other users can read:\n%s", open)
 	}
@@ -76,8 +76,8 @@ func TestTheHowTosKeepAServiceRunning(t *testing.T) {
 	}
 	holds()
 
-	restore := stepOf(t, "storage", "weir start")
-	typed(m, stepOf(t, "storage", "systemctl stop"))
+	restore := stepOf(t, "backups", "weir start")
+	typed(m, stepOf(t, "backups", "systemctl stop"))
 	logsIn(t, m, typed(m, restore))
 	holds()
 

@@ -21,7 +21,12 @@ func TestCapacity(t *testing.T) {
 				m.Contains(out, row[2]+" viewers per edge, "+row[3+i]+" edges")
 			}
 		}
-		m.Serve(m.Block("yaml", "bandwidth:"), m.Studio())
+	})
+}
+
+func TestARehearsalAndALoadTest(t *testing.T) {
+	On(t, "docs/load-test.md", func(m *Machine) {
+		m.Serve(Use(m, "docs/capacity.md", "yaml", "bandwidth:"), m.Studio())
 		m.Channel("news")
 		m.Contains(m.Run(m.Block("sh", "weir bench viewers --count")), "50 ")
 		m.Contains(m.Run(m.Block("sh", "weir bench viewers news")), "20, of whom 20 have played")

@@ -8,7 +8,7 @@
 // # A page's test
 //
 //	func TestPurge(t *testing.T) {
-//		On(t, "docs/edges.md", func(m *Machine) {
+//		On(t, "docs/purge.md", func(m *Machine) {
 //			m.Cluster() // an origin, two edges and the live channel "news"
 //			out := m.Run(m.Block("sh", "weir purge url"))
 //			m.Contains(out, "edge2")

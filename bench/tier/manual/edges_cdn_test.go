@@ -7,7 +7,7 @@ import (
 
 // The nginx recipe starts as the page says, and passes the page's own checks.
 func TestNginxInFrontOfAnOriginPassesTheChecks(t *testing.T) {
-	On(t, "docs/edges.md", func(m *Machine) {
+	On(t, "docs/cache.md", func(m *Machine) {
 		m.Sh("mkdir /var/log/nginx") // Debian's package makes this folder
 		m.Serve(m.Block("yaml", "listen:"), m.Studio())
 		key := strings.Fields(m.read("/var/lib/weir/keys/pull.key"))[1]

@@ -12,7 +12,7 @@ import (
 
 // Each command of the page takes its objects from both edges, and leaves the others there.
 func TestEachPurgeReachesItsScopeOnAllEdges(t *testing.T) {
-	On(t, "docs/edges.md", func(m *Machine) {
+	On(t, "docs/purge.md", func(m *Machine) {
 		var version atomic.Int64
 		ln, err := net.Listen("tcp", ":8080")
 		m.Must(err)

@@ -11,7 +11,7 @@ import (
 
 // With the page's config on two edges, a player learns of both, and is not sent to one that is drained.
 func TestSteeringSendsPlayersAwayFromADrainedEdge(t *testing.T) {
-	On(t, "docs/edges.md", func(m *Machine) {
+	On(t, "docs/steering.md", func(m *Machine) {
 		const cluster = `cluster: {secret_file: cluster.key, join: ["edge1:7946"]}`
 		m.Origin()
 		m.Channel("news")
@@ -51,7 +51,7 @@ func TestAnInvitedEdgeIsInTheCluster(t *testing.T) {
 
 // The route opens the web site, and leaves the channels closed.
 func TestServeHasARouteBesideItsChannels(t *testing.T) {
-	On(t, "docs/edges.md", func(m *Machine) {
+	On(t, "docs/other-origins.md", func(m *Machine) {
 		ln, err := net.Listen("tcp", ":8000")
 		m.Must(err)
 		site := http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -22,7 +22,7 @@ func balancedViewer(m *Machine) (config string, ask func(base, address string, f
 
 // Behind HAProxy an edge sees the viewer's address, a viewer cannot claim another, and a restart costs no request.
 func TestBalancersProxyProtocol(t *testing.T) {
-	On(t, httpsPage, func(m *Machine) {
+	On(t, proxyPage, func(m *Machine) {
 		tokens, ask := balancedViewer(m)
 		m.Sh("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=edge -addext subjectAltName=DNS:edge -keyout tv.key -out tv.pem")
 		config := m.Block("yaml", "proxy_protocol")
@@ -54,7 +54,7 @@ func TestBalancersProxyProtocol(t *testing.T) {
 }
 
 func TestBalancersHTTPProxy(t *testing.T) {
-	On(t, httpsPage, func(m *Machine) {
+	On(t, proxyPage, func(m *Machine) {
 		tokens, ask := balancedViewer(m)
 		m.Host("edge2").Edge(m.Section("edge", m.Block("yaml", "trusted_proxies"), "edge: {clients: {trusted_proxies: [10.0.0.1]}}"), tokens)
 		m.Sh("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=tv -addext subjectAltName=DNS:tv.example.com -keyout tv.key -out tv.pem")

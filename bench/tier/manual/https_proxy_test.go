@@ -20,7 +20,7 @@ const (
 
 // The recipe for nginx serves viewers and operators, at the root and below a path, also with nginx's own limit of 1 MiB.
 func TestProxyNginx(t *testing.T) {
-	On(t, httpsPage, func(m *Machine) {
+	On(t, proxyPage, func(m *Machine) {
 		tier.Need(m, "nginx")
 		p := behindProxy(m)
 		m.Sh(`mount -t tmpfs tmpfs /etc/ssl; mkdir -p /etc/ssl/example.com /var/lib/nginx /var/log/nginx
@@ -60,7 +60,7 @@ cp ca.pem /etc/ssl/example.com/fullchain.pem`)
 
 // So does the recipe for Caddy, which gets a limit on the way.
 func TestProxyCaddy(t *testing.T) {
-	On(t, httpsPage, func(m *Machine) {
+	On(t, proxyPage, func(m *Machine) {
 		tier.Need(m, "caddy")
 		p := behindProxy(m)
 		// The machine has no way to a public authority, so Caddy is its own.

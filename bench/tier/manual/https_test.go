@@ -11,7 +11,10 @@ import (
 	"weir/bench/fixture/testca"
 )
 
-const httpsPage = "docs/https.md"
+const (
+	httpsPage = "docs/https.md"
+	proxyPage = "docs/proxy.md"
+)
 
 func httpsLogged(m *Machine, p *Process, text string) {
 	m.Helper()

@@ -54,7 +54,7 @@ func TestMachinesJoinAndLeave(t *testing.T) {
 		s.holds("origin1", "http://edge2:8090")
 		m.succeedsSoon(`test "$(curl -s -o /dev/null -w '%{http_code}' http://origin1:8080/vod/sintel/index.m3u8)" = 000`) // it is closed
 		m.Sh("echo 'state: /var/lib/edge2' >weir.yaml; weir check -q weir.yaml")
-		m.Run(m.Block("sh", "weir leave"))
+		m.Run(Read(m, "docs/remove-machine.md").Block(m, "sh", "weir leave"))
 		m.leaves(edge)
 
 		encoder := m.joins("edge2", m.Sh("weir invite encoder"))

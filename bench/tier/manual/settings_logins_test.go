@@ -8,7 +8,7 @@ import (
 
 // An operator with a token of their own changes an origin through an edge, by HTTPS with a private CA.
 func TestTheAdminListener(t *testing.T) {
-	On(t, settingsPage, func(m *Machine) {
+	On(t, "docs/logins.md", func(m *Machine) {
 		m.Sh(`mkdir -p /etc/weir && cd /etc/weir && openssl rand -hex 32 | tee admin.token > origin-admin.token &&
 			openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=origin1 -addext subjectAltName=DNS:origin1 -keyout admin.key -out admin.crt &&
 			cp admin.crt ca.crt && cd -`)
@@ -55,7 +55,7 @@ func TestTheAdminListener(t *testing.T) {
 
 // The operator of a server without a screen opens the link of weir login on their own computer.
 func TestALoginLinkForAnotherMachine(t *testing.T) {
-	On(t, settingsPage, func(m *Machine) {
+	On(t, "docs/logins.md", func(m *Machine) {
 		m.greeted(m.Serve(regexp.MustCompile("ports: {admin[^`]+").FindString(m.Page.Prose)))
 		site, code, _ := strings.Cut(strings.TrimSpace(m.Sh("weir login 2>/dev/null")), "/#login=")
 		logIn := `curl -sS -H 'Content-Type: application/json' -d '{"code": "` + code + `"}' ` + site + "/api/v1/login"

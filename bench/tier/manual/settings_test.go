@@ -92,7 +92,7 @@ func TestServeReloadsBothSectionsOrNeither(t *testing.T) {
 }
 
 func TestReplaceASecret(t *testing.T) {
-	On(t, settingsPage, func(m *Machine) {
+	On(t, "docs/secrets.md", func(m *Machine) {
 		m.Start("weir serve")
 		m.Sh("weir secret replace pull")
 		m.Contains(m.Run(m.Block("sh", "weir secret replace")), "pull.key", "links.pem", "subscribers.secret", " until ")

@@ -45,7 +45,8 @@ func TestDoctor(t *testing.T) {
 		out := m.Run(m.Block("sh", "--viewers"))
 		m.Contains(out, "for 5000 viewers, with /etc/weir/edge.yaml", "fix the problems", "origin1 is 10.0.0.1", "/var/cache/weir has",
 			fmt.Sprintf("(process %d) may open 300", edge.PID))
-		for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|").FindAllStringSubmatch(m.Page.Text, -1) {
+		ofAMachine, _, _ := strings.Cut(Read(m, "docs/reference/doctor.md").Text, "## Checks of the service")
+		for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|").FindAllStringSubmatch(ofAMachine, -1) {
 			m.Contains(out, " "+row[1]+": ")
 		}
 		m.Contains(m.Run(m.Block("sh", "--json")), "net.core.somaxconn is 128")

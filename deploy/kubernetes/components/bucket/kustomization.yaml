@@ -1,4 +1,4 @@
-# Gives the origins the credentials of a bucket: docs/storage.md. Make the Secret with
+# Gives the origins the credentials of a bucket: docs/bucket.md. Make the Secret with
 #   kubectl -n weir create secret generic weir-s3 --from-file=credentials
 # and write credentials_file: /run/secrets/s3/credentials below store.s3 in origin.yaml.
 # Origins take changed credentials without a restart.

@@ -10,14 +10,14 @@ import (
 	"weir/bench/tier"
 )
 
-// onStorage runs a test of docs/storage.md, with the page's credentials file and its server https://s3.example.com.
+// onStorage runs a test of docs/bucket.md, with the page's credentials file and its server https://s3.example.com.
 func onStorage(t *testing.T, test func(m *Machine, server *s3server.Server)) {
 	tier.Long(t)
 	// The machine could not build the server.
 	if err := os.Setenv(s3server.ProgramKey, s3server.Program(t)); err != nil {
 		t.Fatal(err)
 	}
-	On(t, "docs/storage.md", func(m *Machine) {
+	On(t, "docs/bucket.md", func(m *Machine) {
 		m.Sh(`unset "${!AWS_@}"
 			openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=s3.example.com \
 				-addext subjectAltName=DNS:s3.example.com -keyout s3.key -out s3.pem

@@ -11,9 +11,9 @@ import (
 
 // A subscriber who was deleted by mistake has the same link again. So they have on a machine that has only an encrypted
 // copy and its key.
-func TestBackups(t *testing.T) {
+func TestSnapshots(t *testing.T) {
 	tier.Long(t)
-	On(t, "docs/backups.md", func(m *Machine) {
+	On(t, "docs/snapshots.md", func(m *Machine) {
 		m.Sh("mount -t tmpfs none /mnt; mkdir -p /etc/weir; install -m 600 /dev/null /etc/weir/s3.credentials")
 		m.Check("serve", m.Block("yaml", "credentials_file"))
 		serve := func() *Process {
