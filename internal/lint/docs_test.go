@@ -110,6 +110,22 @@ func manualPages(t *tree) (out []string) {
 	return out
 }
 
+// A page of the manual is meant to have about 2,000 words at most. The rule leaves a tenth more.
+const mostWords = 2200
+
+// longPages counts the words of each page directly in docs, with its code and without the bars of its tables.
+func longPages(t *tree) (out []string) {
+	for _, page := range t.with(".md") {
+		if path.Dir(page) != "docs" {
+			continue
+		}
+		if n := len(strings.Fields(strings.ReplaceAll(t.text(page), "|", " "))); n > mostWords {
+			out = append(out, fmt.Sprintf("%s has %d words, over %d: split it by task, or move its details to docs/reference", page, n, mostWords))
+		}
+	}
+	return out
+}
+
 var namedPage = regexp.MustCompile(`(?:^|[\s("']|/doc/weir/)(docs/[\w/-]+\.md)`)
 
 // namedPages looks up each page that a message, a comment, an alert, a sample config or a unit names.
@@ -189,6 +205,9 @@ func TestMakeTargetsInDocsExist(t *testing.T) { holds(t, makeTargets) }
 // An operator finds every page from the index.
 func TestTheManualIsListed(t *testing.T) { holds(t, manualPages) }
 
+// An operator reads the page for a task in a few minutes.
+func TestTheManualsPagesAreShort(t *testing.T) { holds(t, longPages) }
+
 // Every change says in one line what it means to the one who upgrades.
 func TestTheChangelogHasUnreleased(t *testing.T) { holds(t, changelog) }
 
@@ -207,6 +226,10 @@ func TestTheDocRulesCanFail(t *testing.T) {
 	const index = "| [x](x.md) |"
 	complains(t, manualPages, "docs/a/README.md lacks docs/a/x.md", "docs/README.md", index, "docs/a/README.md", "", "docs/a/x.md", "")
 	content(t, manualPages, "docs/README.md", index, "docs/x.md", "a few words")
+
+	full := strings.Repeat("| word ", mostWords)
+	complains(t, longPages, "docs/x.md has 2201 words", "docs/x.md", full+"more")
+	content(t, longPages, "docs/x.md", full, "docs/reference/x.md", full+"more")
 
 	complains(t, namedPages, "alerts.yml:1: there is no page docs/y.md", "alerts.yml", "See docs/y.md.", "docs/x.md", "")
 	content(t, namedPages, "alerts.yml", "See docs/x.md, or https://a.example/docs/y.md", "docs/x.md", "")
