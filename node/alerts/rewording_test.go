@@ -44,7 +44,7 @@ func (o fakeOrigin) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, served := o[r.URL.Path]
 	if !served {
 		w.WriteHeader(http.StatusNotFound)
-		response = api.Error{Reason: "no_such_path"}
+		response = api.Error{Text: "it is not served", Reason: "no_such_path"}
 	}
 	err := json.NewEncoder(w).Encode(response)
 	return w.Result(), err

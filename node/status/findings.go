@@ -28,7 +28,7 @@ type Finding struct {
 	Kind  string   `json:"kind,omitempty"` // of what Names are; "": it is about the whole service
 	Names []string `json:"names,omitempty"`
 	Text  string   `json:"text,omitempty"`
-	// Cause is what findings with the same code and subject share. It is "" if 1.1 has stored or reported the problem.
+	// Cause is what findings with the same code and subject share. It is "" if 1.1 has stored the finding, or sent the warning.
 	Cause string `json:"cause,omitempty"`
 }
 

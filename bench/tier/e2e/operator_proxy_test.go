@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weir/bench/fixture/chromium"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )
 
@@ -114,7 +115,8 @@ func lookAtAPair(t *testing.T, h *house, p *chromium.Page) {
 func runAFleet(t *testing.T, h *house, p *chromium.Page) {
 	f := newAdminProxy(t, h.admin["origin"])
 	f.edit(api.NodePath, func(node object) {
-		node["status"] = object{"state": "ready", "warnings": []string{"the store is foreign: run weir store adopt against this origin"}}
+		foreign := problem.List{problem.New(problem.StoreNotAdopted, "", "the store is foreign")}
+		node["status"] = api.Status{State: "ready", Warnings: foreign.Texts(), Problems: foreign}
 	})
 	f.respond("GET "+api.FleetPath, func() any {
 		return api.Fleet{Problems: []string{"channel sport fits nowhere"}, Nodes: []api.FleetNode{
