@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -13,6 +14,7 @@ import (
 	"weir/bench/fixture/pgserver"
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/node/admin"
 	"weir/node/config"
@@ -55,7 +57,10 @@ func TestServeWarnsBeforeAndAfterItRefusesConnections(t *testing.T) {
 	holdConnection(t, n.Addrs().Viewers)
 	n.awaitProblem(t, 1, "1 connection was refused[^{]*raise edge.limits.connections")
 	status, text := ask(t, "GET", "http://"+n.Addrs().Admin+"/-/ready")
-	if status != 200 || strings.Count(text, "edge.limits.connections") != 1 {
+	var ready api.Status
+	err := json.Unmarshal([]byte(text), &ready)
+	if err != nil || status != 200 || strings.Count(fmt.Sprint(ready.Warnings), "edge.limits.connections") != 1 ||
+		!ready.Problems.Contains(problem.Problem{Code: problem.RecentLosses, Subject: "connections"}) {
 		t.Errorf("/-/ready: %d %s", status, text)
 	}
 	first.Close()

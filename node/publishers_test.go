@@ -83,7 +83,7 @@ func TestKeysOfTheAPIStandBesideThoseOfTheFile(t *testing.T) {
 	cfg.Ingest.Publishers = nil
 	o = newOperator(t, cfg)
 	refusal(t, "ingest.require_key")(o.AddPublisher(ctx, api.PublisherRequest{Name: "a", Channels: news}))
-	if warnings := fmt.Sprint(o.origin.status().Warnings); !o.admits("none", "news") || !strings.Contains(warnings, "studio: ingest is open") {
+	if warnings := fmt.Sprint(o.origin.status().Problems); !o.admits("none", "news") || !strings.Contains(warnings, "studio: ingest is open") {
 		t.Errorf("a stored key has closed an open ingest, or is ignored silently: %s", warnings)
 	}
 	o.end(t)

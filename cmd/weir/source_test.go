@@ -39,6 +39,8 @@ func TestASourceIsRefreshedByItsCommands(t *testing.T) {
 	channels.Store(1)
 	f("source refresh partner", 1, "from 10 channels to 1.*--force")
 	f("status", 1, "source partner: the list has shrunk")
+	f("status --json", 1, `"problem_details".*"code": "source_shrunk",\s+"subject": "partner"`)
+	f("source show partner --json", 0, `"problem_code": "source_shrunk"`)
 	f("source refresh partner --force", 0, "1 unchanged, 0 skipped, 9 gone")
 	channel("remove c1 --yes", "c1")
 	f("source show partner", 0, "gone +c10 .*deleted +c1 ")

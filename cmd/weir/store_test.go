@@ -107,6 +107,7 @@ func TestAForeignStoreIsAdoptedAndItsConflictsAreSettled(t *testing.T) {
 	both := []storeOrigin{own, foreign}
 	for _, o := range both {
 		awaitAnswer(t, "http://"+o.Admin+"/-/ready", 200, "weir store adopt")
+		awaitAnswer(t, "http://"+o.Admin+"/-/ready", 200, `"code": "peer_store_foreign"`)
 		hasMetrics(t, o.Addrs, "weir_records_adopted 0", "weir_records_conflicts 0")
 		o.says(0, "No conflicts", "store", "conflicts")
 	}

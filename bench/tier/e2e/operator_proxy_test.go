@@ -79,7 +79,9 @@ func lookAtAPair(t *testing.T, h *house, p *chromium.Page) {
 	status := object{"state": "ready", "peer": peer, "warnings": []string{"the peer says " + pageMarkup}}
 	f := newAdminProxy(t, h.admin["origin"])
 	f.edit(api.NodePath, func(node object) { node["status"] = status })
-	f.edit(api.ChannelsPath, func(list object) { list["channels"].([]any)[0].(object)["problems"] = []string{"No backup is left."} })
+	f.edit(api.ChannelsPath, func(list object) {
+		list["problems"] = []api.ProblemGroup{{Code: problem.BackupEncoderLost, Text: "No backup is left.", Count: 1, Names: []string{"news"}}}
+	})
 	warned := func() any {
 		return api.ListMachines([]api.Machine{{Name: "origin1:9180", Warnings: []string{"the peer says " + pageMarkup}}})
 	}
