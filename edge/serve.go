@@ -106,8 +106,8 @@ const (
 	awaitFetch       // nothing fresh is cached: wait for a fetch
 )
 
-// begin does everything that does not block. It parses the request, admits the viewer, places them, and only then looks in
-// the cache. It returns early if a step has the response, or has to wait.
+// begin does everything that does not block. It parses the request and admits the viewer, and only then goes on to
+// serveAdmitted. It returns early if a step has the response, or has to wait.
 func (d *dispatcher) begin(req *web.Request, q *parsedRequest) progress {
 	if contentkey.Is(req.Path) || !isRead(req.Method) {
 		return d.beginOther(req)
@@ -130,11 +130,31 @@ func (d *dispatcher) begin(req *web.Request, q *parsedRequest) progress {
 	if err := d.access.Enter(req, &q.Request); err != nil {
 		return d.proceed(req, q, err)
 	}
-	q.Movable = false // what follows is place, which would cost each hit a call
+	return d.serveAdmitted(req, q)
+}
+
+// serveAdmitted places an admitted viewer, looks the object up and sends it, as far as that does not block. A request that has
+// waited for its admission or its placement continues here.
+func (d *dispatcher) serveAdmitted(req *web.Request, q *parsedRequest) progress {
+	q.Movable = false
 	if next, resp := d.placer.Place(req, &q.Decision); next != placement.LookUp {
 		return progressAfter(next, resp)
 	}
-	return d.lookUp(req, q)
+	if d.negotiator.serves(req) {
+		return d.miss(req, q, negotiation)
+	}
+	if q.Now.IsZero() {
+		q.Now = time.Now()
+	}
+	o, ok := d.live.Lookup(&q.Target)
+	switch {
+	case !ok:
+		return d.miss(req, q, awaitFetch)
+	case mayBlock(req, o) || q.needsRewrite(o):
+		return progress{next: delivery, o: o}
+	}
+	resp, _ := d.deliverer.answer(context.Background(), req, q, o, request.LookupOutcome(o), request.FromNone)
+	return progress{resp: resp}
 }
 
 // beginOther is begin for content keys, and for methods other than GET and HEAD.
@@ -169,7 +189,7 @@ func (d *dispatcher) listEdges(req *web.Request, q *parsedRequest) progress {
 func (d *dispatcher) proceed(req *web.Request, q *parsedRequest, err error) progress {
 	switch {
 	case err == nil:
-		return d.place(req, q)
+		return d.serveAdmitted(req, q)
 	case errors.Is(err, access.ErrMayMove):
 		return progress{next: redirection}
 	case d.access.MayAdmitLater(err), q.MayStepDown(err):
@@ -190,15 +210,6 @@ func (d *dispatcher) admitAfterWait(ctx context.Context, req *web.Request, q *pa
 	return progress{resp: d.reply.Refuse(req, q.Class, err)}
 }
 
-// place has the placer decide where an admitted viewer plays, and at which quality.
-func (d *dispatcher) place(req *web.Request, q *parsedRequest) progress {
-	q.Movable = false
-	if next, resp := d.placer.Place(req, &q.Decision); next != placement.LookUp {
-		return progressAfter(next, resp)
-	}
-	return d.lookUp(req, q)
-}
-
 // progressAfter returns the progress of a request that the placer has kept from the cache.
 func progressAfter(next placement.Next, resp *web.Response) progress {
 	switch next {
@@ -207,25 +218,6 @@ func progressAfter(next placement.Next, resp *web.Response) progress {
 	case placement.Wait:
 		return progress{next: placing}
 	}
-	return progress{resp: resp}
-}
-
-// lookUp sends an object from the cache, if that does not block.
-func (d *dispatcher) lookUp(req *web.Request, q *parsedRequest) progress {
-	if d.negotiator.serves(req) {
-		return d.miss(req, q, negotiation)
-	}
-	if q.Now.IsZero() {
-		q.Now = time.Now()
-	}
-	o, ok := d.live.Lookup(&q.Target)
-	switch {
-	case !ok:
-		return d.miss(req, q, awaitFetch)
-	case mayBlock(req, o) || q.needsRewrite(o):
-		return progress{next: delivery, o: o}
-	}
-	resp, _ := d.deliverer.answer(context.Background(), req, q, o, request.LookupOutcome(o), request.FromNone)
 	return progress{resp: resp}
 }
 
@@ -258,7 +250,7 @@ func (d *dispatcher) complete(
 		if resp := d.placer.Await(ctx, req, &q.Decision); resp != nil {
 			return resp, nil
 		}
-		return d.complete(ctx, req, q, d.place(req, q))
+		return d.complete(ctx, req, q, d.serveAdmitted(req, q))
 	case forwarding:
 		return d.proxy.serve(ctx, req, q)
 	case eventReport:
@@ -275,7 +267,7 @@ func (d *dispatcher) complete(
 			return resp, err
 		}
 		q.Ordinary = true
-		return d.complete(ctx, req, q, d.place(req, q))
+		return d.complete(ctx, req, q, d.serveAdmitted(req, q))
 	case negotiation:
 		return d.negotiator.serve(ctx, req, *q, q.Grant)
 	case delivery:
