@@ -31,11 +31,6 @@ func (p *personaliser) personalise(
 	return p.writer.Personalise(ctx, resp, p.viewer(req, q))
 }
 
-// steer adapts a multivariant playlist to whether the viewer is steered, and reports whether it has made a new body.
-func (p *personaliser) steer(ctx context.Context, q *parsedRequest, resp *web.Response) (made bool) {
-	return p.writer.Steer(ctx, resp, !p.placer.Steers(&q.Decision))
-}
-
 // gzip compresses such a new body, if the viewer accepts that.
 func (p *personaliser) gzip(q *parsedRequest, resp *web.Response) error {
 	return p.writer.Gzip(resp, q.Path, q.Gzip)

@@ -7,10 +7,13 @@
 //   - At admission, a starting viewer may go to another edge ([Placer.Redirect]), and a refused one to a lower rendition
 //     ([Placer.StepDown]).
 //   - Before the cache is read, [Placer.Place] chooses the CDN, the form of the playlist and the ceiling.
-//   - While the response is made, [Placer.Sign], [Placer.Adapt] and [Placer.Advise] write those choices into it.
+//   - While the response is made, [Placer.Steer], [Placer.Sign], [Placer.Adapt] and [Placer.Advise] write those choices
+//     into it.
 //
-// Only the methods that take a context block. Packages steering, cdn and quality have the controllers, and package threshold
-// the loads at which they act.
+// Only the methods that take a context block. The predicates, such as [Decision.NeedsSigning] and [Placer.Advises], are separate
+// from the work so that a cache hit does not pay for a call that would do nothing.
+//
+// Packages steering, cdn and quality have the controllers, and package threshold the loads at which they act.
 package placement
 
 import (
@@ -85,6 +88,7 @@ type Placer struct {
 	cdns     *cdn.Set    // nil: the route has none
 	tooFar   func() bool // nil: no
 	objects  Objects
+	writer   *personal.Writer
 	reply    Responder
 
 	redirector  *redirector
@@ -100,7 +104,7 @@ func New(o Options) *Placer {
 	governor, metrics := o.Control.Governor, newMetrics(o.Registerer)
 	front := &frontCaches{access: o.Access, cdnChecksViewers: o.CDNChecksViewers}
 	p := &Placer{access: o.Access, live: o.Live, counter: o.Counter, governor: governor, cdns: o.CDNs, tooFar: o.TooFar,
-		objects: o.Objects, reply: o.Reply}
+		objects: o.Objects, writer: o.Writer, reply: o.Reply}
 	p.steerer = &steerer{opts: o.Steering, redirects: o.Redirects, node: o.Node, access: o.Access, reply: o.Reply, metrics: metrics,
 		quality: &qualitySteerer{governor: governor, access: o.Access, live: o.Live, writer: o.Writer, counter: o.Counter,
 			front: front, queryAll: o.QueryAll}}

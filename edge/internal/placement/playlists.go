@@ -11,8 +11,10 @@ import (
 	"weir/internal/transport/web"
 )
 
-// Steers reports whether a viewer's multivariant playlist names a steering manifest that lists edges.
-func (p *Placer) Steers(q *Decision) bool { return !q.ThisHostOnly && p.steerer.opts() != nil }
+// Steer adapts a multivariant playlist to whether the viewer is steered, and reports whether it has made a new body.
+func (p *Placer) Steer(ctx context.Context, q *Decision, resp *web.Response) (made bool) {
+	return p.writer.Steer(ctx, resp, q.ThisHostOnly || p.steerer.opts() == nil)
+}
 
 // Adapt adds to v what has been decided for a playlist or an MPD. For an MPD, v needs its Site.
 func (p *Placer) Adapt(req *web.Request, q *Decision, v *personal.Viewer) {
