@@ -257,16 +257,16 @@ func (d *closedDoor) Begins(context.Context, visits.Visit) error {
 func TestBrowsingIsNoSession(t *testing.T) {
 	src, _, sign := signerOf(t)
 	prefix := "/t/" + sign(token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{"/"}, Subject: "ann", Streams: 1})
-	door, places := new(closedDoor), streams.NewPlaces(10)
+	door, counted := new(closedDoor), streams.NewByAddress(10)
 	e := newEdge(t, Options{Tokens: src, Doorkeeper: door}, catalogOrigin("#EXTM3U\n"))
-	limited := newEdge(t, Options{Tokens: src, Streams: places}, catalogOrigin("#EXTM3U\n"))
+	limited := newEdge(t, Options{Tokens: src, Streams: counted}, catalogOrigin("#EXTM3U\n"))
 	for _, path := range catalogPaths {
 		want(t, path, get(t, e, prefix+path).Status, 200)
 		want(t, path, get(t, limited, prefix+path).Status, 200)
 	}
-	want(t, "streams", places.Len(), 0)
+	want(t, "streams", counted.Len(), 0)
 	get(t, limited, prefix+"/vod/bunny/index.m3u8")
-	want(t, "streams with a film", places.Len(), 1)
+	want(t, "streams with a film", counted.Len(), 1)
 	want(t, "status of a film", get(t, e, prefix+"/vod/bunny/index.m3u8").Status, 403)
 	want(t, "sessions", door.asked.Load(), 1)
 

@@ -196,7 +196,7 @@ type Options struct {
 	DoorkeeperOnlyCounts bool
 
 	// Streams counts the concurrent streams of customers whose tokens limit them. nil: no limit.
-	Streams *streams.Places
+	Streams *streams.ByAddress
 
 	// Usage returns what the node uses of its limits. Near them the edge sheds load: running sessions go
 	// on, while new ones are refused, and DVR and VOD before these. [Edge.Run] must run for that. nil: no

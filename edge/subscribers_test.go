@@ -330,7 +330,7 @@ func BenchmarkAdmission(b *testing.B) {
 		if kind == "subscriber" {
 			prefixes = r.put(all...)
 		}
-		e := newEdge(b, Options{Tokens: src, Subscribers: r.Copy, Plays: streams.NewPlays(1<<20, 1), Streams: streams.NewPlaces(1 << 20),
+		e := newEdge(b, Options{Tokens: src, Subscribers: r.Copy, Plays: streams.NewPlays(1<<20, 1), Streams: streams.NewByAddress(1 << 20),
 			Audience: audience.New(audience.Options{})}, &fake{answer: media})
 		requests := make([]*web.Request, viewers)
 		for i, prefix := range prefixes {

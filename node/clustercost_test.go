@@ -91,7 +91,7 @@ func measureCluster(t *testing.T, n int) (rows []costRow) {
 		measure("a network stalls on one edge, 12 s", 12*time.Second, func() { c.stall(1) }, gossipPackets)
 		time.Sleep(cluster.NoteLife)
 		measure("a network stalls on all edges, 12 s", 12*time.Second, func() { c.stall(n) }, gossipPackets)
-		measure("concurrent streams, 4 s", 4*time.Second, c.claim, streamlimit.PlacesPath)
+		measure("concurrent streams, 4 s", 4*time.Second, c.claim, streamlimit.ByAddressPath)
 		measure("a join, 20 s", 20*time.Second, func() { c.start(); c.agree() }, gossipPackets, keys.RevocationsPath)
 		c.watch()
 		measure("a round of viewer counts", 10*time.Second, func() {}, census.Path)
@@ -240,7 +240,7 @@ func (c *meteredCluster) claim() {
 		for i, e := range c.edges {
 			for v := second; v < viewersOfEdge; v += 4 {
 				id := streams.ID(i*viewersOfEdge + v)
-				e.streams.Places.Seen(streams.Report{Customer: id, Place: id, Player: 2 * id, Limit: 1}, time.Now())
+				e.streams.ByAddress.Seen(streams.Report{Customer: id, Stream: id, Player: 2 * id, Limit: 1}, time.Now())
 			}
 			e.streams.Report(c.ctx)
 		}

@@ -293,7 +293,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	o.Usage = e.capacity.Usage
 	o.Quality = e.qualityPolicy
 	o.Vitals = func() string { return e.reporter.Vitals() } // made below; not called before Run
-	o.Streams = e.streams.Places
+	o.Streams = e.streams.ByAddress
 	o.RenewWith = e.signer.Key
 	o.QueryVariables = func() bool { return e.live.get().Tokens.QueryVariables }
 	o.PublicURL = func() string { return e.live.get().PublicURL }

@@ -47,7 +47,7 @@ func (h *peerHandler) Serve(ctx context.Context, req *web.Request) (*web.Respons
 // may request any path: a request on behalf of one has CDN-Loop.
 func (h *peerHandler) route(req *web.Request) web.Handler {
 	switch {
-	case (req.Path == streamlimit.PlacesPath || req.Path == streamlimit.PlaysPath) && req.Method == http.MethodPost:
+	case (req.Path == streamlimit.ByAddressPath || req.Path == streamlimit.PlaysPath) && req.Method == http.MethodPost:
 		return h.streams
 	case req.Path == census.Path && req.Method == http.MethodPost:
 		return h.census

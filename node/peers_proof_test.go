@@ -106,8 +106,8 @@ func TestPeerListenerRequiresProofOfMembership(t *testing.T) {
 		f(403, viewers, path, "GET", field, proof(us, "GET", path))
 		f(200, peers, path, "GET", field, proof(us, "GET", path))
 	}
-	f(403, peers, streamlimit.PlacesPath, "POST")
-	f(403, peers, streamlimit.PlacesPath, "POST", field, proof(them, "POST", streamlimit.PlacesPath))
+	f(403, peers, streamlimit.ByAddressPath, "POST")
+	f(403, peers, streamlimit.ByAddressPath, "POST", field, proof(them, "POST", streamlimit.ByAddressPath))
 
 	for _, path := range []string{"/live/1.ts", "/live/3.ts"} { // kept, and not
 		signed := func() string { return proof(us, "GET", path) }

@@ -26,15 +26,15 @@ type protocol[R, V any] struct {
 	parseVerdict  func(b []byte, reports int) (V, error)
 }
 
-// placesProtocol counts streams by address.
-func placesProtocol(places *streams.Places, counter *streams.Counter) protocol[streams.Report, []streams.ID] {
+// byAddressProtocol counts streams by address.
+func byAddressProtocol(byAddress *streams.ByAddress, counter *streams.Counter) protocol[streams.Report, []streams.ID] {
 	return protocol[streams.Report, []streams.ID]{
-		path:      PlacesPath,
+		path:      ByAddressPath,
 		batchSize: streams.MaxReports,
-		due:       places.DueOf,
+		due:       byAddress.DueOf,
 		customer:  func(r streams.Report) streams.ID { return r.Customer },
 		apply: func(reports []streams.Report, ended []streams.ID, _ time.Time) int {
-			return places.Judged(reports, ended)
+			return byAddress.Judged(reports, ended)
 		},
 		count: counter.Count,
 		appendReports: func(b []byte, reports []streams.Report, _ time.Time) []byte {

@@ -22,8 +22,8 @@ import (
 
 // The paths on the peer listener that take reports. Edges of all releases use them.
 const (
-	PlacesPath = "/-/streams" // for streams that are counted by address
-	PlaysPath  = "/-/plays"   // for streams that are counted by device and channel
+	ByAddressPath = "/-/streams" // for streams that are counted by address
+	PlaysPath     = "/-/plays"   // for streams that are counted by device and channel
 )
 
 const (
@@ -43,29 +43,29 @@ type Options struct {
 
 // A Limiter reports the streams of one edge, and counts those that other edges report to it.
 type Limiter struct {
-	Places *streams.Places // the streams at this edge that are counted by address
-	Plays  *streams.Plays  // those that are counted by device and channel
+	ByAddress *streams.ByAddress // the streams at this edge that are counted by address
+	Plays     *streams.Plays     // those that are counted by device and channel
 
-	o      Options
-	places *exchange[streams.Report, []streams.ID]
-	plays  *exchange[streams.Note, []streams.Verdict]
-	ended  prometheus.Counter
-	turns  turns // only Report uses it
+	o         Options
+	byAddress *exchange[streams.Report, []streams.ID]
+	plays     *exchange[streams.Note, []streams.Verdict]
+	ended     prometheus.Counter
+	turns     turns // only Report uses it
 }
 
 // New returns a Limiter without streams.
 func New(o Options) *Limiter {
 	l := &Limiter{
-		Places: streams.NewPlaces(maxStreams),
-		Plays:  streams.NewPlays(maxStreams, streams.ID(rand.Uint64())),
-		o:      o,
-		turns:  turns{order: maphash.MakeSeed()},
+		ByAddress: streams.NewByAddress(maxStreams),
+		Plays:     streams.NewPlays(maxStreams, streams.ID(rand.Uint64())),
+		o:         o,
+		turns:     turns{order: maphash.MakeSeed()},
 	}
 	counter := streams.NewCounter(maxStreams)
 	judge := streams.NewJudge(maxStreams)
-	l.places = newExchange(o, placesProtocol(l.Places, counter))
+	l.byAddress = newExchange(o, byAddressProtocol(l.ByAddress, counter))
 	l.plays = newExchange(o, playsProtocol(l.Plays, judge))
-	here := func() int { return l.Places.Len() + l.Plays.Len() }
+	here := func() int { return l.ByAddress.Len() + l.Plays.Len() }
 	counted := func() int { return counter.Len() + judge.Len() }
 	l.ended = newMetrics(o.Registerer, here, counted)
 	return l
@@ -82,15 +82,15 @@ func (l *Limiter) Run(ctx context.Context) error {
 // Report makes one round of Run. The caller makes one call at a time.
 func (l *Limiter) Report(ctx context.Context) {
 	l.turns.advance(l.o.Edges())
-	l.places.report(ctx, &l.turns, l.ended)
+	l.byAddress.report(ctx, &l.turns, l.ended)
 	l.plays.report(ctx, &l.turns, l.ended)
 }
 
 // Serve responds to the reports of another edge with the streams that end.
 func (l *Limiter) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
 	switch req.Path {
-	case PlacesPath:
-		return l.places.serve(req)
+	case ByAddressPath:
+		return l.byAddress.serve(req)
 	case PlaysPath:
 		return l.plays.serve(req)
 	}

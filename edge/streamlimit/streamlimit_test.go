@@ -82,8 +82,8 @@ func newCluster(n int) []*member {
 
 // request notes a request of a customer who may have one stream, by the protocol of a path. It reports whether it is served.
 func (m *member) request(path string, customer, device streams.ID) bool {
-	if path == PlacesPath {
-		return !m.Places.Seen(streams.Report{Customer: customer, Place: customer<<16 + device, Player: 2 * device, Limit: 1}, time.Now())
+	if path == ByAddressPath {
+		return !m.ByAddress.Seen(streams.Report{Customer: customer, Stream: customer<<16 + device, Player: 2 * device, Limit: 1}, time.Now())
 	}
 	play := &streams.Play{Customer: customer, Title: device, Address: 2 * device, Player: device, Limit: 1}
 	return !m.Plays.Seen(play, streams.Continued|streams.Media, time.Now())
@@ -105,7 +105,7 @@ func share(t *testing.T, path string, a, b *member) (first, second bool) {
 }
 
 func forEachProtocol(t *testing.T, test func(t *testing.T, path string)) {
-	for name, path := range map[string]string{"places": PlacesPath, "plays": PlaysPath} {
+	for name, path := range map[string]string{"by address": ByAddressPath, "plays": PlaysPath} {
 		t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { test(t, path) }) })
 	}
 }

@@ -70,10 +70,10 @@ type Options struct {
 		LoadQuality(ctx context.Context, path string)
 		Recorded(path string) bool
 	}
-	Doorkeeper Doorkeeper       // authorizes new sessions, in addition to tokens; nil: a valid token is enough
-	OnlyCounts bool             // the Doorkeeper admits every new session
-	Streams    *streams.Places  // counts concurrent streams of each customer; nil: they are not limited
-	RenewWith  func() token.Key // signs renewed tokens for those of RFC 9246 that ask for renewal; nil: none are renewed
+	Doorkeeper Doorkeeper         // authorizes new sessions, in addition to tokens; nil: a valid token is enough
+	OnlyCounts bool               // the Doorkeeper admits every new session
+	Streams    *streams.ByAddress // counts concurrent streams of each customer; nil: they are not limited
+	RenewWith  func() token.Key   // signs renewed tokens for those of RFC 9246 that ask for renewal; nil: none are renewed
 	Log        *slog.Logger
 }
 

@@ -72,9 +72,9 @@ func sessionRefused(why error) error {
 	return &web.Error{Status: http.StatusForbidden, Reason: ReasonSession, Err: why}
 }
 
-// overStreamLimit records from which place a customer watches, and reports whether they exceed their
-// limit of concurrent streams and this stream has to end. A place is an address together with the
-// session that the token names: the same link used elsewhere is another place, and a new token for the
+// overStreamLimit records a request of a customer's stream, and reports whether they exceed their
+// limit of concurrent streams and this stream has to end. A stream is an address together with the
+// session that the token names: the same link used elsewhere is another stream, and a new token for the
 // same session is not. User-Agent does not count, since a player can send a different one each time.
 func (a *Control) overStreamLimit(req *web.Request, t Grant) bool {
 	r := streams.Report{Limit: t.Claims.Streams}
@@ -90,9 +90,9 @@ func (a *Control) overStreamLimit(req *web.Request, t Grant) bool {
 	write(t.Claims.Session)
 	client := limit.Of(t.client)
 	address := client.As16()
-	place := sum
-	_, _ = place.Write(address[:])
-	r.Place = streams.ID(place.Sum64())
+	stream := sum
+	_, _ = stream.Write(address[:])
+	r.Stream = streams.ID(stream.Sum64())
 	write(req.Header.Get("User-Agent"))
 	r.Player = streams.ID(sum.Sum64()) &^ 1
 	if client.Is4() {

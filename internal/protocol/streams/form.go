@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Reports are sent as one byte of version and 42 bytes each: customer, place, player, the times in
-// milliseconds since 1970, the limit, all big endian. The response has eight bytes for each place
+// Reports are sent as one byte of version and 42 bytes each: customer, stream, player, the times in
+// milliseconds since 1970, the limit, all big endian. The response has eight bytes for each stream
 // that is ended.
 const (
 	version    = 1
@@ -26,7 +26,7 @@ func AppendReports(b []byte, reports []Report) []byte {
 	b = append(b, version)
 	for _, r := range reports {
 		b = binary.BigEndian.AppendUint64(b, uint64(r.Customer))
-		b = binary.BigEndian.AppendUint64(b, uint64(r.Place))
+		b = binary.BigEndian.AppendUint64(b, uint64(r.Stream))
 		b = binary.BigEndian.AppendUint64(b, uint64(r.Player))
 		b = binary.BigEndian.AppendUint64(b, uint64(r.Began.UnixMilli()))
 		b = binary.BigEndian.AppendUint64(b, uint64(r.Seen.UnixMilli()))
@@ -44,7 +44,7 @@ func ParseReports(b []byte, now time.Time) ([]Report, error) {
 	for b = b[1:]; len(b) > 0; b = b[reportSize:] {
 		r := Report{
 			Customer: ID(binary.BigEndian.Uint64(b)),
-			Place:    ID(binary.BigEndian.Uint64(b[8:])),
+			Stream:   ID(binary.BigEndian.Uint64(b[8:])),
 			Player:   ID(binary.BigEndian.Uint64(b[16:])),
 			Began:    time.UnixMilli(int64(binary.BigEndian.Uint64(b[24:]))),
 			Seen:     time.UnixMilli(int64(binary.BigEndian.Uint64(b[32:]))),
@@ -64,7 +64,7 @@ func ParseReports(b []byte, now time.Time) ([]Report, error) {
 	return reports, nil
 }
 
-// AppendIDs writes places.
+// AppendIDs writes streams.
 func AppendIDs(b []byte, ids []ID) []byte {
 	for _, id := range ids {
 		b = binary.BigEndian.AppendUint64(b, uint64(id))

@@ -15,8 +15,8 @@ type Play struct {
 	Limit           int // how many the customer may have, up to maxLimit; 0: any number
 }
 
-// place identifies a play but for its player.
-func (p *Play) place() ID {
+// group identifies the plays that differ only by their player.
+func (p *Play) group() ID {
 	id := p.Customer
 	for _, part := range [...]ID{p.Title, p.Address, p.Response} {
 		id = (id ^ id>>29 ^ part) * 0x9e3779b97f4a7c15
@@ -54,7 +54,7 @@ const (
 	noteEvery    = 2 * time.Second
 	runningKept  = 15 * time.Second // how long a customer's number of streams is believed
 	maxResponses = 2 * maxLimit     // endless ones of one device and title that are told apart
-	sparePlayers = 2                // that are told apart at one place, beyond the customer's limit
+	sparePlayers = 2                // that are told apart in one group, beyond the customer's limit
 )
 
 // Plays has the plays through one edge. It is safe for concurrent use.
@@ -65,7 +65,7 @@ type Plays struct {
 	shards [shards]struct {
 		mu      sync.Mutex // guards the maps
 		plays   map[ID]*play
-		players map[ID]int     // how many plays each place has
+		players map[ID]int     // how many plays each group has
 		running map[ID]running // by customer
 		_       [32]byte       // a cache line of its own
 	}
@@ -96,24 +96,24 @@ func NewPlays(most int, edge ID) *Plays {
 // Len returns how many there are.
 func (p *Plays) Len() int { return int(p.n.Load()) }
 
-// with calls f with the state of a play under its lock, unless there is no room for it. It clears x.Player if the place has
+// with calls f with the state of a play under its lock, unless there is no room for it. It clears x.Player if the group has
 // too many: a player that keeps changing its User-Agent would always seem to have just begun.
 func (p *Plays) with(x *Play, f func(*play)) {
-	place := x.place()
-	s := &p.shards[place%shards]
+	group := x.group()
+	s := &p.shards[group%shards]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	known := s.plays[place^x.Player]
-	if known == nil && x.Limit > 0 && s.players[place] >= x.Limit+sparePlayers {
-		x.Player, known = 0, s.plays[place]
+	known := s.plays[group^x.Player]
+	if known == nil && x.Limit > 0 && s.players[group] >= x.Limit+sparePlayers {
+		x.Player, known = 0, s.plays[group]
 	}
 	if known == nil {
 		if p.Len() >= p.most {
 			return
 		}
 		known = &play{Note: Note{Play: *x}}
-		s.plays[place^x.Player] = known
-		s.players[place]++
+		s.plays[group^x.Player] = known
+		s.players[group]++
 		p.n.Add(1)
 	}
 	known.Limit = x.Limit
@@ -170,10 +170,10 @@ func (p *Plays) DueOf(now time.Time, some func(customer ID) bool) (due []Note) {
 			case now.Sub(x.Seen) >= Idle && !x.held:
 				delete(s.plays, id)
 				p.n.Add(-1)
-				place := x.place()
-				s.players[place]--
-				if s.players[place] == 0 {
-					delete(s.players, place)
+				group := x.group()
+				s.players[group]--
+				if s.players[group] == 0 {
+					delete(s.players, group)
 				}
 			case (x.verdict.Ended || x.Signs&(Opened|Closed) != 0 || x.Signs != 0 && now.Sub(x.told) >= noteEvery) && some(x.Customer):
 				due = append(due, x.Note)

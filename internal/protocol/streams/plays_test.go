@@ -241,7 +241,7 @@ func TestPlaysTakeBoundedMemoryAndAreForgotten(t *testing.T) {
 	}
 	for i := range edge.shards {
 		if n := len(edge.shards[i].players); n > 0 {
-			t.Errorf("%d places are left", n)
+			t.Errorf("%d groups are left", n)
 		}
 	}
 }

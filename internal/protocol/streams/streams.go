@@ -1,4 +1,4 @@
-// Package streams counts at how many places a customer watches at the same time.
+// Package streams counts the concurrent streams of each customer.
 //
 // No request waits for a count, and if counts are missing no viewer is refused. Memory is limited.
 // The package does no I/O, does not read the clock and has no goroutine; callers carry the reports
@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// An ID identifies a customer, or a place where a customer watches, on all edges.
+// An ID identifies a customer, or one of their streams, on all edges.
 type ID uint64
 
 const (
-	// Idle is how long after its last request a place counts. Players of live channels send
+	// Idle is how long after its last request a stream counts. Players of live channels send
 	// requests every few seconds; those of recordings fill their buffers first and then pause.
 	Idle = time.Minute
 
@@ -23,28 +23,29 @@ const (
 	// retries of the player.
 	anew = 10 * time.Second
 
-	again  = 5 * time.Second // how often a place that is in use is reported
+	again  = 5 * time.Second // how often a stream that is in use is reported
 	shards = 32
 )
 
-// A Report describes a place that is in use.
+// A Report describes a stream that is in use.
 type Report struct {
-	Customer, Place ID
-	Player          ID        // the same for the IPv4 and the IPv6 address of a player, except for the last bit
-	Limit           int       // at how many places the customer may watch, 1 to maxLimit
-	Began, Seen     time.Time // when it was first and last in use, to the millisecond
+	Customer, Stream ID
+	Player           ID        // the same for the IPv4 and the IPv6 address of a player, except for the last bit
+	Limit            int       // how many streams the customer may have, 1 to maxLimit
+	Began, Seen      time.Time // when it was first and last in use, to the millisecond
 }
 
 // maxLimit is the largest supported limit.
 const maxLimit = 100
 
-// Places has the places at which customers watch through one edge. It is safe for concurrent use.
-type Places struct {
+// ByAddress has the streams through one edge that are told apart by address and session, unlike [Plays]. It is
+// safe for concurrent use.
+type ByAddress struct {
 	most   int
 	n      atomic.Int64
 	shards [shards]struct {
-		mu     sync.Mutex // guards places
-		places map[ID]*openStream
+		mu      sync.Mutex // guards streams
+		streams map[ID]*openStream
 	}
 }
 
@@ -54,30 +55,30 @@ type openStream struct {
 	ended bool
 }
 
-// NewPlaces returns Places for at most most places, about 150 bytes each. Those beyond are not
+// NewByAddress returns a ByAddress for at most most streams, about 150 bytes each. Those beyond are not
 // counted.
-func NewPlaces(most int) *Places { return &Places{most: most} }
+func NewByAddress(most int) *ByAddress { return &ByAddress{most: most} }
 
 // Len returns how many there are.
-func (p *Places) Len() int { return int(p.n.Load()) }
+func (b *ByAddress) Len() int { return int(b.n.Load()) }
 
-// Seen notes a request of a customer at a place, and reports whether that place was ended. The
+// Seen notes a request of a stream, and reports whether that stream was ended. The
 // times of r are ignored.
-func (p *Places) Seen(r Report, now time.Time) (ended bool) {
-	s := &p.shards[r.Place%shards]
+func (b *ByAddress) Seen(r Report, now time.Time) (ended bool) {
+	s := &b.shards[r.Stream%shards]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	x := s.places[r.Place]
+	x := s.streams[r.Stream]
 	if x == nil {
-		if p.n.Load() >= int64(p.most) {
+		if b.n.Load() >= int64(b.most) {
 			return false
 		}
-		if s.places == nil {
-			s.places = map[ID]*openStream{}
+		if s.streams == nil {
+			s.streams = map[ID]*openStream{}
 		}
 		x = &openStream{}
-		s.places[r.Place] = x
-		p.n.Add(1)
+		s.streams[r.Stream] = x
+		b.n.Add(1)
 	}
 	silence := now.Sub(x.Seen)
 	r.Began, r.Seen = x.Began, now.Truncate(time.Millisecond)
@@ -89,22 +90,22 @@ func (p *Places) Seen(r Report, now time.Time) (ended bool) {
 	return x.ended
 }
 
-// Due returns the reports that are due, and forgets places that are not in use any more. It should
+// Due returns the reports that are due, and forgets streams that are not in use any more. It should
 // be called about once a second.
-func (p *Places) Due(now time.Time) (due []Report) {
-	return p.DueOf(now, func(ID) bool { return true })
+func (b *ByAddress) Due(now time.Time) (due []Report) {
+	return b.DueOf(now, func(ID) bool { return true })
 }
 
 // DueOf is Due for some customers. The reports of the others stay due.
-func (p *Places) DueOf(now time.Time, some func(customer ID) bool) (due []Report) {
-	for i := range p.shards {
-		s := &p.shards[i]
+func (b *ByAddress) DueOf(now time.Time, some func(customer ID) bool) (due []Report) {
+	for i := range b.shards {
+		s := &b.shards[i]
 		s.mu.Lock()
-		for id, x := range s.places {
+		for id, x := range s.streams {
 			switch {
 			case now.Sub(x.Seen) >= Idle:
-				delete(s.places, id)
-				p.n.Add(-1)
+				delete(s.streams, id)
+				b.n.Add(-1)
 			case x.Seen.After(x.told) && now.Sub(x.told) >= again && some(x.Customer):
 				x.told = now
 				due = append(due, x.Report)
@@ -115,21 +116,21 @@ func (p *Places) DueOf(now time.Time, some func(customer ID) bool) (due []Report
 	return due
 }
 
-// Judged handles the response to reports: ended has the places that are ended. It returns how many
+// Judged handles the response to reports: ended has the streams that are ended. It returns how many
 // of them are new.
-func (p *Places) Judged(reports []Report, ended []ID) (news int) {
+func (b *ByAddress) Judged(reports []Report, ended []ID) (news int) {
 	over := make(map[ID]bool, len(ended))
 	for _, id := range ended {
 		over[id] = true
 	}
 	for _, r := range reports {
-		s := &p.shards[r.Place%shards]
+		s := &b.shards[r.Stream%shards]
 		s.mu.Lock()
-		if x := s.places[r.Place]; x != nil && x.Began.Equal(r.Began) {
-			if over[r.Place] && !x.ended {
+		if x := s.streams[r.Stream]; x != nil && x.Began.Equal(r.Began) {
+			if over[r.Stream] && !x.ended {
 				news++
 			}
-			x.ended = over[r.Place]
+			x.ended = over[r.Stream]
 		}
 		s.mu.Unlock()
 	}

@@ -14,7 +14,7 @@ var start = time.Date(2026, 11, 25, 20, 0, 0, 0, time.UTC)
 // A house is edges that report to one counter, and the viewers of one customer.
 type house struct {
 	counter *Counter
-	edges   []*Places
+	edges   []*ByAddress
 	newest  bool
 	limit   int
 	now     time.Time
@@ -23,7 +23,7 @@ type house struct {
 func newHouse(edges, limit int, refuseNewest bool) *house {
 	h := &house{counter: NewCounter(1000), newest: refuseNewest, limit: limit, now: start}
 	for range edges {
-		h.edges = append(h.edges, NewPlaces(1000))
+		h.edges = append(h.edges, NewByAddress(1000))
 	}
 	return h
 }
@@ -32,15 +32,15 @@ func newHouse(edges, limit int, refuseNewest bool) *house {
 // refused.
 func (h *house) second(asks map[ID]int) (refused []ID) {
 	h.now = h.now.Add(time.Second)
-	for _, place := range slices.Sorted(func(yield func(ID) bool) {
+	for _, stream := range slices.Sorted(func(yield func(ID) bool) {
 		for p := range asks {
 			if !yield(p) {
 				return
 			}
 		}
 	}) {
-		if h.edges[asks[place]].Seen(Report{Customer: 7, Place: place, Player: place << 1, Limit: h.limit}, h.now) {
-			refused = append(refused, place)
+		if h.edges[asks[stream]].Seen(Report{Customer: 7, Stream: stream, Player: stream << 1, Limit: h.limit}, h.now) {
+			refused = append(refused, stream)
 		}
 	}
 	for _, e := range h.edges {
@@ -127,10 +127,10 @@ func TestTurnsAreKeptFromEdgeToEdge(t *testing.T) {
 	h.holds(t, 60, map[ID]int{1: 1, 2: 0}, 2)
 }
 
-// A player with IPv4 and IPv6 is at two places and one turn, and no more than that.
+// A player with IPv4 and IPv6 has two streams and one turn, and no more than that.
 func TestAPlayerMayHaveAnAddressOfEachKind(t *testing.T) {
-	at := func(place, player ID) Report {
-		return Report{Customer: 7, Place: place, Player: player, Limit: 1, Began: start.Add(time.Duration(place) * time.Second), Seen: start.Add(time.Minute)}
+	at := func(stream, player ID) Report {
+		return Report{Customer: 7, Stream: stream, Player: player, Limit: 1, Began: start.Add(time.Duration(stream) * time.Second), Seen: start.Add(time.Minute)}
 	}
 	for _, c := range []struct {
 		what    string
@@ -162,58 +162,58 @@ func TestAsManyAsTheLimitGoOn(t *testing.T) {
 		limit, n, newest := 1+rng.IntN(maxLimit), 1+rng.IntN(300), rng.IntN(2) == 0
 		var reports []Report
 		for i := range n {
-			reports = append(reports, Report{Customer: 1, Place: ID(i + 1), Player: ID(i) << 1, Limit: limit, Began: start.Add(time.Duration(rng.IntN(20)) * time.Second), Seen: start.Add(time.Minute)})
+			reports = append(reports, Report{Customer: 1, Stream: ID(i + 1), Player: ID(i) << 1, Limit: limit, Began: start.Add(time.Duration(rng.IntN(20)) * time.Second), Seen: start.Add(time.Minute)})
 		}
 		now := start.Add(time.Minute)
 		a := NewCounter(1000).Count(reports, newest, now)
 		if got, want := n-len(a), min(n, limit); got != want {
-			t.Fatalf("limit %d, %d places: %d go on", limit, n, got)
+			t.Fatalf("limit %d, %d streams: %d go on", limit, n, got)
 		}
 		b := NewCounter(1000)
 		for _, r := range slices.Backward(reports) {
 			b.Count([]Report{r}, newest, now)
 		}
-		if n <= maxPlaces && !slices.Equal(a, b.Count(reports, newest, now)) {
-			t.Fatalf("limit %d, %d places: the order in which they are heard of matters", limit, n)
+		if n <= maxStreams && !slices.Equal(a, b.Count(reports, newest, now)) {
+			t.Fatalf("limit %d, %d streams: the order in which they are heard of matters", limit, n)
 		}
 	}
 }
 
 // What is remembered is bounded, nobody is refused for it, and all of it is forgotten.
 func TestMemoryIsBounded(t *testing.T) {
-	p, c := NewPlaces(100), NewCounter(50)
+	p, c := NewByAddress(100), NewCounter(50)
 	for i := range ID(1000) {
-		if p.Seen(Report{Customer: i, Place: i, Limit: 1}, start) {
+		if p.Seen(Report{Customer: i, Stream: i, Limit: 1}, start) {
 			t.Fatal("refused")
 		}
 	}
 	due := p.Due(start.Add(time.Second))
 	if p.Len() != 100 || len(due) != 100 {
-		t.Errorf("%d places, %d reports", p.Len(), len(due))
+		t.Errorf("%d streams, %d reports", p.Len(), len(due))
 	}
 	if ended := c.Count(due, true, start); c.Len() != 50 || len(ended) > 0 {
 		t.Errorf("%d counted, ended %v", c.Len(), ended)
 	}
 	spread := make([]Report, 1000)
 	for i := range spread {
-		spread[i] = Report{Customer: 5000, Place: ID(i), Player: ID(i) << 1, Limit: 2, Began: start.Add(time.Duration(i) * time.Millisecond), Seen: start.Add(time.Second)}
+		spread[i] = Report{Customer: 5000, Stream: ID(i), Player: ID(i) << 1, Limit: 2, Began: start.Add(time.Duration(i) * time.Millisecond), Seen: start.Add(time.Second)}
 	}
 	c = NewCounter(10_000)
-	if ended := c.Count(spread, false, start.Add(time.Second)); c.Len() != maxPlaces || len(ended) != 998 {
+	if ended := c.Count(spread, false, start.Add(time.Second)); c.Len() != maxStreams || len(ended) != 998 {
 		t.Errorf("a link that is all over the world: %d remembered, %d ended", c.Len(), len(ended))
 	}
 	late := start.Add(time.Hour)
 	p.Due(late)
 	c.Count(nil, false, late)
 	if p.Len() != 0 || c.Len() != 0 || len(c.customers) != 0 {
-		t.Errorf("left: %d places, %d counted of %d customers", p.Len(), c.Len(), len(c.customers))
+		t.Errorf("left: %d streams, %d counted of %d customers", p.Len(), c.Len(), len(c.customers))
 	}
 }
 
 func TestReportsTravelWhole(t *testing.T) {
 	in := []Report{{1, 2, 3, 4, start, start}, {1 << 63, 1<<64 - 1, 0, maxLimit, start.Add(time.Millisecond), start}}
 	out, err := ParseReports(AppendReports(nil, in), start.Add(time.Hour))
-	if err != nil || len(out) != 2 || !out[0].Began.Equal(in[0].Began) || out[1].Place != in[1].Place || out[1].Limit != maxLimit || out[0].Player != 3 {
+	if err != nil || len(out) != 2 || !out[0].Began.Equal(in[0].Began) || out[1].Stream != in[1].Stream || out[1].Limit != maxLimit || out[0].Player != 3 {
 		t.Errorf("%v, %v", out, err)
 	}
 	if out, err = ParseReports(AppendReports(nil, in), start.Add(-time.Hour)); err != nil || !out[0].Began.Equal(start.Add(-time.Hour)) {
