@@ -244,11 +244,11 @@ func TestOnlyWeirsCatalogueIsOpenToEveryToken(t *testing.T) {
 	}
 }
 
-type closedDoor struct{ asked atomic.Int32 }
+type refusingKeeper struct{ asked atomic.Int32 }
 
-func (*closedDoor) Knows(*visits.Visit) (visits.State, error) { return visits.Begins, nil }
+func (*refusingKeeper) Knows(*visits.Visit) (visits.State, error) { return visits.Begins, nil }
 
-func (d *closedDoor) Begins(context.Context, visits.Visit) error {
+func (d *refusingKeeper) Begins(context.Context, visits.Visit) error {
 	d.asked.Add(1)
 	return errors.New("closed")
 }
@@ -257,8 +257,8 @@ func (d *closedDoor) Begins(context.Context, visits.Visit) error {
 func TestBrowsingIsNoSession(t *testing.T) {
 	src, _, sign := signerOf(t)
 	prefix := "/t/" + sign(token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{"/"}, Subject: "ann", Streams: 1})
-	door, counted := new(closedDoor), streams.NewByAddress(10)
-	e := newEdge(t, Options{Tokens: src, Doorkeeper: door}, catalogOrigin("#EXTM3U\n"))
+	keeper, counted := new(refusingKeeper), streams.NewByAddress(10)
+	e := newEdge(t, Options{Tokens: src, Doorkeeper: keeper}, catalogOrigin("#EXTM3U\n"))
 	limited := newEdge(t, Options{Tokens: src, Streams: counted}, catalogOrigin("#EXTM3U\n"))
 	for _, path := range catalogPaths {
 		want(t, path, get(t, e, prefix+path).Status, 200)
@@ -268,9 +268,9 @@ func TestBrowsingIsNoSession(t *testing.T) {
 	get(t, limited, prefix+"/vod/bunny/index.m3u8")
 	want(t, "streams with a film", counted.Len(), 1)
 	want(t, "status of a film", get(t, e, prefix+"/vod/bunny/index.m3u8").Status, 403)
-	want(t, "sessions", door.asked.Load(), 1)
+	want(t, "sessions", keeper.asked.Load(), 1)
 
-	foreign := newEdge(t, Options{Doorkeeper: door}, &fake{answer: media})
+	foreign := newEdge(t, Options{Doorkeeper: keeper}, &fake{answer: media})
 	for _, path := range catalogPaths {
 		want(t, "another origin's "+path, get(t, foreign, path).Status, 403)
 	}

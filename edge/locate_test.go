@@ -13,9 +13,9 @@ import (
 	"weir/internal/transport/web"
 )
 
-// Place returns what requests really use: the same owner for all tokens, and for all directives of a
+// Locate returns what requests really use: the same owner for all tokens, and for all directives of a
 // playlist.
-func TestPlaceMatchesRequests(t *testing.T) {
+func TestLocateMatchesRequests(t *testing.T) {
 	tokens, sign := signer(t)
 	origin := &fake{answer: media}
 	var asked string

@@ -9,12 +9,12 @@ import (
 
 const pauseLease = 3 * time.Second // listeners ask at least once a second whether a client may go on pausing
 
-// A pause claims a segment only while its viewer is paused, so that the usual response, which is over in a moment,
-// costs the budget nothing. Nothing reports the end of a pause, so the claim expires unless it is renewed.
+// A pause reserves a segment only while its viewer is paused, so that the usual response, which is over in a moment,
+// costs the budget nothing. Nothing reports the end of a pause, so the reservation expires unless it is renewed.
 type pause struct {
 	videos *videoBudget
 	key    string
-	size   int64 // 0 for a file in slices, which has a claim of its own
+	size   int64 // 0 for a file in slices, which has a reservation of its own
 
 	mu    sync.Mutex // guards lease
 	lease *time.Timer
@@ -30,10 +30,10 @@ func (p *pause) renew() bool {
 		p.lease.Reset(pauseLease)
 		return true
 	}
-	claim := p.videos.claim(p.key, p.size, holding.Paused)
-	if claim == nil {
+	reservation := p.videos.reserve(p.key, p.size, holding.Paused)
+	if reservation == nil {
 		return false
 	}
-	p.lease = time.AfterFunc(pauseLease, claim.Release)
+	p.lease = time.AfterFunc(pauseLease, reservation.Release)
 	return true
 }

@@ -103,7 +103,7 @@ func (s *progressiveServer) openStream(
 	fetch := s.objects.Fetch
 	var mayPause func() bool
 	if request.IsRecorded(q.Path) {
-		chunk := &chunkClaim{videos: s.videos, objects: s.objects, rank: holding.Newcomer}
+		chunk := &chunkReservation{videos: s.videos, objects: s.objects, rank: holding.Newcomer}
 		fetch, mayPause = chunk.fetch, chunk.mayPause
 		g.release = chunk.end
 	}
@@ -142,28 +142,28 @@ func (s *progressiveServer) serveFile(
 		o.Release()
 		return nil, errRefused
 	}
-	size := o.Len() // 0 for a file in slices, which claims them itself
+	size := o.Len() // 0 for a file in slices, which reserves them itself
 	if o.Passed() || req.Method == http.MethodHead {
 		size = 0
 	}
-	claim := s.videos.claim(file.Key, size, s.videos.recipient(req, q).rank())
-	if claim == nil {
+	reservation := s.videos.reserve(file.Key, size, s.videos.recipient(req, q).rank())
+	if reservation == nil {
 		o.Release()
 		return s.reply.Refuse(req, q.Class, holding.ErrFull), nil
 	}
 	resp, err := s.deliverer.answer(ctx, req, &file, o, how, from)
 	if err != nil || resp.Status >= http.StatusBadRequest {
-		claim.Release()
+		reservation.Release()
 		return resp, err
 	}
 	resp.Header.Set("Cache-Control", "private, no-cache") // the variant depends on the viewer, and the video may be replaced
 	resp.MinRate = 0
 	if req.Method == http.MethodHead || resp.Body == nil {
-		claim.Release()
+		reservation.Release()
 		return resp, nil
 	}
 	g := s.watcher.guard(ctx, req, q)
-	g.release = claim.Release
+	g.release = reservation.Release
 	return g.attach(resp), nil
 }
 

@@ -31,7 +31,7 @@ func ranged(t *testing.T) (at string, o *film) {
 		}
 		return resp, err
 	}))
-	return door(t, e), o
+	return serveOnSocket(t, e), o
 }
 
 func eachKind(t *testing.T, f func(t *testing.T, url string)) {

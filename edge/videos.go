@@ -15,7 +15,7 @@ import (
 // unknownSize is the bytes that an object counts for if its length is not known.
 const unknownSize = 8 << 20
 
-// A videoBudget claims what a route's viewers of files and recordings hold of the cache.
+// A videoBudget reserves what a route's viewers of files and recordings hold of the cache.
 type videoBudget struct {
 	held    *holding.Budget // of all routes
 	suffix  string          // tells the route's objects from those of another host
@@ -26,12 +26,12 @@ type videoBudget struct {
 	copies atomic.Uint64 // numbers the chunks that the cache passed through
 }
 
-// claim counts an object of this route. It returns nil if the budget has no room at that rank.
-func (b *videoBudget) claim(key string, size int64, rank holding.Rank) *holding.Claim {
+// reserve counts an object of this route. It returns nil if the budget has no room at that rank.
+func (b *videoBudget) reserve(key string, size int64, rank holding.Rank) *holding.Reservation {
 	if size < 0 {
 		size = unknownSize
 	}
-	return b.held.Claim(holding.Whole(key+b.suffix, size), rank)
+	return b.held.Reserve(holding.Whole(key+b.suffix, size), rank)
 }
 
 // recipient tells new viewers from those who watch. An edge that sheds no load keeps no sessions, so no viewer is new.
@@ -39,19 +39,19 @@ func (b *videoBudget) recipient(req *web.Request, q *parsedRequest) recipient {
 	return recipient{newcomer: b.shedder.Enabled() && !b.access.Continues(req, &q.Request)}
 }
 
-// A chunkClaim counts the chunk that the MPEG-TS of a recording is at.
-type chunkClaim struct {
+// A chunkReservation counts the chunk that the MPEG-TS of a recording is at.
+type chunkReservation struct {
 	videos  *videoBudget
 	objects *sharedObjects
 
-	mu    sync.Mutex // guards what follows
-	rank  holding.Rank
-	claim *holding.Claim
-	ended bool
+	mu          sync.Mutex // guards what follows
+	rank        holding.Rank
+	reservation *holding.Reservation
+	ended       bool
 }
 
 // fetch is the [progressive.Fetch] of the stream. It can refuse only the first chunk.
-func (c *chunkClaim) fetch(ctx context.Context, path string) (*web.Response, error) {
+func (c *chunkReservation) fetch(ctx context.Context, path string) (*web.Response, error) {
 	resp, err := c.objects.Fetch(ctx, path)
 	if err != nil || resp.Body == nil {
 		return resp, err
@@ -66,29 +66,29 @@ func (c *chunkClaim) fetch(ctx context.Context, path string) (*web.Response, err
 	return resp, nil
 }
 
-func (c *chunkClaim) move(key string, size int64) bool {
+func (c *chunkReservation) move(key string, size int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ended {
 		return true
 	}
-	before := c.claim
-	c.claim = c.videos.claim(key, size, c.rank)
+	before := c.reservation
+	c.reservation = c.videos.reserve(key, size, c.rank)
 	c.rank = holding.Begun
 	before.Release()
-	return c.claim != nil
+	return c.reservation != nil
 }
 
 // mayPause is the MayPause of the stream. Viewers who shared their first chunk can outgrow the budget later.
-func (c *chunkClaim) mayPause() bool {
+func (c *chunkReservation) mayPause() bool {
 	return c.videos.mayPause(!c.videos.held.Exceeds(holding.Paused))
 }
 
-func (c *chunkClaim) end() {
+func (c *chunkReservation) end() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ended = true
-	c.claim.Release()
+	c.reservation.Release()
 }
 
 // mayPause reports whether the edge can go on waiting for a paused viewer, and counts a refusal. Fits says that the

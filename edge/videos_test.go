@@ -90,7 +90,7 @@ func TestViewersOfFilesBeyondTheBudgetAreRefused(t *testing.T) {
 		viewers.Wait()
 		_, slices := files.asks()
 		want(t, "slices fetched", slices, 16*3)
-		want(t, "bytes claimed at the end", e.shared.videos.Used(), 0)
+		want(t, "bytes reserved at the end", e.shared.videos.Used(), 0)
 		want(t, "a newcomer then", read(open(99)).Status, 206)
 	})
 }
@@ -120,14 +120,14 @@ func TestASliceStaysBetweenShortRanges(t *testing.T) {
 		for at := testSlice; at < 2*testSlice; at += 20_000 {
 			got := get(t, e, "/vod/a/f.mp4", "Range", fmt.Sprintf("bytes=%d-%d", at, at+19_999))
 			want(t, "the range is right", got.text == filmText[at:at+20_000], true)
-			want(t, "bytes claimed", e.shared.videos.Used(), testSlice)
+			want(t, "bytes reserved", e.shared.videos.Used(), testSlice)
 			churn(t, e, segments)
 			time.Sleep(10 * time.Second)
 		}
 		_, slices := files.asks()
 		want(t, "slices fetched", slices, 2)
 		time.Sleep(10 * time.Second)
-		want(t, "bytes claimed after the viewer has left", e.shared.videos.Used(), 0)
+		want(t, "bytes reserved after the viewer has left", e.shared.videos.Used(), 0)
 	})
 }
 
@@ -180,7 +180,7 @@ func TestPausedMPEGTSCountsForItsChunk(t *testing.T) {
 			resp, _ := e.Serve(t.Context(), newRequest("GET", fmt.Sprintf("/vod/%d/index.ts", i%400)))
 			viewers = append(viewers, resp)
 		}
-		want(t, "bytes claimed", e.shared.videos.Used(), 400*1000)
+		want(t, "bytes reserved", e.shared.videos.Used(), 400*1000)
 		want(t, "one more video", get(t, e, "/vod/more/index.ts").Status, 503)
 		want(t, "a live channel", get(t, e, "/live/news/index.ts").Status, 200)
 		for _, resp := range viewers {
@@ -191,7 +191,7 @@ func TestPausedMPEGTSCountsForItsChunk(t *testing.T) {
 				t.Errorf("%d bytes, %v", n, err)
 			}
 		}
-		want(t, "bytes claimed at the end", e.shared.videos.Used(), 0)
+		want(t, "bytes reserved at the end", e.shared.videos.Used(), 0)
 	})
 }
 

@@ -135,8 +135,8 @@ func renamedOrigins(handlers ...web.Handler) (list func() []Origin, rename func(
 	}, func() { names.Add(1) }
 }
 
-// door serves h to viewers on a socket.
-func door(t testing.TB, h web.Handler) string {
+// serveOnSocket serves h to viewers on a socket.
+func serveOnSocket(t testing.TB, h web.Handler) string {
 	t.Helper()
 	f, err := wire.NewFast(wire.FastOptions{Handler: h})
 	if err != nil {
@@ -187,7 +187,7 @@ func TestBodyCutOnTheWireIsResumed(t *testing.T) {
 			}
 			list, rename := renamedOrigins(origins...)
 			e := newEdge(t, Options{Origins: list, OriginTimeout: time.Minute, Hedge: -1}) // a hedge would be one more request
-			at := door(t, e)
+			at := serveOnSocket(t, e)
 			for i, place := range cutPlaces(len(text), 25_000) {
 				rename()
 				first.cutAt(place)
@@ -230,7 +230,7 @@ func TestBodyCutInChunkFramingIsResumed(t *testing.T) {
 	first := &cutter{text: text, tag: `"v1"`, chunked: true, noEnd: true, raw: true}
 	list, rename := renamedOrigins(first.start(t))
 	e := newEdge(t, Options{Origins: list, OriginTimeout: time.Minute})
-	at := door(t, e)
+	at := serveOnSocket(t, e)
 	frame := len("4000\r\n") + rottenChunk + len("\r\n")
 	end := 2*frame + len("64\r\n") + 100 + len("\r\n0\r\n\r\n")
 	rows := 0
@@ -258,7 +258,7 @@ func TestBodyThatCannotBeResumedIsCutOnTheWire(t *testing.T) {
 		first := &cutter{text: text, tag: `W/"v1"`, chunked: chunked, noEnd: true}
 		list, rename := renamedOrigins(first.start(t))
 		e := newEdge(t, Options{Origins: list, OriginTimeout: time.Minute})
-		at := door(t, e)
+		at := serveOnSocket(t, e)
 		for i, place := range cutPlaces(len(text)-1, 25_000) {
 			rename()
 			first.cutAt(place)
@@ -306,7 +306,7 @@ func TestRangeOfChunkedBodyIsSentEarly(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	at := door(t, newEdge(t, Options{OriginTimeout: time.Minute}, client))
+	at := serveOnSocket(t, newEdge(t, Options{OriginTimeout: time.Minute}, client))
 	resp, got, err := fetch(t, at+"/s.m4s", "Range", "bytes=1000-4999")
 	if err != nil || resp.StatusCode != 206 || got != text[1000:5000] || resp.ContentLength != 4000 || resp.Header.Get("Content-Range") != "bytes 1000-4999/*" {
 		t.Errorf("%d %q, %d bytes, %v", resp.StatusCode, resp.Header.Get("Content-Range"), len(got), err)

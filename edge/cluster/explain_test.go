@@ -121,17 +121,17 @@ func TestClaimsAreWhatOwnersGoBy(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		a.Failed("e")
 		for _, k := range keys(300) {
-			claims, owners := a.Claims(k), a.Owners(k, 8)
-			if len(claims) != 6 || len(owners) != 3 {
-				t.Fatalf("%s: %+v, %+v", k, claims, owners)
+			rankings, owners := a.Rankings(k), a.Owners(k, 8)
+			if len(rankings) != 6 || len(owners) != 3 {
+				t.Fatalf("%s: %+v, %+v", k, rankings, owners)
 			}
 			for i, o := range owners {
-				if c := claims[i]; c.Member.Name != o.Name || c.Rank != i+1 || c.Score <= 0 || c.Member.Why != "" || i > 0 && c.Score > claims[i-1].Score {
+				if c := rankings[i]; c.Member.Name != o.Name || c.Rank != i+1 || c.Score <= 0 || c.Member.Why != "" || i > 0 && c.Score > rankings[i-1].Score {
 					t.Fatalf("%s: %+v at %d, want %s", k, c, i, o.Name)
 				}
 			}
 			for i, want := range map[int][2]string{3: {"d", "owns nothing"}, 4: {"e", "left alone for 1s more"}, 5: {"far", `zone "us"`}} {
-				if c := claims[i]; c.Rank != 0 || c.Member.Name != want[0] || !strings.Contains(c.Member.Why, want[1]) || (c.Score > 0) != (i == 4) {
+				if c := rankings[i]; c.Rank != 0 || c.Member.Name != want[0] || !strings.Contains(c.Member.Why, want[1]) || (c.Score > 0) != (i == 4) {
 					t.Fatalf("%s: %+v, want %s", k, c, want)
 				}
 			}
@@ -141,8 +141,8 @@ func TestClaimsAreWhatOwnersGoBy(t *testing.T) {
 		}
 		w.nodes["b"].kill()
 		w.within(30*time.Second, all(5, "a"))
-		if c := a.Claims("/x"); len(c) != 5 {
-			t.Errorf("a member that is lost has a claim: %+v", c)
+		if c := a.Rankings("/x"); len(c) != 5 {
+			t.Errorf("a member that is lost has a ranking: %+v", c)
 		}
 		time.Sleep(time.Minute)
 		if m := stateOf(a, "b"); m.State != Lost || m.Why == "" || m.Gone < time.Minute || m.Gone > 90*time.Second {

@@ -103,30 +103,30 @@ func (m *member) describe(zone string) Member {
 // Alive returns the number of members that are alive, with this node.
 func (c *Cluster) Alive() int { return len(c.view.Load().members) }
 
-// A Claim is the relation of a member to a key, for operators.
-type Claim struct {
+// A Ranking is the relation of a member to a key, for operators.
+type Ranking struct {
 	Member Member
 	Rank   int     // 1: it owns the key, 2: it is next if the first fails; 0: it cannot own it now
 	Shield int     // the same in the shield zone, whose owner gets requests before the origins
 	Score  float64 // the member with a rank and the highest score owns the key; 0: it cannot own it
 }
 
-// Claims returns the relation of all members to key: first the owners, in the order of
+// Rankings returns the relation of all members to key: first the owners, in the order of
 // [Cluster.Owners], then those of the shield, then the others by name.
-func (c *Cluster) Claims(key string) []Claim {
+func (c *Cluster) Rankings(key string) []Ranking {
 	v, at := c.view.Load(), pointOf(key)
 	scores, shield := v.owners.scores(at), v.shield.scores(at)
-	var claims []Claim
+	var rankings []Ranking
 	for _, m := range c.Members() {
 		if m.State == Lost {
 			continue
 		}
-		claim := Claim{Member: m, Score: scores[m.Name] + shield[m.Name]} // no member is in both zones
-		claim.Rank = btoi(scores[m.Name] > 0 && m.State == Alive)         // the position follows below
-		claim.Shield = btoi(shield[m.Name] > 0 && !failing(v.member(m.Name)))
-		claims = append(claims, claim)
+		ranking := Ranking{Member: m, Score: scores[m.Name] + shield[m.Name]} // no member is in both zones
+		ranking.Rank = btoi(scores[m.Name] > 0 && m.State == Alive)           // the position follows below
+		ranking.Shield = btoi(shield[m.Name] > 0 && !failing(v.member(m.Name)))
+		rankings = append(rankings, ranking)
 	}
-	slices.SortStableFunc(claims, func(a, b Claim) int {
+	slices.SortStableFunc(rankings, func(a, b Ranking) int {
 		of, than := 2*a.Rank+a.Shield, 2*b.Rank+b.Shield
 		if of != than || of == 0 {
 			return cmp.Compare(than, of)
@@ -134,8 +134,8 @@ func (c *Cluster) Claims(key string) []Claim {
 		return cmp.Compare(b.Score, a.Score)
 	})
 	owners := 0
-	for i := range claims {
-		switch c := &claims[i]; {
+	for i := range rankings {
+		switch c := &rankings[i]; {
 		case c.Rank > 0:
 			owners++
 			c.Rank = owners
@@ -143,7 +143,7 @@ func (c *Cluster) Claims(key string) []Claim {
 			c.Shield = i - owners + 1
 		}
 	}
-	return claims
+	return rankings
 }
 
 func btoi(b bool) int {
@@ -185,10 +185,10 @@ type Frontend struct {
 }
 
 // Frontends returns the addresses for viewers of all members that have one, by name.
-func (c *Cluster) Frontends() []Frontend { return c.AppendDoors(nil) }
+func (c *Cluster) Frontends() []Frontend { return c.AppendFrontends(nil) }
 
-// AppendDoors appends [Cluster.Doors] to doors.
-func (c *Cluster) AppendDoors(frontends []Frontend) []Frontend {
+// AppendFrontends appends [Cluster.Frontends] to frontends.
+func (c *Cluster) AppendFrontends(frontends []Frontend) []Frontend {
 	members := c.view.Load().members
 	for i, m := range members {
 		if m.public != "" || m.address.Host != "" {

@@ -14,13 +14,13 @@ import (
 	"weir/internal/base/synctest"
 )
 
-// threeDoors has two edges that steer, and one that has only joined.
-type threeDoors struct{ used uint8 }
+// threeFrontends has two edges that steer, and one that has only joined.
+type threeFrontends struct{ used uint8 }
 
-func (c *threeDoors) SetUsed(percent uint8)    { c.used = percent }
-func (*threeDoors) SetAddress(cluster.Address) {}
+func (c *threeFrontends) SetUsed(percent uint8)    { c.used = percent }
+func (*threeFrontends) SetAddress(cluster.Address) {}
 
-func (*threeDoors) AppendDoors([]cluster.Frontend) []cluster.Frontend {
+func (*threeFrontends) AppendFrontends([]cluster.Frontend) []cluster.Frontend {
 	return []cluster.Frontend{{Name: "e1", Self: true, Public: "https://e1"}, {Name: "e2", Public: "https://e2"},
 		{Name: "e3", Address: cluster.Address{Host: "192.0.2.3", HTTP: 8090, HTTPS: 443}}}
 }
@@ -30,10 +30,10 @@ func TestOnlyEdgesThatAreReachedGetViewers(t *testing.T) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
 			own.Ready, own.Entrance.Public = true, "https://e1"
-			c := new(threeDoors)
+			c := new(threeFrontends)
 			table := NewSteeringTable(SteeringOptions{Name: "e1", Cluster: c, Own: func() Own { return own }, Log: slog.New(slog.DiscardHandler),
-				Probe: func(_ context.Context, claim reach.EdgeSite) (bool, error) {
-					if slices.Contains(closed, claim.Site) {
+				Probe: func(_ context.Context, target reach.EdgeSite) (bool, error) {
+					if slices.Contains(closed, target.Site) {
 						return false, errors.New("refused")
 					}
 					return false, nil

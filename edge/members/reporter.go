@@ -232,7 +232,7 @@ func (r *Reporter) Owner(url string) (api.Ownership, error) {
 	if location.Owner != location.Key {
 		out.Why = "a playlist and its variants for delivery directives have one owner"
 	}
-	for _, c := range r.claims(location.Owner) {
+	for _, c := range r.rankings(location.Owner) {
 		out.Owners = append(out.Owners, api.Claim{
 			Name: c.Member.Name, Self: c.Member.Self, Rank: c.Rank, Shield: c.Shield, Score: c.Score, Weight: c.Member.Weight,
 			Zone: c.Member.Zone, State: string(c.Member.State), Why: c.Member.Why,
@@ -248,27 +248,27 @@ func (r *Reporter) Owner(url string) (api.Ownership, error) {
 	return out, nil
 }
 
-func (r *Reporter) claims(key string) []cluster.Claim {
+func (r *Reporter) rankings(key string) []cluster.Ranking {
 	if r.o.Cluster() != nil {
-		return r.o.Cluster().Claims(key)
+		return r.o.Cluster().Rankings(key)
 	}
-	return []cluster.Claim{{Member: r.members()[0], Rank: 1}}
+	return []cluster.Ranking{{Member: r.members()[0], Rank: 1}}
 }
 
 // explainRanks says of each edge that may own the object why it has its rank, before what else there
 // is to say of the edge.
-func explainRanks(claims []api.Claim) {
-	for i := range claims {
-		c, why := &claims[i], ""
+func explainRanks(rankings []api.Claim) {
+	for i := range rankings {
+		c, why := &rankings[i], ""
 		switch {
-		case c.Rank == 1 && (len(claims) == 1 || claims[1].Rank == 0):
+		case c.Rank == 1 && (len(rankings) == 1 || rankings[1].Rank == 0):
 			why = "no other edge may own it"
 		case c.Rank == 1:
 			why = "highest score"
 		case c.Shield == 1:
 			why = "asked before the origins"
 		case c.Rank > 1 || c.Shield > 1:
-			why = "next if " + claims[i-1].Name + " fails"
+			why = "next if " + rankings[i-1].Name + " fails"
 		}
 		if why != "" && c.Why != "" {
 			why += "; "

@@ -50,7 +50,7 @@ type SteeringOptions struct {
 type steeringCluster interface {
 	SetUsed(percent uint8)
 	SetAddress(cluster.Address)
-	AppendDoors([]cluster.Frontend) []cluster.Frontend
+	AppendFrontends([]cluster.Frontend) []cluster.Frontend
 }
 
 // Own is the state of this edge.
@@ -107,7 +107,7 @@ func (t *SteeringTable) update(ctx context.Context) {
 	t.rush.Advance(steeringInterval, own.Link)
 	table := &reach.Table{Zones: own.Zones, Verdicts: own.Verdicts, Entrance: own.Entrance, Secrets: own.Secrets, Rush: &t.rush,
 		Self: steering.Edge{Name: t.o.Name, Zone: t.o.Zone, Used: int(100 * own.Load), Closed: !own.Ready}}
-	t.frontends = t.o.Cluster.AppendDoors(t.frontends[:0])
+	t.frontends = t.o.Cluster.AppendFrontends(t.frontends[:0])
 	frontends := t.frontends
 	need := needOf(table.Now(), &own)
 	view := &steeringView{redirects: table, off: own.Off}
@@ -131,7 +131,7 @@ func needOf(self steering.Edge, own *Own) reach.Need {
 	return reach.Resting
 }
 
-// isOf reports whether a view has what an edge without content steering would make of these doors.
+// isOf reports whether a view has what an edge without content steering would make of these frontends.
 func (v *steeringView) isOf(frontends []cluster.Frontend, own *Own) bool {
 	return v.redirects != nil && v.steered == nil && v.off == own.Off && slices.Equal(v.frontends, frontends)
 }

@@ -75,8 +75,8 @@ func (t *SteeringTable) isCutOff(d cluster.Frontend) bool {
 		_, isForAnotherHost := errors.AsType[x509.HostnameError](err)
 		return err == nil || err == reach.ErrUnchecked || isForAnotherHost
 	}
-	claims := announcedSites(d)
-	return !d.Self && len(claims) > 0 && !slices.ContainsFunc(claims, mayWork)
+	sites := announcedSites(d)
+	return !d.Self && len(sites) > 0 && !slices.ContainsFunc(sites, mayWork)
 }
 
 // summarize leaves the errors out, since those differ from node to node, and equal warnings share a line.

@@ -15,26 +15,26 @@ import (
 	"weir/internal/base/synctest"
 )
 
-type oneDoor cluster.Frontend
+type oneFrontend cluster.Frontend
 
-func (oneDoor) SetUsed(uint8)              {}
-func (oneDoor) SetAddress(cluster.Address) {}
+func (oneFrontend) SetUsed(uint8)              {}
+func (oneFrontend) SetAddress(cluster.Address) {}
 
-func (d oneDoor) AppendDoors(to []cluster.Frontend) []cluster.Frontend {
+func (d oneFrontend) AppendFrontends(to []cluster.Frontend) []cluster.Frontend {
 	return append(to, cluster.Frontend(d))
 }
 
 func TestAnUnreachedEdgeWarnsOnlyIfItIsNeeded(t *testing.T) {
 	self, client := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("203.0.113.7")
 	fault := errors.New("refused")
-	f := func(want int, d oneDoor, closed string, own Own, viewer reach.Arrival) {
+	f := func(want int, d oneFrontend, closed string, own Own, viewer reach.Arrival) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
 			own.Entrance = reach.Entrance{Guess: self, Addresses: []netip.Addr{self}, Ports: []string{"443"}}
 			opens := time.Now().Add(outageGrace + 10*time.Second)
 			table := NewSteeringTable(SteeringOptions{Cluster: d, Own: func() Own { return own }, Log: slog.New(slog.DiscardHandler),
-				Probe: func(_ context.Context, claim reach.EdgeSite) (bool, error) {
-					if strings.HasPrefix(claim.Site, closed) && time.Now().Before(opens) {
+				Probe: func(_ context.Context, target reach.EdgeSite) (bool, error) {
+					if strings.HasPrefix(target.Site, closed) && time.Now().Before(opens) {
 						return false, fault
 					}
 					return false, nil
@@ -60,25 +60,25 @@ func TestAnUnreachedEdgeWarnsOnlyIfItIsNeeded(t *testing.T) {
 	proxied := reach.Arrival{Site: "https://192.0.2.1", Client: client, Forwarded: true}
 	idle, busy := Own{}, Own{Load: 0.8}
 
-	named := oneDoor{Address: cluster.Address{Host: "e2.example", HTTP: 80, HTTPS: 443, Named: true}}
+	named := oneFrontend{Address: cluster.Address{Host: "e2.example", HTTP: 80, HTTPS: 443, Named: true}}
 	f(1, named, "https:", idle, reach.Arrival{})
 	f(0, named, "http:", busy, direct)
 	f(0, named, all, Own{Off: "a balancer"}, direct)
-	f(0, oneDoor{Address: named.Address, Closed: true}, all, busy, direct)
+	f(0, oneFrontend{Address: named.Address, Closed: true}, all, busy, direct)
 
-	joined := oneDoor{Address: cluster.Address{Host: "192.0.2.2", HTTP: 80, HTTPS: 443}}
+	joined := oneFrontend{Address: cluster.Address{Host: "192.0.2.2", HTTP: 80, HTTPS: 443}}
 	f(1, joined, all, idle, direct)
 	f(0, joined, all, busy, balanced)
 	f(0, joined, all, busy, proxied)
-	f(0, oneDoor{Address: cluster.Address{Host: "10.0.0.2", HTTPS: 443}}, all, busy, direct)
+	f(0, oneFrontend{Address: cluster.Address{Host: "10.0.0.2", HTTPS: 443}}, all, busy, direct)
 
 	// These have worked without redirects until an upgrade.
 	f(0, joined, "https:", idle, direct)
 	f(1, joined, "https:", busy, direct)
-	f(0, oneDoor{Public: "https://e2.example"}, all, idle, direct)
-	f(1, oneDoor{Public: "https://e2.example"}, all, busy, direct)
+	f(0, oneFrontend{Public: "https://e2.example"}, all, idle, direct)
+	f(1, oneFrontend{Public: "https://e2.example"}, all, busy, direct)
 	fault = x509.HostnameError{Certificate: new(x509.Certificate), Host: "192.0.2.2"}
-	onlyHTTPS := oneDoor{Address: cluster.Address{Host: "192.0.2.2", HTTPS: 443}}
+	onlyHTTPS := oneFrontend{Address: cluster.Address{Host: "192.0.2.2", HTTPS: 443}}
 	f(0, onlyHTTPS, all, idle, direct)
 	f(1, onlyHTTPS, all, busy, direct)
 }
@@ -88,10 +88,10 @@ func TestAnEdgeIsCutOffIfNoSiteResponds(t *testing.T) {
 	f := func(want bool, own Own, closed string, fault error) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
-			frontend := oneDoor{Name: "e2", Address: cluster.Address{Host: "192.0.2.2", HTTP: 80, HTTPS: 443}}
+			frontend := oneFrontend{Name: "e2", Address: cluster.Address{Host: "192.0.2.2", HTTP: 80, HTTPS: 443}}
 			table := NewSteeringTable(SteeringOptions{Cluster: frontend, Own: func() Own { return own }, Log: slog.New(slog.DiscardHandler),
-				Probe: func(_ context.Context, claim reach.EdgeSite) (bool, error) {
-					if strings.HasPrefix(claim.Site, closed) {
+				Probe: func(_ context.Context, target reach.EdgeSite) (bool, error) {
+					if strings.HasPrefix(target.Site, closed) {
 						return false, fault
 					}
 					return false, nil

@@ -45,7 +45,7 @@ type Checker struct {
 
 type check struct {
 	Result
-	claim   EdgeSite
+	target  EdgeSite
 	began   time.Time
 	doubted time.Time   // when the first of the probes began that have timed out in a row; zero: the last one has not
 	outcome chan Result // of the probe that is running; nil: none is
@@ -65,20 +65,20 @@ func NewChecker(probe func(context.Context, EdgeSite) (private bool, _ error), l
 	return &Checker{probe: probe, log: log}
 }
 
-// Round takes the outcomes of earlier probes, starts those that are due, and forgets all other claims. It does not wait,
+// Round takes the outcomes of earlier probes, starts those that are due, and forgets all other sites. It does not wait,
 // and should be called a few times a second.
-func (c *Checker) Round(ctx context.Context, claims []EdgeSite, need Need) {
+func (c *Checker) Round(ctx context.Context, sites []EdgeSite, need Need) {
 	busy := need == Redirecting
 	now, former := time.Now(), c.checks
-	c.checks = make(map[EdgeSite]*check, len(claims))
+	c.checks = make(map[EdgeSite]*check, len(sites))
 	c.doubts = false
 	var due []*check
-	for _, claim := range claims {
-		one := former[claim]
+	for _, target := range sites {
+		one := former[target]
 		if one == nil {
-			one = &check{claim: claim, Result: Result{Err: ErrUnchecked}}
+			one = &check{target: target, Result: Result{Err: ErrUnchecked}}
 		}
-		c.checks[claim] = one
+		c.checks[target] = one
 		c.collect(now, one)
 		isSound := one.Err == nil && !one.Slow
 		if one.isDue(now, busy) && (need != Resting || !isSound || !now.Before(c.rested)) {
@@ -94,12 +94,12 @@ func (c *Checker) Round(ctx context.Context, claims []EdgeSite, need Need) {
 	}
 }
 
-// IsResting reports whether a round with the same claims would change nothing, if this edge is resting.
+// IsResting reports whether a round with the same sites would change nothing, if this edge is resting.
 func (c *Checker) IsResting() bool { return !c.doubts && time.Now().Before(c.rested) }
 
-// Of returns the result for a claim of the last round.
-func (c *Checker) Of(claim EdgeSite) Result {
-	if one := c.checks[claim]; one != nil {
+// Of returns the result for a site of the last round.
+func (c *Checker) Of(target EdgeSite) Result {
+	if one := c.checks[target]; one != nil {
 		return one.Result
 	}
 	return Result{Err: ErrUnchecked}
@@ -128,7 +128,7 @@ func (c *Checker) start(ctx context.Context, now time.Time, one *check) {
 	c.running.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
-		private, err := c.probe(ctx, one.claim)
+		private, err := c.probe(ctx, one.target)
 		outcome <- Result{Err: err, Private: private}
 	})
 }
@@ -152,13 +152,13 @@ func (c *Checker) collect(now time.Time, one *check) {
 	switch {
 	case got.Err == nil:
 		if hadFailed {
-			c.log.Info("an edge is reached at its URL for viewers", "edge", one.claim.Edge, "url", one.claim.Site)
+			c.log.Info("an edge is reached at its URL for viewers", "edge", one.target.Edge, "url", one.target.Site)
 		}
 	case one.Err == nil && isTimeout(got.Err) && now.Sub(one.doubted) < doubtLasts:
 		got = Result{Slow: true, Private: one.Private}
 	case !hadFailed:
 		c.log.Info("an edge is not reached at its URL for viewers, so none are redirected there",
-			"edge", one.claim.Edge, "url", one.claim.Site, "error", got.Err)
+			"edge", one.target.Edge, "url", one.target.Site, "error", got.Err)
 	}
 	one.Result = got
 }

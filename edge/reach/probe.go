@@ -26,7 +26,7 @@ type Prober struct {
 
 const maxBody = 1 << 10 // bytes that are read of a response
 
-// Probe returns why a claim does not hold. Private says that no authority of the system vouches for the certificate.
+// Probe returns why an edge is not reached at a site. Private says that no authority of the system vouches for the certificate.
 func (p *Prober) Probe(ctx context.Context, c EdgeSite) (private bool, _ error) {
 	query := newChallenge()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.Site+Path+"?"+query, nil)

@@ -166,12 +166,12 @@ func TestAnIdleEdgeOfALargeClusterProbesLittle(t *testing.T) {
 			probes.Add(1)
 			return false, nil
 		}, slog.New(slog.DiscardHandler))
-		claims := make([]EdgeSite, 320)
-		for i := range claims {
-			claims[i].Edge = fmt.Sprint(i)
+		sites := make([]EdgeSite, 320)
+		for i := range sites {
+			sites[i].Edge = fmt.Sprint(i)
 		}
 		for range 4 * 60 {
-			c.Round(t.Context(), claims, Resting)
+			c.Round(t.Context(), sites, Resting)
 			time.Sleep(time.Second / 4)
 		}
 		if n := probes.Load(); n != 320+50/5 { // all within the first 10 s, and then one every 5 s
@@ -179,7 +179,7 @@ func TestAnIdleEdgeOfALargeClusterProbesLittle(t *testing.T) {
 		}
 		probes.Store(0)
 		for range 4 * 10 {
-			c.Round(t.Context(), claims, Steering)
+			c.Round(t.Context(), sites, Steering)
 			time.Sleep(time.Second / 4)
 		}
 		if n := probes.Load(); n != 4*10 {
@@ -198,12 +198,12 @@ func TestASiteThatFailsLeavesTheOthersTheirTurns(t *testing.T) {
 			}
 			return false, nil
 		}, slog.New(slog.DiscardHandler))
-		claims := []EdgeSite{{Edge: "first"}, {Edge: "second"}}
+		sites := []EdgeSite{{Edge: "first"}, {Edge: "second"}}
 		for range 4 * 80 {
-			c.Round(t.Context(), claims, Resting)
+			c.Round(t.Context(), sites, Resting)
 			time.Sleep(time.Second / 4)
 		}
-		if c.Of(claims[1]).Err == nil {
+		if c.Of(sites[1]).Err == nil {
 			t.Error("the second edge still counts as reached")
 		}
 	})

@@ -22,10 +22,10 @@ type slicedBody struct {
 	object *object
 	off, n int64
 
-	claim *holding.Claim // for the current slice; nil: not yet
-	first *pendingSlice  // requested by waitForFirst; nil: not
-	mu    sync.Mutex     // guards views
-	views map[int64]*viewedSlice
+	reservation *holding.Reservation // for the current slice; nil: not yet
+	first       *pendingSlice        // requested by waitForFirst; nil: not
+	mu          sync.Mutex           // guards views
+	views       map[int64]*viewedSlice
 }
 
 // Len implements [web.Body].
@@ -44,7 +44,7 @@ func (b *slicedBody) Close() {
 	if b.first != nil {
 		b.first.drop()
 	}
-	b.claim.Release()
+	b.reservation.Release()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, v := range b.views {
@@ -52,17 +52,17 @@ func (b *slicedBody) Close() {
 	}
 }
 
-// reserve claims room for one slice until the end of the body, so that a response that has started never lacks it.
-func (b *slicedBody) reserve(rank holding.Rank) (*holding.Claim, error) {
+// reserve takes room for one slice until the end of the body, so that a response that has started never lacks it.
+func (b *slicedBody) reserve(rank holding.Rank) (*holding.Reservation, error) {
 	part := b.object.part(b.off, b.stage.opts.SliceSize)
 	item := b.object.item(part)
 	if b.off+b.n > part.Last+1 {
 		item.At = holding.Anywhere
 	}
 	for {
-		claim := b.stage.opts.Budget.Claim(item, rank)
-		if claim != nil {
-			return claim, nil
+		reservation := b.stage.opts.Budget.Reserve(item, rank)
+		if reservation != nil {
+			return reservation, nil
 		}
 		spare := b.stage.bookmarks.spare(rank)
 		if spare == "" {
@@ -78,7 +78,7 @@ func (b *slicedBody) waitForFirst(ctx context.Context, rank holding.Rank) (err e
 	if b.n == 0 {
 		return nil
 	}
-	b.claim, err = b.reserve(rank)
+	b.reservation, err = b.reserve(rank)
 	if err != nil {
 		return err
 	}
@@ -101,12 +101,12 @@ const (
 
 // Drain implements [web.Drainer].
 func (b *slicedBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
-	if b.claim == nil && b.n > 0 { // one of several ranges
-		claim, err := b.reserve(holding.Watching)
+	if b.reservation == nil && b.n > 0 { // one of several ranges
+		reservation, err := b.reserve(holding.Watching)
 		if err != nil {
 			return 0, err
 		}
-		defer claim.Release()
+		defer reservation.Release()
 	}
 	sink := &exchange.TrackingWriter{Dest: w}
 	next := b.first
@@ -157,7 +157,7 @@ func (b *slicedBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 // is there in time, and is not fetched for a viewer who has stopped reading.
 func (b *slicedBody) send(ctx context.Context, w io.Writer, a *pendingSlice, done int64, ahead func(at int64)) (int64, error) {
 	defer a.drop()
-	a.claim.Release() // that of the body covers it from now on
+	a.reservation.Release() // that of the body covers it from now on
 	if err := a.wait(ctx); err != nil {
 		return 0, err
 	}
@@ -174,7 +174,7 @@ func (b *slicedBody) send(ctx context.Context, w io.Writer, a *pendingSlice, don
 	case at+n > a.part.Last:
 		b.stage.bookmarks.remove(a.key)
 	default:
-		b.claim.Release()
+		b.reservation.Release()
 		b.stage.bookmarks.set(a.key, b.object.item(a.part), at, at+n)
 	}
 	return sent, err
@@ -183,12 +183,12 @@ func (b *slicedBody) send(ctx context.Context, w io.Writer, a *pendingSlice, don
 // readAhead requests the slice that starts at an offset of the object. It returns nil if memory is scarce.
 func (b *slicedBody) readAhead(at int64) *pendingSlice {
 	opts := &b.stage.opts
-	claim := opts.Budget.Claim(b.object.item(b.object.part(at, opts.SliceSize)), holding.ReadAhead)
-	if claim == nil {
+	reservation := opts.Budget.Reserve(b.object.item(b.object.part(at, opts.SliceSize)), holding.ReadAhead)
+	if reservation == nil {
 		return nil
 	}
 	a := b.ask(at)
-	a.claim = claim
+	a.reservation = reservation
 	return a
 }
 
@@ -217,12 +217,12 @@ func (h *callbackWriter) Write(p []byte) (int, error) {
 
 // A pendingSlice is a slice that was requested from the cache.
 type pendingSlice struct {
-	open   *openSlices
-	key    string
-	part   request.ByteRange
-	claim  *holding.Claim // while it is read ahead
-	ready  chan struct{}  // closed when slice or err is set
-	cancel func()
+	open        *openSlices
+	key         string
+	part        request.ByteRange
+	reservation *holding.Reservation // while it is read ahead
+	ready       chan struct{}        // closed when slice or err is set
+	cancel      func()
 
 	mu      sync.Mutex // guards the rest until ready is closed
 	slice   *openSlice
@@ -293,5 +293,5 @@ func (a *pendingSlice) drop() {
 	if got != nil {
 		a.open.release(got)
 	}
-	a.claim.Release()
+	a.reservation.Release()
 }

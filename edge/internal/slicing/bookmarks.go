@@ -23,13 +23,13 @@ type bookmarks struct {
 }
 
 type bookmark struct {
-	slice    *openSlice
-	claim    *holding.Claim
-	expiry   *time.Timer
-	forget   func() bool // stops waiting for the cache to close
-	next     int64       // the offset in the file at which the last range ended
-	followed bool        // a range has started where the one before it ended
-	longest  int64       // bytes of the longest range
+	slice       *openSlice
+	reservation *holding.Reservation
+	expiry      *time.Timer
+	forget      func() bool // stops waiting for the cache to close
+	next        int64       // the offset in the file at which the last range ended
+	followed    bool        // a range has started where the one before it ended
+	longest     int64       // bytes of the longest range
 }
 
 // set notes that a range has ended within an open slice. It keeps the slice if the budget has room.
@@ -43,18 +43,18 @@ func (t *bookmarks) set(key string, item holding.Item, from, next int64) {
 		m.expiry.Reset(bookmarkLife)
 		return
 	}
-	claim := t.budget.Claim(item, holding.Watching)
-	if claim == nil {
+	reservation := t.budget.Reserve(item, holding.Watching)
+	if reservation == nil {
 		return
 	}
 	slice := t.open.find(key)
 	if slice == nil {
-		claim.Release()
+		reservation.Release()
 		return
 	}
 	expiry := time.AfterFunc(bookmarkLife, func() { t.remove(key) })
 	forget := t.open.cache.AfterClose(func() { t.remove(key) })
-	t.byKey[key] = &bookmark{slice: slice, claim: claim, expiry: expiry, forget: forget, next: next, longest: next - from}
+	t.byKey[key] = &bookmark{slice: slice, reservation: reservation, expiry: expiry, forget: forget, next: next, longest: next - from}
 }
 
 // remove releases the slice with a key, if it has a bookmark.
@@ -69,7 +69,7 @@ func (t *bookmarks) remove(key string) {
 	m.expiry.Stop()
 	m.forget()
 	t.open.release(m.slice)
-	m.claim.Release()
+	m.reservation.Release()
 }
 
 // spare returns the key of a slice in which no viewer has read on, or "". A new viewer displaces only probes, because a

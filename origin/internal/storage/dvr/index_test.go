@@ -47,7 +47,7 @@ func TestEpochsShareATable(t *testing.T) {
 			}
 		}
 	}
-	if n := len(x.names.places); n > 310 || len(x.names.byForm) > n || unsafe.Sizeof(entry{}) > 88 {
+	if n := len(x.names.slots); n > 310 || len(x.names.byForm) > n || unsafe.Sizeof(entry{}) > 88 {
 		t.Errorf("%d places for names, and %d bytes an entry", n, unsafe.Sizeof(entry{}))
 	}
 }
