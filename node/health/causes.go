@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"weir/internal/base/problem"
+	"weir/internal/protocol/threshold"
 )
 
 // A cause is one reason of weir's own for refusing viewers or losing media. It has events, a limit, or both.
@@ -46,10 +47,7 @@ var (
 	lostSegment       = harm{"segment", "lost"}
 )
 
-const (
-	usualShare = 0.85
-	edgeShare  = 0.75 // edges are planned for 70 %, and refuse from 80 %
-)
+const usualShare = 0.85
 
 // The metrics that several causes share.
 const (
@@ -165,7 +163,7 @@ var causes = []cause{
 		because: "the edge's uplink is full",
 		use:     pick(edgeLoad, "limit=uplink"),
 		near:    "the bandwidth of the edge's uplink is in use",
-		from:    edgeShare,
+		from:    threshold.WarnOfLoad,
 		remedy:  "add edges or use a faster link; if the log has a wrong speed, set {edge.overload.bandwidth}",
 	},
 	{
@@ -187,7 +185,7 @@ var causes = []cause{
 		because: "the edge is overloaded, with a cache full of objects that are being sent",
 		use:     pick(edgeLoad, "limit=memory"),
 		near:    "the cache is taken by objects that are being sent",
-		from:    edgeShare,
+		from:    threshold.WarnOfLoad,
 		remedy:  "raise {edge.cache.memory}, or add edges",
 	},
 	{
@@ -458,7 +456,7 @@ func overload(limit, what, remedy string, others ...selector) cause {
 		because: "the edge is overloaded, at its limit on " + what,
 		use:     pick(edgeLoad, "limit="+limit),
 		near:    "the edge's limit on " + what + " is in use",
-		from:    edgeShare,
+		from:    threshold.WarnOfLoad,
 		remedy:  remedy,
 	}
 }

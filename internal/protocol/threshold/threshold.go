@@ -41,6 +41,7 @@ const (
 	QualityHurry     = 0.82 // It lowers quality twice as fast.
 	QualityFull      = 0.90 // After 6 s it lowers quality even if there is room elsewhere.
 
-	// Planning. A share of the edge's limits.
-	Planned = 0.70 // Edges are planned for this. Below it, an edge has room for viewers whose quality would be lowered.
+	// Planning. Shares of the edge's limits.
+	Planned    = 0.70 // Edges are planned for this. Below it, an edge has room for viewers whose quality would be lowered.
+	WarnOfLoad = 0.75 // The edge warns that it is near the limit.
 )
