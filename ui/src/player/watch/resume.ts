@@ -67,7 +67,7 @@ export async function resumeChannel({ timeshift, begin, playback, nativeEl: { st
   show();
 }
 
-/** Notes a video in the history until its playback ends. screen/place.ts does that for channels. */
+/** Notes a video in the history until its playback ends. screen/position.ts does that for channels. */
 export function keepHistory(playback: Playback, title: Title, details: () => Details | null | undefined) {
   if (title.kind === "live") return;
   const { video, lifetime } = playback;

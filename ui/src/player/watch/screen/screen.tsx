@@ -10,7 +10,7 @@ import { useChosenLanguages } from "./languages.ts";
 import { Channels, Episodes } from "./lists.tsx";
 import { UpNext } from "./next.tsx";
 import type { PanelName } from "./panel.tsx";
-import { usePlace } from "./place.ts";
+import { usePosition } from "./position.ts";
 import { useRemote } from "./remote.ts";
 import { useMediaSession } from "./session.ts";
 import type { Showing } from "./showing.ts";
@@ -47,7 +47,7 @@ export function Screen({ earlyKeys, ...showing }: Showing & { earlyKeys: Keyboar
   const dial = useDial(close, toLastChannel);
   useRemote({ ...showing, hasMore, list, open: setPanel, close, zap, dial, toLastChannel }, earlyKeys);
   useMediaSession(showing, zap);
-  usePlace(showing);
+  usePosition(showing);
   useChosenLanguages(media);
   return (
     <>

@@ -23,7 +23,7 @@ interface Span {
 
 const has = (span: Span | undefined, date: number) => span && date >= span.start && date <= (span.end ?? Infinity);
 
-class Place {
+class PositionKeeper {
   entry: Details | undefined;
   /** The date of the last frame, which outlasts the end of the stream. */
   #seen = 0;
@@ -64,8 +64,8 @@ class Place {
     // A stream that has been stopped, as in an outage, has lost its date.
     const isStopped = !playback.date && playback.source.url === this.#seenIn;
     const behind = shift && this.#isBehind ? Math.floor(isStopped ? this.#seen : shift.date) : 0;
-    const hadPlace = !!viewingOf({ kind: "live", name })?.position;
-    if (!behind && (!this.#seen || (leaving && !hadPlace && this.#behind === undefined))) return false;
+    const hadPosition = !!viewingOf({ kind: "live", name })?.position;
+    if (!behind && (!this.#seen || (leaving && !hadPosition && this.#behind === undefined))) return false;
     // A device that stands paused must not overwrite what another has played since.
     const isOurs = viewingOf({ kind: "live", name })?.position === this.#behind;
     if (behind !== this.#behind || (leaving && behind && isOurs)) noteViewing({ kind: "live", name, position: behind });
@@ -79,7 +79,7 @@ class Place {
     // All viewers at the live edge act at the same moments, so their devices note little and report in their own time.
     const isAtEdge = !past && !behind;
     if (span) this.#noteReplay(span, date, isAtEdge, leaving);
-    return hadPlace || !isAtEdge;
+    return hadPosition || !isAtEdge;
   }
 
   /** An event counts at the live edge too, so that its replay continues where the viewer has left. */
@@ -132,9 +132,9 @@ class Place {
   }
 }
 
-export function usePlace({ kind, name, entry, past, media }: Showing) {
+export function usePosition({ kind, name, entry, past, media }: Showing) {
   const { playback, timeshift } = media;
-  const present = useRef<Place>(null);
+  const present = useRef<PositionKeeper>(null);
   // The properties are already those of the next title when a playback ends.
   const describe = () => {
     if (present.current && entry?.name === present.current.name) present.current.entry = entry;
@@ -145,19 +145,19 @@ export function usePlace({ kind, name, entry, past, media }: Showing) {
   useEffect(() => {
     if (kind !== "live" || !playback || playback.lifetime.ended) return;
     const { video } = playback;
-    const place = new Place(name, playback, timeshift, past);
+    const keeper = new PositionKeeper(name, playback, timeshift, past);
     const lifetime = new Lifetime();
-    const report = () => place.note() && sendSoon();
-    present.current = place;
+    const report = () => keeper.note() && sendSoon();
+    present.current = keeper;
     describe();
-    place.look();
-    lifetime.on(video, "timeupdate", () => place.look());
-    lifetime.every(1000 * glimpse, () => place.note());
-    lifetime.on(document, "visibilitychange", () => place.note({ leaving: document.hidden }));
-    lifetime.on(window, "pagehide", () => place.note({ leaving: true }));
+    keeper.look();
+    lifetime.on(video, "timeupdate", () => keeper.look());
+    lifetime.every(1000 * glimpse, () => keeper.note());
+    lifetime.on(document, "visibilitychange", () => keeper.note({ leaving: document.hidden }));
+    lifetime.on(window, "pagehide", () => keeper.note({ leaving: true }));
     lifetime.on(video, "pause", report);
     lifetime.on(video, "seeked", () => video.paused && report());
-    lifetime.atEnd(() => place.note({ leaving: true }) && sendSoon());
+    lifetime.atEnd(() => keeper.note({ leaving: true }) && sendSoon());
     playback.lifetime.atEnd(lifetime.end);
     return lifetime.end;
   }, [playback]);
