@@ -74,9 +74,10 @@ func (k *Keeper) keepLater(ctx context.Context) {
 	}
 	for {
 		changed, began := k.o.Records.Changed(""), time.Now()
-		err := l.save(context.WithoutCancel(ctx)) // also the last change before a stop
+		isLast := ctx.Err() != nil // a save that has begun before a stop may miss the last change
+		err := l.save(context.WithoutCancel(ctx))
 		k.laterWork.end(err)
-		if ctx.Err() != nil {
+		if isLast {
 			return
 		}
 		if err != nil {
