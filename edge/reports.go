@@ -13,6 +13,7 @@ import (
 	"weir/edge/internal/cmcd"
 	"weir/edge/internal/counting"
 	"weir/edge/internal/overload"
+	"weir/internal/format/bom"
 	"weir/internal/transport/web"
 )
 
@@ -95,7 +96,7 @@ func (s *reportServer) read(req *web.Request, q *parsedRequest) (string, error) 
 	if err != nil {
 		return "", &web.Error{Status: http.StatusBadRequest, Reason: reasonReport, Err: err}
 	}
-	text := strings.TrimSpace(strings.TrimPrefix(string(body), "\uFEFF"))
+	text := strings.TrimSpace(bom.Trim(string(body)))
 	if len(body) > maxReportBytes || strings.Count(text, "\n") >= maxRecords {
 		return "", errReportTooLarge
 	}

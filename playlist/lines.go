@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
+	"weir/internal/format/bom"
 	"weir/internal/format/m3u8/syntax"
 )
 
@@ -32,7 +33,7 @@ func start(p []byte) (*lines, error) {
 		return nil, fmt.Errorf("%w: %d bytes, at most %d are read", ErrTooLarge, len(p), MaxBytes)
 	}
 	l := &lines{rest: p}
-	if bytes.HasPrefix(p, []byte("\xef\xbb\xbf")) {
+	if bom.Has(p) {
 		l.n = 1
 		return nil, l.errorf("begins with a byte order mark")
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"weir/internal/format/bom"
 	"weir/internal/format/m3u8/syntax"
 )
 
@@ -95,7 +96,7 @@ type line struct {
 
 // cut moves whole segments from the beginning of b into t until about tailBytes are left.
 func (t *tail) cut(b []byte) ([]byte, error) {
-	if !t.begun && Kind(bytes.TrimPrefix(b, syntax.ByteOrderMark)) != KindMedia || len(b) > MaxBytes {
+	if !t.begun && Kind(bom.Trim(b)) != KindMedia || len(b) > MaxBytes {
 		return nil, fmt.Errorf("%w: %d bytes of it are no list of segments", ErrTooLarge, len(b))
 	}
 	end := afterURI(b, len(b)-tailBytes)
@@ -104,7 +105,7 @@ func (t *tail) cut(b []byte) ([]byte, error) {
 	}
 	rest := b[:end]
 	if !t.begun {
-		rest = bytes.TrimPrefix(rest, syntax.ByteOrderMark)
+		rest = bom.Trim(rest)
 	}
 	t.begun = true
 	for len(rest) > 0 {
@@ -216,7 +217,7 @@ func put(list []line, l line) []line {
 // join returns the playlist with the end b.
 func (t *tail) join(b []byte) []byte {
 	if !t.begun {
-		return bytes.TrimPrefix(b, syntax.ByteOrderMark)
+		return bom.Trim(b)
 	}
 	out := make([]byte, 0, len(b)+t.size+4096)
 	add := func(text []byte) {

@@ -11,6 +11,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
+	"weir/internal/format/bom"
 	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 )
@@ -58,7 +59,7 @@ func readListing(text []byte) *listing {
 		case "#EXT-X-ENDLIST":
 			l.finished = true
 		default:
-			if content == "" || content[0] == '#' || strings.HasPrefix(content, "\ufeff") {
+			if content == "" || content[0] == '#' || bom.Has(content) {
 				continue
 			}
 			if isWhole && isFileName(content) {

@@ -55,7 +55,7 @@ func (h hash) matches(password string) bool {
 	return subtle.ConstantTimeCompare(hashOf(password, h.Salt).Sum, h.Sum) == 1
 }
 
-// trimmed removes the blanks and the byte order mark that pasting adds.
+// trimmed removes the blanks and the byte order mark that pasting adds. Stored hashes depend on that.
 func trimmed(text string) string {
 	return strings.TrimFunc(text, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' })
 }

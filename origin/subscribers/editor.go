@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 	"unique"
 
+	"weir/internal/format/bom"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/subscriber"
 	"weir/token"
@@ -52,7 +53,7 @@ func (ed *editor) edited(old *entry, name string, req *api.SubscriberRequest) (*
 	take(&t.maxHeight, req.MaxHeight)
 	take(&t.maxBitrate, req.MaxBitrate)
 	take(&t.suspended, req.Suspended)
-	e.externalID, e.note = strings.TrimSpace(e.externalID), strings.TrimSpace(strings.ReplaceAll(strings.ReplaceAll(e.note, byteOrderMark, ""), "\r\n", "\n"))
+	e.externalID, e.note = strings.TrimSpace(e.externalID), strings.TrimSpace(strings.ReplaceAll(strings.ReplaceAll(e.note, bom.Mark, ""), "\r\n", "\n"))
 	if err := cmp.Or(badExpiry, checkValues(&e, &t), ed.relate(&e, &t, req, old == nil)); err != nil {
 		return nil, err
 	}

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/bom"
 	"weir/internal/protocol/api"
 )
 
 const (
-	// byteOrderMark makes Excel read a file as UTF-8.
-	byteOrderMark = "\uFEFF"
-	exportHeader  = byteOrderMark + "name,external_id,packages,expires,streams,max_height,max_bitrate,suspended,note,passes\r\n"
+	// The byte order mark makes Excel read a file as UTF-8.
+	exportHeader = bom.Mark + "name,external_id,packages,expires,streams,max_height,max_bitrate,suspended,note,passes\r\n"
 	// exportPart is the size from which a part of an export is complete.
 	exportPart = 4 << 20
 )

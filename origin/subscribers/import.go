@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/bom"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/subscriber"
 )
@@ -241,7 +242,7 @@ func (im *importer) finish() ([]edit, error) {
 	case im.passwords.Len() > maxPasswords:
 		return nil, api.Errorf(http.StatusRequestEntityTooLarge, "too_large", "nothing was imported: the %d generated passwords do not fit into one response, so split the file", im.result.Generated)
 	case im.result.Generated > 0 && !im.dryRun:
-		im.result.Passwords = byteOrderMark + "name,password,link\r\n" + im.passwords.String()
+		im.result.Passwords = bom.Mark + "name,password,link\r\n" + im.passwords.String()
 	}
 	if im.repeated > 0 {
 		im.warnings = append(im.warnings, fmt.Sprintf("subscribers who have replaced the file's password by their own keep that, and the file has %d of them", im.repeated))

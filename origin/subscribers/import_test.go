@@ -10,6 +10,7 @@ import (
 	"unicode/utf16"
 
 	"weir/bench/tier"
+	"weir/internal/format/bom"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 )
@@ -30,7 +31,7 @@ func (r running) export() (text string) {
 }
 
 func wide(text string) (out string) {
-	for _, u := range utf16.Encode([]rune(byteOrderMark + text)) {
+	for _, u := range utf16.Encode([]rune(bom.Mark + text)) {
 		out += string([]byte{byte(u), byte(u >> 8)})
 	}
 	return out
@@ -42,7 +43,7 @@ func TestAFileIsReadAsSpreadsheetsAndOtherSystemsSaveIt(t *testing.T) {
 	const german = "Benutzername;Passwort;Gültig bis;Pakete;Streams;Gesperrt;Kundennummer\r\nZoë;\"pä\"\"ss\";31.01.2030;Basic, Sport;2,0;FALSCH;007\r\nbob;0123;;basic;;WAHR;8\r\n"
 	const want = exportHeader + "bob,8,basic,,,,,yes,,\r\nZoë,007,\"basic,sport\",2030-01-31T23:59:59Z,2,,,no,,\r\n"
 	for kind, file := range map[string]string{
-		"plain": plain, "mark": byteOrderMark + german, "UTF-16 with tabs": wide(strings.ReplaceAll(german, ";", "\t")), "Mac": strings.ReplaceAll(plain, "\n", "\r"),
+		"plain": plain, "mark": bom.Mark + german, "UTF-16 with tabs": wide(strings.ReplaceAll(german, ";", "\t")), "Mac": strings.ReplaceAll(plain, "\n", "\r"),
 		"Windows-1252":      strings.NewReplacer("ë", "\xeb", "ä", "\xe4", "ü", "\xfc").Replace(german),
 		"titles":            "sep=;\nCustomers, by name;;;\n\"Name\n;;;\n" + german + ";;;;;;\n\n",
 		"joined":            strings.Replace(plain, "bob", strings.Split(plain, "\n")[0]+"\nbob", 1),

@@ -17,7 +17,8 @@ import (
 
 var (
 	keyPairID = regexp.MustCompile(`^[A-Z0-9]{8,40}$`)
-	// A form's field or a shell may have turned the line breaks of PEM into blanks, into `\n`, or into nothing.
+	// A form's field or a shell may have turned the line breaks of PEM into blanks, into `\n`, or into nothing. The
+	// service's settings store a key as it was pasted, so encoding/pem would refuse keys that are in use.
 	privateKeyPEM = regexp.MustCompile(`(?s)-----BEGIN (?:RSA |EC )?PRIVATE KEY-----(.*?)-----END`)
 	escapedBreaks = strings.NewReplacer(`\r`, " ", `\n`, " ")
 	queryBase64   = base64.NewEncoding("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-~").WithPadding('_')

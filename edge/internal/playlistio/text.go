@@ -14,6 +14,7 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/internal/base/redact"
+	"weir/internal/format/bom"
 	"weir/internal/format/m3u8/rewrite"
 	"weir/internal/transport/web"
 	"weir/playlist"
@@ -95,12 +96,12 @@ func (t *Text) Prefix(n int) []byte {
 // IsPlaylist reports whether the text is a playlist, whatever its Content-Type: stores like S3 send
 // application/octet-stream for files that were uploaded without a type.
 func (t *Text) IsPlaylist() bool {
-	return bytes.HasPrefix(bytes.TrimPrefix(t.Prefix(16), []byte("\ufeff")), []byte("#EXTM3U"))
+	return bytes.HasPrefix(bom.Trim(t.Prefix(16)), []byte("#EXTM3U"))
 }
 
 // IsMedia reports whether the text begins like a media playlist.
 func (t *Text) IsMedia() bool {
-	return playlist.Kind(bytes.TrimPrefix(t.Prefix(playlist.MaxBytes), []byte("\ufeff"))) == playlist.KindMedia
+	return playlist.Kind(bom.Trim(t.Prefix(playlist.MaxBytes))) == playlist.KindMedia
 }
 
 // Whole returns the whole text, which can be read again afterwards. It fails if the text was

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/bom"
 	"weir/internal/format/dash"
 )
 
@@ -112,7 +113,7 @@ func Scan(text []byte) (*Listing, error) {
 	if len(text) > MaxBytes {
 		return nil, ErrTooLarge
 	}
-	rest := strings.TrimPrefix(string(text), "\ufeff") // written by Windows tools; browsers ignore it
+	rest := bom.Trim(string(text))
 	if !strings.HasPrefix(rest, "#EXTM3U") {
 		return nil, ErrMalformed
 	}

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/internal/format/bom"
 )
 
 // MIMEType is the Content-Type of an MPD.
@@ -76,7 +78,7 @@ const (
 
 // MayBe reports whether a text begins like XML.
 func MayBe(text []byte) bool {
-	return bytes.HasPrefix(bytes.TrimLeft(text, "\ufeff \t\r\n"), []byte("<"))
+	return bytes.HasPrefix(bytes.TrimLeft(text, bom.Mark+" \t\r\n"), []byte("<"))
 }
 
 // Read reads an MPD. The caller must not change text afterwards.

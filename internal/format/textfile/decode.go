@@ -17,6 +17,8 @@ import (
 	wide "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 	"golang.org/x/text/unicode/norm"
+
+	"weir/internal/format/bom"
 )
 
 // Options say how to read text that is neither UTF-8 nor UTF-16. With the zero value, the declaration of an XML
@@ -31,8 +33,8 @@ var Western = Options{Encoding: charmap.Windows1252}
 
 // Decode returns a file in UTF-8, without byte order marks.
 func Decode(file []byte, o Options) []byte {
-	file, _, _ = transform.Bytes(fromUnicode(file), file)           // it replaces what is invalid
-	file = bytes.ReplaceAll(file, []byte("\n\uFEFF"), []byte("\n")) // each of several joined files may have a mark
+	file, _, _ = transform.Bytes(fromUnicode(file), file)              // it replaces what is invalid
+	file = bytes.ReplaceAll(file, []byte("\n"+bom.Mark), []byte("\n")) // each of several joined files may have a mark
 	if o.Encoding == encoding.Nop || utf8.Valid(file) {
 		return file
 	}

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/bom"
 	"weir/internal/format/textfile"
 )
 
@@ -77,7 +78,7 @@ func Parse(file []byte, language string, frameRate float64) ([]Cue, error) {
 		return nil, errors.New("it has bitmaps and no text")
 	}
 	file = textfile.Decode(file, textfile.Options{Language: language})
-	text := strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n", "\x00", "", "\ufeff", "", "\x1a", "", "\u00a0", " ").Replace(string(file))
+	text := strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n", "\x00", "", bom.Mark, "", "\x1a", "", "\u00a0", " ").Replace(string(file))
 	var cues []Cue
 	for _, read := range []func(string) []Cue{readASS, readBlocks, func(s string) []Cue { return readFrames(s, frameRate) }, readSAMI, readTTML} {
 		if found := read(text); len(found) > len(cues) { // a cue may quote another format

@@ -6,6 +6,7 @@ package rewrite
 import (
 	"bytes"
 
+	"weir/internal/format/bom"
 	"weir/internal/format/m3u8/syntax"
 )
 
@@ -47,7 +48,7 @@ func splice(dst, playlist []byte, slots []QuerySlot, query string) []byte {
 
 // QuerySlots returns the places for a query in a playlist, in order.
 func QuerySlots(playlist []byte) (slots []QuerySlot) {
-	start := len(playlist) - len(bytes.TrimPrefix(playlist, syntax.ByteOrderMark)) // it is not part of a URI
+	start := len(playlist) - len(bom.Trim(playlist)) // the mark is not part of a URI
 	for start < len(playlist) {
 		end := start + bytes.IndexByte(playlist[start:], '\n') + 1
 		if end == start {

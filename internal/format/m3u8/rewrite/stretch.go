@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"hash/crc32"
 
-	"weir/internal/format/m3u8/syntax"
+	"weir/internal/format/bom"
 )
 
 // Limits of the length that [Cut] returns, in bytes; the last stretch may be shorter. Between them
@@ -34,7 +34,7 @@ func Cut(text []byte, last bool) int {
 		}
 		line := text[at : at+n]
 		at += n
-		if bytes.HasPrefix(text[at:], syntax.ByteOrderMark) || at == len(text) && !last {
+		if bom.Has(text[at:]) || at == len(text) && !last {
 			continue // the next one would begin with a byte order mark
 		}
 		end = at

@@ -29,8 +29,6 @@ func CutLine(p []byte) (line, rest []byte) {
 	return p[:end], p[end:]
 }
 
-var ByteOrderMark = []byte("\xef\xbb\xbf")
-
 func IsControl(r rune) bool { return r < 0x20 || r >= 0x7f && r <= 0x9f }
 
 const HexDigits = "0123456789ABCDEF"

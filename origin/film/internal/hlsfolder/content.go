@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/format/audio"
+	"weir/internal/format/bom"
 	"weir/internal/format/cmaf"
 	"weir/internal/format/mpegts"
 )
@@ -71,7 +72,7 @@ func kindOf(p []byte) kind {
 	switch {
 	case begins("\x47"):
 		return transport
-	case begins("WEBVTT") || begins("\xef\xbb\xbfWEBVTT"):
+	case begins("WEBVTT") || begins(bom.Mark+"WEBVTT"):
 		return subtitles
 	case begins("\xff\xd8\xff") || begins("\x89PNG") || begins("RIFF"):
 		return image

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/format/audio"
+	"weir/internal/format/bom"
 	"weir/internal/format/cmaf"
 	"weir/internal/format/mpegts"
 	"weir/internal/transport/spool"
@@ -223,7 +224,7 @@ func Sniff(p []byte) Format {
 		return AAC
 	case len(p) >= 2 && p[0] == 0xff && p[1]&0xe0 == 0xe0:
 		return MP3
-	case bytes.HasPrefix(p, []byte("WEBVTT")), bytes.HasPrefix(p, []byte("\xef\xbb\xbfWEBVTT")):
+	case bytes.HasPrefix(bom.Trim(p), []byte("WEBVTT")):
 		return WebVTT
 	}
 	return Unknown
