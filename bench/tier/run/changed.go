@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// sampleSize is how many of a suite's tests run for its changed helpers. All tests of a suite may use one helper, and
-// together they take too long.
+// sampleSize is how many of a suite's tests run for its changed helpers, and how many end-to-end tests run for the changed
+// product. All tests of a suite may use one helper or one package, and together they take too long.
 const sampleSize = 5
 
 // changes has the files that differ from a commit. For the Go files of suites it has their text in that commit.
@@ -85,6 +85,7 @@ type choice struct {
 	changed set // of a suite the changed tests, and otherwise all
 	sample  set // the tests of a suite that check its changed helpers
 	left    set // the other tests that use those helpers
+	related set // the tests of a suite that check the changed product
 }
 
 type choices []choice
@@ -101,6 +102,10 @@ func chooseChanged(repository fs.FS, all set, c changes) (chosen choices, err er
 			}
 		}
 		chosen = append(chosen, next)
+	}
+	ofProduct := related(all, c).without(chosen.tests().has)
+	for _, dir := range ofProduct.dirs() {
+		chosen = append(chosen, choice{dir: dir, related: ofProduct.of(dir)})
 	}
 	return chosen, nil
 }
@@ -140,7 +145,7 @@ func (c changes) dataFiles() []string {
 
 func (cs choices) tests() (tests set) {
 	for _, c := range cs {
-		tests = slices.Concat(tests, c.changed, c.sample)
+		tests = slices.Concat(tests, c.changed, c.sample, c.related)
 	}
 	return tests
 }
@@ -157,6 +162,9 @@ func (cs choices) explain(out io.Writer) {
 		}
 		if len(c.sample) > 0 {
 			fmt.Fprintf(out, "%s: for the changed helpers: %s\n", c.dir, strings.Join(c.sample.names(), " "))
+		}
+		if len(c.related) > 0 {
+			fmt.Fprintf(out, "%s: for the changed product: %s\n", c.dir, strings.Join(c.related.names(), " "))
 		}
 		if len(c.left) > 0 {
 			fmt.Fprintf(out, "%s: left for the tiers (%s): %d more that may use those helpers\n", c.dir, join(c.left.tiers(), ", "), len(c.left))

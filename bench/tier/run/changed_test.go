@@ -18,11 +18,14 @@ func TestChangesChooseTheirTests(t *testing.T) {
 		fmt.Fprintf(&many, "func TestMany%d() { story(tier.Edge); cluster() }\n", i)
 	}
 	now := map[string]string{
-		"edge/a_test.go":       pkg + "func TestEdge() {}",
-		"edge/keys/a_test.go":  pkg + "func TestKeys() {}",
-		e2e + "a_test.go":      pkg + many.String(),
-		e2e + "b_test.go":      pkg + "func TestSeek() { seek() }\nfunc TestStart() { start() }\nfunc TestPage() { open(\"testdata/page.html\") }",
-		e2e + "helper_test.go": pkg + "func TestMain() {}\nfunc seek() { wait() }\nfunc cluster() { start() }\nfunc start() { listen() }",
+		"edge/a_test.go":           pkg + "func TestEdge() {}",
+		"edge/keys/a_test.go":      pkg + "func TestKeys() {}",
+		e2e + "a_test.go":          pkg + many.String(),
+		e2e + "b_test.go":          pkg + "func TestSeek() { seek() }\nfunc TestStart() { start() }\nfunc TestPage() { open(\"testdata/page.html\") }",
+		e2e + "c_test.go":          pkg + "func TestLogin() { story(tier.Node) }\nfunc TestNewKey() { story(tier.Node) }\nfunc TestSmokeKeys() { story(tier.Node) }",
+		e2e + "d_test.go":          pkg + "func TestAdminLogin() { story(tier.Admin) }\nfunc TestAdminLogout() { story(tier.Admin) }",
+		e2e + "subscriber_test.go": pkg + "func TestImport() { story(tier.Admin) }",
+		e2e + "helper_test.go":     pkg + "func TestMain() {}\nfunc seek() { wait() }\nfunc cluster() { start() }\nfunc start() { listen() }",
 	}
 	repository := fstest.MapFS{}
 	for file, text := range now {
@@ -50,8 +53,11 @@ func TestChangesChooseTheirTests(t *testing.T) {
 		return changes{e2e + file: strings.Replace(now[e2e+file], text, old, 1)}
 	}
 	f(changes{"go.mod": "", "docs/edges.md": ""})
-	f(changes{"edge/keys/keys.go": ""}, "edge/keys: all tests")
-	f(changes{"edge/testdata/list.m3u8": "", "edge/untested/a.go": ""}, "edge: all tests")
+	f(changes{"edge/keys/keys.go": ""}, "edge/keys: all tests", "for the changed product: TestNewKey TestLogin")
+	f(changes{"edge/keys/a_test.go": ""}, "edge/keys: all tests")
+	f(changes{"edge/testdata/list.m3u8": ""}, "edge: all tests")
+	f(changes{"edge/untested/a.go": ""}, "edge: all tests", "for the changed product: TestMany0 TestMany1 TestMany2 TestMany3 TestMany4")
+	f(changes{"ui/src/admin/subscribers/list.tsx": ""}, "for the changed product: TestImport TestAdminLogin TestAdminLogout")
 	f(was("b_test.go", "{ seek() }", "{ sought() }"), "the changed tests: TestSeek")
 	f(was("b_test.go", "{ seek() }", "{ /* once */ seek() }"))
 	f(changes{e2e + "b_test.go": "", e2e + "moved_test.go": now[e2e+"b_test.go"]})
@@ -61,7 +67,7 @@ func TestChangesChooseTheirTests(t *testing.T) {
 		"left for the tiers (edge): 2 more that may use those helpers")
 	for _, c := range []changes{was("helper_test.go", "TestMain() {}", "TestMain() { run() }"), {e2e + "judge/package.json": ""}} {
 		f(c, "for the changed helpers: TestMany0 TestMany1 TestMany2 TestMany3 TestMany4",
-			"left for the tiers (edge): 4 more that may use those helpers")
+			"left for the tiers (edge, node, admin): 10 more that may use those helpers")
 	}
 }
 

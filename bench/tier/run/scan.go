@@ -23,6 +23,7 @@ func (i id) String() string { return strings.TrimSpace(i.dir + " " + i.name) }
 // A test is a test function, a fuzz target or an example.
 type test struct {
 	id
+	file  string
 	tiers []tier.Name // those of its package, and those that its body names
 }
 
@@ -123,7 +124,7 @@ func scanFile(repository fs.FS, file string) (tests set, err error) {
 			continue // it is only compiled
 		}
 		dir := path.Dir(file)
-		tests = append(tests, test{id{dir, f.Name.Name}, slices.Concat(tiersOf(dir), named(f))})
+		tests = append(tests, test{id{dir, f.Name.Name}, file, slices.Concat(tiersOf(dir), named(f))})
 	}
 	return tests, nil
 }
