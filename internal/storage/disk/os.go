@@ -146,7 +146,16 @@ func (system) Free(dir string) (int64, error) {
 	if err := again(func() error { return unix.Statfs(dir, &st) }); err != nil {
 		return 0, &os.PathError{Op: "statfs", Path: dir, Err: err}
 	}
-	return int64(st.Bavail) * int64(st.Bsize), nil
+	return freeBytes(st), nil
+}
+
+// mostFree is far more than any disk has, and leaves callers room to add to it.
+const mostFree = 1 << 60
+
+// freeBytes bounds what a file system without a limit reports. A mounted bucket may claim 16 EiB, which as an int64 would
+// be negative, and count as a full disk.
+func freeBytes(st unix.Statfs_t) int64 {
+	return int64(min(float64(st.Bavail)*float64(st.Bsize), mostFree))
 }
 
 func (s system) Lock(name string) (func() error, error) {
