@@ -46,6 +46,7 @@ type ApplierOptions struct {
 type Applier struct {
 	cache *cache.Cache
 	dir   string
+	fs    disk.FS
 	log   *slog.Logger
 
 	incomplete atomic.Bool // a purge did not reach the disk: it has to be applied again after a restart
@@ -56,7 +57,7 @@ type Applier struct {
 
 func NewApplier(o ApplierOptions) *Applier {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	return &Applier{cache: o.Cache, dir: o.Dir, log: o.Log}
+	return &Applier{cache: o.Cache, dir: o.Dir, fs: disk.Private(), log: o.Log}
 }
 
 // Apply applies a record of the cluster.
@@ -127,7 +128,7 @@ func (a *Applier) SaveLedger(state []byte) {
 		return
 	}
 	name := filepath.Join(a.dir, LedgerFile)
-	if err := disk.Replace(disk.Private(), name, state); err != nil {
+	if err := disk.Replace(a.fs, name, state); err != nil {
 		a.log.Warn("which purges were applied cannot be saved: after a restart they are applied again", "file", name, "error", err)
 	}
 }
