@@ -3,12 +3,11 @@ package membership
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
+	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
 )
 
@@ -46,8 +45,5 @@ func (s *state) checkMigrated() error {
 	if len(names) == 0 {
 		return nil
 	}
-	if len(names) > mostNamed {
-		names = append(names[:mostNamed], fmt.Sprint(len(names)-mostNamed, " more"))
-	}
-	return errors.New(strings.Join(names, ", ") + ": open ports.join (8084) in the firewall and run this release there, or run weir leave for a machine that is gone")
+	return errors.New(abridge.List(names, mostNamed) + ": open ports.join (8084) in the firewall and run this release there, or run weir leave for a machine that is gone")
 }
