@@ -13,7 +13,7 @@ type failureCounter struct {
 func (c *failureCounter) Errorf(string, ...any) { c.failures++ }
 
 func TestOnlyComputingCountsAsCPUTime(t *testing.T) {
-	const most = 5 * time.Millisecond
+	const most = 25 * time.Millisecond // a sandbox may count CPU time in ticks of 10 ms
 	c := &failureCounter{TB: t}
 	WithinCPU(c, most, func() { time.Sleep(12 * most) })
 	if c.failures != 0 {
