@@ -103,12 +103,14 @@ var paths = map[string][]tier.Name{
 	"internal/base/loop":       {origin, edge, encoder},
 	"internal/base/lru":        {origin, edge},
 	"internal/base/metric":     {deploy},
+	"internal/base/problem":    {node, admin},
 	"internal/base/redact":     {wire, origin, edge, encoder, docs},
 	"internal/base/synctest":   {origin, edge},
 	"internal/base/unexported": {wire, edge, encoder},
 
 	"internal/format/agerating": {edge},
 	"internal/format/audio":     {encoder, origin},
+	"internal/format/bom":       {edge, origin},
 	"internal/format/cmaf":      {encoder, origin},
 	"internal/format/dash":      {origin, edge, players},
 	"internal/format/duration":  {docs},
@@ -139,6 +141,7 @@ var paths = map[string][]tier.Name{
 	"internal/protocol/seam":        {encoder, origin},
 	"internal/protocol/streams":     {edge},
 	"internal/protocol/subscriber":  {origin, edge},
+	"internal/protocol/threshold":   {edge, docs},
 
 	"internal/storage/blob":    {origin},
 	"internal/storage/disk":    {origin, edge},
