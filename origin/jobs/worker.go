@@ -302,8 +302,9 @@ type refusal struct {
 func (r *refusal) Error() string { return fmt.Sprintf("the origin answers %d: %s", r.status, r.text) }
 
 // knowsNoPieces reports whether the response is that of a proxy that passes on only /ingest/.
+// An origin's own refusal starts with its reason.
 func (r *refusal) knowsNoPieces() bool {
-	return r.status == http.StatusNotFound || r.status == http.StatusForbidden && !strings.Contains(r.text, "vod.encoders")
+	return r.status == http.StatusNotFound || r.status == http.StatusForbidden && !strings.HasPrefix(r.text, reasonNotAllowed+":")
 }
 
 func isGone(err error) bool {
