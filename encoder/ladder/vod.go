@@ -11,15 +11,20 @@ import (
 // way. The ladder must be one without video if the source has none.
 //
 // The Height of a video track names a box, and [VideoInfo.Fit] returns the size in it.
-func Tracks(l *Ladder, m *Media, codec string) (tracks []Track, notes []string) {
+func Tracks(l *Ladder, m *Media, codec string) (tracks []Track, notes Notes) {
 	p := &plan{l: l, m: m, s: &Settings{Codec: codec, Published: Published{Dolby: l.Dolby}}}
 	if !l.audio {
 		p.planBoxes()
 	}
+	notes.Video, p.notes = p.notes, nil
 	p.audio = numbered(m.Audio)
 	p.planAudio()
-	return p.tracks, p.notes
+	notes.Audio = p.notes
+	return p.tracks, notes
 }
+
+// Notes say where a file does not fit a ladder.
+type Notes struct{ Video, Audio []string }
 
 // DropVideo makes the ladder that of a source which has only audio.
 func (l *Ladder) DropVideo() { l.audio = true }

@@ -230,10 +230,12 @@ func (p *planner) chooseTracks() {
 		m.Audio = append(m.Audio, audio)
 	}
 	tracks, notes := ladder.Tracks(&p.ladder, &m, p.Settings.Codec)
-	for _, note := range notes {
-		if len(p.Settings.Ladder) > 0 || len(p.audioTracks) == 0 && strings.Contains(note, "audio") { // the operator did not request the default
-			p.Warnings = append(p.Warnings, note)
-		}
+	isChosen := len(p.Settings.Ladder) > 0 // operators need no notes about the default ladder
+	if isChosen {
+		p.Warnings = append(p.Warnings, notes.Video...)
+	}
+	if isChosen || len(p.audioTracks) == 0 {
+		p.Warnings = append(p.Warnings, notes.Audio...)
 	}
 	for _, t := range tracks {
 		track := Track{Name: t.Name, Stream: -1, Copied: t.Copied, BitRate: t.Rate, Buffer: t.Buffer, Codec: t.Codec, Place: t.Place}
