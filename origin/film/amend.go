@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"reflect"
 
@@ -72,7 +71,7 @@ func (s *Sidecars) applyTo(d *draft) error {
 	}
 	isBroken := func(file string, err error) bool {
 		if err != nil {
-			d.notes = append(d.notes, fmt.Sprintf("%s is left out: %v", file, err))
+			d.notes = append(d.notes, Omission{file, err.Error()}.Note())
 		}
 		return err != nil
 	}
@@ -84,10 +83,10 @@ func (s *Sidecars) applyTo(d *draft) error {
 			d.Sidecars.Posters[path] = was.Posters[path]
 		}
 	}
-	setPoster("the poster", hlsfolder.Poster, s.Poster)
-	setPoster("the poster of the series", supplement.SeriesPoster, s.SeriesPoster)
-	setPoster("the backdrop", supplement.Backdrop, s.Backdrop)
-	setPoster("the backdrop of the series", supplement.SeriesBackdrop, s.SeriesBackdrop)
+	setPoster(PosterName, hlsfolder.Poster, s.Poster)
+	setPoster(SeriesPosterName, supplement.SeriesPoster, s.SeriesPoster)
+	setPoster(BackdropName, supplement.Backdrop, s.Backdrop)
+	setPoster(SeriesBackdropName, supplement.SeriesBackdrop, s.SeriesBackdrop)
 	if len(d.Sidecars.Posters) == 0 {
 		d.Sidecars.Posters = nil // or the empty layer is stored
 	}

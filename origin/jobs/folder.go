@@ -18,6 +18,7 @@ import (
 	"weir/internal/base/backoff"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
+	"weir/origin/film"
 	"weir/origin/jobs/internal/tree"
 )
 
@@ -315,17 +316,17 @@ func (w *watcher) refuse(i tree.Ignored) {
 }
 
 // imageNames has what the library's notes call the images beside a video.
-var imageNames = map[api.SidecarKind]string{api.SidecarPoster: "the poster", api.SidecarSeriesPoster: "the poster of the series",
-	api.SidecarBackdrop: "the backdrop", api.SidecarSeriesBackdrop: "the backdrop of the series"}
+var imageNames = map[api.SidecarKind]string{api.SidecarPoster: film.PosterName, api.SidecarSeriesPoster: film.SeriesPosterName,
+	api.SidecarBackdrop: film.BackdropName, api.SidecarSeriesBackdrop: film.SeriesBackdropName}
 
 // ignoreSidecars lists what notes say was left out of a video.
 func (s *scan) ignoreSidecars(v video, notes []string) {
 	for _, note := range notes {
 		i := tree.Ignored{Path: v.Path, Reason: note, Problem: true}
-		name, why, _ := strings.Cut(note, leftOut)
+		omitted, ok := film.ParseOmission(note)
 		for _, x := range v.Sidecars {
-			if name == printable(x.Path, 1024) || name == imageNames[x.Kind] {
-				i.Path, i.Reason = x.Path, why
+			if ok && (omitted.File == printable(x.Path, 1024) || omitted.File == imageNames[x.Kind]) {
+				i.Path, i.Reason = x.Path, omitted.Why
 			}
 		}
 		s.ignore(i, true)

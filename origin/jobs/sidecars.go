@@ -23,7 +23,6 @@ import (
 const (
 	sidecarsFile = "sidecars.json"
 	maxSidecars  = 100 // of one request
-	leftOut      = " is left out: "
 )
 
 // A provenance says which file a title was made of. The title's record has it, so all origins know it.
@@ -83,7 +82,7 @@ func loadSidecars(byPath api.Details, all []tree.Sidecar, read func(n int) ([]by
 			err = fmt.Errorf("there is no kind %.40q", x.Kind)
 		}
 		if err != nil {
-			s.Notes = append(s.Notes, name+leftOut+printable(err.Error(), 200))
+			s.Notes = append(s.Notes, film.Omission{File: name, Why: printable(err.Error(), 200)}.Note())
 		}
 	}
 	s.Details = tree.Describe(byPath, own, series)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"weir/internal/protocol/api"
+	"weir/origin/film"
 	"weir/origin/jobs/internal/tree"
 )
 
@@ -69,7 +70,7 @@ func ReadSidecars(dir string, v api.TreeVideo) (s api.Sidecars, notes []string) 
 	for _, x := range v.Sidecars {
 		data, err := tree.ReadFile(filepath.Join(dir, x.Path), tree.MaxSize(x.Kind))
 		if err != nil {
-			data, notes = nil, append(notes, printable(x.Path, 1024)+leftOut+tree.Unreadable(err))
+			data, notes = nil, append(notes, film.Omission{File: printable(x.Path, 1024), Why: tree.Unreadable(err)}.Note())
 		}
 		x.Data = base64.StdEncoding.EncodeToString(data)
 		s.Sidecars = append(s.Sidecars, x)
