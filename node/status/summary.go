@@ -89,7 +89,7 @@ func (s *Summary) noteMachines() {
 }
 
 // affected names the channels, videos or nodes that have a problem.
-func affected(kind string, p api.ProblemGroup) string {
+func affected(kind string, p api.Problem) string {
 	names := strings.Join(p.Names, ", ")
 	if p.Count == 1 {
 		return kind + " " + names
@@ -108,7 +108,7 @@ func (s *Summary) note(all ...problem.Problem) {
 }
 
 // listGroup adds the line of a group. The label starts its text.
-func (s *Summary) listGroup(kind, label string, g api.ProblemGroup) {
+func (s *Summary) listGroup(kind, label string, g api.Problem) {
 	code := cmp.Or(g.Code, problem.Uncoded) // a node of 1.1 may have made the group
 	s.list(Detail{problem.New(code, g.Subject, label+g.Text), kind, g.Count, g.Names})
 }

@@ -80,7 +80,7 @@ func lookAtAPair(t *testing.T, h *house, p *chromium.Page) {
 	f := newAdminProxy(t, h.admin["origin"])
 	f.edit(api.NodePath, func(node object) { node["status"] = status })
 	f.edit(api.ChannelsPath, func(list object) {
-		list["problems"] = []api.ProblemGroup{{Code: problem.BackupEncoderLost, Text: "No backup is left.", Count: 1, Names: []string{"news"}}}
+		list["problems"] = []api.Problem{{Code: problem.BackupEncoderLost, Text: "No backup is left.", Count: 1, Names: []string{"news"}}}
 	})
 	warned := func() any {
 		return api.ListMachines([]api.Machine{{Name: "origin1:9180", Warnings: []string{"the peer says " + pageMarkup}}})

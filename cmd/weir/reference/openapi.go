@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/viewerapi"
 )
@@ -37,7 +38,7 @@ func describeAPI(origin key, codes []codeGroup) (*document, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.named["Code"] = codeSchema(codes)
+	s.named[nameOf(reflect.TypeFor[problem.Code]())] = codeSchema(codes)
 	s.named["Seconds"] = &schema{Type: "number", Description: "A duration in seconds."}
 	if s.named[settingsName], err = settingsSchema(origin.below("channels.defaults")); err != nil {
 		return nil, err

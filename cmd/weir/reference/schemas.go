@@ -11,6 +11,7 @@ import (
 	"github.com/invopop/jsonschema"
 
 	"weir/encoder/input"
+	"weir/internal/base/problem"
 	"weir/node/config"
 )
 
@@ -46,6 +47,17 @@ func newSchemas(dirs ...string) (*schemas, error) {
 	return s, nil
 }
 
+// nameOf returns the name of a type's schema. Generated clients depend on it, and Problem is that of api.Problem.
+func nameOf(t reflect.Type) string {
+	switch t {
+	case reflect.TypeFor[problem.Problem]():
+		return "ProblemDetail"
+	case reflect.TypeFor[problem.Code]():
+		return "ProblemCode"
+	}
+	return t.Name()
+}
+
 // of returns the schema of a type. For a struct of the API that is a reference, and the struct is added to s.
 func (s *schemas) of(t reflect.Type) *schema {
 	switch {
@@ -53,7 +65,7 @@ func (s *schemas) of(t reflect.Type) *schema {
 		return &schema{}
 	case t.Kind() == reflect.Pointer:
 		return s.of(t.Elem())
-	case s.named[t.Name()] != nil:
+	case s.named[nameOf(t)] != nil:
 	case t.Kind() == reflect.Slice:
 		return &schema{Type: "array", Items: nullable(s.of(t.Elem()), t.Elem())}
 	case t.Kind() == reflect.Map:
@@ -68,14 +80,15 @@ func (s *schemas) of(t reflect.Type) *schema {
 		}
 		return plain
 	}
-	return &schema{Ref: schemasPath + t.Name()}
+	return &schema{Ref: schemasPath + nameOf(t)}
 }
 
 // addStruct adds a struct's schema. The library finds its fields and comments, but knows neither omitzero nor null.
 func (s *schemas) addStruct(t reflect.Type) {
 	object := s.reflector.ReflectFromType(t)
 	object.Version, object.Definitions, object.Required = "", nil, nil
-	s.named[t.Name()] = object
+	object.Description = strings.Replace(object.Description, t.Name(), nameOf(t), 1)
+	s.named[nameOf(t)] = object
 	for _, f := range jsonFields(t) {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		found, ok := object.Properties.Get(name)

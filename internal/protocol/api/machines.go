@@ -13,8 +13,8 @@ const MachinesPath = "/api/v1/machines"
 
 // Machines lists a node, the other edges of its cluster, its origins with their pair or fleet, and the edges and encoders of those.
 type Machines struct {
-	Machines []Machine      `json:"machines"` // One for each node, starting with the one that responds.
-	Problems []ProblemGroup `json:"problems"` // Their warnings, with one entry for each code and subject.
+	Machines []Machine `json:"machines"` // One for each node, starting with the one that responds.
+	Problems []Problem `json:"problems"` // Their warnings, with one entry for each code and subject.
 }
 
 // A Machine is what a node reports of itself and of the machine that it runs on.

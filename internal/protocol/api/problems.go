@@ -8,9 +8,9 @@ import (
 	"weir/internal/base/problem"
 )
 
-// A ProblemGroup is one code and subject, with the channels or nodes that have that problem.
-type ProblemGroup struct {
-	Code    problem.Code `json:"code"`              // The kind of problem. For channels with several problems, it is that of the first.
+// A Problem is one code and subject, with the channels or nodes that have that problem.
+type Problem struct {
+	Code    problem.Code `json:"code,omitempty"`    // The kind of problem, or of the first if channels have several. A node of 1.1 sends none.
 	Subject string       `json:"subject,omitempty"` // What it concerns, if that is not each of them itself.
 	Text    string       `json:"text"`              // What is wrong with the first of them. The others may differ in figures and errors.
 	Count   int          `json:"count"`             // How many it affects.
@@ -21,7 +21,7 @@ const maxProblemNames = 3
 
 // ProblemGroups groups the problems of many channels or nodes by their codes and subjects. The zero value is empty.
 type ProblemGroups struct {
-	list  []ProblemGroup
+	list  []Problem
 	index map[string]int // in list, by key
 }
 
@@ -48,7 +48,7 @@ func (g *ProblemGroups) add(key, name string, p problem.Problem) {
 	if !known {
 		i = len(g.list)
 		g.index[key] = i
-		g.list = append(g.list, ProblemGroup{Code: p.Code, Subject: p.Subject, Text: p.Text})
+		g.list = append(g.list, Problem{Code: p.Code, Subject: p.Subject, Text: p.Text})
 	}
 	group := &g.list[i]
 	group.Count++
@@ -58,9 +58,9 @@ func (g *ProblemGroups) add(key, name string, p problem.Problem) {
 }
 
 // List returns the groups. Those that affect the most come first.
-func (g *ProblemGroups) List() []ProblemGroup {
-	list := append([]ProblemGroup{}, g.list...)
-	slices.SortStableFunc(list, func(a, b ProblemGroup) int { return b.Count - a.Count })
+func (g *ProblemGroups) List() []Problem {
+	list := append([]Problem{}, g.list...)
+	slices.SortStableFunc(list, func(a, b Problem) int { return b.Count - a.Count })
 	return list
 }
 

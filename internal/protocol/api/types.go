@@ -249,7 +249,7 @@ type (
 		Total    int           `json:"total"`           // How many match, on all pages.
 		Counts   ChannelCounts `json:"counts,omitzero"` // The sums over all channels.
 		// With state=problem, the problems of the channels on all pages, with one entry for each cause.
-		Problems []ProblemGroup `json:"problems,omitempty"`
+		Problems []Problem `json:"problems,omitempty"`
 	}
 	// DateRanges is a list of date ranges.
 	DateRanges struct {

@@ -1,7 +1,7 @@
 // Which buttons the page offers for problems. Only their codes decide that.
 import type { Schema } from "./ui";
 
-type Code = Schema<"Code">;
+type Code = Schema<"ProblemCode">;
 
 const any = (codes: Code[]) => (status?: Pick<Schema<"Status">, "problems">) =>
   (status?.problems ?? []).some((p) => codes.includes(p.code));

@@ -7,7 +7,7 @@ export type Problem = { id: string; about: string; text: string; href: string };
 
 const machines = href(["machines"]);
 
-const idOf = (p: Schema<"ProblemGroup">) => [p.code, p.subject, p.names[0]].join(" ");
+const idOf = (p: Schema<"Problem">) => [p.code, p.subject, p.names[0]].join(" ");
 
 /** affected names the one channel or machine that has a problem, or the first of many. */
 function affected(kind: string, names: string[], count = names.length) {
