@@ -42,7 +42,11 @@ func confirming[A any](e env, client *api.Client, yes bool, change func(*api.Cli
 	if reasonOf(err) != api.ReasonDeletesMedia {
 		return a, err
 	}
-	if what, _, _ := strings.Cut(err.Error(), ": confirm with"); !agrees(e, what) {
+	what := err.Error() // a node of 1.1 sends only the text
+	if loss := api.LossOf(err); loss != "" {
+		what = loss.Warning()
+	}
+	if !agrees(e, what) {
 		return a, err
 	}
 	return change(client.Confirming(true))

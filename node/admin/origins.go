@@ -229,7 +229,7 @@ func (o Origins) send(ctx context.Context, origin string, f api.Forwarded, respo
 	if e, ok := errors.AsType[*api.Error](err); ok && (e.Status == http.StatusUnauthorized || e.Reason == reasonToken || e.Reason == reasonReadOnly) {
 		text = origin + " refuses this edge: put the token of its admin.token_file into admin.origin_token_file, or one that is not read-only"
 	} else if ok && e.Status >= http.StatusBadRequest {
-		e.Text = o.mask(e.Text)
+		e.Text, e.Loss = o.mask(e.Text), api.Loss(o.mask(string(e.Loss)))
 		return 0, &web.Error{Status: e.Status, Reason: e.Reason, RetryAfter: e.RetryAfter, Err: e}
 	} else if _, lost := errors.AsType[*api.UnreachableError](err); lost && f.Method != http.MethodGet {
 		text += "; check whether the change was made before you repeat it"

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -34,9 +35,21 @@ func Confirm(u *url.URL) {
 // A Loss says which recorded media a change would delete, as in "up to 2h of the catch-up of channel tv".
 type Loss string
 
-// Error implements the error interface. The operator's page shows what comes before the colon.
+// Error implements the error interface.
 func (l Loss) Error() string {
-	return "this deletes " + string(l) + ", which cannot be undone: confirm with --yes, or in the API with ?confirm=true"
+	return l.Warning() + ": confirm with --yes, or in the API with ?confirm=true"
+}
+
+// Warning returns what an operator should read before they confirm the change.
+func (l Loss) Warning() string { return "this deletes " + string(l) + ", which cannot be undone" }
+
+// LossOf returns the loss for which this node or another has refused a change, or "".
+func LossOf(err error) Loss {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Loss
+	}
+	l, _ := errors.AsType[Loss](err)
+	return l
 }
 
 // Refusal returns the error for a request that is not confirmed, or nil if nothing is lost.

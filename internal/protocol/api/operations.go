@@ -625,7 +625,7 @@ func Reasons() []Reason {
 		{"not_in_snapshot", "404", "The snapshot has nothing of a name that was to be restored."},
 		{"damaged_snapshot", "409", "The snapshot fails its checksums, and nothing was changed."},
 		{"no_such_package", "404", "No package has that name."},
-		{ReasonDeletesMedia, "409", "The change would delete catch-up, and the text says how much. Repeat it with confirm=true."},
+		{ReasonDeletesMedia, "409", "The change would delete catch-up, and the field loss says how much. Repeat it with confirm=true."},
 		{"no_end", "409", "The channel is no event with an end, so it cannot get extra time."},
 		{"no_input", "404", "weir does not encode this channel."},
 		{"not_issuing", "404, 409", "This edge signs no tokens. Set issue."},

@@ -271,6 +271,7 @@ type Error struct {
 	Text   string       `json:"error"`            // What went wrong and what to do about it, for people.
 	Reason string       `json:"reason"`           // A fixed word for scripts.
 	Fields []FieldError `json:"fields,omitempty"` // The fields of the request that the error is about.
+	Loss   Loss         `json:"loss,omitempty"`   // With the reason deletes_media, what the change would delete.
 
 	RetryAfter time.Duration `json:"-"` // from the header field; 0: there is none
 }

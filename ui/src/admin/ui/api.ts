@@ -13,6 +13,7 @@ export class ApiError extends Error {
     readonly status: number,
     readonly reason = "",
     readonly fields: { field: string; error: string }[] = [],
+    readonly loss = "",
   ) {
     super(message);
   }
@@ -26,12 +27,13 @@ export const proxyLimit = "proxy_limit";
 
 /** errorOf reads the status and body of a failed response. That of a proxy is a page, or at least has no reason. */
 export function errorOf(status: number, body: string): ApiError {
-  const { error, reason, fields } = parseError(body);
+  const { error, reason, fields, loss } = parseError(body);
   if (status === 413 && !reason) {
     const advice = "Raise its limit, which is client_max_body_size in nginx.";
     return new ApiError(`A proxy in front of weir refuses a request of this size. ${advice}`, status, proxyLimit);
   }
-  return new ApiError(error || `The node or its proxy responds with status ${status}.`, status, reason, fields ?? []);
+  const message = error || `The node or its proxy responds with status ${status}.`;
+  return new ApiError(message, status, reason, fields ?? [], loss);
 }
 
 function parseError(body: string): Partial<Schema<"Error">> {
@@ -82,7 +84,8 @@ export const question = signal<{ text: string; answer: (yes: boolean) => void } 
 
 /** sendConfirmed asks the operator whether media may be deleted, and then repeats the request. */
 async function sendConfirmed(request: Request, refusal: ApiError) {
-  const text = refusal.message.replace(/^.*this deletes (.*): confirm with .*$/s, "This deletes $1.");
+  // An origin of 1.1 sends only the message.
+  const text = refusal.loss ? `This deletes ${refusal.loss}, which cannot be undone.` : refusal.message;
   question.peek()?.answer(false);
   const yes = await new Promise<boolean>((answer) => {
     question.value = { text, answer };
