@@ -130,7 +130,7 @@ func (c *liveChannels) status() admin.Status {
 			if disk.Err != nil {
 				warning += ": " + disk.Err.Error()
 			}
-			s.Problems = append(s.Problems, problem.New(problem.DiskFailing, "", warning))
+			s.Problems = append(s.Problems, problem.New(problem.DiskFailing, disk.State.String(), warning))
 		}
 	}
 	return s

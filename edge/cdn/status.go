@@ -50,7 +50,7 @@ func (e *entry) trouble() problem.Problem {
 	case e.serving == nil && e.problem != "":
 		return problem.New(problem.CDNFailing, "", "it gets no viewers, since "+e.problem)
 	case e.serving != nil && e.serving.fingerprint != e.fingerprint() && e.problem != "":
-		return problem.New(problem.CDNFailing, "", "it keeps its former settings, since with the new ones "+e.problem)
+		return problem.New(problem.CDNSettingsNotApplied, "", "it keeps its former settings, since with the new ones "+e.problem)
 	case e.serving != nil && e.warning != "":
 		return problem.New(problem.CDNDoubtful, "", e.warning)
 	}

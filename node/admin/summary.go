@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strconv"
@@ -136,7 +137,7 @@ func problemsOf(c *api.Channel, now time.Time) (all problem.List) {
 	}
 	if f := c.Failover; f != nil {
 		if on := f.OnAir(); on != nil {
-			add(f.OnBackup, problem.BackupEncoderOnAir, "", "Backup encoder %s is on air.", cmp.Or(on.Name, "(no name)"))
+			add(f.OnBackup, problem.BackupEncoderOnAir, on.Name, "Backup encoder %s is on air.", cmp.Or(on.Name, "(no name)"))
 		}
 		add(f.BackupLost, problem.BackupEncoderLost, "", "No backup encoder is left.")
 		for _, p := range f.Encoders {
@@ -151,25 +152,33 @@ func problemsOf(c *api.Channel, now time.Time) (all problem.List) {
 			"The encoder or its input is too slow: it runs at %.2f times real time.", e.Speed)
 		for i, in := range e.Inputs {
 			add(onAir && in.Fault != "", problem.InputFaulty, strconv.Itoa(i+1)+" "+in.Fault, "Input %d is %s.", i+1, in.Fault)
-			add(onAir && in.State == "on_air" && i > 0, problem.BackupInputOnAir, "", "Backup input %d is on air.", i+1)
+			add(onAir && in.State == "on_air" && i > 0, problem.BackupInputOnAir, strconv.Itoa(i+1), "Backup input %d is on air.", i+1)
 		}
 	}
 	for i, o := range c.Outputs {
-		add(o.State == api.Failing, problem.OutputFailing, strconv.Itoa(i+1), "Output %d fails: %s.", i+1, o.Error)
+		add(o.State == api.Failing, problem.OutputFailing, strconv.Itoa(i+1)+" "+serverOf(o.Target), "Output %d fails: %s.", i+1, o.Error)
 	}
 	return slices.Compact(all) // an encoder may push to both origins of a pair
 }
 
-// sourceOf returns the host of an encoder's first input, so that the channels of one server which fails are one problem.
+// sourceOf returns the server of an encoder's first input, so that the channels of one server which fails are one problem.
 func sourceOf(e *api.Encoder) string {
 	if len(e.Inputs) == 0 {
 		return ""
 	}
-	u, err := url.Parse(e.Inputs[0].Input)
+	return serverOf(e.Inputs[0].Input)
+}
+
+// serverOf returns the host of a URL, or its scheme if it names no server. Each channel has its own multicast group.
+func serverOf(address string) string {
+	u, err := url.Parse(address)
 	if err != nil { // it is a name
 		return ""
 	}
-	return u.Hostname()
+	if ip, err := netip.ParseAddr(u.Hostname()); err == nil && ip.IsMulticast() {
+		return u.Scheme
+	}
+	return cmp.Or(u.Hostname(), u.Scheme)
 }
 
 // channelOrders are the values of the parameter order. Channels that are equal by one are in the order of their names.

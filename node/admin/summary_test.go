@@ -49,3 +49,35 @@ func TestAChannelsStatusAndProblems(t *testing.T) {
 			{Name: "a", Health: "stalled"}, {Name: "a", Remote: true, Health: "stalled"}, {Name: "b", Health: api.Healthy, OnAir: true}}}
 	})
 }
+
+// A line has the text of its first channel, so it must not stand for channels of which that text is untrue.
+func TestChannelsShareALineOnlyForOneCause(t *testing.T) {
+	f := func(want int, channels ...api.Channel) {
+		t.Helper()
+		var groups api.ProblemGroups
+		for _, c := range channels {
+			c.Status = api.Failing
+			c.SetProblems(problemsOf(&c, time.Now()))
+			groups.AddChannel(&c)
+		}
+		if got := groups.List(); len(got) != want {
+			t.Errorf("got %v, want %d lines", got, want)
+		}
+	}
+	input := func(url string) api.Channel {
+		return api.Channel{Encoder: &api.Encoder{State: api.Failing, Inputs: []api.Input{{Input: url}}}}
+	}
+	f(1, input("http://a.test/1.ts"), input("http://a.test/2.ts"))
+	f(2, input("http://a.test/1.ts"), input("http://b.test/1.ts"))
+	f(1, input("udp://239.1.1.1:5000"), input("udp://@239.1.1.2:5000"))
+	f(2, input("udp://:5000"), input("/media/a.mp4"))
+	output := func(url string) api.Channel {
+		return api.Channel{Outputs: []api.Output{{Target: url, State: api.Failing}}}
+	}
+	f(1, output("rtmp://a.test/live/***"), output("rtmp://a.test/***"))
+	f(2, output("rtmp://a.test/live/***"), output("rtmp://b.test/live/***"))
+	backup := func(name string) api.Channel {
+		return api.Channel{Failover: &api.Failover{OnBackup: true, Encoders: []api.Push{{Name: name, Health: api.Healthy, OnAir: true}}}}
+	}
+	f(2, backup("b"), backup("c"))
+}

@@ -26,47 +26,47 @@ func (c *Certificates) Warnings() (all problem.List) {
 	now := time.Now()
 	for i, one := range loaded.all {
 		fault := faultOfChain(one, now)
-		if fault == "" || hasSuccessor(one.Leaf, issued, loaded.all, now) {
+		if fault.Code == "" || hasSuccessor(one.Leaf, issued, loaded.all, now) {
 			continue
 		}
 		// It names no file, since each machine has its copy elsewhere, and equal warnings share a line.
-		all = append(all, problem.Newf(problem.CertificateExpiring, loaded.files.Pairs[i].configKey()+" "+nameOfCertificate(one.Leaf),
+		all = append(all, problem.Newf(fault.Code, loaded.files.Pairs[i].configKey()+" "+nameOfCertificate(one.Leaf),
 			"the certificate for %.100s (%s) %s: replace its files, which weir reads again within %v",
-			nameOfCertificate(one.Leaf), loaded.files.Pairs[i].configKey(), fault, CertificateInterval))
+			nameOfCertificate(one.Leaf), loaded.files.Pairs[i].configKey(), fault.Text, CertificateInterval))
 	}
 	return all
 }
 
-// faultOfChain returns what is wrong with the dates of a certificate or its issuer; "": nothing. Clients may do without the
-// rest of the chain.
-func faultOfChain(c tls.Certificate, now time.Time) string {
+// faultOfChain returns what is wrong with the dates of a certificate or its issuer; no code: nothing. Clients may do without
+// the rest of the chain.
+func faultOfChain(c tls.Certificate, now time.Time) problem.Problem {
 	fault := faultOfDates(c.Leaf, now)
-	if fault != "" || len(c.Certificate) < 2 {
+	if fault.Code != "" || len(c.Certificate) < 2 {
 		return fault
 	}
 	issuer, err := x509.ParseCertificate(c.Certificate[1])
 	if err != nil {
-		return "has a chain that cannot be read"
+		return problem.New(problem.CertificateInvalid, "", "has a chain that cannot be read")
 	}
 	fault = faultOfDates(issuer, now)
-	if fault == "" {
-		return ""
+	if fault.Code != "" {
+		fault.Text = "has an issuer whose certificate " + fault.Text
 	}
-	return "has an issuer whose certificate " + fault
+	return fault
 }
 
-func faultOfDates(c *x509.Certificate, now time.Time) string {
+func faultOfDates(c *x509.Certificate, now time.Time) problem.Problem {
 	const layout = "2006-01-02 15:04 UTC"
 	notice := min(max(c.NotAfter.Sub(c.NotBefore)/4, leastNotice), mostNotice)
 	switch left := c.NotAfter.Sub(now); {
 	case left <= 0:
-		return "expired on " + c.NotAfter.UTC().Format(layout) + ", so clients refuse it"
+		return problem.Newf(problem.CertificateInvalid, "", "expired on %s, so clients refuse it", c.NotAfter.UTC().Format(layout))
 	case now.Before(c.NotBefore):
-		return "is not valid before " + c.NotBefore.UTC().Format(layout) + ", so clients refuse it"
+		return problem.Newf(problem.CertificateInvalid, "", "is not valid before %s, so clients refuse it", c.NotBefore.UTC().Format(layout))
 	case left <= notice:
-		return "expires on " + c.NotAfter.UTC().Format(layout)
+		return problem.Newf(problem.CertificateExpiring, "", "expires on %s", c.NotAfter.UTC().Format(layout))
 	}
-	return ""
+	return problem.Problem{}
 }
 
 // hasSuccessor reports whether the clients of a certificate get a sound one when it ends. A file of another algorithm is for
@@ -79,7 +79,7 @@ func hasSuccessor(leaf *x509.Certificate, issued, files []tls.Certificate, now t
 	var sound choice
 	for i, other := range slices.Concat(issued, files) {
 		fits := i < len(issued) || other.Leaf.PublicKeyAlgorithm == leaf.PublicKeyAlgorithm
-		if fits && faultOfChain(other, now) == "" {
+		if fits && faultOfChain(other, now).Code == "" {
 			sound.all = append(sound.all, other)
 		}
 	}

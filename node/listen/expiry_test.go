@@ -55,6 +55,22 @@ func TestACertificateThatEndsSoonIsAWarning(t *testing.T) {
 	})
 }
 
+// An operator who has let the first alert pass gets another when browsers start to refuse the service.
+func TestAnExpiredCertificateIsAnotherProblemThanAnExpiringOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &Certificates{loaded: loadedCertificates{all: []tls.Certificate{dated(t, "tv.test", -80*day, 10*day)}, files: Files{Pairs: make([]KeyPair, 1)}}}
+		first := c.Warnings()[0]
+		time.Sleep(9 * day)
+		if !c.Warnings().Contains(first) {
+			t.Errorf("%s has become %s", first.ID(), c.Warnings()[0].ID())
+		}
+		time.Sleep(2 * day)
+		if all := c.Warnings(); len(all) != 1 || all.Contains(first) {
+			t.Errorf("after its end it has the problems %q, and it had %s", all.Texts(), first.ID())
+		}
+	})
+}
+
 // weir doctor must not refuse an event for a file that no client gets any more, nor miss an issuer that ends first.
 func TestExpiriesAreThoseThatClientsMeet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -367,7 +367,7 @@ func (c *Catalog) countFilms() float64 {
 func (c *Catalog) Warnings() (all problem.List) {
 	for _, s := range c.Guides() {
 		if s.Problem != "" {
-			all = append(all, problem.New(problem.EPGSourceFailing, s.Source, s.Problem))
+			all = append(all, problem.New(s.ProblemCode, s.Source, s.Problem))
 		}
 	}
 	if w := c.warning.Load(); w != nil && *w != "" && all == nil {

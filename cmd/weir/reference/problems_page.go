@@ -15,7 +15,7 @@ Each problem of a node or of the service has a code, a subject and a text. The c
 |---|---|---|
 | ` + "`weir status --json`, and a channel in the API | `problems` | `problem_details`" + ` |
 | ` + "`/-/ready`, a machine of `/api/v1/machines`, and `/api/v1/cluster` | `warnings` | `problems`" + ` |
-| ` + "a source in the API | `problem` | `problem_code`" + ` |
+| ` + "a source of channels or of the EPG in the API | `problem` | `problem_code`" + ` |
 
 Problems with the same code and subject share a line in ` + "`weir status`" + `, on the operator's page and in an alert. That line has the text of the first node or channel, and the others may differ in figures and errors. An alert is not repeated while only its text changes. A machine, an edge and a channel each have one alert, which lasts from their first problem until their last one ends.
 

@@ -35,7 +35,8 @@ const (
 	CertificateMissing    Code = "certificate_missing"     // A name has no certificate yet. Subject: host name.
 	CertificateNotRenewed Code = "certificate_not_renewed" // An ordered certificate is due, and its renewal fails. Subject: host name.
 	CertificatesUnsaved   Code = "certificates_unsaved"    // Ordered certificates cannot be stored.
-	CertificateExpiring   Code = "certificate_expiring"    // A certificate from a file is not valid, or expires soon. Subject: config key and host name.
+	CertificateExpiring   Code = "certificate_expiring"    // A certificate from a file expires soon. Subject: config key and host name.
+	CertificateInvalid    Code = "certificate_invalid"     // A certificate from a file has expired, is not valid yet, or has a broken chain. Subject: config key and host name.
 	DomainNotServed       Code = "domain_not_served"       // The domain is not served, because port 80 or 443 cannot be opened.
 	UsualPortTaken        Code = "usual_port_taken"        // Port 8090 cannot be opened.
 )
@@ -61,7 +62,8 @@ const (
 	QualityCapped          Code = "quality_capped"           // A setting caps the quality.
 	PathSlow               Code = "path_slow"                // Live segments take too long to reach the edge.
 	CDNSharesPrivate       Code = "cdn_shares_private"       // A CDN can give one subscriber's private responses to others. Subject: site.
-	CDNFailing             Code = "cdn_failing"              // A CDN gets no viewers, or keeps its former settings, because it fails its check. Subject: CDN.
+	CDNFailing             Code = "cdn_failing"              // A CDN gets no viewers, because it fails its check. Subject: CDN.
+	CDNSettingsNotApplied  Code = "cdn_settings_not_applied" // A CDN keeps its former settings, because it fails its check with the new ones. Subject: CDN.
 	CDNLeaks               Code = "cdn_leaks"                // A CDN serves what it must refuse, and gets no viewers. Subject: CDN.
 	CDNDoubtful            Code = "cdn_doubtful"             // A CDN serves viewers, although its check has found a flaw. Subject: CDN.
 	CDNLimitClose          Code = "cdn_limit_close"          // A CDN has sent most of its monthly limit. Subject: CDN.
@@ -121,7 +123,7 @@ const (
 	PeerClockDiffers      Code = "peer_clock_differs"      // The clocks of the two origins differ.
 	PeerOneWay            Code = "peer_one_way"            // The other origin responds, but does not reach this one.
 	PeerStoreDiffers      Code = "peer_store_differs"      // Only one of the two origins has a store.
-	PeerDiskFailing       Code = "peer_disk_failing"       // The other origin's disk is slow, full or failing.
+	PeerDiskFailing       Code = "peer_disk_failing"       // The other origin's disk is slow, full or failing. Subject: which of those.
 	PeerDiskFull          Code = "peer_disk_full"          // The other origin removes recordings early for lack of room.
 	PeerStoreForeign      Code = "peer_store_foreign"      // The stores of the two origins do not belong together, and one has to be adopted. Subject: collection.
 	PeerCopyFailing       Code = "peer_copy_failing"       // The origin cannot copy a collection of the other one. Subject: collection.
@@ -143,9 +145,9 @@ const (
 
 // Storage.
 const (
-	DiskFailing            Code = "disk_failing"             // The origin's disk is slow, full or failing.
+	DiskFailing            Code = "disk_failing"             // The origin's disk is slow, full or failing. Subject: which of those.
 	StoreDirEmpty          Code = "store_dir_empty"          // The store's directory is empty, and one near it has an origin's data.
-	StoreNotAdopted        Code = "store_not_adopted"        // The store is foreign or was restored, and takes no changes until it is adopted.
+	StoreNotAdopted        Code = "store_not_adopted"        // The store is foreign or was restored, and takes no changes until it is adopted. Subject: the word bucket, if a node with a database means its bucket.
 	RecordsFull            Code = "records_full"             // The disk has no room for the file of records.
 	RecordsDamaged         Code = "records_damaged"          // The records were damaged, and there was no copy to start from. Subject: file.
 	RecordsRecovered       Code = "records_recovered"        // The records were damaged, and the origin has started from a copy. Subject: file.
@@ -209,7 +211,8 @@ const (
 	VideoListUnreadable    Code = "video_list_unreadable"    // The list of videos cannot be read.
 	VideoListDamaged       Code = "video_list_damaged"       // A part of the list of videos is damaged.
 	FolderUnwatched        Code = "folder_unwatched"         // A folder of videos cannot be watched. Subject: folder.
-	EPGSourceFailing       Code = "epg_source_failing"       // A source of the EPG cannot be used, or programmes of it are left out. Subject: file or URL.
+	EPGSourceFailing       Code = "epg_source_failing"       // A source of the EPG cannot be used. Subject: file or URL.
+	EPGProgrammesSkipped   Code = "epg_programmes_skipped"   // Programmes of a source of the EPG are left out. Subject: file or URL.
 	EPGIDsUnknown          Code = "epg_ids_unknown"          // No source of the EPG has the IDs of some channels.
 	EPGFailing             Code = "epg_failing"              // The EPG for apps cannot be written.
 	RecordingsFailed       Code = "recordings_failed"        // Planned recordings have failed.
@@ -249,14 +252,14 @@ const (
 	ChannelNotRunning    Code = "channel_not_running"    // The fleet runs the channel nowhere.
 	ChannelNotServed     Code = "channel_not_served"     // The channel is not served, because it cannot be encrypted.
 	ChannelStatusMissing Code = "channel_status_missing" // The channel's node does not report its status.
-	BackupEncoderOnAir   Code = "backup_encoder_on_air"  // A backup encoder is on air.
+	BackupEncoderOnAir   Code = "backup_encoder_on_air"  // A backup encoder is on air. Subject: encoder.
 	BackupEncoderLost    Code = "backup_encoder_lost"    // No backup encoder is left.
 	EncoderUnhealthy     Code = "encoder_unhealthy"      // An encoder that pushes is not healthy. Subject: encoder and its health.
-	EncoderFailing       Code = "encoder_failing"        // weir's own encoder fails. Subject: host of the first input.
+	EncoderFailing       Code = "encoder_failing"        // weir's own encoder fails. Subject: host of the first input, or its scheme if it has none or is multicast.
 	EncoderSlow          Code = "encoder_slow"           // The encoder or its input is slower than real time.
 	InputFaulty          Code = "input_faulty"           // An input has a fault, such as frozen video. Subject: input's number and fault.
-	BackupInputOnAir     Code = "backup_input_on_air"    // A backup input is on air.
-	OutputFailing        Code = "output_failing"         // An output fails. Subject: output's number.
+	BackupInputOnAir     Code = "backup_input_on_air"    // A backup input is on air. Subject: input's number.
+	OutputFailing        Code = "output_failing"         // An output fails. Subject: output's number and host.
 )
 
 // What weir status and alerts find themselves.

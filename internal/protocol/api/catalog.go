@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"weir/internal/base/problem"
 )
 
 // The paths of the catalogue: channels/NAME or films/NAME follows the first, a name the second.
@@ -96,6 +98,8 @@ type GuideSource struct {
 	Programmes int       `json:"programmes"`        // How many programmes those have.
 	Ends       time.Time `json:"ends,omitzero"`     // When the last of them ends.
 	Problem    string    `json:"problem,omitempty"` // Why it cannot be used, or why programmes are left out.
+
+	ProblemCode problem.Code `json:"problem_code,omitempty"` // The code of that problem.
 }
 
 // A RecordRequest chooses a programme of the EPG to become an asset.

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"weir/internal/base/problem"
 )
 
 // When a source that has failed is tried again.
@@ -44,6 +46,17 @@ func (s *source) problem() string {
 		return fmt.Sprintf("catalog.guide %s: programmes are left out (%d), the first on %v", s.shown, s.good.skipped, s.good.why)
 	}
 	return s.failure
+}
+
+// problemCode returns the code of the problem that is logged, or "".
+func (s *source) problemCode() problem.Code {
+	switch {
+	case s.said == "":
+		return ""
+	case s.failure == "":
+		return problem.EPGProgrammesSkipped
+	}
+	return problem.EPGSourceFailing
 }
 
 // settings returns what decides about a reading, besides the channels.

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/base/problem"
 )
 
 // Wants says what is to be read.
@@ -31,13 +33,14 @@ type Wants struct {
 
 // A Status says how a source is.
 type Status struct {
-	Source     string    // without secrets
-	Checked    time.Time // when it was last read or requested, also in vain; zero: not since the start
-	Read       time.Time // when its last good EPG was read; zero: never
-	Channels   int       // wanted ones that have programmes in that
-	Programmes int
-	Ends       time.Time // the last of those
-	Problem    string    // a sentence that names the source; "": none
+	Source      string    // without secrets
+	Checked     time.Time // when it was last read or requested, also in vain; zero: not since the start
+	Read        time.Time // when its last good EPG was read; zero: never
+	Channels    int       // wanted ones that have programmes in that
+	Programmes  int
+	Ends        time.Time // the last of those
+	Problem     string    // a sentence that names the source; "": none
+	ProblemCode problem.Code
 }
 
 // Sources follows XMLTV files and URLs, and has the last good EPG of each.
@@ -135,10 +138,10 @@ func (s *Sources) Refresh(ctx context.Context, w Wants) {
 			s.merge()
 			s.log.Info("catalog.guide read", "file", from.shown, "channels", len(r.Channels), "took", time.Since(began).Round(time.Millisecond))
 		}
-		if problem := from.problem(); problem != from.said {
-			from.said = problem
-			if problem != "" {
-				s.log.Warn("catalog.guide needs attention", "error", problem)
+		if text := from.problem(); text != from.said {
+			from.said = text
+			if text != "" {
+				s.log.Warn("catalog.guide needs attention", "error", text)
 			}
 			if from.failure != "" {
 				s.count(false)
@@ -220,7 +223,7 @@ func (s *Sources) merge() {
 func (s *Sources) publish() {
 	all := make([]Status, len(s.all))
 	for i, from := range s.all {
-		all[i] = Status{Source: from.shown, Checked: from.checked, Read: from.head.Read, Problem: from.said}
+		all[i] = Status{Source: from.shown, Checked: from.checked, Read: from.head.Read, Problem: from.said, ProblemCode: from.problemCode()}
 		if r := from.good; r != nil {
 			all[i].Channels, all[i].Programmes, all[i].Ends = r.channels, r.programmes, r.ends
 		}

@@ -138,28 +138,28 @@ func (l *Link) hasDeleted(channel string) bool {
 func (l *Link) machineWarnings(h *hearing) (list problem.List) {
 	logged := l.warned
 	l.warned = nil
-	warn := func(code problem.Code, kind, text string) {
-		list, l.warned = append(list, problem.New(code, "", text)), append(l.warned, kind)
+	warn := func(code problem.Code, subject, kind, text string) {
+		list, l.warned = append(list, problem.New(code, subject, text)), append(l.warned, kind)
 		if !slices.Contains(logged, kind) {
 			l.opts.Log.Warn("pair of origins: "+text, "reason", kind)
 		}
 	}
 	if h.skew.Abs() > maxSkew {
-		warn(problem.PeerClockDiffers, "clock",
+		warn(problem.PeerClockDiffers, "", "clock",
 			fmt.Sprintf("the other origin's clock differs from this one's by %v: encoders' channels keep their dates, but scheduled channels are that far apart, so run NTP on both", h.skew.Round(time.Second)))
 	}
 	if h.report.Deaf {
-		warn(problem.PeerOneWay, "one_way",
+		warn(problem.PeerOneWay, "", "one_way",
 			"the other origin responds, but does not reach this one: check peer.listen here, peer.origins there, and firewalls between")
 	}
 	switch own, peer := l.opts.Origin.Disk(), h.report.Disk; {
 	case (own == recording.StateOff) != (peer == recording.StateOff):
-		warn(problem.PeerStoreDiffers, "store", "only one of the two origins has store.dir: DVR and assets are lost with it")
+		warn(problem.PeerStoreDiffers, "", "store", "only one of the two origins has store.dir: DVR and assets are lost with it")
 	case peer > recording.StateOK:
-		warn(problem.PeerDiskFailing, "disk",
+		warn(problem.PeerDiskFailing, peer.String(), "disk",
 			fmt.Sprintf("the other origin's disk (store.dir) is %v: what is published now is recorded here alone", peer))
 	case within(h.report.Lacked, warnOfRoom) && !within(l.opts.Origin.LackedRoom(), 24*time.Hour): // else both bound the DVR by size
-		warn(problem.PeerDiskFull, "room",
+		warn(problem.PeerDiskFull, "", "room",
 			"the other origin's disk is full up to store.max or store.keep_free: it removes recordings early, and this one serves them")
 	}
 	return list
