@@ -171,6 +171,8 @@ func withPortFlag(err error) error {
 	if port == "" {
 		return err
 	}
-	text, _, _ = strings.Cut(text, " (set "+key)
+	if e, ok := errors.AsType[*listen.AddressError](err); ok { // without its advice, which names the long key
+		text = e.Err.Error()
+	}
 	return fmt.Errorf("%s (choose another port with --%s PORT, or ports.%[2]s in the config file)", text, port)
 }

@@ -56,16 +56,31 @@ type Listener struct {
 	running   sync.WaitGroup
 }
 
+// An AddressError says that an address cannot be opened, and that another would help.
+type AddressError struct {
+	Key       string // config key of the address
+	SharePort bool
+	Err       error
+}
+
+func (e *AddressError) Error() string {
+	advice := "a free address of this machine"
+	if e.SharePort {
+		advice += ", or to one where all processes that listen run as the same user with share_port"
+	}
+	return fmt.Sprintf("%s: %v (set %[1]s to %[3]s)", e.Key, e.Err, advice)
+}
+
+func (e *AddressError) Unwrap() error { return e.Err }
+
 // Open opens the address. Connections wait until there is a server and Serve is called.
 func Open(o Options) (*Listener, error) {
 	ln, err := o.socket()
 	switch {
 	case errors.Is(err, errNotShared), errors.Is(err, fs.ErrPermission): // another free address would not help
 		return nil, fmt.Errorf("%s: %w", o.Key, err)
-	case err != nil && o.SharePort:
-		return nil, fmt.Errorf("%s: %w (set %s to a free address of this machine, or to one where all processes that listen run as the same user with share_port)", o.Key, err, o.Key)
 	case err != nil:
-		return nil, fmt.Errorf("%s: %w (set %s to a free address of this machine)", o.Key, err, o.Key)
+		return nil, &AddressError{Key: o.Key, SharePort: o.SharePort, Err: err}
 	}
 	l := newListener(o)
 	l.socket = ln.(*net.TCPListener)
