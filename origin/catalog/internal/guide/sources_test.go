@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"weir/internal/base/problem"
 )
 
 // A rig is Sources with its disk and its log.
@@ -254,4 +256,21 @@ func TestAListsEPGIsOnNoOtherPrivateHost(t *testing.T) {
 	}
 	f("127.0.0.1", "Listed", "")
 	f("", "", "no private address")
+}
+
+// Many EPGs always have some faulty programmes. The alert about those must not hide that the source has failed since.
+func TestAFailedSourceIsAnotherProblemThanSkippedProgrammes(t *testing.T) {
+	s := source{good: &reading{skipped: 1}}
+	f := func(failure string, want problem.Code) {
+		t.Helper()
+		s.failure = failure
+		s.said = s.problem()
+		if got := s.problemCode(); got != want {
+			t.Errorf("%q has the code %q, want %q", s.said, got, want)
+		}
+	}
+	f("", problem.EPGProgrammesSkipped)
+	f("timeout", problem.EPGSourceFailing)
+	s.good.skipped = 0
+	f("", "")
 }
