@@ -17,6 +17,7 @@ import (
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/blob"
+	"weir/internal/storage/records"
 	"weir/internal/transport/web"
 )
 
@@ -213,6 +214,53 @@ func TestAVideoPlaysWhoseSupplementIsLost(t *testing.T) {
 		s.offers(filmDir, "English: Own; Français: Un")
 		s.warns("")
 	})
+}
+
+// An operator has gone back to an earlier release, which rewrites the index without the fields that it does not know, and
+// erases versions of 16 digits.
+func TestWhatWasAddedOutlastsAnEarlierRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, ctx := blob.NewMemory(), t.Context()
+		s := newSite(t, Options{Store: store, Exclusive: true})
+		s.add("film", subtitled(1))
+		s.must(s.SetSubtitles(ctx, "film", "de", srt("Eins")))
+		_, full := s.listing.get("film")
+		if len(full.Supplement) == len(full.Version) {
+			t.Errorf("an earlier release erases %s", full.Supplement)
+		}
+		s.stop()
+		stripped := *full
+		stripped.Facts, stripped.Supplement, stripped.Since = api.Facts{}, "", 0
+		for _, inIndex := range []*record{&stripped, full} {
+			s.must(nil, s.main.index.delete(ctx, keysOf(t, store, changePrefix)))
+			s.must(s.main.index.write(ctx, changePrefix, []*record{inIndex}))
+			inRecords, err := map[*record]*record{full: &stripped, &stripped: full}[inIndex].toStore()
+			s.must(nil, err)
+			own, err := records.Open(records.Options{})
+			s.must(nil, err)
+			s.must(nil, own.Merge(ctx, false, inRecords))
+			later := newSite(t, Options{Store: store, Exclusive: true, Records: own})
+			elapse(erasedAfter)
+			later.offers(filmDir, "English: Own; Deutsch: Eins")
+			if info, _ := later.Newest("film"); info.Supplement != full.Supplement || info.Year != 1999 {
+				t.Errorf("%+v", info)
+			}
+			later.warns("")
+			later.stop()
+		}
+	})
+}
+
+// The release before backdrops knows genres, so those do not tell its copy of a record from the whole one.
+func TestABackdropOutlastsAnEarlierRelease(t *testing.T) {
+	stripped := record{Info: Info{Name: "film", Version: "0123456789abcdef", Facts: api.Facts{Genres: []string{"Drama"}}}}
+	ofMovie, ofEpisode := stripped, stripped
+	ofMovie.Backdrop, ofEpisode.SeriesBackdrop = true, true
+	for _, full := range []*record{&ofMovie, &ofEpisode} {
+		if !full.completes(&stripped) || stripped.beats(full) {
+			t.Errorf("%+v is lost", full.Info)
+		}
+	}
 }
 
 func TestAVideoCanBeAddedAgainWhoseSupplementWasLostBeforeItWasCopied(t *testing.T) {

@@ -90,10 +90,10 @@ func (l *inventory) decide(name string) (shown *record, next task) {
 	if l.former != nil {
 		former = l.former.index.get(name)
 	}
-	if want.equals(have) && want != nil {
+	if want.equals(have) && want != nil || have.completes(want) {
 		want, v.wanted[name] = have, have // one copy in memory
 	}
-	if want == nil || have != nil && (have.Order >= want.Order || l.foreign.Load()) {
+	if want == nil || have != nil && (have.Order >= want.Order && !want.completes(have) || l.foreign.Load()) {
 		want = have
 		if !have.isFilm() || v.substitutes[have.id()] == nil {
 			return have, done

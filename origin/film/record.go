@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"strings"
 	"time"
 
@@ -61,7 +62,8 @@ func (i Info) Edition() string { return cmp.Or(i.Supplement, i.Version) }
 func (i Info) Path() string { return "/vod/" + i.Name + "/" + i.Edition() + "/" }
 
 const (
-	versionDigits    = 16
+	versionDigits = 16
+	// An earlier release erases the versions that no record names in a field that it knows, but ignores longer names.
 	supplementDigits = 18
 )
 
@@ -118,6 +120,25 @@ func (r *record) isValid() bool {
 	return paths.ValidChannel(r.Name) && (r.Removed || isVersion(r.Version) && isVersion(r.Edition()))
 }
 
+// completes is for a migration. It reports whether other is r without the fields that an earlier release does not know:
+// a store has such records after its operator has gone back to that release. Either may be nil.
+func (r *record) completes(other *record) bool {
+	return r.isFilm() && other.isFilm() && r.Order == other.Order && r.id() == other.id() && r.generation() > other.generation()
+}
+
+// generation is the higher, the later the release that has added one of the record's fields.
+func (r *record) generation() int {
+	switch {
+	case r.Backdrop || r.SeriesBackdrop:
+		return 3
+	case r.Adult || len(r.Genres)+len(r.Cast)+len(r.Directors) > 0 || r.Released != "" || r.TMDBID != 0 || r.SeriesTMDBID != 0:
+		return 2
+	case !reflect.ValueOf(r.Facts).IsZero() || r.Source != "" || r.Supplement != "" || r.Since != 0:
+		return 1
+	}
+	return 0
+}
+
 // beats reports whether r replaces another record of its name, which may be nil. All origins decide alike.
 func (r *record) beats(other *record) bool {
 	switch {
@@ -125,6 +146,10 @@ func (r *record) beats(other *record) bool {
 		return true
 	case r == other || r.Order != other.Order:
 		return r.Order > other.Order
+	case r.completes(other):
+		return true
+	case other.completes(r):
+		return false
 	}
 	return cmp.Or(strings.Compare(r.Version, other.Version), r.Made.Compare(other.Made), strings.Compare(r.Title, other.Title),
 		strings.Compare(r.Description, other.Description), strings.Compare(strings.Join(r.Tags, "\n"), strings.Join(other.Tags, "\n")),

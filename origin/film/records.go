@@ -134,7 +134,7 @@ func (l *inventory) mergeIndex(ctx context.Context, d *depot, read []*record, yi
 	}
 	var news []records.Record
 	for _, r := range read {
-		if _, want := l.listing.get(r.Name); r.equals(want) || yield && r != d.index.get(r.Name) {
+		if _, want := l.listing.get(r.Name); r.equals(want) || want.completes(r) || yield && r != d.index.get(r.Name) {
 			continue
 		}
 		s, err := r.toStore()
