@@ -75,7 +75,7 @@ type otherStarts struct {
 
 // heardStarts is the last response of an origin. It stands while that is away, since a start only moves on.
 type heardStarts struct {
-	starts dvr.Starts // nil: it has never responded, or is of an earlier release
+	starts dvr.Starts // nil: it has never responded
 	asked  time.Time
 }
 

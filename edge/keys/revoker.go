@@ -247,7 +247,7 @@ func (r *Revoker) pullFrom(ctx context.Context, peer cluster.Peer, self string) 
 	defer resp.Close()
 	saves = resp.Header.Has(savesField)
 	switch {
-	case resp.Status == http.StatusNoContent, resp.Status == http.StatusNotFound: // it knows the same, or is of an older version
+	case resp.Status == http.StatusNoContent: // it knows the same
 		return saves, 0, nil
 	case resp.Status != http.StatusOK || resp.Body == nil:
 		return false, 0, fmt.Errorf("responded with %d", resp.Status)

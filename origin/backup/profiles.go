@@ -36,7 +36,8 @@ func (m *maker) addProfiles(ctx context.Context, s Store, fresh bool) error {
 	return errors.Join(err, dump.Remove())
 }
 
-// addProfilesFile adds the store's file. Only an origin that hands out no copy has to wait with its changes.
+// addProfilesFile adds the store's file. If no origin serves a copy of it, as when the origin runs on another machine, the
+// file is locked against changes while it is read.
 func (m *maker) addProfilesFile(ctx context.Context, file string) (found bool, _ error) {
 	if err := m.scratch.RemoveAll(newProfiles); err != nil {
 		return false, err

@@ -92,9 +92,6 @@ func (l *Ledger) State() []byte {
 
 // Merge handles the state of another node.
 func (l *Ledger) Merge(p []byte) {
-	if len(p) == 0 {
-		return // an older version without a ledger
-	}
 	s, err := parseState(p)
 	if err != nil {
 		l.refuse("form", err)

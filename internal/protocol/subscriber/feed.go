@@ -51,7 +51,7 @@ const (
 	RemovePackage    Op = 'p' // Name is gone
 	Commit           Op = 'C' // the edge now has what Cursor stands for
 
-	stamped Op = 'V' // has the Stamp of the next frame; an earlier release skips it
+	stamped Op = 'V' // has the Stamp of the next frame
 )
 
 // A Change is one frame of the feed. Only the field that its Op names is set.

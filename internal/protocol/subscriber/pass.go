@@ -11,8 +11,7 @@ const PassMemory = 30 * 24 * time.Hour
 
 // A Pass is a package that a subscriber has until some time, whatever their expiry is.
 //
-// It stands among their packages as NAME@END, in the store and in the feed. No package can have such a name, so a node of
-// an earlier release keeps a pass and hands it on, and opens nothing by it.
+// It stands among their packages as NAME@END, in the store and in the feed. No package can have such a name.
 type Pass struct {
 	Package string
 	Ends    int64 // Unix seconds
