@@ -21,6 +21,8 @@ import (
 
 	"weir/bench"
 	"weir/bench/fixture/s3server"
+	"weir/internal/base/problem"
+	"weir/internal/protocol/api"
 	"weir/playlist"
 )
 
@@ -207,11 +209,12 @@ func (n *operated) inSync() {
 // quiet fails unless the origin comes to have no warning, no conflict and nothing to adopt.
 func (n *operated) quiet() {
 	n.Helper()
-	var warnings []string
+	var warnings problem.List
 	isQuiet := func() bool {
-		var status struct{ Warnings []string }
+		var status api.Status
 		must(n, json.Unmarshal([]byte(n.text(n.admin+"/-/ready")), &status))
-		warnings = slices.DeleteFunc(status.Warnings, func(w string) bool { return n.wasOff && strings.Contains(w, "jumped ahead") })
+		warnings = problem.Received(status.Problems, status.Warnings)
+		warnings = slices.DeleteFunc(warnings, func(p problem.Problem) bool { return n.wasOff && p.Code == problem.ClockJumped })
 		return len(warnings) == 0
 	}
 	if !eventually(isQuiet) {
