@@ -23,9 +23,12 @@ const (
 )
 
 // movie returns a file with six seconds of video and audio.
-func movie(t *testing.T) string {
+func movie(t *testing.T) string { return movieOf(t, "testsrc2", "sine") }
+
+// movieOf is movie with other sources of FFmpeg for its video and its audio.
+func movieOf(t *testing.T, video, audio string) string {
 	file := filepath.Join(t.TempDir(), "movie.mp4")
-	args := strings.Fields("-v error -f lavfi -i testsrc2=size=320x180:rate=10 -f lavfi -i sine -t 6 -c:v libx264 -preset ultrafast")
+	args := strings.Fields("-v error -f lavfi -i " + video + "=size=320x180:rate=10 -f lavfi -i " + audio + " -t 6 -c:v libx264 -preset ultrafast")
 	if out, err := exec.Command("ffmpeg", append(args, file)...).CombinedOutput(); err != nil {
 		t.Fatalf("ffmpeg: %v\n%s", err, out)
 	}

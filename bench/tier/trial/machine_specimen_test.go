@@ -111,6 +111,42 @@ func (notes machineNotes) demand(m *machine) {
 	m.until("the revocation", func() bool { return strings.Contains(m.text(m.view+notes.RevokedLink), "revoked") })
 }
 
+// catchUpNotes describe a span of an encrypted channel.
+type catchUpNotes struct {
+	Dir  string            // of its playlist, below a subscriber's link
+	Sums map[string]uint32 // of its segments and its key
+}
+
+func writeCatchUp(t *testing.T, weir, dir string) any {
+	m := newMachine(t, filepath.Join(t.TempDir(), "state"))
+	m.startAs(weir)
+	m.ready()
+	admin := m.asAdmin()
+	var publisher api.Publisher
+	m.must(json.Unmarshal(admin.expect("POST /publishers", `{"name": "studio", "channels": ["pay"]}`, `{}`), &publisher))
+	m.run(weir, "encryption", "set", "aes-128", "--channel", "pay")
+	var ann api.Subscriber
+	m.must(json.Unmarshal(admin.expect("PUT /subscribers/ann", `{}`, `{}`), &ann))
+	m.must(m.push(publisher.Secret, 5))
+	notes := catchUpNotes{Dir: m.airedSpan(m.pathOf(ann.Link) + "/live/pay/")}
+	m.until("the encrypted span", func() bool {
+		notes.Sums = m.encrypted(notes.Dir)
+		return len(notes.Sums) > 1
+	})
+	m.end(syscall.SIGTERM)
+	copyFiles(t, dir, m.state)
+	return notes
+}
+
+func openCatchUp(t *testing.T, s specimen) {
+	var notes catchUpNotes
+	s.readNotes(&notes)
+	m := newMachine(t, s.dir)
+	m.start()
+	m.ready()
+	m.until("the span with its key", func() bool { return maps.Equal(m.encrypted(notes.Dir), notes.Sums) })
+}
+
 func (m *machine) asAdmin() apiClient {
 	token, err := os.ReadFile(filepath.Join(m.state, "keys", "admin.token"))
 	m.must(err)

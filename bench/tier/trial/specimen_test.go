@@ -27,7 +27,7 @@ type specimenKind struct {
 	since string // the short hash of the first release that stores such files
 	// write has a release store the files in dir, and returns the notes.
 	write func(t *testing.T, weir, dir string) (notes any)
-	// open fails unless this tree's weir opens a specimen whole.
+	// open fails unless this tree's weir opens a specimen whole; nil: the tests beside the specimens do that.
 	open func(t *testing.T, s specimen)
 }
 
@@ -41,6 +41,18 @@ var specimenKinds = map[string]specimenKind{
 	"machine":  {"testdata/machine", "319b528a", writeMachine, openMachine},
 	"service":  {"testdata/service", "7c532e1f", writeService, openService},
 	"database": {"testdata/database", "7c532e1f", writeDatabase, openDatabase},
+	"schedule": {"testdata/schedule", "83b6faa3", writeSchedule, openSchedule},
+	"job":      {"testdata/job", "83b6faa3", writeJob, openJob},
+	"catchup":  {"testdata/catchup", "319b528a", writeCatchUp, openCatchUp},
+	"alerts":   {"../../../node/alerts/testdata", "ce5c91ac", writeAlerts, nil},
+}
+
+// missingSpecimens are the releases that have written no specimen of a kind, although they store such files.
+var missingSpecimens = map[string][]string{
+	"schedule": {"319b528a", "7c532e1f", "fbaef943", "ce5c91ac"},
+	"job":      {"319b528a", "7c532e1f", "fbaef943", "ce5c91ac"},
+	"catchup":  {"319b528a", "7c532e1f", "fbaef943", "ce5c91ac"},
+	"alerts":   {"ce5c91ac"},
 }
 
 // What each release has stored opens whole. This needs neither their binaries nor git.
@@ -51,13 +63,16 @@ func TestWhatReleasesStoredOpensWhole(t *testing.T) {
 	for name, kind := range specimenKinds {
 		first := slices.IndexFunc(releases, func(r tier.RecordedRelease) bool { return specimenName(r) == kind.since })
 		for _, release := range releases[first:] {
+			if slices.Contains(missingSpecimens[name], specimenName(release)) {
+				continue
+			}
 			file := filepath.Join(kind.dir, specimenName(release)+specimens.Extension)
 			if _, err := os.Stat(file); err != nil {
 				t.Errorf("release %s has no specimen (make upgrade ARGS=-specimen writes it): %v", release.Version, err)
 				continue
 			}
 			// The packages archive and film open these two kinds too: at the specimen's own time, and without an S3 server.
-			if name == "media" || name == "bucket" && tier.Short(t) {
+			if kind.open == nil || name == "media" || name == "bucket" && tier.Short(t) {
 				continue
 			}
 			t.Run(name+"/"+specimenName(release), func(t *testing.T) {
@@ -86,7 +101,9 @@ func TestWhatAnOlderWeirStoresOpensWhole(t *testing.T) {
 				file = filepath.Join(kind.dir, release+specimens.Extension)
 			}
 			zipSpecimen(t, file, dir, notes)
-			kind.open(t, unzipSpecimen(t, file))
+			if kind.open != nil {
+				kind.open(t, unzipSpecimen(t, file))
+			}
 		})
 	}
 }
