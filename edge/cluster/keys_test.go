@@ -12,8 +12,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"weir/edge/cluster/auth"
 	"weir/bench/tier"
+	"weir/edge/cluster/auth"
 	"weir/internal/base/synctest"
 )
 

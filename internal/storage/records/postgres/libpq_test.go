@@ -108,5 +108,5 @@ func TestEachConnectionReadsTheCertificates(t *testing.T) {
 	opens(t, url+"&ssl_max_protocol_version=TLSv1.2", "protocol version")
 	opens(t, url+"&sslcrl="+crl, "is revoked")
 	opens(t, url+"&sslcrldir="+filepath.Dir(crl), "is revoked")
-	opens(t, url+"&sslcrl="+pg.WriteFile("wrong.crl", "text"), "not in PEM")
+	opens(t, url+"&sslcrl="+pg.WriteFile("wrong.crl", "text"), "no PEM block found")
 }
