@@ -86,6 +86,7 @@ exec chroot . sleep infinity`
 const nspawn = `[ "$2" = /sys/fs/cgroup ] || mount --bind "$2" /sys/fs/cgroup
 export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
 exec systemd-nspawn --quiet --directory /run/root --machine tv1 --register=no --keep-unit --private-network \
+	--system-call-filter='landlock_create_ruleset landlock_add_rule landlock_restrict_self' \
 	--link-journal=no --resolv-conf=off --timezone=off --console=pipe --boot systemd.unified_cgroup_hierarchy=1`
 
 func boot(t testing.TB) *Machine {

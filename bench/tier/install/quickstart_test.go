@@ -115,7 +115,7 @@ func TestTheQuickstartLeadsToAPageThatPlays(t *testing.T) {
 		p.Plays()
 		p.embed("https://tv.example.com")
 	})
-	opens(text+manual.Read(t, https).Prose, "tcp/1935", "tcp/1936", "tcp/443", "tcp/80", "tcp/8081", "tcp/9180", "udp/9710")
+	opens(text+manual.Read(t, https).Prose, "tcp/1935", "tcp/1936", "tcp/443", "tcp/80", "tcp/8081", "tcp/8090", "tcp/9180", "udp/9710")
 
 	m.Write("/etc/weir/weir.yaml", own)
 	m.Run(`cd /etc/weir; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=own \

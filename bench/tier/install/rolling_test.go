@@ -43,7 +43,7 @@ exit $status
 	// An edge whose config the new version refuses still serves, and the loop ends with it.
 	m.Run("echo 'former_key: true' >>/etc/weir/edge.yaml; rm /tmp/ssh.log; sed -i 's/^Version: .*/&+2/' next/DEBIAN/control; dpkg-deb -Znone --build next weir.deb")
 	m.Run(loop)
-	if calls := m.Read("/tmp/ssh.log"); calls != "edge1 sudo 0\nedge1 sudo 1\n" {
+	if calls := m.Read("/tmp/ssh.log"); calls != "edge1 apt-get 0\nedge1 systemctl 1\n" {
 		t.Errorf("after a refused config, host, command and exit code were:\n%s", calls)
 	}
 }
