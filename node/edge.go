@@ -206,7 +206,7 @@ func (e *edgeNode) openCache(cfg *config.Edge) (err error) {
 		return err
 	}
 	e.life.onStop("cache", func(context.Context) error { e.cache.Close(); return nil })
-	e.purges = purge.NewApplier(purge.ApplierOptions{Cache: e.cache, Dir: cfg.Cache.Disk.Dir, Log: e.log})
+	e.purges = purge.NewApplier(purge.ApplierOptions{Cache: e.cache, Dir: cfg.Cache.Disk.Dir, FS: e.o.ledgerDisk, Log: e.log})
 	return nil
 }
 

@@ -5,15 +5,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
+	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"weir/bench/tier"
-	"weir/edge/purge"
 	"weir/internal/base/synctest"
+	"weir/internal/storage/disk"
 	"weir/node/config"
 )
 
@@ -107,19 +106,21 @@ func TestEdgeStopsWhenDiskHangs(t *testing.T) {
 	t.Parallel()
 	cfg := edgeConfig("http://" + unusedAddr(t))
 	cfg.Cluster.Secret, cfg.Cache.Disk.Dir = "cluster-secret-16", t.TempDir()
-	e := startEdge(t, cfg)
-	file := filepath.Join(cfg.Cache.Disk.Dir, purge.LedgerFile+".new")
-	if err := syscall.Mkfifo(file, 0o600); err != nil { // hangs until somebody reads it
-		t.Fatal(err)
-	}
+	e := startEdge(t, cfg, func(o *Options[config.Edge]) { o.ledgerDisk = hangingDisk{disk.Private(), t.Context().Done()} })
 	e.life.hung = true // the test need not wait for the first
 	e.stop()
-	if err := e.wait(t); err != nil || !strings.Contains(e.log.String(), "step=cluster") {
+	if err := e.wait(t); err != nil || !regexp.MustCompile(`step="ledger and peers" .*abandoned(?s).*step=cluster `).MatchString(e.log.String()) {
 		t.Errorf("%v\n%s", err, e.log)
 	}
-	disk, err := os.OpenFile(file, os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = disk.Close()
+}
+
+// A hangingDisk creates no file, and responds only at the end of the test.
+type hangingDisk struct {
+	disk.FS
+	end <-chan struct{}
+}
+
+func (d hangingDisk) Create(string) (disk.File, error) {
+	<-d.end
+	return nil, os.ErrDeadlineExceeded
 }

@@ -28,6 +28,7 @@ import (
 	"weir/edge/members"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/progressive"
+	"weir/internal/storage/disk"
 	"weir/internal/storage/records"
 	"weir/internal/transport/handover"
 	"weir/internal/transport/web"
@@ -74,6 +75,7 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 	observe observer                      // for tests: wraps the admin listener
 
 	diskPatience time.Duration // for tests: how long the cache waits for its disk; 0: the default
+	ledgerDisk   disk.FS       // for tests: takes the ledger of purges; nil: the real one
 }
 
 // Addrs are the addresses that a node listens on, host:port each, "" where it does not.

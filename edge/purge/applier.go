@@ -39,6 +39,7 @@ func purgeID(r cluster.Record) string { return fmt.Sprintf("%s-%x-%d", r.Node, r
 type ApplierOptions struct {
 	Cache *cache.Cache
 	Dir   string       // of the cache's files; "": it is in memory only
+	FS    disk.FS      // writes the ledger; nil: [disk.Private]
 	Log   *slog.Logger // nil: discard
 }
 
@@ -57,7 +58,10 @@ type Applier struct {
 
 func NewApplier(o ApplierOptions) *Applier {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	return &Applier{cache: o.Cache, dir: o.Dir, fs: disk.Private(), log: o.Log}
+	if o.FS == nil {
+		o.FS = disk.Private()
+	}
+	return &Applier{cache: o.Cache, dir: o.Dir, fs: o.FS, log: o.Log}
 }
 
 // Apply applies a record of the cluster.
