@@ -125,7 +125,7 @@ func (m *missServer) respond(
 		f.Object.Release()
 		return m.reply.Refuse(req, q.Class, err), nil
 	}
-	q.Grant, q.upstream = t, int32(f.Trace.Status())
+	q.Grant, q.upstream = t, int16(f.Trace.Status())
 	return m.deliverer.answer(ctx, req, q, f.Object, f.Outcome, f.Trace.Source())
 }
 

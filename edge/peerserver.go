@@ -124,7 +124,7 @@ func (s *peerServer) serveObject(ctx context.Context, req *web.Request, q parsed
 			}
 			return s.fail(f.Err), nil
 		}
-		o, how, from, q.upstream = f.Object, f.Outcome, f.Trace.Source(), int32(f.Trace.Status())
+		o, how, from, q.upstream = f.Object, f.Outcome, f.Trace.Source(), int16(f.Trace.Status())
 	}
 	return s.respond(ctx, req, &q, o, how, from)
 }

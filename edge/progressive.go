@@ -88,7 +88,7 @@ func (s *progressiveServer) openStream(
 	if req.Method == http.MethodHead {
 		return progressive.Header(), nil
 	}
-	q.switches = true
+	q.Switches = true
 	g := s.watcher.guard(ctx, req, q)
 	path := strings.Clone(q.Path)
 	chooser := s.placer.NewChooser(placement.Stream{Path: path, Fetch: s.objects.Fetch, Limit: g.watch.Limit,

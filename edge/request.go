@@ -17,9 +17,8 @@ type parsedRequest struct {
 	placement.Decision
 	fwd      forwardReason // why it was forwarded, for Cache-Status
 	guarded  bool          // the response has to break off when the right to it ends
-	switches bool          // it is a stream that follows a change of the viewer's limit of quality
+	upstream int16         // status of the upstream response; 0: not known
 	fileRate int32         // bytes a second of the video, if the response is guarded; 0: not known
-	upstream int32         // status of the upstream response; 0: not known
 }
 
 // admit reads a request, and returns why its viewer is refused. It may block.

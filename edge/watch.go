@@ -44,7 +44,7 @@ func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest
 	w, hold := &watch{}, wr.access.Hold(req, &q.Request)
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
 	w.account, w.path, w.player = q.Grant.Account, hold.Q.Path, hold.Req.Header.Get("User-Agent")
-	hold.Switches = q.switches
+	hold.Switches = q.Switches
 	w.limit.Store(new(q.MaxQuality))
 	count := func(now time.Time) *atomic.Int64 {
 		if !wr.counter.Enabled() {

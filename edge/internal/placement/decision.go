@@ -17,6 +17,8 @@ type Decision struct {
 
 	// Ordinary says that a step which may block has been taken: for an offer of the origin, a substitute or a ladder.
 	Ordinary bool
+	// Switches says that the response is a stream that follows a change of the viewer's limit of quality.
+	Switches bool
 
 	lacks   lack // what [Placer.Await] waits for
 	lowered bool // the response may be a list of renditions that has a ceiling
