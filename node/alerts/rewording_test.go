@@ -22,13 +22,13 @@ import (
 func allCodes(t *testing.T) []problem.Code {
 	var doc struct {
 		Components struct {
-			Schemas struct{ Code struct{ Enum []problem.Code } }
+			Schemas struct{ ProblemCode struct{ Enum []problem.Code } }
 		}
 	}
 	if err := json.Unmarshal([]byte(api.OpenAPI), &doc); err != nil {
 		t.Fatal(err)
 	}
-	codes := doc.Components.Schemas.Code.Enum
+	codes := doc.Components.Schemas.ProblemCode.Enum
 	if len(codes) < 100 || len(slices.Compact(slices.Sorted(slices.Values(codes)))) != len(codes) {
 		t.Fatalf("codes are missing, or declared twice: %q", codes)
 	}

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import description from "../../../internal/protocol/api/openapi.json";
 import { offersAdoption, offersKept, offersShorterList } from "./remedies.ts";
 
-const codes = description.components.schemas.Code.enum;
+const codes = description.components.schemas.ProblemCode.enum;
 
 test("rewording every problem changes no button", () => {
   for (const text of ["other words", "run weir store adopt or weir store kept, or take it with --force"]) {
