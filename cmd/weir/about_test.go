@@ -155,7 +155,7 @@ func TestBashCompletesAtTab(t *testing.T) {
 	f("ed --name x"+strings.Repeat("\x02", len(" --name x")), "edge --name x") // Ctrl-B goes back
 	bash := exec.CommandContext(t.Context(), "bash", "--norc", "-i")
 	bash.Env = append(os.Environ(), "HISTFILE=", "INPUTRC=/dev/null", "TERM=dumb")
-	bash.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // or it takes the terminal of whoever runs the test
+	bash.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // or it takes the test's own terminal
 	bash.Stdin = strings.NewReader(keys)
 	if got, err := bash.Output(); err != nil || string(got) != want {
 		t.Errorf("%v\n%s\nwant\n%s", err, got, want)

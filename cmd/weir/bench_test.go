@@ -170,7 +170,7 @@ func TestAStormIsServedBesideThoseWhoWatch(t *testing.T) {
 	}
 }
 
-// The edges get what --set says, and the operator hears why they refuse it.
+// The edges get what --set says, and the command prints why they refuse it.
 func TestEdgesOfAMeasurementTakeOtherKeys(t *testing.T) {
 	t.Setenv(asWeir, "1")
 	if code, _, errs := weir(t, "", "bench", "storm", "--count", "1", "--set", "tls.min_version=0.9"); code != 1 || !strings.Contains(errs, "min_version") {
