@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/chromedp"
+
 	"weir/bench/fixture/chromium"
 	"weir/bench/tier"
 )
@@ -21,6 +24,28 @@ func TestTheAppFollowsACeiling(t *testing.T) {
 	t.Run("video", func(t *testing.T) {
 		followCeiling(t, houseWithFilm(t), "vod/film", "max_height: 90p")
 	})
+}
+
+// A segment of low-latency DASH arrives as slowly as it is encoded. A viewer's picture still follows their line.
+func TestLowLatencyDASHFollowsTheLine(t *testing.T) {
+	story(t, tier.App)
+	h := houseWithRelay(t)
+	s := spectate(t, h.edges[0]+"/play/live/news?format=dash&token="+h.token)
+	limit := func(rules ...*network.Conditions) {
+		t.Helper()
+		params := network.EmulateNetworkConditionsByRuleParams{MatchedNetworkConditions: rules}
+		if _, err := chromedp.Call(s.Tab, network.EmulateNetworkConditionsByRule, params); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.Holds(theVideo + `.videoHeight === 180`)
+	limit(&network.Conditions{URLPattern: "http://*:*/*.m4s*", DownloadThroughput: 200_000 / 8, UploadThroughput: -1})
+	s.Holds(theVideo + `.videoHeight === 90`)
+	s.playsOn(100)
+	limit()
+	s.Holds(theVideo + `.videoHeight === 180`)
+	s.playsOn(100)
+	s.Holds(thePlayback + `.shaka.value.getStats().estimatedBandwidth > 1e6`)
 }
 
 // houseWithRelay has the channel news, of low latency in 180p and 90p. Its video is encoded beforehand, and is pushed by

@@ -3,6 +3,7 @@
 import type shaka from "shaka-player/dist/shaka-player.dash-es2021";
 import { cannotDecrypt, clearKey, type Locked, linkedCredential, withQuery } from "../../decrypt.ts";
 import { loadShaka } from "../page/scripts.ts";
+import { discountPauses } from "./growing.ts";
 import { keepsSpeed } from "./platform.ts";
 import { cmcd } from "./reports.ts";
 import type { Fetched } from "./start.ts";
@@ -54,9 +55,11 @@ function showCredential(request: shaka.extern.Request) {
 
 /** Returns a player that is not attached yet. */
 export async function newShaka(): Promise<Shaka> {
-  const { Player, net, polyfill } = await loadShaka();
+  const library = await loadShaka();
+  const { Player, net, polyfill } = library;
   polyfill.installAll();
   const player = new Player();
+  discountPauses(player, library);
   player.getNetworkingEngine()?.registerRequestFilter((type, request) => {
     if (type === net.NetworkingEngine.RequestType.LICENSE) showCredential(request);
   });
