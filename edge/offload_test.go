@@ -28,7 +28,7 @@ const newsIndex = "/live/news/index.m3u8"
 
 var fromPage = []string{"Origin", "http://page.example"}
 
-// Subscribers share one signed playlist, whose URLs open one rendition for minutes. The edge still ends their right.
+// Subscribers share one signed playlist, whose URLs open one segment each for a day. The edge still ends their right.
 func TestALiveViewerGetsSignedURLsAndTheSteadyForm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newOffloadRig(t, Options{}, cdn.Options{})
@@ -55,7 +55,10 @@ func TestALiveViewerGetsSignedURLsAndTheSteadyForm(t *testing.T) {
 		copied := first.reload()
 		want(t, "another rendition", r.load("", strings.Replace(copied, "/hd/", "/sd/", 1)), http.StatusForbidden)
 		want(t, "sources", first.watch(2*time.Minute), "[a]")
-		want(t, "a copy after two minutes", r.load("", copied), http.StatusForbidden)
+		want(t, "a copy after two minutes", r.load("", copied), http.StatusOK)
+		later, _, _ := strings.Cut(first.reload(), "?")
+		_, query, _ := strings.Cut(copied, "?")
+		want(t, "a later segment", r.load("", later+"?"+query), http.StatusForbidden)
 
 		r.register.put(subscriber.Subscriber{Name: "ann", Suspended: true})
 		want(t, "a suspended viewer", first.reload(), http.StatusForbidden)
@@ -327,8 +330,10 @@ func TestViewersPlayWhenClocksDiffer(t *testing.T) {
 			want(t, "sources", v.watch(time.Minute), "[a]")
 			oldest := urisIn(v.get(v.dir + v.uri).text)[0]
 			want(t, "the oldest segment", r.load("", oldest), http.StatusOK)
+			redirected := v.get(v.dir + "e-7.m4s").Get("Location")
+			want(t, "a redirect", r.load("", redirected), http.StatusOK)
 			wait(2 * time.Minute)
-			want(t, "two minutes later", r.load("", oldest), http.StatusForbidden)
+			want(t, "two minutes later", r.load("", redirected), http.StatusForbidden)
 			if warnings := fmt.Sprint(r.cdns.Warnings()); !strings.Contains(warnings, skew.Abs().String()+" apart") {
 				t.Error(warnings)
 			}
@@ -356,7 +361,7 @@ func TestListedURLsOutlastARestartAndARemoval(t *testing.T) {
 		want(t, "a pull", third.pullStatus("/live/news/hd/e-7.m4s"), http.StatusForbidden)
 		next.configure()
 		want(t, "removed", v.watch(time.Minute), "[edge]")
-		wait(6 * time.Minute)
+		wait(11 * time.Minute) // the edge forgets what it has listed
 		want(t, "in use", next.cdns.InUse(), false)
 	})
 }

@@ -94,5 +94,8 @@ func (q *parsedRequest) needsRewrite(o *cache.Object) bool {
 		return true
 	}
 	n := o.Len()
+	if q.NeedsSigning() { // its first viewer may wait a millisecond for each segment's signature
+		n *= 8
+	}
 	return o.Filling() || o.Passed() || n > personal.ShortBody || n > personal.ShortBody/4 && o.Header().Has("Content-Encoding")
 }

@@ -1,7 +1,8 @@
 // Package cdn decides which viewers get their segments from a CDN, and signs the URLs for them.
 //
 // It promises that a CDN gets no viewers before it has passed a check through its public URL, that one which fails loses
-// them within seconds, and that the URL of a listed live segment does not change unless its CDN has failed.
+// them within seconds, and that the URL of a listed live segment does not change unless its CDN has failed. That
+// URL opens only its segment, and lasts for a day.
 //
 // Each edge decides by itself. Its decisions are a series of plans, and a live segment keeps the plan under which it was
 // first listed. Viewers are divided into groups, by which they leave a full edge and return to it.
@@ -129,6 +130,7 @@ func (s *Set) configure(list []Provider, signers []signature.Signer) {
 		entries[i] = s.updateEntry(p, signers[i])
 	}
 	s.entries = entries
+	s.restoreHistory(time.Now())
 	s.publish(time.Now())
 	loop.Wake(s.changed)
 }
@@ -216,11 +218,13 @@ func (s *Set) keepBooks(now time.Time) {
 	if s.o.Totals != nil {
 		totals = s.o.Totals()
 	}
-	s.forgetWindows(now)
+	oldestListed := s.forgetWindows(now)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.totals = totals
+	s.forgetPlans(oldestListed, now)
 	s.publish(now)
+	s.retireEndpoints()
 }
 
 // isSpent reports whether an entry has reached its monthly limit. The caller holds s.mu.

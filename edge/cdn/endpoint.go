@@ -12,7 +12,7 @@ import (
 const (
 	// Expiries are multiples of expiryStep, so that all viewers of that time share a signature.
 	expiryStep = 30 * time.Second
-	// signedFor is how long the signature of a segment lasts at least. It covers a clock that jumps by a minute.
+	// signedFor is how long the signature of a redirect lasts at least. It covers a clock that jumps by a minute.
 	signedFor = 90 * time.Second
 	// maxQueries is how many signatures each of two generations remembers.
 	maxQueries = 16_384
@@ -23,6 +23,7 @@ type Endpoint struct {
 	Name, Site string
 
 	fingerprint string
+	key         string
 	secure      bool // viewers reach it by HTTPS
 	pullKeys    []string
 	sign        signature.Signer
@@ -45,7 +46,7 @@ type grant struct {
 
 func newEndpoint(e *entry, skew time.Duration) *Endpoint {
 	return &Endpoint{Name: e.Name, Site: e.Site, fingerprint: e.fingerprint(), secure: strings.HasPrefix(e.Site, "https:"),
-		pullKeys: e.PullKeys, sign: e.sign, skew: skew, meters: e.meters}
+		key: e.Key, pullKeys: e.PullKeys, sign: e.sign, skew: skew, meters: e.meters}
 }
 
 // Redirect counts a redirect to an escaped path, and returns its URL. For two minutes at most, that opens all paths with

@@ -45,7 +45,9 @@ func (e *Endpoint) SignFinished(p Playlist, read Reader, right, now time.Time) w
 		if !l.finished || len(l.segments) == 0 {
 			return nil
 		}
-		return compress(l.render(dirOf(p.Path), func(int) (source, time.Time) { return source{Endpoint: e}, expires }))
+		dir := dirOf(p.Path)
+		query := e.query(dir, expires)
+		return compress(l.render(dir, func(int) source { return source{Endpoint: e} }, func(int) string { return query }))
 	})
 }
 

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"compress/gzip"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"weir/cache"
+	"weir/edge/cdn/signature"
 	"weir/edge/internal/request"
 	"weir/internal/format/bom"
 	"weir/internal/protocol/progressive"
@@ -18,27 +20,34 @@ import (
 
 // A listing is a media playlist, with where the segments stand that a CDN can send.
 type listing struct {
-	text     []byte
-	segments []segment
-	duration time.Duration // of all that it lists
-	ends     time.Time     // the date at which its last segment ends; zero: it has no dates
-	finished bool
+	text        []byte
+	segments    []segment
+	first, next uint64        // the sequence numbers of its first segment, which may be skipped, and of the one after its last
+	mean        time.Duration // the duration of a segment
+	finished    bool
+}
+
+// span returns about how long the playlist is, with what a delta update has skipped.
+func (l *listing) span() time.Duration { return time.Duration(min(l.next-l.first, 1<<20)) * l.mean }
+
+// newest returns the latest date of a segment; zero: they have none.
+func (l *listing) newest() time.Time {
+	return slices.MaxFunc(l.segments, func(a, b segment) int { return a.date.Compare(b.date) }).date
 }
 
 // A segment is a file in the rendition's directory that a listing names as a whole.
 type segment struct {
 	sequence uint64
-	from, to int           // of its URI in the text
-	starts   time.Duration // after the first that is listed
-	lasts    time.Duration
+	from, to int       // of its URI in the text
+	date     time.Time // at which it starts; zero: the playlist has no dates
 }
 
 // readListing finds the segments whose URIs are bare names. It finds none in a playlist of low latency or of key frames.
 func readListing(text []byte) *listing {
 	l := &listing{text: text}
-	var sequence uint64
-	var lasts time.Duration
-	isWhole, at := true, 0
+	var lasts, total time.Duration
+	var date time.Time // of the next segment. Until the playlist states one, it counts from zero
+	isWhole, isDated, at, count := true, false, 0, 0
 	for line := range bytes.Lines(text) {
 		from, content := at, string(bytes.TrimRight(line, " \t\r\n"))
 		at += len(line)
@@ -46,12 +55,20 @@ func readListing(text []byte) *listing {
 		case "#EXT-X-PART-INF", "#EXT-X-I-FRAMES-ONLY", "#EXT-X-STREAM-INF":
 			return &listing{text: text}
 		case "#EXT-X-MEDIA-SEQUENCE":
-			sequence += leadingNumber(value)
+			l.first = leadingNumber(value)
+			l.next += l.first
 		case "#EXT-X-SKIP":
 			_, skipped, _ := strings.Cut(value, "SKIPPED-SEGMENTS=")
-			sequence += leadingNumber(skipped)
+			l.next += leadingNumber(skipped)
 		case "#EXT-X-PROGRAM-DATE-TIME":
-			l.ends, _ = time.Parse(time.RFC3339, value) // one that cannot be read counts as none
+			stated, err := time.Parse(time.RFC3339, value)
+			if err != nil { // it counts as none
+				continue
+			}
+			if !isDated {
+				l.dateBack(date, stated)
+			}
+			date, isDated = stated, true
 		case "#EXTINF":
 			lasts = durationOf(value)
 		case "#EXT-X-BYTERANGE", "#EXT-X-GAP":
@@ -63,17 +80,26 @@ func readListing(text []byte) *listing {
 				continue
 			}
 			if isWhole && isFileName(content) {
-				l.segments = append(l.segments, segment{sequence, from, from + len(content), l.duration, lasts})
+				l.segments = append(l.segments, segment{l.next, from, from + len(content), date})
 			}
-			if !l.ends.IsZero() {
-				l.ends = l.ends.Add(lasts)
-			}
-			l.duration += lasts
-			sequence++
+			date, total = date.Add(lasts), total+lasts
+			l.next++
+			count++
 			isWhole, lasts = true, 0
 		}
 	}
+	for i := 0; !isDated && i < len(l.segments); i++ {
+		l.segments[i].date = time.Time{}
+	}
+	l.mean = total / time.Duration(max(count, 1))
 	return l
+}
+
+// dateBack dates the segments before the first date that the playlist states, which was counted as another.
+func (l *listing) dateBack(counted, stated time.Time) {
+	for i, seg := range l.segments {
+		l.segments[i].date = stated.Add(seg.date.Sub(counted))
+	}
 }
 
 func leadingNumber(text string) uint64 {
@@ -91,9 +117,9 @@ func durationOf(extinf string) time.Duration {
 	return time.Duration(min(seconds, 3600) * float64(time.Second)).Round(time.Millisecond)
 }
 
-// isFileName reports whether a URI names a file of its directory that a CDN may pull.
+// isFileName reports whether a URI names a file of its directory that can be signed, and that a CDN may pull.
 func isFileName(uri string) bool {
-	return !strings.ContainsAny(uri, "/\\?#:{% ") && !strings.HasPrefix(uri, ".") && IsMedia("/live/-/"+uri)
+	return !strings.Contains(uri, "/") && signature.Plain("/"+uri) && IsMedia("/live/-/"+uri)
 }
 
 // IsMedia reports whether a path is that of a segment of a channel or a video. Only those go through a CDN.
@@ -106,14 +132,14 @@ func IsMedia(path string) bool {
 // A source is where one segment of a playlist is to be had.
 type source struct {
 	*Endpoint      // nil: from the edge
-	gap       bool // the CDN has failed, and the player has to skip the segment
+	gap       bool // its URL no longer works, and the player has to skip the segment
 }
 
 // render returns the playlist with the URLs of CDNs. dir is the path of the segments' directory.
-func (l *listing) render(dir string, sourceOf func(i int) (source, time.Time)) []byte {
+func (l *listing) render(dir string, sourceOf func(i int) source, queryOf func(i int) string) []byte {
 	out, at := make([]byte, 0, 4*len(l.text)), 0
 	for i, seg := range l.segments {
-		from, expires := sourceOf(i)
+		from := sourceOf(i)
 		if from.Endpoint == nil {
 			continue
 		}
@@ -121,7 +147,7 @@ func (l *listing) render(dir string, sourceOf func(i int) (source, time.Time)) [
 		if from.gap {
 			out = append(out, "#EXT-X-GAP\n"...)
 		}
-		out = fmt.Appendf(out, "%s%s%s?%s", from.Site, dir, l.text[seg.from:seg.to], from.query(dir, expires))
+		out = fmt.Appendf(out, "%s%s%s?%s", from.Site, dir, l.text[seg.from:seg.to], queryOf(i))
 		at = seg.to
 	}
 	return append(out, l.text[at:]...)

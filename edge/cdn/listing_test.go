@@ -14,16 +14,18 @@ func TestOnlyWholeSegmentsOfTheDirectoryAreListed(t *testing.T) {
 		t.Helper()
 		var got []string
 		for _, s := range readListing([]byte(text)).segments {
-			got = append(got, fmt.Sprintf("%d %s %v", s.sequence, text[s.from:s.to], s.starts))
+			got = append(got, fmt.Sprintf("%d %s %s", s.sequence, text[s.from:s.to], s.date.Format("5s")))
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%q lists %q, want %q", text, got, want)
 		}
 	}
-	f(window7, "7 a.m4s 0s", "8 b.m4s 2s")
+	f(window7, "7 a.m4s 0s", "8 b.m4s 0s")
+	f(window7+"#EXT-X-PROGRAM-DATE-TIME:2027-01-05T20:00:10Z\n#EXTINF:2,\nc.m4s\n#EXTINF:2,\nd.m4s\n", "7 a.m4s 6s", "8 b.m4s 8s", "9 c.m4s 10s", "10 d.m4s 12s")
+	f("#EXTINF:2,\n*.m4s\n#EXTINF:2,\n\"a.m4s\n#EXTINF:2,\n.a.m4s\n")
 	f("\ufeff#EXTM3U\r\n#EXTINF:2,\r\na.ts \r\n", "0 a.ts 0s")
 	f("#EXT-X-MEDIA-SEQUENCE:7\n#EXT-X-SKIP:SKIPPED-SEGMENTS=3\n#EXTINF:2,\na.m4s", "10 a.m4s 0s")
-	f("#EXTINF:2,\n#EXT-X-GAP\na.m4s\n#EXTINF:2,\n#EXT-X-BYTERANGE:5@0\nb.m4s\n#EXTINF:2,\nc.m4s\n", "2 c.m4s 4s")
+	f("#EXTINF:2,\n#EXT-X-GAP\na.m4s\n#EXTINF:2,\n#EXT-X-BYTERANGE:5@0\nb.m4s\n#EXTINF:2,\nc.m4s\n", "2 c.m4s 0s")
 	f("#EXTINF:2,\n../a.m4s\n#EXTINF:2,\nhttp://other.example/b.m4s\n#EXTINF:2,\nc.m4s?x\n#EXTINF:2,\nd.m3u8\n")
 	f(window7 + "#EXT-X-PART-INF:PART-TARGET=0.5\n")
 }
@@ -35,12 +37,12 @@ func FuzzReadListing(f *testing.F) {
 		l := readListing([]byte(text))
 		at := 0
 		for _, s := range l.segments {
-			if s.from < at || !isFileName(text[s.from:s.to]) || s.starts < 0 {
+			if s.from < at || !isFileName(text[s.from:s.to]) {
 				t.Fatalf("%+v", s)
 			}
 			at = s.to
 		}
-		if got := l.render("/live/c/", func(int) (source, time.Time) { return source{}, time.Time{} }); string(got) != text {
+		if got := l.render("/live/c/", func(int) source { return source{} }, nil); string(got) != text {
 			t.Fatalf("it became %q", got)
 		}
 	})

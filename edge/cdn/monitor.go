@@ -180,6 +180,7 @@ func (s *Set) changeKey(ctx context.Context, e *entry, at *Endpoint) bool {
 
 func (s *Set) saveState() {
 	s.file.save(func() savedState {
+		history := s.history()
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		skews := map[string]time.Duration{}
@@ -188,7 +189,7 @@ func (s *Set) saveState() {
 				skews[e.serving.fingerprint] = e.serving.skew
 			}
 		}
-		return savedState{skews, s.control.moved, s.control.returned}
+		return savedState{skews, s.control.moved, s.control.returned, history}
 	})
 }
 

@@ -2,6 +2,7 @@ package cdn
 
 import (
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -12,7 +13,7 @@ import (
 // groups is into how many groups viewers are divided.
 const groups = 64
 
-// plansKept is for how long a plan is remembered after the next has replaced it.
+// plansKept is for how long a plan is remembered at least after the next has replaced it.
 const plansKept = 5 * time.Minute
 
 // A Viewer is what decides where somebody gets their segments.
@@ -144,20 +145,21 @@ func (st *state) current() *plan { return st.plans[len(st.plans)-1] }
 
 // planAt returns the plan that held at a Unix millisecond, or the oldest that is known.
 func (st *state) planAt(milli int64) *plan {
-	for _, p := range slices.Backward(st.plans) {
-		if p.made <= milli {
-			return p
-		}
-	}
-	return st.plans[0]
+	later := sort.Search(len(st.plans), func(i int) bool { return st.plans[i].made > milli })
+	return st.plans[max(later-1, 0)]
+}
+
+// forgetPlans drops the plans before the oldest that a window lists, and any whose URLs have expired. The caller holds s.mu.
+func (s *Set) forgetPlans(oldestListed int64, now time.Time) {
+	st := *s.state.Load()
+	neededFrom := min(max(oldestListed, now.Add(-listedFor).UnixMilli()), now.Add(-plansKept).UnixMilli())
+	st.plans = st.plans[slices.Index(st.plans, st.planAt(neededFrom)):]
+	s.state.Store(&st)
 }
 
 // publish puts the entries and the shares in force. The caller holds s.mu.
 func (s *Set) publish(now time.Time) {
 	plans := s.state.Load().plans
-	for len(plans) > 1 && now.UnixMilli()-plans[1].made > plansKept.Milliseconds() {
-		plans = plans[1:]
-	}
 	last, next := plans[len(plans)-1], s.nextPlan(now)
 	if !last.equal(next) {
 		next.made = max(now.UnixMilli(), last.made+1)

@@ -20,6 +20,8 @@ type savedState struct {
 	Skews    map[string]time.Duration `json:"passed"`   // has the approved CDNs by their fingerprints, with the skew of their clocks
 	Moved    int                      `json:"moved"`    // how many groups of viewers the overflow has moved to CDNs
 	Returned [groups]int64            `json:"returned"` // in each group, viewers placed after this Unix millisecond are on a CDN too
+
+	History history `json:"history"`
 }
 
 // A stateFile remembers which CDNs are approved and which viewers they have, so that those viewers stay where they are

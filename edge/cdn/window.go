@@ -2,6 +2,7 @@ package cdn
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -10,17 +11,28 @@ import (
 )
 
 const (
-	// maxListedFor bounds how long a signature outlasts its segment in a long window. Older segments are signed anew.
-	maxListedFor = 5 * time.Minute
-	// leastLeft is what a listed signature has to have left.
-	leastLeft = 20 * time.Second
-	// maxDateError is how far a playlist's dates may be from the clock, for its signatures to follow them.
-	maxDateError = 20 * time.Second
+	// A live segment has a signature of its own, since a playlist that has stalled lists it for any time. Its URL is for
+	// use during listedFor from the hour of its date. The signature lasts clockMargin longer.
+	listedFor, clockMargin = 25 * time.Hour, time.Hour
+	// leastLeft is how much of that has to be left when a viewer is placed. Older segments keep their relative URIs.
+	leastLeft = 12 * time.Hour
 
-	maxVersions  = 8 // of a playlist, with those that are gzipped or delta updates
-	maxTexts     = 32
-	windowUnused = 2 * time.Minute
+	// A playlist that has outgrown one of these gets no further signatures. A removed segment stays available for its own
+	// duration and that of the longest playlist (HLSbis 6.2.2), so its URL has to last for two windows.
+	maxSigned, longestSigned = 7200, 6 * time.Hour
+
+	// maxStale is by how many segments a version of a playlist may be behind the newest that the edge has served.
+	maxStale = 64
+
+	maxVersions = 8 // of a playlist, with those that are gzipped or delta updates
+	maxTexts    = 32
+	// textsUnused is how long a window keeps its texts without a request. It lasts its playlist's duration longer than
+	// windowUnused, for players that return to the rendition.
+	textsUnused, windowUnused = 2 * time.Minute, 10 * time.Minute
 )
+
+// MaxPlaylistBytes bounds the text that a [Reader] returns. It is enough for a window of a day.
+const MaxPlaylistBytes = 16 << 20
 
 // A Playlist is one version of a media playlist.
 type Playlist struct {
@@ -31,104 +43,186 @@ type Playlist struct {
 // A Reader returns the text of a playlist, and is called once for each version. Nobody may change those bytes.
 type Reader func() ([]byte, error)
 
-// A window remembers under which plan each segment of a live playlist was first listed. Players take a listed segment
+// A Tolerance says how much of a listed URL may change before a player stops. It matters only when a CDN has failed.
+type Tolerance uint8
+
+const (
+	NoChange    Tolerance = iota // Apple's players
+	QueryChange                  // hls.js
+	AnyChange
+)
+
+// A window remembers under which plan the segments of a live playlist were first listed. Players take a listed segment
 // with another URL for an error (HLSbis 6.3.4), so a new plan holds only for new segments.
 type window struct {
 	dir      string
 	used     atomic.Int64 // Unix seconds
 	versions atomic.Pointer[[]*version]
 
-	mu       sync.Mutex // is held while a version or a text is made; guards what follows
-	listed   map[uint64]firstListing
-	duration time.Duration // the longest that it has been
+	mu       sync.Mutex // is held while a version is made; guards what follows
+	spans    []span     // the oldest first
+	next     uint64     // the first sequence number that it has not listed; 0: not known
+	duration time.Duration
+	queries  map[segmentGrant]func() string
 }
 
-type firstListing struct {
+// A span is the segments from a sequence number on that were first listed alike.
+type span struct {
+	from uint64
+	terms
+}
+
+// terms are all that a segment's URL depends on, besides its name and the viewer.
+type terms struct {
 	plan    *plan
-	expires time.Time
+	hour    int64 // since 1970. In a span, 0 stands for the hour of each segment's date
+	tooLong bool  // the playlist was, so the segment has no signature
 }
 
-// A version is a listing under one plan.
+func hourOf(t time.Time) int64 { return t.Unix() / 3600 }
+
+// until returns when the URLs are no longer for use.
+func (t terms) until() time.Time { return time.Unix(3600*t.hour, 0).Add(listedFor) }
+
+// A segmentGrant is a [grant] for one segment.
+type segmentGrant struct {
+	by       *Endpoint
+	name     string
+	sequence uint64
+	hour     int64
+}
+
+// A version is a listing with the terms of its segments.
 type version struct {
 	*listing
-	digest  uint64
-	current *plan
-	renewAt time.Time // when its first signature has too little left
-
-	expires []time.Time // of each segment
-	runOf   []int       // likewise, as an index into runs
-	runs    []*plan     // of the segments in their order, without repetitions
-	texts   atomic.Pointer[[]keptText]
+	digest uint64
+	runs   []terms // of the segments in their order, without repetitions
+	runOf  []int   // of each segment, as an index into runs
+	texts  atomic.Pointer[[]keptText]
 }
 
 type keptText struct {
 	sources []source // of each run
-	*Text
+	text    func() *Text
 }
 
 // Sign returns a live playlist with the URLs of a placed viewer's CDNs; nil: it stays as it is. Each text is made once for all
-// viewers. isStrict reports whether their player refuses a playlist in which a listed segment has moved.
-func (s *Set) Sign(p Playlist, read Reader, v *Viewer, isStrict func() bool, now time.Time) *Text {
-	st := s.state.Load()
+// viewers, and each segment is signed once for all texts.
+func (s *Set) Sign(p Playlist, read Reader, v *Viewer, tolerance func() Tolerance, now time.Time) *Text {
 	w := s.windowOf(p.Path, now)
-	ver := w.find(p.Digest, st.current(), now)
+	ver := w.find(p.Digest)
 	if ver == nil {
 		ver = w.add(p.Digest, read, s, now)
 	}
+	st := s.state.Load()
 	sources, isOffloaded := make([]source, 0, 8), false
-	atStart := st.planAt(v.placed())
+	atStart, leastUntil := st.planAt(v.placed()), time.UnixMilli(v.placed()).Add(leastLeft)
 	for _, run := range ver.runs {
-		if run.made < atStart.made { // this viewer has seen no playlist of that time
-			run = atStart
+		if run.plan.made < atStart.made { // this viewer has seen no playlist of that time
+			run.plan = atStart
 		}
-		from := sourceBy(run, ver.current, v, isStrict)
+		var from source
+		if until := run.until(); !run.tooLong && until.After(leastUntil) {
+			from = sourceBy(run.plan, st.current(), v, tolerance)
+			from.gap = from.gap || from.Endpoint != nil && now.After(until)
+		}
 		sources, isOffloaded = append(sources, from), isOffloaded || from.Endpoint != nil
 	}
 	if !isOffloaded {
 		return nil
 	}
-	if text := ver.text(sources); text != nil {
-		return text
+	text := ver.text(sources)
+	if text == nil {
+		text = w.addText(ver, slices.Clone(sources))
 	}
-	return w.render(ver, slices.Clone(sources))
+	return text()
 }
 
 // sourceBy returns the source of a segment that was first listed under a plan.
-func sourceBy(listed, current *plan, v *Viewer, isStrict func() bool) source {
+func sourceBy(listed, current *plan, v *Viewer, tolerance func() Tolerance) source {
 	was, _ := listed.choose(v)
 	if was == nil || !was.failed.Load() {
 		return source{Endpoint: was}
 	}
 	is, _ := current.choose(v)
-	if is != nil && is.Site == was.Site || !isStrict() { // at the same site only the query changes
+	if tolerance() >= changeBetween(was, is) {
 		return source{Endpoint: is}
 	}
 	return source{Endpoint: was, gap: true}
+}
+
+// changeBetween returns what a player has to tolerate if a segment moves to another endpoint, or to the edge.
+func changeBetween(was, is *Endpoint) Tolerance {
+	switch {
+	case is == nil || is.Site != was.Site:
+		return AnyChange
+	case is.key != was.key || is.roughSkew() != was.roughSkew():
+		return QueryChange
+	}
+	return NoChange
+}
+
+// roughSkew is the same at all edges, though each has measured the CDN's clock by itself.
+func (e *Endpoint) roughSkew() time.Duration { return e.skew.Round(clockMargin) }
+
+// retireEndpoints marks as failed what only former plans have, and so nobody probes: a CDN whose later endpoint has failed,
+// or whose pulls the edge refuses by now. A long or stalled playlist may still list it. The caller holds s.mu.
+func (s *Set) retireEndpoints() {
+	st := s.state.Load()
+	for _, p := range st.plans[:len(st.plans)-1] {
+		for _, o := range slices.Concat(p.always, p.overflow) {
+			e := s.entry(o.Name)
+			hasFailed := e != nil && e.Use != Off && e.serving == nil
+			mayPull := slices.ContainsFunc(st.pullKeys, func(k pullKey) bool { return k.opensMedia && k.of.Name == o.Name })
+			if len(o.pullKeys) > 0 && (hasFailed || !mayPull) {
+				o.failed.Store(true)
+			}
+		}
+	}
 }
 
 func (s *Set) windowOf(path string, now time.Time) *window {
 	found, ok := s.windows.Load(path)
 	if !ok {
 		path = strings.Clone(path)
-		found, _ = s.windows.LoadOrStore(path, &window{dir: dirOf(path), listed: map[uint64]firstListing{}})
+		found, _ = s.windows.LoadOrStore(path, newWindow(path, now))
 	}
 	w := found.(*window)
 	touch(&w.used, now)
 	return w
 }
 
-func (s *Set) forgetWindows(now time.Time) {
-	for path, w := range s.windows.Range {
-		if now.Sub(time.Unix(w.(*window).used.Load(), 0)) > windowUnused {
-			s.windows.Delete(path)
-		}
-	}
+func newWindow(path string, now time.Time) *window {
+	w := &window{dir: dirOf(path), queries: map[segmentGrant]func() string{}}
+	w.used.Store(now.Unix())
+	return w
 }
 
-func (w *window) find(digest uint64, current *plan, now time.Time) *version {
+// forgetWindows frees what nobody requests. It returns when the oldest plan was made that the rest still need.
+func (s *Set) forgetWindows(now time.Time) (oldest int64) {
+	oldest = math.MaxInt64
+	for path, found := range s.windows.Range {
+		w := found.(*window)
+		unused := now.Sub(time.Unix(w.used.Load(), 0))
+		w.mu.Lock()
+		if unused > textsUnused && w.versions.Load() != nil {
+			w.versions.Store(nil)
+			w.queries = map[segmentGrant]func() string{}
+		}
+		if unused > windowUnused+w.duration {
+			s.windows.Delete(path)
+		} else if len(w.spans) > 0 {
+			oldest = min(oldest, w.spans[0].plan.made)
+		}
+		w.mu.Unlock()
+	}
+	return oldest
+}
+
+func (w *window) find(digest uint64) *version {
 	if all := w.versions.Load(); all != nil {
 		for _, v := range *all {
-			if v.digest == digest && v.current == current && now.Before(v.renewAt) {
+			if v.digest == digest {
 				return v
 			}
 		}
@@ -139,19 +233,18 @@ func (w *window) find(digest uint64, current *plan, now time.Time) *version {
 func (w *window) add(digest uint64, read Reader, s *Set, now time.Time) *version {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	st := s.state.Load() // under the lock, so that no later segment gets an earlier plan
-	if v := w.find(digest, st.current(), now); v != nil {
+	if v := w.find(digest); v != nil {
 		return v
 	}
 	text, err := read()
 	if err != nil { // it is too long, and its segments are redirected
 		text = nil
 	}
-	v := &version{listing: readListing(text), digest: digest, current: st.current(), renewAt: now.Add(maxListedFor)}
-	if v.finished && len(w.listed) == 0 { // no player follows it, so its signatures could not be renewed
-		v.segments = nil
+	v := &version{listing: readListing(text), digest: digest}
+	if len(v.segments) > 0 {
+		w.follow(v.listing, s.state.Load().current(), now) // under the lock, so that no later segment gets an earlier plan
+		w.list(v)
 	}
-	w.list(v, now)
 	all := []*version{v}
 	if former := w.versions.Load(); former != nil {
 		all = append(all, (*former)[:min(len(*former), maxVersions-1)]...)
@@ -160,60 +253,92 @@ func (w *window) add(digest uint64, read Reader, s *Set, now time.Time) *version
 	return v
 }
 
-// list gives each segment of a version its plan and its expiry. The caller holds w.mu.
-func (w *window) list(v *version, now time.Time) {
-	if len(v.segments) == 0 {
+// follow gives the new segments of a listing their terms, and forgets those that have left it. The caller holds w.mu.
+func (w *window) follow(l *listing, current *plan, now time.Time) {
+	if l.next+maxStale < w.next { // the channel's numbers have begun anew
+		w.spans, w.next = nil, 0
+		clear(w.queries)
+	}
+	if l.next <= w.next {
 		return
 	}
-	w.duration = max(w.duration, v.duration)
-	life := min(max(w.duration.Round(expiryStep)+expiryStep, signedFor), maxListedFor)
-	ends := v.ends // by the dates, all edges arrive at the same signatures
-	if now.Sub(ends).Abs() > maxDateError {
-		ends = now
+	w.duration = max(w.duration, l.span())
+	fresh := terms{plan: current, tooLong: l.next-l.first > maxSigned || l.span() > longestSigned}
+	// Old dates are right in a playlist that has stalled, but not in one that the edge has seen grow.
+	if date := l.newest(); date.IsZero() || date.Sub(now) > clockMargin || w.next > 0 && now.Sub(date) > leastLeft {
+		fresh.hour = hourOf(now)
 	}
-	for _, seg := range v.segments {
-		first, known := w.listed[seg.sequence]
-		if !known {
-			first = firstListing{v.current, expiryAfter(ends.Add(seg.starts+seg.lasts-v.duration), life)}
-		}
-		if first.expires.Sub(now) <= leastLeft {
-			first.expires = expiryAfter(now, life)
-		}
-		w.listed[seg.sequence] = first
-		if len(v.runs) == 0 || v.runs[len(v.runs)-1] != first.plan {
-			v.runs = append(v.runs, first.plan)
-		}
-		v.expires, v.runOf = append(v.expires, first.expires), append(v.runOf, len(v.runs)-1)
-		if renewAt := first.expires.Add(-leastLeft); renewAt.Before(v.renewAt) {
-			v.renewAt = renewAt
-		}
+	// A window from before a restart has no next, and may have listed all of these.
+	if len(w.spans) == 0 || w.next > 0 && w.spans[len(w.spans)-1].terms != fresh {
+		w.spans = append(w.spans, span{w.next, fresh})
 	}
-	// A playlist that is still listing a segment has renewed it.
-	maps.DeleteFunc(w.listed, func(_ uint64, first firstListing) bool { return now.Sub(first.expires) > maxListedFor })
+	w.next = l.next
+	for len(w.spans) > 1 && w.spans[1].from+maxStale <= l.first {
+		w.spans = w.spans[1:]
+	}
+	maps.DeleteFunc(w.queries, func(g segmentGrant, _ func() string) bool { return g.sequence+maxStale < l.first })
 }
 
-func (v *version) text(sources []source) *Text {
+// list gives each segment of a version its terms. The caller holds w.mu.
+func (w *window) list(v *version) {
+	spans := w.spans
+	for _, seg := range v.segments {
+		for len(spans) > 1 && spans[1].from <= seg.sequence {
+			spans = spans[1:]
+		}
+		run := spans[0].terms
+		if run.hour == 0 {
+			run.hour = hourOf(seg.date)
+		}
+		if len(v.runs) == 0 || v.runs[len(v.runs)-1] != run {
+			v.runs = append(v.runs, run)
+		}
+		v.runOf = append(v.runOf, len(v.runs)-1)
+	}
+	if !slices.ContainsFunc(v.runs, func(run terms) bool { return !run.tooLong }) { // its megabytes are never rendered
+		v.listing, v.runs, v.runOf = nil, nil, nil
+	}
+}
+
+func (v *version) text(sources []source) func() *Text {
 	if all := v.texts.Load(); all != nil {
 		for _, kept := range *all {
 			if slices.Equal(kept.sources, sources) {
-				return kept.Text
+				return kept.text
 			}
 		}
 	}
 	return nil
 }
 
-func (w *window) render(v *version, sources []source) *Text {
+// addText leaves the rendering to its caller. That of a long playlist may take seconds, for which delta updates must not wait.
+func (w *window) addText(v *version, sources []source) func() *Text {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if text := v.text(sources); text != nil {
 		return text
 	}
-	text := newText(v.render(w.dir, func(i int) (source, time.Time) { return sources[v.runOf[i]], v.expires[i] }))
+	sourceOf := func(i int) source { return sources[v.runOf[i]] }
+	queryOf := func(i int) string { return w.query(sourceOf(i).Endpoint, v, i) }
+	text := sync.OnceValue(func() *Text { return newText(v.render(w.dir, sourceOf, queryOf)) })
 	all := []keptText{{sources, text}}
 	if former := v.texts.Load(); former != nil {
 		all = append(all, (*former)[:min(len(*former), maxTexts-1)]...)
 	}
 	v.texts.Store(&all)
 	return text
+}
+
+// query signs a segment once. The endpoint's own memory of signatures would not hold some long windows.
+func (w *window) query(by *Endpoint, v *version, i int) string {
+	seg, run := v.segments[i], v.runs[v.runOf[i]]
+	key := segmentGrant{by, string(v.listing.text[seg.from:seg.to]), seg.sequence, run.hour}
+	w.mu.Lock()
+	signed := w.queries[key]
+	if signed == nil {
+		signed = sync.OnceValue(func() string { return by.sign(w.dir+key.name, run.until().Add(clockMargin+by.roughSkew())) })
+		w.queries[key] = signed
+	}
+	w.mu.Unlock()
+	return signed()
 }

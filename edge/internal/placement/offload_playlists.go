@@ -47,10 +47,10 @@ func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *Decision
 	if q.offload.finished {
 		return replacePlaylist(resp, s.signFinished(ctx, q, t, digest, now), s.gzipped)
 	}
-	read := func() ([]byte, error) { return copyOf(ctx, t) }
-	isStrict := func() bool { return isFromPage(req) || isApple(req) }
+	read := func() ([]byte, error) { return copyOf(ctx, t, cdn.MaxPlaylistBytes) }
+	tolerance := func() cdn.Tolerance { return toleranceOf(req) }
 	v := s.offloader.markedViewer(&q.Request, q.offload.mark)
-	switch text := s.offloader.cdns.Sign(cdn.Playlist{Path: q.Path, Digest: digest}, read, &v, isStrict, now); {
+	switch text := s.offloader.cdns.Sign(cdn.Playlist{Path: q.Path, Digest: digest}, read, &v, tolerance, now); {
 	case text == nil:
 		return false
 	case q.Gzip && !q.HandsDownToken:
@@ -60,14 +60,25 @@ func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *Decision
 	}
 }
 
+// toleranceOf returns how much of a listed URL may change for a request's player.
+func toleranceOf(req *web.Request) cdn.Tolerance {
+	switch {
+	case isApple(req):
+		return cdn.NoChange
+	case isFromPage(req):
+		return cdn.QueryChange
+	}
+	return cdn.AnyChange
+}
+
 func (s *playlistSigner) signFinished(ctx context.Context, q *Decision, t playlistio.Text, digest uint64, now time.Time) web.Body {
-	read := func() ([]byte, error) { return copyOf(ctx, t) }
+	read := func() ([]byte, error) { return copyOf(ctx, t, playlist.MaxBytes) }
 	return q.offload.to.SignFinished(cdn.Playlist{Path: q.Path, Digest: digest}, read, s.offloader.access.EndOfRight(&q.Request), now)
 }
 
 // copyOf returns the text for all viewers, in memory that the cache will not use again.
-func copyOf(ctx context.Context, t playlistio.Text) ([]byte, error) {
-	text, err := t.Whole(context.WithoutCancel(ctx), playlist.MaxBytes)
+func copyOf(ctx context.Context, t playlistio.Text, most int64) ([]byte, error) {
+	text, err := t.Whole(context.WithoutCancel(ctx), most)
 	return bytes.Clone(text), err
 }
 
