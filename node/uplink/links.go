@@ -94,7 +94,7 @@ func (l *links) cardSpeed(name string, shapers map[string]int64, depth int) int6
 		}
 		return stated
 	}
-	var sum int64
+	var sum, slowest int64
 	entries, _ := fs.ReadDir(l.sys, name) // it may be gone
 	for _, e := range entries {
 		below, ok := strings.CutPrefix(e.Name(), "lower_")
@@ -102,13 +102,40 @@ func (l *links) cardSpeed(name string, shapers map[string]int64, depth int) int6
 			continue
 		}
 		if speed := l.cardSpeed(below, shapers, depth-1); speed > 0 {
-			sum += lowest(speed, shapers[below])
+			speed = lowest(speed, shapers[below])
+			sum, slowest = sum+speed, lowest(slowest, speed)
 		}
 	}
-	if l.text(name+"/bonding/mode") != "" { // some of its cards may only stand by
+	switch mode := l.option(name, "mode"); {
+	case mode == "":
+		return sum
+	case mode == "active-backup", l.spreads(name, mode): // the bond states the speed of the cards that do not stand by
 		return min(sum, stated)
 	}
-	return sum
+	return min(slowest, stated)
+}
+
+// spreads reports whether a bond sends over all its cards to viewers behind one router. The modes and the policies are
+// those of Linux's Documentation/networking/bonding.rst.
+func (l *links) spreads(bond, mode string) bool {
+	switch mode {
+	case "balance-rr":
+		return true
+	case "balance-alb":
+		if l.option(bond, "tlb_dynamic_lb") != "0" { // it goes by the destination's IP address (bond_alb.c)
+			return true
+		}
+	case "broadcast":
+		return false
+	}
+	// layer2, which is the default, and vlan+srcmac hash only what all packets to that router share.
+	return slices.Contains([]string{"layer2+3", "layer3+4", "encap2+3", "encap3+4"}, l.option(bond, "xmit_hash_policy"))
+}
+
+// option returns the name of a bond's option, without the number that follows it; "": the interface is no bond.
+func (l *links) option(bond, key string) string {
+	name, _, _ := strings.Cut(l.text(bond+"/bonding/"+key), " ")
+	return name
 }
 
 func (l *links) text(name string) string {

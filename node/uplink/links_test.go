@@ -24,6 +24,36 @@ func TestOnlyRealCardsHaveASpeed(t *testing.T) {
 	}
 }
 
+// Viewers are behind one router, so an edge whose bond chooses a card by MAC addresses is full at that card's speed.
+func TestABondCountsTheCardsThatViewersFill(t *testing.T) {
+	f := func(mode, policy, dynamic string, cards int64) {
+		t.Helper()
+		sys := fstest.MapFS{"bond/lower_a": {}, "bond/lower_b": {}}
+		for name, text := range map[string]string{"a/speed": "1000", "b/speed": "1000", "bond/speed": "2000",
+			"bond/bonding/mode": mode, "bond/bonding/xmit_hash_policy": policy, "bond/bonding/tlb_dynamic_lb": dynamic} {
+			sys[name] = &fstest.MapFile{Data: []byte(text + "\n")}
+		}
+		for _, name := range []string{"a", "b"} {
+			sys[name+"/device/driver"] = &fstest.MapFile{Mode: fs.ModeSymlink, Data: []byte("../igb")}
+		}
+		l := links{sys: sys}
+		if got := l.cardSpeed("bond", nil, maxDepth); got != cards*125e6 {
+			t.Errorf("%s with %s has %d, want %d cards", mode, policy, got, cards)
+		}
+	}
+	f("802.3ad 4", "layer2 0", "1", 1)
+	f("802.3ad 4", "vlan+srcmac 5", "1", 1)
+	f("802.3ad 4", "layer2+3 2", "1", 2)
+	f("802.3ad 4", "layer3+4 1", "1", 2)
+	f("balance-xor 2", "layer2 0", "1", 1)
+	f("balance-xor 2", "encap3+4 4", "1", 2)
+	f("broadcast 3", "layer3+4 1", "1", 1)
+	f("balance-rr 0", "layer2 0", "1", 2)
+	f("balance-alb 6", "layer2 0", "1", 2)
+	f("balance-alb 6", "layer2 0", "0", 1)
+	f("balance-tlb 5", "layer2 0", "1", 1)
+}
+
 func TestTheUplinkIsTheViewersInterfaceAndMayLie(t *testing.T) {
 	public := netip.MustParseAddr("192.0.2.1")
 	l := links{byName: map[string]*link{"wan": {card: 100}, "lan": {card: 9000}}, byAddress: map[netip.Addr]string{public: "wan"}}
