@@ -44,9 +44,9 @@ type state struct {
 // Step takes the policy, the bytes a second that viewers have needed of late, and how many the edge can send; 0: any
 // number. Call it a few times a second.
 func (g *Governor) Step(now time.Time, p Policy, rate float64, maxRate int64) {
-	share, rise := g.meter.measure(now, rate, maxRate)
+	used := g.meter.measure(now, rate, maxRate)
 	if p.Auto {
-		g.control.step(now, share, rise, int(g.depth.Load()), g.RoomElsewhere)
+		g.control.step(now, used, int(g.depth.Load()), g.RoomElsewhere)
 	} else {
 		g.control = levelControl{}
 	}

@@ -5,20 +5,37 @@ import (
 	"time"
 )
 
-// A rateMeter measures the used share of the bandwidth.
-type rateMeter struct{ means, rates series }
+// startBuffer is how much media a player loads at its start: three segments of the usual duration.
+const startBuffer = 6 * time.Second
 
-// measure takes the mean rate of the last seconds. It returns the rate and its rise within surgeWindow, as shares of
-// maxRate; 0 if that is 0.
-func (m *rateMeter) measure(now time.Time, mean float64, maxRate int64) (share, rise float64) {
+// A load is the use of the bandwidth, in shares of it.
+type load struct {
+	share   float64 // of the last seconds
+	lasting float64 // what stays of that once starting players have filled their buffers
+	rise    float64 // of lasting, within surgeWindow
+}
+
+// A rateMeter measures the use of the bandwidth.
+type rateMeter struct {
+	means, rates series
+	lasting      sample
+}
+
+// measure takes the mean rate of the last seconds. It returns the load for maxRate, and none if that is 0.
+func (m *rateMeter) measure(now time.Time, mean float64, maxRate int64) load {
 	// All endless streams get a segment at once. For a moment the window may have one such burst too many, or too few.
 	m.means.add(now, mean, time.Second)
 	rate := m.means.median()
-	before := m.rates.add(now, rate, surgeWindow)
+	// A player that adds r to the lasting rate first loads r times startBuffer. So the rate is the lasting one plus
+	// startBuffer times its slope, which a moving average with that time constant undoes.
+	weight := min(1, now.Sub(m.lasting.at).Seconds()/startBuffer.Seconds())
+	m.lasting = sample{now, min(rate, m.lasting.value+weight*(rate-m.lasting.value))}
+	before := m.rates.add(now, m.lasting.value, surgeWindow)
 	if maxRate <= 0 {
-		return 0, 0
+		return load{}
 	}
-	return rate / float64(maxRate), (rate - before.value) / float64(maxRate)
+	limit := float64(maxRate)
+	return load{share: rate / limit, lasting: m.lasting.value / limit, rise: (m.lasting.value - before.value) / limit}
 }
 
 // A series has the samples of a window, from the last one before that on.

@@ -44,6 +44,7 @@ type model struct {
 	policy  Policy
 	ladder  []int64 // bytes a second, the highest first
 	link    int64
+	every   int // one in so many viewers can switch
 	viewers []viewer
 
 	ticks   int
@@ -62,23 +63,23 @@ const ticksPerSecond = 4
 
 // newModel returns one whose link carries so many viewers at the highest quality.
 func newModel(viewers int64, ladder ...int64) *model {
-	return &model{policy: Policy{Auto: true}, ladder: ladder, link: viewers * ladder[0]}
+	return &model{policy: Policy{Auto: true}, ladder: ladder, every: 2, link: viewers * ladder[0]}
 }
 
 func (m *model) rungOf(viewer int) int {
-	steps := m.Ceiling("/live/match/index.ts", Group(viewer/2%groups)).Steps
+	steps := m.Ceiling("/live/match/index.ts", Group(viewer/m.every%groups)).Steps
 	if steps > 0 {
 		m.NoteDepth(len(m.ladder) - 1)
 	}
 	return min(steps, len(m.ladder)-1)
 }
 
-// run lets viewers arrive evenly over some seconds. Every second one can switch.
+// run lets viewers arrive evenly over some seconds.
 func (m *model) run(seconds, arrivals int) {
 	before := len(m.viewers)
 	for tick := range seconds * ticksPerSecond {
 		for n := len(m.viewers); n < before+arrivals*(tick+1)/(seconds*ticksPerSecond); n++ {
-			m.viewers = append(m.viewers, viewer{m.rungOf(n), n%2 == 0})
+			m.viewers = append(m.viewers, viewer{m.rungOf(n), n%m.every == 0})
 			m.sent += 6 * m.ladder[m.rungOf(n)]
 		}
 		m.ticks++
@@ -89,8 +90,7 @@ func (m *model) run(seconds, arrivals int) {
 		first := m.window.add(now, float64(m.sent), 4*time.Second)
 		rate := (float64(m.sent) - first.value) / 4
 		m.Step(now, m.policy, rate, m.link)
-		share, _ := m.shedder.measure(now, rate, m.link)
-		m.peak = max(m.peak, share)
+		m.peak = max(m.peak, m.shedder.measure(now, rate, m.link).share)
 		if m.control.level > level {
 			m.falls++
 		}
@@ -123,6 +123,25 @@ func TestASurgeStaysBelowTheLoadThatRefusesViewers(t *testing.T) {
 		m.run(150, 0)
 		if m.Active() {
 			t.Errorf("%v: %.1f steps remain", ladder, m.Steps())
+		}
+	}
+}
+
+// weir doctor accepts the planned audience. It never loses the best quality if it takes a minute, and else gets it back for good.
+func TestThePlannedAudienceEndsAtTheBestQuality(t *testing.T) {
+	for _, ladder := range [][]int64{{520, 310, 200}, {1000, 330, 110}, {5000, 2800, 1400, 800}} {
+		for _, every := range []int{1, 2, 7} {
+			for _, seconds := range []int{2, 10, 30, 60, 300} {
+				m := newModel(100, ladder...)
+				m.every = every
+				m.run(seconds, int(100*threshold.Planned))
+				m.run(15, 0)
+				falls := m.falls
+				m.run(135, 0)
+				if m.Active() || m.falls > falls || seconds >= 60 && falls > 0 {
+					t.Errorf("%v, 1 in %d switches, %d s: %.1f steps after %d falls", ladder, every, seconds, m.Steps(), m.falls)
+				}
+			}
 		}
 	}
 }

@@ -34,14 +34,13 @@ const (
 	CDNUrgent   = 0.85 // Room at another edge no longer keeps viewers from a CDN.
 
 	// Quality. Shares of the bandwidth.
-	QualityRaise     = 0.60 // Below this, quality returns after a calm.
-	QualitySurge     = 0.60 // During a surge the edge lowers quality, unless another edge is below this.
-	QualityRaiseUpTo = 0.72 // Quality returns only for as many viewers as fit below this.
-	QualityLower     = 0.75 // The edge lowers quality, unless a CDN or another edge has room.
-	QualityHurry     = 0.82 // It lowers quality twice as fast.
-	QualityFull      = 0.90 // After 6 s it lowers quality even if there is room elsewhere.
+	QualitySurge  = 0.60 // During a surge the edge lowers quality, unless a CDN has room or another edge is below this.
+	QualityGrowth = 0.72 // While the audience grows it takes two steps at once, unless a CDN or another edge has room.
+	QualityLower  = 0.75 // Otherwise it takes one step. Quality returns for as many viewers as fit below this.
+	QualityHurry  = 0.82 // It lowers quality twice as fast.
+	QualityFull   = 0.90 // After 6 s it lowers quality even if there is room elsewhere.
 
 	// Planning. Shares of the edge's limits.
-	Planned    = 0.70 // Edges are planned for this. Below it, an edge has room for viewers whose quality would be lowered.
+	Planned    = 0.70 // Edges are planned for this. Up to it, viewers get the best quality.
 	WarnOfLoad = 0.75 // The edge warns that it is near the limit.
 )
