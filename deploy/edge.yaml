@@ -496,6 +496,9 @@ steering:
   # If true, an edge that is half full or drained redirects starting players to another.
   # Set it to false behind a balancer that edges cannot recognise. (live)
   redirect: true
+  # Set it to true if a balancer, a proxy or DNS by location brings viewers to this edge.
+  # weir cannot see that, so weir doctor counts the edge only then. (live)
+  balanced: false
   # The name or IP address to which other edges redirect viewers, unless public is given.
   # The default follows host_pattern, or is the machine's public address. (live)
   #host: edge1.example.com
@@ -817,7 +820,7 @@ overload:
 # When viewers get less than the highest quality. The lowest video rendition always
 # stays. See docs/quality.md. (all live)
 quality:
-  # Lower the highest quality step by step from 75 % of the bandwidth, or from 60 % in
+  # Lower the highest quality step by step from 72 % of the bandwidth, or from 60 % in
   # a surge, unless another edge has room for new viewers. Turn it off if you would
   # rather refuse viewers.
   auto: true

@@ -54,6 +54,7 @@ type edgeNode struct {
 	slab   *spool.Slab
 	dialer *dialer
 	meter  wire.Meter // of all viewer and peer listeners
+	entryPart
 
 	viewers     *viewerListeners
 	domain      domainPart
@@ -365,6 +366,7 @@ func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 	balancer := func(a netip.Addr) bool { return e.live.get().Balancers.Has(a) }
 	o := wire.FastOptions{Handler: e.player, Log: e.log, Registerer: e.o.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients, Balancer: balancer}
 	e.serveDomain(o)
+	e.life.background("entry", e.followEntry)
 	if err := e.serveUsualPort(cfg, o); err != nil {
 		return err
 	}

@@ -28,7 +28,8 @@ func (e *edgeNode) report() *api.MachineEdge {
 		Uplink: 8 * load.Usage.Uplink.Speed, Learned: load.Usage.Uplink.Learned, Sent: int64(8 * load.Needed), Load: load.Load,
 		Connections:      min(cfg.Limits.Connections, cmp.Or(machine.OpenFiles(), cfg.Limits.Connections)),
 		ProcessorPercent: cfg.Overload.ProcessorPercent,
-		Xtream:           cfg.Xtream.Serve, Caps: firstCaps(cfg.Quality.ChannelHeights()), Certificates: e.firstCertificates(),
+		Entry:            e.entry.Load(), KeepsQuality: !cfg.Quality.Auto,
+		Xtream: cfg.Xtream.Serve, Caps: firstCaps(cfg.Quality.ChannelHeights()), Certificates: e.firstCertificates(),
 	}
 	if cfg.Overload.Bandwidth < config.TiB { // the highest value only switches the limit off
 		r.Bandwidth = 8 * int64(cfg.Overload.Bandwidth)

@@ -30,7 +30,7 @@ and FFmpeg's encoders. Each finding says why it matters and how to fix it. Nothi
 Limits are those of the running nodes, else of their systemd units, else of this shell.
 
 With --channel it checks the whole running service instead. The first line says yes or no, and how many
-viewers the edges and CDNs carry with one zone lost. The findings name an origin or an input without a
+viewers the edges and CDNs carry at the best quality. The findings name an origin or an input without a
 spare, certificates that expire before the event ends, and the last snapshot. Before the feed runs, give
 the bit rate that you expect.
 

@@ -36,6 +36,12 @@ func NewNames(lookup func(ctx context.Context, host string) ([]netip.Addr, error
 	return &Names{lookup: lookup, known: map[string]*name{}}
 }
 
+// Lookup returns the addresses of a host that the operator has named, and none if DNS does not tell.
+func (n *Names) Lookup(ctx context.Context, host string) []netip.Addr {
+	all, _ := n.resolve(ctx, host, func(netip.Addr) bool { return true }) // an operator names too few to fill the table
+	return all
+}
+
 // resolve returns the addresses of a host, and none if DNS does not tell. It does not ask while it has too many other
 // names. Those that lead to this machine keep their place.
 func (n *Names) resolve(ctx context.Context, host string, isOwn func(netip.Addr) bool) (_ []netip.Addr, asked bool) {

@@ -48,6 +48,7 @@ type Steering struct {
 	ByQuality bool `yaml:"by_quality" live:"true"`
 
 	Redirect    bool       `yaml:"redirect" live:"true"`
+	Balanced    bool       `yaml:"balanced" live:"true"`
 	Host        string     `yaml:"host" kind:"edgehost" live:"true"`
 	HostPattern string     `yaml:"host_pattern" kind:"hostpattern" live:"true"`
 	Zones       []ZoneArea `yaml:"zones" live:"true"`

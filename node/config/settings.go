@@ -61,6 +61,7 @@ func settingGroups() []settingGroup {
 		}},
 		{"Edges", []setting{
 			{"steering.redirect", edge, "Redirect viewers", "An edge that is filling up hands starting players to one with more room.", ""},
+			{"steering.balanced", edge, "Behind a balancer", "A balancer or a proxy brings viewers to all edges, so the check of capacity counts them.", ""},
 			{"steering.host_pattern", edge, "Edges' names", "Where viewers reach each edge, such as edge-{name}.example.com. Without it they go to its IP address.", ""},
 			{"steering.zones", edge, "Zones", "The countries and networks that each zone serves.", ""},
 		}},

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/threshold"
@@ -15,10 +16,16 @@ import (
 type edge struct {
 	*api.MachineEdge
 	use       *api.MachineUse // never nil
+	entry     api.EdgeEntry   // zero: it has not said
 	member    api.Member      // zero: the node that was asked is in no cluster with it
 	hasOrigin bool
+	flaw      flaw
+	way       way
+	evened    bool    // it counts only as much as a smaller one
 	limits    amounts // of one that counts
 }
+
+func (e *edge) isAutoscaled() bool { return e.member.Intake != nil && e.member.Intake.SegmentsOnly }
 
 // A flaw is why an edge is not counted.
 type flaw int
@@ -29,8 +36,16 @@ const (
 	draining
 	unready
 	noOrigin
+
+	// No viewer comes to these, or none is known to. See [ways.finding].
+	uncertified
+	unreached
+	privateHost
+	noRedirects
+	behindUnknown
+	unchecked
+
 	strained // another limit than its bandwidth refuses viewers now
-	cutOff   // the other edges do not reach it where viewers should
 	unreported
 	unmeasured
 )
@@ -39,6 +54,7 @@ const (
 type edges struct {
 	reporting []*edge
 	counted   []*edge
+	ways      ways
 	leftOut   map[flaw][]string
 	zones     []string // of the edges that take viewers, also if those are not counted
 }
@@ -62,9 +78,15 @@ func sortEdges(f *Facts) *edges {
 		case m.Edge != nil && !seen[m.Edge.Name]: // an origin may still have its report from before a restart
 			e := &edge{MachineEdge: m.Edge, use: cmp.Or(m.Use, &api.MachineUse{}), member: members[m.Edge.Name],
 				hasOrigin: slices.Contains(m.Parts, api.PartOrigin)}
-			all.add(e, failed[e.Name])
+			e.entry = *cmp.Or(e.Entry, &api.EdgeEntry{})
+			e.flaw = e.stateFlaw(failed[e.Name])
+			all.reporting = append(all.reporting, e)
 			seen[e.Name] = true
 		}
+	}
+	all.followViewers()
+	for _, e := range all.reporting {
+		all.add(e)
 	}
 	for _, m := range f.Members {
 		if !seen[m.Name] {
@@ -73,37 +95,76 @@ func sortEdges(f *Facts) *edges {
 	}
 	all.zones = slices.Compact(slices.Sorted(slices.Values(all.zones)))
 	setLimits(all.counted)
+	all.shareByDNS()
 	return all
 }
 
-// add sorts an edge with a report. That may be seconds old, so it does not count if a newer request has failed.
-func (all *edges) add(e *edge, failed bool) {
-	all.reporting = append(all.reporting, e)
-	why := flawOf(e.member)
-	switch {
+// stateFlaw returns why an edge serves no viewer who comes. Its report may be seconds old, so it does not count if a newer
+// request has failed.
+func (e *edge) stateFlaw(failed bool) flaw {
+	switch why := flawOf(e.member); {
 	case why != noFlaw:
+		return why
 	case failed:
-		why = silent
+		return silent
 	case e.Draining:
-		why = draining
+		return draining
 	case !e.Ready:
-		why = unready
+		return unready
 	case e.NoOrigin:
-		why = noOrigin
-	case e.member.Intake != nil && e.member.Intake.CutOff:
-		why = cutOff
-	case e.ownBandwidth() == 0:
-		why = unmeasured
-	case e.Load >= threshold.RefuseNewViewers && float64(e.Sent) < threshold.Planned*e.ownBandwidth():
-		why = strained
+		return noOrigin
 	}
-	if why == noFlaw || why >= strained {
+	return noFlaw
+}
+
+// followViewers finds the way to each edge that would serve them.
+func (all *edges) followViewers() {
+	all.ways = findWays(slices.DeleteFunc(slices.Clone(all.reporting), func(e *edge) bool { return e.flaw == silent }))
+	var unknown []*edge
+	for _, e := range all.reporting {
+		if e.flaw != noFlaw {
+			continue
+		}
+		e.way, e.flaw = all.ways.to(e)
+		if e.flaw == behindUnknown {
+			unknown = append(unknown, e)
+		}
+	}
+	// Whatever stands in front brings viewers to some edge, which may be the smallest.
+	if len(unknown) > 0 && !slices.ContainsFunc(all.reporting, func(e *edge) bool { return e.way != noWay }) {
+		smallest := slices.MinFunc(unknown, func(a, b *edge) int { return cmp.Compare(a.ownBandwidth(), b.ownBandwidth()) })
+		smallest.way, smallest.flaw = byBalancer, noFlaw
+	}
+}
+
+// add sorts an edge with a report.
+func (all *edges) add(e *edge) {
+	switch {
+	case e.flaw != noFlaw:
+	case e.ownBandwidth() == 0:
+		e.flaw = unmeasured
+	case e.Load >= threshold.RefuseNewViewers && float64(e.Sent) < threshold.Planned*e.ownBandwidth():
+		e.flaw = strained
+	}
+	if e.flaw == noFlaw || e.flaw >= strained {
 		all.zones = append(all.zones, e.Zone)
 	}
-	if why == noFlaw {
+	if e.flaw == noFlaw {
 		all.counted = append(all.counted, e)
 	} else if !e.member.Excused {
-		all.leaveOut(why, e.Name)
+		all.leaveOut(e.flaw, e.Name)
+	}
+}
+
+// shareByDNS limits edges that only DNS fills to the smallest of them, since each gets as many viewers.
+func (all *edges) shareByDNS() {
+	isTarget := func(e *edge) bool { return all.ways.redirects && all.ways.siteOf(e) != nil }
+	if len(all.counted) == 0 || slices.ContainsFunc(all.counted, func(e *edge) bool { return e.way != byLink || isTarget(e) }) {
+		return
+	}
+	least := slices.MinFunc(all.counted, func(a, b *edge) int { return cmp.Compare(a.limits[bandwidth], b.limits[bandwidth]) }).limits[bandwidth]
+	for _, e := range all.counted {
+		e.evened, e.limits[bandwidth] = least < 0.99*e.limits[bandwidth], least
 	}
 }
 
@@ -166,9 +227,6 @@ var flawFindings = map[flaw]finding{
 	unready:  {Status: api.FindingNote, Found: "not counted until ready: %s", Advice: "Run weir status on each to see why."},
 	noOrigin: {Status: api.FindingNote, Found: "not counted, since no origin responds there: %s",
 		Advice: "Check the network between these edges and the origins.", Fix: []string{"weir status"}},
-	cutOff: {Status: api.FindingUnknown, Found: "not counted, since other edges do not reach the ports for viewers there: %s",
-		Advice: "Open those ports. If DNS or a balancer brings viewers there by another address, set steering.redirect to false on these edges. " +
-			"This command says what fails.", Fix: []string{"weir cluster status"}},
 	strained: {Status: api.FindingNote, Found: "not counted, since another limit than bandwidth refuses viewers there: %s",
 		Advice: "Run weir status on each, which names the limit."},
 	unreported: {Status: api.FindingUnknown, Found: "not counted, since no report of the limits has arrived: %s", Advice: "Run weir status on each."},
@@ -180,12 +238,12 @@ var flawFindings = map[flaw]finding{
 func (j *judgement) checkEdges() (all []finding) {
 	add := func(f finding, names []string) {
 		if len(names) > 0 {
-			f.Check, f.Found = "edges", fmt.Sprintf(f.Found, list(names))
+			f.Check, f.Found = "edges", strings.Replace(f.Found, "%s", list(names), 1)
 			all = append(all, f)
 		}
 	}
 	for _, why := range slices.Sorted(maps.Keys(j.edges.leftOut)) {
-		add(flawFindings[why], j.edges.leftOut[why])
+		add(j.findingOf(why), j.edges.leftOut[why])
 	}
 	add(finding{Status: api.FindingNote, Found: "machines that do not respond: %s",
 		Advice: "Start weir there, or remove a machine that is gone for good by weir leave.", Fix: []string{"weir status"}}, j.otherSilentMachines())
@@ -193,7 +251,10 @@ func (j *judgement) checkEdges() (all []finding) {
 		j.edges.names(func(e *edge) bool { return e.Learned && e.Bandwidth == 0 }))
 	add(finding{Status: api.FindingNote, Found: "counted with less than overload.bandwidth, since the uplink is slower or shared: %s",
 		Advice: "That key is in bytes a second. /debug/overload on each edge has the speed that it has detected."},
-		j.edges.names(func(e *edge) bool { return e.limits[bandwidth] < 0.99*float64(e.Bandwidth) }))
+		j.edges.names(func(e *edge) bool { return !e.evened && e.limits[bandwidth] < 0.99*float64(e.Bandwidth) }))
+	add(finding{Status: api.FindingNote, Found: "counted like the smallest edge, since DNS brings each as many viewers: %s",
+		Advice: "Make redirects work, so that full edges hand viewers on. This command says what fails.", Fix: []string{"weir cluster status"}},
+		j.edges.names(func(e *edge) bool { return e.evened }))
 	hosts := map[string]int{}
 	for _, e := range j.edges.counted {
 		hosts[e.Host]++
@@ -202,19 +263,39 @@ func (j *judgement) checkEdges() (all []finding) {
 		Why:    "They fail together, and the answer is too high if they also share their cores.",
 		Advice: "Make sure that their overload.bandwidth adds up to no more than the machine's uplink."},
 		j.edges.names(func(e *edge) bool { return e.Host != "" && hosts[e.Host] > 1 }))
-	add(finding{Status: api.FindingNote, Found: "counted, although other edges cannot redirect all viewers there: %s",
-		Advice: "Make sure that DNS or your balancer spreads viewers over these edges. This command says why they get no redirects.",
-		Fix:    []string{"weir cluster status"}}, j.edges.names(j.lacksRedirects))
+	add(finding{Status: api.FindingNote, Found: "counted because of steering.balanced: %s",
+		Advice: "weir cannot check that. Make sure that your balancer spreads viewers over these edges by their bandwidth."},
+		j.edges.names(func(e *edge) bool { return e.entry.Balanced }))
+	add(finding{Status: api.FindingNote, Found: "viewers' links lead only to %s",
+		Why: "No player can start while that is down, although other edges have room.", Advice: "Add an edge of another machine or zone to DNS."},
+		j.edges.onlyEntrances())
 	return all
 }
 
-// lacksRedirects reports whether an edge is outside the cluster, has no URL for viewers, or has only a private one.
-func (j *judgement) lacksRedirects(e *edge) bool {
-	if len(j.edges.counted) < 2 || len(j.facts.Members) == 0 || e.member.Self {
-		return false
+// findingOf returns that for a flaw, with a place for the names of the edges.
+func (j *judgement) findingOf(why flaw) finding {
+	f := j.edges.ways.finding(why)
+	if f.cause == "" {
+		return flawFindings[why]
 	}
-	intake := e.member.Intake
-	return intake == nil || len(intake.URLs) == 0 || intake.Open && intake.Why != ""
+	status := api.FindingNote
+	if why >= behindUnknown {
+		status = api.FindingUnknown
+	}
+	return finding{Status: status, Found: "not counted, since " + f.cause + ": %s", Advice: f.advice}
+}
+
+// onlyEntrances returns the edges that all viewers start at, if those are one of several, or of one of several zones.
+func (all *edges) onlyEntrances() []string {
+	entrances := slices.DeleteFunc(slices.Clone(all.counted), func(e *edge) bool { return e.way == byRedirect })
+	if len(entrances) == 0 || len(entrances) == len(all.counted) {
+		return nil
+	}
+	inOneZone := !slices.ContainsFunc(entrances, func(e *edge) bool { return e.Zone != entrances[0].Zone })
+	if len(entrances) == 1 || inOneZone && len(all.zones) > 1 {
+		return all.names(func(e *edge) bool { return e.way != byRedirect })
+	}
+	return nil
 }
 
 // otherSilentMachines returns those that no finding about edges names, and that the cluster does not excuse.

@@ -36,7 +36,7 @@ func Judge(q Question, f *Facts) api.Headroom {
 	j.edges = sortEdges(f)
 	j.stream = streamOf(q, f, j.edges.capOf(q.Channel))
 	j.model = j.newModel()
-	room := j.model.worstCase(j.fullLoad())
+	room := j.promise(j.fullLoad())
 
 	out := api.Headroom{Channel: q.Channel, Viewers: q.Viewers, Capacity: room.viewers, BitRate: int64(j.stream.rate)}
 	out.Findings = slices.Concat(j.checkRoom(room), j.checkBitRate(), j.checkQuality(room), j.checkEdges(), j.checkZones(), j.checkCDNs(),
@@ -67,15 +67,15 @@ func (j *judgement) answer(room outcome, findings []finding) (yes bool, line str
 	if room.lost != "" {
 		capacity += " with " + room.lost + " lost"
 	}
-	comparison := fmt.Sprintf("can carry %s, and you expect %s.", capacity, count(j.Viewers))
+	comparison := fmt.Sprintf("can carry %s, and you expect %s.%s", capacity, count(j.Viewers), j.edges.withoutViewers())
 	problem := slices.IndexFunc(findings, func(f finding) bool { return f.Status == api.FindingProblem })
-	doubtful := len(j.edges.leftOut[unmeasured]) + len(j.edges.leftOut[unreported]) + len(j.edges.leftOut[cutOff])
+	doubtful := len(j.edges.leftOut[unmeasured]) + len(j.edges.leftOut[unreported]) + len(j.edges.leftOut[behindUnknown]) + len(j.edges.leftOut[unchecked])
 	fits, surelyFits := room.viewers >= j.Viewers, j.roomAt(j.stream.highest) >= j.Viewers
 	switch {
 	case fits && problem >= 0:
 		return false, fmt.Sprintf("No: the service has room for %s, but %s.", capacity, findings[problem].Found)
 	case fits && surelyFits:
-		return true, "Yes: the service " + comparison + j.weakSpots(findings)
+		return true, "Yes: the service " + comparison + j.qualityAfterLoss() + j.weakSpots(findings)
 	case doubtful > 0 && len(j.edges.counted) == 0:
 		return false, "No, not for certain: weir cannot tell what any edge carries."
 	case doubtful > 0 && !fits:
@@ -84,6 +84,27 @@ func (j *judgement) answer(room outcome, findings []finding) (yes bool, line str
 		return false, "No, not for certain: the feed's bit rate is not known yet. The service " + comparison
 	}
 	return false, "No: the service " + comparison
+}
+
+// withoutViewers returns a sentence that names the edges which viewers are not known to come to; "": there are none.
+func (all *edges) withoutViewers() string {
+	var names []string
+	for why := uncertified; why <= unchecked; why++ {
+		names = append(names, all.leftOut[why]...)
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return " That is without " + list(names) + ", where weir sees no way for viewers."
+}
+
+// qualityAfterLoss returns a sentence if the audience outlasts the loss of a zone only at a lower quality.
+func (j *judgement) qualityAfterLoss() string {
+	rest := j.model.worstCase(j.atBestQuality(j.fullLoad()))
+	if rest.viewers >= j.Viewers {
+		return ""
+	}
+	return " With " + rest.lost + " lost, they play on at a lower quality."
 }
 
 // weakSpots returns a sentence about the parts whose loss a yes does not cover; "": there are none.
@@ -100,6 +121,7 @@ func (j *judgement) weakSpots(findings []finding) string {
 	add(len(j.edges.zones) < 2 && len(j.edges.counted) == 1, "its only edge")
 	add(len(j.edges.zones) < 2 && len(j.edges.counted) > 1, "its only zone")
 	add(len(j.edges.zones) > 1 && doubts("zones") && !doubts("origin"), "the zone of its origins")
+	add(j.edges.onlyEntrances() != nil, "the edge that its links lead to")
 	add(j.roomWithoutCDNs() < j.Viewers, "its CDN")
 	add(doubts("origin"), "the channel's origin")
 	add(doubts("input"), "the channel's input")

@@ -23,17 +23,18 @@ type service struct {
 	q Question
 }
 
-// newService has an edge of 25 Gbit/s for each zone that is given, named e1, e2 and so on.
+// newService has an edge of 25 Gbit/s for each zone that is given, named e1, e2 and so on. All are in DNS.
 func newService(t *testing.T, zones ...string) *service {
 	s := &service{t: t, q: Question{Channel: "final"}, Facts: &Facts{Now: noon, Channel: &api.Channel{Name: "final", Status: api.Live,
 		Renditions: []api.Rendition{{Name: "main", Codecs: "avc1.640028,mp4a.40.2", Height: 1080, Average: 5e6, Bandwidth: 6e6}},
 		Encoder:    &api.Encoder{Event: &api.Event{Start: kickOff, End: fullTime}, Inputs: []api.Input{{Input: "publish", State: "on_air"}}}}}}
 	for i, zone := range zones {
 		name := fmt.Sprint("e", i+1)
-		s.Members = append(s.Members, api.Member{Name: name, Zone: zone, State: "alive", Vitals: &api.Vitals{Ready: true},
+		s.Members = append(s.Members, api.Member{Name: name, Self: i == 0, Zone: zone, State: "alive", Vitals: &api.Vitals{Ready: true},
 			Intake: &api.Intake{Open: true, URLs: []string{"https://" + name}}})
 		s.Machines = append(s.Machines, api.Machine{Name: name, Parts: []string{api.PartEdge}, Edge: &api.MachineEdge{Name: name, Zone: zone, Ready: true,
-			Host: name, Uplink: 25e9, Connections: 200_000}})
+			Host: name, Uplink: 25e9, Connections: 200_000,
+			Entry: &api.EdgeEntry{Name: "tv.example.com", HTTPS: true, Public: true, Leads: api.LeadsHere, Redirects: true}}})
 	}
 	return s
 }
@@ -79,17 +80,23 @@ func (s *service) answers(viewers int64, want string) {
 	}
 }
 
-// An operator who has sized an edge by docs/capacity.md gets its 3,220 viewers, and the 4,140 from which the edge refuses.
+// An operator who has sized an edge by docs/capacity.md gets its 3,220 viewers, or 4,140 if it cannot lower their quality.
 func TestOneEdgeCarriesWhatTheManualCalculates(t *testing.T) {
 	s := newService(t, "")
 	s.carries(4140)
 	s.answers(3000, "Yes: the service can carry 4,140 viewers of final at 5 Mbit/s, and you expect 3,000. "+
 		"It may not survive the loss of its only edge, the channel's origin or the channel's input.")
 	s.answers(500_000, "No: the service can carry 4,140 viewers of final at 5 Mbit/s, and you expect 500,000.")
-	s.finds(3220, "room ok")
-	s.finds(3221, "room note", "3,220 viewers")
 	s.finds(8280, "room problem", "the other 4,140", "25 Gbit/s of uplink", "weir invite edge")
 	s.finds(1, "zones note", "the only edge")
+
+	only := s.Channel.Renditions
+	s.Channel.Renditions = matchLadder
+	s.carries(3220)
+	s.finds(6440, "room problem", "the other 3,220", "25 Gbit/s of uplink")
+	s.edge(1).KeepsQuality = true
+	s.carries(4140)
+	s.Channel.Renditions = only
 
 	s.edge(1).Bandwidth, s.edge(1).Uplink = 23e9, 0 // the operator has deducted the 8 %
 	s.carries(4140)
@@ -111,6 +118,8 @@ func TestTheManualsEdgesCarryTheMatch(t *testing.T) {
 	s.Channel.Encoder.Inputs = append(s.Channel.Encoder.Inputs, api.Input{Input: "srt://backup.example:9000", State: "ready"})
 	s.answers(500_000, "Yes: the service can carry 538,070 viewers of final at 5 Mbit/s with zone a lost, and you expect 500,000.")
 	s.finds(500_000, "room ok")
+	s.Channel.Renditions = matchLadder
+	s.answers(500_000, "Yes: the service can carry 502,054 viewers of final at 5 Mbit/s, and you expect 500,000. With zone a lost, they play on at a lower quality.")
 }
 
 // A large number in the config makes neither the card faster, nor the machine larger.
@@ -195,7 +204,7 @@ func TestADoubtfulEdgeIsNamedAndNotCounted(t *testing.T) {
 		s.finds(1, head, want+": e2")
 	}
 	f("edges unknown", "the bandwidth is not known", func(s *service) { s.edge(2).Uplink = 0 })
-	f("edges unknown", "ports for viewers there", func(s *service) { s.Members[1].Intake = &api.Intake{CutOff: true} })
+	f("edges note", "do not work there", func(s *service) { s.Members[1].Intake = &api.Intake{CutOff: true} })
 	f("edges note", "no origin responds there", func(s *service) { s.edge(2).NoOrigin = true })
 	f("edges unknown", "no report of the limits has arrived", func(s *service) { s.Machines[1].Edge = nil })
 	f("edges unknown", "no report of the limits has arrived", func(s *service) { s.Machines[1].Edge, s.Members = nil, nil }) // an origin was asked
@@ -217,10 +226,6 @@ func TestADoubtfulEdgeIsNamedAndNotCounted(t *testing.T) {
 	s.Machines[0].Edge = nil
 	s.answers(10, "No, not for certain: weir cannot tell what any edge carries.")
 
-	s = newService(t, "", "")
-	s.Members[1].Intake.Why = "only viewers in its own network reach this address"
-	s.finds(1, "edges note", "cannot redirect all viewers there: e2")
-
 	s = newService(t, "")
 	s.Machines = append(s.Machines, s.Machines[0]) // from before its restart
 	s.carries(4140)
@@ -238,18 +243,18 @@ func TestACDNTakesOnlyWhatItCan(t *testing.T) {
 	s.carries(414_000) // by the playlists
 	s.finds(24_140, "cdn note", "alone carry 4,140", "100 Gbit/s")
 	s.edge(1).Xtream = true
-	s.carries(12_295)
+	s.carries(11_578)
 	s.finds(1, "cdn ok", "33 %", "assumed")
 	if got := s.judge(5000).Answer; !strings.Contains(got, "its CDN") {
 		t.Error(got)
 	}
-	s.Channel.LowLatency = true // the first 3,220 stay on the edge
-	s.carries(3220 + 2732)
+	s.Channel.LowLatency = true // the first 3,028 stay on the edge
+	s.carries(3028 + 2699)
 	s.edge(1).CDNs[0].Always = true
-	s.carries(12_295)
+	s.carries(11_578)
 	s.Channel.LowLatency, s.edge(1).CDNs[0].Always = false, false
 	s.q.MPEGTS = new(1.0)
-	s.carries(4140)
+	s.carries(3893) // MPEG-TS adds 6 %
 
 	s.q.MPEGTS = new(0.0)
 	s.edge(1).CDNs[0].BytesLeft = new(int64(1000 * 5e6 / 8 * 7200)) // a thousand viewers for the two hours
@@ -278,15 +283,15 @@ func TestAViewerTakesTheBestRenditionThatIsAllowed(t *testing.T) {
 		{Name: "en", Codecs: "mp4a.40.2", Bandwidth: 100e3},
 		{Name: "text", Codecs: "wvtt", Average: 1e3},
 	}
-	s.carries(4140)
-	s.finds(8000, "quality note", "8,280 at 720p", "weir settings set quality.caps=final:720p")
-	s.finds(20_000, "quality note", "8,280 at 720p, 20,700 at 360p", "final:360p")
+	s.carries(3220)
+	s.finds(6000, "quality note", "6,440 at 720p", "weir settings set quality.caps=final:720p")
+	s.finds(16_000, "quality note", "6,440 at 720p, 16,100 at 360p", "final:360p")
 	s.edge(1).Caps = map[string]int{"news": 480}
-	s.finds(8000, "quality note", "beside the other caps")
+	s.finds(6000, "quality note", "beside the other caps")
 	s.edge(1).Caps["final"] = 720
-	s.carries(8280)
+	s.carries(6440)
 	s.q.BitRate = 10e6
-	s.carries(2070)
+	s.carries(1610)
 
 	newService(t, "").finds(5000, "quality note", "no lower rendition")
 }
@@ -315,20 +320,20 @@ func TestBitRatesBeforeTheFeed(t *testing.T) {
 	f(before(nil, feed), 8_128_000)
 
 	s := before(api.Settings{"ladder": "720p"}) // its top may be a copy of the feed
-	s.finds(1902, "bit-rate note", "up to 10.9 Mbit/s", "1,902 viewers")
-	if !s.judge(1902).Carries {
+	s.finds(1480, "bit-rate note", "up to 10.9 Mbit/s", "1,480 viewers")
+	if !s.judge(1480).Carries {
 		t.Error("no, although the highest rate fits")
 	}
-	s.answers(1903, "No, not for certain: the feed's bit rate is not known yet. The service can carry 4,674 viewers of final at 4.4 Mbit/s, and you expect 1,903.")
+	s.answers(1481, "No, not for certain: the feed's bit rate is not known yet. The service can carry 3,635 viewers of final at 4.4 Mbit/s, and you expect 1,481.")
 	s.Channel.Renditions = []api.Rendition{{Name: "90p", Codecs: "avc1.42c00b", Height: 90, Average: 1e5}} // of an earlier test
 	f(s, 4_428_000)
 	before(api.Settings{"ladder": []any{"720p"}}).carries(4674)
 
 	s = before(nil)
-	s.answers(1000, "No, not for certain: the feed's bit rate is not known yet. The service can carry 4,140 viewers of final at 5 Mbit/s, and you expect 1,000.")
+	s.answers(1000, "No, not for certain: the feed's bit rate is not known yet. The service can carry 3,220 viewers of final at 5 Mbit/s, and you expect 1,000.")
 	s.finds(1, "bit-rate unknown", "--bitrate")
 	s.q.BitRate = 5e6
-	s.carries(4140)
+	s.carries(3220)
 
 	s = newService(t, "")
 	s.Channel.Encoder.Input = "slate"

@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/format/units"
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/progressive"
 	"weir/internal/protocol/threshold"
 )
 
@@ -36,6 +37,7 @@ type model struct {
 	origins int
 
 	renditions   float64 // the bits a second of one copy of the channel
+	given        bool    // the operator has stated what the mean viewer loads
 	lowLatency   bool
 	mpegts       float64 // the share of viewers whom no CDN takes
 	length       time.Duration
@@ -44,7 +46,7 @@ type model struct {
 }
 
 func (j *judgement) newModel() *model {
-	m := &model{edges: j.edges, renditions: j.stream.renditions, length: j.end.Sub(j.start)}
+	m := &model{edges: j.edges, renditions: j.stream.renditions, given: j.BitRate > 0, length: j.end.Sub(j.start)}
 	c := j.facts.Channel
 	m.lowLatency = c == nil || c.LowLatency || len(c.Renditions) == 0 && setting[bool](j.facts, "low_latency")
 	if j.MPEGTS != nil {
@@ -82,34 +84,42 @@ func (j *judgement) otherLoad() (rate float64, viewers int) {
 // A load says how the edges are filled.
 type load struct {
 	rate    float64 // of a viewer, in bits a second
-	share   float64 // of each edge's limits
+	best    bool    // edges that would lower the quality are filled only as far as they do not
 	bitTime float64 // the CPU time of a bit
 	cdns    bool    // they take what they can
 }
 
 // fullLoad is that at which edges refuse new viewers.
 func (j *judgement) fullLoad() load {
-	return load{rate: j.stream.rate, share: threshold.RefuseNewViewers, bitTime: fastBitTime, cdns: true}
+	return load{rate: j.stream.rate, bitTime: fastBitTime, cdns: true}
 }
 
-// plannedLoad is the one that docs/capacity.md advises.
-func (j *judgement) plannedLoad() load {
-	l := j.fullLoad()
-	l.share = threshold.Planned
+// atBestQuality returns a load at which no viewer gets less than the best rendition.
+func (j *judgement) atBestQuality(l load) load {
+	l.best = len(j.stream.variants) != 1 // an unknown channel may have several
 	return l
+}
+
+// promise returns how many viewers all edges carry at the best quality, of whom none is refused after the loss of a zone.
+func (j *judgement) promise(l load) outcome {
+	whole, rest := j.model.carry(j.atBestQuality(l), everyEdge), j.model.worstCase(l)
+	if whole.viewers < rest.viewers {
+		return whole
+	}
+	return rest
 }
 
 // roomAt returns the capacity at another bit rate.
 func (j *judgement) roomAt(rate float64) int64 {
 	l := j.fullLoad()
 	l.rate = rate
-	return j.model.worstCase(l).viewers
+	return j.promise(l).viewers
 }
 
 func (j *judgement) roomWithoutCDNs() int64 {
 	l := j.fullLoad()
 	l.cdns = false
-	return j.model.worstCase(l).viewers
+	return j.promise(l).viewers
 }
 
 // An outcome is how many viewers fit.
@@ -154,7 +164,10 @@ func (m *model) carry(l load, remains func(*edge) bool) (out outcome) {
 		part := e.limits[bandwidth] / total
 		bits := m.copies(e, inZone[e.Zone])*m.renditions + part*m.others
 		taken := amounts{bits, bits * l.bitTime, 0}.plus(part*float64(m.otherViewers), m.overhead())
-		alone, more, first := m.fill(e, amounts{}.plus(l.share, e.limits).plus(-1, taken), l)
+		alone, more, first := m.fill(e, amounts{}.plus(threshold.RefuseNewViewers, e.limits).plus(-1, taken), l)
+		if e.isAutoscaled() { // lasting edges send the playlists of its viewers
+			alone *= 1 - cdnRemainder
+		}
 		out.short[first] = true
 		viewers += alone
 		if slices.ContainsFunc(e.CDNs, isUnlimited) {
@@ -170,18 +183,34 @@ func (m *model) carry(l load, remains func(*edge) bool) (out outcome) {
 
 // fill returns how many viewers fit into the room of an edge, how many more do with its CDNs, and what runs out first.
 func (m *model) fill(e *edge, room amounts, l load) (alone, more float64, first resource) {
-	direct := amounts{l.rate, l.rate * l.bitTime, 0}.plus(1, m.overhead())
+	rate := l.rate * m.packaging(l.rate)
+	direct := amounts{rate, rate * l.bitTime, 0}.plus(1, m.overhead())
+	planned := room
+	planned[bandwidth] -= (threshold.RefuseNewViewers - threshold.Planned) * e.limits[bandwidth]
 	alone, first = room.fits(direct)
+	if l.best && !e.KeepsQuality {
+		alone, first = planned.fits(direct)
+	}
 	if !l.cdns || alone <= 0 || !slices.ContainsFunc(e.CDNs, takesAnybody) {
 		return alone, 0, first
 	}
 	early := 0.0 // viewers who have come before the overflow, and whom no CDN can take while they watch in low latency
 	if m.lowLatency && !slices.ContainsFunc(e.CDNs, takesAllAtOnce) {
-		early = alone * threshold.Planned / threshold.RefuseNewViewers
+		all, _ := room.fits(direct)
+		early = all * threshold.Planned / threshold.RefuseNewViewers
 	}
-	bits := l.rate * m.staying()
+	bits := rate - l.rate*(1-m.mpegts)*(1-cdnRemainder)
+	// Edges keep the quality while a CDN has room.
 	late, first := room.plus(-early, direct).fits(amounts{bits, bits*l.bitTime + playlistTime, steadyConnections})
 	return alone, max(0, early+late-alone), first
+}
+
+// packaging returns how many times a measured bit rate the mean viewer loads, since MPEG-TS adds to it.
+func (m *model) packaging(rate float64) float64 {
+	if m.given {
+		return 1
+	}
+	return 1 + m.mpegts*(float64(progressive.GrossRate(int64(rate)))/rate-1)
 }
 
 // overhead returns what a viewer takes beside their bits. Those of other channels are taken to have this one's latency.
@@ -202,9 +231,6 @@ func (m *model) copies(e *edge, inZone int) float64 {
 	return float64(n)
 }
 
-// staying returns the share of the audience's bytes that edges send beside a CDN.
-func (m *model) staying() float64 { return m.mpegts + (1-m.mpegts)*cdnRemainder }
-
 // checkRoom compares the capacity with the audience, and shows the sum.
 func (j *judgement) checkRoom(room outcome) []finding {
 	m := j.model
@@ -216,38 +242,58 @@ func (j *judgement) checkRoom(room outcome) []finding {
 		return []finding{f}
 	}
 	f := finding{Check: "room", Status: api.FindingOK, Why: "Edges refuse new viewers from 90 % of their limits."}
-	f.Found = fmt.Sprintf("%s can carry %s", plural(len(m.counted), "edge"), plural(m.carry(j.fullLoad(), everyEdge).viewers, "viewer"))
-	if room.lost != "" {
-		f.Found += fmt.Sprintf(", and %s with %s lost", count(room.viewers), room.lost)
+	whole := m.carry(j.atBestQuality(j.fullLoad()), everyEdge).viewers
+	f.Found = fmt.Sprintf("%s can carry %s", plural(len(m.counted), "edge"), plural(whole, "viewer"))
+	if rest := m.worstCase(j.fullLoad()); rest.lost != "" && rest.viewers < whole {
+		f.Found += fmt.Sprintf(", and %s with %s lost", count(rest.viewers), rest.lost)
+	}
+	if j.mayLower() {
+		f.Why = "Edges keep the best quality up to 70 % of their bandwidth, and refuse new viewers from 90 % of any limit. " +
+			"If viewers arrive in less than two minutes, quality may dip for up to three, and some players keep the one with which they start."
 	}
 	if m.otherViewers > 0 || m.others >= j.stream.rate {
 		f.Why += fmt.Sprintf(" They now send %s to %s and to each other, which is deducted.", units.BitRate(m.others), plural(m.otherViewers, "other viewer"))
 	}
-	planned := m.carry(j.plannedLoad(), everyEdge).viewers
-	switch {
-	case room.viewers < j.Viewers:
+	if room.viewers < j.Viewers {
 		f.Status = api.FindingProblem
 		f.Advice, f.Fix = j.remedy(room), []string{"weir invite edge"}
 		return []finding{f}
-	case planned < j.Viewers:
-		f.Status = api.FindingNote
-		f.Advice = fmt.Sprintf("Plan for 70 %%, which is %s, since edges may lower the quality from 75 %%. Join another edge for that.", plural(planned, "viewer"))
-		f.Fix = []string{"weir invite edge"}
 	}
-	return append([]finding{f}, j.checkSlowViewers()...)
+	return slices.Concat([]finding{f}, j.checkSlowViewers(), j.checkAutoscaled())
+}
+
+// mayLower reports whether a full edge would lower the channel's quality.
+func (j *judgement) mayLower() bool {
+	return j.atBestQuality(load{}).best && slices.ContainsFunc(j.edges.counted, func(e *edge) bool { return !e.KeepsQuality })
 }
 
 // checkSlowViewers notes if the audience fits only as long as its connections are fast.
 func (j *judgement) checkSlowViewers() []finding {
 	l := j.fullLoad()
 	l.bitTime = slowBitTime
-	fits := j.model.worstCase(l).viewers
+	fits := j.promise(l).viewers
 	if fits >= j.Viewers {
 		return nil
 	}
 	return []finding{{Check: "room", Status: api.FindingNote, Found: "the edges' CPUs may be full from " + plural(fits, "viewer"),
 		Why:    "Viewers with slow connections have taken 0.55 of a slow core for each Gbit/s. The answer counts a quarter of that, as for fast clients.",
 		Advice: "Give the edges more cores, or measure yours by weir bench viewers."}}
+}
+
+// checkAutoscaled notes if the lasting edges are too small for the viewers whose streams cannot move.
+func (j *judgement) checkAutoscaled() []finding {
+	autoscaled := j.edges.names((*edge).isAutoscaled)
+	l := j.fullLoad()
+	l.cdns = false
+	lasting := j.model.carry(l, func(e *edge) bool { return !e.isAutoscaled() }).viewers
+	endless := int64(j.model.mpegts * float64(j.Viewers))
+	if len(autoscaled) == 0 || endless <= lasting {
+		return nil
+	}
+	return []finding{{Check: "room", Status: api.FindingNote,
+		Found:  fmt.Sprintf("about %s of endless MPEG-TS will play from autoscaled edges: %s", plural(endless-lasting, "viewer"), list(autoscaled)),
+		Why:    "Their streams end when such an edge is taken away. Other viewers load only their segments there, and play on.",
+		Advice: "Join lasting edges for them, or scale in only after the event.", Fix: []string{"weir invite edge"}}}
 }
 
 // remedy says what makes room for the viewers who do not fit.
@@ -266,7 +312,11 @@ func (j *judgement) remedy(room outcome) string {
 	if room.lost != "" {
 		where = " outside " + room.lost + ", and check again for the other zones"
 	}
-	uplink := float64(missing) * j.stream.rate / threshold.RefuseNewViewers / usableShare
+	share := threshold.RefuseNewViewers
+	if j.mayLower() {
+		share = threshold.Planned
+	}
+	uplink := float64(missing) * j.stream.rate / share / usableShare
 	if j.roomWithoutCDNs() < room.viewers { // the CDN takes a part of those too
 		steps = append(steps, fmt.Sprintf("For the other %s, join edges with up to %s of uplink%s.", count(missing), units.BitRate(uplink), where))
 	} else {
@@ -276,10 +326,9 @@ func (j *judgement) remedy(room outcome) string {
 	return strings.Join(steps, " ")
 }
 
-// checkQuality says what lower renditions would carry, if the best one fills the edges beyond their planned share.
+// checkQuality says what lower renditions would carry, if the best one does not fit.
 func (j *judgement) checkQuality(room outcome) []finding {
-	planned := j.model.worstCase(j.plannedLoad())
-	if len(j.model.counted) == 0 || planned.viewers >= j.Viewers || j.stream.isGuess {
+	if len(j.model.counted) == 0 || room.viewers >= j.Viewers || j.stream.isGuess {
 		return nil
 	}
 	f := finding{Check: "quality", Status: api.FindingNote, Found: "the channel has no lower rendition"}
@@ -299,9 +348,7 @@ func (j *judgement) checkQuality(room outcome) []finding {
 		if fits < j.Viewers {
 			continue
 		}
-		if room.viewers < j.Viewers {
-			f.Advice, f.Fix = j.capAdvice(v.height)
-		}
+		f.Advice, f.Fix = j.capAdvice(v.height)
 		break
 	}
 	return []finding{f}

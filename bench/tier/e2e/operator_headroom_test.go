@@ -32,7 +32,7 @@ func TestAnOperatorAsksWhetherAnEventFits(t *testing.T) {
 	p.ShowsIn(card+" .field", `"<b>many</b>" is no number of viewers`)
 
 	check("0.5k")
-	p.ShowsIn(card, "No: the service can carry 186 viewers of final at 4.4 Mbit/s, and you expect 500.", "weir settings set quality.caps=final:360p")
+	p.ShowsIn(card, "No: the service can carry 145 viewers of final at 4.4 Mbit/s, and you expect 500.", "weir settings set quality.caps=final:360p")
 	answer, err := n.API.Headroom(t.Context(), url.Values{"channel": {"final"}, "viewers": {"500"}})
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +48,7 @@ func TestAnOperatorAsksWhetherAnEventFits(t *testing.T) {
 
 	p.Fill("Mean bit rate", "1 Mbit/s")
 	check("500")
-	p.ShowsIn(card, "Yes: the service can carry 82", "as you have given it")
+	p.ShowsIn(card, "Yes: the service can carry 64", "as you have given it")
 	p.Hides("No: the service")
 	p.Screenshots("yes")
 }

@@ -84,6 +84,7 @@ const (
 	OwnersDiffer        Code = "owners_differ"         // The members of a zone see different owners.
 	OwnersUnknown       Code = "owners_unknown"        // Not all members of the zone report which owners they see.
 	EdgesUnreached      Code = "edges_unreached"       // Viewers are not redirected to some edges, because their public addresses do not respond.
+	EdgesUnused         Code = "edges_unused"          // Some edges can get no viewer, by the service's name or by a redirect. Subject: cause.
 	ZoneTooWide         Code = "zone_too_wide"         // Another edge of the zone is far away.
 )
 

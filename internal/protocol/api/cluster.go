@@ -125,6 +125,8 @@ type Intake struct {
 	Why  string   `json:"why,omitempty"`  // Why it takes no viewers, or not all.
 
 	CutOff bool `json:"cut_off,omitempty"` // True if it announces URLs for viewers, and responds at none of them.
+	// True if it is autoscaled, so that it sends only segments for the lasting edges. It gets whole viewers only if those would refuse them.
+	SegmentsOnly bool `json:"segments_only,omitempty"`
 }
 
 // Vitals are what an edge reports of itself.

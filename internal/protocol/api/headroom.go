@@ -16,7 +16,7 @@ type Headroom struct {
 	Answer   string            `json:"answer"`   // Yes or no with the capacity, for people.
 	Channel  string            `json:"channel"`  // The channel's name.
 	Viewers  int64             `json:"viewers"`  // How many are expected at once.
-	Capacity int64             `json:"capacity"` // How many the edges and CDNs carry. If there are several zones, the worst one to lose is left out.
+	Capacity int64             `json:"capacity"` // How many the edges and CDNs carry at that bit rate. None of them is refused if one of several zones is lost.
 	BitRate  int64             `json:"bit_rate"` // The bits a second that were counted for each viewer.
 	Findings []HeadroomFinding `json:"findings"` // What the answer rests on, and what has no spare.
 }
@@ -62,6 +62,9 @@ type MachineEdge struct {
 
 	ProcessorPercent int `json:"processor_percent,omitempty"` // Its overload.processor_percent.
 
+	Entry        *EdgeEntry `json:"entry,omitempty"`         // How viewers come to it. An edge of 1.1 does not say.
+	KeepsQuality bool       `json:"keeps_quality,omitempty"` // True if its quality.auto is off.
+
 	MaxHeight int            `json:"max_height,omitempty"` // The cap of all titles, in lines.
 	Caps      map[string]int `json:"caps,omitempty"`       // The caps of the first 64 channels that have one, in lines.
 	CDNs      []EdgeCDN      `json:"cdns,omitempty"`       // The CDNs that are not switched off.
@@ -70,6 +73,24 @@ type MachineEdge struct {
 	TLSProblem    string            `json:"tls_problem,omitempty"`    // Why a certificate that weir orders is missing, or is not renewed.
 	NoCertificate bool              `json:"no_certificate,omitempty"` // True if one is missing or has expired.
 }
+
+// An EdgeEntry says where viewers' links lead, as one edge sees it.
+type EdgeEntry struct {
+	Name   string `json:"name,omitempty"`   // The host of the links. It is absent if they have the machine's address.
+	HTTPS  bool   `json:"https,omitempty"`  // True if they use HTTPS.
+	Public bool   `json:"public,omitempty"` // True if their host has an address of the internet.
+	// What they lead to on the edge's machine: its own port, another program's, or its port without a certificate for them. It is absent if they lead elsewhere.
+	Leads     string `json:"leads,omitempty" enum:"here,proxy,no_certificate"`
+	Redirects bool   `json:"redirects,omitempty"` // True if the edge redirects viewers, and takes those of others.
+	Balanced  bool   `json:"balanced,omitempty"`  // Its steering.balanced.
+}
+
+// The values of [EdgeEntry.Leads].
+const (
+	LeadsHere            = "here"
+	LeadsToProxy         = "proxy"
+	LeadsToNoCertificate = "no_certificate"
+)
 
 // An EdgeCDN is a CDN as one edge has found it.
 type EdgeCDN struct {
