@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -38,12 +39,14 @@ Examples:
 // Run implements the command.
 func (c *clusterStatusCmd) Run(ctx context.Context, e env) error {
 	var all api.Cluster
+	var asked *api.Client
 	err := callAPI(&c.edgeFlags, e, func(client *api.Client) (a api.Cluster, err error) {
+		asked = client
 		all, err = client.Cluster(ctx)
 		return all, err
 	}, func(a api.Cluster) error { return printCluster(e, &a) })
 	if err == nil && c.Check {
-		return all.Check()
+		return cmp.Or(all.Check(), checkServing(ctx, asked))
 	}
 	return err
 }

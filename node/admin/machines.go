@@ -110,6 +110,7 @@ func (a *Server) Machine() api.Machine {
 		m.Parts = []string{api.PartOrigin}
 	}
 	m.Parts = append(m.Parts, a.o.Part.Name)
+	m.Version = a.o.Page.Version
 	m.SetProblems(a.o.Status().Problems)
 	if a.o.Edge != nil {
 		m.Edge = a.o.Edge()

@@ -17,6 +17,7 @@ import (
 	"weir/internal/base/abridge"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
+	"weir/node/headroom"
 )
 
 // A Summary is what weir status shows. The parts that no node serves are absent.
@@ -31,6 +32,8 @@ type Summary struct {
 	Viewers    *int               `json:"viewers,omitempty"`
 	Fleet      []api.FleetNode    `json:"fleet,omitempty"`
 	Machines   []api.Machine      `json:"machines,omitempty"`
+
+	AfterUpgrade []string `json:"after_upgrade,omitempty"` // problems that wait until all machines run one release
 
 	Pages []string `json:"-"` // the admin listener of each node
 
@@ -67,6 +70,8 @@ func Summarize(ctx context.Context, clients []*api.Client) (Summary, error) {
 		return s, cmp.Or(failure, absence)
 	}
 	s.noteMachines()
+	s.note(headroom.Unused(s.Machines, s.members)...)
+	s.postpone()
 	return s, nil
 }
 

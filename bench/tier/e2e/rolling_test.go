@@ -128,12 +128,16 @@ func (h *house) replace(name, binary string) {
 // whole waits until no edge misses another, and the named one sees all.
 func (h *house) whole(name string) {
 	h.t.Helper()
+	gate, err := tier.UpgradeGate("edges")
+	if err != nil {
+		h.t.Fatal(err)
+	}
 	h.eventually(20*time.Second, "the cluster is whole", func() error {
 		for other := range h.nodes {
 			if other == "origin" {
 				continue
 			}
-			if out, err := exec.Command(weirBinary, "cluster", "status", "--check", "--admin", h.admin[other]).CombinedOutput(); err != nil {
+			if out, err := exec.Command(weirBinary, append(gate.Args, "--admin", h.admin[other])...).CombinedOutput(); err != nil {
 				return fmt.Errorf("%s says: %v\n%s", other, err, out)
 			}
 		}

@@ -25,6 +25,23 @@ func (m *machine) hasPorts(open bool, ports ...int) error {
 	return nil
 }
 
+// passGate waits for what the manual asks of a machine that was upgraded.
+func (m *machine) passGate() {
+	m.Helper()
+	gate, err := tier.UpgradeGate(strings.TrimRight(m.name, "0123456789") + "s")
+	must(m, err)
+	eventually(m, "the gate at "+m.name, func() error {
+		out, err := m.try(gate.Args...)
+		if err == nil && !strings.Contains(out, gate.Says) {
+			err = fmt.Errorf("it does not say %q: %s", gate.Says, out)
+		}
+		if err != nil {
+			time.Sleep(time.Second) // each call starts a process
+		}
+		return err
+	})
+}
+
 // A pair with two edges of the last release is upgraded one machine at a time while a subscriber watches, and an edge is
 // taken back. All the while all is well, and no plain port opens. A clone of an edge does not start.
 func TestJoinedMachinesAreUpgradedOneAtATime(test *testing.T) {
@@ -58,6 +75,7 @@ func TestJoinedMachinesAreUpgradedOneAtATime(test *testing.T) {
 		m.stop()
 		m.program = program
 		m.boot("serve")
+		m.passGate()
 		allPlay()
 		now := time.Now()
 		eventually(t, "the viewer plays on after "+m.name, func() error { return viewer.hasPlayed(now.Add(segmentDuration)) })

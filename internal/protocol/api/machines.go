@@ -22,6 +22,7 @@ type Machine struct {
 	ID       string       `json:"id,omitempty"`       // It tells nodes of the same name apart, and changes at a restart.
 	Name     string       `json:"name"`               // The node's name, or the host of an origin that has none.
 	Parts    []string     `json:"parts,omitempty"`    // What it is: origin, edge, both, or encoder.
+	Version  string       `json:"version,omitempty"`  // Its version of weir. A node of 1.1 does not say.
 	Use      *MachineUse  `json:"use,omitempty"`      // What is in use.
 	Causes   []Cause      `json:"causes,omitempty"`   // Its refusals and losses of the last five minutes, and the limits that it is close to.
 	Warnings []string     `json:"warnings,omitempty"` // Those of its /-/ready.
