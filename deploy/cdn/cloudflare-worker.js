@@ -11,6 +11,18 @@
 // Servers differ in how they read these, so such a path could lead out of its prefix.
 const ambiguous = /\/\.\.?(\/|$)|\/\/|[\\#]|%(2e|2f|5c)/i;
 
+// In milliseconds. A worker may wait for six responses at once, and has requested the sixth edge after 1.6 s.
+const firstHedgeAfter = 1000;
+const nextHedgeAfter = 150;
+const demotedFor = 30_000;
+
+/**
+ * Until when an edge that has failed or was overtaken is tried last. Each edge has its own URLs in Cloudflare's cache,
+ * so without this even cache hits would wait for a silent edge.
+ * @type {Map<string, number>}
+ */
+const demotedUntil = new Map();
+
 export default {
   /** @type {(request: Request, env: Env) => Promise<Response>} */
   async fetch(request, env) {
@@ -73,11 +85,59 @@ async function pull(request, path, env) {
   // Cloudflare does not cache .m4s and .ts by default. A negative TTL keeps errors out of its cache.
   const cf = { cacheEverything: true, cacheTtlByStatus: { "300-599": -1 } };
   const options = { method: request.method, headers, cf, redirect: /** @type {const} */ ("manual") };
-  for (const edge of env.WEIR_EDGES.match(/\S+/g) ?? []) {
-    const response = await fetch(edge.replace(/\/$/, "") + path, options).catch(() => null);
+  const isDemoted = (/** @type {string} */ edge) => Number(Date.now() < (demotedUntil.get(edge) ?? 0));
+  const edges = [...(env.WEIR_EDGES.match(/\S+/g) ?? [])].sort((a, b) => isDemoted(a) - isDemoted(b));
+  return hedge(edges, (edge, signal) => fetch(edge.replace(/\/$/, "") + path, { ...options, signal }));
+}
+
+/**
+ * Returns the first response of any edge. An edge may be silent, or may wait for the segment, and the worker cannot
+ * tell which. So it requests the next edge too, and cancels nothing before one has responded.
+ * @type {(edges: string[], send: (edge: string, signal: AbortSignal) => Promise<Response>) => Promise<Response>}
+ */
+async function hedge(edges, send) {
+  /** @type {Map<string, {cancel: AbortController, result: Promise<{edge: string, response: Response | null}>}>} */
+  const pending = new Map();
+  const untried = [...new Set(edges)];
+  let isHedging = false;
+  let error = "destination_unavailable";
+  while (untried.length > 0 || pending.size > 0) {
+    const next = untried.shift();
+    if (next) {
+      const cancel = new AbortController();
+      const sent = send(next, cancel.signal).catch(() => null);
+      pending.set(next, { cancel, result: sent.then((response) => ({ edge: next, response })) });
+    }
+    const results = [...pending.values()].map((p) => p.result);
+    const delay = untried.length > 0 ? [sleep(isHedging ? nextHedgeAfter : firstHedgeAfter)] : [];
+    const result = await Promise.race([...results, ...delay]);
+    isHedging ||= !result;
+    if (!result) continue;
+
+    const { edge, response } = result;
+    pending.delete(edge);
     // By 520 and above, Cloudflare reports that it has not reached the edge.
-    if (response && response.status < 520) return response;
+    if (response && response.status < 520) {
+      for (const [other, { cancel }] of pending) {
+        cancel.abort();
+        if (edges.indexOf(other) < edges.indexOf(edge)) demotedUntil.set(other, Date.now() + demotedFor);
+      }
+      return response;
+    }
     await response?.body?.cancel();
+    demotedUntil.set(edge, Date.now() + demotedFor);
+    if (response?.status === 525 || response?.status === 526) {
+      error = "tls_certificate_error";
+      console.error(`${edge}: Cloudflare refuses its certificate or its TLS handshake (${response.status})`);
+    } else {
+      console.error(`${edge}: Cloudflare cannot reach it (${response?.status ?? "no response"})`);
+    }
   }
-  return new Response(null, { status: 502 });
+  // weir's check reads the cause from this field (RFC 9209).
+  return new Response(null, { status: 502, headers: { "Proxy-Status": `weir-worker; error=${error}` } });
+}
+
+/** @type {(milliseconds: number) => Promise<null>} */
+function sleep(milliseconds) {
+  return new Promise((resolve) => setTimeout(() => resolve(null), milliseconds));
 }

@@ -5,6 +5,7 @@
 # The edge decides about every request, and Varnish sends the segments from its cache.
 # What to change: the edge's address and port.
 # The edge needs this machine's address in clients.trusted_proxies.
+# Varnish opens a connection for each request: run sysctl net.ipv4.tcp_tw_reuse=1, so that it does not run out of ports.
 # docs/cache.md says how this works; a test plays through this very file.
 vcl 4.1;
 
@@ -41,6 +42,11 @@ sub vcl_hash {
 	hash_data(req.http.Host);
 	hash_data(req.http.Weir-Cache);
 	return (lookup);
+}
+
+sub vcl_backend_fetch {
+	# Each request has a new connection. On an idle one, a silent edge would cost the whole first_byte_timeout.
+	set bereq.http.Connection = "close";
 }
 
 sub vcl_backend_response {

@@ -6,7 +6,8 @@ vcl 4.1;
 backend origin {
 	.host = "192.0.2.10";
 	.port = "8080";
-	.connect_timeout = 1s;
+	# vcl_deliver tries twice.
+	.connect_timeout = 750ms;
 	# So that nobody waits for an origin that is known to be away. There is nothing at this
 	# path, and to say so the origin must live and know the key.
 	.probe = {
@@ -48,6 +49,8 @@ sub vcl_recv {
 
 sub vcl_backend_fetch {
 	set bereq.http.Weir-Pull-Key = "PULL-KEY";
+	# Each pull has a new connection. On an idle one, a silent origin would cost the whole first_byte_timeout.
+	set bereq.http.Connection = "close";
 }
 
 sub vcl_backend_response {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -62,6 +63,12 @@ func fetch(ctx context.Context, transport http.RoundTripper, c call) reply {
 
 func (r reply) isFromEdge() bool { return r.Nonce != "" }
 
+// refusesCertificate reports whether the CDN says that TLS with the edges has failed, by Cloudflare's codes or by RFC 9209.
+func (r reply) refusesCertificate() bool {
+	const handshakeFailed, invalidCertificate = 525, 526
+	return r.status == handshakeFailed || r.status == invalidCertificate || strings.Contains(r.header.Get("Proxy-Status"), "error=tls_certificate_error")
+}
+
 // problem says why a reply is not the test object that was requested, or returns "".
 func (r reply) problem() string {
 	switch {
@@ -69,6 +76,11 @@ func (r reply) problem() string {
 		return fmt.Sprintf("it cannot be reached (%v): check its host, its DNS name and its certificate", r.err)
 	case r.isFromEdge():
 		return ""
+	case r.refusesCertificate():
+		return "it refuses the edges' certificate: that has to be valid, for the name by which the CDN reaches them, and sent with its whole chain"
+	case r.status == http.StatusBadGateway: // nginx and CloudFront respond alike to both causes
+		return "it responds with 502: it refuses the edges' certificate, or cannot connect to them, and its error log says which; " +
+			"check that its origin is the edges' public address, and that it accepts their chain (in nginx, proxy_ssl_verify_depth)"
 	case r.status >= http.StatusInternalServerError:
 		return fmt.Sprintf("it responds with %d: check that its origin is the edges' public address, and that it can reach them", r.status)
 	case r.status >= http.StatusMultipleChoices && r.status < http.StatusBadRequest:

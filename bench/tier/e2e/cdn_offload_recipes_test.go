@@ -61,6 +61,12 @@ func (e *stubEdge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "unreachable.test":
 		w.WriteHeader(522) // as Cloudflare reports it
 		return
+	case "uncertified.test":
+		w.WriteHeader(526)
+		return
+	case "a.silent.test", "b.silent.test", "c.silent.test":
+		<-r.Context().Done()
+		return
 	}
 	e.mu.Lock()
 	e.pulls = append(e.pulls, r)
@@ -76,6 +82,14 @@ func (e *stubEdge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "private, max-age=60")
 	case "slow.m4s":
 		time.Sleep(300 * time.Millisecond) // so that viewers' requests overlap
+	case "held.m4s":
+		time.Sleep(silenceCosts + time.Second) // as a blocking request is
+	case "pausing.m4s":
+		fmt.Fprint(w, stubSegment[:4])
+		w.(http.Flusher).Flush()
+		time.Sleep(silenceCosts + time.Second)
+		fmt.Fprint(w, stubSegment[4:])
+		return
 	}
 	http.ServeContent(w, r, "", time.Time{}, strings.NewReader(stubSegment))
 }
@@ -225,12 +239,12 @@ func TestTheSignedRecipeForNginx(t *testing.T) {
 	}
 }
 
-// The worker runs in Cloudflare's runtime, which has no cache. Two of its edges are down.
-func TestTheWorkerForCloudflare(t *testing.T) {
-	story(t, tier.Edge)
+// startWorker runs the worker in Cloudflare's runtime, which has no cache, and returns its URL.
+func startWorker(t *testing.T, dir string, edge *stubEdge, edges string) string {
+	t.Helper()
 	needPackage(t, "judge-cdn/node_modules/workerd")
-	edge, listen, dir := newStubEdge(t), testport.Loopback(t, 1)(), t.TempDir()
-	worker := recipe(t, dir, "cloudflare-worker.js")
+	listen := testport.Loopback(t, 1)()
+	recipe(t, dir, "cloudflare-worker.js")
 	// All that the worker fetches goes to the stub, whatever its host.
 	config := fmt.Sprintf(`using Workerd = import "/workerd/workerd.capnp";
 		const config :Workerd.Config = (
@@ -242,21 +256,29 @@ func TestTheWorkerForCloudflare(t *testing.T) {
 					compatibilityDate = "2025-06-01",
 					globalOutbound = "edge",
 					bindings = [(name = "WEIR_KEYS", text = %q), (name = "WEIR_PULL_KEY", text = %q),
-						(name = "WEIR_EDGES", text = "http://broken.test http://unreachable.test http://edge.test/")]))]);`,
-		listen, edge.addr, recipeKey+"  short "+secondRecipeKey, recipePullKey)
+						(name = "WEIR_EDGES", text = %q)]))]);`,
+		listen, edge.addr, recipeKey+"  short "+secondRecipeKey, recipePullKey, edges)
 	file := filepath.Join(dir, "config.capnp")
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	start(t, "workerd", "judge-cdn/node_modules/.bin/workerd", "serve", file)
 	visitor{address: "127.0.0.1"}.awaits(t, "http://"+listen, http.StatusForbidden, "")
-	admitsOnlySignedRequests(t, "http://"+listen, edge)
+	return "http://" + listen
+}
+
+// Two of the worker's edges are down.
+func TestTheWorkerForCloudflare(t *testing.T) {
+	story(t, tier.Edge)
+	edge, dir := newStubEdge(t), t.TempDir()
+	admitsOnlySignedRequests(t, startWorker(t, dir, edge, "http://broken.test http://unreachable.test http://edge.test/"), edge)
 	for _, r := range edge.pulled("") {
 		if got := r.Header.Get("Cf-Options"); got != `{"cacheEverything":true,"cacheTtlByStatus":{"300-599":-1}}` {
 			t.Errorf("the options for Cloudflare's cache: %s", got)
 		}
 	}
 
+	worker := filepath.Join(dir, "cloudflare-worker.js")
 	const tools = "../../../ui/node_modules/.bin/"
 	plays(t, start(t, "tsc", tools+"tsc", "--noEmit", "--allowJs", "--checkJs", "--strict", "--target", "es2023", "--skipLibCheck", worker), time.Minute, true)
 	plays(t, start(t, "biome", tools+"biome", "ci", "--error-on-warnings", "--indent-style=space", "--line-width=120", worker), time.Minute, false)
