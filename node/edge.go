@@ -374,7 +374,8 @@ func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 }
 
 func (e *edgeNode) identity(cfg *config.Edge) identity {
-	return identity{tls: &cfg.TLS, cluster: &cfg.Cluster, name: e.name, peers: e.alivePeers}
+	lasting := func() bool { return !e.transport.IsExpendable(e.name) }
+	return identity{tls: &cfg.TLS, cluster: &cfg.Cluster, name: e.name, peers: e.alivePeers, lasting: lasting}
 }
 
 // prepare gets ready what a reload changes.

@@ -209,13 +209,14 @@ type identity struct {
 	cluster *config.Cluster       // nil: the node is an origin
 	name    string                // of the node
 	peers   func() []cluster.Peer // likewise; called only while cluster has a secret
+	lasting func() bool           // likewise; whether the edge is not autoscaled
 }
 
 // openCertificates loads the certificates of files, and those that a CA has issued before.
 func (v *viewerListeners) openCertificates(id identity, log *slog.Logger, reg prometheus.Registerer) (err error) {
 	var challenges *listen.ACME
 	if id.tls.ACME.On() {
-		v.acme, err = acme.New(acme.Options{Settings: v.acmeSettings(id), Dir: id.tls.ACME.Directory(id.cluster), Edge: id.name, Peers: id.peers,
+		v.acme, err = acme.New(acme.Options{Settings: v.acmeSettings(id), Dir: id.tls.ACME.Directory(id.cluster), Edge: id.name, Peers: id.peers, Lasting: id.lasting,
 			Use: func(all []tls.Certificate) { v.certificates.UseIssued(all) }, Log: log, Registerer: reg})
 		if err != nil {
 			return err

@@ -88,6 +88,16 @@ func TestAJoinedEdgeGetsACertificateForItsAddress(t *testing.T) {
 		if named := ca.WithProfile.Load(); (named > 0) != (profile != "") {
 			t.Errorf("%d orders name a profile, and the CA offers %q", named, profile)
 		}
+
+		// The next machine at that address needs no CA.
+		first.until("127.0.0.1.pem", func() string {
+			spares, err := filepath.Glob(filepath.Join(first.state, "*", "acme", "spares", "*"))
+			return fmt.Sprint(spares, err)
+		})
+		edge.kill()
+		ca.Away.Store(true)
+		next := newMember(t).start("join", first.invite("edge", "--reusable"), "--name", "next", "--https", "127.0.0.1:0", "--public-host", "127.0.0.1")
+		next.until("at "+next.address("viewers_tls"), startsAt("https://"+next.address("viewers_tls"), &tls.Config{RootCAs: ca.Roots}))
 	}
 	f("80", "viewers", "shortlived")
 	f("443", "viewers_tls", "")

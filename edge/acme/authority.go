@@ -34,6 +34,7 @@ type order struct {
 	way      way
 	account  *account              // nil: a new one is registered
 	replaces *certificate          // nil: none
+	renewal  bool                  // the name has a certificate, even if the order does not replace it
 	announce func(challenge) error // called before the edge has the CA check it
 }
 
@@ -123,7 +124,7 @@ func (a *authority) order(ctx context.Context, o *order) (*certificate, *account
 	}
 	keys, issuer := certmagic.StorageKeys, a.issuer.IssuerKey()
 	c, err := newCertificate(o.name, files.files[keys.SiteCert(issuer, o.name)], files.files[keys.SitePrivateKey(issuer, o.name)],
-		provenance{CA: a.s.CA, Obtained: time.Now().UTC(), Account: used})
+		provenance{CA: a.s.CA, Obtained: time.Now().UTC(), Account: used, Renewal: o.renewal})
 	if err != nil {
 		return nil, used, &refusal{err: fmt.Errorf("%w, which cannot be used: %w", errLost, err)}
 	}

@@ -24,7 +24,8 @@ type certificate struct {
 type provenance struct {
 	CA       string    `json:"ca"`
 	Obtained time.Time `json:"obtained"`
-	Account  *account  `json:"account"` // only the account that ordered a certificate may replace it (RFC 9773 section 5)
+	Account  *account  `json:"account"`           // only the account that ordered a certificate may replace it (RFC 9773 section 5)
+	Renewal  bool      `json:"renewal,omitempty"` // the name had a certificate before
 }
 
 const provenanceBlock = "WEIR ACME PROVENANCE"
@@ -80,6 +81,8 @@ func parseCertificate(name string, text []byte) (c *certificate, err error) {
 	}
 	return nil, fmt.Errorf("no PEM block %s: weir did not write this file; name other certificates in tls.certificates", provenanceBlock)
 }
+
+func (c *certificate) expired() bool { return time.Now().After(c.pair.Leaf.NotAfter) }
 
 // A version orders the certificates that one CA issued for a name: by the CA's clock, and within one of its seconds
 // by the clock of the edge that ordered.

@@ -1,5 +1,6 @@
 // Package acme gets certificates from a certificate authority (CA) by ACME (RFC 8555), renews them, and shares
-// them among the edges of a cluster. Each name has a certificate of its own.
+// them among the edges of a cluster. Each name has a certificate of its own. Lasting edges keep those of the other
+// edges' own hosts as spares, for the next machine at such a host.
 //
 // It promises that only configured names and the edge's own host are ordered, that edges which can reach each other
 // place one order for a name, that each of them responds to the CA's challenge from memory, that private keys travel
@@ -66,6 +67,8 @@ type Options struct {
 	Edge  string                // this node's name
 	Peers func() []cluster.Peer // the other edges that are alive; while it is nil or there are no Secrets, the node is alone
 
+	Lasting func() bool // reports whether the edge keeps spares; nil: it does not
+
 	Log        *slog.Logger          // nil: discard
 	Registerer prometheus.Registerer // nil: no metrics
 }
@@ -82,19 +85,22 @@ type Manager struct {
 	// Of Run alone.
 	authority *authority // nil: none was needed yet
 	doubt     doubt
+	deposits  deposits
 	preferTLS bool // TLS-ALPN-01 worked last
 
-	mu           sync.Mutex // guards what follows
-	settings     *Settings  // never changed, only replaced
-	configured   Settings   // those without own
-	own          string     // see SetOwn
-	names        map[string]*entry
-	challenges   map[challengeKey]*challenge
-	account      *account // for the next order; nil: none yet
-	accountSaved bool
-	diskProblem  error
-	startedBy    time.Time // until then the edge may still get its first certificates from the others; zero before Run
-	stopped      bool
+	mu            sync.Mutex // guards what follows
+	settings      *Settings  // never changed, only replaced
+	configured    Settings   // those without own
+	own           string     // see SetOwn
+	names         map[string]*entry
+	spares        map[string]*certificate // by host
+	unsavedSpares map[string]bool         // the hosts whose file has to be written or deleted
+	challenges    map[challengeKey]*challenge
+	account       *account // for the next order; nil: none yet
+	accountSaved  bool
+	diskProblem   error
+	startedBy     time.Time // until then the edge may still get its first certificates from the others; zero before Run
+	stopped       bool
 }
 
 // An entry is the state of one name.
@@ -115,8 +121,10 @@ func New(o Options) (*Manager, error) {
 		return nil, errors.New("acme: Options.CA and Use must be given")
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	m := &Manager{o: o, store: store{o.Dir}, wake: make(chan struct{}, 1), challenges: map[challengeKey]*challenge{}}
+	m := &Manager{o: o, store: store{o.Dir}, wake: make(chan struct{}, 1), challenges: map[challengeKey]*challenge{},
+		spares: map[string]*certificate{}, unsavedSpares: map[string]bool{}}
 	m.configure(o.Settings)
+	m.loadSpares()
 	for _, name := range o.Names {
 		m.load(name)
 	}
@@ -129,7 +137,7 @@ func New(o Options) (*Manager, error) {
 		o.Log.Error("the ACME account in tls.acme.dir cannot be read: another one is used", "error", err)
 	}
 	m.accountSaved = true
-	m.metrics = newMetrics(o.Registerer, m.count)
+	m.metrics = newMetrics(o.Registerer, m.count, m.countSpares)
 	return m, nil
 }
 
@@ -190,6 +198,7 @@ func (m *Manager) round(ctx context.Context) time.Duration {
 		m.doubt = doubt{}
 	}
 	m.save()
+	m.deposit(ctx)
 	m.fetchAdvice(ctx)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -264,13 +273,17 @@ func (m *Manager) Certificates() (all []tls.Certificate) {
 	return all
 }
 
-// load adopts the certificate that is on disk for name, and reports whether it did.
+// load adopts the certificate that is on disk for name, or a newer spare, and reports whether it did.
 func (m *Manager) load(name string) bool {
 	c, err := m.store.certificate(name)
 	if err != nil {
 		m.faults.Of("load", name).Error(m.o.Log, "a certificate in tls.acme.dir cannot be read: a new one takes its place", "certificate", name, "error", err)
 	}
-	return c != nil && m.adopt(name, c, true)
+	adopted := c != nil && m.adopt(name, c, true)
+	m.mu.Lock()
+	spare := m.spare(name)
+	m.mu.Unlock()
+	return spare.reusable(m.current()) && m.adopt(name, spare, false) || adopted
 }
 
 // save writes what is not on disk yet. After a failure the next round tries again.
@@ -284,7 +297,7 @@ func (m *Manager) save() {
 	}
 	a, accountSaved := m.account, m.accountSaved
 	m.mu.Unlock()
-	var problem error
+	problem := m.saveSpares()
 	for name, c := range unsaved {
 		if err := m.store.putCertificate(name, c); err != nil {
 			problem = err
@@ -325,8 +338,9 @@ func (m *Manager) started() bool {
 	return missing == 0 || time.Since(m.startedBy) >= settleFor
 }
 
-// Warnings says which names lack a certificate or cannot renew it, and why.
-func (m *Manager) Warnings() (all problem.List) {
+// Warnings says which names lack a certificate or cannot renew it, and why, and whether the CA's limit is near.
+func (m *Manager) Warnings() problem.List {
+	all := m.limitWarnings()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, name := range m.configured.Names {
@@ -355,7 +369,7 @@ func (m *Manager) count(s state) (n int) {
 	defer m.mu.Unlock()
 	for _, name := range m.configured.Names {
 		e, is := m.names[name], valid
-		if e.held == nil || time.Now().After(e.held.pair.Leaf.NotAfter) {
+		if e.held == nil || e.held.expired() {
 			is = missing
 		} else if e.due(m.settings.CA) {
 			is = renewing

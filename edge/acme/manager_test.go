@@ -104,14 +104,12 @@ func TestOnlyANewerCertificateOfTheNameIsTaken(t *testing.T) {
 	m, now := edge("a", someCA, "secret"), time.Now()
 	held := issued(someCA, now)
 	for _, c := range []*certificate{issued("https://former.example/dir", now.Add(time.Hour)), held, issued(someCA, now.Add(-time.Hour)), issued("https://former.example/dir", now.Add(time.Hour))} {
-		if err := m.receive(tv, c.text); err != nil {
-			t.Fatal(err)
-		}
+		m.receive(tv, c)
 	}
 	if !m.Certificates()[0].Leaf.Equal(held.pair.Leaf) {
 		t.Error("the newest certificate of the configured CA is not in force")
 	}
-	if m.receive("radio.example.com", held.text) == nil || m.receive(tv, held.text[:len(held.text)/2]) == nil {
+	if m.takeFrom("radio.example.com", &report{Certificate: held.text}) == nil || m.takeFrom(tv, &report{Certificate: held.text[:len(held.text)/2]}) == nil {
 		t.Error("a certificate for another name, or half of one, was not refused")
 	}
 }

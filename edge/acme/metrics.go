@@ -21,12 +21,20 @@ type metrics struct {
 	answeredHTTP, answeredTLS    prometheus.Counter
 }
 
-func newMetrics(reg prometheus.Registerer, count func(state) int) *metrics {
+func newMetrics(reg prometheus.Registerer, count func(state) int, spares func() (all, newNames int)) *metrics {
 	auto := metric.With(reg)
 	for _, s := range []state{valid, renewing, missing} {
 		auto.Labelled(prometheus.Labels{"state": string(s)}).GaugeFunc("weir_acme_names",
 			"Names of tls.acme, by the state of their certificate: valid, renewing or missing.", func() float64 { return float64(count(s)) })
 	}
+	auto.GaugeFunc("weir_acme_spares", "Certificates of other edges' hosts that this edge keeps for new machines.", func() float64 {
+		all, _ := spares()
+		return float64(all)
+	})
+	auto.GaugeFunc("weir_acme_new_names", "Names of other edges that got their first certificate in the last seven days.", func() float64 {
+		_, newNames := spares()
+		return float64(newNames)
+	})
 	orders := auto.CounterVec("weir_acme_orders_total",
 		"Attempts of this node to get a certificate from the CA, by result: issued, refused or unreachable.", "result")
 	answered := auto.CounterVec("weir_acme_challenges_total",

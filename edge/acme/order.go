@@ -80,8 +80,10 @@ func (m *Manager) claim(ctx context.Context, s *Settings, name string) {
 		m.metrics.issued.Inc()
 		m.publish()
 		m.save()
-		// An edge that misses this requests the certificate when its own is due.
-		m.broadcast(ctx, &request{CA: s.CA, Certificates: map[string][]byte{name: c.text}})
+		// An edge that misses this requests the certificate when its own is due. That of the own host is deposited instead.
+		if own, _ := m.ownCertificate(); name != own {
+			m.broadcast(ctx, &request{CA: s.CA, Certificates: map[string][]byte{name: c.text}})
+		}
 	case ctx.Err() == nil:
 		m.failed(s, name, err, v, st.failed)
 	}
@@ -102,6 +104,7 @@ func (m *Manager) order(ctx context.Context, s *Settings, name string, v *survey
 	// A replacement (RFC 9773 section 5) is exempt from rate limits, but a CA may refuse it for reasons of its own,
 	// so two of four attempts are plain orders: one for each type of challenge.
 	m.with(name, func(e *entry) {
+		o.renewal = e.held != nil
 		if e.held != nil && v.usable(e.held.Account, s) && (before.Failures+1)%4 < 2 {
 			o.replaces = e.held
 		}

@@ -25,6 +25,16 @@ func (m *Manager) SetOwn(host string) {
 	}
 }
 
+// ownCertificate returns the edge's own host, unless it is also a configured name, and its certificate if it has one.
+func (m *Manager) ownCertificate() (string, *certificate) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.own == "" || slices.Contains(m.configured.Names, m.own) {
+		return "", nil
+	}
+	return m.own, m.names[m.own].held
+}
+
 // listNames puts in force the configured settings, with the edge's own host as the last name. The caller holds m.mu.
 func (m *Manager) listNames() {
 	s := m.configured

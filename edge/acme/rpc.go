@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"weir/edge/cluster"
@@ -44,13 +45,15 @@ type request struct {
 
 // A response is sealed together with its request, because responses between edges are not signed.
 type response struct {
-	Reports map[string]report `json:"reports,omitempty"` // of the names that the edge has configured
+	Reports map[string]report `json:"reports,omitempty"` // by name
 	Account *account          `json:"account,omitempty"`
 }
 
 // A report is the state of a name on one edge.
 type report struct {
 	Certificate []byte      `json:"certificate,omitempty"` // if it is newer than the sender's
+	Spare       bool        `json:"spare,omitempty"`       // the edge does not serve that certificate
+	Wanted      bool        `json:"wanted,omitempty"`      // the edge would keep the sender's as a spare
 	Due         bool        `json:"due,omitempty"`         // the edge would order
 	Claimed     bool        `json:"claimed,omitempty"`
 	Challenges  []challenge `json:"challenges,omitempty"` // while it is claimed
@@ -89,8 +92,17 @@ func (m *Manager) respond(l *request) (*response, error) {
 			return nil, err
 		}
 	}
+	keeps := m.keepsSpares()
 	for name, text := range l.Certificates {
-		if err := m.receive(name, text); err != nil {
+		c, err := parseReceived(name, text)
+		switch {
+		case err != nil:
+		case slices.Contains(m.current().Names, name):
+			m.receive(name, c)
+		case keeps:
+			err = m.keepSpare(name, c, l.CA)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -99,6 +111,8 @@ func (m *Manager) respond(l *request) (*response, error) {
 	for name, theirs := range l.Ask {
 		if e := m.names[name]; e != nil {
 			a.Reports[name] = m.reportTo(l.CA, name, e, theirs)
+		} else {
+			a.Reports[name] = m.reportSpare(l.CA, name, theirs, keeps)
 		}
 	}
 	if len(l.Ask) > 0 && l.CA == m.settings.CA {
@@ -135,12 +149,16 @@ func (e *entry) report(ca string) report {
 	return r
 }
 
-// receive takes a certificate from another edge.
-func (m *Manager) receive(name string, text []byte) error {
+func parseReceived(name string, text []byte) (*certificate, error) {
 	c, err := parseCertificate(name, text)
 	if err != nil {
-		return fmt.Errorf("certificate for %s: %w", name, err)
+		return nil, fmt.Errorf("certificate for %s: %w", name, err)
 	}
+	return c, nil
+}
+
+// receive takes a certificate from another edge.
+func (m *Manager) receive(name string, c *certificate) {
 	if m.adopt(name, c, false) {
 		if c.Account.fits(m.current()) { // it may have replaced one that the CA no longer accepts
 			m.keepAccount(c.Account)
@@ -148,7 +166,6 @@ func (m *Manager) receive(name string, text []byte) error {
 		m.metrics.received.Inc()
 		m.publish()
 	}
-	return nil
 }
 
 // send returns ErrOff for an edge that takes no part.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"weir/internal/storage/disk"
 )
@@ -46,6 +47,42 @@ func (s store) certificate(name string) (*certificate, error) {
 }
 
 func (s store) putCertificate(name string, c *certificate) error { return s.write(name+".pem", c.text) }
+
+func (s store) removeCertificate(name string) error {
+	if s.dir == "" {
+		return nil
+	}
+	err := os.Remove(filepath.Join(s.dir, name+".pem"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// names returns those that have a certificate.
+func (s store) names() (all []string, err error) {
+	if s.dir == "" {
+		return nil, nil
+	}
+	files, err := os.ReadDir(s.dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, f := range files {
+		if name, ok := strings.CutSuffix(f.Name(), ".pem"); ok {
+			all = append(all, name)
+		}
+	}
+	return all, err
+}
+
+// spares returns the store for the certificates of other edges' hosts.
+func (s store) spares() store {
+	if s.dir == "" {
+		return s
+	}
+	return store{filepath.Join(s.dir, "spares")}
+}
 
 // account returns nil if there is none.
 func (s store) account() (a *account, err error) {

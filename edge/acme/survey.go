@@ -38,15 +38,19 @@ func (v *survey) usable(a *account, s *Settings) bool {
 
 // broadcast sends l to all other edges at once. The cluster bounds how many there are.
 func (m *Manager) broadcast(ctx context.Context, l *request) *survey {
-	v := &survey{responses: map[string]*response{}}
 	s := m.current()
 	if !m.inCluster(s) {
-		return v
+		return &survey{}
 	}
+	return m.sendAll(ctx, s, m.o.Peers(), l)
+}
+
+func (m *Manager) sendAll(ctx context.Context, s *Settings, peers []cluster.Peer, l *request) *survey {
+	v := &survey{responses: map[string]*response{}}
 	secret := s.Secrets[0]
 	var mu sync.Mutex // guards v.answers
 	var wg sync.WaitGroup
-	for _, p := range m.o.Peers() {
+	for _, p := range peers {
 		v.members = append(v.members, p.Name())
 		wg.Go(func() {
 			if a := m.sendTo(ctx, p, secret, l); a != nil {
@@ -96,8 +100,12 @@ func (m *Manager) survey(ctx context.Context, s *Settings, names ...string) *sur
 
 func (m *Manager) takeFrom(name string, r *report) error {
 	if r.Certificate != nil {
-		if err := m.receive(name, r.Certificate); err != nil {
+		c, err := parseReceived(name, r.Certificate)
+		if err != nil {
 			return err
+		}
+		if !r.Spare || c.reusable(m.current()) {
+			m.receive(name, c)
 		}
 	}
 	for _, c := range r.Challenges { // this edge may have joined after they were sent

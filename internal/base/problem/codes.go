@@ -34,6 +34,7 @@ const (
 const (
 	CertificateMissing    Code = "certificate_missing"     // A name has no certificate yet. Subject: host name.
 	CertificateNotRenewed Code = "certificate_not_renewed" // An ordered certificate is due, and its renewal fails. Subject: host name.
+	CertificateLimitNear  Code = "certificate_limit_near"  // New names of edges have used half of the certificates that a domain gets in a week.
 	CertificatesUnsaved   Code = "certificates_unsaved"    // Ordered certificates cannot be stored.
 	CertificateExpiring   Code = "certificate_expiring"    // A certificate from a file expires soon. Subject: config key and host name.
 	CertificateInvalid    Code = "certificate_invalid"     // A certificate from a file has expired, is not valid yet, or has a broken chain. Subject: config key and host name.
