@@ -111,8 +111,10 @@ async function hedge(edges, send) {
     const results = [...pending.values()].map((p) => p.result);
     const delay = untried.length > 0 ? [sleep(isHedging ? nextHedgeAfter : firstHedgeAfter)] : [];
     const result = await Promise.race([...results, ...delay]);
-    isHedging ||= !result;
-    if (!result) continue;
+    if (!result) {
+      isHedging = true;
+      continue;
+    }
 
     const { edge, response } = result;
     pending.delete(edge);
