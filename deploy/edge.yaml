@@ -471,6 +471,10 @@ cluster:
   # This edge's share of the objects, relative to the others in its zone. Give an edge
   # with twice the memory and bandwidth twice the weight.
   weight: 10
+  # Set it to true on an edge that an autoscaler may take away. The other edges then keep
+  # their players' playlists, and have this one send only segments. An edge that has
+  # joined by a reusable invitation is autoscaled anyway. (live)
+  autoscaled: false
   # How long a joining edge takes to reach its full share of the objects. It starts
   # once the edge listens and has a working origin, and proceeds in ten steps. The
   # edge fetches its new objects from their former owners. A stopping edge hands its

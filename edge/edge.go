@@ -116,7 +116,7 @@ func (e *Edge) Start(req *web.Request, wake func()) (*web.Response, web.PendingR
 		return e.shared.placement.Prove(req), nil
 	}
 	if e.shared.placement.IsPull(req) {
-		return web.StartBlocking(e, req, wake)
+		return e.router.defaultRoute.viewers.startPull(req, wake)
 	}
 	r, err := e.router.match(req.Host, req.Path)
 	if err != nil {

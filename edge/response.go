@@ -44,7 +44,10 @@ func (d *deliverer) answer(
 	}
 	now := q.Time()
 	var viewer audience.Request
-	if d.counter.Enabled() {
+	if d.counter.Enabled() && q.IsGuest() {
+		viewer = d.counter.Describe(req, &q.Request, now)
+		viewer.Kind = audience.Playlist // the bytes count here, and the viewer at the edge that has signed
+	} else if d.counter.Enabled() {
 		d.counter.Expect(&viewer, req, &q.Request, d.placer.Sender(&q.Decision), now)
 	}
 	s := statusParams{how: how, fwd: q.fwd, upstream: int(q.upstream), ttl: o.TTL(now), from: from}
@@ -137,6 +140,9 @@ func (d *deliverer) answer(
 	resp.Header.Grow(4)
 	d.reply.status.add(resp, s)
 	d.reply.cors.Add(req, resp)
+	if q.IsGuest() {
+		placement.AllowAllPages(resp)
+	}
 	if d.counter.Enabled() {
 		d.counter.Count(&viewer, resp)
 	}

@@ -69,13 +69,18 @@ func (d *dispatcher) Start(req *web.Request, wake func()) (*web.Response, web.Pe
 	if s.next == done {
 		return d.sharing.restrictCaching(&q, s.resp), nil
 	}
+	return nil, d.pend(req, &q, s, wake)
+}
+
+// pend returns a request whose next step may block.
+func (d *dispatcher) pend(req *web.Request, q *parsedRequest, s progress, wake func()) web.PendingRequest {
 	q.Now = time.Time{}
-	if s.next == awaitFetch && d.misses.needsOnlyFetch(req, &q) {
-		return nil, d.misses.start(req, &q, wake)
+	if s.next == awaitFetch && d.misses.needsOnlyFetch(req, q) {
+		return d.misses.start(req, q, wake)
 	}
-	p := &pendingStep{dispatcher: d, req: req, q: q, progress: s}
+	p := &pendingStep{dispatcher: d, req: req, q: *q, progress: s}
 	wake()
-	return nil, p
+	return p
 }
 
 // A progress is how far a viewer's request has come without blocking.

@@ -20,7 +20,7 @@ type sharedState struct {
 func newSharedState(o *Options) sharedState {
 	videos := holding.New(cmp.Or(o.SliceHeld, o.Cache.Load().Limit/2))
 	control := placement.NewControl(placement.ControlOptions{Quality: o.Quality, CDNs: o.CDNs, Redirects: o.redirects,
-		Log: o.Log, Registerer: o.Registerer})
+		Offloads: o.Aware != nil && !o.QueryAll, Log: o.Log, Registerer: o.Registerer})
 	shedder := overload.New(control.WithLowered(o.Usage), videos.Share, o.Log, o.Registerer)
 	publicKeys := new(atomic.Bool)
 	publicKeys.Store(o.PublicKeys)

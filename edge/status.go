@@ -16,6 +16,9 @@ type Uplink = overload.Uplink
 // Overload returns the current load level, what is refused, and the usage that led to it.
 func (e *Edge) Overload() overload.Overload { return e.shared.shedder.Overload() }
 
+// SegmentViewers returns how many viewers of other edges load their segments here. They are not in this edge's audience.
+func (e *Edge) SegmentViewers() int { return e.shared.placement.SegmentViewers() }
+
 // OriginsUp returns how many origins of all routes are healthy, of how many.
 func (e *Edge) OriginsUp() (up, all int) {
 	for _, r := range e.router.byName() {

@@ -331,7 +331,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 func (e *edgeNode) openOperations(cfg *config.Edge) error {
 	e.reporter = members.NewReporter(members.Options{Name: e.name, Zone: cfg.Cluster.Zone, Version: e.o.Version, Weight: cfg.Cluster.Weight,
 		Cluster: e.seat.Cluster, Edge: e.edge, State: &e.state, Requests: e.capacity.Requests, MissingKeys: e.missingKeys, Intake: e.intake,
-		Expendable: e.transport.IsExpendable, Log: e.log})
+		Expendable: e.isExpendable, Log: e.log})
 	ledger := &edgeLedger{edge: e.name, records: e.records, seat: &e.seat, run: uint64(time.Now().UnixNano())}
 	e.purger = purge.NewPurger(purge.PurgerOptions{Applier: e.purges, Ledger: ledger, Locate: e.edge.Locate})
 	e.revoker = keys.NewRevoker(keys.RevokerOptions{Revocations: e.revocations, Ledger: ledger, Log: e.log})

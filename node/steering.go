@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"net"
@@ -38,15 +39,18 @@ func (e *edgeNode) openSteering(life *lifecycle, cfg *config.Edge, member *clust
 		c := &e.live.get().Cluster
 		return append(reach.Secrets{c.Secret}, c.Accept...)
 	}
-	prober := &reach.Prober{Transport: probeTransport(), Secrets: secrets, Own: site.certificates}
+	kept := probeTransport()
+	kept.DisableKeepAlives, kept.IdleConnTimeout = false, time.Minute
+	life.onStop("connections to autoscaled edges", func(context.Context) error { kept.CloseIdleConnections(); return nil })
+	prober := &reach.Prober{Transport: probeTransport(), Kept: kept, Secrets: secrets, Own: site.certificates}
 	own := func() members.Own {
 		o, load := site.update(e.live.get()), e.edge.Overload()
 		o.Load, o.Link, o.Refuses = load.Ahead, load.Usage.MaxRate, slices.Contains(load.Refused, "joining")
-		o.Ready, o.Verdicts, o.Secrets = e.Ready(), quality.Verdicts(), secrets()
+		o.Ready, o.Verdicts, o.Secrets, o.Autoscaled = e.Ready(), quality.Verdicts(), secrets(), e.isAutoscaled()
 		return o
 	}
 	table := members.NewSteeringTable(members.SteeringOptions{Name: e.name, Zone: cfg.Cluster.Zone, Cluster: member, Own: own,
-		Probe: prober.Probe, Log: e.log})
+		Probe: prober.Probe, Ping: prober.Ping, Log: e.log, Registerer: e.o.Registry})
 	life.background("steering", table.Run)
 	if cfg.Steering.Public == "" {
 		return table, nil
@@ -55,6 +59,17 @@ func (e *edgeNode) openSteering(life *lifecycle, cfg *config.Edge, member *clust
 	life.background("steering by quality", quality.Run)
 	scheme, _, _ := members.SplitPublic(cfg.Steering.Public)
 	return table, &edge.Steering{TTL: cfg.Steering.TTL, Scheme: scheme, Edges: table.Edges, Verdicts: quality.Verdicts}
+}
+
+// isAutoscaled reports whether this edge may vanish.
+func (e *edgeNode) isAutoscaled() bool {
+	return e.live.get().Cluster.Autoscaled || e.transport.IsAutoscaled()
+}
+
+// isExpendable reports whether the service does without another edge.
+func (e *edgeNode) isExpendable(name string) bool {
+	c := e.seat.Cluster()
+	return e.transport.IsExpendable(name) || c != nil && c.IsAutoscaled(name)
 }
 
 func probeTransport() *http.Transport {

@@ -102,8 +102,11 @@ func printRedirects(e env, members []api.Member) {
 			continue
 		}
 		text := "none go to " + m.Name
-		if m.Intake.Open {
-			text = "they go to " + m.Name + " at " + strings.Join(m.Intake.URLs, " and ")
+		switch at := " at " + strings.Join(m.Intake.URLs, " and "); {
+		case m.Intake.Open && m.Intake.SegmentsOnly:
+			text = "only their segments go to the autoscaled " + m.Name + at
+		case m.Intake.Open:
+			text = "they go to " + m.Name + at
 		}
 		if m.Intake.Why != "" {
 			text += "; " + m.Intake.Why

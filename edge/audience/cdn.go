@@ -12,6 +12,10 @@ import (
 // keep its days as they do a channel's. Its viewers are in their own channels too, and its bytes are not.
 const cdnPrefix = "(cdn) "
 
+// AutoscaledEdges stands for a CDN's name where those send the segments. It is among the CDNs of a [Snapshot], and never
+// among its channels: those edges count their own bytes, and nobody bills them.
+const AutoscaledEdges = "(edges)"
+
 // CDNOf returns the CDN that the name of a channel stands for; "": it is a real channel.
 func CDNOf(channel string) string {
 	name, _ := strings.CutPrefix(channel, cdnPrefix)
@@ -147,6 +151,9 @@ func (s *Snapshot) addCDNs(counts map[*cdnMeter]*cdnCount) {
 		for _, fails := range c.addresses {
 			summary.Failing += one(fails)
 		}
-		s.Channels, s.CDNs = append(s.Channels, c.Channel), append(s.CDNs, summary)
+		s.CDNs = append(s.CDNs, summary)
+		if m.name != AutoscaledEdges {
+			s.Channels = append(s.Channels, c.Channel)
+		}
 	}
 }

@@ -1,4 +1,4 @@
-// Package cdn decides which viewers get their segments from a CDN, and signs the URLs for them.
+// Package cdn decides which viewers get their segments from a CDN or an autoscaled edge, and signs the URLs for them.
 //
 // It promises that a CDN gets no viewers before it has passed a check through its public URL, that one which fails loses
 // them within seconds, and that the URL of a listed live segment does not change unless its CDN has failed. That
@@ -80,6 +80,7 @@ type Set struct {
 
 	mu      sync.Mutex // guards what follows, and is held to publish a state
 	entries []*entry
+	edges   autoscaledEdges
 	control overflowControl
 	totals  map[string]Totals
 }
@@ -166,7 +167,7 @@ func (s *Set) entry(name string) *entry {
 	return nil
 }
 
-// InUse reports whether there are CDNs, or were a moment ago. Otherwise no other method need be called for a request.
+// InUse reports whether there are CDNs or autoscaled edges, or were a moment ago. Otherwise no other method need be called for a request.
 func (s *Set) InUse() bool { return s != nil && s.state.Load().inUse }
 
 // Run checks and probes the CDNs until ctx is done.

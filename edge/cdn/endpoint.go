@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/edge/cdn/signature"
+	"weir/edge/reach"
 )
 
 const (
@@ -18,9 +19,10 @@ const (
 	maxQueries = 16_384
 )
 
-// An Endpoint is a CDN with one key, from when it has passed its check until it fails.
+// An Endpoint is a CDN or an autoscaled edge with one key, from when it has passed its check until it fails.
 type Endpoint struct {
 	Name, Site string
+	Pulse      *reach.Pulse // nil: it is a CDN. An edge's signature opens one path, and no prefix
 
 	fingerprint string
 	key         string

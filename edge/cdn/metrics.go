@@ -13,6 +13,7 @@ import (
 type metrics struct {
 	set                        *Set
 	redirects, pulls, failures *prometheus.CounterVec
+	edges                      cdnMeters // of all autoscaled edges, which have only redirects
 
 	usable, viewers, estimated, pulled, day, month, limit *prometheus.Desc
 }
@@ -41,8 +42,9 @@ func newMetrics(r prometheus.Registerer, s *Set) *metrics {
 		month:     describe("weir_cdn_month_bytes", "Estimated bytes that a CDN has sent this month in UTC, for all edges of the cluster."),
 		limit:     describe("weir_cdn_monthly_limit_bytes", "The monthly_limit of a CDN that has one."),
 	}
+	m.edges.redirects = f.Counter("weir_edge_segment_redirects_total", "Requests for segments that the edge has redirected to autoscaled edges.")
 	f.GaugeFunc("weir_cdn_overflowing", "1 while the edge sends starting viewers to a CDN for lack of room.",
-		func() float64 { return one(s.IsOverflowing(time.Now())) })
+		func() float64 { return one(s.IsOverflowing(time.Now()) && !s.state.Load().current().hasRoomyEdge()) })
 	f.GaugeFunc("weir_cdn_shares_private", "1 if the CDN at public_url gives one viewer's private response to another.",
 		func() float64 { return one(s.front.sharing.Load() != nil) })
 	if r != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/edge/audience"
 	"weir/internal/protocol/threshold"
 )
 
@@ -28,6 +29,7 @@ type Load struct {
 	Share         float64 // of its tightest limit
 	Bandwidth     float64 // the bytes a second that it can send; 0: not known
 	RoomElsewhere bool    // another edge can take its starting viewers
+	Bound         bool    // most of those could reach no other edge, as behind a proxy
 }
 
 // RoomBelow is the load, in percent, below which another edge has room.
@@ -65,7 +67,7 @@ func (s *Set) Start(v *Viewer, bitrate int64, takesMark bool, now time.Time) boo
 	if firstFor(p.always, v) != nil {
 		return true
 	}
-	bytes, hasSpare := float64(bitrate)/8, p.spare(v) != nil
+	bytes, hasSpare := float64(bitrate)/8, p.hasSpareFor(v)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := &s.control
@@ -106,8 +108,8 @@ func (s *Set) HasRoom(now time.Time) bool {
 }
 
 func (s *Set) hasSpare() bool {
-	options := s.state.Load().current().overflow
-	return len(options) > 0 && !options[0].spent
+	p := s.state.Load().current()
+	return len(p.overflow) > 0 && !p.overflow[0].spent || !s.control.load.Bound && p.hasRoomyEdge()
 }
 
 // Step takes the edge's load, and moves viewers to the CDNs or back. Call it a few times a second while [Set.InUse].
@@ -133,7 +135,7 @@ func (s *Set) Step(now time.Time, load Load) {
 		return
 	}
 	if before.moved == 0 && c.moved > 0 {
-		s.o.Log.Warn("the edge is nearly full: moving viewers to a CDN")
+		s.o.Log.Warn("the edge is nearly full: moving viewers' segments to autoscaled edges or a CDN")
 	}
 	s.publish(now)
 }
@@ -157,8 +159,8 @@ func (s *Set) review(now time.Time, expected float64) {
 	estimated := s.overflowBytes()
 	rate := float64(max(estimated-c.estimated, 0)) / now.Sub(c.reviewed).Seconds()
 	c.estimated, c.reviewed = estimated, now
-	options, occupied := s.state.Load().current().overflow, s.occupied(now)
-	isSpent := len(options) > 0 && options[0].spent
+	p, occupied := s.state.Load().current(), s.occupied(now)
+	isSpent := len(p.overflow) > 0 && p.overflow[0].spent && !p.hasRoomyEdge()
 	if !isSpent && now.Sub(c.needed) < calmFor {
 		return
 	}
@@ -177,7 +179,7 @@ func (s *Set) review(now time.Time, expected float64) {
 	}
 	c.moved = 0
 	if len(occupied) > 0 {
-		s.o.Log.Info("the viewers have returned from the CDN")
+		s.o.Log.Info("the viewers have returned to the edge")
 	}
 }
 
@@ -193,10 +195,10 @@ func (c *overflowControl) fitting(occupied int, rate, expected float64) int {
 	return int(math.Min(room/rate, 1) * float64(occupied))
 }
 
-// overflowBytes returns what the CDNs for the overflow have sent to this edge's viewers. The caller holds s.mu.
+// overflowBytes returns what the overflow has sent to this edge's viewers. The caller holds s.mu.
 func (s *Set) overflowBytes() (sum int64) {
 	for _, c := range s.audience() {
-		if e := s.entry(c.Name); e != nil && e.Use == Overflow {
+		if e := s.entry(c.Name); e != nil && e.Use == Overflow || c.Name == audience.AutoscaledEdges {
 			sum += c.Bytes
 		}
 	}

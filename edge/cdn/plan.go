@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
+	"weir/edge/reach"
 )
 
 // groups is into how many groups viewers are divided.
@@ -22,7 +23,25 @@ type Viewer struct {
 	Country string // only needed while [Set.GoesByCountry]
 	Secure  bool   // they use HTTPS, so their player may refuse HTTP
 	Plain   bool   // they use HTTP, and have to be redirected by a player that may refuse HTTPS then
+
+	// These are only needed while [Set.HasEdges].
+	Edges  EdgeUse
+	Way    reach.Way
+	Zone   string
+	Device uint64 // a hash that is the same for all their requests
+
+	ChangesScheme bool // they may go from HTTP to an edge that has only HTTPS
 }
+
+// An EdgeUse says how a response may send a viewer to autoscaled edges.
+type EdgeUse uint8
+
+const (
+	NoEdges         EdgeUse = iota // it may not, since the player would depend on them
+	RedirectedEdges                // it is a redirect for one segment
+	ListedEdges                    // it is a live playlist with their URLs
+	UnlistedEdges                  // it is a live playlist that leaves their segments to redirects
+)
 
 // A ViewerMark has a viewer's group, and when they were placed on a CDN, if they were. It travels in the URLs of their media
 // playlists, so it holds at any edge. A viewer who makes one up gains nothing but a place on the CDN.
@@ -74,18 +93,25 @@ func MarkIn(query string, now time.Time) ViewerMark {
 type plan struct {
 	made int64 // Unix milliseconds, and greater than that of the plan before
 
-	always, overflow []option // in the order of preference
+	always, overflow []option     // in the order of preference
+	edges            []edgeOption // come before overflow
 	shares
 }
 
 func (p *plan) equal(q *plan) bool {
-	return p.shares == q.shares && slices.EqualFunc(p.always, q.always, option.equal) && slices.EqualFunc(p.overflow, q.overflow, option.equal)
+	return p.shares == q.shares && slices.EqualFunc(p.always, q.always, option.equal) &&
+		slices.EqualFunc(p.overflow, q.overflow, option.equal) && slices.EqualFunc(p.edges, q.edges, edgeOption.equal)
 }
 
 // shares say which viewers the CDNs for the overflow have.
 type shares struct {
 	moved    int           // all viewers in the groups below this one
 	returned [groups]int64 // and in each group those who were placed after this Unix millisecond
+}
+
+// has reports whether the overflow has the viewers with a mark.
+func (s *shares) has(m ViewerMark) bool {
+	return m.group() < s.moved || m.placed() > s.returned[m.group()]
 }
 
 // An option is a CDN that can have viewers.
@@ -116,8 +142,13 @@ func (p *plan) choose(v *Viewer) (to *Endpoint, overflows bool) {
 	if o := firstFor(p.always, v); o != nil {
 		return o.Endpoint, false
 	}
-	if v.group() >= p.moved && v.placed() <= p.returned[v.group()] {
+	if !p.has(v.ViewerMark) {
 		return nil, false
+	}
+	if to := p.edgeFor(v, false); to != nil && v.Edges == UnlistedEdges {
+		return nil, false
+	} else if to != nil {
+		return to, true
 	}
 	if o := firstFor(p.overflow, v); o != nil {
 		return o.Endpoint, true
@@ -125,12 +156,10 @@ func (p *plan) choose(v *Viewer) (to *Endpoint, overflows bool) {
 	return nil, false
 }
 
-// spare returns the CDN that can take a further viewer when the edge is full, or nil.
-func (p *plan) spare(v *Viewer) *Endpoint {
-	if o := firstFor(p.overflow, v); o != nil && !o.spent {
-		return o.Endpoint
-	}
-	return nil
+// hasSpareFor reports whether an autoscaled edge or a CDN can take a further viewer when the edge is full.
+func (p *plan) hasSpareFor(v *Viewer) bool {
+	o := firstFor(p.overflow, v)
+	return o != nil && !o.spent || p.edgeFor(v, true) != nil
 }
 
 // A state is what requests read. It never changes.
@@ -139,6 +168,7 @@ type state struct {
 	pullKeys  []pullKey
 	inUse     bool
 	byCountry bool // one of the plans goes by countries
+	hasEdges  bool // one of them has autoscaled edges
 }
 
 func (st *state) current() *plan { return st.plans[len(st.plans)-1] }
@@ -168,6 +198,7 @@ func (s *Set) publish(now time.Time) {
 	st := &state{plans: plans, pullKeys: s.pullKeys(s.state.Load().pullKeys, now)}
 	st.inUse = len(s.entries) > 0 || len(plans) > 1 || len(st.pullKeys) > 0
 	for _, p := range plans {
+		st.hasEdges = st.hasEdges || len(p.edges) > 0
 		st.byCountry = st.byCountry || slices.ContainsFunc(slices.Concat(p.always, p.overflow), func(o option) bool { return o.countries != nil })
 	}
 	s.state.Store(st)
@@ -175,7 +206,7 @@ func (s *Set) publish(now time.Time) {
 
 // nextPlan needs s.mu.
 func (s *Set) nextPlan(now time.Time) *plan {
-	p := &plan{shares: s.control.shares}
+	p := &plan{shares: s.control.shares, edges: s.edges.options}
 	var spent []option
 	for _, e := range s.entries {
 		o := option{Endpoint: e.serving, countries: e.Countries}
@@ -211,14 +242,20 @@ func (s *Set) For(v *Viewer, now time.Time) *Endpoint {
 	return to
 }
 
+// MayOffload reports whether [Set.For] can return anything for the viewers with a mark.
+func (s *Set) MayOffload(m ViewerMark) bool {
+	p := s.state.Load().current()
+	return len(p.always) > 0 || p.has(m)
+}
+
 // CanTake reports whether a CDN would send a viewer's segments if the edge were full.
 func (s *Set) CanTake(v *Viewer) bool {
 	p := s.state.Load().current()
-	return firstFor(p.always, v) != nil || p.spare(v) != nil
+	return firstFor(p.always, v) != nil || p.hasSpareFor(v)
 }
 
 // IsIdle reports whether the edge sends the segments of all viewers who were not placed.
 func (s *Set) IsIdle() bool {
 	p := s.state.Load().current()
-	return len(p.always) == 0 && (p.moved == 0 || len(p.overflow) == 0)
+	return len(p.always) == 0 && (p.moved == 0 || len(p.overflow) == 0 && len(p.edges) == 0)
 }

@@ -30,6 +30,23 @@ func (c *Cluster) SetAddress(a Address) {
 	}
 }
 
+// SetAutoscaled announces whether this node may vanish, so that other edges send it only signed segments.
+func (c *Cluster) SetAutoscaled(is bool) {
+	if c.autoscaled.CompareAndSwap(!is, is) {
+		c.announceSoon()
+	}
+}
+
+// IsAutoscaled reports whether a member that is alive or lost has announced so.
+func (c *Cluster) IsAutoscaled(name string) bool {
+	if m := c.view.Load().member(name); m != nil {
+		return m.autoscaled
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.lost[name].autoscaled
+}
+
 func (a Address) valid() bool {
 	return a.Host != "" && len(a.Host) <= MaxHost && checkPeerAddr(net.JoinHostPort(a.Host, "1")) == nil
 }

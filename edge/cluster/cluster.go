@@ -79,6 +79,7 @@ type Cluster struct {
 	announceDue chan struct{}           // signals that lacks, used or address may have changed
 	used        atomic.Int32            // percent of the node's capacity in use, as set by SetUsed
 	address     atomic.Pointer[Address] // as set by SetAddress; nil: it was never called
+	autoscaled  atomic.Bool             // as set by SetAutoscaled
 	joined      chan struct{}           // signals that another member has joined
 	moves       moveBackoff             // used by rejoin's goroutine only
 	up          chan struct{}           // closed once gossip listens

@@ -110,6 +110,7 @@ func (c *Cluster) meta() meta {
 		lacks:    uint8(c.lacks.Load()),
 		public:   c.opts.Public,
 	}
+	m.autoscaled = c.autoscaled.Load()
 	if m.public != "" {
 		m.used = uint8(c.used.Load())
 	}

@@ -180,6 +180,7 @@ type Frontend struct {
 	Used       int  // percent of its capacity in use
 	Closed     bool // it accepts no viewers: it is about to leave, or drained
 	Failing    bool // requests to it have just failed
+	Autoscaled bool // it may vanish
 
 	Address Address // in the place of Public
 }
@@ -195,7 +196,7 @@ func (c *Cluster) AppendFrontends(frontends []Frontend) []Frontend {
 			frontends = slices.Grow(frontends, len(members)-i)
 			frontends = append(frontends, Frontend{Name: m.name, Zone: m.zone, Self: m.self, Public: m.public, Started: time.UnixMilli(m.started),
 				Weight: m.weight, Lacks: int(m.lacks), Used: int(m.used), Closed: m.draining || m.used == Closed, Failing: failing(m),
-				Address: m.address})
+				Autoscaled: m.autoscaled, Address: m.address})
 		}
 	}
 	return frontends

@@ -18,7 +18,8 @@ import (
 //
 //	1 byte   version, 1
 //	1 byte   flags: bit 0 draining, bit 1 it reads notes, bit 2 it relays them, bit 3 it exchanges secrets,
-//	         bit 4 it proves its identity to viewers. Only release 1.1 reads bits 1 to 4
+//	         bit 4 it proves its identity to viewers, bit 5 it is autoscaled and sends signed segments.
+//	         Only release 1.1 reads bits 1 to 4
 //	1 byte   protocol between peers
 //	uvarint  weight, 1 to 1000
 //	1 byte length, then the zone
@@ -36,6 +37,8 @@ type meta struct {
 	public   string                         // address for viewers, "https://host[:port]"; "": none
 	used     uint8                          // percent of its capacity in use, only with public or address
 	address  Address                        // only without public
+
+	autoscaled bool
 }
 
 // Optional fields.
@@ -59,6 +62,8 @@ const (
 	flagRelays   = 1 << 2
 	flagSecrets  = 1 << 3
 	flagProves   = 1 << 4
+
+	flagAutoscaled = 1 << 5
 )
 
 // append encodes m in at most 24+4*auth.MaxKeys+maxZone+maxPeer+maxPublic bytes: memberlist panics
@@ -67,6 +72,9 @@ func (m meta) append(b []byte) []byte {
 	flags := byte(flagSecrets | flagProves)
 	if m.draining {
 		flags |= flagDraining
+	}
+	if m.autoscaled {
+		flags |= flagAutoscaled
 	}
 	if m.public != "" {
 		flags |= flagNotes | flagRelays
@@ -108,7 +116,7 @@ func parseMeta(b []byte) (m meta, err error) {
 	if b[0] != metaVersion {
 		return meta{}, fmt.Errorf("node meta of version %d: this weir reads version %d", b[0], metaVersion)
 	}
-	m.draining, m.protocol = b[1]&flagDraining != 0, b[2]
+	m.draining, m.autoscaled, m.protocol = b[1]&flagDraining != 0, b[1]&flagAutoscaled != 0, b[2]
 	w, n := binary.Uvarint(b[3:])
 	if n <= 0 {
 		return meta{}, errMeta

@@ -84,6 +84,7 @@ func (c *Cluster) runRamp(ctx context.Context) {
 	}
 	var next time.Duration
 	var address *Address
+	var autoscaled bool
 	given := c.given.Load()
 	said, used := true, int32(-1) // the state that gossip started with may be outdated
 	for {
@@ -108,8 +109,10 @@ func (c *Cluster) runRamp(ctx context.Context) {
 		}
 		was, wasAt, wasGiven := used, address, given
 		used, address, given = c.used.Load(), c.address.Load(), c.given.Load()
+		wasAutoscaled := autoscaled
+		autoscaled = c.autoscaled.Load()
 		lacked := c.lacks.Swap(int32(lacks))
-		if lacked != int32(lacks) || used != was || address != wasAt || given != wasGiven || !said {
+		if lacked != int32(lacks) || used != was || address != wasAt || given != wasGiven || autoscaled != wasAutoscaled || !said {
 			said = c.tryAnnounce()
 		}
 	}

@@ -22,8 +22,9 @@ const (
 
 // A lostPeer is a member that became unreachable without leaving.
 type lostPeer struct {
-	gossip string
-	since  time.Time
+	autoscaled bool
+	gossip     string
+	since      time.Time
 }
 
 // markLost remembers the address of m. The caller holds c.mu.
@@ -34,7 +35,7 @@ func (c *Cluster) markLost(m *member) {
 			break
 		}
 	}
-	c.lost[m.name] = lostPeer{gossip: m.gossip, since: time.Now()}
+	c.lost[m.name] = lostPeer{autoscaled: m.autoscaled, gossip: m.gossip, since: time.Now()}
 }
 
 // lostPeers returns the lost members by name.

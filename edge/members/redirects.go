@@ -56,13 +56,16 @@ func sitesToCheck(frontends []cluster.Frontend, own *Own) (all []reach.EdgeSite)
 // targets returns the other edges that have been reached, and the status of every edge by its name.
 func (t *SteeringTable) targets(frontends []cluster.Frontend) (others []reach.Target, statuses map[string]api.Intake) {
 	statuses = make(map[string]api.Intake, len(frontends))
+	hasLasting := hasLastingEdge(frontends)
 	for _, d := range frontends {
 		to, faults := t.targetOf(d)
+		to.Pulse = t.pulseOf(d, to.Sites)
 		if !d.Self && len(to.Sites) > 0 {
 			others = append(others, to)
 		}
 		status := redirectStatusOf(&to, faults)
 		status.CutOff = len(to.Sites) == 0 && t.isCutOff(d)
+		status.SegmentsOnly = d.Autoscaled && hasLasting
 		statuses[d.Name] = status
 	}
 	return others, statuses

@@ -20,6 +20,8 @@ type threeFrontends struct{ used uint8 }
 func (c *threeFrontends) SetUsed(percent uint8)    { c.used = percent }
 func (*threeFrontends) SetAddress(cluster.Address) {}
 
+func (*threeFrontends) SetAutoscaled(bool) {}
+
 func (*threeFrontends) AppendFrontends([]cluster.Frontend) []cluster.Frontend {
 	return []cluster.Frontend{{Name: "e1", Self: true, Public: "https://e1"}, {Name: "e2", Public: "https://e2"},
 		{Name: "e3", Address: cluster.Address{Host: "192.0.2.3", HTTP: 8090, HTTPS: 443}}}

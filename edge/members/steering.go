@@ -10,10 +10,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"weir/edge/cluster"
 	"weir/edge/reach"
 	"weir/edge/steering"
 	"weir/internal/base/loop"
+	"weir/internal/base/metric"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )
@@ -35,21 +38,27 @@ type SteeringTable struct {
 	roll      steering.Roll
 	outages   map[reach.EdgeSite]outage
 	warned    string // the edges that the log last named as unusable
+	watched   map[string]*watchedEdge
+	lost      map[string]time.Time // when each autoscaled edge was lost
+	losses    prometheus.Counter
 }
 
-// SteeringOptions configures a [SteeringTable]. All must be given.
+// SteeringOptions configures a [SteeringTable]. All but Registerer must be given.
 type SteeringOptions struct {
 	Name, Zone string
 	Cluster    steeringCluster
 	Own        func() Own
 	Probe      func(context.Context, reach.EdgeSite) (private bool, _ error)
+	Ping       func(context.Context, reach.EdgeSite) error
 	Log        *slog.Logger
+	Registerer prometheus.Registerer
 }
 
 // steeringCluster tells the members of a cluster each other's addresses and load.
 type steeringCluster interface {
 	SetUsed(percent uint8)
 	SetAddress(cluster.Address)
+	SetAutoscaled(bool)
 	AppendFrontends([]cluster.Frontend) []cluster.Frontend
 }
 
@@ -59,6 +68,8 @@ type Own struct {
 	Link    int64   // its uplink in bytes a second; 0: not known
 	Refuses bool    // new viewers of channels
 	Ready   bool    // if not, it takes no players, though it serves those it has
+
+	Autoscaled bool // it may vanish
 
 	Address     cluster.Address
 	Entrance    reach.Entrance
@@ -77,11 +88,14 @@ type steeringView struct {
 	statuses  map[string]api.Intake // by edge
 	off       string
 	warnings  problem.List
+	losses    problem.List
 }
 
 // NewSteeringTable returns an empty table, which Run fills.
 func NewSteeringTable(o SteeringOptions) *SteeringTable {
-	t := &SteeringTable{o: o, checker: reach.NewChecker(o.Probe, o.Log)}
+	t := &SteeringTable{o: o, checker: reach.NewChecker(o.Probe, o.Log), watched: map[string]*watchedEdge{}, lost: map[string]time.Time{}}
+	t.losses = metric.With(o.Registerer).Counter("weir_edge_autoscaled_lost_total",
+		"Times that an autoscaled edge has stopped responding without a drain, while it sent segments to this edge's viewers.")
 	t.current.Store(new(steeringView))
 	return t
 }
@@ -104,13 +118,15 @@ func (t *SteeringTable) Run(ctx context.Context) error {
 
 func (t *SteeringTable) update(ctx context.Context) {
 	own := t.o.Own()
+	own.Autoscaled = own.Autoscaled && own.hasSecret() // without one it could verify no signature
 	t.rush.Advance(steeringInterval, own.Link)
 	table := &reach.Table{Zones: own.Zones, Verdicts: own.Verdicts, Entrance: own.Entrance, Secrets: own.Secrets, Rush: &t.rush,
-		Self: steering.Edge{Name: t.o.Name, Zone: t.o.Zone, Used: int(100 * own.Load), Closed: !own.Ready}}
+		Self: steering.Edge{Name: t.o.Name, Zone: t.o.Zone, Used: int(100 * own.Load), Closed: !own.Ready, Autoscaled: own.Autoscaled}}
 	t.frontends = t.o.Cluster.AppendFrontends(t.frontends[:0])
 	frontends := t.frontends
 	need := needOf(table.Now(), &own)
-	view := &steeringView{redirects: table, off: own.Off}
+	t.watchAutoscaled(frontends)
+	view := &steeringView{redirects: table, off: own.Off, losses: t.lossWarnings()}
 	if last := t.current.Load(); need == reach.Resting && t.checker.IsResting() && last.isOf(frontends, &own) {
 		table.Others, view.statuses, view.frontends = last.redirects.Others, last.statuses, last.frontends
 	} else {
@@ -120,6 +136,8 @@ func (t *SteeringTable) update(ctx context.Context) {
 	t.current.Store(view)
 	t.announce(&own) // only now can the edge respond to the probes of the others
 }
+
+func (o *Own) hasSecret() bool { return len(o.Secrets) > 0 && o.Secrets[0] != "" }
 
 func needOf(self steering.Edge, own *Own) reach.Need {
 	switch {
@@ -154,6 +172,7 @@ func (t *SteeringTable) announce(own *Own) {
 	if !own.Ready || own.Uncertified && t.ownResult(own.Entrance.Public).Err != nil {
 		used = cluster.Closed
 	}
+	t.o.Cluster.SetAutoscaled(own.Autoscaled) // before the address, or the others might send it playlists
 	t.o.Cluster.SetAddress(own.Address)
 	t.o.Cluster.SetUsed(used)
 }
@@ -208,7 +227,7 @@ func steerableFrom(own string, all []cluster.Frontend) (usable []steering.Edge, 
 
 func edgeOf(d cluster.Frontend, host string) steering.Edge {
 	return steering.Edge{Name: d.Name, Run: strconv.FormatInt(d.Started.Unix(), 36), Host: host, Zone: d.Zone,
-		Weight: d.Weight, Lacks: d.Lacks, Used: d.Used, Closed: d.Closed, Silent: d.Failing}
+		Weight: d.Weight, Lacks: d.Lacks, Used: d.Used, Closed: d.Closed, Silent: d.Failing, Autoscaled: d.Autoscaled}
 }
 
 // SplitPublic splits a public address. A port that is not written is the default one of the scheme.

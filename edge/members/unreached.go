@@ -24,8 +24,11 @@ type outage struct {
 	missed time.Time // when a viewer last came who could have gone there
 }
 
-// Warnings says if an edge should take viewers, and is not reached.
-func (t *SteeringTable) Warnings() problem.List { return t.current.Load().warnings }
+// Warnings says if an edge should take viewers, and is not reached, or has vanished.
+func (t *SteeringTable) Warnings() problem.List {
+	view := t.current.Load()
+	return slices.Concat(view.warnings, view.losses)
+}
 
 // reviewOutages returns one warning for all edges that are needed and not reached. A host that the operator has given for
 // redirects is always needed. Any other may be closed on purpose, as behind a balancer, so only viewers show the need.

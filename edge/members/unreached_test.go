@@ -17,6 +17,7 @@ import (
 
 type oneFrontend cluster.Frontend
 
+func (oneFrontend) SetAutoscaled(bool)         {}
 func (oneFrontend) SetUsed(uint8)              {}
 func (oneFrontend) SetAddress(cluster.Address) {}
 

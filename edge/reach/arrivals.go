@@ -8,9 +8,9 @@ import (
 
 // Arrivals samples the viewers for whom an edge has looked for another, and who have come without a proxy.
 // Its zero value is ready to use.
-type Arrivals struct{ first atomic.Pointer[way] }
+type Arrivals struct{ first atomic.Pointer[Way] }
 
-func (a *Arrivals) note(w way) {
+func (a *Arrivals) note(w Way) {
 	if a != nil && a.first.Load() == nil {
 		a.first.Store(new(w))
 	}

@@ -31,8 +31,8 @@ type Arrival struct {
 	Bound bool // their token or signed origin is valid only from this address
 }
 
-// A way is what an arrival shows of where else the viewer can go.
-type way struct {
+// A Way is what an arrival shows of where else the viewer can go.
+type Way struct {
 	scheme  string
 	proxied bool
 	client  netip.Addr
@@ -63,15 +63,15 @@ func scopeOf(a netip.Addr) scope {
 // IsPublic reports whether an address is one of the internet.
 func IsPublic(a netip.Addr) bool { return scopeOf(a) == internet }
 
-func (e *Entrance) wayOf(ctx context.Context, a Arrival) way {
+func (e *Entrance) wayOf(ctx context.Context, a Arrival) Way {
 	site, err := url.Parse(a.Site)
 	if err != nil || site.Path != "" {
-		return way{proxied: true}
+		return Way{proxied: true}
 	}
-	w := way{scheme: site.Scheme, client: a.Client.Unmap(), proxied: a.Forwarded || a.TLS != (site.Scheme == "https")}
+	w := Way{scheme: site.Scheme, client: a.Client.Unmap(), proxied: a.Forwarded || a.TLS != (site.Scheme == "https")}
 	if scheme, host, _ := strings.Cut(e.Public, "://"); strings.EqualFold(host, site.Host) {
 		if w.proxied {
-			return way{scheme: scheme, widest: elsewhere} // only named edges have such a proxy too
+			return Way{scheme: scheme, widest: elsewhere} // only named edges have such a proxy too
 		}
 		w.widest = max(scopeOf(w.client), scopeOf(e.Guess))
 		return w
@@ -122,10 +122,10 @@ func usualPort(scheme string) string {
 
 // leadsTo reports whether the viewer can reach an address that an edge has chosen itself. A client on this machine is
 // usually a proxy or a tunnel, so it stays here.
-func (w *way) leadsTo(edge netip.Addr) bool {
+func (w *Way) leadsTo(edge netip.Addr) bool {
 	return w.hasVersionOf(edge) && edge.IsLoopback() == w.client.IsLoopback() && scopeOf(edge) >= w.widest
 }
 
-func (w *way) hasVersionOf(edge netip.Addr) bool {
+func (w *Way) hasVersionOf(edge netip.Addr) bool {
 	return edge.Is4() == w.client.Is4() || edge.Is4() && w.orIPv4
 }

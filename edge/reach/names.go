@@ -43,7 +43,7 @@ func (n *Names) Lookup(ctx context.Context, host string) []netip.Addr {
 }
 
 // resolve returns the addresses of a host, and none if DNS does not tell. It does not ask while it has too many other
-// names. Those that lead to this machine keep their place.
+// names. Those that lead to this machine keep their place. It does not wait for DNS once ctx is done.
 func (n *Names) resolve(ctx context.Context, host string, isOwn func(netip.Addr) bool) (_ []netip.Addr, asked bool) {
 	if a, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{a.Unmap()}, true
@@ -52,10 +52,19 @@ func (n *Names) resolve(ctx context.Context, host string, isOwn func(netip.Addr)
 	if entry == nil {
 		return nil, false
 	}
-	if due {
+	if due && ctx.Err() != nil {
+		go n.renew(ctx, strings.Clone(host), entry)
+	} else if due {
 		n.renew(ctx, host, entry)
 	}
-	<-entry.ready // within lookupTimeout
+	if ctx.Err() == nil {
+		<-entry.ready // within lookupTimeout
+	}
+	select {
+	case <-entry.ready:
+	default:
+		return nil, false
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return entry.addresses, true

@@ -31,6 +31,7 @@ type Target struct {
 	Sites []string   // such as "https://edge2.example.com"
 	Guess netip.Addr // their host, if the edge has chosen that itself; zero: the operator has
 	Given netip.Addr // their host, if the operator has given an address
+	Pulse *Pulse     // nil: it is not autoscaled
 }
 
 // ZoneOf returns the zone from which a viewer should play.
@@ -55,19 +56,34 @@ func (t *Table) For(ctx context.Context, a Arrival, lastResort bool) []steering.
 	edges := make([]steering.Edge, 0, len(t.Others))
 	for i := range t.Others {
 		to := &t.Others[i]
-		if to.Given.IsValid() && !way.hasVersionOf(to.Given) {
-			continue
-		}
-		site := to.site(way.scheme)
-		if site == "" && lastResort {
-			site = to.site("https")
-		}
-		if site != "" && (!to.Guess.IsValid() || way.leadsTo(to.Guess)) {
+		if site := way.SiteOf(to, lastResort); site != "" {
 			edges = append(edges, to.Edge)
 			edges[len(edges)-1].Host = site
 		}
 	}
 	return edges
+}
+
+// AwaitWay returns where a viewer can go. It may wait a moment for DNS.
+func (t *Table) AwaitWay(ctx context.Context, a Arrival) Way { return t.Entrance.wayOf(ctx, a) }
+
+// WayOf is AwaitWay that does not block. Until DNS has told where the viewer's host name leads, that counts as another machine's.
+func (t *Table) WayOf(a Arrival) Way {
+	impatient, cancel := context.WithCancel(context.Background())
+	cancel()
+	return t.AwaitWay(impatient, a)
+}
+
+// SiteOf returns the site at which the viewer reaches an edge; "": they do not. With orHTTPS they may change to that.
+func (w *Way) SiteOf(to *Target, orHTTPS bool) string {
+	if w.proxied || to.Given.IsValid() && !w.hasVersionOf(to.Given) || to.Guess.IsValid() && !w.leadsTo(to.Guess) {
+		return ""
+	}
+	site := to.site(w.scheme)
+	if site == "" && orHTTPS {
+		return to.site("https")
+	}
+	return site
 }
 
 func (t *Target) site(scheme string) string {

@@ -35,6 +35,9 @@
 //   - One that was sent to another zone: home, a tenth at a time, once an edge there is below 50 %.
 //   - One that asks an edge that does not know the player's edge, or is cut off from most others: nowhere.
 //
+// An autoscaled edge may vanish, so it ranks behind all lasting ones that respond and are open, even full ones. Its
+// players return to a lasting edge with room, a tenth at a time. It gets segments instead, by its [Share].
+//
 // # When a starting player is redirected
 //
 // The edge draws another in the same way, and hands the player over if:
@@ -76,7 +79,14 @@ type Edge struct {
 	Used   int  // percent of its capacity in use; above 100 if viewers stall
 	Closed bool // it has gone, is about to stop, or an operator drained it
 	Silent bool // other edges cannot reach it at the moment
+
+	Autoscaled bool // it may vanish
 }
+
+// IsFull reports whether the edge should get no further viewers.
+func (e *Edge) IsFull() bool { return e.Used >= full }
+
+func isLasting(e Edge) bool { return !e.Autoscaled && !e.Closed && !e.Silent }
 
 // The thresholds in percent, as edges announce their load.
 const (
@@ -94,6 +104,8 @@ type Viewer struct {
 
 	Network netip.Prefix // as in [Tally]
 	Left    string       // the edge that it left because of stalls; "": none
+
+	hasLasting bool // an edge that is not autoscaled could serve it
 }
 
 // A Reason is why a viewer is sent to an edge.
@@ -132,6 +144,8 @@ const (
 	avoided         // with free capacity, but the viewer's network stalls there
 	nearFull        // in its zone, full
 	farFull
+	autoscaled // with free capacity, while there is a lasting edge
+	autoscaledFull
 	silent
 	closed
 )
@@ -146,7 +160,11 @@ func (v *Viewer) tier(e *Edge) int {
 		return closed
 	case e.Silent:
 		return silent
-	case e.Used >= full:
+	case e.Autoscaled && v.hasLasting && e.IsFull():
+		return autoscaledFull
+	case e.Autoscaled && v.hasLasting:
+		return autoscaled
+	case e.IsFull():
 		return nearFull + away
 	}
 	return near + away
@@ -172,6 +190,7 @@ func (c candidate) hasRoom() bool { return c.tier <= far && c.Used < ample }
 // first. The second and the fourth are of other zones than the first, if those have room. Edges that are
 // about to stop are only included if there is no other. It returns none if there is none.
 func (vs Verdicts) Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
+	v.hasLasting = slices.ContainsFunc(edges, isLasting)
 	var room [16]candidate
 	ranked, verdicts := room[:0], vs[v.Network]
 	var from *Edge
@@ -319,11 +338,13 @@ func (v *Viewer) leaves(from *Edge, best candidate) Reason {
 	switch now, tier := v.tier(from), best.tier; {
 	case now == closed && tier < closed:
 		return Gone
-	case now >= nearFull && now <= farFull && tier < nearFull:
+	case from.IsFull() && now < silent && !best.IsFull() && tier < now:
 		// So many viewers move that the rest fits, if each asks once before this load is outdated.
 		if v.Coin < float64(from.Used-ample)/float64(from.Used) {
 			return Full
 		}
+	case now == autoscaled && best.hasRoom() && v.Coin < 0.1:
+		return Home
 	case now == far && tier == near && best.Used < roomy && best.Avoid == 0 && v.Coin < 0.1:
 		return Home // a few at a time, so that the load they cause is announced in the meantime
 	}

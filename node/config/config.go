@@ -341,6 +341,7 @@ type Cluster struct {
 	Zone           string   `yaml:"zone" kind:"name"`
 	Shield         string   `yaml:"shield" kind:"name"`
 	Weight         int      `yaml:"weight" min:"1" max:"1000"`
+	Autoscaled     bool     `yaml:"autoscaled" live:"true"`
 
 	Ramp time.Duration `yaml:"ramp" min:"0s" max:"1h"`
 

@@ -108,6 +108,8 @@ func (e *matchEdge) String() string { return fmt.Sprintf("%.0f %%", 100*e.Overlo
 
 func (e *matchEdge) SetAddress(cluster.Address) {}
 
+func (*matchEdge) SetAutoscaled(bool) {}
+
 func (e *matchEdge) SetUsed(percent uint8) {
 	e.m.mu.Lock()
 	defer e.m.mu.Unlock()

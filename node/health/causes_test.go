@@ -31,7 +31,8 @@ var excuses = []string{
 	"weir_edge_refused_total reason=subscriber_package|subscriber_pass_ended|subscriber_streams|territory|age_limit",
 	"weir_edge_refused_total reason=session_refused|method|loop|bad_directive|not_stored|unsteered",
 	"weir_edge_refused_total reason=bad_path|bad_host|no_route",
-	"weir_edge_refused_total reason=cdn_pull", // probes find a CDN's own wrong key, and the status names it
+	"weir_edge_refused_total reason=cdn_pull",          // probes find a CDN's own wrong key, and the status names it
+	"weir_edge_refused_total reason=segment_signature", // anybody can cause it
 	"weir_origin_refusals_total reason=publish_key_missing|publish_key|publish_closed|publish_channel",
 	"weir_origin_refusals_total reason=bad_path|empty|bad_type|bad_playlist|uri_outside|unsupported|no_init|other",
 	"weir_origin_refusals_total reason=unknown_channel|channel_ended|channel_removed|channel_moved|outside_event",
@@ -63,6 +64,7 @@ var excuses = []string{
 	"weir_hook_events_lost_total",
 	"weir_edge_activity_dropped_total",
 	"weir_node_alert_messages_total result=dropped", // the target's failure is a warning
+	"weir_edge_autoscaled_lost_total",               // the edge warns of it by itself
 	"weir_edge_steered_total why=full",
 	"weir_edge_redirects_total why=full",
 	"weir_node_reloads_total result=refused",

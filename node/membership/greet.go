@@ -3,7 +3,6 @@ package membership
 import (
 	"context"
 	"math"
-	"slices"
 	"sync"
 	"time"
 
@@ -35,8 +34,7 @@ func (fo *follower) greet(ctx context.Context) {
 // greetOrigins sends each origin an inquiry that tells nothing and asks for nothing, so that none changes a record.
 func greetOrigins(ctx context.Context, s *state, c *client) {
 	origins := s.otherOrigins()
-	isOwnAndAutoscaled := func(o machine) bool { return o.Key == s.Self.Key && o.Autoscaled }
-	if len(origins) < 2 || s.hasLeft() || slices.ContainsFunc(s.Roster.Machines, isOwnAndAutoscaled) {
+	if len(origins) < 2 || s.hasLeft() || s.isAutoscaled() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, greetEvery)

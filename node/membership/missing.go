@@ -195,6 +195,19 @@ func (v view) checkPair(fleet *config.Fleet) error {
 		"or do without by weir settings set fleet.allow_lone_pair=true", survivor.Name)
 }
 
+// IsAutoscaled reports whether this machine has come by a reusable invitation. The Transport may be nil.
+func (t *Transport) IsAutoscaled() bool {
+	if t == nil {
+		return false
+	}
+	r := t.current.Load()
+	return r.of != nil && r.of.isAutoscaled()
+}
+
+func (s *state) isAutoscaled() bool {
+	return slices.ContainsFunc(s.Roster.Machines, func(m machine) bool { return m.Key == s.Self.Key && m.Autoscaled })
+}
+
 // IsExpendable reports whether the service does without the edge of a name: it is an autoscaler's, or its machine has left.
 // The Transport may be nil.
 func (t *Transport) IsExpendable(edge string) bool {

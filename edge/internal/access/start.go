@@ -95,6 +95,12 @@ func (a *Control) WouldRefuse(req *web.Request, q *Request) bool {
 	return (p == overload.Joining || p == overload.Rewinding) && (crowded || a.opts.Shedder.WouldRefuse(p))
 }
 
+// AdmitsOffloaded reports whether this edge admits a viewer although it [Control.WouldRefuse], since others send their segments.
+func (a *Control) AdmitsOffloaded(req *web.Request, q *Request) bool {
+	crowded := request.IsRecorded(q.Path) && a.opts.Videos.Exceeds(holding.Watching)
+	return !crowded && a.needsNoBandwidth(req, q)
+}
+
 // IsSignedFor reports whether the viewer's signed URL of RFC 9246 is valid at another site too.
 func (q *Request) IsSignedFor(site string) bool {
 	scheme, host, _ := strings.Cut(site, "://")

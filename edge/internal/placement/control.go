@@ -31,7 +31,9 @@ type Control struct {
 
 	policy   func() quality.Policy // nil: quality is never lowered
 	cdns     *cdn.Set              // take viewers before quality is lowered
+	offloads bool                  // autoscaled edges may send segments
 	overflow *overflow
+	loaders  loaderTable // of the segments that this edge sends for others
 	log      *slog.Logger
 }
 
@@ -39,6 +41,7 @@ type Control struct {
 type ControlOptions struct {
 	Quality    func() quality.Policy
 	CDNs       *cdn.Set
+	Offloads   bool                // the default route has what CDNs need
 	Redirects  func() *reach.Table // required
 	Log        *slog.Logger        // required
 	Registerer prometheus.Registerer
@@ -46,9 +49,11 @@ type ControlOptions struct {
 
 // NewControl returns a Control that lowers nothing until it runs.
 func NewControl(o ControlOptions) *Control {
-	c := &Control{Governor: new(quality.Governor), policy: o.Quality, cdns: o.CDNs, overflow: &overflow{table: o.Redirects}, log: o.Log}
-	c.Governor.RoomElsewhere = func(below int) bool { return c.overflow.hasRoom(below) || c.cdns.HasRoom(time.Now()) }
+	c := &Control{Governor: new(quality.Governor), policy: o.Quality, cdns: o.CDNs, offloads: o.Offloads,
+		overflow: &overflow{table: o.Redirects}, log: o.Log}
+	c.Governor.RoomElsewhere = func(below int) bool { return c.overflow.hasRoom(below, true) || c.cdns.HasRoom(time.Now()) }
 	exportQualitySteps(o.Registerer, c.Governor.Steps)
+	exportSegmentViewers(o.Registerer, c.SegmentViewers)
 	return c
 }
 
@@ -59,6 +64,9 @@ func (c *Control) IsProbe(req *web.Request) bool {
 
 // Prove responds to such a request.
 func (c *Control) Prove(req *web.Request) *web.Response { return c.overflow.table().Prove(req) }
+
+// SegmentViewers returns how many viewers of other edges load their segments here.
+func (c *Control) SegmentViewers() int { return c.loaders.count(time.Now()) }
 
 // WithLowered adds to a node's usage whether quality is lowered. usage may be nil.
 func (c *Control) WithLowered(usage func() overload.Usage) func() overload.Usage {
@@ -86,6 +94,9 @@ func (c *Control) Run(ctx context.Context, shedder *overload.Shedder) {
 // govern lets the governor take a step, and logs how its status differs from the one before.
 func (c *Control) govern(now time.Time, shedder *overload.Shedder, before qualityStatus) qualityStatus {
 	policy, load := c.policy(), shedder.Overload()
+	if c.offloads {
+		c.cdns.FollowEdges(now, c.overflow.table())
+	}
 	if c.cdns.InUse() {
 		c.cdns.Step(now, c.cdnLoad(&load, shedder.NeededRate()))
 	}
@@ -104,7 +115,8 @@ func (c *Control) govern(now time.Time, shedder *overload.Shedder, before qualit
 }
 
 func (c *Control) cdnLoad(o *overload.Overload, needed float64) cdn.Load {
-	l := cdn.Load{Share: o.Load, Bandwidth: float64(o.Usage.MaxRate), RoomElsewhere: c.overflow.hasRoom(cdn.RoomBelow)}
+	l := cdn.Load{Share: o.Load, Bandwidth: float64(o.Usage.MaxRate),
+		RoomElsewhere: c.overflow.hasRoom(cdn.RoomBelow, false), Bound: c.overflow.isBound()}
 	if l.Bandwidth > 0 {
 		l.Share = max(l.Share, needed/l.Bandwidth)
 	}

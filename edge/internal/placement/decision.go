@@ -24,6 +24,7 @@ type Decision struct {
 	lowered bool // the response may be a list of renditions that has a ceiling
 	trusted bool // it is such a list for a player that obeys CMSD, so it stays whole and states the ceiling
 	steered bool // it is such a list for a player whose quality is steered
+	guest   bool // another edge has admitted the viewer, and signed the URL of the segment
 
 	offload offloading
 	pulled  *atomic.Int64 // counts the bytes for the CDN whose request it is; nil: it is a viewer's
@@ -34,6 +35,7 @@ type lack uint8
 
 const (
 	lacksTitle      lack = iota // the offloader has to know the title first
+	lacksPulse                  // the autoscaled edge for a segment has to show that it is alive
 	lacksSubstitute             // a segment above the ceiling may be redirected to a lower rendition
 	lacksLadder                 // a player that obeys CMSD has to get its ceiling with its first response
 )
@@ -60,6 +62,9 @@ func (q *Decision) HasOwnCaching() bool { return q.pulled != nil || q.offload.si
 
 // IsPull reports whether the request is a CDN's own.
 func (q *Decision) IsPull() bool { return q.pulled != nil }
+
+// IsGuest reports whether the request is for a segment whose URL another edge has signed.
+func (q *Decision) IsGuest() bool { return q.guest }
 
 // steering reports whether the request is for a steering manifest.
 func (q *Decision) steering() bool { return strings.HasSuffix(q.Path, "/"+SteeringName) }

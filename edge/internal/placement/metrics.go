@@ -32,3 +32,8 @@ func exportQualitySteps(r prometheus.Registerer, steps func() float64) {
 	metric.With(r).GaugeFunc("weir_edge_quality_steps",
 		"By how many renditions the edge has lowered the highest quality, because its bandwidth is nearly used up.", steps)
 }
+
+func exportSegmentViewers(r prometheus.Registerer, count func() int) {
+	metric.With(r).GaugeFunc("weir_edge_segment_viewers",
+		"Viewers of other edges who have loaded a segment from this autoscaled edge in the last 15 s.", func() float64 { return float64(count()) })
+}

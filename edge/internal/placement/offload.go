@@ -18,6 +18,7 @@ import (
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
 	"weir/edge/internal/vlc"
+	"weir/edge/reach"
 	"weir/internal/format/dash"
 	"weir/internal/protocol/presence"
 	"weir/internal/protocol/progressive"
@@ -25,11 +26,13 @@ import (
 	"weir/token"
 )
 
-// An offloader has CDNs send the segments of admitted viewers (docs/internals/decisions/caching.md). One who starts a
-// live channel in HLS gets a mark, and by it playlists with signed URLs. All others request each segment here, and are
-// redirected.
+// An offloader has CDNs and autoscaled edges send the segments of admitted viewers (docs/internals/decisions/caching.md).
+// One who starts a live channel in HLS gets a mark, and by it playlists with signed URLs. All others request each segment
+// here, and are redirected. An autoscaled edge may die, so it is listed only for players that must not be redirected.
 type offloader struct {
 	cdns      *cdn.Set // nil: the route has none
+	table     func() *reach.Table
+	marks     markTable
 	countries access.Countries
 	access    *access.Control
 	live      *live.Stage
@@ -49,6 +52,7 @@ type offloading struct {
 	signed   bool           // it has got them, and is private already
 	decided  bool           // a viewer who starts has been placed, and counted
 	awaited  bool           // the request has waited for its title
+	probed   bool           // it has waited for an autoscaled edge, so to is final
 }
 
 // isOnCDN reports whether the viewer needs none of the edge's bandwidth.
@@ -67,7 +71,7 @@ func (o *offloader) route(req *web.Request, q *Decision) (Next, *web.Response) {
 		if progressive.IsStream(q.Path) {
 			o.cdns.Expect(usualBitrate, q.Now)
 		}
-	case q.Class == cache.Segment && !o.cdns.IsIdle():
+	case q.Class == cache.Segment && (!o.cdns.IsIdle() || o.marks.isInUse(q.Now)):
 		return o.redirectSegment(req, q)
 	case q.Class == cache.Playlist:
 		return o.routePlaylist(req, q)
@@ -80,7 +84,7 @@ func (o *offloader) routePlaylist(req *web.Request, q *Decision) (Next, *web.Res
 	case o.access.IsEntry(&q.Request):
 		return o.start(req, q)
 	case mark.IsPlaced() && !request.IsRecorded(q.Path):
-		o.follow(q, mark)
+		o.follow(req, q, mark)
 	case isApple(req) && strings.HasPrefix(q.Path, "/vod/"):
 		return o.routeFinished(req, q)
 	}
@@ -125,13 +129,18 @@ func (o *offloader) takesMark(q *access.Request) bool {
 }
 
 // follow lets the media playlist of a viewer who was placed be signed.
-func (o *offloader) follow(q *Decision, mark cdn.ViewerMark) {
+func (o *offloader) follow(req *web.Request, q *Decision, mark cdn.ViewerMark) {
 	dir := dirOf(q.Path)
 	if !q.MaySign(dir) || !q.MaxQuality.Any() && live.MultivariantDir(q.Path) == "" {
 		return
 	}
-	v := o.markedViewer(&q.Request, mark)
+	v := o.listingViewer(req, &q.Request, mark)
 	q.offload.mark, q.offload.to = mark, o.cdns.For(&v, q.Now)
+	if v.Edges == cdn.UnlistedEdges && o.cdns.MayOffload(mark) {
+		o.marks.note(v.Device, mark, q.Now)
+	} else if to := q.offload.to; to != nil && to.Pulse != nil {
+		to.Pulse.IsFresh(q.Now) // if it has stopped, the next playlist lists another
+	}
 }
 
 // routeFinished decides about a video's media playlist for a player that must not be redirected for segments. Only
@@ -142,6 +151,7 @@ func (o *offloader) routeFinished(req *web.Request, q *Decision) (Next, *web.Res
 		return LookUp, nil
 	}
 	v := o.viewer(req, &q.Request, false)
+	v.Edges = cdn.NoEdges // the player loads this playlist once
 	if o.cdns.IsOverflowing(q.Now) {
 		v.ViewerMark = v.PlacedAt(q.Now)
 	}
@@ -160,13 +170,16 @@ func (o *offloader) routeFinished(req *web.Request, q *Decision) (Next, *web.Res
 	return LookUp, nil
 }
 
-// redirectSegment sends a viewer to their CDN for one segment.
+// redirectSegment sends a viewer to their CDN or autoscaled edge for one segment.
 func (o *offloader) redirectSegment(req *web.Request, q *Decision) (Next, *web.Response) {
 	if !o.mayRedirect(req, &q.Request) || vlc.NeedsHiddenLength(req, &q.Target) {
 		return LookUp, nil
 	}
-	v := o.viewer(req, &q.Request, true)
-	to := o.cdns.For(&v, q.Now)
+	to := q.offload.to
+	if !q.offload.probed {
+		to = o.segmentSender(req, q)
+	}
+	q.offload.to = nil // unless the viewer is redirected
 	if to == nil {
 		return LookUp, nil
 	}
@@ -174,11 +187,13 @@ func (o *offloader) redirectSegment(req *web.Request, q *Decision) (Next, *web.R
 	if !isRead {
 		return q.waitFor(lacksTitle), nil
 	}
-	prefix := prefixFor(q, t)
+	prefix := prefixFor(q, t, to)
 	switch {
 	case prefix == "", !t.hasDirectory(dirOf(q.Path)) && !o.live.Knows(q.Path): // any name would cost a signature, and count as a title
 		return LookUp, nil
-	case prefix == q.Path && !q.offload.awaited: // no other request shares its signature, which is too slow for an event loop
+	case to.Pulse != nil && !q.offload.probed && !to.Pulse.IsFresh(q.Now):
+		return q.waitFor(lacksPulse), nil
+	case to.Pulse == nil && prefix == q.Path && !q.offload.awaited: // no other request shares its signature, which is too slow for an event loop
 		return q.waitFor(lacksTitle), nil
 	}
 	resp := o.redirect(req, q, to.Redirect(web.EscapePath(q.Path), prefix, q.Now))
@@ -193,6 +208,32 @@ func (o *offloader) redirectSegment(req *web.Request, q *Decision) (Next, *web.R
 		resp.Sent = o.counter.Record(&viewer)
 	}
 	return Respond, resp
+}
+
+// segmentSender returns where a viewer is to be redirected for a segment; nil: nowhere.
+func (o *offloader) segmentSender(req *web.Request, q *Decision) *cdn.Endpoint {
+	device := deviceOf(req, &q.Request)
+	mark := o.marks.of(device)
+	if mark == 0 || request.IsRecorded(q.Path) {
+		mark = cdn.GroupMark(device)
+	}
+	if !o.cdns.MayOffload(mark) {
+		return nil
+	}
+	v := o.viewer(req, &q.Request, true)
+	v.ViewerMark = mark
+	return o.cdns.For(&v, q.Time())
+}
+
+// awaitPulse finds a sender for a segment that is alive. After two silent edges this one sends it, since a whole zone may be lost.
+func (o *offloader) awaitPulse(ctx context.Context, req *web.Request, q *Decision) {
+	q.offload.probed = true
+	for range 2 {
+		if to := o.segmentSender(req, q); to == nil || to.Pulse == nil || to.Pulse.Await(ctx) {
+			q.offload.to = to
+			return
+		}
+	}
 }
 
 // sender describes the CDN of a viewer who has one.
@@ -216,10 +257,10 @@ func (o *offloader) awaitTitle(ctx context.Context, q *Decision) {
 }
 
 // prefixFor returns what the signature for a segment may open; "": there can be none. It is the segment's directory if the
-// viewer may have all of that, so that one signature serves many requests.
-func prefixFor(q *Decision, t *title) string {
+// viewer may have all of that, so that one signature for a CDN serves many requests.
+func prefixFor(q *Decision, t *title, to *cdn.Endpoint) string {
 	switch dir := dirOf(q.Path); {
-	case q.MaySign(dir) && (q.MaxQuality.Any() || t.rendition(dir).isAlone):
+	case to.Pulse == nil && q.MaySign(dir) && (q.MaxQuality.Any() || t.rendition(dir).isAlone):
 		return dir
 	case signature.Plain(q.Path):
 		return q.Path
@@ -243,7 +284,7 @@ func isTitlePath(path string) bool {
 // dirOf has the last slash.
 func dirOf(path string) string { return path[:strings.LastIndexByte(path, '/')+1] }
 
-// takes reports whether a CDN relieves the edge of a request's viewer, or will as soon as the edge is full.
+// takes reports whether an autoscaled edge or a CDN relieves the edge of a request's viewer, or will as soon as the edge is full.
 func (o *offloader) takes(req *web.Request, q *access.Request) bool {
 	if !o.cdns.InUse() || !o.isEligible(req, q) {
 		return false
@@ -324,20 +365,53 @@ func changesScheme(req *web.Request) bool {
 
 // viewer describes one who has no mark. Their group follows from their device.
 func (o *offloader) viewer(req *web.Request, q *access.Request, isRedirected bool) cdn.Viewer {
+	v := o.markedViewer(req, q, cdn.GroupMark(deviceOf(req, q)))
+	v.Plain = isRedirected && !v.Secure && !changesScheme(req)
+	return v
+}
+
+// listingViewer describes one for whom a live playlist is made.
+func (o *offloader) listingViewer(req *web.Request, q *access.Request, mark cdn.ViewerMark) cdn.Viewer {
+	v := o.markedViewer(req, q, mark)
+	if v.Edges == cdn.RedirectedEdges {
+		v.Edges = cdn.UnlistedEdges
+	}
+	return v
+}
+
+func (o *offloader) markedViewer(req *web.Request, q *access.Request, mark cdn.ViewerMark) cdn.Viewer {
+	v := cdn.Viewer{ViewerMark: mark, Secure: q.IsSecure()}
+	if o.countries != nil && o.cdns.GoesByCountry() {
+		v.Country = o.countries.Lookup(q.Grant.Client())
+	}
+	if o.cdns.HasEdges() {
+		o.addWay(&v, req, q)
+	}
+	return v
+}
+
+// addWay adds what decides about a viewer's autoscaled edge.
+func (o *offloader) addWay(v *cdn.Viewer, req *web.Request, q *access.Request) {
+	table := o.table()
+	site, err := o.access.Site(req, q)
+	if table == nil || err != nil {
+		return
+	}
+	client := q.Grant.Client()
+	v.Way = table.WayOf(reach.Arrival{Site: site, Client: client, TLS: req.TLS, Forwarded: o.access.IsForwarded(req)})
+	v.Edges, v.Zone, v.Device = cdn.RedirectedEdges, table.ZoneOf(client), deviceOf(req, q)
+	if isApple(req) {
+		v.Edges = cdn.ListedEdges
+	}
+	v.ChangesScheme = isApple(req) || changesScheme(req)
+}
+
+// deviceOf returns a hash that is the same for all requests of a viewer's player.
+func deviceOf(req *web.Request, q *access.Request) uint64 {
 	address := q.Grant.Client().As16()
 	device := xxhash.Sum64(address[:]) ^ xxhash.Sum64String(req.Header.Get("User-Agent"))
 	if c := q.Grant.Claims; c != nil {
 		device ^= xxhash.Sum64String(c.Subject) >> 1
 	}
-	v := o.markedViewer(q, cdn.GroupMark(device))
-	v.Plain = isRedirected && !v.Secure && !changesScheme(req)
-	return v
-}
-
-func (o *offloader) markedViewer(q *access.Request, mark cdn.ViewerMark) cdn.Viewer {
-	v := cdn.Viewer{ViewerMark: mark, Secure: q.IsSecure()}
-	if o.countries != nil && o.cdns.GoesByCountry() {
-		v.Country = o.countries.Lookup(q.Grant.Client())
-	}
-	return v
+	return device
 }

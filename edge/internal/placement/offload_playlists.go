@@ -49,7 +49,7 @@ func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *Decision
 	}
 	read := func() ([]byte, error) { return copyOf(ctx, t, cdn.MaxPlaylistBytes) }
 	tolerance := func() cdn.Tolerance { return toleranceOf(req) }
-	v := s.offloader.markedViewer(&q.Request, q.offload.mark)
+	v := s.offloader.listingViewer(req, &q.Request, q.offload.mark)
 	switch text := s.offloader.cdns.Sign(cdn.Playlist{Path: q.Path, Digest: digest}, read, &v, tolerance, now); {
 	case text == nil:
 		return false

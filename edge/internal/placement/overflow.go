@@ -25,10 +25,14 @@ func (o *overflow) note(reaches bool) {
 	o.bound.Store(min(max(o.bound.Load()+step, 0), recentStarts))
 }
 
-// hasRoom reports whether most new viewers can be redirected, and the load of another edge is below a percentage.
-func (o *overflow) hasRoom(below int) bool {
+// isBound reports whether most new viewers cannot be redirected.
+func (o *overflow) isBound() bool { return o.bound.Load() >= recentStarts/2 }
+
+// hasRoom reports whether most new viewers can be redirected, and the load of another edge is below a percentage. An
+// autoscaled one counts for a lasting edge only as a last resort.
+func (o *overflow) hasRoom(below int, lastResort bool) bool {
 	t := o.table()
-	return t != nil && o.bound.Load() < recentStarts/2 && slices.ContainsFunc(t.Others, func(e reach.Target) bool {
-		return !e.Closed && !e.Silent && e.Used < below
+	return t != nil && !o.isBound() && slices.ContainsFunc(t.Others, func(e reach.Target) bool {
+		return !e.Closed && !e.Silent && e.Used < below && (lastResort || !e.Autoscaled || t.Self.Autoscaled)
 	})
 }

@@ -1,5 +1,5 @@
 // Package placement decides where a viewer plays, and at which quality: at this edge, at another one by a redirect or by
-// content steering, or on a CDN, and below which ceiling.
+// content steering, or with segments from an autoscaled edge or a CDN, and below which ceiling.
 //
 // An edge has one [Control], which follows its load. Each route has a [Placer], which keeps what it decides for a request in
 // that request's [Decision]. A request meets it three times:
@@ -81,6 +81,7 @@ type Objects interface {
 
 // A Placer places the viewers of a route.
 type Placer struct {
+	control  *Control
 	access   *access.Control
 	live     *live.Stage
 	counter  *counting.Counter
@@ -103,15 +104,15 @@ type Placer struct {
 func New(o Options) *Placer {
 	governor, metrics := o.Control.Governor, newMetrics(o.Registerer)
 	front := &frontCaches{access: o.Access, cdnChecksViewers: o.CDNChecksViewers}
-	p := &Placer{access: o.Access, live: o.Live, counter: o.Counter, governor: governor, cdns: o.CDNs, tooFar: o.TooFar,
+	p := &Placer{control: o.Control, access: o.Access, live: o.Live, counter: o.Counter, governor: governor, cdns: o.CDNs, tooFar: o.TooFar,
 		objects: o.Objects, writer: o.Writer, reply: o.Reply}
 	p.steerer = &steerer{opts: o.Steering, redirects: o.Redirects, node: o.Node, access: o.Access, reply: o.Reply, metrics: metrics,
 		quality: &qualitySteerer{governor: governor, access: o.Access, live: o.Live, writer: o.Writer, counter: o.Counter,
 			front: front, queryAll: o.QueryAll}}
-	p.redirector = &redirector{table: o.Redirects, queryAll: o.QueryAll, access: o.Access, steerer: p.steerer,
-		overflow: o.Control.overflow, cors: o.CORS, reply: o.Reply, metrics: metrics}
-	p.offloader = &offloader{cdns: o.CDNs, countries: o.Countries, access: o.Access, live: o.Live, presence: o.Presence,
+	p.offloader = &offloader{cdns: o.CDNs, table: o.Redirects, countries: o.Countries, access: o.Access, live: o.Live, presence: o.Presence,
 		titles: &titleReader{live: o.Live}, counter: o.Counter, cors: o.CORS, reply: o.Reply}
+	p.redirector = &redirector{table: o.Redirects, queryAll: o.QueryAll, access: o.Access, steerer: p.steerer,
+		offloader: p.offloader, overflow: o.Control.overflow, cors: o.CORS, reply: o.Reply, metrics: metrics}
 	p.signer = newPlaylistSigner(p.offloader)
 	p.adviser = &adviser{governor: governor, live: o.Live, counter: o.Counter, front: front}
 	p.substituter = &substituter{adviser: p.adviser, access: o.Access, live: o.Live, objects: o.Objects, reply: o.Reply,
@@ -160,6 +161,8 @@ func (p *Placer) Await(ctx context.Context, req *web.Request, q *Decision) *web.
 	switch q.lacks {
 	case lacksTitle:
 		p.offloader.awaitTitle(ctx, q)
+	case lacksPulse:
+		p.offloader.awaitPulse(ctx, req, q)
 	case lacksSubstitute:
 		if resp := p.substituter.redirect(ctx, req, q); resp != nil {
 			return resp
@@ -193,7 +196,7 @@ func (p *Placer) Serve(ctx context.Context, req *web.Request, q *Decision) *web.
 	return p.steerer.steer(ctx, req, q, true)
 }
 
-// Offloads reports whether a CDN relieves the edge of a request's viewer, or will as soon as the edge is full.
+// Offloads reports whether an autoscaled edge or a CDN relieves the edge of a request's viewer, or will as soon as the edge is full.
 func (p *Placer) Offloads(req *web.Request, q *access.Request) bool { return p.offloader.takes(req, q) }
 
 // Sender returns the CDN that sends the segments of a request's viewer, if one does.

@@ -17,6 +17,7 @@ import (
 	"weir/edge/internal/cors"
 	"weir/edge/reach"
 	"weir/edge/steering"
+	"weir/internal/protocol/threshold"
 	"weir/internal/transport/web"
 	"weir/token"
 )
@@ -37,14 +38,15 @@ const (
 
 // A redirector hands starting players to other edges.
 type redirector struct {
-	table    func() *reach.Table // returns nil while the edge is alone
-	queryAll bool
-	access   *access.Control
-	steerer  *steerer
-	overflow *overflow
-	reply    Responder
-	cors     *cors.Policy
-	metrics  *metrics
+	table     func() *reach.Table // returns nil while the edge is alone
+	queryAll  bool
+	access    *access.Control
+	steerer   *steerer
+	offloader *offloader
+	overflow  *overflow
+	reply     Responder
+	cors      *cors.Policy
+	metrics   *metrics
 }
 
 // redirect returns the response that sends a viewer to another edge; nil: they stay. It may wait a moment for DNS.
@@ -72,20 +74,26 @@ func (r *redirector) place(ctx context.Context, req *web.Request, q *Decision) (
 	}
 	self := table.Now()
 	self.Used = steering.Announced(self.Used, refused)
-	draw := func(lastResort bool) (*steering.Edge, string) {
+	draw := func(autoscaled, lastResort bool) (*steering.Edge, string) {
 		others, why := r.reachable(ctx, req, q, table, lastResort)
 		if len(others) == 0 {
 			return nil, why
 		}
-		if len(visited) > 0 {
-			others = slices.DeleteFunc(others, func(e steering.Edge) bool { return slices.Contains(visited, markOf(e.Name)) })
-		}
+		others = slices.DeleteFunc(others, func(e steering.Edge) bool {
+			return e.Autoscaled != autoscaled || len(visited) > 0 && slices.Contains(visited, markOf(e.Name))
+		})
 		to, reason := table.Verdicts.Redirect(&self, others, r.viewer(req, q, table), len(visited) > 0)
 		return to, reason.String()
 	}
-	to, why := draw(false)
+	to, why := draw(false, false)
 	if to == nil && refused {
-		to, why = draw(true)
+		to, why = draw(false, true)
+	}
+	if to == nil && r.mayDependOnAutoscaled(req, q, table, refused) {
+		to, why = draw(true, false)
+		if to == nil && refused {
+			to, why = draw(true, true)
+		}
 	}
 	if to == nil {
 		return "", why
@@ -96,6 +104,20 @@ func (r *redirector) place(ctx context.Context, req *web.Request, q *Decision) (
 	}
 	path, query := r.withCredentials(req, q, table, query)
 	return to.Host + path + "?" + withParameter(query, access.ViaParameter, strings.Join(append(visited, mark), "-")), why
+}
+
+// mayDependOnAutoscaled reports whether a viewer whom no lasting edge takes may be handed to an autoscaled one, and end with it.
+func (r *redirector) mayDependOnAutoscaled(req *web.Request, q *Decision, table *reach.Table, refused bool) bool {
+	switch {
+	case !slices.ContainsFunc(table.Others, func(e reach.Target) bool { return e.Autoscaled }):
+		return false
+	case table.Self.Autoscaled:
+		return true
+	case refused:
+		return !r.access.AdmitsOffloaded(req, &q.Request)
+	}
+	// With all other viewers moved, the edge would go on admitting endless MPEG-TS only by lowering everybody's quality.
+	return q.isProgressive() && table.Now().Used >= 100*threshold.CDNUrgent && !r.offloader.cdns.HasRoom(q.Time())
 }
 
 // withCredentials returns the path and the query for another host. They have the token if players would not send it there,
@@ -126,11 +148,12 @@ func (r *redirector) reachable(
 	}
 	m := r.modeOf(req, q, site)
 	signsOrigin := m == withSignedOrigin
-	if m == neverRedirect || m != plainRedirect && !lastResort || signsOrigin && table.Secrets[0] == "" {
-		return nil, keptByPage
-	}
 	isBound := signsOrigin || q.Grant.Claims != nil && q.Grant.Claims.Networks != nil
 	arrival := reach.Arrival{Site: site, Client: q.Grant.Client(), TLS: req.TLS, Forwarded: r.access.IsForwarded(req), Bound: isBound}
+	if m == neverRedirect || m != plainRedirect && !lastResort || signsOrigin && table.Secrets[0] == "" {
+		table.AwaitWay(ctx, arrival) // their segments may still move, and their first playlist must not list others than the next
+		return nil, keptByPage
+	}
 	edges := table.For(ctx, arrival, lastResort)
 	if q.ThisHostOnly {
 		edges = slices.DeleteFunc(edges, func(e steering.Edge) bool { return !q.IsSignedFor(e.Host) })

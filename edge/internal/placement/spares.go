@@ -35,6 +35,9 @@ func (r *redirector) listSpares(ctx context.Context, req *web.Request, q *Decisi
 		others, _ := r.reachable(ctx, req, q, table, false)
 		chosen, _ := table.Verdicts.Choose(others, r.viewer(req, q, table), maxPathways)
 		for _, e := range chosen {
+			if e.Autoscaled && !chosen[0].Autoscaled { // the app may take any that responds
+				continue
+			}
 			check, proof := table.Secrets.NewCheck(e.Name, e.Host)
 			spares = append(spares, spare{URL: e.Host, Check: check, Proof: proof})
 		}

@@ -86,6 +86,7 @@ const (
 	OwnersUnknown       Code = "owners_unknown"        // Not all members of the zone report which owners they see.
 	EdgesUnreached      Code = "edges_unreached"       // Viewers are not redirected to some edges, because their public addresses do not respond.
 	EdgesUnused         Code = "edges_unused"          // Some edges can get no viewer, by the service's name or by a redirect. Subject: cause.
+	EdgesVanished       Code = "edges_vanished"        // Autoscaled edges have stopped responding without a drain in the last ten minutes, while they sent segments.
 	ZoneTooWide         Code = "zone_too_wide"         // Another edge of the zone is far away.
 )
 

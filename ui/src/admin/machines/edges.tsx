@@ -133,8 +133,9 @@ function State({ member: m }: { member: Member }) {
   );
 }
 
-function Intake({ open, urls = [], why }: Schema<"Intake">) {
-  const verdict = open ? `takes viewers at ${urls.join(" and ")}` : "takes no redirected viewers";
+function Intake({ open, urls = [], why, segments_only }: Schema<"Intake">) {
+  const role = segments_only ? "is autoscaled, and sends only segments" : "takes viewers";
+  const verdict = open ? `${role} at ${urls.join(" and ")}` : "takes no redirected viewers";
   return <small class={open ? undefined : "warn"}>{why ? `${verdict}; ${why}` : verdict}</small>;
 }
 
