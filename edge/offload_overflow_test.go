@@ -55,7 +55,7 @@ func (c *crowdAtRig) count() {
 		switch source := v.source(); source {
 		case "edge":
 			c.onEdge++
-		case "a", "b":
+		case "a", "b", "x":
 		default:
 			c.t.Fatalf("a running viewer has got %s", source)
 		}

@@ -21,7 +21,7 @@ import (
 )
 
 // The operator has a wildcard certificate on the first machine. A join and one setting send viewers to a new edge, also
-// those of Xtream URLs. They stay while the certificate is not for the edge's name. The edge joins as an autoscaler's does.
+// those of Xtream URLs. They stay while the certificate is not for the edge's name.
 func TestAJoinedEdgeTakesViewersUnderAWildcardCertificate(test *testing.T) {
 	t := story(test)
 	needHosts(t)
@@ -33,7 +33,7 @@ func TestAJoinedEdgeTakesViewersUnderAWildcardCertificate(test *testing.T) {
 	}
 	v.flags = []string{"--cacert", s.certify("*.example.com")}
 	path := s.airNews(first, "domain: tv.example.com\nedge: {xtream: {serve: true}, tls: {cert_file: cert.pem, key_file: key.pem}}")
-	edge.boot("join", first.invite("edge", "--reusable"), "--foreground")
+	edge.boot("join", first.invite("edge"), "--foreground")
 	const site = "https://tv.example.com"
 	v.comesTo(site, site+path)
 

@@ -29,13 +29,16 @@ func readyPrograms(t testing.TB) []program {
 	return []program{readyChromium(t), readyVLC(t), readyMPV(t), readyKodi(t)}
 }
 
-// followPrograms fails unless each program plays on until ctx is done. They report their position only roughly.
-func followPrograms(ctx context.Context, t testing.TB, programs []program) {
+// followPrograms fails unless each program plays on through some events, and until ctx is done. They report their position only roughly.
+func followPrograms(ctx context.Context, t testing.TB, programs []program, events ...func()) {
 	var from []float64
 	var since []time.Time
 	for _, p := range programs {
 		from = append(from, p.played())
 		since = append(since, time.Now())
+	}
+	for _, happen := range events {
+		happen()
 	}
 	<-ctx.Done()
 	for i, p := range programs {
@@ -102,11 +105,19 @@ func logged(t testing.TB, cmd *exec.Cmd, label string) func() float64 {
 	}
 }
 
-// VLC refuses to run as root.
+// vlcArguments are those of unshare, since VLC refuses to run as root.
+func vlcArguments() []string {
+	return []string{"--map-user=1", "--map-group=1", "vlc", "--intf=oldrc", "--rc-fake-tty", "--vout=dummy", "--aout=dummy"}
+}
+
 func readyVLC(t testing.TB) program {
 	tier.Need(t, "vlc")
-	cmd := exec.Command("unshare", "--map-user=1", "--map-group=1", "vlc", "--intf=oldrc", "--rc-fake-tty", "--vout=dummy", "--aout=dummy")
+	cmd := exec.Command("unshare", vlcArguments()...)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()}
+	return startVLC(t, cmd)
+}
+
+func startVLC(t testing.TB, cmd *exec.Cmd) program {
 	stdin, err := cmd.StdinPipe()
 	must(t, err)
 	frames := logged(t, cmd, "buffers played")

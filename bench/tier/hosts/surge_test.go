@@ -95,11 +95,10 @@ func (s *service) startThree() *machine {
 	first := s.machine("origin1")
 	s.limit(first)
 	first.boot("serve")
-	invitation := first.invite("edge", "--reusable")
 	for _, name := range []string{"edge2", "edge3"} {
 		m := s.machine(name)
 		s.limit(m)
-		m.boot("join", invitation, "--foreground")
+		m.boot("join", first.invite("edge"), "--foreground")
 	}
 	eventually(s, "all edges take viewers", func() error {
 		var c api.Cluster
