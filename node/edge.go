@@ -374,7 +374,7 @@ func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 }
 
 func (e *edgeNode) identity(cfg *config.Edge) identity {
-	lasting := func() bool { return !e.transport.IsExpendable(e.name) }
+	lasting := func() bool { return !e.isAutoscaled() }
 	return identity{tls: &cfg.TLS, cluster: &cfg.Cluster, name: e.name, peers: e.alivePeers, lasting: lasting}
 }
 
