@@ -30,6 +30,7 @@ import (
 	"weir/internal/protocol/progressive"
 	"weir/internal/storage/disk"
 	"weir/internal/storage/records"
+	"weir/internal/transport/fdstore"
 	"weir/internal/transport/handover"
 	"weir/internal/transport/web"
 	"weir/node/admin"
@@ -62,6 +63,9 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 
 	// BackdateSchedules gives new scheduled channels a past, so that the demo can show catch-up.
 	BackdateSchedules bool
+
+	// Store has what the node before has left, and takes what this one leaves to the next; nil: nothing outlives the node.
+	Store *fdstore.Store
 
 	// Sockets are those that the former node of this process has kept; nil: there are none.
 	Sockets *listen.Sockets
@@ -151,6 +155,7 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 	n := &Node{log: o.Log, life: newLifecycle(o.Log), up: make(chan struct{}), warnings: o.Warnings}
 	o.Registry = n.openHealth(o.Config, o.Registry)
 	n.restart.inherited = o.Sockets
+	n.restart.store = o.Store
 	n.admin.observe = o.observe
 	n.membership = membershipPart{state: o.state, onChange: o.Outdated}
 	n.metrics = newMetrics(o.Registry, o.Version, &n.state)

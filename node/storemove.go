@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"weir/internal/storage/records"
@@ -45,13 +44,6 @@ func serveMover(env *originEnv, m *storemove.Mover) {
 	env.route(admin.StoreMoveRoutes(m)...)
 	env.warnOf(m.Warnings)
 	env.life.background("move into a database", m.Run)
-}
-
-// restartPart is what a weir serve needs to be assembled anew in its process.
-type restartPart struct {
-	prepare   func(context.Context) error
-	inherited *listen.Sockets                // of the node before; nil: there was none
-	kept      atomic.Pointer[listen.Sockets] // for the next node; nil: none is to follow
 }
 
 // KeptSockets returns the sockets that a node has kept open for [Options.Sockets] of the next one, after Run; nil: it has
