@@ -25,7 +25,8 @@ type Tools struct {
 	// DropsCaptions is set if Hardware cannot write closed captions, as VAAPI in FFmpeg 5.1.
 	DropsCaptions bool
 
-	presumed bool // FFmpeg has not said what it can do
+	presumed bool   // FFmpeg has not said what it can do
+	subject  string // what Detect has looked at; "": no other process may rely on it
 	release  release
 	encoders map[string]bool
 	lists    map[Kind]func() map[string]bool // of the other components
@@ -65,6 +66,7 @@ func Detect(ctx context.Context, program, hardware string, s Sandbox) (t *Tools,
 	if hardware != "off" {
 		why = t.findHardware(ctx, hardware, "/dev")
 	}
+	t.noteSubject(hardware, "/dev")
 	return t, why, nil
 }
 
