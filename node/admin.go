@@ -18,10 +18,14 @@ import (
 // openAdmin opens the admin listener. It comes before all other parts, and so is the first to be served and the last
 // to close: a start or a stop that hangs can be observed.
 func (n *Node) openAdmin(address string) (err error) {
-	if n.admin.listener, err = listen.Open(listen.Options{Key: "admin.listen", Address: address, Inherited: n.restart.inherited, Log: n.log}); err != nil {
+	if n.admin.listener, err = listen.Open(listen.Options{Key: "admin.listen", Address: address, Sockets: n.restart.sockets, Log: n.log}); err != nil {
 		return err
 	}
-	n.life.serve("admin listener", n.admin.listener)
+	var ln listener = n.admin.listener
+	if n.Restarted() {
+		ln = afterStart{n.admin.listener, n.up, make(chan struct{})}
+	}
+	n.life.serve("admin listener", ln)
 	n.addrs.Admin = n.admin.listener.Addr()
 	n.issueCredential()
 	return nil
@@ -117,8 +121,7 @@ func (e *edgeNode) status() admin.Status {
 	if e.expectsRevocations() && e.revoker.Starting() {
 		s.Reasons = append(s.Reasons, "starting: requesting revocations from the other edges")
 	}
-	hasJoined := e.o.state != ""
-	if e.subscribers != nil && e.subscribers.Starting() && (hasJoined || e.subscribers.HasAny() || e.o.Config.Subscribers.Required()) { // weir serve may have none
+	if e.awaitsSubscribers() {
 		s.Reasons = append(s.Reasons, "starting: reading the subscribers")
 	}
 	c := e.reporter.Snapshot()
@@ -131,6 +134,12 @@ func (e *edgeNode) status() admin.Status {
 	s.Problems = append(s.Problems, e.cdns.Warnings()...)
 	s.Problems = append(s.Problems, e.revocations.Warnings()...)
 	return e.Node.status(e.viewers.status(s))
+}
+
+// awaitsSubscribers reports whether the edge is still reading subscribers that it should have. weir serve may have none.
+func (e *edgeNode) awaitsSubscribers() bool {
+	hasJoined := e.o.state != ""
+	return e.subscribers != nil && e.subscribers.Starting() && (hasJoined || e.subscribers.HasAny() || e.o.Config.Subscribers.Required())
 }
 
 // advertisedBy returns the address that c advertises to other edges; nil: gossip does not run yet.

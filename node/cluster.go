@@ -94,7 +94,7 @@ func (e *edgeNode) updateMember(member *cluster.Cluster, cfg *config.Cluster) {
 // prepareGossip returns the edge's membership, and the socket for the other edges.
 func (e *edgeNode) prepareGossip(c *changes, cfg *config.Edge) (*cluster.Cluster, *listen.Port, error) {
 	life := e.gossipSlot.prepare(c)
-	ln, err := openPort(life, listen.Options{Key: "cluster.peers", Address: cfg.Cluster.Peers, Log: e.log}, tunnelOf(e.transport, membership.Peers))
+	ln, err := openPort(life, listen.Options{Key: "cluster.peers", Address: cfg.Cluster.Peers, Sockets: e.restart.sockets, Log: e.log}, tunnelOf(e.transport, membership.Peers))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -51,7 +51,7 @@ func openDelivery(env *originEnv, cfg *config.Origin, o deliveryOptions) (d *del
 	if o.private {
 		address = config.PrivateListen
 	}
-	if d.listeners, err = openViewers(env.life, listen.Options{Log: env.log}, address, &cfg.TLS); err != nil {
+	if d.listeners, err = openViewers(env.life, listen.Options{Sockets: env.sockets, Log: env.log}, address, &cfg.TLS); err != nil {
 		return nil, err
 	}
 	d.outerSlot = env.life.reserve("listener for other machines")

@@ -34,7 +34,6 @@ func (e *edgeNode) serveDomain(o wire.FastOptions) {
 	e.life.onStop("listeners of the domain", func(ctx context.Context) error { e.domain.close(ctx); return nil })
 	e.life.background("domain", func(ctx context.Context) error {
 		e.reportDomain(e.followDomain(ctx, o))
-		e.restart.inherited.Close() // these listeners are the last to take any
 		for range loop.OnBeat(ctx, time.Second) {
 			e.reportDomain(e.followDomain(ctx, o))
 		}

@@ -159,13 +159,15 @@ func (e *edgeNode) assemble(cfg *config.Edge) error {
 			return err
 		}
 	}
+	e.life.onStop("viewers", e.finishViewers)
 	e.life.onStop("leave the cluster", e.leaveCluster)
+	e.restart.leaveCluster = e.leaveCluster
 	return nil
 }
 
 // listenOptions returns what all sockets for viewers have in common.
 func (e *edgeNode) listenOptions(cfg *config.Edge) listen.Options {
-	return listen.Options{SharePort: cfg.SharePort, Inherited: e.restart.inherited, Log: e.log}
+	return listen.Options{SharePort: cfg.SharePort, Sockets: e.restart.sockets, Log: e.log}
 }
 
 func (e *edgeNode) openViewers(cfg *config.Edge) (err error) {
@@ -365,6 +367,7 @@ func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 	}
 	balancer := func(a netip.Addr) bool { return e.live.get().Balancers.Has(a) }
 	o := wire.FastOptions{Handler: e.player, Log: e.log, Registerer: e.o.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients, Balancer: balancer}
+	e.life.onStart(e.awaitServable)
 	e.serveDomain(o)
 	e.life.background("entry", e.followEntry)
 	if err := e.serveUsualPort(cfg, o); err != nil {

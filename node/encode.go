@@ -85,6 +85,7 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 	if err := open(cfg); err != nil {
 		return err
 	}
+	b.carryFFmpeg(b.lineup)
 	b.warners = append(b.warners, limitWarnings(&cfg.Encoder))
 	b.life.background("encoder", b.transcoder.Run)
 	if err := b.encodeFilms(cfg); err != nil {

@@ -28,7 +28,7 @@ import (
 // serves the others from the step that serve adds to its life.
 func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channels.Lineup, changed func([]string)) (serve func() error, err error) {
 	cfg := &o.Config.Fleet
-	ln, err := openPort(n.life, listen.Options{Key: "fleet.listen", Address: cfg.Listen, Log: n.log}, tunnelOf(n.transport, membership.Nodes))
+	ln, err := openPort(n.life, listen.Options{Key: "fleet.listen", Address: cfg.Listen, Sockets: n.restart.sockets, Log: n.log}, tunnelOf(n.transport, membership.Nodes))
 	if err != nil {
 		return nil, err
 	}

@@ -31,9 +31,9 @@ func openTLSSockets(life *lifecycle, o listen.Options, t *config.TLS) (*listen.L
 		if err != nil || !t.HTTP3 {
 			return tcp, nil, err
 		}
-		udp, err := net.ListenPacket("udp", tcp.Addr())
+		udp, release, err := o.Sockets.ListenUDP("tls.http3", tcp.Addr())
 		if err == nil {
-			life.onStop("tls.http3 socket", func(context.Context) error { return udp.Close() })
+			life.onStop("tls.http3 socket", func(context.Context) error { release(); return udp.Close() })
 			return tcp, &http3Listener{socket: udp, port: cmp.Or(t.HTTP3Port, udp.LocalAddr().(*net.UDPAddr).Port)}, nil
 		}
 		// With port 0 the kernel chose a port that is free for TCP only: try another.

@@ -82,7 +82,7 @@ func (in ingestChain) withReports(p *reportsPart, auth *encoderAuth) ingestChain
 
 // serve serves the listener that encoders push to, and returns its address.
 func (in ingestChain) serve(env *originEnv, cfg *config.Ingest) (addr string, _ error) {
-	ln, err := openPort(env.life, listen.Options{Key: "ingest.listen", Address: cfg.Address(), Log: env.log}, tunnelOf(env.transport, membership.Ingest))
+	ln, err := openPort(env.life, listen.Options{Key: "ingest.listen", Address: cfg.Address(), Sockets: env.sockets, Log: env.log}, tunnelOf(env.transport, membership.Ingest))
 	if err != nil {
 		return "", err
 	}

@@ -36,7 +36,7 @@ type membershipPart struct {
 // newJoined assembles the one part that a machine runs which has joined as an edge or an encoder.
 func newJoined[C config.Origin | config.Edge](o Options[config.Serve], part func(*config.Serve) *C, assemble func(Options[C]) (*Node, error)) (*Node, error) {
 	own := partOptions(&o, part(o.Config))
-	own.Warnings, own.Outdated, own.observe, own.state = o.Warnings, o.Outdated, o.observe, o.state
+	own.Warnings, own.Outdated, own.Store, own.observe, own.state = o.Warnings, o.Outdated, o.Store, o.observe, o.state
 	if o.Reread != nil {
 		own.Reread = func() (*C, error) {
 			next, err := o.Reread()

@@ -13,6 +13,7 @@ import (
 type metrics struct {
 	reloaded, refused prometheus.Counter
 	pending           prometheus.Gauge
+	restartWait       prometheus.Gauge
 }
 
 func newSourceBusyCounter(reg prometheus.Registerer) prometheus.Counter {
@@ -66,6 +67,8 @@ func newMetrics(reg prometheus.Registerer, version string, s *state) *metrics {
 		reloaded: reloads.WithLabelValues("applied"),
 		refused:  reloads.WithLabelValues("refused"),
 		pending:  auto.Gauge("weir_node_pending_restart", "Keys of the config that differ from what runs and need a restart."),
+
+		restartWait: auto.Gauge("weir_node_restart_wait_seconds", "How long new connections waited in the restart that began this process. 0 after any other start."),
 	}
 }
 

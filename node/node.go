@@ -36,7 +36,6 @@ import (
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/health"
-	"weir/node/listen"
 	"weir/node/machine"
 	"weir/node/membership"
 )
@@ -66,9 +65,6 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 
 	// Store has what the node before has left, and takes what this one leaves to the next; nil: nothing outlives the node.
 	Store *fdstore.Store
-
-	// Sockets are those that the former node of this process has kept; nil: there are none.
-	Sockets *listen.Sockets
 
 	state    string          // the directory of a weir serve
 	records  records.Store   // of the origin in an edge's node; nil: it has none
@@ -154,8 +150,7 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 	}
 	n := &Node{log: o.Log, life: newLifecycle(o.Log), up: make(chan struct{}), warnings: o.Warnings}
 	o.Registry = n.openHealth(o.Config, o.Registry)
-	n.restart.inherited = o.Sockets
-	n.restart.store = o.Store
+	n.inherit(o.Store)
 	n.admin.observe = o.observe
 	n.membership = membershipPart{state: o.state, onChange: o.Outdated}
 	n.metrics = newMetrics(o.Registry, o.Version, &n.state)
@@ -223,8 +218,8 @@ func (n *Node) Run(ctx context.Context) error {
 
 // stopWithin returns how long requests in flight may delay the stop. It is short if new connections wait for the next node.
 func (n *Node) stopWithin() time.Duration {
-	if n.KeptSockets() != nil {
-		return min(n.drain().Timeout, time.Second)
+	if n.Restarting() {
+		return restartWithin
 	}
 	return n.drain().Timeout
 }
@@ -240,8 +235,10 @@ func (n *Node) serve(ctx context.Context) (failure error) {
 	}
 	if failure == nil && ctx.Err() == nil {
 		n.state.set(ready)
+		n.noteStart()
 		close(n.up)
 		n.log.Info("ready", append([]any{"node", n.name}, n.Addrs().logFields()...)...)
+		defer n.closeLeftovers()()
 		select {
 		case <-ctx.Done():
 		case failure = <-n.life.failed:
@@ -250,7 +247,12 @@ func (n *Node) serve(ctx context.Context) (failure error) {
 	if failure != nil {
 		n.log.Error("a part of the node failed: stopping", "error", failure)
 		n.state.set(draining)
+		n.restart.announced.Store(false)
 		return failure
+	}
+	if n.Restarting() {
+		n.handOver()
+		return nil
 	}
 	n.drainFor(n.drain().Delay)
 	return nil

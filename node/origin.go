@@ -62,7 +62,7 @@ func (n *Node) addOrigin(o Options[config.Origin], edge *late[localEdge]) (*orig
 	b.o.Config = b.live.start(o.Config)
 	b.refresh = b.live.refresh
 	b.drain = func() config.Drain { return b.live.get().Drain }
-	b.env = &originEnv{log: n.log, registry: o.Registry, life: n.life, config: b.live.get, transport: n.transport}
+	b.env = &originEnv{log: n.log, registry: o.Registry, life: n.life, sockets: n.restart.sockets, config: b.live.get, transport: n.transport}
 	return b, b.assemble(&lateParts{edge: edge})
 }
 

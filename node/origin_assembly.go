@@ -96,6 +96,7 @@ func (b *originNode) assemble(later *lateParts) error {
 		return err
 	}
 	b.life.onStop("blocked playlist requests", b.dismissWaiting)
+	b.life.onStop("new tunnels", b.pauseTunnels)
 	return b.serveIngest(cfg)
 }
 
@@ -191,6 +192,7 @@ func (b *originNode) openTitles(cfg *config.Origin, later *lateParts) (err error
 	}
 	b.lineup = &channels.Lineup{Config: b.env.config, Added: b.records.added, Stored: b.schedules.stored,
 		Policy: b.encryption.service.Policy, Abilities: b.encryption.service, Publishers: b.publishers.All}
+	b.carryFFmpeg(b.lineup)
 	b.titles = &titleIndex{lineup: b.lineup, playout: b.schedules.Playout, videos: b.videos}
 	later.titles.bind(b.titles)
 	b.listings = &listingMerger{log: b.log, lineup: b.lineup, playout: b.schedules.Playout, others: b.others}

@@ -7,6 +7,7 @@ import (
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/health"
+	"weir/node/listen"
 	"weir/node/membership"
 	"weir/origin"
 )
@@ -17,6 +18,7 @@ type originEnv struct {
 	log      *slog.Logger
 	registry health.Metrics
 	life     *lifecycle
+	sockets  *listen.Sockets
 	config   func() *config.Origin // in force
 
 	transport *membership.Transport // nil: the node is no weir serve

@@ -29,6 +29,7 @@ type pairLink struct {
 	log      *slog.Logger
 	registry prometheus.Registerer
 	slot     *slot
+	sockets  *listen.Sockets
 
 	transport *membership.Transport // nil: the node is no weir serve
 }
@@ -62,7 +63,7 @@ func (r replication) peer(cfg *config.Peer) *origin.Peer {
 
 // openPairLink serves the other origin of a pair, if there is one.
 func openPairLink(env *originEnv, cfg *config.Peer, o pairOptions) (*pairLink, error) {
-	p := &pairLink{pairOptions: o, log: env.log, registry: env.registry, slot: env.life.reserve("pair"), transport: env.transport}
+	p := &pairLink{pairOptions: o, log: env.log, registry: env.registry, slot: env.life.reserve("pair"), sockets: env.sockets, transport: env.transport}
 	if !cfg.On() {
 		return p, nil
 	}
@@ -101,7 +102,7 @@ func (p *pairLink) prepareLink(c *changes, cfg *config.Peer) (err error) {
 		return err
 	}
 	life.onStop("peer link", func(context.Context) error { next.link.Close(); return nil })
-	ln, err := openPort(life, listen.Options{Key: "peer.listen", Address: cfg.Listen, Log: p.log}, tunnelOf(p.transport, membership.Pair))
+	ln, err := openPort(life, listen.Options{Key: "peer.listen", Address: cfg.Listen, Sockets: p.sockets, Log: p.log}, tunnelOf(p.transport, membership.Pair))
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"net"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -77,7 +76,7 @@ func servePublishers(n *Node, reg prometheus.Registerer, all *config.Origin, g *
 
 // serveRTMP serves r at the address of a config key, and returns the address that it is bound to.
 func serveRTMP(n *Node, key, address string, r *publish.RTMP) (string, error) {
-	ln, err := net.Listen("tcp", address)
+	ln, err := n.restart.sockets.Listen(key, address)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", key, err)
 	}

@@ -2,21 +2,184 @@ package node
 
 import (
 	"context"
+	"errors"
+	"sync"
 	"sync/atomic"
+	"time"
 
+	"weir/internal/base/backoff"
 	"weir/internal/transport/fdstore"
+	"weir/node/channels"
 	"weir/node/listen"
 )
 
 // restartPart is what a node has of the one before it, and leaves to the next.
 type restartPart struct {
-	store     *fdstore.Store // nil: nothing outlives the node
-	announced atomic.Bool    // another node follows
+	store     *fdstore.Store  // nil: nothing outlives the node
+	sockets   *listen.Sockets // in store; likewise
+	announced atomic.Bool     // another node follows
 
-	prepare   func(context.Context) error
-	inherited *listen.Sockets                // of the node before; nil: there was none
-	kept      atomic.Pointer[listen.Sockets] // for the next node; nil: none is to follow
+	leaveCluster func(context.Context) error // nil: the node has no edge
+	prepare      func(context.Context) error // for a move into a database
 }
+
+// The times of a restart. New connections wait through all of them.
+const (
+	// finishWithin is how long viewers' responses may go on.
+	finishWithin = time.Second
+	// restartWithin is how long all responses may.
+	restartWithin = finishWithin + 250*time.Millisecond
+	// servableWithin is how long the next node may delay connections for what it needs to admit viewers.
+	servableWithin = 5 * time.Second
+)
+
+// claimWithin is how long after the start a part may still claim an inherited socket, as the listeners of a domain do.
+const claimWithin = time.Second
+
+// pausedItem is the name, in the store, of the time at which the node before stopped accepting connections.
+const pausedItem = "paused"
+
+// AnnounceRestart makes the end of Run a restart: the node does not drain, and leaves its sockets in [Options.Store].
+// Without a store it does nothing.
+func (n *Node) AnnounceRestart() { n.restart.announced.Store(n.restart.store != nil) }
 
 // Restarting reports whether the node stops for a restart: its ports stay open, and another node follows at once.
 func (n *Node) Restarting() bool { return n.restart.announced.Load() }
+
+// Restarted reports whether the node has inherited sockets from the one before it.
+func (n *Node) Restarted() bool { return n.restart.sockets.Inherited() }
+
+// inherit takes over what the node before has left in store, which may be nil.
+func (n *Node) inherit(store *fdstore.Store) {
+	n.restart.store = store
+	n.restart.sockets = listen.Inherit(store, n.log)
+	n.life.onStop("inherited sockets", func(context.Context) error { n.restart.sockets.CloseUnclaimed(); return nil })
+}
+
+// carryFFmpeg spares the channels of l the wait for FFmpeg's answers after a restart.
+func (n *Node) carryFFmpeg(l *channels.Lineup) {
+	l.FormerFFmpeg = n.restart.sockets.Carry("FFmpeg", l.FFmpegMemo)
+}
+
+// noteStart reports how long connections have waited for the node, which serves now. From here on its sockets outlive
+// a crash.
+func (n *Node) noteStart() {
+	for _, item := range n.restart.store.Take(pausedItem) {
+		var paused time.Time
+		if paused.UnmarshalText(item.State) == nil {
+			took := max(time.Since(paused), 0)
+			n.metrics.restartWait.Set(took.Seconds())
+			n.log.Info("restarted: connections have waited, and none was refused", "took", took.Round(time.Millisecond))
+		}
+	}
+	n.restart.sockets.Share()
+}
+
+// closeLeftovers soon closes what the node has inherited and has no use for, unless cancel is called first.
+func (n *Node) closeLeftovers() (cancel func() bool) {
+	return time.AfterFunc(claimWithin, func() {
+		n.restart.sockets.CloseUnclaimed()
+		n.restart.store.Discard()
+	}).Stop
+}
+
+// handOver leaves the node's sockets to the next one. First the other nodes take over its channels and its objects, so
+// that they do not wait for it. It serves meanwhile, and stays ready.
+func (n *Node) handOver() {
+	n.log.Info("restarting: the ports stay open", "node", n.name)
+	if n.leave != nil {
+		n.leave(context.Background())
+	}
+	if n.restart.leaveCluster != nil {
+		_ = n.restart.leaveCluster(context.Background()) // it logs a failure itself
+	}
+	now, err := time.Now().MarshalText()
+	err = errors.Join(err, n.restart.sockets.Keep(), n.restart.store.Put(fdstore.Item{Name: pausedItem, State: now}))
+	if err != nil {
+		n.log.Error("restarting: connections may be refused until the node is back", "error", err)
+	}
+}
+
+// pauseTunnels has the connections of joined machines wait for the next node, since this one's services are about to close.
+func (n *Node) pauseTunnels(context.Context) error {
+	if n.Restarting() && n.transport != nil {
+		n.transport.StopAccepting()
+	}
+	return nil
+}
+
+// afterStart is a listener that accepts no connection before a restarted node is up. Its health checks would get 503.
+type afterStart struct {
+	*listen.Listener
+	up      <-chan struct{}
+	stopped chan struct{}
+}
+
+func (l afterStart) Serve() error {
+	select {
+	case <-l.up:
+	case <-l.stopped:
+	case <-time.After(servableWithin): // a start that hangs can be observed
+	}
+	return l.Listener.Serve()
+}
+
+func (l afterStart) Shutdown(ctx context.Context) error {
+	close(l.stopped)
+	return l.Listener.Shutdown(ctx)
+}
+
+// awaitServable returns when a restarted edge can admit the viewers who wait in its sockets. Some players give up at a 403
+// or a 503.
+func (e *edgeNode) awaitServable() {
+	if !e.Restarted() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), servableWithin)
+	defer cancel()
+	for e.awaitsSubscribers() || len(e.verifier.Missing()) > 0 {
+		if !backoff.Sleep(ctx, 5*time.Millisecond) {
+			e.log.Warn("restarted: the subscribers or the key sets are still missing, and viewers who need them are refused")
+			return
+		}
+	}
+}
+
+// finishViewers ends all listeners for viewers at once, at a restart. One after the other, a later one would accept requests
+// that it has no time to finish.
+func (e *edgeNode) finishViewers(ctx context.Context) error {
+	if !e.Restarting() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, finishWithin)
+	defer cancel()
+	var all sync.WaitGroup
+	var wasCut atomic.Bool
+	for _, v := range e.allViewers() {
+		for _, shutdown := range v.shutdowns() {
+			all.Go(func() {
+				if shutdown(ctx) != nil {
+					wasCut.Store(true)
+				}
+			})
+		}
+	}
+	all.Wait()
+	if wasCut.Load() {
+		e.log.Info("restarting: the viewers' last connections were closed, and their players repeat what they had asked for")
+	}
+	return nil
+}
+
+// shutdowns returns what ends each of the listeners. The node's stop calls each once more.
+func (v *viewerListeners) shutdowns() (all []func(context.Context) error) {
+	for _, l := range []*listen.Listener{v.plainSocket, v.tlsSocket} {
+		if l != nil {
+			all = append(all, l.Shutdown)
+		}
+	}
+	if v.http3 != nil {
+		all = append(all, v.http3.server.Shutdown)
+	}
+	return all
+}

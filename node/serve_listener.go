@@ -78,7 +78,7 @@ func (s *serveNode) prepareOuterListener(c *changes, cfg *config.Origin) error {
 	if cfg.Listen == config.PrivateListen {
 		return nil
 	}
-	o := listen.Options{Key: "listen", Log: s.log}
+	o := listen.Options{Key: "listen", Sockets: s.restart.sockets, Log: s.log}
 	if s.outer.isSeparate {
 		o.Address = cfg.Listen
 	}

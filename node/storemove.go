@@ -46,12 +46,8 @@ func serveMover(env *originEnv, m *storemove.Mover) {
 	env.life.background("move into a database", m.Run)
 }
 
-// KeptSockets returns the sockets that a node has kept open for [Options.Sockets] of the next one, after Run; nil: it has
-// kept none. The caller closes them.
-func (n *Node) KeptSockets() *listen.Sockets { return n.restart.kept.Load() }
-
-// prepareRestart tries what could keep the next node from starting with its database. Then it keeps the sockets of viewers and
-// operators, so that their connections wait for that node.
+// prepareRestart tries what could keep the next node from starting with its database. Then it announces the restart, so that
+// connections wait for that node.
 func (s *serveNode) prepareRestart(ctx context.Context) error {
 	if s.o.Reread == nil {
 		return errors.New("this node cannot read its config again")
@@ -63,22 +59,17 @@ func (s *serveNode) prepareRestart(ctx context.Context) error {
 	if err := tryFleet(ctx, &next.Origin); err != nil {
 		return err
 	}
-	all := []*listen.Listener{s.admin.listener}
-	for _, v := range s.edge.allViewers() {
-		all = append(all, v.plainSocket, v.tlsSocket)
-	}
-	kept, err := listen.Keep(all...)
-	s.restart.kept.Store(kept)
-	return err
+	s.AnnounceRestart()
+	return nil
 }
 
 // placeWithin is how long viewers' connections may wait for their channels' places.
 const placeWithin = 2 * time.Second
 
-// placeChannels gives the channels of an origin that has just moved into a database their place, before its edge accepts
+// placeChannels gives the channels of a restarted origin of a fleet their place, before its edge accepts
 // the viewers who have waited. They would receive 503, at which some players give up.
 func (s *serveNode) placeChannels() {
-	if s.restart.inherited == nil || s.origin.others.fleet == nil {
+	if !s.Restarted() || s.origin.others.fleet == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), placeWithin)

@@ -13,7 +13,7 @@ func (n *Node) openTransport(reg prometheus.Registerer) (err error) {
 	if n.membership.state == "" {
 		return nil
 	}
-	n.transport, err = membership.NewTransport(n.membership.state, n.log, reg)
+	n.transport, err = membership.NewTransport(n.membership.state, n.restart.sockets, n.log, reg)
 	if err == nil {
 		n.life.background("tunnels", n.transport.Run)
 	}

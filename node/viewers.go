@@ -121,6 +121,7 @@ func (l *limitedPort) prepare(c *changes, old, new serverLimits) error {
 // viewerListeners are where viewers reach a node: over plain HTTP, over TLS, or both.
 type viewerListeners struct {
 	name                   string               // in metrics and the log
+	sockets                *listen.Sockets      // of the node; may be nil
 	plainSocket, tlsSocket *listen.Listener     // nil: not configured
 	plain, tls             *limitedListener     // likewise
 	certificates           *listen.Certificates // of tls
@@ -130,7 +131,7 @@ type viewerListeners struct {
 
 // openViewers opens the sockets. Connections wait until serve is called and the node starts.
 func openViewers(life *lifecycle, o listen.Options, address string, t *config.TLS) (v *viewerListeners, err error) {
-	v = &viewerListeners{name: "viewers"}
+	v = &viewerListeners{name: "viewers", sockets: o.Sockets}
 	if address != config.NoListener {
 		o.Key, o.Address = "listen", address
 		if v.plainSocket, err = openSocket(life, o); err != nil {
@@ -224,7 +225,7 @@ func (v *viewerListeners) openCertificates(id identity, log *slog.Logger, reg pr
 		challenges = &listen.ACME{Protocol: acme.Protocol, Prove: v.acme.Prove, Orders: v.acme.Orders}
 	}
 	v.certificates, err = listen.NewCertificates(listen.CertificateOptions{Files: certificateFilesOf(id.tls, id.cluster), ACME: challenges, Log: log, Registerer: reg,
-		Load: loadCertificate})
+		Load: loadCertificate, Sockets: v.sockets, Name: v.name})
 	if err == nil && v.acme != nil {
 		v.certificates.UseIssued(v.acme.Certificates())
 	}

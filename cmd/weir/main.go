@@ -12,11 +12,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 
 	"github.com/alecthomas/kong"
 
@@ -28,9 +26,7 @@ import (
 var version string
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends weir at once
-	os.Exit(run(ctx, env{in: os.Stdin, out: os.Stdout, err: os.Stderr}, os.Args[1:]))
+	os.Exit(run(untilSignal(), env{in: os.Stdin, out: os.Stdout, err: os.Stderr}, os.Args[1:]))
 }
 
 // env is what a command may use of the process it runs in.
@@ -191,6 +187,7 @@ When something is wrong:
 type commands struct {
 	Serve     serveCmd       `cmd:"" help:"Run weir on one machine: an origin, an edge, the operator's page and the player."`
 	Start     startCmd       `cmd:"" help:"Start the service of the package, now and at each boot, and print a link to its page."`
+	Restart   restartCmd     `cmd:"" help:"Restart the nodes of this machine with the binary that is installed, and refuse no connection."`
 	Status    statusCmd      `cmd:"" help:"Show on one screen whether all is well."`
 	Alerts    alertsCmd      `cmd:"" help:"Test the mail addresses and webhooks to which problems are sent."`
 	Invite    inviteCmd      `cmd:"" help:"Make an invitation with which another machine joins as an edge, an origin or an encoder."`

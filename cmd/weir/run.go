@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"os/signal"
 	"slices"
 	"syscall"
 	"time"
 
+	"github.com/alecthomas/kong"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/base/problem"
@@ -27,18 +27,31 @@ type configured interface {
 	Derived() []config.Derived
 }
 
+// runAlone runs the one node of a process.
+func runAlone[C config.Origin | config.Edge, P interface {
+	*C
+	configured
+}](ctx context.Context, e env, args []string, f processFlags, load func() (*C, config.Problems, error), warnings func(*C) []string, start func(node.Options[C]) (*node.Node, error)) error {
+	check := func() error {
+		_, _, err := load()
+		return withAdvice(err)
+	}
+	return f.inProcess(ctx, e, args, check, func(p *process) error { return runNode[C, P](ctx, p, load, warnings, start) })
+}
+
 // runNode loads a config, and runs the node it describes until ctx is done. It logs errors itself, and what warnings
 // finds in a config that is right.
 func runNode[C config.Origin | config.Edge | config.Serve, P interface {
 	*C
 	configured
-}](ctx context.Context, e env, load func() (*C, config.Problems, error), warnings func(*C) []string, start func(node.Options[C]) (*node.Node, error)) error {
+}](ctx context.Context, p *process, load func() (*C, config.Problems, error), warnings func(*C) []string, start func(node.Options[C]) (*node.Node, error)) error {
 	cfg, places, err := load()
 	if err != nil {
-		return serving(e, logqueue.Options{}, func(*logqueue.Writer) error { return withAdvice(usageError{err}) })
+		return serving(p.env, logqueue.Options{}, func(*logqueue.Writer) error { return p.noteFailure(withAdvice(usageError{err})) })
 	}
 	reg := prometheus.NewRegistry()
-	return serving(e, nodeLog(P(cfg).LogConfig(), reg), func(lines *logqueue.Writer) error {
+	return serving(p.env, nodeLog(P(cfg).LogConfig(), reg), func(lines *logqueue.Writer) (failure error) {
+		defer func() { _ = p.noteFailure(failure) }()
 		log, level := newLogger(lines, P(cfg).LogConfig())
 		warn(log, warnings(cfg), places)
 		key, size := P(cfg).MemoryConfig()
@@ -49,7 +62,7 @@ func runNode[C config.Origin | config.Edge | config.Serve, P interface {
 			log.Info("default: "+d.Key+" follows "+d.From, "value", d.Value.String())
 		}
 		n, err := start(node.Options[C]{
-			Config: cfg, Log: log, Level: level, Version: buildVersion(), Registry: reg,
+			Config: cfg, Log: log, Level: level, Version: buildVersion(), Registry: reg, Store: p.store,
 			Warnings: logWarnings(lines),
 			Reread: func() (*C, error) {
 				next, places, err := load()
@@ -64,8 +77,7 @@ func runNode[C config.Origin | config.Edge | config.Serve, P interface {
 		}
 		defer examineFFmpeg(ctx, log, cfg)()
 		defer reloadOnHangup(n)()
-		defer notifySystemd(log, n)()
-		return withAdvice(n.Run(ctx), ownDirs(cfg)...)
+		return withAdvice(p.run(ctx, log, n), ownDirs(cfg)...)
 	})
 }
 
@@ -129,36 +141,10 @@ func reloadOnHangup(n *node.Node) (stop func()) {
 	}
 }
 
-// notifySystemd tells systemd when n is ready (sd_notify(3)), so that systemctl start fails if a port is taken.
-// It does nothing without NOTIFY_SOCKET, or after stop.
-func notifySystemd(log *slog.Logger, n *node.Node) (stop func()) {
-	socket := os.Getenv("NOTIFY_SOCKET")
-	if socket == "" {
-		return func() {}
-	}
-	end, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		select {
-		case <-n.Up():
-		case <-end:
-			return
-		}
-		conn, err := net.Dial("unixgram", socket)
-		if err == nil {
-			defer conn.Close()
-			_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
-			_, err = conn.Write([]byte("READY=1"))
-		}
-		if err != nil {
-			log.Error("systemd cannot be notified that the node is ready: check NOTIFY_SOCKET and the unit's Type", "error", err)
-		}
-	}()
-	return func() { close(end); <-ended }
-}
-
 // nodeFlags are common to origin and edge.
 type nodeFlags struct {
+	processFlags `embed:""`
+
 	Config     string `short:"c" placeholder:"FILE" help:"Config file. Flags override it. The samples in /usr/share/doc/weir/deploy (in a clone: deploy/) explain every key."`
 	Listen     string `placeholder:"ADDR" help:"Address that streams are served on, host:port (default: origin :8080, edge :8090)."`
 	Public     bool   `help:"Let everybody watch. Without this or keys, the node must listen on 127.0.0.1."`
@@ -227,7 +213,8 @@ http://HOST:8080/live/CHANNEL/index.m3u8. A channel exists from its encoder's fi
 Several encoders of one channel push to CHANNEL@a, CHANNEL@b, and one of them is on air.
 An origin that other machines can reach needs --pull-key, another access.mode, or --public.
 
-Signals: TERM and INT drain and stop (a second one stops at once), HUP reloads the config.
+Signals: TERM and INT drain and stop (a second one stops at once), HUP reloads the config,
+USR2 restarts as weir restart does.
 Exit codes: 0 stopped on request, 1 failed, 2 wrong command line or config.
 
 Examples:
@@ -241,11 +228,11 @@ Examples:
 }
 
 // Run implements the command.
-func (c *originCmd) Run(ctx context.Context, e env) error {
+func (c *originCmd) Run(ctx context.Context, e env, k *kong.Context) error {
 	load := func() (*config.Origin, config.Problems, error) {
 		return refuseOpen(config.LoadOrigin(c.Config, c.all()...))
 	}
-	return runNode(ctx, e, load, (*config.Origin).Warnings, func(o node.Options[config.Origin]) (*node.Node, error) {
+	return runAlone(ctx, e, k.Args, c.processFlags, load, (*config.Origin).Warnings, func(o node.Options[config.Origin]) (*node.Node, error) {
 		nearby, others := nearbyStoreWarnings(o.Config.Store.Dir), o.Warnings // before the origin writes to the directory
 		warn(o.Log, nearby.Texts(), nil)
 		o.Warnings = func() problem.List { return append(others(), nearby...) }
@@ -289,7 +276,8 @@ func (edgeCmd) Help() string {
 http://HOST:8090/t/TOKEN/live/CHANNEL/index.m3u8. An edge that other machines can reach needs
 --token-key, subscribers.secret_file or hooks.authorize, or else --public.
 
-Signals: TERM and INT drain and stop (a second one stops at once), HUP reloads the config.
+Signals: TERM and INT drain and stop (a second one stops at once), HUP reloads the config,
+USR2 restarts as weir restart does.
 Exit codes: 0 stopped on request, 1 failed, 2 wrong command line or config.
 
 Examples:
@@ -301,11 +289,11 @@ Examples:
 }
 
 // Run implements the command.
-func (c *edgeCmd) Run(ctx context.Context, e env) error {
+func (c *edgeCmd) Run(ctx context.Context, e env, k *kong.Context) error {
 	load := func() (*config.Edge, config.Problems, error) {
 		return refuseOpen(config.LoadEdge(c.Config, c.all()...))
 	}
-	return runNode(ctx, e, load, (*config.Edge).Warnings, node.NewEdge)
+	return runAlone(ctx, e, k.Args, c.processFlags, load, (*config.Edge).Warnings, node.NewEdge)
 }
 
 func (c *edgeCmd) all() flags {
@@ -324,6 +312,8 @@ func (c *edgeCmd) all() flags {
 }
 
 type encodeCmd struct {
+	processFlags `embed:""`
+
 	Config     string   `short:"c" placeholder:"FILE" required:"" help:"Config file of an origin, whose channels are encoded. Flags override it."`
 	Origin     []string `placeholder:"URL" help:"Ingest listener of an origin to push to, as in http://origin1:8081. May be repeated."`
 	PublishKey string   `placeholder:"FILE" help:"File with the publisher key to show there."`
@@ -353,9 +343,9 @@ Examples:
 }
 
 // Run implements the command.
-func (c *encodeCmd) Run(ctx context.Context, e env) error {
+func (c *encodeCmd) Run(ctx context.Context, e env, k *kong.Context) error {
 	load := func() (*config.Origin, config.Problems, error) { return config.LoadEncoder(c.Config, c.all()...) }
-	return runNode(ctx, e, load, func(*config.Origin) []string { return nil }, node.NewEncoder) // it has none of an origin's listeners
+	return runAlone(ctx, e, k.Args, c.processFlags, load, func(*config.Origin) []string { return nil }, node.NewEncoder) // it has none of an origin's listeners
 }
 
 func (c *encodeCmd) all() flags {

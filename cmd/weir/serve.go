@@ -36,7 +36,7 @@ type serveCmd struct {
 	LogLevel  string `placeholder:"LEVEL" complete:"debug,info,warn,error" help:"debug, info, warn or error (default info)."`
 	LogFormat string `placeholder:"FORMAT" complete:"text,json" help:"text or json (default text)."`
 
-	latest *node.Node // of this process; nil: there was none
+	processFlags `embed:""`
 }
 
 // Help implements kong's HelpProvider.
@@ -45,7 +45,8 @@ func (serveCmd) Help() string {
 Publishers need a stream key and viewers need a link; you make both in the page. A PORT is a number,
 an address with a port, or none. A machine that has joined a service runs in its role.
 
-Signals: TERM and INT drain and stop (a second one stops at once), HUP reloads the config.
+Signals: TERM and INT drain and stop (a second one stops at once), HUP reloads the config,
+USR2 restarts as weir restart does.
 Exit codes: 0 stopped on request, 1 failed, 2 wrong command line or config, 3 the machine has left.
 
 Examples:
@@ -80,25 +81,37 @@ func (c *serveCmd) Run(ctx context.Context, e env) error {
 	hangups := make(chan os.Signal, 1) // between two nodes, one would end the process
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
-	defer func() { c.keptSockets().Close() }()
-	for {
-		outdated, err := c.runOnce(ctx, e)
-		if err != nil || !outdated || ctx.Err() != nil {
-			return withLeft(e, err)
-		}
+	check := func() error {
+		_, _, err := config.CheckServe(c.Config, c.flags()...)
+		return withAdvice(err)
 	}
+	return c.inProcess(ctx, e, c.args(), check, func(p *process) error {
+		for {
+			outdated, err := c.runOnce(ctx, p)
+			if err != nil || !outdated || p.replaced || ctx.Err() != nil {
+				return withLeft(e, p.noteFailure(err))
+			}
+			if err := p.store.Reclaim(); err != nil {
+				return err
+			}
+		}
+	})
 }
 
-// keptSockets returns those that the latest node has left open for the next.
-func (c *serveCmd) keptSockets() *listen.Sockets {
-	if c.latest == nil {
-		return nil
+// args returns the command line of a weir serve with the flags of c, which may be those of weir join.
+func (c *serveCmd) args() []string {
+	args := []string{"serve"}
+	if c.Config != "" {
+		args = append(args, "--config="+c.Config)
 	}
-	return c.latest.KeptSockets()
+	for _, f := range c.flags() {
+		args = append(args, f.Name+"="+f.Values[0])
+	}
+	return args
 }
 
 // runOnce serves until ctx is done, or until the node no longer fits the machine's place in its service.
-func (c *serveCmd) runOnce(ctx context.Context, e env) (outdated bool, _ error) {
+func (c *serveCmd) runOnce(ctx context.Context, p *process) (outdated bool, _ error) {
 	own, wrong := config.OwnServe(c.Config, c.flags()...)
 	if wrong == nil { // else CheckServe reports all that is
 		if err := membership.Check(own.State); err != nil {
@@ -119,33 +132,32 @@ func (c *serveCmd) runOnce(ctx context.Context, e env) (outdated bool, _ error) 
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	err = c.serve(ctx, e, dir, checked.State, stop)
+	err = c.serve(ctx, p, dir, checked.State, stop)
 	return ctx.Err() != nil, err
 }
 
-func (c *serveCmd) serve(ctx context.Context, e env, dir *statedir.Dir, state string, outdated func()) error {
+func (c *serveCmd) serve(ctx context.Context, p *process, dir *statedir.Dir, state string, outdated func()) error {
 	load := func() (*config.Serve, config.Problems, error) {
 		if next, _, err := config.CheckServe(c.Config, c.flags()...); err == nil && next.State != state {
 			return nil, nil, fmt.Errorf("state: %s is in use, and only a restart can change it to %s", state, next.State)
 		}
 		return config.LoadServe(c.Config, c.flags()...)
 	}
-	return runNode(ctx, e, load, (*config.Serve).Warnings, func(o node.Options[config.Serve]) (*node.Node, error) {
+	return runNode(ctx, p, load, (*config.Serve).Warnings, func(o node.Options[config.Serve]) (*node.Node, error) {
 		nearby, others := nearbyStoreWarnings(o.Config.Origin.Store.Dir), o.Warnings // before the origin writes to the directory
 		warn(o.Log, nearby.Texts(), nil)
 		o.Warnings = func() problem.List { return slices.Concat(others(), nearby, dir.Warnings(), ffmpegWarnings(o.Config)) }
-		o.Outdated, o.Sockets = outdated, c.keptSockets()
+		o.Outdated = outdated
 		n, err := node.NewServe(o)
 		if err != nil {
 			return nil, withPortFlag(err)
 		}
-		c.latest = n
 		local := statedir.Node{URL: config.LocalURL(n.Addrs().Admin), TokenFile: o.Config.Edge.Admin.TokenFile, Config: c.Config}
 		if err := dir.Announce(local); err != nil {
 			o.Log.Warn(err.Error())
 		}
-		if o.Sockets == nil { // else the former node has done so
-			go greetWhenUp(ctx, screen(e.out), o, n)
+		if !n.Restarted() { // else the former node has done so
+			go greetWhenUp(ctx, screen(p.env.out), o, n)
 		}
 		return n, nil
 	})

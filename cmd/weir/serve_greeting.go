@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
 	"weir/internal/protocol/api"
+	"weir/internal/transport/fdstore"
 	"weir/node"
 	"weir/node/config"
 )
@@ -25,7 +25,7 @@ func greetWhenUp(ctx context.Context, to io.Writer, o node.Options[config.Serve]
 	text := "weir is running. For a link to its page: sudo weir login\n"
 	if role := o.Config.Role(); role != api.PartOrigin {
 		text = "weir is running as an " + role + ". You run the service from the page of an origin.\n"
-	} else if os.Getenv("NOTIFY_SOCKET") == "" {
+	} else if !fdstore.Supervised() {
 		code, err := n.LoginCode()
 		if err != nil {
 			o.Log.Error("no login link can be made", "error", err)

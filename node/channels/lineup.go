@@ -38,6 +38,8 @@ type Lineup struct {
 	Peer      web.Handler      // the other origin, while that origin is one of a pair
 	Abilities Abilities        // of that origin
 
+	FormerFFmpeg []byte // what the node before a restart knew of FFmpeg; nil: nothing
+
 	Edge       func() *config.Edge       // in force; nil: this process has no edge
 	Publishers func() []origin.Publisher // of that origin
 

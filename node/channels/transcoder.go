@@ -41,6 +41,7 @@ type Transcoder struct {
 	lineup *Lineup
 
 	takeThere fleet.Taker // nil: the node is in no fleet
+	recalled  bool        // FFmpeg has not been asked yet; of open, and then of awaitFFmpeg
 
 	mu         sync.Mutex          // guards the next five, and setting channels
 	revision   uint64              // of the added channels that are in force
@@ -152,10 +153,27 @@ func (t *Transcoder) findFFmpeg(ctx context.Context) (*ffmpeg.Tools, error) {
 	return tools, nil
 }
 
-// awaitFFmpeg keeps asking an FFmpeg that was too slow, and then tells the encoder what it can do.
+// FFmpegMemo returns the [Lineup.FormerFFmpeg] of the next node.
+func (l *Lineup) FFmpegMemo() []byte { return l.tools.Load().Memo() }
+
+// recallFFmpeg returns what the node before a restart has found, if that still holds, and else has FFmpeg say it.
+func (t *Transcoder) recallFFmpeg(ctx context.Context) (*ffmpeg.Tools, error) {
+	cfg := t.lineup.Config()
+	tools := ffmpeg.Recall(t.lineup.FormerFFmpeg, cfg.Encoder.FFmpeg, cfg.Encoder.Hardware, cfg.Sandbox())
+	if tools == nil {
+		return t.findFFmpeg(ctx)
+	}
+	t.lineup.tools.Store(tools)
+	t.recalled = true
+	return tools, nil
+}
+
+// awaitFFmpeg keeps asking an FFmpeg that was too slow, and then tells the encoder what it can do. It also asks one that
+// was only recalled, whose libraries may have changed.
 func (t *Transcoder) awaitFFmpeg(ctx context.Context, e *encoder.Encoder) {
 	logged := ""
-	for t.lineup.tools.Load() == nil && backoff.Sleep(ctx, lookAgain) {
+	for (t.recalled || t.lineup.tools.Load() == nil) && backoff.Sleep(ctx, lookAgain) {
+		t.recalled = false
 		tools, err := t.findFFmpeg(ctx)
 		switch {
 		case err == nil:
@@ -172,7 +190,7 @@ func (t *Transcoder) awaitFFmpeg(ctx context.Context, e *encoder.Encoder) {
 // not wait for one that is slow.
 func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	cfg := t.lineup.Config().Encoder
-	tools, err := t.findFFmpeg(ctx)
+	tools, err := t.recallFFmpeg(ctx)
 	if errors.Is(err, ffmpeg.ErrSlow) {
 		t.log.Warn("FFmpeg is slow to start: channels begin without a hardware encoder until it responds", "error", err)
 		tools, err = ffmpeg.Presume(cfg.FFmpeg, t.lineup.Config().Sandbox()), nil

@@ -41,7 +41,7 @@ type Files struct {
 	MinVersion uint16         // 0: TLS 1.2
 
 	// TicketSecrets make session tickets that every node with one of them opens. The first seals
-	// new tickets. None: only this process opens its tickets.
+	// new tickets. None: only this node opens its tickets.
 	TicketSecrets []string
 }
 
@@ -55,6 +55,8 @@ type ACME struct {
 // CertificateOptions configures certificates. Files must be given.
 type CertificateOptions struct {
 	Files      Files
+	Sockets    *Sockets                               // passes the keys of session tickets to the next process; may be nil
+	Name       string                                 // of the listener, among those of Sockets
 	ACME       *ACME                                  // nil: all certificates are files
 	Load       func(KeyPair) (tls.Certificate, error) // with the Leaf; nil: as tls.LoadX509KeyPair
 	Log        *slog.Logger                           // nil: discard
@@ -87,6 +89,7 @@ func NewCertificates(o CertificateOptions) (*Certificates, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.tickets.restore(o.Sockets.Carry("tickets of "+o.Name, c.tickets.save))
 	commit()
 	return c, nil
 }

@@ -1,5 +1,5 @@
 // Package listen keeps listeners open while a reload replaces the server or
-// the certificates behind them.
+// the certificates behind them, and while a restart replaces the process.
 //
 // It promises that no connection is refused or lost between two servers, that a
 // request ends with the server it started with, and that all that can fail fails
@@ -22,7 +22,7 @@ type Options struct {
 	Key       string // config key of the address, for errors and the log
 	Address   string
 	SharePort bool         // other processes may listen on the same port
-	Inherited *Sockets     // may have the socket already; nil: it is opened
+	Sockets   *Sockets     // may have the socket already, and keeps it; nil: it ends with the listener
 	Log       *slog.Logger // nil: discard
 }
 
@@ -37,9 +37,9 @@ type Server interface {
 // connection is refused or lost between the old and the new.
 type Listener struct {
 	key     string
-	address string // as it was configured
 	log     *slog.Logger
 	socket  *net.TCPListener // nil: its connections come through tunnel
+	release func()           // of socket, in Options.Sockets
 	tunnel  Tunnel
 	failed  chan error    // holds that the server ended by itself
 	done    chan struct{} // closed by Shutdown
@@ -75,7 +75,7 @@ func (e *AddressError) Unwrap() error { return e.Err }
 
 // Open opens the address. Connections wait until there is a server and Serve is called.
 func Open(o Options) (*Listener, error) {
-	ln, err := o.socket()
+	ln, release, err := o.Sockets.listenTCP(socketID{Network: "tcp", Key: o.Key, Address: o.Address, Shared: o.SharePort})
 	switch {
 	case errors.Is(err, errNotShared), errors.Is(err, fs.ErrPermission): // another free address would not help
 		return nil, fmt.Errorf("%s: %w", o.Key, err)
@@ -83,22 +83,28 @@ func Open(o Options) (*Listener, error) {
 		return nil, &AddressError{Key: o.Key, SharePort: o.SharePort, Err: err}
 	}
 	l := newListener(o)
-	l.socket = ln.(*net.TCPListener)
+	l.socket, l.release = ln, release
 	return l, nil
 }
 
 func newListener(o Options) *Listener {
-	l := &Listener{key: o.Key, address: o.Address, log: o.Log, failed: make(chan error, 1), done: make(chan struct{})}
+	l := &Listener{key: o.Key, log: o.Log, failed: make(chan error, 1), done: make(chan struct{})}
 	l.log = cmp.Or(l.log, slog.New(slog.DiscardHandler))
 	l.finishing, l.cutOff = context.WithCancel(context.Background())
 	return l
 }
 
-func (o *Options) socket() (net.Listener, error) {
-	if ln := o.Inherited.take(o.Key, o.Address); ln != nil {
-		return ln, nil
+func (l *Listener) duplicateSocket() (net.Listener, error) {
+	f, err := l.socket.File()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", l.key, err)
 	}
-	return socketConfig(o.SharePort).Listen(context.Background(), "tcp", o.Address)
+	defer f.Close()
+	duplicate, err := net.FileListener(f)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", l.key, err)
+	}
+	return duplicate, nil
 }
 
 // Addr returns the address, with the real port where port 0 was configured.
@@ -172,6 +178,7 @@ func (l *Listener) Shutdown(ctx context.Context) error {
 	defer context.AfterFunc(ctx, l.cutOff)() // servers that were replaced have as long as the current one
 	var err error
 	if l.socket != nil {
+		l.release()
 		err = l.socket.Close()
 	}
 	if s != nil {

@@ -38,6 +38,28 @@ func (t *tickets) use(secrets []string) {
 	t.secrets, t.keys = secrets, nil
 }
 
+// save returns the random keys, for the next process. Without them all viewers would make a full handshake at once.
+func (t *tickets) save() (state []byte) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for period, key := range t.random {
+		state = binary.BigEndian.AppendUint64(state, uint64(period))
+		state = append(state, key[:]...)
+	}
+	return state
+}
+
+// restore takes what save has returned. It is called before the first handshake.
+func (t *tickets) restore(state []byte) {
+	const size = 8 + 32
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.random = map[int64][32]byte{}
+	for ; len(state) >= size; state = state[size:] {
+		t.random[int64(binary.BigEndian.Uint64(state))] = [32]byte(state[8:])
+	}
+}
+
 // seal implements [tls.Config.WrapSession].
 func (t *tickets) seal(cs tls.ConnectionState, s *tls.SessionState) ([]byte, error) {
 	return t.rotate().EncryptTicket(cs, s)

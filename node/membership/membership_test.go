@@ -34,9 +34,9 @@ func inState(dir string) config.Flag {
 }
 
 func transportOf(t *testing.T, state string) *Transport {
-	transport, err := NewTransport(state, slog.New(slog.DiscardHandler), nil)
+	transport, err := NewTransport(state, nil, slog.New(slog.DiscardHandler), nil)
 	must(t, err)
-	t.Cleanup(transport.close)
+	t.Cleanup(transport.StopAccepting)
 	return transport
 }
 

@@ -16,12 +16,14 @@ import (
 	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/tunnel"
+	"weir/node/listen"
 )
 
 // A Transport is a machine's tunnels to the others of its service. It goes by the stored roster, so it works before the
 // node's other parts are made, after they have stopped, and while no origin responds. A [Member] keeps it up to date.
 type Transport struct {
 	endpoint *tunnel.Endpoint
+	sockets  *listen.Sockets // may be nil
 	log      *slog.Logger
 	refused  *prometheus.CounterVec
 	faults   faultlog.Log
@@ -38,12 +40,12 @@ type Transport struct {
 }
 
 // NewTransport returns that of the machine with a state directory. It starts nothing.
-func NewTransport(dir string, log *slog.Logger, reg prometheus.Registerer) (*Transport, error) {
+func NewTransport(dir string, sockets *listen.Sockets, log *slog.Logger, reg prometheus.Registerer) (*Transport, error) {
 	s, err := readState(dir)
 	if err != nil {
 		return nil, err
 	}
-	t := &Transport{log: log, refused: newRefusals(reg), news: newsRequests{wanted: make(chan struct{}, 1)}}
+	t := &Transport{sockets: sockets, log: log, refused: newRefusals(reg), news: newsRequests{wanted: make(chan struct{}, 1)}}
 	t.endpoint = tunnel.New(tunnel.Options{Config: t.config, Admit: t.admit, Refused: t.noteRefusal})
 	t.current.Store(&routes{replaced: make(chan struct{})})
 	return t, t.use(s)
@@ -74,7 +76,7 @@ func (t *Transport) Run(ctx context.Context) error {
 		}
 	}
 	<-ctx.Done()
-	t.close()
+	t.StopAccepting()
 	return nil
 }
 
@@ -90,7 +92,7 @@ func (t *Transport) listen() error {
 	if address == "" {
 		return nil
 	}
-	socket, err := net.Listen("tcp", address)
+	socket, err := t.sockets.Listen("ports.join", address)
 	if err != nil {
 		return fmt.Errorf("ports.join: %w", err)
 	}
@@ -107,7 +109,8 @@ func (t *Transport) closeSocket() {
 	}
 }
 
-func (t *Transport) close() {
+// StopAccepting closes the socket for good. The connections that services have accepted stay open.
+func (t *Transport) StopAccepting() {
 	t.mu.Lock()
 	t.closed = true
 	t.closeSocket()

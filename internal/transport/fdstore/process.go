@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// fdName is the name of the store in LISTEN_FDNAMES. The package's service script knows it too.
+// fdName is the name of the store in LISTEN_FDNAMES. The package's units know it too.
 const fdName = "weir"
 
 // firstFD is SD_LISTEN_FDS_START of sd_listen_fds(3).

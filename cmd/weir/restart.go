@@ -1,0 +1,98 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/node/config"
+	"weir/node/localauth"
+)
+
+type restartCmd struct {
+	Admin string        `placeholder:"URL" help:"The admin listener of one node on this machine (default: $$WEIR_ADMIN, else all nodes that run here)."`
+	Wait  time.Duration `default:"1m" placeholder:"DURATION" help:"How long to wait for each node (default 1m)."`
+}
+
+// Help implements kong's HelpProvider.
+func (restartCmd) Help() string {
+	return `The binary at the node's path first checks the config. If that fails, the node runs on as it is. Otherwise
+that binary takes over the node's process and its ports, in which new connections wait for it. It works with
+or without systemd, for root and for the node's own user.
+
+Exit codes: 0 all nodes serve again, 1 one was not restarted, or did not start.
+
+Examples:
+  sudo weir restart
+  weir restart --admin http://127.0.0.1:9191`
+}
+
+// restartedReply begins the reply of a node that serves again. Its version follows. Any other reply is an error.
+const restartedReply = "restarted: "
+
+// Run implements the command.
+func (c *restartCmd) Run(ctx context.Context, e env) error {
+	urls, err := c.nodes()
+	if err != nil {
+		return err
+	}
+	found := false
+	for _, url := range urls {
+		conn := localauth.RequestRestart(url)
+		if conn == nil {
+			continue
+		}
+		found = true
+		began := time.Now()
+		version, err := c.await(ctx, conn)
+		if err != nil {
+			return fmt.Errorf("the node at %s: %w", url, err)
+		}
+		fmt.Fprintf(e.out, "The node at %s serves again after %v, with weir %s.\n", url, time.Since(began).Round(10*time.Millisecond), printable(version))
+	}
+	if !found {
+		return fmt.Errorf("no node that can restart in place runs on this machine at %s: name its admin listener by --admin. "+
+			"Stop and start a node of release 1.1 instead", strings.Join(urls, " or "))
+	}
+	return nil
+}
+
+// nodes returns the admin listeners at which nodes may run, those of origins first.
+func (c *restartCmd) nodes() (urls []string, _ error) {
+	for _, kind := range []string{config.KindOrigin, kindEncoder, config.KindEdge} {
+		o, err := thisMachine().target(kind, c.Admin, "")
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(urls, o.URL) {
+			urls = append(urls, o.URL)
+		}
+	}
+	return urls, nil
+}
+
+// await reads the reply to a restart, and returns the version that runs.
+func (c *restartCmd) await(ctx context.Context, conn net.Conn) (version string, _ error) {
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	_ = conn.SetDeadline(time.Now().Add(c.Wait))
+	text, err := io.ReadAll(io.LimitReader(conn, 2*maxReply))
+	reply := strings.TrimSpace(string(text))
+	version, ok := strings.CutPrefix(reply, restartedReply)
+	switch {
+	case ok:
+		return version, nil
+	case ctx.Err() != nil:
+		return "", context.Cause(ctx)
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return "", fmt.Errorf("it does not serve yet after %v (--wait): its log says what it waits for", c.Wait)
+	}
+	return "", errors.New(cmp.Or(reply, "its process has ended, and its ports are closed: its log may say why"))
+}

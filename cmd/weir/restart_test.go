@@ -1,0 +1,160 @@
+package main
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"weir/bench/tier"
+)
+
+// An installation is a weir serve whose binary a test can replace.
+type installation struct {
+	*member
+	program string
+	addrs   map[string]string // by their names in the log
+}
+
+func newInstallation(t *testing.T) *installation {
+	t.Helper()
+	tier.Long(t)
+	x := &installation{member: newMember(t), program: filepath.Join(t.TempDir(), "weir"), addrs: map[string]string{}}
+	self, err := os.Executable()
+	x.must(err)
+	x.must(os.Symlink(self, x.program))
+	cmd, log := exec.Command(x.program, x.flags([]string{"serve", "--rtmp=127.0.0.1:0"})...), new(lines)
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), asWeir+"=1"), log, log
+	x.must(cmd.Start())
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+		if t.Failed() {
+			t.Log(log)
+		}
+	})
+	log.await(t, "msg=ready")
+	for _, m := range regexp.MustCompile(` (viewers|ingest|rtmp|admin)=(\S+)`).FindAllStringSubmatch(log.String(), -1) {
+		x.addrs[m[1]] = m[2]
+	}
+	return x
+}
+
+// install puts a script in the place of the binary.
+func (x *installation) install(script string) {
+	x.must(os.Remove(x.program))
+	x.must(os.WriteFile(x.program, []byte("#!/bin/sh\n"+script+"\n"), 0o700))
+}
+
+func (x *installation) restart() (code int, said string) {
+	var out strings.Builder
+	code = run(x.Context(), env{out: &out, err: &out}, []string{"restart", "--admin", "http://" + x.addrs["admin"]})
+	return code, out.String()
+}
+
+func (x *installation) get(listener, path string) (status int, body string, _ error) {
+	client := http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := client.Get("http://" + x.addrs[listener] + path)
+	if err != nil {
+		return 0, "", err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, string(text), err
+}
+
+func (x *installation) connect(listener string) error {
+	c, err := net.Dial("tcp", x.addrs[listener])
+	if err != nil {
+		return err
+	}
+	return c.Close()
+}
+
+// A subscriber's app, a load balancer and two encoders connect all the time, and none of them notices two restarts.
+func TestARestartRefusesNobody(t *testing.T) {
+	x := newInstallation(t)
+	token, err := os.ReadFile(filepath.Join(x.state, "keys", "admin.token"))
+	x.must(err)
+	req, err := http.NewRequest(http.MethodPut, "http://"+x.addrs["admin"]+"/api/v1/subscribers/ann", strings.NewReader(`{"password": "s3cretword", "packages": ["all"]}`))
+	x.must(err)
+	req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
+	resp, err := http.DefaultClient.Do(req)
+	x.must(err)
+	x.must(resp.Body.Close())
+	logsIn := func() (bool, any) {
+		status, body, err := x.get("viewers", "/player_api.php?username=ann&password=s3cretword")
+		return strings.Contains(body, "Active"), []any{status, body, err}
+	}
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		if ok, why := logsIn(); ok {
+			break
+		} else if time.Now().After(deadline) {
+			t.Fatal(why)
+		}
+	}
+
+	ctx, stop := context.WithCancel(t.Context())
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer stop()
+	for name, try := range map[string]func() (bool, any){
+		"the app": logsIn,
+		"the balancer": func() (bool, any) {
+			status, body, err := x.get("admin", "/-/ready")
+			return status == http.StatusOK, []any{status, body, err}
+		},
+		"OBS":    func() (bool, any) { err := x.connect("rtmp"); return err == nil, err },
+		"FFmpeg": func() (bool, any) { err := x.connect("ingest"); return err == nil, err },
+	} {
+		clients.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+				if ok, why := try(); !ok {
+					t.Errorf("%s: %v", name, why)
+					return
+				}
+			}
+		})
+	}
+	for range 2 {
+		if code, said := x.restart(); code != exitOK || !strings.Contains(said, "serves again") {
+			t.Fatalf("exit code %d: %s", code, said)
+		}
+	}
+	if _, text, _ := x.get("admin", "/metrics"); !regexp.MustCompile(`(?m)^weir_node_restart_wait_seconds [0-9.]*[1-9]`).MatchString(text) {
+		t.Error("no metric says how long connections have waited")
+	}
+}
+
+func TestARestartSaysWhyANewBinaryDoesNotServe(t *testing.T) {
+	x := newInstallation(t)
+	x.install("echo illegal instruction >&2; exit 132")
+	if code, said := x.restart(); code != exitFail || !strings.Contains(said, "runs on as it is") || !strings.Contains(said, "illegal instruction") {
+		t.Errorf("exit code %d: %s", code, said)
+	}
+	x.must(x.connect("viewers"))
+
+	// This one passes its check, and then finds a port taken.
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	x.must(err)
+	defer taken.Close()
+	self, err := os.Executable()
+	x.must(err)
+	x.install("exec " + self + ` "$@" --http=` + taken.Addr().String())
+	if code, said := x.restart(); code != exitFail || !strings.Contains(said, "did not start") || !strings.Contains(said, "in use") {
+		t.Errorf("exit code %d: %s", code, said)
+	}
+	for deadline := time.Now().Add(time.Minute); x.connect("viewers") == nil; time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("viewers hang in the port of a node that has not started")
+		}
+	}
+}

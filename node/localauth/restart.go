@@ -1,0 +1,87 @@
+package localauth
+
+import (
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+)
+
+// restartRequest is what a command sends, so that a program which only probes the socket restarts nothing.
+const restartRequest = "restart\n"
+
+func restartSocketOf(listener netip.AddrPort) string { return socketOf(listener) + "/restart" }
+
+// Restarts receives the requests of root and of the node's user for a restart. They could also send it a signal, but
+// that brings no reply.
+type Restarts struct{ socket *net.UnixListener }
+
+// ListenForRestarts opens the socket for the node whose admin listener has an address.
+func ListenForRestarts(address string) (*Restarts, error) {
+	listener, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return nil, err
+	}
+	socket, err := net.ListenUnix("unix", &net.UnixAddr{Net: "unix", Name: restartSocketOf(listener)})
+	if err != nil {
+		return nil, err
+	}
+	return &Restarts{socket}, nil
+}
+
+// Next returns the connection of the next request, for the reply. It returns nil after Close.
+func (r *Restarts) Next() *net.UnixConn {
+	for {
+		conn, err := r.socket.AcceptUnix()
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			return nil
+		case err != nil:
+			time.Sleep(pause)
+		case asksForRestart(conn):
+			return conn
+		default:
+			_ = conn.Close()
+		}
+	}
+}
+
+func asksForRestart(conn *net.UnixConn) bool {
+	if user, err := peerOf(conn); err != nil || user != 0 && user != os.Geteuid() {
+		_, _ = io.WriteString(conn, "only root and the node's own user may restart it: use sudo\n") // it fits into the buffer
+		return false
+	}
+	_ = conn.SetReadDeadline(time.Now().Add(timeout))
+	said := make([]byte, len(restartRequest))
+	_, err := io.ReadFull(conn, said)
+	return err == nil && string(said) == restartRequest
+}
+
+// Close frees the socket's name.
+func (r *Restarts) Close() error { return r.socket.Close() }
+
+// RequestRestart asks the node of this machine whose admin listener has a URL to restart. It returns the connection on
+// which the reply comes, or nil if there is no such node.
+func RequestRestart(admin string) net.Conn {
+	u, err := url.Parse(admin)
+	if err != nil {
+		return nil
+	}
+	address, err := netip.ParseAddrPort(strings.Replace(strings.ToLower(u.Host), "localhost:", "127.0.0.1:", 1))
+	if err != nil {
+		return nil
+	}
+	conn, err := net.DialTimeout("unix", restartSocketOf(address), timeout)
+	if err != nil && address.Addr().IsLoopback() {
+		conn, err = net.DialTimeout("unix", restartSocketOf(netip.AddrPortFrom(netip.IPv6Unspecified(), address.Port())), timeout)
+	}
+	if err != nil {
+		return nil
+	}
+	_, _ = io.WriteString(conn, restartRequest) // a node that has hung up has said why
+	return conn
+}
