@@ -32,8 +32,8 @@ public: false
 # If true, other edges on this machine may use the ports of listen and tls.listen too,
 # and Linux spreads new connections among them. All of them must set it and run as the
 # same user. Each needs its own admin.listen, and in a cluster its own name,
-# cluster.bind and cluster.peers. Use it for several processes on a large machine, or
-# to start a new edge while the old one drains. See docs/reference/nodes.md.
+# cluster.bind and cluster.peers. Use it for several processes on a large machine.
+# See docs/reference/nodes.md.
 share_port: false
 
 # The load balancers that start each connection to listen and tls.listen with a PROXY

@@ -53,7 +53,7 @@ func TestOneCommandLeadsFromThePackageToThePage(t *testing.T) {
 	plays(m, news)
 
 	old := mainPID(m, "weir")
-	says(t, m.Run("dpkg --install weir_*.deb"), "draining and restarting weir\n")
+	says(t, m.Run("dpkg --install weir_*.deb"), "restarting weir\n")
 	if now := mainPID(m, "weir"); now == old || now == "0" {
 		t.Errorf("the service was process %s and is %s", old, now)
 	}

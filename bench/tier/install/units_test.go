@@ -2,8 +2,6 @@ package install
 
 import (
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"regexp"
 	"strings"
@@ -202,42 +200,4 @@ func TestWhatIsWrongIsSaidAtInstallOrStart(t *testing.T) {
 	m.Run("systemctl stop weir-edge; userdel weir; mount --bind -o ro /etc /etc")
 	refused(m, "systemctl start weir-edge")
 	says(t, m.Await("journalctl -t weir-setup | grep -B9 'create it with: useradd'"), "the user weir is missing")
-}
-
-// A download is what a viewer is in the middle of: an origin has sent half of the body, and sends
-// the rest when it is told to.
-type download struct {
-	resume chan struct{}
-	body   io.ReadCloser
-}
-
-const downloadSize = 2 << 20
-
-// beginDownload starts the edge before an origin of the test's own, and a viewer's download.
-func beginDownload(t *testing.T, m *Machine) *download {
-	t.Helper()
-	d := &download{resume: make(chan struct{})}
-	origin := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Length", fmt.Sprint(downloadSize))
-		_, _ = w.Write(make([]byte, downloadSize/2))
-		_ = http.NewResponseController(w).Flush()
-		select {
-		case <-d.resume:
-			_, _ = w.Write(make([]byte, downloadSize/2))
-		case <-r.Context().Done():
-		}
-	})}
-	ln := m.Listen("127.0.0.1:8000")
-	go func() { _ = origin.Serve(ln) }()
-	t.Cleanup(func() { _ = origin.Close() })
-	m.Run(`sed -i 's/:8080/:8000/' /etc/weir/edge.yaml
-		printf 'drain: {delay: 0s, timeout: 100s}\nfetch: {stall_timeout: 100s}\n' >>/etc/weir/edge.yaml
-		systemctl start weir-edge`)
-	resp, err := viewer(m).Get("http://127.0.0.1:8090/film.mp4")
-	if err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("begin the download: %v, %v", resp, err)
-	}
-	d.body = resp.Body
-	t.Cleanup(func() { _ = d.body.Close() })
-	return d
 }

@@ -1,35 +1,21 @@
 package install
 
 import (
-	"io"
 	"runtime"
 	"strings"
 	"testing"
 )
 
-// upgrades checks what every kind of upgrade promises. Before it the edge is in the middle of a
-// viewer's download, the origin runs with a config that has become wrong, and the encoder is stopped.
+// upgrades checks what every kind of upgrade promises. Through it viewers connect to the edge, the
+// origin runs with a config that has become wrong, and the encoder is stopped.
 func upgrades(t *testing.T, m *Machine, upgrade string) {
 	t.Helper()
 	m.Run("systemctl start weir-origin; echo 'former_key: true' >>/etc/weir/origin.yaml")
-	d := beginDownload(t, m)
+	m.Run("systemctl start weir-edge")
 	edge, origin, configs := mainPID(m, "weir-edge"), mainPID(m, "weir-origin"), m.Run("cat /etc/weir/{edge.yaml,origin.yaml,admin.token}")
 
-	m.Start("(\n" + upgrade + "\n) >/tmp/upgrade.out 2>&1 && status=0 || status=$?; echo $status >/tmp/upgrade.status")
-	// The old edge has closed its listener and waits for the viewer.
-	m.Await(`test -e /tmp/upgrade.status || test -z "$(ss -Hltn sport = 8090)"`)
-	if now := mainPID(m, "weir-edge"); now != edge {
-		t.Errorf("process %s did not wait for its viewer: the edge is %s now", edge, now)
-	}
-	close(d.resume)
-	if n, err := io.Copy(io.Discard, d.body); n != downloadSize || err != nil {
-		t.Errorf("the viewer got %d of %d bytes: %v", n, downloadSize, err)
-	}
-	status, out := m.Await("grep . /tmp/upgrade.status"), m.Read("/tmp/upgrade.out")
-	if status != "0\n" {
-		t.Fatalf("the upgrade ended with %s%s", status, out)
-	}
-
+	var out string
+	refusesNobody(t, m, func() { out = m.Run("exec 2>&1\n" + upgrade) })
 	says(t, out, "restarting weir-edge", "former_key", "weir-origin still runs the old version", "systemctl restart weir-origin")
 	if now := mainPID(m, "weir-edge"); now == edge || now == "0" || strings.Contains(m.Run("readlink /proc/"+now+"/exe"), "deleted") {
 		t.Errorf("the edge does not run the new program: its process was %s and is %s", edge, now)
@@ -56,7 +42,7 @@ func removes(t *testing.T, m *Machine, remove string) {
 }
 
 // The new package brings other configs too.
-func TestAnUpgradeByAptDrains(t *testing.T) {
+func TestAnUpgradeByAptRefusesNobody(t *testing.T) {
 	t.Parallel()
 	m := withDeb(t)
 	m.Run(`dpkg-deb --raw-extract weir_*.deb next
@@ -103,7 +89,7 @@ func TestAnUpgradeRestartsAnEdgeWhoseKeyComesByAFlag(t *testing.T) {
 }
 
 // Debian's rpm knows nothing of the programs that dpkg installed, hence --nodeps.
-func TestAnUpgradeByRPMDrains(t *testing.T) {
+func TestAnUpgradeByRPMRefusesNobody(t *testing.T) {
 	t.Parallel()
 	m := Boot(t)
 	m.Copy(rpm(t, runtime.GOARCH), "/root/")
@@ -113,7 +99,7 @@ func TestAnUpgradeByRPMDrains(t *testing.T) {
 }
 
 // make install runs the same script.
-func TestAnUpgradeByTheArchiveDrains(t *testing.T) {
+func TestAnUpgradeByTheArchiveRefusesNobody(t *testing.T) {
 	t.Parallel()
 	install := step(t, "tar -xzf")
 	m := Boot(t)
@@ -134,28 +120,5 @@ func TestThePackageTakesOverFromTheArchive(t *testing.T) {
 	m.Run("./weir_*/install --remove; test -e /etc/systemd/system/multi-user.target.wants/weir-edge.service")
 	if program := m.Run("readlink /proc/" + mainPID(m, "weir-edge") + "/exe"); program != "/usr/bin/weir\n" {
 		t.Errorf("the edge runs %s", program)
-	}
-}
-
-// With the spare of docs/reference/nodes.md, a lone edge's port answers between its old and its new process.
-func TestASpareServesDuringAnUpgrade(t *testing.T) {
-	upgrade := stepOf(t, "reference/nodes", "weir-spare")
-	t.Parallel()
-	m := withDeb(t)
-	m.Run(`dpkg-deb --raw-extract weir_*.deb next
-		sed -i 's/^Version: .*/&+1/' next/DEBIAN/control
-		dpkg-deb -Znone --build next weir.deb
-		sed -i 's/^listen: .*/listen: :80\npublic: true\nshare_port: true/' /etc/weir/edge.yaml
-		systemctl start weir-edge
-		mkdir /etc/systemd/system/weir-edge.service.d
-		printf '[Service]\nExecStartPre=curl -sS http://127.0.0.1/\n' >/etc/systemd/system/weir-edge.service.d/ask.conf
-		systemctl daemon-reload`) // the new edge starts only if the spare answers after the old one has gone
-	old := mainPID(m, "weir-edge")
-	m.Run(upgrade)
-	if now := mainPID(m, "weir-edge"); now == old || now == "0" {
-		t.Errorf("the edge was process %s and is %s", old, now)
-	}
-	if spare := mainPID(m, "weir-spare"); spare != "0" {
-		t.Errorf("the spare still runs, as process %s", spare)
 	}
 }

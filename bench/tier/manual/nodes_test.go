@@ -1,7 +1,6 @@
 package manual
 
 import (
-	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -9,11 +8,11 @@ import (
 
 const nodesPage = "docs/reference/nodes.md"
 
-// An operator fixes a missing pull key by a reload, drains the edge, and has a new process take over its port.
-func TestAnEdgeIsReloadedDrainedAndReplaced(t *testing.T) {
+// An operator fixes a missing pull key by a reload, drains the edge, and restarts it.
+func TestAnEdgeIsReloadedDrainedAndRestarted(t *testing.T) {
 	On(t, nodesPage, func(m *Machine) {
 		const (
-			config = "public: true\norigins: [http://origin1:8080]\nshare_port: true\nadmin: {token_file: admin.token}\n"
+			config = "public: true\norigins: [http://origin1:8080]\nadmin: {token_file: admin.token}\n"
 			live   = "http://edge1:8090/live/news/index.m3u8"
 			ready  = "http://127.0.0.1:9190/-/ready"
 		)
@@ -22,12 +21,12 @@ func TestAnEdgeIsReloadedDrainedAndReplaced(t *testing.T) {
 		origin := m.Origin("access: {mode: pull-key, keys_file: /etc/weir/pull.key}")
 		m.Channel("news")
 		m.Write("/etc/weir/edge.yaml", config)
-		old := m.Start("weir edge --config /etc/weir/edge.yaml")
+		m.Start("weir edge --config /etc/weir/edge.yaml")
 		m.Contains(wantStatus(m, live, http.StatusForbidden), "pull_key")
 		m.Eventually("the origin's log", func() error { return missingFrom(origin.Log(), "reason=pull_key") })
 
 		m.Write("/etc/weir/edge.yaml", config+"origin_key_file: pull.key\n")
-		m.Contains(m.Sh("weir check /etc/weir/edge.yaml"), "share_port: true", "origin_key_file")
+		m.Contains(m.Sh("weir check /etc/weir/edge.yaml"), "origin_key_file")
 		m.Sh("curl -fsS -X POST -H 'Authorization: Bearer " + AdminToken + "' http://127.0.0.1:9190/-/reload")
 		m.Get(live, "#EXTM3U")
 
@@ -39,17 +38,8 @@ func TestAnEdgeIsReloadedDrainedAndReplaced(t *testing.T) {
 		m.Run(block)
 		wantStatus(m, ready, http.StatusOK)
 
-		m.Sh(fmt.Sprint("OLD=", old.PID))
-		m.Run(m.Block("sh", "tcp_migrate_req"))
-		m.Eventually("the end of the old edge", func() error {
-			wantStatus(m, live, http.StatusOK)
-			if _, ended := old.Ended(); !ended {
-				return fmt.Errorf("it runs:\n%s", old.Log())
-			}
-			return nil
-		})
+		m.Contains(m.Sh("sudo weir restart --admin http://127.0.0.1:9190"), "serves again")
 		wantStatus(m, live, http.StatusOK)
-		wantStatus(m, ready, 0)
 	})
 }
 
