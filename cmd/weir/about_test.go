@@ -46,7 +46,7 @@ func TestEveryCommandHasAManPage(t *testing.T) {
 			t.Errorf("%s: %v\n%s\nand then\n%s", name, err, page, again)
 		}
 		for _, f := range n.Flags {
-			if !strings.Contains(string(page), `\fB`+strings.ReplaceAll("--"+f.Name, "-", `\-`)+`\fR`) {
+			if !f.Hidden && !strings.Contains(string(page), `\fB`+strings.ReplaceAll("--"+f.Name, "-", `\-`)+`\fR`) {
 				t.Errorf("%s lacks --%s", name, f.Name)
 			}
 		}
@@ -90,6 +90,9 @@ func TestWordsAreCompleted(t *testing.T) {
 func flagNames(command string) (names []string) {
 	for _, n := range commandLine().Model.Children {
 		for _, f := range n.Flags {
+			if f.Hidden {
+				continue
+			}
 			if n.Name == command {
 				names = append(names, "--"+f.Name)
 			}
