@@ -906,8 +906,12 @@ drain:
   # first. Set it to their check interval times the number of failures that they wait
   # for. (live)
   delay: 1s
-  # How long requests in flight, and leaving the cluster, may take after the delay.
-  # Let your supervisor wait for delay + timeout + 8s before it kills weir. By default
+  # How long the edge then serves on, unless it is empty sooner. With 0s, an autoscaled
+  # edge waits for 1m, and any other does not wait. A restart never waits. See
+  # docs/drain.md. (live)
+  wait: 0s
+  # How long requests in flight, and leaving the cluster, may take after that. Let your
+  # supervisor wait for delay + wait + timeout + 8s before it kills weir. By default
   # Docker waits 10 s, Kubernetes 30 s and systemd 90 s. See docs/reference/nodes.md.
   # (live)
   timeout: 7s

@@ -904,6 +904,9 @@ drain:
   # first. Set it to their check interval times the number of failures that they wait
   # for. (live)
   delay: 1s
+  # How long the edge of weir serve then waits for its viewers, as in edge.yaml. An
+  # origin without an edge does not wait. (live)
+  wait: 0s
   # How long requests in flight may take after the delay. Let your supervisor wait for
   # delay + timeout + 8s before it kills weir, and 20s more in a fleet. By default Docker
   # waits 10 s, Kubernetes 30 s and systemd 90 s. See docs/reference/nodes.md. (live)

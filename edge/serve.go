@@ -245,6 +245,7 @@ func (d *dispatcher) complete(
 	case admission:
 		return d.complete(ctx, req, q, d.admitAfterWait(ctx, req, q, s.err))
 	case redirection:
+		d.counter.NoteArrival()
 		if resp := d.placer.Redirect(ctx, req, &q.Decision); resp != nil {
 			return resp, nil
 		}

@@ -11,6 +11,7 @@ import (
 	"weir/edge/internal/counting"
 	"weir/edge/subscribers"
 	"weir/internal/base/loop"
+	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 	"weir/token"
 )
@@ -51,10 +52,13 @@ func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest
 			return nil
 		}
 		r := wr.counter.Describe(hold.Req, &hold.Q, now)
-		r.Kind = audience.Segment
+		r.Kind, r.Streamed = audience.Segment, true
 		return wr.counter.Record(&r)
 	}
 	w.Sent = count(time.Now())
+	if wr.counter.Enabled() {
+		context.AfterFunc(w.ctx, wr.counter.Audience.BeginResponse(progressive.IsStream(w.path)))
+	}
 	w.Progress()
 	go func() {
 		defer hold.Close()

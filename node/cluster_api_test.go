@@ -101,7 +101,8 @@ func TestDrainAndUndrainEdge(t *testing.T) {
 	if code := say(t, "POST", e+api.ClusterPath+"/drain", "", "", nil); code != 401 {
 		t.Errorf("drained without the token: %d", code)
 	}
-	if code := say(t, "POST", e+api.ClusterPath+"/drain", adminToken, "", &d); code != 200 || d != (api.Drained{Node: "e2", Draining: true, Told: true}) {
+	if code := say(t, "POST", e+api.ClusterPath+"/drain", adminToken, "", &d); code != 200 || d.Remaining == nil ||
+		d != (api.Drained{Node: "e2", Draining: true, Told: true, Remaining: d.Remaining}) {
 		t.Fatalf("%d %+v", code, d)
 	}
 	isDrained := func() {
@@ -137,6 +138,7 @@ func TestDrainAndUndrainEdge(t *testing.T) {
 	if !d.Draining {
 		t.Errorf("drained twice: %+v", d)
 	}
+	d = api.Drained{}
 	if code := say(t, "POST", e+api.ClusterPath+"/undrain", adminToken, "", &d); code != 200 || d != (api.Drained{Node: "e2", Ready: true, Told: true}) {
 		t.Fatalf("%d %+v", code, d)
 	}

@@ -81,6 +81,7 @@ type edgeNode struct {
 	player      *player.Handler // in front of edge
 
 	clusterPart
+	drainPart
 
 	// What operators use.
 	reporter *members.Reporter
@@ -153,7 +154,7 @@ func (e *edgeNode) assemble(cfg *config.Edge) error {
 	e.membership.edge = e.name
 	e.clients = limit.New(clientRules(&cfg.Clients))
 	for _, open := range []func(*config.Edge) error{
-		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openCDNs, e.openEdge, e.openRoutes, e.openPlayer, e.openOperations, e.openCensus, e.openHistory, e.addSecrets, e.addReports, e.servePeers, e.serveViewers, e.runCDNs,
+		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openCDNs, e.openEdge, e.openRoutes, e.openPlayer, e.openOperations, e.openCensus, e.openHistory, e.addSecrets, e.addReports, e.servePeers, e.serveViewers, e.openDrain, e.runCDNs,
 	} {
 		if err := open(cfg); err != nil {
 			return err
@@ -333,7 +334,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 func (e *edgeNode) openOperations(cfg *config.Edge) error {
 	e.reporter = members.NewReporter(members.Options{Name: e.name, Zone: cfg.Cluster.Zone, Version: e.o.Version, Weight: cfg.Cluster.Weight,
 		Cluster: e.seat.Cluster, Edge: e.edge, State: &e.state, Requests: e.capacity.Requests, MissingKeys: e.missingKeys, Intake: e.intake,
-		Expendable: e.isExpendable, Log: e.log})
+		Remaining: e.remaining, Counted: e.counted.Load, Expendable: e.isExpendable, Log: e.log})
 	ledger := &edgeLedger{edge: e.name, records: e.records, seat: &e.seat, run: uint64(time.Now().UnixNano())}
 	e.purger = purge.NewPurger(purge.PurgerOptions{Applier: e.purges, Ledger: ledger, Locate: e.edge.Locate})
 	e.revoker = keys.NewRevoker(keys.RevokerOptions{Revocations: e.revocations, Ledger: ledger, Log: e.log})

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"weir/edge/cluster"
@@ -29,6 +30,8 @@ type membershipPart struct {
 	ofOrigin *membership.Origin
 	edge     string       // the name of its edge; "": it has none
 	placer   *fleet.Fleet // nil: it is in no fleet
+
+	isOutdated atomic.Bool // the node stops, because the machine has left or its parts are made anew
 
 	ownChannels func() int // nil: it is no encoder outside a fleet
 }
@@ -112,6 +115,7 @@ func (n *Node) reloadInherited() error {
 }
 
 func (p *membershipPart) outdated() {
+	p.isOutdated.Store(true)
 	if p.onChange != nil {
 		p.onChange()
 	}

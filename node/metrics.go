@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"weir/internal/base/metric"
+	"weir/internal/protocol/api"
 )
 
 type metrics struct {
@@ -30,6 +31,18 @@ func newEncoderBusyCounter(reg prometheus.Registerer) prometheus.Counter {
 func exportUnencryptable(reg prometheus.Registerer, count func() int) {
 	metric.With(reg).GaugeFunc("weir_origin_unencryptable_channels", "Running channels that are not served because they cannot be encrypted under their scheme.",
 		func() float64 { return float64(count()) })
+}
+
+// exportRemaining returns what exports who still depends on a draining edge.
+func exportRemaining(reg prometheus.Registerer) func(api.Remaining) {
+	gauges := metric.With(reg).GaugeVec("weir_edge_remaining_viewers", "Viewers who still depend on this edge while it drains, by the reason. Else 0.", "reason")
+	export := func(r api.Remaining) {
+		for _, some := range r.ByReason() {
+			gauges.WithLabelValues(some.Reason).Set(float64(some.Count))
+		}
+	}
+	export(api.Remaining{})
+	return export
 }
 
 // exportTooFar exports whether an edge has given up low latency.

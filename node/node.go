@@ -4,7 +4,7 @@
 // it listens and why it is not ready, that a reload applies the keys that can
 // change while it runs, names those that need a restart and changes nothing
 // when the new config is wrong, and that a node that receives a signal to stop does so in order:
-// it reports itself as not ready, leaves the cluster, stops accepting, lets
+// it reports itself as not ready, waits for its viewers, leaves the cluster, stops accepting, lets
 // requests in flight end, and closes the admin listener last, so that its end
 // can still be observed.
 package node
@@ -128,6 +128,8 @@ type Node struct {
 	refresh func() error          // puts in force the secrets that count now
 	seat    members.Seat          // in a cluster of edges
 	leave   func(context.Context) // hands its channels over; nil: the node is in no fleet
+
+	awaitViewers func() // returns when a stopping edge may close its listeners; nil: the node has no edge
 
 	restart   restartPart
 	liveAddrs []func(*Addrs) // add the listeners that a reload may open or close
@@ -255,6 +257,9 @@ func (n *Node) serve(ctx context.Context) (failure error) {
 		return nil
 	}
 	n.drainFor(n.drain().Delay)
+	if n.awaitViewers != nil {
+		n.awaitViewers()
+	}
 	return nil
 }
 
@@ -291,7 +296,7 @@ func (n *Node) Close() error {
 type state struct {
 	current atomic.Int32      // the phase, but for drained and behind
 	drained atomic.Bool       // by an operator
-	endless progressive.Group // which would keep the node from ever being drained
+	endless progressive.Group // which would keep the node from stopping
 	// caughtUp reports whether an origin has what the other one of its pair has; nil: the node need not catch up.
 	caughtUp atomic.Pointer[func() bool]
 }
@@ -334,12 +339,7 @@ func (s *state) Stopping() bool { return s.phase() == draining }
 func (s *state) Draining() bool { p := s.phase(); return p == draining || p == drained }
 
 // SetDrained notes that an operator drained the node, or undid that.
-func (s *state) SetDrained(yes bool) {
-	s.drained.Store(yes)
-	if yes {
-		s.endless.End(false)
-	}
-}
+func (s *state) SetDrained(yes bool) { s.drained.Store(yes) }
 
 // status adds to s whether the node is ready, and why not.
 func (s *state) status(out admin.Status) admin.Status {

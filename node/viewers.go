@@ -308,11 +308,16 @@ func (v *viewerListeners) prepare(c *changes, old, new serverLimits, id identity
 		}
 		c.add(commit, nil)
 	}
+	return v.prepareServers(c, new)
+}
+
+// prepareServers gets new servers ready for the listeners on TCP.
+func (v *viewerListeners) prepareServers(c *changes, limits serverLimits) error {
 	for _, l := range []*limitedListener{v.plain, v.tls} {
 		if l == nil {
 			continue
 		}
-		r, err := l.prepare(new)
+		r, err := l.prepare(limits)
 		if err != nil {
 			return err
 		}

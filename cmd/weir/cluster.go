@@ -14,7 +14,7 @@ import (
 type clusterCmd struct {
 	Status  clusterStatusCmd  `cmd:"" help:"Show which edges are alive, their share of the keys and their load, and whether they agree."`
 	Owner   clusterOwnerCmd   `cmd:"" help:"Show which edges request a URL from the origins, and why."`
-	Drain   clusterDrainCmd   `cmd:"" help:"Move keys and new viewers to other edges, while an edge still serves."`
+	Drain   clusterDrainCmd   `cmd:"" help:"Move keys and new viewers to other edges, and wait until an edge is empty."`
 	Undrain clusterUndrainCmd `cmd:"" help:"Undo drain."`
 	Keys    clusterKeysCmd    `cmd:"" help:"Show which edges have which of the cluster's secrets: use it between the steps of a rotation."`
 }
@@ -138,6 +138,9 @@ func whyOf(m *api.Member, c *api.Cluster) string {
 		}
 	}
 	if v := m.Vitals; v != nil {
+		if v.Remaining != nil {
+			why = append(why, v.Remaining.String())
+		}
 		if v.Level > 1 { // level 1 is the planned load, and refuses no viewer
 			why = append(why, "overloaded: refuses some requests")
 		}
@@ -198,76 +201,6 @@ func (c *clusterOwnerCmd) Run(ctx context.Context, e env) error {
 			}
 			return t.print(e.out)
 		})
-}
-
-type clusterDrainCmd struct {
-	Wait      time.Duration `default:"0s" placeholder:"DURATION" help:"Wait until the edge has no requests in flight, at most this long."`
-	edgeFlags `embed:""`
-}
-
-// Help implements kong's HelpProvider.
-func (clusterDrainCmd) Help() string {
-	return `The edge reports itself as not ready (/-/ready responds with 503), so that load balancers send no new viewers,
-and its keys move to the other edges. It serves the viewers that it has for as long as they stay, but it
-ends streams of endless MPEG-TS, so that their players connect again. A
-reload does not change that; weir cluster undrain or a restart does. Stopping an edge does not need
-this: SIGTERM drains it too.
-
-Examples:
-  weir cluster drain
-  weir cluster drain --wait 1m --admin http://edge2:9190 --admin-token admin.token`
-}
-
-// Run implements the command.
-func (c *clusterDrainCmd) Run(ctx context.Context, e env) error {
-	return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.Drained, error) {
-		d, err := client.Drain(ctx)
-		if err != nil || c.Wait <= 0 {
-			return d, err
-		}
-		wait, cancel := context.WithTimeout(ctx, c.Wait)
-		defer cancel()
-		left, err := client.Quiet(wait)
-		if err == nil && left > 0 {
-			fmt.Fprintf(e.err, "weir: %d requests are still in flight at %s after %v\n", left, d.Node, c.Wait)
-		}
-		return d, err
-	}, func(d api.Drained) error {
-		if _, err := fmt.Fprintf(e.out, "%s is drained: not ready, owns no keys, still serves its viewers.\nweir cluster undrain undoes that.\n", d.Node); err != nil {
-			return err
-		}
-		return unheard(e, d)
-	})
-}
-
-type clusterUndrainCmd struct {
-	edgeFlags `embed:""`
-}
-
-// Help implements kong's HelpProvider.
-func (clusterUndrainCmd) Help() string {
-	return `Examples:
-  weir cluster undrain`
-}
-
-// Run implements the command.
-func (c *clusterUndrainCmd) Run(ctx context.Context, e env) error {
-	return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.Drained, error) { return client.Undrain(ctx) },
-		func(d api.Drained) error {
-			if _, err := fmt.Fprintf(e.out, "%s is undrained: ready, and owns keys again.\n", d.Node); err != nil {
-				return err
-			}
-			return unheard(e, d)
-		})
-}
-
-// unheard prints that no other edge knows yet, if so.
-func unheard(e env, d api.Drained) error {
-	if d.Told {
-		return nil
-	}
-	_, err := fmt.Fprintf(e.out, "No other edge knows yet (%s): they will within seconds, unless gossip is cut off.\n", d.Warning)
-	return err
 }
 
 type clusterKeysCmd struct {

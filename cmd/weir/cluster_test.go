@@ -91,8 +91,8 @@ func TestAnOperatorAndACluster(t *testing.T) {
 		t.Errorf("%d %s", code, errs)
 	}
 	// Nothing is under way, so it does not wait.
-	does(two, "e2 is drained: not ready, owns no keys, still serves its viewers.\nweir cluster undrain undoes that.\n", "cluster drain --wait 1h --admin-token", file)
-	settles(one, "e1 alive - 10 100%", "e2 draining - 10 0%", "agreement yes:")
+	does(two, "e2 is drained: not ready, owns no keys, still serves its viewers.\nweir cluster undrain undoes that.\ne2 has no viewers left.\n", "cluster drain --wait 1h --admin-token", file)
+	settles(one, "e1 alive - 10 100%", "e2 draining - 10 0%", "no viewers left", "agreement yes:")
 	settles(two, "state draining: not ready", "e1 alive - 10 100%")
 	if code, _, _ := cmd(one, "cluster status --check"); code != 1 {
 		t.Errorf("a drained member is no fault: %d", code)
@@ -184,10 +184,6 @@ func TestAClustersTroublesAreSaid(t *testing.T) {
 	answers[api.ClusterPath] = shielded
 	f("cluster status", "", "shield zone us: its owners are tried before the origins")
 
-	busy := answers[api.ClusterPath].(api.Cluster)
-	busy.Requests = 7
-	answers[api.ClusterPath] = busy
-	f("cluster drain --wait 1s", "weir: 7 requests are still in flight at e1 after 1s\n", "e1 is drained")
 	answers[api.ClusterPath+"/keys"] = api.Keys{Node: "e1", Silent: []string{"e1"}}
 	f("cluster keys", "", "No member reports a secret")
 }

@@ -91,13 +91,15 @@ type leaveCmd struct {
 	Force bool   `help:"Remove it even if the other machines cannot take over, as when it is gone for good."`
 	Yes   bool   `short:"y" help:"Confirm it. A terminal needs that."`
 
+	Wait time.Duration `default:"1m" placeholder:"DURATION" help:"How long its viewers may play on before it is removed (default 1m). With --force they may not."`
+
 	operatorFlags `embed:""`
 }
 
 // Help implements kong's HelpProvider.
 func (leaveCmd) Help() string {
-	return `The machine hands its channels over, drains and stops. An edge or an encoder then deletes the service's secrets,
-and an origin keeps its files. To remove another machine, also one that is down, run this on an origin.
+	return `The machine drains until it has no viewers, hands its channels over and stops. An edge or an encoder then deletes the
+service's secrets, and an origin keeps its files. To remove another machine, also one that is down, run this on an origin.
 Take the machine out of your DNS name or load balancer first.
 
 Examples:
@@ -138,9 +140,16 @@ func (c *leaveCmd) remove(ctx context.Context, e env, client *api.Client) (m api
 	if err := confirm(e, c.Yes, what); err != nil {
 		return m, err
 	}
+	undrain := func() error { return nil }
+	if edge, found := edgeToDrain(all, name); found && c.Wait > 0 && !c.Force {
+		undrain, err = drainBeforeLeaving(ctx, e, client, edge, c.Wait)
+		if err != nil {
+			return m, errors.Join(fmt.Errorf("%w (--wait 0s removes it without a drain)", err), undrain())
+		}
+	}
 	m, err = client.RemoveMachine(ctx, name, c.Force)
 	if err != nil {
-		return m, err
+		return m, errors.Join(err, undrain())
 	}
 	if strings.EqualFold(m.Name, all.Self) {
 		return m, awaitStop(ctx, client)
@@ -149,6 +158,24 @@ func (c *leaveCmd) remove(ctx context.Context, e env, client *api.Client) (m api
 		sayWhoHasTheConfig(e, now)
 	}
 	return m, nil
+}
+
+// edgeToDrain returns the name of a machine's edge; "": this machine's. It finds none for the only origin, which cannot leave.
+func edgeToDrain(all api.Membership, machine string) (edge string, found bool) {
+	var hasOtherOrigin bool
+	for _, m := range all.Machines {
+		switch {
+		case m.State != api.MachineJoined || m.Role == api.PartEncoder:
+		case strings.EqualFold(m.Name, machine):
+			edge, found = cmp.Or(m.Edge, m.Name), true
+		case m.Role == api.PartOrigin:
+			hasOtherOrigin = true
+		}
+	}
+	if strings.EqualFold(machine, all.Self) {
+		edge = ""
+	}
+	return edge, found && hasOtherOrigin
 }
 
 // awaitStop returns when a machine has drained, so that a script can turn it off next.

@@ -69,8 +69,10 @@ type Counter struct {
 	unsettled unsettled
 	cdns      cdnMeters
 	playbacks playbacks
+	arrivals  arrivals
 	shards    [shards]shard
 	latest    atomic.Pointer[Snapshot]
+	responses
 
 	counting  sync.Mutex // held by Count
 	addresses int        // how many the last count found; guarded by counting
@@ -110,6 +112,8 @@ type Request struct {
 	CMCD    cmcd.Data
 	Catalog Catalog
 	Foreign bool // the origin is not known to be weir's, so its directories may be secrets
+
+	Streamed bool // the Segment stands for a response that [Counter.BeginResponse] counts
 
 	Subscriber bool  // Claims are those of a subscriber
 	Created    int64 // when that was added, in Unix seconds

@@ -26,8 +26,8 @@ type session struct {
 	unsettled bool          // see [player.unsettled]
 	reports   bool          // its player has sent CMCD
 	offloaded bool          // a CDN sends its segments
-	keepsMPD  bool          // see [Counter.ReloadsMPD]
-	country   [2]byte       // zero: not known
+	streamed  bool          // see [Request.Streamed]
+	pace      pace
 
 	billed    time.Duration // how much of watched was added to the channel's
 	rendition string        // that it watches
@@ -36,7 +36,9 @@ type session struct {
 	player    player
 	cdn       offload
 
-	subscribes bool // the viewer is a subscriber
+	subscribes bool    // the viewer is a subscriber
+	keepsMPD   bool    // see [Counter.ReloadsMPD]
+	country    [2]byte // zero: not known
 	lastReport lastReport
 }
 
@@ -50,8 +52,9 @@ func (s *session) isPlaying(now time.Duration) bool {
 func (s *session) fetched(now time.Duration, r *Request) bool {
 	if s.watches && now > s.last && now-s.last <= Window {
 		s.watched += now - s.last
+		s.pace = s.pace.after(now - s.last)
 	}
-	s.watches, s.last = true, max(s.last, now)
+	s.watches, s.last, s.streamed = true, max(s.last, now), r.Streamed
 	hash := uint32(xxhash.Sum64String(r.rendition))
 	left := !s.video && now > s.sampleAt+sampleInterval // its own rendition has not been fetched for long
 	known := hash == s.own || hash == s.beside && !left

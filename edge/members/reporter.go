@@ -48,6 +48,9 @@ type Options struct {
 	Requests func() int64                  // in flight at this edge
 	Intake   func(edge string) *api.Intake // called only in a cluster
 
+	Remaining func() api.Remaining  // counts who depends on this edge now
+	Counted   func() *api.Remaining // returns a recent count; nil: the edge does not drain
+
 	// Expendable reports whether the service does without an edge, as without one of an autoscaler.
 	Expendable func(edge string) bool
 
@@ -346,8 +349,27 @@ func (r *Reporter) SetDrained(on bool) (api.Drained, error) {
 	if untold != nil {
 		out.Warning = untold.Error()
 	}
+	if on {
+		out.Remaining, out.Needed = new(r.o.Remaining()), r.whyNeeded()
+	}
 	r.o.Log.Info(message, "edge", r.o.Name)
 	return out, nil
+}
+
+// whyNeeded says why the other edges cannot replace this one; "": they can.
+func (r *Reporter) whyNeeded() string {
+	others := slices.DeleteFunc(r.members(), func(m cluster.Member) bool {
+		return m.Self || m.State != cluster.Alive && m.State != cluster.OtherZone
+	})
+	isLasting := func(m cluster.Member) bool { return r.o.Expendable == nil || !r.o.Expendable(m.Name) }
+	switch {
+	case len(others) == 0:
+		return r.o.Name + " knows of no other edge in service, so it also serves new viewers, and a stop ends all playback. " +
+			"A load balancer that checks /-/ready now sends it none"
+	case !slices.ContainsFunc(others, isLasting):
+		return "only autoscaled edges are left in service, and they may vanish with their viewers: put a lasting one in service before you stop " + r.o.Name
+	}
+	return ""
 }
 
 // vitals is what an edge says of itself to another.
@@ -358,12 +380,14 @@ type vitals struct {
 	Level   int     `json:"level"`
 	Hash    string  `json:"hash"`
 	Time    int64   `json:"time"` // Unix, in microseconds
+
+	Remaining *api.Remaining `json:"remaining,omitempty"`
 }
 
 // Vitals returns how this edge is, for another.
 func (r *Reporter) Vitals() string {
 	v := r.ownVitals()
-	text, err := json.Marshal(vitals{v.Version, v.Ready, v.Load, v.Level, v.Hash, time.Now().UnixMicro()})
+	text, err := json.Marshal(vitals{v.Version, v.Ready, v.Load, v.Level, v.Hash, time.Now().UnixMicro(), v.Remaining})
 	if err != nil {
 		return "" // the load is always a finite number
 	}
@@ -372,5 +396,5 @@ func (r *Reporter) Vitals() string {
 
 func (r *Reporter) ownVitals() api.Vitals {
 	o := r.o.Edge.Overload()
-	return api.Vitals{Version: r.o.Version, Ready: r.o.State.Ready(), Load: o.Load, Level: o.Level, Hash: r.hash()}
+	return api.Vitals{Version: r.o.Version, Ready: r.o.State.Ready(), Load: o.Load, Level: o.Level, Hash: r.hash(), Remaining: r.o.Counted()}
 }

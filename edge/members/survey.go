@@ -98,5 +98,6 @@ func parseVitals(text string, began, ended time.Time) checkup {
 	}
 	return checkup{vitals: &api.Vitals{
 		Version: v.Version, Ready: v.Ready, Load: v.Load, Level: v.Level, Hash: v.Hash, ClockSkew: api.Seconds(skew), RoundTrip: api.Seconds(trip),
+		Remaining: v.Remaining,
 	}}
 }

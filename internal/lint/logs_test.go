@@ -92,6 +92,7 @@ var logKeys = map[string]string{
 	"events":      "number of session events that wait to be sent",
 	"memory":      "memory of the machine or its cgroup",
 	"until":       "until when it is valid",
+	"drain_wait":  "how long a stopping edge waits for its viewers at most",
 	"drain_delay": "how long a node serves on after it turned unready",
 
 	// Of a cluster

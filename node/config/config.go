@@ -492,5 +492,17 @@ type Log struct {
 // Drain is how a node leaves after a signal to stop.
 type Drain struct {
 	Delay   time.Duration `yaml:"delay" min:"0s" max:"10m" live:"true"`
+	Wait    time.Duration `yaml:"wait" min:"0s" max:"24h" live:"true"`
 	Timeout time.Duration `yaml:"timeout" min:"0s" max:"10m" live:"true"`
+}
+
+// autoscaledWait lets an edge stop within the 90 s that systemd grants by default, and Compute Engine at most.
+const autoscaledWait = time.Minute
+
+// WaitOf returns how long a stopping edge waits for its viewers.
+func (d Drain) WaitOf(autoscaled bool) time.Duration {
+	if d.Wait == 0 && autoscaled {
+		return autoscaledWait
+	}
+	return d.Wait
 }

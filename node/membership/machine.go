@@ -80,7 +80,7 @@ func (m machine) edge() string { return cmp.Or(m.Edge, m.Name) }
 func (m machine) publisher() string { return m.Name + "-" + m.Key[:6] }
 
 func (m machine) shown() api.JoinedMachine {
-	return api.JoinedMachine{Name: m.Name, Role: m.Role, Address: m.Address, State: m.State, Joined: m.Joined, InvitedBy: m.InvitedBy}
+	return api.JoinedMachine{Name: m.Name, Role: m.Role, Address: m.Address, State: m.State, Joined: m.Joined, InvitedBy: m.InvitedBy, Edge: m.Edge}
 }
 
 func byName(a, b machine) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Key, b.Key)) }

@@ -133,7 +133,7 @@ func runClusterFromPage(t *testing.T, h *house, p *chromium.Page) {
 	p.LogIn(pageEdgeToken)
 	p.Shows("e2 is drained")
 	awaitText(t, h.admin["e2"]+"/api/v1/cluster", `"draining": true`)
-	p.ShowsIn(edges, "draining", "takes no redirected viewers; it is drained")
+	p.ShowsIn(edges, "draining", "takes no redirected viewers; it is drained", "viewers left")
 	p.Holds(cellsOf("edges", "Share of keys") + `.map(parseFloat).join() === '100,0'`)
 	p.ShowsIn(owners, "e1 (this edge) 1", "e2 –")
 	p.ClickIn("e2", "Undrain…")

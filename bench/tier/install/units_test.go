@@ -165,7 +165,8 @@ ExecReload=grep -q /.control /proc/self/cgroup
 			t.Fatalf("the drain of %s: %+v, %v", unit, c, err)
 		}
 		grants, err := time.ParseDuration(strings.NewReplacer("min", "m", " ", "", "\n", "").Replace(m.Run("systemctl show -P TimeoutStopUSec " + unit)))
-		if needs := c.Drain.Delay + c.Drain.Timeout + 8*time.Second; err != nil || grants < needs {
+		const wait = time.Minute // of an autoscaled edge
+		if needs := c.Drain.Delay + wait + c.Drain.Timeout + 8*time.Second; err != nil || grants < needs {
 			t.Errorf("%s may need %s to stop, and gets %s (%v)", unit, needs, grants, err)
 		}
 	}

@@ -98,6 +98,13 @@ func (c *Counter) NoteFailure(path string, resp *web.Response) {
 	}
 }
 
+// NoteArrival tells the audience of a starting player whom the edge would rather hand to another.
+func (c *Counter) NoteArrival() {
+	if c.Enabled() {
+		c.Audience.NoteArrival()
+	}
+}
+
 // ReadFailed reads what an admitted viewer reports with a request that fails, since players tell of a stall or an
 // error only once. It returns resp.
 func (c *Counter) ReadFailed(req *web.Request, q *access.Request, via CDN, resp *web.Response) *web.Response {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/base/backoff"
 	"weir/internal/base/problem"
 )
 
@@ -139,6 +138,8 @@ type Vitals struct {
 	// How far its clock is ahead of the responding edge's, beyond what the round trip explains. Past 30 seconds its requests are refused.
 	ClockSkew Seconds `json:"clock_skew"`
 	RoundTrip Seconds `json:"round_trip,omitempty"` // How long it took to report.
+
+	Remaining *Remaining `json:"remaining,omitempty"` // Who depended on it up to a second ago. It is absent unless it drains.
 }
 
 // An Ownership says which edges request a URL from the origins.
@@ -169,15 +170,6 @@ type Claim struct {
 	// Its state as a member.
 	State string `json:"state" enum:"alive,draining,failing,other_zone,unroutable,lost"`
 	Why   string `json:"why"` // Why it has that rank.
-}
-
-// Drained is the response to draining an edge, or undoing that.
-type Drained struct {
-	Node     string `json:"node"`              // The edge that was drained or undrained.
-	Draining bool   `json:"draining"`          // True if it is draining now.
-	Ready    bool   `json:"ready"`             // True if it should receive traffic.
-	Told     bool   `json:"told"`              // True if another edge knows of the change, or if there is no other.
-	Warning  string `json:"warning,omitempty"` // Why no other edge knows.
 }
 
 // Keys says which of the cluster's keys each member has, by their fingerprints.
@@ -216,40 +208,8 @@ func (c *Client) Owner(ctx context.Context, target string) (a Ownership, err err
 	return a, err
 }
 
-// Drain moves an edge's keys and new viewers to others, while it still serves.
-func (c *Client) Drain(ctx context.Context) (a Drained, err error) {
-	_, err = c.request(ctx, http.MethodPost, ClusterPath+"/drain", nil, &a)
-	return a, err
-}
-
-// Undrain undoes Drain.
-func (c *Client) Undrain(ctx context.Context) (a Drained, err error) {
-	_, err = c.request(ctx, http.MethodPost, ClusterPath+"/undrain", nil, &a)
-	return a, err
-}
-
 // Keys returns which members know which of the cluster's keys.
 func (c *Client) Keys(ctx context.Context) (a Keys, err error) {
 	_, err = c.request(ctx, http.MethodGet, ClusterPath+"/keys", nil, &a)
 	return a, err
-}
-
-// Quiet waits until an edge has no requests in flight, or ctx is done, and
-// returns how many it had last.
-func (c *Client) Quiet(ctx context.Context) (requests int64, err error) {
-	for {
-		a, err := c.Cluster(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return requests, nil
-		case err != nil:
-			return requests, err
-		case a.Requests == 0:
-			return 0, nil
-		}
-		requests = a.Requests
-		if !backoff.Sleep(ctx, 500*time.Millisecond) {
-			return requests, nil
-		}
-	}
 }

@@ -41,6 +41,7 @@ type JoinedMachine struct {
 	Joined  time.Time `json:"joined"`  // When it took its invitation.
 
 	InvitedBy string `json:"invited_by,omitempty"` // The operator or the admin token that has made that invitation.
+	Edge      string `json:"edge,omitempty"`       // The name of its edge in the cluster, if that differs from its own.
 
 	Missing time.Time `json:"missing,omitzero"` // Since when it is silent, if it is missing. Only origins know that, and an autoscaled edge is never missing.
 }

@@ -129,8 +129,23 @@ function State({ member: m }: { member: Member }) {
   return (
     <>
       <Badge tone={m.excused ? "dim" : toneOf(m)}>{m.state}</Badge> {m.intake && <Intake {...m.intake} />}
+      {m.vitals?.remaining && <Remaining {...m.vitals.remaining} />}
     </>
   );
+}
+
+function Remaining(left: Schema<"Remaining">) {
+  const reasons: [number, string][] = [
+    [left.endless, "on endless MPEG-TS"],
+    [left.files, "on a video as one file"],
+    [left.playlists, "with a playlist here"],
+    [left.segments, "on segments that other edges have listed"],
+    [left.arriving, "newly sent by a balancer or DNS"],
+    [left.requests, "in another request, such as a download"],
+  ];
+  const said = reasons.filter(([n]) => n > 0).map(([n, why]) => `${format.count(n)} ${why}`);
+  if (!said.length) return <small>no viewers left: it can be stopped</small>;
+  return <small class="warn">viewers left: {said.join(", ")}</small>;
 }
 
 function Intake({ open, urls = [], why, segments_only }: Schema<"Intake">) {
@@ -151,10 +166,11 @@ function Drain({ member: { name, state }, cluster }: { member: Member; cluster: 
   const verb = state === "draining" ? "undrain" : "drain";
   const label = verb === "drain" ? "Drain" : "Undrain";
   async function submit() {
-    const { warning } = await body(
+    const { warning, needed } = await body(
       api.POST(`/api/v1/cluster/members/{member}/${verb}`, { params: { path: { member: name } } }),
     );
-    toast(`${name} is ${verb}ed. ${warning ?? ""}`, warning ? "warn" : "good");
+    const caution = needed ?? warning;
+    toast(`${name} is ${verb}ed. ${caution ?? ""}`, caution ? "warn" : "good");
   }
   return (
     <Action

@@ -1,0 +1,148 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"weir/bench/tier"
+)
+
+// serviceWithChannel starts a service with the channel tv, and returns the directory of its playlists.
+func serviceWithChannel(t *testing.T) (first *member, channel string) {
+	first = newMember(t).start("serve")
+	first.do("channel", "add", "tv", "--input", "test:160x90@10", "--set", "preset=ultrafast", "--set", "target_duration=1s")
+	channel = strings.TrimSuffix(first.link(), "playlist.m3u") + "live/tv/"
+	first.serves(channel+"index.m3u8", "#EXT-X-STREAM-INF")
+	return first, channel
+}
+
+// A box watches endless MPEG-TS.
+type box struct {
+	*member
+	body io.ReadCloser
+}
+
+func (m *member) tuneIn(channel string) box {
+	m.Helper()
+	resp, err := http.Get("http://" + m.address("viewers") + channel + "index.ts?weir_via=0-0-0") // it is handed on no further
+	m.must(err)
+	m.Cleanup(func() { resp.Body.Close() })
+	if resp.StatusCode != http.StatusOK {
+		m.Fatalf("index.ts: %s", resp.Status)
+	}
+	return box{m, resp.Body}
+}
+
+// playsOn fails unless the edge still has the stream, and no other viewer.
+func (b box) playsOn() {
+	b.Helper()
+	b.says("1 viewer left (1 on endless MPEG-TS)", "cluster", "status")
+	b.until(`weir_edge_remaining_viewers{reason="endless"} 1`, func() string { return b.get("admin", "/metrics") })
+	_, err := io.CopyN(io.Discard, b.body, 188)
+	b.must(err)
+}
+
+// IPTV viewers watch on through a drain of the only edge, and a script learns when the last one has gone.
+func TestADrainCutsNothingAndWaitsUntilTheEdgeIsEmpty(t *testing.T) {
+	tier.Long(t)
+	first, channel := serviceWithChannel(t)
+	viewer := first.tuneIn(channel)
+	code, out, errs := first.try("cluster", "drain", "--wait", "3s")
+	if code != 1 || !strings.Contains(out, "1 on endless MPEG-TS") || !containsAll(errs, []string{"no other edge", "waiting for", "is not empty after 3s"}) {
+		t.Fatalf("%d %s%s", code, out, errs)
+	}
+	viewer.playsOn()
+	late := first.tuneIn(channel)
+	first.says("2 on endless MPEG-TS", "cluster", "status")
+	viewer.body.Close()
+	late.body.Close()
+	if out := first.do("cluster", "drain", "--wait", "1m"); !strings.Contains(out, "has no viewers left") {
+		t.Error(out)
+	}
+}
+
+// A balancer of connections can move a player away from a drained edge, while endless MPEG-TS runs on.
+func TestADrainedEdgeHasPlayersConnectAnew(t *testing.T) {
+	tier.Long(t)
+	first, channel := serviceWithChannel(t)
+	viewer := first.tuneIn(channel)
+	var dials atomic.Int32
+	player := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+		dials.Add(1)
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}}}
+	defer player.CloseIdleConnections()
+	// lastURI loads a playlist or a segment, and returns the last URI in it.
+	lastURI := func(of *url.URL) *url.URL {
+		resp, err := player.Get(of.String())
+		first.must(err)
+		defer resp.Body.Close()
+		text, err := io.ReadAll(resp.Body)
+		first.must(err)
+		last := of
+		for line := range strings.Lines(string(text)) {
+			if uri, err := of.Parse(strings.TrimSpace(line)); err == nil && line[0] != '#' && line != "\n" {
+				last = uri
+			}
+		}
+		return last
+	}
+	own := strings.TrimSuffix(first.link(), "playlist.m3u")
+	media := lastURI(&url.URL{Scheme: "http", Host: first.address("viewers"), Path: own + "live/tv/steady.m3u8"})
+	lastURI(lastURI(media))
+	if out := first.do("cluster", "drain"); !strings.Contains(out, "1 with a playlist here") || dials.Load() != 1 {
+		t.Fatalf("after %d connections: %s", dials.Load(), out)
+	}
+	first.until("2 connections", func() string {
+		lastURI(lastURI(media))
+		return fmt.Sprint(dials.Load(), " connections")
+	})
+	viewer.playsOn()
+}
+
+// An autoscaler's shutdown waits for a viewer who cannot move, and no longer.
+func TestAnAutoscaledEdgeStopsWhenItIsEmpty(t *testing.T) {
+	tier.Long(t)
+	first, channel := serviceWithChannel(t)
+	edge := newMember(t).start("join", first.invite("edge", "--reusable"), "--name", "peak")
+	edge.serves(channel+"index.m3u8?weir_via=0-0-0", "#EXT-X-STREAM-INF")
+	first.until("only autoscaled edges are left", func() string { return fmt.Sprint(first.try("cluster", "drain")) })
+	first.do("cluster", "undrain")
+
+	viewer := edge.tuneIn(channel)
+	edge.must(edge.cmd.Process.Signal(syscall.SIGTERM))
+	edge.log.await(t, "waiting for viewers")
+	viewer.playsOn()
+	first.says("1 on endless MPEG-TS", "cluster", "status")
+	viewer.body.Close()
+	<-edge.ended
+	if log := edge.log.String(); strings.Contains(log, "cut off") {
+		t.Error(log)
+	}
+}
+
+// A machine that leaves serves its viewers until the deadline, and the operator learns who was cut off.
+func TestLeavingWaitsForViewersUntilItsDeadline(t *testing.T) {
+	tier.Long(t)
+	first, channel := serviceWithChannel(t)
+	edge := newMember(t).start("join", first.invite("edge", "--reusable"), "--name", "peak")
+	edge.serves(channel+"index.m3u8?weir_via=0-0-0", "#EXT-X-STREAM-INF")
+	first.says("peak", "cluster", "status")
+	edge.tuneIn(channel)
+	code, out, errs := first.try("leave", "peak", "--yes", "--wait", "3s")
+	if code != exitOK || !containsAll(errs, []string{"waiting for peak", "after 3s", "1 on endless MPEG-TS"}) {
+		t.Fatalf("%d %s%s", code, out, errs)
+	}
+	edge.exitsAsLeft()
+	if log := edge.log.String(); strings.Contains(log, "waiting for viewers") {
+		t.Errorf("it has waited again, without access to the origins:\n%s", log)
+	}
+}

@@ -1,0 +1,110 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+	"weir/node/config"
+)
+
+// drainPart is what an edge knows of its drain.
+type drainPart struct {
+	// counted is who depended on the edge up to a second ago; nil: it does not drain. Those who poll it are not among its requests.
+	counted atomic.Pointer[api.Remaining]
+}
+
+// emptyEvery is how often a stopping edge looks whether it is empty.
+const emptyEvery = 250 * time.Millisecond
+
+// openDrain has the edge follow its drains. It is called after serveViewers, so that it stops before the listeners.
+func (e *edgeNode) openDrain(*config.Edge) error {
+	e.awaitViewers = e.awaitEmpty
+	export := exportRemaining(e.o.Registry)
+	e.life.background("drain", func(ctx context.Context) error {
+		e.followDrains(ctx, export)
+		return nil
+	})
+	return nil
+}
+
+// remaining returns who depends on the edge now.
+func (e *edgeNode) remaining() api.Remaining {
+	r := e.audience.Remaining()
+	r.Segments = e.edge.SegmentViewers()
+	// Each of those viewers may have a request in flight.
+	r.Requests = max(int(e.capacity.Requests())-r.Endless-r.Files-r.Playlists-r.Segments, 0)
+	return r
+}
+
+// followDrains counts the viewers while the edge drains, until ctx is done. Once in each drain, when balancers have noticed
+// it, it has players connect anew: a balancer of connections would leave them here for as long as they watch.
+func (e *edgeNode) followDrains(ctx context.Context, export func(api.Remaining)) {
+	var began time.Time
+	var reconnected bool
+	for now := range loop.Every(ctx, time.Second) {
+		if !e.state.Draining() {
+			began, reconnected = time.Time{}, false
+			e.counted.Store(nil)
+			export(api.Remaining{})
+			continue
+		}
+		r := e.remaining()
+		e.counted.Store(&r)
+		export(r)
+		if began.IsZero() {
+			began = now
+		}
+		if reconnected || r.Playlists == 0 || now.Sub(began) < e.drain().Delay {
+			continue
+		}
+		reconnected = true
+		if err := e.closeIdleConnections(); err != nil {
+			e.log.Warn("draining: players keep their connections, so a balancer cannot move them", "error", err)
+		}
+	}
+}
+
+// closeIdleConnections replaces the servers for viewers, as a reload of limits does. Responses run on for as long as they take.
+func (e *edgeNode) closeIdleConnections() error {
+	e.live.mu.Lock()
+	defer e.live.mu.Unlock()
+	var c changes
+	var failures []error
+	for _, v := range e.allViewers() {
+		failures = append(failures, v.prepareServers(&c, edgeLimits(e.live.get())))
+	}
+	c.commit()
+	return errors.Join(failures...)
+}
+
+// awaitEmpty has a stopping edge serve on until it is empty, for drain.wait at most.
+func (e *edgeNode) awaitEmpty() {
+	wait := e.drain().WaitOf(e.isAutoscaled())
+	if wait == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), wait)
+	defer cancel()
+	left := e.remaining()
+	if left.IsEmpty() || e.membership.isOutdated.Load() {
+		return
+	}
+	e.log.Info("stopping: waiting for viewers, for drain.wait at most", "node", e.name, "drain_wait", wait, "state", left.String())
+	if c := e.seat.Cluster(); c != nil {
+		_ = c.Drain(0) // it fails only to inform other members at once
+	}
+	for range loop.Every(ctx, emptyEvery) {
+		left = e.remaining()
+		if left.IsEmpty() {
+			return
+		}
+		if e.membership.isOutdated.Load() || len(e.life.failed) > 0 { // it can serve them no longer
+			break
+		}
+	}
+	e.log.Warn("stopping: viewers are cut off; a longer drain.wait gives them more time", "node", e.name, "state", left.String())
+}
