@@ -141,11 +141,11 @@ func checkConfig(t *testing.T, p *pod) {
 	text, err := p.admin(t, "/debug/config")
 	check(t, err)
 	var config struct {
-		Drain        struct{ Delay, Timeout string }
+		Drain        struct{ Delay, Wait, Timeout string }
 		Cache, Store struct{ Memory string }
 	}
 	check(t, yaml.Unmarshal([]byte(text), &config))
-	longest, err := time.ParseDuration(config.Drain.Delay + config.Drain.Timeout + "8s")
+	longest, err := time.ParseDuration(config.Drain.Delay + config.Drain.Wait + config.Drain.Timeout + "8s")
 	check(t, err)
 	if longest >= p.afterSIGTERM() {
 		t.Errorf("%s may need %s to stop, and is killed after %s", p.host, longest, p.afterSIGTERM())

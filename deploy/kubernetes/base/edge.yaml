@@ -15,7 +15,7 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: weir, app.kubernetes.io/component: edge, weir-gossip: member}
     spec:
-      terminationGracePeriodSeconds: 40
+      terminationGracePeriodSeconds: 340 # see drain in config/edge.yaml; an empty edge stops at once
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:

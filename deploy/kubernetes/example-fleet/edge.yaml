@@ -6,5 +6,6 @@ tokens:
 limits:
   connections: 20000 # of about 20 KiB each, which have to fit beside the cache
 # For delay an edge still accepts connections, while the nodes drop its endpoint,
-# and hands its objects on. terminationGracePeriodSeconds covers both, and 8 s more.
-drain: {delay: 5s, timeout: 20s}
+# and hands its objects on. Then it serves until it is empty, for wait at most.
+# terminationGracePeriodSeconds covers all three, and 8 s more.
+drain: {delay: 5s, wait: 5m, timeout: 20s}

@@ -1,5 +1,6 @@
 # Scales the edges by their viewers. It needs components/monitoring, and
-# prometheus-adapter with the rule in adapter-values.yaml.
+# prometheus-adapter with the rule in adapter-values.yaml. A pod that it takes away
+# serves its viewers until it is empty, for drain.wait at most.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources: [autoscaler.yaml]

@@ -22,7 +22,7 @@ patches:
       spec:
         template:
           spec:
-            terminationGracePeriodSeconds: 70
+            terminationGracePeriodSeconds: 370
             containers:
               - name: weir
                 lifecycle:
