@@ -50,7 +50,7 @@ func TestMachinesJoinAndLeave(t *testing.T) {
 	On(t, machinesPage, func(m *Machine) {
 		m.Start("weir serve")
 		s := newService(m)
-		edge := m.joins("edge2", m.Run(m.Block("sh", "--reusable")))
+		edge := m.joins("edge2", m.Sh("weir invite edge --reusable"))
 		s.holds("origin1", "http://edge2:8090")
 		m.succeedsSoon(`test "$(curl -s -o /dev/null -w '%{http_code}' http://origin1:8080/vod/sintel/index.m3u8)" = 000`) // it is closed
 		m.Sh("echo 'state: /var/lib/edge2' >weir.yaml; weir check -q weir.yaml")

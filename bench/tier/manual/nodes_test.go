@@ -2,7 +2,6 @@ package manual
 
 import (
 	"net/http"
-	"strings"
 	"testing"
 )
 
@@ -30,12 +29,10 @@ func TestAnEdgeIsReloadedDrainedAndRestarted(t *testing.T) {
 		m.Sh("curl -fsS -X POST -H 'Authorization: Bearer " + AdminToken + "' http://127.0.0.1:9190/-/reload")
 		m.Get(live, "#EXTM3U")
 
-		block := m.Block("sh", "weir cluster drain")
-		drain, _, _ := strings.Cut(block.Text, "\n")
-		m.Sh(drain)
+		m.Sh("sudo weir cluster drain --wait 10s")
 		m.Contains(wantStatus(m, ready, http.StatusServiceUnavailable), "draining")
 		wantStatus(m, live, http.StatusOK)
-		m.Run(block)
+		m.Sh("sudo weir cluster undrain")
 		wantStatus(m, ready, http.StatusOK)
 
 		m.Contains(m.Sh("sudo weir restart --admin http://127.0.0.1:9190"), "serves again")
