@@ -66,6 +66,17 @@ sd/NAME
 	return web.NewResponse(http.StatusOK, web.String(text), "Content-Type", "application/vnd.apple.mpegurl", "Cache-Control", "max-age=1"), nil
 }
 
+// statingRate has an origin state a measured bit rate in its responses, if there is one.
+func statingRate(origin web.Handler, rate *atomic.Pointer[string]) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		resp, err := origin.Serve(ctx, req)
+		if text := rate.Load(); text != nil && err == nil {
+			resp.Header.Set(web.RateField, *text)
+		}
+		return resp, err
+	})
+}
+
 func newestSegment() int64 { return time.Now().Unix()/2 - 1 }
 
 // datedWindow lists fifteen segments of 2 s, whose numbers follow from their dates.
@@ -199,6 +210,7 @@ func (f *cdnFaults) lifetime(g got) time.Duration {
 
 // An offloadRig is an edge with subscribers, a simulated uplink of 100 Mbit/s, and the CDNs a and b.
 type offloadRig struct {
+	measured atomic.Pointer[string] // what the origin states as the rate of its titles
 	*Edge
 	t        testing.TB
 	cdns     *cdn.Set
@@ -242,7 +254,7 @@ func newOffloadRig(t testing.TB, o Options, with cdn.Options) *offloadRig {
 	o.CDNs, o.Audience, o.Subscribers, o.Registerer = r.cdns, r.audience, r.register.Copy, registry
 	o.Quality = func() QualityPolicy { return QualityPolicy{Auto: true} }
 	o.Usage = func() Usage { return Usage{Sent: r.sent.Load(), MaxRate: rigUplink} }
-	r.Edge = awareEdge(t, live.PlaylistsOptions{NoPrefetch: true, Registerer: registry}, o, web.HandlerFunc(broadcast))
+	r.Edge = awareEdge(t, live.PlaylistsOptions{NoPrefetch: true, Registerer: registry}, o, statingRate(withChunks(web.HandlerFunc(broadcast), "h264"), &r.measured))
 	r.a = &simulatedCDN{edge: r.Edge, stored: map[string]storedResponse{}}
 	r.b = &simulatedCDN{edge: r.Edge, stored: map[string]storedResponse{}}
 	var running sync.WaitGroup

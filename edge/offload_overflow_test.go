@@ -179,3 +179,41 @@ func TestTheMonthlyLimitWarnsAndThenEndsTheOverflow(t *testing.T) {
 		}
 	})
 }
+
+// At 5 Mbit/s, fifteen viewers who start at once would fill three quarters of the uplink.
+func TestStartingViewersCountByTheRealBitRate(t *testing.T) {
+	f := func(first, measured string, isFull bool) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			c := newCrowdAtRig(t)
+			c.measured.Store(&measured)
+			c.use(provider("a", cdn.Overflow))
+			for range 15 {
+				resp, err := c.Serve(t.Context(), newRequest(http.MethodGet, c.ann+first))
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer resp.Close()
+			}
+			want(t, first+" at "+measured, c.cdns.IsOverflowing(time.Now()), isFull)
+		})
+	}
+	f("/live/news/index.ts", "64000", false)
+	f("/live/news/index.ts", "5000000", true)
+	f("/live/nothing/index.m3u8", "", false)
+
+	g := func(measured string, staying int) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			c := newCrowdAtRig(t)
+			c.measured.Store(&measured)
+			c.use(provider("a", cdn.Overflow))
+			c.arrive(20, "index.m3u8")
+			c.count()
+			want(t, "on the edge at "+measured, c.onEdge, staying)
+		})
+	}
+	g("300000", 20) // a still picture
+	g("", 13)       // as declared
+	g("25000000", 2)
+}

@@ -143,20 +143,27 @@ func TestRedirectsOnStaleGossipEnd(t *testing.T) {
 	want(t, "edges on the way", strings.Count(r.start(matchPath), "e"), 1+maxHops)
 }
 
-// A thousand viewers come before the edge has measured any load. Its uplink of 1 Gbit/s is half full with 125.
+// A thousand viewers come before the edge has measured any load. Its uplink of 1 Gbit/s is half full with 125 of 4 Mbit/s.
 func TestARushSpreadsBeforeItShowsInTheLoad(t *testing.T) {
-	r := newTierOfEdges(t, 3, Options{})
-	r.tables["e1"].Rush.Advance(0, 1e9/8)
-	at := map[string]int{}
-	for i := range 1000 {
-		req := requestTo("e1", matchPath)
-		req.Remote = netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), 1)
-		site, _, _ := strings.Cut(ask(t, r, req).Get("Location"), matchPath)
-		at[site]++
+	f := func(bitrate, least, most int) {
+		t.Helper()
+		r := newTierOfEdges(t, 3, Options{})
+		r.origin.put(matchPath, strings.Replace(ladder, "BANDWIDTH=2", fmt.Sprint("BANDWIDTH=", bitrate), 1))
+		r.tables["e1"].Rush.Advance(0, 1e9/8)
+		at := map[string]int{}
+		for i := range 1000 {
+			req := requestTo("e1", matchPath)
+			req.Remote = netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), 1)
+			site, _, _ := strings.Cut(ask(t, r, req).Get("Location"), matchPath)
+			at[site]++
+		}
+		if at[""] < least || at[""] > most || min(at["http://e2"], at["http://e3"]) < (1000-most)*3/8 {
+			t.Errorf("at %d bit/s: %v", bitrate, at)
+		}
 	}
-	if at[""] < 125 || at[""] > 150 || at["http://e2"] < 300 || at["http://e3"] < 300 {
-		t.Error(at)
-	}
+	f(4_000_000, 125, 150)
+	f(25_000_000, 20, 35)
+	f(128_000, 1000, 1000)
 }
 
 func TestAViewerStartsInTheZoneOfTheirNetwork(t *testing.T) {

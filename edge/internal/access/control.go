@@ -52,8 +52,9 @@ type Options struct {
 	OnPort80  bool          // likewise
 
 	// These are needed for requests that are Movable.
-	Redirects func() *reach.Table   // returns nil while the edge is alone
-	IsMedia   func(key string) bool // whether a playlist is known to be a media playlist
+	Redirects func() *reach.Table     // returns nil while the edge is alone
+	IsMedia   func(key string) bool   // whether a playlist is known to be a media playlist
+	RateOf    func(path string) int64 // the bits a second of a viewer who starts by a path; 0: not known
 
 	// Offloaded reports whether a CDN would send the segments of an admitted viewer. It is only asked under load, and may be nil.
 	// It gets a copy, since a pointer would move every request to the heap.

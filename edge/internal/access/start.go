@@ -57,7 +57,7 @@ func (a *Control) Stay(req *web.Request, q *Request) error {
 // noteDevice remembers that a device plays here. One that is new adds to the load that the edge expects.
 func (a *Control) noteDevice(req *web.Request, q *Request) {
 	if !a.isRunning(req, q) {
-		a.opts.Redirects().Rush.Add()
+		a.opts.Redirects().Rush.Add(a.opts.RateOf(q.Path))
 	}
 	a.devices().Mark(a.deviceOf(req, q), q.Time())
 }

@@ -17,6 +17,13 @@ import (
 // renditions are, so that a limit of quality means the same for HLS and DASH.
 func (f *attempt) recordMPD(resp *web.Response, l *schedule.Listing) {
 	f.generations.evictAtMove(&f.r.Target)
+	var top int64
+	for _, p := range l.MPD.Periods {
+		for i := range p.Representations {
+			top = max(top, p.Representations[i].Bitrate)
+		}
+	}
+	f.RecordRates(f.r.Path, Rates{Declared: top})
 	if resp.Get(PublishingField) != "" || f.opts.QueryAll {
 		return
 	}

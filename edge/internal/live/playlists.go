@@ -43,6 +43,7 @@ type Playlists struct {
 	versions  *versionTable  // which versions are in the cache
 	notFound  notFoundKeys   // objects with a cached 404
 	titles    titleTable     // which files belong to which rendition, for tokens that limit the quality
+	rates     rateTable
 	holds     holds
 	budget    prefetchBudget // of prefetching
 	arrivals  arrivals
@@ -72,6 +73,7 @@ func (a *Playlists) Judge(q cache.Query, resp *web.Response, may web.Freshness) 
 		return may
 	}
 	now := time.Now()
+	a.recordMeasuredRate(q.Key, resp)
 	if q.Blocks && resp.Get("Age") == "" {
 		// RFC 9111 section 4.2.3 adds the response time to the age. Upstream held this request until
 		// the version was published, so the response is only as old as its transfer took. Its Date

@@ -279,7 +279,13 @@ func (f *attempt) handleKnownVersion(ctx context.Context, resp *web.Response, bo
 // be live.
 func (f *attempt) recordVariants(l *schedule.Listing, now time.Time) (most time.Duration, isLive bool) {
 	f.recordTitle(&f.r.Target, l)
-	live, all := f.schedule.Variants(netRates(l), f.renditionKeys(&f.r.Target), now)
+	net := netRates(l)
+	var top int64
+	for _, v := range net.Variants {
+		top = max(top, v.Bandwidth)
+	}
+	f.RecordRates(f.r.Path, Rates{Declared: top})
+	live, all := f.schedule.Variants(net, f.renditionKeys(&f.r.Target), now)
 	switch {
 	case live > 0:
 		return max(live, 2*time.Second), true

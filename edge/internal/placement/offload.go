@@ -21,7 +21,6 @@ import (
 	"weir/edge/reach"
 	"weir/internal/format/dash"
 	"weir/internal/protocol/presence"
-	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 	"weir/token"
 )
@@ -67,10 +66,7 @@ func (o *offloader) route(req *web.Request, q *Decision) (Next, *web.Response) {
 		q.Now = time.Now()
 	}
 	switch {
-	case q.isProgressive():
-		if progressive.IsStream(q.Path) {
-			o.cdns.Expect(usualBitrate, q.Now)
-		}
+	case q.isProgressive(): // the Chooser of a stream tells the CDNs of its load
 	case q.Class == cache.Segment && (!o.cdns.IsIdle() || o.marks.isInUse(q.Now)):
 		return o.redirectSegment(req, q)
 	case q.Class == cache.Playlist:
@@ -105,11 +101,11 @@ func (o *offloader) start(req *web.Request, q *Decision) (Next, *web.Response) {
 	q.offload.decided = true
 	takesMark := o.takesMark(&q.Request)
 	if !o.isEligible(req, &q.Request) || !takesMark && isApple(req) {
-		o.cdns.Expect(t.topBitrate(), q.Now)
+		o.cdns.Expect(o.titles.startingRate(t, q), q.Now)
 		return LookUp, nil
 	}
 	v := o.viewer(req, &q.Request, !takesMark)
-	q.offload.starts = o.cdns.Start(&v, t.topBitrate(), takesMark, q.Now)
+	q.offload.starts = o.cdns.Start(&v, o.titles.startingRate(t, q), takesMark, q.Now)
 	switch {
 	case !q.offload.starts || !isLive:
 	case takesMark:

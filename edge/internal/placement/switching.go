@@ -3,9 +3,12 @@ package placement
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
+	"weir/edge/cdn"
 	"weir/edge/internal/access"
+	"weir/edge/internal/live"
 	"weir/edge/internal/quality"
 	"weir/internal/protocol/progressive"
 	"weir/token"
@@ -22,6 +25,8 @@ const (
 // A Chooser keeps an endless stream at the best variant that the ceiling and the viewer's limit allow.
 type Chooser struct {
 	governor *quality.Governor
+	live     *live.Stage
+	cdns     *cdn.Set // nil: the route has none
 	stream   Stream
 	group    quality.Group
 
@@ -41,7 +46,7 @@ type Stream struct {
 
 // NewChooser returns the chooser for one stream.
 func (p *Placer) NewChooser(s Stream) *Chooser {
-	return &Chooser{governor: p.governor, stream: s, group: quality.NewGroup()}
+	return &Chooser{governor: p.governor, live: p.live, cdns: p.cdns, stream: s, group: quality.NewGroup()}
 }
 
 // bounds are all that the choice of a variant depends on, beside the offer.
@@ -54,7 +59,21 @@ type bounds struct {
 func (c *Chooser) Start(list []progressive.Variant, own token.Quality) progressive.Variant {
 	c.bounds = bounds{c.governor.Ceiling(c.stream.Path, c.group), own}
 	c.playing = list[c.bounds.best(list, c.governor)]
+	c.live.RecordRates(c.stream.Path, live.Rates{Declared: list[0].Bitrate})
+	if c.cdns.InUse() {
+		c.cdns.Expect(c.expectedRate(list[0]), time.Now())
+	}
 	return c.playing
+}
+
+// expectedRate returns the bits a second that the stream will take. The origin measures only a title's best variant.
+func (c *Chooser) expectedRate(best progressive.Variant) int64 {
+	rate := c.live.Rates(c.stream.Path).Measured
+	isLower := c.playing.Path != best.Path || strings.HasPrefix(c.stream.Path, c.playing.Dir())
+	if rate == 0 || isLower && c.playing.Bitrate > 0 && c.playing.Bitrate < rate {
+		rate = c.playing.Bitrate
+	}
+	return progressive.UsualRate(rate)
 }
 
 // best returns the index of the best variant within the bounds, or -1.

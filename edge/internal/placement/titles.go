@@ -10,20 +10,17 @@ import (
 	"weir/edge/internal/request"
 	"weir/internal/protocol/progressive"
 	"weir/playlist"
+	"weir/token"
 )
 
-const (
-	// usualBitrate is expected of a viewer whose title is not known, in bits a second.
-	usualBitrate = 5_000_000
-	// titleWithin is for how long the first viewer of a title waits for its multivariant playlist.
-	titleWithin = 2 * time.Second
-)
+// titleWithin is for how long the first viewer of a title waits for its multivariant playlist.
+const titleWithin = 2 * time.Second
 
 // A title is what the offloader knows of a channel or a video from its multivariant playlist. nil is one that is not known.
 type title struct {
 	dir         string               // of that playlist, with its last slash
 	renditions  map[string]rendition // by their directories
-	top         int64                // the highest bit rate
+	variants    []token.Quality      // with their average bit rates
 	lacksSteady bool                 // it is a channel of an origin without the steady form
 }
 
@@ -49,11 +46,17 @@ func (t *title) hasDirectory(dir string) bool {
 	return has || dir == t.dir
 }
 
-func (t *title) topBitrate() int64 {
+// topBitrate returns the highest bit rate that is declared within a limit; 0: it is not known.
+func (t *title) topBitrate(most token.Quality) (top int64) {
 	if t == nil {
-		return usualBitrate
+		return 0
 	}
-	return cmp.Or(t.top, usualBitrate)
+	for _, v := range t.variants {
+		if v.Within(most) {
+			top = max(top, v.Bitrate)
+		}
+	}
+	return top
 }
 
 // hasSteadyForm is true for a channel that is not on air yet, since weir's origins have that form.
@@ -127,7 +130,7 @@ func titleOf(list *playlist.Multivariant, dir string) *title {
 	}
 	for _, v := range list.Variants {
 		bitrate := cmp.Or(v.AverageBandwidth, v.Bandwidth)
-		t.top = max(t.top, bitrate)
+		t.variants = append(t.variants, token.Quality{Height: v.Height, Bitrate: bitrate})
 		if _, isAlternative := t.renditions[dirOf(dir+v.URI)]; !isAlternative || !playlists[dir+v.URI] {
 			t.renditions[dirOf(dir+v.URI)] = rendition{bitrate: bitrate, hasSeparateAudio: audioGroups[v.Audio]}
 		}
@@ -144,6 +147,19 @@ func titleOf(list *playlist.Multivariant, dir string) *title {
 		t.renditions[at] = r
 	}
 	return t
+}
+
+// startingRate returns the bits a second that a viewer who starts a title will take; 0: nothing tells.
+func (r *titleReader) startingRate(t *title, q *Decision) int64 {
+	rates, allowed := r.live.Rates(q.Path), t.topBitrate(q.MaxQuality)
+	rate := cmp.Or(rates.Measured, allowed, rates.Declared)
+	if !q.MaxQuality.Any() && allowed > 0 {
+		rate = min(rate, allowed)
+	}
+	if rate > 0 && progressive.IsPlaylist(q.Path) {
+		return progressive.UsualRate(rate)
+	}
+	return rate
 }
 
 // bitrateOf returns the bits a second that a viewer takes who requests a media playlist or a segment; 0: that does not tell.

@@ -19,8 +19,9 @@ func IsPlaylist(path string) bool { return nameOf(path) == Playlist }
 
 // MPEG-TS adds a header to each packet. It also has tables, clock references and padding, whatever the media's rate is.
 const (
-	headerShare = 32
-	paddingRate = 160_000 // bits a second
+	headerShare  = 32
+	paddingRate  = 160_000 // bits a second, at most
+	usualPadding = 70_000
 )
 
 // GrossRate returns the bits a second that media of a rate take in MPEG-TS. 0, which is no rate, stays.
@@ -30,6 +31,9 @@ func GrossRate(net int64) int64 {
 	}
 	return net + net/headerShare + paddingRate
 }
+
+// UsualRate is like [GrossRate], for what a stream will probably take.
+func UsualRate(net int64) int64 { return net + net/headerShare + usualPadding }
 
 // NetRate is the inverse of [GrossRate]. Viewers' limits are compared with it, so that they allow the same variants in
 // every form.

@@ -11,6 +11,9 @@ const (
 	GrowingField = "Weir-Growing"
 )
 
+// RateField, on what describes a live channel, says how many bits a second its best variant takes now, with its audio.
+const RateField = "Weir-Rate"
+
 // Grows reports whether the body is a segment that its encoder has not finished. It comes at the encoder's pace, and is
 // aborted if the encoder stops, so neither says anything about the server.
 func (r *Response) Grows() bool {

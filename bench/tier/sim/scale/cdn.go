@@ -89,7 +89,7 @@ func (e *edgeNode) openCDN() error {
 }
 
 // expect tells the edge's control of the overflow about viewers who start there. The edge has counted only a real request,
-// and for HLS by the bit rate of the small segments.
+// by the bit rate of the small segments.
 func (e *edgeNode) expect(viewers int) {
 	if e.cdns != nil {
 		e.cdns.Expect(int64(float64(viewers)*e.w.Bitrate), time.Now())

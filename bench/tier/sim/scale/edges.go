@@ -180,7 +180,7 @@ func (e *edgeNode) announceLoad(ctx context.Context) error {
 	var claims []reach.EdgeSite
 	var others []reach.Target
 	var listed time.Time
-	rush := new(reach.Rush)
+	rush := &reach.Rush{FixedRate: int64(e.w.Bitrate)}
 	checker := reach.NewChecker(e.probeSite, e.log())
 	defer checker.Wait()
 	for now := range loop.Every(ctx, steeringInterval) {

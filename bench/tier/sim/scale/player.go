@@ -145,7 +145,7 @@ func (p *player) entered(a *answer) {
 	}
 	p.media = p.entry
 	if a.stream != nil {
-		p.entry.edge.expect(w.Party - 1)
+		p.entry.edge.expect(w.Party)
 		p.follow(a.stream)
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -44,6 +45,7 @@ type Channel struct {
 	renditions atomic.Pointer[map[string]*Rendition] // replaced, never changed
 	live       atomic.Pointer[multivariant]
 	past       atomic.Pointer[multivariant] // the newest, for DVR and programmes: it outlives live
+	rate       atomic.Int64                 // as in web.RateField; 0: not known
 	withdrawn  atomic.Bool                  // its playlists were taken away
 	removed    atomic.Bool                  // for good, by the operator
 }
@@ -93,11 +95,18 @@ func (c *Channel) Dismiss() {
 
 var presentationCaching = media.Caching{Life: response.CacheFor(2*time.Second, ", stale-while-revalidate=5", response.WhileAway)}
 
+// PublishRate sets the bits a second that the best variant takes now.
+func (c *Channel) PublishRate(rate int64) { c.rate.Store(rate) }
+
 // Describe implements [media.Source].
 func (c *Channel) Describe(context.Context) (*media.Presentation, media.Caching, error) {
 	switch m := c.live.Load(); {
 	case m != nil:
-		return m.model, presentationCaching, nil
+		caching := presentationCaching
+		if rate := c.rate.Load(); rate > 0 {
+			caching.Fields = []string{web.RateField, strconv.FormatInt(rate, 10)}
+		}
+		return m.model, caching, nil
 	case c.withdrawn.Load():
 		return nil, media.Caching{}, c.orOffAir(c.gone())
 	}

@@ -82,6 +82,20 @@ func (b *Bandwidth) Measured() (peak, average int64) {
 	return max(sum.peak, average), average
 }
 
+// Recent returns the mean rate of the last one or two minutes, or that of the newest segments if it is higher.
+func (b *Bandwidth) Recent() int64 {
+	var mean, newest sized
+	for i := range b.hour {
+		if m := &b.hour[i]; m.at >= b.latest-1 {
+			mean = sized{mean.bytes + m.bytes, mean.dur + m.dur}
+		}
+	}
+	for _, s := range b.runs {
+		newest = sized{newest.bytes + s.bytes, newest.dur + s.dur}
+	}
+	return max(rate(mean.bytes, mean.dur), rate(newest.bytes, newest.dur))
+}
+
 // A statement is a bit rate as the multivariant playlist says it.
 type statement struct {
 	rate    int64

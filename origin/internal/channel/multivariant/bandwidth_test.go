@@ -101,3 +101,23 @@ func TestBandwidthIsThePeakOfRuns(t *testing.T) {
 	f(1001, 1010)
 	f(123_456, 124_000)
 }
+
+// Edges expect little of a still picture whatever is planned, and much as soon as the match begins.
+func TestTheRecentRateRisesAtOnceAndFallsWithinTwoMinutes(t *testing.T) {
+	const segment = 2 * time.Second
+	b := Bandwidth{Target: segment, Planned: 5_000_000}
+	now := time.Date(2026, 11, 25, 20, 0, 0, 0, time.UTC)
+	f := func(rate int64, lasts time.Duration) {
+		t.Helper()
+		for range lasts / segment {
+			b.Add(rate/4, segment, now)
+			now = now.Add(segment)
+		}
+		if got := b.Recent(); got != rate {
+			t.Errorf("after %v at %d bit/s: %d", lasts, rate, got)
+		}
+	}
+	f(200_000, 10*time.Minute)
+	f(5_000_000, segment)
+	f(200_000, 2*time.Minute)
+}

@@ -28,6 +28,7 @@ func (pub *Publication) Describe(announced *multivariant.Announced, awaitsRendit
 	if old == nil && awaitsRenditions(now) || old != nil && !pub.described.outdated(pub.renditions, announced) {
 		return
 	}
+	pub.View.PublishRate(pub.renditions.bestRate())
 	all := pub.renditions.facts()
 	if old != nil && pub.described.builtFrom(all, announced) {
 		return
@@ -102,6 +103,21 @@ func (d *described) outdated(all Renditions, announced *multivariant.Announced) 
 // builtFrom reports whether the playlist was built from the same.
 func (d *described) builtFrom(all []multivariant.Rendition, announced *multivariant.Announced) bool {
 	return d.announced == announced && slices.EqualFunc(d.renditions, all, multivariant.Rendition.Equal)
+}
+
+// bestRate returns the bits a second that the heaviest video and the heaviest audio take together now.
+func (all Renditions) bestRate() int64 {
+	var video, audio int64
+	for _, r := range all {
+		switch {
+		case r.gone:
+		case cmaf.HasVideo(r.tracks), len(r.tracks) == 0 && r.format != pushed.WebVTT && !r.format.IsPackedAudio():
+			video = max(video, r.bandwidth.Recent())
+		default:
+			audio = max(audio, r.bandwidth.Recent())
+		}
+	}
+	return video + audio
 }
 
 // facts describes the renditions that have segments, for the multivariant playlist.

@@ -174,7 +174,7 @@ func list(ctx context.Context, sel media.Selection, name string) (*input, media.
 			// The MPD of a video changes with its version, and that of a span that is not over with its end.
 			in.listings = append(in.listings, l)
 			if len(in.listings) == 1 && p.Span.Start.IsZero() && (l.Live != nil || !l.Span.Start.IsZero()) {
-				caching = c
+				caching.Life, caching.Held = c.Life, c.Held
 			}
 		case status != 404 && status != 410, web.ReasonOf(err) == "not_over":
 			return nil, c, err
