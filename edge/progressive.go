@@ -91,7 +91,7 @@ func (s *progressiveServer) openStream(
 	q.Switches = true
 	g := s.watcher.guard(ctx, req, q)
 	path := strings.Clone(q.Path)
-	chooser := s.placer.NewChooser(placement.Stream{Path: path, Fetch: s.objects.Fetch, Limit: g.watch.Limit,
+	chooser := s.placer.NewChooser(placement.Stream{Path: path, Player: g.watch.player, Fetch: s.objects.Fetch, Limit: g.watch.Limit,
 		Revoke: func(why error) { s.watcher.revoke(g.watch, why) }})
 	v := chooser.Start(list, q.MaxQuality)
 	life, end := context.WithCancel(g.watch.Context())

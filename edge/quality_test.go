@@ -52,8 +52,8 @@ func withChunks(next web.Handler, lowFormat string) web.Handler {
 }
 
 // tuneIn starts a stream, and returns a function that reads chunks two seconds apart. "!" stands for a cut.
-func tuneIn(t *testing.T, e *Edge, link string) func(chunks int) string {
-	resp, err := e.Serve(t.Context(), newRequest(http.MethodGet, link+"/live/news/index.ts"))
+func tuneIn(t *testing.T, e *Edge, link string, fields ...string) func(chunks int) string {
+	resp, err := e.Serve(t.Context(), newRequest(http.MethodGet, link+"/live/news/index.ts", fields...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,6 +128,20 @@ func TestEndlessMPEGTSFollowsTheBandwidth(t *testing.T) {
 		want(t, "after the surge", read(2), "hh")
 		want(t, "warnings after it", len(e.QualityWarnings()), 0)
 	})
+}
+
+// Android sets its decoder up for the first picture of a stream, and would drop larger frames.
+func TestEndlessMPEGTSRisesAboveItsFirstSizeOnlyInPlayersThatFollow(t *testing.T) {
+	for player, chunks := range map[string]string{"libmpv": "shh", "VLC/3.0.21 LibVLC/3.0.21": "shh",
+		"Dalvik/2.1.0 (Linux; U; Android 11)": "sss", "Lavf/57.71.100": "sss", "": "sss"} {
+		synctest.Test(t, func(t *testing.T) {
+			e, set := governed(t, Options{}, withChunks(newStudio(), "h264"))
+			set(capNews())
+			read := tuneIn(t, e, "", "User-Agent", player)
+			set(QualityPolicy{})
+			want(t, player, read(3), chunks)
+		})
+	}
 }
 
 // Only a stream that the subscriber may not have any more, and that cannot switch, is cut.

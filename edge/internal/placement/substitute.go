@@ -92,7 +92,7 @@ func (s *substituter) find(segment boundedSegment) string {
 	defer cancel()
 	channel, rendition, name := splitRendition(segment.path)
 	list := variantsOf(ctx, s.objects, channel)
-	best := segment.best(list, s.adviser.governor)
+	best := access.BestWithin(list, segment.limit(list, s.adviser.governor))
 	current := slices.IndexFunc(list, func(v progressive.Variant) bool { return v.Dir() == channel+rendition })
 	if current < 0 || best <= current {
 		return ""

@@ -31,14 +31,16 @@ type Chooser struct {
 	group    quality.Group
 
 	playing progressive.Variant
-	bounds  bounds    // as they were last seen
-	pending time.Time // since when playing may not suit them; zero: it does
-	tried   time.Time // when a switch was last tried
+	decoder token.Quality // what the player's decoder was set up for
+	bounds  bounds        // as they were last seen
+	pending time.Time     // since when playing may not suit them; zero: it does
+	tried   time.Time     // when a switch was last tried
 }
 
 // A Stream is an endless response that can switch between variants.
 type Stream struct {
 	Path   string // that the viewer has requested; the chooser keeps it
+	Player string // its User-Agent
 	Fetch  progressive.Fetch
 	Limit  func() token.Quality // the viewer's own limit now
 	Revoke func(why error)      // ends the stream
@@ -58,7 +60,8 @@ type bounds struct {
 // Start returns the first variant. The viewer's limit has to allow one of the list.
 func (c *Chooser) Start(list []progressive.Variant, own token.Quality) progressive.Variant {
 	c.bounds = bounds{c.governor.Ceiling(c.stream.Path, c.group), own}
-	c.playing = list[c.bounds.best(list, c.governor)]
+	c.playing = list[c.best(list)]
+	c.decoder = decoderOf(c.stream.Player, c.playing.Height)
 	c.live.RecordRates(c.stream.Path, live.Rates{Declared: list[0].Bitrate})
 	if c.cdns.InUse() {
 		c.cdns.Expect(c.expectedRate(list[0]), time.Now())
@@ -76,10 +79,21 @@ func (c *Chooser) expectedRate(best progressive.Variant) int64 {
 	return progressive.UsualRate(rate)
 }
 
-// best returns the index of the best variant within the bounds, or -1.
-func (b bounds) best(list []progressive.Variant, governor *quality.Governor) int {
+// decoderOf returns the largest picture that a player can go on with in a stream that has begun at a height. Android's
+// Media3 reads the size only once (H264Reader.endNalUnit), and drops frames that exceed the buffers for it. Its apps
+// choose their own names, so only players that are known to set their decoder up anew have no limit. "Lavf" does not tell:
+// ijkplayer is built on that, and by default keeps its decoder.
+func decoderOf(player string, firstHeight int) token.Quality {
+	if strings.Contains(player, "VLC") || strings.Contains(player, "mpv") {
+		return token.Quality{}
+	}
+	return token.Quality{Height: firstHeight}
+}
+
+// limit returns the highest quality that the bounds leave of a list.
+func (b bounds) limit(list []progressive.Variant, governor *quality.Governor) token.Quality {
 	if !b.ceiling.IsSet() {
-		return access.BestWithin(list, b.own)
+		return b.own
 	}
 	ladder := make([]quality.Rendition, len(list))
 	for i, v := range list {
@@ -87,7 +101,18 @@ func (b bounds) best(list []progressive.Variant, governor *quality.Governor) int
 	}
 	limit, depth := b.ceiling.Limit(ladder, b.own)
 	governor.NoteDepth(depth)
-	return access.BestWithin(list, limit)
+	return limit
+}
+
+// best returns the index of the best variant that suits the bounds, or -1.
+func (c *Chooser) best(list []progressive.Variant) int {
+	limit := c.bounds.limit(list, c.governor)
+	return slices.IndexFunc(list, func(v progressive.Variant) bool { return c.suits(list, v, limit) })
+}
+
+// suits reports whether a variant is within a limit, and the player can decode it.
+func (c *Chooser) suits(list []progressive.Variant, v progressive.Variant, limit token.Quality) bool {
+	return access.WithinLimit(list, v, limit) && access.WithinLimit(list, v, c.decoder)
 }
 
 // BeforeChunk is the [progressive.Switcher] of the stream.
@@ -101,7 +126,7 @@ func (c *Chooser) BeforeChunk(ctx context.Context, try func(progressive.Variant)
 	}
 	c.tried = time.Now()
 	list := c.offer(ctx)
-	best := c.bounds.best(list, c.governor)
+	best := c.best(list)
 	if best >= 0 && c.switchTowards(list, best, try) {
 		c.pending = time.Time{}
 		return
@@ -132,7 +157,7 @@ func (c *Chooser) switchTowards(list []progressive.Variant, best int, try func(p
 	higher := slices.Clone(list[:best])
 	slices.Reverse(higher)
 	for _, v := range slices.Concat(list[best:], higher) {
-		if access.WithinLimit(list, v, c.bounds.own) && (v.Dir() == c.playing.Dir() || try(v)) {
+		if c.suits(list, v, c.bounds.own) && (v.Dir() == c.playing.Dir() || try(v)) {
 			c.playing = v
 			return v.Dir() == list[best].Dir()
 		}
