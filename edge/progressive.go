@@ -42,6 +42,9 @@ func (s *progressiveServer) serve(ctx context.Context, req *web.Request, q *pars
 	if progressive.IsInternal(q.Path) { // their paths do not say which times and qualities they lead to
 		return s.reply.Refuse(req, q.Class, errInternal), nil
 	}
+	if req.Position != "" {
+		return s.resumeStream(ctx, req, q), nil
+	}
 	list, resp, err := s.offerFor(ctx, req, q)
 	// The edge may have learned the rights meanwhile.
 	if _, refused := s.access.Recheck(q.Grant, &q.Request); refused != nil && (len(list) > 0 || err != nil) {
@@ -88,41 +91,82 @@ func (s *progressiveServer) openStream(
 	if req.Method == http.MethodHead {
 		return progressive.Header(), nil
 	}
-	q.Switches = true
-	g := s.watcher.guard(ctx, req, q)
-	path := strings.Clone(q.Path)
-	chooser := s.placer.NewChooser(placement.Stream{Path: path, Player: g.watch.player, Fetch: s.objects.Fetch, Limit: g.watch.Limit,
-		Revoke: func(why error) { s.watcher.revoke(g.watch, why) }})
-	v := chooser.Start(list, q.MaxQuality)
-	life, end := context.WithCancel(g.watch.Context())
-	stop := context.AfterFunc(s.endless.Life(), end)
-	context.AfterFunc(life, func() { stop() })
-	if v.Live {
-		context.AfterFunc(g.watch.Context(), s.presence.Stream(q.Path))
-	}
-	fetch := s.objects.Fetch
-	var mayPause func() bool
-	if request.IsRecorded(q.Path) {
-		chunk := &chunkReservation{videos: s.videos, objects: s.objects, rank: holding.Newcomer}
-		fetch, mayPause = chunk.fetch, chunk.mayPause
-		g.release = chunk.end
-	}
-	resp, err := progressive.OpenSwitching(ctx, life, fetch, v, chooser.BeforeChunk)
+	st := s.newStream(ctx, req, q, holding.Newcomer)
+	v := st.chooser.Start(list, q.MaxQuality)
+	s.announce(st, v)
+	resp, err := progressive.OpenSwitching(ctx, st.life, st.fetch, v, st.chooser.BeforeChunk)
 	if err != nil || !resp.Endless {
-		g.Close()
+		st.guard.Close()
 		return resp, err
 	}
 	if v.Estimated && q.MaxQuality.Bitrate > 0 {
-		go s.confirmEstimate(g.watch, path, v, q.MaxQuality)
+		go s.confirmEstimate(st.guard.watch, st.path, v, q.MaxQuality)
 	}
-	resp.MayPause = mayPause
+	return s.send(st, req, q, resp, list[access.BestWithin(list, q.MaxQuality)]), nil // it may switch up to that
+}
+
+// resumeStream responds with the rest of a stream that the process before has begun. It needs no offer, so the channel
+// may still be off the air.
+func (s *progressiveServer) resumeStream(ctx context.Context, req *web.Request, q *parsedRequest) *web.Response {
+	at, err := progressive.PositionOf(req, q.Path)
+	if err != nil {
+		return s.reply.Refuse(req, q.Class, err)
+	}
+	st := s.newStream(ctx, req, q, holding.Begun)
+	st.chooser.Resume(at, q.MaxQuality)
+	s.announce(st, at.Variant)
+	return s.send(st, req, q, progressive.Resume(st.life, st.fetch, at, st.chooser.BeforeChunk), at.Variant)
+}
+
+// A stream is what an endless response needs beside its chunks.
+type stream struct {
+	path     string
+	guard    *guarded
+	life     context.Context // ends with the viewer's right, or with the node
+	chooser  *placement.Chooser
+	fetch    progressive.Fetch
+	mayPause func() bool
+}
+
+// newStream returns a stream whose guard the caller closes, or passes on by send. A recording begins with a rank in the
+// budget of videos.
+func (s *progressiveServer) newStream(ctx context.Context, req *web.Request, q *parsedRequest, rank holding.Rank) *stream {
+	q.Switches = true
+	g := s.watcher.guard(ctx, req, q)
+	life, end := context.WithCancel(g.watch.Context())
+	stop := context.AfterFunc(s.endless.Life(), end)
+	context.AfterFunc(life, func() { stop() })
+	st := &stream{path: strings.Clone(q.Path), guard: g, life: life, fetch: s.objects.Fetch}
+	st.chooser = s.placer.NewChooser(placement.Stream{Path: st.path, Player: g.watch.player, Fetch: s.objects.Fetch, Limit: g.watch.Limit,
+		Revoke: func(why error) { s.watcher.revoke(g.watch, why) }})
 	if request.IsRecorded(q.Path) {
-		s.access.LimitReadAhead(req, &q.Request, resp, list[access.BestWithin(list, q.MaxQuality)].Bitrate/8) // it may switch up to that
+		chunk := &chunkReservation{videos: s.videos, objects: s.objects, rank: rank}
+		st.fetch, st.mayPause, g.release = chunk.fetch, chunk.mayPause, chunk.end
 	}
+	return st
+}
+
+// announce tells the origin of a live channel that it has a viewer, for as long as the stream lasts.
+func (s *progressiveServer) announce(st *stream, v progressive.Variant) {
+	if v.Live {
+		context.AfterFunc(st.guard.watch.Context(), s.presence.Stream(st.path))
+	}
+}
+
+// send completes the response of a stream. A recording is paced by the bit rate of top.
+func (s *progressiveServer) send(
+	st *stream, req *web.Request, q *parsedRequest, resp *web.Response, top progressive.Variant,
+) *web.Response {
+	watch := st.guard.watch
+	progressive.AllowResuming(resp, req)
+	resp.MayPause, resp.Sent = st.mayPause, watch.Sent
+	if request.IsRecorded(q.Path) {
+		s.access.LimitReadAhead(req, &q.Request, resp, top.Bitrate/8)
+	}
+	s.endless.Count(watch.Context())
 	s.reply.metrics.endless.Inc()
-	context.AfterFunc(g.watch.Context(), s.reply.metrics.endless.Dec)
-	resp.Sent = g.watch.Sent
-	return g.attach(resp), nil
+	context.AfterFunc(watch.Context(), s.reply.metrics.endless.Dec)
+	return st.guard.attach(resp)
 }
 
 var errRefused = errors.New("the origin does not have the variant in this form")

@@ -299,3 +299,39 @@ func TestAStreamOnAnEstimateEndsUnlessThatIsConfirmed(t *testing.T) {
 	f(low+estimated, "malformed", 0, 15*time.Second)
 	f(high+estimated, low, 6*time.Second, time.Minute)
 }
+
+// The next process goes on by the subscriber's rights of now, and within the picture size at which the stream began.
+func TestAResumedStreamIsAdmittedAgain(t *testing.T) {
+	f := func(before, after subscriber.Subscriber, chunks string) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			r := newRegister(t)
+			before.Name, after.Name = "ann", "ann"
+			first, _ := governed(t, Options{Subscribers: r.Copy}, withChunks(newStudio(), "h264"))
+			rest := openStream(t, first, newRequest(http.MethodGet, r.put(before)[0]+"/live/news/index.ts")).Resume(0)
+			r.put(after)
+			next, _ := governed(t, Options{Subscribers: r.Copy}, withChunks(newStudio(), "h264"))
+			got := "refused"
+			if resp := openStream(t, next, rest); resp.Status == http.StatusOK {
+				got = chunksOf(t, resp)(3)
+			}
+			want(t, fmt.Sprint(before.MaxHeight, " to ", after.MaxHeight), got, chunks)
+		})
+	}
+	f(subscriber.Subscriber{}, subscriber.Subscriber{}, "hhh")
+	f(subscriber.Subscriber{}, subscriber.Subscriber{MaxHeight: 720}, "sss")
+	f(subscriber.Subscriber{MaxHeight: 720}, subscriber.Subscriber{}, "sss")
+	f(subscriber.Subscriber{}, subscriber.Subscriber{Suspended: true}, "refused")
+}
+
+// Its player cannot follow a redirect or retry after a 503, since it has had its header.
+func TestAFullEdgeKeepsAResumedStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newTierOfEdges(t, 2, Options{})
+		r.load(95, "e1")
+		req := requestTo("e1", "/live/news/index.ts")
+		want(t, "a new stream", openStream(t, r.fleet["e1"], req.Clone()).Status, http.StatusFound)
+		req.Position = `{"path":"/live/news/hd/weir-0-0.ts","live":true}`
+		want(t, "a resumed one", openStream(t, r.fleet["e1"], req).Status, http.StatusOK)
+	})
+}

@@ -53,11 +53,19 @@ func withChunks(next web.Handler, lowFormat string) web.Handler {
 
 // tuneIn starts a stream, and returns a function that reads chunks two seconds apart. "!" stands for a cut.
 func tuneIn(t *testing.T, e *Edge, link string, fields ...string) func(chunks int) string {
-	resp, err := e.Serve(t.Context(), newRequest(http.MethodGet, link+"/live/news/index.ts", fields...))
+	return chunksOf(t, openStream(t, e, newRequest(http.MethodGet, link+"/live/news/index.ts", fields...)))
+}
+
+func openStream(t *testing.T, e *Edge, req *web.Request) *web.Response {
+	resp, err := e.Serve(t.Context(), req)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(resp.Close)
+	return resp
+}
+
+func chunksOf(t *testing.T, resp *web.Response) func(chunks int) string {
 	r := web.NewReader(t.Context(), resp.Body, 0)
 	return func(chunks int) string {
 		got := make([]byte, chunks)

@@ -131,7 +131,7 @@ func (d *dispatcher) begin(req *web.Request, q *parsedRequest) progress {
 	case q.AsksForEdges():
 		return d.listEdges(req, q)
 	}
-	q.Movable = true
+	q.Movable = req.Position == ""
 	if err := d.access.Enter(req, &q.Request); err != nil {
 		return d.proceed(req, q, err)
 	}

@@ -41,6 +41,7 @@ type deliveryOptions struct {
 	reports     *reportsPart
 	stragglers  *secrets.Stragglers
 	endless     *progressive.Group
+	carried     *wire.Streams   // of the node's viewers
 	handover    *handover.Table // nil: the node has no edge
 	private     bool            // as in Options
 }
@@ -67,6 +68,9 @@ func openDelivery(env *originEnv, cfg *config.Origin, o deliveryOptions) (d *del
 	}
 	d.guard(cfg.Access)
 	d.server = wire.FastOptions{Handler: handler, Log: env.log, Registerer: env.registry, Balancer: d.isBalancer}
+	if o.handover == nil { // else the edge has the viewers
+		d.server.Streams = o.carried
+	}
 	return d, d.listeners.serve(env.life, d.server, originLimits(cfg), identity{tls: &cfg.TLS})
 }
 

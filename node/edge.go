@@ -367,7 +367,8 @@ func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 		}
 	}
 	balancer := func(a netip.Addr) bool { return e.live.get().Balancers.Has(a) }
-	o := wire.FastOptions{Handler: e.player, Log: e.log, Registerer: e.o.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients, Balancer: balancer}
+	o := wire.FastOptions{Handler: e.player, Log: e.log, Registerer: e.o.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients, Balancer: balancer,
+		Streams: e.carried}
 	e.life.onStart(e.awaitServable)
 	e.serveDomain(o)
 	e.life.background("entry", e.followEntry)

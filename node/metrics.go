@@ -85,6 +85,15 @@ func newMetrics(reg prometheus.Registerer, version string, s *state) *metrics {
 	}
 }
 
+// streamCounts say what the restart that began this process has done to streams.
+type streamCounts struct{ continued, refused, ended prometheus.Counter }
+
+func newStreamCounts(reg prometheus.Registerer) streamCounts {
+	all := metric.With(reg).CounterVec("weir_restart_streams_total",
+		"Streams of endless MPEG-TS that ran at the last restart, by result: continued, refused by this process, or ended by the former.", "result")
+	return streamCounts{all.WithLabelValues("continued"), all.WithLabelValues("refused"), all.WithLabelValues("ended")}
+}
+
 // tentativeMetrics returns the registerer for a part that may be discarded or replaced while the node runs.
 func tentativeMetrics(reg prometheus.Registerer) *metric.Tentative {
 	return &metric.Tentative{Registerer: reg}

@@ -33,6 +33,7 @@ import (
 	"weir/internal/transport/fdstore"
 	"weir/internal/transport/handover"
 	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/health"
@@ -131,8 +132,10 @@ type Node struct {
 
 	awaitViewers func() // returns when a stopping edge may close its listeners; nil: the node has no edge
 
-	restart   restartPart
-	liveAddrs []func(*Addrs) // add the listeners that a reload may open or close
+	restart          restartPart
+	inheritedStreams struct{ kept, ended int }
+	carried          *wire.Streams  // of the viewers' listeners without TLS
+	liveAddrs        []func(*Addrs) // add the listeners that a reload may open or close
 
 	formerAlerts func() []string // where the alerts of a lost state went; nil: the node is no origin
 
@@ -156,6 +159,7 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 	n.admin.observe = o.observe
 	n.membership = membershipPart{state: o.state, onChange: o.Outdated}
 	n.metrics = newMetrics(o.Registry, o.Version, &n.state)
+	n.inheritStreams(newStreamCounts(o.Registry))
 	if err := n.openTransport(o.Registry); err != nil {
 		return nil, err
 	}
@@ -212,6 +216,9 @@ func (n *Node) Run(ctx context.Context) error {
 	began := time.Now()
 	bound, cancel := context.WithTimeout(context.Background(), n.stopWithin())
 	defer cancel()
+	if n.Restarting() {
+		n.keepStreams()
+	}
 	n.state.endless.End(true)
 	n.life.stop(bound)
 	n.log.Info("stopped", "node", n.name, "took", time.Since(began).Round(time.Millisecond))

@@ -404,6 +404,7 @@ func (b *originNode) serveViewers(cfg *config.Origin, public web.Handler, dir *d
 		reports:     &b.reports,
 		stragglers:  stragglers,
 		endless:     &b.state.endless,
+		carried:     b.carried,
 		handover:    b.o.handover,
 		private:     b.o.private,
 	})

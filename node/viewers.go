@@ -187,6 +187,7 @@ func (v *viewerListeners) serve(life *lifecycle, o wire.FastOptions, limits serv
 			return err
 		}
 	}
+	o.Streams = nil // the state of TLS cannot pass to another process
 	if v.tlsSocket != nil {
 		life.background("certificates", v.certificates.Run)
 		o.Name, o.Log = v.name+"-tls", log.With("listener", v.name+"-tls")

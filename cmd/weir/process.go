@@ -165,7 +165,7 @@ func (p *process) run(ctx context.Context, log *slog.Logger, n *node.Node) error
 			select {
 			case <-up:
 				up = nil
-				p.reportStart(log)
+				p.reportStart(log, n)
 			case <-signals:
 				done = p.prepareExec(ctx, log, n, nil)
 			case asker := <-askers:
@@ -194,11 +194,15 @@ func passOn(ctx context.Context, restarts *localauth.Restarts, askers chan<- *ne
 }
 
 // reportStart tells those who wait for the node that it serves. So systemctl start fails if a port is taken.
-func (p *process) reportStart(log *slog.Logger) {
+func (p *process) reportStart(log *slog.Logger, n *node.Node) {
 	if err := fdstore.Notify("READY=1"); err != nil {
 		log.Error("systemd does not know that the node is ready", "error", err)
 	}
-	p.reply(restartedReply + buildVersion())
+	reply := restartedReply + buildVersion()
+	if kept, ended := n.InheritedStreams(); kept+ended > 0 {
+		reply += fmt.Sprintf("\nStreams of endless MPEG-TS: %d kept, %d ended. Those over HTTPS cannot be kept.", kept, ended)
+	}
+	p.reply(reply)
 }
 
 // prepareExec has the new binary check the config, and reports whether n is to stop for it. asker may be nil.

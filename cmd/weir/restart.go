@@ -34,7 +34,8 @@ Examples:
   weir restart --admin http://127.0.0.1:9191`
 }
 
-// restartedReply begins the reply of a node that serves again. Its version follows. Any other reply is an error.
+// restartedReply begins the reply of a node that serves again. Its version follows, and perhaps a line about
+// streams. Any other reply is an error.
 const restartedReply = "restarted: "
 
 // Run implements the command.
@@ -51,11 +52,15 @@ func (c *restartCmd) Run(ctx context.Context, e env) error {
 		}
 		found = true
 		began := time.Now()
-		version, err := c.await(ctx, conn)
+		reply, err := c.await(ctx, conn)
 		if err != nil {
 			return fmt.Errorf("the node at %s: %w", url, err)
 		}
+		version, streams, hasStreams := strings.Cut(reply, "\n")
 		fmt.Fprintf(e.out, "The node at %s serves again after %v, with weir %s.\n", url, time.Since(began).Round(10*time.Millisecond), printable(version))
+		if hasStreams {
+			fmt.Fprintln(e.out, printable(streams))
+		}
 	}
 	if !found {
 		return fmt.Errorf("no node that can restart in place runs on this machine at %s: name its admin listener by --admin. "+
@@ -78,17 +83,17 @@ func (c *restartCmd) nodes() (urls []string, _ error) {
 	return urls, nil
 }
 
-// await reads the reply to a restart, and returns the version that runs.
-func (c *restartCmd) await(ctx context.Context, conn net.Conn) (version string, _ error) {
+// await reads the reply to a restart, and returns what follows restartedReply.
+func (c *restartCmd) await(ctx context.Context, conn net.Conn) (string, error) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	_ = conn.SetDeadline(time.Now().Add(c.Wait))
 	text, err := io.ReadAll(io.LimitReader(conn, 2*maxReply))
 	reply := strings.TrimSpace(string(text))
-	version, ok := strings.CutPrefix(reply, restartedReply)
+	rest, ok := strings.CutPrefix(reply, restartedReply)
 	switch {
 	case ok:
-		return version, nil
+		return rest, nil
 	case ctx.Err() != nil:
 		return "", context.Cause(ctx)
 	case errors.Is(err, os.ErrDeadlineExceeded):

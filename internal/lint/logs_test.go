@@ -87,6 +87,8 @@ var logKeys = map[string]string{
 	"records":     "number of records",
 	"assets":      "number of finished programmes",
 	"edges":       "number of edges",
+	"streams":     "number of streams of endless MPEG-TS that a restart keeps",
+	"ended":       "number of those that it ends",
 	"gaps":        "number of segments that are published as gaps",
 	"fetches":     "number of requests to upstream",
 	"events":      "number of session events that wait to be sent",

@@ -109,6 +109,9 @@ func (a *Control) MarkReplay(q *Request, now time.Time) {
 
 // Continues reports whether a request for a recording or a large file belongs to a running session.
 func (a *Control) Continues(req *web.Request, q *Request) bool {
+	if req.Position != "" {
+		return true
+	}
 	if a.replays == nil || startsPlayback(req, q) {
 		return false
 	}
@@ -127,7 +130,7 @@ func startsPlayback(req *web.Request, q *Request) bool {
 		return false
 	}
 	from := req.Header.Get("Range")
-	return from == "" || from == "bytes=0-"
+	return req.Position == "" && (from == "" || from == "bytes=0-")
 }
 
 func (a *Control) seen(in *limit.Seen, q *Request) bool {

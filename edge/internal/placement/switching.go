@@ -69,6 +69,12 @@ func (c *Chooser) Start(list []progressive.Variant, own token.Quality) progressi
 	return c.playing
 }
 
+// Resume is Start for a stream that goes on after a restart. Before its next chunk it is held to the bounds of now.
+func (c *Chooser) Resume(at progressive.Position, own token.Quality) {
+	c.bounds, c.pending = bounds{c.governor.Ceiling(c.stream.Path, c.group), own}, time.Now()
+	c.playing, c.decoder = at.Variant, decoderOf(c.stream.Player, at.FirstHeight)
+}
+
 // expectedRate returns the bits a second that the stream will take. The origin measures only a title's best variant.
 func (c *Chooser) expectedRate(best progressive.Variant) int64 {
 	rate := c.live.Rates(c.stream.Path).Measured

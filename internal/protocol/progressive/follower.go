@@ -1,6 +1,7 @@
 package progressive
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,13 +17,12 @@ import (
 
 const (
 	// giveUp is for how long a stream waits for its next chunk.
-	giveUp   = 2 * time.Minute
-	maxChunk = 128 << 20 // bytes
+	giveUp     = 2 * time.Minute
+	maxChunk   = 128 << 20 // bytes
+	packetSize = 188
 	// retryEvery is a grid on the clock, so that the retries of all viewers share one request.
 	retryEvery = 500 * time.Millisecond
 )
-
-var errChanged = errors.New("a chunk broke off, and the origin has other bytes for it now")
 
 // A Follower is the body of an endless stream: the chunks of a variant from a key frame on. It must be read once and in
 // order, as [web.Response.Endless] says. It holds one chunk at a time and copies none, and has a goroutine only while it
@@ -31,16 +31,16 @@ type Follower struct {
 	fetch  Fetch
 	ctx    context.Context // ends the wait for a chunk
 	cancel context.CancelFunc
-	end    int64
-	live   bool
+
+	firstHeight int
 
 	// Only the goroutine that loads a chunk uses these.
-	dir      string
+	variant  Variant  // its End and Live stay those of the first
 	format   Format   // of what was sent
 	switcher Switcher // nil: the stream keeps its variant
 
 	mu     sync.Mutex // guards what follows
-	chunk  chunk      // without a body: the next one is being fetched, or the stream has ended
+	chunk  chunk      // without a body: it is being fetched, or the stream has ended
 	origin int64      // the offset in the stream of the chunk's first byte
 	state  web.State
 	err    error
@@ -49,7 +49,8 @@ type Follower struct {
 
 type chunk struct {
 	name, next, tag string
-	format          Format
+	variant         Variant
+	format          Format // once it is the stream's chunk, that of the stream so far
 	body            web.Body
 	key             int64 // -1: a decoder cannot start in it
 }
@@ -71,7 +72,7 @@ func Open(ctx, life context.Context, fetch Fetch, v Variant) (*web.Response, err
 func OpenSwitching(ctx, life context.Context, fetch Fetch, v Variant, s Switcher) (*web.Response, error) {
 	dir, name := path.Split(v.Path)
 	fetch = inMemory(fetch)
-	f := &Follower{fetch: fetch, dir: dir, end: v.End, live: v.Live, switcher: s}
+	f := &Follower{fetch: fetch, variant: v, switcher: s, firstHeight: v.Height}
 	for c := (chunk{next: name}); !f.endsAt(c.next); {
 		resp, err := fetch(ctx, dir+c.next)
 		if err != nil {
@@ -83,10 +84,9 @@ func OpenSwitching(ctx, life context.Context, fetch Fetch, v Variant, s Switcher
 		}
 		if ok && c.key >= 0 {
 			f.ctx, f.cancel = context.WithCancel(life)
+			c.variant = v
 			f.chunk, f.origin, f.format = c, -c.key, c.format
-			resp = Header()
-			resp.Body, resp.Endless = f, true
-			return resp, nil
+			return f.response(), nil
 		}
 		resp.Close()
 		if !ok {
@@ -94,6 +94,12 @@ func OpenSwitching(ctx, life context.Context, fetch Fetch, v Variant, s Switcher
 		}
 	}
 	return nil, web.Errorf(http.StatusNotFound, "the stream has no key frame")
+}
+
+func (f *Follower) response() *web.Response {
+	resp := Header()
+	resp.Body, resp.Endless = f, true
+	return resp
 }
 
 // inMemory reads the chunks that a cache only passes through, so that they can be viewed.
@@ -130,7 +136,7 @@ func chunkOf(name string, resp *web.Response) (c chunk, ok bool) {
 
 func (f *Follower) endsAt(name string) bool {
 	_, time, _ := ParseChunk(name)
-	return f.end > 0 && time >= f.end
+	return f.variant.End > 0 && time >= f.variant.End
 }
 
 // View implements [web.Body]. An offset after the chunk releases that, and starts to fetch the next.
@@ -148,33 +154,35 @@ func (f *Follower) View(off int64) ([]byte, web.State) {
 	c.body.Close()
 	f.chunk.body = nil
 	if state == web.Complete {
-		f.origin = off
-		go f.load(c.next, "", false)
-	} else { // it continues at the same byte, if the bytes are the same
-		go f.load(c.name, c.tag, true)
+		f.origin, f.chunk.name = off, c.next
 	}
+	go f.load(f.chunk.name, c.tag, off-f.origin, state != web.Complete)
 	return nil, web.Open
 }
 
-// load fetches the chunk to go on with, which must have the tag if there is one. resumes says that a part of it was sent.
-func (f *Follower) load(name, tag string, resumes bool) {
-	c, err := f.await(name, tag != "")
-	if tag != "" && err == nil && c.tag != tag {
-		err = errChanged
-	}
-	if f.switcher != nil && !resumes && c.body != nil {
+// load fetches the chunk to go on with. If some bytes of it were sent, it continues after those unless the tag has changed.
+func (f *Follower) load(name, tag string, sent int64, pause bool) {
+	c, err := f.await(name, pause)
+	var skipped int64
+	switch {
+	case c.body == nil:
+	case sent > 0 && (c.name != name || c.tag != tag):
+		c, skipped = fillerFor(c, name, sent), sent-sent%packetSize
+	case sent == 0 && f.switcher != nil:
 		c = f.offerSwitch(c)
 	}
-	changes := f.live && f.format.Differs(c.format)
+	changes := f.variant.Live && f.format.Differs(c.format)
 	f.format = f.format.Then(c.format)
+	c.variant, c.format = f.variant, f.format
 	f.mu.Lock()
 	switch {
 	case err == nil && c.body != nil && !changes && f.state == web.Open:
 		f.chunk, c.body = c, nil
+		f.origin += skipped
 	case err == nil:
 		f.state = web.Complete
 	default:
-		f.state, f.err = web.Aborted, fmt.Errorf("%s%s: %w", f.dir, name, err)
+		f.state, f.err = web.Aborted, fmt.Errorf("%s%s: %w", f.variant.Dir(), name, err)
 	}
 	wake := f.wake
 	f.wake = nil
@@ -187,6 +195,21 @@ func (f *Follower) load(name, tag string, resumes bool) {
 	}
 }
 
+// fillerFor returns what takes the place of a chunk whose rest is no longer to be had: the packet that was begun, for its
+// end to be stuffed. A player loses the rest of a segment by that, where many would quit at the end of the response. It
+// closes found, which the origin has sent for the name.
+func fillerFor(found chunk, name string, sent int64) chunk {
+	found.body.Close()
+	filler := chunk{name: name, next: found.name, tag: "filler", body: web.Bytes(nil)}
+	if found.name == name {
+		filler.next = found.next
+	}
+	if sent%packetSize > 0 {
+		filler.body = web.Bytes(bytes.Repeat([]byte{0xff}, packetSize))
+	}
+	return filler
+}
+
 // await returns the first chunk from a name on that is not lost; one without a body: the stream has ended.
 func (f *Follower) await(name string, pause bool) (none chunk, err error) {
 	for since := time.Now(); !f.endsAt(name) && f.ctx.Err() == nil; {
@@ -197,7 +220,7 @@ func (f *Follower) await(name string, pause bool) (none chunk, err error) {
 			break
 		}
 		var resp *web.Response
-		if resp, err = f.fetch(f.ctx, f.dir+name); err != nil {
+		if resp, err = f.fetch(f.ctx, f.variant.Dir()+name); err != nil {
 			pause = true
 			continue
 		}

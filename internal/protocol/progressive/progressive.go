@@ -198,14 +198,19 @@ func parseOffer(text []byte, dir string) (list []Variant, _ error) {
 	if err := json.Unmarshal(text, &list); err != nil {
 		return nil, err
 	}
-	parts := strings.SplitAfterN(dir, "/", 4)
-	title := strings.Join(parts[:min(3, len(parts))], "")
 	for _, v := range list {
 		for _, p := range [...]string{v.Path, cmp.Or(v.Whole, v.Path), cmp.Or(v.Matroska, v.Path)} {
-			if !strings.HasPrefix(p, title) || path.Clean(p) != p || !IsInternal(p) || strings.ContainsFunc(p, func(r rune) bool { return r < ' ' }) {
+			if !isOfTitle(p, dir) {
 				return nil, fmt.Errorf("it names %.80q, which is not of this title", p)
 			}
 		}
 	}
 	return list, nil
+}
+
+// isOfTitle reports whether a path is an internal one of the title that dir belongs to.
+func isOfTitle(p, dir string) bool {
+	parts := strings.SplitAfterN(dir, "/", 4)
+	title := strings.Join(parts[:min(3, len(parts))], "")
+	return strings.HasPrefix(p, title) && path.Clean(p) == p && IsInternal(p) && !strings.ContainsFunc(p, func(r rune) bool { return r < ' ' })
 }

@@ -83,25 +83,25 @@ func TestAFollowerJoinsChunks(t *testing.T) {
 		aborted bool
 		takes   time.Duration
 	}{
-		"from a key frame on":             {chunks: [][]string{{"ab"}, {"cKd"}, {"eKf"}, {"410"}}, want: "KdeKf"},
-		"to the end of a span":            {chunks: [][]string{{"Ka"}, {"b"}, {"c"}}, end: 3, want: "Kab"},
-		"past a lost one":                 {chunks: [][]string{{"lost"}, {"Ka"}, {"lost"}, {"c"}, {"410"}}, want: "Kac"},
-		"through an outage":               {chunks: [][]string{{"Ka"}, {"503", "404", "b"}, {"410"}}, want: "Kab", takes: 2 * retryEvery},
-		"at the byte where one broke off": {chunks: [][]string{{"aKb!cd", "aKbcd"}, {"e!f", "ef"}, {"410"}}, want: "Kbcdef", takes: 2 * retryEvery},
-		"unless it has changed":           {chunks: [][]string{{"Ka!b", "Kxy"}}, want: "Ka", aborted: true, takes: retryEvery},
-		"unless the codec changes":        {chunks: [][]string{{"Ka"}, {"422"}}, want: "Ka", aborted: true},
-		"unless the outage lasts":         {chunks: [][]string{{"Ka"}, {"503"}}, want: "Ka", aborted: true, takes: giveUp + retryEvery},
-		"until a track changes":           {chunks: [][]string{{"Ka hevc,aac"}, {"b hevc,aac"}, {"Kc h264,aac"}}, want: "Kab"},
-		"or is added":                     {chunks: [][]string{{"Ka h264"}, {"Kb h264,aac"}}, want: "Ka"},
-		"or returns in stereo":            {chunks: [][]string{{"Ka aac"}, {"b aac/48000/1"}, {"c aac"}, {"d"}, {"e aac/48000/2"}}, want: "Kabcd"},
-		"but not in catch-up":             {chunks: [][]string{{"Ka hevc"}, {"Kb h264"}}, end: 3, want: "KaKb"},
-		"or passes the refusal on":        {chunks: [][]string{{"422"}}, want: "422"},
+		"from a key frame on":              {chunks: [][]string{{"ab"}, {"cKd"}, {"eKf"}, {"410"}}, want: "KdeKf"},
+		"to the end of a span":             {chunks: [][]string{{"Ka"}, {"b"}, {"c"}}, end: 3, want: "Kab"},
+		"past a lost one":                  {chunks: [][]string{{"lost"}, {"Ka"}, {"lost"}, {"c"}, {"410"}}, want: "Kac"},
+		"through an outage":                {chunks: [][]string{{"Ka"}, {"503", "404", "b"}, {"410"}}, want: "Kab", takes: 2 * retryEvery},
+		"at the byte where one broke off":  {chunks: [][]string{{"aKb!cd", "aKbcd"}, {"e!f", "ef"}, {"410"}}, want: "Kbcdef", takes: 2 * retryEvery},
+		"after a filler if it has changed": {chunks: [][]string{{"Ka!b", "Kxy"}, {"c"}, {"410"}}, want: "Ka" + strings.Repeat("\xff", packetSize-2) + "c", takes: retryEvery},
+		"unless the codec changes":         {chunks: [][]string{{"Ka"}, {"422"}}, want: "Ka", aborted: true},
+		"unless the outage lasts":          {chunks: [][]string{{"Ka"}, {"503"}}, want: "Ka", aborted: true, takes: giveUp + retryEvery},
+		"until a track changes":            {chunks: [][]string{{"Ka hevc,aac"}, {"b hevc,aac"}, {"Kc h264,aac"}}, want: "Kab"},
+		"or is added":                      {chunks: [][]string{{"Ka h264"}, {"Kb h264,aac"}}, want: "Ka"},
+		"or returns in stereo":             {chunks: [][]string{{"Ka aac"}, {"b aac/48000/1"}, {"c aac"}, {"d"}, {"e aac/48000/2"}}, want: "Kabcd"},
+		"but not in catch-up":              {chunks: [][]string{{"Ka hevc"}, {"Kb h264"}}, end: 3, want: "KaKb"},
+		"or passes the refusal on":         {chunks: [][]string{{"422"}}, want: "422"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, began := &script{chunks: c.chunks}, time.Now()
 				resp := s.follow(t, t.Context(), c.end)
-				got, err := web.ReadAll(t.Context(), resp.Body, 100)
+				got, err := web.ReadAll(t.Context(), resp.Body, 1000)
 				resp.Close()
 				if string(got) != c.want || errors.Is(err, web.ErrAborted) != c.aborted || time.Since(began) != c.takes || s.open.Load() != 0 {
 					t.Errorf("%q, %v after %v, with %d chunks open", got, err, time.Since(began), s.open.Load())

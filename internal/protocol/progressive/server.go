@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"net/http"
 	"sync"
+	"sync/atomic"
 
 	"weir/internal/protocol/presence"
 	"weir/internal/transport/web"
@@ -12,6 +13,8 @@ import (
 
 // A Group is the endless streams of a node. The zero value is ready for use.
 type Group struct {
+	running atomic.Int64
+
 	mu     sync.Mutex // guards what follows
 	life   context.Context
 	cancel context.CancelFunc
@@ -26,6 +29,15 @@ func (g *Group) Life() context.Context {
 	}
 	return g.life
 }
+
+// Count counts a stream as running until ctx is done.
+func (g *Group) Count(ctx context.Context) {
+	g.running.Add(1)
+	context.AfterFunc(ctx, func() { g.running.Add(-1) })
+}
+
+// Running returns how many streams there are.
+func (g *Group) Running() int { return int(g.running.Load()) }
 
 // End ends the streams that are running, so that their players connect again. With final it ends later ones too.
 func (g *Group) End(final bool) {
@@ -52,6 +64,15 @@ func (g *Group) Viewers(next web.Handler) web.Handler {
 			resp, err := next.Serve(ctx, &web.Request{Method: http.MethodGet, Path: path, Host: host, Remote: remote, Header: header})
 			reporter.Fetched(path, resp)
 			return resp, err
+		}
+		if req.Position != "" {
+			at, err := PositionOf(req, req.Path)
+			if err != nil {
+				return nil, err
+			}
+			resp := Resume(g.Life(), fetch, at, nil)
+			g.adopt(resp, req, reporter, at.Live)
+			return resp, nil
 		}
 		list, resp, err := Offer(ctx, fetch, req.Path)
 		switch {
@@ -84,13 +105,24 @@ func (g *Group) Viewers(next web.Handler) web.Handler {
 			if resp, err = Open(ctx, g.Life(), fetch, list[0]); err != nil {
 				return nil, err
 			}
-			if f, ok := resp.Body.(*Follower); ok && f.live {
-				context.AfterFunc(f.ctx, reporter.Stream(req.Path))
-			}
+			g.adopt(resp, req, reporter, list[0].Live)
 		}
 		resp.Header.Set(web.AllowOrigin, "*")
 		return resp, nil
 	})
+}
+
+// adopt counts the stream of an origin's own viewer, unless the response is a refusal.
+func (g *Group) adopt(resp *web.Response, req *web.Request, reporter *presence.Reporter, isLive bool) {
+	f, ok := resp.Body.(*Follower)
+	if !ok {
+		return
+	}
+	g.Count(f.ctx)
+	AllowResuming(resp, req)
+	if isLive {
+		context.AfterFunc(f.ctx, reporter.Stream(req.Path))
+	}
 }
 
 // newReporter returns one that reports the streams of an origin's own viewers to it, as an edge would.

@@ -40,7 +40,8 @@ func (f *Follower) offerSwitch(c chunk) chunk {
 		other, ok := f.counterpart(ctx, v.Dir(), c.name)
 		if ok {
 			c.body.Close()
-			c, f.dir = other, v.Dir()
+			v.End, v.Live = f.variant.End, f.variant.Live
+			c, f.variant = other, v
 		}
 		return ok
 	})
@@ -77,7 +78,7 @@ func (c *chunk) startsWithKeyFrame(ctx context.Context) bool {
 		return false
 	}
 	r := web.NewReader(ctx, c.body, 0)
-	var packet [188]byte
+	var packet [packetSize]byte
 	for range c.key / int64(len(packet)) {
 		if _, err := io.ReadFull(r, packet[:]); err != nil {
 			return false

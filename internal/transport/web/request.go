@@ -30,6 +30,10 @@ type Request struct {
 	// again.
 	Counted bool
 
+	// Position says where the body of a response goes on that a former process has begun: see [Response.Resume]. No client
+	// can set it. "": the request is new.
+	Position string
+
 	// Admitted is what a handler found out about the request before its body was read (wire.NetOptions.BeforeBody),
 	// for itself alone; nil: it was not asked.
 	Admitted any

@@ -31,6 +31,10 @@ type Response struct {
 	// viewed. An HTTP/1.0 client receives it until the connection closes.
 	Endless bool
 
+	// Resume returns the request to which another process responds with the rest of an Endless body, from an offset on, or
+	// nil if the body is ending. The offset is within the bytes that were last viewed, or at their end. nil: it has none.
+	Resume func(off int64) *Request
+
 	// Revoked is closed when the client may receive no more. The listener then cuts a client that it is waiting for; the
 	// Body has to end by itself for any other. nil: never.
 	Revoked <-chan struct{}

@@ -49,6 +49,9 @@ type FastOptions struct {
 	Meter *Meter // measures what goes out; nil: nobody looks
 	Vital bool   // its connections go before those of others where the process may hardly open any more files
 
+	// Streams carries endless responses through a restart; nil: they end. It is only for connections without encryption.
+	Streams *Streams
+
 	stretch int // for tests: multiplies how long a shutdown waits for first requests, and a reload for handshakes. 0: 1
 }
 
@@ -65,6 +68,7 @@ type Fast struct {
 	server   *fasthttp.Server
 	acc      *adapter.Account
 	gate     Gate
+	streams  *Streams
 	balancer func(netip.Addr) bool
 	headers  proxied.Reader // of balancers
 	limiter  *connLimiter
@@ -113,6 +117,7 @@ func NewFast(o FastOptions) (*Fast, error) {
 		stall:    cmp.Or(o.WriteStall, defaultWriteStall),
 		acc:      adapter.NewAccount(o.Log, o.AccessLog, o.Registerer, o.Name, o.Meter),
 		gate:     o.Gate,
+		streams:  o.Streams,
 		balancer: o.Balancer,
 		conns:    make(map[net.Conn]netip.Addr),
 		nloops:   o.Loops,
@@ -171,6 +176,11 @@ func (f *Fast) Serve(ln net.Listener) error {
 		defer f.accepting.Done()
 	}
 	err := f.start(looped)
+	if err == nil {
+		for _, s := range f.streams.take() {
+			f.given.Go(func() { f.resume(s) })
+		}
+	}
 	f.mu.Unlock()
 	switch {
 	case err != nil:
@@ -194,7 +204,7 @@ func (f *Fast) start(looped bool) (err error) {
 	f.loops, err = eventloop.Start(eventloop.Options{
 		Handler: f.handler, Account: f.acc, Targets: f.targets, Base: f.base, Loops: f.nloops,
 		MaxHeader: f.server.ReadBufferSize, HeaderTimeout: f.server.ReadTimeout, IdleTimeout: f.server.IdleTimeout,
-		MinSendRate: f.rate, WriteStall: f.stall, HTTP2: f.http2, Stretch: f.stretch,
+		MinSendRate: f.rate, WriteStall: f.stall, HTTP2: f.http2, Stretch: f.stretch, Streams: f.streams.registry(),
 		Scarce: f.limiter.scarce, HandOver: f.handOver, Closed: f.leave, Lost: f.limiter.lost,
 	})
 	if err == nil {

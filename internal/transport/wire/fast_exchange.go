@@ -35,7 +35,8 @@ type fastExchange struct {
 	small bool   // whole holds it
 	ended bool
 
-	unframed bool // the body ends with the connection
+	unframed   bool        // the body ends with the connection
+	streamSink *streamSink // nil: the response cannot be suspended
 }
 
 // handle is fasthttp's handler. It never panics: fasthttp would take the
@@ -134,6 +135,7 @@ func (x *fastExchange) send(ctx *fasthttp.RequestCtx, resp *web.Response) {
 		x.end(nil)
 		return
 	}
+	x.streamSink = x.newStreamSink(resp, adapter.Framing{Chunked: ctx.Request.Header.IsHTTP11()})
 	if resp.Endless && !ctx.Request.Header.IsHTTP11() {
 		x.sendUntilClose(ctx)
 		return
@@ -159,7 +161,7 @@ func (x *fastExchange) sendUntilClose(ctx *fasthttp.RequestCtx) {
 	x.unframed = true
 	_, err := x.pace.write(ctx.Response.Header.Header())
 	if err == nil {
-		err = adapter.Pump(x.context(), &x.Record, x.body, x.want, (*fastSink)(x))
+		err = x.pump(x.context())
 	}
 	x.end(err)
 }
@@ -217,12 +219,19 @@ func (x *fastExchange) WriteTo(w io.Writer) (int64, error) {
 	if ctx == nil {
 		ctx = x.f.base
 	}
-	err := adapter.Pump(ctx, &x.Record, x.body, x.want, (*fastSink)(x))
+	err := x.pump(ctx)
 	x.pace.done()
 	if x.Err == nil {
 		x.Err = err
 	}
 	return x.Bytes, err
+}
+
+func (x *fastExchange) pump(ctx context.Context) error {
+	if x.streamSink != nil {
+		return x.streamSink.pump()
+	}
+	return adapter.Pump(ctx, &x.Record, x.body, x.want, (*fastSink)(x))
 }
 
 // Close implements [io.Closer]: the answer is out, or never will be.
@@ -237,6 +246,7 @@ func (x *fastExchange) end(err error) {
 		return
 	}
 	x.ended = true
+	x.pace.stream.End()
 	if x.Err == nil {
 		x.Err = err
 	}

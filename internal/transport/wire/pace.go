@@ -13,11 +13,12 @@ import (
 // A pace writes to one connection, and holds its client to a minimum rate.
 type pace struct {
 	adapter.Patience
-	conn net.Conn
+	conn   net.Conn
+	stream *adapter.Stream // nil: the response cannot be suspended
 }
 
 func newPace(conn net.Conn, rate int64, stall time.Duration) pace {
-	return pace{adapter.NewPatience(rate, stall), conn}
+	return pace{Patience: adapter.NewPatience(rate, stall), conn: conn}
 }
 
 // write sends all of b, or returns [ErrTooSlow] or the connection's error.
@@ -56,6 +57,9 @@ func (p *pace) step(attempt func() (int64, error)) (n int64, again bool, err err
 	start := time.Now()
 	if err := p.conn.SetWriteDeadline(start.Add(p.Tick())); err != nil {
 		return 0, false, err
+	}
+	if p.stream.Asked() { // only now, since the interruption has set a deadline too
+		return 0, false, adapter.ErrSuspended
 	}
 	n, err = attempt()
 	p.Sent(n)

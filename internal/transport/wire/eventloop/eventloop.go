@@ -46,6 +46,8 @@ type Options struct {
 
 	HTTP2 HTTP2Options // zero: no connection speaks it
 
+	Streams *adapter.Streams // of HTTP/1.1 without TLS; nil: none can be suspended
+
 	Scarce   func(fd int) bool     // reports whether a new descriptor is one that must be left to others
 	HandOver func(Conn)            // takes a connection with an unusual request; it must not block
 	Closed   func(from netip.Addr) // a loop calls it for each connection that it closes

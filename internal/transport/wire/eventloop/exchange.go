@@ -32,11 +32,12 @@ type exchange struct {
 	// Of HTTP/1.1.
 	closes  bool // the connection ends with the response
 	chunked bool
-	joined  bool   // the piece lies behind the head, in the loop's own buffer
-	head    []byte // goes out before more of the body does
-	file    int    // where the piece lies, for the kernel to send it without a copy; 0: in none
-	pos     int64  // in the file
-	unpiped bool   // the socket takes too little at once for the pipe
+	joined  bool            // the piece lies behind the head, in the loop's own buffer
+	head    []byte          // goes out before more of the body does
+	file    int             // where the piece lies, for the kernel to send it without a copy; 0: in none
+	pos     int64           // in the file
+	unpiped bool            // the socket takes too little at once for the pipe
+	endless *adapter.Stream // nil: the response cannot be suspended
 
 	// Of HTTP/2.
 	stream   *h2.Stream    // nil: it is over
@@ -180,6 +181,8 @@ func (l *loop) goOn(t *exchange) {
 		l.answer(t, t.resp)
 	case h != nil:
 		h.plan(t)
+	case t.endless.Asked():
+		l.suspend(t)
 	case t.stuckSince.IsZero():
 		l.push(t)
 	}
@@ -362,6 +365,7 @@ func (l *loop) finish(t *exchange, err error) {
 	if t.cancel != nil {
 		t.cancel(err)
 	}
+	t.endless.End()
 	t.giveUp()
 	t.letGo()
 	if h := t.c.http2(); h != nil {

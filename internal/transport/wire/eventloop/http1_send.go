@@ -2,6 +2,7 @@ package eventloop
 
 import (
 	"bytes"
+	"os"
 	"strconv"
 	"syscall"
 	"time"
@@ -21,6 +22,10 @@ const (
 func (l *loop) respond(t *exchange, resp *web.Response) {
 	t.closes = t.closes || l.closing.Load() || t.c.tls.Worn()
 	t.chunked = !t.ended && t.want < 0
+	if t.chunked && t.c.tls == nil {
+		t.endless = l.Streams.Add(resp, t.wake)
+		t.known = t.known || t.endless != nil
+	}
 	l.out = l.appendHead(append(l.out[:l.mark], t.head...), t, resp) // behind interim responses that the client did not take yet
 	t.head = l.out[l.mark:]
 	if !l.gather(t) {
@@ -145,6 +150,19 @@ func appendChunk(b []byte, n int64, first bool) []byte {
 		b = append(b, "\r\n"...)
 	}
 	return b
+}
+
+// suspend gives the connection of an endless response away, at the byte that its socket has taken.
+func (l *loop) suspend(t *exchange) {
+	c, framing := t.c, adapter.Framing{Chunked: true, Head: t.head, Owed: len(t.piece)}
+	if t.off > 0 && len(t.piece) == 0 {
+		framing.Head = []byte("\r\n") // the loop would have sent it with the next chunk
+	}
+	l.events.remove(c.socket)
+	t.endless.Suspend(os.NewFile(uintptr(c.socket), "stream"), t.off-int64(len(t.piece)), framing)
+	l.Closed(c.remote.Addr())
+	l.forget(c)
+	l.finish(t, adapter.ErrSuspended)
 }
 
 // inform1 sends an interim response of HTTP/1.1. What the client does not take now goes out with the response.
