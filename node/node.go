@@ -219,7 +219,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if n.Restarting() {
 		n.keepStreams()
 	}
-	n.state.endless.End(true)
+	n.state.endless.End()
 	n.life.stop(bound)
 	n.log.Info("stopped", "node", n.name, "took", time.Since(began).Round(time.Millisecond))
 	return failure

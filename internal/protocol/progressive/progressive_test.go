@@ -127,17 +127,16 @@ func TestASlowViewerHoldsOneChunk(t *testing.T) {
 	})
 }
 
-// A drain ends a stream between two chunks, also while it waits. Viewers who come afterwards are served until the node stops.
-func TestADrainEndsStreamsCleanly(t *testing.T) {
+// A stop ends a stream between two chunks, also while it waits.
+func TestAStopEndsStreamsCleanly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var g Group
 		resp := (&script{chunks: [][]string{{"Ka"}, {"b"}}}).follow(t, g.Life(), 0)
 		defer resp.Close()
-		time.AfterFunc(time.Second, func() { g.End(false) })
-		if got, err := web.ReadAll(t.Context(), resp.Body, 100); string(got) != "Kab" || err != nil || g.Life().Err() != nil {
+		time.AfterFunc(time.Second, g.End)
+		if got, err := web.ReadAll(t.Context(), resp.Body, 100); string(got) != "Kab" || err != nil {
 			t.Errorf("%q, %v", got, err)
 		}
-		g.End(true)
 		if g.Life().Err() == nil {
 			t.Error("a stream that starts while the node stops would go on")
 		}

@@ -39,15 +39,12 @@ func (g *Group) Count(ctx context.Context) {
 // Running returns how many streams there are.
 func (g *Group) Running() int { return int(g.running.Load()) }
 
-// End ends the streams that are running, so that their players connect again. With final it ends later ones too.
-func (g *Group) End(final bool) {
+// End ends the streams that are running, and all later ones, after the chunk that each is sending.
+func (g *Group) End() {
 	g.Life()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.cancel()
-	if !final {
-		g.life = nil
-	}
 }
 
 // Viewers returns a handler for the viewers of an origin that has no edge. It serves the best variant from next, and
