@@ -13,7 +13,8 @@ import (
 func waitsForUpgrade(code problem.Code) bool {
 	return slices.Contains([]problem.Code{
 		problem.RecoveryKeyUnconfirmed, problem.SnapshotsUnencrypted, // an origin of 1.1 encrypts no copies
-		problem.EdgesUnused, // an edge of 1.1 does not say that DNS leads there
+		problem.SnapshotsOnOwnDisk, // nor does it know backups.same_disk
+		problem.EdgesUnused,        // an edge of 1.1 does not say that DNS leads there
 	}, code)
 }
 

@@ -21,6 +21,7 @@ func TestOnlyRealProblemsStopAnUpgrade(t *testing.T) {
 		}
 	}
 	f("", problem.RecoveryKeyUnconfirmed, false)
+	f("", problem.SnapshotsOnOwnDisk, false)
 	f("1", problem.SnapshotsUnencrypted, false)
 	f("2", problem.SnapshotsUnencrypted, true)
 	f("", problem.PeerAway, true)
