@@ -47,16 +47,17 @@ func (e *edgeNode) findEntry(ctx context.Context, names *reach.Names, own []neti
 		return entry // the config refuses such a URL, and no viewer would come by it
 	}
 	entry.HTTPS = site.Scheme == "https"
+	entrance := e.entrance(cfg)
 	if cfg.PublicURL == "" && len(exposure.viewerNames()) == 0 {
-		entry.Leads, entry.Public = api.LeadsHere, slices.ContainsFunc(own, reach.IsPublic)
+		entry.Leads, entry.Public = api.LeadsHere, entrance.Guess.IsValid() && reach.IsPublic(entrance.Guess)
 		if len(cfg.Clients.TrustedProxies) > 0 {
 			entry.Leads = api.LeadsToProxy
 		}
 		return entry
 	}
 	entry.Name = site.Hostname()
-	if host := e.ownHost(cfg); host != "" { // its address behind NAT
-		own = slices.Concat(own, names.Lookup(ctx, host))
+	if entrance.Host != "" { // its address behind NAT
+		own = slices.Concat(own, names.Lookup(ctx, entrance.Host))
 	}
 	all := names.Lookup(ctx, entry.Name)
 	entry.Public = slices.ContainsFunc(all, reach.IsPublic)
@@ -66,12 +67,12 @@ func (e *edgeNode) findEntry(ctx context.Context, names *reach.Names, own []neti
 	return entry
 }
 
-// ownHost returns the host that the operator has given this edge; "": none.
-func (e *edgeNode) ownHost(cfg *config.Edge) string {
+// entrance returns where viewers arrive. Of an edge that is alone, only the host that the operator has given is known.
+func (e *edgeNode) entrance(cfg *config.Edge) reach.Entrance {
 	if table := e.redirects(); table != nil {
-		return table.Entrance.Host
+		return table.Entrance
 	}
-	return cfg.Steering.Host
+	return reach.Entrance{Host: cfg.Steering.Host}
 }
 
 // listenerOf says what responds at a URL that leads to this machine.
