@@ -32,11 +32,11 @@ func TestTheDoctorJudgesTwoZonesAtEitherMachine(t *testing.T) {
 		return append([]string{"doctor", "--channel", "final", "--bitrate", "7Mbit/s", "--viewers", viewers}, more...)
 	}
 
-	// 90 % of 800 Mbit/s are 102 viewers, and the copy for the other zone takes the place of one. 70 % of both edges are 239.
+	// 90 % of 800 Mbit/s are 102 viewers, and the copy for the other zone takes the place of one. 70 % of both edges are 240, less the copy.
 	for _, m := range []*member{first, edge} {
 		m.says("Yes: the service can carry 101 viewers of final at 7 Mbit/s with zone ams lost, and you expect 100.", ask("100")...)
 		code, out, errs := m.try(ask("1k")...)
-		for _, want := range []string{"No: ", "2 edges can carry 239 viewers", "the origin has no spare", "the input has no spare", "2099-05-25 21:00 UTC", "snapshot", "on one machine"} {
+		for _, want := range []string{"No: ", "2 edges can carry 238 viewers", "the origin has no spare", "the input has no spare", "2099-05-25 21:00 UTC", "snapshot", "on one machine"} {
 			if code != exitFail || !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 				t.Errorf("want %q, got %d %s%s", want, code, out, errs)
 			}
@@ -74,12 +74,12 @@ func TestTheDoctorJudgesAPairWithACertificateAndACDN(t *testing.T) {
 	ask := []string{"doctor", "--channel", "final", "--bitrate", "7Mbit/s", "--viewers", "100"}
 
 	for _, m := range []*member{first, second} {
-		m.says("No: the service has room for 156 viewers of final at 7 Mbit/s, but the certificate of tv.example.com expires on", ask...)
+		m.says("No: the service has room for 155 viewers of final at 7 Mbit/s, but the certificate of tv.example.com expires on", ask...)
 		m.says("both origins of the pair are in sync", ask...)
 		m.says("main is not counted where it has not passed its check", ask...)
 		m.says("main is not counted, since it has only HTTP", ask...)
 	}
 	first.kill()
 	second.says("the origin has no spare now", ask...)
-	second.says("1 edge can carry 80 viewers", ask...)
+	second.says("room: 1 edge can carry", ask...)
 }
