@@ -1,7 +1,6 @@
 package hosts
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -18,21 +17,14 @@ import (
 func TestViewersPlayOnWhileAutoscaledEdgesComeAndGo(test *testing.T) {
 	t := story(test)
 	needHosts(t)
-	tier.Need(t, "mpv", "vlc")
 	s := newService(t)
-	first, viewer := s.machine("origin1"), s.machine("viewer")
-	drained, killed, silent := s.machine("edge2"), s.machine("edge3"), s.machine("edge4")
-	hosts := fmt.Sprintf("127.0.0.1 localhost\n%s tv.example.com\n", first.addr)
-	for _, m := range []*machine{first, viewer, drained, killed, silent} {
-		hosts += fmt.Sprintf("%s %s.example.com\n", m.addr, m.name)
-		m.names = filepath.Join(s.dir, "hosts")
-	}
-	s.file("hosts", hosts)
-	s.certify("*.example.com")
-	s.configure(first, "domain: tv.example.com\nedge: {overload: {bandwidth: 2MB, processor_percent: 0}, quality: {auto: false}, "+
+	first, drained, killed, silent := s.machine("origin1"), s.machine("edge2"), s.machine("edge3"), s.machine("edge4")
+	sites := s.name("example.org", first, drained, killed, silent)
+	trusted := s.certify("*.example.org")
+	s.configure(first, "domain: origin1.example.org\nedge: {overload: {bandwidth: 2MB, processor_percent: 0}, quality: {auto: false}, "+
 		"tls: {cert_file: cert.pem, key_file: key.pem}}")
 	first.boot("serve")
-	first.weir("settings", "set", "steering.host_pattern={name}.example.com")
+	first.weir("settings", "set", "steering.host_pattern={name}.example.org")
 	s.airMatch(first, first.url(first.subscribe("studio")))
 	for i := range 11 {
 		link := first.url(first.subscribe(fmt.Sprint("box", i)))
@@ -46,14 +38,24 @@ func TestViewersPlayOnWhileAutoscaledEdgesComeAndGo(test *testing.T) {
 		edge.boot("join", invitation, "--foreground")
 		first.reports("only their segments go to the autoscaled " + edge.name)
 		if programs == nil {
-			programs = viewer.playMatch(first)
+			programs = []program{readyMPV(t, "index.m3u8"), readyVLC(t, "index.m3u8", "--gnutls-dir-trust="+filepath.Dir(trusted))}
+			programs[0].open(sites[0] + first.subscribe("ann"))
+			programs[1].open(sites[0] + first.subscribe("bob"))
 		}
-		eventually(t, edge.name+" sends the segments of both", func() error { return edge.has("weir_edge_segment_viewers", 2) })
+		eventually(t, edge.name+" sends the segments of both", func() error {
+			if n := edge.segmentViewers(); n != 2 {
+				return fmt.Errorf("it has %d viewers", n)
+			}
+			return nil
+		})
 		time.Sleep(4 * time.Second) // until both have begun to play
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-		defer cancel()
-		followPrograms(ctx, t, programs, end)
-		must(t, first.has("weir_edge_autoscaled_lost_total", problems))
+		judge := followPrograms(t, programs)
+		end()
+		time.Sleep(aftermath)
+		judge("the end of "+edge.name, 2*time.Second)
+		if lost := first.count("weir_edge_autoscaled_lost_total"); lost != problems {
+			t.Errorf("after %s has gone, %d edges count as lost, want %d", edge.name, lost, problems)
+		}
 		if out, _ := first.try("status"); strings.Contains(out, "without a drain") != (problems > 0) {
 			t.Errorf("after %s has gone, weir status says:\n%s", edge.name, out)
 		}
@@ -69,27 +71,18 @@ func TestViewersPlayOnWhileAutoscaledEdgesComeAndGo(test *testing.T) {
 	}, 2)
 }
 
-// has returns an error unless a metric has a value.
-func (m *machine) has(metric string, want int) error {
-	text, err := onHost(m.host, "curl", "-sf", "--noproxy", "*", adminURL+"/metrics").Output()
-	if err == nil && !strings.Contains(string(text), fmt.Sprintf("\n%s %d\n", metric, want)) {
-		return fmt.Errorf("%s of %s is not %d", metric, m.name, want)
+// count returns a metric of a machine that has no labels.
+func (m *machine) count(metric string) int {
+	m.Helper()
+	page, err := onHost(m.host, "curl", "-sSf", "--noproxy", "*", adminURL+"/metrics").Output()
+	must(m, err)
+	_, rest, _ := strings.Cut(string(page), "\n"+metric+" ")
+	var n int
+	if _, err := fmt.Sscan(rest, &n); err != nil {
+		m.Fatalf("%s of %s: %v", metric, m.name, err)
 	}
-	return err
+	return n
 }
 
-// playMatch starts mpv and VLC, each for a subscriber of its own.
-func (m *machine) playMatch(service *machine) []program {
-	link := func(name string) string {
-		return "https://tv.example.com" + service.subscribe(name) + "/live/match/index.m3u8"
-	}
-	command := func(program string, args ...string) *exec.Cmd {
-		m.program = program
-		cmd := m.command(args...)
-		cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + m.TempDir()}
-		return cmd
-	}
-	mpv := logged(m, command("mpv", "--no-config", "--vo=null", "--ao=null", "--term-status-msg=position: ${=time-pos}", link("ann")), "position")
-	vlc := startVLC(m, command("unshare", append(vlcArguments(), "--gnutls-dir-trust="+filepath.Dir(m.names), link("bob"))...))
-	return []program{{name: "mpv", played: mpv}, vlc}
-}
+// segmentViewers returns how many viewers of other edges load their segments from a machine.
+func (m *machine) segmentViewers() int { return m.count("weir_edge_segment_viewers") }

@@ -60,7 +60,11 @@ func surge(b *testing.B, demand float64) shares {
 		links[i] = first.url(first.subscribe(fmt.Sprint("fan", i)))
 	}
 	s.airMatch(first, links[len(links)-1])
-	programs := readyPrograms(b)
+	var sites []string
+	for _, m := range s.machines {
+		sites = append(sites, m.url(""))
+	}
+	programs := []program{readyChromium(b, sites...), readyVLC(b, "index.ts"), readyMPV(b, "ts.m3u8"), readyKodi(b, "index.ts")}
 	must(s, ip("route replace local 198.18.252.0/24 dev lo")) // edges learn no uplink from one address
 
 	ctx, cancel := context.WithTimeout(b.Context(), arriveWithin+playOn)
@@ -84,7 +88,9 @@ func surge(b *testing.B, demand float64) shares {
 		time.Sleep(5 * time.Second)
 	}
 	time.Sleep(arriveWithin / 6)
-	followPrograms(ctx, b, programs)
+	judgePrograms := followPrograms(b, programs)
+	<-ctx.Done()
+	judgePrograms("the match", 2*time.Second)
 	b.Log(first.weir("cluster", "status"))
 	viewers.Wait()
 	return judge(b, sessions)
@@ -95,10 +101,12 @@ func (s *service) startThree() *machine {
 	first := s.machine("origin1")
 	s.limit(first)
 	first.boot("serve")
+	s.admit(first)
 	for _, name := range []string{"edge2", "edge3"} {
 		m := s.machine(name)
 		s.limit(m)
 		m.boot("join", first.invite("edge"), "--foreground")
+		s.admit(m)
 	}
 	eventually(s, "all edges take viewers", func() error {
 		var c api.Cluster
