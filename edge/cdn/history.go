@@ -51,12 +51,16 @@ func (s *Set) history() (h history) {
 			h.Windows[path.(string)], h.Since, oldest = w, current.made, min(oldest, w.Spans[0].Plan)
 		}
 	}
-	for _, p := range st.plans {
-		if oldest <= p.made && p != current {
-			h.Plans = append(h.Plans, savedPlan{p.made, savedOptions(p.always), savedOptions(p.overflow), p.moved, p.returned})
-		}
+	plans := slices.Clone(st.plans[slices.Index(st.plans, st.planAt(oldest)) : len(st.plans)-1])
+	for _, p := range slices.CompactFunc(plans, (*plan).isSavedAs) {
+		h.Plans = append(h.Plans, savedPlan{p.made, savedOptions(p.always), savedOptions(p.overflow), p.moved, p.returned})
 	}
 	return h
+}
+
+// isSavedAs ignores autoscaled edges, which are not saved. They may change the plan several times a second.
+func (p *plan) isSavedAs(q *plan) bool {
+	return p.shares == q.shares && slices.EqualFunc(p.always, q.always, option.equal) && slices.EqualFunc(p.overflow, q.overflow, option.equal)
 }
 
 func (w *window) saved() savedWindow {

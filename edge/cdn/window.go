@@ -24,8 +24,8 @@ const (
 	// maxStale is by how many segments a version of a playlist may be behind the newest that the edge has served.
 	maxStale = 64
 
-	maxVersions = 8 // of a playlist, with those that are gzipped or delta updates
-	maxTexts    = 32
+	maxVersions = 8          // of a playlist, with those that are gzipped or delta updates
+	maxTexts    = 2 * groups // of a version. Each group may have left a CDN at another segment
 	// textsUnused is how long a window keeps its texts without a request. It lasts its playlist's duration longer than
 	// windowUnused, for players that return to the rendition.
 	textsUnused, windowUnused = 2 * time.Minute, 10 * time.Minute
@@ -96,6 +96,7 @@ type segmentGrant struct {
 type version struct {
 	*listing
 	digest uint64
+	end    uint64  // the listing's next, also if that was dropped
 	runs   []terms // of the segments in their order, without repetitions
 	runOf  []int   // of each segment, as an index into runs
 	texts  atomic.Pointer[[]keptText]
@@ -241,6 +242,7 @@ func (w *window) add(digest uint64, read Reader, s *Set, now time.Time) *version
 		text = nil
 	}
 	v := &version{listing: readListing(text), digest: digest}
+	v.end = v.next
 	if len(v.segments) > 0 {
 		w.follow(v.listing, s.state.Load().current(), now) // under the lock, so that no later segment gets an earlier plan
 		w.list(v)
@@ -249,13 +251,16 @@ func (w *window) add(digest uint64, read Reader, s *Set, now time.Time) *version
 	if former := w.versions.Load(); former != nil {
 		all = append(all, (*former)[:min(len(*former), maxVersions-1)]...)
 	}
+	// The texts of a long window take megabytes, and no cache is likely to return these again.
+	all = slices.DeleteFunc(all, func(old *version) bool { return old.end+1 < v.end })
 	w.versions.Store(&all)
 	return v
 }
 
 // follow gives the new segments of a listing their terms, and forgets those that have left it. The caller holds w.mu.
 func (w *window) follow(l *listing, current *plan, now time.Time) {
-	if l.next+maxStale < w.next { // the channel's numbers have begun anew
+	// The channel's numbers may have begun anew, also during a restart, after which only the spans tell.
+	if n := len(w.spans); n > 0 && l.next+maxStale < max(w.next, w.spans[n-1].from) {
 		w.spans, w.next = nil, 0
 		clear(w.queries)
 	}

@@ -78,10 +78,14 @@ func (e *signingEdge) use(cdns ...Provider) {
 	}
 }
 
+func (e *signingEdge) sign(text []byte, v *Viewer, tolerance Tolerance) *Text {
+	p := Playlist{Path: newsDir + "steady.m3u8", Digest: crc64.Checksum(text, crc64.MakeTable(crc64.ISO))}
+	return e.Sign(p, func() ([]byte, error) { return text, nil }, v, func() Tolerance { return tolerance }, time.Now())
+}
+
 // list returns the URIs that a viewer gets, by their segments' names. That of a gap begins with "gap ".
 func (e *signingEdge) list(text []byte, v *Viewer, tolerance Tolerance) map[string]string {
-	p := Playlist{Path: newsDir + "steady.m3u8", Digest: crc64.Checksum(text, crc64.MakeTable(crc64.ISO))}
-	if signed := e.Sign(p, func() ([]byte, error) { return text, nil }, v, func() Tolerance { return tolerance }, time.Now()); signed != nil {
+	if signed := e.sign(text, v, tolerance); signed != nil {
 		text, _ = signed.Plain.View(0)
 	}
 	all := map[string]string{}
@@ -175,6 +179,67 @@ func TestEachSegmentOfALongWindowIsSignedOnce(t *testing.T) {
 		}
 		if edge.signatures != 3609 {
 			t.Errorf("the edge has signed %d times", edge.signatures)
+		}
+	})
+}
+
+// Every group returns from the CDN at another segment, so each has a text of its own.
+func TestTextsAreKeptForAllGroupsAndOnlyForTheNewestVersions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, edge := &channel{lasts: 2 * time.Second, window: 300}, newSigningEdge("", cdnNamed("a", Overflow))
+		var viewers []*Viewer
+		for group := range uint64(groups) {
+			viewers = append(viewers, placedNow(group))
+		}
+		for _, v := range viewers {
+			c.play(1)
+			edge.list(c.playlist(false), v, NoChange)
+			edge.control.returned[v.group()] = time.Now().UnixMilli()
+			edge.publish(time.Now())
+		}
+		text := c.playlist(false)
+		for _, v := range viewers {
+			if edge.sign(text, v, NoChange) == nil {
+				t.Fatal("nothing was signed")
+			}
+		}
+		versions := *edge.windowOf(newsDir+"steady.m3u8", time.Now()).versions.Load()
+		if texts := *versions[0].texts.Load(); len(versions) != 2 || len(texts) != groups {
+			t.Errorf("the edge keeps %d versions, and %d texts of the newest", len(versions), len(texts))
+		}
+	})
+}
+
+func TestTheHistoryIgnoresNumbersThatHaveBegunAnew(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		file, a, b := filepath.Join(t.TempDir(), "cdns.json"), cdnNamed("a", Always), cdnNamed("b", Always)
+		c, edge := &channel{lasts: 2 * time.Second, window: 15}, newSigningEdge(file, a, b)
+		v := placedNow(0)
+		c.play(100)
+		edge.list(c.playlist(false), v, NoChange)
+		edge.use(b, a)
+		c.play(1)
+		edge.list(c.playlist(false), v, NoChange)
+		edge.saveState()
+		c.dates, edge = nil, newSigningEdge(file, b, a)
+		c.play(1)
+		if got := edge.list(c.playlist(false), v, NoChange)["0.m4s"]; !strings.HasPrefix(got, "http://b/") {
+			t.Errorf("a new segment is listed as %s", got)
+		}
+	})
+}
+
+func TestTheHistoryDoesNotGrowWithTheSharesOfAutoscaledEdges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, edge := &channel{lasts: 2 * time.Second, window: 15}, newSigningEdge("", cdnNamed("a", Always))
+		c.play(1)
+		edge.list(c.playlist(false), placedNow(0), NoChange)
+		for share := range 100 {
+			edge.edges.options = []edgeOption{{share: share}}
+			edge.publish(time.Now())
+		}
+		if n := len(edge.history().Plans); n != 1 {
+			t.Errorf("the history has %d plans", n)
 		}
 	})
 }
