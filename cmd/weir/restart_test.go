@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -84,14 +85,19 @@ func TestARestartRefusesNobody(t *testing.T) {
 	x := newInstallation(t)
 	token, err := os.ReadFile(filepath.Join(x.state, "keys", "admin.token"))
 	x.must(err)
-	req, err := http.NewRequest(http.MethodPut, "http://"+x.addrs["admin"]+"/api/v1/subscribers/ann", strings.NewReader(`{"password": "s3cretword", "packages": ["all"]}`))
+	var list strings.Builder // so long that the next process needs some time to read it
+	list.WriteString("name;password;packages\n")
+	for i := range 50_000 {
+		fmt.Fprintf(&list, "fan%d;secret%[1]d;all\n", i)
+	}
+	req, err := http.NewRequest(http.MethodPost, "http://"+x.addrs["admin"]+"/api/v1/subscribers-import", strings.NewReader(list.String()))
 	x.must(err)
 	req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
 	resp, err := http.DefaultClient.Do(req)
 	x.must(err)
 	x.must(resp.Body.Close())
 	logsIn := func() (bool, any) {
-		status, body, err := x.get("viewers", "/player_api.php?username=ann&password=s3cretword")
+		status, body, err := x.get("viewers", "/player_api.php?username=fan49999&password=secret49999")
 		return strings.Contains(body, "Active"), []any{status, body, err}
 	}
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
