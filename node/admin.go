@@ -121,7 +121,8 @@ func (e *edgeNode) status() admin.Status {
 	if e.expectsRevocations() && e.revoker.Starting() {
 		s.Reasons = append(s.Reasons, "starting: requesting revocations from the other edges")
 	}
-	if e.awaitsSubscribers() {
+	hasJoined := e.o.state != ""
+	if e.subscribers != nil && e.subscribers.Starting() && (hasJoined || e.subscribers.HasAny() || e.o.Config.Subscribers.Required()) { // weir serve may have none
 		s.Reasons = append(s.Reasons, "starting: reading the subscribers")
 	}
 	c := e.reporter.Snapshot()
@@ -134,12 +135,6 @@ func (e *edgeNode) status() admin.Status {
 	s.Problems = append(s.Problems, e.cdns.Warnings()...)
 	s.Problems = append(s.Problems, e.revocations.Warnings()...)
 	return e.Node.status(e.viewers.status(s))
-}
-
-// awaitsSubscribers reports whether the edge is still reading subscribers that it should have. weir serve may have none.
-func (e *edgeNode) awaitsSubscribers() bool {
-	hasJoined := e.o.state != ""
-	return e.subscribers != nil && e.subscribers.Starting() && (hasJoined || e.subscribers.HasAny() || e.o.Config.Subscribers.Required())
 }
 
 // advertisedBy returns the address that c advertises to other edges; nil: gossip does not run yet.

@@ -137,7 +137,7 @@ func (e *edgeNode) awaitServable() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), servableWithin)
 	defer cancel()
-	for e.awaitsSubscribers() || len(e.verifier.Missing()) > 0 {
+	for e.subscribers != nil && e.subscribers.Starting() || len(e.verifier.Missing()) > 0 {
 		if !backoff.Sleep(ctx, 5*time.Millisecond) {
 			e.log.Warn("restarted: the subscribers or the key sets are still missing, and viewers who need them are refused")
 			return
