@@ -75,7 +75,7 @@ const browsingKind = "browse"
 func refusals() []string {
 	all := append(token.Reasons(), access.ReasonAddressRate, access.ReasonTokenRate, access.ReasonSession, request.ReasonMethod, request.ReasonLoop, request.ReasonDirective,
 		request.ReasonNotStored, placement.ReasonUnsteered, "bad_path", "bad_host", errNoRoute.Reason)
-	all = append(all, holding.ErrFull.Reason, reasonPaused, placement.ReasonPull, access.ErrTerritory.Reason)
+	all = append(all, holding.ErrFull.Reason, reasonPaused, placement.ReasonPull, placement.ReasonSignature, access.ErrTerritory.Reason)
 	all = append(all, subscribers.Reasons()...)
 	for p := range overload.Priorities {
 		all = append(all, access.ReasonOverload+"_"+p.String())
