@@ -16,7 +16,6 @@ import (
 	"weir/edge/reach"
 	"weir/edge/steering"
 	"weir/internal/base/loop"
-	"weir/internal/base/metric"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )
@@ -94,8 +93,7 @@ type steeringView struct {
 // NewSteeringTable returns an empty table, which Run fills.
 func NewSteeringTable(o SteeringOptions) *SteeringTable {
 	t := &SteeringTable{o: o, checker: reach.NewChecker(o.Probe, o.Log), watched: map[string]*watchedEdge{}, lost: map[string]time.Time{}}
-	t.losses = metric.With(o.Registerer).Counter("weir_edge_autoscaled_lost_total",
-		"Times that an autoscaled edge has stopped responding without a drain, while it sent segments to this edge's viewers.")
+	t.losses = newLossCounter(o.Registerer)
 	t.current.Store(new(steeringView))
 	return t
 }
