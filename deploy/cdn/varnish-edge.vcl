@@ -12,7 +12,8 @@ vcl 4.1;
 backend edge {
 	.host = "192.0.2.20";
 	.port = "8090";
-	.connect_timeout = 1s;
+	# Linux resends a lost SYN after 1 s.
+	.connect_timeout = 1500ms;
 	# Longer than the edge holds a request for what is not there yet.
 	.first_byte_timeout = 30s;
 	.between_bytes_timeout = 15s;

@@ -78,6 +78,8 @@ func (e *stubEdge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "missing.m4s":
 		w.WriteHeader(http.StatusNotFound)
 		return
+	case "broken.m4s":
+		panic(http.ErrAbortHandler)
 	case "private.m4s":
 		w.Header().Set("Cache-Control", "private, max-age=60")
 	case "slow.m4s":
@@ -242,9 +244,15 @@ func TestTheSignedRecipeForNginx(t *testing.T) {
 // startWorker runs the worker in Cloudflare's runtime, which has no cache, and returns its URL.
 func startWorker(t *testing.T, dir string, edge *stubEdge, edges string) string {
 	t.Helper()
+	recipe(t, dir, "cloudflare-worker.js")
+	return startWorkerd(t, dir, edge, edges, `(name = "worker.js", esModule = embed "cloudflare-worker.js")`)
+}
+
+// startWorkerd runs a list of modules, of which the first handles the requests.
+func startWorkerd(t *testing.T, dir string, edge *stubEdge, edges, modules string) string {
+	t.Helper()
 	needPackage(t, "judge-cdn/node_modules/workerd")
 	listen := testport.Loopback(t, 1)()
-	recipe(t, dir, "cloudflare-worker.js")
 	// All that the worker fetches goes to the stub, whatever its host.
 	config := fmt.Sprintf(`using Workerd = import "/workerd/workerd.capnp";
 		const config :Workerd.Config = (
@@ -252,12 +260,12 @@ func startWorker(t *testing.T, dir string, edge *stubEdge, edges string) string 
 			services = [
 				(name = "edge", external = (address = %q, http = (cfBlobHeader = "Cf-Options"))),
 				(name = "cdn", worker = (
-					modules = [(name = "worker.js", esModule = embed "cloudflare-worker.js")],
+					modules = [%s],
 					compatibilityDate = "2025-06-01",
 					globalOutbound = "edge",
 					bindings = [(name = "WEIR_KEYS", text = %q), (name = "WEIR_PULL_KEY", text = %q),
 						(name = "WEIR_EDGES", text = %q)]))]);`,
-		listen, edge.addr, recipeKey+"  short "+secondRecipeKey, recipePullKey, edges)
+		listen, edge.addr, modules, recipeKey+"  short "+secondRecipeKey, recipePullKey, edges)
 	file := filepath.Join(dir, "config.capnp")
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)

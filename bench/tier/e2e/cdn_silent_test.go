@@ -133,10 +133,10 @@ func TestNginxGoesAroundSilentEdges(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			edges := []*mortalEdge{newMortalEdge(t), newMortalEdge(t), newMortalEdge(t)}
 			site := run(t, []string{edges[0].addr, edges[1].addr, edges[2].addr})
-			url := func(file string) string {
-				return site + signedDir + file + signedQuery(t, recipeKey, signedDir, time.Hour)
+			url := func(file string) string { return signedURL(t, site, file) }
+			for i := range 6 { // they leave nginx with idle connections, if it keeps any
+				timedGet(t, url(fmt.Sprint("early", i, ".m4s")))
 			}
-			waitsForSlowSegments(t, url)
 			edges[0].powerOff(t)
 			edges[1].powerOff(t)
 			var sum time.Duration
@@ -149,18 +149,64 @@ func TestNginxGoesAroundSilentEdges(t *testing.T) {
 			}
 		})
 	}
-	f("signed", func(t *testing.T, edges []string) string {
-		nginx := nginxcdn.New(t)
-		nginx.Configure(nginxcdn.Options{Edges: edges, Keys: recipeKey, PullKey: recipePullKey})
-		return nginx.URL
-	})
-	f("in front", func(t *testing.T, edges []string) string {
-		tier.Need(t, "nginx")
-		listen := testport.Loopback(t, 1)()
-		runNginx(t, t.TempDir(), listen, "nginx-edge.conf", "192.0.2.20:8090", strings.Join(edges, "; server "))
-		visitor{address: "127.0.0.1"}.awaits(t, "http://"+listen+"/ready", http.StatusOK, "")
-		return "http://" + listen
-	})
+	f("signed", signingNginx)
+	f("in front", nginxInFront)
+}
+
+func signingNginx(t *testing.T, edges []string) (site string) {
+	nginx := nginxcdn.New(t)
+	nginx.Configure(nginxcdn.Options{Edges: edges, Keys: recipeKey, PullKey: recipePullKey})
+	return nginx.URL
+}
+
+func nginxInFront(t *testing.T, edges []string) (site string) {
+	tier.Need(t, "nginx")
+	listen := testport.Loopback(t, 1)()
+	runNginx(t, t.TempDir(), listen, "nginx-edge.conf",
+		"192.0.2.20:8090 backup", strings.Join(edges, " backup max_fails=0; server ")+" backup",
+		"192.0.2.20:8090", strings.Join(edges, "; server "))
+	visitor{address: "127.0.0.1"}.awaits(t, "http://"+listen+"/ready", http.StatusOK, "")
+	return "http://" + listen
+}
+
+// signedURL returns the URL of a file that the recipes' key opens.
+func signedURL(t *testing.T, site, file string) string {
+	return site + signedDir + file + signedQuery(t, recipeKey, signedDir, time.Hour)
+}
+
+// A frozen process still accepts connections.
+func TestNginxGoesAroundAFrozenEdge(t *testing.T) {
+	story(t, tier.Edge, tier.Timing)
+	frozen, other := newMortalEdge(t), newMortalEdge(t)
+	frozen.silent.Store(true)
+	site := signingNginx(t, []string{frozen.addr, other.addr})
+	for _, file := range []string{"1.m4s", "2.m4s"} {
+		if status, took := timedGet(t, signedURL(t, site, file)); status != http.StatusOK || took > silenceCosts {
+			t.Errorf("%s: %d after %v", file, status, took)
+		}
+	}
+}
+
+// Each edge fails once. nginx must not refuse all viewers while it avoids them, and still waits for a slow segment.
+func TestNginxAlwaysHasAnEdgeToTry(t *testing.T) {
+	story(t, tier.Edge)
+	f := func(name string, run func(t *testing.T, edges []string) string, slow ...string) {
+		t.Run(name, func(t *testing.T) {
+			site := run(t, []string{newStubEdge(t).addr, newStubEdge(t).addr})
+			timedGet(t, signedURL(t, site, "broken.m4s"))
+			for _, file := range append([]string{"1.m4s"}, slow...) {
+				if status, _ := timedGet(t, signedURL(t, site, file)); status != http.StatusOK {
+					t.Errorf("%s: %d", file, status)
+				}
+			}
+		})
+	}
+	f("in front", nginxInFront, "held.m4s", "pausing.m4s")
+	f("signed", signingNginx)
+	site := signingNginx(t, []string{newStubEdge(t).addr, newStubEdge(t).addr})
+	if status, _ := timedGet(t, signedURL(t, site, "held.m4s")); status != http.StatusOK {
+		t.Errorf("a slow segment: %d", status)
+	}
 }
 
 // A cache's only upstream loses its power. Players get an error in time to try elsewhere.
@@ -190,15 +236,56 @@ func TestTheWorkerGoesAroundSilentEdges(t *testing.T) {
 	story(t, tier.Edge, tier.Timing)
 	edge := newStubEdge(t)
 	site := startWorker(t, t.TempDir(), edge, "http://a.silent.test http://b.silent.test http://c.silent.test http://edge.test")
-	url := func(file string) string {
-		return site + signedDir + file + signedQuery(t, recipeKey, signedDir, time.Hour)
-	}
+	url := func(file string) string { return signedURL(t, site, file) }
 	for i, within := range []time.Duration{silenceCosts, silenceCosts / 4} { // the second time it knows them
 		if status, took := timedGet(t, url(fmt.Sprint(i, ".m4s"))); status != http.StatusOK || took > within {
 			t.Errorf("segment %d: %d after %v", i, status, took)
 		}
 	}
 	waitsForSlowSegments(t, url)
+}
+
+// bunnySDK runs a middleware script in workerd, and gives it the variables as Deno does.
+const bunnySDK = `export let middleware;
+	export const net = { http: { servePullZone: () => ({ onOriginRequest: (f) => { middleware = f; } }) } };`
+
+const bunnyHost = `import "script.js";
+	import { middleware } from "@bunny.net/edgescript-sdk";
+	export default { fetch(request, env) {
+		globalThis.Deno = { env: { get: (name) => env[name] } };
+		return request.url.includes("token=") ? middleware({ request }) : new Response(null, { status: 403 });
+	} };`
+
+func TestTheScriptForBunnyGoesAroundSilentEdges(t *testing.T) {
+	story(t, tier.Edge, tier.Timing)
+	run := func(edge *stubEdge, edges string) string {
+		dir := t.TempDir()
+		recipe(t, dir, "bunny-middleware.js")
+		return startWorkerd(t, dir, edge, edges, fmt.Sprintf(`(name = "host.js", esModule = %q), (name = "@bunny.net/edgescript-sdk", esModule = %q),
+			(name = "script.js", esModule = embed "bunny-middleware.js")`, bunnyHost, bunnySDK))
+	}
+	f := func(site, file string, want int, within time.Duration) {
+		t.Helper()
+		if status, took := timedGet(t, signedURL(t, site, file)); status != want || took > within {
+			t.Errorf("%s: %d after %v, want %d", file, status, took, want)
+		}
+	}
+	edge := newStubEdge(t)
+	site := run(edge, "http://a.silent.test http://broken.test http://b.silent.test http://edge.test/")
+	f(site, "1.m4s", http.StatusOK, silenceCosts)
+	f(site, "missing.m4s", http.StatusNotFound, silenceCosts)
+	f(run(edge, "http://broken.test"), "1.m4s", http.StatusBadGateway, silenceCosts)
+
+	site = run(edge, "http://edge.test http://other.test")
+	f(site, "once.m4s", http.StatusOK, silenceCosts)
+	waitsForSlowSegments(t, func(file string) string { return signedURL(t, site, file) })
+	pulls := edge.pulled("once.m4s")
+	if len(pulls) != 1 {
+		t.Fatalf("%d pulls from edges that respond at once", len(pulls))
+	}
+	if r := pulls[0]; r.Header.Get("Weir-CDN-Key") != recipePullKey || r.RequestURI != r.URL.Path {
+		t.Errorf("the edge has received %s with %v", r.RequestURI, r.Header)
+	}
 }
 
 func TestTheWorkerNamesARefusedCertificate(t *testing.T) {

@@ -28,7 +28,7 @@ const (
 
 	cdnSites = 8
 	cdnKeeps = 30 * time.Second
-	// A site gives an edge as long as deploy/cdn/nginx-signed.conf allows for a connection, and then tries another.
+	// A site gives an edge as long as the slowest of the recipes for CDNs does, and then tries another.
 	cdnTimeout, cdnTries = 2 * time.Second, 3
 )
 
