@@ -55,39 +55,41 @@ func TestViewersPlayOnWhileEdgesComeAndGo(test *testing.T) {
 	})
 
 	trust := "--gnutls-dir-trust=" + filepath.Dir(trusted)
-	watching := map[*machine][]program{
-		first:  {readyChromium(t, sites...), readyKodi(t, "ts.m3u8", "SSL_CERT_FILE="+trusted), readyMPV(t, "index.m3u8"), readyVLC(t, "ts.m3u8", trust)},
-		second: {readyMPV(t, "ts.m3u8"), readyVLC(t, "index.m3u8", trust)},
+	app, kodi := readyChromium(t, sites...), readyKodi(t, "ts.m3u8", "SSL_CERT_FILE="+trusted)
+	var judges []func(string, time.Duration)
+	watch := func(site string, p program) {
+		p.open(site + link)
+		eventually(t, p.name+" starts", func() error {
+			time.Sleep(time.Second)
+			if played := p.played(); played < 2 {
+				return fmt.Errorf("it has played %.1f s", played)
+			}
+			return nil
+		})
+		judges = append(judges, followPrograms(t, []program{p}))
 	}
-	var programs []program
-	for _, m := range s.machines {
-		for _, p := range watching[m] {
-			p.open("https://" + m.name + ".example.org" + link)
-			time.Sleep(2 * time.Second)
-			eventually(t, p.name+" starts", func() error {
-				if played := p.played(); played < 1 {
-					return fmt.Errorf("it has played %.1f s", played)
-				}
-				return nil
-			})
-			programs = append(programs, p)
-		}
-	}
-	judge := followPrograms(t, programs)
 	step := func(name string) {
 		time.Sleep(aftermath)
-		judge(name, mostStalled)
+		for _, judge := range judges {
+			judge(name, mostStalled)
+		}
 	}
+	watch(sites[0], kodi)
+	watch(sites[0], readyMPV(t, "index.m3u8"))
+	watch(sites[0], readyVLC(t, "ts.m3u8", trust))
+	watch(sites[1], readyMPV(t, "ts.m3u8"))
+	watch(sites[1], readyVLC(t, "index.m3u8", trust))
 
 	invitation := first.invite("edge", "--reusable")
 	for _, m := range []*machine{drained, killed} {
 		s.configure(m, "edge: {overload: {processor_percent: 0}}") // the players share its processor
 		m.boot("join", invitation, "--foreground")
 	}
-	leave := s.crowd(link+"/live/match/index.ts", 0.75*8e6)
+	leave := s.crowd(link+"/live/match/index.ts", 0.8*8e6)
+	watch(sites[0], app) // one who plays at low latency would stay where they are
 	eventually(t, "both autoscaled edges send segments", func() error {
 		a, b := drained.segmentViewers(), killed.segmentViewers()
-		if a == 0 || b == 0 || a+b < len(programs) {
+		if a == 0 || b == 0 || a+b < len(judges) {
 			return fmt.Errorf("they have %d and %d viewers", a, b)
 		}
 		return nil
@@ -98,8 +100,8 @@ func TestViewersPlayOnWhileEdgesComeAndGo(test *testing.T) {
 	drained.stop()
 	step("the drain")
 
-	if n := killed.segmentViewers(); n < len(programs) {
-		t.Fatalf("the edge that is to be killed has only %d of %d viewers", n, len(programs))
+	if n := killed.segmentViewers(); n < len(judges) {
+		t.Fatalf("the edge that is to be killed has only %d of %d viewers", n, len(judges))
 	}
 	killed.kill()
 	step("the kill")
@@ -147,7 +149,8 @@ func (s *service) partner() string {
 	return m.url("/live/tv/index.ts")
 }
 
-// crowd has boxes take so many bit/s of endless MPEG-TS from each machine, until they leave. They cannot be sent elsewhere.
+// crowd has boxes take so many bit/s of endless MPEG-TS from each machine, until they leave. They claim to have been
+// redirected three times, and so stay there.
 func (s *service) crowd(path string, rate float64) (leave func()) {
 	ctx, cancel := context.WithCancel(s.Context())
 	var boxes sync.WaitGroup
@@ -158,10 +161,9 @@ func (s *service) crowd(path string, rate float64) (leave func()) {
 	s.Cleanup(leave)
 	for i := range int(rate / partnersRate) {
 		for _, m := range s.machines {
-			req, err := http.NewRequestWithContext(ctx, http.MethodGet, m.url(path), nil)
+			req, err := http.NewRequestWithContext(ctx, http.MethodGet, m.url(path)+"?weir_via=0-0-0", nil)
 			must(s, err)
 			req.Header.Set("User-Agent", fmt.Sprint("box ", m.name, i))
-			req.Header.Set("Via", "1.1 router") // an edge redirects no request that has come through a proxy
 			boxes.Go(func() {
 				if resp, err := http.DefaultClient.Do(req); err == nil { // a full edge may refuse it
 					defer resp.Body.Close()

@@ -56,16 +56,14 @@ func followPrograms(t testing.TB, programs []program) (judge func(step string, b
 // timePlayed counts the seconds for which a page's video has moved. The app plays at 0.92 to fill its buffer, so the
 // position alone would show that as a stall.
 var timePlayed = fmt.Sprintf(`window.played ??= (() => {
-	const played = {seconds: 0, slowest: 1, waits: 0};
+	const played = {seconds: 0};
 	const video = document.querySelector("video");
 	let [position, speed] = [video.currentTime, video.playbackRate];
 	video.ontimeupdate = video.onratechange = () => {
 		const step = video.currentTime - position;
 		if (step > 0 && step <= %v) played.seconds += step / speed;
 		[position, speed] = [video.currentTime, video.playbackRate];
-		played.slowest = Math.min(played.slowest, speed);
 	};
-	video.onwaiting = () => played.waits++;
 	return played;
 })()`, longestStep)
 
@@ -83,9 +81,7 @@ func readyChromium(t testing.TB, sites ...string) program {
 	}
 	return program{"Chromium", open, func() float64 {
 		page.Holds(`document.querySelector("video")?.currentTime`)
-		played := chromium.Await[struct{ Seconds, Slowest, Waits float64 }](page, timePlayed)
-		t.Logf("Chromium has waited %v times, and its lowest speed was %v", played.Waits, played.Slowest)
-		return played.Seconds
+		return chromium.Await[struct{ Seconds float64 }](page, timePlayed).Seconds
 	}}
 }
 
