@@ -66,11 +66,15 @@ sd/NAME
 	return web.NewResponse(http.StatusOK, web.String(text), "Content-Type", "application/vnd.apple.mpegurl", "Cache-Control", "max-age=1"), nil
 }
 
-// statingRate has an origin state a measured bit rate in its responses, if there is one.
+// statingRate has an origin state a measured bit rate in its responses, and serve endless MPEG-TS, once a rate is set.
 func statingRate(origin web.Handler, rate *atomic.Pointer[string]) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		resp, err := origin.Serve(ctx, req)
-		if text := rate.Load(); text != nil && err == nil {
+		text := rate.Load()
+		if text == nil {
+			return origin.Serve(ctx, req)
+		}
+		resp, err := withChunks(origin, "h264").Serve(ctx, req)
+		if err == nil {
 			resp.Header.Set(web.RateField, *text)
 		}
 		return resp, err
@@ -254,7 +258,7 @@ func newOffloadRig(t testing.TB, o Options, with cdn.Options) *offloadRig {
 	o.CDNs, o.Audience, o.Subscribers, o.Registerer = r.cdns, r.audience, r.register.Copy, registry
 	o.Quality = func() QualityPolicy { return QualityPolicy{Auto: true} }
 	o.Usage = func() Usage { return Usage{Sent: r.sent.Load(), MaxRate: rigUplink} }
-	r.Edge = awareEdge(t, live.PlaylistsOptions{NoPrefetch: true, Registerer: registry}, o, statingRate(withChunks(web.HandlerFunc(broadcast), "h264"), &r.measured))
+	r.Edge = awareEdge(t, live.PlaylistsOptions{NoPrefetch: true, Registerer: registry}, o, statingRate(web.HandlerFunc(broadcast), &r.measured))
 	r.a = &simulatedCDN{edge: r.Edge, stored: map[string]storedResponse{}}
 	r.b = &simulatedCDN{edge: r.Edge, stored: map[string]storedResponse{}}
 	var running sync.WaitGroup
