@@ -12,10 +12,10 @@ const groups = 10
 const (
 	// A step down shows in full after a segment and the window of the mean. In a hurry there is no time for that.
 	lowerEvery, hurryEvery = 6 * time.Second, 3 * time.Second
-	// A surge is a rise of the lasting share by surgeRise within surgeWindow, which fills an edge in less than a minute.
+	// A surge is a rise of the lasting share by surgeRise within surgeWindow, which brings the planned load in less than a minute.
 	// Many players keep the quality with which they start, so it cannot wait for threshold.QualityLower. It is taken to
 	// go on for surgeFor after a step down, which hides that viewers still arrive.
-	surgeRise, surgeWindow, surgeFor = 0.12, 8 * time.Second, 15 * time.Second
+	surgeRise, surgeWindow, surgeFor = 0.10, 8 * time.Second, 20 * time.Second
 	// surgeSteps bounds what a surge alone takes, since viewers who reconnect after a restart look like one.
 	surgeSteps = 2
 	// An audience that grows by growthRise within surgeWindow loses surgeSteps at once when it passes the planned load.
@@ -35,7 +35,7 @@ const (
 )
 
 // A levelControl derives from the used share of the bandwidth how far quality is lowered. weir doctor promises the best
-// quality up to threshold.Planned. So such an audience gets it back in full, and never loses it unless it comes in a surge.
+// quality up to threshold.Planned, or below threshold.QualitySurge to an audience that comes in a surge.
 type levelControl struct {
 	level int // the steps of all groups together
 
@@ -79,7 +79,8 @@ func (l *levelControl) step(now time.Time, used load, depth int, roomElsewhere f
 	if now.Sub(l.busy) >= l.calm-raiseEvery {
 		l.peak = max(l.peak, used.lasting)
 	}
-	if l.level == 0 || now.Sub(l.busy) < l.calm || now.Sub(l.raised) < raiseEvery || used.rise >= growthRise {
+	isGrowing := used.rise >= growthRise/rungRatio // those who arrive now take a lower rung
+	if l.level == 0 || isGrowing || now.Sub(l.busy) < l.calm || now.Sub(l.raised) < raiseEvery {
 		return
 	}
 	// Redirects leave edges some points apart, and one that is above the others gets no fuller. Where all are alike,

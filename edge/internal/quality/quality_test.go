@@ -127,7 +127,25 @@ func TestASurgeStaysBelowTheLoadThatRefusesViewers(t *testing.T) {
 	}
 }
 
-// weir doctor accepts the planned audience. It never loses the best quality if it takes a minute, and else gets it back for good.
+// Players that never switch give no bandwidth back, so only early steps, and no rise while they arrive, make room for all.
+func TestAnOverloadOfPlayersThatKeepTheirQualityFits(t *testing.T) {
+	f := func(percent, seconds int, ladder ...int64) {
+		t.Helper()
+		m := newModel(100, ladder...)
+		m.every = 1000
+		m.run(seconds, percent)
+		m.run(10, 0)
+		if m.peak >= threshold.RefuseNewViewers {
+			t.Errorf("%d %% in %d s: the share has reached %.2f", percent, seconds, m.peak)
+		}
+	}
+	for percent := 150; percent <= 200; percent += 10 {
+		f(percent, 120, 5000, 2500, 1000)
+		f(percent+140, 180, 1000, 330, 110)
+	}
+}
+
+// The planned audience never loses the best quality if it takes a minute, and else gets it back for good.
 func TestThePlannedAudienceEndsAtTheBestQuality(t *testing.T) {
 	for _, ladder := range [][]int64{{520, 310, 200}, {1000, 330, 110}, {5000, 2800, 1400, 800}} {
 		for _, every := range []int{1, 2, 7} {
