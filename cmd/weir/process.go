@@ -59,6 +59,7 @@ type process struct {
 	args    []string // that start the same node again
 	store   *fdstore.Store
 	program string // the path at which an upgrade puts the next binary
+	unheld  error  // why systemd does not hold store
 
 	// One goroutine at a time uses these: that of the command, or the one that watches its node.
 	asker    *os.File // the connection of a weir restart that waits for this process to start; nil: there is none
@@ -82,7 +83,7 @@ func (f processFlags) inProcess(ctx context.Context, e env, args []string, check
 		return err
 	}
 	defer store.Close()
-	p := &process{env: e, args: args, store: store, program: program}
+	p := &process{env: e, args: args, store: store, program: program, unheld: store.Deposit()}
 	for _, item := range store.Take(askerItem) {
 		p.asker = item.File
 		_ = debug.SetCrashOutput(p.asker, debug.CrashOptions{}) // else weir restart says that the log has the cause
@@ -195,6 +196,9 @@ func passOn(ctx context.Context, restarts *localauth.Restarts, askers chan<- *ne
 
 // reportStart tells those who wait for the node that it serves. So systemctl start fails if a port is taken.
 func (p *process) reportStart(log *slog.Logger, n *node.Node) {
+	if p.unheld != nil {
+		log.Error("systemd cannot keep the ports open through a restart", "error", p.unheld)
+	}
 	if err := fdstore.Notify("READY=1"); err != nil {
 		log.Error("systemd does not know that the node is ready", "error", err)
 	}

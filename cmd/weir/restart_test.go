@@ -22,6 +22,8 @@ import (
 type installation struct {
 	*member
 	program string
+	process *os.Process
+	log     *lines
 	addrs   map[string]string // by their names in the log
 }
 
@@ -35,6 +37,7 @@ func newInstallation(t *testing.T) *installation {
 	cmd, log := exec.Command(x.program, x.flags([]string{"serve", "--rtmp=127.0.0.1:0"})...), new(lines)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), asWeir+"=1"), log, log
 	x.must(cmd.Start())
+	x.process, x.log = cmd.Process, log
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
@@ -163,4 +166,10 @@ func TestARestartSaysWhyANewBinaryDoesNotServe(t *testing.T) {
 			t.Fatal("viewers hang in the port of a node that has not started")
 		}
 	}
+}
+
+// A shell may have inherited the variable from a session or a container's runtime.
+func TestANodeStartsThoughNobodyListensAtNotifySocket(t *testing.T) {
+	t.Setenv("NOTIFY_SOCKET", filepath.Join(t.TempDir(), "gone"))
+	newInstallation(t).log.await(t, "systemd cannot keep the ports open", "NOTIFY_SOCKET")
 }

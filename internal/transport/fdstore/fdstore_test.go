@@ -59,6 +59,9 @@ func TestSystemdHoldsOnlyWhatNoProcessHasRead(t *testing.T) {
 	defer systemd.Close()
 	t.Setenv("NOTIFY_SOCKET", path)
 	first := must(Open())
+	if err := first.Deposit(); err != nil {
+		t.Fatal(err)
+	}
 	text, control := make([]byte, 100), make([]byte, 100)
 	var held int
 	for _, want := range []string{"FDSTOREREMOVE=1\nFDNAME=weir", "FDSTORE=1\nFDNAME=weir"} {

@@ -31,12 +31,6 @@ func Open() (*Store, error) {
 	for _, fd := range passed() {
 		err = errors.Join(err, s.inherit(fd), unix.Close(fd))
 	}
-	if err == nil {
-		err = notify("FDSTOREREMOVE=1\nFDNAME=" + fdName)
-	}
-	if err == nil {
-		err = notify("FDSTORE=1\nFDNAME="+fdName, s.out)
-	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

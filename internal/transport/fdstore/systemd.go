@@ -13,6 +13,14 @@ func Supervised() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
 // Notify sends a state, such as READY=1, to systemd (sd_notify(3)). Without systemd it does nothing.
 func Notify(state string) error { return notify(state) }
 
+// Deposit has systemd hold s instead of the store of the process before. Without systemd it does nothing.
+func (s *Store) Deposit() error {
+	if err := notify("FDSTOREREMOVE=1\nFDNAME=" + fdName); err != nil {
+		return err
+	}
+	return notify("FDSTORE=1\nFDNAME="+fdName, s.out)
+}
+
 func notify(state string, fds ...int) error {
 	if !Supervised() {
 		return nil
