@@ -18,6 +18,7 @@ type restartPart struct {
 	store     *fdstore.Store  // nil: nothing outlives the node
 	sockets   *listen.Sockets // in store; likewise
 	announced atomic.Bool     // another node follows
+	steady    chan struct{}   // closed when the node has served for steadyAfter
 
 	leaveCluster func(context.Context) error // nil: the node has no edge
 	prepare      func(context.Context) error // for a move into a database
@@ -35,6 +36,9 @@ const (
 
 // claimWithin is how long after the start a part may still claim an inherited socket, as the listeners of a domain do.
 const claimWithin = time.Second
+
+// steadyAfter is how long a node has to serve before its start counts as a success. The package's script waits as long.
+const steadyAfter = 2 * time.Second
 
 // pausedItem is the name, in the store, of the time at which the node before stopped accepting connections.
 const pausedItem = "paused"
@@ -54,6 +58,27 @@ func (n *Node) inherit(store *fdstore.Store) {
 	n.restart.store = store
 	n.restart.sockets = listen.Inherit(store, n.log)
 	n.life.onStop("inherited sockets", func(context.Context) error { n.restart.sockets.CloseUnclaimed(); return nil })
+	if store != nil {
+		n.restart.steady = make(chan struct{})
+		n.life.background("steady start", n.becomeSteady)
+	}
+}
+
+// Steady is closed when the node has served for a moment, and its sockets outlive a crash. Without a store it never is.
+func (n *Node) Steady() <-chan struct{} { return n.restart.steady }
+
+// becomeSteady shares the sockets late, so that a node which keeps crashing at once closes its ports each time.
+func (n *Node) becomeSteady(ctx context.Context) error {
+	select {
+	case <-n.up:
+	case <-ctx.Done():
+		return nil
+	}
+	if backoff.Sleep(ctx, steadyAfter) {
+		n.restart.sockets.Share()
+		close(n.restart.steady)
+	}
+	return nil
 }
 
 // carryFFmpeg spares the channels of l the wait for FFmpeg's answers after a restart.
@@ -61,8 +86,7 @@ func (n *Node) carryFFmpeg(l *channels.Lineup) {
 	l.FormerFFmpeg = n.restart.sockets.Carry("FFmpeg", l.FFmpegMemo)
 }
 
-// noteStart reports how long connections have waited for the node, which serves now. From here on its sockets outlive
-// a crash.
+// noteStart reports how long connections have waited for the node, which serves now.
 func (n *Node) noteStart() {
 	for _, item := range n.restart.store.Take(pausedItem) {
 		var paused time.Time
@@ -72,7 +96,6 @@ func (n *Node) noteStart() {
 			n.log.Info("restarted: connections have waited, and none was refused", "took", took.Round(time.Millisecond))
 		}
 	}
-	n.restart.sockets.Share()
 }
 
 // closeLeftovers soon closes what the node has inherited and has no use for, unless cancel is called first.

@@ -162,11 +162,14 @@ func (p *process) run(ctx context.Context, log *slog.Logger, n *node.Node) error
 	defer signal.Stop(signals)
 	watching.Go(func() {
 		defer stop()
-		for up, done := n.Up(), false; !done; {
+		for up, steady, done := n.Up(), n.Steady(), false; !done; {
 			select {
 			case <-up:
 				up = nil
-				p.reportStart(log, n)
+				p.tellSystemd(log)
+			case <-steady:
+				steady = nil
+				p.replyRestarted(n)
 			case <-signals:
 				done = p.prepareExec(ctx, log, n, nil)
 			case asker := <-askers:
@@ -194,14 +197,18 @@ func passOn(ctx context.Context, restarts *localauth.Restarts, askers chan<- *ne
 	}
 }
 
-// reportStart tells those who wait for the node that it serves. So systemctl start fails if a port is taken.
-func (p *process) reportStart(log *slog.Logger, n *node.Node) {
+// tellSystemd says that the node serves. So systemctl start fails if a port is taken.
+func (p *process) tellSystemd(log *slog.Logger) {
 	if p.unheld != nil {
 		log.Error("systemd cannot keep the ports open through a restart", "error", p.unheld)
 	}
 	if err := fdstore.Notify("READY=1"); err != nil {
 		log.Error("systemd does not know that the node is ready", "error", err)
 	}
+}
+
+// replyRestarted tells a weir restart that waits for this process that n serves.
+func (p *process) replyRestarted(n *node.Node) {
 	reply := restartedReply + buildVersion()
 	if kept, ended := n.InheritedStreams(); kept+ended > 0 {
 		reply += fmt.Sprintf("\nStreams of endless MPEG-TS: %d kept, %d ended. Those over HTTPS cannot be kept.", kept, ended)

@@ -51,13 +51,12 @@ func (c *restartCmd) Run(ctx context.Context, e env) error {
 			continue
 		}
 		found = true
-		began := time.Now()
 		reply, err := c.await(ctx, conn)
 		if err != nil {
 			return fmt.Errorf("the node at %s: %w", url, err)
 		}
 		version, streams, hasStreams := strings.Cut(reply, "\n")
-		fmt.Fprintf(e.out, "The node at %s serves again after %v, with weir %s.\n", url, time.Since(began).Round(10*time.Millisecond), printable(version))
+		fmt.Fprintf(e.out, "The node at %s serves again, with weir %s.\n", url, printable(version))
 		if hasStreams {
 			fmt.Fprintln(e.out, printable(streams))
 		}

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -172,4 +173,21 @@ func TestARestartSaysWhyANewBinaryDoesNotServe(t *testing.T) {
 func TestANodeStartsThoughNobodyListensAtNotifySocket(t *testing.T) {
 	t.Setenv("NOTIFY_SOCKET", filepath.Join(t.TempDir(), "gone"))
 	newInstallation(t).log.await(t, "systemd cannot keep the ports open", "NOTIFY_SOCKET")
+}
+
+func TestARestartReportsACrashJustAfterTheStart(t *testing.T) {
+	x := newInstallation(t)
+	var crashing sync.WaitGroup
+	defer crashing.Wait()
+	restarting, stop := context.WithCancel(t.Context())
+	defer stop()
+	crashing.Go(func() {
+		for strings.Count(x.log.String(), "msg=ready") < 2 && restarting.Err() == nil {
+			time.Sleep(5 * time.Millisecond)
+		}
+		_ = x.process.Signal(syscall.SIGABRT)
+	})
+	if code, said := x.restart(); code != exitFail || !strings.Contains(said, "SIGABRT") {
+		t.Errorf("exit code %d: %s", code, said)
+	}
 }

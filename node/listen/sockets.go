@@ -24,6 +24,7 @@ type Sockets struct {
 	unclaimed []*socket  // inherited, in the order in which they were opened
 	open      []*socket
 	sharing   bool // the store follows open
+	kept      bool // the store is as the next node will find it
 	carried   map[string]func() []byte
 }
 
@@ -195,14 +196,14 @@ func (s *Sockets) put() error {
 }
 
 // Share has the store hold all sockets from now on, until each is closed. A node calls it only when it serves, so that one
-// which cannot start refuses connections, and clients go elsewhere.
+// which cannot start refuses connections, and clients go elsewhere. After Keep it does nothing.
 func (s *Sockets) Share() {
 	if s == nil {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sharing = true
+	s.sharing = !s.kept
 	s.follow()
 }
 
@@ -210,7 +211,7 @@ func (s *Sockets) Share() {
 func (s *Sockets) Keep() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sharing = false
+	s.sharing, s.kept = false, true
 	if err := s.put(); err != nil {
 		return err
 	}

@@ -58,6 +58,7 @@ func TestAStopClosesAPortAndARestartKeepsIt(t *testing.T) {
 	if err := first.Keep(); err != nil {
 		t.Fatal(err)
 	}
+	first.Share() // as in a node that restarts just after its start
 	_, _ = kept.Close(), dropped.Close()
 	if !isOpen(kept) || !isOpen(dropped) {
 		t.Fatal("a connection is refused between two nodes")

@@ -52,6 +52,7 @@ func TestSystemdKeepsThePortsThroughARestartButNotAStop(t *testing.T) {
 	m.Run("curl -fsS localhost:9190/metrics | grep -E '^weir_node_restart_wait_seconds [0-9.]*[1-9]'")
 
 	crashed := mainPID(m, "weir-edge")
+	m.Run("sleep 3") // a crash just after the start closes the ports
 	m.Run("kill -KILL " + crashed + "; curl -fsS localhost:9190/-/healthy --retry 1 --retry-all-errors")
 	if now := m.Run(socket); now != first {
 		t.Errorf("the viewers' socket was %s and is %s", first, now)
