@@ -14,6 +14,7 @@ import (
 
 	"weir/node/config"
 	"weir/node/localauth"
+	"weir/node/machine"
 )
 
 type restartCmd struct {
@@ -46,7 +47,10 @@ func (c *restartCmd) Run(ctx context.Context, e env) error {
 	}
 	found := false
 	for _, url := range urls {
-		conn := localauth.RequestRestart(url)
+		conn, err := localauth.RequestRestart(url, machine.UserListens)
+		if err != nil {
+			return fmt.Errorf("the node at %s: %w", url, err)
+		}
 		if conn == nil {
 			continue
 		}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/node/localauth"
 )
 
 // An installation is a weir serve whose binary a test can replace.
@@ -189,5 +190,23 @@ func TestARestartReportsACrashJustAfterTheStart(t *testing.T) {
 	})
 	if code, said := x.restart(); code != exitFail || !strings.Contains(said, "SIGABRT") {
 		t.Errorf("exit code %d: %s", code, said)
+	}
+}
+
+func TestARestartBelievesNoSocketWithoutItsPort(t *testing.T) {
+	free, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = free.Close()
+	impostor, err := localauth.ListenForRestarts(free.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer impostor.Close()
+	var out strings.Builder
+	code := run(t.Context(), env{out: &out, err: &out}, []string{"restart", "--wait=1s", "--admin", "http://" + free.Addr().String()})
+	if code != exitFail || !strings.Contains(out.String(), "but not its port") {
+		t.Errorf("exit code %d: %s", code, &out)
 	}
 }

@@ -2,6 +2,7 @@ package localauth
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/netip"
@@ -65,23 +66,40 @@ func asksForRestart(conn *net.UnixConn) bool {
 func (r *Restarts) Close() error { return r.socket.Close() }
 
 // RequestRestart asks the node of this machine whose admin listener has a URL to restart. It returns the connection on
-// which the reply comes, or nil if there is no such node.
-func RequestRestart(admin string) net.Conn {
+// which the reply comes, or nil if there is no such node. Any user can take the name of the socket while it is free, and
+// claim a restart. So listens has to say that the socket's user has the admin listener too.
+func RequestRestart(admin string, listens func(address string, user int) bool) (net.Conn, error) {
+	conn, address := dialRestarts(admin)
+	if conn == nil {
+		return nil, nil
+	}
+	user, err := peerOf(conn)
+	if err == nil && !listens(address.String(), user) {
+		err = fmt.Errorf("the user with ID %d has its socket for restarts, but not its port: send the node SIGUSR2 instead", user)
+	}
+	if err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	_, _ = io.WriteString(conn, restartRequest) // a node that has hung up has said why
+	return conn, nil
+}
+
+// dialRestarts returns nil if there is no socket for the admin listener at a URL.
+func dialRestarts(admin string) (_ *net.UnixConn, address netip.AddrPort) {
 	u, err := url.Parse(admin)
 	if err != nil {
-		return nil
+		return nil, address
 	}
-	address, err := netip.ParseAddrPort(strings.Replace(strings.ToLower(u.Host), "localhost:", "127.0.0.1:", 1))
+	address, err = netip.ParseAddrPort(strings.Replace(strings.ToLower(u.Host), "localhost:", "127.0.0.1:", 1))
 	if err != nil {
-		return nil
+		return nil, address
 	}
 	conn, err := net.DialTimeout("unix", restartSocketOf(address), timeout)
 	if err != nil && address.Addr().IsLoopback() {
 		conn, err = net.DialTimeout("unix", restartSocketOf(netip.AddrPortFrom(netip.IPv6Unspecified(), address.Port())), timeout)
 	}
 	if err != nil {
-		return nil
+		return nil, address
 	}
-	_, _ = io.WriteString(conn, restartRequest) // a node that has hung up has said why
-	return conn
+	return conn.(*net.UnixConn), address
 }

@@ -15,17 +15,26 @@ import (
 // package's user or to the owner of a file. Any user can listen on the port of a service that is stopped, and must not
 // receive the secret in that file.
 func ServiceListens(address, file string) bool {
-	_, text, _ := net.SplitHostPort(address)
-	port, err := strconv.Atoi(text)
-	if err != nil {
-		return false
-	}
 	trusted := map[string]bool{}
 	if u, err := user.Lookup(serviceGroup); err == nil {
 		trusted[u.Uid] = true
 	}
 	if info, err := os.Stat(file); err == nil {
 		trusted[fmt.Sprint(info.Sys().(*syscall.Stat_t).Uid)] = true
+	}
+	return onlyListeners(address, trusted)
+}
+
+// UserListens reports whether there are listeners on the TCP port of an address, and all of them belong to a user.
+func UserListens(address string, uid int) bool {
+	return onlyListeners(address, map[string]bool{strconv.Itoa(uid): true})
+}
+
+func onlyListeners(address string, trusted map[string]bool) bool {
+	_, text, _ := net.SplitHostPort(address)
+	port, err := strconv.Atoi(text)
+	if err != nil {
+		return false
 	}
 	owners := append(listenerOwners("/proc/net/tcp", port), listenerOwners("/proc/net/tcp6", port)...)
 	for _, uid := range owners {
