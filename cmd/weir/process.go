@@ -177,6 +177,8 @@ func (p *process) run(ctx context.Context, log *slog.Logger, n *node.Node) error
 			case <-ctx.Done():
 				if restartedBySystemd(ctx) {
 					n.AnnounceRestart()
+				} else if !fdstore.Supervised() {
+					log.Info("a stop closes the ports: to upgrade without refusing viewers, run weir restart instead")
 				}
 				return
 			case <-running.Done():
