@@ -16,6 +16,9 @@ func TestTheSetupLoadsTheDriverOfNVIDIA(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	if _, err := os.Stat("/sys/module/nvidia_uvm"); err == nil {
+		t.Skip("this kernel has loaded NVIDIA's driver already")
+	}
 	cmd := exec.Command("sh", "../../../deploy/package/service", "cards")
 	cmd.Env = []string{"PATH=" + dir + ":/usr/bin:/bin"}
 	out, err := cmd.CombinedOutput()
