@@ -232,7 +232,7 @@ func (p *process) prepareExec(ctx context.Context, log *slog.Logger, n *node.Nod
 		log.Error("no restart: the node runs on as it is", "error", err)
 		if asker != nil {
 			_ = asker.SetWriteDeadline(time.Now().Add(time.Second))
-			fmt.Fprintln(asker, "it runs on as it is, because", err) // the command may have gone
+			fmt.Fprintln(asker, runsOnReply, err) // the command may have gone
 		}
 		return false
 	}

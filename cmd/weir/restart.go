@@ -39,6 +39,12 @@ Examples:
 // streams. Any other reply is an error.
 const restartedReply = "restarted: "
 
+// runsOnReply begins the reply of a node whose new binary has failed its check.
+const runsOnReply = "it runs on as it is, because"
+
+// crashLines is how much of a crash is shown. Its cause comes first.
+const crashLines = 30
+
 // Run implements the command.
 func (c *restartCmd) Run(ctx context.Context, e env) error {
 	urls, err := c.nodes()
@@ -101,6 +107,9 @@ func (c *restartCmd) await(ctx context.Context, conn net.Conn) (string, error) {
 		return "", context.Cause(ctx)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return "", fmt.Errorf("it does not serve yet after %v (--wait): its log says what it waits for", c.Wait)
+	case strings.Contains(reply, "\ngoroutine ") && !strings.HasPrefix(reply, runsOnReply):
+		lines := strings.Split(reply, "\n")
+		return "", fmt.Errorf("its new process has crashed, and its ports are closed:\n%s", strings.Join(lines[:min(len(lines), crashLines)], "\n"))
 	}
 	return "", errors.New(cmp.Or(reply, "its process has ended, and its ports are closed: its log may say why"))
 }

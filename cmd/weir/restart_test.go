@@ -188,7 +188,7 @@ func TestARestartReportsACrashJustAfterTheStart(t *testing.T) {
 		}
 		_ = x.process.Signal(syscall.SIGABRT)
 	})
-	if code, said := x.restart(); code != exitFail || !strings.Contains(said, "SIGABRT") {
+	if code, said := x.restart(); code != exitFail || !strings.Contains(said, "has crashed") || !strings.Contains(said, "SIGABRT") {
 		t.Errorf("exit code %d: %s", code, said)
 	}
 }

@@ -89,4 +89,9 @@ func TestAReleaseThatDoesNotStartIsReportedAndClosesThePorts(t *testing.T) {
 
 	m.Run("install /usr/bin/weir.good /usr/bin/weir")
 	m.Await("systemctl is-active weir-edge && " + portIsOpen)
+
+	// This one crashes each time that it has become ready.
+	install(`[ "$1" != edge ] || { until [ -e /run/weir-edge/started ]; do sleep 0.05; done; kill -ABRT $$; } & exec /usr/bin/weir.good "$@"`)
+	says(t, refused(m, upgrade), "has not started", "SIGABRT")
+	m.Await(portIsClosed)
 }
