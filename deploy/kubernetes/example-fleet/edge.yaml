@@ -2,6 +2,7 @@
 # Viewers need a token that is signed with keys/k1.pem. To let everybody watch, write public: true instead.
 tokens:
   keys: [{id: k1, alg: ES256, file: k1.pub.pem}]
+steering: {balanced: true} # the Service brings viewers to every edge
 # cache.memory is a third of the container's memory limit, and may be set to seven tenths.
 limits:
   connections: 20000 # of about 20 KiB each, which have to fit beside the cache

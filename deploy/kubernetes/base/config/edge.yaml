@@ -1,5 +1,6 @@
 # The edges that serve viewers. Every key there is: deploy/edge.yaml.
 # An overlay replaces this file by one that says who may watch, as ../../example does.
+steering: {balanced: true} # the Service brings viewers to every edge
 # cache.memory is a third of the container's memory limit, and may be set to seven tenths.
 limits:
   connections: 20000 # of about 20 KiB each, which have to fit beside the cache
