@@ -19,7 +19,7 @@ func TestAnEdgeJudgesWithWhatItsOriginKnows(t *testing.T) {
 	edge := walker{t, startEdge(t, edgeCfg), adminToken}
 	origin.call(`PUT channels/final/encoder {"input": [], "start": "2099-05-25T19:00:00Z", "end": "2099-05-25T21:00:00Z"}`)
 
-	got := fmt.Sprint(edge.call("GET headroom?channel=final&viewers=10&bitrate=5Mbit/s"))
+	got := fmt.Sprint(edge.call("GET headroom?channel=final&viewers=10&bitrate=5Mbit/s&ramp=3m"))
 	for _, want := range []string{"Yes: the service can carry 11 viewers", "2099-05-25 21:00 UTC", "no encoder pushes the channel yet", "the origin makes no snapshots"} {
 		if !strings.Contains(got, want) || strings.Contains(got, "weir cannot get") {
 			t.Errorf("want %q, and no failed request: %s", want, got)

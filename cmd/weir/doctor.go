@@ -18,6 +18,7 @@ type doctorCmd struct {
 	Channel     string   `placeholder:"NAME" help:"Ask the running service whether it can carry the viewers of this channel."`
 	Bitrate     string   `placeholder:"RATE" help:"With --channel: the mean bit rate of a viewer, as in 5Mbit/s (default: that of the best rendition)."`
 	MPEGTS      string   `name:"mpegts" placeholder:"PERCENT" help:"With --channel: how many of the viewers play endless MPEG-TS, which no CDN takes (default: 33% with the Xtream Codes API)."`
+	Ramp        string   `placeholder:"DURATION" help:"With --channel: within how long the viewers arrive. The slower, the more of them get the best quality (default: 30s)."`
 	clientFlags `embed:""`
 }
 
@@ -49,8 +50,8 @@ func (c *doctorCmd) Run(ctx context.Context, e env) error {
 	if c.Channel != "" {
 		return c.judgeService(ctx, e)
 	}
-	if cmp.Or(c.Bitrate, c.MPEGTS, c.Admin, c.AdminToken) != "" {
-		return usageError{errors.New("--bitrate, --mpegts, --admin and --admin-token are for the running service: name a channel by --channel")}
+	if cmp.Or(c.Bitrate, c.MPEGTS, c.Ramp, c.Admin, c.AdminToken) != "" {
+		return usageError{errors.New("--bitrate, --mpegts, --ramp, --admin and --admin-token are for the running service: name a channel by --channel")}
 	}
 	viewers, err := headroom.ParseViewers(cmp.Or(c.Viewers, "100000"))
 	if err != nil {

@@ -29,7 +29,7 @@ func TestTheDoctorJudgesTwoZonesAtEitherMachine(t *testing.T) {
 	first.do("channel", "add", "final", "--input", "test:160x90", "--ladder", "720p", "--start", "2099-05-25T19:00:00Z", "--end", "2099-05-25T21:00:00Z")
 	edge := newMember(t).start("join", first.invite("edge"), "--name", "edge2", "--zone", "ams", "--config", configWith("200MB"))
 	ask := func(viewers string, more ...string) []string {
-		return append([]string{"doctor", "--channel", "final", "--bitrate", "7Mbit/s", "--viewers", viewers}, more...)
+		return append([]string{"doctor", "--channel", "final", "--bitrate", "7Mbit/s", "--ramp", "3m", "--viewers", viewers}, more...)
 	}
 
 	// 90 % of 800 Mbit/s are 102 viewers, and the copy for the other zone takes the place of one. 70 % of both edges are 240, less the copy.
@@ -71,7 +71,7 @@ func TestTheDoctorJudgesAPairWithACertificateAndACDN(t *testing.T) {
 	first.do("channel", "add", "final", "--input", "test:160x90", "--start", "2099-05-25T19:00:00Z")
 	first.do("cdn", "set", "main", "--kind", "weir", "--host", cdn.URL)
 	second := start(newMember(t), "join", first.invite("origin"), "--name", "origin2")
-	ask := []string{"doctor", "--channel", "final", "--bitrate", "7Mbit/s", "--viewers", "100"}
+	ask := []string{"doctor", "--channel", "final", "--bitrate", "7Mbit/s", "--ramp", "3m", "--viewers", "100"}
 
 	for _, m := range []*member{first, second} {
 		m.says("No: the service has room for 155 viewers of final at 7 Mbit/s, but the certificate of tv.example.com expires on", ask...)

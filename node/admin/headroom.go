@@ -17,7 +17,7 @@ var headroomSources = []string{"getNode", "listMachines", "getMembership", "getC
 
 // getHeadroom has an origin respond if this node does not know the service's channels. Without one it says what it does know.
 func (a *Server) getHeadroom(r *http.Request) (int, any, error) {
-	query, err := strictQuery(r, "channel", "viewers", "bitrate", "mpegts")
+	query, err := strictQuery(r, "channel", "viewers", "bitrate", "mpegts", "ramp")
 	if err != nil {
 		return 0, nil, err
 	}

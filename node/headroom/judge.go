@@ -83,7 +83,7 @@ func (j *judgement) answer(room outcome, findings []finding) (yes bool, line str
 	case fits || j.stream.isGuess && len(j.edges.counted) > 0:
 		return false, "No, not for certain: the feed's bit rate is not known yet. The service " + comparison
 	}
-	return false, "No: the service " + comparison
+	return false, "No: the service " + comparison + j.withCalmRamp(room)
 }
 
 // withoutViewers returns a sentence that names the edges which viewers are not known to come to; "": there are none.

@@ -2,6 +2,7 @@ package headroom
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -25,7 +26,7 @@ type service struct {
 
 // newService has an edge of 25 Gbit/s for each zone that is given, named e1, e2 and so on. All are in DNS.
 func newService(t *testing.T, zones ...string) *service {
-	s := &service{t: t, q: Question{Channel: "final"}, Facts: &Facts{Now: noon, Channel: &api.Channel{Name: "final", Status: api.Live,
+	s := &service{t: t, q: Question{Channel: "final", Ramp: 3 * time.Minute}, Facts: &Facts{Now: noon, Channel: &api.Channel{Name: "final", Status: api.Live,
 		Renditions: []api.Rendition{{Name: "main", Codecs: "avc1.640028,mp4a.40.2", Height: 1080, Average: 5e6, Bandwidth: 6e6}},
 		Encoder:    &api.Encoder{Event: &api.Event{Start: kickOff, End: fullTime}, Inputs: []api.Input{{Input: "publish", State: "on_air"}}}}}}
 	for i, zone := range zones {
@@ -105,6 +106,26 @@ func TestOneEdgeCarriesWhatTheManualCalculates(t *testing.T) {
 	s.Channel.LowLatency = true
 	s.carries(900)
 	s.finds(1000, "room problem", "limits.connections")
+}
+
+// A kick-off is a surge, in which edges lower the quality earlier, and the more so the longer the first segments are.
+func TestFewerViewersFitIfTheyArriveFast(t *testing.T) {
+	s := newService(t, "")
+	q, err := ParseQuestion(url.Values{"channel": {"final"}, "viewers": {"1"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.q = q
+	s.carries(4140) // there is no lower rendition
+	s.Channel.Renditions = matchLadder
+	s.carries(1916)
+	s.answers(3000, "No: the service can carry 1,916 viewers of final at 5 Mbit/s, and you expect 3,000. "+
+		"That is if all arrive within 30s. If they take 3m (--ramp), it carries 3,220.")
+	s.finds(3832, "room problem", "up to 42 % of their bandwidth", "25 Gbit/s of uplink")
+	s.Definition.Settings = map[string]any{"target_duration": "6s"}
+	s.carries(1092)
+	s.Channel.TargetDuration = api.Seconds(4 * time.Second)
+	s.carries(1445)
 }
 
 // The manual's table orders 156 edges for the match, which also survive the loss of one of six zones.

@@ -27,33 +27,33 @@ import (
 	"weir/internal/transport/web"
 )
 
-// An audience that the doctor has accepted comes to the first of some real edges. If it takes two minutes, nobody gets less
-// than the best rendition. If it is faster, all edges offer that again within three minutes.
+// An audience that the doctor has accepted comes to the first of some real edges. Nobody is refused or gets less than the
+// best rendition, however fast it arrives.
 func TestAnAcceptedAudienceGetsThePromisedQuality(t *testing.T) {
 	tier.Long(t)
 	for _, edges := range []int{1, 2, 3, 5} {
-		for _, arrival := range []time.Duration{5 * time.Second, 30 * time.Second, time.Minute, 2 * time.Minute, 5 * time.Minute} {
-			bubble(t, fmt.Sprint(edges, " in ", arrival), func(t *testing.T) {
-				m := newMatch(t, edges, uint64(edges)*uint64(arrival))
-				promised := m.promise()
-				m.run(arrival, promised)
-				m.run(195*time.Second, 0)
-				t.Logf("%d edges, %d viewers in %v: %d started at a lower quality, and the last ceiling went %v after them. %v",
-					edges, promised, arrival, m.lowered, max(0, m.lastCeiling.Sub(m.began.Add(arrival))), m.edges)
-				if len(m.viewers) != promised || time.Since(m.lastCeiling) < 15*time.Second || arrival >= 2*time.Minute && !m.lastCeiling.IsZero() {
-					t.Errorf("%d of them play, and quality was last lowered at %v", len(m.viewers), m.lastCeiling.Sub(m.began))
-				}
-			})
+		for _, segment := range []time.Duration{2 * time.Second, 4 * time.Second, 6 * time.Second} {
+			for _, arrival := range []time.Duration{5 * time.Second, 30 * time.Second, time.Minute, 2 * time.Minute, 90 * segment} {
+				bubble(t, fmt.Sprint(edges, " in ", arrival, " by ", segment), func(t *testing.T) {
+					m := newMatch(t, edges, segment, uint64(edges)*uint64(arrival))
+					promised := m.promise(arrival)
+					m.run(arrival, promised)
+					m.run(time.Minute, 0)
+					if m.refusals > 0 || m.hadCeiling {
+						t.Errorf("of %d viewers, %d were refused and %d started lower; ceiling: %t, %v", promised, m.refusals, m.lowered, m.hadCeiling, m.edges)
+					}
+				})
+			}
 		}
 	}
 }
 
-// Half as many viewers again play too, and nobody is refused.
+// Half as many viewers again as edges are planned for play too, and nobody is refused.
 func TestATooLargeAudienceGetsALowerQuality(t *testing.T) {
 	for _, arrival := range []time.Duration{time.Minute, 5 * time.Minute} {
 		bubble(t, arrival.String(), func(t *testing.T) {
-			m := newMatch(t, 3, 1)
-			m.run(arrival, m.promise()*3/2)
+			m := newMatch(t, 3, 2*time.Second, 1)
+			m.run(arrival, m.promise(time.Hour)*3/2)
 			if m.refusals > 0 || m.lowered == 0 {
 				t.Errorf("in %v: %d refusals, %d at a lower quality, %v", arrival, m.refusals, m.lowered, m.edges)
 			}
@@ -68,7 +68,6 @@ func bubble(t *testing.T, name string, f func(*testing.T)) {
 const (
 	matchTick      = 250 * time.Millisecond
 	matchBandwidth = 460e6 // of each edge, in bits a second
-	segmentTicks   = 8
 )
 
 var matchLadder = []api.Rendition{{Name: "1080p", Height: 1080, Average: 5e6}, {Name: "720p", Height: 720, Average: 2.5e6}, {Name: "360p", Height: 360, Average: 1e6}}
@@ -79,12 +78,13 @@ type match struct {
 	t     *testing.T
 	rand  *rand.Rand
 	edges []*matchEdge
-	began time.Time
+
+	segment time.Duration
 
 	viewers           []matchViewer
 	waiting, ticks    int
 	lowered, refusals int
-	lastCeiling       time.Time
+	hadCeiling        bool
 
 	mu     sync.Mutex // guards gossip
 	gossip []cluster.Frontend
@@ -124,8 +124,8 @@ func (e *matchEdge) AppendFrontends(to []cluster.Frontend) []cluster.Frontend {
 	return to
 }
 
-func newMatch(t *testing.T, edges int, seed uint64) *match {
-	m := &match{t: t, rand: rand.New(rand.NewPCG(seed, 0))}
+func newMatch(t *testing.T, edges int, segment time.Duration, seed uint64) *match {
+	m := &match{t: t, segment: segment, rand: rand.New(rand.NewPCG(seed, 0))}
 	for i := range edges {
 		name := fmt.Sprint("e", i+1)
 		m.gossip = append(m.gossip, cluster.Frontend{Name: name, Weight: 10, Address: cluster.Address{Host: name, HTTP: 80, Named: true}})
@@ -134,7 +134,6 @@ func newMatch(t *testing.T, edges int, seed uint64) *match {
 		m.edges = append(m.edges, m.startEdge(i, d.Name))
 	}
 	time.Sleep(5*time.Second + matchTick/2) // they check each other, and measure between the players' ticks
-	m.began = time.Now()
 	return m
 }
 
@@ -184,9 +183,10 @@ func serveLadder(_ context.Context, req *web.Request) (*web.Response, error) {
 }
 
 // promise returns the largest audience that the doctor accepts.
-func (m *match) promise() int {
+func (m *match) promise(ramp time.Duration) int {
 	s := newService(m.t, make([]string, len(m.edges))...)
-	s.Channel.Renditions = matchLadder
+	s.q.Ramp = ramp
+	s.Channel.Renditions, s.Channel.TargetDuration = matchLadder, api.Seconds(m.segment)
 	for i := range m.edges {
 		s.edge(i + 1).Bandwidth = matchBandwidth
 	}
@@ -197,6 +197,7 @@ func (m *match) promise() int {
 
 // run lets viewers arrive at times that the seed decides. Edges draw their redirects without it.
 func (m *match) run(d time.Duration, arrivals int) {
+	segmentTicks := int(m.segment / matchTick)
 	due := make([]int, d/matchTick)
 	for range arrivals {
 		due[m.rand.IntN(len(due))]++
@@ -218,9 +219,7 @@ func (m *match) run(d time.Duration, arrivals int) {
 			bytes := min(e.owed, int64(matchBandwidth/usableShare/8*matchTick.Seconds()))
 			e.owed -= bytes
 			e.sent.Add(bytes)
-			if len(e.QualityWarnings()) > 0 {
-				m.lastCeiling = time.Now()
-			}
+			m.hadCeiling = m.hadCeiling || len(e.QualityWarnings()) > 0
 		}
 		time.Sleep(matchTick)
 	}
@@ -263,7 +262,7 @@ func (m *match) play(at *matchEdge, playlist *web.Response) {
 	}
 	best := slices.IndexFunc(matchLadder, func(r api.Rendition) bool { return strings.Contains(string(text), r.Name+"/") })
 	m.lowered += min(best, 1)
-	v := matchViewer{at: at, segment: int64(float64(matchLadder[best].Average) / 8 * segmentTicks * matchTick.Seconds()), phase: m.rand.IntN(segmentTicks)}
+	v := matchViewer{at: at, segment: int64(float64(matchLadder[best].Average) / 8 * m.segment.Seconds()), phase: m.rand.IntN(int(m.segment / matchTick))}
 	at.owed += 3 * v.segment
 	m.viewers = append(m.viewers, v)
 }

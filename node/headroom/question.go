@@ -7,7 +7,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
+	"weir/internal/format/duration"
 	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 	"weir/node/config"
@@ -19,6 +21,8 @@ type Question struct {
 	Viewers int64
 	BitRate int64    // the mean of a viewer, in bits a second; 0: that of the best rendition
 	MPEGTS  *float64 // the share of the viewers who play endless MPEG-TS, from 0 to 1; nil: it is assumed
+
+	Ramp time.Duration // within which they arrive
 }
 
 // ParseQuestion reads the parameters of [api.HeadroomPath]. Its error is an [api.FieldError].
@@ -38,6 +42,9 @@ func ParseQuestion(query url.Values) (q Question, err error) {
 	}
 	if q.MPEGTS, err = parseShare(query.Get("mpegts")); err != nil {
 		return invalid("mpegts", err)
+	}
+	if q.Ramp, err = parseRamp(query.Get("ramp")); err != nil {
+		return invalid("ramp", err)
 	}
 	return q, nil
 }
@@ -107,6 +114,18 @@ func parseBitRate(text string) (int64, error) {
 		return 0, fmt.Errorf("%.40q is no bit rate from 32kbit/s to 200Mbit/s: write it with its unit, as in 5Mbit/s or 800kbit/s", text)
 	}
 	return n, nil
+}
+
+// parseRamp returns usualRamp for an empty text.
+func parseRamp(text string) (time.Duration, error) {
+	if plain(text) == "" {
+		return usualRamp, nil
+	}
+	d, err := duration.Parse(plain(text))
+	if err != nil || d < shortestRamp || d > 24*time.Hour {
+		return 0, fmt.Errorf("%.40q is no duration from %v to 24h: write it with its unit, as in 30s or 2m", text, shortestRamp)
+	}
+	return d, nil
 }
 
 // parseShare reads a percentage, and returns nil for an empty text. A fraction needs the sign, since 0.3 may mean 30 %.

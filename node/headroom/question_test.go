@@ -56,5 +56,6 @@ func TestADoubtfulQuestionIsRefused(t *testing.T) {
 	f("viewers", "out of range", "0", "101m")
 	f("bitrate", "as in 5Mbit/s", "5", "5000", "5MB/s", "300M", "fast")
 	f("mpegts", "as in 30%", "0.3", "101", "-1", "a third")
+	f("ramp", "as in 30s or 2m", "30", "0s", "-1m", "25h", "soon")
 	f("channel", "", "", "../node")
 }

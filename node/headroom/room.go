@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/duration"
 	"weir/internal/format/units"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/progressive"
@@ -41,12 +42,14 @@ type model struct {
 	lowLatency   bool
 	mpegts       float64 // the share of viewers whom no CDN takes
 	length       time.Duration
+	segment      time.Duration
 	others       float64 // the bits a second that all edges send now, without this channel's viewers
 	otherViewers int
 }
 
 func (j *judgement) newModel() *model {
 	m := &model{edges: j.edges, renditions: j.stream.renditions, given: j.BitRate > 0, length: j.end.Sub(j.start)}
+	m.segment = segmentOf(j.facts)
 	c := j.facts.Channel
 	m.lowLatency = c == nil || c.LowLatency || len(c.Renditions) == 0 && setting[bool](j.facts, "low_latency")
 	if j.MPEGTS != nil {
@@ -83,15 +86,16 @@ func (j *judgement) otherLoad() (rate float64, viewers int) {
 
 // A load says how the edges are filled.
 type load struct {
-	rate    float64 // of a viewer, in bits a second
-	best    bool    // edges that would lower the quality are filled only as far as they do not
-	bitTime float64 // the CPU time of a bit
-	cdns    bool    // they take what they can
+	rate    float64       // of a viewer, in bits a second
+	best    bool          // edges that would lower the quality are filled only as far as they do not
+	ramp    time.Duration // within which the viewers arrive
+	bitTime float64       // the CPU time of a bit
+	cdns    bool          // they take what they can
 }
 
 // fullLoad is that at which edges refuse new viewers.
 func (j *judgement) fullLoad() load {
-	return load{rate: j.stream.rate, bitTime: fastBitTime, cdns: true}
+	return load{rate: j.stream.rate, ramp: j.Ramp, bitTime: fastBitTime, cdns: true}
 }
 
 // atBestQuality returns a load at which no viewer gets less than the best rendition.
@@ -185,18 +189,18 @@ func (m *model) carry(l load, remains func(*edge) bool) (out outcome) {
 func (m *model) fill(e *edge, room amounts, l load) (alone, more float64, first resource) {
 	rate := l.rate * m.packaging(l.rate)
 	direct := amounts{rate, rate * l.bitTime, 0}.plus(1, m.overhead())
-	planned := room
-	planned[bandwidth] -= (threshold.RefuseNewViewers - threshold.Planned) * e.limits[bandwidth]
-	alone, first = room.fits(direct)
+	all, first := room.fits(direct)
+	alone = all
 	if l.best && !e.KeepsQuality {
-		alone, first = planned.fits(direct)
+		best := room
+		best[bandwidth] = m.bestBandwidth(room[bandwidth], e.limits[bandwidth], l.ramp)
+		alone, first = best.fits(direct)
 	}
-	if !l.cdns || alone <= 0 || !slices.ContainsFunc(e.CDNs, takesAnybody) {
+	if !l.cdns || all <= 0 || !slices.ContainsFunc(e.CDNs, takesAnybody) {
 		return alone, 0, first
 	}
 	early := 0.0 // viewers who have come before the overflow, and whom no CDN can take while they watch in low latency
 	if m.lowLatency && !slices.ContainsFunc(e.CDNs, takesAllAtOnce) {
-		all, _ := room.fits(direct)
 		early = all * threshold.Planned / threshold.RefuseNewViewers
 	}
 	bits := rate - l.rate*(1-m.mpegts)*(1-cdnRemainder)
@@ -248,8 +252,8 @@ func (j *judgement) checkRoom(room outcome) []finding {
 		f.Found += fmt.Sprintf(", and %s with %s lost", count(rest.viewers), rest.lost)
 	}
 	if j.mayLower() {
-		f.Why = "Edges keep the best quality up to 70 % of their bandwidth, and refuse new viewers from 90 % of any limit. " +
-			"If viewers arrive in less than two minutes, quality may dip for up to three, and some players keep the one with which they start."
+		f.Why = fmt.Sprintf("Edges keep the best quality up to %.0f %% of their bandwidth if the viewers arrive within %s, "+
+			"and refuse new viewers from 90 %% of any limit.", 100*j.filledShare(), duration.Format(j.Ramp))
 	}
 	if m.otherViewers > 0 || m.others >= j.stream.rate {
 		f.Why += fmt.Sprintf(" They now send %s to %s and to each other, which is deducted.", units.BitRate(m.others), plural(m.otherViewers, "other viewer"))
@@ -265,6 +269,14 @@ func (j *judgement) checkRoom(room outcome) []finding {
 // mayLower reports whether a full edge would lower the channel's quality.
 func (j *judgement) mayLower() bool {
 	return j.atBestQuality(load{}).best && slices.ContainsFunc(j.edges.counted, func(e *edge) bool { return !e.KeepsQuality })
+}
+
+// filledShare returns the share of an idle edge's bandwidth that the audience may fill.
+func (j *judgement) filledShare() float64 {
+	if !j.mayLower() {
+		return threshold.RefuseNewViewers
+	}
+	return j.model.bestBandwidth(threshold.RefuseNewViewers, 1, j.Ramp)
 }
 
 // checkSlowViewers notes if the audience fits only as long as its connections are fast.
@@ -312,11 +324,7 @@ func (j *judgement) remedy(room outcome) string {
 	if room.lost != "" {
 		where = " outside " + room.lost + ", and check again for the other zones"
 	}
-	share := threshold.RefuseNewViewers
-	if j.mayLower() {
-		share = threshold.Planned
-	}
-	uplink := float64(missing) * j.stream.rate / share / usableShare
+	uplink := float64(missing) * j.stream.rate / j.filledShare() / usableShare
 	if j.roomWithoutCDNs() < room.viewers { // the CDN takes a part of those too
 		steps = append(steps, fmt.Sprintf("For the other %s, join edges with up to %s of uplink%s.", count(missing), units.BitRate(uplink), where))
 	} else {

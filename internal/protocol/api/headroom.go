@@ -118,10 +118,11 @@ func headroomOperation() Operation {
 			required("viewers", "", "How many are expected at once, as in 500000, 500,000 or 500k."),
 			optional("bitrate", "", "The mean bit rate of a viewer, as in 5Mbit/s. The default is that of the best rendition."),
 			optional("mpegts", "", "The percentage of viewers who play endless MPEG-TS, which no CDN takes. The default is 33 with the Xtream Codes API, and else 0."),
+			optional("ramp", "", "Within how long the viewers arrive, as in 2m. The default is 30s."),
 		}, Responses: ok(Headroom{})}
 }
 
-// Headroom returns whether the service can carry the audience that the parameters channel, viewers, bitrate and mpegts describe.
+// Headroom returns whether the service can carry the audience that the parameters channel, viewers, bitrate, mpegts and ramp describe.
 func (c *Client) Headroom(ctx context.Context, query url.Values) (a Headroom, err error) {
 	_, err = c.request(ctx, http.MethodGet, HeadroomPath+"?"+query.Encode(), nil, &a)
 	return a, err

@@ -18,7 +18,7 @@ const titles: Record<string, string> = { "bit-rate": "Bit rate", cdn: "CDN" };
 export function HeadroomCard({ of: c }: { of: Channel }) {
   const [answer, setAnswer] = useState<Schema<"Headroom">>();
   const submit: Submit = async (value) => {
-    const query = { channel: c.channel, viewers: value("viewers"), bitrate: value("bitrate"), mpegts: value("mpegts") };
+    const query = { channel: c.channel, viewers: value("viewers"), bitrate: value("bitrate"), mpegts: value("mpegts"), ramp: value("ramp") };
     setAnswer(undefined);
     setAnswer(await body(api.GET("/api/v1/headroom", { params: { query } })));
   };
@@ -27,6 +27,7 @@ export function HeadroomCard({ of: c }: { of: Channel }) {
       <Form submit={submit} verb="Check capacity">
         <div class="fields">
           <Field name="viewers" label="Expected viewers" placeholder="500,000" hint="At the same time." required />
+          <Field name="ramp" label="Arrival within" placeholder="30s" hint="More fit if they take some minutes." />
           <Field name="bitrate" label="Mean bit rate" placeholder="5Mbit/s" hint="Empty: that of the best rendition." />
           <Field name="mpegts" label="Share of MPEG-TS" placeholder="33%" hint="No CDN takes these viewers." />
         </div>
