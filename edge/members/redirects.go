@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"weir/edge/cluster"
@@ -65,6 +66,7 @@ func (t *SteeringTable) targets(frontends []cluster.Frontend) (others []reach.Ta
 		}
 		status := redirectStatusOf(&to, faults)
 		status.CutOff = len(to.Sites) == 0 && t.isCutOff(d)
+		status.Unchecked = slices.ContainsFunc(announcedSites(d), func(s reach.EdgeSite) bool { return t.checker.Of(s).Err == reach.ErrUnchecked })
 		status.SegmentsOnly = d.Autoscaled && hasLasting
 		statuses[d.Name] = status
 	}

@@ -84,6 +84,9 @@ func (w *ways) to(e *edge) (way, flaw) {
 		return noWay, unchecked
 	}
 	site := w.siteOf(e)
+	if site == nil && (e.member.Intake == nil || e.member.Intake.Unchecked) { // it has left, or one of the two has just started
+		return noWay, unchecked
+	}
 	if site == nil {
 		return noWay, unreached
 	}
@@ -114,7 +117,7 @@ func Unused(machines []api.Machine, members []api.Member) (all problem.List) {
 	for _, why := range []flaw{unreached, privateHost, noRedirects} {
 		var names []string
 		for _, e := range edges.reporting {
-			isBehindNAT := e.member.Self && why == unreached && (e.member.Intake == nil || len(e.member.Intake.URLs) == 0) // it may not reach itself
+			isBehindNAT := e.member.Self && why == unreached && len(e.member.Intake.URLs) == 0 // it may not reach itself
 			if e.flaw == why && e.entry.Redirects && !isBehindNAT {
 				names = append(names, e.Name)
 			}
@@ -156,8 +159,8 @@ func (w *ways) finding(why flaw) wayFinding {
 		return wayFinding{"unknown", fmt.Sprintf("%s leads to no edge's own port, and weir cannot see where viewers go from there", name),
 			stateBalancer + " Behind NAT, give each edge its public address by edge.steering.host."}
 	case unchecked:
-		return wayFinding{"unchecked", "the node that was asked does not check whether redirects work there",
-			"Ask at an edge that redirects viewers. " + stateBalancer}
+		return wayFinding{"unchecked", "the node that was asked has not checked whether redirects work there",
+			"Ask again in a minute, at an edge that redirects viewers. " + stateBalancer}
 	}
 	return wayFinding{}
 }

@@ -39,6 +39,8 @@ func TestOnlyEdgesThatViewersComeToAreCounted(t *testing.T) {
 	f("redirects lead to a private address", true, func(_, _ entry, i *api.Intake) { i.URLs = []string{"https://10.0.0.2"} })
 	f("", false, func(a, _ entry, i *api.Intake) { a.Public, i.URLs = false, []string{"https://10.0.0.2"} })
 
+	f("the node that was asked has not checked", false, func(_, _ entry, i *api.Intake) { *i = api.Intake{Unchecked: true} })
+
 	const off = "tv.example.com does not lead there, and redirects are off"
 	f(off, false, func(_, b entry, _ *api.Intake) { b.Redirects = false })
 	f(off, true, func(a, _ entry, _ *api.Intake) { a.Redirects = false })
@@ -50,6 +52,15 @@ func TestOnlyEdgesThatViewersComeToAreCounted(t *testing.T) {
 
 	withoutName := api.EdgeEntry{Leads: api.LeadsHere, Redirects: true}
 	f("redirects by http do not work", false, func(a, b entry, _ *api.Intake) { *a, *b = withoutName, withoutName })
+}
+
+// After a scale-in, or during a restart, an origin still has the report of an edge that has left its cluster.
+func TestAnEdgeThatHasLeftIsNoProblem(t *testing.T) {
+	s := newService(t, "", "")
+	s.edge(2).Entry.Leads = ""
+	if got := Unused(s.Machines, s.Members[:1]); got != nil {
+		t.Errorf("weir status says %q", got.Texts())
+	}
 }
 
 func TestTheEdgeWhereAllViewersStartIsNamed(t *testing.T) {

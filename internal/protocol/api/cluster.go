@@ -123,7 +123,8 @@ type Intake struct {
 	URLs []string `json:"urls,omitempty"` // Its URLs for viewers at which it has been reached.
 	Why  string   `json:"why,omitempty"`  // Why it takes no viewers, or not all.
 
-	CutOff bool `json:"cut_off,omitempty"` // True if it announces URLs for viewers, and responds at none of them.
+	CutOff    bool `json:"cut_off,omitempty"`   // True if it announces URLs for viewers, and responds at none of them.
+	Unchecked bool `json:"unchecked,omitempty"` // True if the first check of one of its URLs has not ended yet.
 	// True if it is autoscaled, so that it sends only segments for the lasting edges. It gets whole viewers only if those would refuse them.
 	SegmentsOnly bool `json:"segments_only,omitempty"`
 }
