@@ -278,7 +278,7 @@ func xtreamPath(n, id int, with app) string {
 // reopen has an IPTV app open its channel anew, since it knows no other edge. It loses its buffer.
 func (p *player) reopen() {
 	p.until = min(p.until, p.w.now)
-	p.loading = false
+	p.loading, p.reopened = false, true
 	p.site = connection{}
 	p.play()
 }

@@ -276,6 +276,5 @@ func (r *request) receiveFromCDN(name string, o *cdnObject) {
 	if e := p.media.edge; e != nil {
 		e.offloaded.Add(int64(a.bytes) * int64(w.Party))
 	}
-	takes := a.bytes / (w.Line / 8 * payload)
-	w.after(time.Duration(takes*float64(time.Second)), func() { r.finish(a) })
+	w.after(w.onLine(a.bytes), func() { r.finish(a) })
 }

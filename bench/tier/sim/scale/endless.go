@@ -136,6 +136,9 @@ func (s *stream) breakOff() {
 		notices = playerTimeout
 	}
 	w.after(notices, func() {
+		if notices == playerTimeout {
+			p.noteTimeOut(silentEdge)
+		}
 		p.leave(&p.media, s.edge)
 		p.reopen()
 	})

@@ -12,6 +12,7 @@ const extrapolatedFrom = 30 * time.Second
 type viewing struct {
 	wanted            float64
 	starting, stalled byApp
+	delayed           byDelay // the parts of both that no server can shorten
 }
 
 // A byApp has a number for the viewers of each kind of app.
@@ -30,6 +31,15 @@ func (v viewing) played() float64 { return 1 - (v.starting.sum()+v.stalled.sum()
 // playedOnceStarted is played for the time after the viewers' first frames.
 func (v viewing) playedOnceStarted() float64 { return 1 - v.stalled.sum()/(v.wanted-v.starting.sum()) }
 
+// best returns the share that would be played if viewers lost no time but by some delays.
+func (v viewing) best(causes ...delay) float64 {
+	lost := 0.0
+	for _, cause := range causes {
+		lost += v.delayed[cause]
+	}
+	return 1 - lost/v.wanted
+}
+
 // viewing returns that from one whole second to another. A viewer wants to watch from their first request on.
 func (r *Result) viewing(from, to time.Duration) (v viewing) {
 	for at := from; at < to; at += time.Second {
@@ -39,6 +49,9 @@ func (r *Result) viewing(from, to time.Duration) (v viewing) {
 		for _, w := range waits {
 			took := max(0, min(to, w.From+w.Took)-max(from, w.From))
 			sums[w.app] += took.Seconds() * float64(r.Party)
+			for cause, seconds := range w.delayed { // a wait that is partly in the span has so much of each
+				v.delayed[cause] += seconds * float64(r.Party) * float64(took) / float64(max(w.Took, 1))
+			}
 		}
 		return sums
 	}
@@ -54,6 +67,9 @@ func (r *Result) wholeMatch() viewing {
 	for a := range apps {
 		v.starting[a] += times * last.starting[a]
 		v.stalled[a] += times * last.stalled[a]
+	}
+	for cause := range delays {
+		v.delayed[cause] += times * last.delayed[cause]
 	}
 	return v
 }

@@ -59,6 +59,8 @@ type player struct {
 	began, leaves time.Duration
 	until         time.Duration // when its buffer is empty; 0: it has not started
 	started       time.Time     // when a subscriber saw the first frame
+	delayed       byDelay       // of the present start-up or stall
+	reopened      bool          // it has opened its channel again, and has no segment yet
 	refused, left bool
 }
 
@@ -68,6 +70,8 @@ type connection struct {
 	open     bool
 	warm     bool // TCP's slow start is over
 	admitted bool // the edge has served it a media playlist
+
+	redirected bool // another edge has named this one
 }
 
 // seat lets a new player arrive.
@@ -306,6 +310,7 @@ func (p *player) goOn() {
 // buffered adds a segment or a chunk of a variant to the buffer.
 func (p *player) buffered(variant int, lasts time.Duration) {
 	w := p.w
+	p.noteFirstSegment(variant)
 	p.end()
 	if p.isIPTV() && p.until > 0 && variant > p.loaded {
 		w.record.stepDown(p.id, w.now)
@@ -330,6 +335,7 @@ func (p *player) end() {
 	case p.until < now:
 		r.Stalls = append(r.Stalls, r.wait(p, p.until, now))
 	}
+	p.delayed = byDelay{}
 }
 
 // get makes a request, and if that fails one retry.

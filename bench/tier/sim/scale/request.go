@@ -83,7 +83,7 @@ func (r *request) follow(location string) {
 		next.target = strings.TrimPrefix("/"+target, p.link)
 		if host != commonName {
 			w.record.add(Redirects, w.Party)
-			*r.c = connection{edge: w.hosts[host]}
+			*r.c = connection{edge: w.hosts[host], redirected: true}
 		}
 	}
 	next.send()
@@ -170,7 +170,12 @@ func (r *request) lost() {
 		w.after(tick, func() { r.finish(reset) })
 		return
 	}
-	w.after(playerTimeout, func() { r.finish(timedOut) })
+	w.after(playerTimeout, func() {
+		if !r.over {
+			r.noteTimeOut()
+		}
+		r.finish(timedOut)
+	})
 	switch {
 	case !p.isWeir():
 	case r.c == &p.media:

@@ -59,6 +59,7 @@ type Wait struct {
 	Player, Channel int
 	From, Took      time.Duration
 	app             app
+	delayed         byDelay // the parts of it that no server can shorten
 }
 
 // A Step is a player's switch to a lower variant.
@@ -98,7 +99,7 @@ func newResult(d Deployment, s Scenario) *Result {
 func (r *Result) start(now time.Duration) { r.began, r.current = now, Second{} }
 
 func (r *Result) wait(p *player, from, to time.Duration) Wait {
-	return Wait{p.id, p.channel, from - r.began, to - from, p.app}
+	return Wait{p.id, p.channel, from - r.began, to - from, p.app, p.delayed}
 }
 
 func (r *Result) stepDown(player int, now time.Duration) {

@@ -155,6 +155,12 @@ func (r *Result) playedFigures() []report.Figure {
 		playedFigure("The same if start-ups count as time that is not played", v.played()),
 		appsFigure("Share of that time that start-ups take", v.starting, share),
 		appsFigure("Share of that time that stalls take", v.stalled, share),
+		{Name: "Share that players wait for their own time-out at the lost edge from which they played", Value: share(v.delayed[silentEdge])},
+		{Name: "The same at a lost edge that DNS has named", Value: share(v.delayed[staleDNS])},
+		{Name: "Best share that these time-outs leave, if starting took no time", Value: percent(v.best(silentEdge, staleDNS))},
+		{Name: "Share that the least round trips of a start take", Value: share(v.delayed[roundTrips])},
+		{Name: "Share that first segments take on the viewers' own lines", Value: share(v.delayed[firstSegment])},
+		{Name: "Best share that all four leave", Value: percent(v.best(silentEdge, staleDNS, roundTrips, firstSegment))},
 		{Name: "Share that is played in the simulated time alone, with start-ups", Value: percent(r.viewing(0, r.Length).played())},
 	}
 }
