@@ -43,7 +43,7 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 		Default: s.defaultAccess, Suffix: s.suffix, Strip: s.upstream.Strip,
 		Redirects: o.redirects, IsMedia: func(key string) bool { return c.live.Media(&request.Target{Key: key}) },
 		RateOf:     func(path string) int64 { return c.live.Rates(path).Expected() },
-		Renditions: c.live, Rights: c.origins, Countries: o.Countries, Log: o.Log,
+		Renditions: c.live, Rights: c.origins, Countries: o.Countries, Log: o.Log, Relieves: o.CDNs.Relieves,
 		Offloaded: func(req *web.Request, q access.Request) bool { return viewers.placer.Offloads(req, &q) }})
 	reply := &responder{slices: c.slices, live: c.live, patience: o.OriginTimeout, cors: s.cors, log: o.Log, refusals: newRefusalNoter(o),
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer, c.origins.Rights)}

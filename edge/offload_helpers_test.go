@@ -61,7 +61,7 @@ sd/NAME
 	case !isLive:
 		text = datedWindow(100, false) + "#EXT-X-ENDLIST\n"
 	default:
-		text = datedWindow(newestSegment(), name == "index.m3u8")
+		text = datedWindow(newestSegment(), name == "index.m3u8" && !strings.HasSuffix(dir, "/unparted/"))
 	}
 	return web.NewResponse(http.StatusOK, web.String(text), "Content-Type", "application/vnd.apple.mpegurl", "Cache-Control", "max-age=1"), nil
 }
@@ -225,6 +225,8 @@ type offloadRig struct {
 
 	sent   atomic.Int64 // by the edge, as far as the test says
 	totals atomic.Pointer[map[string]cdn.Totals]
+
+	processor atomic.Int64 // the percent that are in use
 }
 
 const rigUplink = 100_000_000 / 8
@@ -257,7 +259,9 @@ func newOffloadRig(t testing.TB, o Options, with cdn.Options) *offloadRig {
 	r.cdns = cdn.New(with)
 	o.CDNs, o.Audience, o.Subscribers, o.Registerer = r.cdns, r.audience, r.register.Copy, registry
 	o.Quality = func() QualityPolicy { return QualityPolicy{Auto: true} }
-	o.Usage = func() Usage { return Usage{Sent: r.sent.Load(), MaxRate: rigUplink} }
+	o.Usage = func() Usage {
+		return Usage{Sent: r.sent.Load(), MaxRate: rigUplink, Processor: float64(r.processor.Load()), MaxProcessor: 100}
+	}
 	r.Edge = awareEdge(t, live.PlaylistsOptions{NoPrefetch: true, Registerer: registry}, o, statingRate(web.HandlerFunc(broadcast), &r.measured))
 	r.a = &simulatedCDN{edge: r.Edge, stored: map[string]storedResponse{}}
 	r.b = &simulatedCDN{edge: r.Edge, stored: map[string]storedResponse{}}

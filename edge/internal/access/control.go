@@ -59,6 +59,8 @@ type Options struct {
 	// Offloaded reports whether a CDN would send the segments of an admitted viewer. It is only asked under load, and may be nil.
 	// It gets a copy, since a pointer would move every request to the heap.
 	Offloaded func(*web.Request, Request) bool
+	// Relieves reports whether the overflow will make room for a new viewer, whom it may or may not take. Offloaded needs it.
+	Relieves func(canMove bool, now time.Time) bool
 
 	// Default is the Control of the default route, if this is that of another one. They remember sessions together.
 	Default *Control

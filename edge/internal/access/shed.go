@@ -47,7 +47,7 @@ func (a *Control) shedLoad(req *web.Request, q *Request) error {
 	}
 	if shedder.Strained() && !a.needsNoBandwidth(req, q) {
 		p := a.priorityOf(req, q, recorded)
-		admitted := shedder.Admit(p)
+		admitted := p == overload.Joining && a.willHaveRoom(req, q) || shedder.Admit(p)
 		if !admitted {
 			return overloaded(p)
 		}
@@ -66,6 +66,12 @@ func (a *Control) shedLoad(req *web.Request, q *Request) error {
 // needsNoBandwidth reports whether the edge lacks only that, and a CDN sends the viewer's segments.
 func (a *Control) needsNoBandwidth(req *web.Request, q *Request) bool {
 	return a.opts.Offloaded != nil && a.opts.Shedder.LacksOnlyBandwidth() && a.opts.Offloaded(req, *q)
+}
+
+// willHaveRoom reports whether the overflow relieves the edge soon enough for a new viewer of a live channel. When a zone is
+// lost, all edges are full for the same few seconds, so no redirect finds room.
+func (a *Control) willHaveRoom(req *web.Request, q *Request) bool {
+	return a.opts.Offloaded != nil && a.opts.Shedder.CanAwaitRelief() && a.opts.Relieves(a.opts.Offloaded(req, *q), q.Time())
 }
 
 // overloaded returns the refusal of a priority. Retries are spread out: if all came at once they would be refused again.

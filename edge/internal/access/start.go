@@ -95,10 +95,10 @@ func (a *Control) WouldRefuse(req *web.Request, q *Request) bool {
 	return (p == overload.Joining || p == overload.Rewinding) && (crowded || a.opts.Shedder.WouldRefuse(p))
 }
 
-// AdmitsOffloaded reports whether this edge admits a viewer although it [Control.WouldRefuse], since others send their segments.
+// AdmitsOffloaded reports whether this edge admits a viewer although it [Control.WouldRefuse], since the overflow makes room.
 func (a *Control) AdmitsOffloaded(req *web.Request, q *Request) bool {
 	crowded := request.IsRecorded(q.Path) && a.opts.Videos.Exceeds(holding.Watching)
-	return !crowded && a.needsNoBandwidth(req, q)
+	return !crowded && (a.needsNoBandwidth(req, q) || !request.IsRecorded(q.Path) && a.willHaveRoom(req, q))
 }
 
 // IsSignedFor reports whether the viewer's signed URL of RFC 9246 is valid at another site too.

@@ -179,6 +179,11 @@ func (a *Playlists) Media(q *request.Target) bool {
 	return a != nil && a.schedule.Media(a.rendition(q.Key))
 }
 
+// LacksParts reports whether q is a media playlist that was read, and has no parts of low latency.
+func (a *Playlists) LacksParts(q *request.Target) bool {
+	return a != nil && a.schedule.LacksParts(a.rendition(q.Key))
+}
+
 // Kind returns whether path belongs to a live or a finished programme, as far as is known.
 func (a *Playlists) Kind(path string) schedule.Kind {
 	if a == nil {

@@ -114,6 +114,7 @@ type levelControl struct {
 	onlySending atomic.Bool
 	onlyLink    atomic.Bool // bandwidth is the only limit in sight
 	besideLink  atomic.Bool // another limit than bandwidth refuses new viewers
+	relievable  atomic.Bool // sending less would end the overload, and running sessions can wait for that
 	endsPauses  atomic.Bool
 	cause       atomic.Int32 // the limit that was last high enough to refuse viewers, as an index in limitNames
 	slowStart   slowStart
@@ -193,7 +194,9 @@ func (o *levelControl) step(now time.Time, u Usage) (load, int) {
 	}
 	o.onlySending.Store(max(l.requests, l.fills, l.waiters, l.memory) < levels[1].leave)
 	o.onlyLink.Store(o.onlySending.Load() && l.processor < levels[1].leave)
-	o.besideLink.Store(max(l.requests, l.fills, l.waiters, l.memory, l.processor) >= levels[refusedFrom[Joining]].enter)
+	besideSending, refusing := max(l.requests, l.fills, l.waiters, l.memory), levels[refusedFrom[Joining]].enter
+	o.besideLink.Store(max(besideSending, l.processor) >= refusing)
+	o.relievable.Store(besideSending < refusing && l.processor < threshold.AdmitForOverflow && level < int(refusedFrom[Live]))
 	// Paused viewers use no other limit, and new viewers are refused well before.
 	o.endsPauses.Store(max(l.requests, l.memory) >= threshold.EndPauses)
 	if l.most() >= levels[2].enter {

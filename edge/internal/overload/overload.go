@@ -127,6 +127,10 @@ func (s *Shedder) WouldRefuse(p Priority) bool {
 // LacksOnlyBandwidth reports whether the edge has room for viewers who get their segments elsewhere.
 func (s *Shedder) LacksOnlyBandwidth() bool { return !s.besideLink.Load() && !s.slowStart.on.Load() }
 
+// CanAwaitRelief reports whether the edge lacks only what sending takes, which is bandwidth and processor time, and can bear
+// further viewers until some get their segments elsewhere.
+func (s *Shedder) CanAwaitRelief() bool { return s.relievable.Load() }
+
 // RefusesReports reports whether players have to keep their reports. Those take no bandwidth, and show what a full link
 // does to viewers.
 func (s *Shedder) RefusesReports() bool { return s.Level.Load() > 0 && !s.onlyLink.Load() }

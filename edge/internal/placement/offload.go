@@ -286,7 +286,7 @@ func (o *offloader) takes(req *web.Request, q *access.Request) bool {
 		return false
 	}
 	isSigned := q.Class == cache.Playlist && (o.takesMark(q) || cdn.MarkIn(req.Query, q.Time()).IsPlaced() && !request.IsRecorded(q.Path))
-	mayHaveParts := !request.IsRecorded(q.Path) && strings.HasSuffix(q.Path, "/index.m3u8")
+	mayHaveParts := !request.IsRecorded(q.Path) && strings.HasSuffix(q.Path, "/index.m3u8") && !o.live.LacksParts(&q.Target)
 	switch {
 	case isSigned, q.Class == cache.Init:
 	case q.Class == cache.Segment && o.mayRedirect(req, q):

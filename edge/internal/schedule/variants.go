@@ -115,6 +115,14 @@ func (b *Book) Media(key string) bool {
 	return b.renditions[key] != nil
 }
 
+// LacksParts reports whether key is a known media playlist without parts.
+func (b *Book) LacksParts(key string) bool {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	r := b.renditions[key]
+	return r != nil && r.part == 0
+}
+
 // Kind returns whether an object belongs to a live channel or a recording.
 func (b *Book) Kind(key string) Kind {
 	b.mu.RLock()

@@ -12,6 +12,7 @@ const (
 	AdmitRecordings  = 0.70 // Below this, it admits them again.
 	RefuseNewViewers = 0.90 // It refuses all new viewers.
 	AdmitNewViewers  = 0.80 // Below this, it admits them again.
+	AdmitForOverflow = 0.98 // Below this, it admits new viewers of channels all the same, while the overflow makes room.
 	RefuseSegments   = 1.10 // After 5 s it refuses segments too, so that players step down.
 	AdmitSegments    = 1.00 // Below this, it sends segments again.
 	RefuseAll        = 1.30 // After 5 s it refuses all requests.
