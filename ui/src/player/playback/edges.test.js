@@ -37,6 +37,7 @@ function steered(t, keys, video = {}) {
   const clones = ["far", "near"].map((ID) => ({ ID, "URI-REPLACEMENT": { HOST: ID } }));
   const steeringManifest = { "PATHWAY-PRIORITY": ["_entry", "far", "near"], "PATHWAY-CLONES": clones, ...keys };
   listeners.steered("steered", { steeringManifest });
+  hls.pathwayPriority = steeringManifest["PATHWAY-PRIORITY"];
   return hls;
 }
 
@@ -116,6 +117,22 @@ test("a CDN that is silent does not drive the player from its edge", soon, async
   const asked = new Set(fetch.mock.calls.map((call) => `${call.arguments[0]}`));
   assert.deepEqual([...asked], ["http://own/weir-time"]);
   assert.equal(hls.levels[0].pathwayId, "_entry");
+});
+
+test("a player that starts makes its first move once it can play, or loads parts", soon, async (t) => {
+  const changes = [
+    (_, video) => Object.assign(video, { readyState: 3 }),
+    (hls) => Object.assign(hls, { lowLatencyMode: true, latestLevelDetails: { partTarget: 0.3 } }),
+  ];
+  for (const change of changes) {
+    const video = { readyState: 0, HAVE_FUTURE_DATA: 3, currentTime: 0, buffered: { length: 0 } };
+    const hls = steered(t, { "PATHWAY-PRIORITY": ["near", "far"] }, video);
+    await sleep(120); // The player looks twice meanwhile.
+    assert.equal(hls.levels[0].pathwayId, "_entry");
+    change(hls, video);
+    while (hls.levels[0].pathwayId === "_entry") await sleep(10, undefined, { signal: t.signal });
+    assert.equal(hls.levels[0].pathwayId, "near");
+  }
 });
 
 test("a playlist that times out is requested again, with new time for its body", (t) => {

@@ -4,6 +4,9 @@
 // first asks that edge for the time, which needs no origin. Without a response it asks the other edges of the steering
 // manifest for its playlist, and moves to the best that responds while its own edge is still silent. It prefers those of
 // its own zone, unless its buffer is short.
+//
+// A player that starts makes the move of its first manifest only once it can play, since a connection to another edge would
+// delay its first frame by three round trips. With parts it moves at once, since a later move would pause the picture.
 
 import type Hls from "hls.js";
 import type {
@@ -58,6 +61,7 @@ export function leaveSilentEdges(hls: Hls, video: HTMLVideoElement): () => void 
     return xhrSetup?.(xhr, url, context);
   };
   const updated = (event: string, { details }: { details: LevelDetails }) => {
+    queueMicrotask(() => edges.makeFirstMove()); // hls.js is in the middle of an event.
     if (edges.hasJustMoved)
       declareBuffered(details, event === Events.LEVEL_UPDATED ? hls.mainForwardBufferInfo?.end : bufferEnd(video));
   };
@@ -181,6 +185,8 @@ class Edges {
   /** The blocking reloads that have been sent. */
   #tried = new WeakSet<LoaderContext>();
   #manifestUnanswered = false;
+  /** Whether the player has yet to follow its first manifest. */
+  #owesMove = false;
   #search: AbortController | undefined;
   #timer: ReturnType<typeof setInterval> | undefined;
 
@@ -191,6 +197,7 @@ class Edges {
 
   release() {
     clearInterval(this.#timer);
+    this.#owesMove = false;
     this.#search?.abort();
   }
 
@@ -235,8 +242,23 @@ class Edges {
     this.#listed = [...priority];
     priority.sort((a, b) => Number(this.#near.includes(b)) - Number(this.#near.includes(a)));
     this.#priority = [...this.#leftOnesLast(priority)];
+    this.#owesMove = this.#timer === undefined && this.#awaitsFirstSegment;
+    if (this.#owesMove) priority.unshift(entry);
     this.#timer ??= setInterval(() => this.#check(), checkEvery);
     return true;
+  }
+
+  /** Follows the first manifest, if that is due and the player has not left its first edge for another reason. */
+  makeFirstMove() {
+    if (!this.#owesMove || this.#awaitsFirstSegment) return;
+    this.#owesMove = false;
+    if (this.#pathway === entry) this.hls.pathwayPriority = this.#priority;
+  }
+
+  get #awaitsFirstSegment() {
+    const { hls, video } = this;
+    const loadsParts = hls.lowLatencyMode && hls.latestLevelDetails?.partTarget;
+    return this.#pathway === entry && !loadsParts && video.readyState < video.HAVE_FUTURE_DATA;
   }
 
   /** Sorts pathways in place. */
@@ -288,6 +310,7 @@ class Edges {
   }
 
   #check() {
+    this.makeFirstMove();
     const host = this.#hosts.get(this.#pathway);
     if (!host || !this.hls.loadingEnabled) return;
     if (host !== this.#used) {
