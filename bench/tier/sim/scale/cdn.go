@@ -72,13 +72,21 @@ func (w *world) startCDN() error {
 	return nil
 }
 
-// openCDN gives the edge the CDN for its overflow.
+// overflows reports whether edges have anywhere to move segments.
+func (d *Deployment) overflows() bool { return d.CDN || d.Autoscaled > 0 }
+
+// openCDN gives the edge its overflow, with the CDN if there is one.
 func (e *edgeNode) openCDN() error {
 	e.cdns = cdn.New(cdn.Options{
 		Transport: cdnClient{e.w.cdn, rand.IntN(cdnSites)},
 		Log:       e.log(),
-		Audience:  func() []audience.CDN { return []audience.CDN{{Name: cdnName, Bytes: e.offloaded.Load()}} },
+		Audience: func() []audience.CDN {
+			return []audience.CDN{{Name: cdnName, Bytes: e.offloaded.Load()}, {Name: audience.AutoscaledEdges, Bytes: e.delegated.Load()}}
+		},
 	})
+	if !e.w.CDN {
+		return nil
+	}
 	commit, err := e.cdns.Prepare([]cdn.Provider{{Name: cdnName, Kind: signature.Bunny, Site: cdnURL, Key: cdnKey,
 		PullKeys: []string{cdnPullKey}, Use: cdn.Overflow}})
 	if err != nil {
@@ -96,9 +104,9 @@ func (e *edgeNode) expect(viewers int) {
 	}
 }
 
-// treatsApart reports whether the edge's response depends on the viewer's group, so that no cohort can share it.
-func (e *edgeNode) treatsApart(target string) bool {
-	return e.cdns != nil && (isMarked(target) || isSegment(target) && !e.cdns.IsIdle())
+// treatsApart reports whether the edge's response depends on the viewer's mark or group, so that no cohort can share it.
+func (e *edgeNode) treatsApart(r *request) bool {
+	return e.cdns != nil && (isMarked(r.p.playlist()) || isSegment(r.target) && !e.cdns.IsIdle())
 }
 
 // isMarked reports whether a playlist is that of a viewer who was placed on the CDN.

@@ -23,31 +23,35 @@ const (
 	Offloaded
 	Bypasses
 	Pulls
+	Delegated
+	FailedAtAutoscaled
 	Updates
 	counters
 )
 
 func (c Counter) String() string {
 	return [counters]string{
-		Logins:         "Logins",
-		FailedLogins:   "Logins that failed",
-		Homes:          "Loads of Home",
-		Lists:          "Lists for IPTV apps",
-		FailedLists:    "Loads of Home or of a list that failed",
-		EPGs:           "EPGs for IPTV apps",
-		DeferredEPGs:   "EPGs that an edge put off, or that failed",
-		ProfileReads:   "Reads of profiles",
-		ProfileChanges: "Changes to profiles",
-		FailedProfiles: "Reads and changes of profiles that failed",
-		ProfileCalls:   "Requests to origins about profiles and playbacks",
-		Rows:           "Rows that origins read or wrote",
-		Redirects:      "Redirects to another edge",
-		Chunks:         "Chunks of endless MPEG-TS",
-		Lowered:        "Segments and chunks under a lowered quality",
-		Offloaded:      "Segments from the CDN",
-		Bypasses:       "Segments that weir's player took from its edge, since the CDN was late",
-		Pulls:          "Segments that the CDN pulled from edges",
-		Updates:        "Updates that a leader sent to its follower",
+		Logins:             "Logins",
+		FailedLogins:       "Logins that failed",
+		Homes:              "Loads of Home",
+		Lists:              "Lists for IPTV apps",
+		FailedLists:        "Loads of Home or of a list that failed",
+		EPGs:               "EPGs for IPTV apps",
+		DeferredEPGs:       "EPGs that an edge put off, or that failed",
+		ProfileReads:       "Reads of profiles",
+		ProfileChanges:     "Changes to profiles",
+		FailedProfiles:     "Reads and changes of profiles that failed",
+		ProfileCalls:       "Requests to origins about profiles and playbacks",
+		Rows:               "Rows that origins read or wrote",
+		Redirects:          "Redirects to another edge",
+		Chunks:             "Chunks of endless MPEG-TS",
+		Lowered:            "Segments and chunks under a lowered quality",
+		Offloaded:          "Segments from the CDN",
+		Bypasses:           "Segments that weir's player took from its edge, since the CDN was late",
+		Pulls:              "Segments that the CDN pulled from edges",
+		Delegated:          "Segments from autoscaled edges",
+		FailedAtAutoscaled: "Requests of HLS players that failed at an autoscaled edge",
+		Updates:            "Updates that a leader sent to its follower",
 	}[c]
 }
 

@@ -35,6 +35,8 @@ const (
 	steeringInterval = 250 * time.Millisecond
 )
 
+const clusterSecret = "a secret of the simulated cluster"
+
 // cacheBytes holds half a minute of the small segments. The caches take most of a run's memory.
 const cacheBytes = 16 << 20
 
@@ -44,14 +46,17 @@ type edgeNode struct {
 	edge     *edge.Edge
 	cache    *cache.Cache
 	cluster  *cluster.Cluster
-	cdns     *cdn.Set                      // nil: there is no CDN
+	cdns     *cdn.Set                      // nil: there is no overflow
 	services []func(context.Context) error // run while the machine is alive
 
 	cohorts  map[string]*cohort     // by target
 	regulars map[following]identity // the last viewer whom the edge admitted
 	made     map[document]bool      // whose making has been charged
 
-	offloaded atomic.Int64 // bytes that the CDN has sent to the edge's viewers
+	offloaded, delegated atomic.Int64 // bytes that the CDN, and that autoscaled edges, have sent to the edge's viewers
+
+	autoscaled bool
+	draining   atomic.Bool
 
 	noting    sync.Mutex // guards playbacks
 	playbacks []audience.Playback
@@ -66,34 +71,41 @@ type edgeNode struct {
 	tabled time.Time
 }
 
+// startEdges assembles all edges, and starts the lasting ones.
 func (w *world) startEdges() error {
-	network, delivered := &memnet.Network{}, newDeliveries(w.Edges)
-	for i := range w.Edges {
-		e := &edgeNode{machine: w.newMachine(fmt.Sprintf("e%d", i+1), i%w.Zones), cohorts: map[string]*cohort{},
-			regulars: map[following]identity{}, made: map[document]bool{}}
-		w.edges, w.hosts[e.name] = append(w.edges, e), e
+	var all []*edgeNode
+	for i := range w.Edges + w.Autoscaled {
+		e := &edgeNode{machine: w.newMachine(fmt.Sprintf("e%d", i+1), i%w.Zones), autoscaled: i >= w.Edges,
+			cohorts: map[string]*cohort{}, regulars: map[following]identity{}, made: map[document]bool{}}
+		all, w.hosts[e.name] = append(all, e), e
 	}
+	w.edges, w.scaled = all[:w.Edges], all[w.Edges:]
 	listed := w.edges
 	if w.Entrances > 0 {
 		listed = w.edges[:w.Entrances]
 	}
 	w.listed.Store(&listed)
+	network, delivered := &memnet.Network{}, newDeliveries(len(all))
 	var join []string
-	for _, e := range w.edges {
+	for _, e := range all {
 		if err := e.assemble(gossipLink{network.Transport(e.name), delivered}, join); err != nil {
 			return err
 		}
 		join = []string{"10.0.0.1:7946"} // the first edge of the network
 	}
 	for _, e := range w.edges {
-		w.run(e.ctx, e.cluster.Run)
-		w.run(e.ctx, e.edge.Run)
-		w.run(e.ctx, e.edge.RunProbes)
-		for _, service := range e.services {
-			w.run(e.ctx, service)
-		}
+		e.start()
 	}
 	return nil
+}
+
+func (e *edgeNode) start() {
+	e.w.run(e.ctx, e.cluster.Run)
+	e.w.run(e.ctx, e.edge.Run)
+	e.w.run(e.ctx, e.edge.RunProbes)
+	for _, service := range e.services {
+		e.w.run(e.ctx, service)
+	}
 }
 
 func (e *edgeNode) assemble(link gossipLink, join []string) (err error) {
@@ -102,9 +114,9 @@ func (e *edgeNode) assemble(link gossipLink, join []string) (err error) {
 		return err
 	}
 	gossip := cluster.Options{Name: e.name, Zone: strconv.Itoa(e.zone), PeerAddr: e.name + ":8091", Join: join, Transport: link,
-		Secret: []byte("a secret of the simulated cluster"), Dial: e.dial}
+		Secret: []byte(clusterSecret), Dial: e.dial}
 	o := edge.Options{Node: e.name, Cache: e.cache, Aware: aware, Usage: e.usage, Log: e.log()}
-	if w.Lowering || w.CDN {
+	if w.Lowering || w.overflows() {
 		o.Quality = func() edge.QualityPolicy { return edge.QualityPolicy{Auto: w.Lowering} }
 	}
 	if w.Steering {
@@ -119,6 +131,7 @@ func (e *edgeNode) assemble(link gossipLink, join []string) (err error) {
 		e.cache.Close()
 		return err
 	}
+	e.cluster.SetAutoscaled(e.autoscaled)
 	w.run(e.ctx, func(ctx context.Context) error {
 		<-ctx.Done()
 		defer e.cache.Close()
@@ -129,7 +142,7 @@ func (e *edgeNode) assemble(link gossipLink, join []string) (err error) {
 	if w.Subscribers {
 		e.admitSubscribers(&o)
 	}
-	if w.CDN {
+	if w.overflows() {
 		if err := e.openCDN(); err != nil {
 			return err
 		}
@@ -181,19 +194,28 @@ func (e *edgeNode) announceLoad(ctx context.Context) error {
 	var others []reach.Target
 	var listed time.Time
 	rush := &reach.Rush{FixedRate: int64(e.w.Bitrate)}
+	pulses := map[string]*reach.Pulse{}
 	checker := reach.NewChecker(e.probeSite, e.log())
 	defer checker.Wait()
 	for now := range loop.Every(ctx, steeringInterval) {
 		if now.Sub(listed) >= time.Second { // as in steeringTable
 			claims, others = e.targets(checker)
+			e.addPulses(others, pulses)
 			listed = now
 		}
 		o := e.edge.Overload()
 		rush.Advance(steeringInterval, o.Usage.MaxRate/int64(e.w.Party)) // each start stands for a party
-		table := &reach.Table{Self: steering.Edge{Name: e.name, Zone: strconv.Itoa(e.zone), Used: int(100 * o.Ahead)}, Others: others, Rush: rush}
+		self := steering.Edge{Name: e.name, Zone: strconv.Itoa(e.zone), Used: int(100 * o.Ahead), Closed: e.draining.Load(), Autoscaled: e.autoscaled}
+		table := &reach.Table{Self: self, Others: others, Rush: rush, Secrets: reach.Secrets{clusterSecret}}
+		for _, pulse := range pulses {
+			pulse.Watch(now)
+		}
 		checker.Round(ctx, claims, e.needOf(table.Now()))
 		e.redirects.Store(table)
 		used := steering.Announced(gauge.Tell(now, o.Ahead), slices.Contains(o.Refused, "joining"))
+		if self.Closed {
+			used = cluster.Closed
+		}
 		e.cluster.SetUsed(uint8(used))
 		if used >= strainedLoad {
 			e.strained.Store(time.Now().Add(steeringTTL).Unix()) // the other edges learn late that it is over
@@ -244,7 +266,7 @@ func (e *edgeNode) probeSite(ctx context.Context, c reach.EdgeSite) (private boo
 
 func edgeOf(d cluster.Frontend) steering.Edge {
 	return steering.Edge{Name: d.Name, Run: "1", Host: d.Name, Zone: d.Zone, Weight: d.Weight, Lacks: d.Lacks,
-		Used: d.Used, Closed: d.Closed, Silent: d.Failing}
+		Used: d.Used, Closed: d.Closed, Silent: d.Failing, Autoscaled: d.Autoscaled}
 }
 
 // steeringTable returns the edges as this one knew them up to a second ago. A node renews its table every

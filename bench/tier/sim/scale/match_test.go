@@ -38,6 +38,7 @@ func checkFigures(t *testing.T, figures ...report.Figure) {
 func smallMatch(t *testing.T) {
 	const viewers, minute = 5_400, 24 * time.Second
 	d := smallDeployment(viewers, 9, 0.7)
+	d.Autoscaled = 1
 	s := Match(viewers, minute)
 	r := simulate(t, d, s)
 	whole := Report(r)
@@ -50,6 +51,7 @@ func smallMatch(t *testing.T) {
 	checkUsed(t, before, Logins, Homes, Lists, EPGs, ProfileReads, ProfileChanges, ProfileCalls, Rows, Redirects, Chunks, Updates)
 	checkUsed(t, r.afterLoss(2), Offloaded, Pulls)
 	checkFigures(t, startFigure("before any loss", before), r.refusedFigure("before any loss", before), r.stallsBeforeLosses())
+	checkFigures(t, r.scaleInFigures(s.Losses[0].At)...)
 	if n := before.Counts[FailedLogins] + before.Counts[FailedLists] + before.Counts[FailedProfiles]; n > 0 {
 		t.Errorf("before any loss, %v requests for logins, lists and profiles failed: %v", n, before.Failures)
 	}
@@ -88,6 +90,16 @@ func smallMatch(t *testing.T) {
 	if n := r.Between(0, s.Losses[1].At).MostFetches; n < 1 || n > fetchesBar {
 		t.Errorf("a zone fetched a segment %d times", n)
 	}
+}
+
+// The segments of a third of the audience move to autoscaled edges, and on to the CDN when those leave.
+func TestNoViewerOfHLSNoticesAScaleIn(t *testing.T) {
+	const viewers = 3_600
+	d := smallDeployment(viewers, 6, 0.7)
+	d.Edges, d.Autoscaled = 4, 2
+	r := simulate(t, d, ScaleIn(viewers, 30*time.Second))
+	checkFigures(t, slices.Concat(r.scaleInFigures(r.Length), r.neededFigures())...)
+	checkUsed(t, r.Between(r.Scaling.Stop, r.Length), Offloaded)
 }
 
 // The match goes on without its origin if that is one of a pair, and else most viewers see it stop.

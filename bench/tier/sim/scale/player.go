@@ -34,13 +34,15 @@ type player struct {
 	site     connection // to the common name, for logins and lists
 	entry    connection // from there, or where a redirect has led, for the multivariant playlist and for steering
 	media    connection
-	usesCDN  bool      // it has a connection to that
-	stream   *stream   // of endless MPEG-TS
-	pathway  string    // of media
-	others   []pathway // from the last steering manifest, the best first
+	guest    connection // to the autoscaled edge to which its last segment was redirected
+	usesCDN  bool       // it has a connection to that
+	stream   *stream    // of endless MPEG-TS
+	pathway  string     // of media
+	others   []pathway  // from the last steering manifest, the best first
 	failed   []*edgeNode
 	manifest string // the target of the next steering request
 	polls    int
+	owesMove bool     // it has yet to follow its first manifest
 	stuck    *request // the last one that weir's player has sent to a lost edge
 
 	bypassesUntil time.Duration // it takes no segments from the CDN before
@@ -161,9 +163,14 @@ func (p *player) entered(a *answer) {
 	if !isMarked(p.playlist()) {
 		p.entry.edge.expect(w.Party)
 	}
-	if p.manifest == "" {
+	switch {
+	case p.manifest == "":
 		p.reload()
-	} else {
+	case p.isWeir() && p.until == 0: // as ui/src/player/playback/edges.ts, it moves only once it plays
+		p.owesMove = true
+		p.steer(func() {})
+		p.reload()
+	default:
 		p.steer(p.reload)
 	}
 }
@@ -191,13 +198,8 @@ func (p *player) steer(then func()) {
 	p.get(&p.entry, target, func(a *answer) {
 		if pathways, query, err := p.w.parseManifest(a.text); err == nil {
 			p.others = pathways
-			if best, ok := p.best(); ok && best.edge != p.media.edge {
-				p.media, p.pathway = connection{edge: best.edge}, best.id
-				if p.stuck != nil && !p.stuck.over {
-					p.stuck.repeat()
-				}
-			} else if ok {
-				p.pathway = best.id
+			if !p.owesMove {
+				p.moveToBest()
 			}
 			name, _, _ := strings.Cut(p.manifest, "?")
 			p.manifest = name + "?" + query
@@ -207,10 +209,28 @@ func (p *player) steer(then func()) {
 	})
 }
 
+// moveToBest follows the last steering manifest, and reports whether that names another edge.
+func (p *player) moveToBest() (moved bool) {
+	best, ok := p.best()
+	if !ok {
+		return false
+	}
+	p.pathway = best.id
+	if best.edge == p.media.edge {
+		return false
+	}
+	p.media = connection{edge: best.edge}
+	if p.stuck != nil && !p.stuck.over {
+		p.stuck.repeat()
+	}
+	return true
+}
+
 // poll reloads the steering manifest.
 func (p *player) poll() {
 	e := p.media.edge
 	p.polls++
+	p.owesMove = false
 	if p.w.Subscribers && e != nil {
 		e.charge(cpuPerWatching * float64(p.w.Party))
 	}
@@ -289,7 +309,9 @@ func (p *player) load(l *listing, due time.Duration) {
 		default:
 			p.next++
 			p.buffered(a.variant, s.duration)
-			if variant := p.choose(); variant != p.variant {
+			moved := p.owesMove && p.moveToBest()
+			p.owesMove = false
+			if variant := p.choose(); moved || variant != p.variant {
 				p.switchTo(variant)
 				return
 			}

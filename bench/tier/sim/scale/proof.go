@@ -13,14 +13,19 @@ import (
 	"weir/bench/report"
 )
 
-// Report describes a run of [Match], and any number of runs of [LostZone] and [Suffering]. Each of those has one section,
+// Report describes a run of [Match], and any number of runs of [LostZone], [ScaleIn] and [Suffering]. Each of those has one section,
 // and the last section lists the assumptions.
 func Report(match *Result, others ...*Result) report.Report {
-	sections := []report.Section{match.introduction(), match.arrival(), match.firstLosses(), match.lostZone("The loss of a zone"), match.playedTime()}
+	sections := []report.Section{match.introduction(), match.arrival(), match.scaleIn("The scale-in", match.Losses[0].At),
+		match.firstLosses(), match.lostZone("The loss of a zone"), match.playedTime()}
 	for _, r := range others {
 		switch {
 		case r.Mishap != "":
 			sections = append(sections, r.mishap())
+		case r.Scaling != Scaling{}:
+			s := r.scaleIn("A scale-in of edges that the audience needs", r.Length)
+			s.Figures = append(s.Figures, r.neededFigures()...)
+			sections = append(sections, s)
 		case r.Subscribers:
 			sections = append(sections, r.lostZone("The loss of the zone that has the origin of the match"))
 		default:
@@ -62,7 +67,7 @@ func (r *Result) arrival() report.Section {
 		startFigure("in the whole run", all),
 		r.refusedFigure("before any loss", before),
 		r.refusedFigure("until the zone is lost", r.Between(0, r.Losses[len(r.Losses)-1].At)),
-		r.refusedFigure("in the whole run", all),
+		r.refusedAfterZoneFigure(),
 		r.stallsBeforeLosses(),
 	}
 	return report.Section{Title: "The arrival", Figures: append(figures, before.work()...), Plots: r.Plots(0, loss), List: r.causes(before.Second),
@@ -78,6 +83,15 @@ func (s Span) work() (figures []report.Figure) {
 	return append(figures,
 		report.Figure{Name: "All requests to origins", Value: count(s.OriginRequests)},
 		report.Figure{Name: "Cores of the busiest origin in its busiest second", Value: fmt.Sprintf("%.1f", s.MostOriginCPU)})
+}
+
+// scaleIn describes the time from the drain of the autoscaled edges on.
+func (r *Result) scaleIn(title string, end time.Duration) report.Section {
+	at := r.Scaling
+	s := r.Between(at.Drain, end)
+	return report.Section{Title: title, Figures: r.scaleInFigures(end), Plots: r.Plots(at.Join, end), List: r.causes(s.Second),
+		Text: []string{fmt.Sprintf("%d autoscaled edges join the %d lasting ones at %g s. They are drained at %g s, while %s viewers watch, and drop all packets from %g s on. %s",
+			r.Autoscaled, r.Edges, at.Join.Seconds(), at.Drain.Seconds(), count(float64(r.viewers(at.Drain))), at.Stop.Seconds(), failures(s))}}
 }
 
 func (r *Result) firstLosses() report.Section {
@@ -226,7 +240,8 @@ func (r *Result) Plots(from, to time.Duration) []report.Plot {
 		plot("Requests served", "requests/s", 0, series("served", func(s *Span) float64 { return (s.Requests - s.Failed) / each })),
 		plot("Requests that failed", "requests/s", 0, series("at the first try", func(s *Span) float64 { return s.Retried / each }),
 			series("at the retry too", func(s *Span) float64 { return s.Failed / each })),
-		plot("Segments from the CDN", "segments/s", 0, series("of all viewers", func(s *Span) float64 { return s.Counts[Offloaded] / each })),
+		plot("Segments from the overflow", "segments/s", 0, series("the CDN", func(s *Span) float64 { return s.Counts[Offloaded] / each }),
+			series("autoscaled edges", func(s *Span) float64 { return s.Counts[Delegated] / each })),
 		plot("Bytes between edges", "Gbit/s", 0, series("all edges", func(s *Span) float64 { return s.PeerBytes * 8e-9 / each })),
 		plot("Processor of the busiest edge", "cores", float64(r.Cores), series("in its busiest second", func(s *Span) float64 { return s.MostCPU })),
 	}

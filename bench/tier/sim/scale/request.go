@@ -4,6 +4,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"weir/edge/reach"
 )
 
 // handshakeTrips is the round trips of the first request on a connection, with those of TCP and TLS 1.3.
@@ -25,6 +27,7 @@ type request struct {
 	target string
 	call   *apiCall // nil: it is for media, and has the viewer's link
 	done   func(*answer)
+	listed string // the target at the player's own edge, if that has redirected a segment to an autoscaled one
 
 	repeatable bool // weir's app repeats it at another address if it hangs
 	retry      bool
@@ -64,16 +67,20 @@ func (r *request) send() {
 
 // another returns a further try that has not been sent.
 func (r *request) another() *request {
-	return &request{p: r.p, c: r.c, target: r.target, call: r.call, done: r.done, repeatable: r.repeatable, retry: r.retry}
+	return &request{p: r.p, c: r.c, target: r.target, call: r.call, done: r.done, listed: r.listed, repeatable: r.repeatable, retry: r.retry}
 }
 
 func (r *request) sendRetry() {
 	next := r.another()
 	next.retry = true
+	if r.listed != "" {
+		next.c, next.target, next.listed = &r.p.media, r.listed, ""
+	}
 	next.send()
 }
 
-// follow repeats the request where a redirect says. If that is another edge, the player then goes on from there.
+// follow repeats the request where a redirect says. If that is another edge, the player then goes on from there, unless
+// it gets only this segment there.
 func (r *request) follow(location string) {
 	p, w := r.p, r.p.w
 	next := r.another()
@@ -81,7 +88,10 @@ func (r *request) follow(location string) {
 	if rest, hasHost := strings.CutPrefix(location, "https://"); hasHost && !strings.HasPrefix(location, cdnURL) {
 		host, target, _ := strings.Cut(rest, "/")
 		next.target = strings.TrimPrefix("/"+target, p.link)
-		if host != commonName {
+		switch {
+		case strings.Contains(target, reach.SignedSegment):
+			next.c, next.listed = p.connectionAsGuest(w.hosts[host]), r.target
+		case host != commonName:
 			w.record.add(Redirects, w.Party)
 			*r.c = connection{edge: w.hosts[host], redirected: true}
 		}
@@ -97,7 +107,7 @@ func (r *request) arrive() {
 	}
 	e.waiting += p.w.Party
 	var answered bool
-	if c == &p.media && c.admitted && c.edge == e && !e.treatsApart(r.target) {
+	if c == &p.media && c.admitted && c.edge == e && !e.treatsApart(r) {
 		answered = e.join(r)
 	} else {
 		answered = e.ask(r.question(), r.respond)
@@ -109,13 +119,13 @@ func (r *request) arrive() {
 
 func (r *request) question() question {
 	q := question{identity: r.p.identity, host: commonName, target: r.target}
-	if r.c == &r.p.media {
+	if r.c == &r.p.media || r.listed != "" {
 		q.host = r.edge.name
 	}
 	if r.call != nil {
 		q.body, q.gzip = r.call.body, r.c == &r.p.site
 	}
-	if r.call != nil && r.call.bare {
+	if r.call != nil && r.call.bare || r.listed != "" {
 		q.link = ""
 	}
 	return q
@@ -192,6 +202,9 @@ func (r *request) finish(a *answer) {
 	if isWanted && a.failure != "" {
 		p.w.record.explainFailure(p.app, r.target, a, p.w.Party)
 	}
+	if isWanted && e != nil && e.autoscaled {
+		r.countAtAutoscaled(a)
+	}
 	switch {
 	case !isWanted:
 		a.drop()
@@ -209,7 +222,9 @@ func (r *request) finish(a *answer) {
 		p.throughput.add(a.bytes, p.w.now-r.began-p.w.ViewerTrip)
 	case !c.admitted && c.edge == e && c == &p.media && a.listing != nil:
 		c.admitted = true
-		e.regulars[following{p.channel, p.app}] = p.identity
+		if !isMarked(p.playlist()) {
+			e.regulars[following{p.channel, p.app}] = p.identity
+		}
 	}
 	p.noteCeiling(a.ceiling)
 	p.w.record.request(r.retry, a)
@@ -227,7 +242,7 @@ func (r *request) fail(a *answer) {
 	if e != nil && (!responded || isMedia && len(p.others) > 0) {
 		p.leave(c, e)
 	}
-	reopens := p.isIPTV() && e != nil && !responded
+	reopens := p.isIPTV() && e != nil && !responded && r.listed == ""
 	waits := p.isWeir() && responded && !isMedia // as Retry-After says
 	if !r.retry && !reopens && !waits {
 		r.sendRetry()

@@ -26,6 +26,8 @@ import (
 type Deployment struct {
 	Edges, Zones, Origins, Channels int
 
+	Autoscaled int // further edges, which DNS does not name, and which run only as [Scenario.Scaling] says
+
 	Cores    int     // of each machine
 	Link     float64 // bit/s of each machine
 	Bitrate  float64 // bit/s of each channel's highest variant
@@ -69,6 +71,8 @@ type Scenario struct {
 	Losses   []Loss
 	Silent   bool // lost machines drop all packets; otherwise they refuse connections, as when a process dies
 	Length   time.Duration
+
+	Scaling Scaling
 
 	Mishap   Mishap // "": there is none
 	MishapAt time.Duration
@@ -137,7 +141,8 @@ type world struct {
 	cdn         *contentNetwork   // nil: there is none
 
 	machines []*machine
-	edges    []*edgeNode
+	edges    []*edgeNode                 // the lasting ones
+	scaled   []*edgeNode                 // the autoscaled ones
 	hosts    map[string]*edgeNode        // by public name
 	listed   atomic.Pointer[[]*edgeNode] // in DNS under the common name
 	origins  []*originNode
@@ -178,6 +183,7 @@ func Run(ctx context.Context, d Deployment, s Scenario, progress func(*Result)) 
 	for _, l := range s.Losses {
 		w.after(l.At, func() { w.lose(l.What) })
 	}
+	w.autoscale(s.Scaling)
 	w.after(s.MishapAt, func() { w.suffer(s.Mishap) })
 	for began := w.now; w.now < began+s.Length; {
 		for len(w.players)*d.Party < s.viewers(w.now-began) {
@@ -206,6 +212,8 @@ func (d *Deployment) check() error {
 		return fmt.Errorf("the player is %q, and must be %s or %s", d.Player, Stock, Weir)
 	case d.IPTV < 0 || d.IPTV > 1:
 		return fmt.Errorf("the share of IPTV apps is %g, and must be from 0 to 1", d.IPTV)
+	case d.Autoscaled < 0 || d.Autoscaled > 0 && !d.Steering && !d.Redirects:
+		return fmt.Errorf("there cannot be %d autoscaled edges, and any need steering or redirects", d.Autoscaled)
 	case d.Pair && d.Origins < 2:
 		return errors.New("a pair needs two origins")
 	case d.Entrances > d.Edges:

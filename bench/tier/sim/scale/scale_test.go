@@ -25,8 +25,9 @@ var (
 	plotFile   = flag.String("plot", "", "also write four of the plots to this SVG `file`")
 	viewers    = flag.Int("viewers", 1_000_000, "viewers at the peak")
 	edges      = flag.Int("edges", 0, "edges; 0: as many as docs/capacity.md says")
+	autoscaled = flag.Int("autoscaled", 10, "so many `percent` more edges are autoscaled, and run only for the peak")
 	spare      = flag.Int("spare", 50, "also lose a zone with each player, as planned and with so many `percent` more edges; 0: do not")
-	mishaps    = flag.Bool("mishaps", true, "also play the three mishaps, and the loss of the zone that has the origin of the match")
+	mishaps    = flag.Bool("mishaps", true, "also play the three mishaps, a scale-in of a third of the edges, and the loss of the zone that has the origin of the match")
 	shrink     = flag.Int("shrink", 5, "divide the viewers and edges of those shorter runs by this")
 	zones      = flag.Int("zones", 3, "zones")
 	origins    = flag.Int("origins", 3, "origins")
@@ -144,17 +145,24 @@ func TestScale(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(13 << 30))
 	d := forMatch(*viewers)
 	d.Edges = cmp.Or(*edges, d.Edges)
-	match := simulate(t, d, withThresholds(Match(*viewers, time.Minute), matchThresholds(d.Edges)))
+	scaled := d
+	scaled.Autoscaled = (d.Edges**autoscaled + 99) / 100
+	match := simulate(t, scaled, withThresholds(Match(*viewers, time.Minute), matchThresholds(d.Edges)))
 	write(t, match, nil) // after each run, in case the next is interrupted
 	var others []*Result
 	fewer := *viewers / *shrink
 	play := func(d Deployment, spare int, s Scenario) {
 		d.Edges = max(d.Zones, (match.Edges*(100+spare)-1)/(100**shrink)+1)
+		if s.Scaling != (Scaling{}) {
+			d.Autoscaled = (d.Edges + 2) / 3
+			d.Edges = max(d.Zones, d.Edges-d.Autoscaled)
+		}
 		others = append(others, simulate(t, d, s))
 		write(t, match, others)
 	}
 	if *mishaps {
 		play(d, 0, LostZone(fewer))
+		play(d, 0, ScaleIn(fewer, time.Minute))
 		for _, m := range []Mishap{AllGoHome, Outage, DeadDatabase} {
 			play(d, 0, Suffering(m, fewer, time.Minute))
 		}

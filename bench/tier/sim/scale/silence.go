@@ -107,6 +107,7 @@ func (r *request) repeatAt(other pathway) {
 		return
 	}
 	r.p.media, r.p.pathway = connection{edge: other.edge, open: true}, other.id
+	r.p.owesMove = false
 	r.repeat()
 }
 

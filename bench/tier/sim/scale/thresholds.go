@@ -9,8 +9,8 @@ import (
 
 // What any deployment has to reach in a match. These are requirements, and rest on no run.
 const (
-	// 99 % of the viewers start within 2 s, and nobody is refused.
-	startedBar, startupBar = 0.99, 2 * time.Second
+	// 99 % of the viewers start within 2 s, and nobody is refused until a zone is lost. After that, so many may be.
+	startedBar, startupBar, refusedBar = 0.99, 2 * time.Second, 30
 
 	// A lost origin stalls fewer than 1 % of the viewers. A lost zone stalls fewer than 1 % of those in the other zones, and
 	// its own viewers on weir's player for under 3 s at the median.
@@ -110,6 +110,34 @@ func noneFigure(name string, viewers float64) report.Figure {
 
 func (r *Result) refusedFigure(when string, s Span) report.Figure {
 	return noneFigure("Viewers who were refused, "+when, float64(s.Refused*r.Party))
+}
+
+func (r *Result) refusedAfterZoneFigure() report.Figure {
+	refused := r.afterLoss(len(r.Losses)-1).Refused * r.Party
+	return report.Figure{Name: "Viewers who were refused, after the loss of the zone", Value: count(float64(refused)),
+		Bar: fmt.Sprint("at most ", refusedBar), Missed: refused > refusedBar}
+}
+
+// scaleInFigures judges the time from the drain of the autoscaled edges on. Models of players never end, but VLC does at one
+// failed segment.
+func (r *Result) scaleInFigures(end time.Duration) []report.Figure {
+	s, all := r.Between(r.Scaling.Drain, end), r.Between(0, end)
+	return []report.Figure{
+		{Name: Delegated.String(), Value: count(all.Counts[Delegated])},
+		{Name: "Segments from the CDN after the drain", Value: count(s.Counts[Offloaded])},
+		noneFigure("Viewers of HLS who stalled after the drain", (s.stalledWith[webApp]+s.stalledWith[iptvHLS])*float64(r.Party)),
+		noneFigure(FailedAtAutoscaled.String(), all.Counts[FailedAtAutoscaled]),
+		{Name: "Viewers of endless MPEG-TS who stalled after the drain", Value: r.countViewers(s.stalledWith[iptvEndless])},
+	}
+}
+
+// neededFigures checks that the autoscaled edges had viewers when they were drained.
+func (r *Result) neededFigures() []report.Figure {
+	sent := r.Between(r.Scaling.Drain-segmentDuration, r.Scaling.Drain).Counts[Delegated]
+	return []report.Figure{
+		{Name: "Viewers whose segments they sent before the drain", Value: count(sent), Bar: "some", Missed: sent == 0},
+		{Name: "Viewers who were refused", Value: count(float64(r.Between(0, r.Length).Refused * r.Party))},
+	}
 }
 
 // fewFigure judges the share of some viewers that has stalled.

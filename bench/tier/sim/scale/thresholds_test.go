@@ -80,7 +80,7 @@ func TestStallsBeyondAThresholdFailTheMatch(t *testing.T) {
 		checkMisses(t, Report(r), want...)
 	}
 	f(calm, 0, 0, 0)
-	f(calm, 0, 1, 0.1, "before any loss")
+	f(calm, 0, 1, 0.1, "before any loss", "after the drain")
 	f(edge, 0, 4, 6.8)
 	f(edge, 0, 5, 6.8, "stalled after the loss of the edge")
 	f(edge, 0, 4, 12, "Median", "Longest")
@@ -114,15 +114,31 @@ func TestSlowStartsAndRefusalsFailTheMatch(t *testing.T) {
 	slow(6, 2010*time.Millisecond, "in the first surge")
 	slow(1000, 1500*time.Millisecond, "if start-ups count")
 
-	refused := func(at time.Duration, want ...string) {
+	refused := func(at time.Duration, party int, want ...string) {
 		t.Helper()
 		r := flawlessMatch()
-		r.Refusals = []time.Duration{at}
+		r.Refusals, r.Party = []time.Duration{at}, party
 		checkMisses(t, Report(r), want...)
 	}
-	refused(time.Minute, "refused, before any loss", "refused, until the zone is lost", "refused, in the whole run")
-	refused(7*time.Minute, "refused, until the zone is lost", "refused, in the whole run")
-	refused(8*time.Minute, "refused, in the whole run")
+	refused(time.Minute, 1, "refused, before any loss", "refused, until the zone is lost")
+	refused(7*time.Minute, 1, "refused, until the zone is lost")
+	refused(8*time.Minute, 30)
+	refused(8*time.Minute, 31, "refused, after the loss of the zone")
+}
+
+func TestAScaleInFailsIfAViewerOfHLSNoticesIt(t *testing.T) {
+	f := func(change func(*Result), want ...string) {
+		t.Helper()
+		r := flawless(ScaleIn(200_000, time.Minute), nil)
+		r.Seconds = make([]Second, r.Length/time.Second)
+		r.Seconds[79].Counts[Delegated] = 1
+		change(r)
+		checkMisses(t, Report(flawlessMatch(), r), want...)
+	}
+	f(func(r *Result) { r.Stalls = []Wait{{From: r.Scaling.Stop, Took: time.Second, app: iptvEndless}} })
+	f(func(r *Result) { r.Stalls = []Wait{{From: r.Scaling.Stop, Took: tick, app: iptvHLS}} }, "Viewers of HLS who stalled")
+	f(func(r *Result) { r.Seconds[115].Counts[FailedAtAutoscaled] = 1 }, "failed at an autoscaled edge")
+	f(func(r *Result) { r.Seconds[79].Counts[Delegated] = 0 }, "before the drain")
 }
 
 func TestAMishapFailsUnlessLoginsAndPlaybackGoOn(t *testing.T) {
