@@ -99,7 +99,7 @@ type Cluster struct {
 	cancel      context.CancelFunc
 	closed      bool
 
-	life sync.Mutex             // guards ml, run and left; held while leaving, so that ml is not shut down meanwhile
+	life slowLock               // guards ml, run and left; held while leaving, so that ml is not shut down meanwhile
 	ml   *memberlist.Memberlist // nil: gossip does not run
 	run  *gossipRun             // of ml
 	left bool
@@ -113,6 +113,7 @@ func New(opts Options) (*Cluster, error) {
 	c := &Cluster{
 		opts:        opts,
 		log:         opts.Log,
+		life:        make(slowLock, 1),
 		up:          make(chan struct{}),
 		done:        make(chan struct{}),
 		events:      make(chan Event, maxEvents),
