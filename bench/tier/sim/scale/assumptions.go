@@ -13,7 +13,7 @@ func (r *Result) assumptions() []string {
 	}
 	return []string{
 		"weir's own code at the edges: caches, prefetching, ownership, peers, the choice of origin, load shedding, redirects with their health checks, steering, gossip, the copy of subscribers, " +
-			"logins, Home, profiles, the Xtream Codes API with its lists and EPG, endless MPEG-TS, the lowering of quality, and the overflow to a CDN with its checks and signatures. " +
+			"logins, Home, profiles, the Xtream Codes API with its lists and EPG, endless MPEG-TS, the lowering of quality, and the overflow to autoscaled edges and a CDN with its checks and signatures. " +
 			"At the origins: ingest, packaging, MPEG-TS, the pair, the directory, placement, the catalogue, and the store of profiles and playbacks. " +
 			"They have their default settings, except for overload.bandwidth, a smaller cache and no ramp at the start.",
 		"Not run: sockets, HTTP, TLS, disks, FFmpeg, the origins' registry of subscribers, logins by code, limits on concurrent streams, encryption, the app's files and images, " +
@@ -35,12 +35,14 @@ func (r *Result) assumptions() []string {
 			"A dead database drops all packets.", profileConnections, queryTime, rowTime, queriesOfTransaction),
 		fmt.Sprintf("The CDN has %d sites, no limit of bandwidth, and the viewers' round trip. Each site checks signatures, pulls each segment once from a real edge, and tries another edge after %v without a response.",
 			cdnSites, cdnTimeout),
+		fmt.Sprintf("Autoscaled edges are not in DNS, and stop at a fixed time after their drain. A probe of one takes %v. A player keeps its connection to the last one that has sent it a segment.", r.ZoneTrip),
 		fmt.Sprintf("Viewers: a modelled player stands for %d, on the link, on the processor and in the load that the edge measures. Each of them makes their own real requests about profiles, "+
 			"also at each return to Home, and has their own playback taken to the origins every five minutes. Real ones do both less often. A player makes its own requests until an edge has admitted it, while the edge moves viewers to the CDN, and for endless MPEG-TS. "+
 			"Otherwise one real request answers the edge's players who want the same URL within %v. While an edge is alive and announces less than %d %% load, "+
 			"one in %d steering requests is real. The edges answered %s real requests.", r.Party, cohortSpan, strainedLoad, steeringSample, count(float64(r.Real))),
 		fmt.Sprintf("Start-up lasts from the first request of an arrival to the first whole segment, without any time for choosing. DNS sends a viewer to any edge. Half of the apps log in, and the others have their link. "+
-			"An app loads Home, its profiles, the multivariant playlist and the steering manifest, and then plays from the edge that this names, from %d segments before the end. "+
+			"An app loads Home, its profiles, the multivariant playlist and the steering manifest, and plays from %d segments before the end. "+
+			"A stock player first moves to the edge that the manifest names, and weir's does so after its first segment. "+
 			"A player stalls when its buffer is empty, and leaves after %g hours on average for a new one to arrive.", holdBack, r.Stay.Hours()),
 		fmt.Sprintf("The app starts with the middle variant, and then chooses as hls.js does. It switches up to a variant that needs at most %.0f %% of its measured throughput, "+
 			"and down from one that needs more than %.0f %%. It abandons a download for a lower variant if the buffer would end first. weir's player also stays below the ceiling that an edge states.",
@@ -53,7 +55,7 @@ func (r *Result) assumptions() []string {
 			"At its start it obeys Retry-After, and repeats a GET that hangs after %v, at an edge that it remembers if the device has been used before. "+
 			"If the CDN has not responded after %v, it takes its segments from its edge for %v. The real one also repeats a segment that is so late at the edge itself.", 100*patienceShare, startPatience, cdnPatience, bypassFor),
 		fmt.Sprintf("%.0f %% of the viewers use IPTV apps. Those log in, load two lists, play, and then load the EPG. Half of them play endless MPEG-TS, and the others the highest variant of HLS in MPEG-TS. "+
-			"They follow redirects, but know no steering and choose no variant. They are assumed to open the channel again at the service's address after %v of silence, which not all real ones do.",
+			"They follow redirects, but know no steering and choose no variant. They are assumed to open the channel again at the service's address after %v of silence, which mpv and VLC by themselves do not.",
 			100*r.IPTV, playerTimeout),
 	}
 }

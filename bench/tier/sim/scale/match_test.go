@@ -66,6 +66,15 @@ func smallMatch(t *testing.T) {
 		t.Errorf("IPTV apps have a share of %.2f", share)
 	}
 
+	// Most of what IPTV apps lose with a zone is their own time-outs, and no start is quicker than its round trips and its segment.
+	lost, arrival := r.viewing(s.Losses[2].At, r.Length), r.viewing(0, s.Losses[0].At)
+	if waited := lost.delayed[silentEdge] + lost.delayed[staleDNS]; waited < lost.stalled.sum()/2 || waited > lost.stalled.sum()+lost.starting.sum() {
+		t.Errorf("after the loss of the zone, viewers have waited %.0f s for time-outs: %+v", waited, lost)
+	}
+	if least := arrival.delayed[roundTrips] + arrival.delayed[firstSegment]; least < arrival.starting.sum()/2 || least > arrival.starting.sum() {
+		t.Errorf("start-ups need at least %.0f s: %+v", least, arrival)
+	}
+
 	led, leads := r.Between(0, s.Losses[1].At-time.Second).Leader, r.afterLoss(1).Leader
 	if led == "" || leads == "" || leads == led {
 		t.Errorf("the leader is %q before the loss of the origin, and %q after it", led, leads)

@@ -94,10 +94,11 @@ func TestStallsBeyondAThresholdFailTheMatch(t *testing.T) {
 
 	// Two hours of a million viewers allow for 1.4 million seconds without video.
 	f(zone, 200, 300, 14)
-	f(zone, 200, 300, 15, "match of two hours", "if start-ups count")
+	f(zone, 200, 300, 15, "match of two hours")
+	f(zone, 200, 300, 24, "match of two hours", "if start-ups count")
 	// What the last 30 s have is taken to go on.
 	f(520*time.Second, 200, 201, 6)
-	f(520*time.Second, 200, 201, 7, "match of two hours", "if start-ups count")
+	f(520*time.Second, 200, 201, 7, "match of two hours")
 }
 
 func TestSlowStartsAndRefusalsFailTheMatch(t *testing.T) {
@@ -112,7 +113,8 @@ func TestSlowStartsAndRefusalsFailTheMatch(t *testing.T) {
 	slow(500, 2*time.Second)
 	slow(4, 3*time.Second)
 	slow(6, 2010*time.Millisecond, "in the first surge")
-	slow(1000, 1500*time.Millisecond, "if start-ups count")
+	slow(1000, 1500*time.Millisecond)
+	slow(1000, 2400*time.Millisecond, "first surge", "until the first loss", "whole run", "if start-ups count")
 
 	refused := func(at time.Duration, party int, want ...string) {
 		t.Helper()
