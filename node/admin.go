@@ -61,7 +61,7 @@ func (e *edgeNode) adminOptions() admin.Options {
 				return e.playlists.Stats()
 			},
 		},
-		API:     slices.Concat(e.routes(), admin.MemberRoutes(e.reporter, e.name, e.peer)),
+		API:     slices.Concat(e.routes(), admin.MemberRoutes(e.members())),
 		Origins: e.adminOrigins,
 		Part:    admin.Part{Name: api.PartEdge, Node: e.name, Changes: e.changes, Describe: e.describe},
 		Peers:   e.reporter.Peers,

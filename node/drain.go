@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
+	"weir/node/admin"
 	"weir/node/config"
 )
 
@@ -23,12 +24,18 @@ const emptyEvery = 250 * time.Millisecond
 // openDrain has the edge follow its drains. It is called after serveViewers, so that it stops before the listeners.
 func (e *edgeNode) openDrain(*config.Edge) error {
 	e.awaitViewers = e.awaitEmpty
+	e.membership.edges = e.members()
 	export := exportRemaining(e.o.Registry)
 	e.life.background("drain", func(ctx context.Context) error {
 		e.followDrains(ctx, export)
 		return nil
 	})
 	return nil
+}
+
+// members returns what drains any edge of the cluster.
+func (e *edgeNode) members() admin.Members {
+	return admin.Members{Service: e.reporter, Self: e.name, Peer: e.peer}
 }
 
 // remaining returns who depends on the edge now.

@@ -17,6 +17,7 @@ import (
 	"weir/internal/protocol/api"
 	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/drain"
 	"weir/node/membership"
 	"weir/node/operators"
 	"weir/node/secrets"
@@ -29,6 +30,7 @@ type membershipPart struct {
 	onChange func() // [Options.Outdated]
 	ofOrigin *membership.Origin
 	edge     string       // the name of its edge; "": it has none
+	edges    drain.Edges  // nil: likewise
 	placer   *fleet.Fleet // nil: it is in no fleet
 
 	isOutdated atomic.Bool // the node stops, because the machine has left or its parts are made anew
@@ -81,7 +83,10 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 		s.Problems = append(s.Problems, n.member.Warnings()...)
 		return s
 	}
-	o.API, o.Closed = slices.Concat(o.API, admin.MembershipRoutes(n.member.Service, n.member.Invitations, n.member.Removals)), true
+	waiter := drain.Waiter{Edges: p.edges, Say: func(format string, args ...any) {
+		n.log.Info("removing a machine", "state", fmt.Sprintf(format, args...))
+	}}
+	o.API, o.Closed = slices.Concat(o.API, admin.MembershipRoutes(n.member.Service, n.member.Invitations, n.member.Removals, waiter)), true
 	return nil
 }
 

@@ -3,11 +3,10 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
-	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
+	"weir/node/drain"
 )
 
 type clusterDrainCmd struct {
@@ -42,9 +41,11 @@ func (c *clusterDrainCmd) Run(ctx context.Context, e env) error {
 		fmt.Fprintf(e.out, "%s is drained: not ready, owns no keys, still serves its viewers.\nweir cluster undrain undoes that.\n", d.Node)
 		sayUnheard(e, d)
 	}
-	sayNeeded(e, d)
+	if d.Needed != "" {
+		fmt.Fprintf(e.err, "weir: %s\n", d.Needed)
+	}
 	if c.Wait > 0 {
-		if err := awaitEmpty(ctx, e, client, &d, c.Wait); err != nil {
+		if err := waiterOf(e, client, c.Wait).AwaitEmpty(ctx, &d); err != nil {
 			return err
 		}
 	}
@@ -54,95 +55,16 @@ func (c *clusterDrainCmd) Run(ctx context.Context, e env) error {
 	case d.Remaining != nil:
 		_, err = fmt.Fprintf(e.out, "%s has %v.\n", d.Node, d.Remaining)
 	}
-	if err == nil && c.Wait > 0 && hasViewers(d) {
+	if err == nil && c.Wait > 0 && d.HasViewers() {
 		return fmt.Errorf("%s is not empty after %v, and stays drained: wait again, or stop it and cut those viewers off", d.Node, c.Wait)
 	}
 	return err
 }
 
-// How often awaitEmpty asks the edge, and how often at most it prints a count that has changed.
-const (
-	drainPollEvery     = 500 * time.Millisecond
-	drainProgressEvery = 2 * time.Second
-)
-
-// awaitEmpty keeps d.Remaining up to date until the edge is empty, or the wait is over. It prints the progress.
-func awaitEmpty(ctx context.Context, e env, client *api.Client, d *api.Drained, wait time.Duration) error {
-	if d.Remaining == nil {
-		_, err := fmt.Fprintf(e.err, "weir: %s runs an earlier release, which does not count its viewers, so nothing waits for them\n", d.Node)
-		return err
-	}
-	if d.Remaining.IsEmpty() {
-		return nil
-	}
-	waiting, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	var said api.Remaining
-	var saidAt time.Time
-	for now := range loop.Every(waiting, drainPollEvery) {
-		if *d.Remaining != said && now.Sub(saidAt) >= drainProgressEvery {
-			said, saidAt = *d.Remaining, now
-			fmt.Fprintf(e.err, "weir: waiting for %s: %v\n", d.Node, said)
-		}
-		m, err := memberNamed(waiting, client, d.Node)
-		switch {
-		case waiting.Err() != nil:
-		case err != nil:
-			return fmt.Errorf("wait for the viewers of %s: %w", d.Node, err)
-		case !isPresent(m):
-			return fmt.Errorf("%s has gone before it was empty", d.Node)
-		case m.Vitals == nil: // it may respond next time
-		case m.Vitals.Ready:
-			return fmt.Errorf("%s takes viewers again: it was undrained or restarted", d.Node)
-		case m.Vitals.Remaining != nil:
-			d.Remaining = m.Vitals.Remaining
-		}
-		if d.Remaining.IsEmpty() {
-			return nil
-		}
-	}
-	return ctx.Err()
-}
-
-// memberNamed returns an edge of the cluster, and without a name the one that responds; nil: there is none.
-func memberNamed(ctx context.Context, client *api.Client, edge string) (*api.Member, error) {
-	c, err := client.Cluster(ctx)
-	if i := slices.IndexFunc(c.Members, func(m api.Member) bool { return m.Name == edge || edge == "" && m.Self }); i >= 0 {
-		return &c.Members[i], err
-	}
-	return nil, err
-}
-
-func hasViewers(d api.Drained) bool { return d.Remaining != nil && !d.Remaining.IsEmpty() }
-
-func isPresent(m *api.Member) bool { return m != nil && m.State != "lost" }
-
-// drainBeforeLeaving drains the edge of a machine, and waits for its viewers. undo puts it back into service, for a removal
-// that is refused. It does nothing for an edge that does not respond.
-func drainBeforeLeaving(ctx context.Context, e env, client *api.Client, edge string, wait time.Duration) (undo func() error, _ error) {
-	undo = func() error { return nil }
-	m, err := memberNamed(ctx, client, edge)
-	if err != nil || !isPresent(m) || m.Vitals == nil {
-		return undo, err
-	}
-	d, err := client.Drain(ctx, edge)
-	if err != nil {
-		return undo, err
-	}
-	if m.Vitals.Ready {
-		undo = func() error {
-			_, err := client.Undrain(context.WithoutCancel(ctx), edge)
-			return err
-		}
-	}
-	sayNeeded(e, d)
-	if err := awaitEmpty(ctx, e, client, &d, wait); err != nil {
-		return undo, err
-	}
-	if hasViewers(d) {
-		fmt.Fprintf(e.err, "weir: after %v, %s has %v, who are now cut off\n", wait, d.Node, d.Remaining)
-	}
-	return undo, nil
+// waiterOf returns what waits for an edge's viewers, and prints the progress.
+func waiterOf(e env, client *api.Client, wait time.Duration) drain.Waiter {
+	say := func(format string, args ...any) { fmt.Fprintf(e.err, "weir: "+format+"\n", args...) }
+	return drain.Waiter{Edges: client, Wait: wait, Say: say}
 }
 
 type clusterUndrainCmd struct {
@@ -170,12 +92,5 @@ func (c *clusterUndrainCmd) Run(ctx context.Context, e env) error {
 func sayUnheard(e env, d api.Drained) {
 	if !d.Told {
 		fmt.Fprintf(e.out, "No other edge knows yet (%s): they will within seconds, unless gossip is cut off.\n", d.Warning)
-	}
-}
-
-// sayNeeded warns if the other edges cannot replace the drained one.
-func sayNeeded(e env, d api.Drained) {
-	if d.Needed != "" {
-		fmt.Fprintf(e.err, "weir: %s\n", d.Needed)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"weir/bench/tier"
 )
@@ -46,8 +47,16 @@ func (b box) playsOn() {
 	b.Helper()
 	b.says("1 viewer left (1 on endless MPEG-TS)", "cluster", "status")
 	b.until(`weir_edge_remaining_viewers{reason="endless"} 1`, func() string { return b.get("admin", "/metrics") })
-	_, err := io.CopyN(io.Discard, b.body, 188)
-	b.must(err)
+	b.keepsReading()
+}
+
+// keepsReading fails unless the edge sends more than the buffers on the way have held.
+func (b box) keepsReading() {
+	b.Helper()
+	for began := time.Now(); time.Since(began) < 2*time.Second; {
+		_, err := io.CopyN(io.Discard, b.body, 188)
+		b.must(err)
+	}
 }
 
 // IPTV viewers watch on through a drain of the only edge, and a script learns when the last one has gone.
@@ -145,4 +154,47 @@ func TestLeavingWaitsForViewersUntilItsDeadline(t *testing.T) {
 	if log := edge.log.String(); strings.Contains(log, "waiting for viewers") {
 		t.Errorf("it has waited again, without access to the origins:\n%s", log)
 	}
+}
+
+// The page and scripts remove a machine by the API, which waits for its viewers too, and for no longer than they stay.
+func TestARemovalByTheAPIWaitsForViewers(t *testing.T) {
+	tier.Long(t)
+	first, channel := serviceWithChannel(t)
+	edge := newMember(t).start("join", first.invite("edge"), "--name", "peak")
+	edge.serves(channel+"index.m3u8?weir_via=0-0-0", "#EXT-X-STREAM-INF")
+	first.says("peak", "cluster", "status")
+	viewer := edge.tuneIn(channel)
+	token := first.secret("admin.token")
+	remove := func(query string) <-chan string {
+		req, err := http.NewRequest(http.MethodDelete, "http://"+first.address("admin")+"/api/v1/membership/peak"+query, nil)
+		first.must(err)
+		req.Header.Set("Authorization", "Bearer "+token)
+		status := make(chan string, 1)
+		go func() {
+			resp, err := http.DefaultClient.Do(req)
+			if err != nil {
+				status <- err.Error()
+				return
+			}
+			resp.Body.Close()
+			status <- resp.Status
+		}()
+		return status
+	}
+	if status := <-remove("?wait=soon"); status != "400 Bad Request" {
+		t.Fatal(status)
+	}
+	removal := remove("")
+	viewer.playsOn()
+	first.do("cluster", "undrain", "peak")
+	if status := <-removal; status != "409 Conflict" {
+		t.Fatalf("after an undrain: %s", status)
+	}
+	removal = remove("?wait=3600")
+	viewer.playsOn()
+	viewer.body.Close()
+	if status := <-removal; status != "200 OK" {
+		t.Fatal(status)
+	}
+	edge.exitsAsLeft()
 }

@@ -140,16 +140,15 @@ func (c *leaveCmd) remove(ctx context.Context, e env, client *api.Client) (m api
 	if err := confirm(e, c.Yes, what); err != nil {
 		return m, err
 	}
-	undrain := func() error { return nil }
-	if edge, found := edgeToDrain(all, name); found && c.Wait > 0 && !c.Force {
-		undrain, err = drainBeforeLeaving(ctx, e, client, edge, c.Wait)
-		if err != nil {
-			return m, errors.Join(fmt.Errorf("%w (--wait 0s removes it without a drain)", err), undrain())
-		}
+	if c.Force {
+		c.Wait = 0
 	}
-	m, err = client.RemoveMachine(ctx, name, c.Force)
+	err = waiterOf(e, client, c.Wait).Remove(ctx, all, name, func() (err error) {
+		m, err = client.RemoveMachine(ctx, name, c.Force)
+		return err
+	})
 	if err != nil {
-		return m, errors.Join(err, undrain())
+		return m, err
 	}
 	if strings.EqualFold(m.Name, all.Self) {
 		return m, awaitStop(ctx, client)
@@ -158,24 +157,6 @@ func (c *leaveCmd) remove(ctx context.Context, e env, client *api.Client) (m api
 		sayWhoHasTheConfig(e, now)
 	}
 	return m, nil
-}
-
-// edgeToDrain returns the name of a machine's edge; "": this machine's. It finds none for the only origin, which cannot leave.
-func edgeToDrain(all api.Membership, machine string) (edge string, found bool) {
-	var hasOtherOrigin bool
-	for _, m := range all.Machines {
-		switch {
-		case m.State != api.MachineJoined || m.Role == api.PartEncoder:
-		case strings.EqualFold(m.Name, machine):
-			edge, found = cmp.Or(m.Edge, m.Name), true
-		case m.Role == api.PartOrigin:
-			hasOtherOrigin = true
-		}
-	}
-	if strings.EqualFold(machine, all.Self) {
-		edge = ""
-	}
-	return edge, found && hasOtherOrigin
 }
 
 // awaitStop returns when a machine has drained, so that a script can turn it off next.

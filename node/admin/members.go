@@ -20,28 +20,49 @@ const (
 	maxMemberAnswer = 16 << 10
 )
 
-// MemberRoutes returns the API that drains any member of a cluster. self is the name of this edge,
-// and peer returns another by its name, or nil.
-func MemberRoutes(s ClusterService, self string, peer func(name string) web.Handler) []Route {
-	call := func(verb string) Call {
-		return func(r *http.Request) (int, any, error) {
-			name := r.PathValue("member")
-			if name == self {
-				d, err := s.SetDrained(verb == "drain")
-				return http.StatusOK, d, err
-			}
-			p := peer(name)
-			if p == nil {
-				return 0, nil, api.Errorf(http.StatusNotFound, "no_such_member", "%.64q is no member of the cluster that can be reached", name)
-			}
-			d, err := askToDrain(r.Context(), p, verb)
-			if err != nil {
-				return 0, nil, api.Errorf(http.StatusBadGateway, "member", "%s edge %s: %v", verb, name, err)
-			}
-			return http.StatusOK, d, nil
-		}
+// Members drains any member of a cluster.
+type Members struct {
+	Service ClusterService
+	Self    string                        // the name of this edge
+	Peer    func(name string) web.Handler // returns another, or nil
+}
+
+// MemberRoutes returns the API that drains any member of a cluster.
+func MemberRoutes(m Members) []Route {
+	return []Route{
+		{"drainMember", func(r *http.Request) (int, any, error) { return okWith(m.Drain(r.Context(), r.PathValue("member"))) }},
+		{"undrainMember", func(r *http.Request) (int, any, error) { return okWith(m.Undrain(r.Context(), r.PathValue("member"))) }},
 	}
-	return []Route{{"drainMember", call("drain")}, {"undrainMember", call("undrain")}}
+}
+
+// Cluster returns what this edge knows of all members. It never fails.
+func (m Members) Cluster(ctx context.Context) (api.Cluster, error) {
+	return m.Service.Cluster(ctx), nil
+}
+
+// Drain drains an edge, and without a name this one.
+func (m Members) Drain(ctx context.Context, edge string) (api.Drained, error) {
+	return m.call(ctx, edge, "drain")
+}
+
+// Undrain undoes Drain.
+func (m Members) Undrain(ctx context.Context, edge string) (api.Drained, error) {
+	return m.call(ctx, edge, "undrain")
+}
+
+func (m Members) call(ctx context.Context, edge, verb string) (api.Drained, error) {
+	if edge == "" || edge == m.Self {
+		return m.Service.SetDrained(verb == "drain")
+	}
+	p := m.Peer(edge)
+	if p == nil {
+		return api.Drained{}, api.Errorf(http.StatusNotFound, "no_such_member", "%.64q is no member of the cluster that can be reached", edge)
+	}
+	d, err := askToDrain(ctx, p, verb)
+	if err != nil {
+		return d, api.Errorf(http.StatusBadGateway, "member", "%s edge %s: %v", verb, edge, err)
+	}
+	return d, nil
 }
 
 func askToDrain(ctx context.Context, peer web.Handler, verb string) (d api.Drained, err error) {

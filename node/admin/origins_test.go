@@ -141,7 +141,7 @@ func TestAnEdgeDrainsOtherMembers(t *testing.T) {
 	self, other := &drainable{name: "e1"}, &drainable{name: "e2"}
 	peers := map[string]web.Handler{"e2": PeerDrain(other),
 		"old": web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return web.Text(405, "no"), nil })}
-	h := listenerWith(Page{}, MemberRoutes(self, "e1", func(name string) web.Handler { return peers[name] })...)
+	h := listenerWith(Page{}, MemberRoutes(Members{Service: self, Self: "e1", Peer: func(name string) web.Handler { return peers[name] }})...)
 	f := func(path, field string, status int, text string, e1, e2 bool) {
 		t.Helper()
 		answers(t, send(h, "POST", api.ClusterPath+"/members/"+path, field), status, text)

@@ -20,6 +20,9 @@ type Drained struct {
 	Needed    string     `json:"needed,omitempty"`    // Why the other edges cannot replace it, if there are none, or only autoscaled ones.
 }
 
+// HasViewers reports whether somebody is known to depend on the edge.
+func (d Drained) HasViewers() bool { return d.Remaining != nil && !d.Remaining.IsEmpty() }
+
 // Remaining says who still depends on a draining edge. The edge is empty when all numbers are 0.
 type Remaining struct {
 	Endless   int `json:"endless"`   // Viewers of endless MPEG-TS, which cannot move.

@@ -93,9 +93,13 @@ func membershipOperations() []Operation {
 			Description: "The machines that have used it stay.", Responses: ok(Invitation{})},
 		{ID: "removeMachine", Route: "DELETE " + MembershipPath + "/{name}", Summary: "Drain and remove a machine",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
-			Description: "It fails with 409 if the other machines cannot take over. An edge or an encoder removes only itself.",
-			Query:       []Parameter{optional("force", false, "Whether to remove it even if the other machines cannot take over.")},
-			Responses:   ok(JoinedMachine{})},
+			Description: "It drains the machine's edge, and responds once that is empty or the wait is over. The removal goes on if the client disconnects, " +
+				"and an undrain cancels it. It fails with 409 if the other machines cannot take over. An edge or an encoder removes only itself.",
+			Query: []Parameter{
+				optional("force", false, "Whether to remove it at once, even if the other machines cannot take over."),
+				optional("wait", 0, "For how many seconds its viewers may play on, up to 3600. The default is 60."),
+			},
+			Responses: ok(JoinedMachine{})},
 		{ID: "setAddress", Route: "PUT " + AddressPath, Summary: "Change the address at which other machines reach this origin",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
 			Description: "The other machines follow within seconds. Its edge gossips from the new address after a restart.", Body: AddressRequest{},
@@ -121,11 +125,11 @@ func (c *Client) WithdrawInvitation(ctx context.Context, id string) (a Invitatio
 	return a, err
 }
 
-// RemoveMachine has a machine drain and leave the service.
+// RemoveMachine has a machine leave the service now. The caller has waited for its viewers.
 func (c *Client) RemoveMachine(ctx context.Context, name string, force bool) (a JoinedMachine, err error) {
-	target := MembershipPath + "/" + url.PathEscape(name)
+	target := MembershipPath + "/" + url.PathEscape(name) + "?wait=0"
 	if force {
-		target += "?force=true"
+		target += "&force=true"
 	}
 	_, err = c.request(ctx, http.MethodDelete, target, nil, &a)
 	return a, err

@@ -57,7 +57,9 @@ function Remove({ name, role, own }: { name: string; role: string; own: boolean 
         It hands its work to the other machines, and stops. To come back, it needs a new invitation.{" "}
         {own && <b>This page stops with it.</b>}
       </p>
-      {role !== "encoder" && <p>Its viewers are cut off, so drain its edge first, and wait until none is left.</p>}
+      {role !== "encoder" && (
+        <p>Its viewers may play on for a minute, and are then cut off. To give them longer, drain its edge first.</p>
+      )}
       {role === "origin" && <p>Its catch-up is lost, unless the other origin of its pair or a bucket has it too.</p>}
       {force.field}
     </Action>
