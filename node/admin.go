@@ -134,7 +134,12 @@ func (e *edgeNode) status() admin.Status {
 	s.Problems = append(s.Problems, e.edge.QualityWarnings()...)
 	s.Problems = append(s.Problems, e.cdns.Warnings()...)
 	s.Problems = append(s.Problems, e.revocations.Warnings()...)
-	return e.Node.status(e.viewers.status(s))
+	s = e.Node.status(e.viewers.status(s))
+	if len(s.Reasons) == 1 && e.reporter.IsNeeded() { // the drain is the only reason
+		s.Needed = true
+		s.Reasons = append(s.Reasons, "needed: no other edge can take its viewers, so load balancers still send them here")
+	}
+	return s
 }
 
 // advertisedBy returns the address that c advertises to other edges; nil: gossip does not run yet.

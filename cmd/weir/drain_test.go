@@ -198,3 +198,29 @@ func TestARemovalByTheAPIWaitsForViewers(t *testing.T) {
 	}
 	edge.exitsAsLeft()
 }
+
+// A load balancer has an edge for its viewers, however many the operator drains.
+func TestTheLastEdgesOfAClusterPassHealthChecksWhileDrained(t *testing.T) {
+	tier.Long(t)
+	first := newMember(t).start("serve")
+	responds := func(m *member, status string) {
+		t.Helper()
+		m.until(status, func() string { return m.get("admin", "/-/ready") })
+	}
+	first.do("cluster", "drain")
+	responds(first, "503 Service Unavailable")
+	first.do("cluster", "undrain")
+
+	edge := newMember(t).start("join", first.invite("edge"), "--name", "second")
+	first.says("second", "cluster", "status")
+	first.do("cluster", "drain")
+	responds(first, "503 Service Unavailable")
+	edge.says("no other edge is in service", "cluster", "drain")
+	responds(first, "200 OK")
+	responds(edge, "200 OK")
+	first.says("no other edge can take its viewers", "status")
+	edge.do("cluster", "undrain")
+	responds(first, "503 Service Unavailable")
+	edge.stop()
+	responds(first, "200 OK")
+}

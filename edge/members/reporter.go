@@ -356,18 +356,26 @@ func (r *Reporter) SetDrained(on bool) (api.Drained, error) {
 	return out, nil
 }
 
+// IsNeeded reports whether load balancers should use this edge although an operator has drained it. An edge outside a
+// cluster cannot tell, since its balancer may have others.
+func (r *Reporter) IsNeeded() bool {
+	return r.o.State.Draining() && !r.o.State.Stopping() && r.o.Cluster() != nil && r.whyNeeded() != ""
+}
+
 // whyNeeded says why the other edges cannot replace this one; "": they can.
 func (r *Reporter) whyNeeded() string {
 	others := slices.DeleteFunc(r.members(), func(m cluster.Member) bool {
 		return m.Self || m.State != cluster.Alive && m.State != cluster.OtherZone
 	})
-	isLasting := func(m cluster.Member) bool { return r.o.Expendable == nil || !r.o.Expendable(m.Name) }
+	isLasting := func(name string) bool { return r.o.Expendable == nil || !r.o.Expendable(name) }
 	switch {
-	case len(others) == 0:
-		return r.o.Name + " knows of no other edge in service, so it also serves new viewers, and a stop ends all playback. " +
+	case r.o.Cluster() == nil:
+		return r.o.Name + " knows of no other edge, so it also serves new viewers, and a stop ends all playback. " +
 			"A load balancer that checks /-/ready now sends it none"
-	case !slices.ContainsFunc(others, isLasting):
-		return "only autoscaled edges are left in service, and they may vanish with their viewers: put a lasting one in service before you stop " + r.o.Name
+	case len(others) == 0:
+		return "no other edge is in service, so " + r.o.Name + " still takes new viewers, also from load balancers, and a stop ends all playback"
+	case isLasting(r.o.Name) && !slices.ContainsFunc(others, func(m cluster.Member) bool { return isLasting(m.Name) }):
+		return "only autoscaled edges are left in service, so " + r.o.Name + " still takes new viewers: put a lasting one in service before you stop it"
 	}
 	return ""
 }

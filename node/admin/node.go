@@ -67,7 +67,7 @@ func (a *Server) status() Status {
 
 func (a *Server) ready(*http.Request) (int, any, error) {
 	s := a.status()
-	if len(s.Reasons) > 0 {
+	if len(s.Reasons) > 0 && !s.Needed {
 		return http.StatusServiceUnavailable, s, nil
 	}
 	return http.StatusOK, s, nil

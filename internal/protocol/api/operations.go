@@ -83,7 +83,7 @@ func nodeOperations() []Operation {
 		{ID: "getReady", Route: "GET /-/ready", Summary: "Check that the node should receive traffic",
 			Allow: Anyone, Redact: AllButState, Audit: Silent, Forward: Nowhere,
 			Description: "Without a token, the response has only the state.",
-			Responses:   []Response{{200, Status{}, "The node is ready."}, {503, Status{}, "The node is not ready, and reasons says why."}}},
+			Responses:   []Response{{200, Status{}, "The node is ready, or is drained and needed."}, {503, Status{}, "The node is not ready, and reasons says why."}}},
 		{ID: "getMetrics", Route: "GET /metrics", Summary: "Get the metrics for Prometheus",
 			Allow: Monitors, Redact: Nothing, Audit: Silent, Forward: Nowhere,
 			Responses: append(ok(Media("text/plain")), Response{401, Media("text/plain"), "The node is a weir serve, which requires a token of other machines."})},

@@ -6,10 +6,11 @@ import (
 	"weir/internal/base/problem"
 )
 
-// Status is how a node is, as /-/ready shows it. A node with Reasons is not ready.
+// Status is how a node is, as /-/ready shows it. A node with Reasons is not ready, and receives no traffic unless it is Needed.
 type Status struct {
 	State      string            `json:"state"`                // It is starting, ready or draining.
 	Reasons    []string          `json:"reasons,omitempty"`    // Why the node is not ready.
+	Needed     bool              `json:"needed,omitempty"`     // True if it is drained, but no other edge of its cluster can take its viewers.
 	Warnings   []string          `json:"warnings,omitempty"`   // What is wrong although the node serves.
 	Problems   problem.List      `json:"problems,omitempty"`   // The warnings, each with its code and subject.
 	Origins    *OriginsStatus    `json:"origins,omitempty"`    // The origins of an edge.
