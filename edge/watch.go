@@ -47,17 +47,21 @@ func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest
 	w.account, w.path, w.player = q.Grant.Account, hold.Q.Path, hold.Req.Header.Get("User-Agent")
 	hold.Switches = q.Switches
 	w.limit.Store(new(q.MaxQuality))
+	delivery := audience.AsFile
+	if progressive.IsStream(w.path) {
+		delivery = audience.Endless
+	}
 	count := func(now time.Time) *atomic.Int64 {
 		if !wr.counter.Enabled() {
 			return nil
 		}
 		r := wr.counter.Describe(hold.Req, &hold.Q, now)
-		r.Kind, r.Streamed = audience.Segment, true
+		r.Kind, r.Delivery = audience.Segment, delivery
 		return wr.counter.Record(&r)
 	}
 	w.Sent = count(time.Now())
 	if wr.counter.Enabled() {
-		context.AfterFunc(w.ctx, wr.counter.Audience.BeginResponse(progressive.IsStream(w.path)))
+		context.AfterFunc(w.ctx, wr.counter.Audience.BeginResponse(delivery))
 	}
 	w.Progress()
 	go func() {

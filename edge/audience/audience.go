@@ -113,7 +113,7 @@ type Request struct {
 	Catalog Catalog
 	Foreign bool // the origin is not known to be weir's, so its directories may be secrets
 
-	Streamed bool // the Segment stands for a response that [Counter.BeginResponse] counts
+	Delivery Delivery // of what the Segment stands for
 
 	Subscriber bool  // Claims are those of a subscriber
 	Created    int64 // when that was added, in Unix seconds

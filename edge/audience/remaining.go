@@ -20,32 +20,44 @@ const (
 	arrivalSeconds = 5
 )
 
+// A Delivery is how a viewer gets their media.
+type Delivery uint8
+
+// The deliveries. [Counter.BeginResponse] counts the responses of the last two.
+const (
+	InSegments Delivery = iota
+	Endless             // MPEG-TS
+	AsFile              // a video, whole or in ranges
+)
+
 // Remaining returns the viewers who depend on the edge now. It goes through all sessions, and leaves Segments and Requests
 // to the caller.
 func (c *Counter) Remaining() api.Remaining {
 	now := time.Since(c.began)
-	out := api.Remaining{Endless: int(c.endless.Load()), Files: int(c.files.Load()), Arriving: c.arrivals.recent(now)}
+	out := api.Remaining{Endless: int(c.endless.Load()), Arriving: c.arrivals.recent(now)}
 	for i := range c.shards {
-		out.Playlists += c.shards[i].players(now)
+		c.shards[i].addPlayers(&out, now)
 	}
+	out.Files = max(out.Files, int(c.files.Load())) // a paused player may keep its response open
 	return out
 }
 
-// players returns how many still fetch segments by a playlist or an MPD.
-func (sh *shard) players(now time.Duration) (n int) {
+// addPlayers adds those who are expected to request more. A player of a file may close its connection when its buffer is
+// full, and has no regular pace.
+func (sh *shard) addPlayers(to *api.Remaining, now time.Duration) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	for i := range sh.slots {
 		s := &sh.slots[i]
-		n += one(s.watches && !s.streamed && now-s.last <= s.patience())
+		to.Playlists += one(s.delivery == InSegments && s.watches && now-s.last <= s.patience())
+		to.Files += one(s.delivery == AsFile && s.isPlaying(now))
 	}
-	return n
 }
 
-// BeginResponse counts endless MPEG-TS, or else a video as one file, until end is called.
-func (c *Counter) BeginResponse(endless bool) (end func()) {
+// BeginResponse counts endless MPEG-TS or a video as one file, until end is called.
+func (c *Counter) BeginResponse(d Delivery) (end func()) {
 	running := &c.files
-	if endless {
+	if d == Endless {
 		running = &c.endless
 	}
 	running.Add(1)

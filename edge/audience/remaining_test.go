@@ -1,10 +1,13 @@
 package audience
 
 import (
+	"net/netip"
 	"testing"
 	"time"
 
 	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // An operator who waits for an empty edge neither cuts off a player between two segments, nor waits for the whole Window.
@@ -50,5 +53,31 @@ func TestArrivalsCountForFiveSeconds(t *testing.T) {
 		if left := c.Remaining(); !left.IsEmpty() {
 			t.Error(left)
 		}
+	})
+}
+
+// A player that loads a file in ranges has no response open most of the time, and a paused one takes no bytes.
+func TestAViewerOfAFileRemainsBetweenRanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := New(Options{})
+		after := func(pause time.Duration, files int) {
+			t.Helper()
+			time.Sleep(pause)
+			if got := c.Remaining(); got != (api.Remaining{Files: files}) {
+				t.Fatalf("after %v: %v", pause, got)
+			}
+		}
+		request := func() (end func()) {
+			c.Record(&Request{Now: time.Now(), Path: "/vod/film/index.mp4", Kind: Segment, Delivery: AsFile,
+				Client: netip.MustParseAddr("192.0.2.1"), Header: new(web.Header)})
+			return c.BeginResponse(AsFile)
+		}
+		request()()
+		after(20*time.Second, 1)
+		end := request()
+		after(time.Second, 1)
+		after(time.Minute, 1)
+		end()
+		after(0, 0)
 	})
 }

@@ -26,7 +26,7 @@ type session struct {
 	unsettled bool          // see [player.unsettled]
 	reports   bool          // its player has sent CMCD
 	offloaded bool          // a CDN sends its segments
-	streamed  bool          // see [Request.Streamed]
+	delivery  Delivery      // of its last segment
 	pace      pace
 
 	billed    time.Duration // how much of watched was added to the channel's
@@ -54,7 +54,7 @@ func (s *session) fetched(now time.Duration, r *Request) bool {
 		s.watched += now - s.last
 		s.pace = s.pace.after(now - s.last)
 	}
-	s.watches, s.last, s.streamed = true, max(s.last, now), r.Streamed
+	s.watches, s.last, s.delivery = true, max(s.last, now), r.Delivery
 	hash := uint32(xxhash.Sum64String(r.rendition))
 	left := !s.video && now > s.sampleAt+sampleInterval // its own rendition has not been fetched for long
 	known := hash == s.own || hash == s.beside && !left
