@@ -496,7 +496,7 @@ type Drain struct {
 	Timeout time.Duration `yaml:"timeout" min:"0s" max:"10m" live:"true"`
 }
 
-// autoscaledWait lets an edge stop within the 90 s that systemd grants by default, and Compute Engine at most.
+// autoscaledWait lets an edge stop within the 90 s that systemd grants by default.
 const autoscaledWait = time.Minute
 
 // WaitOf returns how long a stopping edge waits for its viewers.
