@@ -2,23 +2,30 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/quic-go/quic-go/http3"
+
 	"weir/bench/tier"
 )
 
 // serviceWithChannel starts a service with the channel tv, and returns the directory of its playlists.
-func serviceWithChannel(t *testing.T) (first *member, channel string) {
-	first = newMember(t).start("serve")
+func serviceWithChannel(t *testing.T, flags ...string) (first *member, channel string) {
+	first = newMember(t).start(append([]string{"serve"}, flags...)...)
 	first.do("channel", "add", "tv", "--input", "test:160x90@10", "--set", "preset=ultrafast", "--set", "target_duration=1s")
 	channel = strings.TrimSuffix(first.link(), "playlist.m3u") + "live/tv/"
 	first.serves(channel+"index.m3u8", "#EXT-X-STREAM-INF")
@@ -33,7 +40,12 @@ type box struct {
 
 func (m *member) tuneIn(channel string) box {
 	m.Helper()
-	resp, err := http.Get("http://" + m.address("viewers") + channel + "index.ts?weir_via=0-0-0") // it is handed on no further
+	return m.tuneInBy(http.DefaultTransport, "http://"+m.address("viewers")+channel)
+}
+
+func (m *member) tuneInBy(transport http.RoundTripper, channel string) box {
+	m.Helper()
+	resp, err := (&http.Client{Transport: transport}).Get(channel + "index.ts?weir_via=0-0-0") // it is handed on no further
 	m.must(err)
 	m.Cleanup(func() { resp.Body.Close() })
 	if resp.StatusCode != http.StatusOK {
@@ -54,8 +66,10 @@ func (b box) playsOn() {
 func (b box) keepsReading() {
 	b.Helper()
 	for began := time.Now(); time.Since(began) < 2*time.Second; {
-		_, err := io.CopyN(io.Discard, b.body, 188)
-		b.must(err)
+		if _, err := io.CopyN(io.Discard, b.body, 188); err != nil {
+			b.Errorf("the stream has ended: %v", err)
+			return
+		}
 	}
 }
 
@@ -78,11 +92,23 @@ func TestADrainCutsNothingAndWaitsUntilTheEdgeIsEmpty(t *testing.T) {
 	}
 }
 
-// A balancer of connections can move a player away from a drained edge, while endless MPEG-TS runs on.
+// A balancer of connections can move a player away from a drained edge, while endless MPEG-TS runs on over each version of
+// HTTP. It does so through the wait of a stop too.
 func TestADrainedEdgeHasPlayersConnectAnew(t *testing.T) {
 	tier.Long(t)
-	first, channel := serviceWithChannel(t)
-	viewer := first.tuneIn(channel)
+	config := configWithCertificate(newMember(t), "first", "")
+	if err := os.WriteFile(config, []byte("edge: {tls: {cert_file: tls.pem, key_file: tls.key, http3: true}, drain: {wait: 1h}}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	first, channel := serviceWithChannel(t, "--config", config, "--https=127.0.0.1:0")
+	secure := "https://" + first.address("viewers_tls") + channel
+	quic := &http3.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
+	defer quic.Close()
+	viewers := []box{
+		first.tuneIn(channel),
+		first.tuneInBy(&http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}, secure),
+		first.tuneInBy(quic, secure),
+	}
 	var dials atomic.Int32
 	player := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 		dials.Add(1)
@@ -114,7 +140,18 @@ func TestADrainedEdgeHasPlayersConnectAnew(t *testing.T) {
 		lastURI(lastURI(media))
 		return fmt.Sprint(dials.Load(), " connections")
 	})
-	viewer.playsOn()
+	first.must(first.cmd.Process.Signal(syscall.SIGTERM))
+	first.log.await(t, "waiting for viewers")
+	var all sync.WaitGroup
+	for _, v := range viewers {
+		all.Go(v.keepsReading)
+	}
+	all.Wait()
+	first.says("3 on endless MPEG-TS", "cluster", "status")
+	for _, v := range viewers {
+		v.body.Close()
+	}
+	first.log.await(t, "msg=stopped")
 }
 
 // An autoscaler's shutdown waits for a viewer who cannot move, and no longer.
@@ -223,4 +260,18 @@ func TestTheLastEdgesOfAClusterPassHealthChecksWhileDrained(t *testing.T) {
 	responds(first, "503 Service Unavailable")
 	edge.stop()
 	responds(first, "200 OK")
+}
+
+// An edge is not empty while the player of a file has no request open.
+func TestADrainWaitsForTheViewerOfAFile(t *testing.T) {
+	tier.Long(t)
+	first := newMember(t).start("serve")
+	film := filepath.Join(t.TempDir(), "film.mp4")
+	first.must(exec.Command("ffmpeg", append(strings.Fields("-v error -f lavfi -i testsrc2=size=160x90:d=2 -preset ultrafast -pix_fmt yuv420p"), film)...).Run())
+	first.do("vod", "add", film)
+	file := strings.TrimSuffix(first.link(), "playlist.m3u") + "vod/film/video.mp4"
+	first.serves(file, "ftyp")
+	first.refuses("is not empty after 2s", "cluster", "drain", "--wait", "2s")
+	first.says("1 viewer left (1 on a video as one file)", "cluster", "status")
+	first.serves(file, "ftyp")
 }
