@@ -42,7 +42,7 @@ func TestSystemdKeepsThePortsThroughARestartButNotAStop(t *testing.T) {
 	t.Parallel()
 	m := withDeb(t)
 	m.Run("systemctl start weir-origin weir-edge")
-	const socket = "ss -Hltne sport = 8090 | grep -o 'ino:[0-9]*'"
+	const socket = "ss -Hltne sport = 8090 2>/dev/null | grep -o 'ino:[0-9]*'" // it complains of cgroups that have gone
 	first := m.Run(socket)
 	refusesNobody(t, m, func() {
 		m.Run("systemctl restart weir-edge; systemctl restart weir-edge")

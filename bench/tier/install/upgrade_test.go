@@ -11,7 +11,7 @@ import (
 func upgrades(t *testing.T, m *Machine, upgrade string) {
 	t.Helper()
 	m.Run("systemctl start weir-origin; echo 'former_key: true' >>/etc/weir/origin.yaml")
-	m.Run("systemctl start weir-edge")
+	m.Run("echo '# edited' >>/etc/weir/edge.yaml; systemctl start weir-edge")
 	edge, origin, configs := mainPID(m, "weir-edge"), mainPID(m, "weir-origin"), m.Run("cat /etc/weir/{edge.yaml,origin.yaml,admin.token}")
 
 	var out string
