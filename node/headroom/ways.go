@@ -117,8 +117,7 @@ func Unused(machines []api.Machine, members []api.Member) (all problem.List) {
 	for _, why := range []flaw{unreached, privateHost, noRedirects} {
 		var names []string
 		for _, e := range edges.reporting {
-			isBehindNAT := e.member.Self && why == unreached && len(e.member.Intake.URLs) == 0 // it may not reach itself
-			if e.flaw == why && e.entry.Redirects && !isBehindNAT {
+			if e.flaw == why && e.entry.Redirects && !e.mayBeBehindNAT() {
 				names = append(names, e.Name)
 			}
 		}
@@ -130,6 +129,11 @@ func Unused(machines []api.Machine, members []api.Member) (all problem.List) {
 			"set edge.steering.redirect to false there.", list(names), f.cause, f.advice))
 	}
 	return all
+}
+
+// mayBeBehindNAT reports whether an edge has only failed to reach itself, as happens behind some kinds of NAT.
+func (e *edge) mayBeBehindNAT() bool {
+	return e.member.Self && e.flaw == unreached && len(e.member.Intake.URLs) == 0
 }
 
 // A wayFinding says why viewers do not come to some edges.
