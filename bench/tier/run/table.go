@@ -152,6 +152,7 @@ var paths = map[string][]tier.Name{
 
 	"internal/transport/certificate": {wire, origin, edge},
 	"internal/transport/dns":         {wire},
+	"internal/transport/fdstore":     {wire, node},
 	"internal/transport/handover":    {origin, edge, docs},
 	"internal/transport/hostaddr":    {edge, docs},
 	"internal/transport/limit":       {wire},
