@@ -77,7 +77,7 @@ func TestViewersPlayOnWhileEdgesComeAndGo(test *testing.T) {
 	watch(sites[0], kodi)
 	watch(sites[0], readyMPV(t, "index.m3u8"))
 	watch(sites[0], readyVLC(t, "ts.m3u8", trust))
-	watch(sites[1], readyMPV(t, "ts.m3u8"))
+	watch(sites[1], readyMPV(t, "ts.m3u8", "--user-agent=libmpv 2")) // else an autoscaled edge takes both for one device
 	watch(sites[1], readyVLC(t, "index.m3u8", trust))
 
 	invitation := first.invite("edge", "--reusable")

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -87,7 +86,7 @@ func readyChromium(t testing.TB, sites ...string) program {
 
 // logged starts a program, and returns a function that finds the numbers that it has written after a label.
 func logged(t testing.TB, cmd *exec.Cmd, label string) func() []float64 {
-	out, err := os.Create(filepath.Join(t.TempDir(), "out"))
+	out, err := os.CreateTemp(t.ArtifactDir(), "player-*.log") // go test -artifacts keeps it
 	must(t, err)
 	defer out.Close()
 	cmd.Stdout, cmd.Stderr = out, out
@@ -143,11 +142,12 @@ func readyVLC(t testing.TB, file string, flags ...string) program {
 	}}
 }
 
-func readyMPV(t testing.TB, file string) program {
+func readyMPV(t testing.TB, file string, flags ...string) program {
 	tier.Need(t, "mpv")
 	var positions func() []float64
 	open := func(link string) {
 		cmd := exec.Command("mpv", "--no-config", "--vo=null", "--ao=null", "--term-status-msg=position: ${=time-pos}", link+"/live/match/"+file)
+		cmd.Args = append(cmd.Args, flags...)
 		cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
 		positions = logged(t, cmd, "position")
 	}
