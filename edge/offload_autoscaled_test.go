@@ -123,6 +123,7 @@ func (r *scaledRig) sources(n int) map[string]int {
 
 var (
 	asMPV    = []string{"User-Agent", "mpv 0.35.1"}
+	asVLC    = []string{"User-Agent", "VLC/3.0.24 LibVLC/3.0.24"}
 	asIPhone = []string{"User-Agent", "AppleCoreMedia/1.0.0"}
 )
 
@@ -297,6 +298,38 @@ func TestRunningViewersMoveToAnAutoscaledEdgeAndReturn(t *testing.T) {
 		r.endless = 0
 		r.run(3*time.Minute, nil)
 		want(t, "afterwards", r.onEdge, 10)
+	})
+}
+
+// VLC ends if an edge dies during its request. So it moves only when the others have not made enough room.
+func TestVLCGoesToAnAutoscaledEdgeLast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newScaledRig(t, Options{}, "x")
+		for i := range 8 {
+			r.viewers = append(r.viewers, r.tune(r.ann+newsIndex, 100+i, asVLC...))
+			r.run(4*time.Second, nil)
+		}
+		r.arrive(4, "steady.m3u8")
+		f := func(endless int) {
+			r.endless = endless
+			r.run(90*time.Second, nil)
+		}
+		f(7)
+		want(t, "at 75 %", r.onEdge, 8)
+		want(t, "one who starts then", r.tune(r.ann+newsIndex, 200, asVLC...).source(), "edge")
+		f(12)
+		if r.onEdge == 0 || r.onEdge > 4 {
+			t.Errorf("%d stay beside 60 %% of endless MPEG-TS", r.onEdge)
+		}
+		f(0)
+		f(0)
+		want(t, "after the peak", r.onEdge >= 11, true)
+
+		r.viewers, r.endless = nil, 17
+		r.run(5*time.Second, nil)
+		want(t, "one who starts at 85 %", r.tune(r.ann+newsIndex, 201, asVLC...).source(), "x")
+		r.use(provider("a", cdn.Overflow))
+		want(t, "with a CDN", r.tune(r.ann+newsIndex, 202, asVLC...).source(), "a")
 	})
 }
 

@@ -22,6 +22,8 @@ const (
 	lastResortAfter = 10 * time.Second
 	// blindReturn is how many groups return at a time if the edge's bandwidth is not known.
 	blindReturn = 4
+	// leastFragileMove is how many groups of fragile viewers move at least, since most of the load may be unable to move.
+	leastFragileMove = groups / 8
 )
 
 // A Load is how full the edge is.
@@ -71,7 +73,11 @@ func (s *Set) Start(v *Viewer, bitrate int64, takesMark bool, now time.Time) boo
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := &s.control
-	isMoved, isFull := v.group() < c.moved, c.exceeds(c.expected(now, bytes), threshold.CDNOverflow)
+	moved, limit := c.moved, threshold.CDNOverflow
+	if v.Fragile && !p.hasCDNFor(v) {
+		moved, limit = c.fragile, threshold.CDNUrgent
+	}
+	isMoved, isFull := v.group() < moved, c.exceeds(c.expected(now, bytes), limit)
 	if hasSpare && isFull {
 		c.needed = now
 	}
@@ -128,8 +134,12 @@ func (s *Set) Step(now time.Time, load Load) {
 	} else if s.hasSpare() {
 		c.move(now, expected)
 	}
+	if s.state.Load().current().hasRoomyEdge() {
+		c.moveFragile(now, expected)
+	}
 	if now.Sub(c.reviewed) >= returnEvery {
 		s.review(now, expected)
+		c.fragile = min(c.fragile, c.moved)
 	}
 	if c.shares == before {
 		return
@@ -151,6 +161,15 @@ func (c *overflowControl) move(now time.Time, expected float64) {
 	c.moves++
 	staying := float64(groups-c.moved) * math.Pow(threshold.CDNReturn/left, float64(c.moves))
 	c.moved, c.movedAt, c.relief = groups-int(staying), now, expected-threshold.CDNReturn
+}
+
+// moveFragile sends fragile viewers to autoscaled edges if the load stays urgent after all others have moved.
+func (c *overflowControl) moveFragile(now time.Time, expected float64) {
+	if c.moved < groups || c.fragile == groups || expected < threshold.CDNUrgent || now.Sub(c.movedAt) < moveShows {
+		return
+	}
+	staying := float64(groups-c.fragile) * threshold.CDNMove / expected
+	c.fragile, c.movedAt = min(max(groups-int(staying), c.fragile+leastFragileMove), groups), now
 }
 
 // review takes back as many groups as fit. A CDN that has reached its monthly limit loses at least one each time.

@@ -31,6 +31,7 @@ type Viewer struct {
 	Device uint64 // a hash that is the same for all their requests
 
 	ChangesScheme bool // they may go from HTTP to an edge that has only HTTPS
+	Fragile       bool // their player ends if an edge dies during a request, so they go to autoscaled edges last
 }
 
 // An EdgeUse says how a response may send a viewer to autoscaled edges.
@@ -107,12 +108,15 @@ func (p *plan) equal(q *plan) bool {
 type shares struct {
 	moved    int           // all viewers in the groups below this one
 	returned [groups]int64 // and in each group those who were placed after this Unix millisecond
+	fragile  int           // what moved is for fragile viewers whom only an autoscaled edge can take; never above it
 }
 
 // has reports whether the overflow has the viewers with a mark.
 func (s *shares) has(m ViewerMark) bool {
-	return m.group() < s.moved || m.placed() > s.returned[m.group()]
+	return m.group() < s.moved || s.hasPlaced(m)
 }
+
+func (s *shares) hasPlaced(m ViewerMark) bool { return m.placed() > s.returned[m.group()] }
 
 // An option is a CDN that can have viewers.
 type option struct {
@@ -145,9 +149,11 @@ func (p *plan) choose(v *Viewer) (to *Endpoint, overflows bool) {
 	if !p.has(v.ViewerMark) {
 		return nil, false
 	}
-	if to := p.edgeFor(v, false); to != nil && v.Edges == UnlistedEdges {
+	switch to := p.edgeFor(v, false); {
+	case to == nil, p.keepsOffEdges(v):
+	case v.Edges == UnlistedEdges:
 		return nil, false
-	} else if to != nil {
+	default:
 		return to, true
 	}
 	if o := firstFor(p.overflow, v); o != nil {
@@ -156,10 +162,17 @@ func (p *plan) choose(v *Viewer) (to *Endpoint, overflows bool) {
 	return nil, false
 }
 
+// keepsOffEdges reports whether a viewer of the overflow is fragile, and has a CDN or can still stay.
+func (p *plan) keepsOffEdges(v *Viewer) bool {
+	return v.Fragile && (p.hasCDNFor(v) || v.group() >= p.fragile && !p.hasPlaced(v.ViewerMark))
+}
+
 // hasSpareFor reports whether an autoscaled edge or a CDN can take a further viewer when the edge is full.
-func (p *plan) hasSpareFor(v *Viewer) bool {
+func (p *plan) hasSpareFor(v *Viewer) bool { return p.hasCDNFor(v) || p.edgeFor(v, true) != nil }
+
+func (p *plan) hasCDNFor(v *Viewer) bool {
 	o := firstFor(p.overflow, v)
-	return o != nil && !o.spent || p.edgeFor(v, true) != nil
+	return o != nil && !o.spent
 }
 
 // A state is what requests read. It never changes.

@@ -399,7 +399,7 @@ func (o *offloader) addWay(v *cdn.Viewer, req *web.Request, q *access.Request) {
 	if isApple(req) {
 		v.Edges = cdn.ListedEdges
 	}
-	v.ChangesScheme = isApple(req) || changesScheme(req)
+	v.ChangesScheme, v.Fragile = isApple(req) || changesScheme(req), vlc.EndsAtLostSegment(req)
 }
 
 // deviceOf returns a hash that is the same for all requests of a viewer's player.

@@ -1,4 +1,5 @@
-// Package vlc works around a fault of VLC 3 with segments of MP4 under aes-128. It changes no response for another player.
+// Package vlc works around faults of VLC, above all one of VLC 3 with segments of MP4 under aes-128. It changes no response
+// for another player.
 package vlc
 
 import (
@@ -47,6 +48,12 @@ const aes128Mark = "." + string(model.AES128) + "-"
 // ListsHiddenLengths reports whether a playlist has such segments for the viewer, which only the edge can send.
 func ListsHiddenLengths(req *web.Request, t *playlistio.Text) bool {
 	return !progressive.IsPlaylist(t.Path) && isVLC3(req) && bytes.Contains(t.Prefix(4<<10), []byte(aes128Mark))
+}
+
+// EndsAtLostSegment reports whether the player is VLC, or built on it. It skips a segment only after a 404, and ends the
+// stream if a request gets no response (AbstractStream::readNextBlock in its modules/demux/adaptive/Streams.cpp).
+func EndsAtLostSegment(req *web.Request) bool {
+	return strings.Contains(req.Header.Get("User-Agent"), "LibVLC/")
 }
 
 func isVLC3(req *web.Request) bool {
