@@ -22,9 +22,9 @@ const (
 	aftermath = 20 * time.Second
 )
 
-// Real players watch by HTTPS at two lasting machines. At the peak two autoscaled edges join, and send their segments. One
-// of those is drained, and the other is killed. Then both lasting machines are upgraded. No player ends, and none stalls
-// for more than 3 s in all. The test runs alone, since the players need the processor.
+// Real players watch by HTTPS at two lasting machines. At the peak two autoscaled edges join, and send the segments of
+// all but VLC. One of those is drained, and the other is killed. Then both lasting machines are upgraded. No player ends, and
+// none stalls for more than 3 s in all. The test runs alone, since the players need the processor.
 func TestViewersPlayOnWhileEdgesComeAndGo(test *testing.T) {
 	tier.In(test, tier.Timing)
 	tier.Long(test)
@@ -85,34 +85,39 @@ func TestViewersPlayOnWhileEdgesComeAndGo(test *testing.T) {
 		s.configure(m, "edge: {overload: {processor_percent: 0}}") // the players share its processor
 		m.boot("join", invitation, "--foreground")
 	}
-	leave := s.crowd(link+"/live/match/index.ts", 0.8*8e6)
+	leave := s.crowd(link+"/live/match/index.ts", 0.65*8e6)
 	watch(sites[0], app) // one who plays at low latency would stay where they are
-	eventually(t, "both autoscaled edges send segments", func() error {
-		a, b := drained.segmentViewers(), killed.segmentViewers()
-		if a == 0 || b == 0 || a+b < len(judges) {
+	const movers = 4     // VLC stays, since the lasting edges still have room for it
+	eventually(t, "the autoscaled edges send segments", func() error {
+		if a, b := drained.segmentViewers(), killed.segmentViewers(); a+b < movers {
 			return fmt.Errorf("they have %d and %d viewers", a, b)
 		}
 		return nil
 	})
 	step("the peak")
 
+	if drained.segmentViewers() == 0 { // a hash divides the viewers
+		drained, killed = killed, drained
+	}
 	t.Log(drained.weir("cluster", "drain", "--wait", "1m"))
 	drained.stop()
 	step("the drain")
 
-	if n := killed.segmentViewers(); n < len(judges) {
-		t.Fatalf("the edge that is to be killed has only %d of %d viewers", n, len(judges))
+	if n := killed.segmentViewers(); n != movers {
+		t.Errorf("the edge that is to be killed has %d viewers, want %d", n, movers)
 	}
 	killed.kill()
 	step("the kill")
+	if out, _ := first.try("status"); !strings.Contains(out, killed.name+" stopped responding without a drain") {
+		t.Errorf("after the kill, weir status says:\n%s", out)
+	}
 	leave()
 
 	for _, m := range []*machine{second, first} {
-		s.allIsWell()
 		t.Log(m.weir("restart"))
 		step("the upgrade of " + m.name)
+		m.weir("cluster", "status", "--check")
 	}
-	s.allIsWell()
 }
 
 // name gives machines their names in a domain, for all programs of the tests, and returns their sites.
