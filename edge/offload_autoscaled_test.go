@@ -317,6 +317,10 @@ func TestVLCGoesToAnAutoscaledEdgeLast(t *testing.T) {
 		f(7)
 		want(t, "at 75 %", r.onEdge, 8)
 		want(t, "one who starts then", r.tune(r.ann+newsIndex, 200, asVLC...).source(), "edge")
+		r.endless = 14
+		r.run(3*time.Second, nil)
+		f(7)
+		want(t, "after a spike", r.onEdge, 8)
 		f(12)
 		if r.onEdge == 0 || r.onEdge > 4 {
 			t.Errorf("%d stay beside 60 %% of endless MPEG-TS", r.onEdge)

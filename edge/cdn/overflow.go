@@ -44,6 +44,7 @@ type overflowControl struct {
 	rush rush
 
 	needed, movedAt, reviewed time.Time // when a CDN was last needed, viewers were last moved, and returns were considered
+	fragileDue                time.Time // when more fragile viewers move, if the load stays urgent until then
 	relief                    float64   // the share that the last move was to take off the edge
 	moves                     int       // since the load was last low enough
 	estimated                 int64     // the bytes of the overflow by the last review
@@ -165,11 +166,16 @@ func (c *overflowControl) move(now time.Time, expected float64) {
 
 // moveFragile sends fragile viewers to autoscaled edges if the load stays urgent after all others have moved.
 func (c *overflowControl) moveFragile(now time.Time, expected float64) {
-	if c.moved < groups || c.fragile == groups || expected < threshold.CDNUrgent || now.Sub(c.movedAt) < moveShows {
+	if c.moved < groups || expected < threshold.CDNUrgent {
+		c.fragileDue = now.Add(moveShows) // so a short spike moves none
+		return
+	}
+	if c.fragile == groups || now.Before(c.fragileDue) {
 		return
 	}
 	staying := float64(groups-c.fragile) * threshold.CDNMove / expected
-	c.fragile, c.movedAt = min(max(groups-int(staying), c.fragile+leastFragileMove), groups), now
+	c.fragile = min(max(groups-int(staying), c.fragile+leastFragileMove), groups)
+	c.movedAt, c.fragileDue = now, now.Add(moveShows)
 }
 
 // review takes back as many groups as fit. A CDN that has reached its monthly limit loses at least one each time.
