@@ -23,7 +23,7 @@ const (
 )
 
 // Real players watch by HTTPS at two lasting machines. At the peak two autoscaled edges join, and send the segments of
-// all but VLC. One of those is drained, and the other is killed. Then both lasting machines are upgraded. No player ends, and
+// all but VLC, which goes last. One of those is drained, and the other is killed. Then both lasting machines are upgraded. No player ends, and
 // none stalls for more than 3 s in all. The test runs alone, since the players need the processor.
 func TestViewersPlayOnWhileEdgesComeAndGo(test *testing.T) {
 	tier.In(test, tier.Timing)
@@ -85,9 +85,10 @@ func TestViewersPlayOnWhileEdgesComeAndGo(test *testing.T) {
 		s.configure(m, "edge: {overload: {processor_percent: 0}}") // the players share its processor
 		m.boot("join", invitation, "--foreground")
 	}
-	leave := s.crowd(link+"/live/match/index.ts", 0.65*8e6)
+	leave := s.crowd(link+"/live/match/index.ts", 0.8*8e6)
 	watch(sites[0], app) // one who plays at low latency would stay where they are
-	const movers = 4     // VLC stays, since the lasting edges still have room for it
+
+	const movers = 4 // VLC moves only if the lasting edges stay 85 % full without them
 	eventually(t, "the autoscaled edges send segments", func() error {
 		if a, b := drained.segmentViewers(), killed.segmentViewers(); a+b < movers {
 			return fmt.Errorf("they have %d and %d viewers", a, b)
@@ -103,8 +104,8 @@ func TestViewersPlayOnWhileEdgesComeAndGo(test *testing.T) {
 	drained.stop()
 	step("the drain")
 
-	if n := killed.segmentViewers(); n != movers {
-		t.Errorf("the edge that is to be killed has %d viewers, want %d", n, movers)
+	if n := killed.segmentViewers(); n < movers {
+		t.Errorf("the edge that is to be killed has only %d of %d viewers", n, movers)
 	}
 	killed.kill()
 	step("the kill")
@@ -136,7 +137,7 @@ func (s *service) name(domain string, machines ...*machine) (sites []string) {
 }
 
 // partnersRate is that of the partner's feed in MPEG-TS, in bit/s.
-const partnersRate = 400e3
+const partnersRate = 490e3
 
 // partner starts a machine outside the service, and returns the URL of its feed, which has a constant bit rate.
 func (s *service) partner() string {
