@@ -23,6 +23,8 @@ const (
 
 	profileConnections = 4   // of each origin, as in package postgres
 	rowsOfPage         = 500 // likewise
+
+	pageTime = time.Duration(rowsOfPage * cpuPerRow * float64(time.Second)) // of one core
 )
 
 var errDatabase = &web.Error{Status: http.StatusServiceUnavailable, Reason: "database", Err: errors.New("the database does not respond")}
@@ -158,6 +160,10 @@ func (t table) Update(ctx context.Context, keys []string, change func(values [][
 func (t table) Scan(ctx context.Context, cursor string, keysOnly bool) (page []records.Row, next string, err error) {
 	if err := t.query(ctx, 1, 0); err != nil {
 		return nil, "", err
+	}
+	// A sweep is one goroutine, so it has one core for the rows of the page before.
+	if cursor != "" && !backoff.Sleep(ctx, pageTime) {
+		return nil, "", context.Cause(ctx)
 	}
 	at, _ := strconv.Atoi(cursor) // "" is the start
 	t.rows.mu.Lock()
