@@ -266,9 +266,9 @@ func TestOnlyWhatAutoscaledEdgesCannotTakeGoesToTheCDN(t *testing.T) {
 		if got := r.sources(400); len(got) != 2 || got["x"] < 70 || got["y"] < 270 {
 			t.Errorf("by weight in the viewers' zone: %v", got)
 		}
-		r.gossip(func(t *reach.Table) { t.Others[0].Closed, t.Others[1].Used = true, 100 })
+		r.gossip(func(t *reach.Table) { t.Others[0].Closed, t.Others[1].Used = true, 90 })
 		if got := r.sources(400); len(got) != 2 || got["far"] < 70 || got["y"] < 270 {
-			t.Errorf("a full edge has to lose a quarter: %v", got)
+			t.Errorf("a full edge has to lose nearly a quarter: %v", got)
 		}
 		r.gossip(func(t *reach.Table) { t.Others[2].Closed = true })
 		if got := r.sources(400); len(got) != 2 || got["a"] < 70 || got["y"] < 270 {

@@ -104,29 +104,60 @@ func (s *Set) newEdgeEndpoint(key edgeKey, pulse *reach.Pulse) *Endpoint {
 
 // edgeFor returns the autoscaled edge that accepts a viewer, and its endpoint for them; nil: none does. With onlyRoomy it
 // leaves out those that are full.
-func (p *plan) edgeFor(v *Viewer, onlyRoomy bool) (to *Endpoint) {
+func (p *plan) edgeFor(v *Viewer, onlyRoomy bool) *Endpoint {
 	if v.Edges == NoEdges {
 		return nil
 	}
-	who, best := steering.Viewer{Key: v.Device, Zone: v.Zone}, 0.0
+	who := steering.Viewer{Key: v.Device}
 	if v.Edges == ListedEdges { // the viewers of a group share their playlists
 		who.Key = uint64(v.group())
 	}
+	for _, d := range p.drawEdges(v, &who) {
+		if d.edgeOption != nil && who.IsWithin(d.share) && !(onlyRoomy && d.isFull) {
+			return d.endpoints[slices.Index(d.Sites, d.site)]
+		}
+	}
+	return nil
+}
+
+// A drawnEdge is one that a viewer can reach. The zero value is none.
+type drawnEdge struct {
+	*edgeOption
+	site string
+	rank float64
+}
+
+// drawEdges returns a viewer's best edge of their zone, if that has one, and the best of all others. There is no third
+// choice, since the last edge with room would get all whom the others have lost.
+func (p *plan) drawEdges(v *Viewer, who *steering.Viewer) [2]drawnEdge {
+	var near, best, next drawnEdge
 	for i := range p.edges {
 		o := &p.edges[i]
 		// What a plan has listed must not change, so only a redirect can avoid a dead edge before the next plan.
-		if onlyRoomy && o.isFull || v.Edges == RedirectedEdges && o.Pulse.HasStopped() {
+		if v.Edges == RedirectedEdges && o.Pulse.HasStopped() {
 			continue
 		}
-		rank := who.Rank(&o.Edge, o.share)
-		if rank <= best {
+		d := drawnEdge{edgeOption: o, rank: who.Rank(&o.Edge)}
+		isNearest := o.Zone == v.Zone && d.rank > near.rank
+		if !isNearest && d.rank <= next.rank {
 			continue
 		}
-		if site := v.Way.SiteOf(&o.Target, v.ChangesScheme); site != "" {
-			to, best = o.endpoints[slices.Index(o.Sites, site)], rank
+		if d.site = v.Way.SiteOf(&o.Target, v.ChangesScheme); d.site == "" {
+			continue
+		}
+		if isNearest {
+			near = d
+		}
+		if d.rank > best.rank {
+			best, next = d, best
+		} else if d.rank > next.rank {
+			next = d
 		}
 	}
-	return to
+	if near.edgeOption == nil || near == best {
+		return [2]drawnEdge{best, next}
+	}
+	return [2]drawnEdge{near, best}
 }
 
 // hasRoomyEdge reports whether an autoscaled edge can take further viewers.

@@ -1,51 +1,61 @@
 package steering
 
-import "time"
+import (
+	"time"
 
-const (
-	// shareShows is how long an edge's load in gossip takes to show that its share has changed.
-	shareShows = 6 * time.Second
-	// shareAim is the load, in percent, for which a share is cut or raised.
-	shareAim = ample - tenth/2
+	"weir/internal/protocol/threshold"
 )
 
-// A Share is the percentage of viewers whose segments an autoscaled edge accepts. It falls while the edge is full, and
-// rises while that has room. A draw by free capacity would not do: it is repeated for each segment, so all viewers would
-// swing between the edges. The zero value is that of an edge that has just appeared.
+const (
+	// shareShows is how long an edge's load in gossip takes to show that its share was cut. See [Gauge].
+	shareShows = pause + 2*time.Second
+	// saturatedDemand stands for the load, in percent, of an edge that sends all that it can, which hides how much is wanted.
+	saturatedDemand = 130
+	// shareAim is the load, in percent, for which a share is cut or raised.
+	shareAim = int(100 * threshold.Planned)
+)
+
+// A Share is the percentage of viewers whose segments an autoscaled edge accepts. It falls before the edge is full, since
+// the load shows a surge some seconds late, and rises while the edge has room. A draw by free capacity would not do: it is
+// repeated for each segment, so all viewers would swing between the edges. The zero value is that of an edge that has just
+// appeared.
 type Share struct {
 	Percent int
 
-	used    int // at the last call
+	uncut   int // Percent before the cuts that the load does not show yet; 0: there are none
 	changed time.Time
 }
 
 // Follow takes the load that the edge has announced.
 func (s *Share) Follow(now time.Time, used int) {
-	before, since := s.used, now.Sub(s.changed)
-	s.used = used
+	since := now.Sub(s.changed)
 	switch {
-	case s.changed.IsZero() && used < ample:
-		s.Percent = 100
-	case used >= full && (since >= shareShows || used > max(before, Refusing) || before < full):
-		s.Percent = s.Percent * shareAim / used
-	case used < ample && since >= pause && s.Percent < 100:
-		s.Percent = min(max(s.Percent*shareAim/max(used, shareAim/2), s.Percent+tenth/2), 100)
-	default:
-		return
+	case used >= ample:
+		if s.uncut == 0 || since >= shareShows {
+			s.uncut, s.changed = s.Percent, now
+		}
+		if used > Refusing {
+			used = max(used, saturatedDemand)
+		}
+		if cut := s.uncut * shareAim / used; cut < s.Percent {
+			s.Percent, s.changed = cut, now
+		}
+	case s.changed.IsZero():
+		*s = Share{Percent: 100, changed: now}
+	case since >= pause && s.Percent < 100:
+		raised := max(s.Percent*shareAim/max(used, shareAim/2), s.Percent+tenth/2)
+		*s = Share{Percent: min(raised, 100), changed: now}
 	}
-	s.changed = now
 }
 
-// Rank returns how well an edge with a share suits v for their segments; 0: it does not accept them. The edges of their
-// zone rank above all others, and each gets viewers in proportion to its weight.
-func (v *Viewer) Rank(e *Edge, share int) float64 {
-	if v.lot(e) >= share {
-		return 0
-	}
+// IsWithin reports whether v is among the viewers whom an edge with a share accepts. A viewer has one lot for all edges.
+// With a lot for each, full edges would only swap their viewers.
+func (v *Viewer) IsWithin(share int) bool { return v.lot(&Edge{}) < share }
+
+// Rank returns v's draw of an edge for their segments, which is above 0. Each edge ranks highest for viewers in proportion
+// to its weight.
+func (v *Viewer) Rank(e *Edge) float64 {
 	idle := *e
 	idle.Used = 0
-	if e.Zone == v.Zone {
-		return 1 + v.score(&idle)
-	}
-	return 1 - 1/(1+v.score(&idle))
+	return v.score(&idle)
 }

@@ -43,6 +43,9 @@ func (p *Placer) Advise(req *web.Request, q *Decision, resp *web.Response, now t
 	if resp.Status != http.StatusOK && resp.Status != http.StatusPartialContent || q.Browses || q.Class == cache.Other {
 		return
 	}
+	if q.guest { // a ceiling would hide that this edge is full, and so keep the viewer from a CDN
+		return
+	}
 	a, dir := p.adviser, ladderDir(q)
 	if dir == "" || a.front.mayReachOthers(req, q) {
 		return

@@ -51,10 +51,16 @@ type ControlOptions struct {
 func NewControl(o ControlOptions) *Control {
 	c := &Control{Governor: new(quality.Governor), policy: o.Quality, cdns: o.CDNs, offloads: o.Offloads,
 		overflow: &overflow{table: o.Redirects}, log: o.Log}
-	c.Governor.RoomElsewhere = func(below int) bool { return c.overflow.hasRoom(below, true) || c.cdns.HasRoom(time.Now()) }
+	c.Governor.RoomElsewhere = c.hasRoomElsewhere
 	exportQualitySteps(o.Registerer, c.Governor.Steps)
 	exportSegmentViewers(o.Registerer, c.SegmentViewers)
 	return c
+}
+
+// hasRoomElsewhere reports whether the edge can be relieved without a lower quality. Other edges take their viewers back
+// from one that is full.
+func (c *Control) hasRoomElsewhere(below int) bool {
+	return c.overflow.hasRoom(below, true) || c.cdns.HasRoom(time.Now()) || c.SegmentViewers() > 0
 }
 
 // IsProbe reports whether another edge or the app checks that this is the edge that it expects. That holds for all routes.
