@@ -55,6 +55,25 @@ func TestABusyProcessorRefusesNobodyWhileTheOverflowMakesRoom(t *testing.T) {
 	f(95, time.Minute, false) // moving viewers has not helped
 }
 
+// Refused players keep retrying, and their handshakes would use the processor up again, whoever sends their segments.
+func TestTheOverflowDoesNotEndThePacingAfterAStorm(t *testing.T) {
+	f := func(streams int, admitted bool) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			c := newCrowdAtRig(t, provider("a", cdn.Overflow))
+			c.processor.Store(100)
+			c.run(5*time.Second, nil)
+			c.endless = streams
+			c.run(5*time.Second, nil)
+			c.processor.Store(80)
+			c.run(time.Second, nil)
+			want(t, fmt.Sprintf("with %d streams", streams), c.admits("index.m3u8"), admitted)
+		})
+	}
+	f(0, false)
+	f(18, true) // sending has used it up
+}
+
 // A player that comes from a lost edge asks for its media playlist. Without parts, its segments can go to the CDN.
 func TestAFullEdgeTakesOverAPlayerWithoutParts(t *testing.T) {
 	f := func(rendition string, admitted bool) {

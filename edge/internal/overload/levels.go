@@ -127,6 +127,10 @@ type levelControl struct {
 	rate  float64                // bytes/s that cannot give way, averaged
 	quiet time.Time              // since when the load has been below the level's leave; zero: it is not
 	over  [len(levels)]time.Time // since when the load has been at each level's enter or above; zero: it is not
+
+	// stormed says that the processor was used up while the link had room, as by viewers who all connect at once. Moving
+	// segments may not help then, so slowStart has to hold until it ends.
+	stormed bool
 }
 
 // Refuses reports whether requests of priority p are refused at the current level.
@@ -196,7 +200,9 @@ func (o *levelControl) step(now time.Time, u Usage) (load, int) {
 	o.onlyLink.Store(o.onlySending.Load() && l.processor < levels[1].leave)
 	besideSending, refusing := max(l.requests, l.fills, l.waiters, l.memory), levels[refusedFrom[Joining]].enter
 	o.besideLink.Store(max(besideSending, l.processor) >= refusing)
-	o.relievable.Store(besideSending < refusing && l.processor < threshold.AdmitForOverflow && level < int(refusedFrom[Live]))
+	isUsedUp := l.processor >= threshold.AdmitForOverflow
+	o.stormed = isUsedUp && max(l.rate, l.uplink) < threshold.Planned || o.stormed && o.slowStart.on.Load()
+	o.relievable.Store(besideSending < refusing && !isUsedUp && !o.stormed && level < int(refusedFrom[Live]))
 	// Paused viewers use no other limit, and new viewers are refused well before.
 	o.endsPauses.Store(max(l.requests, l.memory) >= threshold.EndPauses)
 	if l.most() >= levels[2].enter {
