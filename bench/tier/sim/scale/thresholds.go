@@ -19,6 +19,9 @@ const (
 	// Of all time that viewers want to watch in a match of two hours with these losses, 99.98 % is played from their first frame.
 	playedBar, matchLength = 0.9998, 2 * time.Hour
 
+	// While a CDN has room, viewers play this share of the highest bit rate on average. Those who have just started play less.
+	bitrateBar = 0.97
+
 	// After a mishap, logins and playback go on: no login fails, and this share of the viewers plays at the end.
 	playingBar = 0.99
 
@@ -26,10 +29,14 @@ const (
 	servedBar, fetchesBar = 0.9998, 2
 )
 
-// playedWithStartsBar is for the same share from the viewers' first requests. It rests on the published run, since no server
-// reaches playedBar there: IPTV apps wait for their own time-outs at the lost zone for about 0.014 % of the match, and the
+// playedWithStartsBar is for the same share from the viewers' first requests. It rests on the published run, since playedBar
+// is out of reach there: IPTV apps wait for their own time-outs at the lost zone for about 0.014 % of the match, and the
 // round trips and first segments on the viewers' own lines take about 0.011 % more. The report measures both.
 const playedWithStartsBar = 0.99967
+
+// surgeStalledBar is the share of the viewers that may stall before a [ScaleIn]. All of them arrive in one minute, so an
+// autoscaled edge can be full for the seconds that its load takes to show that. One modelled player of 4,467 has stalled, for 0.1 s.
+const surgeStalledBar = 0.001
 
 // A Threshold is how much viewers may stall after a loss, beside what is required. The zero value allows no stall.
 //
@@ -135,13 +142,26 @@ func (r *Result) scaleInFigures(end time.Duration) []report.Figure {
 	}
 }
 
-// neededFigures checks that the autoscaled edges had viewers when they were drained.
+// neededFigures checks that the autoscaled edges had viewers when they were drained, and that all viewers played well until then.
 func (r *Result) neededFigures() []report.Figure {
-	sent := r.Between(r.Scaling.Drain-segmentDuration, r.Scaling.Drain).Counts[Delegated]
+	drain := r.Scaling.Drain
+	sent := r.Between(drain-segmentDuration, drain).Counts[Delegated]
+	stalled, most := float64(len(r.Between(0, drain).Stalls)*r.Party), surgeStalledBar*float64(r.peak())
 	return []report.Figure{
+		{Name: "Viewers who stalled before the drain", Value: count(stalled), Bar: "at most " + count(most), Missed: stalled > most},
+		r.bitrateFigure("from the last arrival to the drain", r.Between(r.Audience[len(r.Audience)-1].At, drain)),
 		{Name: "Viewers whose segments they sent before the drain", Value: count(sent), Bar: "some", Missed: sent == 0},
 		{Name: "Viewers who were refused", Value: count(float64(r.Between(0, r.Length).Refused * r.Party))},
 	}
+}
+
+// bitrateFigure judges the quality, unless there is no CDN, or the viewers' lines are too slow for the highest variant.
+func (r *Result) bitrateFigure(when string, s Span) report.Figure {
+	f := report.Figure{Name: "Lowest mean bit rate, " + when, Value: fmt.Sprintf("%.2f Mbit/s", s.LeastBitrate/1e6)}
+	if least := bitrateBar * r.Bitrate; r.CDN && r.Line >= 2*r.Bitrate {
+		f.Bar, f.Missed = fmt.Sprintf("%.2f Mbit/s", least/1e6), s.LeastBitrate < least
+	}
+	return f
 }
 
 // fewFigure judges the share of some viewers that has stalled.

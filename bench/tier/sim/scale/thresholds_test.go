@@ -133,6 +133,8 @@ func TestAScaleInFailsIfAViewerOfHLSNoticesIt(t *testing.T) {
 		t.Helper()
 		r := flawless(ScaleIn(200_000, time.Minute), nil)
 		r.Seconds = make([]Second, r.Length/time.Second)
+		r.CDN, r.Line = true, 20e6
+		r.Seconds[79] = Second{Playing: 1, Bitrate: r.Bitrate}
 		r.Seconds[79].Counts[Delegated] = 1
 		change(r)
 		checkMisses(t, Report(flawlessMatch(), r), want...)
@@ -140,7 +142,9 @@ func TestAScaleInFailsIfAViewerOfHLSNoticesIt(t *testing.T) {
 	f(func(r *Result) { r.Stalls = []Wait{{From: r.Scaling.Stop, Took: time.Second, app: iptvEndless}} })
 	f(func(r *Result) { r.Stalls = []Wait{{From: r.Scaling.Stop, Took: tick, app: iptvHLS}} }, "Viewers of HLS who stalled")
 	f(func(r *Result) { r.Seconds[115].Counts[FailedAtAutoscaled] = 1 }, "failed at an autoscaled edge")
-	f(func(r *Result) { r.Seconds[79].Counts[Delegated] = 0 }, "before the drain")
+	f(func(r *Result) { r.Seconds[79].Counts[Delegated] = 0 }, "they sent before the drain")
+	f(func(r *Result) { r.Stalls = []Wait{{From: time.Minute, Took: tick}} }, "stalled before the drain")
+	f(func(r *Result) { r.Seconds[70] = Second{Playing: 1, Bitrate: 4.7e6} }, "Lowest mean bit rate")
 }
 
 func TestAMishapFailsUnlessLoginsAndPlaybackGoOn(t *testing.T) {
