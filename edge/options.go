@@ -183,7 +183,7 @@ type Options struct {
 	// 0: 64 MiB.
 	Packed int64
 
-	// Endless has the running streams of endless MPEG-TS, which a node ends when it drains. nil: a group of its own.
+	// Endless has the running streams of endless MPEG-TS, which a node ends when it stops. nil: a group of its own.
 	Endless *progressive.Group
 
 	// Clients limits the request rate of each client. nil: unlimited.

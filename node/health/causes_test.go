@@ -46,6 +46,7 @@ var excuses = []string{
 	// A cause has another counter of the same events.
 	"weir_edge_requests_total outcome=refused",
 	"weir_edge_shed_total",
+	"weir_restart_streams_total result=refused",
 	"weir_edge_refused_total reason=overload_playing|overload_live|overload_joining|overload_rewinding",
 	"weir_edge_upstream_requests_total result=busy",
 	"weir_player_requests_total kind=refused",
