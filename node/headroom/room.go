@@ -169,8 +169,9 @@ func (m *model) carry(l load, remains func(*edge) bool) (out outcome) {
 		bits := m.copies(e, inZone[e.Zone])*m.renditions + part*m.others
 		taken := amounts{bits, bits * l.bitTime, 0}.plus(part*float64(m.otherViewers), m.overhead())
 		alone, more, first := m.fill(e, amounts{}.plus(threshold.RefuseNewViewers, e.limits).plus(-1, taken), l)
-		if e.isAutoscaled() { // lasting edges send the playlists of its viewers
-			alone *= 1 - cdnRemainder
+		if e.isAutoscaled() { // lasting edges keep it at the planned load, and send the playlists of its viewers
+			planned, _ := amounts{}.plus(threshold.Planned, e.limits).plus(-1, taken).fits(m.direct(l))
+			alone = min(alone, planned) * (1 - cdnRemainder)
 		}
 		out.short[first] = true
 		viewers += alone
@@ -188,7 +189,7 @@ func (m *model) carry(l load, remains func(*edge) bool) (out outcome) {
 // fill returns how many viewers fit into the room of an edge, how many more do with its CDNs, and what runs out first.
 func (m *model) fill(e *edge, room amounts, l load) (alone, more float64, first resource) {
 	rate := l.rate * m.packaging(l.rate)
-	direct := amounts{rate, rate * l.bitTime, 0}.plus(1, m.overhead())
+	direct := m.direct(l)
 	all, first := room.fits(direct)
 	alone = all
 	if l.best && !e.KeepsQuality {
@@ -207,6 +208,12 @@ func (m *model) fill(e *edge, room amounts, l load) (alone, more float64, first 
 	// Edges keep the quality while a CDN has room.
 	late, first := room.plus(-early, direct).fits(amounts{bits, bits*l.bitTime + playlistTime, steadyConnections})
 	return alone, max(0, early+late-alone), first
+}
+
+// direct returns what a viewer takes of the edge that sends their segments.
+func (m *model) direct(l load) amounts {
+	rate := l.rate * m.packaging(l.rate)
+	return amounts{rate, rate * l.bitTime, 0}.plus(1, m.overhead())
 }
 
 // packaging returns how many times a measured bit rate the mean viewer loads, since MPEG-TS adds to it.

@@ -74,7 +74,7 @@ func TestTheEdgeWhereAllViewersStartIsNamed(t *testing.T) {
 func TestAnAutoscaledEdgeLeavesPlaylistsAndEndlessStreamsToLastingOnes(t *testing.T) {
 	s := newService(t, "", "")
 	s.edge(2).Entry.Leads, s.Members[1].Intake.SegmentsOnly = "", true
-	s.carries(4139 + 4097)
+	s.carries(4139 + 3186)
 	s.q.MPEGTS, s.q.BitRate = new(1.0), 5e6
 	s.finds(5000, "room note", "860 viewers of endless MPEG-TS", "e2")
 }
