@@ -142,7 +142,8 @@ func (p *plan) drawEdges(v *Viewer, who *steering.Viewer) [2]drawnEdge {
 		if !isNearest && d.rank <= next.rank {
 			continue
 		}
-		if d.site = v.Way.SiteOf(&o.Target, v.ChangesScheme); d.site == "" {
+		d.site = v.Way.SiteOf(&o.Target, v.ChangesScheme)
+		if d.site == "" {
 			continue
 		}
 		if isNearest {

@@ -11,7 +11,8 @@ func TestAShareIsCutOnceForWhatTheLoadDoesNotShowYet(t *testing.T) {
 	f := func(after time.Duration, used, want int) {
 		t.Helper()
 		now = now.Add(after)
-		if s.Follow(now, used); s.Percent != want {
+		s.Follow(now, used)
+		if s.Percent != want {
 			t.Errorf("%v later at %d %%, the share is %d and not %d", after, used, s.Percent, want)
 		}
 	}
