@@ -18,7 +18,13 @@ const titles: Record<string, string> = { "bit-rate": "Bit rate", cdn: "CDN" };
 export function HeadroomCard({ of: c }: { of: Channel }) {
   const [answer, setAnswer] = useState<Schema<"Headroom">>();
   const submit: Submit = async (value) => {
-    const query = { channel: c.channel, viewers: value("viewers"), bitrate: value("bitrate"), mpegts: value("mpegts"), ramp: value("ramp") };
+    const query = {
+      channel: c.channel,
+      viewers: value("viewers"),
+      bitrate: value("bitrate"),
+      mpegts: value("mpegts"),
+      ramp: value("ramp"),
+    };
     setAnswer(undefined);
     setAnswer(await body(api.GET("/api/v1/headroom", { params: { query } })));
   };
