@@ -32,7 +32,7 @@ const (
 	CDNReturn   = 0.60 // Viewers return from a CDN until they fill this.
 	CDNOverflow = 0.70 // Starting viewers go to a CDN, unless another edge is below this.
 	CDNMove     = 0.75 // Running viewers go there too.
-	CDNUrgent   = 0.85 // Room at another edge no longer keeps viewers from a CDN.
+	CDNUrgent   = 0.85 // Room at another edge no longer keeps viewers from a CDN. VLC goes to autoscaled edges too.
 
 	// Quality. Shares of the bandwidth.
 	QualitySurge  = 0.60 // During a surge the edge lowers quality, unless a CDN has room or another edge is below this.
