@@ -8,6 +8,7 @@ import (
 
 	"weir/edge/cdn"
 	"weir/edge/reach"
+	"weir/edge/steering"
 	"weir/internal/base/synctest"
 )
 
@@ -26,6 +27,25 @@ func TestWhatManyFullAutoscaledEdgesLoseGoesToTheCDN(t *testing.T) {
 		if got := r.sources(400); got["a"] < 110 || got["a"] > 190 || got["roomy"] < 40 || got["roomy"] > 85 {
 			t.Errorf("of 400 viewers: %v", got)
 		}
+	})
+}
+
+// Lasting edges fill evenly. If all gave their first move to a few autoscaled edges, viewers would stall there.
+func TestFewAutoscaledEdgesGetOnlyAPartOfTheFirstMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newScaledRig(t, Options{}, "x")
+		r.use(provider("a", cdn.Overflow))
+		r.gossip(func(t *reach.Table) {
+			t.Self.Weight = 10
+			t.Others = append(t.Others, reach.Target{Edge: steering.Edge{Name: "nine others", Weight: 90, Used: 80}})
+		})
+		r.run(time.Minute, nil) // an idle edge's room says nothing
+		r.fill()
+		if got := r.sources(400); got["x"] < 100 || got["x"] > 170 || got["x"]+got["a"] != 400 {
+			t.Errorf("of the first 400 viewers: %v, want a third at x", got)
+		}
+		r.run(25*time.Second, nil)
+		want(t, "viewers at x once it has shown room", r.sources(400)["x"], 400)
 	})
 }
 

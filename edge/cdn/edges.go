@@ -48,9 +48,10 @@ func (s *Set) FollowEdges(now time.Time, t *reach.Table) {
 	defer s.mu.Unlock()
 	before := s.edges
 	s.edges = autoscaledEdges{}
+	most := s.mostShare(now, t)
 	for i := range t.Others {
 		if to := &t.Others[i]; to.Pulse != nil && !to.Pulse.HasStopped() && !t.Self.Autoscaled && t.Secrets[0] != "" {
-			s.addEdge(now, to, t.Secrets, &before)
+			s.addEdge(now, to, t.Secrets, most, &before)
 		}
 	}
 	for key, e := range before.endpoints {
@@ -67,14 +68,33 @@ func (s *Set) FollowEdges(now time.Time, t *reach.Table) {
 	}
 }
 
+// mostShare returns the greatest share that an autoscaled edge may have now. The caller holds s.mu.
+func (s *Set) mostShare(now time.Time, t *reach.Table) int {
+	if s.control.moved > 0 || len(s.occupied(now)) > 0 {
+		return 100
+	}
+	lasting, autoscaled := t.Self.Weight, 0
+	for i := range t.Others {
+		switch e := &t.Others[i]; {
+		case e.Closed:
+		case e.Autoscaled:
+			autoscaled += e.Weight
+		default:
+			lasting += e.Weight
+		}
+	}
+	return steering.FirstShare(lasting, autoscaled)
+}
+
 // addEdge adds an edge that is alive. The caller holds s.mu.
-func (s *Set) addEdge(now time.Time, to *reach.Target, secrets reach.Secrets, before *autoscaledEdges) {
+func (s *Set) addEdge(now time.Time, to *reach.Target, secrets reach.Secrets, mostShare int, before *autoscaledEdges) {
 	all := &s.edges
 	if all.shares == nil {
 		all.shares, all.endpoints = map[string]steering.Share{}, map[edgeKey]*Endpoint{}
 	}
 	share := before.shares[to.Name]
 	share.Follow(now, to.Used)
+	share.Hold(now, mostShare)
 	o := edgeOption{Target: *to, share: share.Percent, isFull: to.IsFull()}
 	for _, site := range to.Sites {
 		key := edgeKey{EdgeSite: reach.EdgeSite{Edge: to.Name, Site: site}}

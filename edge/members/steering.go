@@ -122,6 +122,9 @@ func (t *SteeringTable) update(ctx context.Context) {
 		Self: steering.Edge{Name: t.o.Name, Zone: t.o.Zone, Used: int(100 * own.Load), Closed: !own.Ready, Autoscaled: own.Autoscaled}}
 	t.frontends = t.o.Cluster.AppendFrontends(t.frontends[:0])
 	frontends := t.frontends
+	if i := slices.IndexFunc(frontends, func(d cluster.Frontend) bool { return d.Self }); i >= 0 {
+		table.Self.Weight = frontends[i].Weight
+	}
 	need := needOf(table.Now(), &own)
 	t.watchAutoscaled(frontends)
 	view := &steeringView{redirects: table, off: own.Off, losses: t.lossWarnings()}

@@ -1,6 +1,7 @@
 package steering
 
 import (
+	"math"
 	"time"
 
 	"weir/internal/protocol/threshold"
@@ -46,6 +47,22 @@ func (s *Share) Follow(now time.Time, used int) {
 		raised := max(s.Percent*shareAim/max(used, shareAim/2), s.Percent+tenth/2)
 		*s = Share{Percent: min(raised, 100), changed: now}
 	}
+}
+
+// Hold keeps the share at most at a percentage. An edge that gets no viewers has room whatever its share, so that must not
+// raise it.
+func (s *Share) Hold(now time.Time, most int) {
+	if s.Percent >= most {
+		*s = Share{Percent: most, changed: now}
+	}
+}
+
+// FirstShare returns the share with which a lasting edge begins to use the autoscaled ones, by the sums of the weights of
+// both kinds. Lasting edges fill evenly, so all may make their first move in the same second. Those moves together then
+// leave the autoscaled edges half empty, which is the margin for viewers who start before the load shows.
+func FirstShare(lasting, autoscaled int) int {
+	moved := (threshold.CDNMove - threshold.CDNReturn) * float64(max(lasting, 1))
+	return int(math.Ceil(100 * min(1, threshold.EdgeRoomy*float64(autoscaled)/moved)))
 }
 
 // IsWithin reports whether v is among the viewers whom an edge with a share accepts. A viewer has one lot for all edges.

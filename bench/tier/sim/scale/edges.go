@@ -29,6 +29,7 @@ import (
 // What the edges' config says: docs/capacity.md's overload.bandwidth, and otherwise the defaults of deploy/edge.yaml.
 const (
 	bandwidthShare   = 0.92
+	edgeWeight       = 10
 	maxConnections   = 200_000
 	fetchConnections = 256
 	steeringTTL      = 10 * time.Second
@@ -205,7 +206,8 @@ func (e *edgeNode) announceLoad(ctx context.Context) error {
 		}
 		o := e.edge.Overload()
 		rush.Advance(steeringInterval, o.Usage.MaxRate/int64(e.w.Party)) // each start stands for a party
-		self := steering.Edge{Name: e.name, Zone: strconv.Itoa(e.zone), Used: int(100 * o.Ahead), Closed: e.draining.Load(), Autoscaled: e.autoscaled}
+		self := steering.Edge{Name: e.name, Zone: strconv.Itoa(e.zone), Weight: edgeWeight,
+			Used: int(100 * o.Ahead), Closed: e.draining.Load(), Autoscaled: e.autoscaled}
 		table := &reach.Table{Self: self, Others: others, Rush: rush, Secrets: reach.Secrets{clusterSecret}}
 		for _, pulse := range pulses {
 			pulse.Watch(now)
