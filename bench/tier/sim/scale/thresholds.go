@@ -30,9 +30,9 @@ const (
 )
 
 // playedWithStartsBar is for the same share from the viewers' first requests. It rests on the published run, since playedBar
-// is out of reach there: IPTV apps wait for their own time-outs at the lost zone for about 0.014 % of the match, and the
+// is out of reach there: IPTV apps wait for their own time-outs at the lost zone for about 0.015 % of the match, and the
 // round trips and first segments on the viewers' own lines take about 0.011 % more. The report measures both.
-const playedWithStartsBar = 0.99967
+const playedWithStartsBar = 0.99968
 
 // surgeStalledBar is the share of the viewers that may stall before a [ScaleIn]. All of them arrive in one minute, so an
 // autoscaled edge can be full for the seconds that its load takes to show that. One modelled player of 4,467 has stalled, for 0.1 s.
