@@ -235,12 +235,12 @@ func (rp *replica) dueMoves(e Event, times eventTimes) (moves map[subscriber.Pas
 			}
 		}
 	}
-	var all []*entry
+	var all order
 	if len(moves) > 0 {
 		all = rp.sorted()
 	}
 	rp.mu.Unlock()
-	for _, s := range all {
+	for s := range all.after("") {
 		if s.withMoves(moves) != s {
 			holders = append(holders, s)
 		}

@@ -23,7 +23,6 @@ func (b *Bulk) Export(ctx context.Context, after string) (part api.SubscribersEx
 	if err := b.replica.ready(ctx); err != nil {
 		return part, err
 	}
-	all := b.replica.all()
 	var text strings.Builder
 	if after == "" {
 		text.WriteString(exportHeader)
@@ -31,9 +30,13 @@ func (b *Bulk) Export(ctx context.Context, after string) (part api.SubscribersEx
 	w := csv.NewWriter(&text)
 	w.UseCRLF = true
 	now := time.Now()
-	for all = all[upTo(all, after):]; len(all) > 0 && part.Next == ""; all = all[1:] {
-		e, t := all[0], all[0].terms.Value()
-		h := e.holdings(now)
+	last := ""
+	for e := range b.replica.all().after(after) {
+		if text.Len() >= exportPart {
+			part.Next = last
+			break
+		}
+		t, h := e.terms.Value(), e.holdings(now)
 		expires, suspended := "", "no"
 		if e.expires != 0 {
 			expires = time.Unix(e.expires, 0).UTC().Format(time.RFC3339)
@@ -43,9 +46,7 @@ func (b *Bulk) Export(ctx context.Context, after string) (part api.SubscribersEx
 		}
 		_ = w.Write([]string{escape(e.name), escape(e.externalID), escape(strings.Join(h.packages, ",")), expires, limit(int64(t.streams)), limit(int64(t.maxHeight)),
 			limit(t.maxBitrate), suspended, escape(e.note), escape(h.passesCell())}) // it writes to memory
-		if text.Len() >= exportPart && len(all) > 1 {
-			part.Next = e.key
-		}
+		last = e.key
 	}
 	w.Flush()
 	part.CSV = text.String()

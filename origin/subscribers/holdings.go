@@ -36,6 +36,26 @@ func (e *entry) holdings(now time.Time) holdings {
 	return parseHoldings(e.terms.Value().packages).remembered(now)
 }
 
+// holds reports whether a subscriber has a package, or a running pass for it. Unlike [entry.holdings] it allocates nothing.
+func (e *entry) holds(name string, now time.Time) bool {
+	for item := range strings.SplitSeq(e.terms.Value().packages, ",") {
+		if pass, isPass := subscriber.ParsePass(item); !isPass && item == name || isPass && pass.Package == name && !pass.Ended(now) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasRunningPass is that of the holdings, and allocates nothing.
+func (e *entry) hasRunningPass(now time.Time) bool {
+	for item := range strings.SplitSeq(e.terms.Value().packages, ",") {
+		if pass, isPass := subscriber.ParsePass(item); isPass && !pass.Ended(now) {
+			return true
+		}
+	}
+	return false
+}
+
 // list returns the holdings as they are stored.
 func (h holdings) list() string {
 	items := slices.Clone(h.packages)

@@ -88,6 +88,9 @@ func (e *entry) change() *subscriber.Change {
 		Expires: e.expires, Packages: split(t.packages), Streams: t.streams, MaxHeight: t.maxHeight, MaxBitrate: t.maxBitrate, Suspended: t.suspended}}
 }
 
+// maxDirty is how many changes may wait to be put in order. While the store is first read, more do.
+const maxDirty = 1000
+
 // An index finds subscribers.
 type index struct {
 	byKey, byExternalID map[string]*entry
@@ -95,7 +98,7 @@ type index struct {
 	byPass              map[string]map[int64]int // by package and end, without those who have the package anyway
 	allPasses           map[string]map[int64]int // likewise with those
 
-	order []*entry // by key, as it was before the changes of dirty; it is never changed, only replaced
+	order order // as it was before the changes of dirty
 	dirty []string
 }
 
@@ -122,7 +125,7 @@ func (x *index) set(key string, e *entry) (old *entry) {
 		}
 	}
 	x.dirty = append(x.dirty, key)
-	if len(x.dirty) > 1000+len(x.order)/4 {
+	if len(x.dirty) > maxDirty+len(x.byKey)/4 {
 		x.sorted()
 	}
 	return old
@@ -171,36 +174,10 @@ func (x *index) holders(name string) int {
 }
 
 // sorted returns all entries by key. The caller may read them without a lock.
-func (x *index) sorted() []*entry {
-	if len(x.dirty) == 0 {
-		return x.order
+func (x *index) sorted() order {
+	if len(x.dirty) > 0 {
+		slices.Sort(x.dirty)
+		x.order, x.dirty = x.order.with(slices.Compact(x.dirty), x.byKey), nil
 	}
-	slices.Sort(x.dirty)
-	next, rest := make([]*entry, 0, len(x.byKey)), x.order
-	for _, key := range slices.Compact(x.dirty) {
-		i, found := search(rest, key)
-		next = append(next, rest[:i]...)
-		if found {
-			i++
-		}
-		rest = rest[i:]
-		if x.byKey[key] != nil {
-			next = append(next, x.byKey[key])
-		}
-	}
-	x.order, x.dirty = append(next, rest...), nil
 	return x.order
-}
-
-func search(all []*entry, key string) (int, bool) {
-	return slices.BinarySearchFunc(all, key, func(e *entry, key string) int { return strings.Compare(e.key, key) })
-}
-
-// upTo returns how many of the sorted entries do not come after a name.
-func upTo(all []*entry, name string) int {
-	i, found := search(all, subscriber.Fold(name))
-	if found {
-		i++
-	}
-	return i
 }

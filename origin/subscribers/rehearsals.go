@@ -34,9 +34,8 @@ func (b *Bulk) removeLeftovers(ctx context.Context) {
 
 // leftovers returns the versions of as many expired test subscribers as one removal takes.
 func (b *Bulk) leftovers(now time.Time) map[string]string {
-	all := b.replica.all()
 	versions := map[string]string{}
-	for _, e := range all[upTo(all, subscriber.RehearsalName):] {
+	for e := range b.replica.all().after(subscriber.RehearsalName) {
 		if !strings.HasPrefix(e.key, subscriber.RehearsalName) || len(versions) == api.MaxRemovedSubscribers {
 			break
 		}

@@ -125,7 +125,7 @@ func (rp *replica) has(id subscriber.ID) bool {
 }
 
 // all returns the subscribers by key. The caller may read them without a lock.
-func (rp *replica) all() []*entry {
+func (rp *replica) all() order {
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
 	return rp.sorted()
@@ -143,6 +143,16 @@ func (rp *replica) apply(page []records.Record) {
 		}
 	}
 	rp.feed.wake()
+	rp.keepOrder()
+}
+
+// keepOrder puts changes in order before they are so many that a list would hold up other requests with that.
+func (rp *replica) keepOrder() {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	if len(rp.dirty) > maxDirty && rp.feed.isLoaded() {
+		rp.sorted()
+	}
 }
 
 // A content is a subscriber, a package, or the lack of one.
@@ -245,8 +255,8 @@ func (rp *replica) snapshot() (frames []byte, digest uint64) {
 	}
 	all, digest := rp.sorted(), rp.feed.currentDigest()
 	rp.mu.Unlock()
-	frames = slices.Grow(frames, 64*len(all))
-	for _, e := range all {
+	frames = slices.Grow(frames, 64*all.size())
+	for e := range all.after("") {
 		frames = e.change().Append(frames)
 	}
 	return frames, digest

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"weir/internal/protocol/api"
@@ -29,16 +28,6 @@ const never = "never"
 
 var errOnlyNever = api.Invalid("expires", "must be never, or be left out")
 
-// A Query selects a page of subscribers. An empty field selects all.
-type Query struct {
-	Words          []string // in lower case
-	ExternalID     *string
-	State, Package string
-	Expires        string // never: those without an end
-	After          string
-	Offset, Limit  int
-}
-
 // Accounts lists subscribers, and changes one at a time.
 type Accounts struct {
 	replica    *replica
@@ -50,57 +39,11 @@ type Accounts struct {
 	keys       *subscriber.Keys
 }
 
-// List returns a page of the subscribers.
-func (a *Accounts) List(ctx context.Context, q Query) (out api.Subscribers, _ error) {
-	if !slices.Contains([]string{"", api.SubscriberActive, api.SubscriberExpired, api.SubscriberSuspended}, q.State) {
-		return out, api.Invalid("state", "must be active, expired or suspended")
-	}
-	if q.Expires != "" && q.Expires != never {
-		return out, errOnlyNever
-	}
-	if err := a.replica.ready(ctx); err != nil {
-		return out, err
-	}
-	var all []*entry
-	a.replica.mu.Lock()
-	if q.ExternalID == nil {
-		all = a.replica.sorted()
-	} else if e := a.replica.byExternalID[*q.ExternalID]; e != nil {
-		all = []*entry{e}
-	}
-	a.replica.mu.Unlock()
-	if now := time.Now(); len(q.Words) > 0 || q.State != "" || q.Package != "" || q.Expires != "" {
-		q.Package = subscriber.Fold(q.Package)
-		all = slices.DeleteFunc(slices.Clone(all), func(e *entry) bool { return !q.matches(e, now) })
-	}
-	out.Total, out.Subscribers = len(all), []api.Subscriber{}
-	all = all[min(upTo(all, q.After)+q.Offset, len(all)):]
-	for _, e := range all[:min(q.Limit, len(all))] {
-		out.Subscribers = append(out.Subscribers, a.describe(e))
-		if len(all) > q.Limit {
-			out.Next = e.key
-		}
-	}
-	return out, nil
-}
-
-func (q *Query) matches(e *entry, now time.Time) bool {
-	if q.Expires == never && e.expires != 0 {
-		return false
-	}
-	for _, word := range q.Words {
-		if !strings.Contains(e.key, word) && !strings.Contains(strings.ToLower(e.externalID), word) && !strings.Contains(strings.ToLower(e.note), word) {
-			return false
-		}
-	}
-	return (q.State == "" || e.state(now) == q.State) && (q.Package == "" || slices.Contains(e.holdings(now).held(now), q.Package))
-}
-
 func (e *entry) state(now time.Time) string {
 	switch {
 	case e.terms.Value().suspended:
 		return api.SubscriberSuspended
-	case hasPassed(e.expires, now) && !e.holdings(now).hasRunningPass(now):
+	case hasPassed(e.expires, now) && !e.hasRunningPass(now):
 		return api.SubscriberExpired
 	}
 	return api.SubscriberActive
