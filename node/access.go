@@ -24,6 +24,7 @@ import (
 	"weir/node/health"
 	"weir/node/journal"
 	"weir/node/listen"
+	"weir/node/machine"
 	"weir/node/operators"
 	"weir/token"
 )
@@ -159,7 +160,7 @@ func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure
 	if a.accounts != nil {
 		o.Accounts = a.accounts
 	}
-	o.Address = a.address
+	o.Address, o.OpenFiles = a.address, machine.OpenFiles()
 	o.LogoutsFile = besideSettings(n.settings.File(), "logouts.json")
 	n.watchTokens(&o)
 	n.reportHealth(&o)

@@ -77,6 +77,7 @@ type Options struct {
 	TLS        func() *tls.Config    // for the next connection, or nil for none; nil: never
 	Site       func() string         // the URL by which other machines reach the listener with TLS, or ""; nil: there is none
 	Address    func() string         // as Site, but with an IP address and with or without TLS
+	OpenFiles  int                   // how many the process may have, of which connections get a share; 0: not known
 	Log        *slog.Logger          // nil: discard
 	Registerer prometheus.Registerer // nil: no metrics
 
@@ -128,6 +129,7 @@ func New(o Options) *Server {
 		ReadTimeout:       10 * time.Second,
 		IdleTimeout:       time.Minute,
 		MaxHeaderBytes:    16 << 10,
+		ConnState:         a.connectionLimit(o.OpenFiles).Track,
 		ErrorLog:          log.New(debugWriter{a.log}, "", 0),
 	}
 	return a

@@ -8,13 +8,13 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"weir/internal/base/faultlog"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/tunnel"
 	"weir/internal/transport/web"
+	"weir/node/listen"
 )
 
 // The requests that an origin takes from other machines. A new one makes the first three in turn.
@@ -86,7 +86,7 @@ func (sv *server) serve() {
 	mux.Handle("POST "+operatorsPath, handler(sv, sv.listOperators))
 	mux.Handle("POST "+passwordPath, handler(sv, sv.verifyPassword))
 	next := &http.Server{Handler: mux, MaxHeaderBytes: maxRequest, ReadTimeout: readTimeout, IdleTimeout: idleTimeout,
-		ConnContext: withSender, ConnState: limitConns(maxConns),
+		ConnContext: withSender, ConnState: listen.NewConnLimit(maxConns, func(bool) {}).Track, // machines try again
 		ErrorLog: slog.NewLogLogger(sv.log.Handler(), slog.LevelDebug)} // port scanners must not fill the log
 	ln := sv.transport.Tunnel(tunnel.Unnamed).Listen()
 	sv.serving.Go(func() {
@@ -98,22 +98,6 @@ func (sv *server) serve() {
 
 func withSender(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, senderKey{}, c)
-}
-
-// limitConns returns a server's ConnState that closes the connections above a number.
-func limitConns(most int64) func(net.Conn, http.ConnState) {
-	var open atomic.Int64
-	return func(c net.Conn, s http.ConnState) {
-		switch s {
-		case http.StateNew:
-			now := open.Add(1)
-			if now > most {
-				_ = c.Close() // the machine tries again
-			}
-		case http.StateClosed:
-			open.Add(-1)
-		}
-	}
 }
 
 // closeServer cuts requests off, which machines repeat. The caller holds sv.store.changing.
