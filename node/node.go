@@ -126,6 +126,7 @@ type Node struct {
 
 	drain   func() config.Drain // in force
 	reload  func() (Applied, error)
+	reloads reloadOutcome
 	refresh func() error          // puts in force the secrets that count now
 	seat    members.Seat          // in a cluster of edges
 	leave   func(context.Context) // hands its channels over; nil: the node is in no fleet
@@ -191,6 +192,7 @@ func (n *Node) status(s admin.Status) admin.Status {
 	if n.warnings != nil {
 		s.Problems = append(s.Problems, n.warnings()...)
 	}
+	s.Problems = append(s.Problems, n.reloads.warnings()...)
 	s.Problems = append(s.Problems, n.settings.Warnings()...)
 	if own := n.admin.certificates.Load(); own != nil && n.admin.exposure().admin.TLS.CertFile != "" {
 		s.Problems = append(s.Problems, own.Warnings()...)
@@ -202,8 +204,12 @@ func (n *Node) status(s admin.Status) admin.Status {
 // runs. If anything is wrong with it, nothing changes. The same holds, apart
 // from it, for the config that an origin has inherited from the first machine.
 func (n *Node) Reload() (Applied, error) {
+	n.reloads.mu.Lock()
+	defer n.reloads.mu.Unlock()
 	done, err := n.reload()
-	return done, cmp.Or(err, n.reloadInherited())
+	err = cmp.Or(err, n.reloadInherited())
+	n.reloads.last.Store(&err)
+	return done, err
 }
 
 // Run serves until ctx is done or a part of the node fails, then drains and

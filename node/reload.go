@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/internal/base/abridge"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 
@@ -16,6 +18,25 @@ import (
 
 // Applied is what a reload did, by config key.
 type Applied = api.Reload
+
+// A reloadOutcome tells the operator of a reload that has failed, since a signal has no response.
+type reloadOutcome struct {
+	mu   sync.Mutex // held during a reload, so that the last one counts
+	last atomic.Pointer[error]
+}
+
+// maxReloadError is how many bytes of the error a problem shows. A file may have one in each line.
+const maxReloadError = 500
+
+func (r *reloadOutcome) warnings() problem.List {
+	last := r.last.Load()
+	if last == nil || *last == nil {
+		return nil
+	}
+	why := abridge.Text(strings.ReplaceAll((*last).Error(), "\n", "; "), maxReloadError)
+	return problem.List{problem.Newf(problem.ReloadRefused, "",
+		"the last reload has failed, so the former config is in force: correct the file and reload again, before a restart reads it (%s)", why)}
+}
 
 // live holds the config in force, and replaces it as a whole.
 type live[C config.Origin | config.Edge] struct {

@@ -153,6 +153,21 @@ func TestReloadAppliesWhatCanChange(t *testing.T) {
 	if n := e.counter(t, "weir_node_reloads_total", "result", "refused"); n != 1 {
 		t.Errorf("%v reloads refused", n)
 	}
+
+	// After a signal, only the status tells that, until the file is right again.
+	ready := func() string {
+		_, body := ask(t, "GET", "http://"+e.Addrs().Admin+"/-/ready", "Authorization", "Bearer 0123456789abcdef")
+		return body
+	}
+	if body := ready(); !strings.Contains(body, "reload_refused") || !strings.Contains(body, "edge.yaml:3") {
+		t.Errorf("after a refused reload: %s", body)
+	}
+	src.mu.Lock()
+	src.err = nil
+	src.mu.Unlock()
+	if _, err := e.Reload(); err != nil || strings.Contains(ready(), "reload_refused") {
+		t.Errorf("after the next reload: %v, %s", err, ready())
+	}
 }
 
 // A reload with a full house costs no signatures: viewers stay known whatever changes, but for
