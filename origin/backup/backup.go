@@ -101,6 +101,9 @@ func (s Store) stateFiles() (map[string]string, error) {
 			if errors.Is(err, fs.ErrNotExist) {
 				return nil
 			}
+			if err == nil && d.IsDir() && name == dir+"/epg" { // it is large, and a restored edge fetches it again
+				return fs.SkipDir
+			}
 			if err == nil && !d.IsDir() && filepath.Ext(name) != ".new" { // that is being written
 				files[statePrefix+name] = filepath.Join(s.State, name)
 			}

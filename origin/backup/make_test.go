@@ -31,7 +31,7 @@ func wantContents(t *testing.T, dir string, files ...string) {
 func TestARestoredStoreHasTheFilesAndLinksButNoWorkInProgress(t *testing.T) {
 	kept := []string{"live/news/1.weirlog", "media", "jobs/a.1.json", "{}", "jobs/a.1/source", "upload", "catalog/odd \"name\"\n\xfc", "", "channels", "inside"}
 	s := newStore(t, append([]string{"jobs/a.1/piece-0/half.m4s", "x", "objects/.incoming/1", "x", "lost+found/1", "x", "live/lost+found/1", "x",
-		"activity.db", "x", "activity.db.lock/write/1", "x"}, kept...)...)
+		"catalog/epg/index", "x", "activity.db", "x", "activity.db.lock/write/1", "x"}, kept...)...)
 	write(s.Dir, "vod/final/asset.json", "{}")
 	check(os.Link(filepath.Join(s.Dir, "live/news/1.weirlog"), filepath.Join(s.Dir, "vod/final/1.weirlog")))
 	outside := t.TempDir()
@@ -236,4 +236,14 @@ func TestAStoreWithoutRecordsIsBackedUp(t *testing.T) {
 	must(Make(t.Context(), newStore(t), dir, quiet))
 	_, err := Make(t.Context(), old, dir, quiet)
 	wantError(t, err, "backup of another store")
+}
+
+// Snapshots stay small, although the edge of a weir serve saves a large EPG among its state.
+func TestTheEdgesEPGIsLeftOut(t *testing.T) {
+	s := Store{State: t.TempDir(), StateDirs: []string{"edge"}}
+	write(s.State, "edge/revoked.json", "x")
+	write(s.State, "edge/epg/utc/index", "x")
+	if files := must(s.stateFiles()); len(files) != 1 || files["state/edge/revoked.json"] == "" {
+		t.Errorf("a backup takes %v", files)
+	}
 }

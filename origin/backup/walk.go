@@ -55,6 +55,8 @@ func isLeftOut(name string) bool {
 		return true
 	case "catalog/images": // a restored origin fetches them again; uploads are records
 		return true
+	case "catalog/epg": // a restored origin makes it anew
+		return true
 	case "clean": // with this mark a restored origin would use the names of segments again that caches still hold
 		return true
 	}

@@ -3,14 +3,14 @@ package catalog
 import (
 	"context"
 	"hash/maphash"
-	"io"
+	"log/slog"
 	"net/http"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"weir/internal/storage/pieces"
-	"weir/internal/transport/web"
 	"weir/origin/catalog/internal/guide"
 	"weir/origin/internal/response"
 )
@@ -21,37 +21,65 @@ const (
 	// hourDelay is how long a large EPG stays in the former hour. Each hour drops its oldest programmes, so that all edges
 	// fetch it again and apps get no 304. That should not happen while viewers arrive, which they do at the quarters.
 	hourDelay = 22 * time.Minute
+	// maxSavedAge is how old a saved EPG may be to stand in after a restart.
+	maxSavedAge = 24 * time.Hour
 )
 
 // An epg has /guide.xml. It outlasts a view, since most changes of a view leave its text as it is.
 type epg struct {
-	disk    guide.Disk
+	disk    guide.Disk                     // without a Dir nothing is saved
 	count   func(compressed, reused int64) // gets the bytes of each new text
 	last    atomic.Pointer[epgText]
 	warning atomic.Pointer[string] // nil: last is the newest
 
-	mu      sync.Mutex // is held while the text is written, and guards what follows
-	of      sources    // with which last was checked
-	hour    time.Time  // likewise
-	checked time.Time
-	outline uint64
-	seed    maphash.Seed
+	loaded     sync.Once
+	restored   atomic.Bool // the saved programmes stand in for those that are still being read
+	hadSources atomic.Bool // each source has been read or has failed since the start
+
+	mu       sync.Mutex // is held while the text is written, and guards what follows
+	of       sources    // with which last was checked
+	hour     time.Time  // likewise
+	checked  time.Time
+	seed     maphash.Seed
+	set      *pieces.Set              // of last, or the saved one
+	channels map[string]channelPieces // in that set, by name
 }
 
-// An epgText never changes.
-type epgText struct {
-	plain, gzipped *io.SectionReader
-	hash           string
+// A savedEPG is what is saved beside the pieces.
+type savedEPG struct {
+	Hour     time.Time
+	Channels map[string]channelPieces
+}
 
-	// These spare the next text the pieces that stay.
-	set   *pieces.Set
-	guide *guide.Guide          // within which the outlines hold
-	keys  map[uint64]pieces.Key // by the hash of an outline
+// ownDisk returns where the pieces are.
+func (e *epg) ownDisk() guide.Disk {
+	return guide.Disk{Dir: filepath.Join(e.disk.Dir, "epg"), KeepFree: e.disk.KeepFree}
+}
+
+// load reads the saved pieces. The channels' lines are never served, since the channels may have changed meanwhile.
+func (e *epg) load(log *slog.Logger) {
+	if e.disk.Dir == "" {
+		return
+	}
+	set, saved, err := pieces.Load[savedEPG](e.ownDisk())
+	if err != nil {
+		log.Warn("the saved EPG is of no use, and is made anew", "error", err)
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.set, e.channels = set, saved.Channels
+	e.restored.Store(set != nil && time.Since(saved.Hour) < maxSavedAge)
+}
+
+// isRestored reports whether the EPG does without the programmes that are still being read.
+func (e *epg) isRestored(log *slog.Logger) bool {
+	e.loaded.Do(func() { e.load(log) })
+	return e.restored.Load()
 }
 
 // large returns the last EPG if it takes too long to write for a request to wait, and else nil.
 func (e *epg) large() *epgText {
-	if last := e.last.Load(); last != nil && last.plain.Size() > largeEPG {
+	if last := e.last.Load(); last != nil && last.size > largeEPG {
 		return last
 	}
 	return nil
@@ -66,14 +94,18 @@ func (e *epg) lacks(g *guide.Guide) bool {
 
 // current returns the EPG of a view, or the last one if that cannot be written.
 func (e *epg) current(ctx context.Context, v *view, now time.Time) (*epgText, error) {
+	e.loaded.Do(func() { e.load(v.entries.log) })
+	if !v.loading {
+		e.hadSources.Store(true)
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if hour := e.hourAt(now); e.of != v.sources || now.Sub(e.checked) >= renderEvery || !e.hour.Equal(hour) {
+	if hour := e.hourAt(now); e.of != v.sources || e.isDamaged() || now.Sub(e.checked) >= renderEvery || !e.hour.Equal(hour) {
 		var warning *string
 		if err := e.renew(ctx, v, hour); ctx.Err() != nil {
 			return nil, ctx.Err()
 		} else if err != nil {
-			warning, e.outline = new("apps do not receive the new EPG: "+err.Error()), 0
+			warning = new("apps do not receive the new EPG: " + err.Error())
 		}
 		e.warning.Store(warning)
 		e.of, e.checked = v.sources, now
@@ -85,6 +117,9 @@ func (e *epg) current(ctx context.Context, v *view, now time.Time) (*epgText, er
 	return nil, response.Errorf(http.StatusServiceUnavailable, "disk", "the EPG cannot be written: weir status says why")
 }
 
+// isDamaged reports whether the disk has lost a part of the last text, unless a new one has failed. The caller holds e.mu.
+func (e *epg) isDamaged() bool { return e.set != nil && e.set.HasFailed() && e.warning.Load() == nil }
+
 // hourAt returns the hour from which the EPG counts its past and its future. The caller holds e.mu.
 func (e *epg) hourAt(now time.Time) time.Time {
 	if e.large() != nil && e.hour.Equal(now.Add(-hourDelay).Truncate(time.Hour)) {
@@ -95,65 +130,37 @@ func (e *epg) hourAt(now time.Time) time.Time {
 
 // renew makes a new text if the EPG has changed.
 func (e *epg) renew(ctx context.Context, v *view, hour time.Time) error {
-	var outline maphash.Hash
-	outline.SetSeed(e.seed)
-	if err := v.xmltv(ctx, &outline, hour, false); err != nil || e.of.guide == v.guide && e.outline == outline.Sum64() {
-		return err
+	w := newEPGWriter(v.inHour(hour), e.seed, e.channels, e.restored.Load())
+	if last := e.last.Load(); last != nil && !last.set.HasFailed() && w.wouldRepeat(last) {
+		return nil
 	}
-	text, err := e.write(ctx, v, hour)
+	if e.disk.Dir == "" {
+		w.builder = pieces.NewBuilder(e.disk, e.set)
+	} else {
+		w.builder = pieces.NewSavingBuilder(e.ownDisk(), e.set)
+	}
+	text, err := w.write(ctx)
 	if err != nil {
 		return err
 	}
-	e.outline = outline.Sum64()
+	e.channels = w.channels
+	e.restored.Store(w.stoodIn)
+	e.count(w.builder.Compressed, w.builder.Reused)
+	e.set = text.set
+	if err := e.save(text, hour); err != nil {
+		v.entries.log.Warn("the EPG is not saved in store.dir: after a restart apps wait until it is made anew", "error", err)
+	}
 	e.last.Store(text)
 	return nil
 }
 
-// write renders the pieces whose outline is new, and compresses those whose text is.
-func (e *epg) write(ctx context.Context, v *view, hour time.Time) (*epgText, error) {
-	var earlier *pieces.Set
-	var known map[uint64]pieces.Key
-	if last := e.last.Load(); last != nil {
-		earlier = last.set
-		if last.guide == v.guide {
-			known = last.keys
-		}
+// save saves a large EPG. A small one is made anew in a moment.
+func (e *epg) save(text *epgText, hour time.Time) error {
+	switch {
+	case e.disk.Dir == "":
+		return nil
+	case text.size <= largeEPG:
+		return pieces.Forget(e.ownDisk())
 	}
-	b := pieces.NewBuilder(e.disk, earlier)
-	keys := map[uint64]pieces.Key{}
-	var all []*pieces.Piece
-	var text []byte
-	err := v.eachPiece(ctx, hour, func(p piece) (err error) {
-		if text, err = p(text[:0], false); err != nil {
-			return err
-		}
-		outline := maphash.Bytes(e.seed, text)
-		render := sync.OnceValues(func() (_ []byte, err error) {
-			text, err = p(text[:0], true)
-			return text, err
-		})
-		key, ok := known[outline]
-		if !ok {
-			whole, err := render()
-			if err != nil {
-				return err
-			}
-			key = pieces.KeyOf(whole)
-		}
-		keys[outline] = key
-		added, err := b.Add(key, render)
-		all = append(all, added)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	e.count(b.Compressed, b.Reused)
-	return &epgText{plain: pieces.Text(all), gzipped: pieces.Gzip(all), hash: pieces.Digest(all),
-		set: b.Set(), guide: v.guide, keys: keys}, nil
-}
-
-func bodyOf(text *io.SectionReader) web.Body {
-	return &response.Piecewise{Size: text.Size(), HasRoom: func() bool { return true },
-		ReadAt: func(_ context.Context, p []byte, off int64) (int, error) { return text.ReadAt(p, off) }}
+	return pieces.Save(text.set, savedEPG{hour, e.channels})
 }

@@ -2,8 +2,11 @@ package catalog
 
 import (
 	"compress/gzip"
+	"context"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +32,20 @@ func manyChannels(n, descriptionBytes int) (c Contents) {
 	}
 	c.Channels = append(c.Channels, Channel{Name: "replays", CatchUp: time.Hour})
 	return c
+}
+
+// xmltv writes the EPG as it is in the hour that begins at hour, or its outline, without a builder.
+func (v *view) xmltv(_ context.Context, to io.Writer, hour time.Time, whole bool) (err error) {
+	text := []byte(strings.Join(v.headPieces(), ""))
+	for _, c := range v.all.channels {
+		for _, p := range v.inHour(hour).programmePieces(c) {
+			if text, err = p(text, whole); err != nil {
+				return err
+			}
+		}
+	}
+	_, err = to.Write(append(text, xmltvFoot...))
+	return err
 }
 
 func (r *rig) compressedBytes() int {
@@ -87,5 +104,80 @@ func TestALargeEPGKeepsItsVersionAtTheFullHour(t *testing.T) {
 		same(t, status(), 304)
 		time.Sleep(time.Second)
 		same(t, status(), 200)
+	})
+}
+
+// largeGuide returns channels whose XMLTV is a file of more than largeEPG bytes.
+func largeGuide(t *testing.T) (c Contents) {
+	var b strings.Builder
+	b.WriteString("<tv>")
+	for i := range 12 {
+		c.Channels = append(c.Channels, Channel{Name: fmt.Sprint("c", i)})
+		for hour := range 100 {
+			fmt.Fprintf(&b, `<programme channel="c%d" start="%s" stop="%s"><title>Show %[1]d</title><desc>%[4]s</desc></programme>`,
+				i, at(hour*60).Format(xmltvTime), at(hour*60+60).Format(xmltvTime), strings.Repeat("x", 8000))
+		}
+	}
+	c.Guides = []string{filepath.Join(t.TempDir(), "guide.xml")}
+	if err := os.WriteFile(c.Guides[0], []byte(b.String()+"</tv>"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// After a restart apps have their EPG before any source is read, but not a channel that has gone meanwhile. A rename
+// writes only some channels' lines.
+func TestTheSavedEPGStandsInAfterARestart(t *testing.T) {
+	tier.LongIfRaced(t)
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, largeGuide(t))
+		r.run()
+		_, before := r.get(guidePath)
+		texts, _ := filepath.Glob(filepath.Join(r.dir, "epg", "*.text"))
+		r.must(r.EditVersion(KindChannel, "c1", "", Edit{Title: new("Renamed")}))
+		time.Sleep(2 * time.Second)
+		info, err := os.Stat(texts[0])
+		if err != nil || info.Size() != int64(len(before)) || r.compressedBytes() > len(before)+2000 {
+			t.Errorf("a rename has written the EPG again: %v", err)
+		}
+		r.stop()
+
+		r.must(os.Remove(filepath.Join(r.dir, "guide.json"))) // so only the saved EPG has programmes
+		r.change(func(c *Contents) { c.Channels = c.Channels[1:] })
+		r.open()
+		_, text := r.get(guidePath)
+		same(t, strings.Count(text, "<programme"), 1100)
+		same(t, strings.Contains(text, "c0.weir"), false)
+		same(t, strings.Contains(text, "Renamed"), true)
+		_, saved := r.get("/catalog/epg/c2.json")
+		r.run()
+		time.Sleep(2 * time.Second)
+		_, one := r.get("/catalog/epg/c2.json")
+		same(t, strings.TrimSpace(saved) == one, true)
+		_, read := r.get(guidePath)
+		if read != text || r.epg.restored.Load() || r.compressedBytes() > 2000 {
+			t.Errorf("the source's EPG differs, or has cost %d bytes", r.compressedBytes())
+		}
+		r.stop()
+
+		r.must(os.WriteFile(filepath.Join(r.dir, "epg", "index"), []byte("damaged"), 0o600))
+		r.open()
+		_, anew := r.get(guidePath)
+		same(t, anew == text, true)
+	})
+}
+
+// An app that keeps its EPG for a day does not receive an empty one from a new origin.
+func TestThereIsNoEPGBeforeASourceIsRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := news()
+		c.Guides = []string{filepath.Join(t.TempDir(), "missing.xml")}
+		r := newRig(t, c)
+		r.running.Store(true)
+		resp, _ := r.get(guidePath)
+		same(t, resp.Status, 503)
+		r.run()
+		resp, _ = r.get(guidePath)
+		same(t, resp.Status, 200) // the source has failed, and the status says so
 	})
 }

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -86,8 +85,15 @@ func formatOf(path string) string {
 }
 
 func (c *Catalog) respond(req *web.Request, format string) (*web.Response, error) {
-	if format == "xmltv" || strings.HasPrefix(req.Path, lineup.GuideDir) { // only the EPG waits for the saved programmes
-		if !c.inTime(req, func() { c.guides.Restore(context.Background()) }) {
+	var fromSaved bool
+	if strings.HasPrefix(req.Path, lineup.GuideDir) { // only the EPG waits for the programmes of the sources
+		inTime := c.inTime(req, func() {
+			fromSaved = c.view().loading && c.epg.isRestored(c.opts.Log)
+			if !fromSaved {
+				c.guides.Restore(context.Background())
+			}
+		})
+		if !inTime {
 			return nil, errEPGLate
 		}
 	}
@@ -95,32 +101,13 @@ func (c *Catalog) respond(req *web.Request, format string) (*web.Response, error
 	if err := v.contents.Unavailable; err != nil {
 		return nil, &web.Error{Status: http.StatusServiceUnavailable, Reason: "starting", RetryAfter: time.Second, Err: err}
 	}
-	if format != "xmltv" {
-		return v.respond(req, format)
+	if format == "xmltv" || strings.HasPrefix(req.Path, lineup.PartsDir) {
+		return c.respondWithEPG(req, v)
 	}
-	now, text := time.Now(), c.epg.large()
-	if text == nil || !c.running.Load() {
-		var err error
-		if !c.inTime(req, func() { text, err = c.epg.current(context.Background(), v, now) }) {
-			return nil, errEPGLate
-		}
-		if err != nil {
-			return nil, err
-		}
+	if fromSaved {
+		return c.respondWithSaved(req, v)
 	}
-	resp := newResponse("application/xml; charset=utf-8", "1")
-	if v.contents.URL == "" && slices.ContainsFunc(v.all.channels, func(c *channel) bool { return lineup.IsImage(c.Image) }) {
-		resp.Header.Add(logosField, "1")
-	}
-	body, tag := text.plain, text.hash
-	if web.AcceptsGzip(&req.Header) {
-		resp.Header.Add("Content-Encoding", "gzip")
-		resp.Header.Add(plainLengthField, strconv.FormatInt(body.Size(), 10))
-		body, tag = text.gzipped, tag+"-gzip"
-	}
-	resp.Body = bodyOf(body)
-	maxAge := min(cmp.Or(v.contents.MaxAge, usualMaxAge), now.Truncate(time.Hour).Add(time.Hour).Sub(now))
-	return finish(req, resp, maxAge, staleWhileRevalidate+staleIfError, tag), nil
+	return v.respond(req, format)
 }
 
 // epgPatience is how long the request of an edge waits for the saved programmes, and then for their text. Edges take an origin for

@@ -2,13 +2,10 @@ package catalog
 
 import (
 	"cmp"
-	"context"
 	"encoding/binary"
-	"io"
+	"hash/crc32"
 	"regexp"
-	"slices"
 	"strings"
-	"time"
 
 	"weir/internal/protocol/lineup"
 	"weir/origin/catalog/internal/guide"
@@ -19,7 +16,7 @@ const (
 	xmltvHead = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<!DOCTYPE tv SYSTEM \"xmltv.dtd\">\n<tv generator-info-name=\"weir\">\n"
 	xmltvFoot = "</tv>\n"
 
-	channelsInPiece = 500
+	channelsInPiece = 256 // on average
 	programmeMarkup = 128 // about how many bytes a programme's line has beside its texts
 )
 
@@ -31,42 +28,29 @@ func xmlText(s string) string { return guide.Escape(oneLine(s)) }
 // whether those lines have changed within one guide.
 type piece func(dst []byte, whole bool) ([]byte, error)
 
-// xmltv writes the EPG as it is in the hour that begins at hour, or its outline.
-func (v *view) xmltv(ctx context.Context, to io.Writer, hour time.Time, whole bool) error {
-	var text []byte
-	return v.eachPiece(ctx, hour, func(p piece) (err error) {
-		if text, err = p(text[:0], whole); err == nil {
-			_, err = to.Write(text)
+// headPieces returns all before the first programme. Each channel and each programme is one line, and a channel's last
+// display-name is its name: edges rely on both. The channels' names decide where a piece ends, so that a channel which
+// comes, goes or moves leaves the other pieces as they are.
+func (v *view) headPieces() (all []string) {
+	text := []byte(xmltvHead)
+	for i, number := range v.tunerNumbers() {
+		c := v.all.channels[i]
+		if crc32.ChecksumIEEE([]byte(c.Name))%channelsInPiece == 0 || len(text) >= lineup.MaxPiece {
+			all = append(all, string(text))
+			text = text[:0]
 		}
-		return err
-	})
+		text = append(text, c.xmltv(v.contents.URL, number)...)
+	}
+	return append(all, string(text))
 }
 
-// eachPiece calls do with the pieces of the EPG in their order. Each channel and each programme is one line, and a
-// channel's last display-name is its name: edges rely on both.
-func (v *view) eachPiece(ctx context.Context, hour time.Time, do func(piece) error) error {
-	lines := []string{xmltvHead}
-	for i, number := range v.tunerNumbers() {
-		lines = append(lines, v.all.channels[i].xmltv(v.contents.URL, number))
+// programmePieces returns the programmes of a channel as they are in the view's hour.
+func (v *view) programmePieces(c *channel) (all []piece) {
+	programmes := v.forApps(c, v.hour.Add(-c.past()), v.hour.AddDate(100, 0, 0))
+	for _, some := range cutProgrammes(c.id, programmes) {
+		all = append(all, pieceOfProgrammes(xmlText(c.id), some))
 	}
-	for some := range slices.Chunk(lines, channelsInPiece) {
-		if err := do(pieceOf(some...)); err != nil {
-			return err
-		}
-	}
-	then := v.inHour(hour)
-	for _, c := range v.all.channels {
-		all := then.forApps(c, hour.Add(-c.past()), hour.AddDate(100, 0, 0))
-		for _, some := range cutProgrammes(c.id, all) {
-			if err := do(pieceOfProgrammes(xmlText(c.id), some)); err != nil {
-				return err
-			}
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-	}
-	return do(pieceOf(xmltvFoot))
+	return all
 }
 
 // cutProgrammes returns the programmes of each piece of a channel.
@@ -85,15 +69,6 @@ func cutProgrammes(id string, all []Programme) (cut [][]Programme) {
 		size += programmeMarkup + guide.Size(p)
 	}
 	return append(cut, all[from:])
-}
-
-func pieceOf(lines ...string) piece {
-	return func(dst []byte, _ bool) ([]byte, error) {
-		for _, line := range lines {
-			dst = append(dst, line...)
-		}
-		return dst, nil
-	}
 }
 
 // pieceOfProgrammes returns the lines of programmes. id is that of their channel, escaped.

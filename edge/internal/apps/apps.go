@@ -219,6 +219,9 @@ func refusal(status int, reason, format string, args ...any) error {
 	return &web.Error{Status: status, Reason: reason, Err: fmt.Errorf(format, args...)}
 }
 
+// ErrAbsent says that the origin works, and does not serve a document.
+var ErrAbsent = errors.New("the origin has no catalogue")
+
 // fetch returns a document of the catalogue.
 func fetch(ctx context.Context, e Edge, path string) (*web.Response, error) {
 	resp, err := e.Fetch(ctx, path)
@@ -232,7 +235,11 @@ func fetch(ctx context.Context, e Edge, path string) (*web.Response, error) {
 	if resp.Status == http.StatusServiceUnavailable {
 		return nil, &web.Error{Status: resp.Status, Reason: "starting", RetryAfter: time.Second, Err: fmt.Errorf("the origin does not have %s yet", path)}
 	}
-	return nil, refusal(http.StatusBadGateway, "no_catalog", "the origin has no catalogue at %s (status %d): it needs catalog.serve, and this release of weir", path, resp.Status)
+	why := errors.New(ErrAbsent.Error())
+	if resp.Status < http.StatusInternalServerError {
+		why = ErrAbsent
+	}
+	return nil, refusal(http.StatusBadGateway, "no_catalog", "%w at %s (status %d): it needs catalog.serve, and this release of weir", why, path, resp.Status)
 }
 
 // versionOf returns the entity tag of a document. If a proxy has removed that, each minute counts as a version.

@@ -54,14 +54,17 @@ func sampleEPG(channels, from, to int) string {
 	return b.String() + "</tv>\n"
 }
 
-// epgOrigin responds to each request with an EPG.
+// epgOrigin has an EPG, but not its parts.
 func epgOrigin(text string) web.Handler {
 	var gzipped bytes.Buffer
 	z, _ := gzip.NewWriterLevel(&gzipped, gzip.BestSpeed)
 	io.WriteString(z, text)
 	z.Close()
 	tag := fmt.Sprintf(`"%x"`, crc32.ChecksumIEEE([]byte(text)))
-	return web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+	return web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
+		if req.Path != GuidePath {
+			return web.Text(http.StatusNotFound, "none"), nil
+		}
 		return web.NewResponse(http.StatusOK, web.Bytes(gzipped.Bytes()), "Weir-Catalog", "1", "Content-Encoding", "gzip", "ETag", tag), nil
 	})
 }

@@ -37,22 +37,30 @@ func (s *Server) linesForChildren(ctx context.Context, e *edition, l *lineup.Lin
 		for _, c := range l.Channels {
 			channels[c.GuideID] = c
 		}
-		b, rows := s.newBuilder(nil), map[*pieces.Piece]*pieces.Piece{}
+		stored, _ := e.forChildren.Load(limit)
+		earlier, _ := stored.(*pieces.Set) // or nil
+		b, rows := s.newBuilder(earlier), map[*pieces.Piece]*pieces.Piece{}
 		for _, r := range e.rows {
 			c := channels[r.guideID]
 			if r.kind != programmeRow || c == nil || max(int(r.span.age), c.Stricter.During(r.span.from, r.span.to)) <= limit {
 				continue
 			}
-			text, err := r.piece.AppendText(nil)
+			key := pieces.KeyOf(fmt.Appendf(nil, "%x %q %v", r.piece.Key(), c.Title, c.Stricter))
+			locked, err := b.Add(key, func() ([]byte, error) {
+				text, err := r.piece.AppendText(nil)
+				return withoutLocked(text, c, limit), err
+			})
 			if err != nil {
-				return nil, 0, fmt.Errorf("read the EPG from cluster.state_dir: %w", err)
+				return nil, 0, fmt.Errorf("make a child's EPG in cluster.state_dir: %w", err)
 			}
-			text = withoutLocked(text, c, limit)
-			rows[r.piece], err = b.Add(pieces.KeyOf(text), func() ([]byte, error) { return text, nil })
-			if err != nil {
-				return nil, 0, noRoom(err)
-			}
+			rows[r.piece] = locked
 		}
+		set, err := b.Finish()
+		if err != nil {
+			return nil, 0, fmt.Errorf("make a child's EPG in cluster.state_dir: %w", err)
+		}
+		e.forChildren.Store(limit, set)
+		s.metrics.wroteEPG(b.Compressed, b.Reused)
 		return rows, int64(len(rows) * logoLineCost), nil
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"html"
+	"strings"
+	"sync"
 	"time"
 
 	"weir/internal/base/loadcache"
@@ -24,12 +26,34 @@ const (
 // An edition is one version of the origin's EPG in one time zone, in pieces that belong to one channel each. It never
 // changes.
 type edition struct {
-	version, contentType string
-	size                 int64 // bytes of text
-	rows                 []row // in the order of the text
-	set                  *pieces.Set
-	replaced             *loadcache.Cache // of [Server.linesWithLogos] and [Server.linesForChildren]
+	version     GuideVersion
+	contentType string
+	size        int64 // bytes of text
+	ends        int64 // when the last programme does, in Unix seconds
+	rows        []row // in the order of the text
+	set         *pieces.Set
+	replaced    *loadcache.Cache // of [Server.linesWithLogos] and [Server.linesForChildren]
+	forChildren *sync.Map        // the last *pieces.Set of each age limit; the editions of a zone share it
 }
+
+// newEdition returns the edition that follows an earlier one, which may be nil.
+func newEdition(version GuideVersion, contentType string, rows []row, set *pieces.Set, earlier *edition) *edition {
+	e := &edition{version: version, contentType: contentType, rows: rows, set: set,
+		replaced: loadcache.New(loadcache.Options{Bytes: maxLogoLines}), forChildren: &sync.Map{}}
+	if earlier != nil {
+		e.forChildren = earlier.forChildren
+	}
+	for _, r := range rows {
+		e.size += r.piece.Size()
+		e.ends = max(e.ends, r.span.to)
+	}
+	return e
+}
+
+func (e *edition) isLarge() bool { return e != nil && e.size > largeEPG }
+
+// isOver reports whether it has no programme that is still to end.
+func (e *edition) isOver() bool { return e.ends <= time.Now().Unix() }
 
 // A row says to whom a piece belongs.
 type row struct {
@@ -47,28 +71,97 @@ const (
 	programmeRow                // some of its programmes
 )
 
-// readEdition reads the origin's EPG, and compresses the pieces that an earlier edition lacks. That may be nil.
+// readEdition returns the origin's EPG. It writes only the pieces that an earlier edition lacks, which may be nil. Of a
+// large EPG it also fetches only those, unless they are many.
 func (s *Server) readEdition(ctx context.Context, zone *time.Location, earlier *edition) (*edition, error) {
+	if earlier.isLarge() && !earlier.set.HasFailed() {
+		if c := s.fetchChanges(ctx, earlier.version); c != nil {
+			if e, err := s.changeEdition(zone, earlier, c); err == nil { // else the disk has lost a piece, or fails below too
+				return e, nil
+			}
+		}
+	}
 	resp, err := fetch(ctx, s.opts.Edge, GuidePath)
 	if err != nil {
 		return nil, err
 	}
 	defer resp.Close()
-	var known *pieces.Set
-	if earlier != nil {
-		known = earlier.set
+	if earlier.is(versionOf(resp)) {
+		return earlier, nil
 	}
-	c := &cutter{zone: zone, builder: s.newBuilder(known)}
-	if err := eachLine(ctx, resp, c.add); err != nil {
+	c := s.newCutter(zone, earlier)
+	var runs runSummer
+	err = eachLine(ctx, resp, func(line []byte) {
+		runs.add(line)
+		c.add(line)
+	})
+	if err != nil {
 		return nil, err
 	}
+	return s.finishEdition(c, GuideVersion{versionOf(resp), runs.all()}, resp.Get("Content-Type"), earlier)
+}
+
+// is reports whether an edition, which may be nil, has a version and can be read.
+func (e *edition) is(tag string) bool { return e != nil && e.version.Tag == tag && !e.set.HasFailed() }
+
+// changeEdition returns an edition with some changes.
+func (s *Server) changeEdition(zone *time.Location, earlier *edition, changed *changes) (*edition, error) {
+	if earlier.is(changed.version.Tag) {
+		return earlier, nil
+	}
+	if changed.outline.Head == "" {
+		return nil, errors.New("the EPG was damaged meanwhile")
+	}
+	programmes := map[string][]row{}
+	for _, r := range earlier.rows {
+		if r.kind == programmeRow {
+			programmes[r.guideID] = append(programmes[r.guideID], r)
+		}
+	}
+	c := s.newCutter(zone, earlier)
+	for line := range strings.Lines(changed.outline.Head) {
+		c.add([]byte(line))
+	}
+	for _, run := range changed.outline.Runs {
+		text, differs := changed.texts[run.GuideID]
+		if !differs {
+			c.keep(programmes[run.GuideID])
+		}
+		for line := range bytes.Lines(text) {
+			c.add(line)
+		}
+	}
+	for line := range strings.Lines(changed.outline.Foot) {
+		c.add([]byte(line))
+	}
+	return s.finishEdition(c, changed.version, earlier.contentType, earlier)
+}
+
+// finishEdition makes an edition of a cutter's rows, and saves it.
+func (s *Server) finishEdition(c *cutter, version GuideVersion, contentType string, earlier *edition) (*edition, error) {
 	c.flush()
 	if c.err != nil {
 		return nil, c.err
 	}
+	set, err := c.builder.Finish()
+	if err != nil {
+		return nil, fmt.Errorf("write the EPG to cluster.state_dir: %w", err)
+	}
 	s.metrics.wroteEPG(c.builder.Compressed, c.builder.Reused)
-	return &edition{version: versionOf(resp), contentType: resp.Get("Content-Type"), size: c.size, rows: c.rows,
-		set: c.builder.Set(), replaced: loadcache.New(loadcache.Options{Bytes: maxLogoLines})}, nil
+	e := newEdition(version, contentType, c.rows, set, earlier)
+	s.saveEdition(c.zone, e)
+	return e, nil
+}
+
+func (s *Server) newCutter(zone *time.Location, earlier *edition) *cutter {
+	var known *pieces.Set
+	if earlier != nil {
+		known = earlier.set
+	}
+	if disk, saves := s.diskOf(zone); saves {
+		return &cutter{zone: zone, builder: pieces.NewSavingBuilder(disk, known)}
+	}
+	return &cutter{zone: zone, builder: s.newBuilder(known)}
 }
 
 func (s *Server) newBuilder(earlier *pieces.Set) *pieces.Builder {
@@ -86,7 +179,6 @@ type cutter struct {
 	zone    *time.Location
 	builder *pieces.Builder
 	rows    []row
-	size    int64
 	err     error // the first one; no row is added after it
 
 	// These describe the next row.
@@ -121,6 +213,21 @@ func (c *cutter) add(line []byte) {
 	}
 }
 
+// keep adds rows of the earlier edition.
+func (c *cutter) keep(rows []row) {
+	c.flush()
+	c.kind, c.escapedID = frameRow, ""
+	for _, r := range rows {
+		kept, err := c.builder.Reuse([]pieces.Key{r.piece.Key()})
+		if err != nil {
+			c.err = cmp.Or(c.err, err)
+			return
+		}
+		r.piece = kept[0]
+		c.rows = append(c.rows, r)
+	}
+}
+
 // flush ends a row.
 func (c *cutter) flush() {
 	text, span := c.text, c.span
@@ -128,7 +235,7 @@ func (c *cutter) flush() {
 	if len(text) == 0 || c.err != nil {
 		return
 	}
-	if len(c.rows) == maxRows {
+	if len(c.rows) >= maxRows {
 		c.err = fmt.Errorf("the EPG has more than %d channels and runs of their programmes", maxRows)
 		return
 	}
@@ -146,7 +253,6 @@ func (c *cutter) flush() {
 		return
 	}
 	c.rows = append(c.rows, row{c.kind, c.guideID, piece, span})
-	c.size += int64(len(text))
 }
 
 // ownerOf returns the kind of a line, and the escaped ID of its channel.

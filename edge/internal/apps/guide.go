@@ -3,6 +3,7 @@ package apps
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"weir/edge/internal/personal"
@@ -17,13 +18,7 @@ const GuidePath = "/guide.xml"
 // guide responds with the XMLTV of the viewer's channels, with times in a zone: some apps ignore their offsets. The
 // programmes may be those of the version before the origin's, but the channels follow the lineup and the viewer's rights.
 func (s *Server) guide(ctx context.Context, req *web.Request, v *Viewer, l *lineup.Lineup, zone *time.Location) (*web.Response, error) {
-	resp, err := fetch(ctx, s.opts.Edge, GuidePath)
-	if err != nil {
-		return nil, err
-	}
-	version := versionOf(resp)
-	resp.Close()
-	e, err := s.keeperOf(zone).get(ctx, version)
+	e, err := s.editionIn(ctx, zone)
 	if err != nil {
 		return nil, err
 	}
@@ -52,6 +47,46 @@ func (s *Server) guide(ctx context.Context, req *web.Request, v *Viewer, l *line
 	return personal.Join(req, e.contentType, chosen), nil
 }
 
+// editionIn returns the EPG in a zone. An earlier or a saved one stands in while the origin starts, fails or is slow.
+func (s *Server) editionIn(ctx context.Context, zone *time.Location) (*edition, error) {
+	k := s.keeperOf(zone)
+	e, isSaved := k.peek()
+	if !isSaved || !e.isLarge() {
+		tag, err := s.guideTag(ctx, e)
+		if err == nil {
+			return k.get(ctx, tag)
+		}
+		if e == nil || e.isOver() {
+			return nil, err
+		}
+	}
+	k.check(ctx, "") // the renewal reports an origin that fails
+	return e, nil
+}
+
+// guideTag returns the version of the origin's EPG, for one who has an edition or nil. The outline of a large EPG has it
+// too, and spares the cache a download of the whole.
+func (s *Server) guideTag(ctx context.Context, e *edition) (string, error) {
+	if e != nil && !e.isOver() {
+		var cancel func()
+		ctx, cancel = context.WithTimeout(ctx, patience)
+		defer cancel()
+	}
+	path := GuidePath
+	if e.isLarge() {
+		path = lineup.OutlinePath
+	}
+	resp, err := fetch(ctx, s.opts.Edge, path)
+	if errors.Is(err, ErrAbsent) && path != GuidePath { // an origin of release 1.1
+		resp, err = fetch(ctx, s.opts.Edge, GuidePath)
+	}
+	if err != nil {
+		return "", err
+	}
+	defer resp.Close()
+	return versionOf(resp), nil
+}
+
 // keeperOf returns the keeper of the EPG in a zone. There is one for UTC, and one for the zone that was last set.
 func (s *Server) keeperOf(zone *time.Location) *keeper {
 	s.mu.Lock()
@@ -64,7 +99,8 @@ func (s *Server) keeperOf(zone *time.Location) *keeper {
 		*k = &keeper{zone: zone.String(), log: s.opts.Lineups.log,
 			read: func(ctx context.Context, earlier *edition) (*edition, error) {
 				return s.readEdition(ctx, zone, earlier)
-			}}
+			},
+			load: func() (*edition, error) { return s.loadEdition(zone) }}
 	}
 	return *k
 }

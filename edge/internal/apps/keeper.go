@@ -23,12 +23,16 @@ const (
 type keeper struct {
 	zone string
 	read func(ctx context.Context, earlier *edition) (*edition, error)
+	load func() (*edition, error) // returns the saved one, or nil
 	log  *slog.Logger
+
+	loaded sync.Once
 
 	mu      sync.Mutex // guards what follows, and due and err of last
 	latest  *edition   // nil: there has been none
 	last    *renewal
 	failing bool
+	isSaved bool // latest is from before the start, and no renewal has ended
 }
 
 // A renewal is one reading of the origin's EPG.
@@ -37,6 +41,24 @@ type renewal struct {
 	done    chan struct{}
 	due     time.Time // of the next; zero while this one runs
 	err     error
+}
+
+// peek returns the latest edition or nil, and whether it is the saved one and still unchecked.
+func (k *keeper) peek() (e *edition, isSaved bool) {
+	k.loaded.Do(k.restore)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.latest, k.isSaved
+}
+
+func (k *keeper) restore() {
+	e, err := k.load()
+	if err != nil {
+		k.log.Warn("the saved EPG is of no use, and is made anew", "error", err)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.latest, k.isSaved = e, e != nil
 }
 
 // get returns the edition of a version, or the earlier one if that is not ready in time or cannot be read.
@@ -68,7 +90,7 @@ func (k *keeper) check(ctx context.Context, version string) (*edition, *renewal)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	now := time.Now()
-	if k.latest != nil && k.latest.version == version {
+	if k.latest.is(version) {
 		return k.latest, nil
 	}
 	if k.last == nil || !k.last.due.IsZero() && !now.Before(k.last.due) {
@@ -98,12 +120,13 @@ func (k *keeper) finish(r *renewal, e *edition, err error) (failedBefore bool) {
 		rest = checkEvery
 	case err != nil:
 		rest = max(rest, checkEvery)
-	case e.size <= largeEPG:
+	case !e.isLarge():
 		rest = 0
 	}
 	if err == nil {
 		k.latest = e
 	}
+	k.isSaved = false
 	r.due, r.err = time.Now().Add(rest), err
 	failedBefore, k.failing = k.failing, err != nil
 	return failedBefore

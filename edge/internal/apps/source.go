@@ -1,8 +1,8 @@
 package apps
 
 import (
+	"bytes"
 	"context"
-	"html"
 
 	"weir/internal/base/loadcache"
 	"weir/internal/protocol/lineup"
@@ -50,26 +50,46 @@ func (s *Server) Programmes(ctx context.Context, channel string) ([]lineup.Progr
 
 // ScanGuide calls add with each programme of the whole EPG, without its description, unless that still has the known
 // version. It returns the present version.
-func (s *Server) ScanGuide(ctx context.Context, known string, add func(guideID string, p lineup.Programme)) (version string, _ error) {
+func (s *Server) ScanGuide(ctx context.Context, known GuideVersion, add func(guideID string, p lineup.Programme)) (GuideVersion, error) {
 	resp, err := fetch(ctx, s.opts.Edge, GuidePath)
 	if err != nil {
-		return "", err
+		return GuideVersion{}, err
 	}
 	defer resp.Close()
-	version = resp.Get("ETag")
-	if version == known && version != "" {
-		return version, nil
+	tag := resp.Get("ETag")
+	if tag == known.Tag && tag != "" {
+		return known, nil
 	}
-	var escapedID, id string // the programmes of a channel stand together
-	return version, eachLine(ctx, resp, func(line []byte) {
-		p, ok := lineup.ProgrammeIn(line)
-		if !ok {
-			return
+	var runs runSummer
+	err = eachLine(ctx, resp, func(line []byte) {
+		id := runs.add(line)
+		if p, ok := lineup.ProgrammeIn(line); ok {
+			add(id, p)
 		}
-		if text := valueOf(line, ` channel="`); string(text) != escapedID {
-			escapedID = string(text)
-			id = html.UnescapeString(escapedID)
-		}
-		add(id, p)
 	})
+	return GuideVersion{tag, runs.all()}, err
+}
+
+// GuideChanges are what a version of the EPG changes in an earlier one. A channel that its Runs lack has no programmes.
+type GuideChanges struct {
+	Version    GuideVersion
+	Programmes map[string][]lineup.Programme // all of each channel that has others now, without descriptions
+}
+
+// GuideChanges returns what the origin's EPG changes in a known one, or nil if that takes [Server.ScanGuide].
+func (s *Server) GuideChanges(ctx context.Context, known GuideVersion) *GuideChanges {
+	c := s.fetchChanges(ctx, known)
+	if c == nil {
+		return nil
+	}
+	programmes := map[string][]lineup.Programme{}
+	for id, text := range c.texts {
+		programmes[id] = nil
+		for line := range bytes.Lines(text) {
+			if p, ok := lineup.ProgrammeIn(line); ok {
+				programmes[id] = append(programmes[id], p)
+			}
+		}
+	}
+	return &GuideChanges{c.version, programmes}
 }

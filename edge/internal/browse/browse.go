@@ -18,6 +18,7 @@ import (
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/viewerapi"
+	"weir/internal/storage/spill"
 	"weir/internal/transport/web"
 )
 
@@ -35,7 +36,9 @@ const (
 type Source interface {
 	Lineup(context.Context) (*lineup.Lineup, error)
 	Programmes(ctx context.Context, channel string) ([]lineup.Programme, error)
-	ScanGuide(ctx context.Context, known string, add func(guideID string, p lineup.Programme)) (version string, _ error)
+	ScanGuide(ctx context.Context, known apps.GuideVersion, add func(guideID string, p lineup.Programme)) (apps.GuideVersion, error)
+	GuideChanges(ctx context.Context, known apps.GuideVersion) *apps.GuideChanges
+	GuideDisk() spill.Disk
 }
 
 // Options configures a [Server]. All fields are required.
@@ -71,6 +74,8 @@ type operation struct {
 	api.Operation
 	open   func(context.Context) (*document, error) // for all
 	browse func(*view, query) (any, error)          // for an admitted viewer
+
+	needsGuide bool // its response would be wrong without the programmes
 }
 
 // New returns a Server.
@@ -85,7 +90,7 @@ func New(o Options) *Server {
 		selections:  loadcache.New(loadcache.Options{Bytes: maxSelections}),
 		responses:   loadcache.New(loadcache.Options{Bytes: maxResponses}),
 	}
-	s.guide = &refresher[guide]{every: 5 * time.Second, load: s.loadGuide, isSlow: guide.isLarge, warn: func(err error) {
+	s.guide = &refresher[guide]{every: 5 * time.Second, load: s.loadGuide, restore: s.restoreGuide, isSlow: guide.isLarge, warn: func(err error) {
 		o.Log.Warn("no new EPG: the viewers' app keeps the programmes that it has", "error", err)
 	}}
 	s.watched = &refresher[map[string]float64]{every: time.Minute, load: s.loadWatched, warn: func(err error) {
@@ -98,8 +103,8 @@ func New(o Options) *Server {
 		"listTitles":   {browse: (*view).lookUp},
 		"listGenres":   {browse: (*view).listGenres},
 		"listChannels": {browse: (*view).listChannels},
-		"getGrid":      {browse: (*view).grid},
-		"getProgramme": {browse: (*view).broadcast},
+		"getGrid":      {browse: (*view).grid, needsGuide: true},
+		"getProgramme": {browse: (*view).broadcast, needsGuide: true},
 		"listMovies":   {browse: (*view).listMovies},
 		"listSeries":   {browse: (*view).listSeries},
 		"listEpisodes": {browse: (*view).listEpisodes},
@@ -153,8 +158,11 @@ func (s *Server) documentFor(ctx context.Context, req *web.Request, op *operatio
 	if err != nil {
 		return nil, err
 	}
-	g, _ := s.guide.get(ctx)
-	key := fmt.Sprintln(op.ID, q.Encode(), l.Version, x.version, g.version, time.Now().Unix()/shareFor, viewer.Reach)
+	g, err := s.guideFor(ctx, op)
+	if err != nil {
+		return nil, err
+	}
+	key := fmt.Sprintln(op.ID, q.Encode(), l.Version, x.version, g.version.Tag, time.Now().Unix()/shareFor, viewer.Reach)
 	return s.shared(ctx, key, func() (*document, error) {
 		v, err := s.viewOf(ctx, l, x, g, viewer)
 		if err != nil {

@@ -3,11 +3,17 @@ package browse
 import (
 	"cmp"
 	"context"
+	"errors"
+	"maps"
 	"math"
+	"net/http"
 	"slices"
 	"sort"
+	"time"
 
+	"weir/edge/internal/apps"
 	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 )
 
 // These are bytes of memory.
@@ -21,13 +27,24 @@ const (
 // largeGuide is from how many programmes on viewers do not wait for the next guide.
 const largeGuide = 5000
 
+// maxAdded is after how many programmes in changes the EPG is read whole again.
+const maxAdded = 50_000
+
+// firstPatience is how long a request for programmes waits while the edge has none.
+const firstPatience = 2 * time.Second
+
 // A guide has all programmes but for their descriptions. It never changes.
 type guide struct {
-	version    string
+	version    apps.GuideVersion
 	channels   map[string][]slot // by guide ID. The slots of a channel are in order, and do not overlap
 	contents   []content         // each once
 	texts      texts
 	programmes int
+
+	// These say what has changed since the last whole reading. The contents and the texts still have what that replaced.
+	base    string                        // the tag of that reading
+	changed map[string][]lineup.Programme // by guide ID; nil: the guide is that reading
+	added   int                           // programmes
 }
 
 func (g guide) isLarge() bool { return g.programmes >= largeGuide }
@@ -45,42 +62,131 @@ type content struct {
 	age                         uint8 // of its highest rating
 }
 
-// loadGuide reads the EPG of the origins, if it is not the last one.
-func (s *Server) loadGuide(ctx context.Context, last guide) (g guide, err error) {
-	g.channels = map[string][]slot{}
-	known, texts, size := map[content]uint32{}, newTextsBuilder(), 0
-	g.version, err = s.opts.Source.ScanGuide(ctx, last.version, func(id string, p lineup.Programme) {
-		start, end := p.Start.Unix(), p.End.Unix()
-		if start < 0 || end <= start || end > math.MaxUint32 || size+texts.size() > maxGuide {
-			return
-		}
-		c := content{texts.add(p.Title), texts.add(p.Subtitle), texts.addCategories(p.Categories), p.Image, p.Age}
-		n, ok := known[c]
-		if !ok {
-			n = uint32(len(g.contents))
-			known[c] = n
-			g.contents = append(g.contents, c)
-			size += contentCost
-		}
-		slots := g.channels[id]
-		if slots == nil {
-			size += len(id) + channelCost
-		}
-		g.channels[id] = append(slots, slot{uint32(start), uint32(end), n})
-		g.programmes++
-		size += slotCost
-	})
-	if err != nil || g.version == last.version && g.version != "" {
+// guideFor returns the guide for an operation. One that is about programmes gets an error rather than a guide that lacks
+// them only because they are not read yet. The others do without.
+func (s *Server) guideFor(ctx context.Context, op *operation) (guide, error) {
+	g, version := s.guide.get(ctx)
+	if version > 0 || !op.needsGuide {
+		return g, nil
+	}
+	g, version, err := s.guide.await(ctx, firstPatience)
+	if version > 0 || errors.Is(err, apps.ErrAbsent) {
+		return g, nil
+	}
+	return g, &web.Error{Status: http.StatusServiceUnavailable, Reason: "starting", RetryAfter: time.Second,
+		Err: errors.New("the edge has not read the EPG yet")}
+}
+
+// loadGuide reads the EPG of the origins, if it is not the last one. Of a large one it reads only the changes, unless
+// they are many.
+func (s *Server) loadGuide(ctx context.Context, last guide) (guide, error) {
+	g, err := s.readGuide(ctx, last)
+	if err != nil || g.version.Tag == last.version.Tag && g.version.Tag != "" {
 		return last, err
 	}
-	if size+texts.size() > maxGuide {
+	s.saveGuide(&g)
+	return g, nil
+}
+
+func (s *Server) readGuide(ctx context.Context, last guide) (guide, error) {
+	if last.isLarge() && last.added < maxAdded {
+		if c := s.opts.Source.GuideChanges(ctx, last.version); c != nil && c.Version.Tag == last.version.Tag {
+			return last, nil
+		} else if c != nil {
+			return last.with(c), nil
+		}
+	}
+	b := newGuideBuilder(guide{})
+	version, err := s.opts.Source.ScanGuide(ctx, last.version, b.add)
+	if err != nil {
+		return last, err
+	}
+	if b.isFull() {
 		s.opts.Log.Warn("the EPG is too large for the viewers' app, whose last channels have no programmes: shorten the sources in catalog.guide")
 	}
+	g := b.build()
+	g.version, g.base = version, version.Tag
+	return g, nil
+}
+
+// with returns the guide that some changes make of g.
+func (g guide) with(c *apps.GuideChanges) guide {
+	channels, changed := map[string][]slot{}, map[string][]lineup.Programme{}
+	maps.Copy(channels, g.channels)
+	maps.Copy(changed, g.changed)
+	if len(c.Programmes) > 0 {
+		b := newGuideBuilder(g)
+		for id, all := range c.Programmes {
+			for _, p := range all {
+				b.add(id, p)
+			}
+			delete(channels, id)
+			changed[id] = all
+		}
+		more := b.build()
+		maps.Copy(channels, more.channels)
+		g.contents, g.texts = more.contents, more.texts
+		g.added += more.programmes
+	}
+	g.programmes = 0
+	for id, slots := range channels {
+		if _, stays := c.Version.Runs[id]; stays {
+			g.programmes += len(slots)
+		} else {
+			delete(channels, id)
+			delete(changed, id)
+		}
+	}
+	g.version, g.channels, g.changed = c.Version, channels, changed
+	return g
+}
+
+// A guideBuilder collects programmes.
+type guideBuilder struct {
+	guide guide
+	texts *textsBuilder
+	known map[content]uint32
+	size  int // bytes, without the texts
+}
+
+// newGuideBuilder returns a builder without channels, whose contents and texts begin with those of an earlier guide.
+func newGuideBuilder(earlier guide) *guideBuilder {
+	return &guideBuilder{guide: guide{channels: map[string][]slot{}, contents: slices.Clip(earlier.contents)},
+		texts: newTextsBuilder(earlier.texts), known: map[content]uint32{},
+		size: contentCost*len(earlier.contents) + slotCost*earlier.programmes}
+}
+
+func (b *guideBuilder) isFull() bool { return b.size+b.texts.size() > maxGuide }
+
+func (b *guideBuilder) add(id string, p lineup.Programme) {
+	g, start, end := &b.guide, p.Start.Unix(), p.End.Unix()
+	if start < 0 || end <= start || end > math.MaxUint32 || b.isFull() {
+		return
+	}
+	c := content{b.texts.add(p.Title), b.texts.add(p.Subtitle), b.texts.addCategories(p.Categories), p.Image, p.Age}
+	n, ok := b.known[c]
+	if !ok {
+		n = uint32(len(g.contents))
+		b.known[c] = n
+		g.contents = append(g.contents, c)
+		b.size += contentCost
+	}
+	slots := g.channels[id]
+	if slots == nil {
+		b.size += len(id) + channelCost
+	}
+	g.channels[id] = append(slots, slot{uint32(start), uint32(end), n})
+	g.programmes++
+	b.size += slotCost
+}
+
+func (b *guideBuilder) build() guide {
+	g := b.guide
 	for id, slots := range g.channels {
 		g.channels[id] = withoutOverlaps(slots)
 	}
-	g.contents, g.texts = slices.Clone(g.contents), texts.build()
-	return g, nil
+	g.contents, g.texts = slices.Clone(g.contents), b.texts.build()
+	return g
 }
 
 // withoutOverlaps keeps the longest of the programmes that share a time, which is what an origin says is on.

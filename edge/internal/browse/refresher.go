@@ -18,15 +18,18 @@ const (
 
 // A refresher keeps the last good result of a slow load, and repeats that in the background while viewers want it.
 type refresher[T any] struct {
-	every  time.Duration
-	load   func(ctx context.Context, last T) (T, error)
-	warn   func(error)  // gets the first of each run of failures
-	isSlow func(T) bool // reports whether the load after a value takes too long to wait for; nil: none does
+	every   time.Duration
+	load    func(ctx context.Context, last T) (T, error)
+	warn    func(error)      // gets the first of each run of failures
+	isSlow  func(T) bool     // reports whether the load after a value takes too long to wait for; nil: none does
+	restore func() (T, bool) // returns the value from before a restart; nil: there is none
+
+	restored sync.Once
 
 	mu      sync.Mutex // guards what follows
 	value   T
-	version int // counts the good loads
-	failing bool
+	version int           // counts the good loads, and the restored value
+	err     error         // of the last load
 	started time.Time     // of the latest load
 	awaited bool          // viewers wait for that one
 	due     time.Time     // of the next
@@ -35,6 +38,7 @@ type refresher[T any] struct {
 
 // get returns the value, which is zero before the first good load. It waits only for a load that has just started.
 func (r *refresher[T]) get(ctx context.Context) (value T, version int) {
+	r.restored.Do(r.begin)
 	if done, wait := r.start(ctx); done != nil && wait > 0 {
 		select {
 		case <-done:
@@ -45,6 +49,35 @@ func (r *refresher[T]) get(ctx context.Context) (value T, version int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.value, r.version
+}
+
+func (r *refresher[T]) begin() {
+	if r.restore == nil {
+		return
+	}
+	if value, ok := r.restore(); ok {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.value, r.version = value, 1
+		r.due = time.Now() // so the first load is not overdue
+	}
+}
+
+// await waits for a load that runs, and then returns the value and the error of the last load.
+func (r *refresher[T]) await(ctx context.Context, most time.Duration) (value T, version int, _ error) {
+	r.mu.Lock()
+	done := r.done
+	r.mu.Unlock()
+	if done != nil {
+		select {
+		case <-done:
+		case <-time.After(most):
+		case <-ctx.Done():
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.value, r.version, r.err
 }
 
 // start starts a load if one is due. It returns the load that runs, and how long that is worth waiting for.
@@ -76,6 +109,9 @@ func (r *refresher[T]) finish(value T, err error) (failedBefore bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	rest := r.every
+	if r.version == 0 && err != nil {
+		rest /= 5 // viewers have nothing meanwhile
+	}
 	if err == nil {
 		r.value = value
 		r.version++
@@ -84,6 +120,6 @@ func (r *refresher[T]) finish(value T, err error) (failedBefore bool) {
 	r.due = time.Now().Add(rest)
 	close(r.done)
 	r.done = nil
-	failedBefore, r.failing = r.failing, err != nil
+	failedBefore, r.err = r.err != nil, err
 	return failedBefore
 }

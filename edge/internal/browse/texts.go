@@ -2,6 +2,7 @@ package browse
 
 import (
 	"hash/maphash"
+	"slices"
 	"strings"
 
 	"weir/internal/format/plaintext"
@@ -65,8 +66,15 @@ type textsBuilder struct {
 	known         map[uint64]textID // by hash. With 64 bits and a secret seed, two texts practically never share one
 }
 
-func newTextsBuilder() *textsBuilder {
-	return &textsBuilder{ends: []textEnd{{}}, seed: maphash.MakeSeed(), known: map[uint64]textID{}}
+// newTextsBuilder returns a builder that begins with earlier texts. It adds one of those again if it gets it.
+func newTextsBuilder(earlier texts) *textsBuilder {
+	b := &textsBuilder{ends: slices.Clip(earlier.ends), seed: maphash.MakeSeed(), known: map[uint64]textID{}}
+	if len(b.ends) == 0 {
+		b.ends = []textEnd{{}}
+	}
+	b.shown.WriteString(earlier.shown)
+	b.folded.WriteString(earlier.folded)
+	return b
 }
 
 // add returns the ID of a text of the EPG, which loses its markup and is shortened.

@@ -29,6 +29,12 @@ func ProgrammeIn(line []byte) (p Programme, ok bool) {
 	return p, badStart == nil && badEnd == nil
 }
 
+// DescriptionIn returns the description in a programme's line, or "".
+func DescriptionIn(line []byte) string {
+	_, text, _ := nextElement(line, "<desc")
+	return html.UnescapeString(string(text))
+}
+
 // between returns what follows the first opening, up to a closing.
 func between(text []byte, opening, closing string) []byte {
 	_, text, _ = bytes.Cut(text, []byte(opening))

@@ -32,17 +32,24 @@ func Text(all []*Piece) *io.SectionReader {
 // Gzip returns [Text] as one gzip member. RFC 1952 allows several, but the decoders of many apps stop after the first.
 func Gzip(all []*Piece) *io.SectionReader {
 	var j joined
-	var sum, size uint32 // the size is "modulo 2^32" (section 2.3.1)
 	j.add(strings.NewReader(gzipHeader), span{0, int64(len(gzipHeader))})
 	for _, p := range all {
-		j.add(p.set.deflated, p.deflated)
-		sum = crc.Multiply(sum, p.shift) ^ p.crc
-		size += uint32(p.text.n)
+		j.add(p.volume.deflated, p.deflated)
 	}
+	sum, size := Sum(all)
 	trailer := binary.LittleEndian.AppendUint32([]byte(lastBlock), sum)
-	trailer = binary.LittleEndian.AppendUint32(trailer, size)
+	trailer = binary.LittleEndian.AppendUint32(trailer, uint32(size)) // "modulo 2^32" (section 2.3.1)
 	j.add(bytes.NewReader(trailer), span{0, int64(len(trailer))})
 	return io.NewSectionReader(&j, 0, j.size)
+}
+
+// Sum returns the CRC-32 and the length of [Text].
+func Sum(all []*Piece) (sum uint32, size int64) {
+	for _, p := range all {
+		sum = crc.Multiply(sum, p.shift) ^ p.crc
+		size += p.text.n
+	}
+	return sum, size
 }
 
 // Digest returns what stands for the bytes of both [Text] and [Gzip].

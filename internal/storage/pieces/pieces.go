@@ -1,14 +1,18 @@
 // Package pieces keeps a large text on disk in pieces that are compressed one by one, and joins any choice of them.
 //
 // It promises that a choice is one gzip member with the right checksum, that joining neither reads nor copies a piece,
-// and that a piece which the next version of the text has too is not compressed again.
+// that a piece which the next version of the text has too is not compressed again and mostly stays where it is, and
+// that no damaged byte of a saved version is passed on.
 package pieces
 
 import (
 	"crypto/sha256"
+	"errors"
+	"hash/crc32"
 	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/klauspost/compress/flate"
 
@@ -24,23 +28,62 @@ func KeyOf(text []byte) Key {
 	return Key(sum[:len(Key{})])
 }
 
-// A Set has the pieces of one version of a text. It never changes once it is built. Its files go with the last
-// reference to it or to one of its pieces.
+// A Set has the pieces of one version of a text. It never changes once it is built.
 type Set struct {
+	disk    spill.Disk
+	volumes []*volume
+	byKey   map[Key]*Piece
+}
+
+// Piece returns the piece of a key, or nil.
+func (s *Set) Piece(key Key) *Piece { return s.byKey[key] }
+
+// HasFailed reports whether a read of one of its pieces has. The next set makes anew what is lost.
+func (s *Set) HasFailed() bool {
+	return slices.ContainsFunc(s.volumes, func(v *volume) bool {
+		return v.damaged.Load() || v.deflated.HasFailed() || v.text != nil && v.text.HasFailed()
+	})
+}
+
+// A volume has the pieces that one builder has written. Later versions share it, and it is closed with the last
+// reference to one of its pieces.
+type volume struct {
+	name     string       // with which those of its files begin; "": they have none
 	text     *spill.Spool // nil: the disk had no room for it, so readers decompress
 	deflated *spill.Spool
-	byKey    map[Key]*Piece
+	damaged  atomic.Bool
+}
+
+// isSound reports whether the next version may leave pieces in the volume.
+func (v *volume) isSound() bool {
+	return v.text != nil && !v.damaged.Load() && v.text.IsSound() && v.deflated.IsSound()
+}
+
+func (v *volume) sync() error {
+	if v.text == nil {
+		return v.deflated.Sync()
+	}
+	return errors.Join(v.text.Sync(), v.deflated.Sync())
 }
 
 // A Piece is a part of a text, and its blocks of DEFLATE. Those refer to nothing before them, end with a whole byte,
 // and are not the last of a stream.
 type Piece struct {
-	set            *Set
+	key            Key
+	volume         *volume
 	text, deflated span
 	crc            uint32 // of the text
 	shift          uint32 // the factor for the CRC of what stands before it
 	digest         Key    // of the blocks
+	blocksCRC      uint32
+	isTextWhole    func() bool // nil: this process has written it
 }
+
+// Key returns the key with which the piece was added.
+func (p *Piece) Key() Key { return p.key }
+
+// Size returns how many bytes its text has.
+func (p *Piece) Size() int64 { return p.text.n }
 
 // A span is a part of a spool.
 type span struct{ off, n int64 }
@@ -53,10 +96,29 @@ func (p *Piece) AppendText(dst []byte) ([]byte, error) {
 
 // source returns where the text can be read.
 func (p *Piece) source() (from io.ReaderAt, off int64) {
-	if p.set.text == nil {
+	if !p.hasText() {
 		return inflater{p}, 0
 	}
-	return p.set.text, p.text.off
+	return p.volume.text, p.text.off
+}
+
+// hasText reports whether the volume has the text. If not, readers decompress.
+func (p *Piece) hasText() bool {
+	return p.volume.text != nil && (p.isTextWhole == nil || p.isTextWhole())
+}
+
+var errDamaged = errors.New("a piece of the EPG is damaged")
+
+// appendBlocks appends the blocks of the piece, and checks them.
+func (p *Piece) appendBlocks(dst []byte) ([]byte, error) {
+	all, err := appendFrom(dst, p.volume.deflated, p.deflated)
+	if err == nil && crc32.ChecksumIEEE(all[len(dst):]) != p.blocksCRC {
+		err = errDamaged
+	}
+	if err != nil {
+		p.volume.damaged.Store(true)
+	}
+	return all, err
 }
 
 func appendFrom(dst []byte, from io.ReaderAt, s span) ([]byte, error) {
@@ -70,7 +132,7 @@ type inflater struct{ piece *Piece }
 
 // ReadAt implements [io.ReaderAt].
 func (i inflater) ReadAt(p []byte, off int64) (int, error) {
-	blocks := io.NewSectionReader(i.piece.set.deflated, i.piece.deflated.off, i.piece.deflated.n)
+	blocks := io.NewSectionReader(i.piece.volume.deflated, i.piece.deflated.off, i.piece.deflated.n)
 	text := flate.NewReader(io.MultiReader(blocks, strings.NewReader(lastBlock)))
 	if _, err := io.CopyN(io.Discard, text, off); err != nil {
 		return 0, err

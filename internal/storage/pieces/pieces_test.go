@@ -16,6 +16,7 @@ import (
 	"weir/internal/storage/spill"
 )
 
+// addAll finishes a builder with some texts.
 func addAll(t *testing.T, b *Builder, texts [][]byte) (all []*Piece) {
 	t.Helper()
 	for _, text := range texts {
@@ -24,6 +25,9 @@ func addAll(t *testing.T, b *Builder, texts [][]byte) (all []*Piece) {
 			t.Fatal(err)
 		}
 		all = append(all, p)
+	}
+	if _, err := b.Finish(); err != nil {
+		t.Fatal(err)
 	}
 	return all
 }
@@ -64,7 +68,7 @@ func TestAnyChoiceOfPiecesIsOneGzipMember(t *testing.T) {
 	}
 	first := NewBuilder(spill.Disk{Dir: t.TempDir()}, nil)
 	addAll(t, first, texts[:12])
-	all := addAll(t, NewBuilder(spill.Disk{Dir: t.TempDir()}, first.Set()), texts)
+	all := addAll(t, NewBuilder(spill.Disk{Dir: t.TempDir()}, first.set), texts)
 	for round := range 20 {
 		var chosen []*Piece
 		var want []byte
@@ -95,7 +99,7 @@ func TestOnlyNewPiecesAreCompressed(t *testing.T) {
 	first := NewBuilder(disk, nil)
 	before := addAll(t, first, [][]byte{line("a"), line("b"), line("c")})
 	texts := [][]byte{line("a"), line("d"), line("c")}
-	second := NewBuilder(disk, first.Set())
+	second := NewBuilder(disk, first.set)
 	after := addAll(t, second, texts)
 	if second.Compressed != 1000 || second.Reused != 2000 {
 		t.Errorf("%d bytes were compressed and %d reused, want 1000 and 2000", second.Compressed, second.Reused)
@@ -113,10 +117,10 @@ func TestAVersionLastsAsLongAsItsReaders(t *testing.T) {
 	first := NewBuilder(disk, nil)
 	all := addAll(t, first, [][]byte{noise[:1<<20], noise[1<<20:]})
 	gzipped, plain := Gzip(all), Text(all)
-	files := []weak.Pointer[spill.Spool]{weak.Make(first.Set().text), weak.Make(first.Set().deflated)}
-	second := NewBuilder(disk, first.Set())
+	files := []weak.Pointer[spill.Spool]{weak.Make(first.volume.text), weak.Make(first.volume.deflated)}
+	second := NewBuilder(disk, first.set)
 	addAll(t, second, [][]byte{noise[:1<<20]})
-	next := second.Set()
+	next := second.set
 	runtime.GC()
 	text, err := io.ReadAll(plain)
 	if err != nil || !bytes.Equal(text, noise) || !bytes.Equal(firstMember(t, gzipped), noise) {
@@ -138,10 +142,10 @@ func TestWithoutRoomOnDiskOnlyTheBlocksAreKept(t *testing.T) {
 	}
 	full := NewBuilder(spill.Disk{Dir: t.TempDir(), KeepFree: math.MaxInt64}, nil)
 	inMemory := addAll(t, full, texts)
-	if full.Set().text != nil {
+	if full.volume.text != nil {
 		t.Error("the text is kept in memory")
 	}
-	onDisk := addAll(t, NewBuilder(spill.Disk{Dir: t.TempDir()}, full.Set()), texts[:3])
+	onDisk := addAll(t, NewBuilder(spill.Disk{Dir: t.TempDir()}, full.set), texts[:3])
 	for _, all := range [][]*Piece{inMemory[:3], onDisk} {
 		got, err := io.ReadAll(Text(all))
 		if err != nil || !bytes.Equal(got, bytes.Join(texts[:3], nil)) {

@@ -1,0 +1,94 @@
+package browse
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"weir/edge/internal/apps"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/lineup"
+)
+
+// A changingSource has changes of the EPG that the test sets.
+type changingSource struct {
+	*apps.Server
+	changes *apps.GuideChanges
+}
+
+func (s changingSource) GuideChanges(context.Context, apps.GuideVersion) *apps.GuideChanges {
+	return s.changes
+}
+
+// startIn starts an edge with a state directory.
+func (r *rig) startIn(dir string, changes *apps.GuideChanges) {
+	log := slog.New(slog.DiscardHandler)
+	source := apps.New(apps.Options{Edge: r, Lineups: apps.NewFollower(r, filepath.Join(dir, "lineup.json.gz"), log)})
+	r.server = New(Options{Source: changingSource{source, changes}, Admit: r.Admit, Log: log,
+		Watched: func() (map[string]float64, error) { return nil, nil }})
+}
+
+// After a restart the grid has its programmes without an origin. If they are damaged, it is not empty but refused.
+func TestTheGridIsSavedOverARestart(t *testing.T) {
+	withSample(t, func(r *rig) {
+		dir, files := t.TempDir(), r.files.Load()
+		r.startIn(dir, nil)
+		r.want("grid?to=946687200", "rows.programmes.title", "Wind & Weather|Quiz")
+		r.files.Store(nil)
+		r.startIn(dir, nil)
+		r.want("grid?to=946687200", "rows.programmes.title", "Wind & Weather|Quiz")
+		if text := r.get("paid", "search?q=weather"); !strings.Contains(text, "Next Weather") || strings.Contains(text, "paid") {
+			t.Errorf("a search finds %s", text)
+		}
+
+		if err := os.Truncate(filepath.Join(dir, "epg", guideFile), 100); err != nil {
+			t.Fatal(err)
+		}
+		r.startIn(dir, nil)
+		r.want("grid", "", "starting")
+		r.want("channels", "total", "3")
+		r.files.Store(files)
+		time.Sleep(2 * loadTimeout)
+		r.want("grid?channel=tele", "total", "1")
+		if _, ok := r.server.restoreGuide(); !ok {
+			t.Error("the guide is not saved anew")
+		}
+	})
+}
+
+// One channel's change leaves the saved programmes of the others as they are, and outlasts a restart.
+func TestAChangeOfOneChannelIsSavedByItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, xmltv := sample()
+		for i := range time.Duration(largeGuide) {
+			xmltv += programme("other", "Filler", i, i+1)
+		}
+		r, dir := newRig(t, l, xmltv), t.TempDir()
+		final := lineup.Programme{Title: "Final", Categories: []string{"Sport"}, Image: lineup.DigestOfImage("a"), Age: 6,
+			Start: time.Now(), End: time.Now().Add(time.Hour)}
+		changes := &apps.GuideChanges{Programmes: map[string][]lineup.Programme{"t": {final}},
+			Version: apps.GuideVersion{Tag: "next", Runs: map[string]lineup.Run{"t": {}, "a&b": {}}}}
+		r.startIn(dir, changes)
+		r.want("grid?to=946687200", "rows.programmes.title", "Wind & Weather|Quiz")
+		before, _ := os.Stat(filepath.Join(dir, "epg", guideFile))
+		time.Sleep(2 * maxOverdue)
+		r.want("grid?to=946687200", "rows.programmes.title", "Wind & Weather|Final")
+		if after, _ := os.Stat(filepath.Join(dir, "epg", guideFile)); !os.SameFile(before, after) {
+			t.Error("the whole guide is saved again")
+		}
+		g := r.server.guide.value
+		restored, _ := r.server.restoreGuide()
+		for _, other := range []guide{restored, flatten(&g).guide()} {
+			same := cmp.Equal([]any{other.channels, other.contents, other.texts}, []any{g.channels, g.contents, g.texts}, cmp.AllowUnexported(slot{}, content{}, texts{}, textEnd{}))
+			if !same || len(other.channels) != 2 {
+				t.Error("the saved guide differs")
+			}
+		}
+	})
+}
