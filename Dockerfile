@@ -36,7 +36,7 @@ COPY internal/protocol/api/openapi.json internal/protocol/api/
 COPY ui ui
 RUN ui/build
 
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-bookworm AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -27,7 +27,7 @@ func project(t *testing.T, tests map[string]string) (r *runner, printed *strings
 		must(os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755))
 		must(os.WriteFile(filepath.Join(root, name), []byte(text), 0o644))
 	}
-	write("go.mod", "module weir\ngo 1.26\n")
+	write("go.mod", "module weir\ngo 1.27\n")
 	for _, name := range []string{"tier.go", "figure.go", "race_on.go", "race_off.go"} {
 		text, err := os.ReadFile("../" + name)
 		must(err)

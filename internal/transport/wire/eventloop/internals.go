@@ -17,7 +17,7 @@ import (
 
 // reviewedRelease is the major release of Go whose crypto/tls was read for what dropBuffers and the sealer rely on. A test
 // compares that code in each minor release.
-const reviewedRelease = "go1.26"
+const reviewedRelease = "go1.27"
 
 func reviewed(version string) bool { return strings.HasPrefix(version, reviewedRelease+".") }
 

@@ -31,7 +31,7 @@ func TestThisReleaseOfGoWasReviewed(t *testing.T) {
 func TestShortcutsRunOnlyOnReviewedCode(t *testing.T) {
 	relied := []string{"encrypt", "incSeq", "setTrafficSecret", "writeRecordLocked", "handleKeyUpdate", "readFromUntil",
 		"readRecordOrCCS", "sendAlertLocked", "closeNotify"}
-	if sum := sourceSum(t, relied); reviewed(runtime.Version()) && sum != "60b52c7e596ca2b4" {
+	if sum := sourceSum(t, relied); reviewed(runtime.Version()) && sum != "5b149a8388e20cf6" {
 		t.Errorf("%s: compare %v in crypto/tls/conn.go with sealer.go, session.go and dropBuffers; then name %s here",
 			runtime.Version(), relied, sum)
 	}
