@@ -6,7 +6,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// Neither the package nor the libraries leave a goroutine behind. gosrt's client sometimes does, and only tests use it.
+// Neither the package nor the libraries leave a goroutine behind.
 func TestMain(m *testing.M) {
-	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/datarhei/gosrt.DialWithContext.func1"))
+	goleak.VerifyTestMain(m)
 }

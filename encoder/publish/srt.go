@@ -18,10 +18,8 @@ import (
 // SRT accepts streams by SRT.
 type SRT struct {
 	*server
-	config      srt.Config
-	publishers  atomic.Int64
-	clocks      sync.Map // an *srtClock by the socket ID of each connection
-	driftWarned sync.Once
+	config     srt.Config
+	publishers atomic.Int64
 }
 
 // NewSRT returns an SRT server that does not listen yet.
@@ -35,6 +33,8 @@ func NewSRT(o Options) (*SRT, error) {
 	}
 	s, c := &SRT{server: sv}, srt.DefaultConfig()
 	c.Latency = sv.Latency
+	c.ReceiverBufferSize = maxUnplayed
+	c.FC = maxUnplayed / (srt.MAX_MSS_SIZE - srt.UDP_HEADER_SIZE) // packets; the smaller of the two limits holds
 	c.ListenerControl = bindExclusively
 	c.Logger = srtLog{s}
 	c.PeerIdleTimeout = 2 * sv.StallTimeout // srtStream times out first, with a clearer error
@@ -56,11 +56,7 @@ func (l *SRTListener) Close() { l.ln.Close() }
 
 // Listen binds addr, a host and a port. It fails if the port is in use.
 func (s *SRT) Listen(addr string) (*SRTListener, error) {
-	resolved, err := net.ResolveUDPAddr("udp", addr) // the library accepts no host names
-	if err != nil {
-		return nil, err
-	}
-	ln, err := srt.Listen("srt", resolved.String(), s.config)
+	ln, err := srt.Listen("srt", addr, s.config)
 	if err != nil {
 		return nil, err
 	}
@@ -100,13 +96,9 @@ func (s *SRT) Serve(ctx context.Context, l *SRTListener) error {
 	defer ln.Close()
 	defer context.AfterFunc(ctx, ln.Close)()
 	for {
-		req, err := accept(ln)
+		req, err := ln.Accept2()
 		if ctx.Err() != nil {
 			return nil
-		}
-		if why, ok := errors.AsType[*refusal](err); ok {
-			s.refused(why, netip.AddrPort{})
-			continue
 		}
 		if err != nil {
 			return fmt.Errorf("accept SRT publishers: %w", err)
@@ -129,17 +121,6 @@ func (s *SRT) Serve(ctx context.Context, l *SRTListener) error {
 			s.publish(ctx, session, conn)
 		})
 	}
-}
-
-// accept returns the next request. The library panics if a handshake is truncated within an extension; it holds no
-// lock at that point.
-func accept(ln srt.Listener) (_ srt.ConnRequest, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = &refusal{reasonHandshake, fmt.Errorf("the handshake cannot be read: %v", p)}
-		}
-	}()
-	return ln.Accept2()
 }
 
 // srtReasons are the rejection codes sent to clients. SRT's access control defines those from 1400 on.
@@ -191,12 +172,6 @@ func (s *SRT) publish(ctx context.Context, session Session, conn srt.Conn) {
 	defer tasks.Wait()
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	if clock, err := newSRTClock(conn); err != nil {
-		s.warnOfDrift(err)
-	} else {
-		s.clocks.Store(conn.SocketId(), clock)
-		defer s.clocks.Delete(conn.SocketId())
-	}
 	p := newSRTStream(conn, s.metrics)
 	tasks.Go(p.receive)
 	tasks.Go(func() { p.watch(s.StallTimeout) })

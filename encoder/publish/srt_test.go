@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"strings"
 	"syscall"
+	"sync"
 	"testing"
 	"time"
 
@@ -211,4 +212,43 @@ func TestSRTSurvivesHandshakesThatCannotBeRead(t *testing.T) {
 		t.Errorf("the server no longer accepts publishers: %v: %s", err, out)
 	}
 	next(t, st.streams, "stream")
+}
+
+// A contribution feed of 100 Mbit/s with a latency of 4 s has 38,000 packets under way.
+func TestSRTHasRoomForAFastFeedWithALongLatency(t *testing.T) {
+	t.Parallel()
+	var s srt.Statistics
+	dialSRT(t, newTestServer(t, "srt", Options{}).addr).Stats(&s)
+	if room := s.Instantaneous.PktFlowWindow; room < 38_000 {
+		t.Errorf("room for %d packets", room)
+	}
+}
+
+// The publisher would lose packets for as long as it sends, and nobody would know why.
+func TestSRTEndsAPublisherThatFillsTheBuffer(t *testing.T) {
+	t.Parallel()
+	ended := make(chan error, 1)
+	s, err := NewSRT(Options{Admit: admitAnna, Latency: time.Minute, Take: func(_ context.Context, _ Session, r io.Reader) error {
+		_, err := io.Copy(io.Discard, r)
+		ended <- err
+		return nil
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.config.FC = 32
+	l, err := s.Listen("127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var serving sync.WaitGroup
+	t.Cleanup(serving.Wait)
+	serving.Go(func() { _ = s.Serve(t.Context(), l) })
+	conn := dialSRT(t, l.Addr().String())
+	for range 40 {
+		_, _ = conn.Write([]byte{0x47})
+	}
+	if err := next(t, ended, "end"); err == nil || !strings.Contains(err.Error(), "lower the publisher's SRT latency") {
+		t.Error(err)
+	}
 }

@@ -16,8 +16,8 @@ const (
 	// srtQueue packets of at most 1456 bytes are 4 s at 10 Mbit/s: a reader may pause for that long.
 	srtQueue = 4096
 
-	// maxUnplayed limits the library's receive buffer, which has no limit of its own: a publisher may request a
-	// latency of 65 s, and timestamp packets an hour ahead.
+	// maxUnplayed is the size of the library's receive buffer, which holds the packets of one latency. Its default
+	// is too small for 50 Mbit/s with a latency of 2 s.
 	maxUnplayed = 64 << 20
 )
 
@@ -74,7 +74,7 @@ func (p *srtStream) receive() {
 	}
 }
 
-// watch updates the packet metrics, and closes the connection if the publisher stalls or exceeds maxUnplayed.
+// watch updates the packet metrics, and closes the connection if the publisher stalls or fills the receive buffer.
 func (p *srtStream) watch(stall time.Duration) {
 	tick := time.NewTicker(min(time.Second, stall/4))
 	defer tick.Stop()
@@ -100,8 +100,8 @@ func (p *srtStream) watch(stall time.Duration) {
 			p.end(fmt.Errorf("the publisher has sent nothing for %v", stall))
 			p.conn.Close()
 		}
-		if now.Instantaneous.ByteRecvBuf > maxUnplayed {
-			p.end(errors.New("the receive buffer exceeds 64 MiB: lower the publisher's SRT latency"))
+		if a.PktRecvBufferFull > 0 || now.Instantaneous.ByteAvailRecvBuf == 0 {
+			p.end(errors.New("the receive buffer of 64 MiB is full: lower the publisher's SRT latency"))
 			p.conn.Close()
 		}
 	}

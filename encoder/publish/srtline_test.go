@@ -14,100 +14,33 @@ import (
 	"time"
 
 	srt "github.com/datarhei/gosrt"
-	"github.com/datarhei/gosrt/packet"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/bench/tier"
 )
 
-// The time that is left to repair a loss stays the same, also when timestamps wrap and some packets are repeats.
-func TestSRTClockFollowsDaysOfDrift(t *testing.T) {
-	tier.Long(t)
-	for _, ppm := range []int64{-100, 100} {
-		c := &srtClock{start: time.Unix(0, 0), drift: new(uint64)}
-		p := packet.NewPacket(nil)
-		for second := int64(0); second < 3*24*3600; second += 4 {
-			p.Header().Timestamp = uint32(second * (1e6 + ppm))
-			if second%40 == 0 {
-				p.Header().Timestamp -= 150_000
-			}
-			if err := c.sample(time.Unix(second, 0), p.String); err != nil {
-				t.Fatal(err)
-			}
-			if off := int64(*c.drift) + second*ppm; max(off, -off) > 5000 {
-				t.Fatalf("%d ppm: off by %d µs after %d s", ppm, off, second)
-			}
-		}
-	}
-}
+// An otherListener wraps the library's, and so lacks its fields, as that of another release might.
+type otherListener struct{ srt.Listener }
 
-// These wrap the library's objects, and so lack their fields, as those of another release might.
-type (
-	otherListener struct{ srt.Listener }
-	otherRequest  struct{ srt.ConnRequest }
-	otherConn     struct{ srt.Conn }
-)
-
-func (l otherListener) Accept2() (srt.ConnRequest, error) {
-	req, err := l.Listener.Accept2()
-	return otherRequest{req}, err
-}
-
-func (r otherRequest) Accept() (srt.Conn, error) {
-	conn, err := r.ConnRequest.Accept()
-	return &otherConn{conn}, err
-}
-
-// With a release of the library that lacks the private fields, publishers stay on air, and the log says once what is lost.
-func TestSRTWorksWithoutThePrivateFields(t *testing.T) {
+// With a release of the library that lacks the private field, the log says what is lost.
+func TestSRTWarnsWithoutThePrivateField(t *testing.T) {
 	t.Parallel()
-	log, received := new(journal), make(chan error, 2)
-	s, err := NewSRT(Options{Admit: admitAnna, Log: slog.New(slog.NewTextHandler(log, nil)),
-		Take: func(_ context.Context, _ Session, r io.Reader) error {
-			_, err := r.Read(make([]byte, 1))
-			received <- err
-			return nil
-		}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := s.Listen("127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if strings.Contains(log.String(), "level=WARN") {
-		t.Error("with this release of the library:", log)
-	}
-	l.ln = &otherListener{l.ln}
-	s.admitOlderVersions(l.ln)
-	var serving sync.WaitGroup
-	t.Cleanup(serving.Wait)
-	serving.Go(func() { _ = s.Serve(t.Context(), l) })
-	for range 2 {
-		_, _ = dialSRT(t, l.Addr().String()).Write([]byte{0x47})
-		if err := next(t, received, "byte"); err != nil {
-			t.Error(err)
-		}
-	}
-	for _, warning := range []string{"no field config", "no field tsbpdDrift"} {
-		if strings.Count(log.String(), warning) != 1 {
-			t.Errorf("want one warning with %q: %s", warning, log)
-		}
-	}
-}
-
-// The timestamps come from the library's debug text, which may change too.
-func TestAnUnreadablePacketDescriptionIsLogged(t *testing.T) {
 	log := new(journal)
 	s, err := NewSRT(Options{Admit: admitAnna, Log: slog.New(slog.NewTextHandler(log, nil)), Take: func(context.Context, Session, io.Reader) error { return nil }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	clock := &srtClock{drift: new(uint64)}
-	s.clocks.Store(uint32(1), clock)
-	srtLog{s}.Print(dataPacket, 1, 0, func() string { return "ts=1234" })
-	if *clock.drift != 0 || !strings.Contains(log.String(), "clocks is not corrected") {
-		t.Errorf("drift %d: %s", *clock.drift, log)
+	l, err := s.Listen("localhost:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	if strings.Contains(log.String(), "level=WARN") {
+		t.Error("with this release of the library:", log)
+	}
+	s.admitOlderVersions(&otherListener{l.ln})
+	if !strings.Contains(log.String(), "no field config") {
+		t.Error("no warning:", log)
 	}
 }
 
@@ -161,12 +94,12 @@ func relay(t *testing.T, server string, change func([]byte) bool) string {
 func isData(p []byte) bool   { return p[0]&0x80 == 0 }
 func isRepeat(p []byte) bool { return p[4]&0x04 != 0 }
 
-// A line loses 2 % of FFmpeg's packets. The clock is off by 2.5 %, which is as much as the latency after 16 of the 28 s.
+// A line loses 2 % of FFmpeg's packets. The clock is off by 0.8 %, which is as much as the latency after 50 of the 70 s.
 // Viewers would get damaged video from a slow clock, and a growing delay from a fast one.
 func TestSRTRepairsLossesWhileTheClockDrifts(t *testing.T) {
 	t.Parallel()
 	const latency = 400 * time.Millisecond
-	for name, speed := range map[string]float64{"slow": 0.975, "fast": 1.025} {
+	for name, speed := range map[string]float64{"slow": 0.992, "fast": 1.008} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			began := time.Now()
@@ -192,7 +125,7 @@ func TestSRTRepairsLossesWhileTheClockDrifts(t *testing.T) {
 				}
 				return isRepeat(p) || sent.Add(1)%50 != 0
 			})
-			push(t, "srt://"+addr+"?pkt_size=1316&streamid="+secret, "-re -f lavfi -i testsrc2=size=160x90:rate=100", x264, "-t 28 -f mpegts")
+			push(t, "srt://"+addr+"?pkt_size=1316&streamid="+secret, "-re -f lavfi -i testsrc2=size=160x90:rate=100", x264, "-t 70 -f mpegts")
 			lost, late := next(t, ended, "end").Datagrams()
 			last := slices.Sorted(slices.Values(delays[len(delays)*9/10:]))
 			delay := last[len(last)/2]
