@@ -1,7 +1,7 @@
 // The h2spec that h2spec_test.go builds: a module of its own keeps these out of weir's go.mod.
 module weir/bench/tier/e2e/judge-h2
 
-go 1.26.0
+go 1.27.5
 
 require (
 	github.com/fatih/color v1.19.0 // indirect
