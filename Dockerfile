@@ -30,7 +30,7 @@ ENTRYPOINT ["weir"]
 FROM base AS local
 COPY bin/weir /usr/local/bin/weir
 
-FROM node:22-bookworm-slim AS pages
+FROM node:26-bookworm-slim AS pages
 WORKDIR /src
 COPY internal/protocol/api/openapi.json internal/protocol/api/
 COPY ui ui

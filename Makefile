@@ -44,7 +44,7 @@ help: ## print this list
 
 ## ---- run it ------------------------------------------------------------
 
-demo: ## an origin, two edges and a live channel on this machine; installs FFmpeg and npm (ARGS="--duration 30s")
+demo: ## an origin, two edges and a live channel on this machine; installs FFmpeg (ARGS="--duration 30s")
 	@.ci/deps demo || echo "the demo starts without them, and shows less" >&2
 	@$(submake) quick
 	@bin/quick/weir demo $(ARGS)
@@ -81,7 +81,7 @@ uninstall: ## remove what make install installed, except configs and recordings
 
 ## ---- test it -----------------------------------------------------------
 
-test: ## the short tests of every package and the smoke tests; installs FFmpeg, Chromium and npm (RUN=regexp)
+test: ## the short tests of every package and the smoke tests; installs FFmpeg and Chromium (RUN=regexp)
 	@$(submake) -j2 deps precompile TOOLS=test
 	@$(tests) short
 

@@ -4,14 +4,12 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
 // A manifest is a package.json.
 type manifest struct {
 	Dependencies, DevDependencies map[string]string
-	Overrides                     json.RawMessage
 }
 
 func readManifest(t *testing.T, file string) (m manifest) {
@@ -34,15 +32,6 @@ func judges(t *testing.T) []string {
 		t.Fatalf("found the judges %q: %v", files, err)
 	}
 	return files
-}
-
-// With the npm of Debian 12, npm ci fails on an override that names another package.
-func TestNoPackageIsOverriddenByAnother(t *testing.T) {
-	for _, file := range append(judges(t), "package.json") {
-		if overrides := readManifest(t, file).Overrides; strings.Contains(string(overrides), `"npm:`) {
-			t.Errorf("%s has the overrides %s", file, overrides)
-		}
-	}
 }
 
 // With a copy of their own, tests would pass with one version of a player while viewers receive another.

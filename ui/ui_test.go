@@ -10,9 +10,6 @@ import (
 	"weir/bench/tier"
 )
 
-// globals gives Node 18, which Debian 12 has, what browsers and later releases have.
-const globals = `globalThis.crypto ??= (await import("node:crypto")).webcrypto;`
-
 // The modules that need no browser have tests beside them, which Node runs.
 func TestModules(t *testing.T) {
 	const esbuild = "node_modules/.bin/esbuild"
@@ -40,7 +37,7 @@ func TestModules(t *testing.T) {
 				}
 			}
 			bundle := filepath.Join(t.TempDir(), "test.mjs")
-			run(t, esbuild, test, "--bundle", "--platform=node", "--format=esm", "--banner:js="+globals, "--outfile="+bundle)
+			run(t, esbuild, test, "--bundle", "--platform=node", "--format=esm", "--outfile="+bundle)
 			run(t, "node", bundle)
 		})
 	}

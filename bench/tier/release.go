@@ -105,7 +105,7 @@ func Pages(dir string) (string, error) {
 func bundlePages(dir string) error {
 	// Without npm the script succeeds, and a binary without pages would stay in bin/releases.
 	if _, err := exec.LookPath("npm"); err != nil {
-		return fmt.Errorf("%w (make deps installs it)", err)
+		return fmt.Errorf("%w (it comes with Node.js)", err)
 	}
 	if text, err := exec.Command(filepath.Join(dir, "ui", "build")).CombinedOutput(); err != nil {
 		return fmt.Errorf("%w\n%s", err, text)

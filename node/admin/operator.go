@@ -30,7 +30,7 @@ var contentTypes = map[string]string{
 const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; connect-src 'self'; media-src 'self' blob:; img-src data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-const noPage = "This binary was built without npm, so it has no operator's page. Install npm, and run make build again.\n" +
+const noPage = "This binary was built without npm, so it has no operator's page. Install Node.js 26 with npm, and run make build again.\n" +
 	"The API and the commands work, and /debug/ lists this listener's paths."
 
 // Page is what the operator's page needs of a node beside its API.

@@ -1,9 +1,9 @@
 // Refuses what the viewers' app uses and the oldest browsers lack, unless tolerated.json says why that does no harm.
 
 import { readdirSync, readFileSync } from "node:fs";
-import ts from "typescript";
 import { inBundle, inSources } from "./scripts.js";
 import { inStyles } from "./styles.js";
+import tolerated from "./tolerated.json" with { type: "json" };
 
 const read = (file) => readFileSync(file, "utf8");
 const filesIn = (directory) => readdirSync(directory).map((name) => `${directory}/${name}`);
@@ -12,10 +12,8 @@ const inBuilt = (extension, find) =>
     .filter((file) => file.endsWith(extension))
     .flatMap((file) => find(read(file)).map((finding) => ({ ...finding, file })));
 
-const { options } = ts.convertCompilerOptionsFromJson(JSON.parse(read("tsconfig.json")).compilerOptions, ".");
-const tolerated = JSON.parse(read("tools/tolerated.json"));
 const refused = [
-  ...inSources(["src/player/main.tsx", ...filesIn("src/player/scripts")], options),
+  ...inSources(["src/player/main.tsx", ...filesIn("src/player/scripts")]),
   ...inBuilt(".js", inBundle),
   ...inBuilt(".css", inStyles),
 ].filter(({ file, name }) => !tolerated[file]?.[name] && !tolerated["*"][name]);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import test from "node:test";
 import { inBundle, inSources } from "./scripts.js";
@@ -27,17 +27,16 @@ test("newer APIs are found in a library", () => {
   assert.deepEqual(names(inBundle(text)), [".at()", "Object.hasOwn", "WeakRef", ":is"]);
 });
 
-test("newer APIs are found by their types", (t) => {
-  const directory = mkdtempSync(`${tmpdir()}/compat`);
-  t.after(() => rmSync(directory, { recursive: true }));
+test("newer APIs are found by their types", () => {
+  using directory = mkdtempDisposableSync(`${tmpdir()}/compat`);
   const lines = {
     "const signal = AbortSignal.timeout(1)": "AbortSignal.timeout",
     "document.body.addEventListener('click', () => {}, { signal })": "EventTarget.addEventListener({signal})",
     "document.body.replaceChildren()": "Element.replaceChildren",
+    "Object.assign(document.createElement('a'), { b: 1 }).replaceChildren()": "Element.replaceChildren",
     "'a'.replaceAll('a', 'b')": "String.replaceAll",
     "structuredClone({ at: 1 }.at)": "structuredClone",
   };
-  writeFileSync(`${directory}/a.ts`, Object.keys(lines).join(";\n"));
-  const options = { lib: ["lib.es2023.d.ts", "lib.dom.d.ts"], types: [] };
-  assert.deepEqual(names(inSources([`${directory}/a.ts`], options)), Object.values(lines));
+  writeFileSync(`${directory.path}/a.ts`, Object.keys(lines).join(";\n"));
+  assert.deepEqual(names(inSources([`${directory.path}/a.ts`])), Object.values(lines));
 });

@@ -1,9 +1,9 @@
 // Looks features up in MDN's browser compatibility data.
 
-import { createRequire } from "node:module";
+import data from "@mdn/browser-compat-data" with { type: "json" };
 import { oldest } from "./browsers.js";
 
-export const { api, css, javascript } = createRequire(import.meta.url)("@mdn/browser-compat-data");
+export const { api, css, javascript } = data;
 
 /** The interfaces, built-in objects and global functions, by name. Those of Intl are among them. */
 export const owners = Object.assign(Object.create(null), javascript.builtins.Intl, api, javascript.builtins);

@@ -1,24 +1,28 @@
 // Finds the APIs that scripts use and the oldest browsers lack. esbuild has already lowered or refused newer syntax.
 
 import { relative } from "node:path";
-import ts from "typescript";
+import * as ts from "typescript7/ast";
+import { API } from "typescript7/sync";
 import { api, children, css, descendants, lacking, owners } from "./mdn.js";
 
 function visit(node, each) {
   each(node);
-  ts.forEachChild(node, (child) => visit(child, each));
+  node.forEachChild((child) => visit(child, each));
 }
 
 const member = (owner, name) => owners[owner]?.[name] ?? owners[owner]?.[`${name}_static`];
 const global = (name) => owners[name] ?? api.Window[name];
 
 /** Returns findings, {name, browsers, where}, in TypeScript files and all that they import. Types identify each API. */
-export function inSources(files, options) {
-  const program = ts.createProgram(files, options);
-  const checker = program.getTypeChecker();
+export function inSources(files) {
+  using compiler = new API();
+  const { options } = compiler.parseConfigFile(`${import.meta.dirname}/../tsconfig.json`);
+  const program = compiler.createProgram(files, options);
+  const { checker } = program.getProject();
   const isBuiltIn = (symbol) =>
-    symbol?.declarations?.some((d) => program.isSourceFileDefaultLibrary(d.getSourceFile()));
-  const lineage = (type) => [type.symbol?.name, ...(type.types ?? type.getBaseTypes() ?? []).flatMap(lineage)];
+    symbol?.declarations.some(({ path }) => program.getSourceFileMetadataByPath(path).isDefaultLibrary);
+  const parents = (type) => type.getTypes() ?? (type.isTypeReference() ? type.getTarget() : type).getBaseTypes() ?? [];
+  const lineage = (type) => [type.getSymbol()?.name, ...parents(type).flatMap(lineage)];
 
   /** Returns the name and the feature that an identifier refers to. */
   function resolve(node) {
@@ -27,7 +31,11 @@ export function inSources(files, options) {
     const { parent, text } = node;
     if (!ts.isPropertyAccessExpression(parent) || parent.name !== node) return [text, global(text)];
     const receiver = checker.getApparentType(checker.getTypeAtLocation(parent.expression));
-    const names = [...lineage(receiver), symbol.declarations[0].parent.name?.text, parent.expression.getText()];
+    const names = [
+      ...lineage(receiver),
+      symbol.declarations[0].resolve().parent.name?.text,
+      parent.expression.getText(),
+    ];
     const owner = names
       .map((name) => name?.replace(/^Readonly|Constructor$|(?<=Iterator)Object$/, ""))
       .flatMap((name) => (/\d+Array$/.test(name) ? [name, "TypedArray"] : name))
@@ -44,7 +52,8 @@ export function inSources(files, options) {
   }
 
   const findings = [];
-  for (const file of program.getSourceFiles().filter((file) => !file.isDeclarationFile)) {
+  for (const path of program.getSourceFileNames().filter((path) => !/\.d\.[cm]?ts$/.test(path))) {
+    const file = program.getSourceFile(path);
     visit(file, (node) => {
       if (!ts.isIdentifier(node) || ts.isPartOfTypeNode(node)) return;
       const use = (name, feature) => {
@@ -77,8 +86,9 @@ const newMembers = (() => {
 
 /** Returns findings in a minified bundle, which has no types: globals, static members, calls and selectors, by name. */
 export function inBundle(text) {
+  using compiler = new API();
   const findings = new Map();
-  visit(ts.createSourceFile("bundle.js", text, ts.ScriptTarget.Latest, true), (node) => {
+  visit(compiler.createSourceFile("bundle.js", text).sourceFile, (node) => {
     const use = (name, feature) => {
       const browsers = lacking(feature);
       if (browsers)

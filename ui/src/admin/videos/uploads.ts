@@ -102,7 +102,7 @@ const isTransient = (e: unknown) =>
 
 async function run(upload: Upload) {
   const { file, job: first, cancelled } = upload;
-  for (let failures = 0, known = false; ; ) {
+  for (let failures = 0, known = false; ;) {
     cancelled.signal.throwIfAborted();
     try {
       // Only the origin knows how much has arrived, and whether the job has ended meanwhile.

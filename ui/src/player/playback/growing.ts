@@ -18,7 +18,7 @@ export class Pauses {
 
   received(data: Uint8Array, now: number) {
     this.#advance(now);
-    for (let at = 0; at < data.length; ) {
+    for (let at = 0; at < data.length;) {
       const skipped = Math.min(this.#rest, data.length - at);
       this.#rest -= skipped;
       at += skipped;

@@ -6,7 +6,7 @@ const containers = ["moov", "trak", "mvex", "moof", "traf"];
 
 /** Calls `found` with the offset of each track_ID in fragmented MP4 (ISO/IEC 14496-12), and the type of its box. */
 function findIDs(data: DataView, from: number, to: number, found: (offset: number, box: string) => void) {
-  for (let at = from; at + 16 <= to; ) {
+  for (let at = from; at + 16 <= to;) {
     const size = data.getUint32(at);
     const box = String.fromCharCode(...new Uint8Array(data.buffer, data.byteOffset + at + 4, 4));
     if (size < 8 || at + size > to) return;

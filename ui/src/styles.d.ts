@@ -1,0 +1,2 @@
+// A module imports its style sheet, and esbuild bundles it.
+declare module "*.css" {}
