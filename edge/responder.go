@@ -135,7 +135,7 @@ func (r *responder) finish(
 	case err == nil:
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
-	case web.StatusOf(err) < http.StatusInternalServerError, errors.Is(err, subscribers.ErrLoading), access.IsOverload(err):
+	case web.StatusOf(err) < http.StatusInternalServerError, subscribers.IsEarly(err), access.IsOverload(err):
 		return r.Refuse(req, cache.Other, err), nil
 	default:
 		return r.Fail(req, cache.Other, req.Path, err), nil

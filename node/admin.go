@@ -121,10 +121,6 @@ func (e *edgeNode) status() admin.Status {
 	if e.expectsRevocations() && e.revoker.Starting() {
 		s.Reasons = append(s.Reasons, "starting: requesting revocations from the other edges")
 	}
-	hasJoined := e.o.state != ""
-	if e.subscribers != nil && e.subscribers.Starting() && (hasJoined || e.subscribers.HasAny() || e.o.Config.Subscribers.Required()) { // weir serve may have none
-		s.Reasons = append(s.Reasons, "starting: reading the subscribers")
-	}
 	c := e.reporter.Snapshot()
 	s.Problems = append(c.Wrong(), e.domain.warnings()...)
 	s.Problems = append(s.Problems, e.usual.warnings()...)

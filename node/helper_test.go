@@ -70,6 +70,14 @@ func (r *running) wait(t testing.TB) error {
 
 func start(t testing.TB, n *Node, log *record, reg *prometheus.Registry) *running {
 	t.Helper()
+	r := launch(t, n, log, reg)
+	r.awaitUp(t)
+	return r
+}
+
+// launch runs a node until the test ends, and does not wait for it.
+func launch(t testing.TB, n *Node, log *record, reg *prometheus.Registry) *running {
+	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	r := &running{Node: n, log: log, reg: reg, stop: stop, done: make(chan struct{})}
 	go func() { r.err = n.Run(ctx); close(r.done) }()
@@ -83,14 +91,18 @@ func start(t testing.TB, n *Node, log *record, reg *prometheus.Registry) *runnin
 			t.Logf("end of the log of %s:\n%s", n.Name(), strings.Join(lines[max(0, len(lines)-60):], "\n"))
 		}
 	})
+	return r
+}
+
+func (r *running) awaitUp(t testing.TB) {
+	t.Helper()
 	select {
-	case <-n.Up():
+	case <-r.Up():
 	case <-r.done:
 		t.Fatalf("ended at once: %v", r.err)
 	case <-time.After(ample):
-		t.Fatalf("not up:\n%s", log)
+		t.Fatalf("not up:\n%s", r.log)
 	}
-	return r
 }
 
 // unusedAddr returns an address on which nothing listens until the test ends.

@@ -110,7 +110,8 @@ type Node struct {
 	machine *machine.Sampler
 	state   state
 	life    *lifecycle
-	up      chan struct{} // closed when the node is ready for the first time
+	up      chan struct{}     // closed when the node has started
+	awaited []<-chan struct{} // what has to be closed before up, beside the cluster's
 
 	admin   adminPart
 	health  healthPart
@@ -181,7 +182,8 @@ func (n *Node) Addrs() Addrs {
 // Name returns the node's name.
 func (n *Node) Name() string { return n.name }
 
-// Up is closed once all listeners of the node are served.
+// Up is closed once all listeners of the node are served, and its edge admits subscribers or has warned that it cannot
+// get them.
 func (n *Node) Up() <-chan struct{} { return n.up }
 
 // Ready reports whether the node should get traffic.
@@ -242,10 +244,11 @@ func (n *Node) stopWithin() time.Duration {
 // serve returns when the node is to stop: nil because ctx is done, else because a part failed.
 func (n *Node) serve(ctx context.Context) (failure error) {
 	if c := n.seat.Cluster(); c != nil {
-		select {
-		case <-c.Up():
-		case <-ctx.Done():
-		case failure = <-n.life.failed:
+		n.awaited = append(n.awaited, c.Up())
+	}
+	for _, event := range n.awaited {
+		if failure == nil {
+			failure = n.await(ctx, event)
 		}
 	}
 	if failure == nil && ctx.Err() == nil {
@@ -254,10 +257,7 @@ func (n *Node) serve(ctx context.Context) (failure error) {
 		close(n.up)
 		n.log.Info("ready", append([]any{"node", n.name}, n.Addrs().logFields()...)...)
 		defer n.closeLeftovers()()
-		select {
-		case <-ctx.Done():
-		case failure = <-n.life.failed:
-		}
+		failure = n.await(ctx, nil)
 	}
 	if failure != nil {
 		n.log.Error("a part of the node failed: stopping", "error", failure)
@@ -272,6 +272,17 @@ func (n *Node) serve(ctx context.Context) (failure error) {
 	n.drainFor(n.drain().Delay)
 	if n.awaitViewers != nil {
 		n.awaitViewers()
+	}
+	return nil
+}
+
+// await returns nil when event is closed or ctx is done, or before that the error of a part that has failed.
+func (n *Node) await(ctx context.Context, event <-chan struct{}) error {
+	select {
+	case <-event:
+	case <-ctx.Done():
+	case failure := <-n.life.failed:
+		return failure
 	}
 	return nil
 }
@@ -307,11 +318,13 @@ func (n *Node) Close() error {
 
 // state is whether a node is ready, and why not.
 type state struct {
-	current atomic.Int32      // the phase, but for drained and behind
+	current atomic.Int32      // the phase, up to draining
 	drained atomic.Bool       // by an operator
 	endless progressive.Group // which would keep the node from stopping
 	// caughtUp reports whether an origin has what the other one of its pair has; nil: the node need not catch up.
 	caughtUp atomic.Pointer[func() bool]
+	// lacksSubscribers reports whether an edge has to refuse all subscribers; nil: the node has none.
+	lacksSubscribers func() bool
 }
 
 type phase int32
@@ -322,18 +335,23 @@ const (
 	draining // after a signal to stop
 	drained  // by an operator, who may undo it
 	behind   // an origin that has not caught up with its peer yet
+	unaware  // an edge that has no copy of the subscribers yet
 )
 
 func (p phase) String() string {
-	return [...]string{"starting", "ready", "draining", "draining", "starting"}[p]
+	return [...]string{"starting", "ready", "draining", "draining", "starting", "starting"}[p]
 }
 
 func (s *state) phase() phase {
 	switch p, caughtUp := phase(s.current.Load()), s.caughtUp.Load(); {
-	case p != ready:
+	case p == draining:
 		return p
-	case s.drained.Load():
+	case p == ready && s.drained.Load():
 		return drained
+	case s.lacksSubscribers != nil && s.lacksSubscribers():
+		return unaware
+	case p == starting:
+		return p
 	case caughtUp != nil && !(*caughtUp)():
 		return behind
 	}
@@ -361,6 +379,7 @@ func (s *state) status(out admin.Status) admin.Status {
 	if p != ready {
 		out.Reasons = append(out.Reasons, map[phase]string{starting: "starting: not all listeners serve yet",
 			behind:   "starting: catching up with the other origin (peer.origins)",
+			unaware:  "starting: the edge has no copy of the subscribers yet",
 			draining: "draining: told to stop", drained: "draining: by an operator, until weir cluster undrain"}[p])
 	}
 	return out

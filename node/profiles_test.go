@@ -102,7 +102,7 @@ func profilesEdge(t *testing.T, o operator) *config.Edge {
 func openApp(t *testing.T, c *config.Edge, link string) viewerApp {
 	t.Cleanup(http.DefaultClient.CloseIdleConnections)
 	e := startEdge(t, c)
-	eventually(t, "the subscribers", func() bool { return !e.edge.subscribers.Starting() && e.edge.subscribers.Len() > 0 })
+	eventually(t, "the subscribers", func() bool { return !e.edge.subscribers.Missing() && e.edge.subscribers.Len() > 0 })
 	return viewerApp{t, e, link}
 }
 

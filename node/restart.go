@@ -30,7 +30,7 @@ const (
 	finishWithin = time.Second
 	// restartWithin is how long all responses may.
 	restartWithin = finishWithin + 250*time.Millisecond
-	// servableWithin is how long the next node may delay connections for what it needs to admit viewers.
+	// servableWithin is how long a node that starts may delay connections for what it needs to admit viewers.
 	servableWithin = 5 * time.Second
 )
 
@@ -152,17 +152,21 @@ func (l afterStart) Shutdown(ctx context.Context) error {
 	return l.Listener.Shutdown(ctx)
 }
 
-// awaitServable returns when a restarted edge can admit the viewers who wait in its sockets. Some players give up at a 403
-// or a 503.
+// awaitServable returns when the edge can admit the viewers who wait in its sockets. Some players give up at a 403 or a
+// 503.
 func (e *edgeNode) awaitServable() {
-	if !e.Restarted() {
-		return
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), servableWithin)
 	defer cancel()
-	for e.subscribers != nil && e.subscribers.Starting() || len(e.verifier.Missing()) > 0 {
+	if e.subscribers != nil {
+		select {
+		case <-e.subscribers.Started():
+		case <-ctx.Done():
+			e.log.Warn("starting: the subscribers are not read yet, and are refused until they are")
+		}
+	}
+	for e.Restarted() && len(e.verifier.Missing()) > 0 {
 		if !backoff.Sleep(ctx, 5*time.Millisecond) {
-			e.log.Warn("restarted: the subscribers or the key sets are still missing, and viewers who need them are refused")
+			e.log.Warn("restarted: key sets are still missing, and viewers who need them are refused")
 			return
 		}
 	}

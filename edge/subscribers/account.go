@@ -30,7 +30,12 @@ var (
 	ErrStreams   = refusal("subscriber_streams", "more streams are playing than the subscription allows")
 	ErrLoading   = &web.Error{Status: http.StatusServiceUnavailable, Reason: "subscribers_loading", RetryAfter: 2 * time.Second,
 		Err: errors.New("this edge has not received the subscribers yet")}
+	ErrReading = &web.Error{Status: http.StatusServiceUnavailable, Reason: "subscribers_reading", RetryAfter: time.Second,
+		Err: errors.New("this edge is still reading its saved subscribers")}
 )
+
+// IsEarly reports whether a request was refused because the edge has no subscribers yet.
+func IsEarly(err error) bool { return errors.Is(err, ErrLoading) || errors.Is(err, ErrReading) }
 
 // ReasonGuessing is the reason code for an attempt that is refused after too many wrong ones.
 const ReasonGuessing = "rate_login"
@@ -41,7 +46,8 @@ func refusal(reason, text string) *web.Error {
 
 // Reasons returns the reason codes of all refusals.
 func Reasons() []string {
-	return []string{ErrUnknown.Reason, ErrSuspended.Reason, ErrExpired.Reason, ErrPackage.Reason, ErrPassEnded.Reason, ErrAge.Reason, ErrStreams.Reason, ErrLoading.Reason, ReasonGuessing}
+	return []string{ErrUnknown.Reason, ErrSuspended.Reason, ErrExpired.Reason, ErrPackage.Reason, ErrPassEnded.Reason, ErrAge.Reason, ErrStreams.Reason,
+		ErrLoading.Reason, ErrReading.Reason, ReasonGuessing}
 }
 
 // An Account is a subscriber as they were at one moment. It is shared and must not be changed.

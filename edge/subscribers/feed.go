@@ -1,7 +1,6 @@
 package subscribers
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +22,8 @@ import (
 const (
 	retryAfter = 500 * time.Millisecond // short, since a change at an origin that has just returned has to hold in time
 	patience   = 2 * time.Second        // for how long origins may fail without a warning, as they do while they start
+	// startPatience replaces it while an origin says that it is reading its subscribers. None can change there meanwhile.
+	startPatience = 2 * time.Minute
 	// largeBatch is the number of changes after which the memory that they needed goes back to the system at once.
 	largeBatch = 100_000
 )
@@ -38,7 +39,7 @@ func (c *Copy) Run(ctx context.Context) error {
 	defer stop()
 	saving.Go(func() { c.save(last) })
 
-	var faults []string // of the origins that have failed in a row
+	var faults []error // of the origins that have failed in a row
 	var failing time.Time
 	var slowest time.Duration // of those failures
 	for at := 0; ctx.Err() == nil; {
@@ -59,7 +60,7 @@ func (c *Copy) Run(ctx context.Context) error {
 		by, err := c.follow(ctx, origins, at)
 		holds.Stop()
 		if err != nil {
-			faults, at, slowest = append(faults, fmt.Sprintf("%s: %v", origins[by].Name, err)), by+1, max(slowest, time.Since(began))
+			faults, at, slowest = append(faults, fmt.Errorf("%s: %w", origins[by].Name, err)), by+1, max(slowest, time.Since(began))
 			continue
 		}
 		at, faults, failing, slowest = by, nil, time.Time{}, 0
@@ -70,13 +71,23 @@ func (c *Copy) Run(ctx context.Context) error {
 }
 
 // failed notes that all origins have failed, as they have for some time.
-func (c *Copy) failed(faults []string, since time.Duration) {
+func (c *Copy) failed(faults []error, since time.Duration) {
+	all := errors.Join(faults...)
+	if errors.Is(all, subscriber.ErrStarting) && since < startPatience {
+		return
+	}
 	c.metrics.failures.Inc()
 	if since < patience {
 		return
 	}
-	why := cmp.Or(strings.Join(faults, "; "), "none is configured for /live/")
-	c.started.Store(true)
+	why := "none is configured for /live/"
+	if all != nil {
+		why = strings.ReplaceAll(all.Error(), "\n", "; ")
+	}
+	if !slices.ContainsFunc(faults, func(err error) bool { return !errors.Is(err, subscriber.ErrNoFeed) }) {
+		c.noFeed.Store(true)
+	}
+	defer c.setStarted()
 	before := c.trouble.Swap(new("no origin sends changes of subscribers: " + why))
 	if before == nil {
 		c.o.Log.Warn("no origin sends changes of subscribers: the edge goes on with those that it has", "error", why)
@@ -188,14 +199,17 @@ func (c *Copy) fetch(ctx context.Context, origin web.Handler, cursor string, may
 // ready notes that the copy is whole.
 func (c *Copy) ready(changes int) {
 	c.loaded.Store(true)
-	c.started.Store(true)
+	c.setStarted()
 	if changes > largeBatch {
 		debug.FreeOSMemory()
 	}
 }
 
-// Starting reports whether the edge is still reading its first copy.
-func (c *Copy) Starting() bool { return !c.started.Load() }
+// Started is closed when the edge has its first copy, or has failed to get one for long enough to warn of that.
+func (c *Copy) Started() <-chan struct{} { return c.started.Done() }
+
+// Missing reports whether there may be subscribers whom the edge refuses because it has no copy.
+func (c *Copy) Missing() bool { return !c.loaded.Load() && !c.noFeed.Load() }
 
 // Warnings returns what keeps the copy from being current, or from surviving a restart.
 func (c *Copy) Warnings() (all problem.List) {

@@ -6,6 +6,7 @@ package subscribers
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -50,8 +51,11 @@ type Copy struct {
 
 	reading atomic.Bool            // the file is being read
 	loaded  atomic.Bool            // a whole copy has come from the file or from an origin
-	started atomic.Bool            // that, or the first attempts have failed
+	noFeed  atomic.Bool            // the origins say that they have no subscribers
 	trouble atomic.Pointer[string] // why no origin sends changes
+
+	started    context.Context // is done when the copy is loaded, or the first attempts have failed
+	setStarted context.CancelFunc
 
 	unoffered atomic.Pointer[string] // why no origin takes what only this edge has
 
@@ -91,6 +95,7 @@ func New(o Options) *Copy {
 	c.table = newTable(0, []*subscriber.Keys{c.keys})
 	c.file = &file{name: o.File, wake: make(chan struct{}, 1), whole: true}
 	c.history = newHistory()
+	c.started, c.setStarted = context.WithCancel(context.Background())
 	c.unchecked = make(chan *Account, maxUnchecked)
 	c.metrics = newMetrics(o.Registerer, c)
 	return c
@@ -106,10 +111,22 @@ func (c *Copy) Len() int {
 // HasAny reports whether there are subscribers, or the file that is being read may have some.
 func (c *Copy) HasAny() bool { return c.reading.Load() || c.Len() > 0 }
 
+// early returns why no subscriber can be checked yet, or nil.
+func (c *Copy) early() error {
+	reading := c.reading.Load() // first, since the copy is loaded before the reading ends
+	switch {
+	case c.loaded.Load():
+		return nil
+	case reading:
+		return ErrReading
+	}
+	return ErrLoading
+}
+
 // Login returns the account with a name and a password, also if it is suspended or has expired. Player is the User-Agent.
 func (c *Copy) Login(name, password string, client netip.Addr, player string, now time.Time) (*Account, error) {
-	if !c.loaded.Load() {
-		return nil, ErrLoading
+	if err := c.early(); err != nil {
+		return nil, err
 	}
 	guess := limit.Guess{Client: client, Player: player, Name: subscriber.Fold(name), Secret: password}
 	wait := c.guesses.Wait(guess, now)
@@ -152,8 +169,8 @@ func (c *Copy) withPassword(name string, hash subscriber.Hash) (_ *Account, exis
 
 // Link returns the account with the code of a subscriber's or a child's link, also if it is suspended or has expired.
 func (c *Copy) Link(text string, client netip.Addr, now time.Time) (*Account, error) {
-	if !c.loaded.Load() {
-		return nil, ErrLoading
+	if err := c.early(); err != nil {
+		return nil, err
 	}
 	var a *Account
 	if code, ok := subscriber.ParseCode(text); ok {

@@ -304,6 +304,13 @@ var causes = []cause{
 		remedy:  "set {edge.cluster.state_dir}, and send a new edge viewers only once it is ready",
 	},
 	{
+		name:    "subscribers_reading",
+		events:  events(viewersRefused, "reason=subscribers_reading"),
+		harm:    refusedRequest,
+		because: "the edge took longer to read its subscribers from the disk than connections may wait at a start",
+		remedy:  "check whether the disk or the processor is busy, and send an edge viewers only once it is ready",
+	},
+	{
 		name:    "hook",
 		events:  events("weir_hook_refusals_total", "reason=calls|service"),
 		harm:    harm{"session", "refused"},

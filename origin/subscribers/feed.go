@@ -235,7 +235,7 @@ func (f *Feed) serve(ctx context.Context, cursor string) (all []byte, d delta, e
 	_, _ = fmt.Sscanf(cursor, "%x-%x", &digest, &newest) // what is malformed is unknown
 	deadline := time.Now().Add(catchUpWithin)
 	if !f.isLoaded() && !f.await(ctx, f.loaded.Done(), deadline) {
-		return nil, d, errors.New("it is still reading its subscribers")
+		return nil, d, subscriber.ErrStarting
 	}
 	// A new origin is about to receive its peer's subscribers. An edge would refuse them all if it had the blank list.
 	d = f.since(digest)

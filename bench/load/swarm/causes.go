@@ -113,7 +113,7 @@ func causeOfRefusal(step bench.Step, why string) Cause {
 		return TokenRate
 	case "subscriber_streams", "token_streams":
 		return Streams
-	case "subscriber_unknown", "subscribers_loading":
+	case "subscriber_unknown", "subscribers_loading", "subscribers_reading":
 		return SubscriberCopy
 	case "profiles_unavailable", "rate_profiles":
 		return Profiles

@@ -37,6 +37,8 @@ var (
 	ErrNoFeed     = errors.New("the server has no subscribers: set subscribers.secret_file on the origin")
 	ErrSecret     = errors.New("the origin has another secret: subscribers.secret_file must have the same content on origins and edges")
 	ErrUnreadable = errors.New("the feed of subscribers is damaged")
+	// ErrStarting is the refusal of an origin that has just started. Edges know it by its text.
+	ErrStarting = errors.New("it is still reading its subscribers")
 )
 
 // An Op is the kind of a [Change].
@@ -227,6 +229,9 @@ func receive(ctx context.Context, origin web.Handler, req *web.Request, apply fu
 		return err
 	case err == nil && resp.Get("Content-Type") == RefusalType && resp.Body != nil:
 		why, err := web.ReadAll(ctx, resp.Body, 4<<10)
+		if string(why) == ErrStarting.Error() {
+			return ErrStarting
+		}
 		return cmp.Or(err, errors.New(string(why)))
 	case status >= http.StatusInternalServerError:
 		return fmt.Errorf("it answered %d", status)
