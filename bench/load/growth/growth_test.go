@@ -57,3 +57,28 @@ func TestTablesAreMade(t *testing.T) {
 		}
 	}
 }
+
+// The rows name commands, routes and fields, and so have to follow them.
+func TestEachFeatureIsMeasured(t *testing.T) {
+	tier.Long(t)
+	figures, err := featuresOn(1)(t.Context(), weir, 20)
+	if err != nil || len(figures) != len(features()) {
+		t.Fatalf("%d of %d features: %v", len(figures), len(features()), err)
+	}
+	if command := figures[1]; command.value == 0 {
+		t.Errorf("%s takes no CPU time", command.what)
+	}
+}
+
+// A measurement that fails must not leave servers behind.
+func TestAFixtureThatFailsEndsItsMeasurementAndIsCleanedUp(t *testing.T) {
+	var dir string
+	err := withFixtures(func(fixture testing.TB) {
+		dir = fixture.TempDir()
+		fixture.Fatal("no room")
+		t.Error("the measurement goes on")
+	})
+	if _, missing := os.Stat(dir); err == nil || err.Error() != "no room" || missing == nil {
+		t.Errorf("the error is %v, and that of its directory %v", err, missing)
+	}
+}

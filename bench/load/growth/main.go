@@ -39,6 +39,9 @@ func tables() []table {
 		{"cluster", "Edges that start together", []int{40, 200}, cluster},
 		{"arrivals", "Players with a token each, who arrive at one edge within 10 s and watch for 30 s more", []int{10_000}, arrivals},
 		{"mediamtx", besideTitle(), []int{20}, besideMediaMTX},
+		{"features", "CPU time of each feature, by channels, with as many videos and ten times the subscribers", []int{2000, 20_000}, featuresOn(1)},
+		{"pair", "The same on both origins of a pair together", []int{2000, 20_000}, featuresOn(2)},
+		{"fleet", "The same on three origins of a fleet together, without their database", []int{2000, 20_000}, featuresOn(3)},
 	}
 }
 
@@ -66,7 +69,7 @@ type program struct{ name, file string }
 func main() {
 	var binaries, names, sizes, out string
 	flag.StringVar(&binaries, "weir", "bin/weir", "the binary to measure; more, as NAME=FILE, by commas")
-	flag.StringVar(&names, "tables", "channels,viewers,dvr,publishers,revocations,copies,ladders,mediamtx", "which tables to make")
+	flag.StringVar(&names, "tables", "channels,viewers,dvr,publishers,revocations,copies,ladders,mediamtx,features,pair,fleet", "which tables to make")
 	flag.StringVar(&sizes, "sizes", "", "other sizes than the usual ones, by commas")
 	flag.StringVar(&out, "out", "", "a directory for growth.md; without it the tables are printed")
 	flag.Parse()

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"weir/bench"
 	"weir/internal/transport/upstream"
 )
@@ -151,14 +153,10 @@ func (n *node) children() (pids []int) {
 
 // cpuOf is the processor time that a process took so far.
 func cpuOf(pid int) time.Duration {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0
-	}
-	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:])) // the name before may hold anything
-	user, _ := strconv.Atoi(fields[11])
-	system, _ := strconv.Atoi(fields[12])
-	return time.Duration(user+system) * 10 * time.Millisecond // USER_HZ is 100 on every Linux
+	var spent unix.Timespec
+	clock := int32(^pid<<3 | 2)          // what clock_getcpuclockid(3) returns on Linux
+	_ = unix.ClockGettime(clock, &spent) // a process that has ended has none
+	return time.Duration(spent.Nano())
 }
 
 // memory is what the node has in memory, in MiB.
