@@ -45,6 +45,7 @@ type Input struct {
 
 	look    Look // of a slate
 	looped  bool
+	hasURL  bool     // source was made of one
 	filter  string   // fits a slate into the channel's frame
 	source  []string // options of FFmpeg, from the format to -i and what is behind it
 	secrets []string
@@ -68,6 +69,15 @@ const maxLength = 4096
 
 // Parse reads an input as operators write it. Its errors contain nothing that may be a secret.
 func Parse(text string) (Input, error) {
+	in, err := parse(text)
+	if in.hasURL {
+		in.secrets, in.shown = secretsOf(append([]string{in.Text}, in.source...)), show(in.Text)
+	}
+	return in, err
+}
+
+// parse is Parse without the secrets of a URL.
+func parse(text string) (Input, error) {
 	text = strings.TrimSpace(text)
 	in := Input{Text: text}
 	switch {
@@ -260,7 +270,7 @@ func (in Input) url(name string) (Input, error) {
 		}
 		in.source = append(append(in.settings.args(name), options(in.Kind)...), "-i", source)
 	}
-	in.secrets, in.shown = secretsOf(append([]string{in.Text}, in.source...)), show(in.Text)
+	in.hasURL = true
 	if agent := in.settings.userAgent; agent != "" {
 		in.masks = map[string]string{agent: hidden}
 	}

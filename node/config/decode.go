@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -367,6 +368,10 @@ func wanted(t reflect.Type, tag reflect.StructTag) string {
 
 // fieldOf returns the field of struct type t whose key is name.
 func fieldOf(t reflect.Type, name string) (reflect.StructField, bool) {
+	if t == reflect.TypeFor[Channel]() {
+		f, ok := channelFields()[name]
+		return f, ok
+	}
 	for f := range fields(t) {
 		if f.Tag.Get("yaml") == name {
 			return f, true
@@ -374,6 +379,15 @@ func fieldOf(t reflect.Type, name string) (reflect.StructField, bool) {
 	}
 	return reflect.StructField{}, false
 }
+
+// channelFields returns the fields of a channel by their keys. An import decodes thousands of channels.
+var channelFields = sync.OnceValue(func() map[string]reflect.StructField {
+	all := map[string]reflect.StructField{}
+	for f := range fields(reflect.TypeFor[Channel]()) {
+		all[f.Tag.Get("yaml")] = f
+	}
+	return all
+})
 
 // fields yields the fields of t that are keys, in order.
 func fields(t reflect.Type) func(func(reflect.StructField) bool) {

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"weir/encoder/input"
@@ -14,6 +15,9 @@ import (
 
 // maxRenditions is how many renditions an origin publishes of one channel.
 const maxRenditions = 64
+
+// playoutKeys returns the keys of a channel that belong to its schedule.
+var playoutKeys = sync.OnceValue(func() []string { return keysOf(reflect.TypeFor[Playout]()) })
 
 // ReadChannel reads a channel that the API defines, in the form of the config file, of which JSON is a part. What it
 // does not say is as in defaults. It allows only network inputs: local files, devices and FFmpeg options require write
@@ -42,7 +46,7 @@ func (s *source) definition(c *Channel, store *Store) {
 		s.badf("input", "a channel needs one, or [] if an encoder pushes it by HTTP")
 	}
 	for i, text := range c.Input {
-		if in, _ := input.Parse(text); !in.Remote() { // decoding has checked it
+		if in, _ := input.Check(text); !in.Remote { // decoding has checked it
 			key := "input"
 			if len(c.Input) > 1 {
 				key = item(key, i)
@@ -50,7 +54,7 @@ func (s *source) definition(c *Channel, store *Store) {
 			s.badf(key, "files, devices and options of FFmpeg can be named in the config file alone; if this is a URL, begin it with http://")
 		}
 	}
-	for _, key := range keysOf(reflect.TypeFor[Playout]()) {
+	for _, key := range playoutKeys() {
 		if s.given(key) {
 			s.badf(key, "belongs to a schedule, which is no part of a channel's settings in the API")
 		}
@@ -63,6 +67,9 @@ func (s *source) definition(c *Channel, store *Store) {
 	}
 	s.channel("", store, *c)
 	s.budget("", *c, store.Memory)
+	if newSource("").listing("", &c.Listing) {
+		return
+	}
 	for f := range fields(reflect.TypeFor[Listing]()) { // key by key, so that each problem names its own
 		var one Listing
 		reflect.ValueOf(&one).Elem().FieldByIndex(f.Index).Set(reflect.ValueOf(c.Listing).FieldByIndex(f.Index))
@@ -74,7 +81,7 @@ func (s *source) definition(c *Channel, store *Store) {
 func (c Channel) Settings() map[string]any {
 	c.Input, c.Outputs = withoutSecrets(c.Input), maskedOutputs(c.Outputs)
 	all := plain(reflect.ValueOf(c)).(map[string]any)
-	for _, key := range keysOf(reflect.TypeFor[Playout]()) {
+	for _, key := range playoutKeys() {
 		delete(all, key)
 	}
 	return all

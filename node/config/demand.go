@@ -27,7 +27,7 @@ func (e *Encoder) Connections(host string) int {
 // WhyAlwaysOpen returns why a channel cannot be on demand; "": it can. A recording needs dvr or archive, so it keeps
 // its channel open too.
 func (c *Origin) WhyAlwaysOpen(ch *Channel) string {
-	listens := func(text string) bool { in, err := input.Parse(text); return err == nil && in.Listens() }
+	listens := func(text string) bool { in, err := input.Check(text); return err == nil && in.Listens }
 	switch {
 	case len(c.Encoder.Origins) > 0:
 		return "weir encode does not see the viewers of its origins (encoder.origins)"

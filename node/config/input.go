@@ -132,14 +132,14 @@ func (s *source) plain(n *yaml.Node, key string) string {
 }
 
 func checkInput(s string) (string, error) {
-	in, err := input.Parse(s)
+	in, err := input.Check(s)
 	return in.Text, err
 }
 
 // input returns an input as it is to be kept. A single word that is no file is a mistake: a file with a longer name
 // may still come.
 func (s *source) input(text string) (string, error) {
-	in, _ := input.Parse(text)
+	in, _ := input.Check(text)
 	full := inputIn(s.dir, text)
 	if in.Kind != input.File || strings.ContainsAny(text, `./\:`) {
 		return full, nil
@@ -170,8 +170,8 @@ func withoutSecrets(inputs []string) []string {
 
 // inputIn returns an input with the file that it names, if it names one, relative to a directory.
 func inputIn(dir, text string) string {
-	in, err := input.Parse(text)
-	if name := in.FileName(); err == nil && name != "" && !filepath.IsAbs(name) {
+	in, err := input.Check(text)
+	if name := in.FileName; err == nil && name != "" && !filepath.IsAbs(name) {
 		return strings.TrimSuffix(text, name) + filepath.Join(dir, name)
 	}
 	return text
@@ -180,7 +180,7 @@ func inputIn(dir, text string) string {
 // inputs checks the inputs of a channel. own reports whether the channel sets a key itself.
 func (s *source) inputs(key string, ch *Channel, own func(...string) bool) {
 	for i, text := range ch.Input {
-		in, err := input.Parse(text)
+		in, err := input.Check(text)
 		if err != nil || !own("input") {
 			continue // reported already, during decoding or for the defaults
 		}
@@ -191,10 +191,10 @@ func (s *source) inputs(key string, ch *Channel, own func(...string) bool) {
 		if in.Kind == input.Slate && i < len(ch.Input)-1 {
 			s.badf(at, "the slate is for when no input is left: it stands last")
 		}
-		for _, advice := range in.Advice() {
+		for _, advice := range in.Advice {
 			s.warnf(at, "%s", advice)
 		}
-		if in.VerifiesByDefault() && s.file != "" {
+		if in.VerifiesByDefault && s.file != "" {
 			s.warnf(at, "the input fails unless this machine trusts its certificate: try it with weir check --inputs, "+
 				"and write it as {url: URL, verify_tls: true}, or with false to accept any certificate")
 		}
@@ -208,8 +208,8 @@ func (s *source) inputs(key string, ch *Channel, own func(...string) bool) {
 }
 
 // fileProblem says why the file of an input cannot be read; "": it is there, or the input has none.
-func fileProblem(in *input.Input) string {
-	name, shown := in.FileName(), in.ShownFileName()
+func fileProblem(in *input.Traits) string {
+	name, shown := in.FileName, in.ShownFileName
 	if name == "" {
 		return ""
 	}
