@@ -3,7 +3,9 @@ package node
 import (
 	"context"
 	"errors"
+	"maps"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"time"
 
@@ -38,8 +40,11 @@ type catalogFeed struct {
 	// Only contents and changes use what follows: the last contents, and what they were made of.
 	last      *catalog.Contents
 	from      catalogSources
-	added     uint64                  // the revision of the added channels that the catalogue has
-	undefined map[string]bool         // what UndefinedNames returned then
+	settings  catalogSettings
+	cursor    channels.Cursor         // up to which the catalogue has the changes of channels
+	stale     []string                // further channels that it has to receive again
+	scheduled []string                // the channels that had schedules at from.schedules
+	undefined map[string]bool         // what UndefinedNames returned at the cursor
 	listed    *channels.FleetListings // those that the catalogue has
 }
 
@@ -63,12 +68,33 @@ type catalogSources struct {
 	config      *config.Origin
 	edge        *config.Edge // its names are those of this service
 	restreams   *channels.Restreams
-	reloads     uint64
+	schedules   uint64
 	fleet       *channels.FleetListings
 	encrypted   *policy.Rules
 	guides      *sources.Guides
 	refusals    time.Time
 	unavailable error
+}
+
+// catalogSettings are what the catalogue reads of the configs, besides the settings of channels.
+type catalogSettings struct {
+	catalog     config.Catalog
+	takesFrames bool
+	ownNames    []string // an input with one of these relays a title
+}
+
+func catalogSettingsOf(cfg *config.Origin, edge *config.Edge) catalogSettings {
+	s := catalogSettings{catalog: cfg.Catalog, takesFrames: hasFFmpeg(cfg)}
+	s.ownNames = slices.Concat([]string{cfg.PublicURL, cfg.Catalog.URL, cfg.Listen}, cfg.Peer.Origins, cfg.TLS.ACME.Names)
+	if edge != nil {
+		s.ownNames = slices.Concat(s.ownNames, []string{edge.PublicURL}, edge.TLS.ACME.Names)
+	}
+	return s
+}
+
+// sameForChannels reports whether each channel is listed alike under two settings.
+func (s *catalogSettings) sameForChannels(other *catalogSettings) bool {
+	return s.catalog.TimeZone == other.catalog.TimeZone && slices.Equal(s.ownNames, other.ownNames)
 }
 
 var (
@@ -172,10 +198,9 @@ func (p *catalogFeed) isBehind() bool {
 	return !s.Ready && !copiesFilms
 }
 
-// contents returns what the origin has besides videos and assets. The catalogue makes one call at a time.
-func (p *catalogFeed) contents() *catalog.Contents {
-	added := p.lineup.Added.Revision()
-	from := catalogSources{reloads: p.listings.revision(), config: p.config(), fleet: p.listings.refresh(),
+// sourcesNow returns what the contents are to be made of.
+func (p *catalogFeed) sourcesNow() catalogSources {
+	from := catalogSources{fleet: p.listings.refresh(), schedules: p.listings.revision(), config: p.config(),
 		encrypted: p.encryption.Listed()}
 	if p.others.fleet != nil && from.fleet == nil {
 		from.unavailable = errCatalogJoining
@@ -187,39 +212,67 @@ func (p *catalogFeed) contents() *catalog.Contents {
 	from.edge, from.restreams = p.lineup.EdgeConfig(), p.lineup.Restreams()
 	from.guides = p.sources.Guides()
 	from.refusals = p.refusals.Revised()
-	if p.from.fleet != nil { // changes brings the difference
-		p.from.fleet = from.fleet
+	return from
+}
+
+// contents returns what the origin has besides videos and assets. The catalogue makes one call at a time. The channels
+// are listed anew only if all of them may have changed: otherwise changes brings the difference.
+func (p *catalogFeed) contents() *catalog.Contents {
+	names, all := p.lineup.Advance(&p.cursor)
+	was, from, settings := p.from, p.sourcesNow(), p.settings
+	if from.config != was.config || from.edge != was.edge {
+		settings = catalogSettingsOf(from.config, from.edge)
+		all = all || !settings.sameForChannels(&p.settings)
 	}
-	if from == p.from {
+	all = all || (from.fleet == nil) != (was.fleet == nil)
+	p.from, p.stale = from, names
+	if !all && from.restreams != was.restreams {
+		p.stale = slices.AppendSeq(p.stale, maps.Keys(was.restreams.Into))
+		p.stale = slices.AppendSeq(p.stale, maps.Keys(from.restreams.Into))
+	}
+	if all || from.schedules != was.schedules {
+		scheduled := p.schedules.Names()
+		p.stale = slices.Concat(p.stale, p.scheduled, scheduled)
+		p.scheduled = scheduled
+	}
+	if !all && from.encrypted == was.encrypted && from.guides == was.guides && from.refusals == was.refusals &&
+		errors.Is(from.unavailable, was.unavailable) && reflect.DeepEqual(settings, p.settings) {
 		return p.last
 	}
 	cfg := from.config
-	var names []string
-	p.added, p.listed = added, from.fleet
-	if p.others.fleet == nil {
-		p.undefined = p.lineup.UndefinedNames()
-		names = p.lineup.NamesWith(p.undefined)
-	}
 	c := &catalog.Contents{Unavailable: from.unavailable, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL,
 		PublicURL: web.PublicURL(cfg.PublicURL), OnPort80: config.OnPort80(cfg.Listen),
 		GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
 		Encrypted: encryption.ForDirectory(*from.encrypted)}
-	c.TakesFrames = hasFFmpeg(cfg)
+	c.TakesFrames = settings.takesFrames
 	c.PastInputs = p.inputs.Of
 	c.RefusesImage = func(ref catalog.ImageRef) bool { return p.refusals.Has(images.Source(ref)) }
 	c.Guides, c.GuideHosts = from.guides.After(cfg.Catalog.Guide)
-	for _, name := range names {
-		c.Channels = append(c.Channels, p.channel(name, channels.ListingOf(new(p.lineup.Settings(name))), c.Zone))
+	if all {
+		c.Channels = p.allChannels(c.Zone)
+	} else {
+		c.KeepsChannels = true
 	}
-	if from.fleet != nil {
-		for _, x := range p.fleetChannels(append(from.fleet.Names(), p.lineup.APINames()...)) {
+	p.last, p.settings = c, settings
+	return c
+}
+
+// allChannels returns the channels for contents that replace all that the catalogue has.
+func (p *catalogFeed) allChannels(zone *time.Location) (all []catalog.Channel) {
+	p.stale, p.listed = nil, p.from.fleet
+	if p.others.fleet == nil {
+		p.undefined = p.lineup.UndefinedNames()
+		for _, name := range p.lineup.NamesWith(p.undefined) {
+			all = append(all, p.channel(name, channels.ListingOf(new(p.lineup.Settings(name))), zone))
+		}
+	} else if p.listed != nil {
+		for _, x := range p.fleetChannels(append(p.listed.Names(), p.lineup.APINames()...)) {
 			if x != nil { // else it was removed meanwhile
-				c.Channels = append(c.Channels, *x)
+				all = append(all, *x)
 			}
 		}
 	}
-	p.last, p.from = c, from
-	return c
+	return all
 }
 
 // changes returns the channels that differ from what the catalogue has.
@@ -228,10 +281,9 @@ func (p *catalogFeed) changes() map[string]*catalog.Channel {
 		return p.fleetChanges()
 	}
 	l := p.lineup
-	names, added := l.Added.ChangedSince(p.added)
 	undefined := l.UndefinedNames()
-	names = append(names, channels.Differing(p.undefined, undefined)...)
-	p.added, p.undefined = added, undefined
+	names := append(p.stale, channels.Differing(p.undefined, undefined)...)
+	p.stale, p.undefined = nil, undefined
 	if len(names) == 0 {
 		return nil
 	}
@@ -250,11 +302,11 @@ func (p *catalogFeed) fleetChanges() map[string]*catalog.Channel {
 	if p.listed == nil {
 		return nil
 	}
-	names, added := p.lineup.Added.ChangedSince(p.added)
+	names := p.stale
 	if p.listed != p.from.fleet { // the schedules were configured anew with it
 		names = slices.Concat(names, p.from.fleet.Differences(p.listed, p.lineup.APINames), p.schedules.Names())
 	}
-	p.added, p.listed = added, p.from.fleet
+	p.stale, p.listed = nil, p.from.fleet
 	return p.fleetChannels(names)
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"reflect"
 	"slices"
 
 	"weir/node/channels"
@@ -18,8 +19,7 @@ type catalogLibrary struct {
 
 	// Only Films uses what follows: its last result, and what that was made of.
 	all      []catalog.Film
-	config   *config.Origin
-	fleet    *channels.NodeListings
+	listed   []config.FilmListing
 	revision uint64
 	assets   []origin.AssetInfo
 }
@@ -39,15 +39,15 @@ func (l *catalogLibrary) Film(name string) (catalog.Film, bool) {
 // Films implements [catalog.Library].
 func (l *catalogLibrary) Films() []catalog.Film {
 	library := l.videos.library
-	cfg := l.inForce()
-	merged := l.listings.nodeListings()
+	listed := filmListings(l.inForce(), l.listings.nodeListings())
 	revision := library.Revision()
 	assets := l.videos.assets.Assets()
-	if cfg != l.config || merged != l.fleet || revision != l.revision || !slices.EqualFunc(assets, l.assets, func(x, y origin.AssetInfo) bool {
+	if !reflect.DeepEqual(listed, l.listed) || revision != l.revision || !slices.EqualFunc(assets, l.assets, func(x, y origin.AssetInfo) bool {
 		return x.Asset == y.Asset && x.Channel == y.Channel && x.Start.Equal(y.Start) && x.Duration == y.Duration
 	}) {
-		l.all, l.config, l.fleet, l.revision, l.assets = catalogFilms(filmListings(cfg, merged), library.List(), assets), cfg, merged, revision, assets
+		l.all, l.revision, l.assets = catalogFilms(listed, library.List(), assets), revision, assets
 	}
+	l.listed = listed // the same slice is compared at once
 	return l.all
 }
 

@@ -2,6 +2,7 @@ package node
 
 import (
 	"log/slog"
+	"reflect"
 	"sync"
 	"sync/atomic"
 
@@ -20,8 +21,9 @@ type listingMerger struct {
 
 	mu      sync.Mutex // is held while merged, view or the schedules are replaced
 	merged  atomic.Pointer[channels.FleetListings]
-	view    <-chan struct{} // of the fleet that merged was made of
-	reloads atomic.Uint64
+	view    <-chan struct{}            // of the fleet that merged was made of
+	aired   map[string]playout.Channel // the schedules in force
+	changes atomic.Uint64
 }
 
 // refresh returns the listings of the origin's fleet; nil: it is in none, or has not read them yet. It puts their
@@ -55,22 +57,26 @@ func (l *listingMerger) nodeListings() *channels.NodeListings {
 	return nil
 }
 
-// revision counts the changes of the schedules, which follow those of the config.
-func (l *listingMerger) revision() uint64 { return l.reloads.Load() }
+// revision counts the changes of the schedules.
+func (l *listingMerger) revision() uint64 { return l.changes.Load() }
 
 // schedulesChanged has the playout, the catalogue and the fleet follow a reload or a change by the API.
 func (l *listingMerger) schedulesChanged() {
 	l.mu.Lock()
 	l.configureSchedules(l.merged.Load())
 	l.mu.Unlock()
-	l.reloads.Add(1)
 	l.others.refreshOffer()
 }
 
 // configureSchedules puts all schedules in force. The caller holds l.mu.
 func (l *listingMerger) configureSchedules(merged *channels.FleetListings) {
-	if err := l.playout.Configure(l.lineup.Stored.WithFiles(l.lineup.Config(), merged)); err != nil {
+	all := l.lineup.Stored.WithFiles(l.lineup.Config(), merged)
+	if err := l.playout.Configure(all); err != nil {
 		l.log.Error("schedules cannot be changed", "error", err)
+	}
+	if !reflect.DeepEqual(all, l.aired) {
+		l.aired = all
+		l.changes.Add(1)
 	}
 }
 

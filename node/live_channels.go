@@ -45,6 +45,10 @@ func newLiveChannels(env *originEnv, l *channels.Lineup, demand *channels.Demand
 	}
 	demand.Transcoder = c.transcoder
 	demand.Refuses = o.Refuses
+	env.onPrepare(func(_ *changes, next *config.Origin) error {
+		l.Prepare(next)
+		return nil
+	})
 	env.warnOf(limitWarnings(&l.Config().Encoder), c.transcoder.Refusals)
 	return c, nil
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"weir/internal/media"
 	"weir/node/channels"
-	"weir/node/config"
 	"weir/node/encryption"
 	"weir/origin"
 	"weir/origin/playout"
@@ -18,8 +17,7 @@ type outputPlan struct {
 
 	// Only targets uses what follows: its last result, and what that was made of.
 	last   map[string][]string
-	config *config.Origin
-	added  uint64
+	cursor channels.Cursor
 }
 
 // pushOutputs runs the outputs of the channels that finder has.
@@ -33,14 +31,12 @@ func pushOutputs(env *originEnv, plan *outputPlan, finder media.Finder) *restrea
 // targets returns the outputs of each channel that has some.
 func (o *outputPlan) targets() map[string][]string {
 	l := o.lineup
-	names, revision := l.Added.ChangedSince(o.added)
-	o.added = revision
-	if cfg := l.Config(); cfg != o.config {
-		o.config = cfg
+	names, all := l.Advance(&o.cursor)
+	if all {
 		o.last = map[string][]string{}
 		names = l.NamesWith(nil)
 	}
-	inFile := o.config.Channels.InFile()
+	inFile := l.Config().Channels.InFile()
 	for _, name := range names {
 		delete(o.last, name)
 		_, named := inFile[name]

@@ -130,7 +130,7 @@ func (t *Transcoder) ForgetAll(names []string) (others []string, _ error) {
 			continue
 		}
 		removed[name] = nil
-		l.definitions.Delete(name)
+		l.based().basis.definitions.Delete(name)
 	}
 	return others, t.after(l.Added.DefineAll(removed))
 }

@@ -72,7 +72,7 @@ func (t *Transcoder) CheckConfig(next *config.Origin) error {
 	} else if e := t.Encoder(); e != nil {
 		names = e.Channels()
 	}
-	then := &Lineup{Config: func() *config.Origin { return next }, Added: l.Added}
+	then := l.under(next)
 	for _, name := range names {
 		if err := t.checkCodec(name, new(then.Settings(name))); err != nil {
 			return api.About(key, err)

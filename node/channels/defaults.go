@@ -12,16 +12,28 @@ func (l *Lineup) CheckDefaults(next *config.Origin) error {
 	if reflect.DeepEqual(l.Config().Channels.Defaults, next.Channels.Defaults) {
 		return nil
 	}
-	then := Lineup{Config: func() *config.Origin { return next }}
+	then := l.under(next)
 	for _, name := range l.Added.Names() {
 		if _, ok := l.defined(name); !ok {
 			continue
 		}
-		if _, err := readDefinition(l.Added.Definition(name), then.inherited(name), nil); err != nil {
+		if err := then.parsed(name).err; err != nil {
 			return config.Problems{{Key: "channels." + name, Text: err.Error()}}
 		}
 	}
 	return nil
+}
+
+// Prepare reads the added channels under a config that is about to come into force, if that changes them. Otherwise the
+// first reader after the change would have to, and others would wait for it.
+func (l *Lineup) Prepare(next *config.Origin) {
+	then := l.under(next)
+	if then.based().basis == l.based().basis {
+		return
+	}
+	for _, name := range l.Added.Names() {
+		then.parsed(name)
+	}
 }
 
 // FollowDefaults restarts the running channels if the service's settings have changed how they are published. old is the

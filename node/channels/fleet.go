@@ -77,32 +77,25 @@ func (l *Lineup) AddedWants() func() cowmap.Map[fleet.Want] { return (&addedWant
 type addedWants struct {
 	lineup *Lineup
 	all    cowmap.Map[fleet.Want]
-
-	// What they were made of.
-	config    *config.Origin
-	revision  uint64
-	scheduled []string
+	cursor Cursor
 }
 
 // current returns them as the records have them now.
 func (a *addedWants) current() cowmap.Map[fleet.Want] {
 	l := a.lineup
 	l.Added.Sync()
-	cfg := l.Config()
-	scheduled := l.Stored.names(cfg)
-	names, revision := l.Added.ChangedSince(a.revision)
-	names = slices.Concat(names, scheduled, a.scheduled)
-	if cfg != a.config {
+	names, all := l.Advance(&a.cursor)
+	if all {
 		names = append(names, l.Added.Names()...)
 	}
 	changes := make(map[string]*fleet.Want, len(names))
 	for _, name := range names {
 		changes[name] = nil
-		if l.Added.Definition(name) != nil && !slices.Contains(scheduled, name) && !l.isScheduledInFile(name) {
+		if l.Added.Definition(name) != nil && !l.isScheduled(name) {
 			changes[name] = l.parsed(name).want
 		}
 	}
-	*a = addedWants{lineup: l, all: a.all.With(changes), config: cfg, revision: revision, scheduled: scheduled}
+	a.all = a.all.With(changes)
 	return a.all
 }
 

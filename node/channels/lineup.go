@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"weir/encoder"
@@ -48,12 +47,13 @@ type Lineup struct {
 	// SourceRules are those of the imported lists for their inputs. It may be nil.
 	SourceRules encoder.Rules
 
-	definitions sync.Map                     // a *definition by name, since parsing is slow
+	bases       bases
 	slowness    atomic.Pointer[float64]      // see [fleet.Node.Slowness]; nil: it is not measured yet
 	ffmpegFails atomic.Bool                  // so the fleet must give this node nothing to encode
 	tools       atomic.Pointer[ffmpeg.Tools] // nil: FFmpeg has not been found yet
 	machine     atomic.Pointer[machineHosts]
 	restreams   restreamIndex
+	unusables   unusableIndex
 }
 
 // connections returns how many connections inputs may have to a host; 0: any number.
@@ -103,7 +103,7 @@ func (l *Lineup) encoded(name string) (config.Channel, bool) {
 		c.OnAir = c.OnAir && !l.Added.IsStopped(name)
 	case defined && len(c.Input) > 0:
 		c.OnAir = c.OnAir && (entry.OnAir || !named)
-	case l.Added.IsStopped(name) && l.takesPublishers():
+	case l.Added.IsStopped(name) && takesPublishers(l.Config()):
 		c = l.published(name)
 	default:
 		return config.Channel{}, false
@@ -125,51 +125,34 @@ func (l *Lineup) definition(name string) (config.Channel, error) {
 
 // parsed returns what the text of an added channel means under the config in force.
 func (l *Lineup) parsed(name string) *definition {
-	cfg, text := l.Config(), l.Added.Definition(name)
-	known, _ := l.definitions.Load(name)
-	d, ok := known.(*definition)
-	if !ok || d.config != cfg || !bytes.Equal(d.text, text) {
-		d = &definition{config: cfg, text: text}
-		d.err = config.CheckChannelName(name)
-		if d.err == nil {
-			d.channel, d.err = readDefinition(text, l.inherited(name), nil)
-		}
-		if cfg.InFleet() && d.err == nil && len(d.channel.Input) > 0 {
-			d.want = new(l.want(&d.channel, true))
-		}
-		l.definitions.Store(name, d)
+	now, text := l.based(), l.Added.Definition(name)
+	var namedBy *config.Origin
+	if _, named := now.config.Channels.Named[name]; named {
+		namedBy = now.config
 	}
+	known, _ := now.basis.definitions.Load(name)
+	if d, ok := known.(*definition); ok && d.namedBy == namedBy && bytes.Equal(d.text, text) {
+		return d
+	}
+	d := &definition{namedBy: namedBy, text: text}
+	d.err = config.CheckChannelName(name)
+	if d.err == nil {
+		d.channel, d.err = readDefinition(text, inheritedFrom(now.config, name), nil)
+	}
+	if now.basis.inFleet && d.err == nil && len(d.channel.Input) > 0 {
+		d.want = new(l.want(&d.channel, true))
+	}
+	now.basis.definitions.Store(name, d)
 	return d
 }
 
-// A definition is what was made of an added channel's text under a config.
+// A definition is what was made of an added channel's text under a basis.
 type definition struct {
-	config  *config.Origin
+	namedBy *config.Origin // whose entry it inherits from; nil: it has the defaults
 	text    json.RawMessage
 	channel config.Channel
 	err     error
 	want    *fleet.Want // nil: it is unusable or waits for a publisher, or there is no fleet
-}
-
-// unusable returns why added channels cannot be encoded here, as those that a later release on the other origin has
-// accepted.
-func (l *Lineup) unusable() map[string]string {
-	why := map[string]string{}
-	for _, name := range l.Added.Names() {
-		if err := l.whyUnusable(name); err != nil {
-			why[name] = err.Error()
-		}
-	}
-	return why
-}
-
-// whyUnusable is unusable for one channel.
-func (l *Lineup) whyUnusable(name string) error {
-	if l.Added.Definition(name) == nil || l.isConfigured(name) {
-		return nil
-	}
-	_, err := l.definition(name)
-	return err
 }
 
 // defined returns a channel's definition, if the API has given it one that is in force.
@@ -190,8 +173,10 @@ func (l *Lineup) Settings(name string) config.Channel {
 }
 
 // inherited returns the config file's entry for a channel, or else its defaults.
-func (l *Lineup) inherited(name string) config.Channel {
-	all := &l.Config().Channels
+func (l *Lineup) inherited(name string) config.Channel { return inheritedFrom(l.Config(), name) }
+
+func inheritedFrom(cfg *config.Origin, name string) config.Channel {
+	all := &cfg.Channels
 	if c, ok := all.Named[name]; ok {
 		return c
 	}
@@ -217,8 +202,8 @@ func (l *Lineup) exists(name string) bool {
 }
 
 // takesPublishers reports whether there is a listener for RTMP or SRT.
-func (l *Lineup) takesPublishers() bool {
-	in := &l.Config().Ingest
+func takesPublishers(cfg *config.Origin) bool {
+	in := &cfg.Ingest
 	return in.RTMPAddress() != "" || in.RTMPSAddress() != "" || in.SRTAddress() != ""
 }
 
@@ -254,7 +239,7 @@ func (l *Lineup) forget(name string) error {
 	if l.Added.Definition(name) == nil && !l.Added.IsStopped(name) && !l.exists(name) {
 		return nil // a mistyped name leaves no trace
 	}
-	l.definitions.Delete(name)
+	l.based().basis.definitions.Delete(name)
 	return l.Added.Remove(name)
 }
 

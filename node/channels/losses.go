@@ -93,10 +93,7 @@ func (l *Lineup) LossOfConfig(ctx context.Context, was, next *config.Origin) api
 	if loss := lossOfStore(was, next, disk.Bytes, disk.Assets, l.Fleet != nil); loss != "" || reflect.DeepEqual(depthsIn(was), depthsIn(next)) {
 		return loss
 	}
-	under := func(cfg *config.Origin) *Lineup {
-		return &Lineup{Config: func() *config.Origin { return cfg }, Added: l.Added}
-	}
-	before, after, all := under(was), under(next), map[string]depthChange{}
+	before, after, all := l.under(was), l.under(next), map[string]depthChange{}
 	names := slices.AppendSeq(slices.Concat(l.Origin.RunningChannels(), l.Added.Names()), maps.Keys(l.Origin.RecordedSince(ctx)))
 	for _, name := range distinct(names) {
 		if !l.isScheduled(name) {

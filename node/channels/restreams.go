@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"weir/encoder/publish"
-	"weir/node/config"
 	"weir/origin"
 	"weir/origin/restream"
 )
@@ -24,8 +23,7 @@ type restreamIndex struct {
 	keyring origin.Keyring
 
 	mu      sync.Mutex // guards the rest
-	config  *config.Origin
-	added   uint64 // the revision of the added channels
+	cursor  Cursor
 	keys    []origin.Publisher
 	outputs map[string][]string // by channel
 	inputs  map[string][]string // likewise; only those by UDP and SRT
@@ -56,11 +54,12 @@ func (l *Lineup) Restreams() *Restreams {
 
 // update reads the channels that have changed, and reports whether that may matter.
 func (x *restreamIndex) update(l *Lineup) (changed bool) {
-	var names []string
-	names, x.added = l.Added.ChangedSince(x.added)
-	if cfg := l.Config(); cfg != x.config {
-		x.config, x.outputs, x.inputs = cfg, map[string][]string{}, map[string][]string{}
-		names, changed = l.NamesWith(nil), true
+	was := x.cursor.config
+	names, all := l.Advance(&x.cursor)
+	changed = x.cursor.config != was // it has the names and ports of this service
+	if all {
+		x.outputs, x.inputs = map[string][]string{}, map[string][]string{}
+		names = l.NamesWith(nil)
 	}
 	if keys := l.Publishers(); len(keys) != len(x.keys) || len(keys) > 0 && &keys[0] != &x.keys[0] {
 		x.keys, changed = keys, true
@@ -115,7 +114,7 @@ func (x *restreamIndex) receiversOf(l *Lineup, output string) (channels []string
 // ingest is this service's, whatever its host is called.
 func (x *restreamIndex) channelOfKey(l *Lineup, address, text string) string {
 	keys, _ := publish.ParseKey(text) // one that cannot be read has no meanings
-	in := &x.config.Ingest
+	in := &x.cursor.config.Ingest
 	_, port, _ := net.SplitHostPort(address)
 	hasPort := func(listen string) bool { return strings.HasSuffix(listen, ":"+port) }
 	isOpen := len(x.keys) == 0 && !in.Keyed() && l.isOwnHost(address) && slices.ContainsFunc([]string{in.RTMP, in.RTMPS, in.SRT.Listen}, hasPort)

@@ -44,7 +44,7 @@ type Transcoder struct {
 	recalled  bool        // FFmpeg has not been asked yet; of open, and then of awaitFFmpeg
 
 	mu         sync.Mutex          // guards the next five, and setting channels
-	revision   uint64              // of the added channels that are in force
+	cursor     Cursor              // up to which the changes of the lineup are in force
 	unusable   map[string]string   // the added channels that were logged as unusable, and why
 	overridden map[string]bool     // the channels that were logged as overridden by the config file
 	ended      map[string]bool     // the channels that were ended at the origin when the encoder last received them
@@ -59,8 +59,8 @@ type Transcoder struct {
 // An encoding is a channel as the encoder has it, and what that was made of.
 type encoding struct {
 	encoder.Channel
-	config *config.Origin
-	from   config.Channel
+	basis *basis
+	from  config.Channel
 }
 
 // NewTranscoder returns one that pushes channels to these ingest handlers.
@@ -228,14 +228,9 @@ func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 }
 
 // Apply has the encoder run what the config in force and the API ask for.
-func (t *Transcoder) Apply() error {
-	if t.lineup.Fleet != nil {
-		t.lineup.Fleet.Refresh()
-	}
-	return t.follow()
-}
+func (t *Transcoder) Apply() error { return t.applyChanges() }
 
-// applyChanges is Apply for only the named channels and those whose records have changed.
+// applyChanges is Apply that also looks at some channels whose settings are as they were.
 func (t *Transcoder) applyChanges(names ...string) error {
 	if t.lineup.Fleet != nil {
 		t.lineup.Fleet.Refresh()
@@ -243,19 +238,27 @@ func (t *Transcoder) applyChanges(names ...string) error {
 	return t.followChanges(names)
 }
 
-// followChanges is follow for only the named channels and those whose records have changed.
-func (t *Transcoder) followChanges(names []string) error {
+// followChanges brings the named channels up to date, and those whose settings have changed.
+func (t *Transcoder) followChanges(names []string) (err error) {
 	loop.Wake(t.wake)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	changed, revision := t.lineup.Added.ChangedSince(t.revision)
+	cursor, e := t.cursor, t.encoder.Load()
+	changed, all := t.lineup.Advance(&cursor)
 	names = distinct(append(changed, names...))
-	err := t.lineup.configureChannels(names)
-	if e := t.encoder.Load(); e != nil {
+	if all {
+		err = t.lineup.configureOrigin()
+	} else {
+		err = t.lineup.configureChannels(names)
+	}
+	if e != nil && all {
+		names = distinct(append(names, t.allNames(e)...))
+	}
+	if e != nil {
 		err = errors.Join(err, t.set(e, names))
 	}
 	if err == nil { // else the next call tries these again
-		t.revision = revision
+		t.cursor = cursor
 	}
 	return err
 }
@@ -267,24 +270,24 @@ func (t *Transcoder) FollowFleet(names []string) {
 	}
 }
 
-func (t *Transcoder) follow() error {
-	loop.Wake(t.wake)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	err := t.lineup.configureOrigin()
-	if e := t.encoder.Load(); e != nil {
-		return errors.Join(err, t.set(e, t.allNames(e)))
-	}
-	return err
-}
-
 // allNames returns the channels that the encoder has or may get.
 func (t *Transcoder) allNames(e *encoder.Encoder) []string {
 	return distinct(append(t.lineup.known(), e.Channels()...))
 }
 
+// setAtOnce is how many channels the encoder receives in one call, during which it shows no channel's status.
+const setAtOnce = 100
+
 // set brings some of the encoder's channels up to date. The caller holds t.mu.
-func (t *Transcoder) set(e *encoder.Encoder, names []string) error {
+func (t *Transcoder) set(e *encoder.Encoder, names []string) (err error) {
+	for some := range slices.Chunk(names, setAtOnce) {
+		err = cmp.Or(err, t.replace(e, some))
+	}
+	return err
+}
+
+// replace is set for a few channels.
+func (t *Transcoder) replace(e *encoder.Encoder, names []string) error {
 	var list []encoder.Channel
 	for _, name := range names {
 		t.logOverridden(name)
@@ -320,24 +323,24 @@ func (t *Transcoder) encodingInState(name string) (encoding, bool) {
 
 // encodingOf returns what the encoder is to do for a channel, if anything. The caller holds t.mu.
 func (t *Transcoder) encodingOf(name string) (encoding, bool) {
-	cfg := t.lineup.Config()
+	now := t.lineup.based()
 	c, ok := t.lineup.encodedHere(name)
 	if !ok {
 		return encoding{}, false
 	}
 	running, runs := t.encodings[name]
 	unchanged := runs && reflect.DeepEqual(running.from, c)
-	if unchanged && running.config == cfg { // parsing inputs is slow
+	if unchanged && running.basis == now.basis { // parsing inputs is slow
 		return running, true
 	}
-	channel, err := EncoderChannel(cfg, name, &c)
+	channel, err := EncoderChannel(now.config, name, &c)
 	if err != nil {
 		t.log.Error("channel cannot be encoded", "channel", name, "error", err)
 	}
 	if unchanged { // a pair that forms or ends must not restart the channel, which would disconnect its publisher
 		channel.Reported = running.Reported
 	}
-	return encoding{channel, cfg, c}, err == nil
+	return encoding{channel, now.basis, c}, err == nil
 }
 
 // followsPeer reports whether the node is an origin of a pair.
@@ -351,7 +354,7 @@ func (t *Transcoder) followPeer(ctx context.Context, e *encoder.Encoder) {
 			continue
 		}
 		t.mu.Lock()
-		if changed := Differing(t.ended, t.endedChannels(e)); len(changed) > 0 {
+		if changed := Differing(t.ended, t.endedChannels()); len(changed) > 0 {
 			if err := t.set(e, changed); err != nil {
 				t.log.Error("channels cannot be changed", "error", err)
 			}
@@ -360,12 +363,12 @@ func (t *Transcoder) followPeer(ctx context.Context, e *encoder.Encoder) {
 	}
 }
 
-// endedChannels returns those of the encoder's channels that an operator has ended or removed. The caller holds t.mu.
-func (t *Transcoder) endedChannels(e *encoder.Encoder) map[string]bool {
+// endedChannels returns the channels that an operator has ended or removed.
+func (t *Transcoder) endedChannels() map[string]bool {
 	ended := map[string]bool{}
-	for _, name := range slices.AppendSeq(t.allNames(e), maps.Keys(t.ended)) {
-		if t.lineup.state(name) != origin.StateLive {
-			ended[name] = true
+	for _, s := range t.lineup.Origin.Streams() {
+		if s.State != origin.StateLive {
+			ended[s.Channel] = true
 		}
 	}
 	return ended

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"time"
 
@@ -49,11 +50,15 @@ func (s *Service) Allow(ctx context.Context, t policy.Trial) error {
 
 // CheckConfig is [Service.Allow] for the config that would follow from a change of the service's settings.
 func (s *Service) CheckConfig(ctx context.Context, next *config.Origin) error {
+	rules := next.EncryptionRules()
+	if maps.Equal(rules, s.o.Config().EncryptionRules()) { // a trial judges every title
+		return nil
+	}
 	key := "channels.defaults.encryption"
 	if next.Channels.Defaults.Encryption == s.o.Config().Channels.Defaults.Encryption {
 		key = "vod.encryption"
 	}
-	return api.About(key, s.TryConfig(ctx, next.EncryptionRules()))
+	return api.About(key, s.TryConfig(ctx, rules))
 }
 
 // try returns this origin's objection.

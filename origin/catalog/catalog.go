@@ -70,6 +70,8 @@ type Film struct {
 type Contents struct {
 	Channels []Channel
 	Films    []Film
+	// KeepsChannels stands in place of Channels: they are as the last Contents and [Options.Changes] have left them.
+	KeepsChannels bool
 
 	Guide      string         // a file or URL with XMLTV; "": none
 	Guides     []string       // more of those. A later one fills the gaps of the earlier ones
@@ -113,7 +115,7 @@ type Options struct {
 	// while nothing changes.
 	Contents func() *Contents
 	// Changes is called after each call of Contents. It returns the channels that were added, changed or removed (nil)
-	// since its last call, or since the Contents were made. So one change needs no new Contents. nil: there are none.
+	// since its last call, or since the Contents had Channels. So one change needs no new Contents. nil: there are none.
 	Changes func() map[string]*Channel
 	// Revision returns another number whenever a source of a channel has other programmes. nil: apps learn of those
 	// within a minute.

@@ -90,7 +90,7 @@ func newView(from sources, all *entries, library Library, last *view) *view {
 		}
 	}
 	switch {
-	case last == nil || last.contents != from.contents:
+	case last == nil || last.contents != from.contents && !from.contents.KeepsChannels:
 		v.table = newTable(channelsOf(from.contents), all, from.guide)
 	case last.guide != from.guide:
 		v.table = newTable(last.table.given, all, from.guide)

@@ -1,0 +1,145 @@
+package channels
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"weir/node/config"
+)
+
+// A basis is what all channels take from a config, with the definitions that were read under it. Configs that differ
+// only in other keys share one, so that changing those costs nothing for each channel.
+type basis struct {
+	commonKeys
+	definitions sync.Map // a *definition by name, since parsing is slow
+}
+
+// commonKeys are all that parsing, encoding and placing a channel read of a config, besides the channel's own entry.
+type commonKeys struct {
+	defaults        config.Channel
+	inFleet         bool
+	paired          bool
+	namedEncoder    bool
+	remoteOrigins   bool
+	takesPublishers bool
+	createsChannels bool
+}
+
+func commonKeysOf(cfg *config.Origin) commonKeys {
+	return commonKeys{defaults: cfg.Channels.Defaults, inFleet: cfg.InFleet(), paired: cfg.Peer.On(),
+		namedEncoder: cfg.Encoder.Name != "", remoteOrigins: len(cfg.Encoder.Origins) > 0,
+		takesPublishers: takesPublishers(cfg), createsChannels: cfg.Ingest.Create}
+}
+
+// A basedConfig is a config with its basis.
+type basedConfig struct {
+	config *config.Origin
+	basis  *basis
+}
+
+// bases finds the basis of a config.
+type bases struct {
+	inForce atomic.Pointer[basedConfig] // replaced under mu
+
+	mu   sync.Mutex
+	next *basis // of a config that may come into force; nil: none
+}
+
+// based returns the config in force with its basis.
+func (l *Lineup) based() basedConfig {
+	b := &l.bases
+	if now := b.inForce.Load(); now != nil && now.config == l.Config() {
+		return *now
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := b.of(l.Config()) // it is read under the lock, so that no earlier config comes back
+	b.inForce.Store(&now)
+	if now.basis == b.next {
+		b.next = nil
+	}
+	return now
+}
+
+// basedLater returns a config that is not in force yet with its basis. What is read under that is kept for when it is.
+func (l *Lineup) basedLater(next *config.Origin) basedConfig {
+	l.based()
+	l.bases.mu.Lock()
+	defer l.bases.mu.Unlock()
+	return l.bases.of(next)
+}
+
+// of returns a config with its basis. The caller holds b.mu.
+func (b *bases) of(cfg *config.Origin) basedConfig {
+	keys := commonKeysOf(cfg)
+	if now := b.inForce.Load(); now != nil && reflect.DeepEqual(now.basis.commonKeys, keys) {
+		return basedConfig{cfg, now.basis}
+	}
+	if b.next == nil || !reflect.DeepEqual(b.next.commonKeys, keys) {
+		b.next = &basis{commonKeys: keys}
+	}
+	return basedConfig{cfg, b.next}
+}
+
+// under returns the lineup as it would be with another config. It has no origin.
+func (l *Lineup) under(cfg *config.Origin) *Lineup {
+	then := &Lineup{Config: func() *config.Origin { return cfg }, Added: l.Added}
+	then.bases.inForce.Store(new(l.basedLater(cfg)))
+	return then
+}
+
+// A Cursor is how far a reader has followed the changes of a lineup. The zero Cursor has seen nothing.
+type Cursor struct {
+	basedConfig
+	added     uint64
+	schedules *map[string]storedSchedule
+}
+
+// Advance moves a cursor to the present, and returns the channels whose settings may have changed since, by the API or
+// by the config. Some may be gone, and a name may come twice. all: any other channel may have changed too.
+func (l *Lineup) Advance(c *Cursor) (names []string, all bool) {
+	was := *c
+	c.basedConfig = l.based()
+	names, c.added = l.Added.ChangedSince(was.added)
+	if l.Stored != nil {
+		c.schedules = l.Stored.current.Load()
+	}
+	if was.basis == nil {
+		return names, true
+	}
+	if c.schedules != was.schedules { // a schedule takes the place of a definition
+		names = slices.AppendSeq(names, maps.Keys(*was.schedules))
+		names = slices.AppendSeq(names, maps.Keys(*c.schedules))
+	}
+	if c.config != was.config {
+		names = append(names, differingEntries(was.config.Channels.Named, c.config.Channels.Named)...)
+		names = append(names, Differing(namesInFile(was.config), namesInFile(c.config))...)
+	}
+	return names, c.basis != was.basis
+}
+
+// differingEntries returns the channels whose entries differ between two configs.
+func differingEntries(was, now map[string]config.Channel) (names []string) {
+	for name, c := range was {
+		if !reflect.DeepEqual(c, now[name]) {
+			names = append(names, name)
+		}
+	}
+	for name := range now {
+		if _, named := was[name]; !named {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func namesInFile(cfg *config.Origin) map[string]bool {
+	names := map[string]bool{}
+	for name := range cfg.Channels.InFile() {
+		names[name] = true
+	}
+	return names
+}
