@@ -2,7 +2,6 @@ package encoder
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -55,17 +54,14 @@ type RefusedInput struct {
 // RefusedInputs returns such inputs that their channels' status does not name as its failure: backups, and those of
 // channels on demand that have closed since.
 func (e *Encoder) RefusedInputs(ctx context.Context) (all []RefusedInput) {
-	e.mu.Lock()
-	channels := maps.Clone(e.channels)
-	e.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(channels)) {
-		c := channels[name]
+	for _, c := range e.unordered() {
 		for _, s := range c.sources {
 			if r := s.refusal.Load(); r != nil && !c.explains(r.err) && s.hasRules(ctx, r.rules) {
-				all = append(all, RefusedInput{name, s.in.String(), r.err})
+				all = append(all, RefusedInput{c.Name, s.in.String(), r.err})
 			}
 		}
 	}
+	slices.SortStableFunc(all, func(a, b RefusedInput) int { return strings.Compare(a.Channel, b.Channel) })
 	return all
 }
 

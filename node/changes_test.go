@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"math"
+	"net/url"
 	"runtime"
 	"testing"
 
@@ -99,4 +100,56 @@ func TestTheCataloguesOfAFleetFollowEachChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	f(false)
+}
+
+// An operator with a partner's long list changes a setting as quickly as one with a short list, and a page of the list
+// costs a small part of all.
+func TestASettingAndAPageCostLittleBesideThousands(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
+	cfg := operatedConfig(t)
+	cfg.Encoder.FFmpeg, cfg.Encoder.ChannelsFile = "ffmpeg", ""
+	cfg.Ingest.MaxChannels = 3000
+	o, ctx := newOperator(t, cfg), t.Context()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	allocated := func(do func(round int)) uint64 {
+		least := uint64(math.MaxUint64) // timers add to some rounds
+		for i := range 5 {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			do(i)
+			runtime.ReadMemStats(&after)
+			least = min(least, after.TotalAlloc-before.TotalAlloc)
+		}
+		return least
+	}
+	costs := func(channels int) (setting, page uint64) {
+		var list api.ImportRequest
+		for i := range channels {
+			list.Entries = append(list.Entries, api.Entry{Title: fmt.Sprint("c", i), Input: fmt.Sprint("http://127.0.0.1:9/", i)})
+		}
+		must(o.Import(ctx, list))
+		o.findsFFmpeg()
+		setting = allocated(func(round int) {
+			must(o.ChangeSettings(ctx, api.SettingsRequest{Set: map[string]any{"brand.name": fmt.Sprint("TV ", channels, round)}}))
+			must(o.Listing(ctx, "channel", "c0"))
+		})
+		page = allocated(func(int) { must(o.FindChannels(ctx, url.Values{"limit": {"50"}, "order": {"status"}})) })
+		return setting, page
+	}
+	const few, many = 50, 2000
+	setting, page := costs(few)
+	laterSetting, laterPage := costs(many)
+	t.Logf("a setting allocates %d and %d bytes, and a page %d and %d", setting, laterSetting, page, laterPage)
+	if laterSetting > setting+many*50 {
+		t.Error("the cost of a setting depends on the channels")
+	}
+	if laterPage > page+many*200 { // it has their names
+		t.Error("a page describes other channels")
+	}
 }

@@ -162,7 +162,8 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 	if b.transcoder, err = channels.NewTranscoder(b.log, b.o.Registry, b.lineup, b.lineup.Fleet.Router().Encoders(nil)); err != nil {
 		return err
 	}
-	b.routes = withFleet(b.lineup, admin.Forwarder{Fleet: b.lineup.Fleet, Log: b.log}, admin.EncoderRoutes(b.transcoder))
+	b.routes = admin.Forwarder{Fleet: b.lineup.Fleet, Log: b.log}.Routes(admin.EncoderRoutes(b.transcoder))
+	b.routes = admin.WithSummaries(b.routes, b.lineup.Listed)
 	b.warners = append(b.warners, db.Warnings, b.lineup.Fleet.Warnings)
 	return serve()
 }
@@ -221,6 +222,7 @@ func (b *encodeNode) prepare(c *changes, old, new *config.Origin) error {
 			return err
 		}
 	}
+	b.lineup.Prepare(new)
 	c.add(func() {
 		if !samePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {
 			b.publishers.SetFile(new.Ingest.Publishers)

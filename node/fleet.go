@@ -120,14 +120,6 @@ func advertised(bound, database string) string {
 	return fmt.Sprint("127.0.0.1:", listener.Port())
 }
 
-// withFleet returns a node's API with the summaries of its channels, as that of its fleet if it is in one.
-func withFleet(l *channels.Lineup, f admin.Forwarder, routes []admin.Route) []admin.Route {
-	if f.Fleet != nil {
-		routes = f.Routes(routes)
-	}
-	return admin.WithSummaries(routes, l.Listed)
-}
-
 // newForwarder returns how the right origin of the fleet serves the API, if the origin of l is in one.
 func newForwarder(log *slog.Logger, l *channels.Lineup, db *postgres.Store, q *jobs.Queue) admin.Forwarder {
 	synced := func(ctx context.Context) error { return errors.Join(db.Sync(ctx), l.Stored.Feed.Sync(ctx)) }

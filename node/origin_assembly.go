@@ -423,8 +423,12 @@ func (b *originNode) serveAPI() {
 	own, rest := b.encryption.serve(b.env, own, b.env.routes)
 	own = admin.WithOutputs(own, b.outputs.Status)
 	forwarder := newForwarder(b.log, b.lineup, b.records.database, b.jobs.queue)
-	b.api = withFleet(b.lineup, forwarder, append(own, rest...))
+	b.api = append(own, rest...)
+	if forwarder.Fleet != nil {
+		b.api = forwarder.Routes(b.api)
+	}
 	b.api = admin.WithBatch(b.api, b.channels.transcoder, forwarder)
+	b.api = admin.WithSummaries(b.api, b.lineup.Listed)
 }
 
 // dismissWaiting ends the requests that wait for a playlist, a directory or a change of subscribers.

@@ -56,6 +56,10 @@ func (noEncoder) Refresh(string) error                      { return nil }
 func (noEncoder) Forgets() string                           { return "" }
 func (noEncoder) SetOnAir(string, bool) error               { return nil }
 
+func (noEncoder) Outline(map[string]bool) ([]encoder.Status, map[encoder.State][]string) {
+	return nil, nil
+}
+
 func (noEncoder) Extend(string, time.Duration) error  { return nil }
 func (noEncoder) Times(string) (start, end time.Time) { return start, end }
 func (noEncoder) Preview(context.Context, string, url.Values) (api.Preview, error) {

@@ -25,7 +25,8 @@ type batchAPI struct {
 	list, remove Call // as operators call them, so that they reach all origins of a fleet
 }
 
-// WithBatch adds the operation on many channels to the routes of an origin, which f has forwarded if it has a fleet.
+// WithBatch adds the operation on many channels to the routes of an origin, which f has forwarded if it has a fleet. They
+// have no summaries yet.
 func WithBatch(routes []Route, b Batcher, f Forwarder) []Route {
 	callOf := func(id string) Call {
 		return routes[slices.IndexFunc(routes, func(r Route) bool { return r.id == id })].call
@@ -42,12 +43,12 @@ func (a batchAPI) serve(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	_, all, err := a.list(subRequest(r, http.MethodGet, api.ChannelsPath))
+	all, err := listOf(a.list, r, scope{names: b.Channels})
 	if err != nil {
 		return 0, nil, err
 	}
 	published := map[string]bool{}
-	for _, c := range all.(api.Channels).Channels {
+	for _, c := range all.Channels {
 		published[c.Name] = !c.Since.IsZero()
 	}
 	result, total := api.BatchResult{Refused: map[string]string{}}, len(b.Channels)

@@ -36,19 +36,6 @@ func ChannelRoutes(o *origin.Origin, e Encoder) []Route {
 	}...)
 }
 
-func (a channelAPI) list(*http.Request) (int, any, error) {
-	out := api.Channels{Channels: []api.Channel{}}
-	encoded := a.all()
-	for _, s := range a.origin.Streams() {
-		c := a.withEvent(withEncoder(channelOf(s), encoded[s.Channel]))
-		delete(encoded, c.Name)
-		out.Channels = append(out.Channels, c)
-	}
-	out.Channels = append(out.Channels, unpublished(encoded)...)
-	slices.SortFunc(out.Channels, func(a, b api.Channel) int { return strings.Compare(a.Name, b.Name) })
-	return http.StatusOK, out, nil
-}
-
 // remove removes a channel, and what the API has the encoder do for it.
 func (a channelAPI) remove(r *http.Request) (int, any, error) {
 	remove := a.origin.Remove

@@ -17,6 +17,8 @@ import (
 type Encoder interface {
 	Status(channel string) (encoder.Status, bool)
 	All() []encoder.Status
+	// Outline is as [encoder.Encoder.Outline].
+	Outline(detailed map[string]bool) (others []encoder.Status, resting map[encoder.State][]string)
 	Definition(channel string) (api.Definition, error)
 	Define(channel string, text []byte) error // as the config file would say it
 	Forget(channel string) error              // undoes Define; an unknown channel is no error
@@ -37,10 +39,7 @@ type encoderAPI struct {
 // EncoderRoutes returns the API of a node that encodes and has no origin.
 func EncoderRoutes(e Encoder) []Route {
 	a := encoderAPI{encoder: e}
-	list := func(*http.Request) (int, any, error) {
-		return http.StatusOK, api.Channels{Channels: unpublished(a.all())}, nil
-	}
-	return append(a.routes(), Route{"listChannels", list}, Route{"getChannel", a.show}, Route{"removeChannel", a.forget})
+	return append(a.routes(), Route{"listChannels", a.list}, Route{"getChannel", a.show}, Route{"removeChannel", a.forget})
 }
 
 // routes are those that all encoders have.
@@ -182,14 +181,6 @@ func (a encoderAPI) one(name string) *api.Encoder {
 		return nil
 	}
 	return encoderOf(&s)
-}
-
-func (a encoderAPI) all() map[string]*api.Encoder {
-	out := map[string]*api.Encoder{}
-	for _, s := range a.encoder.All() {
-		out[s.Channel] = encoderOf(&s)
-	}
-	return out
 }
 
 // unpublished are the channels of which there is only an encoder.

@@ -150,10 +150,12 @@ func (a Encryption) Marking(routes []Route, whyUnserved func(channel string) str
 			case api.Channel:
 				mark(&x)
 				answer = x
-			case api.Channels:
+			case channelList:
+				x.sketch(func(name string) bool { return whyUnserved(name) != "" })
 				for i := range x.Channels {
 					mark(&x.Channels[i])
 				}
+				answer = x
 			case api.Film:
 				x.Encryption = of(policy.Video + x.Name)
 				answer = x

@@ -193,51 +193,78 @@ func (a fleetAPI) placed(c api.Channel) api.Channel {
 // list returns a call that lists each channel of the fleet as its origin and its encoder see it.
 func (a fleetAPI) list(local Call) Call {
 	return func(r *http.Request) (int, any, error) {
-		_, own, err := local(r)
+		s := scopeOf(r)
+		own, err := listOf(local, r, s)
 		if err != nil {
 			return 0, nil, err
 		}
-		lists, failures := a.gather(r.Context())
-		lists[a.fleet.Here()] = byName(own.(api.Channels))
-		out := api.Channels{Channels: []api.Channel{}}
-		for _, name := range a.fleet.Channels() {
-			p := cmp.Or(a.fleet.Placement(name), &api.Placement{})
-			c, listed := lists[p.Origin][name]
-			if !listed && lists[p.Origin] != nil && p.Cost == 0 {
-				continue // it was removed, and its placement is about to be
-			} else if !listed {
-				c = api.Channel{Name: name, State: api.Waiting, Renditions: []api.Rendition{}}
+		lists, failures := a.gather(r.Context(), s)
+		lists[a.fleet.Here()] = indexList(own)
+		if s.names == nil {
+			s.names = a.fleet.Channels()
+		}
+		out := channelList{Channels: []api.Channel{}, Resting: map[string][]string{}}
+		for _, name := range s.names {
+			if p := a.fleet.Placement(name); p != nil {
+				a.merge(&out, name, p, lists, cmp.Or(failures[p.Origin], failures[p.Encoder]))
 			}
-			c.Encoder = cmp.Or(lists[p.Encoder][name].Encoder, c.Encoder)
-			if err := cmp.Or(failures[p.Origin], failures[p.Encoder]); err != nil {
-				c.Warnings = append(c.Warnings, "its status is missing: "+err.Error())
-				c.SetProblems(problem.List{problem.New(problem.ChannelStatusMissing, "", "Its status is missing: "+err.Error())})
-			}
-			out.Channels = append(out.Channels, a.placed(c))
 		}
 		return http.StatusOK, out, nil
 	}
 }
 
+// merge adds to out what the lists of a channel's places say of it. failure is why one of them is missing.
+func (a fleetAPI) merge(out *channelList, name string, p *api.Placement, lists map[string]indexedList, failure error) {
+	atOrigin, atEncoder := lists[p.Origin], lists[p.Encoder]
+	if status := atOrigin.resting[name]; status != "" && p.Encoder == p.Origin && p.Problem == "" {
+		out.Resting[status] = append(out.Resting[status], name)
+		return
+	}
+	c, listed := atOrigin.get(name)
+	if !listed && atOrigin.channels != nil && p.Cost == 0 {
+		return // it was removed, and its placement is about to be
+	} else if !listed {
+		c = api.Channel{Name: name, State: api.Waiting, Renditions: []api.Rendition{}}
+	}
+	there, _ := atEncoder.get(name)
+	c.Encoder = cmp.Or(there.Encoder, c.Encoder)
+	if failure != nil {
+		c.Warnings = append(c.Warnings, "its status is missing: "+failure.Error())
+		c.SetProblems(problem.List{problem.New(problem.ChannelStatusMissing, "", "Its status is missing: "+failure.Error())})
+	}
+	out.Channels = append(out.Channels, a.placed(c))
+	if atOrigin.isSketched(name) || atEncoder.isSketched(name) {
+		out.Sketched = append(out.Sketched, name)
+	}
+}
+
+// maxScope is the longest query with which another node is asked for some channels, and not for all.
+const maxScope = 7 << 10
+
 // gather returns the channels of each other place, or why they are missing.
-func (a fleetAPI) gather(ctx context.Context) (lists map[string]map[string]api.Channel, failures map[string]error) {
+func (a fleetAPI) gather(ctx context.Context, s scope) (lists map[string]indexedList, failures map[string]error) {
 	ctx, cancel := context.WithTimeout(ctx, showWithin)
 	defer cancel()
-	lists, failures = map[string]map[string]api.Channel{}, map[string]error{}
+	lists, failures = map[string]indexedList{}, map[string]error{}
+	query := s.query()
+	if len(query) > maxScope {
+		query = ""
+	}
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	for place, node := range a.fleet.NodeGroups() {
 		calls.Go(func() {
-			var all api.Channels
-			resp, err := a.fleet.Send(ctx, node, fleet.API, &web.Request{Method: http.MethodGet, Path: api.ChannelsPath})
+			var all channelList
+			resp, err := a.fleet.Send(ctx, node, fleet.API, &web.Request{Method: http.MethodGet, Path: api.ChannelsPath, Query: query})
 			if err == nil {
 				err = decode(ctx, resp, &all)
 			}
+			indexed := indexList(all)
 			mu.Lock()
 			defer mu.Unlock()
 			failures[place] = err
 			if err == nil {
-				lists[place] = byName(all)
+				lists[place] = indexed
 			}
 		})
 	}
@@ -245,9 +272,40 @@ func (a fleetAPI) gather(ctx context.Context) (lists map[string]map[string]api.C
 	return lists, failures
 }
 
-func byName(all api.Channels) map[string]api.Channel {
-	named := make(map[string]api.Channel, len(all.Channels))
-	for _, c := range all.Channels {
+// An indexedList is a channelList by name.
+type indexedList struct {
+	channels map[string]api.Channel
+	resting  map[string]string // the status of each
+	sketched map[string]bool
+}
+
+func indexList(l channelList) indexedList {
+	x := indexedList{channels: byName(l.Channels), resting: make(map[string]string, len(l.Resting[api.Idle])), sketched: map[string]bool{}}
+	for status, names := range l.Resting {
+		for _, name := range names {
+			x.resting[name] = status
+		}
+	}
+	for _, name := range l.Sketched {
+		x.sketched[name] = true
+	}
+	return x
+}
+
+// get returns a channel, or the sketch of one that rests.
+func (x indexedList) get(name string) (api.Channel, bool) {
+	if status := x.resting[name]; status != "" {
+		return sketchOf(name, status), true
+	}
+	c, listed := x.channels[name]
+	return c, listed
+}
+
+func (x indexedList) isSketched(name string) bool { return x.sketched[name] || x.resting[name] != "" }
+
+func byName(all []api.Channel) map[string]api.Channel {
+	named := make(map[string]api.Channel, len(all))
+	for _, c := range all {
 		named[c.Name] = c
 	}
 	return named

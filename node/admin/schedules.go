@@ -163,17 +163,23 @@ func WithSchedules(routes []Route, p *playout.Playout, s Schedules) []Route {
 
 func listWithSchedules(r *http.Request, others Call, p *playout.Playout) (int, any, error) {
 	status, answer, err := others(r)
-	all, ok := answer.(api.Channels)
+	all, ok := answer.(channelList)
 	if err != nil || !ok {
 		return status, answer, err
 	}
 	all.Channels = slices.DeleteFunc(all.Channels, func(c api.Channel) bool { return p.Has(c.Name) })
-	for _, name := range p.Names() {
+	for status, names := range all.Resting {
+		all.Resting[status] = slices.DeleteFunc(names, p.Has)
+	}
+	names := scopeOf(r).names
+	if names == nil {
+		names = p.Names()
+	}
+	for _, name := range names {
 		if c, ok := scheduledChannel(p, name); ok {
 			all.Channels = append(all.Channels, c)
 		}
 	}
-	slices.SortFunc(all.Channels, func(a, b api.Channel) int { return strings.Compare(a.Name, b.Name) })
 	return status, all, nil
 }
 

@@ -3,13 +3,11 @@ package admin
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"weir/encoder"
@@ -21,18 +19,20 @@ import (
 // WithSummaries returns routes about channels that add the status, problems and title to each channel, and whose list
 // can be searched. listed returns what the catalogue says now.
 func WithSummaries(routes []Route, listed func() func(name string) catalog.Listing) []Route {
-	return withResponses(routes, func(r *http.Request, response any) (any, error) {
-		switch x := response.(type) {
-		case api.Channel:
-			return summarize(x, listed()(x.Name), time.Now()), nil
-		case api.Channels:
-			listing, now := listed(), time.Now()
-			for i, c := range x.Channels {
-				x.Channels[i] = summarize(c, listing(c.Name), now)
-			}
-			return findChannels(x.Channels, r)
+	routes = withResponses(routes, func(_ *http.Request, response any) (any, error) {
+		if c, ok := response.(api.Channel); ok {
+			return summarize(c, listed()(c.Name), time.Now()), nil
 		}
 		return response, nil
+	})
+	return wrapped(routes, func(op *api.Operation, call Call) Call {
+		if op.ID != "listChannels" {
+			return call
+		}
+		return func(r *http.Request) (int, any, error) {
+			found, err := findChannels(r, call, listed)
+			return http.StatusOK, found, err
+		}
 	})
 }
 
@@ -43,9 +43,9 @@ func WithOutputs(routes []Route, of func(channel string) []api.Output) []Route {
 		case api.Channel:
 			x.Outputs = of(x.Name)
 			return x, nil
-		case api.Channels:
-			for i := range x.Channels {
-				x.Channels[i].Outputs = of(x.Channels[i].Name)
+		case channelList:
+			for i, c := range x.Channels {
+				x.Channels[i].Outputs = of(c.Name)
 			}
 		}
 		return response, nil
@@ -179,91 +179,4 @@ func serverOf(address string) string {
 		return u.Scheme
 	}
 	return cmp.Or(u.Hostname(), u.Scheme)
-}
-
-// channelOrders are the values of the parameter order. Channels that are equal by one are in the order of their names.
-var channelOrders = map[string]func(a, b *api.Channel) int{
-	"name":   func(_, _ *api.Channel) int { return 0 },
-	"number": byNumber,
-	"status": func(a, b *api.Channel) int {
-		return cmp.Or(slices.Index(api.Statuses, a.Status)-slices.Index(api.Statuses, b.Status), byNumber(a, b))
-	},
-}
-
-func byNumber(a, b *api.Channel) int {
-	return cmp.Compare(cmp.Or(a.Number, math.MaxInt), cmp.Or(b.Number, math.MaxInt))
-}
-
-// findChannels returns those of all, which are in the order of their names, that a query selects.
-func findChannels(all []api.Channel, r *http.Request) (out api.Channels, _ error) {
-	q := r.URL.Query()
-	p, err := pagingOf(r)
-	if err != nil {
-		return out, err
-	}
-	state, order := q.Get("state"), channelOrders[cmp.Or(q.Get("order"), "name")]
-	if state != "" && state != api.WithProblems && state != api.EndsSoon && !slices.Contains(api.Statuses, state) {
-		return out, api.Invalid("state", "allowed are %s, %s and %s", strings.Join(api.Statuses, ", "), api.EndsSoon, api.WithProblems)
-	} else if order == nil {
-		return out, api.Invalid("order", "allowed are name, number and status")
-	}
-	out.Channels, out.Counts = []api.Channel{}, api.ChannelCounts{All: len(all), Statuses: map[string]int{}}
-	var found []*api.Channel
-	for i := range all {
-		c := &all[i]
-		addUp(&out.Counts, c)
-		if (state == "" || state == c.Status || state == api.WithProblems && len(c.Problems) > 0 || state == api.EndsSoon && endsSoon(c)) &&
-			(len(p.words) == 0 || p.matches(searched(c))) {
-			found = append(found, c)
-		}
-	}
-	slices.SortStableFunc(found, order)
-	if text := strings.TrimSpace(q.Get("q")); text != "" && q.Get("order") != "" { // "Channel 7 HD" comes before "Channel 17"
-		rank := make(map[*api.Channel]int, len(found))
-		for _, c := range found {
-			rank[c] = distance(c, text)
-		}
-		slices.SortStableFunc(found, func(a, b *api.Channel) int { return rank[a] - rank[b] })
-	}
-	if state == api.WithProblems {
-		var problems api.ProblemGroups
-		for _, c := range found {
-			problems.AddChannel(c)
-		}
-		out.Problems = problems.List()
-	}
-	p.words = nil
-	found, out.Total = pageOf(p, found, nil)
-	for _, c := range found {
-		out.Channels = append(out.Channels, *c)
-	}
-	return out, nil
-}
-
-// searched returns the text of a channel that q is looked for in.
-func searched(c *api.Channel) string {
-	return strings.ToLower(strings.Join(append([]string{c.Name, c.Title, strings.TrimPrefix(strconv.Itoa(c.Number), "0")}, c.Tags...), " "))
-}
-
-// distance is 0 for a channel whose name or number is the text, 1 if its title has the text as whole words, and else 2.
-func distance(c *api.Channel, text string) int {
-	text = strings.ToLower(text)
-	switch {
-	case c.Name == text || strconv.Itoa(c.Number) == text:
-		return 0
-	case strings.Contains(" "+strings.ToLower(c.Title)+" ", " "+text+" "):
-		return 1
-	}
-	return 2
-}
-
-func addUp(n *api.ChannelCounts, c *api.Channel) {
-	n.Statuses[c.Status]++
-	n.Problems += min(1, len(c.Problems))
-	n.Bytes += c.Bytes
-	for _, r := range c.Renditions {
-		if c.Status == api.Live && !r.Dead {
-			n.BitRate += cmp.Or(r.Average, r.Bandwidth)
-		}
-	}
 }

@@ -501,6 +501,14 @@ func (t *Transcoder) All() (out []encoder.Status) {
 	return out
 }
 
+// Outline implements [admin.Encoder].
+func (t *Transcoder) Outline(detailed map[string]bool) ([]encoder.Status, map[encoder.State][]string) {
+	if e := t.encoder.Load(); e != nil {
+		return e.Outline(detailed)
+	}
+	return t.All(), nil
+}
+
 // unencoded returns the status of a channel while FFmpeg is being looked for or is missing, or that is not placed here.
 func (t *Transcoder) unencoded(name string, c *config.Channel) encoder.Status {
 	x := encoder.Status{Channel: name, State: encoder.Starting, Input: -1}
