@@ -42,6 +42,7 @@ type watcher struct {
 	dirty  bool             // the ledger differs from its file
 	seen   map[string]*sighting
 	said   map[tree.Ignored]bool // the problems that are logged; nil: no scan has ended
+	walks  walks
 
 	// What tree.Read has made of the files. It is kept while they are the same.
 	files   []tree.File
@@ -94,9 +95,22 @@ func (w *watcher) run(ctx context.Context, dir string) (err error) {
 			w.report.Store(&was)
 			w.q.o.Log.Warn("the folder of vod."+w.kind+" cannot be watched", "dir", w.dir, "error", err)
 		}
-		backoff.Sleep(ctx, max(min(w.settle/2, 5*time.Second), min(10*cmp.Or(read, time.Since(began)), 10*time.Minute))) // a large folder is read less often
+		backoff.Sleep(ctx, w.pause(cmp.Or(read, time.Since(began))))
 	}
 	return nil
+}
+
+// usualPause lies between two scans, unless vod.settle is short or the folder is large.
+const usualPause = 5 * time.Second
+
+// pause returns how long to wait after a scan that has read for so long. A large folder is read less often, and a short
+// vod.settle hastens its scans only while a file waits.
+func (w *watcher) pause(read time.Duration) time.Duration {
+	least := w.settle / 2
+	if w.report.Load().Waiting == 0 {
+		least = max(least, 100*read)
+	}
+	return max(min(least, usualPause), min(10*read, 10*time.Minute))
 }
 
 // load reads the ledger.
@@ -183,6 +197,7 @@ func (w *watcher) scan(ctx context.Context) (read time.Duration, _ error) {
 		return read, errors.New("it no longer has any video: mount it, or put videos there")
 	}
 	s.review(ctx)
+	w.walks.plan(w.dir, w.videos)
 	s.index()
 	for _, i := range slices.Concat(found.Ignored, w.ignored) {
 		s.ignore(i, true)
@@ -199,6 +214,7 @@ func (w *watcher) scan(ctx context.Context) (read time.Duration, _ error) {
 			s.doubts = append(s.doubts, api.Doubt{Path: printable(t.Path, 4096), Film: t.film, Reason: printable(t.Doubt, 4096)})
 		}
 	}
+	read += w.walks.again
 	w.said = s.problems
 	s.publish(began)
 	if w.dirty {

@@ -29,7 +29,8 @@ type Source struct {
 	Size        int64  // of what is sent
 	Fingerprint string // changes with the name, size or time of any file
 
-	files []sourceFile // of a folder
+	files     []sourceFile // of a folder
+	landmarks []landmark
 }
 
 type sourceFile struct {
@@ -79,6 +80,9 @@ func (s *Source) walk(sum io.Writer) error {
 	s.Size = 2 * tarBlock
 	return fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
 		hidden := name != "." && strings.HasPrefix(e.Name(), ".")
+		if !hidden && err == nil && (e.IsDir() || isPlaylist(name)) {
+			s.landmarks = append(s.landmarks, landmark{name, inodeOf(filepath.Join(dir, name))})
+		}
 		switch {
 		case hidden && e.IsDir():
 			return fs.SkipDir
@@ -97,6 +101,8 @@ func (s *Source) walk(sum io.Writer) error {
 		return err
 	})
 }
+
+func isPlaylist(name string) bool { return strings.EqualFold(filepath.Ext(name), ".m3u8") }
 
 // fileOf returns how to send an entry of dir, which is an absolute path without links. A link to a file within dir
 // is sent as that file, which may be hidden. Any other link is sent as a link, and the library refuses one that leads
@@ -140,7 +146,7 @@ func (s *Source) Check() error {
 		return fmt.Errorf("%s is empty", s.path)
 	}
 	for _, f := range s.files {
-		if !strings.Contains(f.name, "/") && strings.EqualFold(filepath.Ext(f.name), ".m3u8") {
+		if !strings.Contains(f.name, "/") && isPlaylist(f.name) {
 			return nil
 		}
 	}

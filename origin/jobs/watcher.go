@@ -77,11 +77,7 @@ func (w *watcher) note(v video, t taken) {
 // look does what is due for one video, and counts it.
 func (s *scan) look(ctx context.Context, v video, name string, moved bool) {
 	if v.Folder { // its fingerprint is that of all its files
-		src, err := NewSource(filepath.Join(s.dir, v.Path))
-		v.fingerprint = "unreadable"
-		if err == nil { // take says why
-			v.fingerprint = src.Fingerprint
-		}
+		v.fingerprint = s.walks.fingerprint(s.dir, v)
 	}
 	seen, now := s.seen[v.Path], time.Now()
 	if seen == nil || seen.fingerprint != v.fingerprint {
@@ -258,6 +254,9 @@ func (s *scan) take(ctx context.Context, v video, seen *sighting, film string) s
 		}
 	}
 	generation := s.q.o.Library.Generation(film)
+	if s.walks.isDeclined(v, s.circumstancesAt(generation)) {
+		return seen.refusal
+	}
 	err := s.submit(ctx, v, seen, film, generation)
 	if err == nil || ctx.Err() != nil {
 		seen.refusal = ""
@@ -268,6 +267,10 @@ func (s *scan) take(ctx context.Context, v video, seen *sighting, film string) s
 	}
 	seen.refusal, seen.generation = err.Error(), generation
 	return seen.refusal
+}
+
+func (w *watcher) circumstancesAt(generation int64) circumstances {
+	return circumstances{generation, w.q.o.Settings().Replace}
 }
 
 // follow notes how the job of a file has ended, and reports whether there is nothing more to do for the file now.
@@ -373,10 +376,16 @@ func (q *Queue) isHalfFull() bool {
 // submit starts a file's job.
 func (s *scan) submit(ctx context.Context, v video, seen *sighting, film string, generation int64) error {
 	src, err := NewSource(filepath.Join(s.dir, v.Path))
-	if err != nil {
-		return errors.New(tree.Unreadable(err))
+	if err != nil || src.Fingerprint != v.fingerprint {
+		s.walks.outdate(v)
 	}
-	if src.Fingerprint != v.fingerprint || slices.ContainsFunc(src.files, func(f sourceFile) bool { return tree.IsPartial(f.name) }) {
+	switch {
+	case err != nil:
+		return errors.New(tree.Unreadable(err))
+	case src.Fingerprint != v.fingerprint:
+		return nil
+	case slices.ContainsFunc(src.files, func(f sourceFile) bool { return tree.IsPartial(f.name) }):
+		s.walks.decline(v, s.circumstancesAt(generation))
 		return nil
 	}
 	req := api.JobRequest{Film: film, File: v.Path, Size: src.Size, Fingerprint: src.Fingerprint}
@@ -384,6 +393,7 @@ func (s *scan) submit(ctx context.Context, v video, seen *sighting, film string,
 		req.Replace, err = s.mayReplace(v, src, film, generation)
 	}
 	if err != nil {
+		s.walks.decline(v, s.circumstancesAt(generation))
 		return err
 	}
 	beside := s.sidecarsOf(v)
