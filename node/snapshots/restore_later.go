@@ -59,7 +59,7 @@ func (h *hindsight) take(ctx context.Context, from *opened, wanted map[recordID]
 		if err != nil {
 			return err
 		}
-		h.last[id] = r
+		h.last[id] = records.Record{Kind: id.kind, Key: id.key, Value: r.Value} // its history would take most of the memory
 	}
 	return nil
 }
@@ -68,11 +68,15 @@ func (h *hindsight) take(ctx context.Context, from *opened, wanted map[recordID]
 // any package.
 func (p *restoreRun) removals(ctx context.Context) (map[recordID]time.Time, error) {
 	all := map[recordID]time.Time{}
-	packages := p.chosen(ctx, packageKind)
-	if c := p.choices[subscriberKind]; c.all || len(c.names) > 0 {
-		packages = p.from.records.ByKey(packageKind)
+	sieve, err := p.newSieve(ctx)
+	if err != nil {
+		return nil, err
 	}
-	for _, pages := range []iter.Seq2[[]records.Record, error]{packages, p.chosen(ctx, subscriberKind)} {
+	wanted := []iter.Seq2[[]records.Record, error]{p.chosen(ctx, packageKind, nil)}
+	if sieve != nil {
+		wanted = []iter.Seq2[[]records.Record, error]{p.from.records.ByKey(packageKind), p.chosen(ctx, subscriberKind, sieve.Has)}
+	}
+	for _, pages := range wanted {
 		for page, err := range pages {
 			if err != nil {
 				return nil, err

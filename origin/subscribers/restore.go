@@ -34,6 +34,9 @@ type RestoreOptions struct {
 	DryRun        bool
 }
 
+// changesExisting reports whether subscribers who exist may change.
+func (o *RestoreOptions) changesExisting() bool { return o.Overwrite || o.ReplacedLinks && !o.Missing }
+
 // An Outcome is what a restore has made of a subscriber or a package.
 type Outcome struct {
 	Kind, Name    string
@@ -179,7 +182,7 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 		return nil
 	}
 	out.ID = subscriber.NewID(e.key, e.created)
-	if isEdit && !w.o.Overwrite && (w.o.Missing || !w.o.ReplacedLinks) {
+	if isEdit && !w.o.changesExisting() {
 		return nil
 	}
 	last := old // how this subscriber was last; nil: that is not known

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -63,36 +64,55 @@ func (x *Image) Get(ctx context.Context, kind, key string) (Record, error) {
 }
 
 // ByKey yields the records of a kind that have a value, some at a time and by their keys, and at most one error.
-func (x *Image) ByKey(kind string) iter.Seq2[[]Record, error] {
+func (x *Image) ByKey(kind string) iter.Seq2[[]Record, error] { return x.Except(kind, nil) }
+
+// A Skip reports whether a record is left out, by its key and a text that begins with the JSON of its value. It must keep
+// neither.
+type Skip func(key, value []byte) bool
+
+// pageKeys is after how many keys a page ends, even if all were skipped.
+const pageKeys = 50_000
+
+// Except is [Image.ByKey] without the records that skip leaves out, which are not decoded. A page may thus be empty.
+func (x *Image) Except(kind string, skip Skip) iter.Seq2[[]Record, error] {
 	return func(yield func([]Record, error) bool) {
-		for from := ""; ; {
+		for from := []byte{}; from != nil; {
 			var page []Record
 			err := x.db.view(func(t *txn) (err error) {
-				page, err = t.valuesFrom(kind, from)
+				page, from, err = t.valuesFrom(kind, from, skip)
 				return err
 			})
-			if err == nil && len(page) == 0 || !yield(page, err) || err != nil {
+			if err == nil && len(page) == 0 && skip == nil {
+				continue
+			}
+			if !yield(page, err) || err != nil {
 				return
 			}
-			from = page[len(page)-1].Key + "\x00"
 		}
 	}
 }
 
-func (t *txn) valuesFrom(kind, from string) (page []Record, _ error) {
+// valuesFrom returns a page, and the key with which the next begins; nil: there is none.
+func (t *txn) valuesFrom(kind string, from []byte, skip Skip) (page []Record, next []byte, _ error) {
 	all := t.bucket(recordsBucket).Bucket([]byte(kind))
 	if all == nil {
-		return nil, nil
+		return nil, nil, nil
 	}
 	c := all.Cursor()
-	for key, _ := c.Seek([]byte(from)); key != nil && len(page) < pageRecords; key, _ = c.Next() {
+	key, text := c.Seek(from)
+	for n := 0; key != nil && n < pageKeys && len(page) < pageRecords; key, text = c.Next() {
+		n++
+		// The kind and the key come first, and have their quotes escaped.
+		if _, value, found := bytes.Cut(text, []byte(`"value":`)); skip != nil && found && skip(key, value) {
+			continue
+		}
 		r, _, err := t.get(kind, string(key))
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		if r.Value != nil {
 			page = append(page, r)
 		}
 	}
-	return page, nil
+	return page, bytes.Clone(key), nil
 }
