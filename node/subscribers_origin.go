@@ -26,6 +26,8 @@ func openSubscribers(env *originEnv, cfg *config.Origin, r *recordStore, countri
 		UndoFor:         func() time.Duration { return env.config().Backups.Keep },
 		NoCatalog:       !cfg.Catalog.Serve,
 		CountryWarnings: countries.edgeWarnings,
+		CheckMemory:     checkMemory,
+		WithEdge:        env.transport != nil,
 		Log:             env.log,
 		Registerer:      env.registry,
 	})

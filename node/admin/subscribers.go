@@ -145,7 +145,7 @@ func (a subscriberAPI) importCSV(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	file, err := readUpTo(r, maxCSV)
+	file, err := readAdmitted(r, maxCSV, a.bulk.AdmitFile)
 	if err != nil {
 		return 0, nil, err
 	}

@@ -16,6 +16,9 @@ import (
 // restoreCustomers restores packages, and then subscribers.
 func (p *restoreRun) restoreCustomers(ctx context.Context) error {
 	if p.later == nil {
+		if err := p.checkMemory(ctx); err != nil {
+			return err
+		}
 		later, err := p.lookAhead(ctx)
 		if err != nil {
 			return err
@@ -47,6 +50,30 @@ func (p *restoreRun) newSieve(ctx context.Context) (*subscribers.Sieve, error) {
 		return nil, nil
 	}
 	return p.Subscribers.NewSieve(ctx)
+}
+
+// checkMemory refuses a restore of more subscribers than there is room for.
+func (p *restoreRun) checkMemory(ctx context.Context) error {
+	sieve, err := p.newSieve(ctx)
+	if sieve == nil || err != nil {
+		return err
+	}
+	missing := 0
+	count := func(key, _ []byte) bool {
+		if !sieve.Has(key, nil) {
+			missing++
+		}
+		return true
+	}
+	for page, err := range p.chosen(ctx, subscriberKind, count) {
+		if err != nil {
+			return err
+		}
+		for _, r := range page { // those that are named
+			count([]byte(r.Key), nil)
+		}
+	}
+	return p.Subscribers.AdmitReturn(missing)
 }
 
 // restoreSubscribers plans only those who may change, and counts the others.

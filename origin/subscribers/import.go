@@ -75,11 +75,17 @@ func (b *Bulk) Import(ctx context.Context, file []byte, o ImportOptions) (out ap
 		im.refuse(err)
 		return out, im.refusal()
 	}
-	im.survey()
-	if len(im.names) > maxRows {
-		return out, im.refusal()
-	}
-	rest, err := b.storeImport(ctx, im.plan)
+	// One import runs at a time, so that no two count on the same memory.
+	rest, err := b.storeImport(ctx, func(ctx context.Context) ([]edit, error) {
+		if err := im.checkMemory(ctx, b.memory); err != nil {
+			return nil, err
+		}
+		im.survey()
+		if len(im.names) > maxRows {
+			return nil, im.refusal()
+		}
+		return im.plan(ctx)
+	})
 	if err != nil {
 		return out, err
 	}

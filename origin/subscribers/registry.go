@@ -55,6 +55,11 @@ type Options struct {
 	NoCatalog bool
 	// CountryWarnings returns why the countries of a package would not work as they should; nil: they do.
 	CountryWarnings func() []string
+	// CheckMemory returns an error unless so many bytes are free. Its text begins with what, and ends with the remedy.
+	// nil: there are enough.
+	CheckMemory func(need int64, what, remedy string) error
+	// WithEdge says that an edge in this process keeps a copy of the subscribers.
+	WithEdge bool
 	// Sync fetches what other nodes have written; nil: that is not possible. Without success the local records serve.
 	Sync func(context.Context) error
 	// Stale returns why the records may lack changes that edges have, or nil. nil: they never do.
@@ -99,12 +104,13 @@ func New(o Options) *Registry {
 		events: r.events, feed: r.Feed, keys: keys}
 	r.Packages = &Packages{replica: r.replica, writer: writer, isOff: r.isOff, choices: o.Choices,
 		countryWarnings: o.CountryWarnings}
+	memory := newMemory(&o)
 	r.Bulk = &Bulk{replica: r.replica, writer: writer, editor: editor, departures: r.departures, feed: r.Feed,
-		keys: keys, isOff: r.isOff, journal: o.Journal, log: o.Log, wake: make(chan struct{}, 1)}
+		keys: keys, isOff: r.isOff, journal: o.Journal, memory: memory, log: o.Log, wake: make(chan struct{}, 1)}
 	r.SelfService = &SelfService{replica: r.replica, writer: writer, editor: editor, keys: keys,
 		limit: ratelimit.NewKeyed(ownChangeRate), counts: newOwnCounts(o.Registerer)}
 	r.Owners = &Owners{replica: r.replica, feed: r.Feed, isOff: r.isOff, records: o.Records}
-	r.Restores = &Restores{replica: r.replica, writer: writer, departures: r.departures, records: o.Records}
+	r.Restores = &Restores{replica: r.replica, writer: writer, departures: r.departures, records: o.Records, memory: memory}
 	return r
 }
 

@@ -60,6 +60,7 @@ type Restores struct {
 	writer     *writer
 	departures *departures
 	records    records.Store
+	memory     memory
 }
 
 // NewRestorer returns a Restorer.

@@ -88,6 +88,7 @@ type Bulk struct {
 	keys       *subscriber.Keys
 	isOff      bool // subscribers are off
 	journal    string
+	memory     memory
 	log        *slog.Logger
 
 	faults  faultlog.Log

@@ -677,7 +677,7 @@ func Reasons() []Reason {
 		{"key_stored", "409", "You have stored the recovery key, and weir keeps only its public half."},
 		{"channel_removed", "410", "The channel was removed. Its name is free at its gone_at."},
 		{"lease_ended", "410", "Only weir encode receives this: another machine has taken over its piece of a job."},
-		{"too_large", "413", "The body is too large."},
+		{"too_large", "413", "The body is too large, or the origin has too little memory left for an import or a restore."},
 		{"bad_file", "422", "The subtitles or the image cannot be read."},
 		{"bad_folder", "422", "The folder is not valid HLS."},
 		{"rate", "429", "The client has exceeded its rate. Wait for Retry-After."},
