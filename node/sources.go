@@ -22,7 +22,7 @@ func serveSources(env *originEnv, with sourcesOptions) {
 	o := sources.Options{Store: with.store, Lineup: with.channels.lineup, Sync: with.records.sync,
 		Leads: with.others.mayRefreshSources, Sells: with.packages.Sells, PackagesBy: with.packages.ByGroups,
 		Begin:  func() (*channels.Import, error) { return with.channels.transcoder.NewImport(with.listings.refresh()) },
-		Lookup: dns.Lookup, Log: env.log, Registerer: env.registry}
+		Lookup: dns.Lookup, CheckMemory: checkMemory, Log: env.log, Registerer: env.registry}
 	if f := with.others.fleet; f != nil {
 		o.Leases = with.records.database
 		o.Node = f.Name()

@@ -70,7 +70,7 @@ func (f *sourceLoginFlags) send(ctx context.Context, e env, client *api.Client, 
 	}
 	r.URL = list
 	result, err = client.Import(ctx, r)
-	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Reason == "too_many" {
+	if refusal, ok := errors.AsType[*api.Error](err); ok && (refusal.Reason == "too_many" || refusal.Reason == "too_large") {
 		return result, fmt.Errorf("%w\nChoose fewer channels with --group. --dry-run lists the groups", err)
 	} else if result.Refusal != "" {
 		return result, fmt.Errorf("%s\nChoose fewer channels with --group. %s", result.Refusal, groupsOf(result.Groups))

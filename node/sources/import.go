@@ -39,7 +39,7 @@ func (s *Service) Import(ctx context.Context, r *api.ImportRequest) (api.Import,
 	if r.Entries != nil {
 		return out, err
 	}
-	if r.DryRun && web.ReasonOf(err) == "too_many" { // the operator needs the groups to choose from
+	if reason := web.ReasonOf(err); r.DryRun && (reason == "too_many" || reason == "too_large") { // the operator needs the groups to choose from
 		out, err = api.Import{Entries: []api.Imported{}, Refusal: err.Error()}, nil
 	}
 	out.Groups = iptv.Groups(l.entries)

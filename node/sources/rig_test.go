@@ -89,11 +89,12 @@ func (r *rig) restart() {
 	store, err := Open(r.t.Context(), r.db)
 	r.ok(err)
 	r.Service = New(Options{Store: store, Lineup: r.lineup, Log: slog.New(slog.NewTextHandler(&r.log, nil)),
-		Begin:  func() (*channels.Import, error) { return r.transcoder.NewImport(nil) },
-		Sync:   func(context.Context) error { return nil },
-		Lookup: func(_ context.Context, host string) ([]netip.Addr, error) { return r.addresses[host], nil },
-		Leads:  func() bool { return true },
-		Sells:  func(group string) bool { return group == "Sold" },
+		Begin:       func() (*channels.Import, error) { return r.transcoder.NewImport(nil) },
+		Sync:        func(context.Context) error { return nil },
+		Lookup:      func(_ context.Context, host string) ([]netip.Addr, error) { return r.addresses[host], nil },
+		CheckMemory: func(int64, string, string) error { return nil },
+		Leads:       func() bool { return true },
+		Sells:       func(group string) bool { return group == "Sold" },
 		PackagesBy: func(_ string, groups []string) []string { // each of these groups has a package of its name
 			return slices.DeleteFunc([]string{"Basic", "Sold"}, func(name string) bool { return !slices.Contains(groups, name) })
 		}})

@@ -40,6 +40,8 @@ type Options struct {
 	PackagesBy func(channel string, groups []string) []string
 	// Lookup returns the addresses of a host.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
+	// CheckMemory returns an error unless so many bytes are free. Its text begins with what, and ends with the remedy.
+	CheckMemory func(need int64, what, remedy string) error
 
 	Leases records.Leases // decide which origin of a fleet refreshes a source; nil: there is no fleet
 	Node   string         // its name there

@@ -4,6 +4,7 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -176,6 +177,18 @@ func TestARefreshWithoutRoomStillUpdates(t *testing.T) {
 	r.addPartner(t, m3u("A h/a")).list.Store(m3u("B h/b", "C h/c", "A h/a?t=2"))
 	r.is(r.refresh(), "added b, skipped, updated a")
 	r.is(len(r.Warnings()), "1")
+}
+
+func TestARefreshWithoutMemoryStillUpdates(t *testing.T) {
+	r := newRig(t)
+	r.addPartner(t, m3u("A h/a")).list.Store(m3u("B h/b", "C h/c", "A h/a?t=2"))
+	enough := r.opts.CheckMemory
+	r.opts.CheckMemory = func(_ int64, what, _ string) error { return errors.New(what) }
+	r.is(r.refresh(), "skipped, skipped, updated a")
+	r.is(strings.Contains(fmt.Sprint(r.Warnings()), "the list's 2 new channels need"), "true")
+	r.opts.CheckMemory = enough
+	r.is(r.refresh(), "added b, added c, unchanged a")
+	r.is(r.Warnings(), "[]")
 }
 
 type leases = records.Leases // a field of that name would hide the method

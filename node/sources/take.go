@@ -233,10 +233,35 @@ func (p *plan) checkSize(items []item) error {
 
 func hasShrunk(before, after int) bool { return 2*after < before && (after == 0 || before-after > 2) }
 
-// checkRoom refuses an import with too many new channels. A refresh leaves out the last ones instead, since the others
-// need their new URLs.
+// checkRoom refuses an import with too many new channels. A refresh leaves some out instead, since the others need their
+// new URLs.
 func (p *plan) checkRoom(items []item) error {
-	added := 0
+	added := p.newChannels(items)
+	if room := p.channels.Room(); len(added) > room {
+		if !p.refreshes {
+			return p.channels.TooMany(len(added), "nothing is imported")
+		}
+		p.leaveOut(added[room:], "ingest.max_channels leaves no room for it", p.channels.TooMany(len(added), "the last ones are left out"))
+		added = added[:room]
+	}
+	outcome := "nothing is imported"
+	if p.refreshes {
+		outcome = "no channel is added"
+	}
+	err := p.service.opts.CheckMemory(int64(len(added))*channelMemory, fmt.Sprintf("%s: the list's %d new channels need", outcome, len(added)),
+		"choose fewer groups, or give it more memory")
+	if err != nil && p.refreshes {
+		p.leaveOut(added, "the origin has no memory left for it", err)
+		return nil
+	}
+	return err
+}
+
+// channelMemory is how many bytes of the heap and the stacks a channel takes while nobody watches it.
+const channelMemory = 22 << 10
+
+// newChannels returns the items that would add a channel, and skips those that cannot.
+func (p *plan) newChannels(items []item) (added []*item) {
 	for i, x := range items {
 		if _, isMember := p.members[x.channel]; isMember || x.Omit || x.skip != "" || p.lineup.Added.Definition(x.channel) != nil {
 			continue
@@ -245,20 +270,17 @@ func (p *plan) checkRoom(items []item) error {
 			items[i].skip = err.Error()
 			continue
 		}
-		added++
-		if added > p.channels.Room() {
-			items[i].skip = "ingest.max_channels leaves no room for it"
-		}
+		added = append(added, &items[i])
 	}
-	switch {
-	case added <= p.channels.Room():
-	case p.refreshes:
-		p.source.Problem = p.channels.TooMany(added, "the last ones are left out").Error()
-		p.source.ProblemCode = problem.SourceTooLong
-	default:
-		return p.channels.TooMany(added, "nothing is imported")
+	return added
+}
+
+// leaveOut skips items for which there is no room, and makes that the source's problem.
+func (p *plan) leaveOut(items []*item, why string, cause error) {
+	for _, x := range items {
+		x.skip = why
 	}
-	return nil
+	p.source.Problem, p.source.ProblemCode = cause.Error(), problem.SourceTooLong
 }
 
 const (
