@@ -14,8 +14,12 @@ import (
 // lines is the table of viewers whose lines are slow, over HTTP/2: one segment after the other comes
 // on the connection on which they ask for a playlist and for audio.
 func (o *options) lines(from *origin) (map[string]string, error) {
-	cells := slices.DeleteFunc([]party{{"10 viewers", 10, 1}, {"100 viewers", 100, 1}, {"100 viewers who fetch 3 segments at once", 100, 3}},
-		func(p party) bool { return !o.wants(p.name) })
+	cells := slices.DeleteFunc([]party{
+		{"10 viewers in low latency", 10, 1, false},
+		{"100 viewers in low latency", 100, 1, false},
+		{"100 viewers who fetch 3 segments at once, in low latency", 100, 3, false},
+		{"100 steady viewers", 100, 1, true},
+	}, func(p party) bool { return !o.wants(p.name) })
 	if len(cells) == 0 {
 		return nil, nil
 	}
@@ -52,6 +56,7 @@ func (o *options) lines(from *origin) (map[string]string, error) {
 type party struct {
 	name            string
 	viewers, beside int
+	steady          bool // their requests for playlists are no blocking reloads
 }
 
 // watched is what came of a party.
@@ -71,7 +76,7 @@ func (o *options) watch(s *server, p party, d time.Duration) (w watched, err err
 	}
 	before, _ := s.usage()
 	cmd := exec.Command("taskset", "-c", o.clientCPUs, self, "watch", "-viewers", strconv.Itoa(p.viewers), "-beside", strconv.Itoa(p.beside),
-		"-for", d.String(), "https://"+s.secure+s.prefix)
+		"-steady="+strconv.FormatBool(p.steady), "-for", d.String(), "https://"+s.secure+s.prefix)
 	cmd.Stderr = os.Stderr
 	text, err := cmd.Output()
 	after, _ := s.usage()

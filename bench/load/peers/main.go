@@ -27,7 +27,8 @@ type table struct {
 
 // tables returns all there are, in the order in which they are made.
 func tables() []table {
-	return []table{{"tls", (*options).tls}, {"tls-idle", (*options).silent}, {"lines", (*options).lines}, {"hits", (*options).hits}, {"coalescing", (*options).coalescing}}
+	return []table{{"tls", (*options).tls}, {"tls-idle", (*options).silent}, {"lines", (*options).lines},
+		{"shaped", (*options).shaped}, {"hits", (*options).hits}, {"coalescing", (*options).coalescing}}
 }
 
 type options struct {
@@ -55,7 +56,7 @@ func main() {
 		return
 	}
 	var o options
-	flag.StringVar(&o.tables, "tables", "tls,tls-idle,lines,hits,coalescing", "which tables to make")
+	flag.StringVar(&o.tables, "tables", "tls,tls-idle,lines,shaped,hits,coalescing", "which tables to make")
 	flag.StringVar(&o.weir, "weir", "bin/weir", "the binary to measure; more, as NAME=FILE, by commas")
 	flag.StringVar(&o.peers, "peers", strings.Join(peers, ","), "whom to measure it beside; over TLS those are h2o and nginx")
 	flag.BoolVar(&o.open, "open", false, "measure weir without tokens as well")
@@ -63,10 +64,10 @@ func main() {
 	flag.StringVar(&o.serverCPUs, "server-cpus", "0", "processors of the servers (taskset)")
 	flag.StringVar(&o.clientCPUs, "client-cpus", "1", "processors of the client")
 	flag.IntVar(&o.rounds, "rounds", 0, "how often each is measured; the medians count (default 7 for tls, else 3)")
-	flag.DurationVar(&o.each, "for", 0, "how long each time (default 1s for tls, else 3s)")
+	flag.DurationVar(&o.each, "for", 0, "how long each time (default 1s for tls, 10s for shaped, else 3s)")
 	flag.BoolVar(&o.quick, "quick", false, "only the table tls, in 3 rounds of 500ms: a minute")
 	flag.IntVar(&o.conns, "conns", 5000, "connections of the table tls-idle")
-	flag.StringVar(&o.profiles, "profile", "", "a directory for CPU profiles of each weir in each case of the table tls")
+	flag.StringVar(&o.profiles, "profile", "", "a directory for CPU profiles of each weir in each case of the tables tls and shaped")
 	flag.StringVar(&o.out, "out", "", "a directory for the tables (tls.md, ...) and the plot (hits.svg); without it the tables are printed")
 	flag.Parse()
 	if o.quick {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// viewers is how many connections every case over TLS has.
+// viewers is how many connections every case of the table tls has.
 const viewers = 64
 
 // A secureCell is one case that is measured over TLS.
@@ -17,18 +17,19 @@ type secureCell struct {
 	name    string
 	path    string
 	streams int // requests at once on a connection of HTTP/2; 0: HTTP/1.1
+	conns   int
 }
 
 func secureCells() []secureCell {
 	const small, middle, large = "/2048.m3u8", "/65536.ts", "/524288.ts"
 	return []secureCell{
-		{"HTTP/2, 1 stream, 2 KiB", small, 1},
-		{"HTTP/2, 1 stream, 64 KiB", middle, 1},
-		{"HTTP/2, 1 stream, 512 KiB", large, 1},
-		{"HTTP/2, 8 streams, 2 KiB", small, 8},
-		{"HTTP/2, 8 streams, 64 KiB", middle, 8},
-		{"HTTP/1.1, 2 KiB", small, 0},
-		{"HTTP/1.1, 512 KiB", large, 0},
+		{"HTTP/2, 1 stream, 2 KiB", small, 1, viewers},
+		{"HTTP/2, 1 stream, 64 KiB", middle, 1, viewers},
+		{"HTTP/2, 1 stream, 512 KiB", large, 1, viewers},
+		{"HTTP/2, 8 streams, 2 KiB", small, 8, viewers},
+		{"HTTP/2, 8 streams, 64 KiB", middle, 8, viewers},
+		{"HTTP/1.1, 2 KiB", small, 0, viewers},
+		{"HTTP/1.1, 512 KiB", large, 0, viewers},
 	}
 }
 
@@ -45,53 +46,93 @@ func (o *options) tls(from *origin) (map[string]string, error) {
 	if len(cells) == 0 {
 		return nil, nil
 	}
-	var paths []string
-	for _, c := range cells {
-		paths = append(paths, c.path)
-	}
-	servers, stop, err := o.start(from, encrypts, paths...)
+	servers, stop, err := o.startWarm(from, cells)
 	if err != nil {
 		return nil, err
 	}
 	defer stop()
-	var names []string
+	rounds, each := o.turns(7, time.Second)
+	var all []secureOutcome
+	for _, c := range cells {
+		got, err := o.takeTurns(servers, []secureCell{c}, rounds, each)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, got...)
+	}
+	head := fmt.Sprintf("Cache hits over TLS 1.3 with AES-128-GCM, %d connections; medians of %d turns of %v.\n\n", viewers, rounds, each)
+	return map[string]string{"tls.md": head + secureReport(namesOf(servers), all)}, failures(servers, all)
+}
+
+// startWarm starts the servers that speak TLS, and has them cache what the cells request.
+func (o *options) startWarm(from *origin, cells []secureCell) (servers []*server, stop func(), err error) {
+	var files []string
+	for _, c := range cells {
+		file, _, _ := strings.Cut(c.path, "?")
+		files = append(files, file)
+	}
+	servers, stop, err = o.start(from, encrypts, files...)
+	if err != nil {
+		return nil, nil, err
+	}
 	for _, s := range servers {
-		names = append(names, s.name)
-		for _, path := range paths { // from here on all are hits
-			if err := s.ready(path); err != nil {
-				return nil, err
+		for _, c := range cells {
+			if err := s.ready(c.path); err != nil {
+				stop()
+				return nil, nil, err
 			}
 		}
 	}
-	rounds, each := o.turns(7, time.Second)
+	return servers, stop, nil
+}
+
+// takeTurns measures each server in each cell once in every round, and then takes the profiles that were asked for.
+func (o *options) takeTurns(servers []*server, cells []secureCell, rounds int, each time.Duration) ([]secureOutcome, error) {
 	var all []secureOutcome
-	var failures error
 	for _, c := range cells {
-		fmt.Fprintf(os.Stderr, "%s ", c.name)
-		got := secureOutcome{c.name, make([][]turn, len(servers))}
-		for range rounds {
-			for i, s := range servers {
+		fmt.Fprintf(os.Stderr, "%s; ", c.name)
+		all = append(all, secureOutcome{c.name, make([][]turn, len(servers))})
+	}
+	for range rounds {
+		for i, s := range servers {
+			for j, c := range cells {
 				t, err := o.h2load(s, c, each)
 				if err != nil {
 					return nil, err
 				}
-				got.turns[i] = append(got.turns[i], t)
+				all[j].turns[i] = append(all[j].turns[i], t)
 				fmt.Fprint(os.Stderr, ".")
 			}
 		}
-		fmt.Fprintln(os.Stderr)
-		for i, s := range servers {
-			if n := failedIn(got.turns[i]); n > 0 {
-				failures = errors.Join(failures, fmt.Errorf("%s, %s: %d requests failed\n%s", s.name, c.name, n, tail(s.said.String())))
-			}
+	}
+	fmt.Fprintln(os.Stderr)
+	for _, s := range servers {
+		for _, c := range cells {
 			if err := o.profile(s, c, each); err != nil {
 				return nil, err
 			}
 		}
-		all = append(all, got)
 	}
-	head := fmt.Sprintf("Cache hits over TLS 1.3 with AES-128-GCM, %d connections; medians of %d turns of %v.\n\n", viewers, rounds, each)
-	return map[string]string{"tls.md": head + secureReport(names, all)}, failures
+	return all, nil
+}
+
+func namesOf(servers []*server) (names []string) {
+	for _, s := range servers {
+		names = append(names, s.name)
+	}
+	return names
+}
+
+// failures returns an error for each server and cell in which requests failed.
+func failures(servers []*server, all []secureOutcome) (err error) {
+	for _, c := range all {
+		for i, s := range servers {
+			if n := failedIn(c.turns[i]); n > 0 {
+				err = errors.Join(err, fmt.Errorf("%s, %s: %d requests failed\n%s", s.name, c.name, n, tail(s.said.String())))
+			}
+		}
+	}
+	return err
 }
 
 func failedIn(turns []turn) (n int64) {

@@ -28,6 +28,7 @@ type turn struct {
 	took       time.Duration
 	cpu        time.Duration // of the server
 	requests   int64         // whose answer ended in the turn
+	received   int64         // bytes that the client read in the turn, with those of TLS
 	done       spread        // milliseconds to the last byte, of each of those requests
 	failed     int64         // also before and after the turn
 	slowest    float64       // requests of the connection that had the fewest, as a part of the mean
@@ -35,6 +36,8 @@ type turn struct {
 }
 
 func (t turn) perRequest() float64 { return t.cpu.Seconds() * 1e6 / float64(max(t.requests, 1)) }
+
+func (t turn) perGigabyte() float64 { return t.cpu.Seconds() * 1e9 / float64(max(t.received, 1)) }
 
 // h2load has h2load ask a server, and measures a turn of d. It speaks HTTP/1.1 as well, since it logs
 // every request and offers the cipher that it is told to; wrk does neither.
@@ -48,7 +51,7 @@ func (o *options) h2load(s *server, c secureCell, d time.Duration) (turn, error)
 	ctx, cancel := context.WithTimeout(context.Background(), settle+d+overtime)
 	defer cancel()
 	// Its clock starts later than ours, so it still asks when the turn ends.
-	cmd := exec.CommandContext(ctx, "taskset", "-c", o.clientCPUs, "h2load", "-t1", "-c"+strconv.Itoa(viewers), how, "--tls13-ciphers=TLS_AES_128_GCM_SHA256",
+	cmd := exec.CommandContext(ctx, "taskset", "-c", o.clientCPUs, "h2load", "-t1", "-c"+strconv.Itoa(c.conns), how, "--tls13-ciphers=TLS_AES_128_GCM_SHA256",
 		fmt.Sprintf("-D%dms", (settle+d).Milliseconds()+10), "--log-file="+log, "https://"+s.secure+s.prefix+c.path)
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &said, &said
@@ -58,7 +61,9 @@ func (o *options) h2load(s *server, c secureCell, d time.Duration) (turn, error)
 	}
 	time.Sleep(time.Until(started.Add(settle)))
 	begin, server, client := time.Now(), cpuOf(pids...), cpuOf(cmd.Process.Pid)
+	received := bytesRead(cmd.Process.Pid)
 	time.Sleep(time.Until(started.Add(settle + d)))
+	received = bytesRead(cmd.Process.Pid) - received
 	end, server, client := time.Now(), cpuOf(pids...)-server, cpuOf(cmd.Process.Pid)-client
 	var t turn
 	var lines []byte
@@ -75,8 +80,16 @@ func (o *options) h2load(s *server, c secureCell, d time.Duration) (turn, error)
 	if err != nil {
 		return t, fmt.Errorf("%s, %s: h2load: %w\n%s%s", s.name, c.name, err, tail(said.String()), tail(s.said.String()))
 	}
-	t.cpu, t.clientBusy = server, client.Seconds()/t.took.Seconds()
+	t.cpu, t.received, t.clientBusy = server, received, client.Seconds()/t.took.Seconds()
 	return t, nil
+}
+
+// bytesRead returns how many bytes a process has read, or 0 if the kernel does not say.
+func bytesRead(pid int) (n int64) {
+	if text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid)); err == nil {
+		_, _ = fmt.Sscanf(string(text), "rchar: %d", &n)
+	}
+	return n
 }
 
 // readH2load reads what h2load said, and from its log the requests whose answers ended between

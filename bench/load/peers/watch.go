@@ -22,6 +22,9 @@ import (
 // lineRate is how many bytes a second come to a viewer.
 const lineRate = 1_250_000
 
+// blockingReload is the query by which a player in low latency requests a playlist. The origin responds at once.
+const blockingReload = "?_HLS_msn=0&_HLS_part=0"
+
 // watchAsked runs the command "watch" if args say so, and reports whether they do.
 func watchAsked(args []string) bool {
 	if len(args) == 0 || args[0] != "watch" {
@@ -31,6 +34,7 @@ func watchAsked(args []string) bool {
 	var p party
 	f.IntVar(&p.viewers, "viewers", 1, "how many, each with a connection")
 	f.IntVar(&p.beside, "beside", 1, "segments that each fetches at once")
+	f.BoolVar(&p.steady, "steady", false, "not in low latency")
 	d := f.Duration("for", 3*time.Second, "how long")
 	_ = f.Parse(args[1:])
 	w, err := p.watch(f.Arg(0), *d)
@@ -55,6 +59,10 @@ func (p party) watch(url string, d time.Duration) (*watched, error) {
 		w            watched   // guarded by mu
 		failed       error     // guarded by mu
 	)
+	list := "/2048.m3u8"
+	if !p.steady {
+		list += blockingReload
+	}
 	begin, cpu := time.Now(), spent()
 	for range p.viewers {
 		client := &http.Client{Transport: overSlowLine()}
@@ -85,7 +93,7 @@ func (p party) watch(url string, d time.Duration) (*watched, error) {
 		for range p.beside {
 			again("/2097152.ts", 0, nil)
 		}
-		again("/2048.m3u8", 300*time.Millisecond, &lists)
+		again(list, 300*time.Millisecond, &lists)
 		again("/131072.aac", time.Second, &audio)
 	}
 	all.Wait()
