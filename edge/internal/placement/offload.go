@@ -20,6 +20,7 @@ import (
 	"weir/edge/internal/vlc"
 	"weir/edge/reach"
 	"weir/internal/format/dash"
+	"weir/internal/protocol/lowlatency"
 	"weir/internal/protocol/presence"
 	"weir/internal/transport/web"
 	"weir/token"
@@ -325,7 +326,7 @@ func isBareVideoElement(req *web.Request) bool {
 
 // mayRedirect reports whether a request is for a whole segment that is complete, by a player that may be redirected.
 func (o *offloader) mayRedirect(req *web.Request, q *access.Request) bool {
-	if !cdn.IsMedia(q.Path) || !web.IsPlain(q.Path) || isPart(q.Path) || isApple(req) || !o.isEligible(req, q) {
+	if !cdn.IsMedia(q.Path) || !web.IsPlain(q.Path) || lowlatency.IsPart(q.Path) || isApple(req) || !o.isEligible(req, q) {
 		return false
 	}
 	if strings.Contains(req.Query, cdn.Direct) {
@@ -335,12 +336,6 @@ func (o *offloader) mayRedirect(req *web.Request, q *access.Request) bool {
 		return false
 	}
 	return dash.IsSlot(q.Path) || !o.live.Awaits(&q.Target)
-}
-
-// isPart reports whether a path is that of a part of low latency, as in "n0p8-17.p3.m4s".
-func isPart(path string) bool {
-	_, rest, found := strings.Cut(path[strings.LastIndexByte(path, '/'):], ".p")
-	return found && rest != "" && '0' <= rest[0] && rest[0] <= '9'
 }
 
 // isApple reports whether the player is Apple's, whose segments "MUST NOT use HTTP redirects" (HLS authoring 8.18).

@@ -2,12 +2,14 @@ package wire
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"io"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,7 +22,9 @@ import (
 // A slowPlayer asks over a line of 2 MB a second for what is named by its urgency and its size.
 type slowPlayer struct {
 	*h2Client
-	got map[uint32]int // bytes, by stream
+	line  *slowly
+	query string         // of its requests
+	got   map[uint32]int // bytes, by stream
 }
 
 func newSlowPlayer(t *testing.T, sizes map[string]int, window uint32, rate int64) *slowPlayer {
@@ -29,25 +33,36 @@ func newSlowPlayer(t *testing.T, sizes map[string]int, window uint32, rate int64
 		stall = 3 * time.Second
 	}
 	_, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{MinSendRate: rate, WriteStall: stall, Handler: web.HandlerFunc(func(_ context.Context, r *web.Request) (*web.Response, error) {
-		return web.NewResponse(200, web.Bytes(make([]byte, sizes[r.Path])), "Priority", "u="+r.Path[1:]), nil
+		resp := web.NewResponse(200, web.Bytes(make([]byte, sizes[r.Path])), "Priority", "u="+r.Path[1:])
+		if r.Query == "growing" {
+			resp.Body = lengthless{resp.Body}
+			resp.Header.Set(web.GrowingField, "1")
+		}
+		return resp, nil
 	})}})
 	raw, err := net.Dial("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	_ = raw.(*net.TCPConn).SetReadBuffer(64 << 10)
-	p := &slowPlayer{speakH2(t, tls.Client(&slowly{Conn: raw}, insecure("h2")), http2.Setting{ID: http2.SettingInitialWindowSize, Val: window}), map[uint32]int{}}
+	p := &slowPlayer{line: &slowly{Conn: raw}, got: map[uint32]int{}}
+	p.h2Client = speakH2(t, tls.Client(p.line, insecure("h2")), http2.Setting{ID: http2.SettingInitialWindowSize, Val: window})
 	if err := p.do(func(fr *http2.Framer) error { return fr.WriteWindowUpdate(0, 1<<30) }); err != nil {
 		t.Fatal(err)
 	}
 	return p
 }
 
+// A lengthless body does not tell its length.
+type lengthless struct{ web.Body }
+
+func (lengthless) Len() int64 { return -1 }
+
 // ask asks for a path on each of the streams.
 func (p *slowPlayer) ask(path string, streams ...uint32) {
 	p.t.Helper()
 	for _, s := range streams {
-		if err := p.get(s, path); err != nil {
+		if err := p.get(s, path+p.query); err != nil {
 			p.t.Fatal(err)
 		}
 	}
@@ -95,23 +110,27 @@ func TestSoundOvertakesPictures(t *testing.T) {
 // A client that reads enough for one stream keeps no others, with all that they hold.
 func TestStreamsThatShareTooLittleAreCut(t *testing.T) {
 	tier.Long(t)
-	t.Parallel()
-	p := newSlowPlayer(t, map[string]int{"/3": 8 << 20}, 16<<20, 1<<20)
-	for i := range uint32(16) {
-		p.ask("/3", 1+2*i)
-	}
-	p.await("a reset", func(s seen) bool { return s.Type == http2.FrameRSTStream })
+	inBothForms(t, func(t *testing.T, query string) {
+		p := newSlowPlayer(t, map[string]int{"/3": 8 << 20}, 16<<20, 1<<20)
+		p.query = query
+		for i := range uint32(16) {
+			p.ask("/3", 1+2*i)
+		}
+		p.await("a reset", func(s seen) bool { return s.Type == http2.FrameRSTStream })
+	})
 }
 
 // Three segments that a player fetches at once come one after the other, and no one waits for so long
 // that he is cut for it: each has to come at 256 KiB a second, and all share 2 MB.
 func TestWhoWaitsForHisTurnIsNotCut(t *testing.T) {
 	tier.Long(t)
-	t.Parallel()
-	const size = 8 << 20
-	p := newSlowPlayer(t, map[string]int{"/3": size}, 16<<20, 256<<10)
-	p.ask("/3", 1, 3, 5)
-	p.until(3*size, 1, 3, 5)
+	inBothForms(t, func(t *testing.T, query string) {
+		const size = 8 << 20
+		p := newSlowPlayer(t, map[string]int{"/3": size}, 16<<20, 256<<10)
+		p.query = query
+		p.ask("/3", 1, 3, 5)
+		p.until(3*size, 1, 3, 5)
+	})
 }
 
 // A player that takes no more of what is urgent gets the rest.
@@ -127,23 +146,29 @@ func TestAStreamWithoutWindowHoldsUpNobody(t *testing.T) {
 }
 
 // A phone that loses its slow line in the middle of a segment loses its connection after WriteStall, as it would
-// on a fast line.
+// on a fast line. Until then the server holds little for it.
 func TestASlowReaderThatStopsLosesItsConnection(t *testing.T) {
 	tier.Long(t)
-	t.Parallel()
-	s, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{WriteStall: 2 * time.Second, IdleTimeout: time.Hour, Handler: immediateHandler(func(*web.Request) *web.Response {
-		return web.NewResponse(200, web.Bytes(make([]byte, 32<<20)))
-	})}})
-	raw, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = raw.(*net.TCPConn).SetReadBuffer(64 << 10)
-	c := speakH2(t, tls.Client(&tunnel{&slowly{Conn: raw}, 3 << 20, t.Context()}, insecure("h2")), http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30})
-	if err := errors.Join(c.do(func(fr *http2.Framer) error { return fr.WriteWindowUpdate(0, 1<<30) }), c.get(1, "/")); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the end of the connection", func() bool { return s.fast.open.Load() == 0 })
+	inBothForms(t, func(t *testing.T, query string) {
+		const read = 3 << 20
+		var sent atomic.Int64
+		s, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{WriteStall: 2 * time.Second, IdleTimeout: time.Hour, Handler: immediateHandler(func(*web.Request) *web.Response {
+			return &web.Response{Status: 200, Body: web.Bytes(make([]byte, 32<<20)), Sent: &sent}
+		})}})
+		raw, err := net.Dial("tcp", addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = raw.(*net.TCPConn).SetReadBuffer(64 << 10)
+		c := speakH2(t, tls.Client(&tunnel{&slowly{Conn: raw}, read, t.Context()}, insecure("h2")), http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30})
+		if err := errors.Join(c.do(func(fr *http2.Framer) error { return fr.WriteWindowUpdate(0, 1<<30) }), c.get(1, "/"+query)); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the end of the connection", func() bool { return sent.Load() > 0 && s.fast.open.Load() == 0 })
+		if held := sent.Load() - read; held > 1<<20 {
+			t.Errorf("%d bytes were encrypted beyond what the client read", held)
+		}
+	})
 }
 
 // A tunnel is a connection that brings some bytes, and then nothing until the test ends.
@@ -166,7 +191,8 @@ func (c *tunnel) Read(p []byte) (int, error) {
 // slowly is a connection that brings 2 MB a second. It makes up for waking late, as it does on a busy machine.
 type slowly struct {
 	net.Conn
-	due time.Time // when the line has carried all that was read
+	due  time.Time    // when the line has carried all that was read
+	rate atomic.Int64 // bytes a second, if it has changed
 }
 
 func (c *slowly) Read(p []byte) (int, error) {
@@ -177,7 +203,7 @@ func (c *slowly) Read(p []byte) (int, error) {
 	} else if time.Since(c.due) > maxLate {
 		c.due = time.Now().Add(-maxLate)
 	}
-	c.due = c.due.Add(time.Duration(n) * time.Second / 2e6)
+	c.due = c.due.Add(time.Duration(n) * time.Second / time.Duration(cmp.Or(c.rate.Load(), 2e6)))
 	time.Sleep(time.Until(c.due))
 	return n, err
 }

@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"time"
 
+	"weir/internal/protocol/lowlatency"
 	"weir/internal/transport/wire/adapter"
 	"weir/internal/transport/wire/h2"
 )
@@ -26,7 +27,10 @@ type http2 struct {
 	loop *loop
 	c    *conn
 
-	lead     lead
+	steady     steadyQueue
+	lead       lead
+	shortUntil uint32 // the second until which the lead limits the kernel's queue; 0: the queue is the steady one
+
 	stuck    stuck            // what was sent since the socket last had room
 	patience adapter.Patience // with a client that does not take what was sent
 	uploads  int64            // bytes of requests' bodies that are held
@@ -45,9 +49,10 @@ type http2Shared struct {
 }
 
 func newHTTP2(l *loop, c *conn) *http2 {
-	h := &http2{loop: l, c: c, lead: lead{now: mostLead}, patience: adapter.NewPatience(l.MinSendRate, l.WriteStall), looked: l.now}
+	h := &http2{loop: l, c: c, steady: steadyQueue{size: firstSteady}, lead: lead{now: mostLead},
+		patience: adapter.NewPatience(l.MinSendRate, l.WriteStall), looked: l.now}
 	h.Conn = l.http2.server.NewConn(h)
-	c.socket.limitBacklog(h.lead.unsent())
+	c.socket.limitBacklog(h.backlogLimit())
 	return h
 }
 
@@ -65,7 +70,7 @@ func (h *http2) heard(writable bool) {
 		}
 		h.read()
 	}
-	if writable || !c.tls.full() || h.opened > 0 {
+	if writable || !c.tls.full() && !h.steady.draining() || h.opened > 0 {
 		h.list()
 	}
 }
@@ -107,6 +112,9 @@ func (h *http2) Open(s *h2.Stream, r *h2.Request) {
 		return
 	}
 	t.Path, t.priority = to.Path, r.Header.Joined("priority")
+	if lowlatency.IsRequest(to.Path, to.Query) {
+		h.shortenQueue(l.now)
+	}
 	l.request(t, to, r.Host, r.Header)
 	if r.Complete {
 		l.start(t)
@@ -145,6 +153,9 @@ func (h *http2) refuse(t *exchange, err error) {
 func (h *http2) Reset(s *h2.Stream) {
 	t := s.Owner.(*exchange)
 	t.stream = nil
+	if t.stage == sending { // a player that gives up a segment is short of time, and may give up the next one too
+		h.shortenQueue(h.loop.now)
+	}
 	h.loop.sever(t, adapter.ErrClientGone)
 }
 
@@ -197,10 +208,9 @@ func (h *http2) check(now time.Time) {
 		h.linger(waited)
 		return
 	}
-	// When a line has become slow, the socket takes nothing until it has sent what it was given while the line was
-	// fast. That time is charged to the connection, and not to its streams.
-	excused := h.lead.slow() && c.socket.backlog() > h.lead.unsent()+maxRecord
-	if (c.tls.full() || h.lead.slow() && !c.socket.writable()) && h.tooSlow(waited) {
+	h.relaxQueue(now)
+	excused := h.hasSlowedDown(now) // that time is charged to the connection, and not to its streams
+	if h.waitsForLine() && h.tooSlow(waited) {
 		h.cut(adapter.ErrTooSlow)
 		return
 	}
@@ -238,7 +248,7 @@ func (h *http2) checkStreams(now time.Time, excused bool) {
 		case t.stage == receiving && now.Sub(t.Start) > h.loop.HeaderTimeout:
 			h.refuse(t, adapter.TooLate(h.loop.HeaderTimeout))
 		case t.stage != sending || t.stuckSince.IsZero():
-		case excused:
+		case excused && !t.Revoked():
 			t.stuckSince = now
 		case t.tooSlow(now, 0):
 			h.loop.finish(t, adapter.ErrTooSlow)

@@ -22,6 +22,9 @@ func (h *http2) respond(t *exchange, resp *web.Response) {
 		return
 	}
 	t.header, t.stuckSince = resp, h.loop.now
+	if t.want < 0 && resp.Get(web.GrowingField) != "" { // low latency in DASH
+		h.shortenQueue(h.loop.now)
+	}
 	t.stream.Priority = h.loop.http2.priority(t.priority, resp.Joined("Priority"))
 	h.Ready(t.stream)
 	h.list()
@@ -113,24 +116,7 @@ func (h *http2) send(gather bool) {
 	if c.gone || h.lingers {
 		return
 	}
-	errno := c.tls.flush()
-	for errno == 0 && !c.tls.full() {
-		// What the kernel has cannot be overtaken. So a slow line gets more data only when it is about to run dry.
-		if !h.Pending() || !h.lead.slow() || c.socket.writable() {
-			h.unstick()
-		} else if !h.Urgent() {
-			break
-		}
-		if !h.Pending() {
-			break
-		}
-		if l.allowance <= 0 {
-			l.later(c)
-			break
-		}
-		errno = h.burst(gather)
-	}
-	switch {
+	switch errno := h.fill(gather); {
 	case errno != 0:
 		h.cut(errno)
 	case !h.Over() || c.tls.full():
@@ -150,6 +136,32 @@ func (h *http2) send(gather bool) {
 	h.opened = 0
 }
 
+// fill gives the kernel as many frames as its queue is to have.
+func (h *http2) fill(gather bool) syscall.Errno {
+	l, c := h.loop, h.c
+	if h.awaitsRefill() {
+		return 0
+	}
+	errno := c.tls.flush()
+	for errno == 0 && !c.tls.full() && !h.awaitsRefill() {
+		// What the kernel has cannot be overtaken. So a slow line gets more data only when it is about to run dry.
+		if !h.Pending() || !h.lead.slow() || c.socket.writable() {
+			h.unstick()
+		} else if !h.Urgent() {
+			break
+		}
+		if !h.Pending() {
+			break
+		}
+		if l.allowance <= 0 {
+			l.later(c)
+			break
+		}
+		errno = h.burst(gather)
+	}
+	return errno
+}
+
 // unstick learns how fast the line is from how long the socket had no room.
 func (h *http2) unstick() {
 	if h.stuck.bytes > 0 {
@@ -161,7 +173,7 @@ func (h *http2) unstick() {
 
 // learn tells the lead of a burst that the socket has taken.
 func (h *http2) learn(n int, start, end time.Time, full bool) {
-	if h.lead.learn(n, start, end, full) {
+	if !h.isSteady() && h.lead.learn(n, start, end, full) {
 		h.c.socket.limitBacklog(h.lead.unsent())
 	}
 }
@@ -190,11 +202,16 @@ func (h *http2) burst(gather bool) syscall.Errno {
 		h.learn(n, l.now, l.now, false)
 		return 0
 	}
-	errno := s.write(!h.lead.slow() && l.allowance > 0 && h.Pending())
+	enough := h.isSteady() && asked && most < s.burst
+	errno := s.write(!h.lead.slow() && !enough && l.allowance > 0 && h.Pending())
 	if n > maxRecord {
 		l.now = time.Now()
 	}
 	switch {
+	case h.isSteady():
+		if (enough || s.full()) && h.Pending() {
+			h.letDrain()
+		}
 	case h.stuck.bytes > 0:
 		h.stuck.bytes += n
 	case s.full() || h.lead.slow() && h.Pending():
@@ -211,7 +228,7 @@ func (h *http2) room() int {
 	if !h.lead.slow() {
 		most = h.c.tls.burst
 	}
-	return min(most, s.room(), h.lead.unsent()-s.backlog())
+	return min(most, s.room(), h.backlogLimit()-s.backlog())
 }
 
 // leastData is the shortest frame of data that is worth its header at the end of a record.

@@ -22,6 +22,9 @@ const (
 	leadTime = 12 * time.Millisecond
 )
 
+// leadFor returns the lead for a line that takes rate bytes a second.
+func leadFor(rate float64) int { return int(min(mostLead, max(leastLead, rate*leadTime.Seconds()))) }
+
 func (l *lead) slow() bool { return l.now < mostLead }
 
 // unsent is how much the kernel may have beside what is on the line, so that the line is never idle.
@@ -44,7 +47,7 @@ func (l *lead) learn(n int, start, end time.Time, full bool) (changed bool) {
 	if l.took < 4*leadTime && l.sent < 4*mostLead { // the kernel takes little for a while, and then much
 		return false
 	}
-	now := int(min(mostLead, max(leastLead, float64(l.sent)*float64(leadTime)/float64(l.took+1))))
+	now := leadFor(float64(l.sent) / (l.took + 1).Seconds())
 	if was := l.now; l.full && 2*now <= was || now >= 2*was || now == mostLead { // no line is always equally fast
 		l.now = now
 		changed = now != was
