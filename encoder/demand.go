@@ -10,7 +10,6 @@ import (
 
 	"weir/encoder/input"
 	"weir/encoder/ladder"
-	"weir/internal/base/backoff"
 	"weir/internal/base/loop"
 	"weir/internal/protocol/presence"
 )
@@ -19,6 +18,8 @@ import (
 type Origin interface {
 	// Rest takes the playlists of a channel out of service, until it is published again.
 	Rest(channel, encoder string)
+	// RunningChannels returns the channels that the origin has, also those that rest.
+	RunningChannels() []string
 	// PublishedSince reports whether viewers can play media of a channel that were published after t.
 	PublishedSince(channel string, t time.Time) bool
 	// TargetDuration returns how often players reload the channel's playlists; 0: not known.
@@ -229,7 +230,9 @@ func demandOf(c *Channel, former *running) *demand {
 // serveViewers runs an on-demand channel whenever it has viewers, until ctx is done.
 func (e *Encoder) serveViewers(ctx context.Context, c *channel) {
 	for !c.demand.openedAt().IsZero() || e.rest(ctx, c) {
+		e.open.Store(c, nil)
 		c.publish(ctx)
+		e.open.Delete(c)
 		if ctx.Err() != nil {
 			return
 		}
@@ -240,10 +243,9 @@ func (e *Encoder) serveViewers(ctx context.Context, c *channel) {
 	}
 }
 
-// rest waits for a viewer, and reports false if ctx is done first. It has the origin withdraw the channel repeatedly,
-// because an upload may be late, or the origin may not know yet that it leads the channel.
+// rest waits for a viewer, and reports false if ctx is done first. It has the origin withdraw the channel whenever it wakes.
 func (e *Encoder) rest(ctx context.Context, c *channel) bool {
-	for pause := time.Second; ; pause = backoff.Next(pause, time.Second, 10*time.Second) {
+	for {
 		e.opts.Origin.Rest(c.Name, e.opts.Name)
 		if c.demand.isWatched(time.Now()) {
 			c.log.Info("channel has a viewer: opening its inputs")
@@ -251,8 +253,25 @@ func (e *Encoder) rest(ctx context.Context, c *channel) bool {
 			c.demand.setOpened(time.Now())
 			return true
 		}
-		if !backoff.SleepOrWake(ctx, pause, c.demand.wake) {
+		select {
+		case <-c.demand.wake:
+		case <-ctx.Done():
 			return false
+		}
+	}
+}
+
+// withdrawEvery is how often the origin is told again to withdraw an idle channel that it still has.
+const withdrawEvery = 2 * time.Second
+
+// keepWithdrawn wakes the idle channels that the origin has, until ctx is done: an upload may be late, or the origin may not
+// have known yet that it leads the channel. All other idle channels sleep until a viewer comes, however many they are.
+func (e *Encoder) keepWithdrawn(ctx context.Context) {
+	for range loop.OnBeat(ctx, withdrawEvery) {
+		for _, name := range e.opts.Origin.RunningChannels() {
+			if c := e.demanded(name); c != nil && c.demand.openedAt().IsZero() {
+				loop.Wake(c.demand.wake)
+			}
 		}
 	}
 }
@@ -387,9 +406,9 @@ func (e *Encoder) Await(ctx context.Context, channel string, r Request) (time.Du
 // Watched returns the on-demand channels that have viewers at this origin, in order.
 func (e *Encoder) Watched() (names []string) {
 	now := time.Now()
-	for name, c := range e.onDemand.Range {
-		if c.(*channel).demand.isWatchedHere(now) {
-			names = append(names, name.(string))
+	for key := range e.open.Range {
+		if c := key.(*channel); c.demand.isWatchedHere(now) {
+			names = append(names, c.Name)
 		}
 	}
 	slices.Sort(names)

@@ -77,6 +77,7 @@ type Encoder struct {
 	backlog output.Backlog
 
 	onDemand sync.Map      // a *channel by name, for viewers' requests; changed under mu
+	open     sync.Map      // has those of them as keys that do not rest
 	stopped  chan struct{} // closed when Run's context is done
 
 	picturing sync.Mutex // held while FFmpeg makes the picture of a preview
@@ -121,6 +122,9 @@ func (e *Encoder) Run(ctx context.Context) error {
 		e.start(c)
 	}
 	e.mu.Unlock()
+	if e.opts.Origin != nil {
+		e.all.Go(func() { e.keepWithdrawn(ctx) })
+	}
 	<-ctx.Done()
 	close(e.stopped)
 	e.mu.Lock()
