@@ -130,7 +130,7 @@ func indexOf(all []request.Origin, name string) int {
 
 // read follows the directory of one origin. A reload may replace the handler under that name.
 func (d *directories) read(ctx context.Context, name string, r *report, allAsked func()) {
-	var etag string
+	var reader directory.Reader
 	var retry time.Duration
 	for pause, hadOne := time.Duration(0), false; backoff.Sleep(ctx, pause); {
 		all, began := d.list(), time.Now()
@@ -140,7 +140,8 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 			continue
 		}
 		waiting, cancel := context.WithTimeout(upstream.Polling(ctx), directory.MaxWait+5*time.Second)
-		got, tag, err := directory.Read(waiting, all[i].Handler, etag)
+		etag := reader.ETag()
+		got, err := reader.Next(waiting, all[i].Handler)
 		cancel()
 		if ctx.Err() != nil {
 			return
@@ -176,12 +177,11 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 			if limit == retryUnknown && d.isWeir.Load() { // viewers wait for the rights now
 				pause = 0
 			}
-		case tag != etag:
+		case reader.ETag() != etag:
 			pause, retry, hadOne = 50*time.Millisecond-time.Since(began), 0, true
 		default: // an origin that stops, or a proxy, responds without waiting
 			pause -= time.Since(began)
 		}
-		etag = tag
 	}
 }
 

@@ -25,13 +25,39 @@ var (
 	ErrUnreadable = errors.New("the directory of channels cannot be read")
 )
 
-// Read requests the directory of an origin, and returns it with its ETag. Given the ETag of an earlier call, it waits
-// for another version, and returns nil if there is none within [MaxWait].
-func Read(ctx context.Context, origin web.Handler, etag string) (*Directory, string, error) {
+// A Reader follows the directory of one origin. The zero Reader has read nothing.
+type Reader struct {
+	etag     string
+	channels map[string]Placement // of that version
+}
+
+// ETag returns that of the last response; "": it has failed.
+func (r *Reader) ETag() string { return r.etag }
+
+// Next requests the directory. If the last call has succeeded, it waits for another version, and returns nil if there is
+// none within [MaxWait].
+func (r *Reader) Next(ctx context.Context, origin web.Handler) (*Directory, error) {
+	d, etag, err := read(ctx, origin, r.etag)
+	if d != nil && d.SameChannels && r.etag == "" {
+		return nil, fmt.Errorf("%w: it refers to a version that was never sent", ErrUnreadable)
+	}
+	r.etag = etag
+	if d == nil {
+		return nil, err
+	}
+	if d.SameChannels {
+		d.Channels, d.SameChannels = r.channels, false
+	}
+	r.channels = d.Channels
+	return d, nil
+}
+
+// read is Next for a client that has the version with an ETag, or with "" none. It also returns the present ETag.
+func read(ctx context.Context, origin web.Handler, etag string) (*Directory, string, error) {
 	req := &web.Request{Method: http.MethodGet, Path: Path, Header: web.NewHeader("Accept-Encoding", "gzip"), Blocks: true}
 	if etag != "" {
 		req.Header.Add("If-None-Match", etag)
-		req.Header.Add("Prefer", prefersWait)
+		req.Header.Add("Prefer", prefersWait+", "+prefersLess)
 	}
 	resp, err := origin.Serve(ctx, req)
 	if err != nil && web.StatusOf(err) >= http.StatusInternalServerError {

@@ -28,6 +28,8 @@ type Directory struct {
 	Fleet    string               `json:"fleet,omitempty"`
 	Self     string               `json:"self,omitempty"` // the name of the origin that responds
 	Channels map[string]Placement `json:"channels"`
+	// SameChannels stands in place of Channels in a response to a client that has them already.
+	SameChannels bool `json:"same_channels,omitempty"`
 
 	Encrypted Encrypted `json:"encrypted,omitempty"`
 	Unsure    bool      `json:"unsure,omitempty"` // the origin does not know yet what is encrypted

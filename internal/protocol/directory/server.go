@@ -1,12 +1,7 @@
 package directory
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
-	"crypto/sha256"
-	"encoding/json"
-	"fmt"
 	"net/http"
 	"sync"
 	"time"
@@ -19,12 +14,15 @@ const (
 	MaxWait = 20 * time.Second
 	// prefersWait, in the field Prefer (RFC 7240 section 4.3), lets a request wait.
 	prefersWait = "wait=20"
+	// prefersLess, in that field (section 4.2), says that the client still has the channels of the version that it names.
+	prefersLess = "return=minimal"
 	// checkEvery is how often a server looks for a change while requests wait. Changes in between make one version.
 	checkEvery = 100 * time.Millisecond
 )
 
 // A Server serves a [Directory] at [Path]. A request with the current ETag in If-None-Match and with "Prefer: wait=20"
-// waits for the next version, and receives 304 if there is none by then.
+// waits for the next version, and receives 304 if there is none by then. With "Prefer: return=minimal" the response
+// leaves out the channels if they are those of that ETag.
 type Server struct {
 	current   func() *Directory
 	dismissed context.Context
@@ -32,17 +30,9 @@ type Server struct {
 
 	mu      sync.Mutex // guards the rest, and is held while current runs
 	version *version
-	from    *Directory // what version was rendered from
 	checked time.Time
 	waiting int         // requests
 	timer   *time.Timer // nil: no request waits
-}
-
-// A version is a rendered directory.
-type version struct {
-	plain, gzipped []byte
-	etag           string
-	replaced       chan struct{}
 }
 
 // NewServer returns a server of what current returns. It calls current once at a time, up to ten times a second, and
@@ -72,17 +62,23 @@ func (s *Server) serve(ctx context.Context, req *web.Request) (*web.Response, er
 	if v == nil {
 		return nil, web.Errorf(http.StatusServiceUnavailable, "the origin does not know yet where the channels are")
 	}
-	if web.MatchETag(req.Header.Get("If-None-Match"), v.etag) && web.HasToken(req.Header.Get("Prefer"), prefersWait) {
+	known, prefers := req.Header.Get("If-None-Match"), req.Header.Get("Prefer")
+	if web.MatchETag(known, v.etag) && web.HasToken(prefers, prefersWait) {
 		s.await(ctx, v)
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
 		v = s.latest()
 	}
-	resp := web.NewResponse(http.StatusOK, web.Bytes(v.plain),
+	render := v.whole
+	if known == v.etag || v.hasChannelsOf(known) && web.HasToken(prefers, prefersLess) { // the first receives no body
+		render = v.abridged
+	}
+	body := render()
+	resp := web.NewResponse(http.StatusOK, web.Bytes(body.plain),
 		"Content-Type", contentType, "Cache-Control", "no-store", "ETag", v.etag, "Vary", "Accept-Encoding")
 	if web.AcceptsGzip(&req.Header) {
-		resp.Body = web.Bytes(v.gzipped)
+		resp.Body = web.Bytes(body.gzipped)
 		resp.Header.Add("Content-Encoding", "gzip")
 	}
 	return web.Select(req, resp), nil
@@ -129,21 +125,16 @@ func (s *Server) latest() *version {
 	}
 	s.checked = time.Now()
 	d := s.current()
-	if d == nil || d == s.from {
-		return s.version
-	}
-	s.from = d
-	plain, _ := json.Marshal(d) // strings and numbers cannot fail
 	old := s.version
-	if old != nil && bytes.Equal(plain, old.plain) {
+	if d == nil || old != nil && d == old.from {
 		return old
 	}
-	var gzipped bytes.Buffer
-	w := gzip.NewWriter(&gzipped)
-	_, _ = w.Write(plain) // nor can a write to memory
-	_ = w.Close()
-	s.version = &version{plain, gzipped.Bytes(), fmt.Sprintf(`W/"%.12x"`, sha256.Sum256(plain)), make(chan struct{})}
-	if old != nil {
+	s.version = newVersion(d, old)
+	switch {
+	case old == nil:
+	case old.etag == s.version.etag:
+		s.version.replaced = old.replaced
+	default:
 		close(old.replaced)
 	}
 	return s.version
