@@ -89,11 +89,14 @@ func eachField(text []byte, hint string, take func(name string, value json.RawMe
 	if t, err := d.Token(); err != nil || t != json.Delim('{') {
 		return BadRequest("the body must be a JSON object%s", hint)
 	}
+	broken := func(err error) error {
+		return BadRequest("the JSON object in the body is incomplete or malformed: %w", err)
+	}
 	seen := map[string]bool{}
 	for d.More() {
 		t, err := d.Token()
 		if err != nil {
-			return BadRequest("body: %w", err)
+			return broken(err)
 		}
 		name := fmt.Sprint(t)
 		if seen[name] {
@@ -109,7 +112,7 @@ func eachField(text []byte, hint string, take func(name string, value json.RawMe
 		}
 	}
 	if _, err := d.Token(); err != nil {
-		return BadRequest("the JSON object in the body is incomplete: %w", err)
+		return broken(err)
 	}
 	if _, err := d.Token(); err != io.EOF {
 		return BadRequest("the body goes on after its JSON object")
