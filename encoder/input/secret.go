@@ -59,8 +59,10 @@ func secretsOf(args []string) (out []string) {
 		if i > 0 && isSecretOption(args[i-1]) {
 			found = append(found, w)
 		}
-		for _, p := range secretParts(w) {
-			found = append(found, w[p.from:p.to])
+		if !slices.Contains(args[:i], w) { // an input's text is often its argument too
+			for _, p := range secretParts(w) {
+				found = append(found, w[p.from:p.to])
+			}
 		}
 		for _, s := range found {
 			add(s)
@@ -98,9 +100,7 @@ func looksLikeKey(s string) bool {
 }
 
 var (
-	alphanumeric = regexp.MustCompile(`[A-Za-z0-9]+`)
-	syllable     = regexp.MustCompile(`[A-Z]?[a-z]+|[A-Z]+|[0-9]+`) // h264Preview has three
-	extension    = regexp.MustCompile(`\.[a-z][a-z0-9]{1,3}$`)
+	extension = regexp.MustCompile(`\.[a-z][a-z0-9]{1,3}$`)
 
 	// IPTV servers have /live/USER/PASSWORD/123.ts and /USER/PASSWORD/123.ts, also without the extension.
 	iptvPath = regexp.MustCompile(`^(?:/(?:live|movie|series)/[^/]+/([^/]+)/\d+(?:\.\w+)?|/[^/]+/([^/]+)/\d+(?:\.ts|\.m3u8)?)$`)
@@ -116,14 +116,51 @@ func looksRandom(element string) bool {
 		return false
 	}
 	all := 0
-	for _, word := range alphanumeric.FindAllString(element, -1) {
-		changes := len(syllable.FindAllString(word, -1)) - 1
+	for word := range strings.FieldsFuncSeq(element, func(r rune) bool { return classOf(r) == other }) {
+		changes := changesIn(word)
 		if looksLikeKey(word) || len(word) >= shortestKey && changes >= 3 {
 			return true
 		}
 		all += changes
 	}
 	return all >= 5
+}
+
+// A class is a kind of character in a URL.
+type class int
+
+const (
+	other class = iota
+	digit
+	lower
+	upper
+)
+
+func classOf(r rune) class {
+	switch {
+	case '0' <= r && r <= '9':
+		return digit
+	case 'a' <= r && r <= 'z':
+		return lower
+	case 'A' <= r && r <= 'Z':
+		return upper
+	}
+	return other
+}
+
+// changesIn counts how often a word changes its class, except after a single capital: h264Preview does so twice. A regular
+// expression for this would take a tenth of the import of a list.
+func changesIn(word string) (changes int) {
+	var before, last class
+	for _, r := range word {
+		next := classOf(r)
+		isCapitalised := before != upper && last == upper && next == lower
+		if last != other && next != last && !isCapitalised {
+			changes++
+		}
+		before, last = last, next
+	}
+	return changes
 }
 
 // keyOffset returns where a key stands in a path by the convention of a protocol, whatever it looks like, and the

@@ -2,6 +2,7 @@ package input
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -106,5 +107,19 @@ func TestMaskHidesKeysInErrors(t *testing.T) {
 	}
 	if got := in.hideSecrets([]string{"subtitles /t/x7Kp2mQ9.c2ln-bmF0_dXJl/live/news/de.m3u8: EOF"})[0]; got != "subtitles /t/***/live/news/de.m3u8: EOF" {
 		t.Error(got)
+	}
+}
+
+// Whether a word counts as a key depends on this number.
+func TestAWordChangesBetweenItsSyllables(t *testing.T) {
+	syllable := regexp.MustCompile(`[A-Z]?[a-z]+|[A-Z]+|[0-9]+`)
+	words := []string{"a", "Z", "0"}
+	for i := 0; len(words[i]) < 6; i++ { // all orders of the classes
+		words = append(words, words[i]+"z", words[i]+"A", words[i]+"9")
+	}
+	for _, word := range words {
+		if got, want := changesIn(word), len(syllable.FindAllString(word, -1))-1; got != want {
+			t.Errorf("%s changes %d times, want %d", word, got, want)
+		}
 	}
 }
