@@ -73,6 +73,9 @@ func (o object) encode() json.RawMessage {
 
 // fieldsAfter returns the Fields of next, which replaces old by a change with ByField.
 func fieldsAfter(old, next *Record) map[string]Stamp {
+	if old.Value == nil { // spares an import from parsing each new record
+		return nil
+	}
 	was, is := objectOf(old.Value), objectOf(next.Value)
 	if was == nil || is == nil && next.Value != nil {
 		return nil
