@@ -117,7 +117,7 @@ var fences = []fence{
 	{path: "github.com/landlock-lsm/go-landlock", places: []string{"encoder/ffmpeg/landlock.go"}, tests: true},
 	{path: "go.etcd.io/bbolt", places: []string{"internal/storage/records"}},
 	{path: "github.com/jackc/pgx/v5", places: []string{"internal/storage/records/postgres", "bench/fixture/pgserver"}},
-	{path: "github.com/klauspost/compress", places: []string{"internal/storage/pieces"}},
+	{path: "github.com/klauspost/compress", places: []string{"internal/storage/pieces", "origin/backup"}},
 	{path: "github.com/ulikunitz/xz", places: []string{"origin/catalog/internal/guide", "bench/fixture/specimens"}},
 	{path: "gopkg.in/ini.v1", places: []string{"internal/storage/blob/s3/shared.go"}},
 	{path: "github.com/dustin/go-humanize", places: []string{"internal/format/units"}},

@@ -80,8 +80,8 @@ func (k *Keeper) removeUnpacked(ctx context.Context) {
 
 func unpack(ctx context.Context, snapshot string, s *scratch) (*records.Image, error) {
 	var profiles string
-	name, err := s.write("records.db", func(toRecords io.Writer) (err error) {
-		profiles, err = s.write(records.ProfilesFile, func(toProfiles io.Writer) error { return backup.Unpack(ctx, snapshot, toRecords, toProfiles) })
+	name, err := s.writeFleeting("records.db", func(toRecords io.Writer) (err error) {
+		profiles, err = s.writeFleeting(records.ProfilesFile, func(toProfiles io.Writer) error { return backup.Unpack(ctx, snapshot, toRecords, toProfiles) })
 		return err
 	})
 	if err != nil {

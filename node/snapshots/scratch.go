@@ -73,6 +73,15 @@ func (s *scratch) checkRoom(least int64) error {
 
 // write makes a durable, private file, and returns its path.
 func (s *scratch) write(name string, fill func(io.Writer) error) (string, error) {
+	return s.create(name, fill, (*os.File).Sync)
+}
+
+// writeFleeting is write for a file that ends with the task, which therefore does not wait for the disk.
+func (s *scratch) writeFleeting(name string, fill func(io.Writer) error) (string, error) {
+	return s.create(name, fill, func(*os.File) error { return nil })
+}
+
+func (s *scratch) create(name string, fill func(io.Writer) error, finish func(*os.File) error) (string, error) {
 	path := filepath.Join(s.dir, name)
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -81,7 +90,7 @@ func (s *scratch) write(name string, fill func(io.Writer) error) (string, error)
 	out := &roomyWriter{s: s, file: f}
 	buffered := bufio.NewWriterSize(out, 256<<10)
 	if err = fill(buffered); err == nil {
-		err = cmp.Or(buffered.Flush(), s.named(f.Sync()))
+		err = cmp.Or(buffered.Flush(), s.named(finish(f)))
 	}
 	return path, cmp.Or(out.failed, err, s.named(f.Close())) // bolt passes on only the text of an error
 }

@@ -3,7 +3,6 @@ package backup
 import (
 	"archive/zip"
 	"cmp"
-	"compress/flate"
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
@@ -19,6 +18,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/klauspost/compress/flate"
 
 	"weir/internal/storage/records"
 )

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"github.com/klauspost/compress/flate"
 )
 
 // A source has the files of a backup: it is a directory, or a snapshot.
@@ -51,6 +53,7 @@ func openZip(f *os.File, key *RecoveryKey) (*zip.Reader, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s is damaged, or is no snapshot of weir: %w", f.Name(), err)
 	}
+	z.RegisterDecompressor(zip.Deflate, flate.NewReader)
 	return z, nil
 }
 
