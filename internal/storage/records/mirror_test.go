@@ -81,7 +81,7 @@ func (s *site) has(want string) {
 		values = append(values, fmt.Sprintf("%s=%s", r.Key, r.Value))
 	}
 	for _, c := range must(records.Conflicts(s.t.Context(), s)) {
-		lost = append(lost, fmt.Sprintf("%s=%s", c.Lost.Key, c.Lost.Value))
+		lost = append(lost, fmt.Sprintf("%s=%s", c.Lost.Key, string(c.Lost.Value)))
 	}
 	slices.Sort(values)
 	slices.Sort(lost)
