@@ -30,14 +30,22 @@ type seen struct {
 	Stalled      float64
 	Skipped      float64
 	Played       float64
-	Kbit         float64 // of the video that was played
-	Behind       float64 // the distance from the playlist's end, summed over the seconds that were played
-	Seek         float64 // from a seek to the next frame; 0: there was none
-	SeekRequests int     // that began and ended in that time
-	SeekBytes    int     // of their responses
-	OffAir       bool    // the page has said that the channel is not on air
-	ScriptBytes  int     // that came over the line
+	Kbit         float64   // of the video that was played
+	Behind       float64   // the distance from the playlist's end, summed over the seconds that were played
+	Seek         float64   // from a seek to the next frame; 0: there was none
+	SeekRequests int       // that began and ended in that time
+	SeekBytes    int       // of their responses
+	OffAir       bool      // the page has said that the channel is not on air
+	ScriptBytes  int       // that came over the line
+	Start        []request // that began before the first frame
 	Samples      []sample
+}
+
+// A request has the times at which it was sent, and at which the first and the last byte of its response came.
+type request struct {
+	Path              string
+	Sent, First, Last float64
+	Bytes             int // of the body
 }
 
 // A sample is one look at the video.

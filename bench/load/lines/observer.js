@@ -30,7 +30,20 @@
     seen.seekBytes = files.reduce((sum, file) => sum + file.encodedBodySize, 0);
   }
 
+  // The browser lists a request when it has ended, so those of the start are read two seconds after the first frame.
+  function noteStart() {
+    const entries = ['navigation', 'resource'].flatMap(type => performance.getEntriesByType(type));
+    seen.start = entries.filter(entry => entry.startTime < 1000 * seen.first).map(entry => ({
+      path: new URL(entry.name).pathname,
+      sent: entry.requestStart / 1000,
+      first: entry.responseStart / 1000,
+      last: entry.responseEnd / 1000,
+      bytes: entry.encodedBodySize,
+    }));
+  }
+
   function notePlaying(now, passed) {
+    if (!seen.first) setTimeout(noteStart, 2000);
     seen.first ||= now;
     if (soughtAt) noteSeek(now);
     soughtAt = undefined;

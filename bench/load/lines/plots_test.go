@@ -33,6 +33,9 @@ func writeResults(dir, tables string, viewings []*viewing, length time.Duration)
 			return err
 		}
 	}
+	if err := os.WriteFile(filepath.Join(dir, "starts.md"), []byte(startTables(viewings)), 0o644); err != nil {
+		return err
+	}
 	return os.WriteFile(filepath.Join(dir, "tables.md"), []byte(tables), 0o644)
 }
 

@@ -83,6 +83,18 @@ func visitRows(visits []visit) [][]string {
 	return rows
 }
 
+// startTables lists the requests before each viewing's first frame.
+func startTables(viewings []*viewing) (text string) {
+	for _, v := range viewings {
+		rows := [][]string{{"request", "sent", "first byte", "last byte", "bytes"}}
+		for _, r := range v.Start {
+			rows = append(rows, []string{r.Path, finely(r.Sent), finely(r.First), finely(r.Last), fmt.Sprint(r.Bytes)})
+		}
+		text += fmt.Sprintf("## %s over %s: first frame %s\n\n%s", v.viewer, v.trace.name, waited(v.First), table(rows))
+	}
+	return text
+}
+
 // table aligns rows below their headings. Without any it returns nothing.
 func table(rows [][]string) string {
 	if len(rows) == 1 {
@@ -140,6 +152,8 @@ func worst[T any](group []T, of func(T) strain) (s strain) {
 }
 
 func seconds(n float64) string { return fmt.Sprintf("%.1f s", n) }
+
+func finely(seconds float64) string { return fmt.Sprintf("%.2f s", seconds) }
 
 // waited writes a wait for a frame.
 func waited(n float64) string {
