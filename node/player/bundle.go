@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -28,6 +29,9 @@ type bundle struct {
 	html    string           // the page, with the marks that [bundle.page] replaces
 	files   map[string]*file // by name
 	version string           // a hash of all files, which the page has in their paths
+
+	early     string // the script that a title's page has inline
+	earlyHash string // by which the Content-Security-Policy allows it
 }
 
 type file struct {
@@ -58,6 +62,10 @@ func readBundle(files fs.FS) (*bundle, error) {
 	}
 	b := &bundle{files: map[string]*file{}, version: hex.EncodeToString(sum.Sum(nil)[:8])}
 	b.html = strings.ReplaceAll(string(texts[pageName]), "VERSION", b.version)
+	b.early = string(texts[earlyName])
+	earlySum := sha256.Sum256(texts[earlyName])
+	b.earlyHash = "'sha256-" + base64.StdEncoding.EncodeToString(earlySum[:]) + "'"
+	delete(texts, earlyName)
 	for name, text := range texts {
 		contentType := contentTypes[path.Ext(name)]
 		if contentType == "" { // the page, or the Brotli of another file
@@ -86,7 +94,7 @@ func splitFile(urlPath string) (version, name string) {
 // priorityOf returns the Priority field of a file (RFC 9218). A browser asks for all scripts alike. But the page can
 // request playlists while its engine is still on the way, and those and the media must not wait for a library.
 func priorityOf(name string) string {
-	if strings.HasPrefix(name, "main.") {
+	if strings.HasPrefix(name, "main.") || name == startName {
 		return "u=0"
 	}
 	return "u=4"

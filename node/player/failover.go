@@ -29,6 +29,6 @@ func (h *Handler) failover(req *web.Request, s *Settings, b *bundle) (marks, cac
 	}
 	// The browser's cache has to do the worker's job, so the page stays fresh for 30 days. Its script revalidates it at
 	// each visit, and loads it again if the stamp has changed.
-	stamp := sha256.Sum256(fmt.Appendln(nil, b.version, s.Latency, s.HasCDN, s.policy()))
+	stamp := sha256.Sum256(fmt.Appendln(nil, b.version, s.Latency, s.HasCDN, b.policy(s)))
 	return fmt.Sprintf(`%s data-stamp="%.8x"`, cluster, stamp), "private, max-age=2592000"
 }

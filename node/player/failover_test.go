@@ -25,7 +25,7 @@ func TestOnlyAClustersPageOutlivesItsEdge(t *testing.T) {
 	f(Settings{Steered: true}, " data-cluster", "no-cache", "Sec-Fetch-Dest", "document")
 	f(Settings{Steered: true}, " data-cluster", "no-cache", "X-Forwarded-For", "192.0.2.1")
 	f(Settings{Steered: true, HasCDN: true}, " data-cluster data-cdn", "no-cache", "Sec-Fetch-Dest", "document")
-	if policy := (&Settings{MayRedirect: true}).policy(); !strings.Contains(policy, "connect-src *") {
+	if policy := new(bundle).policy(&Settings{MayRedirect: true}); !strings.Contains(policy, "connect-src *") {
 		t.Errorf("a page from before the first join could follow no redirect: %s", policy)
 	}
 	const stamped, cached = ` data-cluster data-stamp="\w+"`, "private, max-age=2592000"

@@ -1,6 +1,8 @@
 package player
 
 import (
+	"crypto/sha256"
+	"encoding/base64"
 	"io/fs"
 	"regexp"
 	"slices"
@@ -30,11 +32,14 @@ func filesOf(html string) (names, urls []string) {
 // The engine comes beside main.js instead of a round trip after it, and a page that needs none does not pay for it.
 func TestAPagePreloadsOnlyTheEngineThatItNeeds(t *testing.T) {
 	h, htmlOf := builtHandler(t), map[string]string{}
-	f := func(path, agent string, engine ...string) {
+	f := func(path, agent string, scripts ...string) {
 		t.Helper()
 		resp, html := send(t, h, "GET tv"+path, "User-Agent", agent)
-		if names, _ := filesOf(html); !slices.Equal(names, append([]string{"main.css", "main.js"}, engine...)) {
+		if names, _ := filesOf(html); !slices.Equal(names, append([]string{"main.css"}, scripts...)) {
 			t.Errorf("%s loads %v", path, names)
+		}
+		if hasEarly := inlineScript.MatchString(html); hasEarly != (scripts[0] == "start.js") {
+			t.Errorf("%s has an inline script: %v", path, hasEarly)
 		}
 		if other, seen := htmlOf[resp.Get("ETag")]; seen && other != html || resp.Get("Vary") != "User-Agent" {
 			t.Errorf("a cache would take another page for %s: %v", path, resp.Header)
@@ -42,12 +47,32 @@ func TestAPagePreloadsOnlyTheEngineThatItNeeds(t *testing.T) {
 		htmlOf[resp.Get("ETag")] = html
 	}
 	const android, iPhone = "Mozilla/5.0 (Linux; Android 10; K)", "Mozilla/5.0 (iPhone; CPU iPhone OS 17_5 like Mac OS X)"
-	f("/play/live/news?token=x", android, "hls.js")
-	f("/embed/vod/sintel?%zz", android, "hls.js")
-	f("/play/live/news?token=x&format=dash", android, "shaka.js")
-	f("/embed/live/news?autoplay=0", android)
-	f("/play/live/news", iPhone)
-	f("/play/", android)
+	f("/play/live/news?token=x", android, "start.js")
+	f("/embed/vod/sintel?%zz", android, "start.js")
+	f("/play/live/news?start=1800000000", android, "main.js", "hls.js")
+	f("/play/live/news?token=x&format=dash", android, "main.js", "shaka.js")
+	f("/embed/live/news?autoplay=0", android, "main.js")
+	f("/play/live/news", iPhone, "main.js")
+	f("/play/", android, "main.js")
+}
+
+// inlineScript matches early.js in a page, with the path of the other files.
+var inlineScript = regexp.MustCompile(`(?s)<script data-files="([^"]+)">(.+?)</script>`)
+
+// A browser would block the script otherwise, and the first frame would come half a second later.
+func TestThePolicyAllowsOnlyThePagesOwnInlineScript(t *testing.T) {
+	h := builtHandler(t)
+	h.subPath = func(*web.Request) string { return "/tv" }
+	resp, html := send(t, h, "GET tv/play/live/news")
+	m := inlineScript.FindStringSubmatch(html)
+	if m == nil || !strings.HasPrefix(m[1], "/tv/play/files/") {
+		t.Fatalf("the page is %s", html)
+	}
+	sum := sha256.Sum256([]byte(m[2]))
+	want := "script-src 'self' 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "';"
+	if policy := resp.Get("Content-Security-Policy"); !strings.Contains(policy, want) {
+		t.Errorf("the policy %q lacks %q", policy, want)
+	}
 }
 
 // Otherwise main.js may arrive behind the engine, and the first playlist is requested only then.
@@ -95,9 +120,11 @@ func TestThePolicyAllowsACDN(t *testing.T) {
 // On a line of 1.3 Mbit/s, each 16 kB more delay the first frame by a tenth of a second.
 func TestTheFirstFrameNeedsFewBytes(t *testing.T) {
 	h := builtHandler(t)
-	for coding, budget := range map[string]int{"br": 195_000, "gzip": 235_000} {
+	for coding, budget := range map[string]int{"br": 170_000, "gzip": 208_000} {
 		_, html := send(t, h, "GET tv/play/live/news")
 		_, urls := filesOf(html)
+		files := inlineScript.FindStringSubmatch(html)[1]
+		urls = append(urls, files+"main.js", files+"hls.js")
 		total := len(html)
 		for _, url := range urls {
 			resp, body := send(t, h, "GET tv"+url, "Accept-Encoding", coding)

@@ -215,7 +215,7 @@ func (h *Handler) respond(ctx context.Context, req *web.Request, kind string) (*
 	h.ready.Store(true)
 	settings := h.settings.Load()
 	// The page's URL has the viewer's token, so no request may name it as its referrer.
-	fields := []string{"Content-Security-Policy", settings.policy(), "Referrer-Policy", "no-referrer", "X-Content-Type-Options", "nosniff"}
+	fields := []string{"Content-Security-Policy", b.policy(settings), "Referrer-Policy", "no-referrer", "X-Content-Type-Options", "nosniff"}
 	var resp *web.Response
 	version, name := splitFile(req.Path)
 	switch f := b.files[name]; {
@@ -249,7 +249,7 @@ func (h *Handler) respond(ctx context.Context, req *web.Request, kind string) (*
 
 // policy returns the Content-Security-Policy. Media Chrome puts style elements into its shadow trees, and Media Source
 // Extensions play from blob: URLs. hls.js gives subtitle tracks a data: URL.
-func (s *Settings) policy() string {
+func (b *bundle) policy(s *Settings) string {
 	edges, worker := "'self'", ""
 	if s.Steered {
 		edges, worker = "*", "; worker-src 'self'" // the service worker removes itself when a page lacks this
@@ -259,8 +259,8 @@ func (s *Settings) policy() string {
 	if s.MayRedirect || s.HasCDN {
 		media = "*"
 	}
-	p := "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src " + edges + " data:" +
-		"; manifest-src 'self'; base-uri 'none'; form-action 'none'" + worker +
+	p := "default-src 'none'; script-src 'self' " + b.earlyHash + "; style-src 'self' 'unsafe-inline'" +
+		"; img-src " + edges + " data:; manifest-src 'self'; base-uri 'none'; form-action 'none'" + worker +
 		"; connect-src " + strings.Join(append([]string{media}, s.Licensers...), " ") + "; media-src blob: data: " + media
 	if len(s.FrameOrigins) > 0 {
 		p += "; frame-ancestors 'self' " + strings.Join(s.FrameOrigins, " ")

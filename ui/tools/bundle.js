@@ -8,6 +8,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { parse, relative } from "node:path";
 import { build } from "esbuild";
 import { oldest } from "./browsers.js";
+import { hlsInParts } from "./hls.js";
 
 const main = "src/player/main.tsx";
 const scripts = "src/player/scripts";
@@ -34,21 +35,6 @@ const olderSelectors = {
         .replaceAll(':is([role="menuitemradio"],[role="menuitemcheckbox"])', '[role="menuitemradio"]')
         .replaceAll(/:is\(\[\S+MEDIA_PREVIEW_IMAGE\}\], (\[\S+MEDIA_PREVIEW_TIME\}\])\)/g, "$1")
         .replaceAll('matches(":focus-visible")', 'matches(":focus")'),
-    })),
-};
-
-/**
- * Leaves out hls.js's player of I-frame playlists, as its light build does, since the app's previews are images. It also
- * leaves out the texts of its debug log, which the app never turns on. The arguments' side effects stay, and so do
- * warnings and the messages of errors. If an update defeats the pattern, the first frame exceeds its budget of bytes.
- */
-const smallerHls = {
-  name: "hls",
-  setup: (bundler) =>
-    bundler.onLoad({ filter: /hls\.mjs$/ }, ({ path }) => ({
-      contents: readFileSync(path, "utf8")
-        .replace("iframeController: IFrameController", "iframeController: undefined")
-        .replaceAll(/^ *(?=(this|(this\.)?(hls\.)?logger)\.(log|debug)\()/gm, "/* @__PURE__ */ "),
     })),
 };
 
@@ -83,7 +69,7 @@ for (const file of readdirSync(scripts)) {
     ...bundled,
     entryPoints: [`${scripts}/${file}`],
     globalName: `weirParts[${JSON.stringify(parse(file).name)}]`,
-    plugins: [borrow, olderSelectors, smallerHls],
+    plugins: [hlsInParts, borrow, olderSelectors],
   });
 }
 
@@ -96,6 +82,9 @@ const contents = [
 ].join("\n");
 await build({ ...bundled, stdin: { contents, resolveDir: "." }, entryNames: "main", format: "esm" });
 
+// The edge writes early.js into a title's page. start.js runs main.js there, also if a proxy's policy blocks early.js.
+await build({ ...bundled, entryPoints: ["src/player/early.ts"] });
+await build({ ...minified, stdin: { contents: 'import "./main.js"' }, entryNames: "start", format: "esm" });
 // Sites that run hls.js themselves take this module.
 await build({ ...lowered, entryPoints: ["src/decrypt.ts"], format: "esm" });
 // The function keeps esbuild's helpers out of the global scope.

@@ -13,7 +13,7 @@ const inBuilt = (extension, find) =>
     .flatMap((file) => find(read(file)).map((finding) => ({ ...finding, file })));
 
 const refused = [
-  ...inSources(["src/player/main.tsx", ...filesIn("src/player/scripts")]),
+  ...inSources(["src/player/main.tsx", "src/player/early.ts", ...filesIn("src/player/scripts")]),
   ...inBuilt(".js", inBundle),
   ...inBuilt(".css", inStyles),
 ].filter(({ file, name }) => !tolerated[file]?.[name] && !tolerated["*"][name]);

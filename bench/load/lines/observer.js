@@ -30,10 +30,9 @@
     seen.seekBytes = files.reduce((sum, file) => sum + file.encodedBodySize, 0);
   }
 
-  // The browser lists a request when it has ended, so those of the start are read two seconds after the first frame.
-  function noteStart() {
-    const entries = ['navigation', 'resource'].flatMap(type => performance.getEntriesByType(type));
-    seen.start = entries.filter(entry => entry.startTime < 1000 * seen.first).map(entry => ({
+  // The browser lists a request when it has ended, and only its first 250.
+  function requests() {
+    return ['navigation', 'resource'].flatMap(type => performance.getEntriesByType(type)).map(entry => ({
       path: new URL(entry.name).pathname,
       sent: entry.requestStart / 1000,
       first: entry.responseStart / 1000,
@@ -43,7 +42,7 @@
   }
 
   function notePlaying(now, passed) {
-    if (!seen.first) setTimeout(noteStart, 2000);
+    if (!seen.first) setTimeout(() => (seen.start = requests().filter(request => request.sent < now)), 2000);
     seen.first ||= now;
     if (soughtAt) noteSeek(now);
     soughtAt = undefined;
@@ -93,5 +92,5 @@
   }
 
   setInterval(look, 100);
-  window.observer = { seen, seek, report: () => ({ ...seen, now: clock() / 1000, scriptBytes: scriptBytes() }) };
+  window.observer = { seen, seek, requests, report: () => ({ ...seen, now: clock() / 1000, scriptBytes: scriptBytes() }) };
 })

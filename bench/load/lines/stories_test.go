@@ -2,8 +2,11 @@ package lines
 
 import (
 	_ "embed"
+	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -26,6 +29,37 @@ func TestThePlayerPlaysThroughADip(t *testing.T) {
 	b.watchUntil(dipStart + dipLength + 15*time.Second)
 	if s := b.check(); s.Stalls > 0 || s.Skipped > 0 {
 		t.Errorf("%d stalls of %.1f s, and %.1f s skipped; want none", s.Stalls, s.Stalled, s.Skipped)
+	}
+}
+
+// The line carries a first visit's media right behind the engine, and nothing twice. Otherwise it would idle for
+// several round trips, and the viewer would wait for that.
+func TestAFirstVisitRequestsItsMediaWhileTheEngineLoads(t *testing.T) {
+	slowStart := &trace{name: "slow start"}
+	slowStart.add(6*time.Second, 200, 100*time.Millisecond) // so that a busy machine still runs main.js in time
+	slowStart.add(time.Hour, 2000, 100*time.Millisecond)
+	b := watchChannel(t, slowStart, defaultWindow)
+	b.playOn(6)
+	var requests []request
+	must(t, json.Unmarshal([]byte(evaluate[string](b, "JSON.stringify(observer.requests())")), &requests))
+	of := func(suffix string) []request {
+		return slices.DeleteFunc(slices.Clone(requests), func(r request) bool { return !strings.HasSuffix(r.Path, suffix) })
+	}
+	engine := of("/hls.js")[0]
+	pieces := slices.DeleteFunc(of(".m4s"), func(r request) bool { return r.Sent > engine.Last })
+	if len(pieces) != 2 {
+		t.Fatalf("want audio and video to be requested before the engine has come: %+v", requests)
+	}
+	// The page may ask the edge later why its start takes so long.
+	if top := of("/tv/index.m3u8"); top[0].Sent > of("/main.js")[0].Last || len(top) > 1 && top[1].Sent < pieces[0].Sent {
+		t.Errorf("want the multivariant playlist to be requested once, before main.js has come: %+v", top)
+	}
+	loaded := 0.0
+	for _, piece := range pieces {
+		loaded += sum(of(piece.Path), func(r request) float64 { return float64(r.Bytes) })
+	}
+	if whole := 2 * 1000 * float64(paddedVariants[0].bandwidth) / 8; math.Abs(loaded/whole-1) > 0.05 {
+		t.Errorf("%.0f bytes of the first segments were loaded, want about %.0f: %+v", loaded, whole, requests)
 	}
 }
 

@@ -127,12 +127,13 @@ func TestThePlayerLoadsFirstWhatPlayingNeeds(t *testing.T) {
 	s.Go(d.url + "/play/live/news" + query)
 	s.Holds(control("play-button"))
 	s.playsOn(10)
-	s.Holds(fetched("hls.js") + `.initiatorType === 'link'`)
+	s.Holds(fetched("main.js") + `.startTime >= performance.getEntriesByType('resource').find((r) => r.name.includes('.m3u8')).startTime`)
 	// On a busy machine the player stops waiting for its first frame.
 	if early := chromium.Await[[]float64](s.Page, `[Math.min(first, 5000) - `+fetched("controls.js")+`.startTime]`)[0]; early > 0 {
 		t.Errorf("the controls were requested %.0f ms before the first frame", early)
 	}
-	d.saw(t, "news 200", "main.css 200 br", "main.js 200 br", "hls.js 200 br", "controls.js 200 br", "controls.css 200 br", "en.json 200 br")
+	d.saw(t, "news 200", "main.css 200 br", "start.js 200 br", "main.js 200 br", "hls.js 200 br", "hls-formats.js 200 br",
+		"controls.js 200 br", "controls.css 200 br", "en.json 200 br")
 	s.Go(d.url + "/play/live/news" + query)
 	s.Holds(control("play-button"))
 	d.saw(t, "news 304")
@@ -146,7 +147,7 @@ func TestThePlayerLoadsFirstWhatPlayingNeeds(t *testing.T) {
 	d.saw(t, "play 200", "main.css 200 br", "main.js 200 br", "app.js 200 br", "app.css 200 br", "en.json 200 br", "hls.js 200 br", "controls.js 200 br")
 	s.Click("news")
 	s.Holds(control("play-button"))
-	d.saw(t, "controls.css 200 br")
+	d.saw(t, "hls-formats.js 200 br", "controls.css 200 br")
 
 	d = newSpyProxy(t, h.edges[0])
 	d.refuse("controls.js")
@@ -168,6 +169,12 @@ func TestThePlayerLoadsFirstWhatPlayingNeeds(t *testing.T) {
 	d.refuse("hls.js")
 	s.Go(d.url + "/embed/live/news" + query)
 	d.refuse("")
+	s.playsOn(10)
+
+	// During an upgrade, the page may come from one edge and its files from an older one.
+	d = newSpyProxy(t, h.edges[0])
+	d.refuse("start.js")
+	s.Go(d.url + "/embed/live/news" + query)
 	s.playsOn(10)
 
 	// The event load would wait for the script that hangs, and so would s.Go.

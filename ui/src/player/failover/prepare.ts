@@ -48,7 +48,9 @@ const views = ["app.js", "app.css"];
 
 /** The browser's cache has all of these by now, except perhaps the views for browsing. */
 function filesFor({ native, shaka }: Playback) {
-  const engine = native ? [] : [shaka.value ? "shaka.js" : "hls.js", ...(isWebKit() ? ["webkit.js"] : [])];
+  const engine = native
+    ? []
+    : [...(shaka.value ? ["shaka.js"] : ["hls.js", "hls-formats.js"]), ...(isWebKit() ? ["webkit.js"] : [])];
   const shown = location.pathname.startsWith(home) ? views : [];
   return ["main.js", "main.css", "failover.js", "controls.js", "controls.css", `${language}.json`, ...engine, ...shown];
 }

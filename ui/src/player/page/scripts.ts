@@ -5,6 +5,7 @@ import type Hls from "hls.js";
 import type { HlsConfig } from "hls.js";
 import type shaka from "shaka-player/dist/shaka-player.dash-es2021";
 import { isWebKit } from "../playback/platform.ts";
+import type * as Interstitials from "../scripts/hls-interstitials.ts";
 
 /** A load fails after so many seconds, in which a line of 64 kbit/s carries the largest script. */
 const deadline = 20;
@@ -87,6 +88,8 @@ function engineLoader<T>(name: string, global: string): () => Promise<T> {
 }
 
 export const loadHls = engineLoader<Engine>("hls.js", "Hls");
+
+export const loadInterstitials = loadPart<typeof Interstitials>("hls-interstitials");
 
 export const loadShaka = engineLoader<typeof shaka>("shaka.js", "shaka");
 

@@ -258,7 +258,9 @@ class Edges {
   get #awaitsFirstSegment() {
     const { hls, video } = this;
     const loadsParts = hls.lowLatencyMode && hls.latestLevelDetails?.partTarget;
-    return this.#pathway === entry && !loadsParts && video.readyState < video.HAVE_FUTURE_DATA;
+    // While hls.js takes pieces of segments, its buffer is too short for a move.
+    const isStarting = video.readyState < video.HAVE_FUTURE_DATA || hls.config.progressive;
+    return this.#pathway === entry && !loadsParts && isStarting;
   }
 
   /** Sorts pathways in place. */

@@ -194,6 +194,15 @@ export class Policy {
   }
 }
 
+/** Returns the distance at which to start with whole segments. The start itself adds to it. */
+export const startFor = (target: number, segment: number) => target - segment / 2;
+
+/** Returns that distance on a weak line of which nothing else is known. */
+export function startOnWeakLine(segment: number, window: number): number {
+  const target = new Policy(0, 0, true).target({ holdBack: 0, segment, part: 0, window });
+  return startFor(target, segment);
+}
+
 const steadyFor = ({ segment }: Offer) => Math.max(steadyDistance, 3 * segment);
 
 /** The distance that a dip calls for. The next one may be longer, but no viewer wants to be ready for an outage. */

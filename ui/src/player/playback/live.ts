@@ -4,7 +4,7 @@ import type Hls from "hls.js";
 import type { LevelDetails, PlaylistLoaderConstructor } from "hls.js";
 import { bufferEnd, loadedAhead } from "./buffer.ts";
 import type { Device } from "./device.ts";
-import { type Offer, Policy } from "./latency.ts";
+import { type Offer, Policy, startFor } from "./latency.ts";
 import type { Line } from "./line.ts";
 import { keepsSpeed } from "./platform.ts";
 import { preference } from "./preference.ts";
@@ -38,6 +38,12 @@ function distanceOf(details: LevelDetails, date: number): number {
   const into = date - (next.programDateTime ?? 0) / 1000;
   // Before any other segment, the time in between is one in which the channel had nothing.
   return details.edge - next.start - (next === details.fragments[0] ? into : Math.max(into, 0));
+}
+
+/** Moves a distance to the middle of its segment. Near either end, the audio might start with another segment. */
+function toMiddle(details: LevelDetails, distance: number): number {
+  const segment = details.fragments.find(({ end }) => end > details.edge - distance);
+  return segment ? details.edge + details.age - (segment.start + segment.duration / 2) : distance;
 }
 
 export interface LiveOptions {
@@ -109,9 +115,9 @@ export class Live {
     let distance = resumes ? policy.landing(offer, distanceOf(details, options.from ?? 0)) : policy.target(offer);
     policy.plan(offer, distance, 0);
     if (!resumes && !policy.parts && distance > offer.holdBack) {
-      // The first segment then lasts until the second has come. The start itself adds to the distance.
+      // The first segment then lasts until the second has come.
       hls.config.startOnSegmentBoundary = true;
-      distance -= offer.segment / 2;
+      distance = toMiddle(details, startFor(distance, offer.segment));
     }
     this.#setLoading();
     hls.targetLatency = distance;

@@ -6,6 +6,8 @@ import type { Preference } from "./preference.ts";
 /** Whether this is Safari, or another browser on its engine, as all are on an iPhone. Chromium always claims 537. */
 export const isWebKit = () => /AppleWebKit\/(?!537)/.test(navigator.userAgent);
 
+export const hasMediaSource = () => "MediaSource" in window;
+
 /** LG supports no speed but 1, Samsung's sets go silent at others, and Safari stalls at each change. */
 export const keepsSpeed = () => isTelevision() || isWebKit();
 

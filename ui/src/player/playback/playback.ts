@@ -6,7 +6,7 @@ import { breakStartDeadlock } from "../../deadlock.ts";
 import { cannotDecrypt, decryption, type Locked, lockOf } from "../../decrypt.ts";
 import { field, obeyingURL } from "../ceiling/ceiling.ts";
 import { limitDASH, limitHLS } from "../ceiling/engines.ts";
-import { type Engine, loadHls } from "../page/scripts.ts";
+import { type Engine, loadHls, loadInterstitials } from "../page/scripts.ts";
 import { isTelevision } from "../remote/keys.ts";
 import { wantsDASH } from "../service/link.ts";
 import { Failure, isFinal, isTransient, problemOf, request } from "../service/problem.ts";
@@ -19,17 +19,18 @@ import { errorController } from "./errors.ts";
 import { Lifetime } from "./lifetime.ts";
 import { pageLine } from "./line.ts";
 import { Live } from "./live.ts";
-import { isWebKit, startsSteady } from "./platform.ts";
+import { hasMediaSource, isWebKit, startsSteady } from "./platform.ts";
 import { inspect, pinnedURL, steadyURL } from "./playlists.ts";
 import { preference } from "./preference.ts";
-import { FirstSegment } from "./progressive.ts";
+import { FirstSegments } from "./progressive.ts";
 import { Recovery } from "./recovery.ts";
-import { cmcd, Reports, withSession } from "./reports.ts";
+import { cmcd, Reports } from "./reports.ts";
+import { withSession } from "./session.ts";
 import { type Fetched, HeadStart, measureLine, quickStart, seekQuickly, withoutCMCD } from "./start.ts";
 import { holdSubtitles } from "./subtitles.ts";
 
 /** An iPhone has no MediaSource. Its own player saves power, and has AirPlay. */
-export const native = !("MediaSource" in window);
+export const native = !hasMediaSource();
 
 export interface Source {
   /** The multivariant playlist. The MPD lies beside it. */
@@ -42,6 +43,15 @@ export interface Source {
 
 /** Shaka takes a while to free the video element, also for the next title. */
 let detached: Promise<unknown> | undefined;
+
+/** Without that script, the stream plays without its interstitials. */
+async function addInterstitials({ DefaultConfig }: Engine) {
+  try {
+    DefaultConfig.interstitialsController ??= (await loadInterstitials()).InterstitialsController;
+  } catch (error) {
+    console.warn("The interstitials are left out.", error);
+  }
+}
 
 /** What a playback uses of failover.js. */
 export interface Follower {
@@ -73,6 +83,7 @@ export class Playback {
   #suspended = false; // A television has hidden the app, and the stream is yet to be loaded again.
   #edges: [first: string, steered: string] | undefined;
   #interstitials = false; // A playlist has had some.
+  #wholeSegments = false; // A start with a part of a segment has failed.
   #steadyURL: string | undefined; // if the engine plays that form
   #noSteady = false;
   #live: Live | undefined;
@@ -308,8 +319,10 @@ export class Playback {
     // Safari's line is measured by the download of the engine, so Live alone sees to its distance.
     const url = obeyingURL(this.#formOf(isTelevision() && preference.value !== "lowest"));
     const top = this.#open(url);
-    const headStart = new HeadStart(url, top);
+    const adapts = this.source.live && !this.#resume && preference.value !== "lowest";
+    const headStart = new HeadStart(url, top, adapts);
     const engine = await loadHls().catch(() => undefined);
+    if (engine && this.#interstitials) await addInterstitials(engine);
     if (load !== this.#loads) return;
     if (!engine) {
       this.#recovery.fail("unreachable");
@@ -330,11 +343,15 @@ export class Playback {
     const line = pageLine();
     const adapt = (base: Hls["config"]["loader"]) => headStart.loader(holdSubtitles(base, this.video));
     const loader = adapt(engine.DefaultConfig.loader);
-    const firstSegment = new FirstSegment();
-    const hls = new engine({
+    const firstSegments = new FirstSegments(() => {
+      if (this.hls.value !== hls) return;
+      this.#wholeSegments = true;
+      this.load();
+    });
+    const hls: Hls = new engine({
       ...quickStart(line),
       ...decryption(engine, undefined, loader),
-      loader: firstSegment.loader(engine, loader, adapt),
+      loader: firstSegments.loader(engine, loader, adapt),
       errorController: errorController(engine),
       cmcd: cmcd(),
       startPosition: position ?? -1,
@@ -372,8 +389,8 @@ export class Playback {
     breakStartDeadlock(hls);
     const steady = startsSteady(preference.value, false, line.rate);
     this.#live = live ? new Live(hls, this.video, { line, device, from: this.#resume, steady, restart }) : undefined;
-    if (live) firstSegment.attach(hls, line, restart);
-    else seekQuickly(hls);
+    if (!live) seekQuickly(hls);
+    else if (!this.#wholeSegments) firstSegments.attach(hls, line);
     this.#release = leaveSilentEdges(hls, this.video);
     this.hls.value = hls;
     hls.loadSource(obeyingURL(url));

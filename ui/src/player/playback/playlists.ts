@@ -10,23 +10,6 @@ async function rendition(url: string, init: RequestInit): Promise<string> {
   return uri ? (await request(new URL(uri, top.url), init)).text() : text;
 }
 
-/** Returns the URLs of the playlists of a multivariant playlist's lowest variant: its own, and that of its audio. */
-export function lowestVariant(text: string, url: string): string[] {
-  const variants = [...text.matchAll(/^#EXT-X-STREAM-INF:(.*)\s+(\S+)/gm)].map(([, attributes = "", uri]) => ({
-    bandwidth: Number(/(?:^|,)BANDWIDTH=(\d+)/.exec(attributes)?.[1]),
-    group: /(?:^|,)AUDIO=("[^"]*")/.exec(attributes)?.[1],
-    uri,
-  }));
-  const [lowest] = variants.sort((a, b) => a.bandwidth - b.bandwidth);
-  const audios = (text.match(/^#EXT-X-MEDIA:.*TYPE=AUDIO.*/gm) ?? []).filter((tag) =>
-    tag.includes(`GROUP-ID=${lowest?.group}`),
-  );
-  const audio = audios.find((tag) => tag.includes("DEFAULT=YES")) ?? audios[0];
-  const uris = [lowest?.uri, /URI="([^"]*)"/.exec(audio ?? "")?.[1]];
-  // A URI with a variable is left to the engine.
-  return uris.flatMap((uri) => (uri && !uri.includes("{$") ? new URL(uri, url).href : []));
-}
-
 /** Returns how a stream stands at the edge. `tail` changes whenever its playlist grows. */
 export async function inspect(url: string) {
   const text = await rendition(url, { cache: "no-store" });

@@ -3,20 +3,13 @@
 
 import type { HlsConfig } from "hls.js";
 import type { Lifetime } from "./lifetime.ts";
-
-/** The session is that of the page, so a viewer who loads the stream again still counts once. */
-const sid = Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) => b.toString(16).padStart(2, "0")).join("");
+import { sid } from "./session.ts";
 
 type Keys = NonNullable<HlsConfig["cmcd"]>["includeKeys"];
 
 /** The keys lack bs and sta, by which hls.js reports each seek as a stall. */
 export function cmcd(includeKeys: Keys = ["bl", "br", "d", "mtp", "ot", "sf", "sid", "st", "su"]) {
   return { version: 2, sessionId: sid, includeKeys } as const;
-}
-
-/** Names the session in a request that the page makes for an engine. The edge would otherwise count a second viewer. */
-export function withSession(url: string): string {
-  return `${url}${url.includes("?") ? "&" : "?"}CMCD=${encodeURIComponent(`sid="${sid}",su,v=2`)}`;
 }
 
 /** What the reports need to know of a player. */

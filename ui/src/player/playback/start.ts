@@ -2,11 +2,15 @@
 
 import type Hls from "hls.js";
 import type { HlsConfig } from "hls.js";
+import { isWaiting, takeOrFetch } from "../service/ahead.ts";
 import { abortAfter } from "../service/problem.ts";
+import { sleep } from "../service/site.ts";
 import type { Device } from "./device.ts";
 import { isCached, type Line, timesOf } from "./line.ts";
-import { lowestVariant } from "./playlists.ts";
-import { withSession } from "./reports.ts";
+import { type Opening, openingOf } from "./opening.ts";
+import { continuing, type Piece } from "./pieces.ts";
+import { withSession } from "./session.ts";
+import { lowestVariant } from "./variants.ts";
 
 // Two settings keep their defaults on purpose:
 // - maxLiveSyncPlaybackRate changes the rate three times a second, and each change adds about 20 ms of latency.
@@ -71,28 +75,58 @@ export interface Fetched {
   cmsd?: string | null;
 }
 
+/** A line that needs so many seconds more for the engine than for main.js is a weak one. */
+const engineIsLate = 0.2;
+
 export const withoutCMCD = (url: string) => url.replace(/([?&])CMCD=[^&]*&?/, "$1").replace(/[?&]$/, "");
+
+/** Returns a successful response. hls.js repeats a request that has failed, and so learns why. */
+async function fetchForEngine(url: string, headers?: HeadersInit) {
+  const response = await takeOrFetch(withSession(url), { headers, signal: abortAfter(10) }).catch(() => undefined);
+  return response?.ok ? response : undefined;
+}
 
 /** Responses that hls.js has yet to ask for. It receives each of them once. */
 export class HeadStart {
   readonly #responses = new Map<string, Promise<Fetched | undefined>>();
+  readonly #pieces = new Map<string, Piece>();
 
+  #playlists: string[] = [];
   #hasEngine = false;
 
-  /** Takes the multivariant playlist. If that comes before the engine, the line is slow, and the lowest variant likely. */
-  constructor(url: string, coming: Promise<Fetched | undefined>) {
+  /** Takes the multivariant playlist. `adapts` says that this is a channel whose start the line decides. */
+  constructor(url: string, coming: Promise<Fetched | undefined>, adapts: boolean) {
     this.#responses.set(withoutCMCD(url), coming);
-    coming.then((top) => {
-      if (!top || this.#hasEngine) return;
-      for (const playlist of lowestVariant(`${top.data}`, top.url)) this.#request(playlist, "text");
+    const late = sleep(engineIsLate);
+    coming.then(async (top) => {
+      if (!top) return;
+      const { bitrate, playlists } = lowestVariant(`${top.data}`, top.url);
+      // If the playlist comes before the engine, the line is slow, and the lowest variant likely.
+      const likely = playlists.filter((playlist) => !this.#hasEngine || isWaiting(withSession(playlist)));
+      this.#playlists = [url, ...likely];
+      const fetched = await Promise.all(likely.map((playlist) => this.#request(playlist, "text")));
+      const [main, audio] = fetched.map((playlist) => playlist && { url: playlist.url, text: `${playlist.data}` });
+      await late;
+      if (adapts && main && !this.#hasEngine) this.#requestMedia(openingOf(bitrate, main, audio));
     });
+  }
+
+  /** These follow the engine on the line without a pause, and arrive while the browser runs it. */
+  #requestMedia(tracks: Opening[]) {
+    for (const { init, segment, bytes } of tracks) {
+      this.#request(init, "arrayBuffer");
+      this.#pieces.set(segment, { bytes, response: fetchForEngine(segment, { Range: `bytes=0-${bytes - 1}` }) });
+    }
   }
 
   /** Serves an instance of hls.js that has `loader`. */
   attach(hls: Hls) {
     this.#hasEngine = true;
+    const { Events } = hls.constructor as typeof Hls;
     // A playlist that hls.js has not started with would be stale by the time that it wants it.
-    hls.once((hls.constructor as typeof Hls).Events.LEVEL_UPDATED, () => this.#responses.clear());
+    hls.once(Events.LEVEL_UPDATED, () => {
+      for (const url of this.#playlists) this.#responses.delete(withoutCMCD(url));
+    });
     this.#requestAudio(hls);
   }
 
@@ -108,7 +142,7 @@ export class HeadStart {
       const position = hls.startPosition;
       const audio = details.fragments.find((fragment) => fragment.end > position);
       for (const file of [audio?.initSegment, audio]) {
-        if (file && !file.gap && !file.byteRange.length) this.#request(file.url, "arrayBuffer");
+        if (file && !file.gap && !file.byteRange.length && !this.#has(file.url)) this.#request(file.url, "arrayBuffer");
       }
     };
     hls.once(Events.FRAG_LOADING, () => {
@@ -121,7 +155,14 @@ export class HeadStart {
   /** Returns a loader for hls.js that is like `base`, but takes these responses. */
   loader(base: Loader): Loader {
     const responses = this.#responses;
-    return class extends base {
+    // hls.js would load a playlist of a few seconds ago again, and then start with other media than those on their way.
+    const arrivalOf = (response: Fetched) => (this.#pieces.size ? performance.now() : response.arrived);
+    const takePiece = (url: string) => {
+      const piece = this.#pieces.get(withoutCMCD(url));
+      this.#pieces.delete(withoutCMCD(url));
+      return piece;
+    };
+    return class extends continuing(base, takePiece) {
       #wanted = true;
 
       load(...[context, config, callbacks]: Parameters<InstanceType<Loader>["load"]>) {
@@ -130,9 +171,8 @@ export class HeadStart {
         responses.delete(withoutCMCD(context.url));
         coming.then((response) => {
           if (!this.#wanted) return;
-          // hls.js repeats a request that has failed, and so learns why.
           if (!response) return super.load(context, config, callbacks);
-          const { arrived } = response;
+          const arrived = arrivalOf(response);
           const size = typeof response.data === "string" ? response.data.length : response.data.byteLength;
           Object.assign(this.stats, {
             loading: { start: arrived, first: arrived, end: arrived },
@@ -158,12 +198,17 @@ export class HeadStart {
     };
   }
 
+  #has(url: string) {
+    return this.#responses.has(url) || this.#pieces.has(url);
+  }
+
   #request(url: string, as: "text" | "arrayBuffer") {
     const read = async () => {
-      const response = await fetch(withSession(url), { signal: abortAfter(10) });
-      return response.ok ? { url: response.url, data: await response[as](), arrived: performance.now() } : undefined;
+      const response = await fetchForEngine(url);
+      return response && { url: response.url, data: await response[as](), arrived: performance.now() };
     };
     const coming = read().catch(() => undefined);
     this.#responses.set(withoutCMCD(url), coming);
+    return coming;
   }
 }

@@ -1,8 +1,8 @@
 // The viewer's link: its token or their subscription, and the URLs that carry it.
 
-import type { components } from "../../viewerapi.d.ts";
 import { version } from "../page/scripts.ts";
 import { linkedPreference } from "../playback/preference.ts";
+import { type Account, accountKeyOf, prefixOf, storedAccount, token } from "./credential.ts";
 
 export type Kind = "live" | "vod";
 
@@ -15,32 +15,12 @@ export interface Title {
 /** What a proxy has put before the edge's own paths, such as "/tv". This script lies below /play/files/. */
 export const subPath = new URL(version ? "../../.." : "../..", import.meta.url).pathname.slice(0, -1);
 
-const token = new URLSearchParams(location.search).get("token");
-
 /** Whether the link asks for DASH. HLS starts sooner, and stays closer to live. */
 export const wantsDASH = new URLSearchParams(location.search).get("format") === "dash";
 
-/** A subscriber who has logged in. Their link is a prefix of paths. */
-export interface Account {
-  name: string;
-  link: string;
-  /** The ID of the profile that they have chosen on this device. */
-  profile?: string;
-  /** Their profiles, as the edge listed them last. */
-  household?: components["schemas"]["Profiles"];
-}
+const accountKey = accountKeyOf(subPath);
 
-/** Services below different paths of one host share the browser's storage. */
-const accountKey = `weir-account${subPath}`;
-
-export function keptAccount(): Account | undefined {
-  try {
-    const kept: Account = JSON.parse(localStorage.getItem(accountKey) ?? "");
-    return /^\/s\/\w+$/.test(kept.link) ? kept : undefined;
-  } catch {
-    return undefined; // There is none, or the browser allows this page no storage.
-  }
-}
+export const keptAccount = () => storedAccount(subPath);
 
 /** Where cookie.ts has the edge keep a copy of the login, and the storage's key for what that copy is. */
 export const cookiePath = `${subPath}/play/login`;
@@ -102,9 +82,9 @@ export function followChildsProfile({ key }: StorageEvent) {
   if (key === accountKey && keptAccount()?.household?.child) reloadIfAccountChanged();
 }
 
-/** Returns the URL of a path of the edge. The token is in the path, where relative URIs inherit it. */
+/** Returns the URL of a path of the edge. */
 export function edgeURL(path: string): string {
-  return location.origin + subPath + (token ? `/t/${encodeURIComponent(token)}` : (account?.link ?? "")) + path;
+  return location.origin + subPath + prefixOf(account) + path;
 }
 
 export type Params = Record<string, string | number | undefined>;

@@ -1,6 +1,7 @@
 // Where the page sends its requests: to its own address, or to a remembered edge while that address is dead.
 
 import { loadPart } from "../page/scripts.ts";
+import { takeOrFetch } from "./ahead.ts";
 
 /** Whether the page's edge may send players to others. */
 export const inCluster = () => "cluster" in document.documentElement.dataset;
@@ -50,7 +51,7 @@ export interface Repeater {
  */
 export function send(url: string, init: RequestInit, awaited?: () => boolean): Promise<Response> {
   const sent = atSite(url);
-  const first = fetch(sent, init);
+  const first = takeOrFetch(sent, init);
   if (!inCluster() || init.method || !isMovable(url)) return first;
   return new Promise((resolve, reject) => {
     let done = false;

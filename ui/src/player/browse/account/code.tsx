@@ -1,7 +1,7 @@
 // The two screens of a login by code: the television shows the code, and a phone that is logged in confirms it.
 
 import { useEffect, useState } from "preact/hooks";
-import type { Account } from "../../service/link.ts";
+import type { Account } from "../../service/credential.ts";
 import { type Problem, problemOf } from "../../service/problem.ts";
 import { t } from "../../texts/texts.ts";
 import { Form, Refusal } from "../ui/form.tsx";

@@ -1,7 +1,8 @@
 // The API's operations that change something. Unlike the player, their callers need the edge's exact reason.
 
 import { apiRoot, type ResponseOf, type Routes } from "../../service/api.ts";
-import { type Account, edgeURL, subPath } from "../../service/link.ts";
+import type { Account } from "../../service/credential.ts";
+import { edgeURL, subPath } from "../../service/link.ts";
 import { abortAfter, Failure, problemOf, request } from "../../service/problem.ts";
 import { atSite } from "../../service/site.ts";
 
