@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// laterFile has the records of limitKinds that have changed since the newest snapshot.
+	// laterFile has the records of limitKinds that have changed since the newest snapshot. It is a sequence of JSON
+	// arrays, so that a change writes only its own records. The last record of a key counts.
 	laterFile = "later.json"
 	// laterPause is the shortest time between two writes of it.
 	laterPause = 200 * time.Millisecond
@@ -40,14 +41,9 @@ func Fallbacks(storeDir string, log *slog.Logger) (all []records.Fallback) {
 	if err != nil {
 		log.Error("the snapshots cannot be listed", "error", err)
 	}
-	var later []records.Record
-	text, err := os.ReadFile(filepath.Join(dir, laterFile))
-	if err == nil {
-		err = json.Unmarshal(text, &later)
-	}
+	later, err := readLater(filepath.Join(dir, laterFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		later = nil
-		log.Error("the changes since the newest snapshot cannot be read", "error", err)
+		log.Error("the changes since the newest snapshot cannot all be read", "error", err)
 	}
 	for _, f := range slices.Backward(files) {
 		image := func(to io.Writer) error {
@@ -58,20 +54,49 @@ func Fallbacks(storeDir string, log *slog.Logger) (all []records.Fallback) {
 	return all
 }
 
+// readLater returns the records of a laterFile. With an error it returns those before the damage.
+func readLater(name string) ([]records.Record, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	all, in := map[recordID]records.Record{}, json.NewDecoder(f)
+	for err == nil {
+		var some []records.Record
+		if err = in.Decode(&some); err == nil {
+			for _, r := range some {
+				all[recordID{r.Kind, r.Key}] = r
+			}
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return slices.Collect(maps.Values(all)), err
+}
+
 // A later is the content of laterFile.
 type later struct {
 	k       *Keeper
 	feeds   []*records.Feed
-	records map[[2]string]records.Record
-	unsaved bool
+	records map[recordID]records.Record
+	from    int64 // the version before which it has none
+	unsaved map[recordID]records.Record
+	inFile  int // how many records the file has, also outdated ones; 0: it has to be written anew
+}
+
+func newLater(k *Keeper) *later {
+	l := &later{k: k, records: map[recordID]records.Record{}, unsaved: map[recordID]records.Record{}}
+	for _, kind := range limitKinds() {
+		l.feeds = append(l.feeds, records.NewFeed(k.o.Records, kind, l.take))
+	}
+	return l
 }
 
 // keepLater keeps laterFile up to date, until ctx is done.
 func (k *Keeper) keepLater(ctx context.Context) {
-	l := &later{k: k, records: map[[2]string]records.Record{}}
-	for _, kind := range limitKinds() {
-		l.feeds = append(l.feeds, records.NewFeed(k.o.Records, kind, l.take))
-	}
+	l := newLater(k)
 	for {
 		changed, began := k.o.Records.Changed(""), time.Now()
 		isLast := ctx.Err() != nil // a save that has begun before a stop may miss the last change
@@ -108,8 +133,8 @@ func (l *later) take(changed []records.Record) {
 	since, _ := l.since()
 	for _, r := range changed {
 		if r.Version >= since {
-			l.records[[2]string{r.Kind, r.Key}] = r
-			l.unsaved = true
+			id := recordID{r.Kind, r.Key}
+			l.records[id], l.unsaved[id] = r, r
 		}
 	}
 }
@@ -121,14 +146,40 @@ func (l *later) save(ctx context.Context) error {
 		}
 	}
 	since, hasSnapshot := l.since()
-	maps.DeleteFunc(l.records, func(_ [2]string, r records.Record) bool { return r.Version < since })
-	if !l.unsaved || !hasSnapshot {
+	if since != l.from {
+		isOld := func(_ recordID, r records.Record) bool { return r.Version < since }
+		maps.DeleteFunc(l.records, isOld)
+		maps.DeleteFunc(l.unsaved, isOld)
+		l.from, l.inFile = since, 0
+	}
+	if len(l.unsaved) == 0 || !hasSnapshot {
 		return nil
 	}
-	text, err := json.Marshal(slices.Collect(maps.Values(l.records)))
-	if err == nil {
-		err = disk.Replace(disk.Private(), filepath.Join(l.k.dir, laterFile), text)
+	name := filepath.Join(l.k.dir, laterFile)
+	if l.inFile > 0 && l.inFile < 2*len(l.records) && appendLater(name, l.unsaved) == nil { // else a new file takes its place
+		l.inFile += len(l.unsaved)
+	} else if err := replaceLater(name, l.records); err == nil {
+		l.inFile = len(l.records)
+	} else {
+		l.inFile = 0
+		return steady(err)
 	}
-	l.unsaved = err != nil
-	return steady(err)
+	l.unsaved = map[recordID]records.Record{}
+	return nil
+}
+
+func writeLater(to io.Writer, some map[recordID]records.Record) error {
+	return json.NewEncoder(to).Encode(slices.Collect(maps.Values(some)))
+}
+
+func replaceLater(name string, all map[recordID]records.Record) error {
+	return disk.ReplaceBy(disk.Private(), name, func(to io.Writer) error { return writeLater(to, all) })
+}
+
+func appendLater(name string, some map[recordID]records.Record) error {
+	f, err := disk.Private().Append(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(writeLater(f, some), f.Sync(), f.Close())
 }
