@@ -2,7 +2,6 @@ package node
 
 import (
 	"reflect"
-	"slices"
 
 	"weir/node/channels"
 	"weir/node/config"
@@ -21,7 +20,6 @@ type catalogLibrary struct {
 	all      []catalog.Film
 	listed   []config.FilmListing
 	revision uint64
-	assets   []origin.AssetInfo
 }
 
 // Film implements [catalog.Library].
@@ -40,12 +38,9 @@ func (l *catalogLibrary) Film(name string) (catalog.Film, bool) {
 func (l *catalogLibrary) Films() []catalog.Film {
 	library := l.videos.library
 	listed := filmListings(l.inForce(), l.listings.nodeListings())
-	revision := library.Revision()
-	assets := l.videos.assets.Assets()
-	if !reflect.DeepEqual(listed, l.listed) || revision != l.revision || !slices.EqualFunc(assets, l.assets, func(x, y origin.AssetInfo) bool {
-		return x.Asset == y.Asset && x.Channel == y.Channel && x.Start.Equal(y.Start) && x.Duration == y.Duration
-	}) {
-		l.all, l.revision, l.assets = catalogFilms(listed, library.List(), assets), revision, assets
+	revision := library.Revision() + l.videos.assets.AssetsRevision() // both only rise
+	if !reflect.DeepEqual(listed, l.listed) || revision != l.revision {
+		l.all, l.revision = catalogFilms(listed, library.List(), l.videos.assets.Assets()), revision
 	}
 	l.listed = listed // the same slice is compared at once
 	return l.all

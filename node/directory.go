@@ -26,27 +26,48 @@ const (
 
 // ownChannels returns the source of a directory that lists the live and scheduled channels of this origin.
 func ownChannels(titles *titleIndex, l *channels.Lineup) func() *directory.Directory {
-	var last *directory.Directory
-	var listed []string
-	var checked time.Time
-	return func() *directory.Directory {
-		if time.Since(checked) < min(time.Duration(len(listed))*relistPerChannel, relistWithin) {
-			return last
-		}
-		checked = time.Now()
-		names := slices.Concat(titles.running(), l.Added.Names())
-		for name, c := range l.Config().Channels.InFile() {
-			if len(c.Input) > 0 { // it does not run while it waits for a viewer
-				names = append(names, name)
-			}
-		}
-		slices.Sort(names)
-		if last == nil || !slices.Equal(names, listed) {
-			last, listed = &directory.Directory{Channels: make(map[string]directory.Placement, len(names))}, names
-			for _, name := range names {
-				last.Channels[name] = directory.Placement{}
-			}
-		}
-		return last
+	own := &ownDirectory{titles: titles, lineup: l, last: &directory.Directory{}}
+	return own.current
+}
+
+// An ownDirectory is such a source. It is for one goroutine at a time.
+type ownDirectory struct {
+	titles *titleIndex
+	lineup *channels.Lineup
+
+	last    *directory.Directory
+	checked time.Time
+	cursor  channels.Cursor
+	running map[string]bool
+}
+
+// current returns the same pointer while the list stays. It looks only at the channels that have changed.
+func (d *ownDirectory) current() *directory.Directory {
+	if time.Since(d.checked) < min(time.Duration(len(d.last.Channels))*relistPerChannel, relistWithin) {
+		return d.last
 	}
+	ran := d.running
+	d.checked, d.running = time.Now(), map[string]bool{}
+	for _, name := range d.titles.running() {
+		d.running[name] = true
+	}
+	changed, all := d.lineup.Advance(&d.cursor)
+	inFile := d.lineup.Config().Channels.InFile()
+	belongs := func(name string) bool { // one with inputs does not run while it waits for a viewer
+		return d.running[name] || d.lineup.Added.Definition(name) != nil || len(inFile[name].Input) > 0
+	}
+	isWrong := func(name string) bool {
+		_, listed := d.last.Channels[name]
+		return listed != belongs(name)
+	}
+	if !all && !slices.ContainsFunc(append(changed, channels.Differing(ran, d.running)...), isWrong) {
+		return d.last
+	}
+	d.last = &directory.Directory{Channels: map[string]directory.Placement{}}
+	for _, name := range d.lineup.NamesWith(d.running) {
+		if belongs(name) {
+			d.last.Channels[name] = directory.Placement{}
+		}
+	}
+	return d.last
 }

@@ -84,14 +84,16 @@ func (e *titleEncryption) openPolicy(cfg *config.Origin, log *slog.Logger) (*pol
 		return nil, err
 	}
 	return policy.New(policy.Options{
-		Records:  e.records.store,
-		Witness:  witness,
-		Known:    e.hasHeardOthers,
-		Parts:    func(title string) []string { return e.titles.get().partsOf(title) },
-		Composed: func() []string { return e.titles.get().composed() },
-		Allow:    func(ctx context.Context, t policy.Trial) error { return e.service.Allow(ctx, t) },
-		Library:  func() policy.Library { return e.catalog.get().Overview() },
-		Episodes: func(series string) []string { return episodeNames(e.catalog.get(), series) },
+		Records:         e.records.store,
+		Witness:         witness,
+		Known:           e.hasHeardOthers,
+		Parts:           func(title string) []string { return e.titles.get().partsOf(title) },
+		Composed:        func() []string { return e.titles.get().composed() },
+		PartsRevision:   func() uint64 { return e.titles.get().partsRevision() },
+		LibraryRevision: func() uint64 { return e.catalog.get().FilmsRevision() },
+		Allow:           func(ctx context.Context, t policy.Trial) error { return e.service.Allow(ctx, t) },
+		Library:         func() policy.Library { return e.catalog.get().Overview() },
+		Episodes:        func(series string) []string { return episodeNames(e.catalog.get(), series) },
 	})
 }
 

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"log/slog"
+	"reflect"
 	"sync/atomic"
 	"time"
 
@@ -26,7 +27,7 @@ type titleRights struct {
 	log        *slog.Logger
 	registry   *territories.Registry
 	configured atomic.Pointer[map[string]territories.Setting] // by the config file
-	recent     atomic.Pointer[rights.Table]                   // is up to a second old
+	recent     atomic.Pointer[territories.State]              // is up to a second old
 }
 
 type rightsOptions struct {
@@ -45,7 +46,7 @@ func serveRights(env *originEnv, cfg *config.Origin, o rightsOptions) *titleRigh
 	env.onReload(r.configure)
 	r.registry = territories.New(territories.Options{Records: o.records.store, Volatile: o.records.volatile,
 		Configured: r.configured.Load, Parts: o.titles.sourcesOf, Composed: o.titles.withSources,
-		Recorded: o.videos.recordedAt})
+		Recorded: o.videos.recordedAt, Revision: o.titles.partsRevision})
 	a := admin.Rights{Registry: r.registry, Catalog: o.catalog, CheckName: config.CheckChannelName,
 		Packages: o.packages.Limited, CountryWarnings: o.countries.edgeWarnings}
 	env.route(a.Routes()...)
@@ -55,7 +56,11 @@ func serveRights(env *originEnv, cfg *config.Origin, o rightsOptions) *titleRigh
 	return r
 }
 
-func (r *titleRights) configure(cfg *config.Origin) { r.configured.Store(new(cfg.RightsByTitle())) }
+func (r *titleRights) configure(cfg *config.Origin) {
+	if next := new(cfg.RightsByTitle()); !reflect.DeepEqual(next, r.configured.Load()) {
+		r.configured.Store(next)
+	}
+}
 
 // noteInputs keeps a record of which channels have titles of this service as inputs, until ctx is done.
 func (r *titleRights) noteInputs(ctx context.Context) error {
@@ -64,7 +69,7 @@ func (r *titleRights) noteInputs(ctx context.Context) error {
 		if !r.videos.hasMetOthers() || r.records.store.MayWrite() != nil { // /-/ready reports that
 			continue
 		}
-		if err := r.registry.NoteInputs(ctx, r.titles.relays()); err != nil && ctx.Err() == nil {
+		if err := r.registry.NoteInputs(ctx, r.titles.relays); err != nil && ctx.Err() == nil {
 			faults.Any("inputs").Warn(r.log, "cannot store which titles limit a channel's recordings to countries, retrying", "error", err)
 		}
 	}
@@ -90,7 +95,7 @@ func (r *titleRights) announcing(source func() *directory.Directory, hasHeard fu
 		var rules *rights.Rules
 		var versions rights.Versions
 		if state, err := r.registry.Now(context.Background()); err == nil && hasHeard() { // /-/ready reports an error
-			rules, versions = state.Rules, state.Versions
+			rules, versions = state.All()
 		}
 		if d != from || rules != last.Rights {
 			last, from = new(*d), d
@@ -103,11 +108,9 @@ func (r *titleRights) announcing(source func() *directory.Directory, hasHeard fu
 
 // refresh keeps the rights ready for [titleRights.marking], until ctx is done.
 func (r *titleRights) refresh(ctx context.Context) error {
-	var last *rights.Rules
 	for {
-		if state, err := r.registry.Now(ctx); err == nil && state.Rules != last { // /-/ready reports an error
-			last = state.Rules
-			r.recent.Store(rights.NewTable(*last))
+		if state, err := r.registry.Now(ctx); err == nil { // /-/ready reports an error
+			r.recent.Store(state)
 		}
 		if !backoff.Sleep(ctx, loop.ToBeat(time.Second)) {
 			return nil
@@ -119,7 +122,7 @@ func (r *titleRights) refresh(ctx context.Context) error {
 func (r *titleRights) marking(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		resp, err := next.Serve(ctx, req)
-		if err == nil && r.recent.Load().Of(req.Path).Countries != nil {
+		if err == nil && r.recent.Load().Limits(req.Path) {
 			resp.Header.Set(rights.LimitedField, "1")
 		}
 		return resp, err

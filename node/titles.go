@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +19,7 @@ type titleIndex struct {
 	lineup  *channels.Lineup
 	playout *playout.Playout
 	videos  *videoLibrary
+	parts   parts.Index
 }
 
 func (t *titleIndex) all() parts.Titles {
@@ -29,8 +29,11 @@ func (t *titleIndex) all() parts.Titles {
 // partsOf returns the titles whose media a title has.
 func (t *titleIndex) partsOf(title string) []string { return t.all().Of(title) }
 
-// composed returns the titles that may have parts.
-func (t *titleIndex) composed() []string { return t.all().Composed() }
+// composed returns the titles that may have parts. The caller must not change them.
+func (t *titleIndex) composed() []string { return t.parts.Composed(t.all()) }
+
+// partsRevision rises whenever the parts or the sources of any title may have changed.
+func (t *titleIndex) partsRevision() uint64 { return t.parts.Revision(t.all()) }
 
 // sourcesOf is partsOf with the channels that are restreamed into a title. Those pass on their territories, but no
 // encryption, since their outputs are clear by the operator's choice.
@@ -76,10 +79,12 @@ func (t *titleIndex) encryptedChannels(ctx context.Context) map[string]media.Sch
 
 // relays returns the channels that have titles of this service as inputs.
 func (t *titleIndex) relays() (all []territories.Relay) {
-	names := slices.AppendSeq(slices.Clone(t.lineup.Added.Names()), maps.Keys(t.lineup.Config().Channels.InFile()))
-	for _, name := range slices.AppendSeq(names, maps.Keys(t.lineup.Restreams().Into)) {
-		title := policy.Channel + name
-		if inputs := t.sourcesOf(title); len(inputs) > 0 && !t.playout.Has(name) {
+	for _, title := range t.withSources() {
+		name, isChannel := strings.CutPrefix(title, policy.Channel)
+		if !isChannel || t.playout.Has(name) {
+			continue
+		}
+		if inputs := t.sourcesOf(title); len(inputs) > 0 {
 			depth := channels.ListingOf(new(t.lineup.Settings(name))).Depth
 			all = append(all, territories.Relay{Title: title, Inputs: inputs, Depth: depth})
 		}

@@ -126,6 +126,9 @@ func (o *Origin) Asset(name string) (AssetInfo, bool) {
 	return o.assets.Info(name)
 }
 
+// AssetsRevision rises whenever an asset is made, replaced, removed or erased.
+func (o *Origin) AssetsRevision() uint64 { return o.assets.Revision() }
+
 // CutFrom returns the channels whose media viewers can fetch under the name of an asset, also of a removed one.
 func (o *Origin) CutFrom(asset string) []string { return o.assets.CutFrom(asset) }
 

@@ -22,8 +22,11 @@ func (l *Lineup) Relays(name string) []catalog.Relayed {
 }
 
 // RelayedTitles is Relays with the titles that IDs have now.
-func (l *Lineup) RelayedTitles(name string) (titles []string) {
-	for _, input := range l.Relays(name) {
+func (l *Lineup) RelayedTitles(name string) []string { return l.titlesOf(name, l.Relays(name)) }
+
+// titlesOf returns the titles that these inputs of a channel name.
+func (l *Lineup) titlesOf(name string, inputs []catalog.Relayed) (titles []string) {
+	for _, input := range inputs {
 		if input.StreamID != 0 && l.Catalog != nil {
 			input.Title = l.Catalog.TitleOf(input.StreamID)
 		}
@@ -86,11 +89,7 @@ func (l *Lineup) EdgeConfig() *config.Edge {
 
 // withoutSubPath returns an input without the path that a proxy removes, if it begins with a public_url.
 func (l *Lineup) withoutSubPath(input string) string {
-	sites := []string{l.Config().PublicURL}
-	if e := l.EdgeConfig(); e != nil {
-		sites = append(sites, e.PublicURL)
-	}
-	for _, site := range sites {
+	for _, site := range l.sites() {
 		if rest, ok := strings.CutPrefix(input, site+"/"); ok && site != "" {
 			return "http://" + hostOf(site) + "/" + rest
 		}
@@ -98,15 +97,30 @@ func (l *Lineup) withoutSubPath(input string) string {
 	return input
 }
 
+// sites returns the public_url of the origin, and that of the edge in this process.
+func (l *Lineup) sites() []string {
+	sites := []string{l.Config().PublicURL}
+	if e := l.EdgeConfig(); e != nil {
+		sites = append(sites, e.PublicURL)
+	}
+	return sites
+}
+
 // isOwnHost reports whether a host, with any port, is this machine, its peer, or a name that viewers use.
 func (l *Lineup) isOwnHost(authority string) bool {
-	cfg, host := l.Config(), hostOf(authority)
-	own := slices.Concat([]string{cfg.PublicURL, cfg.Catalog.URL, cfg.Listen}, cfg.Peer.Origins, cfg.TLS.ACME.Names)
-	if e := l.EdgeConfig(); e != nil {
-		own = append(append(own, e.PublicURL), e.TLS.ACME.Names...)
-	}
+	host := hostOf(authority)
 	return config.Loopback(net.JoinHostPort(host, "0")) || slices.Contains(l.machineHosts(), host) ||
-		slices.ContainsFunc(own, func(text string) bool { return hostOf(text) == host })
+		slices.ContainsFunc(l.ownAddresses(), func(text string) bool { return hostOf(text) == host })
+}
+
+// ownAddresses returns the URLs, addresses and names that the config has for this service.
+func (l *Lineup) ownAddresses() []string {
+	cfg := l.Config()
+	own := slices.Concat(l.sites(), []string{cfg.Catalog.URL, cfg.Listen}, cfg.Peer.Origins, cfg.TLS.ACME.Names)
+	if e := l.EdgeConfig(); e != nil {
+		own = append(own, e.TLS.ACME.Names...)
+	}
+	return own
 }
 
 // hostOf returns the host of a URL or an address, in lower case.

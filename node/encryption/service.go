@@ -127,12 +127,16 @@ func (s *Service) Watch(ctx context.Context) error {
 	var faults faultlog.Log
 	var unable map[string]string
 	var remembered *config.Origin
+	var seen *policy.Rules
 	for first := true; first || backoff.Sleep(ctx, time.Second); first = false {
 		s.o.FollowFleet()
 
-		if titles, err := s.Titles(ctx); err == nil && !maps.Equal(*titles, *s.listed.Load()) { // /-/ready reports an error
-			s.listed.Store(titles)
-			s.o.AbilitiesChanged()
+		if titles, err := s.Titles(ctx); err == nil && titles != seen { // /-/ready reports an error
+			seen = titles
+			if !maps.Equal(*titles, *s.listed.Load()) {
+				s.listed.Store(titles)
+				s.o.AbilitiesChanged()
+			}
 		}
 		if now := s.Unable(); !maps.Equal(now, unable) {
 			unable = now

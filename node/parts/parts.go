@@ -2,9 +2,9 @@
 package parts
 
 import (
-	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"weir/node/channels"
 	"weir/origin/film"
@@ -41,9 +41,52 @@ func (t Titles) Of(title string) (parts []string) {
 	return t.Lineup.RelayedTitles(name)
 }
 
-// Composed returns those for which Of may return any, and the removed videos, which may have been episodes.
-func (t Titles) Composed() (titles []string) {
-	for _, name := range slices.Concat(t.Playout.Names(), t.Lineup.Added.Names(), slices.Collect(maps.Keys(t.Lineup.Config().Channels.InFile()))) {
+// An Index knows which titles have parts, and when those change. Asking it costs the same however many titles there are,
+// while none changes. The zero Index is ready, and is safe for concurrent use.
+type Index struct {
+	mu        sync.Mutex // guards the rest
+	relays    channels.RelayIndex
+	from      sources
+	schedules []string
+	revision  uint64
+	composed  []string // nil: it is out of date
+}
+
+// sources identifies the state of all that decides about parts, besides the lists of channels.
+type sources struct {
+	videos, assets, airings uint64
+	restreams               *channels.Restreams
+}
+
+// Revision rises whenever [Titles.Of], [Index.Composed] or [channels.Lineup.Restreams] may have another result.
+func (x *Index) Revision(t Titles) uint64 {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.update(t)
+	return x.revision
+}
+
+// update follows the changes. The caller holds x.mu.
+func (x *Index) update(t Titles) {
+	from := sources{t.Library.Revision(), t.Assets.AssetsRevision(), t.Playout.Revision(), t.Lineup.Restreams()}
+	schedules := t.Playout.Names()
+	if x.relays.Update(t.Lineup) || from != x.from || !slices.Equal(schedules, x.schedules) {
+		x.from, x.schedules, x.composed = from, schedules, nil
+		x.revision++
+	}
+}
+
+// Composed returns the titles for which [Titles.Of] may return any, and the removed videos, which may have been episodes.
+// The caller must not change them.
+func (x *Index) Composed(t Titles) []string {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.update(t)
+	if x.composed != nil {
+		return x.composed
+	}
+	titles := []string{}
+	for _, name := range slices.Concat(x.schedules, x.relays.Names()) {
 		titles = append(titles, policy.Channel+name)
 	}
 	for _, name := range slices.Concat(t.Library.Removed(), t.Lineup.Origin.RemovedAssets()) {
@@ -52,5 +95,6 @@ func (t Titles) Composed() (titles []string) {
 	for _, a := range t.Assets.Assets() {
 		titles = append(titles, policy.Video+a.Asset)
 	}
-	return titles
+	x.composed = slices.Clip(titles)
+	return x.composed
 }

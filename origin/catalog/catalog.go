@@ -180,8 +180,9 @@ type Catalog struct {
 	latest  atomic.Pointer[view] // current, for those who cannot wait for mu
 	changes uint64               // how often Options.Changes has had any
 
-	listing sync.Mutex // likewise for a view with lists
-	listed  *view
+	listing  sync.Mutex // likewise for a view with lists
+	listed   *view
+	listings uint64 // how many of those there have been
 }
 
 // New returns a Catalog with what Options.Records and Options.Dir have.
@@ -353,8 +354,17 @@ func (c *Catalog) listedView() *view {
 	}
 	if l := c.listed; l == nil || l.sources != v.sources || len(l.stored) != len(films) || len(films) > 0 && &l.stored[0] != &films[0] {
 		c.listed = v.withChannels().withLists(films)
+		c.listings++
 	}
 	return c.listed
+}
+
+// FilmsRevision rises whenever the catalogue may say something else of a video or a series.
+func (c *Catalog) FilmsRevision() uint64 {
+	c.listedView()
+	c.listing.Lock()
+	defer c.listing.Unlock()
+	return c.listings
 }
 
 // countFilms returns how many films are listed.

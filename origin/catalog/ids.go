@@ -30,9 +30,10 @@ type ids struct {
 	feed    *records.Feed
 	failing bool // the last save has failed
 
-	mu      sync.Mutex // guards what follows
-	names   map[int]string
-	unsaved []records.Record
+	mu       sync.Mutex // guards what follows
+	names    map[int]string
+	unsaved  []records.Record
+	revision uint64 // rises with each change of names
 }
 
 func newIDs(store records.Store) *ids {
@@ -42,8 +43,9 @@ func newIDs(store records.Store) *ids {
 		defer s.mu.Unlock()
 		for _, r := range page {
 			var name string
-			if id, err := strconv.Atoi(r.Key); err == nil && json.Unmarshal(r.Value, &name) == nil { // else it is of a later release
+			if id, err := strconv.Atoi(r.Key); err == nil && json.Unmarshal(r.Value, &name) == nil && s.names[id] != name { // what cannot be read is of a later release
 				s.names[id] = name
+				s.revision++
 			}
 		}
 	})
@@ -64,10 +66,26 @@ func (s *ids) of(name string) int {
 	}
 }
 
+// catchUp takes in the IDs that other origins have chosen.
+func (s *ids) catchUp() {
+	if s.feed.Behind() {
+		_ = s.feed.Sync(context.Background()) // the lineup reports that, and these are the last that could be read
+	}
+}
+
+// state returns a number that rises whenever an ID gets another name.
+func (s *ids) state() uint64 {
+	s.catchUp()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.revision
+}
+
 // assign gives a free ID to a name. The caller holds s.mu.
 func (s *ids) assign(id int, name string) {
 	value, _ := json.Marshal(name) // a string always has a form
 	s.names[id], s.unsaved = name, append(s.unsaved, records.Record{Kind: idKind, Key: strconv.Itoa(id), Value: value})
+	s.revision++
 }
 
 // saveIDs stores the new IDs, and logs a failure once.
@@ -129,14 +147,30 @@ func (c *Catalog) TitleOf(id int) string {
 	return ""
 }
 
+// An IDState is equal to another if [Catalog.TitleOf] has had the same results in between.
+type IDState struct {
+	channels      tableState
+	edits, chosen uint64
+}
+
+// IDState returns the present one. [Options.Contents] may call it.
+func (c *Catalog) IDState() (s IDState) {
+	if v := c.latest.Load(); v != nil {
+		s.channels = v.table.state()
+	}
+	c.entries.mu.Lock()
+	s.edits = c.entries.revision
+	c.entries.mu.Unlock()
+	s.chosen = c.entries.ids.state()
+	return s
+}
+
 func (v *view) titleOf(id int) string {
 	if channel := v.ownerOf(id); channel != "" {
 		return "/live/" + channel
 	}
 	s := v.entries.ids
-	if s.feed.Behind() {
-		_ = s.feed.Sync(context.Background()) // the lineup reports that, and these are the last that could be read
-	}
+	s.catchUp()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if dir, ok := strings.CutSuffix(s.names[id], "/"); ok && id >= lineup.FirstID {

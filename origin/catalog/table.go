@@ -18,11 +18,14 @@ type table struct {
 
 	mu        sync.Mutex          // guards what follows
 	merged    map[string]*channel // each is replaced, and never changed
+	events    map[string]*channel // those that have an event, or a stored airing
 	streamIDs idOwners
+	revision  uint64 // rises with each change
 }
 
 func newTable(given map[string]*Channel, all *entries, g *guide.Guide) *table {
 	t := &table{entries: all, guide: g, given: given, merged: make(map[string]*channel, len(given)), streamIDs: idOwners{}}
+	t.events = map[string]*channel{}
 	for name := range given {
 		t.refresh(name)
 	}
@@ -50,15 +53,21 @@ func (t *table) set(name string, c *Channel) {
 // refresh merges a channel anew.
 func (t *table) refresh(name string) {
 	c := t.merge(name)
+	hasAiring := t.entries.get(airingKey(name)).Airing != nil
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.revision++
 	if was := t.merged[name]; was != nil {
 		t.streamIDs.remove(was.StreamID, name)
 		delete(t.merged, name)
+		delete(t.events, name)
 	}
 	if c != nil {
 		t.streamIDs.add(c.StreamID, name)
 		t.merged[name] = c
+	}
+	if c != nil && (hasAiring || !c.Event.Start.IsZero()) {
+		t.events[name] = c
 	}
 }
 
@@ -99,4 +108,23 @@ func (t *table) all() []*channel {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.AppendSeq(make([]*channel, 0, len(t.merged)), maps.Values(t.merged))
+}
+
+// withEvents returns the channels that have an event or a stored airing, in no order.
+func (t *table) withEvents() []*channel {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Collect(maps.Values(t.events))
+}
+
+// A tableState is equal to another if no channel has changed in between.
+type tableState struct {
+	table    *table
+	revision uint64
+}
+
+func (t *table) state() tableState {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return tableState{t, t.revision}
 }

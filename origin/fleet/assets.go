@@ -38,6 +38,8 @@ const keepHolding = time.Hour
 type LocalAssets interface {
 	Assets() []origin.AssetInfo
 	Asset(name string) (origin.AssetInfo, bool)
+	// AssetsRevision rises whenever those may have other results.
+	AssetsRevision() uint64
 }
 
 // Assets are those of all origins. An origin that has no copy of an asset yet passes its viewers' requests on to one that
@@ -50,6 +52,7 @@ type Assets struct {
 	mu       sync.Mutex                // guards what follows
 	named    map[string]stored[string] // the ID of the asset that has a name; "": it was removed
 	holdings map[string]stored[holding]
+	revision uint64 // rises with each change of those
 }
 
 // NewAssets returns the assets of a fleet, as one of its origins sees them.
@@ -64,6 +67,7 @@ func NewAssets(f *Fleet, local LocalAssets) *Assets {
 func (a *Assets) follow(page []records.Record) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.revision += uint64(len(page))
 	for _, r := range page {
 		if r.Kind == assets.Kind {
 			a.named[r.Key] = stored[string]{assets.IDIn(r), r.Version}
@@ -115,6 +119,13 @@ func (a *Assets) Assets() []origin.AssetInfo {
 	unlock()
 	slices.SortStableFunc(all, func(x, y origin.AssetInfo) int { return strings.Compare(x.Asset, y.Asset) })
 	return slices.CompactFunc(all, func(x, y origin.AssetInfo) bool { return x.Asset == y.Asset })
+}
+
+// AssetsRevision implements [LocalAssets].
+func (a *Assets) AssetsRevision() uint64 {
+	own := a.local.AssetsRevision()
+	defer a.lock()()
+	return own + a.revision
 }
 
 // Unavailable returns why no origin can serve an asset now; nil: one can, or there is no such asset.

@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"weir/internal/base/backoff"
+	"weir/internal/base/cowmap"
 	"weir/internal/media"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
@@ -41,7 +42,8 @@ const (
 const (
 	// patience is for how long after the first request an origin lets requests wait for the settings of the others.
 	patience = 5 * time.Second
-	// keep is for how long a result serves that takes many titles to work out. A change of a setting ends it at once.
+	// keep is for how long a result that takes many titles to work out serves although their parts or their series have
+	// changed. A change of a setting ends it at once.
 	keep = time.Second
 )
 
@@ -103,10 +105,14 @@ type Options struct {
 	Parts func(title string) []string
 	// Composed returns all titles that may have parts, and the removed videos whose media caches may still have.
 	Composed func() []string
+	// PartsRevision rises whenever Parts or Composed may have another result.
+	PartsRevision func() uint64
 	// Library returns the present state of the videos' series.
 	Library func() Library
 	// Episodes returns the names of the videos of a series, which is named by any title that it has had.
 	Episodes func(title string) []string
+	// LibraryRevision rises whenever Library or Episodes may have another. It is called only while a series has a setting.
+	LibraryRevision func() uint64
 	// Allow returns why a change that encrypts titles must not be made; nil: all may.
 	Allow func(context.Context, Trial) error
 }
@@ -134,18 +140,19 @@ type Policy struct {
 type settings struct {
 	own      Rules
 	others   []Rules
-	recorded history   // by the store
-	kept     testimony // what the copies add to that
+	recorded cowmap.Map[revision] // by the store
+	kept     testimony            // what the copies add to that
 	// offered is what the bucket's copy adds, until the origin has taken that in. The bucket may be another store's, so
 	// it can only encrypt, and does not reach the file.
 	offered testimony
 
-	files    Rules             // the strongest of own and others
-	stored   map[string]stored // the records that are in force
-	floor    Rules             // for titles without a setting, if they would be clear
-	series   []string          // the subjects that are stored
-	protects bool              // anything
-	unknown  bool              // which titles were encrypted before the records were lost; a setting for All ends that
+	files    Rules              // the strongest of own and others
+	stored   cowmap.Map[stored] // the records that are in force
+	schemes  int                // how many of those encrypt
+	floor    Rules              // for titles without a setting, if they would be clear
+	series   []string           // the subjects that are stored
+	protects bool               // anything
+	unknown  bool               // which titles were encrypted before the records were lost; a setting for All ends that
 
 	long   sync.Map // a *memo for each title of many parts
 	titles atomic.Pointer[listed]
@@ -161,7 +168,7 @@ type Verdict struct {
 // New returns a Policy that has read its records, and has no config file yet.
 func New(o Options) (*Policy, error) {
 	p := &Policy{o: o, asked: sync.OnceValue(time.Now)}
-	p.current.Store(&settings{recorded: history{}})
+	p.current.Store(&settings{})
 	p.feed = records.NewFeed(o.Records, kind, p.follow)
 	if err := p.feed.Sync(context.Background()); err != nil {
 		return nil, fmt.Errorf("read which titles are encrypted: %w", err)
@@ -191,41 +198,73 @@ func (s *settings) with(edit func(*settings)) *settings {
 	was := s
 	s = &settings{own: was.own, others: was.others, recorded: was.recorded, kept: was.kept, offered: was.offered, files: Rules{}}
 	edit(s)
-	s.combine()
+	s.combine(was)
 	for _, rules := range append([]Rules{s.own}, s.others...) {
 		for subject, scheme := range rules {
 			s.files[subject] = stronger(Verdict{Scheme: s.files[subject]}, Verdict{Scheme: scheme}).Scheme
 			s.protects = s.protects || scheme != media.Clear
 		}
 	}
-	for subject, x := range s.stored {
-		s.protects = s.protects || x.Scheme != media.Clear
-		if strings.HasPrefix(subject, Series) {
-			s.series = append(s.series, subject)
-		}
-	}
-	slices.Sort(s.series)
 	return s
 }
 
-// combine works out what the store and the copies say together.
-func (s *settings) combine() {
-	s.kept.Settings, s.offered.Settings = s.kept.Settings.ahead(s.recorded), s.offered.Settings.ahead(s.recorded)
-	own := s.recorded.merge(s.kept.Settings)
-	s.stored = make(map[string]stored, len(own))
-	for key, r := range own.merge(s.offered.Settings.encrypting(own)) {
-		if !r.Removed && key != markKey {
-			s.stored[key] = stored{r.Scheme, s.recorded[key].Version}
-		}
+// combine works out what the store and the copies say together. It looks only at the records that may differ from was.
+func (s *settings) combine(was *settings) {
+	s.kept.Settings, s.offered.Settings = s.kept.Settings.ahead(s.recorded.Get), s.offered.Settings.ahead(s.recorded.Get)
+	keys := s.recorded.Differences(was.recorded)
+	for _, copied := range []history{was.kept.Settings, was.offered.Settings, s.kept.Settings, s.offered.Settings} {
+		keys = slices.AppendSeq(keys, maps.Keys(copied))
 	}
+	changes := make(map[string]*stored, len(keys))
+	for _, key := range keys {
+		changes[key] = s.inForce(key)
+	}
+	s.stored, s.schemes, s.series = was.stored.With(changes), was.schemes, slices.Clone(was.series)
+	for key := range changes {
+		s.recount(key, was)
+	}
+	s.protects = s.schemes > 0
 	s.floor = strongest(s.kept.Titles, s.offered.Titles)
 	for _, scheme := range s.floor {
 		s.protects = s.protects || scheme != media.Clear
 	}
-	if _, decided := s.stored[All]; decided {
+	if _, decided := s.stored.Lookup(All); decided {
 		s.kept.Doubt.Ended = s.kept.Doubt.Since
 	} else {
 		s.unknown = s.kept.Doubt.merge(s.offered.Doubt).holds()
+	}
+}
+
+// inForce returns what the store and the copies say together of a key, or nil.
+func (s *settings) inForce(key string) *stored {
+	r, found := s.recorded.Lookup(key)
+	version := r.Version
+	if kept, ok := s.kept.Settings[key]; ok {
+		r, found = kept, true
+	}
+	if offered := s.offered.Settings[key]; offered.mayFollow(r) {
+		r, found = offered, true
+	}
+	if !found || r.Removed || key == markKey {
+		return nil
+	}
+	return &stored{r.Scheme, version}
+}
+
+// recount brings schemes and series up to date for a key whose record may differ from was.
+func (s *settings) recount(key string, was *settings) {
+	if was.stored.Get(key).Scheme != media.Clear {
+		s.schemes--
+	}
+	x, isSet := s.stored.Lookup(key)
+	if x.Scheme != media.Clear {
+		s.schemes++
+	}
+	switch at, listed := slices.BinarySearch(s.series, key); {
+	case listed && !isSet:
+		s.series = slices.Delete(s.series, at, at+1)
+	case isSet && !listed && strings.HasPrefix(key, Series):
+		s.series = slices.Insert(s.series, at, key)
 	}
 }
 
@@ -322,8 +361,12 @@ func (p *Policy) Verdicts(ctx context.Context) (func(subject string) Verdict, er
 // A listed is a result of [Policy.Titles].
 type listed struct {
 	Rules *Rules
-	at    time.Time
+	from  revisions
+	at    time.Time // when it was last found to hold
 }
+
+// revisions identify what decides about titles besides the settings.
+type revisions struct{ parts, library uint64 }
 
 // Titles returns the defaults that are not clear, and the titles that differ from their default. It returns the same
 // pointer for as long as these stay.
@@ -336,15 +379,34 @@ func (p *Policy) Titles(ctx context.Context) (*Rules, error) {
 	if last != nil && (!s.protects || time.Since(last.at) < keep) {
 		return last.Rules, nil
 	}
-	all := Rules{}
+	next := &listed{Rules: &Rules{}, at: time.Now()}
 	if s.protects {
-		all = p.judge(s).all()
+		next.from = p.revisions(s)
+		next.Rules = p.rulesAfter(last, s, next.from)
 	}
-	if last == nil || !maps.Equal(all, *last.Rules) {
-		last = &listed{Rules: &all}
+	s.titles.Store(next)
+	return next.Rules, nil
+}
+
+func (p *Policy) revisions(s *settings) revisions {
+	now := revisions{parts: p.o.PartsRevision()}
+	if len(s.series) > 0 {
+		now.library = p.o.LibraryRevision()
 	}
-	s.titles.Store(&listed{last.Rules, time.Now()})
-	return last.Rules, nil
+	return now
+}
+
+// rulesAfter returns the rules of all titles, which are those of last if they still hold. last may be nil.
+func (p *Policy) rulesAfter(last *listed, s *settings, now revisions) *Rules {
+	if last != nil && last.from == now {
+		return last.Rules
+	}
+	s.long.Clear() // a result that lasts must not rest on what held a moment ago
+	all := p.judge(s).all()
+	if last != nil && maps.Equal(all, *last.Rules) {
+		return last.Rules
+	}
+	return &all
 }
 
 // A judge works out verdicts from one state of the settings and the library.
@@ -362,12 +424,12 @@ const maxDepth = 4
 
 func (j *judge) verdict(subject string, depth int) Verdict {
 	scheme, inFile := j.files[subject]
-	own, isSet := j.stored[j.keyOf(subject)]
-	former, remembered := j.stored[formerPrefix+subject]
+	own, isSet := j.stored.Lookup(j.keyOf(subject))
+	former, remembered := j.stored.Lookup(formerPrefix + subject)
 	var v Verdict
 	switch {
 	case subject == Channel || subject == Video:
-		return stronger(Verdict{scheme, api.ByDefault, ""}, Verdict{j.stored[All].Scheme, api.ByDefault, All})
+		return stronger(Verdict{scheme, api.ByDefault, ""}, Verdict{j.stored.Get(All).Scheme, api.ByDefault, All})
 	case scheme != media.Clear, inFile && !isSet:
 		v = Verdict{scheme, api.ByFile, ""}
 	case isSet:
@@ -399,10 +461,10 @@ func (j *judge) usual(subject string) Verdict {
 	switch series, exists := j.lib().SeriesOf(name); {
 	case !exists: // the media of a removed video stay for a while, and it may have been an episode
 		for _, subject := range j.series {
-			v = stronger(v, Verdict{j.stored[subject].Scheme, api.BySeries, subject})
+			v = stronger(v, Verdict{j.stored.Get(subject).Scheme, api.BySeries, subject})
 		}
 	case j.bySlug[series] != "":
-		v = Verdict{j.stored[j.bySlug[series]].Scheme, api.BySeries, j.bySlug[series]}
+		v = Verdict{j.stored.Get(j.bySlug[series]).Scheme, api.BySeries, j.bySlug[series]}
 	}
 	return v
 }
@@ -463,9 +525,9 @@ func (j *judge) ofParts(title string, depth int) (v Verdict) {
 
 // all returns the result of [Policy.Titles].
 func (j *judge) all() Rules {
-	titles := slices.AppendSeq(j.o.Composed(), maps.Keys(j.files))
+	titles := slices.AppendSeq(slices.Clone(j.o.Composed()), maps.Keys(j.files))
 	titles = slices.AppendSeq(titles, maps.Keys(j.floor))
-	for key := range j.stored {
+	for key := range j.stored.All() {
 		titles = append(titles, strings.TrimPrefix(key, formerPrefix))
 	}
 	for _, subject := range j.series {
@@ -473,6 +535,11 @@ func (j *judge) all() Rules {
 			titles = append(titles, Video+name)
 		}
 	}
+	return j.rulesOf(titles)
+}
+
+// rulesOf returns the defaults that are not clear, and those of some titles that differ from their default.
+func (j *judge) rulesOf(titles []string) Rules {
 	all := Rules{}
 	for _, title := range append([]string{Channel, Video}, titles...) {
 		if !strings.HasPrefix(title, "/") {

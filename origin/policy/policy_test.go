@@ -24,6 +24,11 @@ func (l library) SeriesOf(video string) (string, bool) {
 	return series, ok
 }
 
+func unchanged() uint64 { return 0 }
+
+// changing is the revision of what may change at any time.
+func changing() uint64 { return uint64(time.Now().UnixNano()) }
+
 func newPolicy(t *testing.T, known func() bool) *Policy {
 	db, err := records.Open(records.Options{})
 	if err != nil {
@@ -34,7 +39,7 @@ func newPolicy(t *testing.T, known func() bool) *Policy {
 	p, err := New(Options{Records: db, Known: known, Parts: func(title string) []string { return parts[title] },
 		Composed: func() []string { return []string{"/vod/bulletin", "/live/cinema", "/live/a"} },
 		Library:  func() Library { return library{"sintel": "", "bulletin": "", "pilot": "dragons"} },
-		Episodes: func(string) []string { return []string{"pilot"} }})
+		Episodes: func(string) []string { return []string{"pilot"} }, PartsRevision: unchanged, LibraryRevision: unchanged})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,4 +142,51 @@ func FuzzPull(f *testing.F) {
 			t.Error(titles, err)
 		}
 	})
+}
+
+// A service with thousands of recordings must not judge each of them every second, and must not miss a new one.
+func TestTitlesAreListedOnlyAfterAChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPolicy(t, func() bool { return true })
+		var parts, episodes uint64
+		lists, composed := 0, p.o.Composed
+		p.o.PartsRevision, p.o.LibraryRevision = func() uint64 { return parts }, func() uint64 { return episodes }
+		p.o.Composed = func() []string {
+			lists++
+			return composed()
+		}
+		f := func(want int, change func()) {
+			t.Helper()
+			lists = 0
+			change()
+			for range 3 {
+				time.Sleep(keep)
+				_, err := p.Titles(t.Context())
+				must(t, err)
+			}
+			if lists != want {
+				t.Errorf("all titles were listed %d times, want %d", lists, want)
+			}
+		}
+		f(1, func() { must(t, p.Set(t.Context(), "/live/news", "", new(media.CBCS))) })
+		f(0, func() { episodes++ })
+		f(1, func() { parts++ })
+		f(1, func() { must(t, p.Set(t.Context(), Series+"Dragons", "", new(media.CBCS))) })
+		f(1, func() { episodes++ })
+	})
+}
+
+// The trial of one title reaches the schedule that airs its recording, and judges no other channel.
+func TestTheTrialOfOneTitleHasOnlyWhatItMayConcern(t *testing.T) {
+	p := newPolicy(t, func() bool { return true })
+	must(t, p.Set(t.Context(), "/live/other", "", new(media.CENC)))
+	var got Trial
+	p.o.Allow = func(_ context.Context, t Trial) error {
+		got = t
+		return nil
+	}
+	must(t, p.Change(t.Context(), "/live/news", "", new(media.CBCS)))
+	if want := (Rules{"/live/news": media.CBCS, "/live/cinema": media.CBCS}); len(got.Before) > 0 || !maps.Equal(got.After, want) {
+		t.Errorf("the trial is %+v", got)
+	}
 }

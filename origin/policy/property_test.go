@@ -47,7 +47,7 @@ type lifetime struct {
 	stop    func() state
 }
 
-func must(t *rapid.T, err error) {
+func must(t rapid.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -71,6 +71,7 @@ func start(t *rapid.T, file string, from state) *lifetime {
 	}
 	l.Policy, err = New(Options{Records: db, Witness: l.w, Known: func() bool { return true },
 		Parts: func(string) []string { return nil }, Composed: func() []string { return nil },
+		PartsRevision: unchanged, LibraryRevision: changing,
 		Library: func() Library { return *l.library.Load() },
 		Episodes: func(series string) []string {
 			return slices.DeleteFunc(slices.Clone(videos), func(name string) bool { return (*l.library.Load())[name] != series })

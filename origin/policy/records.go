@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"maps"
 	"net/http"
 	"strconv"
 
@@ -40,12 +39,11 @@ func parse(r records.Record) revision {
 }
 
 func (p *Policy) follow(page []records.Record) {
-	p.change(func(s *settings) {
-		s.recorded = maps.Clone(s.recorded)
-		for _, r := range page {
-			s.recorded[r.Key] = parse(r)
-		}
-	})
+	changes := make(map[string]*revision, len(page))
+	for _, r := range page {
+		changes[r.Key] = new(parse(r))
+	}
+	p.change(func(s *settings) { s.recorded = s.recorded.With(changes) })
 }
 
 // Own returns what the API has set for a subject, or nil, and its version.
@@ -54,7 +52,7 @@ func (p *Policy) Own(ctx context.Context, subject string) (_ *media.Scheme, vers
 	if err != nil {
 		return nil, "", err
 	}
-	if x, ok := s.stored[p.judge(s).keyOf(subject)]; ok {
+	if x, ok := s.stored.Lookup(p.judge(s).keyOf(subject)); ok {
 		return &x.Scheme, strconv.FormatInt(x.version, 10), nil
 	}
 	return nil, "0", nil
@@ -67,7 +65,7 @@ func (p *Policy) Set(ctx context.Context, subject, version string, scheme *media
 		if inFile := s.files[subject]; scheme != nil && inFile != media.Clear && inFile != *scheme {
 			return nil, api.About("encryption", api.Errorf(http.StatusConflict, "configured", "a config file says encryption: %s for %s, and wins: change it there, and reload", inFile, Name(subject)))
 		}
-		if version != "" && version != strconv.FormatInt(s.stored[key].version, 10) {
+		if version != "" && version != strconv.FormatInt(s.stored.Get(key).version, 10) {
 			return nil, api.Changed("the encryption of " + Name(subject))
 		}
 		next := map[string]*media.Scheme{key: nil}
@@ -108,12 +106,12 @@ func (p *Policy) write(ctx context.Context, plan func(*settings) (map[string]*me
 		}
 		var changes []records.Change
 		for key, scheme := range next {
-			was, isSet := s.stored[key]
+			was, isSet := s.stored.Lookup(key)
 			unchanged := isSet == (scheme != nil) && (!isSet || was.Scheme == *scheme)
 			if _, isOffered := s.offered.Settings[key]; unchanged && !isOffered {
 				continue
 			}
-			c := records.Change{Kind: kind, Key: key, Replaces: s.recorded[key].Version} // a removal has a version too
+			c := records.Change{Kind: kind, Key: key, Replaces: s.recorded.Get(key).Version} // a removal has a version too
 			if scheme != nil {
 				c.Value, _ = json.Marshal(stored{Scheme: *scheme}) // it is a text
 			}

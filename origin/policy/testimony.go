@@ -2,7 +2,6 @@ package policy
 
 import (
 	"encoding/json"
-	"maps"
 
 	"weir/internal/media"
 	"weir/internal/storage/records"
@@ -35,11 +34,11 @@ func (r revision) record(key string) records.Record {
 	return out
 }
 
-// ahead returns the revisions that are later than those of another history.
-func (h history) ahead(of history) history {
+// ahead returns the revisions that are later than those which of returns.
+func (h history) ahead(of func(key string) revision) history {
 	later := history{}
 	for key, r := range h {
-		if r.Version > of[key].Version {
+		if r.Version > of(key).Version {
 			later[key] = r
 		}
 	}
@@ -48,7 +47,7 @@ func (h history) ahead(of history) history {
 
 // merge returns the later revision of each key.
 func (h history) merge(other history) history {
-	all := other.ahead(h)
+	all := other.ahead(func(key string) revision { return h[key] })
 	for key, r := range h {
 		if _, later := all[key]; !later {
 			all[key] = r
@@ -57,16 +56,15 @@ func (h history) merge(other history) history {
 	return all
 }
 
-// encrypting returns the revisions that take the encryption from no title if they follow another history.
-func (h history) encrypting(after history) history {
-	safe := h.ahead(after)
-	maps.DeleteFunc(safe, func(key string, r revision) bool {
-		if r.Removed {
-			return after[key].Scheme != media.Clear
-		}
-		return r.Scheme == media.Clear
-	})
-	return safe
+// mayFollow reports whether a revision is later than another, and takes the encryption from no title.
+func (r revision) mayFollow(earlier revision) bool {
+	switch {
+	case r.Version <= earlier.Version:
+		return false
+	case r.Removed:
+		return earlier.Scheme == media.Clear
+	}
+	return r.Scheme != media.Clear
 }
 
 // A doubt says that it is unknown which titles were encrypted, since records and copies were lost together. Its times are

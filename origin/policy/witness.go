@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/base/cowmap"
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loop"
 	"weir/internal/base/problem"
@@ -75,10 +76,11 @@ type witness struct {
 	restored bool   // the store has got lost settings back, and no mark since
 	listed   *Rules // the result of Titles that titles is made of
 
-	mu     sync.Mutex // is held while File is written; guards the rest
-	titles Rules      // as in a testimony, when the origin last knew all
-	from   *settings  // what text was made of; nil: it is out of date
-	text   []byte
+	mu        sync.Mutex // is held while File is written; guards the rest
+	titles    Rules      // as in a testimony, when the origin last knew all
+	from      *settings  // what text was made of; nil: it is out of date
+	text      []byte
+	rendering rendering
 }
 
 var errWithheld = api.Errorf(http.StatusServiceUnavailable, "storage", "the records that say which titles are encrypted are lost, "+
@@ -114,8 +116,8 @@ func (w *witness) absence(suspect bool) (t testimony) {
 }
 
 // beyond returns what a copy adds to the records of the store.
-func (w *witness) beyond(recorded history, t testimony) testimony {
-	t.Settings = t.Settings.ahead(recorded)
+func (w *witness) beyond(recorded cowmap.Map[revision], t testimony) testimony {
+	t.Settings = t.Settings.ahead(recorded.Get)
 	if len(t.Settings) == 0 {
 		t.Titles = nil
 	}
@@ -146,7 +148,7 @@ func (p *Policy) readBucket(ctx context.Context) ([]byte, error) {
 	var absent testimony
 	switch {
 	case found.damaged:
-		absent = w.absence(len(s.recorded) == 0)
+		absent = w.absence(s.recorded == cowmap.Map[revision]{})
 	case found.areMissing():
 		absent = w.absence(w.Suspect)
 	}
@@ -261,7 +263,7 @@ func (p *Policy) orphans(s *settings) (changes []records.Change) {
 		}
 		if v.Scheme == media.Clear || !exists {
 			value := revision{Scheme: scheme}.record(title).Value
-			changes = append(changes, records.Change{Kind: kind, Key: title, Value: value, Replaces: s.recorded[title].Version})
+			changes = append(changes, records.Change{Kind: kind, Key: title, Value: value, Replaces: s.recorded.Get(title).Version})
 		}
 	}
 	return changes
@@ -269,8 +271,8 @@ func (p *Policy) orphans(s *settings) (changes []records.Change) {
 
 // names reports whether a title has a setting of its own.
 func (s *settings) names(title string) bool {
-	_, isSet := s.stored[title]
-	_, remembered := s.stored[formerPrefix+title]
+	_, isSet := s.stored.Lookup(title)
+	_, remembered := s.stored.Lookup(formerPrefix + title)
 	_, inFile := s.files[title]
 	return isSet || remembered || inFile
 }
@@ -286,7 +288,7 @@ func (p *Policy) noteTitles(ctx context.Context) error {
 	s, titles := p.current.Load(), maps.Clone(*listed)
 	maps.DeleteFunc(titles, func(title string, _ media.Scheme) bool { return title != areaOf(title) && s.names(title) })
 	if w.restored || encryptOthers(w.titles, titles) { // only Run changes w.titles
-		mark := records.Change{Kind: kind, Key: markKey, Value: revision{}.record(markKey).Value, Replaces: s.recorded[markKey].Version}
+		mark := records.Change{Kind: kind, Key: markKey, Value: revision{}.record(markKey).Value, Replaces: s.recorded.Get(markKey).Version}
 		if err := p.o.Records.Write(ctx, mark); errors.Is(err, records.ErrChanged) { // by another origin; the next turn writes it
 			return nil
 		} else if err != nil {
@@ -311,7 +313,7 @@ func (p *Policy) testify(ctx context.Context) []byte {
 	if s == w.from && w.fault.Load() == nil {
 		return w.text
 	}
-	text, _ := json.Marshal(s.kept.merge(testimony{Settings: s.recorded, Titles: w.titles})) // they are texts and numbers
+	text := w.rendering.of(s, w.titles)
 	unchanged := bytes.Equal(text, w.text) && w.fault.Load() == nil
 	w.from, w.text = s, text
 	if w.File == "" || unchanged {

@@ -45,6 +45,7 @@ func boot(t *testing.T, db *records.DB, w Witness, series string) machine {
 	}
 	p, err := New(Options{Records: db, Witness: w, Known: func() bool { return true },
 		Parts: func(string) []string { return nil }, Composed: func() []string { return nil },
+		PartsRevision: unchanged, LibraryRevision: changing,
 		Library: func() Library { return library{"pilot": series, "pay": "", "free": "", "old": ""} },
 		Episodes: func(string) []string {
 			if series == "" {

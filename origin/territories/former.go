@@ -29,6 +29,9 @@ type Relay struct {
 	Depth  time.Duration // how far back it plays
 }
 
+// inputs are those records, by channel. They never change.
+type inputs map[string]pastInputs
+
 // pastInputs is such a record, by input.
 type pastInputs map[string]pastInput
 
@@ -41,13 +44,11 @@ type pastInput struct {
 func (r *Registry) followInputs(page []records.Record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	next := map[string]pastInputs{}
-	maps.Copy(next, r.inputs)
+	next := maps.Clone(*r.inputs)
 	for _, rec := range page {
 		next[rec.Key] = decodeInputs(rec)
 	}
-	r.inputs, r.last = next, nil
-	r.changes++
+	r.inputs = &next
 }
 
 // decodeInputs returns none for a record that cannot be read. The next note replaces that.
@@ -59,15 +60,31 @@ func decodeInputs(rec records.Record) (all pastInputs) {
 }
 
 // NoteInputs stores that channels have their inputs now, so that their catch-up and their assets stay limited when they get
-// others or are removed. An origin calls it every few seconds, and it writes once an hour.
-func (r *Registry) NoteInputs(ctx context.Context, relays []Relay) error {
-	until := time.Now().UTC().Truncate(inputStep).Add(inputStep)
-	for _, relay := range relays {
-		if err := r.noteInputsOf(ctx, relay, until); err != nil {
+// others or are removed. An origin calls it every few seconds, one call at a time. It asks for the relays after a change
+// and once an hour.
+func (r *Registry) NoteInputs(ctx context.Context, relays func() []Relay) error {
+	told, err := r.read(ctx)
+	if err != nil {
+		return err
+	}
+	now := noted{r.o.Revision(), told.inputs, time.Now().UTC().Truncate(inputStep).Add(inputStep)}
+	if now == r.noted {
+		return nil
+	}
+	for _, relay := range relays() {
+		if err := r.noteInputsOf(ctx, relay, now.until); err != nil {
 			return fmt.Errorf("store the inputs of %s: %w", relay.Title, err)
 		}
 	}
+	r.noted = now
 	return nil
+}
+
+// noted says in which state the inputs of all channels were stored.
+type noted struct {
+	revision uint64 // as [Options.Revision]
+	inputs   *inputs
+	until    time.Time
 }
 
 func (r *Registry) noteInputsOf(ctx context.Context, relay Relay, until time.Time) error {
@@ -95,26 +112,27 @@ func (r *Registry) noteInputsOf(ctx context.Context, relay Relay, until time.Tim
 
 // partsOf returns the titles whose media viewers can fetch under a title's name, at an origin or from a cache. A title may
 // be in the result twice.
-func (s *State) partsOf(o *Options, title string) []string {
-	parts := slices.Clone(o.Parts(title))
-	if start, isAsset := o.Recorded(title); isAsset {
-		return s.withInputsSince(parts, start)
+func (h *heir) partsOf(title string) []string {
+	parts := slices.Clone(h.o.Parts(title))
+	if start, isAsset := h.o.Recorded(title); isAsset {
+		return h.withInputsSince(parts, start)
 	}
-	for input, past := range s.inputs[title] {
-		if s.at.Before(past.Until.Add(past.Depth + cacheLife)) {
+	for input, past := range (*h.told.inputs)[title] {
+		if end := past.Until.Add(past.Depth + cacheLife); h.at.Before(end) {
 			parts = append(parts, input)
+			h.endsBy(end)
 		}
 	}
 	return parts
 }
 
 // withInputsSince adds to some channels the inputs that they have had since a time, and the inputs of those.
-func (s *State) withInputsSince(channels []string, start time.Time) []string {
+func (h *heir) withInputsSince(channels []string, start time.Time) []string {
 	for i := 0; i < len(channels); i++ {
-		if set, _ := s.setting(channels[i]); set.hasCountries() {
+		if h.setting(channels[i]).hasCountries() {
 			continue
 		}
-		for input, past := range s.inputs[channels[i]] {
+		for input, past := range (*h.told.inputs)[channels[i]] {
 			if start.Before(past.Until) && !slices.Contains(channels, input) {
 				channels = append(channels, input)
 			}
@@ -129,16 +147,16 @@ type remnant struct {
 	seen  time.Time
 }
 
-// remnantsAfter returns the remnants that are left of an earlier State, which may be nil.
-func (s *State) remnantsAfter(earlier *State) map[string]remnant {
+// remnantsAfter returns the remnants that are left at a time of an earlier State, which may be nil.
+func remnantsAfter(earlier *checked, now time.Time) map[string]remnant {
 	all := map[string]remnant{}
 	if earlier == nil {
 		return all
 	}
-	for title, parts := range earlier.limitedBy {
+	for title, parts := range earlier.inherited.limitedBy {
 		all[title] = remnant{parts, earlier.at}
 	}
-	maps.Copy(all, earlier.remnants)
-	maps.DeleteFunc(all, func(_ string, x remnant) bool { return s.at.Sub(x.seen) > cacheLife })
+	maps.Copy(all, earlier.inherited.remnants)
+	maps.DeleteFunc(all, func(_ string, x remnant) bool { return now.Sub(x.seen) > cacheLife })
 	return all
 }

@@ -12,8 +12,9 @@ import (
 type InputLog struct {
 	feed *records.Feed
 
-	mu     sync.Mutex // guards inputs
-	inputs map[string]pastInputs
+	mu       sync.Mutex // guards the rest
+	inputs   map[string]pastInputs
+	revision uint64
 }
 
 // NewInputLog returns an InputLog that has read nothing yet.
@@ -24,6 +25,7 @@ func NewInputLog(store records.Store) *InputLog {
 		defer l.mu.Unlock()
 		for _, rec := range page {
 			l.inputs[rec.Key] = decodeInputs(rec)
+			l.revision++
 		}
 	})
 	return l
@@ -31,9 +33,7 @@ func NewInputLog(store records.Store) *InputLog {
 
 // Of returns the titles that have been inputs of a channel, each with a time after which the channel has no media of it.
 func (l *InputLog) Of(title string) map[string]time.Time {
-	if l.feed.Behind() {
-		_ = l.feed.Sync(context.Background()) // the Registry reports that, and these are the last that could be read
-	}
+	l.catchUp()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	until := make(map[string]time.Time, len(l.inputs[title]))
@@ -41,4 +41,18 @@ func (l *InputLog) Of(title string) map[string]time.Time {
 		until[input] = past.Until
 	}
 	return until
+}
+
+// Revision rises whenever Of may have another result.
+func (l *InputLog) Revision() uint64 {
+	l.catchUp()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.revision
+}
+
+func (l *InputLog) catchUp() {
+	if l.feed.Behind() {
+		_ = l.feed.Sync(context.Background()) // the Registry reports that, and these are the last that could be read
+	}
 }

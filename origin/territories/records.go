@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 
+	"weir/internal/base/cowmap"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/rights"
 	"weir/internal/storage/records"
@@ -27,6 +27,7 @@ type stored struct {
 	// edges have from a former one.
 	Silent  bool `json:"silent,omitempty"`
 	version int64
+	removed bool
 }
 
 // decodeStored takes a value that cannot be read for one that allows no country.
@@ -37,27 +38,47 @@ func decodeStored(value json.RawMessage) (x stored) {
 	return x
 }
 
+// settings are all such records. They never change, and two are equal if no change lies between them.
+type settings struct {
+	byTitle      cowmap.Map[stored] // with the removed ones
+	len, limited int                // how many titles have one, and one with countries
+}
+
+// lookup returns the setting of a title, and whether it has one.
+func (s settings) lookup(title string) (stored, bool) {
+	if x, ok := s.byTitle.Lookup(title); ok && !x.removed {
+		return x, true
+	}
+	return stored{}, false
+}
+
+// count adds a title's setting to the totals, or with -1 takes it off.
+func (s *settings) count(title string, by int) {
+	x, ok := s.lookup(title)
+	if ok {
+		s.len += by
+	}
+	if x.Countries != nil {
+		s.limited += by
+	}
+}
+
 func (r *Registry) follow(page []records.Record) {
+	changes := make(map[string]*stored, len(page))
+	for _, rec := range page {
+		x := decodeStored(rec.Value)
+		x.version, x.removed = rec.Version, rec.Value == nil
+		changes[rec.Key] = &x
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	next := map[string]stored{}
-	maps.Copy(next, r.stored)
-	versions := maps.Clone(r.versions)
-	for _, rec := range page {
-		versions[rec.Key] = rec.Version
-		if rec.Value == nil {
-			delete(next, rec.Key)
-			continue
-		}
-		x := decodeStored(rec.Value)
-		x.version = rec.Version
-		if x.Silent {
-			delete(versions, rec.Key)
-		}
-		next[rec.Key] = x
+	for title := range changes {
+		r.stored.count(title, -1)
 	}
-	r.stored, r.versions, r.last = next, versions, nil
-	r.changes++
+	r.stored.byTitle = r.stored.byTitle.With(changes)
+	for title := range changes {
+		r.stored.count(title, 1)
+	}
 }
 
 // Set gives a title a setting, or with nil takes it back. It fails if the setting has another version; "": any.
@@ -66,7 +87,7 @@ func (r *Registry) Set(ctx context.Context, title, version string, set *Setting)
 		return api.Errorf(http.StatusConflict, "no_store", "this origin would forget the countries at a restart: set store.dir, or give them in the config's rights")
 	}
 	for {
-		s, err := r.Now(ctx)
+		s, err := r.read(ctx)
 		if err != nil {
 			return err
 		}
@@ -74,9 +95,10 @@ func (r *Registry) Set(ctx context.Context, title, version string, set *Setting)
 		if err != nil {
 			return err
 		}
+		own, _ := s.stored.lookup(title)
 		var value []byte
 		if set != nil {
-			silent := !set.hasCountries() && (was.Version == 0 || s.stored[title].Silent)
+			silent := !set.hasCountries() && (was.Version == 0 || own.Silent)
 			value, _ = json.Marshal(stored{Setting: *set, Silent: silent}) // they are texts
 		}
 		_, inFile := (*s.configured)[title]
@@ -85,11 +107,11 @@ func (r *Registry) Set(ctx context.Context, title, version string, set *Setting)
 			return api.Errorf(http.StatusConflict, "configured", "the config file has the rights of %s, and wins: change them there, and reload", title)
 		case version != "" && version != versionOf(was):
 			return api.Changed("the rights of " + title)
-		case set != nil && !set.hasCountries() && s.stored[title].isUnreadable(): // its caller could not know what it drops
+		case set != nil && !set.hasCountries() && own.isUnreadable(): // its caller could not know what it drops
 			return api.Invalid("countries", "the setting of %s cannot be read, and may have had some: give it countries, or all", title)
 		case set != nil && string(was.Value) == string(value): // a reset is always written, since edges may keep a lost limit
 			return nil
-		case set != nil && was.Value == nil && len(s.stored) >= maxSettings:
+		case set != nil && was.Value == nil && s.stored.len >= maxSettings:
 			return api.Errorf(http.StatusConflict, "too_many", "%d titles have rights of their own: take some back, and limit their packages instead", maxSettings)
 		}
 		err = r.o.Records.Write(ctx, records.Change{Kind: kind, Key: title, Value: value, Replaces: was.Version})

@@ -10,12 +10,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/rights"
 	"weir/internal/storage/records"
@@ -62,10 +61,12 @@ type Options struct {
 	Configured func() *map[string]Setting
 	// Parts returns the titles whose media a title has.
 	Parts func(title string) []string
-	// Composed returns all titles that may have parts.
+	// Composed returns all titles that may have parts. The Registry does not change them.
 	Composed func() []string
 	// Recorded returns when the media of an asset begin, or the zero time if that is not known.
 	Recorded func(title string) (start time.Time, isAsset bool)
+	// Revision rises whenever one of those three may have another result.
+	Revision func() uint64
 }
 
 // A Registry is safe for concurrent use.
@@ -73,192 +74,86 @@ type Registry struct {
 	o     Options
 	feeds []*records.Feed
 
-	mu       sync.Mutex            // guards the rest
-	stored   map[string]stored     // is replaced, never changed
-	inputs   map[string]pastInputs // likewise
-	versions rights.Versions       // likewise
-	newest   *State                // nil: there was none
-	last     *State                // newest, or nil if the records have changed since
-	changes  int                   // how often they have
+	mu     sync.Mutex // guards the next two
+	stored settings
+	inputs *inputs
+
+	resolving sync.Mutex // is held while last is replaced
+	last      atomic.Pointer[checked]
+
+	noted noted // only NoteInputs uses it
+}
+
+// A checked is a State, and when it was last found to hold.
+type checked struct {
+	*State
+	at time.Time
 }
 
 // New returns a Registry that reads its records when it is first asked.
 func New(o Options) *Registry {
-	r := &Registry{o: o, versions: rights.Versions{}}
+	r := &Registry{o: o, inputs: &inputs{}}
 	r.feeds = []*records.Feed{records.NewFeed(o.Records, kind, r.follow), records.NewFeed(o.Records, inputsKind, r.followInputs)}
 	return r
 }
 
-// keep is for how long a State serves while no setting changes. Nothing tells when the parts of a title do.
+// keep is for how long a State serves although the parts of titles have changed. A change of a setting ends it at once.
 const keep = time.Second
 
-// A State is what holds at one moment. It never changes.
-type State struct {
-	// Rules is the same pointer in two States in a row if they have the same rules and versions.
-	Rules    *rights.Rules
-	Versions rights.Versions
-
-	configured *map[string]Setting
-	stored     map[string]stored
-	inputs     map[string]pastInputs
-	remnants   map[string]remnant
-	limitedBy  map[string][]string // the parts from which a title has its countries
-	at         time.Time
+// Now returns the present State. While nothing changes that is the same one, and costs the same however many titles there are.
+func (r *Registry) Now(ctx context.Context) (*State, error) {
+	told, err := r.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if last := r.last.Load(); last != nil && last.told == told && time.Since(last.at) < keep {
+		return last.State, nil
+	}
+	r.resolving.Lock()
+	defer r.resolving.Unlock()
+	now := time.Now()
+	s := r.stateAfter(r.last.Load(), now)
+	r.last.Store(&checked{s, now})
+	return s, nil
 }
 
-// Now returns the present State.
-func (r *Registry) Now(ctx context.Context) (*State, error) {
+// read returns all that the config and the records say.
+func (r *Registry) read(ctx context.Context) (told, error) {
 	for _, feed := range r.feeds {
 		if !feed.Behind() {
 			continue
 		}
 		if err := feed.Sync(ctx); err != nil {
-			return nil, fmt.Errorf("read the rights of titles: %w", err)
+			return told{}, fmt.Errorf("read the rights of titles: %w", err)
 		}
 	}
-	s := &State{configured: r.o.Configured(), at: time.Now()}
-	r.mu.Lock()
-	last, newest, changes := r.last, r.newest, r.changes
-	s.stored, s.inputs, s.Versions = r.stored, r.inputs, r.versions
-	r.mu.Unlock()
-	if last != nil && last.configured == s.configured && s.at.Sub(last.at) < keep {
-		return last, nil
-	}
-	s.Rules = new(s.resolve(&r.o, s.remnantsAfter(newest)))
-	s.Versions = maps.Clone(s.Versions)
-	for title := range *s.configured {
-		s.Versions[title] = rights.Configured
-	}
-	sameVersions := newest != nil && maps.Equal(s.Versions, newest.Versions)
-	if sameVersions && s.Rules.Equal(*newest.Rules) {
-		s.Rules = newest.Rules
-	}
+	return r.told(), nil
+}
+
+// told is read without a look at the store.
+func (r *Registry) told() told {
+	configured := r.o.Configured()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.newest = s
-	if r.changes == changes {
-		r.last = s
-	}
-	return s, nil
+	return told{configured, r.stored, r.inputs}
 }
 
-// setting returns what holds for a title: its entry in the config file, or else what the API has set.
-func (s *State) setting(title string) (_ Setting, source string) {
-	if set, ok := (*s.configured)[title]; ok {
-		return set, api.ByFile
+// stateAfter returns the State that follows last, which may be nil. It shares with that what has not changed.
+func (r *Registry) stateAfter(last *checked, now time.Time) *State {
+	s, revision := &State{told: r.told()}, r.o.Revision()
+	if last != nil && last.inherited.holds(last.told, s.told, revision, now) {
+		s.inherited = last.inherited
+	} else {
+		s.inherited = inherit(&r.o, s.told, revision, remnantsAfter(last, now), now)
 	}
-	if set, ok := s.stored[title]; ok {
-		return set.Setting, api.ByAPI
+	switch {
+	case last == nil || last.configured != s.configured || last.stored != s.stored:
+	case last.inherited == s.inherited && last.inputs == s.inputs:
+		return last.State
+	case maps.EqualFunc(last.inherited.countries, s.inherited.countries, rights.Countries.Equal):
+		s.all = last.all
+		return s
 	}
-	return Setting{}, api.ByDefault
-}
-
-// resolve returns the rules of all titles, and notes which have them from their parts.
-func (s *State) resolve(o *Options, remnants map[string]remnant) rights.Rules {
-	rules := rights.Rules{}
-	s.limitedBy, s.remnants = map[string][]string{}, map[string]remnant{}
-	titles := slices.AppendSeq(slices.Collect(maps.Keys(*s.configured)), maps.Keys(s.stored))
-	limits := slices.ContainsFunc(titles, func(title string) bool {
-		set, _ := s.setting(title)
-		return set.Countries != nil
-	})
-	parts := func(string) []string { return nil }
-	if limits {
-		titles = slices.Concat(titles, o.Composed(), slices.Collect(maps.Keys(s.inputs)), slices.Collect(maps.Keys(remnants)))
-		parts = func(title string) []string {
-			all := s.partsOf(o, title)
-			if x, ok := remnants[title]; ok && len(all) == 0 {
-				s.remnants[title] = x
-				return x.parts
-			}
-			slices.Sort(all)
-			return slices.Compact(all)
-		}
-	}
-	known := map[string]rights.Countries{}
-	for _, title := range titles {
-		set, _ := s.setting(title)
-		if rule := (rights.Rule{Countries: s.countriesOf(title, parts, known), Free: set.Free}); !rule.Equal(rights.Rule{}) {
-			rules[title] = rule
-		}
-	}
-	return rules
-}
-
-// countriesOf returns where a title may be watched. known has the titles that were looked at already.
-func (s *State) countriesOf(title string, parts func(string) []string, known map[string]rights.Countries) (all rights.Countries) {
-	if set, _ := s.setting(title); set.hasCountries() {
-		return set.Countries
-	}
-	if found, ok := known[title]; ok {
-		return found
-	}
-	known[title] = nil // it ends a circle of channels that are each other's inputs
-	for _, part := range parts(title) {
-		if ofPart := s.countriesOf(part, parts, known); ofPart != nil {
-			all = all.Within(ofPart)
-			s.limitedBy[title] = append(s.limitedBy[title], part)
-		}
-	}
-	known[title] = all
-	return all
-}
-
-// Titles returns those with a rule or a setting, in order.
-func (s *State) Titles() []string {
-	all := slices.Collect(maps.Keys(*s.Rules))
-	all = slices.AppendSeq(slices.AppendSeq(all, maps.Keys(*s.configured)), maps.Keys(s.stored))
-	slices.Sort(all)
-	return slices.Compact(all)
-}
-
-// maxNamed is how many titles the API names in one place.
-const maxNamed = 10
-
-// Describe returns a title as the API has it.
-func (s *State) Describe(title string) api.Rights {
-	set, source := s.setting(title)
-	rule, parts := (*s.Rules)[title], s.limitedBy[title]
-	out := api.Rights{Kind: "videos", Limited: rule.Countries != nil, Countries: append([]string{}, rule.Countries...), Free: rule.Free,
-		Own: set.codes(), Unreadable: set.isUnreadable(), Source: source, From: parts[:min(len(parts), maxNamed)], Version: fmt.Sprint(s.stored[title].version)}
-	if strings.HasPrefix(title, "/live/") {
-		out.Kind = "channels"
-	}
-	out.Name = title[strings.LastIndexByte(title, '/')+1:]
-	return out
-}
-
-// Warnings returns what an operator may not expect of a title's rights, and of the others' since an earlier State.
-func (s *State) Warnings(title string, earlier *State) (all []string) {
-	switch set, _ := s.setting(title); {
-	case set.isUnreadable():
-		all = append(all, "the setting of "+title+" cannot be read, so it plays nowhere: give it countries, or all")
-	case playsNowhere((*s.Rules)[title]):
-		all = append(all, title+" plays nowhere, since the titles whose media it has share no country: give it countries of its own")
-	}
-	var limited, closed []string
-	for other := range s.limitedBy {
-		switch rule, was := (*s.Rules)[other], (*earlier.Rules)[other]; {
-		case other == title, !rule.Narrows(was):
-		case playsNowhere(rule):
-			closed = append(closed, other)
-		default:
-			limited = append(limited, other)
-		}
-	}
-	if limited != nil {
-		all = append(all, "this also limits what has its media: "+someOf(limited))
-	}
-	if closed != nil {
-		all = append(all, "these now play nowhere, since the titles whose media they have share no country: "+someOf(closed))
-	}
-	return all
-}
-
-func playsNowhere(r rights.Rule) bool { return r.Countries != nil && len(r.Countries) == 0 }
-
-// someOf names the first of some titles, which it sorts.
-func someOf(titles []string) string {
-	slices.Sort(titles)
-	return abridge.List(titles, maxNamed)
+	s.all = sync.OnceValues(s.list)
+	return s
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/base/synctest"
+	"weir/internal/protocol/rights"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
 )
@@ -18,6 +19,8 @@ type rig struct {
 	configured *map[string]Setting
 	parts      map[string][]string
 	starts     map[string]time.Time // of assets
+	revision   uint64               // of those two
+	asked      int                  // how often for the parts of a title
 }
 
 func newRig(t *testing.T) *rig {
@@ -28,7 +31,11 @@ func newRig(t *testing.T) *rig {
 	t.Cleanup(func() { _ = db.Close() })
 	r := &rig{t: t, store: db, configured: &map[string]Setting{}, parts: map[string][]string{}}
 	r.Registry = New(Options{Records: r.store, Configured: func() *map[string]Setting { return r.configured },
-		Parts:    func(title string) []string { return r.parts[title] },
+		Parts: func(title string) []string {
+			r.asked++
+			return r.parts[title]
+		},
+		Revision: func() uint64 { return r.revision },
 		Recorded: func(title string) (time.Time, bool) { return r.starts[title], strings.HasPrefix(title, "/vod/") },
 		Composed: func() (all []string) {
 			for title := range r.parts {
@@ -59,9 +66,15 @@ func (r *rig) now() *State {
 	return s
 }
 
+func (r *rig) rules() *rights.Rules {
+	r.t.Helper()
+	rules, _ := r.now().All()
+	return rules
+}
+
 func (r *rig) has(want string) {
 	r.t.Helper()
-	if got := fmt.Sprint(*r.now().Rules); got != "map["+want+"]" {
+	if got := fmt.Sprint(*r.rules()); got != "map["+want+"]" {
 		r.t.Errorf("the rules are %s, want %s", got, want)
 	}
 }
@@ -83,12 +96,14 @@ func TestWhatHasTheMediaOfLimitedTitlesIsLimited(t *testing.T) {
 		r.set("/vod/final", "all", false)
 		r.has("/live/again:{[FR] false} /live/sport:{[AT DE] true} /vod/film:{[FR] false}")
 
-		before := r.now().Rules
+		before := r.rules()
+		r.revision++
 		time.Sleep(keep)
-		if r.now().Rules != before {
+		if r.rules() != before {
 			t.Error("the same rules are another pointer, so the directory is rendered again")
 		}
 		r.parts["/vod/goal"] = []string{"/live/sport"}
+		r.revision++
 		time.Sleep(keep)
 		if goal := r.now().Describe("/vod/goal"); fmt.Sprint(goal.Countries) != "[AT DE]" {
 			t.Errorf("a new recording is %+v", goal)
@@ -141,6 +156,7 @@ func TestARemovedTitleStaysLimitedWhileCachesMayHaveIt(t *testing.T) {
 			t.Errorf("it is limited by %q", from)
 		}
 		delete(r.parts, "/vod/final")
+		r.revision++
 		for range 4 {
 			time.Sleep(cacheLife / 4)
 			r.has("/live/sport:{[DE] false} /vod/final:{[DE] false}")
@@ -155,7 +171,7 @@ func TestRecordingsKeepTheLimitOfAFormerInput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const depth = 24 * time.Hour
 		r := newRig(t)
-		if err := r.NoteInputs(t.Context(), []Relay{{"/live/relay", []string{"/live/sport"}, depth}}); err != nil {
+		if err := r.NoteInputs(t.Context(), func() []Relay { return []Relay{{"/live/relay", []string{"/live/sport"}, depth}} }); err != nil {
 			t.Fatal(err)
 		}
 		r.parts = map[string][]string{"/vod/match": {"/live/relay"}, "/vod/camera": {"/live/relay"}}
@@ -194,7 +210,8 @@ func TestOnlyAWordOnCountriesGivesATitleAVersion(t *testing.T) {
 	var last int64
 	f := func(rises bool) {
 		t.Helper()
-		version := r.now().Versions["/vod/film"]
+		_, versions := r.now().All()
+		version := versions["/vod/film"]
 		if version > last != rises {
 			t.Errorf("version %d follows %d", version, last)
 		}
@@ -204,8 +221,8 @@ func TestOnlyAWordOnCountriesGivesATitleAVersion(t *testing.T) {
 	r.set("/vod/film", "", false)
 	f(false)
 	for range 2 {
-		rules := r.now().Rules
-		if err := r.Set(t.Context(), "/vod/film", "", nil); err != nil || r.now().Rules == rules {
+		rules := r.rules()
+		if err := r.Set(t.Context(), "/vod/film", "", nil); err != nil || r.rules() == rules {
 			t.Fatal("a reset is not announced:", err)
 		}
 		f(true)
@@ -214,4 +231,85 @@ func TestOnlyAWordOnCountriesGivesATitleAVersion(t *testing.T) {
 	f(true)
 	r.set("/vod/film", "", true)
 	f(true)
+}
+
+// A service with thousands of recordings must not look at each of them every second, nor for the rights of another title.
+func TestPartsAreAskedForOnlyAfterAChangeThatConcernsThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.parts["/vod/final"] = []string{"/live/sport"}
+		f := func(asks bool, change func()) {
+			t.Helper()
+			r.asked = 0
+			change()
+			time.Sleep(time.Hour)
+			r.now()
+			if r.asked > 0 != asks {
+				t.Errorf("it has asked for parts %d times", r.asked)
+			}
+		}
+		f(false, func() { r.set("/live/sport", "", true) })
+		f(true, func() { r.set("/live/news", "DE", false) })
+		f(false, func() {})
+		f(false, func() { r.set("/live/weather", "AT", false) })
+		f(true, func() { r.set("/live/sport", "FR", false) })
+		f(true, func() { r.revision++ })
+		f(true, func() { r.configured = &map[string]Setting{"/live/sport": {Countries: []string{"NO"}}} })
+		r.has("/live/news:{[DE] false} /live/sport:{[NO] false} /live/weather:{[AT] false} /vod/final:{[NO] false}")
+		if s := r.now(); !s.Limits("/vod/final/index.m3u8") || s.Limits("/vod/other/index.m3u8") {
+			t.Error("responses are marked by other rules")
+		}
+	})
+}
+
+func TestTheRightsOfOneTitleCostTheSameAmongThousands(t *testing.T) {
+	allocations := func(titles int) float64 {
+		r := newRig(t)
+		var all []records.Change
+		for i := range titles {
+			all = append(all, records.Change{Kind: kind, Key: fmt.Sprint("/live/c", i), Value: []byte(`{"countries": ["DE"]}`)})
+			r.parts[fmt.Sprint("/vod/v", i)] = []string{fmt.Sprint("/live/c", i)}
+		}
+		if err := r.store.Write(t.Context(), all...); err != nil {
+			t.Fatal(err)
+		}
+		free := false
+		return testing.AllocsPerRun(4, func() {
+			before := r.now()
+			free = !free
+			r.set("/live/news", "AT", free)
+			r.now().Warnings("/live/news", before)
+		})
+	}
+	if few, many := allocations(20), allocations(2000); many > 1.5*few {
+		t.Errorf("%v allocations among 20 titles, and %v among 2,000", few, many)
+	}
+}
+
+func TestInputsAreNotedAfterAChangeAndOnceAnHour(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		f := func(want int) {
+			t.Helper()
+			asked := 0
+			relays := func() []Relay {
+				asked++
+				return []Relay{{"/live/relay", []string{"/live/sport"}, 0}}
+			}
+			for range 10 {
+				if err := r.NoteInputs(t.Context(), relays); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if asked != want {
+				t.Errorf("it has asked for the relays %d times, want %d", asked, want)
+			}
+		}
+		f(2) // its own record is a change too
+		f(0)
+		r.revision++
+		f(1)
+		time.Sleep(inputStep)
+		f(2)
+	})
 }

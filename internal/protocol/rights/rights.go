@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"weir/internal/protocol/lineup"
 )
@@ -65,12 +66,17 @@ type group struct {
 func (r Rules) MarshalJSON() ([]byte, error) { return json.Marshal(r.groups()) }
 
 func (r Rules) groups() []group {
-	groups, places := []group{}, map[string]int{}
+	type likeness struct {
+		countries     string
+		limited, free bool
+	}
+	groups, places := []group{}, map[likeness]int{}
 	for _, title := range slices.Sorted(maps.Keys(r)) {
-		key := fmt.Sprint(r[title], r[title].Countries == nil)
+		rule := r[title]
+		key := likeness{strings.Join(rule.Countries, " "), rule.Countries != nil, rule.Free}
 		if _, ok := places[key]; !ok {
 			places[key] = len(groups)
-			groups = append(groups, group{Rule: r[title]})
+			groups = append(groups, group{Rule: rule})
 		}
 		g := &groups[places[key]]
 		g.Titles = append(g.Titles, title)

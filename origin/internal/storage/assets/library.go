@@ -101,6 +101,7 @@ type Library struct {
 	recent    *lru.List[*programme, struct{}] // those that are loaded
 	paused    map[string]*transfer            // by name: copies that go on when the other origin answers again
 	abandoned []*transfer                     // copies whose files are still to be removed
+	revision  uint64                          // rises with each change of all or dirs
 }
 
 // A directory is a programme on disk. The Library's turn guards it; retired and expired change under its lock too.
@@ -196,6 +197,16 @@ func (l *Library) List() (out []Info) {
 	return out
 }
 
+// Revision rises whenever List, Removed or CutFrom may have another result. That of a nil Library is 0.
+func (l *Library) Revision() uint64 {
+	if l == nil {
+		return 0
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.revision
+}
+
 // Remove removes a programme: its playlists are 410 from now on, and its media go when those who
 // have a playlist may have played it ("segments remain available for at least the playlist
 // duration", HLSbis 6.2.2), or when the disk is short of room; until then its name is taken.
@@ -262,6 +273,7 @@ func (l *Library) add(p *programme, known bool) *directory {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.dirs[name] = append(l.dirs[name], d)
+	l.revision++
 	l.shared.added.Add(1)
 	return d
 }
@@ -272,6 +284,7 @@ func (l *Library) forget(d *directory) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.dirs[name] = slices.DeleteFunc(slices.Clone(l.dirs[name]), is)
+	l.revision++
 	if len(l.dirs[name]) == 0 {
 		delete(l.dirs, name)
 	}
@@ -326,6 +339,7 @@ func (l *Library) erase(d *directory) bool {
 	l.mu.Lock()
 	again := d.expired
 	d.expired = true
+	l.revision++
 	l.mu.Unlock()
 	d.unload()
 	err := l.removeDir(d.dir)

@@ -188,6 +188,7 @@ func (l *Library) reconcile(name string) error {
 	}
 
 	l.mu.Lock()
+	l.revision++
 	delete(l.all, name)
 	if plays != nil {
 		l.all[name] = plays.programme

@@ -1,0 +1,56 @@
+package channels
+
+import (
+	"maps"
+	"slices"
+
+	"weir/origin/catalog"
+)
+
+// A RelayIndex finds the channels that have titles of this service as inputs. It reads only the channels that have changed.
+// The zero RelayIndex is ready, and is for one goroutine at a time.
+type RelayIndex struct {
+	cursor Cursor
+	own    []string // by which it has recognised this service
+	ids    catalog.IDState
+	inputs map[string][]catalog.Relayed // by channel
+	titles map[string][]string          // likewise
+}
+
+// Update brings the index up to date, and reports whether [Lineup.RelayedTitles] has another result for any channel.
+func (x *RelayIndex) Update(l *Lineup) (changed bool) {
+	if x.inputs == nil {
+		x.inputs, x.titles = map[string][]catalog.Relayed{}, map[string][]string{}
+	}
+	names, all := l.Advance(&x.cursor)
+	if own := slices.Concat(l.ownAddresses(), l.machineHosts()); all || !slices.Equal(own, x.own) {
+		x.own = own
+		names = slices.AppendSeq(l.known(), maps.Keys(x.inputs))
+	}
+	for _, name := range names {
+		setList(x.inputs, name, l.Relays(name))
+	}
+	if l.Catalog != nil {
+		if ids := l.Catalog.IDState(); ids != x.ids {
+			x.ids = ids
+			names = slices.AppendSeq(names, maps.Keys(x.inputs))
+		}
+	}
+	for _, name := range names {
+		changed = setList(x.titles, name, l.titlesOf(name, x.inputs[name])) || changed
+	}
+	return changed
+}
+
+// Names returns the channels for which [Lineup.RelayedTitles] had any at the last Update, in no order.
+func (x *RelayIndex) Names() []string { return slices.Collect(maps.Keys(x.titles)) }
+
+// setList replaces the list of a name, and reports whether it was another. An empty one removes the name.
+func setList[T comparable](all map[string][]T, name string, list []T) (changed bool) {
+	changed = !slices.Equal(all[name], list)
+	all[name] = list
+	if len(list) == 0 {
+		delete(all, name)
+	}
+	return changed
+}
