@@ -261,17 +261,29 @@ func (e *Encoder) rest(ctx context.Context, c *channel) bool {
 	}
 }
 
-// withdrawEvery is how often the origin is told again to withdraw an idle channel that it still has.
-const withdrawEvery = 2 * time.Second
+// The origin is told again to withdraw an idle channel that it still has: at each of the first withdrawRounds, and then once
+// in as many.
+const (
+	withdrawEvery  = 2 * time.Second
+	withdrawRounds = 5
+)
 
 // keepWithdrawn wakes the idle channels that the origin has, until ctx is done: an upload may be late, or the origin may not
 // have known yet that it leads the channel. All other idle channels sleep until a viewer comes, however many they are.
 func (e *Encoder) keepWithdrawn(ctx context.Context) {
+	var rounds map[string]int // for which each has been idle
 	for range loop.OnBeat(ctx, withdrawEvery) {
+		before := rounds
+		rounds = make(map[string]int, len(before))
 		for _, name := range e.opts.Origin.RunningChannels() {
-			if c := e.demanded(name); c != nil && c.demand.openedAt().IsZero() {
+			c, n := e.demanded(name), before[name]
+			if c == nil || !c.demand.openedAt().IsZero() {
+				continue
+			}
+			if n < withdrawRounds || n%withdrawRounds == 0 {
 				loop.Wake(c.demand.wake)
 			}
+			rounds[name] = n + 1
 		}
 	}
 }

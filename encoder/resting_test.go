@@ -49,10 +49,10 @@ func TestAnIdleChannelWakesOnlyWhileTheOriginHasIt(t *testing.T) {
 		o.mu.Lock()
 		o.running = []string{"late", "of-a-publisher"}
 		o.mu.Unlock()
-		time.Sleep(withdrawEvery)
+		time.Sleep(3 * withdrawRounds * withdrawEvery)
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		if o.rests["never"] != 1 || o.rests["late"] != 2 || len(o.rests) != 2 {
+		if o.rests["never"] != 1 || o.rests["late"] != 1+withdrawRounds+2 || len(o.rests) != 2 {
 			t.Errorf("the channels were withdrawn so often: %v", o.rests)
 		}
 	})
