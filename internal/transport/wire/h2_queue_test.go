@@ -27,7 +27,7 @@ func inBothForms(t *testing.T, test func(t *testing.T, query string)) {
 func TestTheQueueFollowsTheViewersForm(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	const short, long = 280 << 10, 1 << 20 // with the 128 KiB that the client's kernel holds
+	const short, long = 280 << 10, 3 << 19 // with the 128 KiB that the client's kernel holds
 	f := func(name string, change func(p *slowPlayer)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -74,10 +74,10 @@ func TestALineThatCollapsesKeepsItsStream(t *testing.T) {
 	inBothForms(t, func(t *testing.T, query string) {
 		p := newSlowPlayer(t, map[string]int{"/3": 32 << 20, "/1": 1}, 1<<30, 8<<10)
 		p.ask("/3", 1)
-		before := p.until(2<<20, 1)
+		before := p.until(4<<20, 1)
 		p.query = query
 		p.ask("/1", 3)
-		p.line.rate.Store(100 << 10)
-		p.until(before+1<<20, 1)
+		p.line.rate.Store(200 << 10)
+		p.until(before+7<<18, 1)
 	})
 }

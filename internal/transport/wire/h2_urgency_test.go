@@ -94,6 +94,7 @@ func TestSoundOvertakesPictures(t *testing.T) {
 	t.Parallel()
 	const sound, picture = 256 << 10, 2 << 20
 	p := newSlowPlayer(t, map[string]int{"/3": picture, "/2": sound}, 4<<20, 0)
+	p.query = blockingReload
 	pictures := []uint32{1, 3, 5, 7}
 	p.ask("/3", pictures...)
 	asked := p.until(1<<20, pictures...)
@@ -165,7 +166,7 @@ func TestASlowReaderThatStopsLosesItsConnection(t *testing.T) {
 			t.Fatal(err)
 		}
 		eventually(t, "the end of the connection", func() bool { return sent.Load() > 0 && s.fast.open.Load() == 0 })
-		if held := sent.Load() - read; held > 1<<20 {
+		if held := sent.Load() - read; held > 7<<18 {
 			t.Errorf("%d bytes were encrypted beyond what the client read", held)
 		}
 	})

@@ -38,6 +38,7 @@ type http2 struct {
 	lingered time.Duration    // for how long it lingers
 	lingers  bool             // all was sent, and the connection stays open until the client has it
 	opened   int              // streams since the last send
+	muted    bool             // the kernel does not tell of a few bytes from the client
 	listed   bool             // it is in the loop's round
 }
 
@@ -63,6 +64,9 @@ func (h *http2) heard(writable bool) {
 		h.cut(adapter.ErrClientGone)
 		return
 	}
+	if writable && h.muted { // a request may wait there that is more urgent than the next write
+		c.more, c.tls.readable = true, true
+	}
 	for !c.gone && !h.Failed() && (c.more || c.halfClosed) {
 		if l.allowance <= 0 {
 			l.later(c)
@@ -70,8 +74,11 @@ func (h *http2) heard(writable bool) {
 		}
 		h.read()
 	}
-	if writable || !c.tls.full() && !h.steady.draining() || h.opened > 0 {
+	switch {
+	case writable, h.opened > 0, !c.tls.full() && !h.steady.draining():
 		h.list()
+	case h.steady.draining() && !c.gone:
+		h.mute()
 	}
 }
 
@@ -209,6 +216,7 @@ func (h *http2) check(now time.Time) {
 		return
 	}
 	h.relaxQueue(now)
+	h.unmute()                      // the queue may take long, and the client has to be heard in time
 	excused := h.hasSlowedDown(now) // that time is charged to the connection, and not to its streams
 	if h.waitsForLine() && h.tooSlow(waited) {
 		h.cut(adapter.ErrTooSlow)

@@ -19,6 +19,7 @@ func (h *http2) shortenQueue(now time.Time) {
 			h.lead.now = leadFor(float64(h.steady.rate))
 		}
 		h.steady = steadyQueue{}
+		h.unmute()
 		h.c.socket.limitBacklog(h.lead.unsent())
 	}
 	h.shortUntil = seconds(now.Add(shortQueueFor))
@@ -63,7 +64,25 @@ func (h *http2) awaitsRefill() bool {
 	}
 	h.steady.drained(h.c.socket.backlog(), time.Now())
 	h.c.socket.limitBacklog(h.backlogLimit())
+	h.unmute()
 	return false
+}
+
+// mute leaves what the client sends in the socket until the queue is low, or that is a whole record. Some clients open
+// their windows after every frame, and nothing could be sent to them before anyway.
+func (h *http2) mute() {
+	if !h.muted {
+		h.muted = true
+		h.c.socket.tellFrom(maxRecord)
+	}
+}
+
+// unmute has the kernel tell of every byte again, also of those that have come meanwhile.
+func (h *http2) unmute() {
+	if h.muted {
+		h.muted = false
+		h.c.socket.tellFrom(1)
+	}
 }
 
 // waitsForLine reports whether the connection may send no data until the kernel has sent more.

@@ -124,8 +124,14 @@ func (s socket) ioctl(request uintptr) int {
 }
 
 // limitBacklog has the socket count as full when n bytes are not on their way yet.
-func (s socket) limitBacklog(n int) {
-	_ = unix.SetsockoptInt(int(s), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n)
+func (s socket) limitBacklog(n int) { s.set(unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, int32(n)) }
+
+// tellFrom has the kernel tell of what the client sends only once that is n bytes, or the client has closed its half.
+func (s socket) tellFrom(n int) { s.set(unix.SOL_SOCKET, unix.SO_RCVLOWAT, int32(n)) }
+
+// set sets an option. An ordinary call would wake the scheduler's monitor thread, which costs more than the call.
+func (s socket) set(level, option uintptr, value int32) {
+	_, _, _ = syscall.RawSyscall6(unix.SYS_SETSOCKOPT, uintptr(s), level, option, uintptr(unsafe.Pointer(&value)), unsafe.Sizeof(value), 0)
 }
 
 // writable reports whether the socket has room and its backlog is below half of the limit. If not, the kernel sends

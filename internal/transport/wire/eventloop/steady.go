@@ -15,11 +15,18 @@ type steadyQueue struct {
 const (
 	firstSteady = 2 * mostLead
 	leastSteady = 2 * leastLead
-	mostSteady  = 640 << 10 // it is what a viewer waits for whose line has collapsed
+	mostSteady  = 1280 << 10 // it is what a viewer waits for whose line has collapsed
 
-	// steadyTime is how long a full queue may take to leave, unless it is the least one.
-	steadyTime = 400 * time.Millisecond
+	// overdueAfter is longer than any queue takes on the line that it was made for.
+	overdueAfter = time.Second
 )
+
+// steadyFor returns the size of a queue for a line that takes rate bytes a second. It lasts a tenth of a second for each
+// Mbit/s, within bounds. The slowest lines are always busy, so every seek waits for their queue, and they take few bytes.
+func steadyFor(rate float64) float64 {
+	mbit := rate * 8 / 1e6
+	return rate * min(max(mbit/10, 0.25), 0.75)
+}
 
 // low is below how many bytes the queue is filled again, so that the line is never idle.
 func (q *steadyQueue) low() int { return max(int(q.size)/8, leastLead) }
@@ -29,16 +36,16 @@ func (q *steadyQueue) draining() bool { return q.filled > 0 }
 
 // overdue reports whether the line has become much slower than the queue is long.
 func (q *steadyQueue) overdue(now time.Time) bool {
-	return q.draining() && q.size > leastSteady && now.Sub(q.since) > 2*steadyTime
+	return q.draining() && q.size > leastSteady && now.Sub(q.since) > overdueAfter
 }
 
 // drained learns the line's rate from how many bytes are left, and ends the wait.
 func (q *steadyQueue) drained(left int, now time.Time) {
-	took := now.Sub(q.since)
-	rate := max(float64(int(q.filled)-left)/(took+1).Seconds(), 1)
+	sent := float64(int(q.filled) - left)
+	rate := max(sent/(now.Sub(q.since)+1).Seconds(), 1)
 	q.filled, q.rate = 0, float32(rate)
-	fit, size := rate*steadyTime.Seconds(), float64(q.size)
-	if fit > size || took > steadyTime { // the kernel sends in bursts, so a short wait proves no slow line
+	fit, size := steadyFor(rate), float64(q.size)
+	if fit > size || fit < sent { // the kernel sends in bursts, so a short wait proves no slow line
 		q.size = int32(max(leastSteady, min(fit, 2*size, mostSteady))) // a line that has paused takes much at once
 	}
 }
