@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"net/http"
@@ -8,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"weir/internal/protocol/api"
 	"weir/origin/catalog"
@@ -66,6 +69,7 @@ func compareMatches(a, b match) int {
 type channelSearch struct {
 	channelQuery
 	listing func(name string) catalog.Listing
+	text    searchText
 
 	total int
 	first []match // has all that may be on the page or before it
@@ -139,11 +143,14 @@ func (s *channelSearch) addResting(status string, names []string, counts *api.Ch
 // matchOf returns a channel's place, and whether it has the words of the query.
 func (s *channelSearch) matchOf(name, status string, l *catalog.Listing) (match, bool) {
 	m := match{name: name}
-	if len(s.words) > 0 && !s.matches(searched(name, l)) {
+	if len(s.words) > 0 {
+		s.text.set(name, l)
+	}
+	if !s.text.hasAll(s.words) {
 		return m, false
 	}
 	if s.best != "" {
-		m.distance = distance(name, l, s.best)
+		m.distance = s.text.distance(s.best)
 	}
 	if s.order == "status" {
 		m.status = slices.Index(api.Statuses, status)
@@ -216,17 +223,45 @@ func groupProblems(troubled []match) []api.Problem {
 	return groups.List()
 }
 
-// searched returns the text of a channel that q is looked for in.
-func searched(name string, l *catalog.Listing) string {
-	return strings.ToLower(name + " " + l.Title + " " + strings.TrimPrefix(strconv.Itoa(l.Number), "0") + " " + strings.Join(l.Tags, " "))
+// A searchText is the text of a channel that q is looked for in, in lower case. One serves all channels in turn.
+type searchText struct {
+	all                 []byte
+	name, title, number []byte // parts of all; the title has a space on each side
+}
+
+func (t *searchText) set(name string, l *catalog.Listing) {
+	t.all = appendWord(t.all[:0], name)
+	title := len(t.all)
+	t.all = appendWord(t.all, l.Title)
+	number := len(t.all)
+	if l.Number != 0 {
+		t.all = strconv.AppendInt(t.all, int64(l.Number), 10)
+	}
+	t.name, t.title, t.number = t.all[:title-1], t.all[title-1:number], t.all[number:]
+	t.all = append(t.all, ' ')
+	for _, tag := range l.Tags {
+		t.all = appendWord(t.all, tag)
+	}
+}
+
+// appendWord appends a text in lower case, and a space.
+func appendWord(to []byte, text string) []byte {
+	for _, r := range text {
+		to = utf8.AppendRune(to, unicode.ToLower(r))
+	}
+	return append(to, ' ')
+}
+
+func (t *searchText) hasAll(words []string) bool {
+	return !slices.ContainsFunc(words, func(word string) bool { return !bytes.Contains(t.all, []byte(word)) })
 }
 
 // distance is 0 for a channel whose name or number is the text, 1 if its title has the text as whole words, and else 2.
-func distance(name string, l *catalog.Listing, text string) int {
+func (t *searchText) distance(text string) int {
 	switch {
-	case name == text || strconv.Itoa(l.Number) == text:
+	case string(t.name) == text || string(t.number) == text:
 		return 0
-	case strings.Contains(" "+strings.ToLower(l.Title)+" ", " "+text+" "):
+	case bytes.Contains(t.title, []byte(" "+text+" ")):
 		return 1
 	}
 	return 2

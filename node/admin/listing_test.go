@@ -103,4 +103,6 @@ func TestAPageOfChannelsDescribesOnlyThatPage(t *testing.T) {
 	f("limit=2&state=stopped", 43, "c000", "c007")
 	f("state=problem", failing+1, "c001", "c050", "c150", "c250")
 	f("q=channel+299&order=name", 1, "c299")
+	f("q=CHANNEL+29&order=name&limit=2", 16, "c029", "c071")
+	f("q=29&order=name&limit=3", 16, "c271", "c029", "c071") // by its number, its title, and a part of its number
 }

@@ -368,8 +368,8 @@ func wanted(t reflect.Type, tag reflect.StructTag) string {
 
 // fieldOf returns the field of struct type t whose key is name.
 func fieldOf(t reflect.Type, name string) (reflect.StructField, bool) {
-	if t == reflect.TypeFor[Channel]() {
-		f, ok := channelFields()[name]
+	if byKey := indexedFields()[t]; byKey != nil {
+		f, ok := byKey[name]
 		return f, ok
 	}
 	for f := range fields(t) {
@@ -380,12 +380,21 @@ func fieldOf(t reflect.Type, name string) (reflect.StructField, bool) {
 	return reflect.StructField{}, false
 }
 
-// channelFields returns the fields of a channel by their keys. An import decodes thousands of channels.
-var channelFields = sync.OnceValue(func() map[string]reflect.StructField {
-	all := map[string]reflect.StructField{}
-	for f := range fields(reflect.TypeFor[Channel]()) {
-		all[f.Tag.Get("yaml")] = f
+// indexedFields returns the fields of a config's sections by their keys. An import decodes thousands of channels, and a
+// change of a setting lists all others several times.
+var indexedFields = sync.OnceValue(func() map[reflect.Type]map[string]reflect.StructField {
+	all := map[reflect.Type]map[string]reflect.StructField{}
+	var index func(t reflect.Type)
+	index = func(t reflect.Type) {
+		all[t] = map[string]reflect.StructField{}
+		for f := range fields(t) {
+			all[t][f.Tag.Get("yaml")] = f
+			if f.Type.Kind() == reflect.Struct {
+				index(f.Type)
+			}
+		}
 	}
+	index(reflect.TypeFor[Serve]())
 	return all
 })
 
