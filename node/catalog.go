@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/base/loop"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
 	"weir/node/channels"
@@ -36,6 +37,7 @@ type catalogFeed struct {
 	refusals images.Refusals
 	images   *images.Store // set by serveImages
 	inputs   *territories.InputLog
+	behind   chan struct{} // has a signal while there is a backlog
 
 	// Only contents and changes use what follows: the last contents, and what they were made of.
 	last      *catalog.Contents
@@ -43,6 +45,7 @@ type catalogFeed struct {
 	settings  catalogSettings
 	cursor    channels.Cursor         // up to which the catalogue has the changes of channels
 	stale     []string                // further channels that it has to receive again
+	backlog   []string                // those that it receives bit by bit, after a change that concerns all
 	scheduled []string                // the channels that had schedules at from.schedules
 	undefined map[string]bool         // what UndefinedNames returned at the cursor
 	listed    *channels.FleetListings // those that the catalogue has
@@ -104,7 +107,7 @@ var (
 )
 
 func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *catalogFeed, err error) {
-	p = &catalogFeed{catalogOptions: with, config: env.config, inputs: territories.NewInputLog(with.records)}
+	p = &catalogFeed{catalogOptions: with, config: env.config, inputs: territories.NewInputLog(with.records), behind: make(chan struct{}, 1)}
 	o := catalog.Options{
 		Records:       p.records,
 		Library:       &catalogLibrary{inForce: env.config, videos: p.videos, listings: p.listings},
@@ -145,6 +148,7 @@ func (p *catalogFeed) serve(env *originEnv, cfg *config.Origin, next web.Handler
 	}
 	env.warnOf(p.served.Warnings)
 	env.life.background("catalogue", p.served.Run)
+	env.life.background("backlog of the catalogue", p.clearBacklog)
 	if p.others.inFleet {
 		env.life.background("listings for the fleet", p.lineup.ReportGone)
 	}
@@ -215,8 +219,8 @@ func (p *catalogFeed) sourcesNow() catalogSources {
 	return from
 }
 
-// contents returns what the origin has besides videos and assets. The catalogue makes one call at a time. The channels
-// are listed anew only if all of them may have changed: otherwise changes brings the difference.
+// contents returns what the origin has besides videos and assets. The catalogue makes one call at a time. Only the first
+// contents have the channels, and changes brings the differences.
 func (p *catalogFeed) contents() *catalog.Contents {
 	names, all := p.lineup.Advance(&p.cursor)
 	was, from, settings := p.from, p.sourcesNow(), p.settings
@@ -224,18 +228,21 @@ func (p *catalogFeed) contents() *catalog.Contents {
 		settings = catalogSettingsOf(from.config, from.edge)
 		all = all || !settings.sameForChannels(&p.settings)
 	}
-	all = all || (from.fleet == nil) != (was.fleet == nil)
+	isFirst := p.last == nil || (from.fleet == nil) != (was.fleet == nil)
 	p.from, p.stale = from, names
-	if !all && from.restreams != was.restreams {
+	if all && !isFirst {
+		p.backlog = p.allNames()
+	}
+	if !isFirst && from.restreams != was.restreams {
 		p.stale = slices.AppendSeq(p.stale, maps.Keys(was.restreams.Into))
 		p.stale = slices.AppendSeq(p.stale, maps.Keys(from.restreams.Into))
 	}
-	if all || from.schedules != was.schedules {
+	if isFirst || from.schedules != was.schedules {
 		scheduled := p.schedules.Names()
 		p.stale = slices.Concat(p.stale, p.scheduled, scheduled)
 		p.scheduled = scheduled
 	}
-	if !all && from.encrypted == was.encrypted && from.guides == was.guides && from.refusals == was.refusals &&
+	if !isFirst && from.encrypted == was.encrypted && from.guides == was.guides && from.refusals == was.refusals &&
 		errors.Is(from.unavailable, was.unavailable) && reflect.DeepEqual(settings, p.settings) {
 		return p.last
 	}
@@ -248,7 +255,7 @@ func (p *catalogFeed) contents() *catalog.Contents {
 	c.PastInputs = p.inputs.Of
 	c.RefusesImage = func(ref catalog.ImageRef) bool { return p.refusals.Has(images.Source(ref)) }
 	c.Guides, c.GuideHosts = from.guides.After(cfg.Catalog.Guide)
-	if all {
+	if isFirst {
 		c.Channels = p.allChannels(c.Zone)
 	} else {
 		c.KeepsChannels = true
@@ -257,60 +264,96 @@ func (p *catalogFeed) contents() *catalog.Contents {
 	return c
 }
 
+// allNames returns the channels that the catalogue may have.
+func (p *catalogFeed) allNames() []string {
+	switch {
+	case p.others.fleet == nil:
+		return p.lineup.NamesWith(p.undefined)
+	case p.from.fleet == nil:
+		return nil
+	}
+	return append(p.from.fleet.Names(), p.lineup.APINames()...)
+}
+
 // allChannels returns the channels for contents that replace all that the catalogue has.
 func (p *catalogFeed) allChannels(zone *time.Location) (all []catalog.Channel) {
-	p.stale, p.listed = nil, p.from.fleet
+	p.stale, p.backlog, p.listed = nil, nil, p.from.fleet
 	if p.others.fleet == nil {
 		p.undefined = p.lineup.UndefinedNames()
-		for _, name := range p.lineup.NamesWith(p.undefined) {
-			all = append(all, p.channel(name, channels.ListingOf(new(p.lineup.Settings(name))), zone))
-		}
-	} else if p.listed != nil {
-		for _, x := range p.fleetChannels(append(p.listed.Names(), p.lineup.APINames()...)) {
-			if x != nil { // else it was removed meanwhile
-				all = append(all, *x)
-			}
+	}
+	for _, c := range p.channels(p.allNames(), zone) {
+		if c != nil { // else it was removed meanwhile
+			all = append(all, *c)
 		}
 	}
 	return all
 }
 
-// changes returns the channels that differ from what the catalogue has.
+// relistAtOnce is how many channels of the backlog the catalogue receives in one call, for which its readers wait.
+const relistAtOnce = 100
+
+// changes returns the channels that differ from what the catalogue has, and some of the backlog.
 func (p *catalogFeed) changes() map[string]*catalog.Channel {
-	if p.others.fleet != nil {
-		return p.fleetChanges()
+	names := append(p.stale, p.comingAndGoing()...)
+	n := min(len(p.backlog), relistAtOnce)
+	names = append(names, p.backlog[:n]...)
+	p.stale, p.backlog = nil, p.backlog[n:]
+	if len(p.backlog) > 0 {
+		loop.Wake(p.behind)
 	}
-	l := p.lineup
-	undefined := l.UndefinedNames()
-	names := append(p.stale, channels.Differing(p.undefined, undefined)...)
-	p.stale, p.undefined = nil, undefined
-	if len(names) == 0 {
-		return nil
-	}
-	changed, inFile := map[string]*catalog.Channel{}, l.Config().Channels.InFile()
-	for _, name := range names {
-		changed[name] = nil
-		if _, named := inFile[name]; named || undefined[name] || l.Added.Definition(name) != nil {
-			changed[name] = new(p.channel(name, channels.ListingOf(new(l.Settings(name))), p.last.Zone))
+	return p.channels(names, p.last.Zone)
+}
+
+// clearBacklog has the catalogue take the backlog without waiting for requests, until ctx is done.
+func (p *catalogFeed) clearBacklog(ctx context.Context) error {
+	for {
+		select {
+		case <-p.behind:
+			p.served.TakeChanges()
+		case <-ctx.Done():
+			return nil
 		}
 	}
-	return changed
 }
 
-// fleetChanges is changes in a fleet.
-func (p *catalogFeed) fleetChanges() map[string]*catalog.Channel {
-	if p.listed == nil {
+// comingAndGoing returns the channels that have changed since its last call, but not by this node's config or the API.
+func (p *catalogFeed) comingAndGoing() []string {
+	if p.others.fleet == nil {
+		was := p.undefined
+		p.undefined = p.lineup.UndefinedNames()
+		return channels.Differing(was, p.undefined)
+	}
+	if p.listed == p.from.fleet {
 		return nil
 	}
-	names := p.stale
-	if p.listed != p.from.fleet { // the schedules were configured anew with it
-		names = slices.Concat(names, p.from.fleet.Differences(p.listed, p.lineup.APINames), p.schedules.Names())
+	names, all := p.from.fleet.Differences(p.listed)
+	p.listed = p.from.fleet
+	if all {
+		p.backlog = p.allNames()
 	}
-	p.stale, p.listed = nil, p.from.fleet
-	return p.fleetChannels(names)
+	return append(names, p.schedules.Names()...) // they were configured anew with it
 }
 
-// fleetChannels returns some channels for the catalogue, with nil for one that the fleet does not list.
+// channels returns some channels for the catalogue, with nil for one that is not listed.
+func (p *catalogFeed) channels(names []string, zone *time.Location) map[string]*catalog.Channel {
+	switch {
+	case len(names) == 0 || p.others.fleet != nil && p.listed == nil:
+		return nil
+	case p.others.fleet != nil:
+		return p.fleetChannels(names)
+	}
+	l := p.lineup
+	some, inFile := make(map[string]*catalog.Channel, len(names)), l.Config().Channels.InFile()
+	for _, name := range names {
+		some[name] = nil
+		if _, named := inFile[name]; named || p.undefined[name] || l.Added.Definition(name) != nil {
+			some[name] = new(p.channel(name, channels.ListingOf(new(l.Settings(name))), zone))
+		}
+	}
+	return some
+}
+
+// fleetChannels is channels in a fleet, where each has the zone of its node.
 func (p *catalogFeed) fleetChannels(names []string) map[string]*catalog.Channel {
 	some, zones := map[string]*catalog.Channel{}, map[string]*time.Location{}
 	for _, name := range names {

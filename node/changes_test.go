@@ -1,15 +1,18 @@
 package node
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"net/url"
 	"runtime"
+	"slices"
 	"testing"
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
+	"weir/node/config"
 )
 
 // An operator with a partner's long list adds, changes and removes a channel as quickly as one with a short list. A pass
@@ -152,4 +155,36 @@ func TestASettingAndAPageCostLittleBesideThousands(t *testing.T) {
 	if laterPage > page+many*200 { // it has their names
 		t.Error("a page describes other channels")
 	}
+}
+
+// While thousands of channels take new defaults, a request waits for only a few of them.
+func TestTheCatalogueTakesAChangeOfAllChannelsBitByBit(t *testing.T) {
+	cfg := originConfig()
+	cfg.Ingest.MaxChannels = 1000
+	o, err := newOrigin(Options[config.Origin]{Config: cfg})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer o.Close()
+	all := map[string]json.RawMessage{}
+	for i := range 3*relistAtOnce + 1 {
+		all[fmt.Sprint("c", i)] = []byte(`{"input": "http://127.0.0.1:9/"}`)
+	}
+	if err := o.lineup.Added.DefineAll(all); err != nil {
+		t.Fatal(err)
+	}
+	o.catalog.served.TakeChanges()
+	next := *o.live.get()
+	next.Channels.Defaults.Description = "New"
+	o.live.current.Store(&next)
+
+	listing := o.catalog.served.Listings() // it shows later changes, and does not look for them
+	lacking := func() int {
+		return len(slices.DeleteFunc(o.lineup.Added.Names(), func(name string) bool { return listing(name).Description == "New" }))
+	}
+	if n := len(all) - lacking(); n != relistAtOnce {
+		t.Errorf("a request has waited for %d channels", n)
+	}
+	go o.catalog.clearBacklog(t.Context())
+	eventually(t, "the others follow without a request", func() bool { return lacking() == 0 })
 }

@@ -174,32 +174,34 @@ func firstListing(all map[string]*listings, name string, nodes ...[]string) (usu
 	return usual
 }
 
-// Differences returns the channels that were added, changed or removed since old. A name may come twice. added returns
-// the channels of the API.
-func (m *FleetListings) Differences(old *FleetListings, added func() []string) []string {
-	names := m.placed.Differences(old.placed)
+// Differences returns the channels that were added, changed or removed since old. A name may come twice. all: the
+// defaults have changed, and so may have any other channel.
+func (m *FleetListings) Differences(old *FleetListings) (names []string, all bool) {
+	names = m.placed.Differences(old.placed)
 	if m.NodeListings == old.NodeListings {
-		return names
+		return names, false
 	}
-	if maps.EqualFunc(m.byNode, old.byNode, sameButForGone) {
-		for node, x := range m.byNode {
-			names = slices.Concat(names, x.Gone, old.byNode[node].Gone)
-		}
-		return names
+	for _, x := range slices.AppendSeq(slices.Collect(maps.Values(m.byNode)), maps.Values(old.byNode)) {
+		names = append(names, x.Gone...)
 	}
-	for _, name := range distinct(slices.Concat(m.Names(), old.Names(), added())) {
-		if m.Has(name) != old.Has(name) || m.inFile[name] != old.inFile[name] || !reflect.DeepEqual(m.Of(name), old.Of(name)) {
+	names = append(names, Differing(m.inFile, old.inFile)...)
+	for name := range m.inFile {
+		if !reflect.DeepEqual(m.Of(name), old.Of(name)) {
 			names = append(names, name)
 		}
 	}
-	return names
+	return names, !reflect.DeepEqual(m.defaults(), old.defaults())
 }
 
-// sameButForGone reports whether two listings of a node differ at most in the channels that have gone.
-func sameButForGone(a, b *listings) bool {
-	like := *a
-	like.Gone = b.Gone
-	return reflect.DeepEqual(&like, b)
+// defaults returns, by node, the listing of the channels that no config file names.
+func (m *NodeListings) defaults() map[string]Listing {
+	all := map[string]Listing{}
+	for node, x := range m.byNode {
+		if x.Defaults != nil {
+			all[node] = firstListing(m.byNode, "", []string{node})
+		}
+	}
+	return all
 }
 
 // ReportGone reports to the fleet when a channel has gone from this origin or is back, until ctx is done.

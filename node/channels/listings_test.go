@@ -42,8 +42,11 @@ func TestListingsDifferOnlyInWhatHasChanged(t *testing.T) {
 	}
 	f := func(before, after string, want ...string) {
 		t.Helper()
-		got := distinct(merged(after).Differences(merged(before), func() []string { return []string{"added"} }))
-		if !slices.Equal(got, want) {
+		got, all := merged(after).Differences(merged(before))
+		if all {
+			got = append(got, "all")
+		}
+		if !slices.Equal(distinct(got), want) {
 			t.Errorf("they differ in %v, want %v", got, want)
 		}
 	}
@@ -51,5 +54,7 @@ func TestListingsDifferOnlyInWhatHasChanged(t *testing.T) {
 	f(`{}`, `{"gone": ["one"]}`, "one")
 	f(`{"gone": ["two"]}`, `{}`, "two")
 	f(`{}`, `{"channels": {"two": {"depth": 1}}, "gone": ["one"]}`, "one", "two")
-	f(`{}`, `{"defaults": {"depth": 1}}`, "added", "one", "two")
+	f(`{}`, `{"defaults": {"depth": 1}}`, "all")
+	f(`{"defaults": {}}`, `{"defaults": {}, "zone": "Europe/Rome"}`, "all")
+	f(`{"defaults": {}}`, `{"defaults": {}, "channels": {"two": {}}}`, "two")
 }

@@ -1,5 +1,8 @@
 package catalog
 
+// TakeChanges has the catalogue call [Options.Contents] and [Options.Changes] once, as each request does.
+func (c *Catalog) TakeChanges() { c.view() }
+
 // Listings returns a function that gives what the catalogue says of each channel now. It is quick for many channels.
 func (c *Catalog) Listings() func(name string) Listing {
 	v := c.view()
