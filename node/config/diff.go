@@ -103,7 +103,9 @@ func differ(a, b reflect.Value, key string, live bool, running []string, out *[]
 // diff compares the entries of channels.
 func (c *Channels) diff(next *Channels, key string, running []string, out *[]Change) {
 	for _, name := range c.namesWith(next) {
-		differ(reflect.ValueOf(c.entry(name)), reflect.ValueOf(next.entry(name)), join(key, name), c.appliesAll(next, name, running), running, out)
+		if was, now := c.entry(name), next.entry(name); !reflect.DeepEqual(&was, &now) { // that is much quicker than differ
+			differ(reflect.ValueOf(was), reflect.ValueOf(now), join(key, name), c.appliesAll(next, name, running), running, out)
+		}
 	}
 }
 
@@ -243,7 +245,9 @@ func withLive(c, next Channel) Channel {
 }
 
 func channelDiff(a, b Channel) (out []Change) {
-	differ(reflect.ValueOf(a), reflect.ValueOf(b), "", false, nil, &out)
+	if !reflect.DeepEqual(&a, &b) {
+		differ(reflect.ValueOf(a), reflect.ValueOf(b), "", false, nil, &out)
+	}
 	return out
 }
 

@@ -30,8 +30,8 @@ func (c *Origin) checkSandbox(s *source) {
 	sandbox := c.Sandbox()
 	for _, name := range slices.Sorted(maps.Keys(c.Channels.Named)) {
 		for _, text := range c.Channels.Named[name].Input {
-			if in, err := input.Parse(text); err == nil && in.FileName() != "" && sandbox.Withholds(in.FileName()) {
-				s.warnf("channels."+name+".input", "FFmpeg may not read %s, which is among weir's own files: move it, or set encoder.confine to false", in.ShownFileName())
+			if in, err := input.Check(text); err == nil && in.FileName != "" && sandbox.Withholds(in.FileName) {
+				s.warnf("channels."+name+".input", "FFmpeg may not read %s, which is among weir's own files: move it, or set encoder.confine to false", in.ShownFileName)
 			}
 		}
 	}
