@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"net/url"
 	"testing"
 	"time"
 
@@ -10,10 +11,11 @@ import (
 	"weir/node/config"
 )
 
-// BenchmarkAddingAChannel adds on-demand channels by the API beside few and beside many. Run it with -benchtime 30x.
-func BenchmarkAddingAChannel(b *testing.B) {
+// BenchmarkBesideOtherChannels adds a channel, changes a setting and gets a page by the API, beside few on-demand channels
+// and beside many. Run it with -benchtime 30x.
+func BenchmarkBesideOtherChannels(b *testing.B) {
 	for _, keptIn := range []string{"store", "file", "fleet"} {
-		for _, others := range []int{50, 1000, 5000} {
+		for _, others := range []int{200, 20_000} {
 			b.Run(fmt.Sprint(keptIn, "/", others), func(b *testing.B) {
 				cfg := originConfig()
 				cfg.Admin.Token, cfg.Ingest.MaxChannels = adminToken, 100_000
@@ -22,17 +24,17 @@ func BenchmarkAddingAChannel(b *testing.B) {
 				case "file":
 					cfg.Encoder.ChannelsFile = b.TempDir() + "/channels.json"
 				case "fleet":
-					cfg.Store.Dir = "" // making and closing 5,000 logs would take most of the run
+					cfg.Store.Dir = "" // making and closing 20,000 logs would take most of the run
 					cfg.Database = pgserver.Start(b).URL
 					cfg.Fleet.Listen, cfg.Fleet.Capacity = "127.0.0.1:0", 100_000
 				}
-				addChannelsBeside(b, cfg, others)
+				operateBeside(b, cfg, others)
 			})
 		}
 	}
 }
 
-func addChannelsBeside(b *testing.B, cfg *config.Origin, others int) {
+func operateBeside(b *testing.B, cfg *config.Origin, others int) {
 	const source = "http://127.0.0.1:9/" // no viewer opens it
 	must := func(_ any, err error) {
 		b.Helper()
@@ -58,9 +60,24 @@ func addChannelsBeside(b *testing.B, cfg *config.Origin, others int) {
 			b.Fatal("the encoder has not received the channels")
 		}
 	}
-	b.ReportAllocs()
-	for i := 0; b.Loop(); i++ {
-		name := fmt.Sprint("new-", i)
-		must(c.Define(b.Context(), name, map[string]any{"input": source + name, "on_demand": true}))
+	run := func(name string, do func(i int) (any, error)) {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for i := 0; b.Loop(); i++ {
+				if _, err := do(i); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
 	}
+	run("channel", func(i int) (any, error) {
+		name := fmt.Sprint("new-", i)
+		return c.Define(b.Context(), name, map[string]any{"input": source + name, "on_demand": true})
+	})
+	run("setting", func(i int) (any, error) {
+		return c.ChangeSettings(b.Context(), api.SettingsRequest{Set: map[string]any{"brand.name": fmt.Sprint("TV ", i)}})
+	})
+	run("page", func(int) (any, error) {
+		return c.FindChannels(b.Context(), url.Values{"limit": {"50"}, "order": {"status"}})
+	})
 }
