@@ -95,11 +95,6 @@ func catalogSettingsOf(cfg *config.Origin, edge *config.Edge) catalogSettings {
 	return s
 }
 
-// sameForChannels reports whether each channel is listed alike under two settings.
-func (s *catalogSettings) sameForChannels(other *catalogSettings) bool {
-	return s.catalog.TimeZone == other.catalog.TimeZone && slices.Equal(s.ownNames, other.ownNames)
-}
-
 var (
 	errCatalogBehind  = errors.New("the catalogue waits for what the other origin has")
 	errCatalogJoining = errors.New("the catalogue waits for the channels of the fleet")
@@ -226,7 +221,8 @@ func (p *catalogFeed) contents() *catalog.Contents {
 	was, from, settings := p.from, p.sourcesNow(), p.settings
 	if from.config != was.config || from.edge != was.edge {
 		settings = catalogSettingsOf(from.config, from.edge)
-		all = all || !settings.sameForChannels(&p.settings)
+		all = all || settings.catalog.TimeZone != p.settings.catalog.TimeZone
+		p.backlog = append(p.backlog, p.lineup.WithInputsAt(p.settings.ownNames, settings.ownNames)...)
 	}
 	isFirst := p.last == nil || (from.fleet == nil) != (was.fleet == nil)
 	p.from, p.stale = from, names

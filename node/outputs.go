@@ -31,7 +31,7 @@ func pushOutputs(env *originEnv, plan *outputPlan, finder media.Finder) *restrea
 // targets returns the outputs of each channel that has some.
 func (o *outputPlan) targets() map[string][]string {
 	l := o.lineup
-	names, all := l.Advance(&o.cursor)
+	names, all := l.AdvanceInputs(&o.cursor)
 	if all {
 		o.last = map[string][]string{}
 		names = l.NamesWith(nil)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"weak"
 
 	"weir/node/config"
 )
@@ -14,7 +15,15 @@ import (
 // only in other keys share one, so that changing those costs nothing for each channel.
 type basis struct {
 	commonKeys
-	definitions sync.Map // a *definition by name, since parsing is slow
+	definitions sync.Map                 // a *definition by name, since parsing is slow
+	prepared    atomic.Pointer[handover] // nil: the channels were not read beforehand
+}
+
+// A handover is what [Lineup.Prepare] has found out about the change from one basis to the next.
+type handover struct {
+	from     weak.Pointer[basis]
+	added    uint64   // the revision of the added channels at which it began
+	unusable []string // the channels that cannot be read under one of the two
 }
 
 // commonKeys are all that parsing, encoding and placing a channel read of a config, besides the channel's own entry.
@@ -119,6 +128,19 @@ func (l *Lineup) Advance(c *Cursor) (names []string, all bool) {
 		names = append(names, Differing(namesInFile(was.config), namesInFile(c.config))...)
 	}
 	return names, c.basis != was.basis
+}
+
+// AdvanceInputs is Advance for a reader that depends only on the inputs and outputs of channels, and on which of them are
+// unusable. Defaults have no outputs and seldom an input, so new ones concern few channels.
+func (l *Lineup) AdvanceInputs(c *Cursor) (names []string, all bool) {
+	was := c.basis
+	names, all = l.Advance(c)
+	h := c.basis.prepared.Load()
+	if !all || h == nil || h.from != weak.Make(was) || !slices.Equal(was.defaults.Input, c.basis.defaults.Input) {
+		return names, all
+	}
+	meanwhile, _ := l.Added.ChangedSince(h.added)
+	return slices.Concat(names, h.unusable, meanwhile), false
 }
 
 // differingEntries returns the channels whose entries differ between two configs.

@@ -89,3 +89,59 @@ func TestChannelsAreReadBeforeTheirDefaultsChange(t *testing.T) {
 		t.Error("the channels were not read beforehand")
 	}
 }
+
+// New defaults hold up no request that needs the inputs or the outputs of all channels.
+func TestNewDefaultsConcernTheInputsOfOnlyUnusableChannels(t *testing.T) {
+	l, change := followedLineup(t)
+	define := func(name, retention string) {
+		t.Helper()
+		if err := l.define(name, []byte(`{"input": "srt://a.example:9000", "retention": "`+retention+`"}`), noVeto); err != nil {
+			t.Fatal(err)
+		}
+	}
+	define("sport", "2h")
+	define("films", "2h")
+	var cursor Cursor
+	f := func(window time.Duration, meanwhile func(), want ...string) {
+		t.Helper()
+		next := *l.Config()
+		next.Channels.Defaults.Window = window
+		l.Prepare(&next)
+		meanwhile()
+		l.AdvanceInputs(&cursor)
+		change(func(c *config.Origin) { *c = next })
+		if names, all := l.AdvanceInputs(&cursor); all || !slices.Equal(distinct(names), want) {
+			t.Errorf("%v, all: %v, want %v", names, all, want)
+		}
+	}
+	f(time.Minute, func() {})
+	f(time.Hour, func() { define("sport", "2m") }, "news", "sport")
+	f(time.Minute, func() {}, "news", "sport")
+
+	change(func(c *config.Origin) { c.Channels.Defaults.Window = time.Hour })
+	if _, all := l.AdvanceInputs(&cursor); !all {
+		t.Error("defaults that were not prepared concern only some channels")
+	}
+}
+
+// A channel that reads from the service's new name is found, and so protected like the title that it relays.
+func TestANewAddressConcernsOnlyTheChannelsThatReadFromIt(t *testing.T) {
+	l, change := followedLineup(t)
+	if err := l.define("relay", []byte(`{"input": "https://TV.example/live/news/index.m3u8"}`), noVeto); err != nil {
+		t.Fatal(err)
+	}
+	change(func(c *config.Origin) {
+		c.Channels.Named = map[string]config.Channel{"old": {Input: []string{"http://old.example/live/news/index.m3u8"}}}
+	})
+	l.unusable() // it reads them
+	f := func(was, now string, want ...string) {
+		t.Helper()
+		if got := distinct(l.WithInputsAt([]string{was, "a.example"}, []string{now, "a.example"})); !slices.Equal(got, want) {
+			t.Errorf("from %q to %q: %v, want %v", was, now, got, want)
+		}
+	}
+	f("", "https://tv.example", "relay")
+	f("https://tv.example", "https://tv.example/weir", "relay")
+	f("http://old.example", "https://tv.example", "old", "relay")
+	f("", "https://other.example")
+}

@@ -2,6 +2,7 @@ package channels
 
 import (
 	"reflect"
+	"weak"
 
 	"weir/node/config"
 )
@@ -27,13 +28,17 @@ func (l *Lineup) CheckDefaults(next *config.Origin) error {
 // Prepare reads the added channels under a config that is about to come into force, if that changes them. Otherwise the
 // first reader after the change would have to, and others would wait for it.
 func (l *Lineup) Prepare(next *config.Origin) {
-	then := l.under(next)
-	if then.based().basis == l.based().basis {
+	now, then := l.based().basis, l.under(next)
+	if then.based().basis == now {
 		return
 	}
+	h := &handover{from: weak.Make(now), added: l.Added.Revision()}
 	for _, name := range l.Added.Names() {
-		then.parsed(name)
+		if then.parsed(name).err != nil || l.parsed(name).err != nil {
+			h.unusable = append(h.unusable, name)
+		}
 	}
+	then.based().basis.prepared.Store(h)
 }
 
 // FollowDefaults restarts the running channels if the service's settings have changed how they are published. old is the

@@ -55,7 +55,7 @@ func (l *Lineup) Restreams() *Restreams {
 // update reads the channels that have changed, and reports whether that may matter.
 func (x *restreamIndex) update(l *Lineup) (changed bool) {
 	was := x.cursor.config
-	names, all := l.Advance(&x.cursor)
+	names, all := l.AdvanceInputs(&x.cursor)
 	changed = x.cursor.config != was // it has the names and ports of this service
 	if all {
 		x.outputs, x.inputs = map[string][]string{}, map[string][]string{}

@@ -18,7 +18,7 @@ func (l *Lineup) unusable() map[string]string {
 	x := &l.unusables
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	names, all := l.Advance(&x.cursor)
+	names, all := l.AdvanceInputs(&x.cursor)
 	if all {
 		names, x.why = l.Added.Names(), map[string]string{}
 	}
