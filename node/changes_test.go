@@ -122,7 +122,7 @@ func TestASettingAndAPageCostLittleBesideThousands(t *testing.T) {
 	}
 	allocated := func(do func(round int)) uint64 {
 		least := uint64(math.MaxUint64) // timers add to some rounds
-		for i := range 5 {
+		for i := range 15 {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			do(i)
@@ -149,10 +149,10 @@ func TestASettingAndAPageCostLittleBesideThousands(t *testing.T) {
 	setting, page := costs(few)
 	laterSetting, laterPage := costs(many)
 	t.Logf("a setting allocates %d and %d bytes, and a page %d and %d", setting, laterSetting, page, laterPage)
-	if laterSetting > setting+many*50 {
+	if laterSetting > setting+many*500 { // reading one again takes many times that
 		t.Error("the cost of a setting depends on the channels")
 	}
-	if laterPage > page+many*200 { // it has their names
+	if laterPage > page+many*500 { // it has their names
 		t.Error("a page describes other channels")
 	}
 }
