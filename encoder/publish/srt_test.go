@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"os/exec"
 	"strings"
-	"syscall"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
