@@ -4,6 +4,7 @@ import (
 	"context"
 	"hash/crc32"
 	"html"
+	"time"
 
 	"weir/internal/protocol/lineup"
 )
@@ -18,6 +19,7 @@ const (
 type GuideVersion struct {
 	Tag  string
 	Runs map[string]lineup.Run // by guide ID
+	Read time.Time             // when an edition was made of it
 }
 
 // changes are what a reader of one version of the EPG lacks of the origin's.
@@ -39,7 +41,7 @@ func (s *Server) fetchChanges(ctx context.Context, known GuideVersion) *changes 
 	if versionOf(resp) == known.Tag {
 		return &changes{version: known}
 	}
-	c := &changes{version: GuideVersion{versionOf(resp), map[string]lineup.Run{}}, texts: map[string][]byte{}}
+	c := &changes{version: GuideVersion{Tag: versionOf(resp), Runs: map[string]lineup.Run{}}, texts: map[string][]byte{}}
 	if readJSON(ctx, lineup.OutlinePath, resp, &c.outline) != nil || c.outline.Head == "" || len(c.outline.Runs) > maxRows {
 		return nil
 	}

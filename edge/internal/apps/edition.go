@@ -98,7 +98,7 @@ func (s *Server) readEdition(ctx context.Context, zone *time.Location, earlier *
 	if err != nil {
 		return nil, err
 	}
-	return s.finishEdition(c, GuideVersion{versionOf(resp), runs.all()}, resp.Get("Content-Type"), earlier)
+	return s.finishEdition(c, GuideVersion{Tag: versionOf(resp), Runs: runs.all()}, resp.Get("Content-Type"), earlier)
 }
 
 // is reports whether an edition, which may be nil, has a version and can be read.
@@ -148,6 +148,7 @@ func (s *Server) finishEdition(c *cutter, version GuideVersion, contentType stri
 		return nil, fmt.Errorf("write the EPG to cluster.state_dir: %w", err)
 	}
 	s.metrics.wroteEPG(c.builder.Compressed, c.builder.Reused)
+	version.Read = time.Now()
 	e := newEdition(version, contentType, c.rows, set, earlier)
 	s.saveEdition(c.zone, e)
 	return e, nil

@@ -12,6 +12,10 @@ const (
 	// an app may not come back for a day.
 	renewalPatience = 5 * time.Second
 
+	// For the same reason a saved edition is served unchecked only in the moments after a start, and if it is recent.
+	uncheckedFor = time.Minute
+	maxSavedAge  = 24 * time.Hour
+
 	// The keeper of an EPG of more than largeEPG bytes rests restFactor times as long as a renewal took, so that one
 	// which changes all the time takes only a small share of one processor.
 	largeEPG   = 1 << 20
@@ -32,7 +36,7 @@ type keeper struct {
 	latest  *edition   // nil: there has been none
 	last    *renewal
 	failing bool
-	isSaved bool // latest is from before the start, and no renewal has ended
+	trusted time.Time // until then latest, which is from before the start, needs no check. A renewal ends that
 }
 
 // A renewal is one reading of the origin's EPG.
@@ -43,12 +47,12 @@ type renewal struct {
 	err     error
 }
 
-// peek returns the latest edition or nil, and whether it is the saved one and still unchecked.
+// peek returns the latest edition or nil, and whether it is the saved one and may be served unchecked.
 func (k *keeper) peek() (e *edition, isSaved bool) {
 	k.loaded.Do(k.restore)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.latest, k.isSaved
+	return k.latest, time.Now().Before(k.trusted)
 }
 
 func (k *keeper) restore() {
@@ -58,7 +62,10 @@ func (k *keeper) restore() {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.latest, k.isSaved = e, e != nil
+	k.latest = e
+	if e != nil && time.Since(e.version.Read) < maxSavedAge {
+		k.trusted = time.Now().Add(uncheckedFor)
+	}
 }
 
 // get returns the edition of a version, or the earlier one if that is not ready in time or cannot be read.
@@ -126,7 +133,7 @@ func (k *keeper) finish(r *renewal, e *edition, err error) (failedBefore bool) {
 	if err == nil {
 		k.latest = e
 	}
-	k.isSaved = false
+	k.trusted = time.Time{}
 	r.due, r.err = time.Now().Add(rest), err
 	failedBefore, k.failing = k.failing, err != nil
 	return failedBefore

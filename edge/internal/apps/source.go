@@ -67,7 +67,7 @@ func (s *Server) ScanGuide(ctx context.Context, known GuideVersion, add func(gui
 			add(id, p)
 		}
 	})
-	return GuideVersion{tag, runs.all()}, err
+	return GuideVersion{Tag: tag, Runs: runs.all()}, err
 }
 
 // GuideChanges are what a version of the EPG changes in an earlier one. A channel that its Runs lack has no programmes.
