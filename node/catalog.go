@@ -44,6 +44,7 @@ type catalogFeed struct {
 	from      catalogSources
 	settings  catalogSettings
 	cursor    channels.Cursor         // up to which the catalogue has the changes of channels
+	addresses channels.AddressCursor  // by which it has recognised their relays
 	stale     []string                // further channels that it has to receive again
 	backlog   []string                // those that it receives bit by bit, after a change that concerns all
 	scheduled []string                // the channels that had schedules at from.schedules
@@ -83,16 +84,12 @@ type catalogSources struct {
 type catalogSettings struct {
 	catalog     config.Catalog
 	takesFrames bool
-	ownNames    []string // an input with one of these relays a title
+	publicURL   string
+	listen      string
 }
 
-func catalogSettingsOf(cfg *config.Origin, edge *config.Edge) catalogSettings {
-	s := catalogSettings{catalog: cfg.Catalog, takesFrames: hasFFmpeg(cfg)}
-	s.ownNames = slices.Concat([]string{cfg.PublicURL, cfg.Catalog.URL, cfg.Listen}, cfg.Peer.Origins, cfg.TLS.ACME.Names)
-	if edge != nil {
-		s.ownNames = slices.Concat(s.ownNames, []string{edge.PublicURL}, edge.TLS.ACME.Names)
-	}
-	return s
+func catalogSettingsOf(cfg *config.Origin) catalogSettings {
+	return catalogSettings{catalog: cfg.Catalog, takesFrames: hasFFmpeg(cfg), publicURL: cfg.PublicURL, listen: cfg.Listen}
 }
 
 var (
@@ -220,9 +217,9 @@ func (p *catalogFeed) contents() *catalog.Contents {
 	names, all := p.lineup.Advance(&p.cursor)
 	was, from, settings := p.from, p.sourcesNow(), p.settings
 	if from.config != was.config || from.edge != was.edge {
-		settings = catalogSettingsOf(from.config, from.edge)
+		settings = catalogSettingsOf(from.config)
 		all = all || settings.catalog.TimeZone != p.settings.catalog.TimeZone
-		p.backlog = append(p.backlog, p.lineup.WithInputsAt(p.settings.ownNames, settings.ownNames)...)
+		p.backlog = append(p.backlog, p.lineup.AdvanceAddresses(&p.addresses)...)
 	}
 	isFirst := p.last == nil || (from.fleet == nil) != (was.fleet == nil)
 	p.from, p.stale = from, names

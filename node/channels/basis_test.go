@@ -134,14 +134,18 @@ func TestANewAddressConcernsOnlyTheChannelsThatReadFromIt(t *testing.T) {
 		c.Channels.Named = map[string]config.Channel{"old": {Input: []string{"http://old.example/live/news/index.m3u8"}}}
 	})
 	l.unusable() // it reads them
-	f := func(was, now string, want ...string) {
+	var cursor AddressCursor
+	l.AdvanceAddresses(&cursor)
+	f := func(publicURL string, want ...string) {
 		t.Helper()
-		if got := distinct(l.WithInputsAt([]string{was, "a.example"}, []string{now, "a.example"})); !slices.Equal(got, want) {
-			t.Errorf("from %q to %q: %v, want %v", was, now, got, want)
+		change(func(c *config.Origin) { c.PublicURL = publicURL })
+		if got := distinct(l.AdvanceAddresses(&cursor)); !slices.Equal(got, want) {
+			t.Errorf("%q: %v, want %v", publicURL, got, want)
 		}
 	}
-	f("", "https://tv.example", "relay")
-	f("https://tv.example", "https://tv.example/weir", "relay")
-	f("http://old.example", "https://tv.example", "old", "relay")
-	f("", "https://other.example")
+	f("https://other.example")
+	f("https://tv.example", "relay")
+	f("https://tv.example/weir", "relay")
+	f("https://tv.example/weir")
+	f("http://old.example", "old", "relay")
 }

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// WithInputsAt returns the channels whose inputs may be, or may have been, titles of this service because its addresses
-// have changed from was to now. It leaves out those that were never read, and a name may come twice.
-func (l *Lineup) WithInputsAt(was, now []string) (names []string) {
-	var hosts []string
-	for _, address := range slices.Concat(was, now) {
-		if host := hostOf(address); host != "" && slices.Contains(was, address) != slices.Contains(now, address) {
-			hosts = append(hosts, host)
-		}
-	}
+// An AddressCursor has the addresses of this service that a reader has seen. The zero one has seen none.
+type AddressCursor []string
+
+// AdvanceAddresses moves a cursor to the present, and returns the channels for which [Lineup.Relays] may have another
+// result because the service has other addresses. It leaves out those that were never read, and a name may come twice.
+func (l *Lineup) AdvanceAddresses(c *AddressCursor) (names []string) {
+	was, now := *c, slices.Concat(l.machineHosts(), l.ownAddresses())
+	*c = now
+	hosts := slices.Concat(changedHosts(was, now), changedHosts(now, was))
 	if len(hosts) == 0 {
 		return nil
 	}
@@ -33,4 +33,17 @@ func (l *Lineup) WithInputsAt(was, now []string) (names []string) {
 		}
 	}
 	return names
+}
+
+// changedHosts returns the hosts of those addresses that others does not have in the same place.
+func changedHosts(addresses, others []string) (hosts []string) {
+	for i, address := range addresses {
+		if i < len(others) && others[i] == address {
+			continue
+		}
+		if host := hostOf(address); host != "" {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
 }

@@ -11,7 +11,7 @@ import (
 // The zero RelayIndex is ready, and is for one goroutine at a time.
 type RelayIndex struct {
 	cursor Cursor
-	own    []string // by which it has recognised this service
+	own    AddressCursor // by which it has recognised this service
 	ids    catalog.IDState
 	inputs map[string][]catalog.Relayed // by channel
 	titles map[string][]string          // likewise
@@ -22,9 +22,9 @@ func (x *RelayIndex) Update(l *Lineup) (changed bool) {
 	if x.inputs == nil {
 		x.inputs, x.titles = map[string][]catalog.Relayed{}, map[string][]string{}
 	}
-	names, all := l.Advance(&x.cursor)
-	if own := slices.Concat(l.ownAddresses(), l.machineHosts()); all || !slices.Equal(own, x.own) {
-		x.own = own
+	names, all := l.AdvanceInputs(&x.cursor)
+	names = append(names, l.AdvanceAddresses(&x.own)...)
+	if all {
 		names = slices.AppendSeq(l.known(), maps.Keys(x.inputs))
 	}
 	for _, name := range names {
