@@ -153,7 +153,7 @@ const (
 	StoreDirEmpty          Code = "store_dir_empty"          // The store's directory is empty, and one near it has an origin's data.
 	StoreNotAdopted        Code = "store_not_adopted"        // The store is foreign or was restored, and takes no changes until it is adopted. Subject: the word bucket, if a node with a database means its bucket.
 	RecordsFull            Code = "records_full"             // The disk has no room for the file of records.
-	RecordsDamaged         Code = "records_damaged"          // The records were damaged, and there was no copy to start from. Subject: file.
+	RecordsDamaged         Code = "records_damaged"          // The records are damaged, or were and had no copy to start from. Subject: file.
 	RecordsRecovered       Code = "records_recovered"        // The records were damaged, and the origin has started from a copy. Subject: file.
 	RecordsConflict        Code = "records_conflict"         // Changes have lost a conflict, and are kept.
 	DatabaseFailing        Code = "database_failing"         // The node cannot use the database, and serves from its local copy.

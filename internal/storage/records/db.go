@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -58,6 +59,10 @@ type DB struct {
 	damaged []string // files that were set aside
 	full    error    // why the records are in memory, and not in their file
 	mirror  Mirror
+
+	wasSealed  bool                  // so the start has not verified the file
+	isSuspect  atomic.Bool           // something could not be read, so the next start has to
+	lateDamage atomic.Pointer[error] // what was found after the start
 
 	writing   sync.Mutex // is held through a transaction, until what follows shows it
 	admitting sync.Mutex // is held while the DB's cursor in the bucket is read or written
@@ -131,6 +136,9 @@ type txn struct {
 // view calls f with a transaction that only reads.
 func (db *DB) view(f func(*txn) error) error {
 	if err := guarded(db.bolt.View, func(tx *bolt.Tx) error { return f(&txn{Tx: tx}) }); err != nil {
+		if _, isRefusal := errors.AsType[*web.Error](err); !isRefusal {
+			db.breakSeal()
+		}
 		return db.failure("read", err)
 	}
 	return nil
@@ -147,10 +155,14 @@ func (db *DB) update(f func(*txn) error) error {
 	do := func(tx *bolt.Tx) error {
 		t = was
 		t.Tx, t.kinds = tx, map[string]bool{}
-		if err := f(&t); err != nil || t.is == was.is {
+		err := f(&t)
+		if err == nil && t.is != was.is {
+			err = t.putJSON(metaBucket, identityKey, t.is)
+		}
+		if err != nil {
 			return err
 		}
-		return t.putJSON(metaBucket, identityKey, t.is)
+		return db.renewSeal(&t)
 	}
 	err := guarded(db.bolt.Update, do)
 	if isFull(err) && os.Remove(db.opts.File+ReserveSuffix) == nil {

@@ -2,6 +2,7 @@ package records
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -26,7 +27,7 @@ const (
 	feedsBucket   = "feeds"   // a bucket for each kind: position -> key; its sequence is the last position
 	runsBucket    = "runs"    // position -> the process that made the changes from there on
 	membersBucket = "members" // ID of a store that belongs to this one -> the cursor up to which its changes were merged
-	metaBucket    = "meta"    // identityKey -> identity
+	metaBucket    = "meta"    // identityKey -> identity, sealKey -> seal
 )
 
 const (
@@ -68,7 +69,12 @@ func openBolt(name string, open func(string, int, os.FileMode) (*os.File, error)
 }
 
 // openFile opens or makes a database, and verifies it: a copy that was made while it was written may be torn.
-func openFile(name string, open func(string, int, os.FileMode) (*os.File, error)) (b *bolt.DB, err error) {
+func openFile(name string, open func(string, int, os.FileMode) (*os.File, error)) (*bolt.DB, error) {
+	return openUnless(func(*bolt.Tx) bool { return false }, name, open)
+}
+
+// openUnless is openFile, but checks only the size of a file that isTrusted.
+func openUnless(isTrusted func(*bolt.Tx) bool, name string, open func(string, int, os.FileMode) (*os.File, error)) (b *bolt.DB, err error) {
 	var file *os.File
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -89,7 +95,16 @@ func openFile(name string, open func(string, int, os.FileMode) (*os.File, error)
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", errDamaged, err)
 	}
-	if err := b.View(func(tx *bolt.Tx) error { return verify(tx, file) }); err != nil {
+	err = b.View(func(tx *bolt.Tx) error {
+		if info, err := file.Stat(); err != nil || info.Size() < tx.Size() {
+			return cmp.Or(err, io.ErrUnexpectedEOF)
+		}
+		if isTrusted(tx) {
+			return nil
+		}
+		return verify(tx)
+	})
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%w: %w", errDamaged, err), b.Close())
 	}
 	return b, nil
@@ -106,24 +121,49 @@ func guarded(run func(func(*bolt.Tx) error) error, f func(*bolt.Tx) error) (err 
 	return run(f)
 }
 
-func verify(tx *bolt.Tx, file *os.File) (err error) {
-	if info, err := file.Stat(); err != nil || info.Size() < tx.Size() {
-		return cmp.Or(err, io.ErrUnexpectedEOF)
+func verify(tx *bolt.Tx) error {
+	if err := readAhead(context.Background(), tx); err != nil {
+		return err
 	}
+	if err := verifyPages(tx); err != nil {
+		return err
+	}
+	return verifyValues(context.Background(), tx)
+}
+
+// readAhead reads the file from its start to its end. Through bolt's map the system would read one page at a time, which
+// takes ten times as long.
+func readAhead(ctx context.Context, tx *bolt.Tx) error {
+	_, err := tx.WriteTo(discardUntil{ctx})
+	return err
+}
+
+// discardUntil is a writer that fails once its context is done.
+type discardUntil struct{ ctx context.Context }
+
+func (d discardUntil) Write(p []byte) (int, error) { return len(p), d.ctx.Err() }
+
+// verifyPages checks the tree of pages. No transaction may write meanwhile.
+func verifyPages(tx *bolt.Tx) (err error) {
 	for problem := range tx.Check() {
 		err = cmp.Or(err, problem)
 	}
-	if all := tx.Bucket([]byte(recordsBucket)); err == nil && all != nil {
-		return all.ForEachBucket(func(kind []byte) error {
-			return all.Bucket(kind).ForEach(func(key, text []byte) error {
-				if !json.Valid(text) {
-					return fmt.Errorf("%s %.80q cannot be read", kind, key)
-				}
-				return nil
-			})
-		})
-	}
 	return err
+}
+
+func verifyValues(ctx context.Context, tx *bolt.Tx) error {
+	all := tx.Bucket([]byte(recordsBucket))
+	if all == nil {
+		return nil
+	}
+	return all.ForEachBucket(func(kind []byte) error {
+		return all.Bucket(kind).ForEach(func(key, text []byte) error {
+			if !json.Valid(text) {
+				return fmt.Errorf("%s %.80q cannot be read", kind, key)
+			}
+			return ctx.Err()
+		})
+	})
 }
 
 // openOrReplace opens the file. A damaged one is replaced, so that live channels do not wait for an operator.
@@ -137,7 +177,11 @@ func (db *DB) openOrReplace() (err error) {
 			return err
 		}
 	}
-	if db.bolt, err = openFile(name, os.OpenFile); errors.Is(err, errDamaged) {
+	bySeal := func(tx *bolt.Tx) bool {
+		db.wasSealed = isSealed(tx)
+		return db.wasSealed
+	}
+	if db.bolt, err = openUnless(bySeal, name, os.OpenFile); errors.Is(err, errDamaged) {
 		if err = db.replaceLost(err); err == nil {
 			db.bolt, err = openFile(name, os.OpenFile)
 		}

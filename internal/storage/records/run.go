@@ -18,11 +18,12 @@ const (
 	leaveWithin = time.Second
 )
 
-// Run reports conflicts, and keeps the DB's cursor in the bucket up to date. It returns when ctx is done.
+// Run reports conflicts and damage, and keeps the DB's cursor in the bucket up to date. It returns when ctx is done.
 func (db *DB) Run(ctx context.Context) error {
 	var faults faultlog.Log
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
+	tasks.Go(func() { db.keepSound(ctx) })
 	tasks.Go(func() {
 		NewFeed(db, ConflictKind, func([]Record) {}).Run(ctx, func(err error) {
 			if err == nil {
@@ -94,6 +95,10 @@ func (db *DB) Warnings() (all problem.List) {
 	}
 	if db.full != nil {
 		all = append(all, problem.New(problem.RecordsFull, "", db.full.Error()))
+	}
+	if db.lateDamage.Load() != nil { // anybody may read a warning, and the error may name a customer
+		all = append(all, problem.New(problem.RecordsDamaged, db.opts.File,
+			"the disk has damaged the records: restart the origin, which then sets "+db.opts.File+" aside and starts from its newest snapshot"))
 	}
 	for _, name := range db.damaged {
 		if _, err := os.Stat(name); err == nil {
