@@ -23,10 +23,24 @@ const (
 func Text(all []*Piece) *io.SectionReader {
 	var j joined
 	for _, p := range all {
+		if p.isTextWhole != nil {
+			j.add(savedText{p}, span{0, p.text.n})
+			continue
+		}
 		from, off := p.source()
 		j.add(from, span{off, p.text.n})
 	}
 	return io.NewSectionReader(&j, 0, j.size)
+}
+
+// A savedText reads a piece from before the start. It is checked when a reader gets to it, so that the first byte of a
+// large text does not wait for the check of the last.
+type savedText struct{ *Piece }
+
+// ReadAt implements [io.ReaderAt].
+func (s savedText) ReadAt(p []byte, off int64) (int, error) {
+	from, start := s.source()
+	return from.ReadAt(p, start+off)
 }
 
 // Gzip returns [Text] as one gzip member. RFC 1952 allows several, but the decoders of many apps stop after the first.

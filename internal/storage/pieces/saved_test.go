@@ -115,3 +115,23 @@ func TestADamagedSetIsMadeAnew(t *testing.T) {
 		}
 	}
 }
+
+// After a restart, an app's download of a large EPG begins at once.
+func TestOnlyTheTextThatIsReadIsChecked(t *testing.T) {
+	disk := spill.Disk{Dir: t.TempDir()}
+	save(t, disk, nil, manyTexts(100))
+	set, keys, err := Load[[]Key](disk)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var all []*Piece
+	checks := 0
+	for _, key := range keys {
+		p := set.Piece(key)
+		p.isTextWhole = func() bool { checks++; return p.checkText() }
+		all = append(all, p)
+	}
+	if _, err := Text(all).Read(make([]byte, 10)); err != nil || checks != 1 {
+		t.Errorf("the first bytes take %d checks: %v", checks, err)
+	}
+}
