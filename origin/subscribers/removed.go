@@ -75,8 +75,12 @@ func (ow *Owners) Admits(credential string) bool {
 }
 
 // Gone returns those of some subscribers whom a record shows to be deleted. One whom the store merely lacks is not among
-// them, since it may be behind, restored or damaged.
+// them, since it may be behind, restored or damaged. Nor is anybody while the origin first reads its subscribers:
+// viewers would wait for their profiles for that long, and the next sweep finds them.
 func (ow *Owners) Gone(ctx context.Context, ids []subscriber.ID) (gone []subscriber.ID, err error) {
+	if !ow.feed.isLoaded() {
+		return nil, nil
+	}
 	missing := slices.DeleteFunc(slices.Clone(ids), ow.replica.has)
 	if len(missing) == 0 {
 		return nil, nil

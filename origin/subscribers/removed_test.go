@@ -1,0 +1,24 @@
+package subscribers
+
+import (
+	"testing"
+
+	"weir/internal/protocol/subscriber"
+)
+
+// After a restart viewers have their profiles at once, however many subscribers the origin still has to read.
+func TestProfilesDoNotWaitForTheFirstReading(t *testing.T) {
+	r := start(t)
+	ids := []subscriber.ID{subscriber.NewID("ann", r.put("ann", `{"packages": ["all"]}`).Created.Unix())}
+	_, err := r.Accounts.Remove(t.Context(), "ann", "")
+	check(t, err)
+
+	restarted := New(Options{Secret: secret, Records: r.o.Records})
+	if gone, err := restarted.Owners.Gone(t.Context(), ids); err != nil || len(gone) > 0 || restarted.Feed.isLoaded() {
+		t.Errorf("at the start: %v are gone, %v; it has read the store: %v", gone, err, restarted.Feed.isLoaded())
+	}
+	check(t, restarted.replica.catchUp(t.Context()))
+	if gone, err := restarted.Owners.Gone(t.Context(), ids); err != nil || len(gone) != 1 {
+		t.Errorf("after the reading: %v are gone, %v", gone, err)
+	}
+}
