@@ -175,6 +175,15 @@ func (e *Edge) AwaitEncryption() {
 // Lineup returns the last good lineup of the origins, or nil.
 func (e *Edge) Lineup() *lineup.Lineup { return e.router.defaultRoute.viewers.apps.lineups.Load() }
 
+// ReadSavedEPG reads what the edge has saved of the EPG. Otherwise the first viewer who needs it waits for that.
+func (e *Edge) ReadSavedEPG() {
+	viewers := e.router.defaultRoute.viewers
+	var reading sync.WaitGroup
+	reading.Go(viewers.apps.api.ReadSaved)
+	reading.Go(viewers.browser.api.ReadSaved)
+	reading.Wait()
+}
+
 // RunLineup keeps that lineup current while there are subscribers, until ctx is done.
 func (e *Edge) RunLineup(ctx context.Context) error {
 	e.router.defaultRoute.viewers.apps.lineups.Run(ctx)

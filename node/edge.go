@@ -323,6 +323,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	if e.edge, err = edge.New(o); err != nil {
 		return err
 	}
+	e.life.readFirst("saved EPG", func(context.Context) { e.edge.ReadSavedEPG() })
 	e.life.background("revoked viewers", func(ctx context.Context) error { return e.revocations.CheckWaiting(ctx, e.edge.Readmit) })
 	e.life.background("probes", e.edge.RunProbes)
 	e.life.onStart(e.edge.AwaitEncryption) // before the listeners

@@ -26,6 +26,7 @@ func (e *edgeNode) admitSubscribers(cfg *config.Edge, o *edge.Options) {
 	e.setSubscribersSecrets(cfg)
 	o.Subscribers, o.Public = e.subscribers, !cfg.Subscribers.Required()
 	e.life.background("subscribers of the edge", e.subscribers.Run)
+	e.life.readFirst("saved subscribers", e.subscribers.ReadSaved)
 	e.awaited = append(e.awaited, e.subscribers.Started())
 	e.state.lacksSubscribers = e.subscribers.Missing
 	e.serveApps(o)

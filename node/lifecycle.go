@@ -14,9 +14,11 @@ import (
 type lifecycle struct {
 	log    *slog.Logger
 	failed chan error // holds the first part that ended by itself
+	began  time.Time  // when start was called
 
 	mu     sync.Mutex // guards what follows
 	begun  bool       // started, or closed without
+	reads  []func() (done <-chan struct{})
 	starts []func()
 	stops  []stopStep
 	hung   bool // of stop alone: a part did not end in time
@@ -37,6 +39,24 @@ func (l *lifecycle) onStart(f func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.starts = append(l.starts, f)
+}
+
+// readFirst registers something saved that viewers need. All of those are read at once and before any part starts, since
+// an origin's parts then keep several processors busy for a long time. The parts start anyway after servableWithin.
+func (l *lifecycle) readFirst(name string, read func(ctx context.Context)) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var reading sync.WaitGroup
+	l.onStop(name, func(context.Context) error { cancel(); return l.wait(&reading) })
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.reads = append(l.reads, func() <-chan struct{} {
+		done := make(chan struct{})
+		reading.Go(func() {
+			defer close(done)
+			read(ctx)
+		})
+		return done
+	})
 }
 
 // onStop registers how to stop, or free, what was just set up.
@@ -100,17 +120,31 @@ func (l *lifecycle) serve(name string, ln listener) {
 // start starts all parts. It may be called once, and not after close.
 func (l *lifecycle) start() error {
 	l.mu.Lock()
-	begun, starts := l.begun, l.starts
+	begun, reads, starts := l.begun, l.reads, l.starts
 	l.begun = true
 	l.mu.Unlock()
 	if begun {
 		return errors.New("node: Run was called before, or Close")
+	}
+	l.began = time.Now()
+	var reading []<-chan struct{}
+	for _, read := range reads {
+		reading = append(reading, read())
+	}
+	for _, done := range reading {
+		select {
+		case <-done:
+		case <-time.After(time.Until(l.servableBy())):
+		}
 	}
 	for _, f := range starts {
 		f()
 	}
 	return nil
 }
+
+// servableBy returns until when the start may keep viewers' connections waiting.
+func (l *lifecycle) servableBy() time.Time { return l.began.Add(servableWithin) }
 
 // fail reports that a part ended without which the node is useless: the node stops.
 func (l *lifecycle) fail(err error) {

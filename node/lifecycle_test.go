@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -11,10 +12,34 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/internal/base/backoff"
 	"weir/internal/base/synctest"
 	"weir/internal/storage/disk"
 	"weir/node/config"
 )
+
+// With a million subscribers, an origin's parts would take the processors from the edge that viewers wait for. A disk
+// that hangs keeps no part from starting.
+func TestWhatViewersNeedIsReadBeforeThePartsStart(t *testing.T) {
+	f := func(want time.Duration, reads ...time.Duration) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			l, began := newLifecycle(slog.New(slog.DiscardHandler)), time.Now()
+			var started time.Duration
+			l.onStart(func() { started = time.Since(began) })
+			for _, takes := range reads {
+				l.readFirst("saved", func(ctx context.Context) { backoff.Sleep(ctx, takes) })
+			}
+			if err := l.start(); err != nil || started != want {
+				t.Errorf("after reads of %v the parts start at %v, want %v: %v", reads, started, want, err)
+			}
+			l.stop(t.Context())
+		})
+	}
+	f(0)
+	f(2*time.Second, 2*time.Second, time.Second)
+	f(servableWithin, time.Hour, time.Hour)
+}
 
 // A reload hangs, since the disk with the config does, and an issuer begins to sign with another key:
 // viewers who bought their tokens a moment ago are served. The reload ends, and they still are.

@@ -155,13 +155,15 @@ func (l afterStart) Shutdown(ctx context.Context) error {
 // awaitServable returns when the edge can admit the viewers who wait in its sockets. Some players give up at a 403 or a
 // 503.
 func (e *edgeNode) awaitServable() {
-	ctx, cancel := context.WithTimeout(context.Background(), servableWithin)
+	ctx, cancel := context.WithDeadline(context.Background(), e.life.servableBy())
 	defer cancel()
 	if e.subscribers != nil {
 		select {
 		case <-e.subscribers.Started():
 		case <-ctx.Done():
-			e.log.Warn("starting: the subscribers are not read yet, and are refused until they are")
+		}
+		if e.subscribers.Missing() {
+			e.log.Warn("starting: the edge has no subscribers yet, and refuses them until it has")
 		}
 	}
 	for e.Restarted() && len(e.verifier.Missing()) > 0 {

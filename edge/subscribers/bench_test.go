@@ -22,7 +22,7 @@ func BenchmarkLink(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
-			c.ready(0)
+			c.ready()
 			link, now := keys.Code(keys.Hash("customer1000", "pw")).Text(), time.Now()
 			b.ReportAllocs()
 			for b.Loop() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -26,13 +27,14 @@ const (
 	startPatience = 2 * time.Minute
 	// largeBatch is the number of changes after which the memory that they needed goes back to the system at once.
 	largeBatch = 100_000
+	// Decoding a subscriber leaves as much garbage as their record takes. Left alone, that would raise the peak of a large
+	// batch. Collections have to be few, since in weir serve each also scans the origin's subscribers.
+	collectEvery = 250_000
 )
 
 // Run reads the file, and then follows the origins until ctx is done.
 func (c *Copy) Run(ctx context.Context) error {
-	if err := c.load(ctx); err != nil && ctx.Err() == nil {
-		c.o.Log.Warn("the saved subscribers cannot be read to the end: the edge requests all of them from an origin", "file", c.o.File, "error", err)
-	}
+	c.ReadSaved(ctx)
 	var saving sync.WaitGroup
 	defer saving.Wait()
 	last, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -179,13 +181,19 @@ func (c *Copy) fetch(ctx context.Context, origin web.Handler, cursor string, may
 		} else if !whole {
 			frames = change.Append(frames)
 		}
+		if changes%collectEvery == 0 {
+			runtime.GC()
+		}
 		return c.apply(change)
 	})
 	if changes == 0 {
 		return err
 	}
 	if err == nil {
-		c.ready(changes)
+		c.ready()
+	}
+	if err == nil && changes > largeBatch {
+		debug.FreeOSMemory()
 	}
 	if c.o.Changed != nil {
 		c.o.Changed()
@@ -197,12 +205,9 @@ func (c *Copy) fetch(ctx context.Context, origin web.Handler, cursor string, may
 }
 
 // ready notes that the copy is whole.
-func (c *Copy) ready(changes int) {
+func (c *Copy) ready() {
 	c.loaded.Store(true)
 	c.setStarted()
-	if changes > largeBatch {
-		debug.FreeOSMemory()
-	}
 }
 
 // Started is closed when the edge has its first copy, or has failed to get one for long enough to warn of that.

@@ -14,12 +14,16 @@ import (
 	"weir/internal/storage/disk"
 )
 
-const (
-	readBuffer = 256 << 10
-	// usualFrames is about how many bytes the frames of one subscriber have. A table holds twice as many records as it was
-	// made for, so it hardly ever has to grow while the file is read.
-	usualFrames = 100
-)
+const readBuffer = 256 << 10
+
+// ReadSaved reads the file, or waits for the call that does. [Copy.Run] begins with it.
+func (c *Copy) ReadSaved(ctx context.Context) {
+	c.readSaved.Do(func() {
+		if err := c.load(ctx); err != nil && ctx.Err() == nil {
+			c.o.Log.Warn("the saved subscribers cannot be read to the end: the edge requests all of them from an origin", "file", c.o.File, "error", err)
+		}
+	})
+}
 
 // load reads the file. It uses the members before the first that is damaged.
 func (c *Copy) load(ctx context.Context) error {
@@ -43,10 +47,9 @@ func (c *Copy) load(ctx context.Context) error {
 	if intact.size == 0 {
 		return cmp.Or(damage, io.ErrUnexpectedEOF)
 	}
-	c.reserve(int(intact.frames / usualFrames))
 	changes, commits, err := c.replay(ctx, io.NewSectionReader(f, 0, intact.size))
 	if commits > 0 {
-		c.ready(changes)
+		c.ready()
 	}
 	if err = cmp.Or(err, damage); err != nil {
 		c.mu.Lock()
@@ -89,28 +92,20 @@ func verify(ctx context.Context, file *io.SectionReader) (intact extent, _ error
 	return intact, nil
 }
 
-// reserve gives the copy, which is still empty, room for so many subscribers.
-func (c *Copy) reserve(room int) {
-	c.applying.Lock()
-	defer c.applying.Unlock()
-	next := newTable(room, c.table.secrets)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.table = next
-}
-
-// replay applies the changes in some members, and counts them.
+// replay applies the changes in some members to the copy, which is still empty, and counts them.
 func (c *Copy) replay(ctx context.Context, members io.Reader) (changes, commits int, _ error) {
 	in, err := gzip.NewReader(bufio.NewReaderSize(members, readBuffer))
 	if err != nil {
 		return 0, 0, err
 	}
+	first := &firstRun{copy: c, table: newTable(0, nil)}
+	defer first.end()
 	for change, err := range subscriber.Decode(in) {
 		if err == nil {
 			err = ctx.Err()
 		}
 		if err == nil {
-			err = c.apply(change)
+			err = first.apply(change)
 		}
 		if err != nil {
 			return changes, commits, err
@@ -121,4 +116,50 @@ func (c *Copy) replay(ctx context.Context, members io.Reader) (changes, commits 
 		}
 	}
 	return changes, commits, nil
+}
+
+// A firstRun gathers the first subscribers of a file that follow each other, which are nearly all. To index them together
+// takes a fraction of the time, since the processor then waits for several slots at once.
+type firstRun struct {
+	copy    *Copy
+	table   *table // nil: the run has ended
+	count   int
+	scratch record
+}
+
+// apply is [Copy.apply].
+func (f *firstRun) apply(change *subscriber.Change) error {
+	isSubscriber := change.Op == subscriber.SetSubscriber
+	if f.count > 0 && !isSubscriber {
+		f.end()
+	}
+	if f.table == nil || !isSubscriber {
+		return f.copy.apply(change)
+	}
+	f.copy.mu.Lock()
+	isRemoved := f.copy.keepsRemoval(change.Subscriber.Name, change.Stamp)
+	f.copy.mu.Unlock()
+	if isRemoved {
+		return nil
+	}
+	f.count++
+	f.scratch = f.table.pack(f.scratch[:0], &change.Subscriber, change.Stamp)
+	_, err := f.table.store(f.scratch)
+	return err
+}
+
+// end gives the copy the subscribers of the run.
+func (f *firstRun) end() {
+	c, t := f.copy, f.table
+	if t == nil {
+		return
+	}
+	f.table = nil
+	c.applying.Lock()
+	defer c.applying.Unlock()
+	t.secrets = c.table.secrets
+	t.listAll(f.count)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.table = t
 }

@@ -62,7 +62,7 @@ func BenchmarkLoad(b *testing.B) {
 				return err
 			}
 		}
-		c.ready(*benchSubscribers)
+		c.ready()
 		return nil
 	}
 	writer := New(Options{Secret: secret, File: own})

@@ -110,3 +110,32 @@ func TestACompressedFileOpensWholeAndIsWrittenAnew(t *testing.T) {
 		}
 	})
 }
+
+// The file is written while changes go on, so it can have a subscriber several times. Only their last password and link work.
+func TestTheLastOfASubscriberInTheFileHolds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var frames []byte
+		for _, change := range []subscriber.Change{
+			{Op: subscriber.RemoveSubscriber, Name: "bob", Stamp: subscriber.Stamp{Version: 1}},
+			set("ann", "first"), set("bob", "pw"), set("Ann", "second"), set("cat", "pw"), set("ann", "third"),
+			{Op: subscriber.Commit}, {Op: subscriber.RemoveSubscriber, Name: "cat"}, set("dan", "pw"), {Op: subscriber.Commit},
+		} {
+			frames = change.Append(frames)
+		}
+		opts := Options{File: filepath.Join(t.TempDir(), "subscribers.gz")}
+		saveCompressed(t, opts.File, frames)
+		c, _ := start(t, opts)
+		for password, want := range map[string]error{"first": ErrUnknown, "second": ErrUnknown, "third": nil} {
+			logsIn(t, c, "ann", password, want)
+			if opens := c.account(keys.Code(keys.Hash("ann", password))) != nil; opens != (want == nil) {
+				t.Errorf("the link of the %s password opens: %v", password, opens)
+			}
+		}
+		logsIn(t, c, "bob", "pw", nil)
+		logsIn(t, c, "cat", "pw", ErrUnknown)
+		logsIn(t, c, "dan", "pw", nil)
+		if c.Len() != 3 || len(c.history.removals) != 0 {
+			t.Errorf("%d subscribers, and the removals %v", c.Len(), c.history.removals)
+		}
+	})
+}

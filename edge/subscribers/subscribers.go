@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,6 +47,7 @@ type Copy struct {
 	metrics *metrics
 
 	unchecked chan *Account
+	readSaved sync.Once
 
 	reading atomic.Bool            // the file is being read
 	loaded  atomic.Bool            // a whole copy has come from the file or from an origin
@@ -79,10 +79,6 @@ type Copy struct {
 const (
 	shards      = 64
 	maxAccounts = 1 << 16 // about 600 bytes each; one that was dropped is made again from its record
-
-	// Decoding a subscriber leaves as much garbage as their record takes. Left alone, that would raise the peak of a large
-	// batch. Collections have to be few, since in weir serve each also scans the origin's subscribers.
-	collectEvery = 250_000
 )
 
 // New returns an empty copy. [Copy.Run] fills it.
@@ -247,7 +243,6 @@ type batch struct {
 	horizon  subscriber.Horizon // of the reset
 	packages map[string]bool    // that a reset has not repeated yet
 	scratch  record
-	added    int // records since the last collection
 }
 
 // apply puts a change in force at once. A reset changes the copy in place too, and removes at its Commit what it has not
@@ -277,10 +272,6 @@ func (c *Copy) apply(change *subscriber.Change) error {
 	c.cursor = ""
 	err := c.change(change)
 	c.mu.Unlock()
-	if c.batch.added >= collectEvery {
-		c.batch.added = 0
-		runtime.GC()
-	}
 	if change.Op == subscriber.Reset {
 		c.eachRecord(func(r record) { r[0] = doubted })
 	}
@@ -355,7 +346,6 @@ func (c *Copy) set(s *subscriber.Subscriber, stamp subscriber.Stamp) error {
 		former[0] = current
 		return nil
 	}
-	c.batch.added++
 	c.table.derive(r)
 	if err := c.table.add(r); err != nil || former == nil {
 		return err

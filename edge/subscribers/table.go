@@ -80,8 +80,10 @@ type index struct {
 	used  int
 }
 
+func newIndex(room int) index { return index{slots: make([]uint32, 3*room+1024)} }
+
 func newTable(room int, secrets []*subscriber.Keys) *table {
-	return &table{byCode: index{slots: make([]uint32, 3*room+1024)}, byName: index{slots: make([]uint32, 3*room+1024)},
+	return &table{byCode: newIndex(room), byName: newIndex(room),
 		seed: maphash.MakeSeed(), numbers: map[string]uint64{},
 		secrets: secrets, aliases: map[subscriber.Code]subscriber.Code{}}
 }
@@ -201,18 +203,69 @@ var errFull = errors.New("the subscribers take more than 4 GiB")
 
 // add copies a record whose name the table does not have. The table must not be crowded.
 func (t *table) add(r record) error {
+	slot, err := t.store(r)
+	if err == nil {
+		t.list(slot)
+	}
+	return err
+}
+
+// store copies a record, and enters it in no index.
+func (t *table) store(r record) (slot uint32, _ error) {
 	last := len(t.chunks) - 1
 	if last < 0 || len(t.chunks[last])+len(r) > chunkSize {
 		last++
 		if last == math.MaxUint32/chunkSize {
-			return errFull
+			return 0, errFull
 		}
 		t.chunks = append(t.chunks, make([]byte, 0, chunkSize))
 	}
-	slot := slotOf(last, len(t.chunks[last]))
+	slot = slotOf(last, len(t.chunks[last]))
 	t.chunks[last] = append(t.chunks[last], r...)
-	t.list(slot)
-	return nil
+	return slot, nil
+}
+
+// listAll makes the indexes and the codes of a table whose records were only stored. Of two with one name the later stays.
+// Each loop over a chunk does one thing, so that the processor overlaps its reads of an index.
+func (t *table) listAll(records int) {
+	t.byCode, t.byName = newIndex(records), newIndex(records)
+	var slots []uint32
+	var hashes []uint64
+	for i := range t.chunks {
+		slots, hashes = t.appendSlots(slots[:0], i), hashes[:0]
+		for _, slot := range slots {
+			hashes = append(hashes, maphash.Bytes(t.seed, t.at(slot).key()))
+		}
+		for k, slot := range slots {
+			former := t.find(&t.byName, hashes[k], func(r record) bool { return bytes.Equal(r.key(), t.at(slot).key()) })
+			if former != nil {
+				former[0] = dead
+				t.dead++
+			}
+			t.enter(&t.byName, hashes[k], slot)
+		}
+	}
+	for i := range t.chunks {
+		slots = t.appendSlots(slots[:0], i)
+		for _, slot := range slots {
+			t.derive(t.at(slot))
+		}
+		for _, slot := range slots {
+			t.enter(&t.byCode, uint64(t.at(slot).code()), slot)
+		}
+		t.live += len(slots)
+	}
+}
+
+// appendSlots appends those of the live records of a chunk.
+func (t *table) appendSlots(slots []uint32, chunk int) []uint32 {
+	records := t.chunks[chunk]
+	for at := 0; at < len(records); at += record(records[at:]).size() {
+		if records[at] != dead {
+			slots = append(slots, slotOf(chunk, at))
+		}
+	}
+	return slots
 }
 
 // list enters a record in both indexes.
@@ -274,11 +327,11 @@ func (t *table) rebuilt() (*table, error) {
 	if t.dead <= t.live/4 { // the records stay where they are
 		next.chunks, next.dead = slices.Clone(t.chunks), t.dead
 		// In the order of the chunks, the processor's cache has each record before it is read.
-		for i, chunk := range t.chunks {
-			for at := 0; at < len(chunk); at += record(chunk[at:]).size() {
-				if chunk[at] != dead {
-					next.list(slotOf(i, at))
-				}
+		var slots []uint32
+		for i := range t.chunks {
+			slots = t.appendSlots(slots[:0], i)
+			for _, slot := range slots {
+				next.list(slot)
 			}
 		}
 		return next, nil

@@ -51,7 +51,7 @@ func (s *Server) guide(ctx context.Context, req *web.Request, v *Viewer, l *line
 func (s *Server) editionIn(ctx context.Context, zone *time.Location) (*edition, error) {
 	k := s.keeperOf(zone)
 	e, isSaved := k.peek()
-	if !isSaved || !e.isLarge() {
+	if !isSaved || !e.isLarge() || e.isOver() {
 		tag, err := s.guideTag(ctx, e)
 		if err == nil {
 			return k.get(ctx, tag)

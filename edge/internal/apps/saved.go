@@ -55,6 +55,14 @@ func (s *Server) saveEdition(zone *time.Location, e *edition) {
 	}
 }
 
+// ReadSaved reads the saved editions that apps may request.
+func (s *Server) ReadSaved() {
+	s.keeperOf(time.UTC).peek()
+	if zone := s.opts.Xtream(); zone != nil {
+		s.keeperOf(zone).peek()
+	}
+}
+
 // loadEdition returns the saved edition of a zone, or nil if there is none with a programme that is still to end.
 func (s *Server) loadEdition(zone *time.Location) (*edition, error) {
 	disk, saves := s.diskOf(zone)

@@ -49,6 +49,9 @@ func (s *Server) saveGuide(g *guide) {
 	}
 }
 
+// ReadSaved reads the saved guide.
+func (s *Server) ReadSaved() { s.guide.restored.Do(s.guide.begin) }
+
 // restoreGuide returns the saved guide, if it has a programme that is still to end.
 func (s *Server) restoreGuide() (g guide, ok bool) {
 	disk := s.opts.Source.GuideDisk()

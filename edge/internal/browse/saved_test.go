@@ -42,6 +42,10 @@ func TestTheGridIsSavedOverARestart(t *testing.T) {
 		r.want("grid?to=946687200", "rows.programmes.title", "Wind & Weather|Quiz")
 		r.files.Store(nil)
 		r.startIn(dir, nil)
+		r.server.ReadSaved()
+		if r.server.guide.value.programmes == 0 {
+			t.Error("the first viewer has to wait for the disk")
+		}
 		r.want("grid?to=946687200", "rows.programmes.title", "Wind & Weather|Quiz")
 		if text := r.get("paid", "search?q=weather"); !strings.Contains(text, "Next Weather") || strings.Contains(text, "paid") {
 			t.Errorf("a search finds %s", text)
