@@ -56,6 +56,9 @@ func (c *collector) Describe(to chan<- *prometheus.Desc) {
 // Collect implements [prometheus.Collector].
 func (c *collector) Collect(to chan<- prometheus.Metric) {
 	for _, s := range c.all() {
+		if s.State == Idle || s.State == Stopped { // a partner's list has thousands, whose series would all be 0
+			continue
+		}
 		emit := func(d *prometheus.Desc, kind prometheus.ValueType, v float64) {
 			to <- prometheus.MustNewConstMetric(d, kind, v, s.Channel)
 		}
