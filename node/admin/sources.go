@@ -12,7 +12,7 @@ import (
 type Sources interface {
 	List(context.Context) ([]api.Source, error)
 	Get(ctx context.Context, name string) (api.Source, error)
-	Channels(ctx context.Context, name string) ([]api.SourceChannel, error)
+	Channels(ctx context.Context, name string, choose func([]api.SourceChannel) []api.SourceChannel) ([]api.SourceChannel, error)
 	Change(ctx context.Context, name string, to api.SourceSettings) (*api.Source, error)
 	Refresh(ctx context.Context, name string, r api.RefreshRequest) (api.Import, error)
 	Restore(ctx context.Context, name string, channels []string) (api.Import, error)
@@ -43,9 +43,12 @@ func (a sourceAPI) channels(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	all, err := a.sources.Channels(r.Context(), r.PathValue("name"))
-	page, total := pageOf(p, all, func(c api.SourceChannel) string { return strings.ToLower(c.Channel + " " + c.Title + " " + c.State) })
-	return http.StatusOK, api.SourceChannels{Channels: append([]api.SourceChannel{}, page...), Total: total}, err
+	var out api.SourceChannels
+	out.Channels, err = a.sources.Channels(r.Context(), r.PathValue("name"), func(all []api.SourceChannel) (page []api.SourceChannel) {
+		page, out.Total = pageOf(p, all, func(c api.SourceChannel) string { return strings.ToLower(c.Channel + " " + c.Title + " " + c.State) })
+		return page
+	})
+	return http.StatusOK, out, err
 }
 
 func (a sourceAPI) change(r *http.Request) (int, any, error) {

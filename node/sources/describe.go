@@ -3,7 +3,6 @@ package sources
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"weir/internal/protocol/api"
 	"weir/node/iptv"
@@ -17,7 +16,7 @@ func (s *Service) List(ctx context.Context) ([]api.Source, error) {
 	}
 	out := []api.Source{}
 	for _, name := range all.names() {
-		out = append(out, s.describe(name, all.sources[name], all.members[name]))
+		out = append(out, s.describe(name, all.sources[name], s.tallied(all)[name]))
 	}
 	return out, nil
 }
@@ -28,31 +27,27 @@ func (s *Service) Get(ctx context.Context, name string) (api.Source, error) {
 	if err != nil {
 		return api.Source{}, err
 	}
-	return s.describe(name, all.sources[name], all.members[name]), nil
+	return s.describe(name, all.sources[name], s.tallied(all)[name]), nil
 }
 
-// Channels returns those of a source: the ones that are gone or whose moves wait, and then the others in the list's order.
-func (s *Service) Channels(ctx context.Context, source string) ([]api.SourceChannel, error) {
+// Channels returns those of a source that choose returns. choose gets all of them without their details, and must not
+// change them: the ones that are gone or whose moves wait, and then the others in the list's order.
+func (s *Service) Channels(ctx context.Context, source string, choose func([]api.SourceChannel) []api.SourceChannel) ([]api.SourceChannel, error) {
 	all, err := s.readSource(ctx, source)
 	if err != nil {
 		return nil, err
 	}
-	var first, others []api.SourceChannel
-	for _, name := range inOrder(all.members[source]) {
-		m := all.members[source][name]
-		c := api.SourceChannel{Channel: name, Title: m.Title, State: s.stateOf(name, m), Left: m.Left}
+	chosen := []api.SourceChannel{}
+	for _, c := range choose(s.tallied(all)[source].channels()) {
+		name, m := c.Channel, all.members[source][c.Channel]
 		c.OwnInput = c.State == api.InList && indexOf(s.opts.Lineup.Settings(name).Input, m.Input) < 0
 		if m.Move != nil && c.State == api.InList {
 			c.Move = &api.GroupMove{From: m.Tags, To: m.Move.To, Declined: m.Move.Declined,
 				FromPackages: s.opts.PackagesBy(name, m.Tags), ToPackages: s.opts.PackagesBy(name, m.Move.To)}
 		}
-		if c.State != api.Gone && !m.waits() {
-			others = append(others, c)
-		} else if all.sources[source].BackupOf == "" { // the channel itself is not gone
-			first = append(first, c)
-		}
+		chosen = append(chosen, c)
 	}
-	return slices.Concat(first, others), nil
+	return chosen, nil
 }
 
 // readSource returns a state that has a source.
@@ -74,18 +69,11 @@ func (s *Service) stateOf(channel string, m member) string {
 	return api.InList
 }
 
-func (s *Service) describe(name string, x *source, members map[string]member) api.Source {
-	count := map[string]int{}
-	for channel, m := range members {
-		count[s.stateOf(channel, m)]++
-	}
+func (s *Service) describe(name string, x *source, t *tally) api.Source {
 	out := api.Source{Name: name, Kind: "file", From: x.shownFile(), Prefix: x.Prefix, Groups: x.Groups, BackupOf: x.BackupOf,
-		Connections: cmp.Or(x.Connections, x.Allowed), EPG: !x.NoEPG, Listed: count[api.InList],
+		Connections: cmp.Or(x.Connections, x.Allowed), EPG: !x.NoEPG, Listed: t.listed, Gone: t.gone, Deleted: t.deleted,
 		Changed: x.Changed, Checked: s.lastChecked(name), Problem: x.Problem, ProblemCode: x.problemCode(), Dropped: x.Dropped,
-		AllowPrivate: x.AllowPrivate, FollowGroups: x.FollowGroups, Unverified: x.rules().Unverified, Moves: movesWaiting(members)}
-	if x.BackupOf == "" {
-		out.Gone, out.Deleted = count[api.Gone], count[api.Deleted]
-	}
+		AllowPrivate: x.AllowPrivate, FollowGroups: x.FollowGroups, Unverified: x.rules().Unverified, Moves: t.moves}
 	if x.URL != "" {
 		out.Kind, out.From, out.Every = "url", x.host(), x.Every
 	}

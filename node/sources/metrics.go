@@ -14,15 +14,14 @@ func (s *Service) registerMetrics() {
 		return failing
 	})
 	f.GaugeFunc("weir_source_moves_waiting", "Channels that their lists have moved between packages, and that wait for an operator.", func() (waiting float64) {
-		for _, members := range s.store.current.Load().members {
-			waiting += float64(movesWaiting(members))
+		for _, t := range s.tallied(s.store.current.Load()) {
+			waiting += float64(t.moves)
 		}
 		return waiting
 	})
 	f.GaugeFunc("weir_source_channels_gone", "Channels that have left their lists, and are hidden.", func() (gone float64) {
-		all := s.store.current.Load()
-		for name, x := range all.sources {
-			gone += float64(s.describe(name, x, all.members[name]).Gone)
+		for _, t := range s.tallied(s.store.current.Load()) {
+			gone += float64(t.gone)
 		}
 		return gone
 	})

@@ -161,7 +161,7 @@ func (p *plan) report(x api.Imported) { p.out.Entries = append(p.out.Entries, x)
 func (p *plan) result() api.Import {
 	p.out.Dropped = p.allDropped()
 	if !p.isVoid() {
-		p.out.Source = new(p.service.describe(p.name, &p.source, p.members))
+		p.out.Source = new(p.service.describe(p.name, &p.source, p.service.tally(&p.source, p.members)))
 	}
 	return p.out
 }

@@ -14,6 +14,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -57,6 +58,7 @@ type Service struct {
 	refreshes *prometheus.CounterVec
 	checked   sync.Map   // when this origin last requested each source's list
 	changing  sync.Mutex // is held from the planning of a change until it is stored
+	tallies   atomic.Pointer[tallies]
 }
 
 // New returns a Service.
@@ -170,7 +172,7 @@ func (s *Service) Warnings() (warnings problem.List) {
 		if x := all.sources[name]; x.Problem != "" {
 			warnings = append(warnings, problem.Newf(x.problemCode(), name, "source %s: %s", name, x.Problem))
 		}
-		if movesWaiting(all.members[name]) > 0 {
+		if s.tallied(all)[name].moves > 0 {
 			warnings = append(warnings, problem.New(problem.SourceMovesWaiting, name, movesWarning(name)))
 		}
 	}

@@ -89,12 +89,6 @@ type member struct {
 	Move     *move     `json:"move,omitempty"`    // that it has not followed
 }
 
-func inOrder(members map[string]member) []string {
-	return slices.SortedFunc(maps.Keys(members), func(a, b string) int {
-		return cmp.Or(members[a].Position-members[b].Position, strings.Compare(a, b))
-	})
-}
-
 // A state is all records at one time. It never changes.
 type state struct {
 	sources  map[string]*source

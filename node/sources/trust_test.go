@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/http/httptrace"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -97,7 +98,7 @@ func TestAMoveBetweenPackagesWaitsForTheOperator(t *testing.T) {
 	r.refresh()
 	r.is(r.groups("a", "b", "c", "d", "e"), "[[Sold] [Sold] [Sold HD] [Sold] [Other]]")
 	r.is(len(r.Warnings()) == 1 && strings.Contains(r.Warnings()[0].Text, "--follow-groups"), "true")
-	all, err := r.Channels(t.Context(), "partner")
+	all, err := r.Channels(t.Context(), "partner", slices.Clone)
 	r.ok(err)
 	r.is(*all[0].Move, "{[Sold] [Basic] [Sold] [Basic] false}")
 
