@@ -23,6 +23,9 @@ type Import struct {
 
 	versions    map[string]string          // of the channels, when they were first read
 	definitions map[string]json.RawMessage // that change
+
+	based  basedConfig
+	parsed map[string]*definition // under that config, for the lineup to keep
 }
 
 // NewImport returns an empty Import. merged is nil if the origin is in no fleet, or has not read its listings yet.
@@ -33,7 +36,7 @@ func (t *Transcoder) NewImport(merged *FleetListings) (*Import, error) {
 	}
 	l.Added.Sync()
 	m := &Import{transcoder: t, lineup: l, existing: map[string]bool{}, inFile: map[string]bool{}, limit: l.Config().Ingest.MaxChannels,
-		versions: map[string]string{}, definitions: map[string]json.RawMessage{}}
+		versions: map[string]string{}, definitions: map[string]json.RawMessage{}, based: l.based(), parsed: map[string]*definition{}}
 	names := l.allNames()
 	for name := range l.Config().Channels.InFile() {
 		m.inFile[name] = true
@@ -104,11 +107,12 @@ func (m *Import) Define(name string, inputs []string, onDemand *bool) (changed b
 	if onDemand != nil {
 		own["on_demand"] = *onDemand
 	}
-	c, err := readDefinition(jsonOf(own), l.inherited(name), nil)
-	if err != nil {
-		return false, err
+	d := l.parse(m.based, name, jsonOf(own))
+	if d.err != nil {
+		return false, d.err
 	}
-	l.keepOnDemand(name, own, c)
+	l.keepOnDemand(name, own, d.channel)
+	m.parsed[name] = d
 	m.definitions[name] = jsonOf(own)
 	return true, nil
 }
@@ -118,6 +122,9 @@ func (m *Import) Define(name string, inputs []string, onDemand *bool) (changed b
 func (m *Import) Commit(others []records.Change) error {
 	if len(m.definitions) == 0 && len(others) == 0 {
 		return nil
+	}
+	for name, d := range m.parsed { // the lineup uses one only while the channel has its text
+		m.based.basis.definitions.Store(name, d)
 	}
 	return m.transcoder.after(m.lineup.Added.DefineWith(m.definitions, m.versions, others))
 }

@@ -126,23 +126,33 @@ func (l *Lineup) definition(name string) (config.Channel, error) {
 // parsed returns what the text of an added channel means under the config in force.
 func (l *Lineup) parsed(name string) *definition {
 	now, text := l.based(), l.Added.Definition(name)
-	var namedBy *config.Origin
-	if _, named := now.config.Channels.Named[name]; named {
-		namedBy = now.config
-	}
 	known, _ := now.basis.definitions.Load(name)
-	if d, ok := known.(*definition); ok && d.namedBy == namedBy && bytes.Equal(d.text, text) {
+	if d, ok := known.(*definition); ok && d.namedBy == now.naming(name) && bytes.Equal(d.text, text) {
 		return d
 	}
-	d := &definition{namedBy: namedBy, text: text}
+	d := l.parse(now, name, text)
+	now.basis.definitions.Store(name, d)
+	return d
+}
+
+// naming returns the config if it has an entry for a channel, and else nil.
+func (b basedConfig) naming(name string) *config.Origin {
+	if _, named := b.config.Channels.Named[name]; named {
+		return b.config
+	}
+	return nil
+}
+
+// parse returns what a text would mean as a channel's definition.
+func (l *Lineup) parse(under basedConfig, name string, text json.RawMessage) *definition {
+	d := &definition{namedBy: under.naming(name), text: text}
 	d.err = config.CheckChannelName(name)
 	if d.err == nil {
-		d.channel, d.err = readDefinition(text, inheritedFrom(now.config, name), nil)
+		d.channel, d.err = readDefinition(text, inheritedFrom(under.config, name), nil)
 	}
-	if now.basis.inFleet && d.err == nil && len(d.channel.Input) > 0 {
+	if under.basis.inFleet && d.err == nil && len(d.channel.Input) > 0 {
 		d.want = new(l.want(&d.channel, true))
 	}
-	now.basis.definitions.Store(name, d)
 	return d
 }
 
