@@ -57,18 +57,20 @@ func importJournal(cfg *config.Origin) string {
 }
 
 // packageChoices returns what packages can contain, with the widest choices first.
-func packageChoices(c *catalog.Catalog) (all []api.PackageChoice) {
+func packageChoices(c *catalog.Catalog) []api.PackageChoice {
 	groups, series := c.GroupsAndSeries()
+	channels := c.Overview().Channels()
+	videos, _ := c.Films(true) // /-/ready says why they are not known
+	all := make([]api.PackageChoice, 0, len(groups)+len(channels)+len(series)+len(videos))
 	for _, name := range groups {
 		all = append(all, api.PackageChoice{Field: "groups", Name: name})
 	}
-	for _, item := range c.Overview().Channels() {
+	for _, item := range channels {
 		all = append(all, api.PackageChoice{Field: "channels", Name: item.Name, Title: item.Title})
 	}
 	for _, name := range series {
 		all = append(all, api.PackageChoice{Field: "series", Name: name})
 	}
-	videos, _ := c.Films(true) // /-/ready says why they are not known
 	for _, item := range videos {
 		all = append(all, api.PackageChoice{Field: "videos", Name: item.Name, Title: item.Title})
 	}

@@ -111,9 +111,17 @@ func (ps *Packages) withWarnings(name string) (api.Package, error) {
 	if err != nil || p.All {
 		return p, err
 	}
-	has := map[[2]string]bool{}
+	has := map[[2]string]bool{} // only the package's names, since the catalogue may have 100,000
+	for field, list := range listsOf(&p.PackageRequest) {
+		for _, item := range *list {
+			has[[...]string{field, strings.ToLower(item)}] = false
+		}
+	}
 	for _, c := range ps.Choices() {
-		has[[...]string{c.Field, strings.ToLower(c.Name)}] = true
+		key := [...]string{c.Field, strings.ToLower(c.Name)}
+		if _, named := has[key]; named {
+			has[key] = true
+		}
 	}
 	for field, list := range listsOf(&p.PackageRequest) {
 		missing := slices.DeleteFunc(slices.Clone(*list), func(item string) bool { return has[[...]string{field, strings.ToLower(item)}] })
