@@ -145,9 +145,9 @@ func (s *service) until(word, path string) {
 
 func (s *service) join(role string) {
 	words := strings.Fields(string(s.do("weir invite " + role + " --address 127.0.0.1")))
-	o := served.Options{Weir: s.options.Weir, Join: words[len(words)-1], OnlyWarnings: true, Args: []string{"--name", role + strconv.Itoa(len(s.machines)+1)}}
+	o := served.Options{Weir: s.options.Weir, Join: words[len(words)-1], Args: []string{"--name", role + strconv.Itoa(len(s.machines)+1)}}
 	if role == "origin" {
-		o.Config = s.options.Config
+		o.Config, o.OnlyWarnings = s.options.Config, true
 	}
 	s.machines = append(s.machines, served.Start(s.t, o))
 }
