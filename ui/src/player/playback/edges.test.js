@@ -135,6 +135,17 @@ test("a player that starts makes its first move once it can play, or loads parts
   }
 });
 
+test("a player that has started on a piece of a segment makes that move once it loads whole ones", soon, async (t) => {
+  const video = { readyState: 0, HAVE_FUTURE_DATA: 3, currentTime: 0, buffered: { length: 0 } };
+  const hls = steered(t, { "PATHWAY-PRIORITY": ["near", "far"] }, video);
+  hls.config.progressive = true;
+  video.readyState = 3;
+  await sleep(120);
+  assert.equal(hls.levels[0].pathwayId, "_entry");
+  hls.config.progressive = false;
+  while (hls.levels[0].pathwayId === "_entry") await sleep(10, undefined, { signal: t.signal });
+});
+
 test("a playlist that times out is requested again, with new time for its body", (t) => {
   const { pLoader } = steered(t, {}).config;
   for (const context of [{}, { deliveryDirectives: { msn: 1 } }]) {
