@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -143,7 +144,7 @@ func (v *view) setAges(e *lineup.Entry, c *channel) {
 	upstreams := v.upstreamsOf(c)
 	e.AgesLoading = v.loading || c.isLoading() || slices.ContainsFunc(upstreams, func(s upstream) bool { return v.channelAt(s.Title).isLoading() })
 	now := time.Now()
-	from := now.Add(-min(max(c.CatchUp, c.Window, time.Hour), maxPast)).Truncate(day)
+	from := now.Add(-c.ratedBack()).Truncate(day)
 	age, today, most := max(minAge, agerating.Of(e.AgeRating, e.Adult)), now.Truncate(day), max(minPeriods, maxPeriods/len(v.channels))
 	e.Stricter = v.above(c, age, from, today.Add(ratedAhead)).Shortened(most)
 	// Edges find later ages in the EPG. That lacks a video's adult mark, and what it has from its series or its programmes.
@@ -157,6 +158,9 @@ func (v *view) setAges(e *lineup.Entry, c *channel) {
 		e.Window += int64(lineup.ShortWindow / time.Second)
 	}
 }
+
+// ratedBack returns for how far back the lineup has the ages of a channel's programmes, at least.
+func (c *channel) ratedBack() time.Duration { return min(max(c.CatchUp, c.Window, time.Hour), maxPast) }
 
 // isLoading reports whether a source of a channel's programmes does not know them yet. c may be nil.
 func (c *channel) isLoading() bool { return c != nil && c.Loading != nil && c.Loading() }
@@ -185,11 +189,15 @@ type ageKeeper struct {
 	catalog *Catalog
 	missing map[string]time.Time // by key: since when a recording is gone
 	failed  bool
+
+	// The last check has found all ages stored for these.
+	view   *view
+	assets uint64
 }
 
 func (k *ageKeeper) check() {
 	v := k.catalog.view()
-	if v.contents.Unavailable != nil {
+	if v.contents.Unavailable != nil || k.isCurrent(v) {
 		return
 	}
 	found := changes{}
@@ -204,13 +212,25 @@ func (k *ageKeeper) check() {
 		}
 	}
 	if len(found) == 0 {
+		k.view = v
 		return
 	}
+	k.view = nil
 	err := v.entries.update(func() (changes, error) { return found, nil })
 	if err != nil && !k.failed {
 		k.catalog.opts.Log.Warn("the catalogue cannot store the age ratings of recordings, retrying", "error", err)
 	}
 	k.failed = err != nil
+}
+
+// isCurrent reports whether a check would find nothing, since nothing has changed. It notes the revision of the assets.
+func (k *ageKeeper) isCurrent(v *view) bool {
+	revision, was := k.catalog.opts.AssetsRevision, k.assets
+	if revision == nil {
+		return false
+	}
+	k.assets = revision()
+	return k.view == v && k.assets == was && len(k.missing) == 0
 }
 
 // newlyAired returns what to store of a video, or nil unless it is a recording whose programmes are above its stored age,
@@ -246,14 +266,8 @@ func (k *ageKeeper) forgetRemoved(v *view, found changes) {
 }
 
 // airedKeys returns the keys of the entries that have an aired, in order.
-func (s *entries) airedKeys() (keys []string) {
+func (s *entries) airedKeys() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for key, e := range s.all {
-		if e.Aired != nil {
-			keys = append(keys, key)
-		}
-	}
-	slices.Sort(keys)
-	return keys
+	return slices.Sorted(maps.Keys(s.aired))
 }

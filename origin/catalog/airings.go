@@ -49,11 +49,8 @@ func (k *airingKeeper) check(ctx context.Context) {
 	v, now, o := k.catalog.view(), time.Now(), &k.catalog.opts
 	found, replays := changes{}, map[string]string{}
 	var err error
-	for _, c := range v.table.all() {
+	for _, c := range v.table.withEvents() {
 		stored := v.entries.get(airingKey(c.Name)).Airing
-		if stored == nil && c.Event.Start.IsZero() {
-			continue
-		}
 		if span := v.replayOf(c, now); span != "" {
 			replays[c.Name] = span
 		}

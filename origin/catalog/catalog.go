@@ -146,8 +146,12 @@ type Options struct {
 	Elsewhere func(channel string) bool
 	// Assets returns the films of the Library that were cut from channels. nil: there are none.
 	Assets func() []Film
+	// AssetsRevision returns another number whenever those differ. nil: they may always differ.
+	AssetsRevision func() uint64
 	// Radio reports whether a channel is published here, and then whether without video. nil: none is.
 	Radio func(channel string) (radio, published bool)
+	// Running returns the channels that may be published here. It is required with Radio.
+	Running func() []string
 	// Qualities returns the lowest quality of each channel that is published here with video. nil: none is known.
 	Qualities func() map[string]Quality
 	// RecordedSince returns when the recordings of channels begin, as far as that is known. It may be nil.
@@ -246,14 +250,15 @@ func (c *Catalog) Run(ctx context.Context) error {
 			}
 		})
 	}
-	every(time.Second, func() { c.followGuides(ctx) })
+	counted := &census{}
+	every(time.Second, func() { counted = c.followGuides(ctx, counted) })
 	every(time.Second, func() {
 		c.guides.Restore(ctx) // a recording follows its programme
 		c.recorder.cutDue(ctx)
 	})
 	every(time.Second, func() { c.saveIDs(ctx) })
 	if c.opts.Radio != nil {
-		every(time.Second/2, (&radios{entries: c.entries, view: c.view, opts: c.opts, next: map[string]nextCheck{}}).check)
+		every(time.Second/2, (&radios{entries: c.entries, view: c.view, opts: c.opts}).check)
 	}
 	if c.opts.Qualities != nil {
 		every(2*time.Second, (&qualities{entries: c.entries, opts: c.opts}).check)
@@ -277,20 +282,25 @@ func (c *Catalog) Run(ctx context.Context) error {
 	return nil
 }
 
-func (c *Catalog) followGuides(ctx context.Context) {
-	if v := c.view(); v.contents.Unavailable == nil || len(v.table.all()) > 0 { // else they are not known yet, and would lose their past
-		c.guides.Refresh(ctx, v.wants())
-	}
+// followGuides brings the EPG up to date, with its warning and its metrics. It returns the census that follows last.
+func (c *Catalog) followGuides(ctx context.Context, last *census) *census {
 	v := c.view()
+	counted := last.next(v, time.Now())
+	if v.contents.Unavailable == nil || len(counted.wanted) > 0 { // else the channels are not known yet, and would lose their past
+		c.guides.Refresh(ctx, counted.wants(v.contents))
+	}
+	v = c.view()
+	counted = counted.next(v, time.Now())
 	if slices.ContainsFunc(c.Guides(), func(s GuideStatus) bool { return s.Checked.IsZero() }) { // a download runs
 		c.warning.Store(nil)
 	} else {
-		c.warning.Store(new(v.unknownIDs()))
+		c.warning.Store(&counted.unknownIDs)
 	}
-	c.metrics.observe(v)
+	c.metrics.observe(counted, v.recordings)
 	if v.contents.Unavailable == nil && (c.epg.large() != nil || v.guide != nil && c.epg.lacks(v.guide)) {
 		_, _ = c.epg.current(ctx, v.withChannels(), time.Now()) // Warnings has its error
 	}
+	return counted
 }
 
 // A GuideStatus says how one source of the EPG is.

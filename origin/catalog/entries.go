@@ -70,6 +70,7 @@ type entries struct {
 	all       map[string]entry
 	guides    map[string]*channelGuide // by channel
 	undone    map[string]*Recording    // the recordings that are pending or have failed, by key
+	aired     map[string]bool          // the keys of those that have an aired
 	edited    map[string]bool          // the channels whose entries have changed since takeEdited
 	streamIDs idOwners                 // of edits
 	bytes     int
@@ -84,7 +85,7 @@ type channelGuide struct {
 
 func readEntries(store records.Store, log *slog.Logger) (*entries, error) {
 	s := &entries{store: store, ids: newIDs(store), log: log, all: map[string]entry{}, guides: map[string]*channelGuide{}, undone: map[string]*Recording{}}
-	s.streamIDs = idOwners{}
+	s.streamIDs, s.aired = idOwners{}, map[string]bool{}
 	s.feed = records.NewFeed(store, recordKind, func(page []records.Record) {
 		for _, r := range page {
 			s.set(r.Key, entryOf(r))
@@ -126,6 +127,7 @@ func (s *entries) set(key string, e *entry) {
 	s.bytes -= s.all[key].size
 	delete(s.all, key)
 	delete(s.undone, key)
+	delete(s.aired, key)
 	channel, _ := cutProgrammeKey(key)
 	g := s.guides[channel]
 	if g != nil {
@@ -138,6 +140,9 @@ func (s *entries) set(key string, e *entry) {
 	s.all[key], s.bytes = *e, s.bytes+e.size
 	if e.Recording != nil && e.Recording.State != Done {
 		s.undone[key] = e.Recording
+	}
+	if e.Aired != nil {
+		s.aired[key] = true
 	}
 	if e.Programme != nil {
 		if g == nil {

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,6 +40,8 @@ type epg struct {
 	mu       sync.Mutex // is held while the text is written, and guards what follows
 	of       sources    // with which last was checked
 	hour     time.Time  // likewise
+	ids      uint64     // likewise, their state
+	moving   []*channel // likewise, those whose programmes may change unnoticed
 	checked  time.Time
 	seed     maphash.Seed
 	set      *pieces.Set              // of last, or the saved one
@@ -100,7 +103,8 @@ func (e *epg) current(ctx context.Context, v *view, now time.Time) (*epgText, er
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if hour := e.hourAt(now); e.of != v.sources || e.isDamaged() || now.Sub(e.checked) >= renderEvery || !e.hour.Equal(hour) {
+	if hour := e.hourAt(now); e.of != v.sources || e.isDamaged() || !e.hour.Equal(hour) || e.hasDrifted(v, now) {
+		e.ids, e.moving = v.entries.ids.state(), slices.DeleteFunc(slices.Clone(v.all.channels), isStill)
 		var warning *string
 		if err := e.renew(ctx, v, hour); ctx.Err() != nil {
 			return nil, ctx.Err()
@@ -115,6 +119,19 @@ func (e *epg) current(ctx context.Context, v *view, now time.Time) (*epgText, er
 		return last, nil
 	}
 	return nil, response.Errorf(http.StatusServiceUnavailable, "disk", "the EPG cannot be written: weir status says why")
+}
+
+func isStill(c *channel) bool { return !c.hasMovingProgrammes() }
+
+// hasDrifted reports whether the text may be another although its view and its hour are the same. It looks once in a while,
+// and only at the channels that can cause that. The caller holds e.mu.
+func (e *epg) hasDrifted(v *view, now time.Time) bool {
+	if now.Sub(e.checked) < renderEvery {
+		return false
+	}
+	e.checked = now
+	w := epgWriter{view: v.inHour(e.hour), seed: e.seed, earlier: e.channels}
+	return e.warning.Load() != nil || e.restored.Load() || e.ids != v.entries.ids.state() || !w.hasProgrammesOf(e.moving)
 }
 
 // isDamaged reports whether the disk has lost a part of the last text, unless a new one has failed. The caller holds e.mu.

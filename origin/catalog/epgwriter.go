@@ -38,7 +38,7 @@ type programmeSource struct {
 }
 
 func sourceOf(c *channel, hour time.Time) programmeSource {
-	if len(c.Programmes) > 0 || c.Event != (Event{}) {
+	if c.hasMovingProgrammes() {
 		return programmeSource{}
 	}
 	s := programmeSource{filed: c.filed, title: c.Title, catchUp: c.CatchUp, past: c.past(), hour: hour.Unix()}
@@ -69,10 +69,12 @@ func newEPGWriter(v *view, seed maphash.Seed, earlier map[string]channelPieces, 
 
 // wouldRepeat reports whether the text would be the last one.
 func (w *epgWriter) wouldRepeat(last *epgText) bool {
-	if w.restored || strings.Join(w.head, "") != last.head {
-		return false
-	}
-	for _, c := range w.view.all.channels {
+	return !w.restored && strings.Join(w.head, "") == last.head && w.hasProgrammesOf(w.view.all.channels)
+}
+
+// hasProgrammesOf reports whether the earlier pieces still have the programmes of these channels.
+func (w *epgWriter) hasProgrammesOf(channels []*channel) bool {
+	for _, c := range channels {
 		was := w.earlier[c.Name]
 		if was.isFrom(sourceOf(c, w.view.hour)) {
 			continue

@@ -13,7 +13,8 @@ import (
 )
 
 // lineup renders [lineup.Path].
-func (v *view) lineup() (text []byte, changes time.Time) {
+func (v *view) lineup() *rendering {
+	clock := newLineupClock(v)
 	ids, numbers := v.entries.ids, v.tunerNumbers() // which reads the stored IDs
 	l := lineup.Lineup{Channels: []*lineup.Entry{}, Videos: []*lineup.Entry{}, Hidden: map[string]*lineup.Entry{}}
 	l.ProgrammeImages = v.serveImage != nil
@@ -45,8 +46,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 		e.Tuner, e.Lowest = numbers[i], v.entries.get(qualityKey(c.Name)).Lowest
 		e.Backdrop, e.Featured = v.image(ImageRef{URL: c.Backdrop}), c.Featured
 		e.Recorded = v.recorded.all()[c.Name]
-		e.Event = v.eventOf(c)
-		v.setAges(e, c)
+		clock.set(e, c)
 		if set[e.ID] != c.Name {
 			e.ID = ids.of(e.Dir)
 		}
@@ -54,11 +54,11 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 	}
 	for _, c := range v.channels {
 		if c.Hidden {
-			e := &lineup.Entry{Event: v.eventOf(c)}
+			e := &lineup.Entry{}
+			clock.set(e, c)
 			if e.Event != nil {
 				e.CatchUp = int64(c.CatchUp / time.Second)
 			}
-			v.setAges(e, c)
 			hide("/live/"+c.Name+"/", &c.Listing, e)
 		}
 	}
@@ -99,7 +99,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 	if err != nil {
 		panic("BUG: catalog: " + err.Error())
 	}
-	return text, time.Time{}
+	return &rendering{text: text, holds: clock.holds}
 }
 
 // guideOf returns the response for a path below [lineup.GuideDir], or nil if that names no listed channel. Nothing is kept:

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"strconv"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -36,7 +35,7 @@ func newMetrics(reg prometheus.Registerer, films func() float64) *metrics {
 	for _, format := range []string{"json", "m3u", "xmltv"} {
 		m.requests.WithLabelValues(format, "200")
 	}
-	m.observe(&view{table: &table{}})
+	m.observe(&census{}, nil)
 	return m
 }
 
@@ -57,23 +56,12 @@ func (m *metrics) wroteEPG(compressed, reused int64) {
 	m.epgBytes.WithLabelValues("reused").Add(float64(reused))
 }
 
-func (m *metrics) observe(v *view) {
-	var listed, withoutEPG, end int64
-	now := time.Now()
-	for _, c := range v.table.all() {
-		if !c.Hidden {
-			listed++
-		}
-		if c.lacksEPG(now) {
-			withoutEPG++
-		}
-		end = max(end, c.filed.Ends().Unix())
-	}
-	m.channels.Set(float64(listed))
-	m.withoutEPG.Set(float64(withoutEPG))
-	m.guideEnd.Set(float64(end))
+func (m *metrics) observe(s *census, recordings []*Recording) {
+	m.channels.Set(float64(s.listed))
+	m.withoutEPG.Set(float64(s.withoutEPG))
+	m.guideEnd.Set(float64(s.guideEnd))
 	in := map[State]float64{}
-	for _, r := range v.recordings {
+	for _, r := range recordings {
 		if r.isListed() {
 			in[r.State]++
 		}

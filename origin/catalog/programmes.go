@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"weir/internal/protocol/api"
@@ -199,41 +198,6 @@ func later(a, b time.Time) time.Time {
 		return b
 	}
 	return a
-}
-
-// unknownIDs returns a warning about channels for whose EPG ID XMLTV has nothing that is still to end, or "".
-func (v *view) unknownIDs() string {
-	if v.guide == nil {
-		return ""
-	}
-	var all []string
-	for _, c := range v.table.all() {
-		if c.chosen && !c.wantsNoGuide() && c.filed.Ends().Before(time.Now()) {
-			all = append(all, c.Name+" ("+c.GuideID+")")
-		}
-	}
-	slices.Sort(all)
-	if len(all) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("catalog.guide has no programme from now on for the guide_id of these channels (%d): %s", len(all), strings.Join(all[:min(len(all), 5)], ", "))
-}
-
-// wants returns what the view needs of XMLTV.
-func (v *view) wants() guide.Wants {
-	from := v.contents
-	w := guide.Wants{Sources: from.Guides, Hosts: from.GuideHosts, Zone: cmp.Or(from.Zone, time.UTC), Languages: from.Languages,
-		Every: cmp.Or(from.GuideEvery, 6*time.Hour), Limit: cmp.Or(from.GuideLimit, 2<<30), Channels: map[string]time.Duration{}}
-	if from.Guide != "" {
-		w.Sources = append([]string{from.Guide}, from.Guides...)
-	}
-	if len(w.Sources) == 0 {
-		return w
-	}
-	for _, c := range v.table.all() {
-		w.Channels[c.key] = max(w.Channels[c.key], c.past()+time.Hour+max(c.GuideShift, 0))
-	}
-	return w
 }
 
 // Programmes returns those of a channel that overlap [from, to), from all sources.

@@ -1,9 +1,6 @@
 package catalog
 
-import (
-	"maps"
-	"time"
-)
+import "time"
 
 func radioKey(channel string) string { return "radio/" + channel }
 
@@ -23,7 +20,7 @@ type radios struct {
 	entries *entries
 	view    func() *view
 
-	next   map[string]nextCheck // by channel
+	next   map[string]nextCheck // of the channels that run
 	failed bool
 }
 
@@ -35,18 +32,21 @@ type nextCheck struct {
 
 func (r *radios) check() {
 	now, found := time.Now(), changes{}
-	table := r.view().table
-	channels := table.all()
-	maps.DeleteFunc(r.next, func(name string, _ nextCheck) bool { return table.get(name) == nil })
-	for _, c := range channels {
-		name := c.Name
-		last := r.next[name]
+	table, was := r.view().table, r.next
+	r.next = make(map[string]nextCheck, len(was))
+	running := r.opts.Running()
+	for _, name := range running {
+		if table.get(name) == nil {
+			continue
+		}
+		last := was[name]
 		if now.Before(last.at) {
+			r.next[name] = last
 			continue
 		}
 		radio, published := r.opts.Radio(name)
-		if !published { // however many there are, they cost 1000 calls a second
-			r.next[name] = nextCheck{at: now.Add(time.Duration(len(channels)) * time.Millisecond)}
+		if !published { // in a fleet idle channels run too: however many there are, they cost 1000 calls a second
+			r.next[name] = nextCheck{at: now.Add(time.Duration(len(running)) * time.Millisecond)}
 			continue
 		}
 		pause := min(max(2*last.pause, time.Second), time.Minute)

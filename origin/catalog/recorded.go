@@ -50,7 +50,7 @@ func (c *Catalog) followRecorded(ctx context.Context) {
 		}
 	}
 	lostBefore, lost := cmp.Or(c.recorded.Load(), &recordedSince{}).lostEvents, map[string]bool{}
-	for _, channel := range table.all() {
+	for _, channel := range table.withEvents() {
 		if starts != nil && channel.airing.isLost(starts[channel.Name]) {
 			lost[channel.Name] = true
 		}

@@ -146,7 +146,7 @@ func finish(req *web.Request, resp *web.Response, maxAge time.Duration, stale, t
 func (v *view) respond(req *web.Request, format string) (*web.Response, error) {
 	now := time.Now()
 	key, contentType, mark, stale := req.Path, "application/json", "1", staleWhileRevalidate+staleIfError
-	var render func() (text []byte, changes time.Time)
+	var render func() *rendering
 	switch format {
 	case "m3u":
 		base, err := v.baseOf(req)
@@ -154,7 +154,7 @@ func (v *view) respond(req *web.Request, format string) (*web.Response, error) {
 			return nil, err
 		}
 		key, contentType, mark = base+key, "audio/x-mpegurl; charset=utf-8", base
-		render = func() ([]byte, time.Time) { return v.m3u(base), time.Time{} }
+		render = func() *rendering { return &rendering{text: v.m3u(base)} }
 	default:
 		if req.Path == lineup.Path {
 			render = v.lineup
@@ -164,7 +164,7 @@ func (v *view) respond(req *web.Request, format string) (*web.Response, error) {
 			return resp, nil
 		}
 		if req.Path == indexPath {
-			render = v.index
+			render = func() *rendering { return renderingOf(v.index()) }
 			break
 		}
 		l, dir, n := v.findPage(req.Path)
@@ -175,7 +175,7 @@ func (v *view) respond(req *web.Request, format string) (*web.Response, error) {
 			return response.NotFound("no_such_page", "the catalogue has no page "+response.Quote(req.Path)+": /catalog.json leads to all", time.Second), nil
 		}
 		stale = staleIfError // it says what is on
-		render = func() ([]byte, time.Time) { return v.page(l, dir, n, now) }
+		render = func() *rendering { return renderingOf(v.page(l, dir, n, now)) }
 	}
 	resp := newResponse(contentType, mark)
 	maxAge, tag := cmp.Or(v.contents.MaxAge, usualMaxAge), ""
@@ -220,8 +220,9 @@ func (v *view) baseOf(req *web.Request) (string, error) {
 
 // A document is what one URL serves.
 type document struct {
-	mu   sync.Mutex // held while it is rendered, so that requests meanwhile share the result
-	last *rendering
+	mu      sync.Mutex // held while it is rendered, so that requests meanwhile share the result
+	last    *rendering
+	checked time.Time // when that was made, or last found to hold
 }
 
 // A rendering is a document at one time.
@@ -229,8 +230,13 @@ type rendering struct {
 	text    []byte
 	hash    string
 	gzipped func() []byte
-	made    time.Time
 	changes time.Time // zero: only with its view
+	// holds reports whether the text would still be the same, which is quicker than rendering it. It may be nil.
+	holds func(now time.Time) bool
+}
+
+func renderingOf(text []byte, changes time.Time) *rendering {
+	return &rendering{text: text, changes: changes}
 }
 
 // document returns that of a key, which is a path or, for the list of one host, a URL. It returns nil for a host
@@ -250,14 +256,19 @@ func (v *view) document(key string) *document {
 	return v.documents[key]
 }
 
-func (d *document) rendering(now time.Time, render func() ([]byte, time.Time)) *rendering {
+func (d *document) rendering(now time.Time, render func() *rendering) *rendering {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if r := d.last; r != nil && now.Sub(r.made) < renderEvery && (r.changes.IsZero() || now.Before(r.changes)) {
+	if r := d.last; r != nil && now.Sub(d.checked) < renderEvery && (r.changes.IsZero() || now.Before(r.changes)) {
 		return r
 	}
-	text, changes := render()
-	r := &rendering{text: text, hash: hashOf(text), made: now, changes: changes}
+	d.checked = now
+	if r := d.last; r != nil && r.holds != nil && r.holds(now) {
+		return r
+	}
+	r := render()
+	text := r.text
+	r.hash = hashOf(text)
 	r.gzipped = sync.OnceValue(func() []byte {
 		var b bytes.Buffer
 		z := gzip.NewWriter(&b)

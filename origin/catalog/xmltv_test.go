@@ -104,6 +104,7 @@ func TestRadioStationsAreMarked(t *testing.T) {
 		r := newRig(t, news())
 		var radio, published atomic.Bool
 		start := func() {
+			r.opts.Running = func() []string { return []string{"news"} }
 			r.opts.Radio = func(string) (bool, bool) { return radio.Load(), published.Load() }
 			r.run()
 		}

@@ -31,6 +31,9 @@ type source struct {
 	failure     string // of the last attempt
 	said        string // the problem that is logged
 
+	compared    comparison // the last one
+	lacksWanted bool       // its result
+
 	info  fs.FileInfo // of the file that was tried
 	tried string      // the settings with which it was tried
 	retry time.Time   // after a failure; zero: there was none
@@ -67,7 +70,21 @@ func (s *source) isOutdated(w *Wants) bool {
 	if s.good == nil || s.good.stations == nil || s.head.Settings != w.settings() {
 		return true
 	}
-	for key := range w.Channels {
+	if now := (comparison{s.good, w.Revision}); now != s.compared || w.Revision == 0 {
+		s.compared, s.lacksWanted = now, s.lacksAny(w.Channels)
+	}
+	return s.lacksWanted
+}
+
+// A comparison is one of a reading with a [Wants.Revision].
+type comparison struct {
+	reading  *reading
+	revision uint64
+}
+
+// lacksAny reports whether the last good reading may have left out one of these channels.
+func (s *source) lacksAny(channels map[string]time.Duration) bool {
+	for key := range channels {
 		if ids := s.good.ids; !s.head.Wanted[key] && (ids == nil || ids[key] || len(ids) == maxIDs) {
 			return true
 		}
