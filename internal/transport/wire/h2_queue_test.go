@@ -81,3 +81,20 @@ func TestALineThatCollapsesKeepsItsStream(t *testing.T) {
 		p.until(before+7<<18, 1)
 	})
 }
+
+// The same holds on a line that was too fast for a lead, where a player gives up its segment and requests a smaller one.
+func TestAFastLineThatCollapsesGetsTheNextSegment(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	p := newSlowPlayer(t, map[string]int{"/3": 64 << 20, "/1": 64 << 10}, 1<<30, 8<<10)
+	p.line.rate.Store(40e6)
+	p.ask("/3", 1)
+	before := p.until(16<<20, 1)
+	p.line.rate.Store(140 << 10)
+	p.until(before+32<<10, 1)
+	if err := p.do(func(fr *http2.Framer) error { return fr.WriteRSTStream(1, http2.ErrCodeCancel) }); err != nil {
+		t.Fatal(err)
+	}
+	p.ask("/1", 3)
+	p.until(64<<10, 3)
+}

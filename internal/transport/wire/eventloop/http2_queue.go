@@ -93,5 +93,5 @@ func (h *http2) waitsForLine() bool {
 // hasSlowedDown reports whether the socket takes nothing until it has sent what it was given while the line was
 // faster, or the queue longer.
 func (h *http2) hasSlowedDown(now time.Time) bool {
-	return h.steady.overdue(now) || h.lead.slow() && h.c.socket.backlog() > h.lead.unsent()+maxRecord
+	return h.steady.overdue(now) || h.waitsForLine() && h.c.socket.backlog() > h.backlogLimit()+maxRecord
 }
