@@ -73,6 +73,7 @@ func (b *originNode) followChannelRecords(ctx context.Context, started []string)
 	for _, name := range started {
 		if s, unknown := b.channels.origin.Stream(name); unknown == nil && s.State == origin.StateEnded {
 			err = errors.Join(err, b.channels.origin.Resume(name))
+			err = errors.Join(err, b.channels.transcoder.Refresh(name)) // it may have seen the record while the channel was ended
 		}
 	}
 	return errors.Join(err, b.schedules.stored.Feed.Sync(ctx), b.channels.transcoder.Apply())

@@ -8,11 +8,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/fixture/s3server"
 	"weir/bench/tier"
+	"weir/encoder"
 	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/origin"
 )
 
@@ -213,16 +216,42 @@ func TestARestoredChannelIsOnAirAgain(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	o := newOperator(t, profilesOrigin(t))
+	var since time.Time
 	publishes := func() bool {
 		s, err := o.origin.channels.origin.Stream("news")
-		return err == nil && s.State == origin.StateLive && !s.LastPush.IsZero() && !o.origin.records.added.IsStopped("news")
+		return err == nil && s.State == origin.StateLive && s.LastPush.After(since) && !o.origin.records.added.IsStopped("news")
 	}
 	o.sends(`PUT channels/news/encoder {"input": "test", "ladder": ["144p"]}`)
 	eventually(t, "the channel", publishes)
 	id := o.makesSnapshot()
 	o.sends("POST channels/news/end")
 	o.restores(id, api.SnapshotRestore{All: []string{"channels"}}, "0 1 0")
+	since = time.Now()
 	eventually(t, "the channel after the restore", publishes)
+}
+
+// The encoder follows the records by itself, and may see that a channel is started before the restore has resumed it.
+func TestARestoreStartsAnEncoderThatHasSeenItsRecordEarly(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t, profilesOrigin(t))
+	live := o.origin.channels
+	o.sends(`PUT channels/c/encoder {"input": "publish"}`)
+	o.findsFFmpeg()
+	resp, err := live.origin.LocalIngest().Serve(t.Context(), &web.Request{Method: http.MethodPut, Path: "/ingest/c/0.vtt", Body: strings.NewReader("WEBVTT\n")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp.Close()
+	o.sends("POST channels/c/end")
+	if err := live.transcoder.SetOnAir("c", true); err != nil {
+		t.Fatal(err)
+	}
+	if err := o.origin.followChannelRecords(t.Context(), []string{"c"}); err != nil {
+		t.Fatal(err)
+	}
+	if s, ok := live.transcoder.Status("c"); !ok || s.State == encoder.Stopped {
+		t.Errorf("%+v, %v", s, ok)
+	}
 }
 
 // The partner changes the addresses of its streams now and then, so a channel that returns has to follow its list.
