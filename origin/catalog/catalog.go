@@ -297,7 +297,8 @@ func (c *Catalog) followGuides(ctx context.Context, last *census) *census {
 		c.warning.Store(&counted.unknownIDs)
 	}
 	c.metrics.observe(counted, v.recordings)
-	if v.contents.Unavailable == nil && (c.epg.large() != nil || v.guide != nil && c.epg.lacks(v.guide)) {
+	isDue := c.epg.large() != nil || v.guide != nil && c.epg.lacks(v.guide) && !c.awaitsProgrammes()
+	if v.contents.Unavailable == nil && isDue {
 		_, _ = c.epg.current(ctx, v.withChannels(), time.Now()) // Warnings has its error
 	}
 	return counted

@@ -24,6 +24,9 @@ const (
 	hourDelay = 22 * time.Minute
 	// maxSavedAge is how old a saved EPG may be to stand in after a restart.
 	maxSavedAge = 24 * time.Hour
+	// maxAwaited is how long the first EPG waits for a source. A download may take far longer, and channels may have
+	// programmes of their own.
+	maxAwaited = 2 * time.Minute
 )
 
 // An epg has /guide.xml. It outlasts a view, since most changes of a view leave its text as it is.
@@ -34,8 +37,9 @@ type epg struct {
 	warning atomic.Pointer[string] // nil: last is the newest
 
 	loaded     sync.Once
-	restored   atomic.Bool // the saved programmes stand in for those that are still being read
-	hadSources atomic.Bool // each source has been read or has failed since the start
+	restored   atomic.Bool               // the saved programmes stand in for those that are still being read
+	hadSources atomic.Bool               // each source has been read or has failed since the start
+	awaited    atomic.Pointer[time.Time] // since when the first EPG has waited for a source; nil: it has not
 
 	mu       sync.Mutex // is held while the text is written, and guards what follows
 	of       sources    // with which last was checked

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -179,5 +180,34 @@ func TestThereIsNoEPGBeforeASourceIsRead(t *testing.T) {
 		r.run()
 		resp, _ = r.get(guidePath)
 		same(t, resp.Status, 200) // the source has failed, and the status says so
+	})
+}
+
+// While the only source hangs, apps receive no EPG without its programmes, also if that is large. But the channels that
+// have their own do not wait for as long as a download may take.
+func TestAHangingSourceHoldsUpTheFirstEPGOnlyForAWhile(t *testing.T) {
+	tier.LongIfRaced(t)
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	synctest.Test(t, func(t *testing.T) {
+		c := Contents{Guides: []string{"http://" + silent.Addr().String() + "/guide.xml"}}
+		own := programme("Show", 0, 600)
+		own.Description = strings.Repeat("x", largeEPG)
+		c.Channels = []Channel{{Name: "own", Programmes: []func(from, to time.Time) []Programme{source(own)}}}
+		r := newRig(t, c)
+		r.running.Store(true)
+		ctx, cancel := context.WithCancel(t.Context())
+		r.followGuides(ctx, &census{})
+		cancel() // a connection would stop the fake clock. Nothing collects the result, so the source stays unread
+		r.guides.Wait()
+		resp, _ := r.get(guidePath)
+		same(t, resp.Status, 503)
+		time.Sleep(2 * time.Minute)
+		resp, text := r.get(guidePath)
+		same(t, resp.Status, 200)
+		same(t, len(text) > largeEPG, true)
 	})
 }

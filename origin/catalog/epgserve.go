@@ -195,8 +195,13 @@ func (c *Catalog) writeEPG() (*epgText, error) {
 	return c.epg.current(context.Background(), c.listedView(), time.Now())
 }
 
-// awaitsProgrammes reports whether the sources have no programmes only because none has been read since the start.
+// awaitsProgrammes reports whether the sources have no programmes only because none has been read since the start,
+// for at most maxAwaited.
 func (c *Catalog) awaitsProgrammes() bool {
 	v := c.view()
-	return c.running.Load() && !c.epg.hadSources.Load() && v.loading && len(v.guide.Channels) == 0
+	if !c.running.Load() || c.epg.hadSources.Load() || !v.loading || len(v.guide.Channels) > 0 {
+		return false
+	}
+	c.epg.awaited.CompareAndSwap(nil, new(time.Now()))
+	return time.Since(*c.epg.awaited.Load()) < maxAwaited
 }
