@@ -13,10 +13,15 @@ import (
 var errCutShort = errors.New("the file is cut short")
 
 // unpacked returns the text of a file that may be compressed. A server may have compressed it once more.
-func unpacked(r io.Reader) (_ io.Reader, err error) {
+func unpacked(r io.Reader) (io.Reader, error) {
 	for range 2 {
 		b := bufio.NewReaderSize(r, 64<<10)
-		head, _ := b.Peek(8) // an error comes again at the first read
+		head, err := b.Peek(8)
+		if errors.Is(err, io.ErrUnexpectedEOF) {
+			return nil, errCutShort
+		} else if err != nil && err != io.EOF {
+			return nil, err
+		}
 		switch begins := func(s string) bool { return bytes.HasPrefix(head, []byte(s)) }; {
 		case begins("\x1f\x8b"):
 			r, err = gzip.NewReader(b)

@@ -25,12 +25,11 @@ const (
 
 // newXZReader decompresses a file in the format xz.
 func newXZReader(r *bufio.Reader) (io.Reader, error) {
-	// Each block gets the larger of DictCap and of what its header states.
-	return xz.ReaderConfig{DictCap: lzma.MinDictCap}.NewReader(bufio.NewReader(&dictionaryGuard{r: r}))
+	return xz.ReaderConfig{DictCap: maxDictionary}.NewReader(bufio.NewReader(&dictionaryGuard{r: r}))
 }
 
 // A dictionaryGuard passes on an xz file, and fails before a block that needs too much memory. The
-// library would allocate up to 4 GiB for each.
+// library limits each block, but not their number.
 type dictionaryGuard struct {
 	r       *bufio.Reader
 	checked int   // the bytes of r that may pass

@@ -3,6 +3,7 @@ package guide
 import (
 	"bufio"
 	"encoding/binary"
+	"errors"
 	"hash/crc32"
 	"io"
 	"os"
@@ -49,6 +50,14 @@ func TestTheDictionaryOfXZIsLimited(t *testing.T) {
 		t.Errorf("%.200v", err)
 	}
 	if _, err := io.Copy(io.Discard, guarded(many+small)); err == nil || !strings.Contains(err.Error(), "too many blocks") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// A decompressor tells of a failure only once, and the operator must not read that the file is no XMLTV.
+func TestAFailureBeforeTheFirstBytesIsReported(t *testing.T) {
+	_, err := unpacked(iotest.TimeoutReader(strings.NewReader("<tv")))
+	if !errors.Is(err, iotest.ErrTimeout) {
 		t.Errorf("got %v", err)
 	}
 }
