@@ -211,11 +211,13 @@ func (k *ageKeeper) check() {
 			found[airedPrefix+films[i].Name] = &value{Aired: a}
 		}
 	}
+	k.view = nil
 	if len(found) == 0 {
-		k.view = v
+		if !slices.ContainsFunc(films, v.mayHaveVideos) { // their ratings change without a new view
+			k.view = v
+		}
 		return
 	}
-	k.view = nil
 	err := v.entries.update(func() (changes, error) { return found, nil })
 	if err != nil && !k.failed {
 		k.catalog.opts.Log.Warn("the catalogue cannot store the age ratings of recordings, retrying", "error", err)
@@ -231,6 +233,12 @@ func (k *ageKeeper) isCurrent(v *view) bool {
 	}
 	k.assets = revision()
 	return k.view == v && k.assets == was && len(k.missing) == 0
+}
+
+// mayHaveVideos reports whether a film is a recording of a channel that may air or relay videos.
+func (v *view) mayHaveVideos(f Film) bool {
+	c := v.table.get(f.Channel)
+	return c != nil && (len(c.Programmes) > 0 || len(c.told) > 0 || len(v.upstreamsOf(c)) > 0)
 }
 
 // newlyAired returns what to store of a video, or nil unless it is a recording whose programmes are above its stored age,

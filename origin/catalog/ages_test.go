@@ -174,3 +174,22 @@ func TestTheAgeOfAnEventHoldsForAllItsTime(t *testing.T) {
 		}
 	})
 }
+
+// A video gets a rating from its files or from another node's config, and neither makes a new view.
+func TestARecordingFollowsTheRatingOfAVideoInIt(t *testing.T) {
+	f := func(c Contents) {
+		t.Helper()
+		s := &shelf{all: []Film{{Name: "crime"}}}
+		c.Films = []Film{{Name: "evening", Channel: "news", Start: at(0), Duration: time.Minute}}
+		r := &rig{TB: t, contents: &c, library: s}
+		r.open()
+		r.opts.AssetsRevision = func() uint64 { return 0 }
+		keeper := &ageKeeper{catalog: r.Catalog}
+		keeper.check()
+		s.all = []Film{{Name: "crime", Listing: Listing{Facts: api.Facts{AgeRating: "18"}}}}
+		keeper.check()
+		same(t, r.lineup().Find("/vod/evening/").AgeRating, "18+")
+	}
+	f(news(Programme{Film: "crime", Start: at(0), End: at(10)}))
+	f(Contents{Channels: []Channel{{Name: "news", Relays: []Relayed{{Title: "/vod/crime"}}}}})
+}
