@@ -15,9 +15,8 @@ func (t *Track) Objects() int {
 		return 0
 	}
 	decoded, _ := decodeConfig(box{name: "dec3", body: body}) // one that cannot be read says nothing
-	// ETSI TS 103 420 C.3.1: flag_ec3_extension_type_a and complexity_index_type_a follow the substreams.
-	if c, ok := decoded.(*mp4.Dec3Box); ok && len(c.Reserved) >= 2 && c.Reserved[0]&1 == 1 {
-		return int(c.Reserved[1])
+	if c, ok := decoded.(*mp4.Dec3Box); ok {
+		return int(c.JOCComplexity) // complexity_index_type_a (ETSI TS 103 420 C.3.1)
 	}
 	return 0
 }
@@ -44,7 +43,7 @@ func WithObjects(init []byte, objects int) ([]byte, error) {
 	if entry == nil || entry.Dec3 == nil {
 		return nil, errors.New("its track is not E-AC-3")
 	}
-	entry.Dec3.Reserved = []byte{1, byte(objects)}
+	entry.Dec3.JOCComplexity, entry.Dec3.Reserved = byte(objects), nil
 	var out bytes.Buffer
 	err = f.Init.Encode(&out)
 	return out.Bytes(), err

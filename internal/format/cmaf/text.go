@@ -8,7 +8,7 @@ import (
 
 // WriteTextInit returns the init segment of a track of WebVTT (ISO/IEC 14496-30) with the ID 1.
 func WriteTextInit(timescale uint32) ([]byte, error) {
-	segment, entry := mp4.CreateEmptyInit(), mp4.NewWvttBox()
+	segment, entry := emptyInit(), mp4.NewWvttBox()
 	entry.AddChild(&mp4.VttCBox{Config: "WEBVTT"})
 	segment.AddEmptyTrack(timescale, Text, "und").Mdia.Minf.Stbl.Stsd.AddChild(entry)
 	var out bytes.Buffer
@@ -21,7 +21,7 @@ const TTML = "http://www.w3.org/ns/ttml"
 
 // WriteTTMLInit is [WriteTextInit] for a track of TTML, each of whose samples is a document.
 func WriteTTMLInit(timescale uint32) ([]byte, error) {
-	segment := mp4.CreateEmptyInit()
+	segment := emptyInit()
 	segment.AddEmptyTrack(timescale, "subtitle", "und").Mdia.Minf.Stbl.Stsd.AddChild(mp4.NewStppBox(TTML, "", ""))
 	var out bytes.Buffer
 	err := segment.Encode(&out)

@@ -25,6 +25,15 @@ type Entry struct {
 	Config   []byte // their DecoderSpecificInfo, or the content of dac3 or dec3
 }
 
+// emptyInit returns an init segment without tracks. Its brands are ours and not the library's, since other bytes would
+// look like another format to the players of a channel that goes on through an upgrade.
+func emptyInit() *mp4.InitSegment {
+	segment := mp4.NewMP4Init()
+	segment.AddChild(mp4.NewFtyp("cmfc", 0, []string{"dash", "iso6"}))
+	segment.AddChild(mp4.CreateEmptyInit().Moov)
+	return segment
+}
+
 // WriteInit returns an init segment whose tracks have the IDs 1, 2 and so on.
 func WriteInit(entries []Entry) (init []byte, err error) {
 	defer func() {
@@ -32,7 +41,7 @@ func WriteInit(entries []Entry) (init []byte, err error) {
 			err = fmt.Errorf("the parser of parameter sets panicked: %v", r)
 		}
 	}()
-	segment := mp4.CreateEmptyInit()
+	segment := emptyInit()
 	for i := range entries {
 		e := &entries[i]
 		if e.Channels > 0 {
