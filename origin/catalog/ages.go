@@ -147,9 +147,11 @@ func (v *view) setAges(e *lineup.Entry, c *channel) {
 	from := now.Add(-c.ratedBack()).Truncate(day)
 	age, today, most := max(minAge, agerating.Of(e.AgeRating, e.Adult)), now.Truncate(day), max(minPeriods, maxPeriods/len(v.channels))
 	e.Stricter = v.above(c, age, from, today.Add(ratedAhead)).Shortened(most)
-	// Edges find later ages in the EPG. That lacks a video's adult mark, and what it has from its series or its programmes.
-	if videos := v.videosAbove(c, age, today.Add(ratedAhead), today.Add(day+ahead)); len(videos) > 0 {
-		e.Stricter = append(e.Stricter, videos.Shortened(most)...).Shortened(2 * most)
+	// Edges find earlier and later ages in the EPG. That lacks a video's adult mark, and what it has from its series or its programmes.
+	before := v.videosAbove(c, age, now.Add(-c.past()-time.Hour).Truncate(day), from)
+	after := v.videosAbove(c, age, today.Add(ratedAhead), today.Add(day+ahead))
+	if len(before)+len(after) > 0 {
+		e.Stricter = slices.Concat(before.Shortened(most), e.Stricter, after.Shortened(most)).Shortened(3 * most)
 	}
 	if len(e.Stricter) > 0 {
 		e.Window = int64(c.Window / time.Second)

@@ -161,6 +161,21 @@ func TestAScheduleHasTheAgesOfItsVideosAsFarAsTheEPGGoes(t *testing.T) {
 }
 
 // A fight that is rated 18 runs into extra time, where the EPG has a programme for younger viewers.
+// The EPG goes back a day, also where there is no catch-up.
+func TestAScheduleHasTheAgesOfItsVideosAsFarBackAsTheEPGGoes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const evening = 22 * 60 // minutes
+		c := news(Programme{Film: "night", Start: at(evening), End: at(evening + 10)})
+		c.Channels[0].CatchUp = 0
+		c.Films = []Film{{Name: "night", Listing: Listing{Facts: api.Facts{Adult: true}}}}
+		r := newRig(t, c)
+		time.Sleep(36 * time.Hour)
+		_, text := r.get("/guide.xml")
+		same(t, strings.Contains(text, "<title>night</title>"), true)
+		same(t, r.periodsOf("news"), fmt.Sprintf("%d to %d: %d; ", evening, evening+10, agerating.Adult))
+	})
+}
+
 func TestTheAgeOfAnEventHoldsForAllItsTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := ratedEvening(t)
