@@ -62,6 +62,7 @@ type DB struct {
 
 	wasSealed  bool                  // so the start has not verified the file
 	isSuspect  atomic.Bool           // something could not be read, so the next start has to
+	suspected  chan struct{}         // is closed with isSuspect; nil: the file is another's, and is only read
 	lateDamage atomic.Pointer[error] // what was found after the start
 
 	writing   sync.Mutex // is held through a transaction, until what follows shows it
@@ -81,7 +82,7 @@ func Open(o Options) (*DB, error) {
 		o.Now = time.Now
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	db := &DB{opts: o, run: newID(), opened: time.Now(), changed: map[string]chan struct{}{}}
+	db := &DB{opts: o, run: newID(), opened: time.Now(), changed: map[string]chan struct{}{}, suspected: make(chan struct{})}
 	db.mirror.db = db
 	_, missing := os.Stat(o.File)
 	err := db.open()

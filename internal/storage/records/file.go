@@ -178,7 +178,7 @@ func (db *DB) openOrReplace() (err error) {
 		}
 	}
 	bySeal := func(tx *bolt.Tx) bool {
-		db.wasSealed = isSealed(tx)
+		db.wasSealed = isSealed(tx) && (&txn{Tx: tx}).readState() == nil // damage there would fail the start
 		return db.wasSealed
 	}
 	if db.bolt, err = openUnless(bySeal, name, os.OpenFile); errors.Is(err, errDamaged) {

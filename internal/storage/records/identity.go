@@ -67,12 +67,9 @@ type standing struct {
 // readIdentity reads the identity, and gives a new file one.
 func (db *DB) readIdentity() error {
 	err := db.view(func(t *txn) error {
-		if t.bucket(metaBucket) == nil {
-			return nil
-		}
-		last := t.bucket(feedsBucket).Sequence()
-		db.at = cursor{t.runAt(last), last}
-		return json.Unmarshal(t.bucket(metaBucket).Get([]byte(identityKey)), &db.is)
+		err := t.readState()
+		db.is, db.at = t.is, t.at
+		return err
 	})
 	if err != nil || db.is.ID != "" {
 		return err
@@ -86,6 +83,16 @@ func (db *DB) readIdentity() error {
 		}
 		return nil
 	})
+}
+
+// readState gives t the identity and the cursor of its file, unless that is new.
+func (t *txn) readState() error {
+	if t.bucket(metaBucket) == nil {
+		return nil
+	}
+	last := t.bucket(feedsBucket).Sequence()
+	t.at = cursor{t.runAt(last), last}
+	return json.Unmarshal(t.bucket(metaBucket).Get([]byte(identityKey)), &t.is)
 }
 
 func (db *DB) state() (identity, cursor, standing) {

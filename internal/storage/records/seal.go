@@ -10,8 +10,6 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	"golang.org/x/sys/unix"
-
-	"weir/internal/base/backoff"
 )
 
 const (
@@ -58,22 +56,26 @@ func (db *DB) renewSeal(t *txn) error {
 
 // breakSeal has the next start verify the file, and so replace it if it is damaged.
 func (db *DB) breakSeal() {
-	if db.opts.File == "" || !db.isSuspect.CompareAndSwap(false, true) {
+	if db.opts.File == "" || db.suspected == nil || !db.isSuspect.CompareAndSwap(false, true) {
 		return
 	}
+	close(db.suspected)
 	if err := os.Chtimes(db.opts.File, time.Time{}, time.Now().Add(2*sealWithin)); err != nil {
 		db.opts.Log.Warn("the next start may not verify the records", "error", err)
 	}
 }
 
-// keepSound seals a large file that the start has verified, or else verifies it a while later: a disk can also damage a
-// file that nobody writes to.
+// keepSound seals a large file that the start has verified, or else verifies it a while later or when a read fails: a
+// disk can also damage a file that nobody writes to.
 func (db *DB) keepSound(ctx context.Context) {
 	if !db.wasSealed {
 		db.sealIfLarge()
 		return
 	}
-	if !backoff.Sleep(ctx, verifyAfter) {
+	select {
+	case <-time.After(verifyAfter):
+	case <-db.suspected:
+	case <-ctx.Done():
 		return
 	}
 	if err := db.verifyInUse(ctx); err != nil && ctx.Err() == nil {

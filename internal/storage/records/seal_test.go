@@ -31,22 +31,37 @@ func reopen(t *testing.T, file string) *DB {
 	return db
 }
 
+// untilSealed repeats a commit that was too slow for its seal, as any may be on a busy machine.
+func untilSealed(t *testing.T, db *DB, commit func()) {
+	t.Helper()
+	db.bolt.NoSync = true
+	for range 100 {
+		commit()
+		var sealed bool
+		check(t, db.view(func(t *txn) error { sealed = isSealed(t.Tx); return nil }))
+		if sealed {
+			return
+		}
+	}
+	t.Fatal("no commit seals the file")
+}
+
 // sealedFile returns a closed file that is large enough for a seal. With rot, one value is damaged as by the disk, which
 // leaves the file's times as they are.
 func sealedFile(t *testing.T, rot bool) string {
 	file := filepath.Join(t.TempDir(), "records.db")
 	db := reopen(t, file)
-	db.bolt.NoSync = true // so a busy disk does not make the commit too slow for its seal
+	db.bolt.NoSync = true
 	value := json.RawMessage(`"` + strings.Repeat("x", 1<<20) + `"`)
 	for i := range sealFrom>>20 + 1 {
 		check(t, db.Write(t.Context(), Change{Kind: "film", Key: fmt.Sprint(i), Value: value}))
 	}
-	check(t, db.update(func(t *txn) error {
-		if rot {
+	if rot {
+		check(t, db.update(func(t *txn) error {
 			return t.bucket(recordsBucket).Bucket([]byte("film")).Put([]byte("0"), []byte("{rot"))
-		}
-		return nil
-	}))
+		}))
+	}
+	untilSealed(t, db, db.sealIfLarge)
 	check(t, db.Close())
 	return file
 }
@@ -103,6 +118,50 @@ func TestASealedFileIsVerifiedAfterTheStart(t *testing.T) {
 	}
 }
 
+// Channels whose records cannot be read are off air, so the operator does not wait two minutes to learn why.
+func TestAFailedReadHasTheFileVerifiedAtOnce(t *testing.T) {
+	file := sealedFile(t, true)
+	synctest.Test(t, func(t *testing.T) {
+		db := reopen(t, file)
+		go db.keepSound(t.Context())
+		if _, err := db.Get(t.Context(), "film", "0"); err == nil {
+			t.Error("the damaged record is read")
+		}
+		synctest.Wait()
+		if w := db.Warnings(); !w.Has(problem.RecordsDamaged) {
+			t.Errorf("the warnings are %q", w)
+		}
+	})
+}
+
+// A command that only reads a backup leaves it as it is, also if it is damaged or lies on a disk that takes no changes.
+func TestAFailedReadOfACopyDoesNotTouchIt(t *testing.T) {
+	file := sealedFile(t, true)
+	before, err := os.Stat(file)
+	check(t, err)
+	if _, err := ReadKinds(file, "film"); err == nil {
+		t.Error("the damaged record is read")
+	}
+	after, err := os.Stat(file)
+	check(t, err)
+	if !after.ModTime().Equal(before.ModTime()) {
+		t.Errorf("its time has changed from %v to %v", before.ModTime(), after.ModTime())
+	}
+}
+
+// Damage where the start itself reads does not keep the origin down.
+func TestASealedFileThatCannotBeOpenedIsReplaced(t *testing.T) {
+	file := sealedFile(t, true)
+	db := reopen(t, file)
+	untilSealed(t, db, func() {
+		check(t, db.update(func(t *txn) error { return t.bucket(metaBucket).Put([]byte(identityKey), []byte("{rot")) }))
+	})
+	check(t, db.Close())
+	if !reopen(t, file).WasDamaged() {
+		t.Error("the file is not set aside")
+	}
+}
+
 // Only the first start after an upgrade or a restore verifies the file, also if no record changes.
 func TestAVerifiedFileIsSealed(t *testing.T) {
 	file := sealedFile(t, false)
@@ -111,8 +170,7 @@ func TestAVerifiedFileIsSealed(t *testing.T) {
 	check(t, b.Update(func(tx *bolt.Tx) error { return tx.Bucket([]byte(metaBucket)).Delete([]byte(sealKey)) }))
 	check(t, b.Close())
 	db := reopen(t, file)
-	db.bolt.NoSync = true
-	db.keepSound(t.Context())
+	untilSealed(t, db, func() { db.keepSound(t.Context()) })
 	check(t, db.Close())
 	if again := reopen(t, file); db.wasSealed || !again.wasSealed {
 		t.Errorf("sealed at first %v, and then %v", db.wasSealed, again.wasSealed)
