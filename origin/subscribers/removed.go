@@ -20,10 +20,10 @@ const (
 
 // removals remembers who was deleted lately.
 type removals struct {
-	mu       sync.Mutex
-	ids      []subscriber.ID
-	overflow bool
-	young    map[string]int64 // the times of creation that a new subscriber of the same key could get again
+	mu     sync.Mutex
+	ids    []subscriber.ID
+	missed bool
+	young  map[string]int64 // the times of creation that a new subscriber of the same key could get again
 }
 
 // note is called when e, which may be nil, has replaced old.
@@ -36,12 +36,19 @@ func (r *removals) note(old, e *entry) {
 	if len(r.ids) < maxRemovals {
 		r.ids = append(r.ids, subscriber.NewID(old.key, old.created))
 	} else {
-		r.overflow = true
+		r.missed = true
 	}
 	if now := time.Now().Unix(); old.created >= now {
 		maps.DeleteFunc(r.young, func(_ string, created int64) bool { return created < now })
 		r.young[old.key] = old.created
 	}
+}
+
+// miss notes that some are not among the IDs.
+func (r *removals) miss() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.missed = true
 }
 
 // creationTime returns the time for a new subscriber. It is after that of the last one with their key, whose ID and
@@ -60,12 +67,16 @@ type Owners struct {
 	records records.Store
 }
 
-// TakeRemoved returns who was deleted since the last call, and whether those are all.
+// TakeRemoved returns who was deleted since the last call, and whether those are all. It keeps them until [Owners.Gone]
+// can confirm them.
 func (ow *Owners) TakeRemoved() (ids []subscriber.ID, all bool) {
+	if !ow.feed.isLoaded() {
+		return nil, true
+	}
 	ow.replica.removals.mu.Lock()
 	defer ow.replica.removals.mu.Unlock()
-	ids, all = ow.replica.removals.ids, !ow.replica.removals.overflow
-	ow.replica.removals.ids, ow.replica.removals.overflow = nil, false
+	ids, all = ow.replica.removals.ids, !ow.replica.removals.missed
+	ow.replica.removals.ids, ow.replica.removals.missed = nil, false
 	return ids, all
 }
 
@@ -76,9 +87,10 @@ func (ow *Owners) Admits(credential string) bool {
 
 // Gone returns those of some subscribers whom a record shows to be deleted. One whom the store merely lacks is not among
 // them, since it may be behind, restored or damaged. Nor is anybody while the origin first reads its subscribers:
-// viewers would wait for their profiles for that long, and the next sweep finds them.
+// viewers would wait for their profiles for that long. [Owners.TakeRemoved] then calls for a sweep.
 func (ow *Owners) Gone(ctx context.Context, ids []subscriber.ID) (gone []subscriber.ID, err error) {
 	if !ow.feed.isLoaded() {
+		ow.replica.removals.miss()
 		return nil, nil
 	}
 	missing := slices.DeleteFunc(slices.Clone(ids), ow.replica.has)
