@@ -12,11 +12,8 @@ import (
 
 // The modules that need no browser have tests beside them, which Node runs.
 func TestModules(t *testing.T) {
-	const esbuild = "node_modules/.bin/esbuild"
 	tier.Need(t, "node")
-	if _, err := os.Stat(esbuild); err != nil {
-		t.Fatalf("run make pages first: %v", err)
-	}
+	// Node could find them itself, but Go would then keep this test's result after a change in src.
 	var tests []string
 	err := filepath.WalkDir("src", func(path string, _ os.DirEntry, err error) error {
 		if strings.HasSuffix(path, ".test.js") {
@@ -30,23 +27,15 @@ func TestModules(t *testing.T) {
 	for _, test := range tests {
 		t.Run(filepath.Base(test), func(t *testing.T) {
 			t.Parallel()
-			// Go keeps the result of a test until a file changes that the test itself has looked at.
-			for _, source := range []string{test, strings.TrimSuffix(test, ".test.js") + ".ts"} {
-				if _, err := os.Stat(source); err != nil {
-					t.Fatal(err)
-				}
-			}
-			bundle := filepath.Join(t.TempDir(), "test.mjs")
-			run(t, esbuild, test, "--bundle", "--platform=node", "--format=esm", "--outfile="+bundle)
-			run(t, "node", bundle)
+			runNode(t, test)
 		})
 	}
 }
 
-func run(t *testing.T, program string, args ...string) {
+func runNode(t *testing.T, test string) {
 	t.Helper()
-	if out, err := exec.CommandContext(t.Context(), program, args...).CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", program, err, out)
+	if out, err := exec.CommandContext(t.Context(), "node", test).CombinedOutput(); err != nil {
+		t.Fatalf("node %s: %v\n%s", test, err, out)
 	}
 }
 
@@ -54,5 +43,5 @@ func run(t *testing.T, program string, args ...string) {
 func TestTheCheckForOldBrowsers(t *testing.T) {
 	tier.Long(t)
 	tier.Need(t, "node")
-	run(t, "node", "--test", "tools/compat.test.js")
+	runNode(t, "tools/compat.test.js")
 }

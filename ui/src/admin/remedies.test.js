@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import description from "../../../internal/protocol/api/openapi.json";
+import description from "../../../internal/protocol/api/openapi.json" with { type: "json" };
 import { offersAdoption, offersKept, offersShorterList } from "./remedies.ts";
 
 const codes = description.components.schemas.ProblemCode.enum;

@@ -20,9 +20,12 @@ const once = (target: EventTarget, type: string) =>
 
 /** A Stream plays the tracks of one connection of an input, as far as the browser can decode them. */
 class Stream {
+  readonly video: HTMLVideoElement;
   readonly #buffers = new Map<string, SourceBuffer>();
 
-  constructor(readonly video: HTMLVideoElement) {}
+  constructor(video: HTMLVideoElement) {
+    this.video = video;
+  }
 
   async open(tracks: Track[]) {
     const source = new MediaSource();

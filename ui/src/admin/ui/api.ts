@@ -8,14 +8,23 @@ export type Schema<Name extends keyof components["schemas"]> = components["schem
 
 /** An ApiError is a response with an error status, or with status 0 a request that got no response. */
 export class ApiError extends Error {
+  readonly status: number;
+  readonly reason: string;
+  readonly fields: { field: string; error: string }[];
+  readonly loss: string;
+
   constructor(
     message: string,
-    readonly status: number,
-    readonly reason = "",
-    readonly fields: { field: string; error: string }[] = [],
-    readonly loss = "",
+    status: number,
+    reason = "",
+    fields: { field: string; error: string }[] = [],
+    loss = "",
   ) {
     super(message);
+    this.status = status;
+    this.reason = reason;
+    this.fields = fields;
+    this.loss = loss;
   }
 }
 

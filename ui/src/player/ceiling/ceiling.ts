@@ -23,11 +23,14 @@ export function parse(value: Value): number {
 }
 
 export class Ceiling {
+  readonly changed: () => void;
   /** It is in bit/s, and infinite without a ceiling. */
   rate = Infinity;
   #stated = -Infinity;
 
-  constructor(readonly changed: () => void) {}
+  constructor(changed: () => void) {
+    this.changed = changed;
+  }
 
   /** Takes the field of a playlist, an MPD or a segment. */
   note(url: string, value: Value) {

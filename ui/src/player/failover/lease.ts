@@ -13,6 +13,7 @@ import { findSite, lease, responds } from "./search.ts";
 const renewAfter = 15;
 
 export class Lease {
+  readonly playback: Playback;
   /** When each host last responded in this load. That is by the wall clock, since timers stop in standby. */
   readonly #heard = new Map<string, number>();
   /** The edge that has sent the last media playlist or segment, which steering may have changed. */
@@ -22,7 +23,9 @@ export class Lease {
   /** The position at the last check, and the time of that. */
   #checked = { position: 0, at: 0 };
 
-  constructor(readonly playback: Playback) {}
+  constructor(playback: Playback) {
+    this.playback = playback;
+  }
 
   /** Guards the playback until it ends. */
   guard() {

@@ -3,7 +3,12 @@
 // media-tracks refers from a track to its element. Both become garbage together, so a strong reference does no harm.
 if (!("WeakRef" in window)) {
   class StrongRef {
-    constructor(readonly target: object) {}
+    readonly target: object;
+
+    constructor(target: object) {
+      this.target = target;
+    }
+
     deref() {
       return this.target;
     }

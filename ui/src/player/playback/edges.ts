@@ -167,6 +167,8 @@ class Silence {
 }
 
 class Edges {
+  readonly hls: Hls;
+  readonly video: HTMLVideoElement;
   /** The host name of each pathway. */
   #hosts = new Map<string, string>();
   /** The pathways of the last manifest. */
@@ -190,10 +192,10 @@ class Edges {
   #search: AbortController | undefined;
   #timer: ReturnType<typeof setInterval> | undefined;
 
-  constructor(
-    readonly hls: Hls,
-    readonly video: HTMLVideoElement,
-  ) {}
+  constructor(hls: Hls, video: HTMLVideoElement) {
+    this.hls = hls;
+    this.video = video;
+  }
 
   release() {
     clearInterval(this.#timer);

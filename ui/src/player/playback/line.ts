@@ -37,13 +37,16 @@ export interface Times {
 }
 
 export class Line {
+  readonly roundTrip: number;
   #reserve = 0;
   #reserved = 0; // when a channel last called for it, by the device's clock
   #remembered: number | undefined;
   #rates: number[] = [];
   #measured = 0; // when, by the device's clock
 
-  constructor(readonly roundTrip: number) {}
+  constructor(roundTrip: number) {
+    this.roundTrip = roundTrip;
+  }
 
   /** The seconds behind live that the line's dips have called for. */
   get reserve() {

@@ -58,6 +58,9 @@ export interface LiveOptions {
 }
 
 export class Live {
+  readonly hls: Hls;
+  readonly video: HTMLVideoElement;
+  readonly options: LiveOptions;
   readonly #policy: Policy;
   readonly #timer: number;
   readonly #sought = () => this.#policy.sought();
@@ -65,11 +68,10 @@ export class Live {
   #started = false;
   #startedWeak: boolean;
 
-  constructor(
-    readonly hls: Hls,
-    readonly video: HTMLVideoElement,
-    readonly options: LiveOptions,
-  ) {
+  constructor(hls: Hls, video: HTMLVideoElement, options: LiveOptions) {
+    this.hls = hls;
+    this.video = video;
+    this.options = options;
     const { line } = options;
     this.#startedWeak = line.isWeak();
     this.#policy = new Policy(now(), line.reserve, this.#startedWeak);

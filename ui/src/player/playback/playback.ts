@@ -59,6 +59,7 @@ export interface Follower {
 }
 
 export class Playback {
+  readonly video: HTMLVideoElement;
   native = native;
   /** Its end frees the video element for another title. */
   readonly lifetime = new Lifetime();
@@ -91,7 +92,8 @@ export class Playback {
   #release: (() => void) | undefined;
   #withdrawAirPlay: (() => void) | undefined;
 
-  constructor(readonly video: HTMLVideoElement) {
+  constructor(video: HTMLVideoElement) {
+    this.video = video;
     this.reports = new Reports(video, this);
     this.#recovery = new Recovery(
       video,

@@ -42,13 +42,16 @@ function holding(bytes: number, callbacks: Callbacks): Callbacks {
 }
 
 export class FirstSegments {
+  readonly broken: () => void;
   /** How many bytes of the first segment hls.js gets at first. */
   #bytes = Infinity;
   /** The segments that hls.js has got in pieces, or is getting so. */
   #streamed: Fragment[] = [];
 
   /** `broken` is called if hls.js has got only a part of a segment. It would put that in front of the next one. */
-  constructor(readonly broken: () => void) {}
+  constructor(broken: () => void) {
+    this.broken = broken;
+  }
 
   /** Returns a loader that is `usual` but for the first segments. `adapt` is what has made that one from hls.js's own. */
   loader(engine: Engine, usual: Loader, adapt: (base: Loader) => Loader): Loader {

@@ -30,6 +30,8 @@ export interface Player {
 }
 
 export class Recovery {
+  readonly video: HTMLVideoElement;
+  readonly player: Player;
   /** What keeps the stream from playing. */
   readonly problem = signal<Problem>();
 
@@ -39,11 +41,9 @@ export class Recovery {
   #asking = false;
   #moved = 0; // when the video last advanced
 
-  constructor(
-    readonly video: HTMLVideoElement,
-    readonly player: Player,
-    lifetime: Lifetime,
-  ) {
+  constructor(video: HTMLVideoElement, player: Player, lifetime: Lifetime) {
+    this.video = video;
+    this.player = player;
     lifetime.on(video, "loadeddata", () => (this.problem.value = undefined));
     let time = 0;
     lifetime.every(500, () => {

@@ -22,16 +22,17 @@ interface Player {
 }
 
 export class Reports {
+  readonly video: HTMLVideoElement;
+  readonly player: Player;
   /** The seconds from `start` to the first frame. */
   firstFrame: number | undefined;
   #started = 0;
   #stalled: number | undefined;
   #playing = false; // Waits before that belong to a start or a seek.
 
-  constructor(
-    readonly video: HTMLVideoElement,
-    readonly player: Player,
-  ) {
+  constructor(video: HTMLVideoElement, player: Player) {
+    this.video = video;
+    this.player = player;
     const { lifetime } = player;
     for (const type of ["emptied", "seeking"]) lifetime.on(video, type, () => (this.#playing = false));
     lifetime.on(video, "seeked", () => (this.#playing = video.readyState > 2));

@@ -7,12 +7,14 @@ export type Problem = string;
 
 /** Thrown for a request that has failed. */
 export class Failure extends Error {
-  constructor(
-    readonly problem: Problem,
-    /** The seconds of the response's Retry-After. */
-    readonly retryAfter = 0,
-  ) {
+  readonly problem: Problem;
+  /** The seconds of the response's Retry-After. */
+  readonly retryAfter: number;
+
+  constructor(problem: Problem, retryAfter = 0) {
     super(problem);
+    this.problem = problem;
+    this.retryAfter = retryAfter;
   }
 }
 

@@ -11,6 +11,8 @@ const settles = 1000;
 const isShowing = ({ text }: { text: TextTrack }) => text.mode === "showing";
 
 export class Subtitles {
+  readonly playback: Playback;
+  readonly audioLanguage: () => string | undefined;
   /** The name of those that the viewer has chosen for this title, or "" for none. It holds through further loads. */
   #chosen: string | undefined;
   /** The ordinary subtitles that this has shown last. Any others are the viewer's choice. */
@@ -18,10 +20,9 @@ export class Subtitles {
   /** The timer that runs while a change is the browser's, or else 0. */
   #settling = 0;
 
-  constructor(
-    readonly playback: Playback,
-    readonly audioLanguage: () => string | undefined,
-  ) {
+  constructor(playback: Playback, audioLanguage: () => string | undefined) {
+    this.playback = playback;
+    this.audioLanguage = audioLanguage;
     const { video, lifetime } = playback;
     lifetime.on(video.textTracks, "addtrack", () => {
       clearTimeout(this.#settling);

@@ -16,6 +16,8 @@ const nearLive = 5;
 export const roundDown = (seconds: number, step: number) => Math.floor(seconds / step) * step;
 
 export class Timeshift {
+  readonly playback: Playback;
+  readonly url: string;
   /** The start of the bar. It is undefined for a channel without DVR. */
   readonly oldest = signal<number>();
   /** From the device's clock, which may be wrong, to the date of the live picture. */
@@ -32,10 +34,9 @@ export class Timeshift {
   /** The start of a programme that has been started over, which the bar reaches even if it is long. */
   #programme = Infinity;
 
-  constructor(
-    readonly playback: Playback,
-    readonly url: string,
-  ) {
+  constructor(playback: Playback, url: string) {
+    this.playback = playback;
+    this.url = url;
     const { video, lifetime } = playback;
     lifetime.atEnd(() => clearTimeout(this.#timer));
     lifetime.on(video, "timeupdate", () => {

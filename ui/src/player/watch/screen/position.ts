@@ -24,6 +24,10 @@ interface Span {
 const has = (span: Span | undefined, date: number) => span && date >= span.start && date <= (span.end ?? Infinity);
 
 class PositionKeeper {
+  readonly name: string;
+  readonly playback: Playback;
+  readonly shift?: Timeshift;
+  readonly past?: Programme;
   entry: Details | undefined;
   /** The date of the last frame, which outlasts the end of the stream. */
   #seen = 0;
@@ -36,12 +40,12 @@ class PositionKeeper {
   #earlier: Span | undefined;
   #askedFor = 0;
 
-  constructor(
-    readonly name: string,
-    readonly playback: Playback,
-    readonly shift?: Timeshift,
-    readonly past?: Programme,
-  ) {}
+  constructor(name: string, playback: Playback, shift?: Timeshift, past?: Programme) {
+    this.name = name;
+    this.playback = playback;
+    this.shift = shift;
+    this.past = past;
+  }
 
   look() {
     const { date, source } = this.playback;
