@@ -1,10 +1,36 @@
 package encoder
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
+
+// MaxMeasured is up to how many channels all have metrics. A partner's list has thousands more, whose series would all be 0.
+const MaxMeasured = 1000
+
+// Measured returns the status of the channels that have metrics, in no order. Among more than [MaxMeasured], one that rests
+// has them only if it has counted something: it may fail at each opening, and be closed again before the next scrape.
+func (e *Encoder) Measured() (measured []Status) {
+	all := e.unordered()
+	for _, c := range all {
+		if len(all) <= MaxMeasured || c.restingState() == "" || c.hasCounted() {
+			measured = append(measured, c.status())
+		}
+	}
+	return measured
+}
+
+// hasCounted reports whether the channel has had a restart or a switch.
+func (c *channel) hasCounted() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.crashes > 0 || c.switches > 0 || slices.ContainsFunc(c.sources, func(s *source) bool {
+		failed, _ := s.failures()
+		return failed > 0
+	})
+}
 
 // collector derives the metrics from the channels' status at each scrape, so that a removed channel leaves no series
 // behind.
@@ -56,9 +82,6 @@ func (c *collector) Describe(to chan<- *prometheus.Desc) {
 // Collect implements [prometheus.Collector].
 func (c *collector) Collect(to chan<- prometheus.Metric) {
 	for _, s := range c.all() {
-		if s.State == Idle || s.State == Stopped { // a partner's list has thousands, whose series would all be 0
-			continue
-		}
 		emit := func(d *prometheus.Desc, kind prometheus.ValueType, v float64) {
 			to <- prometheus.MustNewConstMetric(d, kind, v, s.Channel)
 		}

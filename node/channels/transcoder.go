@@ -75,7 +75,7 @@ func NewTranscoder(log *slog.Logger, reg prometheus.Registerer, lineup *Lineup, 
 	if err := reg.Register(encoder.NewLossCollector(t.encoder.Load)); err != nil {
 		return nil, err
 	}
-	return t, reg.Register(encoder.NewCollector(t.active)) // alerts fire without FFmpeg, too
+	return t, reg.Register(encoder.NewCollector(t.measured)) // alerts fire without FFmpeg, too
 }
 
 // Encoder returns the encoder once it has its channels, and nil before.
@@ -509,10 +509,16 @@ func (t *Transcoder) Outline(detailed map[string]bool) ([]encoder.Status, map[en
 	return t.All(), nil
 }
 
-// active is [Transcoder.All], perhaps without the channels that rest, and in no order.
-func (t *Transcoder) active() []encoder.Status {
-	others, _ := t.Outline(nil)
-	return others
+// measured is [encoder.Encoder.Measured], also before there is an encoder.
+func (t *Transcoder) measured() []encoder.Status {
+	if e := t.encoder.Load(); e != nil {
+		return e.Measured()
+	}
+	all := t.All()
+	if len(all) <= encoder.MaxMeasured {
+		return all
+	}
+	return slices.DeleteFunc(all, func(s encoder.Status) bool { return s.State == encoder.Idle || s.State == encoder.Stopped })
 }
 
 // unencoded returns the status of a channel while FFmpeg is being looked for or is missing, or that is not placed here.
