@@ -133,7 +133,6 @@ func TestANewAddressConcernsOnlyTheChannelsThatReadFromIt(t *testing.T) {
 	change(func(c *config.Origin) {
 		c.Channels.Named = map[string]config.Channel{"old": {Input: []string{"http://old.example/live/news/index.m3u8"}}}
 	})
-	l.unusable() // it reads them
 	var cursor AddressCursor
 	l.AdvanceAddresses(&cursor)
 	f := func(publicURL string, want ...string) {

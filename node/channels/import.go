@@ -126,7 +126,13 @@ func (m *Import) Commit(others []records.Change) error {
 	for name, d := range m.parsed { // the lineup uses one only while the channel has its text
 		m.based.basis.definitions.Store(name, d)
 	}
-	return m.transcoder.after(m.lineup.Added.DefineWith(m.definitions, m.versions, others))
+	err := m.lineup.Added.DefineWith(m.definitions, m.versions, others)
+	if err != nil {
+		for name, d := range m.parsed {
+			m.based.basis.definitions.CompareAndDelete(name, d)
+		}
+	}
+	return m.transcoder.after(err)
 }
 
 // Warnings returns what a restart would forget.

@@ -3,11 +3,13 @@ package channels
 import (
 	"errors"
 	"log/slog"
+	"slices"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/storage/records"
+	"weir/node/config"
 	"weir/origin"
 )
 
@@ -40,7 +42,21 @@ func TestAnImportParsesEachChannelOnce(t *testing.T) {
 	if l.parsed("news") != first.parsed["news"] {
 		t.Error("the channel is parsed again")
 	}
-	if err := late.Commit(nil); !errors.Is(err, records.ErrChanged) || l.Settings("news").Input[0] != "srt://b.example:9000" {
-		t.Errorf("the inputs are %v after %v", l.Settings("news").Input, err)
+	var addresses AddressCursor
+	l.AdvanceAddresses(&addresses)
+	if err := late.Commit(nil); !errors.Is(err, records.ErrChanged) {
+		t.Errorf("the late import ends with %v", err)
+	}
+	if d, _ := l.based().basis.definitions.Load("news"); d == late.parsed["news"] {
+		t.Error("the lineup keeps what was not stored")
+	}
+	next := *l.Config()
+	next.PublicURL = "https://b.example"
+	l.Config = func() *config.Origin { return &next }
+	if names := l.AdvanceAddresses(&addresses); !slices.Equal(names, []string{"news"}) {
+		t.Errorf("%v read from the service's new name", names)
+	}
+	if inputs := l.Settings("news").Input; inputs[0] != "srt://b.example:9000" {
+		t.Errorf("the inputs are %v", inputs)
 	}
 }

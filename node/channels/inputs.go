@@ -9,7 +9,7 @@ import (
 type AddressCursor []string
 
 // AdvanceAddresses moves a cursor to the present, and returns the channels for which [Lineup.Relays] may have another
-// result because the service has other addresses. It leaves out those that were never read, and a name may come twice.
+// result because the service has other addresses. A name may come twice.
 func (l *Lineup) AdvanceAddresses(c *AddressCursor) (names []string) {
 	was, now := *c, slices.Concat(l.machineHosts(), l.ownAddresses())
 	*c = now
@@ -21,13 +21,12 @@ func (l *Lineup) AdvanceAddresses(c *AddressCursor) (names []string) {
 		input = strings.ToLower(input)
 		return slices.ContainsFunc(hosts, func(host string) bool { return strings.Contains(input, host) })
 	}
-	inForce := l.based()
-	for name, d := range inForce.basis.definitions.Range {
-		if slices.ContainsFunc(d.(*definition).channel.Input, hasHost) {
-			names = append(names, name.(string))
+	for _, name := range l.Added.Names() {
+		if slices.ContainsFunc(l.parsed(name).channel.Input, hasHost) {
+			names = append(names, name)
 		}
 	}
-	for name, c := range inForce.config.Channels.Named {
+	for name, c := range l.Config().Channels.Named {
 		if slices.ContainsFunc(c.Input, hasHost) {
 			names = append(names, name)
 		}
