@@ -160,7 +160,6 @@ func TestAScheduleHasTheAgesOfItsVideosAsFarAsTheEPGGoes(t *testing.T) {
 	})
 }
 
-// A fight that is rated 18 runs into extra time, where the EPG has a programme for younger viewers.
 // The EPG goes back a day, also where there is no catch-up.
 func TestAScheduleHasTheAgesOfItsVideosAsFarBackAsTheEPGGoes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -176,6 +175,7 @@ func TestAScheduleHasTheAgesOfItsVideosAsFarBackAsTheEPGGoes(t *testing.T) {
 	})
 }
 
+// A fight that is rated 18 runs into extra time, where the EPG has a programme for younger viewers.
 func TestTheAgeOfAnEventHoldsForAllItsTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := ratedEvening(t)
