@@ -10,6 +10,7 @@ import (
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/ingest"
 	"weir/origin/internal/input/sequence"
+	"weir/origin/internal/redundancy/checkpoint"
 	"weir/origin/internal/redundancy/replica"
 	"weir/origin/internal/redundancy/splice"
 	"weir/origin/internal/storage/recording"
@@ -22,6 +23,7 @@ type channel struct {
 	by       string                       // name of the publisher that created it
 	nextDue  atomic.Int64                 // unix nanoseconds at which tick has something to do
 	switched atomic.Bool                  // it has a switcher
+	unfed    atomic.Bool                  // that has no encoders
 	leaves   atomic.Bool                  // it is being removed, or replaced by [Origin.Reconfigure]
 	left     chan struct{}                // is closed when that is done, or takes too long
 	assigned atomic.Pointer[replica.Role] // set once, under mu
@@ -29,6 +31,8 @@ type channel struct {
 	depth    recording.DepthState         // set before the registry lists the channel
 	memory   *memoryShare
 	hidden   bool // it takes in one encoder's push to another channel
+
+	checkpoints checkpoint.Memo
 
 	successor atomic.Pointer[channel] // has reopened its log after a restart; nil: none has
 
@@ -66,6 +70,7 @@ func (l *channelLock) Unlock() {
 func (c *channel) passOn() {
 	if c.switcher != nil {
 		c.switcher.DirectChanges()
+		c.unfed.Store(c.switcher.Unfed())
 	}
 	c.logStall()
 	changes, changed := c.pub.TakeChanges(), c.passedOn != c.in.Revision()
@@ -109,6 +114,12 @@ func (c *channel) logStall() {
 func (c *channel) beginSwitching(air recording.Air, direct bool, now time.Time) {
 	c.switcher = splice.New(c.in, c.role(), air, direct, now)
 	c.switched.Store(true)
+}
+
+// needsTick reports whether tick may have something to do. A switcher judges its encoders and its peer at each tick, but a
+// fleet gives one to thousands of channels that have neither. It takes no lock.
+func (c *channel) needsTick(now time.Time) bool {
+	return c.Due(now) || c.switched.Load() && (!c.unfed.Load() || c.role() != nil)
 }
 
 // tick does what is due by time alone: gaps, retention, dead renditions. It reports whether the

@@ -83,7 +83,7 @@ func (m Moves) Checkpoint(name string) []byte {
 	}
 	c.mu.Unlock()
 	x.SetWindows(windows)
-	return x.Encode()
+	return c.checkpoints.Encode(x)
 }
 
 // Continue places a channel on this origin, or on both origins of a pair. What is pushed next begins a new window,

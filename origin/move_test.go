@@ -57,6 +57,25 @@ func (r *rig) deliver(prefix string, n int) {
 	time.Sleep(time.Second)
 }
 
+// A fleet may place thousands of channels that nobody watches. They cost little until their encoders deliver.
+func TestAPlacedChannelRestsUntilItsEncoderDelivers(t *testing.T) {
+	twoOrigins(t, func(a, _ *rig) {
+		f := func(rests bool) {
+			t.Helper()
+			described, empty := a.o.Outline()
+			if empty["c"] != rests || len(described)+len(empty) != 1 {
+				t.Errorf("the outline has %v and %v", described, empty)
+			}
+			if a.o.channel("c").needsTick(time.Unix(0, 0)) == rests { // nothing is due that early
+				t.Errorf("it needs each tick: %v", rests)
+			}
+		}
+		f(true)
+		a.deliver("a", 3)
+		f(false)
+	})
+}
+
 // moved fails unless a is the refusal of a channel that moves.
 func (r *rig) moved(a answer, generation string) {
 	r.Helper()

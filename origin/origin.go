@@ -251,7 +251,7 @@ func (o *Origin) tick(now time.Time) {
 	short := o.memoryShort()
 	o.reader.Trim(now, short)
 	for _, c := range *o.channels.Load() {
-		if !c.Due(now) && !c.switched.Load() {
+		if !c.needsTick(now) {
 			continue
 		}
 		if c.tick(now, short) {

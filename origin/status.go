@@ -72,11 +72,37 @@ func (o *Origin) Stream(name string) (StreamInfo, error) {
 }
 
 // Streams returns all channels by name, including ended ones of which nothing but the name is left.
-func (o *Origin) Streams() []StreamInfo {
+func (o *Origin) Streams() []StreamInfo { return o.streamsBut(func(*channel) bool { return false }) }
+
+// Outline is [Origin.Streams] for a list of thousands. Of the channels that only wait for media, as those do that a fleet
+// has placed and nobody watches, it returns the names.
+func (o *Origin) Outline() (others []StreamInfo, empty map[string]bool) {
+	empty = map[string]bool{}
+	others = o.streamsBut(func(c *channel) bool {
+		is := c.awaitsMedia()
+		if is {
+			empty[c.name] = true
+		}
+		return is
+	})
+	return others, empty
+}
+
+// awaitsMedia reports whether a channel is live and not refused, and has no media.
+func (c *channel) awaitsMedia() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.in.State() == StateLive && !c.memory.Refused() && len(c.pub.Renditions()) == 0 && c.pub.Store.Bytes == 0
+}
+
+// streamsBut is [Origin.Streams] without some of the open channels.
+func (o *Origin) streamsBut(leftOut func(*channel) bool) []StreamInfo {
 	var all []StreamInfo
 	open := *o.channels.Load()
 	for _, c := range open {
-		all = append(all, c.info())
+		if !leftOut(c) {
+			all = append(all, c.info())
+		}
 	}
 	for name, at := range *o.closed.Load() {
 		if open[name] == nil {

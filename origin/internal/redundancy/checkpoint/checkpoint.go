@@ -11,7 +11,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/origin/internal/channel/live"
@@ -85,6 +87,29 @@ func (x Checkpoint) Encode() []byte {
 			return nil
 		}
 	}
+}
+
+// A Memo saves encoding a channel's checkpoint again while that stays the same, as it does until the first segment.
+type Memo struct{ last atomic.Pointer[encoded] }
+
+type encoded struct {
+	of   Checkpoint
+	data []byte
+}
+
+// Encode is [Checkpoint.Encode]. Neither what x refers to nor the result may be changed afterwards.
+func (m *Memo) Encode(x Checkpoint) []byte {
+	if len(x.Windows) > 0 { // it is large, and the next one differs
+		m.last.Store(nil)
+		return x.Encode()
+	}
+	next := &encoded{of: x}
+	if last := m.last.Load(); last != nil && reflect.DeepEqual(&last.of, &next.of) {
+		return last.data
+	}
+	next.data = x.Encode()
+	m.last.Store(next)
+	return next.data
 }
 
 // Decode reads a checkpoint. It returns nil without an error for no bytes.

@@ -60,3 +60,18 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestOnlyAChangedCheckpointIsEncodedAgain(t *testing.T) {
+	x, err := Decode(zipped(`{"version":1,` + floor + `}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var m Memo
+	if first, second := m.Encode(*x), m.Encode(*x); &first[0] != &second[0] {
+		t.Error("the same checkpoint was encoded again")
+	}
+	x.Pinned = "b"
+	if got, err := Decode(m.Encode(*x)); err != nil || got.Pinned != "b" {
+		t.Errorf("%+v, %v", got, err)
+	}
+}

@@ -94,6 +94,11 @@ func (sw *Switcher) Uploading() bool {
 	return sw != nil && slices.ContainsFunc(sw.Sources, func(s *Source) bool { return s.In.Pub.Store.Uploading > 0 })
 }
 
+// Unfed reports whether the switcher has no encoder at either origin, so that there is nothing to direct.
+func (sw *Switcher) Unfed() bool {
+	return len(sw.Sources)+len(sw.Remote) == 0 && sw.OnAir == nil && sw.Finishing == nil && sw.In.Stopped()
+}
+
 // TickSources does for the sources what is due by time alone.
 func (sw *Switcher) TickSources(now time.Time, short bool) {
 	sw.dropSources(func(s *Source) bool {
