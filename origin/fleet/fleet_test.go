@@ -405,6 +405,35 @@ func TestANewChannelCostsOnlyItsOwnCheckpoint(t *testing.T) {
 	})
 }
 
+// Thousands of channels on demand that nobody watches do not keep the database busy, and none loses its checkpoint.
+func TestASweepOfManyChannelsStoresOnlyTheCheckpointsThatHaveChanged(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1 := w.start("o1", usual)
+		var names []string
+		for i := range 600 {
+			names = append(names, fmt.Sprint("c", i))
+		}
+		w.add(fleet.Want{Cost: 0.01}, names...)
+		time.Sleep(2 * time.Minute) // longer than a lease of checkpoints lasts
+		// A sweep stores all at most once in 15 s, so wait for that.
+		for last := o1.noted.Load(); o1.noted.Load()-last < 600*50; time.Sleep(500 * time.Millisecond) {
+			last = o1.noted.Load()
+		}
+		before := o1.noted.Load()
+		o1.Yield("c7") // which changes its checkpoint
+		time.Sleep(5 * time.Second)
+		if n := o1.noted.Load() - before; n > 1000 {
+			t.Errorf("the origin has written and read %d bytes of notes for one channel", n)
+		}
+		o1.kill()
+		o2 := w.start("o2", usual)
+		settle()
+		if changed, same := o2.inherited["c7"], o2.inherited["c8"]; changed != "o1, on air: false" || same != "o1, on air: true" {
+			t.Errorf("the successor continues from %q and %q", changed, same)
+		}
+	})
+}
+
 // The origin that places sees the death 400 ms before the successor reads the leases again.
 func TestASuccessorDoesNotWaitForADeadOriginsFinalCheckpoint(t *testing.T) {
 	inWorld(t, func(w *world) {

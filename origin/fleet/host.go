@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -33,14 +34,21 @@ type host struct {
 	o      *Options
 	faults faultlog.Log
 
-	held    map[string]uint64     // the generations that the origin has; 0: it has yielded the channel
-	saved   map[string]checkpoint // of its channels, and for a while of those that have left
-	idle    map[string]time.Time  // since when a channel has been idle and without a definition
-	swept   time.Time
-	arrived []string // the channels that have come here since all checkpoints were stored
-	unsaved bool     // the lease of arrivals lacks some of them
-	// hasArrivals says that this lease may not be empty. An earlier run of the node may have left it so.
-	hasArrivals bool
+	held     map[string]uint64     // the generations that the origin has; 0: it has yielded the channel
+	saved    map[string]checkpoint // of its channels, and for a while of those that have left
+	idle     map[string]time.Time  // since when a channel has been idle and without a definition
+	swept    time.Time
+	savedAt  time.Time  // when all checkpoints were stored
+	changes  supplement // the channels whose checkpoints have changed since then
+	arrivals supplement // the channels that have come here since the last sweep
+	unsaved  bool       // the lease of arrivals lacks some of them
+}
+
+// A supplement is a lease with the checkpoints of some channels, which are later than those in the node's other leases.
+type supplement struct {
+	suffix   string // of its key
+	channels map[string]bool
+	isEmpty  bool // in the database, where an earlier run of the node may have filled it
 }
 
 // A checkpoint says how far a generation of a channel has come.
@@ -56,10 +64,15 @@ const (
 	sweepEvery   = 2 * time.Second
 	keepFormer   = time.Minute // for the successor to read
 	releaseAfter = time.Minute // an idle channel loses its node group
+	// Of more than manyCheckpoints, a sweep stores those that have changed, and the others only after saveAllEvery.
+	manyCheckpoints = 500
+	saveAllEvery    = keepFormer / 4
 )
 
 func newHost(o *Options) *host {
-	return &host{o: o, held: map[string]uint64{}, saved: map[string]checkpoint{}, hasArrivals: true}
+	return &host{o: o, held: map[string]uint64{}, saved: map[string]checkpoint{},
+		changes:  supplement{suffix: "+changes", channels: map[string]bool{}},
+		arrivals: supplement{suffix: "+arrivals", channels: map[string]bool{}}}
 }
 
 // follow has the origin stop the channels that are not its own in v, also those that it has restored from its disk, and
@@ -122,7 +135,7 @@ func (h *host) take(v *view, name string, from checkpoint) {
 	h.held[name] = v.placed.Get(name).value.Generation
 	h.start(v, name, from.Data)
 	h.note(name, h.held[name], false)
-	h.arrived = append(h.arrived, name)
+	h.arrivals.channels[name], h.changes.channels[name] = true, true
 	h.unsaved = true
 }
 
@@ -201,10 +214,14 @@ func (h *host) read(ctx context.Context) map[string]checkpoint {
 // note takes a checkpoint of a channel, and reports whether the origin had one.
 func (h *host) note(name string, generation uint64, final bool) bool {
 	data := h.o.Origin.Checkpoint(name)
-	if data != nil {
-		h.saved[name] = checkpoint{Generation: generation, Final: final, Data: data, at: time.Now()}
+	if data == nil {
+		return false
 	}
-	return data != nil
+	if was := h.saved[name]; was.Generation != generation || was.Final != final || !bytes.Equal(was.Data, data) {
+		h.changes.channels[name] = true
+	}
+	h.saved[name] = checkpoint{Generation: generation, Final: final, Data: data, at: time.Now()}
+	return true
 }
 
 // maxNote is how many bytes of checkpoints fit into one note, with room for their names and for base64.
@@ -233,31 +250,48 @@ func (h *host) save(ctx context.Context, v *view) {
 		}
 		key += "+"
 	}
-	h.arrived, h.unsaved = nil, false
-	if h.hasArrivals {
-		h.hasArrivals = !h.store(ctx, h.o.Name+arrivalsSuffix, map[string]checkpoint{})
+	h.savedAt, h.unsaved = time.Now(), false
+	h.empty(ctx, &h.changes)
+	h.empty(ctx, &h.arrivals)
+}
+
+// empty clears a supplement whose checkpoints are stored in another lease now.
+func (h *host) empty(ctx context.Context, s *supplement) {
+	s.channels = map[string]bool{}
+	if !s.isEmpty {
+		s.isEmpty = h.store(ctx, h.o.Name+s.suffix, map[string]checkpoint{})
 	}
 }
 
-// arrivalsSuffix ends the key of the lease that has the checkpoints of the channels that have only just come.
-const arrivalsSuffix = "+arrivals"
-
-// saveArrivals stores only the checkpoints of the channels that have come since the last save, unless they are many.
-func (h *host) saveArrivals(ctx context.Context, v *view) {
-	h.unsaved = false
+// saveOnly stores the checkpoints of a supplement, or all if those are too large. It reports whether it has done the first.
+func (h *host) saveOnly(ctx context.Context, v *view, s *supplement) bool {
 	note, size := map[string]checkpoint{}, 0
-	for _, name := range h.arrived {
+	for name := range s.channels {
 		note[name] = h.saved[name]
 		size += len(name) + len(note[name].Data)
 	}
 	if size > maxNote {
 		h.save(ctx, v)
-		return
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, sweepEvery)
 	defer cancel()
-	h.hasArrivals = true
-	h.store(ctx, h.o.Name+arrivalsSuffix, note)
+	s.isEmpty = false
+	return h.store(ctx, h.o.Name+s.suffix, note)
+}
+
+// saveSwept stores what a sweep has noted. Among many checkpoints, it usually stores only the few that have changed.
+func (h *host) saveSwept(ctx context.Context, v *view) {
+	few := len(h.saved) > manyCheckpoints && len(h.changes.channels) < len(h.saved)/2
+	switch {
+	case !few || time.Since(h.savedAt) >= saveAllEvery || !v.pulse.steady: // if it is not, the database may be a new one
+		h.save(ctx, v)
+	case len(h.changes.channels) > 0 && h.saveOnly(ctx, v, &h.changes):
+		ctx, cancel := context.WithTimeout(ctx, sweepEvery)
+		defer cancel()
+		h.unsaved = false
+		h.empty(ctx, &h.arrivals)
+	}
 }
 
 // store writes the note of one lease, and reports whether it succeeded.
@@ -275,7 +309,8 @@ func (h *host) sweep(ctx context.Context, v *view) map[string]Placement {
 	now := time.Now()
 	if now.Sub(h.swept) < sweepEvery {
 		if h.unsaved {
-			h.saveArrivals(ctx, v)
+			h.unsaved = false
+			h.saveOnly(ctx, v, &h.arrivals)
 		}
 		return nil
 	}
@@ -298,6 +333,6 @@ func (h *host) sweep(ctx context.Context, v *view) map[string]Placement {
 		}
 	}
 	h.idle, h.swept = idle, now
-	h.save(ctx, v)
+	h.saveSwept(ctx, v)
 	return changed
 }
