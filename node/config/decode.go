@@ -159,7 +159,7 @@ func (s *source) mapping(n *yaml.Node, v reflect.Value, key string) {
 		s.lines[full] = k.Line
 		s.value(val, v.FieldByIndex(f.Index), full, f.Tag)
 	}
-	for i := 0; i < len(named); i += 2 {
+	for i := 0; i < len(named) && !s.skipsEntries; i += 2 {
 		s.named(named[i], named[i+1], v, key)
 	}
 }

@@ -136,11 +136,22 @@ func checkInput(s string) (string, error) {
 	return in.Text, err
 }
 
+// traitsOf is [input.Check], whose results for the file are kept for the loads that settings cause.
+func (s *source) traitsOf(text string) (input.Traits, error) {
+	if s.from == nil {
+		return input.Check(text)
+	}
+	return readOnce(s.from.read, text, input.Check)
+}
+
 // input returns an input as it is to be kept. A single word that is no file is a mistake: a file with a longer name
 // may still come.
 func (s *source) input(text string) (string, error) {
-	in, _ := input.Check(text)
-	full := inputIn(s.dir, text)
+	in, _ := s.traitsOf(text)
+	full := text
+	if in.FileName != "" {
+		full = inputIn(s.dir, text)
+	}
 	if in.Kind != input.File || strings.ContainsAny(text, `./\:`) {
 		return full, nil
 	}
@@ -180,7 +191,7 @@ func inputIn(dir, text string) string {
 // inputs checks the inputs of a channel. own reports whether the channel sets a key itself.
 func (s *source) inputs(key string, ch *Channel, own func(...string) bool) {
 	for i, text := range ch.Input {
-		in, err := input.Check(text)
+		in, err := s.traitsOf(text)
 		if err != nil || !own("input") {
 			continue // reported already, during decoding or for the defaults
 		}

@@ -116,8 +116,16 @@ func (s *source) readDir(key, dir string) ([]os.DirEntry, error) {
 }
 
 // load decodes the layers, the file and the flags into a config that has its defaults.
-func (in *inputs) load(into any) (*source, error) {
+func (in *inputs) load(into any) (*source, error) { return in.loadWith(newSource(in.file), into) }
+
+// loadWithoutEntries is load, but passes over the entries of channels, which may be thousands.
+func (in *inputs) loadWithoutEntries(into any) (*source, error) {
 	s := newSource(in.file)
+	s.skipsEntries = true
+	return in.loadWith(s, into)
+}
+
+func (in *inputs) loadWith(s *source, into any) (*source, error) {
 	s.root, s.from = reflect.TypeOf(into).Elem(), in
 	var top *yaml.Node
 	if in.file != "" {
@@ -126,7 +134,7 @@ func (in *inputs) load(into any) (*source, error) {
 			return nil, err
 		}
 		s.dir, s.formerSample = filepath.Dir(in.file), copiesFormerSample(text)
-		top = s.parse(text)
+		top = s.parseOnce(text)
 	}
 	top = overlay(top, s.treeOf(in.membership, membershipLayer))
 	top = overlay(top, inLayer(in.service.Settings.tree(in.kind), settingsLayer))
@@ -142,6 +150,15 @@ func (in *inputs) load(into any) (*source, error) {
 		s.flag(f, reflect.ValueOf(into).Elem())
 	}
 	return s, nil
+}
+
+// parseOnce is parse for the text of the config file. All loads share the tree, so none may change it.
+func (s *source) parseOnce(text []byte) *yaml.Node {
+	top, _ := readOnce(s.from.read, s.file, func(string) (*yaml.Node, error) { // s has the problems
+		top := s.parse(text)
+		return top, s.err()
+	})
+	return top
 }
 
 // treeOf returns a layer as a file would have it; nil: it is empty.

@@ -55,7 +55,7 @@ func ReadMembership(state string) (m Membership, _ error) {
 func (in *inputs) readMembership() (role string, _ error) {
 	in.membership, in.inherited = Layer{}, Layer{}
 	c := Serve{State: DefaultState()}
-	own, err := in.load(&c)
+	own, err := in.loadWithoutEntries(&c)
 	if err != nil || c.State == "" {
 		return api.PartOrigin, err
 	}

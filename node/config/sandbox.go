@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"weir/encoder/ffmpeg"
-	"weir/encoder/input"
 )
 
 // Sandbox returns what confines the node's FFmpeg. It withholds the config, and each file and directory that the config
@@ -30,7 +29,7 @@ func (c *Origin) checkSandbox(s *source) {
 	sandbox := c.Sandbox()
 	for _, name := range slices.Sorted(maps.Keys(c.Channels.Named)) {
 		for _, text := range c.Channels.Named[name].Input {
-			if in, err := input.Check(text); err == nil && in.FileName != "" && sandbox.Withholds(in.FileName) {
+			if in, err := s.traitsOf(text); err == nil && in.FileName != "" && sandbox.Withholds(in.FileName) {
 				s.warnf("channels."+name+".input", "FFmpeg may not read %s, which is among weir's own files: move it, or set encoder.confine to false", in.ShownFileName)
 			}
 		}

@@ -110,3 +110,28 @@ func TestAnExportIsAConfigFile(t *testing.T) {
 		t.Errorf("%v, want %v: %v", got, values, err)
 	}
 }
+
+// A change of a setting neither parses the file again, nor decodes its channels to find the state directory.
+func TestASettingDecodesEachChannelOfTheFileOnce(t *testing.T) {
+	const channels = 200
+	text := "origin:\n  channels:\n"
+	for i := range channels {
+		text += fmt.Sprintf("    c%d: {title: C, description: D, window: 40s}\n", i)
+	}
+	cost := func(text string) (first, again float64) {
+		base := serveOfText(t, text)
+		first = testing.AllocsPerRun(3, func() { decode([]byte(text), new(Serve), newSource("")) })
+		again = testing.AllocsPerRun(3, func() {
+			if _, err := With(base, Service{Settings: Values{"brand.name": "TV"}}); err != nil {
+				t.Fatal(err)
+			}
+		})
+		return first, again
+	}
+	_, without := cost("origin:\n")
+	first, again := cost(text)
+	t.Logf("decoding the file takes %v allocations, and its channels add %v to a setting", first, again-without)
+	if again-without > first {
+		t.Error("a setting reads the channels more than once")
+	}
+}
