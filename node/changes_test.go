@@ -3,11 +3,14 @@ package node
 import (
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"math"
 	"net/url"
 	"runtime"
 	"slices"
 	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
@@ -187,4 +190,74 @@ func TestTheCatalogueTakesAChangeOfAllChannelsBitByBit(t *testing.T) {
 	}
 	go o.catalog.clearBacklog(t.Context())
 	eventually(t, "the others follow without a request", func() bool { return lacking() == 0 })
+}
+
+// A fleet starts each channel at its origin. Those that nobody watches still rest, and a page is as if all were described.
+func TestAPageOfAFleetDescribesOnlyItsChannels(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
+	const many = 500
+	cfg := operatedConfig(t)
+	cfg.Encoder.FFmpeg, cfg.Encoder.ChannelsFile, cfg.Store.Dir = "ffmpeg", "", ""
+	cfg.Database, cfg.Fleet.Listen = pgserver.Start(t).URL, "127.0.0.1:0"
+	cfg.Ingest.MaxChannels, cfg.Fleet.Capacity = many+1, 100_000
+	o, ctx := newOperator(t, cfg), t.Context()
+	o.findsFFmpeg()
+	var list api.ImportRequest
+	for i := range many {
+		list.Entries = append(list.Entries, api.Entry{Title: fmt.Sprint("c", i), Input: fmt.Sprint("http://127.0.0.1:9/", i)})
+	}
+	if _, err := o.Import(ctx, list); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := o.Define(ctx, "a", map[string]any{"input": "http://127.0.0.1:9/"}); err != nil { // it is not on demand
+		t.Fatal(err)
+	}
+	find := func(query url.Values) (found api.Channels, allocations uint64) {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		found, err := o.FindChannels(ctx, query)
+		if err != nil {
+			t.Fatal(err)
+		}
+		runtime.ReadMemStats(&after)
+		return found, after.Mallocs - before.Mallocs
+	}
+	eventually(t, "all channels are placed", func() bool {
+		all, _ := find(nil)
+		return all.Counts.Statuses[api.Idle] == many
+	})
+	least := uint64(math.MaxUint64) // timers add to some rounds
+	for range 15 {
+		page, allocations := find(url.Values{"limit": {"2"}})
+		least = min(least, allocations)
+		if page.Counts.All != many+1 || page.Counts.Statuses[api.Idle] != many || len(page.Channels) != 2 ||
+			page.Channels[0].State != api.Live || page.Channels[1].Status != api.Idle || page.Channels[1].Placement == nil {
+			t.Fatalf("%+v", page)
+		}
+	}
+	t.Logf("a page takes %d allocations", least)
+	if least > 4*many {
+		t.Error("a page describes other channels")
+	}
+}
+
+// A config file with thousands of channels is loaded once for a change of a setting, and not again to apply it.
+func TestASettingIsAppliedAsItWasTried(t *testing.T) {
+	l := &layered[config.Origin]{log: slog.New(slog.DiscardHandler), metrics: newMetrics(prometheus.NewRegistry(), "", new(state))}
+	l.state.Store(&layering[config.Origin]{base: originConfig()})
+	f := func(tried, applied string) (reused bool) {
+		t.Helper()
+		c, err := l.Try(config.Service{Settings: config.Values{"public_url": tried}})
+		if err == nil {
+			err = l.Apply(config.Service{Settings: config.Values{"public_url": applied}})
+		}
+		if err != nil || l.loaded().PublicURL != applied {
+			t.Fatalf("%s is not in force: %v", applied, err)
+		}
+		return c == l.loaded()
+	}
+	if !f("https://a.example", "https://a.example") || f("https://b.example", "https://c.example") {
+		t.Error("the config in force is not the one that was tried for it")
+	}
 }

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -17,6 +19,7 @@ type layered[C config.Config] struct {
 	log     *slog.Logger
 	metrics *metrics
 	state   atomic.Pointer[layering[C]]
+	tried   atomic.Pointer[layering[C]] // the last result of Try, which is usually applied next
 
 	// These are nil while the node is assembled, since its parts are then made of the loaded config.
 	changing sync.Locker // is held through each change of the config in force
@@ -80,7 +83,7 @@ func (l *layered[C]) Apply(service config.Service) error {
 }
 
 func (l *layered[C]) change(base *C, service config.Service) (Applied, error) {
-	next, err := lay(base, service)
+	next, err := l.layUnlessTried(base, service)
 	if err != nil {
 		return Applied{}, err
 	}
@@ -96,6 +99,22 @@ func (l *layered[C]) change(base *C, service config.Service) (Applied, error) {
 		l.log.Info("the service has changed this node's config", "keys", done.Live)
 	}
 	return done, nil
+}
+
+// layUnlessTried is lay, but does not load the config again that Try has just loaded.
+func (l *layered[C]) layUnlessTried(base *C, service config.Service) (*layering[C], error) {
+	t := l.tried.Swap(nil)
+	if t == nil || t.base != base || len(service.Settings) == 0 || !sameJSON(t.service.Settings, service.Settings) {
+		return lay(base, service)
+	}
+	return &layering[C]{base: base, loaded: t.loaded, service: service}, nil
+}
+
+// sameJSON reports whether two sets of settings are stored as the same text.
+func sameJSON(a, b config.Values) bool {
+	x, errA := json.Marshal(a)
+	y, errB := json.Marshal(b)
+	return errA == nil && errB == nil && bytes.Equal(x, y)
 }
 
 func lay[C config.Config](base *C, service config.Service) (next *layering[C], err error) {
@@ -132,5 +151,10 @@ func (l *layered[C]) Configs() (base, loaded any) {
 
 // Try implements [settings.Node].
 func (l *layered[C]) Try(service config.Service) (any, error) {
-	return config.With(l.state.Load().base, service)
+	base := l.state.Load().base
+	loaded, err := config.With(base, service)
+	if err == nil {
+		l.tried.Store(&layering[C]{base: base, loaded: loaded, service: service})
+	}
+	return loaded, err
 }

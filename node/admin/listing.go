@@ -8,6 +8,7 @@ import (
 
 	"weir/encoder"
 	"weir/internal/protocol/api"
+	"weir/origin"
 )
 
 // A channelList is what the parts of a node, and the nodes of a fleet, make of listChannels before [WithSummaries] selects
@@ -73,18 +74,38 @@ func (a encoderAPI) list(r *http.Request) (int, any, error) {
 
 func (a encoderAPI) listAll(outline bool) channelList {
 	all, published := []api.Channel{}, map[string]bool{}
-	if a.origin != nil {
-		for _, s := range a.origin.Streams() {
-			all, published[s.Channel] = append(all, channelOf(s)), true
-		}
+	streams, empty := a.streams(outline)
+	for _, s := range streams {
+		all, published[s.Channel] = append(all, channelOf(s)), true
 	}
 	encoded, resting := a.encoders(outline, published)
+	for _, names := range resting {
+		for _, name := range names {
+			delete(empty, name)
+		}
+	}
+	for name := range empty { // it waits for its encoder
+		if s, err := a.origin.Stream(name); err == nil { // else it has gone meanwhile
+			all = append(all, channelOf(s))
+		}
+	}
 	for i, c := range all {
 		all[i] = a.withEvent(withEncoder(c, encoded[c.Name]))
 		delete(encoded, c.Name)
 	}
 	all = append(all, unpublished(encoded)...)
 	return channelList{Channels: all, Resting: resting}
+}
+
+// streams returns what the origin publishes. An outline has only the names of the empty channels.
+func (a encoderAPI) streams(outline bool) (described []origin.StreamInfo, empty map[string]bool) {
+	switch {
+	case a.origin == nil:
+		return nil, nil
+	case outline:
+		return a.origin.Outline()
+	}
+	return a.origin.Streams(), nil
 }
 
 // encoders returns what the encoder does for each channel. An outline has the unpublished ones that rest apart.
