@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/Eyevinn/mp4ff/bits"
 	"github.com/Eyevinn/mp4ff/mp4"
 )
 
@@ -223,10 +222,6 @@ func decodeConfig(b box) (decoded mp4.Box, err error) {
 			err = fmt.Errorf("the parser panicked: %v", r)
 		}
 	}()
-	var whole bytes.Buffer
-	if err := mp4.EncodeHeaderWithSize(b.name, uint64(8+len(b.body)), false, &whole); err != nil {
-		return nil, err
-	}
-	whole.Write(b.body)
-	return mp4.DecodeBoxSR(0, bits.NewFixedSliceReader(whole.Bytes()))
+	header := mp4.BoxHeader{Name: b.name, Size: uint64(8 + len(b.body)), Hdrlen: 8}
+	return mp4.DecodeBoxBody(0, header, bytes.NewReader(b.body)) // DecodeBoxSR would refuse padding
 }

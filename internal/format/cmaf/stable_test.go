@@ -27,3 +27,23 @@ func TestInitSegmentsKeepTheirBytes(t *testing.T) {
 	f("wvtt", "f35b8253627f4f25", func() ([]byte, error) { return WriteTextInit(1000) })
 	f("stpp", "645045d57654a3b8", func() ([]byte, error) { return WriteTTMLInit(1000) })
 }
+
+// Some muxers pad a box. Players skip the padding, so the track keeps its codec string and its samples.
+func TestPaddingInABoxIsSkipped(t *testing.T) {
+	const padding = "\x00\x00\x00\x00"
+	f := func(entry, name, body, wantCodec string, wantChannels int) {
+		t.Helper()
+		track := Track{Codec: entry}
+		err := track.configure(box{name: name, body: []byte(body + padding)}, &colour{})
+		if err != nil || track.Codec != wantCodec || track.Channels != wantChannels {
+			t.Errorf("%s: %s with %d channels, %v; want %s with %d", name, track.Codec, track.Channels, err, wantCodec, wantChannels)
+		}
+	}
+	f("mp4a", "esds", "\x00\x00\x00\x00\x03\x19\x00\x01\x00\x04\x11\x40\x15\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x05\x02\x12\x10\x06\x01\x02", "mp4a.40.2", 2)
+	f("Opus", "dOps", "\x00\x02\x01\x38\x00\x00\xbb\x80\x00\x00\x00", "Opus", 2)
+	for name, body := range map[string]string{"tfhd": "\x00\x02\x00\x00\x00\x00\x00\x01", "tfdt": "\x00\x00\x00\x00\x00\x00\x00\x09"} {
+		if _, err := decodeConfig(box{name: name, body: []byte(body + padding)}); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
