@@ -59,12 +59,27 @@ func Decode(text []byte, v any) error {
 		d.DisallowUnknownFields()
 		err := d.Decode(v)
 		if te, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-			return Invalid(cmp.Or(te.Field, name), "must not be a JSON %s", te.Value)
+			return Invalid(cmp.Or(fieldPath(te.Field), name), "must not be a JSON %s", te.Value)
 		} else if err != nil {
 			return Invalid(name, "%s", strings.TrimPrefix(err.Error(), "json: "))
 		}
 		return nil
 	})
+}
+
+// fieldPath turns a path of encoding/json, such as ladder.1.height, into that of a [FieldError].
+func fieldPath(dotted string) string {
+	steps := strings.Split(dotted, ".")
+	var path strings.Builder
+	path.WriteString(steps[0])
+	for _, step := range steps[1:] {
+		if step != "" && strings.Trim(step, "0123456789") == "" {
+			path.WriteString("[" + step + "]")
+		} else {
+			path.WriteString("." + step)
+		}
+	}
+	return path.String()
 }
 
 // DecodeSettings reads a body that has the settings of a channel. It leaves their names and values to the config's rules.
