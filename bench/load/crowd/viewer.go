@@ -26,15 +26,16 @@ type viewer struct {
 	resumed bool
 }
 
-// handshake makes a TLS handshake over conn, which is the viewer's socket or wraps it. The viewer offers
-// what crypto/tls does by default, with a post-quantum key share as browsers send it.
+// handshake makes a TLS handshake over conn, which is the viewer's socket or wraps it. The viewer sends
+// the key shares of browsers, X25519MLKEM768 and X25519. By default crypto/tls would send P-384 as the second.
 func (v *viewer) handshake(conn net.Conn, p Protocol, tickets tls.ClientSessionCache) error {
 	alpn := "http/1.1"
 	if p == HTTP2 {
 		alpn = "h2"
 	}
 	// The server is on this machine and has signed its own certificate.
-	c := tls.Client(conn, &tls.Config{InsecureSkipVerify: true, ServerName: serverName, NextProtos: []string{alpn}, ClientSessionCache: tickets})
+	c := tls.Client(conn, &tls.Config{InsecureSkipVerify: true, ServerName: serverName, NextProtos: []string{alpn}, ClientSessionCache: tickets,
+		CurvePreferences: []tls.CurveID{tls.X25519MLKEM768, tls.X25519, tls.CurveP256}})
 	if err := c.Handshake(); err != nil {
 		return fmt.Errorf("handshake: %w", err)
 	}
