@@ -93,3 +93,21 @@ func TestListsNameTheFormsThatAppsPlayBest(t *testing.T) {
 	same(t, e.AppPlaylist(""), "/live/news/ts.m3u8")
 	same(t, e.TS && e.Steady, true)
 }
+
+// Another release compresses the same text to other bytes. A download that resumes there must not join the two.
+func TestTheTagOfAGzippedDocumentDependsOnItsBytes(t *testing.T) {
+	r := newRig(t, news())
+	for _, path := range []string{lineup.Path, indexPath} {
+		resp, body := r.get(path, "Accept-Encoding", "gzip")
+		same(t, resp.Get("Content-Encoding"), "gzip")
+		same(t, resp.Get("ETag"), `"`+hashOf([]byte(body))+`-gzip"`)
+	}
+}
+
+// Edges take the outline's tag for the version of the EPG. With two tags they would read it anew at each request.
+func TestTheOutlineHasTheTagOfTheEPG(t *testing.T) {
+	r := newRig(t, news())
+	outline, _ := r.get(lineup.OutlinePath, "Accept-Encoding", "gzip")
+	whole, _ := r.get(guidePath, "Accept-Encoding", "gzip")
+	same(t, outline.Get("ETag"), whole.Get("ETag"))
+}

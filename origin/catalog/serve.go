@@ -189,7 +189,8 @@ func (v *view) respond(req *web.Request, format string) (*web.Response, error) {
 		resp.Body, tag = web.Bytes(r.text), r.hash
 		if web.AcceptsGzip(&req.Header) {
 			resp.Header.Add("Content-Encoding", "gzip")
-			resp.Body, tag = web.Bytes(r.gzipped()), tag+"-gzip"
+			packed := r.gzipped()
+			resp.Body, tag = web.Bytes(packed.bytes), packed.hash+"-gzip"
 		}
 	}
 	return finish(req, resp, maxAge, stale, tag), nil
@@ -229,7 +230,7 @@ type document struct {
 type rendering struct {
 	text    []byte
 	hash    string
-	gzipped func() []byte
+	gzipped func() gzippedText
 	changes time.Time // zero: only with its view
 	// holds reports whether the text would still be the same, which is quicker than rendering it. It may be nil.
 	holds func(now time.Time) bool
@@ -269,18 +270,27 @@ func (d *document) rendering(now time.Time, render func() *rendering) *rendering
 	r := render()
 	text := r.text
 	r.hash = hashOf(text)
-	r.gzipped = sync.OnceValue(func() []byte {
-		var b bytes.Buffer
-		z := gzip.NewWriter(&b)
-		_, _ = z.Write(text) // a bytes.Buffer does not fail
-		_ = z.Close()
-		return b.Bytes()
-	})
+	r.gzipped = sync.OnceValue(func() gzippedText { return gzipText(text) })
 	if d.last != nil && d.last.hash == r.hash {
 		r.text, r.gzipped = d.last.text, d.last.gzipped
 	}
 	d.last = r
 	return r
+}
+
+// A gzippedText has a hash of its own for its entity tag. Another release of Go compresses the same text to other bytes,
+// and a download that resumes after an upgrade must not join the two.
+type gzippedText struct {
+	bytes []byte
+	hash  string
+}
+
+func gzipText(text []byte) gzippedText {
+	var b bytes.Buffer
+	z := gzip.NewWriter(&b)
+	_, _ = z.Write(text) // a bytes.Buffer does not fail
+	_ = z.Close()
+	return gzippedText{b.Bytes(), hashOf(b.Bytes())}
 }
 
 func hashOf(text []byte) string {
