@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -67,9 +66,6 @@ func parseCertificate(name string, text []byte) (c *certificate, err error) {
 	c = &certificate{text: text}
 	if c.pair, err = tls.X509KeyPair(text, text); err != nil {
 		return nil, err
-	}
-	if c.pair.Leaf == nil {
-		return nil, errors.New("GODEBUG=x509keypairleaf=0 is not supported")
 	}
 	if err := c.pair.Leaf.VerifyHostname(name); err != nil {
 		return nil, err

@@ -140,11 +140,6 @@ func parsePair(p KeyPair, cert, key []byte) (Certificate, error) {
 	if err != nil {
 		return Certificate{}, errorf("%s with %s: %s", p.CertFile, p.KeyFile, strings.TrimPrefix(err.Error(), "tls: "))
 	}
-	if pair.Leaf == nil {
-		if pair.Leaf, err = x509.ParseCertificate(pair.Certificate[0]); err != nil {
-			return Certificate{}, errorf("%s: %w", p.CertFile, err)
-		}
-	}
 	return Certificate{&pair}, nil
 }
 
