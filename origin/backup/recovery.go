@@ -1,3 +1,5 @@
+//lint:file-ignore SA1019 the age of Debian 12, which must open the copies, knows no post-quantum keys
+
 package backup
 
 import (
