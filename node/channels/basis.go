@@ -123,7 +123,7 @@ func (l *Lineup) Advance(c *Cursor) (names []string, all bool) {
 		names = slices.AppendSeq(names, maps.Keys(*was.schedules))
 		names = slices.AppendSeq(names, maps.Keys(*c.schedules))
 	}
-	if c.config != was.config {
+	if c.config != was.config && !c.config.Channels.SharesEntries(&was.config.Channels) {
 		names = append(names, differingEntries(was.config.Channels.Named, c.config.Channels.Named)...)
 		names = append(names, Differing(namesInFile(was.config), namesInFile(c.config))...)
 	}

@@ -209,6 +209,9 @@ func merge(into, from reflect.Value, key string, live map[string]bool) {
 // merged returns the channels in force after a reload. A running channel keeps the keys that need a restart, so its
 // entry stays for as long as they differ from the defaults, also if the file no longer has it.
 func (c *Channels) merged(next *Channels, running []string) Channels {
+	if len(c.former)+len(c.retained) == 0 && reflect.DeepEqual(&c.Defaults, &next.Defaults) && reflect.DeepEqual(c.Named, next.Named) {
+		return *c // for [Channels.SharesEntries]
+	}
 	out := Channels{Defaults: withLive(c.Defaults, next.Defaults), Named: map[string]Channel{}, former: map[string]Channel{}, retained: map[string]bool{}}
 	for _, name := range running {
 		if e, ok := c.former[name]; ok {
@@ -236,6 +239,12 @@ func (c *Channels) merged(next *Channels, running []string) Channels {
 		}
 	}
 	return out
+}
+
+// SharesEntries reports whether two configs have the very same entries, as they do after a change of other keys. It
+// compares none of them, so equal ones may still report false.
+func (c *Channels) SharesEntries(other *Channels) bool {
+	return len(c.retained)+len(other.retained) == 0 && reflect.ValueOf(c.Named).UnsafePointer() == reflect.ValueOf(other.Named).UnsafePointer()
 }
 
 // withLive returns c with those keys of next that a running channel can change.

@@ -135,3 +135,20 @@ func TestASettingDecodesEachChannelOfTheFileOnce(t *testing.T) {
 		t.Error("a setting reads the channels more than once")
 	}
 }
+
+// After a setting that concerns no channel, nothing has to compare the file's channels again.
+func TestAnUnrelatedSettingKeepsTheEntriesOfTheFile(t *testing.T) {
+	base := serveOfText(t, "origin: {channels: {news: {title: News}}}")
+	f := func(key, value string, shares bool) {
+		t.Helper()
+		next, err := With(base, Service{Settings: Values{key: value}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := Live(&base.Origin, &next.Origin).Channels.SharesEntries(&base.Origin.Channels); got != shares {
+			t.Errorf("%s: they are shared: %v", key, got)
+		}
+	}
+	f("brand.name", "TV", true)
+	f("channels.defaults.window", "50s", false)
+}
