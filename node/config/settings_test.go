@@ -131,7 +131,7 @@ func TestASettingDecodesEachChannelOfTheFileOnce(t *testing.T) {
 	_, without := cost("origin:\n")
 	first, again := cost(text)
 	t.Logf("decoding the file takes %v allocations, and its channels add %v to a setting", first, again-without)
-	if again-without > first {
+	if again-without > first*3/4 { // first includes parsing
 		t.Error("a setting reads the channels more than once")
 	}
 }
