@@ -261,8 +261,8 @@ func (e *Encoder) rest(ctx context.Context, c *channel) bool {
 	}
 }
 
-// The origin is told again to withdraw an idle channel that it still has: at each of the first withdrawRounds, and then once
-// in as many.
+// While the origin still has an idle channel, the encoder repeats its withdrawal: in each of the first withdrawRounds
+// rounds, and then once every withdrawRounds rounds.
 const (
 	withdrawEvery  = 2 * time.Second
 	withdrawRounds = 5

@@ -45,7 +45,7 @@ func (h *http2) backlogLimit() int {
 	return h.lead.unsent()
 }
 
-// letDrain is told that the steady queue takes no more. It has the kernel tell when the queue is low.
+// letDrain asks the kernel to report the socket as writable only when the full steady queue has become low.
 func (h *http2) letDrain() {
 	backlog := h.c.socket.backlog()
 	if backlog > h.steady.low() {
