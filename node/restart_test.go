@@ -66,7 +66,8 @@ func TestEdgeStartsAfterItsCacheWasEmptied(t *testing.T) {
 	c.Tokens.Keys, c.Admin.Token, c.Cache.Disk.Dir = []config.TokenKey{key}, purgeToken, t.TempDir()
 	e := startEdge(t, c)
 	revokeBy(t, e, `{"subject": "ann"}`)
-	if err := os.RemoveAll(c.Cache.Disk.Dir); err != nil {
+	// In one step, since RemoveAll fails if the edge saves a file meanwhile.
+	if err := os.Rename(c.Cache.Disk.Dir, filepath.Join(t.TempDir(), "emptied")); err != nil {
 		t.Fatal(err)
 	}
 	e.stop()
