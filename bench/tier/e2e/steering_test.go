@@ -235,6 +235,7 @@ func TestPlayersMoveWhenTheirEdgeDies(t *testing.T) {
 		leaves(before)
 		t.Logf("%s was killed: %+v", name, *h.plays(look, 4))
 		h.run(name, "edge", "--config", filepath.Join(h.dir, name+".yaml"))
+		h.eventually(20*time.Second, name+" is ready", func() error { _, err := h.get(h.admin[name] + "/-/ready"); return err })
 		h.eventually(20*time.Second, name+" is back, and players hear of it", func() error {
 			if s := look(); s.Steered < before.Steered+4 || h.metric(name, `weir_cluster_members{state="alive"}`) != 3 {
 				return errNotYet
