@@ -3,7 +3,6 @@ package config
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -217,7 +216,7 @@ func (c *Origin) checkCatalog(s *source) {
 		return // all channels have inherited the mistake
 	}
 	numbered, identified := map[string]string{}, map[int]string{}
-	for _, name := range slices.Sorted(maps.Keys(c.Channels.Named)) {
+	for _, name := range c.Channels.unchecked(s) {
 		l := c.Channels.Named[name].Listing
 		s.listing("channels."+name, &l)
 		number := lineup.NumberText(l.Number, l.SubNumber)

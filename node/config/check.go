@@ -3,7 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"net/netip"
 	"net/url"
@@ -73,14 +72,16 @@ func (c *Origin) check(s *source) {
 	}
 	s.channel("channels.defaults", &c.Store, c.Channels.Defaults)
 	s.budget("channels.defaults", c.Channels.Defaults, c.Store.Memory)
-	for _, name := range slices.Sorted(maps.Keys(c.Channels.Named)) {
+	for _, name := range c.Channels.unchecked(s) {
 		if err := CheckChannelName(name); err != nil {
 			s.badf("channels", "%v", err)
 		}
 		s.channel("channels."+name, &c.Store, c.Channels.Named[name])
 		s.budget("channels."+name, c.Channels.Named[name], c.Store.Memory)
 	}
-	c.Channels.keepReplays(s)
+	if s.entries == nil {
+		c.Channels.keepReplays(s)
+	}
 	if !c.Ingest.Create && len(c.Channels.Named) == 0 {
 		s.badf("ingest.create", "false contradicts channels, where no channel is named: no publisher could push anything")
 	}

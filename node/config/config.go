@@ -128,6 +128,7 @@ type Channels struct {
 	former map[string]Channel
 	// retained are the entries of Named that the file no longer has, and whose keys running channels keep.
 	retained map[string]bool
+	checked  *checkedEntries // from which Named was taken over; nil: it was decoded
 }
 
 // InFile returns the entries that the config file has now: with ingest.create off, publishers may start only these.

@@ -134,11 +134,15 @@ func (s *source) mapping(n *yaml.Node, v reflect.Value, key string) {
 		return
 	}
 	first := map[string]int{}
+	_, inline := inlineOf(v.Type())
 	var named []*yaml.Node // pairs whose key the operator chose: they inherit, so they come last
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		k, val := n.Content[i], n.Content[i+1]
 		if k.Kind != yaml.ScalarNode {
 			s.badAt(k.Line, key, "a key must be a plain word")
+			continue
+		}
+		if inline && s.skipsEntries && k.Value != "defaults" {
 			continue
 		}
 		full := join(key, k.Value)
@@ -149,7 +153,7 @@ func (s *source) mapping(n *yaml.Node, v reflect.Value, key string) {
 		first[k.Value] = k.Line
 		f, ok := fieldOf(v.Type(), k.Value)
 		if !ok {
-			if _, inline := inlineOf(v.Type()); inline {
+			if inline {
 				named = append(named, k, val)
 			} else {
 				s.unknown(k, key, v.Type())
@@ -159,7 +163,7 @@ func (s *source) mapping(n *yaml.Node, v reflect.Value, key string) {
 		s.lines[full] = k.Line
 		s.value(val, v.FieldByIndex(f.Index), full, f.Tag)
 	}
-	for i := 0; i < len(named) && !s.skipsEntries; i += 2 {
+	for i := 0; i < len(named); i += 2 {
 		s.named(named[i], named[i+1], v, key)
 	}
 }
@@ -420,13 +424,12 @@ func fields(t reflect.Type) func(func(reflect.StructField) bool) {
 	}
 }
 
+// inlineOf returns the field of t whose keys the operator chooses. Only [Channels] has one.
 func inlineOf(t reflect.Type) (reflect.StructField, bool) {
-	for i := range t.NumField() {
-		if f := t.Field(i); f.Tag.Get("yaml") == ",inline" {
-			return f, true
-		}
+	if t != reflect.TypeFor[Channels]() {
+		return reflect.StructField{}, false
 	}
-	return reflect.StructField{}, false
+	return t.FieldByName("Named")
 }
 
 func keysOf(t reflect.Type) []string {

@@ -77,6 +77,18 @@ func (s *source) definition(c *Channel, store *Store) {
 	}
 }
 
+// ArePlainInputs reports whether inputs are URLs that weir opens, each as [ReadChannel] would accept and keep it. Such
+// inputs have no effect on the other keys of a channel.
+func ArePlainInputs(inputs []string) bool {
+	for i, text := range inputs {
+		in, err := input.Check(text)
+		if err != nil || !in.Remote || in.Listens || in.Text != text || !strings.Contains(text, "://") || slices.Contains(inputs[:i], text) {
+			return false
+		}
+	}
+	return len(inputs) > 0
+}
+
 // Settings returns the keys of a channel that [ReadChannel] takes, with their values for JSON. No secret is in them.
 func (c Channel) Settings() map[string]any {
 	c.Input, c.Outputs = withoutSecrets(c.Input), maskedOutputs(c.Outputs)

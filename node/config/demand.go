@@ -1,7 +1,6 @@
 package config
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -27,7 +26,6 @@ func (e *Encoder) Connections(host string) int {
 // WhyAlwaysOpen returns why a channel cannot be on demand; "": it can. A recording needs dvr or archive, so it keeps
 // its channel open too.
 func (c *Origin) WhyAlwaysOpen(ch *Channel) string {
-	listens := func(text string) bool { in, err := input.Check(text); return err == nil && in.Listens }
 	switch {
 	case len(c.Encoder.Origins) > 0:
 		return "weir encode does not see the viewers of its origins (encoder.origins)"
@@ -41,6 +39,12 @@ func (c *Origin) WhyAlwaysOpen(ch *Channel) string {
 	return ""
 }
 
+// listens reports whether an input connects to weir.
+func listens(text string) bool {
+	in, err := input.Check(text)
+	return err == nil && in.Listens
+}
+
 // checkDemand checks the limits of source hosts, and warns of on-demand channels that stay open.
 func (c *Origin) checkDemand(s *source) {
 	for i, h := range c.Encoder.SourceHosts {
@@ -51,7 +55,7 @@ func (c *Origin) checkDemand(s *source) {
 			s.badf(key, "%s is given twice, first as source_hosts[%d]", h.Host, j)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.Channels.Named)) {
+	for _, name := range c.Channels.unchecked(s) {
 		key, ch := "channels."+name, c.Channels.Named[name]
 		if len(ch.Input) == 0 {
 			continue

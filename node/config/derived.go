@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"weir/node/machine"
 )
@@ -92,7 +91,7 @@ func (s *source) deriveDisk(key string, value *Size, part int64, least, most Siz
 func (h host) fitOrigin(c *Origin, part int64, most Size) {
 	s := c.source
 	least := c.Channels.Defaults.Memory
-	for _, ch := range c.Channels.Named {
+	for _, ch := range c.Channels.notable() {
 		least = max(least, ch.Memory)
 	}
 	for _, p := range c.Ingest.Publishers {
@@ -131,8 +130,8 @@ func (h host) fitServe(c *Serve, e *source) {
 	h.fitEdge(&c.Edge, e, serveCachePart, h.leftBy(o, "store.memory", store.Memory, cache.Memory))
 	o.cache = cache.Memory
 
-	isDVR := func(key string) bool { return strings.HasSuffix(key, ".dvr") && o.lines[key] != settingsLayer }
-	if o.anyKey(isDVR) || o.given("store.max") {
+	line, hasDVR := o.lines[defaultsKey+".dvr"]
+	if hasDVR && line != settingsLayer || o.entriesGiveDVR() || o.given("store.max") {
 		return
 	}
 	// The disk's size counts and its free room does not, or each restart would shrink the DVR.

@@ -70,6 +70,9 @@ func tlsOf(c any) *TLS {
 func differ(a, b reflect.Value, key string, live bool, running []string, out *[]Change) {
 	t := a.Type()
 	for i := range t.NumField() {
+		if isPlainlySame(a.Field(i), b.Field(i)) {
+			continue
+		}
 		f := t.Field(i)
 		name := f.Tag.Get("yaml")
 		if !f.IsExported() {
@@ -100,11 +103,28 @@ func differ(a, b reflect.Value, key string, live bool, running []string, out *[]
 	}
 }
 
+// isPlainlySame reports whether two values are equal numbers, words or booleans, or empty lists. That is quicker than to
+// read their tags.
+func isPlainlySame(a, b reflect.Value) bool {
+	switch a.Kind() {
+	case reflect.Bool, reflect.Int, reflect.Int64, reflect.String:
+		return a.Equal(b)
+	case reflect.Slice:
+		return a.Len()+b.Len() == 0
+	}
+	return false
+}
+
 // diff compares the entries of channels.
 func (c *Channels) diff(next *Channels, key string, running []string, out *[]Change) {
+	if c.SharesEntries(next) {
+		return
+	}
 	for _, name := range c.namesWith(next) {
 		if was, now := c.entry(name), next.entry(name); !reflect.DeepEqual(&was, &now) { // that is much quicker than differ
-			differ(reflect.ValueOf(was), reflect.ValueOf(now), join(key, name), c.appliesAll(next, name, running), running, out)
+			var own []Change // since differ searches them for each further one
+			differ(reflect.ValueOf(was), reflect.ValueOf(now), join(key, name), c.appliesAll(next, name, running), running, &own)
+			*out = append(*out, own...)
 		}
 	}
 }
@@ -186,6 +206,9 @@ func liveByKey(changes []Change) map[string]bool {
 func merge(into, from reflect.Value, key string, live map[string]bool) {
 	t := into.Type()
 	for i := range t.NumField() {
+		if isPlainlySame(into.Field(i), from.Field(i)) {
+			continue
+		}
 		f := t.Field(i)
 		if !f.IsExported() {
 			continue
@@ -210,7 +233,7 @@ func merge(into, from reflect.Value, key string, live map[string]bool) {
 // entry stays for as long as they differ from the defaults, also if the file no longer has it.
 func (c *Channels) merged(next *Channels, running []string) Channels {
 	if len(c.former)+len(c.retained) == 0 && reflect.DeepEqual(&c.Defaults, &next.Defaults) && reflect.DeepEqual(c.Named, next.Named) {
-		return *c // for [Channels.SharesEntries]
+		return *next // for [Channels.SharesEntries] after later settings
 	}
 	out := Channels{Defaults: withLive(c.Defaults, next.Defaults), Named: map[string]Channel{}, former: map[string]Channel{}, retained: map[string]bool{}}
 	for _, name := range running {
@@ -237,6 +260,9 @@ func (c *Channels) merged(next *Channels, running []string) Channels {
 				}
 			}
 		}
+	}
+	if len(out.retained) == 0 && reflect.DeepEqual(out.Named, next.Named) {
+		out.Named = next.Named // likewise
 	}
 	return out
 }

@@ -221,14 +221,14 @@ func (c *Origin) checkChannelsWithoutInput(s *source) {
 	if !c.Ingest.takesStreams() {
 		unused = append(unused, "on_air", "stall")
 	}
-	for _, channel := range slices.Sorted(maps.Keys(c.Channels.Named)) {
+	for _, channel := range c.Channels.unchecked(s) {
 		for _, name := range unused {
 			if key := "channels." + channel + "." + name; len(c.Channels.Named[channel].Input) == 0 && s.given(key) {
 				s.warnf(key, "does nothing: the channel has no input that weir reads")
 			}
 		}
 	}
-	for _, channel := range slices.Sorted(maps.Keys(c.Channels.Named)) {
+	for _, channel := range c.Channels.unchecked(s) {
 		if key, ch := "channels."+channel+".return_after", c.Channels.Named[channel]; len(ch.Input)+len(ch.Encoders) == 0 && s.given(key) {
 			s.warnf(key, "does nothing: the channel has no input that weir reads, and prefers none of its encoders (channels.%s.encoders)", channel)
 		}

@@ -33,7 +33,7 @@ func (c *Origin) EncryptionRules() policy.Rules {
 	}
 	add(policy.Channel, "", c.Channels.Defaults.Encryption)
 	add(policy.Video, "", c.VOD.Encryption)
-	for name, ch := range c.Channels.InFile() {
+	for name, ch := range c.Channels.notable() {
 		add(policy.Channel, name, ch.Encryption)
 	}
 	for _, f := range c.Catalog.Films {

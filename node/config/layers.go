@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -63,6 +64,8 @@ type inputs struct {
 	keys  map[string][]byte // of weir serve, if they are made up
 	read  snapshot
 
+	checked *atomic.Pointer[checkedEntries] // all loads of the same files share it
+
 	membership, inherited Layer
 	service               Service
 	receivedToken         int64 // as in Membership, when the admin token was read
@@ -72,7 +75,7 @@ type inputs struct {
 const kindEncoder = "encoder"
 
 func newInputs(kind, file string, flags []Flag) *inputs {
-	return &inputs{kind: kind, file: file, flags: flags, host: thisHost(), read: snapshot{}}
+	return &inputs{kind: kind, file: file, flags: flags, host: thisHost(), read: snapshot{}, checked: new(atomic.Pointer[checkedEntries])}
 }
 
 // A snapshot has what one load has read from the disk. An operator may be editing those files when a layer changes, and

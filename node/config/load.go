@@ -33,7 +33,7 @@ func LoadEncoder(file string, flags ...Flag) (*Origin, Problems, error) {
 
 func (in *inputs) origin() (*Origin, Problems, error) {
 	c, encoder := DefaultOrigin(), in.kind == kindEncoder
-	s, err := in.load(c)
+	s, err := in.loadChannels(c, &c.Channels, func() { *c = *DefaultOrigin() })
 	if err != nil {
 		return nil, nil, err
 	}
@@ -45,6 +45,9 @@ func (in *inputs) origin() (*Origin, Problems, error) {
 	}
 	in.host.fitOrigin(c, NodePart, most)
 	c.check(s)
+	if len(s.bad) == 0 {
+		in.keepEntries(c)
+	}
 	return c, s.warn, s.err()
 }
 

@@ -73,8 +73,9 @@ type source struct {
 	broken bool // the text is no YAML, so that what it says is unknown
 	warn   Problems
 
-	skipsEntries bool // those of channels are not decoded
-	formerSample bool // see [openInFormerSample]
+	skipsEntries bool            // those of channels are not decoded
+	entries      *checkedEntries // that were taken over in their place; nil: none
+	formerSample bool            // see [openInFormerSample]
 
 	from *inputs // nil for a config made in code
 

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -27,7 +26,7 @@ func (c *Origin) Sandbox() ffmpeg.Sandbox {
 // checkSandbox warns of inputs whose files FFmpeg may not read.
 func (c *Origin) checkSandbox(s *source) {
 	sandbox := c.Sandbox()
-	for _, name := range slices.Sorted(maps.Keys(c.Channels.Named)) {
+	for _, name := range c.Channels.unchecked(s) {
 		for _, text := range c.Channels.Named[name].Input {
 			if in, err := s.traitsOf(text); err == nil && in.FileName != "" && sandbox.Withholds(in.FileName) {
 				s.warnf("channels."+name+".input", "FFmpeg may not read %s, which is among weir's own files: move it, or set encoder.confine to false", in.ShownFileName)

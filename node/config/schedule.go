@@ -3,9 +3,7 @@ package config
 import (
 	"cmp"
 	"encoding/json"
-	"maps"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
 
@@ -26,7 +24,7 @@ type Playout struct {
 // Scheduled returns the channels that have a schedule, of a config that has passed its check.
 func (c *Origin) Scheduled() map[string]playout.Channel {
 	all := map[string]playout.Channel{}
-	for name, ch := range c.Channels.InFile() {
+	for name, ch := range c.Channels.notable() {
 		if len(ch.Schedule) > 0 {
 			all[name] = c.scheduleOf(&ch)
 		}
@@ -98,7 +96,7 @@ func (c *Origin) checkSchedules(s *source) {
 		return
 	}
 	s.playout("channels.defaults", &c.Channels.Defaults.Playout, &Playout{})
-	for _, name := range slices.Sorted(maps.Keys(c.Channels.Named)) {
+	for _, name := range c.Channels.unchecked(s) {
 		key, ch := "channels."+name, c.Channels.Named[name]
 		s.playout(key, &ch.Playout, &c.Channels.Defaults.Playout)
 		switch {

@@ -99,11 +99,11 @@ func (in *inputs) serve() (*Serve, Problems, error) {
 		return nil, nil, err
 	}
 	c := defaultServe()
-	c.role = role
-	s, err := in.load(c)
+	s, err := in.loadChannels(c, &c.Origin.Channels, func() { *c = *defaultServe() })
 	if err != nil {
 		return nil, nil, err
 	}
+	c.role = role
 	if err := c.findState(s); err != nil {
 		return nil, nil, err
 	}
@@ -120,6 +120,9 @@ func (in *inputs) serve() (*Serve, Problems, error) {
 		c.asEncoder(s, o, in)
 	default:
 		c.asBoth(s, o, e, in)
+	}
+	if len(s.bad) == 0 && role != api.PartEdge { // which checks none
+		in.keepEntries(&c.Origin)
 	}
 	s.useShortKeys()
 	c.Origin.Admin.Listen = c.Edge.Admin.Listen // as it is shown

@@ -206,10 +206,12 @@ func Adopt[C Origin | Edge](inForce, next *C) *C {
 // adopt takes over one key. c shares its maps with the config in force, so it replaces them.
 func (c *Origin) adopt(next *Origin, key string) {
 	s, said := *sourceOf(c), sourceOf(next)
-	s.lines = maps.Clone(s.lines)
-	delete(s.lines, key)
-	if line, ok := said.lines[key]; ok {
+	if line, ok := said.lines[key]; line != s.lines[key] {
+		s.lines = maps.Clone(s.lines)
 		s.lines[key] = line
+		if !ok {
+			delete(s.lines, key)
+		}
 	}
 	if key == storeMaxKey {
 		s.derived = said.derived
@@ -220,9 +222,10 @@ func (c *Origin) adopt(next *Origin, key string) {
 	was := own.Interface()
 	own.Set(value)
 	name, inherits := strings.CutPrefix(key, defaultsKey+".")
-	if !inherits {
+	if !inherits || was == value.Interface() && c.Channels.SharesEntries(&next.Channels) {
 		return
 	}
+	said = said.ofEntries()
 	c.Channels.Named = maps.Clone(c.Channels.Named)
 	for channel, entry := range c.Channels.Named {
 		if own, _ := fieldAt(&entry, name); own.Interface() == was && !said.given("channels."+channel+"."+name) {

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -111,29 +112,77 @@ func TestAnExportIsAConfigFile(t *testing.T) {
 	}
 }
 
-// A change of a setting neither parses the file again, nor decodes its channels to find the state directory.
-func TestASettingDecodesEachChannelOfTheFileOnce(t *testing.T) {
+// A change of the defaults neither parses the file again, nor decodes its channels to find the state directory. Other
+// settings do not decode them at all.
+func TestASettingDecodesEachChannelOfTheFileAtMostOnce(t *testing.T) {
 	const channels = 200
 	text := "origin:\n  channels:\n"
 	for i := range channels {
 		text += fmt.Sprintf("    c%d: {title: C, description: D, window: 40s}\n", i)
 	}
-	cost := func(text string) (first, again float64) {
-		base := serveOfText(t, text)
+	cost := func(text, key string) (first, again float64) {
+		base, round := serveOfText(t, text), 0
 		first = testing.AllocsPerRun(3, func() { decode([]byte(text), new(Serve), newSource("")) })
 		again = testing.AllocsPerRun(3, func() {
-			if _, err := With(base, Service{Settings: Values{"brand.name": "TV"}}); err != nil {
+			round++
+			if _, err := With(base, Service{Settings: Values{key: fmt.Sprint(round, "m")}}); err != nil {
 				t.Fatal(err)
 			}
 		})
 		return first, again
 	}
-	_, without := cost("origin:\n")
-	first, again := cost(text)
-	t.Logf("decoding the file takes %v allocations, and its channels add %v to a setting", first, again-without)
+	_, without := cost("origin:\n", "brand.name")
+	first, again := cost(text, "channels.defaults.linger")
+	_, unrelated := cost(text, "brand.name")
+	t.Logf("decoding the file takes %v allocations, and its channels add %v and %v to a setting", first, again-without, unrelated-without)
 	if again-without > first*3/4 { // first includes parsing
 		t.Error("a setting reads the channels more than once")
 	}
+	if unrelated-without > channels {
+		t.Error("a setting reads channels that it does not concern")
+	}
+}
+
+// A config that has taken over the entries of an earlier load is the one that a load of its own would give.
+func TestEntriesThatAreTakenOverChangeNothing(t *testing.T) {
+	const text = `
+origin:
+  channels:
+    news: {dvr: 1h, memory: 3GiB}
+    free: {encryption: none}
+    paid: {encryption: cbcs}
+    loop: {schedule: [sintel]}
+    match: {start: "2030-01-01 20:00", input: "srt://a.example:9000"}
+`
+	base := serveOfText(t, text)
+	inForce := &base.Origin
+	f := func(settings Values) {
+		t.Helper()
+		got, err := With(base, Service{Settings: settings})
+		if err != nil {
+			t.Fatal(err)
+		}
+		kept := base.source.from.checked.Swap(nil)
+		want, err := With(base, Service{Settings: settings})
+		base.source.from.checked.Store(kept)
+		if err != nil || string(got.Effective()) != string(want.Effective()) {
+			t.Fatalf("%v: %v\n%s\nwant\n%s", settings, err, got.Effective(), want.Effective())
+		}
+		if !maps.Equal(got.Origin.EncryptionRules(), want.Origin.EncryptionRules()) || len(got.Origin.Scheduled()) != 1 {
+			t.Errorf("%v: %v are encrypted, and %v scheduled", settings, got.Origin.EncryptionRules(), got.Origin.Scheduled())
+		}
+		inForce = Live(Adopt(inForce, &got.Origin), &got.Origin)
+		if left := Diff(inForce, &want.Origin); len(left) > 0 || !inForce.Channels.SharesEntries(&got.Origin.Channels) {
+			t.Errorf("%v: the config in force has entries of its own: %v", settings, left)
+		}
+	}
+	f(Values{"brand.name": "TV"})
+	f(Values{"channels.defaults.encryption": "cenc"})
+	f(Values{"channels.defaults.encryption": "cenc", "brand.name": "TV"})
+	f(Values{"channels.defaults.dvr": "1h"})
+	f(Values{"channels.defaults.dvr": "1h", "brand.name": "TV"})
+	f(Values{"channels.defaults.dvr": "3h", "channels.defaults.linger": "1m"})
+	f(Values{"brand.name": "TV"})
 }
 
 // After a setting that concerns no channel, nothing has to compare the file's channels again.
