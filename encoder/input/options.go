@@ -226,6 +226,9 @@ func (in *Input) Advice() (advice []string) {
 	if mayBePath(rest) && passwordEnd(rest) >= 0 && hostAfterAt.MatchString(rest) && !strings.Contains(rest, "/@") {
 		advice = append(advice, "the URL is read as HOST:PORT with an @ in its path: if it starts with a user and password, write / as %2F and ? as %3F in the password")
 	}
+	if !strings.Contains(rest, "=") { // that is much quicker, and a list has thousands of inputs
+		return advice
+	}
 	if m := misplacedOption.FindStringSubmatch(rest); m != nil {
 		advice = append(advice, m[1]+"= behind the ? goes to the server as a part of the URL: to set an option, write the input as {url: URL, user_agent: NAME, headers: {NAME: VALUE}, verify_tls: false}")
 	}
