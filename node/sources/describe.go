@@ -60,8 +60,13 @@ func (s *Service) readSource(ctx context.Context, name string) (*state, error) {
 }
 
 func (s *Service) stateOf(channel string, m member) string {
+	return m.state(s.opts.Lineup.Added.WasRemoved(channel))
+}
+
+// state returns that of a member whose channel an operator may have removed.
+func (m *member) state(removed bool) string {
 	switch {
-	case m.Deleted, s.opts.Lineup.Added.WasRemoved(channel):
+	case m.Deleted, removed:
 		return api.Deleted
 	case !m.Left.IsZero():
 		return api.Gone

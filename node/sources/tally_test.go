@@ -22,6 +22,15 @@ func TestAPageOfAListsChannelsCostsAPageAndFollowsChanges(t *testing.T) {
 	if n := testing.AllocsPerRun(5, func() { look() }); n > 100 || r.tallied(r.store.current.Load())["partner"] != before {
 		t.Errorf("a page of two among 300 takes %v allocations, or they are counted again", n)
 	}
+	r.ok(r.lineup.Added.SetOnAir("c1", false))
+	if r.tallied(r.store.current.Load())["partner"] != before {
+		t.Error("they are counted again after an edit")
+	}
+	text := r.lineup.Added.Definition("c2")
+	r.ok(r.lineup.Added.Remove("c2"))
+	look()
+	r.ok(r.lineup.Added.Define("c2", text))
+	r.is(look(), "[300 0 0 c1 c2 "+api.InList+"]")
 	r.ok(r.lineup.Added.Remove("c2"))
 	r.is(look(), "[299 0 1 c1 c2 "+api.Deleted+"]")
 	p.list.Store(m3u(numbered(299)...))
