@@ -1,19 +1,14 @@
 package admin
 
 import (
-	"bytes"
 	"cmp"
 	"math"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"weir/internal/protocol/api"
-	"weir/origin/catalog"
 )
 
 // A channelQuery selects a page of the channels.
@@ -68,8 +63,7 @@ func compareMatches(a, b match) int {
 // A channelSearch responds to one query.
 type channelSearch struct {
 	channelQuery
-	listing func(name string) catalog.Listing
-	text    searchText
+	Listings
 
 	total int
 	first []match // has all that may be on the page or before it
@@ -77,7 +71,7 @@ type channelSearch struct {
 }
 
 // findChannels responds to listChannels. Only the channels that are active or on the page are described in full.
-func findChannels(r *http.Request, list Call, listed func() func(string) catalog.Listing) (out api.Channels, _ error) {
+func findChannels(r *http.Request, list Call, listed func() Listings, index *restingIndex) (out api.Channels, _ error) {
 	q, err := channelQueryOf(r)
 	if err != nil {
 		return out, err
@@ -86,11 +80,11 @@ func findChannels(r *http.Request, list Call, listed func() func(string) catalog
 	if err != nil {
 		return out, err
 	}
-	s := &channelSearch{channelQuery: q, listing: listed()}
+	s := &channelSearch{channelQuery: q, Listings: listed()}
 	out.Counts.Statuses = map[string]int{}
 	troubled := s.addChannels(all.Channels, &out.Counts)
 	for status, names := range all.Resting {
-		s.addResting(status, names, &out.Counts)
+		s.addResting(index, status, names, &out.Counts)
 	}
 	if q.state == api.WithProblems {
 		out.Problems = groupProblems(troubled)
@@ -105,10 +99,10 @@ func findChannels(r *http.Request, list Call, listed func() func(string) catalog
 func (s *channelSearch) addChannels(all []api.Channel, counts *api.ChannelCounts) (troubled []match) {
 	now := time.Now()
 	for i := range all {
-		c, l := &all[i], s.listing(all[i].Name)
-		*c = summarize(*c, l, now)
+		c := &all[i]
+		*c = summarize(*c, s.Of(c.Name), now)
 		addUp(counts, c)
-		if m, found := s.matchOf(c.Name, c.Status, &l); found && s.hasState(c) {
+		if m, found := s.matchOf(&searchEntry{name: c.Name}, slices.Index(api.Statuses, c.Status)); found && s.hasState(c) {
 			m.channel = c
 			s.add(m)
 			if len(c.Problems) > 0 {
@@ -120,7 +114,7 @@ func (s *channelSearch) addChannels(all []api.Channel, counts *api.ChannelCounts
 }
 
 // addResting is addChannels for the resting channels of a status.
-func (s *channelSearch) addResting(status string, names []string, counts *api.ChannelCounts) {
+func (s *channelSearch) addResting(index *restingIndex, status string, names []string, counts *api.ChannelCounts) {
 	if len(names) == 0 {
 		return
 	}
@@ -129,34 +123,38 @@ func (s *channelSearch) addResting(status string, names []string, counts *api.Ch
 	if s.state != "" && s.state != status {
 		return
 	}
-	var l catalog.Listing
-	for _, name := range names {
-		if s.order != "name" || len(s.words) > 0 {
-			l = s.listing(name)
-		}
-		if m, found := s.matchOf(name, status, &l); found {
+	index.mu.Lock()
+	defer index.mu.Unlock()
+	entries, rank := index.entries(status, names, s.Revision), slices.Index(api.Statuses, status)
+	for i := range entries {
+		if m, found := s.matchOf(&entries[i], rank); found {
 			s.add(m)
 		}
 	}
 }
 
-// matchOf returns a channel's place, and whether it has the words of the query.
-func (s *channelSearch) matchOf(name, status string, l *catalog.Listing) (match, bool) {
-	m := match{name: name}
-	if len(s.words) > 0 {
-		s.text.set(name, l)
+// matchOf returns the place of a channel whose status has a rank, and whether it has the words of the query. It adds to e
+// what it needs of the channel's listing.
+func (s *channelSearch) matchOf(e *searchEntry, rank int) (match, bool) {
+	m := match{name: e.name}
+	if len(s.words) > 0 && e.text.all == "" {
+		l := s.Of(e.name)
+		e.text, e.number = searchTextOf(e.name, &l), cmp.Or(l.Number, math.MaxInt)
 	}
-	if !s.text.hasAll(s.words) {
+	if !s.matches(e.text.all) {
 		return m, false
 	}
 	if s.best != "" {
-		m.distance = s.text.distance(s.best)
+		m.distance = e.text.distance(s.best)
 	}
 	if s.order == "status" {
-		m.status = slices.Index(api.Statuses, status)
+		m.status = rank
+	}
+	if s.order != "name" && e.number == 0 {
+		e.number = cmp.Or(s.Of(e.name).Number, math.MaxInt)
 	}
 	if s.order != "name" {
-		m.number = cmp.Or(l.Number, math.MaxInt)
+		m.number = e.number
 	}
 	return m, true
 }
@@ -204,7 +202,7 @@ func (s *channelSearch) describe(r *http.Request, list Call, page []match, sketc
 		if m.channel != nil {
 			all = append(all, *m.channel)
 		} else if c, found := details[m.name]; found {
-			c = summarize(c, s.listing(c.Name), now)
+			c = summarize(c, s.Of(c.Name), now)
 			if s.hasState(&c) {
 				all = append(all, c)
 			}
@@ -221,50 +219,6 @@ func groupProblems(troubled []match) []api.Problem {
 		groups.AddChannel(m.channel)
 	}
 	return groups.List()
-}
-
-// A searchText is the text of a channel that q is looked for in, in lower case. One serves all channels in turn.
-type searchText struct {
-	all                 []byte
-	name, title, number []byte // parts of all; the title has a space on each side
-}
-
-func (t *searchText) set(name string, l *catalog.Listing) {
-	t.all = appendWord(t.all[:0], name)
-	title := len(t.all)
-	t.all = appendWord(t.all, l.Title)
-	number := len(t.all)
-	if l.Number != 0 {
-		t.all = strconv.AppendInt(t.all, int64(l.Number), 10)
-	}
-	t.name, t.title, t.number = t.all[:title-1], t.all[title-1:number], t.all[number:]
-	t.all = append(t.all, ' ')
-	for _, tag := range l.Tags {
-		t.all = appendWord(t.all, tag)
-	}
-}
-
-// appendWord appends a text in lower case, and a space.
-func appendWord(to []byte, text string) []byte {
-	for _, r := range text {
-		to = utf8.AppendRune(to, unicode.ToLower(r))
-	}
-	return append(to, ' ')
-}
-
-func (t *searchText) hasAll(words []string) bool {
-	return !slices.ContainsFunc(words, func(word string) bool { return !bytes.Contains(t.all, []byte(word)) })
-}
-
-// distance is 0 for a channel whose name or number is the text, 1 if its title has the text as whole words, and else 2.
-func (t *searchText) distance(text string) int {
-	switch {
-	case string(t.name) == text || string(t.number) == text:
-		return 0
-	case bytes.Contains(t.title, []byte(" "+text+" ")):
-		return 1
-	}
-	return 2
 }
 
 func addUp(n *api.ChannelCounts, c *api.Channel) {

@@ -34,7 +34,7 @@ func (e *manyChannels) All() []encoder.Status {
 
 func (e *manyChannels) Outline(map[string]bool) (others []encoder.Status, resting map[encoder.State][]string) {
 	resting = map[encoder.State][]string{}
-	for _, s := range slices.Backward(e.all) {
+	for _, s := range e.all {
 		if e.outlines && s.State != encoder.Failing {
 			resting[s.State] = append(resting[s.State], s.Channel)
 		} else {
@@ -67,8 +67,12 @@ func TestAPageOfChannelsDescribesOnlyThatPage(t *testing.T) {
 		}
 		return l, nil
 	})
-	routes = WithSummaries(routes, func() func(string) catalog.Listing {
-		return func(name string) catalog.Listing { return listings[name] }
+	revision, read := 0, 0
+	routes = WithSummaries(routes, func() Listings {
+		return Listings{Revision: revision, Of: func(name string) catalog.Listing {
+			read++
+			return listings[name]
+		}}
 	})
 	list := routes[slices.IndexFunc(routes, func(r Route) bool { return r.id == "listChannels" })].call
 	get := func(query string, outlines bool) (api.Channels, string) {
@@ -105,4 +109,15 @@ func TestAPageOfChannelsDescribesOnlyThatPage(t *testing.T) {
 	f("q=channel+299&order=name", 1, "c299")
 	f("q=CHANNEL+29&order=name&limit=2", 16, "c029", "c071")
 	f("q=29&order=name&limit=3", 16, "c271", "c029", "c071") // by its number, its title, and a part of its number
+
+	read = 0
+	e.all[19].State = encoder.Failing // the others move up
+	if page, _ := get("q=channel&order=number&limit=2&state=idle", true); read > 20 || page.Channels[0].Name != "c299" || page.Channels[1].Name != "c018" {
+		t.Errorf("%d listings were read for %+v", read, page.Channels)
+	}
+	e.all[19].State = encoder.Idle
+	listings["c100"] = catalog.Listing{Title: "News", Number: 1}
+	revision++
+	f("limit=3&order=number", 300, "c019", "c100", "c299")
+	f("q=news&order=name", 1, "c100")
 }

@@ -18,10 +18,11 @@ import (
 
 // WithSummaries returns routes about channels that add the status, problems and title to each channel, and whose list
 // can be searched. listed returns what the catalogue says now.
-func WithSummaries(routes []Route, listed func() func(name string) catalog.Listing) []Route {
+func WithSummaries(routes []Route, listed func() Listings) []Route {
+	var index restingIndex
 	routes = withResponses(routes, func(_ *http.Request, response any) (any, error) {
 		if c, ok := response.(api.Channel); ok {
-			return summarize(c, listed()(c.Name), time.Now()), nil
+			return summarize(c, listed().Of(c.Name), time.Now()), nil
 		}
 		return response, nil
 	})
@@ -30,7 +31,7 @@ func WithSummaries(routes []Route, listed func() func(name string) catalog.Listi
 			return call
 		}
 		return func(r *http.Request) (int, any, error) {
-			found, err := findChannels(r, call, listed)
+			found, err := findChannels(r, call, listed, &index)
 			return http.StatusOK, found, err
 		}
 	})

@@ -24,7 +24,7 @@ func (t *Transcoder) ChangeAll(b *api.ChannelBatch, result *api.BatchResult) err
 			return api.Invalid("settings", "%.40q cannot be set for many channels: allowed are %s", key, strings.Join(batchKeys, ", "))
 		}
 	}
-	edits, listing := map[string]catalog.Edit{}, t.lineup.Listed()
+	edits, listing := map[string]catalog.Edit{}, t.lineup.Listed().Of
 	for _, name := range b.Channels {
 		edit, err := batchEdit(b, listing(name))
 		if err != nil {

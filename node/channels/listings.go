@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/loop"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/lineup"
+	"weir/node/admin"
 	"weir/node/config"
 	"weir/origin/catalog"
 	"weir/origin/fleet"
@@ -217,11 +218,12 @@ func (l *Lineup) ReportGone(ctx context.Context) error {
 }
 
 // Listed returns what the catalogue says of each channel now.
-func (l *Lineup) Listed() func(name string) catalog.Listing {
+func (l *Lineup) Listed() admin.Listings {
 	if l.Catalog == nil {
-		return func(name string) catalog.Listing { return new(l.Settings(name)).Entry() }
+		return admin.Listings{Of: func(name string) catalog.Listing { return new(l.Settings(name)).Entry() }}
 	}
-	return l.Catalog.Listings()
+	of := l.Catalog.Listings() // first, since it takes in the changes
+	return admin.Listings{Of: of, Revision: l.Catalog.IDState()}
 }
 
 // WithDefinition returns the listing of a channel in a fleet, or that of its definition where this says more.
