@@ -41,6 +41,8 @@ type channel struct {
 	sources []*source // in the order of Channel.Inputs
 	demand  *demand   // nil: the channel is always open
 
+	edition atomic.Uint64 // the encoder's, when it last received the definition
+
 	runs    sync.WaitGroup
 	workers sync.WaitGroup // the feeds, which may start before the channel does
 

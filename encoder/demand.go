@@ -230,7 +230,15 @@ func demandOf(c *Channel, former *running) *demand {
 // serveViewers runs an on-demand channel whenever it has viewers, until ctx is done.
 func (e *Encoder) serveViewers(ctx context.Context, c *channel) {
 	for !c.demand.openedAt().IsZero() || e.rest(ctx, c) {
-		e.open.Store(c, nil)
+		e.open.Store(c, nil) // first, so that a channel which misses a new edition counts as awake
+		if c.edition.Load() != e.edition.Load() {
+			e.opts.Renew(c.Name) // it may end ctx, and a successor then takes the viewer
+		}
+		if ctx.Err() == nil && c.demand.openedAt().IsZero() {
+			c.log.Info("channel has a viewer: opening its inputs")
+			c.offerHeadStart(c.demand.streamed.Load())
+			c.demand.setOpened(time.Now())
+		}
 		c.publish(ctx)
 		e.open.Delete(c)
 		if ctx.Err() != nil {
@@ -248,9 +256,6 @@ func (e *Encoder) rest(ctx context.Context, c *channel) bool {
 	for {
 		e.opts.Origin.Rest(c.Name, e.opts.Name)
 		if c.demand.isWatched(time.Now()) {
-			c.log.Info("channel has a viewer: opening its inputs")
-			c.offerHeadStart(c.demand.streamed.Load())
-			c.demand.setOpened(time.Now())
 			return true
 		}
 		select {

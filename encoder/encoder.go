@@ -39,6 +39,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/encoder/ffmpeg"
@@ -58,6 +59,8 @@ type Options struct {
 	Pushed func(channel string) (Channel, error)
 	// Origin serves the channels' viewers; nil: the encoder sees none, and all channels are always open.
 	Origin Origin
+	// Renew calls [Encoder.Replace] for an on-demand channel that is about to open, if that is due since [Encoder.Outdate].
+	Renew func(channel string)
 	// Connections returns how many connections inputs may have to a host; 0 or nil: any number.
 	Connections func(host string) int
 	// Rules are those of the partners' lists; nil: no list names an input.
@@ -78,6 +81,7 @@ type Encoder struct {
 
 	onDemand sync.Map      // a *channel by name, for viewers' requests; changed under mu
 	open     sync.Map      // has those of them as keys that do not rest
+	edition  atomic.Uint64 // counts the calls of Outdate
 	stopped  chan struct{} // closed when Run's context is done
 
 	picturing sync.Mutex // held while FFmpeg makes the picture of a preview
@@ -85,6 +89,7 @@ type Encoder struct {
 	mu        sync.Mutex
 	ctx       context.Context // nil before Run, and after it
 	channels  map[string]*running
+	roster    roster              // of channels
 	latest    map[string]*running // the channel started last under each name, until it has ended
 	preloaded map[string]*preloaded
 	all       sync.WaitGroup
@@ -106,6 +111,7 @@ func New(o Options) (*Encoder, error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits, rules: o.Rules, origin: o.Origin, hosts: hosts{limit: o.Connections}}, channels: map[string]*running{}, latest: map[string]*running{}, stopped: make(chan struct{})}
 	e.preloaded = map[string]*preloaded{}
+	e.roster = roster{lively: map[string]bool{}, resting: map[State][]string{}}
 	e.env.capacity.limit = o.Capacity
 	e.backlog.Bytes = o.Backlog
 	return e, nil
@@ -150,6 +156,7 @@ func (e *Encoder) Replace(names []string, list []Channel) error {
 		if was := e.channels[c.Name]; was != nil && was.adjust(c) {
 			was.pushed = false // a configured channel outlives its publisher
 			next[c.Name] = was
+			e.roster.place(c.Name, was)
 			continue
 		}
 		x, err := e.makeOrPreloaded(c)
@@ -168,12 +175,17 @@ func (e *Encoder) Replace(names []string, list []Channel) error {
 		}
 	}
 	for name, c := range next {
+		c.edition.Store(e.edition.Load())
 		if c != e.channels[name] {
 			e.put(name, c)
 		}
 	}
 	return nil
 }
+
+// Outdate has each on-demand channel call Options.Renew before it next opens, so that thousands need not be replaced at
+// once. The caller then replaces those that are [Encoder.Awake]. The call must not overlap one of Replace.
+func (e *Encoder) Outdate() { e.edition.Add(1) }
 
 // staysPushed reports whether a publisher has created a channel, and need not reconnect for its present settings.
 func (e *Encoder) staysPushed(c *running) bool {
@@ -198,6 +210,7 @@ func (e *Encoder) put(name string, c *running) {
 	} else {
 		e.onDemand.Delete(name)
 	}
+	e.roster.place(name, c)
 	if c == nil {
 		delete(e.channels, name)
 		return

@@ -15,11 +15,17 @@ const MaxMeasured = 1000
 func (e *Encoder) Measured() (measured []Status) {
 	all := e.unordered()
 	for _, c := range all {
-		if len(all) <= MaxMeasured || c.restingState() == "" || c.hasCounted() {
+		if len(all) <= MaxMeasured || !c.isResting() || c.hasCounted() {
 			measured = append(measured, c.status())
 		}
 	}
 	return measured
+}
+
+// isResting reports whether the channel has no event and reads no input.
+func (c *channel) isResting() bool {
+	state := c.stateAtRest()
+	return state == Stopped || state == Idle && c.demand.openedAt().IsZero()
 }
 
 // hasCounted reports whether the channel has had a restart or a switch.

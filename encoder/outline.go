@@ -1,17 +1,86 @@
 package encoder
 
+import (
+	"maps"
+	"slices"
+)
+
+// A roster sorts the channels by whether they can rest, so that a list of thousands visits only the others.
+type roster struct {
+	lively  map[string]bool    // are always open, or have an event
+	resting map[State][]string // the others, in order, by the state that they have without viewers
+}
+
+// place gives a name the place of a channel, or with nil none.
+func (r *roster) place(name string, c *running) {
+	delete(r.lively, name)
+	for state, names := range r.resting {
+		r.resting[state] = without(names, name)
+	}
+	if c == nil {
+		return
+	}
+	state := c.stateAtRest()
+	if state == "" {
+		r.lively[name] = true
+		return
+	}
+	at, _ := slices.BinarySearch(r.resting[state], name)
+	r.resting[state] = slices.Insert(r.resting[state], at, name)
+}
+
+// Awake returns the channels that may not be resting, in no order.
+func (e *Encoder) Awake() []string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.awake()
+}
+
+// awake is Awake for a caller that holds e.mu.
+func (e *Encoder) awake() (names []string) {
+	for name := range e.roster.lively {
+		names = append(names, name)
+	}
+	for key := range e.open.Range {
+		names = append(names, key.(*channel).Name)
+	}
+	return names
+}
+
 // Outline is [Encoder.All] for a list of thousands. Of the channels that only rest, as Idle or Stopped, it returns the
-// names by that state. It returns the status of the others and of the detailed ones. Neither is in order.
+// names by that state, in order. It returns the status of the others and of the detailed ones, in no order.
 func (e *Encoder) Outline(detailed map[string]bool) (others []Status, resting map[State][]string) {
-	resting = map[State][]string{}
-	for _, c := range e.unordered() {
-		if state := c.restingState(); state != "" && !detailed[c.Name] {
-			resting[state] = append(resting[state], c.Name)
-		} else {
-			others = append(others, c.status())
+	described, resting := map[string]*running{}, map[State][]string{}
+	e.mu.Lock()
+	for _, name := range slices.AppendSeq(e.awake(), maps.Keys(detailed)) {
+		if c := e.channels[name]; c != nil {
+			described[name] = c
 		}
 	}
+	for state, names := range e.roster.resting {
+		resting[state] = slices.Clone(names)
+	}
+	e.mu.Unlock()
+	for _, c := range described {
+		others = append(others, c.status())
+	}
+	names := slices.Sorted(maps.Keys(described))
+	for state := range resting {
+		resting[state] = without(resting[state], names...)
+	}
 	return others, resting
+}
+
+// without deletes some sorted names from others.
+func without(names []string, some ...string) []string {
+	kept := names[:0]
+	for _, name := range some {
+		at, found := slices.BinarySearch(names, name)
+		if found {
+			kept, names = append(kept, names[:at]...), names[at+1:]
+		}
+	}
+	return append(kept, names...)
 }
 
 // unordered returns the channels.
@@ -25,8 +94,8 @@ func (e *Encoder) unordered() []*channel {
 	return all
 }
 
-// restingState returns the state of a channel that has no event and reads no input; "": it is no such channel.
-func (c *channel) restingState() State {
+// stateAtRest returns the state that a channel without an event has while it has no viewers; "": it does not rest then.
+func (c *channel) stateAtRest() State {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -34,7 +103,7 @@ func (c *channel) restingState() State {
 		return ""
 	case c.Stopped:
 		return Stopped
-	case c.demand != nil && c.demand.openedAt().IsZero():
+	case c.demand != nil:
 		return Idle
 	}
 	return ""

@@ -216,7 +216,13 @@ func (p *catalogFeed) sourcesNow() catalogSources {
 // contents returns what the origin has besides videos and assets. The catalogue makes one call at a time. Only the first
 // contents have the channels, and changes brings the differences.
 func (p *catalogFeed) contents() *catalog.Contents {
+	before := p.cursor
 	names, all := p.lineup.Advance(&p.cursor)
+	if all {
+		var some []string
+		some, all = p.lineup.Concerned(before, p.cursor, channels.ListsDifferently)
+		p.backlog = slices.AppendSeq(append(p.backlog, some...), maps.Keys(p.undefined))
+	}
 	was, from, settings := p.from, p.sourcesNow(), p.settings
 	if from.config != was.config || from.edge != was.edge {
 		settings = catalogSettingsOf(from.config)

@@ -11,7 +11,7 @@ import (
 	"weir/node/config"
 )
 
-// BenchmarkBesideOtherChannels adds a channel, changes a setting and gets a page by the API, beside few on-demand channels
+// BenchmarkBesideOtherChannels adds a channel, changes settings and gets a page by the API, beside few on-demand channels
 // and beside many. Run it with -benchtime 30x.
 func BenchmarkBesideOtherChannels(b *testing.B) {
 	for _, keptIn := range []string{"store", "file", "fleet"} {
@@ -76,6 +76,9 @@ func operateBeside(b *testing.B, cfg *config.Origin, others int) {
 	})
 	run("setting", func(i int) (any, error) {
 		return c.ChangeSettings(b.Context(), api.SettingsRequest{Set: map[string]any{"brand.name": fmt.Sprint("TV ", i)}})
+	})
+	run("default", func(i int) (any, error) {
+		return c.ChangeSettings(b.Context(), api.SettingsRequest{Set: map[string]any{"channels.defaults.linger": fmt.Sprint(60+i, "s")}})
 	})
 	run("page", func(int) (any, error) {
 		return c.FindChannels(b.Context(), url.Values{"limit": {"50"}, "order": {"status"}})

@@ -143,6 +143,8 @@ func TestASettingAndAPageCostLittleBesideThousands(t *testing.T) {
 		o.findsFFmpeg()
 		setting = allocated(func(round int) {
 			must(o.ChangeSettings(ctx, api.SettingsRequest{Set: map[string]any{"brand.name": fmt.Sprint("TV ", channels, round)}}))
+			defaults := map[string]any{"channels.defaults.linger": fmt.Sprint(channels+round, "s"), "channels.defaults.low_latency": round%2 == 0}
+			must(o.ChangeSettings(ctx, api.SettingsRequest{Set: defaults}))
 			must(o.Listing(ctx, "channel", "c0"))
 		})
 		page = allocated(func(int) { must(o.FindChannels(ctx, url.Values{"limit": {"50"}, "order": {"status"}})) })

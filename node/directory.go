@@ -51,7 +51,7 @@ func (d *ownDirectory) current() *directory.Directory {
 	for _, name := range d.titles.running() {
 		d.running[name] = true
 	}
-	changed, all := d.lineup.Advance(&d.cursor)
+	changed, all := d.lineup.AdvanceInputs(&d.cursor)
 	inFile := d.lineup.Config().Channels.InFile()
 	belongs := func(name string) bool { // one with inputs does not run while it waits for a viewer
 		return d.running[name] || d.lineup.Added.Definition(name) != nil || len(inFile[name].Input) > 0

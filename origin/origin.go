@@ -285,6 +285,12 @@ func (o *Origin) Close() error {
 // Configure replaces Options.Defaults and Options.Channels for channels that start from now on. Others stay as they
 // are until the origin is started again, but for Encoders, ReturnAfter and Silent.
 func (o *Origin) Configure(defaults Channel, named map[string]Channel) error {
+	return o.ConfigureWith(defaults, named, nil)
+}
+
+// ConfigureWith is Configure for thousands of channels, of which few run. The origin calls others when it needs the settings
+// of a channel that is not named. That returns valid ones, or nil for the defaults, and must not call the origin.
+func (o *Origin) ConfigureWith(defaults Channel, named map[string]Channel, others func(name string) *Channel) error {
 	for name, c := range named {
 		if err := checkNamed(name, c); err != nil {
 			return err
@@ -293,7 +299,7 @@ func (o *Origin) Configure(defaults Channel, named map[string]Channel) error {
 	if err := checkChannel(defaults); err != nil {
 		return fmt.Errorf("channel defaults: %w", err)
 	}
-	o.rules.Store(newRules(defaults, named))
+	o.rules.Store(newRules(defaults, named, others))
 	for _, c := range *o.channels.Load() {
 		c.role().CompareAgain()
 	}

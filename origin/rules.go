@@ -10,11 +10,12 @@ import (
 // rules are how channels are published.
 type rules struct {
 	defaults Channel
-	named    sync.Map // a Channel by name, for those that differ
+	named    sync.Map                   // a Channel by name, for those that differ
+	others   func(name string) *Channel // see [Origin.ConfigureWith]; may be nil
 }
 
-func newRules(defaults Channel, named map[string]Channel) *rules {
-	r := &rules{defaults: defaults}
+func newRules(defaults Channel, named map[string]Channel, others func(string) *Channel) *rules {
+	r := &rules{defaults: defaults, others: others}
 	for name, c := range named {
 		r.named.Store(name, c)
 	}
@@ -26,11 +27,16 @@ func (r *rules) of(name string) (_ Channel, named bool) {
 	if c, ok := r.named.Load(name); ok {
 		return c.(Channel), true
 	}
+	if r.others != nil {
+		if c := r.others(name); c != nil {
+			return *c, true
+		}
+	}
 	return r.defaults, false
 }
 
 // ConfigureChannel is [Origin.Configure] for one channel, and costs the same however many there are. With nil the
-// channel has the defaults. A call must not overlap one of Configure.
+// channel counts as not named. A call must not overlap one of Configure.
 func (o *Origin) ConfigureChannel(name string, settings *Channel) error {
 	named := &o.rules.Load().named
 	if settings == nil {

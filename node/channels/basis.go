@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"weak"
 
 	"weir/node/config"
 )
@@ -15,15 +14,8 @@ import (
 // only in other keys share one, so that changing those costs nothing for each channel.
 type basis struct {
 	commonKeys
-	definitions sync.Map                 // a *definition by name, since parsing is slow
-	prepared    atomic.Pointer[handover] // nil: the channels were not read beforehand
-}
-
-// A handover is what [Lineup.Prepare] has found out about the change from one basis to the next.
-type handover struct {
-	from     weak.Pointer[basis]
-	added    uint64   // the revision of the added channels at which it began
-	unusable []string // the channels that cannot be read under one of the two
+	definitions sync.Map // a *definition by name, since parsing is slow
+	shapes      sync.Map // a *definition by the key of a shape
 }
 
 // commonKeys are all that parsing, encoding and placing a channel read of a config, besides the channel's own entry.
@@ -130,18 +122,37 @@ func (l *Lineup) Advance(c *Cursor) (names []string, all bool) {
 	return names, c.basis != was.basis
 }
 
-// AdvanceInputs is Advance for a reader that depends only on the inputs and outputs of channels, and on which of them are
-// unusable. Defaults have no outputs and seldom an input, so new ones concern few channels.
-func (l *Lineup) AdvanceInputs(c *Cursor) (names []string, all bool) {
-	was := c.basis
+// AdvanceBy is Advance for a reader that depends on only some settings. It has [Lineup.Concerned] in place of all channels.
+func (l *Lineup) AdvanceBy(c *Cursor, matters func(was, now *config.Channel) bool) (names []string, all bool) {
+	was := *c
 	names, all = l.Advance(c)
-	h := c.basis.prepared.Load()
-	if !all || h == nil || h.from != weak.Make(was) || !slices.Equal(was.defaults.Input, c.basis.defaults.Input) {
-		return names, all
+	if !all {
+		return names, false
 	}
-	meanwhile, _ := l.Added.ChangedSince(h.added)
-	return slices.Concat(names, h.unusable, meanwhile), false
+	some, all := l.Concerned(was, *c, matters)
+	return append(names, some...), all
 }
+
+// Concerned narrows down a step for which [Lineup.Advance] has reported all. If just the defaults have changed, it returns
+// the added channels for which that matters. The reader sees to those that have neither a definition nor an entry.
+func (l *Lineup) Concerned(from, to Cursor, matters func(was, now *config.Channel) bool) (names []string, all bool) {
+	if from.basis == nil || !from.basis.differsOnlyInDetails(to.basis.commonKeys) {
+		return nil, true
+	}
+	return l.concerned(from.basis, to.basis, matters), false
+}
+
+// differsOnlyInDetails reports whether only those defaults differ that do not say whether and when a channel has an input.
+func (k commonKeys) differsOnlyInDetails(next commonKeys) bool {
+	a, b := k.defaults, next.defaults
+	k.defaults = b
+	return reflect.DeepEqual(k, next) && slices.Equal(a.Input, b.Input) && slices.Equal(a.Outputs, b.Outputs) &&
+		a.OnAir == b.OnAir && a.Start == b.Start && a.End == b.End
+}
+
+// AdvanceInputs is Advance for a reader that depends only on the inputs and outputs of channels, and on which of them are
+// unusable.
+func (l *Lineup) AdvanceInputs(c *Cursor) (names []string, all bool) { return l.AdvanceBy(c, never) }
 
 // differingEntries returns the channels whose entries differ between two configs.
 func differingEntries(was, now map[string]config.Channel) (names []string) {

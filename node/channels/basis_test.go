@@ -75,8 +75,8 @@ func TestSettingsThatChannelsDependOnReachThem(t *testing.T) {
 	}
 }
 
-// No request waits while the channels are read under new defaults.
-func TestChannelsAreReadBeforeTheirDefaultsChange(t *testing.T) {
+// No request waits while the shapes are read under new defaults.
+func TestShapesAreReadBeforeTheirDefaultsChange(t *testing.T) {
 	l, change := followedLineup(t)
 	next := *l.Config()
 	next.Channels.Defaults.Window = time.Minute
@@ -84,9 +84,10 @@ func TestChannelsAreReadBeforeTheirDefaultsChange(t *testing.T) {
 	if l.Settings("news").Window == time.Minute {
 		t.Error("the defaults are in force too early")
 	}
+	key := l.parsed("sport").shape
 	change(func(c *config.Origin) { *c = next })
-	if _, read := l.based().basis.definitions.Load("sport"); !read {
-		t.Error("the channels were not read beforehand")
+	if _, read := l.based().basis.shapes.Load(key); !read {
+		t.Error("the shape was not read beforehand")
 	}
 }
 
@@ -118,9 +119,9 @@ func TestNewDefaultsConcernTheInputsOfOnlyUnusableChannels(t *testing.T) {
 	f(time.Hour, func() { define("sport", "2m") }, "news", "sport")
 	f(time.Minute, func() {}, "news", "sport")
 
-	change(func(c *config.Origin) { c.Channels.Defaults.Window = time.Hour })
+	change(func(c *config.Origin) { c.Channels.Defaults.Input = []string{"test"} })
 	if _, all := l.AdvanceInputs(&cursor); !all {
-		t.Error("defaults that were not prepared concern only some channels")
+		t.Error("a default input concerns only some channels")
 	}
 }
 

@@ -2,6 +2,7 @@ package channels
 
 import (
 	"fmt"
+	"slices"
 
 	"weir/encoder"
 	"weir/encoder/ladder"
@@ -66,14 +67,21 @@ func (t *Transcoder) CheckConfig(next *config.Origin) error {
 	if was.Codec == now.Codec {
 		key = "channels.defaults.ladder"
 	}
-	var names []string
-	if l.Fleet != nil {
-		names = l.Fleet.Channels()
-	} else if e := t.Encoder(); e != nil {
-		names = e.Channels()
+	missing := l.missingCodecs()
+	mayLack := func(was, next *config.Channel) bool {
+		codec := codecOf(next)
+		return codec != codecOf(was) && (l.Fleet != nil || missing[codec] != "")
 	}
+	names := l.concernedBy(l.Config(), next, mayLack)
+	var encoded []string
+	if l.Fleet != nil {
+		encoded = l.Fleet.Channels()
+	} else if e := t.Encoder(); e != nil {
+		encoded = e.Awake()
+	}
+	encoded = slices.DeleteFunc(encoded, func(name string) bool { return l.Added.Definition(name) != nil })
 	then := l.under(next)
-	for _, name := range names {
+	for _, name := range distinct(append(names, encoded...)) {
 		if err := t.checkCodec(name, new(then.Settings(name))); err != nil {
 			return api.About(key, err)
 		}

@@ -2,7 +2,6 @@ package channels
 
 import (
 	"reflect"
-	"weak"
 
 	"weir/node/config"
 )
@@ -14,7 +13,7 @@ func (l *Lineup) CheckDefaults(next *config.Origin) error {
 		return nil
 	}
 	then := l.under(next)
-	for _, name := range l.Added.Names() {
+	for _, name := range l.concernedBy(l.Config(), next, never) {
 		if _, ok := l.defined(name); !ok {
 			continue
 		}
@@ -25,20 +24,12 @@ func (l *Lineup) CheckDefaults(next *config.Origin) error {
 	return nil
 }
 
-// Prepare reads the added channels under a config that is about to come into force, if that changes them. Otherwise the
-// first reader after the change would have to, and others would wait for it.
+// Prepare reads the shapes under a config that is about to come into force, if that changes them. Otherwise the first
+// reader after the change would have to, and others would wait for it.
 func (l *Lineup) Prepare(next *config.Origin) {
-	now, then := l.based().basis, l.under(next)
-	if then.based().basis == now {
-		return
+	if now, then := l.based().basis, l.basedLater(next).basis; then != now {
+		l.concerned(now, then, never)
 	}
-	h := &handover{from: weak.Make(now), added: l.Added.Revision()}
-	for _, name := range l.Added.Names() {
-		if then.parsed(name).err != nil || l.parsed(name).err != nil {
-			h.unusable = append(h.unusable, name)
-		}
-	}
-	then.based().basis.prepared.Store(h)
 }
 
 // FollowDefaults restarts the running channels if the service's settings have changed how they are published. old is the

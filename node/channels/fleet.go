@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"reflect"
 	"runtime"
 	"slices"
 	"time"
@@ -84,7 +85,9 @@ type addedWants struct {
 func (a *addedWants) current() cowmap.Map[fleet.Want] {
 	l := a.lineup
 	l.Added.Sync()
-	names, all := l.Advance(&a.cursor)
+	names, all := l.AdvanceBy(&a.cursor, func(was, now *config.Channel) bool {
+		return !reflect.DeepEqual(l.want(was, true), l.want(now, true))
+	})
 	if all {
 		names = append(names, l.Added.Names()...)
 	}

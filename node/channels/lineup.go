@@ -48,6 +48,7 @@ type Lineup struct {
 	SourceRules encoder.Rules
 
 	bases       bases
+	shapes      shapeIndex
 	slowness    atomic.Pointer[float64]      // see [fleet.Node.Slowness]; nil: it is not measured yet
 	ffmpegFails atomic.Bool                  // so the fleet must give this node nothing to encode
 	tools       atomic.Pointer[ffmpeg.Tools] // nil: FFmpeg has not been found yet
@@ -148,7 +149,7 @@ func (l *Lineup) parse(under basedConfig, name string, text json.RawMessage) *de
 	d := &definition{namedBy: under.naming(name), text: text}
 	d.err = config.CheckChannelName(name)
 	if d.err == nil {
-		d.channel, d.err = readDefinition(text, inheritedFrom(under.config, name), nil)
+		d.read(under, name)
 	}
 	if under.basis.inFleet && d.err == nil && len(d.channel.Input) > 0 {
 		d.want = new(l.want(&d.channel, true))
@@ -156,10 +157,24 @@ func (l *Lineup) parse(under basedConfig, name string, text json.RawMessage) *de
 	return d
 }
 
+// read gives a definition its meaning, by that of its shape where it can.
+func (d *definition) read(under basedConfig, name string) {
+	var inputs []string
+	d.shape, inputs = shapeOf(d.text)
+	if inputs == nil || d.namedBy != nil {
+		d.channel, d.err = readDefinition(d.text, inheritedFrom(under.config, name), nil)
+		return
+	}
+	like := under.basis.read(d.shape, d.text)
+	d.channel, d.err = like.channel, like.err
+	d.channel.Input = inputs
+}
+
 // A definition is what was made of an added channel's text under a basis.
 type definition struct {
 	namedBy *config.Origin // whose entry it inherits from; nil: it has the defaults
 	text    json.RawMessage
+	shape   string // its key
 	channel config.Channel
 	err     error
 	want    *fleet.Want // nil: it is unusable or waits for a publisher, or there is no fleet

@@ -57,6 +57,11 @@ func ListingOf(c *config.Channel) Listing {
 	return l
 }
 
+// ListsDifferently reports whether two versions of a channel's settings have different listings.
+func ListsDifferently(a, b *config.Channel) bool {
+	return !reflect.DeepEqual(ListingOf(a), ListingOf(b))
+}
+
 // listings returns those of this node.
 func (l *Lineup) listings() listings {
 	cfg := l.Config()

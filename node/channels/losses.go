@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +18,10 @@ import (
 
 // A depthChange is what a change does to how much a channel keeps.
 type depthChange struct{ was, next depths }
+
+func (c depthChange) shrinks() bool {
+	return c.next.reach() < c.was.reach() || isLower(c.next.bytes, c.was.bytes)
+}
 
 type depths struct {
 	dvr, archive time.Duration
@@ -90,11 +93,14 @@ func (t *Transcoder) LossOfBatch(ctx context.Context, b *api.ChannelBatch) api.L
 // LossOfConfig says which recorded media would be deleted if one config followed another.
 func (l *Lineup) LossOfConfig(ctx context.Context, was, next *config.Origin) api.Loss {
 	disk := l.Origin.StoreStatus()
-	if loss := lossOfStore(was, next, disk.Bytes, disk.Assets, l.Fleet != nil); loss != "" || reflect.DeepEqual(depthsIn(was), depthsIn(next)) {
+	if loss := lossOfStore(was, next, disk.Bytes, disk.Assets, l.Fleet != nil); loss != "" || sameDepths(&was.Channels, &next.Channels) {
 		return loss
 	}
 	before, after, all := l.under(was), l.under(next), map[string]depthChange{}
-	names := slices.AppendSeq(slices.Concat(l.Origin.RunningChannels(), l.Added.Names()), maps.Keys(l.Origin.RecordedSince(ctx)))
+	names := l.concernedBy(was, next, func(was, next *config.Channel) bool {
+		return depthChange{depthsOf(*was), depthsOf(*next)}.shrinks()
+	})
+	names = slices.AppendSeq(append(names, l.Origin.RunningChannels()...), maps.Keys(l.Origin.RecordedSince(ctx)))
 	for _, name := range distinct(names) {
 		if !l.isScheduled(name) {
 			all[name] = depthChange{before.depthsInForce(name), after.depthsInForce(name)}
@@ -115,13 +121,10 @@ func lossOfSchedule(name string, was, next *playout.Channel) api.Loss {
 	return api.Loss("up to " + duration.Format(roundedUp(has-keeps)) + " of the catch-up of channel " + name)
 }
 
-// depthsIn returns those of a config's channels, and the defaults at "".
-func depthsIn(cfg *config.Origin) map[string]depths {
-	all := map[string]depths{"": depthsOf(cfg.Channels.Defaults)}
-	for name, c := range cfg.Channels.Named {
-		all[name] = depthsOf(c)
-	}
-	return all
+// sameDepths reports whether the defaults and the entries of two configs keep the same.
+func sameDepths(a, b *config.Channels) bool {
+	same := func(a, b config.Channel) bool { return depthsOf(a) == depthsOf(b) }
+	return same(a.Defaults, b.Defaults) && (a.SharesEntries(b) || maps.EqualFunc(a.Named, b.Named, same))
 }
 
 // lossOfStore says what a lower store.max would delete. A default one follows the disk, and may differ by itself.
@@ -157,7 +160,7 @@ func (l *Lineup) depthsInForce(name string) depths {
 // lossOf says what some changes would delete.
 func (l *Lineup) lossOf(ctx context.Context, all map[string]depthChange) api.Loss {
 	maps.DeleteFunc(all, func(name string, c depthChange) bool {
-		return c.next.reach() >= c.was.reach() && !isLower(c.next.bytes, c.was.bytes) || l.state(name) == origin.StateRemoved
+		return !c.shrinks() || l.state(name) == origin.StateRemoved
 	})
 	if len(all) == 0 {
 		return ""

@@ -2,6 +2,8 @@ package channels
 
 import (
 	"errors"
+	"maps"
+	"slices"
 
 	"weir/node/config"
 	"weir/origin"
@@ -19,20 +21,18 @@ func OriginChannel(c config.Channel) origin.Channel {
 		Memory:    int64(c.Memory), Renditions: c.Renditions, Encoders: c.Encoders, ReturnAfter: c.ReturnAfter, Silent: silent}
 }
 
-func originChannels(named map[string]config.Channel) map[string]origin.Channel {
-	out := make(map[string]origin.Channel, len(named))
-	for name, c := range named {
-		out[name] = OriginChannel(c)
-	}
-	return out
-}
-
 // OriginChannels returns how the origin publishes the channels that differ from the defaults.
-func (l *Lineup) OriginChannels() map[string]origin.Channel {
-	all := originChannels(l.Config().Channels.InFile())
-	for _, name := range l.Added.Names() {
+func (l *Lineup) OriginChannels() map[string]origin.Channel { return l.originChannels(l.Added.Names()) }
+
+// originChannels is OriginChannels for the channels of the config file and some others.
+func (l *Lineup) originChannels(others []string) map[string]origin.Channel {
+	inFile := l.Config().Channels.InFile()
+	all := make(map[string]origin.Channel, len(inFile)+len(others))
+	for _, name := range slices.AppendSeq(others, maps.Keys(inFile)) {
 		if c := l.addedOriginChannel(name); c != nil {
 			all[name] = *c
+		} else if c, named := inFile[name]; named {
+			all[name] = OriginChannel(c)
 		}
 	}
 	return all
@@ -78,7 +78,7 @@ func (l *Lineup) configureOrigin() error {
 	if l.Origin == nil {
 		return nil
 	}
-	if err := l.Origin.Configure(OriginChannel(l.Config().Channels.Defaults), l.OriginChannels()); err != nil {
+	if err := l.Origin.ConfigureWith(OriginChannel(l.Config().Channels.Defaults), l.originChannels(nil), l.addedOriginChannel); err != nil {
 		return err
 	}
 	for _, name := range l.Origin.RunningChannels() {

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -59,7 +60,7 @@ type Transcoder struct {
 // An encoding is a channel as the encoder has it, and what that was made of.
 type encoding struct {
 	encoder.Channel
-	basis *basis
+	basis weak.Pointer[basis] // a resting channel must not keep all that was read under a former one
 	from  config.Channel
 }
 
@@ -206,6 +207,7 @@ func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 		Tools: tools, Ingest: t.ingest, Name: cfg.Name, Pushed: t.lineup.pushed, Log: t.log, Limits: limits,
 		Connections: t.lineup.connections,
 		Rules:       t.lineup.SourceRules,
+		Renew:       t.renew,
 		Backlog:     int64(t.lineup.Config().Store.Memory / 4),
 	}
 	o.Capacity = func() int { return cmp.Or(t.lineup.Config().Encoder.Capacity, usualCapacity*runtime.GOMAXPROCS(0)) }
@@ -243,16 +245,21 @@ func (t *Transcoder) followChanges(names []string) (err error) {
 	loop.Wake(t.wake)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.lineup.updateShapes() // or else the next change of the defaults would wait for that
 	cursor, e := t.cursor, t.encoder.Load()
-	changed, all := t.lineup.Advance(&cursor)
+	changed, all := t.lineup.AdvanceBy(&cursor, t.cannotWait)
 	names = distinct(append(changed, names...))
-	if all {
+	rebased := cursor.basis != t.cursor.basis
+	if rebased {
 		err = t.lineup.configureOrigin()
 	} else {
 		err = t.lineup.configureChannels(names)
 	}
 	if e != nil && all {
 		names = distinct(append(names, t.allNames(e)...))
+	} else if e != nil && rebased {
+		e.Outdate()
+		names = distinct(append(names, e.Awake()...))
 	}
 	if e != nil {
 		err = errors.Join(err, t.set(e, names))
@@ -261,6 +268,24 @@ func (t *Transcoder) followChanges(names []string) (err error) {
 		t.cursor = cursor
 	}
 	return err
+}
+
+// cannotWait reports whether the encoder needs a channel's new settings at once. One that rests before and after gets them
+// with its next viewer, or when it is started.
+func (t *Transcoder) cannotWait(was, now *config.Channel) bool {
+	rests := func(c *config.Channel) bool {
+		return c.Start == "" && c.End == "" && (!c.OnAir || t.lineup.Origin != nil && lingerOf(t.lineup.Config(), c) > 0)
+	}
+	return !rests(was) || !rests(now)
+}
+
+// renew implements [encoder.Options.Renew].
+func (t *Transcoder) renew(name string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err := t.set(t.encoder.Load(), []string{name}); err != nil {
+		t.log.Error("channels cannot be changed", "error", err)
+	}
 }
 
 // FollowFleet has the encoder start or stop channels that have come to this node or left it.
@@ -330,7 +355,7 @@ func (t *Transcoder) encodingOf(name string) (encoding, bool) {
 	}
 	running, runs := t.encodings[name]
 	unchanged := runs && reflect.DeepEqual(running.from, c)
-	if unchanged && running.basis == now.basis { // parsing inputs is slow
+	if unchanged && running.basis == weak.Make(now.basis) { // parsing inputs is slow
 		return running, true
 	}
 	channel, err := EncoderChannel(now.config, name, &c)
@@ -340,7 +365,7 @@ func (t *Transcoder) encodingOf(name string) (encoding, bool) {
 	if unchanged { // a pair that forms or ends must not restart the channel, which would disconnect its publisher
 		channel.Reported = running.Reported
 	}
-	return encoding{channel, now.basis, c}, err == nil
+	return encoding{channel, weak.Make(now.basis), c}, err == nil
 }
 
 // followsPeer reports whether the node is an origin of a pair.
