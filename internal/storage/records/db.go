@@ -1,6 +1,7 @@
 package records
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -68,6 +69,8 @@ type DB struct {
 	writing   sync.Mutex // is held through a transaction, until what follows shows it
 	admitting sync.Mutex // is held while the DB's cursor in the bucket is read or written
 
+	lastBatch atomic.Pointer[batch] // nil: the last transaction was none
+
 	mu        sync.Mutex // guards what follows
 	is        identity
 	at        cursor
@@ -132,6 +135,39 @@ type txn struct {
 	kinds map[string]bool // that it has changed
 	draft *Draft          // collects what it changes; nil: it is to be committed
 	puts  int
+
+	written []Record // by write, in the order of their positions
+	last    struct { // bolt looks a bucket up anew each time, unless the transaction writes
+		kind    string
+		records *bolt.Bucket
+	}
+}
+
+// A batch has the records of a write that is a step of an import. Feeds read those next, and need not decode them.
+type batch struct {
+	tx      int // its ID
+	records []Record
+}
+
+// batch returns nil unless the transaction has only written about a page of records, of one kind.
+func (t *txn) batch() *batch {
+	size := 0
+	for _, r := range t.written {
+		size += len(r.Value)
+	}
+	if t.puts <= bulkPuts || t.puts > pageRecords || t.puts != len(t.written) || size > pageBytes || len(t.kinds) > 1 {
+		return nil
+	}
+	return &batch{t.ID(), t.written}
+}
+
+// has reports whether a batch, which may be nil, is all that a transaction sees of a kind after a position.
+func (b *batch) has(t *txn, kind string, after uint64) bool {
+	if b == nil || b.tx != t.ID() || b.records[0].Kind != kind {
+		return false
+	}
+	next, _ := t.bucket(feedsBucket).Bucket([]byte(kind)).Cursor().Seek(position(after + 1))
+	return bytes.Equal(next, position(b.records[0].Position))
 }
 
 // view calls f with a transaction that only reads.
@@ -153,6 +189,7 @@ func (db *DB) update(f func(*txn) error) error {
 	was := txn{run: db.run, is: db.is, at: db.at}
 	db.mu.Unlock()
 	var t txn
+	var written *batch
 	do := func(tx *bolt.Tx) error {
 		t = was
 		t.Tx, t.kinds = tx, map[string]bool{}
@@ -163,6 +200,7 @@ func (db *DB) update(f func(*txn) error) error {
 		if err != nil {
 			return err
 		}
+		written = t.batch()
 		return db.renewSeal(&t)
 	}
 	err := guarded(db.bolt.Update, do)
@@ -172,6 +210,7 @@ func (db *DB) update(f func(*txn) error) error {
 	if err != nil {
 		return db.failure("write", err)
 	}
+	db.lastBatch.Store(written)
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	db.is, db.at = t.is, t.at
@@ -208,11 +247,19 @@ func (t *txn) putJSON(bucket, key string, v any) error {
 	return t.bucket(bucket).Put([]byte(key), text)
 }
 
+// recordsOf returns the bucket of a kind, or nil.
+func (t *txn) recordsOf(kind string) *bolt.Bucket {
+	if t.last.records == nil || t.last.kind != kind {
+		t.last.kind, t.last.records = kind, t.bucket(recordsBucket).Bucket([]byte(kind))
+	}
+	return t.last.records
+}
+
 // get returns a record, and whether it is stored.
 func (t *txn) get(kind, key string) (r Record, found bool, err error) {
-	if b := t.bucket(recordsBucket).Bucket([]byte(kind)); b != nil {
+	if b := t.recordsOf(kind); b != nil {
 		if text := b.Get([]byte(key)); text != nil {
-			found, err = true, json.Unmarshal(text, &r)
+			found, err = true, Decode(text, &r)
 		}
 	}
 	r.Kind, r.Key = kind, key
@@ -236,7 +283,10 @@ func (t *txn) put(old Record, r *Record) error {
 	if t.puts > bulkPuts { // bolt leaves pages half empty, which doubles the memory and the file of an import
 		all.FillPercent, feed.FillPercent = 0.9, 0.9
 	}
-	if err := feed.Delete(position(old.Position)); err != nil || r == nil {
+	if old.Position != 0 {
+		err = feed.Delete(position(old.Position))
+	}
+	if err != nil || r == nil {
 		return cmp.Or(err, all.Delete([]byte(old.Key)))
 	}
 	if r.Position, err = t.bucket(feedsBucket).NextSequence(); err == nil && t.at.Run != t.run {
@@ -289,6 +339,7 @@ func (db *DB) Write(_ context.Context, changes ...Change) error {
 }
 
 func (t *txn) write(changes []Change, now int64) error {
+	first := t.bucket(feedsBucket).Sequence() + 1 // a key that has a later position is written twice
 	for _, c := range changes {
 		value, err := checked(c.Kind, c.Key, c.Value)
 		if err != nil {
@@ -311,6 +362,9 @@ func (t *txn) write(changes []Change, now int64) error {
 		}
 		if err := t.put(old, r); err != nil {
 			return err
+		}
+		if r != nil && len(changes) > bulkPuts && old.Position < first {
+			t.written = append(t.written, *r)
 		}
 	}
 	return nil
@@ -362,6 +416,10 @@ func (t *txn) merge(records []Record, yield bool) error {
 // Changes implements [Store].
 func (db *DB) Changes(_ context.Context, kind string, after uint64) (page []Record, err error) {
 	err = db.view(func(t *txn) (err error) {
+		if b := db.lastBatch.Load(); b.has(t, kind, after) {
+			page = slices.Clone(b.records)
+			return nil
+		}
 		page, err = t.changes([]string{kind}, after)
 		return err
 	})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -127,4 +128,42 @@ func TestALargeWriteFillsItsPages(t *testing.T) {
 	if err := errors.Join(db.Write(t.Context(), changes...), db.Snapshot(&file)); err != nil || file.Len() > 5000*550 {
 		t.Errorf("%d bytes for each record, %v", file.Len()/5000, err)
 	}
+}
+
+// A feed receives a step of an import from memory. That is what the file has, wherever the feed stands.
+func TestTheChangesOfALargeWriteAreThoseOfTheFile(t *testing.T) {
+	db, ctx := open(t, records.Options{}), t.Context()
+	var last uint64
+	f := func(spoil func(all []records.Change), fromMemory bool) {
+		t.Helper()
+		all := make([]records.Change, 200)
+		for i := range all {
+			key := fmt.Sprint(i)
+			all[i] = records.Change{Kind: "k", Key: key, Value: fmt.Appendf(nil, `{"n": "<%d>"}`, last), ByField: true,
+				Replaces: must(db.Get(ctx, "k", key)).Version}
+		}
+		spoil(all)
+		read := func() [][]records.Record {
+			return [][]records.Record{must(db.Changes(ctx, "k", 0)), must(db.Changes(ctx, "k", last+7)), must(db.Changes(ctx, "other", 0)),
+				must(db.Changes(ctx, "k", last))}
+		}
+		if err := db.Write(ctx, all...); err != nil {
+			t.Fatal(err)
+		}
+		got := read()
+		if allocs := testing.AllocsPerRun(3, func() { must(db.Changes(ctx, "k", last)) }); allocs < 100 != fromMemory {
+			t.Errorf("%v allocations", allocs)
+		}
+		if err := db.Write(ctx, records.Change{Kind: "later", Key: fmt.Sprint(last), Value: []byte("1")}); err != nil {
+			t.Fatal(err)
+		}
+		if want := read(); !reflect.DeepEqual(got, want) {
+			t.Errorf("got %.300v, want %.300v", fmt.Sprint(got), fmt.Sprint(want))
+		}
+		last = got[3][len(got[3])-1].Position
+	}
+	f(func([]records.Change) {}, true)
+	f(func(all []records.Change) { all[3].Value = nil }, true)
+	f(func(all []records.Change) { all[3] = records.Change{Kind: "other", Key: "a", Value: []byte("1")} }, false)
+	f(func(all []records.Change) { all[3].Forget = true }, false)
 }

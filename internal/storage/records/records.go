@@ -15,6 +15,7 @@ package records
 import (
 	"context"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"iter"
 	"sync"
@@ -54,6 +55,12 @@ type Record struct {
 	Position uint64 `json:"position,omitempty"`
 }
 
+// Decode is [json.Unmarshal] for stored texts. It reads a text once, and not twice, so after an error the value may be
+// partly set.
+func Decode(text []byte, value any) error { return jsonv2.Unmarshal(text, value, inOnePass) }
+
+var inOnePass = jsonv2.JoinOptions(json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false))
+
 // A Change sets or removes a record.
 type Change struct {
 	Kind, Key string
@@ -78,6 +85,7 @@ type Store interface {
 	// A record without Seen is ordered by its version alone. Version 0 loses to all others, and leaves a new store blank.
 	Merge(ctx context.Context, yield bool, records ...Record) error
 	// Changes returns the next records of a kind whose position is above after, in that order; none: there are no more.
+	// Callers may share their values and maps, and must not change those.
 	Changes(ctx context.Context, kind string, after uint64) ([]Record, error)
 	// Changed returns a channel that is closed at the next change of a kind.
 	Changed(kind string) <-chan struct{}
