@@ -21,7 +21,7 @@ var (
 )
 
 func isMangled(cell string) bool {
-	return cell != "" && (cell[0] == '#' || isDigits(cell[:1])) && mangled.MatchString(cell)
+	return cell != "" && (cell[0] == '#' || isDigits(cell[:1])) && !isDigits(cell) && mangled.MatchString(cell)
 }
 
 // isCutOff reports whether a number has zeros behind the 15 digits that spreadsheets keep. That may be chance.
@@ -29,7 +29,9 @@ func isCutOff(cell string) bool {
 	return len(cell) > 15 && isDigits(cell) && strings.Trim(cell[15:], "0") == ""
 }
 
-func isDigits(text string) bool { return text != "" && strings.Trim(text, "0123456789") == "" }
+func isDigits(text string) bool {
+	return text != "" && !strings.ContainsFunc(text, func(c rune) bool { return c < '0' || c > '9' })
+}
 
 // needsMark reports whether an export puts ' before a text. Else a spreadsheet would take it for a formula, or an import
 // would not read it back.

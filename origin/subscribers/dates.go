@@ -58,7 +58,11 @@ func number(digits string) int {
 
 // read returns an expiry as a request has it. A date without a time lasts to the end of its day.
 func (c calendar) read(cell string) (string, error) {
-	if _, err := time.Parse(time.RFC3339, cell); err == nil {
+	if len(cell) == len(time.DateOnly) { // the usual form, which parse would take ten times as long for
+		if day, err := time.Parse(time.DateOnly, cell); err == nil {
+			return time.Date(day.Year(), day.Month(), day.Day(), 23, 59, 59, 0, c.zone).UTC().Format(time.RFC3339), nil
+		}
+	} else if _, err := time.Parse(time.RFC3339, cell); err == nil {
 		return cell, nil
 	}
 	cell, _ = readText(cell)
@@ -143,7 +147,7 @@ func (c calendar) date(a, sign, b, last string) (year, month, day int, _ error) 
 
 // monthOf returns the number of a month that is named in English, or 0.
 func monthOf(name string) int {
-	for m := time.January; m <= time.December; m++ {
+	for m := time.January; m <= time.December && !isDigits(name); m++ {
 		if strings.HasPrefix(strings.ToLower(m.String()), name) {
 			return int(m)
 		}

@@ -61,7 +61,7 @@ type importer struct {
 func (b *Bulk) Import(ctx context.Context, file []byte, o ImportOptions) (out api.SubscribersImport, err error) {
 	im := &importer{replica: b.replica, writer: b.writer, editor: b.editor, feed: b.feed, keys: b.keys,
 		calendar: calendar{order: o.DateOrder}, dryRun: o.DryRun, onlyNew: o.OnlyNew,
-		endless: o.Expires == never, names: map[string]int{}, ids: map[string]int{}}
+		endless: o.Expires == never, ids: map[string]int{}}
 	if im.zone, err = time.LoadLocation(o.TimeZone); err != nil || o.TimeZone == "Local" {
 		return out, api.Invalid("time_zone", "%.60q is not a zone, such as Europe/Berlin", o.TimeZone)
 	}
@@ -77,9 +77,11 @@ func (b *Bulk) Import(ctx context.Context, file []byte, o ImportOptions) (out ap
 	}
 	// One import runs at a time, so that no two count on the same memory.
 	rest, err := b.storeImport(ctx, func(ctx context.Context) ([]edit, error) {
-		if err := im.checkMemory(ctx, b.memory); err != nil {
+		rows, err := im.checkMemory(ctx, b.memory)
+		if err != nil {
 			return nil, err
 		}
+		im.makeRoom(rows)
 		im.survey()
 		if len(im.names) > maxRows {
 			return nil, im.refusal()
@@ -93,6 +95,17 @@ func (b *Bulk) Import(ctx context.Context, file []byte, o ImportOptions) (out ap
 		im.result.Warnings = append(im.result.Warnings, rest)
 	}
 	return im.result, nil
+}
+
+// makeRoom sizes at once what has an item for each row.
+func (im *importer) makeRoom(rows int64) {
+	im.names = make(map[string]int, rows)
+	if im.columns[fieldExternalID] >= 0 {
+		im.ids = make(map[string]int, rows)
+	}
+	if !im.dryRun {
+		im.edits = make([]edit, 0, rows)
+	}
 }
 
 // refuse notes a [lineError].

@@ -1,17 +1,20 @@
 package subscribers
 
 import (
+	"context"
 	"encoding/csv"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"unicode/utf16"
 
 	"weir/bench/tier"
 	"weir/internal/format/bom"
 	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/internal/transport/web"
 )
 
@@ -96,6 +99,7 @@ func TestDatesAreReadOrRefused(t *testing.T) {
 		{cell: "01/02/2030", want: "line 2: expires: 01/02/2030 is ambiguous"}, {cell: "13/01/2030", other: "01/13/2030", want: "line 2 has the day first, and line 3 the month"},
 		{cell: "13/01/2030", o: ImportOptions{DateOrder: "mdy"}, want: "no such date"}, {cell: "2030-02-30", want: "no such date"}, {cell: "30-02-01", want: "four digits"},
 		{cell: "1.8962E+09", want: "a spreadsheet has changed it"}, {cell: "30", want: "not a date"}, {cell: "2030-02-01 18:00 CET", want: "not a date"},
+		{cell: "2030-02-01", want: day}, {cell: "2030-02-01", o: ImportOptions{TimeZone: "Asia/Tokyo"}, want: "2030-02-01T14:59:59Z"},
 		{cell: "1969-12-31", want: "after 1970"},
 	} {
 		r := start(t)
@@ -224,5 +228,38 @@ func TestALargeExportComesInPartsThatJoin(t *testing.T) {
 	first, _ := r.Bulk.Export(t.Context(), "")
 	if again, err2 := r.load(r.export()); err != nil || err2 != nil || first.Next == "" || again.Unchanged != 5000 {
 		t.Errorf("%v, %v, %q, %+v", err, err2, first.Next, again)
+	}
+}
+
+// A countingStore counts the reads of single subscribers.
+type countingStore struct {
+	records.Store
+	gets atomic.Int64
+}
+
+func (s *countingStore) Get(ctx context.Context, kind, key string) (records.Record, error) {
+	if kind == subscriberKind {
+		s.gets.Add(1)
+	}
+	return s.Store.Get(ctx, kind, key)
+}
+
+// Only a name that was used before has a record that an import must know, also after a restart.
+func TestAnImportLooksUpOnlyNamesThatWereUsed(t *testing.T) {
+	store := &countingStore{Store: newStore(t, "")}
+	r := start(t, on(store))
+	former := r.put("c0", `{"password": "hunter2"}`)
+	_, err := r.Accounts.Remove(t.Context(), "c0", "")
+	check(t, err)
+	file := []byte("name,password\n")
+	for i := range 50 {
+		file = fmt.Appendf(file, "c%d,hunter2\n", i)
+	}
+	r = start(t, on(store))
+	store.gets.Store(0)
+	result, err := r.Bulk.Import(t.Context(), file, ImportOptions{})
+	check(t, err)
+	if gets := store.gets.Load(); result.Added != 50 || gets > 2 || r.put("c0", "{}").Link == former.Link {
+		t.Errorf("%d are added by %d reads, or a dead link has returned", result.Added, gets)
 	}
 }

@@ -1,8 +1,8 @@
 package subscribers
 
 import (
-	"encoding/json"
 	"errors"
+	"hash/maphash"
 	"slices"
 	"strings"
 	"time"
@@ -60,7 +60,7 @@ func (e *entry) stored() *stored {
 // decodeEntry refuses what would make edges refuse the whole feed.
 func decodeEntry(rec records.Record) (*entry, error) {
 	var s stored
-	if err := json.Unmarshal(rec.Value, &s); err != nil {
+	if err := records.Decode(rec.Value, &s); err != nil {
 		return nil, err
 	}
 	return s.entry(rec)
@@ -98,13 +98,18 @@ type index struct {
 	byPass              map[string]map[int64]int // by package and end, without those who have the package anyway
 	allPasses           map[string]map[int64]int // likewise with those
 
+	// vacated has the hashes of the keys whose records have no subscriber. A key that is in neither map has no record.
+	vacated map[uint64]struct{}
+	seed    maphash.Seed
+
 	order order // as it was before the changes of dirty
 	dirty []string
 }
 
 func newIndex() index {
 	return index{byKey: map[string]*entry{}, byExternalID: map[string]*entry{}, byPackage: map[string]int{}, bySecret: map[string]int{},
-		byPass: map[string]map[int64]int{}, allPasses: map[string]map[int64]int{}}
+		byPass: map[string]map[int64]int{}, allPasses: map[string]map[int64]int{},
+		vacated: map[uint64]struct{}{}, seed: maphash.MakeSeed()}
 }
 
 // set replaces the entry of a key, or with nil removes it. It returns the one before.
@@ -123,6 +128,8 @@ func (x *index) set(key string, e *entry) (old *entry) {
 		if e.externalID != "" {
 			x.byExternalID[e.externalID] = e
 		}
+	} else {
+		x.vacated[maphash.String(x.seed, key)] = struct{}{}
 	}
 	x.dirty = append(x.dirty, key)
 	if len(x.dirty) > maxDirty+len(x.byKey)/4 {

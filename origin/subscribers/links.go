@@ -28,7 +28,7 @@ func (wr *writer) avoidDeadLink(ctx context.Context, old, e *entry) error {
 		return nil
 	}
 	dead, err := wr.isDead(ctx, e.hash)
-	if err == nil && !dead && old == nil { // not each removal has left such a record
+	if err == nil && !dead && old == nil && !wr.replica.isUnused(e.key) { // not each removal has left such a record
 		var former records.Record
 		former, err = wr.records.Get(ctx, subscriberKind, e.key)
 		dead = former.Version != 0

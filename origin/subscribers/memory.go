@@ -59,11 +59,11 @@ func (rs *Restores) AdmitReturn(missing int) error {
 }
 
 // checkMemory counts the rows before anything is kept of them. It takes each to be a change.
-func (im *importer) checkMemory(ctx context.Context, m memory) error {
-	var rows, added, text int64
+func (im *importer) checkMemory(ctx context.Context, m memory) (rows int64, _ error) {
+	var added, text int64
 	for row, err := range im.rows() {
 		if ctx.Err() != nil {
-			return context.Cause(ctx)
+			return 0, context.Cause(ctx)
 		}
 		if err != nil {
 			continue // plan reports it
@@ -81,7 +81,7 @@ func (im *importer) checkMemory(ctx context.Context, m memory) error {
 	size := int64(len(im.body)) // an edit keeps the text of its row
 	planning := rows*(inSurvey+inEdit) + size
 	if lasting := m.ofNew(added, text); lasting > planning {
-		return m.check(lasting, fmt.Sprintf("nothing was imported: the %d new subscribers need", added), "import fewer, or "+addMemory)
+		return rows, m.check(lasting, fmt.Sprintf("nothing was imported: the %d new subscribers need", added), "import fewer, or "+addMemory)
 	}
-	return m.check(planning, fmt.Sprintf("nothing was imported: the %d rows need", rows), splitOrGrow)
+	return rows, m.check(planning, fmt.Sprintf("nothing was imported: the %d rows need", rows), splitOrGrow)
 }

@@ -3,6 +3,7 @@ package subscribers
 import (
 	"context"
 	"errors"
+	"hash/maphash"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -114,6 +115,14 @@ func (rp *replica) find(name string) (*entry, error) {
 		return e, nil
 	}
 	return nil, errNoSubscriber
+}
+
+// isUnused reports whether no subscriber has ever had a key, which spares an import two reads of the store for each row.
+func (rp *replica) isUnused(key string) bool {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	_, isVacated := rp.vacated[maphash.String(rp.seed, key)]
+	return !isVacated && rp.byKey[key] == nil
 }
 
 func (rp *replica) has(id subscriber.ID) bool {

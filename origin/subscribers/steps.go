@@ -138,6 +138,7 @@ func (b *Bulk) storeStep(ctx context.Context, edits []edit) error {
 	err := records.ErrChanged
 	for try := 0; try < maxOvertaken && errors.Is(err, records.ErrChanged); try++ {
 		err = b.writer.change(ctx, func() (changes []records.Change, err error) {
+			changes = make([]records.Change, 0, len(edits))
 			for _, x := range edits {
 				if changes, err = b.appendEdit(ctx, changes, x); err != nil {
 					return nil, err

@@ -51,7 +51,7 @@ func (wr *writer) readyToChange(ctx context.Context) error {
 // record returns the change that gives a key a value; nil removes it. version is that of the value in the index, or 0.
 func (wr *writer) record(ctx context.Context, kind, key string, version int64, value any) (c records.Change, err error) {
 	c = records.Change{Kind: kind, Key: key, Replaces: version, ByField: true}
-	if version == 0 { // a removal has a version too
+	if version == 0 && (kind != subscriberKind || !wr.replica.isUnused(key)) { // a removal has a version too
 		old, err := wr.records.Get(ctx, kind, key)
 		if err != nil {
 			return c, err

@@ -57,10 +57,11 @@ type Keys struct {
 	link, feed, id []byte
 	hash, hashID   []byte       // these pass from a secret to its successors
 	child          cipher.Block // and so does this
-	coders         sync.Pool    // of *coder
+	coders         sync.Pool    // of *coder, by link
+	hashers        sync.Pool    // likewise by hash
 }
 
-// A coder has what [Keys.Code] can use again. An edge derives all codes when it starts, and a new HMAC for each would
+// A coder has what [Keys.Code] and [Keys.Hash] can use again. An edge derives all codes when it starts, and a new HMAC for each would
 // hash twice as many blocks and leave ten times the garbage of the subscriber's record.
 type coder struct {
 	mac    hash.Hash
@@ -86,6 +87,7 @@ func NewKeys(secret string) *Keys {
 	}
 	k.child, _ = aes.NewCipher(k.Sum("child", "")) // the key has a valid size
 	k.coders.New = func() any { return &coder{mac: hmac.New(sha256.New, k.link)} }
+	k.hashers.New = func() any { return &coder{mac: hmac.New(sha256.New, k.hash)} }
 	return k
 }
 
@@ -118,8 +120,12 @@ func (k *Keys) Credential() string { return hex.EncodeToString(k.feed) }
 // Hash returns what is stored in the place of a password. It is fast, since each URL of an app carries the password.
 func (k *Keys) Hash(name, password string) Hash {
 	name, password = Fold(name), norm.NFC.String(password) // RFC 8265 section 4.2.2
-	text := binary.AppendUvarint(nil, uint64(len(name)))
-	return Hash(mac(k.hash, append(append(text, name...), password...)))
+	c := k.hashers.Get().(*coder)
+	defer k.hashers.Put(c)
+	text := binary.AppendUvarint(c.buffer[:0], uint64(len(name)))
+	c.mac.Reset()
+	c.mac.Write(append(append(text, name...), password...))
+	return Hash(c.mac.Sum(c.buffer[:0]))
 }
 
 // Verify reports, in constant time, whether h is the hash of a name and a password.
