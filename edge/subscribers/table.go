@@ -8,6 +8,7 @@ import (
 	"iter"
 	"math"
 	"slices"
+	"sync"
 
 	"weir/internal/protocol/subscriber"
 )
@@ -226,13 +227,26 @@ func (t *table) store(r record) (slot uint32, _ error) {
 }
 
 // listAll makes the indexes and the codes of a table whose records were only stored. Of two with one name the later stays.
-// Each loop over a chunk does one thing, so that the processor overlaps its reads of an index.
 func (t *table) listAll(records int) {
-	t.byCode, t.byName = newIndex(records), newIndex(records)
-	var slots []uint32
-	var hashes []uint64
+	all := make([]uint32, 0, records)
 	for i := range t.chunks {
-		slots, hashes = t.appendSlots(slots[:0], i), hashes[:0]
+		all = t.appendSlots(all, i)
+	}
+	var both sync.WaitGroup // they write to different bytes of the records
+	both.Go(func() { t.listNames(all) })
+	both.Go(func() { t.listCodes(all) })
+	both.Wait()
+	t.live = len(all) - t.dead
+}
+
+// listedAtOnce is for how many records each loop does one thing, so that the processor overlaps its reads of an index.
+const listedAtOnce = 8192
+
+func (t *table) listNames(all []uint32) {
+	t.byName = newIndex(len(all))
+	var hashes []uint64
+	for slots := range slices.Chunk(all, listedAtOnce) {
+		hashes = hashes[:0]
 		for _, slot := range slots {
 			hashes = append(hashes, maphash.Bytes(t.seed, t.at(slot).key()))
 		}
@@ -245,16 +259,25 @@ func (t *table) listAll(records int) {
 			t.enter(&t.byName, hashes[k], slot)
 		}
 	}
-	for i := range t.chunks {
-		slots = t.appendSlots(slots[:0], i)
+}
+
+// listCodes reads the state of no record. It also lists those that turn out to be dead, which lookups pass over.
+func (t *table) listCodes(all []uint32) {
+	x := newIndex(len(all))
+	for slots := range slices.Chunk(all, listedAtOnce) {
 		for _, slot := range slots {
 			t.derive(t.at(slot))
 		}
 		for _, slot := range slots {
-			t.enter(&t.byCode, uint64(t.at(slot).code()), slot)
+			i := uint64(t.at(slot).code()) % uint64(len(x.slots))
+			for x.slots[i] != 0 {
+				i = (i + 1) % uint64(len(x.slots))
+			}
+			x.slots[i] = slot
 		}
-		t.live += len(slots)
 	}
+	x.used = len(all)
+	t.byCode = x
 }
 
 // appendSlots appends those of the live records of a chunk.
