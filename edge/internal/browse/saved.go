@@ -1,29 +1,39 @@
 package browse
 
 import (
-	"encoding/binary"
 	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
 	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
+	"unsafe"
 
 	"weir/edge/internal/apps"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/spill"
 )
 
 // The guide is saved after each whole reading of the EPG. The changes since then are in a small file of their own.
 const (
 	guideFile   = "grid"
 	changesFile = "grid-changes"
+	// arraysFile has the guide's arrays as they are in memory, since viewers would wait for their decoding after each
+	// start. It takes another name when the layout of a slot, a content or a textEnd changes.
+	arraysFile = "grid-arrays"
 )
 
-// A savedGuide is a guide in flat lists, which are read several times as fast as structs. It has all channels, so it says
-// nothing about rights.
+// A savedGuide describes the arrays of a guide. It has all channels, so it says nothing about rights.
 type savedGuide struct {
-	Version       apps.GuideVersion
-	Channels      map[string][]uint32 // three numbers for each slot
-	Contents      []uint32            // six for each content
-	Shown, Folded string
-	Ends          []uint32 // two for each text
+	Version                 apps.GuideVersion
+	Slots                   map[string]int // by guide ID
+	Distinct, Texts         int            // the number of contents, and of the ends of texts
+	ShownBytes, FoldedBytes int
+	CRC                     uint32
 }
 
 type savedChanges struct {
@@ -39,7 +49,7 @@ func (s *Server) saveGuide(g *guide) {
 	case g.changed != nil:
 		err = disk.Save(changesFile, savedChanges{g.base, apps.GuideChanges{Version: g.version, Programmes: g.changed}})
 	default:
-		err = disk.Save(guideFile, flatten(g))
+		err = saveWhole(disk, g)
 		if err == nil { // the EPG may have returned to the base of earlier changes
 			err = disk.Save(changesFile, savedChanges{})
 		}
@@ -58,9 +68,8 @@ func (s *Server) restoreGuide() (g guide, ok bool) {
 	if disk.Dir == "" {
 		return g, false
 	}
-	var whole savedGuide
 	var since savedChanges
-	err := disk.Load(guideFile, &whole)
+	g, err := loadWhole(disk)
 	if err == nil {
 		err = disk.Load(changesFile, &since)
 	}
@@ -68,9 +77,8 @@ func (s *Server) restoreGuide() (g guide, ok bool) {
 		if !errors.Is(err, fs.ErrNotExist) {
 			s.opts.Log.Warn("the saved EPG of the viewers' app is of no use, and is made anew", "error", err)
 		}
-		return g, false
+		return guide{}, false
 	}
-	g = whole.guide()
 	if since.Base == g.base && since.Base != "" {
 		g = g.with(&since.Changes)
 	}
@@ -82,45 +90,81 @@ func (s *Server) restoreGuide() (g guide, ok bool) {
 	return guide{}, false
 }
 
-func flatten(g *guide) *savedGuide {
-	f := &savedGuide{Version: g.version, Channels: make(map[string][]uint32, len(g.channels)), Shown: g.texts.shown, Folded: g.texts.folded,
-		Contents: make([]uint32, 0, 6*len(g.contents)), Ends: make([]uint32, 0, 2*len(g.texts.ends))}
+// saveWhole writes the arrays of a guide, and then what describes them. After a crash between those the checksum differs.
+func saveWhole(to spill.Disk, g *guide) error {
+	saved := savedGuide{Version: g.version, Slots: make(map[string]int, len(g.channels)), Distinct: len(g.contents), Texts: len(g.texts.ends),
+		ShownBytes: len(g.texts.shown), FoldedBytes: len(g.texts.folded)}
 	for id, slots := range g.channels {
-		numbers := make([]uint32, 0, 3*len(slots))
-		for _, s := range slots {
-			numbers = append(numbers, s.start, s.end, s.content)
+		saved.Slots[id] = len(slots)
+	}
+	arrays, size := g.arrays(), 0
+	for _, array := range arrays {
+		saved.CRC = crc32.Update(saved.CRC, crc32.IEEETable, array)
+		size += len(array)
+	}
+	if err := to.Room(size); err != nil {
+		return err
+	}
+	err := disk.ReplaceBy(disk.Private(), filepath.Join(to.Dir, arraysFile), func(w io.Writer) error {
+		for _, array := range arrays {
+			if _, err := w.Write(array); err != nil {
+				return err
+			}
 		}
-		f.Channels[id] = numbers
+		return nil
+	})
+	if err != nil {
+		return err
 	}
-	for _, c := range g.contents {
-		f.Contents = append(f.Contents, uint32(c.title), uint32(c.subtitle), uint32(c.categories), uint32(c.age),
-			binary.LittleEndian.Uint32(c.image[:4]), binary.LittleEndian.Uint32(c.image[4:]))
-	}
-	for _, end := range g.texts.ends {
-		f.Ends = append(f.Ends, end.shown, end.folded)
-	}
-	return f
+	return to.Save(guideFile, saved)
 }
 
-func (f *savedGuide) guide() guide {
-	g := guide{version: f.Version, base: f.Version.Tag, channels: make(map[string][]slot, len(f.Channels)),
-		contents: make([]content, 0, len(f.Contents)/6), texts: texts{f.Shown, f.Folded, make([]textEnd, 0, len(f.Ends)/2)}}
-	for id, numbers := range f.Channels {
-		slots := make([]slot, 0, len(numbers)/3)
-		for n := range slices.Chunk(numbers, 3) {
-			slots = append(slots, slot{n[0], n[1], n[2]})
+// loadWhole reads what saveWhole has written.
+func loadWhole(from spill.Disk) (guide, error) {
+	var saved savedGuide
+	if err := from.Load(guideFile, &saved); err != nil {
+		return guide{}, err
+	}
+	f, err := os.Open(filepath.Join(from.Dir, arraysFile))
+	if err != nil {
+		return guide{}, err
+	}
+	defer f.Close()
+	g := guide{version: saved.Version, base: saved.Version.Tag, channels: make(map[string][]slot, len(saved.Slots)),
+		contents: make([]content, saved.Distinct), texts: texts{newText(saved.ShownBytes), newText(saved.FoldedBytes), make([]textEnd, saved.Texts)}}
+	for id, n := range saved.Slots {
+		g.channels[id] = make([]slot, n)
+		g.programmes += n
+	}
+	var sum uint32
+	for _, array := range g.arrays() {
+		if _, err := io.ReadFull(f, array); err != nil {
+			return guide{}, fmt.Errorf("read %s: %w", f.Name(), err)
 		}
-		g.channels[id] = slots
-		g.programmes += len(slots)
+		sum = crc32.Update(sum, crc32.IEEETable, array)
 	}
-	for n := range slices.Chunk(f.Contents, 6) {
-		c := content{title: textID(n[0]), subtitle: textID(n[1]), categories: textID(n[2]), age: uint8(n[3])}
-		binary.LittleEndian.PutUint32(c.image[:4], n[4])
-		binary.LittleEndian.PutUint32(c.image[4:], n[5])
-		g.contents = append(g.contents, c)
+	if sum != saved.CRC {
+		return guide{}, fmt.Errorf("%s is damaged", f.Name())
 	}
-	for n := range slices.Chunk(f.Ends, 2) {
-		g.texts.ends = append(g.texts.ends, textEnd{n[0], n[1]})
-	}
-	return g
+	return g, nil
 }
+
+// arrays returns the memory of a guide's arrays, with its channels in the order of their IDs.
+func (g *guide) arrays() [][]byte {
+	all := [][]byte{memoryOf(g.contents), memoryOf(g.texts.ends), memoryOfText(g.texts.shown), memoryOfText(g.texts.folded)}
+	for _, id := range slices.Sorted(maps.Keys(g.channels)) {
+		all = append(all, memoryOf(g.channels[id]))
+	}
+	return all
+}
+
+// memoryOf returns the bytes of an array. These types have no pointers.
+func memoryOf[T slot | content | textEnd](array []T) []byte {
+	var item T
+	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(array))), len(array)*int(unsafe.Sizeof(item)))
+}
+
+// memoryOfText returns the bytes of a text. Only those of [newText] may be changed, and only before it is used.
+func memoryOfText(text string) []byte { return unsafe.Slice(unsafe.StringData(text), len(text)) }
+
+func newText(size int) string { return unsafe.String(unsafe.SliceData(make([]byte, size)), size) }

@@ -2,6 +2,7 @@ package browse
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"weir/edge/internal/apps"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
+	"weir/internal/storage/spill"
 )
 
 // A changingSource has changes of the EPG that the test sets.
@@ -88,10 +90,25 @@ func TestAChangeOfOneChannelIsSavedByItself(t *testing.T) {
 		}
 		g := r.server.guide.value
 		restored, _ := r.server.restoreGuide()
-		for _, other := range []guide{restored, flatten(&g).guide()} {
+		elsewhere := spill.Disk{Dir: t.TempDir()}
+		err := saveWhole(elsewhere, &g)
+		whole, loadErr := loadWhole(elsewhere)
+		if err != nil || loadErr != nil || whole.programmes != g.programmes {
+			t.Fatal(err, loadErr, whole.programmes)
+		}
+		for _, other := range []guide{restored, whole} {
 			same := cmp.Equal([]any{other.channels, other.contents, other.texts}, []any{g.channels, g.contents, g.texts}, cmp.AllowUnexported(slot{}, content{}, texts{}, textEnd{}))
 			if !same || len(other.channels) != 2 {
 				t.Error("the saved guide differs")
+			}
+		}
+		name := filepath.Join(elsewhere.Dir, arraysFile)
+		arrays, _ := os.ReadFile(name)
+		arrays[len(arrays)-1]++
+		for _, damaged := range [][]byte{arrays, arrays[:100]} {
+			_ = os.WriteFile(name, damaged, 0o600)
+			if _, err := loadWhole(elsewhere); err == nil {
+				t.Error("damaged arrays are used")
 			}
 		}
 	})
