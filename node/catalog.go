@@ -120,6 +120,7 @@ func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *ca
 		Running:        p.titles.running,
 		AssetsRevision: func() uint64 { return p.videos.assets.AssetsRevision() },
 		RecordedSince:  func(ctx context.Context) map[string]time.Time { return p.lineup.Origin.RecordedSince(ctx) },
+		ReadAfter:      env.life.viewersServed,
 		Log:            env.log,
 		Registerer:     env.registry,
 	}

@@ -15,6 +15,8 @@ type lifecycle struct {
 	log    *slog.Logger
 	failed chan error // holds the first part that ended by itself
 	began  time.Time  // when start was called
+	// viewersServed is closed when viewers have had their head start after the parts have started.
+	viewersServed chan struct{}
 
 	mu     sync.Mutex // guards what follows
 	begun  bool       // started, or closed without
@@ -31,7 +33,7 @@ type stopStep struct {
 }
 
 func newLifecycle(log *slog.Logger) *lifecycle {
-	return &lifecycle{log: log, failed: make(chan error, 1)}
+	return &lifecycle{log: log, failed: make(chan error, 1), viewersServed: make(chan struct{})}
 }
 
 // onStart registers what start calls. It may block only for moments.
@@ -94,6 +96,24 @@ func (l *lifecycle) background(name string, f func(ctx context.Context) error) {
 	l.onStop(name, func(context.Context) error { cancel(); return l.wait(&running) })
 }
 
+// afterViewers is background for a part that starts with long work, and that viewers can do without for a moment.
+func (l *lifecycle) afterViewers(name string, f func(ctx context.Context) error) {
+	l.background(name, func(ctx context.Context) error {
+		select {
+		case <-l.viewersServed:
+		case <-ctx.Done():
+		}
+		return f(ctx)
+	})
+}
+
+// The first viewers have the processors for themselves for some times as long as their saved state took to read. So a
+// small service delays nothing, and a large one on a slow machine the most.
+const (
+	headStartFactor = 3
+	maxHeadStart    = 2 * time.Second
+)
+
 // A listener is one of package listen.
 type listener interface {
 	Serve() error
@@ -137,9 +157,11 @@ func (l *lifecycle) start() error {
 		case <-time.After(time.Until(l.servableBy())):
 		}
 	}
+	headStart := min(headStartFactor*time.Since(l.began), maxHeadStart)
 	for _, f := range starts {
 		f()
 	}
+	time.AfterFunc(headStart, func() { close(l.viewersServed) })
 	return nil
 }
 

@@ -41,6 +41,26 @@ func TestWhatViewersNeedIsReadBeforeThePartsStart(t *testing.T) {
 	f(servableWithin, time.Hour, time.Hour)
 }
 
+// The first viewers of a large service do not share the processors with the origin's reading of all that it has.
+func TestLongWorkWaitsLongerTheMoreIsSaved(t *testing.T) {
+	f := func(read, want time.Duration) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			l, began := newLifecycle(slog.New(slog.DiscardHandler)), time.Now()
+			started := make(chan time.Duration, 1)
+			l.readFirst("saved", func(ctx context.Context) { backoff.Sleep(ctx, read) })
+			l.afterViewers("long", func(context.Context) error { started <- time.Since(began); return nil })
+			if err, got := l.start(), <-started; err != nil || got != want {
+				t.Errorf("after a read of %v it starts at %v, want %v: %v", read, got, want, err)
+			}
+			l.stop(t.Context())
+		})
+	}
+	f(0, 0)
+	f(time.Second/2, 2*time.Second)
+	f(4*time.Second, 4*time.Second+maxHeadStart)
+}
+
 // A reload hangs, since the disk with the config does, and an issuer begins to sign with another key:
 // viewers who bought their tokens a moment ago are served. The reload ends, and they still are.
 func TestNewKeysDoNotWaitForAReload(t *testing.T) {

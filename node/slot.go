@@ -27,7 +27,11 @@ func (l *lifecycle) reserve(name string) *slot {
 }
 
 // child returns an empty lifecycle whose failures stop the same node.
-func (l *lifecycle) child() *lifecycle { return &lifecycle{log: l.log, failed: l.failed} }
+func (l *lifecycle) child() *lifecycle {
+	c := newLifecycle(l.log)
+	c.failed = l.failed
+	return c
+}
 
 // prepare returns the lifecycle for the slot's next parts. They replace the present ones when c is committed.
 func (s *slot) prepare(c *changes) *lifecycle {

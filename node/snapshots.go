@@ -53,7 +53,7 @@ func (b *originNode) keepSnapshots(cfg *config.Origin) error {
 	b.formerAlerts = keeper.FormerAlerts
 	b.env.warnOf(keeper.Warnings)
 	b.env.onReload(func(*config.Origin) { keeper.Wake() })
-	b.life.background("snapshots", keeper.Run)
+	b.life.afterViewers("snapshots", keeper.Run)
 	return nil
 }
 

@@ -36,7 +36,7 @@ func openSubscribers(env *originEnv, cfg *config.Origin, r *recordStore, countri
 	env.route(admin.SubscriberRoutes(registry.Accounts, registry.Packages, registry.Bulk)...)
 	env.route(admin.KeptRoutes(registry.Offers)...)
 	env.warnOf(registry.Warnings)
-	env.life.background("subscribers", registry.Run)
+	env.life.afterViewers("subscribers", registry.Run)
 	return registry
 }
 

@@ -128,6 +128,8 @@ type Options struct {
 	Records records.Store
 	// KeepFree is how many bytes of that disk the copy of the guide must leave.
 	KeepFree int64
+	// ReadAfter is closed when Run may read the EPG, which can take a processor for long. nil: at once.
+	ReadAfter <-chan struct{}
 
 	// Cut makes a film of what a channel published between two times. The Contents or the Library have it when Cut returns.
 	Cut func(ctx context.Context, name, channel string, start, end time.Time) error
@@ -251,8 +253,12 @@ func (c *Catalog) Run(ctx context.Context) error {
 		})
 	}
 	counted := &census{}
-	every(time.Second, func() { counted = c.followGuides(ctx, counted) })
 	every(time.Second, func() {
+		c.awaitReading(ctx)
+		counted = c.followGuides(ctx, counted)
+	})
+	every(time.Second, func() {
+		c.awaitReading(ctx)
 		c.guides.Restore(ctx) // a recording follows its programme
 		c.recorder.cutDue(ctx)
 	})
@@ -280,6 +286,16 @@ func (c *Catalog) Run(ctx context.Context) error {
 	tasks.Wait()
 	c.guides.Wait()
 	return nil
+}
+
+func (c *Catalog) awaitReading(ctx context.Context) {
+	if c.opts.ReadAfter == nil {
+		return
+	}
+	select {
+	case <-c.opts.ReadAfter:
+	case <-ctx.Done():
+	}
 }
 
 // followGuides brings the EPG up to date, with its warning and its metrics. It returns the census that follows last.
