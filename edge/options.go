@@ -148,6 +148,9 @@ type Options struct {
 	// Watched returns for how many hours each channel of Audience was watched lately. nil: apps get no most watched titles.
 	Watched func() (map[string]float64, error)
 
+	// HasMemory reports whether the heap may grow by so many bytes, for the EPG of the viewers' app. nil: it may.
+	HasMemory func(need int64) bool
+
 	// LineupFile keeps the origins' list of channels and videos over a restart. "": none does.
 	LineupFile string
 

@@ -27,7 +27,7 @@ func newBrowseServer(s *routeSpec, source *apps.Server, backend *appBackend, rep
 		return about
 	}
 	api := browse.New(browse.Options{Source: source, Service: service, Watched: s.watched,
-		Admit: backend.Admit, Limit: backend.access.LimitAddress, Log: s.opts.Log})
+		Admit: backend.Admit, Limit: backend.access.LimitAddress, Log: s.opts.Log, HasMemory: s.opts.HasMemory})
 	return &browseServer{api: api, access: backend.access, reply: reply}
 }
 

@@ -121,6 +121,8 @@ func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *ca
 		AssetsRevision: func() uint64 { return p.videos.assets.AssetsRevision() },
 		RecordedSince:  func(ctx context.Context) map[string]time.Time { return p.lineup.Origin.RecordedSince(ctx) },
 		ReadAfter:      env.life.viewersServed,
+		CheckMemory:    checkMemory,
+		WithEdge:       env.transport != nil,
 		Log:            env.log,
 		Registerer:     env.registry,
 	}

@@ -28,6 +28,12 @@ func checkMemory(need int64, what, remedy string) error {
 		what, units.Size(need), units.Size(max(free, 0)), units.Size(given), remedy)
 }
 
+// hasMemory reports whether the heap has room for so many bytes.
+func hasMemory(need int64) bool {
+	free, _ := heapRoom(need)
+	return need <= free
+}
+
 // heapRoom returns by how many bytes the heap may still grow, and the memory that the process was given. It collects the
 // garbage first if the wanted bytes are not free without that.
 func heapRoom(wanted int64) (free, given int64) {

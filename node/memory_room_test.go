@@ -3,6 +3,9 @@ package node
 import (
 	"bytes"
 	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,7 +14,9 @@ import (
 
 // An origin that would be killed by a large operation refuses it, changes nothing, and still does small ones.
 func TestLargeOperationsAreRefusedBeforeTheyExceedTheMemory(t *testing.T) {
-	o := newOperator(t, profilesOrigin(t))
+	cfg, epg := profilesOrigin(t), filepath.Join(t.TempDir(), "epg.xml")
+	cfg.Catalog.Guide = []string{epg}
+	o := newOperator(t, cfg)
 	ctx := t.Context()
 	file, everybody := []byte("name,password\n"), map[string]string{}
 	for i := range 3000 {
@@ -50,4 +55,16 @@ func TestLargeOperationsAreRefusedBeforeTheyExceedTheMemory(t *testing.T) {
 		}
 	}
 	o.restores(id, api.SnapshotRestore{Subscribers: []string{"c0000"}}, "1 0 0")
+
+	stations := []byte("<tv>")
+	for i := range 40_000 {
+		stations = fmt.Appendf(stations, `<programme channel="c%d" start="20300101"/>`, i)
+	}
+	if err := os.WriteFile(epg, append(stations, "</tv>"...), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the refusal of the EPG", func() bool {
+		_, status := ask(t, http.MethodGet, "http://"+o.Addrs().Admin+"/-/ready")
+		return strings.Contains(status, "reading on needs about")
+	})
 }

@@ -17,5 +17,6 @@ func (e *edgeNode) serveViewerAPI(cfg *config.Edge, o *edge.Options) {
 		return viewerapi.Service{Identity: viewerapi.Identity(cfg.Brand), Profiles: cfg.Profiles.Serve && e.profiles != nil, History: cfg.Profiles.History,
 			SelfService: cfg.Profiles.SelfService && e.profiles != nil}
 	}
+	o.HasMemory = hasMemory
 	o.Watched = func() (map[string]float64, error) { return e.census.Hours(popularDays) }
 }

@@ -130,6 +130,11 @@ type Options struct {
 	KeepFree int64
 	// ReadAfter is closed when Run may read the EPG, which can take a processor for long. nil: at once.
 	ReadAfter <-chan struct{}
+	// CheckMemory returns an error unless so many bytes are free. Its text begins with what, and ends with the remedy.
+	// nil: there are enough.
+	CheckMemory func(need int64, what, remedy string) error
+	// WithEdge says that an edge in this process keeps the programmes for the viewers' app.
+	WithEdge bool
 
 	// Cut makes a film of what a channel published between two times. The Contents or the Library have it when Cut returns.
 	Cut func(ctx context.Context, name, channel string, start, end time.Time) error
@@ -303,7 +308,9 @@ func (c *Catalog) followGuides(ctx context.Context, last *census) *census {
 	v := c.view()
 	counted := last.next(v, time.Now())
 	if v.contents.Unavailable == nil || len(counted.wanted) > 0 { // else the channels are not known yet, and would lose their past
-		c.guides.Refresh(ctx, counted.wants(v.contents))
+		wants := counted.wants(v.contents)
+		wants.CheckMemory, wants.WithEdge = c.opts.CheckMemory, c.opts.WithEdge
+		c.guides.Refresh(ctx, wants)
 	}
 	v = c.view()
 	counted = counted.next(v, time.Now())

@@ -41,7 +41,7 @@ type Source interface {
 	GuideDisk() spill.Disk
 }
 
-// Options configures a [Server]. All fields are required.
+// Options configures a [Server]. All fields but HasMemory are required.
 type Options struct {
 	Source  Source
 	Service func() viewerapi.Service
@@ -51,6 +51,8 @@ type Options struct {
 	Admit func(context.Context, *web.Request) (*apps.Viewer, error)
 	Limit func(*web.Request) error
 	Log   *slog.Logger
+	// HasMemory reports whether so many bytes are free. nil: there are enough.
+	HasMemory func(need int64) bool
 }
 
 // A Server responds to viewers' apps. It loads nothing before the first request.

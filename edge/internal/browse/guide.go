@@ -24,6 +24,12 @@ const (
 	channelCost = 80 // beside its ID
 )
 
+// After each checkEvery programmes, there must be memory for the copies that are made to finish and to save a guide.
+const (
+	checkEvery = 1 << 15
+	copies     = 2
+)
+
 // largeGuide is from how many programmes on viewers do not wait for the next guide.
 const largeGuide = 5000
 
@@ -97,12 +103,13 @@ func (s *Server) readGuide(ctx context.Context, last guide) (guide, error) {
 		}
 	}
 	b := newGuideBuilder(guide{})
+	b.hasMemory = s.opts.HasMemory
 	version, err := s.opts.Source.ScanGuide(ctx, last.version, b.add)
 	if err != nil {
 		return last, err
 	}
 	if b.isFull() {
-		s.opts.Log.Warn("the EPG is too large for the viewers' app, whose last channels have no programmes: shorten the sources in catalog.guide")
+		s.opts.Log.Warn("the EPG is too large for the viewers' app, whose last channels have no programmes: shorten the sources in catalog.guide, or give the edge more memory if it has less than 2 GiB")
 	}
 	g := b.build()
 	g.version, g.base = version, version.Tag
@@ -147,6 +154,9 @@ type guideBuilder struct {
 	texts *textsBuilder
 	known map[content]uint32
 	size  int // bytes, without the texts
+
+	hasMemory   func(need int64) bool // nil: there is enough
+	lacksMemory bool
 }
 
 // newGuideBuilder returns a builder without channels, whose contents and texts begin with those of an earlier guide.
@@ -156,7 +166,7 @@ func newGuideBuilder(earlier guide) *guideBuilder {
 		size: contentCost*len(earlier.contents) + slotCost*earlier.programmes}
 }
 
-func (b *guideBuilder) isFull() bool { return b.size+b.texts.size() > maxGuide }
+func (b *guideBuilder) isFull() bool { return b.lacksMemory || b.size+b.texts.size() > maxGuide }
 
 func (b *guideBuilder) add(id string, p lineup.Programme) {
 	g, start, end := &b.guide, p.Start.Unix(), p.End.Unix()
@@ -178,6 +188,9 @@ func (b *guideBuilder) add(id string, p lineup.Programme) {
 	g.channels[id] = append(slots, slot{uint32(start), uint32(end), n})
 	g.programmes++
 	b.size += slotCost
+	if g.programmes%checkEvery == 0 && b.hasMemory != nil {
+		b.lacksMemory = !b.hasMemory(copies * int64(b.size+b.texts.size()))
+	}
 }
 
 func (b *guideBuilder) build() guide {

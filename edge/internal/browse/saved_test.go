@@ -113,3 +113,35 @@ func TestAChangeOfOneChannelIsSavedByItself(t *testing.T) {
 		}
 	})
 }
+
+// An edge that a large EPG would get killed serves the programmes that it has room for.
+func TestTheGuideEndsWhereTheMemoryDoes(t *testing.T) {
+	f := func(hasMemory bool, want int) {
+		t.Helper()
+		s := New(Options{Source: largeSource{}, Log: slog.New(slog.DiscardHandler), HasMemory: func(int64) bool { return hasMemory }})
+		if g, err := s.readGuide(t.Context(), guide{}); err != nil || g.programmes != want {
+			t.Errorf("%d programmes, %v, want %d", g.programmes, err, want)
+		}
+	}
+	f(true, checkEvery+10)
+	f(false, checkEvery)
+}
+
+type largeSource struct{ Source }
+
+func (largeSource) ScanGuide(_ context.Context, v apps.GuideVersion, add func(string, lineup.Programme)) (apps.GuideVersion, error) {
+	for i := range int64(checkEvery + 10) {
+		add("news", lineup.Programme{Start: time.Unix(i, 0), End: time.Unix(i+1, 0)})
+	}
+	return v, nil
+}
+
+// An edge must not take the arrays of another release for its own.
+func TestTheLayoutOfTheSavedArraysIsThatOfTheirName(t *testing.T) {
+	got := fmt.Sprintf("%s %x %x %x", arraysFile, memoryOf([]slot{{start: 1, end: 2, content: 3}}), memoryOf([]textEnd{{shown: 1, folded: 2}}),
+		memoryOf([]content{{title: 1, subtitle: 2, categories: 3, image: lineup.ImageDigest{4}, age: 5}})[:21])
+	const want = "grid-arrays 010000000200000003000000 0100000002000000 010000000200000003000000040000000000000005"
+	if got != want || len(memoryOf(make([]content, 1))) != 24 {
+		t.Error("give arraysFile another name:", got)
+	}
+}

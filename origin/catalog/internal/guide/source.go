@@ -178,6 +178,9 @@ func (s *source) take(r *reading, err error, w *Wants) (*reading, error) {
 	if err == nil && s.good != nil {
 		err = r.keepPast(s.good, w.Channels, time.Now())
 	}
+	if err == nil {
+		err = w.admit(r, s.good)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -31,6 +31,10 @@ type Wants struct {
 	Revision uint64
 	// Hosts has the sources that a partner's list names, each with the only private host that it may lead to.
 	Hosts map[string]string
+
+	// CheckMemory returns an error unless so many bytes are free. nil: there are enough.
+	CheckMemory func(need int64, what, remedy string) error
+	WithEdge    bool // an edge in this process keeps the programmes too
 }
 
 // A Status says how a source is.

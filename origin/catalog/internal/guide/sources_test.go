@@ -274,3 +274,25 @@ func TestAFailedSourceIsAnotherProblemThanSkippedProgrammes(t *testing.T) {
 	s.good.skipped = 0
 	f("", "")
 }
+
+// An EPG that would get the origin killed, and again after each start, is refused, and the last good one stays.
+func TestASourceThatDoesNotFitIntoTheMemoryIsRefused(t *testing.T) {
+	r := newRig(t)
+	free := int64(atOrigin + atEdge + inRenewal)
+	r.wants.WithEdge = true
+	r.wants.CheckMemory = func(need int64, what, _ string) error {
+		if need > free {
+			return fmt.Errorf("%s more", what)
+		}
+		return nil
+	}
+	r.wants.Sources = []string{r.write("a.xml", file("UTF-8", on(1, "a")))}
+	r.has("a", "")
+	free = inRenewal
+	r.write("a.xml", file("UTF-8", on(1, "next")))
+	r.has("next", "")
+	r.write("a.xml", file("UTF-8", on(1, "one"), on(2, "two")))
+	r.has("next", "its 2 programmes need more")
+	r.write("a.xml", file("UTF-8", strings.Repeat(on(1, "same"), checkEvery)))
+	r.has("next", "reading on needs more")
+}

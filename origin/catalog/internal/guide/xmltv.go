@@ -74,6 +74,7 @@ type parser struct {
 	wants      *Wants
 	rankOf     func(lang string) int
 	seen, kept int // programmes
+	begun      int // channels and programmes
 	buffer     []byte
 	names      map[string][]string // of all channels, by [Key]
 	nameBytes  int
@@ -149,6 +150,9 @@ func (p *parser) document() (err error) {
 
 // begin begins a channel or a programme.
 func (p *parser) begin() error {
+	if err := p.checkMemory(); err != nil {
+		return err
+	}
 	s, name, id := p.s, "channel", "id"
 	if string(s.name) == "programme" {
 		name, id = "programme", "channel"
