@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/base/loop"
@@ -53,6 +54,27 @@ type Assets struct {
 	named    map[string]stored[string] // the ID of the asset that has a name; "": it was removed
 	holdings map[string]stored[holding]
 	revision uint64 // rises with each change of those
+
+	announced atomic.Pointer[survey]
+	warned    atomic.Pointer[survey]
+}
+
+// A survey is a walk over all assets. Its result holds while they and the nodes stay as they were.
+type survey struct {
+	view     *view
+	revision uint64
+	until    time.Time // zero: time does not change the result
+	lost     problem.List
+}
+
+func (a *Assets) newSurvey() *survey {
+	return &survey{view: a.f.view.Load(), revision: a.AssetsRevision()}
+}
+
+// repeats reports whether s would have the result of an earlier survey, which may be nil.
+func (s *survey) repeats(old *survey) bool {
+	return old != nil && s.revision == old.revision && (old.until.IsZero() || time.Now().Before(old.until)) &&
+		s.view.started == old.view.started && s.view.here == old.view.here && s.view.samePlaces(&old.view.facts)
 }
 
 // NewAssets returns the assets of a fleet, as one of its origins sees them.
@@ -144,6 +166,16 @@ func (a *Assets) Unavailable(name string) error {
 
 // Warnings tells operators of the assets that do not play.
 func (a *Assets) Warnings() problem.List {
+	s := a.newSurvey()
+	if last := a.warned.Load(); s.repeats(last) {
+		return slices.Clone(last.lost)
+	}
+	s.lost = a.findLost()
+	a.warned.Store(s)
+	return slices.Clone(s.lost)
+}
+
+func (a *Assets) findLost() problem.List {
 	unlock := a.lock()
 	names := slices.Sorted(maps.Keys(a.holdings))
 	unlock()
@@ -171,8 +203,9 @@ func (a *Assets) Run(ctx context.Context) error {
 
 // Announce records which assets this origin has, and removes the holdings of those that are long gone.
 func (a *Assets) Announce(ctx context.Context) {
-	v := a.f.view.Load()
-	if !v.pulse.holds() {
+	s := a.newSurvey()
+	v := s.view
+	if !v.pulse.holds() || s.repeats(a.announced.Load()) {
 		return
 	}
 	var changes []records.Change
@@ -185,11 +218,21 @@ func (a *Assets) Announce(ctx context.Context) {
 		}
 	}
 	for name, h := range a.holdings {
-		if n := a.named[name]; h.value.ID != "" && n.value == "" && n.version != 0 && v.placer == a.f.o.Name && time.Since(time.UnixMilli(n.version)) > h.value.Info.Duration+keepHolding {
+		n := a.named[name]
+		if h.value.ID == "" || n.value != "" || n.version == 0 || v.placer != a.f.o.Name {
+			continue
+		}
+		if due := time.UnixMilli(n.version).Add(h.value.Info.Duration + keepHolding); time.Now().After(due) {
 			changes = append(changes, records.Change{Kind: kindHolding, Key: name, Replaces: h.version})
+		} else if s.until.IsZero() || due.Before(s.until) {
+			s.until = due
 		}
 	}
 	unlock()
+	if len(changes) == 0 {
+		a.announced.Store(s)
+		return
+	}
 	if err := a.f.o.Records.Write(ctx, changes...); err != nil && ctx.Err() == nil && !errors.Is(err, records.ErrChanged) {
 		a.f.faults.Any("assets").Warn(a.f.o.Log, "the other origins cannot learn which assets this one has, retrying", "error", err)
 	}

@@ -270,6 +270,13 @@ func (l *Library) remove(r records.Record, d *directory) error {
 func (l *Library) add(p *programme, known bool) *directory {
 	name, d := p.is.Info.Asset, &directory{programme: p, known: known}
 	p.is.Info.ID, l.changed[name] = p.is.ID, true
+	for _, f := range p.is.Files {
+		if p.is.Copied {
+			l.copied += f.Bytes
+		} else {
+			l.links.Add(recording.FileID{Epoch: p.is.Epoch, File: f.ID}, f.Bytes)
+		}
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.dirs[name] = append(l.dirs[name], d)
@@ -281,6 +288,17 @@ func (l *Library) add(p *programme, known bool) *directory {
 // forget undoes add. The caller has the turn.
 func (l *Library) forget(d *directory) {
 	name, is := d.is.Info.Asset, func(x *directory) bool { return x == d }
+	delete(l.leaving, d)
+	if !slices.ContainsFunc(l.dirs[name], is) {
+		return
+	}
+	for _, f := range d.is.Files {
+		if d.is.Copied {
+			l.copied -= f.Bytes
+		} else {
+			l.links.Remove(recording.FileID{Epoch: d.is.Epoch, File: f.ID})
+		}
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.dirs[name] = slices.DeleteFunc(slices.Clone(l.dirs[name]), is)
@@ -295,18 +313,10 @@ func (l *Library) forget(d *directory) {
 func (l *Library) Expire(now time.Time, files *recording.Files) {
 	defer l.takeTurn()()
 	l.sync() // repeats what has failed
-	l.eraseDue(now, l.directories())
+	l.eraseDue(now, slices.Collect(maps.Keys(l.leaving)))
 	l.expireTransfers(now)
-	files.Bytes += l.copying.Load()
-	for _, p := range l.directories() {
-		for _, f := range p.is.Files {
-			if p.is.Copied {
-				files.Bytes += f.Bytes
-			} else {
-				files.Hold(recording.FileID{Epoch: p.is.Epoch, File: f.ID}, f.Bytes)
-			}
-		}
-	}
+	files.Bytes += l.copying.Load() + l.copied
+	files.Hold(&l.links)
 }
 
 // directories returns all that are on disk.
@@ -336,6 +346,7 @@ func (l *Library) eraseDue(now time.Time, list []*directory) {
 
 // erase removes a directory and forgets it. It reports false if the disk failed. The caller has the turn.
 func (l *Library) erase(d *directory) bool {
+	l.leaving[d] = true
 	l.mu.Lock()
 	again := d.expired
 	d.expired = true

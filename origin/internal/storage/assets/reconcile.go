@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/storage/records"
 	"weir/origin/internal/input/paths"
+	"weir/origin/internal/storage/recording"
 )
 
 // Kind is the kind of the records that say which asset has a name. The name is their key.
@@ -59,6 +60,9 @@ type follower struct {
 	losers     map[string]map[string]string // by name and conflict: the ID that lost; "": a removal
 	contested  map[string]string            // by conflict: the name
 	elsewhere  map[string]string            // by name: the ID of a fleet's asset that no origin has offered
+	leaving    map[*directory]bool          // those that are retired or expired
+	links      recording.Links              // the files of all directories that were cut here
+	copied     int64                        // the bytes of the others
 	tombstones map[string]string            // by ID: the file with which an earlier release removed it
 }
 
@@ -80,7 +84,7 @@ func (f *follower) behind() bool {
 // follow makes the feeds.
 func (l *Library) follow() {
 	l.turn, l.changed, l.losers, l.contested = make(chan struct{}, 1), map[string]bool{}, map[string]map[string]string{}, map[string]string{}
-	l.elsewhere = map[string]string{}
+	l.elsewhere, l.leaving = map[string]string{}, map[*directory]bool{}
 	l.assets = records.NewFeed(l.opts.Records, Kind, func(page []records.Record) {
 		for _, r := range page {
 			l.changed[r.Key] = true
@@ -246,6 +250,7 @@ func (l *Library) standIn(name string, may func(*directory) bool) (newest *direc
 
 // keep undoes retire, or a removal that failed.
 func (l *Library) keep(d *directory) (err error) {
+	delete(l.leaving, d)
 	l.mu.Lock()
 	d.retired = time.Time{}
 	l.mu.Unlock()
@@ -259,6 +264,7 @@ func (l *Library) keep(d *directory) (err error) {
 // retire starts the time after which a directory is erased.
 func (l *Library) retire(d *directory) error {
 	if d.retired.IsZero() {
+		l.leaving[d] = true
 		l.mu.Lock()
 		d.retired = time.Now()
 		l.mu.Unlock()

@@ -212,21 +212,58 @@ type FileID struct {
 type Files struct {
 	Bytes  int64
 	dvr    int64           // of Bytes, those that only channels hold
-	held   map[FileID]bool // log files that are counted; true: a finished programme has a link to it
+	held   map[FileID]bool // the log files of channels; true: a finished programme has a link to it
 	old    []oldFile       // that may be removed, the oldest first in each channel
 	pinned []oldFile       // likewise, once nothing else can make room
 	young  []oldFile       // that are not pinned, and may be removed soon
 }
 
-// Hold notes that a finished programme has a link to a log file, and counts the file unless a channel or another
-// programme has it too.
-func (f *Files) Hold(id FileID, bytes int64) {
-	if linked, counted := f.held[id]; !counted {
-		f.Bytes += bytes
-	} else if !linked {
-		f.dvr = max(0, f.dvr-bytes)
+// Links are the log files to which finished programmes have hard links. The zero Links has none.
+type Links struct {
+	files map[FileID]link
+	bytes int64 // of all, each counted once
+}
+
+type link struct {
+	programmes int
+	bytes      int64
+}
+
+// Add notes that one more programme has a link to a file.
+func (l *Links) Add(id FileID, bytes int64) {
+	if l.files == nil {
+		l.files = map[FileID]link{}
 	}
-	f.held[id] = true
+	x := l.files[id]
+	if x.programmes == 0 {
+		x.bytes = bytes
+		l.bytes += bytes
+	}
+	x.programmes++
+	l.files[id] = x
+}
+
+// Remove undoes one Add.
+func (l *Links) Remove(id FileID) {
+	x := l.files[id]
+	x.programmes--
+	l.files[id] = x
+	if x.programmes == 0 {
+		l.bytes -= x.bytes
+		delete(l.files, id)
+	}
+}
+
+// Hold counts the files of finished programmes, but for those that a channel has too. It is called once.
+func (f *Files) Hold(l *Links) {
+	f.Bytes += l.bytes
+	for id := range f.held {
+		if x, linked := l.files[id]; linked {
+			f.held[id] = true
+			f.Bytes -= x.bytes
+			f.dvr = max(0, f.dvr-x.bytes)
+		}
+	}
 }
 
 // assets returns how many of the bytes finished programmes hold.
