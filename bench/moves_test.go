@@ -14,6 +14,7 @@ import (
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge"
+	"weir/internal/base/cowmap"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/directory"
 	"weir/internal/transport/web"
@@ -40,7 +41,7 @@ func newPlacedOrigin(ctx context.Context, t *testing.T, all *sync.WaitGroup, nam
 	o := &placedOrigin{Origin: real, name: name}
 	o.life, o.die = context.WithCancel(ctx)
 	o.viewers = directory.NewServer(o.knows.Load).Before(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if req.Method == http.MethodGet && name == "new" && o.knows.Load().Channels["c"].Generation == 1 {
+		if req.Method == http.MethodGet && name == "new" && o.knows.Load().Channels.Get("c").Generation == 1 {
 			return web.Text(http.StatusBadGateway, "the channel's origin cannot be reached\n"), nil
 		}
 		return real.Viewers().Serve(ctx, req)
@@ -50,7 +51,7 @@ func newPlacedOrigin(ctx context.Context, t *testing.T, all *sync.WaitGroup, nam
 }
 
 func (o *placedOrigin) learn(p directory.Placement) {
-	o.knows.Store(&directory.Directory{Fleet: "f", Self: o.name, Channels: map[string]directory.Placement{"c": p}})
+	o.knows.Store(&directory.Directory{Fleet: "f", Self: o.name, Channels: cowmap.Of(map[string]directory.Placement{"c": p})})
 }
 
 func (o *placedOrigin) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {

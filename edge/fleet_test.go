@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net/http"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"weir/edge/internal/live"
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
+	"weir/internal/base/cowmap"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/directory"
 	"weir/internal/transport/web"
@@ -52,7 +52,7 @@ func (o *fleetOrigin) Serve(ctx context.Context, req *web.Request) (*web.Respons
 }
 
 func (o *fleetOrigin) viewers(ctx context.Context, req *web.Request) (resp *web.Response, err error) {
-	p, known := o.knows.Load().Channels[directory.Channel(req.Path)]
+	p, known := o.knows.Load().Channels.Lookup(directory.Channel(req.Path))
 	if !known || strings.Contains(req.Path, "/"+o.name+"-") { // it keeps its media when the channel has left
 		return o.twin.Serve(ctx, req)
 	}
@@ -140,7 +140,7 @@ func (w *fleetWorld) place(channel string, origins ...string) {
 	w.placed[channel] = directory.Placement{Generation: was.Generation + 1, Origins: origins, Former: was.Origins}
 	for _, o := range w.a.fleet {
 		if !o.cutOff.Load() {
-			o.knows.Store(&directory.Directory{Fleet: w.id, Self: o.name, Channels: maps.Clone(w.placed)})
+			o.knows.Store(&directory.Directory{Fleet: w.id, Self: o.name, Channels: cowmap.Of(w.placed)})
 		}
 	}
 }
@@ -517,9 +517,9 @@ func TestASingleOriginIsAskedForItsDirectoryOnceItNamesAGeneration(t *testing.T)
 func TestAnEdgeWarnsOfOriginsThatServeDifferentChannels(t *testing.T) {
 	withFleet(t, func(w *fleetWorld) {
 		has := func(o *fleetOrigin, fleet string, names ...string) {
-			d := &directory.Directory{Fleet: fleet, Channels: map[string]directory.Placement{}}
+			d := &directory.Directory{Fleet: fleet}
 			for _, name := range names {
-				d.Channels[name] = directory.Placement{}
+				d.Channels = d.Channels.With(map[string]*directory.Placement{name: {}})
 			}
 			o.knows.Store(d)
 		}

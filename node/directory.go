@@ -1,7 +1,6 @@
 package node
 
 import (
-	"slices"
 	"time"
 
 	"weir/internal/protocol/directory"
@@ -43,7 +42,7 @@ type ownDirectory struct {
 
 // current returns the same pointer while the list stays. It looks only at the channels that have changed.
 func (d *ownDirectory) current() *directory.Directory {
-	if time.Since(d.checked) < min(time.Duration(len(d.last.Channels))*relistPerChannel, relistWithin) {
+	if time.Since(d.checked) < min(time.Duration(d.last.Channels.Len())*relistPerChannel, relistWithin) {
 		return d.last
 	}
 	ran := d.running
@@ -56,18 +55,20 @@ func (d *ownDirectory) current() *directory.Directory {
 	belongs := func(name string) bool { // one with inputs does not run while it waits for a viewer
 		return d.running[name] || d.lineup.Added.Definition(name) != nil || len(inFile[name].Input) > 0
 	}
-	isWrong := func(name string) bool {
-		_, listed := d.last.Channels[name]
-		return listed != belongs(name)
+	if all {
+		changed = append(d.lineup.NamesWith(d.running), d.last.Channels.Keys()...)
 	}
-	if !all && !slices.ContainsFunc(append(changed, channels.Differing(ran, d.running)...), isWrong) {
-		return d.last
-	}
-	d.last = &directory.Directory{Channels: map[string]directory.Placement{}}
-	for _, name := range d.lineup.NamesWith(d.running) {
-		if belongs(name) {
-			d.last.Channels[name] = directory.Placement{}
+	changes := map[string]*directory.Placement{}
+	for _, name := range append(changed, channels.Differing(ran, d.running)...) {
+		switch {
+		case !belongs(name):
+			changes[name] = nil
+		case !d.last.Channels.Has(name):
+			changes[name] = &directory.Placement{}
 		}
+	}
+	if next := d.last.Channels.With(changes); next != d.last.Channels {
+		d.last = &directory.Directory{Channels: next}
 	}
 	return d.last
 }

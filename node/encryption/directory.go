@@ -12,6 +12,7 @@ func (s *Service) Announcing(channels func() *directory.Directory) func() *direc
 	var last, from *directory.Directory
 	var listed *policy.Rules
 	var announced string
+	var encrypted directory.Encrypted
 	return func() *directory.Directory {
 		d := channels()
 		titles, err := s.Titles(context.Background())
@@ -20,12 +21,14 @@ func (s *Service) Announcing(channels func() *directory.Directory) func() *direc
 		}
 		epoch := s.o.Keys.Epoch()
 		if d != nil && (d != from || titles != listed || epoch != announced) {
+			if titles == nil {
+				encrypted = nil
+			} else if titles != listed || epoch != announced {
+				encrypted = inEpoch(ForDirectory(*titles), epoch)
+			}
 			last, from, listed = new(*d), d, titles
 			announced = epoch
-			last.Unsure = titles == nil
-			if titles != nil {
-				last.Encrypted = inEpoch(ForDirectory(*titles), epoch)
-			}
+			last.Encrypted, last.Unsure = encrypted, titles == nil
 		}
 		return last
 	}

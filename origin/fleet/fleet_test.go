@@ -354,7 +354,7 @@ func TestADeadOriginsChannelsContinueFromItsCheckpoints(t *testing.T) {
 			t.Errorf("a viewer gets %s after %v", got, time.Since(began))
 		}
 		w.has("o2: a b")
-		if got := fmt.Sprint(o2.Directory().Channels, o2.inherited["a"]); got != "map[a:{2 [o2] [o1]} b:{1 [o2] []}]o1, on air: true" {
+		if got := fmt.Sprint(maps.Collect(o2.Directory().Channels.All()), o2.inherited["a"]); got != "map[a:{2 [o2] [o1]} b:{1 [o2] []}]o1, on air: true" {
 			t.Error(got)
 		}
 		w.start("o1", usual, "a")
@@ -554,7 +554,7 @@ func TestAnOriginThatLostTheDatabaseYieldsWhenItIsBack(t *testing.T) {
 		o2.frozen.Store(true) // for o1
 		settle()
 		w.has("o1: a; o2: a b")
-		if o1.Directory().Channels["a"].Generation >= o2.Directory().Channels["a"].Generation {
+		if o1.Directory().Channels.Get("a").Generation >= o2.Directory().Channels.Get("a").Generation {
 			t.Error("the successor's generation is not higher")
 		}
 		o1.cut.Store(false)

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	"weir/internal/base/cowmap"
@@ -26,9 +25,9 @@ type view struct {
 	here      string // this node's node group; "": its name is taken
 	placer    string // the node that writes the plan's moves
 	fleetID   string
-	directory func() *directory.Directory // builds it at the first call
-	started   bool                        // the node has read its records
-	replaced  chan struct{}               // closed when there is a later view
+	directory *directory.Directory
+	started   bool          // the node has read its records
+	replaced  chan struct{} // closed when there is a later view
 
 	whole   bool     // any channel may be affected: the node has just started, or the nodes have changed
 	changed []string // the channels that may differ from the view before, each once
@@ -118,17 +117,13 @@ func (v *view) locate(old cowmap.Map[directory.Placement]) cowmap.Map[directory.
 	return old.With(changes)
 }
 
-// newDirectory returns a function that builds the directory of v once. Most views are replaced before an edge needs it.
-func newDirectory(v *view, node string) func() *directory.Directory {
-	d := &directory.Directory{Fleet: v.fleetID}
+// newDirectory returns the directory of v.
+func newDirectory(v *view, node string) *directory.Directory {
+	d := &directory.Directory{Fleet: v.fleetID, Channels: v.located}
 	if v.here != "" {
 		d.Self = node
 	}
-	located := v.located
-	return sync.OnceValue(func() *directory.Directory {
-		d.Channels = maps.Collect(located.All())
-		return d
-	})
+	return d
 }
 
 // nodesOf returns the nodes of a node group, one that is alive first.
@@ -153,7 +148,7 @@ func (f *Fleet) Encodes(channel string) bool { return f.view.Load().encodes(chan
 // Directory returns what edges need to know. The result is the same pointer until that changes, and nil at the start.
 func (f *Fleet) Directory() *directory.Directory {
 	if v := f.view.Load(); v.started {
-		return v.directory()
+		return v.directory
 	}
 	return nil
 }

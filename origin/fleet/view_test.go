@@ -70,7 +70,7 @@ func summaryOf(v *view) map[string]any {
 	maps.DeleteFunc(used, func(_ string, u usage) bool { return u == usage{} })
 	return map[string]any{
 		"placed":    maps.Collect(v.placed.All()),
-		"directory": v.directory(),
+		"directory": string(encode(v.directory)),
 		"wants":     maps.Collect(v.plan.wants.All()),
 		"undefined": maps.Collect(v.plan.undefined.All()),
 		"usage":     used,

@@ -113,9 +113,9 @@ func TestPlayersPlayOnThroughMoves(t *testing.T) {
 // edgeOf returns an edge whose one origin is of a fleet, and has all channels in the generation that at returns.
 func edgeOf(t *testing.T, h web.Handler, at func() uint64) web.Handler {
 	h = directory.NewServer(func() *directory.Directory {
-		d := &directory.Directory{Fleet: "test", Self: "o", Channels: map[string]directory.Placement{}}
+		d := &directory.Directory{Fleet: "test", Self: "o"}
 		for name := range moveMuxers {
-			d.Channels[name] = directory.Placement{Generation: at(), Origins: []string{"o"}}
+			d.Channels = d.Channels.With(map[string]*directory.Placement{name: {Generation: at(), Origins: []string{"o"}}})
 		}
 		return d
 	}).Before(h)

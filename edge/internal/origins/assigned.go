@@ -45,7 +45,7 @@ func (o *Stage) routeOf(v *view, path string) (route, bool) {
 	start := int(crc32.ChecksumIEEE([]byte(channel)) >> 1)
 	for i := range all {
 		one := all[(start+i)%len(all)]
-		if m := v.members[one.Name]; !v.relays(one.Name, path) || m.Channels[channel].Generation != p.Generation {
+		if m := v.members[one.Name]; !v.relays(one.Name, path) || m.Channels.Get(channel).Generation != p.Generation {
 			continue
 		} else if m.responds && healthy(one) {
 			rt.relay = []request.Origin{one}

@@ -216,8 +216,8 @@ func (d *directories) update() {
 	now, old := time.Now(), d.view.Load()
 	next, moved := merge(d.reports, old, now, (*d.first.Load()).Err() == nil)
 	d.view.Store(next)
-	for name, p := range old.assignments {
-		if next.assignments[name].current != p.current {
+	for _, name := range next.assignments.Differences(old.assignments) {
+		if p, had := old.assignments.Lookup(name); had && next.assignments.Get(name).current != p.current {
 			p.end()
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -37,7 +38,8 @@ type Encrypted struct {
 	Log   *slog.Logger
 
 	titles atomic.Pointer[directory.Encrypted] // nil: no directory has been read, in this run or an earlier one
-	mu     sync.Mutex                          // is held through a change; guards saved
+	mu     sync.Mutex                          // is held through a change; guards the rest
+	said   []directory.Encrypted               // what titles follows from
 	saved  bool
 }
 
@@ -86,9 +88,10 @@ func (e *Encrypted) follow(said func() []directory.Encrypted) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	all := said()
-	if len(all) == 0 {
+	if len(all) == 0 || (e.saved || e.File == "") && slices.EqualFunc(all, e.said, maps.Equal) {
 		return
 	}
+	e.said = all
 	next := directory.Encrypted{}
 	for _, one := range all {
 		for title := range one {

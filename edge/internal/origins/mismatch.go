@@ -9,7 +9,9 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/internal/base/abridge"
+	"weir/internal/base/cowmap"
 	"weir/internal/base/problem"
+	"weir/internal/protocol/directory"
 )
 
 // mismatchAfter is how long an origin may lack a channel of another: its encoder may start later, or it catches up
@@ -18,33 +20,55 @@ const mismatchAfter = time.Minute
 
 // A mismatch is the channels that some origins of a list have and others lack.
 type mismatch struct {
-	since  map[lack]time.Time
-	logged bool
+	listings []listing // as they were last compared
+	since    map[lack]time.Time
+	logged   bool
 }
 
 type lack struct{ origin, channel string }
 
-// compare finds what the origins lack now. Those of one fleet have the channels of each other. An origin that is not
-// the first and has no channel at all is a standby.
+// A listing is the channels of an origin that responds.
+type listing struct {
+	role
+	channels cowmap.Map[directory.Placement]
+}
+
+// A role says with whom the channels of an origin are compared.
+type role struct {
+	origin, fleet string
+	standby       bool // it is not the first, and has no channel at all
+}
+
+// compare finds what the origins lack now. While their roles stay, it looks only at the channels that have changed.
 func (m *mismatch) compare(all []request.Origin, reports map[string]*report, now time.Time) {
-	since := map[lack]time.Time{}
+	was, since := m.listings, m.since
+	m.listings = nil
 	for i, one := range all {
-		r := reports[one.Name]
-		if r == nil || !r.current() || i > 0 && len(r.Channels) == 0 {
-			continue
+		if r := reports[one.Name]; r != nil && r.current() {
+			m.listings = append(m.listings, listing{role{one.Name, r.Fleet, i > 0 && r.Channels.Len() == 0}, r.Channels})
 		}
-		for _, other := range reports {
-			if other == r || !other.current() || r.Fleet != "" && r.Fleet == other.Fleet {
-				continue
-			}
-			for channel := range other.Channels {
-				if _, has := r.Channels[channel]; !has {
-					since[lack{one.Name, channel}] = cmp.Or(m.since[lack{one.Name, channel}], now)
+	}
+	if !slices.EqualFunc(m.listings, was, func(a, b listing) bool { return a.role == b.role }) {
+		was, m.since = make([]listing, len(m.listings)), map[lack]time.Time{}
+	}
+	for i, changed := range m.listings {
+		for _, channel := range changed.channels.Differences(was[i].channels) {
+			for _, l := range m.listings {
+				if key := (lack{l.origin, channel}); m.lacks(&l, channel) {
+					m.since[key] = cmp.Or(since[key], now)
+				} else {
+					delete(m.since, key)
 				}
 			}
 		}
 	}
-	m.since = since
+}
+
+// lacks reports whether an origin lacks a channel of another. Those of one fleet have the channels of each other.
+func (m *mismatch) lacks(l *listing, channel string) bool {
+	return !l.standby && !l.channels.Has(channel) && slices.ContainsFunc(m.listings, func(other listing) bool {
+		return (l.fleet == "" || l.fleet != other.fleet) && other.channels.Has(channel)
+	})
 }
 
 // describe says which origins have lacked which channels for long; nil: none has.

@@ -55,6 +55,7 @@ type rightsCopy struct {
 	byOrigin map[string]rights.Rules  // as the file has them
 	taken    map[string]*rights.Rules // the statements that byOrigin has taken in
 	kept     rights.Copy              // the limits that the origins have lost, and the versions of all in force
+	heard    *hearing                 // the last that was followed
 	unsaved  bool
 }
 
@@ -65,7 +66,7 @@ const keptKey = ""
 type hearing struct {
 	stated   map[string]*rights.Rules // the last of each origin since the edge's start; nil: there was none
 	stating  map[string]bool          // the origins that state rights now
-	versions rights.Versions          // the highest that those have; nil: none of them tells
+	versions []rights.Versions        // of each of those, or nil; they change only together with stated
 	allAsked bool
 	sure     bool // viewers need wait no longer
 }
@@ -115,6 +116,10 @@ func (c *rightsCopy) follow(hear func() hearing) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h := hear()
+	if h.repeats(c.heard) && (!c.unsaved || c.file == "") { // another part of a directory has changed
+		return
+	}
+	c.heard = &h
 	var early []rights.Rules
 	for origin, rules := range h.stated {
 		_, had := c.byOrigin[origin]
@@ -134,7 +139,7 @@ func (c *rightsCopy) follow(hear func() hearing) {
 	}
 	stated := rights.Strictest(slices.AppendSeq(early, maps.Values(c.byOrigin))...)
 	if h.allAsked && len(h.stating) > 0 {
-		c.keep(rights.Copy{Rules: stated, Versions: h.versions})
+		c.keep(rights.Copy{Rules: stated, Versions: h.highestVersions()})
 	}
 	c.use(stated.Within(c.kept.Rules))
 	c.stating.Store(len(h.stating) > 0)
@@ -243,7 +248,7 @@ func (d *directories) hearRights() hearing {
 		h.allAsked = h.allAsked && r.asked
 		if r.current() && r.Rights != nil {
 			h.stating[origin] = true
-			h.addVersions(r.RightsVersions)
+			h.versions = append(h.versions, r.RightsVersions)
 		} else if r.none || r.current() && !r.Unsure {
 			silent = true
 		}
@@ -252,14 +257,23 @@ func (d *directories) hearRights() hearing {
 	return h
 }
 
-func (h *hearing) addVersions(more rights.Versions) {
-	if h.versions == nil {
-		h.versions = maps.Clone(more)
-		return
+// repeats reports whether an earlier hearing, which may be nil, was the same.
+func (h *hearing) repeats(old *hearing) bool {
+	return old != nil && maps.Equal(h.stated, old.stated) && maps.Equal(h.stating, old.stating) && h.allAsked == old.allAsked && h.sure == old.sure
+}
+
+// highestVersions returns the highest that any origin has for each title; nil: none of them tells.
+func (h *hearing) highestVersions() (highest rights.Versions) {
+	for _, more := range h.versions {
+		if highest == nil {
+			highest = maps.Clone(more)
+			continue
+		}
+		for title, version := range more {
+			highest[title] = max(highest[title], version)
+		}
 	}
-	for title, version := range more {
-		h.versions[title] = max(h.versions[title], version)
-	}
+	return highest
 }
 
 var errNoRights = &web.Error{Status: http.StatusServiceUnavailable, Reason: "rights_loading", RetryAfter: 2 * time.Second,

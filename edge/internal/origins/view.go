@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
+	"weir/internal/base/cowmap"
 	"weir/internal/protocol/directory"
 )
 
@@ -14,8 +15,8 @@ import (
 // to one fleet.
 type view struct {
 	fleet       string
-	members     map[string]*member    // by the name of the origin in the config
-	assignments map[string]assignment // by channel
+	members     map[string]*member     // by the name of the origin in the config
+	assignments cowmap.Map[assignment] // by channel
 }
 
 // A member is an origin of the fleet.
@@ -59,34 +60,66 @@ func (o *outage) end() {
 // merge returns the view after old, and how many channels have moved since. While the edge starts, old may be the
 // word of one origin that lags.
 func merge(reports map[string]*report, old *view, now time.Time, starting bool) (v *view, moved int) {
-	v = &view{fleet: fleetOf(reports, old.fleet), members: map[string]*member{}, assignments: map[string]assignment{}}
+	v = &view{fleet: fleetOf(reports, old.fleet), members: map[string]*member{}}
 	for origin, r := range reports {
-		if v.fleet == "" || r.Directory == nil || r.Fleet != v.fleet {
-			continue
+		if v.fleet != "" && r.Directory != nil && r.Fleet == v.fleet {
+			v.members[origin] = &member{r.Directory, r.current()}
 		}
-		v.members[origin] = &member{r.Directory, r.current()}
-		for channel, p := range r.Channels {
-			if have, ok := v.assignments[channel]; !ok || later(p, have.Placement) {
-				v.assignments[channel] = assignment{Placement: p}
+	}
+	changes := map[string]*assignment{}
+	for channel := range v.differences(old) {
+		p, placed := v.latest(channel)
+		was, known := old.assignments.Lookup(channel)
+		switch {
+		case !placed:
+			changes[channel] = nil
+		case known && v.fleet == old.fleet && was.Generation == p.Generation && slices.Equal(was.Origins, p.Origins):
+			changes[channel] = &assignment{p, was.moved, was.current, was.end, was.outage}
+		default:
+			next := &assignment{Placement: p, outage: new(outage)}
+			next.current, next.end = context.WithCancel(context.Background())
+			if known && !starting {
+				next.moved = now
+				moved++
 			}
+			changes[channel] = next
 		}
 	}
-	for channel, p := range v.assignments {
-		was, known := old.assignments[channel]
-		if known && v.fleet == old.fleet && was.Generation == p.Generation && slices.Equal(was.Origins, p.Origins) {
-			was.Placement = p.Placement
-			v.assignments[channel] = was
-			continue
-		}
-		p.outage = new(outage)
-		p.current, p.end = context.WithCancel(context.Background())
-		if known && !starting {
-			p.moved = now
-			moved++
-		}
-		v.assignments[channel] = p
-	}
+	v.assignments = old.assignments.With(changes)
 	return v, moved
+}
+
+// differences returns the channels of which some member may say something else than in old.
+func (v *view) differences(old *view) map[string]bool {
+	changed := map[string]bool{}
+	note := func(channels []string) {
+		for _, channel := range channels {
+			changed[channel] = true
+		}
+	}
+	for origin, m := range v.members {
+		if was := old.members[origin]; was != nil && v.fleet == old.fleet {
+			note(m.Channels.Differences(was.Channels))
+		} else {
+			note(m.Channels.Keys())
+		}
+	}
+	for origin, was := range old.members {
+		if v.members[origin] == nil || v.fleet != old.fleet {
+			note(was.Channels.Keys())
+		}
+	}
+	return changed
+}
+
+// latest returns the latest placement that a member has for a channel.
+func (v *view) latest(channel string) (latest directory.Placement, placed bool) {
+	for _, m := range v.members {
+		if p, ok := m.Channels.Lookup(channel); ok && (!placed || later(p, latest)) {
+			latest, placed = p, true
+		}
+	}
+	return latest, placed
 }
 
 // later reports whether p replaces q. Within one generation the order of the reports must not decide.
@@ -110,8 +143,7 @@ func fleetOf(reports map[string]*report, was string) string {
 
 // assignmentOf returns the assignment of the channel that path belongs to, if the fleet has that.
 func (v *view) assignmentOf(path string) (assignment, bool) {
-	p, ok := v.assignments[directory.Channel(path)]
-	return p, ok
+	return v.assignments.Lookup(directory.Channel(path))
 }
 
 // named returns the origins of the list that have one of these names in the fleet, in their order.

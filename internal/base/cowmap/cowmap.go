@@ -5,6 +5,7 @@
 package cowmap
 
 import (
+	"encoding/json"
 	"hash/maphash"
 	"iter"
 	"maps"
@@ -93,6 +94,14 @@ func (m Map[V]) Get(key string) V {
 // Has reports whether a key has a value.
 func (m Map[V]) Has(key string) bool { return m.entries(shardOf(key))[key] != nil }
 
+// Len returns the number of entries.
+func (m Map[V]) Len() (n int) {
+	for i := range uint64(shardCount) {
+		n += len(m.entries(i))
+	}
+	return n
+}
+
 // All yields the entries in no order.
 func (m Map[V]) All() iter.Seq2[string, V] {
 	return func(yield func(string, V) bool) {
@@ -128,4 +137,15 @@ func (m Map[V]) Differences(other Map[V]) (keys []string) {
 		}
 	}
 	return keys
+}
+
+// MarshalJSON implements [json.Marshaler]. The text is that of a plain map.
+func (m Map[V]) MarshalJSON() ([]byte, error) { return json.Marshal(maps.Collect(m.All())) }
+
+// UnmarshalJSON implements [json.Unmarshaler].
+func (m *Map[V]) UnmarshalJSON(text []byte) error {
+	var entries map[string]V
+	err := json.Unmarshal(text, &entries)
+	*m = Of(entries)
+	return err
 }

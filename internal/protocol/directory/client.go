@@ -27,33 +27,35 @@ var (
 
 // A Reader follows the directory of one origin. The zero Reader has read nothing.
 type Reader struct {
-	etag     string
-	channels map[string]Placement // of that version
+	etag string
+	last *Directory // that version
 }
 
 // ETag returns that of the last response; "": it has failed.
 func (r *Reader) ETag() string { return r.etag }
 
 // Next requests the directory. If the last call has succeeded, it waits for another version, and returns nil if there is
-// none within [MaxWait].
+// none within [MaxWait]. After an error it requests all of the directory, so no change is ever missed.
 func (r *Reader) Next(ctx context.Context, origin web.Handler) (*Directory, error) {
-	d, etag, err := read(ctx, origin, r.etag)
-	if d != nil && d.SameChannels && r.etag == "" {
-		return nil, fmt.Errorf("%w: it refers to a version that was never sent", ErrUnreadable)
-	}
+	had := r.etag
+	m, etag, err := read(ctx, origin, had)
 	r.etag = etag
-	if d == nil {
+	switch {
+	case m == nil:
 		return nil, err
+	case m.Since == "":
+		r.last = m.Directory
+	case m.Since == had:
+		r.last = m.after(r.last)
+	default:
+		r.etag = ""
+		return nil, fmt.Errorf("%w: it has the changes since a version that the edge lacks", ErrUnreadable)
 	}
-	if d.SameChannels {
-		d.Channels, d.SameChannels = r.channels, false
-	}
-	r.channels = d.Channels
-	return d, nil
+	return r.last, nil
 }
 
-// read is Next for a client that has the version with an ETag, or with "" none. It also returns the present ETag.
-func read(ctx context.Context, origin web.Handler, etag string) (*Directory, string, error) {
+// read makes the request of a client that has the version with an ETag, or with "" none. It also returns the present ETag.
+func read(ctx context.Context, origin web.Handler, etag string) (*message, string, error) {
 	req := &web.Request{Method: http.MethodGet, Path: Path, Header: web.NewHeader("Accept-Encoding", "gzip"), Blocks: true}
 	if etag != "" {
 		req.Header.Add("If-None-Match", etag)
@@ -74,17 +76,17 @@ func read(ctx context.Context, origin web.Handler, etag string) (*Directory, str
 	case resp.Status != http.StatusOK || resp.Get("Content-Type") != contentType || resp.Body == nil:
 		return nil, "", ErrNone
 	}
-	d, err := decode(io.LimitReader(web.NewReader(ctx, resp.Body, 0), maxBytes), resp.Get("Content-Encoding") == "gzip")
+	m, err := decode(io.LimitReader(web.NewReader(ctx, resp.Body, 0), maxBytes), resp.Get("Content-Encoding") == "gzip")
 	if err != nil && ctx.Err() == nil && !errors.Is(err, web.ErrAborted) {
 		err = fmt.Errorf("%w, or has more than %d MiB: %w", ErrUnreadable, maxBytes>>20, err)
 	}
 	if err != nil {
 		return nil, "", err
 	}
-	return d, resp.Get("ETag"), nil
+	return m, resp.Get("ETag"), nil
 }
 
-func decode(r io.Reader, gzipped bool) (d *Directory, err error) {
+func decode(r io.Reader, gzipped bool) (m *message, err error) {
 	if gzipped {
 		if r, err = gzip.NewReader(r); err != nil {
 			return nil, err
@@ -94,6 +96,6 @@ func decode(r io.Reader, gzipped bool) (d *Directory, err error) {
 	if err != nil {
 		return nil, err
 	}
-	d = new(Directory)
-	return d, json.Unmarshal(text, d)
+	m = &message{Directory: &Directory{}}
+	return m, json.Unmarshal(text, m)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/cowmap"
 	"weir/internal/protocol/rights"
 )
 
@@ -25,11 +26,9 @@ const NoAccessField = "Weir-No-Access"
 // A Directory is what one origin knows. It is never changed, only replaced.
 type Directory struct {
 	// Fleet identifies the fleet's database. It is "" for an origin that is alone or in a pair, which lists its own channels.
-	Fleet    string               `json:"fleet,omitempty"`
-	Self     string               `json:"self,omitempty"` // the name of the origin that responds
-	Channels map[string]Placement `json:"channels"`
-	// SameChannels stands in place of Channels in a response to a client that has them already.
-	SameChannels bool `json:"same_channels,omitempty"`
+	Fleet    string                `json:"fleet,omitempty"`
+	Self     string                `json:"self,omitempty"` // the name of the origin that responds
+	Channels cowmap.Map[Placement] `json:"channels"`
 
 	Encrypted Encrypted `json:"encrypted,omitempty"`
 	Unsure    bool      `json:"unsure,omitempty"` // the origin does not know yet what is encrypted

@@ -14,7 +14,7 @@ const (
 	MaxWait = 20 * time.Second
 	// prefersWait, in the field Prefer (RFC 7240 section 4.3), lets a request wait.
 	prefersWait = "wait=20"
-	// prefersLess, in that field (section 4.2), says that the client still has the channels of the version that it names.
+	// prefersLess, in that field (section 4.2), says that the client still has the version that it names.
 	prefersLess = "return=minimal"
 	// checkEvery is how often a server looks for a change while requests wait. Changes in between make one version.
 	checkEvery = 100 * time.Millisecond
@@ -22,7 +22,7 @@ const (
 
 // A Server serves a [Directory] at [Path]. A request with the current ETag in If-None-Match and with "Prefer: wait=20"
 // waits for the next version, and receives 304 if there is none by then. With "Prefer: return=minimal" the response
-// leaves out the channels if they are those of that ETag.
+// has only the changes of the tables since that ETag, if the server still knows them.
 type Server struct {
 	current   func() *Directory
 	dismissed context.Context
@@ -70,11 +70,14 @@ func (s *Server) serve(ctx context.Context, req *web.Request) (*web.Response, er
 		}
 		v = s.latest()
 	}
-	render := v.whole
-	if known == v.etag || v.hasChannelsOf(known) && web.HasToken(prefers, prefersLess) { // the first receives no body
-		render = v.abridged
+	var body text
+	switch changes := v.since[known]; {
+	case known == v.etag: // it receives no body
+	case changes != nil && web.HasToken(prefers, prefersLess):
+		body = changes()
+	default:
+		body = v.whole()
 	}
-	body := render()
 	resp := web.NewResponse(http.StatusOK, web.Bytes(body.plain),
 		"Content-Type", contentType, "Cache-Control", "no-store", "ETag", v.etag, "Vary", "Accept-Encoding")
 	if web.AcceptsGzip(&req.Header) {

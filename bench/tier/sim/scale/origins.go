@@ -259,7 +259,7 @@ func (w *world) originOf(channel int) *machine {
 		return n.machine
 	}
 	for _, n := range w.origins {
-		if d := n.fleet.Directory(); !n.lost() && d != nil && slices.Contains(d.Channels[channelName(channel)].Origins, n.name) {
+		if d := n.fleet.Directory(); !n.lost() && d != nil && slices.Contains(d.Channels.Get(channelName(channel)).Origins, n.name) {
 			return n.machine
 		}
 	}
