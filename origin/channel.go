@@ -24,6 +24,7 @@ type channel struct {
 	nextDue  atomic.Int64                 // unix nanoseconds at which tick has something to do
 	switched atomic.Bool                  // it has a switcher
 	unfed    atomic.Bool                  // that has no encoders
+	deferred atomic.Bool                  // [Moves.Defer] has placed it, so it can start again by itself
 	leaves   atomic.Bool                  // it is being removed, or replaced by [Origin.Reconfigure]
 	left     chan struct{}                // is closed when that is done, or takes too long
 	assigned atomic.Pointer[replica.Role] // set once, under mu
@@ -273,7 +274,7 @@ func idleFor(short bool) time.Duration {
 
 // isEmpty reports whether a withdrawn channel has nothing left.
 func (c *channel) isEmpty() bool {
-	if c.in.Placed() {
+	if c.in.Placed() && !c.isSpare() {
 		return false
 	}
 	if !c.memory.Idle() && c.in.State() == StateLive && time.Since(c.memory.refusedAt) < sequence.StaleAfter {

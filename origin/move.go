@@ -17,6 +17,7 @@ import (
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/ingest"
 	"weir/origin/internal/input/paths"
+	"weir/origin/internal/input/sequence"
 	"weir/origin/internal/redundancy/checkpoint"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/archive"
@@ -29,6 +30,8 @@ var ErrCheckpoint = errors.New("cannot use all of its checkpoint")
 const (
 	// byFleet is the publisher of a channel that [Moves.Continue] has created.
 	byFleet = "the fleet"
+	// byOperator is that of one which a command has started after [Moves.Defer].
+	byOperator = "an operator"
 	// reasonMoved is that of refusals for a channel that has gone to another origin, or has not started here yet.
 	reasonMoved = "channel_moved"
 	// moveWait is how long a request for a playlist waits for the first segment of a generation. hls.js stops at the third
@@ -108,6 +111,48 @@ func (m Moves) Continue(name string, generation uint64, from []byte) error {
 		return err
 	}
 	return reg.continueFrom(c, generation, from, ranAlone)
+}
+
+// Defer places a channel that needs to exist only while it is used, as one on demand does. If the origin lacks it, its next
+// upload starts it as [Moves.Continue] does without a checkpoint. After an hour without use it is deleted again. That
+// holds until [Moves.Yield], or a call with generation 0. A channel that exists still needs Continue for a new generation.
+func (m Moves) Defer(name string, generation uint64) {
+	if generation != 0 {
+		m.reg.enterFleet(name)
+	}
+	m.reg.mu.Lock()
+	defer m.reg.mu.Unlock()
+	if generation == 0 {
+		delete(m.reg.deferred, name)
+	} else {
+		m.reg.deferred[name] = generation
+	}
+	if c := m.reg.channel(name); c != nil {
+		c.deferred.Store(generation != 0)
+	}
+}
+
+// startDeferred starts a channel if [Moves.Defer] has placed it.
+func (reg *registry) startDeferred(name string) error {
+	reg.mu.Lock()
+	generation := reg.deferred[name]
+	reg.mu.Unlock()
+	if generation == 0 {
+		return nil
+	}
+	_, err := reg.create(ingest.Target{Channel: name, Publisher: byOperator, Encoder: true})
+	return err
+}
+
+// isSpare reports whether a placed channel can be deleted without a loss: no player remembers its numbers, and an operator
+// has set nothing in it. The caller holds the lock.
+func (c *channel) isSpare() bool {
+	if !c.deferred.Load() || c.in.State() != StateLive {
+		return false
+	}
+	used := sequence.Later(c.in.Tenure().Since, sequence.Later(c.in.LastPush, c.pub.Renditions().Latest()))
+	pinned := c.switcher != nil && c.switcher.Air.Pinned != ""
+	return time.Since(used) > packager.IdleFor && !pinned && len(c.pub.Status().Ranges.List()) == 0
 }
 
 // continueFrom is [Moves.Continue] for a channel that exists. ranAlone: it did so before the fleet placed it.
@@ -222,6 +267,7 @@ func (c *channel) leaveAir(now time.Time) {
 // has to be called again after a restart.
 func (m Moves) Yield(name string) {
 	m.reg.enterFleet(name)
+	m.Defer(name, 0)
 	c := m.reg.channel(name)
 	if c == nil {
 		return

@@ -76,6 +76,56 @@ func TestAPlacedChannelRestsUntilItsEncoderDelivers(t *testing.T) {
 	})
 }
 
+// A channel on demand exists only while it is used. Its viewers get numbers above those of the origin that has died.
+func TestADeferredChannelStartsInItsGenerationAndGoesWhenUnused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2026, 11, 25, 20, 0, 0, 0, time.UTC))) // numbers come from the clock
+		a, b := newRig(t, Options{}), newRig(t, Options{})
+		for _, r := range []*rig{a, b} {
+			ran := make(chan struct{})
+			go func() { defer close(ran); _ = r.o.Run(t.Context()) }()
+			t.Cleanup(func() { <-ran; r.close() })
+		}
+		a.place(1, nil)
+		a.deliver("a", 3)
+		was := a.media("v")
+		b.o.Moves().Defer("c", 2)
+		for _, prefix := range []string{"b", "c"} {
+			if n := b.o.StreamCount(); n != 0 {
+				t.Fatalf("the origin has %d channels", n)
+			}
+			b.deliver(prefix, 3)
+			is, list := b.media("v"), b.get("/live/c/v/index.m3u8")
+			if got := list.header.Get(directory.GenerationField); got != "2" || is.MediaSequence < was.Next() {
+				t.Errorf("generation %q begins at %d, after %d", got, is.MediaSequence, was.Next())
+			}
+			was = is
+			b.o.Moves().Defer("c", 2) // as each sweep does
+			b.o.Rest("c", "")
+			time.Sleep(packager.IdleFor - time.Minute)
+			if b.o.Moves().Checkpoint("c") == nil {
+				t.Error("it is gone while players may know its numbers")
+			}
+			time.Sleep(2 * time.Minute)
+		}
+
+		if err := b.o.End("c"); err != nil {
+			t.Fatal(err)
+		}
+		b.o.Moves().Defer("c", 2)
+		time.Sleep(packager.IdleFor + time.Minute)
+		if b.o.Moves().Checkpoint("c") == nil {
+			t.Error("its next origin would not know that it has ended")
+		}
+
+		b.o.Moves().Defer("other", 2)
+		b.o.Moves().Yield("other")
+		if err := b.o.End("other"); !errors.Is(err, ErrNoChannel) {
+			t.Errorf("a yielded channel starts: %v", err)
+		}
+	})
+}
+
 // moved fails unless a is the refusal of a channel that moves.
 func (r *rig) moved(a answer, generation string) {
 	r.Helper()

@@ -140,6 +140,11 @@ func (e linked) Execute(cmd pair.Command) (res pair.Result, err error) {
 	become := func(to State) func(*channel, time.Time) (bool, error) {
 		return func(c *channel, now time.Time) (bool, error) { return c.setState(to, now) }
 	}
+	if (cmd.Verb == pair.End || cmd.Verb == pair.AddRange) && o.channel(name) == nil { // only a channel can keep these
+		if err := o.startDeferred(name); err != nil {
+			return res, err
+		}
+	}
 	switch cmd.Verb {
 	case pair.End:
 		return res, o.operate(name, become(StateEnded), "channel ended")

@@ -203,6 +203,7 @@ func New(opts Options) (*Origin, error) {
 		return nil, err
 	}
 	o.lost, o.gone = map[string]bool{}, map[string]pair.Standing{}
+	o.deferred = map[string]uint64{}
 	if opts.Store != nil {
 		if err := o.openStore(); err != nil {
 			return nil, err

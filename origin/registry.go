@@ -40,6 +40,7 @@ type registry struct {
 	channels atomic.Pointer[map[string]*channel]  // replaced under mu, never changed
 	closed   atomic.Pointer[map[string]time.Time] // when channels ended of which only the name is left; likewise
 	gone     map[string]pair.Standing             // deleted channels, for the peer; guarded by mu
+	deferred map[string]uint64                    // the generations that [Moves.Defer] has placed; guarded by mu
 	mu       sync.Mutex
 
 	// link is nil until the origin gets a peer. It is set once, under mu, when all channels have their roles.
@@ -85,8 +86,11 @@ func (reg *registry) add(t ingest.Target) (c *channel, created bool, err error) 
 		return nil, false, err
 	}
 	c = reg.startChannel(t.Channel, t.Publisher)
+	if generation := reg.deferred[t.Channel]; generation != 0 && t.Publisher != byFleet { // before an upload can find it
+		err = reg.continueFrom(c, generation, nil, false)
+	}
 	reg.replaceChannels(func(m map[string]*channel) { m[t.Channel] = c })
-	return c, true, nil
+	return c, true, err
 }
 
 // startChannel returns a channel without a past, which the registry does not list yet. The caller holds reg.mu.

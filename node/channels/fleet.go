@@ -145,6 +145,15 @@ func (m movable) Continue(channel string, generation uint64, checkpoint []byte) 
 	return m.Moves.Continue(channel, generation, checkpoint)
 }
 
+// Defer implements [fleet.Origin].
+func (m movable) Defer(channel string, generation uint64) bool {
+	if lingerOf(m.lineup.Config(), new(m.lineup.Settings(channel))) == 0 {
+		generation = 0
+	}
+	m.Moves.Defer(channel, generation)
+	return generation != 0
+}
+
 // RunningChannels implements [fleet.Origin].
 func (m movable) RunningChannels() []string { return m.lineup.Origin.RunningChannels() }
 

@@ -58,17 +58,18 @@ func inWorld(t *testing.T, story func(w *world)) {
 type node struct {
 	*fleet.Fleet
 	records.Store
-	w       *world
-	name    string
-	cut     atomic.Bool  // from the database
-	frozen  atomic.Bool  // it responds to no other node
-	moved   atomic.Bool  // to another database, where the others have no lease yet
-	slow    atomic.Bool  // it responds to viewers after 2 s
-	silent  atomic.Bool  // its channels have no segments
-	noted   atomic.Int64 // bytes of the leases' notes that it has written or read
-	kill    func()
-	viewers web.Handler
-	take    fleet.Taker
+	w         *world
+	name      string
+	cut       atomic.Bool  // from the database
+	frozen    atomic.Bool  // it responds to no other node
+	moved     atomic.Bool  // to another database, where the others have no lease yet
+	slow      atomic.Bool  // it responds to viewers after 2 s
+	silent    atomic.Bool  // its channels have no segments
+	noted     atomic.Int64 // bytes of the leases' notes that it has written or read
+	deferrals atomic.Int64 // calls of Defer
+	kill      func()
+	viewers   web.Handler
+	take      fleet.Taker
 
 	onAir     map[string]uint64 // generations
 	inherited map[string]string // checkpoints
@@ -137,9 +138,14 @@ func (n *node) Continue(channel string, generation uint64, checkpoint []byte) er
 	return nil
 }
 
+func (n *node) Defer(channel string, generation uint64) bool {
+	n.deferrals.Add(1)
+	return strings.HasPrefix(channel, "on-demand")
+}
+
 func (n *node) Checkpoint(channel string) []byte {
 	defer n.w.lock()()
-	if channel == n.removed {
+	if channel == n.removed || strings.HasPrefix(channel, "on-demand") && n.onAir[channel] == 0 {
 		return nil
 	}
 	return fmt.Appendf(nil, "%s, on air: %v", n.name, n.onAir[channel] != 0)
@@ -884,4 +890,48 @@ func TestEachChannelHasOnePlaceWhateverHappens(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Most channels of a partner's list are never watched. They cost an origin nothing, and do not delay a failover.
+func TestChannelsOnDemandCostNothingUntilTheyStart(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1 := w.start("o1", usual)
+		w.add(small, "on-demand-1", "on-demand-2", "open")
+		o2 := w.start("o2", usual)
+		w.has("o1: open; o2:")
+		unlock := w.lock()
+		o1.onAir["on-demand-2"] = 1 // a viewer opens it
+		unlock()
+		settle()
+		before := o1.deferrals.Load()
+		time.Sleep(20 * time.Second)
+		if n := o1.deferrals.Load() - before; n != 2*10 {
+			w.Errorf("ten sweeps have visited %d channels, want the two that run", n)
+		}
+
+		o1.kill()
+		settle()
+		w.has("o2: on-demand-2 open")
+		if got := o2.inherited["on-demand-2"]; got != "o1, on air: true" || o2.Generation("on-demand-1") != 2 {
+			w.Errorf("the watched one has inherited %q, and the other has generation %d", got, o2.Generation("on-demand-1"))
+		}
+	})
+}
+
+// An encoder that is being stopped may still start a channel at the origin that it has left.
+func TestAChannelOnDemandThatStartsAfterItsMoveIsYielded(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1 := w.start("o1", usual)
+		w.add(small, "on-demand")
+		w.start("o2", usual)
+		settle()
+		if _, err := o1.Move(w.Context(), "on-demand", "o2", true); err != nil {
+			w.Fatal(err)
+		}
+		unlock := w.lock()
+		o1.onAir["on-demand"] = 1
+		unlock()
+		settle()
+		w.has("o1:; o2:")
+	})
 }

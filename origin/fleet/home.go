@@ -41,8 +41,8 @@ func (p *plan) homeAfter(old, next Placement) Site {
 
 // awayFromHome returns the channels whose homes take channels again, in order.
 func (v *view) awayFromHome() (channels []string) {
-	for name, s := range v.placed.All() {
-		if home := s.value.Home; v.plan.isOpen(home.Origin, home.Encoder) && !v.plan.isRemoved(&v.facts, name) {
+	for name := range v.plan.displaced.All() {
+		if home := v.placed.Get(name).value.Home; v.plan.isOpen(home.Origin, home.Encoder) && !v.plan.isRemoved(&v.facts, name) {
 			channels = append(channels, name)
 		}
 	}

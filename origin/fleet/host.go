@@ -22,6 +22,8 @@ type Origin interface {
 	Checkpoint(channel string) []byte
 	Yield(channel string)
 	Runs(channel string) bool
+	// Defer is [origin.Moves.Defer] for a channel on demand, and undoes that for any other. It reports whether it is one.
+	Defer(channel string, generation uint64) bool
 	// RunningChannels returns the channels that it has.
 	RunningChannels() []string
 	// Idle reports whether a channel has nothing for viewers, and no state that an operator set.
@@ -35,6 +37,7 @@ type host struct {
 	faults faultlog.Log
 
 	held     map[string]uint64     // the generations that the origin has; 0: it has yielded the channel
+	watched  map[string]bool       // the channels that a sweep visits besides the running ones: all but those that rest
 	saved    map[string]checkpoint // of its channels, and for a while of those that have left
 	idle     map[string]time.Time  // since when a channel has been idle and without a definition
 	swept    time.Time
@@ -70,7 +73,7 @@ const (
 )
 
 func newHost(o *Options) *host {
-	return &host{o: o, held: map[string]uint64{}, saved: map[string]checkpoint{},
+	return &host{o: o, held: map[string]uint64{}, watched: map[string]bool{}, saved: map[string]checkpoint{},
 		changes:  supplement{suffix: "+changes", channels: map[string]bool{}},
 		arrivals: supplement{suffix: "+arrivals", channels: map[string]bool{}}}
 }
@@ -87,7 +90,11 @@ func (h *host) follow(ctx context.Context, old, v *view) {
 	}
 	var moved []string
 	for _, name := range v.changed {
-		if !v.publishes(name) || h.held[name] == v.placed.Get(name).value.Generation {
+		if !v.publishes(name) {
+			continue
+		}
+		h.watched[name] = true
+		if h.held[name] == v.placed.Get(name).value.Generation {
 			continue
 		}
 		if isNew(old, v, name) {
@@ -115,7 +122,7 @@ func (h *host) yieldLost(v *view, names []string) (left bool) {
 				left = true
 			}
 		}
-		if !placed {
+		if !placed || h.held[name] == 0 && !h.o.Origin.Runs(name) { // a late upload may still start it
 			delete(h.held, name)
 		}
 	}
@@ -130,13 +137,22 @@ func isNew(old, v *view, name string) bool {
 
 // take has the origin continue a channel that has come here.
 func (h *host) take(v *view, name string, from checkpoint) {
+	h.held[name] = v.placed.Get(name).value.Generation
+	if from.Data == nil && h.rests(v, name) {
+		return
+	}
 	from.at = time.Now()
 	h.saved[name] = from
-	h.held[name] = v.placed.Get(name).value.Generation
 	h.start(v, name, from.Data)
 	h.note(name, h.held[name], false)
 	h.arrivals.channels[name], h.changes.channels[name] = true, true
 	h.unsaved = true
+}
+
+// rests reports whether a channel that the origin holds is on demand and has not started. The origin starts it by itself, so
+// until then it needs no checkpoint and no sweep.
+func (h *host) rests(v *view, name string) bool {
+	return h.o.Origin.Defer(name, h.held[name]) && v.defines(name) && !h.o.Origin.Runs(name)
 }
 
 // start has the origin continue a channel that it holds. It reports false for one that was removed.
@@ -314,11 +330,17 @@ func (h *host) sweep(ctx context.Context, v *view) map[string]Placement {
 		}
 		return nil
 	}
-	h.yieldLost(v, h.o.Origin.RunningChannels()) // one may have started here since its placement, as a copy of a peer's
+	running := h.o.Origin.RunningChannels()
+	h.yieldLost(v, running) // one may have started here since its placement, as a copy of a peer's
 	idle, changed := map[string]time.Time{}, map[string]Placement{}
-	for name, generation := range h.held {
+	watched := map[string]bool{}
+	for _, name := range distinct(running, slices.Collect(maps.Keys(h.watched))) {
+		generation := h.held[name]
+		if generation == 0 || h.rests(v, name) {
+			continue
+		}
+		watched[name] = true
 		switch {
-		case generation == 0:
 		case !v.defines(name) && h.o.Origin.Idle(name):
 			idle[name] = cmp.Or(h.idle[name], now)
 			if now.Sub(idle[name]) >= releaseAfter {
@@ -333,6 +355,7 @@ func (h *host) sweep(ctx context.Context, v *view) map[string]Placement {
 		}
 	}
 	h.idle, h.swept = idle, now
+	h.watched = watched
 	h.saveSwept(ctx, v)
 	return changed
 }

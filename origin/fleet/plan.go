@@ -76,6 +76,7 @@ type plan struct {
 	// These follow from the records, before any move.
 	wants     cowmap.Map[Want]
 	undefined cowmap.Map[bool] // the placed channels that neither the API nor a config file defines
+	displaced cowmap.Map[bool] // the channels that have a home elsewhere
 	unsettled map[string]bool  // the channels that cannot stay as they are
 	usage     map[string]usage // by node group
 }
@@ -110,6 +111,7 @@ func (p *plan) after(old, k *facts, changed []string) *plan {
 	next.unsettled = maps.Clone(p.unsettled)
 	wants := make(map[string]*Want, len(changed))
 	undefined := make(map[string]*bool, len(changed))
+	displaced := make(map[string]*bool, len(changed))
 	for _, name := range changed {
 		next.addUsage(old, name, -1)
 		next.addUsage(k, name, 1)
@@ -118,9 +120,14 @@ func (p *plan) after(old, k *facts, changed []string) *plan {
 		if k.placed.Has(name) && !next.defines(k, name) {
 			undefined[name] = new(true)
 		}
+		displaced[name] = nil
+		if k.placed.Get(name).value.Home != (Site{}) {
+			displaced[name] = new(true)
+		}
 	}
 	next.wants = p.wants.With(wants)
 	next.undefined = p.undefined.With(undefined)
+	next.displaced = p.displaced.With(displaced)
 	for _, name := range changed {
 		delete(next.unsettled, name)
 		if !next.isSettled(k, name) {

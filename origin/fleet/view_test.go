@@ -37,6 +37,9 @@ func changeAtRandom(k *facts, p *plan, random *rand.Rand, version int64) {
 	node := func() string { return fmt.Sprint("n", random.IntN(3)) }
 	want := Want{Cost: float64(random.IntN(100)) / 3, Pushed: random.IntN(4) == 0}
 	placement := Placement{Origin: node(), Encoder: node(), Generation: random.Uint64N(3), Want: want}
+	if version%2 == 0 {
+		placement.Home = Site{placement.Encoder, placement.Encoder}
+	}
 	next := *k.pulse
 	k.pulse = &next
 	switch random.IntN(12) {
@@ -71,6 +74,7 @@ func summaryOf(v *view) map[string]any {
 	return map[string]any{
 		"placed":    maps.Collect(v.placed.All()),
 		"directory": string(encode(v.directory)),
+		"displaced": maps.Collect(v.plan.displaced.All()),
 		"wants":     maps.Collect(v.plan.wants.All()),
 		"undefined": maps.Collect(v.plan.undefined.All()),
 		"usage":     used,

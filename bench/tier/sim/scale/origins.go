@@ -54,6 +54,9 @@ type placed struct {
 	*origin.Origin
 }
 
+// Defer implements [fleet.Origin]. No channel of a simulation is on demand.
+func (placed) Defer(string, uint64) bool { return false }
+
 // Idle implements [fleet.Origin]. The channels of a simulation never end.
 func (placed) Idle(string) bool { return false }
 
