@@ -40,10 +40,14 @@ func startService(ctx context.Context, t testing.TB, weir string, origins, size 
 	s := &service{t: t, ctx: ctx, values: map[string]string{"partner": partner.URL, "dir": dir}}
 	s.must(os.WriteFile(filepath.Join(dir, "subscribers.csv"), subscribersCSV(size), 0o600))
 	s.options = served.Options{Weir: weir, State: t.TempDir(), OnlyWarnings: true, Config: fmt.Sprintf(
-		"edge: {overload: {processor_percent: 0}}\norigin: {ingest: {max_channels: %d}, encoder: {hardware: 'off'}}\n", size+100)}
+		"edge: {overload: {processor_percent: 0}}\norigin:\n  ingest: {max_channels: %d}\n  encoder: {hardware: 'off'}\n", size+100)}
+	if origins > 2 { // a channel on demand counts with 0.1 % of a core
+		s.options.Config += fmt.Sprintf("  fleet: {capacity: %d}\n", size/10+100)
+	}
 	videos.List(t, filepath.Join(s.options.State, "origin"), size)
 	s.machines = []*served.Node{served.Start(t, s.options)}
 	if origins > 2 {
+		s.do("weir invite origin --address 127.0.0.1") // or the move guesses another, and the fleet's listener keeps that
 		s.do("weir store move --database " + pgserver.Start(t).URL)
 	}
 	for range origins - 1 {
