@@ -935,3 +935,25 @@ func TestAChannelOnDemandThatStartsAfterItsMoveIsYielded(t *testing.T) {
 		w.has("o1:; o2:")
 	})
 }
+
+// The lease of a dead origin keeps its checkpoints. Numbers that follow from those may be below the ones that viewers have.
+func TestAChannelOnDemandDoesNotContinueFromAnOutdatedCheckpoint(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1 := w.start("o1", usual)
+		w.add(small, "on-demand")
+		o2 := w.start("o2", usual)
+		unlock := w.lock()
+		o1.onAir["on-demand"] = 1
+		unlock()
+		settle()
+		o1.kill()
+		settle()
+		w.has("o2: on-demand")
+		o2.Yield("on-demand") // as its origin deletes it when it is unused
+		time.Sleep(time.Hour)
+		w.start("o3", usual)
+		o2.kill()
+		settle()
+		w.has("o3:")
+	})
+}

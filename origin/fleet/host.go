@@ -67,6 +67,8 @@ const (
 	sweepEvery   = 2 * time.Second
 	keepFormer   = time.Minute // for the successor to read
 	releaseAfter = time.Minute // an idle channel loses its node group
+	// An older checkpoint does not count for a channel on demand, which may have started again by the clock since.
+	outdatedAfter = 30 * time.Minute
 	// Of more than manyCheckpoints, a sweep stores those that have changed, and the others only after saveAllEvery.
 	manyCheckpoints = 500
 	saveAllEvery    = keepFormer / 4
@@ -138,7 +140,7 @@ func isNew(old, v *view, name string) bool {
 // take has the origin continue a channel that has come here.
 func (h *host) take(v *view, name string, from checkpoint) {
 	h.held[name] = v.placed.Get(name).value.Generation
-	if from.Data == nil && h.rests(v, name) {
+	if (from.Data == nil || time.Since(from.at) > outdatedAfter) && h.rests(v, name) {
 		return
 	}
 	from.at = time.Now()
@@ -220,6 +222,7 @@ func (h *host) read(ctx context.Context) map[string]checkpoint {
 		}
 		for name, c := range all {
 			if have := latest[name]; c.Data != nil && (c.Generation > have.Generation || c.Generation == have.Generation && !have.Final) {
+				c.at = time.Now().Add(l.For - keepFormer)
 				latest[name] = c
 			}
 		}
@@ -336,7 +339,11 @@ func (h *host) sweep(ctx context.Context, v *view) map[string]Placement {
 	watched := map[string]bool{}
 	for _, name := range distinct(running, slices.Collect(maps.Keys(h.watched))) {
 		generation := h.held[name]
-		if generation == 0 || h.rests(v, name) {
+		if generation == 0 {
+			continue
+		}
+		if h.rests(v, name) {
+			delete(h.saved, name) // its next numbers follow from the clock
 			continue
 		}
 		watched[name] = true
