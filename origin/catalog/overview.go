@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -41,17 +40,22 @@ func (o Overview) FilmTitle(name string) string {
 }
 
 // Channels returns all channels in the order that apps get, and then the hidden ones. The caller must not change them.
-func (o Overview) Channels() []Item { return o.v.withChannels().channelItems() }
+func (o Overview) Channels() []Item { return o.v.channelItems() }
 
 func (v *view) listChannelItems() []Item {
-	all := make([]Item, 0, len(v.channels))
-	for _, c := range v.all.channels {
-		all = append(all, itemOf(c.Name, &c.Listing))
-	}
-	for _, name := range slices.Sorted(maps.Keys(v.channels)) {
-		if c := v.channels[name]; c.Hidden {
-			all = append(all, itemOf(name, &c.Listing))
+	var shown, hidden []*channel
+	for _, c := range v.table.all() {
+		if c.Hidden {
+			hidden = append(hidden, c)
+		} else {
+			shown = append(shown, c)
 		}
+	}
+	slices.SortFunc(shown, compareChannels)
+	slices.SortFunc(hidden, func(a, b *channel) int { return strings.Compare(a.Name, b.Name) })
+	all := make([]Item, 0, len(shown)+len(hidden))
+	for _, c := range append(shown, hidden...) {
+		all = append(all, itemOf(c.Name, &c.Listing))
 	}
 	return all
 }

@@ -60,10 +60,17 @@ func (v *view) listChannels() {
 			v.all.channels = append(v.all.channels, c)
 		}
 	}
-	slices.SortStableFunc(v.all.channels, func(a, b *channel) int {
-		return cmp.Or(cmp.Compare(cmp.Or(a.Number, math.MaxInt), cmp.Or(b.Number, math.MaxInt)), cmp.Compare(a.SubNumber, b.SubNumber),
-			cmp.Compare(cmp.Or(a.Order, math.MaxInt), cmp.Or(b.Order, math.MaxInt)), cmp.Compare(a.order, b.order))
-	})
+	slices.SortFunc(v.all.channels, compareChannels)
+}
+
+// compareChannels gives the order in which apps get channels.
+func compareChannels(a, b *channel) int {
+	by := cmp.Or(cmp.Compare(cmp.Or(a.Number, math.MaxInt), cmp.Or(b.Number, math.MaxInt)), cmp.Compare(a.SubNumber, b.SubNumber),
+		cmp.Compare(cmp.Or(a.Order, math.MaxInt), cmp.Or(b.Order, math.MaxInt)))
+	if by != 0 { // comparing the texts would take most of the time
+		return by
+	}
+	return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(a.Name, b.Name))
 }
 
 // programmes returns those of a channel that overlap [from, to), one for each time.

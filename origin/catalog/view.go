@@ -37,10 +37,10 @@ type view struct {
 	recordings []*Recording // that are pending or have failed, by start
 	hour       time.Time    // from which generated programmes count; zero: the present one
 
-	withChannels func() *view // returns a view that also has what follows; made at the first call
-	channels     map[string]*channel
-	all          list          // what is not hidden; it has videos only after withLists
 	channelItems func() []Item // made at the first call
+	withChannels func() *view  // returns a view that also has what follows; made at the first call
+	channels     map[string]*channel
+	all          list // what is not hidden; it has videos only after withLists
 
 	// withLists sets what follows.
 	stored      []Film             // of the library
@@ -97,10 +97,10 @@ func newView(from sources, all *entries, library Library, last *view) *view {
 	default:
 		v.table = last.table
 	}
+	v.channelItems = sync.OnceValue(v.listChannelItems)
 	v.withChannels = sync.OnceValue(func() *view {
 		l := &view{sources: from, entries: all, library: library, serveImage: v.serveImage, named: v.named, table: v.table}
 		l.listChannels()
-		l.channelItems = sync.OnceValue(l.listChannelItems)
 		return l
 	})
 	return v
