@@ -13,20 +13,22 @@ type roster struct {
 
 // place gives a name the place of a channel, or with nil none.
 func (r *roster) place(name string, c *running) {
+	var state State
+	if c != nil {
+		state = c.stateAtRest()
+	}
 	delete(r.lively, name)
-	for state, names := range r.resting {
-		r.resting[state] = without(names, name)
-	}
-	if c == nil {
-		return
-	}
-	state := c.stateAtRest()
-	if state == "" {
+	if c != nil && state == "" {
 		r.lively[name] = true
-		return
 	}
-	at, _ := slices.BinarySearch(r.resting[state], name)
-	r.resting[state] = slices.Insert(r.resting[state], at, name)
+	for _, s := range []State{Idle, Stopped} {
+		switch at, found := slices.BinarySearch(r.resting[s], name); {
+		case found && s != state:
+			r.resting[s] = slices.Delete(r.resting[s], at, at+1)
+		case !found && s == state:
+			r.resting[s] = slices.Insert(r.resting[s], at, name)
+		}
+	}
 }
 
 // Awake returns the channels that may not be resting, in no order.
@@ -66,13 +68,13 @@ func (e *Encoder) Outline(detailed map[string]bool) (others []Status, resting ma
 	}
 	names := slices.Sorted(maps.Keys(described))
 	for state := range resting {
-		resting[state] = without(resting[state], names...)
+		resting[state] = without(resting[state], names)
 	}
 	return others, resting
 }
 
 // without deletes some sorted names from others.
-func without(names []string, some ...string) []string {
+func without(names, some []string) []string {
 	kept := names[:0]
 	for _, name := range some {
 		at, found := slices.BinarySearch(names, name)
