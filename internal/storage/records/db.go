@@ -62,6 +62,7 @@ type DB struct {
 	mirror  Mirror
 
 	wasSealed  bool                  // so the start has not verified the file
+	wasSlow    atomic.Bool           // the last commit may have reached the file too late for its seal
 	isSuspect  atomic.Bool           // something could not be read, so the next start has to
 	suspected  chan struct{}         // is closed with isSuspect; nil: the file is another's, and is only read
 	lateDamage atomic.Pointer[error] // what was found after the start
@@ -203,6 +204,7 @@ func (db *DB) update(f func(*txn) error) error {
 		written = t.batch()
 		return db.renewSeal(&t)
 	}
+	began := time.Now()
 	err := guarded(db.bolt.Update, do)
 	if isFull(err) && os.Remove(db.opts.File+ReserveSuffix) == nil {
 		err = guarded(db.bolt.Update, do)
@@ -211,6 +213,7 @@ func (db *DB) update(f func(*txn) error) error {
 		return db.failure("write", err)
 	}
 	db.lastBatch.Store(written)
+	db.wasSlow.Store(time.Since(began) >= sealWithin)
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	db.is, db.at = t.is, t.at

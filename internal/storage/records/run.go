@@ -42,6 +42,7 @@ func (db *DB) Run(ctx context.Context) error {
 			faults.Any("mark").Warn(db.opts.Log, "cannot tell the bucket how far this store is, retrying", "error", err)
 		}
 		backoff.Sleep(ctx, cursorEvery)
+		db.sealIfLate()
 		if err == nil {
 			select {
 			case <-changed:
@@ -50,6 +51,7 @@ func (db *DB) Run(ctx context.Context) error {
 		}
 	}
 	<-ctx.Done()
+	db.sealIfLate()
 	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWithin)
 	defer cancel()
 	_ = db.renewCursor(leaving) // an older cursor only misses that a very recent copy was restored

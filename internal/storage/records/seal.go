@@ -16,7 +16,7 @@ const (
 	sealKey = "seal" // in metaBucket
 	// sealFrom is the size from which a file has a seal. A smaller one is verified in a moment.
 	sealFrom = 16 << 20
-	// sealWithin is how long a commit may take to reach the file. After a slower one the next start verifies the file.
+	// sealWithin is how long a commit may take to reach the file. A slower one leaves no valid seal.
 	sealWithin = time.Second
 	// verifyAfter is how long a DB that was opened by its seal leaves the disk and the processor to the rest of the start.
 	verifyAfter = 2 * time.Minute
@@ -82,6 +82,13 @@ func (db *DB) keepSound(ctx context.Context) {
 		db.breakSeal()
 		db.lateDamage.Store(&err)
 		db.opts.Log.Error("the file of records is damaged: restart the origin", "file", db.opts.File, "error", err)
+	}
+}
+
+// sealIfLate makes up for a slow commit, as beside the writing of a large EPG, so that the next start need not verify the file.
+func (db *DB) sealIfLate() {
+	if db.wasSlow.Load() {
+		db.sealIfLarge()
 	}
 }
 

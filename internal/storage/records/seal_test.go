@@ -176,3 +176,30 @@ func TestAVerifiedFileIsSealed(t *testing.T) {
 		t.Errorf("sealed at first %v, and then %v", db.wasSealed, again.wasSealed)
 	}
 }
+
+// A disk that was busy at the last change does not slow the next start.
+func TestASlowCommitIsSealedAgain(t *testing.T) {
+	file := sealedFile(t, false)
+	synctest.Test(t, func(t *testing.T) {
+		db := reopen(t, file)
+		db.bolt.NoSync = true
+		db.wasSealed = true // else Run seals it anyway
+		commits := func() (n int) {
+			check(t, db.view(func(t *txn) error { n = t.ID(); return nil }))
+			return n
+		}
+		f := func(takes time.Duration, want int) {
+			t.Helper()
+			check(t, db.update(func(*txn) error { time.Sleep(takes); return nil }))
+			before := commits()
+			ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+			defer stop()
+			check(t, db.Run(ctx))
+			if got := commits() - before; got != want {
+				t.Errorf("%d commits follow one of %v, want %d", got, takes, want)
+			}
+		}
+		f(0, 0)
+		f(2*sealWithin, 1)
+	})
+}
