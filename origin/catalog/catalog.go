@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -115,7 +116,8 @@ type Options struct {
 	// while nothing changes.
 	Contents func() *Contents
 	// Changes is called after each call of Contents. It returns the channels that were added, changed or removed (nil)
-	// since its last call, or since the Contents had Channels. So one change needs no new Contents. nil: there are none.
+	// since its last call, or since the Contents had Channels. So one change needs no new Contents. The catalogue may change
+	// the map. nil: there are none.
 	Changes func() map[string]*Channel
 	// Revision returns another number whenever a source of a channel has other programmes. nil: apps learn of those
 	// within a minute.
@@ -351,6 +353,9 @@ func (c *Catalog) view() *view {
 	var changed map[string]*Channel
 	if c.opts.Changes != nil {
 		changed = c.opts.Changes()
+	}
+	if c.current != nil && c.current.isContinuedBy(contents) {
+		maps.DeleteFunc(changed, c.current.table.has) // such as a new input, of which apps see nothing
 	}
 	if len(changed) > 0 {
 		c.changes++

@@ -72,3 +72,30 @@ func TestTheLineupFollowsTheClockWithoutAChange(t *testing.T) {
 		}
 	})
 }
+
+// A partner's new URLs must not make the origin write the lists for apps again, nor a video's title list the channels.
+func TestListsOutlastTheChangesThatDoNotConcernThem(t *testing.T) {
+	news := Channel{Name: "news", Listing: Listing{Tags: []string{"World"}}}
+	r := newRig(t, Contents{Channels: []Channel{news}, Films: []Film{{Name: "heat"}}})
+	var changed map[string]*Channel
+	r.opts.Changes = func() map[string]*Channel {
+		defer func() { changed = nil }()
+		return changed
+	}
+	first := r.listedView()
+
+	changed = map[string]*Channel{"news": new(news), "never-listed": nil}
+	same(t, r.listedView() == first, true)
+
+	r.must(r.EditVersion(KindFilm, "heat", "", Edit{Title: new("Heat")}))
+	same(t, r.listedView().all.films[0].Title, "Heat")
+	same(t, r.listedView().channelList == first.channelList, true)
+
+	news.Title = "News"
+	changed = map[string]*Channel{"news": new(news)}
+	same(t, r.listedView().all.channels[0].Title, "News")
+
+	r.change(func(c *Contents) { c.Channels = nil })
+	changed = map[string]*Channel{"news": new(news)}
+	same(t, len(r.listedView().all.channels), 1)
+}

@@ -19,19 +19,28 @@ const numberPrefix = "number "
 // one that the origin chooses is stored among the IDs, and stays when other channels come and go. It chooses none for a
 // channel that has an ID already, since that was its number in earlier releases.
 func (v *view) tunerNumbers() []string {
-	numbers, taken := make([]string, len(v.all.channels)), map[string]bool{}
-	for i, c := range v.all.channels {
-		if own := lineup.NumberText(c.Number, c.SubNumber); !taken[own] {
-			numbers[i], taken[own] = own, true
-		}
-	}
 	s, streamIDs := v.entries.ids, v.streamIDs()
 	if err := s.feed.Sync(context.Background()); err != nil {
 		v.entries.log.Warn("the stored IDs of the lineup could not be read", "error", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stored := map[string][]int{} // two origins may each have chosen one
+	if v.numbers == nil || v.numbersAt != s.revision {
+		v.numbers = s.number(v.inOrder, streamIDs)
+		v.numbersAt = s.revision
+	}
+	return v.numbers
+}
+
+// number works out the result of [view.tunerNumbers]. The caller holds s.mu.
+func (s *ids) number(channels []*channel, streamIDs map[int]string) []string {
+	numbers, taken := make([]string, len(channels)), map[string]bool{}
+	for i, c := range channels {
+		if own := lineup.NumberText(c.Number, c.SubNumber); !taken[own] {
+			numbers[i], taken[own] = own, true
+		}
+	}
+	stored := make(map[string][]int, 2*len(channels)) // two origins may each have chosen one
 	for n, name := range s.names {
 		if strings.HasPrefix(name, numberPrefix) || strings.HasPrefix(name, "/live/") {
 			stored[name] = append(stored[name], n)
@@ -39,7 +48,7 @@ func (v *view) tunerNumbers() []string {
 	}
 	isTaken := func(n int) bool { return taken[strconv.Itoa(n)] }
 	next := firstSpare
-	for i, c := range v.all.channels {
+	for i, c := range channels {
 		if numbers[i] != "" {
 			continue
 		}

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -41,37 +39,6 @@ type channel struct {
 // past returns how far back the EPG of a channel goes. It counts from the last whole hour, so programmes are kept
 // an hour longer.
 func (c *channel) past() time.Duration { return min(max(c.CatchUp, c.Keeps, minPast), maxPast) }
-
-// listChannels gives the view copies of the table's channels, with their IDs for apps.
-func (v *view) listChannels() {
-	v.channels = map[string]*channel{}
-	taken := map[string]bool{}
-	for _, c := range v.table.all() {
-		v.channels[c.Name] = new(*c)
-		taken[c.Name+idSuffix] = true
-	}
-	for _, name := range slices.Sorted(maps.Keys(v.channels)) {
-		c := v.channels[name]
-		c.id, c.Image = name+idSuffix, v.logoOf(c)
-		if key := guide.Key(c.GuideID); key != "" && !c.wantsNoGuide() && c.GuideShift == 0 && !c.Hidden && !taken[key] { // an HD and an SD channel may have one EPG
-			c.id, taken[key] = c.GuideID, true
-		}
-		if !c.Hidden {
-			v.all.channels = append(v.all.channels, c)
-		}
-	}
-	slices.SortFunc(v.all.channels, compareChannels)
-}
-
-// compareChannels gives the order in which apps get channels.
-func compareChannels(a, b *channel) int {
-	by := cmp.Or(cmp.Compare(cmp.Or(a.Number, math.MaxInt), cmp.Or(b.Number, math.MaxInt)), cmp.Compare(a.SubNumber, b.SubNumber),
-		cmp.Compare(cmp.Or(a.Order, math.MaxInt), cmp.Or(b.Order, math.MaxInt)))
-	if by != 0 { // comparing the texts would take most of the time
-		return by
-	}
-	return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(a.Name, b.Name))
-}
 
 // programmes returns those of a channel that overlap [from, to), one for each time.
 func (v *view) programmes(c *channel, from, to time.Time) []Programme {

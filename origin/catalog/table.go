@@ -3,8 +3,10 @@ package catalog
 import (
 	"cmp"
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"weir/origin/catalog/internal/guide"
 )
@@ -13,8 +15,9 @@ import (
 // however many there are. The views that follow each other share it.
 type table struct {
 	entries *entries
-	guide   *guide.Guide        // nil: there is no file
-	given   map[string]*Channel // before they were merged; guarded by [Catalog.mu]
+	guide   *guide.Guide                // nil: there is no file
+	given   map[string]*Channel         // before they were merged; guarded by [Catalog.mu]
+	listed  atomic.Pointer[channelList] // the last that was made of it
 
 	mu        sync.Mutex          // guards what follows
 	merged    map[string]*channel // each is replaced, and never changed
@@ -49,6 +52,10 @@ func (t *table) set(name string, c *Channel) {
 	}
 	t.refresh(name)
 }
+
+// has reports whether set would change nothing. It is false for a channel with sources of programmes, which cannot be
+// compared.
+func (t *table) has(name string, c *Channel) bool { return reflect.DeepEqual(t.given[name], c) }
 
 // refresh merges a channel anew.
 func (t *table) refresh(name string) {

@@ -39,8 +39,8 @@ type view struct {
 
 	channelItems func() []Item // made at the first call
 	withChannels func() *view  // returns a view that also has what follows; made at the first call
-	channels     map[string]*channel
-	all          list // what is not hidden; it has videos only after withLists
+	*channelList
+	all list // what is not hidden; it has videos only after withLists
 
 	// withLists sets what follows.
 	stored      []Film             // of the library
@@ -90,7 +90,7 @@ func newView(from sources, all *entries, library Library, last *view) *view {
 		}
 	}
 	switch {
-	case last == nil || last.contents != from.contents && !from.contents.KeepsChannels:
+	case last == nil || !last.isContinuedBy(from.contents):
 		v.table = newTable(channelsOf(from.contents), all, from.guide)
 	case last.guide != from.guide:
 		v.table = newTable(last.table.given, all, from.guide)
@@ -100,15 +100,19 @@ func newView(from sources, all *entries, library Library, last *view) *view {
 	v.channelItems = sync.OnceValue(v.listChannelItems)
 	v.withChannels = sync.OnceValue(func() *view {
 		l := &view{sources: from, entries: all, library: library, serveImage: v.serveImage, named: v.named, table: v.table}
-		l.listChannels()
+		l.channelList = l.listChannels()
+		l.all.channels = l.inOrder
 		return l
 	})
 	return v
 }
 
+// isContinuedBy reports whether some contents leave the view's channels as they are.
+func (v *view) isContinuedBy(next *Contents) bool { return v.contents == next || next.KeepsChannels }
+
 // withLists returns a view that also lists the videos of the contents and these of the library.
 func (v *view) withLists(stored []Film) *view {
-	l := &view{sources: v.sources, entries: v.entries, library: v.library, named: v.named, channels: v.channels, all: v.all,
+	l := &view{sources: v.sources, entries: v.entries, library: v.library, named: v.named, channelList: v.channelList, all: v.all,
 		serveImage: v.serveImage, table: v.table, stored: stored, tags: map[string]*list{},
 		series: map[string]*series{}, documents: map[string]*document{}}
 	films := make([]film, 0, len(v.contents.Films)+len(stored))
@@ -129,7 +133,7 @@ func (v *view) withLists(stored []Film) *view {
 
 // inHour returns a view of the same channels, whose generated programmes count from an hour.
 func (v *view) inHour(hour time.Time) *view {
-	return &view{sources: v.sources, entries: v.entries, library: v.library, named: v.named, channels: v.channels, all: v.all,
+	return &view{sources: v.sources, entries: v.entries, library: v.library, named: v.named, channelList: v.channelList, all: v.all,
 		serveImage: v.serveImage, table: v.table, hour: hour}
 }
 
