@@ -73,10 +73,12 @@ func features() []feature {
 		{"API: remove a subscriber", change, "DELETE " + api + "/subscribers/new$i"},
 		{"API: change a package", change, `PUT ` + api + `/packages/basic {"groups": ["Group 1"], "videos": ["video-0000$i"]}`},
 		{"API: add a channel", change, `PUT ` + api + `/channels/new$i/encoder {"input": ["$partner/new.m3u8"], "on_demand": true}`},
+		{"API: change a channel's input", change, `PUT ` + api + `/channels/new$i/encoder {"input": ["$partner/other.m3u8"], "on_demand": true}`},
 		{"API: remove a channel", change, "DELETE " + api + "/channels/new$i"},
 		{"API: rename a channel", change, `PATCH ` + api + `/catalog/channels/channel-0 {"title": "Name $i", "stream_id": 7}`},
 		{"API: rename a video", change, `PATCH ` + api + `/catalog/films/video-00001 {"title": "Name $i"}`},
 		{"API: change a setting", change, `PATCH ` + api + `/settings {"set": {"brand.name": "Name $i"}}`},
+		{"API: change a default of channels", change, `PATCH ` + api + `/settings {"set": {"channels.defaults.linger": "7${i}s"}}`},
 		{"API: make a stream key", change, `POST ` + api + `/publishers {"name": "studio$i", "channels": ["studio$i"]}`},
 		{"API: make a link", change, `POST ` + api + `/links {"all": true}`},
 		{"API: revoke tokens", change, `POST ` + api + `/revocations {"subject": "gone$i"}`},
@@ -145,7 +147,7 @@ func (m *meter) measure(f feature) figure {
 	switch f.kind {
 	case rest:
 		m.settle()
-		m.idle = min(m.load(4*time.Second), m.load(4*time.Second)) // the first may have the end of earlier work
+		m.idle = min(m.load(5*time.Second), m.load(5*time.Second)) // one may have a garbage collection
 		return figure{f.what, 100 * m.idle, "%"}
 	case read:
 		m.doAll(f, times)
@@ -170,10 +172,16 @@ func (m *meter) doAll(f feature, i int) {
 	}
 }
 
-// settle waits until the service is about as idle as before, but only for 10 s, since a change may leave it busier for good.
+// settle waits until the service has been about as idle as before for 2.5 s, in which edges fetch a new lineup. It
+// waits only for 30 s, since a change may leave the service busier for good.
 func (m *meter) settle() {
-	for range 20 {
-		if m.load(500*time.Millisecond) < 1.5*m.idle+0.02 {
+	quiet := 0
+	for range 60 {
+		quiet++
+		if m.load(500*time.Millisecond) > 1.5*m.idle+0.02*float64(len(m.machines)) {
+			quiet = 0
+		}
+		if quiet == 5 {
 			return
 		}
 	}

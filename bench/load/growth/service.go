@@ -40,7 +40,7 @@ func startService(ctx context.Context, t testing.TB, weir string, origins, size 
 	s := &service{t: t, ctx: ctx, values: map[string]string{"partner": partner.URL, "dir": dir}}
 	s.must(os.WriteFile(filepath.Join(dir, "subscribers.csv"), subscribersCSV(size), 0o600))
 	s.options = served.Options{Weir: weir, State: t.TempDir(), OnlyWarnings: true, Config: fmt.Sprintf(
-		"edge: {overload: {processor_percent: 0}}\norigin:\n  ingest: {max_channels: %d}\n  encoder: {hardware: 'off'}\n", size+100)}
+		"edge: {overload: {processor_percent: 0}}\norigin:\n  ingest: {max_channels: %d}\n  encoder: {hardware: 'off'}\n  catalog: {max_age: 1s}\n", size+100)}
 	if origins > 2 { // a channel on demand counts with 0.1 % of a core
 		s.options.Config += fmt.Sprintf("  fleet: {capacity: %d}\n", size/10+100)
 	}
