@@ -279,7 +279,7 @@ func (f *Fleet) step(ctx context.Context) error {
 	if !f.known.pulse.steady || v.placer != f.o.Name {
 		return nil
 	}
-	if err := f.write(ctx, v.plan.moves); err != nil {
+	if err := f.write(ctx, f.urgent(ctx, v.plan.moves)); err != nil { // the next step writes the others
 		return err
 	}
 	if err := f.settle(ctx); err != nil {
@@ -291,6 +291,27 @@ func (f *Fleet) step(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// manyMoves is how many moves are written together however urgent they are.
+const manyMoves = 200
+
+// urgent leaves out of many moves those of the channels on demand that have not started, unless there are no others.
+// Viewers would otherwise wait until thousands of those are stored and read.
+func (f *Fleet) urgent(ctx context.Context, moves map[string]Placement) map[string]Placement {
+	if len(moves) <= manyMoves || f.host == nil {
+		return moves
+	}
+	latest, first := f.host.read(ctx), map[string]Placement{}
+	for name, p := range moves {
+		if !p.Want.Local || latest[name].Data != nil {
+			first[name] = p
+		}
+	}
+	if len(first) == 0 {
+		return moves
+	}
+	return first
 }
 
 // catchUp reads the node's copy of the records, and has the origin and the encoder follow it. It does not wait for the

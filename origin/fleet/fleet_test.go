@@ -35,6 +35,8 @@ type world struct {
 	leases recordstest.MemoryLeases
 	down   atomic.Bool // the database
 
+	perChange atomic.Int64 // how long it takes to store one, in nanoseconds
+
 	mu    sync.Mutex // guards what follows, and the origins of the nodes
 	nodes map[string]*node
 	added cowmap.Map[fleet.Want]
@@ -89,6 +91,7 @@ func (n *node) Write(ctx context.Context, changes ...records.Change) error {
 	if n.away() {
 		return errNoDatabase
 	}
+	time.Sleep(time.Duration(len(changes)) * time.Duration(n.w.perChange.Load()))
 	return n.Store.Write(ctx, changes...)
 }
 
@@ -905,8 +908,8 @@ func TestChannelsOnDemandCostNothingUntilTheyStart(t *testing.T) {
 		settle()
 		before := o1.deferrals.Load()
 		time.Sleep(20 * time.Second)
-		if n := o1.deferrals.Load() - before; n != 2*10 {
-			w.Errorf("ten sweeps have visited %d channels, want the two that run", n)
+		if n := o1.deferrals.Load() - before; n < 2*9 || n > 2*11 { // a sweep may fall on either end
+			w.Errorf("about ten sweeps have visited %d channels, want the two that run", n)
 		}
 
 		o1.kill()
@@ -956,4 +959,35 @@ func TestAChannelOnDemandDoesNotContinueFromAnOutdatedCheckpoint(t *testing.T) {
 		settle()
 		w.has("o3:")
 	})
+}
+
+func TestChannelsThatRunMoveBeforeHundredsThatRest(t *testing.T) {
+	f := func(within time.Duration, stop func(*node)) {
+		inWorld(t, func(w *world) {
+			o2 := w.start("o2", usual)
+			names := make([]string, 300)
+			for i := range names {
+				names[i] = fmt.Sprint("on-demand-", i)
+			}
+			w.add(fleet.Want{Local: true}, names...)
+			w.add(small, "open")
+			o1 := w.start("o1", usual)
+			unlock := w.lock()
+			o2.onAir["on-demand-99"] = 1
+			unlock()
+			settle()
+			w.perChange.Store(int64(10 * time.Millisecond))
+			go stop(o2)
+			time.Sleep(within)
+			if got := fmt.Sprint(o1.RunningChannels()); got != "[on-demand-99 open]" {
+				w.Errorf("after %v the next origin runs %s", within, got)
+			}
+			settle()
+			if n := o1.Published(); n != 301 {
+				w.Errorf("it has %d channels in the end", n)
+			}
+		})
+	}
+	f(5*time.Second, func(n *node) { n.kill() })
+	f(2*time.Second, func(n *node) { n.Leave(n.w.Context()) })
 }

@@ -186,13 +186,17 @@ func (f *Fleet) setDrained(ctx context.Context, node string, drained bool) error
 
 // evacuate writes the moves that the plan has for a node's channels.
 func (f *Fleet) evacuate(ctx context.Context, node string) error {
-	return f.place(ctx, func(v *view) map[string]Placement {
+	all := func(v *view) map[string]Placement {
 		group, moves := groupOf(node, new(v.nodes[node].value)), maps.Clone(v.plan.moves)
 		maps.DeleteFunc(moves, func(name string, _ Placement) bool {
 			return v.placed.Get(name).value.Origin != group && v.placed.Get(name).value.Encoder != group
 		})
 		return moves
-	})
+	}
+	if err := f.place(ctx, func(v *view) map[string]Placement { return f.urgent(ctx, all(v)) }); err != nil {
+		return err
+	}
+	return f.place(ctx, all)
 }
 
 // Remove forgets a dead node, and the channels that only its config file has.
