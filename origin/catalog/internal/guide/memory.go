@@ -22,8 +22,8 @@ func (p *parser) checkMemory() error {
 	return p.wants.CheckMemory(int64(p.kept*atOrigin+len(p.ids)*ofStation), "reading on needs", shortenOrGrow)
 }
 
-// admit refuses a reading whose programmes do not fit beside those of the one before, which may be nil. There must be
-// room for its own successor too, or it would be the last.
+// admit refuses a reading unless there is room for the programmes that it adds to the one before, which may be nil, and
+// for their renewal. To refuse one that adds none would free nothing: an edge renews the last good EPG each hour too.
 func (w *Wants) admit(r, before *reading) error {
 	if w.CheckMemory == nil {
 		return nil
@@ -34,7 +34,7 @@ func (w *Wants) admit(r, before *reading) error {
 	}
 	need := added * atOrigin
 	if w.WithEdge {
-		need += added*atEdge + r.programmes*inRenewal
+		need += added * (atEdge + inRenewal)
 	}
 	return w.CheckMemory(int64(need), fmt.Sprintf("its %d programmes need", r.programmes), shortenOrGrow)
 }

@@ -288,9 +288,10 @@ func TestASourceThatDoesNotFitIntoTheMemoryIsRefused(t *testing.T) {
 	}
 	r.wants.Sources = []string{r.write("a.xml", file("UTF-8", on(1, "a")))}
 	r.has("a", "")
-	free = inRenewal
+	free = 0 // the edge renews its guide just now, which it would also do for the last good EPG
 	r.write("a.xml", file("UTF-8", on(1, "next")))
 	r.has("next", "")
+	free = atOrigin + atEdge + inRenewal - 1
 	r.write("a.xml", file("UTF-8", on(1, "one"), on(2, "two")))
 	r.has("next", "its 2 programmes need more")
 	r.write("a.xml", file("UTF-8", strings.Repeat(on(1, "same"), checkEvery)))
