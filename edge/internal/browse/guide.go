@@ -24,7 +24,7 @@ const (
 	channelCost = 80 // beside its ID
 )
 
-// After each checkEvery programmes, there must be memory for the copies that are made to finish and to save a guide.
+// After each checkEvery programmes, there must be memory for the copies that are made to finish a guide.
 const (
 	checkEvery = 1 << 15
 	copies     = 2
@@ -54,6 +54,19 @@ type guide struct {
 }
 
 func (g guide) isLarge() bool { return g.programmes >= largeGuide }
+
+// toCome returns how many programmes have not ended.
+func (g *guide) toCome() (n int) {
+	now := time.Now().Unix()
+	for _, slots := range g.channels {
+		for _, s := range slots {
+			if int64(s.end) > now {
+				n++
+			}
+		}
+	}
+	return n
+}
 
 // A slot is a programme. It has no pointers, so that millions cost the garbage collector nothing.
 type slot struct {
@@ -108,8 +121,14 @@ func (s *Server) readGuide(ctx context.Context, last guide) (guide, error) {
 	if err != nil {
 		return last, err
 	}
-	if b.isFull() {
-		s.opts.Log.Warn("the EPG is too large for the viewers' app, whose last channels have no programmes: shorten the sources in catalog.guide, or give the edge more memory if it has less than 2 GiB")
+	if b.lacksMemory {
+		s.opts.Log.Warn("the edge has no memory for the EPG of the viewers' app, whose programmes are old or incomplete: shorten the sources in catalog.guide, or give the edge more memory")
+	} else if b.isFull() {
+		s.opts.Log.Warn("the EPG is too large for the viewers' app, whose last channels have no programmes: shorten the sources in catalog.guide")
+	}
+	if b.lacksMemory && last.toCome() > b.guide.toCome() {
+		last.version.Tag = version.Tag // the runs stay, so the next version brings what has changed in both
+		return last, nil
 	}
 	g := b.build()
 	g.version, g.base = version, version.Tag

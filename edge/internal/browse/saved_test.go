@@ -127,13 +127,39 @@ func TestTheGuideEndsWhereTheMemoryDoes(t *testing.T) {
 	f(false, checkEvery)
 }
 
+// Memory that is short for a moment, as during an import, does not take the programmes from most channels.
+func TestAGuideIsKeptWhileItHasMoreToComeThanThereIsRoomFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var g guide
+		f := func(hasMemory bool, want int) {
+			t.Helper()
+			s := New(Options{Source: largeSource{}, Log: slog.New(slog.DiscardHandler), HasMemory: func(int64) bool { return hasMemory }})
+			var err error
+			g, err = s.readGuide(t.Context(), g)
+			if err != nil || g.programmes != want || g.version.Tag != time.Now().String() { // else it would read that version again
+				t.Errorf("%d programmes of %s, %v, want %d", g.programmes, g.version.Tag, err, want)
+			}
+		}
+		f(true, checkEvery+10)
+		time.Sleep(5 * time.Second)
+		f(false, checkEvery+10)
+		time.Sleep(6 * time.Second)
+		f(false, checkEvery)
+	})
+}
+
+// A largeSource has a programme for each second from now.
 type largeSource struct{ Source }
 
-func (largeSource) ScanGuide(_ context.Context, v apps.GuideVersion, add func(string, lineup.Programme)) (apps.GuideVersion, error) {
-	for i := range int64(checkEvery + 10) {
-		add("news", lineup.Programme{Start: time.Unix(i, 0), End: time.Unix(i+1, 0)})
+func (largeSource) GuideChanges(context.Context, apps.GuideVersion) *apps.GuideChanges { return nil }
+
+func (largeSource) ScanGuide(_ context.Context, _ apps.GuideVersion, add func(string, lineup.Programme)) (apps.GuideVersion, error) {
+	now := time.Now()
+	for i := range time.Duration(checkEvery + 10) {
+		start := now.Add(i * time.Second)
+		add("news", lineup.Programme{Start: start, End: start.Add(time.Second)})
 	}
-	return v, nil
+	return apps.GuideVersion{Tag: now.String()}, nil
 }
 
 // An edge must not take the arrays of another release for its own.
