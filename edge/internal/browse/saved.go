@@ -97,7 +97,7 @@ func saveWhole(to spill.Disk, g *guide) error {
 	for id, slots := range g.channels {
 		saved.Slots[id] = len(slots)
 	}
-	arrays, size := g.arrays(), 0
+	arrays, size := g.arrays(bytesOf(g.texts.shown), bytesOf(g.texts.folded)), 0
 	for _, array := range arrays {
 		saved.CRC = crc32.Update(saved.CRC, crc32.IEEETable, array)
 		size += len(array)
@@ -131,13 +131,14 @@ func loadWhole(from spill.Disk) (guide, error) {
 	}
 	defer f.Close()
 	g := guide{version: saved.Version, base: saved.Version.Tag, channels: make(map[string][]slot, len(saved.Slots)),
-		contents: make([]content, saved.Distinct), texts: texts{newText(saved.ShownBytes), newText(saved.FoldedBytes), make([]textEnd, saved.Texts)}}
+		contents: make([]content, saved.Distinct), texts: texts{ends: make([]textEnd, saved.Texts)}}
 	for id, n := range saved.Slots {
 		g.channels[id] = make([]slot, n)
 		g.programmes += n
 	}
+	shown, folded := make([]byte, saved.ShownBytes), make([]byte, saved.FoldedBytes)
 	var sum uint32
-	for _, array := range g.arrays() {
+	for _, array := range g.arrays(shown, folded) {
 		if _, err := io.ReadFull(f, array); err != nil {
 			return guide{}, fmt.Errorf("read %s: %w", f.Name(), err)
 		}
@@ -146,12 +147,13 @@ func loadWhole(from spill.Disk) (guide, error) {
 	if sum != saved.CRC {
 		return guide{}, fmt.Errorf("%s is damaged", f.Name())
 	}
+	g.texts.shown, g.texts.folded = textOf(shown), textOf(folded)
 	return g, nil
 }
 
-// arrays returns the memory of a guide's arrays, with its channels in the order of their IDs.
-func (g *guide) arrays() [][]byte {
-	all := [][]byte{memoryOf(g.contents), memoryOf(g.texts.ends), memoryOfText(g.texts.shown), memoryOfText(g.texts.folded)}
+// arrays returns the memory of a guide's arrays and texts, with its channels in the order of their IDs.
+func (g *guide) arrays(shown, folded []byte) [][]byte {
+	all := [][]byte{memoryOf(g.contents), memoryOf(g.texts.ends), shown, folded}
 	for _, id := range slices.Sorted(maps.Keys(g.channels)) {
 		all = append(all, memoryOf(g.channels[id]))
 	}
@@ -164,7 +166,8 @@ func memoryOf[T slot | content | textEnd](array []T) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(array))), len(array)*int(unsafe.Sizeof(item)))
 }
 
-// memoryOfText returns the bytes of a text. Only those of [newText] may be changed, and only before it is used.
-func memoryOfText(text string) []byte { return unsafe.Slice(unsafe.StringData(text), len(text)) }
+// bytesOf returns the memory of a text, which must only be read.
+func bytesOf(text string) []byte { return unsafe.Slice(unsafe.StringData(text), len(text)) }
 
-func newText(size int) string { return unsafe.String(unsafe.SliceData(make([]byte, size)), size) }
+// textOf returns a text in the memory of b, which must not change any more.
+func textOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
