@@ -132,3 +132,20 @@ func TestAShapeReadsAsEachOfItsMembers(t *testing.T) {
 		t.Errorf("there are %d shapes", len(shapes))
 	}
 }
+
+// JSON and YAML disagree about some characters, which a list in a wrong encoding has. One such URL takes no other channel
+// off the air, whichever is read first.
+func TestAnUnreadableInputConcernsOnlyItsChannel(t *testing.T) {
+	for _, order := range [][]string{{"\u0080", "1"}, {"1", "\u0080"}, {"\uffff", "1"}, {"1", "a\u0085b"}, {"1", "é"}} {
+		cfg := config.DefaultOrigin()
+		l := lineupOf(t, func() *config.Origin { return cfg })
+		for _, path := range order {
+			text := []byte(`{"input":"http://a.example/` + path + `"}`)
+			got := l.parse(l.based(), "c", text)
+			want, err := readDefinition(text, cfg.Channels.Defaults, nil)
+			if fmt.Sprint(got.err) != fmt.Sprint(err) || !slices.Equal(got.channel.Input, want.Input) {
+				t.Errorf("%q of %q: %q, %v; want %q, %v", path, order, got.channel.Input, got.err, want.Input, err)
+			}
+		}
+	}
+}

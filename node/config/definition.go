@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"weir/encoder/input"
 )
@@ -81,6 +82,9 @@ func (s *source) definition(c *Channel, store *Store) {
 // inputs have no effect on the other keys of a channel.
 func ArePlainInputs(inputs []string) bool {
 	for i, text := range inputs {
+		if strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsGraphic(r) }) { // YAML refuses or changes some of these
+			return false
+		}
 		in, err := input.Check(text)
 		if err != nil || !in.Remote || in.Listens || in.Text != text || !strings.Contains(text, "://") || slices.Contains(inputs[:i], text) {
 			return false
