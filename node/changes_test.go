@@ -183,7 +183,7 @@ func TestTheCatalogueTakesAChangeOfAllChannelsBitByBit(t *testing.T) {
 	next.Channels.Defaults.Description = "New"
 	o.live.current.Store(&next)
 
-	listing := o.catalog.served.Listings() // it shows later changes, and does not look for them
+	listing, _ := o.catalog.served.Listings() // it shows later changes, and does not look for them
 	lacking := func() int {
 		return len(slices.DeleteFunc(o.lineup.Added.Names(), func(name string) bool { return listing(name).Description == "New" }))
 	}

@@ -227,8 +227,8 @@ func (l *Lineup) Listed() admin.Listings {
 	if l.Catalog == nil {
 		return admin.Listings{Of: func(name string) catalog.Listing { return new(l.Settings(name)).Entry() }}
 	}
-	of := l.Catalog.Listings() // first, since it takes in the changes
-	return admin.Listings{Of: of, Revision: l.Catalog.IDState()}
+	of, revision := l.Catalog.Listings()
+	return admin.Listings{Of: of, Revision: revision}
 }
 
 // WithDefinition returns the listing of a channel in a fleet, or that of its definition where this says more.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
@@ -98,4 +99,27 @@ func TestListsOutlastTheChangesThatDoNotConcernThem(t *testing.T) {
 	r.change(func(c *Contents) { c.Channels = nil })
 	changed = map[string]*Channel{"news": new(news)}
 	same(t, len(r.listedView().all.channels), 1)
+}
+
+// The operator's list keeps what it has read until a channel changes. That keeps no former table, which has an EPG, in memory.
+func TestTheRevisionOfTheListingsFollowsTheChannelsAndKeepsNone(t *testing.T) {
+	r := newRig(t, Contents{Channels: []Channel{{Name: "news"}}, Films: []Film{{Name: "heat"}}})
+	_, last := r.Listings()
+	f := func(changed bool) {
+		t.Helper()
+		_, now := r.Listings()
+		same(t, now != last, changed)
+		last = now
+	}
+	r.must(r.EditVersion(KindFilm, "heat", "", Edit{Title: new("Heat")}))
+	f(false)
+	r.must(r.EditVersion(KindChannel, "news", "", Edit{Title: new("News")}))
+	f(true)
+
+	former, kept := weak.Make(r.view().table), last
+	r.change(func(c *Contents) { c.Channels = []Channel{{Name: "sport"}} })
+	f(true)
+	runtime.GC()
+	same(t, former.Value() == nil, true)
+	runtime.KeepAlive(kept)
 }

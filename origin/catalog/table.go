@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"weak"
 
 	"weir/origin/catalog/internal/guide"
 )
@@ -126,12 +127,12 @@ func (t *table) withEvents() []*channel {
 
 // A tableState is equal to another if no channel has changed in between.
 type tableState struct {
-	table    *table
+	table    weak.Pointer[table] // a reader that does not come back must not keep a former EPG in memory
 	revision uint64
 }
 
 func (t *table) state() tableState {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return tableState{t, t.revision}
+	return tableState{weak.Make(t), t.revision}
 }
