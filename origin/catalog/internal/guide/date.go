@@ -24,6 +24,23 @@ var zoneNames = map[string]int{
 
 // parseDate reads a programme's start or stop. One that names no zone is in zone.
 func parseDate(text string, zone *time.Location) (time.Time, error) {
+	if t, ok := parseUsualDate(text); ok {
+		return t, nil
+	}
+	return parseAnyDate(text, zone)
+}
+
+// parseUsualDate reads the form that nearly all EPGs have. The patterns would take half of the time of reading an EPG.
+func parseUsualDate(text string) (_ time.Time, ok bool) {
+	const layout = "20060102150405 -0700"
+	if len(text) != len(layout) || text[16:18] > "14" || text[18:] > "59" {
+		return time.Time{}, false
+	}
+	t, err := time.ParseInLocation(layout, text, time.UTC)
+	return t.UTC(), err == nil && t.Year() >= 1970 && t.Year() <= 2999
+}
+
+func parseAnyDate(text string, zone *time.Location) (time.Time, error) {
 	m := datePattern.FindStringSubmatch(strings.TrimSpace(text))
 	if m == nil {
 		return time.Time{}, fmt.Errorf("%.40q is not a date as 20261125201500 +0100", text)

@@ -8,6 +8,7 @@ import (
 	"encoding/xml"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -138,6 +139,26 @@ func TestDates(t *testing.T) {
 	for _, text := range []string{"", "25.11.2026 20:15", "25112026201500", "20261131201500", "20261125251500", "20261125201500 CST", "20261125201500 +2500", "1795637700"} {
 		if got, err := parseDate(text, zone); err == nil {
 			t.Errorf("%q is read as %v", text, got)
+		}
+	}
+}
+
+// The quick way to read a date changes no programme's time, and lets no wrong date pass.
+func TestUsualDatesAreReadLikeAnyOther(t *testing.T) {
+	const usual = "20261125201500 +0100"
+	if _, ok := parseUsualDate(usual); !ok {
+		t.Fatalf("%q is not usual", usual)
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 20_000 {
+		text := []byte(usual)
+		for range 1 + random.IntN(3) {
+			const signs = "0123456789 +-.Z"
+			text[random.IntN(len(text))] = signs[random.IntN(len(signs))]
+		}
+		got, ok := parseUsualDate(string(text))
+		if want, err := parseAnyDate(string(text), time.UTC); ok && (err != nil || got != want) {
+			t.Fatalf("%q is %v, and else %v, %v", text, got, want, err)
 		}
 	}
 }
