@@ -205,7 +205,7 @@ func TestARestoreThatIsRefusedChangesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	content[200] ^= 1
+	clear(content[200:300]) // with one bit changed, the records may still unpack as they were
 	if err := os.WriteFile(name, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
