@@ -212,7 +212,7 @@ func (reg *registry) enterFleet(name string) {
 }
 
 // beginTenure makes the channel wait for the first segment of a generation. The caller holds the lock.
-func (c *channel) beginTenure(generation uint64, x *checkpoint.Checkpoint, now time.Time) (err error) {
+func (c *channel) beginTenure(generation uint64, x *checkpoint.Checkpoint, now time.Time) error {
 	pub, was := c.pub, c.in.Tenure()
 	c.in.SetTenure(recording.Tenure{Generation: generation, Since: now, Floor: &x.Floor, Stores: x.Stores})
 	c.leaveAir(now)
@@ -220,13 +220,24 @@ func (c *channel) beginTenure(generation uint64, x *checkpoint.Checkpoint, now t
 		c.role().Published()
 	}
 	defer c.settle(now)
-	if x.Floor.Generation == 0 || was != nil && was.Floor == nil && was.Generation > x.Floor.Generation {
+	if x.Floor.Generation == 0 { // nothing was published, or there is no checkpoint
+		return c.inheritState(x, now)
+	}
+	if was != nil && was.Floor == nil && was.Generation > x.Floor.Generation {
 		return nil // what this origin has is newer
 	}
 	pub.InheritWindows(x.Before(), now)
 	if x.Target > 0 {
 		pub.Inherit(&recording.ChannelState{Target: x.Target, Part: x.Part, TargetChosen: x.TargetChosen, TargetConfigured: x.TargetConfigured}, now)
 	}
+	if x.Pinned != c.switcher.Air.Pinned {
+		c.switcher.Pin(x.Pinned, now)
+	}
+	return c.inheritState(x, now)
+}
+
+// inheritState takes from a checkpoint whether the channel has ended, and its date ranges. The caller holds the lock.
+func (c *channel) inheritState(x *checkpoint.Checkpoint, now time.Time) (err error) {
 	if x.StateAt.After(c.in.StateAt) {
 		state := StateLive
 		if x.Ended {
@@ -234,9 +245,6 @@ func (c *channel) beginTenure(generation uint64, x *checkpoint.Checkpoint, now t
 		}
 		c.in.SetState(state, now)
 		c.in.StateAt = x.StateAt
-	}
-	if x.Pinned != c.switcher.Air.Pinned {
-		c.switcher.Pin(x.Pinned, now)
 	}
 	for _, d := range x.Ranges {
 		if _, _, refused := c.in.AddRange(d); !daterange.Harmless(refused) {

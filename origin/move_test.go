@@ -126,6 +126,20 @@ func TestADeferredChannelStartsInItsGenerationAndGoesWhenUnused(t *testing.T) {
 	})
 }
 
+// An operator may end a channel on demand that nobody has watched.
+func TestAChannelThatHasPublishedNothingStaysEndedAfterAMove(t *testing.T) {
+	twoOrigins(t, func(a, b *rig) {
+		time.Sleep(time.Second)
+		if err := a.o.End("c"); err != nil {
+			t.Fatal(err)
+		}
+		b.place(2, a.drained())
+		if s, err := b.o.Stream("c"); err != nil || s.State != StateEnded {
+			t.Errorf("at its next origin it is %v: %v", s.State, err)
+		}
+	})
+}
+
 // moved fails unless a is the refusal of a channel that moves.
 func (r *rig) moved(a answer, generation string) {
 	r.Helper()
