@@ -41,6 +41,8 @@ const (
 	moveSettles = 20 * time.Second
 	// maxStores bounds the stores whose claims to a channel's archive are passed on.
 	maxStores = 16
+	// maxStarts is how many names wait in [Moves.Starts].
+	maxStarts = 256
 )
 
 // Moves is how a fleet moves channels between its origins.
@@ -131,6 +133,9 @@ func (m Moves) Defer(name string, generation uint64) {
 		c.deferred.Store(generation != 0)
 	}
 }
+
+// Starts receives the names of the channels that start after [Moves.Defer]. It drops those that it has no room for.
+func (m Moves) Starts() <-chan string { return m.reg.starts }
 
 // startDeferred starts a channel if [Moves.Defer] has placed it.
 func (reg *registry) startDeferred(name string) error {

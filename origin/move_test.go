@@ -99,6 +99,9 @@ func TestADeferredChannelStartsInItsGenerationAndGoesWhenUnused(t *testing.T) {
 			if got := list.header.Get(directory.GenerationField); got != "2" || is.MediaSequence < was.Next() {
 				t.Errorf("generation %q begins at %d, after %d", got, is.MediaSequence, was.Next())
 			}
+			if starts := b.o.Moves().Starts(); len(starts) != 1 || <-starts != "c" {
+				t.Error("the fleet does not learn of its start")
+			}
 			was = is
 			b.o.Moves().Defer("c", 2) // as each sweep does
 			b.o.Rest("c", "")

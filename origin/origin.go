@@ -203,7 +203,7 @@ func New(opts Options) (*Origin, error) {
 		return nil, err
 	}
 	o.lost, o.gone = map[string]bool{}, map[string]pair.Standing{}
-	o.deferred = map[string]uint64{}
+	o.deferred, o.starts = map[string]uint64{}, make(chan string, maxStarts)
 	if opts.Store != nil {
 		if err := o.openStore(); err != nil {
 			return nil, err

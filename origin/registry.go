@@ -43,6 +43,8 @@ type registry struct {
 	deferred map[string]uint64                    // the generations that [Moves.Defer] has placed; guarded by mu
 	mu       sync.Mutex
 
+	starts chan string // for [Moves.Starts]
+
 	// link is nil until the origin gets a peer. It is set once, under mu, when all channels have their roles.
 	link atomic.Pointer[pair.Link]
 
@@ -86,10 +88,18 @@ func (reg *registry) add(t ingest.Target) (c *channel, created bool, err error) 
 		return nil, false, err
 	}
 	c = reg.startChannel(t.Channel, t.Publisher)
-	if generation := reg.deferred[t.Channel]; generation != 0 && t.Publisher != byFleet { // before an upload can find it
+	generation := reg.deferred[t.Channel]
+	deferred := generation != 0 && t.Publisher != byFleet
+	if deferred { // before an upload can find it
 		err = reg.continueFrom(c, generation, nil, false)
 	}
 	reg.replaceChannels(func(m map[string]*channel) { m[t.Channel] = c })
+	if deferred {
+		select {
+		case reg.starts <- t.Channel:
+		default:
+		}
+	}
 	return c, true, err
 }
 

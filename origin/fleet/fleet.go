@@ -244,6 +244,10 @@ func (f *Fleet) Run(ctx context.Context) error {
 	if f.host != nil && f.o.ReturnAfter > 0 {
 		running.Go(func() { f.returnChannels(ctx) })
 	}
+	var starts <-chan string
+	if f.host != nil {
+		starts = f.o.Origin.Starts()
+	}
 	for {
 		nodes, drained, placed := f.o.Records.Changed(kindNode), f.o.Records.Changed(kindDrained), f.o.Records.Changed(kindPlacement)
 		if err := f.step(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, records.ErrChanged) {
@@ -254,6 +258,10 @@ func (f *Fleet) Run(ctx context.Context) error {
 		case <-drained:
 		case <-placed:
 		case <-f.wake:
+		case name := <-starts:
+			f.turn.Lock()
+			f.host.arrive(name)
+			f.turn.Unlock()
 		case <-ctx.Done():
 			return nil
 		}

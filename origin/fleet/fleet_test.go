@@ -69,6 +69,7 @@ type node struct {
 	silent    atomic.Bool  // its channels have no segments
 	noted     atomic.Int64 // bytes of the leases' notes that it has written or read
 	deferrals atomic.Int64 // calls of Defer
+	starts    chan string
 	kill      func()
 	viewers   web.Handler
 	take      fleet.Taker
@@ -77,6 +78,7 @@ type node struct {
 	inherited map[string]string // checkpoints
 	idle      bool
 	removed   string // a channel
+	yielded   string // the last channel that was on air until then
 	received  string // of publishers' streams
 
 	unreadable string // a channel
@@ -146,9 +148,11 @@ func (n *node) Defer(channel string, generation uint64) bool {
 	return strings.HasPrefix(channel, "on-demand")
 }
 
+func (n *node) Starts() <-chan string { return n.starts }
+
 func (n *node) Checkpoint(channel string) []byte {
 	defer n.w.lock()()
-	if channel == n.removed || strings.HasPrefix(channel, "on-demand") && n.onAir[channel] == 0 {
+	if channel == n.removed || strings.HasPrefix(channel, "on-demand") && n.onAir[channel] == 0 && channel != n.yielded {
 		return nil
 	}
 	return fmt.Appendf(nil, "%s, on air: %v", n.name, n.onAir[channel] != 0)
@@ -156,6 +160,9 @@ func (n *node) Checkpoint(channel string) []byte {
 
 func (n *node) Yield(channel string) {
 	defer n.w.lock()()
+	if n.onAir[channel] != 0 {
+		n.yielded = channel
+	}
 	delete(n.onAir, channel)
 }
 
@@ -182,7 +189,7 @@ func (w *world) lock() func() {
 // start starts a node at an address, which is its name unless that has an @. Names that begin with e only encode.
 func (w *world) start(address string, offer fleet.Node, onDisk ...string) *node {
 	name, _, _ := strings.Cut(address, "@")
-	n := &node{Store: w.db, w: w, name: name, onAir: map[string]uint64{}, inherited: map[string]string{}}
+	n := &node{Store: w.db, w: w, name: name, starts: make(chan string), onAir: map[string]uint64{}, inherited: map[string]string{}}
 	for _, channel := range onDisk {
 		n.onAir[channel] = 1
 	}
@@ -917,6 +924,31 @@ func TestChannelsOnDemandCostNothingUntilTheyStart(t *testing.T) {
 		w.has("o2: on-demand-2 open")
 		if got := o2.inherited["on-demand-2"]; got != "o1, on air: true" || o2.Generation("on-demand-1") != 2 {
 			w.Errorf("the watched one has inherited %q, and the other has generation %d", got, o2.Generation("on-demand-1"))
+		}
+	})
+}
+
+// Without the final checkpoint, the first viewer would lose the former window, and an operator's end would be forgotten.
+func TestAChannelOnDemandThatHasJustStartedMovesWithItsFinalCheckpoint(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1 := w.start("o1", usual)
+		w.add(small, "on-demand")
+		o2 := w.start("o2", usual)
+		settle()
+		unlock := w.lock()
+		o1.onAir["on-demand"] = 1
+		unlock()
+		o1.starts <- "on-demand"
+		synctest.Wait()
+		o1.cut.Store(true) // so it learns of the move after the next origin
+		time.AfterFunc(50*time.Millisecond, func() { o1.cut.Store(false) })
+		if _, err := o2.Move(w.Context(), "on-demand", "o2", true); err != nil {
+			w.Fatal(err)
+		}
+		settle()
+		w.has("o1:; o2: on-demand")
+		if got := o2.inherited["on-demand"]; got != "o1, on air: false" {
+			w.Errorf("it has inherited %q", got)
 		}
 	})
 }

@@ -24,6 +24,8 @@ type Origin interface {
 	Runs(channel string) bool
 	// Defer is [origin.Moves.Defer] for a channel on demand, and undoes that for any other. It reports whether it is one.
 	Defer(channel string, generation uint64) bool
+	// Starts is [origin.Moves.Starts].
+	Starts() <-chan string
 	// RunningChannels returns the channels that it has.
 	RunningChannels() []string
 	// Idle reports whether a channel has nothing for viewers, and no state that an operator set.
@@ -146,6 +148,15 @@ func (h *host) take(v *view, name string, from checkpoint) {
 	from.at = time.Now()
 	h.saved[name] = from
 	h.start(v, name, from.Data)
+	h.arrive(name)
+}
+
+// arrive has the next step store the checkpoint of a channel that has just started. Without one, the channel's next origin
+// would not wait for the final one.
+func (h *host) arrive(name string) {
+	if h.held[name] == 0 {
+		return
+	}
 	h.note(name, h.held[name], false)
 	h.arrivals.channels[name], h.changes.channels[name] = true, true
 	h.unsaved = true
