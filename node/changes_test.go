@@ -194,7 +194,7 @@ func TestTheCatalogueTakesAChangeOfAllChannelsBitByBit(t *testing.T) {
 	eventually(t, "the others follow without a request", func() bool { return lacking() == 0 })
 }
 
-// A fleet starts each channel at its origin. Those that nobody watches still rest, and a page is as if all were described.
+// The channels that nobody watches rest in a fleet too, and a page is as if all were described.
 func TestAPageOfAFleetDescribesOnlyItsChannels(t *testing.T) {
 	tier.Long(t)
 	tier.Unraced(t)

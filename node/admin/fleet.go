@@ -200,10 +200,10 @@ func (a fleetAPI) list(local Call) Call {
 		}
 		lists, failures := a.gather(r.Context(), s)
 		lists[a.fleet.Here()] = indexList(own)
+		out := channelList{Channels: []api.Channel{}}
 		if s.names == nil {
-			s.names = a.fleet.Channels()
+			out.Resting, s.names = splitResting(a.fleet.Roster(), lists)
 		}
-		out := channelList{Channels: []api.Channel{}, Resting: map[string][]string{}}
 		for _, name := range s.names {
 			if p := a.fleet.Placement(name); p != nil {
 				a.merge(&out, name, p, lists, cmp.Or(failures[p.Origin], failures[p.Encoder]))
@@ -213,13 +213,22 @@ func (a fleetAPI) list(local Call) Call {
 	}
 }
 
+// splitResting returns the channels that only rest at their one place, by their status, and the others.
+func splitResting(all []fleet.Entry, lists map[string]indexedList) (resting map[string][]string, others []string) {
+	resting = map[string][]string{}
+	for _, e := range all {
+		if status := lists[e.Group].resting[e.Name]; status != "" && e.Group != "" {
+			resting[status] = append(resting[status], e.Name)
+		} else {
+			others = append(others, e.Name)
+		}
+	}
+	return resting, others
+}
+
 // merge adds to out what the lists of a channel's places say of it. failure is why one of them is missing.
 func (a fleetAPI) merge(out *channelList, name string, p *api.Placement, lists map[string]indexedList, failure error) {
 	atOrigin, atEncoder := lists[p.Origin], lists[p.Encoder]
-	if status := atOrigin.resting[name]; status != "" && p.Encoder == p.Origin && p.Problem == "" {
-		out.Resting[status] = append(out.Resting[status], name)
-		return
-	}
 	c, listed := atOrigin.get(name)
 	if !listed && atOrigin.channels != nil && p.Cost == 0 {
 		return // it was removed, and its placement is about to be

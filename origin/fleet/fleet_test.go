@@ -1023,3 +1023,18 @@ func TestChannelsThatRunMoveBeforeHundredsThatRest(t *testing.T) {
 	f(5*time.Second, func(n *node) { n.kill() })
 	f(2*time.Second, func(n *node) { n.Leave(n.w.Context()) })
 }
+
+func TestTheRosterIsBuiltOnceForEachChange(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1 := w.start("o1", usual)
+		w.add(small, "b")
+		if first := o1.Roster(); &first[0] != &o1.Roster()[0] {
+			w.Error("it was built again")
+		}
+		w.add(fleet.Want{}, "pushed")
+		w.add(fleet.Want{Cost: 1000}, "a-large-one")
+		if got := fmt.Sprint(o1.Roster()); got != "[{a-large-one } {b o1} {pushed }]" {
+			w.Error(got)
+		}
+	})
+}

@@ -103,6 +103,28 @@ func (f *Fleet) Warnings() problem.List {
 // Channels returns the names of the fleet's channels, in order.
 func (f *Fleet) Channels() []string { return distinct(f.view.Load().plan.wants.Keys()) }
 
+// An Entry is a channel in [Fleet.Roster].
+type Entry struct {
+	Name  string
+	Group string // the node group that both encodes and publishes it; "": there is none, or its placement has a problem
+}
+
+// Roster returns the fleet's channels in order. Callers share the result until the fleet changes, and must not change it.
+func (f *Fleet) Roster() []Entry { return f.view.Load().roster() }
+
+func (v *view) newRoster() []Entry {
+	all := make([]Entry, 0, v.plan.wants.Len())
+	for name, w := range v.plan.wants.All() {
+		e := Entry{Name: name}
+		if p := v.placed.Get(name).value; w.Cost > 0 && p.Encoder == p.Origin && v.plan.problems[name] == "" {
+			e.Group = p.Origin
+		}
+		all = append(all, e)
+	}
+	slices.SortFunc(all, func(a, b Entry) int { return cmp.Compare(a.Name, b.Name) })
+	return all
+}
+
 // Placement returns where a channel is; nil: the fleet has no such channel.
 func (f *Fleet) Placement(channel string) *api.Placement {
 	v := f.view.Load()

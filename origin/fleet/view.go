@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"weir/internal/base/cowmap"
@@ -26,8 +27,9 @@ type view struct {
 	placer    string // the node that writes the plan's moves
 	fleetID   string
 	directory *directory.Directory
-	started   bool          // the node has read its records
-	replaced  chan struct{} // closed when there is a later view
+	roster    func() []Entry // builds it at the first call
+	started   bool           // the node has read its records
+	replaced  chan struct{}  // closed when there is a later view
 
 	whole   bool     // any channel may be affected: the node has just started, or the nodes have changed
 	changed []string // the channels that may differ from the view before, each once
@@ -58,6 +60,7 @@ func (f *Fleet) newView(old *view) *view {
 	} else {
 		v.plan = old.plan.after(&old.facts, &v.facts, v.changed)
 	}
+	v.roster = sync.OnceValue(v.newRoster)
 	v.located = v.locate(old.located)
 	v.directory = old.directory
 	if !v.started || v.located != old.located || v.fleetID != old.fleetID || (v.here == "") != (old.here == "") {
