@@ -75,7 +75,7 @@ func (o *Origin) Stream(name string) (StreamInfo, error) {
 func (o *Origin) Streams() []StreamInfo { return o.streamsBut(func(*channel) bool { return false }) }
 
 // Outline is [Origin.Streams] for a list of thousands. Of the channels that only wait for media, as those do that a fleet
-// has placed and nobody watches, it returns the names.
+// has placed and no encoder feeds, it returns the names.
 func (o *Origin) Outline() (others []StreamInfo, empty map[string]bool) {
 	empty = map[string]bool{}
 	others = o.streamsBut(func(c *channel) bool {
