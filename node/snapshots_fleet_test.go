@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/fixture/s3server"
@@ -37,6 +38,7 @@ func TestAFleetSharesItsRecoveryKeyAndNoticesThatItWasLost(t *testing.T) {
 	a.linkOf("ann")
 	a.makesSnapshot()
 	copies(1, ".zip.age")
+	time.Sleep(time.Second) // a copy from the second of a's birth would pass for that of a former store
 	b := join(pg, "b")
 	b.makesSnapshot()
 	copies(2, ".zip.age")
