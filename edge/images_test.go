@@ -48,7 +48,7 @@ func TestTheEPGNamesLogosAtTheEdgesHost(t *testing.T) {
 		origin := &fake{answer: func(_ context.Context, req *web.Request) (*web.Response, error) {
 			text := fmt.Appendf(nil, line, "http://partner.example/a.png")
 			if req.Path == lineup.Path {
-				text, _ = json.Marshal(lineup.Lineup{Videos: []*lineup.Entry{}, Channels: []*lineup.Entry{{Dir: "/live/a/", ID: 1, GuideID: "a&e", Image: logo}}})
+				text, _ = json.Marshal(lineup.Piece{Videos: []*lineup.Entry{}, Channels: []*lineup.Entry{{Dir: "/live/a/", ID: 1, GuideID: "a&e", Image: logo}}})
 			}
 			return web.NewResponse(200, web.Bytes(text), "Weir-Catalog", "1", "Weir-Logos", "1", "Cache-Control", "max-age=10"), nil
 		}}

@@ -15,7 +15,7 @@ import (
 
 // twoChannels is an origin each of whose lists names the channels news and premium.
 func twoChannels(t *testing.T) *fake {
-	both, err := json.Marshal(lineup.Lineup{Videos: []*lineup.Entry{}, Channels: []*lineup.Entry{
+	both, err := json.Marshal(lineup.Piece{Videos: []*lineup.Entry{}, Channels: []*lineup.Entry{
 		{Dir: "/live/news/", ID: 1, GuideID: "news"}, {Dir: "/live/premium/", ID: 2, GuideID: "premium"}}})
 	if err != nil {
 		t.Fatal(err)

@@ -24,7 +24,7 @@ func TestARelayByXtreamOrByARestreamHasTheLimitsOfItsSource(t *testing.T) {
 		}
 		defer resp.Body.Close()
 		text, _ := io.ReadAll(resp.Body) // a part of it is no lineup
-		l, err := lineup.Parse(text)
+		l, err := lineup.Parse(text, nil)
 		if err != nil || l.Find("/live/"+name+"/") == nil {
 			return lineup.Entry{}
 		}

@@ -12,7 +12,7 @@ const horror = 1_800_000_000 // when it begins; it lasts an hour
 
 func familyChannel(t *testing.T) *lineup.Lineup {
 	l, err := lineup.Parse([]byte(`{"videos": [{"dir": "/vod/cut/", "id": 2, "min_age": 12}], "channels": [{"dir": "/live/tv/", "id": 1, "age_rating": "FSK 6", "stricter": [
-		{"start": 1800000000, "end": 1800003600, "age": 18}, {"start": 1800003600, "end": 1800007200, "age": 12}]}]}`))
+		{"start": 1800000000, "end": 1800003600, "age": 18}, {"start": 1800003600, "end": 1800007200, "age": 12}]}]}`), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

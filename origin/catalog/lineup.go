@@ -16,7 +16,7 @@ import (
 func (v *view) lineup() *rendering {
 	clock := newLineupClock(v)
 	ids, numbers := v.entries.ids, v.tunerNumbers() // which reads the stored IDs
-	l := lineup.Lineup{Channels: []*lineup.Entry{}, Videos: []*lineup.Entry{}, Hidden: map[string]*lineup.Entry{}}
+	l := lineup.Piece{Channels: []*lineup.Entry{}, Videos: []*lineup.Entry{}, Hidden: map[string]*lineup.Entry{}}
 	l.ProgrammeImages = v.serveImage != nil
 	groupOf := map[string]string{} // by tag
 	groups := func(tags []string) (all []string) {

@@ -14,7 +14,7 @@ import (
 func (r *rig) lineup() *lineup.Lineup {
 	r.Helper()
 	_, text := r.get(lineup.Path)
-	l, err := lineup.Parse([]byte(text))
+	l, err := lineup.Parse([]byte(text), nil)
 	r.must(err)
 	return l
 }

@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -40,7 +38,8 @@ type Follower struct {
 	last *check
 
 	// Checks do not overlap, and only they use these.
-	tag     string // of the response that current was read from
+	fetcher lineupFetcher
+	members map[*lineup.Piece][]byte // of the file
 	failing bool
 }
 
@@ -53,15 +52,8 @@ type check struct {
 
 // NewFollower returns a Follower that has the lineup in file, where it saves each new one. file may be "".
 func NewFollower(e Edge, file string, log *slog.Logger) *Follower {
-	f := &Follower{edge: e, file: file, log: log}
-	text, err := os.ReadFile(file)
-	if err == nil {
-		text, err = playlistio.Gunzip(text, maxLineup)
-	}
-	if err == nil {
-		err = f.use(text)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	f := &Follower{edge: e, file: file, log: log, fetcher: lineupFetcher{edge: e}}
+	if err := f.load(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		log.Warn("the saved lineup is of no use: the edge waits for the origin's", "file", file, "error", err)
 	}
 	return f
@@ -143,54 +135,52 @@ func (f *Follower) check(ctx context.Context) (c *check, isNew bool) {
 func (f *Follower) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	resp, err := fetch(ctx, f.edge, lineup.Path)
-	if err != nil {
+	was := f.Load()
+	l, err := f.fetcher.next(ctx, was)
+	if err != nil || was != nil && l.Version == was.Version {
 		return err
-	}
-	defer resp.Close()
-	tag := resp.Get("ETag")
-	if tag == f.tag && tag != "" {
-		return nil
-	}
-	text, err := playlistio.TextOf(ctx, resp, maxLineup)
-	if err != nil {
-		return fmt.Errorf("fetch the lineup: %w", err)
-	}
-	l, err := lineup.Parse(text)
-	if err != nil {
-		return err
-	}
-	if l.KeepAges(f.Load()) { // an origin that starts must not open programmes to children
-		if text, err = json.Marshal(l); err != nil {
-			return fmt.Errorf("keep the programmes' ages: %w", err)
-		}
 	}
 	f.current.Store(l)
-	f.tag = tag
-	if err := f.save(text); err != nil {
+	if err := f.save(l); err != nil {
 		f.log.Warn("the lineup is not saved: after a restart the edge needs an origin for it", "file", f.file, "error", err)
 	}
 	return nil
 }
 
-func (f *Follower) use(text []byte) error {
-	l, err := lineup.Parse(text)
-	if err == nil {
-		f.current.Store(l)
+func (f *Follower) load() error {
+	text, err := os.ReadFile(f.file)
+	if err != nil {
+		return err
 	}
+	if text, err = playlistio.Gunzip(text, maxLineup); err != nil {
+		return err
+	}
+	l, err := lineup.Parse(text, nil)
+	f.current.Store(l)
 	return err
 }
 
-func (f *Follower) save(text []byte) error {
+// save writes each piece as a member of gzip, and compresses only those that are new.
+func (f *Follower) save(l *lineup.Lineup) error {
 	if f.file == "" {
 		return nil
 	}
-	var gzipped bytes.Buffer
-	zip, _ := gzip.NewWriterLevel(&gzipped, gzip.BestSpeed) // the level is valid, and a bytes.Buffer does not fail
-	_, _ = zip.Write(text)
-	_ = zip.Close()
+	zip, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
+	members, all := make(map[*lineup.Piece][]byte, len(l.Pieces)), make([][]byte, len(l.Pieces))
+	for i, p := range l.Pieces {
+		all[i] = f.members[p]
+		if all[i] == nil {
+			var member bytes.Buffer
+			zip.Reset(&member)
+			_, _ = zip.Write(p.Text()) // a bytes.Buffer does not fail
+			_ = zip.Close()
+			all[i] = member.Bytes()
+		}
+		members[p] = all[i]
+	}
+	f.members = members
 	if err := os.MkdirAll(filepath.Dir(f.file), 0o700); err != nil {
 		return err
 	}
-	return disk.Replace(disk.Private(), f.file, gzipped.Bytes())
+	return disk.Replace(disk.Private(), f.file, bytes.Join(all, nil))
 }

@@ -31,7 +31,7 @@ func rigOfSize(t testing.TB, channels int, days time.Duration) *rig {
 		}
 		return all
 	}
-	l, xmltv := &lineup.Lineup{ProgrammeImages: true}, new(strings.Builder)
+	l, xmltv := &lineup.Piece{ProgrammeImages: true}, new(strings.Builder)
 	for i := range channels {
 		name := fmt.Sprint("c", i)
 		l.Channels = append(l.Channels, &lineup.Entry{Dir: "/live/" + name + "/", Title: text(2), Image: lineup.ImagePath(name), GuideID: name, CatchUp: 24 * hour})

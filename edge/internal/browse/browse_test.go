@@ -29,7 +29,7 @@ type rig struct {
 	ageLimit *int // of all viewers
 }
 
-func newRig(t testing.TB, l *lineup.Lineup, xmltv string) *rig {
+func newRig(t testing.TB, l *lineup.Piece, xmltv string) *rig {
 	r := &rig{TB: t, watched: map[string]float64{}}
 	r.publish(l, xmltv)
 	r.start()
@@ -42,7 +42,7 @@ func (r *rig) start() {
 		Watched: func() (map[string]float64, error) { return r.watched, nil }})
 }
 
-func (r *rig) publish(l *lineup.Lineup, xmltv string) {
+func (r *rig) publish(l *lineup.Piece, xmltv string) {
 	for i, e := range append(l.Channels, l.Videos...) {
 		e.ID = i + 1
 	}
@@ -123,9 +123,9 @@ func programme(channel, title string, start, end time.Duration) string {
 	return fmt.Sprintf("<programme start=%q stop=%q channel=%q><title lang=\"en\">%s</title><title>Other</title></programme>\n", at(start), at(end), channel, title)
 }
 
-func sample() (*lineup.Lineup, string) {
+func sample() (*lineup.Piece, string) {
 	list := strings.Fields
-	l := &lineup.Lineup{
+	l := &lineup.Piece{
 		Groups: []*lineup.Set{{Name: "News"}, {Name: "paid-group"}, {Name: "Drama"}},
 		Series: []*lineup.Set{{Name: "Dragons", Slug: "dragons", Image: "/vod/paid-1/series.jpg"}, {Name: "paid show", Slug: "paid-show"}},
 		Channels: []*lineup.Entry{

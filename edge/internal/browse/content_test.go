@@ -18,7 +18,7 @@ const matchImage = "http://epg.example/a?b&c"
 // withMatches runs a test in which a league has a match now, and one that is rated 16 in five days.
 func withMatches(t *testing.T, test func(*rig)) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &lineup.Lineup{ProgrammeImages: true, Channels: []*lineup.Entry{{Dir: "/live/sport/", GuideID: "s"}},
+		l := &lineup.Piece{ProgrammeImages: true, Channels: []*lineup.Entry{{Dir: "/live/sport/", GuideID: "s"}},
 			Videos: []*lineup.Entry{{Dir: "/vod/final/", Title: "The Final", Subtitle: "Lake Town - Old Boys"}}}
 		test(newRig(t, l, withElements(programme("s", "League", -10, 80),
 			`<sub-title>Bayern München - &lt;b&gt;Rovers&lt;/b&gt;</sub-title><category lang="en">Sport</category><category lang="en">sport</category>`+

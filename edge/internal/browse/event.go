@@ -3,7 +3,6 @@ package browse
 import (
 	"strings"
 
-	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/viewerapi"
 )
 
@@ -40,7 +39,7 @@ func (v *view) eventOf(channel *item) *viewerapi.Event {
 func (v *view) hiddenEvent(text string) (*viewerapi.Details, error) {
 	name, isChannel := strings.CutPrefix(strings.TrimSpace(text), viewerapi.Live+"/")
 	dir := "/live/" + name + "/"
-	hidden := v.lineup.Hidden[lineup.Digest(dir)]
+	hidden := v.lineup.Hidden(dir)
 	if !isChannel || hidden == nil || hidden.Event == nil || !v.viewer.Opens(dir+"index.m3u8") {
 		return nil, errNoTitle
 	}

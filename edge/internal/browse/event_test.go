@@ -18,7 +18,7 @@ func TestAnEventIsUpcomingLiveAReplayAndOver(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			e.Start, e.End = start, end
 			channel := &lineup.Entry{Dir: "/live/final/", GuideID: "final", CatchUp: 86400, Recorded: recorded, Event: &e}
-			r := newRig(t, &lineup.Lineup{Channels: []*lineup.Entry{channel}, Videos: []*lineup.Entry{}}, xmltv)
+			r := newRig(t, &lineup.Piece{Channels: []*lineup.Entry{channel}, Videos: []*lineup.Entry{}}, xmltv)
 			time.Sleep(time.Hour + after)
 			r.want("title?id=live/final", "event.state", state)
 			r.want(fmt.Sprint("programme?channel=final&at=", start), "programme.url", url)
@@ -38,7 +38,7 @@ func TestAHiddenEventHasItsTimes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		event := &lineup.Entry{Event: &lineup.Event{Start: time.Now().Unix() + 60}}
 		hidden := map[string]*lineup.Entry{lineup.Digest("/live/final/"): event, lineup.Digest("/live/paid/"): event, lineup.Digest("/live/news/"): {}}
-		r := newRig(t, &lineup.Lineup{Channels: []*lineup.Entry{}, Videos: []*lineup.Entry{}, Hidden: hidden}, "<tv></tv>")
+		r := newRig(t, &lineup.Piece{Channels: []*lineup.Entry{}, Videos: []*lineup.Entry{}, Hidden: hidden}, "<tv></tv>")
 		r.want("title?id=live/final", "event.state", "upcoming")
 		for _, id := range []string{"live/paid", "live/news", "vod/final", "final"} {
 			if got, want := r.get("paid", "title?id="+id), r.get("paid", "title?id=live/none"); got != want {

@@ -13,7 +13,7 @@ func TestAnEventPassesThroughTheRowsOfHome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		now := time.Now().Unix()
 		event := &lineup.Event{Start: now + hour, End: now + 2*hour}
-		r := newRig(t, &lineup.Lineup{Videos: []*lineup.Entry{}, Channels: []*lineup.Entry{
+		r := newRig(t, &lineup.Piece{Videos: []*lineup.Entry{}, Channels: []*lineup.Entry{
 			{Dir: "/live/news/", Featured: true},
 			{Dir: "/live/final/", Description: "Rovers play United.", GuideID: "f", CatchUp: 3 * hour, Event: event},
 			{Dir: "/live/paid-final/", Event: event},

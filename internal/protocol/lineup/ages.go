@@ -53,12 +53,9 @@ func (p Period) with(later Period) Period {
 	return Period{Start: p.Start, End: max(p.End, later.End), Age: max(p.Age, later.Age)}
 }
 
-// KeepAges gives the channels whose ages are loading the periods that they had in the former lineup, which may be nil. It
-// reports whether any had some. Only the caller may have l yet.
-func (l *Lineup) KeepAges(former *Lineup) (kept bool) {
-	if former == nil {
-		return false
-	}
+// keepAges gives the channels whose ages are loading the periods that they had in the former lineup. So an origin that
+// starts opens no programme to children.
+func (p *Piece) keepAges(former *Lineup) {
 	keep := func(e, was *Entry) {
 		if e == nil || !e.AgesLoading || was == nil || len(was.Stricter) == 0 {
 			return
@@ -66,13 +63,13 @@ func (l *Lineup) KeepAges(former *Lineup) (kept bool) {
 		both := slices.Concat(was.Stricter, e.Stricter)
 		e.Stricter = both.Shortened(len(both))
 		e.Window = max(e.Window, was.Window)
-		kept = true
 	}
-	for _, e := range l.Channels {
-		keep(e, former.Find(e.Dir))
+	for _, e := range p.Channels {
+		if e != nil {
+			keep(e, former.Find(e.Dir))
+		}
 	}
-	for digest, e := range l.Hidden {
-		keep(e, former.Hidden[digest])
+	for digest, e := range p.Hidden {
+		keep(e, former.hidden.Get(digest))
 	}
-	return kept
 }

@@ -1,23 +1,18 @@
-// Package lineup has the one document in which an origin tells edges all its channels and videos.
+// Package lineup has the documents in which an origin tells edges all its channels and videos.
 //
-// It promises that an entry's ID names no other entry, now or later, and that the document does not give away the
+// It promises that an entry's ID names no other entry, now or later, and that they do not give away the
 // name of what is hidden.
 package lineup
 
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
-)
 
-// Path is where an origin serves the lineup.
-const Path = "/catalog/lineup.json"
+	"weir/internal/base/cowmap"
+)
 
 // Operators set IDs below FirstID. Origins choose the others up to LastID, since apps keep an ID in 32 bits with a sign.
 const (
@@ -27,22 +22,16 @@ const (
 
 // A Lineup has what is listed in the catalogue's order. It never changes.
 type Lineup struct {
-	Channels []*Entry `json:"channels"`
-	Videos   []*Entry `json:"videos"`
-	Groups   []*Set   `json:"groups"`
-	Series   []*Set   `json:"series"`
-	// Hidden has only the groups, the series, the age limits and the event of each, under the [Digest] of its directory.
-	Hidden map[string]*Entry `json:"hidden,omitempty"`
+	Channels, Videos []*Entry
+	Groups, Series   []*Set
+	ProgrammeImages  bool // the origin serves each [ProgrammeImage]
 
-	// ProgrammeImages says that the origin serves each [ProgrammeImage].
-	ProgrammeImages bool `json:"programme_images,omitempty"`
+	// Pieces are what it was joined from. One that an earlier lineup had is the same pointer, and so are its entries.
+	Pieces  []*Piece
+	Version string // stands for all of them
 
-	// Version stands for the text that it was read from.
-	Version string `json:"-"`
-
-	byDir          map[string]*Entry
-	byID           map[int]*Entry
-	groups, series map[string]*Set // by name
+	byDir, byID, hidden cowmap.Map[*Entry]
+	groups, series      cowmap.Map[*Set] // by name
 }
 
 // An Entry is a channel or a video.
@@ -169,8 +158,10 @@ func (e *Entry) Playlist() string {
 }
 
 // Digest returns what stands for the directory of a hidden entry.
-func Digest(dir string) string {
-	sum := sha256.Sum256([]byte(dir))
+func Digest(dir string) string { return hashOf([]byte(dir)) }
+
+func hashOf(text []byte) string {
+	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:12])
 }
 
@@ -186,50 +177,15 @@ func DirOf(path string) string {
 	return ""
 }
 
-// Parse reads the document.
-func Parse(text []byte) (*Lineup, error) {
-	sum := sha256.Sum256(text)
-	l := &Lineup{Version: hex.EncodeToString(sum[:12])}
-	if err := json.Unmarshal(text, l); err != nil {
-		return nil, fmt.Errorf("read the lineup: %w", err)
-	}
-	if l.Channels == nil || l.Videos == nil {
-		return nil, errors.New("read the lineup: it lacks its channels or its videos")
-	}
-	if slices.Contains(l.Groups, nil) || slices.Contains(l.Series, nil) {
-		return nil, errors.New("read the lineup: a group or a series is null")
-	}
-	n := len(l.Channels) + len(l.Videos)
-	l.byDir, l.byID, l.groups, l.series = make(map[string]*Entry, n), make(map[int]*Entry, n), byName(l.Groups), byName(l.Series)
-	for i, e := range slices.Concat(l.Channels, l.Videos) {
-		if e == nil || e.Dir == "" || DirOf(e.Dir) != e.Dir || e.ID <= 0 || l.byID[e.ID] != nil {
-			return nil, fmt.Errorf("read the lineup: entry %d lacks a directory or an ID of its own", i+1)
-		}
-		if e.Series != "" && l.series[e.Series] == nil || slices.ContainsFunc(e.Groups, func(g string) bool { return l.groups[g] == nil }) {
-			return nil, fmt.Errorf("read the lineup: entry %d names a group or a series that is not listed", i+1)
-		}
-		l.byDir[e.Dir], l.byID[e.ID] = e, e
-	}
-	return l, nil
-}
-
-func byName(all []*Set) map[string]*Set {
-	m := make(map[string]*Set, len(all))
-	for _, s := range all {
-		m[s.Name] = s
-	}
-	return m
-}
-
 // Group returns one of the groups that a listed entry names.
-func (l *Lineup) Group(name string) *Set { return l.groups[name] }
+func (l *Lineup) Group(name string) *Set { return l.groups.Get(name) }
 
 // SeriesOf returns the series of a listed entry, or nil if it is no episode.
 func (l *Lineup) SeriesOf(e *Entry) *Set {
 	if e.Series == "" {
 		return nil
 	}
-	return l.series[e.Series]
+	return l.series.Get(e.Series)
 }
 
 // Find returns the entry, listed or hidden, that a path belongs to. It returns nil if there is none, or l is nil.
@@ -238,14 +194,17 @@ func (l *Lineup) Find(path string) *Entry {
 		return nil
 	}
 	dir := DirOf(path)
-	if e := l.byDir[dir]; e != nil || len(l.Hidden) == 0 {
+	if e := l.byDir.Get(dir); e != nil || l.hidden == (cowmap.Map[*Entry]{}) {
 		return e
 	}
-	return l.Hidden[Digest(dir)]
+	return l.Hidden(dir)
 }
 
+// Hidden returns the entry of a directory that is not listed, or nil.
+func (l *Lineup) Hidden(dir string) *Entry { return l.hidden.Get(Digest(dir)) }
+
 // ByID returns the listed entry of an ID, or nil.
-func (l *Lineup) ByID(id int) *Entry { return l.byID[id] }
+func (l *Lineup) ByID(id int) *Entry { return l.byID.Get(strconv.Itoa(id)) }
 
 // GuideDir has a [Guide] for each listed channel, as NAME.json.
 const GuideDir = "/catalog/epg/"

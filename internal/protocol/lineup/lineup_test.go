@@ -9,7 +9,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(`{"channels":[{"dir":"/live/a/","id":1},{"dir":"/live/b/","id":1}],"videos":[]}`)
 	f.Add(`{"channels":[null],"videos":[{"dir":"/","id":1}],"groups":[null]}`)
 	f.Fuzz(func(t *testing.T, text string) {
-		l, err := Parse([]byte(text))
+		l, err := Parse([]byte(text), nil)
 		if err != nil {
 			return
 		}
