@@ -265,6 +265,7 @@ func (r follower) applySegment(x *pair.Segment, u *pair.Update, join, open bool,
 	r.appendWhole(seg, now.Add(-x.Age))
 	seg.Name = dvr.SegmentName(x.Epoch, x.Number, x.Ext) // a gap has the extension that it has at the leader
 	if !x.Gap {
+		r.last = x.Came(now) // the next encoder's dates depend on it
 		r.pub.status.First = cmp.Or(r.pub.status.First, now)
 	}
 	return nil

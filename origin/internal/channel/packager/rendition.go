@@ -247,7 +247,7 @@ func (r *Rendition) listedFrom() uint64 {
 
 // Whole returns all segments of the rendition.
 func (r *Rendition) Whole() pair.Log {
-	return pair.Log{Live: r.newest, Memory: r.log, Index: r.index, Settled: r.settled}
+	return pair.Log{Live: r.newest, Memory: r.log, Index: r.index, Last: r.last, Settled: r.settled}
 }
 
 // Leap is how many media sequence numbers are skipped where the disk does not tell how many were used.

@@ -38,6 +38,9 @@ func (r Writer) record(need int, now time.Time) {
 	for _, seg := range r.unrecorded {
 		x := recording.SegmentOf(r.Name, seg, r.format)
 		x.State.Lag = r.pub.Env.Clock.Lag(seg.Listed)
+		if off := seg.Listed.Sub(r.last); off > recording.MaxStep && !r.last.IsZero() { // it was copied after both origins were off
+			x.State.Backdate(off)
+		}
 		if r.pub.gate != nil {
 			x.State.Skips = r.firstSkipped(seg.Number)
 		}

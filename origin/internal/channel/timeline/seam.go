@@ -28,9 +28,7 @@ type Seam struct {
 func (s Seam) Date() time.Time {
 	date := s.Ends.Add(max(0, s.Elapsed))
 	agrees := s.Own.Sub(date) < ClocksAgree && s.Own.Sub(s.Began) < maxLead
-	// Segments do not age while their origin is off for long. So if the last ones were copied from it, Elapsed is too short.
-	behind := s.Began.Sub(date) > astray && s.Own.Sub(s.Began).Abs() < astray
-	if s.Ends.IsZero() || s.Ends.Sub(s.Began) > astray || behind || !s.Own.Before(s.Ends) && (agrees || s.Elapsed > afresh) {
+	if s.Ends.IsZero() || s.Ends.Sub(s.Began) > astray || !s.Own.Before(s.Ends) && (agrees || s.Elapsed > afresh) {
 		return s.Own
 	}
 	return date

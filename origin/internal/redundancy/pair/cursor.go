@@ -109,6 +109,7 @@ func (c *Cursor) Advance(l Log, in Reading) (u *RenditionUpdate, more bool) {
 		if !ok {
 			break
 		}
+		s.Idle = in.Now.Sub(l.Last)
 		u.Segments, c.next = append(u.Segments, s), s.Number+1
 		in.Budget -= s.Size - s.Offset
 		if (in.Budget <= 0 || len(u.Segments) == MaxSegments) && c.next < v.Next {

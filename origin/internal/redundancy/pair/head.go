@@ -55,7 +55,7 @@ func segmentFields(c *codec, s *Segment) {
 	c.flags(&s.Timed, &s.Gap)
 	asJSON(c, &s.Tags)
 	list(c, &s.Parts, maxParts, partFields)
-	numbers(c, &s.Slew)
+	numbers(c, &s.Slew, &s.Idle)
 }
 
 func partFields(c *codec, p *live.Part) {

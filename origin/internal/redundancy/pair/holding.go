@@ -128,6 +128,7 @@ type Log struct {
 	Live   *live.Version   // the newest
 	Memory []*live.Segment // by number; unlike Live.Log it lacks those whose media were released since
 	Index  *dvr.Index      // those before
+	Last   time.Time       // when media came last
 	// Settled is the number below which the two origins keep different segments, since a split.
 	Settled uint64
 }

@@ -172,32 +172,44 @@ func TestTheOriginThatKnowsMoreLeadsAfterBothRestarted(t *testing.T) {
 	})
 }
 
-// Both origins are off for a night. One copies the other's last segments, and then gets the first encoder. Catch-up and the
-// EPG would be a night apart if the dates went on from those segments.
+// Both origins are off for so long that their segments do not age meanwhile. One copies the other's last segments, and then
+// gets the first encoder. Catch-up and the EPG would be that far apart if the dates went on from those segments.
 func TestDatesAreRightAfterBothOriginsWereOff(t *testing.T) {
-	inWorld(t, origin.Channel{DVR: 24 * time.Hour}, func(w *world) {
-		w.a.withDisk()
-		w.b.withDisk()
-		w.a.start()
-		w.b.start()
-		e := w.whole("c@a", bench.FeedOptions{TS: true, Date: time.Now()}, w.a)
-		time.Sleep(21 * time.Second)
-		w.b.kill()
-		time.Sleep(10 * time.Second)
-		e.stop()
-		w.a.kill()
-		time.Sleep(8 * time.Hour)
-		w.a.start()
-		w.b.start()
-		time.Sleep(3 * time.Second)
-		w.whole("c@b", bench.FeedOptions{TS: true, Start: time.Hour, Date: time.Now()}, w.b)
-		time.Sleep(20 * time.Second)
-		for _, n := range []*node{w.a, w.b} {
-			if behind := time.Since(n.stream().Renditions[0].Ends); behind.Abs() > 2*target {
-				t.Errorf("the dates of %s are %v behind", n.name, behind)
+	f := func(off time.Duration, restartsAgain bool) {
+		inWorld(t, origin.Channel{DVR: 24 * time.Hour}, func(w *world) {
+			w.a.withDisk()
+			w.b.withDisk()
+			w.a.start()
+			w.b.start()
+			e := w.whole("c@a", bench.FeedOptions{TS: true, Date: time.Now()}, w.a)
+			time.Sleep(21 * time.Second)
+			w.b.kill()
+			time.Sleep(10 * time.Second)
+			e.stop()
+			w.a.kill()
+			time.Sleep(off)
+			w.a.start()
+			w.b.start()
+			time.Sleep(3 * time.Second)
+			if restartsAgain {
+				time.Sleep(10 * time.Second)
+				w.b.kill()
+				w.b.start()
+				time.Sleep(3 * time.Second)
 			}
-		}
-	})
+			w.whole("c@b", bench.FeedOptions{TS: true, Start: time.Hour, Date: time.Now()}, w.b)
+			time.Sleep(20 * time.Second)
+			for _, n := range []*node{w.a, w.b} {
+				if behind := time.Since(n.stream().Renditions[0].Ends); behind.Abs() > 2*target {
+					t.Errorf("off for %v, another restart %v: the dates of %s are %v behind", off, restartsAgain, n.name, behind)
+				}
+			}
+		})
+	}
+	f(6*time.Minute, false)
+	f(14*time.Minute, false)
+	f(8*time.Hour, false)
+	f(6*time.Minute, true)
 }
 
 // A command given to either origin has reached both when it returns.

@@ -127,7 +127,8 @@ type Segment struct {
 	Date     time.Time
 	Slew     time.Duration
 	Duration time.Duration
-	Age      time.Duration // since it was published
+	Age      time.Duration // since it was published, but for the time that origins were off for long
+	Idle     time.Duration // since its rendition's last media came, with that time; 0: the leader does not say
 	Start    time.Duration
 	Timed    bool
 	Init     string
@@ -144,6 +145,9 @@ type Segment struct {
 	// Load reads the media from the leader's disk, if memory lacks them. It returns nil where the disk does too.
 	Load func() *spool.Buffer
 }
+
+// Came returns when the segment's media came, at the latest.
+func (s *Segment) Came(now time.Time) time.Time { return now.Add(-max(s.Age, s.Idle)) }
 
 // Bounds of an update. The leader fills one to MaxBytes, but with a segment of each rendition at least.
 const (

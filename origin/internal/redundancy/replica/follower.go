@@ -152,7 +152,7 @@ func (ro paired) Apply(u *pair.Update) error {
 	for i := range u.Renditions {
 		for _, x := range u.Renditions[i].Segments {
 			if !x.Gap {
-				ro.in.NotePush(now.Add(-x.Age))
+				ro.in.NotePush(x.Came(now))
 			}
 		}
 	}

@@ -144,6 +144,13 @@ type SegmentState struct {
 	Skips uint64 `json:"s,omitempty"`
 }
 
+// Backdate moves the date of its listing back by a time in which it has not aged.
+func (s *SegmentState) Backdate(by time.Duration) {
+	seconds := int64(by.Round(time.Second) / time.Second)
+	s.Listed -= 1000 * seconds
+	s.Lag -= seconds
+}
+
 func encode(v any) []byte {
 	p, err := json.Marshal(v)
 	if err != nil {
