@@ -92,6 +92,11 @@ func catalogSettingsOf(cfg *config.Origin) catalogSettings {
 	return catalogSettings{catalog: cfg.Catalog, takesFrames: hasFFmpeg(cfg), publicURL: cfg.PublicURL, listen: cfg.Listen}
 }
 
+func (s catalogSettings) showsImagesLike(other catalogSettings) bool {
+	return s.takesFrames == other.takesFrames && s.catalog.FetchImages == other.catalog.FetchImages &&
+		slices.Equal(s.catalog.Guide, other.catalog.Guide)
+}
+
 var (
 	errCatalogBehind  = errors.New("the catalogue waits for what the other origin has")
 	errCatalogJoining = errors.New("the catalogue waits for the channels of the fleet")
@@ -256,6 +261,7 @@ func (p *catalogFeed) contents() *catalog.Contents {
 		GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
 		Encrypted: encryption.ForDirectory(*from.encrypted)}
 	c.TakesFrames = settings.takesFrames
+	c.KeepsImages = from.guides == was.guides && from.refusals == was.refusals && settings.showsImagesLike(p.settings)
 	c.PastInputs = p.inputs.Of
 	c.RefusesImage = func(ref catalog.ImageRef) bool { return p.refusals.Has(images.Source(ref)) }
 	c.Guides, c.GuideHosts = from.guides.After(cfg.Catalog.Guide)

@@ -145,7 +145,7 @@ func (v *view) setAges(e *lineup.Entry, c *channel) {
 	e.AgesLoading = v.loading || c.isLoading() || slices.ContainsFunc(upstreams, func(s upstream) bool { return v.channelAt(s.Title).isLoading() })
 	now := time.Now()
 	from := now.Add(-c.ratedBack()).Truncate(day)
-	age, today, most := max(minAge, agerating.Of(e.AgeRating, e.Adult)), now.Truncate(day), max(minPeriods, maxPeriods/len(v.channels))
+	age, today, most := max(minAge, agerating.Of(e.AgeRating, e.Adult)), now.Truncate(day), max(minPeriods, maxPeriods/(len(v.inOrder)+len(v.hidden)))
 	e.Stricter = v.above(c, age, from, today.Add(ratedAhead)).Shortened(most)
 	// Edges find earlier and later ages in the EPG. That lacks a video's adult mark, and what it has from its series or its programmes.
 	before := v.videosAbove(c, age, now.Add(-c.past()-time.Hour).Truncate(day), from)

@@ -73,6 +73,8 @@ type Contents struct {
 	Films    []Film
 	// KeepsChannels stands in place of Channels: they are as the last Contents and [Options.Changes] have left them.
 	KeepsChannels bool
+	// KeepsImages says that viewers receive all images as under the last Contents.
+	KeepsImages bool
 
 	Guide      string         // a file or URL with XMLTV; "": none
 	Guides     []string       // more of those. A later one fills the gaps of the earlier ones
@@ -373,11 +375,15 @@ func (c *Catalog) view() *view {
 		c.current.serveImage = c.opts.Image
 		c.latest.Store(c.current)
 	}
+	names := slices.Collect(maps.Keys(edited.channels))
 	for name, x := range changed {
 		c.current.table.set(name, x)
+		if !edited.channels[name] {
+			names = append(names, name)
+		}
 	}
-	for name := range edited {
-		c.current.table.refresh(name)
+	if len(names) > 0 {
+		c.current.table.refresh(slices.Values(names), edited.streamIDs)
 	}
 	return c.current
 }

@@ -71,10 +71,16 @@ type entries struct {
 	guides    map[string]*channelGuide // by channel
 	undone    map[string]*Recording    // the recordings that are pending or have failed, by key
 	aired     map[string]bool          // the keys of those that have an aired
-	edited    map[string]bool          // the channels whose entries have changed since takeEdited
+	edited    edited                   // since takeEdited
 	streamIDs idOwners                 // of edits
 	bytes     int
 	revision  uint64 // rises with each change
+}
+
+// An edited says whose entries have changed.
+type edited struct {
+	channels  map[string]bool
+	streamIDs []int // that their edits have got or lost
 }
 
 // A channelGuide has the programmes of one channel.
@@ -158,25 +164,27 @@ func (s *entries) noteChannel(key string, e *entry) {
 	_, name, _ := strings.Cut(key, "/")
 	if channel, _ := cutProgrammeKey(key); channel != "" {
 		name = channel
-	} else if key != KindChannel.key(name) && key != radioKey(name) && key != airingKey(name) {
+	} else if key != KindChannel.key(name) && key != radioKey(name) && key != airingKey(name) && key != qualityKey(name) {
 		return
 	}
-	if s.edited == nil {
-		s.edited = map[string]bool{}
+	if s.edited.channels == nil {
+		s.edited.channels = map[string]bool{}
 	}
-	s.edited[name] = true
-	s.streamIDs.remove(s.all[key].streamID(), name)
-	if e != nil {
-		s.streamIDs.add(e.streamID(), name)
+	s.edited.channels[name] = true
+	was, is := s.all[key].streamID(), cmp.Or(e, &entry{}).streamID()
+	if was != is {
+		s.streamIDs.remove(was, name)
+		s.streamIDs.add(is, name)
+		s.edited.streamIDs = append(s.edited.streamIDs, was, is)
 	}
 }
 
-// takeEdited returns the channels whose entries have changed since its last call, and the revision.
-func (s *entries) takeEdited() (channels map[string]bool, revision uint64) {
+// takeEdited returns what has changed since its last call, and the revision.
+func (s *entries) takeEdited() (since edited, revision uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	channels, s.edited = s.edited, nil
-	return channels, s.revision
+	since, s.edited = s.edited, edited{}
+	return since, s.revision
 }
 
 // catchUp takes in what was written, also by the other origin, and returns the revision.

@@ -142,7 +142,7 @@ func bodyOf(text *io.SectionReader) web.Body {
 // respondWithSaved serves a path below [lineup.GuideDir] while the saved programmes stand in.
 func (c *Catalog) respondWithSaved(req *web.Request, v *view) (*web.Response, error) {
 	name, ok := strings.CutSuffix(strings.TrimPrefix(req.Path, lineup.GuideDir), ".json")
-	ch := v.channels[name]
+	ch := v.channels.Get(name)
 	if !ok || ch == nil || ch.Hidden {
 		return v.respond(req, "json")
 	}

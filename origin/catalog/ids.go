@@ -30,26 +30,74 @@ type ids struct {
 	feed    *records.Feed
 	failing bool // the last save has failed
 
-	mu       sync.Mutex // guards what follows
-	names    map[int]string
-	unsaved  []records.Record
-	revision uint64 // rises with each change of names
+	mu         sync.Mutex // guards what follows
+	names      map[int]string
+	byName     map[string][]int // only of channels
+	unsaved    []records.Record
+	revision   uint64    // rises with each change of names
+	isRead     bool      // the records have been read once
+	learned    []namedID // since then, the numbers of channels that other origins have chosen or taken away
+	collisions uint64    // how often one of them has given a hash to another title
+}
+
+type namedID struct {
+	id   int
+	name string
 }
 
 func newIDs(store records.Store) *ids {
-	s := &ids{store: store, names: map[int]string{}}
+	s := &ids{store: store, names: map[int]string{}, byName: map[string][]int{}}
 	s.feed = records.NewFeed(store, idKind, func(page []records.Record) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		for _, r := range page {
 			var name string
 			if id, err := strconv.Atoi(r.Key); err == nil && json.Unmarshal(r.Value, &name) == nil && s.names[id] != name { // what cannot be read is of a later release
-				s.names[id] = name
-				s.revision++
+				s.learn(id, name)
 			}
 		}
 	})
 	return s
+}
+
+// learn takes in a record. The caller holds s.mu.
+func (s *ids) learn(id int, name string) {
+	was := s.names[id]
+	s.set(id, name)
+	if id >= lineup.FirstID && was != "" {
+		s.collisions++
+	}
+	if s.isRead && (id < lineup.FirstID || was != "") {
+		s.learned = append(s.learned, namedID{id, was}, namedID{id, name})
+	}
+}
+
+// set gives an ID to a name. The caller holds s.mu.
+func (s *ids) set(id int, name string) {
+	if was := s.names[id]; channelOfID(was) != "" {
+		s.byName[was] = slices.DeleteFunc(s.byName[was], func(other int) bool { return other == id })
+	}
+	if channelOfID(name) != "" {
+		s.byName[name] = append(s.byName[name], id)
+	}
+	s.names[id] = name
+	s.revision++
+}
+
+// sync takes in the stored IDs.
+func (s *ids) sync() error {
+	err := s.feed.Sync(context.Background())
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.isRead = true
+	return err
+}
+
+// collided returns a number that rises whenever a result of [ids.of] no longer holds.
+func (s *ids) collided() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.collisions
 }
 
 func (s *ids) of(name string) int {
@@ -84,8 +132,8 @@ func (s *ids) state() uint64 {
 // assign gives a free ID to a name. The caller holds s.mu.
 func (s *ids) assign(id int, name string) {
 	value, _ := json.Marshal(name) // a string always has a form
-	s.names[id], s.unsaved = name, append(s.unsaved, records.Record{Kind: idKind, Key: strconv.Itoa(id), Value: value})
-	s.revision++
+	s.unsaved = append(s.unsaved, records.Record{Kind: idKind, Key: strconv.Itoa(id), Value: value})
+	s.set(id, name)
 }
 
 // saveIDs stores the new IDs, and logs a failure once.
@@ -117,11 +165,9 @@ func (s *ids) save(ctx context.Context) error {
 
 // StreamIDs returns the channel of each ID that an operator has set. A channel that is gone keeps the ID of its edit until
 // [Catalog.Reset]. If two channels have one ID, an edit wins over the [Contents], and then the first name.
-func (c *Catalog) StreamIDs() map[int]string { return c.view().streamIDs() }
-
-func (v *view) streamIDs() map[int]string {
+func (c *Catalog) StreamIDs() map[int]string {
 	all := map[int]string{}
-	v.readOwners(func(c idOwners) {
+	c.view().table.readOwners(func(c idOwners) {
 		for id, names := range c {
 			all[id] = slices.Min(names)
 		}
@@ -129,9 +175,9 @@ func (v *view) streamIDs() map[int]string {
 	return all
 }
 
-// ownerOf is streamIDs for one ID.
-func (v *view) ownerOf(id int) (channel string) {
-	v.readOwners(func(c idOwners) {
+// ownerOf is [Catalog.StreamIDs] for one ID.
+func (t *table) ownerOf(id int) (channel string) {
+	t.readOwners(func(c idOwners) {
 		if len(c[id]) > 0 {
 			channel = slices.Min(c[id])
 		}
@@ -166,7 +212,7 @@ func (c *Catalog) IDState() (s IDState) {
 }
 
 func (v *view) titleOf(id int) string {
-	if channel := v.ownerOf(id); channel != "" {
+	if channel := v.table.ownerOf(id); channel != "" {
 		return "/live/" + channel
 	}
 	s := v.entries.ids
@@ -180,13 +226,13 @@ func (v *view) titleOf(id int) string {
 }
 
 // readOwners passes the IDs of the channels to read, and then those of the edits, which win.
-func (v *view) readOwners(read func(idOwners)) {
-	v.table.mu.Lock()
-	read(v.table.streamIDs)
-	v.table.mu.Unlock()
-	v.entries.mu.Lock()
-	read(v.entries.streamIDs)
-	v.entries.mu.Unlock()
+func (t *table) readOwners(read func(idOwners)) {
+	t.mu.Lock()
+	read(t.streamIDs)
+	t.mu.Unlock()
+	t.entries.mu.Lock()
+	read(t.entries.streamIDs)
+	t.entries.mu.Unlock()
 }
 
 // idOwners are the channels that have each stream ID.
@@ -220,7 +266,7 @@ func (c *Catalog) checkStreamIDs(edits map[string]Edit) error {
 		if e.StreamID == nil || *e.StreamID == 0 {
 			continue
 		}
-		if other := cmp.Or(taken[*e.StreamID], view().ownerOf(*e.StreamID)); other != "" && other != name {
+		if other := cmp.Or(taken[*e.StreamID], view().table.ownerOf(*e.StreamID)); other != "" && other != name {
 			return response.Errorf(http.StatusConflict, "exists", "channel %s: %w", name,
 				api.About("stream_id", fmt.Errorf("the stream_id %d belongs to channel %s: change or reset its listing first", *e.StreamID, other)))
 		}

@@ -75,7 +75,7 @@ func (v *view) listImages() map[string]ImageRef {
 			all[path] = ref
 		}
 	}
-	for _, c := range v.channels {
+	for _, c := range v.channels.All() {
 		add(v.logoRef(c))
 		add(ImageRef{URL: c.Backdrop})
 	}

@@ -45,7 +45,7 @@ func (v *view) findEntry(path string) *list {
 	kind, file, _ := strings.Cut(strings.TrimPrefix(path, pagesPath), "/")
 	switch name, ok := strings.CutSuffix(file, ".json"); {
 	case ok && kind == "live":
-		if c := v.channels[name]; c != nil && !c.Hidden {
+		if c := v.channels.Get(name); c != nil && !c.Hidden {
 			return &list{channels: []*channel{c}}
 		}
 	case ok && kind == "vod":

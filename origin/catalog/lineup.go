@@ -38,21 +38,20 @@ func (v *view) lineup() *rendering {
 			l.Hidden[lineup.Digest(dir)] = e
 		}
 	}
-	set := v.streamIDs()
-	for i, c := range v.all.channels {
+	for _, c := range v.all.channels {
 		e := &lineup.Entry{Dir: "/live/" + c.Name + "/", ID: c.StreamID, Title: c.Title, Description: c.Description, Image: c.Image,
 			Groups: groups(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second), Steady: true}
 		e.SubNumber, e.Radio = c.SubNumber, c.Radio
-		e.Tuner, e.Lowest = numbers[i], v.entries.get(qualityKey(c.Name)).Lowest
+		e.Tuner, e.Lowest = numbers.Get(c.Name), v.entries.get(qualityKey(c.Name)).Lowest
 		e.Backdrop, e.Featured = v.image(ImageRef{URL: c.Backdrop}), c.Featured
 		e.Recorded = v.recorded.all()[c.Name]
 		clock.set(e, c)
-		if set[e.ID] != c.Name {
+		if !c.ownsStreamID {
 			e.ID = ids.of(e.Dir)
 		}
 		l.Channels = append(l.Channels, e)
 	}
-	for _, c := range v.channels {
+	for _, c := range v.hidden {
 		if c.Hidden {
 			e := &lineup.Entry{}
 			clock.set(e, c)
@@ -106,7 +105,7 @@ func (v *view) lineup() *rendering {
 // edges cache it, and all channels together may have hundreds of megabytes.
 func (v *view) guideOf(req *web.Request, now time.Time) *web.Response {
 	name, ok := strings.CutSuffix(strings.TrimPrefix(req.Path, lineup.GuideDir), ".json")
-	c := v.channels[name]
+	c := v.channels.Get(name)
 	if !ok || c == nil || c.Hidden {
 		return nil
 	}

@@ -1,11 +1,12 @@
 package catalog
 
 import (
-	"context"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 
+	"weir/internal/base/cowmap"
 	"weir/internal/protocol/lineup"
 )
 
@@ -15,61 +16,124 @@ const firstSpare = 1001
 // numberPrefix stands before a channel's name in the record of such a number.
 const numberPrefix = "number "
 
-// tunerNumbers returns a different number for each listed channel, in their order. Media servers know a channel by it, so
+// A numbering has the last result of [view.tunerNumbers], and what that was made of. [ids.mu] guards it.
+type numbering struct {
+	numbers  cowmap.Map[string]
+	channels cowmap.Map[*channel]
+	learned  int // how much of [ids.learned]
+}
+
+// tunerNumbers returns a different number for each listed channel, by its name. Media servers know a channel by it, so
 // one that the origin chooses is stored among the IDs, and stays when other channels come and go. It chooses none for a
 // channel that has an ID already, since that was its number in earlier releases.
-func (v *view) tunerNumbers() []string {
-	s, streamIDs := v.entries.ids, v.streamIDs()
-	if err := s.feed.Sync(context.Background()); err != nil {
+func (v *view) tunerNumbers() cowmap.Map[string] {
+	s, last := v.entries.ids, &v.memo.numbering
+	if err := s.sync(); err != nil {
 		v.entries.log.Warn("the stored IDs of the lineup could not be read", "error", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if v.numbers == nil || v.numbersAt != s.revision {
-		v.numbers = s.number(v.inOrder, streamIDs)
-		v.numbersAt = s.revision
+	n := numberer{view: v, ids: s, next: firstSpare}
+	changes := map[string]*string{}
+	var stale []*channel
+	for _, name := range n.concerned(last) {
+		if _, isDone := changes[name]; isDone {
+			continue
+		}
+		changes[name] = nil
+		if c := v.channels.Get(name); c != nil && !c.Hidden {
+			stale = append(stale, c)
+		}
 	}
-	return v.numbers
+	slices.SortFunc(stale, compareChannels)
+	for _, c := range stale {
+		changes[c.Name] = new(n.numberOf(c))
+		if *changes[c.Name] == last.numbers.Get(c.Name) {
+			delete(changes, c.Name)
+		}
+	}
+	*last = numbering{last.numbers.With(changes), v.channels, len(s.learned)}
+	return last.numbers
 }
 
-// number works out the result of [view.tunerNumbers]. The caller holds s.mu.
-func (s *ids) number(channels []*channel, streamIDs map[int]string) []string {
-	numbers, taken := make([]string, len(channels)), map[string]bool{}
-	for i, c := range channels {
-		if own := lineup.NumberText(c.Number, c.SubNumber); !taken[own] {
-			numbers[i], taken[own] = own, true
+// A numberer works out numbers for a view. Its caller holds ids.mu.
+type numberer struct {
+	view *view
+	ids  *ids
+	next int // no lower number is free
+}
+
+// concerned returns the names of the channels that may have other numbers than they had last, and some that are none.
+func (n *numberer) concerned(last *numbering) []string {
+	changed := n.view.channels.Differences(last.channels)
+	if last.channels == (cowmap.Map[*channel]{}) {
+		return changed
+	}
+	names, seen := slices.Clone(changed), map[[2]int]bool{}
+	usersOf := func(number int, stored string) []string {
+		return []string{channelOfID(stored), n.view.table.ownerOf(number)}
+	}
+	for _, l := range n.ids.learned[last.learned:] {
+		names = append(names, usersOf(l.id, l.name)...)
+	}
+	for _, name := range changed {
+		for _, c := range []*channel{last.channels.Get(name), n.view.channels.Get(name)} {
+			if c == nil || c.Number == 0 {
+				continue
+			}
+			names = append(names, usersOf(c.Number, n.ids.names[c.Number])...)
+			if !seen[[2]int{c.Number, c.SubNumber}] {
+				for _, other := range n.numbered(c) {
+					names = append(names, other.Name)
+				}
+			}
+			seen[[2]int{c.Number, c.SubNumber}] = true
 		}
 	}
-	stored := make(map[string][]int, 2*len(channels)) // two origins may each have chosen one
-	for n, name := range s.names {
-		if strings.HasPrefix(name, numberPrefix) || strings.HasPrefix(name, "/live/") {
-			stored[name] = append(stored[name], n)
-		}
+	return names
+}
+
+// channelOfID returns the channel that a name among the IDs stands for, or "".
+func channelOfID(name string) string {
+	if dir, ok := strings.CutPrefix(name, "/live/"); ok {
+		return strings.TrimSuffix(dir, "/")
 	}
-	isTaken := func(n int) bool { return taken[strconv.Itoa(n)] }
-	next := firstSpare
-	for i, c := range channels {
-		if numbers[i] != "" {
-			continue
-		}
-		known := stored[numberPrefix+c.Name]
-		switch {
-		case known != nil:
-		case streamIDs[c.StreamID] == c.Name && s.names[c.StreamID] == "":
-			known = []int{c.StreamID}
-		default:
-			known = stored["/live/"+c.Name+"/"]
-		}
-		known = slices.DeleteFunc(known, isTaken)
-		if len(known) > 0 {
-			numbers[i] = strconv.Itoa(slices.Min(known))
-			continue
-		}
-		for s.names[next] != "" || streamIDs[next] != "" || isTaken(next) {
-			next++
-		}
-		s.assign(next, numberPrefix+c.Name)
-		numbers[i] = strconv.Itoa(next)
+	if channel, ok := strings.CutPrefix(name, numberPrefix); ok {
+		return channel
 	}
-	return numbers
+	return ""
+}
+
+// numbered returns the listed channels that have a channel's own number, in order.
+func (n *numberer) numbered(like *channel) []*channel {
+	all := n.view.inOrder
+	from, _ := slices.BinarySearchFunc(all, like, compareNumbers)
+	all = all[from:]
+	return all[:sort.Search(len(all), func(i int) bool { return compareNumbers(all[i], like) > 0 })]
+}
+
+func (n *numberer) isTaken(number int) bool {
+	return len(n.numbered(&channel{Channel: Channel{Listing: Listing{Number: number}}})) > 0
+}
+
+func (n *numberer) numberOf(c *channel) string {
+	if c.Number != 0 && n.numbered(c)[0] == c {
+		return lineup.NumberText(c.Number, c.SubNumber)
+	}
+	known := n.ids.byName[numberPrefix+c.Name] // two origins may each have chosen one
+	switch {
+	case len(known) > 0:
+	case c.ownsStreamID && n.ids.names[c.StreamID] == "":
+		known = []int{c.StreamID}
+	default:
+		known = n.ids.byName["/live/"+c.Name+"/"]
+	}
+	if free := slices.DeleteFunc(slices.Clone(known), n.isTaken); len(free) > 0 {
+		return strconv.Itoa(slices.Min(free))
+	}
+	for n.ids.names[n.next] != "" || n.view.table.ownerOf(n.next) != "" || n.isTaken(n.next) {
+		n.next++
+	}
+	n.ids.assign(n.next, numberPrefix+c.Name)
+	return strconv.Itoa(n.next)
 }

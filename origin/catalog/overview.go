@@ -40,25 +40,7 @@ func (o Overview) FilmTitle(name string) string {
 }
 
 // Channels returns all channels in the order that apps get, and then the hidden ones. The caller must not change them.
-func (o Overview) Channels() []Item { return o.v.channelItems() }
-
-func (v *view) listChannelItems() []Item {
-	var shown, hidden []*channel
-	for _, c := range v.table.all() {
-		if c.Hidden {
-			hidden = append(hidden, c)
-		} else {
-			shown = append(shown, c)
-		}
-	}
-	slices.SortFunc(shown, compareChannels)
-	slices.SortFunc(hidden, func(a, b *channel) int { return strings.Compare(a.Name, b.Name) })
-	all := make([]Item, 0, len(shown)+len(hidden))
-	for _, c := range append(shown, hidden...) {
-		all = append(all, itemOf(c.Name, &c.Listing))
-	}
-	return all
-}
+func (o Overview) Channels() []Item { return o.v.withChannels().items() }
 
 // NowAndNext returns the programme that is on a channel and the one after it, or nil for each that there is not.
 func (o Overview) NowAndNext(channel string) (now, next *Programme) {

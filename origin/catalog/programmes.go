@@ -24,7 +24,6 @@ const (
 type channel struct {
 	Channel
 	key   string         // in XMLTV
-	id    string         // for apps; no other channel has it. The table has none
 	order string         // what its title is sorted by
 	told  []Programme    // by SetProgrammes
 	filed *guide.Channel // by XMLTV; nil: nothing
@@ -34,6 +33,13 @@ type channel struct {
 	chosen  bool     // the operator has set its GuideID. Those of a list are often for another EPG
 	matched *Station // that it has found by its name; nil: none
 	logo    ImageRef // unless XMLTV has named it
+
+	ownsStreamID bool // it has one, and no other channel has a better right to that
+
+	// Only the copies in a [channelList] have these.
+	id   string // for apps; no other channel has it
+	sum  uint32 // as [lineup.ChannelSum]
+	item Item
 }
 
 // past returns how far back the EPG of a channel goes. It counts from the last whole hour, so programmes are kept

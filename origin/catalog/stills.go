@@ -18,7 +18,7 @@ func (v *view) findProgrammeImage(path string) (ImageRef, bool) {
 		return ImageRef{}, false
 	}
 	at := time.Unix(int64(wanted.At), 0)
-	for _, c := range v.channelsBySum()[wanted.Channel] {
+	for _, c := range v.withSum(wanted.Channel) {
 		for _, p := range v.sharing(c, at, at.Add(time.Second)) {
 			if ref := v.programmeRef(c, &p); v.serves(ref) && lineup.DigestOfImage(ref.URL+p.Salt) == wanted.Digest {
 				ref.Passing = true
@@ -27,16 +27,6 @@ func (v *view) findProgrammeImage(path string) (ImageRef, bool) {
 		}
 	}
 	return ImageRef{}, false
-}
-
-// listChannelsBySum returns the listed channels by their [lineup.ChannelSum].
-func (v *view) listChannelsBySum() map[uint32][]*channel {
-	all := map[uint32][]*channel{}
-	for _, c := range v.all.channels {
-		sum := lineup.ChannelSum(c.Name)
-		all[sum] = append(all[sum], c)
-	}
-	return all
 }
 
 // programmeRef returns the reference to the image of a channel's programme. It is zero if there is none.

@@ -2,13 +2,14 @@ package catalog
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"reflect"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"weak"
 
+	"weir/internal/base/cowmap"
 	"weir/origin/catalog/internal/guide"
 )
 
@@ -16,23 +17,19 @@ import (
 // however many there are. The views that follow each other share it.
 type table struct {
 	entries *entries
-	guide   *guide.Guide                // nil: there is no file
-	given   map[string]*Channel         // before they were merged; guarded by [Catalog.mu]
-	listed  atomic.Pointer[channelList] // the last that was made of it
+	guide   *guide.Guide        // nil: there is no file
+	given   map[string]*Channel // before they were merged; guarded by [Catalog.mu]
 
-	mu        sync.Mutex          // guards what follows
-	merged    map[string]*channel // each is replaced, and never changed
-	events    map[string]*channel // those that have an event, or a stored airing
+	mu        sync.Mutex // guards what follows
+	merged    cowmap.Map[*channel]
+	events    map[string]bool // the channels that have an event, or a stored airing
 	streamIDs idOwners
 	revision  uint64 // rises with each change
 }
 
 func newTable(given map[string]*Channel, all *entries, g *guide.Guide) *table {
-	t := &table{entries: all, guide: g, given: given, merged: make(map[string]*channel, len(given)), streamIDs: idOwners{}}
-	t.events = map[string]*channel{}
-	for name := range given {
-		t.refresh(name)
-	}
+	t := &table{entries: all, guide: g, given: given, events: map[string]bool{}, streamIDs: idOwners{}}
+	t.refresh(maps.Keys(given), nil)
 	return t
 }
 
@@ -44,39 +41,66 @@ func channelsOf(from *Contents) map[string]*Channel {
 	return all
 }
 
-// set adds or replaces a channel. nil removes it.
+// set adds or replaces a channel, for the next refresh. nil removes it.
 func (t *table) set(name string, c *Channel) {
 	if c == nil {
 		delete(t.given, name)
 	} else {
 		t.given[name] = c
 	}
-	t.refresh(name)
 }
 
 // has reports whether set would change nothing. It is false for a channel with sources of programmes, which cannot be
 // compared.
 func (t *table) has(name string, c *Channel) bool { return reflect.DeepEqual(t.given[name], c) }
 
-// refresh merges a channel anew.
-func (t *table) refresh(name string) {
-	c := t.merge(name)
+// refresh merges some channels anew, and decides again who has their stream IDs and some others.
+func (t *table) refresh(names iter.Seq[string], streamIDs []int) {
+	changes := map[string]**channel{}
+	for name := range names {
+		was, c := t.get(name), t.merge(name)
+		changes[name] = nil
+		if c != nil {
+			changes[name] = &c
+		}
+		streamIDs = append(streamIDs, t.index(name, was, c)...)
+	}
+	slices.Sort(streamIDs)
+	for _, id := range slices.Compact(streamIDs) {
+		owner := t.ownerOf(id)
+		for _, name := range t.streamIDs[id] { // only refresh changes those
+			if changes[name] == nil {
+				changes[name] = new(new(*t.get(name)))
+			}
+			(*changes[name]).ownsStreamID = name == owner
+		}
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if next := t.merged.With(changes); next != t.merged {
+		t.merged = next
+		t.revision++
+	}
+}
+
+// index notes that a channel is replaced, and returns the stream IDs of both versions. Either may be nil.
+func (t *table) index(name string, was, c *channel) (streamIDs []int) {
 	hasAiring := t.entries.get(airingKey(name)).Airing != nil
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.revision++
-	if was := t.merged[name]; was != nil {
+	delete(t.events, name)
+	if was != nil && was.StreamID != 0 {
 		t.streamIDs.remove(was.StreamID, name)
-		delete(t.merged, name)
-		delete(t.events, name)
+		streamIDs = append(streamIDs, was.StreamID)
 	}
-	if c != nil {
+	if c != nil && c.StreamID != 0 {
 		t.streamIDs.add(c.StreamID, name)
-		t.merged[name] = c
+		streamIDs = append(streamIDs, c.StreamID)
 	}
 	if c != nil && (hasAiring || !c.Event.Start.IsZero()) {
-		t.events[name] = c
+		t.events[name] = true
 	}
+	return streamIDs
 }
 
 // merge returns a channel with what all sources say of it, or nil if there is none.
@@ -104,25 +128,34 @@ func (t *table) merge(name string) *channel {
 	return c
 }
 
-// get returns a channel, also a hidden one, or nil.
-func (t *table) get(name string) *channel {
+// snapshot returns the channels by name. One that stays is the same pointer in the next snapshot.
+func (t *table) snapshot() cowmap.Map[*channel] {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.merged[name]
+	return t.merged
 }
 
+// get returns a channel, also a hidden one, or nil.
+func (t *table) get(name string) *channel { return t.snapshot().Get(name) }
+
 // all returns the channels in no order.
-func (t *table) all() []*channel {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return slices.AppendSeq(make([]*channel, 0, len(t.merged)), maps.Values(t.merged))
+func (t *table) all() (all []*channel) {
+	for _, c := range t.snapshot().All() {
+		all = append(all, c)
+	}
+	return all
 }
 
 // withEvents returns the channels that have an event or a stored airing, in no order.
-func (t *table) withEvents() []*channel {
+func (t *table) withEvents() (all []*channel) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.Collect(maps.Values(t.events))
+	for name := range t.events {
+		if c := t.merged.Get(name); c != nil { // else it is being added
+			all = append(all, c)
+		}
+	}
+	return all
 }
 
 // A tableState is equal to another if no channel has changed in between.

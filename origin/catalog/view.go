@@ -34,11 +34,11 @@ type view struct {
 	serveImage func(ImageRef) string // as [Options.Image]
 	named      map[string]*Film      // of the contents
 	table      *table
+	memo       *memo
 	recordings []*Recording // that are pending or have failed, by start
 	hour       time.Time    // from which generated programmes count; zero: the present one
 
-	channelItems func() []Item // made at the first call
-	withChannels func() *view  // returns a view that also has what follows; made at the first call
+	withChannels func() *view // returns a view that also has what follows; made at the first call
 	*channelList
 	all list // what is not hidden; it has videos only after withLists
 
@@ -53,11 +53,19 @@ type view struct {
 	template                 func() *template
 	filmsByName, newestFilms func() []Item
 	images                   func() map[string]ImageRef
-	channelsBySum            func() map[uint32][]*channel
 
 	mu        sync.Mutex           // guards documents and hosts
 	documents map[string]*document // by path
 	hosts     int                  // how many of those are the list of one host
+}
+
+// A memo has what was last derived from one table while images stayed as they are. The next of each is made from it and
+// from the changes.
+type memo struct {
+	listing  sync.Mutex // guards channels
+	channels *channelList
+
+	numbering numbering
 }
 
 type film struct {
@@ -97,9 +105,13 @@ func newView(from sources, all *entries, library Library, last *view) *view {
 	default:
 		v.table = last.table
 	}
-	v.channelItems = sync.OnceValue(v.listChannelItems)
+	if last != nil && last.table == v.table && (last.contents == from.contents || from.contents.KeepsImages) {
+		v.memo = last.memo
+	} else {
+		v.memo = &memo{channels: &channelList{}}
+	}
 	v.withChannels = sync.OnceValue(func() *view {
-		l := &view{sources: from, entries: all, library: library, serveImage: v.serveImage, named: v.named, table: v.table}
+		l := &view{sources: from, entries: all, library: library, serveImage: v.serveImage, named: v.named, table: v.table, memo: v.memo}
 		l.channelList = l.listChannels()
 		l.all.channels = l.inOrder
 		return l
@@ -113,7 +125,7 @@ func (v *view) isContinuedBy(next *Contents) bool { return v.contents == next ||
 // withLists returns a view that also lists the videos of the contents and these of the library.
 func (v *view) withLists(stored []Film) *view {
 	l := &view{sources: v.sources, entries: v.entries, library: v.library, named: v.named, channelList: v.channelList, all: v.all,
-		serveImage: v.serveImage, table: v.table, stored: stored, tags: map[string]*list{},
+		serveImage: v.serveImage, table: v.table, memo: v.memo, stored: stored, tags: map[string]*list{},
 		series: map[string]*series{}, documents: map[string]*document{}}
 	films := make([]film, 0, len(v.contents.Films)+len(stored))
 	for _, source := range [][]Film{v.contents.Films, stored} {
@@ -126,7 +138,6 @@ func (v *view) withLists(stored []Film) *view {
 	l.filmsByName = filmItems(films, func(_, _ *film) int { return 0 })
 	l.newestFilms = filmItems(films, func(a, b *film) int { return b.Made.Compare(a.Made) })
 	l.images = sync.OnceValue(l.listImages)
-	l.channelsBySum = sync.OnceValue(l.listChannelsBySum)
 	l.template = sync.OnceValue(func() *template { return newTemplate(l) })
 	return l
 }
@@ -134,7 +145,7 @@ func (v *view) withLists(stored []Film) *view {
 // inHour returns a view of the same channels, whose generated programmes count from an hour.
 func (v *view) inHour(hour time.Time) *view {
 	return &view{sources: v.sources, entries: v.entries, library: v.library, named: v.named, channelList: v.channelList, all: v.all,
-		serveImage: v.serveImage, table: v.table, hour: hour}
+		serveImage: v.serveImage, table: v.table, memo: v.memo, hour: hour}
 }
 
 // thisHour returns the hour from which generated programmes count.

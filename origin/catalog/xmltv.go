@@ -33,13 +33,13 @@ type piece func(dst []byte, whole bool) ([]byte, error)
 // comes, goes or moves leaves the other pieces as they are.
 func (v *view) headPieces() (all []string) {
 	text := []byte(xmltvHead)
-	for i, number := range v.tunerNumbers() {
-		c := v.all.channels[i]
+	numbers := v.tunerNumbers()
+	for _, c := range v.all.channels {
 		if crc32.ChecksumIEEE([]byte(c.Name))%channelsInPiece == 0 || len(text) >= lineup.MaxPiece {
 			all = append(all, string(text))
 			text = text[:0]
 		}
-		text = append(text, c.xmltv(v.contents.URL, number)...)
+		text = append(text, c.xmltv(v.contents.URL, numbers.Get(c.Name))...)
 	}
 	return append(all, string(text))
 }
