@@ -44,6 +44,7 @@ type feed struct {
 
 	// One chunk changes all of these, and the channel has to see them at one moment, so they share a lock.
 	mu       sync.Mutex
+	shown    string // of in, from the first status on
 	attempts attempts
 	liveness liveness
 	fanout   fanout
@@ -87,7 +88,7 @@ func newFeed(o feedOptions) *feed {
 		noBreaks:    o.noBreaks,
 		noRelay:     o.noRelay,
 		rules:       o.rules,
-		journal:     journal{log: o.log, input: o.in.String()},
+		journal:     journal{log: o.log, input: &o.in},
 		launcher:    launcher{in: &o.in, tools: o.tools, limits: o.limits},
 		publishers:  publisherSlot{arrivals: make(chan *session)},
 		monitor:     faultMonitor{in: &o.in, tools: o.tools, limits: o.limits, faults: o.faults, assumed: o.assumed, reported: o.reported},

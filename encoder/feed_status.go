@@ -41,9 +41,12 @@ func (f *feed) condition(now time.Time) condition {
 func (f *feed) status() InputStatus {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.shown == "" {
+		f.shown = f.in.String()
+	}
 	restarts, lastError := f.attempts.failures()
 	s := InputStatus{
-		Input:    f.in.String(),
+		Input:    f.shown,
 		State:    "closed",
 		Fault:    f.liveness.currentFault(),
 		Rate:     f.video.bitRate(),

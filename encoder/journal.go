@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/encoder/input"
 	"weir/encoder/internal/transmux"
 	"weir/internal/base/faultlog"
 	"weir/internal/format/mpegts"
@@ -23,7 +24,7 @@ type Repairs struct {
 // Any goroutine may use it.
 type journal struct {
 	log    *slog.Logger
-	input  string // without secrets
+	input  *input.Input
 	logged faultlog.Log
 
 	mu      sync.Mutex // guards the rest
@@ -83,7 +84,7 @@ func (j *journal) forgetDrift() {
 func (j *journal) noteChange(message, why string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.log.Info(message, "input", j.input, "reason", why)
+	j.log.Info(message, "input", j.input.String(), "reason", why)
 	j.repairs.Changes++
 	j.change = fmt.Sprintf("at %s: %s", time.Now().UTC().Format(time.RFC3339), why)
 }
@@ -95,7 +96,7 @@ const repeatAfter = time.Minute
 // warn logs a fault of the source, at most once a minute.
 func (j *journal) warn(message, why string) {
 	log := j.logged.Logger(j.log, message, why, repeatAfter)
-	log.Warn(message, "input", j.input, "reason", why)
+	log.Warn(message, "input", j.input.String(), "reason", why)
 }
 
 // noteBitmaps warns once of bitmap subtitles.
@@ -104,7 +105,7 @@ func (j *journal) noteBitmaps(there bool) {
 	defer j.mu.Unlock()
 	if there && !j.bitmaps {
 		j.bitmaps = true
-		j.log.Warn("subtitles of the input are bitmaps, which viewers of HLS cannot get: they are left out; have the source send them as teletext or text", "input", j.input)
+		j.log.Warn("subtitles of the input are bitmaps, which viewers of HLS cannot get: they are left out; have the source send them as teletext or text", "input", j.input.String())
 	}
 }
 
@@ -151,11 +152,11 @@ func (j *journal) unusedStreams() []string {
 
 func (j *journal) noteSplice(news string) {
 	log := j.logged.Logger(j.log, "scte35", "", time.Second/10) // a source could flood the log
-	log.Info("input has sent an SCTE 35 message", "input", j.input, "reason", news)
+	log.Info("input has sent an SCTE 35 message", "input", j.input.String(), "reason", news)
 }
 
 func (j *journal) noteMisfit(note string) {
-	j.log.Warn("input does not fit the ladder: "+note, "input", j.input)
+	j.log.Warn("input does not fit the ladder: "+note, "input", j.input.String())
 }
 
 // noteFault logs the detector's result if it differs from the one before.
@@ -163,29 +164,29 @@ func (j *journal) noteFault(was, fault string) {
 	switch fault {
 	case was:
 	case "":
-		j.log.Info("input is no longer "+was, "input", j.input)
+		j.log.Info("input is no longer "+was, "input", j.input.String())
 	default:
-		j.log.Warn("input has been "+fault+" for too long", "input", j.input)
+		j.log.Warn("input has been "+fault+" for too long", "input", j.input.String())
 	}
 }
 
 func (j *journal) noteDetectorFailure(err error, wait time.Duration) {
 	j.log.Warn("detector of black, frozen and silent input failed: restarting it",
-		"input", j.input, "error", err, "retry_in", wait)
+		"input", j.input.String(), "error", err, "retry_in", wait)
 }
 
-func (j *journal) notePlayed() { j.log.Info("input was played to its end", "input", j.input) }
+func (j *journal) notePlayed() { j.log.Info("input was played to its end", "input", j.input.String()) }
 
 // notePublisherEnd logs why a publisher's stream has ended; nil: the publisher left.
 func (j *journal) notePublisherEnd(err error) {
 	if err == nil {
-		j.log.Info("publisher left", "input", j.input)
+		j.log.Info("publisher left", "input", j.input.String())
 	} else {
-		j.log.Warn("publisher's stream failed", "input", j.input, "error", err)
+		j.log.Warn("publisher's stream failed", "input", j.input.String(), "error", err)
 	}
 }
 
 func (j *journal) noteRetry(err error, wait time.Duration) {
 	log := j.logged.Logger(j.log, "ended", err.Error(), repeatAfter)
-	log.Warn("input ended: opening it again", "input", j.input, "error", err, "retry_in", wait)
+	log.Warn("input ended: opening it again", "input", j.input.String(), "error", err, "retry_in", wait)
 }

@@ -45,11 +45,11 @@ type Input struct {
 
 	look    Look // of a slate
 	looped  bool
-	hasURL  bool     // source was made of one
-	filter  string   // fits a slate into the channel's frame
-	source  []string // options of FFmpeg, from the format to -i and what is behind it
-	secrets []string
-	shown   string            // what String returns, which each list of channels needs; "": it is derived from Text
+	fromURL []string          // Text and the source that Parse has made of it; nil: it is no URL
+	filter  string            // fits a slate into the channel's frame
+	source  []string          // options of FFmpeg, from the format to -i and what is behind it
+	secrets []string          // if it has no URL
+	shown   string            // what String returns for a file; "": it is Text
 	masks   map[string]string // what is shown in the place of those words of source that are not known to be harmless
 
 	settings settings
@@ -61,7 +61,7 @@ const Forms = "a URL (srt, rtmp, rtsp, udp, rtp, http), a file, loop:FILE, v4l2:
 
 var (
 	pattern = regexp.MustCompile(`^(\d{2,4})[xX](\d{2,4})(?:@(\d{1,3}))?$`)
-	scheme  = regexp.MustCompile(`^([a-zA-Z][a-zA-Z0-9+]{1,11}):`)
+	scheme  = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9+]{1,11}:`)
 )
 
 // maxLength bounds what may be written.
@@ -69,15 +69,6 @@ const maxLength = 4096
 
 // Parse reads an input as operators write it. Its errors contain nothing that may be a secret.
 func Parse(text string) (Input, error) {
-	in, err := parse(text)
-	if in.hasURL {
-		in.secrets, in.shown = secretsOf(append([]string{in.Text}, in.source...)), show(in.Text)
-	}
-	return in, err
-}
-
-// parse is Parse without the secrets of a URL.
-func parse(text string) (Input, error) {
 	text = strings.TrimSpace(text)
 	in := Input{Text: text}
 	switch {
@@ -94,16 +85,16 @@ func parse(text string) (Input, error) {
 		in.Kind = kind
 		return in, nil
 	}
-	m := scheme.FindStringSubmatch(text)
-	if m == nil {
+	prefix := scheme.FindString(text)
+	if prefix == "" {
 		// srt//HOST has no colon: as the name of a file it would be shown with its password
 		if name, _, ok := strings.Cut(text, "//"); ok && (kindOf[strings.ToLower(name)] != "" || strings.Contains(text, "://")) {
 			return in, fmt.Errorf("this begins with no protocol that is read: allowed is %s", Forms)
 		}
 		return in.file(File, text)
 	}
-	rest := strings.TrimSpace(text[len(m[0]):])
-	switch name := strings.ToLower(m[1]); name {
+	rest := strings.TrimSpace(text[len(prefix):])
+	switch name := strings.ToLower(strings.TrimSuffix(prefix, ":")); name {
 	case "args":
 		return in.args(rest)
 	case "loop":
@@ -270,7 +261,7 @@ func (in Input) url(name string) (Input, error) {
 		}
 		in.source = append(append(in.settings.args(name), options(in.Kind)...), "-i", source)
 	}
-	in.hasURL = true
+	in.fromURL = append([]string{in.Text}, in.source...)
 	if agent := in.settings.userAgent; agent != "" {
 		in.masks = map[string]string{agent: hidden}
 	}
@@ -392,9 +383,9 @@ func (in *Input) Paced() bool {
 
 // Listens reports whether weir waits for the source to connect.
 func (in *Input) Listens() bool {
-	return in.Kind == Publish || in.Address() == nil && slices.ContainsFunc(in.source, func(s string) bool {
+	return in.Kind == Publish || slices.ContainsFunc(in.source, func(s string) bool {
 		return strings.Contains(s, "mode=listener") || strings.Contains(s, "listen=1") || s == "-listen"
-	})
+	}) && in.Address() == nil
 }
 
 // Ends reports whether the input is over when it has been read to its end: it is a file, and not a stream that broke off.

@@ -76,7 +76,7 @@ func (o *Opening) open(ctx context.Context, in *Input, options []string, source 
 		return o.openGateway(ctx, in, options)
 	case in.Kind == RTSP, in.Kind == RTMP:
 		return o.openStream(ctx, in, options)
-	case in.Kind == SRT && len(in.secrets) > 0:
+	case in.Kind == SRT && len(in.Secrets()) > 0:
 		return o.rawScript(options, source), nil
 	}
 	return append(options, "-i", source), nil

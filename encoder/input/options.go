@@ -36,6 +36,9 @@ var (
 
 // optionParts returns where the URL of an input ends, and where each NAME=VALUE behind it stands.
 func optionParts(text string) (end int, parts []part) {
+	if !strings.Contains(text, "|") { // that is much quicker, and a list has thousands of inputs
+		return len(text), nil
+	}
 	m := optionsStart.FindStringIndex(text)
 	if m == nil {
 		return len(text), nil
@@ -223,10 +226,10 @@ func (in *Input) Advice() (advice []string) {
 	if kindOf[protocol] != HTTP {
 		return advice
 	}
-	if mayBePath(rest) && passwordEnd(rest) >= 0 && hostAfterAt.MatchString(rest) && !strings.Contains(rest, "/@") {
+	if passwordEnd(rest) >= 0 && mayBePath(rest) && hostAfterAt.MatchString(rest) && !strings.Contains(rest, "/@") {
 		advice = append(advice, "the URL is read as HOST:PORT with an @ in its path: if it starts with a user and password, write / as %2F and ? as %3F in the password")
 	}
-	if !strings.Contains(rest, "=") { // that is much quicker, and a list has thousands of inputs
+	if !strings.Contains(rest, "=") { // that is much quicker
 		return advice
 	}
 	if m := misplacedOption.FindStringSubmatch(rest); m != nil {

@@ -12,7 +12,13 @@ import (
 )
 
 // Secrets returns what looks like a secret in the input, in each form in which FFmpeg may write it, the longest first.
-func (in *Input) Secrets() []string { return in.secrets }
+// It looks for those of a URL at each call: most inputs of a long list are never opened.
+func (in *Input) Secrets() []string {
+	if in.fromURL == nil {
+		return in.secrets
+	}
+	return secretsOf(in.fromURL)
+}
 
 // hidden stands in the place of a secret.
 const hidden = redact.Hidden
@@ -31,14 +37,14 @@ func (in *Input) Editable() string {
 
 // hideSecrets returns arguments of FFmpeg, or error messages, without what looks like a secret.
 func (in *Input) hideSecrets(args []string) []string {
-	out := make([]string, len(args))
+	out, secrets := make([]string, len(args)), in.Secrets()
 	for i, w := range args {
 		if i > 0 && isSecretOption(args[i-1]) {
 			out[i] = hidden
 		} else {
 			out[i] = hide(w)
 		}
-		for _, s := range in.secrets {
+		for _, s := range secrets {
 			if looksRandom(s) { // so it equals no host name or option, and can be masked by value
 				out[i] = strings.ReplaceAll(out[i], s, hidden)
 			}

@@ -123,3 +123,20 @@ func TestAWordChangesBetweenItsSyllables(t *testing.T) {
 		}
 	}
 }
+
+// An import parses each of thousands of inputs several times, and opens none. Their secrets stay known when weir gives
+// FFmpeg another source.
+func TestSecretsAreFoundOnlyWhenTheyAreNeeded(t *testing.T) {
+	const text = "srt://h:9000?passphrase=red%20tulips%21"
+	in, err := Parse(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	in.source = []string{"-i", "pipe:0"}
+	if got := in.Secrets(); !slices.Contains(got, "red tulips!") {
+		t.Errorf("the secrets are %q", got)
+	}
+	if n := testing.AllocsPerRun(10, func() { _, _ = Parse("https://iptv.example/live/user/Secret123/1.m3u8") }); n > 8 {
+		t.Errorf("parsing allocates %v times", n)
+	}
+}

@@ -19,9 +19,6 @@ func (in *Input) String() string {
 	case File, Loop, Slate, Device, Test, Publish:
 		return cmp.Or(in.shown, in.Text)
 	}
-	if in.shown != "" {
-		return in.shown
-	}
 	return show(in.Text)
 }
 
@@ -177,7 +174,7 @@ func showOwn(arg string) string {
 func (in *Input) Unshown() []string {
 	isURL := func(word string) bool { return strings.Contains(in.masks[word], "://") } // which is recognized in any text
 	words := slices.DeleteFunc(slices.Sorted(maps.Keys(in.masks)), isURL)
-	return slices.Concat(in.secrets, in.hiddenNames(), words)
+	return slices.Concat(in.Secrets(), in.hiddenNames(), words)
 }
 
 func (in *Input) hiddenNames() (names []string) {

@@ -12,10 +12,9 @@ type Traits struct {
 	Advice            []string
 }
 
-// Check is [Parse] for a caller that neither opens nor shows the input. It does not look for the secrets of a URL, which
-// takes most of the time. After an error, only Text and Kind are set.
+// Check parses an input, and returns its traits. After an error, only Text and Kind are set.
 func Check(text string) (Traits, error) {
-	in, err := parse(text)
+	in, err := Parse(text)
 	if err != nil {
 		return Traits{Text: in.Text, Kind: in.Kind}, err
 	}
