@@ -193,3 +193,19 @@ func TestAnXtreamURLHasTheChannelsID(t *testing.T) {
 		}
 	}
 }
+
+// Many providers give each stream a new URL at each refresh. A title that only one channel has needs no comparing of traits.
+func TestNewURLsAreMatchedWithFewAllocations(t *testing.T) {
+	const n = 500
+	var entries []api.Entry
+	known := Known{Own: map[string]api.Entry{}}
+	for i := range n {
+		title := fmt.Sprint("c", i)
+		entries = append(entries, api.Entry{Title: title, Input: "http://h/new/hls/of/channel/" + title + ".m3u8"})
+		known.Own[title] = api.Entry{Title: title, Input: "http://h/old/hls/of/channel/" + title + ".m3u8"}
+	}
+	var names []string
+	if each := testing.AllocsPerRun(1, func() { names = Match(entries, "", known) }) / n; each > 30 || names[7] != "c7" {
+		t.Errorf("%.0f allocations for each entry, of which one gets %s", each, names[7])
+	}
+}

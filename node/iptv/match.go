@@ -129,11 +129,15 @@ func (m *matching) byKey(channels map[string]api.Entry, key func(api.Entry) stri
 }
 
 func (m *matching) families(key func(api.Entry) string) map[string]*family {
-	all := map[string]*family{}
+	all := make(map[string]*family, len(m.entries))
 	for i, e := range m.entries {
 		k := key(e)
-		all[k] = cmp.Or(all[k], &family{})
-		all[k].entries = append(all[k].entries, i)
+		f := all[k]
+		if f == nil {
+			f = &family{}
+			all[k] = f
+		}
+		f.entries = append(f.entries, i)
 	}
 	return all
 }
@@ -213,9 +217,10 @@ type pair struct {
 // maxShared is how many members of a family may have a trait that still counts.
 const maxShared = 8
 
-// pairs returns the entries and channels that have traits in common, those with the most first.
+// pairs returns the entries and channels that have traits in common, those with the most first. It returns none if there
+// is no choice.
 func (f *family) pairs(entries []api.Entry, known map[string]api.Entry) []pair {
-	if len(f.channels) == 0 {
+	if len(f.channels) == 0 || len(f.channels) == 1 && len(f.entries) == 1 {
 		return nil
 	}
 	holders := map[string][]string{}
