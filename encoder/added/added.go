@@ -257,8 +257,8 @@ func (c *Channels) lookUp(names []string) channels {
 // write puts values in the records, in place of those that were read.
 func (c *Channels) write(read channels, values texts, alsoEqual bool, others ...records.Change) error {
 	var changes []records.Change
-	for key, value := range values {
-		was := read[nameOf(key)]
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		was, value := read[nameOf(key)], values[key]
 		if old := was.record(key); alsoEqual || !bytes.Equal(value, old.Value) {
 			changes = append(changes, records.Change{Kind: kind, Key: key, Value: value, Replaces: old.Version, ByField: true})
 		}

@@ -3,6 +3,7 @@ package added
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -74,8 +75,8 @@ func (x *index) apply(page []records.Record) {
 	for _, r := range page {
 		changed.put(r)
 	}
-	for name, c := range changed {
-		x.set(name, c)
+	for _, name := range slices.Sorted(maps.Keys(changed)) { // so that those of an import are appended
+		x.set(name, changed[name])
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -103,9 +104,14 @@ func (p *plan) changes() (all []records.Change) {
 		all = append(all, records.Change{Kind: kind, Key: key, Value: value, Replaces: p.all.versions[key]})
 	}
 	before := p.all.members[p.name]
-	for name, m := range p.members {
-		if !same(m, before[name]) {
-			put(p.name+"/"+name, jsonOf(m))
+	for _, name := range slices.Sorted(maps.Keys(p.members)) {
+		m := p.members[name]
+		was, isStored := before[name]
+		if isStored && reflect.DeepEqual(m, was) {
+			continue
+		}
+		if text := jsonOf(m); !isStored || !bytes.Equal(text, jsonOf(was)) {
+			put(p.name+"/"+name, text)
 		}
 	}
 	for name := range before {

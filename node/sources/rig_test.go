@@ -48,11 +48,16 @@ type rig struct {
 type countingStore struct {
 	records.Store
 	writes int
+	mixed  bool   // some write had the keys of a kind out of order
 	before func() // is called once, before the next write
 }
 
 func (s *countingStore) Write(ctx context.Context, changes ...records.Change) error {
 	s.writes++
+	for i := 1; i < len(changes); i++ {
+		a, b := changes[i-1], changes[i]
+		s.mixed = s.mixed || a.Kind == b.Kind && a.Key > b.Key && !strings.HasPrefix(a.Key, b.Key+"/") // a source follows its members
+	}
 	if before := s.before; before != nil {
 		s.before = nil
 		before()

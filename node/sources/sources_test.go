@@ -304,3 +304,14 @@ func TestAGzippedListWorksLikeAPlainOne(t *testing.T) {
 	_, err = iptv.Read(strings.NewReader(gzipped(strings.Repeat("\n", 1<<20+1))), 1<<20)
 	r.is(err, "decompress it: it has more than 1 MiB")
 }
+
+// The time of a write grows with the square of its new keys unless they are in order.
+func TestAnImportWritesItsRecordsInOrder(t *testing.T) {
+	r := newRig(t)
+	var entries []string
+	for i := range 30 {
+		entries = append(entries, fmt.Sprintf("C%d h/%[1]d", i))
+	}
+	r.file(entries...)
+	r.is([]any{r.inputs("c29"), r.db.mixed}, "[[http://h/29] false]")
+}

@@ -3,7 +3,6 @@ package sources
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -135,7 +134,7 @@ func (s *state) with(changes []records.Record) *state {
 
 func decode[T any](into map[string]T, key string, text []byte) {
 	var value T
-	if json.Unmarshal(text, &value) == nil {
+	if records.Decode(text, &value) == nil {
 		into[key] = value
 	} else { // a removal, or the form of a later release
 		delete(into, key)

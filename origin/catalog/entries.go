@@ -118,7 +118,7 @@ func entryOf(r records.Record) *entry {
 	e := &entry{version: r.Version, size: len(r.Value)}
 	if channel, start := cutProgrammeKey(r.Key); r.Value == nil && channel != "" {
 		e.Expires = later(start, time.UnixMilli(r.Version)).Add(keepRemoved)
-	} else if json.Unmarshal(r.Value, &e.value) != nil {
+	} else if records.Decode(r.Value, &e.value) != nil {
 		e.value = value{} // a removal, or the form of a later release
 	}
 	return e
@@ -260,8 +260,8 @@ func (s *entries) update(plan func() (changes, error)) error {
 func (s *entries) write(all changes, planned uint64) error {
 	var batch []records.Change
 	growth := 0
-	for key, v := range all {
-		old := s.get(key)
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		old, v := s.get(key), all[key]
 		text, err := json.Marshal(v)
 		if err != nil {
 			return err

@@ -78,6 +78,7 @@ type Store interface {
 	// Get returns the record of a key.
 	Get(ctx context.Context, kind, key string) (Record, error)
 	// Write makes all changes or none. The error is [ErrChanged] if a key has another version than its change replaces.
+	// Thousands of new keys should come in order: a [DB] moves all that follow a key to insert it.
 	Write(ctx context.Context, changes ...Change) error
 	// Merge takes in records that were written elsewhere, or by an earlier release. It is idempotent. With yield, such
 	// a record wins unless the store's own knew of it.
