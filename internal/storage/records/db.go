@@ -137,6 +137,7 @@ type txn struct {
 	draft *Draft          // collects what it changes; nil: it is to be committed
 	puts  int
 
+	decoder decoder
 	written []Record // by write, in the order of their positions
 	last    struct { // bolt looks a bucket up anew each time, unless the transaction writes
 		kind    string
@@ -262,7 +263,8 @@ func (t *txn) recordsOf(kind string) *bolt.Bucket {
 func (t *txn) get(kind, key string) (r Record, found bool, err error) {
 	if b := t.recordsOf(kind); b != nil {
 		if text := b.Get([]byte(key)); text != nil {
-			found, err = true, Decode(text, &r)
+			found = true
+			r, err = t.decoder.decode(text)
 		}
 	}
 	r.Kind, r.Key = kind, key
