@@ -3,6 +3,7 @@ package snapshots
 import (
 	"context"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"io"
 	"io/fs"
@@ -80,14 +81,14 @@ func readLater(name string) ([]records.Record, error) {
 type later struct {
 	k       *Keeper
 	feeds   []*records.Feed
-	records map[recordID]records.Record
+	records map[recordID]*records.Record
 	from    int64 // the version before which it has none
-	unsaved map[recordID]records.Record
+	unsaved map[recordID]*records.Record
 	inFile  int // how many records the file has, also outdated ones; 0: it has to be written anew
 }
 
 func newLater(k *Keeper) *later {
-	l := &later{k: k, records: map[recordID]records.Record{}, unsaved: map[recordID]records.Record{}}
+	l := &later{k: k, records: map[recordID]*records.Record{}, unsaved: map[recordID]*records.Record{}}
 	for _, kind := range limitKinds() {
 		l.feeds = append(l.feeds, records.NewFeed(k.o.Records, kind, l.take))
 	}
@@ -134,7 +135,8 @@ func (l *later) take(changed []records.Record) {
 	for _, r := range changed {
 		if r.Version >= since {
 			id := recordID{r.Kind, r.Key}
-			l.records[id], l.unsaved[id] = r, r
+			l.records[id] = new(r)
+			l.unsaved[id] = l.records[id]
 		}
 	}
 }
@@ -147,7 +149,7 @@ func (l *later) save(ctx context.Context) error {
 	}
 	since, hasSnapshot := l.since()
 	if since != l.from {
-		isOld := func(_ recordID, r records.Record) bool { return r.Version < since }
+		isOld := func(_ recordID, r *records.Record) bool { return r.Version < since }
 		maps.DeleteFunc(l.records, isOld)
 		maps.DeleteFunc(l.unsaved, isOld)
 		l.from, l.inFile = since, 0
@@ -164,19 +166,19 @@ func (l *later) save(ctx context.Context) error {
 		l.inFile = 0
 		return steady(err)
 	}
-	l.unsaved = map[recordID]records.Record{}
+	l.unsaved = map[recordID]*records.Record{}
 	return nil
 }
 
-func writeLater(to io.Writer, some map[recordID]records.Record) error {
-	return json.NewEncoder(to).Encode(slices.Collect(maps.Values(some)))
+func writeLater(to io.Writer, some map[recordID]*records.Record) error {
+	return jsonv2.MarshalWrite(to, slices.Collect(maps.Values(some)), json.DefaultOptionsV1()) // it needs no copy in memory
 }
 
-func replaceLater(name string, all map[recordID]records.Record) error {
+func replaceLater(name string, all map[recordID]*records.Record) error {
 	return disk.ReplaceBy(disk.Private(), name, func(to io.Writer) error { return writeLater(to, all) })
 }
 
-func appendLater(name string, some map[recordID]records.Record) error {
+func appendLater(name string, some map[recordID]*records.Record) error {
 	f, err := disk.Private().Append(name)
 	if err != nil {
 		return err
