@@ -74,6 +74,7 @@ func cutProgrammes(id string, all []Programme) (cut [][]Programme) {
 // pieceOfProgrammes returns the lines of programmes. id is that of their channel, escaped.
 func pieceOfProgrammes(id string, all []Programme) piece {
 	return func(dst []byte, whole bool) (_ []byte, err error) {
+		var texts guide.Texts
 		for i := range all {
 			p := &all[i]
 			if place, ok := guide.Place(p); ok && !whole {
@@ -85,7 +86,7 @@ func pieceOfProgrammes(id string, all []Programme) piece {
 			dst = p.Start.UTC().AppendFormat(append(dst, `<programme start="`...), xmltvTime)
 			dst = p.End.UTC().AppendFormat(append(dst, `" stop="`...), xmltvTime)
 			dst = append(append(append(dst, `" channel="`...), id...), '"')
-			if dst, err = guide.AppendXMLTV(dst, p); err != nil {
+			if dst, err = texts.Append(dst, all[i:]); err != nil {
 				return dst, err
 			}
 			dst = append(dst, "</programme>\n"...)

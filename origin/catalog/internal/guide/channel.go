@@ -97,6 +97,10 @@ func (c *Channel) add(start, end time.Time, text []byte) error {
 func (c *Channel) settle() error {
 	all := slices.Concat(c.settled, c.others)
 	slices.SortStableFunc(all, func(a, b slot) int { return cmp.Compare(a.start, b.start) })
+	if areConsecutive(all) {
+		c.settled, c.others = all, nil
+		return nil
+	}
 	programmes := c.programmes(all)
 	kept, inSlot := programmes[:0], map[string]int{}
 	for i, p := range programmes {
@@ -126,6 +130,16 @@ func (c *Channel) settle() error {
 	settled, others := settle(kept)
 	c.settled, c.others = slotsOf(settled), slotsOf(others)
 	return nil
+}
+
+// areConsecutive reports whether sorted slots are settled already, as those of most channels are.
+func areConsecutive(all []slot) bool {
+	for i, s := range all {
+		if s.seconds <= 0 || i > 0 && all[i-1].end() > int64(s.start) {
+			return false
+		}
+	}
+	return true
 }
 
 // Shifted returns the channel with programmes that are so much later.
@@ -260,6 +274,45 @@ func AppendXMLTV(b []byte, p *Programme) ([]byte, error) {
 	return b, nil
 }
 
+// maxRun is how many bytes [Texts] reads at once, unless one programme has more.
+const maxRun = 64 << 10
+
+// Texts reads the XMLTV of programmes. Those that follow each other on the disk cost one read together.
+type Texts struct {
+	spool *Spool
+	off   int64 // of run
+	run   []byte
+}
+
+// Append is [AppendXMLTV] for the first of some programmes. The others are those that the caller needs next.
+func (t *Texts) Append(b []byte, next []Programme) ([]byte, error) {
+	first := next[0].text
+	if first.spool == nil {
+		return AppendXMLTV(b, &next[0])
+	}
+	if first.spool != t.spool || first.off < t.off || first.off+int64(first.size) > t.off+int64(len(t.run)) {
+		if err := t.read(next); err != nil {
+			return b, err
+		}
+	}
+	return append(b, t.run[first.off-t.off:][:first.size]...), nil
+}
+
+func (t *Texts) read(next []Programme) error {
+	first, size := next[0].text, 0
+	for i := range next {
+		text := next[i].text
+		if i > 0 && (text.spool != first.spool || text.off != first.off+int64(size) || size+int(text.size) > maxRun) {
+			break
+		}
+		size += int(text.size)
+	}
+	run := slices.Grow(t.run[:0], size)[:size]
+	n, err := first.spool.ReadAt(run, first.off)
+	t.spool, t.off, t.run = first.spool, first.off, run[:n]
+	return err
+}
+
 // spaceForBreak maps control characters and all kinds of spaces to a plain space.
 func spaceForBreak(r rune) rune {
 	if unicode.IsSpace(r) || unicode.IsControl(r) {
@@ -272,13 +325,14 @@ func spaceForBreak(r rune) rune {
 // they get only their titles.
 func Load(all []Programme) (err error) {
 	var b []byte
+	var texts Texts
 	loaded := 0
 	for i := range all {
 		p := &all[i]
 		if p.text.spool == nil {
 			continue
 		}
-		if b, err = AppendXMLTV(b[:0], p); err != nil {
+		if b, err = texts.Append(b[:0], all[i:]); err != nil {
 			return fmt.Errorf("read the EPG from store.dir: %w", err)
 		}
 		p.fill(b)

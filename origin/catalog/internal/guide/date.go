@@ -32,12 +32,24 @@ func parseDate(text string, zone *time.Location) (time.Time, error) {
 
 // parseUsualDate reads the form that nearly all EPGs have. The patterns would take half of the time of reading an EPG.
 func parseUsualDate(text string) (_ time.Time, ok bool) {
-	const layout = "20060102150405 -0700"
-	if len(text) != len(layout) || text[16:18] > "14" || text[18:] > "59" {
+	if len(text) != len("20060102150405 -0700") || text[14] != ' ' || text[15] != '+' && text[15] != '-' {
 		return time.Time{}, false
 	}
-	t, err := time.ParseInLocation(layout, text, time.UTC)
-	return t.UTC(), err == nil && t.Year() >= 1970 && t.Year() <= 2999
+	ok = true
+	number := func(from, to, least, most int) (n int) {
+		for _, c := range []byte(text[from:to]) {
+			n, ok = 10*n+int(c-'0'), ok && c >= '0' && c <= '9'
+		}
+		ok = ok && n >= least && n <= most
+		return n
+	}
+	day := number(6, 8, 1, 31)
+	t := time.Date(number(0, 4, 1970, 2999), time.Month(number(4, 6, 1, 12)), day, number(8, 10, 0, 23), number(10, 12, 0, 59), number(12, 14, 0, 59), 0, time.UTC)
+	east := time.Duration(60*number(16, 18, 0, 14)+number(18, 20, 0, 59)) * time.Minute
+	if text[15] == '-' {
+		east = -east
+	}
+	return t.Add(-east), ok && t.Day() == day
 }
 
 func parseAnyDate(text string, zone *time.Location) (time.Time, error) {

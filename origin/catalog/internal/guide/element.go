@@ -73,9 +73,9 @@ type element struct {
 	children   []*element
 }
 
-// elementOf returns the element that the scanner's tag begins.
-func elementOf(name string, s *scanner) *element {
-	e := &element{name: name, form: forms[name]}
+// read makes e the element that the scanner's tag begins. It keeps its memory.
+func (e *element) read(name string, s *scanner) {
+	*e = element{name: name, form: forms[name], attributes: e.attributes[:0], raw: e.raw[:0], children: e.children[:0]}
 	for _, key := range e.form.attributes {
 		value := s.attribute(key)
 		if value == "" {
@@ -90,7 +90,6 @@ func elementOf(name string, s *scanner) *element {
 		}
 		e.attributes = append(e.attributes, [2]string{key, value})
 	}
-	return e
 }
 
 func (e *element) attribute(name string) string {
@@ -114,7 +113,7 @@ func (e *element) child(name string) *element {
 
 // finish makes an element valid, with the preferred languages first. It reports whether anything is left of it.
 func (e *element) finish(rankOf func(lang string) int) bool {
-	e.text, e.raw, e.rank = plain(e.raw), nil, rankOf(e.attribute("lang"))
+	e.text, e.raw, e.rank = plain(e.raw), e.raw[:0], rankOf(e.attribute("lang"))
 	e.children = slices.DeleteFunc(e.children, func(c *element) bool { return !c.finish(rankOf) })
 	slices.SortStableFunc(e.children, func(a, b *element) int { return cmp.Or(a.order-b.order, a.rank-b.rank) })
 	e.children = slices.CompactFunc(e.children, func(a, b *element) bool { return a.form.once && a.form == b.form })

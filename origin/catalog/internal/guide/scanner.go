@@ -30,6 +30,8 @@ type scanner struct {
 	attributes [][2][]byte
 	verbatim   []byte // of a CDATA section, before text
 	text       []byte
+
+	value []byte // a buffer for attribute
 }
 
 func newScanner(r io.Reader) *scanner {
@@ -146,7 +148,8 @@ func cutName(b []byte) (name, rest []byte) {
 func (s *scanner) attribute(name string) string {
 	for _, a := range s.attributes {
 		if string(a[0]) == name {
-			return plain(appendUnescaped(nil, a[1]))
+			s.value = appendUnescaped(s.value[:0], a[1])
+			return plain(s.value)
 		}
 	}
 	return ""

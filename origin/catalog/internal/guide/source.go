@@ -208,6 +208,7 @@ func (r *reading) keepPast(old *reading, keep map[string]time.Duration, now time
 		titles[s.Title()] = true
 	}
 	var text []byte
+	var texts Texts
 	for key, was := range old.Channels {
 		c, from, until := r.Channels[key], since.Add(-keep[key]), now
 		if c != nil && len(c.settled) > 0 && c.settled[0].begins().Before(now) {
@@ -225,8 +226,9 @@ func (r *reading) keepPast(old *reading, keep map[string]time.Duration, now time
 			r.stations[key] = s // so that it is still found by its name
 		}
 		room := max(maxOfChannel-len(c.settled)-len(c.others), 0)
-		for _, p := range past[max(len(past)-room, 0):] {
-			if text, err = AppendXMLTV(text[:0], &p); err == nil {
+		past = past[max(len(past)-room, 0):]
+		for i, p := range past {
+			if text, err = texts.Append(text[:0], past[i:]); err == nil {
 				err = c.add(p.Start, p.End, text)
 			}
 			if err != nil {

@@ -78,12 +78,14 @@ type parser struct {
 	buffer     []byte
 	names      map[string][]string // of all channels, by [Key]
 	nameBytes  int
+	elements   []*element // which each channel or programme uses again
 
 	// Of the channel or programme that is being read:
 	key         string
 	into        *Channel   // nil: it is not wanted
 	open        []*element // the outermost first
 	size, count int        // of its texts and elements
+	used        int        // of elements
 	line        int
 	start, stop string
 }
@@ -171,7 +173,8 @@ func (p *parser) begin() error {
 		p.into = &Channel{}
 	}
 	if p.into != nil {
-		p.key, p.open, p.size, p.count = key, append(p.open[:0], elementOf(name, s)), 0, 0
+		p.key, p.size, p.count, p.used = key, 0, 0, 0
+		p.open = append(p.open[:0], p.element(name))
 		p.line, p.start, p.stop = s.line, s.attribute("start"), s.attribute("stop")
 	}
 	s.nested = true
@@ -179,6 +182,24 @@ func (p *parser) begin() error {
 		return p.end()
 	}
 	return nil
+}
+
+// maxReused bounds the memory of a parser's elements, each of which may have had a long text.
+const maxReused = 32
+
+// element returns the one that the scanner's tag begins. It is valid until the next channel or programme begins.
+func (p *parser) element(name string) (e *element) {
+	if p.used < len(p.elements) {
+		e = p.elements[p.used]
+	} else {
+		e = new(element)
+	}
+	if p.used == len(p.elements) && p.used < maxReused {
+		p.elements = append(p.elements, e)
+	}
+	p.used++
+	e.read(name, p.s)
+	return e
 }
 
 // child takes a tag within a channel or programme. One that XMLTV does not define there, such as <br>, is a space.
@@ -193,7 +214,7 @@ func (p *parser) child() {
 		if s.ends || order < 0 {
 			continue
 		}
-		e := elementOf(parent.form.children[order], s)
+		e := p.element(parent.form.children[order])
 		for _, a := range e.attributes {
 			p.size += len(a[1])
 		}
