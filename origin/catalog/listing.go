@@ -9,9 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
-	"unicode"
 
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/lineup"
@@ -137,24 +135,9 @@ func yearOf(day string) int {
 	return t.Year()
 }
 
-// isPath reports whether a URL leads to the host that served it. Browsers read \ as /.
-func isPath(u string) bool {
-	return strings.HasPrefix(u, "/") && !strings.HasPrefix(u, "//") && !strings.ContainsAny(u, `\?#`)
-}
+func isPath(u string) bool { return lineup.IsPath(u) }
 
-// oneLine returns a text as valid UTF-8 without control characters, with single spaces between its words.
-func oneLine(s string) string {
-	plain := !strings.HasPrefix(s, " ") && !strings.HasSuffix(s, " ") && !strings.Contains(s, "  ")
-	for i := 0; plain && i < len(s); i++ {
-		plain = s[i] >= ' ' && s[i] < 0x7f
-	}
-	if plain {
-		return s
-	}
-	return strings.Join(strings.FieldsFunc(strings.ToValidUTF8(s, "\ufffd"), func(r rune) bool {
-		return unicode.IsSpace(r) || unicode.IsControl(r) || r == 0xfffe || r == 0xffff
-	}), " ")
-}
+func oneLine(s string) string { return lineup.OneLine(s) }
 
 // An Edit replaces fields of a [Listing]. A nil field stays as it is.
 type Edit struct {

@@ -76,6 +76,8 @@ type Options struct {
 	Lineups *Follower
 	Writer  *personal.Writer
 	Links   bool // the edge admits subscribers
+	// ForeignRights says that subscribers' packages and age limits go by another lineup than that of Lineups.
+	ForeignRights bool
 	// Xtream returns the time zone of the Xtream Codes API, or nil while that is off.
 	Xtream func() *time.Location
 
@@ -94,10 +96,9 @@ type Server struct {
 	metrics   *metrics
 	logoSites logoSites
 
-	originLists *loadcache.Cache // keeps only its latest value
-	choices     *loadcache.Cache
-	turns       chan struct{}    // a slot for each choice that is being made, so that media keep most processors
-	guides      *loadcache.Cache // of single channels
+	choices *loadcache.Cache
+	turns   chan struct{}    // a slot for each choice that is being made, so that media keep most processors
+	guides  *loadcache.Cache // of single channels
 
 	mu         sync.Mutex // guards the two keepers, which are nil until an app wants them
 	utc, zoned *keeper
@@ -106,12 +107,11 @@ type Server struct {
 // New returns a Server.
 func New(o Options) *Server {
 	return &Server{
-		opts:        o,
-		metrics:     newMetrics(o.Registerer),
-		originLists: loadcache.New(loadcache.Options{Bytes: 1}),
-		choices:     loadcache.New(loadcache.Options{Bytes: maxChoices}),
-		turns:       make(chan struct{}, max(runtime.GOMAXPROCS(0)/2, 1)),
-		guides:      loadcache.New(loadcache.Options{Bytes: maxGuides}),
+		opts:    o,
+		metrics: newMetrics(o.Registerer),
+		choices: loadcache.New(loadcache.Options{Bytes: maxChoices}),
+		turns:   make(chan struct{}, max(runtime.GOMAXPROCS(0)/2, 1)),
+		guides:  loadcache.New(loadcache.Options{Bytes: maxGuides}),
 	}
 }
 

@@ -1,17 +1,13 @@
 package apps
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
 
-	"weir/edge/internal/personal"
 	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
 )
@@ -28,97 +24,7 @@ type lister struct {
 
 func (r *apiRequest) lister() *lister { return &lister{r.lineup, &r.account.Viewer, r.account.Prefix} }
 
-func isMovie(e *lineup.Entry) bool   { return e.Series == "" }
 func isEpisode(e *lineup.Entry) bool { return e.Series != "" }
-
-// list responds with channels, movies or series, or with their categories.
-func (s *Server) list(ctx context.Context, r *apiRequest) (*web.Response, error) {
-	l, v := r.lineup, &r.account.Viewer
-	action, category := r.Get("action"), r.number("category_id")
-	if strings.HasSuffix(action, "_categories") {
-		category = 0
-	} else if category != 0 && category != ungrouped.ID && !slices.ContainsFunc(l.Groups, func(g *lineup.Set) bool { return g.ID == category }) {
-		return jsonResponse([]object{})
-	}
-	titles := section{name: "videos", entries: l.Videos, series: l.Series}
-	if strings.HasPrefix(action, "get_live_") {
-		titles = section{name: "channels", entries: l.Channels}
-	}
-	chosen, err := titles.choiceOf(ctx, s, v, l.Version)
-	if err != nil {
-		return nil, err
-	}
-	write := func(w io.Writer) error {
-		shared := &lister{l, titles.viewer(v.Site, chosen), personal.Hole}
-		return shared.write(w, action, category)
-	}
-	return s.opts.Writer.Share(ctx, r.req, &personal.Shared{Type: jsonType, Fill: v.Prefix,
-		Key:   []string{action, digits(category), l.Version, v.Site},
-		Parts: []personal.Part{{Key: string(chosen), Write: write}}})
-}
-
-func (l *lister) write(w io.Writer, action string, category int) error {
-	inCategory := func(groups []string) bool {
-		return category == 0 || slices.Contains(l.categories(groups).IDs, category)
-	}
-	switch action {
-	case "get_live_categories":
-		return l.writeCategories(w, l.opened(l.Channels, nil))
-	case "get_vod_categories":
-		return l.writeCategories(w, l.opened(l.Videos, isMovie))
-	case "get_series_categories":
-		var all []*lineup.Entry
-		for _, episodes := range l.series(isEpisode) {
-			all = append(all, &lineup.Entry{Groups: groupsOf(episodes)})
-		}
-		return l.writeCategories(w, all)
-	case "get_live_streams":
-		all := l.opened(l.Channels, nil)
-		numbers := wholeNumbers(all)
-		all = slices.DeleteFunc(all, func(e *lineup.Entry) bool { return !inCategory(e.Groups) })
-		return writeList(l, w, all, func(e *lineup.Entry, _ int) any { return l.channel(e, numbers[e]) })
-	case "get_vod_streams":
-		return writeList(l, w, l.opened(l.Videos, func(e *lineup.Entry) bool { return isMovie(e) && inCategory(e.Groups) }), l.movie)
-	}
-	return writeList(l, w, slices.DeleteFunc(l.series(isEpisode), func(all []*lineup.Entry) bool { return !inCategory(groupsOf(all)) }), l.show)
-}
-
-// writeList writes a list of JSON. Its objects get their place, from 1 on.
-func writeList[T, O any](l *lister, w io.Writer, all []T, objectOf func(T, int) O) error {
-	text := []byte("[")
-	escaped, hole := []byte(`"`+l.Site+`\u0000/`), []byte(`"`+l.Site+personal.Hole+"/") // the link goes only into URLs of this site
-	for i, item := range all {
-		one, err := json.Marshal(objectOf(item, i+1))
-		if err != nil {
-			return err
-		}
-		if i > 0 {
-			text = append(text, ',')
-		}
-		if _, err := w.Write(append(text, bytes.ReplaceAll(one, escaped, hole)...)); err != nil {
-			return err
-		}
-		text = text[:0]
-	}
-	_, err := w.Write(append(text, ']'))
-	return err
-}
-
-// writeCategories writes them in the order of their first entries, which for channels is the operator's.
-func (l *lister) writeCategories(w io.Writer, entries []*lineup.Entry) error {
-	var all []*lineup.Set
-	seen := map[*lineup.Set]bool{}
-	for _, e := range entries {
-		for _, g := range l.groups(e.Groups) {
-			if !seen[g] {
-				all, seen[g] = append(all, g), true
-			}
-		}
-	}
-	return writeList(l, w, all, func(g *lineup.Set, _ int) object {
-		return object{"category_id": digits(g.ID), "category_name": g.Name, "parent_id": 0}
-	})
-}
 
 func (l *lister) groups(names []string) (all []*lineup.Set) {
 	for _, name := range names {
@@ -141,17 +47,6 @@ func (l *lister) categories(groups []string) (c categories) {
 	}
 	c.ID = digits(c.IDs[0])
 	return c
-}
-
-// series returns the episodes that match and that the subscriber may watch, by series. Those of one stand together.
-func (l *lister) series(match func(*lineup.Entry) bool) (all [][]*lineup.Entry) {
-	for _, e := range l.opened(l.Videos, match) {
-		if len(all) == 0 || all[len(all)-1][0].Series != e.Series {
-			all = append(all, nil)
-		}
-		all[len(all)-1] = append(all[len(all)-1], e)
-	}
-	return all
 }
 
 func groupsOf(episodes []*lineup.Entry) (all []string) {
@@ -200,28 +95,6 @@ type stream struct {
 
 func (l *lister) stream(e *lineup.Entry, kind string, num int) stream {
 	return stream{Num: num, Name: e.Title, Type: kind, ID: e.ID, Icon: l.image(e.Image), Added: digits(e.Added), IsAdult: flag(e.Adult), categories: l.categories(e.Groups)}
-}
-
-// wholeNumbers gives channels that are in order a different number each: their own, or else the next that is free.
-func wholeNumbers(channels []*lineup.Entry) map[*lineup.Entry]int {
-	numbers, taken := map[*lineup.Entry]int{}, map[int]bool{0: true}
-	for _, e := range channels {
-		if !taken[e.Number] {
-			numbers[e], taken[e.Number] = e.Number, true
-		}
-	}
-	next := 0
-	for _, e := range channels {
-		next = max(next, e.Number)
-		if numbers[e] != 0 {
-			continue
-		}
-		for taken[next] {
-			next++
-		}
-		numbers[e], taken[next] = next, true
-	}
-	return numbers
 }
 
 func (l *lister) channel(e *lineup.Entry, number int) any {
@@ -325,7 +198,7 @@ func seriesInfo(_ context.Context, r *apiRequest) (*web.Response, error) {
 	l, id := r.lister(), r.number("series_id")
 	info, seasons, episodes := object{"name": nil}, []object{}, map[int][]object{}
 	i := slices.IndexFunc(l.Series, func(s *lineup.Set) bool { return s.ID == id })
-	for _, all := range l.series(func(e *lineup.Entry) bool { return i >= 0 && e.Series == l.Series[i].Name }) {
+	if all := l.opened(l.Videos, func(e *lineup.Entry) bool { return i >= 0 && e.Series == l.Series[i].Name }); all != nil {
 		info = l.show(all, 1)
 		for _, e := range all {
 			if episodes[e.Season] == nil {

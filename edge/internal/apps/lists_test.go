@@ -65,8 +65,8 @@ func TestListsLeaveOutChannelsAboveTheViewersQuality(t *testing.T) {
 	v.Most.Height, v.Free = 720, func(path string) bool { return strings.Contains(path, "red-6") }
 	for _, path := range []string{"/playlist.m3u", indexPath} {
 		text := r.text(r.Browse(t.Context(), &web.Request{Method: "GET"}, path, v))
-		r.has(text, `"red-2"`, `"red-4"`, `"red-6"`)
-		if strings.Contains(text, `"red-0"`) {
+		r.has(text, "red-2", "red-4", "red-6")
+		if strings.Contains(text, "red-0") {
 			t.Errorf("%s has the channel in 1080p", path)
 		}
 	}

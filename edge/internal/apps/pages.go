@@ -63,7 +63,7 @@ func (s *Server) Browse(ctx context.Context, req *web.Request, path string, v *V
 	d := &personal.Shared{Key: []string{path, l.Version, v.Reach}, Type: jsonType}
 	switch path {
 	case request.ListPath:
-		return s.m3u(ctx, req, v, l, &personal.Shared{Fill: v.Prefix}, personal.List{Prefix: personal.Hole, Opens: v.Opens})
+		return s.m3u(ctx, req, v, l, &personal.Shared{Fill: v.Prefix}, personal.List{Prefix: personal.Hole})
 	case GuidePath:
 		return s.guide(ctx, req, v, l, time.UTC)
 	case indexPath:

@@ -5,14 +5,12 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"sort"
 
 	"weir/internal/format/m3u8/rewrite"
-	"weir/internal/storage/spill"
 	"weir/internal/transport/web"
 )
 
@@ -22,22 +20,16 @@ const Hole = "\x00"
 // maxShared is how many bytes the remembered texts of [Shared] documents may take.
 const maxShared = 256 << 20
 
-const (
-	minSpooled = 1 << 20 // bytes from which a gzipped text without holes stays on disk
-	diskShare  = 4       // so many bytes there count as one of maxShared
-)
-
 // A Shared is a document that is the same for many viewers but for their credentials. It is written and compressed
 // once for all whose credentials have one length.
 type Shared struct {
 	Key   []string              // all that the text depends on, beside the keys of its Parts
-	Write func(io.Writer) error // writes the text; the writer does not fail
-	Parts []Part                // stand for Write, if there are any
+	Write func(io.Writer) error // writes a text without holes, which is kept only gzipped; the writer does not fail
+	Parts []Part                // stand for Write, if that is nil
 	Type  string
-	Dir   string // keeps a large text without holes; "": the directory for temporary files
 
 	Head string // the viewer's own text in front of it
-	Fill string // the viewer's text for each Hole. "": there are neither holes nor Head, and only the gzipped text is kept
+	Fill string // the viewer's text for each Hole. "": there are neither holes nor Head
 }
 
 // A Part is a stretch of a [Shared]. Documents with the same Key share the parts that they have in common.
@@ -64,7 +56,7 @@ type sharedText struct {
 func (w *Writer) Share(ctx context.Context, req *web.Request, d *Shared) (_ *web.Response, err error) {
 	zip := web.AcceptsGzip(&req.Header)
 	key := sharedKey{sum: sha256.Sum256(fmt.Appendf(nil, "%q", d.Key)), fill: len(d.Fill)}
-	if d.Fill != "" && !zip {
+	if d.Write == nil && !zip {
 		key.fill = -1
 	}
 	inputs := fmt.Appendf(nil, "%x %q %q", key.sum, d.Head, d.Fill)
@@ -76,7 +68,7 @@ func (w *Writer) Share(ctx context.Context, req *web.Request, d *Shared) (_ *web
 	if web.MatchETag(req.Header.Joined("If-None-Match"), resp.Get("ETag")) {
 		return resp, nil
 	}
-	if d.Fill == "" {
+	if d.Write != nil {
 		key.part = tag
 		resp.Body, err = w.wholeBody(ctx, key, d, zip)
 	} else {
@@ -99,13 +91,6 @@ func newPrivateResponse(contentType, tag string, zip bool) *web.Response {
 	return resp
 }
 
-func (d *Shared) parts() []Part {
-	if len(d.Parts) == 0 {
-		return []Part{{Write: d.Write}}
-	}
-	return d.Parts
-}
-
 // wholeBody returns a document without holes.
 func (w *Writer) wholeBody(ctx context.Context, key sharedKey, d *Shared, zip bool) (web.Body, error) {
 	t, err := w.remember(ctx, key, func() (sharedText, int, error) { return writeGzipped(d) })
@@ -119,12 +104,12 @@ func (w *Writer) wholeBody(ctx context.Context, key sharedKey, d *Shared, zip bo
 func (w *Writer) filledBody(ctx context.Context, key sharedKey, d *Shared) (web.Body, error) {
 	var stretches []*rewrite.Stretch
 	plain := concatenated{Body: web.Bytes(nil)}
-	if key.fill > 0 {
+	if key.fill >= 0 {
 		stretches = append(stretches, rewrite.Pack([]byte(d.Head), nil, key.fill))
 	} else {
 		plain.add(web.String(d.Head))
 	}
-	for _, p := range d.parts() {
+	for _, p := range d.Parts {
 		key.part = p.Key
 		t, err := w.remember(ctx, key, func() (sharedText, int, error) {
 			t, size, err := writePart(p, key.fill)
@@ -133,13 +118,13 @@ func (w *Writer) filledBody(ctx context.Context, key sharedKey, d *Shared) (web.
 		switch {
 		case err != nil:
 			return nil, err
-		case key.fill > 0:
+		case key.fill >= 0:
 			stretches = append(stretches, t.stretches...)
 		default:
 			plain.add(filled{web.Bytes(nil), t.plain, d.Fill})
 		}
 	}
-	if key.fill > 0 {
+	if key.fill >= 0 {
 		return gzippedBody(rewrite.Join(stretches...), d.Fill), nil
 	}
 	return plain, nil
@@ -174,8 +159,8 @@ func writePart(part Part, fill int) (t sharedText, size int, err error) {
 				holes = append(holes, rewrite.QuerySlot{At: len(text)})
 			}
 		}
-		if fill > 0 {
-			s := rewrite.Pack(text, holes, fill)
+		if fill >= 0 {
+			s := pack(text, holes, fill)
 			t.stretches, size, text, holes = append(t.stretches, s), size+s.Len(), text[:0], holes[:0]
 		}
 	}}
@@ -187,26 +172,17 @@ func writePart(part Part, fill int) (t sharedText, size int, err error) {
 	return t, size, err
 }
 
-func writeGzipped(d *Shared) (t sharedText, size int, err error) {
-	s := &spill.Spool{Disk: spill.Disk{Dir: d.Dir, KeepFree: maxShared}}
-	n, full := gzipTo(s, func(out *lineWriter) {
-		for _, p := range d.parts() {
-			if err = p.Write(out); err != nil {
-				return
-			}
-		}
-	})
-	switch {
-	case err != nil:
-		return t, 0, err
-	case full != nil:
-		return t, 0, fmt.Errorf("a subscriber's document is too large for the memory, and needs room in cluster.state_dir: %w", errors.Unwrap(full))
-	case s.Len() >= minSpooled:
-		return sharedText{gzipped: spooled{web.Bytes(nil), io.NewSectionReader(s, 0, s.Len())}, n: n}, s.InMemory() + int(s.Len()/diskShare), nil
+func pack(text []byte, holes []rewrite.QuerySlot, fill int) *rewrite.Stretch {
+	if fill == 0 {
+		return rewrite.Deflate(text)
 	}
-	text := make([]byte, s.Len())
-	_, err = s.ReadAt(text, 0)
-	return sharedText{gzipped: web.Bytes(text), n: n}, len(text), err
+	return rewrite.Pack(text, holes, fill)
+}
+
+func writeGzipped(d *Shared) (t sharedText, size int, err error) {
+	var gzipped bytes.Buffer
+	n, _ := gzipTo(&gzipped, func(out *lineWriter) { err = d.Write(out) }) // a bytes.Buffer does not fail
+	return sharedText{gzipped: web.Bytes(bytes.Clone(gzipped.Bytes())), n: n}, gzipped.Len(), err
 }
 
 // A spooled is a body on disk that viewers share.

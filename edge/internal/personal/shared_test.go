@@ -1,16 +1,12 @@
 package personal
 
 import (
-	"bytes"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
-	"runtime"
 	"strings"
 	"testing"
 
-	"weir/bench/tier"
 	"weir/edge/internal/playlistio"
 	"weir/internal/transport/web"
 )
@@ -23,13 +19,13 @@ func TestASharedDocumentIsWrittenOnceAndFilledForEachViewer(t *testing.T) {
 	failure := errors.New("the source broke")
 	share := func(coding, head, fill string) (*web.Response, error) {
 		return w.Share(t.Context(), &web.Request{Header: web.NewHeader("Accept-Encoding", coding)}, &Shared{Key: []string{"list"}, Head: head, Fill: fill,
-			Write: func(w io.Writer) error {
+			Parts: []Part{{Write: func(w io.Writer) error {
 				writes++
 				for line := range strings.Lines(text) {
 					fmt.Fprint(w, line)
 				}
 				return failure
-			}})
+			}}}})
 	}
 	if _, err := share("gzip", "", "ann/0"); !errors.Is(err, failure) {
 		t.Fatal(err)
@@ -85,27 +81,5 @@ func TestDocumentsShareTheirCommonParts(t *testing.T) {
 	}
 	if want := 2 * (16 + 1 + 16); writes != want {
 		t.Errorf("%d parts were written, want %d", writes, want)
-	}
-}
-
-func TestALargeSharedDocumentStaysOutOfMemory(t *testing.T) {
-	tier.LongIfRaced(t)
-	text := make([]byte, 24<<20)
-	rand.Read(text)
-	w, d := New("", "", 0, nil), &Shared{Dir: t.TempDir(), Write: func(w io.Writer) error {
-		_, err := io.Copy(w, io.LimitReader(bytes.NewReader(text), 1<<30)) // in pieces
-		return err
-	}}
-	for _, coding := range []string{"gzip", "identity"} {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		resp, err := w.Share(t.Context(), &web.Request{Header: web.NewHeader("Accept-Encoding", coding)}, d)
-		runtime.ReadMemStats(&after)
-		if err != nil || after.TotalAlloc-before.TotalAlloc > 16<<20 {
-			t.Fatalf("%s: %d MiB were allocated: %v", coding, (after.TotalAlloc-before.TotalAlloc)>>20, err)
-		}
-		if got, err := playlistio.TextOf(t.Context(), resp, 1<<30); !bytes.Equal(got, text) {
-			t.Errorf("%s: %d bytes: %v", coding, len(got), err)
-		}
 	}
 }

@@ -51,6 +51,10 @@ type Entry struct {
 	AgeRating   string   `json:"age_rating,omitempty"` // its own or its series'; for a recording the strictest with its channel's and its programmes'
 	Adult       bool     `json:"adult,omitempty"`      // likewise
 
+	// An M3U list has a title's own spelling. These are set only if that differs.
+	Tags      []string `json:"tags,omitempty"`       // from Groups
+	OwnSeries string   `json:"own_series,omitempty"` // from Series
+
 	// Only for channels.
 	Number    int     `json:"number,omitempty"`
 	SubNumber int     `json:"sub_number,omitempty"` // the 1 of 7.1

@@ -1,8 +1,12 @@
 package rewrite
 
 import (
+	"bytes"
+	"compress/flate"
 	"encoding/binary"
+	"hash/crc32"
 	"sort"
+	"sync"
 
 	"weir/internal/base/crc"
 )
@@ -62,6 +66,22 @@ func Pack(text []byte, slots []QuerySlot, n int) *Stretch {
 	}
 	s.zeros, s.factor = p.checksum()
 	return s
+}
+
+var compressors = sync.Pool{New: func() any {
+	w, _ := flate.NewWriter(nil, flate.DefaultCompression) // the level is valid
+	return w
+}}
+
+// Deflate is [Pack] for a text without slots and a query of no bytes. It takes longer, and compresses better.
+func Deflate(text []byte) *Stretch {
+	w := compressors.Get().(*flate.Writer)
+	defer compressors.Put(w)
+	var out bytes.Buffer
+	w.Reset(&out)
+	_, _ = w.Write(text) // a bytes.Buffer does not fail
+	_ = w.Flush()
+	return &Stretch{plain: len(text), pieces: [][]byte{bytes.Clone(out.Bytes())}, size: out.Len(), zeros: crc32.ChecksumIEEE(text)}
 }
 
 // Len returns about how much memory it takes, in bytes.
