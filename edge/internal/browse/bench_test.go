@@ -97,7 +97,7 @@ func BenchmarkBrowse(b *testing.B) {
 			b.Fatal(err)
 		}
 		for b.Loop() {
-			newIndex(l)
+			newIndex(l, nil)
 		}
 	})
 	b.Run("new_EPG", func(b *testing.B) {

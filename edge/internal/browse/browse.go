@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net/http"
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"weir/edge/internal/apps"
@@ -35,6 +36,7 @@ const (
 // A Source has the catalogue of the origins. An [apps.Server] is one, and explains the methods.
 type Source interface {
 	Lineup(context.Context) (*lineup.Lineup, error)
+	Listed(context.Context, *lineup.Lineup, *apps.Viewer) ([]bool, error)
 	Programmes(ctx context.Context, channel string) ([]lineup.Programme, error)
 	ScanGuide(ctx context.Context, known apps.GuideVersion, add func(guideID string, p lineup.Programme)) (apps.GuideVersion, error)
 	GuideChanges(ctx context.Context, known apps.GuideVersion) *apps.GuideChanges
@@ -68,6 +70,7 @@ type Server struct {
 
 	indexer               indexer
 	ranking               *loadcache.Cache // keeps only its latest value
+	lastRanking           atomic.Pointer[ranking]
 	selections, responses *loadcache.Cache
 }
 

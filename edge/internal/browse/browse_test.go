@@ -256,9 +256,9 @@ func TestViewersDoNotWaitForTheIndexOfANewLineup(t *testing.T) {
 	withSample(t, func(r *rig) {
 		r.want("titles?ids=vod/alps", "total", "1")
 		slow := make(chan struct{})
-		r.server.indexer.build = func(l *lineup.Lineup) *index {
+		r.server.indexer.build = func(l *lineup.Lineup, earlier *index) *index {
 			<-slow
-			return newIndex(l)
+			return newIndex(l, earlier)
 		}
 		l, xmltv := sample()
 		l.Videos = l.Videos[1:]

@@ -29,7 +29,7 @@ func (v *view) home(query) (any, error) {
 	live := v.filter(v.popularChannels, v.inState(viewerapi.Running))
 	replays := v.filter(v.events, v.inState(viewerapi.Replay))
 	slices.Reverse(replays)
-	watched := sort.Search(len(v.popularWorks), func(i int) bool { return v.popularity[v.popularWorks[i].position] == 0 })
+	watched := sort.Search(len(v.popularWorks), func(i int) bool { return v.popularity(v.popularWorks[i]) == 0 })
 	return viewerapi.Home{
 		Counts:   v.counts,
 		OnlyFree: v.viewer.Guest,

@@ -2,9 +2,8 @@ package browse
 
 import (
 	"cmp"
-	"fmt"
+	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"weir/internal/protocol/lineup"
@@ -13,149 +12,184 @@ import (
 
 // An index is a lineup as all viewers browse it. It never changes.
 type index struct {
-	version  string // of the lineup
-	items    []*item
-	byID     map[id]*item
-	channels []*item // by number
-	events   []*item // the channels that are, by start
-	episodes []*item
-	traits   map[traitKey]*trait
+	version         string // of the lineup
+	serial          int    // tells it from an earlier index of that version, whose slots differ
+	programmeImages bool   // the origins serve them
 
-	featuredVideos  []*item // the movies, episodes and series that the operator has chosen, the newest first
-	programmeImages bool    // the origins serve them
+	items    []*item // in the catalogue's order; a series follows its first episode
+	channels []*item // by number
+	episodes []*item
+
+	// These are by slot.
+	slots     []*item // nil: it is free
+	positions []int32 // in items
+	numbers   []int32 // of channels
+
+	byID           []*item
+	events         []*item // the channels that are, by start
+	featuredVideos []*item // the movies, episodes and series that the operator has chosen, the newest first
 
 	// Works are the movies and the series.
 	worksByTitle, worksByDate, worksByRating []*item
+	worksWith                                map[traitID][]*item // in any order
 }
 
-type id struct{ kind, name string }
-
-// An item is a channel, a movie, an episode or a series.
-type item struct {
-	id
-	position int           // in the items of its index
-	entry    *lineup.Entry // that of a series is made from its set, and has no directory
-	number   int           // of a channel
-	traits   []*trait
-
-	foldedTitle string
-	keywords    string // folded: the title, and what else a search matches
-
-	series   *item       // of an episode
-	set      *lineup.Set // of a series
-	episodes []*item     // likewise, in their order
-}
-
-// A trait is what titles can have in common: a genre or a group, or a person.
-type trait struct {
-	traitKey
-	name, keyword string
-	works         []*item
-}
-
-type traitKey struct {
-	folded   string
-	isPerson bool
-}
-
-func newIndex(l *lineup.Lineup) *index {
-	x := &index{version: l.Version, programmeImages: l.ProgrammeImages, byID: map[id]*item{}, traits: map[traitKey]*trait{}}
-	x.addChannels(l.Channels)
-	works := x.addVideos(l)
-	for _, w := range works {
-		x.addTraits(w, false, w.entry.GenresOrGroups())
-		x.addTraits(w, true, slices.Concat(w.entry.Cast, w.entry.Directors))
-		if w.entry.Year > 0 {
-			w.keywords += " " + strconv.Itoa(w.entry.Year)
-		}
-		for _, t := range w.traits {
-			t.works = append(t.works, w)
-		}
+// newIndex returns the index that follows an earlier one, which may be nil. It keeps the items whose entries are the same
+// pointers, and sorts only the others.
+func newIndex(l *lineup.Lineup, earlier *index) *index {
+	earlier = cmp.Or(earlier, &index{})
+	x := &index{version: l.Version, serial: earlier.serial + 1, programmeImages: l.ProgrammeImages}
+	x.list(l, earlier)
+	x.place(len(earlier.slots))
+	gone, added := x.changesSince(earlier)
+	patch := func(sorted []*item, has func(*item) bool, compare func(a, b *item) int) []*item {
+		return x.with(earlier.without(sorted, only(gone, has), compare), only(added, has), compare)
 	}
-	for _, it := range x.items[len(x.channels):] {
-		if it.entry.Featured {
-			x.featuredVideos = append(x.featuredVideos, it)
-		}
-	}
-	x.featuredVideos = sorted(x.featuredVideos, newestFirst)
-	x.worksByTitle = sorted(works, func(a, b *item) int { return strings.Compare(a.foldedTitle, b.foldedTitle) })
-	x.worksByDate = sorted(works, newestFirst)
-	x.worksByRating = sorted(works, func(a, b *item) int { return cmp.Compare(b.entry.Rating, a.entry.Rating) })
+	x.byID = patch(earlier.byID, func(*item) bool { return true }, func(a, b *item) int { return a.compare(b.id) })
+	x.events = patch(earlier.events, isEvent, func(a, b *item) int { return cmp.Compare(a.entry.Event.Start, b.entry.Event.Start) })
+	x.featuredVideos = patch(earlier.featuredVideos, isFeaturedVideo, newestFirst)
+	x.worksByTitle = patch(earlier.worksByTitle, isWork, func(a, b *item) int { return strings.Compare(a.foldedTitle, b.foldedTitle) })
+	x.worksByDate = patch(earlier.worksByDate, isWork, newestFirst)
+	x.worksByRating = patch(earlier.worksByRating, isWork, func(a, b *item) int { return cmp.Compare(b.entry.Rating, a.entry.Rating) })
+	x.worksWith = x.patchTraits(earlier.worksWith, only(gone, isWork), only(added, isWork))
 	return x
 }
 
 func newestFirst(a, b *item) int { return cmp.Compare(b.entry.Added, a.entry.Added) }
 
-func (x *index) add(kind, name string, e *lineup.Entry) *item {
-	title := searchable(cmp.Or(e.Title, name))
-	added := &item{id: id{kind, name}, position: len(x.items), entry: e, foldedTitle: title, keywords: title}
-	if e.Subtitle != "" {
-		added.keywords += " " + searchable(e.Subtitle)
-	}
-	x.items = append(x.items, added)
-	x.byID[added.id] = added
-	return added
-}
-
-// addChannels gives each a number for the digits of a remote control. A lineup has those without one last.
-func (x *index) addChannels(all []*lineup.Entry) {
-	highest := 0
-	for _, e := range all {
-		c := x.add(viewerapi.Live, e.Name(), e)
-		c.number = cmp.Or(e.Number, highest+1)
-		highest = max(highest, c.number)
-		c.keywords += " " + cmp.Or(e.NumberText(), strconv.Itoa(c.number))
-		x.addTraits(c, false, e.Groups)
-		x.channels = append(x.channels, c)
-		if e.Event != nil {
-			c.keywords += " " + searchable(e.Description) // which may say who plays
-			x.events = append(x.events, c)
+// list gives a new index its items.
+func (x *index) list(l *lineup.Lineup, earlier *index) {
+	x.items = make([]*item, 0, len(l.Channels)+len(l.Videos)+len(l.Series))
+	x.episodes = make([]*item, 0, len(earlier.episodes))
+	known := cursor{index: earlier}
+	for _, e := range l.Channels {
+		c := known.take(viewerapi.Live, e)
+		if c == nil {
+			c = newChannel(e)
 		}
+		x.items = append(x.items, c)
 	}
-	x.events = sorted(x.events, func(a, b *item) int { return cmp.Compare(a.entry.Event.Start, b.entry.Event.Start) })
-}
-
-func (x *index) addVideos(l *lineup.Lineup) (works []*item) {
-	for _, e := range l.Videos {
-		video, set := x.add(viewerapi.Video, e.Name(), e), l.SeriesOf(e)
+	x.channels = slices.Clip(x.items)
+	for rest := l.Videos; len(rest) > 0; {
+		video, set, n := known.take(viewerapi.Video, rest[0]), l.SeriesOf(rest[0]), 1
 		if set == nil {
-			works = append(works, video)
+			if video == nil {
+				video = newMovie(rest[0])
+			}
+			x.items, rest = append(x.items, video), rest[1:]
 			continue
 		}
-		series := x.byID[id{viewerapi.Series, set.Slug}]
-		if series == nil {
-			series = x.add(viewerapi.Series, set.Slug, entryOf(set, e))
-			series.set = set
-			works = append(works, series)
+		for n < len(rest) && rest[n].Series == set.Name {
+			n++
 		}
-		series.episodes = append(series.episodes, video)
-		series.entry.Added = max(series.entry.Added, e.Added)
-		video.series = series
-		video.keywords += fmt.Sprintf(" s%02de%02d %s", e.Season, e.Episode, series.foldedTitle)
-		x.episodes = append(x.episodes, video)
+		if video == nil || !video.series.isMadeOf(set, rest[:n]) {
+			video = newSeries(set, rest[:n]).episodes[0]
+		} else {
+			known.next += n // the series, and its other episodes
+		}
+		x.items = append(append(x.items, video, video.series), video.series.episodes[1:]...)
+		x.episodes, rest = append(x.episodes, video.series.episodes...), rest[n:]
 	}
-	return works
 }
 
-// entryOf describes a series. Its first episode supplies its groups, and the ratings that it lacks.
-func entryOf(s *lineup.Set, first *lineup.Entry) *lineup.Entry {
-	return &lineup.Entry{Title: s.Name, Description: s.Description, Year: s.Year, Credits: s.Credits, Groups: first.Groups,
-		Adult: s.Adult, Featured: s.Featured, Rating: cmp.Or(s.Rating, first.Rating), AgeRating: cmp.Or(s.AgeRating, first.AgeRating)}
+// A cursor finds the items that stay. It only goes forward, so they keep their order among each other.
+type cursor struct {
+	*index
+	next int
 }
 
-func (x *index) addTraits(to *item, arePeople bool, names []string) {
-	keywords := []string{to.keywords}
-	for _, name := range names {
-		key := traitKey{fold(name), arePeople}
-		t := x.traits[key]
-		if t == nil {
-			t = &trait{traitKey: key, name: name, keyword: searchable(name)}
-			x.traits[key] = t
+// take returns the item of an entry, or nil.
+func (c *cursor) take(kind string, e *lineup.Entry) *item {
+	if c.next == len(c.items) {
+		return nil
+	}
+	if c.items[c.next].entry != e {
+		it := c.item(id{kind, e.Name()})
+		if it == nil || it.entry != e || int(c.positions[it.slot]) < c.next {
+			return nil
 		}
-		if !slices.Contains(to.traits, t) {
-			to.traits = append(to.traits, t)
-			keywords = append(keywords, t.keyword)
+		c.next = int(c.positions[it.slot])
+	}
+	c.next++
+	return c.items[c.next-1]
+}
+
+// place gives the new items slots, and each channel a number for the digits of a remote control. A lineup has those
+// without one last.
+func (x *index) place(earlierSlots int) {
+	n := max(earlierSlots, len(x.items))
+	x.slots, x.positions, x.numbers = make([]*item, n), make([]int32, n), make([]int32, n)
+	var waiting []int
+	for i, it := range x.items {
+		if it.slot == noSlot {
+			waiting = append(waiting, i)
+			continue
+		}
+		x.slots[it.slot], x.positions[it.slot] = it, int32(i)
+	}
+	free := 0
+	for _, i := range waiting {
+		free += slices.Index(x.slots[free:], nil)
+		x.items[i].slot = free
+		x.slots[free], x.positions[free] = x.items[i], int32(i)
+	}
+	highest := 0
+	for _, c := range x.channels {
+		number := cmp.Or(c.entry.Number, highest+1)
+		x.numbers[c.slot], highest = int32(number), max(highest, number)
+	}
+}
+
+// changesSince returns the items that only another index has, and those that only x has.
+func (x *index) changesSince(other *index) (gone, added []*item) {
+	return other.lackedBy(x), x.lackedBy(other)
+}
+
+func (x *index) lackedBy(other *index) (all []*item) {
+	for slot, it := range x.slots {
+		if it != nil && (slot >= len(other.slots) || other.slots[slot] != it) {
+			all = append(all, it)
 		}
 	}
-	to.keywords = strings.Join(keywords, " ")
+	return all
 }
+
+// patchTraits returns the works of each trait after a change.
+func (x *index) patchTraits(earlier map[traitID][]*item, gone, added []*item) map[traitID][]*item {
+	if len(gone)+len(added) == 0 {
+		return earlier
+	}
+	changed := map[traitID][]*item{}
+	for _, w := range slices.Concat(gone, added) {
+		for _, t := range w.traits {
+			if _, isKnown := changed[t.traitID]; !isKnown {
+				changed[t.traitID] = only(earlier[t.traitID], func(w *item) bool { return x.slots[w.slot] == w })
+			}
+			if x.slots[w.slot] == w {
+				changed[t.traitID] = append(changed[t.traitID], w)
+			}
+		}
+	}
+	if earlier == nil {
+		return changed
+	}
+	next := maps.Clone(earlier)
+	for t, works := range changed {
+		next[t] = works
+		if works == nil {
+			delete(next, t)
+		}
+	}
+	return next
+}
+
+// item returns that of an ID, or nil.
+func (x *index) item(of id) *item {
+	if i, found := slices.BinarySearchFunc(x.byID, of, (*item).compare); found {
+		return x.byID[i]
+	}
+	return nil
+}
+
+// numberOf returns 0 for all that is no channel.
+func (x *index) numberOf(it *item) int { return int(x.numbers[it.slot]) }

@@ -10,7 +10,7 @@ import (
 
 // An indexer makes one index at a time. Viewers browse the former one while that of a large lineup is made.
 type indexer struct {
-	build func(*lineup.Lineup) *index
+	build func(l *lineup.Lineup, earlier *index) *index
 
 	mu      sync.Mutex // guards what follows
 	latest  *index
@@ -42,7 +42,7 @@ func (x *indexer) start(l *lineup.Lineup) (done <-chan struct{}, late <-chan tim
 	}
 	if x.done == nil {
 		x.started, x.done = time.Now(), make(chan struct{})
-		go x.run(l)
+		go x.run(l, x.latest)
 	}
 	if x.latest != nil {
 		late = time.After(patience - time.Since(x.started))
@@ -50,8 +50,8 @@ func (x *indexer) start(l *lineup.Lineup) (done <-chan struct{}, late <-chan tim
 	return x.done, late
 }
 
-func (x *indexer) run(l *lineup.Lineup) {
-	built := x.build(l)
+func (x *indexer) run(l *lineup.Lineup, earlier *index) {
+	built := x.build(l, earlier)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	close(x.done)

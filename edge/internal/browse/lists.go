@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"unique"
 
 	"weir/internal/protocol/viewerapi"
 )
@@ -43,28 +44,39 @@ func (v *view) episodeAfter(x *item) *item {
 }
 
 func (v *view) listGenres(query) (any, error) {
+	names := v.genreNames()
 	largest := func(kind string) []viewerapi.Genre {
-		all := genresOf(v.filter(v.worksByTitle, ofKind(kind)))
+		all := genresOf(v.filter(v.worksByTitle, ofKind(kind)), names)
 		slices.SortFunc(all, func(a, b viewerapi.Genre) int { return cmp.Or(b.Count-a.Count, strings.Compare(a.Name, b.Name)) })
 		return first(all, maxGenres)
 	}
-	groups := first(genresOf(v.filter(v.channels)), maxGenres)
+	groups := first(genresOf(v.filter(v.channels), names), maxGenres)
 	return viewerapi.Genres{Channels: groups, Movies: largest(viewerapi.Video), Series: largest(viewerapi.Series)}, nil
 }
 
+// genreNames returns each genre and group as the catalogue first spells it.
+func (x *index) genreNames() map[traitID]string {
+	names := map[traitID]string{}
+	for _, it := range x.items {
+		for _, t := range it.genres() {
+			if _, isKnown := names[t.traitID]; !isKnown {
+				names[t.traitID] = t.name
+			}
+		}
+	}
+	return names
+}
+
 // genresOf returns the genres of items in the order in which they appear.
-func genresOf(all []*item) []viewerapi.Genre {
-	genres, positions := []viewerapi.Genre{}, map[*trait]int{}
+func genresOf(all []*item, names map[traitID]string) []viewerapi.Genre {
+	genres, positions := []viewerapi.Genre{}, map[traitID]int{}
 	for _, x := range all {
-		for _, t := range x.traits {
-			if t.isPerson {
-				continue
+		for _, t := range x.genres() {
+			if _, known := positions[t.traitID]; !known {
+				positions[t.traitID] = len(genres)
+				genres = append(genres, viewerapi.Genre{Name: names[t.traitID]})
 			}
-			if _, known := positions[t]; !known {
-				positions[t] = len(genres)
-				genres = append(genres, viewerapi.Genre{Name: t.name})
-			}
-			genres[positions[t]].Count++
+			genres[positions[t.traitID]].Count++
 		}
 	}
 	return genres
@@ -72,7 +84,7 @@ func genresOf(all []*item) []viewerapi.Genre {
 
 func (v *view) listChannels(q query) (any, error) {
 	number := q.number("number", -1)
-	hasNumber := func(x *item) bool { return number < 0 || int64(x.number) == number }
+	hasNumber := func(x *item) bool { return number < 0 || int64(v.numberOf(x)) == number }
 	return v.pageOf(v.filter(v.channels, v.inGenre(q.Get("group")), hasNumber), q), nil
 }
 
@@ -110,6 +122,6 @@ func ofKind(kind string) func(*item) bool {
 
 // inGenre returns a test for a genre or a group. Without a name all items pass.
 func (v *view) inGenre(name string) func(*item) bool {
-	genre := v.traits[traitKey{folded: fold(name)}]
-	return func(x *item) bool { return name == "" || slices.Contains(x.traits, genre) }
+	genre := unique.Make(traitKey{folded: fold(name)})
+	return func(x *item) bool { return name == "" || x.has(genre) }
 }

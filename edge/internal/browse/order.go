@@ -4,13 +4,35 @@ import (
 	"cmp"
 	"slices"
 	"sort"
+
+	"weir/internal/base/ordered"
 )
 
-// sorted returns a sorted copy, in which equal items have the catalogue's order.
-func sorted(all []*item, compare func(a, b *item) int) []*item {
-	all = slices.Clone(all)
-	slices.SortFunc(all, func(a, b *item) int { return cmp.Or(compare(a, b), a.position-b.position) })
-	return all
+// with returns a sorted list with further items of the index.
+func (x *index) with(sorted, added []*item, compare func(a, b *item) int) []*item {
+	return ordered.Patch(sorted, nil, added, x.strictly(compare))
+}
+
+// without returns a sorted list without some items of the index.
+func (x *index) without(sorted, gone []*item, compare func(a, b *item) int) []*item {
+	return ordered.Patch(sorted, gone, nil, x.strictly(compare))
+}
+
+// strictly returns an order in which equal items have that of the catalogue.
+func (x *index) strictly(compare func(a, b *item) int) func(a, b *item) int {
+	return func(a, b *item) int {
+		return cmp.Or(compare(a, b), cmp.Compare(x.positions[a.slot], x.positions[b.slot]))
+	}
+}
+
+// only returns the items that pass a test.
+func only(all []*item, passes func(*item) bool) (out []*item) {
+	for _, x := range all {
+		if passes(x) {
+			out = append(out, x)
+		}
+	}
+	return out
 }
 
 func first[T any](all []T, n int) []T { return all[:min(len(all), n)] }

@@ -10,7 +10,9 @@ import (
 
 // A ranking says how much the items of an index are watched. It never changes.
 type ranking struct {
-	popularity                    []float64 // by place, from 0 to 1 for the most watched channel and the most watched work
+	of                            *index
+	totals                        int       // the version of what was watched
+	hours                         []float64 // by slot, for channels and works
 	popularChannels, popularWorks []*item   // all of them, the most watched first
 }
 
@@ -18,33 +20,44 @@ func (s *Server) loadWatched(context.Context, map[string]float64) (map[string]fl
 	return s.opts.Watched()
 }
 
-func newRanking(x *index, watched map[string]float64) *ranking {
-	r := &ranking{popularity: make([]float64, len(x.items))}
-	for _, it := range x.items {
-		switch it.kind {
-		case viewerapi.Live:
-			r.popularity[it.position] = watched[it.name]
-		case viewerapi.Video:
-			work := cmp.Or(it.series, it)
-			r.popularity[work.position] += watched["/vod/"+it.name]
-		}
+// newRanking returns the ranking that follows an earlier one, which may be nil. With the same totals, it ranks only the
+// items that are new.
+func newRanking(x *index, watched map[string]float64, totals int, earlier *ranking) *ranking {
+	if earlier == nil || earlier.totals != totals {
+		earlier = &ranking{of: &index{}}
 	}
-	r.popularChannels = r.rank(x.channels)
-	r.popularWorks = r.rank(x.worksByTitle)
+	r := &ranking{of: x, totals: totals, hours: make([]float64, len(x.slots))}
+	copy(r.hours, earlier.hours)
+	gone, added := x.changesSince(earlier.of)
+	for _, it := range added {
+		r.hours[it.slot] = hoursOf(it, watched)
+	}
+	patch := func(sorted []*item, has func(*item) bool) []*item {
+		return x.with(earlier.of.without(sorted, only(gone, has), earlier.compare), only(added, has), r.compare)
+	}
+	r.popularChannels = patch(earlier.popularChannels, isChannel)
+	r.popularWorks = patch(earlier.popularWorks, isWork)
 	return r
 }
 
-// rank sorts items by their hours, and turns those into shares of the highest.
-func (r *ranking) rank(all []*item) []*item {
-	all = sorted(all, func(a, b *item) int { return cmp.Compare(r.popularity[b.position], r.popularity[a.position]) })
-	if len(all) == 0 || r.popularity[all[0].position] == 0 {
-		return all
+func hoursOf(it *item, watched map[string]float64) (hours float64) {
+	switch it.kind {
+	case viewerapi.Live:
+		return watched[it.name]
+	case viewerapi.Video:
+		return watched["/vod/"+it.name]
 	}
-	highest := r.popularity[all[0].position]
-	for _, x := range all {
-		r.popularity[x.position] /= highest
+	for _, episode := range it.episodes {
+		hours += hoursOf(episode, watched)
 	}
-	return all
+	return hours
+}
+
+func (r *ranking) compare(a, b *item) int { return cmp.Compare(r.hours[b.slot], r.hours[a.slot]) }
+
+// popularity returns 0 for a work that is not watched, and 1 for the most watched.
+func (r *ranking) popularity(work *item) float64 {
+	return r.hours[work.slot] / cmp.Or(r.hours[r.popularWorks[0].slot], 1)
 }
 
 // similar scores each work by the traits that it shares with a title. A trait weighs by its inverse document frequency, so
@@ -55,17 +68,18 @@ func (v *view) similar(q query) (any, error) {
 		return nil, errNoTitle
 	}
 	title = cmp.Or(title.series, title)
-	scores := make([]float64, len(v.items))
+	scores := make([]float64, len(v.slots))
 	for _, t := range title.traits {
-		weight := math.Log1p(float64(len(v.worksByTitle)) / float64(len(t.works)))
-		for _, w := range t.works {
-			scores[w.position] += weight
+		works := v.worksWith[t.traitID]
+		weight := math.Log1p(float64(len(v.worksByTitle)) / float64(len(works)))
+		for _, w := range works {
+			scores[w.slot] += weight
 		}
 	}
 	best := top[*item]{limit: viewerapi.RowLength}
 	for _, w := range v.worksByRating {
-		if scores[w.position] > 0 && w != title && v.lists(w) && w.entry.Adult == title.entry.Adult {
-			best.add(w, scores[w.position]*(1+math.Sqrt(v.popularity[w.position])/2))
+		if scores[w.slot] > 0 && w != title && v.lists(w) && w.entry.Adult == title.entry.Adult {
+			best.add(w, scores[w.slot]*(1+math.Sqrt(v.popularity(w))/2))
 		}
 	}
 	return viewerapi.Titles{Total: len(best.values), Titles: v.titlesOf(best.values)}, nil

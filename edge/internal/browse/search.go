@@ -25,9 +25,13 @@ func newPattern(text string) pattern {
 }
 
 // matches reports whether a folded text has all words.
-func (p pattern) matches(text string) bool {
+func (p pattern) matches(text string) bool { return p.matchesWith(text, 0) }
+
+// matchesWith is matches for a text and a channel's number, which may be 0.
+func (p pattern) matchesWith(text string, number int) bool {
 	for _, word := range p.words {
-		if !strings.Contains(text, word) {
+		inNumber := number > 0 && unicode.IsDigit(rune(word[0])) && strings.Contains(strconv.Itoa(number), word)
+		if !inNumber && !strings.Contains(text, word) {
 			return false
 		}
 	}
@@ -35,9 +39,9 @@ func (p pattern) matches(text string) bool {
 }
 
 // score says how well an item fits whose keywords match.
-func (p pattern) score(x *item) float64 {
+func (p pattern) score(x *item, number int) float64 {
 	switch {
-	case x.foldedTitle == p.phrase, x.number > 0 && strconv.Itoa(x.number) == p.phrase:
+	case x.foldedTitle == p.phrase, number > 0 && strconv.Itoa(number) == p.phrase:
 		return 3
 	case strings.HasPrefix(x.foldedTitle, p.phrase):
 		return 2
@@ -52,13 +56,13 @@ func (v *view) search(q query) (any, error) {
 		return nil, badRequest("q has %d bytes, and at most %d are allowed", n, maxSearch)
 	}
 	p, limit := newPattern(q.Get("q")), q.limit(viewerapi.RowLength)
-	matches := func(x *item) bool { return p.matches(x.keywords) }
+	matches := func(x *item) bool { return p.matchesWith(x.keywords, v.numberOf(x)) }
 	// A series that matches stands for its episodes.
 	beyondSeries := func(x *item) bool { return p.matches(x.foldedTitle) || !p.matches(x.series.foldedTitle) }
 	best := func(found []*item) []viewerapi.Title {
 		t := top[*item]{limit: limit}
 		for _, x := range found {
-			t.add(x, p.score(x))
+			t.add(x, p.score(x, v.numberOf(x)))
 		}
 		return v.titlesOf(t.values)
 	}

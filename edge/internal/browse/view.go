@@ -27,7 +27,7 @@ type view struct {
 
 // A selection is what some viewers may watch of an index. It never changes.
 type selection struct {
-	listed []bool // by place
+	listed []bool // by slot
 	counts viewerapi.Counts
 }
 
@@ -35,33 +35,52 @@ type selection struct {
 func (s *Server) viewOf(ctx context.Context, l *lineup.Lineup, x *index, g guide, viewer *apps.Viewer) (_ *view, err error) {
 	v := &view{index: x, guide: g, lineup: l, viewer: viewer, now: time.Now().Unix()}
 	watched, version := s.watched.get(ctx)
-	v.ranking, err = loadcache.Compute(ctx, s.ranking, fmt.Sprintln(x.version, version), func() (*ranking, int64, error) {
-		return newRanking(v.index, watched), 0, nil
+	v.ranking, err = loadcache.Compute(ctx, s.ranking, fmt.Sprintln(x.serial, version), func() (*ranking, int64, error) {
+		r := newRanking(x, watched, version, s.lastRanking.Load())
+		s.lastRanking.Store(r)
+		return r, 0, nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	v.selection, err = loadcache.Compute(ctx, s.selections, l.Version+x.version+viewer.Reach, func() (*selection, int64, error) {
-		made, err := inTurn(ctx, s.turns, func() (*selection, error) { return newSelection(v.index, viewer), nil })
-		return made, int64(len(v.items)), err
+	v.selection, err = loadcache.Compute(ctx, s.selections, fmt.Sprintln(l.Version, x.serial, viewer.Reach), func() (*selection, int64, error) {
+		lists, err := s.testOf(ctx, l, x, viewer)
+		if err != nil {
+			return nil, 0, err
+		}
+		made, err := inTurn(ctx, s.turns, func() (*selection, error) { return newSelection(x, lists), nil })
+		return made, int64(len(x.slots)), err
 	})
 	return v, err
 }
 
-func newSelection(x *index, viewer *apps.Viewer) *selection {
-	s := &selection{listed: make([]bool, len(x.items))}
+// testOf returns a test of whether the viewer's lists have the nth entry of an index.
+func (s *Server) testOf(ctx context.Context, l *lineup.Lineup, x *index, viewer *apps.Viewer) (func(n int, e *lineup.Entry) bool, error) {
+	if x.version != l.Version {
+		return func(_ int, e *lineup.Entry) bool { return viewer.Lists(e) }, nil
+	}
+	listed, err := s.opts.Source.Listed(ctx, l, viewer)
+	return func(n int, _ *lineup.Entry) bool { return listed[n] }, err
+}
+
+func newSelection(x *index, lists func(n int, e *lineup.Entry) bool) *selection {
+	s, n := &selection{listed: make([]bool, len(x.slots))}, -1
 	for _, it := range x.items {
-		if it.kind == viewerapi.Series || !viewer.Lists(it.entry) {
+		if it.kind == viewerapi.Series {
 			continue
 		}
-		s.listed[it.position] = true
+		n++
+		if !lists(n, it.entry) {
+			continue
+		}
+		s.listed[it.slot] = true
 		switch {
 		case it.kind == viewerapi.Live:
 			s.counts.Channels++
 		case it.series == nil:
 			s.counts.Movies++
 		case !s.lists(it.series):
-			s.listed[it.series.position] = true
+			s.listed[it.series.slot] = true
 			s.counts.Series++
 		}
 	}
@@ -69,7 +88,7 @@ func newSelection(x *index, viewer *apps.Viewer) *selection {
 }
 
 // lists reports whether the viewers may watch an item, or an episode of it.
-func (s *selection) lists(x *item) bool { return s.listed[x.position] }
+func (s *selection) lists(x *item) bool { return s.listed[x.slot] }
 
 // filter returns the items that the viewers may watch, and that pass all tests.
 func (s *selection) filter(all []*item, tests ...func(*item) bool) (out []*item) {
@@ -84,7 +103,7 @@ func (s *selection) filter(all []*item, tests ...func(*item) bool) (out []*item)
 // find returns the item with an ID such as live/news, or nil unless the viewers may watch it.
 func (v *view) find(text string) *item {
 	kind, name, _ := strings.Cut(strings.TrimSpace(text), "/")
-	if x := v.byID[id{kind, name}]; x != nil && v.lists(x) {
+	if x := v.item(id{kind, name}); x != nil && v.lists(x) {
 		return x
 	}
 	return nil
@@ -103,7 +122,7 @@ func (v *view) titleOf(x *item) viewerapi.Title {
 	e := x.entry
 	t := viewerapi.Title{Kind: x.kind, Name: x.name, Title: cmp.Or(e.Title, x.name), Image: e.Image, Backdrop: e.Backdrop, Genres: e.GenresOrGroups(),
 		AgeRating: e.AgeRating, Description: shorten(e.Description), Year: e.Year, Rating: e.Rating, Duration: e.Duration,
-		Number: x.number, SubNumber: e.SubNumber, Adult: e.Adult, Radio: e.Radio, CatchUp: e.CatchUp, Subtitle: e.Subtitle}
+		Number: v.numberOf(x), SubNumber: e.SubNumber, Adult: e.Adult, Radio: e.Radio, CatchUp: e.CatchUp, Subtitle: e.Subtitle}
 	if x.kind == viewerapi.Series {
 		episodes := v.filter(x.episodes)
 		t.Episodes = len(episodes)
