@@ -77,6 +77,7 @@ type env struct {
 	hosts       hosts
 	capacity    capacity
 	multiplexes multiplexes
+	refused     sync.Map     // has as keys the names of the channels that have had a [refusal]
 	lostFrames  atomic.Int64 // of video, which runs were too slow to take
 }
 
@@ -119,6 +120,7 @@ func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channe
 			log:         x.log,
 			lostFrames:  &e.lostFrames,
 			rules:       e.rulesOf(c.Name, in),
+			onRefusal:   func() { e.refused.Store(x.Name, nil) },
 		})
 		x.sources = append(x.sources, &source{feed: f})
 	}

@@ -213,6 +213,7 @@ func (e *Encoder) put(name string, c *running) {
 	e.roster.place(name, c)
 	if c == nil {
 		delete(e.channels, name)
+		e.env.refused.Delete(name)
 		return
 	}
 	e.channels[name] = c

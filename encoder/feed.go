@@ -29,6 +29,7 @@ type feed struct {
 	noBreaks    bool
 	noRelay     bool
 	rules       rulesFunc
+	onRefusal   func()
 
 	// These guard themselves.
 	slate      atomic.Pointer[input.Input] // is read in place of in; nil: in is
@@ -60,6 +61,7 @@ type feedOptions struct {
 	lostFrames  *atomic.Int64 // counts what the followers on air drop; nil: nothing does
 	log         *slog.Logger
 	rules       rulesFunc // nil: no list names the input
+	onRefusal   func()    // is called after each [refusal]; it may be nil
 
 	chunk   time.Duration // duration of its chunks
 	lead    time.Duration // how far a paced input is read ahead
@@ -89,6 +91,7 @@ func newFeed(o feedOptions) *feed {
 		noRelay:     o.noRelay,
 		rules:       o.rules,
 		journal:     journal{log: o.log, input: &o.in},
+		onRefusal:   o.onRefusal,
 		launcher:    launcher{in: &o.in, tools: o.tools, limits: o.limits},
 		publishers:  publisherSlot{arrivals: make(chan *session)},
 		monitor:     faultMonitor{in: &o.in, tools: o.tools, limits: o.limits, faults: o.faults, assumed: o.assumed, reported: o.reported},

@@ -39,8 +39,12 @@ type refusal struct {
 
 // noteRefusal keeps the result of a reading if it is a refusal, until the input delivers a frame.
 func (r *reading) noteRefusal(err error) {
-	if input.IsRefusal(err) {
-		r.feed.refusal.Store(&refusal{r.rules, err})
+	if !input.IsRefusal(err) {
+		return
+	}
+	r.feed.refusal.Store(&refusal{r.rules, err})
+	if r.feed.onRefusal != nil {
+		r.feed.onRefusal()
 	}
 }
 
@@ -54,7 +58,7 @@ type RefusedInput struct {
 // RefusedInputs returns such inputs that their channels' status does not name as its failure: backups, and those of
 // channels on demand that have closed since.
 func (e *Encoder) RefusedInputs(ctx context.Context) (all []RefusedInput) {
-	for _, c := range e.unordered() {
+	for _, c := range e.everRefused() {
 		for _, s := range c.sources {
 			if r := s.refusal.Load(); r != nil && !c.explains(r.err) && s.hasRules(ctx, r.rules) {
 				all = append(all, RefusedInput{c.Name, s.in.String(), r.err})
@@ -63,6 +67,18 @@ func (e *Encoder) RefusedInputs(ctx context.Context) (all []RefusedInput) {
 	}
 	slices.SortStableFunc(all, func(a, b RefusedInput) int { return strings.Compare(a.Channel, b.Channel) })
 	return all
+}
+
+// everRefused returns the channels that may have a refusal. Each status asks, so it does not visit the others.
+func (e *Encoder) everRefused() (some []*channel) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for name := range e.env.refused.Range {
+		if c := e.channels[name.(string)]; c != nil {
+			some = append(some, c.channel)
+		}
+	}
+	return some
 }
 
 // explains reports whether the channel's status has an error as that of the whole channel, or it is not meant to run.

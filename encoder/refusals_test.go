@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
 )
 
@@ -22,14 +23,21 @@ func TestARefusedInputIsNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, rules := range map[string]input.Rules{"verify_tls=false": {}, "--allow-private": {Fenced: true}} {
-		first := &source{feed: newFeed(feedOptions{}), cancel: func() {}} // it is being opened
-		backup := &source{feed: newFeed(feedOptions{in: in, stall: time.Minute, log: slog.New(slog.DiscardHandler),
-			rules: func(context.Context) (input.Rules, error) { return rules, nil }})}
-		e := &Encoder{channels: map[string]*running{"news": {channel: &channel{sources: []*source{first, backup}}}}}
+		e := &Encoder{channels: map[string]*running{}}
+		e.env = &env{tools: &ffmpeg.Tools{}, rules: func(context.Context, string, string) (input.Rules, error) { return rules, nil }}
+		for _, name := range []string{"news", "sport"} {
+			c := Channel{Name: name, Inputs: []input.Input{{Text: "a"}, in}, Stall: time.Minute}
+			e.channels[name] = &running{channel: newChannel(c, e.env, nil, slog.New(slog.DiscardHandler))}
+		}
+		first, backup := e.channels["news"].sources[0], e.channels["news"].sources[1]
+		first.cancel = func() {} // it is being opened
 		_ = backup.read(t.Context(), nil)
 		backup.end()
 		if got := e.RefusedInputs(t.Context()); len(got) != 1 || !strings.Contains(got[0].Err.Error(), want) {
 			t.Errorf("%v, want %s", got, want)
+		}
+		if n := len(e.everRefused()); n != 1 {
+			t.Errorf("a status visits %d channels", n)
 		}
 		rules = input.Rules{Unverified: true}
 		if got := e.RefusedInputs(t.Context()); len(got) != 0 {
