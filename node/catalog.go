@@ -353,10 +353,10 @@ func (p *catalogFeed) channels(names []string, zone *time.Location) map[string]*
 		return p.fleetChannels(names)
 	}
 	l := p.lineup
-	some, inFile := make(map[string]*catalog.Channel, len(names)), l.Config().Channels.InFile()
+	some := make(map[string]*catalog.Channel, len(names))
 	for _, name := range names {
 		some[name] = nil
-		if _, named := inFile[name]; named || p.undefined[name] || l.Added.Definition(name) != nil {
+		if l.Config().Channels.IsInFile(name) || p.undefined[name] || l.Added.Definition(name) != nil {
 			some[name] = new(p.channel(name, channels.ListingOf(new(l.Settings(name))), zone))
 		}
 	}

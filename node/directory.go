@@ -51,9 +51,9 @@ func (d *ownDirectory) current() *directory.Directory {
 		d.running[name] = true
 	}
 	changed, all := d.lineup.AdvanceInputs(&d.cursor)
-	inFile := d.lineup.Config().Channels.InFile()
+	file := &d.lineup.Config().Channels
 	belongs := func(name string) bool { // one with inputs does not run while it waits for a viewer
-		return d.running[name] || d.lineup.Added.Definition(name) != nil || len(inFile[name].Input) > 0
+		return d.running[name] || d.lineup.Added.Definition(name) != nil || file.IsInFile(name) && len(file.Named[name].Input) > 0
 	}
 	if all {
 		changed = append(d.lineup.NamesWith(d.running), d.last.Channels.Keys()...)

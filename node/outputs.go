@@ -36,11 +36,9 @@ func (o *outputPlan) targets() map[string][]string {
 		o.last = map[string][]string{}
 		names = l.NamesWith(nil)
 	}
-	inFile := l.Config().Channels.InFile()
 	for _, name := range names {
 		delete(o.last, name)
-		_, named := inFile[name]
-		if list := l.Settings(name).Outputs; len(list) > 0 && (named || l.Added.Definition(name) != nil) {
+		if list := l.Settings(name).Outputs; len(list) > 0 && (l.Config().Channels.IsInFile(name) || l.Added.Definition(name) != nil) {
 			o.last[name] = list
 		}
 	}

@@ -243,7 +243,8 @@ func checkInputs(ctx context.Context, e env, file string) (ok bool) {
 	var all sync.WaitGroup
 	slots := make(chan struct{}, examinedAtOnce)
 	for _, name := range slices.Sorted(maps.Keys(cfg.Channels.Named)) {
-		c, err := channels.EncoderChannel(cfg, name, new(cfg.Channels.Named[name]))
+		entry, _ := cfg.Channels.Entry(name)
+		c, err := channels.EncoderChannel(cfg, name, &entry)
 		if err != nil {
 			results = append(results, &result{key: "channels." + name, err: err})
 			continue

@@ -116,7 +116,7 @@ func (l *Lineup) Advance(c *Cursor) (names []string, all bool) {
 		names = slices.AppendSeq(names, maps.Keys(*c.schedules))
 	}
 	if c.config != was.config && !c.config.Channels.SharesEntries(&was.config.Channels) {
-		names = append(names, differingEntries(was.config.Channels.Named, c.config.Channels.Named)...)
+		names = append(names, differingEntries(&was.config.Channels, &c.config.Channels)...)
 		names = append(names, Differing(namesInFile(was.config), namesInFile(c.config))...)
 	}
 	return names, c.basis != was.basis
@@ -134,12 +134,12 @@ func (l *Lineup) AdvanceBy(c *Cursor, matters func(was, now *config.Channel) boo
 }
 
 // Concerned narrows down a step for which [Lineup.Advance] has reported all. If just the defaults have changed, it returns
-// the added channels for which that matters. The reader sees to those that have neither a definition nor an entry.
+// the channels for which that matters. The reader sees to those that have neither a definition nor an entry.
 func (l *Lineup) Concerned(from, to Cursor, matters func(was, now *config.Channel) bool) (names []string, all bool) {
 	if from.basis == nil || !from.basis.differsOnlyInDetails(to.basis.commonKeys) {
 		return nil, true
 	}
-	return l.concerned(from.basis, to.basis, matters), false
+	return append(l.concerned(from.basis, to.basis, matters), l.concernedEntries(from.config, to.config, matters)...), false
 }
 
 // differsOnlyInDetails reports whether only those defaults differ that do not say whether and when a channel has an input.
@@ -155,14 +155,15 @@ func (k commonKeys) differsOnlyInDetails(next commonKeys) bool {
 func (l *Lineup) AdvanceInputs(c *Cursor) (names []string, all bool) { return l.AdvanceBy(c, never) }
 
 // differingEntries returns the channels whose entries differ between two configs.
-func differingEntries(was, now map[string]config.Channel) (names []string) {
-	for name, c := range was {
-		if !reflect.DeepEqual(c, now[name]) {
+func differingEntries(was, now *config.Channels) (names []string) {
+	for name := range was.Named {
+		before, _ := was.Entry(name)
+		if after, named := now.Entry(name); !named || !reflect.DeepEqual(&before, &after) {
 			names = append(names, name)
 		}
 	}
-	for name := range now {
-		if _, named := was[name]; !named {
+	for name := range now.Named {
+		if _, named := was.Named[name]; !named {
 			names = append(names, name)
 		}
 	}
@@ -171,7 +172,7 @@ func differingEntries(was, now map[string]config.Channel) (names []string) {
 
 func namesInFile(cfg *config.Origin) map[string]bool {
 	names := map[string]bool{}
-	for name := range cfg.Channels.InFile() {
+	for name := range cfg.Channels.NamesInFile() {
 		names[name] = true
 	}
 	return names

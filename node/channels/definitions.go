@@ -50,7 +50,7 @@ func isEmpty(value any) bool {
 
 // version returns that of a channel whose records have the version stored. No secret goes into it.
 func (d definitions) version(name, stored string) string {
-	if _, named := d.Config().Channels.InFile()[name]; !named && d.Added.Definition(name) == nil && !d.Added.IsStopped(name) && !d.exists(name) {
+	if !d.Config().Channels.IsInFile(name) && d.Added.Definition(name) == nil && !d.Added.IsStopped(name) && !d.exists(name) {
 		return api.NewChannel
 	}
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendln(nil, stored, d.edited(name), d.encryptionOf(name))))
@@ -88,7 +88,7 @@ func (d definitions) get(name string) (api.Definition, error) {
 		if why := cfg.WhyAlwaysOpen(&c); c.OnDemand && why != "" {
 			out.Warnings = append(out.Warnings, "on_demand does nothing: "+why)
 		}
-	} else if c, named := cfg.Channels.InFile()[name]; named {
+	} else if c, _ := cfg.Channels.Entry(name); cfg.Channels.IsInFile(name) {
 		out.Source, out.Settings = api.SourceFile, c.Settings()
 		maps.DeleteFunc(out.Settings, func(key string, value any) bool { return key != "input" && reflect.DeepEqual(value, out.Defaults[key]) })
 	}

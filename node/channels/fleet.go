@@ -50,7 +50,8 @@ func (l *Lineup) Offer(version string) fleet.Node {
 			n.Measuring = true
 		}
 	}
-	for name, c := range cfg.Channels.InFile() {
+	for name := range cfg.Channels.NamesInFile() {
+		c := inheritedFrom(cfg, name)
 		if len(c.Input) > 0 || l.Origin != nil && len(c.Schedule) > 0 {
 			w := l.want(&c, len(c.Input) > 0)
 			w.Digest = fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendf(nil, "%q %q", c.Input, c.Schedule)))

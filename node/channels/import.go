@@ -38,7 +38,7 @@ func (t *Transcoder) NewImport(merged *FleetListings) (*Import, error) {
 	m := &Import{transcoder: t, lineup: l, existing: map[string]bool{}, inFile: map[string]bool{}, limit: l.Config().Ingest.MaxChannels,
 		versions: map[string]string{}, definitions: map[string]json.RawMessage{}, based: l.based(), parsed: map[string]*definition{}}
 	names := l.allNames()
-	for name := range l.Config().Channels.InFile() {
+	for name := range l.Config().Channels.NamesInFile() {
 		m.inFile[name] = true
 	}
 	if merged != nil {

@@ -96,10 +96,10 @@ func (l *Lineup) encodedHere(name string) (config.Channel, bool) {
 
 // encoded is encodedHere wherever the channel is placed.
 func (l *Lineup) encoded(name string) (config.Channel, bool) {
-	entry, named := l.Config().Channels.Named[name]
+	entry, named := l.Config().Channels.Entry(name)
 	c, defined := l.defined(name)
 	switch {
-	case len(entry.Input) > 0:
+	case named && len(entry.Input) > 0:
 		c = entry
 		c.OnAir = c.OnAir && !l.Added.IsStopped(name)
 	case defined && len(c.Input) > 0:
@@ -201,11 +201,8 @@ func (l *Lineup) Settings(name string) config.Channel {
 func (l *Lineup) inherited(name string) config.Channel { return inheritedFrom(l.Config(), name) }
 
 func inheritedFrom(cfg *config.Origin, name string) config.Channel {
-	all := &cfg.Channels
-	if c, ok := all.Named[name]; ok {
-		return c
-	}
-	return all.Defaults
+	c, _ := cfg.Channels.Entry(name)
+	return c
 }
 
 // state returns whether an operator has ended or removed a channel at the origin.
@@ -293,7 +290,7 @@ func (l *Lineup) pushed(name string) (encoder.Channel, error) {
 		return encoder.Channel{}, ErrScheduled(name)
 	}
 	cfg := l.Config()
-	if _, named := cfg.Channels.InFile()[name]; !named && l.Added.Definition(name) == nil && !cfg.Ingest.Create {
+	if !cfg.Channels.IsInFile(name) && l.Added.Definition(name) == nil && !cfg.Ingest.Create {
 		return encoder.Channel{}, fmt.Errorf("channel %s: there is no such channel, and publishers may not begin one (name it under channels, or set ingest.create)", name)
 	}
 	if err := admin.CheckLive(name, l.state(name)); err != nil {

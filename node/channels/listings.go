@@ -70,7 +70,8 @@ func (l *Lineup) listings() listings {
 	if l.Origin != nil {
 		own.Defaults, own.Films, schedules = new(ListingOf(&cfg.Channels.Defaults)), cfg.Catalog.Films, cfg.Scheduled()
 	}
-	for name, c := range cfg.Channels.InFile() {
+	for name := range cfg.Channels.NamesInFile() {
+		c := inheritedFrom(cfg, name)
 		x := ListingOf(&c)
 		x.Relays = l.relaysAmong(c.Input)
 		if s, ok := schedules[name]; ok {

@@ -123,8 +123,8 @@ func lossOfSchedule(name string, was, next *playout.Channel) api.Loss {
 
 // sameDepths reports whether the defaults and the entries of two configs keep the same.
 func sameDepths(a, b *config.Channels) bool {
-	same := func(a, b config.Channel) bool { return depthsOf(a) == depthsOf(b) }
-	return same(a.Defaults, b.Defaults) && (a.SharesEntries(b) || maps.EqualFunc(a.Named, b.Named, same))
+	same := func(a, b *config.Channel) bool { return depthsOf(*a) == depthsOf(*b) }
+	return same(&a.Defaults, &b.Defaults) && a.EqualEntries(b, same)
 }
 
 // lossOfStore says what a lower store.max would delete. A default one follows the disk, and may differ by itself.

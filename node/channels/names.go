@@ -29,7 +29,7 @@ func (l *Lineup) allNames() []string { return l.NamesWith(l.UndefinedNames()) }
 
 // NamesWith returns the channels of the config file and of the API, and some others, in order.
 func (l *Lineup) NamesWith(others map[string]bool) []string {
-	names := slices.AppendSeq(l.Added.Names(), maps.Keys(l.Config().Channels.InFile()))
+	names := slices.AppendSeq(l.Added.Names(), l.Config().Channels.NamesInFile())
 	return distinct(slices.AppendSeq(names, maps.Keys(others)))
 }
 

@@ -2,8 +2,6 @@ package channels
 
 import (
 	"errors"
-	"maps"
-	"slices"
 
 	"weir/node/config"
 	"weir/origin"
@@ -22,20 +20,23 @@ func OriginChannel(c config.Channel) origin.Channel {
 }
 
 // OriginChannels returns how the origin publishes the channels that differ from the defaults.
-func (l *Lineup) OriginChannels() map[string]origin.Channel { return l.originChannels(l.Added.Names()) }
-
-// originChannels is OriginChannels for the channels of the config file and some others.
-func (l *Lineup) originChannels(others []string) map[string]origin.Channel {
-	inFile := l.Config().Channels.InFile()
-	all := make(map[string]origin.Channel, len(inFile)+len(others))
-	for _, name := range slices.AppendSeq(others, maps.Keys(inFile)) {
-		if c := l.addedOriginChannel(name); c != nil {
+func (l *Lineup) OriginChannels() map[string]origin.Channel {
+	all := map[string]origin.Channel{}
+	for _, name := range l.NamesWith(nil) {
+		if c := l.originChannel(name); c != nil {
 			all[name] = *c
-		} else if c, named := inFile[name]; named {
-			all[name] = OriginChannel(c)
 		}
 	}
 	return all
+}
+
+// originChannel returns how the origin publishes a channel by its definition or the config file; nil: neither has a say.
+func (l *Lineup) originChannel(name string) *origin.Channel {
+	c := l.addedOriginChannel(name)
+	if cfg := l.Config(); c == nil && cfg.Channels.IsInFile(name) {
+		return new(OriginChannel(inheritedFrom(cfg, name)))
+	}
+	return c
 }
 
 // addedOriginChannel returns how the origin publishes a channel by its definition; nil: that has no say.
@@ -58,13 +59,8 @@ func (l *Lineup) configureChannels(names []string) (err error) {
 	if l.Origin == nil {
 		return nil
 	}
-	inFile := l.Config().Channels.InFile()
 	for _, name := range names {
-		settings := l.addedOriginChannel(name)
-		if c, named := inFile[name]; named && settings == nil {
-			settings = new(OriginChannel(c))
-		}
-		err = errors.Join(err, l.Origin.ConfigureChannel(name, settings))
+		err = errors.Join(err, l.Origin.ConfigureChannel(name, l.originChannel(name)))
 		if _, ok := l.defined(name); ok {
 			l.Origin.Reconfigure(name)
 		}
@@ -78,7 +74,7 @@ func (l *Lineup) configureOrigin() error {
 	if l.Origin == nil {
 		return nil
 	}
-	if err := l.Origin.ConfigureWith(OriginChannel(l.Config().Channels.Defaults), l.originChannels(nil), l.addedOriginChannel); err != nil {
+	if err := l.Origin.ConfigureWith(OriginChannel(l.Config().Channels.Defaults), nil, l.originChannel); err != nil {
 		return err
 	}
 	for _, name := range l.Origin.RunningChannels() {

@@ -78,9 +78,8 @@ func (s Scheduler) Set(ctx context.Context, name string, r *api.ScheduleRequest)
 // mayHaveSchedule returns an error if a config file or a live channel has the name, or there is no room for it.
 func (s Scheduler) mayHaveSchedule(cfg *config.Origin, name string) error {
 	_, inFile := s.inFile(name)
-	entry, named := cfg.Channels.InFile()[name]
 	switch all := s.Lineup.Stored.all(); {
-	case inFile || definesChannel(cfg, name) || named && !entry.OnAir:
+	case inFile || definesChannel(cfg, name) || cfg.Channels.IsInFile(name) && !inheritedFrom(cfg, name).OnAir:
 		return errConfigured(name)
 	case all[name].version != 0:
 	case s.Lineup.isLiveChannel(name):

@@ -111,9 +111,19 @@ func (l *Lineup) concerned(was, next *basis, matters func(was, next *config.Chan
 	return names
 }
 
-// concernedBy is concerned for two configs, with the channels that either names. They are in order.
+// concernedEntries is concerned for the entries that two configs share. It has all that a definition inherits from.
+func (l *Lineup) concernedEntries(was, next *config.Origin, matters func(was, next *config.Channel) bool) []string {
+	inheritable := was.Channels.Concerned(&next.Channels, func(c, _ *config.Channel) bool { return len(c.Input) == 0 && l.Added.Len() > 0 })
+	inherited := slices.DeleteFunc(inheritable, func(name string) bool { return l.Added.Definition(name) == nil })
+	return append(inherited, was.Channels.Concerned(&next.Channels, matters)...)
+}
+
+// concernedBy is concerned for two configs and their entries. The channels are in order.
 func (l *Lineup) concernedBy(was, next *config.Origin, matters func(was, next *config.Channel) bool) []string {
 	names := l.concerned(l.basedLater(was).basis, l.basedLater(next).basis, matters)
+	if was.Channels.SharesEntries(&next.Channels) {
+		return distinct(append(names, l.concernedEntries(was, next, matters)...))
+	}
 	names = slices.AppendSeq(names, maps.Keys(was.Channels.Named))
 	return distinct(slices.AppendSeq(names, maps.Keys(next.Channels.Named)))
 }

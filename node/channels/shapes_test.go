@@ -3,6 +3,8 @@ package channels
 import (
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -105,6 +107,41 @@ func TestNewDefaultsReadNoRestingChannel(t *testing.T) {
 	x.renew("asked")
 	if x.encodings["asked"].Preset != "slow" {
 		t.Error("a viewer gets former settings")
+	}
+}
+
+// New defaults reach the channels of the config file, and those that inherit from an entry, but no reader looks at others.
+func TestNewDefaultsConcernOnlySomeEntriesOfTheFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "origin.yaml")
+	const text = `channels: {a: {input: "http://a.example/a"}, b: {input: "http://a.example/b"}, own: {input: slate, linger: 5s}, added: {}, pushed: {}}`
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cfg, _, err := config.LoadOrigin(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := lineupOf(t, func() *config.Origin { return cfg })
+	mustDefine(t, l, "added", `"standby": true`)
+	var cursor Cursor
+	l.Advance(&cursor)
+	cfg, err = config.With(cfg, config.Service{Settings: config.Values{"channels.defaults.linger": "1m", "channels.defaults.window": "20s"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := func(matters func(was, now *config.Channel) bool, want ...string) {
+		t.Helper()
+		if names, all := l.AdvanceBy(new(cursor), matters); all || !slices.Equal(distinct(names), want) {
+			t.Errorf("%v, all: %v; want %v", names, all, want)
+		}
+	}
+	f(never, "added")
+	f(func(was, now *config.Channel) bool { return was.Linger != now.Linger }, "a", "added", "b", "pushed")
+	for _, name := range []string{"b", "added"} {
+		c, _ := l.encoded(name)
+		if c.Linger != time.Minute || !strings.HasSuffix(c.Input[0], name) || l.originChannel(name).Window != 20*time.Second {
+			t.Errorf("%s: %+v", name, c)
+		}
 	}
 }
 

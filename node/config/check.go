@@ -79,9 +79,7 @@ func (c *Origin) check(s *source) {
 		s.channel("channels."+name, &c.Store, c.Channels.Named[name])
 		s.budget("channels."+name, c.Channels.Named[name], c.Store.Memory)
 	}
-	if s.entries == nil {
-		c.Channels.keepReplays(s)
-	}
+	c.Channels.keepReplays(s)
 	if !c.Ingest.Create && len(c.Channels.Named) == 0 {
 		s.badf("ingest.create", "false contradicts channels, where no channel is named: no publisher could push anything")
 	}

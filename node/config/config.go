@@ -9,7 +9,6 @@
 package config
 
 import (
-	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -120,25 +119,16 @@ type Store struct {
 // Channels is how streams are published: a rule for all, and channels that
 // differ. A channel says only what differs; the rest comes from Defaults.
 type Channels struct {
-	Defaults Channel            `yaml:"defaults"`
-	Named    map[string]Channel `yaml:",inline"`
+	Defaults Channel `yaml:"defaults"`
+	// Named may have former values for the keys that are settings of the service. [Channels.Entry] has those in force.
+	Named map[string]Channel `yaml:",inline"`
 
 	// former are the entries with inputs that a reload deleted. The origin still has their channels as they were,
 	// which matters if an entry returns.
 	former map[string]Channel
 	// retained are the entries of Named that the file no longer has, and whose keys running channels keep.
 	retained map[string]bool
-	checked  *checkedEntries // from which Named was taken over; nil: it was decoded
-}
-
-// InFile returns the entries that the config file has now: with ingest.create off, publishers may start only these.
-func (c *Channels) InFile() map[string]Channel {
-	if len(c.retained) == 0 {
-		return c.Named
-	}
-	all := maps.Clone(c.Named)
-	maps.DeleteFunc(all, func(name string, _ Channel) bool { return c.retained[name] })
-	return all
+	checked  *checkedEntries // of the load that Named is from; nil: it was made in code, or by a reload
 }
 
 // What Channel.AdMarkers may say.

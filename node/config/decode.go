@@ -142,7 +142,7 @@ func (s *source) mapping(n *yaml.Node, v reflect.Value, key string) {
 			s.badAt(k.Line, key, "a key must be a plain word")
 			continue
 		}
-		if inline && s.skipsEntries && k.Value != "defaults" {
+		if inline && s.skipsEntry(k.Value) {
 			continue
 		}
 		full := join(key, k.Value)
@@ -191,6 +191,9 @@ func (s *source) named(k, val *yaml.Node, v reflect.Value, key string) {
 	}
 	s.value(val, entry, full, "")
 	m.SetMapIndex(reflect.ValueOf(k.Value), entry)
+	if len(s.bad) == 0 && s.entries == nil {
+		s.shapeKeys[k.Value] = shapeKey(val, entry.Addr().Interface().(*Channel).Input)
+	}
 }
 
 func (s *source) sequence(n *yaml.Node, v reflect.Value, key string, tag reflect.StructTag) {

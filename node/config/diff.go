@@ -138,7 +138,7 @@ func (c *Channels) namesWith(next *Channels) []string {
 
 // entry returns what holds for a channel, whether it has an entry or not.
 func (c *Channels) entry(name string) Channel {
-	if e, ok := c.Named[name]; ok {
+	if e, ok := c.Entry(name); ok {
 		return e
 	}
 	e, ok := c.former[name]
@@ -232,23 +232,24 @@ func merge(into, from reflect.Value, key string, live map[string]bool) {
 // merged returns the channels in force after a reload. A running channel keeps the keys that need a restart, so its
 // entry stays for as long as they differ from the defaults, also if the file no longer has it.
 func (c *Channels) merged(next *Channels, running []string) Channels {
-	if len(c.former)+len(c.retained) == 0 && reflect.DeepEqual(&c.Defaults, &next.Defaults) && reflect.DeepEqual(c.Named, next.Named) {
-		return *next // for [Channels.SharesEntries] after later settings
-	}
 	out := Channels{Defaults: withLive(c.Defaults, next.Defaults), Named: map[string]Channel{}, former: map[string]Channel{}, retained: map[string]bool{}}
 	for _, name := range running {
 		if e, ok := c.former[name]; ok {
 			out.former[name] = e
 		}
 	}
+	if c.SharesEntries(next) && !c.Defaults.RestartsFor(next.Defaults) || len(c.retained) == 0 && c.equals(next) {
+		out.Defaults, out.Named, out.checked = next.Defaults, next.Named, next.checked // for [Channels.SharesEntries] after later settings
+		return out
+	}
 	for _, name := range c.namesWith(next) {
-		e, after := next.Named[name]
+		e, after := next.Entry(name)
 		switch all := c.appliesAll(next, name, running); {
 		case all && after:
 			out.Named[name] = e
 		case all:
 			if slices.Contains(running, name) {
-				out.former[name] = c.Named[name]
+				out.former[name], _ = c.Entry(name)
 			}
 		default:
 			delete(out.former, name)
@@ -261,16 +262,16 @@ func (c *Channels) merged(next *Channels, running []string) Channels {
 			}
 		}
 	}
-	if len(out.retained) == 0 && reflect.DeepEqual(out.Named, next.Named) {
-		out.Named = next.Named // likewise
+	if len(out.retained) == 0 && out.equals(next) {
+		out.Named, out.checked = next.Named, next.checked // likewise
 	}
 	return out
 }
 
-// SharesEntries reports whether two configs have the very same entries, as they do after a change of other keys. It
-// compares none of them, so equal ones may still report false.
-func (c *Channels) SharesEntries(other *Channels) bool {
-	return len(c.retained)+len(other.retained) == 0 && reflect.ValueOf(c.Named).UnsafePointer() == reflect.ValueOf(other.Named).UnsafePointer()
+// equals reports whether two configs have equal defaults and entries.
+func (c *Channels) equals(other *Channels) bool {
+	equal := func(a, b *Channel) bool { return reflect.DeepEqual(a, b) }
+	return equal(&c.Defaults, &other.Defaults) && c.EqualEntries(other, equal)
 }
 
 // withLive returns c with those keys of next that a running channel can change.

@@ -73,8 +73,8 @@ func mappingOf(v reflect.Value) *yaml.Node {
 		n.LineComment = loaded(v, f.Tag.Get("yaml"))
 		m.Content = append(m.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: f.Tag.Get("yaml")}, n)
 	}
-	if f, ok := inlineOf(v.Type()); ok {
-		named := v.FieldByIndex(f.Index).Interface().(map[string]Channel)
+	if c, ok := v.Interface().(Channels); ok {
+		named := c.entries()
 		for _, name := range slices.Sorted(maps.Keys(named)) {
 			m.Content = append(m.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: name}, mappingOf(reflect.ValueOf(named[name])))
 		}

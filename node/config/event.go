@@ -16,8 +16,8 @@ func (c *Channel) DVRForEvent(inherited time.Duration) time.Duration {
 
 // keepReplays gives the events of a config file their dvr, unless they set one.
 func (c *Channels) keepReplays(s *source) {
-	for name, ch := range c.Named {
-		if ch.Start != "" && s.given("channels."+name+".start") && !s.given("channels."+name+".dvr") {
+	for _, name := range c.unchecked(s) {
+		if ch := c.Named[name]; ch.Start != "" && s.given("channels."+name+".start") && !s.given("channels."+name+".dvr") {
 			ch.DVR = ch.DVRForEvent(c.Defaults.DVR)
 			c.Named[name] = ch
 		}

@@ -49,7 +49,7 @@ func (c *Origin) UnmetNeeds(tools *ffmpeg.Tools) (unmet []Need) {
 	}
 	add(ffmpeg.Encoder, "aac", "audio", false)
 	for _, name := range slices.Sorted(maps.Keys(c.Channels.Named)) {
-		if ch := c.Channels.Named[name]; len(ch.Input) > 0 {
+		if ch, _ := c.Channels.Entry(name); len(ch.Input) > 0 {
 			addChannel("channels."+name, ch)
 		}
 	}

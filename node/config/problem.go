@@ -73,9 +73,10 @@ type source struct {
 	broken bool // the text is no YAML, so that what it says is unknown
 	warn   Problems
 
-	skipsEntries bool            // those of channels are not decoded
-	entries      *checkedEntries // that were taken over in their place; nil: none
-	formerSample bool            // see [openInFormerSample]
+	skipsEntries bool              // those of channels are not decoded, but for the first of each shape in entries
+	entries      *checkedEntries   // that are taken over in their place; nil: none
+	shapeKeys    map[string]string // of the entries that were decoded, by name
+	formerSample bool              // see [openInFormerSample]
 
 	from *inputs // nil for a config made in code
 
@@ -92,7 +93,7 @@ type source struct {
 }
 
 func newSource(file string) *source {
-	return &source{file: file, lines: map[string]int{}, flags: map[string]string{}, short: map[string]string{}}
+	return &source{file: file, lines: map[string]int{}, flags: map[string]string{}, short: map[string]string{}, shapeKeys: map[string]string{}}
 }
 
 // problem places a text at the key, or where the nearest key above it was said.

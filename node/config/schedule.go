@@ -26,7 +26,7 @@ func (c *Origin) Scheduled() map[string]playout.Channel {
 	all := map[string]playout.Channel{}
 	for name, ch := range c.Channels.notable() {
 		if len(ch.Schedule) > 0 {
-			all[name] = c.scheduleOf(&ch)
+			all[name] = c.scheduleOf(ch)
 		}
 	}
 	return all
@@ -34,8 +34,8 @@ func (c *Origin) Scheduled() map[string]playout.Channel {
 
 // ScheduleOf returns one of [Origin.Scheduled].
 func (c *Origin) ScheduleOf(name string) (playout.Channel, bool) {
-	ch := c.Channels.Named[name]
-	return c.scheduleOf(&ch), len(ch.Schedule) > 0 && !c.Channels.retained[name]
+	ch, _ := c.Channels.Entry(name)
+	return c.scheduleOf(&ch), len(ch.Schedule) > 0 && c.Channels.IsInFile(name)
 }
 
 func (c *Origin) scheduleOf(ch *Channel) playout.Channel {
@@ -62,10 +62,7 @@ func (c *Origin) ReadSchedule(name string, r *api.ScheduleRequest) (playout.Chan
 			keys[key] = d.Duration().String()
 		}
 	}
-	inherited, named := c.Channels.Named[name]
-	if !named {
-		inherited = c.Channels.Defaults
-	}
+	inherited, _ := c.Channels.Entry(name)
 	into := struct {
 		Channel Channel `yaml:"channel"`
 	}{inherited}

@@ -11,7 +11,7 @@ import (
 // section returns a source for the keys below name, which sees them as if they were at the top of a file.
 func (s *source) section(name string) *source {
 	part := newSource(s.file)
-	part.serve, part.from, part.entries = true, s.from, s.entries
+	part.serve, part.from, part.entries, part.shapeKeys = true, s.from, s.entries, s.shapeKeys
 	for key, line := range s.lines {
 		if rest, ok := strings.CutPrefix(key, name+"."); ok {
 			part.lines[rest] = line

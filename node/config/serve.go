@@ -121,7 +121,7 @@ func (in *inputs) serve() (*Serve, Problems, error) {
 	default:
 		c.asBoth(s, o, e, in)
 	}
-	if len(s.bad) == 0 && role != api.PartEdge { // which checks none
+	if len(s.bad) == 0 && (role != api.PartEdge || s.entries != nil) { // an edge checks none
 		in.keepEntries(&c.Origin)
 	}
 	s.useShortKeys()

@@ -194,11 +194,25 @@ func Adopt[C Origin | Edge](inForce, next *C) *C {
 	if !ok {
 		return inForce
 	}
+	after := any(next).(*Origin)
+	was := c.Channels
+	var inherited []string
 	for _, x := range allSettings() {
 		layered := sourceOf(c).lines[x.key] < 0 || sourceOf(next).lines[x.key] < 0
-		if layered && !x.describe().Live {
-			c.adopt(any(next).(*Origin), x.key)
+		if !layered || x.describe().Live {
+			continue
 		}
+		c.adopt(after, x.key)
+		if name, ok := strings.CutPrefix(x.key, defaultsKey+"."); ok {
+			inherited = append(inherited, name)
+		}
+	}
+	switch {
+	case len(inherited) == 0:
+	case was.shaped() != nil && was.SharesEntries(&after.Channels) && !c.Channels.Defaults.RestartsFor(after.Channels.Defaults):
+		c.Channels.checked = after.Channels.checked
+	default:
+		c.Channels.inherit(&was.Defaults, inherited, sourceOf(after).ofEntries())
 	}
 	return any(c).(*C)
 }
@@ -219,21 +233,23 @@ func (c *Origin) adopt(next *Origin, key string) {
 	c.source = &s
 	value, _ := fieldAt(next, key)
 	own, _ := fieldAt(c, key)
-	was := own.Interface()
 	own.Set(value)
-	name, inherits := strings.CutPrefix(key, defaultsKey+".")
-	if !inherits || was == value.Interface() && c.Channels.SharesEntries(&next.Channels) {
-		return
-	}
-	said = said.ofEntries()
-	c.Channels.Named = maps.Clone(c.Channels.Named)
-	for channel, entry := range c.Channels.Named {
-		if own, _ := fieldAt(&entry, name); own.Interface() == was && !said.given("channels."+channel+"."+name) {
-			own.Set(value)
-			c.Channels.Named[channel] = entry
+}
+
+// inherit passes some keys of the defaults on to the entries that had their former values, and that do not give them.
+func (c *Channels) inherit(former *Channel, keys []string, said *source) {
+	c.Named = c.entries()
+	for _, key := range keys {
+		was, _ := fieldAt(former, key)
+		value, _ := fieldAt(&c.Defaults, key)
+		for channel, entry := range c.Named {
+			if own, _ := fieldAt(&entry, key); own.Equal(was) && !said.given("channels."+channel+"."+key) {
+				own.Set(value)
+				c.Named[channel] = entry
+			}
 		}
 	}
-	if name == "dvr" {
-		c.Channels.keepReplays(said)
+	if slices.Contains(keys, "dvr") {
+		c.keepReplays(said)
 	}
 }

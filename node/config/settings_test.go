@@ -50,7 +50,7 @@ func TestTheFileAndFlagsWinOverSettings(t *testing.T) {
 		}
 	}
 	adopted := Adopt(&base.Origin, &c.Origin)
-	if named := adopted.Channels.Named; named["news"].DVR != time.Hour || named["sport"].DVR != 3*time.Hour {
+	if named := adopted.Channels.entries(); named["news"].DVR != time.Hour || named["sport"].DVR != 3*time.Hour {
 		t.Errorf("news has %s of DVR, and sport %s", named["news"].DVR, named["sport"].DVR)
 	}
 	if left := Diff(Adopt(adopted, &base.Origin), &base.Origin); len(left) > 0 {
@@ -112,34 +112,47 @@ func TestAnExportIsAConfigFile(t *testing.T) {
 	}
 }
 
-// A change of the defaults neither parses the file again, nor decodes its channels to find the state directory. Other
-// settings do not decode them at all.
-func TestASettingDecodesEachChannelOfTheFileAtMostOnce(t *testing.T) {
-	const channels = 200
+// A setting is put in force at once beside thousands of channels in the file, also if they inherit it.
+func TestASettingCostsNothingForEachChannelOfTheFile(t *testing.T) {
+	const channels = 400
 	text := "origin:\n  channels:\n"
-	for i := range channels {
-		text += fmt.Sprintf("    c%d: {title: C, description: D, window: 40s}\n", i)
-	}
-	cost := func(text, key string) (first, again float64) {
+	cost := func(key string) float64 {
 		base, round := serveOfText(t, text), 0
-		first = testing.AllocsPerRun(3, func() { decode([]byte(text), new(Serve), newSource("")) })
-		again = testing.AllocsPerRun(3, func() {
+		inForce := &base.Origin
+		return testing.AllocsPerRun(3, func() {
 			round++
-			if _, err := With(base, Service{Settings: Values{key: fmt.Sprint(round, "m")}}); err != nil {
+			next, err := With(base, Service{Settings: Values{key: fmt.Sprint(round, "0m")}})
+			if err != nil {
 				t.Fatal(err)
 			}
+			inForce = Live(Adopt(inForce, &next.Origin), &next.Origin)
 		})
-		return first, again
 	}
-	_, without := cost("origin:\n", "brand.name")
-	first, again := cost(text, "channels.defaults.linger")
-	_, unrelated := cost(text, "brand.name")
-	t.Logf("decoding the file takes %v allocations, and its channels add %v and %v to a setting", first, again-without, unrelated-without)
-	if again-without > first*3/4 { // first includes parsing
-		t.Error("a setting reads the channels more than once")
+	add := func(i int) {
+		text += fmt.Sprintf("    c%d: {title: C%[1]d, input: 'http://a.example/%[1]d', window: 4%ds}\n", i, i%2)
 	}
-	if unrelated-without > channels {
-		t.Error("a setting reads channels that it does not concern")
+	add(0)
+	add(1)
+	few := map[string]float64{}
+	for _, key := range []string{"brand.name", "channels.defaults.linger", "channels.defaults.retention", "channels.defaults.dvr"} {
+		few[key] = cost(key)
+	}
+	for i := range channels {
+		add(2 + i)
+	}
+	for key, before := range few {
+		if more := cost(key) - before; more > channels/2 {
+			t.Errorf("%s: %d more channels take %v more allocations", key, channels, more)
+		}
+	}
+}
+
+// A default is refused for the one entry that it contradicts, among others that look alike.
+func TestADefaultIsRefusedForOneEntryAmongMany(t *testing.T) {
+	base := serveOfText(t, "origin: {channels: {a: {retention: 2h}, b: {retention: 2m}, c: {retention: 2h}}}")
+	_, err := With(base, Service{Settings: Values{"channels.defaults.window": "1h", "channels.defaults.retention": "1h"}})
+	if !strings.Contains(fmt.Sprint(err), "channels.b.retention") {
+		t.Error(err)
 	}
 }
 
@@ -153,6 +166,11 @@ origin:
     paid: {encryption: cbcs}
     loop: {schedule: [sintel]}
     match: {start: "2030-01-01 20:00", input: "srt://a.example:9000"}
+    one: {input: "http://a.example/1", title: One, number: 1}
+    two: {input: ["http://a.example/2", "http://b.example/2"], tags: [News]}
+    own: {input: "http://a.example/3", linger: 30s, dvr: 2h}
+    paid2: {encryption: cbcs, title: Paid}
+    pushed: {title: Pushed}
 `
 	base := serveOfText(t, text)
 	inForce := &base.Origin
@@ -175,6 +193,9 @@ origin:
 		if left := Diff(inForce, &want.Origin); len(left) > 0 || !inForce.Channels.SharesEntries(&got.Origin.Channels) {
 			t.Errorf("%v: the config in force has entries of its own: %v", settings, left)
 		}
+		if got := inForce.Channels.entries(); !reflect.DeepEqual(got, want.Origin.Channels.Named) {
+			t.Errorf("%v: in force are %+v", settings, got)
+		}
 	}
 	f(Values{"brand.name": "TV"})
 	f(Values{"channels.defaults.encryption": "cenc"})
@@ -182,22 +203,23 @@ origin:
 	f(Values{"channels.defaults.dvr": "1h"})
 	f(Values{"channels.defaults.dvr": "1h", "brand.name": "TV"})
 	f(Values{"channels.defaults.dvr": "3h", "channels.defaults.linger": "1m"})
+	f(Values{"channels.defaults.dvr": "0s", "channels.defaults.on_demand": true, "channels.defaults.window": "20s"})
 	f(Values{"brand.name": "TV"})
 }
 
-// After a setting that concerns no channel, nothing has to compare the file's channels again.
-func TestAnUnrelatedSettingKeepsTheEntriesOfTheFile(t *testing.T) {
-	base := serveOfText(t, "origin: {channels: {news: {title: News}}}")
-	f := func(key, value string, shares bool) {
-		t.Helper()
-		next, err := With(base, Service{Settings: Values{key: value}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := Live(&base.Origin, &next.Origin).Channels.SharesEntries(&base.Origin.Channels); got != shares {
-			t.Errorf("%s: they are shared: %v", key, got)
+// A reload has left a key for a restart. A later setting reaches the entries, and that key still waits.
+func TestASettingReachesEntriesThatWaitForARestart(t *testing.T) {
+	const entries = "a: {title: A}, b: {title: B}, c: {dvr: 1h}}}"
+	started, reloaded := serveOfText(t, "origin: {channels: {"+entries), serveOfText(t, "origin: {channels: {defaults: {hold: 9s}, "+entries)
+	inForce := Live(&started.Origin, &reloaded.Origin, "a", "b", "c")
+	next, err := With(reloaded, Service{Settings: Values{"channels.defaults.dvr": "3h", "channels.defaults.linger": "1m"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	inForce = Live(Adopt(inForce, &next.Origin), &next.Origin, "a", "b", "c")
+	for name, dvr := range map[string]time.Duration{"a": 3 * time.Hour, "b": 3 * time.Hour, "c": time.Hour} {
+		if e, _ := inForce.Channels.Entry(name); e.DVR != dvr || e.Linger != time.Minute || e.Hold != started.Origin.Channels.Defaults.Hold {
+			t.Errorf("%s has dvr %v, linger %v and hold %v", name, e.DVR, e.Linger, e.Hold)
 		}
 	}
-	f("brand.name", "TV", true)
-	f("channels.defaults.window", "50s", false)
 }

@@ -122,6 +122,11 @@ func (s *Service) ProtectUpload(ctx context.Context, name, text string) error {
 	return s.Change(ctx, title, "", &scheme)
 }
 
+// encryptsAlike reports whether two configs are known to encrypt their channels alike. was may be nil.
+func encryptsAlike(was, now *config.Origin) bool {
+	return was == now || was != nil && was.Channels.SharesEntries(&now.Channels) && was.Channels.Defaults.Encryption == now.Channels.Defaults.Encryption
+}
+
 // Watch follows the fleet's config files, remembers this one, and looks for channels that cannot be encrypted.
 func (s *Service) Watch(ctx context.Context) error {
 	var faults faultlog.Log
@@ -142,8 +147,8 @@ func (s *Service) Watch(ctx context.Context) error {
 			unable = now
 			s.o.AbilitiesChanged()
 		}
-		if cfg := s.o.Config(); cfg != remembered && s.o.HasMetOthers() {
-			if err := s.Remember(ctx, slices.Collect(maps.Keys(cfg.Channels.InFile()))); err == nil {
+		if cfg := s.o.Config(); !encryptsAlike(remembered, cfg) && s.o.HasMetOthers() {
+			if err := s.Remember(ctx, slices.Collect(cfg.Channels.NamesInFile())); err == nil {
 				remembered = cfg
 			} else if ctx.Err() == nil {
 				faults.Any("remember").Warn(s.o.Log, "cannot store which channels the config file encrypts, retrying", "error", err)
