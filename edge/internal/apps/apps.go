@@ -36,7 +36,7 @@ type Viewer struct {
 	Prefix     string                 // with their link or token, before each path; or ""
 	Query      string                 // with their token, after each path; or ""
 	Opens      func(path string) bool // whether they may watch it
-	Reach      string                 // equal for two viewers only if Opens is
+	Reach      string                 // equal for two viewers only if Opens is; under one Reach, Opens changes for a title only with its entry
 	Guest      bool                   // they have neither a token nor a subscription, and may watch only what is free
 	Streams    int                    // how many they may watch at once; 0: any number
 	Most       token.Quality          // the best that they may watch; Reach differs with it

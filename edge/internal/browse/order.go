@@ -21,7 +21,10 @@ func (x *index) without(sorted, gone []*item, compare func(a, b *item) int) []*i
 // strictly returns an order in which equal items have that of the catalogue.
 func (x *index) strictly(compare func(a, b *item) int) func(a, b *item) int {
 	return func(a, b *item) int {
-		return cmp.Or(compare(a, b), cmp.Compare(x.positions[a.slot], x.positions[b.slot]))
+		if by := compare(a, b); by != 0 {
+			return by
+		}
+		return cmp.Compare(x.positions[a.slot], x.positions[b.slot])
 	}
 }
 
