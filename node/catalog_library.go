@@ -1,7 +1,9 @@
 package node
 
 import (
+	"maps"
 	"reflect"
+	"slices"
 
 	"weir/node/channels"
 	"weir/node/config"
@@ -16,10 +18,12 @@ type catalogLibrary struct {
 	videos   *videoLibrary
 	listings *listingMerger
 
-	// Only Films uses what follows: its last result, and what that was made of.
-	all      []catalog.Film
-	listed   []config.FilmListing
-	revision uint64
+	// Only Changes uses what follows: what the catalogue has.
+	hasAny         bool
+	listed         []config.FilmListing
+	revision       uint64 // of the library
+	assets         map[string]origin.AssetInfo
+	assetsRevision uint64
 }
 
 // Film implements [catalog.Library].
@@ -34,16 +38,46 @@ func (l *catalogLibrary) Film(name string) (catalog.Film, bool) {
 	return catalog.Film{}, false
 }
 
-// Films implements [catalog.Library].
-func (l *catalogLibrary) Films() []catalog.Film {
-	library := l.videos.library
+// Changes implements [catalog.Library].
+func (l *catalogLibrary) Changes() (map[string]*catalog.Film, bool) {
 	listed := filmListings(l.inForce(), l.listings.nodeListings())
-	revision := library.Revision() + l.videos.assets.AssetsRevision() // both only rise
-	if !reflect.DeepEqual(listed, l.listed) || revision != l.revision {
-		l.all, l.revision = catalogFilms(listed, library.List(), l.videos.assets.Assets()), revision
-	}
+	names, revision, known := l.videos.library.ChangedSince(l.revision)
+	names = append(names, l.changedAssets()...)
+	areAll := !l.hasAny || !known || !reflect.DeepEqual(listed, l.listed)
+	l.hasAny, l.revision = true, revision
 	l.listed = listed // the same slice is compared at once
-	return l.all
+	films := map[string]*catalog.Film{}
+	if areAll {
+		for _, f := range slices.Backward(catalogFilms(listed, l.videos.library.List(), l.videos.assets.Assets())) { // a video wins, as in Film
+			films[f.Name] = &f
+		}
+		return films, true
+	}
+	for _, name := range names {
+		films[name] = nil
+		if f, ok := l.Film(name); ok {
+			films[name] = &f
+		}
+	}
+	return films, false
+}
+
+// changedAssets returns the names of those that differ since its last call.
+func (l *catalogLibrary) changedAssets() (names []string) {
+	revision := l.videos.assets.AssetsRevision()
+	if l.hasAny && revision == l.assetsRevision {
+		return nil
+	}
+	gone := l.assets
+	l.assets, l.assetsRevision = map[string]origin.AssetInfo{}, revision
+	for _, a := range l.videos.assets.Assets() {
+		if !reflect.DeepEqual(a, gone[a.Asset]) {
+			names = append(names, a.Asset)
+		}
+		l.assets[a.Asset] = a
+		delete(gone, a.Asset)
+	}
+	return slices.AppendSeq(names, maps.Keys(gone))
 }
 
 // filmListings returns what the config files say of videos and assets.

@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"maps"
+	"math/bits"
 	"slices"
 	"strings"
 	"time"
@@ -134,7 +135,7 @@ func (v *view) ageOfFilm(name string) int {
 	if f == nil {
 		return 0
 	}
-	return max(f.minAge, agerating.Of(ageLimits(&f.Listing, v.series[slugOf(f.Series)])))
+	return max(f.minAge, agerating.Of(ageLimits(&f.Listing, v.series.Get(slugOf(f.Series)))))
 }
 
 // setAges gives a channel's entry its limits, and tells it when its programmes are for older viewers than the channel is.
@@ -145,7 +146,7 @@ func (v *view) setAges(e *lineup.Entry, c *channel) {
 	e.AgesLoading = v.loading || c.isLoading() || slices.ContainsFunc(upstreams, func(s upstream) bool { return v.channelAt(s.Title).isLoading() })
 	now := time.Now()
 	from := now.Add(-c.ratedBack()).Truncate(day)
-	age, today, most := max(minAge, agerating.Of(e.AgeRating, e.Adult)), now.Truncate(day), max(minPeriods, maxPeriods/(len(v.inOrder)+len(v.hidden)))
+	age, today, most := max(minAge, agerating.Of(e.AgeRating, e.Adult)), now.Truncate(day), v.mostPeriods()
 	e.Stricter = v.above(c, age, from, today.Add(ratedAhead)).Shortened(most)
 	// Edges find earlier and later ages in the EPG. That lacks a video's adult mark, and what it has from its series or its programmes.
 	before := v.videosAbove(c, age, now.Add(-c.past()-time.Hour).Truncate(day), from)
@@ -159,6 +160,11 @@ func (v *view) setAges(e *lineup.Entry, c *channel) {
 	if len(e.Stricter) > 0 && len(upstreams) > 0 { // it is behind its input
 		e.Window += int64(lineup.ShortWindow / time.Second)
 	}
+}
+
+// mostPeriods returns how many periods a channel may have. It stays the same while the channels do not double.
+func (v *view) mostPeriods() int {
+	return max(minPeriods, maxPeriods>>bits.Len(uint(len(v.inOrder)+len(v.hidden))))
 }
 
 // ratedBack returns for how far back the lineup has the ages of a channel's programmes, at least.

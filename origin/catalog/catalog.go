@@ -108,8 +108,9 @@ type Contents struct {
 type Library interface {
 	// Film returns the film of a name.
 	Film(name string) (Film, bool)
-	// Films is called by one goroutine at a time. It returns the same slice while nothing changes.
-	Films() []Film
+	// Changes returns the films that were added, changed or removed (nil) since its last call, or else all that there
+	// are. One goroutine at a time calls it.
+	Changes() (films map[string]*Film, areAll bool)
 }
 
 // Options configures a [Catalog].
@@ -197,6 +198,7 @@ type Catalog struct {
 
 	listing  sync.Mutex // likewise for a view with lists
 	listed   *view
+	films    *filmLister
 	listings uint64 // how many of those there have been
 }
 
@@ -226,6 +228,7 @@ func New(o Options) (_ *Catalog, err error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("read the catalogue's changes: %w", err), c.Close())
 	}
+	c.films = newFilmLister(c.entries)
 	c.opts, c.metrics = o, newMetrics(o.Registerer, c.countFilms)
 	c.epg.disk, c.epg.seed = guide.Disk{Dir: o.Dir, KeepFree: o.KeepFree}, maphash.MakeSeed()
 	c.epg.count = c.metrics.wroteEPG
@@ -393,11 +396,8 @@ func (c *Catalog) listedView() *view {
 	c.listing.Lock()
 	defer c.listing.Unlock()
 	v := c.view()
-	var films []Film
-	if c.opts.Library != nil && v.contents.Unavailable == nil {
-		films = c.opts.Library.Films()
-	}
-	if l := c.listed; l == nil || l.sources != v.sources || len(l.stored) != len(films) || len(films) > 0 && &l.stored[0] != &films[0] {
+	before := c.films.last
+	if films := c.films.next(v); c.listed == nil || c.listed.sources != v.sources || films != before {
 		c.listed = v.withChannels().withLists(films)
 		c.listings++
 	}

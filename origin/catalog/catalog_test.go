@@ -385,7 +385,7 @@ func FuzzTextStaysText(f *testing.F) {
 		now := time.Now()
 		c := news(Programme{Title: text, Subtitle: text, Description: text, Categories: []string{text}, Start: now.Add(-time.Hour), End: now.Add(time.Hour)})
 		c.Channels[0].Listing, c.Channels[0].CatchUp = Listing{Title: text, Description: text, Tags: []string{"x" + text}}, 0
-		v := newView(sources{contents: &c}, entries, nil, nil).withChannels().withLists(nil)
+		v := newView(sources{contents: &c}, entries, nil, nil).withChannels().withLists(&filmList{})
 		lines := strings.Split(string(v.m3u("")), "\n")
 		if len(lines) != 4 || !entry.MatchString(lines[1]) || strings.Contains(lines[1], "media=") || strings.Contains(lines[1], "{$") || strings.Contains(lines[1], "\r") {
 			t.Errorf("%q", lines)

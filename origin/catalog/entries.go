@@ -66,15 +66,18 @@ type entries struct {
 	log     *slog.Logger
 	writing sync.Mutex // is held from the planning of a change until it is in force
 
-	mu        sync.Mutex // guards what follows
-	all       map[string]entry
-	guides    map[string]*channelGuide // by channel
-	undone    map[string]*Recording    // the recordings that are pending or have failed, by key
-	aired     map[string]bool          // the keys of those that have an aired
-	edited    edited                   // since takeEdited
-	streamIDs idOwners                 // of edits
-	bytes     int
-	revision  uint64 // rises with each change
+	mu           sync.Mutex // guards what follows
+	all          map[string]entry
+	guides       map[string]*channelGuide // by channel
+	undone       map[string]*Recording    // the recordings that are pending or have failed, by key
+	aired        map[string]bool          // the keys of those that have an aired
+	edited       edited                   // since takeEdited
+	former       map[string]string        // the Former of those that have one, by key
+	filmKeys     map[string]bool          // of those that have changed since takeFilmKeys, and may concern a video
+	renamesMoved bool                     // one of those was the rename of a series
+	streamIDs    idOwners                 // of edits
+	bytes        int
+	revision     uint64 // rises with each change
 }
 
 // An edited says whose entries have changed.
@@ -92,6 +95,7 @@ type channelGuide struct {
 func readEntries(store records.Store, log *slog.Logger) (*entries, error) {
 	s := &entries{store: store, ids: newIDs(store), log: log, all: map[string]entry{}, guides: map[string]*channelGuide{}, undone: map[string]*Recording{}}
 	s.streamIDs, s.aired = idOwners{}, map[string]bool{}
+	s.former, s.filmKeys = map[string]string{}, map[string]bool{}
 	s.feed = records.NewFeed(store, recordKind, func(page []records.Record) {
 		for _, r := range page {
 			s.set(r.Key, entryOf(r))
@@ -130,10 +134,12 @@ func (s *entries) set(key string, e *entry) {
 	defer s.mu.Unlock()
 	s.revision++
 	s.noteChannel(key, e)
+	s.noteFilm(key)
 	s.bytes -= s.all[key].size
 	delete(s.all, key)
 	delete(s.undone, key)
 	delete(s.aired, key)
+	delete(s.former, key)
 	channel, _ := cutProgrammeKey(key)
 	g := s.guides[channel]
 	if g != nil {
@@ -146,6 +152,9 @@ func (s *entries) set(key string, e *entry) {
 	s.all[key], s.bytes = *e, s.bytes+e.size
 	if e.Recording != nil && e.Recording.State != Done {
 		s.undone[key] = e.Recording
+	}
+	if e.Former != "" {
+		s.former[key] = e.Former
 	}
 	if e.Aired != nil {
 		s.aired[key] = true
@@ -177,6 +186,27 @@ func (s *entries) noteChannel(key string, e *entry) {
 		s.streamIDs.add(is, name)
 		s.edited.streamIDs = append(s.edited.streamIDs, was, is)
 	}
+}
+
+// noteFilm notes that an entry is about to be replaced, if it may concern a video. The caller holds s.mu.
+func (s *entries) noteFilm(key string) {
+	kind, name, _ := strings.Cut(key, "/")
+	switch key {
+	case KindFilm.key(name), KindChannel.key(name), recordingKey(name), airedPrefix + name, seriesKind + "/" + name:
+		s.filmKeys[key] = true
+	}
+	s.renamesMoved = s.renamesMoved || kind == seriesKind && s.all[key].Renamed != ""
+}
+
+// takeFilmKeys returns what noteFilm has noted since its last call.
+func (s *entries) takeFilmKeys() (keys map[string]bool, renamesMoved bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.filmKeys) > 0 {
+		keys, s.filmKeys = s.filmKeys, map[string]bool{}
+	}
+	renamesMoved, s.renamesMoved = s.renamesMoved, false
+	return keys, renamesMoved
 }
 
 // takeEdited returns what has changed since its last call, and the revision.

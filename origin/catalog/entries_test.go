@@ -213,7 +213,14 @@ type shelf struct {
 	listed int
 }
 
-func (s *shelf) Films() []Film { s.listed++; return s.all }
+func (s *shelf) Changes() (map[string]*Film, bool) {
+	s.listed++
+	all := map[string]*Film{}
+	for _, f := range s.all {
+		all[f.Name] = &f
+	}
+	return all, true
+}
 
 func (s *shelf) Film(name string) (Film, bool) { return s.all[0], name == s.all[0].Name }
 

@@ -30,8 +30,9 @@ func TestAnIdleCatalogueCostsTheSameHoweverManyChannelsItHas(t *testing.T) {
 			poll := func() {
 				for range 3 {
 					time.Sleep(renderEvery)
-					r.listedView().document(lineup.Path).rendering(time.Now(), r.listedView().lineup)
-					_, err := r.epg.current(t.Context(), r.listedView(), time.Now())
+					_, err := r.listedView().lineup()
+					r.must(err)
+					_, err = r.epg.current(t.Context(), r.listedView(), time.Now())
 					r.must(err)
 				}
 			}

@@ -60,34 +60,10 @@ func (c *Catalog) FindImage(path string) (ref ImageRef, ok bool) {
 		return c.view().findRecordingImage(path)
 	}
 	v := c.listedView()
-	if ref, ok = v.images()[path]; ok {
+	if ref, ok = v.memo.images.find(v, path); ok {
 		return ref, true
 	}
 	return v.findProgrammeImage(path)
-}
-
-// listImages returns the images on other servers by their paths.
-func (v *view) listImages() map[string]ImageRef {
-	all := map[string]ImageRef{}
-	add := func(ref ImageRef) {
-		path := v.imagePath(ref)
-		if _, named := all[path]; path != ref.URL && (!named || ref.isOnOwnHost()) {
-			all[path] = ref
-		}
-	}
-	for _, c := range v.channels.All() {
-		add(v.logoRef(c))
-		add(ImageRef{URL: c.Backdrop})
-	}
-	for _, source := range [][]Film{v.contents.Films, v.stored} {
-		for _, from := range source {
-			f := v.merged(from)
-			for _, url := range []string{f.Image, f.SeriesImage, f.Backdrop, f.SeriesBackdrop} {
-				add(ImageRef{URL: url})
-			}
-		}
-	}
-	return all
 }
 
 // isOnOwnHost reports whether the image may have a private address. Of several that name one URL, such a one counts.
@@ -98,6 +74,7 @@ func (r ImageRef) isOnOwnHost() bool {
 
 // withPosters returns a video with the posters and backdrops that viewers receive.
 func (v *view) withPosters(f film) film {
+	f.imageURLs = [...]string{f.Image, f.SeriesImage, f.Backdrop, f.SeriesBackdrop}
 	f.Image, f.SeriesImage = v.image(ImageRef{URL: f.Image}), v.image(ImageRef{URL: f.SeriesImage})
 	f.Backdrop, f.SeriesBackdrop = v.image(ImageRef{URL: f.Backdrop}), v.image(ImageRef{URL: f.SeriesBackdrop})
 	if _, ok := v.recordingRef(&f); ok && f.Image == "" {

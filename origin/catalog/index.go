@@ -51,7 +51,7 @@ func (v *view) findEntry(path string) *list {
 	case ok && kind == "vod":
 		if f := v.film(name); f != nil && !f.Hidden {
 			if f.Series != "" {
-				f.series = v.series[slugOf(f.Series)]
+				f.series = v.series.Get(slugOf(f.Series))
 			}
 			return &list{films: []*film{new(v.withPosters(*f))}}
 		}

@@ -1,123 +1,102 @@
 package catalog
 
 import (
-	"cmp"
-	"encoding/json"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"weir/internal/protocol/lineup"
-	"weir/internal/transport/web"
 )
 
-// lineup renders [lineup.Path].
-func (v *view) lineup() *rendering {
-	clock := newLineupClock(v)
-	ids, numbers := v.entries.ids, v.tunerNumbers() // which reads the stored IDs
-	l := lineup.Piece{Channels: []*lineup.Entry{}, Videos: []*lineup.Entry{}, Hidden: map[string]*lineup.Entry{}}
-	l.ProgrammeImages = v.serveImage != nil
-	groupOf := map[string]string{} // by tag
-	groups := func(tags []string) (all []string) {
-		for _, tag := range tags {
-			if groupOf[tag] == "" {
-				groupOf[tag] = cmp.Or(v.tags[slugOf(tag)], &list{name: oneLine(tag)}).name
-			}
-			if !slices.Contains(all, groupOf[tag]) {
-				all = append(all, groupOf[tag])
-			}
-		}
-		return all
-	}
-	former := v.formerTitles()
-	hide := func(dir string, from *Listing, e *lineup.Entry) {
-		e.Groups, e.Series, e.Former = groups(from.Tags), from.Series, former[slugOf(from.Series)]
-		hasAge := e.AgeRating != "" || e.Adult || e.MinAge > 0 || len(e.Stricter) > 0 || e.AgesLoading
-		if len(e.Groups) > 0 || e.Series != "" || hasAge || e.Event != nil {
-			l.Hidden[lineup.Digest(dir)] = e
-		}
-	}
-	for _, c := range v.all.channels {
+// A pieceWriter renders pieces of the lineup of a view.
+type pieceWriter struct {
+	*view
+	lineupInputs
+	groups *groupKeeper
+}
+
+func (w *pieceWriter) channelPiece(all []*channel) channelPiece {
+	p, clock := &lineup.Piece{}, newLineupClock()
+	for _, c := range all {
 		e := &lineup.Entry{Dir: "/live/" + c.Name + "/", ID: c.StreamID, Title: c.Title, Description: c.Description, Image: c.Image,
-			Groups: groups(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second), Steady: true}
+			Groups: w.groups.of(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second), Steady: true, TS: true}
 		e.SubNumber, e.Radio = c.SubNumber, c.Radio
-		e.Tuner, e.Lowest = numbers.Get(c.Name), v.entries.get(qualityKey(c.Name)).Lowest
-		e.Backdrop, e.Featured = v.image(ImageRef{URL: c.Backdrop}), c.Featured
-		e.Recorded = v.recorded.all()[c.Name]
-		clock.set(e, c)
+		e.Tuner, e.Lowest = w.numbers.Get(c.Name), w.entries.get(qualityKey(c.Name)).Lowest
+		e.Backdrop, e.Featured = w.image(ImageRef{URL: c.Backdrop}), c.Featured
+		e.Recorded, e.Encrypted = w.recordedFrom[c.Name], w.encrypted.Of(e.Dir) != ""
+		clock.set(w.view, e, c)
 		if !c.ownsStreamID {
-			e.ID = ids.of(e.Dir)
+			e.ID = w.entries.ids.of(e.Dir)
 		}
-		l.Channels = append(l.Channels, e)
+		p.Channels = append(p.Channels, e)
 	}
-	for _, c := range v.hidden {
-		if c.Hidden {
-			e := &lineup.Entry{}
-			clock.set(e, c)
-			if e.Event != nil {
-				e.CatchUp = int64(c.CatchUp / time.Second)
-			}
-			hide("/live/"+c.Name+"/", &c.Listing, e)
+	return channelPiece{p.Seal(), clock}
+}
+
+func (w *pieceWriter) hiddenChannelPiece(all []*channel) channelPiece {
+	p, clock := &lineup.Piece{Hidden: map[string]*lineup.Entry{}}, newLineupClock()
+	for _, c := range all {
+		e := &lineup.Entry{}
+		clock.set(w.view, e, c)
+		if e.Event != nil {
+			e.CatchUp = int64(c.CatchUp / time.Second)
 		}
+		w.hide(p, "/live/"+c.Name+"/", &c.Listing, e)
 	}
-	for _, f := range v.all.films {
-		e := &lineup.Entry{Dir: "/vod/" + f.Name + "/", Title: f.Title, Description: f.Description, Image: f.Image, Groups: groups(f.Tags),
-			Season: f.Season, Episode: f.Episode, Year: f.Year, Rating: f.Rating, Credits: creditsOf(f),
+	return channelPiece{p.Seal(), clock}
+}
+
+// hide adds a hidden title to a piece, if edges need to know anything of it.
+func (w *pieceWriter) hide(p *lineup.Piece, dir string, from *Listing, e *lineup.Entry) {
+	e.Groups, e.Series = w.groups.of(from.Tags), from.Series
+	if from.Series != "" {
+		e.Former = w.former[slugOf(from.Series)]
+	}
+	hasAge := e.AgeRating != "" || e.Adult || e.MinAge > 0 || len(e.Stricter) > 0 || e.AgesLoading
+	if len(e.Groups) > 0 || e.Series != "" || hasAge || e.Event != nil {
+		p.Hidden[lineup.Digest(dir)] = e
+	}
+}
+
+func (w *pieceWriter) filmPiece(all []*film) *lineup.Piece {
+	p := &lineup.Piece{}
+	for _, f := range all {
+		e := &lineup.Entry{Dir: "/vod/" + f.Name + "/", Title: f.Title, Description: f.Description, Image: f.Image, Groups: w.groups.of(f.Tags),
+			Season: f.Season, Episode: f.Episode, Year: f.Year, Rating: f.Rating, Credits: creditsOf(f), TS: true,
 			Duration: float64(f.Duration.Milliseconds()) / 1000, Added: max(f.Made.Unix(), 0), Subtitled: f.Subtitled, MinAge: f.minAge}
-		e.ID = ids.of(e.Dir)
+		e.ID, e.Encrypted = w.entries.ids.of(e.Dir), w.encrypted.Of(e.Dir) != ""
 		e.Backdrop, e.Featured, e.Subtitle = f.Backdrop, f.Featured, f.subtitle
 		e.AgeRating, e.Adult = ageLimits(&f.Listing, f.series)
 		if f.series != nil {
-			e.Series, e.Former = f.series.name, former[f.series.slug]
+			e.Series, e.Former = f.series.name, w.former[f.series.slug]
 		}
-		l.Videos = append(l.Videos, e)
+		p.Videos = append(p.Videos, e)
 	}
-	for _, e := range slices.Concat(l.Channels, l.Videos) {
-		e.Encrypted = v.contents.Encrypted.Of(e.Dir) != ""
-		e.TS = true
-	}
-	for _, item := range v.filmsByName() {
-		if !item.Hidden {
-			continue
-		}
-		if f := v.film(item.Name); f != nil {
-			e := &lineup.Entry{MinAge: f.minAge}
-			e.AgeRating, e.Adult = ageLimits(&f.Listing, v.series[slugOf(f.Series)])
-			hide("/vod/"+f.Name+"/", &f.Listing, e)
-		}
-	}
-	for _, slug := range slices.Sorted(maps.Keys(v.tags)) {
-		l.Groups = append(l.Groups, &lineup.Set{Name: v.tags[slug].name, Slug: slug, ID: ids.of("group " + slug)})
-	}
-	for _, s := range v.allSeries {
-		l.Series = append(l.Series, &lineup.Set{Name: s.name, Slug: s.slug, ID: ids.of("series " + s.slug), Description: s.description, Image: s.image, Year: s.year,
-			Rating: s.rating(), AgeRating: s.ageRating, Adult: s.adult, Credits: s.credits(), Backdrop: s.backdrop, Featured: s.featured})
-	}
-	text, err := json.Marshal(l)
-	if err != nil {
-		panic("BUG: catalog: " + err.Error())
-	}
-	return &rendering{text: text, holds: clock.holds}
+	return p.Seal()
 }
 
-// guideOf returns the response for a path below [lineup.GuideDir], or nil if that names no listed channel. Nothing is kept:
-// edges cache it, and all channels together may have hundreds of megabytes.
-func (v *view) guideOf(req *web.Request, now time.Time) *web.Response {
-	name, ok := strings.CutSuffix(strings.TrimPrefix(req.Path, lineup.GuideDir), ".json")
-	c := v.channels.Get(name)
-	if !ok || c == nil || c.Hidden {
-		return nil
+func (w *pieceWriter) hiddenFilmPiece(all []*film) *lineup.Piece {
+	p := &lineup.Piece{Hidden: map[string]*lineup.Entry{}}
+	for _, f := range all {
+		e := &lineup.Entry{MinAge: f.minAge}
+		e.AgeRating, e.Adult = ageLimits(&f.Listing, f.series)
+		w.hide(p, "/vod/"+f.Name+"/", &f.Listing, e)
 	}
-	g, hour := lineup.Guide{Programmes: []lineup.Programme{}}, now.Truncate(time.Hour)
-	for _, p := range v.listed(c, hour.Add(-c.past()), hour.Add(ahead)) {
-		g.Programmes = append(g.Programmes, lineup.Programme{Title: p.Title, Description: p.Description, Start: p.Start.UTC(), End: p.End.UTC()})
+	return p.Seal()
+}
+
+func (w *pieceWriter) groupPiece(all []group) *lineup.Piece {
+	p := &lineup.Piece{}
+	for _, g := range all {
+		p.Groups = append(p.Groups, &lineup.Set{Name: g.name, Slug: g.slug, ID: w.entries.ids.of("group " + g.slug)})
 	}
-	text, err := json.Marshal(g)
-	if err != nil {
-		panic("BUG: catalog: " + err.Error()) // only a year beyond 9999 fails
+	return p.Seal()
+}
+
+func (w *pieceWriter) seriesPiece(all []*series) *lineup.Piece {
+	p := &lineup.Piece{}
+	for _, s := range all {
+		p.Series = append(p.Series, &lineup.Set{Name: s.name, Slug: s.slug, ID: w.entries.ids.of("series " + s.slug), Description: s.description,
+			Image: s.image, Year: s.year, Rating: s.rating(), AgeRating: s.ageRating, Adult: s.adult, Credits: s.credits(), Backdrop: s.backdrop,
+			Featured: s.featured})
 	}
-	resp := newResponse("application/json", "1")
-	resp.Body = web.Bytes(text)
-	return finish(req, resp, cmp.Or(v.contents.MaxAge, usualMaxAge), staleWhileRevalidate+staleIfError, hashOf(text))
+	return p.Seal()
 }

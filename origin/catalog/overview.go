@@ -1,9 +1,7 @@
 package catalog
 
 import (
-	"slices"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -64,7 +62,7 @@ func (c *Catalog) IsAdded(channel string, p Programme) bool {
 	return c.entries.get(programmeKey(channel, p)).Programme != nil
 }
 
-// Films returns all videos by name, or else the newest first. It sorts them once after each change. known is false
+// Films returns all videos by name, or else the newest first. known is false
 // while the contents are unavailable. The caller must not change them.
 func (c *Catalog) Films(byName bool) (all []Item, known bool) {
 	v := c.listedView()
@@ -72,25 +70,4 @@ func (c *Catalog) Films(byName bool) (all []Item, known bool) {
 		return v.filmsByName(), v.contents.Unavailable == nil
 	}
 	return v.newestFilms(), v.contents.Unavailable == nil
-}
-
-// filmItems returns a function that lists films in an order, and by name where that is equal.
-func filmItems(films []film, order func(a, b *film) int) func() []Item {
-	return sync.OnceValue(func() []Item {
-		sorted := make([]*film, len(films))
-		for i := range films {
-			sorted[i] = &films[i]
-		}
-		slices.SortFunc(sorted, func(a, b *film) int {
-			if by := order(a, b); by != 0 {
-				return by
-			}
-			return strings.Compare(a.Name, b.Name)
-		})
-		all := make([]Item, len(films))
-		for i, f := range sorted {
-			all[i] = itemOf(f.Name, &f.Listing)
-		}
-		return all
-	})
 }

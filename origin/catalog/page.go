@@ -111,9 +111,9 @@ func (v *view) findPage(path string) (l *list, dir string, n int) {
 		l = &list{films: v.all.films}
 	default:
 		if slug, ok := strings.CutPrefix(dir[:i-1], pagesPath+"tags/"); ok {
-			l = v.tags[slug]
-		} else if slug, ok := strings.CutPrefix(dir[:i-1], seriesPath); ok && v.series[slug] != nil && v.series[slug].films != nil {
-			l = &v.series[slug].list
+			l = v.tags()[slug]
+		} else if slug, ok := strings.CutPrefix(dir[:i-1], seriesPath); ok && v.series.Get(slug) != nil && v.series.Get(slug).films != nil {
+			l = &v.series.Get(slug).list
 		}
 	}
 	n, _ = strconv.Atoi(strings.TrimSuffix(path[i:], ".json"))
@@ -181,7 +181,7 @@ func (v *view) channelEntry(c *channel, now time.Time) channelEntry {
 }
 
 func (v *view) tagEntries() (all []tagEntry) {
-	for slug, l := range v.tags {
+	for slug, l := range v.tags() {
 		all = append(all, tagEntry{l.name, pagePath(pagesPath+"tags/"+slug+"/", 1), l.len()})
 	}
 	slices.SortFunc(all, func(a, b tagEntry) int { return cmp.Or(b.Count-a.Count, strings.Compare(a.URL, b.URL)) })

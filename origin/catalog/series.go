@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -19,6 +20,7 @@ const seriesPath = pagesPath + "series/"
 type series struct {
 	list        // its name is the title; its videos are the episodes that are not hidden
 	slug        string
+	key         string // of its entry
 	description string
 	image       string
 	backdrop    string
@@ -41,60 +43,48 @@ func orderOfFilm(f *Film) string {
 // slugOrder is orderOf, but the same for all spellings of a series' title.
 func slugOrder(title string) string { return orderOf(strings.ReplaceAll(title, "-", " ")) }
 
-// listSeries makes the series of videos that are in order.
-func (v *view) listSeries(films []*film) {
-	for _, f := range films {
-		if f.Series == "" {
-			continue
-		}
-		slug := slugOf(f.Series)
-		s := v.series[slug]
-		if s == nil {
-			s = &series{list: list{name: f.Series}, slug: slug}
-			v.series[slug], v.everySeries = s, append(v.everySeries, s)
-		}
-		s.episodes, f.series = append(s.episodes, f), s
-		if f.Hidden {
-			continue
-		}
-		s.films = append(s.films, f)
-		if len(s.films) == 1 {
-			v.allSeries = append(v.allSeries, s)
+// newSeries returns the series of some videos, and makes them its episodes.
+func newSeries(slug string, episodes []*film, all *entries) *series {
+	slices.SortFunc(episodes, compareFilms)
+	s := &series{list: list{name: episodes[0].Series}, slug: slug, key: seriesKey(episodes[0].Series), episodes: episodes}
+	for _, f := range episodes {
+		f.series = s
+		s.ageRating, s.adult = cmp.Or(s.ageRating, f.AgeRating), s.adult || f.Adult
+		s.featured = s.featured || f.SeriesFeatured
+		if !f.Hidden {
+			s.films = append(s.films, f)
 		}
 	}
-	for _, s := range v.everySeries {
-		from := s.films
-		if from == nil {
-			from = s.episodes
+	from := s.films
+	if from == nil {
+		from = episodes
+	}
+	for _, f := range from {
+		s.description, s.image, s.year = cmp.Or(s.description, f.SeriesDescription), cmp.Or(s.image, f.SeriesImage), cmp.Or(s.year, f.Year)
+		if f.SeriesImageWins {
+			s.image = f.SeriesImage
 		}
-		for _, f := range from {
-			s.description, s.image, s.year = cmp.Or(s.description, f.SeriesDescription), cmp.Or(s.image, f.SeriesImage), cmp.Or(s.year, f.Year)
-			if f.SeriesImageWins {
-				s.image = f.SeriesImage
-			}
-			// The operator's backdrop wins over one that lies beside an episode.
-			if s.backdrop == "" || f.SeriesBackdrop != "" && lineup.IsStoredImage(s.backdrop) && !lineup.IsStoredImage(f.SeriesBackdrop) {
-				s.backdrop = f.SeriesBackdrop
-			}
-		}
-		s.image = cmp.Or(v.entries.get(seriesKey(s.name)).Poster, s.image, from[0].Image)
-		for _, f := range s.episodes {
-			s.ageRating, s.adult = cmp.Or(s.ageRating, f.AgeRating), s.adult || f.Adult
-			s.featured = s.featured || f.SeriesFeatured
+		// The operator's backdrop wins over one that lies beside an episode.
+		if s.backdrop == "" || f.SeriesBackdrop != "" && lineup.IsStoredImage(s.backdrop) && !lineup.IsStoredImage(f.SeriesBackdrop) {
+			s.backdrop = f.SeriesBackdrop
 		}
 	}
+	s.image = cmp.Or(all.get(s.key).Poster, s.image, from[0].Image)
+	return s
 }
 
 // findSeries returns the series with a title in any case, or with a name in paths, or nil.
 func (v *view) findSeries(title string) *series {
-	return cmp.Or(v.series[slugOf(title)], v.series[title])
+	return cmp.Or(v.series.Get(slugOf(title)), v.series.Get(title))
 }
 
 // maxRenames bounds a chain of renames, which the two origins of a split pair can make a circle of.
 const maxRenames = 32
 
+const seriesKind = "series"
+
 // seriesKey returns the key of a series that is named by its title, or by its name in paths.
-func seriesKey(title string) string { return "series/" + hashOf([]byte(slugOf(title))) }
+func seriesKey(title string) string { return seriesKind + "/" + hashOf([]byte(slugOf(title))) }
 
 // renamed returns the title that a series has after all its renames.
 func (v *view) renamed(title string) string {
@@ -110,15 +100,9 @@ func (v *view) renamed(title string) string {
 
 // formerTitles returns the titles that series had before their renames, by their slugs now.
 func (v *view) formerTitles() map[string][]string {
-	var titles []string
 	v.entries.mu.Lock()
-	for _, e := range v.entries.all {
-		if e.Former != "" {
-			titles = append(titles, e.Former)
-		}
-	}
+	titles := slices.Sorted(maps.Values(v.entries.former))
 	v.entries.mu.Unlock()
-	slices.Sort(titles)
 	bySlug := map[string][]string{}
 	for _, title := range titles {
 		if now := slugOf(v.renamed(title)); v.findSeries(title) == nil { // else another series has taken it
@@ -281,21 +265,6 @@ func (o Overview) SeriesOf(video string) (name string, exists bool) {
 		name = slugOf(f.Series)
 	}
 	return name, f != nil
-}
-
-func sortFilms(films []film) []*film {
-	all := make([]*film, len(films))
-	for i := range films {
-		all[i] = &films[i]
-		all[i].order = orderOfFilm(&all[i].Film)
-	}
-	slices.SortFunc(all, func(a, b *film) int {
-		if by := strings.Compare(a.order, b.order); by != 0 {
-			return by
-		}
-		return strings.Compare(a.Name, b.Name)
-	})
-	return all
 }
 
 // listed returns a video as a list without series has it: an episode is named after its series, which is its only group.

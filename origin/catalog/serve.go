@@ -104,6 +104,9 @@ func (c *Catalog) respond(req *web.Request, format string) (*web.Response, error
 	if format == "xmltv" || strings.HasPrefix(req.Path, lineup.PartsDir) {
 		return c.respondWithEPG(req, v)
 	}
+	if req.Path == lineup.Path || strings.HasPrefix(req.Path, lineup.PiecesDir) {
+		return v.respondWithLineup(req)
+	}
 	if fromSaved {
 		return c.respondWithSaved(req, v)
 	}
@@ -154,12 +157,8 @@ func (v *view) respond(req *web.Request, format string) (*web.Response, error) {
 			return nil, err
 		}
 		key, contentType, mark = base+key, "audio/x-mpegurl; charset=utf-8", base
-		render = func() *rendering { return &rendering{text: v.m3u(base)} }
+		render = func() *rendering { return newRendering(v.m3u(base)) }
 	default:
-		if req.Path == lineup.Path {
-			render = v.lineup
-			break
-		}
 		if resp := v.guideOf(req, now); resp != nil {
 			return resp, nil
 		}
@@ -178,22 +177,17 @@ func (v *view) respond(req *web.Request, format string) (*web.Response, error) {
 		render = func() *rendering { return renderingOf(v.page(l, dir, n, now)) }
 	}
 	resp := newResponse(contentType, mark)
-	maxAge, tag := cmp.Or(v.contents.MaxAge, usualMaxAge), ""
-	if d := v.document(key); d == nil {
+	maxAge, d := cmp.Or(v.contents.MaxAge, usualMaxAge), v.document(key)
+	if d == nil {
+		var tag string
 		resp.Body, tag = v.template().fill(mark)
-	} else {
-		r := d.rendering(now, render)
-		if !r.changes.IsZero() {
-			maxAge = min(maxAge, r.changes.Sub(now))
-		}
-		resp.Body, tag = web.Bytes(r.text), r.hash
-		if web.AcceptsGzip(&req.Header) {
-			resp.Header.Add("Content-Encoding", "gzip")
-			packed := r.gzipped()
-			resp.Body, tag = web.Bytes(packed.bytes), packed.hash+"-gzip"
-		}
+		return finish(req, resp, maxAge, stale, tag), nil
 	}
-	return finish(req, resp, maxAge, stale, tag), nil
+	r := d.rendering(now, render)
+	if !r.changes.IsZero() {
+		maxAge = min(maxAge, r.changes.Sub(now))
+	}
+	return r.respond(req, resp, maxAge, stale), nil
 }
 
 // publicURL returns the origin's public URL if a request was made there; or "".
@@ -223,7 +217,7 @@ func (v *view) baseOf(req *web.Request) (string, error) {
 type document struct {
 	mu      sync.Mutex // held while it is rendered, so that requests meanwhile share the result
 	last    *rendering
-	checked time.Time // when that was made, or last found to hold
+	checked time.Time // when that was made
 }
 
 // A rendering is a document at one time.
@@ -232,12 +226,27 @@ type rendering struct {
 	hash    string
 	gzipped func() gzippedText
 	changes time.Time // zero: only with its view
-	// holds reports whether the text would still be the same, which is quicker than rendering it. It may be nil.
-	holds func(now time.Time) bool
+}
+
+func newRendering(text []byte) *rendering {
+	return &rendering{text: text, hash: hashOf(text), gzipped: sync.OnceValue(func() gzippedText { return gzipText(text) })}
 }
 
 func renderingOf(text []byte, changes time.Time) *rendering {
-	return &rendering{text: text, changes: changes}
+	r := newRendering(text)
+	r.changes = changes
+	return r
+}
+
+// respond gives a response the rendering as its body.
+func (r *rendering) respond(req *web.Request, resp *web.Response, maxAge time.Duration, stale string) *web.Response {
+	if !web.AcceptsGzip(&req.Header) {
+		resp.Body = web.Bytes(r.text)
+		return finish(req, resp, maxAge, stale, r.hash)
+	}
+	resp.Header.Add("Content-Encoding", "gzip")
+	resp.Body = web.Bytes(r.gzipped().bytes)
+	return finish(req, resp, maxAge, stale, r.gzipped().hash+"-gzip")
 }
 
 // document returns that of a key, which is a path or, for the list of one host, a URL. It returns nil for a host
@@ -264,13 +273,7 @@ func (d *document) rendering(now time.Time, render func() *rendering) *rendering
 		return r
 	}
 	d.checked = now
-	if r := d.last; r != nil && r.holds != nil && r.holds(now) {
-		return r
-	}
 	r := render()
-	text := r.text
-	r.hash = hashOf(text)
-	r.gzipped = sync.OnceValue(func() gzippedText { return gzipText(text) })
 	if d.last != nil && d.last.hash == r.hash {
 		r.text, r.gzipped = d.last.text, d.last.gzipped
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"hash/crc32"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -35,6 +34,7 @@ type view struct {
 	named      map[string]*Film      // of the contents
 	table      *table
 	memo       *memo
+	imageSet   uint64       // rises whenever viewers may receive images in another way
 	recordings []*Recording // that are pending or have failed, by start
 	hour       time.Time    // from which generated programmes count; zero: the present one
 
@@ -42,17 +42,10 @@ type view struct {
 	*channelList
 	all list // what is not hidden; it has videos only after withLists
 
-	// withLists sets what follows.
-	stored      []Film             // of the library
-	tags        map[string]*list   // by slug
-	series      map[string]*series // by slug, also those whose episodes are all hidden
-	allSeries   []*series          // that are listed, in order
-	everySeries []*series          // likewise with the hidden ones
-
-	// These are made at the first call.
-	template                 func() *template
-	filmsByName, newestFilms func() []Item
-	images                   func() map[string]ImageRef
+	// withLists sets what follows. The functions make their results at the first call.
+	filmList
+	tags     func() map[string]*list // by slug
+	template func() *template
 
 	mu        sync.Mutex           // guards documents and hosts
 	documents map[string]*document // by path
@@ -66,15 +59,14 @@ type memo struct {
 	channels *channelList
 
 	numbering numbering
+	lineups   lineupKeeper
+	images    imageIndex
 }
 
-type film struct {
-	Film
-	order    string
-	subtitle string   // of the programme in a recording
-	picture  ImageRef // likewise
-	minAge   int      // of the programmes in a recording that has no rating
-	series   *series  // nil: none, or the view has no lists
+func newMemo() *memo {
+	m := &memo{channels: &channelList{}}
+	m.lineups.groups.uses, m.images.uses = map[string]int{}, map[string][]imageUse{}
+	return m
 }
 
 // A list is what a series of pages shows, in order.
@@ -105,10 +97,14 @@ func newView(from sources, all *entries, library Library, last *view) *view {
 	default:
 		v.table = last.table
 	}
-	if last != nil && last.table == v.table && (last.contents == from.contents || from.contents.KeepsImages) {
-		v.memo = last.memo
-	} else {
-		v.memo = &memo{channels: &channelList{}}
+	if last != nil {
+		v.memo, v.imageSet = last.memo, last.imageSet
+		if last.contents != from.contents && !from.contents.KeepsImages {
+			v.imageSet++
+		}
+	}
+	if last == nil || last.table != v.table || last.imageSet != v.imageSet {
+		v.memo = newMemo()
 	}
 	v.withChannels = sync.OnceValue(func() *view {
 		l := &view{sources: from, entries: all, library: library, serveImage: v.serveImage, named: v.named, table: v.table, memo: v.memo}
@@ -122,22 +118,12 @@ func newView(from sources, all *entries, library Library, last *view) *view {
 // isContinuedBy reports whether some contents leave the view's channels as they are.
 func (v *view) isContinuedBy(next *Contents) bool { return v.contents == next || next.KeepsChannels }
 
-// withLists returns a view that also lists the videos of the contents and these of the library.
-func (v *view) withLists(stored []Film) *view {
+// withLists returns a view that also lists videos.
+func (v *view) withLists(films *filmList) *view {
 	l := &view{sources: v.sources, entries: v.entries, library: v.library, named: v.named, channelList: v.channelList, all: v.all,
-		serveImage: v.serveImage, table: v.table, memo: v.memo, stored: stored, tags: map[string]*list{},
-		series: map[string]*series{}, documents: map[string]*document{}}
-	films := make([]film, 0, len(v.contents.Films)+len(stored))
-	for _, source := range [][]Film{v.contents.Films, stored} {
-		for _, f := range source {
-			films = append(films, v.withPosters(v.merged(f)))
-		}
-	}
-	l.listFilms(films)
-	l.listTags()
-	l.filmsByName = filmItems(films, func(_, _ *film) int { return 0 })
-	l.newestFilms = filmItems(films, func(a, b *film) int { return b.Made.Compare(a.Made) })
-	l.images = sync.OnceValue(l.listImages)
+		serveImage: v.serveImage, table: v.table, memo: v.memo, filmList: *films, documents: map[string]*document{}}
+	l.all.films = films.shownFilms
+	l.tags = sync.OnceValue(l.listTags)
 	l.template = sync.OnceValue(func() *template { return newTemplate(l) })
 	return l
 }
@@ -188,12 +174,6 @@ func (v *view) merged(from Film) film {
 	return f
 }
 
-func (v *view) listFilms(films []film) {
-	all := sortFilms(films)
-	v.listSeries(all)
-	v.all.films = slices.DeleteFunc(all, func(f *film) bool { return f.Hidden })
-}
-
 // orderOf returns what a title is sorted by: case does not count, and episode 2 comes before episode 10.
 func orderOf(title string) string {
 	title = strings.ToLower(title)
@@ -211,34 +191,6 @@ func orderOf(title string) string {
 		key, i = append(append(key, '0', byte(min(len(digits), 255))), digits...), i+n
 	}
 	return string(key)
-}
-
-func (v *view) listTags() {
-	byName := map[string]*list{}
-	listOf := func(tag string) *list {
-		if byName[tag] == nil {
-			slug := slugOf(tag)
-			if v.tags[slug] == nil {
-				v.tags[slug] = &list{name: oneLine(tag)}
-			}
-			byName[tag] = v.tags[slug]
-		}
-		return byName[tag]
-	}
-	for _, c := range v.all.channels {
-		for _, tag := range c.Tags {
-			if l := listOf(tag); len(l.channels) == 0 || l.channels[len(l.channels)-1] != c {
-				l.channels = append(l.channels, c)
-			}
-		}
-	}
-	for _, f := range v.all.films {
-		for _, tag := range f.Tags {
-			if l := listOf(tag); len(l.films) == 0 || l.films[len(l.films)-1] != f {
-				l.films = append(l.films, f)
-			}
-		}
-	}
 }
 
 // words returns the letters and digits of ASCII in a text, in lower case, with - between its words.

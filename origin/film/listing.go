@@ -22,6 +22,7 @@ type listing struct {
 	films       int
 	bytes       int64
 	revision    uint64
+	recent      [1024]string // the name that led to each of the last revisions
 
 	sorting sync.Mutex // guards what follows
 	sorted  []Info
@@ -70,6 +71,7 @@ func (l *inventory) show(names ...string) {
 			}
 			if !was.equals(shown) {
 				v.revision++
+				v.recent[v.revision%uint64(len(v.recent))] = name
 			}
 		}
 		v.mu.Unlock()
@@ -217,6 +219,23 @@ func (l *inventory) Revision() uint64 {
 	l.listing.mu.RLock()
 	defer l.listing.mu.RUnlock()
 	return l.listing.revision
+}
+
+// ChangedSince returns the videos that were added, changed or removed since a [Library.Revision], and the present one.
+// known is false if they are too many.
+func (l *inventory) ChangedSince(since uint64) (names []string, revision uint64, known bool) {
+	l.catchUp(context.Background(), stableLife)
+	v := &l.listing
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	kept := uint64(len(v.recent))
+	if v.revision-since > kept {
+		return nil, v.revision, false
+	}
+	for r := since + 1; r <= v.revision; r++ {
+		names = append(names, v.recent[r%kept])
+	}
+	return names, v.revision, true
 }
 
 // Removed returns the names of the videos that were removed so recently that caches may have their media.
