@@ -10,7 +10,8 @@ import (
 type pieceWriter struct {
 	*view
 	lineupInputs
-	groups *groupKeeper
+	groups  *groupKeeper
+	earlier *lineup.Lineup // nil: there is none
 }
 
 func (w *pieceWriter) channelPiece(all []*channel) channelPiece {
@@ -28,7 +29,7 @@ func (w *pieceWriter) channelPiece(all []*channel) channelPiece {
 		}
 		p.Channels = append(p.Channels, e)
 	}
-	return channelPiece{p.Seal(), clock}
+	return channelPiece{p.Seal(w.earlier), clock}
 }
 
 func (w *pieceWriter) hiddenChannelPiece(all []*channel) channelPiece {
@@ -41,7 +42,7 @@ func (w *pieceWriter) hiddenChannelPiece(all []*channel) channelPiece {
 		}
 		w.hide(p, "/live/"+c.Name+"/", &c.Listing, e)
 	}
-	return channelPiece{p.Seal(), clock}
+	return channelPiece{p.Seal(w.earlier), clock}
 }
 
 // hide adds a hidden title to a piece, if edges need to know anything of it.
@@ -70,7 +71,7 @@ func (w *pieceWriter) filmPiece(all []*film) *lineup.Piece {
 		}
 		p.Videos = append(p.Videos, e)
 	}
-	return p.Seal()
+	return p.Seal(w.earlier)
 }
 
 func (w *pieceWriter) hiddenFilmPiece(all []*film) *lineup.Piece {
@@ -80,7 +81,7 @@ func (w *pieceWriter) hiddenFilmPiece(all []*film) *lineup.Piece {
 		e.AgeRating, e.Adult = ageLimits(&f.Listing, f.series)
 		w.hide(p, "/vod/"+f.Name+"/", &f.Listing, e)
 	}
-	return p.Seal()
+	return p.Seal(w.earlier)
 }
 
 func (w *pieceWriter) groupPiece(all []group) *lineup.Piece {
@@ -88,7 +89,7 @@ func (w *pieceWriter) groupPiece(all []group) *lineup.Piece {
 	for _, g := range all {
 		p.Groups = append(p.Groups, &lineup.Set{Name: g.name, Slug: g.slug, ID: w.entries.ids.of("group " + g.slug)})
 	}
-	return p.Seal()
+	return p.Seal(w.earlier)
 }
 
 func (w *pieceWriter) seriesPiece(all []*series) *lineup.Piece {
@@ -98,5 +99,5 @@ func (w *pieceWriter) seriesPiece(all []*series) *lineup.Piece {
 			Image: s.image, Year: s.year, Rating: s.rating(), AgeRating: s.ageRating, Adult: s.adult, Credits: s.credits(), Backdrop: s.backdrop,
 			Featured: s.featured})
 	}
-	return p.Seal()
+	return p.Seal(w.earlier)
 }

@@ -64,8 +64,8 @@ func (v *view) lineup() (*servedLineup, error) {
 	if k.of == v && now.Sub(k.checked) < renderEvery {
 		return k.last, nil
 	}
-	k.follow(v, now)
 	earlier := cmp.Or(k.last, &servedLineup{}).Lineup
+	k.follow(v, earlier, now)
 	pieces := k.runs.pieces(v, earlier)
 	if earlier == nil || !slices.Equal(pieces, earlier.Pieces) {
 		l, err := lineup.Join(pieces, earlier)
@@ -80,7 +80,7 @@ func (v *view) lineup() (*servedLineup, error) {
 }
 
 // follow brings the runs up to date.
-func (k *lineupKeeper) follow(v *view, now time.Time) {
+func (k *lineupKeeper) follow(v *view, earlier *lineup.Lineup, now time.Time) {
 	was, is := k.inputs, v.lineupInputs()
 	k.inputs = is
 	groupsDiffer, groupRenamed := k.groups.follow(v)
@@ -103,7 +103,7 @@ func (k *lineupKeeper) follow(v *view, now time.Time) {
 	filmsHold := func(r ordered.Run[*film, *lineup.Piece]) bool { return !hasAny(r.Items, films) }
 	channelName, filmName := func(c *channel) string { return c.Name }, func(f *film) string { return f.Name }
 
-	w, r := &pieceWriter{v, is, &k.groups}, &k.runs
+	w, r := &pieceWriter{v, is, &k.groups, earlier}, &k.runs
 	r.channels = recut(r.channels, v.inOrder, channelName, w.channelPiece, channelsHold)
 	r.hiddenChannels = recut(r.hiddenChannels, v.hidden, channelName, w.hiddenChannelPiece, channelsHold)
 	r.films = recut(r.films, v.shownFilms, filmName, w.filmPiece, filmsHold)
@@ -177,7 +177,7 @@ func (v *view) titlesIn(titles []string, former, formerBefore map[string][]strin
 // pieces returns those of the runs that say anything. Where an earlier lineup has one of them, it returns that.
 func (r *lineupRuns) pieces(v *view, earlier *lineup.Lineup) []*lineup.Piece {
 	head := &lineup.Piece{Channels: []*lineup.Entry{}, Videos: []*lineup.Entry{}, ProgrammeImages: v.serveImage != nil}
-	all := []*lineup.Piece{head.Seal()}
+	all := []*lineup.Piece{head.Seal(nil)}
 	for _, run := range slices.Concat(r.channels, r.hiddenChannels) {
 		all = append(all, run.Value.Piece)
 	}

@@ -65,9 +65,7 @@ func (p *Piece) keepAges(former *Lineup) {
 		e.Window = max(e.Window, was.Window)
 	}
 	for _, e := range p.Channels {
-		if e != nil {
-			keep(e, former.Find(e.Dir))
-		}
+		keep(e, former.Find(e.Dir))
 	}
 	for digest, e := range p.Hidden {
 		keep(e, former.hidden.Get(digest))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -119,7 +120,7 @@ func (x *indexer) remove(p *Piece) {
 
 func (x *indexer) add(p *Piece) error {
 	for _, e := range slices.Concat(p.Channels, p.Videos) {
-		if e == nil || e.Dir == "" || DirOf(e.Dir) != e.Dir {
+		if e.Dir == "" || DirOf(e.Dir) != e.Dir {
 			return errors.New("an entry lacks its directory")
 		}
 		if e.ID <= 0 || !x.byID.add(strconv.Itoa(e.ID), e) || !x.byDir.add(e.Dir, e) {
@@ -143,14 +144,20 @@ func (x *indexer) add(p *Piece) error {
 }
 
 // An index is a map with the changes for its next version.
-type index[V any] struct {
+type index[V comparable] struct {
 	was     cowmap.Map[V]
 	changes map[string]*V
 }
 
-func indexOf[V any](was cowmap.Map[V]) index[V] { return index[V]{was, map[string]*V{}} }
+func indexOf[V comparable](was cowmap.Map[V]) index[V] { return index[V]{was, map[string]*V{}} }
 
-func (x index[V]) next() cowmap.Map[V] { return x.was.With(x.changes) }
+func (x index[V]) next() cowmap.Map[V] {
+	maps.DeleteFunc(x.changes, func(key string, value *V) bool {
+		was, ok := x.was.Lookup(key)
+		return ok && value != nil && *value == was
+	})
+	return x.was.With(x.changes)
+}
 
 // add reports whether the key was free.
 func (x index[V]) add(key string, value V) bool {

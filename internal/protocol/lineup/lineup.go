@@ -26,7 +26,7 @@ type Lineup struct {
 	Groups, Series   []*Set
 	ProgrammeImages  bool // the origin serves each [ProgrammeImage]
 
-	// Pieces are what it was joined from. One that an earlier lineup had is the same pointer, and so are its entries.
+	// Pieces are what it was joined from. Each piece, entry and set that the lineup before it had is the same pointer.
 	Pieces  []*Piece
 	Version string // stands for all of them
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 )
@@ -53,10 +54,39 @@ func (p *Piece) Text() []byte {
 	return append(text, '\n')
 }
 
-// Seal gives a piece its Hash, and returns it.
-func (p *Piece) Seal() *Piece {
+// Seal gives its Hash to a piece of the lineup that follows an earlier one, which may be nil. It returns the piece.
+func (p *Piece) Seal(earlier *Lineup) *Piece {
 	p.Hash = hashOf(bytes.TrimSpace(p.Text()))
+	if earlier != nil {
+		p.share(earlier)
+	}
 	return p
+}
+
+// share replaces the entries and sets that an earlier lineup has too with those of that.
+func (p *Piece) share(earlier *Lineup) {
+	for _, entries := range [][]*Entry{p.Channels, p.Videos} {
+		for i, e := range entries {
+			entries[i] = either(earlier.byDir.Get(e.Dir), e)
+		}
+	}
+	for digest, e := range p.Hidden {
+		p.Hidden[digest] = either(earlier.hidden.Get(digest), e)
+	}
+	for i, s := range p.Groups {
+		p.Groups[i] = either(earlier.groups.Get(s.Name), s)
+	}
+	for i, s := range p.Series {
+		p.Series[i] = either(earlier.series.Get(s.Name), s)
+	}
+}
+
+// either returns the earlier of two values if they are equal, and else the later one.
+func either[T any](earlier, later *T) *T {
+	if reflect.DeepEqual(earlier, later) {
+		return earlier
+	}
+	return later
 }
 
 // Hashes returns those of the lineup's pieces.
@@ -91,11 +121,12 @@ func ReadPiece(text []byte, earlier *Lineup) (*Piece, error) {
 	if err := json.Unmarshal(text, p); err != nil {
 		return nil, fmt.Errorf("read the lineup: %w", err)
 	}
-	if slices.Contains(p.Groups, nil) || slices.Contains(p.Series, nil) {
-		return nil, errors.New("read the lineup: a group or a series is null")
+	if slices.Contains(slices.Concat(p.Channels, p.Videos), nil) || slices.Contains(slices.Concat(p.Groups, p.Series), nil) {
+		return nil, errors.New("read the lineup: a title, a group or a series is null")
 	}
 	if earlier != nil {
 		p.keepAges(earlier)
+		p.share(earlier)
 	}
 	return p, nil
 }
