@@ -160,7 +160,7 @@ func (c *Catalogue) publish() {
 		}
 	}
 	known := c.Lineup.PiecesByHash()
-	add := func(p *lineup.Piece) { pieces = append(pieces, cmp.Or(known[p.Seal().Hash], p)) }
+	add := func(p *lineup.Piece) { pieces = append(pieces, cmp.Or(known[p.Seal(nil).Hash], p)) }
 	add(&lineup.Piece{Groups: setsOf(c.now.groups)})
 	for series := range slices.Chunk(setsOf(c.now.series), 16) {
 		add(&lineup.Piece{Series: series})
