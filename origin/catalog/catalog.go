@@ -267,7 +267,7 @@ func (c *Catalog) Run(ctx context.Context) error {
 	counted := &census{}
 	every(time.Second, func() {
 		c.awaitReading(ctx)
-		counted = c.followGuides(ctx, counted)
+		c.followGuides(ctx, counted)
 	})
 	every(time.Second, func() {
 		c.awaitReading(ctx)
@@ -310,28 +310,27 @@ func (c *Catalog) awaitReading(ctx context.Context) {
 	}
 }
 
-// followGuides brings the EPG up to date, with its warning and its metrics. It returns the census that follows last.
-func (c *Catalog) followGuides(ctx context.Context, last *census) *census {
+// followGuides brings the EPG up to date, with its warning and its metrics, and the census too.
+func (c *Catalog) followGuides(ctx context.Context, counted *census) {
 	v := c.view()
-	counted := last.next(v, time.Now())
+	counted.update(v, time.Now())
 	if v.contents.Unavailable == nil || len(counted.wanted) > 0 { // else the channels are not known yet, and would lose their past
 		wants := counted.wants(v.contents)
 		wants.CheckMemory, wants.WithEdge = c.opts.CheckMemory, c.opts.WithEdge
 		c.guides.Refresh(ctx, wants)
 	}
 	v = c.view()
-	counted = counted.next(v, time.Now())
+	counted.update(v, time.Now())
 	if slices.ContainsFunc(c.Guides(), func(s GuideStatus) bool { return s.Checked.IsZero() }) { // a download runs
 		c.warning.Store(nil)
 	} else {
-		c.warning.Store(&counted.unknownIDs)
+		c.warning.Store(new(counted.warningOfIDs()))
 	}
 	c.metrics.observe(counted, v.recordings)
 	isDue := c.epg.large() != nil || v.guide != nil && c.epg.lacks(v.guide) && !c.awaitsProgrammes()
 	if v.contents.Unavailable == nil && isDue {
 		_, _ = c.epg.current(ctx, v.withChannels(), time.Now()) // Warnings has its error
 	}
-	return counted
 }
 
 // A GuideStatus says how one source of the EPG is.

@@ -284,7 +284,9 @@ func TestPrecedenceOfSources(t *testing.T) {
 		r.must(r.RemoveProgrammes("news", at(29), at(31)))
 		f("Filed https://config/logo, 0 file, 5 Bunny, 10 config, 15 replaced, 20 config, 40 Bunny, 50 file")
 		time.Sleep(time.Hour)
-		same(t, strings.HasSuffix(new(census).next(r.view(), time.Now()).unknownIDs, "(2): news (n.example), news-hd (typo)"), true)
+		var counted census
+		counted.update(r.view(), time.Now())
+		same(t, strings.HasSuffix(counted.warningOfIDs(), "(2): news (n.example), news-hd (typo)"), true)
 	})
 }
 

@@ -3,63 +3,116 @@ package catalog
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"weir/internal/base/cowmap"
+	"weir/internal/base/ordered"
 	"weir/origin/catalog/internal/guide"
 )
 
-// A census has what takes all channels to work out. It holds until a channel changes, or the programmes of one run out.
-// It never changes.
+// A census has what depends on all channels. It follows their changes, and counts all anew when the programmes of one run
+// out. One goroutine uses it.
 type census struct {
-	of          tableState
-	from, until time.Time // until is zero if no programmes will run out
+	of       cowmap.Map[*channel] // the table's
+	byKey    []*channel           // those, as by compareKeys
+	byEnd    []*channel           // those that XMLTV has, as by compareEnds
+	hasGuide bool
 
+	from, until        time.Time // the totals hold in between; until is zero if no programmes will run out
 	listed, withoutEPG int
-	guideEnd           int64  // in Unix seconds; 0: XMLTV has no programme
-	unknownIDs         string // warns of channels for whose EPG ID XMLTV has nothing that is still to end
+	unknown            []*channel // by name: those for whose EPG ID XMLTV has nothing that is still to end
 
 	wanted   map[string]time.Duration // as [guide.Wants.Channels]
-	revision uint64                   // of that
+	revision uint64                   // of that, as it was last handed out
+	differs  bool                     // it has other keys since
+	added    []string                 // these are new
 }
 
-// next returns the census of a view, which is s if that still holds.
-func (s *census) next(v *view, now time.Time) *census {
-	now = now.Round(0) // programmes end by the date, which may jump
-	state := v.table.state()
-	if s.of == state && !now.Before(s.from) && (s.until.IsZero() || now.Before(s.until)) {
-		return s
-	}
-	next := &census{of: state, from: now, wanted: map[string]time.Duration{}, revision: s.revision}
-	var unknown []string
-	for _, c := range v.table.all() {
-		next.count(c)
-		if v.guide != nil && c.chosen && !c.wantsNoGuide() && c.filed.Ends().Before(now) {
-			unknown = append(unknown, c.Name+" ("+c.GuideID+")")
+// update makes it the census of a view.
+func (s *census) update(v *view, now time.Time) {
+	table := v.table.snapshot()
+	var gone, added []*channel
+	for _, name := range table.Differences(s.of) {
+		if c := s.of.Get(name); c != nil {
+			gone = append(gone, c)
 		}
-		next.wanted[c.key] = max(next.wanted[c.key], c.past()+time.Hour+max(c.GuideShift, 0))
+		if c := table.Get(name); c != nil {
+			added = append(added, c)
+		}
 	}
-	next.unknownIDs = warningOfIDs(unknown)
-	if !maps.Equal(next.wanted, s.wanted) {
-		next.revision++
+	s.of, s.byKey = table, ordered.Patch(s.byKey, gone, added, compareKeys)
+	s.byEnd = patchSome(s.byEnd, gone, added, func(c *channel) bool { return c.filed != nil }, compareEnds)
+	for _, c := range slices.Concat(gone, added) {
+		s.want(c.key)
 	}
-	return next
+	s.count(gone, added)
+	now = now.Round(0) // programmes end by the date, which may jump
+	if s.from.IsZero() || now.Before(s.from) || !s.until.IsZero() && !now.Before(s.until) || s.hasGuide != (v.guide != nil) {
+		s.from, s.until, s.hasGuide = now, time.Time{}, v.guide != nil
+		s.listed, s.withoutEPG, s.unknown = 0, 0, nil
+		s.count(nil, s.byKey)
+	}
 }
 
-// count adds a channel to the totals.
-func (s *census) count(c *channel) {
+// keptPast returns for how long a channel needs the programmes that a source has dropped.
+func (c *channel) keptPast() time.Duration { return c.past() + time.Hour + max(c.GuideShift, 0) }
+
+// compareKeys puts first, among the channels with one key, that which needs the longest past.
+func compareKeys(a, b *channel) int {
+	if by := strings.Compare(a.key, b.key); by != 0 {
+		return by
+	}
+	return cmp.Or(cmp.Compare(b.keptPast(), a.keptPast()), compareNames(a, b))
+}
+
+func compareEnds(a, b *channel) int {
+	return cmp.Or(a.filed.Ends().Compare(b.filed.Ends()), compareNames(a, b))
+}
+
+// want notes what the channels now need of a key in XMLTV.
+func (s *census) want(key string) {
+	if s.wanted == nil {
+		s.wanted = map[string]time.Duration{}
+	}
+	_, wasWanted := s.wanted[key]
+	i, isWanted := slices.BinarySearchFunc(s.byKey, key, func(c *channel, key string) int { return strings.Compare(c.key, key) })
+	if isWanted {
+		s.wanted[key] = s.byKey[i].keptPast()
+	} else {
+		delete(s.wanted, key)
+	}
+	if isWanted && !wasWanted {
+		s.added = append(s.added, key)
+	}
+	s.differs = s.differs || isWanted != wasWanted
+}
+
+// count takes some channels out of the totals, and adds others.
+func (s *census) count(gone, added []*channel) {
+	for _, c := range gone {
+		s.add(c, -1)
+	}
+	for _, c := range added {
+		s.add(c, 1)
+		s.noteEnd(c.filed.Ends())
+		if len(c.told) > 0 {
+			s.noteEnd(c.told[len(c.told)-1].End)
+		}
+	}
+	isUnknown := func(c *channel) bool {
+		return s.hasGuide && c.chosen && !c.wantsNoGuide() && c.filed.Ends().Before(s.from)
+	}
+	s.unknown = patchSome(s.unknown, gone, added, isUnknown, compareNames)
+}
+
+func (s *census) add(c *channel, times int) {
 	if !c.Hidden {
-		s.listed++
+		s.listed += times
 	}
 	if c.lacksEPG(s.from) {
-		s.withoutEPG++
-	}
-	s.guideEnd = max(s.guideEnd, c.filed.Ends().Unix())
-	s.noteEnd(c.filed.Ends())
-	if len(c.told) > 0 {
-		s.noteEnd(c.told[len(c.told)-1].End)
+		s.withoutEPG += times
 	}
 }
 
@@ -70,19 +123,34 @@ func (s *census) noteEnd(end time.Time) {
 	}
 }
 
-// warningOfIDs returns the warning about some channels with their EPG IDs, which it sorts, or "" for none.
-func warningOfIDs(all []string) string {
-	if len(all) == 0 {
-		return ""
+// guideEnd returns when the last programme of XMLTV ends, in Unix seconds, or 0.
+func (s *census) guideEnd() int64 {
+	if len(s.byEnd) == 0 {
+		return 0
 	}
-	slices.Sort(all)
-	return fmt.Sprintf("catalog.guide has no programme from now on for the guide_id of these channels (%d): %s", len(all), strings.Join(all[:min(len(all), 5)], ", "))
+	return max(s.byEnd[len(s.byEnd)-1].filed.Ends().Unix(), 0)
 }
 
-// wants returns what the channels need of XMLTV.
+// warningOfIDs returns the warning about the channels with unknown EPG IDs, or "" for none.
+func (s *census) warningOfIDs() string {
+	if len(s.unknown) == 0 {
+		return ""
+	}
+	var some []string
+	for _, c := range s.unknown[:min(len(s.unknown), 5)] {
+		some = append(some, c.Name+" ("+c.GuideID+")")
+	}
+	return fmt.Sprintf("catalog.guide has no programme from now on for the guide_id of these channels (%d): %s", len(s.unknown), strings.Join(some, ", "))
+}
+
+// wants returns what the channels need of XMLTV. That holds until the next update.
 func (s *census) wants(from *Contents) guide.Wants {
+	if s.differs {
+		s.revision++
+	}
 	w := guide.Wants{Sources: from.Guides, Hosts: from.GuideHosts, Zone: cmp.Or(from.Zone, time.UTC), Languages: from.Languages,
-		Every: cmp.Or(from.GuideEvery, 6*time.Hour), Limit: cmp.Or(from.GuideLimit, 2<<30), Channels: s.wanted, Revision: s.revision}
+		Every: cmp.Or(from.GuideEvery, 6*time.Hour), Limit: cmp.Or(from.GuideLimit, 2<<30), Channels: s.wanted, Revision: s.revision, Added: s.added}
+	s.differs, s.added = false, nil
 	if from.Guide != "" {
 		w.Sources = append([]string{from.Guide}, from.Guides...)
 	}

@@ -59,7 +59,7 @@ func (m *metrics) wroteEPG(compressed, reused int64) {
 func (m *metrics) observe(s *census, recordings []*Recording) {
 	m.channels.Set(float64(s.listed))
 	m.withoutEPG.Set(float64(s.withoutEPG))
-	m.guideEnd.Set(float64(s.guideEnd))
+	m.guideEnd.Set(float64(s.guideEnd()))
 	in := map[State]float64{}
 	for _, r := range recordings {
 		if r.isListed() {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -70,8 +72,12 @@ func (s *source) isOutdated(w *Wants) bool {
 	if s.good == nil || s.good.stations == nil || s.head.Settings != w.settings() {
 		return true
 	}
-	if now := (comparison{s.good, w.Revision}); now != s.compared || w.Revision == 0 {
-		s.compared, s.lacksWanted = now, s.lacksAny(w.Channels)
+	switch now := (comparison{s.good, w.Revision}); {
+	case now == s.compared && w.Revision != 0:
+	case s.compared == comparison{s.good, w.Revision - 1} && !s.lacksWanted:
+		s.compared, s.lacksWanted = now, s.lacksAny(slices.Values(w.Added), w)
+	default:
+		s.compared, s.lacksWanted = now, s.lacksAny(maps.Keys(w.Channels), w)
 	}
 	return s.lacksWanted
 }
@@ -82,10 +88,11 @@ type comparison struct {
 	revision uint64
 }
 
-// lacksAny reports whether the last good reading may have left out one of these channels.
-func (s *source) lacksAny(channels map[string]time.Duration) bool {
-	for key := range channels {
-		if ids := s.good.ids; !s.head.Wanted[key] && (ids == nil || ids[key] || len(ids) == maxIDs) {
+// lacksAny reports whether the last good reading may have left out one of these channels that is still wanted.
+func (s *source) lacksAny(keys iter.Seq[string], w *Wants) bool {
+	for key := range keys {
+		_, isWanted := w.Channels[key]
+		if ids := s.good.ids; isWanted && !s.head.Wanted[key] && (ids == nil || ids[key] || len(ids) == maxIDs) {
 			return true
 		}
 	}

@@ -27,8 +27,10 @@ type Wants struct {
 	// Channels has the [Key] of each wanted channel, and for how long its past programmes are kept after a source has
 	// dropped them.
 	Channels map[string]time.Duration
-	// Revision is another number whenever Channels differ, which spares a look at each. 0: they may always differ.
+	// Revision rises by one whenever Channels have other keys, which spares a look at each. 0: they may always differ.
 	Revision uint64
+	// Added has the keys that are new, if Revision has risen since the last call.
+	Added []string
 	// Hosts has the sources that a partner's list names, each with the only private host that it may lead to.
 	Hosts map[string]string
 
