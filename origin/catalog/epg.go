@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/base/cowmap"
 	"weir/internal/storage/pieces"
 	"weir/origin/catalog/internal/guide"
 	"weir/origin/internal/response"
@@ -44,18 +45,13 @@ type epg struct {
 	mu       sync.Mutex // is held while the text is written, and guards what follows
 	of       sources    // with which last was checked
 	hour     time.Time  // likewise
-	ids      uint64     // likewise, their state
-	moving   []*channel // likewise, those whose programmes may change unnoticed
-	checked  time.Time
+	checked  time.Time  // when that was last done for the time alone
 	seed     maphash.Seed
-	set      *pieces.Set              // of last, or the saved one
-	channels map[string]channelPieces // in that set, by name
-}
-
-// A savedEPG is what is saved beside the pieces.
-type savedEPG struct {
-	Hour     time.Time
-	Channels map[string]channelPieces
+	set      *epgSet            // of last, or the saved one
+	sections []sectionRun       // as the groups of that set; none if it is the saved one
+	basis    basis              // of those
+	numbers  cowmap.Map[string] // likewise
+	aired    airedFilms         // likewise
 }
 
 // ownDisk returns where the pieces are.
@@ -68,14 +64,14 @@ func (e *epg) load(log *slog.Logger) {
 	if e.disk.Dir == "" {
 		return
 	}
-	set, saved, err := pieces.Load[savedEPG](e.ownDisk())
+	set, hour, err := pieces.Load[[]savedChannel, time.Time](e.ownDisk())
 	if err != nil {
 		log.Warn("the saved EPG is of no use, and is made anew", "error", err)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.set, e.channels = set, saved.Channels
-	e.restored.Store(set != nil && time.Since(saved.Hour) < maxSavedAge)
+	e.set = set
+	e.restored.Store(set != nil && time.Since(hour) < maxSavedAge)
 }
 
 // isRestored reports whether the EPG does without the programmes that are still being read.
@@ -99,7 +95,8 @@ func (e *epg) lacks(g *guide.Guide) bool {
 	return e.of.guide != g
 }
 
-// current returns the EPG of a view, or the last one if that cannot be written.
+// current returns the EPG of a view, or the last one if that cannot be written. It also looks once in a while at a view
+// that is the same, since schedules and numbers may change unnoticed.
 func (e *epg) current(ctx context.Context, v *view, now time.Time) (*epgText, error) {
 	e.loaded.Do(func() { e.load(v.entries.log) })
 	if !v.loading {
@@ -107,35 +104,24 @@ func (e *epg) current(ctx context.Context, v *view, now time.Time) (*epgText, er
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if hour := e.hourAt(now); e.of != v.sources || e.isDamaged() || !e.hour.Equal(hour) || e.hasDrifted(v, now) {
-		e.ids, e.moving = v.entries.ids.state(), slices.DeleteFunc(slices.Clone(v.all.channels), isStill)
+	hour, isDue := e.hourAt(now), now.Sub(e.checked) >= renderEvery
+	if isDue || e.of != v.sources || e.isDamaged() || !e.hour.Equal(hour) {
 		var warning *string
-		if err := e.renew(ctx, v, hour); ctx.Err() != nil {
+		if err := e.renew(ctx, v, hour, isDue); ctx.Err() != nil {
 			return nil, ctx.Err()
 		} else if err != nil {
 			warning = new("apps do not receive the new EPG: " + err.Error())
 		}
 		e.warning.Store(warning)
-		e.of, e.checked = v.sources, now
-		e.hour = hour
+		e.of, e.hour = v.sources, hour
+	}
+	if isDue {
+		e.checked = now
 	}
 	if last := e.last.Load(); last != nil {
 		return last, nil
 	}
 	return nil, response.Errorf(http.StatusServiceUnavailable, "disk", "the EPG cannot be written: weir status says why")
-}
-
-func isStill(c *channel) bool { return !c.hasMovingProgrammes() }
-
-// hasDrifted reports whether the text may be another although its view and its hour are the same. It looks once in a while,
-// and only at the channels that can cause that. The caller holds e.mu.
-func (e *epg) hasDrifted(v *view, now time.Time) bool {
-	if now.Sub(e.checked) < renderEvery {
-		return false
-	}
-	e.checked = now
-	w := epgWriter{view: v.inHour(e.hour), seed: e.seed, earlier: e.channels}
-	return e.warning.Load() != nil || e.restored.Load() || e.ids != v.entries.ids.state() || !w.hasProgrammesOf(e.moving)
 }
 
 // isDamaged reports whether the disk has lost a part of the last text, unless a new one has failed. The caller holds e.mu.
@@ -150,27 +136,55 @@ func (e *epg) hourAt(now time.Time) time.Time {
 }
 
 // renew makes a new text if the EPG has changed.
-func (e *epg) renew(ctx context.Context, v *view, hour time.Time) error {
-	w := newEPGWriter(v.inHour(hour), e.seed, e.channels, e.restored.Load())
-	if last := e.last.Load(); last != nil && !last.set.HasFailed() && w.wouldRepeat(last) {
-		return nil
+func (e *epg) renew(ctx context.Context, v *view, hour time.Time, isDue bool) error {
+	w := &epgWriter{view: v.inHour(hour), numbers: v.tunerNumbers(), seed: e.seed, restored: e.restored.Load()}
+	last, from, holding := e.last.Load(), basis{v.guide, hour.Unix(), v.contents.URL}, e.sections
+	if from != e.basis || last == nil || last.set.HasFailed() {
+		holding = nil
 	}
+	w.mayMove = isDue || holding == nil || e.warning.Load() != nil || e.of.schedules != v.schedules || !e.aired.areAsIn(v)
+	w.view.aired = e.aired
+	if w.mayMove {
+		w.view.aired = airedFilms{}
+	}
+	sections := w.cut(holding, w.numbers.Differences(e.numbers))
+	isSame := holding != nil && slices.EqualFunc(sections, holding, func(a, b sectionRun) bool { return a.Value == b.Value })
+	if !isSame {
+		if holding != nil && !last.set.IsSound() { // what the disk has lost is made anew
+			sections = w.cut(nil, nil)
+		}
+		if err := e.write(ctx, w, sections); err != nil {
+			return err
+		}
+	}
+	e.sections, e.basis, e.numbers, e.aired = sections, from, w.numbers, w.view.aired
+	return nil
+}
+
+// write completes some sections. It publishes and saves their text, unless that is the last one.
+func (e *epg) write(ctx context.Context, w *epgWriter, sections []sectionRun) error {
 	if e.disk.Dir == "" {
 		w.builder = pieces.NewBuilder(e.disk, e.set)
 	} else {
 		w.builder = pieces.NewSavingBuilder(e.ownDisk(), e.set)
 	}
-	text, err := w.write(ctx)
+	groups, err := w.write(ctx, sections, e.sections, e.set)
 	if err != nil {
 		return err
 	}
-	e.channels = w.channels
-	e.restored.Store(w.stoodIn)
-	e.count(w.builder.Compressed, w.builder.Reused)
-	e.set = text.set
-	if err := e.save(text, hour); err != nil {
-		v.entries.log.Warn("the EPG is not saved in store.dir: after a restart apps wait until it is made anew", "error", err)
+	text := e.last.Load()
+	if text == nil || text.set.HasFailed() || text.hash != hashOfSections(sections) {
+		set, err := w.builder.Finish(groups)
+		if err != nil {
+			return err
+		}
+		e.set, text = set, newEPGText(set, sections, text)
+		e.count(w.builder.Compressed, w.builder.Reused)
+		if err := e.save(text, w.view.hour); err != nil {
+			w.view.entries.log.Warn("the EPG is not saved in store.dir: after a restart apps wait until it is made anew", "error", err)
+		}
 	}
+	e.restored.Store(slices.ContainsFunc(sections, func(r sectionRun) bool { return r.Value.stoodIn }))
 	e.last.Store(text)
 	return nil
 }
@@ -181,7 +195,7 @@ func (e *epg) save(text *epgText, hour time.Time) error {
 	case e.disk.Dir == "":
 		return nil
 	case text.size <= largeEPG:
-		return pieces.Forget(e.ownDisk())
+		return pieces.Forget(text.set)
 	}
-	return pieces.Save(text.set, savedEPG{hour, e.channels})
+	return pieces.Save(text.set, hour)
 }

@@ -37,7 +37,7 @@ func manyChannels(n, descriptionBytes int) (c Contents) {
 
 // xmltv writes the EPG as it is in the hour that begins at hour, or its outline, without a builder.
 func (v *view) xmltv(_ context.Context, to io.Writer, hour time.Time, whole bool) (err error) {
-	text := []byte(strings.Join(v.headPieces(), ""))
+	text := []byte(xmltvHead + v.linesOf(v.all.channels, v.tunerNumbers()))
 	for _, c := range v.all.channels {
 		for _, p := range v.inHour(hour).programmePieces(c) {
 			if text, err = p(text, whole); err != nil {

@@ -20,48 +20,136 @@ import (
 	"weir/origin/internal/response"
 )
 
+// maxFormerParts is how many parts that the EPG no longer has are still served. An edge's cache may have an outline that
+// is some changes old, and without them the edge would read the whole EPG.
+const maxFormerParts = 128
+
 // An epgText is one version of the EPG in all its forms. It never changes.
 type epgText struct {
-	set     *pieces.Set
-	size    int64 // of the plain text
-	hash    string
-	head    string // all before the first programme
-	runs    []epgRun
-	gzipped *io.SectionReader
+	set      *epgSet
+	sections []sectionText // as the groups of the set
+	size     int64         // of the plain text
+	hash     string
+	outlined []*epgPart // in the order of the text
+	former   []*epgPart // the latest that earlier versions had besides
 
 	// These are made at the first call.
-	plain func() *io.SectionReader
-	parts func() *epgParts
+	plain, gzipped func() *io.SectionReader
+	parts          func() *epgParts
 }
 
-// An epgRun has the programmes of one channel.
-type epgRun struct {
-	id     string
-	pieces []*pieces.Piece
+// An epgPart is a section of the outline.
+type epgPart struct {
+	sum  lineup.Run
+	text lineup.RunText
 }
 
-// epgParts is what edges find below [lineup.PartsDir].
+var headPart, footPart = partOf(xmltvHead), partOf(xmltvFoot)
+
+func partOf(lines string) *epgPart {
+	p := &epgPart{text: lineup.RunText{XMLTV: lines}}
+	p.sum.Add([]byte(lines))
+	return p
+}
+
+// epgParts is what edges find below [lineup.PartsDir], besides the runs.
 type epgParts struct {
 	outline, gzippedOutline []byte
-	runs                    map[string][]*pieces.Piece // by path
+	byPath                  map[string]*epgPart
 }
 
-func newEPGText(set *pieces.Set, all []*pieces.Piece, head string, runs []epgRun) *epgText {
-	t := &epgText{set: set, head: head, runs: runs, hash: pieces.Digest(all), gzipped: pieces.Gzip(all)}
-	_, t.size = pieces.Sum(all)
-	t.plain = sync.OnceValue(func() *io.SectionReader { return pieces.Text(all) })
-	t.parts = sync.OnceValue(func() *epgParts { return newEPGParts(head, runs) })
+// hashOfSections returns what stands for the bytes of a text, both plain and gzipped.
+func hashOfSections(sections []sectionRun) string {
+	text := []byte(xmltvHead + xmltvFoot)
+	for _, r := range sections {
+		text = append(text, r.Value.digest...)
+	}
+	return hashOf(text)
+}
+
+// newEPGText returns the text that follows last, which may be nil.
+func newEPGText(set *epgSet, sections []sectionRun, last *epgText) *epgText {
+	t := &epgText{set: set, hash: hashOfSections(sections)}
+	var lines, programmes []*epgPart
+	for _, r := range sections {
+		t.sections, lines = append(t.sections, r.Value.sectionText), append(lines, r.Value.lines)
+		if r.Value.programmes.sum.Size > 0 {
+			programmes = append(programmes, r.Value.programmes)
+		}
+	}
+	t.outlined = slices.Concat([]*epgPart{headPart}, lines, programmes, []*epgPart{footPart})
+	has := make(map[lineup.Run]bool, len(t.outlined))
+	for _, p := range t.outlined {
+		t.size += p.sum.Size
+		has[p.sum] = true
+	}
+	if last != nil {
+		former := slices.DeleteFunc(slices.Concat(last.former, last.outlined), func(p *epgPart) bool { return has[p.sum] })
+		t.former = slices.Clone(former[max(len(former)-maxFormerParts, 0):])
+	}
+	t.plain = sync.OnceValue(func() *io.SectionReader { return pieces.Text(t.inOrder()) })
+	t.gzipped = sync.OnceValue(func() *io.SectionReader { return pieces.Gzip(t.inOrder()) })
+	t.parts = sync.OnceValue(t.listParts)
 	return t
 }
 
-func newEPGParts(head string, runs []epgRun) *epgParts {
-	parts := &epgParts{runs: make(map[string][]*pieces.Piece, len(runs))}
-	outline := lineup.Outline{Head: head, Foot: xmltvFoot}
-	for _, r := range runs {
-		run := lineup.Run{GuideID: r.id}
-		run.CRC, run.Size = pieces.Sum(r.pieces)
-		outline.Runs = append(outline.Runs, run)
-		parts.runs[run.Path()] = r.pieces
+// inOrder returns all pieces as the text has them.
+func (t *epgText) inOrder() []*pieces.Piece {
+	var lines, programmes []*pieces.Piece
+	for i, s := range t.sections {
+		all := t.set.Groups[i].Pieces
+		lines, programmes = append(lines, all[:s.linePieces]...), append(programmes, all[s.linePieces:]...)
+	}
+	frame := t.set.Groups[len(t.sections)].Pieces
+	return slices.Concat(frame[:1], lines, programmes, frame[1:])
+}
+
+// runAt returns the pieces of the run with a path, or nil.
+func (t *epgText) runAt(path string) []*pieces.Piece {
+	for i, s := range t.sections {
+		if r, ok := s.runs[path]; ok {
+			return t.set.Groups[i].Pieces[r.from:r.to]
+		}
+	}
+	return nil
+}
+
+// programmesOf returns the pieces of the channel with an ID, or nil.
+func (t *epgText) programmesOf(id string) []*pieces.Piece {
+	for _, s := range t.sections {
+		for _, run := range s.programmes.text.Runs {
+			if run.GuideID == id {
+				return t.runAt(run.Path())
+			}
+		}
+	}
+	return nil
+}
+
+// partAt returns what a path below [lineup.PartsDir] has, or nil.
+func (t *epgText) partAt(path string) (*lineup.RunText, error) {
+	if p := t.parts().byPath[path]; p != nil {
+		return &p.text, nil
+	}
+	run := t.runAt(path)
+	if run == nil {
+		return nil, nil
+	}
+	lines, err := io.ReadAll(pieces.Text(run))
+	if err != nil {
+		return nil, fmt.Errorf("read the EPG from store.dir: %w", err)
+	}
+	return &lineup.RunText{XMLTV: string(lines)}, nil
+}
+
+func (t *epgText) listParts() *epgParts {
+	parts := &epgParts{byPath: map[string]*epgPart{}}
+	for _, p := range slices.Concat(t.former, t.outlined) {
+		parts.byPath[p.sum.Path()] = p
+	}
+	var outline lineup.Outline
+	for _, p := range t.outlined {
+		outline.Sections = append(outline.Sections, p.sum)
 	}
 	parts.outline = jsonWithMarkup(outline)
 	var b bytes.Buffer
@@ -99,16 +187,15 @@ func (c *Catalog) respondWithEPG(req *web.Request, v *view) (*web.Response, erro
 			resp.Body = web.Bytes(text.parts().gzippedOutline)
 		}
 	default:
-		run := text.parts().runs[req.Path]
-		if run == nil {
+		part, err := text.partAt(req.Path)
+		if err != nil {
+			return nil, err
+		}
+		if part == nil {
 			return response.NotFound("no_such_page", "the EPG has changed: "+lineup.OutlinePath+" leads to its parts", time.Second), nil
 		}
-		lines, err := io.ReadAll(pieces.Text(run))
-		if err != nil {
-			return nil, fmt.Errorf("read the EPG from store.dir: %w", err)
-		}
-		resp.Body = web.Bytes(jsonWithMarkup(lineup.RunText{XMLTV: string(lines)}))
-		tag, zip = pieces.Digest(run), false
+		body := jsonWithMarkup(part)
+		resp.Body, tag, zip = web.Bytes(body), hashOf(body), false
 	}
 	if zip {
 		resp.Header.Add("Content-Encoding", "gzip")
@@ -127,7 +214,7 @@ func (t *epgText) whole(v *view, zip bool) *web.Response {
 	}
 	if zip {
 		resp.Header.Add(plainLengthField, strconv.FormatInt(t.size, 10))
-		resp.Body = bodyOf(t.gzipped)
+		resp.Body = bodyOf(t.gzipped())
 	} else {
 		resp.Body = bodyOf(t.plain())
 	}
@@ -150,11 +237,9 @@ func (c *Catalog) respondWithSaved(req *web.Request, v *view) (*web.Response, er
 	if err != nil {
 		return nil, err
 	}
-	var lines []byte
-	if i := slices.IndexFunc(text.runs, func(r epgRun) bool { return r.id == ch.id }); i >= 0 {
-		if lines, err = io.ReadAll(pieces.Text(text.runs[i].pieces)); err != nil {
-			return nil, fmt.Errorf("read the EPG from store.dir: %w", err)
-		}
+	lines, err := io.ReadAll(pieces.Text(text.programmesOf(ch.id)))
+	if err != nil {
+		return nil, fmt.Errorf("read the EPG from store.dir: %w", err)
 	}
 	g, until := lineup.Guide{Programmes: []lineup.Programme{}}, v.thisHour().Add(ahead)
 	for line := range bytes.Lines(lines) {

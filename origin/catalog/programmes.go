@@ -125,7 +125,9 @@ func (v *view) settled(c *channel, from, to time.Time) []Programme {
 		top := guide.Settle(source(start, end))
 		for i := range top {
 			p := &top[i]
-			if f := v.film(p.Film); f != nil {
+			f := v.film(p.Film)
+			v.aired.note(p.Film, f)
+			if f != nil {
 				describe(p, f)
 			}
 			p.Title = cmp.Or(p.Title, p.Film, c.Title)

@@ -37,6 +37,7 @@ type view struct {
 	imageSet   uint64       // rises whenever viewers may receive images in another way
 	recordings []*Recording // that are pending or have failed, by start
 	hour       time.Time    // from which generated programmes count; zero: the present one
+	aired      airedFilms   // gets the videos that describe programmes; nil: nothing does
 
 	withChannels func() *view // returns a view that also has what follows; made at the first call
 	*channelList

@@ -3,10 +3,10 @@ package catalog
 import (
 	"cmp"
 	"encoding/binary"
-	"hash/crc32"
 	"regexp"
 	"strings"
 
+	"weir/internal/base/cowmap"
 	"weir/internal/protocol/lineup"
 	"weir/origin/catalog/internal/guide"
 )
@@ -16,7 +16,6 @@ const (
 	xmltvHead = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<!DOCTYPE tv SYSTEM \"xmltv.dtd\">\n<tv generator-info-name=\"weir\">\n"
 	xmltvFoot = "</tv>\n"
 
-	channelsInPiece = 256 // on average
 	programmeMarkup = 128 // about how many bytes a programme's line has beside its texts
 )
 
@@ -28,20 +27,14 @@ func xmlText(s string) string { return guide.Escape(oneLine(s)) }
 // whether those lines have changed within one guide.
 type piece func(dst []byte, whole bool) ([]byte, error)
 
-// headPieces returns all before the first programme. Each channel and each programme is one line, and a channel's last
-// display-name is its name: edges rely on both. The channels' names decide where a piece ends, so that a channel which
-// comes, goes or moves leaves the other pieces as they are.
-func (v *view) headPieces() (all []string) {
-	text := []byte(xmltvHead)
-	numbers := v.tunerNumbers()
-	for _, c := range v.all.channels {
-		if crc32.ChecksumIEEE([]byte(c.Name))%channelsInPiece == 0 || len(text) >= lineup.MaxPiece {
-			all = append(all, string(text))
-			text = text[:0]
-		}
-		text = append(text, c.xmltv(v.contents.URL, numbers.Get(c.Name))...)
+// linesOf returns those of some channels. Each channel and each programme is one line, and a channel's last display-name
+// is its name: edges rely on both.
+func (v *view) linesOf(channels []*channel, numbers cowmap.Map[string]) string {
+	var lines strings.Builder
+	for _, c := range channels {
+		lines.WriteString(c.xmltv(v.contents.URL, numbers.Get(c.Name)))
 	}
-	return append(all, string(text))
+	return lines.String()
 }
 
 // programmePieces returns the programmes of a channel as they are in the view's hour.

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"html"
+	"maps"
+	"slices"
 	"time"
 
 	"weir/internal/base/loadcache"
@@ -17,17 +19,17 @@ import (
 
 // A rowSpan says what a row's programmes have in common.
 type rowSpan struct {
-	from, to int64 // Unix seconds
-	age      uint8 // of the highest rating
+	From, To int64 // Unix seconds
+	Age      uint8 // of the highest rating
 }
 
 // add takes in the line of a programme.
 func (s *rowSpan) add(line []byte) {
 	start, end := startOf(line).Unix(), stopOf(line).Unix()
-	if s.to == 0 {
-		s.from = start
+	if s.To == 0 {
+		s.From = start
 	}
-	s.from, s.to, s.age = min(s.from, start), max(s.to, end), max(s.age, lineup.AgeIn(line))
+	s.From, s.To, s.Age = min(s.From, start), max(s.To, end), max(s.Age, lineup.AgeIn(line))
 }
 
 // linesForChildren returns what replaces the rows that have programmes above an age limit.
@@ -38,24 +40,24 @@ func (s *Server) linesForChildren(ctx context.Context, e *edition, l *lineup.Lin
 			channels[c.GuideID] = c
 		}
 		stored, _ := e.forChildren.Load(limit)
-		earlier, _ := stored.(*pieces.Set) // or nil
+		earlier, _ := stored.(*pieces.Set[legend]) // or nil
 		b, rows := s.newBuilder(earlier), map[*pieces.Piece]*pieces.Piece{}
-		for _, r := range e.rows {
-			c := channels[r.guideID]
-			if r.kind != programmeRow || c == nil || max(int(r.span.age), c.Stricter.During(r.span.from, r.span.to)) <= limit {
+		for r, piece := range e.rows {
+			c := channels[r.GuideID]
+			if r.Kind != programmeRow || c == nil || max(int(r.Span.Age), c.Stricter.During(r.Span.From, r.Span.To)) <= limit {
 				continue
 			}
-			key := pieces.KeyOf(fmt.Appendf(nil, "%x %q %v", r.piece.Key(), c.Title, c.Stricter))
+			key := pieces.KeyOf(fmt.Appendf(nil, "%x %q %v", piece.Key(), c.Title, c.Stricter))
 			locked, err := b.Add(key, func() ([]byte, error) {
-				text, err := r.piece.AppendText(nil)
+				text, err := piece.AppendText(nil)
 				return withoutLocked(text, c, limit), err
 			})
 			if err != nil {
 				return nil, 0, fmt.Errorf("make a child's EPG in cluster.state_dir: %w", err)
 			}
-			rows[r.piece] = locked
+			rows[piece] = locked
 		}
-		set, err := b.Finish()
+		set, err := b.Finish([]*group{{Pieces: slices.Collect(maps.Values(rows))}})
 		if err != nil {
 			return nil, 0, fmt.Errorf("make a child's EPG in cluster.state_dir: %w", err)
 		}

@@ -7,7 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"html"
-	"strings"
+	"iter"
+	"maps"
 	"sync"
 	"time"
 
@@ -28,39 +29,57 @@ const (
 type edition struct {
 	version     GuideVersion
 	contentType string
-	size        int64 // bytes of text
-	ends        int64 // when the last programme does, in Unix seconds
-	rows        []row // in the order of the text
-	set         *pieces.Set
-	replaced    *loadcache.Cache // of [Server.linesWithLogos] and [Server.linesForChildren]
-	forChildren *sync.Map        // the last *pieces.Set of each age limit; the editions of a zone share it
+	ends        int64               // when the last programme does, in Unix seconds
+	set         *pieces.Set[legend] // with a group for each section of the version
+	replaced    *loadcache.Cache    // of [Server.linesWithLogos] and [Server.linesForChildren]
+	forChildren *sync.Map           // the last set of each age limit; the editions of a zone share it
 }
 
+// A legend describes the pieces of a section. It is saved with them, and has all channels, so it says nothing about rights.
+type legend struct {
+	Outline GuideSection
+	Rows    []row // one for each piece
+	Ends    int64 // as that of an edition
+}
+
+// A group has the pieces of a section.
+type group = pieces.Group[legend]
+
 // newEdition returns the edition that follows an earlier one, which may be nil.
-func newEdition(version GuideVersion, contentType string, rows []row, set *pieces.Set, earlier *edition) *edition {
-	e := &edition{version: version, contentType: contentType, rows: rows, set: set,
+func newEdition(about savedEdition, set *pieces.Set[legend], earlier *edition) *edition {
+	e := &edition{version: GuideVersion{Tag: about.Tag, Read: about.Read}, contentType: about.ContentType, set: set,
 		replaced: loadcache.New(loadcache.Options{Bytes: maxLogoLines}), forChildren: &sync.Map{}}
 	if earlier != nil {
 		e.forChildren = earlier.forChildren
 	}
-	for _, r := range rows {
-		e.size += r.piece.Size()
-		e.ends = max(e.ends, r.span.to)
+	for _, g := range set.Groups {
+		e.version.Sections = append(e.version.Sections, g.About.Outline)
+		e.ends = max(e.ends, g.About.Ends)
 	}
 	return e
 }
 
-func (e *edition) isLarge() bool { return e != nil && e.size > largeEPG }
+// rows yields the pieces in the order of the text, each with its row.
+func (e *edition) rows(yield func(row, *pieces.Piece) bool) {
+	for _, g := range e.set.Groups {
+		for i, r := range g.About.Rows {
+			if !yield(r, g.Pieces[i]) {
+				return
+			}
+		}
+	}
+}
+
+func (e *edition) isLarge() bool { return e != nil && e.version.IsLarge() }
 
 // isOver reports whether it has no programme that is still to end.
 func (e *edition) isOver() bool { return e.ends <= time.Now().Unix() }
 
 // A row says to whom a piece belongs.
 type row struct {
-	kind    rowKind
-	guideID string
-	piece   *pieces.Piece
-	span    rowSpan
+	Kind    rowKind
+	GuideID string
+	Span    rowSpan
 }
 
 type rowKind uint8
@@ -89,73 +108,99 @@ func (s *Server) readEdition(ctx context.Context, zone *time.Location, earlier *
 	if earlier.is(versionOf(resp)) {
 		return earlier, nil
 	}
-	c := s.newCutter(zone, earlier)
-	var runs runSummer
+	c, o := s.newCutter(zone, earlier), newOutliner()
+	var groups []*group
 	err = eachLine(ctx, resp, func(line []byte) {
-		runs.add(line)
+		if _, begins := o.add(line); begins {
+			groups = append(groups, c.begin())
+		}
 		c.add(line)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return s.finishEdition(c, GuideVersion{Tag: versionOf(resp), Runs: runs.all()}, resp.Get("Content-Type"), earlier)
+	for i, g := range groups {
+		g.About.Outline = o.sections[i]
+	}
+	return s.finishEdition(c, groups, savedEdition{Tag: versionOf(resp), ContentType: resp.Get("Content-Type")}, earlier)
 }
 
 // is reports whether an edition, which may be nil, has a version and can be read.
 func (e *edition) is(tag string) bool { return e != nil && e.version.Tag == tag && !e.set.HasFailed() }
 
-// changeEdition returns an edition with some changes.
+// changeEdition returns an edition with some changes. It looks only at the rows of the sections that differ.
 func (s *Server) changeEdition(zone *time.Location, earlier *edition, changed *changes) (*edition, error) {
 	if earlier.is(changed.version.Tag) {
 		return earlier, nil
 	}
-	if changed.outline.Head == "" {
-		return nil, errors.New("the EPG was damaged meanwhile")
+	c, groups := s.newCutter(zone, earlier), make([]*group, len(changed.version.Sections))
+	replaced := make(map[lineup.Run]*group, len(earlier.set.Groups))
+	for _, g := range earlier.set.Groups {
+		replaced[g.About.Outline.Sum] = g
 	}
-	programmes := map[string][]row{}
-	for _, r := range earlier.rows {
-		if r.kind == programmeRow {
-			programmes[r.guideID] = append(programmes[r.guideID], r)
+	for i, section := range changed.version.Sections {
+		if g := replaced[section.Sum]; g != nil {
+			groups[i] = g
+			c.builder.Keep(g)
+			delete(replaced, section.Sum)
 		}
 	}
-	c := s.newCutter(zone, earlier)
-	for line := range strings.Lines(changed.outline.Head) {
-		c.add([]byte(line))
-	}
-	for _, run := range changed.outline.Runs {
-		text, differs := changed.texts[run.GuideID]
-		if !differs {
-			c.keep(programmes[run.GuideID])
+	programmes := programmesIn(maps.Values(replaced))
+	for i, section := range changed.version.Sections {
+		if groups[i] != nil {
+			continue
 		}
-		for line := range bytes.Lines(text) {
-			c.add(line)
+		groups[i] = c.begin()
+		groups[i].About.Outline = section
+		c.addAll(changed.texts[section.Sum])
+		for _, run := range section.Runs {
+			if text, differs := changed.texts[run]; differs {
+				c.addAll(text)
+			} else {
+				c.keep(programmes[run.GuideID])
+			}
 		}
 	}
-	for line := range strings.Lines(changed.outline.Foot) {
-		c.add([]byte(line))
-	}
-	return s.finishEdition(c, changed.version, earlier.contentType, earlier)
+	return s.finishEdition(c, groups, savedEdition{Tag: changed.version.Tag, ContentType: earlier.contentType}, earlier)
 }
 
-// finishEdition makes an edition of a cutter's rows, and saves it.
-func (s *Server) finishEdition(c *cutter, version GuideVersion, contentType string, earlier *edition) (*edition, error) {
+// A keyedRow is a row of the earlier edition with the key of its piece.
+type keyedRow struct {
+	row
+	key pieces.Key
+}
+
+// programmesIn returns the rows with programmes, by guide ID.
+func programmesIn(groups iter.Seq[*group]) map[string][]keyedRow {
+	all := map[string][]keyedRow{}
+	for g := range groups {
+		for i, r := range g.About.Rows {
+			if r.Kind == programmeRow {
+				all[r.GuideID] = append(all[r.GuideID], keyedRow{r, g.Pieces[i].Key()})
+			}
+		}
+	}
+	return all
+}
+
+// finishEdition makes an edition of some groups, the new ones of which are a cutter's. It saves that.
+func (s *Server) finishEdition(c *cutter, groups []*group, about savedEdition, earlier *edition) (*edition, error) {
 	c.flush()
 	if c.err != nil {
 		return nil, c.err
 	}
-	set, err := c.builder.Finish()
+	set, err := c.builder.Finish(groups)
 	if err != nil {
 		return nil, fmt.Errorf("write the EPG to cluster.state_dir: %w", err)
 	}
 	s.metrics.wroteEPG(c.builder.Compressed, c.builder.Reused)
-	version.Read = time.Now()
-	e := newEdition(version, contentType, c.rows, set, earlier)
-	s.saveEdition(c.zone, e)
-	return e, nil
+	about.Zone, about.Read = c.zone.String(), time.Now()
+	s.saveEdition(c.zone, set, about)
+	return newEdition(about, set, earlier), nil
 }
 
 func (s *Server) newCutter(zone *time.Location, earlier *edition) *cutter {
-	var known *pieces.Set
+	var known *pieces.Set[legend]
 	if earlier != nil {
 		known = earlier.set
 	}
@@ -165,7 +210,7 @@ func (s *Server) newCutter(zone *time.Location, earlier *edition) *cutter {
 	return &cutter{zone: zone, builder: s.newBuilder(known)}
 }
 
-func (s *Server) newBuilder(earlier *pieces.Set) *pieces.Builder {
+func (s *Server) newBuilder(earlier *pieces.Set[legend]) *pieces.Builder[legend] {
 	return pieces.NewBuilder(spill.Disk{Dir: s.dir(), KeepFree: keepFree}, earlier)
 }
 
@@ -178,9 +223,10 @@ func noRoom(err error) error {
 // programmes of a channel together.
 type cutter struct {
 	zone    *time.Location
-	builder *pieces.Builder
-	rows    []row
-	err     error // the first one; no row is added after it
+	builder *pieces.Builder[legend]
+	group   *group // which gets the rows
+	rows    int    // how many it has made
+	err     error  // the first one; no row is added after it
 
 	// These describe the next row.
 	text      []byte
@@ -189,6 +235,19 @@ type cutter struct {
 	escapedID string
 	guideID   string
 	ends      time.Time // it takes no programme from then on; zero: it is not a channel's first
+}
+
+// begin returns a new group for the following lines.
+func (c *cutter) begin() *group {
+	c.flush()
+	c.group = &group{}
+	return c.group
+}
+
+func (c *cutter) addAll(lines []byte) {
+	for line := range bytes.Lines(lines) {
+		c.add(line)
+	}
 }
 
 func (c *cutter) add(line []byte) {
@@ -215,18 +274,25 @@ func (c *cutter) add(line []byte) {
 }
 
 // keep adds rows of the earlier edition.
-func (c *cutter) keep(rows []row) {
+func (c *cutter) keep(rows []keyedRow) {
 	c.flush()
 	c.kind, c.escapedID = frameRow, ""
 	for _, r := range rows {
-		kept, err := c.builder.Reuse([]pieces.Key{r.piece.Key()})
+		kept, err := c.builder.Reuse([]pieces.Key{r.key})
 		if err != nil {
 			c.err = cmp.Or(c.err, err)
 			return
 		}
-		r.piece = kept[0]
-		c.rows = append(c.rows, r)
+		c.put(r.row, kept[0])
 	}
+}
+
+// put adds a row to the group.
+func (c *cutter) put(r row, piece *pieces.Piece) {
+	g := c.group
+	g.Pieces, g.About.Rows = append(g.Pieces, piece), append(g.About.Rows, r)
+	g.About.Ends = max(g.About.Ends, r.Span.To)
+	c.rows++
 }
 
 // flush ends a row.
@@ -236,7 +302,7 @@ func (c *cutter) flush() {
 	if len(text) == 0 || c.err != nil {
 		return
 	}
-	if len(c.rows) >= maxRows {
+	if c.rows >= maxRows {
 		c.err = fmt.Errorf("the EPG has more than %d channels and runs of their programmes", maxRows)
 		return
 	}
@@ -253,7 +319,7 @@ func (c *cutter) flush() {
 		c.err = noRoom(err)
 		return
 	}
-	c.rows = append(c.rows, row{c.kind, c.guideID, piece, span})
+	c.put(row{c.kind, c.guideID, span}, piece)
 }
 
 // ownerOf returns the kind of a line, and the escaped ID of its channel.

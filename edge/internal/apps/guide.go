@@ -38,10 +38,10 @@ func (s *Server) guide(ctx context.Context, req *web.Request, v *Viewer, l *line
 	for _, c := range channels {
 		opens[c.GuideID] = true
 	}
-	chosen := make([]*pieces.Piece, 0, len(e.rows))
-	for _, r := range e.rows {
-		if r.kind == frameRow || opens[r.guideID] {
-			chosen = append(chosen, cmp.Or(logos[r.piece], locked[r.piece], r.piece))
+	var chosen []*pieces.Piece
+	for r, piece := range e.rows {
+		if r.Kind == frameRow || opens[r.GuideID] {
+			chosen = append(chosen, cmp.Or(logos[piece], locked[piece], piece))
 		}
 	}
 	return personal.Join(req, e.contentType, chosen), nil

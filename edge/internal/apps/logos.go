@@ -61,16 +61,16 @@ func (s *Server) linesWithLogos(ctx context.Context, e *edition, l *lineup.Lineu
 	return loadcache.Compute(ctx, e.replaced, l.Version+" "+site, func() (map[*pieces.Piece]*pieces.Piece, int64, error) {
 		logos := ownLogos(site, l.Channels)
 		b, lines := s.newBuilder(nil), map[*pieces.Piece]*pieces.Piece{}
-		for _, r := range e.rows {
-			if r.kind != channelRow || logos[r.guideID] == "" {
+		for r, piece := range e.rows {
+			if r.Kind != channelRow || logos[r.GuideID] == "" {
 				continue
 			}
-			line, err := r.piece.AppendText(nil)
+			line, err := piece.AppendText(nil)
 			if err != nil {
 				return nil, 0, fmt.Errorf("read the EPG from cluster.state_dir: %w", err)
 			}
-			line = withLogo(line, logos[r.guideID])
-			lines[r.piece], err = b.Add(pieces.KeyOf(line), func() ([]byte, error) { return line, nil })
+			line = withLogo(line, logos[r.GuideID])
+			lines[piece], err = b.AddText(line)
 			if err != nil {
 				return nil, 0, noRoom(err)
 			}

@@ -1,7 +1,6 @@
 package apps
 
 import (
-	"fmt"
 	"path/filepath"
 	"time"
 
@@ -9,19 +8,11 @@ import (
 	"weir/internal/storage/spill"
 )
 
-// A savedEdition is what is saved beside the pieces of an edition. It has all channels, so it says nothing about rights.
+// A savedEdition is what is saved beside the sections of an edition.
 type savedEdition struct {
 	Zone, ContentType string
-	Version           GuideVersion
-	Rows              []savedRow
-}
-
-type savedRow struct {
-	Kind     rowKind
-	GuideID  string
-	Key      pieces.Key
-	From, To int64
-	Age      uint8
+	Tag               string
+	Read              time.Time
 }
 
 // GuideDisk returns where the edge saves what it has made of the EPG. Without a Dir it saves nothing.
@@ -42,15 +33,11 @@ func (s *Server) diskOf(zone *time.Location) (_ spill.Disk, saves bool) {
 }
 
 // saveEdition keeps an edition over a restart.
-func (s *Server) saveEdition(zone *time.Location, e *edition) {
+func (s *Server) saveEdition(zone *time.Location, set *pieces.Set[legend], about savedEdition) {
 	if _, saves := s.diskOf(zone); !saves {
 		return
 	}
-	saved := savedEdition{Zone: zone.String(), ContentType: e.contentType, Version: e.version}
-	for _, r := range e.rows {
-		saved.Rows = append(saved.Rows, savedRow{r.kind, r.guideID, r.piece.Key(), r.span.from, r.span.to, r.span.age})
-	}
-	if err := pieces.Save(e.set, saved); err != nil {
+	if err := pieces.Save(set, about); err != nil {
 		s.opts.Lineups.log.Warn("the EPG is not saved: after a restart apps wait until it is made anew", "error", err)
 	}
 }
@@ -69,18 +56,11 @@ func (s *Server) loadEdition(zone *time.Location) (*edition, error) {
 	if !saves {
 		return nil, nil
 	}
-	set, saved, err := pieces.Load[savedEdition](disk)
+	set, saved, err := pieces.Load[legend, savedEdition](disk)
 	if set == nil || saved.Zone != zone.String() {
 		return nil, err
 	}
-	rows := make([]row, len(saved.Rows))
-	for i, r := range saved.Rows {
-		rows[i] = row{r.Kind, r.GuideID, set.Piece(r.Key), rowSpan{r.From, r.To, r.Age}}
-		if rows[i].piece == nil {
-			return nil, fmt.Errorf("%s lacks a piece", disk.Dir)
-		}
-	}
-	if e := newEdition(saved.Version, saved.ContentType, rows, set, nil); !e.isOver() {
+	if e := newEdition(saved, set, nil); !e.isOver() {
 		return e, nil
 	}
 	return nil, nil

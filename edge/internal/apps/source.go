@@ -60,20 +60,20 @@ func (s *Server) ScanGuide(ctx context.Context, known GuideVersion, add func(gui
 	if tag == known.Tag && tag != "" {
 		return known, nil
 	}
-	var runs runSummer
+	o := newOutliner()
 	err = eachLine(ctx, resp, func(line []byte) {
-		id := runs.add(line)
+		id, _ := o.add(line)
 		if p, ok := lineup.ProgrammeIn(line); ok {
 			add(id, p)
 		}
 	})
-	return GuideVersion{Tag: tag, Runs: runs.all()}, err
+	return GuideVersion{Tag: tag, Sections: o.sections}, err
 }
 
-// GuideChanges are what a version of the EPG changes in an earlier one. A channel that its Runs lack has no programmes.
+// GuideChanges are what a version of the EPG changes in an earlier one.
 type GuideChanges struct {
 	Version    GuideVersion
-	Programmes map[string][]lineup.Programme // all of each channel that has others now, without descriptions
+	Programmes map[string][]lineup.Programme // all of each channel that has others or none now, without descriptions
 }
 
 // GuideChanges returns what the origin's EPG changes in a known one, or nil if that takes [Server.ScanGuide].
@@ -83,7 +83,14 @@ func (s *Server) GuideChanges(ctx context.Context, known GuideVersion) *GuideCha
 		return nil
 	}
 	programmes := map[string][]lineup.Programme{}
-	for id, text := range c.texts {
+	for id := range c.gone {
+		programmes[id] = nil
+	}
+	for run, text := range c.texts {
+		id := run.GuideID
+		if id == "" {
+			continue
+		}
 		programmes[id] = nil
 		for line := range bytes.Lines(text) {
 			if p, ok := lineup.ProgrammeIn(line); ok {

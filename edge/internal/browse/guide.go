@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"iter"
 	"maps"
 	"math"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"weir/edge/internal/apps"
+	"weir/internal/base/cowmap"
 	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
 )
@@ -39,26 +41,27 @@ const maxAdded = 50_000
 // firstPatience is how long a request for programmes waits while the edge has none.
 const firstPatience = 2 * time.Second
 
-// A guide has all programmes but for their descriptions. It never changes.
+// A guide has all programmes but for their descriptions. It never changes, but the next one appends to its arrays.
 type guide struct {
 	version    apps.GuideVersion
-	channels   map[string][]slot // by guide ID. The slots of a channel are in order, and do not overlap
-	contents   []content         // each once
+	channels   cowmap.Map[[]slot] // by guide ID. The slots of a channel are in order, and do not overlap
+	contents   []content          // each once
 	texts      texts
 	programmes int
 
 	// These say what has changed since the last whole reading. The contents and the texts still have what that replaced.
-	base    string                        // the tag of that reading
-	changed map[string][]lineup.Programme // by guide ID; nil: the guide is that reading
-	added   int                           // programmes
+	isWhole bool                           // the guide is that reading
+	base    apps.GuideVersion              // of that reading
+	changed cowmap.Map[[]lineup.Programme] // by guide ID
+	added   int                            // programmes
 }
 
 func (g guide) isLarge() bool { return g.programmes >= largeGuide }
 
 // toCome returns how many programmes have not ended.
-func (g *guide) toCome() (n int) {
+func toCome(channels iter.Seq2[string, []slot]) (n int) {
 	now := time.Now().Unix()
-	for _, slots := range g.channels {
+	for _, slots := range channels {
 		for _, s := range slots {
 			if int64(s.end) > now {
 				n++
@@ -103,12 +106,12 @@ func (s *Server) loadGuide(ctx context.Context, last guide) (guide, error) {
 	if err != nil || g.version.Tag == last.version.Tag && g.version.Tag != "" {
 		return last, err
 	}
-	s.saveGuide(&g)
+	s.saveGuide(&g, &last)
 	return g, nil
 }
 
 func (s *Server) readGuide(ctx context.Context, last guide) (guide, error) {
-	if last.isLarge() && last.added < maxAdded {
+	if (last.isLarge() || last.version.IsLarge()) && last.added < maxAdded {
 		if c := s.opts.Source.GuideChanges(ctx, last.version); c != nil && c.Version.Tag == last.version.Tag {
 			return last, nil
 		} else if c != nil {
@@ -126,53 +129,48 @@ func (s *Server) readGuide(ctx context.Context, last guide) (guide, error) {
 	} else if b.isFull() {
 		s.opts.Log.Warn("the EPG is too large for the viewers' app, whose last channels have no programmes: shorten the sources in catalog.guide")
 	}
-	if b.lacksMemory && last.toCome() > b.guide.toCome() {
-		last.version.Tag = version.Tag // the runs stay, so the next version brings what has changed in both
+	if b.lacksMemory && toCome(last.channels.All()) > toCome(maps.All(b.channels)) {
+		last.version.Tag = version.Tag // the sections stay, so the next version brings what has changed in both
 		return last, nil
 	}
 	g := b.build()
-	g.version, g.base = version, version.Tag
+	g.version, g.base, g.isWhole = version, version, true
 	return g, nil
 }
 
-// with returns the guide that some changes make of g.
+// withRoom returns a copy of an array as [newArray] makes it.
+func withRoom[T any](array []T) []T { return append(newArray[T](len(array))[:0], array...) }
+
+// newArray returns one of n items with room for some changes, which then need not copy it.
+func newArray[T any](n int) []T { return make([]T, n, n+n/32) }
+
+// with returns the guide that some changes make of g, which must be the latest.
 func (g guide) with(c *apps.GuideChanges) guide {
-	channels, changed := map[string][]slot{}, map[string][]lineup.Programme{}
-	maps.Copy(channels, g.channels)
-	maps.Copy(changed, g.changed)
-	if len(c.Programmes) > 0 {
-		b := newGuideBuilder(g)
-		for id, all := range c.Programmes {
-			for _, p := range all {
-				b.add(id, p)
-			}
-			delete(channels, id)
-			changed[id] = all
+	b := newGuideBuilder(g)
+	channels, changed := map[string]*[]slot{}, map[string]*[]lineup.Programme{}
+	for id, all := range c.Programmes {
+		for _, p := range all {
+			b.add(id, p)
 		}
-		more := b.build()
-		maps.Copy(channels, more.channels)
-		g.contents, g.texts = more.contents, more.texts
-		g.added += more.programmes
+		g.programmes -= len(g.channels.Get(id))
+		channels[id], changed[id] = nil, &all
 	}
-	g.programmes = 0
-	for id, slots := range channels {
-		if _, stays := c.Version.Runs[id]; stays {
-			g.programmes += len(slots)
-		} else {
-			delete(channels, id)
-			delete(changed, id)
-		}
-	}
-	g.version, g.channels, g.changed = c.Version, channels, changed
+	maps.Copy(channels, b.settle())
+	g.programmes += b.guide.programmes
+	g.version, g.channels, g.changed = c.Version, g.channels.With(channels), g.changed.With(changed)
+	g.contents, g.texts = b.guide.contents, b.texts.texts
+	g.added += b.guide.programmes
+	g.isWhole = false
 	return g
 }
 
 // A guideBuilder collects programmes.
 type guideBuilder struct {
-	guide guide
-	texts *textsBuilder
-	known map[content]uint32
-	size  int // bytes, without the texts
+	guide    guide // without its channels and texts
+	channels map[string][]slot
+	texts    *textsBuilder
+	known    map[content]uint32
+	size     int // bytes, without the texts
 
 	hasMemory   func(need int64) bool // nil: there is enough
 	lacksMemory bool
@@ -180,7 +178,7 @@ type guideBuilder struct {
 
 // newGuideBuilder returns a builder without channels, whose contents and texts begin with those of an earlier guide.
 func newGuideBuilder(earlier guide) *guideBuilder {
-	return &guideBuilder{guide: guide{channels: map[string][]slot{}, contents: slices.Clip(earlier.contents)},
+	return &guideBuilder{guide: guide{contents: earlier.contents}, channels: map[string][]slot{},
 		texts: newTextsBuilder(earlier.texts), known: map[content]uint32{},
 		size: contentCost*len(earlier.contents) + slotCost*earlier.programmes}
 }
@@ -200,11 +198,11 @@ func (b *guideBuilder) add(id string, p lineup.Programme) {
 		g.contents = append(g.contents, c)
 		b.size += contentCost
 	}
-	slots := g.channels[id]
+	slots := b.channels[id]
 	if slots == nil {
 		b.size += len(id) + channelCost
 	}
-	g.channels[id] = append(slots, slot{uint32(start), uint32(end), n})
+	b.channels[id] = append(slots, slot{uint32(start), uint32(end), n})
 	g.programmes++
 	b.size += slotCost
 	if g.programmes%checkEvery == 0 && b.hasMemory != nil {
@@ -212,13 +210,24 @@ func (b *guideBuilder) add(id string, p lineup.Programme) {
 	}
 }
 
+// build returns a whole guide.
 func (b *guideBuilder) build() guide {
+	channels, t := b.settle(), b.texts
 	g := b.guide
-	for id, slots := range g.channels {
-		g.channels[id] = withoutOverlaps(slots)
-	}
-	g.contents, g.texts = slices.Clone(g.contents), b.texts.build()
+	g.channels = g.channels.With(channels)
+	g.contents, g.texts = withRoom(g.contents), texts{withRoom(t.shown), withRoom(t.folded), withRoom(t.ends)}
 	return g
+}
+
+// settle returns the slots of each channel as a guide has them, and counts only those from then on.
+func (b *guideBuilder) settle() map[string]*[]slot {
+	all := make(map[string]*[]slot, len(b.channels))
+	for id, slots := range b.channels {
+		all[id] = new(withoutOverlaps(slots))
+		b.guide.programmes -= len(slots) - len(*all[id])
+		delete(b.channels, id) // a large guide must not be in memory twice
+	}
+	return all
 }
 
 // withoutOverlaps keeps the longest of the programmes that share a time, which is what an origin says is on.
@@ -238,6 +247,6 @@ func withoutOverlaps(all []slot) []slot {
 
 // after returns the programmes of a channel that end after a time.
 func (g *guide) after(channel *item, at int64) []slot {
-	all := g.channels[channel.entry.GuideID]
+	all := g.channels.Get(channel.entry.GuideID)
 	return all[sort.Search(len(all), func(i int) bool { return int64(all[i].end) > at }):]
 }

@@ -14,6 +14,7 @@ import (
 	"unsafe"
 
 	"weir/edge/internal/apps"
+	"weir/internal/base/cowmap"
 	"weir/internal/storage/disk"
 	"weir/internal/storage/spill"
 )
@@ -37,26 +38,48 @@ type savedGuide struct {
 }
 
 type savedChanges struct {
-	Base    string // the tag of the saved guide that they belong to
-	Changes apps.GuideChanges
+	Base    string            // the tag of the saved guide that they belong to
+	Changes apps.GuideChanges // without the runs of the sections that it has too
 }
 
-// saveGuide keeps a guide over a restart.
-func (s *Server) saveGuide(g *guide) {
+// saveGuide keeps the guide that follows last over a restart.
+func (s *Server) saveGuide(g, last *guide) {
 	var err error
 	switch disk := s.opts.Source.GuideDisk(); {
 	case disk.Dir == "":
-	case g.changed != nil:
-		err = disk.Save(changesFile, savedChanges{g.base, apps.GuideChanges{Version: g.version, Programmes: g.changed}})
-	default:
+	case g.isWhole:
 		err = saveWhole(disk, g)
 		if err == nil { // the EPG may have returned to the base of earlier changes
 			err = disk.Save(changesFile, savedChanges{})
 		}
+	case g.changed != last.changed: // else the saved one has the same programmes
+		err = disk.Save(changesFile, g.changesToSave())
 	}
 	if err != nil {
 		s.opts.Log.Warn("the EPG of the viewers' app is not saved: after a restart viewers may wait for it", "error", err)
 	}
+}
+
+func (g *guide) changesToSave() savedChanges {
+	version, known := g.version, g.base.RunsBySection()
+	version.Sections = slices.Clone(version.Sections)
+	for i, s := range version.Sections {
+		if known[s.Sum] != nil {
+			version.Sections[i].Runs = nil
+		}
+	}
+	return savedChanges{g.base.Tag, apps.GuideChanges{Version: version, Programmes: maps.Collect(g.changed.All())}}
+}
+
+// withSaved returns the guide that the result of changesToSave makes of its base.
+func (g *guide) withSaved(c *apps.GuideChanges) guide {
+	known := g.base.RunsBySection()
+	for i, s := range c.Version.Sections {
+		if s.Runs == nil {
+			c.Version.Sections[i].Runs = known[s.Sum]
+		}
+	}
+	return g.with(c)
 }
 
 // ReadSaved reads the saved guide.
@@ -79,10 +102,10 @@ func (s *Server) restoreGuide() (g guide, ok bool) {
 		}
 		return guide{}, false
 	}
-	if since.Base == g.base && since.Base != "" {
-		g = g.with(&since.Changes)
+	if since.Base == g.base.Tag && since.Base != "" {
+		g = g.withSaved(&since.Changes)
 	}
-	for _, slots := range g.channels {
+	for _, slots := range g.channels.All() {
 		if len(slots) > 0 && int64(slots[len(slots)-1].end) > time.Now().Unix() {
 			return g, true
 		}
@@ -92,12 +115,12 @@ func (s *Server) restoreGuide() (g guide, ok bool) {
 
 // saveWhole writes the arrays of a guide, and then what describes them. After a crash between those the checksum differs.
 func saveWhole(to spill.Disk, g *guide) error {
-	saved := savedGuide{Version: g.version, Slots: make(map[string]int, len(g.channels)), Distinct: len(g.contents), Texts: len(g.texts.ends),
+	saved := savedGuide{Version: g.version, Slots: map[string]int{}, Distinct: len(g.contents), Texts: len(g.texts.ends),
 		ShownBytes: len(g.texts.shown), FoldedBytes: len(g.texts.folded)}
-	for id, slots := range g.channels {
+	for id, slots := range g.channels.All() {
 		saved.Slots[id] = len(slots)
 	}
-	arrays, size := g.arrays(bytesOf(g.texts.shown), bytesOf(g.texts.folded)), 0
+	arrays, size := g.arrays(), 0
 	for _, array := range arrays {
 		saved.CRC = crc32.Update(saved.CRC, crc32.IEEETable, array)
 		size += len(array)
@@ -130,15 +153,16 @@ func loadWhole(from spill.Disk) (guide, error) {
 		return guide{}, err
 	}
 	defer f.Close()
-	g := guide{version: saved.Version, base: saved.Version.Tag, channels: make(map[string][]slot, len(saved.Slots)),
-		contents: make([]content, saved.Distinct), texts: texts{ends: make([]textEnd, saved.Texts)}}
+	g := guide{version: saved.Version, base: saved.Version, contents: newArray[content](saved.Distinct),
+		texts: texts{newArray[byte](saved.ShownBytes), newArray[byte](saved.FoldedBytes), newArray[textEnd](saved.Texts)}}
+	channels := make(map[string][]slot, len(saved.Slots))
 	for id, n := range saved.Slots {
-		g.channels[id] = make([]slot, n)
+		channels[id] = make([]slot, n)
 		g.programmes += n
 	}
-	shown, folded := make([]byte, saved.ShownBytes), make([]byte, saved.FoldedBytes)
+	g.channels = cowmap.Of(channels)
 	var sum uint32
-	for _, array := range g.arrays(shown, folded) {
+	for _, array := range g.arrays() {
 		if _, err := io.ReadFull(f, array); err != nil {
 			return guide{}, fmt.Errorf("read %s: %w", f.Name(), err)
 		}
@@ -147,15 +171,14 @@ func loadWhole(from spill.Disk) (guide, error) {
 	if sum != saved.CRC {
 		return guide{}, fmt.Errorf("%s is damaged", f.Name())
 	}
-	g.texts.shown, g.texts.folded = textOf(shown), textOf(folded)
 	return g, nil
 }
 
 // arrays returns the memory of a guide's arrays and texts, with its channels in the order of their IDs.
-func (g *guide) arrays(shown, folded []byte) [][]byte {
-	all := [][]byte{memoryOf(g.contents), memoryOf(g.texts.ends), shown, folded}
-	for _, id := range slices.Sorted(maps.Keys(g.channels)) {
-		all = append(all, memoryOf(g.channels[id]))
+func (g *guide) arrays() [][]byte {
+	all := [][]byte{memoryOf(g.contents), memoryOf(g.texts.ends), g.texts.shown, g.texts.folded}
+	for _, id := range slices.Sorted(slices.Values(g.channels.Keys())) {
+		all = append(all, memoryOf(g.channels.Get(id)))
 	}
 	return all
 }
@@ -165,9 +188,6 @@ func memoryOf[T slot | content | textEnd](array []T) []byte {
 	var item T
 	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(array))), len(array)*int(unsafe.Sizeof(item)))
 }
-
-// bytesOf returns the memory of a text, which must only be read.
-func bytesOf(text string) []byte { return unsafe.Slice(unsafe.StringData(text), len(text)) }
 
 // textOf returns a text in the memory of b, which must not change any more.
 func textOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

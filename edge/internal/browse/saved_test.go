@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -78,8 +79,8 @@ func TestAChangeOfOneChannelIsSavedByItself(t *testing.T) {
 		r, dir := newRig(t, l, xmltv), t.TempDir()
 		final := lineup.Programme{Title: "Final", Categories: []string{"Sport"}, Image: lineup.DigestOfImage("a"), Age: 6,
 			Start: time.Now(), End: time.Now().Add(time.Hour)}
-		changes := &apps.GuideChanges{Programmes: map[string][]lineup.Programme{"t": {final}},
-			Version: apps.GuideVersion{Tag: "next", Runs: map[string]lineup.Run{"t": {}, "a&b": {}}}}
+		changes := &apps.GuideChanges{Programmes: map[string][]lineup.Programme{"t": {final}, "other": nil, "p": nil},
+			Version: apps.GuideVersion{Tag: "next"}}
 		r.startIn(dir, changes)
 		r.want("grid?to=946687200", "rows.programmes.title", "Wind & Weather|Quiz")
 		before, _ := os.Stat(filepath.Join(dir, "epg", guideFile))
@@ -97,8 +98,8 @@ func TestAChangeOfOneChannelIsSavedByItself(t *testing.T) {
 			t.Fatal(err, loadErr, whole.programmes)
 		}
 		for _, other := range []guide{restored, whole} {
-			same := cmp.Equal([]any{other.channels, other.contents, other.texts}, []any{g.channels, g.contents, g.texts}, cmp.AllowUnexported(slot{}, content{}, texts{}, textEnd{}))
-			if !same || len(other.channels) != 2 {
+			same := cmp.Equal([]any{maps.Collect(other.channels.All()), other.contents, other.texts}, []any{maps.Collect(g.channels.All()), g.contents, g.texts}, cmp.AllowUnexported(slot{}, content{}, texts{}, textEnd{}))
+			if !same || other.channels.Len() != 2 {
 				t.Error("the saved guide differs")
 			}
 		}

@@ -2,7 +2,6 @@ package browse
 
 import (
 	"hash/maphash"
-	"slices"
 	"strings"
 
 	"weir/internal/format/plaintext"
@@ -11,11 +10,11 @@ import (
 // A textID names one of some texts. 0 is the empty one.
 type textID uint32
 
-// texts has each text of the EPG once. They stand in two long strings, so that millions cost the garbage collector
-// nothing, and a search reads them in one pass. It never changes.
+// texts has each text of the EPG once. They stand in two long arrays, so that millions cost the garbage collector
+// nothing, and a search reads them in one pass. It never changes, but the next version appends to its arrays.
 type texts struct {
-	shown  string
-	folded string    // for searches. A line break follows each text
+	shown  []byte
+	folded []byte    // for searches. A line break follows each text
 	ends   []textEnd // by textID
 }
 
@@ -26,7 +25,7 @@ func (t *texts) of(id textID) string {
 	if id == 0 {
 		return ""
 	}
-	return t.shown[t.ends[id-1].shown:t.ends[id].shown]
+	return textOf(t.shown[t.ends[id-1].shown:t.ends[id].shown])
 }
 
 // foldedOf returns a text as [searchable] does.
@@ -34,7 +33,7 @@ func (t *texts) foldedOf(id textID) string {
 	if id == 0 {
 		return ""
 	}
-	return t.folded[t.ends[id-1].folded : t.ends[id].folded-1]
+	return textOf(t.folded[t.ends[id-1].folded : t.ends[id].folded-1])
 }
 
 // maxWords is how many words [texts.having] takes.
@@ -45,7 +44,7 @@ func (t *texts) having(words []string) []uint8 {
 	bits := make([]uint8, len(t.ends))
 	for n, word := range words {
 		for id, from := 0, 0; ; from = int(t.ends[id].folded) {
-			i := strings.Index(t.folded[from:], word)
+			i := strings.Index(textOf(t.folded[from:]), word)
 			if i < 0 {
 				break
 			}
@@ -60,20 +59,17 @@ func (t *texts) having(words []string) []uint8 {
 
 // A textsBuilder collects texts.
 type textsBuilder struct {
-	shown, folded strings.Builder
-	ends          []textEnd
-	seed          maphash.Seed
-	known         map[uint64]textID // by hash. With 64 bits and a secret seed, two texts practically never share one
+	texts
+	seed  maphash.Seed
+	known map[uint64]textID // by hash. With 64 bits and a secret seed, two texts practically never share one
 }
 
 // newTextsBuilder returns a builder that begins with earlier texts. It adds one of those again if it gets it.
 func newTextsBuilder(earlier texts) *textsBuilder {
-	b := &textsBuilder{ends: slices.Clip(earlier.ends), seed: maphash.MakeSeed(), known: map[uint64]textID{}}
+	b := &textsBuilder{texts: earlier, seed: maphash.MakeSeed(), known: map[uint64]textID{}}
 	if len(b.ends) == 0 {
 		b.ends = []textEnd{{}}
 	}
-	b.shown.WriteString(earlier.shown)
-	b.folded.WriteString(earlier.folded)
 	return b
 }
 
@@ -116,19 +112,13 @@ func (b *textsBuilder) addAs(text string, readable func() string) textID {
 	}
 	if shown := readable(); shown != "" {
 		id = textID(len(b.ends))
-		b.shown.WriteString(shown)
-		b.folded.WriteString(searchable(shown))
-		b.folded.WriteByte('\n')
-		b.ends = append(b.ends, textEnd{uint32(b.shown.Len()), uint32(b.folded.Len())})
+		b.shown = append(b.shown, shown...)
+		b.folded = append(append(b.folded, searchable(shown)...), '\n')
+		b.ends = append(b.ends, textEnd{uint32(len(b.shown)), uint32(len(b.folded))})
 	}
 	b.known[hash] = id
 	return id
 }
 
-// size returns how many bytes the texts will take.
-func (b *textsBuilder) size() int { return b.shown.Len() + b.folded.Len() + 8*len(b.ends) }
-
-// build returns the texts without the room that was left for more.
-func (b *textsBuilder) build() texts {
-	return texts{strings.Clone(b.shown.String()), strings.Clone(b.folded.String()), append([]textEnd(nil), b.ends...)}
-}
+// size returns how many bytes the texts take.
+func (t *texts) size() int { return len(t.shown) + len(t.folded) + 8*len(t.ends) }

@@ -91,5 +91,10 @@ func (c Cutter[T, V]) lengthOfFirst(all []T) int {
 
 // endsAt reports whether the first run of a list has no more than n items.
 func (c Cutter[T, V]) endsAt(all []T, n int) bool {
-	return n == len(all) || n == maxRun || crc32.ChecksumIEEE([]byte(c.Name(all[n])))%meanRun == 0
+	return n == len(all) || EndsBefore(c.Name(all[n]), n)
+}
+
+// EndsBefore reports whether a run that has n items ends before the item of a name. It is for a list that is read as a stream.
+func EndsBefore(name string, n int) bool {
+	return n == maxRun || crc32.ChecksumIEEE([]byte(name))%meanRun == 0
 }

@@ -25,26 +25,27 @@ const (
 )
 
 // A Builder makes a [Set]. Its pieces may be read once it has finished, or without an earlier set once the last is added.
-type Builder struct {
+type Builder[T any] struct {
 	// Compressed and Reused count the bytes of text that the builder has compressed, and taken from the earlier set.
 	Compressed, Reused int64
 
-	set, earlier *Set
-	volume       *volume              // to which it writes
-	sound        map[*volume]bool     // those of the earlier set in which pieces may stay
-	staying      map[*volume][]*Piece // the pieces of this set that do
-	written      int64                // bytes of text in the volume
-	failed       error                // a write to it
+	disk         spill.Disk
+	earlier      *Set[T]
+	kept         map[*Group[T]]bool
+	known        map[Key]*Piece   // those of the earlier groups that are not kept; nil before the first Add
+	volume       *volume          // to which it writes
+	sound        map[*volume]bool // those of the earlier set in which pieces may stay
+	failed       error            // a write to it
 	squares      crc.Squares
 	compressor   *flate.Writer // nil: none was needed yet
 	text, blocks []byte        // their memory serves all pieces
 }
 
 // NewBuilder returns a Builder for the set that follows an earlier one, which may be nil. Its files have no names.
-func NewBuilder(disk spill.Disk, earlier *Set) *Builder {
-	b := &Builder{set: &Set{disk: disk, byKey: map[Key]*Piece{}}, earlier: cmp.Or(earlier, &Set{}), squares: crc.NewSquares(),
+func NewBuilder[T any](disk spill.Disk, earlier *Set[T]) *Builder[T] {
+	b := &Builder[T]{disk: disk, earlier: cmp.Or(earlier, &Set[T]{}), squares: crc.NewSquares(),
 		volume: &volume{text: &spill.Spool{Disk: disk}, deflated: &spill.Spool{Disk: disk}},
-		sound:  map[*volume]bool{}, staying: map[*volume][]*Piece{}}
+		sound:  map[*volume]bool{}, kept: map[*Group[T]]bool{}}
 	for _, v := range b.earlier.volumes {
 		b.sound[v] = v.isSound()
 	}
@@ -53,7 +54,7 @@ func NewBuilder(disk spill.Disk, earlier *Set) *Builder {
 
 // NewSavingBuilder is [NewBuilder] for a set that may be saved. The directory is for the versions of one text, which are
 // built one at a time.
-func NewSavingBuilder(disk spill.Disk, earlier *Set) *Builder {
+func NewSavingBuilder[T any](disk spill.Disk, earlier *Set[T]) *Builder[T] {
 	b := NewBuilder(disk, earlier)
 	_ = removeVolumes(disk, b.earlier.volumes) // those of a builder that has failed; Save tries again, and reports it
 	v := b.volume
@@ -62,24 +63,41 @@ func NewSavingBuilder(disk spill.Disk, earlier *Set) *Builder {
 	return b
 }
 
-// Add returns the piece of a key. It calls text only if neither this set nor the earlier one has that piece, or if the
-// disk has lost it. It keeps no reference to the result.
-func (b *Builder) Add(key Key, text func() ([]byte, error)) (*Piece, error) {
-	if p := b.set.byKey[key]; p != nil {
-		return p, nil
+// Keep says that the set will have a group of the earlier one. It comes before the first [Builder.Add], which then has no
+// need to look at those pieces.
+func (b *Builder[T]) Keep(g *Group[T]) {
+	b.kept[g] = true
+	b.Reused += g.size
+}
+
+// earlierPiece returns the piece of a key among the groups that are not kept, or nil.
+func (b *Builder[T]) earlierPiece(key Key) *Piece {
+	if b.known != nil {
+		return b.known[key]
 	}
-	if old := b.earlier.byKey[key]; old != nil {
-		p := new(*old)
-		stays := b.sound[p.volume] && p.hasText()
-		if stays || b.read(p) == nil {
-			b.Reused += p.text.n
-			b.set.byKey[key] = p
-			if !stays {
-				return p, b.store(p, b.text)
-			}
-			b.staying[p.volume] = append(b.staying[p.volume], p)
-			return p, nil
+	b.known = map[Key]*Piece{}
+	for _, g := range b.earlier.Groups {
+		if b.kept[g] {
+			continue
 		}
+		for _, p := range g.Pieces {
+			b.known[p.key] = p
+		}
+	}
+	return b.known[key]
+}
+
+// Add returns the piece of a key. It calls text only if no earlier group that is not kept has that piece, or if the
+// disk has lost it. It keeps no reference to the result.
+func (b *Builder[T]) Add(key Key, text func() ([]byte, error)) (*Piece, error) {
+	switch old := b.earlierPiece(key); {
+	case old == nil:
+	case b.sound[old.volume] && old.hasText():
+		b.Reused += old.text.n
+		return old, nil
+	case b.read(old) == nil:
+		b.Reused += old.text.n
+		return b.store(*old, b.text)
 	}
 	plain, err := text()
 	if err != nil {
@@ -90,14 +108,18 @@ func (b *Builder) Add(key Key, text func() ([]byte, error)) (*Piece, error) {
 	}
 	n := int64(len(plain))
 	b.Compressed += n
-	p := &Piece{key: key, text: span{n: n}, crc: crc32.ChecksumIEEE(plain), shift: b.squares.Power(8 * uint64(n)),
+	p := Piece{key: key, text: span{n: n}, crc: crc32.ChecksumIEEE(plain), shift: b.squares.Power(8 * uint64(n)),
 		digest: KeyOf(b.blocks), blocksCRC: crc32.ChecksumIEEE(b.blocks)}
-	b.set.byKey[key] = p
-	return p, b.store(p, plain)
+	return b.store(p, plain)
+}
+
+// AddText is [Builder.Add] for a text that is at hand.
+func (b *Builder[T]) AddText(text []byte) (*Piece, error) {
+	return b.Add(KeyOf(text), func() ([]byte, error) { return text, nil })
 }
 
 // Reuse adds pieces of the earlier set. It returns an error if the disk has lost one.
-func (b *Builder) Reuse(keys []Key) ([]*Piece, error) {
+func (b *Builder[T]) Reuse(keys []Key) ([]*Piece, error) {
 	all := make([]*Piece, len(keys))
 	for i, key := range keys {
 		var err error
@@ -108,39 +130,98 @@ func (b *Builder) Reuse(keys []Key) ([]*Piece, error) {
 	return all, nil
 }
 
-// Finish returns the pieces that were added. First it moves them out of each volume that is more than half unused, and
-// out of each that is not much larger than the new one. So a set takes at most twice its size, its volumes are as few as
-// the logarithm of that, and what is written grows with what has changed.
-func (b *Builder) Finish() (*Set, error) {
+// Finish returns the set of some groups: kept ones, and new ones of the pieces that were added. The set has copies of
+// those that are new or that have to move.
+func (b *Builder[T]) Finish(groups []*Group[T]) (*Set[T], error) {
+	s := &Set[T]{Groups: slices.Clone(groups), disk: b.disk, volumes: b.stayingVolumes(groups)}
+	var made []*Group[T]
+	for i, g := range groups {
+		stays := g.home != nil
+		for v := range g.used {
+			stays = stays && slices.Contains(s.volumes, v)
+		}
+		if stays {
+			continue
+		}
+		moved, err := b.settle(g, s.volumes, len(made))
+		if err != nil {
+			return nil, err
+		}
+		s.Groups[i], made = moved, append(made, moved)
+	}
+	if len(made) > 0 {
+		s.volumes = append(s.volumes, b.volume)
+	}
+	if b.volume.name != "" && b.failed == nil {
+		b.failed = writeRecords(b.volume, made)
+	}
 	if b.failed != nil {
 		return nil, b.failed
 	}
+	return s, nil
+}
+
+// stayingVolumes returns the earlier volumes in which the pieces of some groups stay. They leave each that is more than half
+// unused, and each that is not much larger than the new one. So a set takes at most twice its size, its volumes are as
+// few as the logarithm of that, and what is written grows with what has changed.
+func (b *Builder[T]) stayingVolumes(groups []*Group[T]) (staying []*volume) {
 	used := map[*volume]int64{}
-	for v, all := range b.staying {
-		_, used[v] = Sum(all)
+	for _, g := range groups {
+		for v, n := range g.used {
+			used[v] += n
+		}
+		if g.home == nil {
+			used[b.volume] += g.recordSize()
+			countText(used, g.Pieces)
+		}
 	}
+	written := used[b.volume]
+	delete(used, b.volume)
 	for _, v := range slices.SortedFunc(maps.Keys(used), func(a, b *volume) int { return cmp.Compare(used[a], used[b]) }) {
-		if 2*used[v] >= v.text.Len() && used[v] > 2*b.written {
-			b.set.volumes = append(b.set.volumes, v)
+		if b.sound[v] && 2*used[v] >= v.text.Len() && used[v] > 2*written {
+			staying = append(staying, v)
+		} else {
+			written += used[v]
+		}
+	}
+	return staying
+}
+
+func countText(used map[*volume]int64, all []*Piece) {
+	for _, p := range all {
+		used[p.volume] += p.text.n
+	}
+}
+
+// settle returns a copy of a group whose record has a place in the new volume. Its pieces go there too unless theirs stays.
+func (b *Builder[T]) settle(g *Group[T], staying []*volume, place int) (_ *Group[T], err error) {
+	all := slices.Clone(g.Pieces)
+	for i, p := range all {
+		if p.volume == b.volume || slices.Contains(staying, p.volume) {
 			continue
 		}
-		for _, p := range b.staying[v] {
-			if err := b.read(p); err != nil {
-				return nil, err
-			}
-			if err := b.store(p, b.text); err != nil {
-				return nil, err
-			}
+		if err := b.read(p); err != nil {
+			return nil, err
+		}
+		if all[i], err = b.store(*p, b.text); err != nil {
+			return nil, err
 		}
 	}
-	if b.volume.deflated.Len() > 0 {
-		b.set.volumes = append(b.set.volumes, b.volume)
+	return newGroup(all, g.About, b.volume, place), nil
+}
+
+func newGroup[T any](all []*Piece, about T, home *volume, place int) *Group[T] {
+	g := &Group[T]{Pieces: all, About: about, home: home, place: place}
+	for _, p := range all {
+		g.size += p.text.n
 	}
-	return b.set, nil
+	g.used = map[*volume]int64{home: g.recordSize()}
+	countText(g.used, all)
+	return g
 }
 
 // read reads a piece of the earlier set into b.blocks and b.text.
-func (b *Builder) read(p *Piece) (err error) {
+func (b *Builder[T]) read(p *Piece) (err error) {
 	b.blocks, err = p.appendBlocks(b.blocks[:0])
 	if err != nil || b.volume.text == nil {
 		return err
@@ -154,7 +235,7 @@ func (b *Builder) read(p *Piece) (err error) {
 }
 
 // deflate puts the blocks of a text into b.blocks.
-func (b *Builder) deflate(text []byte) (err error) {
+func (b *Builder[T]) deflate(text []byte) (err error) {
 	if n := len(text); n < minDeflated { // a stored block: RFC 1951 section 3.2.4
 		b.blocks = append(b.blocks[:0], 0, byte(n), byte(n>>8), byte(^n), byte(^n>>8))
 		b.blocks = append(b.blocks, text...)
@@ -175,12 +256,11 @@ func (b *Builder) deflate(text []byte) (err error) {
 	return err
 }
 
-// store writes b.blocks and their text to the new volume, and puts a piece there.
-func (b *Builder) store(p *Piece, text []byte) error {
+// store writes b.blocks and their text to the new volume, and returns a piece as it lies there.
+func (b *Builder[T]) store(p Piece, text []byte) (*Piece, error) {
 	v := b.volume
 	p.volume, p.isTextWhole = v, nil
 	p.deflated = span{v.deflated.Len(), int64(len(b.blocks))}
-	b.written += p.text.n
 	if b.failed == nil {
 		_, b.failed = v.deflated.Write(b.blocks)
 	}
@@ -191,5 +271,5 @@ func (b *Builder) store(p *Piece, text []byte) error {
 			v.text = nil
 		}
 	}
-	return b.failed
+	return &p, b.failed
 }

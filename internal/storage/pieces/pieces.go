@@ -1,8 +1,9 @@
 // Package pieces keeps a large text on disk in pieces that are compressed one by one, and joins any choice of them.
 //
 // It promises that a choice is one gzip member with the right checksum, that joining neither reads nor copies a piece,
-// that a piece which the next version of the text has too is not compressed again and mostly stays where it is, and
-// that no damaged byte of a saved version is passed on.
+// that a piece which the next version of the text has too is not compressed again and mostly stays where it is, that a
+// group of pieces which stays costs the next version no more than one piece, and that no damaged byte of a saved
+// version is passed on.
 package pieces
 
 import (
@@ -29,17 +30,35 @@ func KeyOf(text []byte) Key {
 }
 
 // A Set has the pieces of one version of a text. It never changes once it is built.
-type Set struct {
+type Set[T any] struct {
+	Groups []*Group[T]
+
 	disk    spill.Disk
 	volumes []*volume
-	byKey   map[Key]*Piece
 }
 
-// Piece returns the piece of a key, or nil.
-func (s *Set) Piece(key Key) *Piece { return s.byKey[key] }
+// A Group is some pieces that the next version can keep as a whole. It never changes.
+type Group[T any] struct {
+	Pieces []*Piece
+	About  T // what the owner knows about them. Its exported fields are saved
+
+	// [Builder.Finish] sets these.
+	size  int64             // of the text
+	home  *volume           // has its record
+	place int               // among the records there
+	used  map[*volume]int64 // bytes of text, and about those of the record
+}
+
+// recordSize returns about how many bytes describe the group on disk.
+func (g *Group[T]) recordSize() int64 { return 100 * int64(1+len(g.Pieces)) }
+
+// IsSound reports whether the disk seems to have all pieces as they were written.
+func (s *Set[T]) IsSound() bool {
+	return !slices.ContainsFunc(s.volumes, func(v *volume) bool { return !v.isSound() })
+}
 
 // HasFailed reports whether a read of one of its pieces has. The next set makes anew what is lost.
-func (s *Set) HasFailed() bool {
+func (s *Set[T]) HasFailed() bool {
 	return slices.ContainsFunc(s.volumes, func(v *volume) bool {
 		return v.damaged.Load() || v.deflated.HasFailed() || v.text != nil && v.text.HasFailed()
 	})
@@ -52,6 +71,9 @@ type volume struct {
 	text     *spill.Spool // nil: the disk had no room for it, so readers decompress
 	deflated *spill.Spool
 	damaged  atomic.Bool
+
+	records    span // of the groups that the builder has made. They follow the blocks
+	recordsCRC uint32
 }
 
 // isSound reports whether the next version may leave pieces in the volume.
@@ -111,12 +133,17 @@ var errDamaged = errors.New("a piece of the EPG is damaged")
 
 // appendBlocks appends the blocks of the piece, and checks them.
 func (p *Piece) appendBlocks(dst []byte) ([]byte, error) {
-	all, err := appendFrom(dst, p.volume.deflated, p.deflated)
-	if err == nil && crc32.ChecksumIEEE(all[len(dst):]) != p.blocksCRC {
+	return p.volume.appendChecked(dst, p.deflated, p.blocksCRC)
+}
+
+// appendChecked appends a part of the file with the blocks, which must have a checksum.
+func (v *volume) appendChecked(dst []byte, s span, sum uint32) ([]byte, error) {
+	all, err := appendFrom(dst, v.deflated, s)
+	if err == nil && crc32.ChecksumIEEE(all[len(dst):]) != sum {
 		err = errDamaged
 	}
 	if err != nil {
-		p.volume.damaged.Store(true)
+		v.damaged.Store(true)
 	}
 	return all, err
 }

@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"weak"
@@ -16,18 +17,41 @@ import (
 	"weir/internal/storage/spill"
 )
 
-// addAll finishes a builder with some texts.
-func addAll(t *testing.T, b *Builder, texts [][]byte) (all []*Piece) {
+// perGroup is how many pieces each group of a test has.
+const perGroup = 10
+
+// addAll finishes a builder with some texts. It keeps the earlier groups that have the same ones.
+func addAll(t *testing.T, b *Builder[int], texts [][]byte) (*Set[int], []*Piece) {
 	t.Helper()
-	for _, text := range texts {
-		p, err := b.Add(KeyOf(text), func() ([]byte, error) { return text, nil })
-		if err != nil {
-			t.Fatal(err)
+	var groups []*Group[int]
+	for some := range slices.Chunk(texts, perGroup) {
+		i := len(groups)
+		groups = append(groups, &Group[int]{About: i})
+		hasText := func(p *Piece, text []byte) bool { return p.key == KeyOf(text) && p.hasText() }
+		if earlier := b.earlier.Groups; i < len(earlier) && slices.EqualFunc(earlier[i].Pieces, some, hasText) {
+			groups[i] = earlier[i]
+			b.Keep(earlier[i])
 		}
-		all = append(all, p)
 	}
-	if _, err := b.Finish(); err != nil {
+	for i, text := range texts {
+		if g := groups[i/perGroup]; !b.kept[g] {
+			p, err := b.AddText(text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			g.Pieces = append(g.Pieces, p)
+		}
+	}
+	set, err := b.Finish(groups)
+	if err != nil {
 		t.Fatal(err)
+	}
+	return set, piecesOf(set)
+}
+
+func piecesOf(s *Set[int]) (all []*Piece) {
+	for _, g := range s.Groups {
+		all = append(all, g.Pieces...)
 	}
 	return all
 }
@@ -66,9 +90,8 @@ func TestAnyChoiceOfPiecesIsOneGzipMember(t *testing.T) {
 		}
 		texts = append(texts, words[:n], noise)
 	}
-	first := NewBuilder(spill.Disk{Dir: t.TempDir()}, nil)
-	addAll(t, first, texts[:12])
-	all := addAll(t, NewBuilder(spill.Disk{Dir: t.TempDir()}, first.set), texts)
+	first, _ := addAll(t, NewBuilder[int](spill.Disk{Dir: t.TempDir()}, nil), texts[:12])
+	_, all := addAll(t, NewBuilder(spill.Disk{Dir: t.TempDir()}, first), texts)
 	for round := range 20 {
 		var chosen []*Piece
 		var want []byte
@@ -96,15 +119,15 @@ func TestAnyChoiceOfPiecesIsOneGzipMember(t *testing.T) {
 func TestOnlyNewPiecesAreCompressed(t *testing.T) {
 	line := func(s string) []byte { return []byte(strings.Repeat(s, 1000)) }
 	disk := spill.Disk{Dir: t.TempDir()}
-	first := NewBuilder(disk, nil)
-	before := addAll(t, first, [][]byte{line("a"), line("b"), line("c")})
+	first, before := addAll(t, NewBuilder[int](disk, nil), [][]byte{line("a"), line("b"), line("c")})
 	texts := [][]byte{line("a"), line("d"), line("c")}
-	second := NewBuilder(disk, first.set)
-	after := addAll(t, second, texts)
+	second := NewBuilder(disk, first)
+	_, after := addAll(t, second, texts)
+	_, anew := addAll(t, NewBuilder[int](disk, nil), texts)
 	if second.Compressed != 1000 || second.Reused != 2000 {
 		t.Errorf("%d bytes were compressed and %d reused, want 1000 and 2000", second.Compressed, second.Reused)
 	}
-	if Digest(after) == Digest(before) || Digest(after) != Digest(addAll(t, NewBuilder(disk, nil), texts)) {
+	if Digest(after) == Digest(before) || Digest(after) != Digest(anew) {
 		t.Error("the digest does not follow the text")
 	}
 }
@@ -114,13 +137,10 @@ func TestAVersionLastsAsLongAsItsReaders(t *testing.T) {
 	tier.LongIfRaced(t)
 	disk, noise := spill.Disk{Dir: t.TempDir()}, make([]byte, 3<<20)
 	rand.NewChaCha8([32]byte{}).Read(noise)
-	first := NewBuilder(disk, nil)
-	all := addAll(t, first, [][]byte{noise[:1<<20], noise[1<<20:]})
+	first, all := addAll(t, NewBuilder[int](disk, nil), [][]byte{noise[:1<<20], noise[1<<20:]})
 	gzipped, plain := Gzip(all), Text(all)
-	files := []weak.Pointer[spill.Spool]{weak.Make(first.volume.text), weak.Make(first.volume.deflated)}
-	second := NewBuilder(disk, first.set)
-	addAll(t, second, [][]byte{noise[:1<<20]})
-	next := second.set
+	files := []weak.Pointer[spill.Spool]{weak.Make(first.volumes[0].text), weak.Make(first.volumes[0].deflated)}
+	next, _ := addAll(t, NewBuilder(disk, first), [][]byte{noise[:1<<20]})
 	runtime.GC()
 	text, err := io.ReadAll(plain)
 	if err != nil || !bytes.Equal(text, noise) || !bytes.Equal(firstMember(t, gzipped), noise) {
@@ -140,15 +160,14 @@ func TestWithoutRoomOnDiskOnlyTheBlocksAreKept(t *testing.T) {
 	for i := range 70 {
 		texts = append(texts, bytes.Repeat(fmt.Appendf(nil, "%7d\n", i), 32<<10))
 	}
-	full := NewBuilder(spill.Disk{Dir: t.TempDir(), KeepFree: math.MaxInt64}, nil)
-	inMemory := addAll(t, full, texts)
-	if full.volume.text != nil {
+	full, inMemory := addAll(t, NewBuilder[int](spill.Disk{Dir: t.TempDir(), KeepFree: math.MaxInt64}, nil), texts)
+	if full.volumes[0].text != nil {
 		t.Error("the text is kept in memory")
 	}
-	onDisk := addAll(t, NewBuilder(spill.Disk{Dir: t.TempDir()}, full.set), texts[:3])
-	for _, all := range [][]*Piece{inMemory[:3], onDisk} {
+	_, onDisk := addAll(t, NewBuilder(spill.Disk{Dir: t.TempDir()}, full), texts[:perGroup])
+	for _, all := range [][]*Piece{inMemory[:perGroup], onDisk} {
 		got, err := io.ReadAll(Text(all))
-		if err != nil || !bytes.Equal(got, bytes.Join(texts[:3], nil)) {
+		if err != nil || !bytes.Equal(got, bytes.Join(texts[:perGroup], nil)) {
 			t.Errorf("the %d bytes of text differ: %v", len(got), err)
 		}
 	}

@@ -1,6 +1,9 @@
 package pieces
 
 import (
+	"bytes"
+	"cmp"
+	"encoding/gob"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -15,88 +18,143 @@ import (
 	"weir/internal/storage/spill"
 )
 
-// A saved set is a directory with an index, and two files for each volume.
+// A saved set is a directory with an index, and two files for each volume. The index only says where the records of the
+// groups are, so that a version writes those of its new groups alone.
 const (
 	indexFile    = "index"
 	textSuffix   = ".text"
 	blocksSuffix = ".deflate"
 )
 
-type index[T any] struct {
+type index[A any] struct {
 	Volumes []savedVolume
-	Pieces  []savedPiece
-	About   T
+	Places  []savedPlace // of the groups' records
+	About   A
 }
 
 type savedVolume struct {
-	Name    string
-	HasText bool
+	Name       string
+	HasText    bool
+	Records    [2]int64 // the offset and the length
+	RecordsCRC uint32
+}
+
+type savedPlace struct {
+	Volume string
+	Place  int
+}
+
+type record[T any] struct {
+	Pieces []savedPiece
+	About  T
 }
 
 type savedPiece struct {
-	Volume             int
-	Key, Digest        Key
+	Volume             string
+	Key, Digest        []byte   // gob is many times slower with arrays
 	Text, Blocks       [2]int64 // the offset and the length
 	TextCRC, BlocksCRC uint32
 }
 
+// writeRecords ends a volume with what describes some groups.
+func writeRecords[T any](v *volume, groups []*Group[T]) error {
+	records := make([]record[T], len(groups))
+	for i, g := range groups {
+		records[i] = record[T]{make([]savedPiece, len(g.Pieces)), g.About}
+		for j, p := range g.Pieces {
+			records[i].Pieces[j] = savedPiece{Volume: p.volume.name, Key: p.key[:], Digest: p.digest[:], TextCRC: p.crc, BlocksCRC: p.blocksCRC,
+				Text: [2]int64{p.text.off, p.text.n}, Blocks: [2]int64{p.deflated.off, p.deflated.n}}
+		}
+	}
+	var text bytes.Buffer
+	if err := gob.NewEncoder(&text).Encode(records); err != nil {
+		return fmt.Errorf("encode the records of the EPG: %w", err)
+	}
+	v.records, v.recordsCRC = span{v.deflated.Len(), int64(text.Len())}, crc32.ChecksumIEEE(text.Bytes())
+	_, err := v.deflated.Write(text.Bytes())
+	return err
+}
+
+func readRecords[T any](v *volume) (records []record[T], _ error) {
+	text, err := v.appendChecked(nil, v.records, v.recordsCRC)
+	if err == nil {
+		err = gob.NewDecoder(bytes.NewReader(text)).Decode(&records)
+	}
+	return records, err
+}
+
 // Save makes a set of [NewSavingBuilder] the one that [Load] returns, with what its owner knows about it. It writes only
 // the index and the rest of the new volume. After an error the directory has no set.
-func Save[T any](s *Set, about T) error {
-	x, places := index[T]{About: about}, map[*volume]int{}
-	for i, v := range s.volumes {
+func Save[T, A any](s *Set[T], about A) error {
+	x := index[A]{About: about}
+	for _, v := range s.volumes {
 		if err := v.sync(); err != nil {
-			return errors.Join(err, Forget(s.disk))
+			return errors.Join(err, forget(s.disk, nil))
 		}
-		places[v] = i
-		x.Volumes = append(x.Volumes, savedVolume{v.name, v.text != nil})
+		x.Volumes = append(x.Volumes, savedVolume{v.name, v.text != nil, [2]int64{v.records.off, v.records.n}, v.recordsCRC})
 	}
-	for _, p := range s.byKey {
-		x.Pieces = append(x.Pieces, savedPiece{Volume: places[p.volume], Key: p.key, Digest: p.digest, TextCRC: p.crc, BlocksCRC: p.blocksCRC,
-			Text: [2]int64{p.text.off, p.text.n}, Blocks: [2]int64{p.deflated.off, p.deflated.n}})
+	for _, g := range s.Groups {
+		x.Places = append(x.Places, savedPlace{g.home.name, g.place})
 	}
 	if err := s.disk.Save(indexFile, x); err != nil {
-		return errors.Join(err, Forget(s.disk))
+		return errors.Join(err, forget(s.disk, nil))
 	}
 	return removeVolumes(s.disk, s.volumes)
 }
 
 // Load returns the set that was last saved in a directory, or nil if there is none. It checks all blocks, and returns an
 // error if any is damaged. The text of a piece is several times as long, and is checked at its first use.
-func Load[T any](disk spill.Disk) (_ *Set, about T, _ error) {
-	var x index[T]
+func Load[T, A any](disk spill.Disk) (_ *Set[T], about A, _ error) {
+	var x index[A]
 	if err := disk.Load(indexFile, &x); errors.Is(err, fs.ErrNotExist) {
 		return nil, about, nil
 	} else if err != nil {
 		return nil, about, err
 	}
-	s := &Set{disk: disk, byKey: make(map[Key]*Piece, len(x.Pieces))}
+	s, volumes, records := &Set[T]{disk: disk}, map[string]*volume{}, map[string][]record[T]{}
 	for _, saved := range x.Volumes {
 		v, err := openVolume(disk, saved)
+		if err == nil {
+			records[v.name], err = readRecords[T](v)
+		}
 		if err != nil {
-			return nil, about, err
+			return nil, about, fmt.Errorf("read %s: %w", filepath.Join(disk.Dir, saved.Name+blocksSuffix), err)
 		}
-		s.volumes = append(s.volumes, v)
+		s.volumes, volumes[v.name] = append(s.volumes, v), v
 	}
-	slices.SortFunc(x.Pieces, func(a, b savedPiece) int { return int(a.Blocks[0] - b.Blocks[0]) }) // so that the disk reads ahead
 	squares := crc.NewSquares()
-	var blocks []byte
-	for _, saved := range x.Pieces {
-		p := &Piece{volume: s.volumes[saved.Volume], key: saved.Key, digest: saved.Digest, crc: saved.TextCRC, blocksCRC: saved.BlocksCRC,
-			text: span{saved.Text[0], saved.Text[1]}, deflated: span{saved.Blocks[0], saved.Blocks[1]}}
-		p.shift = squares.Power(8 * uint64(p.text.n))
-		p.isTextWhole = sync.OnceValue(p.checkText)
-		var err error
-		if blocks, err = p.appendBlocks(blocks[:0]); err != nil {
-			return nil, about, fmt.Errorf("read %s: %w", filepath.Join(disk.Dir, p.volume.deflated.Name), err)
+	var all []*Piece
+	for _, at := range x.Places {
+		r, first := records[at.Volume][at.Place], len(all)
+		for _, saved := range r.Pieces {
+			p := &Piece{volume: volumes[saved.Volume], key: Key(saved.Key), digest: Key(saved.Digest), crc: saved.TextCRC, blocksCRC: saved.BlocksCRC,
+				text: span{saved.Text[0], saved.Text[1]}, deflated: span{saved.Blocks[0], saved.Blocks[1]}}
+			p.shift = squares.Power(8 * uint64(p.text.n))
+			p.isTextWhole = sync.OnceValue(p.checkText)
+			all = append(all, p)
 		}
-		s.byKey[p.key] = p
+		s.Groups = append(s.Groups, newGroup(slices.Clone(all[first:]), r.About, volumes[at.Volume], at.Place))
+	}
+	if err := checkBlocks(disk, all); err != nil {
+		return nil, about, err
 	}
 	return s, x.About, nil
 }
 
+// checkBlocks returns an error if those of a piece are damaged. It sorts the pieces, so that the disk reads ahead.
+func checkBlocks(disk spill.Disk, all []*Piece) (err error) {
+	slices.SortFunc(all, func(a, b *Piece) int { return cmp.Compare(a.deflated.off, b.deflated.off) })
+	var blocks []byte
+	for _, p := range all {
+		if blocks, err = p.appendBlocks(blocks[:0]); err != nil {
+			return fmt.Errorf("read %s: %w", filepath.Join(disk.Dir, p.volume.deflated.Name), err)
+		}
+	}
+	return nil
+}
+
 func openVolume(disk spill.Disk, saved savedVolume) (v *volume, err error) {
-	v = &volume{name: saved.Name}
+	v = &volume{name: saved.Name, records: span{saved.Records[0], saved.Records[1]}, recordsCRC: saved.RecordsCRC}
 	if saved.HasText {
 		v.text, _ = disk.Open(saved.Name + textSuffix) // without it readers decompress, and the next version has it again
 	}
@@ -110,13 +168,16 @@ func (p *Piece) checkText() bool {
 	return err == nil && crc32.ChecksumIEEE(text) == p.crc
 }
 
-// Forget removes the saved set of a directory. Its pieces can still be read.
-func Forget(disk spill.Disk) error {
+// Forget is [Save] for a set that is not worth saving: afterwards its directory has none.
+func Forget[T any](s *Set[T]) error { return forget(s.disk, s.volumes) }
+
+// forget removes the index, and the files of all volumes but some.
+func forget(disk spill.Disk, kept []*volume) error {
 	err := os.Remove(filepath.Join(disk.Dir, indexFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return removeVolumes(disk, nil)
+	return removeVolumes(disk, kept)
 }
 
 // removeVolumes removes the files of all volumes but some. Those that are open can still be read.

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"weir/internal/storage/spill"
@@ -18,30 +20,26 @@ func manyTexts(n int) (all [][]byte) {
 	return all
 }
 
-func save(t *testing.T, disk spill.Disk, earlier *Set, texts [][]byte) *Builder {
+func save(t *testing.T, disk spill.Disk, earlier *Set[int], texts [][]byte) *Set[int] {
 	t.Helper()
-	b := NewSavingBuilder(disk, earlier)
-	var keys []Key
-	for _, p := range addAll(t, b, texts) {
-		keys = append(keys, p.Key())
-	}
-	if err := Save(b.set, keys); err != nil {
+	set, _ := addAll(t, NewSavingBuilder(disk, earlier), texts)
+	if err := Save(set, "about"); err != nil {
 		t.Fatal(err)
 	}
-	return b
+	return set
 }
 
 // load returns the saved set, and checks both its forms.
-func load(t *testing.T, disk spill.Disk, texts [][]byte) (*Set, error) {
+func load(t *testing.T, disk spill.Disk, texts [][]byte) (*Set[int], error) {
 	t.Helper()
-	set, keys, err := Load[[]Key](disk)
+	set, about, err := Load[int, string](disk)
 	if set == nil {
 		return nil, err
 	}
-	var all []*Piece
-	for _, key := range keys {
-		all = append(all, set.Piece(key))
+	if last := len(set.Groups) - 1; about != "about" || set.Groups[last].About != last {
+		t.Errorf("the owner gets %q and %d", about, set.Groups[last].About)
 	}
+	all := piecesOf(set)
 	want := bytes.Join(texts, nil)
 	if got, err := io.ReadAll(Text(all)); err != nil || !bytes.Equal(got, want) || !bytes.Equal(firstMember(t, Gzip(all)), want) {
 		t.Fatalf("the saved text differs: %v", err)
@@ -52,13 +50,13 @@ func load(t *testing.T, disk spill.Disk, texts [][]byte) (*Set, error) {
 // Edits, also across restarts, cost what they change, and leave neither many files nor much dead text.
 func TestWhatIsWrittenFollowsTheChanges(t *testing.T) {
 	disk, texts := spill.Disk{Dir: t.TempDir()}, manyTexts(1000)
-	set, size := save(t, disk, nil, texts).set, int64(len(texts[0]))
+	set, size := save(t, disk, nil, texts), int64(len(texts[0]))
 	var written int64
 	const edits = 20
 	for i := range edits {
 		texts[i] = bytes.ReplaceAll(texts[i], []byte(" "), []byte("-"))
-		b := save(t, disk, set, texts)
-		set, written = b.set, written+b.written
+		set = save(t, disk, set, texts)
+		written += set.volumes[len(set.volumes)-1].text.Len()
 		if i == edits/2 {
 			set, _ = load(t, disk, texts)
 		}
@@ -67,13 +65,38 @@ func TestWhatIsWrittenFollowsTheChanges(t *testing.T) {
 	if written > 5*edits*size || len(files) > 9 {
 		t.Errorf("%d edits have written %d pieces, and left %d files", edits, written/size, len(files))
 	}
-	set = save(t, disk, set, texts[:300]).set
+	set = save(t, disk, set, texts[:300])
 	var kept int64
 	for _, v := range set.volumes {
 		kept += v.text.Len()
 	}
 	if again, err := load(t, disk, texts[:300]); again == nil || kept > 2*300*size {
 		t.Errorf("300 pieces take the room of %d: %v", kept/size, err)
+	}
+}
+
+// A node may be killed after any edit, also before it has saved that, and finds the last version that it has saved.
+func TestEachSavedVersionIsLoaded(t *testing.T) {
+	random, disk, texts := rand.New(rand.NewPCG(3, 4)), spill.Disk{Dir: t.TempDir()}, manyTexts(200)
+	set := save(t, disk, nil, texts)
+	for round := range 40 {
+		next := slices.Clone(texts[:len(texts)-random.IntN(3)])
+		for range random.IntN(4) {
+			next[random.IntN(len(next))] = bytes.Repeat(fmt.Appendf(nil, "%d\n", random.Int()), random.IntN(500))
+		}
+		isKilled := random.IntN(4) == 0
+		if isKilled {
+			addAll(t, NewSavingBuilder(disk, set), next)
+		} else {
+			set, texts = save(t, disk, set, next), next
+		}
+		loaded, err := load(t, disk, texts)
+		if loaded == nil {
+			t.Fatalf("round %d: %v", round, err)
+		}
+		if isKilled {
+			set = loaded
+		}
 	}
 }
 
@@ -107,7 +130,7 @@ func TestADamagedSetIsMadeAnew(t *testing.T) {
 			if set == nil {
 				t.Fatalf("%s of %s: the next set is not loaded: %v", how, suffix, err)
 			}
-			for _, p := range set.byKey {
+			for _, p := range piecesOf(set) {
 				if !p.hasText() {
 					t.Fatalf("%s of %s: the next set lacks a text", how, suffix)
 				}
@@ -120,16 +143,13 @@ func TestADamagedSetIsMadeAnew(t *testing.T) {
 func TestOnlyTheTextThatIsReadIsChecked(t *testing.T) {
 	disk := spill.Disk{Dir: t.TempDir()}
 	save(t, disk, nil, manyTexts(100))
-	set, keys, err := Load[[]Key](disk)
+	set, _, err := Load[int, string](disk)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var all []*Piece
-	checks := 0
-	for _, key := range keys {
-		p := set.Piece(key)
+	all, checks := piecesOf(set), 0
+	for _, p := range all {
 		p.isTextWhole = func() bool { checks++; return p.checkText() }
-		all = append(all, p)
 	}
 	if _, err := Text(all).Read(make([]byte, 10)); err != nil || checks != 1 {
 		t.Errorf("the first bytes take %d checks: %v", checks, err)
