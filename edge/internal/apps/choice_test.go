@@ -79,6 +79,20 @@ func TestAnUndoneChangeOpensNothing(t *testing.T) {
 	}
 }
 
+// At another route than the default one, a title's rights can change while its piece stays.
+func TestForeignRightsAreTestedForEachLineup(t *testing.T) {
+	c, r := lineuptest.New(1, 400), newEdge(t)
+	r.opts.ForeignRights = true
+	for range 2 {
+		c.Edit(c.Lineup.Channels[0], func(e *lineup.Entry) { e.Title += "x" })
+		r.asked = 0
+		r.text(r.listFor(c, c.Lineup, "all", "get.php", "gzip"))
+		if r.asked != 800 {
+			t.Errorf("%d of 800 titles were tested", r.asked)
+		}
+	}
+}
+
 // costOfEdits returns the allocations and the checks of rights for all lists after one edit of a channel or a video.
 func costOfEdits(t *testing.T, size int, actions []string, titles func(*lineup.Lineup) []*lineup.Entry) (allocations, checks int) {
 	const edits = 10

@@ -167,7 +167,7 @@ func (s *Server) documentFor(ctx context.Context, req *web.Request, op *operatio
 	if err != nil {
 		return nil, err
 	}
-	key := fmt.Sprintln(op.ID, q.Encode(), l.Version, x.version, g.version.Tag, time.Now().Unix()/shareFor, viewer.Reach)
+	key := fmt.Sprintln(op.ID, q.Encode(), l.Version, x.of.Version, g.version.Tag, time.Now().Unix()/shareFor, viewer.Reach)
 	return s.shared(ctx, key, func() (*document, error) {
 		v, err := s.viewOf(ctx, l, x, g, viewer)
 		if err != nil {

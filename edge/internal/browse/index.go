@@ -12,9 +12,8 @@ import (
 
 // An index is a lineup as all viewers browse it. It never changes.
 type index struct {
-	version         string // of the lineup
-	serial          int    // tells it from an earlier index of that version, whose slots differ
-	programmeImages bool   // the origins serve them
+	of     *lineup.Lineup
+	serial int // tells it from an earlier index of the same version, whose slots differ
 
 	items    []*item // in the catalogue's order; a series follows its first episode
 	channels []*item // by number
@@ -38,7 +37,7 @@ type index struct {
 // pointers, and sorts only the others.
 func newIndex(l *lineup.Lineup, earlier *index) *index {
 	earlier = cmp.Or(earlier, &index{})
-	x := &index{version: l.Version, serial: earlier.serial + 1, programmeImages: l.ProgrammeImages}
+	x := &index{of: l, serial: earlier.serial + 1}
 	x.list(l, earlier)
 	x.place(len(earlier.slots))
 	gone, added := x.changesSince(earlier)

@@ -60,6 +60,25 @@ func TestResponsesAfterChangesAreThoseOfANewEdge(t *testing.T) {
 	})
 }
 
+// A request with the lineup that has just been replaced gets the new rights. Those must not outlast an undo.
+func TestAnUndoneChangeOpensNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := lineuptest.New(1, 200)
+		r, e := rigOf(t, c), c.Lineup.Channels[0]
+		mark := func(adult bool) { c.Edit(e, func(e *lineup.Entry) { e.Adult = adult }) }
+		mark(true)
+		present := r.server.opts.Source
+		r.server.opts.Source = catalogueSource{present, new(*c)}
+		mark(false)
+		r.get("child", "home")
+		mark(true)
+		r.server.opts.Source = present
+		if got := r.get("child", "title?id=live/"+e.Name()); got != "no_such_title" {
+			t.Errorf("a child gets a channel for adults: %.100s", got)
+		}
+	})
+}
+
 func TestAChangeCostsItsPiece(t *testing.T) {
 	const edits = 10
 	costOf := func(size int) (allocations, checks int) {

@@ -37,7 +37,7 @@ func (x *indexer) of(ctx context.Context, l *lineup.Lineup) (*index, error) {
 func (x *indexer) start(l *lineup.Lineup) (done <-chan struct{}, late <-chan time.Time) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.latest != nil && x.latest.version == l.Version {
+	if x.latest != nil && x.latest.of == l {
 		return nil, nil
 	}
 	if x.done == nil {

@@ -107,7 +107,7 @@ func (v *view) addContent(p *viewerapi.Programme, channel *item, s slot) {
 	if c.categories != 0 {
 		p.Categories = strings.Split(texts.of(c.categories), listSeparator)
 	}
-	if v.programmeImages && c.image != (lineup.ImageDigest{}) {
+	if v.of.ProgrammeImages && c.image != (lineup.ImageDigest{}) {
 		p.Image = lineup.ProgrammeImage{Channel: lineup.ChannelSum(channel.name), At: s.start, Digest: c.image}.Path()
 	}
 }

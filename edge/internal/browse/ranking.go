@@ -10,7 +10,7 @@ import (
 
 // A ranking says how much the items of an index are watched. It never changes.
 type ranking struct {
-	of                            *index
+	ranked                        *index
 	totals                        int       // the version of what was watched
 	hours                         []float64 // by slot, for channels and works
 	popularChannels, popularWorks []*item   // all of them, the most watched first
@@ -24,16 +24,16 @@ func (s *Server) loadWatched(context.Context, map[string]float64) (map[string]fl
 // items that are new.
 func newRanking(x *index, watched map[string]float64, totals int, earlier *ranking) *ranking {
 	if earlier == nil || earlier.totals != totals {
-		earlier = &ranking{of: &index{}}
+		earlier = &ranking{ranked: &index{}}
 	}
-	r := &ranking{of: x, totals: totals, hours: make([]float64, len(x.slots))}
+	r := &ranking{ranked: x, totals: totals, hours: make([]float64, len(x.slots))}
 	copy(r.hours, earlier.hours)
-	gone, added := x.changesSince(earlier.of)
+	gone, added := x.changesSince(earlier.ranked)
 	for _, it := range added {
 		r.hours[it.slot] = hoursOf(it, watched)
 	}
 	patch := func(sorted []*item, has func(*item) bool) []*item {
-		return x.with(earlier.of.without(sorted, only(gone, has), earlier.compare), only(added, has), r.compare)
+		return x.with(earlier.ranked.without(sorted, only(gone, has), earlier.compare), only(added, has), r.compare)
 	}
 	r.popularChannels = patch(earlier.popularChannels, isChannel)
 	r.popularWorks = patch(earlier.popularWorks, isWork)

@@ -56,7 +56,7 @@ func (s *Server) viewOf(ctx context.Context, l *lineup.Lineup, x *index, g guide
 
 // testOf returns a test of whether the viewer's lists have the nth entry of an index.
 func (s *Server) testOf(ctx context.Context, l *lineup.Lineup, x *index, viewer *apps.Viewer) (func(n int, e *lineup.Entry) bool, error) {
-	if x.version != l.Version {
+	if x.of != l {
 		return func(_ int, e *lineup.Entry) bool { return viewer.Lists(e) }, nil
 	}
 	listed, err := s.opts.Source.Listed(ctx, l, viewer)
