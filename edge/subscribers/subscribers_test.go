@@ -168,7 +168,7 @@ func TestGroupsAndSeriesFollowTheLineup(t *testing.T) {
 		with := func(group string) {
 			var err error
 			if current, err = lineup.Parse([]byte(`{"groups":[{"name":"Éire"},{"name":"Sport"}],"series":[{"name":"Tears"}],
-				"channels":[{"dir":"/live/news/","id":1,"groups":["` + group + `"]}],
+				"channels":[{"dir":"/live/news/","id":1,"groups":["`+group+`"]}],
 				"videos":[{"dir":"/vod/e1/","id":2,"series":"Tears"},{"dir":"/vod/sintel/","id":3}]}`), nil); err != nil {
 				t.Fatal(err)
 			}

@@ -23,6 +23,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/internal/base/synctest"
+	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
 )
 
@@ -332,10 +333,10 @@ $/vod/e/ts.m3u8
 	}
 	f("http://origin:8080")
 	for i := range 20 {
-		_, err := r.listedView().respond(&web.Request{Method: "GET", Path: listPath, Host: fmt.Sprint("host", i)}, "m3u")
+		_, err := r.listedView().respond(&web.Request{Method: "GET", Path: listPath, Host: fmt.Sprint("host", i), Header: web.NewHeader("Accept-Encoding", "gzip")}, "m3u")
 		r.must(err)
 	}
-	same(t, len(r.listedView().documents), maxHosts)
+	same(t, len(r.listedView().template().gzipped), maxHosts)
 	_, err := r.listedView().respond(&web.Request{Method: "GET", Path: listPath, Host: `a" b`}, "m3u")
 	same(t, web.StatusOf(err), 400)
 	r.change(func(c *Contents) { c.URL = "https://tv.example/" })
@@ -361,7 +362,7 @@ func TestNewHostsCostNoRendering(t *testing.T) {
 	if allocs := testing.AllocsPerRun(10, func() { ask() }); allocs > 100 {
 		t.Errorf("a new host costs %v allocations: the list of 300 films was rendered", allocs)
 	}
-	same(t, v.documents["http://host1"+listPath] != nil, true)
+	same(t, v.template().gzipped["http://host1"] != nil, true)
 	other, resp := ask(), ask()
 	want := v.m3u(fmt.Sprint("http://host", n))
 	same(t, resp.Get("ETag") != other.Get("ETag"), true)
@@ -374,6 +375,19 @@ func TestNewHostsCostNoRendering(t *testing.T) {
 			t.Fatalf("at %d: %q", off, part)
 		}
 	}
+}
+
+// m3u renders the whole list at once.
+func (v *view) m3u(base string) []byte {
+	m := &lineup.M3U{Base: base}
+	m.Head()
+	for _, c := range v.all.channels {
+		m.Add(c.inList())
+	}
+	for _, f := range v.all.films {
+		m.Add(f.inList())
+	}
+	return m.Bytes()
 }
 
 // Whatever a title says, it adds no line, attribute or element.

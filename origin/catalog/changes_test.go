@@ -149,6 +149,9 @@ func TestPatchedListsAreThoseOfANewCatalogue(t *testing.T) {
 						t.Errorf("%d titles, step %d: %s has\n%s\nwant\n%s", titles, step, path, got, want)
 					}
 				}
+				if got, want := s.listOfEdge(), string(s.listedView().m3u("")); got != want {
+					t.Errorf("%d titles, step %d: an edge writes\n%s\nwant\n%s", titles, step, got, want)
+				}
 				forOperators := func(r *rig) []any {
 					byName, _ := r.Films(true)
 					newest, _ := r.Films(false)
@@ -161,6 +164,19 @@ func TestPatchedListsAreThoseOfANewCatalogue(t *testing.T) {
 			}
 		})
 	}
+}
+
+// listOfEdge returns the M3U list that an edge writes from the lineup.
+func (s *service) listOfEdge() string {
+	_, text := s.get(lineup.AllPath)
+	l, err := lineup.Parse([]byte(text), nil)
+	s.must(err)
+	var m lineup.M3U
+	m.Head()
+	for _, e := range slices.Concat(l.Channels, l.Videos) {
+		m.Add(e)
+	}
+	return m.String()
 }
 
 // largeService returns one with so many channels and videos, and a function that makes a change of each usual kind.
@@ -183,6 +199,7 @@ func largeService(t testing.TB, titles int) (changeEach func(round int)) {
 			}
 		}
 		known = l.PiecesByHash()
+		s.get(listPath, "Accept-Encoding", "gzip")
 		s.FindImage(lineup.ImagePath("http://a.example/1.png"))
 	}
 	follow()

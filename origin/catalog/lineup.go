@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"slices"
 	"time"
 
 	"weir/internal/protocol/lineup"
@@ -19,7 +20,7 @@ func (w *pieceWriter) channelPiece(all []*channel) channelPiece {
 	for _, c := range all {
 		e := &lineup.Entry{Dir: "/live/" + c.Name + "/", ID: c.StreamID, Title: c.Title, Description: c.Description, Image: c.Image,
 			Groups: w.groups.of(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second), Steady: true, TS: true}
-		e.SubNumber, e.Radio = c.SubNumber, c.Radio
+		e.SubNumber, e.Radio, e.Tags = c.SubNumber, c.Radio, ownSpelling(c.Tags, e.Groups)
 		e.Tuner, e.Lowest = w.numbers.Get(c.Name), w.entries.get(qualityKey(c.Name)).Lowest
 		e.Backdrop, e.Featured = w.image(ImageRef{URL: c.Backdrop}), c.Featured
 		e.Recorded, e.Encrypted = w.recordedFrom[c.Name], w.encrypted.Of(e.Dir) != ""
@@ -30,6 +31,14 @@ func (w *pieceWriter) channelPiece(all []*channel) channelPiece {
 		p.Channels = append(p.Channels, e)
 	}
 	return channelPiece{p.Seal(w.earlier), clock}
+}
+
+// ownSpelling returns [lineup.Entry.Tags].
+func ownSpelling(tags, groups []string) []string {
+	if slices.Equal(tags, groups) {
+		return nil
+	}
+	return tags
 }
 
 func (w *pieceWriter) hiddenChannelPiece(all []*channel) channelPiece {
@@ -69,6 +78,10 @@ func (w *pieceWriter) filmPiece(all []*film) *lineup.Piece {
 		if f.series != nil {
 			e.Series, e.Former = f.series.name, w.former[f.series.slug]
 		}
+		if f.Series != e.Series {
+			e.OwnSeries = f.Series
+		}
+		e.Tags = ownSpelling(f.Tags, e.Groups)
 		p.Videos = append(p.Videos, e)
 	}
 	return p.Seal(w.earlier)

@@ -67,7 +67,7 @@ func (l *Listing) Check() error {
 		return api.About("tags", fmt.Errorf("allowed are up to %d tags of 1 to %d bytes", maxTags, maxTag))
 	case l.Number < 0 || l.Number > 999_999:
 		return api.About("number", errors.New("the number is not from 0 to 999999"))
-	case len(l.GuideID) > maxTag || l.GuideID != attributeText(l.GuideID):
+	case len(l.GuideID) > maxTag || l.GuideID != lineup.AttributeText(l.GuideID):
 		return api.About("guide_id", fmt.Errorf(`guide_id %.60q is not allowed: it has up to %d bytes, and no quote, comma, = or line break`, l.GuideID, maxTag))
 	case l.StreamID < 0 || l.StreamID >= lineup.FirstID:
 		return api.About("stream_id", fmt.Errorf("the stream_id is not from 0 to %d", lineup.FirstID-1))

@@ -2,101 +2,115 @@ package catalog
 
 import (
 	"bytes"
-	"math"
-	"path"
-	"regexp"
-	"strconv"
-	"strings"
+	"cmp"
+	"crypto/sha256"
+	"sync"
+	"time"
 
+	"weir/internal/base/ordered"
+	"weir/internal/format/m3u8/rewrite"
 	"weir/internal/protocol/lineup"
-	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 )
 
-// M3U has no escapes, so characters that would end a field are replaced by ones that look the same.
-var (
-	// Kodi takes the name from behind the last quote of a line. A player of HLS takes {$ for the start of a variable.
-	nameReplacer = strings.NewReplacer(`"`, "”", "{$", "{\uff04")
-	// VLC takes the name from behind the first comma of a line, also if that is within quotes.
-	attributeReplacer = strings.NewReplacer(",", "\u201a")
-	// Kodi reads a semicolon as the end of a group.
-	groupReplacer = strings.NewReplacer(";", "\u037e")
-	urlReplacer   = strings.NewReplacer(`"`, "%22", ",", "%2C", " ", "%20", "|", "%7C", "{$", "%7B$")
-	// Kodi finds an attribute, as media=, anywhere in a line.
-	attributeLike = regexp.MustCompile(`([A-Za-z-]{2})=`)
-)
+// hole stands for what the URLs of a list begin with. oneLine leaves none in a text.
+const hole = "\x00"
 
-func nameText(s string) string {
-	s = nameReplacer.Replace(oneLine(s))
-	if strings.Contains(s, "=") {
-		s = attributeLike.ReplaceAllString(s, "$1\uff1d")
+// respondWithList serves the M3U list.
+func (v *view) respondWithList(req *web.Request) (*web.Response, error) {
+	base, err := v.baseOf(req)
+	if err != nil {
+		return nil, err
 	}
-	return s
-}
-
-func attributeText(s string) string { return attributeReplacer.Replace(nameText(s)) }
-
-// An m3u is a list that is being written.
-type m3u struct {
-	bytes.Buffer
-	base string // what a path is appended to
-}
-
-// m3u renders the list of channels and videos, with two lines for each.
-func (v *view) m3u(base string) []byte {
-	m := &m3u{base: base}
-	m.WriteString("#EXTM3U")
-	m.attribute("url-tvg", base+guidePath)
-	m.attribute("x-tvg-url", base+guidePath)
-	m.WriteByte('\n')
-	for _, c := range v.all.channels {
-		m.WriteString("#EXTINF:-1")
-		m.attribute("tvg-id", c.id)
-		m.listing(&c.Listing)
-		if c.Radio {
-			m.attribute("radio", "true")
-		}
-		if c.CatchUp > 0 {
-			m.attribute("catchup", "default")
-			m.attribute("catchup-days", strconv.Itoa(int((c.CatchUp+day-1)/day))) // apps read whole days
-			m.attribute("catchup-source", base+appPlaylist(catchUpPath(c.Name)))
-		}
-		m.end(c.Title, appPlaylist(steadyPath(c.Name)))
-	}
-	for _, f := range v.all.films {
-		m.WriteString("#EXTINF:" + strconv.Itoa(int(math.Ceil(f.Duration.Seconds()))))
-		l := f.listed()
-		m.listing(&l)
-		m.attribute("media", "true") // Kodi shows it among its recordings
-		m.attribute("media-dir", attributeText(f.folder()))
-		m.end(l.Title, appPlaylist(filmPath(f.Name)))
-	}
-	return m.Bytes()
-}
-
-// appPlaylist returns HLS in MPEG-TS beside a playlist. It is the form in which most apps play on.
-func appPlaylist(playlist string) string { return path.Dir(playlist) + "/" + progressive.Playlist }
-
-func (m *m3u) listing(l *Listing) {
-	m.attribute("tvg-name", attributeText(l.Title))
-	m.attribute("tvg-chno", lineup.NumberText(l.Number, l.SubNumber))
-	if image := urlReplacer.Replace(oneLine(l.Image)); isPath(image) {
-		m.attribute("tvg-logo", m.base+image)
+	t, resp := v.template(), newResponse(lineup.M3UType, base)
+	var tag string
+	if packed, ok := t.gzippedFor(req, base); ok {
+		resp.Header.Add("Content-Encoding", "gzip")
+		resp.Body, tag = web.Bytes(packed.bytes), packed.hash+"-gzip"
 	} else {
-		m.attribute("tvg-logo", image)
+		resp.Body, tag = t.fill(base)
 	}
-	groups := make([]string, len(l.Tags))
-	for i, tag := range l.Tags {
-		groups[i] = groupReplacer.Replace(attributeText(tag))
-	}
-	m.attribute("group-title", strings.Join(groups, ";"))
+	return finish(req, resp, cmp.Or(v.contents.MaxAge, usualMaxAge), staleWhileRevalidate+staleIfError, tag), nil
 }
 
-func (m *m3u) attribute(name, value string) {
-	if value != "" {
-		m.WriteString(" " + name + `="` + value + `"`)
-	}
+// A listKeeper has the parts of the last M3U list. It does not use the lineup, which would store IDs that nobody needs.
+type listKeeper struct {
+	mu       sync.Mutex // is held while parts are made, and guards what follows
+	channels []ordered.Run[*channel, *listPart]
+	films    []ordered.Run[*film, *listPart]
 }
 
-func (m *m3u) end(title, path string) {
-	m.WriteString("," + nameText(title) + "\n" + m.base + path + "\n")
+// partsOf returns those of a view's list. It renders only the ones with a title that is new.
+func (k *listKeeper) partsOf(v *view) []*listPart {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	head := &lineup.M3U{Base: hole}
+	head.Head()
+	parts := []*listPart{newListPart(head)}
+	k.channels = cutList(v.all.channels, k.channels, func(c *channel) string { return c.Name }, (*channel).inList)
+	for _, r := range k.channels {
+		parts = append(parts, r.Value)
+	}
+	k.films = cutList(v.all.films, k.films, func(f *film) string { return f.Name }, (*film).inList)
+	for _, r := range k.films {
+		parts = append(parts, r.Value)
+	}
+	return parts
+}
+
+func cutList[T comparable](all []T, earlier []ordered.Run[T, *listPart], name func(T) string, entry func(T) *lineup.Entry) []ordered.Run[T, *listPart] {
+	return ordered.Cutter[T, *listPart]{Name: name, Make: func(titles []T) *listPart {
+		m := &lineup.M3U{Base: hole}
+		for _, title := range titles {
+			m.Add(entry(title))
+		}
+		return newListPart(m)
+	}}.Cut(all, earlier)
+}
+
+// inList returns what an M3U list says of a channel.
+func (c *channel) inList() *lineup.Entry {
+	return &lineup.Entry{Dir: "/live/" + c.Name + "/", Title: c.Title, Image: c.Image, Groups: c.Tags, Number: c.Number, SubNumber: c.SubNumber,
+		Radio: c.Radio, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second)}
+}
+
+// inList returns what an M3U list says of a video.
+func (f *film) inList() *lineup.Entry {
+	e := &lineup.Entry{Dir: "/vod/" + f.Name + "/", Title: f.Title, Image: f.Image, Groups: f.Tags, Season: f.Season, Episode: f.Episode,
+		Duration: float64(f.Duration.Milliseconds()) / 1000}
+	if f.series != nil {
+		e.Series, e.OwnSeries = f.series.name, f.Series
+	}
+	return e
+}
+
+// A listPart is some entries of the M3U list, with holes.
+type listPart struct {
+	text  []byte
+	holes int
+	sum   [sha256.Size]byte
+
+	mu       sync.Mutex                  // is held while it is compressed, and guards deflated
+	deflated map[string]*rewrite.Stretch // by base
+}
+
+func newListPart(m *lineup.M3U) *listPart {
+	text := bytes.Clone(m.Bytes())
+	return &listPart{text: text, holes: bytes.Count(text, []byte(hole)), sum: sha256.Sum256(text)}
+}
+
+func (p *listPart) fill(base string) []byte {
+	return bytes.ReplaceAll(p.text, []byte(hole), []byte(base))
+}
+
+func (p *listPart) deflate(base string) *rewrite.Stretch {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.deflated[base] == nil {
+		if p.deflated == nil || len(p.deflated) == maxHosts {
+			p.deflated = map[string]*rewrite.Stretch{}
+		}
+		p.deflated[base] = rewrite.Deflate(p.fill(base))
+	}
+	return p.deflated[base]
 }

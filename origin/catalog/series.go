@@ -266,24 +266,3 @@ func (o Overview) SeriesOf(video string) (name string, exists bool) {
 	}
 	return name, f != nil
 }
-
-// listed returns a video as a list without series has it: an episode is named after its series, which is its only group.
-func (f *film) listed() Listing {
-	l := f.Listing
-	if f.Series != "" {
-		l.Title, l.Tags = f.FullTitle(f.Title), []string{f.series.name}
-	}
-	return l
-}
-
-// folder returns where Kodi shows an episode among its recordings, or "" for another video.
-func (f *film) folder() string {
-	if f.Series == "" {
-		return ""
-	}
-	show := "/" + strings.ReplaceAll(f.series.name, "/", "\u2215")
-	if f.Season == 0 {
-		return show + "/Specials"
-	}
-	return fmt.Sprint(show, "/Season ", f.Season)
-}

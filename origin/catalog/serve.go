@@ -35,7 +35,7 @@ const (
 	// renderEvery is how often a document with programmes is made anew: the sources of a channel do not say when they
 	// change.
 	renderEvery = time.Minute
-	maxHosts    = 4 // for which the list is kept and compressed; others get it from the template
+	maxHosts    = 4 // for which the list is compressed; others get it from the template
 )
 
 // markField tells an edge that a response is the catalogue's. That of the list has what its URLs begin with, which the
@@ -147,25 +147,15 @@ func finish(req *web.Request, resp *web.Response, maxAge time.Duration, stale, t
 
 // respond serves the documents that are kept in memory.
 func (v *view) respond(req *web.Request, format string) (*web.Response, error) {
+	if format == "m3u" {
+		return v.respondWithList(req)
+	}
 	now := time.Now()
-	key, contentType, mark, stale := req.Path, "application/json", "1", staleWhileRevalidate+staleIfError
-	var render func() *rendering
-	switch format {
-	case "m3u":
-		base, err := v.baseOf(req)
-		if err != nil {
-			return nil, err
-		}
-		key, contentType, mark = base+key, "audio/x-mpegurl; charset=utf-8", base
-		render = func() *rendering { return newRendering(v.m3u(base)) }
-	default:
-		if resp := v.guideOf(req, now); resp != nil {
-			return resp, nil
-		}
-		if req.Path == indexPath {
-			render = func() *rendering { return renderingOf(v.index()) }
-			break
-		}
+	if resp := v.guideOf(req, now); resp != nil {
+		return resp, nil
+	}
+	stale, render := staleWhileRevalidate+staleIfError, func() *rendering { return renderingOf(v.index()) }
+	if req.Path != indexPath {
 		l, dir, n := v.findPage(req.Path)
 		if l == nil {
 			l, n = v.findEntry(req.Path), 1
@@ -176,13 +166,7 @@ func (v *view) respond(req *web.Request, format string) (*web.Response, error) {
 		stale = staleIfError // it says what is on
 		render = func() *rendering { return renderingOf(v.page(l, dir, n, now)) }
 	}
-	resp := newResponse(contentType, mark)
-	maxAge, d := cmp.Or(v.contents.MaxAge, usualMaxAge), v.document(key)
-	if d == nil {
-		var tag string
-		resp.Body, tag = v.template().fill(mark)
-		return finish(req, resp, maxAge, stale, tag), nil
-	}
+	resp, maxAge, d := newResponse("application/json", "1"), cmp.Or(v.contents.MaxAge, usualMaxAge), v.document(req.Path)
 	r := d.rendering(now, render)
 	if !r.changes.IsZero() {
 		maxAge = min(maxAge, r.changes.Sub(now))
@@ -202,7 +186,7 @@ func (v *view) publicURL(req *web.Request) web.PublicURL {
 func (v *view) baseOf(req *web.Request) (string, error) {
 	switch public := v.publicURL(req); {
 	case v.contents.URL != "":
-		return urlReplacer.Replace(strings.TrimRight(v.contents.URL, "/")), nil
+		return lineup.URLText(strings.TrimRight(v.contents.URL, "/")), nil
 	case public != "":
 		return string(public), nil
 	case !hostPattern.MatchString(req.Host):
@@ -249,21 +233,14 @@ func (r *rendering) respond(req *web.Request, resp *web.Response, maxAge time.Du
 	return finish(req, resp, maxAge, stale, r.gzipped().hash+"-gzip")
 }
 
-// document returns that of a key, which is a path or, for the list of one host, a URL. It returns nil for a host
-// too many.
-func (v *view) document(key string) *document {
+// document returns that of a path.
+func (v *view) document(path string) *document {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.documents[key] == nil {
-		if key[0] != '/' {
-			if v.hosts == maxHosts {
-				return nil
-			}
-			v.hosts++
-		}
-		v.documents[key] = &document{}
+	if v.documents[path] == nil {
+		v.documents[path] = &document{}
 	}
-	return v.documents[key]
+	return v.documents[path]
 }
 
 func (d *document) rendering(now time.Time, render func() *rendering) *rendering {

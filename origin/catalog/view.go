@@ -48,9 +48,8 @@ type view struct {
 	tags     func() map[string]*list // by slug
 	template func() *template
 
-	mu        sync.Mutex           // guards documents and hosts
+	mu        sync.Mutex           // guards documents
 	documents map[string]*document // by path
-	hosts     int                  // how many of those are the list of one host
 }
 
 // A memo has what was last derived from one table while images stayed as they are. The next of each is made from it and
@@ -62,6 +61,7 @@ type memo struct {
 	numbering numbering
 	lineups   lineupKeeper
 	images    imageIndex
+	lists     listKeeper
 }
 
 func newMemo() *memo {

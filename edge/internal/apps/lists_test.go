@@ -11,10 +11,13 @@ import (
 	"weir/internal/transport/web"
 )
 
-// withLineup gives the origin another lineup.
+// withLineup gives the origin another lineup, in one piece.
 func (r *rig) withLineup(text string) {
 	origin := r.origin
 	r.origin = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if req.Path == lineup.HashesPath {
+			return web.Text(http.StatusNotFound, "none"), nil
+		}
 		if req.Path != lineup.Path {
 			return origin.Serve(ctx, req)
 		}
