@@ -101,7 +101,8 @@ func TestTheEPGAndTheCensusAfterChangesAreThoseOfANewOrigin(t *testing.T) {
 			r.must(err)
 			all, err := io.ReadAll(io.MultiReader(io.NewSectionReader(text.plain(), 0, text.size), io.NewSectionReader(text.gzipped(), 0, 1<<30)))
 			r.must(err)
-			return string(all) + text.hash + string(text.parts().outline)
+			outline, _ := text.outline()
+			return string(all) + text.hash + string(outline)
 		}
 		for round := range 60 {
 			wanted := maps.Clone(counted.wanted)
@@ -168,7 +169,7 @@ func TestOneChangeCostsTheEPGTheSameHoweverManyChannelsItHas(t *testing.T) {
 				counted.update(v, time.Now())
 				text, err := r.epg.current(t.Context(), v, time.Now())
 				r.must(err)
-				text.parts()
+				text.outline()
 				runtime.ReadMemStats(&after)
 				n += after.Mallocs - before.Mallocs
 			}
@@ -194,7 +195,7 @@ func TestOneChangeCostsTheEPGTheSameHoweverManyChannelsItHas(t *testing.T) {
 func TestTheSectionsOfARecentOutlineAreServed(t *testing.T) {
 	r := newRig(t, news())
 	r.get(lineup.OutlinePath)
-	path := r.epg.last.Load().sections[0].lines.sum.Path()
+	path := r.epg.last.Load().sections[0].lines.path
 	_, before := r.get(path)
 	for _, title := range []string{"One", "Two"} {
 		r.must(r.EditVersion(KindChannel, "news", "", Edit{Title: &title}))
@@ -211,7 +212,7 @@ func BenchmarkEPGAfterAChange(b *testing.B) {
 	counted, turn := &census{}, 0
 	follow := func() {
 		r.followGuides(b.Context(), counted)
-		r.epg.last.Load().parts()
+		r.epg.last.Load().outline()
 	}
 	r.get(lineup.OutlinePath)
 	follow()

@@ -35,27 +35,24 @@ type epgText struct {
 
 	// These are made at the first call.
 	plain, gzipped func() *io.SectionReader
-	parts          func() *epgParts
+	outline        func() (plain, gzipped []byte)
 }
 
 // An epgPart is a section of the outline.
 type epgPart struct {
 	sum  lineup.Run
+	path string
 	text lineup.RunText
 }
+
+func newEPGPart(sum lineup.Run, text lineup.RunText) *epgPart { return &epgPart{sum, sum.Path(), text} }
 
 var headPart, footPart = partOf(xmltvHead), partOf(xmltvFoot)
 
 func partOf(lines string) *epgPart {
-	p := &epgPart{text: lineup.RunText{XMLTV: lines}}
-	p.sum.Add([]byte(lines))
-	return p
-}
-
-// epgParts is what edges find below [lineup.PartsDir], besides the runs.
-type epgParts struct {
-	outline, gzippedOutline []byte
-	byPath                  map[string]*epgPart
+	var sum lineup.Run
+	sum.Add([]byte(lines))
+	return newEPGPart(sum, lineup.RunText{XMLTV: lines})
 }
 
 // hashOfSections returns what stands for the bytes of a text, both plain and gzipped.
@@ -89,7 +86,7 @@ func newEPGText(set *epgSet, sections []sectionRun, last *epgText) *epgText {
 	}
 	t.plain = sync.OnceValue(func() *io.SectionReader { return pieces.Text(t.inOrder()) })
 	t.gzipped = sync.OnceValue(func() *io.SectionReader { return pieces.Gzip(t.inOrder()) })
-	t.parts = sync.OnceValue(t.listParts)
+	t.outline = sync.OnceValues(t.writeOutline)
 	return t
 }
 
@@ -128,8 +125,10 @@ func (t *epgText) programmesOf(id string) []*pieces.Piece {
 
 // partAt returns what a path below [lineup.PartsDir] has, or nil.
 func (t *epgText) partAt(path string) (*lineup.RunText, error) {
-	if p := t.parts().byPath[path]; p != nil {
-		return &p.text, nil
+	for _, p := range slices.Concat(t.outlined, t.former) {
+		if p.path == path {
+			return &p.text, nil
+		}
 	}
 	run := t.runAt(path)
 	if run == nil {
@@ -142,22 +141,17 @@ func (t *epgText) partAt(path string) (*lineup.RunText, error) {
 	return &lineup.RunText{XMLTV: string(lines)}, nil
 }
 
-func (t *epgText) listParts() *epgParts {
-	parts := &epgParts{byPath: map[string]*epgPart{}}
-	for _, p := range slices.Concat(t.former, t.outlined) {
-		parts.byPath[p.sum.Path()] = p
-	}
+func (t *epgText) writeOutline() (plain, gzipped []byte) {
 	var outline lineup.Outline
 	for _, p := range t.outlined {
 		outline.Sections = append(outline.Sections, p.sum)
 	}
-	parts.outline = jsonWithMarkup(outline)
+	plain = jsonWithMarkup(outline)
 	var b bytes.Buffer
 	z, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed) // the level is valid, and a bytes.Buffer does not fail
-	_, _ = z.Write(parts.outline)
+	_, _ = z.Write(plain)
 	_ = z.Close()
-	parts.gzippedOutline = b.Bytes()
-	return parts
+	return plain, b.Bytes()
 }
 
 // jsonWithMarkup returns JSON in which < and > stand as they are.
@@ -182,9 +176,10 @@ func (c *Catalog) respondWithEPG(req *web.Request, v *view) (*web.Response, erro
 	case guidePath:
 		resp = text.whole(v, zip)
 	case lineup.OutlinePath:
-		resp.Body = web.Bytes(text.parts().outline)
+		plain, gzipped := text.outline()
+		resp.Body = web.Bytes(plain)
 		if zip {
-			resp.Body = web.Bytes(text.parts().gzippedOutline)
+			resp.Body = web.Bytes(gzipped)
 		}
 	default:
 		part, err := text.partAt(req.Path)

@@ -251,8 +251,8 @@ func (w *epgWriter) writeSection(ctx context.Context, r sectionRun) (*epgGroup, 
 		g.Pieces, g.About = append(g.Pieces, some...), append(g.About, made.savedChannel)
 	}
 	s.digest = pieces.Digest(g.Pieces)
-	s.lines = &epgPart{runOf("", g.Pieces[:s.linePieces]), lineup.RunText{XMLTV: lines}}
-	s.programmes = &epgPart{runOf("", g.Pieces[s.linePieces:]), lineup.RunText{Runs: runs}}
+	s.lines = newEPGPart(runOf("", g.Pieces[:s.linePieces]), lineup.RunText{XMLTV: lines})
+	s.programmes = newEPGPart(runOf("", g.Pieces[s.linePieces:]), lineup.RunText{Runs: runs})
 	return g, nil
 }
 
