@@ -1,7 +1,6 @@
 package film
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,15 +65,10 @@ func (c *copier) copyAll(ctx context.Context, t task, stored, copied func()) (fa
 	if t == toCopy {
 		failed = c.indexRemovals(ctx, c.listing.waitingFor(toRemove)...)
 	}
-	v, all := &c.listing, c.listing.waitingFor(t)
-	v.mu.RLock()
-	slices.SortFunc(all, func(a, b *record) int {
-		return cmp.Or(cmp.Compare(v.failures[a.id()].times, v.failures[b.id()].times), cmp.Compare(a.Bytes, b.Bytes))
-	})
-	v.mu.RUnlock()
+	v := &c.listing
 	var lost []string
 	failures := 0
-	for _, r := range all {
+	for _, r := range v.inTurn(t) {
 		if _, now := v.get(r.Name); now != r || c.main.leases.isWritten(r.edition()) {
 			continue // it has been replaced meanwhile, or Add is about to index it
 		}

@@ -3,6 +3,7 @@ package film
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -153,6 +154,22 @@ func (v *listing) waitingFor(t task) (all []*record) {
 		if r := v.wanted[name]; pending == t && r != nil {
 			all = append(all, r)
 		}
+	}
+	return all
+}
+
+// inTurn is waitingFor with the records first that have failed least often, and among them the smallest.
+func (v *listing) inTurn(t task) (all []*record) {
+	waiting, byFailures := v.waitingFor(t), map[int][]*record{}
+	v.mu.RLock()
+	for _, r := range waiting {
+		times := v.failures[r.id()].times
+		byFailures[times] = append(byFailures[times], r)
+	}
+	v.mu.RUnlock()
+	for _, times := range slices.Sorted(maps.Keys(byFailures)) {
+		slices.SortFunc(byFailures[times], func(a, b *record) int { return cmp.Compare(a.Bytes, b.Bytes) })
+		all = append(all, byFailures[times]...)
 	}
 	return all
 }
