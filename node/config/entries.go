@@ -19,18 +19,19 @@ import (
 // next load of that file takes them over. They never change.
 //
 // A shape is the entries that differ only in plain inputs and in their listing, on which no setting has an effect. Under
-// other defaults a load decodes and checks only the first of each shape, whose name is that of the shape.
+// other defaults, or with other machines, a load decodes and checks only the first of each shape, whose name is that of the
+// shape.
 type checkedEntries struct {
-	membership, inherited Layer
-
 	named   map[string]Channel  // under the defaults of the load that decoded all
 	source  *source             // of the origin in that load
 	giveDVR bool                // any has the key dvr
 	shapeOf map[string]string   // by channel
 	members map[string][]string // by shape
 
+	// These are of the latest load that has checked the shapes.
+	member   *memberLayers
 	defaults Channel
-	shapes   map[string]*Channel // under defaults
+	shapes   map[string]*Channel
 }
 
 // keepEntries offers the entries of a config that is right to later loads.
@@ -41,10 +42,10 @@ func (in *inputs) keepEntries(c *Origin) {
 	}
 	x := *cmp.Or(s.entries, &checkedEntries{})
 	if s.entries == nil {
-		x = checkedEntries{membership: in.membership, inherited: in.inherited, named: channels.Named, source: s, giveDVR: s.entriesGiveDVR()}
+		x = checkedEntries{named: channels.Named, source: s, giveDVR: s.entriesGiveDVR()}
 		x.group(s.shapeKeys)
 	}
-	x.defaults, x.shapes = channels.Defaults, map[string]*Channel{}
+	x.member, x.defaults, x.shapes = in.member, channels.Defaults, map[string]*Channel{}
 	for shape := range x.members {
 		x.shapes[shape] = new(channels.Named[shape])
 	}
@@ -94,11 +95,11 @@ func appendNode(text []byte, n *yaml.Node) []byte {
 // loadChannels is load for a config that has these channels. reset gives it its defaults again.
 func (in *inputs) loadChannels(into any, channels *Channels, reset func()) (*source, error) {
 	known := in.checked.Load()
-	if known == nil || !reflect.DeepEqual([]Layer{known.membership, known.inherited}, []Layer{in.membership, in.inherited}) {
+	if known == nil || !known.member.hasChannelsOf(in.member) {
 		return in.load(into)
 	}
 	s, err := in.loadWithoutEntries(into)
-	if err == nil && reflect.DeepEqual(channels.Defaults, known.defaults) {
+	if err == nil && known.member == in.member && reflect.DeepEqual(channels.Defaults, known.defaults) {
 		channels.Named, channels.checked, s.entries = known.named, known, known
 		return s, nil
 	}

@@ -64,18 +64,22 @@ type inputs struct {
 	keys  map[string][]byte // of weir serve, if they are made up
 	read  snapshot
 
-	checked *atomic.Pointer[checkedEntries] // all loads of the same files share it
+	// All loads of the same files share these, since a file may have thousands of channels.
+	checked        *atomic.Pointer[checkedEntries]
+	lastMembership *atomic.Pointer[membershipText]
+	lastExtracted  *atomic.Pointer[extracted]
 
-	membership, inherited Layer
-	service               Service
-	receivedToken         int64 // as in Membership, when the admin token was read
+	member        *memberLayers // nil: the config is not of weir serve
+	service       Service
+	receivedToken int64 // as in Membership, when the admin token was read
 }
 
 // kindEncoder is the kind of an origin's file that weir encode has loaded.
 const kindEncoder = "encoder"
 
 func newInputs(kind, file string, flags []Flag) *inputs {
-	return &inputs{kind: kind, file: file, flags: flags, host: thisHost(), read: snapshot{}, checked: new(atomic.Pointer[checkedEntries])}
+	return &inputs{kind: kind, file: file, flags: flags, host: thisHost(), read: snapshot{}, checked: new(atomic.Pointer[checkedEntries]),
+		lastMembership: new(atomic.Pointer[membershipText]), lastExtracted: new(atomic.Pointer[extracted])}
 }
 
 // A snapshot has what one load has read from the disk. An operator may be editing those files when a layer changes, and
@@ -139,9 +143,10 @@ func (in *inputs) loadWith(s *source, into any) (*source, error) {
 		s.dir, s.formerSample = filepath.Dir(in.file), copiesFormerSample(text)
 		top = s.parseOnce(text)
 	}
-	top = overlay(top, s.treeOf(in.membership, membershipLayer))
+	member := cmp.Or(in.member, &memberLayers{})
+	top = overlay(top, member.membership)
 	top = overlay(top, inLayer(in.service.Settings.tree(in.kind), settingsLayer))
-	top = overlay(top, s.treeOf(in.inherited, inheritedLayer))
+	top = overlay(top, member.inherited)
 	if top != nil {
 		s.value(top, reflect.ValueOf(into).Elem(), "", "")
 	}
@@ -166,15 +171,27 @@ func (s *source) parseOnce(text []byte) *yaml.Node {
 
 // treeOf returns a layer as a file would have it; nil: it is empty.
 func (s *source) treeOf(l Layer, layer int) (top *yaml.Node) {
+	var siblings *yaml.Node // the mapping of the last key, which top lacks yet. An overlay for each key would take quadratic time.
+	var tree *yaml.Node     // that leads to it
+	var section string
 	for _, key := range slices.Sorted(maps.Keys(l)) {
 		value := new(yaml.Node)
 		if err := value.Encode(l[key]); err != nil {
 			s.badAt(layer, key, "%v", err)
 			continue
 		}
-		top = overlay(top, atKey(key, value))
+		parent, name, nested := strings.CutLast(key, ".")
+		switch {
+		case !nested:
+			top, tree, siblings = overlay(top, tree), atKey(key, value), nil
+		case siblings != nil && parent == section:
+			siblings.Content = append(siblings.Content, nodeOfJSON(name), value)
+		default:
+			siblings, section = atKey(name, value), parent
+			top, tree = overlay(top, tree), atKey(parent, siblings)
+		}
 	}
-	return inLayer(top, layer)
+	return inLayer(overlay(top, tree), layer)
 }
 
 // atKey returns the mappings that have a value at a dotted key.
@@ -215,7 +232,7 @@ func overlay(upper, lower *yaml.Node) *yaml.Node {
 	both := *upper
 	both.Content = slices.Clone(upper.Content)
 	for pair := range slices.Chunk(lower.Content, 2) {
-		switch i := valueIndex(&both, pair[0].Value); {
+		switch i := valueIndex(upper, pair[0].Value); {
 		case i < 0:
 			both.Content = append(both.Content, pair...)
 		case pair[0].Value != "ladder": // which is a list, also where it is written as a mapping

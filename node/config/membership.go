@@ -7,11 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"syscall"
+
+	"go.yaml.in/yaml/v3"
 
 	"weir/internal/protocol/api"
 )
@@ -31,42 +35,85 @@ type Membership struct {
 }
 
 // ReadMembership returns that of a state directory, with absolute paths.
-func ReadMembership(state string) (m Membership, _ error) {
+func ReadMembership(state string) (Membership, error) {
+	read, err := readMembershipText(state, &membershipText{})
+	return read.Membership, err
+}
+
+// A membershipText is what a load has made of MembershipFile. It never changes once it has its layers.
+type membershipText struct {
+	Membership
+	state  string
+	text   []byte        // nil: there is no file
+	layers *memberLayers // nil: they are not made yet
+}
+
+// memberLayers are the layers that follow from the service's machines.
+type memberLayers struct {
+	membership, inherited *yaml.Node // either may be nil
+	channels              Layer      // the keys of membership below origin.channels
+}
+
+// hasChannelsOf reports whether two say the same of channels, settings aside. Either may be nil.
+func (l *memberLayers) hasChannelsOf(other *memberLayers) bool {
+	return l == other || l != nil && other != nil && reflect.DeepEqual(l.channels, other.channels)
+}
+
+// readMembershipText returns last unless the file has changed. The result is never nil.
+func readMembershipText(state string, last *membershipText) (*membershipText, error) {
 	state, err := filepath.Abs(state)
+	read := &membershipText{state: state}
 	if err != nil {
-		return m, err
+		return read, err
 	}
 	file := filepath.Join(state, KeysDir, MembershipFile)
-	text, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-		return m, nil
-	} else if err != nil {
-		return m, err
+	read.text, err = os.ReadFile(file)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR):
+		return read, nil
+	case err != nil:
+		return read, err
+	case state == last.state && last.text != nil && bytes.Equal(read.text, last.text):
+		return last, nil
 	}
 	quoted, _ := json.Marshal(state + "/") // a string cannot fail
-	text = bytes.ReplaceAll(text, []byte(`"`+InState), quoted[:len(quoted)-1])
-	if err := json.Unmarshal(text, &m); err != nil {
-		return m, fmt.Errorf("%s is damaged: restore it from a backup, or move the state directory away and join again: %w", file, err)
+	text := bytes.ReplaceAll(read.text, []byte(`"`+InState), quoted[:len(quoted)-1])
+	if err := json.Unmarshal(text, &read.Membership); err != nil {
+		return read, fmt.Errorf("%s is damaged: restore it from a backup, or move the state directory away and join again: %w", file, err)
 	}
-	return m, nil
+	return read, nil
 }
 
 // readMembership sets the layers that follow from the service's machines, and returns the role of this one.
 func (in *inputs) readMembership() (role string, _ error) {
-	in.membership, in.inherited = Layer{}, Layer{}
+	in.member = nil
 	c := Serve{State: DefaultState()}
 	own, err := in.loadWithoutEntries(&c)
 	if err != nil || c.State == "" {
 		return api.PartOrigin, err
 	}
-	m, err := ReadMembership(c.State)
+	last := cmp.Or(in.lastMembership.Load(), &membershipText{})
+	m, err := readMembershipText(c.State, last)
 	if errors.Is(err, fs.ErrPermission) && in.keys != nil { // any user may check a file
 		err = nil
+	}
+	if err == nil && m != last {
+		err = m.makeLayers(own, &c, last)
+	}
+	if err != nil {
+		return api.PartOrigin, err
 	}
 	if m.ReceivedToken != in.receivedToken {
 		in.receivedToken = m.ReceivedToken
 		in.read.forget(filepath.Join(c.State, KeysDir, AdminTokenFile))
 	}
+	in.lastMembership.Store(m)
+	in.member = m.layers
+	return cmp.Or(m.Role, api.PartOrigin), nil
+}
+
+// makeLayers leaves out what the machine's own file decides. It takes over the layers of last if they are the same.
+func (m *membershipText) makeLayers(own *source, c *Serve, last *membershipText) error {
 	for _, p := range c.ports() {
 		if own.inFile(p.key) {
 			delete(m.Layer, "ports."+p.name)
@@ -75,14 +122,22 @@ func (in *inputs) readMembership() (role string, _ error) {
 	if own.inFile("origin.database") {
 		delete(m.Layer, "origin.database_file")
 	}
-	for key, value := range m.Layer {
-		if IsSetting(key) { // so that operators can change it without the first machine
-			in.inherited[key] = value
-		} else {
-			in.membership[key] = value
+	if last.layers != nil && reflect.DeepEqual(m.Layer, last.Layer) {
+		m.layers = last.layers
+		return nil
+	}
+	membership, inherited := maps.Clone(m.Layer), Layer{}
+	for _, x := range allSettings() { // so that operators can change them without the first machine
+		key := x.keyIn(KindServe)
+		if value, ok := membership[key]; ok {
+			inherited[key] = value
+			delete(membership, key)
 		}
 	}
-	return cmp.Or(m.Role, api.PartOrigin), err
+	s := newSource("")
+	m.layers = &memberLayers{s.treeOf(membership, membershipLayer), s.treeOf(inherited, inheritedLayer), membership}
+	maps.DeleteFunc(m.layers.channels, func(key string, _ any) bool { return !strings.HasPrefix(key, "origin.channels.") })
+	return s.err()
 }
 
 // Role returns which parts of the config the machine runs: [api.PartEdge] only Edge, [api.PartEncoder] Origin as weir encode

@@ -67,7 +67,9 @@ func (c *Origin) checkNetwork(s *source) {
 }
 
 // hasJoined reports whether the service supplies the addresses, so that a refusal would name nothing to edit.
-func (s *source) hasJoined() bool { return s.from != nil && len(s.from.membership) > 0 }
+func (s *source) hasJoined() bool {
+	return s.from != nil && s.from.member != nil && s.from.member.membership != nil
+}
 
 // isEditable reports whether the operator can change a key on this machine.
 func (s *source) isEditable(key string) bool { return !s.hasJoined() || s.inFile(key) }

@@ -70,7 +70,7 @@ func TestAJoinedMachineChecksTheAddressesOfItsOwnFile(t *testing.T) {
 		t.Helper()
 		for line, want := range map[int]bool{1: true, inheritedLayer: false} {
 			s := newSource("")
-			s.from = &inputs{membership: Layer{"listen": ":8080"}}
+			s.from = &inputs{member: &memberLayers{membership: atKey("listen", nodeOfJSON(":8080"))}}
 			s.lines[key] = line
 			check(s)
 			if refused := s.err() != nil; refused != want {

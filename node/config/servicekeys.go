@@ -47,13 +47,26 @@ func Needs(role, key string) bool {
 }
 
 // ServiceKeys returns what the file and the flags say of the whole service, as they were loaded. The keys name their files in
-// dir, and files has the originals by those names; "" stands for an empty one.
+// dir, and files has the originals by those names; "" stands for an empty one. The keys must not be changed: they are the
+// same map for as long as they are equal.
 func (c *Serve) ServiceKeys(dir string) (keys Layer, files map[string]string, _ error) {
-	x := extraction{dir: dir, keys: Layer{}, files: map[string]string{}}
 	in := sourceOf(c).from
 	if in == nil {
-		return x.keys, x.files, nil
+		return Layer{}, map[string]string{}, nil
 	}
+	x, last := c.extract(in, dir, true), in.lastExtracted.Load()
+	if last == nil || !reflect.DeepEqual(x.keys, last.withoutEntries) {
+		last = &extracted{x.keys, c.extract(in, dir, false).keys}
+		in.lastExtracted.Store(last)
+	}
+	return last.keys, x.files, x.failure
+}
+
+// extracted are the service's keys of some inputs. The entries of channels depend on nothing else, and name no files.
+type extracted struct{ withoutEntries, keys Layer }
+
+func (c *Serve) extract(in *inputs, dir string, skipsEntries bool) *extraction {
+	x := &extraction{dir: dir, keys: Layer{}, files: map[string]string{}, skipsEntries: skipsEntries}
 	x.addFile(in)
 	for _, f := range in.flags {
 		if Needs(api.PartOrigin, f.Key) {
@@ -68,7 +81,7 @@ func (c *Serve) ServiceKeys(dir string) (keys Layer, files map[string]string, _ 
 		}
 		x.keys["edge.player.licence_origins"] = all
 	}
-	return x.keys, x.files, x.failure
+	return x
 }
 
 // ReadServiceKeys is [Serve.ServiceKeys] for a file that no node loads. It checks no key against another.
@@ -96,13 +109,15 @@ type extraction struct {
 	files     map[string]string
 	omitted   []string // keys that hold for one machine
 	failure   error
+
+	skipsEntries bool // those of channels are left out
 }
 
 // addFile adds the keys of the config file, if one was loaded.
 func (x *extraction) addFile(in *inputs) {
-	if text, ok := in.read[reading{in.file, reflect.TypeFor[[]byte]()}].([]byte); ok {
+	if top, ok := in.read[reading{in.file, reflect.TypeFor[*yaml.Node]()}].(*yaml.Node); ok {
 		x.base = filepath.Dir(in.file)
-		x.section(newSource(in.file).parse(text), reflect.TypeFor[Serve](), "")
+		x.section(top, reflect.TypeFor[Serve](), "")
 	}
 }
 
@@ -123,7 +138,11 @@ func (x *extraction) section(n *yaml.Node, t reflect.Type, key string) {
 	if n == nil {
 		return
 	}
+	skips := x.skipsEntries && t == reflect.TypeFor[Channels]()
 	for pair := range slices.Chunk(cmp.Or(n.Alias, n).Content, 2) {
+		if skips && pair[0].Value != "defaults" {
+			continue
+		}
 		full := strings.Replace(join(key, pair[0].Value), "origin.admin", "edge.admin", 1)
 		f, isField := fieldOf(t, pair[0].Value)
 		switch {

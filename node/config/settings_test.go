@@ -1,8 +1,10 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -222,4 +224,33 @@ func TestASettingReachesEntriesThatWaitForARestart(t *testing.T) {
 			t.Errorf("%s has dvr %v, linger %v and hold %v", name, e.DVR, e.Linger, e.Hold)
 		}
 	}
+}
+
+// A joined origin follows the first machine's file, and keeps its entries while only other keys change.
+func TestEntriesFollowTheMembership(t *testing.T) {
+	c := serveOfText(t, "origin: {channels: {own: {}, own2: {}}}")
+	f := func(layer string, shares bool, want string) {
+		t.Helper()
+		file := filepath.Join(c.State, KeysDir, MembershipFile)
+		err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(`{"role": "origin", "layer": {`+layer+`}}`), 0o600))
+		if err != nil {
+			t.Fatal(err)
+		}
+		next, err := With(c, Service{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		own, _ := next.Origin.Channels.Entry("own2")
+		news, _ := next.Origin.Channels.Entry("news")
+		got := fmt.Sprint(news.Title, " ", own.Linger, " ", own.Tags)
+		if shared := next.Origin.Channels.SharesEntries(&c.Origin.Channels); got != want || shared != shares {
+			t.Errorf("%s: %s, shared: %v", layer, got, shared)
+		}
+		c = next
+	}
+	f(`"origin.channels.news": {"title": "A"}`, false, "A 30s []")
+	f(`"origin.channels.news": {"title": "A"}, "edge.name": "b"`, true, "A 30s []")
+	f(`"origin.channels.news": {"title": "A"}, "origin.channels.defaults.linger": "1m"`, true, "A 1m0s []")
+	f(`"origin.channels.news": {"title": "B"}`, false, "B 30s []")
+	f(`"origin.channels.news": {"title": "B"}, "origin.channels.defaults.tags": ["TV"]`, false, "B 30s [TV]")
 }

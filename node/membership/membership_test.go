@@ -235,3 +235,46 @@ origin:
 		return err
 	}))
 }
+
+// Both origins check their state each second, and load their config for each setting. Thousands of channels in the first
+// one's file would keep them busy.
+func TestTheChannelsOfTheFileCostAnIdleServiceNothing(t *testing.T) {
+	costs := func(channels int) map[string]float64 {
+		text := "origin:\n  channels:\n"
+		for i := range channels {
+			text += fmt.Sprintf("    c%d: {input: 'http://a.example/%[1]d'}\n", i)
+		}
+		file := filepath.Join(t.TempDir(), "weir.yaml")
+		must(t, os.WriteFile(file, []byte(text), 0o600))
+		m := firstMachine(t, file)
+		cfg := loaded(t, invited(t, m, api.InvitationRequest{Role: api.PartOrigin}))
+		stored, err := readState(cfg.State)
+		must(t, err)
+		second := &store{faults: m.faults, dir: cfg.State, transport: transportOf(t, cfg.State), applyLayer: m.store.applyLayer}
+		second.state.Store(stored)
+		restarted, err := readState(m.store.dir)
+		must(t, err)
+		m.store.changing.Lock()
+		defer m.store.changing.Unlock()
+		m.store.state.Store(restarted)
+		cost := func(step func() error) float64 {
+			must(t, step())
+			return testing.AllocsPerRun(3, func() { must(t, step()) })
+		}
+		return map[string]float64{
+			"passing the keys on":          cost(m.SharedConfig.publishShared),
+			"a check of the second origin": cost(func() error { return second.change(func(*state) {}) }),
+			"a setting there": cost(func() error {
+				_, err := config.With(cfg, config.Service{Settings: config.Values{"channels.defaults.linger": "1m"}})
+				return err
+			}),
+		}
+	}
+	const channels = 400
+	few := costs(1)
+	for what, n := range costs(channels) {
+		if n-few[what] > channels/2 {
+			t.Errorf("%s takes %v allocations, and %v with one channel", what, n, few[what])
+		}
+	}
+}

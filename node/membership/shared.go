@@ -88,6 +88,7 @@ func (sh *SharedConfig) publish(from source, succeeded *succession) error {
 	if !reflect.DeepEqual(next, was.Shared) {
 		next.Version = max(next.Version+1, time.Now().UnixMilli())
 	} else if reflect.DeepEqual(succeeded, was.Succession) {
+		sh.store.useEqualKeys(from.Keys) // they were read from the disk, or the config was reloaded
 		return nil
 	}
 	var former map[string][]byte

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weir/node/config"
 )
 
 // A store keeps the machine's state on its disk, and puts each change in force.
@@ -25,6 +27,13 @@ type store struct {
 	changing sync.Mutex
 	unsaved  bool       // the disk has not taken the state
 	held     *heldPorts // that a new machine tests; nil: none
+	settled  derivation // has changed nothing, so it is not repeated: a layer may have thousands of channels
+}
+
+// A derivation is all that a layer depends on. The clock only decides whether an origin that has left is still the peer.
+type derivation struct {
+	from *state
+	peer string
 }
 
 // change edits a copy of the state, stores it, and puts its layer in force. The caller holds st.changing.
@@ -32,10 +41,17 @@ func (st *store) change(edit func(*state)) error {
 	was := st.state.Load()
 	next := *was
 	edit(&next)
-	if !next.hasLeft() { // it drains with the config that it has
-		next.derive(time.Now())
+	now := time.Now()
+	peer, _ := next.View.peerOf(next.Self, now)
+	step := derivation{was, peer.Key}
+	isUnedited := reflect.DeepEqual(was, &next)
+	if !next.hasLeft() && (!isUnedited || step != st.settled) { // one that has left drains with the config that it has
+		next.derive(now)
 	}
 	if reflect.DeepEqual(was, &next) && !st.unsaved {
+		if isUnedited {
+			st.settled = step
+		}
 		return nil
 	}
 	if len(next.closedPorts()) < len(was.closedPorts()) {
@@ -59,6 +75,16 @@ func (st *store) change(edit func(*state)) error {
 	}
 	st.state.Store(&next)
 	return nil
+}
+
+// useEqualKeys replaces the shared keys by equal ones, with which later comparisons then end at once. The caller holds
+// st.changing.
+func (st *store) useEqualKeys(keys config.Layer) {
+	next := *st.state.Load()
+	if reflect.ValueOf(keys).UnsafePointer() != reflect.ValueOf(next.Shared.Keys).UnsafePointer() {
+		next.Shared.Keys = keys
+		st.state.Store(&next)
+	}
 }
 
 // apply puts the stored layer in force. The caller holds st.changing.
