@@ -118,8 +118,9 @@ func (c *Copy) replay(ctx context.Context, members io.Reader) (changes, commits 
 	return changes, commits, nil
 }
 
-// A firstRun gathers the first subscribers of a file that follow each other, which are nearly all. To index them together
-// takes a fraction of the time, since the processor then waits for several slots at once.
+// A firstRun gathers the subscribers of a file up to the first change of another kind. They are the whole copy, and the
+// batches of an import. To index them together takes a fraction of the time, since the processor then waits for several
+// slots at once.
 type firstRun struct {
 	copy    *Copy
 	table   *table // nil: the run has ended
@@ -130,13 +131,14 @@ type firstRun struct {
 // apply is [Copy.apply].
 func (f *firstRun) apply(change *subscriber.Change) error {
 	isSubscriber := change.Op == subscriber.SetSubscriber
-	if f.count > 0 && !isSubscriber {
+	if f.count > 0 && !isSubscriber && change.Op != subscriber.Commit {
 		f.end()
 	}
 	if f.table == nil || !isSubscriber {
 		return f.copy.apply(change)
 	}
 	f.copy.mu.Lock()
+	f.copy.cursor = ""
 	isRemoved := f.copy.keepsRemoval(change.Subscriber.Name, change.Stamp)
 	f.copy.mu.Unlock()
 	if isRemoved {

@@ -139,3 +139,22 @@ func TestTheLastOfASubscriberInTheFileHolds(t *testing.T) {
 		}
 	})
 }
+
+// Up to a fifth of the file are batches, which take four times as long one by one.
+func TestTheBatchesOfAnImportAreIndexedWithTheWholeCopy(t *testing.T) {
+	const n = 3000
+	f := func(end []byte, cursor string) {
+		t.Helper()
+		name := filepath.Join(t.TempDir(), "subscribers.gz")
+		saveCompressed(t, name, append(append(framesOf(10), framesOf(n)...), end...))
+		c := New(Options{Secret: secret, File: name})
+		if err := c.load(t.Context()); err != nil || c.Len() != n || c.cursor != cursor {
+			t.Fatalf("%d subscribers at %q: %v", c.Len(), c.cursor, err)
+		}
+		if got, least := len(c.table.byName.slots), len(newIndex(n).slots); got < least || got > least+100 {
+			t.Errorf("the index has grown to %d slots, and was not made with %d", got, least)
+		}
+	}
+	f(nil, "all")
+	f(new(set(customer(1), "other")).Append(nil), "") // no cursor stands for half a batch
+}
