@@ -142,6 +142,7 @@ type txn struct {
 	last    struct { // bolt looks a bucket up anew each time, unless the transaction writes
 		kind    string
 		records *bolt.Bucket
+		cursor  *bolt.Cursor // at the last key that was read; nil: none was
 	}
 }
 
@@ -254,18 +255,37 @@ func (t *txn) putJSON(bucket, key string, v any) error {
 // recordsOf returns the bucket of a kind, or nil.
 func (t *txn) recordsOf(kind string) *bolt.Bucket {
 	if t.last.records == nil || t.last.kind != kind {
-		t.last.kind, t.last.records = kind, t.bucket(recordsBucket).Bucket([]byte(kind))
+		t.last.kind, t.last.records, t.last.cursor = kind, t.bucket(recordsBucket).Bucket([]byte(kind)), nil
 	}
 	return t.last.records
 }
 
+// textOf returns a record as it is stored, or nil.
+func (t *txn) textOf(kind, key string) []byte {
+	b := t.recordsOf(kind)
+	if b == nil {
+		return nil
+	}
+	var found, text []byte
+	if t.last.cursor == nil {
+		t.last.cursor = b.Cursor()
+	} else if !t.Writable() { // a feed reads the keys of an import in order; a change would displace the cursor
+		found, text = t.last.cursor.Next()
+	}
+	if string(found) != key {
+		found, text = t.last.cursor.Seek([]byte(key))
+	}
+	if string(found) != key {
+		return nil
+	}
+	return text
+}
+
 // get returns a record, and whether it is stored.
 func (t *txn) get(kind, key string) (r Record, found bool, err error) {
-	if b := t.recordsOf(kind); b != nil {
-		if text := b.Get([]byte(key)); text != nil {
-			found = true
-			r, err = t.decoder.decode(text)
-		}
+	if text := t.textOf(kind, key); text != nil {
+		found = true
+		r, err = t.decoder.decode(text)
 	}
 	r.Kind, r.Key = kind, key
 	return r, found, err
@@ -453,6 +473,7 @@ func (t *txn) changes(kinds []string, after uint64) (page []Record, _ error) {
 		}
 	}
 	slices.SortFunc(next, func(a, b entry) int { return cmp.Compare(a.position, b.position) })
+	page = slices.Grow(page, min(len(next), pageRecords))
 	for size := 0; len(page) < min(len(next), pageRecords) && size < pageBytes; {
 		e := next[len(page)]
 		r, _, err := t.get(e.kind, e.key)

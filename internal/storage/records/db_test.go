@@ -167,3 +167,26 @@ func TestTheChangesOfALargeWriteAreThoseOfTheFile(t *testing.T) {
 	f(func(all []records.Change) { all[3] = records.Change{Kind: "other", Key: "a", Value: []byte("1")} }, false)
 	f(func(all []records.Change) { all[3].Forget = true }, false)
 }
+
+// A start reads every record. Keys come in order after an import, and in any order after single changes.
+func TestAPageOfChangesAllocatesOnlyItsKeysAndValues(t *testing.T) {
+	const n = 1000
+	db := open(t, records.Options{})
+	var changes []records.Change
+	for i := range n {
+		key := fmt.Sprint(10_000 + i*(1+i%2))
+		changes = append(changes, records.Change{Kind: "k", Key: key + strings.Repeat("x", i%2), Value: []byte(key)})
+	}
+	if err := db.Write(t.Context(), append(changes, records.Change{Kind: "other", Key: "a", Value: []byte("1")})...); err != nil {
+		t.Fatal(err)
+	}
+	var page []records.Record
+	if each := testing.AllocsPerRun(1, func() { page = must(db.Changes(t.Context(), "k", 0)) }) / n; each > 4 {
+		t.Errorf("%.1f allocations for each record", each)
+	}
+	for i, c := range changes {
+		if page[i].Key != c.Key || !bytes.Equal(page[i].Value, c.Value) {
+			t.Fatalf("%s is read as %+v", c.Key, page[i])
+		}
+	}
+}
