@@ -113,6 +113,7 @@ func Choose(all []Entry, groups []string) (entries []api.Entry, skipped []api.Im
 			err = fmt.Errorf("the list has no group %.80q", group)
 		}
 	}
+	entries = slices.Grow(entries, len(all))
 	for _, x := range all {
 		if len(groups) > 0 && !slices.ContainsFunc(x.Tags, func(tag string) bool { return chosen[tag] }) {
 			x.Omit = true

@@ -5,6 +5,7 @@
 package iptv
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -30,13 +31,16 @@ type Entry struct {
 	guides []string // the EPG sources in the header of its list
 }
 
+// leastEntry is how many bytes an entry with a title and a URL has at least, as a rule.
+const leastEntry = 64
+
 // Parse reads an extended M3U list, or one of bare URLs. A stream that is listed in several groups is one entry.
 func Parse(text []byte) ([]Entry, error) {
-	var all []Entry
+	all := slices.Grow([]Entry(nil), min(bytes.Count(text, []byte("#EXTINF:")), len(text)/leastEntry))
 	var header, next pending
 	var group string // of EXTGRP in front of an entry, which holds until the next one
 	var guides []string
-	seen := map[[2]string]int{}
+	seen := make(map[[2]string]int, cap(all))
 	isList := false
 	for line := range strings.FieldsFuncSeq(string(textfile.Decode(text, textfile.Options{})), func(r rune) bool { return r == '\n' || r == '\r' }) {
 		line = strings.TrimSpace(line)

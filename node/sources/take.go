@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
@@ -83,7 +84,8 @@ func (p *plan) fillIn(items []item) {
 
 // putAll plans the channel of each item, and returns those that are in the list.
 func (p *plan) putAll(items []item, complete bool) map[string]bool {
-	listed, last := map[string]bool{}, 0
+	listed, last := make(map[string]bool, len(items)), 0
+	p.out.Entries = slices.Grow(p.out.Entries, len(items))
 	if !complete { // its new channels come after the others
 		for _, m := range p.members {
 			last = max(last, m.Position)
@@ -164,17 +166,20 @@ func mostKeepTheirURLs(items []item, loose map[string]api.Entry) bool {
 
 // loose returns the added channels of no source. An earlier release may have made them of this list.
 func (p *plan) loose(entries []api.Entry, owned map[string]bool) map[string]api.Entry {
-	hosts := map[string]bool{}
-	for _, e := range entries {
-		hosts[iptv.Host(e.Input)] = true
-	}
+	hosts := sync.OnceValue(func() map[string]bool {
+		all := map[string]bool{}
+		for _, e := range entries {
+			all[iptv.Host(e.Input)] = true
+		}
+		return all
+	})
 	all := map[string]api.Entry{}
 	for _, name := range p.lineup.Added.Names() {
 		if _, isMember := p.members[name]; isMember || owned[name] {
 			continue
 		}
 		if inputs, err := p.channels.Inputs(name); err == nil && len(inputs) > 0 {
-			at := max(0, slices.IndexFunc(inputs, func(in string) bool { return hosts[iptv.Host(in)] }))
+			at := max(0, slices.IndexFunc(inputs, func(in string) bool { return hosts()[iptv.Host(in)] }))
 			l := p.lineup.Catalog.Edited(name)
 			all[name] = api.Entry{Input: inputs[at], Title: l.Title, Logo: l.Image, Tags: l.Tags, GuideID: l.GuideID}
 		}

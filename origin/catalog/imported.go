@@ -114,6 +114,9 @@ func storedAlike(next, stored *Imported) bool {
 
 // without returns e without the fields that are the same in other.
 func (e Edit) without(other Edit) Edit {
+	if e == (Edit{}) { // as for each new channel of a list
+		return Edit{}
+	}
 	own, others := reflect.ValueOf(&e).Elem(), reflect.ValueOf(other)
 	for _, f := range editFields {
 		if field := own.FieldByIndex(f.Index); reflect.DeepEqual(field.Interface(), others.FieldByIndex(f.Index).Interface()) {

@@ -107,8 +107,10 @@ func (l *Listing) Check() error {
 
 // checkImage returns what is wrong with the image in a field, which may be "".
 func checkImage(field, image string) error {
+	if image == "" {
+		return nil
+	}
 	switch u, err := url.Parse(image); {
-	case image == "":
 	case err == nil && u.User != nil: // not echoed
 		return api.About(field, errors.New("the image's URL has a user or password, which all viewers would see"))
 	case err != nil || len(image) > maxURL || !isPath(image) && (u.Host == "" || u.Scheme != "http" && u.Scheme != "https"):

@@ -83,6 +83,9 @@ func (g *Guide) Has(key string) bool {
 // Find returns the station of the first name that only one can be meant by, or nil. id, which no source has, may tell
 // the country.
 func (g *Guide) Find(id string, names ...string) *Station {
+	if len(g.directories) == 0 { // spelling thousands of names takes long
+		return nil
+	}
 	_, country := cutCountry(Key(id))
 	for _, name := range slices.Compact(names) {
 		spelled := spell(name)
