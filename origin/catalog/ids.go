@@ -52,7 +52,7 @@ func newIDs(store records.Store) *ids {
 		defer s.mu.Unlock()
 		for _, r := range page {
 			var name string
-			if id, err := strconv.Atoi(r.Key); err == nil && json.Unmarshal(r.Value, &name) == nil && s.names[id] != name { // what cannot be read is of a later release
+			if id, err := strconv.Atoi(r.Key); err == nil && records.Decode(r.Value, &name) == nil && s.names[id] != name { // what cannot be read is of a later release
 				s.learn(id, name)
 			}
 		}
@@ -149,11 +149,13 @@ func (c *Catalog) saveIDs(ctx context.Context) {
 // save stores the new IDs. They have version 0, so a new store stays blank and may still join a pair. Calls must not overlap.
 func (s *ids) save(ctx context.Context) error {
 	s.mu.Lock()
-	batch := s.unsaved
+	batch := slices.Clone(s.unsaved)
 	s.mu.Unlock()
 	if len(batch) == 0 {
 		return nil
 	}
+	// IDs are hashes. In any other order each step of a large merge would rewrite all pages of them.
+	slices.SortStableFunc(batch, func(a, b records.Record) int { return strings.Compare(a.Key, b.Key) })
 	if err := s.store.Merge(ctx, false, batch...); err != nil {
 		return fmt.Errorf("store the IDs of %d titles: %w", len(batch), err)
 	}

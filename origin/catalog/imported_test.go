@@ -101,6 +101,20 @@ func TestChannelsKeepTheirOrderAndTheirTunerNumbers(t *testing.T) {
 	same(t, r.eachChannel(tuned), "d1004 new1005 b1003 a1006")
 }
 
+// The store takes the IDs of thousands of new titles several times as fast in the order of their keys.
+func TestNewIDsAreStoredInOrder(t *testing.T) {
+	r := newRig(t, named("a"))
+	for _, name := range strings.Split("bcdefghijk", "") {
+		r.entries.ids.of(name)
+	}
+	r.saveIDs(t.Context())
+	page, err := r.opts.Records.Changes(t.Context(), idKind, 0)
+	r.must(err)
+	for i := 1; i < 10; i++ {
+		same(t, page[i-1].Key < page[i].Key, true)
+	}
+}
+
 // Earlier releases called a channel without a number by its ID, and media servers have recordings planned by that.
 func TestAnUpgradeKeepsTheTunerNumbers(t *testing.T) {
 	r := newRig(t, named("new", "old", "xtream"))
