@@ -206,6 +206,9 @@ func (l *Lineup) written(name string) (c config.Channel) {
 // keepOnDemand turns off a DVR and an archive that an on-demand channel would get from the defaults, since they would keep
 // it open. own are the settings that c was read from. A channel that has either already keeps it: its recording would be erased.
 func (l *Lineup) keepOnDemand(name string, own map[string]any, c config.Channel) {
+	if c.DVR <= 0 && c.Archive <= 0 { // as for each channel of a list that is refreshed
+		return
+	}
 	before := l.written(name)
 	if _, named := l.Config().Channels.Named[name]; l.Added.Definition(name) == nil && (named || l.exists(name)) {
 		before = l.inherited(name)

@@ -22,7 +22,7 @@ func fromStore(s records.Record) (*record, error) {
 	r := &record{Order: s.Version, Seen: s.Seen, By: s.By, Removed: s.Value == nil}
 	if r.Removed {
 		r.Name, r.Made = s.Key, time.UnixMilli(s.Version).UTC().Truncate(time.Second)
-	} else if err := json.Unmarshal(s.Value, &r.Info); err != nil {
+	} else if err := records.Decode(s.Value, &r.Info); err != nil {
 		return nil, err
 	}
 	if r.Name != s.Key || !r.isValid() {

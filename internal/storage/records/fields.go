@@ -51,7 +51,7 @@ type object map[string]json.RawMessage
 
 // objectOf returns nil for any other value.
 func objectOf(value json.RawMessage) (o object) {
-	if json.Unmarshal(value, &o) != nil || o[wholeValue] != nil {
+	if Decode(value, &o) != nil || o[wholeValue] != nil {
 		return nil
 	}
 	o.splitItems()

@@ -22,7 +22,7 @@ const (
 // splitItems gives each item with a key its own field.
 func (o object) splitItems() {
 	var list string
-	if json.Unmarshal(o[listField], &list) != nil || !strings.Contains(list, "@") {
+	if o[listField] == nil || json.Unmarshal(o[listField], &list) != nil || !strings.Contains(list, "@") {
 		return
 	}
 	var plain []string
