@@ -38,12 +38,15 @@ func (l *catalogLibrary) Film(name string) (catalog.Film, bool) {
 	return catalog.Film{}, false
 }
 
+// With more changes than manyFilms, listing all is quicker than looking each up.
+const manyFilms = 1000
+
 // Changes implements [catalog.Library].
 func (l *catalogLibrary) Changes() (map[string]*catalog.Film, bool) {
 	listed := filmListings(l.inForce(), l.listings.nodeListings())
 	names, revision, known := l.videos.library.ChangedSince(l.revision)
 	names = append(names, l.changedAssets()...)
-	areAll := !l.hasAny || !known || !reflect.DeepEqual(listed, l.listed)
+	areAll := !l.hasAny || !known || len(names) > manyFilms || !reflect.DeepEqual(listed, l.listed)
 	l.hasAny, l.revision = true, revision
 	l.listed = listed // the same slice is compared at once
 	films := map[string]*catalog.Film{}

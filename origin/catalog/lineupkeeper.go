@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -79,6 +78,13 @@ func (v *view) lineup() (*servedLineup, error) {
 	return k.last, nil
 }
 
+// peek returns the last lineup, or nil.
+func (k *lineupKeeper) peek() *servedLineup {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.last
+}
+
 // follow brings the runs up to date.
 func (k *lineupKeeper) follow(v *view, earlier *lineup.Lineup, now time.Time) {
 	was, is := k.inputs, v.lineupInputs()
@@ -91,11 +97,9 @@ func (k *lineupKeeper) follow(v *view, earlier *lineup.Lineup, now time.Time) {
 		k.runs.hiddenChannels, k.runs.hiddenFilms = nil, nil
 	}
 	channels, films := v.titlesIn(dirs, is.former, was.former)
-	mayRelayNow := func(clock *lineupClock, c *channel) bool {
-		return clock.moving[c] == nil && v.mayRelay(c)
-	}
 	channelsHold := func(r ordered.Run[*channel, channelPiece]) bool {
-		if is.pastInputs != was.pastInputs && slices.ContainsFunc(r.Items, func(c *channel) bool { return mayRelayNow(r.Value.clock, c) }) {
+		beginsToRelay := func(c *channel) bool { return r.Value.clock.moving[c] == nil && v.mayRelay(c) }
+		if is.pastInputs != was.pastInputs && slices.ContainsFunc(r.Items, beginsToRelay) {
 			return false
 		}
 		return !hasAny(r.Items, channels) && r.Value.clock.holds(v, now.Round(0))
@@ -165,7 +169,7 @@ func (v *view) titlesIn(titles []string, former, formerBefore map[string][]strin
 		}
 	}
 	for _, slug := range slices.AppendSeq(slices.Collect(maps.Keys(former)), maps.Keys(formerBefore)) {
-		if s := v.series.Get(slug); s != nil && !reflect.DeepEqual(former[slug], formerBefore[slug]) {
+		if s := v.series.Get(slug); s != nil && !slices.Equal(former[slug], formerBefore[slug]) {
 			for _, f := range s.episodes {
 				films[f] = true
 			}

@@ -38,25 +38,36 @@ func newServedLineup(l *lineup.Lineup) *servedLineup {
 	}
 }
 
+// pieceAt returns the piece of a path, or nil. l may be nil.
+func (l *servedLineup) pieceAt(path string) *lineup.Piece {
+	hash := strings.TrimSuffix(strings.TrimPrefix(path, lineup.PiecesDir), ".json")
+	if l == nil || lineup.PiecePath(hash) != path {
+		return nil
+	}
+	return l.PiecesByHash()[hash]
+}
+
 // respondWithLineup serves [lineup.Path], and what is below [lineup.PiecesDir].
 func (v *view) respondWithLineup(req *web.Request) (*web.Response, error) {
+	resp, maxAge := newResponse("application/json", "1"), cmp.Or(v.contents.MaxAge, usualMaxAge)
+	p := v.memo.lineups.peek().pieceAt(req.Path) // a newer lineup may lack what the hashes have just named
+	if p != nil {
+		return newRendering(p.Text()).respond(req, resp, pieceLife, ""), nil
+	}
 	l, err := v.lineup()
 	if err != nil {
 		return nil, err
 	}
-	resp, maxAge := newResponse("application/json", "1"), cmp.Or(v.contents.MaxAge, usualMaxAge)
 	switch req.Path {
 	case lineup.HashesPath:
 		return l.hashes().respond(req, resp, maxAge, staleWhileRevalidate+staleIfError), nil
 	case lineup.Path:
 		return l.whole().respond(req, resp, maxAge, staleWhileRevalidate+staleIfError), nil
-	case lineup.AllPath: // an edge that has followed the pieces must not go back to an older copy of this
-		return l.all().respond(req, resp, time.Second, ", must-revalidate"), nil
+	case lineup.AllPath: // edges take it only if it is newer than what they have
+		return l.all().respond(req, resp, time.Second, staleIfError), nil
 	}
-	for _, p := range l.Pieces {
-		if lineup.PiecePath(p.Hash) == req.Path {
-			return newRendering(p.Text()).respond(req, resp, pieceLife, ""), nil
-		}
+	if p = l.pieceAt(req.Path); p != nil {
+		return newRendering(p.Text()).respond(req, resp, pieceLife, ""), nil
 	}
 	return response.NotFound("no_such_page", "the lineup has changed: "+lineup.HashesPath+" leads to its pieces", time.Second), nil
 }

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 
@@ -20,6 +19,7 @@ const numberPrefix = "number "
 type numbering struct {
 	numbers  cowmap.Map[string]
 	channels cowmap.Map[*channel]
+	inOrder  []*channel
 	learned  int // how much of [ids.learned]
 }
 
@@ -52,7 +52,7 @@ func (v *view) tunerNumbers() cowmap.Map[string] {
 			delete(changes, c.Name)
 		}
 	}
-	*last = numbering{last.numbers.With(changes), v.channels, len(s.learned)}
+	*last = numbering{last.numbers.With(changes), v.channels, v.inOrder, len(s.learned)}
 	return last.numbers
 }
 
@@ -69,7 +69,7 @@ func (n *numberer) concerned(last *numbering) []string {
 	if last.channels == (cowmap.Map[*channel]{}) {
 		return changed
 	}
-	names, seen := slices.Clone(changed), map[[2]int]bool{}
+	names := slices.Clone(changed)
 	usersOf := func(number int, stored string) []string {
 		return []string{channelOfID(stored), n.view.table.ownerOf(number)}
 	}
@@ -82,12 +82,7 @@ func (n *numberer) concerned(last *numbering) []string {
 				continue
 			}
 			names = append(names, usersOf(c.Number, n.ids.names[c.Number])...)
-			if !seen[[2]int{c.Number, c.SubNumber}] {
-				for _, other := range n.numbered(c) {
-					names = append(names, other.Name)
-				}
-			}
-			seen[[2]int{c.Number, c.SubNumber}] = true
+			names = append(names, holderOf(c, last.inOrder), holderOf(c, n.view.inOrder))
 		}
 	}
 	return names
@@ -104,20 +99,20 @@ func channelOfID(name string) string {
 	return ""
 }
 
-// numbered returns the listed channels that have a channel's own number, in order.
-func (n *numberer) numbered(like *channel) []*channel {
-	all := n.view.inOrder
-	from, _ := slices.BinarySearchFunc(all, like, compareNumbers)
-	all = all[from:]
-	return all[:sort.Search(len(all), func(i int) bool { return compareNumbers(all[i], like) > 0 })]
+// holderOf returns the first of the listed channels that have a channel's own number, or "".
+func holderOf(like *channel, inOrder []*channel) string {
+	if i, found := slices.BinarySearchFunc(inOrder, like, compareNumbers); found {
+		return inOrder[i].Name
+	}
+	return ""
 }
 
 func (n *numberer) isTaken(number int) bool {
-	return len(n.numbered(&channel{Channel: Channel{Listing: Listing{Number: number}}})) > 0
+	return holderOf(&channel{Channel: Channel{Listing: Listing{Number: number}}}, n.view.inOrder) != ""
 }
 
 func (n *numberer) numberOf(c *channel) string {
-	if c.Number != 0 && n.numbered(c)[0] == c {
+	if c.Number != 0 && holderOf(c, n.view.inOrder) == c.Name {
 		return lineup.NumberText(c.Number, c.SubNumber)
 	}
 	known := n.ids.byName[numberPrefix+c.Name] // two origins may each have chosen one

@@ -2,9 +2,12 @@ package apps
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"time"
 
 	"weir/edge/internal/playlistio"
 	"weir/internal/protocol/lineup"
@@ -17,9 +20,31 @@ const maxNewPieces = 32
 // A lineupFetcher fetches the pieces of the origins' lineup that an edge lacks. Its calls must not overlap.
 type lineupFetcher struct {
 	edge Edge
+	has  lineupCopy // the document that last had the result
+}
 
-	// These are the entity tags of the documents that have the last result, or "".
-	hashesTag, wholeTag string
+// A lineupCopy is a document about the lineup, as a cache has it.
+type lineupCopy struct {
+	path, tag string
+	sent      time.Time // when an origin last confirmed it; it may be up to a second earlier
+}
+
+func copyIn(path string, resp *web.Response) lineupCopy {
+	age, _ := strconv.Atoi(resp.Get("Age")) // without one it is new
+	return lineupCopy{path, resp.Get("ETag"), time.Now().Add(-time.Duration(age) * time.Second)}
+}
+
+// knows reports whether a copy has nothing new. Caches keep each document for itself, so another one may be older than
+// the result, and must not undo what that has changed.
+func (f *lineupFetcher) knows(c lineupCopy) bool {
+	if c.path != f.has.path {
+		return c.sent.Before(f.has.sent.Add(time.Second))
+	}
+	isSame := c.tag == f.has.tag && c.tag != ""
+	if isSame {
+		f.has = c
+	}
+	return isSame
 }
 
 // next returns the lineup that follows the last result, which may be nil.
@@ -31,54 +56,52 @@ func (f *lineupFetcher) next(ctx context.Context, last *lineup.Lineup) (*lineup.
 		return nil, err
 	}
 	defer resp.Close()
-	tag := resp.Get("ETag")
-	if tag == f.hashesTag && tag != "" {
+	found := copyIn(lineup.HashesPath, resp)
+	if f.knows(found) {
 		return last, nil
 	}
+	text, err := playlistio.TextOf(ctx, resp, maxJSON)
+	if err != nil {
+		return nil, fmt.Errorf("fetch %s: %w", lineup.HashesPath, err)
+	}
 	var hashes []string
-	if readJSON(ctx, lineup.HashesPath, resp, &hashes) != nil { // a later release may have another form
+	if json.Unmarshal(text, &hashes) != nil || slices.ContainsFunc(hashes, isNoHash) { // a later release may have another form
 		return f.whole(ctx, lineup.Path, last)
 	}
-	l := f.patched(ctx, last, hashes)
-	if l != nil {
-		f.wholeTag = ""
-	} else if l, err = f.whole(ctx, lineup.AllPath, last); err != nil {
-		return nil, err
+	l, err := f.patched(ctx, last, hashes)
+	if errors.Is(err, errManyPieces) || errors.Is(err, ErrAbsent) { // it has changed again, or another origin has responded
+		l, err = f.whole(ctx, lineup.AllPath, last)
 	}
-	if slices.Equal(l.Hashes(), hashes) {
-		f.hashesTag = tag
+	if err == nil && slices.Equal(l.Hashes(), hashes) {
+		f.has = found
 	}
-	return l, nil
+	return l, err
 }
 
-// patched returns the lineup of some pieces. It returns nil if the caller should read the whole lineup: many pieces are
-// new, or one is not to be had, since the lineup has changed again or another origin responds. If the origin fails,
-// that reading reports it.
-func (f *lineupFetcher) patched(ctx context.Context, last *lineup.Lineup, hashes []string) *lineup.Lineup {
+func isNoHash(text string) bool { return !lineup.IsHash(text) }
+
+var errManyPieces = errors.New("many pieces of the lineup are new")
+
+// patched returns the lineup of some pieces.
+func (f *lineupFetcher) patched(ctx context.Context, last *lineup.Lineup, hashes []string) (_ *lineup.Lineup, err error) {
 	known := last.PiecesByHash()
 	missing := slices.DeleteFunc(slices.Clone(hashes), func(hash string) bool { return known[hash] != nil })
 	if last == nil || len(missing) > maxNewPieces {
-		return nil
+		return nil, errManyPieces
 	}
 	for _, hash := range missing {
-		p, err := f.piece(ctx, hash, last)
-		if err != nil || p.Hash != hash {
-			return nil
+		if known[hash], err = f.piece(ctx, hash, last); err != nil {
+			return nil, err
 		}
-		known[hash] = p
 	}
 	pieces := make([]*lineup.Piece, len(hashes))
 	for i, hash := range hashes {
 		pieces[i] = known[hash]
 	}
-	l, _ := lineup.Join(pieces, last) // the whole lineup has the same fault
-	return l
+	return lineup.Join(pieces, last)
 }
 
 func (f *lineupFetcher) piece(ctx context.Context, hash string, last *lineup.Lineup) (*lineup.Piece, error) {
-	if !lineup.IsHash(hash) {
-		return nil, errors.New("that is no hash")
-	}
 	resp, err := fetch(ctx, f.edge, lineup.PiecePath(hash))
 	if err != nil {
 		return nil, err
@@ -86,9 +109,13 @@ func (f *lineupFetcher) piece(ctx context.Context, hash string, last *lineup.Lin
 	defer resp.Close()
 	text, err := playlistio.TextOf(ctx, resp, maxLineup/maxNewPieces)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("fetch a piece of the lineup: %w", err)
 	}
-	return lineup.ReadPiece(text, last)
+	p, err := lineup.ReadPiece(text, last)
+	if err == nil && p.Hash != hash {
+		return nil, fmt.Errorf("%s was altered on its way from the origin", lineup.PiecePath(hash))
+	}
+	return p, err
 }
 
 func (f *lineupFetcher) whole(ctx context.Context, path string, last *lineup.Lineup) (*lineup.Lineup, error) {
@@ -97,21 +124,17 @@ func (f *lineupFetcher) whole(ctx context.Context, path string, last *lineup.Lin
 		return nil, err
 	}
 	defer resp.Close()
-	tag := resp.Get("ETag")
-	if tag == f.wholeTag && tag != "" {
+	found := copyIn(path, resp)
+	if f.knows(found) {
 		return last, nil
 	}
-	l, err := readLineup(ctx, resp, last)
-	if err == nil {
-		f.hashesTag, f.wholeTag = "", tag
-	}
-	return l, err
-}
-
-func readLineup(ctx context.Context, resp *web.Response, last *lineup.Lineup) (*lineup.Lineup, error) {
 	text, err := playlistio.TextOf(ctx, resp, maxLineup)
 	if err != nil {
 		return nil, fmt.Errorf("fetch the lineup: %w", err)
 	}
-	return lineup.Parse(text, last)
+	l, err := lineup.Parse(text, last)
+	if err == nil {
+		f.has = found
+	}
+	return l, err
 }

@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -11,7 +12,9 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
+	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
 )
@@ -20,6 +23,7 @@ import (
 type piecesOrigin struct {
 	documents map[string]string
 	requested []string
+	cached    map[string]time.Time // when a cache has received some of the documents
 }
 
 func (o *piecesOrigin) publish(titles ...string) {
@@ -45,10 +49,13 @@ func (o *piecesOrigin) Serve(_ context.Context, req *web.Request) (*web.Response
 	if !ok {
 		return web.Text(http.StatusNotFound, ""), nil
 	}
-	return web.NewResponse(http.StatusOK, web.String(text), "Weir-Catalog", "1", "ETag", lineup.Digest(text)), nil
+	age := time.Since(cmp.Or(o.cached[req.Path], time.Now())) / time.Second
+	return web.NewResponse(http.StatusOK, web.String(text), "Weir-Catalog", "1", "ETag", lineup.Digest(text), "Age", digits(int(age))), nil
 }
 
-func TestAnEdgeFetchesOnlyThePiecesThatItLacks(t *testing.T) {
+func TestAnEdgeFetchesOnlyThePiecesThatItLacks(t *testing.T) { synctest.Test(t, followPieces) }
+
+func followPieces(t *testing.T) {
 	r, origin, file := newRig(t), &piecesOrigin{}, filepath.Join(t.TempDir(), "lineup.json.gz")
 	r.origin = origin
 	start := func() *Follower { return NewFollower(r, file, slog.New(slog.DiscardHandler)) }
@@ -56,6 +63,7 @@ func TestAnEdgeFetchesOnlyThePiecesThatItLacks(t *testing.T) {
 	f := func(wantTitles, wantRequests string) {
 		t.Helper()
 		origin.requested = nil
+		time.Sleep(checkEvery)
 		if err := follower.refresh(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -89,9 +97,19 @@ func TestAnEdgeFetchesOnlyThePiecesThatItLacks(t *testing.T) {
 	between := origin.documents
 	origin.publish("a", "z")
 	origin.documents[lineup.HashesPath] = between[lineup.HashesPath]
+	origin.cached = map[string]time.Time{lineup.HashesPath: time.Now()}
 	f("az", "hashes piece all")
 	origin.documents = between
+	f("az", "hashes")
+	origin.cached = nil
 	f("ay", "hashes piece")
+
+	// The origin has failed, and the cache has a whole lineup of last week.
+	origin.publish("o", "l", "d")
+	origin.documents = map[string]string{lineup.AllPath: origin.documents[lineup.AllPath], lineup.HashesPath: `["` + lineup.Digest("gone") + `"]`}
+	origin.cached = map[string]time.Time{lineup.AllPath: time.Now().AddDate(0, 0, -7)}
+	f("ay", "hashes piece all")
+	origin.cached = nil
 
 	origin.publish(strings.Split(strings.Repeat("m", maxNewPieces+1), "")...)
 	f(strings.Repeat("m", maxNewPieces+1), "hashes all")
