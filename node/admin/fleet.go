@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -213,17 +214,41 @@ func (a fleetAPI) list(local Call) Call {
 	}
 }
 
-// splitResting returns the channels that only rest at their one place, by their status, and the others.
+// splitResting returns the channels that only rest at their one place, by their status, and the others. all is in order.
 func splitResting(all []fleet.Entry, lists map[string]indexedList) (resting map[string][]string, others []string) {
-	resting = map[string][]string{}
+	resting = map[string][]string{api.Idle: make([]string, 0, len(all))}
+	left := map[string][]restingNames{}
+	for place, list := range lists {
+		left[place] = slices.Clone(list.resting)
+	}
 	for _, e := range all {
-		if status := lists[e.Group].resting[e.Name]; status != "" && e.Group != "" {
+		if status := skipTo(left[e.Group], e.Name); status != "" && e.Group != "" {
 			resting[status] = append(resting[status], e.Name)
 		} else {
 			others = append(others, e.Name)
 		}
 	}
 	return resting, others
+}
+
+// restingNames are the channels of a list that rest with one status, in order.
+type restingNames struct {
+	status string
+	names  []string
+}
+
+// skipTo drops the names before one, and returns the status of that; "": it does not rest.
+func skipTo(all []restingNames, name string) (status string) {
+	for i := range all {
+		x := &all[i]
+		for len(x.names) > 0 && x.names[0] < name {
+			x.names = x.names[1:]
+		}
+		if len(x.names) > 0 && x.names[0] == name {
+			return x.status
+		}
+	}
+	return ""
 }
 
 // merge adds to out what the lists of a channel's places say of it. failure is why one of them is missing.
@@ -284,16 +309,15 @@ func (a fleetAPI) gather(ctx context.Context, s scope) (lists map[string]indexed
 // An indexedList is a channelList by name.
 type indexedList struct {
 	channels map[string]api.Channel
-	resting  map[string]string // the status of each
+	resting  []restingNames
 	sketched map[string]bool
 }
 
 func indexList(l channelList) indexedList {
-	x := indexedList{channels: byName(l.Channels), resting: make(map[string]string, len(l.Resting[api.Idle])), sketched: map[string]bool{}}
+	x := indexedList{channels: byName(l.Channels), sketched: map[string]bool{}}
 	for status, names := range l.Resting {
-		for _, name := range names {
-			x.resting[name] = status
-		}
+		slices.Sort(names) // they are in order as a rule
+		x.resting = append(x.resting, restingNames{status, names})
 	}
 	for _, name := range l.Sketched {
 		x.sketched[name] = true
@@ -303,14 +327,26 @@ func indexList(l channelList) indexedList {
 
 // get returns a channel, or the sketch of one that rests.
 func (x indexedList) get(name string) (api.Channel, bool) {
-	if status := x.resting[name]; status != "" {
+	if status := x.statusAtRest(name); status != "" {
 		return sketchOf(name, status), true
 	}
 	c, listed := x.channels[name]
 	return c, listed
 }
 
-func (x indexedList) isSketched(name string) bool { return x.sketched[name] || x.resting[name] != "" }
+func (x indexedList) isSketched(name string) bool {
+	return x.sketched[name] || x.statusAtRest(name) != ""
+}
+
+// statusAtRest returns "" for a channel that does not rest.
+func (x indexedList) statusAtRest(name string) string {
+	for _, r := range x.resting {
+		if _, found := slices.BinarySearch(r.names, name); found {
+			return r.status
+		}
+	}
+	return ""
+}
 
 func byName(all []api.Channel) map[string]api.Channel {
 	named := make(map[string]api.Channel, len(all))
