@@ -61,8 +61,8 @@ func (x *index) list(l *lineup.Lineup, earlier *index) {
 	x.items = make([]*item, 0, len(l.Channels)+len(l.Videos)+len(l.Series))
 	x.episodes = make([]*item, 0, len(earlier.episodes))
 	known := cursor{index: earlier}
-	for _, e := range l.Channels {
-		c := known.take(viewerapi.Live, e)
+	for i, e := range l.Channels {
+		c := known.take(viewerapi.Live, l.Channels[i:])
 		if c == nil {
 			c = newChannel(e)
 		}
@@ -70,7 +70,7 @@ func (x *index) list(l *lineup.Lineup, earlier *index) {
 	}
 	x.channels = slices.Clip(x.items)
 	for rest := l.Videos; len(rest) > 0; {
-		video, set, n := known.take(viewerapi.Video, rest[0]), l.SeriesOf(rest[0]), 1
+		video, set, n := known.take(viewerapi.Video, rest), l.SeriesOf(rest[0]), 1
 		if set == nil {
 			if video == nil {
 				video = newMovie(rest[0])
@@ -97,12 +97,15 @@ type cursor struct {
 	next int
 }
 
-// take returns the item of an entry, or nil.
-func (c *cursor) take(kind string, e *lineup.Entry) *item {
+// take returns the item of the first entry, or nil.
+func (c *cursor) take(kind string, entries []*lineup.Entry) *item {
 	if c.next == len(c.items) {
 		return nil
 	}
-	if c.items[c.next].entry != e {
+	if e, expected := entries[0], c.items[c.next].entry; e != expected {
+		if len(entries) > 1 && entries[1] == expected { // following an entry that has moved up would pass all between
+			return nil
+		}
 		it := c.item(id{kind, e.Name()})
 		if it == nil || it.entry != e || int(c.positions[it.slot]) < c.next {
 			return nil

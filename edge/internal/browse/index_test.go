@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 
 	"weir/edge/internal/apps"
@@ -105,6 +106,19 @@ func TestAChangeCostsItsPiece(t *testing.T) {
 	many, manyChecks := costOf(10_000)
 	if many > 3*few || manyChecks > 3*fewChecks {
 		t.Errorf("ten times the titles take %d allocations for %d, and %d checks of rights for %d", many, few, manyChecks, fewChecks)
+	}
+}
+
+// An operator's order moves a channel, and leaves its entry as it is.
+func TestAChannelThatMovesKeepsTheOtherItems(t *testing.T) {
+	all := lineuptest.New(1, 100).Lineup.Channels
+	earlier := newIndex(&lineup.Lineup{Channels: all}, nil)
+	for _, moved := range [][]*lineup.Entry{slices.Concat(all[99:], all[:99]), slices.Concat(all[1:], all[:1])} {
+		x := newIndex(&lineup.Lineup{Channels: moved}, earlier)
+		inOrder := slices.EqualFunc(x.channels, moved, func(it *item, e *lineup.Entry) bool { return it.entry == e })
+		if _, added := x.changesSince(earlier); len(added) != 1 || !inOrder {
+			t.Errorf("%d items are new, and in order is %t", len(added), inOrder)
+		}
 	}
 }
 

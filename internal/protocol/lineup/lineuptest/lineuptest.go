@@ -154,7 +154,7 @@ func (c *Catalogue) changeSeries(name string) {
 func (c *Catalogue) publish() {
 	var pieces []*lineup.Piece
 	for kind, all := range c.now.titles {
-		c.runs[kind] = ordered.Cutter[*lineup.Entry, *lineup.Piece]{Name: (*lineup.Entry).Name, Make: pieceOf}.Cut(all, c.runs[kind])
+		c.runs[kind] = ordered.Cutter[*lineup.Entry, *lineup.Piece]{Name: (*lineup.Entry).Name, Make: c.pieceOf}.Cut(all, c.runs[kind])
 		for _, r := range c.runs[kind] {
 			pieces = append(pieces, r.Value)
 		}
@@ -168,12 +168,12 @@ func (c *Catalogue) publish() {
 	c.Lineup = must(lineup.Join(pieces, c.Lineup))
 }
 
-func pieceOf(entries []*lineup.Entry) *lineup.Piece {
+func (c *Catalogue) pieceOf(entries []*lineup.Entry) *lineup.Piece {
 	p := &lineup.Piece{Videos: entries}
 	if entries[0].IsChannel() {
 		p = &lineup.Piece{Channels: entries}
 	}
-	return must(lineup.ReadPiece(p.Text(), nil))
+	return must(lineup.ReadPiece(p.Text(), c.Lineup))
 }
 
 func setsOf(byName map[string]lineup.Set) (all []*lineup.Set) {
