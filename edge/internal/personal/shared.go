@@ -24,12 +24,12 @@ const maxShared = 256 << 20
 // once for all whose credentials have one length.
 type Shared struct {
 	Key   []string              // all that the text depends on, beside the keys of its Parts
-	Write func(io.Writer) error // writes a text without holes, which is kept only gzipped; the writer does not fail
+	Write func(io.Writer) error // writes a text without holes; the writer does not fail
 	Parts []Part                // stand for Write, if that is nil
 	Type  string
 
 	Head string // the viewer's own text in front of it
-	Fill string // the viewer's text for each Hole. "": there are neither holes nor Head
+	Fill string // the viewer's text for each Hole. "": there is no Head, and only the gzipped text is kept
 }
 
 // A Part is a stretch of a [Shared]. Documents with the same Key share the parts that they have in common.
@@ -56,7 +56,7 @@ type sharedText struct {
 func (w *Writer) Share(ctx context.Context, req *web.Request, d *Shared) (_ *web.Response, err error) {
 	zip := web.AcceptsGzip(&req.Header)
 	key := sharedKey{sum: sha256.Sum256(fmt.Appendf(nil, "%q", d.Key)), fill: len(d.Fill)}
-	if d.Write == nil && !zip {
+	if d.Fill != "" && !zip {
 		key.fill = -1
 	}
 	inputs := fmt.Appendf(nil, "%x %q %q", key.sum, d.Head, d.Fill)
@@ -72,7 +72,7 @@ func (w *Writer) Share(ctx context.Context, req *web.Request, d *Shared) (_ *web
 		key.part = tag
 		resp.Body, err = w.wholeBody(ctx, key, d, zip)
 	} else {
-		resp.Body, err = w.filledBody(ctx, key, d)
+		resp.Body, err = w.filledBody(ctx, key, d, zip)
 	}
 	if err != nil {
 		return nil, err
@@ -101,7 +101,7 @@ func (w *Writer) wholeBody(ctx context.Context, key sharedKey, d *Shared, zip bo
 }
 
 // filledBody returns a document with the viewer's credentials in its holes.
-func (w *Writer) filledBody(ctx context.Context, key sharedKey, d *Shared) (web.Body, error) {
+func (w *Writer) filledBody(ctx context.Context, key sharedKey, d *Shared, zip bool) (web.Body, error) {
 	var stretches []*rewrite.Stretch
 	plain := concatenated{Body: web.Bytes(nil)}
 	if key.fill >= 0 {
@@ -124,10 +124,14 @@ func (w *Writer) filledBody(ctx context.Context, key sharedKey, d *Shared) (web.
 			plain.add(filled{web.Bytes(nil), t.plain, d.Fill})
 		}
 	}
-	if key.fill >= 0 {
-		return gzippedBody(rewrite.Join(stretches...), d.Fill), nil
+	if key.fill < 0 {
+		return plain, nil
 	}
-	return plain, nil
+	z := rewrite.Join(stretches...)
+	if zip {
+		return gzippedBody(z, d.Fill), nil
+	}
+	return gunzippedBody{gzippedBody(z, d.Fill), int64(z.Plain())}, nil
 }
 
 // remember returns the text of a key. If there is none, write makes it in its turn.

@@ -83,3 +83,25 @@ func TestDocumentsShareTheirCommonParts(t *testing.T) {
 		t.Errorf("%d parts were written, want %d", writes, want)
 	}
 }
+
+// Guests choose their Host field, and so the key of their list. Without gzip they must not make the edge keep its plain text.
+func TestAListWithoutCredentialsIsKeptOnlyCompressed(t *testing.T) {
+	text := strings.Repeat("http://tv"+Hole+"/live/news/ts.m3u8\n", 40_000)
+	w, want := New("", "", 0, nil), strings.ReplaceAll(text, Hole, "")
+	d := &Shared{Parts: []Part{{Write: func(w io.Writer) error {
+		_, err := io.WriteString(w, text)
+		return err
+	}}}}
+	for _, coding := range []string{"identity", "gzip"} {
+		resp, err := w.Share(t.Context(), &web.Request{Header: web.NewHeader("Accept-Encoding", coding)}, d)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := playlistio.TextOf(t.Context(), resp, 1<<30); string(got) != want {
+			t.Errorf("%s: %d bytes, want %d: %v", coding, len(got), len(want), err)
+		}
+	}
+	if w.shared.bytes > len(want)/10 {
+		t.Errorf("%d bytes are kept of a text of %d", w.shared.bytes, len(want))
+	}
+}
