@@ -115,7 +115,7 @@ func New(o Options) *Server {
 	}
 }
 
-// dir returns where large documents are kept; "": in the directory for temporary files.
+// dir returns where the EPG is kept; "": in the directory for temporary files.
 func (s *Server) dir() string {
 	if file := s.opts.Lineups.file; file != "" {
 		return filepath.Dir(file)
@@ -263,11 +263,8 @@ func (v *Viewer) opened(all []*lineup.Entry, match func(*lineup.Entry) bool) (ou
 // Lists reports whether an entry belongs in the viewer's lists.
 func (v *Viewer) Lists(e *lineup.Entry) bool { return v.opens(e) && v.fits(e) }
 
-// fits reports whether an entry, which may be nil, has a rendition within the viewer's limit, as far as that is known.
+// fits reports whether an entry has a rendition within the viewer's limit, as far as that is known.
 func (v *Viewer) fits(e *lineup.Entry) bool {
-	if e == nil {
-		return true
-	}
 	lowest := token.Quality(e.Lowest)
 	lowest.Bitrate -= lowest.Bitrate / 5 // the margin with which the edge admits a rendition
 	return lowest.Within(v.Most) || v.Free != nil && v.Free(e.Dir+"index.m3u8")

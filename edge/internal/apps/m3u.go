@@ -22,9 +22,6 @@ func (s *Server) m3u(ctx context.Context, req *web.Request, v *Viewer, l *lineup
 	}
 	d.Key, d.Type = append(d.Key, request.ListPath, v.Site), lineup.M3UType
 	list.Base, list.Site, list.Opens = v.Site, v.Site, func(string) bool { return true }
-	if d.Fill == "" { // the viewer has no credentials
-		list.Prefix, d.Key = "", append(d.Key, "without holes")
-	}
 	if d.Head == "" {
 		d.Parts = append(d.Parts, personal.Part{Write: func(w io.Writer) error {
 			m := lineup.M3U{Base: v.Site}

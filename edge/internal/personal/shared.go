@@ -189,35 +189,6 @@ func writeGzipped(d *Shared) (t sharedText, size int, err error) {
 	return sharedText{gzipped: web.Bytes(bytes.Clone(gzipped.Bytes())), n: n}, gzipped.Len(), err
 }
 
-// A spooled is a body on disk that viewers share.
-type spooled struct {
-	web.Body // an empty one, which has no file and never waits
-	text     *io.SectionReader
-}
-
-// Len implements [web.Body].
-func (b spooled) Len() int64 { return b.text.Size() }
-
-// View implements [web.Body].
-func (b spooled) View(off int64) ([]byte, web.State) {
-	p := make([]byte, maxCopied)
-	n, err := b.text.ReadAt(p, off)
-	if err != nil && err != io.EOF {
-		return nil, web.Aborted
-	}
-	return p[:n], web.Complete
-}
-
-// Drain implements [web.Drainer].
-func (b spooled) Drain(_ context.Context, w io.Writer) (int64, error) {
-	return io.CopyBuffer(w, io.NewSectionReader(b.text, 0, b.Len()), make([]byte, min(b.Len()+1, maxCopied)))
-}
-
-// Section implements [web.Sectioner].
-func (b spooled) Section(off, n int64) web.Body {
-	return spooled{b.Body, io.NewSectionReader(b.text, off, n)}
-}
-
 // A template is a text without what belongs in its holes.
 type template struct {
 	text  []byte
