@@ -27,7 +27,7 @@ type census struct {
 	wanted   map[string]time.Duration // as [guide.Wants.Channels]
 	revision uint64                   // of that, as it was last handed out
 	differs  bool                     // it has other keys since
-	added    []string                 // these are new
+	added    []string                 // these are new in the latest revision
 }
 
 // update makes it the census of a view.
@@ -83,10 +83,12 @@ func (s *census) want(key string) {
 	} else {
 		delete(s.wanted, key)
 	}
+	if isWanted != wasWanted && !s.differs {
+		s.differs, s.added = true, nil
+	}
 	if isWanted && !wasWanted {
 		s.added = append(s.added, key)
 	}
-	s.differs = s.differs || isWanted != wasWanted
 }
 
 // count takes some channels out of the totals, and adds others.
@@ -150,7 +152,7 @@ func (s *census) wants(from *Contents) guide.Wants {
 	}
 	w := guide.Wants{Sources: from.Guides, Hosts: from.GuideHosts, Zone: cmp.Or(from.Zone, time.UTC), Languages: from.Languages,
 		Every: cmp.Or(from.GuideEvery, 6*time.Hour), Limit: cmp.Or(from.GuideLimit, 2<<30), Channels: s.wanted, Revision: s.revision, Added: s.added}
-	s.differs, s.added = false, nil
+	s.differs = false
 	if from.Guide != "" {
 		w.Sources = append([]string{from.Guide}, from.Guides...)
 	}

@@ -117,7 +117,7 @@ func TestTheEPGAndTheCensusAfterChangesAreThoseOfANewOrigin(t *testing.T) {
 			}
 			for i := range stations {
 				key := fmt.Sprint("c", i)
-				if wanted[key] == 0 && anew.wanted[key] > 0 && !r.view().guide.Has(key) {
+				if wanted[key] == 0 && anew.wanted[key] > 0 && r.view().guide.Channels[key].Ends().IsZero() {
 					t.Fatalf("round %d: the source has %s, which is not read", round, key)
 				}
 			}
@@ -146,6 +146,27 @@ func TestASourceIsReadAgainForANewChannel(t *testing.T) {
 			r.followGuides(t.Context(), counted)
 			same(t, r.view().guide != before, name == "a" || name == "sport")
 		}
+	})
+}
+
+// So does one that is added while catalog.guide is missing by mistake.
+func TestASourceIsReadAgainForAChannelThatCameInItsAbsence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, file := news(), filepath.Join(t.TempDir(), "guide.xml")
+		r := newRig(t, c)
+		r.must(os.WriteFile(file, []byte(`<tv><programme channel="news" start="200001010000" stop="200001010100"><title>Today</title></programme>
+			<programme channel="sport" start="200001010000" stop="200001010100"><title>Final</title></programme></tv>`), 0o600))
+		counted := &census{}
+		follow := func(channels []Channel, guides ...string) {
+			r.change(func(c *Contents) { c.Channels, c.Guides = channels, guides })
+			r.followGuides(t.Context(), counted)
+			r.followGuides(t.Context(), counted)
+		}
+		more := append(c.Channels, Channel{Name: "sport"})
+		follow(c.Channels, file)
+		follow(more)
+		follow(more, file)
+		same(t, r.view().guide.Channels["sport"].Ends().IsZero(), false)
 	})
 }
 

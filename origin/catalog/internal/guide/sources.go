@@ -29,7 +29,7 @@ type Wants struct {
 	Channels map[string]time.Duration
 	// Revision rises by one whenever Channels have other keys, which spares a look at each. 0: they may always differ.
 	Revision uint64
-	// Added has the keys that are new, if Revision has risen since the last call.
+	// Added has the keys that the Revision before lacked. Each call has them, since a source may miss one.
 	Added []string
 	// Hosts has the sources that a partner's list names, each with the only private host that it may lead to.
 	Hosts map[string]string
