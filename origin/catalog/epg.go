@@ -161,7 +161,7 @@ func (e *epg) renew(ctx context.Context, v *view, hour time.Time, isDue bool) er
 	return nil
 }
 
-// write completes some sections. It publishes and saves their text, unless that is the last one.
+// write completes some sections. It publishes and saves their text, unless that is the last one and the disk has it.
 func (e *epg) write(ctx context.Context, w *epgWriter, sections []sectionRun) error {
 	if e.disk.Dir == "" {
 		w.builder = pieces.NewBuilder(e.disk, e.set)
@@ -173,7 +173,7 @@ func (e *epg) write(ctx context.Context, w *epgWriter, sections []sectionRun) er
 		return err
 	}
 	text := e.last.Load()
-	if text == nil || text.set.HasFailed() || text.hash != hashOfSections(sections) {
+	if text == nil || !text.set.IsSound() || text.hash != hashOfSections(sections) {
 		set, err := w.builder.Finish(groups)
 		if err != nil {
 			return err

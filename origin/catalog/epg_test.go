@@ -168,6 +168,25 @@ func TestTheSavedEPGStandsInAfterARestart(t *testing.T) {
 	})
 }
 
+// An origin that has written lost pieces again keeps them, although the text is the same. Else it would write the whole
+// EPG after each edit, and have none after a restart.
+func TestALostEPGIsSavedAgainByAnEditThatLeavesItsText(t *testing.T) {
+	tier.LongIfRaced(t)
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, largeGuide(t))
+		r.run()
+		_, before := r.get(guidePath)
+		r.must(os.RemoveAll(filepath.Join(r.dir, "epg")))
+		r.must(r.EditVersion(KindChannel, "c1", "", Edit{Description: new("News")}))
+		time.Sleep(2 * time.Second)
+		_, after := r.get(guidePath)
+		same(t, after == before, true)
+		r.stop()
+		r.open()
+		same(t, r.epg.isRestored(r.opts.Log), true)
+	})
+}
+
 // An app that keeps its EPG for a day does not receive an empty one from a new origin.
 func TestThereIsNoEPGBeforeASourceIsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
