@@ -131,6 +131,7 @@ func (s *Server) readGuide(ctx context.Context, last guide) (guide, error) {
 	}
 	if b.lacksMemory && toCome(last.channels.All()) > toCome(maps.All(b.channels)) {
 		last.version.Tag = version.Tag // the sections stay, so the next version brings what has changed in both
+		last.isWhole = false
 		return last, nil
 	}
 	g := b.build()

@@ -144,6 +144,9 @@ func TestAGuideIsKeptWhileItHasMoreToComeThanThereIsRoomFor(t *testing.T) {
 		f(true, checkEvery+10)
 		time.Sleep(5 * time.Second)
 		f(false, checkEvery+10)
+		if g.isWhole {
+			t.Error("the kept guide would be saved again, under a tag that its changes do not name")
+		}
 		time.Sleep(6 * time.Second)
 		f(false, checkEvery)
 	})
