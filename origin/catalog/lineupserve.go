@@ -66,7 +66,7 @@ func (v *view) respondWithLineup(req *web.Request) (*web.Response, error) {
 	case lineup.AllPath: // edges take it only if it is newer than what they have
 		return l.all().respond(req, resp, time.Second, staleIfError), nil
 	}
-	if p = l.pieceAt(req.Path); p != nil {
+	if p := l.pieceAt(req.Path); p != nil {
 		return newRendering(p.Text()).respond(req, resp, pieceLife, ""), nil
 	}
 	return response.NotFound("no_such_page", "the lineup has changed: "+lineup.HashesPath+" leads to its pieces", time.Second), nil
