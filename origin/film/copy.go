@@ -68,7 +68,7 @@ func (c *copier) copyAll(ctx context.Context, t task, stored, copied func()) (fa
 	v := &c.listing
 	var lost []string
 	failures := 0
-	for _, r := range v.inTurn(t) {
+	for _, r := range v.inOrder(t) {
 		if _, now := v.get(r.Name); now != r || c.main.leases.isWritten(r.edition()) {
 			continue // it has been replaced meanwhile, or Add is about to index it
 		}

@@ -158,8 +158,8 @@ func (v *listing) waitingFor(t task) (all []*record) {
 	return all
 }
 
-// inTurn is waitingFor with the records first that have failed least often, and among them the smallest.
-func (v *listing) inTurn(t task) (all []*record) {
+// inOrder is waitingFor with the records first that have failed least often, and among them the smallest.
+func (v *listing) inOrder(t task) (all []*record) {
 	waiting, byFailures := v.waitingFor(t), map[int][]*record{}
 	v.mu.RLock()
 	for _, r := range waiting {

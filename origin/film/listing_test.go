@@ -14,7 +14,7 @@ func TestVideosThatHaveFailedLeastAreCopiedFirst(t *testing.T) {
 	add("c", 2, 1)
 	add("a", 5, 0)
 	var order string
-	for _, r := range v.inTurn(toCopy) {
+	for _, r := range v.inOrder(toCopy) {
 		order += r.Name
 	}
 	if order != "abcd" {
