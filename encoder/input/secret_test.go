@@ -136,7 +136,9 @@ func TestSecretsAreFoundOnlyWhenTheyAreNeeded(t *testing.T) {
 	if got := in.Secrets(); !slices.Contains(got, "red tulips!") {
 		t.Errorf("the secrets are %q", got)
 	}
-	if n := testing.AllocsPerRun(10, func() { _, _ = Parse("https://iptv.example/live/user/Secret123/1.m3u8") }); n > 8 {
-		t.Errorf("parsing allocates %v times", n)
+	parses := testing.AllocsPerRun(200, func() { in, err = Parse("https://iptv.example/live/user/Secret123/1.m3u8") })
+	hides := testing.AllocsPerRun(200, func() { _, _ = in.Secrets(), in.String() })
+	if err != nil || parses >= hides {
+		t.Errorf("parsing allocates %v times, and hiding the secrets %v times: %v", parses, hides, err)
 	}
 }

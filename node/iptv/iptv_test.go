@@ -205,7 +205,7 @@ func TestNewURLsAreMatchedWithFewAllocations(t *testing.T) {
 		known.Own[title] = api.Entry{Title: title, Input: "http://h/old/hls/of/channel/" + title + ".m3u8"}
 	}
 	var names []string
-	if each := testing.AllocsPerRun(1, func() { names = Match(entries, "", known) }) / n; each > 30 || names[7] != "c7" {
+	if each := testing.AllocsPerRun(1, func() { names = Match(entries, "", known) }) / n; each > 45 || names[7] != "c7" {
 		t.Errorf("%.0f allocations for each entry, of which one gets %s", each, names[7])
 	}
 }

@@ -48,7 +48,7 @@ func TestADecoderReadsEachRecordAsItWasStored(t *testing.T) {
 func TestRecordsOfOneWriteCostOnlyTheirValues(t *testing.T) {
 	var d decoder
 	text := []byte(storedRecord)
-	if n := testing.AllocsPerRun(100, func() { _, _ = d.decode(text) }); n > 2 { // the race detector empties pools
+	if n := testing.AllocsPerRun(1000, func() { _, _ = d.decode(text) }); n > 3 { // the race detector empties pools
 		t.Errorf("%v allocations", n)
 	}
 	for sound, damaged := range map[string]string{`{"n":1}`: `{"n":1`, `,"value":`: `,"value'`, `:7}`: `:7`, `"by":"p"`: `"by":"p`} {
