@@ -9,7 +9,7 @@ type Plan struct {
 
 // Plans returns those of all channels that have a start or an end, in no order.
 func (c *Catalog) Plans() (all []Plan) {
-	for _, ch := range c.view().table.all() {
+	for _, ch := range c.view().table.withEvents() {
 		if !ch.Event.Start.IsZero() || !ch.Event.End.IsZero() {
 			all = append(all, Plan{ch.Event, ch.Name, ch.Tags})
 		}

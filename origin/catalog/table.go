@@ -22,7 +22,7 @@ type table struct {
 
 	mu        sync.Mutex // guards what follows
 	merged    cowmap.Map[*channel]
-	events    map[string]bool // the channels that have an event, or a stored airing
+	events    map[string]bool // the channels that have a start, an end or a stored airing
 	streamIDs idOwners
 	revision  uint64 // rises with each change
 }
@@ -97,7 +97,7 @@ func (t *table) index(name string, was, c *channel) (streamIDs []int) {
 		t.streamIDs.add(c.StreamID, name)
 		streamIDs = append(streamIDs, c.StreamID)
 	}
-	if c != nil && (hasAiring || !c.Event.Start.IsZero()) {
+	if c != nil && (hasAiring || !c.Event.Start.IsZero() || !c.Event.End.IsZero()) {
 		t.events[name] = true
 	}
 	return streamIDs
@@ -138,15 +138,7 @@ func (t *table) snapshot() cowmap.Map[*channel] {
 // get returns a channel, also a hidden one, or nil.
 func (t *table) get(name string) *channel { return t.snapshot().Get(name) }
 
-// all returns the channels in no order.
-func (t *table) all() (all []*channel) {
-	for _, c := range t.snapshot().All() {
-		all = append(all, c)
-	}
-	return all
-}
-
-// withEvents returns the channels that have an event or a stored airing, in no order.
+// withEvents returns the channels that have a start, an end or a stored airing, in no order.
 func (t *table) withEvents() (all []*channel) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
