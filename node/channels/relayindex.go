@@ -12,7 +12,7 @@ import (
 type RelayIndex struct {
 	cursor Cursor
 	own    AddressCursor // by which it has recognised this service
-	ids    catalog.IDState
+	ids    catalog.IDChanges
 	inputs map[string][]catalog.Relayed // by channel
 	titles map[string][]string          // likewise
 }
@@ -31,9 +31,13 @@ func (x *RelayIndex) Update(l *Lineup) (changed bool) {
 		setList(x.inputs, name, l.Relays(name))
 	}
 	if l.Catalog != nil {
-		if ids := l.Catalog.IDState(); ids != x.ids {
-			x.ids = ids
-			names = slices.AppendSeq(names, maps.Keys(x.inputs))
+		x.ids = l.Catalog.IDChanges(x.ids)
+	}
+	if !x.ids.IsEmpty() {
+		for name, inputs := range x.inputs {
+			if x.ids.Concern(inputs) {
+				names = append(names, name)
+			}
 		}
 	}
 	for _, name := range names {

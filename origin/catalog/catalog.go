@@ -373,9 +373,13 @@ func (c *Catalog) view() *view {
 		from.schedules = c.opts.Revision()
 	}
 	if c.current == nil || c.current.sources != from {
-		c.current = newView(from, c.entries, c.opts.Library, c.current)
+		last := c.current
+		c.current = newView(from, c.entries, c.opts.Library, last)
 		c.current.serveImage = c.opts.Image
 		c.latest.Store(c.current)
+		if last == nil || last.table != c.current.table {
+			c.entries.ids.log.noteAll()
+		}
 	}
 	names := slices.Collect(maps.Keys(edited.channels))
 	for name, x := range changed {

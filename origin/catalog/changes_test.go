@@ -94,7 +94,7 @@ func (s *service) changeAtRandom(random *rand.Rand, titles int) {
 		l.GuideID = pick("", "one.tv", "two.tv", anyChannel()+idSuffix)
 		c := &Channel{Name: channel, Listing: l}
 		if random.IntN(4) == 0 {
-			c.Relays = []Relayed{{Title: pick("/live/"+anyChannel(), "/vod/"+video)}}
+			c.Relays = []Relayed{{Title: pick("/live/"+anyChannel(), "/vod/"+video), StreamID: number(0, 0, 7, 8)}}
 		}
 		s.setChannel(channel, c)
 	case 3, 4, 5:
@@ -185,7 +185,7 @@ func largeService(t testing.TB, titles int) (changeEach func(round int)) {
 	s := newService(t)
 	for i := range titles {
 		l := Listing{Title: fmt.Sprint("Title ", i), Tags: []string{fmt.Sprint("Group ", i%50)}, Image: fmt.Sprintf("http://a.example/%d.png", i)}
-		s.setChannel(fmt.Sprint("c", i), &Channel{Name: fmt.Sprint("c", i), Listing: l})
+		s.setChannel(fmt.Sprint("c", i), &Channel{Name: fmt.Sprint("c", i), Listing: l, Relays: []Relayed{{StreamID: 1 + i}}}) // a partner's ID
 		s.setFilm(fmt.Sprint("v", i), &Film{Name: fmt.Sprint("v", i), Listing: l})
 	}
 	var known map[string]*lineup.Piece

@@ -185,6 +185,7 @@ func (s *entries) noteChannel(key string, e *entry) {
 		s.streamIDs.remove(was, name)
 		s.streamIDs.add(is, name)
 		s.edited.streamIDs = append(s.edited.streamIDs, was, is)
+		s.ids.log.note(was, is)
 	}
 }
 

@@ -81,7 +81,7 @@ func (k *filmLister) followView(v *view) (stale []string) {
 	if k.channels != now || k.schedules != v.schedules {
 		for channel, films := range k.recordings {
 			c := now.Get(channel)
-			if c != k.channels.Get(channel) || k.schedules != v.schedules || c != nil && v.mayRelay(c) {
+			if c != k.channels.Get(channel) || k.schedules != v.schedules || c != nil && (len(c.Relays) > 0 || v.relays(c)) {
 				stale = slices.AppendSeq(stale, maps.Keys(films))
 			}
 		}

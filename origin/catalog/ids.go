@@ -28,13 +28,13 @@ const idKind = "id"
 type ids struct {
 	store   records.Store
 	feed    *records.Feed
+	log     idLog
 	failing bool // the last save has failed
 
 	mu         sync.Mutex // guards what follows
 	names      map[int]string
 	byName     map[string][]int // only of channels
 	unsaved    []records.Record
-	revision   uint64    // rises with each change of names
 	isRead     bool      // the records have been read once
 	learned    []namedID // since then, the numbers of channels that other origins have chosen or taken away
 	collisions uint64    // how often one of them has given a hash to another title
@@ -81,7 +81,9 @@ func (s *ids) set(id int, name string) {
 		s.byName[name] = append(s.byName[name], id)
 	}
 	s.names[id] = name
-	s.revision++
+	if id >= lineup.FirstID {
+		s.log.note(id)
+	}
 }
 
 // sync takes in the stored IDs.
@@ -119,14 +121,6 @@ func (s *ids) catchUp() {
 	if s.feed.Behind() {
 		_ = s.feed.Sync(context.Background()) // the lineup reports that, and these are the last that could be read
 	}
-}
-
-// state returns a number that rises whenever an ID gets another name.
-func (s *ids) state() uint64 {
-	s.catchUp()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.revision
 }
 
 // assign gives a free ID to a name. The caller holds s.mu.
@@ -193,24 +187,6 @@ func (c *Catalog) TitleOf(id int) string {
 		return v.titleOf(id)
 	}
 	return ""
-}
-
-// An IDState is equal to another if [Catalog.TitleOf] has had the same results in between.
-type IDState struct {
-	channels      tableState
-	edits, chosen uint64
-}
-
-// IDState returns the present one. [Options.Contents] may call it.
-func (c *Catalog) IDState() (s IDState) {
-	if v := c.latest.Load(); v != nil {
-		s.channels = v.table.state()
-	}
-	c.entries.mu.Lock()
-	s.edits = c.entries.revision
-	c.entries.mu.Unlock()
-	s.chosen = c.entries.ids.state()
-	return s
 }
 
 func (v *view) titleOf(id int) string {

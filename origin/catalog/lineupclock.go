@@ -24,7 +24,7 @@ func newLineupClock() *lineupClock {
 // set gives a channel's entry its event and its ages.
 func (k *lineupClock) set(v *view, e *lineup.Entry, c *channel) {
 	airsVideos := slices.ContainsFunc(c.told, func(p Programme) bool { return p.Film != "" })
-	if c.hasMovingProgrammes() || airsVideos || v.mayRelay(c) {
+	if c.hasMovingProgrammes() || airsVideos || v.relays(c) {
 		k.moving[c] = v.withTimes(&lineup.Entry{}, c) // first, so that a change in between is noticed later
 	}
 	v.withTimes(e, c)

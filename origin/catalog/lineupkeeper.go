@@ -22,6 +22,7 @@ type lineupKeeper struct {
 	of      *view     // with which last was checked
 	checked time.Time // and when
 	inputs  lineupInputs
+	ids     IDChanges
 	groups  groupKeeper
 	runs    lineupRuns
 }
@@ -88,7 +89,8 @@ func (k *lineupKeeper) peek() *servedLineup {
 // follow brings the runs up to date.
 func (k *lineupKeeper) follow(v *view, earlier *lineup.Lineup, now time.Time) {
 	was, is := k.inputs, v.lineupInputs()
-	k.inputs = is
+	k.inputs, k.ids = is, v.entries.ids.log.since(k.ids)
+	hasOtherPast := is.pastInputs != was.pastInputs
 	groupsDiffer, groupRenamed := k.groups.follow(v)
 	dirs, all := is.concerned(was)
 	if all || groupRenamed {
@@ -98,8 +100,10 @@ func (k *lineupKeeper) follow(v *view, earlier *lineup.Lineup, now time.Time) {
 	}
 	channels, films := v.titlesIn(dirs, is.former, was.former)
 	channelsHold := func(r ordered.Run[*channel, channelPiece]) bool {
-		beginsToRelay := func(c *channel) bool { return r.Value.clock.moving[c] == nil && v.mayRelay(c) }
-		if is.pastInputs != was.pastInputs && slices.ContainsFunc(r.Items, beginsToRelay) {
+		beginsToRelay := func(c *channel) bool {
+			return (hasOtherPast || k.ids.Concern(c.Relays)) && r.Value.clock.moving[c] == nil && v.relays(c)
+		}
+		if (hasOtherPast || !k.ids.IsEmpty()) && slices.ContainsFunc(r.Items, beginsToRelay) {
 			return false
 		}
 		return !hasAny(r.Items, channels) && r.Value.clock.holds(v, now.Round(0))

@@ -59,8 +59,7 @@ func (v *view) upstreamsOf(c *channel) []upstream {
 	return all[1:]
 }
 
-// mayRelay reports whether a channel has upstreams, or may get some while it stays as it is.
-func (v *view) mayRelay(c *channel) bool { return len(c.Relays) > 0 || len(v.upstreamsOf(c)) > 0 }
+func (v *view) relays(c *channel) bool { return len(v.upstreamsOf(c)) > 0 }
 
 // channelAt returns the channel that a title is, or nil.
 func (v *view) channelAt(title string) *channel {

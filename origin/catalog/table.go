@@ -66,7 +66,9 @@ func (t *table) refresh(names iter.Seq[string], streamIDs []int) {
 		streamIDs = append(streamIDs, t.index(name, was, c)...)
 	}
 	slices.Sort(streamIDs)
-	for _, id := range slices.Compact(streamIDs) {
+	streamIDs = slices.Compact(streamIDs)
+	t.entries.ids.log.note(streamIDs...)
+	for _, id := range streamIDs {
 		owner := t.ownerOf(id)
 		for _, name := range t.streamIDs[id] { // only refresh changes those
 			if changes[name] == nil {
