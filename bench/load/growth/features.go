@@ -154,6 +154,9 @@ func (m *meter) measure(f feature) figure {
 	case once:
 		times = 1
 	}
+	if f.kind != once {
+		m.collectGarbage()
+	}
 	before, began := m.cpu(), time.Now()
 	for i := range times {
 		m.doAll(f, i)

@@ -101,7 +101,7 @@ func (s *service) command(args []string) []byte {
 
 // request sends one to the listener of a machine that has the path, or to a URL.
 func (s *service) request(to *served.Node, method, path, body string) ([]byte, error) {
-	url, isAdmin := path, strings.HasPrefix(path, "/api/") || path == "/metrics"
+	url, isAdmin := path, strings.HasPrefix(path, "/api/") || strings.HasPrefix(path, "/debug/") || path == "/metrics"
 	if isAdmin {
 		url = to.Admin + path
 	} else if strings.HasPrefix(path, "/") {
@@ -161,6 +161,15 @@ func (s *service) restart() {
 	s.ended += cpuOf(s.machines[0].PID())
 	s.machines[0].Stop()
 	s.machines[0] = served.Start(s.t, s.options)
+}
+
+// collectGarbage has all machines do that now. One collection takes as long as a hundred small changes, and would
+// otherwise fall into any row by chance.
+func (s *service) collectGarbage() {
+	for _, m := range s.machines {
+		_, err := s.request(m, http.MethodGet, "/debug/pprof/heap?gc=1", "")
+		s.must(err)
+	}
 }
 
 // cpu is the CPU time that all machines and commands took so far.
