@@ -1,0 +1,319 @@
+package history
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"maps"
+	"math"
+	"math/bits"
+	"slices"
+	"unicode/utf8"
+)
+
+// The form of a tally, in pages and between edges. Numbers are varints, and a text or a field follows its length.
+//
+//	form    = version(1 byte) length(4 bytes) index checksum(4 bytes) {details checksum(4 bytes)}
+//	index   = {name field(figures) length of its details with their checksum}, by name
+//	details = viewers field({hour figures}) {split value figures viewers}
+//	figures = a bit for each measure that is not 0, and those measures
+//	viewers = limit field({the difference to the mark before})
+//
+// So the totals of all titles, or the details of one, are read without the rest. A reader skips the measures and the
+// splits that it does not know.
+const (
+	formVersion = 1
+	leadSize    = 5
+	sumSize     = 4
+
+	maxName = 200 // bytes of a title or a value
+)
+
+var errForm = errors.New("it is damaged, or of a later release")
+
+type formWriter []byte
+
+func (w *formWriter) number(n uint64) { *w = binary.AppendUvarint(*w, n) }
+
+func (w *formWriter) text(s string) {
+	w.number(uint64(len(s)))
+	*w = append(*w, s...)
+}
+
+// field writes what write does, after its length.
+func (w *formWriter) field(write func()) {
+	from := len(*w)
+	write()
+	var length [binary.MaxVarintLen32]byte
+	*w = slices.Insert(*w, from, binary.AppendUvarint(length[:0], uint64(len(*w)-from))...)
+}
+
+// seal adds the checksum of all from a place on.
+func (w *formWriter) seal(from int) {
+	*w = binary.BigEndian.AppendUint32(*w, crc32.ChecksumIEEE((*w)[from:]))
+}
+
+func (w *formWriter) figures(f *Figures) {
+	var present uint64
+	for m, n := range f {
+		if n > 0 {
+			present |= 1 << m
+		}
+	}
+	w.number(present)
+	for _, n := range f {
+		if n > 0 {
+			w.number(uint64(min(n, maxFigure)))
+		}
+	}
+}
+
+// viewers writes at most so many marks of a set.
+func (w *formWriter) viewers(v *Viewers, most int) {
+	v.thin(maxSample)
+	some := *v
+	some.thin(most)
+	w.number(uint64(some.limit))
+	w.field(func() {
+		last := mark(0)
+		for _, m := range some.marks {
+			w.number(uint64(m - last))
+			last = m
+		}
+	})
+}
+
+func (w *formWriter) details(t *Title, room detail) {
+	from := len(*w)
+	w.viewers(&t.Viewers, room.sample)
+	w.field(func() {
+		for _, hour := range slices.Sorted(maps.Keys(t.hours)) {
+			w.number(uint64(hour))
+			w.figures(t.hours[hour])
+		}
+	})
+	ranks := t.largestParts(room.values)
+	for _, p := range slices.SortedFunc(maps.Keys(ranks), compareParts) {
+		w.number(uint64(p.By))
+		w.text(p.Value)
+		w.figures(&t.Parts[p].Figures)
+		w.viewers(&t.Parts[p].Viewers, room.sampleOfPart(ranks[p]))
+	}
+	w.seal(from)
+}
+
+// write returns the form of some titles, each with its detail.
+func write(t Tally, room map[string]detail) []byte {
+	index, details := formWriter{formVersion, 0, 0, 0, 0}, formWriter(nil)
+	for _, name := range slices.Sorted(maps.Keys(t)) {
+		before := len(details)
+		details.details(t[name], room[name])
+		index.text(name)
+		index.field(func() { index.figures(&t[name].Figures) })
+		index.number(uint64(len(details) - before))
+	}
+	binary.BigEndian.PutUint32(index[1:], uint32(len(index)-leadSize+sumSize))
+	index.seal(leadSize)
+	return append(index, details...)
+}
+
+// A formReader returns zeros once it has failed.
+type formReader struct {
+	rest   []byte
+	failed bool
+	marks  []mark // memory for each set in turn
+}
+
+// sealed returns a reader of bytes that end with their checksum.
+func sealed(b []byte) *formReader {
+	r, end := &formReader{}, len(b)-sumSize
+	if r.require(end >= 0 && crc32.ChecksumIEEE(b[:end]) == binary.BigEndian.Uint32(b[end:])) {
+		r.rest = b[:end]
+	}
+	return r
+}
+
+func (r *formReader) require(ok bool) bool {
+	if !ok {
+		r.rest, r.failed = nil, true
+	}
+	return ok
+}
+
+func (r *formReader) err() error {
+	if r.failed {
+		return errForm
+	}
+	return nil
+}
+
+func (r *formReader) number(most uint64) uint64 {
+	n, size := binary.Uvarint(r.rest)
+	if !r.require(size > 0 && n <= most) {
+		return 0
+	}
+	r.rest = r.rest[size:]
+	return n
+}
+
+func (r *formReader) field() (b []byte) {
+	n := r.number(math.MaxInt32)
+	if r.require(n <= uint64(len(r.rest))) {
+		b, r.rest = r.rest[:n], r.rest[n:]
+	}
+	return b
+}
+
+func (r *formReader) name() []byte {
+	b := r.field()
+	r.require(len(b) <= maxName && utf8.Valid(b))
+	return b
+}
+
+func (r *formReader) figures() (f Figures) {
+	for present := r.number(math.MaxUint64); present != 0; present &= present - 1 {
+		if m, n := bits.TrailingZeros64(present), r.number(maxFigure); m < len(f) {
+			f[m] = int64(n)
+		}
+	}
+	return f
+}
+
+// viewers adds a set to another, which keeps at most so many marks. It reads no more of them than that can take.
+func (r *formReader) viewers(to *Viewers, most int) {
+	limit, form := mark(r.number(math.MaxUint32))&^1, r.field()
+	wanted, marks := cmp.Or(uint64(to.limit), math.MaxUint32+1), r.marks[:0]
+	for last := uint64(0); len(form) > 0 && len(marks) <= most; {
+		step, size := binary.Uvarint(form)
+		m := last + step
+		if size <= 0 || step > math.MaxUint32-last || len(marks) > 0 && m|1 == last|1 {
+			r.require(false)
+			return
+		}
+		if m >= wanted {
+			break
+		}
+		marks, last, form = append(marks, mark(m)), m, form[size:]
+	}
+	r.marks = marks
+	to.join(&Viewers{marks, len(marks), limit}, most)
+}
+
+// A reading says how much of a title's details is wanted.
+type reading struct {
+	sample, sampleOfParts int  // marks of each set; 0: the parts are not read
+	onlyCDNs              bool // of the parts
+	hours                 bool
+}
+
+// everything reads all details.
+func everything() reading { return reading{sample: maxSample, sampleOfParts: maxSample, hours: true} }
+
+// addDetails adds those in a form to a title.
+func (t *Title) addDetails(form []byte, want reading) error {
+	r := sealed(form)
+	r.viewers(&t.Viewers, want.sample)
+	hours := formReader{rest: r.field()}
+	for want.hours && len(hours.rest) > 0 {
+		hour := int(hours.number(hoursInDay - 1))
+		t.hour(hour).Add(new(hours.figures()))
+	}
+	r.require(!hours.failed)
+	for want.sampleOfParts > 0 && len(r.rest) > 0 {
+		by, value, figures := Split(r.number(math.MaxUint8)), r.name(), r.figures()
+		if by == Whole || by >= splits || want.onlyCDNs && by != CDN {
+			r.number(math.MaxUint32)
+			r.field()
+			continue
+		}
+		row := t.Part(Part{by, string(value)})
+		row.Figures.Add(&figures)
+		r.viewers(&row.Viewers, want.sampleOfParts)
+	}
+	return r.err()
+}
+
+// An entry is a title in the index of a form.
+type entry struct {
+	name, form []byte // that of its figures
+	from, to   int    // where its details are
+}
+
+func (e *entry) figures() (Figures, error) {
+	r := formReader{rest: e.form}
+	f := r.figures()
+	return f, r.err()
+}
+
+// A source returns a part of a form, or an error if that is shorter.
+type source func(from, to int) ([]byte, error)
+
+func sourceOf(form []byte) source {
+	return func(from, to int) ([]byte, error) {
+		if to > len(form) {
+			return nil, errForm
+		}
+		return form[from:to], nil
+	}
+}
+
+// each passes the entries of the index to visit, in the order of their names.
+func (s source) each(visit func(*entry) error) error {
+	lead, err := s(0, leadSize)
+	if err != nil {
+		return err
+	}
+	e := entry{to: leadSize + int(binary.BigEndian.Uint32(lead[1:]))}
+	if lead[0] != formVersion {
+		return errForm
+	}
+	index, err := s(leadSize, e.to)
+	if err != nil {
+		return err
+	}
+	r := sealed(index)
+	for len(r.rest) > 0 {
+		e.name, e.form = r.name(), r.field()
+		e.from, e.to = e.to, e.to+int(r.number(math.MaxInt32))
+		if r.failed {
+			break
+		}
+		if err := visit(&e); err != nil {
+			return err
+		}
+	}
+	return r.err()
+}
+
+// addDetails adds those of an entry to a title.
+func (s source) addDetails(t *Title, e *entry, want reading) error {
+	form, err := s(e.from, e.to)
+	if err != nil {
+		return err
+	}
+	return t.addDetails(form, want)
+}
+
+// tally reads the whole form.
+func (s source) tally() (Tally, error) {
+	t := Tally{}
+	return t, s.each(func(e *entry) error {
+		f, err := e.figures()
+		if err != nil {
+			return err
+		}
+		title := t.Title(string(e.name))
+		title.Figures.Add(&f)
+		return s.addDetails(title, e, everything())
+	})
+}
+
+// Parse reads what [Tally.Form] has written. It takes memory in proportion to the form, which the caller bounds.
+func Parse(form []byte) (Tally, error) {
+	t, err := sourceOf(form).tally()
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
+}

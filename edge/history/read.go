@@ -1,0 +1,194 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+	"time"
+)
+
+// A Query asks for a time, which is rounded down to minutes.
+type Query struct {
+	From, To time.Time
+	// Titles are those whose viewers count. Without any, all do. With several, the peak is that of the most watched.
+	Titles []string
+	// Step is that of the curve: [Minute], [Hour] or [Day]. Days are those of From's time zone.
+	Step Level
+	// Counted is for how many of the most watched titles the distinct viewers and the CDNs are read.
+	Counted int
+}
+
+// A Result is the sum of the pages of a time.
+type Result struct {
+	Title        // of all that were asked for
+	Titles Tally // each of those. Only the counted ones have viewers and parts, and only those of CDNs
+	Curve  []Point
+
+	Rounded bool      // the minutes at an end of the time are no longer kept, so whole hours or days count there
+	Undated bool      // some days count by their [Totals], which have no viewers, no parts and no times
+	Since   time.Time // the start of the first day that the shelf has; zero: it is empty
+	Missing int       // pages that could not be read
+}
+
+// A Point is a step of the curve in which something was counted. It may be longer where the smaller pages are gone.
+type Point struct {
+	Start  time.Time
+	Length time.Duration
+	Figures
+}
+
+// sampleOfRows returns how many marks each part and each title of a result has. There are hundreds of them, so above two
+// months they have a standard error of 3 % instead of 1.6 %.
+func (q *Query) sampleOfRows() int {
+	if q.To.Sub(q.From) > 62*day {
+		return maxSample / 16
+	}
+	return maxSample / 4
+}
+
+// Read returns the sum of a time. Its error is one of the disk; pages that are damaged are only counted.
+func (s *Shelf) Read(ctx context.Context, q Query) (*Result, error) {
+	from, to := q.From.Truncate(time.Minute).Unix(), q.To.Truncate(time.Minute).Unix()
+	r := &reader{shelf: s, query: q, asked: map[string]bool{}, points: map[int64]*Point{}, unread: map[Ref]bool{}}
+	r.Titles = Tally{}
+	for _, name := range q.Titles {
+		r.asked[name] = true
+	}
+	s.mu.Lock()
+	fewest, days := s.index.planOf(from, to, Day), s.index.daysOf(Minute, Hour, Day, Totals)
+	var minutes plan
+	if q.Step == Minute {
+		minutes = s.index.planOf(from, to, Minute)
+	}
+	s.mu.Unlock()
+	if len(days) > 0 {
+		r.Since = time.Unix(days[0], 0)
+	}
+	if err := cmp.Or(r.each(ctx, fewest, r.addTotals), r.each(ctx, minutes, r.addPoint)); err != nil {
+		return nil, err
+	}
+	if err := r.countTitles(ctx, fewest); err != nil {
+		return nil, err
+	}
+	for _, start := range slices.Sorted(maps.Keys(r.points)) {
+		r.Curve = append(r.Curve, *r.points[start])
+	}
+	r.Rounded, r.Missing = fewest.rounded, len(r.unread)
+	return &r.Result, nil
+}
+
+// A reader makes a Result.
+type reader struct {
+	Result
+	shelf  *Shelf
+	query  Query
+	asked  map[string]bool
+	points map[int64]*Point // by their start
+	unread map[Ref]bool
+}
+
+// each passes the entries of all pages of a plan to visit.
+func (r *reader) each(ctx context.Context, p plan, visit func(source, Ref, *entry) error) error {
+	for _, page := range p.slots {
+		err := r.shelf.open(page, func(form source, opened slot) error {
+			return form.each(func(e *entry) error { return visit(form, opened.Ref, e) })
+		})
+		if errors.Is(err, errForm) || errors.Is(err, fs.ErrNotExist) {
+			r.unread[page.Ref], err = true, nil
+		}
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isSummed reports whether an entry is a part of the result's whole.
+func (r *reader) isSummed(e *entry) bool {
+	return r.asked[string(e.name)] || len(r.asked) == 0 && string(e.name) == AllTitles
+}
+
+func (r *reader) addTotals(form source, page Ref, e *entry) error {
+	isListed := r.asked[string(e.name)] || len(r.asked) == 0 && string(e.name) != AllTitles
+	if !isListed && !r.isSummed(e) {
+		return nil
+	}
+	f, err := e.figures()
+	if err != nil {
+		return err
+	}
+	if isListed {
+		title := r.Titles[string(e.name)] // which makes no string
+		if title == nil {
+			title = r.Titles.Title(string(e.name))
+		}
+		title.Figures.Add(&f)
+	}
+	if !r.isSummed(e) {
+		return nil
+	}
+	r.Figures.Add(&f)
+	r.Undated = r.Undated || page.Level == Totals
+	clear(r.hours)
+	err = form.addDetails(&r.Title, e, reading{sample: maxSample, sampleOfParts: r.query.sampleOfRows(), hours: true})
+	switch {
+	case r.query.Step == Minute:
+	case page.Level == Day:
+		for hour, f := range r.hours {
+			r.addToCurve(period{Hour, page.Start + int64(hour)*3600}, f)
+		}
+	default:
+		r.addToCurve(page.period(), &f)
+	}
+	return err
+}
+
+func (r *reader) addPoint(_ source, page Ref, e *entry) error {
+	if !r.isSummed(e) {
+		return nil
+	}
+	f, err := e.figures()
+	r.addToCurve(page.period(), &f)
+	return err
+}
+
+// addToCurve adds figures to the step in which the middle of their time lies.
+func (r *reader) addToCurve(p period, f *Figures) {
+	zone := r.query.From.Location()
+	step := p.within(r.query.Step)
+	start, length := time.Unix(step.start, 0).In(zone), max(r.query.Step.Length(), p.level.Length())
+	if r.query.Step == Day {
+		year, month, date := time.Unix((p.start+p.end())/2, 0).In(zone).Date()
+		start = time.Date(year, month, date, 0, 0, 0, 0, zone)
+		length = start.AddDate(0, 0, 1).Sub(start)
+	} else if p.level == Totals {
+		return
+	}
+	if r.points[start.Unix()] == nil {
+		r.points[start.Unix()] = &Point{Start: start, Length: length}
+	}
+	r.points[start.Unix()].Add(f)
+}
+
+// countTitles reads the distinct viewers and the CDNs of the most watched titles.
+func (r *reader) countTitles(ctx context.Context, p plan) error {
+	names := slices.SortedFunc(maps.Keys(r.Titles), func(a, b string) int {
+		return cmp.Or(cmp.Compare(r.Titles[b].Figures[Watched], r.Titles[a].Figures[Watched]), cmp.Compare(a, b))
+	})
+	counted := Tally{}
+	for _, name := range names[:min(len(names), r.query.Counted)] {
+		counted[name] = r.Titles[name]
+	}
+	if len(counted) == 0 {
+		return nil
+	}
+	return r.each(ctx, p, func(form source, _ Ref, e *entry) error {
+		if title := counted[string(e.name)]; title != nil {
+			return form.addDetails(title, e, reading{sample: r.query.sampleOfRows(), sampleOfParts: leastSample, onlyCDNs: true})
+		}
+		return nil
+	})
+}

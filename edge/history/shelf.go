@@ -1,0 +1,209 @@
+package history
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"weir/internal/storage/disk"
+)
+
+const (
+	usualSize = 16 << 30
+	// maxInMemory is how many bytes of pages wait for the disk, or are kept without one.
+	maxInMemory = 64 << 20
+	// slotSize is what a page counts beside its form: a block of the disk, in the worst case.
+	slotSize = 4096
+)
+
+// Options configures a [Shelf].
+type Options struct {
+	Dir      string  // "": the latest pages are kept in memory
+	FS       disk.FS // nil: the system's
+	Size     int64   // the most bytes of all pages; 0: 16 GiB
+	KeepFree int64   // bytes of the disk
+}
+
+// A Shelf has the latest version of each page that an edge knows of. Only [Shelf.Tidy] changes the disk, and only that,
+// [Shelf.Page] and [Shelf.Read] wait for it.
+type Shelf struct {
+	o Options
+
+	// Of Tidy.
+	scanned bool
+	partial map[string]bool // files that were being written at the last scan
+
+	mu       sync.Mutex // guards what follows
+	index    *index
+	inMemory map[*slot]bool
+	waiting  int64          // their bytes
+	obsolete []Ref          // whose files are to be removed
+	damaged  map[Ref]bool   // without their versions, until the shelf has them again
+	lost     map[Level]bool // a page of that level was dropped before it was saved
+}
+
+// NewShelf returns an empty Shelf. The first call of [Shelf.Tidy] gives it what the directory has.
+func NewShelf(o Options) *Shelf {
+	o.FS, o.Size = cmp.Or(o.FS, disk.OS()), cmp.Or(o.Size, usualSize)
+	if o.Dir == "" {
+		o.Size = maxInMemory
+	}
+	return &Shelf{o: o, index: newIndex(), inMemory: map[*slot]bool{}, damaged: map[Ref]bool{}, lost: map[Level]bool{}}
+}
+
+// Put takes a page, unless the shelf has that version or a later one, or keeps its time no more.
+func (s *Shelf) Put(p Page) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.put(&slot{p.Ref, int64(len(p.Form)) + slotSize, p.Form})
+	for s.waiting > maxInMemory {
+		oldest := slices.MinFunc(slices.Collect(maps.Keys(s.inMemory)), func(a, b *slot) int {
+			return cmp.Or(cmp.Compare(a.Level.Length(), b.Level.Length()), cmp.Compare(a.Start, b.Start))
+		})
+		s.index.remove(oldest)
+		s.release(oldest)
+		s.lost[oldest.Level] = true
+	}
+}
+
+// put reports whether the shelf has taken a page. The caller holds s.mu.
+func (s *Shelf) put(page *slot) bool {
+	if !s.index.lacks(page.Ref) {
+		return false
+	}
+	if former := s.index.put(page); former != nil {
+		s.release(former)
+	}
+	if page.form != nil {
+		s.inMemory[page] = true
+		s.waiting += page.size
+	}
+	delete(s.damaged, Ref{Level: page.Level, Start: page.Start, ID: page.ID})
+	return true
+}
+
+// release frees the memory or the file of a page that has left the index. The caller holds s.mu.
+func (s *Shelf) release(page *slot) {
+	if s.inMemory[page] {
+		delete(s.inMemory, page)
+		s.waiting -= page.size
+	} else {
+		s.obsolete = append(s.obsolete, page.Ref)
+	}
+}
+
+// Lacks reports whether Put would take a page.
+func (s *Shelf) Lacks(r Ref) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.index.lacks(r)
+}
+
+// Refs returns those of all pages, in no order.
+func (s *Shelf) Refs() (all []Ref) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, slots := range s.index.slots {
+		for _, page := range slots {
+			all = append(all, page.Ref)
+		}
+	}
+	return all
+}
+
+// A Status says how a [Shelf] is.
+type Status struct {
+	Bytes   int64 // that its pages take at most
+	Waiting int64 // of those, how many are only in memory
+	Damaged []Ref // pages that were unreadable, and that it has not got again
+	Lost    bool  // it has dropped pages from memory that were not saved
+}
+
+// Status returns the present one.
+func (s *Shelf) Status() Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return Status{s.index.size, s.waiting, slices.Collect(maps.Keys(s.damaged)), len(s.lost) > 0}
+}
+
+// Page returns the latest version of a page. Its error is [fs.ErrNotExist] if there is none.
+func (s *Shelf) Page(r Ref) (p Page, _ error) {
+	page, ok := s.latest(r)
+	if !ok {
+		return p, fs.ErrNotExist
+	}
+	return p, s.open(page, func(form source, opened slot) (err error) {
+		p.Ref = opened.Ref
+		if p.Form, err = form(0, int(opened.size-slotSize)); err == nil {
+			_, err = Parse(p.Form)
+		}
+		return err
+	})
+}
+
+func (s *Shelf) latest(r Ref) (_ slot, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if page := s.index.find(r); page != nil {
+		return *page, true
+	}
+	return slot{}, false
+}
+
+// open passes a page to read, or a later version if that has replaced it meanwhile. The shelf drops a page that is
+// damaged or gone, so that it is fetched or made again.
+func (s *Shelf) open(page slot, read func(source, slot) error) error {
+	err := s.readFrom(page, read)
+	if later, ok := s.latest(page.Ref); errors.Is(err, fs.ErrNotExist) && ok && later.Version > page.Version {
+		return s.open(later, read)
+	}
+	if errors.Is(err, errForm) || errors.Is(err, fs.ErrNotExist) {
+		s.drop(page.Ref, errors.Is(err, errForm))
+	}
+	if err != nil {
+		return fmt.Errorf("read %s: %w", s.path(page.Ref), err)
+	}
+	return nil
+}
+
+func (s *Shelf) readFrom(page slot, read func(source, slot) error) error {
+	if page.form != nil {
+		return read(sourceOf(page.form), page)
+	}
+	f, err := s.o.FS.Open(s.path(page.Ref))
+	if err != nil {
+		return err
+	}
+	defer f.Close() // it was only read
+	return read(func(from, to int) ([]byte, error) {
+		if int64(to) > min(page.size-slotSize, MaxPage) {
+			return nil, errForm
+		}
+		b := make([]byte, to-from)
+		_, err := f.ReadAt(b, int64(from))
+		if errors.Is(err, io.EOF) {
+			err = errForm
+		}
+		return b, err
+	}, page)
+}
+
+func (s *Shelf) drop(r Ref, isDamaged bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if page := s.index.find(r); page != nil && page.Version == r.Version {
+		s.index.remove(page)
+		s.release(page)
+		if isDamaged {
+			s.damaged[Ref{Level: r.Level, Start: r.Start, ID: r.ID}] = true
+		}
+	}
+}
+
+func (s *Shelf) path(r Ref) string { return filepath.Join(s.o.Dir, r.File()) }
