@@ -64,6 +64,7 @@ func (m *cdnMeters) of(name string, now time.Time) *cdnMeter {
 // An offload is what a session has of its CDN.
 type offload struct {
 	meter     *cdnMeter
+	bytes     int64 // what that has sent to the session so far
 	bitrate   int64
 	trustFrom time.Duration // from when its player's errors are about this CDN
 	failedAt  time.Duration // when that last could not load a segment; 0: never
@@ -73,14 +74,16 @@ type offload struct {
 func (s *session) bill(now time.Duration) {
 	if d := now - s.last; s.watches && d > 0 && d <= Window {
 		s.cdn.meter.watched.Add(int64(d))
-		s.cdn.meter.bytes.Add(int64(float64(s.cdn.bitrate) / 8 * d.Seconds()))
+		sent := int64(float64(s.cdn.bitrate) / 8 * d.Seconds())
+		s.cdn.bytes += sent
+		s.cdn.meter.bytes.Add(sent)
 	}
 }
 
 // offload notes that a CDN sends the session's segments.
 func (c *Counter) offload(s *session, r *Request, now time.Duration) {
 	if former := s.cdn.meter; former == nil || former.name != r.CDN {
-		s.cdn.meter, s.cdn.failedAt = c.cdns.of(r.CDN, r.Now), 0
+		s.cdn.meter, s.cdn.bytes, s.cdn.failedAt = c.cdns.of(r.CDN, r.Now), 0, 0
 		if former != nil {
 			s.cdn.trustFrom = now + lateErrors
 		}
