@@ -76,6 +76,7 @@ type Counter struct {
 
 	counting  sync.Mutex // held by Count
 	addresses int        // how many the last count found; guarded by counting
+	tallies   tallies    // guarded by counting
 }
 
 // With more shards their locks too would have to be read from memory; with fewer a count would hold each for longer.
@@ -93,7 +94,7 @@ func New(o Options) *Counter {
 	if o.Edges == nil {
 		o.Edges = func() int { return 1 }
 	}
-	c := &Counter{opts: o, began: time.Now(), metrics: newMetrics(o.Registerer)}
+	c := &Counter{opts: o, began: time.Now(), metrics: newMetrics(o.Registerer), tallies: tallies{}}
 	c.channels = newChannels(c.metrics)
 	c.playbacks.began = c.began
 	c.latest.Store(&Snapshot{Edge: o.Edge, At: c.began})

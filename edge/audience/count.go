@@ -30,7 +30,7 @@ func (c *Counter) Count() *Snapshot {
 	c.playbacks.expect(n.subscribers * c.opts.Edges()) // the others have about as many
 	s := &Snapshot{Edge: c.opts.Edge, At: at, Networks: n.largestNetworks(), Errors: c.errors.latest()}
 	for ch, counted := range n.channels {
-		counted.finish(ch, at)
+		counted.finish(ch, at, c.tallies)
 		if counted.Viewers > 0 || counted.Bytes > 0 {
 			s.Channels = append(s.Channels, counted.Channel)
 		}
@@ -151,12 +151,13 @@ func (n *count) largestNetworks() []Network {
 }
 
 // finish passes the numbers on to the channel and its metrics.
-func (c *channelCount) finish(ch *channel, at time.Time) {
+func (c *channelCount) finish(ch *channel, at time.Time, t tallies) {
 	c.thinTo(maxSamples)
 	c.Bytes, c.Watched = ch.bytes.Load(), ch.watched
 	if c.Viewers > 0 || c.Bytes != ch.counted {
 		ch.active = at
 	}
+	t.add(ch, &c.Channel, at)
 	ch.metrics.update(&c.Channel, c.Bytes-ch.counted, c.Watched-ch.countedTime)
 	ch.counted, ch.countedTime, ch.lastShift = c.Bytes, c.Watched, c.Shift
 }
