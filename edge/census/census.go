@@ -54,20 +54,20 @@ type Audience interface {
 
 // A Census is one edge's part in counting the viewers of all.
 type Census struct {
-	o       Options
-	survey  survey
-	meter   *meter
-	keeper  *keeper
-	history history
-	book    *book
-	store   *store
-	cdns    cdnRows
-	led     atomic.Pointer[time.Time] // when an edge with a lower name has last collected
+	o      Options
+	survey survey
+	meter  *meter
+	keeper *keeper
+	hour   lastHour
+	book   *book
+	store  *store
+	cdns   cdnRows
+	led    atomic.Pointer[time.Time] // when an edge with a lower name has last collected
 }
 
 // New returns a Census without any counts.
 func New(o Options) *Census {
-	c := &Census{o: o, book: newBook(), history: history{series: make(map[string]*series)},
+	c := &Census{o: o, book: newBook(), hour: lastHour{series: make(map[string]*series)},
 		meter: &meter{own: o.Own, last: new(audience.Snapshot), offers: make(map[uint64]offer)}}
 	c.keeper = newKeeper(o.Edge, c.meter, c.book)
 	c.store = &store{fs: cmp.Or(o.FS, disk.OS()), dir: o.Dir, book: c.book, log: o.Log, faults: newDiskFaults(o.Registerer), files: make(map[ref]bool)}
@@ -116,7 +116,7 @@ func (c *Census) round(ctx context.Context, peers []cluster.Peer, at time.Time) 
 	h := c.keeper.collect(ctx, peers) // lastCount requests again the responses that a stop cuts off
 	c.keeper.once(h)
 	counts := h.counts()
-	c.history.record(slotOf(at), counts)
+	c.hour.record(slotOf(at), counts)
 	news := batch(slotOf(at), counts, c.keeper.write(h, at))
 	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
 	defer cancel()
@@ -142,7 +142,7 @@ func (c *Census) lastCount(ctx context.Context) {
 // the viewers in the last round.
 func (c *Census) writeRest(h *harvest, at time.Time) []*page {
 	for channel, u := range h.usage {
-		h.usage[channel] = usage{u.Bytes, time.Duration(float64(u.Watched) * c.history.distinct(channel))}
+		h.usage[channel] = usage{u.Bytes, time.Duration(float64(u.Watched) * c.hour.distinct(channel))}
 	}
 	return c.keeper.write(h, at)
 }
@@ -155,10 +155,10 @@ func (c *Census) respond(q *request) (a *response, err error) {
 	}
 	c.compare(q, a)
 	if len(q.Counts) > 0 {
-		c.history.record(q.Slot, q.Counts)
+		c.hour.record(q.Slot, q.Counts)
 	}
 	if q.History != nil {
-		a.History = c.history.read(*q.History)
+		a.History = c.hour.read(*q.History)
 	}
 	switch {
 	case q.Collect != nil && q.Collect.Settle:

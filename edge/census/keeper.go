@@ -182,7 +182,7 @@ func (k *keeper) write(h *harvest, at time.Time) []*page {
 	return append(k.writer.write(dayOf(earlier), used), k.writer.write(dayOf(at), peaks)...)
 }
 
-// counts returns what the history keeps of a harvest.
+// counts returns what the last hour keeps of a harvest.
 func (h *harvest) counts() []count {
 	all := []count{{}}
 	for i := range h.channels {

@@ -30,8 +30,8 @@ type count struct {
 	Twice   float32 `json:"t,omitempty"` // the share of the edges' own counts that is viewers of another edge
 }
 
-// A history is the counts of the last hour, in rings.
-type history struct {
+// A lastHour is the counts of the last hour, in rings.
+type lastHour struct {
 	mu     sync.Mutex   // guards what follows
 	known  [slots]int64 // the slot that each place has
 	series map[string]*series
@@ -44,7 +44,7 @@ type series struct {
 }
 
 // record takes some of the counts of a slot. Of two keepers the higher count is the more complete.
-func (h *history) record(slot int64, counts []count) {
+func (h *lastHour) record(slot int64, counts []count) {
 	if now := slotOf(time.Now()); slot < now-6 || slot > now+6 || slot < 0 {
 		return
 	}
@@ -78,7 +78,7 @@ type span struct {
 	End     int64  `json:"end"`
 }
 
-func (h *history) read(q span) []int {
+func (h *lastHour) read(q span) []int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	out, s := make([]int, slots), h.series[q.Channel]
@@ -94,7 +94,7 @@ func (h *history) read(q span) []int {
 }
 
 // distinct returns the share of a channel's viewers that is left when each is counted once, as it was lately.
-func (h *history) distinct(channel string) float64 {
+func (h *lastHour) distinct(channel string) float64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if s := h.series[channel]; s != nil && s.last >= slotOf(time.Now())-6 {
@@ -107,7 +107,7 @@ func (h *history) distinct(channel string) float64 {
 // before a restart, it requests from two others.
 func (c *Census) History(ctx context.Context, channel string) api.ViewerHistory {
 	q := span{channel, slotOf(time.Now())}
-	counts := c.history.read(q)
+	counts := c.hour.read(q)
 	if slices.Contains(counts[:slots-1], unknown) && len(channel) <= maxChannel {
 		c.fillHistory(ctx, q, counts)
 	}
