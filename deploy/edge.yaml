@@ -517,9 +517,13 @@ steering:
 # The edges count viewers. See docs/monitoring.md.
 viewers:
   # The directory where this edge alone keeps the peak, the hours watched and the
-  # bytes sent for each channel and day. The default is viewers/ in cluster.state_dir,
-  # or in the directory that replaces it.
+  # bytes sent for each channel and day, and the history for reports. The default is
+  # viewers/ in cluster.state_dir, or in the directory that replaces it.
   #dir: /var/lib/weir/viewers
+  # The most that the history takes there, from 64MiB to 1TiB. The default holds a month
+  # of minutes and 400 days of hours for any audience. With less, the oldest minutes go
+  # first, and then the oldest days. Lower it on a small disk with a large audience.
+  history_max: 16GiB
 
 # Viewers need a token to play if any keys are set here. An edge without keys serves
 # other machines only as public says. See docs/tokens.md. (all live)

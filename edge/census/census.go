@@ -39,9 +39,11 @@ type Options struct {
 	Edge  string // its name
 	Own   Audience
 	Peers func() []cluster.Peer // the other edges
-	Dir   string                // for the totals of each day; "": they are kept in memory
+	Dir   string                // for the totals of each day and the history; "": they are kept in memory
 	FS    disk.FS               // nil: the system's
 	Log   *slog.Logger
+
+	HistoryMax int64 // bytes; 0: the shelf's usual size
 
 	Registerer prometheus.Registerer // nil: metrics are not registered
 }
@@ -70,12 +72,14 @@ func New(o Options) *Census {
 	c := &Census{o: o, book: newBook(), hour: lastHour{series: make(map[string]*series)},
 		meter: &meter{own: o.Own, last: new(audience.Snapshot), offers: make(map[uint64]offer)}}
 	c.keeper = newKeeper(o.Edge, c.meter, c.book)
-	c.store = &store{fs: cmp.Or(o.FS, disk.OS()), dir: o.Dir, book: c.book, log: o.Log, faults: newDiskFaults(o.Registerer), files: make(map[ref]bool)}
+	c.store = &store{fs: cmp.Or(o.FS, disk.OS()), dir: o.Dir, book: c.book, log: o.Log, faults: newDiskFaults(o.Registerer), files: make(map[ref]bool),
+		shelf: newShelf(&o), shelved: make(chan struct{}, 1)}
+	measureShelf(o.Registerer, c.store.shelf)
 	c.led.Store(new(time.Now()))
 	return c
 }
 
-// RunDisk reads and saves the totals until ctx is done. That should be after [Census.Run] has returned, so that the
+// RunDisk reads and saves the totals and the history until ctx is done. That should be after [Census.Run] has returned, so that the
 // last count is saved. It does not return while the disk hangs.
 func (c *Census) RunDisk(ctx context.Context) error {
 	c.store.run(ctx)

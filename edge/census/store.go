@@ -14,8 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
+	"weir/edge/history"
 	"weir/internal/base/faultlog"
 	"weir/internal/storage/disk"
 )
@@ -28,49 +27,71 @@ const (
 	damagedSuffix = ".damaged"
 )
 
-// A store keeps each page of a book in a file. Only its goroutine uses the disk, so nothing else waits for it.
+// A store keeps each page of a book in a file, and tidies the shelf of the history. Only its goroutine changes the disk.
 type store struct {
-	fs     disk.FS
-	dir    string // "": nothing is kept
-	book   *book
-	log    *slog.Logger
-	quiet  faultlog.Log
-	faults diskFaults
+	fs      disk.FS
+	dir     string // "": nothing is kept
+	book    *book
+	shelf   *history.Shelf
+	shelved chan struct{} // holds one if the shelf got a page since it was last emptied
+	log     *slog.Logger
+	quiet   faultlog.Log
+	faults  diskFaults
 
 	// Of run.
 	files   map[ref]bool    // in dir
 	partial map[string]bool // files that were being written at the last scan
 
-	mu               sync.Mutex // guards what follows
-	read             bool       // the first scan has ended
-	busy             time.Time  // since when it waits for the disk
-	scanErr, saveErr error
-	damaged          []string
+	mu                     sync.Mutex // guards what follows
+	busy                   time.Time  // since when it waits for the disk
+	scanned, saved, tidied outcome
+	damaged                []string
+}
+
+// An outcome says how some work on the disk has last ended.
+type outcome struct {
+	ended bool
+	err   error
 }
 
 // run reads and writes until ctx is done, and then writes once more.
 func (s *store) run(ctx context.Context) {
-	if s.dir == "" {
-		return
-	}
 	scans := time.NewTicker(scanInterval)
 	defer scans.Stop()
-	s.do(s.scan, &s.scanErr, s.faults.read)
+	s.scanTotals()
+	s.tidy(ctx)
 	for {
 		select {
 		case <-scans.C:
-			s.do(s.scan, &s.scanErr, s.faults.read)
+			s.scanTotals()
+			s.saveTotals()
+			s.tidy(ctx)
 		case <-s.book.changed:
+			s.saveTotals()
+		case <-s.shelved:
+			s.tidy(ctx)
 		case <-ctx.Done():
-			s.do(s.save, &s.saveErr, s.faults.write)
+			s.saveTotals()
+			s.tidy(ctx)
 			return
 		}
-		s.do(s.save, &s.saveErr, s.faults.write)
+	}
+}
+
+func (s *store) scanTotals() {
+	if s.dir != "" && !s.do(s.scan, &s.scanned) {
+		s.faults.read.Inc()
+	}
+}
+
+func (s *store) saveTotals() {
+	if s.dir != "" && !s.do(s.save, &s.saved) {
+		s.faults.write.Inc()
 	}
 }
 
 // do calls f, and notes that it takes long and how it has ended.
-func (s *store) do(f func() error, result *error, failures prometheus.Counter) {
+func (s *store) do(f func() error, result *outcome) (ok bool) {
 	s.mu.Lock()
 	s.busy = time.Now()
 	s.mu.Unlock()
@@ -81,12 +102,12 @@ func (s *store) do(f func() error, result *error, failures prometheus.Counter) {
 	close(done)
 	watching.Wait()
 	if err != nil {
-		failures.Inc()
-		s.quiet.Of("totals", s.dir).Warn(s.log, "the totals of viewers cannot be read or saved: check viewers.dir", "dir", s.dir, "error", err)
+		s.quiet.Of("totals", s.dir).Warn(s.log, "the totals or the history of viewers cannot be read or saved: check viewers.dir", "dir", s.dir, "error", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.busy, s.read, *result = time.Time{}, true, err
+	s.busy, *result = time.Time{}, outcome{true, err}
+	return err == nil
 }
 
 // watch counts a timeout for each slowDisk until done is closed, so that an alert lasts as long as the disk hangs.
@@ -212,19 +233,26 @@ func (s *store) warnings() (out []string) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.read {
-		out = append(out, s.dir+" has not been read yet: earlier totals may be missing")
-	} else if !s.busy.IsZero() && time.Since(s.busy) >= slowDisk {
-		out = append(out, fmt.Sprintf("%s has not responded for %v: newer totals are not saved", s.dir, time.Since(s.busy).Round(time.Second)))
+	out = s.delays(&s.scanned, "earlier totals", "newer totals")
+	if s.scanned.err != nil {
+		out = append(out, fmt.Sprintf("earlier totals may be missing: %v", s.scanned.err))
 	}
-	if s.scanErr != nil {
-		out = append(out, fmt.Sprintf("earlier totals may be missing: %v", s.scanErr))
-	}
-	if s.saveErr != nil {
-		out = append(out, fmt.Sprintf("newer totals are not saved: %v", s.saveErr))
+	if s.saved.err != nil {
+		out = append(out, fmt.Sprintf("newer totals are not saved: %v", s.saved.err))
 	}
 	for _, path := range s.damaged[:min(len(s.damaged), maxDamaged)] {
 		out = append(out, path+" is damaged: its numbers are missing unless another edge had them; remove it to end this warning")
 	}
 	return out
+}
+
+// delays returns a warning while the disk is awaited. The caller holds s.mu.
+func (s *store) delays(read *outcome, earlier, newer string) []string {
+	switch {
+	case !read.ended:
+		return []string{fmt.Sprintf("%s has not been read yet: %s may be missing", s.dir, earlier)}
+	case !s.busy.IsZero() && time.Since(s.busy) >= slowDisk:
+		return []string{fmt.Sprintf("%s has not responded for %v: %s are not saved", s.dir, time.Since(s.busy).Round(time.Second), newer)}
+	}
+	return nil
 }

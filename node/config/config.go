@@ -345,7 +345,8 @@ func (c *Cluster) On() bool { return len(c.Join) > 0 || c.SecretFile != "" || c.
 
 // Viewers is what an edge keeps of its count of viewers.
 type Viewers struct {
-	Dir string `yaml:"dir" kind:"dir"` // where the totals of each day are kept
+	Dir        string `yaml:"dir" kind:"dir"` // where the totals of each day and the history are kept
+	HistoryMax Size   `yaml:"history_max" min:"64MiB" max:"1TiB"`
 }
 
 // Tokens is which viewers may play. Without keys all may.

@@ -86,6 +86,7 @@ func DefaultEdge() *Edge {
 		Steering: Steering{TTL: 10 * time.Second, ByQuality: true, Redirect: true},
 		Hooks:    Hooks{Timeout: time.Second, OnFailure: HookAllowsVerified},
 		Tokens:   Tokens{Streams: StreamsEndOldest, StreamsPer: StreamsPerAddress},
+		Viewers:  Viewers{HistoryMax: 16 * GiB},
 		Limits:   defaultLimits(),
 		Clients:  Clients{Burst: 200, TokenBurst: 200, Forwarded: "X-Forwarded-For", MinRatePercent: 25},
 		Overload: Overload{ProcessorPercent: 100},
