@@ -59,3 +59,8 @@ export const ago = (t: Time) => (t ? `${since(t)} ago` : "–");
 export const words = (state: string) => state.replaceAll("_", " ");
 export const capital = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
 export const host = (url: string) => url.replace(/^\w+:\/\//, "");
+
+const regions = new Intl.DisplayNames("en", { type: "region" });
+
+/** country names the country of an ISO 3166-1 code, and leaves any other text as it is. */
+export const country = (code: string) => (/^[A-Z]{2}$/.test(code) && regions.of(code)) || code;

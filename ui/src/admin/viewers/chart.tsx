@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { api, Card, Failure, format, type Schema, usePoll } from "../ui";
 
 /** A Point has a time in milliseconds, and a count that is null where it is not known. */
-type Point = [at: number, viewers: number | null];
+export type Point = [at: number, viewers: number | null];
 
 const spans = { 3600: "Last hour", 900: "Last 15 minutes", 300: "Last 5 minutes" };
 const short = new Intl.NumberFormat("en", { notation: "compact", maximumFractionDigits: 1 });
@@ -31,38 +31,78 @@ export function History({ channel, current }: { channel?: string; current?: Sche
   return (
     <Card title="Viewers over time" actions={choice}>
       <Failure error={error} />
-      <Chart all={points} longest={span * 1000} />
+      <Recent all={points} longest={span * 1000} />
     </Card>
   );
 }
 
-function Chart({ all, longest }: { all: Point[]; longest: number }) {
-  const [pointer, setPointer] = useState<number>();
+function Recent({ all, longest }: { all: Point[]; longest: number }) {
   const end = all.at(-1)?.[0] ?? Date.now();
   // A node that has just started fills the chart with what it has, from four minutes on.
   const span = Math.min(longest, Math.max(240_000, end - (all.find(([, n]) => n !== null)?.[0] ?? end)));
   const points = all.filter(([at]) => at >= end - span);
-  const peak = points.reduce<Point>((most, p) => ((p[1] ?? 0) > (most[1] ?? 0) ? p : most), [end, 0]);
-  const top = roundUp(peak[1] ?? 0);
-  const x = (at: number) => (100 * (1 - (end - at) / span)).toFixed(2);
+  const peak = highestOf(points);
+  const say = (p?: Point) => `${format.count(p?.[1])} at ${format.clock(p?.[0])}`;
+  return (
+    <Chart
+      title="Viewers"
+      from={end - span}
+      to={end}
+      points={points}
+      tick={format.time}
+      summary={peak[1] ? `Peak: ${say(peak)}` : "No viewers in this time"}
+      read={(time) => say(points.find(([at]) => at >= time) ?? points.at(-1))}
+    />
+  );
+}
+
+export const highestOf = (points: Point[]) =>
+  points.reduce<Point>((most, p) => ((p[1] ?? 0) > (most[1] ?? 0) ? p : most), [0, 0]);
+
+type ChartProps = {
+  title: string;
+  from: number;
+  to: number;
+  points: Point[];
+  /** A second curve, to compare with. */
+  beside?: Point[];
+  /** Stretches of time that are tinted. */
+  marks?: [from: number, to: number][];
+  tick: (at: number) => string;
+  unit?: string;
+  /** The text below the chart is the summary, or what `read` says of the time at the pointer. */
+  summary: string;
+  read: (at: number) => string;
+};
+
+export function Chart({ title, from, to, points, beside = [], marks = [], tick, unit, summary, read }: ChartProps) {
+  const [pointer, setPointer] = useState<number>();
+  const top = roundUp(highestOf([...points, ...beside])[1] ?? 0);
+  const x = (at: number) => Math.min(100, Math.max(0, (100 * (at - from)) / (to - from || 1))).toFixed(2);
+  const timeAt = (share: number) => from + (to - from) * share;
 
   // Each run of known counts is one curve.
-  const runs: { from: string; steps: string }[] = [];
-  points.forEach(([at, n], i) => {
-    if (n === null) return;
-    if (points[i - 1]?.[1] == null) runs.push({ from: x(at), steps: "" });
-    const run = runs.at(-1);
-    if (run) run.steps += ` ${x(at)},${(100 * (1 - n / top)).toFixed(2)}`;
-  });
-
-  const read = pointer === undefined ? undefined : points.find(([at]) => at >= end - span * (1 - pointer));
-  const summary = peak[1] ? `Peak: ${format.count(peak[1])} at ${format.clock(peak[0])}` : "No viewers in this time";
+  function runsOf(all: Point[]) {
+    const runs: { from: string; steps: string }[] = [];
+    all.forEach(([at, n], i) => {
+      if (n === null) return;
+      if (all[i - 1]?.[1] == null) runs.push({ from: x(at), steps: "" });
+      const run = runs.at(-1);
+      if (run) run.steps += ` ${x(at)},${(100 * (1 - n / top)).toFixed(2)}`;
+    });
+    return runs;
+  }
+  const line = (runs: { steps: string }[]) => runs.map((run) => `M${run.steps}h0`).join("");
+  const runs = runsOf(points);
   return (
     <>
-      <div class="chart" role="img" aria-label={`Viewers over time. ${summary}`}>
+      <div class="chart" role="img" aria-label={`${title} over time. ${summary}`}>
         <div>
           {[top, top / 2, 0].map((n) => (
-            <span key={n}>{short.format(n)}</span>
+            <span key={n}>
+              {short.format(n)}
+              {unit}
+            </span>
           ))}
         </div>
         <svg
@@ -76,17 +116,19 @@ function Chart({ all, longest }: { all: Point[]; longest: number }) {
           }}
         >
           <path d="M0 0H100M0 50H100M0 100H100" />
+          <path class="marks" d={marks.map(([start, end]) => `M${x(start)} 0H${x(end)}V100H${x(start)}Z`).join("")} />
           <path class="area" d={runs.map((run) => `M${run.from},100${run.steps}V100Z`).join("")} />
-          <path class="curve" d={runs.map((run) => `M${run.steps}h0`).join("")} />
-          {read && <path class="cursor" d={`M${x(read[0])} 0V100`} />}
+          <path class="beside" d={line(runsOf(beside))} />
+          <path class="curve" d={line(runs)} />
+          {pointer !== undefined && <path class="cursor" d={`M${x(timeAt(pointer))} 0V100`} />}
         </svg>
         <div>
-          {[4, 3, 2, 1, 0].map((quarters) => (
-            <span key={quarters}>{format.time(end - (span * quarters) / 4)}</span>
+          {[0, 1, 2, 3, 4].map((quarters) => (
+            <span key={quarters}>{tick(timeAt(quarters / 4))}</span>
           ))}
         </div>
       </div>
-      <small>{read ? `${format.count(read[1])} at ${format.clock(read[0])}` : summary}</small>
+      <small>{pointer === undefined ? summary : read(timeAt(pointer))}</small>
     </>
   );
 }

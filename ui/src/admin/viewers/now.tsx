@@ -56,13 +56,11 @@ export function ByEdge({ of }: Props) {
   );
 }
 
-const regions = new Intl.DisplayNames("en", { type: "region" });
-
 /** ByShare sums the channels' viewers by country or by rendition. */
 export function ByShare({ of, by }: Props & { by: "countries" | "renditions" }) {
   const sums = new Map<string, number>();
   for (const [key, n] of of.channels.flatMap((c) => Object.entries(c[by]))) {
-    const name = by === "countries" && /^[A-Z]{2}$/.test(key) ? (regions.of(key) ?? key) : key || "Other";
+    const name = (by === "countries" ? format.country(key) : key) || "Other";
     sums.set(name, (sums.get(name) ?? 0) + n);
   }
   const all = of.channels.reduce((sum, c) => sum + c.viewers, 0) || 1;
