@@ -28,10 +28,6 @@ func browseLargeAudience(t *testing.T, h *house, p *chromium.Page) {
 		}
 		return object{"step": 10, "start": time.Now().Add(-time.Hour), "viewers": viewers}
 	})
-	f.respond("GET "+api.ViewerDaysPath, func() any {
-		return api.ViewerDays{Days: []api.ViewerDay{{Day: "2026-11-25", Channel: "news", Peak: 1200, Hours: 1000.5, Bytes: 1 << 40},
-			{Day: "2026-11-26", Channel: "news", Peak: 900, Hours: 500, Bytes: 1 << 39}}}
-	})
 	p.Go(f.url)
 	p.LogIn(pageEdgeToken)
 	p.Shows("1 problem needs attention", "tennis: 1,210 of 9,600 players stall")
@@ -85,7 +81,7 @@ func browseLargeAudience(t *testing.T, h *house, p *chromium.Page) {
 			{Edge: "e1", Issuer: "weir:subscribers", Subject: "bob", Channel: "/live/sport", Address: "192.0.2.8", Began: time.Now(), Seen: time.Now()}}}
 	})
 	for _, tab := range [][]string{{"Countries", "Germany"}, {"Networks", "198.51.0.0/16 5,200 23 %"}, {"Errors", "fragLoadTimeOut"},
-		{"Days", "1,500.5 hours and received 1.5 TiB"}, {"Sessions", "bob 192.0.2.8 sport"}} {
+		{"Sessions", "bob 192.0.2.8 sport"}} {
 		p.ClickIn("Countries", tab[0])
 		p.Shows(tab[1])
 	}

@@ -25,6 +25,8 @@ const paths = {
   remove: "M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13",
   copy: "M9 9h11v11H9zM5 15H4V4h11v1",
   upload: "M12 16V4M7 9l5-5 5 5M4 16v4h16v-4",
+  download: "M12 4v12M7 11l5 5 5-5M4 16v4h16v-4",
+  report: "M4 4v16h16M9 16v-4M14 16V7M19 16v-6",
   open: "M14 4h6v6M20 4l-9 9M10 5H4v15h15v-6",
   play: "M7 4l13 8-13 8z",
   again: "M4 4v5h5M4.5 9a8 8 0 1 1 0 6",

@@ -6,6 +6,7 @@ import { EncryptionCard } from "../access/encryption";
 import { RightsCard } from "../access/rights";
 import { ChannelEPG } from "../epg/ChannelEPG";
 import { MoveChannel, PurgeButton } from "../machines";
+import { ReportLink } from "../reports/link";
 import { ScheduleEditor } from "../schedules/ScheduleEditor";
 import {
   Action,
@@ -195,6 +196,7 @@ function Actions({ of: c, definition }: { of: Channel; definition?: Definition }
   const resume = () => everywhere(c, "resume", "resumed");
   return (
     <>
+      <ReportLink channel={name} />
       {c.encoder?.state === "stopped" && !ended && <Start of={c} />}
       {c.encoder && c.encoder.state !== "stopped" && !ended && (
         <Action label="Stop…" icon="stop" title={`Stop ${titleOf(c)}?`} verb="Stop channel" danger submit={stop}>

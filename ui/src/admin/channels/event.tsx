@@ -1,4 +1,5 @@
 // The times of an event, its extra time, and the warning before its end.
+import { ReportLink } from "../reports/link";
 import { api, body, Card, ChangeButton, Facts, format, href, Note, now, toast, usePoll } from "../ui";
 import { at, type Channel, hasChannels, titleOf } from "./parts";
 
@@ -49,7 +50,17 @@ function when(time?: string) {
 export function EventCard({ of: c }: { of: Channel }) {
   const event = eventOf(c);
   if (!event) return null;
-  const buttons = mayGoOn(c) && [5, 15, 30].map((minutes) => <Extend key={minutes} of={c} minutes={minutes} />);
+  const isAwaited = Date.parse(event.start ?? "") > now();
+  const buttons = (
+    <>
+      {mayGoOn(c) && [5, 15, 30].map((minutes) => <Extend key={minutes} of={c} minutes={minutes} />)}
+      {!isAwaited && (
+        <ReportLink channel={c.channel} event="true">
+          Report of the event
+        </ReportLink>
+      )}
+    </>
+  );
   const isCut = c.encoder?.state === "ended" && isOffAir(c);
   return (
     <Card title="Event" actions={buttons}>

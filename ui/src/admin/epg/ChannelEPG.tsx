@@ -1,4 +1,6 @@
 // One day of a channel's EPG, in the browser's time zone.
+import { ReportLink } from "../reports/link";
+import { local } from "../reports/period";
 import {
   Action,
   api,
@@ -24,9 +26,6 @@ import { RecordButton, span, useRecordings } from "./record";
 type Programme = Schema<"Programme">;
 
 const route = "/api/v1/catalog/channels/{name}/programmes";
-
-/** local returns a time as date and time fields have it: 2026-12-31T20:15. */
-const local = (t: Date) => new Date(t.getTime() - 60_000 * t.getTimezoneOffset()).toISOString().slice(0, 16);
 
 /** midnight returns the start of the day that is some days after one. A day may have 23 or 25 hours. */
 const midnight = (day: Date, days = 0) => new Date(day.getFullYear(), day.getMonth(), day.getDate() + days);
@@ -151,6 +150,7 @@ export function ChannelEPG({ name }: { name: string }) {
             kind: "actions",
             cell: (p) => (
               <div class="row">
+                {Date.parse(p.end) <= now() && <ReportLink channel={name} programme={p.start} of={p.title} />}
                 <RecordButton channel={name} keeps={data?.keeps} of={p} all={recordings} />
                 {p.added && removing(p)}
               </div>

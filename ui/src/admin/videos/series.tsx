@@ -1,6 +1,7 @@
 // The list of series, and the view of one.
 import { useState } from "preact/hooks";
 import { EncryptionCard } from "../access/encryption";
+import { ReportLink } from "../reports/link";
 import {
   ApiError,
   api,
@@ -91,7 +92,12 @@ export function SeriesView({ name }: { name: string }) {
     );
   }
   return (
-    <View title={series.data?.title ?? name} badge={series.data?.hidden && <Badge>hidden</Badge>} back={back}>
+    <View
+      title={series.data?.title ?? name}
+      badge={series.data?.hidden && <Badge>hidden</Badge>}
+      back={back}
+      actions={<ReportLink channel={`/series/${name}`} period="30d" />}
+    >
       <Loaded of={series}>
         {(s) => (
           <div class="columns">

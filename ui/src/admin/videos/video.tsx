@@ -3,6 +3,7 @@
 import { LinkPanel } from "../access";
 import { EncryptionCard } from "../access/encryption";
 import { RightsCard } from "../access/rights";
+import { ReportLink } from "../reports/link";
 import {
   Action,
   ApiError,
@@ -53,9 +54,12 @@ export function VideoView({ name }: { name: string }) {
       badge={listing.data?.hidden && <Badge>hidden</Badge>}
       back={series ? { title: series, href: href(["videos", "series", series]) } : back}
       actions={
-        <Action label="Delete…" icon="remove" title={`Delete ${title}?`} verb="Delete" danger submit={remove}>
-          <p>Viewers can no longer start it, and scheduled channels leave it out. This cannot be undone.</p>
-        </Action>
+        <>
+          <ReportLink channel={`/vod/${name}`} period="30d" />
+          <Action label="Delete…" icon="remove" title={`Delete ${title}?`} verb="Delete" danger submit={remove}>
+            <p>Viewers can no longer start it, and scheduled channels leave it out. This cannot be undone.</p>
+          </Action>
+        </>
       }
     >
       <Loaded of={video}>

@@ -1,9 +1,10 @@
+import { ReportLink } from "../reports/link";
 import { Card, Empty, Facts, format, has, href, Loaded, param, Tabs, View } from "../ui";
 import { CDNs, useCDNs } from "./cdns";
 import { History } from "./chart";
 import { ByChannel, ByEdge, ByNetwork, ByShare, PlayerErrors } from "./now";
 import { countOf, QualityFigures, stalling, useViewers, ViewersFigure } from "./quality";
-import { Days, Sessions } from "./records";
+import { Sessions } from "./records";
 
 export function Viewers() {
   const channel = param("channel") || undefined;
@@ -11,6 +12,7 @@ export function Viewers() {
     <View
       title={channel ? `Viewers of ${channel}` : "Viewers"}
       back={channel ? { title: "All viewers", href: href(["viewers"]) } : undefined}
+      actions={<ReportLink channel={channel} />}
     >
       {has("edge") ? (
         <Audience key={channel} channel={channel} />
@@ -36,7 +38,6 @@ function Audience({ channel }: { channel?: string }) {
     ...(hasCDNs && { cdns: "CDNs" }),
     countries: "Countries",
     networks: "Networks",
-    days: "Days",
     sessions: "Sessions",
     errors: "Errors",
   };
@@ -49,9 +50,7 @@ function Audience({ channel }: { channel?: string }) {
       <History channel={channel} current={viewers.data} />
       <Tabs tabs={{ "": channel ? "Renditions" : "Channels", ...tabs }} keep={["channel"]} />
       <Card>
-        {tab === "days" ? (
-          <Days channel={channel} />
-        ) : tab === "cdns" ? (
+        {tab === "cdns" ? (
           <CDNs of={cdns} />
         ) : tab === "sessions" ? (
           <Sessions channel={channel} />

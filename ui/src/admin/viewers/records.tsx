@@ -1,5 +1,5 @@
-// The daily totals, and the sessions.
-import { api, Field, format, href, listQuery, Note, paged, param, setParams, Table, usePoll } from "../ui";
+// The sessions, and the choice of days.
+import { api, Field, format, href, listQuery, Note, param, setParams, Table, usePoll } from "../ui";
 import { channelColumn } from "./now";
 
 /** DayRange sets the params `from` and `to`. */
@@ -9,46 +9,6 @@ export function DayRange() {
       <Field label="From" name="from" type="date" initial={param("from")} onInput={(from) => setParams({ from })} />
       <Field label="To" name="to" type="date" initial={param("to")} onInput={(to) => setParams({ to })} />
     </div>
-  );
-}
-
-export function Days({ channel }: { channel?: string }) {
-  const query = { channel, from: param("from") || undefined, to: param("to") || undefined };
-  const { data, error } = usePoll(
-    (signal) => api.GET("/api/v1/viewers/days", { params: { query }, signal }),
-    [query],
-    60_000,
-  );
-  const days = data?.days.toSorted((a, b) => b.day.localeCompare(a.day) || b.hours - a.hours);
-  const sum = (key: "hours" | "bytes") => days?.reduce((n, day) => n + day[key], 0);
-  return (
-    <>
-      <DayRange />
-      <p class="dim">
-        Viewers watched {format.count(sum("hours"))} hours and received {format.bytes(sum("bytes"))}{" "}
-        {query.from || query.to ? "on these days" : "in the last 31 days"}. Days are in UTC.
-      </p>
-      {data?.warnings?.map((text) => (
-        <Note key={text} tone="warn">
-          {text}
-        </Note>
-      ))}
-      <Table
-        label="days"
-        {...paged(days, (d) => `${d.day} ${d.channel}`)}
-        id={(d) => d.day + d.channel}
-        error={error}
-        empty={null}
-        columns={[
-          { title: "Day", kind: "title", cell: (d) => d.day },
-          { ...channelColumn, kind: undefined },
-          { title: "Peak", kind: "number", cell: (d) => format.count(d.peak) },
-          { title: "Peak at", kind: "detail", cell: (d) => `${d.peak_at.slice(11, 16)} UTC` },
-          { title: "Hours", kind: "number", cell: (d) => format.count(d.hours) },
-          { title: "Data", kind: "number", cell: (d) => format.bytes(d.bytes) },
-        ]}
-      />
-    </>
   );
 }
 
