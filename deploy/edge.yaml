@@ -631,8 +631,11 @@ cdn:
   # to the edges in the header Weir-CDN-Key; list two while you replace it. use is
   # overflow (the default: only when the edges are nearly full), always or off. With
   # countries, which need tokens.countries_file, it gets only viewers there. At 80 % of
-  # monthly_limit weir warns, and at 100 % an overflow CDN gets no further viewers. (live)
-  #providers: [{name: main, kind: cloudfront, host: cdn.example.com, key: PRIVATE_KEY, key_id: K2JCJMDEHXQW5F, pull_key: SECRET, use: overflow, countries: [US, CA], monthly_limit: 50TB}]
+  # monthly_limit weir warns, and at 100 % an overflow CDN gets no further viewers. price
+  # is that of a GB, by which weir cdn and reports show the cost. (live)
+  #providers: [{name: main, kind: cloudfront, host: cdn.example.com, key: PRIVATE_KEY, key_id: K2JCJMDEHXQW5F, pull_key: SECRET, use: overflow, countries: [US, CA], monthly_limit: 50TB, price: 0.008}]
+  # The currency of those prices. It only labels the cost. (live)
+  currency: USD
 
 # Where one edge of a cluster sends a message when no origin responds. In weir serve,
 # the origin sends all other problems there too. See docs/alerts.md.

@@ -45,6 +45,12 @@ func providersOf(cfg *config.Edge) (all []cdn.Provider) {
 	return all
 }
 
+// cdnPrices returns what a GB of 10^9 bytes costs now at each CDN that has a price.
+func (e *edgeNode) cdnPrices() (currency string, perGB map[string]float64) {
+	c := &e.live.get().CDN
+	return c.Currency, c.Prices()
+}
+
 // cdnTotals returns what each CDN has sent on a day and in its month.
 func cdnTotals(c *census.Census, now time.Time) map[string]cdn.Totals {
 	today := now.UTC().Format(time.DateOnly)
@@ -65,6 +71,7 @@ func cdnTotals(c *census.Census, now time.Time) map[string]cdn.Totals {
 type cdnService struct {
 	cdns   *cdn.Set
 	census *census.Census
+	prices func() (currency string, perGB map[string]float64)
 }
 
 // List implements [admin.CDNService].
@@ -72,7 +79,12 @@ func (s cdnService) List(ctx context.Context, from, to string) (out api.CDNs, er
 	if out.Days, out.Warnings, err = s.census.CDNDays(from, to); err != nil {
 		return out, err
 	}
-	out.CDNs = s.cdns.List()
+	currency, prices := s.prices()
+	out.CDNs, out.Currency = s.cdns.List(), currency
+	for i := range out.Days {
+		d := &out.Days[i]
+		d.Cost = costAt(prices, d.CDN, d.Bytes)
+	}
 	if len(out.CDNs) == 0 {
 		return out, nil
 	}
@@ -81,8 +93,18 @@ func (s cdnService) List(ctx context.Context, from, to string) (out api.CDNs, er
 	for i := range out.CDNs {
 		c := &out.CDNs[i]
 		c.Viewers, c.MonthBytes = viewers[c.Name], totals[c.Name].Month
+		c.MonthCost = costAt(prices, c.Name, c.MonthBytes)
 	}
 	return out, err
+}
+
+// costAt returns what some bytes cost at a CDN; nil: it has no price.
+func costAt(perGB map[string]float64, name string, bytes int64) *float64 {
+	price, has := perGB[name]
+	if !has {
+		return nil
+	}
+	return new(price * float64(bytes) / 1e9)
 }
 
 // Check implements [admin.CDNService].

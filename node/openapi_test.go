@@ -466,5 +466,5 @@ func TestAFleetIsAsTheOpenAPIDocumentSays(t *testing.T) {
 // awayCDN is one that refuses connections.
 func awayCDN(t *testing.T) config.CDNProvider {
 	key, pullKey := strings.Repeat("k", 32), strings.Repeat("p", 32)
-	return config.CDNProvider{Name: "main", Kind: "weir", Host: "http://" + unusedAddr(t), Key: key, PullKey: []string{pullKey}, MonthlyLimit: config.GiB}
+	return config.CDNProvider{Name: "main", Kind: "weir", Host: "http://" + unusedAddr(t), Key: key, PullKey: []string{pullKey}, MonthlyLimit: config.GiB, Price: "0.01"}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 type cdnCmd struct {
-	List   cdnListCmd   `cmd:"" default:"withargs" help:"List the CDNs with their state, viewers and bytes."`
+	List   cdnListCmd   `cmd:"" default:"withargs" help:"List the CDNs with their state, viewers, bytes and cost."`
 	Set    cdnSetCmd    `cmd:"" help:"Add a CDN, or change one."`
 	Remove cdnRemoveCmd `cmd:"" help:"Remove a CDN. Its viewers go to the next one, or to the edges."`
 	Check  cdnCheckCmd  `cmd:"" help:"Test a CDN through its public URL, and name the setting that is wrong."`
@@ -36,7 +36,7 @@ Examples:
   weir cdn --days --from 2026-12-01 --to 2026-12-31`
 }
 
-const cdnBytesNote = "Bytes are estimates from the time watched and the bit rates, so the CDN's bill may differ."
+const cdnBytesNote = "Bytes are those of the segments that the edges have handed out, so the CDN's bill may differ."
 
 // Run implements the command.
 func (c *cdnListCmd) Run(ctx context.Context, e env) error {
@@ -48,18 +48,25 @@ func (c *cdnListCmd) Run(ctx context.Context, e env) error {
 	}, func(all api.CDNs) error {
 		printWarnings(e, all.Warnings)
 		if c.Days {
-			return printCDNDays(e, all.Days)
+			return printCDNDays(e, all.Days, all.Currency)
 		}
-		return printCDNs(e, all.CDNs)
+		return printCDNs(e, all.CDNs, all.Currency)
 	})
 }
 
-func printCDNs(e env, all []api.CDN) error {
+func cdnCost(cost *float64, currency string) string {
+	if cost == nil {
+		return "-"
+	}
+	return fmt.Sprintf("%.2f %s", *cost, printable(currency))
+}
+
+func printCDNs(e env, all []api.CDN, currency string) error {
 	if len(all) == 0 {
 		fmt.Fprintln(e.out, "There is no CDN. Add one with weir cdn set.")
 		return nil
 	}
-	t := newTable("NAME", "USE", "STATE", "VIEWERS", "THIS MONTH", "LIMIT")
+	t := newTable("NAME", "USE", "STATE", "VIEWERS", "THIS MONTH", "COST", "LIMIT")
 	for _, c := range all {
 		use, limit := c.Use, "-"
 		if len(c.Countries) > 0 {
@@ -68,7 +75,7 @@ func printCDNs(e env, all []api.CDN) error {
 		if c.MonthlyLimit > 0 {
 			limit = fmt.Sprintf("%s (%s used)", units.BilledSize(c.MonthlyLimit), percentOf(float64(c.MonthBytes)/float64(c.MonthlyLimit)))
 		}
-		t.line(printable(c.Name), printable(use), printable(c.State), c.Viewers, units.BilledSize(c.MonthBytes), limit)
+		t.line(printable(c.Name), printable(use), printable(c.State), c.Viewers, units.BilledSize(c.MonthBytes), cdnCost(c.MonthCost, currency), limit)
 	}
 	if err := t.print(e.out); err != nil {
 		return err
@@ -83,12 +90,12 @@ func printCDNs(e env, all []api.CDN) error {
 	return nil
 }
 
-func printCDNDays(e env, days []api.CDNDay) error {
+func printCDNDays(e env, days []api.CDNDay, currency string) error {
 	var hours float64
 	var sent int64
-	t := newTable("DAY", "CDN", "PEAK", "HOURS", "SENT")
+	t := newTable("DAY", "CDN", "PEAK", "HOURS", "SENT", "COST")
 	for _, d := range days {
-		t.line(printable(d.Day), printable(d.CDN), d.Peak, fmt.Sprintf("%.2f", d.Hours), units.BilledSize(d.Bytes))
+		t.line(printable(d.Day), printable(d.CDN), d.Peak, fmt.Sprintf("%.2f", d.Hours), units.BilledSize(d.Bytes), cdnCost(d.Cost, currency))
 		hours, sent = hours+d.Hours, sent+d.Bytes
 	}
 	if len(days) > 0 {

@@ -58,6 +58,7 @@ type cdnSetCmd struct {
 	Use            string   `placeholder:"WHEN" complete:"overflow,always,off" help:"When it gets viewers: overflow, which is when the edges are nearly full, always or off (default for a new one: overflow)."`
 	Countries      []string `placeholder:"CODE" help:"Give it only viewers in these countries, as in US,CA, or all."`
 	MonthlyLimit   string   `placeholder:"SIZE" help:"Warn at 80 % of so many bytes in a month, as in 50TB, and end the overflow at 100 %. 0 is no limit."`
+	Price          string   `placeholder:"PRICE" help:"What a GB costs, as in 0.008, or none. The setting cdn.currency has the currency."`
 	NewPullKey     bool     `help:"Make another pull key. The former one works until --drop-old-pull-key."`
 	DropOldPullKey bool     `help:"Stop accepting the former pull key."`
 
@@ -72,7 +73,7 @@ preference, and gets a random pull key. Edges send it no viewers before it has p
 Examples:
   weir cdn set main --kind weir --host cdn.example.com
   weir cdn set aws --kind cloudfront --host d1234.cloudfront.net --key-file private.pem --key-id K2JCJMDEHXQW5F
-  weir cdn set main --use always --countries US,CA --monthly-limit 50TB`
+  weir cdn set main --use always --countries US,CA --monthly-limit 50TB --price 0.008`
 }
 
 // A cdnChange is the result of weir cdn set and remove. It has only the secrets that the command has made.
@@ -153,10 +154,13 @@ func (c *cdnSetCmd) edit(entry cdnEntry, key string, made *cdnChange) error {
 		delete(entry, "key_id")
 	}
 	for field, value := range map[string]string{"kind": kind, "host": c.Host, "key": cmp.Or(key, made.Key), "key_id": c.KeyID,
-		"use": strings.ToLower(c.Use), "monthly_limit": c.MonthlyLimit} {
+		"use": strings.ToLower(c.Use), "monthly_limit": c.MonthlyLimit, "price": c.Price} {
 		if value != "" {
 			entry[field] = value
 		}
+	}
+	if strings.EqualFold(c.Price, "none") {
+		delete(entry, "price")
 	}
 	switch countries := strings.Fields(strings.ToUpper(strings.Join(c.Countries, " "))); {
 	case slices.Equal(countries, []string{"ALL"}):

@@ -68,14 +68,14 @@ func TestAnOperatorAddsACDNAndReplacesItsKeys(t *testing.T) {
 
 	o.stdin = "\xff\xfeb\x00u\x00n\x00n\x00y\x00-\x00k\x00e\x00y\x00\r\x00\n\x00" // as PowerShell saves it
 	o.run("cdn set spare --kind Bunny --host spare.example.com --key-file -", exitOK)
-	shown := o.run("cdn set main --use always --countries de,AT --monthly-limit 50TB", exitOK) +
-		o.run("settings", exitOK, `"countries":["DE","AT"]`, `"monthly_limit":"50TB"`, `"use":"always"`)
+	shown := o.run("cdn set main --use always --countries de,AT --monthly-limit 50TB --price 0.008", exitOK) +
+		o.run("settings", exitOK, `"countries":["DE","AT"]`, `"monthly_limit":"50TB"`, `"use":"always"`, `"price":"0.008"`)
 	if madeSecret.MatchString(shown) || strings.Contains(shown, "bunny-key") {
 		t.Errorf("a secret is in\n%s", shown)
 	}
 
 	var next cdnChange
-	_, out, _ := weir(t, "", append(strings.Fields("cdn set main --countries all --new-pull-key --new-key --json"), o.flags...)...)
+	_, out, _ := weir(t, "", append(strings.Fields("cdn set main --countries all --price none --new-pull-key --new-key --json"), o.flags...)...)
 	if err := json.Unmarshal([]byte(out), &next); err != nil {
 		t.Fatal(err)
 	}
@@ -175,18 +175,19 @@ func operatorOfStub(t *testing.T, respond func(*http.Request) (int, any)) operat
 
 func twoCDNs() api.CDNs {
 	return api.CDNs{
+		Currency: "EUR",
 		CDNs: []api.CDN{
-			{Name: "main", Use: "always", Countries: []string{"CA", "US"}, State: api.CDNReady, Viewers: 1200, MonthBytes: 40e12, MonthlyLimit: 50e12},
+			{Name: "main", Use: "always", Countries: []string{"CA", "US"}, State: api.CDNReady, Viewers: 1200, MonthBytes: 40e12, MonthlyLimit: 50e12, MonthCost: new(320.0)},
 			{Name: "spare", Use: "overflow", State: api.CDNFailed, Problem: "it serves unsigned requests"},
 		},
-		Days: []api.CDNDay{{Day: "2026-12-01", CDN: "main", Peak: 900, Hours: 1.5, Bytes: 3e9}, {Day: "2026-12-02", CDN: "main", Hours: 1, Bytes: 2e9}},
+		Days: []api.CDNDay{{Day: "2026-12-01", CDN: "main", Peak: 900, Hours: 1.5, Bytes: 3e9, Cost: new(0.024)}, {Day: "2026-12-02", CDN: "main", Hours: 1, Bytes: 2e9}},
 	}
 }
 
 func TestCDNsAreListedWithTheirCostAndProblems(t *testing.T) {
 	o := operatorOfStubEdge(t, twoCDNs())
-	o.run("cdn", exitOK, "main   always in CA,US  ready   1200     40 TB       50 TB (80% used)", "spare: it serves unsigned requests", "estimates")
-	o.run("cdn --days", exitOK, "2026-12-01  main  900   1.50   3 GB", "2.50 hours watched, 5 GB sent", "estimates")
+	o.run("cdn", exitOK, "main   always in CA,US  ready   1200     40 TB       320.00 EUR  50 TB (80% used)", "spare: it serves unsigned requests", "bill may differ")
+	o.run("cdn --days", exitOK, "2026-12-01  main  900   1.50   3 GB  0.02 EUR", "2.50 hours watched, 5 GB sent", "bill may differ")
 	operatorOfStubEdge(t, api.CDNs{}).run("cdn", exitOK, "weir cdn set")
 }
 

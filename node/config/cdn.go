@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"weir/edge/cdn/signature"
@@ -14,7 +16,8 @@ import (
 // CDN is what an edge may assume of the caches in front of it, and the CDNs that send media in its place.
 type CDN struct {
 	ChecksViewers bool          `yaml:"checks_viewers" live:"true"`
-	Providers     []CDNProvider `yaml:"providers" live:"true"` // in order of preference
+	Providers     []CDNProvider `yaml:"providers" live:"true"`                // in order of preference
+	Currency      string        `yaml:"currency" kind:"currency" live:"true"` // of their prices
 }
 
 // A CDNProvider is a CDN that admits viewers to segments by signed URLs.
@@ -28,6 +31,7 @@ type CDNProvider struct {
 	Use          string   `yaml:"use" enum:"overflow,always,off" optional:"true"` // "" is CDNOverflow
 	Countries    []string `yaml:"countries" kind:"name" words:"true" optional:"true"`
 	MonthlyLimit Size     `yaml:"monthly_limit" min:"0B" max:"1048576TiB" optional:"true"`
+	Price        string   `yaml:"price" kind:"price" optional:"true"` // of a GB, as a decimal number; "": not known
 }
 
 // The values of CDNProvider.Use.
@@ -44,8 +48,41 @@ const (
 	maxCDNs                = 8
 	minPullKey, maxPullKey = 16, 256
 
-	cdnHostExample = "a host name or a URL without a path, as in cdn.example.com"
+	cdnHostExample  = "a host name or a URL without a path, as in cdn.example.com"
+	priceExample    = "the price of a GB without its currency, as in 0.008"
+	currencyExample = "the code of a currency, as in USD or EUR"
 )
+
+var (
+	pricePattern    = regexp.MustCompile(`^\d{1,6}(\.\d{1,9})?$`)
+	currencyPattern = regexp.MustCompile(`^[A-Z]{3}$`)
+)
+
+// Prices returns what a GB of 10^9 bytes costs at each CDN that has a price.
+func (c *CDN) Prices() map[string]float64 {
+	all := map[string]float64{}
+	for _, p := range c.Providers {
+		if price, err := strconv.ParseFloat(p.Price, 64); err == nil { // else it has none
+			all[p.Name] = price
+		}
+	}
+	return all
+}
+
+func checkPrice(s string) error {
+	if !pricePattern.MatchString(s) {
+		return errorf("must be %s", priceExample)
+	}
+	return nil
+}
+
+func currencyCode(s string) (string, error) {
+	s = strings.ToUpper(trimPasted(s))
+	if !currencyPattern.MatchString(s) {
+		return "", errorf("must be %s", currencyExample)
+	}
+	return s, nil
+}
 
 // CountryCodes returns the countries of a checked entry in upper case; nil: it is for all viewers.
 func (p *CDNProvider) CountryCodes() []string {

@@ -173,6 +173,9 @@ func TestAWrongSettingOfCDNsNamesTheEntry(t *testing.T) {
 	f(`"pull_key": ["***", "***", "***"]`, "CDN main: pull_key has a *** that stands for no former")
 	f(`"key": ""`, "CDN main: key is missing")
 	f(`"monthly_limit": "5"`, "CDN main: monthly_limit: ")
+	for _, price := range []string{`-1`, `"NaN"`, `"0,01"`, `"$1"`, `1e30`} {
+		f(`"price": `+price, "CDN main: price: must be the price of a GB")
+	}
 	f(`"use": "sometimes"`, "CDN main: use: ")
 	for _, typed := range []any{"main", []any{nil}, []any{[]any{"x"}}, map[string]any{"name": "main"}, 1.0} {
 		if got, err := ParseSetting(CDNsKey, typed, nil); err == nil {

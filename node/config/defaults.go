@@ -44,6 +44,7 @@ func DefaultEdge() *Edge {
 		Query:  QueryHLS,
 		Player: Player{Latency: PlayerLatencyAuto},
 		Xtream: Xtream{TimeZone: "UTC"},
+		CDN:    CDN{Currency: "USD"},
 
 		Profiles: Profiles{Serve: true, History: true, SelfService: true},
 

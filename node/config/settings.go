@@ -67,6 +67,7 @@ func settingGroups() []settingGroup {
 		}},
 		{"CDNs", []setting{
 			{CDNsKey, edge, "CDNs", "They send segments in the edges' place, always or only when the edges are nearly full. The first that fits a viewer gets them.", ""},
+			{"cdn.currency", edge, "Currency", "The currency of the CDNs' prices, such as USD or EUR.", ""},
 		}},
 		{"Brand", []setting{
 			{"brand.name", edge, "Service name", "Viewers see it in the app, and on their home screen.", ""},

@@ -77,10 +77,12 @@ var kinds = map[string]kind{
 	"edgehost":    {edgeHostExample, EdgeHost},
 	"hostpattern": {hostPatternExample, hostPattern},
 
-	"cdnhost": {cdnHostExample, cdnHost},
-	"cdnkey":  {"the key that signs a CDN's URLs: a secret, or for CloudFront a private key as PEM", pasted},
-	"keyid":   {"the ID of a public key in CloudFront, as in K2JCJMDEHXQW5F", pasted},
-	"pullkey": {"a secret of 16 to 256 characters", pasted},
+	"cdnhost":  {cdnHostExample, cdnHost},
+	"cdnkey":   {"the key that signs a CDN's URLs: a secret, or for CloudFront a private key as PEM", pasted},
+	"keyid":    {"the ID of a public key in CloudFront, as in K2JCJMDEHXQW5F", pasted},
+	"pullkey":  {"a secret of 16 to 256 characters", pasted},
+	"price":    {priceExample, asIs(checkPrice)},
+	"currency": {currencyExample, currencyCode},
 
 	"alert":     {alertExample, asIs(checkAlertTarget)},
 	"heartbeat": {heartbeatExample, asIs(checkHeartbeat)},

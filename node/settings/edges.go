@@ -138,7 +138,7 @@ func (k *Keeper) hear(all []*directory.Settings, cfg *config.Edge) (refusal erro
 // lead viewers elsewhere, or give another site a right.
 func isHarmless(key string) bool {
 	switch key {
-	case "brand.colour", "player.serve", "player.latency", "player.hosts", "xtream.serve", "xtream.time_zone", "tokens.streams", "tokens.streams_per":
+	case "brand.colour", "player.serve", "player.latency", "player.hosts", "xtream.serve", "xtream.time_zone", "tokens.streams", "tokens.streams_per", "cdn.currency":
 		return true
 	case "profiles.serve", "profiles.history", "profiles.self_service", "quality.auto", "quality.min_height", "quality.max_height", "quality.caps":
 		return true

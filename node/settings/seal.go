@@ -29,6 +29,9 @@ type envelope struct {
 	keys   []string
 }
 
+// pricesKey has the CDNs' prices in their envelope. An edge of 1.1 ignores it, whereas it refuses an entry with a price.
+const pricesKey = "cdn_prices"
+
 // envelopes returns both envelopes. Edges of 1.1 look for each key in its own.
 func (d *edgeDocument) envelopes() []envelope {
 	return []envelope{{&d.Sealed, []string{config.CDNsKey}}, {&d.SealedAlerts, []string{config.AlertsKey, config.HeartbeatKey}}}
@@ -47,6 +50,9 @@ func seal(d *document, secrets []string) *edgeDocument {
 		for key := range values {
 			delete(d.Settings, key)
 		}
+		if list, prices := config.CutCDNPrices(values[config.CDNsKey]); len(prices) > 0 {
+			values[config.CDNsKey], values[pricesKey] = list, prices
+		}
 		for _, secret := range secrets {
 			*e.sealed = append(*e.sealed, sealer(secret).Seal(nil, nil, encode(values), nil))
 		}
@@ -61,6 +67,7 @@ func (d *edgeDocument) unseal(secrets []string) error {
 		if err != nil {
 			return err
 		}
+		config.AddCDNPrices(values[config.CDNsKey], values[pricesKey])
 		e.copy(d.Settings, values)
 	}
 	return nil

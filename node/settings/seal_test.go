@@ -77,6 +77,27 @@ func TestTheKeysOfCDNsReachEdgesOnlySealed(t *testing.T) {
 	}
 }
 
+// An edge of 1.1 would refuse an entry with a price, and so lose all its CDNs.
+func TestAPriceReachesEdgesBesideItsEntry(t *testing.T) {
+	stored := documentWithCDN(t, 1)
+	entry := stored.Settings[config.CDNsKey].([]any)[0].(map[string]any)
+	entry["price"] = "0.008"
+	sent := announced(t, stored, oneSecret)
+	d, err := decode(sent.Document)
+	if err != nil {
+		t.Fatal(err)
+	}
+	values, err := d.envelopes()[0].open([]string{oneSecret})
+	if text := string(encode(values[config.CDNsKey])); err != nil || strings.Contains(text, "price") || !strings.Contains(text, cdnKey) {
+		t.Errorf("an edge of 1.1 reads %s: %v", text, err)
+	}
+	edge, hear := edgeWith(t, oneSecret)
+	err = hear(sent)
+	if got := edge.loaded.CDN.Prices(); err != nil || got["main"] != 0.008 || entry["price"] == nil {
+		t.Errorf("the edge has %v, and the origin %v: %v", got, entry["price"], err)
+	}
+}
+
 func TestNodesWithoutTheSecretSayThatCDNsAreMissing(t *testing.T) {
 	edge, hear := edgeWith(t, "")
 	err := hear(announced(t, documentWithCDN(t, 1), oneSecret))

@@ -17,6 +17,7 @@ export type Entry = {
   use?: string;
   countries?: string[];
   monthly_limit?: string;
+  price?: string;
 };
 
 /** The API shows this for a secret, and takes it for the secret of the entry with the same name. */
@@ -79,6 +80,7 @@ function entryOf(value: Values, was?: Entry): Entry {
     use: value("use"),
     countries: value("countries").match(/[^\s,;]+/g) ?? [],
     monthly_limit: value("monthly_limit"),
+    price: value("price"),
   };
 }
 
@@ -139,6 +141,7 @@ function Fields({ of: was }: { of?: Entry }) {
           initial={was?.monthly_limit?.replace(/^0B$/, "")}
           hint="The overflow ends at this size, such as 50TB."
         />
+        <Field label="Price of a GB" name="price" initial={was?.price} hint="It gives the cost, such as 0.008." />
       </div>
     </>
   );

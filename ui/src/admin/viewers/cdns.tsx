@@ -19,12 +19,12 @@ export function CDNs({ of }: { of: Poll<Schema<"CDNs">> }) {
     <>
       <Loaded of={of}>{(all) => <Now of={all} />}</Loaded>
       <DayRange />
-      {of.data && <Days of={of.data.days} />}
+      {of.data && <Days of={of.data} />}
     </>
   );
 }
 
-function Now({ of: { cdns, warnings } }: { of: Schema<"CDNs"> }) {
+function Now({ of: { cdns, currency, warnings } }: { of: Schema<"CDNs"> }) {
   return (
     <>
       {warnings?.map((text) => (
@@ -49,11 +49,15 @@ function Now({ of: { cdns, warnings } }: { of: Schema<"CDNs"> }) {
           },
           { title: "Viewers", kind: "number", cell: (c) => format.count(c.viewers) },
           { title: "This month", kind: "number", cell: month },
+          { title: "Cost", kind: "number", cell: (c) => cost(c.month_cost, currency) },
         ]}
       />
     </>
   );
 }
+
+const cost = (amount?: number | null, currency = "") =>
+  amount == null ? "–" : `${amount.toFixed(2)}\u00a0${currency}`;
 
 function month({ month_bytes: bytes, monthly_limit: limit }: CDN) {
   if (!limit) return `≈\u00a0${format.bytes(bytes)}`;
@@ -68,12 +72,13 @@ function month({ month_bytes: bytes, monthly_limit: limit }: CDN) {
   );
 }
 
-function Days({ of }: { of: Schema<"CDNDay">[] }) {
-  const days = of.toSorted((a, b) => b.day.localeCompare(a.day));
+function Days({ of }: { of: Schema<"CDNs"> }) {
+  const days = of.days.toSorted((a, b) => b.day.localeCompare(a.day));
   return (
     <>
       <p class="dim">
-        The bytes are estimated from hours and bit rates, so a CDN's bill may differ. Days and months are in UTC.
+        The bytes are those of the segments that were handed out, so a CDN's bill may differ. Days and months are in
+        UTC.
       </p>
       <Table
         label="days"
@@ -85,7 +90,8 @@ function Days({ of }: { of: Schema<"CDNDay">[] }) {
           { title: "CDN", cell: (d) => d.cdn },
           { title: "Peak", kind: "number", cell: (d) => format.count(d.peak) },
           { title: "Hours", kind: "number", cell: (d) => format.count(d.hours) },
-          { title: "Estimated data", kind: "number", cell: (d) => format.bytes(d.bytes) },
+          { title: "Data", kind: "number", cell: (d) => format.bytes(d.bytes) },
+          { title: "Cost", kind: "number", cell: (d) => cost(d.cost, of.currency) },
         ]}
       />
     </>
