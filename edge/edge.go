@@ -175,6 +175,16 @@ func (e *Edge) AwaitEncryption() {
 // Lineup returns the last good lineup of the origins, or nil.
 func (e *Edge) Lineup() *lineup.Lineup { return e.router.defaultRoute.viewers.apps.lineups.Load() }
 
+// AwaitLineup is Lineup, but asks an origin if the edge does not follow it anyway.
+func (e *Edge) AwaitLineup(ctx context.Context) (*lineup.Lineup, error) {
+	return e.router.defaultRoute.viewers.apps.lineups.Get(ctx)
+}
+
+// Programmes returns the EPG of a listed channel. The caller must not change it.
+func (e *Edge) Programmes(ctx context.Context, channel string) ([]lineup.Programme, error) {
+	return e.router.defaultRoute.viewers.apps.api.Programmes(ctx, channel)
+}
+
 // ReadSavedEPG reads what the edge has saved of the EPG. Otherwise the first viewer who needs it waits for that.
 func (e *Edge) ReadSavedEPG() {
 	viewers := e.router.defaultRoute.viewers

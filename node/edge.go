@@ -358,7 +358,7 @@ func (e *edgeNode) openCensus(cfg *config.Edge) error {
 // routes returns the operator's API.
 func (e *edgeNode) routes() []admin.Route {
 	return slices.Concat(admin.ClusterRoutes(e.reporter), admin.PurgeRoutes(e.purger), admin.SessionRoutes(e.sessions), admin.ViewerRoutes(e.census),
-		admin.CDNRoutes(cdnService{e.cdns, e.census, e.cdnPrices}))
+		admin.CDNRoutes(cdnService{e.cdns, e.census, e.cdnPrices}), admin.ReportRoutes(e.viewersReporter()))
 }
 
 // serveViewers serves the listeners that viewers use.

@@ -416,6 +416,7 @@ func (w walker) walkEdge() {
 		GET viewers
 		GET viewers/history?channel=news
 		GET viewers/days
+		GET viewers/report?channel=news&from=yesterday
 		GET cdns
 		POST cdn-checks {"cdn": "main"}
 		GET links

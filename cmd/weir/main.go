@@ -204,6 +204,7 @@ type commands struct {
 	Cluster   clusterCmd     `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
 	CDN       cdnCmd         `cmd:"" name:"cdn" help:"Add, list and check the CDNs that send segments in the edges' place."`
 	Session   sessionCmd     `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
+	Report    reportCmd      `cmd:"" help:"Report who watched in a past period, an event or a programme, how well, and at what cost."`
 	Viewers   audienceCmd    `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`
 	VOD       vodCmd         `cmd:"" name:"vod" help:"Add videos, and cut finished programmes out of channels."`
 	Catalog   catalogCmd     `cmd:"" help:"Show and change the titles and programmes that apps receive."`

@@ -95,7 +95,9 @@ func TestAnyPeriodHasExactlyItsViewers(t *testing.T) {
 			}
 
 			from := began.Add(time.Duration(random.Int64N(int64(time.Since(began)+day))) - day).Truncate(time.Minute).In(zone)
-			q := Query{From: from, To: from.Add(time.Minute << random.IntN(14)), Step: []Level{Minute, Hour, Day}[random.IntN(3)], Counted: 4}
+			q := Query{From: from, To: from.Add(time.Minute << random.IntN(14)), Step: []Level{Minute, Hour, Day}[random.IntN(3)]}
+			titles := Tally{}
+			q.Choose = func(watched Tally) Tally { titles = watched; return watched }
 			if random.IntN(2) == 0 {
 				q.Titles = []string{"c1", "c2"}
 			}
@@ -113,7 +115,7 @@ func TestAnyPeriodHasExactlyItsViewers(t *testing.T) {
 			}
 			compare("all", &got.Row, &want.Title(AllTitles).Row)
 			compare("Brazil", got.Part(Part{Country, "BR"}), want.Title(AllTitles).Part(Part{Country, "BR"}))
-			compare("c1", &got.Titles.Title("c1").Row, &want.Title("c1").Row)
+			compare("c1", &titles.Title("c1").Row, &want.Title("c1").Row)
 			for _, p := range got.Curve {
 				curve += p.Figures[Watched]
 				same(t, "a point begins at midnight", q.Step != Day || p.Start.Hour()+p.Start.Minute() == 0, true)
@@ -317,10 +319,17 @@ func BenchmarkRead(b *testing.B) {
 	put(Minute, 29*60+1, 33*60, 1) // only those that are read
 	put(Minute, 53*60+1, 54*60, 1)
 	to := end.Add(-day).Add(-330 * time.Minute).In(time.FixedZone("India", 330*60))
+	fifty := func(watched Tally) Tally {
+		chosen := Tally{}
+		for _, name := range watched.ranked()[:50] {
+			chosen[name] = watched[name]
+		}
+		return chosen
+	}
 	for name, q := range map[string]Query{
 		"match":         {From: to.Add(-3 * time.Hour), To: to, Step: Minute, Titles: []string{"channel-0"}},
-		"day":           {From: to.Add(-day), To: to, Step: Hour, Counted: 50},
-		"year":          {From: to.AddDate(0, 0, -364), To: to, Step: Day, Counted: 50},
+		"day":           {From: to.Add(-day), To: to, Step: Hour, Choose: fifty},
+		"year":          {From: to.AddDate(0, 0, -364), To: to, Step: Day, Choose: fifty},
 		"year of title": {From: to.AddDate(0, 0, -364), To: to, Step: Day, Titles: []string{"channel-0"}},
 	} {
 		b.Run(name, func(b *testing.B) {

@@ -17,15 +17,17 @@ type Query struct {
 	Titles []string
 	// Step is that of the curve: [Minute], [Hour] or [Day]. Days are those of From's time zone.
 	Step Level
-	// Counted is for how many of the most watched titles the distinct viewers and the CDNs are read.
-	Counted int
+	// OnlyWhole leaves out the parts and the single titles.
+	OnlyWhole bool
+	// Choose gets the figures of each title. It returns those whose distinct viewers and CDNs are wanted too, each with the
+	// sum that they are added to. It may be nil.
+	Choose func(watched Tally) Tally
 }
 
 // A Result is the sum of the pages of a time.
 type Result struct {
-	Title        // of all that were asked for
-	Titles Tally // each of those. Only the counted ones have viewers and parts, and only those of CDNs
-	Curve  []Point
+	Title // of all that were asked for
+	Curve []Point
 
 	Rounded bool      // the minutes at an end of the time are no longer kept, so whole hours or days count there
 	Undated bool      // some days count by their [Totals], which have no viewers, no parts and no times
@@ -43,6 +45,9 @@ type Point struct {
 // sampleOfRows returns how many marks each part and each title of a result has. There are hundreds of them, so above two
 // months they have a standard error of 3 % instead of 1.6 %.
 func (q *Query) sampleOfRows() int {
+	if q.OnlyWhole {
+		return 0
+	}
 	if q.To.Sub(q.From) > 62*day {
 		return maxSample / 16
 	}
@@ -53,7 +58,7 @@ func (q *Query) sampleOfRows() int {
 func (s *Shelf) Read(ctx context.Context, q Query) (*Result, error) {
 	from, to := q.From.Truncate(time.Minute).Unix(), q.To.Truncate(time.Minute).Unix()
 	r := &reader{shelf: s, query: q, asked: map[string]bool{}, points: map[int64]*Point{}, unread: map[Ref]bool{}}
-	r.Titles = Tally{}
+	r.titles = Tally{}
 	for _, name := range q.Titles {
 		r.asked[name] = true
 	}
@@ -86,6 +91,7 @@ type reader struct {
 	shelf  *Shelf
 	query  Query
 	asked  map[string]bool
+	titles Tally
 	points map[int64]*Point // by their start
 	unread map[Ref]bool
 }
@@ -112,7 +118,7 @@ func (r *reader) isSummed(e *entry) bool {
 }
 
 func (r *reader) addTotals(form source, page Ref, e *entry) error {
-	isListed := r.asked[string(e.name)] || len(r.asked) == 0 && string(e.name) != AllTitles
+	isListed := !r.query.OnlyWhole && (r.asked[string(e.name)] || len(r.asked) == 0 && string(e.name) != AllTitles)
 	if !isListed && !r.isSummed(e) {
 		return nil
 	}
@@ -121,9 +127,9 @@ func (r *reader) addTotals(form source, page Ref, e *entry) error {
 		return err
 	}
 	if isListed {
-		title := r.Titles[string(e.name)] // which makes no string
+		title := r.titles[string(e.name)] // which makes no string
 		if title == nil {
-			title = r.Titles.Title(string(e.name))
+			title = r.titles.Title(string(e.name))
 		}
 		title.Figures.Add(&f)
 	}
@@ -173,15 +179,12 @@ func (r *reader) addToCurve(p period, f *Figures) {
 	r.points[start.Unix()].Add(f)
 }
 
-// countTitles reads the distinct viewers and the CDNs of the most watched titles.
+// countTitles reads the distinct viewers and the CDNs of the chosen titles.
 func (r *reader) countTitles(ctx context.Context, p plan) error {
-	names := slices.SortedFunc(maps.Keys(r.Titles), func(a, b string) int {
-		return cmp.Or(cmp.Compare(r.Titles[b].Figures[Watched], r.Titles[a].Figures[Watched]), cmp.Compare(a, b))
-	})
-	counted := Tally{}
-	for _, name := range names[:min(len(names), r.query.Counted)] {
-		counted[name] = r.Titles[name]
+	if r.query.Choose == nil {
+		return nil
 	}
+	counted := r.query.Choose(r.titles)
 	if len(counted) == 0 {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/format/spreadsheet"
 	"weir/internal/format/units"
 )
 
@@ -14,10 +15,6 @@ var (
 	// mangled matches what a spreadsheet makes of digits that it takes for a number: 1.23457E+11, 1234.0 and 1,234,567.
 	mangled     = regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$|^\d+[.,]00?$|^[1-9]\d{0,2}((,\d{3})+|(\.\d{3})+)$|^#{3,}$|^#(NAME\?|VALUE!|REF!|N/A)$`)
 	wholeNumber = regexp.MustCompile(`^(\d+|\d{1,3}([,. '\x{a0}\x{202f}]\d{3})+)([.,]00?)?$`)
-	// innerFormula matches a formula within a text. A spreadsheet that splits lines at semicolons or tabs, as in much of
-	// Europe, starts a cell there, and ignores the quotes around the text.
-	innerFormula = regexp.MustCompile(`([;\t\n])(['" ]*[=+@＝＋－＠-])`)
-	innerMark    = regexp.MustCompile(`([;\t\n])'(['" ]*[=+@＝＋－＠-])`)
 )
 
 func isMangled(cell string) bool {
@@ -37,22 +34,15 @@ func isDigits(text string) bool {
 // would not read it back.
 func needsMark(text string) bool {
 	text = strings.TrimLeft(text, "'")
-	return text != "" && strings.ContainsRune("=+-@\t\r＝＋－＠", []rune(text[:min(len(text), 3)])[0]) || isMangled(text) || isNull(text) || isCutOff(text)
+	return spreadsheet.IsFormula(text) || isMangled(text) || isNull(text) || isCutOff(text)
 }
 
 func escape(text string) string {
-	text = replaceInner(text, innerFormula, "$1'$2")
+	text = spreadsheet.MarkInner(text)
 	if needsMark(text) {
-		return "'" + text
+		return spreadsheet.Mark + text
 	}
 	return text
-}
-
-func replaceInner(text string, what *regexp.Regexp, with string) string {
-	if !strings.ContainsAny(text, ";\t\n") {
-		return text
-	}
-	return what.ReplaceAllString(text, with)
 }
 
 // isNull reports whether a cell is what databases export for no value.
@@ -68,7 +58,7 @@ func readText(cell string) (text string, marked bool) {
 	case isNull(cell):
 		return "", false
 	}
-	return replaceInner(cell, innerMark, "$1$2"), marked
+	return spreadsheet.UnmarkInner(cell), marked
 }
 
 // asText ends the errors about digits that a spreadsheet has changed.

@@ -1,6 +1,11 @@
 package api
 
-import "time"
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+)
 
 // ReportPath is where an edge reports on the viewers of a past time.
 const ReportPath = ViewersPath + "/report"
@@ -134,4 +139,10 @@ type CDNCost struct {
 	CDN   string   `json:"cdn"`   // Its name.
 	Bytes int64    `json:"bytes"` // What it has sent.
 	Cost  *float64 `json:"cost"`  // What that has cost, or null if it has no price.
+}
+
+// Report returns the one that the parameters of getReport ask for.
+func (c *Client) Report(ctx context.Context, parameters url.Values) (a Report, err error) {
+	_, err = c.request(ctx, http.MethodGet, ReportPath+"?"+parameters.Encode(), nil, &a)
+	return a, err
 }

@@ -1,0 +1,86 @@
+package report
+
+import (
+	"encoding/csv"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/internal/format/spreadsheet"
+	"weir/internal/protocol/api"
+)
+
+// WriteCSV writes one of a report's [Tables]; "": the curve. What is not known is an empty cell.
+func WriteCSV(w io.Writer, r *api.Report, table string) error {
+	return csv.NewWriter(w).WriteAll(linesOf(r, table))
+}
+
+func linesOf(r *api.Report, table string) (lines [][]string) {
+	head := func(first ...string) {
+		lines = append(lines, append(first, strings.Fields(`viewers viewers_margin peak peak_at hours starts refusals edge_bytes cdn_bytes bitrate
+			reporting_viewers reported_hours stalls stalled_seconds stalled_share errors timed_starts mean_start_seconds slow_start_share
+			finished_share mean_progress`)...))
+	}
+	line := func(f *api.ReportFigures, first ...string) { lines = append(lines, append(first, cellsOf(f)...)) }
+	switch table {
+	case "", "curve":
+		return curveLines(r.Curve)
+	case "total":
+		head("subject", "from", "to", "zone", "cost", "saved", "currency")
+		subject := spreadsheet.Text(r.Subject)
+		line(&r.Total, subject, timeCell(&r.From), timeCell(&r.To), r.Zone, cell(r.Cost.Total), cell(r.Cost.Saved), spreadsheet.Text(r.Cost.Currency))
+		if e := r.Earlier; e != nil {
+			line(&e.Total, subject, timeCell(&e.From), timeCell(&e.To), r.Zone, "", "", "")
+		}
+	case "titles":
+		head("name", "title", "cost")
+		for _, t := range r.Titles {
+			line(&t.ReportFigures, spreadsheet.Text(t.Name), spreadsheet.Text(t.Title), cell(t.Cost))
+		}
+	default:
+		head(table, "trouble")
+		if i := slices.IndexFunc(r.Breakdowns, func(b api.ReportBreakdown) bool { return b.By == table }); i >= 0 {
+			for _, row := range r.Breakdowns[i].Rows {
+				line(&row.ReportFigures, spreadsheet.Text(row.Value), row.Trouble)
+			}
+		}
+	}
+	return lines
+}
+
+func curveLines(curve []api.ReportPoint) [][]string {
+	lines := [][]string{strings.Fields("start minutes peak hours starts refusals reported_hours stalled_share edge_bytes cdn_bytes")}
+	for _, p := range curve {
+		lines = append(lines, []string{timeCell(&p.Start), cell(new(time.Duration(p.Length).Minutes())), cell(&p.Peak), cell(&p.Hours), cell(&p.Starts),
+			cell(&p.Refusals), cell(&p.ReportedHours), cell(p.StalledShare), cell(&p.EdgeBytes), cell(&p.CDNBytes)})
+	}
+	return lines
+}
+
+func cellsOf(f *api.ReportFigures) []string {
+	starts := []string{"0", "", ""}
+	if s := f.StartTimes; s != nil {
+		starts = []string{cell(&s.Starts), cell(&s.Mean), cell(&s.Slow)}
+	}
+	return slices.Concat([]string{cell(f.Viewers), cell(&f.Margin), cell(&f.Peak), timeCell(f.PeakAt), cell(&f.Hours), cell(&f.Starts), cell(&f.Refusals),
+		cell(&f.EdgeBytes), cell(&f.CDNBytes), cell(f.Bitrate), cell(f.Reporting), cell(&f.ReportedHours), cell(&f.Stalls), cell(&f.Stalled),
+		cell(f.StalledShare), cell(&f.Errors)}, starts, []string{cell(f.Finished), cell(f.Progress)})
+}
+
+// cell returns a number with at most six decimals.
+func cell[N int64 | float64](n *N) string {
+	if n == nil {
+		return ""
+	}
+	return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(float64(*n), 'f', 6, 64), "0"), ".")
+}
+
+// timeCell returns a time in its zone, as spreadsheets read it.
+func timeCell(t *time.Time) string {
+	if t == nil {
+		return ""
+	}
+	return t.Format("2006-01-02 15:04")
+}
