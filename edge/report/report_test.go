@@ -77,7 +77,7 @@ func fan(viewer int, starts bool) (f history.Figures, values []string) {
 		f[history.Reported], f[history.Stalled] = 60_000, map[bool]int64{true: 3000, false: 30}[viewer%5 == 3]
 	}
 	if viewer == 1 {
-		network, f[history.Stalled] = "10.9.0.0/16", 20_000
+		network, f[history.Stalled] = "10.9.0.0/16", 6000
 	}
 	if starts {
 		f[history.Starts] = 1
@@ -149,7 +149,7 @@ func TestTheReportOfAMatchHasTheWorstFirst(t *testing.T) {
 		worst := func(by string) string { return rows[by][0].Value + " " + rows[by][0].Trouble + rows[by][1].Trouble }
 		same(t, "network", worst("network"), "10.3.0.0/16 stalls")
 		same(t, "device", worst("device"), "tablet slow_starts")
-		apps, unknown := rows["device"][3], rows["country"][2]
+		apps, unknown := rows["device"][2], rows["country"][2]
 		same(t, "IPTV apps do not seem free of stalls", fmt.Sprint(apps.Value, apps.StalledShare, apps.StartTimes, *apps.Reporting), "iptv app<nil> <nil> 0")
 		same(t, "viewers without a country", fmt.Sprint(unknown.Value, unknown.Hours, unknown.Viewers), "(other)25 <nil>")
 	})
