@@ -523,6 +523,7 @@ viewers:
   # The most that the history takes there, from 64MiB to 1TiB. The default holds a month
   # of minutes and 400 days of hours for any audience. With less, the oldest minutes go
   # first, and then the oldest days. Lower it on a small disk with a large audience.
+  # Without dir, weir serve takes at most a tenth of its disk by default.
   history_max: 16GiB
 
 # Viewers need a token to play if any keys are set here. An edge without keys serves

@@ -349,8 +349,14 @@ func (e *edgeNode) openOperations(cfg *config.Edge) error {
 // openCensus opens what counts the viewers of all edges. It stops after the viewers' listeners, so that its last
 // count has all, and before the cluster, so that it can inform the others.
 func (e *edgeNode) openCensus(cfg *config.Edge) error {
+	mayVanish := func(name string) bool {
+		if name == e.name {
+			return e.isAutoscaled()
+		}
+		return e.isExpendable(name)
+	}
 	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Dir: cfg.ViewersDir(), Log: e.log, Registerer: e.o.Registry,
-		HistoryMax: int64(cfg.Viewers.HistoryMax)})
+		HistoryMax: int64(cfg.Viewers.HistoryMax), Autoscaled: mayVanish})
 	e.life.background("census", e.census.Run)
 	return nil
 }

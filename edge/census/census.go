@@ -1,8 +1,8 @@
-// Package census counts the viewers of all edges of a cluster: now, in the last hour, and by day.
+// Package census counts the viewers of all edges of a cluster: now, in the last hour and by day. It also keeps their history.
 //
 // It promises that no byte or second of an edge is added to the totals twice, whichever edges stop or lose each
 // other; that every edge has a copy of the totals; that requests between edges grow with the cluster and not with
-// its square; and that no request waits for the disk.
+// its square; and that only a request for the history waits for the disk.
 //
 // The keeper's round costs two requests for each edge, and more with over a thousand channels or for an
 // edge that lacks earlier days. In a large cluster most of them are made by relays.
@@ -10,14 +10,19 @@
 // Above 16,384 viewers of a channel an edge sends 8,000 to 16,384 hashes, and
 // all edges pick the same viewers. For a survey all edges share one limit on hashes. The last hour's counts are on every edge too, but only in memory.
 //
-// A file holds up to 128 channels. It is written under another name, and renamed when it is durable.
+// The same round carries the edges' tallies to the keeper, whose chronicle makes a page of each minute. Each edge's copier
+// pulls those, at one more request for each version.
+//
+// A file of totals holds up to 128 channels. It is written under another name, and renamed when it is durable.
 package census
 
 import (
 	"cmp"
 	"context"
 	"log/slog"
+	"maps"
 	"math/bits"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +30,7 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/cluster"
+	"weir/edge/history"
 	"weir/internal/base/backoff"
 	"weir/internal/storage/disk"
 )
@@ -44,6 +50,8 @@ type Options struct {
 	Log   *slog.Logger
 
 	HistoryMax int64 // bytes; 0: the shelf's usual size
+	// Autoscaled reports whether an edge may vanish, and so gets no copy of the history. nil: none may.
+	Autoscaled func(edge string) bool
 
 	Registerer prometheus.Registerer // nil: metrics are not registered
 }
@@ -52,6 +60,7 @@ type Options struct {
 type Audience interface {
 	Snapshot() *audience.Snapshot // the latest count
 	Count() *audience.Snapshot    // a new one
+	TakeHistory(stopping bool) map[int64]history.Tally
 }
 
 // A Census is one edge's part in counting the viewers of all.
@@ -65,15 +74,25 @@ type Census struct {
 	store  *store
 	cdns   cdnRows
 	led    atomic.Pointer[time.Time] // when an edge with a lower name has last collected
+
+	chronicle *chronicle
+	copier    copier
+	pieces    pieces
+	source    atomic.Pointer[source]
 }
 
 // New returns a Census without any counts.
 func New(o Options) *Census {
+	if o.Autoscaled == nil {
+		o.Autoscaled = func(string) bool { return false }
+	}
 	c := &Census{o: o, book: newBook(), hour: lastHour{series: make(map[string]*series)},
-		meter: &meter{own: o.Own, last: new(audience.Snapshot), offers: make(map[uint64]offer)}}
+		meter:  &meter{own: o.Own, last: new(audience.Snapshot), offers: make(map[uint64]offer), tallied: time.Now()},
+		copier: copier{noticed: make(chan struct{}, 1), notices: make(map[string]*notice), had: make(map[uint64]time.Time)}}
 	c.keeper = newKeeper(o.Edge, c.meter, c.book)
 	c.store = &store{fs: cmp.Or(o.FS, disk.OS()), dir: o.Dir, book: c.book, log: o.Log, faults: newDiskFaults(o.Registerer), files: make(map[ref]bool),
-		shelf: newShelf(&o), shelved: make(chan struct{}, 1)}
+		shelf: newShelf(&o), shelved: make(chan struct{}, 1), readers: make(chan struct{}, maxReaders)}
+	c.chronicle = &chronicle{store: c.store, hour: &c.hour, meter: c.meter, drafts: make(map[int64]*draft), written: make(map[uint64]history.Ref)}
 	measureShelf(o.Registerer, c.store.shelf)
 	c.led.Store(new(time.Now()))
 	return c
@@ -90,6 +109,9 @@ func (c *Census) RunDisk(ctx context.Context) error {
 // and waits for other edges for lastTimeout at most.
 func (c *Census) Run(ctx context.Context) error {
 	c.led.Store(new(time.Now())) // a keeper could not collect before
+	var copying sync.WaitGroup
+	defer copying.Wait()
+	copying.Go(func() { c.copy(ctx) })
 	for {
 		at := time.Now().Truncate(step).Add(step)
 		if !backoff.Sleep(ctx, time.Until(at)) {
@@ -100,6 +122,7 @@ func (c *Census) Run(ctx context.Context) error {
 			c.round(ctx, peers, at)
 		} else {
 			c.writeRest(c.keeper.settle(ctx, peers), at)
+			c.chronicle.write(c.meter.uncollected(), at, false)
 		}
 	}
 }
@@ -118,9 +141,14 @@ func (c *Census) keeps(peers []cluster.Peer) bool {
 
 func (c *Census) round(ctx context.Context, peers []cluster.Peer, at time.Time) {
 	h := c.keeper.collect(ctx, peers) // lastCount requests again the responses that a stop cuts off
+	c.meter.setSkew(h.skew())
+	counted := maps.Clone(h.usage)
 	c.keeper.once(h)
 	counts := h.counts()
 	c.hour.record(slotOf(at), counts)
+	c.chronicle.noteRound(counted, h.usage, at)
+	c.logUnread(h)
+	c.chronicle.write(h.tallies, at, false)
 	news := batch(slotOf(at), counts, c.keeper.write(h, at))
 	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
 	defer cancel()
@@ -129,6 +157,7 @@ func (c *Census) round(ctx context.Context, peers []cluster.Peer, at time.Time) 
 
 // lastCount adds what no keeper has collected, and sends it to the others: this edge's disk may never be read again.
 func (c *Census) lastCount(ctx context.Context) {
+	rest := c.meter.take(true)
 	c.o.Own.Count()
 	pages := c.writeRest(c.keeper.collect(ctx, nil), time.Now())
 	ctx, cancel := context.WithTimeout(ctx, lastTimeout)
@@ -137,6 +166,10 @@ func (c *Census) lastCount(ctx context.Context) {
 	defer cancel()
 	peers := c.o.Peers()
 	pages = append(pages, c.writeRest(c.keeper.settle(settling, peers), time.Now())...)
+	c.chronicle.write(rest, time.Now(), true)
+	var handing sync.WaitGroup
+	defer handing.Wait()
+	handing.Go(func() { c.handOver(ctx, peers) })
 	if *c.book.digest() != (digests{}) {
 		c.spread(ctx, peers, batch(0, nil, pages))
 	}
@@ -148,7 +181,15 @@ func (c *Census) writeRest(h *harvest, at time.Time) []*page {
 	for channel, u := range h.usage {
 		h.usage[channel] = usage{u.Bytes, time.Duration(float64(u.Watched) * c.hour.distinct(channel))}
 	}
+	c.logUnread(h)
+	c.chronicle.write(h.tallies, at, false)
 	return c.keeper.write(h, at)
+}
+
+func (c *Census) logUnread(h *harvest) {
+	if h.err != nil {
+		c.store.quiet.Of("tally", "").Warn(c.o.Log, "an edge's figures for the history are not understood, so it gets only their totals", "error", h.err)
+	}
 }
 
 // respond returns the response to another edge's request.

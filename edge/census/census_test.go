@@ -13,6 +13,7 @@ import (
 	"weir/edge/audience"
 	"weir/edge/cluster"
 	"weir/edge/cluster/ledger"
+	"weir/edge/history"
 )
 
 // Thirty viewers who watch for ten minutes are five hours, on whichever edges.
@@ -167,8 +168,8 @@ func TestRequestsGrowWithTheClusterAndNotWithItsSquare(t *testing.T) {
 			})
 			return all
 		}
-		if n := requests(6 * step); n != 6*2*19 {
-			t.Errorf("%d requests in six rounds", n)
+		if n := requests(6 * step); n-f.requests["e01"] != 6*2*19 || f.requests["e01"] > 19 { // each edge fetches the minute's page
+			t.Errorf("%d requests in six rounds, %d of them to the keeper", n, f.requests["e01"])
 		}
 		f.change(func() {
 			f.fault = func(from, to string) fault { return map[bool]fault{true: unreachable}[from == "e01" || to == "e01"] }
@@ -266,10 +267,13 @@ func TestManyChannelsFitIntoRequests(t *testing.T) {
 
 func FuzzRequest(f *testing.F) {
 	p := (&content{ref: ref{"2026-12-26", 1, 1}, Rows: []row{{Channel: "news", Peak: 1, Bytes: 1}}}).page()
+	minutePage := history.NewPage(history.Ref{Level: history.Minute, Version: 1}, history.Tally{"news": {}})
 	for _, q := range []request{
-		{Snapshot: true, Collect: &collection{"e0", 1, 2, 1, false}}, {History: &span{"news", 5}}, {Want: []uint64{1}, Digests: new(digests)},
-		{Snapshot: true, Collect: &collection{"e0", 1, 2, 1, false}, Relay: []relayed{{Edge: "e2", Got: 1}}},
+		{Snapshot: true, Collect: &collection{"e0", 1, 2, 1, false, 0, 0}}, {History: &span{"news", 5}}, {Want: []uint64{1}, Digests: new(digests)},
+		{Snapshot: true, Collect: &collection{"e0", 1, 2, 1, false, leastRoom, 60}, Relay: []relayed{{Edge: "e2", Got: 1}}},
 		{Slot: slotOf(time.Now()), Counts: []count{{"news", 1, 0.5}}, Pages: [][]byte{p.data}},
+		{Notice: &notice{Edge: "e2"}, Digests: new(digests), Digest: true, List: new(int64(0)), Query: &remoteQuery{Zone: "UTC"}},
+		{Piece: &piece{Ref: minutePage.Ref, Last: true, Data: minutePage.Form}, Fetch: []history.Ref{minutePage.Ref}, Offer: []history.Ref{minutePage.Ref}},
 	} {
 		text, _ := json.Marshal(q)
 		f.Add(text)
@@ -287,5 +291,6 @@ func FuzzRequest(f *testing.F) {
 
 type noAudience struct{}
 
-func (noAudience) Snapshot() *audience.Snapshot { return new(audience.Snapshot) }
-func (noAudience) Count() *audience.Snapshot    { return new(audience.Snapshot) }
+func (noAudience) Snapshot() *audience.Snapshot             { return new(audience.Snapshot) }
+func (noAudience) Count() *audience.Snapshot                { return new(audience.Snapshot) }
+func (noAudience) TakeHistory(bool) map[int64]history.Tally { return nil }

@@ -30,11 +30,14 @@ type fleet struct {
 	disks map[string]*disktest.Fake
 	sent  int64 // bytes to viewers
 
+	configure func(*Options) // of each edge; nil: nothing
+
 	mu       sync.Mutex // guards what follows
 	edges    map[string]*testEdge
 	silent   []string                    // members that never answer
 	fault    func(from, to string) fault // nil: none
 	requests map[string]int              // by the edge that is asked
+	old      map[string]bool             // edges that act as those of release 1.1
 }
 
 type fault int
@@ -98,7 +101,7 @@ func (f *fleet) start(name string) {
 		f.disks[name] = disktest.NewFake()
 	}
 	e := &testEdge{counter: audience.New(audience.Options{Edge: name}), diskDone: make(chan struct{})}
-	e.Census = New(Options{Edge: name, Own: e.counter, Dir: dir, FS: f.disks[name].FS(), Log: slog.New(slog.DiscardHandler),
+	o := Options{Edge: name, Own: e.counter, Dir: dir, FS: f.disks[name].FS(), Log: slog.New(slog.DiscardHandler),
 		Peers: func() (peers []cluster.Peer) {
 			f.mu.Lock()
 			defer f.mu.Unlock()
@@ -108,7 +111,14 @@ func (f *fleet) start(name string) {
 				}
 			}
 			return peers
-		}})
+		}}
+	if f.configure != nil {
+		f.configure(&o)
+	}
+	if f.old[name] {
+		o.Own = oldAudience{o.Own}
+	}
+	e.Census = New(o)
 	f.change(func() { f.edges[name] = e })
 	ctx, cancel := context.WithCancel(context.Background())
 	diskCtx, cancelDisk := context.WithCancel(context.Background())
@@ -198,9 +208,10 @@ func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	}
 	var e *testEdge
 	var how fault
+	var isOld bool
 	l.f.change(func() {
 		l.f.requests[l.to]++
-		e = l.f.edges[l.to]
+		e, isOld = l.f.edges[l.to], l.f.old[l.from] || l.f.old[l.to]
 		if l.f.fault != nil {
 			how = l.f.fault(l.from, l.to)
 		}
@@ -215,7 +226,11 @@ func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	case e == nil || how == unreachable:
 		return nil, errors.New("connection refused")
 	}
-	resp, err := e.Serve(ctx, req)
+	serve := e.Serve
+	if isOld {
+		serve = asOld(e)
+	}
+	resp, err := serve(ctx, req)
 	if how == responseHangs {
 		<-ctx.Done()
 		return nil, ctx.Err()

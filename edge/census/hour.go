@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/edge/audience"
 	"weir/edge/cluster"
 	"weir/internal/protocol/api"
 )
@@ -101,6 +102,21 @@ func (h *lastHour) distinct(channel string) float64 {
 		return 1 - float64(s.twice)
 	}
 	return 1
+}
+
+// peaks returns the highest count of each title in a minute, and of "" that of all.
+func (h *lastHour) peaks(start time.Time) map[string]int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	peaks := make(map[string]int64)
+	for slot := max(slotOf(start), 0); slot < slotOf(start.Add(time.Minute)); slot++ {
+		for name, s := range h.series {
+			if n := int64(s.viewers[slot%slots]); h.known[slot%slots] == slot && n > peaks[name] && audience.CDNOf(name) == "" {
+				peaks[name] = n
+			}
+		}
+	}
+	return peaks
 }
 
 // History returns the viewers of a channel in the last hour; "": of all channels. What this edge has missed, as

@@ -1,6 +1,7 @@
 package census
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math/rand/v2"
@@ -10,7 +11,15 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/cluster"
+	"weir/edge/history"
 	"weir/edge/internal/fanout"
+)
+
+// The bytes that the tallies of a minute may have: those of all edges together, and within bounds those of one.
+const (
+	allRoom   = 4 << 20
+	leastRoom = 32 << 10
+	mostRoom  = 512 << 10
 )
 
 // A keeper collects the usage of all edges and adds it to the totals. Every edge has one, and as a rule only one
@@ -21,6 +30,7 @@ type keeper struct {
 
 	run    uint64
 	round  int64
+	room   int                         // for the tally of each edge
 	got    map[string]receipt          // by edge
 	owing  map[string]time.Time        // by edge: when its response has not arrived, unless a later one has
 	before map[string]*audience.Merged // the last round's channels
@@ -45,13 +55,23 @@ type harvest struct {
 	usage     map[string]usage // by channel
 	seamless  map[string]bool  // by edge: its usage is exactly that since the last round
 	responded []cluster.Peer
+	clocks    []time.Duration // by how much each edge's is ahead of this one's
+
+	tallies   tallies
+	untallied bool  // the history gets only some of the usage
+	err       error // of a tally that is not understood
+}
+
+func newHarvest() *harvest {
+	return &harvest{usage: make(map[string]usage), seamless: make(map[string]bool), tallies: make(tallies)}
 }
 
 // collect reads the meters of this edge and of peers.
 func (k *keeper) collect(ctx context.Context, peers []cluster.Peer) *harvest {
 	k.round++
+	k.room = min(max(allRoom/(len(peers)+1), leastRoom), mostRoom)
 	responses := k.query(ctx, peers, false)
-	h := &harvest{usage: make(map[string]usage), seamless: make(map[string]bool)}
+	h := newHarvest()
 	if r, s, err := k.meter.read(k.request(k.writer.edge, false)); err == nil {
 		responses[k.writer.edge] = &response{Reading: r, snapshot: s}
 	}
@@ -65,6 +85,9 @@ func (k *keeper) collect(ctx context.Context, peers []cluster.Peer) *harvest {
 			edges = []relayed{{Edge: name, From: a.Reading.From, At: a.snapshot.At.UnixNano()}}
 		}
 		for _, e := range edges {
+			if e.At > 0 { // it has counted
+				h.clocks = append(h.clocks, time.Until(time.Unix(0, e.At)))
+			}
 			last := k.got[e.Edge]
 			h.seamless[e.Edge] = last.round == k.round-1 && last.snapshot == e.From
 			k.got[e.Edge], whole = receipt{k.round, e.At, time.Now()}, whole && h.seamless[e.Edge]
@@ -91,7 +114,7 @@ func (k *keeper) collect(ctx context.Context, peers []cluster.Peer) *harvest {
 func (k *keeper) settle(ctx context.Context, peers []cluster.Peer) *harvest {
 	k.round, k.before = k.round+1, nil
 	peers = slices.DeleteFunc(slices.Clone(peers), func(p cluster.Peer) bool { return k.owing[p.Name()].IsZero() })
-	h := &harvest{usage: make(map[string]usage)}
+	h := newHarvest()
 	for name, a := range k.query(ctx, peers, true) {
 		k.got[name] = receipt{round: k.round, at: time.Now()}
 		h.add(a.Reading)
@@ -135,13 +158,32 @@ func (k *keeper) query(ctx context.Context, peers []cluster.Peer, settle bool) m
 }
 
 func (k *keeper) request(edge string, settle bool) *collection {
-	return &collection{Keeper: k.writer.edge, Run: k.run, Round: k.round, Got: k.got[edge].round, Settle: settle}
+	return &collection{Keeper: k.writer.edge, Run: k.run, Round: k.round, Got: k.got[edge].round, Settle: settle,
+		Room: k.room, Now: time.Now().Add(k.meter.skew()).Unix()}
 }
 
 func (h *harvest) add(r *reading) {
 	for channel, u := range r.Usage {
 		h.usage[channel] = h.usage[channel].plus(u)
 	}
+	h.untallied = h.untallied || !r.Tallied && len(r.Usage) > 0
+	for start, form := range r.Minutes {
+		if t, err := history.Parse(form); err == nil {
+			h.tallies.add(start, t)
+		} else {
+			h.untallied, h.err = true, err
+		}
+	}
+}
+
+// skew returns by how much the clocks of most edges are ahead of this one's. Of two edges, this one is taken to be right.
+func (h *harvest) skew() time.Duration {
+	n := len(h.clocks)
+	if n < 3 {
+		return 0
+	}
+	slices.Sort(h.clocks)
+	return slices.MinFunc(h.clocks[(n-1)/2:n/2+1], func(a, b time.Duration) int { return cmp.Compare(a.Abs(), b.Abs()) })
 }
 
 // once takes out of the usage the time that several edges have counted.
@@ -168,7 +210,8 @@ func (k *keeper) write(h *harvest, at time.Time) []*page {
 	earlier := at.Add(-time.Nanosecond)
 	for channel, u := range h.usage {
 		if u != (usage{}) {
-			used = append(used, row{Channel: channel, PeakAt: earlier.UTC().Truncate(time.Second), Watched: u.Watched.Round(time.Millisecond).Milliseconds(), Bytes: u.Bytes})
+			used = append(used, row{Channel: channel, PeakAt: earlier.UTC().Truncate(time.Second), Watched: u.Watched.Round(time.Millisecond).Milliseconds(), Bytes: u.Bytes,
+				untallied: h.untallied})
 		}
 	}
 	for _, m := range h.channels {

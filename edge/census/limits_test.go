@@ -14,6 +14,7 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/cluster"
+	"weir/edge/history"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
@@ -22,8 +23,9 @@ import (
 // A stillAudience has the same count at all times.
 type stillAudience struct{ snapshot *audience.Snapshot }
 
-func (a stillAudience) Snapshot() *audience.Snapshot { return a.snapshot }
-func (a stillAudience) Count() *audience.Snapshot    { return a.snapshot }
+func (a stillAudience) Snapshot() *audience.Snapshot           { return a.snapshot }
+func (a stillAudience) Count() *audience.Snapshot              { return a.snapshot }
+func (stillAudience) TakeHistory(bool) map[int64]history.Tally { return nil }
 
 // received is what one edge has had from the others.
 type received struct{ responses, bytes atomic.Int64 }

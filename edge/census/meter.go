@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/edge/audience"
@@ -29,28 +30,38 @@ type collection struct {
 	Round  int64  `json:"round"`            // counts up
 	Got    int64  `json:"got"`              // the last round in which it got this edge's response
 	Settle bool   `json:"settle,omitempty"` // it is the keeper no more, and wants only what it has not received
+
+	// Release 1.1 omits these, and takes no tallies.
+	Room int   `json:"room,omitempty"` // bytes for the tally of each minute
+	Now  int64 `json:"now,omitempty"`  // the cluster's time, in Unix seconds
 }
 
 // A reading is the usage of an edge's channels since the last one.
 type reading struct {
 	From  int64            `json:"from"` // the time of the last reading's snapshot, in Unix nanoseconds
 	Usage map[string]usage `json:"usage"`
+
+	Minutes map[int64][]byte `json:"minutes,omitempty"` // the forms of [tallies]
+	Tallied bool             `json:"tallied,omitempty"` // the history gets the usage too, with this reading or a later one
 }
 
 // A meter gives each byte and second of this edge to one keeper only, however many collect.
 type meter struct {
-	own Audience
+	own   Audience
+	ahead atomic.Int64 // see skew
 
-	mu     sync.Mutex         // guards what follows
-	last   *audience.Snapshot // up to which usage was given away
-	offers map[uint64]offer   // by the keeper's run
+	mu      sync.Mutex         // guards what follows
+	last    *audience.Snapshot // up to which usage was given away
+	offers  map[uint64]offer   // by the keeper's run
+	tallied time.Time          // when a keeper has last taken tallies
 }
 
 // An offer is what was last sent to a keeper.
 type offer struct {
-	round int64
-	at    time.Time
-	usage map[string]usage
+	round   int64
+	at      time.Time
+	usage   map[string]usage
+	minutes map[int64][]byte
 }
 
 var errLate = errors.New("the keeper has collected since it sent this request")
@@ -69,12 +80,41 @@ func (m *meter) read(c *collection) (*reading, *audience.Snapshot, error) {
 	if !c.Settle {
 		s = m.own.Snapshot() // under the mutex, so that no reading is of an earlier snapshot than the last
 	}
-	r := &reading{From: m.last.At.UnixNano(), Usage: sent.usage}
+	r := &reading{From: m.last.At.UnixNano(), Usage: sent.usage, Minutes: sent.minutes, Tallied: c.Room > 0}
 	if c.Got >= sent.round {
-		r.Usage, m.last = usageBetween(m.last, s), s
+		r.Usage, r.Minutes, m.last = usageBetween(m.last, s), nil, s
+		if c.Room > 0 && !c.Settle {
+			m.setSkew(time.Until(time.Unix(c.Now, 0)))
+			r.Minutes, m.tallied = m.take(false).forms(c.Room), time.Now()
+		}
 	}
-	m.offers[c.Run] = offer{c.Round, time.Now(), r.Usage}
+	m.offers[c.Run] = offer{c.Round, time.Now(), r.Usage, r.Minutes}
 	return r, s, nil
+}
+
+// skew returns by how many whole minutes the cluster's clock is ahead of this edge's.
+func (m *meter) skew() time.Duration { return time.Duration(m.ahead.Load()) }
+
+func (m *meter) setSkew(d time.Duration) { m.ahead.Store(int64(d.Round(time.Minute))) }
+
+// take returns the tallies that nobody has yet.
+func (m *meter) take(stopping bool) tallies {
+	all := make(tallies)
+	for start, t := range m.own.TakeHistory(stopping) {
+		all[start+int64(m.skew()/time.Second)] = t
+	}
+	return all
+}
+
+// uncollected is take while no keeper takes tallies: it is of release 1.1, or this edge's responses are lost.
+func (m *meter) uncollected() tallies {
+	m.mu.Lock()
+	since := time.Since(m.tallied)
+	m.mu.Unlock()
+	if since < 3*step {
+		return nil
+	}
+	return m.take(false)
 }
 
 func usageBetween(from, to *audience.Snapshot) map[string]usage {

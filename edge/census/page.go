@@ -25,7 +25,8 @@ const (
 // A page never changes.
 type page struct {
 	ref
-	data []byte // its content as JSON, compressed by gzip, which adds a checksum: the form on the disk and between edges
+	tallied bool   // as in its content
+	data    []byte // its content as JSON, compressed by gzip, which adds a checksum: the form on the disk and between edges
 }
 
 // A ref names a version of a page.
@@ -39,6 +40,8 @@ type content struct {
 	ref
 	Edge string `json:"edge"` // that wrote it
 	Rows []row  `json:"rows"`
+	// Tallied says that all its usage has come from edges that keep a history. Release 1.1 omits it.
+	Tallied bool `json:"tallied,omitempty"`
 }
 
 // A row is the totals of a channel.
@@ -48,6 +51,8 @@ type row struct {
 	PeakAt  time.Time `json:"peak_at"`
 	Watched int64     `json:"watched_ms"`
 	Bytes   int64     `json:"bytes"`
+
+	untallied bool // for a writer: the history lacks some of it
 }
 
 // add adds the hours and bytes of o, and keeps the higher peak, or of equal ones the first.
@@ -64,7 +69,7 @@ func (c *content) page() *page {
 	if err := errors.Join(json.NewEncoder(w).Encode(c), w.Close()); err != nil {
 		panic("BUG: " + err.Error())
 	}
-	return &page{c.ref, bytes.Clone(b.Bytes())}
+	return &page{c.ref, c.Tallied, bytes.Clone(b.Bytes())}
 }
 
 // parsePage checks what comes from the disk or from another edge.
@@ -73,7 +78,7 @@ func parsePage(data []byte) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &page{c.ref, data}, nil
+	return &page{c.ref, c.Tallied, data}, nil
 }
 
 func parseContent(data []byte) (*content, error) {

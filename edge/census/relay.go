@@ -45,7 +45,7 @@ func (c *Census) relay(ctx context.Context, q *request, a *response) {
 		collect.Got = got[p.Name()]
 		responses[i], _ = query(ctx, p, &request{Snapshot: true, Collect: &collect}) // the keeper retries, and reports the error
 	})
-	sum, snapshots := &harvest{usage: make(map[string]usage)}, []*audience.Snapshot(nil)
+	sum, snapshots := newHarvest(), []*audience.Snapshot(nil)
 	add := func(edge string, r *response) {
 		if r != nil && r.Reading != nil {
 			sum.add(r.Reading)
@@ -57,7 +57,8 @@ func (c *Census) relay(ctx context.Context, q *request, a *response) {
 	for i, p := range peers {
 		add(p.Name(), responses[i])
 	}
-	a.Reading, a.snapshot = &reading{Usage: sum.usage}, audience.Join(c.o.Edge, snapshots)
+	c.logUnread(sum)
+	a.Reading, a.snapshot = &reading{Usage: sum.usage, Minutes: sum.tallies.forms(mostRoom), Tallied: !sum.untallied}, audience.Join(c.o.Edge, snapshots)
 	for _, channel := range a.snapshot.Channels {
 		a.Twice = append(a.Twice, channel.Twice)
 	}

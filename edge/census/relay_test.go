@@ -27,6 +27,8 @@ func TestRelaysCountEachViewerAndByteOnce(t *testing.T) {
 				}
 				time.Sleep(3 * step)
 				f.bill(viewers, least, all, 0)
+				time.Sleep(time.Minute)
+				f.report(viewers, viewers, 0)
 			})
 		})
 	}

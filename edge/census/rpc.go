@@ -12,6 +12,7 @@ import (
 	"weir/edge/audience"
 	"weir/edge/cluster"
 	"weir/edge/cluster/ledger"
+	"weir/edge/history"
 	"weir/internal/transport/web"
 )
 
@@ -37,6 +38,15 @@ type request struct {
 	Digests *digests `json:"digests,omitempty"` // of the sender's book: say in what yours differs
 	Want    []uint64 `json:"want,omitempty"`    // send the pages with these IDs
 
+	// About the pages of the history.
+	Notice *notice       `json:"notice,omitempty"` // the sender's: send yours
+	Digest bool          `json:"digest,omitempty"` // send that of each day
+	List   *int64        `json:"list,omitempty"`   // those of the day that starts then
+	Fetch  []history.Ref `json:"fetch,omitempty"`  // send the first of them
+	Offer  []history.Ref `json:"offer,omitempty"`  // list those that you lack
+	Piece  *piece        `json:"piece,omitempty"`  // take it
+	Query  *remoteQuery  `json:"query,omitempty"`
+
 	Relay []relayed `json:"relay,omitempty"` // send the collection, or the counts and pages, on to these edges
 }
 
@@ -47,6 +57,12 @@ type response struct {
 	Pages   [][]byte `json:"pages,omitempty"`
 	Digests *digests `json:"digests,omitempty"`
 	Refs    []ref    `json:"refs,omitempty"` // of the pages whose digests differ
+
+	Notice  *notice          `json:"notice,omitempty"`
+	Days    map[int64]uint64 `json:"days,omitempty"` // their digests
+	Listed  []history.Ref    `json:"listed,omitempty"`
+	Fetched []*history.Page  `json:"fetched,omitempty"` // nil: it is gone
+	Result  *history.Result  `json:"result,omitempty"`
 
 	Relayed []relayed `json:"relayed,omitempty"` // the edges that have responded; the reading and the snapshot are those of all
 	Twice   []int     `json:"twice,omitempty"`   // of the channels of that snapshot
@@ -68,6 +84,9 @@ func (c *Census) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 	if err != nil {
 		return nil, &web.Error{Status: http.StatusBadRequest, Reason: "form", Err: err}
 	}
+	if err := c.share(ctx, &q, a); err != nil {
+		return nil, fmt.Errorf("the history of viewers: %w", err)
+	}
 	if len(q.Relay) > 0 {
 		c.relay(ctx, &q, a)
 	}
@@ -86,7 +105,11 @@ func (c *Census) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 }
 
 func query(ctx context.Context, p cluster.Peer, q *request) (*response, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, fmt.Errorf("no response within %v", requestTimeout))
+	return queryWithin(ctx, requestTimeout, p, q)
+}
+
+func queryWithin(ctx context.Context, limit time.Duration, p cluster.Peer, q *request) (*response, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no response within %v", limit))
 	defer cancel()
 	text, err := exchange(ctx, p, q)
 	if cause := context.Cause(ctx); err != nil && cause != nil {

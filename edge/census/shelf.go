@@ -1,12 +1,16 @@
 package census
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"time"
 
 	"weir/edge/history"
+	"weir/internal/base/loop"
 )
 
 // HistoryDir is the directory below [Options.Dir] that has the history.
@@ -18,7 +22,12 @@ const (
 	keepFree = 256 << 20
 	// tidyTime is for how long the history may keep the disk's goroutine from the totals.
 	tidyTime = step
+
+	maxReaders = 16      // of the history's files at once
+	maxFetched = 1 << 20 // bytes of pages, after which a response takes no more
 )
+
+var errSlowDisk = errors.New("the disk with the history does not respond: check viewers.dir")
 
 func newShelf(o *Options) *history.Shelf {
 	shelf := history.Options{FS: o.FS, Size: o.HistoryMax, KeepFree: keepFree}
@@ -31,19 +40,23 @@ func newShelf(o *Options) *history.Shelf {
 // Shelf returns the pages of the history that this edge has.
 func (c *Census) Shelf() *history.Shelf { return c.store.shelf }
 
-// Read returns the history of a time.
-func (c *Census) Read(ctx context.Context, q history.Query) (*history.Result, error) {
-	return c.Shelf().Read(ctx, q)
+// shelve puts a page on the shelf, and has it saved.
+func (s *store) shelve(p history.Page) {
+	s.shelf.Put(p)
+	loop.Wake(s.shelved)
 }
 
-// HistoryWarnings returns why some of the history may be missing, or may be lost at a restart.
-func (c *Census) HistoryWarnings() []string { return c.store.historyWarnings() }
-
-// tidy saves the history, and until ctx is done also joins its pages.
-func (s *store) tidy(ctx context.Context) {
+// tidy saves the history. Until ctx is done it also migrates totals, and if it is thorough joins and removes pages.
+func (s *store) tidy(ctx context.Context, thorough bool) {
 	ctx, cancel := context.WithTimeout(ctx, tidyTime)
 	defer cancel()
-	switch ok := s.do(func() error { return s.shelf.Tidy(ctx) }, &s.tidied); {
+	ok := s.do(func() (err error) {
+		if thorough || s.tidied.err != nil { // only this goroutine writes that
+			err = s.shelf.Tidy(ctx)
+		}
+		return cmp.Or(err, s.migrate(ctx), s.shelf.Save())
+	}, &s.tidied)
+	switch {
 	case ok:
 	case s.shelf.Status().Waiting > 0:
 		s.faults.write.Inc()
@@ -52,10 +65,67 @@ func (s *store) tidy(ctx context.Context) {
 	}
 }
 
-func (s *store) historyWarnings() (out []string) {
-	if s.dir == "" {
-		return []string{"this edge keeps the history only in memory: set viewers.dir"}
+// takesMore reports whether the shelf knows what it has, and its disk keeps up.
+func (s *store) takesMore() bool {
+	waiting := s.shelf.Status().Waiting
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.tidied.ended && waiting < maxWaiting
+}
+
+// pages returns the latest versions of the first of some pages, with nil for each that the shelf lacks.
+func (s *store) pages(ctx context.Context, refs []history.Ref) (all []*history.Page, err error) {
+	size := 0
+	for _, r := range refs[:min(len(refs), maxWant)] {
+		p, ok := s.shelf.Unsaved(r)
+		if !ok {
+			p, err = awaitDisk(ctx, s, func() (history.Page, error) { return s.shelf.Page(r) })
+		}
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			all, err = append(all, nil), nil
+		case err != nil:
+			return nil, err
+		default:
+			all, size = append(all, &p), size+len(p.Form)
+		}
+		if size >= maxFetched {
+			break
+		}
 	}
+	return all, nil
+}
+
+func (s *store) read(ctx context.Context, q history.Query) (*history.Result, error) {
+	return awaitDisk(ctx, s, func() (*history.Result, error) { return s.shelf.Read(ctx, q) })
+}
+
+// awaitDisk returns what read does, or an error once ctx is done. A disk that hangs holds at most maxReaders goroutines.
+func awaitDisk[T any](ctx context.Context, s *store, read func() (T, error)) (none T, _ error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, slowDisk, errSlowDisk)
+	defer cancel()
+	select {
+	case s.readers <- struct{}{}:
+	case <-ctx.Done():
+		return none, context.Cause(ctx)
+	}
+	var result T
+	ended := make(chan error, 1)
+	go func() {
+		defer func() { <-s.readers }()
+		var err error
+		result, err = read()
+		ended <- err
+	}()
+	select {
+	case err := <-ended:
+		return result, err
+	case <-ctx.Done():
+		return none, context.Cause(ctx)
+	}
+}
+
+func (s *store) historyWarnings() (out []string) {
 	status := s.shelf.Status()
 	s.mu.Lock()
 	defer s.mu.Unlock()

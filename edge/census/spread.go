@@ -59,7 +59,7 @@ func (c *Census) spread(ctx context.Context, peers []cluster.Peer, news []reques
 func (c *Census) reconcile(ctx context.Context, p cluster.Peer, news []request, rest ...cluster.Peer) (left []cluster.Peer, err error) {
 	own := c.book.digest()
 	news = slices.Clone(news)
-	news[len(news)-1].Digests = own
+	news[len(news)-1].Digests, news[len(news)-1].Notice = own, c.notice()
 	var a *response
 	for _, q := range news {
 		for _, edge := range rest {
@@ -72,6 +72,7 @@ func (c *Census) reconcile(ctx context.Context, p cluster.Peer, news []request, 
 		left = append(left, failed...)
 		rest = slices.DeleteFunc(rest, func(p cluster.Peer) bool { return slices.Contains(failed, p) })
 	}
+	c.heed(a.Notice)
 	if a.Digests == nil || *a.Digests == *own {
 		return left, nil
 	}

@@ -34,6 +34,7 @@ type store struct {
 	book    *book
 	shelf   *history.Shelf
 	shelved chan struct{} // holds one if the shelf got a page since it was last emptied
+	readers chan struct{} // holds one for each that waits for the disk
 	log     *slog.Logger
 	quiet   faultlog.Log
 	faults  diskFaults
@@ -59,20 +60,20 @@ func (s *store) run(ctx context.Context) {
 	scans := time.NewTicker(scanInterval)
 	defer scans.Stop()
 	s.scanTotals()
-	s.tidy(ctx)
+	s.tidy(ctx, true)
 	for {
 		select {
 		case <-scans.C:
 			s.scanTotals()
 			s.saveTotals()
-			s.tidy(ctx)
+			s.tidy(ctx, true)
 		case <-s.book.changed:
 			s.saveTotals()
 		case <-s.shelved:
-			s.tidy(ctx)
+			s.tidy(ctx, false)
 		case <-ctx.Done():
 			s.saveTotals()
-			s.tidy(ctx)
+			s.tidy(ctx, true)
 			return
 		}
 	}

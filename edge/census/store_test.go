@@ -16,7 +16,9 @@ import (
 func (f *fleet) files(edge string) (paths []string) {
 	list, _ := f.disks[edge].FS().ReadDir(dir)
 	for _, file := range list {
-		paths = append(paths, filepath.Join(dir, file.Name))
+		if file.Name != HistoryDir {
+			paths = append(paths, filepath.Join(dir, file.Name))
+		}
 	}
 	return paths
 }

@@ -33,7 +33,7 @@ func (w *writer) write(day string, rows []row) (pages []*page) {
 		before := *own
 		own.add(r)
 		if *own != before {
-			changed[p.page] = true
+			changed[p.page], p.page.Tallied = true, p.page.Tallied && !r.untallied
 		}
 	}
 	for c := range changed {
@@ -55,7 +55,7 @@ func (w *writer) rowOf(channel string) rowRef {
 	p, known := w.rowRefs[channel]
 	if !known {
 		if w.open == nil || len(w.open.Rows) == maxRows {
-			w.open = &content{ref: ref{Day: w.day, ID: rand.Uint64()}, Edge: w.edge}
+			w.open = &content{ref: ref{Day: w.day, ID: rand.Uint64()}, Edge: w.edge, Tallied: true}
 		}
 		p = rowRef{w.open, len(w.open.Rows)}
 		w.rowRefs[channel], w.open.Rows = p, append(w.open.Rows, row{Channel: channel})

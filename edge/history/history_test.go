@@ -311,7 +311,7 @@ func BenchmarkRead(b *testing.B) {
 	put := func(l Level, from, to int, version uint64) {
 		for i := from; i <= to; i++ {
 			s.Put(Page{Ref{Level: l, Start: end.Add(-time.Duration(i) * l.Length()).Unix(), Version: version}, forms[l]})
-			must(b, s.save())
+			must(b, s.Save())
 		}
 	}
 	put(Day, 1, 366, 24*60)

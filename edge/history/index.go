@@ -25,12 +25,15 @@ type index struct {
 	days  map[Level]map[int64]int // how many pages of a level each day has
 	size  int64
 
+	digest  uint64           // of all pages
+	digests map[int64]uint64 // by the start of a day
+
 	// from has the start of the first day of which a level's pages are still taken.
 	from map[Level]int64
 }
 
 func newIndex() *index {
-	return &index{slots: map[period][]*slot{}, sums: map[period]uint64{}, from: map[Level]int64{},
+	return &index{slots: map[period][]*slot{}, sums: map[period]uint64{}, from: map[Level]int64{}, digests: map[int64]uint64{},
 		days: map[Level]map[int64]int{Minute: {}, Hour: {}, Day: {}, Totals: {}}}
 }
 
@@ -84,6 +87,11 @@ func (x *index) count(s *slot, by int) {
 	days[start] += by
 	if days[start] == 0 {
 		delete(days, start)
+	}
+	x.digest ^= s.hash()
+	x.digests[start] ^= s.hash()
+	if x.digests[start] == 0 {
+		delete(x.digests, start)
 	}
 	if hour := s.period().within(Hour); s.Level == Minute {
 		x.sums[hour] += uint64(by) * s.Version

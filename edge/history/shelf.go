@@ -30,8 +30,8 @@ type Options struct {
 	KeepFree int64   // bytes of the disk
 }
 
-// A Shelf has the latest version of each page that an edge knows of. Only [Shelf.Tidy] changes the disk, and only that,
-// [Shelf.Page] and [Shelf.Read] wait for it.
+// A Shelf has the latest version of each page that an edge knows of. Only [Shelf.Tidy] and [Shelf.Save] change the
+// disk, and only those, [Shelf.Page] and [Shelf.Read] wait for it.
 type Shelf struct {
 	o Options
 

@@ -21,12 +21,12 @@ const settleTime = 5 * time.Minute
 // Tidy finds the pages that another process has left, saves those that are only in memory, joins minutes into hours and
 // hours into days, and removes what is replaced or too old. When ctx is done it only saves. Calls must not overlap.
 func (s *Shelf) Tidy(ctx context.Context) error {
-	err := cmp.Or(s.scan(), s.save())
+	err := cmp.Or(s.scan(), s.Save())
 	for _, p := range s.unjoined(time.Now().Add(-settleTime).Unix()) {
 		if ctx.Err() != nil {
 			return err
 		}
-		err = cmp.Or(err, s.join(p), s.save())
+		err = cmp.Or(err, s.join(p), s.Save())
 	}
 	s.expire()
 	return cmp.Or(err, s.removeObsolete())
@@ -96,8 +96,9 @@ func (s *Shelf) found(file string, size int64, partial map[string]bool) {
 	}
 }
 
-// save writes the pages that are only in memory, the newest first: of those there are the fewest copies.
-func (s *Shelf) save() error {
+// Save writes the pages that are only in memory, the newest first: of those there are the fewest copies. It is a part of
+// [Shelf.Tidy], and calls of the two must not overlap.
+func (s *Shelf) Save() error {
 	if s.o.Dir == "" {
 		return nil
 	}

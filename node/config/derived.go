@@ -38,8 +38,9 @@ const (
 
 // The parts of the disk, likewise.
 const (
-	dvrPart  = 2
-	freePart = 10
+	dvrPart     = 2
+	freePart    = 10
+	historyPart = 10
 )
 
 // sizeStep is what large derived sizes are multiples of, and the least that their keys allow.
@@ -129,6 +130,11 @@ func (h host) fitServe(c *Serve, e *source) {
 	h.fitOrigin(&c.Origin, serveStorePart, h.leftBy(e, "cache.memory", cache.Memory, store.Memory))
 	h.fitEdge(&c.Edge, e, serveCachePart, h.leftBy(o, "store.memory", store.Memory, cache.Memory))
 	o.cache = cache.Memory
+	if o.disk > 0 && c.Edge.Viewers.Dir == "" { // the history shares that disk with the DVR
+		e.disk = o.disk
+		e.deriveDisk("viewers.history_max", &c.Edge.Viewers.HistoryMax, historyPart, 64*MiB, c.Edge.Viewers.HistoryMax)
+		c.Edge.derived = e.derived
+	}
 
 	line, hasDVR := o.lines[defaultsKey+".dvr"]
 	if hasDVR && line != settingsLayer || o.entriesGiveDVR() || o.given("store.max") {

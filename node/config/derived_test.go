@@ -65,6 +65,20 @@ func TestTheRoomOfTheDVRFollowsTheDisk(t *testing.T) {
 	f(5*GiB, "origin: {store: {max: 1GiB, keep_free: 2GiB}}", "1GiB 2GiB 0B")
 }
 
+// A large audience's history must not take a small disk from the DVR.
+func TestTheRoomOfTheHistoryFollowsTheDisk(t *testing.T) {
+	f := func(disk Size, text string, want Size) {
+		t.Helper()
+		if got := serveOn(t, GiB, disk, text).Edge.Viewers.HistoryMax; got != want {
+			t.Errorf("%s with %q: %s, want %s", disk, text, got, want)
+		}
+	}
+	f(TiB, "", 16*GiB)
+	f(20*GiB, "", 2*GiB)
+	f(100*MiB, "", 64*MiB)
+	f(20*GiB, "edge: {viewers: {history_max: 8GiB}}", 8*GiB)
+}
+
 // The size of a ZFS dataset changes all the time, which is no change of the config.
 func TestAReloadIgnoresAChangeOfTheMachine(t *testing.T) {
 	old, next := serveOn(t, 8*GiB, TiB, ""), serveOn(t, 9*GiB, 2*TiB, "")
