@@ -24,6 +24,8 @@ type storeDirFlags struct {
 	Config string `short:"c" placeholder:"FILE" help:"The config file of the origin or of weir serve (default: that of the weir serve that runs here, else /etc/weir/origin.yaml)."`
 	State  string `placeholder:"DIR" env:"WEIR_STATE" help:"The state directory of a weir serve."`
 	Data   string `placeholder:"DIR" help:"The origin's store.dir, in place of the one in its config."`
+
+	viewersDir string // of weir serve, once the config is loaded
 }
 
 // node returns the config file that the flags mean, and whether it is for weir serve, with that state directory.
@@ -52,7 +54,7 @@ func (f *storeDirFlags) load() (cfg *config.Origin, store backup.Store, err erro
 	} else if c, _, bad := config.CheckServe(file, flags{}.add("--state", "state", state).add("--data", "origin.store.dir", f.Data)...); bad != nil {
 		err = bad
 	} else {
-		cfg, store.State = &c.Origin, c.State
+		cfg, store.State, f.viewersDir = &c.Origin, c.State, c.Edge.ViewersDir()
 	}
 	if err != nil && file != f.Config {
 		err = fmt.Errorf("%w\nweir: name the origin by --config FILE, its store.dir by --data DIR, or a weir serve by --state DIR", err)
@@ -100,7 +102,8 @@ func (backupCmd) Help() string {
 store.dir, encoder.channels_file, drm.secret_file and the records of a fleet's database, with a checksum of
 each file. It does not have the config, other key files, or what is in a bucket. It may hold secrets, so only
 you can read it. Once you have confirmed a recovery key, all but its media are encrypted to that.
-Of weir serve it also has the keys, links, revocations and certificates in its state directory.
+Of weir serve it also has the keys, links, revocations and certificates in its state directory, and the
+viewers' day totals and history.
 
 Run again with the same directory, it copies only what is new. The former backup stays whole until the
 new one is, and is then replaced. Progress goes to standard error.
@@ -138,6 +141,11 @@ func (c *backupCmd) Run(ctx context.Context, e env) error {
 	}
 	if store.Refresh != nil {
 		made.Notes = append(made.Notes, "the DVR that other origins of the fleet have recorded is not in the backup: back them up too")
+	}
+	if len(store.StateDirs) == 0 {
+		made.Notes = append(made.Notes, "the viewers' day totals and history are not in the backup: copy viewers/ of one edge that is not autoscaled")
+	} else if c.viewersDir != "" && filepath.Dir(filepath.Clean(c.viewersDir)) != filepath.Join(store.State, config.EdgeDir) {
+		made.Notes = append(made.Notes, "the viewers' day totals and history are not in the backup: copy "+c.viewersDir+" too")
 	}
 	rest := "the config and the key files (/etc/weir) are not in the backup: copy them too"
 	if len(store.StateDirs) > 0 {

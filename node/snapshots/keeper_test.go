@@ -301,7 +301,8 @@ func TestACopyOnTheSameDiskHasNotLeftTheMachine(t *testing.T) {
 func TestASnapshotRestoresAWholeStateButNotFromADamagedFile(t *testing.T) {
 	r := newRig(t)
 	must(t, r.db.Write(t.Context(), records.Change{Kind: "subscriber", Key: "ann", Value: []byte(`{"name":"Ann"}`)}))
-	files := map[string]bool{"keys/links.pem": true, "edge/revoked.json": true, "origin/secrets.json": true, "edge/subscribers.gz": false, "origin/live/news/1.m4s": false}
+	files := map[string]bool{"keys/links.pem": true, "edge/revoked.json": true, "origin/secrets.json": true, "edge/subscribers.gz": false,
+		"edge/viewers/totals.json.gz": true, "edge/viewers/history/2026-12-31/a.page": false, "origin/live/news/1.m4s": false}
 	for name := range files {
 		must(t, os.MkdirAll(filepath.Dir(filepath.Join(r.o.State, name)), 0o700))
 		must(t, os.WriteFile(filepath.Join(r.o.State, name), []byte(name), 0o600))

@@ -93,7 +93,7 @@ func (s Store) others() map[string]string {
 	return files
 }
 
-// stateFiles returns the files in StateDirs, by their paths in a manifest.
+// stateFiles returns the files in StateDirs but for the history, by their paths in a manifest.
 func (s Store) stateFiles() (map[string]string, error) {
 	files := map[string]string{}
 	for _, dir := range s.StateDirs {
@@ -104,7 +104,10 @@ func (s Store) stateFiles() (map[string]string, error) {
 			if err == nil && d.IsDir() && name == dir+"/epg" { // it is large, and a restored edge fetches it again
 				return fs.SkipDir
 			}
-			if err == nil && !d.IsDir() && filepath.Ext(name) != ".new" { // that is being written
+			if err == nil && name == historyDir && d.IsDir() {
+				return fs.SkipDir
+			}
+			if err == nil && !d.IsDir() && name != historyDir && filepath.Ext(name) != ".new" { // that is being written
 				files[statePrefix+name] = filepath.Join(s.State, name)
 			}
 			return err

@@ -11,7 +11,7 @@ import (
 )
 
 // With a recovery key, a backup has the files encrypted that may hold secrets or personal data: all but those in the
-// subdirectories of store.dir. Their entries describe the encrypted copies, so a check needs no key.
+// subdirectories of store.dir, and the history of viewers. Their entries describe the encrypted copies, so a check needs no key.
 
 const (
 	// encryptedFormat is the [format] of such a backup, which earlier releases must not restore.
@@ -22,7 +22,7 @@ const (
 
 // encrypts reports whether the copy of a file is encrypted.
 func (m *maker) encrypts(listedAs string) bool {
-	return m.key != "" && (path.Dir(listedAs)+"/" == storePrefix || !strings.HasPrefix(listedAs, storePrefix))
+	return m.key != "" && !isHistory(listedAs) && (path.Dir(listedAs)+"/" == storePrefix || !strings.HasPrefix(listedAs, storePrefix))
 }
 
 // content returns the entry of a file's copy, and what the copy is to hold.

@@ -112,7 +112,7 @@ func Make(ctx context.Context, s Store, dir string, progress Progress) (_ Summar
 	if h.Store, err = m.readFormer(ctx); err != nil {
 		return Summary{}, err
 	}
-	if err := m.measure(ctx); err != nil {
+	if err := m.measure(ctx, s); err != nil {
 		return Summary{}, err
 	}
 	if err := m.prune(func(c copyState) bool { return c.former || c.wanted }); err != nil {
@@ -241,10 +241,10 @@ func (m *maker) addMade(ctx context.Context, listedAs, name string, sum []byte) 
 }
 
 // measure finds how many bytes are to be copied, and which copies are still of use.
-func (m *maker) measure(ctx context.Context) error {
-	return walk(ctx, m.store, ".", func(name string, info fs.FileInfo) error {
+func (m *maker) measure(ctx context.Context, s Store) error {
+	note := func(listedAs string, info fs.FileInfo, _ *os.Root, _ string) error {
 		m.progress(0, 0)
-		e := m.entryOf(storePrefix+name, info)
+		e := m.entryOf(listedAs, info)
 		if !e.hasContent() {
 			return nil
 		}
@@ -256,7 +256,9 @@ func (m *maker) measure(ctx context.Context) error {
 			m.total += e.size
 		}
 		return nil
-	})
+	}
+	err := walk(ctx, m.store, ".", func(name string, info fs.FileInfo) error { return note(storePrefix+name, info, nil, name) })
+	return cmp.Or(err, walkHistory(ctx, s, note))
 }
 
 func inodeOf(info fs.FileInfo) inode {
@@ -367,6 +369,13 @@ func (m *maker) write(ctx context.Context, h header, s Store) error {
 		if err := m.addOther(ctx, path, name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("%s: %w", name, err)
 		}
+	}
+	err = walkHistory(ctx, s, func(listedAs string, info fs.FileInfo, from *os.Root, name string) error {
+		clear(m.linked) // a link cannot leave the store
+		return m.add(ctx, listedAs, info, from, name)
+	})
+	if err != nil {
+		return fmt.Errorf("the history of viewers: %w", err)
 	}
 	if err := cmp.Or(m.manifest.Close(), buffered.Flush(), f.Close(), m.dir.sync()); err != nil {
 		return err

@@ -168,6 +168,9 @@ func Restore(ctx context.Context, dir string, s Store, o ReadOptions) (Summary, 
 	if err == nil && o.Key != nil {
 		err = r.noteKey(store)
 	}
+	if err == nil && s.State != "" {
+		err = syncHistory(s.State)
+	}
 	if err == nil {
 		err = store.sync()
 	}
@@ -276,7 +279,10 @@ func (r *reader) putOther(ctx context.Context, e entry, name string) error {
 		return err
 	}
 	defer root.Close()
-	return cmp.Or(r.put(ctx, e, root, filepath.Base(name)), directory{Root: root}.sync())
+	if err := r.put(ctx, e, root, filepath.Base(name)); err != nil || isHistory(e.path) {
+		return err
+	}
+	return directory{Root: root}.sync()
 }
 
 // keepSecret leaves the file of the secret of content keys as it is, and warns if the backup has another.
