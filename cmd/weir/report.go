@@ -29,7 +29,7 @@ type reportCmd struct {
 	Titles    string `placeholder:"KIND" help:"List only channels, videos or series."`
 	Least     bool   `help:"List the least watched titles first, with those that nobody has watched."`
 	Limit     *int   `placeholder:"N" help:"How many titles to list (default: 10, and with --csv titles all)."`
-	CSV       string `placeholder:"TABLE" help:"Print a table as CSV: total, curve, titles, or a breakdown."`
+	CSV       string `placeholder:"TABLE" help:"Print a table as CSV: total, curve, titles, starts, cost, problems, or a breakdown."`
 
 	edgeFlags `embed:""`
 }
@@ -71,7 +71,7 @@ func (c *reportCmd) Run(ctx context.Context, e env) error {
 		if r.Generated {
 			r.Notes = append(r.Notes, "This history is generated.")
 		}
-		for _, note := range r.Notes {
+		for _, note := range append(r.Notes, r.Warnings...) {
 			fmt.Fprintln(e.err, "note:", printable(note))
 		}
 		if c.CSV != "" {

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"encoding/csv"
 	"io"
 	"slices"
@@ -38,6 +39,21 @@ func linesOf(r *api.Report, table string) (lines [][]string) {
 		head("name", "title", "cost")
 		for _, t := range r.Titles {
 			line(&t.ReportFigures, spreadsheet.Text(t.Name), spreadsheet.Text(t.Title), cell(t.Cost))
+		}
+	case "starts":
+		lines = [][]string{{"up_to_seconds", "starts"}}
+		for _, c := range cmp.Or(r.Total.StartTimes, &api.StartTimes{}).Classes {
+			lines = append(lines, []string{cell(c.UpTo), cell(&c.Starts)})
+		}
+	case "cost":
+		lines = [][]string{{"cdn", "bytes", "cost", "currency"}}
+		for _, c := range r.Cost.CDNs {
+			lines = append(lines, []string{spreadsheet.Text(c.CDN), cell(&c.Bytes), cell(c.Cost), spreadsheet.Text(r.Cost.Currency)})
+		}
+	case "problems":
+		lines = [][]string{{"from", "to", "code", "subject", "text"}}
+		for _, p := range r.Problems {
+			lines = append(lines, []string{timeCell(&p.From), timeCell(&p.To), p.Code, spreadsheet.Text(p.Subject), spreadsheet.Text(p.Text)})
 		}
 	default:
 		head(table, "trouble")

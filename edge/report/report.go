@@ -86,6 +86,10 @@ func (d *draft) note(format string, args ...any) {
 	d.out.Notes = append(d.out.Notes, fmt.Sprintf(format, args...))
 }
 
+func (d *draft) warn(format string, args ...any) {
+	d.out.Warnings = append(d.out.Warnings, fmt.Sprintf(format, args...))
+}
+
 // lineupPatience is how long a report waits for an origin.
 const lineupPatience = 3 * time.Second
 
@@ -97,7 +101,7 @@ func (d *draft) findTitles(ctx context.Context) {
 	defer cancel()
 	var err error
 	if d.titles, err = d.Lineup(ctx); err != nil {
-		d.note("The titles go by their names, and those that nobody has watched are missing: %v.", err)
+		d.warn("The titles go by their names, and those that nobody has watched are missing: %v.", err)
 	}
 }
 
@@ -155,7 +159,7 @@ func (d *draft) addNotes(r *history.Result) {
 		d.note("%d files of the history could not be read, so the figures are too low. Try again in a minute.", r.Missing)
 	}
 	if d.Warnings != nil {
-		d.out.Notes = append(d.out.Notes, d.Warnings()...)
+		d.out.Warnings = append(d.out.Warnings, d.Warnings()...)
 	}
 }
 
@@ -183,7 +187,7 @@ func (d *draft) addProblems(ctx context.Context) {
 	}
 	all, err := d.Problems(ctx, d.from, d.to)
 	if err != nil {
-		d.note("The problems of that time are not marked: %v.", err)
+		d.warn("The problems of that time are not marked: %v.", err)
 	}
 	for _, p := range all {
 		if d.concerns(p) {

@@ -32,7 +32,9 @@ type request struct {
 }
 
 // Tables returns those that a report has as CSV.
-func Tables() []string { return append([]string{"curve", "total", "titles"}, splitNames()...) }
+func Tables() []string {
+	return append([]string{"curve", "total", "titles", "starts", "cost", "problems"}, splitNames()...)
+}
 
 func (r *Reporter) parse(v url.Values) (*request, error) {
 	choices := map[string][]string{"compare": {"previous", "day", "week", "none"}, "kind": {"channels", "videos", "series"},

@@ -515,7 +515,7 @@ func viewerOperations() []Operation {
 				optional("limit", 0, "How many titles to list. The default is 50, and for CSV all."),
 				optional("by", "", "Only this breakdown: country, network, device, form, edge, cdn or reason."),
 				optional("format", "", "json (the default) or csv."),
-				optional("table", "", "With format=csv: total, curve (the default), titles, or a breakdown.")},
+				optional("table", "", "With format=csv: total, curve (the default), titles, starts, cost, problems, or a breakdown.")},
 			Responses: ok(Report{})},
 		{ID: "listSessions", Route: "GET /api/v1/sessions", Summary: "List viewers' sessions",
 			Allow: Private, Redact: Nothing, Audit: Silent, Forward: Nowhere,

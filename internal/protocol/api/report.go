@@ -32,6 +32,7 @@ type Report struct {
 
 	Generated bool     `json:"generated,omitempty"` // The figures are made up, as in weir demo.
 	Notes     []string `json:"notes,omitempty"`     // What limits the figures, and why some may be missing.
+	Warnings  []string `json:"warnings,omitempty"`  // The faults of machines that limit them too. The print of one title leaves these out.
 }
 
 // ReportFigures are those of some viewers in some time.
