@@ -110,7 +110,7 @@ func TestAnOperatorReadsAndPrintsAReport(t *testing.T) {
 		p.Hides(text)
 	}
 	p.Holds(`!document.querySelector('.chart .marks').checkVisibility()`)
-	p.Shows("The event of final", "12,000", "Germany", "These figures are generated")
+	p.Shows("The event of final", "12,000", "Germany", "These figures are generated", "The period is rounded")
 }
 
 // reportOfAMatch makes up the report of a title, or of all.
@@ -145,7 +145,7 @@ func reportOfAMatch(title string) api.Report {
 			{By: "reason", Rows: []api.ReportRow{{Value: "overloaded", ReportFigures: api.ReportFigures{Refusals: 30}}}}},
 		Titles:    []api.ReportTitle{},
 		Cost:      api.ReportCost{Currency: "EUR", CDNs: []api.CDNCost{{CDN: "bunny", Bytes: 1 << 40, Cost: new(11.0)}}, Total: new(11.0), Saved: new(412.5)},
-		Generated: true, Notes: []string{"Edge e3 did not respond."}}
+		Generated: true, Notes: []string{"The period is rounded."}, Warnings: []string{"Edge e3 did not respond."}}
 	if title == "" {
 		r.Titles = []api.ReportTitle{{Name: "final", Title: "The final", ReportFigures: total, Cost: new(11.0)},
 			{Name: "/vod/western", Title: pageMarkup, ReportFigures: video}}

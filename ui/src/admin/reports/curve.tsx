@@ -1,5 +1,5 @@
 // The curve of a report, beside that of the earlier period, with the problems of its time.
-import { Card, format, param, type Schema, setParams } from "../ui";
+import { Card, format, now, param, type Schema, setParams } from "../ui";
 import { Chart, highestOf, type Point } from "../viewers/chart";
 import { outline } from "./numbers";
 import { between, CSV, Folded, isEmpty, type Props } from "./parts";
@@ -15,6 +15,8 @@ const measures = new Map<string, Measure>([
   ["refusals", { title: "Refusals", value: (s) => s.refusals }],
 ]);
 
+/** The history lacks up to so many of the last milliseconds. */
+const uncounted = 150_000;
 const day = 86_400_000;
 
 function ticksFor(span: number) {
@@ -31,7 +33,7 @@ export function Curve(props: Props) {
   const { title, value, isShare } = measure;
   const [from, to] = [Date.parse(of.from), Date.parse(of.to)];
   const idle = isShare ? null : 0;
-  const points = outline(of, value, idle);
+  const points = outline(of, value, idle, now() - uncounted);
   const earlier = of.earlier && !isEmpty(of.earlier.total) ? of.earlier : undefined;
   const shift = earlier ? from - Date.parse(earlier.from) : 0;
   const beside = earlier && outline(earlier, value, idle).map(([at, n]): Point => [at + shift, n]);
@@ -67,22 +69,30 @@ export function Curve(props: Props) {
       <ul class="row legend" aria-label="Legend">
         <li>This period</li>
         {earlier && <li class="beside">{between(earlier)}</li>}
+        {!earlier && props.query.compare !== "none" && <li class="absent">The earlier period has no figures.</li>}
         {marks.length > 0 && <li class="marks internal">Problems</li>}
       </ul>
-      {marks.length > 0 && (
-        <div class="internal">
-          <Folded
-            label="problems"
-            rows={of.problems}
-            id={(p) => `${p.from} ${p.code} ${p.subject} ${p.text}`}
-            columns={[
-              { title: "Problem", kind: "title", cell: (p) => p.text },
-              { title: "Of", cell: (p) => p.subject },
-              { title: "Time", cell: between },
-            ]}
-          />
-        </div>
-      )}
     </Card>
+  );
+}
+
+export function Problems(props: Props) {
+  const { problems } = props.of;
+  if (!problems.length) return null;
+  return (
+    <div class="internal">
+      <Card title="Problems" actions={<CSV {...props} table="problems" what="the problems" />}>
+        <Folded
+          label="problems"
+          rows={problems}
+          id={(p) => `${p.from} ${p.code} ${p.subject} ${p.text}`}
+          columns={[
+            { title: "Problem", kind: "title", cell: (p) => p.text },
+            { title: "Channel or machine", cell: (p) => p.subject },
+            { title: "Time", cell: between },
+          ]}
+        />
+      </Card>
+    </div>
   );
 }

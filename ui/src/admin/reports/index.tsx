@@ -17,7 +17,7 @@ import {
   usePoll,
   View,
 } from "../ui";
-import { Curve } from "./curve";
+import { Curve, Problems } from "./curve";
 import { between, CSV, isEmpty, type Query, type Report } from "./parts";
 import { choiceOf, noPeriod, type Period, periods, queryOf, timesOf } from "./period";
 import { Breakdowns, Library } from "./tables";
@@ -164,15 +164,12 @@ function Parts({ period, ...props }: Parameters<typeof Library>[0]) {
       {of.generated && (
         <Note tone="warn">These figures are generated as an example. No real viewers are behind them.</Note>
       )}
-      {!!of.notes?.length && (
-        <div class="internal">
-          <Note tone="dim">
-            {of.notes.map((text) => (
-              <p key={text}>{text}</p>
-            ))}
-          </Note>
+      {of.warnings?.map((text) => (
+        <div key={text} class="internal">
+          <Note tone="warn">{text}</Note>
         </div>
-      )}
+      ))}
+      {of.notes && <Note tone="dim">{of.notes.join(" ")}</Note>}
       {hasViewers ? (
         <Totals of={of} />
       ) : (
@@ -183,12 +180,13 @@ function Parts({ period, ...props }: Parameters<typeof Library>[0]) {
           </Empty>
         </Card>
       )}
-      {(hasViewers || of.problems.length > 0) && <Curve {...props} />}
+      {hasViewers && <Curve {...props} />}
+      <Problems {...props} />
       {hasViewers && (
         <>
           <div class="columns">
             <Breakdowns {...props} />
-            <StartTimes of={of} />
+            <StartTimes {...props} />
             <Finishing of={of} />
             <div class="internal">
               <Cost {...props} />

@@ -16,11 +16,12 @@ test("a change has a sign, and there is none from nothing or to the unknown", ()
 });
 
 const at = (second) => new Date(1000 * second).toISOString();
-const cornersOf = (steps, idle) =>
+const cornersOf = (steps, idle, counted) =>
   outline(
     { from: at(60), to: at(300), curve: steps.map(([start, length, n]) => ({ start: at(start), length, n })) },
     (step) => step.n,
     idle,
+    counted,
   )
     .map(([ms, n]) => `${ms / 1000}:${n}`)
     .join(" ");
@@ -33,6 +34,10 @@ test("the curve does not bridge a time without viewers", () => {
   assert.equal(cornersOf(steps, 0), "60:0 120:0 120:7 180:7 180:0 240:0 240:9 270:9 270:0 300:0");
   assert.equal(cornersOf(steps.slice(0, 1), null), "60:null 120:null 120:7 180:7 180:null 300:null");
   assert.equal(cornersOf([], 0), "60:0 300:0");
+});
+
+test("the curve of a running event does not fall to 0 for the time to come", () => {
+  assert.equal(cornersOf([[60, 60, 7]], 0, 100_000), "60:7 120:7 120:null 300:null");
 });
 
 test("a step that is longer than the period stays within it", () => {

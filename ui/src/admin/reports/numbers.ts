@@ -12,12 +12,13 @@ type Step = { start: string; length: number };
 
 /**
  * outline returns the corners of a curve's steps within a period, as times in milliseconds with their values. The API
- * leaves out the steps in which nothing was counted, and these get the value `idle`.
+ * leaves out the steps in which nothing was counted, and these get the value `idle`. After `counted` they are not known.
  */
 export function outline<S extends Step>(
   of: { from: string; to: string; curve: S[] },
   value: (step: S) => number | null,
   idle: 0 | null,
+  counted = Number.POSITIVE_INFINITY,
 ) {
   const corners: [number, number | null][] = [];
   const end = Date.parse(of.to);
@@ -33,7 +34,8 @@ export function outline<S extends Step>(
     extend(start, idle);
     extend(start + 1000 * step.length, value(step));
   }
-  extend(end, idle);
+  extend(counted, idle);
+  extend(end, null);
   return corners;
 }
 

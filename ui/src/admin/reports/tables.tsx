@@ -83,13 +83,13 @@ function Breakdown({ split, rows, refusals }: { split: Split; rows: Schema<"Repo
   );
 }
 
-export const kinds = { "": "All titles", channels: "Channels", videos: "Videos", series: "Series" };
-export const orders = { "": "Most watched", least: "Least watched" };
+const kinds = { "": "All titles", channels: "Channels", videos: "Videos", series: "Series" };
+const orders = { "": "Most watched", least: "Least watched" };
 
 /** Library lists the titles, or the episodes of a series. Their links keep the params of `period`. */
 export function Library(props: Props & { period: Period & { compare: string } }) {
   const { of, query, period } = props;
-  if (query.channel && !of.titles.length) return null;
+  if (of.title && !of.title.startsWith("/series/")) return null;
   const { offset, limit } = listQuery();
   const rows = of.titles.slice(offset, offset + limit);
   const choice = (label: string, name: string, options: Record<string, string>) => (

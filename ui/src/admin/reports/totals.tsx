@@ -77,7 +77,8 @@ function Bars({ label, all }: { label: string; all: Bar[] }) {
   );
 }
 
-export function StartTimes({ of: { total } }: { of: Report }) {
+export function StartTimes(props: Props) {
+  const { total } = props.of;
   const times = total.start_times;
   if (!times) return null;
   const bars = times.classes.map(({ up_to, starts }, i): Bar => {
@@ -89,7 +90,7 @@ export function StartTimes({ of: { total } }: { of: Report }) {
     };
   });
   return (
-    <Card title="Time to the first frame">
+    <Card title="Time to the first frame" actions={<CSV {...props} table="starts" what="the start times" />}>
       <Bars label="Start times" all={bars} />
       <small>
         {format.percent(times.slow)} took over 2&nbsp;s. Players reported {format.plural(times.starts, "start")}
@@ -121,7 +122,7 @@ export function Cost(props: Props) {
   const share = total.edge_bytes / (total.edge_bytes + total.cdn_bytes);
   const priced = cost.saved !== null && cost.total !== null;
   return (
-    <Card title="Cost" actions={cost.cdns.length > 0 && <CSV {...props} table="cdn" what="the cost" />}>
+    <Card title="Cost" actions={cost.cdns.length > 0 && <CSV {...props} table="cost" what="the cost" />}>
       <Facts
         of={{
           "Own edges sent": `${format.bytes(total.edge_bytes)}, ${format.percent(share)} of all data`,

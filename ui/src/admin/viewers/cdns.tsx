@@ -1,4 +1,5 @@
 // What the CDNs carry in the edges' place.
+import { money } from "../reports/numbers";
 import { api, Badge, format, has, Loaded, Note, type Poll, paged, type Schema, Table, type Tone, usePoll } from "../ui";
 import { DayRange } from "./records";
 
@@ -49,15 +50,12 @@ function Now({ of: { cdns, currency, warnings } }: { of: Schema<"CDNs"> }) {
           },
           { title: "Viewers", kind: "number", cell: (c) => format.count(c.viewers) },
           { title: "This month", kind: "number", cell: month },
-          { title: "Cost", kind: "number", cell: (c) => cost(c.month_cost, currency) },
+          { title: "Cost", kind: "number", cell: (c) => money(c.month_cost, currency) },
         ]}
       />
     </>
   );
 }
-
-const cost = (amount?: number | null, currency = "") =>
-  amount == null ? "–" : `${amount.toFixed(2)}\u00a0${currency}`;
 
 function month({ month_bytes: bytes, monthly_limit: limit }: CDN) {
   if (!limit) return `≈\u00a0${format.bytes(bytes)}`;
@@ -91,7 +89,7 @@ function Days({ of }: { of: Schema<"CDNs"> }) {
           { title: "Peak", kind: "number", cell: (d) => format.count(d.peak) },
           { title: "Hours", kind: "number", cell: (d) => format.count(d.hours) },
           { title: "Data", kind: "number", cell: (d) => format.bytes(d.bytes) },
-          { title: "Cost", kind: "number", cell: (d) => cost(d.cost, of.currency) },
+          { title: "Cost", kind: "number", cell: (d) => money(d.cost, of.currency) },
         ]}
       />
     </>
