@@ -31,7 +31,7 @@ func (n *Node) sendAlerts(o *admin.Options) reports.Alerts {
 		}}
 	switch origin.Part.Name {
 	case api.PartOrigin:
-		options.Find = n.findProblems
+		options.Find, options.PastFile = n.findProblems, besideSettings(n.settings.File(), "problems.json")
 	case api.PartEdge:
 		lookout := &alerts.Lookout{Origins: n.originsByName, Speaks: n.speaksForCluster}
 		options.Find, options.Deputy = lookout.Find, lookout.StandsIn
@@ -73,6 +73,15 @@ func (n *Node) findProblems(ctx context.Context) ([]status.Finding, bool) {
 		panic("BUG: " + err.Error())
 	}
 	return status.Find(ctx, client)
+}
+
+// pastProblems returns those that the service had between two times, in the order in which they began.
+func (n *Node) pastProblems(ctx context.Context, from, to time.Time) ([]api.ReportProblem, error) {
+	pasts, err := n.reports.exchange.Pasts(ctx, from, to)
+	if err != nil {
+		return nil, err
+	}
+	return alerts.JoinPasts(pasts...)
 }
 
 // originsByName returns an edge's origins by the names of their machines, or else by their hosts.

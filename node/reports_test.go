@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/bench/tier"
 	"weir/internal/base/problem"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/node/reports"
 )
@@ -50,6 +53,31 @@ func TestEachNodeShowsTheWarningsOfAll(t *testing.T) {
 			t.Errorf("%s receives %s", who, body)
 		}
 	}
+}
+
+// No node has alerts, and the edge has no admin.origins.
+func TestAnEdgeLearnsOfPastProblemsFromAnOriginThatHasRestarted(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	began, o := time.Now().Truncate(time.Second), guardedOrigin(t)
+	o.Store.Dir, o.Subscribers.Secret = t.TempDir(), pairKey
+	hasRain := func(n *running) func() bool {
+		return func() bool {
+			all, err := n.pastProblems(t.Context(), began, time.Now())
+			return err == nil && slices.ContainsFunc(all, func(p api.ReportProblem) bool {
+				return p.Code == "source_failing" && p.Kind == api.OfMachine && p.Subject != "" && p.Text == "rain"
+			})
+		}
+	}
+	origin := startOrigin(t, o, func(o *Options[config.Origin]) { o.Warnings = warnsOf("rain") })
+	eventually(t, "the origin's first look", hasRain(origin))
+	origin.stop()
+	if err := origin.wait(t); err != nil {
+		t.Fatal(err)
+	}
+	c := edgeConfig("http://" + startOrigin(t, o).Addrs().Viewers)
+	c.OriginKey, c.Subscribers.Secret, c.Cluster.StateDir = firstPullKey, pairKey, t.TempDir()
+	eventually(t, "the problem at the edge", hasRain(startEdge(t, c)))
 }
 
 func TestAnotherServerHearsNothingOfReports(t *testing.T) {

@@ -1,4 +1,5 @@
 // Package alerts tells operators by mail and by webhooks when a problem of the service begins, and when it ends.
+// It also keeps those times for the report on viewers, with or without targets.
 //
 // Of the origins that hear each other, the one that has run longest looks for problems and sends. The others keep a copy of
 // what it has announced. An edge sends only that no origin responds (docs/internals/decisions/operations.md).
@@ -31,7 +32,7 @@ const (
 	testTimeout = 10 * time.Second // below that of the API's clients
 )
 
-// Options configures an [Announcer]. All but File, Deputy and Registerer are required.
+// Options configures an [Announcer]. All but the files, Deputy and Registerer are required.
 type Options struct {
 	Name   func() string        // of this machine
 	Config func() config.Alerts // in force
@@ -40,6 +41,7 @@ type Options struct {
 	// Deputy reports whether an edge has to stand in for the origins now; nil: the node is an origin.
 	Deputy     func() bool
 	File       string // keeps what is announced and what is unsent over a restart; "": nothing does
+	PastFile   string // keeps an origin's past problems over a restart; "": nothing does
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
 
@@ -52,6 +54,7 @@ type Announcer struct {
 	o       Options
 	metrics *metrics
 	changed chan struct{} // wakes what writes the file
+	past    *past         // an edge's stays empty
 
 	mu        sync.Mutex // guards the rest
 	election  election
@@ -67,10 +70,13 @@ func New(o Options) *Announcer {
 	if o.deliver == nil {
 		o.deliver, o.request = deliver, requestHeartbeat
 	}
-	a := &Announcer{o: o, changed: make(chan struct{}, 1), election: newElection(), tracker: newTracker()}
+	a := &Announcer{o: o, changed: make(chan struct{}, 1), election: newElection(), tracker: newTracker(), past: newPast(o.PastFile)}
 	a.metrics = newMetrics(o.Registerer, a)
 	if err := a.load(); err != nil {
 		o.Log.Warn("cannot read which problems were announced: those that last are sent again", "file", o.File, "error", err)
+	}
+	if err := a.past.load(); err != nil {
+		o.Log.Warn("cannot read the past problems: reports lack them, unless another origin has them", "file", o.PastFile, "error", err)
 	}
 	return a
 }
@@ -79,6 +85,7 @@ func New(o Options) *Announcer {
 func (a *Announcer) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	running.Go(func() { a.keepSaved(ctx) })
+	running.Go(func() { a.past.keepSaved(ctx) })
 	running.Go(func() { a.watch(ctx) })
 	for range loop.OnBeat(ctx, tick) {
 		cfg := a.o.Config()
@@ -88,6 +95,7 @@ func (a *Announcer) Run(ctx context.Context) error {
 	}
 	running.Wait()
 	a.save() // a delivery may have ended last
+	a.past.save()
 	return nil
 }
 
@@ -125,9 +133,10 @@ func (a *Announcer) role() role {
 	return watching
 }
 
-// watch looks for problems while there is somebody to tell.
+// watch looks for problems while there is somebody to tell, and less often for the chronicle alone.
 func (a *Announcer) watch(ctx context.Context) {
 	var next time.Time
+	last := time.Now() // what is amiss only while a node starts is not kept
 	for range loop.OnBeat(ctx, tick) {
 		now := time.Now()
 		switch {
@@ -135,15 +144,28 @@ func (a *Announcer) watch(ctx context.Context) {
 			a.mu.Lock()
 			a.tracker.forget()
 			a.mu.Unlock()
+			if a.o.Deputy == nil && now.Sub(last) >= recordEvery-tick/2 && a.past.looks() {
+				last = now
+				a.find(ctx, now)
+			}
 		case !now.Before(next):
-			next = now.Add(lookEvery - tick/2)
+			last, next = now, now.Add(lookEvery-tick/2)
 			a.look(ctx, now)
 		}
 	}
 }
 
+// find calls [Options.Find], and has an origin keep what it finds.
+func (a *Announcer) find(ctx context.Context, now time.Time) (found []status.Finding, complete bool) {
+	found, complete = a.o.Find(ctx)
+	if a.o.Deputy == nil && ctx.Err() == nil {
+		a.past.see(now, sightingsOf(now, found, secretsOf(a.o.Config())))
+	}
+	return found, complete
+}
+
 func (a *Announcer) look(ctx context.Context, now time.Time) {
-	found, complete := a.o.Find(ctx)
+	found, complete := a.find(ctx, now)
 	if ctx.Err() != nil { // the node's parts are stopping
 		return
 	}
@@ -166,8 +188,11 @@ func (a *Announcer) look(ctx context.Context, now time.Time) {
 	}
 }
 
-// Warnings says which targets do not take their messages.
+// Warnings says which targets do not take their messages, and what cannot be saved.
 func (a *Announcer) Warnings() (all problem.List) {
+	if err := a.past.failure(); err != nil {
+		all = append(all, problem.Newf(problem.PastProblemsUnsaved, "", "after a restart, reports would lack recent problems: %v", err))
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, b := range a.outboxes {

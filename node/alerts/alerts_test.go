@@ -40,6 +40,7 @@ type service struct {
 	mailIsDead bool
 	got        map[string][]*message // by format
 	beats      int
+	looks      int
 	origins    map[string]*Announcer
 	stops      map[string]func()
 }
@@ -91,13 +92,14 @@ func (s *service) exchange() {
 
 // start runs an origin, or with a lookout an edge.
 func (s *service) start(name string, lookout *Lookout) *Announcer {
-	o := Options{Name: func() string { return name }, File: filepath.Join(s.dir, name), Log: slog.New(slog.DiscardHandler),
+	o := Options{Name: func() string { return name }, File: filepath.Join(s.dir, name), PastFile: filepath.Join(s.dir, name+".past"),
+		Log: slog.New(slog.DiscardHandler),
 		Config: func() (cfg config.Alerts) {
 			s.do(func() { cfg = s.cfg })
 			return cfg
 		},
 		Find: func(context.Context) (all []status.Finding, complete bool) {
-			s.do(func() { all, complete = s.problems, !s.incomplete })
+			s.do(func() { all, complete, s.looks = s.problems, !s.incomplete, s.looks+1 })
 			return slices.DeleteFunc(slices.Clone(all), func(f status.Finding) bool { return f.Key == status.MachineKey(name) }), complete
 		},
 		deliver: func(_ context.Context, t config.AlertTarget, m *message) error {

@@ -24,7 +24,7 @@ const (
 	inCharge
 )
 
-// A candidate is an origin that has alerts set up.
+// A candidate is an origin that stands in an election.
 type candidate struct {
 	ID    string `json:"id"`
 	Since int64  `json:"since"` // in Unix milliseconds by its own clock, so all origins compare the same numbers
@@ -34,21 +34,27 @@ func (c candidate) precedes(other candidate) bool {
 	return c.Since < other.Since || c.Since == other.Since && c.ID < other.ID
 }
 
-// An election decides whether this origin is the one that sends.
+// An election decides whether this origin is the one that sends, or the one that looks for the chronicle.
 type election struct {
-	self  candidate // Since is 0 while it has no alerts
+	self  candidate // Since is 0 while it does not stand
 	heard time.Time // when it last heard one that precedes it, or else began to listen
 }
 
 func newElection() election { return election{self: candidate{ID: rand.Text()}} }
 
-// stand says whether the node has alerts set up.
+// stand says whether the node is a candidate.
 func (e *election) stand(on bool) {
 	if !on {
 		e.self.Since = 0
 	} else if e.self.Since == 0 {
 		e.heard = time.Now()
 		e.self.Since = e.heard.UnixMilli()
+	}
+}
+
+func (e *election) hear(other candidate) {
+	if other.Since != 0 && other.precedes(e.self) {
+		e.heard = time.Now()
 	}
 }
 
@@ -66,17 +72,18 @@ func (e *election) role() role {
 type note struct {
 	candidate
 	history
+	Past *pastNote `json:"past,omitempty"` // nil: the origin is of release 1.1
 }
 
-// Tell returns what the other origins have to hear; nil: this one has no alerts.
+// Tell returns what the other origins have to hear.
 func (a *Announcer) Tell() json.RawMessage {
+	n := note{Past: a.past.tell()}
 	a.mu.Lock()
-	n := note{a.election.self, a.tracker.history}
-	n.Entries = maps.Clone(n.Entries)
-	a.mu.Unlock()
-	if n.Since == 0 {
-		return nil
+	if a.election.self.Since != 0 { // it has alerts
+		n.candidate, n.history = a.election.self, a.tracker.history
+		n.Entries = maps.Clone(n.Entries)
 	}
+	a.mu.Unlock()
 	text, _ := json.Marshal(n) // it has only texts and numbers
 	return text
 }
@@ -87,11 +94,12 @@ func (a *Announcer) Hear(text json.RawMessage) error {
 	if err := json.Unmarshal(text, &n); err != nil {
 		return err
 	}
+	if n.Past != nil {
+		a.past.hear(n.Past)
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if n.Since != 0 && n.precedes(a.election.self) {
-		a.election.heard = time.Now()
-	}
+	a.election.hear(n.candidate)
 	if a.tracker.merge(n.history) {
 		loop.Wake(a.changed)
 	}

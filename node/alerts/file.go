@@ -82,7 +82,11 @@ func (s saved) write(file string) error {
 			return nil
 		}
 	}
-	text, err := json.Marshal(s)
+	return writeJSON(file, s)
+}
+
+func writeJSON(file string, content any) error {
+	text, err := json.Marshal(content)
 	if err != nil {
 		return err
 	}

@@ -2,11 +2,14 @@ package reports
 
 import (
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
+	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 )
@@ -14,6 +17,10 @@ import (
 type toldAlerts struct{ heard string }
 
 func (*toldAlerts) Tell() json.RawMessage { return json.RawMessage(`"announced"`) }
+
+func (*toldAlerts) Past(from, to time.Time) json.RawMessage {
+	return fmt.Appendf(nil, "[%d,%d]", from.Unix(), to.Unix())
+}
 
 func (a *toldAlerts) Hear(text json.RawMessage) error {
 	a.heard = string(text)
@@ -34,4 +41,25 @@ func TestOnlyTheNodesOfAPairOrAFleetHearOfAlerts(t *testing.T) {
 	if origin.heard != `"announced"` || edge.heard != "" || err != nil || strings.Contains(string(text), "announced") {
 		t.Errorf("the origin has heard %q, the edge %q, and the list of machines %s: %v", origin.heard, edge.heard, text, err)
 	}
+}
+
+// An origin without Alerts responds as one of release 1.1 does.
+func TestAnEdgeGetsThePastFromAnyOriginThatKeepsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		keeps, old, dead := startNode(t, "keeps", Options{Alerts: new(toldAlerts)}), startNode(t, "old", Options{}), startNode(t, "dead", Options{})
+		dead.dead.Store(true)
+		f := func(origins map[string]web.Handler, secret, want string) {
+			t.Helper()
+			edge := New(Options{Origins: func() (map[string]web.Handler, []string) { return origins, []string{secret} }})
+			pasts, err := edge.Pasts(t.Context(), time.Unix(-1, 0), time.Unix(2, 0))
+			if got := fmt.Sprintf("%s %v", pasts, err); !strings.HasPrefix(got, want) {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		}
+		f(map[string]web.Handler{"a": dead, "b": old, "c": keeps}, "shared", "[[-1,2]] <nil>")
+		f(map[string]web.Handler{"b": old}, "shared", "[] origin b runs a release that keeps no past problems")
+		f(map[string]web.Handler{"a": dead}, "shared", "[] origin a: connection refused")
+		f(map[string]web.Handler{"c": keeps}, "pull", "[] origin c: ") // a CDN has that key too
+		f(nil, "shared", "[] no origin")
+	})
 }

@@ -57,6 +57,7 @@ type report struct {
 	Traits Traits          `json:"traits,omitempty"`
 	Others []api.Machine   `json:"others,omitempty"`
 	Alerts json.RawMessage `json:"alerts,omitempty"` // only within a pair or a fleet
+	Past   json.RawMessage `json:"past,omitempty"`   // only for an edge that asks for it
 
 	received   time.Time
 	postedFrom string // an address; "": it was polled
@@ -82,10 +83,12 @@ type Options struct {
 	Registerer prometheus.Registerer
 }
 
-// Alerts is what the origins of a pair or a fleet tell each other, so that only one of them announces a problem.
+// Alerts is what the origins of a pair or a fleet tell each other, so that only one of them announces a problem, and
+// all know those of the past.
 type Alerts interface {
 	Tell() json.RawMessage // nil: nothing
 	Hear(json.RawMessage) error
+	Past(from, to time.Time) json.RawMessage
 }
 
 // An Exchange is one node's part in the exchange of reports.

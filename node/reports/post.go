@@ -184,6 +184,9 @@ func (x *Exchange) ServeOrigin(req *web.Request, trust Trust) (*web.Response, er
 	if trust != Member {
 		return nil, web.Errorf(http.StatusForbidden, "warnings are only for edges with the origin's subscribers.secret_file, or if it has none, with a pull key whose name begins with edge")
 	}
+	if from, to, ok := periodOf(req.Query); ok && x.o.Alerts != nil {
+		return respond(&report{Past: x.o.Alerts.Past(from, to)})
+	}
 	return respond(x.overview())
 }
 

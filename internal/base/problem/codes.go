@@ -22,6 +22,7 @@ const (
 	AlertsUndelivered    Code = "alerts_undelivered"    // Alerts do not reach a target. Subject: ID of the target.
 	HeartbeatUndelivered Code = "heartbeat_undelivered" // The heartbeat does not reach its monitor.
 	AlertsUnsaved        Code = "alerts_unsaved"        // A restart would repeat or lose alerts.
+	PastProblemsUnsaved  Code = "past_problems_unsaved" // The origin cannot store the problems that reports show.
 	ReloadRefused        Code = "reload_refused"        // The last reload has failed, so the config files are not in force.
 	SettingsNotApplied   Code = "settings_not_applied"  // The service's settings are not in force.
 	SettingsUnsaved      Code = "settings_unsaved"      // A restart would lose the service's settings.

@@ -102,9 +102,17 @@ type ReportProblem struct {
 	From    time.Time `json:"from"`              // When it began.
 	To      time.Time `json:"to"`                // When it ended, or when it was last seen.
 	Code    string    `json:"code"`              // Its kind.
-	Subject string    `json:"subject,omitempty"` // The channel or machine that had it.
+	Kind    string    `json:"kind,omitempty"`    // What had it: channel, video or machine. It is absent if that is the whole service, or many titles.
+	Subject string    `json:"subject,omitempty"` // The name of that, or those of several machines.
 	Text    string    `json:"text"`              // What it was.
 }
+
+// The values of [ReportProblem.Kind].
+const (
+	OfChannel = "channel"
+	OfVideo   = "video"
+	OfMachine = "machine"
+)
 
 // A ReportBreakdown divides the viewers.
 type ReportBreakdown struct {

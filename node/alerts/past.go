@@ -1,0 +1,193 @@
+package alerts
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+)
+
+const (
+	// recordEvery is how often the oldest origin looks for problems while no alerts make it look more often.
+	recordEvery = 30 * time.Second
+	// saveEvery is how often the file learns that problems still last. One that begins is saved at once.
+	saveEvery = 5 * time.Minute
+	// An origin whose settled spells differ from another's tells all for three rounds of reports, at most once a minute.
+	tellAllFor, tellAllEvery = 15 * time.Second, time.Minute
+	// maxTold is how many recent spells the other reports have. Where there are more, each has some of them by chance.
+	maxTold = 24
+)
+
+// A past keeps an origin's chronicle in a file, and the same as those of the other origins.
+type past struct {
+	file  string
+	began chan struct{} // wakes what writes the file
+	saved int           // the chronicle's changes that the file has; only that uses it
+
+	mu        sync.Mutex // guards the rest
+	chronicle *chronicle
+	election  election  // of the origin that looks, with or without alerts
+	differed  time.Time // when it began to tell all spells
+	unsaved   error
+}
+
+func newPast(file string) *past {
+	p := &past{file: file, began: make(chan struct{}, 1), chronicle: newChronicle(), election: newElection()}
+	p.election.stand(true)
+	return p
+}
+
+// looks reports whether this origin has to look for problems.
+func (p *past) looks() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.election.role() != following
+}
+
+func (p *past) see(now time.Time, sightings []spell) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.chronicle.see(now, sightings) {
+		loop.Wake(p.began)
+	}
+}
+
+// A pastNote is what an origin tells the others of its chronicle.
+type pastNote struct {
+	candidate
+	Before int64   `json:"before"`           // the spells that ended before have settled
+	Sum    uint64  `json:"sum,string"`       // of those
+	Spells []spell `json:"spells,omitempty"` // some of the others, or all
+}
+
+func (p *past) tell() *pastNote {
+	now := time.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.chronicle.prune(now)
+	before, all := settledBefore(now), now.Sub(p.differed) < tellAllFor
+	told := p.chronicle.those(func(s spell) bool { return all || s.To >= before })
+	if !all && len(told) > maxTold {
+		rand.Shuffle(len(told), reflect.Swapper(told))
+		told = told[:maxTold]
+	}
+	return &pastNote{p.election.self, before, p.chronicle.sum(before), told}
+}
+
+func (p *past) hear(n *pastNote) {
+	now := time.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.election.hear(n.candidate)
+	if p.chronicle.merge(now, n.Spells) {
+		loop.Wake(p.began)
+	}
+	if p.chronicle.sum(n.Before) != n.Sum && now.Sub(p.differed) >= tellAllEvery {
+		p.differed = now
+	}
+}
+
+// A spellList is the content of [Options.PastFile], and what an edge gets from an origin.
+type spellList struct {
+	Spells []spell `json:"spells"`
+}
+
+func (p *past) load() error {
+	text, err := os.ReadFile(p.file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	var list spellList
+	if err == nil {
+		err = json.Unmarshal(text, &list)
+	}
+	if err != nil {
+		return err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.chronicle.merge(time.Now(), list.Spells)
+	return nil
+}
+
+// keepSaved writes the file until ctx is done.
+func (p *past) keepSaved(ctx context.Context) {
+	for wait := saveEvery; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-p.began:
+		case <-time.After(wait):
+		}
+		wait = saveEvery
+		if !p.save() {
+			wait = recordEvery
+		}
+	}
+}
+
+// save reports whether the file is up to date.
+func (p *past) save() bool {
+	p.mu.Lock()
+	changes := p.chronicle.changes
+	p.mu.Unlock()
+	if changes == p.saved || p.file == "" {
+		return true
+	}
+	_ = p.load() // during an upgrade the former process writes it too. New has warned if it cannot be read
+	p.mu.Lock()
+	changes = p.chronicle.changes
+	list := spellList{p.chronicle.those(func(spell) bool { return true })}
+	p.mu.Unlock()
+	err := writeJSON(p.file, list)
+	if err == nil {
+		p.saved = changes
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.unsaved = err
+	return err == nil
+}
+
+func (p *past) failure() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.unsaved
+}
+
+// Past returns what an origin knows of the problems between two times, for [JoinPasts].
+func (a *Announcer) Past(from, to time.Time) json.RawMessage {
+	a.past.mu.Lock()
+	list := spellList{a.past.chronicle.those(func(s spell) bool { return s.To >= from.Unix() && s.From < to.Unix() })}
+	a.past.mu.Unlock()
+	text, _ := json.Marshal(list) // it has only texts and numbers
+	return text
+}
+
+// JoinPasts returns each problem that some origins know of once, in the order in which they began.
+func JoinPasts(pasts ...json.RawMessage) (all []api.ReportProblem, _ error) {
+	c := newChronicle()
+	for _, text := range pasts {
+		var list spellList
+		if err := json.Unmarshal(text, &list); err != nil {
+			return nil, fmt.Errorf("read an origin's past problems: %w", err)
+		}
+		c.merge(time.Now(), list.Spells)
+	}
+	spells := c.those(func(spell) bool { return true })
+	slices.SortFunc(spells, compareSpells)
+	for _, s := range spells {
+		all = append(all, api.ReportProblem{From: time.Unix(s.From, 0), To: time.Unix(s.To, 0), Code: s.Code, Kind: s.Kind, Subject: s.Subject, Text: s.Text})
+	}
+	return all, nil
+}
