@@ -63,6 +63,8 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 
 	// BackdateSchedules gives new scheduled channels a past, so that the demo can show catch-up.
 	BackdateSchedules bool
+	// Generated gives an edge a made-up history, and has its reports say so; nil: it has only the real one.
+	Generated *Generated
 
 	// Store has what the node before has left, and takes what this one leaves to the next; nil: nothing outlives the node.
 	Store *fdstore.Store

@@ -37,9 +37,10 @@ type stage struct {
 	edges    []*node.Node
 	clients  []web.Handler // reach the edges as viewers do
 	desks    []*api.Client // the APIs of the edges, which sign tokens
-	low      bool          // the channel has parts
-	taken    []int         // usual ports that are in use
-	shift    int           // is added to the usual ports
+	past     *node.Generated
+	low      bool  // the channel has parts
+	taken    []int // usual ports that are in use
+	shift    int   // is added to the usual ports
 }
 
 const (
@@ -85,10 +86,15 @@ func build(o Options) (_ *stage, err error) {
 	if err := s.addEncoders(o); err != nil {
 		return nil, err
 	}
-	gossip := ""
+	var names []string
 	for i := range o.Edges {
+		names = append(names, fmt.Sprint("edge", i+1))
+	}
+	s.past = newPast(time.Now(), names, s.dir != "").shared()
+	gossip := ""
+	for i, name := range names {
 		ec := config.DefaultEdge()
-		ec.Name = fmt.Sprintf("edge%d", i+1)
+		ec.Name = name
 		ec.Listen, ec.Admin.Listen = s.free(8090+10*i), s.free(9190+10*i)
 		for _, x := range s.origins {
 			ec.Origins, ec.Admin.Origins = append(ec.Origins, "http://"+x.config.Listen), append(ec.Admin.Origins, "http://"+x.config.Admin.Listen)
@@ -190,7 +196,7 @@ func (s *stage) parts() (all []*part) {
 }
 
 func (s *stage) addEdge(ec *config.Edge, o Options) error {
-	n, err := node.NewEdge(node.Options[config.Edge]{Config: ec, Log: o.Log.With("node", ec.Name), Version: o.Version})
+	n, err := node.NewEdge(node.Options[config.Edge]{Config: ec, Log: o.Log.With("node", ec.Name), Version: o.Version, Generated: s.past})
 	if err != nil {
 		return err
 	}
@@ -350,6 +356,7 @@ func (s *stage) introduce(out io.Writer, duration time.Duration) error {
 	}
 	line("operate", "%s", login)
 	line("", "That link logs in once. After that, log in with %s\n", s.admin)
+	line("report", "The report on viewers in that page has two weeks of generated figures.\n")
 	if s.low {
 		line("latency", "low: segments are delivered in parts of a third of a second while they are encoded")
 	}
