@@ -70,6 +70,7 @@ func TestAnEdgeLearnsOfPastProblemsFromAnOriginThatHasRestarted(t *testing.T) {
 		}
 	}
 	origin := startOrigin(t, o, func(o *Options[config.Origin]) { o.Warnings = warnsOf("rain") })
+	time.Sleep(30 * time.Second) // it does not look before
 	eventually(t, "the origin's first look", hasRain(origin))
 	origin.stop()
 	if err := origin.wait(t); err != nil {

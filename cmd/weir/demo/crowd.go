@@ -80,13 +80,13 @@ func (c *crowd) minutes(mean float64) time.Duration {
 
 // newViewer takes networks from the ranges for documentation (RFC 5737, RFC 3849).
 func (c *crowd) newViewer() viewer {
-	v := viewer{hash: c.random.Uint64(), device: c.pick("tv", "phone", "iptv", "computer", "tablet"), form: "hls"}
+	v := viewer{hash: c.random.Uint64(), device: c.pick("tv", "phone", "iptv app", "computer", "tablet"), form: "hls"}
 	n := c.rank(10)
 	v.country = []string{"DE", "GB", "DE", "FR", "NL", "GB", "AT", "ES", "CH", "PL"}[n]
 	v.network = cmp.Or(map[int]string{0: "192.0.2.0/24", 1: "203.0.113.0/24", 3: stallingNetwork}[n], fmt.Sprintf("2001:db8:%d::/48", n))
-	v.reports = v.device != "iptv"
+	v.reports = v.device != "iptv app"
 	if !v.reports {
-		v.form = c.pick("ts", "hls")
+		v.form = c.pick("mpeg-ts", "hls")
 	} else if v.device == "tv" {
 		v.form = c.pick("hls", "dash")
 	}
