@@ -11,5 +11,7 @@ func (e *edgeNode) viewersReporter() *report.Reporter {
 		Lineup:     e.edge.AwaitLineup,
 		Programmes: e.edge.Programmes,
 		Prices:     e.cdnPrices,
+		Problems:   e.reportedProblems,
+		Generated:  e.o.Generated != nil,
 	})
 }

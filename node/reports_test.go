@@ -78,7 +78,12 @@ func TestAnEdgeLearnsOfPastProblemsFromAnOriginThatHasRestarted(t *testing.T) {
 	}
 	c := edgeConfig("http://" + startOrigin(t, o).Addrs().Viewers)
 	c.OriginKey, c.Subscribers.Secret, c.Cluster.StateDir = firstPullKey, pairKey, t.TempDir()
-	eventually(t, "the problem at the edge", hasRain(startEdge(t, c)))
+	edge := startEdge(t, c)
+	eventually(t, "the problem at the edge", hasRain(edge))
+	r, err := edge.edge.viewersReporter().Report(t.Context(), nil)
+	if err != nil || len(r.Problems) == 0 || r.Generated {
+		t.Errorf("the report is %+v: %v", r, err)
+	}
 }
 
 func TestAnotherServerHearsNothingOfReports(t *testing.T) {

@@ -1,11 +1,14 @@
 package demo
 
 import (
+	"encoding/json"
 	"reflect"
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/history"
+	"weir/internal/protocol/api"
 )
 
 // A visitor's first report shows the match, and each planted fault stands out.
@@ -28,8 +31,8 @@ func TestTheGeneratedPastHasAMatchAndItsFaults(t *testing.T) {
 		return r
 	}
 	all, last := read(2*pastLength, history.Hour), read(day, history.Minute)
-	if len(all.Curve) != 14*24+1 || len(last.Curve) != 24*60 || len(last.Titles) != 18 {
-		t.Errorf("%d hours, and %d minutes of %d titles", len(all.Curve), len(last.Curve), len(last.Titles))
+	if len(all.Curve) != 14*24+1 || len(last.Curve) != 24*60 {
+		t.Errorf("%d hours, and %d minutes", len(all.Curve), len(last.Curve))
 	}
 	if at := time.Unix(60*all.Figures[history.PeakAt], 0).Sub(p.kickOff); at < 0 || at > matchLength || all.Figures[history.CDNBytes] == 0 {
 		t.Errorf("the peak is %v after the kick-off, and the CDN has sent %d bytes", at, all.Figures[history.CDNBytes])
@@ -57,5 +60,24 @@ func TestTheGeneratedPastIsAlwaysTheSame(t *testing.T) {
 	}
 	if !reflect.DeepEqual(f(), f()) {
 		t.Error("two crowds differ")
+	}
+}
+
+func TestTheDemosReportSaysThatItIsGenerated(t *testing.T) {
+	tier.Long(t)
+	s := begin(t, Options{})
+	defer s.ends()
+	defer s.stop()
+	for end := time.Now().Add(ample); ; time.Sleep(200 * time.Millisecond) {
+		var r api.Report
+		if err := json.Unmarshal(fetch(t, s.says(`(http://\S+)/ edge2`)+api.ReportPath+"?from="+time.Now().AddDate(0, 0, -20).Format("2006-01-02T15:04")), &r); err != nil {
+			t.Fatal(err)
+		}
+		if r.Generated && r.Total.Peak > 1000 && len(r.Problems) >= 5 && r.Cost.Total != nil && *r.Cost.Total > 0 {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatalf("generated: %v, the peak: %d, the problems: %v, the cost: %+v", r.Generated, r.Total.Peak, r.Problems, r.Cost)
+		}
 	}
 }

@@ -91,6 +91,9 @@ func build(o Options) (_ *stage, err error) {
 		names = append(names, fmt.Sprint("edge", i+1))
 	}
 	s.past = newPast(time.Now(), names, s.dir != "").shared()
+	// The generated history needs its price. It is off, so nothing connects to it.
+	cdn := config.CDNProvider{Name: cdnName, Kind: "bunny", Host: "https://cdn.invalid", Key: rand.Text(), PullKey: []string{rand.Text()},
+		Use: config.CDNOff, Price: "0.01"}
 	gossip := ""
 	for i, name := range names {
 		ec := config.DefaultEdge()
@@ -115,6 +118,7 @@ func build(o Options) (_ *stage, err error) {
 		ec.Tokens.Streams = config.StreamsRefuseNewest
 		ec.Issue.Key = config.IssueKey{ID: "demo", Alg: string(token.ES256), Key: sign}
 		ec.Issue.Clients = []config.IssueClient{{Name: "demo", Secret: s.shop, Paths: viewerPaths(), TTL: tokenLife}}
+		ec.CDN.Providers = []config.CDNProvider{cdn}
 		ec.Player.Serve = true
 		ec.Brand = config.Brand{Name: "weir TV", Contact: "help@tv.example.com"}
 		ec.Drain = config.Drain{Timeout: drainTimeout}
