@@ -44,7 +44,7 @@ type role int
 
 const (
 	ignores   role = iota // it is autoscaled
-	remembers             // it has no directory, and so only the latest
+	remembers             // it has no directory, and holds the latest pages of edges that have none either
 	keepsAll
 )
 
@@ -80,7 +80,7 @@ type copier struct {
 
 // heed notes what another edge has. n may be nil.
 func (c *Census) heed(n *notice) {
-	if n == nil || c.role() == ignores {
+	if own := c.role(); n == nil || own == ignores || own == remembers && n.Role == keepsAll {
 		return
 	}
 	c.copier.mu.Lock()
@@ -253,7 +253,7 @@ func (c *Census) share(ctx context.Context, q *request, a *response) (err error)
 		a.Fetched, err = c.store.pages(ctx, q.Fetch)
 	}
 	if q.Query != nil && err == nil {
-		a.Result, err = c.store.read(ctx, q.Query.query())
+		a.Result, err = c.readFor(ctx, q.Query)
 	}
 	return err
 }

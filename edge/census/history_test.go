@@ -27,16 +27,32 @@ import (
 )
 
 func allTime() history.Query {
-	return history.Query{From: time.Date(1990, 1, 1, 0, 0, 0, 0, time.UTC), To: time.Date(2090, 1, 1, 0, 0, 0, 0, time.UTC), Step: history.Day, Counted: 10}
+	return history.Query{From: time.Date(1990, 1, 1, 0, 0, 0, 0, time.UTC), To: time.Date(2090, 1, 1, 0, 0, 0, 0, time.UTC), Step: history.Day}
 }
 
-func (f *fleet) read(edge string, q history.Query) *history.Result {
-	f.t.Helper()
-	r, err := f.edge(edge).Read(f.t.Context(), q)
-	if err != nil {
-		f.t.Fatal(err)
+// A fullResult also has the distinct viewers of each title.
+type fullResult struct {
+	*history.Result
+	Titles history.Tally
+}
+
+func readAll(t *testing.T, c *Census, q history.Query) (r fullResult) {
+	t.Helper()
+	q.Choose = func(watched history.Tally) history.Tally {
+		r.Titles = watched
+		return watched
 	}
+	whole, err := c.Read(t.Context(), q)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Result = whole
 	return r
+}
+
+func (f *fleet) read(edge string, q history.Query) fullResult {
+	f.t.Helper()
+	return readAll(f.t, f.edge(edge).Census, q)
 }
 
 // report checks the history that every edge reads: the peak, the distinct viewers, the time of the day totals within 2 %,
@@ -193,6 +209,9 @@ func TestEdgesWithoutACopyReadAnothers(t *testing.T) {
 		start := time.Date(1999, 7, 1, 22, 30, 0, 0, time.UTC)
 		page := history.Tally{}
 		page.Title(history.AllTitles).Part(history.Part{By: history.Country, Value: "a b"}).Viewers.Add(1<<60, true)
+		for i := range 400 { // whose names do not fit into one request
+			page.Title(fmt.Sprintf("%0190d", i)).Viewers.Add(uint64(i)<<40, false)
+		}
 		f.edge("e03").store.shelve(history.NewPage(history.Ref{Level: history.Minute, Start: start.Unix(), Version: 1}, page))
 		zone, err := time.LoadLocation("Europe/Berlin")
 		if err != nil {
@@ -202,12 +221,28 @@ func TestEdgesWithoutACopyReadAnothers(t *testing.T) {
 		q.From = q.From.In(zone) // in winter
 		own, _ := json.Marshal(f.read("e03", q))
 		if other, _ := json.Marshal(f.read("e02", q)); string(other) != string(own) || !strings.Contains(string(own), "1999-07-02T00:00:00+02:00") {
-			t.Errorf("it reads\n%s\nand not\n%s", other, own)
+			t.Errorf("it reads\n%.2000s\nand not\n%.2000s", other, own)
 		}
 
 		f.kill("e03")
-		f.report(30, 30, 0)
+		f.read("e02", q)
 		f.historyWarns("e02", "no edge that keeps the history")
+	})
+}
+
+func TestEdgesWithoutDirectoriesKeepTheHistoryThroughRestarts(t *testing.T) {
+	inFleet(t, nil, func(f *fleet) {
+		f.configure = func(o *Options) { o.Dir = "" }
+		f.start("e01")
+		f.start("e02")
+		for _, name := range f.names() {
+			f.watch(10, 64*time.Second, staying)
+			time.Sleep(2 * noticeTime)
+			f.kill(name)
+			f.start(name)
+		}
+		time.Sleep(2 * step)
+		f.report(10, 10, 0)
 	})
 }
 
@@ -449,10 +484,7 @@ func TestDayTotalsMigrateWholeAndOnce(t *testing.T) {
 		}
 		has := func(c *Census, want string) {
 			t.Helper()
-			r, err := c.Read(t.Context(), allTime())
-			if err != nil {
-				t.Fatal(err)
-			}
+			r := readAll(t, c, allTime())
 			var got []string
 			for _, f := range []history.Figures{r.Figures, r.Titles.Title("news").Figures, r.Titles.Title("/vod/film").Figures, r.Part(history.Part{By: history.CDN, Value: "far"}).Figures} {
 				got = append(got, fmt.Sprint(f[history.Peak], f[history.Watched], f[history.EdgeBytes], f[history.CDNBytes]))

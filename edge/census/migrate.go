@@ -54,13 +54,17 @@ func (s *store) remainder(ctx context.Context, start time.Time, pages []*page) (
 	}
 	const half = 12 * time.Hour // which is too short for the former remainder to count
 	for _, from := range []time.Time{start, start.Add(half)} {
-		known, err := s.shelf.Read(ctx, history.Query{From: from, To: from.Add(half), Step: history.Hour})
+		var known history.Tally
+		all, err := s.shelf.Read(ctx, history.Query{From: from, To: from.Add(half), Step: history.Hour, Choose: func(watched history.Tally) history.Tally {
+			known = watched
+			return nil
+		}})
 		if err != nil {
 			return nil, err
 		}
-		known.Titles[history.AllTitles] = &known.Title
+		known[history.AllTitles] = &all.Title
 		for name, title := range rest {
-			other := known.Titles.Title(name)
+			other := known.Title(name)
 			subtract(&title.Figures, &other.Figures)
 			for p, row := range title.Parts {
 				subtract(&row.Figures, &other.Part(p).Figures)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	"weir/edge/cluster"
@@ -24,10 +25,17 @@ type source struct {
 	chosen time.Time
 }
 
-// A remoteQuery has the time zone of a query, of which JSON keeps only an offset.
+// A remoteQuery is a query for another edge. Since its Choose cannot travel, it is sent first for the result and the
+// watched titles, and then for the sums of those that were chosen.
 type remoteQuery struct {
 	history.Query
-	Zone string
+	Zone   string            // of which JSON keeps only an offset
+	Chosen map[string]string // by title: the name of its sum
+}
+
+type remoteResult struct {
+	Whole  *history.Result
+	Titles history.Tally // those that were watched, or the sums of the chosen ones
 }
 
 func (r *remoteQuery) query() history.Query {
@@ -60,18 +68,77 @@ func (c *Census) Read(ctx context.Context, q history.Query) (*history.Result, er
 }
 
 func readFrom(ctx context.Context, p cluster.Peer, q history.Query) (*history.Result, error) {
-	a, err := queryWithin(ctx, readTimeout, p, &request{Query: &remoteQuery{q, q.From.Location().String()}})
-	if err == nil && a.Result == nil {
-		err = errors.New("it has sent no result")
+	ask := func(chosen map[string]string) (*remoteResult, error) {
+		a, err := queryWithin(ctx, readTimeout, p, &request{Query: &remoteQuery{q, q.From.Location().String(), chosen}})
+		if err == nil && (a.Result == nil || a.Result.Whole == nil) {
+			err = errors.New("it has sent no result")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("ask the edge %s: %w", p.Name(), err)
+		}
+		return a.Result, nil
 	}
+	r, err := ask(nil)
 	if err != nil {
-		return nil, fmt.Errorf("read the history on the edge %s: %w", p.Name(), err)
+		return nil, err
 	}
-	for i := range a.Result.Curve {
-		point := &a.Result.Curve[i]
+	for i := range r.Whole.Curve {
+		point := &r.Whole.Curve[i]
 		point.Start = point.Start.In(q.From.Location())
 	}
-	return a.Result, nil
+	if q.Choose == nil {
+		return r.Whole, nil
+	}
+	sums, batches := nameSums(q.Choose(r.Titles))
+	for _, chosen := range batches {
+		counted, err := ask(chosen)
+		if err != nil {
+			return nil, err
+		}
+		sums.Add(counted.Titles)
+	}
+	return r.Whole, nil
+}
+
+// nameSums gives each sum of some chosen titles a name, and divides the titles among as many requests as they need.
+func nameSums(chosen history.Tally) (sums history.Tally, batches []map[string]string) {
+	const mostLoad = maxLoad / 2 // beside the titles of the query
+	sums, names, load := history.Tally{}, map[*history.Title]string{}, mostLoad
+	for title, sum := range chosen {
+		if names[sum] == "" {
+			names[sum] = strconv.Itoa(len(names))
+			sums[names[sum]] = sum
+		}
+		if load >= mostLoad {
+			batches, load = append(batches, map[string]string{}), 0
+		}
+		batches[len(batches)-1][title] = names[sum]
+		load += len(title) + len(`"":"1000",`)
+	}
+	return sums, batches
+}
+
+// readFor responds to another edge's query.
+func (c *Census) readFor(ctx context.Context, remote *remoteQuery) (*remoteResult, error) {
+	q, titles := remote.query(), history.Tally{}
+	q.Choose = func(watched history.Tally) history.Tally {
+		if remote.Chosen == nil {
+			titles = watched
+		}
+		chosen := history.Tally{}
+		for title, sum := range remote.Chosen {
+			chosen[title] = titles.Title(sum)
+		}
+		return chosen
+	}
+	whole, err := c.store.read(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	if remote.Chosen != nil {
+		whole = new(history.Result)
+	}
+	return &remoteResult{whole, titles}, nil
 }
 
 // bestSource returns the edge with the best copy.

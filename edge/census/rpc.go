@@ -62,7 +62,7 @@ type response struct {
 	Days    map[int64]uint64 `json:"days,omitempty"` // their digests
 	Listed  []history.Ref    `json:"listed,omitempty"`
 	Fetched []*history.Page  `json:"fetched,omitempty"` // nil: it is gone
-	Result  *history.Result  `json:"result,omitempty"`
+	Result  *remoteResult    `json:"result,omitempty"`
 
 	Relayed []relayed `json:"relayed,omitempty"` // the edges that have responded; the reading and the snapshot are those of all
 	Twice   []int     `json:"twice,omitempty"`   // of the channels of that snapshot

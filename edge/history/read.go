@@ -21,7 +21,7 @@ type Query struct {
 	OnlyWhole bool
 	// Choose gets the figures of each title. It returns those whose distinct viewers and CDNs are wanted too, each with the
 	// sum that they are added to. It may be nil.
-	Choose func(watched Tally) Tally
+	Choose func(watched Tally) Tally `json:"-"`
 }
 
 // A Result is the sum of the pages of a time.
