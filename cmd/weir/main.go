@@ -180,6 +180,7 @@ When something is wrong:
   weir viewers --watch                            how many watch, and do their players stall?
   weir sessions list --channel /live/news         who watches?
   weir token verify --config weir.yaml TOKEN      why is a viewer refused?
+  weir report --from yesterday                    who watched, how well, and what did it cost?
   weir bench viewers URL                          do viewers stall, and are the playlists right?
   weir bench viewers news --count 2000            which limit would so many subscribers meet first?`
 
