@@ -2,8 +2,10 @@ package trial
 
 import (
 	"fmt"
+	"math"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -83,6 +85,7 @@ func openEdge(t *testing.T, s specimen) {
 	for _, want := range notes.Days {
 		query := "?from=" + want.Day + "&to=" + want.Day
 		n.until(fmt.Sprintf("the totals %+v", want), func() bool { return slices.Contains(n.days(query), want) })
+		n.until(fmt.Sprintf("a report with %+v", want), func() bool { return n.reports(want) })
 	}
 	for _, object := range cachedObjects {
 		n.serves(object, "old")
@@ -105,4 +108,13 @@ func (n *node) days(query string) []api.ViewerDay {
 	var totals api.ViewerDays
 	(&operated{node: n}).call("GET", "/viewers/days"+query, "", &totals)
 	return totals.Days
+}
+
+// reports returns whether the report of a day has the totals of a channel.
+func (n *node) reports(want api.ViewerDay) bool {
+	n.Helper()
+	var r api.Report
+	query := url.Values{"channel": {want.Channel}, "from": {want.Day}, "to": {want.Day}, "zone": {"UTC"}}
+	(&operated{node: n}).call("GET", "/viewers/report?"+query.Encode(), "", &r)
+	return r.Total.Peak == int64(want.Peak) && r.Total.EdgeBytes == want.Bytes && math.Abs(r.Total.Hours-want.Hours) < 1e-6
 }
