@@ -31,7 +31,7 @@ func newAppServer(
 	}
 	lineups := apps.NewFollower(backend, o.LineupFile, o.Log)
 	api := apps.New(apps.Options{Edge: backend, Lineups: lineups, Writer: writer, Links: o.Subscribers != nil,
-		ForeignRights: !backend.isDefault, Xtream: xtream, Refused: reply.refusals.ofLink, LoginFailed: reply.refusals.ofLogin, Registerer: o.Registerer})
+		ForeignRights: !backend.isDefault, Xtream: xtream, Refused: reply.refusals.ofRequest, LoginFailed: reply.refusals.ofLogin, Registerer: o.Registerer})
 	return &appServer{api: api, lineups: lineups, backend: backend, sharing: sharing, reply: reply}
 }
 

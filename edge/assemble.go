@@ -9,6 +9,7 @@ import (
 	"weir/edge/internal/personal"
 	"weir/edge/internal/placement"
 	"weir/edge/internal/request"
+	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
 )
 
@@ -45,7 +46,8 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 		RateOf:     func(path string) int64 { return c.live.Rates(path).Expected() },
 		Renditions: c.live, Rights: c.origins, Countries: o.Countries, Log: o.Log, Relieves: o.CDNs.Relieves,
 		Offloaded: func(req *web.Request, q access.Request) bool { return viewers.placer.Offloads(req, &q) }})
-	reply := &responder{slices: c.slices, live: c.live, patience: o.OriginTimeout, cors: s.cors, log: o.Log, refusals: newRefusalNoter(o),
+	refusals := newRefusalNoter(s, control, func() *lineup.Lineup { return viewers.apps.lineups.Load() })
+	reply := &responder{slices: c.slices, live: c.live, patience: o.OriginTimeout, cors: s.cors, log: o.Log, refusals: refusals,
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer, c.origins.Rights)}
 	objects := &sharedObjects{parser: c.parser, cache: s.cache, live: c.live, reply: reply}
 	viewers = newDispatcher(s, shared, c, control, objects, reply, routes)

@@ -3,6 +3,7 @@ package edge
 import (
 	"context"
 	"io"
+	"net/http"
 
 	"weir/internal/transport/web"
 )
@@ -26,6 +27,12 @@ func (wr *watcher) guard(ctx context.Context, req *web.Request, q *parsedRequest
 // attach guards the body of a response.
 func (g *guarded) attach(resp *web.Response) *web.Response {
 	g.Body, resp.Body, resp.Revoked = resp.Body, g, g.revoked.Done()
+	resp.Sent = g.watch
+	if part, size, ok := web.ParseContentRange(resp.Get("Content-Range")); ok && size > 0 {
+		g.watch.file.Store(&fileRange{part.First, size})
+	} else if resp.Status == http.StatusOK && !resp.Endless && g.Body != nil && g.Body.Len() > 0 {
+		g.watch.file.Store(&fileRange{0, g.Body.Len()})
+	}
 	if _, ok := g.Body.(web.Drainer); ok {
 		resp.Body = guardedDrainer{g}
 	}
@@ -38,6 +45,7 @@ func (g *guarded) View(off int64) ([]byte, web.State) {
 		return nil, web.Aborted
 	}
 	g.watch.Progress()
+	g.watch.taken.Store(off)
 	return g.Body.View(off)
 }
 
@@ -77,5 +85,7 @@ func (w guardedWriter) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	w.watch.Progress()
-	return w.to.Write(p)
+	n, err := w.to.Write(p)
+	w.watch.taken.Add(int64(n))
+	return n, err
 }

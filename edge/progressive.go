@@ -159,7 +159,7 @@ func (s *progressiveServer) send(
 ) *web.Response {
 	watch := st.guard.watch
 	progressive.AllowResuming(resp, req)
-	resp.MayPause, resp.Sent = st.mayPause, watch.Sent
+	resp.MayPause = st.mayPause
 	if request.IsRecorded(q.Path) {
 		s.access.LimitReadAhead(req, &q.Request, resp, top.Bitrate/8)
 	}

@@ -5,25 +5,63 @@ import (
 	"strings"
 	"time"
 
+	"weir/cache"
+	"weir/edge/audience"
 	"weir/edge/internal/access"
+	"weir/edge/internal/request"
 	"weir/edge/profiles"
 	"weir/edge/subscribers"
+	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
+	"weir/token"
 )
 
-// A refusalNoter adds refusals to the activity of the subscribers who have received them. The zero value notes nothing.
+// A refusalNoter adds refusals to the activity of the subscribers who have received them, and to the history. The zero
+// value notes nothing.
 type refusalNoter struct {
 	service     *profiles.Service
 	subscribers *subscribers.Copy
+
+	audience *audience.Counter
+	access   *access.Control
+	suffix   string // of the names of the route's channels
+	lineup   func() *lineup.Lineup
 }
 
-func newRefusalNoter(o *Options) refusalNoter {
-	if o.Subscribers == nil {
-		return refusalNoter{}
+func newRefusalNoter(s *routeSpec, control *access.Control, titles func() *lineup.Lineup) refusalNoter {
+	n := refusalNoter{subscribers: s.opts.Subscribers, audience: s.opts.Audience, access: control, suffix: s.suffix, lineup: titles}
+	if n.subscribers != nil {
+		n.service = s.opts.Profiles
 	}
-	return refusalNoter{o.Profiles, o.Subscribers}
+	return n
+}
+
+// ofRequest notes that a viewer may not have a path, which may begin with a link or a token.
+func (n refusalNoter) ofRequest(req *web.Request, path string, err error) {
+	n.ofLink(req, path, err)
+	reason := web.ReasonOf(err)
+	if n.audience == nil || req.Method != http.MethodGet || !keepsFromPlaying(reason) {
+		return
+	}
+	link, rest := access.CutLink(path, false)
+	_, _, rest, _, _ = token.Extract(rest, "", "", "")
+	if request.ClassOf(rest) != cache.Playlist && !beginsPlayback(rest) && !strings.HasSuffix(rest, "/") { // an app names a title so
+		return
+	}
+	r := audience.Request{Now: time.Now(), Path: rest, Suffix: n.suffix, Client: n.access.Client(req), Header: &req.Header}
+	if _, isOwn := subscriber.ParseCode(link); isOwn && n.subscribers != nil && reason != subscribers.ReasonGuessing {
+		if a := n.subscribers.Holder(link, r.Now); a != nil {
+			r.Claims, r.Subscriber, r.Rehearsal = &a.Claims, true, a.IsRehearsal()
+		}
+	}
+	n.audience.NoteRefusal(&r, reason, n.lineup().Find(rest) != nil)
+}
+
+// keepsFromPlaying reports whether a reason is about the viewer's rights or the edge's load, and not about a bad request.
+func keepsFromPlaying(reason string) bool {
+	return profile.Explain(reason) != "" || strings.HasPrefix(reason, "token_") || strings.HasPrefix(reason, "subscriber")
 }
 
 // ofLink notes the refusal of a path, if that begins with a subscriber's link.

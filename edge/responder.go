@@ -95,7 +95,7 @@ func (r *responder) Refuse(req *web.Request, class cache.Class, err error) *web.
 			"remote", req.Remote, "suppressed", before)
 	}
 	r.cors.Add(req, resp)
-	r.refusals.ofLink(req, req.Path, err)
+	r.refusals.ofRequest(req, req.Path, err)
 	r.metrics.refused.WithLabelValues(reason).Inc()
 	r.count(class, refused, resp.Status)
 	return resp

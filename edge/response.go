@@ -84,6 +84,7 @@ func (d *deliverer) answer(
 	}
 	// The field may also be that of a playlist on disk from before steering was switched off.
 	made := q.Class != cache.Segment && resp.Get(request.SteerableField) != "" && d.placer.Steer(ctx, &q.Decision, resp)
+	viewer.Steered = made
 	if q.NeedsSigning() && !d.placer.Sign(ctx, req, &q.Decision, resp, now) {
 		viewer.Kind = audience.File // the viewer is counted by their requests for segments
 	}

@@ -29,8 +29,6 @@ type watcher struct {
 
 // A watch follows a response that lasts, such as endless MPEG-TS or a video as one file.
 type watch struct {
-	Sent *atomic.Int64 // for the response's bytes; nil: they are not counted
-
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	active atomic.Bool
@@ -38,7 +36,17 @@ type watch struct {
 
 	account      *subscribers.Account // nil: the viewer is no subscriber
 	path, player string
+
+	taken atomic.Int64              // bytes of the body
+	file  atomic.Pointer[fileRange] // nil: it is no file
+
+	mu      sync.Mutex      // guards the rest
+	sent    web.ByteCounter // nil: bytes are not counted
+	counted int64
 }
+
+// A fileRange says where the body of a response begins in a file.
+type fileRange struct{ first, size int64 }
 
 // watch starts to follow the response to an admitted viewer. The caller closes it.
 func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest) *watch {
@@ -51,15 +59,19 @@ func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest
 	if progressive.IsStream(w.path) {
 		delivery = audience.Endless
 	}
-	count := func(now time.Time) *atomic.Int64 {
+	count := func(now time.Time, isEntry bool) {
 		if !wr.counter.Enabled() {
-			return nil
+			return
 		}
 		r := wr.counter.Describe(hold.Req, &hold.Q, now)
-		r.Kind, r.Delivery = audience.Segment, delivery
-		return wr.counter.Record(&r)
+		r.Kind, r.Delivery, r.Entry = audience.Segment, delivery, isEntry
+		taken := w.taken.Load()
+		if f := w.file.Load(); f != nil {
+			r.Reached = audience.ProgressOf(float64(f.first+taken) / float64(f.size))
+		}
+		w.countUpTo(taken, wr.counter.Record(&r))
 	}
-	w.Sent = count(time.Now())
+	count(time.Now(), access.StartsPlayback(req, &q.Request))
 	if wr.counter.Enabled() {
 		context.AfterFunc(w.ctx, wr.counter.Audience.BeginResponse(delivery))
 	}
@@ -76,12 +88,33 @@ func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest
 				w.limit.Store(new(hold.Q.MaxQuality))
 			}
 			if active {
-				count(now)
+				count(now, false)
 			}
+		}
+		if w.file.Load() != nil && w.active.Load() { // how far it has come in the end
+			count(time.Now(), false)
 		}
 	}()
 	return w
 }
+
+// countUpTo counts the body's bytes up to an offset, so that those of a long response count in the minute of their sending.
+// It changes to another counter, unless that is nil.
+func (w *watch) countUpTo(end int64, to web.ByteCounter) (counted int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if to != nil {
+		w.sent = to
+	}
+	if w.sent != nil && end > w.counted {
+		w.sent.Add(end - w.counted)
+		w.counted = end
+	}
+	return w.counted
+}
+
+// Add implements [web.ByteCounter] for the response, which has ended after n bytes.
+func (w *watch) Add(n int64) int64 { return w.countUpTo(n, nil) }
 
 // revoke ends a response to which the viewer has no right.
 func (wr *watcher) revoke(w *watch, why error) {

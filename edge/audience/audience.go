@@ -52,7 +52,7 @@ type Options struct {
 	Edge       string                  // its name
 	Country    func(netip.Addr) string // returns an ISO 3166-1 code or ""; nil: none is known
 	Edges      func() int              // returns how many the cluster has, with this one; nil: 1
-	MaxViewers int                     // that are remembered, at 450 to 680 bytes each; 0: 1,000,000
+	MaxViewers int                     // that are remembered, at 700 to 950 bytes each; 0: 1,000,000
 	Registerer prometheus.Registerer   // nil: metrics are kept but not registered
 
 	// HarmlessPaths returns the paths of other servers below which metrics may name any directory; nil: there are none.
@@ -74,9 +74,15 @@ type Counter struct {
 	latest    atomic.Pointer[Snapshot]
 	responses
 
-	counting  sync.Mutex // held by Count
-	addresses int        // how many the last count found; guarded by counting
-	tallies   tallies    // guarded by counting
+	entries, refusals attempts
+
+	counting  sync.Mutex         // held by Count; guards the rest
+	addresses int                // how many the last count found
+	viewers   int                // likewise
+	swept     time.Duration      // when it last looked through the attempts
+	playing   map[uint64]playing // by device
+	pauses    map[uint64]pause   // by title and device
+	tallies   *tallies
 }
 
 // With more shards their locks too would have to be read from memory; with fewer a count would hold each for longer.
@@ -85,7 +91,9 @@ const shards = 64
 type shard struct {
 	mu    sync.Mutex
 	table          // guarded by mu, with all that it holds
-	_     [16]byte // a cache line of its own
+	turns []turn   // guarded by mu
+	items []item   // of sessions that have changed their CDN; guarded by mu
+	_     [32]byte // cache lines of its own
 }
 
 // New returns a Counter without any sessions.
@@ -94,7 +102,8 @@ func New(o Options) *Counter {
 	if o.Edges == nil {
 		o.Edges = func() int { return 1 }
 	}
-	c := &Counter{opts: o, began: time.Now(), metrics: newMetrics(o.Registerer), tallies: tallies{}}
+	c := &Counter{opts: o, began: time.Now(), metrics: newMetrics(o.Registerer), playing: map[uint64]playing{}, pauses: map[uint64]pause{}}
+	c.tallies = newTallies(o.Edge, c.began)
 	c.channels = newChannels(c.metrics)
 	c.playbacks.began = c.began
 	c.latest.Store(&Snapshot{Edge: o.Edge, At: c.began})
@@ -116,6 +125,12 @@ type Request struct {
 
 	Delivery Delivery // of what the Segment stands for
 
+	Reached Progress // of a video, with the Segment
+
+	Entry   bool // players start a title with it: its multivariant playlist, its MPD, or its beginning as one response
+	Steered bool // the Entry lets the player take all segments from another edge
+
+	Rehearsal  bool  // the viewer is a test subscriber
 	Subscriber bool  // Claims are those of a subscriber
 	Created    int64 // when that was added, in Unix seconds
 
@@ -154,7 +169,7 @@ type Catalog interface {
 }
 
 // Expect may be called ahead of [Counter.Record], so that the processor reads the viewer's session from memory
-// while the caller makes the response. Between the two the caller may only change r.Kind to File.
+// while the caller makes the response. Between the two the caller may not change r.Kind to any but File, nor whose request it is.
 func (c *Counter) Expect(r *Request) {
 	r.known = true
 	r.prefix, r.rendition = split(r.Path)
@@ -165,11 +180,11 @@ func (c *Counter) Expect(r *Request) {
 	var sid uint64
 	if r.CMCD.Present() {
 		sid, r.eventful = r.CMCD.Skim()
-	} else if r.Kind != Segment {
+	} else if r.Kind != Segment && !r.Entry {
 		return
 	}
 	r.id, r.eventful = mix(xxhash.Sum64String(r.prefix), viewerOf(r, sid)), r.eventful || r.Kind == Event
-	r.needsSession = r.Kind == Segment || r.eventful || c.unsettled.of(r.id).Load() > 0
+	r.needsSession = r.Kind == Segment || r.eventful || r.CMCD.Present() && c.unsettled.of(r.id).Load() > 0
 	if !r.needsSession {
 		return
 	}
@@ -180,7 +195,7 @@ func (c *Counter) Expect(r *Request) {
 }
 
 // Record notes a request. It returns the counter to which the bytes of the response are to be added.
-func (c *Counter) Record(r *Request) *atomic.Int64 {
+func (c *Counter) Record(r *Request) web.ByteCounter {
 	if !r.known {
 		c.Expect(r)
 	}
@@ -189,8 +204,11 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 	if ch == c.channels.other && (r.Kind == Playlist || r.Kind == Segment) {
 		ch = c.channels.add(r.prefix, c.mayBeSecret(r), r.Now)
 	}
+	if r.Entry {
+		c.enter(r, ch)
+	}
 	if !r.needsSession || r.Kind != Segment && ch == c.channels.other {
-		return &ch.bytes
+		return ch.bytesOf(r.Rehearsal)
 	}
 	now := r.Now.Sub(c.began)
 	sh := &c.shards[r.id%shards]
@@ -201,26 +219,43 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 		s = c.begin(sh, ch, r)
 	}
 	if s == nil {
-		return &ch.bytes
+		return ch.bytesOf(r.Rehearsal)
 	}
-	s.channel, s.lastSeen = ch, now
+	prefetchLedger(s.ledger)
+	if s.channel != ch {
+		s.channel = ch
+		s.ledger.total.Store(ch.bytesOf(s.rehearses))
+	}
+	s.lastSeen = now
 	if now-s.last > Window && !s.player.inStall {
 		s.watches = false // it plays elsewhere, though its events may still come here
 	}
 	if r.Kind == Segment && s.offloaded {
 		s.bill(now)
 	}
+	if r.Kind == Segment && (s.reopens || !s.isPlaying(now)) {
+		c.open(sh, s, r, now)
+	}
 	isWatched := r.Kind == Segment && s.fetched(now, r)
 	if r.CDN != "" && r.Kind == Segment {
+		if former := s.cdn.meter; former != nil && former.name != r.CDN {
+			c.leaveCDN(sh, s)
+		}
 		c.offload(s, r, now)
 	} else if isWatched {
 		s.offloaded = false
 	}
 	sample := isWatched && s.sampleDue(now)
+	if sample || isWatched && s.watched < sampleInterval { // players in low latency begin with whole segments
+		s.form = max(s.form, formOf(r))
+	}
+	if r.Reached > 0 && isWatched {
+		s.ledger.reached = r.Reached
+	}
 	if r.CMCD.Present() && (sample || r.eventful || s.unsettled) {
 		c.read(s, r, now)
 	}
-	return &ch.bytes
+	return s.ledger
 }
 
 // mayBeSecret reports whether the log would hide a part of the directories that name a request's channel.
@@ -266,7 +301,7 @@ func (c *Counter) ReloadsMPD(r Request) bool {
 // begin makes a session, unless there are too many. Half of the room is kept for those who fetch segments. The
 // caller holds sh.mu.
 func (c *Counter) begin(sh *shard, ch *channel, r *Request) *session {
-	room := max(c.opts.MaxViewers/shards, 2)
+	room := c.roomForSessions()
 	if r.Kind != Segment {
 		room /= 2
 	}
@@ -276,10 +311,25 @@ func (c *Counter) begin(sh *shard, ch *channel, r *Request) *session {
 	}
 	s := session{id: r.id, channel: ch, site: siteOf(r.Client), viewer: viewerOfRequest(r, r.Now.Sub(c.began)), subscribes: r.Subscriber}
 	s.viewer.subscription = subscriptionOf(r, ch)
-	if c.opts.Country != nil {
-		copy(s.country[:], c.opts.Country(r.Client))
-	}
+	s.country, s.rehearses, s.ledger = c.countryOf(r), r.Rehearsal, &ledger{device: deviceOf(r)}
+	s.ledger.total.Store(ch.bytesOf(r.Rehearsal))
 	return sh.add(&s)
+}
+
+func (c *Counter) roomForSessions() int { return max(c.opts.MaxViewers/shards, 2) }
+
+func (c *Counter) countryOf(r *Request) (code [2]byte) {
+	if c.opts.Country != nil {
+		copy(code[:], c.opts.Country(r.Client))
+	}
+	return code
+}
+
+func countryName(code [2]byte) string {
+	if code[0] == 0 {
+		return ""
+	}
+	return string(code[:])
 }
 
 // read reads what the player reports. The caller holds the mutex of the session's shard.
@@ -314,6 +364,19 @@ func viewerOf(r *Request, sid uint64) uint64 {
 		id = mix(id, xxhash.Sum64String(r.Claims.Subject))
 	}
 	return id
+}
+
+// deviceOf identifies a viewer's device in the same way on every edge. It does not go by the session of CMCD, which is a
+// new one after each zap, nor by a subscriber's address, which may be a new one each day.
+func deviceOf(r *Request) uint64 {
+	t := r.Claims
+	switch {
+	case t == nil || t.Session != "":
+		return viewerOf(r, 0)
+	case r.Subscriber:
+		return mix(xxhash.Sum64String(t.Subject), xxhash.Sum64String(r.Header.Get("User-Agent")))
+	}
+	return mix(viewerOf(r, 0), xxhash.Sum64String(t.Subject))
 }
 
 // mix makes one hash of two.

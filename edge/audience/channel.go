@@ -24,14 +24,15 @@ const (
 
 // A channel is a live channel, a film, or another directory with playlists.
 type channel struct {
-	name   string
-	label  string // in metrics: the name, or Other if that may be a secret
-	prefix string // of its paths
-	live   bool
-	since  time.Time
-	all    *metrics
-	bytes  atomic.Int64
-	failed atomic.Int64 // when the edge last could not send something of it, as a session's time; 0: never
+	name      string
+	label     string // in metrics: the name, or Other if that may be a secret
+	prefix    string // of its paths
+	live      bool
+	since     time.Time
+	all       *metrics
+	bytes     atomic.Int64 // without those of rehearsals
+	rehearsed atomic.Int64 // their bytes
+	failed    atomic.Int64 // when the edge last could not send something of it, as a session's time; 0: never
 
 	reported atomic.Pointer[playerMetrics] // nil: no player has reported yet
 
@@ -39,12 +40,31 @@ type channel struct {
 	renditions map[string]string // guarded by mu; sessions share these strings
 
 	// Of Count.
-	metrics     channelMetrics
-	watched     time.Duration
-	counted     int64         // bytes at the last count
-	countedTime time.Duration // watched at the last count
-	active      time.Time
-	lastShift   uint8
+	metrics   channelMetrics
+	watched   time.Duration // without rehearsals
+	recently  time.Duration // watched by all since the last count
+	counted   int64         // all bytes at the last count
+	booked    int64         // of bytes, those that are in the history
+	active    time.Time
+	lastShift uint8
+}
+
+func (c *channel) bytesOf(rehearsal bool) *atomic.Int64 {
+	if rehearsal {
+		return &c.rehearsed
+	}
+	return &c.bytes
+}
+
+func (c *channel) allBytes() int64 { return c.bytes.Load() + c.rehearsed.Load() }
+
+// nameOf returns the name of the channel with a prefix.
+func nameOf(prefix string) (name string, live bool) {
+	name, live = strings.CutPrefix(prefix, "/live/")
+	if live && name != "" && name != Other && CDNOf(name) == "" {
+		return name, true
+	}
+	return max(prefix, "/"), false
 }
 
 // rendition returns the name under which a rendition is counted.
@@ -108,11 +128,7 @@ func (cs *channels) add(prefix string, secret bool, now time.Time) *channel {
 		return cs.other
 	}
 	prefix = strings.Clone(prefix)
-	name, live := strings.CutPrefix(prefix, "/live/")
-	live = live && name != "" && name != Other && CDNOf(name) == ""
-	if !live {
-		name = max(prefix, "/")
-	}
+	name, live := nameOf(prefix)
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if c, ok := cs.known.Load(prefix); ok {
@@ -143,7 +159,7 @@ func (cs *channels) all(now time.Time) []*channel {
 	list := []*channel{cs.other}
 	for prefix, value := range cs.known.Range {
 		c := value.(*channel)
-		if now.Sub(c.active) < forgetAfter || c.bytes.Load() != c.counted {
+		if now.Sub(c.active) < forgetAfter || c.allBytes() != c.counted {
 			list = append(list, c)
 			continue
 		}

@@ -17,7 +17,7 @@ func TestMetricsNameNoSecretOfAnotherServer(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	c := New(Options{Registerer: reg, HarmlessPaths: func() []string { return []string{"/site/"} }})
 	watch := func(path string, isWeir bool) {
-		header := web.NewHeader()
+		header := web.NewHeader("User-Agent", path) // a device for each
 		c.Record(&Request{Now: time.Now(), Path: path, Kind: Segment, Client: netip.MustParseAddr("192.0.2.1"),
 			Header: &header, Catalog: picturesByName{}, Foreign: !isWeir})
 	}

@@ -24,9 +24,12 @@ type viewer struct {
 	subscription
 }
 
+func agentOf(r *Request) unique.Handle[string] {
+	return unique.Make(abridge.Text(r.Header.Get("User-Agent"), maxPlayer))
+}
+
 func viewerOfRequest(r *Request, now time.Duration) *viewer {
-	player := r.Header.Get("User-Agent")
-	v := &viewer{client: limit.Of(r.Client), player: unique.Make(abridge.Text(player, maxPlayer)), began: now}
+	v := &viewer{client: limit.Of(r.Client), player: agentOf(r), began: now}
 	if c := r.Claims; c != nil {
 		v.issuer, v.subject, v.session = c.Signer(), c.Subject, c.Session
 	}

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"weir/edge/internal/request"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 )
@@ -49,7 +48,7 @@ func subscriptionOf(r *Request, ch *channel) subscription {
 	if !r.Subscriber {
 		return subscription{}
 	}
-	s := subscription{created: r.Created, title: ch.prefix, catchUp: strings.HasPrefix(r.Path, "/live/") && request.IsRecorded(r.Path)}
+	s := subscription{created: r.Created, title: ch.prefix, catchUp: isCatchUp(r.Path)}
 	if ch.name == Other || r.Suffix != "" {
 		prefix, _ := split(r.Path)
 		s.title = strings.Clone(prefix[:min(len(prefix), maxName)])

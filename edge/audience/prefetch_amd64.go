@@ -4,3 +4,8 @@ package audience
 //
 //go:noescape
 func prefetch(s *session)
+
+// prefetchLedger does the same for the counter to which a response will add its bytes.
+//
+//go:noescape
+func prefetchLedger(l *ledger)

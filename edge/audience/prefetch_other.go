@@ -3,3 +3,5 @@
 package audience
 
 func prefetch(*session) {}
+
+func prefetchLedger(*ledger) {}

@@ -11,7 +11,7 @@ import (
 const sampleInterval = 10 * time.Second
 
 // A session is one viewer of one channel. Its times are durations since the Counter began. What each request needs
-// lies in its first 64 bytes.
+// lies in its first 72 bytes.
 type session struct {
 	id        uint64 // of viewer and channel
 	channel   *channel
@@ -24,11 +24,13 @@ type session struct {
 	watches   bool          // it has fetched a segment
 	video     bool          // rendition is known to have video
 	unsettled bool          // see [player.unsettled]
-	reports   bool          // its player has sent CMCD
+	reopens   bool          // its viewer has started the title anew since its last segment
 	offloaded bool          // a CDN sends its segments
 	delivery  Delivery      // of its last segment
 	pace      pace
+	ledger    *ledger
 
+	leftAt    time.Duration // when its device last turned to another title; 0: it has not
 	billed    time.Duration // how much of watched was added to the channel's
 	rendition string        // that it watches
 	site      site
@@ -36,6 +38,9 @@ type session struct {
 	player    player
 	cdn       offload
 
+	form       form
+	reports    bool    // its player has sent CMCD
+	rehearses  bool    // the viewer is a test subscriber
 	subscribes bool    // the viewer is a subscriber
 	keepsMPD   bool    // see [Counter.ReloadsMPD]
 	country    [2]byte // zero: not known
@@ -50,11 +55,13 @@ func (s *session) isPlaying(now time.Duration) bool {
 // fetched notes a request for a segment of a rendition. It reports whether that is the rendition that the viewer
 // watches: the last one with video, if the playlists or the player say which have it.
 func (s *session) fetched(now time.Duration, r *Request) bool {
-	if s.watches && now > s.last && now-s.last <= Window {
-		s.watched += now - s.last
+	if s.isPlaying(now) && now > s.last {
+		if !s.reopens { // see [turn.pause]
+			s.watched += now - s.last
+		}
 		s.pace = s.pace.after(now - s.last)
 	}
-	s.watches, s.last, s.delivery = true, max(s.last, now), r.Delivery
+	s.watches, s.reopens, s.last, s.delivery = true, false, max(s.last, now), r.Delivery
 	hash := uint32(xxhash.Sum64String(r.rendition))
 	left := !s.video && now > s.sampleAt+sampleInterval // its own rendition has not been fetched for long
 	known := hash == s.own || hash == s.beside && !left

@@ -33,6 +33,7 @@ type Channel struct {
 	Twice   int // after [Join]: by how much the sum of the edges' own counts exceeds Viewers. It is not in the wire form
 
 	// Bytes were sent and Watched was watched since Since. An edge that has forgotten the channel begins anew.
+	// Both are without rehearsals.
 	Since   time.Time
 	Bytes   int64
 	Watched time.Duration // the time between each viewer's requests for segments
@@ -41,6 +42,8 @@ type Channel struct {
 	// pick the same viewers, samples show how many viewers are counted by more than one.
 	Samples []Sample
 	Shift   uint8
+
+	rehearsals []uint16 // the Groups of test subscribers; not in the wire form
 }
 
 // A Group is the viewers of a channel who watch one rendition in one country.

@@ -78,7 +78,7 @@ func (m *meter) read(c *collection) (*reading, *audience.Snapshot, error) {
 	}
 	s := m.last
 	if !c.Settle {
-		s = m.own.Snapshot() // under the mutex, so that no reading is of an earlier snapshot than the last
+		s = m.own.Snapshot().WithoutRehearsals() // under the mutex, so that no reading is of an earlier snapshot than the last
 	}
 	r := &reading{From: m.last.At.UnixNano(), Usage: sent.usage, Minutes: sent.minutes, Tallied: c.Room > 0}
 	if c.Got >= sent.round {

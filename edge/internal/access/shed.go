@@ -98,7 +98,7 @@ func (a *Control) priorityOf(req *web.Request, q *Request, recorded bool) overlo
 		return overload.Playing
 	case recorded && !a.Continues(req, q):
 		return overload.Rewinding
-	case !recorded && (startsPlayback(req, q) || q.Class == cache.Playlist && !a.seen(a.sessions, q)):
+	case !recorded && (StartsPlayback(req, q) || q.Class == cache.Playlist && !a.seen(a.sessions, q)):
 		return overload.Joining
 	case q.Class == cache.Segment || q.Class == cache.Init:
 		return overload.Live
@@ -118,16 +118,16 @@ func (a *Control) Continues(req *web.Request, q *Request) bool {
 	if req.Position != "" {
 		return true
 	}
-	if a.replays == nil || startsPlayback(req, q) {
+	if a.replays == nil || StartsPlayback(req, q) {
 		return false
 	}
 	// A live playlist can end, or share its segments with one of catch-up.
 	return a.seen(a.replays, q) || !request.IsRecorded(q.Path) && a.seen(a.sessions, q)
 }
 
-// startsPlayback reports whether a request is one that a player makes only when it starts. That is a new viewer even if
+// StartsPlayback reports whether a request is one that a player makes only when it starts. That is a new viewer even if
 // another one has the same token or address.
-func startsPlayback(req *web.Request, q *Request) bool {
+func StartsPlayback(req *web.Request, q *Request) bool {
 	if q.Class == cache.Playlist {
 		rest := q.Path[len(channelOf(q.Path)):]
 		return strings.HasPrefix(q.Path, "/vod/") && (strings.HasPrefix(rest, "/index.") || rest == "/"+progressive.Playlist)

@@ -34,7 +34,7 @@ func (a *Control) mayMove(req *web.Request, q *Request) bool {
 	if a.WouldRefuse(req, q) {
 		return true
 	}
-	if !startsPlayback(req, q) && !a.IsEntry(q) {
+	if !StartsPlayback(req, q) && !a.IsEntry(q) {
 		return false
 	}
 	reloads := a.IsRepeated(req, q) && a.isRunning(req, q)
@@ -68,13 +68,16 @@ func (a *Control) deviceOf(req *web.Request, q *Request) limit.Sighting {
 
 // IsRepeated reports whether players make a request again while they play.
 func (a *Control) IsRepeated(req *web.Request, q *Request) bool {
-	return !startsPlayback(req, q) && (request.IsMPD(q.Path) || !a.IsEntry(q))
+	return !StartsPlayback(req, q) && (request.IsMPD(q.Path) || !a.IsEntry(q))
 }
 
 // IsEntry reports whether a request is for the multivariant playlist or the MPD of a title.
 func (a *Control) IsEntry(q *Request) bool {
-	return q.Class == cache.Playlist && isEntry(q.Path[len(channelOf(q.Path)):]) && (request.IsMPD(q.Path) || !a.opts.IsMedia(q.Key))
+	return q.Class == cache.Playlist && IsAtTop(q.Path) && (request.IsMPD(q.Path) || !a.opts.IsMedia(q.Key))
 }
+
+// IsAtTop reports whether a path is in the directory of its title, or in that of a span of it.
+func IsAtTop(path string) bool { return isEntry(path[len(channelOf(path)):]) }
 
 // isRunning reports whether this device plays the title here. Its session alone does not tell, since many may share a link.
 func (a *Control) isRunning(req *web.Request, q *Request) bool {

@@ -4,7 +4,6 @@ package counting
 import (
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"weir/cache"
@@ -38,7 +37,7 @@ type CDN struct {
 func (c *Counter) Enabled() bool { return c.Audience != nil }
 
 // Record counts a request, and returns the counter for the bytes of its response.
-func (c *Counter) Record(r *audience.Request) *atomic.Int64 { return c.Audience.Record(r) }
+func (c *Counter) Record(r *audience.Request) web.ByteCounter { return c.Audience.Record(r) }
 
 // Expect fills r in, and announces it to the audience.
 func (c *Counter) Expect(r *audience.Request, req *web.Request, q *access.Request, via CDN, now time.Time) {
@@ -53,7 +52,13 @@ func (c *Counter) Expect(r *audience.Request, req *web.Request, q *access.Reques
 	case q.Class == cache.Playlist:
 		r.Kind = audience.Playlist
 	}
+	r.Entry = r.Kind != audience.File && q.Class == cache.Playlist && c.isEntry(q, r.Foreign)
 	c.Audience.Expect(r)
+}
+
+// isEntry reports whether a playlist is one with which players start a title, as far as the edge knows.
+func (c *Counter) isEntry(q *access.Request, foreign bool) bool {
+	return request.IsMPD(q.Path) || !foreign && access.IsAtTop(q.Path) && !c.Live.Media(&q.Target)
 }
 
 // Session is [audience.Counter.Session]. Where viewers are not counted, none is playing.
@@ -82,13 +87,27 @@ func (c *Counter) viewerOf(req *web.Request, q *access.Request) audience.Request
 // Count tells the audience of a response, and a player that sends CMCD of the edge's load.
 func (c *Counter) Count(r *audience.Request, resp *web.Response) {
 	if resp.Status >= http.StatusMultipleChoices && resp.Status != request.StatusDelegated {
-		r.Kind = audience.File
+		r.Kind, r.Entry = audience.File, r.Entry && resp.Status == http.StatusNotModified
+	}
+	if r.Kind == audience.Segment && strings.HasPrefix(r.Path, "/vod/") {
+		r.Reached = c.progressOf(r.Path, resp)
 	}
 	c.NoteFailure(r.Path, resp)
 	resp.Sent = c.Record(r)
 	if r.CMCD.Present() {
 		c.CMSD.add(resp, c.Shedder.Level.Load() > 0)
 	}
+}
+
+// progressOf returns how far into its video the response for a segment reaches.
+func (c *Counter) progressOf(path string, resp *web.Response) audience.Progress {
+	from, to := c.Live.Place(path)
+	if resp.Status == http.StatusPartialContent { // a file may hold many segments
+		if part, size, ok := web.ParseContentRange(resp.Get("Content-Range")); ok && size > 0 {
+			to = from + (to-from)*float64(part.Last+1)/float64(size)
+		}
+	}
+	return audience.ProgressOf(to)
 }
 
 // NoteFailure tells the audience of a response that upstream is to blame for.
@@ -123,11 +142,12 @@ func (c *Counter) Describe(req *web.Request, q *access.Request, now time.Time) a
 		_, _, path, _, _ = token.Extract(path, "", "", "")
 	}
 	var created int64
+	var rehearsal bool
 	if a := q.Grant.Account; a != nil {
-		created = a.Created
+		created, rehearsal = a.Created, a.IsRehearsal()
 	}
 	return audience.Request{Now: now, Path: path, Suffix: c.Suffix, Claims: q.Grant.Claims, Client: q.Grant.Client(),
-		Header: &req.Header, Catalog: c.Live, Foreign: !c.IsWeir(), Subscriber: q.Grant.Account != nil, Created: created}
+		Header: &req.Header, Catalog: c.Live, Foreign: !c.IsWeir(), Subscriber: q.Grant.Account != nil, Created: created, Rehearsal: rehearsal}
 }
 
 // CMSD has this edge's member of CMSD-Dynamic (CTA-5006).

@@ -174,6 +174,14 @@ func (a *Playlists) Rate(path string) (bytesPerSecond int64) {
 	return a.schedule.Rate(path)
 }
 
+// Place is [schedule.Book.Place].
+func (a *Playlists) Place(path string) (from, to float64) {
+	if a == nil {
+		return 0, 0
+	}
+	return a.schedule.Place(path)
+}
+
 // Media reports whether q is a media playlist that was read.
 func (a *Playlists) Media(q *request.Target) bool {
 	return a != nil && a.schedule.Media(a.rendition(q.Key))

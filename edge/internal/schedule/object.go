@@ -17,6 +17,8 @@ type object struct {
 	gap     bool          // playlists have only ever listed it as a gap
 	shared  bool          // several segments are parts of it
 
+	from, to uint16 // where it lies in a finished playlist, whose length is wholeLength; both 0: in none
+
 	expires   time.Time // when it is not needed any more; zero: it is listed
 	heapIndex int       // index in Book.expiring; -1: none
 }
@@ -43,6 +45,34 @@ func (b *Book) refer(r *rendition, key string, dur time.Duration, now time.Time)
 	}
 	o.dur = max(o.dur, dur)
 	return o
+}
+
+const wholeLength = 10_000
+
+// place tells the objects of a finished playlist where they lie in it.
+func (r *rendition) place() {
+	var at time.Duration
+	var before *object
+	share := func() uint16 { return uint16(float64(at) / float64(max(r.total, 1)) * wholeLength) }
+	for _, e := range r.entries {
+		if e.obj != nil && e.obj != before {
+			e.obj.from = share()
+		}
+		at, before = at+e.dur, e.obj
+		if e.obj != nil {
+			e.obj.to = share()
+		}
+	}
+}
+
+// Place returns where an object begins and ends, as shares of the finished playlist that lists it; zeros: none does.
+func (b *Book) Place(key string) (from, to float64) {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	if o := b.objects[key]; o != nil {
+		return float64(o.from) / wholeLength, float64(o.to) / wholeLength
+	}
+	return 0, 0
 }
 
 // release removes one reference to o. With the last one it begins to expire: "the server SHOULD NOT

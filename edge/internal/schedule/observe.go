@@ -266,6 +266,9 @@ func (b *Book) list(r *rendition, v *Version, rep *Report) {
 			}
 		}
 	}
+	if l.End && !r.iframesOnly {
+		r.place()
+	}
 	// Objects that are not listed any more.
 	for i := range was {
 		n := first + uint64(i)

@@ -37,3 +37,24 @@ func FuzzDevice(f *testing.F) {
 		}
 	})
 }
+
+func TestADeviceIsOfOneKind(t *testing.T) {
+	for agent, want := range map[string]Kind{
+		"":                                     "",
+		"curl/8.5.0":                           Other,
+		"ExoPlayerLib/2.19 (Linux;Android 13)": Other,
+		"TiviMate/5.1 (Linux; Android 11)":     IPTVApp,
+		"Kodi/21.0 (Windows NT 10.0.19045; Win64; x64) App_Bitness/64":                            IPTVApp,
+		"Dalvik/2.1.0 (Linux; U; Android 9; AFTMM Build/PS7233)":                                  TV,
+		"Mozilla/5.0 (SMART-TV; Linux; Tizen 6.0) AppleWebKit/537.36 TV Safari/537.36":            TV,
+		"AppleCoreMedia/1.0.0.22J357 (Apple TV; U; CPU OS 18_0 like Mac OS X; en_us)":             TV,
+		"Mozilla/5.0 (iPad; CPU OS 18_0 like Mac OS X) Version/18.0 Mobile/15E148 Safari/604.1":   Tablet,
+		"Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 Chrome/130.0 Safari/537.36":        Tablet,
+		"Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 Chrome/130.0 Mobile Safari/537.36": Phone,
+		"Mozilla/5.0 (X11; Linux x86_64; rv:130.0) Gecko/20100101 Firefox/130.0":                  Computer,
+	} {
+		if got := KindOf(agent); got != want {
+			t.Errorf("%q: %q, want %q", agent, got, want)
+		}
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"iter"
 	"net/http"
 	"sync"
-	"sync/atomic"
 )
 
 // A Response is an HTTP response.
@@ -40,7 +39,7 @@ type Response struct {
 	Revoked <-chan struct{}
 
 	// Sent gets the bytes of the body added that have gone out, when the response has ended. nil: nobody counts.
-	Sent *atomic.Int64
+	Sent ByteCounter
 
 	answer *answer // that it is a part of; nil: none
 }
@@ -150,3 +149,8 @@ func HasBody(method string, status int) bool {
 // IsInterim reports whether a response of this status goes ahead of the final one and is passed on: any
 // 1xx but those of one connection, 100 and 101 (RFC 9110 section 15.2).
 func IsInterim(status int) bool { return status > 101 && status < 200 }
+
+// A ByteCounter adds up bytes, as an atomic.Int64 does. Any goroutine may call it.
+type ByteCounter interface {
+	Add(n int64) (sum int64)
+}

@@ -43,9 +43,9 @@ type Record struct {
 	Status int   // 0: none was sent
 	Bytes  int64 // of the answer's body
 	Reason string
-	Err    error         // why it was cut, nil if it was not
-	sent   *atomic.Int64 // of the response; nil: none
-	flying bool          // it is counted among those under way
+	Err    error           // why it was cut, nil if it was not
+	sent   web.ByteCounter // of the response; nil: none
+	flying bool            // it is counted among those under way
 }
 
 // Begin opens the record of an exchange that begins now.
