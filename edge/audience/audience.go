@@ -2,7 +2,7 @@
 //
 // It promises that a request of a viewer who plays steadily costs one lookup; that memory and
 // metric series are bounded whatever clients send; and that neither metrics nor a [Snapshot] have an address, a
-// token or a session's name.
+// token or a session's name. The same holds for the tallies of the history: see [Counter.TakeHistory].
 //
 // # What is counted of CMCD
 //

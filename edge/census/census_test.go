@@ -228,7 +228,7 @@ func TestTheHistoryHasTheLastHour(t *testing.T) {
 			}
 		}
 		is("e01", "", "00:00:00 ")
-		f.fetch("e02", "sport", 1)
+		f.fetch("e02", "sport", 9)
 		f.watch(4, 20*time.Second, staying)
 		time.Sleep(40 * time.Second)
 		is("e02", "", "00:00:10 5 5 5 4 4 0 ")

@@ -100,7 +100,7 @@ func (f *fleet) start(name string) {
 	if f.disks[name] == nil {
 		f.disks[name] = disktest.NewFake()
 	}
-	e := &testEdge{counter: audience.New(audience.Options{Edge: name}), diskDone: make(chan struct{})}
+	e := &testEdge{counter: audience.New(audience.Options{Edge: name, Country: countryOf}), diskDone: make(chan struct{})}
 	o := Options{Edge: name, Own: e.counter, Dir: dir, FS: f.disks[name].FS(), Log: slog.New(slog.DiscardHandler),
 		Peers: func() (peers []cluster.Peer) {
 			f.mu.Lock()
