@@ -197,7 +197,13 @@ func (d *draft) addProblems(ctx context.Context) {
 	}
 }
 
-// concerns reports whether a problem may have touched the report's viewers. That of another channel has not.
+// concerns reports whether a problem may have touched the report's viewers. That of another title has not.
 func (d *draft) concerns(p api.ReportProblem) bool {
-	return d.title == "" || p.Subject == d.title || d.titles.Find(dirOf(p.Subject)) == nil
+	switch p.Kind {
+	case api.OfChannel:
+		return d.title == "" || d.title == p.Subject
+	case api.OfVideo:
+		return d.title == "" || d.title == "/vod/"+p.Subject
+	}
+	return true
 }
