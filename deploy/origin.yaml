@@ -715,8 +715,9 @@ subscribers:
 
 # Subscribers' playbacks and refusals, for when they call. See docs/support.md. (all live)
 activity:
-  # Keep them for two weeks. Turn it off if you may not store what customers watch:
-  # that also erases what is stored. Give all origins the same.
+  # Keep them for two weeks, and the time of each subscriber's last playback for good.
+  # Turn it off if you may not store what customers watch: that also erases what is
+  # stored. Give all origins the same.
   keep: true
 
 # Channels and videos that are limited to countries, or free to all. An entry wins over

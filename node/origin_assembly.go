@@ -151,7 +151,7 @@ func (b *originNode) openAccess(cfg *config.Origin, later *lateParts) (err error
 	b.admin.accounts = openOperators(b.env, b.records, b.withdrawInvitationsOf)
 	b.countries = &countrySupport{edge: later.edge}
 	b.subscribers = openSubscribers(b.env, cfg, b.records, b.countries, &later.catalog)
-	b.profiles, err = openProfiles(b.env, cfg, b.records, b.subscribers.Owners, b.subscribers.SelfService)
+	b.profiles, err = openProfiles(b.env, cfg, b.records, b.subscribers)
 	if err != nil {
 		return err
 	}

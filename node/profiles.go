@@ -25,16 +25,20 @@ func tableFile(cfg *config.Origin, name string) string {
 	return ""
 }
 
+// hasProfiles reports whether an origin has a store of profiles.
+func hasProfiles(cfg *config.Origin, r *recordStore) bool {
+	return cfg.Subscribers.Secret != "" && (tableFile(cfg, records.ProfilesFile) != "" || r.database != nil)
+}
+
 // openProfiles makes the store of viewers' profiles. It returns nil if the origin cannot have subscribers.
-func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore,
-	owners *subscribers.Owners, own *subscribers.SelfService) (*profiles.Server, error) {
-	file := tableFile(cfg, records.ProfilesFile)
-	if cfg.Subscribers.Secret == "" || file == "" && r.database == nil {
+func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore, registry *subscribers.Registry) (*profiles.Server, error) {
+	if !hasProfiles(cfg, r) {
 		return nil, nil
 	}
-	o := profiles.Options{Subscribers: owners, ChangeLogin: own.ChangeLogin, Peer: r.peerWithSameRecords, Log: env.log, Registerer: env.registry,
-		Activity: profiles.ActivityOptions{Keeps: func() bool { return env.config().Activity.Keep }}}
-	if file != "" {
+	o := profiles.Options{Subscribers: registry.Owners, ChangeLogin: registry.SelfService.ChangeLogin, Peer: r.peerWithSameRecords,
+		Log: env.log, Registerer: env.registry,
+		Activity: profiles.ActivityOptions{Keeps: func() bool { return env.config().Activity.Keep }, Listing: registry.Playbacks}}
+	if file := tableFile(cfg, records.ProfilesFile); file != "" {
 		o.File = records.NewTableFile(file)
 		env.life.onStopBounded("file of profiles", o.File.Close)
 		env.life.background("copies of the profiles", func(ctx context.Context) error { return o.File.ServeCopies(ctx, env.log) })

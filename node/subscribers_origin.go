@@ -14,6 +14,7 @@ import (
 // openSubscribers makes the API about subscribers, and their feed, which [delivery] puts behind the access check.
 func openSubscribers(env *originEnv, cfg *config.Origin, r *recordStore, countries *countrySupport,
 	served *late[catalog.Catalog]) *subscribers.Registry {
+	hasStore := hasProfiles(cfg, r)
 	registry := subscribers.New(subscribers.Options{
 		Records:         r.store,
 		Volatile:        r.volatile,
@@ -24,6 +25,7 @@ func openSubscribers(env *originEnv, cfg *config.Origin, r *recordStore, countri
 		Choices:         func() []api.PackageChoice { return packageChoices(served.get()) },
 		Events:          func() []subscribers.Event { return eventsOf(served.get()) },
 		UndoFor:         func() time.Duration { return env.config().Backups.Keep },
+		KeepsPlaybacks:  func() bool { return hasStore && env.config().Activity.Keep },
 		NoCatalog:       !cfg.Catalog.Serve,
 		CountryWarnings: countries.edgeWarnings,
 		CheckMemory:     checkMemory,

@@ -84,6 +84,9 @@ func printSubscriber(ctx context.Context, e env, client *api.Client, s api.Subsc
 			t.line(more[0], more[1])
 		}
 	}
+	if !s.LastPlayback.IsZero() {
+		t.line("last playback", at(s.LastPlayback, time.Now()))
+	}
 	if !s.ChangedPassword.IsZero() {
 		t.line("changed password", at(s.ChangedPassword, time.Now()))
 	}
@@ -392,6 +395,7 @@ type subscriberListCmd struct {
 	State      string   `placeholder:"STATE" help:"Only those that are active, expired or suspended."`
 	Package    string   `placeholder:"NAME" help:"Only those that have this package, or a running pass for it."`
 	Expires    string   `placeholder:"never" help:"Only those whose subscription has no end."`
+	Idle       *string  `placeholder:"DURATION" help:"Only active ones who have played nothing for so long, such as 30d."`
 	ExternalID string   `name:"external-id" placeholder:"ID" help:"Only the one with this ID."`
 	After      string   `placeholder:"NAME" help:"Start after this name."`
 	Limit      int      `default:"100" help:"How many to list, up to 10000."`
@@ -405,17 +409,22 @@ func (c *subscriberListCmd) Run(ctx context.Context, e env) error {
 	if c.Expires != "" {
 		query.Set("expires", c.Expires)
 	}
+	if c.Idle != nil {
+		query.Set("idle", *c.Idle)
+	}
 	if c.ExternalID != "" {
 		query.Set("external_id", c.ExternalID)
 	}
 	return callAPI(&c.operatorFlags, e, func(client *api.Client) (api.Subscribers, error) { return client.Subscribers(ctx, query) }, func(a api.Subscribers) error {
+		printWarnings(e, a.Warnings)
 		if len(a.Subscribers) == 0 {
 			_, err := fmt.Fprintln(e.out, "No subscribers.")
 			return err
 		}
-		t := newTable("NAME", "STATE", "EXPIRES", "PACKAGES", "STREAMS", "EXTERNAL ID")
+		t := newTable("NAME", "STATE", "EXPIRES", "PACKAGES", "STREAMS", "EXTERNAL ID", "LAST PLAYBACK")
 		for _, s := range a.Subscribers {
-			t.line(s.Name, s.State, expiryOf(s), cmp.Or(strings.Join(heldPackages(s), ","), "-"), streamsOf(s), dash(s.ExternalID))
+			t.line(s.Name, s.State, expiryOf(s), cmp.Or(strings.Join(heldPackages(s), ","), "-"), streamsOf(s), dash(s.ExternalID),
+				at(s.LastPlayback, time.Now()))
 		}
 		err := t.print(e.out)
 		if a.Next != "" {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/format/duration"
 	"weir/internal/protocol/api"
 	"weir/origin/subscribers"
 )
@@ -63,7 +64,7 @@ func createdOrOK(response any, created bool, err error) (int, any, error) {
 func (a subscriberAPI) list(r *http.Request) (int, any, error) {
 	p, err := pagingOf(r)
 	if err == nil {
-		err = onlyParameters(r, "q", "offset", "limit", "after", "external_id", "state", "package", "expires")
+		err = onlyParameters(r, "q", "offset", "limit", "after", "external_id", "state", "package", "expires", "idle")
 	}
 	if err != nil {
 		return 0, nil, err
@@ -73,6 +74,12 @@ func (a subscriberAPI) list(r *http.Request) (int, any, error) {
 		After: q.Get("after"), Offset: p.offset, Limit: usualSubscribers}
 	if q.Has("limit") {
 		query.Limit = min(p.limit, maxSubscribers)
+	}
+	if q.Has("idle") { // an empty one, as from a variable that a script has not set, would select all
+		query.Idle, err = duration.Parse(q.Get("idle"))
+		if err != nil || query.Idle <= 0 {
+			return 0, nil, api.Invalid("idle", "must be a duration above 0, such as 30d")
+		}
 	}
 	if q.Has("external_id") {
 		query.ExternalID = new(q.Get("external_id"))

@@ -94,7 +94,7 @@ func settingGroups() []settingGroup {
 			{"profiles.serve", edge, "Subscribers' profiles", "Subscribers have profiles, which follow them from one device to the next.", ""},
 			{"profiles.history", edge, "Playback history", "The app remembers what viewers have watched, and where they stopped.", ""},
 			{"profiles.self_service", edge, "Self-service", "Subscribers can change their password, and log their other devices out.", ""},
-			{"activity.keep", origin, "Playbacks and refusals", "A subscriber's view shows what they played and were refused in the last two weeks.", "Turning it off erases those of all subscribers for good."},
+			{"activity.keep", origin, "Playbacks and refusals", "A subscriber's view shows what they played and were refused in the last two weeks, and the list has their last playback.", "Turning it off erases those of all subscribers for good."},
 		}},
 		{"IPTV apps", []setting{
 			{"xtream.serve", edge, "Xtream Codes API", "Subscribers can log in to apps with their name and password.", ""},

@@ -117,6 +117,12 @@ func (p *restoreRun) restoreSubscribers(ctx context.Context, restorer *subscribe
 		p.out.Kept += kept
 		p.noteExtent(api.RestoredItem{Kind: subscriberKind, Action: api.RestoreKeeps})
 	}
+	if !withProfiles {
+		return nil
+	}
+	if err := p.Profiles.RestoreLastPlaybacks(ctx, p.from.profiles); err != nil {
+		return fmt.Errorf("subscribers' last playbacks: %w", err)
+	}
 	return nil
 }
 

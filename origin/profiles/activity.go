@@ -34,6 +34,7 @@ var errQueue = errors.New("it is still storing the playbacks and refusals of oth
 type activityStore struct {
 	file        *records.TableFile
 	table       records.Table // the file, or else a database
+	last        *lastStore
 	subscribers Subscribers
 	keeps       func() bool
 	merged      prometheus.Counter
@@ -46,12 +47,12 @@ type activityStore struct {
 }
 
 // newActivityStore returns nil if the options have no table for one.
-func newActivityStore(o *Options, merged prometheus.Counter) *activityStore {
+func newActivityStore(o *Options, last *lastStore, merged prometheus.Counter) *activityStore {
 	if o.Activity.File == nil && o.Activity.Database == nil {
 		return nil
 	}
 	s := &activityStore{file: o.Activity.File, table: o.Activity.Database, subscribers: o.Subscribers, keeps: o.Activity.Keeps,
-		merged: merged, log: o.Log, turn: make(chan struct{}, 1)}
+		last: last, merged: merged, log: o.Log, turn: make(chan struct{}, 1)}
 	s.moving.Store(s.table != nil && s.file != nil)
 	if s.table == nil {
 		s.table = s.file
@@ -115,6 +116,11 @@ func (s *activityStore) take(ctx context.Context, notes []profile.Note) (profile
 	if err := s.merge(ctx, pending); err != nil {
 		return "", err
 	}
+	lastPlaybacks := profile.LastPlaybacks{}
+	for owner, events := range pending {
+		lastPlaybacks.Raise(owner, events.LastPlayback())
+	}
+	s.last.note(lastPlaybacks)
 	s.merged.Add(float64(len(pending)))
 	return profile.Kept, nil
 }
@@ -154,20 +160,23 @@ func (s *activityStore) merge(ctx context.Context, pending map[subscriber.ID]pro
 	})
 }
 
-// expire erases what is no longer kept from the rows of some subscribers.
+// expire erases what is no longer kept from the rows of some subscribers. It first notes their last playbacks, which are
+// missing after a crash, and where an origin of the last release has stored the row.
 func (s *activityStore) expire(ctx context.Context, owners []subscriber.ID) error {
 	values, err := s.table.Get(ctx, activityKeys(owners...))
 	if err != nil {
 		return err
 	}
-	outdated := map[subscriber.ID]profile.Activity{}
+	lastPlaybacks, outdated := profile.LastPlaybacks{}, map[subscriber.ID]profile.Activity{}
 	now, keeps := time.Now(), s.keeps()
 	for i, value := range values {
 		all := s.unpack(value)
+		lastPlaybacks.Raise(owners[i], all.LastPlayback())
 		if value != nil && (!keeps || len(all) == 0 || len(all.Recent(now)) < len(all)) {
 			outdated[owners[i]] = nil
 		}
 	}
+	s.last.note(lastPlaybacks)
 	for err = errQueue; errors.Is(err, errQueue); { // a failed sweep would begin anew
 		err = s.merge(ctx, outdated)
 	}

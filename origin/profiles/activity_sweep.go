@@ -2,6 +2,7 @@ package profiles
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -70,7 +71,7 @@ func (s *activitySweeper) sweepAll(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return s.store.last.sweep(ctx)
 }
 
 func (s *activitySweeper) removeGone(ctx context.Context, owners []subscriber.ID) error {
@@ -79,5 +80,5 @@ func (s *activitySweeper) removeGone(ctx context.Context, owners []subscriber.ID
 	if err != nil {
 		return err
 	}
-	return removeRows(ctx, s.store.table, activityKeys(gone...))
+	return errors.Join(removeRows(ctx, s.store.table, activityKeys(gone...)), s.store.last.remove(ctx, gone))
 }

@@ -2,6 +2,7 @@ package profiles
 
 import (
 	"context"
+	"errors"
 
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"
@@ -15,7 +16,7 @@ func (s *Server) moveFile(ctx context.Context) error {
 	}
 	for rows, err := range records.Pages(ctx, s.o.File, false) {
 		if err == nil {
-			err = s.take(ctx, changesOf(rows))
+			err = errors.Join(s.take(ctx, changesOf(rows)), s.last.take(ctx, lastRowsOf(rows)))
 		}
 		if err != nil {
 			return err

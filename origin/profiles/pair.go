@@ -2,6 +2,7 @@ package profiles
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"weir/internal/protocol/profile"
@@ -27,7 +28,7 @@ func (s *Server) PeerHandler() web.Handler {
 // pageAfter returns the changes that follow a cursor, and names this origin if they are the last.
 func (s *Server) pageAfter(ctx context.Context, cursor string) (profile.Reply, error) {
 	rows, next, err := s.o.File.Scan(ctx, cursor, false)
-	page := profile.Reply{Changes: changesOf(rows), Cursor: next}
+	page := profile.Reply{Changes: changesOf(rows), LastPlaybacks: lastRowsOf(rows), Cursor: next}
 	if err == nil && len(rows) > 0 {
 		rows, _, err = s.o.File.Scan(ctx, next, true)
 	}
@@ -53,7 +54,9 @@ func (s *Server) pullAll(ctx context.Context, pullPage func(context.Context, web
 }
 
 func (s *Server) pullPage(ctx context.Context, peer web.Handler) (more bool, err error) {
-	return s.pullInto(ctx, s.o.File, peer, profile.Pull, func(ctx context.Context, page profile.Reply) error { return s.take(ctx, page.Changes) })
+	return s.pullInto(ctx, s.o.File, peer, profile.Pull, func(ctx context.Context, page profile.Reply) error {
+		return errors.Join(s.take(ctx, page.Changes), s.last.take(ctx, page.LastPlaybacks))
+	})
 }
 
 // pullInto has take store the peer's page that follows the cursor in a file.

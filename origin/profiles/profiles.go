@@ -1,5 +1,5 @@
 // Package profiles stores viewers' profiles for edges, in a file that a pair mirrors or in a fleet's database. Beside
-// them it keeps each subscriber's playbacks and refusals for two weeks.
+// them it keeps each subscriber's playbacks and refusals for two weeks, and their last playback for good.
 //
 // It promises that a batch is durable when it is acknowledged, that an attempt at a PIN is stored before it is answered,
 // that a subscriber's profiles are deleted with them, and that it holds no profile in memory.
@@ -64,6 +64,7 @@ type ActivityOptions struct {
 	File     *records.TableFile // required in a pair; with a Database, its content is moved there
 	Database records.Table
 	Keeps    func() bool // required with a table; false erases all
+	Listing  Listing     // needs a table; nil: no last playbacks are kept
 }
 
 // A Server responds to the calls of edges. It is safe for concurrent use.
@@ -71,6 +72,7 @@ type Server struct {
 	o        Options
 	store    *store
 	activity *activityStore // nil: there is no table for it
+	last     *lastStore     // nil: none are kept
 	logins   *profile.Logins
 	metrics  metrics
 	calls    atomic.Int64
@@ -97,7 +99,8 @@ func New(o Options) *Server {
 	if o.Database == nil {
 		s.store.table = o.File
 	}
-	s.activity = newActivityStore(&o, s.metrics.notes)
+	s.last = newLastStore(&o, s.store.table)
+	s.activity = newActivityStore(&o, s.last, s.metrics.notes)
 	s.moving.Store(o.Database != nil && o.File != nil)
 	return s
 }
@@ -118,6 +121,9 @@ func (s *Server) Run(ctx context.Context) error {
 	if s.activity != nil {
 		sweeper.activity = newActivitySweeper(s.activity, sweeper.due)
 		repeat(s.noteOfActivity, s.pullActivity, s.activity.moveFile, sweeper.activity.sweep)
+	}
+	if s.last != nil {
+		tasks.Go(func() { s.last.run(ctx, s.noteOfActivity) })
 	}
 	repeat(s.note, s.pull, s.moveFile, sweeper.sweep)
 	tasks.Wait()

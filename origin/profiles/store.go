@@ -49,7 +49,7 @@ func ownersOf(rows []records.Row) []subscriber.ID {
 
 func changesOf(rows []records.Row) (all []profile.Change) {
 	for _, row := range rows {
-		if json.Valid(row.Value) { // decode reports a damaged one when it is read
+		if !isLastRow(row) && json.Valid(row.Value) { // decode reports a damaged one when it is read
 			all = append(all, profile.Change{Owner: ownerOf(row), Household: row.Value})
 		}
 	}

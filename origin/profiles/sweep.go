@@ -45,7 +45,7 @@ func (s *sweeper) sweepAll(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := s.removeGone(ctx, ownersOf(rows)); err != nil {
+		if err := s.removeGone(ctx, ownersOf(slices.DeleteFunc(rows, isLastRow))); err != nil {
 			return err
 		}
 	}

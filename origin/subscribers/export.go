@@ -14,15 +14,15 @@ import (
 
 const (
 	// The byte order mark makes Excel read a file as UTF-8.
-	exportHeader = bom.Mark + "name,external_id,packages,expires,streams,max_height,max_bitrate,suspended,note,passes\r\n"
+	exportHeader = bom.Mark + "name,external_id,packages,expires,streams,max_height,max_bitrate,suspended,note,passes,last_playback\r\n"
 	// exportPart is the size from which a part of an export is complete.
 	exportPart = 4 << 20
-	usualLine  = 64 // bytes
+	usualLine  = 88 // bytes
 )
 
 // Export returns the part of a CSV file with all subscribers that follows a name; "": the first.
 func (b *Bulk) Export(ctx context.Context, after string) (part api.SubscribersExport, _ error) {
-	if err := b.replica.ready(ctx); err != nil {
+	if err := b.playbacks.ready(ctx); err != nil {
 		return part, err
 	}
 	all := b.replica.all()
@@ -50,8 +50,12 @@ func (b *Bulk) Export(ctx context.Context, after string) (part api.SubscribersEx
 		if e.expires != 0 {
 			expires = time.Unix(e.expires, 0).UTC().Format(time.RFC3339)
 		}
+		played := ""
+		if at := b.playbacks.of(e); !at.IsZero() {
+			played = at.Format(time.RFC3339)
+		}
 		_ = w.Write([]string{escape(e.name), escape(e.externalID), c.packages, expires, c.streams, c.maxHeight, c.maxBitrate, c.suspended,
-			escape(e.note), c.passes}) // it writes to memory
+			escape(e.note), c.passes, played}) // it writes to memory
 		last = e.key
 	}
 	w.Flush()

@@ -44,7 +44,7 @@ func wide(text string) (out string) {
 func TestAFileIsReadAsSpreadsheetsAndOtherSystemsSaveIt(t *testing.T) {
 	const plain = "name,password,expires,packages,streams,suspended,external_id\nZoë,pä\"ss,2030-01-31,\"basic,sport\",2,no,007\nbob,0123,,basic,,yes,8\n"
 	const german = "Benutzername;Passwort;Gültig bis;Pakete;Streams;Gesperrt;Kundennummer\r\nZoë;\"pä\"\"ss\";31.01.2030;Basic, Sport;2,0;FALSCH;007\r\nbob;0123;;basic;;WAHR;8\r\n"
-	const want = exportHeader + "bob,8,basic,,,,,yes,,\r\nZoë,007,\"basic,sport\",2030-01-31T23:59:59Z,2,,,no,,\r\n"
+	const want = exportHeader + "bob,8,basic,,,,,yes,,,\r\nZoë,007,\"basic,sport\",2030-01-31T23:59:59Z,2,,,no,,,\r\n"
 	for kind, file := range map[string]string{
 		"plain": plain, "mark": bom.Mark + german, "UTF-16 with tabs": wide(strings.ReplaceAll(german, ";", "\t")), "Mac": strings.ReplaceAll(plain, "\n", "\r"),
 		"Windows-1252":      strings.NewReplacer("ë", "\xeb", "ä", "\xe4", "ü", "\xfc").Replace(german),

@@ -8,6 +8,7 @@ import (
 	"time"
 	"unique"
 
+	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"
 )
@@ -21,8 +22,9 @@ type entry struct {
 	version          int64
 	stamp            subscriber.Stamp
 	terms            unique.Handle[terms]
-	isKept           bool        // it comes from an offer
-	own              *ownChanges // nil: they have made none
+	isKept           bool          // it comes from an offer
+	own              *ownChanges   // nil: they have made none
+	played           *lastPlayback // nil until the index has it
 }
 
 // terms are what many subscribers have in common.
@@ -75,7 +77,7 @@ func (s *stored) entry(rec records.Record) (*entry, error) {
 		return nil, errors.New("it has a value that is not allowed")
 	}
 	return &entry{subscriber.Fold(s.Name), s.Name, s.ExternalID, s.Note, subscriber.Hash(s.Hash), s.Created, s.Expires, rec.Version, stampOf(&rec),
-		unique.Make(terms{packages, s.Streams, s.MaxHeight, s.MaxBitrate, s.Suspended, s.Secret}), false, s.Own}, nil
+		unique.Make(terms{packages, s.Streams, s.MaxHeight, s.MaxBitrate, s.Suspended, s.Secret}), false, s.Own, nil}, nil
 }
 
 // change returns the entry as the feed has it; nil for nil.
@@ -102,6 +104,9 @@ type index struct {
 	vacated map[uint64]struct{}
 	seed    maphash.Seed
 
+	// unclaimed has the last playbacks that have come before their subscribers' records.
+	unclaimed profile.LastPlaybacks
+
 	order order // as it was before the changes of dirty
 	dirty []string
 }
@@ -109,7 +114,7 @@ type index struct {
 func newIndex() index {
 	return index{byKey: map[string]*entry{}, byExternalID: map[string]*entry{}, byPackage: map[string]int{}, bySecret: map[string]int{},
 		byPass: map[string]map[int64]int{}, allPasses: map[string]map[int64]int{},
-		vacated: map[uint64]struct{}{}, seed: maphash.MakeSeed()}
+		unclaimed: profile.LastPlaybacks{}, vacated: map[uint64]struct{}{}, seed: maphash.MakeSeed()}
 }
 
 // set replaces the entry of a key, or with nil removes it. It returns the one before.
@@ -123,6 +128,7 @@ func (x *index) set(key string, e *entry) (old *entry) {
 		}
 	}
 	if e != nil {
+		x.linkPlayback(old, e)
 		x.count(e, 1)
 		key, x.byKey[e.key] = e.key, e
 		if e.externalID != "" {

@@ -20,7 +20,8 @@ type Query struct {
 	Words          []string // in lower case
 	ExternalID     *string
 	State, Package string
-	Expires        string // never: those without an end
+	Expires        string        // never: those without an end
+	Idle           time.Duration // only active ones who are known to have played nothing for so long
 	After          string
 	Offset, Limit  int
 }
@@ -33,11 +34,23 @@ func (a *Accounts) List(ctx context.Context, q Query) (out api.Subscribers, _ er
 	if q.Expires != "" && q.Expires != never {
 		return out, errOnlyNever
 	}
-	if err := a.replica.ready(ctx); err != nil {
+	if q.Idle > 0 && q.State != "" && q.State != api.SubscriberActive {
+		return out, api.Invalid("state", "must be active or be left out, since only active subscribers count as idle")
+	}
+	if err := a.playbacks.ready(ctx); err != nil {
 		return out, err
 	}
-	page, total := newListing(q, time.Now()).page(a.candidates(q.ExternalID))
-	out.Total, out.Subscribers = total, []api.Subscriber{}
+	now := time.Now()
+	out.Subscribers, out.PlaybacksSince = []api.Subscriber{}, a.playbacks.knownSince()
+	if q.Idle > 0 {
+		known, warnings := a.playbacks.judgeIdle(q.Idle, now)
+		out.Warnings = warnings
+		if !known {
+			return out, nil
+		}
+	}
+	page, total := newListing(q, now).page(a.candidates(q.ExternalID))
+	out.Total = total
 	for _, e := range page[:min(q.Limit, len(page))] {
 		out.Subscribers = append(out.Subscribers, a.describe(e))
 		if len(page) > q.Limit {
@@ -63,14 +76,18 @@ func (a *Accounts) candidates(externalID *string) order {
 // A listing is a query while it is answered.
 type listing struct {
 	Query
-	now    time.Time
-	lower  []byte // the last text that was put in lower case
-	looked int    // at how many subscribers
+	now       time.Time
+	idleSince int64  // Unix seconds, with Idle
+	lower     []byte // the last text that was put in lower case
+	looked    int    // at how many subscribers
 }
 
 func newListing(q Query, now time.Time) *listing {
 	q.Package, q.After = subscriber.Fold(q.Package), subscriber.Fold(q.After)
-	return &listing{Query: q, now: now}
+	if q.Idle > 0 {
+		q.State = api.SubscriberActive
+	}
+	return &listing{Query: q, now: now, idleSince: now.Add(-q.Idle).Unix()}
 }
 
 // page returns the subscribers of the page, with the first of the next if there is one, and how many match on all pages.
@@ -111,8 +128,8 @@ func (l *listing) count(b *block) (n int) {
 		}
 	case l.State != "" || l.Package != "" || l.Expires != "":
 		for _, g := range l.tallyOf(b).groups {
-			if l.matches(g.first) {
-				n += g.size
+			if l.matchesGroup(g.first) {
+				n += l.countIn(g)
 			}
 		}
 	default:
@@ -121,9 +138,27 @@ func (l *listing) count(b *block) (n int) {
 	return n
 }
 
+// countIn returns how many of a group that matches do so themselves.
+func (l *listing) countIn(g group) (n int) {
+	if l.Idle == 0 {
+		return g.size
+	}
+	for _, last := range g.played {
+		if last.isBefore(l.idleSince) {
+			n++
+		}
+	}
+	return n
+}
+
 func (l *listing) matches(e *entry) bool {
+	return (l.Idle == 0 || e.played.isBefore(l.idleSince)) && l.matchesGroup(e)
+}
+
+// matchesGroup is matches without regard to the last playback.
+func (l *listing) matchesGroup(e *entry) bool {
 	l.looked++
-	if l.Expires == never && e.expires != 0 {
+	if l.Expires == never && e.expires != 0 || l.Idle > 0 && e.isRehearsal() {
 		return false
 	}
 	for _, word := range l.Words {
@@ -143,31 +178,33 @@ func (l *listing) hasWord(text, word string) bool {
 	return bytes.Contains(l.lower, []byte(word))
 }
 
-// A tally has the subscribers of a block in groups that only a search by words tells apart. It holds until one of them
-// expires.
+// A tally has the subscribers of a block in groups that only words and last playbacks tell apart. It holds until one of
+// them expires.
 type tally struct {
 	from, until int64 // Unix seconds
 	groups      []group
+	hasPlayed   bool // only a list of idle subscribers fills group.played
 }
 
 type group struct {
-	first *entry
-	size  int
+	first  *entry
+	size   int
+	played []*lastPlayback // they are read far faster than entries
 }
 
 // tallyOf returns the tally of a block, and leaves it there for later lists.
 func (l *listing) tallyOf(b *block) *tally {
 	now := l.now.Unix()
-	if t := b.tally.Load(); t != nil && t.from <= now && now < t.until {
+	if t := b.tally.Load(); t != nil && t.from <= now && now < t.until && (t.hasPlayed || l.Idle == 0) {
 		return t
 	}
 	type likeness struct {
-		terms            unique.Handle[terms]
-		expired, endless bool
+		terms                       unique.Handle[terms]
+		expired, endless, rehearses bool
 	}
-	t, positions := &tally{until: math.MaxInt64}, map[likeness]int{}
+	t, positions := &tally{until: math.MaxInt64, hasPlayed: l.Idle > 0}, map[likeness]int{}
 	for _, e := range b.entries {
-		like := likeness{e.terms, hasPassed(e.expires, l.now), e.expires == 0}
+		like := likeness{e.terms, hasPassed(e.expires, l.now), e.expires == 0, e.isRehearsal()}
 		if like.expired {
 			t.from = max(t.from, e.expires)
 		} else if !like.endless {
@@ -180,6 +217,9 @@ func (l *listing) tallyOf(b *block) *tally {
 			t.groups = append(t.groups, group{first: e})
 		}
 		t.groups[i].size++
+		if t.hasPlayed {
+			t.groups[i].played = append(t.groups[i].played, e.played)
+		}
 	}
 	l.looked += len(b.entries)
 	b.tally.Store(t)

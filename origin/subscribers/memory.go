@@ -7,7 +7,7 @@ import (
 
 // What subscribers take of the heap, in bytes, beside the texts of their names, IDs and notes.
 const (
-	atOrigin  = 340 // in the index
+	atOrigin  = 360 // in the index
 	atEdge    = 120 // in an edge's copy
 	inSurvey  = 110 // for a row of an import, until all rows are checked
 	inEdit    = 220 // for a row that is checked, until it is stored

@@ -51,6 +51,8 @@ type Options struct {
 	Events func() []Event
 	// UndoFor returns for how long snapshots are kept, and so the last terms of a removed subscriber. nil: for ever.
 	UndoFor func() time.Duration
+	// KeepsPlaybacks reports whether a store feeds [Registry.Playbacks] now. nil: none ever does.
+	KeepsPlaybacks func() bool
 	// NoCatalog says that edges do not receive the catalogue, and so know no groups and series.
 	NoCatalog bool
 	// CountryWarnings returns why the countries of a package would not work as they should; nil: they do.
@@ -75,6 +77,7 @@ type Registry struct {
 	Bulk        *Bulk
 	SelfService *SelfService
 	Owners      *Owners
+	Playbacks   *Playbacks
 	Offers      *Offers
 	Restores    *Restores
 	Feed        *Feed
@@ -96,16 +99,17 @@ func New(o Options) *Registry {
 	r.replica.feed = r.Feed
 	r.replica.setPackage(allPackage, &api.Package{Name: allPackage, PackageRequest: api.PackageRequest{All: true}}, subscriber.Stamp{}, 0)
 
+	r.Playbacks = newPlaybacks(r.replica, o.KeepsPlaybacks)
 	editor := &editor{replica: r.replica, keys: keys}
 	r.departures = &departures{writer: writer, keys: keys, records: o.Records, undoFor: o.UndoFor, log: o.Log}
 	r.events = &eventFollower{replica: r.replica, writer: writer, isOff: r.isOff, records: o.Records,
 		volatile: o.Volatile, events: o.Events, log: o.Log, times: map[string]eventTimes{}}
 	r.Accounts = &Accounts{replica: r.replica, writer: writer, editor: editor, departures: r.departures,
-		events: r.events, feed: r.Feed, keys: keys}
+		events: r.events, playbacks: r.Playbacks, feed: r.Feed, keys: keys}
 	r.Packages = &Packages{replica: r.replica, writer: writer, isOff: r.isOff, choices: o.Choices,
 		countryWarnings: o.CountryWarnings}
 	memory := newMemory(&o)
-	r.Bulk = &Bulk{replica: r.replica, writer: writer, editor: editor, departures: r.departures, feed: r.Feed,
+	r.Bulk = &Bulk{replica: r.replica, writer: writer, editor: editor, departures: r.departures, feed: r.Feed, playbacks: r.Playbacks,
 		keys: keys, isOff: r.isOff, journal: o.Journal, memory: memory, log: o.Log, wake: make(chan struct{}, 1)}
 	r.SelfService = &SelfService{replica: r.replica, writer: writer, editor: editor, keys: keys,
 		limit: ratelimit.NewKeyed(ownChangeRate), counts: newOwnCounts(o.Registerer)}

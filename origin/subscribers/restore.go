@@ -202,7 +202,7 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 	w.settleTerms(old, last, e, &out)
 	e.version = 0
 	if old != nil {
-		e.version, e.stamp = old.version, old.stamp // so that only their values are compared
+		e.version, e.stamp, e.played = old.version, old.stamp, old.played // so that only their values are compared
 	}
 	if err := errors.Join(w.settleLink(ctx, old, last, e, isLatest, &out), w.settleExternalID(ctx, old, e, &out), w.addPackagesOf(ctx, e)); err != nil {
 		return err

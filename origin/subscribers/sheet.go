@@ -198,6 +198,7 @@ func (s *sheet) checkHeader() error {
 		s.header[i] = shortHeading(heading)
 		switch {
 		case s.ignores(i) || slices.Contains(s.columns[:], i):
+		case folded == "lastplayback": // an export has it, and only playbacks change it
 		case twin:
 			return lineError{s.skipped + 1, fmt.Sprintf("two columns are named %q: delete one", s.header[i])}
 		case s.columns[fieldExpires] < 0 && strings.Contains(folded, "expir"), s.columns[fieldPassword] < 0 && strings.Contains(folded, "passw"):

@@ -80,6 +80,7 @@ func carry[T comparable](field *T, found, next T) {
 
 // Bulk imports, exports and removes many subscribers at once.
 type Bulk struct {
+	playbacks  *Playbacks
 	replica    *replica
 	writer     *writer
 	editor     *editor

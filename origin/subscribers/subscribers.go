@@ -35,6 +35,7 @@ type Accounts struct {
 	editor     *editor
 	departures *departures
 	events     *eventFollower
+	playbacks  *Playbacks
 	feed       *Feed
 	keys       *subscriber.Keys
 }
@@ -61,6 +62,7 @@ func (a *Accounts) describe(e *entry) api.Subscriber {
 	if e.expires != 0 {
 		s.Expires = time.Unix(e.expires, 0).UTC()
 	}
+	s.LastPlayback = a.playbacks.of(e)
 	e.describeOwn(&s)
 	if e.isKept {
 		s.Warnings = append(s.Warnings, "only edges had them like this: weir store kept shows the difference, and any change takes them back")
@@ -76,7 +78,7 @@ var errNoSubscriber = api.Errorf(http.StatusNotFound, "no_such_subscriber", "no 
 
 // Get returns a subscriber with their link.
 func (a *Accounts) Get(ctx context.Context, name string) (s api.Subscriber, _ error) {
-	if err := a.replica.ready(ctx); err != nil {
+	if err := a.playbacks.ready(ctx); err != nil {
 		return s, err
 	}
 	return a.withLink(name)

@@ -29,6 +29,7 @@ func TestSellingSubscriptions(t *testing.T) {
 		m.Get(link+"/live/news/index.m3u8", "#EXTM3U")
 		m.Contains(m.Sh("curl -fsS http://tv.example.com:8090/s/login -d username=ann -d password="+password), `"link"`)
 		m.Run(m.Block("sh", "subscribers renew"))
+		m.Contains(m.Run(m.Block("sh", "--idle")), "No subscribers")
 		m.Contains(m.Run(Read(m, "docs/passes.md").Block(m, "sh", "--pass final")), "final until")
 		m.Run(Read(m, "docs/billing.md").Block(m, "sh", "brand.renew_url"))
 		m.Get("http://tv.example.com:8090/catalog/viewer/v1/service", "https://shop.example.com/renew?name={subscriber}")

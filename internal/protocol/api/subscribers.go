@@ -45,6 +45,9 @@ type Subscriber struct {
 	// The packages that they have until some time, each with its end. A pass stays here for up to 30 days after that.
 	Passes map[string]time.Time `json:"passes,omitempty"`
 
+	// When they were last seen playing anything. It is absent if no playback is known, and while activity.keep is false. It is no part of their version.
+	LastPlayback time.Time `json:"last_playback,omitzero"`
+
 	ChangedPassword time.Time `json:"changed_password,omitzero"`  // When they last changed their password themselves.
 	LoggedOutOthers time.Time `json:"logged_out_others,omitzero"` // When they last logged their other devices out, which replaced their link.
 }
@@ -71,6 +74,9 @@ type Subscribers struct {
 	Subscribers []Subscriber `json:"subscribers"`    // The subscribers, without their links.
 	Total       int          `json:"total"`          // How many match the request, on all pages.
 	Next        string       `json:"next,omitempty"` // The value of after for the next page. It is absent on the last page.
+	// From this time on, weir knows all playbacks. It is absent while activity.keep is false.
+	PlaybacksSince time.Time `json:"playbacks_since,omitzero"`
+	Warnings       []string  `json:"warnings,omitempty"` // Why the filter idle selects nobody, or may select too many.
 }
 
 // A PackageRequest says what a package contains. A field that is left out is empty.
@@ -195,6 +201,7 @@ func subscriberOperations() []Operation {
 				optional("state", "", "Only those that are active, expired or suspended."),
 				optional("package", "", "Only those that have this package, or a running pass for it."),
 				optional("expires", "", "never selects those whose subscription has no end."),
+				optional("idle", "", "A duration, such as 30d. It selects active subscribers who have played nothing in that time. Those who were added within it do not count, nor do test subscribers, nor does anybody if playbacks_since is within it."),
 				optional("after", "", "Only those after this name. Unlike offset, it skips none and repeats none while the list changes."),
 				optional("offset", 0, "How many to skip."), optional("limit", 0, "How many to list at most. The default is 100, and the limit 10,000."),
 			}, Responses: ok(Subscribers{})},

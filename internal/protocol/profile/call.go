@@ -89,6 +89,8 @@ type Reply struct {
 	Receipt   Receipt   `json:"receipt,omitempty"`
 	Cursor    string    `json:"cursor,omitempty"`
 
+	LastPlaybacks map[string][]byte `json:"last_playbacks,omitempty"` // the rows of a [Pull] that have those, by their keys
+
 	LoginStored bool `json:"login_stored,omitempty"`
 
 	Pause time.Duration `json:"pause,omitempty"` // before the edge's next notes, at most MaxPause

@@ -11,6 +11,7 @@ import {
   has,
   href,
   listQuery,
+  Note,
   param,
   setParams,
   Table,
@@ -22,7 +23,7 @@ import { Export, Import } from "./csv";
 import { expiry, requestOf, State, SubscriberFields } from "./fields";
 import { AddPackage, PackageList } from "./packages";
 import { held } from "./passes";
-import { Access, Subscriber } from "./subscriber";
+import { Access, Subscriber, sentence } from "./subscriber";
 import "./style.css";
 
 /** Subscribers lists, adds and imports subscribers, and has their packages in a tab. */
@@ -39,10 +40,16 @@ export function Subscribers({ path: [name] }: { path: string[] }) {
   return name ? <Subscriber key={name} name={name} /> : <Lists />;
 }
 
+/** filterOf returns the API's parameters for a choice among the states. */
+function filterOf(state: string) {
+  if (state === "endless") return { expires: "never" };
+  if (state.startsWith("idle-")) return { idle: state.slice("idle-".length) };
+  return { state: state || undefined };
+}
+
 function Lists() {
   const packages = param("tab") === "packages";
-  const state = param("state") === "endless" ? { expires: "never" } : { state: param("state") || undefined };
-  const query = { ...listQuery(), ...state, package: param("package") || undefined };
+  const query = { ...listQuery(), ...filterOf(param("state")), package: param("package") || undefined };
   const { data, error } = usePoll(
     (signal) => !packages && api.GET("/api/v1/subscribers", { params: { query }, signal }),
     [query, packages],
@@ -73,6 +80,7 @@ function Lists() {
       actions={packages ? <AddPackage /> : actions}
     >
       <Tabs tabs={{ "": "Subscribers", packages: "Packages" }} />
+      {!packages && data?.warnings?.map((text) => <Note key={text}>{sentence(text)}</Note>)}
       {packages ? (
         <PackageList />
       ) : (
@@ -100,6 +108,7 @@ function Lists() {
               { title: "Expires", cell: (s) => expiry(s, format.date) },
               { title: "Packages", cell: (s) => held(s) || <span class="warn">None</span> },
               { title: "Streams", cell: (s) => s.streams ?? "No limit" },
+              { title: "Last playback", cell: (s) => (s.last_playback ? format.date(s.last_playback) : "–") },
               { title: "External ID", kind: "detail", cell: (s) => s.external_id || "–" },
             ]}
           />
@@ -116,6 +125,9 @@ function Filters() {
     expired: "Expired",
     suspended: "Suspended",
     endless: "Without an end",
+    "idle-7d": "No playback for 7 days",
+    "idle-30d": "No playback for 30 days",
+    "idle-90d": "No playback for 90 days",
   };
   return (
     <>

@@ -68,6 +68,7 @@ export function Subscriber({ name }: { name: string }) {
                     "External ID": s.external_id,
                     Note: s.note,
                     Added: format.date(s.created),
+                    "Last playback": s.last_playback && format.dateTime(s.last_playback),
                     "Changed their password": s.changed_password && format.dateTime(s.changed_password),
                     "Logged out other devices": s.logged_out_others && format.dateTime(s.logged_out_others),
                   }}

@@ -1,0 +1,416 @@
+package profiles
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
+)
+
+const (
+	// saveBytes is about how much of shards is written each second. Playbacks that have to wait for that are durable
+	// meanwhile as activity, in which the first sweep after a crash finds them.
+	saveBytes    = 128 << 10
+	shardsAtOnce = 64
+	lastSave     = time.Second // for the playbacks that wait when the origin stops
+)
+
+// A Listing has the last playbacks in memory, for the list of subscribers.
+type Listing interface {
+	// Loaded is closed when it has the subscribers.
+	Loaded() <-chan struct{}
+	// IsEmpty reports whether there is no subscriber.
+	IsEmpty() bool
+	// Has reports whether there is a subscriber with an ID.
+	Has(subscriber.ID) bool
+	// Raise takes in playbacks, and deletes from them those that are not later than what it had.
+	Raise(profile.LastPlaybacks)
+	// KnownSince says that it has received all playbacks since a Unix second, or with 0 that it may lack any.
+	KnownSince(since uint32)
+	// Forget drops all playbacks.
+	Forget()
+}
+
+// A lastStore keeps each subscriber's last playback beyond their activity. Its table is that of profiles, so a pair, a
+// fleet, backups and snapshots have them. A nil one keeps nothing.
+type lastStore struct {
+	table       records.Table
+	subscribers Subscribers
+	listing     Listing
+	keeps       func() bool
+	log         *slog.Logger
+	faults      faultlog.Log
+
+	mu      sync.Mutex // guards waiting and erased
+	waiting [shards]profile.LastPlaybacks
+	erased  uint32 // as in read
+
+	// Only step uses these.
+	read      head   // what the listing has of the table
+	since     uint32 // what the listing was told
+	shardSize int    // of the last one that was read
+	next      int    // the shard that is saved first
+}
+
+func newLastStore(o *Options, table records.Table) *lastStore {
+	if o.Activity.Listing == nil {
+		return nil
+	}
+	return &lastStore{table: table, subscribers: o.Subscribers, listing: o.Activity.Listing, keeps: o.Activity.Keeps, log: o.Log}
+}
+
+// note takes in playbacks, and may change times. Lists show them at once.
+func (l *lastStore) note(times profile.LastPlaybacks) {
+	if l == nil || !l.keeps() {
+		return
+	}
+	l.mu.Lock()
+	erased := l.erased
+	l.mu.Unlock()
+	dropBefore(times, erased)
+	l.listing.Raise(times)
+	l.await(times)
+}
+
+// await has playbacks wait to be saved.
+func (l *lastStore) await(times profile.LastPlaybacks) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id, at := range times {
+		shard := shardOf(id)
+		if l.waiting[shard] == nil {
+			l.waiting[shard] = profile.LastPlaybacks{}
+		}
+		l.waiting[shard].Raise(id, at)
+	}
+}
+
+// takeWaiting returns the playbacks that wait for so many shards. The shards take turns.
+func (l *lastStore) takeWaiting(most int) profile.LastPlaybacks {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	times := profile.LastPlaybacks{}
+	for i := 0; i < shards && most > 0; i++ {
+		if l.waiting[l.next] != nil {
+			maps.Copy(times, l.waiting[l.next])
+			l.waiting[l.next] = nil
+			most--
+		}
+		l.next = (l.next + 1) % shards
+	}
+	return times
+}
+
+// run keeps the table and the listing in step until ctx is done.
+func (l *lastStore) run(ctx context.Context, note func(context.Context, error)) {
+	select {
+	case <-l.listing.Loaded():
+	case <-ctx.Done():
+		return
+	}
+	note(ctx, l.step(ctx))
+	for range loop.Every(ctx, time.Second) {
+		note(ctx, l.step(ctx))
+	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSave)
+	defer cancel()
+	if err := l.merge(last, l.takeWaiting(shards)); err != nil {
+		l.log.Info("not all last playbacks are saved: a minute after its start, the origin finds them in the activity", "error", err)
+	}
+}
+
+func (l *lastStore) step(ctx context.Context) error {
+	times := l.takeWaiting(max(1, saveBytes/max(1, l.shardSize)))
+	unsaved := l.merge(ctx, times)
+	if unsaved != nil {
+		l.await(times)
+	}
+	unread := l.follow(ctx) // a full disk can still be read
+	l.listing.KnownSince(l.since)
+	return errors.Join(unsaved, unread)
+}
+
+// follow gives the listing what has changed in the table, and begins or ends the period by the setting.
+func (l *lastStore) follow(ctx context.Context) error {
+	h, err := l.readHead(ctx)
+	if err != nil {
+		return err
+	}
+	if settled := l.settled(h.Period); settled != h.Period {
+		l.since = 0
+		h.Period = settled
+		if err := l.update(ctx, nil, settled, nil); err != nil {
+			return err
+		}
+	}
+	if h.Period.Erased != l.read.Period.Erased {
+		l.forget(h.Period.Erased)
+	}
+	if !l.keeps() {
+		return l.rewrite(ctx, h.filled(), nil)
+	}
+	if err := l.readShards(ctx, &h); err != nil {
+		return err
+	}
+	l.since = h.Period.Since
+	return nil
+}
+
+// forget empties the listing after an erasure, which another origin may have made. Later playbacks are read again.
+func (l *lastStore) forget(erased uint32) {
+	l.since, l.read = 0, head{Period: period{Erased: erased}}
+	l.listing.Forget()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.erased = erased
+}
+
+// settled returns a period as the setting and the clock want it. An origin without subscribers writes nothing.
+func (l *lastStore) settled(p period) period {
+	now := uint32(time.Now().Unix())
+	switch keeps := l.keeps(); {
+	case !keeps && max(p.Since, p.Erased) > now+uint32(maxAhead/time.Second): // it comes from a wrong clock
+		return period{Erased: now}
+	case !keeps && p.Since != 0:
+		return period{Erased: max(now, p.Since+1)}
+	case keeps && p.Since == 0 && !l.listing.IsEmpty():
+		p.Since = max(now, p.Erased)
+	}
+	return p
+}
+
+func (l *lastStore) readHead(ctx context.Context) (head, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	values, err := l.table.Get(ctx, []string{headKey})
+	if err != nil {
+		return head{}, err
+	}
+	return l.headIn(values[0]), nil
+}
+
+// readShards gives the listing the shards that it does not have as a head describes them.
+func (l *lastStore) readShards(ctx context.Context, h *head) error {
+	changed := slices.DeleteFunc(h.filled(), func(shard int) bool { return h.Sums[shard] == l.read.Sums[shard] })
+	for some := range slices.Chunk(changed, shardsAtOnce) {
+		values, err := l.table.Get(ctx, shardKeys(some))
+		if err != nil {
+			return err
+		}
+		var outdated []int // the erasure has come from the other origin of a pair
+		for i, shard := range some {
+			times := l.timesIn(values[i])
+			if dropBefore(times, h.Period.Erased) {
+				outdated = append(outdated, shard)
+			}
+			l.listing.Raise(times)
+			l.shardSize = len(values[i])
+		}
+		if err := l.rewrite(ctx, outdated, nil); err != nil {
+			return err
+		}
+		for _, shard := range some {
+			l.read.Sums[shard] = h.Sums[shard]
+		}
+	}
+	return nil
+}
+
+// dropBefore deletes the playbacks before a Unix second, and reports whether there were any.
+func dropBefore(times profile.LastPlaybacks, second uint32) bool {
+	before := len(times)
+	maps.DeleteFunc(times, func(_ subscriber.ID, at uint32) bool { return at < second })
+	return len(times) < before
+}
+
+func shardKeys(some []int) (keys []string) {
+	for _, shard := range some {
+		keys = append(keys, shardKey(shard))
+	}
+	return keys
+}
+
+// headIn takes a damaged head for none, so the period begins anew.
+func (l *lastStore) headIn(value []byte) head {
+	h, err := decodeHead(value)
+	l.noteDamage(err)
+	return h
+}
+
+func (l *lastStore) timesIn(value []byte) profile.LastPlaybacks {
+	times, err := decodeShard(value)
+	l.noteDamage(err)
+	return times
+}
+
+func (l *lastStore) noteDamage(err error) {
+	if err != nil {
+		l.faults.Any("decode").Warn(l.log, "the last playbacks of some subscribers are damaged, and are left out", "error", err)
+	}
+}
+
+// update joins the table's period with another, and has change edit some shards, in one transaction. It erases from those
+// what is no longer kept. change may be nil.
+func (l *lastStore) update(ctx context.Context, some []int, other period, change func(shard int, times profile.LastPlaybacks)) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return l.table.Update(ctx, append(shardKeys(some), headKey), func(values [][]byte) {
+		h, keeps := l.headIn(values[len(some)]), l.keeps()
+		h.Period = l.settled(h.Period.join(other))
+		for i, shard := range some {
+			times := l.timesIn(values[i])
+			if change != nil {
+				change(shard, times)
+			}
+			dropBefore(times, h.Period.Erased)
+			if !keeps {
+				clear(times)
+			}
+			values[i] = encodeShard(times)
+			h.Sums[shard] = sumOf(values[i])
+		}
+		values[len(some)] = h.encode()
+	})
+}
+
+// rewrite is update for any number of shards.
+func (l *lastStore) rewrite(ctx context.Context, all []int, change func(shard int, times profile.LastPlaybacks)) error {
+	for some := range slices.Chunk(all, shardsAtOnce) {
+		if err := l.update(ctx, some, period{}, change); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func byShard(ids []subscriber.ID) map[int][]subscriber.ID {
+	all := map[int][]subscriber.ID{}
+	for _, id := range ids {
+		all[shardOf(id)] = append(all[shardOf(id)], id)
+	}
+	return all
+}
+
+// merge stores playbacks, but for those of subscribers who are deleted, which it deletes from times.
+func (l *lastStore) merge(ctx context.Context, times profile.LastPlaybacks) error {
+	if len(times) == 0 || !l.keeps() {
+		return nil
+	}
+	gone, err := l.subscribers.Gone(ctx, slices.Collect(maps.Keys(times)))
+	if err != nil {
+		return err
+	}
+	for _, id := range gone {
+		delete(times, id)
+	}
+	owners := byShard(slices.Collect(maps.Keys(times)))
+	return l.rewrite(ctx, slices.Sorted(maps.Keys(owners)), func(shard int, stored profile.LastPlaybacks) {
+		for _, id := range owners[shard] {
+			stored.Raise(id, times[id])
+		}
+	})
+}
+
+// lastRowsOf returns the values of the head and the shards among some rows, by their keys.
+func lastRowsOf(rows []records.Row) map[string][]byte {
+	values := map[string][]byte{}
+	for _, row := range rows {
+		if isLastRow(row) {
+			values[row.Key] = row.Value
+		}
+	}
+	return values
+}
+
+// take merges the rows of another table: of the other origin of a pair, or of a file that moves into a database.
+func (l *lastStore) take(ctx context.Context, values map[string][]byte) error {
+	if l == nil || !l.keeps() {
+		return nil
+	}
+	times := profile.LastPlaybacks{}
+	for key, value := range values {
+		if key != headKey {
+			maps.Copy(times, l.timesIn(value))
+		}
+	}
+	if err := l.merge(ctx, times); err != nil || values[headKey] == nil {
+		return err
+	}
+	return l.update(ctx, nil, l.headIn(values[headKey]).Period, nil) // a file yields its head after the shards
+}
+
+// remove erases the last playbacks of former subscribers. It writes nothing if their shards have no rows.
+func (l *lastStore) remove(ctx context.Context, gone []subscriber.ID) error {
+	if l == nil || len(gone) == 0 {
+		return nil
+	}
+	h, err := l.readHead(ctx)
+	if err != nil {
+		return err
+	}
+	owners := byShard(gone)
+	theirs := slices.DeleteFunc(h.filled(), func(shard int) bool { return owners[shard] == nil })
+	return l.rewrite(ctx, theirs, func(shard int, stored profile.LastPlaybacks) {
+		for _, id := range owners[shard] {
+			delete(stored, id)
+		}
+	})
+}
+
+// eachIn passes the last playbacks in a table on, some shards at a time.
+func (l *lastStore) eachIn(ctx context.Context, table records.Table, use func(profile.LastPlaybacks) error) error {
+	for first := 0; first < shards; first += shardsAtOnce {
+		keys := make([]string, shardsAtOnce)
+		for i := range keys {
+			keys[i] = shardKey(first + i)
+		}
+		values, err := table.Get(ctx, keys)
+		if err != nil {
+			return err
+		}
+		times := profile.LastPlaybacks{}
+		for _, value := range values {
+			maps.Copy(times, l.timesIn(value))
+		}
+		if err := use(times); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sweep erases the last playbacks of all former subscribers.
+func (l *lastStore) sweep(ctx context.Context) error {
+	if l == nil {
+		return nil
+	}
+	return l.eachIn(ctx, l.table, func(times profile.LastPlaybacks) error {
+		gone, err := l.subscribers.Gone(ctx, slices.Collect(maps.Keys(times)))
+		if err != nil {
+			return err
+		}
+		return l.remove(ctx, gone)
+	})
+}
+
+// RestoreLastPlaybacks merges those that an earlier copy of the table has of the present subscribers. What the setting has
+// erased since does not return.
+func (s *Server) RestoreLastPlaybacks(ctx context.Context, from records.Table) error {
+	l := s.last
+	if l == nil {
+		return nil
+	}
+	return l.eachIn(ctx, from, func(times profile.LastPlaybacks) error {
+		maps.DeleteFunc(times, func(id subscriber.ID, _ uint32) bool { return !l.listing.Has(id) })
+		return l.merge(ctx, times)
+	})
+}

@@ -1,0 +1,131 @@
+package profiles
+
+import (
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
+)
+
+// The last playbacks are in the table of profiles: in shards, by a hash of the subscriber's ID, and a head.
+//
+// An origin of the last release takes these rows for damaged profiles, which it neither sends nor erases: no value is
+// JSON, and no subscriber has a slash in their name.
+const (
+	headKey    = "last /" // a shard's number follows it
+	shards     = 1024
+	lastFormat = 1 // the first byte of each value
+)
+
+var errLastRow = errors.New("a row is cut short, or has an unknown format")
+
+func isLastRow(row records.Row) bool { return strings.HasPrefix(row.Key, headKey) }
+
+func shardKey(shard int) string { return headKey + strconv.Itoa(shard) }
+
+func shardOf(id subscriber.ID) int { return int(crc32.ChecksumIEEE([]byte(id)) % shards) }
+
+// A period says which playbacks are kept, in Unix seconds.
+type period struct {
+	Since  uint32 // all are from then on; 0: none is now
+	Erased uint32 // none is from before then
+}
+
+// join returns the period of two tables that have merged. A period ends with an erasure that only one of them has seen.
+func (p period) join(other period) period {
+	joined := period{Erased: max(p.Erased, other.Erased)}
+	for _, since := range []uint32{p.Since, other.Since} {
+		if since != 0 && since >= joined.Erased && (joined.Since == 0 || since < joined.Since) {
+			joined.Since = since
+		}
+	}
+	return joined
+}
+
+// A head is written with each change of a shard, so one read tells the origins of a fleet which shards to read again.
+type head struct {
+	Period period
+	Sums   [shards]uint32 // 0: the shard has no row
+}
+
+func sumOf(shard []byte) uint32 {
+	if shard == nil {
+		return 0
+	}
+	return crc32.ChecksumIEEE(shard) | 1
+}
+
+// filled returns the shards that have a row.
+func (h *head) filled() (all []int) {
+	for shard, sum := range h.Sums {
+		if sum != 0 {
+			all = append(all, shard)
+		}
+	}
+	return all
+}
+
+func (h *head) encode() []byte {
+	value := binary.BigEndian.AppendUint32([]byte{lastFormat}, h.Period.Since)
+	value = binary.BigEndian.AppendUint32(value, h.Period.Erased)
+	for _, sum := range h.Sums {
+		value = binary.BigEndian.AppendUint32(value, sum)
+	}
+	return value
+}
+
+func decodeHead(value []byte) (h head, _ error) {
+	if value == nil {
+		return h, nil
+	}
+	if len(value) != 1+4*(2+shards) || value[0] != lastFormat {
+		return h, errLastRow
+	}
+	h.Period = period{binary.BigEndian.Uint32(value[1:]), binary.BigEndian.Uint32(value[5:])}
+	for shard := range h.Sums {
+		h.Sums[shard] = binary.BigEndian.Uint32(value[9+4*shard:])
+	}
+	return h, nil
+}
+
+// encodeShard returns the same bytes for the same playbacks, so that the origins of a pair come to rest; nil for none.
+func encodeShard(times profile.LastPlaybacks) []byte {
+	if len(times) == 0 {
+		return nil
+	}
+	value := []byte{lastFormat}
+	for _, id := range slices.Sorted(maps.Keys(times)) {
+		value = binary.BigEndian.AppendUint32(value, times[id])
+		value = binary.AppendUvarint(value, uint64(len(id)))
+		value = append(value, id...)
+	}
+	return value
+}
+
+// decodeShard returns what comes before any damage.
+func decodeShard(value []byte) (profile.LastPlaybacks, error) {
+	times := make(profile.LastPlaybacks, len(value)/32)
+	if len(value) == 0 {
+		return times, nil
+	}
+	if value[0] != lastFormat {
+		return times, errLastRow
+	}
+	for rest := value[1:]; len(rest) > 0; {
+		size, n := binary.Uvarint(rest[min(4, len(rest)):])
+		if n <= 0 || size > uint64(len(rest)-4-n) {
+			return times, errLastRow
+		}
+		end := 4 + n + int(size)
+		times[subscriber.ID(rest[4+n:end])] = binary.BigEndian.Uint32(rest)
+		rest = rest[end:]
+	}
+	return times, nil
+}
