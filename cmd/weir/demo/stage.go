@@ -360,7 +360,7 @@ func (s *stage) introduce(out io.Writer, duration time.Duration) error {
 	}
 	line("operate", "%s", login)
 	line("", "That link logs in once. After that, log in with %s\n", s.admin)
-	line("report", "The report on viewers in that page has two weeks of generated figures.\n")
+	line("report", "Under Reports, that page has two weeks of generated figures.\n")
 	if s.low {
 		line("latency", "low: segments are delivered in parts of a third of a second while they are encoded")
 	}
