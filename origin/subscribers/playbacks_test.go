@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 	"unique"
@@ -134,6 +135,13 @@ func TestARequestAfterAStartWaitsForTheLastPlaybacks(t *testing.T) {
 	})
 }
 
+// cpuTime returns that of the process, which other work on the machine changes little.
+func cpuTime(t testing.TB) time.Duration {
+	var used syscall.Rusage
+	check(t, syscall.Getrusage(syscall.RUSAGE_SELF, &used))
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
+}
+
 // BenchmarkIdle lists and exports a million subscribers in memory, of whom a tenth have expired, and a third are idle.
 func BenchmarkIdle(b *testing.B) {
 	const n = 1_000_000
@@ -156,32 +164,36 @@ func BenchmarkIdle(b *testing.B) {
 	}
 	r.replica.mu.Unlock()
 	r.replica.all()
-	began := time.Now()
+	runtime.GC()
+	began := cpuTime(b)
 	r.Playbacks.Raise(times)
-	b.Logf("taking in all last playbacks: %v", time.Since(began))
+	b.Logf("taking in all last playbacks: %v of CPU", cpuTime(b)-began)
 	list := func(q Query) {
 		q.Limit = 50
 		_, err := r.Accounts.List(b.Context(), q)
 		check(b, err)
 	}
-	before, began := heap(), time.Now()
+	before, began := heap(), cpuTime(b)
 	list(Query{Idle: 30 * duration.Day})
-	b.Logf("the first filter: %v, and %.0f MB more than %.0f MB", time.Since(began), heap()-before, before)
+	b.Logf("the first filter: %v of CPU, and %.0f MB more than %.0f MB", cpuTime(b)-began, heap()-before, before)
 	for name, q := range map[string]Query{"page": {Offset: n / 2}, "idle": {Idle: 30 * duration.Day, Offset: n / 5}, "few": {Idle: 43 * duration.Day, Package: "sport"}} {
 		b.Run(name, func(b *testing.B) {
+			began := cpuTime(b)
 			for b.Loop() {
 				list(q)
 			}
+			b.ReportMetric((cpuTime(b)-began).Seconds()*1000/float64(b.N), "cpu-ms/op")
 		})
 	}
 	b.Run("export", func(b *testing.B) {
 		for b.Loop() {
-			size := 0
+			began, size := cpuTime(b), 0
 			for after, more := "", true; more; more = after != "" {
 				part, err := r.Bulk.Export(b.Context(), after)
 				check(b, err)
 				size, after = size+len(part.CSV), part.Next
 			}
+			b.ReportMetric((cpuTime(b) - began).Seconds(), "cpu-s")
 			b.ReportMetric(float64(size)/1e6, "MB")
 		}
 	})
