@@ -49,7 +49,7 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 	refusals := newRefusalNoter(s, control, func() *lineup.Lineup { return viewers.apps.lineups.Load() })
 	reply := &responder{slices: c.slices, live: c.live, patience: o.OriginTimeout, cors: s.cors, log: o.Log, refusals: refusals,
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer, c.origins.Rights)}
-	objects := &sharedObjects{parser: c.parser, cache: s.cache, live: c.live, reply: reply}
+	objects := &sharedObjects{parser: c.parser, cache: s.cache, live: c.live, origins: c.origins, reply: reply}
 	viewers = newDispatcher(s, shared, c, control, objects, reply, routes)
 	return &route{
 		spec: s, origins: c.origins, access: control, objects: objects, reply: reply,

@@ -2,11 +2,14 @@ package edge
 
 import (
 	"context"
+	"math"
 	"net/http"
+	"strconv"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/live"
+	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
 	"weir/internal/protocol/presence"
 	"weir/internal/protocol/progressive"
@@ -15,10 +18,11 @@ import (
 
 // sharedObjects gets the objects that the edge requests in its own name, to make responses of them.
 type sharedObjects struct {
-	parser *request.Parser
-	cache  request.Cache
-	live   *live.Stage
-	reply  *responder
+	parser  *request.Parser
+	cache   request.Cache
+	live    *live.Stage
+	origins *origins.Stage
+	reply   *responder
 }
 
 // get returns an object that all viewers share, from the cache or through it.
@@ -58,6 +62,62 @@ func (s *sharedObjects) FetchWhole(ctx context.Context, path string) (*web.Respo
 	resp := o.Response(time.Now())
 	o.Release()
 	return s.reply.present(ctx, &web.Request{Method: http.MethodGet, Path: path}, &target, resp, recipient{})
+}
+
+// CachedSize implements [placement.Objects].
+func (s *sharedObjects) CachedSize(path string) int64 {
+	target := s.parser.Own(path)
+	o, _ := s.cache.Peek(target.CacheQuery())
+	if o == nil {
+		return -1
+	}
+	defer o.Release()
+	if o.Status() != http.StatusOK { // it may have come since
+		return -1
+	}
+	if o.Len() != 0 {
+		return o.Len()
+	}
+	size, _ := strconv.ParseInt(o.Header().Get(request.SlicesField), 10, 64) // without that field, it is empty
+	return size
+}
+
+// StatedSize implements [placement.Objects].
+func (s *sharedObjects) StatedSize(ctx context.Context, path string) int64 {
+	resp, err := s.origins.Head(ctx, &request.Request{Target: s.parser.Own(path)})
+	if err != nil { // the stage has counted it
+		return -1
+	}
+	defer resp.Close()
+	return sizeOf(resp)
+}
+
+// FetchedSize implements [placement.Objects].
+func (s *sharedObjects) FetchedSize(ctx context.Context, path string) int64 {
+	resp, err := s.FetchWhole(ctx, path)
+	if err != nil { // the fetch has counted and logged it
+		return -1
+	}
+	defer resp.Close()
+	if resp.Body != nil && resp.Body.Len() < 0 {
+		ended := make(chan struct{})
+		defer resp.Body.Watch(math.MaxInt64, func() { close(ended) })()
+		select {
+		case <-ended:
+		case <-ctx.Done():
+		}
+	}
+	return sizeOf(resp)
+}
+
+func sizeOf(resp *web.Response) int64 {
+	switch {
+	case resp.Status == http.StatusNotFound, resp.Status == http.StatusGone:
+		return 0
+	case resp.Status != http.StatusOK, resp.Body == nil:
+		return -1
+	}
+	return resp.Body.Len()
 }
 
 // isOpening reports whether a fetch has failed only because its on-demand channel is not open yet.

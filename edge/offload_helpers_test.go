@@ -214,7 +214,9 @@ func (f *cdnFaults) lifetime(g got) time.Duration {
 
 // An offloadRig is an edge with subscribers, a simulated uplink of 100 Mbit/s, and the CDNs a and b.
 type offloadRig struct {
-	measured atomic.Pointer[string] // what the origin states as the rate of its titles
+	measured    atomic.Pointer[string]                // what the origin states as the rate of its titles
+	sizeOf      atomic.Pointer[func(path string) int] // of each segment; nil: it is a few words
+	heads, gets atomic.Int64                          // the origin's requests for such segments
 	*Edge
 	t        testing.TB
 	cdns     *cdn.Set
@@ -230,6 +232,24 @@ type offloadRig struct {
 }
 
 const rigUplink = 100_000_000 / 8
+
+// origin is [broadcast] with segments of the sizes that the test has chosen.
+func (r *offloadRig) origin(ctx context.Context, req *web.Request) (*web.Response, error) {
+	sizeOf := r.sizeOf.Load()
+	if sizeOf == nil || !strings.HasPrefix(paths.Base(req.Path), "e-") {
+		return broadcast(ctx, req)
+	}
+	if req.Method == http.MethodHead {
+		r.heads.Add(1)
+	} else {
+		r.gets.Add(1)
+	}
+	size := (*sizeOf)(req.Path)
+	if size < 0 {
+		return unreachable(ctx, req)
+	}
+	return web.NewResponse(http.StatusOK, web.Bytes(make([]byte, size)), "Cache-Control", "max-age=60"), nil
+}
 
 // RoundTrip implements [http.RoundTripper].
 func (r *offloadRig) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -262,7 +282,7 @@ func newOffloadRig(t testing.TB, o Options, with cdn.Options) *offloadRig {
 	o.Usage = func() Usage {
 		return Usage{Sent: r.sent.Load(), MaxRate: rigUplink, Processor: float64(r.processor.Load()), MaxProcessor: 100}
 	}
-	r.Edge = awareEdge(t, live.PlaylistsOptions{NoPrefetch: true, Registerer: registry}, o, statingRate(web.HandlerFunc(broadcast), &r.measured))
+	r.Edge = awareEdge(t, live.PlaylistsOptions{NoPrefetch: true, Registerer: registry}, o, statingRate(web.HandlerFunc(r.origin), &r.measured))
 	r.a = &simulatedCDN{edge: r.Edge, stored: map[string]storedResponse{}}
 	r.b = &simulatedCDN{edge: r.Edge, stored: map[string]storedResponse{}}
 	var running sync.WaitGroup

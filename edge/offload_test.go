@@ -390,6 +390,7 @@ func TestViewersOnACDNAreCounted(t *testing.T) {
 		plays := streams.NewPlays(100, 1)
 		r := newOffloadRig(t, Options{Plays: plays}, cdn.Options{})
 		r.use(provider("a", cdn.Always))
+		r.sizeOf.Store(new(func(path string) int { return 1000 * strings.Count(path, "/hd/") }))
 		bob := r.register.put(subscriber.Subscriber{Name: "bob", Streams: 1})[0]
 		first, second := r.tune(bob+newsIndex, 1), r.tune(bob+newsIndex, 2)
 		judge, everybody := streams.NewJudge(100), func(streams.ID) bool { return true }
@@ -404,10 +405,12 @@ func TestViewersOnACDNAreCounted(t *testing.T) {
 		if (first.reload() == "403") == (second.reload() == "403") {
 			t.Error("not exactly one of two streams was ended")
 		}
+		synctest.Wait()
 		s := r.audience.Count()
 		want(t, "viewers of the CDN and of the channel", []int{s.CDNs[0].Viewers, s.Channels[len(s.Channels)-1].Viewers}, "[1 1]")
-		if seconds := s.CDNs[0].Bytes * 8 / 5_000_000; seconds < 102 || seconds > 112 {
-			t.Errorf("the estimate is that of %d s", seconds)
+		const atTheirStarts = 2 * 3
+		if seconds := 2 * (s.CDNs[0].Bytes/1000 - atTheirStarts); seconds < 102 || seconds > 112 {
+			t.Errorf("the bytes are those of %d s", seconds)
 		}
 	})
 }

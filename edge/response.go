@@ -85,8 +85,12 @@ func (d *deliverer) answer(
 	// The field may also be that of a playlist on disk from before steering was switched off.
 	made := q.Class != cache.Segment && resp.Get(request.SteerableField) != "" && d.placer.Steer(ctx, &q.Decision, resp)
 	viewer.Steered = made
-	if q.NeedsSigning() && !d.placer.Sign(ctx, req, &q.Decision, resp, now) {
-		viewer.Kind = audience.File // the viewer is counted by their requests for segments
+	if q.NeedsSigning() {
+		handout, signed := d.placer.Sign(ctx, req, &q.Decision, resp, now)
+		viewer.Handout = handout
+		if !signed {
+			viewer.Kind = audience.File // the viewer is counted by their requests for segments
+		}
 	}
 	if q.HandsDownToken || q.LimitsRenditions() || q.NeedsAdapting() || q.IsMPD() {
 		own, err := d.personaliser.personalise(ctx, req, q, resp)

@@ -134,10 +134,9 @@ type Request struct {
 	Subscriber bool  // Claims are those of a subscriber
 	Created    int64 // when that was added, in Unix seconds
 
-	// CDN names the one that sends the segments, if the request stands for them. Bitrate is then that of their rendition with
-	// its audio, in bits a second; 0: not known.
+	// CDN names the one that sends the segments, if the request stands for them. Handout may be set until Record.
 	CDN     string
-	Bitrate int64
+	Handout Handout
 
 	identity // set by Expect
 }
@@ -239,11 +238,14 @@ func (c *Counter) Record(r *Request) web.ByteCounter {
 	isWatched := r.Kind == Segment && s.fetched(now, r)
 	if r.CDN != "" && r.Kind == Segment {
 		if former := s.cdn.meter; former != nil && former.name != r.CDN {
+			s.cdn.settle(r.Now, true)
 			c.leaveCDN(sh, s)
 		}
 		c.offload(s, r, now)
 	} else if isWatched {
 		s.offloaded = false
+	} else if r.Kind == Segment && s.offloaded {
+		s.cdn.accompany(r)
 	}
 	sample := isWatched && s.sampleDue(now)
 	if sample || isWatched && s.watched < sampleInterval { // players in low latency begin with whole segments

@@ -36,7 +36,7 @@ const (
 type CDN struct {
 	Name    string
 	Viewers int
-	Bytes   int64 // since the edge started, estimated from the viewers' time and the bit rates of their renditions
+	Bytes   int64 // since the edge started, by the sizes of the segments that it has handed out
 
 	// Reporting is from how many addresses players post events, and Failing from how many they cannot load segments.
 	Reporting, Failing int
@@ -64,8 +64,8 @@ func (m *cdnMeters) of(name string, now time.Time) *cdnMeter {
 // An offload is what a session has of its CDN.
 type offload struct {
 	meter     *cdnMeter
-	bytes     int64 // what that has sent to the session so far
-	bitrate   int64
+	bytes     int64         // what that has sent to the session so far
+	tab       *tab          // nil: nothing was handed out
 	trustFrom time.Duration // from when its player's errors are about this CDN
 	failedAt  time.Duration // when that last could not load a segment; 0: never
 }
@@ -74,9 +74,6 @@ type offload struct {
 func (s *session) bill(now time.Duration) {
 	if d := now - s.last; s.watches && d > 0 && d <= Window {
 		s.cdn.meter.watched.Add(int64(d))
-		sent := int64(float64(s.cdn.bitrate) / 8 * d.Seconds())
-		s.cdn.bytes += sent
-		s.cdn.meter.bytes.Add(sent)
 	}
 }
 
@@ -89,9 +86,7 @@ func (c *Counter) offload(s *session, r *Request, now time.Duration) {
 		}
 	}
 	s.offloaded = true
-	if r.Bitrate > 0 {
-		s.cdn.bitrate = r.Bitrate
-	}
+	s.cdn.hand(r)
 }
 
 // noteError takes the code of an error that the session's player has reported.

@@ -22,7 +22,7 @@ func (c *Counter) Count() *Snapshot {
 // count also adds all sessions to the history, if the minute has ended or the edge is stopping.
 func (c *Counter) count(at time.Time, stopping bool) *Snapshot {
 	c.followTurns()
-	n := count{now: at.Sub(c.began), unsettled: &c.unsettled, playbacks: &c.playbacks, channels: make(map[*channel]*channelCount),
+	n := count{at: at, now: at.Sub(c.began), unsettled: &c.unsettled, playbacks: &c.playbacks, channels: make(map[*channel]*channelCount),
 		networks: make(map[site]*Network), addresses: make(map[site]bool, c.addresses), cdns: c.beginCDNCounts()}
 	n.tallies, n.playing, n.pauses = c.tallies, c.playing, c.pauses
 	n.stopping, n.settles, n.isLarge = stopping, stopping || minuteOf(at) != c.tallies.minute, c.viewers*c.opts.Edges() > manyViewers
@@ -64,6 +64,7 @@ func (c *Counter) count(at time.Time, stopping bool) *Snapshot {
 
 // A count is a snapshot in the making.
 type count struct {
+	at        time.Time
 	now       time.Duration
 	unsettled *unsettled
 	playbacks *playbacks
@@ -106,6 +107,7 @@ func (n *count) addShard(sh *shard) {
 	defer sh.mu.Unlock()
 	n.items, sh.items = append(n.items, sh.items...), nil
 	sh.keep(func(s *session) bool {
+		s.cdn.settle(n.at, n.stopping)
 		s.channel.recently += s.watched - s.billed
 		if !s.rehearses {
 			s.channel.watched += s.watched - s.billed

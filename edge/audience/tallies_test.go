@@ -232,12 +232,18 @@ func TestAVideosPlaybackEndsWhereItsViewerHasLeftIt(t *testing.T) {
 	})
 }
 
+// evenSizes has segments of so many bytes.
+type evenSizes int64
+
+func (s evenSizes) Of(string, time.Time) Size     { return s }
+func (s evenSizes) Bytes(time.Time) (int64, bool) { return int64(s), true }
+
 func TestEachCDNHasItsOwnBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := client{c: New(Options{}), address: "192.0.2.1"}
 		for _, cdn := range []string{"one", "one", "one", "two", "two", AutoscaledEdges, AutoscaledEdges} {
 			r := v.request("/live/news/720p/1.m4s")
-			r.CDN, r.Bitrate = cdn, 8000
+			r.CDN, r.Handout.Sizes = cdn, evenSizes(2000)
 			v.c.Record(r)
 			time.Sleep(2 * time.Second)
 		}

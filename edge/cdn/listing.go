@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/cache"
+	"weir/edge/audience"
 	"weir/edge/cdn/signature"
 	"weir/edge/internal/request"
 	"weir/internal/format/bom"
@@ -24,6 +25,7 @@ type listing struct {
 	segments    []segment
 	first, next uint64        // the sequence numbers of its first segment, which may be skipped, and of the one after its last
 	mean        time.Duration // the duration of a segment
+	target      time.Duration
 	finished    bool
 }
 
@@ -69,6 +71,8 @@ func readListing(text []byte) *listing {
 				l.dateBack(date, stated)
 			}
 			date, isDated = stated, true
+		case "#EXT-X-TARGETDURATION":
+			l.target = durationOf(value)
 		case "#EXTINF":
 			lasts = durationOf(value)
 		case "#EXT-X-BYTERANGE", "#EXT-X-GAP":
@@ -153,14 +157,37 @@ func (l *listing) render(dir string, sourceOf func(i int) source, queryOf func(i
 	return append(out, l.text[at:]...)
 }
 
+// maxHandedOut is how many segments of a playlist the audience learns of. A player that misses more no longer counts as watching.
+const maxHandedOut = 32
+
+// handedOut returns the newest segments that CDNs send, or some from all over a finished playlist.
+func (l *listing) handedOut(dir string, sourceOf func(i int) source, isVideo bool) *audience.Listing {
+	out := &audience.Listing{Next: l.next, HoldBack: 3, Finished: isVideo}
+	if l.mean > 0 { // a player "SHOULD NOT choose a segment that starts less than three Target Durations from the end" (RFC 8216 6.3.3)
+		out.HoldBack = max(out.HoldBack, uint64((3*l.target+l.mean/2)/l.mean))
+	}
+	all, n := len(l.segments), min(len(l.segments), maxHandedOut)
+	for k := range n {
+		i := all - n + k
+		if isVideo {
+			i = (2*k + 1) * all / (2 * n)
+		}
+		if seg, from := l.segments[i], sourceOf(i); from.Endpoint != nil && !from.gap {
+			out.Segments = append(out.Segments, audience.Listed{Sequence: seg.sequence, CDN: from.Name, Path: dir + string(l.text[seg.from:seg.to])})
+		}
+	}
+	return out
+}
+
 // A Text is a playlist for all viewers with the same sources. It never changes.
 type Text struct {
 	Plain   web.Body
+	Listing *audience.Listing
 	gzipped func() web.Body
 }
 
-func newText(plain []byte) *Text {
-	return &Text{Plain: web.Bytes(plain), gzipped: sync.OnceValue(func() web.Body { return compress(plain) })}
+func newText(plain []byte, l *audience.Listing) *Text {
+	return &Text{Plain: web.Bytes(plain), Listing: l, gzipped: sync.OnceValue(func() web.Body { return compress(plain) })}
 }
 
 // Gzipped compresses the text at its first call.

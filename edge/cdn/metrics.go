@@ -36,7 +36,7 @@ func newMetrics(r prometheus.Registerer, s *Set) *metrics {
 
 		usable:    describe("weir_cdn_usable", "1 if a CDN has passed its check at this edge, and has not failed since."),
 		viewers:   describe("weir_cdn_viewers", "Viewers of this edge who get their segments from a CDN."),
-		estimated: describe("weir_cdn_estimated_bytes_total", "Bytes that a CDN has sent to them, estimated from their time and their bit rates."),
+		estimated: describe("weir_cdn_estimated_bytes_total", "Bytes that a CDN has sent to them, by the sizes of the segments that the edge has handed out."),
 		pulled:    describe("weir_cdn_pulled_bytes_total", "Bytes of segments that a CDN has pulled from this edge."),
 		day:       describe("weir_cdn_day_bytes", "Estimated bytes that a CDN has sent today in UTC, for all edges of the cluster."),
 		month:     describe("weir_cdn_month_bytes", "Estimated bytes that a CDN has sent this month in UTC, for all edges of the cluster."),

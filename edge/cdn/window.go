@@ -325,7 +325,9 @@ func (w *window) addText(v *version, sources []source) func() *Text {
 	}
 	sourceOf := func(i int) source { return sources[v.runOf[i]] }
 	queryOf := func(i int) string { return w.query(sourceOf(i).Endpoint, v, i) }
-	text := sync.OnceValue(func() *Text { return newText(v.render(w.dir, sourceOf, queryOf)) })
+	text := sync.OnceValue(func() *Text {
+		return newText(v.render(w.dir, sourceOf, queryOf), v.handedOut(w.dir, sourceOf, false))
+	})
 	all := []keptText{{sources, text}}
 	if former := v.texts.Load(); former != nil {
 		all = append(all, (*former)[:min(len(*former), maxTexts-1)]...)

@@ -117,6 +117,61 @@ func TestSubscribersPlayThroughASigningCDN(t *testing.T) {
 	}
 }
 
+// The monthly limit and the cost go by weir's figure, so it has to be what nginx has logged.
+func TestACDNsBytesAreThoseOfItsLog(t *testing.T) {
+	story(t, tier.Players)
+	dir := t.TempDir()
+	still, video := filepath.Join(dir, "still.mp4"), filepath.Join(dir, "film")
+	tier.Need(t, "ffmpeg")
+	plays(t, start(t, "ffmpeg making a still picture", "ffmpeg", "-nostdin", "-v", "error", "-f", "lavfi", "-i", "smptebars=s=160x90:r=10:d=20",
+		"-c:v", "libx264", "-preset", "ultrafast", "-pix_fmt", "yuv420p", "-g", "10", still), smokeBound, false)
+	readyMade(t, video, "testsrc2=r=10:d=60", "160x90", "96x54")
+	s := serveOffloaded(t, pattern("one", ""), `two: {input: ["test:320x180@10"], ladder: [180p, 144p, 90p]}`,
+		fmt.Sprintf(`still: {input: [%q], ladder: ["90p:600kbit/s"]}`, "loop:"+still))
+	s.weir("vod", "add", video)
+	links := []string{s.subscribe("ann"), s.subscribe("bob"), s.subscribe("cat")}
+	for _, channel := range []string{"one", "two", "still"} {
+		s.awaitWindow(channel)
+	}
+	s.awaits(links[0]+"/vod/film/index.m3u8", "")
+
+	// Each subscriber plays the paths one after the other.
+	f := func(kind string, seconds float64, paths ...string) {
+		t.Helper()
+		const metric = "weir_cdn_estimated_bytes_total"
+		requests, before := len(s.nginx.Requests()), s.nginx.Metric(metric)
+		for _, path := range paths {
+			var all []*progress
+			var players []*process
+			for _, link := range links {
+				viewer, player := progressOfMPV(t, link+path)
+				all, players = append(all, viewer), append(players, player)
+			}
+			allPlay(t, seconds, all...)
+			for _, p := range players {
+				p.kill()
+			}
+		}
+		time.Sleep(5 * time.Second) // the edge counts every 2 s, and a figure that is still rising could pass on its way
+		var logged, said float64
+		eventually(t, smokeBound, "the bytes of "+kind, func() error {
+			logged, said = 0, s.nginx.Metric(metric)-before
+			for _, r := range s.nginx.Requests()[requests:] {
+				logged += float64(r.Bytes)
+			}
+			if logged == 0 || said < 0.9*logged || said > 1.1*logged {
+				return fmt.Errorf("nginx has logged %.0f, and weir says %.0f", logged, said)
+			}
+			return nil
+		})
+		t.Logf("%s: nginx has logged %.0f bytes, and weir says %.3f times that", kind, logged, said/logged)
+	}
+	f("steady viewers", 12, "/live/two/ts.m3u8")
+	f("zapping", 0.5, "/live/two/ts.m3u8", "/live/one/ts.m3u8", "/live/two/index.m3u8")
+	f("a still picture", 10, "/live/still/ts.m3u8")
+	f("a video", 1, "/vod/film/index.m3u8")
+}
+
 // An operator who has made a mistake in nginx's config reads which one.
 func TestTheCheckNamesMistakesInTheRecipe(t *testing.T) {
 	story(t, tier.Edge)

@@ -29,8 +29,7 @@ type Counter struct {
 
 // A CDN sends a viewer's segments in the edge's place. The zero value says that the edge sends them.
 type CDN struct {
-	Name    string
-	Bitrate int64 // that the viewer takes; 0: not known
+	Name string
 }
 
 // Enabled reports whether the edge counts viewers. Call Expect, Count and Record only if it does.
@@ -46,7 +45,7 @@ func (c *Counter) Expect(r *audience.Request, req *web.Request, q *access.Reques
 	switch {
 	case req.Method != http.MethodGet, q.Browses:
 	case via.Name != "": // the edge sees no other request for these segments
-		r.Kind, r.CDN, r.Bitrate = audience.Segment, via.Name, via.Bitrate
+		r.Kind, r.CDN = audience.Segment, via.Name
 	case q.Class == cache.Segment:
 		r.Kind = audience.Segment
 	case q.Class == cache.Playlist:

@@ -71,6 +71,13 @@ func (o *Stage) Forward(ctx context.Context, out *web.Request, body []byte) (*we
 	return nil, last
 }
 
+// Head requests only the header of an object.
+func (o *Stage) Head(ctx context.Context, r *request.Request) (*web.Response, error) {
+	req := r.Upstream(nil, o.opts.Loop.Add(r.CDNLoop))
+	req.Method = http.MethodHead
+	return o.Forward(ctx, req, nil)
+}
+
 // forwardToOrigin sends a viewer's request to one origin.
 func (o *Stage) forwardToOrigin(ctx context.Context, one request.Origin, out *web.Request, body []byte) (*web.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)

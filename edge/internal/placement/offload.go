@@ -38,6 +38,7 @@ type offloader struct {
 	live      *live.Stage
 	presence  *presence.Reporter
 	titles    *titleReader
+	sizes     *sizeTable
 	counter   *counting.Counter
 	reply     Responder
 	cors      *cors.Policy
@@ -201,7 +202,8 @@ func (o *offloader) redirectSegment(req *web.Request, q *Decision) (Next, *web.R
 	if o.counter.Enabled() {
 		var viewer audience.Request
 		q.offload.to = to
-		o.counter.Expect(&viewer, req, &q.Request, o.sender(q), q.Now)
+		o.counter.Expect(&viewer, req, &q.Request, counting.CDN{Name: to.Name}, q.Now)
+		viewer.Handout.Sizes = o.sizes
 		resp.Sent = o.counter.Record(&viewer)
 	}
 	return Respond, resp
@@ -233,9 +235,20 @@ func (o *offloader) awaitPulse(ctx context.Context, req *web.Request, q *Decisio
 	}
 }
 
-// sender describes the CDN of a viewer who has one.
-func (o *offloader) sender(q *Decision) counting.CDN {
-	return counting.CDN{Name: q.offload.to.Name, Bitrate: o.titles.bitrateOf(q)}
+// handout describes what a viewer's player takes of a signed playlist.
+func (o *offloader) handout(req *web.Request, q *Decision, l *audience.Listing) audience.Handout {
+	h := audience.Handout{Sizes: o.sizes, Listing: l, Track: uint64(q.offload.mark), FFmpeg: isFFmpeg(req)}
+	t, _ := o.titles.peek(live.MultivariantDir(q.Path), q)
+	if isVariant := t.rendition(dirOf(q.Path)).bitrate > 0; !isVariant || h.FFmpeg { // other players take one variant at a time
+		h.Track ^= xxhash.Sum64String(q.Path)
+	}
+	return h
+}
+
+// isFFmpeg reports whether the player reads HLS with FFmpeg, which loads the start of all renditions before it plays one.
+func isFFmpeg(req *web.Request) bool {
+	agent := req.Header.Get("User-Agent")
+	return strings.Contains(agent, "Lavf") || strings.Contains(agent, "mpv")
 }
 
 func (o *offloader) redirect(req *web.Request, q *Decision, location string) *web.Response {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"weir/edge/audience"
 	"weir/edge/cdn"
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/vlc"
@@ -30,34 +31,40 @@ func newPlaylistSigner(o *offloader) *playlistSigner {
 		plain: new(web.NewHeader(fields...)), gzipped: new(web.NewHeader(append(fields, "Content-Encoding", "gzip")...))}
 }
 
-// sign replaces the body of a playlist for which the offloader has decided so, and reports whether it has. One that cannot
-// be read stays as it is.
-func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *Decision, resp *web.Response, now time.Time) bool {
+// sign replaces the body of a playlist for which the offloader has decided so, and returns what that lists at CDNs; nil: it
+// stays as it is, as does one that cannot be read.
+func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *Decision, resp *web.Response, now time.Time) *audience.Listing {
 	if resp.Status != http.StatusOK || resp.Body == nil {
-		return false
+		return nil
 	}
 	t, err := s.reader.Text(ctx, resp, q.Path)
 	if err != nil || t.UnknownCoding != "" {
-		return false
+		return nil
 	}
 	digest, isWhole := t.Digest(s.seed)
 	if !isWhole || vlc.ListsHiddenLengths(req, &t) {
-		return false
+		return nil
 	}
 	if q.offload.finished {
-		return replacePlaylist(resp, s.signFinished(ctx, q, t, digest, now), s.gzipped)
+		signed := s.signFinished(ctx, q, t, digest, now)
+		if signed.Gzipped != nil {
+			replacePlaylist(resp, signed.Gzipped, s.gzipped)
+		}
+		return signed.Listing
 	}
 	read := func() ([]byte, error) { return copyOf(ctx, t, cdn.MaxPlaylistBytes) }
 	tolerance := func() cdn.Tolerance { return toleranceOf(req) }
 	v := s.offloader.listingViewer(req, &q.Request, q.offload.mark)
-	switch text := s.offloader.cdns.Sign(cdn.Playlist{Path: q.Path, Digest: digest}, read, &v, tolerance, now); {
+	text := s.offloader.cdns.Sign(cdn.Playlist{Path: q.Path, Digest: digest}, read, &v, tolerance, now)
+	switch {
 	case text == nil:
-		return false
+		return nil
 	case q.Gzip && !q.HandsDownToken:
-		return replacePlaylist(resp, text.Gzipped(), s.gzipped)
+		replacePlaylist(resp, text.Gzipped(), s.gzipped)
 	default:
-		return replacePlaylist(resp, text.Plain, s.plain)
+		replacePlaylist(resp, text.Plain, s.plain)
 	}
+	return text.Listing
 }
 
 // toleranceOf returns how much of a listed URL may change for a request's player.
@@ -71,7 +78,7 @@ func toleranceOf(req *web.Request) cdn.Tolerance {
 	return cdn.AnyChange
 }
 
-func (s *playlistSigner) signFinished(ctx context.Context, q *Decision, t playlistio.Text, digest uint64, now time.Time) web.Body {
+func (s *playlistSigner) signFinished(ctx context.Context, q *Decision, t playlistio.Text, digest uint64, now time.Time) cdn.Finished {
 	read := func() ([]byte, error) { return copyOf(ctx, t, playlist.MaxBytes) }
 	return q.offload.to.SignFinished(cdn.Playlist{Path: q.Path, Digest: digest}, read, s.offloader.access.EndOfRight(&q.Request), now)
 }
@@ -82,11 +89,8 @@ func copyOf(ctx context.Context, t playlistio.Text, most int64) ([]byte, error) 
 	return bytes.Clone(text), err
 }
 
-// replacePlaylist gives a response another text and header, unless that text is nil.
-func replacePlaylist(resp *web.Response, text web.Body, header *web.Header) bool {
-	if text == nil {
-		return false
-	}
+// replacePlaylist gives a response another text and header.
+func replacePlaylist(resp *web.Response, text web.Body, header *web.Header) {
 	resp.Body.Close()
 	resp.Base, resp.Body = header, text
 	for resp.Header.Len() > 0 { // it keeps its room for the fields to come
@@ -95,5 +99,4 @@ func replacePlaylist(resp *web.Response, text web.Body, header *web.Header) bool
 			break
 		}
 	}
-	return true
 }

@@ -77,6 +77,12 @@ type Objects interface {
 	Fetch(ctx context.Context, path string) (*web.Response, error)
 	// FetchWhole also gives an object in slices its body, and does not wait for a channel to open.
 	FetchWhole(ctx context.Context, path string) (*web.Response, error)
+
+	// These return the size of an object: 0 if there is no such object, and -1 if they cannot tell. CachedSize does not block,
+	// StatedSize asks an origin by HEAD, and FetchedSize gets the object.
+	CachedSize(path string) int64
+	StatedSize(ctx context.Context, path string) int64
+	FetchedSize(ctx context.Context, path string) int64
 }
 
 // A Placer places the viewers of a route.
@@ -110,7 +116,7 @@ func New(o Options) *Placer {
 		quality: &qualitySteerer{governor: governor, access: o.Access, live: o.Live, writer: o.Writer, counter: o.Counter,
 			front: front, queryAll: o.QueryAll}}
 	p.offloader = &offloader{cdns: o.CDNs, table: o.Redirects, countries: o.Countries, access: o.Access, live: o.Live, presence: o.Presence,
-		titles: &titleReader{live: o.Live}, counter: o.Counter, cors: o.CORS, reply: o.Reply}
+		titles: &titleReader{live: o.Live}, sizes: newSizeTable(o.Objects, o.Live), counter: o.Counter, cors: o.CORS, reply: o.Reply}
 	p.redirector = &redirector{table: o.Redirects, queryAll: o.QueryAll, access: o.Access, steerer: p.steerer,
 		offloader: p.offloader, overflow: o.Control.overflow, cors: o.CORS, reply: o.Reply, metrics: metrics}
 	p.signer = newPlaylistSigner(p.offloader)
@@ -204,7 +210,7 @@ func (p *Placer) Sender(q *Decision) counting.CDN {
 	if q.offload.to == nil {
 		return counting.CDN{}
 	}
-	return p.offloader.sender(q)
+	return counting.CDN{Name: q.offload.to.Name}
 }
 
 // Advises reports whether responses need [Placer.Advise].

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/edge/audience"
 	"weir/edge/internal/personal"
 	"weir/edge/internal/quality"
 	"weir/edge/internal/request"
@@ -37,14 +38,16 @@ func (p *Placer) Adapt(req *web.Request, q *Decision, v *personal.Viewer) {
 	}
 }
 
-// Sign gives a playlist that [Decision.NeedsSigning] the URLs of the viewer's CDN. If it reports that it could not, the viewer
-// requests the segments here.
-func (p *Placer) Sign(ctx context.Context, req *web.Request, q *Decision, resp *web.Response, now time.Time) bool {
-	q.offload.signed = p.signer.sign(ctx, req, q, resp, now)
+// Sign gives a playlist that [Decision.NeedsSigning] the URLs of the viewer's CDN, and returns what it hands out. If it reports
+// that it could not, the viewer requests the segments here.
+func (p *Placer) Sign(ctx context.Context, req *web.Request, q *Decision, resp *web.Response, now time.Time) (audience.Handout, bool) {
+	listing := p.signer.sign(ctx, req, q, resp, now)
+	q.offload.signed = listing != nil
 	if !q.offload.signed {
 		q.offload.to = nil
+		return audience.Handout{}, false
 	}
-	return q.offload.signed
+	return p.offloader.handout(req, q, listing), true
 }
 
 // mayLower reports whether a playlist may need a ceiling. An edge that has this one as its origin needs the whole ladder,

@@ -161,16 +161,3 @@ func (r *titleReader) startingRate(t *title, q *Decision) int64 {
 	}
 	return rate
 }
-
-// bitrateOf returns the bits a second that a viewer takes who requests a media playlist or a segment; 0: that does not tell.
-func (r *titleReader) bitrateOf(q *Decision) int64 {
-	t, _ := r.peek(live.MultivariantDir(q.Path), q)
-	if t == nil || len(t.renditions) == 0 {
-		return 8 * r.live.Rate(q.Path)
-	}
-	bitrate := t.rendition(dirOf(request.WithoutSpan(q.Path))).bitrate
-	if progressive.IsPlaylist(q.Path) || progressive.IsSegment(q.Path) {
-		return progressive.GrossRate(bitrate)
-	}
-	return bitrate
-}
