@@ -33,7 +33,13 @@ func segmentOrigin(t *testing.T) func(*config.Edge) {
 // fetchSegment fetches a segment as a player that sends CMCD.
 func fetchSegment(t *testing.T, edge node.Addrs, path, cmcd string) {
 	t.Helper()
-	resp, err := http.Get("http://" + edge.Viewers + path + "?CMCD=" + url.QueryEscape(cmcd))
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+edge.Viewers+path+"?CMCD="+url.QueryEscape(cmcd), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sid, _, _ := strings.Cut(cmcd, ",")
+	req.Header.Set("User-Agent", sid) // else all would be one device that zaps
+	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

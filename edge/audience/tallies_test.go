@@ -155,6 +155,22 @@ func TestTwoStreamsOfADeviceBothCount(t *testing.T) {
 	})
 }
 
+func TestStreamsThatArriveTogetherAreNoZap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := client{c: New(Options{}), address: "192.0.2.1", agent: box}
+		for _, channel := range []string{"a", "b"} {
+			time.Sleep(together / 2)
+			v.send(Segment, "/live/"+channel+"/720p/1.m4s", "")
+		}
+		before := counted(v.c, "a").Viewers
+		time.Sleep(together)
+		v.send(Segment, "/live/c/720p/1.m4s", "")
+		if after := counted(v.c, "b").Viewers; before != 1 || after != 0 {
+			t.Errorf("%d viewers of the first, and %d of the second after a zap", before, after)
+		}
+	})
+}
+
 func TestASubscribersDeviceIsOneViewerAtAnyAddress(t *testing.T) {
 	c := New(Options{})
 	for _, who := range [][3]string{{"ann", "192.0.2.1", box}, {"ann", "192.0.2.2", box}, {"ann", "192.0.2.2", phone}, {"bob", "192.0.2.1", box}} {

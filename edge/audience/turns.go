@@ -8,8 +8,12 @@ import (
 
 // This file follows each device from title to title. Requests only note that, and the next count draws the conclusions.
 
-// lateRequests is for how long after a zap a player's requests for the former title may still arrive.
-const lateRequests = time.Second
+const (
+	// lateRequests is for how long after a zap a player's requests for the former title may still arrive.
+	lateRequests = time.Second
+	// together is how soon after each other the streams of one address and User-Agent arrive from another edge.
+	together = time.Second
+)
 
 // A turn is the moment at which a device turns to a title, or starts anew the one that it plays.
 type turn struct {
@@ -17,6 +21,7 @@ type turn struct {
 	channel         *channel
 	at              time.Duration
 	entered         bool          // it has started at this edge, and has not just moved here or ended a pause
+	foreign         bool          // the title is another server's, whose players may start with any playlist
 	wasPlaying      bool          // the session had fetched within [Window]
 	pause           time.Duration // for how long it had not. That was watched unless the device played another title
 }
@@ -25,7 +30,7 @@ type turn struct {
 func (c *Counter) open(sh *shard, s *session, r *Request, now time.Duration) {
 	form, entered := c.entryOf(attemptOf(r.prefix, s.ledger.device), now)
 	t := turn{device: s.ledger.device, session: s.id, channel: s.channel, at: now, wasPlaying: s.isPlaying(now),
-		entered: entered || r.Foreign} // other servers' titles may start with any playlist
+		entered: entered, foreign: r.Foreign}
 	if entered {
 		s.form = form
 	}
@@ -56,7 +61,7 @@ func (c *Counter) followTurns() {
 		stays := t.wasPlaying && (!known || former.channel == t.channel)
 		if known && former.channel != t.channel {
 			c.change(former.session, func(s *session) {
-				if s.ledger.opened < t.at {
+				if stayed := t.at - s.ledger.opened; stayed >= together || t.entered && stayed > 0 {
 					s.leftAt = t.at
 				}
 			})
@@ -66,7 +71,7 @@ func (c *Counter) followTurns() {
 			if stays {
 				s.watched += t.pause
 			}
-			if t.entered && !(stays && l.started) {
+			if (t.entered || t.foreign) && !(stays && l.started) {
 				l.starts, l.started = l.starts+1, true
 			}
 			s.leftAt, l.opened = 0, t.at
