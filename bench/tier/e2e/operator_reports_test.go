@@ -71,9 +71,9 @@ func TestAnOperatorReadsAndPrintsAReport(t *testing.T) {
 	// The problem lasted for the second of six half hours, and the earlier curve covers the same width.
 	p.Holds(`(box => Math.round(box.x) === 17 && Math.round(box.width) === 17)(document.querySelector('.chart .marks').getBBox())`)
 	p.Holds(`(box => box.width === 100 && box.height > 20)(document.querySelector('.chart .beside').getBBox())`)
-	p.Hides("10.6.0.0/16")
-	p.Click("Show all 8")
-	p.Shows("10.6.0.0/16")
+	p.Hides("10.8.0.0/16")
+	p.Click("Show all 10")
+	p.Shows("10.8.0.0/16")
 	p.Screenshots("all")
 	p.Accessible()
 
@@ -100,7 +100,7 @@ func TestAnOperatorReadsAndPrintsAReport(t *testing.T) {
 	p.Click("Report of the event")
 	p.ShowsIn("h1", "The event of final")
 	asks("channel", "final", "event", "true")
-	internal := []string{"EUR", "bunny", "edge-one", "198.51.0.0/16", "The encoder is lost", "Edge e3", "overloaded", "Problems", "Compare with", "Print", "Machines"}
+	internal := []string{"EUR", "bunny", "edge-one", "198.51.0.0/16", "The encoder is lost", "Edge e3", "Overloaded", "Problems", "Compare with", "Print", "Machines"}
 	p.Shows(internal...)
 	p.Screenshots("event")
 	if _, err := chromedp.Call(p.Tab, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Media: "print"}); err != nil {
@@ -129,7 +129,7 @@ func reportOfAMatch(title string) api.Report {
 	apps := api.ReportFigures{Viewers: new(int64(40)), Hours: 1500}
 	video := api.ReportFigures{Viewers: new(int64(40)), Reached: []int64{0: 30, 9: 10}, Finished: new(0.25), Progress: new(0.3)}
 	networks := []api.ReportRow{{Value: "198.51.0.0/16", Trouble: "stalls", ReportFigures: total}}
-	for i := range 7 {
+	for i := range 9 {
 		networks = append(networks, api.ReportRow{Value: "10." + strconv.Itoa(i) + ".0.0/16", ReportFigures: apps})
 	}
 	before := from.Add(-6 * step)

@@ -87,8 +87,11 @@ export function Problems(props: Props) {
           rows={problems}
           id={(p) => `${p.from} ${p.code} ${p.subject} ${p.text}`}
           columns={[
-            { title: "Problem", kind: "title", cell: (p) => p.text },
-            { title: "Channel or machine", cell: (p) => p.subject },
+            { title: "Problem", kind: "title", cell: (p) => format.capital(p.text) },
+            {
+              title: "Concerned",
+              cell: (p) => format.capital([p.kind, p.subject].filter(Boolean).join(" ") || "the service"),
+            },
             { title: "Time", cell: between },
           ]}
         />

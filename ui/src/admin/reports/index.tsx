@@ -6,6 +6,7 @@ import {
   Card,
   Empty,
   Field,
+  format,
   has,
   href,
   Loaded,
@@ -166,7 +167,7 @@ function Parts({ period, ...props }: Parameters<typeof Library>[0]) {
       )}
       {of.warnings?.map((text) => (
         <div key={text} class="internal">
-          <Note tone="warn">{text}</Note>
+          <Note tone="warn">{format.capital(text)}</Note>
         </div>
       ))}
       {of.notes && <Note tone="dim">{of.notes.join(" ")}</Note>}

@@ -72,7 +72,7 @@ export function CSV({ of, query, table, what }: Props & { table: string; what: s
 }
 
 /** So many rows has a table of the class `folded`. */
-const firstRows = 5;
+const firstRows = 8;
 
 /** Folded is a Table that shows its first rows until the operator asks for all. Paper gets all. */
 export function Folded<Row>(props: Parameters<typeof Table<Row>>[0] & { rows: Row[] }) {

@@ -7,14 +7,24 @@ import { playbacksOf } from "./totals";
 
 type Split = { title: string; column: string; label: string; name?: (value: string) => string; internal?: boolean };
 
+/** spelled writes a kind of device or a form of playback as the field does: IPTV app, MPEG-TS. */
+const spelled = (value: string) =>
+  format.capital(value.replace(/\b(tv|iptv|ll|hls|dash|mpeg|ts|mp4)\b/g, (letters) => letters.toUpperCase()));
+
 const splits: Record<string, Split> = {
   country: { title: "Countries", column: "Country", label: "countries", name: format.country },
-  device: { title: "Devices", column: "Device", label: "devices" },
-  form: { title: "Forms of playback", column: "Form", label: "forms of playback" },
+  device: { title: "Devices", column: "Device", label: "devices", name: spelled },
+  form: { title: "Forms of playback", column: "Form", label: "forms of playback", name: spelled },
   network: { title: "Networks", column: "Network", label: "networks", internal: true },
   edge: { title: "Edges", column: "Edge", label: "edges", internal: true },
   cdn: { title: "CDNs", column: "CDN", label: "CDNs", internal: true },
-  reason: { title: "Refusals", column: "Reason", label: "refusals", name: format.words, internal: true },
+  reason: {
+    title: "Refusals",
+    column: "Reason",
+    label: "refusals",
+    name: (code) => format.capital(format.words(code)),
+    internal: true,
+  },
 };
 
 const troubles: Record<string, string> = {
