@@ -72,7 +72,7 @@ type offload struct {
 
 // bill adds the time since the session's last segment to its CDN.
 func (s *session) bill(now time.Duration) {
-	if d := now - s.last; s.watches && d > 0 && d <= Window {
+	if d := now - s.last; s.watches && !s.rehearses && d > 0 && d <= Window {
 		s.cdn.meter.watched.Add(int64(d))
 	}
 }

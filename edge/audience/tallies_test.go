@@ -286,7 +286,7 @@ func TestARehearsalIsOnlyInThePresentCounts(t *testing.T) {
 		for range 2 {
 			for i := range 13 {
 				r := client{c: c, address: fmt.Sprint("192.0.2.", i)}.request("/live/news/720p/1.m4s")
-				r.Rehearsal = i > 0
+				r.Rehearsal, r.CDN = i > 0, "one"
 				c.Record(r).Add(100)
 			}
 			time.Sleep(2 * time.Second)
@@ -296,12 +296,15 @@ func TestARehearsalIsOnlyInThePresentCounts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if news := parsed.Channels[0]; news.Viewers != 1 || len(news.Samples) != 1 || news.Bytes != 200 || news.Watched != 2*time.Second {
+		if cdn := parsed.Channels[0]; cdn.Viewers != 1 || cdn.Watched != 2*time.Second {
+			t.Errorf("for the CDN's totals: %+v", cdn)
+		}
+		if news := parsed.Channels[1]; news.Viewers != 1 || len(news.Samples) != 1 || news.Bytes != 200 || news.Watched != 2*time.Second {
 			t.Errorf("for the totals: %+v", news)
 		}
-		if s.Channels[0].Viewers != 13 || len(s.Channels[0].Samples) != 13 || testutil.ToFloat64(c.metrics.bytes.WithLabelValues("news")) != 2600 ||
+		if s.Channels[1].Viewers != 13 || len(s.Channels[1].Samples) != 13 || testutil.ToFloat64(c.metrics.bytes.WithLabelValues("news")) != 2600 ||
 			testutil.ToFloat64(c.metrics.watched.WithLabelValues("news")) != 26 {
-			t.Errorf("now: %+v", s.Channels[0])
+			t.Errorf("now: %+v", s.Channels[1])
 		}
 		if news := taken(c, true)["news"]; distinct(&news.Row) != 1 || news.Figures != (history.Figures{history.Watched: 2000, history.EdgeBytes: 200}) {
 			t.Errorf("in the history: %v", news.Row)

@@ -57,6 +57,25 @@ func (v scripted) request(turn int, file string, kind audience.Kind) *audience.R
 	return r
 }
 
+// Operators bill by the totals.
+func TestARehearsalIsInNoTotals(t *testing.T) {
+	inFleet(t, edgeNames(2), func(f *fleet) {
+		for turn := range 20 {
+			for n := range 12 {
+				r := scripted{n: n}.request(turn, "/720p/1.m4s", audience.Segment)
+				r.Rehearsal = true
+				f.edge(f.names()[n%2]).counter.Record(r).Add(segmentSize)
+			}
+			f.watch(1, 2*time.Second, staying)
+		}
+		if now, err := f.edge("e01").Viewers(f.t.Context(), ""); err != nil || now.Viewers != 13 {
+			t.Errorf("%d viewers now, %v", now.Viewers, err)
+		}
+		time.Sleep(2 * time.Minute)
+		f.bill(1, 38*time.Second, 38*time.Second, 0)
+	})
+}
+
 // The morning after, the report has the crowd as it was, although each edge was restarted meanwhile.
 func TestTheReportOfAScriptedCrowdIsTrue(t *testing.T) {
 	inFleet(t, edgeNames(3), func(f *fleet) {
