@@ -218,6 +218,8 @@ func TestDayTotalsCountOnlyForWholeDays(t *testing.T) {
 	same(t, "a day in another zone", minutesIn(t, s, start.Add(-5*time.Hour), day), 4)
 	same(t, "the day after", minutesIn(t, s, start.Add(19*time.Hour), day), 0)
 	same(t, "a match at noon", minutesIn(t, s, start.Add(11*time.Hour), 2*time.Hour), 1)
+	same(t, "matches are known from", read(t, s, Query{From: start, To: start.Add(time.Hour), Step: Hour}).Since.Sub(start), 12*time.Hour)
+	same(t, "days are known from", read(t, s, Query{From: start, To: start.Add(day), Step: Hour}).Since.Sub(start), 0)
 	same(t, "undated", read(t, s, Query{From: start, To: start.Add(day), Step: Day}).Undated, true)
 }
 
@@ -253,6 +255,70 @@ func TestTheHistoryOutlastsAFullDiskAndADamagedFile(t *testing.T) {
 		must(t, err)
 		same(t, "files", len(files), 2)
 	})
+}
+
+// A shelf at its size must not drop yesterday's minutes at midnight, when their last hour has no page yet.
+func TestAFullShelfKeepsTheLastHourOfADay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, began := NewShelf(Options{Dir: "/h", FS: disktest.NewFake().FS(), Size: 30 * slotSize}), time.Now()
+		for range 20 {
+			s.Put(page(1, visit{time.Now(), 1, "news", "BR"}))
+			time.Sleep(time.Minute)
+		}
+		time.Sleep(time.Until(began.Add(day - 5*time.Minute)))
+		for range 20 {
+			s.Put(page(1, visit{time.Now(), 1, "news", "BR"}))
+			time.Sleep(time.Minute)
+			must(t, s.Tidy(t.Context()))
+		}
+		same(t, "minutes", minutesIn(t, s, began, 2*day), 40)
+	})
+}
+
+func TestTheHistoryGoesOnAfterAClockWasAheadForWeeks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, began := NewShelf(Options{}), time.Now()
+		for i := range daysOfMinutes {
+			s.Put(page(1, visit{began.AddDate(1, 0, i), 1, "news", "BR"}))
+		}
+		for range 3 {
+			s.Put(page(1, visit{time.Now(), 1, "news", "BR"}))
+			time.Sleep(time.Minute)
+			must(t, s.Tidy(t.Context()))
+		}
+		same(t, "minutes", minutesIn(t, s, began, day), 3)
+	})
+}
+
+// Without a disk, or with a full one, old days must make room for the present. What is on the disk stays there.
+func TestFullMemoryKeepsTheLatestPages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fake, began := disktest.NewFake(), time.Now()
+		s, first := NewShelf(Options{Dir: "/h", FS: fake.FS()}), page(1, visit{began, 1, "news", "BR"})
+		s.Put(first)
+		must(t, s.Tidy(t.Context()))
+		fake.Full(0)
+		first.Version++
+		s.Put(first)
+		large := make([]byte, MaxPage-slotSize)
+		for i := range maxInMemory / MaxPage {
+			s.Put(Page{Ref{Level: Day, Start: began.AddDate(0, 0, 1+i).Unix(), Version: 1}, large})
+		}
+		latest := page(1, visit{began.AddDate(0, 1, 0), 1, "news", "BR"})
+		s.Put(latest)
+		same(t, "it lacks the latest minute", s.Lacks(latest.Ref), false)
+		same(t, "the disk is full", s.Tidy(t.Context()) != nil, true)
+		same(t, "the version that was saved", minutesIn(t, s, began, time.Hour), 1)
+	})
+}
+
+func TestADayOfTheCurveBeginsOnItsDateWhereSummerTimeSkipsMidnight(t *testing.T) {
+	zone, err := time.LoadLocation("America/Santiago")
+	must(t, err)
+	s, noon := NewShelf(Options{}), time.Date(2024, 9, 8, 12, 0, 0, 0, zone)
+	s.Put(page(1, visit{noon, 1, "news", "BR"}))
+	p := read(t, s, Query{From: noon.Add(-day), To: noon.Add(day), Step: Day}).Curve[0]
+	same(t, "the point", fmt.Sprint(p.Start.Format(time.DateTime), " ", p.Length), "2024-09-08 01:00:00 23h0m0s")
 }
 
 // Whatever another edge sends is refused, or can be written and read again.

@@ -3,6 +3,7 @@ package history
 import (
 	"maps"
 	"slices"
+	"time"
 )
 
 // How many days with pages a shelf keeps. They do not depend on the clock: one that is wrong by years erases nothing.
@@ -121,8 +122,15 @@ func (x *index) versionOfParts(p period) (sum uint64) {
 }
 
 // expired returns the pages beyond the limits, and takes none of their days any more. Where they take more than so many
-// bytes, the oldest minutes go first, and then the oldest days. The newest day stays.
-func (x *index) expired(most int64) (gone []*slot) {
+// bytes, the oldest minutes go first, and then the oldest days. The newest day stays. So does the present one, though a
+// wrong clock may have left later ones, until its last hour has been joined.
+func (x *index) expired(most, now int64) (gone []*slot) {
+	isOver := func(days []int64, limit int) bool {
+		if len(days) <= 1 || days[0] <= now && now < (period{Day, days[0]}).end()+2*int64(settleTime/time.Second) {
+			return false
+		}
+		return len(days) > limit || x.size > most
+	}
 	drop := func(start int64, levels ...Level) {
 		for _, l := range levels {
 			x.from[l] = max(x.from[l], period{Day, start}.end())
@@ -136,10 +144,10 @@ func (x *index) expired(most int64) (gone []*slot) {
 			}
 		}
 	}
-	for days := x.daysOf(Minute); len(days) > daysOfMinutes || len(days) > 1 && x.size > most; days = days[1:] {
+	for days := x.daysOf(Minute); isOver(days, daysOfMinutes); days = days[1:] {
 		drop(days[0], Minute)
 	}
-	for days := x.daysOf(Minute, Hour, Day, Totals); len(days) > daysOfHours || len(days) > 1 && x.size > most; days = days[1:] {
+	for days := x.daysOf(Minute, Hour, Day, Totals); isOver(days, daysOfHours); days = days[1:] {
 		drop(days[0], Minute, Hour, Day, Totals)
 	}
 	return gone
@@ -153,6 +161,27 @@ func (x *index) daysOf(levels ...Level) (all []int64) {
 	slices.Sort(all)
 	return slices.Compact(all)
 }
+
+// since returns the start of the first page that a time of some seconds could have. ok is false if there is none.
+func (x *index) since(length int64) (start int64, ok bool) {
+	days := x.daysOf(Minute, Hour, Day)
+	if totals := x.daysOf(Totals); takesTotals(length) && len(totals) > 0 && (len(days) == 0 || totals[0] <= days[0]) {
+		return totals[0], true
+	}
+	if len(days) == 0 {
+		return 0, false
+	}
+	var first plan
+	p := period{Day, days[0]}
+	x.cover(&first, p, p.start, p.end(), Minute)
+	if len(first.slots) == 0 { // versions that no edge makes have wrapped their sum around
+		return p.start, true
+	}
+	return first.slots[0].Start, true
+}
+
+// takesTotals reports whether a time of some seconds is long enough to get the [Totals] of a whole day.
+func takesTotals(length int64) bool { return length >= int64((day - time.Hour).Seconds()) }
 
 // A plan has the pages that cover a time.
 type plan struct {
@@ -189,7 +218,7 @@ func (x *index) cover(to *plan, p period, from, until int64, largest Level) {
 func (x *index) planOf(from, until int64, largest Level) (p plan) {
 	for _, start := range x.daysOf(Minute, Hour, Day, Totals) {
 		x.cover(&p, period{Day, start}, from, until, largest)
-		if until-from >= int64((day - Hour.Length()).Seconds()) { // a shorter time must not get the totals of a whole day
+		if takesTotals(until - from) {
 			x.cover(&p, period{Totals, start}, from, until, Totals)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"weir/internal/base/localtime"
 )
 
 // A Query asks for a time, which is rounded down to minutes.
@@ -31,7 +33,7 @@ type Result struct {
 
 	Rounded bool      // the minutes at an end of the time are no longer kept, so whole hours or days count there
 	Undated bool      // some days count by their [Totals], which have no viewers, no parts and no times
-	Since   time.Time // the start of the first day that the shelf has; zero: it is empty
+	Since   time.Time // when the history of such times begins: short ones lack the [Totals]. Zero: it is empty
 	Missing int       // pages that could not be read
 }
 
@@ -63,15 +65,15 @@ func (s *Shelf) Read(ctx context.Context, q Query) (*Result, error) {
 		r.asked[name] = true
 	}
 	s.mu.Lock()
-	fewest, days := s.index.planOf(from, to, Day), s.index.daysOf(Minute, Hour, Day, Totals)
+	fewest := s.index.planOf(from, to, Day)
+	if since, ok := s.index.since(to - from); ok {
+		r.Since = time.Unix(since, 0)
+	}
 	var minutes plan
 	if q.Step == Minute {
 		minutes = s.index.planOf(from, to, Minute)
 	}
 	s.mu.Unlock()
-	if len(days) > 0 {
-		r.Since = time.Unix(days[0], 0)
-	}
 	if err := cmp.Or(r.each(ctx, fewest, r.addTotals), r.each(ctx, minutes, r.addPoint)); err != nil {
 		return nil, err
 	}
@@ -168,8 +170,10 @@ func (r *reader) addToCurve(p period, f *Figures) {
 	start, length := time.Unix(step.start, 0).In(zone), max(r.query.Step.Length(), p.level.Length())
 	if r.query.Step == Day {
 		year, month, date := time.Unix((p.start+p.end())/2, 0).In(zone).Date()
-		start = time.Date(year, month, date, 0, 0, 0, 0, zone)
-		length = start.AddDate(0, 0, 1).Sub(start)
+		shown := time.Date(year, month, date, 0, 0, 0, 0, time.UTC)
+		start, _ = localtime.In(shown, zone) // summer time may skip midnight
+		end, _ := localtime.In(shown.Add(day), zone)
+		length = end.Sub(start)
 	} else if p.level == Totals {
 		return
 	}

@@ -42,10 +42,10 @@ type Shelf struct {
 	mu       sync.Mutex // guards what follows
 	index    *index
 	inMemory map[*slot]bool
-	waiting  int64          // their bytes
-	obsolete []Ref          // whose files are to be removed
-	damaged  map[Ref]bool   // without their versions, until the shelf has them again
-	lost     map[Level]bool // a page of that level was dropped before it was saved
+	waiting  int64        // their bytes
+	obsolete []Ref        // whose files are to be removed
+	damaged  map[Ref]bool // without their versions, until the shelf has them again
+	lost     bool         // a page was dropped before it was saved
 }
 
 // NewShelf returns an empty Shelf. The first call of [Shelf.Tidy] gives it what the directory has.
@@ -54,7 +54,7 @@ func NewShelf(o Options) *Shelf {
 	if o.Dir == "" {
 		o.Size = maxInMemory
 	}
-	return &Shelf{o: o, index: newIndex(), inMemory: map[*slot]bool{}, damaged: map[Ref]bool{}, lost: map[Level]bool{}}
+	return &Shelf{o: o, index: newIndex(), inMemory: map[*slot]bool{}, damaged: map[Ref]bool{}}
 }
 
 // Put takes a page, unless the shelf has that version or a later one, or keeps its time no more.
@@ -63,13 +63,27 @@ func (s *Shelf) Put(p Page) {
 	defer s.mu.Unlock()
 	s.put(&slot{p.Ref, int64(len(p.Form)) + slotSize, p.Form})
 	for s.waiting > maxInMemory {
-		oldest := slices.MinFunc(slices.Collect(maps.Keys(s.inMemory)), func(a, b *slot) int {
-			return cmp.Or(cmp.Compare(a.Level.Length(), b.Level.Length()), cmp.Compare(a.Start, b.Start))
-		})
-		s.index.remove(oldest)
-		s.release(oldest)
-		s.lost[oldest.Level] = true
+		s.evict()
 	}
+}
+
+// evict drops a page from memory: a minute that is in its hour's page, or else the one that ends first. So old hours and
+// days never keep new minutes out. The caller holds s.mu.
+func (s *Shelf) evict() {
+	worth := func(page *slot) int {
+		if hour := page.period().within(Hour); page.Level == Minute && s.index.version(hour) >= s.index.versionOfParts(hour) {
+			return 0
+		}
+		return 1
+	}
+	page := slices.MinFunc(slices.Collect(maps.Keys(s.inMemory)), func(a, b *slot) int {
+		return cmp.Or(cmp.Compare(worth(a), worth(b)), cmp.Compare(a.period().end(), b.period().end()), cmp.Compare(b.Start, a.Start))
+	})
+	s.index.remove(page)
+	s.release(page)
+	s.lost = true
+	// The file of an earlier version is now all that is left of it.
+	s.obsolete = slices.DeleteFunc(s.obsolete, func(r Ref) bool { return r.period() == page.period() && r.ID == page.ID })
 }
 
 // put reports whether the shelf has taken a page. The caller holds s.mu.
@@ -129,7 +143,7 @@ type Status struct {
 func (s *Shelf) Status() Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return Status{s.index.size, s.waiting, slices.Collect(maps.Keys(s.damaged)), len(s.lost) > 0}
+	return Status{s.index.size, s.waiting, slices.Collect(maps.Keys(s.damaged)), s.lost}
 }
 
 // Page returns the latest version of a page. Its error is [fs.ErrNotExist] if there is none.
@@ -138,13 +152,14 @@ func (s *Shelf) Page(r Ref) (p Page, _ error) {
 	if !ok {
 		return p, fs.ErrNotExist
 	}
-	return p, s.open(page, func(form source, opened slot) (err error) {
+	err := s.open(page, func(form source, opened slot) (err error) {
 		p.Ref = opened.Ref
 		if p.Form, err = form(0, int(opened.size-slotSize)); err == nil {
 			_, err = Parse(p.Form)
 		}
 		return err
 	})
+	return p, err
 }
 
 func (s *Shelf) latest(r Ref) (_ slot, ok bool) {

@@ -188,7 +188,7 @@ func (s *Shelf) join(p period) error {
 func (s *Shelf) expire() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, page := range s.index.expired(s.o.Size) {
+	for _, page := range s.index.expired(s.o.Size, time.Now().Unix()) {
 		s.release(page)
 	}
 	maps.DeleteFunc(s.damaged, func(r Ref, _ bool) bool { return r.Start < s.index.from[r.Level] })
