@@ -170,7 +170,11 @@ func breakdownTable(b api.ReportBreakdown) *table {
 		f := &row.ReportFigures
 		stalled := known(f.StalledShare, "-", func(share float64) string { return fmt.Sprintf("%.2f%%", 100*share) })
 		first := known(f.StartTimes, "-", func(s api.StartTimes) string { return fmt.Sprintf("%.1fs", s.Mean) })
-		t.line(printable(row.Value), viewersCell(f), f.Peak, hoursCell(f), f.Refusals, stalled, reportingCell(f), first,
+		peak := strconv.FormatInt(f.Peak, 10)
+		if f.Peak == 0 && f.Hours > 0 { // as for the viewers who are in no row
+			peak = "-"
+		}
+		t.line(printable(row.Value), viewersCell(f), peak, hoursCell(f), f.Refusals, stalled, reportingCell(f), first,
 			cmp.Or(f.StartTimes, &api.StartTimes{}).Starts, strings.ReplaceAll(row.Trouble, "_", " "))
 	}
 	return t

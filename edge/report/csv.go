@@ -80,9 +80,16 @@ func cellsOf(f *api.ReportFigures) []string {
 	if s := f.StartTimes; s != nil {
 		starts = []string{cell(&s.Starts), cell(&s.Mean), cell(&s.Slow)}
 	}
-	return slices.Concat([]string{cell(f.Viewers), cell(&f.Margin), cell(&f.Peak), timeCell(f.PeakAt), cell(&f.Hours), cell(&f.Starts), cell(&f.Refusals),
-		cell(&f.EdgeBytes), cell(&f.CDNBytes), cell(f.Bitrate), cell(f.Reporting), cell(&f.ReportedHours), cell(&f.Stalls), cell(&f.Stalled),
-		cell(f.StalledShare), cell(&f.Errors)}, starts, []string{cell(f.Finished), cell(f.Progress)})
+	peak, stalls, stalled, failures := cell(&f.Peak), cell(&f.Stalls), cell(&f.Stalled), cell(&f.Errors)
+	if f.Peak == 0 && f.Hours > 0 { // as for the viewers who are in no row
+		peak = ""
+	}
+	if f.StalledShare == nil && f.Stalls == 0 && f.Errors == 0 { // no player has reported
+		stalls, stalled, failures = "", "", ""
+	}
+	return slices.Concat([]string{cell(f.Viewers), cell(&f.Margin), peak, timeCell(f.PeakAt), cell(&f.Hours), cell(&f.Starts), cell(&f.Refusals),
+		cell(&f.EdgeBytes), cell(&f.CDNBytes), cell(f.Bitrate), cell(f.Reporting), cell(&f.ReportedHours), stalls, stalled,
+		cell(f.StalledShare), failures}, starts, []string{cell(f.Finished), cell(f.Progress)})
 }
 
 // cell returns a number with at most six decimals.

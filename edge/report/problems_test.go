@@ -10,7 +10,7 @@ import (
 func TestATitlesReportHasNoProblemOfAnotherTitle(t *testing.T) {
 	f := func(title, kind, subject string, want bool) {
 		t.Helper()
-		d := draft{request: &request{title: title}}
+		d := draft{request: &request{title: title}, asked: []string{title}}
 		same(t, title+" and "+kind+" "+subject, d.concerns(api.ReportProblem{Kind: kind, Subject: subject}), want)
 	}
 	f("", api.OfChannel, "news", true)
@@ -20,4 +20,6 @@ func TestATitlesReportHasNoProblemOfAnotherTitle(t *testing.T) {
 	f("sport", "", "", true)
 	f("news", api.OfVideo, "news", false)
 	f("/vod/news", api.OfVideo, "news", true)
+	series := draft{request: &request{title: "/series/tears"}, asked: []string{"/vod/e1"}}
+	same(t, "a series and its episode", series.concerns(api.ReportProblem{Kind: api.OfVideo, Subject: "e1"}), true)
 }

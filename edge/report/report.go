@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"time"
 
 	"weir/edge/history"
@@ -144,7 +145,7 @@ func (d *draft) addNotes(r *history.Result) {
 	case r.Since.IsZero():
 		d.note("The history is still empty. It begins with the first viewer.")
 	case d.from.Before(r.Since):
-		d.note("The history begins on %s.", r.Since.UTC().Format(time.DateOnly))
+		d.note("The history begins on %s.", r.Since.In(d.zone).Format("2006-01-02 at 15:04"))
 	}
 	if time.Since(d.to) < lateBy {
 		d.note("The last minute is not counted yet.")
@@ -174,8 +175,15 @@ func (d *draft) addEarlier(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the history of viewers: %w", err)
 	}
-	if !r.Since.IsZero() && !from.Before(r.Since) { // else it would seem that nobody had watched
-		d.out.Earlier = &api.ReportEarlier{From: from, To: to, Total: figuresOf(&r.Row, d.zone), Curve: curveOf(r.Curve)}
+	if r.Since.IsZero() || from.Before(r.Since) { // it would seem that nobody had watched
+		return nil
+	}
+	d.out.Earlier = &api.ReportEarlier{From: from, To: to, Total: figuresOf(&r.Row, d.zone), Curve: curveOf(r.Curve)}
+	if r.Rounded {
+		d.note("The earlier period is rounded to whole hours, or to days in UTC.")
+	}
+	if r.Undated || r.Missing > 0 {
+		d.note("Some figures of the earlier period are incomplete. Its own report says why.")
 	}
 	return nil
 }
@@ -203,7 +211,7 @@ func (d *draft) concerns(p api.ReportProblem) bool {
 	case api.OfChannel:
 		return d.title == "" || d.title == p.Subject
 	case api.OfVideo:
-		return d.title == "" || d.title == "/vod/"+p.Subject
+		return d.title == "" || slices.Contains(d.asked, "/vod/"+p.Subject)
 	}
 	return true
 }

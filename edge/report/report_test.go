@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -185,10 +186,18 @@ func TestPeriodsAreInTheOperatorsZone(t *testing.T) {
 		f("event=true", "an event or a programme needs its channel")
 		f("channel=/series/steel", "channel: the catalogue lists no series")
 		f("from=25.3.2000", "from: \"25.3.2000\" is not a day or a time")
+		f("from=2000-03-01&to=9999-12-31", "to: \"9999-12-31\" is not a day or a time of the years") // JSON has no year 10000
+		f("from=2000-03-18T21:00&to=2000-03-18T22:00", "All titles 18 21:00+01 18 22:00+01")         // the history began in the hour before
 		f("zone=Berlin", "zone:")
 		f("by=city", "by: \"city\" is none of country,")
 		f("form=2000-03-25", "\"form\": unknown parameter")
 		f("limit=-1", "limit:")
+	})
+}
+
+func TestATableIsFilledWhateverBreakdownIsAskedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		same(t, "lines", len(linesOf(newRig(t).get("by=network&table=country"), "country")), 4)
 	})
 }
 
@@ -222,6 +231,12 @@ func TestTitlesStayTextInASpreadsheet(t *testing.T) {
 			lines, err := csv.NewReader(strings.NewReader(text.String())).ReadAll() // which refuses lines of other lengths
 			if err != nil || strings.Contains(text.String(), "Final") != strings.Contains(text.String(), "'=Final;' +1") {
 				t.Errorf("%s: %v\n%s", table, err, text.String())
+			}
+			if table == "device" {
+				same(t, "the stalls of IPTV apps", lines[3][0]+lines[3][slices.Index(lines[0], "stalls")], "iptv app")
+			}
+			if table == "country" {
+				same(t, "the peak of the rest", lines[3][0]+lines[3][slices.Index(lines[0], "peak")], "(other)")
 			}
 			if table == "curve" {
 				same(t, "the first minute", strings.Join(lines[1][:5], " "), "2000-03-25 20:45 1 200 3.333333 200")

@@ -17,6 +17,7 @@ import (
 const (
 	day        = 24 * time.Hour
 	usualLimit = 50
+	lastYear   = 2200 // keeps the length of a period within a [time.Duration]
 )
 
 // A request has the parameters of a report.
@@ -51,6 +52,9 @@ func (r *Reporter) parse(v url.Values) (*request, error) {
 	}
 	q := &request{title: titleOf(v.Get("channel")), event: v.Get("event") == "true", compare: v.Get("compare"), kind: v.Get("kind"),
 		order: v.Get("order"), by: v.Get("by")}
+	if table := v.Get("table"); slices.Contains(splitNames(), table) {
+		q.by = table
+	}
 	zone := v.Get("zone")
 	if zone == "" && r.o.Zone != nil {
 		zone = r.o.Zone()
@@ -135,11 +139,12 @@ func (q *request) parseTime(name, text string) (t time.Time, isDay bool, _ error
 		return addDays(today, -1), true, nil
 	}
 	for _, layout := range []string{time.DateOnly, "2006-01-02T15:04", "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", time.RFC3339} {
-		if t, err := localtime.Parse(layout, text, q.zone); err == nil && t.Year() >= 1970 {
+		if t, err := localtime.Parse(layout, text, q.zone); err == nil && t.Year() >= 1970 && t.Year() <= lastYear {
 			return t.In(q.zone), layout == time.DateOnly, nil
 		}
 	}
-	return t, false, api.BadRequest("%s: %.40q is not a day or a time, such as yesterday, 2026-12-31 or 2026-12-31T20:45", name, text)
+	return t, false, api.BadRequest("%s: %.40q is not a day or a time of the years 1970 to %d, such as yesterday, 2026-12-31 or 2026-12-31T20:45",
+		name, text, lastYear)
 }
 
 // dayOf returns the start of a time's day.
