@@ -14,8 +14,8 @@ const Mark = "'"
 var (
 	// innerFormula matches a formula within a text. A spreadsheet that splits lines at semicolons or tabs, as in much of
 	// Europe, starts a cell there, and ignores the quotes around the text.
-	innerFormula = regexp.MustCompile(`([;\t\n])(['" ]*[=+@＝＋－＠-])`)
-	innerMark    = regexp.MustCompile(`([;\t\n])'(['" ]*[=+@＝＋－＠-])`)
+	innerFormula = regexp.MustCompile(`([;\t\r\n])(['" ]*[=+@＝＋－＠-])`)
+	innerMark    = regexp.MustCompile(`([;\t\r\n])'(['" ]*[=+@＝＋－＠-])`)
 )
 
 // Text returns the cell for a text.
@@ -38,7 +38,7 @@ func MarkInner(text string) string { return replaceInner(text, innerFormula, "$1
 func UnmarkInner(cell string) string { return replaceInner(cell, innerMark, "$1$2") }
 
 func replaceInner(text string, what *regexp.Regexp, with string) string {
-	if !strings.ContainsAny(text, ";\t\n") {
+	if !strings.ContainsAny(text, ";\t\r\n") {
 		return text
 	}
 	return what.ReplaceAllString(text, with)
