@@ -105,7 +105,10 @@ func TestTheHistoryKnowsHowFarAVideoWasLoaded(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			resp.Sent.Add(int64(len(read(resp).text))) // as a listener does
+			synctest.Wait()
+			body, _ := resp.Body.View(0) // a listener need not look again
+			resp.Close()
+			resp.Sent.Add(int64(len(body)))
 			wait(time.Second)
 		}
 		wait(time.Minute)

@@ -40,8 +40,11 @@ type watch struct {
 	taken atomic.Int64              // bytes of the body
 	file  atomic.Pointer[fileRange] // nil: it is no file
 
-	mu      sync.Mutex      // guards the rest
-	sent    web.ByteCounter // nil: bytes are not counted
+	counter *counting.Counter
+
+	mu      sync.Mutex       // guards the rest
+	viewer  audience.Request // as it was last counted
+	sent    web.ByteCounter  // nil: bytes are not counted
 	counted int64
 }
 
@@ -50,7 +53,7 @@ type fileRange struct{ first, size int64 }
 
 // watch starts to follow the response to an admitted viewer. The caller closes it.
 func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest) *watch {
-	w, hold := &watch{}, wr.access.Hold(req, &q.Request)
+	w, hold := &watch{counter: wr.counter}, wr.access.Hold(req, &q.Request)
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
 	w.account, w.path, w.player = q.Grant.Account, hold.Q.Path, hold.Req.Header.Get("User-Agent")
 	hold.Switches = q.Switches
@@ -65,11 +68,7 @@ func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest
 		}
 		r := wr.counter.Describe(hold.Req, &hold.Q, now)
 		r.Kind, r.Delivery, r.Entry = audience.Segment, delivery, isEntry
-		taken := w.taken.Load()
-		if f := w.file.Load(); f != nil {
-			r.Reached = audience.ProgressOf(float64(f.first+taken) / float64(f.size))
-		}
-		w.countUpTo(taken, wr.counter.Record(&r))
+		w.record(r, w.taken.Load())
 	}
 	count(time.Now(), access.StartsPlayback(req, &q.Request))
 	if wr.counter.Enabled() {
@@ -91,30 +90,42 @@ func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest
 				count(now, false)
 			}
 		}
-		if w.file.Load() != nil && w.active.Load() { // how far it has come in the end
-			count(time.Now(), false)
-		}
 	}()
 	return w
 }
 
-// countUpTo counts the body's bytes up to an offset, so that those of a long response count in the minute of their sending.
-// It changes to another counter, unless that is nil.
-func (w *watch) countUpTo(end int64, to web.ByteCounter) (counted int64) {
+// record counts the viewer, and the body's bytes up to an offset. So those of a long response count in the minute of their sending.
+func (w *watch) record(r audience.Request, end int64) {
+	if f := w.file.Load(); f != nil {
+		r.Reached = audience.ProgressOf(float64(f.first+end) / float64(f.size))
+	}
+	sent := w.counter.Record(&r)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if to != nil {
-		w.sent = to
-	}
+	w.viewer, w.sent = r, sent
+	w.countUpTo(end)
+}
+
+// countUpTo counts the bytes that are new. The caller holds w.mu.
+func (w *watch) countUpTo(end int64) {
 	if w.sent != nil && end > w.counted {
 		w.sent.Add(end - w.counted)
 		w.counted = end
 	}
-	return w.counted
 }
 
-// Add implements [web.ByteCounter] for the response, which has ended after n bytes.
-func (w *watch) Add(n int64) int64 { return w.countUpTo(n, nil) }
+// Add implements [web.ByteCounter] for the response, which has ended after n bytes. Only that tells how far a file has come.
+func (w *watch) Add(n int64) int64 {
+	w.mu.Lock()
+	w.countUpTo(n)
+	last := w.viewer
+	w.mu.Unlock()
+	if w.file.Load() != nil && time.Since(last.Now) <= audience.Window { // a viewer who has paused does not return by leaving
+		last.Now, last.Entry = time.Now(), false
+		w.record(last, n)
+	}
+	return n
+}
 
 // revoke ends a response to which the viewer has no right.
 func (wr *watcher) revoke(w *watch, why error) {
