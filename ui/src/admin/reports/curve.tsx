@@ -7,10 +7,13 @@ import { between, CSV, Folded, isEmpty, type Props } from "./parts";
 type Step = Schema<"ReportPoint">;
 type Measure = { title: string; value: (step: Step) => number | null; isShare?: boolean };
 
+/** A share is drawn in parts of this, since the usual ones are below a percent. */
+const whole = 10_000;
+
 const viewers: Measure = { title: "Concurrent viewers", value: (s) => s.peak };
 const measures = new Map<string, Measure>([
   ["", viewers],
-  ["stalled", { title: "Time stalled", value: (s) => s.stalled_share && 100 * s.stalled_share, isShare: true }],
+  ["stalled", { title: "Stalling", value: (s) => s.stalled_share && whole * s.stalled_share, isShare: true }],
   ["starts", { title: "Starts", value: (s) => s.starts }],
   ["refusals", { title: "Refusals", value: (s) => s.refusals }],
 ]);
@@ -39,9 +42,9 @@ export function Curve(props: Props) {
   const beside = earlier && outline(earlier, value, idle).map(([at, n]): Point => [at + shift, n]);
   const marks = of.problems.map((p): [number, number] => [Date.parse(p.from), Date.parse(p.to)]);
 
-  const text = (p?: Point) => (isShare ? format.percent((p?.[1] ?? Number.NaN) / 100) : format.count(p?.[1]));
+  const text = (p?: Point) => (isShare ? format.percent((p?.[1] ?? Number.NaN) / whole) : format.count(p?.[1]));
   const highest = highestOf(points);
-  const steps = `Each step is ${of.step === 60 ? "1\u00a0min" : format.duration(of.step)}.`;
+  const steps = `${isShare ? "This is the share of the reported time. " : ""}Each step is ${of.step === 60 ? "1\u00a0min" : format.duration(of.step)}.`;
   const summary = highest[1] ? `Highest: ${text(highest)} from ${format.dateTime(highest[0])}. ${steps}` : steps;
   function read(at: number) {
     const [point, then] = [points, beside].map((all) => all?.findLast(([start]) => start <= at));
@@ -64,7 +67,7 @@ export function Curve(props: Props) {
       <Chart
         {...{ title, from, to, points, beside, marks, summary, read }}
         tick={ticksFor(to - from)}
-        unit={isShare ? "\u00a0%" : ""}
+        level={isShare ? (n) => `${(100 * n) / whole}\u00a0%` : undefined}
       />
       <ul class="row legend" aria-label="Legend">
         <li>This period</li>

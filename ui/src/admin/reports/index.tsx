@@ -110,7 +110,7 @@ function Choices({ choice, times, report }: { choice: string; times: Period; rep
     />
   );
   return (
-    <div class="fields choices">
+    <div class="choices">
       <Field
         label="Period"
         name="period"

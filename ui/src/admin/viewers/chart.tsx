@@ -69,13 +69,14 @@ type ChartProps = {
   /** Stretches of time that are tinted. */
   marks?: [from: number, to: number][];
   tick: (at: number) => string;
-  unit?: string;
+  /** It labels the vertical axis, whose top is at least 4. */
+  level?: (n: number) => string;
   /** The text below the chart is the summary, or what `read` says of the time at the pointer. */
   summary: string;
   read: (at: number) => string;
 };
 
-export function Chart({ title, from, to, points, beside = [], marks = [], tick, unit, summary, read }: ChartProps) {
+export function Chart({ title, from, to, points, beside = [], marks = [], tick, level, summary, read }: ChartProps) {
   const [pointer, setPointer] = useState<number>();
   const top = roundUp(highestOf([...points, ...beside])[1] ?? 0);
   const x = (at: number) => Math.min(100, Math.max(0, (100 * (at - from)) / (to - from || 1))).toFixed(2);
@@ -99,10 +100,7 @@ export function Chart({ title, from, to, points, beside = [], marks = [], tick, 
       <div class="chart" role="img" aria-label={`${title} over time. ${summary}`}>
         <div>
           {[top, top / 2, 0].map((n) => (
-            <span key={n}>
-              {short.format(n)}
-              {unit}
-            </span>
+            <span key={n}>{(level ?? short.format)(n)}</span>
           ))}
         </div>
         <svg
