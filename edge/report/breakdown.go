@@ -23,6 +23,9 @@ func (d *draft) breakdowns(t *history.Title) []api.ReportBreakdown {
 	return out
 }
 
+// maxRows is how many rows a breakdown has, however many networks a year has seen.
+const maxRows = 1000
+
 // rowsOf returns those of a split with the worst first, and then the viewers who are in none of them.
 func (d *draft) rowsOf(t *history.Title, by history.Split) []api.ReportRow {
 	rows, harm, rest := []api.ReportRow{}, map[string]float64{}, t.Figures
@@ -32,13 +35,17 @@ func (d *draft) rowsOf(t *history.Title, by history.Split) []api.ReportRow {
 			if by != history.Reason {
 				harm[p.Value], row.Trouble = judge(r, without(t.Figures, &r.Figures))
 			}
-			rows, rest = append(rows, row), without(rest, &r.Figures)
+			rows = append(rows, row)
 		}
 	}
 	slices.SortFunc(rows, func(a, b api.ReportRow) int {
 		return cmp.Or(cmp.Compare(harm[b.Value], harm[a.Value]), cmp.Compare(b.Hours, a.Hours), cmp.Compare(b.Refusals, a.Refusals),
 			cmp.Compare(a.Value, b.Value))
 	})
+	rows = rows[:min(len(rows), maxRows)]
+	for _, row := range rows {
+		rest = without(rest, &t.Parts[history.Part{By: by, Value: row.Value}].Figures)
+	}
 	const noticeable = 200 // less than one in so many comes from rounding
 	if len(rows) > 0 && by != history.CDN && by != history.Reason && rest[history.Watched] > t.Figures[history.Watched]/noticeable {
 		rows = append(rows, api.ReportRow{Value: history.Other, ReportFigures: figuresOf(&history.Row{Figures: rest}, d.zone)})

@@ -33,7 +33,10 @@ func figuresOf(r *history.Row, zone *time.Location) api.ReportFigures {
 		out.PeakAt = new(time.Unix(60*min(f[history.PeakAt], 1<<31), 0).In(zone))
 	}
 	if all, reporting, margin := r.Viewers.Count(); all > 0 || f[history.Watched] == 0 {
-		out.Viewers, out.Reporting, out.Margin = new(max(all, out.Peak)), &reporting, margin // a short period may lack some marks
+		if margin > 0 { // a large audience is marked only now and then, so a short period may lack some
+			all = max(all, out.Peak)
+		}
+		out.Viewers, out.Reporting, out.Margin = &all, &reporting, margin
 	}
 	out.ReportedHours, out.StalledShare = hoursOf(f[history.Reported]), stalledShare(f)
 	out.Stalls, out.Stalled, out.Errors = f[history.Stalls], float64(f[history.Stalled])/1000, f[history.Errors]

@@ -147,6 +147,9 @@ func (d *draft) addNotes(r *history.Result) {
 	case d.from.Before(r.Since):
 		d.note("The history begins on %s.", r.Since.In(d.zone).Format("2006-01-02 at 15:04"))
 	}
+	if d.titles != nil && len(d.asked) == 1 && r.Figures == (history.Figures{}) && d.titles.Find(dirOf(d.asked[0])) == nil {
+		d.note("Nobody has watched %.100q in that time, and the catalogue lists no title of that name.", d.title)
+	}
 	if time.Since(d.to) < lateBy {
 		d.note("The last minute is not counted yet.")
 	}
@@ -168,6 +171,9 @@ func (d *draft) addEarlier(ctx context.Context) error {
 	from, to, ok := d.earlier()
 	if !ok {
 		return nil
+	}
+	if past := time.Since(d.from).Truncate(time.Minute); past > 0 && time.Until(d.to) > time.Minute { // half a day is compared with half a day
+		to = from.Add(past)
 	}
 	q := d.query(from, to)
 	q.OnlyWhole = true

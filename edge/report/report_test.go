@@ -192,6 +192,8 @@ func TestPeriodsAreInTheOperatorsZone(t *testing.T) {
 		f("by=city", "by: \"city\" is none of country,")
 		f("form=2000-03-25", "\"form\": unknown parameter")
 		f("limit=-1", "limit:")
+		same(t, "today until now is compared with", r.get("from=today").Earlier.To.Format("02 15:04"), "25 08:45")
+		same(t, "a mistyped title", strings.Contains(fmt.Sprint(r.get("channel=fnial").Notes), `"fnial"`), true)
 	})
 }
 
