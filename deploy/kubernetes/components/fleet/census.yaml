@@ -3,7 +3,7 @@ listen: 127.0.0.1:8090 # it serves no viewers
 cache: {memory: 256MiB}
 cluster:
   zone: census # alone in its zone, it owns none of the other edges' objects
-viewers: {dir: /var/lib/weir/viewers}
+viewers: {dir: /var/lib/weir/viewers, history_max: 512MiB} # half of the volume: for a large audience raise both
 tokens: # it counts streams for the other edges, so give it their tokens.streams
   revoked_file: /var/lib/weir/revoked.json
   # Only an edge with a key keeps revocations. No token is signed with this one.
