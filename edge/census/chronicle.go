@@ -47,7 +47,7 @@ type chronicle struct {
 	meter *meter
 
 	drafts  map[int64]*draft       // by the start of their minutes
-	written map[uint64]history.Ref // by ID: the pages of the last hour
+	written map[uint64]history.Ref // by ID: the pages of the last maxDelay
 }
 
 // A draft is a page of a minute that may still change.

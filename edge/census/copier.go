@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -74,13 +75,20 @@ type copier struct {
 
 	// Of its goroutine.
 	had      map[uint64]time.Time // by a digest of another shelf or of a day: when this edge had all its pages
+	asked    time.Time
 	repaired time.Time
 	damaged  int // pages, at that time
 }
 
+// follows reports whether this edge fetches the pages of a notice, which may be nil.
+func (c *Census) follows(n *notice) bool {
+	own := c.role()
+	return n != nil && (own == keepsAll || own == remembers && n.Role != keepsAll)
+}
+
 // heed notes what another edge has. n may be nil.
 func (c *Census) heed(n *notice) {
-	if own := c.role(); n == nil || own == ignores || own == remembers && n.Role == keepsAll {
+	if !c.follows(n) {
 		return
 	}
 	c.copier.mu.Lock()
@@ -105,6 +113,7 @@ func (c *Census) copy(ctx context.Context) {
 		case <-c.copier.noticed:
 		}
 		notices, own := c.copier.take(), c.notice()
+		c.askAnother(ctx, notices)
 		c.forgetDigests()
 		c.copier.had[own.Others], c.copier.had[0] = time.Now(), time.Now()
 		for _, n := range notices { // in no order, so that no edge keeps the others waiting
@@ -112,6 +121,26 @@ func (c *Census) copy(ctx context.Context) {
 				c.o.Log.Debug("an edge did not send the history of viewers", "peer", n.Edge, "error", err)
 			}
 		}
+	}
+}
+
+// askAnother adds the notice of an edge that is chosen by chance, once in a step. A full copy needs that beside a keeper
+// or a relay that has none, since those cannot pass on what other edges have.
+func (c *Census) askAnother(ctx context.Context, notices map[string]*notice) {
+	hasGap := slices.ContainsFunc(slices.Collect(maps.Values(notices)), func(n *notice) bool { return n.Role != keepsAll })
+	if !hasGap || c.role() != keepsAll || time.Since(c.copier.asked) < step/2 {
+		return
+	}
+	c.copier.asked = time.Now()
+	others := slices.DeleteFunc(c.lasting(c.o.Peers()), func(p cluster.Peer) bool { return notices[p.Name()] != nil })
+	if len(others) == 0 {
+		return
+	}
+	p := others[rand.IntN(len(others))]
+	if a, err := query(ctx, p, &request{Notice: &notice{}}); err != nil {
+		c.o.Log.Debug("an edge did not say what it has of the history of viewers", "peer", p.Name(), "error", err)
+	} else if a.Notice != nil {
+		notices[p.Name()] = a.Notice
 	}
 }
 

@@ -511,3 +511,48 @@ func TestDayTotalsMigrateWholeAndOnce(t *testing.T) {
 		}
 	})
 }
+
+// A keeper without a copy cannot pass on what one edge has and another lacks.
+func TestEdgesCopyTheHistoryFromEachOtherIfTheKeeperHasNone(t *testing.T) {
+	for _, configure := range []func(*Options){
+		func(o *Options) { o.Autoscaled = func(edge string) bool { return edge == "e01" } },
+		func(o *Options) { o.Dir = map[bool]string{true: dir}[o.Edge != "e01"] },
+	} {
+		inFleet(t, nil, func(f *fleet) {
+			f.configure = configure
+			for _, name := range edgeNames(3) {
+				f.start(name)
+			}
+			f.watch(30, 2*time.Minute, staying)
+			time.Sleep(2 * noticeTime)
+			for _, name := range []string{"e01", "e03"} { // new machines replace them
+				f.kill(name)
+				delete(f.disks, name)
+				f.start(name)
+			}
+			time.Sleep(2 * time.Minute)
+			f.report(30, 30, 0)
+		})
+	}
+}
+
+// A minute that cannot be read comes back from another edge, so it must not be taken for missing from the history.
+func TestADamagedMinuteIsNotMigratedAsWell(t *testing.T) {
+	inFleet(t, edgeNames(1), func(f *fleet) {
+		e, start := f.edge("e01"), time.Now().Truncate(time.Minute)
+		sent := &history.Title{Row: history.Row{Figures: history.Figures{history.EdgeBytes: 100}}}
+		p := history.NewPage(history.Ref{Level: history.Minute, Start: start.Unix(), Version: 1}, history.Tally{"news": sent, history.AllTitles: sent})
+		e.store.shelve(p)
+		synctest.Wait()
+		if err := f.disks["e01"].Edit(dir+"/"+HistoryDir+"/"+p.File(), func(b []byte) []byte { return b[:3] }); err != nil {
+			t.Fatal(err)
+		}
+		e.book.put((&content{ref: ref{dayOf(start), 1, 1}, Rows: []row{{Channel: "news", Bytes: 1100}}}).page())
+		time.Sleep(scanInterval + time.Second)
+		e.store.shelve(p)
+		synctest.Wait()
+		if got := f.read("e01", allTime()).Figures[history.EdgeBytes]; got != 1100 {
+			t.Errorf("%d bytes", got)
+		}
+	})
+}

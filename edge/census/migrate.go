@@ -2,6 +2,7 @@ package census
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -38,6 +39,9 @@ func (s *store) migrate(ctx context.Context) error {
 			break
 		}
 		rest, err := s.remainder(context.WithoutCancel(ctx), start, days[day])
+		if errors.Is(err, errDropped) {
+			continue
+		}
 		if err != nil {
 			return fmt.Errorf("add the totals of %s to the history: %w", day, err)
 		}
@@ -45,6 +49,10 @@ func (s *store) migrate(ctx context.Context) error {
 	}
 	return nil
 }
+
+// errDropped says that the remainder would have the figures of a page that may come back. The shelf has dropped that page,
+// so the next try has another version.
+var errDropped = errors.New("a page of that day is damaged or gone")
 
 // remainder returns what the totals of a day have beyond its minutes.
 func (s *store) remainder(ctx context.Context, start time.Time, pages []*page) (history.Tally, error) {
@@ -61,6 +69,9 @@ func (s *store) remainder(ctx context.Context, start time.Time, pages []*page) (
 		}})
 		if err != nil {
 			return nil, err
+		}
+		if all.Missing > 0 {
+			return nil, errDropped
 		}
 		known[history.AllTitles] = &all.Title
 		for name, title := range rest {

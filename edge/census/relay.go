@@ -28,9 +28,13 @@ func (c *Census) relay(ctx context.Context, q *request, a *response) {
 	}
 	peers := slices.DeleteFunc(c.o.Peers(), func(p cluster.Peer) bool { _, named := got[p.Name()]; return !named })
 	if q.Collect == nil {
+		news := request{Slot: q.Slot, Counts: q.Counts, Pages: q.Pages}
+		if !c.follows(q.Notice) { // its edges have to fetch those pages from the sender
+			news.Notice = q.Notice
+		}
 		a.Relayed = make([]relayed, len(peers))
 		each(peers, func(i int, p cluster.Peer) {
-			if _, err := c.reconcile(ctx, p, []request{{Slot: q.Slot, Counts: q.Counts, Pages: q.Pages}}); err == nil {
+			if _, err := c.reconcile(ctx, p, []request{news}); err == nil {
 				a.Relayed[i].Edge = p.Name()
 			}
 		})

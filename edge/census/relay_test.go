@@ -38,3 +38,18 @@ func TestRelaysCountEachViewerAndByteOnce(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 3))
 	f("anything", staying, all, false, func(_, _ string) fault { return fault(rng.IntN(5)) })
 }
+
+// The keeper and all relays are autoscaled. The last edge has the history all the same, when the keeper has vanished.
+func TestTheHistoryPassesRelaysThatKeepNone(t *testing.T) {
+	tier.Long(t)
+	inFleet(t, nil, func(f *fleet) {
+		f.configure = func(o *Options) { o.Autoscaled = func(edge string) bool { return edge != "e70" } }
+		for _, name := range edgeNames(70) {
+			f.start(name)
+		}
+		f.watch(10, 20*time.Second, staying)
+		time.Sleep(time.Minute)
+		f.kill("e01")
+		f.report(10, 10, 0)
+	})
+}

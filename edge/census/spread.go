@@ -1,6 +1,7 @@
 package census
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -59,7 +60,8 @@ func (c *Census) spread(ctx context.Context, peers []cluster.Peer, news []reques
 func (c *Census) reconcile(ctx context.Context, p cluster.Peer, news []request, rest ...cluster.Peer) (left []cluster.Peer, err error) {
 	own := c.book.digest()
 	news = slices.Clone(news)
-	news[len(news)-1].Digests, news[len(news)-1].Notice = own, c.notice()
+	last := &news[len(news)-1]
+	last.Digests, last.Notice = own, cmp.Or(last.Notice, c.notice())
 	var a *response
 	for _, q := range news {
 		for _, edge := range rest {
