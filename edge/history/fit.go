@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"maps"
+	"math/bits"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -35,13 +36,20 @@ func detailOf(room, rank int) detail {
 // it counts the least watched titles as [Other].
 func (t Tally) Form(most int) []byte {
 	ranked := t.ranked()
-	for room := mostRoom; ; {
-		form := write(t.within(ranked, room))
-		if len(form) <= most || room == 1 {
-			return form
-		}
-		room = max(room/min(max(len(form)/most, 2), 16), 1)
+	if form := write(t.within(ranked, mostRoom)); len(form) <= most {
+		return form
 	}
+	// Each try takes long, and a keeper waits for it. So the largest power of two that fits is found by bisection.
+	var best []byte
+	for fits, exceeds := -1, bits.Len(mostRoom)-1; exceeds-fits > 1; {
+		power := (fits + exceeds) / 2
+		if form := write(t.within(ranked, 1<<power)); len(form) <= most || power == 0 {
+			fits, best = power, form
+		} else {
+			exceeds = power
+		}
+	}
+	return best
 }
 
 // ranked returns the names of the single titles, the most watched first.
@@ -61,10 +69,19 @@ func (t Tally) within(ranked []string, room int) (Tally, map[string]detail) {
 		if i < 4*room && name != Other && isName(name) {
 			kept[name], details[name] = t[name], detailOf(room, i+1)
 		} else {
-			kept.Title(Other).add(t[name])
+			kept.Title(Other).addThinned(t[name], details[Other].sample)
 		}
 	}
 	return kept, details
+}
+
+// addThinned keeps so many marks in each set that it adds to. Else each further title would copy all marks so far.
+func (t *Title) addThinned(o *Title, sample int) {
+	t.add(o)
+	t.Viewers.thin(sample)
+	for p := range o.Parts {
+		t.Parts[p].Viewers.thin(sample)
+	}
 }
 
 func isName(s string) bool { return len(s) <= maxName && utf8.ValidString(s) }
@@ -80,14 +97,23 @@ const maxCDNs = 64
 
 // largestParts returns at most so many parts of each split, with their ranks in it.
 func (t *Title) largestParts(most int) map[Part]int {
+	type weighed struct {
+		Part
+		weight float64
+	}
+	var all []weighed
+	for p, r := range t.Parts {
+		if most > 0 || p.By == CDN {
+			all = append(all, weighed{p, r.weight()})
+		}
+	}
+	slices.SortFunc(all, func(a, b weighed) int { return cmp.Or(cmp.Compare(b.weight, a.weight), compareParts(a.Part, b.Part)) })
 	ranks := map[Part]int{}
 	var counts [splits]int
-	for _, p := range slices.SortedFunc(maps.Keys(t.Parts), func(a, b Part) int {
-		return cmp.Or(cmp.Compare(t.Parts[b].weight(), t.Parts[a].weight()), compareParts(a, b))
-	}) {
+	for _, p := range all {
 		counts[p.By]++
 		if isName(p.Value) && (counts[p.By] <= most || p.By == CDN && counts[CDN] <= maxCDNs) {
-			ranks[p] = counts[p.By]
+			ranks[p.Part] = counts[p.By]
 		}
 	}
 	return ranks
