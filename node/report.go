@@ -4,7 +4,7 @@ import "weir/edge/report"
 
 // viewersReporter returns what reports on the viewers of the past.
 func (e *edgeNode) viewersReporter() *report.Reporter {
-	return report.New(report.Options{
+	o := report.Options{
 		Read:       e.census.Read,
 		Warnings:   e.census.HistoryWarnings,
 		Zone:       func() string { return e.live.get().Xtream.Zone() },
@@ -12,6 +12,9 @@ func (e *edgeNode) viewersReporter() *report.Reporter {
 		Programmes: e.edge.Programmes,
 		Prices:     e.cdnPrices,
 		Problems:   e.reportedProblems,
-		Generated:  e.o.Generated != nil,
-	})
+	}
+	if e.o.Generated != nil { // it is in memory, and nothing would be lost with it
+		o.Generated, o.Warnings = true, nil
+	}
+	return report.New(o)
 }

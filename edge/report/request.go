@@ -110,7 +110,7 @@ func (q *request) parsePeriod(v url.Values) error {
 	case to.IsZero() && fromIsDay:
 		to = addDays(from, 1)
 	case to.IsZero():
-		to = time.Now().In(q.zone)
+		to = time.Now().Add(time.Minute - 1).Truncate(time.Minute).In(q.zone)
 	}
 	if from.IsZero() {
 		from = addDays(to, -1)
