@@ -10,6 +10,9 @@ const (
 	maxTracks = 16  // that a session follows: FFmpeg opens all renditions
 	maxOwed   = 256 // segments of a session whose sizes are not known yet: mpv loads minutes ahead
 
+	// A session counts for no more bytes than a fast client could load, since it need not follow a redirect.
+	mostAtOnce, mostPerSecond = 1e9, 200e6 / 8
+
 	// ffmpegStart is how many segments before the end of a live playlist FFmpeg starts.
 	ffmpegStart = 3
 )
@@ -52,6 +55,9 @@ type Listed struct {
 
 // A tab has what was handed out to a session. The edge counts each segment once it knows its size.
 type tab struct {
+	since   time.Time
+	counted int64 // bytes, of all CDNs
+
 	tracks []track
 	owed   []Size // the oldest first
 
@@ -72,7 +78,7 @@ func (o *offload) hand(r *Request) {
 		return
 	}
 	if o.tab == nil {
-		o.tab = new(tab)
+		o.tab = &tab{since: r.Now}
 	}
 	o.tab.video = Handout{}
 	switch {
@@ -128,13 +134,13 @@ func (o *offload) accompany(r *Request) {
 func (o *offload) owe(size Size, now time.Time) {
 	n, isKnown := size.Bytes(now)
 	if isKnown {
-		o.add(n)
+		o.add(n, now)
 		return
 	}
 	t := o.tab
 	if len(t.owed) == maxOwed {
 		n, _ = t.owed[0].Bytes(now) // a guess will do
-		o.add(n)
+		o.add(n, now)
 		t.owed = t.owed[1:]
 	}
 	t.owed = append(t.owed, size)
@@ -149,7 +155,7 @@ func (o *offload) settle(now time.Time, guess bool) {
 	t.owed = slices.DeleteFunc(t.owed, func(size Size) bool {
 		n, isKnown := size.Bytes(now)
 		if isKnown || guess {
-			o.add(n)
+			o.add(n, now)
 		}
 		return isKnown || guess
 	})
@@ -158,7 +164,10 @@ func (o *offload) settle(now time.Time, guess bool) {
 	}
 }
 
-func (o *offload) add(bytes int64) {
+func (o *offload) add(bytes int64, now time.Time) {
+	most := int64(mostAtOnce + mostPerSecond*now.Sub(o.tab.since).Seconds())
+	bytes = min(bytes, max(most-o.tab.counted, 0))
+	o.tab.counted += bytes
 	o.bytes += bytes
 	o.meter.bytes.Add(bytes)
 }

@@ -280,6 +280,24 @@ func TestEachCDNHasItsOwnBytes(t *testing.T) {
 	})
 }
 
+// Else one viewer could spend a CDN's monthly limit in an hour, and so end the overflow for all.
+func TestRedirectsCountForNoMoreThanAClientCouldLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := client{c: New(Options{}), address: "192.0.2.1"}
+		for _, want := range []int64{1e9, 1.25e9} {
+			for range 1000 {
+				r := v.request("/vod/sintel/720p/1.m4s")
+				r.CDN, r.Handout.Sizes = "one", evenSizes(3e6)
+				v.c.Record(r)
+			}
+			if got := v.c.Count().CDNs[0].Bytes; got != want {
+				t.Errorf("%d bytes, want %d", got, want)
+			}
+			time.Sleep(10 * time.Second)
+		}
+	})
+}
+
 func TestARehearsalIsOnlyInThePresentCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := New(Options{})
