@@ -88,8 +88,13 @@ func (s *sharedObjects) StatedSize(ctx context.Context, path string) int64 {
 	if err != nil { // the stage has counted it
 		return -1
 	}
-	defer resp.Close()
-	return sizeOf(resp)
+	size, status := sizeOf(resp), resp.Status
+	resp.Close()
+	fails := status == http.StatusTooManyRequests || status >= http.StatusInternalServerError && status != http.StatusNotImplemented
+	if size >= 0 || fails {
+		return size
+	}
+	return s.FetchedSize(ctx, path)
 }
 
 // FetchedSize implements [placement.Objects].

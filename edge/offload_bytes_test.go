@@ -3,6 +3,7 @@ package edge
 import (
 	"fmt"
 	"hash/crc32"
+	"net/http"
 	"net/url"
 	"strings"
 	"testing"
@@ -136,14 +137,29 @@ func TestAVideoThatIsLoadedAheadCountsAtOnce(t *testing.T) {
 }
 
 func TestASegmentWhoseSizeCannotBeLearnedCountsAsTheOneBefore(t *testing.T) {
+	for failure, gets := range map[int]int64{-1: 0, -http.StatusServiceUnavailable: 0, -http.StatusMethodNotAllowed: 1} {
+		testBilled(t, func(r *billedRig) {
+			first := r.redirected(1)
+			r.take(first)
+			r.wantExact()
+			r.sizeOf.Store(new(func(string) int { return failure }))
+			r.redirected(2)
+			r.take(first)
+			r.wantExact()
+			want(r.t, fmt.Sprint("fetches after ", failure), r.gets.Load(), gets) // they would add to an origin's trouble
+		})
+	}
+}
+
+func TestMadeUpSegmentsSeldomReachTheOrigin(t *testing.T) {
 	testBilled(t, func(r *billedRig) {
-		first := r.redirected(1)
-		r.take(first)
-		r.wantExact()
-		r.sizeOf.Store(new(func(string) int { return -1 }))
-		r.redirected(2)
-		r.take(first)
-		r.wantExact()
+		r.sizeOf.Store(new(func(string) int { return -http.StatusNotFound }))
+		r.tune(r.ann+newsIndex, 1)
+		for i := range 100 {
+			says(r.t, r.Edge, fmt.Sprintf("%s/live/news/hd/e-x%d.m4s", r.ann, i), http.StatusFound, "")
+			wait(30 * time.Millisecond)
+		}
+		want(r.t, "requests in 3 s", r.gets.Load()+r.heads.Load(), int64(2))
 	})
 }
 

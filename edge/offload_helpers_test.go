@@ -215,7 +215,7 @@ func (f *cdnFaults) lifetime(g got) time.Duration {
 // An offloadRig is an edge with subscribers, a simulated uplink of 100 Mbit/s, and the CDNs a and b.
 type offloadRig struct {
 	measured    atomic.Pointer[string]                // what the origin states as the rate of its titles
-	sizeOf      atomic.Pointer[func(path string) int] // of each segment; nil: it is a few words
+	sizeOf      atomic.Pointer[func(path string) int] // of each segment; -1: no response; below: minus a status; nil: a few words
 	heads, gets atomic.Int64                          // the origin's requests for such segments
 	*Edge
 	t        testing.TB
@@ -245,8 +245,11 @@ func (r *offloadRig) origin(ctx context.Context, req *web.Request) (*web.Respons
 		r.gets.Add(1)
 	}
 	size := (*sizeOf)(req.Path)
-	if size < 0 {
+	switch {
+	case size == -1:
 		return unreachable(ctx, req)
+	case size < 0:
+		return web.NewResponse(-size, web.Bytes(nil)), nil
 	}
 	return web.NewResponse(http.StatusOK, web.Bytes(make([]byte, size)), "Cache-Control", "max-age=60"), nil
 }

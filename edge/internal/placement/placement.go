@@ -79,7 +79,7 @@ type Objects interface {
 	FetchWhole(ctx context.Context, path string) (*web.Response, error)
 
 	// These return the size of an object: 0 if there is no such object, and -1 if they cannot tell. CachedSize does not block,
-	// StatedSize asks an origin by HEAD, and FetchedSize gets the object.
+	// FetchedSize gets the object, and StatedSize does so only if an origin that works gives no length for HEAD.
 	CachedSize(path string) int64
 	StatedSize(ctx context.Context, path string) int64
 	FetchedSize(ctx context.Context, path string) int64

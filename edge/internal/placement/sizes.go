@@ -19,6 +19,8 @@ const (
 	pullWithin = time.Second
 	// The edge asks for maxAsking sizes at once, and maxUnasked may wait for their turn. With that wait, each has askWithin.
 	maxAsking, maxUnasked, askWithin = 128, 4096, 10 * time.Second
+	// restAfterMiss is for how long the edge asks about no segment of a directory once one was missing. Clients can make up names.
+	restAfterMiss = 2 * time.Second
 )
 
 // A sizeTable learns the size of each segment that the edge hands out, once for all viewers. No response waits for it.
@@ -37,9 +39,11 @@ type segmentSize struct {
 	table   *sizeTable
 	path    string
 	since   time.Time
-	usual   *atomic.Int64 // the latest size in its directory
-	bytes   atomic.Int64  // -1: not known yet
+	dir     *segmentSize
+	bytes   atomic.Int64 // -1: not known yet
 	isAsked atomic.Bool
+
+	missedAt atomic.Pointer[time.Time] // of a directory: when a segment was last missing in it
 }
 
 func newSizeTable(objects Objects, stage *live.Stage) *sizeTable {
@@ -71,7 +75,7 @@ func (t *sizeTable) Of(path string, now time.Time) audience.Size {
 	if now.Sub(t.since) >= sizesKept || len(t.young) >= maxSizes {
 		t.old, t.young, t.since = t.young, map[string]*segmentSize{}, now
 	}
-	s = &segmentSize{table: t, path: path, since: now, usual: &dir.bytes}
+	s = &segmentSize{table: t, path: path, since: now, dir: dir}
 	s.bytes.Store(-1)
 	t.young[path] = s
 	t.young[dirOf(path)] = dir
@@ -98,7 +102,7 @@ func (s *segmentSize) Bytes(now time.Time) (int64, bool) {
 	if n := s.bytes.Load(); n >= 0 {
 		return n, true
 	}
-	return s.usual.Load(), false
+	return s.dir.bytes.Load(), false
 }
 
 func (s *segmentSize) learn(now time.Time) {
@@ -118,23 +122,24 @@ func (s *segmentSize) learn(now time.Time) {
 	t.asks.Add(1)
 	go func() {
 		defer t.asks.Add(-1)
-		s.set(t.ask(s.path, isRecorded))
+		s.set(s.ask(isRecorded))
 	}()
 }
 
 // set takes the latest size of the rendition for one that cannot be learned, since the CDN may still have the segment.
 func (s *segmentSize) set(n int64) {
 	if n < 0 {
-		n = s.usual.Load()
+		n = s.dir.bytes.Load()
 	} else if n > 0 {
-		s.usual.Store(n)
+		s.dir.bytes.Store(n)
 	}
 	s.bytes.Store(n)
 }
 
 // ask returns -1 if it fails. A live segment comes through the cluster's caches, where it shares the fetch for the CDN's pull.
 // Recorded ones are too many to fetch for their size, and the CDN may have them already.
-func (t *sizeTable) ask(path string, isRecorded bool) int64 {
+func (s *segmentSize) ask(isRecorded bool) int64 {
+	t := s.table
 	ctx, cancel := context.WithTimeout(context.Background(), askWithin)
 	defer cancel()
 	select {
@@ -143,10 +148,16 @@ func (t *sizeTable) ask(path string, isRecorded bool) int64 {
 	case <-ctx.Done():
 		return -1
 	}
-	if isRecorded {
-		if n := t.objects.StatedSize(ctx, path); n >= 0 {
-			return n
-		}
+	if at := s.dir.missedAt.Load(); at != nil && time.Since(*at) < restAfterMiss {
+		return -1
 	}
-	return t.objects.FetchedSize(ctx, path)
+	sizeOf := t.objects.FetchedSize
+	if isRecorded {
+		sizeOf = t.objects.StatedSize
+	}
+	n := sizeOf(ctx, s.path)
+	if n == 0 {
+		s.dir.missedAt.Store(new(time.Now()))
+	}
+	return n
 }
