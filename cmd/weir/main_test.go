@@ -84,6 +84,7 @@ func TestHelpAndMistakes(t *testing.T) {
 		"help-channel-rm":     {"channel", "remove", "--help"},
 		"help-daterange":      {"channel", "daterange", "--help"},
 		"help-viewers":        {"viewers", "--help"},
+		"help-report":         {"report", "--help"},
 		"help-store":          {"store", "--help"},
 		"help-store-adopt":    {"store", "adopt", "--help"},
 		"help-vod":            {"vod", "--help"},
