@@ -16,7 +16,7 @@ import (
 //
 //	form    = version(1 byte) length(4 bytes) index checksum(4 bytes) {details checksum(4 bytes)}
 //	index   = {name field(figures) length of its details with their checksum}, by name
-//	details = viewers field({hour figures}) {split value figures viewers}
+//	details = viewers field({hour figures}) {split value figures viewers}, the CDNs first
 //	figures = a bit for each measure that is not 0, and those measures
 //	viewers = limit field({the difference to the mark before})
 //
@@ -222,7 +222,10 @@ func (t *Title) addDetails(form []byte, want reading) error {
 	r.require(!hours.failed)
 	for want.sampleOfParts > 0 && len(r.rest) > 0 {
 		by, value, figures := Split(r.number(math.MaxUint8)), r.name(), r.figures()
-		if by == Whole || by >= splits || want.onlyCDNs && by != CDN {
+		if want.onlyCDNs && by != CDN {
+			break
+		}
+		if by == Whole || by >= splits {
 			r.number(math.MaxUint32)
 			r.field()
 			continue

@@ -44,13 +44,15 @@ type Point struct {
 	Figures
 }
 
-// sampleOfRows returns how many marks each part and each title of a result has. There are hundreds of them, so above two
-// months they have a standard error of 3 % instead of 1.6 %.
+// sampleOfRows returns how many marks each part and each title of a result has. There are hundreds of them in each page, so
+// their standard error rises from 1.6 % for two months to 4.4 % for a year.
 func (q *Query) sampleOfRows() int {
-	if q.OnlyWhole {
+	switch length := q.To.Sub(q.From); {
+	case q.OnlyWhole:
 		return 0
-	}
-	if q.To.Sub(q.From) > 62*day {
+	case length > 186*day:
+		return maxSample / 32
+	case length > 62*day:
 		return maxSample / 16
 	}
 	return maxSample / 4

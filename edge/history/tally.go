@@ -121,8 +121,10 @@ type Part struct {
 	Value string
 }
 
+// compareParts puts the CDNs first.
 func compareParts(a, b Part) int {
-	return cmp.Or(cmp.Compare(a.By, b.By), cmp.Compare(a.Value, b.Value))
+	rank := func(by Split) Split { return (by + splits - CDN) % splits }
+	return cmp.Or(cmp.Compare(rank(a.By), rank(b.By)), cmp.Compare(a.Value, b.Value))
 }
 
 // A Title has the rows of one title, or of [AllTitles]. The rows of a split may lack some of the whole.
