@@ -24,7 +24,7 @@ func TestViewersAreCountedAndTheirTotalsRestored(t *testing.T) {
 
 		node.Stop(syscall.SIGTERM)
 		m.Contains(m.Sh("zcat /var/lib/weir/viewers/????-??-??.*.*.json.gz"), `"news"`)
-		m.Sh("mv /var/lib/weir/viewers backup; mkdir /var/lib/weir/viewers; cp backup/* /var/lib/weir/viewers")
+		m.Sh("mv /var/lib/weir/viewers backup; mkdir /var/lib/weir/viewers; cp -r backup/* /var/lib/weir/viewers")
 		m.Serve(config)
 		m.Get("http://127.0.0.1:9180/api/v1/viewers/days", `"channel": "news"`)
 		m.Contains(m.Sh("weir viewers --days"), "news")
