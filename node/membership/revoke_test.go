@@ -47,8 +47,8 @@ func TestASecretIsReplacedAfterTheLastRemovedMachineHasLostItsAccess(t *testing.
 func TestASecretThatARemovedMachineHasStaysAProblem(t *testing.T) {
 	m, left := firstMachine(t, ""), time.Date(1999, 12, 1, 0, 0, 0, 0, time.UTC) // the fake clock starts in 2000
 	withSecond(t, m, api.PartEdge)
-	setLedger(m, &datedLedger{})
-	m.registry.byKey["gone"] = machine{Key: "gone", Name: "gone", Role: api.PartEdge, State: api.MachineLeft, Left: left, Removed: left}
+	m.Rotation.ledger = &datedLedger{} // the server may still be reading its own
+	must(t, m.registry.write(t.Context(), machine{Key: "gone", Name: "gone", Role: api.PartEdge, State: api.MachineLeft, Left: left, Removed: left}.change()))
 	s, own := *m.store.state.Load(), machine{Key: "own", State: api.MachineJoined}
 	own.OwnCluster = true
 	s.Roster.Machines = append(slices.Clone(s.Roster.Machines), own)
