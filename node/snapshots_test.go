@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"weir/bench/tier"
 	"weir/encoder"
 	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/internal/transport/web"
 	"weir/origin"
 )
@@ -70,7 +72,8 @@ func undoesAt(a, b operator) {
 	eventually(t, "the end of the profiles", func() bool {
 		rows, _, err := a.origin.profiles.Table().Scan(t.Context(), "", true)
 		others, _, _ := b.origin.profiles.Table().Scan(t.Context(), "", true)
-		return err == nil && len(rows)+len(others) == 0
+		isProfile := func(r records.Row) bool { return !strings.HasPrefix(r.Key, "last /") } // those rows have everybody's last playbacks
+		return err == nil && !slices.ContainsFunc(append(rows, others...), isProfile)
 	})
 
 	request := api.SnapshotRestore{Subscribers: []string{"ANN"}, Channels: []string{"News"}, All: []string{"settings"}, DryRun: true,
