@@ -33,10 +33,10 @@ type exchange struct {
 	closes  bool // the connection ends with the response
 	chunked bool
 	joined  bool            // the piece lies behind the head, in the loop's own buffer
+	unpiped bool            // the socket takes too little at once for the pipe
 	head    []byte          // goes out before more of the body does
 	file    int             // where the piece lies, for the kernel to send it without a copy; 0: in none
 	pos     int64           // in the file
-	unpiped bool            // the socket takes too little at once for the pipe
 	endless *adapter.Stream // nil: the response cannot be suspended
 
 	// Of HTTP/2.
