@@ -97,7 +97,7 @@ func (m *meter) skew() time.Duration { return time.Duration(m.ahead.Load()) }
 
 func (m *meter) setSkew(d time.Duration) { m.ahead.Store(int64(d.Round(time.Minute))) }
 
-// take returns the tallies that nobody has yet.
+// take returns the tallies that no keeper has received yet.
 func (m *meter) take(stopping bool) tallies {
 	all := make(tallies)
 	for start, t := range m.own.TakeHistory(stopping) {
