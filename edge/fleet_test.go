@@ -90,6 +90,7 @@ type fleetWorld struct {
 	*testing.T
 	ctx     context.Context
 	a, b, c *fleetOrigin
+	placing sync.Mutex // guards id and placed, since timers place channels too
 	id      string
 	placed  map[string]directory.Placement
 	log     lockedText
@@ -136,6 +137,8 @@ func withFleet(t *testing.T, test func(w *fleetWorld)) {
 
 // place gives a channel its next generation.
 func (w *fleetWorld) place(channel string, origins ...string) {
+	w.placing.Lock()
+	defer w.placing.Unlock()
 	was := w.placed[channel]
 	w.placed[channel] = directory.Placement{Generation: was.Generation + 1, Origins: origins, Former: was.Origins}
 	for _, o := range w.a.fleet {

@@ -21,7 +21,7 @@ func TestAnOriginTakesOnlyAnAddressThatLeadsToIt(t *testing.T) {
 
 	_, err = m.Service.SetAddress(t.Context(), api.AddressRequest{Address: " LocalHost "})
 	must(t, err)
-	must(t, m.recorder.followRecords(t.Context())) // as it does each second
+	must(t, followRecords(t, m)) // as it does each second
 	must(t, edge.follower.followOnce(t.Context(), c, edge.store.state.Load()))
 	if origins := fmt.Sprint(edge.store.state.Load().Layer["edge.origins"]); !strings.Contains(origins, "//localhost:") {
 		t.Errorf("the edge fetches from %s", origins)
@@ -33,7 +33,7 @@ func TestAnEdgeFindsAnOriginThatHasMoved(t *testing.T) {
 	m := firstMachine(t, "")
 	m.recorder.edge = "first-8090"
 	edge, c := running(t, m, withSecond(t, m, api.PartEdge))
-	must(t, edge.store.change(func(s *state) {
+	must(t, changeState(edge, func(s *state) {
 		moved := s.View.Origins[0]
 		moved.Address = lostAddress
 		s.View.Origins, s.Via = []machine{moved}, nil

@@ -17,14 +17,14 @@ func TestAnEdgeFollowsAnOriginThatWasRestoredAtAnotherAddress(t *testing.T) {
 	_, err := m.Invitations.Invite(t.Context(), "token admin", api.InvitationRequest{Role: api.PartEdge, Address: "localhost"})
 	wantError(t, err, "leave the address out")
 
-	must(t, m.store.change(func(s *state) { s.Self.Address = lostAddress }))
-	must(t, m.recorder.followRecords(t.Context()))
+	must(t, changeState(m, func(s *state) { s.Self.Address = lostAddress }))
+	must(t, followRecords(t, m))
 	s := stateOf(t, o)
 	s.View, s.Via = m.registry.view(), nil
 	must(t, s.write(o.Config.State))
 
 	o.Invitation = invited(t, m, api.InvitationRequest{Role: api.PartEdge}).Invitation
-	must(t, m.recorder.followRecords(t.Context())) // as it does each second
+	must(t, followRecords(t, m)) // as it does each second
 	if origins := fmt.Sprint(loaded(t, o).Edge.Origins); !strings.Contains(origins, "127.0.0.1") {
 		t.Errorf("the edge fetches from %s", origins)
 	}
@@ -83,7 +83,7 @@ func TestAnOriginThatLeavesNamesItsSuccessor(t *testing.T) {
 	o := invited(t, m, api.InvitationRequest{Role: api.PartEdge})
 	loaded(t, o)
 	withSecond(t, m, api.PartOrigin)
-	must(t, m.store.change((*state).leave))
+	must(t, changeState(m, (*state).leave))
 
 	edge, err := New(Options{Dir: o.Config.State, Transport: transportOf(t, o.Config.State), Log: m.faults.log, Apply: m.store.applyLayer})
 	must(t, err)

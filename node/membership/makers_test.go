@@ -19,14 +19,14 @@ func TestAnInvitationEndsWithItsToken(t *testing.T) {
 		must(t, err)
 		i, err := ParseInvitation(made.Text)
 		must(t, err)
-		must(t, m.Makers.withdrawOrphans(t.Context()))
+		must(t, changing(m, func() error { return m.Makers.withdrawOrphans(t.Context()) }))
 		_, err = m.server.admissions.valid(t.Context(), "newcomer", i.head.Secret[:])
 		must(t, err)
 		end(admin)
 		if _, err := m.server.admissions.valid(t.Context(), "newcomer", i.head.Secret[:]); err == nil || !strings.Contains(err.Error(), "withdrawn") {
 			t.Errorf("the invitation of %s: %v", maker, err)
 		}
-		must(t, m.Makers.withdrawOrphans(t.Context()))
+		must(t, changing(m, func() error { return m.Makers.withdrawOrphans(t.Context()) }))
 		if left := m.registry.invitations(); len(left) > 0 {
 			t.Errorf("the record of %s stays", maker)
 		}

@@ -29,6 +29,21 @@ func must(t testing.TB, err error) {
 	}
 }
 
+// changing takes a step under the machine's lock, since its server changes the state too.
+func changing(m *Member, step func() error) error {
+	m.store.changing.Lock()
+	defer m.store.changing.Unlock()
+	return step()
+}
+
+func changeState(m *Member, edit func(*state)) error {
+	return changing(m, func() error { return m.store.change(edit) })
+}
+
+func followRecords(t *testing.T, m *Member) error {
+	return changing(m, func() error { return m.recorder.followRecords(t.Context()) })
+}
+
 func inState(dir string) config.Flag {
 	return config.Flag{Name: "--state", Key: "state", Values: []string{dir}}
 }

@@ -18,7 +18,7 @@ func TestAClosedPortIsNamedUntilAnOriginReachesIt(t *testing.T) {
 	must(t, m.registry.write(t.Context(), second.change()))
 	check := func() error {
 		must(t, edge.follower.followOnce(t.Context(), c, edge.store.state.Load()))
-		must(t, m.recorder.followRecords(t.Context()))
+		must(t, followRecords(t, m))
 		return m.store.state.Load().checkMigrated()
 	}
 	if err := check(); !strings.Contains(fmt.Sprint(err), "second: open ports.join (8084)") {
@@ -36,7 +36,7 @@ func TestAClosedPortIsNamedUntilAnOriginReachesIt(t *testing.T) {
 func TestPlainPortsStayOpenForAWhileAfterTheMigration(t *testing.T) {
 	m, now := firstMachine(t, ""), time.Now()
 	withSecond(t, m, api.PartEdge)
-	must(t, m.store.change(func(s *state) {
+	must(t, changeState(m, func(s *state) {
 		s.Self.Tunnel = false
 		s.migrateOpenPorts()
 	}))

@@ -90,7 +90,7 @@ func TestARestartOfTheOriginEndsNoWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := originOf(t, fixedEdge("a"), fixedEdge("b"))
 		m.after(t, time.Minute, "a, b")
-		must(t, m.watcher.keepMissing())
+		must(t, changing(m, m.watcher.keepMissing))
 		restarted, err := New(Options{Dir: m.store.dir, Transport: m.store.transport, Log: m.faults.log, Apply: m.store.applyLayer, Origin: m.origin})
 		must(t, err)
 		restarted.watcher.reviewAttendance()

@@ -16,7 +16,7 @@ import (
 // wantOpen fails unless these are the plain ports that a machine needs at a time, of those for media and peers.
 func wantOpen(t *testing.T, m *Member, now time.Time, when string, want ...tunnel.Service) {
 	t.Helper()
-	must(t, m.PlainPorts.keepPorts(now))
+	must(t, changing(m, func() error { return m.PlainPorts.keepPorts(now) }))
 	for _, s := range []tunnel.Service{Media, Peers} {
 		if open, _ := m.store.transport.Tunnel(s).NeedsPlain(); open != slices.Contains(want, s) {
 			t.Errorf("%s, %s is open: %v", when, s, open)

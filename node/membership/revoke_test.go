@@ -73,7 +73,7 @@ func TestARemovedMachineIsRefusedAlsoOnAFullDisk(t *testing.T) {
 	dir := m.store.dir
 	m.store.dir = os.DevNull
 	for range 2 {
-		if m.recorder.followRecords(t.Context()) == nil {
+		if followRecords(t, m) == nil {
 			t.Error("the failure to write is not reported")
 		}
 		if err := m.store.transport.admit(t.Context(), second.Key, Media); err != errRemoved {
@@ -81,7 +81,7 @@ func TestARemovedMachineIsRefusedAlsoOnAFullDisk(t *testing.T) {
 		}
 	}
 	m.store.dir = dir
-	must(t, m.recorder.followRecords(t.Context()))
+	must(t, followRecords(t, m))
 	if err := transportOf(t, dir).admit(t.Context(), second.Key, Media); err != errRemoved {
 		t.Errorf("after a restart it gets %v", err)
 	}

@@ -55,7 +55,7 @@ func newSuccessor(t *testing.T, own string) (*successor, shared) {
 	origin.Config = func() *config.Serve { return s.cfg }
 	s.Member, err = New(Options{Dir: state, Transport: transportOf(t, state), Log: first.faults.log, Apply: load, Origin: &origin})
 	must(t, err)
-	must(t, s.SharedConfig.publishShared())
+	must(t, changing(s.Member, s.SharedConfig.publishShared))
 	if s.store.state.Load().Succession != nil {
 		t.Fatal("it takes over while the first machine is a member")
 	}
@@ -80,7 +80,7 @@ func (s *successor) edit(file, former, next string) error {
 	}
 	_, err = s.store.applyLayer()
 	must(s.t, err)
-	return s.SharedConfig.publishShared()
+	return changing(s.Member, s.SharedConfig.publishShared)
 }
 
 func (s *successor) shares(key, want string) {
@@ -118,7 +118,7 @@ func TestAnOperatorChangesTheServicesConfigOnTheSuccessor(t *testing.T) {
 	}
 
 	wantError(t, s.edit(inherited, "dvr:", "dwr:"), inheritedFile)
-	must(t, s.SharedConfig.publishShared())
+	must(t, changing(s.Member, s.SharedConfig.publishShared))
 	s.shares("origin.channels.defaults.dvr", "1d")
 
 	must(t, s.edit(inherited, "dwr:", "dvr:"))

@@ -90,7 +90,7 @@ func TestARemovedMachineAndAStrangerAreRefusedAndCounted(t *testing.T) {
 	if !isGreeted(t, edge, first, first.Address, Media) {
 		t.Error("it cannot serve its viewers while it drains")
 	}
-	must(t, m.store.change(func(s *state) { s.takeRoster(rosterOf(m.registry.machines(), time.Now().Add(5*time.Second), nil)) }))
+	must(t, changeState(m, func(s *state) { s.takeRoster(rosterOf(m.registry.machines(), time.Now().Add(5*time.Second), nil)) }))
 	if isGreeted(t, edge, first, first.Address, Media) {
 		t.Error("it still fetches")
 	}
