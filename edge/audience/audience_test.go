@@ -92,7 +92,7 @@ func TestViewersAreCountedByRenditionAndCountryUntilTheyLeave(t *testing.T) {
 		}
 		time.Sleep(Window - 3*time.Second)
 		m := c.metrics
-		if ch := counted(c, "news"); ch.Viewers != 0 || ch.Watched != 16*time.Second || testutil.ToFloat64(m.watched.WithLabelValues("news")) != 16 ||
+		if ch := counted(c, "news"); ch.Viewers != 0 || ch.Watched != 20*time.Second || testutil.ToFloat64(m.watched.WithLabelValues("news")) != 20 ||
 			testutil.ToFloat64(m.bytes.WithLabelValues("news")) != 1500 || testutil.ToFloat64(m.viewers.WithLabelValues("news")) != 0 {
 			t.Errorf("after they left: %+v", ch)
 		}

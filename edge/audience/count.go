@@ -108,6 +108,7 @@ func (n *count) addShard(sh *shard) {
 	n.items, sh.items = append(n.items, sh.items...), nil
 	sh.keep(func(s *session) bool {
 		s.cdn.settle(n.at, n.stopping)
+		s.estimateTail(n.now, n.stopping)
 		s.channel.recently += s.watched - s.billed
 		if !s.rehearses {
 			s.channel.watched += s.watched - s.billed
@@ -158,7 +159,7 @@ func (c *channelCount) add(s *session, now time.Duration) {
 	c.Viewers++
 	c.Groups[group].Viewers++
 	if bits.LeadingZeros64(s.id) >= int(c.Shift) {
-		c.Samples = append(c.Samples, Sample{s.id, group, uint16(max(now-s.last, 0).Milliseconds())})
+		c.Samples = append(c.Samples, Sample{s.id, group, uint16(max(now-s.last-s.tail.length, 0).Milliseconds())})
 	}
 }
 

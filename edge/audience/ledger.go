@@ -125,7 +125,7 @@ func (s *session) settle(mark bool) item {
 	} else {
 		it.cdnBytes = 0 // autoscaled edges count their own
 	}
-	l.fetched = l.fetched || s.last != l.last || s.watches && !l.marked
+	l.fetched = l.fetched || s.last != l.last || it.watched > 0 || s.watches && !l.marked
 	if l.fetched && (mark || !l.marked || l.starts > 0) {
 		it.counts, l.fetched, l.marked = true, false, true
 	}

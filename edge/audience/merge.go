@@ -175,6 +175,13 @@ func (m *Merged) WatchedSince(before *Merged, sum time.Duration) time.Duration {
 	return max(sum, time.Duration(float64(least)*scale))
 }
 
+// WatchedWithin is [Merged.WatchedSince] without an earlier merge, for a sum that the edges have counted within a span. A
+// viewer who has only moved is on two edges for a while, and yet no second of theirs is in the sum twice. So it is reduced
+// no further than to what all viewers can have watched.
+func (m *Merged) WatchedWithin(span, sum time.Duration) time.Duration {
+	return time.Duration(min(float64(sum), max(float64(sum)*m.Distinct(), float64(m.Viewers)*float64(span))))
+}
+
 // Distinct returns the viewers as a share of the sum of the edges' own counts: 1 if none is on two edges.
 func (m *Merged) Distinct() float64 {
 	var sum int

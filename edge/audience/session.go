@@ -17,7 +17,7 @@ type session struct {
 	channel   *channel
 	lastSeen  time.Duration // its last request that was looked at
 	last      time.Duration // its last segment
-	watched   time.Duration // the time between its segments
+	watched   time.Duration // the time between its segments, and its tails
 	sampleAt  time.Duration // when its bitrate and latency are read next
 	own       uint32        // a hash of rendition
 	beside    uint32        // likewise of the one that it fetches beside it, as a rule the audio
@@ -32,7 +32,8 @@ type session struct {
 
 	leftAt    time.Duration // when its device last turned to another title; 0: it has not
 	billed    time.Duration // how much of watched was added to the channel's
-	rendition string        // that it watches
+	tail      tail
+	rendition string // that it watches
 	site      site
 	viewer    *viewer
 	player    player

@@ -36,7 +36,7 @@ type Channel struct {
 	// Both are without rehearsals.
 	Since   time.Time
 	Bytes   int64
-	Watched time.Duration // the time between each viewer's requests for segments
+	Watched time.Duration // the time between each viewer's requests for segments, and the tails after their last ones
 
 	// Samples are the viewers in whose ID the highest Shift bits are zero, so with Shift 0 all. Since all edges
 	// pick the same viewers, samples show how many viewers are counted by more than one.
@@ -57,7 +57,7 @@ type Group struct {
 type Sample struct {
 	ID    uint64 // a hash, the same on every edge
 	Group uint16 // an index into Groups
-	Idle  uint16 // milliseconds between the viewer's last segment and At
+	Idle  uint16 // milliseconds between the viewer's last segment, or the end of its tail, and At
 }
 
 // Quality is what the players of some viewers have reported. All fields are sums over the viewers who watch or stall

@@ -93,7 +93,7 @@ func TestAViewersFiguresAreInEachOfTheirRowsAndInTheRightMinute(t *testing.T) {
 
 		first := history.Figures{history.Watched: 38_000, history.Reported: 38_000, history.Starts: 1, history.EdgeBytes: 2000,
 			history.Stalls: 1, history.Stalled: 700, history.Errors: 1, history.StartTime: 1200, history.StartsWithin + 3: 1}
-		second := history.Figures{history.Watched: 20_000, history.Reported: 20_000, history.EdgeBytes: 1000}
+		second := history.Figures{history.Watched: 21_000, history.Reported: 21_000, history.EdgeBytes: 1000}
 		minutes := c.TakeHistory(false)
 		for at, want := range map[int64]history.Figures{start: first, start + 60: second} {
 			for _, name := range []string{"news", history.AllTitles} {
@@ -132,11 +132,57 @@ func TestADeviceThatZapsIsOneViewer(t *testing.T) {
 				}
 			}
 			all := taken(v.c, true)[history.AllTitles]
-			if distinct(&all.Row) != 1 || all.Figures[history.Starts] != 6 || all.Figures[history.Watched] != 6*2000 {
+			if distinct(&all.Row) != 1 || all.Figures[history.Starts] != 6 || all.Figures[history.Watched] != 6*4000 {
 				t.Errorf("%s: %d viewers, %v", name, distinct(&all.Row), all.Figures)
 			}
 		})
 	}
+}
+
+func TestTheTimeAfterTheLastSegmentCountsOnce(t *testing.T) {
+	f := func(name string, seconds int64, do func(v client)) {
+		synctest.Test(t, func(t *testing.T) {
+			v := client{c: New(Options{}), address: "192.0.2.1"}
+			v.play("news", "", 22*time.Second) // the last segment was 2 s ago
+			do(v)
+			wait(v.c, time.Minute)
+			if got := taken(v.c, true)["news"].Figures[history.Watched]; got != seconds*1000 {
+				t.Errorf("%s: %d ms, want %d s", name, got, seconds)
+			}
+		})
+	}
+	zap := func(v client, channel string) {
+		v.enter("/live/"+channel+"/index.m3u8", false)
+		v.send(Segment, "/live/"+channel+"/720p/1.m4s", "")
+	}
+	f("the viewer leaves", 21, func(client) {})
+	f("zaps", 22, func(v client) { zap(v, "sport") })
+	f("starts another title later", 21, func(v client) {
+		time.Sleep(10 * time.Second)
+		zap(v, "sport")
+	})
+	f("zaps and returns between two counts", 22+1, func(v client) {
+		zap(v, "sport")
+		time.Sleep(1500 * time.Millisecond)
+		v.enter("/live/news/index.m3u8", false)
+		v.send(Segment, "/live/news/720p/1.m4s", "")
+		time.Sleep(time.Second)
+		zap(v, "sport")
+	})
+	f("gets one more segment while the edge stops", 22, func(v client) {
+		v.c.count(time.Now(), true)
+		r := v.request("/live/news/720p/1.m4s")
+		r.Now = r.Now.Add(-1500 * time.Millisecond)
+		v.c.Record(r)
+	})
+	f("is late", 32+5, func(v client) {
+		wait(v.c, 10*time.Second)
+		v.play("news", "", 2*time.Second)
+	})
+	f("is late, and loads the playlist again", 32+5, func(v client) {
+		wait(v.c, 10*time.Second)
+		zap(v, "news")
+	})
 }
 
 // A recorder or a multiview.
@@ -149,7 +195,7 @@ func TestTwoStreamsOfADeviceBothCount(t *testing.T) {
 			v.play("a", "", 2*time.Second)
 		}
 		all := taken(v.c, true)[history.AllTitles]
-		if counted(v.c, "a").Viewers != 1 || counted(v.c, "b").Viewers != 1 || distinct(&all.Row) != 1 || all.Figures[history.Watched] != 40_000 {
+		if counted(v.c, "a").Viewers != 1 || counted(v.c, "b").Viewers != 1 || distinct(&all.Row) != 1 || all.Figures[history.Watched] != 24_000+20_000 {
 			t.Errorf("%+v, %v", v.c.Snapshot(), all.Figures)
 		}
 	})
@@ -196,10 +242,10 @@ func TestAPlaybackStartsOnce(t *testing.T) {
 		})
 	}
 	const list = "/live/news/index.m3u8"
-	f("a viewer from another edge", 0, 2, "hls", func(v client) { v.play("news", "", 4*time.Second) })
+	f("a viewer from another edge", 0, 3, "hls", func(v client) { v.play("news", "", 4*time.Second) })
 	f("only a look at the playlist", 0, 0, "", func(v client) { v.enter(list, false) })
 	f("steered away at once", 1, 0, "hls", func(v client) { v.enter(list, true) })
-	f("a player that reloads the playlist, and pauses", 1, 8, "hls", func(v client) {
+	f("a player that reloads the playlist, and pauses", 1, 10, "hls", func(v client) {
 		for range 2 {
 			v.enter(list, true)
 			v.play("news", "", 4*time.Second)
@@ -207,13 +253,13 @@ func TestAPlaybackStartsOnce(t *testing.T) {
 		wait(v.c, time.Minute)
 		v.play("news", "", 4*time.Second)
 	})
-	f("DASH", 1, 78, "dash", func(v client) {
+	f("DASH", 1, 79, "dash", func(v client) {
 		for range 40 {
 			v.enter("/live/news/index.mpd", false)
 			v.play("news", "", 2*time.Second)
 		}
 	})
-	f("parts", 1, 2, "low latency", func(v client) {
+	f("parts", 1, 3, "low latency", func(v client) {
 		v.enter(list, false)
 		v.play("news", "", 2*time.Second)
 		v.send(Segment, "/live/news/720p/2.p0.m4s", "")
@@ -324,7 +370,7 @@ func TestARehearsalIsOnlyInThePresentCounts(t *testing.T) {
 			testutil.ToFloat64(c.metrics.watched.WithLabelValues("news")) != 26 {
 			t.Errorf("now: %+v", s.Channels[1])
 		}
-		if news := taken(c, true)["news"]; distinct(&news.Row) != 1 || news.Figures != (history.Figures{history.Watched: 2000, history.EdgeBytes: 200}) {
+		if news := taken(c, true)["news"]; distinct(&news.Row) != 1 || news.Figures != (history.Figures{history.Watched: 4000, history.EdgeBytes: 200}) {
 			t.Errorf("in the history: %v", news.Row)
 		}
 	})

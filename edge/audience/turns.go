@@ -23,7 +23,7 @@ type turn struct {
 	entered         bool          // it has started at this edge, and has not just moved here or ended a pause
 	foreign         bool          // the title is another server's, whose players may start with any playlist
 	wasPlaying      bool          // the session had fetched within [Window]
-	pause           time.Duration // for how long it had not. That was watched unless the device played another title
+	pause           time.Duration // since then, without its tail. That was watched until the device turned to another title
 }
 
 // open notes a turn, before the session takes its request for a segment. The caller holds sh.mu.
@@ -34,8 +34,8 @@ func (c *Counter) open(sh *shard, s *session, r *Request, now time.Duration) {
 	if entered {
 		s.form = form
 	}
-	if t.wasPlaying {
-		t.pause = max(now-s.last, 0)
+	if counted := s.keepTail(); t.wasPlaying {
+		t.pause = max(now-s.last-counted, 0)
 	}
 	s.form = max(s.form, formOf(r))
 	if len(sh.turns) < c.roomForSessions() {
@@ -62,7 +62,7 @@ func (c *Counter) followTurns() {
 		if known && former.channel != t.channel {
 			c.change(former.session, func(s *session) {
 				if stayed := t.at - s.ledger.opened; stayed >= together || t.entered && stayed > 0 {
-					s.leftAt = t.at
+					s.leave(t.at)
 				}
 			})
 		}
@@ -70,6 +70,8 @@ func (c *Counter) followTurns() {
 			l := s.ledger
 			if stays {
 				s.watched += t.pause
+			} else if before := s.leftAt - (t.at - t.pause); before > 0 && before <= s.patience() { // it has zapped back since the last count
+				s.watched += before
 			}
 			if (t.entered || t.foreign) && !(stays && l.started) {
 				l.starts, l.started = l.starts+1, true

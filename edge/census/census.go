@@ -175,8 +175,8 @@ func (c *Census) lastCount(ctx context.Context) {
 	}
 }
 
-// writeRest adds usage that is not part of a round. Of its time as much is taken to be counted by other edges as of
-// the viewers in the last round.
+// writeRest adds usage that is not part of a round. Of its time as much is taken to be counted by other edges as in
+// the last round.
 func (c *Census) writeRest(h *harvest, at time.Time) []*page {
 	for channel, u := range h.usage {
 		h.usage[channel] = usage{u.Bytes, time.Duration(float64(u.Watched) * c.hour.distinct(channel))}

@@ -18,7 +18,7 @@ import (
 
 // Thirty viewers who watch for ten minutes are five hours, on whichever edges.
 func TestEveryEdgeHasTheBill(t *testing.T) {
-	const all = 30 * (10*time.Minute - 2*time.Second) // from the first segment to the last
+	const all = 30 * (10*time.Minute - time.Second) // from the first segment to the middle of the last
 	inFleet(t, edgeNames(3), func(f *fleet) {
 		f.watch(30, 10*time.Minute, staying)
 		time.Sleep(time.Minute)
@@ -40,14 +40,14 @@ func TestMidnightDividesTheTotals(t *testing.T) {
 		f.watch(20, 20*time.Second, staying)
 		time.Sleep(time.Minute)
 		got, _ := json.Marshal(f.days("e01"))
-		want := `{"days":[{"day":"2000-01-01","channel":"news","peak":10,"peak_at":"2000-01-01T23:59:10Z","hours":0.13333333333333333,"bytes":250000},` +
-			`{"day":"2000-01-02","channel":"news","peak":20,"peak_at":"2000-01-02T00:00:50Z","hours":0.1,"bytes":200000}]}`
+		want := `{"days":[{"day":"2000-01-01","channel":"news","peak":10,"peak_at":"2000-01-01T23:59:10Z","hours":0.1361111111111111,"bytes":250000},` +
+			`{"day":"2000-01-02","channel":"news","peak":20,"peak_at":"2000-01-02T00:00:50Z","hours":0.10555555555555556,"bytes":200000}]}`
 		if string(got) != want {
 			t.Errorf("%s", got)
 		}
-		for days, want := range map[int]int{1: 6, 2: 14} {
-			if hours, err := f.edge("e01").Hours(days); err != nil || int(60*hours["news"]+0.5) != want {
-				t.Errorf("in %d days: %v hours, %v; want %d minutes", days, hours, err, want)
+		for days, want := range map[int]int{1: 380, 2: 870} {
+			if hours, err := f.edge("e01").Hours(days); err != nil || int(3600*hours["news"]+0.5) != want {
+				t.Errorf("in %d days: %v hours, %v; want %d s", days, hours, err, want)
 			}
 		}
 		for query, want := range map[[3]string]int{{}: 2, {"sport"}: 0, {"news", "2000-01-02"}: 1, {"", "", "2000-01-01"}: 1, {"", "", "2000-02-01"}: 1} {
@@ -114,7 +114,7 @@ func TestAnotherEdgeTakesOverFromALostKeeper(t *testing.T) {
 
 // Edges that lose each other, or each other's answers, delay the totals, and neither lose nor double them.
 func TestFaultsBetweenEdgesCountNothingTwice(t *testing.T) {
-	const all = 40 * (6*time.Minute - 2*time.Second)
+	const all = 40 * (6*time.Minute - time.Second)
 	f := func(name string, how func(from, to string) fault) {
 		t.Run(name, func(t *testing.T) {
 			inFleet(t, edgeNames(4), func(f *fleet) {

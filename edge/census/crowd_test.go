@@ -3,12 +3,14 @@ package census
 import (
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"net/netip"
 	"net/url"
 	"testing"
 	"time"
 
 	"weir/edge/audience"
+	"weir/edge/history"
 	"weir/edge/internal/cmcd"
 	"weir/edge/report"
 	"weir/internal/transport/web"
@@ -72,12 +74,17 @@ func TestARehearsalIsInNoTotals(t *testing.T) {
 			t.Errorf("%d viewers now, %v", now.Viewers, err)
 		}
 		time.Sleep(2 * time.Minute)
-		f.bill(1, 38*time.Second, 38*time.Second, 0)
+		f.bill(1, 39*time.Second, 39*time.Second, 0)
 	})
 }
 
 // The morning after, the report has the crowd as it was, although each edge was restarted meanwhile.
 func TestTheReportOfAScriptedCrowdIsTrue(t *testing.T) {
+	t.Run("viewers stay at an edge until it stops", func(t *testing.T) { testCrowd(t, false, 0.005) })
+	t.Run("all are dealt out anew when an edge stops or returns", func(t *testing.T) { testCrowd(t, true, 0.02) })
+}
+
+func testCrowd(t *testing.T, reshuffles bool, tolerance float64) {
 	inFleet(t, edgeNames(3), func(f *fleet) {
 		var crowd []scripted
 		var hours float64
@@ -98,10 +105,13 @@ func TestTheReportOfAScriptedCrowdIsTrue(t *testing.T) {
 			if name := returns[turn]; name != "" {
 				f.start(name)
 			}
+			time.Sleep(250 * time.Millisecond) // so that no request comes in the instant in which its edge counts
 			names := f.names()
 			for i := range crowd {
 				v := &crowd[i]
-				if f.edge(v.edge) == nil { // viewers stay at an edge until it stops
+				if reshuffles {
+					v.edge = names[v.n%len(names)]
+				} else if f.edge(v.edge) == nil {
 					v.edge = names[v.n/30%len(names)]
 				}
 				counter := f.edge(v.edge).counter
@@ -113,10 +123,16 @@ func TestTheReportOfAScriptedCrowdIsTrue(t *testing.T) {
 					f.sent += segmentSize
 				}
 			}
-			time.Sleep(time.Second)
+			time.Sleep(750 * time.Millisecond)
 		}
 		time.Sleep(3 * time.Minute)
 
+		all := hours * float64(time.Hour)
+		f.bill(208, time.Duration(all*(1-tolerance)), time.Duration(all*(1+tolerance)), 0) // two have zapped before all have come
+		peak := int64(210)
+		if reshuffles {
+			peak += 5 // who have zapped and moved within 30 s, and so are on both channels
+		}
 		for _, name := range f.names() {
 			r, err := report.New(report.Options{Read: f.edge(name).Shelf().Read}).Report(f.t.Context(), url.Values{})
 			if err != nil {
@@ -124,7 +140,7 @@ func TestTheReportOfAScriptedCrowdIsTrue(t *testing.T) {
 			}
 			sum := r.Total
 			t.Logf("%s: %d viewers, peak %d, %.3f of %.3f hours, %d starts", name, *sum.Viewers, sum.Peak, sum.Hours, hours, sum.Starts)
-			if *sum.Viewers != 210 || *sum.Reporting != 168 || sum.Peak != 210 || math.Abs(sum.Hours/hours-1) > 0.02 || sum.Starts != starts ||
+			if *sum.Viewers != 210 || *sum.Reporting != 168 || sum.Peak != peak || math.Abs(sum.Hours/hours-1) > tolerance || sum.Starts != starts ||
 				sum.EdgeBytes != f.sent || sum.StartTimes.Starts != 168 {
 				t.Errorf("%s: %d report, %d start times, %d of %d bytes", name, *sum.Reporting, sum.StartTimes.Starts, sum.EdgeBytes, f.sent)
 			}
@@ -142,4 +158,46 @@ func TestTheReportOfAScriptedCrowdIsTrue(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Each viewer turns to another channel every 8 to 24 s, at any moment between two segments.
+func TestTheTimeOfACrowdThatZapsIsTrue(t *testing.T) {
+	f := func(name string, edgeOf func(viewer, zaps int) int) {
+		t.Run(name, func(t *testing.T) {
+			inFleet(t, edgeNames(3), func(f *fleet) {
+				const tick, ticks, ticksOfSegment = 100 * time.Millisecond, 3000, 20
+				var crowd [40]struct{ zaps, began, until int }
+				random, names := rand.New(rand.NewPCG(1, 2)), f.names()
+				var hours float64
+				time.Sleep(tick / 2)
+				for now := range ticks + 240 {
+					for n := range crowd {
+						v := &crowd[n]
+						fetch := func(file string, kind audience.Kind) {
+							r := scripted{n: n}.request(0, file, kind)
+							r.Path, r.CMCD = fmt.Sprint("/live/c", (n+v.zaps)%10, file), cmcd.Data{}
+							f.edge(names[edgeOf(n, v.zaps)%len(names)]).counter.Record(r)
+						}
+						if now == v.until && now < ticks {
+							v.zaps, v.began, v.until = v.zaps+1, now, now+80+random.IntN(160)
+							hours += float64(v.until-now) * tick.Hours()
+							fetch("/index.m3u8", audience.Playlist)
+						}
+						if now < v.until && (now-v.began)%ticksOfSegment == 0 {
+							fetch("/720p/1.m4s", audience.Segment)
+						}
+					}
+					time.Sleep(tick)
+				}
+				time.Sleep(3 * time.Minute)
+				got := float64(f.read("e02", allTime()).Figures[history.Watched]) / 3.6e6
+				t.Logf("%.3f of %.3f hours", got, hours)
+				if math.Abs(got/hours-1) > 0.01 {
+					t.Fail()
+				}
+			})
+		})
+	}
+	f("on one edge", staying)
+	f("to another edge", roundRobin)
 }

@@ -28,7 +28,7 @@ func slotOf(t time.Time) int64 { return t.Unix() / int64(step.Seconds()) }
 type count struct {
 	Channel string  `json:"c"`
 	Viewers int     `json:"v"`
-	Twice   float32 `json:"t,omitempty"` // the share of the edges' own counts that is viewers of another edge
+	Twice   float32 `json:"t,omitempty"` // the share of the time in the edges' own counts that another edge has counted too
 }
 
 // A lastHour is the counts of the last hour, in rings.
@@ -94,7 +94,7 @@ func (h *lastHour) read(q span) []int {
 	return out
 }
 
-// distinct returns the share of a channel's viewers that is left when each is counted once, as it was lately.
+// distinct returns the share of a channel's time that is left when each viewer's is counted once, as it was lately.
 func (h *lastHour) distinct(channel string) float64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()

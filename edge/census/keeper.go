@@ -52,10 +52,12 @@ func newKeeper(edge string, m *meter, b *book) *keeper {
 // A harvest is the responses of the edges in a round.
 type harvest struct {
 	channels  []audience.Merged
-	usage     map[string]usage // by channel
-	seamless  map[string]bool  // by edge: its usage is exactly that since the last round
+	usage     map[string]usage   // by channel
+	seamless  map[string]bool    // by edge: its usage is exactly that since the last round
+	twice     map[string]float32 // by channel: the share of the time that [keeper.once] has taken out
 	responded []cluster.Peer
 	clocks    []time.Duration // by how much each edge's is ahead of this one's
+	span      time.Duration   // the longest time that the usage of an edge is of
 
 	tallies   tallies
 	untallied bool  // the history gets only some of the usage
@@ -87,6 +89,9 @@ func (k *keeper) collect(ctx context.Context, peers []cluster.Peer) *harvest {
 		for _, e := range edges {
 			if e.At > 0 { // it has counted
 				h.clocks = append(h.clocks, time.Until(time.Unix(0, e.At)))
+			}
+			if e.From > 0 { // else it has just started
+				h.span = max(h.span, time.Duration(e.At-e.From))
 			}
 			last := k.got[e.Edge]
 			h.seamless[e.Edge] = last.round == k.round-1 && last.snapshot == e.From
@@ -189,6 +194,7 @@ func (h *harvest) skew() time.Duration {
 // once takes out of the usage the time that several edges have counted.
 func (k *keeper) once(h *harvest) {
 	now := make(map[string]*audience.Merged, len(h.channels))
+	h.twice = make(map[string]float32, len(h.channels))
 	broken := func(p audience.Part) bool { return !h.seamless[p.Edge] }
 	for i := range h.channels {
 		m := &h.channels[i]
@@ -196,7 +202,10 @@ func (k *keeper) once(h *harvest) {
 		if before != nil && !slices.ContainsFunc(m.Edges, broken) && !slices.ContainsFunc(before.Edges, broken) {
 			u.Watched = m.WatchedSince(before, u.Watched)
 		} else { // another keeper, or an edge that has stopped, may have booked a part of the time since the last round
-			u.Watched = time.Duration(float64(u.Watched) * m.Distinct())
+			u.Watched = m.WatchedWithin(h.span, u.Watched)
+		}
+		if counted := h.usage[m.Name].Watched; counted > u.Watched {
+			h.twice[m.Name] = 1 - float32(u.Watched)/float32(counted)
 		}
 		h.usage[m.Name], now[m.Name] = u, m
 	}
@@ -233,7 +242,7 @@ func (h *harvest) counts() []count {
 			if audience.CDNOf(m.Name) == "" { // a CDN's viewers are in their channels too
 				all[0].Viewers += m.Viewers
 			}
-			all = append(all, count{m.Name, m.Viewers, float32(1 - m.Distinct())})
+			all = append(all, count{m.Name, m.Viewers, h.twice[m.Name]})
 		}
 	}
 	return all

@@ -14,7 +14,7 @@ func TestAStopAfterLostAnswersLosesOneRound(t *testing.T) {
 			f.watch(20, 5*time.Minute, staying)
 			f.stop(stops)
 			time.Sleep(time.Minute)
-			f.bill(20, 20*358*time.Second-10*step, 20*358*time.Second, 10*5*segmentSize)
+			f.bill(20, 20*359*time.Second-10*step, 20*359*time.Second, 10*5*segmentSize)
 		})
 	}
 }
@@ -32,7 +32,7 @@ func TestSilentEdgesDelayNeitherARoundNorAStop(t *testing.T) {
 			t.Errorf("the stop took %v", took)
 		}
 		f.start("e01")
-		f.bill(10, 10*18*time.Second, 10*18*time.Second, 0)
+		f.bill(10, 10*20*time.Second, 10*20*time.Second, 0)
 	})
 }
 
@@ -51,7 +51,7 @@ func TestSilentEdgesDoNotKeepOthersFromBeingAsked(t *testing.T) {
 		}
 		f.stop("a")
 		time.Sleep(2 * time.Minute)
-		f.bill(10, 10*22*time.Second, 10*22*time.Second, 0)
+		f.bill(10, 5*(24+23)*time.Second, 5*(24+23)*time.Second, 0)
 	})
 }
 
@@ -64,7 +64,7 @@ func TestAnAnswerThatAStopCutsOffIsAskedForAgain(t *testing.T) {
 		f.change(func() { f.fault = nil })
 		f.stop("e01")
 		time.Sleep(time.Minute)
-		f.bill(10, 10*18*time.Second, 10*18*time.Second, 0)
+		f.bill(10, 5*(20+19)*time.Second, 5*(20+19)*time.Second, 0)
 	})
 }
 
@@ -75,6 +75,6 @@ func TestViewersOfAnEdgeThatStopsAreBookedOnce(t *testing.T) {
 		f.stop("e03")
 		f.watch(30, 54*time.Second, func(viewer, _ int) int { return viewer % 3 })
 		time.Sleep(time.Minute)
-		f.bill(30, 30*116*time.Second, 30*118*time.Second, 0)
+		f.bill(30, 30*119*time.Second, 30*119*time.Second, 0)
 	})
 }

@@ -73,7 +73,7 @@ func TestADamagedFileIsNamedAndReplaced(t *testing.T) {
 			f.kill("e01")
 			f.kill("e02")
 			f.start("e02")
-			f.bill(10, 10*58*time.Second, 10*58*time.Second, 0)
+			f.bill(10, 10*59*time.Second, 10*59*time.Second, 0)
 		})
 	}
 }
@@ -90,7 +90,7 @@ func TestADiskThatHangsDelaysNothingButItsFiles(t *testing.T) {
 			t.Errorf("the stop took %v", time.Since(began))
 		}
 		time.Sleep(time.Minute)
-		f.bill(10, 10*62*time.Second, 10*62*time.Second, 0)
+		f.bill(10, 5*(64+63)*time.Second, 5*(64+63)*time.Second, 0)
 	})
 }
 
@@ -105,7 +105,7 @@ func TestADiskThatIsSlowAtTheStartLosesNothing(t *testing.T) {
 		f.warns("e01", "has not been read yet")
 		f.disks["e01"].Resume()
 		time.Sleep(time.Minute)
-		f.bill(10, 10*36*time.Second, 10*36*time.Second, 0)
+		f.bill(10, 10*39*time.Second, 10*39*time.Second, 0)
 		f.warns("e01", "")
 	})
 }
@@ -121,7 +121,7 @@ func TestAFullDiskIsWrittenWhenItHasRoom(t *testing.T) {
 		f.warns("e01", "")
 		f.kill("e01")
 		f.start("e01")
-		f.bill(10, 10*18*time.Second, 10*18*time.Second, 0)
+		f.bill(10, 10*19*time.Second, 10*19*time.Second, 0)
 	})
 }
 
