@@ -30,7 +30,10 @@ const (
 	maxName = 200 // bytes of a title or a value
 )
 
-var errForm = errors.New("it is damaged, or of a later release")
+var (
+	errForm  = errors.New("it is damaged")
+	errLater = errors.New("it is of a later release")
+)
 
 type formWriter []byte
 
@@ -268,6 +271,9 @@ func (s source) each(visit func(*entry) error) error {
 		return err
 	}
 	e := entry{to: leadSize + int(binary.BigEndian.Uint32(lead[1:]))}
+	if lead[0] > formVersion {
+		return errLater
+	}
 	if lead[0] != formVersion {
 		return errForm
 	}

@@ -3,6 +3,7 @@ package history
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"math/rand/v2"
 	"reflect"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"weir/internal/base/synctest"
+	"weir/internal/storage/disk"
 	"weir/internal/storage/disk/disktest"
 )
 
@@ -255,6 +257,87 @@ func TestTheHistoryOutlastsAFullDiskAndADamagedFile(t *testing.T) {
 		must(t, err)
 		same(t, "files", len(files), 2)
 	})
+}
+
+// On a small disk the month of minutes gives way. The hours stay, whatever fills the disk.
+func TestASmallDiskKeepsTheHoursAndTheLatestMinutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const keepFree, days = 1 << 20, 20
+		fake, began := disktest.NewFake(), time.Now()
+		fake.Full(keepFree + 200<<10)
+		s := NewShelf(Options{Dir: "/h", FS: fake.FS(), KeepFree: keepFree})
+		watch := func(d time.Duration) error {
+			for minute := range 30 {
+				var visits []visit
+				for viewer := range 50 {
+					visits = append(visits, visit{time.Now().Add(time.Duration(minute) * time.Minute), viewer, "news", "BR"})
+				}
+				s.Put(page(1, visits...))
+			}
+			time.Sleep(d)
+			return s.Tidy(t.Context())
+		}
+		hasMinutes := func(of int) bool {
+			from := began.AddDate(0, 0, of)
+			return !read(t, s, Query{From: from, To: from.Add(time.Minute), Step: Minute}).Rounded
+		}
+		for range days {
+			must(t, watch(day))
+		}
+		same(t, "minutes of the first and the last day but one", fmt.Sprint(hasMinutes(0), hasMinutes(days-2)), "false true")
+
+		fake.Full(0)
+		same(t, "the disk is full", errors.Is(watch(day), errNoRoom), true)
+		same(t, "minutes stay if that would not help", hasMinutes(days-2), true)
+		for range 10 { // something else takes all that becomes free
+			fake.Full(keepFree)
+			_ = watch(day) // which fails once no minutes are left
+		}
+		same(t, "minutes are left", hasMinutes(days-2), false)
+		restarted := NewShelf(Options{Dir: "/h", FS: fake.FS()})
+		must(t, restarted.scan())
+		same(t, "the time on the disk", minutesIn(t, restarted, began, days*day), days*30*50)
+	})
+}
+
+// After a downgrade, the next upgrade finds all that the later release has written.
+func TestAPageOfALaterReleaseIsLeftAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fake, began := disktest.NewFake(), time.Now()
+		s, later := NewShelf(Options{Dir: "/h", FS: fake.FS()}), page(1, visit{began, 1, "news", "BR"})
+		later.Form[0]++
+		s.Put(later)
+		s.Put(page(2, visit{began, 2, "news", "BR"}))
+		must(t, s.Save())
+		time.Sleep(2 * day)
+		s = NewShelf(Options{Dir: "/h", FS: fake.FS()})
+		must(t, s.Tidy(t.Context()))
+		r := read(t, s, Query{From: began, To: began.Add(day), Step: Hour})
+		same(t, "time, missing and damaged", fmt.Sprint(r.Figures[Watched], r.Missing, len(s.Status().Damaged)), "60000 1 0")
+		_, err := s.Page(later.Ref)
+		same(t, "another edge gets the other pages", errors.Is(err, fs.ErrNotExist), true)
+		opened := fake.Calls(disktest.Open)
+		must(t, s.Tidy(t.Context()))
+		same(t, "files that are read again", fake.Calls(disktest.Open), opened)
+
+		must(t, fake.Edit("/h/"+later.File(), func(b []byte) []byte { b[0]--; return b }))
+		s = NewShelf(Options{Dir: "/h", FS: fake.FS()})
+		must(t, s.Tidy(t.Context()))
+		same(t, "after the upgrade", minutesIn(t, s, began, day), 2)
+	})
+}
+
+func TestHalfWrittenFilesOfAnyAgeAreRemoved(t *testing.T) {
+	fake, dir := disktest.NewFake(), "/h/2020-01-01"
+	must(t, fake.FS().MkdirAll(dir))
+	must(t, disk.ReplaceShared(fake.FS(), dir+"/0000.minute.1.1.page.X.new", nil))
+	s := NewShelf(Options{Dir: "/h", FS: fake.FS()})
+	for _, want := range []int{1, 0} { // at first another process may be writing it
+		must(t, s.Tidy(t.Context()))
+		files, err := s.list("2020-01-01")
+		must(t, err)
+		same(t, "files", len(files), want)
+	}
 }
 
 // A shelf at its size must not drop yesterday's minutes at midnight, when their last hour has no page yet.

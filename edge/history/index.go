@@ -126,31 +126,65 @@ func (x *index) versionOfParts(p period) (sum uint64) {
 // wrong clock may have left later ones, until its last hour has been joined.
 func (x *index) expired(most, now int64) (gone []*slot) {
 	isOver := func(days []int64, limit int) bool {
-		if len(days) <= 1 || days[0] <= now && now < (period{Day, days[0]}).end()+2*int64(settleTime/time.Second) {
-			return false
-		}
-		return len(days) > limit || x.size > most
+		return mayGo(days, now) && (len(days) > limit || x.size > most)
 	}
-	drop := func(start int64, levels ...Level) {
-		for _, l := range levels {
-			x.from[l] = max(x.from[l], period{Day, start}.end())
-		}
-		for p, all := range x.slots {
-			if p.start < x.from[p.level] {
-				for _, s := range slices.Clone(all) {
-					x.remove(s)
-					gone = append(gone, s)
-				}
+	for days := x.daysOf(Minute); isOver(days, daysOfMinutes); days = days[1:] {
+		gone = append(gone, x.dropUpTo(days[0], Minute)...)
+	}
+	for days := x.daysOf(Minute, Hour, Day, Totals); isOver(days, daysOfHours); days = days[1:] {
+		gone = append(gone, x.dropUpTo(days[0], Minute, Hour, Day, Totals)...)
+	}
+	return gone
+}
+
+// mayGo reports whether the first of some days is neither the newest nor the present one.
+func mayGo(days []int64, now int64) bool {
+	return len(days) > 1 && (days[0] > now || now >= (period{Day, days[0]}).end()+2*int64(settleTime/time.Second))
+}
+
+// dropUpTo returns the pages of some levels up to the end of a day, and takes no more of those.
+func (x *index) dropUpTo(day int64, levels ...Level) (gone []*slot) {
+	for _, l := range levels {
+		x.from[l] = max(x.from[l], period{Day, day}.end())
+	}
+	for p, all := range x.slots {
+		if p.start < x.from[p.level] {
+			for _, s := range slices.Clone(all) {
+				x.remove(s)
+				gone = append(gone, s)
 			}
 		}
 	}
-	for days := x.daysOf(Minute); isOver(days, daysOfMinutes); days = days[1:] {
-		drop(days[0], Minute)
-	}
-	for days := x.daysOf(Minute, Hour, Day, Totals); isOver(days, daysOfHours); days = days[1:] {
-		drop(days[0], Minute, Hour, Day, Totals)
-	}
 	return gone
+}
+
+// spareMinutes returns the oldest day with minutes, and the bytes on the disk of the days from there on whose minutes may
+// go, since their hours have all that is in them.
+func (x *index) spareMinutes(now int64) (oldest, bytes int64) {
+	all := x.daysOf(Minute)
+	for days := all; mayGo(days, now); days = days[1:] {
+		hours := period{Day, days[0]}.parts()
+		if slices.ContainsFunc(hours, func(hour period) bool { return x.version(hour) < x.sums[hour] }) {
+			break
+		}
+		oldest = all[0]
+		for _, hour := range hours {
+			bytes += x.savedMinutes(hour)
+		}
+	}
+	return oldest, bytes
+}
+
+// savedMinutes returns the bytes that the minutes of an hour have on the disk.
+func (x *index) savedMinutes(hour period) (bytes int64) {
+	for _, minute := range hour.parts() {
+		for _, s := range x.slots[minute] {
+			if s.form == nil {
+				bytes += s.size - slotSize
+			}
+		}
+	}
+	return bytes
 }
 
 // daysOf returns the starts of the days that have pages of some levels, in order.

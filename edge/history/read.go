@@ -58,7 +58,7 @@ func (q *Query) sampleOfRows() int {
 	return maxSample / 4
 }
 
-// Read returns the sum of a time. Its error is one of the disk; pages that are damaged are only counted.
+// Read returns the sum of a time. Its error is one of the disk; pages that are damaged or of a later release are only counted.
 func (s *Shelf) Read(ctx context.Context, q Query) (*Result, error) {
 	from, to := q.From.Truncate(time.Minute).Unix(), q.To.Truncate(time.Minute).Unix()
 	r := &reader{shelf: s, query: q, asked: map[string]bool{}, points: map[int64]*Point{}, unread: map[Ref]bool{}}
@@ -106,7 +106,7 @@ func (r *reader) each(ctx context.Context, p plan, visit func(source, Ref, *entr
 		err := r.shelf.open(page, func(form source, opened slot) error {
 			return form.each(func(e *entry) error { return visit(form, opened.Ref, e) })
 		})
-		if errors.Is(err, errForm) || errors.Is(err, fs.ErrNotExist) {
+		if errors.Is(err, errForm) || errors.Is(err, errLater) || errors.Is(err, fs.ErrNotExist) {
 			r.unread[page.Ref], err = true, nil
 		}
 		if err = cmp.Or(err, ctx.Err()); err != nil {

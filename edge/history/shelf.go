@@ -37,7 +37,8 @@ type Shelf struct {
 
 	// Of Tidy.
 	scanned bool
-	partial map[string]bool // files that were being written at the last scan
+	partial []string          // files that were being written at the last scan
+	passed  map[period]uint64 // hours and days that were joined without pages of a later release: the version of their parts
 
 	mu       sync.Mutex // guards what follows
 	index    *index
@@ -54,7 +55,7 @@ func NewShelf(o Options) *Shelf {
 	if o.Dir == "" {
 		o.Size = maxInMemory
 	}
-	return &Shelf{o: o, index: newIndex(), inMemory: map[*slot]bool{}, damaged: map[Ref]bool{}}
+	return &Shelf{o: o, passed: map[period]uint64{}, index: newIndex(), inMemory: map[*slot]bool{}, damaged: map[Ref]bool{}}
 }
 
 // Put takes a page, unless the shelf has that version or a later one, or keeps its time no more.
@@ -146,7 +147,7 @@ func (s *Shelf) Status() Status {
 	return Status{s.index.size, s.waiting, slices.Collect(maps.Keys(s.damaged)), s.lost}
 }
 
-// Page returns the latest version of a page. Its error is [fs.ErrNotExist] if there is none.
+// Page returns the latest version of a page. Its error is [fs.ErrNotExist] if there is none that this release can read.
 func (s *Shelf) Page(r Ref) (p Page, _ error) {
 	page, ok := s.latest(r)
 	if !ok {
@@ -159,6 +160,9 @@ func (s *Shelf) Page(r Ref) (p Page, _ error) {
 		}
 		return err
 	})
+	if errors.Is(err, errLater) {
+		return Page{}, errors.Join(err, fs.ErrNotExist)
+	}
 	return p, err
 }
 
@@ -172,7 +176,7 @@ func (s *Shelf) latest(r Ref) (_ slot, ok bool) {
 }
 
 // open passes a page to read, or a later version if that has replaced it meanwhile. The shelf drops a page that is
-// damaged or gone, so that it is fetched or made again.
+// damaged or gone, so that it is fetched or made again. One of a later release stays for the next upgrade.
 func (s *Shelf) open(page slot, read func(source, slot) error) error {
 	err := s.readFrom(page, read)
 	if later, ok := s.latest(page.Ref); errors.Is(err, fs.ErrNotExist) && ok && later.Version > page.Version {

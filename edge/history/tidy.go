@@ -53,17 +53,20 @@ func (s *Shelf) scan() error {
 			}
 		}
 	}
-	partial := map[string]bool{}
+	for _, file := range s.partial { // it has been renamed by now, or its process has died
+		_ = s.o.FS.Remove(filepath.Join(s.o.Dir, file)) // it does no harm
+	}
+	s.partial = nil
 	for _, dir := range days {
 		files, err := s.list(dir)
 		if err != nil {
 			return err
 		}
 		for _, f := range files {
-			s.found(dir+"/"+f.Name, f.Size, partial)
+			s.found(dir+"/"+f.Name, f.Size)
 		}
 	}
-	s.scanned, s.partial = true, partial
+	s.scanned = true
 	return nil
 }
 
@@ -76,7 +79,7 @@ func (s *Shelf) list(dir string) ([]disk.Info, error) {
 }
 
 // found takes in a file, or adds it to those that are being written.
-func (s *Shelf) found(file string, size int64, partial map[string]bool) {
+func (s *Shelf) found(file string, size int64) {
 	r, isPage := RefOf(file)
 	switch {
 	case isPage:
@@ -88,11 +91,8 @@ func (s *Shelf) found(file string, size int64, partial map[string]bool) {
 		if own := s.index.find(r); !s.put(&slot{Ref: r, size: size + slotSize}) && (own == nil || own.Version > r.Version) {
 			s.obsolete = append(s.obsolete, r)
 		}
-	case !strings.Contains(file, ".page."):
-	case s.partial[file]: // its process has died
-		_ = s.o.FS.Remove(filepath.Join(s.o.Dir, file)) // it does no harm
-	default:
-		partial[file] = true
+	case strings.Contains(file, ".page."):
+		s.partial = append(s.partial, file)
 	}
 }
 
@@ -119,15 +119,38 @@ var errNoRoom = errors.New("the disk is nearly full")
 
 func (s *Shelf) write(page *slot) error {
 	dir := filepath.Dir(s.path(page.Ref))
-	if err := s.o.FS.MkdirAll(dir); err != nil {
-		return err
+	for {
+		if err := s.o.FS.MkdirAll(dir); err != nil { // making room may remove it
+			return err
+		}
+		free, err := s.o.FS.Free(dir)
+		if err != nil {
+			return err
+		}
+		lacking := s.o.KeepFree + page.size - free
+		if lacking <= 0 {
+			return disk.ReplaceShared(s.o.FS, s.path(page.Ref), page.form)
+		}
+		if err := s.makeRoom(lacking); err != nil {
+			return err
+		}
 	}
-	if free, err := s.o.FS.Free(dir); err != nil {
-		return err
-	} else if free-page.size < s.o.KeepFree {
+}
+
+// makeRoom removes the oldest day of minutes, if those that can go have so many bytes. It never removes hours or days, since
+// something else may have filled the disk.
+func (s *Shelf) makeRoom(lacking int64) error {
+	s.mu.Lock()
+	oldest, spare := s.index.spareMinutes(time.Now().Unix())
+	if spare < lacking {
+		s.mu.Unlock()
 		return errNoRoom
 	}
-	return disk.ReplaceShared(s.o.FS, s.path(page.Ref), page.form)
+	for _, page := range s.index.dropUpTo(oldest, Minute) {
+		s.release(page)
+	}
+	s.mu.Unlock()
+	return s.removeObsolete()
 }
 
 func (s *Shelf) saved(page *slot) {
@@ -150,18 +173,23 @@ func (s *Shelf) unjoined(before int64) (all []period) {
 	for _, start := range s.index.daysOf(Minute, Hour) {
 		all = append(all, period{Day, start})
 	}
-	return slices.DeleteFunc(all, func(p period) bool { return p.end() > before || s.index.version(p) >= s.index.versionOfParts(p) })
+	return slices.DeleteFunc(all, func(p period) bool {
+		return p.end() > before || max(s.index.version(p), s.passed[p]) >= s.index.versionOfParts(p)
+	})
 }
 
-// join makes the page of an hour or a day of the smaller ones.
+// join makes the page of an hour or a day of the smaller ones. Without those of a later release its version is lower
+// than theirs, so reports go on reading the smaller ones, and that release makes the page again.
 func (s *Shelf) join(p period) error {
 	var parts plan
 	s.mu.Lock()
+	whole := s.index.versionOfParts(p)
 	for _, part := range p.parts() {
 		s.index.cover(&parts, part, p.start, p.end(), Hour)
 	}
 	s.mu.Unlock()
 	sum, ref := Tally{}, Ref{Level: p.level, Start: p.start}
+	passes := false
 	for _, page := range parts.slots {
 		err := s.open(page, func(form source, opened slot) error {
 			t, err := form.tally()
@@ -177,11 +205,16 @@ func (s *Shelf) join(p period) error {
 			ref.Version += opened.Version
 			return nil
 		})
-		if err != nil {
+		if errors.Is(err, errLater) {
+			passes = true
+		} else if err != nil {
 			return err
 		}
 	}
 	s.Put(NewPage(ref, sum))
+	if passes {
+		s.passed[p] = whole
+	}
 	return nil
 }
 
