@@ -4,7 +4,9 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"strings"
 
+	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 )
 
@@ -32,6 +34,8 @@ func (g *guarded) attach(resp *web.Response) *web.Response {
 		g.watch.file.Store(&fileRange{part.First, size})
 	} else if resp.Status == http.StatusOK && !resp.Endless && g.Body != nil && g.Body.Len() > 0 {
 		g.watch.file.Store(&fileRange{0, g.Body.Len()})
+	} else if f, ok := g.Body.(*progressive.Follower); ok && strings.HasPrefix(g.watch.path, "/vod/") {
+		g.watch.video.Store(f)
 	}
 	if _, ok := g.Body.(web.Drainer); ok {
 		resp.Body = guardedDrainer{g}

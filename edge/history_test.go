@@ -3,8 +3,10 @@ package edge
 import (
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
+	paths "path"
 	"slices"
 	"strings"
 	"testing"
@@ -94,8 +96,13 @@ func TestTheHistoryKnowsHowFarAVideoWasLoaded(t *testing.T) {
 		s.put("/vod/ranges/hd/all.ts", strings.Repeat("x", 100))
 		s.put("/vod/file/"+progressive.FileOffer, `[{"path":"/vod/file/hd/weir-whole.mp4"}]`, "Content-Type", progressive.OfferType)
 		s.put("/vod/file/hd/weir-whole.mp4", strings.Repeat("x", 100), "Cache-Control", "max-age=600")
+		s.put("/vod/dash/index.mpd", `<MPD type="static" mediaPresentationDuration="PT20S"><Period><AdaptationSet contentType="video">
+			<Representation id="hd"><SegmentTemplate media="$RepresentationID$/seg$Number$.ts" startNumber="0" duration="2"/></Representation>
+			</AdaptationSet></Period></MPD>`)
+		s.cut("/vod/dash/hd", 0, 10)
 		e := awareEdge(t, live.PlaylistsOptions{NoPrefetch: true}, Options{Audience: viewers}, s)
-		for _, target := range []string{"segments/hd/index.m3u8", "segments/hd/seg0.ts", "segments/hd/seg1.ts", "ranges/hd/index.m3u8"} {
+		for _, target := range []string{"segments/hd/index.m3u8", "segments/hd/seg0.ts", "segments/hd/seg1.ts", "ranges/hd/index.m3u8",
+			"dash/index.mpd", "dash/hd/seg6.ts"} {
 			says(t, e, "/vod/"+target, 200, "")
 			synctest.Wait()
 		}
@@ -113,7 +120,7 @@ func TestTheHistoryKnowsHowFarAVideoWasLoaded(t *testing.T) {
 		}
 		wait(time.Minute)
 		sum := historyOf(viewers)
-		for name, tenth := range map[string]history.Measure{"/vod/segments": 3, "/vod/ranges": 5, "/vod/file": 7} {
+		for name, tenth := range map[string]history.Measure{"/vod/segments": 3, "/vod/ranges": 5, "/vod/file": 7, "/vod/dash": 6} {
 			if f := sum[name].Figures; f[history.Reached+tenth] != 1 {
 				t.Errorf("%s: %v", name, f[history.Reached:])
 			}
@@ -121,6 +128,44 @@ func TestTheHistoryKnowsHowFarAVideoWasLoaded(t *testing.T) {
 		f := sum["/vod/file"].Part(history.Part{By: history.Form, Value: "file"}).Figures
 		want(t, "starts and bytes of the file", fmt.Sprint(f[history.Starts], f[history.EdgeBytes]), "1 125")
 	})
+}
+
+func TestTheHistoryKnowsHowFarAVideoWasStreamed(t *testing.T) {
+	for taken, tenth := range map[int64]history.Measure{500: 3, 1500: 6, 3000: 9} {
+		synctest.Test(t, func(t *testing.T) {
+			viewers := audience.New(audience.Options{})
+			e := newEdge(t, Options{Audience: viewers}, web.HandlerFunc(chunks))
+			resp, err := e.Serve(t.Context(), newRequest("GET", "/vod/film/index.ts"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := io.CopyN(io.Discard, web.NewReader(t.Context(), resp.Body, 0), taken); err != nil {
+				t.Fatal(err)
+			}
+			resp.Close()
+			resp.Sent.Add(taken)
+			wait(time.Minute)
+			if f := historyOf(viewers)["/vod/film"].Figures; f[history.Reached+tenth] != 1 {
+				t.Errorf("after %d bytes: %v", taken, f[history.Reached:])
+			}
+		})
+	}
+}
+
+func TestTheHistoryKnowsHowFarAVideoWasLoadedFromACDN(t *testing.T) {
+	f := func(name, rendition string, status int, fields ...string) {
+		testBilled(t, func(r *billedRig) {
+			get(r.t, r, r.film+"index.m3u8", fields...)
+			listed := urisIn(gunzippedOrPlain(r.t, r.offloadRig, r.film+"hd/index.m3u8", fields...))
+			get(r.t, r, r.film+rendition+"/index.m3u8", fields...)
+			last, _, _ := strings.Cut(paths.Base(listed[len(listed)-1]), "?")
+			want(r.t, name, get(r.t, r, r.film+rendition+"/"+last, fields...).Status, status)
+			wait(time.Minute)
+			want(r.t, name, historyOf(r.audience)[history.AllTitles].Figures[history.Reached+history.Tenths-1], int64(1))
+		})
+	}
+	f("by redirects", "hd", 302)
+	f("by the audio beside a signed playlist", "audio", 200, "User-Agent", "AppleCoreMedia/1.0.0")
 }
 
 // A box may keep one response for a whole evening.

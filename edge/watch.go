@@ -37,8 +37,9 @@ type watch struct {
 	account      *subscribers.Account // nil: the viewer is no subscriber
 	path, player string
 
-	taken atomic.Int64              // bytes of the body
-	file  atomic.Pointer[fileRange] // nil: it is no file
+	taken atomic.Int64                         // bytes of the body
+	file  atomic.Pointer[fileRange]            // nil: it is no file
+	video atomic.Pointer[progressive.Follower] // nil: it is no video as a stream
 
 	counter *counting.Counter
 
@@ -98,6 +99,8 @@ func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest
 func (w *watch) record(r audience.Request, end int64) {
 	if f := w.file.Load(); f != nil {
 		r.Reached = audience.ProgressOf(float64(f.first+end) / float64(f.size))
+	} else if v := w.video.Load(); v != nil {
+		r.Reached = audience.ProgressOf(v.Progress())
 	}
 	sent := w.counter.Record(&r)
 	w.mu.Lock()
@@ -114,13 +117,14 @@ func (w *watch) countUpTo(end int64) {
 	}
 }
 
-// Add implements [web.ByteCounter] for the response, which has ended after n bytes. Only that tells how far a file has come.
+// Add implements [web.ByteCounter] for the response, which has ended after n bytes. Only that tells how far a video has come.
 func (w *watch) Add(n int64) int64 {
 	w.mu.Lock()
 	w.countUpTo(n)
 	last := w.viewer
 	w.mu.Unlock()
-	if w.file.Load() != nil && time.Since(last.Now) <= audience.Window { // a viewer who has paused does not return by leaving
+	hasEnd := w.file.Load() != nil || w.video.Load() != nil
+	if hasEnd && time.Since(last.Now) <= audience.Window { // a viewer who has paused does not return by leaving
 		last.Now, last.Entry = time.Now(), false
 		w.record(last, n)
 	}

@@ -145,7 +145,13 @@ func totalsTable(r *api.Report) *table {
 	line("from edges", func(f *api.ReportFigures) string { return units.BilledSize(f.EdgeBytes) })
 	line("from CDNs", func(f *api.ReportFigures) string { return units.BilledSize(f.CDNBytes) })
 	if r.Total.Finished != nil {
-		line("videos finished", finishedCell)
+		line("videos finished", func(f *api.ReportFigures) string {
+			var playbacks int64
+			for _, n := range f.Reached {
+				playbacks += n
+			}
+			return known(f.Finished, "-", func(share float64) string { return fmt.Sprintf("%s of %d playbacks", percentOf(share), playbacks) })
+		})
 	}
 	money := moneyIn(r.Cost.Currency)
 	for _, cdn := range r.Cost.CDNs {

@@ -246,6 +246,9 @@ func (c *Counter) Record(r *Request) web.ByteCounter {
 		s.offloaded = false
 	} else if r.Kind == Segment && s.offloaded {
 		s.cdn.accompany(r)
+		if r.Reached > 0 && !isSubtitles(r.Path) { // the audio keeps pace with the video that the CDN sends
+			s.ledger.reached = r.Reached
+		}
 	}
 	sample := isWatched && s.sampleDue(now)
 	if sample || isWatched && s.watched < sampleInterval { // players in low latency begin with whole segments

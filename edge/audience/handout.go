@@ -123,13 +123,15 @@ func (t *tab) advance(h *Handout) (from uint64) {
 // accompany counts a segment of a finished playlist for each one of audio that the edge sends. It sees no request for the video.
 func (o *offload) accompany(r *Request) {
 	t := o.tab
-	if t == nil || t.video.Listing == nil || strings.HasSuffix(r.Path, "vtt") {
+	if t == nil || t.video.Listing == nil || isSubtitles(r.Path) {
 		return
 	}
 	sample := t.video.Listing.Segments
 	o.owe(t.video.Sizes.Of(sample[t.taken%len(sample)].Path, r.Now), r.Now)
 	t.taken++
 }
+
+func isSubtitles(path string) bool { return strings.HasSuffix(path, "vtt") }
 
 func (o *offload) owe(size Size, now time.Time) {
 	n, isKnown := size.Bytes(now)

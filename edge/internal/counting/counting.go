@@ -8,6 +8,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/audience"
+	"weir/edge/history"
 	"weir/edge/internal/access"
 	"weir/edge/internal/cmcd"
 	"weir/edge/internal/live"
@@ -96,6 +97,19 @@ func (c *Counter) Count(r *audience.Request, resp *web.Response) {
 	if r.CMCD.Present() {
 		c.CMSD.add(resp, c.Shedder.Level.Load() > 0)
 	}
+}
+
+// RecordRedirect is Record for a request that is sent to a CDN. The edge does not learn where a range lies in its file, so
+// that tells the progress only if the file is short.
+func (c *Counter) RecordRedirect(r *audience.Request) web.ByteCounter {
+	if !strings.HasPrefix(r.Path, "/vod/") {
+		return c.Record(r)
+	}
+	// FFmpeg requests even whole segments as ranges.
+	if from, to := c.Live.Place(r.Path); !r.Header.Has("Range") || to-from <= 1.0/history.Tenths {
+		r.Reached = audience.ProgressOf(to)
+	}
+	return c.Record(r)
 }
 
 // progressOf returns how far into its video the response for a segment reaches.

@@ -204,7 +204,7 @@ func (o *offloader) redirectSegment(req *web.Request, q *Decision) (Next, *web.R
 		q.offload.to = to
 		o.counter.Expect(&viewer, req, &q.Request, counting.CDN{Name: to.Name}, q.Now)
 		viewer.Handout.Sizes = o.sizes
-		resp.Sent = o.counter.Record(&viewer)
+		resp.Sent = o.counter.RecordRedirect(&viewer)
 	}
 	return Respond, resp
 }

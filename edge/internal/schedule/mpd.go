@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"cmp"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -157,4 +158,52 @@ func (b *Book) listTracks(mpd *rendition, v *Version, all *Report) {
 		all.Tracks = append(all.Tracks, rep)
 	}
 	b.recent.Get(mpd)
+	b.listCourses(mpd, v)
+}
+
+// maxCourses bounds those of one MPD, and courseCost is about what one takes beside its names.
+const maxCourses, courseCost = 256, 256
+
+// listCourses notes where the segments of a static MPD lie. They get no objects: those of all its representations would
+// take megabytes. The caller holds b.mu.
+func (b *Book) listCourses(mpd *rendition, v *Version) {
+	b.dropCourses(mpd)
+	for _, c := range v.Listing.MPD.Courses(maxCourses, v.Key) {
+		if mpd.courses == nil {
+			mpd.courses = map[string][]dash.Course{}
+		}
+		dir, _ := path.Split(c.Literals[0])
+		mpd.courses[dir], b.courses[dir] = append(mpd.courses[dir], c), mpd
+		mpd.charge(b, costOf(&c))
+	}
+}
+
+func (b *Book) dropCourses(mpd *rendition) {
+	for dir, all := range mpd.courses {
+		if b.courses[dir] == mpd {
+			delete(b.courses, dir)
+		}
+		for i := range all {
+			mpd.charge(b, -costOf(&all[i]))
+		}
+	}
+	mpd.courses = nil
+}
+
+func costOf(c *dash.Course) int64 { return courseCost + int64(len(strings.Join(c.Literals, ""))) }
+
+// placeInMPD is [Book.Place] for a segment that no playlist lists. The caller holds b.mu.
+func (b *Book) placeInMPD(key string) (from, to float64) {
+	dir, _ := path.Split(key)
+	mpd := b.courses[dir]
+	if mpd == nil {
+		return 0, 0
+	}
+	all := mpd.courses[dir]
+	for i := range all {
+		if from, to, ok := all[i].Place(key); ok {
+			return from, to
+		}
+	}
+	return 0, 0
 }

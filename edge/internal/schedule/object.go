@@ -65,14 +65,14 @@ func (r *rendition) place() {
 	}
 }
 
-// Place returns where an object begins and ends, as shares of the finished playlist that lists it; zeros: none does.
+// Place returns where an object begins and ends, as shares of the finished playlist or MPD that has it; zeros: none does.
 func (b *Book) Place(key string) (from, to float64) {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	if o := b.objects[key]; o != nil {
 		return float64(o.from) / wholeLength, float64(o.to) / wholeLength
 	}
-	return 0, 0
+	return b.placeInMPD(key)
 }
 
 // release removes one reference to o. With the last one it begins to expire: "the server SHOULD NOT

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/internal/base/lru"
+	"weir/internal/format/dash"
 )
 
 // Options configures a [Book]. The zero value of a field is its default.
@@ -40,6 +41,7 @@ type Book struct {
 	patterns   map[affix]*rendition
 	longLists  map[affix]time.Time    // by names in lists that were too long to be tracked: when they were listed
 	variants   map[string]variantInfo // by rendition, from multivariant playlists
+	courses    map[string]*rendition  // by the directory of segments: the static MPD that has last named it
 	expiring   expiryHeap
 	bytes      int64
 	peerMarks  map[string]*peerMark // by rendition: marks of other edges that no version here has reached
@@ -54,7 +56,7 @@ func New(o Options) *Book {
 	return &Book{recent: lru.New[*rendition, struct{}](),
 		opts: o, renditions: map[string]*rendition{}, objects: map[string]*object{},
 		patterns: map[affix]*rendition{}, longLists: map[affix]time.Time{}, variants: map[string]variantInfo{},
-		peerMarks: map[string]*peerMark{}}
+		peerMarks: map[string]*peerMark{}, courses: map[string]*rendition{}}
 }
 
 // Kind says whether an object belongs to a live channel or a recording.
@@ -100,6 +102,8 @@ type rendition struct {
 	laggingSince time.Time
 	suspect      suspect
 	removedURIs  []string // the last removed URIs, at most maxRemovedURIs
+
+	courses map[string][]dash.Course // of a static MPD, by the directory of their segments
 
 	pattern   pattern
 	confirmed int // consecutive versions that followed the pattern
@@ -153,6 +157,7 @@ func (b *Book) drop(r *rendition) {
 	for _, o := range r.parts {
 		b.release(o, time.Time{})
 	}
+	b.dropCourses(r)
 	b.bytes -= r.cost
 }
 

@@ -27,6 +27,7 @@ type MPD struct {
 	Update    time.Duration // minimumUpdatePeriod
 	Delay     time.Duration // suggestedPresentationDelay
 	Latency   time.Duration // the target of its ServiceDescription
+	Length    time.Duration // mediaPresentationDuration
 	Clock     string        // URL of its time source, if that is one by http-iso
 	Periods   []Period
 
@@ -89,6 +90,7 @@ func Read(text []byte) (*MPD, error) {
 	}
 	m := &MPD{text: text, root: root, Type: root.attr("type"), Start: date(root.attr("availabilityStartTime")), Published: date(root.attr("publishTime")),
 		Update: duration(root.attr("minimumUpdatePeriod")), Delay: duration(root.attr("suggestedPresentationDelay")),
+		Length:  duration(root.attr("mediaPresentationDuration")),
 		Latency: ticks(root.child("ServiceDescription").child("Latency").number("target"), 1000)}
 	for _, e := range root.all("UTCTiming") {
 		if m.Clock == "" && strings.Contains(e.attr("schemeIdUri"), ":utc:http-iso:") {

@@ -2,6 +2,7 @@ package dash
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -103,6 +104,11 @@ func (t *Template) lead() {
 	if len(t.Fields) > 0 {
 		t.Fields[0].leads = true
 	}
+}
+
+// isNumbered reports whether [Template.Match] returns a segment's number, and not its time.
+func (t *Template) isNumbered() bool {
+	return slices.ContainsFunc(t.Fields, func(f Field) bool { return f.number })
 }
 
 // Match reports whether a path is one of the template's, and of which number. A number takes

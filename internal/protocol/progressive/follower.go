@@ -2,6 +2,7 @@ package progressive
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,7 @@ type Follower struct {
 	cancel context.CancelFunc
 
 	firstHeight int
+	firstTime   int64 // of the chunk with which the stream began
 
 	// Only the goroutine that loads a chunk uses these.
 	variant  Variant  // its End and Live stay those of the first
@@ -73,6 +75,7 @@ func OpenSwitching(ctx, life context.Context, fetch Fetch, v Variant, s Switcher
 	dir, name := path.Split(v.Path)
 	fetch = inMemory(fetch)
 	f := &Follower{fetch: fetch, variant: v, switcher: s, firstHeight: v.Height}
+	_, f.firstTime, _ = ParseChunk(name)
 	for c := (chunk{next: name}); !f.endsAt(c.next); {
 		resp, err := fetch(ctx, dir+c.next)
 		if err != nil {
@@ -137,6 +140,18 @@ func chunkOf(name string, resp *web.Response) (c chunk, ok bool) {
 func (f *Follower) endsAt(name string) bool {
 	_, time, _ := ParseChunk(name)
 	return f.variant.End > 0 && time >= f.variant.End
+}
+
+// Progress returns the share of the stream's time that lies before the end of its present chunk; 0: it has no known end.
+func (f *Follower) Progress() float64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	end := f.chunk.variant.End
+	if end <= f.firstTime {
+		return 0
+	}
+	_, at, _ := ParseChunk(cmp.Or(f.chunk.next, f.chunk.name))
+	return max(float64(at-f.firstTime)/float64(end-f.firstTime), 0)
 }
 
 // View implements [web.Body]. An offset after the chunk releases that, and starts to fetch the next.

@@ -17,6 +17,7 @@ type Position struct {
 	Tag         string `json:"tag,omitempty"`          // of the chunk, if there is an offset
 	Format      Format `json:"format,omitempty"`       // of what was sent
 	FirstHeight int    `json:"first_height,omitempty"` // of the variant with which the stream began
+	FirstTime   int64  `json:"first_time,omitempty"`   // of its first chunk
 }
 
 // PositionOf returns the position of a request, which has to be within the title of a viewer's path.
@@ -30,7 +31,8 @@ func PositionOf(req *web.Request, viewers string) (p Position, _ error) {
 
 // Resume is [OpenSwitching] for the rest of a stream. It does not wait for the chunk, since the origin may be starting too.
 func Resume(life context.Context, fetch Fetch, p Position, s Switcher) *web.Response {
-	f := &Follower{fetch: inMemory(fetch), variant: p.Variant, format: p.Format, switcher: s, firstHeight: p.FirstHeight, origin: -p.Offset}
+	f := &Follower{fetch: inMemory(fetch), variant: p.Variant, format: p.Format, switcher: s, firstHeight: p.FirstHeight, firstTime: p.FirstTime,
+		origin: -p.Offset}
 	f.ctx, f.cancel = context.WithCancel(life)
 	f.chunk = chunk{name: nameOf(p.Path), tag: p.Tag, variant: p.Variant, format: p.Format}
 	go f.load(f.chunk.name, p.Tag, p.Offset, false)
@@ -60,7 +62,7 @@ func (f *Follower) position(off int64) (p Position, goesOn bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	c := &f.chunk
-	p = Position{Variant: c.variant, Offset: off - f.origin, Format: c.format, FirstHeight: f.firstHeight}
+	p = Position{Variant: c.variant, Offset: off - f.origin, Format: c.format, FirstHeight: f.firstHeight, FirstTime: f.firstTime}
 	p.Path = c.variant.Dir() + c.name
 	if p.Offset > 0 {
 		p.Tag = c.tag
