@@ -1,0 +1,161 @@
+package trace
+
+import (
+	"cmp"
+	"iter"
+	"math"
+	"slices"
+	"time"
+
+	"weir/internal/protocol/watermark"
+)
+
+// Threshold is the chance of error below which a viewer is named.
+const Threshold = 1e-6
+
+// An Outcome says whether somebody is named, or why not.
+type Outcome string
+
+// The outcomes.
+const (
+	Named     Outcome = "named"
+	NoMark    Outcome = "no_mark"    // no segment has a mark of this key
+	TooLittle Outcome = "too_little" // a longer capture may name somebody
+	NoMatch   Outcome = "no_match"   // the mark is clear, and fits no candidate
+)
+
+// A Verdict is what the evidence says about the candidates.
+type Verdict struct {
+	Outcome    Outcome
+	Suspects   []Suspect     // who is named, the surest first
+	Candidates int           // how many were compared
+	More       time.Duration // with TooLittle, about how much more video is needed
+}
+
+// A Suspect is a viewer whose code the capture spells.
+type Suspect struct {
+	Viewer watermark.Viewer
+	// Chance bounds the probability that any innocent candidate ever fits as well.
+	Chance float64
+	// Agreeing are those of the evidence's readings that have the viewer's variant.
+	Agreeing []Reading
+}
+
+// maxSuspects bounds a verdict. More accounts than that, mixed, leave too little of each code.
+const maxSuspects = 8
+
+// Judge compares the evidence with the code of each candidate.
+//
+// look counts the verdicts on this capture, from 1: whoever asks again and again gives chance more tries, and Chance
+// allows for all of them. It is 0 for the only verdict on a capture.
+func Judge(e Evidence, key watermark.CodeKey, candidates iter.Seq[watermark.Viewer], look int) Verdict {
+	return judge(&e, look, func(yield func(watermark.Viewer, watermark.Code) bool) {
+		for v := range candidates {
+			if !yield(v, key.Code(v)) {
+				return
+			}
+		}
+	})
+}
+
+type match struct {
+	viewer watermark.Viewer
+	code   watermark.Code
+	score  float64
+}
+
+func judge(e *Evidence, look int, codes iter.Seq2[watermark.Viewer, watermark.Code]) Verdict {
+	if e.Segments == 0 {
+		return Verdict{Outcome: NoMark}
+	}
+	var verdict Verdict
+	var best []match
+	scores := newScorer(&e.Weights)
+	for viewer, code := range codes {
+		verdict.Candidates++
+		score := scores.of(&code)
+		if len(best) == maxSuspects && score <= best[maxSuspects-1].score {
+			continue
+		}
+		if m := (match{viewer, code, score}); !slices.Contains(best, m) {
+			best = append(best, m)
+			slices.SortStableFunc(best, func(a, b match) int { return cmp.Compare(b.score, a.score) })
+			best = best[:min(len(best), maxSuspects)]
+		}
+	}
+	tries := logTries(verdict.Candidates, look)
+	for _, m := range best {
+		chance := math.Exp(tries + logTail(&e.Weights, m.score))
+		if chance >= Threshold {
+			break
+		}
+		agreeing := slices.DeleteFunc(slices.Clone(e.Readings), func(r Reading) bool {
+			return (r.Soft > 0) != (m.code.Variant(r.Pattern) == watermark.A)
+		})
+		verdict.Suspects = append(verdict.Suspects, Suspect{m.viewer, chance, agreeing})
+	}
+	verdict.Outcome = Named
+	if verdict.Suspects == nil {
+		verdict.Outcome, verdict.More = e.shortfall(tries - math.Log(Threshold))
+	}
+	return verdict
+}
+
+// logTries returns the logarithm of what one candidate's chance is multiplied by. Look n gets the share 1/(n(n+1)) of the
+// threshold, and those shares add up to 1.
+func logTries(candidates, look int) float64 {
+	n := float64(look)
+	return math.Log(float64(max(candidates, 1)) * max(n*(n+1), 1))
+}
+
+// A scorer has, for each byte of a code, the sum of the weights with the signs that each value gives them.
+type scorer [len(watermark.Code{})][256]float64
+
+func newScorer(weights *[watermark.Patterns]float64) *scorer {
+	s := new(scorer)
+	for p, w := range weights {
+		for value := range 256 {
+			s[p/8][value] += w * float64(1-2*(value>>(p%8)&1))
+		}
+	}
+	return s
+}
+
+func (s *scorer) of(code *watermark.Code) (score float64) {
+	for i, value := range code {
+		score += s[i][value]
+	}
+	return score
+}
+
+// logTail returns the logarithm of Chernoff's bound on the chance that the weights, with signs by fair coins, add up to
+// score or more. Any slope gives a true bound, so the search only makes it tight.
+func logTail(weights *[watermark.Patterns]float64, score float64) float64 {
+	low, high := 0.0, 64.0
+	for range 40 {
+		slope, mean := (low+high)/2, 0.0
+		for _, w := range weights {
+			mean += w * math.Tanh(slope*w)
+		}
+		if mean < score {
+			low = slope
+		} else {
+			high = slope
+		}
+	}
+	bound := -low * score
+	for _, w := range weights {
+		bound += logCosh(low * w)
+	}
+	return bound
+}
+
+func logCosh(x float64) float64 {
+	x = math.Abs(x)
+	return x + math.Log1p(math.Exp(-2*x)) - math.Ln2
+}
+
+// shortfall says why nobody is named, when that takes so many nats of evidence.
+func (e *Evidence) shortfall(needed float64) (Outcome, time.Duration) {
+	return TooLittle, time.Minute
+}
