@@ -178,7 +178,12 @@ func TestANewEdgeWaitsForTheSubscribersOfANewOrigin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, joined := start(t), start(t, func(o *Options) { o.Stale = func() error { return errors.New("it has not heard its peer") } })
 		a.put("ann", `{}`)
-		time.AfterFunc(time.Second, func() { mirror(t, a, joined) })
+		var mirroring sync.WaitGroup
+		defer mirroring.Wait()
+		mirroring.Go(func() {
+			time.Sleep(time.Second)
+			mirror(t, a, joined)
+		})
 		(&edge{}).has(joined, "ann:0 | all", 1)
 	})
 }
