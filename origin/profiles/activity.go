@@ -176,7 +176,7 @@ func (s *activityStore) expire(ctx context.Context, owners []subscriber.ID) erro
 			outdated[owners[i]] = nil
 		}
 	}
-	s.last.note(lastPlaybacks)
+	s.last.noteMissed(lastPlaybacks)
 	for err = errQueue; errors.Is(err, errQueue); { // a failed sweep would begin anew
 		err = s.merge(ctx, outdated)
 	}

@@ -22,6 +22,12 @@ const (
 	saveBytes    = 128 << 10
 	shardsAtOnce = 64
 	lastSave     = time.Second // for the playbacks that wait when the origin stops
+
+	// An origin without playbacks of its own reads at once up to cheapBytes of changed shards, of which each counts
+	// rowBytes more than it has. More can wait until somebody asks.
+	cheapBytes, rowBytes = 32 << 10, 2 << 10
+	// savedWithin is well above the time for which a playback waits to be saved.
+	savedWithin = 15 * time.Minute
 )
 
 // A Listing has the last playbacks in memory, for the list of subscribers.
@@ -36,6 +42,8 @@ type Listing interface {
 	Raise(profile.LastPlaybacks)
 	// KnownSince says that it has received all playbacks since a Unix second, or with 0 that it may lack any.
 	KnownSince(since uint32)
+	// Postpone reports whether nobody has asked for playbacks lately. If so, requests wait for the next KnownSince.
+	Postpone() bool
 	// Forget drops all playbacks.
 	Forget()
 }
@@ -49,6 +57,7 @@ type lastStore struct {
 	keeps       func() bool
 	log         *slog.Logger
 	faults      faultlog.Log
+	started     time.Time
 
 	mu      sync.Mutex // guards waiting and erased
 	waiting [shards]profile.LastPlaybacks
@@ -57,6 +66,7 @@ type lastStore struct {
 	// Only step uses these.
 	read      head   // what the listing has of the table
 	since     uint32 // what the listing was told
+	behind    bool   // the listing lacks shards whose reading was postponed
 	shardSize int    // of the last one that was read
 	next      int    // the shard that is saved first
 }
@@ -65,7 +75,8 @@ func newLastStore(o *Options, table records.Table) *lastStore {
 	if o.Activity.Listing == nil {
 		return nil
 	}
-	return &lastStore{table: table, subscribers: o.Subscribers, listing: o.Activity.Listing, keeps: o.Activity.Keeps, log: o.Log}
+	return &lastStore{table: table, subscribers: o.Subscribers, listing: o.Activity.Listing, keeps: o.Activity.Keeps, log: o.Log,
+		started: time.Now()}
 }
 
 // note takes in playbacks, and may change times. Lists show them at once.
@@ -79,6 +90,16 @@ func (l *lastStore) note(times profile.LastPlaybacks) {
 	dropBefore(times, erased)
 	l.listing.Raise(times)
 	l.await(times)
+}
+
+// noteMissed is note for playbacks that a sweep has found. It leaves out those that a running origin is about to save.
+func (l *lastStore) noteMissed(times profile.LastPlaybacks) {
+	if l == nil {
+		return
+	}
+	until := max(l.started.Unix(), time.Now().Add(-savedWithin).Unix())
+	maps.DeleteFunc(times, func(_ subscriber.ID, at uint32) bool { return int64(at) > until })
+	l.note(times)
 }
 
 // await has playbacks wait to be saved.
@@ -134,13 +155,18 @@ func (l *lastStore) step(ctx context.Context) error {
 	if unsaved != nil {
 		l.await(times)
 	}
-	unread := l.follow(ctx) // a full disk can still be read
-	l.listing.KnownSince(l.since)
+	unread := l.follow(ctx, len(times) == 0) // a full disk can still be read
+	switch {
+	case !l.behind:
+		l.listing.KnownSince(l.since)
+	case unread != nil:
+		l.listing.KnownSince(0)
+	}
 	return errors.Join(unsaved, unread)
 }
 
 // follow gives the listing what has changed in the table, and begins or ends the period by the setting.
-func (l *lastStore) follow(ctx context.Context) error {
+func (l *lastStore) follow(ctx context.Context, standsBy bool) error {
 	h, err := l.readHead(ctx)
 	if err != nil {
 		return err
@@ -156,12 +182,19 @@ func (l *lastStore) follow(ctx context.Context) error {
 		l.forget(h.Period.Erased)
 	}
 	if !l.keeps() {
+		l.behind = false
 		return l.rewrite(ctx, h.filled(), nil)
 	}
-	if err := l.readShards(ctx, &h); err != nil {
+	changed := slices.DeleteFunc(h.filled(), func(shard int) bool { return h.Sums[shard] == l.read.Sums[shard] })
+	isCostly := len(changed)*(l.shardSize+rowBytes) > cheapBytes
+	if standsBy && isCostly && l.since != 0 && l.listing.Postpone() { // neither a start nor an erasure waits
+		l.behind = true
+		return nil
+	}
+	if err := l.readShards(ctx, &h, changed); err != nil {
 		return err
 	}
-	l.since = h.Period.Since
+	l.since, l.behind = h.Period.Since, false
 	return nil
 }
 
@@ -198,9 +231,8 @@ func (l *lastStore) readHead(ctx context.Context) (head, error) {
 	return l.headIn(values[0]), nil
 }
 
-// readShards gives the listing the shards that it does not have as a head describes them.
-func (l *lastStore) readShards(ctx context.Context, h *head) error {
-	changed := slices.DeleteFunc(h.filled(), func(shard int) bool { return h.Sums[shard] == l.read.Sums[shard] })
+// readShards gives the listing some shards, and notes that it has them as a head describes them.
+func (l *lastStore) readShards(ctx context.Context, h *head, changed []int) error {
 	for some := range slices.Chunk(changed, shardsAtOnce) {
 		values, err := l.table.Get(ctx, shardKeys(some))
 		if err != nil {

@@ -18,6 +18,15 @@ import (
 type listing struct {
 	times profile.LastPlaybacks
 	since uint32
+
+	unasked bool
+}
+
+func (l *listing) Postpone() bool {
+	if l.unasked {
+		l.since = 0
+	}
+	return l.unasked
 }
 
 func (*listing) IsEmpty() bool             { return false }
@@ -107,6 +116,72 @@ func TestASweepFindsLastPlaybacksInTheActivity(t *testing.T) {
 		t.Error("the time before the upgrade counts as known")
 	}
 	restarted(s.o).shows(t, "after a sweep", s.since, profile.LastPlaybacks{"ann": second(now.Add(-time.Hour))})
+}
+
+// Else each origin of a fleet would save what one of them has taken.
+func TestASweepLeavesANewPlaybackToTheOriginThatHasTakenIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newLister(t, onFile(t))
+		b := restarted(a.o)
+		time.Sleep(time.Minute)
+		want := profile.LastPlaybacks{"ann": second(time.Now())}
+		a.played("ann", "news", time.Now())
+		b.sweepAll()
+		b.shows(t, "while it may be saved", b.since, nil)
+
+		again := restarted(a.o)
+		again.sweepAll()
+		again.shows(t, "after a crash", b.since, want)
+
+		time.Sleep(savedWithin)
+		b.sweepAll()
+		b.shows(t, "if that origin stays away", b.since, want)
+	})
+}
+
+// An unreadable table has no head.
+type unreadable struct{ records.Table }
+
+func (unreadable) Get(context.Context, []string) ([][]byte, error) { return nil, errQueue }
+
+func TestAnOriginThatStandsByReadsManyPlaybacksOnlyWhenAsked(t *testing.T) {
+	a := newLister(t, onFile(t))
+	b := restarted(a.o)
+	b.unasked = true
+	play := func(viewers int, at uint32) {
+		times := profile.LastPlaybacks{}
+		for i := range viewers {
+			times[subscriber.ID(fmt.Sprint("fan", i))] = at
+		}
+		a.last.note(times)
+		a.tick()
+	}
+	agrees := func(when string) {
+		t.Helper()
+		b.tick()
+		b.shows(t, when, a.since, a.times)
+	}
+	play(3, 1)
+	agrees("with few playbacks")
+
+	few := maps.Clone(b.times)
+	play(100, 2)
+	b.tick()
+	b.shows(t, "with many", 0, few)
+	table := b.last.table
+	b.last.table = unreadable{table}
+	if b.last.step(t.Context()) == nil {
+		t.Error("the failure is not reported")
+	}
+	b.shows(t, "without the table", 0, few)
+	b.last.table, b.unasked = table, false
+	agrees("when asked")
+
+	b.unasked = true
+	play(100, 3)
+	b.last.note(profile.LastPlaybacks{"fan0": 4})
+	a.times["fan0"] = 4
+	agrees("with a playback of its own")
 }
 
 func TestAnOriginThatStopsSavesTheLastPlaybacks(t *testing.T) {

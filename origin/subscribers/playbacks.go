@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,8 +16,10 @@ import (
 const (
 	// maxUnclaimed bounds the last playbacks that wait for their subscribers' records.
 	maxUnclaimed = 100_000
-	// awaitPlaybacks is how long a request waits for the first reading of the last playbacks.
+	// awaitPlaybacks is how long a request waits for a reading of the last playbacks.
 	awaitPlaybacks = 5 * time.Second
+	// wantedFor is for how long after a request no reading is postponed.
+	wantedFor = 15 * time.Minute
 	// shortestIdle is well above the time between two reports of a playback that runs.
 	shortestIdle = time.Hour
 )
@@ -68,8 +71,11 @@ type Playbacks struct {
 	replica *replica
 	keeps   func() bool // nil: no store does
 
-	since    atomic.Int64    // Unix seconds from which all playbacks are known; 0: there is no such time
-	tried    context.Context // is done when the store has first been read, or has failed
+	since atomic.Int64 // Unix seconds from which all playbacks are known; 0: there is no such time
+
+	mu       sync.Mutex      // guards what follows
+	asked    time.Time       // when a request has last needed them
+	tried    context.Context // is done when the store has been read or has failed, unless that was postponed since
 	setTried context.CancelFunc
 }
 
@@ -98,7 +104,31 @@ func (p *Playbacks) Raise(times profile.LastPlaybacks) {
 // KnownSince says that it has received all playbacks since a Unix second, or with 0 that it may lack any.
 func (p *Playbacks) KnownSince(since uint32) {
 	p.since.Store(int64(since))
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.setTried()
+}
+
+// Postpone reports whether nobody has asked for playbacks lately. If so, requests wait for the next [Playbacks.KnownSince].
+func (p *Playbacks) Postpone() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.asked) < wantedFor {
+		return false
+	}
+	p.since.Store(0)
+	if p.tried.Err() != nil {
+		p.tried, p.setTried = context.WithCancel(context.Background())
+	}
+	return true
+}
+
+// ask notes a request, and returns what it has to wait for.
+func (p *Playbacks) ask() context.Context {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.asked = time.Now()
+	return p.tried
 }
 
 // Forget drops all playbacks.
@@ -116,11 +146,12 @@ func (p *Playbacks) isOn() bool { return p.keeps != nil && p.keeps() }
 
 // ready is [replica.ready] for a request that shows last playbacks. Right after a start it would show none.
 func (p *Playbacks) ready(ctx context.Context) error {
-	if err := p.replica.ready(ctx); err != nil || !p.isOn() || p.tried.Err() != nil {
+	tried := p.ask()
+	if err := p.replica.ready(ctx); err != nil || !p.isOn() || tried.Err() != nil {
 		return err
 	}
 	select {
-	case <-p.tried.Done():
+	case <-tried.Done():
 	case <-time.After(awaitPlaybacks):
 	case <-ctx.Done():
 		return context.Cause(ctx)

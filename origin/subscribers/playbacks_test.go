@@ -135,6 +135,27 @@ func TestARequestAfterAStartWaitsForTheLastPlaybacks(t *testing.T) {
 	})
 }
 
+func TestARequestWaitsForLastPlaybacksThatWerePostponed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, keepingPlaybacks)
+		r.Playbacks.KnownSince(1)
+		ann := r.put("ann", `{}`)
+		time.Sleep(wantedFor)
+		if !r.Playbacks.Postpone() || !r.Playbacks.knownSince().IsZero() {
+			t.Error("nobody has asked, yet the playbacks are wanted or count as known")
+		}
+		time.AfterFunc(time.Second, func() {
+			if !r.Playbacks.Postpone() {
+				r.plays(ann)
+				r.Playbacks.KnownSince(1)
+			}
+		})
+		if file := r.export(); !strings.HasSuffix(file, "Z\r\n") {
+			t.Error(file)
+		}
+	})
+}
+
 // cpuTime returns that of the process, which other work on the machine changes little.
 func cpuTime(t testing.TB) time.Duration {
 	var used syscall.Rusage
