@@ -14,10 +14,10 @@ func (r *Result) assumptions() []string {
 	return []string{
 		"weir's own code at the edges: caches, prefetching, ownership, peers, the choice of origin, load shedding, redirects with their health checks, steering, gossip, the copy of subscribers, " +
 			"logins, Home, profiles, the Xtream Codes API with its lists and EPG, endless MPEG-TS, the lowering of quality, and the overflow to autoscaled edges and a CDN with its checks and signatures. " +
-			"At the origins: ingest, packaging, MPEG-TS, the pair, the directory, placement, the catalogue, and the store of profiles and playbacks. " +
+			"At the origins: ingest, packaging, MPEG-TS, the pair, the directory, placement, the catalogue, and the store of profiles, playbacks and last playbacks. " +
 			"They have their default settings, except for overload.bandwidth, a smaller cache and no ramp at the start.",
 		"Not run: sockets, HTTP, TLS, disks, FFmpeg, the origins' registry of subscribers, logins by code, limits on concurrent streams, encryption, the app's files and images, " +
-			"the count of all viewers, and steering by stalls. All edges share one copy of the subscribers, so its requests to origins are not counted. " +
+			"and steering by stalls. The census and its history run apart from the match. All edges share one copy of the subscribers, so its requests to origins are not counted. " +
 			"Gossip has no delay, compression or encryption, and an edge receives each message about a member only once. An edge renews its steering table once a second. " +
 			"An edge counts the first segments of new viewers as load, which a real one partly leaves out. Links lose no packets and have no queues. Memory is not modelled.",
 		fmt.Sprintf("Media: each channel has variants of %s, audio included, with segments of %v and without low latency. Each byte of a segment of the highest stands for %.0f. "+
@@ -33,6 +33,9 @@ func (r *Result) assumptions() []string {
 			cpuPerLogin*1e3, cpuPerHome*1e3, cpuPerEPG*1e3, cpuPerRow*1e3, firstListCPU, firstEPGCPU, 1<<addOns, r.ListBytes/1e3, r.EPGBytes/1e6),
 		fmt.Sprintf("The database is in memory and in no zone. Each origin has %d connections for profiles and playbacks. A query takes %v and %v more for each row, and a transaction %d queries. "+
 			"A dead database drops all packets.", profileConnections, queryTime, rowTime, queriesOfTransaction),
+		fmt.Sprintf("The history: each viewer starts in the measured minute, stays at one edge, and sends no CMCD. They are in 26 countries, and %d share a network. "+
+			"The disks are in memory. Beside its row, a shard of last playbacks costs an origin %.0f ns for each byte that it reads, and %.0f ns for each that it rewrites. "+
+			"The table of those is empty at kick-off, and no operator lists subscribers.", viewersOfNetwork, cpuPerReadByte*1e9, cpuPerRewrittenByte*1e9),
 		fmt.Sprintf("The CDN has %d sites, no limit of bandwidth, and the viewers' round trip. Each site checks signatures, pulls each segment once from a real edge, and tries another edge after %v without a response.",
 			cdnSites, cdnTimeout),
 		fmt.Sprintf("Autoscaled edges are not in DNS, and stop at a fixed time after their drain. A probe of one takes %v. A player keeps its connection to the last one that has sent it a segment.", r.ZoneTrip),

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,8 @@ const (
 
 	profileConnections = 4   // of each origin, as in package postgres
 	rowsOfPage         = 500 // likewise
+
+	lastPlaybacksPrefix = "last /" // of their keys, as in package profiles
 
 	pageTime = time.Duration(rowsOfPage * cpuPerRow * float64(time.Second)) // of one core
 )
@@ -131,6 +134,24 @@ func (t table) query(ctx context.Context, queries, rows int) error {
 	return nil
 }
 
+// chargeShards charges the origin for the bytes of rows that have last playbacks, and notes all that such rows have cost.
+func (t table) chargeShards(keys []string, values [][]byte, cpuPerByte float64) {
+	if len(keys) == 0 || !strings.HasPrefix(keys[0], lastPlaybacksPrefix) {
+		return
+	}
+	work := 0.0
+	for i, value := range values {
+		if keys[i] != lastPlaybacksPrefix { // the head has only checksums
+			work += cpuPerByte * float64(len(value))
+		}
+	}
+	withRows := work + cpuPerRow*float64(len(keys))
+	t.origin.w.post(func() {
+		t.origin.charge(work)
+		t.origin.use.LastPlaybacks += withRows
+	})
+}
+
 // Get implements [records.Table].
 func (t table) Get(ctx context.Context, keys []string) ([][]byte, error) {
 	if err := t.query(ctx, 1, len(keys)); err != nil {
@@ -138,7 +159,9 @@ func (t table) Get(ctx context.Context, keys []string) ([][]byte, error) {
 	}
 	t.rows.mu.Lock()
 	defer t.rows.mu.Unlock()
-	return t.rows.get(keys), nil
+	values := t.rows.get(keys)
+	t.chargeShards(keys, values, cpuPerReadByte)
+	return values, nil
 }
 
 // Update implements [records.Table].
@@ -150,6 +173,7 @@ func (t table) Update(ctx context.Context, keys []string, change func(values [][
 	defer t.rows.mu.Unlock()
 	values := t.rows.get(keys)
 	change(values)
+	t.chargeShards(keys, values, cpuPerRewrittenByte)
 	for i, key := range keys {
 		t.rows.set(key, values[i])
 	}

@@ -41,6 +41,8 @@ const clusterSecret = "a secret of the simulated cluster"
 // cacheBytes holds half a minute of the small segments. The caches take most of a run's memory.
 const cacheBytes = 16 << 20
 
+func edgeName(n int) string { return fmt.Sprintf("e%d", n+1) }
+
 // An edgeNode is an edge, assembled as in node, on its machine.
 type edgeNode struct {
 	*machine
@@ -76,7 +78,7 @@ type edgeNode struct {
 func (w *world) startEdges() error {
 	var all []*edgeNode
 	for i := range w.Edges + w.Autoscaled {
-		e := &edgeNode{machine: w.newMachine(fmt.Sprintf("e%d", i+1), i%w.Zones), autoscaled: i >= w.Edges,
+		e := &edgeNode{machine: w.newMachine(edgeName(i), i%w.Zones), autoscaled: i >= w.Edges,
 			cohorts: map[string]*cohort{}, regulars: map[following]identity{}, made: map[document]bool{}}
 		all, w.hosts[e.name] = append(all, e), e
 	}

@@ -27,6 +27,9 @@ const (
 	cpuPerEPG   = 15e-3
 	cpuPerRow   = 1.4e-3 / 5 // at an origin, where an arrival reads four rows of profiles and writes one
 
+	// Each byte of a shard of last playbacks, by BenchmarkLastPlaybacks of origin/profiles and BenchmarkIdle of origin/subscribers.
+	cpuPerReadByte, cpuPerRewrittenByte = 55e-9, 80e-9
+
 	// Every ten seconds the app posts a report. Every thirty it reads what is on, which is taken to cost as much as Home.
 	cpuPerWatching = cpuPerRequest + cpuPerHome/3
 
@@ -59,6 +62,7 @@ type machine struct {
 	busy           float64 // seconds of a core that were used since the last sample
 	recent         float64 // the same since the last measurement of cpuShare
 	waiting        int     // viewers who wait for weir's response
+	use            Use
 
 	// What weir's goroutines read.
 	sent     atomic.Int64  // bytes, without those of EPGs
@@ -120,6 +124,7 @@ func (m *machine) step() {
 	slowed := m.spare.advance(min(max(0, room-sent)/max(1, m.spare.weight), line))
 	used := worked + (sent+slowed)*cpuPerByte
 	m.busy += used
+	m.use.CPU, m.use.Alive = m.use.CPU+used, m.use.Alive+tick
 	m.recent += used
 	if m.w.now%cpuInterval == 0 {
 		m.cpuShare.Store(math.Float64bits(m.recent / cpuInterval.Seconds() / float64(m.w.Cores)))

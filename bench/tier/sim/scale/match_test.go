@@ -41,6 +41,7 @@ func smallMatch(t *testing.T) {
 	d.Autoscaled = 1
 	s := Match(viewers, minute)
 	r := simulate(t, d, s)
+	r.History = measureHistory(t, d, viewers)
 	whole := Report(r)
 	t.Log(describe(whole.Sections[1 : len(whole.Sections)-1]))
 	if err := whole.WriteHTML(new(bytes.Buffer)); err != nil {
@@ -54,6 +55,12 @@ func smallMatch(t *testing.T) {
 	checkFigures(t, r.scaleInFigures(s.Losses[0].At)...)
 	if n := before.Counts[FailedLogins] + before.Counts[FailedLists] + before.Counts[FailedProfiles]; n > 0 {
 		t.Errorf("before any loss, %v requests for logins, lists and profiles failed: %v", n, before.Failures)
+	}
+
+	for _, u := range r.OriginUse {
+		if u.LastPlaybacks <= 0 || u.LastPlaybacks >= u.CPU {
+			t.Errorf("an origin has used %+v", u)
+		}
 	}
 
 	// Each viewer of the app, and not only each party, reads their profiles and their memory, and stores the channel.

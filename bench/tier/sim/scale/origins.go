@@ -150,6 +150,7 @@ func (n *originNode) serveSubscribers() error {
 		Activity: profiles.ActivityOptions{
 			Database: table{n.machine, connections, &w.database.activity},
 			Keeps:    func() bool { return true },
+			Listing:  registry{},
 		},
 		Log: n.log(),
 	})

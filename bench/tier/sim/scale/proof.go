@@ -18,6 +18,9 @@ import (
 func Report(match *Result, others ...*Result) report.Report {
 	sections := []report.Section{match.introduction(), match.arrival(), match.scaleIn("The scale-in", match.Losses[0].At),
 		match.firstLosses(), match.lostZone("The loss of a zone"), match.playedTime()}
+	if match.History.Edges != nil {
+		sections = append(sections, match.history())
+	}
 	for _, r := range others {
 		switch {
 		case r.Mishap != "":
@@ -117,6 +120,13 @@ func (r *Result) playedTime() report.Section {
 			"The first %g s of the match are simulated, with all arrivals and losses. The other %g s are extrapolated: they are taken to be like the last %g s of the run, "+
 			"with the whole audience, with the zone still lost, and without a further loss.",
 			r.Length.Seconds(), (matchLength - r.Length).Seconds(), extrapolatedFrom.Seconds())}}
+}
+
+func (r *Result) history() report.Section {
+	return report.Section{Title: "The cost of the viewers' history", Figures: r.historyFigures(),
+		Text: []string{"The edges' real counters and census have run apart from the match, for one minute of the whole audience, and their CPU time on this machine was measured. " +
+			"Each edge is charged all of that for each minute of its life, although the history is only a part of it. " +
+			"Origins store the last playbacks in the match, and are charged for a backup's copy of each page too."}}
 }
 
 func (r *Result) mishap() report.Section {

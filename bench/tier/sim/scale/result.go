@@ -23,6 +23,9 @@ type Result struct {
 	Refusals []time.Duration // when each player that was turned away was so first
 	Real     int             // requests that players made of weir's edges
 
+	EdgeUse, OriginUse []Use       // of the lasting edges, and of the origins
+	History            HistoryCost // the caller measures it; zero: the report leaves the history out
+
 	// When a zone was lost, these players used its edges, and so many used others. The value is true for weir's player.
 	InZone    map[int]bool
 	Elsewhere int
@@ -52,6 +55,13 @@ type Second struct {
 	MeanLoad, MostLoad                     float64 // as the edges that are alive measure it; 1 is overload.bandwidth
 	CPU, MostCPU                           float64 // seconds of a core on all edges, and on the busiest
 	MostOriginCPU                          float64 // the same on the busiest origin
+}
+
+// A Use is that of one machine's processor in a run.
+type Use struct {
+	Alive         time.Duration
+	CPU           float64 // seconds of a core
+	LastPlaybacks float64 // how many of them were for those
 }
 
 // A Wait is a time for which the viewers of one player saw no video.

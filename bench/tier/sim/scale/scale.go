@@ -180,6 +180,9 @@ func Run(ctx context.Context, d Deployment, s Scenario, progress func(*Result)) 
 		return nil, fmt.Errorf("scale: %w", err)
 	}
 	w.record.start(w.now)
+	for _, m := range w.machines {
+		m.use = Use{}
+	}
 	for _, l := range s.Losses {
 		w.after(l.At, func() { w.lose(l.What) })
 	}
@@ -200,6 +203,12 @@ func Run(ctx context.Context, d Deployment, s Scenario, progress func(*Result)) 
 	}
 	for _, p := range w.players {
 		p.end()
+	}
+	for _, e := range w.edges {
+		w.record.EdgeUse = append(w.record.EdgeUse, e.use)
+	}
+	for _, n := range w.origins {
+		w.record.OriginUse = append(w.record.OriginUse, n.use)
 	}
 	return w.record, w.record.err
 }

@@ -147,7 +147,9 @@ func TestScale(t *testing.T) {
 	d.Edges = cmp.Or(*edges, d.Edges)
 	scaled := d
 	scaled.Autoscaled = (d.Edges**autoscaled + 99) / 100
+	cost := measureHistory(t, scaled, *viewers) // first, so that no garbage of the match is collected meanwhile
 	match := simulate(t, scaled, withThresholds(Match(*viewers, time.Minute), matchThresholds(d.Edges)))
+	match.History = cost
 	write(t, match, nil) // after each run, in case the next is interrupted
 	var others []*Result
 	fewer := *viewers / *shrink

@@ -11,6 +11,7 @@ import (
 	"weir/edge"
 	"weir/edge/subscribers"
 	"weir/internal/base/backoff"
+	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
 )
@@ -107,3 +108,28 @@ func (registry) Gone(context.Context, []subscriber.ID) ([]subscriber.ID, error) 
 
 // TakeRemoved implements [profiles.Subscribers].
 func (registry) TakeRemoved() (ids []subscriber.ID, all bool) { return nil, true }
+
+// Loaded implements [profiles.Listing].
+func (registry) Loaded() <-chan struct{} {
+	loaded := make(chan struct{})
+	close(loaded)
+	return loaded
+}
+
+// IsEmpty implements [profiles.Listing].
+func (registry) IsEmpty() bool { return false }
+
+// Has implements [profiles.Listing].
+func (registry) Has(subscriber.ID) bool { return true }
+
+// Raise implements [profiles.Listing]. Each playback counts as later than the one before.
+func (registry) Raise(profile.LastPlaybacks) {}
+
+// KnownSince implements [profiles.Listing].
+func (registry) KnownSince(uint32) {}
+
+// Postpone implements [profiles.Listing]. No operator lists subscribers during a run.
+func (registry) Postpone() bool { return true }
+
+// Forget implements [profiles.Listing].
+func (registry) Forget() {}

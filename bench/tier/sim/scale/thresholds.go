@@ -1,7 +1,9 @@
 package scale
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"weir/bench/report"
@@ -27,6 +29,9 @@ const (
 
 	// Until a zone is lost, this share of the requests is served with at most one retry, and a zone fetches an object so often.
 	servedBar, fetchesBar = 0.9998, 2
+
+	// The viewers' history adds at most this share to the CPU time of any node.
+	historyBar = 0.05
 )
 
 // playedWithStartsBar is for the same share from the viewers' first requests. It rests on the published run, since playedBar
@@ -215,6 +220,33 @@ func (r *Result) playedFigures() []report.Figure {
 		{Name: "Best share that all four leave", Value: percent(v.best(silentEdge, staleDNS, roundTrips, firstSegment))},
 		{Name: "Share that is played in the simulated time alone, with start-ups", Value: percent(r.viewing(0, r.Length).played())},
 	}
+}
+
+// historyFigure judges the machine to whose other CPU time the history adds the largest share. Beside its last playbacks,
+// each is charged so many seconds of a core for each minute of its life.
+func historyFigure(whose string, machines []Use, eachMinute float64) report.Figure {
+	added := func(u Use) float64 { return u.LastPlaybacks + eachMinute*u.Alive.Minutes() }
+	other := func(u Use) float64 { return u.CPU - u.LastPlaybacks }
+	share := func(u Use) float64 { return added(u) / other(u) }
+	worst := slices.MaxFunc(machines, func(a, b Use) int { return cmp.Compare(share(a), share(b)) })
+	return report.Figure{Name: "CPU time that the history adds to " + whose,
+		Value: fmt.Sprintf("%.2f %% (%.1f s to %.0f s)", 100*share(worst), added(worst), other(worst)),
+		Bar:   fmt.Sprintf("at most %g %%", 100*historyBar), Missed: share(worst) > historyBar}
+}
+
+// historyFigures judges each task of an edge at the edge that has the least other work, since any may get any task.
+func (r *Result) historyFigures() []report.Figure {
+	h := r.History
+	figures := []report.Figure{
+		historyFigure("the keeper", r.EdgeUse, h.Edges[0]+h.Shelf),
+		historyFigure("any other edge, as a relay and with its copy", r.EdgeUse, slices.Max(h.Edges[min(1, len(h.Edges)-1):])+h.Shelf),
+		historyFigure("an origin", r.OriginUse, h.Shelf),
+	}
+	if len(h.Autoscaled) > 0 {
+		figures = append(figures, report.Figure{Name: "CPU time of the census in a minute at an autoscaled edge without viewers: median, most",
+			Value: fmt.Sprintf("%.3f s, %.3f s", quantile(slices.Sorted(slices.Values(h.Autoscaled)), 0.5), slices.Max(h.Autoscaled))})
+	}
+	return figures
 }
 
 // mishapFigures judges the time from the mishap on. Viewers may notice their own outage or rush, but not a dead database.

@@ -128,6 +128,23 @@ func TestSlowStartsAndRefusalsFailTheMatch(t *testing.T) {
 	refused(8*time.Minute, 31, "refused, after the loss of the zone")
 }
 
+func TestACostlyHistoryFailsTheMatch(t *testing.T) {
+	f := func(change func(*Result), want ...string) {
+		t.Helper()
+		r := flawlessMatch()
+		r.EdgeUse = []Use{{Alive: 9 * time.Minute, CPU: 1800}, {Alive: 5 * time.Minute, CPU: 500}}
+		r.OriginUse = []Use{{Alive: 9 * time.Minute, CPU: 900}, {Alive: 5 * time.Minute, CPU: 105, LastPlaybacks: 4.9}}
+		r.History.Edges = []float64{4.9, 4.9}
+		change(r)
+		checkMisses(t, Report(r), want...)
+	}
+	f(func(*Result) {})
+	f(func(r *Result) { r.History.Edges[0] = 5.1 }, "the keeper")
+	f(func(r *Result) { r.History.Edges[1] = 5.1 }, "any other edge")
+	f(func(r *Result) { r.OriginUse[1].LastPlaybacks = 5.1 }, "an origin")
+	f(func(r *Result) { r.History.Shelf = 0.2 }, "the keeper", "any other edge", "an origin")
+}
+
 func TestAScaleInFailsIfAViewerOfHLSNoticesIt(t *testing.T) {
 	f := func(change func(*Result), want ...string) {
 		t.Helper()
