@@ -48,6 +48,8 @@ type Track struct {
 	Config []byte
 	// Protected says that the samples are encrypted (ISO 14496-12 8.12).
 	Protected bool
+	// Twinned says that its fragments are stored with twins, and only a [Variant] of them is for players.
+	Twinned bool `json:",omitempty"`
 	// Guessed says that all this is only what the program map of a transport stream tells:
 	// no packet that describes the track was found. Segments without parameter sets (open
 	// GOPs, intra refresh) are such, and audio that starts late.

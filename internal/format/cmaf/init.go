@@ -108,6 +108,8 @@ func parseTrak(p []byte) (Track, error) {
 			}
 			t.ID = f.u32()
 			return f.err()
+		case twinsBox:
+			t.Twinned = true
 		case "mdia":
 			return each(b.body, func(b box) error { return t.parseMdia(b, &stsd) })
 		}

@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/base/cowmap"
 	"weir/internal/protocol/rights"
+	"weir/internal/protocol/watermark"
 )
 
 // Path is where an origin's listener for viewers serves its [Directory] as JSON.
@@ -37,6 +38,8 @@ type Directory struct {
 	RightsVersions rights.Versions `json:"rights_versions,omitzero"` // nil: likewise
 
 	Settings *Settings `json:"settings,omitempty"` // nil: the service has none
+
+	CodeKey *watermark.CodeKey `json:"code_key,omitempty"` // nil: nothing was ever marked, or the origin does not know the key yet
 
 	Reports bool `json:"reports,omitempty"` // the origin takes the reports of its edges
 
