@@ -46,6 +46,7 @@
 package edge
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -175,14 +176,19 @@ func (e *Edge) AwaitEncryption() {
 // Lineup returns the last good lineup of the origins, or nil.
 func (e *Edge) Lineup() *lineup.Lineup { return e.router.defaultRoute.viewers.apps.lineups.Load() }
 
-// AwaitLineup is Lineup, but asks an origin if the edge does not follow it anyway.
+// AwaitLineup returns the lineup that an origin has now. With an error it returns what Lineup does.
 func (e *Edge) AwaitLineup(ctx context.Context) (*lineup.Lineup, error) {
-	return e.router.defaultRoute.viewers.apps.lineups.Get(ctx)
+	unconfirmed := e.router.revalidateCatalog(ctx, lineup.HashesPath)
+	l, err := e.router.defaultRoute.viewers.apps.lineups.Await(ctx)
+	return l, cmp.Or(err, unconfirmed)
 }
 
-// Programmes returns the EPG of a listed channel. The caller must not change it.
+// Programmes returns the EPG that an origin has now of a listed channel. With an error it returns the cache's, or nil. The
+// caller must not change it.
 func (e *Edge) Programmes(ctx context.Context, channel string) ([]lineup.Programme, error) {
-	return e.router.defaultRoute.viewers.apps.api.Programmes(ctx, channel)
+	unconfirmed := e.router.revalidateCatalog(ctx, lineup.GuideDir+channel+".json")
+	all, err := e.router.defaultRoute.viewers.apps.api.Programmes(ctx, channel)
+	return all, cmp.Or(err, unconfirmed)
 }
 
 // ReadSavedEPG reads what the edge has saved of the EPG. Otherwise the first viewer who needs it waits for that.

@@ -64,6 +64,18 @@ func (s *sharedObjects) FetchWhole(ctx context.Context, path string) (*web.Respo
 	return s.reply.present(ctx, &web.Request{Method: http.MethodGet, Path: path}, &target, resp, recipient{})
 }
 
+// revalidate asks upstream for an object, however fresh the copies of this edge and its peers are.
+func (s *sharedObjects) revalidate(ctx context.Context, path string) error {
+	target := s.parser.Own(path)
+	target.Validate, target.NoPeer = true, true
+	found := s.live.Get(ctx, &target)
+	if found.Err != nil {
+		return request.StatusError(found.Err)
+	}
+	found.Object.Release()
+	return nil
+}
+
 // CachedSize implements [placement.Objects].
 func (s *sharedObjects) CachedSize(path string) int64 {
 	target := s.parser.Own(path)

@@ -89,12 +89,29 @@ func (rt *router) serveOwnPath(ctx context.Context, req *web.Request) (*web.Resp
 
 // fetchCatalog implements [appRouter]. Without default origins, it uses the first route that admits subscribers.
 func (rt *router) fetchCatalog(ctx context.Context, path string) (*web.Response, error) {
+	objects, err := rt.catalogObjects()
+	if err != nil {
+		return nil, err
+	}
+	return objects.FetchWhole(ctx, path)
+}
+
+// revalidateCatalog has the origin confirm or replace the cache's copy of a path of that catalogue.
+func (rt *router) revalidateCatalog(ctx context.Context, path string) error {
+	objects, err := rt.catalogObjects()
+	if err != nil {
+		return err
+	}
+	return objects.revalidate(ctx, path)
+}
+
+func (rt *router) catalogObjects() (*sharedObjects, error) {
 	if !rt.onlyRoutes() {
-		return rt.defaultRoute.objects.FetchWhole(ctx, path)
+		return rt.defaultRoute.objects, nil
 	}
 	for _, r := range rt.named() {
 		if r.spec.settings.Subscribers {
-			return r.objects.FetchWhole(ctx, path)
+			return r.objects, nil
 		}
 	}
 	return nil, errNoRoute

@@ -22,6 +22,7 @@ type Options struct {
 	Warnings func() []string // why the history may be incomplete
 	Zone     func() string   // of the service
 
+	// With an error, these two may return what was known before.
 	Lineup     func(context.Context) (*lineup.Lineup, error)
 	Programmes func(ctx context.Context, channel string) ([]lineup.Programme, error)
 	Problems   func(ctx context.Context, from, to time.Time) ([]api.ReportProblem, error)
@@ -101,7 +102,10 @@ func (d *draft) findTitles(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lineupPatience)
 	defer cancel()
 	var err error
-	if d.titles, err = d.Lineup(ctx); err != nil {
+	switch d.titles, err = d.Lineup(ctx); {
+	case err != nil && d.titles != nil:
+		d.warn("No origin has confirmed the titles and the times of events, so they may be outdated: %v.", err)
+	case err != nil:
 		d.warn("The titles go by their names, and those that nobody has watched are missing: %v.", err)
 	}
 }

@@ -59,8 +59,8 @@ func (v *view) respondWithLineup(req *web.Request) (*web.Response, error) {
 		return nil, err
 	}
 	switch req.Path {
-	case lineup.HashesPath:
-		return l.hashes().respond(req, resp, maxAge, staleWhileRevalidate+staleIfError), nil
+	case lineup.HashesPath: // an edge has its last lineup to go on with, and would take a stale copy for a confirmation of that
+		return l.hashes().respond(req, resp, maxAge, staleIfError), nil
 	case lineup.Path:
 		return l.whole().respond(req, resp, maxAge, staleWhileRevalidate+staleIfError), nil
 	case lineup.AllPath: // edges take it only if it is newer than what they have

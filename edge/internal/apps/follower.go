@@ -67,7 +67,7 @@ func (f *Follower) Run(ctx context.Context) {
 	for tick := time.Tick(checkEvery / 10); ; { // the first subscriber must not wait long
 		f.polled.Store(f.edge.Subscribers())
 		if f.polled.Load() {
-			c, _ := f.check(ctx)
+			c, _ := f.check(ctx, checkEvery)
 			<-c.done
 		}
 		select {
@@ -84,7 +84,7 @@ func (f *Follower) Get(ctx context.Context) (*lineup.Lineup, error) {
 	if l != nil && f.polled.Load() {
 		return l, nil
 	}
-	c, isNew := f.check(context.WithoutCancel(ctx)) // the result is for other viewers, too
+	c, isNew := f.check(context.WithoutCancel(ctx), checkEvery) // the result is for other viewers, too
 	var late <-chan time.Time
 	if l != nil && !isNew {
 		return l, nil
@@ -104,15 +104,30 @@ func (f *Follower) Get(ctx context.Context) (*lineup.Lineup, error) {
 	return l, nil
 }
 
+// Await returns the lineup after a check that starts after the call. With an error it returns the last good one, or nil.
+func (f *Follower) Await(ctx context.Context) (*lineup.Lineup, error) {
+	for isSecond := false; ; isSecond = true {
+		c, isNew := f.check(context.WithoutCancel(ctx), 0)
+		select {
+		case <-c.done:
+		case <-ctx.Done():
+			return f.Load(), context.Cause(ctx)
+		}
+		if isNew || isSecond {
+			return f.Load(), c.err
+		}
+	}
+}
+
 // check starts one, unless the last is recent or still runs.
-func (f *Follower) check(ctx context.Context) (c *check, isNew bool) {
+func (f *Follower) check(ctx context.Context, recent time.Duration) (c *check, isNew bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	c = f.last
 	if c != nil {
 		select {
 		case <-c.done:
-			isNew = time.Since(c.started) >= checkEvery
+			isNew = time.Since(c.started) >= recent
 		default:
 		}
 		if !isNew {
