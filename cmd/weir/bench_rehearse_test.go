@@ -32,7 +32,7 @@ type venue struct {
 	customers string // as they were at the start
 }
 
-// namesake is a customer whose name a test subscriber could have.
+// namesake belongs to no rehearsal, and has a name that a test subscriber could have. Origins refuse that without the note.
 const namesake = "weir-rehearsal-1-0000002"
 
 func newVenue(t *testing.T, edgeConfig string, channels ...string) *venue {
@@ -52,7 +52,7 @@ func newVenue(t *testing.T, edgeConfig string, channels ...string) *venue {
 	}
 	v.set("ann", api.SubscriberRequest{Packages: &channels, Streams: new(1), Password: new("annspassword")})
 	v.set("bob", api.SubscriberRequest{Packages: &[]string{}})
-	v.set(namesake, api.SubscriberRequest{Packages: &[]string{}})
+	v.set(namesake, api.SubscriberRequest{Packages: &[]string{}, Note: new("Test subscriber of weir bench viewers, but of no run")})
 	for _, name := range channels {
 		v.until("status live", func() string {
 			c, err := admin.Channel(t.Context(), name)

@@ -54,7 +54,7 @@ func (ed *editor) edited(old *entry, name string, req *api.SubscriberRequest) (*
 	take(&t.maxBitrate, req.MaxBitrate)
 	take(&t.suspended, req.Suspended)
 	e.externalID, e.note = strings.TrimSpace(e.externalID), strings.TrimSpace(strings.ReplaceAll(strings.ReplaceAll(e.note, bom.Mark, ""), "\r\n", "\n"))
-	if err := cmp.Or(badExpiry, checkValues(&e, &t), ed.relate(&e, &t, req, old == nil)); err != nil {
+	if err := cmp.Or(badExpiry, checkValues(&e, &t), checkNoNamesake(old, &e), ed.relate(&e, &t, req, old == nil)); err != nil {
 		return nil, err
 	}
 	e.terms = unique.Make(t)

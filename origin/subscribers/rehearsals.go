@@ -45,3 +45,23 @@ func (b *Bulk) leftovers(now time.Time) map[string]string {
 	}
 	return versions
 }
+
+// isNamesake reports whether edges take a customer for a test subscriber, and so leave them out of all totals.
+func (e *entry) isNamesake() bool {
+	return !e.isRehearsal() && (&subscriber.Subscriber{Name: e.name, Expires: e.expires}).IsRehearsal()
+}
+
+// checkNoNamesake keeps the names of rehearsals from customers. One who has such a name already can still be changed, unless
+// that would take them out of the totals.
+func checkNoNamesake(old, e *entry) error {
+	const why = "edges take such a subscriber for a test subscriber of weir bench viewers, and leave them out of reports and totals"
+	switch {
+	case old == nil && strings.HasPrefix(e.key, subscriber.RehearsalName) && !e.isRehearsal():
+		return api.Invalid("name", "must not begin with %s: %s", subscriber.RehearsalName, why)
+	case old == nil || old.isNamesake() || !e.isNamesake():
+		return nil
+	case old.isRehearsal():
+		return api.Invalid("note", "must begin with %q while the name begins with %s: %s", subscriber.RehearsalNote, subscriber.RehearsalName, why)
+	}
+	return api.Invalid("expires", "must be never while the name begins with %s: %s", subscriber.RehearsalName, why)
+}

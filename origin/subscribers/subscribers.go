@@ -67,6 +67,9 @@ func (a *Accounts) describe(e *entry) api.Subscriber {
 	if e.isKept {
 		s.Warnings = append(s.Warnings, "only edges had them like this: weir store kept shows the difference, and any change takes them back")
 	}
+	if e.isNamesake() {
+		s.Warnings = append(s.Warnings, "edges take them for a test subscriber by their name, so reports and totals leave them out: add them under another name")
+	}
 	s.Warnings = append(s.Warnings, h.warnings(e.expires, now)...)
 	if t.secret != a.keys.HashID() {
 		s.Warnings = append(s.Warnings, "their password was set with another secret, and does not work: put the former subscribers.secret_file back, or give them a new password")
