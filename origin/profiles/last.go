@@ -194,7 +194,7 @@ func (l *lastStore) follow(ctx context.Context, standsBy bool) error {
 	if err := l.readShards(ctx, &h, changed); err != nil {
 		return err
 	}
-	l.since, l.behind = h.Period.Since, false
+	l.since, l.behind = h.Period.knownSince(), false
 	return nil
 }
 
@@ -211,7 +211,7 @@ func (l *lastStore) forget(erased uint32) {
 func (l *lastStore) settled(p period) period {
 	now := uint32(time.Now().Unix())
 	switch keeps := l.keeps(); {
-	case !keeps && max(p.Since, p.Erased) > now+uint32(maxAhead/time.Second): // it comes from a wrong clock
+	case !keeps && max(p.Since, p.Erased, p.Lost) > now+uint32(maxAhead/time.Second): // it comes from a wrong clock
 		return period{Erased: now}
 	case !keeps && p.Since != 0:
 		return period{Erased: max(now, p.Since+1)}
@@ -231,23 +231,26 @@ func (l *lastStore) readHead(ctx context.Context) (head, error) {
 	return l.headIn(values[0]), nil
 }
 
-// readShards gives the listing some shards, and notes that it has them as a head describes them.
+// readShards gives the listing some shards, and notes that it has them as a head describes them. It notes a loss in the head.
 func (l *lastStore) readShards(ctx context.Context, h *head, changed []int) error {
 	for some := range slices.Chunk(changed, shardsAtOnce) {
 		values, err := l.table.Get(ctx, shardKeys(some))
 		if err != nil {
 			return err
 		}
-		var outdated []int // the erasure has come from the other origin of a pair
+		var doubted []int
 		for i, shard := range some {
-			times := l.timesIn(values[i])
-			if dropBefore(times, h.Period.Erased) {
-				outdated = append(outdated, shard)
+			times, isWhole := l.timesIn(values[i])
+			isOutdated := dropBefore(times, h.Period.Erased) // the erasure has come from the other origin of a pair
+			// Only a transaction tells damage from what another origin has just written.
+			if isOutdated || !isWhole || sumOf(values[i]) != h.Sums[shard] {
+				doubted = append(doubted, shard)
 			}
 			l.listing.Raise(times)
 			l.shardSize = len(values[i])
 		}
-		if err := l.rewrite(ctx, outdated, nil); err != nil {
+		if err := l.repair(ctx, doubted, h); err != nil {
+			l.since = 0
 			return err
 		}
 		for _, shard := range some {
@@ -255,6 +258,19 @@ func (l *lastStore) readShards(ctx context.Context, h *head, changed []int) erro
 		}
 	}
 	return nil
+}
+
+// repair rewrites some shards, and notes in a head whether playbacks were lost.
+func (l *lastStore) repair(ctx context.Context, some []int, h *head) error {
+	if len(some) == 0 {
+		return nil
+	}
+	if err := l.rewrite(ctx, some, nil); err != nil {
+		return err
+	}
+	now, err := l.readHead(ctx)
+	h.Period.Lost = now.Period.Lost
+	return err
 }
 
 // dropBefore deletes the playbacks before a Unix second, and reports whether there were any.
@@ -274,19 +290,22 @@ func shardKeys(some []int) (keys []string) {
 // headIn takes a damaged head for none, so the period begins anew.
 func (l *lastStore) headIn(value []byte) head {
 	h, err := decodeHead(value)
-	l.noteDamage(err)
+	if err != nil {
+		l.noteDamage(err)
+		h.Period = lossNow() // the other origin of a pair would bring the former beginning back
+	}
 	return h
 }
 
-func (l *lastStore) timesIn(value []byte) profile.LastPlaybacks {
+func (l *lastStore) timesIn(value []byte) (_ profile.LastPlaybacks, isWhole bool) {
 	times, err := decodeShard(value)
 	l.noteDamage(err)
-	return times
+	return times, err == nil
 }
 
 func (l *lastStore) noteDamage(err error) {
 	if err != nil {
-		l.faults.Any("decode").Warn(l.log, "the last playbacks of some subscribers are damaged, and are left out", "error", err)
+		l.faults.Any("decode").Warn(l.log, "the last playbacks of some subscribers are damaged: the filter idle counts only the time from now on", "error", err)
 	}
 }
 
@@ -299,7 +318,14 @@ func (l *lastStore) update(ctx context.Context, some []int, other period, change
 		h, keeps := l.headIn(values[len(some)]), l.keeps()
 		h.Period = l.settled(h.Period.join(other))
 		for i, shard := range some {
-			times := l.timesIn(values[i])
+			times, isWhole := l.timesIn(values[i])
+			if isWhole && h.Sums[shard] != 0 && h.Sums[shard] != sumOf(values[i]) { // a head that was damaged has no sums
+				l.noteDamage(errLastSum)
+				isWhole = false
+			}
+			if !isWhole {
+				h.Period = h.Period.join(lossNow())
+			}
 			if change != nil {
 				change(shard, times)
 			}
@@ -368,16 +394,35 @@ func (l *lastStore) take(ctx context.Context, values map[string][]byte) error {
 	if l == nil || !l.keeps() {
 		return nil
 	}
-	times := profile.LastPlaybacks{}
-	for key, value := range values {
-		if key != headKey {
-			maps.Copy(times, l.timesIn(value))
-		}
+	others := maps.Clone(values)
+	delete(others, headKey)
+	times, err := l.timesToMerge(ctx, slices.Collect(maps.Values(others)))
+	if err != nil {
+		return err
 	}
 	if err := l.merge(ctx, times); err != nil || values[headKey] == nil {
 		return err
 	}
 	return l.update(ctx, nil, l.headIn(values[headKey]).Period, nil) // a file yields its head after the shards
+}
+
+// timesToMerge returns the playbacks in the shards of another table, and notes it as a loss if one is damaged.
+func (l *lastStore) timesToMerge(ctx context.Context, values [][]byte) (profile.LastPlaybacks, error) {
+	times, areWhole := l.timesInAll(values)
+	if areWhole {
+		return times, nil
+	}
+	return times, l.update(ctx, nil, lossNow(), nil)
+}
+
+func (l *lastStore) timesInAll(values [][]byte) (_ profile.LastPlaybacks, areWhole bool) {
+	all, areWhole := profile.LastPlaybacks{}, true
+	for _, value := range values {
+		times, isWhole := l.timesIn(value)
+		maps.Copy(all, times)
+		areWhole = areWhole && isWhole
+	}
+	return all, areWhole
 }
 
 // remove erases the last playbacks of former subscribers. It writes nothing if their shards have no rows.
@@ -398,8 +443,8 @@ func (l *lastStore) remove(ctx context.Context, gone []subscriber.ID) error {
 	})
 }
 
-// eachIn passes the last playbacks in a table on, some shards at a time.
-func (l *lastStore) eachIn(ctx context.Context, table records.Table, use func(profile.LastPlaybacks) error) error {
+// eachIn passes the shards of a table on, some at a time.
+func eachIn(ctx context.Context, table records.Table, use func(values [][]byte) error) error {
 	for first := 0; first < shards; first += shardsAtOnce {
 		keys := make([]string, shardsAtOnce)
 		for i := range keys {
@@ -409,11 +454,7 @@ func (l *lastStore) eachIn(ctx context.Context, table records.Table, use func(pr
 		if err != nil {
 			return err
 		}
-		times := profile.LastPlaybacks{}
-		for _, value := range values {
-			maps.Copy(times, l.timesIn(value))
-		}
-		if err := use(times); err != nil {
+		if err := use(values); err != nil {
 			return err
 		}
 	}
@@ -425,7 +466,8 @@ func (l *lastStore) sweep(ctx context.Context) error {
 	if l == nil {
 		return nil
 	}
-	return l.eachIn(ctx, l.table, func(times profile.LastPlaybacks) error {
+	return eachIn(ctx, l.table, func(values [][]byte) error {
+		times, _ := l.timesInAll(values) // the listing has what a shard had, until a start or a change of it notes the loss
 		gone, err := l.subscribers.Gone(ctx, slices.Collect(maps.Keys(times)))
 		if err != nil {
 			return err
@@ -441,7 +483,11 @@ func (s *Server) RestoreLastPlaybacks(ctx context.Context, from records.Table) e
 	if l == nil {
 		return nil
 	}
-	return l.eachIn(ctx, from, func(times profile.LastPlaybacks) error {
+	return eachIn(ctx, from, func(values [][]byte) error {
+		times, err := l.timesToMerge(ctx, values)
+		if err != nil {
+			return err
+		}
 		maps.DeleteFunc(times, func(id subscriber.ID, _ uint32) bool { return !l.listing.Has(id) })
 		return l.merge(ctx, times)
 	})

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
@@ -24,7 +25,10 @@ const (
 	lastFormat = 1 // the first byte of each value
 )
 
-var errLastRow = errors.New("a row is cut short, or has an unknown format")
+var (
+	errLastRow = errors.New("a row is cut short, or has an unknown format")
+	errLastSum = errors.New("a row is gone, or does not have its checksum")
+)
 
 func isLastRow(row records.Row) bool { return strings.HasPrefix(row.Key, headKey) }
 
@@ -36,11 +40,23 @@ func shardOf(id subscriber.ID) int { return int(crc32.ChecksumIEEE([]byte(id)) %
 type period struct {
 	Since  uint32 // all are from then on; 0: none is now
 	Erased uint32 // none is from before then
+	Lost   uint32 // any from before then may be missing, since damage was found
 }
+
+// knownSince returns the second from which no playback is missing, or 0.
+func (p period) knownSince() uint32 {
+	if p.Since == 0 {
+		return 0
+	}
+	return max(p.Since, p.Lost)
+}
+
+// lossNow returns the period that, joined with another, says that damage has just been found.
+func lossNow() period { return period{Lost: uint32(time.Now().Unix())} }
 
 // join returns the period of two tables that have merged. A period ends with an erasure that only one of them has seen.
 func (p period) join(other period) period {
-	joined := period{Erased: max(p.Erased, other.Erased)}
+	joined := period{Erased: max(p.Erased, other.Erased), Lost: max(p.Lost, other.Lost)}
 	for _, since := range []uint32{p.Since, other.Since} {
 		if since != 0 && since >= joined.Erased && (joined.Since == 0 || since < joined.Since) {
 			joined.Since = since
@@ -75,6 +91,7 @@ func (h *head) filled() (all []int) {
 func (h *head) encode() []byte {
 	value := binary.BigEndian.AppendUint32([]byte{lastFormat}, h.Period.Since)
 	value = binary.BigEndian.AppendUint32(value, h.Period.Erased)
+	value = binary.BigEndian.AppendUint32(value, h.Period.Lost)
 	for _, sum := range h.Sums {
 		value = binary.BigEndian.AppendUint32(value, sum)
 	}
@@ -85,12 +102,12 @@ func decodeHead(value []byte) (h head, _ error) {
 	if value == nil {
 		return h, nil
 	}
-	if len(value) != 1+4*(2+shards) || value[0] != lastFormat {
+	if len(value) != 1+4*(3+shards) || value[0] != lastFormat {
 		return h, errLastRow
 	}
-	h.Period = period{binary.BigEndian.Uint32(value[1:]), binary.BigEndian.Uint32(value[5:])}
+	h.Period = period{binary.BigEndian.Uint32(value[1:]), binary.BigEndian.Uint32(value[5:]), binary.BigEndian.Uint32(value[9:])}
 	for shard := range h.Sums {
-		h.Sums[shard] = binary.BigEndian.Uint32(value[9+4*shard:])
+		h.Sums[shard] = binary.BigEndian.Uint32(value[13+4*shard:])
 	}
 	return h, nil
 }

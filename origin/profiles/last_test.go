@@ -368,6 +368,53 @@ func TestADamagedShardYieldsOnlyWhatItHad(t *testing.T) {
 	}
 }
 
+// Those whose last playbacks are lost must not seem idle, whoever finds the damage and whatever the other origin remembers.
+func TestAfterDamagePlaybacksAreKnownOnlyFromThenOn(t *testing.T) {
+	shard := shardKey(shardOf("ann"))
+	cut := func(value []byte) []byte { return value[:3] }
+	for name, c := range map[string]struct {
+		key    string
+		damage func([]byte) []byte
+	}{
+		"a cut shard":     {shard, cut},
+		"a shard is gone": {shard, func([]byte) []byte { return nil }},
+		"another name":    {shard, func(value []byte) []byte { return []byte(strings.Replace(string(value), "ann", "anm", 1)) }},
+		"a cut head":      {headKey, cut},
+	} {
+		for _, finder := range []string{"a start", "a write", "a move"} {
+			if finder == "a move" && name != "a cut shard" {
+				continue
+			}
+			t.Run(name+" and "+finder, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					a, b := newLister(t, onFile(t)), newLister(t, onFile(t))
+					a.played("ann", "news", time.Now())
+					a.tick()
+					time.Sleep(time.Hour)
+					check(a.Table().Update(t.Context(), []string{c.key}, func(values [][]byte) { values[0] = c.damage(values[0]) }))
+					found, o := second(time.Now()), a.o
+					switch finder {
+					case "a write":
+						check(a.last.merge(t.Context(), profile.LastPlaybacks{"ann": 1}))
+					case "a move":
+						o.Database, _ = newFile(t)
+						check(restarted(o).moveFile(t.Context()))
+					}
+					for _, when := range []string{"at first", "after a restart", "with a peer"} {
+						if when == "with a peer" {
+							o.Peer = b.PeerHandler
+						}
+						if got := restarted(o).since; got != found {
+							t.Errorf("%s: known since %d, want %d", when, got, found)
+						}
+						time.Sleep(time.Hour)
+					}
+				})
+			})
+		}
+	}
+}
+
 // BenchmarkLastPlaybacks has those of a million subscribers. It reads all, as at a start, and then saves for some seconds
 // of a kick-off.
 func BenchmarkLastPlaybacks(b *testing.B) {
@@ -377,7 +424,10 @@ func BenchmarkLastPlaybacks(b *testing.B) {
 	}
 	check(s.last.merge(b.Context(), times))
 	began, size := time.Now(), 0
-	check(s.last.eachIn(b.Context(), s.Table(), func(profile.LastPlaybacks) error { return nil }))
+	check(eachIn(b.Context(), s.Table(), func(values [][]byte) error {
+		s.last.timesInAll(values)
+		return nil
+	}))
 	read := time.Since(began)
 	for rows, err := range records.Pages(b.Context(), s.Table(), false) {
 		for _, row := range must(rows, err) {
