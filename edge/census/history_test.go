@@ -224,6 +224,28 @@ func TestEdgesWithoutACopyReadAnothers(t *testing.T) {
 			t.Errorf("it reads\n%.2000s\nand not\n%.2000s", other, own)
 		}
 
+		series, pages := q, map[time.Time]history.Tally{} // the names of its episodes do not fit into one request either
+		for i := range 2000 {
+			name, at := fmt.Sprintf("/vod/a-long-running-daily-series-episode-%04d", i), start.Add(time.Duration(1+i%3*24)*time.Hour)
+			series.Titles = append(series.Titles, name)
+			episode := history.Tally{}
+			for _, row := range []*history.Row{&episode.Title(name).Row, episode.Title(name).Part(history.Part{By: history.Country, Value: "DE"})} {
+				row.Viewers.Add(uint64(i%700)<<40, false)
+				row.Figures[history.Watched], row.Figures[history.Peak] = 1000, int64(i)
+			}
+			if pages[at] == nil {
+				pages[at] = history.Tally{}
+			}
+			pages[at].Add(episode)
+		}
+		for at, page := range pages {
+			f.edge("e03").store.shelve(history.NewPage(history.Ref{Level: history.Minute, Start: at.Unix(), Version: 1}, page))
+		}
+		own, _ = json.Marshal(f.read("e03", series))
+		if other, _ := json.Marshal(f.read("e02", series)); string(other) != string(own) || !strings.Contains(string(own), "2000000") {
+			t.Errorf("of a series it reads\n%.2000s\nand not\n%.2000s", other, own)
+		}
+
 		f.kill("e03")
 		f.read("e02", q)
 		f.historyWarns("e02", "no edge that keeps the history")

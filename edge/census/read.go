@@ -3,8 +3,10 @@ package census
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -68,7 +70,9 @@ func (c *Census) Read(ctx context.Context, q history.Query) (*history.Result, er
 }
 
 func readFrom(ctx context.Context, p cluster.Peer, q history.Query) (*history.Result, error) {
-	ask := func(chosen map[string]string) (*remoteResult, error) {
+	ask := func(titles []string, chosen map[string]string) (*remoteResult, error) {
+		q := q
+		q.Titles = titles
 		a, err := queryWithin(ctx, readTimeout, p, &request{Query: &remoteQuery{q, q.From.Location().String(), chosen}})
 		if err == nil && (a.Result == nil || a.Result.Whole == nil) {
 			err = errors.New("it has sent no result")
@@ -78,9 +82,13 @@ func readFrom(ctx context.Context, p cluster.Peer, q history.Query) (*history.Re
 		}
 		return a.Result, nil
 	}
-	r, err := ask(nil)
-	if err != nil {
-		return nil, err
+	r := &remoteResult{new(history.Result), history.Tally{}}
+	for _, titles := range divide(q.Titles) {
+		some, err := ask(titles, nil)
+		if err != nil {
+			return nil, err
+		}
+		r.add(some)
 	}
 	for i := range r.Whole.Curve {
 		point := &r.Whole.Curve[i]
@@ -91,7 +99,7 @@ func readFrom(ctx context.Context, p cluster.Peer, q history.Query) (*history.Re
 	}
 	sums, batches := nameSums(q.Choose(r.Titles))
 	for _, chosen := range batches {
-		counted, err := ask(chosen)
+		counted, err := ask(q.Titles[:min(len(q.Titles), 1)], chosen) // the sums do not depend on the titles, and one is the least work
 		if err != nil {
 			return nil, err
 		}
@@ -100,20 +108,55 @@ func readFrom(ctx context.Context, p cluster.Peer, q history.Query) (*history.Re
 	return r.Whole, nil
 }
 
+// divide returns the titles for each of as many requests as they need, which is at least one.
+func divide(titles []string) [][]string {
+	batches, load := [][]string{nil}, 0
+	for _, title := range slices.Compact(slices.Sorted(slices.Values(titles))) {
+		if load >= maxLoad {
+			batches, load = append(batches, nil), 0
+		}
+		batches[len(batches)-1] = append(batches[len(batches)-1], title)
+		load += loadOf(title)
+	}
+	return batches
+}
+
+// loadOf returns how many bytes a text and its separator take in a request.
+func loadOf(text string) int {
+	quoted, _ := json.Marshal(text) // a string does not fail
+	return len(quoted) + 1
+}
+
+// add takes in the result for other titles of the same time.
+func (r *remoteResult) add(other *remoteResult) {
+	r.Titles.Add(other.Titles)
+	sum, more := r.Whole, other.Whole
+	history.Tally{"": &sum.Title}.Add(history.Tally{"": &more.Title})
+	sum.Since, sum.Rounded = more.Since, more.Rounded
+	sum.Undated, sum.Missing = sum.Undated || more.Undated, max(sum.Missing, more.Missing)
+	for _, p := range more.Curve {
+		i, found := slices.BinarySearchFunc(sum.Curve, p.Start, func(p history.Point, start time.Time) int { return p.Start.Compare(start) })
+		if found {
+			sum.Curve[i].Add(&p.Figures)
+		} else {
+			sum.Curve = slices.Insert(sum.Curve, i, p)
+		}
+	}
+}
+
 // nameSums gives each sum of some chosen titles a name, and divides the titles among as many requests as they need.
 func nameSums(chosen history.Tally) (sums history.Tally, batches []map[string]string) {
-	const mostLoad = maxLoad / 2 // beside the titles of the query
-	sums, names, load := history.Tally{}, map[*history.Title]string{}, mostLoad
+	sums, names, load := history.Tally{}, map[*history.Title]string{}, maxLoad
 	for title, sum := range chosen {
 		if names[sum] == "" {
 			names[sum] = strconv.Itoa(len(names))
 			sums[names[sum]] = sum
 		}
-		if load >= mostLoad {
+		if load >= maxLoad {
 			batches, load = append(batches, map[string]string{}), 0
 		}
 		batches[len(batches)-1][title] = names[sum]
-		load += len(title) + len(`"":"1000",`)
+		load += loadOf(title) + loadOf(names[sum])
 	}
 	return sums, batches
 }
