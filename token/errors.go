@@ -59,3 +59,13 @@ func Reason(err error) string {
 	}
 	return "token_" + resultOf(err).String()
 }
+
+// ErrorOf returns the error that has a [Reason], or nil.
+func ErrorOf(reason string) error {
+	for _, err := range sentinels {
+		if Reason(err) == reason {
+			return err
+		}
+	}
+	return nil
+}

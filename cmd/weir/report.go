@@ -165,9 +165,9 @@ func totalsTable(r *api.Report) *table {
 
 func breakdownTable(b api.ReportBreakdown) *table {
 	if b.By == "reason" {
-		t := newTable("REFUSED FOR", "TIMES")
+		t := newTable("REFUSED FOR", "TIMES", "MEANING")
 		for _, row := range b.Rows {
-			t.line(printable(row.Value), row.Refusals)
+			t.line(printable(row.Value), row.Refusals, printable(row.Text))
 		}
 		return t
 	}

@@ -32,7 +32,9 @@ func (d *draft) rowsOf(t *history.Title, by history.Split) []api.ReportRow {
 	for p, r := range t.Parts {
 		if p.By == by && p.Value != history.Other {
 			row := api.ReportRow{Value: p.Value, ReportFigures: figuresOf(r, d.zone)}
-			if by != history.Reason {
+			if by == history.Reason {
+				row.Text = explain(p.Value)
+			} else {
 				harm[p.Value], row.Trouble = judge(r, without(t.Figures, &r.Figures))
 			}
 			rows = append(rows, row)

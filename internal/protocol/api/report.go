@@ -123,6 +123,7 @@ type ReportBreakdown struct {
 // A ReportRow is the viewers who have one value.
 type ReportRow struct {
 	Value   string `json:"value"`             // The value. (other) stands for those that are not told apart or not known.
+	Text    string `json:"text,omitempty"`    // The reason for a refusal in plain words, if weir has such. It may change in any release.
 	Trouble string `json:"trouble,omitempty"` // How they did clearly worse than the others: stalls, slow_starts or refusals.
 	ReportFigures
 }

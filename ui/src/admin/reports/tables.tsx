@@ -63,9 +63,9 @@ function Breakdown({ split, rows, refusals }: { split: Split; rows: Schema<"Repo
         {
           title: split.column,
           kind: "title",
-          cell: ({ value, trouble }) => (
+          cell: ({ value, text, trouble }) => (
             <>
-              <bdi>{value === "(other)" ? "Other or unknown" : (split.name?.(value) ?? value)}</bdi>{" "}
+              <bdi>{value === "(other)" ? "Other or unknown" : (text ?? split.name?.(value) ?? value)}</bdi>{" "}
               {trouble && <Badge tone="bad">{troubles[trouble] ?? trouble}</Badge>}
             </>
           ),
