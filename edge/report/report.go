@@ -25,7 +25,8 @@ type Options struct {
 	// With an error, these two may return what was known before.
 	Lineup     func(context.Context) (*lineup.Lineup, error)
 	Programmes func(ctx context.Context, channel string) ([]lineup.Programme, error)
-	Problems   func(ctx context.Context, from, to time.Time) ([]api.ReportProblem, error)
+
+	Problems func(ctx context.Context, from, to time.Time) ([]api.ReportProblem, error)
 	// Prices returns what a gigabyte costs at each CDN that has a price.
 	Prices func() (currency string, perGB map[string]float64)
 
@@ -129,6 +130,13 @@ func (d *draft) addFigures(ctx context.Context) error {
 	q, list := d.query(d.from, d.to), &library{draft: d}
 	q.Choose = list.choose
 	r, err := d.Read(ctx, q)
+	if err == nil && mayRoundToNothing(q, r) {
+		d.setPeriod(d.from.Truncate(time.Hour), d.to.Add(time.Hour-1).Truncate(time.Hour))
+		q.From, q.To = d.from, d.to
+		if r, err = d.Read(ctx, q); err == nil {
+			r.Rounded = true
+		}
+	}
 	if err != nil {
 		return fmt.Errorf("read the history of viewers: %w", err)
 	}
@@ -139,6 +147,11 @@ func (d *draft) addFigures(ctx context.Context) error {
 	out.Titles, out.TitleCount = list.rows(prices), list.count
 	d.addNotes(r)
 	return nil
+}
+
+// mayRoundToNothing reports whether a period is shorter than the hours that are kept of it, and so may seem to have no viewers.
+func mayRoundToNothing(q history.Query, r *history.Result) bool {
+	return r.Rounded && q.To.Sub(q.From) < time.Hour
 }
 
 // lateBy is how long a minute takes to reach the history.
@@ -154,7 +167,10 @@ func (d *draft) addNotes(r *history.Result) {
 	if d.titles != nil && len(d.asked) == 1 && r.Figures == (history.Figures{}) && d.titles.Find(dirOf(d.asked[0])) == nil {
 		d.note("Nobody has watched %.100q in that time, and the catalogue lists no title of that name.", d.title)
 	}
-	if time.Since(d.to) < lateBy {
+	switch {
+	case d.from.After(time.Now()):
+		d.note("That period has not begun yet.")
+	case time.Since(d.to) < lateBy:
 		d.note("The last minute is not counted yet.")
 	}
 	if r.Rounded {
@@ -173,7 +189,7 @@ func (d *draft) addNotes(r *history.Result) {
 
 func (d *draft) addEarlier(ctx context.Context) error {
 	from, to, ok := d.earlier()
-	if !ok {
+	if !ok || d.from.After(time.Now()) { // it would seem that all viewers had left
 		return nil
 	}
 	if past := time.Since(d.from).Truncate(time.Minute); past > 0 && time.Until(d.to) > time.Minute { // half a day is compared with half a day
@@ -185,7 +201,7 @@ func (d *draft) addEarlier(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the history of viewers: %w", err)
 	}
-	if r.Since.IsZero() || from.Before(r.Since) { // it would seem that nobody had watched
+	if r.Since.IsZero() || from.Before(r.Since) || mayRoundToNothing(q, r) { // it would seem that nobody had watched
 		return nil
 	}
 	d.out.Earlier = &api.ReportEarlier{From: from, To: to, Total: figuresOf(&r.Row, d.zone), Curve: curveOf(r.Curve)}

@@ -115,10 +115,16 @@ func (q *request) parsePeriod(v url.Values) error {
 	if from.IsZero() {
 		from = addDays(to, -1)
 	}
-	q.setPeriod(from, to)
-	if !q.from.Before(q.to) {
-		return api.BadRequest("from: %s is not before %s", q.from.Format(time.RFC3339), q.to.Format(time.RFC3339))
+	switch {
+	case from.Before(to):
+	case v.Get("to") == "":
+		return api.BadRequest("from: %s is not before now: give the end too", from.Format(time.RFC3339))
+	case toIsDay:
+		return api.BadRequest("from: %s is not before the end of %s", from.Format(time.RFC3339), addDays(to, -1).Format(time.DateOnly))
+	default:
+		return api.BadRequest("from: %s is not before %s", from.Format(time.RFC3339), to.Format(time.RFC3339))
 	}
+	q.setPeriod(from, to)
 	return nil
 }
 
