@@ -5,6 +5,7 @@ import { Channels, StreamKeys } from "./channels";
 import { EPG } from "./epg";
 import { Machines } from "./machines";
 import { Overview } from "./overview";
+import { Piracy } from "./piracy";
 import { Reports } from "./reports";
 import { Schedules } from "./schedules";
 import { Settings } from "./settings";
@@ -28,6 +29,7 @@ export const views: ViewEntry[] = [
   { path: "schedules", title: "Schedules", icon: "clock", view: Schedules },
   { path: "subscribers", title: "Subscribers", icon: "person", view: Subscribers },
   { path: "links", title: "Links", icon: "link", view: Links },
+  { path: "piracy", title: "Piracy", icon: "search", view: Piracy },
   { path: "viewers", title: "Viewers", icon: "viewers", view: Viewers },
   { path: "reports", title: "Reports", icon: "report", view: Reports },
   { path: "machines", title: "Machines", icon: "machine", view: Machines },
