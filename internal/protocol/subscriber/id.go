@@ -3,6 +3,8 @@ package subscriber
 import (
 	"strconv"
 	"strings"
+
+	"weir/internal/protocol/watermark"
 )
 
 // An ID stands for one subscriber, whatever their password. A later subscriber of the same name has another.
@@ -21,4 +23,9 @@ func (id ID) Parts() (key string, created int64) {
 	digits, key, _ := strings.Cut(string(id), " ")
 	created, _ = strconv.ParseInt(digits, 10, 64) // no subscriber has a malformed ID
 	return key, created
+}
+
+// ViewerOf returns whom the watermark of a subscriber stands for. The arguments are those of [NewID], or the parts of an ID.
+func ViewerOf(name string, created int64) watermark.Viewer {
+	return watermark.Viewer{Kind: watermark.Subscriber, Name: Fold(name), Created: created}
 }

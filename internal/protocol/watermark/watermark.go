@@ -91,6 +91,17 @@ const (
 	TokenID    Kind = 3 // the claim jti of a token that has no sub
 )
 
+// ViewerOfToken returns the viewer who has a token with those claims. Either may be "".
+func ViewerOfToken(sub, jti string) Viewer {
+	switch {
+	case sub != "":
+		return Viewer{Kind: Subject, Name: sub}
+	case jti != "":
+		return Viewer{Kind: TokenID, Name: jti}
+	}
+	return Viewer{}
+}
+
 // Code returns the code of a viewer.
 func (k *CodeKey) Code(v Viewer) Code {
 	text := append(make([]byte, 0, 128), k[:]...)
