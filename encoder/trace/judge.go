@@ -21,15 +21,17 @@ const (
 	Named     Outcome = "named"
 	NoMark    Outcome = "no_mark"    // no segment has a mark of this key
 	TooLittle Outcome = "too_little" // a longer capture may name somebody
-	NoMatch   Outcome = "no_match"   // the mark is clear, and fits no candidate
+	NoMatch   Outcome = "no_match"   // the mark is clear and fits no candidate: it is somebody else's, or mixed of several
 )
 
 // A Verdict is what the evidence says about the candidates.
 type Verdict struct {
 	Outcome    Outcome
-	Suspects   []Suspect     // who is named, the surest first
-	Candidates int           // how many were compared
-	More       time.Duration // with TooLittle, about how much more video is needed
+	Suspects   []Suspect // who is named, the surest first
+	Candidates int       // how many were compared
+	// More is about how much more video is needed, with TooLittle. With NoMatch it is how much may yet part two
+	// accounts that are mixed, or 0.
+	More time.Duration
 }
 
 // A Suspect is a viewer whose code the capture spells.
@@ -155,7 +157,20 @@ func logCosh(x float64) float64 {
 	return x + math.Log1p(math.Exp(-2*x)) - math.Ln2
 }
 
-// shortfall says why nobody is named, when that takes so many nats of evidence.
+// shortfall says why nobody is named, when that takes so many nats of evidence, and how much more video may do.
 func (e *Evidence) shortfall(needed float64) (Outcome, time.Duration) {
-	return TooLittle, time.Minute
+	var have float64 // what the code that the capture spells would reach
+	for _, w := range e.Weights {
+		odds := min(w*w, 30)
+		wrong := 1 / (1 + math.Exp(odds))
+		have += math.Ln2 - wrong*odds + math.Log1p(-wrong)
+	}
+	segment := e.Marked / time.Duration(e.Segments)
+	if have > 1.25*needed {
+		return NoMatch, segment * time.Duration(max(watermark.Patterns-e.Segments, 0))
+	}
+	perSegment := max(have/float64(e.Segments), 0.05)
+	segments := max((1.1*needed-have)/perSegment, 2)
+	const step = 10 * time.Second
+	return TooLittle, (time.Duration(segments*float64(segment)) + step - 1).Truncate(step)
 }

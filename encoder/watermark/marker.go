@@ -30,8 +30,9 @@ func (m Marker) copies() int { return max(1, int(m.Segment/(200*time.Millisecond
 
 // Input returns the arguments with which FFmpeg reads [Marker.Pictures] from a URL such as pipe:4.
 func (m Marker) Input(url string) []string {
+	// Gray has no colour matrix, to which FFmpeg 7.1 and later might convert the video.
 	return []string{
-		"-f", "rawvideo", "-pixel_format", "yuv420p", "-video_size", fmt.Sprintf("%dx%d", Columns, Rows),
+		"-f", "rawvideo", "-pixel_format", "gray", "-video_size", fmt.Sprintf("%dx%d", Columns, Rows),
 		"-framerate", fmt.Sprintf("%d/%d", 1000*m.copies(), m.Segment.Milliseconds()),
 		"-probesize", "32", "-analyzeduration", "0", "-threads", "1", "-i", url,
 	}
@@ -52,7 +53,7 @@ type pictures struct {
 
 func (p *pictures) Read(b []byte) (int, error) {
 	if p.unread.Len() == 0 {
-		frame := bytes.Repeat([]byte{128}, Cells*3/2)
+		frame := make([]byte, Cells)
 		p.layout.draw(frame, p.next)
 		p.next++
 		p.unread.Reset(bytes.Repeat(frame, p.copies))
@@ -77,13 +78,14 @@ func (m Marker) Filters(g Graph) string {
 	if g.TenBits {
 		format, gray = "yuv420p10le", 512
 	}
-	size := fmt.Sprintf("scale=%d:%d:flags=bicubic,format=%s", g.Width, g.Height, format)
+	size := fmt.Sprintf("scale=%d:%d:flags=bicubic", g.Width, g.Height)
+	enlarge := size + ":in_range=pc:out_range=tv,format=" + format
 	// The first picture counts from long ago, so that no frame is without one after FFmpeg has set its filters up anew.
 	timing := fmt.Sprintf("settb=1/1000,setpts='if(N,PTS+(%d),-60000)'", m.Start.Milliseconds())
 	weaken := fmt.Sprintf("lutyuv=y='%d.5+(val-%[1]d)/%d'", gray, fineness)
 	label := func(name string) string { return "[" + g.A + "_" + name + "]" }
-	return "[" + g.Pictures + "]" + timing + "," + size + "," + weaken + ",split" + label("plus") + label("minus") + ";" +
-		"[" + g.Video + "]" + size + ",split" + label("a") + label("b") + ";" +
+	return "[" + g.Video + "]" + size + ",format=" + format + ",split" + label("a") + label("b") + ";" +
+		"[" + g.Pictures + "]" + timing + "," + enlarge + "," + weaken + ",split" + label("plus") + label("minus") + ";" +
 		label("a") + label("plus") + "blend=c0_mode=grainmerge:shortest=1[" + g.A + "];" +
 		label("b") + label("minus") + "blend=c0_mode=grainextract:shortest=1[" + g.B + "]"
 }

@@ -72,8 +72,8 @@ const (
 	fineness = 16
 )
 
-// draw writes the luma of a pattern, around 128. It leaves out the broad patches that the signs make by chance: the eye
-// would see them change, and a picture's own shapes drown them.
+// draw writes the luma of a pattern in full range, so that it lies around 128 in limited range. It leaves out the broad
+// patches that the signs make by chance: the eye would see them change, and a picture's own shapes drown them.
 func (l *Layout) draw(luma []byte, p watermark.Pattern) {
 	signs := l.Signs(p)
 	for i, sign := range signs {
@@ -85,6 +85,7 @@ func (l *Layout) draw(luma []byte, p watermark.Pattern) {
 				around += signs[y*Columns+x]
 			}
 		}
-		luma[i] = byte(128.5 + (sign-around/9)*strength*fineness)
+		limited := 128 + (sign-around/9)*strength*fineness
+		luma[i] = byte((limited-16)*255/219 + 0.5)
 	}
 }

@@ -1,0 +1,35 @@
+package trace
+
+import (
+	"iter"
+	"strconv"
+
+	"weir/internal/protocol/watermark"
+)
+
+var (
+	key    = watermark.Key{1, 2, 3}
+	pirate = subscriber(777)
+)
+
+func subscriber(n int) watermark.Viewer {
+	return watermark.Viewer{Kind: watermark.Subscriber, Name: strconv.Itoa(n)}
+}
+
+func subscribers(count int) iter.Seq[watermark.Viewer] {
+	return func(yield func(watermark.Viewer) bool) {
+		for n := range count {
+			if !yield(subscriber(n)) {
+				return
+			}
+		}
+	}
+}
+
+func codeOf(v watermark.Viewer) watermark.Code { return new(key.Codes()).Code(v) }
+
+func read(frames []byte) Evidence {
+	d := NewDetector(key.Pictures())
+	d.Write(frames)
+	return d.Evidence()
+}
