@@ -99,7 +99,7 @@ func parseMeta(p []byte) (meta, bool) {
 
 // headOf returns the head that was read.
 func (c *Cache) headOf(m meta) *head {
-	m.tagged = m.fields.Has("Cache-Tag") || m.fields.Has("Surrogate-Key")
+	m.has = rareFieldsOf(&m.fields)
 	m.header = c.headers.Header(&m.fields)
 	return m.head
 }

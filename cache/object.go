@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/cache/internal/header"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 )
 
@@ -62,7 +63,13 @@ func (o *Object) Age(now time.Time) time.Duration { return max(0, now.Sub(o.born
 func (o *Object) TTL(now time.Time) time.Duration { return o.life() - o.Age(now) }
 
 // Tagged reports whether the header has cache tags (Cache-Tag, Surrogate-Key).
-func (o *Object) Tagged() bool { return o.tagged }
+func (o *Object) Tagged() bool { return o.has&tagFields != 0 }
+
+// Watermarked reports whether the header has a [watermark.Field].
+func (o *Object) Watermarked() bool { return o.has&patternField != 0 }
+
+// Field returns the first value of a header field, or "".
+func (o *Object) Field(name string) string { return o.header.Get(name) }
 
 // Ended reports whether a purge has made the response stale before the time in its header.
 func (o *Object) Ended() bool { return o.ended.Load() != 0 }
@@ -197,8 +204,26 @@ type head struct {
 	status                  uint16
 	hasAge                  bool // upstream sent an Age: the response had been stored on its way
 	mustRevalidate, noCache bool
-	tagged                  bool // it has cache tags
+	has                     rareFields
 	version                 uint16
+}
+
+// rareFields says which of some fields a header has, so that no hit has to look for them.
+type rareFields uint8
+
+const (
+	tagFields rareFields = 1 << iota
+	patternField
+)
+
+func rareFieldsOf(h *web.Header) (has rareFields) {
+	if h.Has("Cache-Tag") || h.Has("Surrogate-Key") {
+		has |= tagFields
+	}
+	if h.Has(watermark.Field) {
+		has |= patternField
+	}
+	return has
 }
 
 // stricterThan reports whether h allows less than another head of the same body, in any way.
@@ -228,7 +253,7 @@ func (c *Cache) newHead(a response, less ...string) *head {
 		// it is cached or forwarded downstream" (RFC 9110 section 6.6.1).
 		h.Add("Date", web.FormatHTTPDate(a.received))
 	}
-	d.tagged = h.Has("Cache-Tag") || h.Has("Surrogate-Key")
+	d.has = rareFieldsOf(&h)
 	d.header = c.headers.Header(&h)
 	return d
 }

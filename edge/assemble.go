@@ -7,6 +7,7 @@ import (
 	"weir/edge/internal/counting"
 	"weir/edge/internal/origins"
 	"weir/edge/internal/personal"
+	"weir/edge/internal/picking"
 	"weir/edge/internal/placement"
 	"weir/edge/internal/request"
 	"weir/internal/protocol/lineup"
@@ -22,6 +23,7 @@ type route struct {
 	origins    *origins.Stage
 	access     *access.Control
 	objects    *sharedObjects
+	picker     *picking.Picker
 	reply      *responder
 }
 
@@ -52,7 +54,7 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 	objects := &sharedObjects{parser: c.parser, cache: s.cache, live: c.live, origins: c.origins, reply: reply}
 	viewers = newDispatcher(s, shared, c, control, objects, reply, routes)
 	return &route{
-		spec: s, origins: c.origins, access: control, objects: objects, reply: reply,
+		spec: s, origins: c.origins, access: control, objects: objects, picker: c.picker, reply: reply,
 		viewers: viewers,
 		peerServer: &peerServer{node: o.Node, cluster: o.Peers, shielded: o.Shield != nil, ledger: o.Ledger,
 			vitals: o.Vitals, cache: s.cache, parser: c.parser, live: c.live, slices: c.slices, peers: c.peers,
@@ -76,7 +78,7 @@ func newDispatcher(
 		metrics: reply.metrics}
 	writer := personal.New(placement.SteeringName, placement.EntryPathway, o.Packed, o.Registerer)
 	placer := placement.New(placement.Options{Control: shared.placement, Access: control, Live: c.live, Presence: c.presence,
-		Counter: counter, Writer: writer, CORS: s.cors, Objects: objects, Reply: reply,
+		Counter: counter, Writer: writer, CORS: s.cors, Objects: objects, Picker: c.picker, Reply: reply,
 		Steering: o.steering, Redirects: o.redirects, Node: o.Node, QueryAll: o.QueryAll, CDNs: o.CDNs, Countries: o.Countries,
 		CDNChecksViewers: o.CDNChecksViewers, TooFar: o.TooFar, Registerer: o.Registerer})
 
@@ -92,11 +94,11 @@ func newDispatcher(
 		queryVariables: o.QueryVariables, publicURL: o.PublicURL}
 	delegator := &delegator{routeID: s.upstream.ID, metrics: reply.metrics}
 	deliverer := &deliverer{placer: placer, access: control, live: c.live, presence: c.presence, catalog: catalog, minRate: o.MinRate,
-		personaliser: personaliser, delegator: delegator, videos: videos, counter: counter, reply: reply}
+		personaliser: personaliser, delegator: delegator, videos: videos, counter: counter, picker: c.picker, sharing: sharing, reply: reply}
 
 	// Requests that may wait for upstream.
 	proxy := &proxy{access: control, queryAll: o.QueryAll, headers: c.headers, origins: c.origins, cache: s.cache,
-		reply: reply}
+		picker: c.picker, sharing: sharing, reply: reply}
 	misses := &missServer{placer: placer, queryAll: o.QueryAll, honourRequests: o.HonourRequests, access: control, cache: s.cache,
 		live: c.live, objects: objects, proxy: proxy, watcher: watcher, deliverer: deliverer, counter: counter,
 		sharing: sharing, reply: reply}
@@ -104,7 +106,7 @@ func newDispatcher(
 		proxy: proxy, misses: misses, deliverer: deliverer}
 	progressive := &progressiveServer{access: control, parser: c.parser, objects: objects, endless: o.Endless,
 		presence: c.presence, watcher: watcher, videos: videos, deliverer: deliverer, reply: reply,
-		placer: placer}
+		placer: placer, picker: c.picker}
 	keys := &keyServer{strip: s.upstream.Strip, originTimeout: o.OriginTimeout, access: control, parser: c.parser,
 		origins: c.origins, objects: objects, reply: reply, public: shared.publicKeys}
 

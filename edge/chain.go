@@ -5,6 +5,7 @@ import (
 	"weir/edge/internal/live"
 	"weir/edge/internal/origins"
 	"weir/edge/internal/peers"
+	"weir/edge/internal/picking"
 	"weir/edge/internal/request"
 	"weir/edge/internal/slicing"
 	"weir/edge/internal/stitch"
@@ -21,6 +22,7 @@ type chain struct {
 	headers  *request.HeaderPolicy // what upstream receives of a viewer's header
 	parser   *request.Parser       // makes the targets that the stages fetch
 	presence *presence.Reporter
+	picker   *picking.Picker
 }
 
 // newChain assembles the stages, beginning with the last one.
@@ -39,7 +41,7 @@ func newChain(s *routeSpec, shared sharedState) (_ *chain, err error) {
 	c := &chain{headers: newHeaderPolicy(o, loop)}
 	c.parser = request.NewParser(c.headers, o.QueryAll)
 	c.origins = origins.New(origins.Options{List: o.Origins, Shown: shown, Loop: loop, Timeouts: timeouts,
-		Hedge: o.Hedge, Probe: o.Probe, Encrypted: s.encrypted(), RightsFile: s.rightsFile(),
+		Hedge: o.Hedge, Probe: o.Probe, Encrypted: s.encrypted(), RightsFile: s.rightsFile(), CodeKeyFile: s.codeKeyFile(),
 		AreWeir: o.Subscribers != nil && s.isDefault(), AskAtOnce: o.knowsCountries(),
 		Sender: sender, Log: o.Log, Registerer: originMetrics})
 	c.peers = peers.New(peers.Options{Node: o.Node, Cluster: o.Peers, Shield: o.Shield, Ledger: o.Ledger, Loop: loop,
@@ -51,6 +53,7 @@ func newChain(s *routeSpec, shared sharedState) (_ *chain, err error) {
 	if err != nil {
 		return nil, err
 	}
+	c.picker = picking.New(c.origins.CodeKey, o.Registerer)
 	c.presence = newReporter(o, loop, c.origins)
 	c.live = live.New(live.Options{Playlists: o.Aware, Stitcher: shown, Cache: s.cache, QueryAll: o.QueryAll,
 		Steering: func() bool { return o.steering() != nil }, Headers: c.headers, Parser: c.parser,

@@ -11,8 +11,10 @@ import (
 	"weir/edge/internal/live"
 	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
+	"weir/internal/format/dash"
 	"weir/internal/protocol/presence"
 	"weir/internal/protocol/progressive"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 )
 
@@ -39,7 +41,10 @@ func (s *sharedObjects) get(
 // Fetch is the [progressive.Fetch] of the edge.
 func (s *sharedObjects) Fetch(ctx context.Context, path string) (*web.Response, error) {
 	r := s.parser.Own(path)
-	r.Blocking = progressive.IsChunk(path) // an origin holds it until the segment is there
+	r.Blocking = progressive.IsChunk(path) || dash.IsSlot(path) // an origin holds it until the segment is there
+	if _, variant := watermark.ListedPath(path); variant == watermark.B {
+		r.Listed = true // as in [request.Target.UseSecond]
+	}
 	o, _, _, err := s.get(ctx, &r)
 	if err != nil {
 		return nil, err
@@ -94,9 +99,14 @@ func (s *sharedObjects) CachedSize(path string) int64 {
 	return size
 }
 
+// Head implements [placement.Objects].
+func (s *sharedObjects) Head(ctx context.Context, path string) (*web.Response, error) {
+	return s.origins.Head(ctx, &request.Request{Target: s.parser.Own(path)})
+}
+
 // StatedSize implements [placement.Objects].
 func (s *sharedObjects) StatedSize(ctx context.Context, path string) int64 {
-	resp, err := s.origins.Head(ctx, &request.Request{Target: s.parser.Own(path)})
+	resp, err := s.Head(ctx, path)
 	if err != nil { // the stage has counted it
 		return -1
 	}

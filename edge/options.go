@@ -158,6 +158,7 @@ type Options struct {
 	Countries Countries
 
 	// RightsFile keeps over a restart which titles are limited to countries or free. "": a file in CacheDir does, if any.
+	// The key for watermarks is kept beside it.
 	RightsFile string
 
 	// CacheDir is the directory of the cache's disk, in which the edge notes which titles are encrypted. "": there is none.

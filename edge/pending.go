@@ -116,6 +116,11 @@ func (p *pendingFetch) TryAnswer() (*web.Response, bool) {
 		if p.o, ok = p.misses.live.NewestInstead(&q.Target, p.o); !ok || mayBlock(p.req, p.o) || q.needsRewrite(p.o) {
 			return nil, false
 		}
+		if q.needsPick(p.o) {
+			if p.o, ok = p.misses.deliverer.pickCached(p.req, &q, p.o); !ok {
+				return nil, false
+			}
+		}
 	}
 	resp, err := p.misses.respond(context.Background(), p.req, &q, p.q.Grant, p.result())
 	return p.misses.sharing.restrictCaching(&q, resp), err == nil

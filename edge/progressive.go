@@ -10,6 +10,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/access"
 	"weir/edge/internal/holding"
+	"weir/edge/internal/picking"
 	"weir/edge/internal/placement"
 	"weir/edge/internal/request"
 	"weir/internal/protocol/presence"
@@ -32,6 +33,7 @@ type progressiveServer struct {
 	watcher   *watcher
 	videos    *videoBudget
 	placer    *placement.Placer
+	picker    *picking.Picker
 	deliverer *deliverer
 	reply     *responder
 }
@@ -136,11 +138,14 @@ func (s *progressiveServer) newStream(ctx context.Context, req *web.Request, q *
 	life, end := context.WithCancel(g.watch.Context())
 	stop := context.AfterFunc(s.endless.Life(), end)
 	context.AfterFunc(life, func() { stop() })
-	st := &stream{path: strings.Clone(q.Path), guard: g, life: life, fetch: s.objects.Fetch}
+	st, viewer := &stream{path: strings.Clone(q.Path), guard: g, life: life}, picking.ViewerOf(&q.Grant)
+	st.fetch = func(ctx context.Context, path string) (*web.Response, error) {
+		return s.picker.Fetch(ctx, viewer, path, s.objects.Fetch)
+	}
 	st.chooser = s.placer.NewChooser(placement.Stream{Path: st.path, Player: g.watch.player, Fetch: s.objects.Fetch, Limit: g.watch.Limit,
 		Revoke: func(why error) { s.watcher.revoke(g.watch, why) }})
 	if request.IsRecorded(q.Path) {
-		chunk := &chunkReservation{videos: s.videos, objects: s.objects, rank: rank}
+		chunk := &chunkReservation{videos: s.videos, next: st.fetch, rank: rank}
 		st.fetch, st.mayPause, g.release = chunk.fetch, chunk.mayPause, chunk.end
 	}
 	return st

@@ -11,7 +11,9 @@ import (
 	"weir/cache"
 	"weir/edge/internal/access"
 	"weir/edge/internal/origins"
+	"weir/edge/internal/picking"
 	"weir/edge/internal/request"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 )
 
@@ -22,6 +24,8 @@ type proxy struct {
 	headers  *request.HeaderPolicy
 	origins  *origins.Stage
 	cache    request.Cache
+	picker   *picking.Picker
+	sharing  *sharingPolicy
 	reply    *responder
 }
 
@@ -92,9 +96,10 @@ func (p *proxy) forward(ctx context.Context, req *web.Request, q *parsedRequest)
 	out := &web.Request{Method: req.Method, Path: q.Path, Sent: q.RawPath, Query: q.Query, Header: p.headers.ProxyHeader(req, &q.Target), Inform: req.Inform}
 	body, err := origins.WholeBody(req.Body)
 	var resp *web.Response
+	marked := false
 	asked := time.Now()
 	if err == nil {
-		resp, err = p.origins.Forward(ctx, out, body)
+		resp, marked, err = p.forwardPicked(ctx, q, out, body)
 	}
 	if err != nil {
 		if ctx.Err() != nil {
@@ -110,6 +115,8 @@ func (p *proxy) forward(ctx context.Context, req *web.Request, q *parsedRequest)
 		}
 	}
 	switch {
+	case marked: // it may be another variant than the one under q.Key
+		p.sharing.keepForViewer(q, resp)
 	case !request.IsSafe(req.Method) && resp.Status < http.StatusBadRequest:
 		p.invalidateAfterWrite(req, q, resp)
 	case req.Method == http.MethodHead && resp.Status == http.StatusOK:
@@ -122,6 +129,25 @@ func (p *proxy) forward(ctx context.Context, req *web.Request, q *parsedRequest)
 	}
 	p.reply.count(q.Class, outcome(cache.Bypass), resp.Status)
 	return resp, nil
+}
+
+// forwardPicked sends a request to an origin, and again for variant B if the response is watermarked and the viewer has that.
+func (p *proxy) forwardPicked(
+	ctx context.Context, q *parsedRequest, out *web.Request, body []byte,
+) (resp *web.Response, marked bool, err error) {
+	resp, err = p.picker.Fetch(ctx, picking.ViewerOf(&q.Grant), out.Path, func(ctx context.Context, path string) (*web.Response, error) {
+		sent := *out
+		if path != out.Path {
+			sent.Path, sent.Sent = path, ""
+		}
+		resp, err := p.origins.Forward(ctx, &sent, body)
+		marked = marked || err == nil && resp.Get(watermark.Field) != ""
+		if marked && p.origins.MayLearnRights() { // the key comes with them, and no fetch for the cache has had them read yet
+			p.origins.LearnRights(ctx)
+		}
+		return resp, err
+	})
+	return resp, marked, err
 }
 
 // hideCORS removes the CORS fields that responder.Fail has added: which pages may write is for the

@@ -53,7 +53,7 @@ func (r recipient) rank() holding.Rank {
 // version, since the viewer has not received anything yet.
 func (r *responder) present(ctx context.Context, req *web.Request, of *request.Target, resp *web.Response, to recipient) (*web.Response, error) {
 	for try := 0; ; try++ {
-		sliced := resp.Body != nil && resp.Body.Len() == 0 && r.slices.Open(of, resp)
+		sliced := resp.Body != nil && resp.Body.Len() == 0 && r.slices.Open(new(of.ForUpstream()), resp)
 		resp = web.Growing{Patience: r.patience, Follow: to.peer}.Select(ctx, req, resp)
 		if !sliced || req.Method == http.MethodHead {
 			return resp, nil

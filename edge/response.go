@@ -12,10 +12,12 @@ import (
 	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
 	"weir/edge/internal/overload"
+	"weir/edge/internal/picking"
 	"weir/edge/internal/placement"
 	"weir/edge/internal/request"
 	"weir/edge/internal/vlc"
 	"weir/internal/protocol/presence"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 	"weir/token"
 )
@@ -31,6 +33,8 @@ type deliverer struct {
 	delegator    *delegator
 	videos       *videoBudget
 	counter      *counting.Counter
+	picker       *picking.Picker
+	sharing      *sharingPolicy
 	reply        *responder
 	minRate      func(path string) int64 // nil: there is no minimum
 }
@@ -42,10 +46,14 @@ func (d *deliverer) answer(
 	if q.IsPull() {
 		return d.answerPull(ctx, req, q, o, how)
 	}
+	if q.needsPick(o) {
+		return d.answerPicked(ctx, req, q, o, how, from)
+	}
 	now := q.Time()
 	var viewer audience.Request
 	if d.counter.Enabled() && q.IsGuest() {
 		viewer = d.counter.Describe(req, &q.Request, now)
+		viewer.Path, _ = watermark.ListedPath(viewer.Path)
 		viewer.Kind = audience.Playlist // the bytes count here, and the viewer at the edge that has signed
 	} else if d.counter.Enabled() {
 		d.counter.Expect(&viewer, req, &q.Request, d.placer.Sender(&q.Decision), now)
@@ -61,7 +69,7 @@ func (d *deliverer) answer(
 	if o.Ended() {
 		live.CapLifetime(resp, 0, now)
 	}
-	cached, size := !o.Passed(), int64(0)
+	cached, marked, size := !o.Passed(), o.Watermarked(), int64(0)
 	if resp.Body != nil {
 		size = resp.Body.Len()
 	}
@@ -122,6 +130,12 @@ func (d *deliverer) answer(
 	resp, err := d.reply.present(ctx, withoutOriginConditions(req), &q.Target, resp, to)
 	if err != nil {
 		return d.reply.failUnlessGone(ctx, req, q, err)
+	}
+	if marked {
+		picking.Hide(resp)
+	}
+	if q.picked {
+		d.finishPicked(q, resp)
 	}
 	if q.Renewable != nil && !q.Browses { // only watching prolongs a token
 		d.access.Renew(req, resp, &q.Request, now)
@@ -191,6 +205,7 @@ func (d *deliverer) answerPull(
 	if err != nil {
 		return d.reply.failUnlessGone(ctx, req, q, err)
 	}
+	picking.Hide(resp) // the CDN would repeat it to viewers
 	q.FinishPull(resp)
 	d.counter.NoteFailure(q.Path, resp)
 	d.reply.count(q.Class, outcome(how), resp.Status)

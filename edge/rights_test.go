@@ -85,11 +85,15 @@ func (o *licensor) set(rules rights.Rules) { o.directory.Store(&directory.Direct
 // following returns an edge that reads the directories of its origins.
 func following(t *testing.T, o Options, origins ...web.Handler) *Edge {
 	e := newEdge(t, o, origins...)
+	readDirectories(t, e)
+	synctest.Wait()
+	return e
+}
+
+func readDirectories(t testing.TB, e *Edge) {
 	var running sync.WaitGroup
 	running.Go(func() { _ = e.RunProbes(t.Context()) })
 	t.Cleanup(running.Wait)
-	synctest.Wait()
-	return e
 }
 
 func comingFrom(address, target string, fields ...string) *web.Request {

@@ -159,6 +159,14 @@ func (s *routeSpec) rightsFile() string {
 	return file + "." + s.upstream.ID
 }
 
+// codeKeyFile returns the file that keeps the key for watermarks beside the rights, or "".
+func (s *routeSpec) codeKeyFile() string {
+	if file := s.rightsFile(); file != "" {
+		return file + "-watermark.key"
+	}
+	return ""
+}
+
 // watched returns the hours of the titles of this route.
 func (s *routeSpec) watched() (map[string]float64, error) {
 	if s.opts.Watched == nil {

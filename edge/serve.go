@@ -152,6 +152,12 @@ func (d *dispatcher) serveAdmitted(req *web.Request, q *parsedRequest) progress 
 		q.Now = time.Now()
 	}
 	o, ok := d.live.Lookup(&q.Target)
+	if ok && q.needsPick(o) {
+		if isSecond, _ := d.deliverer.pick(q, o); isSecond { // the deliverer responds to an error
+			o.Release()
+			o, ok = d.live.Lookup(&q.Target)
+		}
+	}
 	switch {
 	case !ok:
 		return d.miss(req, q, awaitFetch)

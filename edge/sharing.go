@@ -26,3 +26,11 @@ func (p *sharingPolicy) restrictCaching(q *parsedRequest, resp *web.Response) *w
 	}
 	return resp
 }
+
+// keepForViewer keeps a response with a viewer's watermark even from a cache that checks viewers. That would send it to others,
+// and a trace would name the wrong one.
+func (p *sharingPolicy) keepForViewer(q *parsedRequest, resp *web.Response) {
+	if q.Grant.Claims != nil && p.cdnChecksViewers != nil && p.cdnChecksViewers() {
+		resp.MakePrivate()
+	}
+}

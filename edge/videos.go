@@ -9,6 +9,7 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/holding"
 	"weir/edge/internal/overload"
+	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 )
 
@@ -41,8 +42,8 @@ func (b *videoBudget) recipient(req *web.Request, q *parsedRequest) recipient {
 
 // A chunkReservation counts the chunk that the MPEG-TS of a recording is at.
 type chunkReservation struct {
-	videos  *videoBudget
-	objects *sharedObjects
+	videos *videoBudget
+	next   progressive.Fetch
 
 	mu          sync.Mutex // guards what follows
 	rank        holding.Rank
@@ -52,14 +53,14 @@ type chunkReservation struct {
 
 // fetch is the [progressive.Fetch] of the stream. It can refuse only the first chunk.
 func (c *chunkReservation) fetch(ctx context.Context, path string) (*web.Response, error) {
-	resp, err := c.objects.Fetch(ctx, path)
+	resp, err := c.next(ctx, path)
 	if err != nil || resp.Body == nil {
 		return resp, err
 	}
 	if _, passed := resp.Body.(web.Drainer); passed { // the stream has a copy of its own
 		path += " " + strconv.FormatUint(c.videos.copies.Add(1), 10)
 	}
-	if !c.move(path, resp.Body.Len()) {
+	if !c.move(path+resp.Get("ETag"), resp.Body.Len()) { // the tag tells the variants of a watermark apart
 		resp.Close()
 		return nil, holding.ErrFull
 	}

@@ -68,7 +68,7 @@ func (w *window) saved() savedWindow {
 	defer w.mu.Unlock()
 	saved := savedWindow{Duration: w.duration.Round(time.Hour)} // so that the file seldom changes
 	for _, s := range w.spans {
-		saved.Spans = append(saved.Spans, savedSpan{s.from, s.plan.made, s.hour, s.tooLong})
+		saved.Spans = append(saved.Spans, savedSpan{s.from, s.plan.made, s.hour, s.unsigned})
 	}
 	return saved
 }

@@ -38,6 +38,8 @@ const MaxPlaylistBytes = 16 << 20
 type Playlist struct {
 	Path   string // whose directory has to be [signature.Plain]
 	Digest uint64 // of its body
+
+	Watermarked bool // it lists a segment of which viewers get different variants, and which no shared URL may name
 }
 
 // A Reader returns the text of a playlist, and is called once for each version. Nobody may change those bytes.
@@ -62,6 +64,7 @@ type window struct {
 	mu       sync.Mutex // is held while a version is made; guards what follows
 	spans    []span     // the oldest first
 	next     uint64     // the first sequence number that it has not listed; 0: not known
+	clean    uint64     // from which on it has only segments that a playlist without watermarks has listed, or that are unsigned
 	duration time.Duration
 	queries  map[segmentGrant]func() string
 }
@@ -74,9 +77,9 @@ type span struct {
 
 // terms are all that a segment's URL depends on, besides its name and the viewer.
 type terms struct {
-	plan    *plan
-	hour    int64 // since 1970. In a span, 0 stands for the hour of each segment's date
-	tooLong bool  // the playlist was, so the segment has no signature
+	plan     *plan
+	hour     int64 // since 1970. In a span, 0 stands for the hour of each segment's date
+	unsigned bool  // the playlist was too long or watermarked
 }
 
 func hourOf(t time.Time) int64 { return t.Unix() / 3600 }
@@ -113,7 +116,7 @@ func (s *Set) Sign(p Playlist, read Reader, v *Viewer, tolerance func() Toleranc
 	w := s.windowOf(p.Path, now)
 	ver := w.find(p.Digest)
 	if ver == nil {
-		ver = w.add(p.Digest, read, s, now)
+		ver = w.add(p, read, s, now)
 	}
 	st := s.state.Load()
 	sources, isOffloaded := make([]source, 0, 8), false
@@ -123,7 +126,7 @@ func (s *Set) Sign(p Playlist, read Reader, v *Viewer, tolerance func() Toleranc
 			run.plan = atStart
 		}
 		var from source
-		if until := run.until(); !run.tooLong && until.After(leastUntil) {
+		if until := run.until(); !run.unsigned && until.After(leastUntil) {
 			from = sourceBy(run.plan, st.current(), v, tolerance)
 			from.gap = from.gap || from.Endpoint != nil && now.After(until)
 		}
@@ -194,7 +197,7 @@ func (s *Set) windowOf(path string, now time.Time) *window {
 }
 
 func newWindow(path string, now time.Time) *window {
-	w := &window{dir: dirOf(path), queries: map[segmentGrant]func() string{}}
+	w := &window{dir: dirOf(path), clean: math.MaxUint64, queries: map[segmentGrant]func() string{}}
 	w.used.Store(now.Unix())
 	return w
 }
@@ -231,21 +234,21 @@ func (w *window) find(digest uint64) *version {
 	return nil
 }
 
-func (w *window) add(digest uint64, read Reader, s *Set, now time.Time) *version {
+func (w *window) add(p Playlist, read Reader, s *Set, now time.Time) *version {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if v := w.find(digest); v != nil {
+	if v := w.find(p.Digest); v != nil {
 		return v
 	}
 	text, err := read()
 	if err != nil { // it is too long, and its segments are redirected
 		text = nil
 	}
-	v := &version{listing: readListing(text), digest: digest}
+	v := &version{listing: readListing(text), digest: p.Digest}
 	v.end = v.next
 	if len(v.segments) > 0 {
-		w.follow(v.listing, s.state.Load().current(), now) // under the lock, so that no later segment gets an earlier plan
-		w.list(v)
+		w.follow(v.listing, p.Watermarked, s.state.Load().current(), now) // under the lock, so that no later segment gets an earlier plan
+		w.list(v, p.Watermarked)
 	}
 	all := []*version{v}
 	if former := w.versions.Load(); former != nil {
@@ -258,17 +261,20 @@ func (w *window) add(digest uint64, read Reader, s *Set, now time.Time) *version
 }
 
 // follow gives the new segments of a listing their terms, and forgets those that have left it. The caller holds w.mu.
-func (w *window) follow(l *listing, current *plan, now time.Time) {
+func (w *window) follow(l *listing, watermarked bool, current *plan, now time.Time) {
 	// The channel's numbers may have begun anew, also during a restart, after which only the spans tell.
 	if n := len(w.spans); n > 0 && l.next+maxStale < max(w.next, w.spans[n-1].from) {
-		w.spans, w.next = nil, 0
+		w.spans, w.next, w.clean = nil, 0, math.MaxUint64
 		clear(w.queries)
 	}
 	if l.next <= w.next {
 		return
 	}
+	if first := l.segments[0].sequence; !watermarked && (w.clean == math.MaxUint64 || first > w.next) {
+		w.clean = first
+	}
 	w.duration = max(w.duration, l.span())
-	fresh := terms{plan: current, tooLong: l.next-l.first > maxSigned || l.span() > longestSigned}
+	fresh := terms{plan: current, unsigned: watermarked || l.next-l.first > maxSigned || l.span() > longestSigned}
 	// Old dates are right in a playlist that has stalled, but not in one that the edge has seen grow.
 	if date := l.newest(); date.IsZero() || date.Sub(now) > clockMargin || w.next > 0 && now.Sub(date) > leastLeft {
 		fresh.hour = hourOf(now)
@@ -285,13 +291,14 @@ func (w *window) follow(l *listing, current *plan, now time.Time) {
 }
 
 // list gives each segment of a version its terms. The caller holds w.mu.
-func (w *window) list(v *version) {
+func (w *window) list(v *version, watermarked bool) {
 	spans := w.spans
 	for _, seg := range v.segments {
 		for len(spans) > 1 && spans[1].from <= seg.sequence {
 			spans = spans[1:]
 		}
 		run := spans[0].terms
+		run.unsigned = run.unsigned || watermarked && seg.sequence < w.clean
 		if run.hour == 0 {
 			run.hour = hourOf(seg.date)
 		}
@@ -300,7 +307,7 @@ func (w *window) list(v *version) {
 		}
 		v.runOf = append(v.runOf, len(v.runs)-1)
 	}
-	if !slices.ContainsFunc(v.runs, func(run terms) bool { return !run.tooLong }) { // its megabytes are never rendered
+	if !slices.ContainsFunc(v.runs, func(run terms) bool { return !run.unsigned }) { // its megabytes are never rendered
 		v.listing, v.runs, v.runOf = nil, nil, nil
 	}
 }

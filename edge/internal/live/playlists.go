@@ -161,7 +161,7 @@ func (a *Playlists) RecordRequest(q *request.Target, now time.Time) {
 	if q.Class == cache.Playlist || q.Class == cache.Other {
 		a.requested.record(q.Path, now) // the same key for all directives
 	} else {
-		a.requested.record(q.Key, now)
+		a.requested.record(q.ListedKey(), now)
 	}
 }
 

@@ -189,9 +189,17 @@ func (p *prefetcher) start(target time.Duration) {
 	}
 }
 
-// fetch requests one object and does not wait. Good is the metric label if it arrives; done is
-// called when it has arrived or will not come.
+// fetch requests one object, in both variants if it is watermarked, and does not wait. Good is the metric label if it
+// arrives; done is called when it has arrived or will not come.
 func (p *prefetcher) fetch(q request.Target, target time.Duration, good string, done func()) {
+	p.fetchVariant(q, target, good, func() {
+		p.arrived(q.Key)
+		done()
+	})
+}
+
+// fetchVariant is fetch without the notice of arrival. Variant B counts as wanted if the segment is, in either variant.
+func (p *prefetcher) fetchVariant(q request.Target, target time.Duration, good string, done func()) {
 	began := time.Now()
 	p.stage.GetAsync(&q, new(request.Trace), func(o *cache.Object, how cache.Outcome, err error) {
 		result := prefetchResult(o, how, err, good)
@@ -200,8 +208,15 @@ func (p *prefetcher) fetch(q request.Target, target time.Duration, good string, 
 			if o != nil {
 				o.Release()
 			}
-			go func() { p.arrived(q.Key); done() }()
+			go done()
 			return
+		}
+		var both sync.WaitGroup
+		if o.Watermarked() && !q.Second {
+			second := q
+			second.UseSecond()
+			both.Add(1)
+			go p.fetchVariant(second, target, good, both.Done)
 		}
 		body := o.Response(began).Body
 		o.Release()
@@ -211,9 +226,9 @@ func (p *prefetcher) fetch(q request.Target, target time.Duration, good string, 
 				size := max(0, body.Len())
 				body.Close()
 				if result == good && good != forPeers {
-					p.stage.Playlists.budget.add(prefetched{q.Key, size, began, time.Now().Add(4 * target)})
+					p.stage.Playlists.budget.add(prefetched{q.ListedKey(), size, began, time.Now().Add(4 * target)})
 				}
-				p.arrived(q.Key)
+				both.Wait()
 				done()
 			}()
 		})

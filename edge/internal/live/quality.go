@@ -126,6 +126,9 @@ func cutLast(path string) (before, after string, ok bool) {
 	return path[:i], path[i+1:], true
 }
 
+// IsOfFilm reports whether a path belongs to a film, and not to a channel or an asset.
+func IsOfFilm(path string) bool { return filmVersionOf(path) != "" }
+
 // filmVersionOf returns the /vod/{film}/{version} that path is below; "": none.
 func filmVersionOf(path string) string {
 	rest, ok := strings.CutPrefix(path, "/vod/")

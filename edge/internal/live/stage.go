@@ -114,6 +114,7 @@ func (a *Stage) fetchForCache(ctx context.Context, r *request.Request, t *reques
 // Fetch implements [request.Fetcher].
 func (a *Stage) Fetch(ctx context.Context, r *request.Request, prior *cache.Object) (request.Answer, error) {
 	f := &attempt{Stage: a, r: *r}
+	f.r.Target = r.ForUpstream()
 	var resp *web.Response
 	var err error
 	if a.Playlists == nil {

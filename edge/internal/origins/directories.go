@@ -46,6 +46,7 @@ type directories struct {
 
 	encryption *Encrypted
 	rights     *rightsCopy
+	codeKey    *codeKeyCopy
 	isWeir     atomic.Bool   // an origin may encrypt
 	wanted     atomic.Bool   // the rights are needed, even from what may be another server
 	wake       chan struct{} // for run, when that turns out
@@ -148,6 +149,9 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 		}
 		hadNone := r.none // only this goroutine changes it
 		asked := d.record(r, got, err)
+		if got != nil { // before the rights, for which the first viewers wait
+			d.codeKey.follow(d.statedCodeKey)
+		}
 		if got != nil || err != nil {
 			d.rights.follow(d.hearRights)
 		}

@@ -45,10 +45,11 @@ type Options struct {
 	Hedge    time.Duration // how long to wait for one origin before the next is asked as well; 0: the 99th percentile of its response times; [HedgeOff]
 	Probe    Probe
 
-	Encrypted  *Encrypted
-	RightsFile string // keeps the rights of titles over a restart; "": none does
-	AreWeir    bool   // the origins are known to be weir's, so their directories are read from the start
-	AskAtOnce  bool   // so they are, although the origins may be other servers
+	Encrypted   *Encrypted
+	RightsFile  string // keeps the rights of titles over a restart; "": none does
+	CodeKeyFile string // likewise keeps the key for watermarks
+	AreWeir     bool   // the origins are known to be weir's, so their directories are read from the start
+	AskAtOnce   bool   // so they are, although the origins may be other servers
 
 	Sender     *exchange.Sender
 	Log        *slog.Logger
@@ -89,7 +90,8 @@ func New(o Options) *Stage {
 	s := &Stage{opts: o, hedges: hedgeBudget{budget: tokenBucket{max: hedgeBurst}}}
 	s.metrics = newOriginMetrics(s, o.Registerer)
 	s.directories = directories{list: o.List, log: o.Log, moves: s.metrics.moves, reports: map[string]*report{},
-		encryption: o.Encrypted, rights: newRightsCopy(o.RightsFile, o.Encrypted, o.Log), wake: make(chan struct{}, 1), asked: make(chan struct{})}
+		encryption: o.Encrypted, rights: newRightsCopy(o.RightsFile, o.Encrypted, o.Log), codeKey: newCodeKeyCopy(o.CodeKeyFile, o.Log),
+		wake: make(chan struct{}, 1), asked: make(chan struct{})}
 	s.directories.closeAsked = sync.OnceFunc(func() { close(s.directories.asked) })
 	s.restarted = o.Encrypted.load()
 	s.directories.isWeir.Store(s.restarted || o.AreWeir || s.Rights() != nil)

@@ -35,6 +35,7 @@ type lack uint8
 
 const (
 	lacksTitle      lack = iota // the offloader has to know the title first
+	lacksPattern                // and whether the segment is watermarked
 	lacksPulse                  // the autoscaled edge for a segment has to show that it is alive
 	lacksSubstitute             // a segment above the ceiling may be redirected to a lower rendition
 	lacksLadder                 // a player that obeys CMSD has to get its ceiling with its first response

@@ -16,6 +16,7 @@ import (
 	"weir/edge/internal/cors"
 	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
+	"weir/edge/internal/picking"
 	"weir/edge/internal/request"
 	"weir/edge/internal/vlc"
 	"weir/edge/reach"
@@ -39,6 +40,8 @@ type offloader struct {
 	presence  *presence.Reporter
 	titles    *titleReader
 	sizes     *sizeTable
+	patterns  *patternReader
+	picker    *picking.Picker
 	counter   *counting.Counter
 	reply     Responder
 	cors      *cors.Policy
@@ -54,6 +57,8 @@ type offloading struct {
 	decided  bool           // a viewer who starts has been placed, and counted
 	awaited  bool           // the request has waited for its title
 	probed   bool           // it has waited for an autoscaled edge, so to is final
+
+	awaitedPattern bool // it has waited for the pattern of its segment
 }
 
 // isOnCDN reports whether the viewer needs none of the edge's bandwidth.
@@ -185,16 +190,32 @@ func (o *offloader) redirectSegment(req *web.Request, q *Decision) (Next, *web.R
 	if !isRead {
 		return q.waitFor(lacksTitle), nil
 	}
-	prefix := prefixFor(q, t, to)
-	switch {
-	case prefix == "", !t.hasDirectory(dirOf(q.Path)) && !o.live.Knows(q.Path): // any name would cost a signature, and count as a title
+	path, prefix := q.Path, prefixFor(q, t, to)
+	if prefix == "" || !t.hasDirectory(dirOf(path)) && !o.live.Knows(path) { // any name would cost a signature, and count as a title
 		return LookUp, nil
+	}
+	mayBeMarked := o.mayBeWatermarked(path)
+	var pattern *string
+	if mayBeMarked {
+		prefix = path
+		pattern, isRead = o.patterns.peek(q)
+	}
+	switch {
+	case !isRead:
+		return q.waitFor(lacksPattern), nil
 	case to.Pulse != nil && !q.offload.probed && !to.Pulse.IsFresh(q.Now):
 		return q.waitFor(lacksPulse), nil
 	case to.Pulse == nil && prefix == q.Path && !q.offload.awaited: // no other request shares its signature, which is too slow for an event loop
 		return q.waitFor(lacksTitle), nil
 	}
-	resp := o.redirect(req, q, to.Redirect(web.EscapePath(q.Path), prefix, q.Now))
+	if mayBeMarked {
+		path = o.pickVariant(q, pattern)
+		prefix = path
+	}
+	if !signature.Plain(prefix) {
+		return LookUp, nil
+	}
+	resp := o.redirect(req, q, to.Redirect(web.EscapePath(path), prefix, q.Now))
 	o.presence.Served(q.Path, q.CDNLoop, q.Now)
 	if o.live.Recorded(q.Path) {
 		o.access.MarkReplay(&q.Request, q.Now)
@@ -204,6 +225,9 @@ func (o *offloader) redirectSegment(req *web.Request, q *Decision) (Next, *web.R
 		q.offload.to = to
 		o.counter.Expect(&viewer, req, &q.Request, counting.CDN{Name: to.Name}, q.Now)
 		viewer.Handout.Sizes = o.sizes
+		if path != q.Path {
+			viewer.Handout.Sizes = secondSizes{o.sizes}
+		}
 		resp.Sent = o.counter.RecordRedirect(&viewer)
 	}
 	return Respond, resp

@@ -11,6 +11,7 @@ import (
 	"weir/edge/cdn"
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/vlc"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 	"weir/playlist"
 )
@@ -45,6 +46,10 @@ func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *Decision
 	if !isWhole || vlc.ListsHiddenLengths(req, &t) {
 		return nil
 	}
+	isMarked := resp.Get(watermark.ListingField) != ""
+	if q.offload.finished && isMarked {
+		return nil
+	}
 	if q.offload.finished {
 		signed := s.signFinished(ctx, q, t, digest, now)
 		if signed.Gzipped != nil {
@@ -55,7 +60,10 @@ func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *Decision
 	read := func() ([]byte, error) { return copyOf(ctx, t, cdn.MaxPlaylistBytes) }
 	tolerance := func() cdn.Tolerance { return toleranceOf(req) }
 	v := s.offloader.listingViewer(req, &q.Request, q.offload.mark)
-	text := s.offloader.cdns.Sign(cdn.Playlist{Path: q.Path, Digest: digest}, read, &v, tolerance, now)
+	if isMarked && s.offloader.cdns.MayOffload(q.offload.mark) { // the redirects for its segments go by the same placement
+		s.offloader.marks.note(deviceOf(req, &q.Request), q.offload.mark, now)
+	}
+	text := s.offloader.cdns.Sign(cdn.Playlist{Path: q.Path, Digest: digest, Watermarked: isMarked}, read, &v, tolerance, now)
 	switch {
 	case text == nil:
 		return nil

@@ -28,6 +28,7 @@ import (
 	"weir/edge/internal/counting"
 	"weir/edge/internal/live"
 	"weir/edge/internal/personal"
+	"weir/edge/internal/picking"
 	"weir/edge/internal/quality"
 	"weir/edge/reach"
 	"weir/internal/protocol/presence"
@@ -44,6 +45,7 @@ type Options struct {
 	Writer   *personal.Writer
 	CORS     *cors.Policy
 	Objects  Objects
+	Picker   *picking.Picker
 	Reply    Responder
 
 	Steering  func() *Steering    // returns nil while steering is off
@@ -77,6 +79,8 @@ type Objects interface {
 	Fetch(ctx context.Context, path string) (*web.Response, error)
 	// FetchWhole also gives an object in slices its body, and does not wait for a channel to open.
 	FetchWhole(ctx context.Context, path string) (*web.Response, error)
+	// Head requests only the header, from an origin.
+	Head(ctx context.Context, path string) (*web.Response, error)
 
 	// These return the size of an object: 0 if there is no such object, and -1 if they cannot tell. CachedSize does not block,
 	// FetchedSize gets the object, and StatedSize does so only if an origin that works gives no length for HEAD.
@@ -115,8 +119,10 @@ func New(o Options) *Placer {
 	p.steerer = &steerer{opts: o.Steering, redirects: o.Redirects, node: o.Node, access: o.Access, reply: o.Reply, metrics: metrics,
 		quality: &qualitySteerer{governor: governor, access: o.Access, live: o.Live, writer: o.Writer, counter: o.Counter,
 			front: front, queryAll: o.QueryAll}}
+	sizes := newSizeTable(o.Objects, o.Live)
 	p.offloader = &offloader{cdns: o.CDNs, table: o.Redirects, countries: o.Countries, access: o.Access, live: o.Live, presence: o.Presence,
-		titles: &titleReader{live: o.Live}, sizes: newSizeTable(o.Objects, o.Live), counter: o.Counter, cors: o.CORS, reply: o.Reply}
+		titles: &titleReader{live: o.Live}, sizes: sizes, patterns: &patternReader{objects: o.Objects, live: o.Live, sizes: sizes},
+		picker: o.Picker, counter: o.Counter, cors: o.CORS, reply: o.Reply}
 	p.redirector = &redirector{table: o.Redirects, queryAll: o.QueryAll, access: o.Access, steerer: p.steerer,
 		offloader: p.offloader, overflow: o.Control.overflow, cors: o.CORS, reply: o.Reply, metrics: metrics}
 	p.signer = newPlaylistSigner(p.offloader)
@@ -167,6 +173,8 @@ func (p *Placer) Await(ctx context.Context, req *web.Request, q *Decision) *web.
 	switch q.lacks {
 	case lacksTitle:
 		p.offloader.awaitTitle(ctx, q)
+	case lacksPattern:
+		p.offloader.patterns.await(ctx, q)
 	case lacksPulse:
 		p.offloader.awaitPulse(ctx, req, q)
 	case lacksSubstitute:

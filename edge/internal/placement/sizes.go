@@ -82,6 +82,13 @@ func (t *sizeTable) Of(path string, now time.Time) audience.Size {
 	return t.young[path]
 }
 
+// note takes a size that an origin has stated; -1: it has not.
+func (t *sizeTable) note(path string, n int64) {
+	if n >= 0 {
+		t.Of(path, time.Now()).(*segmentSize).set(n)
+	}
+}
+
 // find needs t.mu.
 func (t *sizeTable) find(path string, now time.Time) *segmentSize {
 	s := t.young[path]

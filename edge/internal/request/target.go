@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/cache"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 	"weir/playlist"
 	"weir/token"
@@ -38,6 +39,7 @@ type Target struct {
 	ByPeer     bool   // another edge sent the request
 	Listed     bool   // a playlist lists the object, so a 404 of one upstream is not final
 	Unlocated  bool   // it came through a proxy that is not trusted, so the viewer is in no country
+	Second     bool   // Key is that of variant B of the watermarked segment at Path: see [Target.UseSecond]
 }
 
 // Time returns the current time.
@@ -147,3 +149,26 @@ func (r *Target) SetDirectives(d playlist.Directives) {
 
 // IsMPD reports whether the target is an MPD.
 func (r *Target) IsMPD() bool { return r.Class == cache.Playlist && IsMPD(r.Path) }
+
+// UseSecond turns the target into variant B of its segment. Path stays as listed, since tokens and counts go by that. The
+// origin that has sent A also has B, so a 404 of another is not final.
+func (r *Target) UseSecond() {
+	r.Key, r.Second, r.Listed = Key(watermark.SecondPath(r.Path), r.Query), true, true
+}
+
+// ListedKey returns the key of the object that playlists list.
+func (r *Target) ListedKey() string {
+	if r.Second {
+		return Key(r.Path, r.Query)
+	}
+	return r.Key
+}
+
+// ForUpstream returns the target with the path that peers and origins have it at.
+func (r *Target) ForUpstream() Target {
+	t := *r
+	if t.Second {
+		t.Path, t.RawPath, t.Second = watermark.SecondPath(t.Path), "", false
+	}
+	return t
+}

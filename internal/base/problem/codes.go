@@ -52,6 +52,7 @@ const (
 	OriginsDiffer          Code = "origins_differ"           // The origins of an edge do not serve the same channels. Subject: route, if there are routes.
 	RightsStale            Code = "rights_stale"             // The edge has no current rights of titles. Subject: route, if there are routes.
 	TerritoriesLost        Code = "territories_lost"         // The origins have lost territories that the edge keeps. Subject: route, if there are routes.
+	WatermarkKeyMissing    Code = "watermark_key_missing"    // The edge has served a watermarked channel without the key for the viewers' codes. Subject: route, if there are routes.
 	ProxyUntrusted         Code = "proxy_untrusted"          // Viewers come through a proxy that is not trusted, so their countries are unknown. Subject: route, if there are routes.
 	CountriesUnknown       Code = "countries_unknown"        // Titles or packages are limited to countries, and the edge has no file of countries.
 	TokenKeysMissing       Code = "token_keys_missing"       // The edge has no keys from a URL, and refuses the tokens that they sign. Subject: URL.

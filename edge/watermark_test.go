@@ -1,0 +1,470 @@
+package edge
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weir/edge/audience"
+	"weir/edge/cdn"
+	"weir/edge/internal/live"
+	"weir/edge/internal/request"
+	"weir/internal/base/problem"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/directory"
+	"weir/internal/protocol/progressive"
+	"weir/internal/protocol/rights"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/protocol/watermark"
+	"weir/internal/transport/web"
+	"weir/token"
+)
+
+var codeKey = watermark.CodeKey{1, 2, 3}
+
+// A marker is an origin of weir with the titles of [broadcast]. It watermarks the video of news from a segment on, with the
+// segment's number for a pattern. The body of such a segment is the letter of its variant, size times.
+type marker struct {
+	web.Handler
+	from          atomic.Int64
+	lacksB        atomic.Bool
+	directory     atomic.Pointer[directory.Directory]
+	size, sizeOfB int
+	delay         time.Duration
+
+	mu    sync.Mutex
+	asked map[string]int // by method and path
+}
+
+var segmentNumber = regexp.MustCompile(`/(?:e|weir)-(\d+)[-.]`)
+
+func newMarker() *marker {
+	m := &marker{size: 1, sizeOfB: 1, asked: map[string]int{}}
+	m.directory.Store(&directory.Directory{CodeKey: &codeKey, Rights: &rights.Rules{}})
+	m.Handler = directory.NewServer(m.directory.Load).Before(web.HandlerFunc(m.serve))
+	return m
+}
+
+func (m *marker) serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	m.mu.Lock()
+	m.asked[req.Method+" "+req.Path]++
+	m.mu.Unlock()
+	time.Sleep(m.delay)
+	own := *req
+	var variant watermark.Variant
+	own.Path, variant = watermark.ListedPath(strings.ToLower(web.WidePath(req.Path))) // as the most lenient server
+	if variant == watermark.B && m.lacksB.Load() {
+		return web.Text(http.StatusServiceUnavailable, "the disk has failed"), nil
+	}
+	resp, err := withChunks(web.HandlerFunc(broadcast), "h264").Serve(ctx, &own)
+	resp.Header.Set(web.ExposeHeaders, web.ExposedHeaders)
+	if !strings.Contains(own.Path, "/news/") || strings.Contains(own.Path, "/audio/") {
+		return resp, err
+	}
+	if strings.HasSuffix(own.Path, ".m3u8") && newestSegment() >= m.from.Load() {
+		resp.Header.Set(watermark.ListingField, "1")
+	}
+	found := segmentNumber.FindStringSubmatch(own.Path)
+	if found == nil {
+		return resp, err
+	}
+	if n, _ := strconv.ParseInt(found[1], 10, 64); n >= m.from.Load() {
+		text := [...]string{strings.Repeat("A", m.size), strings.Repeat("B", m.sizeOfB)}[variant]
+		resp.Body = web.String(text)
+		resp.Header.Set("ETag", fmt.Sprintf(`"%d%s"`, n, text[:1]))
+		resp.Header.Set("Accept-Ranges", "bytes")
+		resp.Header.Set(watermark.Field, watermark.Pattern(n).String())
+	}
+	return web.Select(req, resp), err
+}
+
+func (m *marker) count(method, path string) int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.asked[method+" "+path]
+}
+
+// lettersOf returns a viewer's variants of n segments.
+func lettersOf(v watermark.Viewer, first int64, n int) (letters string) {
+	code := codeKey.Code(v)
+	for i := range int64(n) {
+		letters += string(rune('A' + code.Variant(watermark.Pattern(first+i))))
+	}
+	return letters
+}
+
+func hdSegment(n int64) string { return fmt.Sprintf("/live/news/hd/e-%d.m4s", n) }
+
+// captured returns the first letter of each of the first 16 segments that a viewer gets.
+func captured(t *testing.T, e web.Handler, prefix, query string, fields ...string) (letters string) {
+	t.Helper()
+	for n := range int64(16) {
+		g := get(t, e, prefix+hdSegment(n)+query, fields...)
+		want(t, "the pattern", g.Get(watermark.Field), "")
+		letters += (g.text + "?")[:1]
+	}
+	return letters
+}
+
+var bob = watermark.ViewerOfToken("bob", "")
+
+// markedEdge returns an edge that requires tokens, and the token of bob.
+func markedEdge(t *testing.T, o Options, origins ...web.Handler) (*Edge, string) {
+	src, _, sign := signerOf(t)
+	o.Tokens = src
+	return following(t, o, origins...), sign(token.Claims{Subject: "bob", Expires: time.Now().Add(time.Hour), Paths: []string{"/live/news/hd/"}})
+}
+
+// A capture spells the code of its viewer, from misses as from hits, and the origin sends each variant once.
+func TestEachViewerGetsTheVariantsOfTheirCode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, r := newMarker(), newRegister(t)
+		src, _, sign := signerOf(t)
+		e := following(t, Options{Tokens: src, Subscribers: r.Copy}, m)
+		link := func(sub, jti string) string {
+			return "/t/" + sign(token.Claims{Subject: sub, ID: jti, Expires: time.Now().Add(time.Hour), Paths: []string{"/live/news/hd/"}})
+		}
+		viewers := map[string]watermark.Viewer{
+			r.put(subscriber.Subscriber{Name: "Ann", Created: 7})[0]: {Kind: watermark.Subscriber, Name: "ann", Created: 7},
+			link("bob", "1"): {Kind: watermark.Subject, Name: "bob"},
+			link("bob", "2"): {Kind: watermark.Subject, Name: "bob"},
+			link("", "3"):    {Kind: watermark.TokenID, Name: "3"},
+			link("", ""):     {},
+		}
+		for range 2 {
+			for prefix, v := range viewers {
+				want(t, fmt.Sprint("the variants of ", v), captured(t, e, prefix, ""), lettersOf(v, 0, 16))
+			}
+		}
+		for n := range int64(16) {
+			if a, b := m.count("GET", hdSegment(n)), m.count("GET", watermark.SecondPath(hdSegment(n))); a != 1 || b > 1 {
+				t.Errorf("the origin has sent segment %d %d times as A, and %d times as B", n, a, b)
+			}
+		}
+		want(t, "counted", counted(e, "weir_edge_watermarked_total"), 2*5*16)
+		want(t, "warnings", len(e.Warnings()), 0)
+	})
+}
+
+// Viewers who wait for one fetch in an event loop each get their own variant, whether B is cached by then or not.
+func TestWaitingViewersGetTheirVariants(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMarker()
+		m.delay = time.Second
+		src, _, sign := signerOf(t)
+		e := following(t, Options{Tokens: src}, m)
+		var waiting []web.PendingRequest
+		for i := range 16 {
+			raw := sign(token.Claims{Subject: fmt.Sprint(i), Expires: time.Now().Add(time.Hour), Paths: []string{"/"}})
+			_, p := e.Start(newRequest("GET", "/t/"+raw+hdSegment(5)), func() {})
+			waiting = append(waiting, p)
+		}
+		wait(10 * time.Second)
+		blocked := 0
+		for i, p := range waiting {
+			resp, ok := p.TryAnswer()
+			if !ok {
+				blocked++
+				resp, _ = p.Answer(t.Context())
+			}
+			want(t, "the variant", read(resp).text, lettersOf(watermark.ViewerOfToken(fmt.Sprint(i), ""), 5, 1))
+		}
+		want(t, "viewers, and those who needed a goroutine", []int{len(waiting), blocked}, "[16 1]")
+	})
+}
+
+func TestNothingInARequestChoosesTheVariant(t *testing.T) {
+	for _, o := range []Options{{}, {HonourRequests: true}, {QueryAll: true, HonourRequests: true}, inSlices()} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMarker()
+			if o.Slice > 0 {
+				m.size, m.sizeOfB = 150_000, 150_000
+			}
+			e, raw := markedEdge(t, o, m)
+			own, letters := "/t/"+raw, lettersOf(bob, 0, 16)
+			for _, fields := range [][]string{{"Cache-Control", "no-store"}, {"Range", "bytes=0-0"}, {"Cache-Control", "no-cache"},
+				{"Cache-Control", "max-stale=9"}, {"Cache-Control", "only-if-cached"}, {"If-Match", "*"}, {watermark.Field, "1"}} {
+				want(t, fmt.Sprint("with ", fields), captured(t, e, own, "", fields...), letters)
+			}
+			want(t, "with a query", captured(t, e, "", "?variant=a&token="+raw), letters)
+			n := int64(strings.Index(letters, "B"))
+			want(t, "all of B", get(t, e, own+hdSegment(n)).text == strings.Repeat("B", m.sizeOfB), true)
+			tag := fmt.Sprintf(`"%dB"`, n)
+			want(t, "HEAD", ask(t, e, newRequest("HEAD", own+hdSegment(n)+"?new")).Get("ETag"), tag)
+			want(t, "with the tag of B", get(t, e, own+hdSegment(n), "If-None-Match", tag).Status, http.StatusNotModified)
+			want(t, "with that of A", get(t, e, own+hdSegment(n), "If-None-Match", strings.Replace(tag, "B", "A", 1)).Status, http.StatusOK)
+		})
+	}
+}
+
+func TestAViewerIsRefusedEverySpellingOfASecondPath(t *testing.T) {
+	for _, o := range []Options{{}, {QueryAll: true, HonourRequests: true}} {
+		synctest.Test(t, func(t *testing.T) {
+			e := following(t, o, newMarker())
+			for _, dir := range []string{"hd~b/", "hd%7Eb/", "hd%7e%62/", "hd~B/", "hd~b/./", "hd~b//", "hd~b/x/../", "hd~b%2F", "hd/x/..%2F"} {
+				for _, fields := range [][]string{{"Cache-Control", "no-store"}, nil} {
+					req := newRequest("GET", "/?a=b", fields...)
+					req.Path, req.Sent, _ = web.ParsePath("/live/news/" + dir + "e-1.m4s")
+					if g := ask(t, e, req); g.Status != http.StatusForbidden && g.Status != http.StatusBadRequest {
+						t.Errorf("%s with %v: %d %s", dir, fields, g.Status, g.text)
+					}
+				}
+			}
+			want(t, "an unmarked file of such a name", get(t, e, "/vod/other/hd~b/e-1.m4s").Status, http.StatusOK)
+		})
+	}
+}
+
+func TestAViewerOfVariantBGetsItsErrorAndNotA(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMarker()
+		m.lacksB.Store(true)
+		e, raw := markedEdge(t, Options{}, m)
+		for range 2 {
+			for n, letter := range lettersOf(bob, 0, 8) {
+				want(t, "it plays", get(t, e, "/t/"+raw+hdSegment(int64(n))).Status == http.StatusOK, letter == 'A')
+			}
+		}
+	})
+}
+
+// A cache that gave one viewer's variant to another would have a trace name the wrong one.
+func TestSharedCachesGetOnlyTheVariantsOfTheZeroViewer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		open := following(t, Options{}, newMarker())
+		get(t, open, newsIndex)
+		want(t, "at an open edge", captured(t, open, "", ""), lettersOf(watermark.Viewer{}, 0, 16))
+		want(t, "shared", isShared(get(t, open, hdSegment(1))), true)
+
+		e, raw := markedEdge(t, Options{CDNChecksViewers: func() bool { return true }}, newMarker())
+		want(t, "shared behind a CDN that checks viewers", isShared(get(t, e, "/t/"+raw+hdSegment(1))), false)
+	})
+}
+
+func TestACacheInFrontHasAKeyForEachVariant(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, _, sign := signerOf(t)
+		e, stored := following(t, Options{Tokens: src}, newMarker()), map[string]string{}
+		for i := range 8 {
+			target := "/t/" + sign(token.Claims{Subject: fmt.Sprint(i), Expires: time.Now().Add(time.Hour), Paths: []string{"/"}}) + hdSegment(3)
+			key := get(t, e, target, request.CacheField, wantsKey).Get(request.CacheField)
+			if stored[key] == "" {
+				stored[key] = get(t, e, target, request.CacheField, key).text
+			}
+			want(t, "the variant", stored[key], lettersOf(watermark.ViewerOfToken(fmt.Sprint(i), ""), 3, 1))
+		}
+		want(t, "keys", len(stored), 2)
+	})
+}
+
+func TestEndlessMPEGTSSpellsTheCode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegister(t)
+		link, ann := r.put(subscriber.Subscriber{Name: "ann"})[0], subscriber.ViewerOf("ann", 0)
+		e := following(t, Options{Subscribers: r.Copy}, newMarker())
+		want(t, "the chunks", tuneIn(t, e, link)(16), lettersOf(ann, 0, 16))
+
+		req := newRequest(http.MethodGet, link+"/live/news/index.ts")
+		req.Position = `{"path":"/live/news/sd/` + progressive.ChunkName(20, 0) + `","live":true}`
+		want(t, "after a restart", chunksOf(t, openStream(t, e, req))(16), lettersOf(ann, 20, 16))
+	})
+}
+
+func TestPeersShareBothVariants(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMarker()
+		owner := func(_, key string) string {
+			return map[bool]string{false: "e1", true: "e2"}[strings.Contains(key, "~b/")]
+		}
+		edges, _ := cluster(t, 3, owner, Options{}, m)
+		for _, e := range edges {
+			readDirectories(t, e)
+		}
+		synctest.Wait()
+		letters := lettersOf(watermark.Viewer{}, 0, 16)
+		for _, e := range edges {
+			want(t, "the variants", captured(t, e, "", ""), letters)
+		}
+		first := hdSegment(int64(strings.Index(letters, "B")))
+		want(t, "fetches", []int{m.count("GET", first), m.count("GET", watermark.SecondPath(first))}, "[1 1]")
+	})
+}
+
+// One viewer takes only half of what is fetched ahead. That must not use up the budget for fetching in vain.
+func TestBothVariantsAreFetchedAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMarker()
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{}, m)
+		readDirectories(t, e)
+		for i := range 30 {
+			wait(2 * time.Second)
+			get(t, e, "/live/news/hd/steady.m3u8")
+			newest := hdSegment(newestSegment())
+			if i > 2 {
+				want(t, "fetched ahead", []int{m.count("GET", newest), m.count("GET", watermark.SecondPath(newest))}, "[1 1]")
+			}
+			want(t, "the variant", get(t, e, newest).text, lettersOf(watermark.Viewer{}, newestSegment(), 1))
+		}
+		want(t, "in vain", e.opts.Aware.Stats().UnwantedSegs, 0)
+	})
+}
+
+func TestAnEdgeKeepsTheKeyOfWatermarksOverARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, file := newMarker(), filepath.Join(t.TempDir(), "rights.json")
+		e, raw := markedEdge(t, Options{RightsFile: file}, m)
+		want(t, "at first", captured(t, e, "/t/"+raw, ""), lettersOf(bob, 0, 16))
+
+		m = newMarker()
+		m.directory.Store(&directory.Directory{Rights: &rights.Rules{}})
+		e, raw = markedEdge(t, Options{RightsFile: file}, m)
+		want(t, "while no origin states it", captured(t, e, "/t/"+raw, ""), lettersOf(bob, 0, 16))
+
+		e, raw = markedEdge(t, Options{}, m)
+		want(t, "without the file", captured(t, e, "/t/"+raw, ""), strings.Repeat("A", 16))
+		if all := e.Warnings(); len(all) != 1 || all[0].Code != problem.WatermarkKeyMissing {
+			t.Errorf("the warnings are %v", all)
+		}
+		m.directory.Store(&directory.Directory{CodeKey: &codeKey, Rights: &rights.Rules{}})
+		wait(time.Minute)
+		want(t, "once it has come", captured(t, e, "/t/"+raw, ""), lettersOf(bob, 0, 16))
+		want(t, "warnings", len(e.Warnings()), 0)
+	})
+}
+
+func newMarkedRig(t *testing.T, m *marker) *offloadRig {
+	r := newOffloadRig(t, Options{Origins: func() []Origin { return []Origin{{Name: "o1", Handler: m}} }}, cdn.Options{})
+	readDirectories(t, r.Edge)
+	r.use(provider("a", cdn.Always))
+	return r
+}
+
+func (r *offloadRig) fromCDN(location string) got {
+	r.t.Helper()
+	req, err := http.NewRequestWithContext(r.t.Context(), http.MethodGet, location, nil)
+	if err != nil || req.URL.Host != "a.cdn" {
+		r.t.Fatalf("%q leads to no CDN", location)
+	}
+	g, _ := r.a.roundTrip(req)
+	return g
+}
+
+// The channel is marked while its viewers are on a CDN. No listed URL changes, and no signature opens another segment.
+func TestACDNSendsEachViewerTheirVariant(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMarker()
+		m.from.Store(newestSegment() + 10)
+		r, ann := newMarkedRig(t, m), subscriber.ViewerOf("ann", 0)
+		v, apple := r.tune(r.ann+newsIndex, 1, asMPV...), r.tune(r.ann+newsIndex, 2, asIPhone...)
+		for range 30 {
+			wait(2 * time.Second)
+			n, uri, applesURI := newestSegment(), v.reload(), apple.reload()
+			isMarked := n >= m.from.Load()
+			want(t, "listed at the CDN", []bool{strings.Contains(uri, "://"), strings.Contains(applesURI, "://")}, []bool{!isMarked, !isMarked})
+			location := v.get(r.ann + hdSegment(n)).Get("Location")
+			signed, _ := url.Parse(location)
+			listed, _ := watermark.ListedPath(signed.Path)
+			for _, other := range []string{listed, watermark.SecondPath(listed), hdSegment(n + 1)} {
+				want(t, other+" opens", r.fromCDN("http://a.cdn"+other+"?"+signed.RawQuery).Status == http.StatusOK, other == signed.Path)
+			}
+			if isMarked {
+				g := r.fromCDN(location)
+				want(t, "from the CDN", g.text+g.Get(watermark.Field), lettersOf(ann, n, 1))
+				want(t, "for Apple's player", apple.get(apple.dir+applesURI).text, lettersOf(ann, n, 1))
+				want(t, "fetches", []int{m.count("GET", listed), m.count("GET", signed.Path)}, "[1 1]")
+			}
+		}
+		want(t, "a second path is redirected", v.get(r.ann+watermark.SecondPath(hdSegment(newestSegment()))).Get("Location"), "")
+	})
+}
+
+func TestACDNsBytesAreThoseOfTheViewersVariants(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMarker()
+		m.size, m.sizeOfB = 1000, 3000
+		r, sent := newMarkedRig(t, m), 0
+		v := r.tune(r.ann+newsIndex, 1, asMPV...)
+		for range 16 {
+			wait(2 * time.Second)
+			sent += len(r.fromCDN(v.signedURL()).text)
+		}
+		wait(10 * time.Second)
+		want(t, "bytes", r.audience.Snapshot().CDNs[0].Bytes, sent)
+	})
+}
+
+func TestAnAutoscaledEdgeSendsTheVariantThatIsSigned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMarker()
+		origins := func() []Origin { return []Origin{{Name: "o1", Handler: m}} }
+		r := newScaledRig(t, Options{Origins: origins}, "x")
+		readDirectories(t, r.Edge)
+		r.edges["x"].Edge = awareEdge(t, live.PlaylistsOptions{NoPrefetch: true},
+			Options{Subscribers: r.register.Copy, Redirects: r.edges["x"].opts.Redirects}, m)
+		v := r.fill(asMPV...)
+		for range 8 {
+			r.run(2*time.Second, nil)
+			g := r.fetch(v.signedURL())
+			want(t, "the variant", g.text+g.Get(watermark.Field), lettersOf(subscriber.ViewerOf("ann", 0), newestSegment(), 1))
+		}
+	})
+}
+
+// BenchmarkWatermarks is [BenchmarkAdmission] for a segment with and without a watermark.
+func BenchmarkWatermarks(b *testing.B) {
+	const viewers = 10_000
+	r, m := newRegister(b), newMarker()
+	m.from.Store(2)
+	src, _, sign := signerOf(b)
+	e := newEdge(b, Options{Tokens: src, Subscribers: r.Copy, Audience: audience.New(audience.Options{})}, m)
+	readDirectories(b, e)
+	for e.router.defaultRoute.origins.CodeKey() == nil {
+		time.Sleep(time.Millisecond)
+	}
+	var all []subscriber.Subscriber
+	var tokens []string
+	for i := range viewers {
+		c := token.Claims{Subject: fmt.Sprint("customer", i), IssuedAt: time.Now(), Expires: time.Now().Add(time.Hour), Paths: []string{"/live/"}}
+		all, tokens = append(all, subscriber.Subscriber{Name: c.Subject}), append(tokens, "/t/"+sign(c))
+	}
+	for kind, prefixes := range map[string][]string{"token": tokens, "subscriber": r.put(all...)} {
+		var requests [2][]*web.Request // unmarked and marked
+		for i, prefix := range prefixes {
+			for n := range requests {
+				req := newRequest("GET", prefix+hdSegment(int64(1+n)), "User-Agent", fmt.Sprint(strings.Repeat("Mozilla/5.0 ", 8), i))
+				ask(b, e, req)
+				requests[n] = append(requests[n], req)
+			}
+		}
+		// The two take turns, and the best round of each counts, so that a busy machine does not change their ratio.
+		b.Run(kind, func(b *testing.B) {
+			best := [2]time.Duration{time.Hour, time.Hour}
+			for b.Loop() {
+				for n := range requests {
+					began := time.Now()
+					for _, req := range requests[n] {
+						req.Came = time.Now()
+						resp, ok := atOnce(e, req)
+						if !ok || resp.Status != 200 {
+							b.Fatal(resp)
+						}
+						resp.Body.Close()
+					}
+					best[n] = min(best[n], time.Since(began))
+				}
+			}
+			b.ReportMetric(float64(best[0])/viewers, "ns/unmarked")
+			b.ReportMetric(float64(best[1])/viewers, "ns/marked")
+			b.ReportMetric(float64(best[1])/float64(best[0]), "ratio")
+		})
+	}
+}
