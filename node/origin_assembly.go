@@ -390,6 +390,7 @@ func (b *originNode) openDirectory(cfg *config.Origin, later *late[titleRights])
 	source = b.rights.announcing(source, b.encryption.service.HasHeard)
 	source = b.removals.Announcing(source)
 	source = b.settings.Announcing(source, b.env.config)
+	source = announceCodeKey(b.env, b.records.store, source)
 	return directory.NewServer(reports.Announcing(source))
 }
 
