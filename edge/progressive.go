@@ -73,7 +73,7 @@ func (s *progressiveServer) serve(ctx context.Context, req *web.Request, q *pars
 		}
 		fallthrough
 	default:
-		if progressive.IsFile(q.Path) {
+		if progressive.IsFile(q.Path) && !progressive.IsChunk(list[best].Path) { // a watermarked recording has only a stream
 			return s.serveFile(ctx, req, q, list[best].Path, false)
 		}
 		resp, err = s.openStream(ctx, req, q, list)

@@ -23,6 +23,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/transport/web"
 	"weir/origin/internal/output/hls"
+	"weir/origin/internal/output/twins"
 	"weir/origin/internal/response"
 )
 
@@ -74,7 +75,7 @@ func (e *Encrypter) ProtectFile(ctx context.Context, sel media.Selection, file s
 	if sel.Scheme, err = schemeOf(title, setting, file); err != nil {
 		return sel, err
 	}
-	s := source{Encrypter: e, title: title, dir: sel.Title, setting: setting, scheme: sel.Scheme, clear: sel.Whole, whole: sel.Whole}
+	s := source{Encrypter: e, title: title, dir: sel.Title + twins.Mark(sel.Whole), setting: setting, scheme: sel.Scheme, clear: sel.Whole, whole: sel.Whole}
 	_, s.stored = sel.Whole.(hls.Stored)
 	if s.stored {
 		sel.Source = folder{&s}
@@ -174,7 +175,7 @@ func refusal(reason, format string, args ...any) error {
 type source struct {
 	*Encrypter
 	title        string       // that keys belong to
-	dir          string       // the path of whole
+	dir          string       // the path of whole and its variant, for caches and IVs
 	setting      media.Scheme // of the title
 	scheme       media.Scheme // of what this source lists and opens
 	clear, whole media.Source // the first describes and lists, and the second has the files

@@ -46,7 +46,7 @@ type channel struct {
 
 func newChannel(shared *common, name string, cfg Channel) *channel {
 	p := segmentDurationOf(cfg.Segment)
-	c := &channel{common: shared, name: name, segmentDuration: p, dvr: cfg.DVR, window: max(minWindow, p.from(millisOf(cfg.Window))), reader: reader{shared.opts.Source, p},
+	c := &channel{common: shared, name: name, segmentDuration: p, dvr: cfg.DVR, window: max(minWindow, p.from(millisOf(cfg.Window))), reader: reader{origin: shared.opts.Source, segmentDuration: p},
 		woken: make(chan struct{}, 1)}
 	c.depth = max(2*c.window+2, c.window+p.from(millisOf(cfg.Retention)), p.from(millisOf(cfg.DVR))) // HLSbis 6.2.2
 	c.cache.reader, c.cache.programmes = c.reader, map[string]*cachedProgramme{}

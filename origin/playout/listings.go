@@ -88,7 +88,7 @@ func (c *channel) segments(h *history, r rendition, list []stretch, programmes [
 		if !x.init.exists() || r.Kind == kindSubtitles {
 			init = nil
 		} else if init == nil || init.Name != name {
-			init = &media.Init{Location: media.Location{Name: name}}
+			init = &media.Init{Location: media.Location{Name: name}, Tracks: x.marked}
 		}
 		date := func(n int64) millis {
 			j, left := int(n-first), millis(len(cuts)-1)-millis(n-first)

@@ -63,6 +63,7 @@ type period struct {
 	times  cmaf.Retimer      // of MPEG-TS it has only Base
 	setup  setup             // as far as its init segment tells
 	audio  []cmaf.Elementary // the tracks for which silence can be made
+	marked []cmaf.Track      // its tracks if it is watermarked, for listings to say so
 }
 
 func (p *programme) lead() *track { return p.tracks[kindVariant][0] }
@@ -280,6 +281,8 @@ func (r reader) probe(ctx context.Context, t *track, p *period) error {
 	}
 	first := p.files[i]
 	first.Length = min(cmp.Or(first.Length, headBytes), headBytes)
+	var pattern string
+	r.pattern = &pattern
 	head, err := r.get(ctx, first, maxSegment)
 	if err != nil {
 		return err
@@ -309,6 +312,9 @@ func (r reader) probe(ctx context.Context, t *track, p *period) error {
 		tracks = []cmaf.Track{{Kind: cmaf.Audio, Codec: map[string]string{".aac": "mp4a.40.2", ".mp3": "mp4a.40.34", ".ac3": "ac-3", ".ec3": "ec-3"}[extension]}}
 	default:
 		return unfit("%s is neither MPEG-TS nor fragmented MP4", first.path())
+	}
+	if i := slices.IndexFunc(tracks, func(t cmaf.Track) bool { return t.Kind == cmaf.Video }); i >= 0 && pattern != "" {
+		tracks[i].Twinned, p.marked = true, tracks
 	}
 	p.times.Base -= p.starts[i].duration()
 	return t.learn(tracks, extension, first.path())

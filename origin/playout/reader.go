@@ -1,20 +1,26 @@
 package playout
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
 	"path"
 
 	"weir/internal/media"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 	"weir/origin/internal/output/hls"
+	"weir/origin/internal/output/twins"
 )
 
 // A reader reads programmes from the sources of an origin.
 type reader struct {
 	origin          web.Handler
 	segmentDuration segmentDuration
+
+	variant watermark.Variant // in which it reads watermarked segments
+	pattern *string           // is set to that of the first of those; nil: nobody needs it
 }
 
 // A file is a segment or an init segment of a programme. The zero value is none.
@@ -40,7 +46,7 @@ func withSource[T any](ctx context.Context, r reader, dir, file string, f func(m
 		value, err = f(src)
 	}
 	if src == nil || err != nil && web.StatusOf(err) == http.StatusNotFound {
-		value, err = f(requested{r.origin, dir})
+		value, err = f(requested{r.origin, dir, r.variant})
 	}
 	if _, malformed := err.(hls.ParseError); malformed {
 		return value, unfit("%s: %v", file, err)
@@ -65,6 +71,16 @@ func (r reader) get(ctx context.Context, f file, limit int64) ([]byte, error) {
 		opened, err := src.Open(ctx, f.track, f.Name)
 		if err != nil {
 			return nil, err
+		}
+		if twins.AreIn(opened.Segment.Init) {
+			data, err := twins.Read(ctx, &opened, f.Name, r.variant)
+			if err != nil {
+				return nil, err
+			}
+			opened.Body = web.Bytes(data)
+		}
+		if r.pattern != nil {
+			*r.pattern = cmp.Or(*r.pattern, twins.PatternIn(opened.Fields))
 		}
 		body := opened.Body
 		if f.Length > 0 && (f.Offset > 0 || body.Len() > f.Length) {

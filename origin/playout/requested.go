@@ -6,8 +6,10 @@ import (
 	"path"
 
 	"weir/internal/media"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 	"weir/origin/internal/output/hls"
+	"weir/origin/internal/output/twins"
 	"weir/playlist"
 )
 
@@ -16,6 +18,7 @@ import (
 type requested struct {
 	handler web.Handler
 	dir     string
+	variant watermark.Variant
 }
 
 // Describe implements [media.Source].
@@ -38,12 +41,20 @@ func (r requested) List(ctx context.Context, track string, _ media.Query) (l *me
 
 // Open implements [media.Source].
 func (r requested) Open(ctx context.Context, track, name string) (media.File, error) {
-	body, err := request(ctx, r.handler, path.Join(r.dir, track, name))
-	return media.File{Body: body}, err
+	listed := path.Join(r.dir, track, name)
+	resp, err := request(ctx, r.handler, listed)
+	if err == nil && r.variant == watermark.B && resp.Get(watermark.Field) != "" {
+		resp.Close()
+		resp, err = request(ctx, r.handler, watermark.SecondPath(listed))
+	}
+	if err != nil {
+		return media.File{}, err
+	}
+	return media.File{Body: resp.Body, Caching: media.Caching{Fields: twins.WithPattern(nil, resp.Get(watermark.Field))}}, nil
 }
 
-// request returns the body of a handler's response to a GET.
-func request(ctx context.Context, h web.Handler, path string) (web.Body, error) {
+// request returns a handler's response to a GET, which has a body.
+func request(ctx context.Context, h web.Handler, path string) (*web.Response, error) {
 	resp, err := h.Serve(media.Internal(ctx), &web.Request{Method: http.MethodGet, Path: path})
 	if err != nil {
 		return nil, err
@@ -52,15 +63,15 @@ func request(ctx context.Context, h web.Handler, path string) (web.Body, error) 
 		resp.Close()
 		return nil, web.Errorf(resp.Status, "status %d", resp.Status)
 	}
-	return resp.Body, nil
+	return resp, nil
 }
 
 // requestAll returns the bytes of that body, at most limit.
 func requestAll(ctx context.Context, h web.Handler, path string, limit int64) ([]byte, error) {
-	body, err := request(ctx, h, path)
+	resp, err := request(ctx, h, path)
 	if err != nil {
 		return nil, err
 	}
-	defer body.Close()
-	return web.ReadAll(ctx, body, limit)
+	defer resp.Close()
+	return web.ReadAll(ctx, resp.Body, limit)
 }

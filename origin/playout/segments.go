@@ -9,6 +9,8 @@ import (
 
 	"weir/internal/format/cmaf"
 	"weir/internal/media"
+	"weir/internal/protocol/watermark"
+	"weir/origin/internal/output/twins"
 	"weir/origin/internal/response"
 )
 
@@ -23,6 +25,7 @@ type sentKey struct {
 	channel   *channel
 	rendition rendition
 	name      string
+	variant   watermark.Variant
 }
 
 func segmentName(id string, n int64, extension string) string {
@@ -31,19 +34,24 @@ func segmentName(id string, n int64, extension string) string {
 
 // Open implements [media.Source]. It opens only the segments that have been listed, and their init segments.
 func (c *channel) Open(ctx context.Context, track, name string) (media.File, error) {
+	return c.OpenVariant(ctx, track, name, watermark.A)
+}
+
+// OpenVariant implements [twins.Maker]. A segment has the pattern of the first marked one that it is made of.
+func (c *channel) OpenVariant(ctx context.Context, track, name string, v watermark.Variant) (media.File, error) {
 	h := c.history.Load()
 	r, ok := h.renditions[track]
 	if !ok {
 		return media.File{}, response.NoRendition(track, response.Soon)
 	}
-	f, err := c.open(ctx, h, r, name)
+	f, err := c.open(ctx, h, r, name, v)
 	if !strings.HasPrefix(name, initPrefix) { // also if it has the name of a part
 		err = response.CountedAs(response.Segment, err)
 	}
 	return f, err
 }
 
-func (c *channel) open(ctx context.Context, h *history, r rendition, name string) (none media.File, _ error) {
+func (c *channel) open(ctx context.Context, h *history, r rendition, name string, v watermark.Variant) (none media.File, _ error) {
 	rest, isInit := strings.CutPrefix(name, initPrefix)
 	id, rest, _ := strings.Cut(rest, "-")
 	digits, _, _ := strings.Cut(rest, ".")
@@ -64,7 +72,7 @@ func (c *channel) open(ctx context.Context, h *history, r rendition, name string
 		return unknown()
 	}
 	// read makes the file. It has no content type if the name is not that of the segment.
-	read := func(ctx context.Context) (data []byte, contentType string, err error) {
+	read := func(ctx context.Context, pattern *string) (data []byte, contentType string, err error) {
 		select {
 		case c.reading <- struct{}{}:
 			defer func() { <-c.reading }()
@@ -72,7 +80,9 @@ func (c *channel) open(ctx context.Context, h *history, r rendition, name string
 			return nil, "", context.Cause(ctx)
 		}
 		if !isShared {
-			return c.readFile(ctx, r, &s, n, name)
+			from := c.reader
+			from.variant, from.pattern = v, pattern
+			return c.readFile(ctx, from, r, &s, n, name)
 		}
 		data, err = c.sharedInit(ctx, h, r, id)
 		if data != nil {
@@ -80,7 +90,8 @@ func (c *channel) open(ctx context.Context, h *history, r rendition, name string
 		}
 		return data, contentType, err
 	}
-	data, contentType, err := read(ctx)
+	var pattern string
+	data, contentType, err := read(ctx, &pattern)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return none, context.Cause(ctx)
@@ -102,16 +113,17 @@ func (c *channel) open(ctx context.Context, h *history, r rendition, name string
 			return none, c.unreadable(err)
 		}
 	}
+	f.Fields = twins.WithPattern(nil, pattern)
 	f.Left = c.segmentDuration.at(left).duration()
-	f.Body = c.inFlight.Body(sentKey{c, r, name}, data, func(ctx context.Context) ([]byte, error) {
-		data, _, err := read(ctx)
+	f.Body = c.inFlight.Body(sentKey{c, r, name, v}, data, func(ctx context.Context) ([]byte, error) {
+		data, _, err := read(ctx, nil)
 		return data, err
 	})
 	return f, nil
 }
 
 // readFile makes the file of segment n of a stretch that has a name. It has no content type if none has.
-func (c *channel) readFile(ctx context.Context, r rendition, s *stretch, n int64, name string) (data []byte, contentType string, _ error) {
+func (c *channel) readFile(ctx context.Context, from reader, r rendition, s *stretch, n int64, name string) (data []byte, contentType string, _ error) {
 	p, err := c.cache.get(ctx, s.of)
 	if err != nil {
 		return nil, "", err
@@ -120,28 +132,28 @@ func (c *channel) readFile(ctx context.Context, r rendition, s *stretch, n int64
 	id, first, hasVideo := s.epoch(), c.segmentDuration.from(s.start), r.Kind == kindVariant && p.Format.Video != ""
 	switch {
 	case name == initName(id, first) && r.Kind != kindSubtitles && t != nil && t.periods[s.index].init.exists():
-		data, err = c.reader.get(ctx, t.periods[s.index].init, maxInit)
+		data, err = from.get(ctx, t.periods[s.index].init, maxInit)
 		extension = ".mp4"
 		if p.moves(s.index) {
 			t.periods[s.index].times.MoveInit(data)
 		}
 	case name == segmentName(id, n, media.KeyFrameMark+extension) && hasVideo:
-		data, err = c.reader.keyFrame(ctx, p, t, &s.airing, int(n-first))
+		data, err = from.keyFrame(ctx, p, t, &s.airing, int(n-first))
 	case name != segmentName(id, n, extension):
 		return nil, "", nil
 	case r.Kind == kindSubtitles:
-		data, err = c.reader.subtitles(ctx, p, t, &s.airing, int(n-first))
+		data, err = from.subtitles(ctx, p, t, &s.airing, int(n-first))
 	case t != nil:
-		data, err = c.reader.segment(ctx, p, t, &s.airing, int(n-first))
+		data, err = from.segment(ctx, p, t, &s.airing, int(n-first))
 		if err == nil && s.rest != nil && n+1 == c.segmentDuration.from(s.end) {
-			data, err = c.withRest(ctx, data, r, &s.airing)
+			data, err = c.withRest(ctx, from, data, r, &s.airing)
 		}
 	}
 	return data, response.ContentType(extension, hasVideo), err
 }
 
 // withRest appends the beginning of a programme to the last segment before a fixed time.
-func (c *channel) withRest(ctx context.Context, data []byte, r rendition, of *airing) ([]byte, error) {
+func (c *channel) withRest(ctx context.Context, from reader, data []byte, r rendition, of *airing) ([]byte, error) {
 	rest := *of.rest
 	rest.onGrid = of.onGrid
 	p, err := c.cache.get(ctx, rest.of)
@@ -153,7 +165,7 @@ func (c *channel) withRest(ctx context.Context, data []byte, r rendition, of *ai
 		return nil, errOtherFormat
 	}
 	x := t.periods[rest.index]
-	more, err := c.reader.join(ctx, p, x, &rest, 0, len(rest.clipped(x.starts, 0))-1, true)
+	more, err := from.join(ctx, p, x, &rest, 0, len(rest.clipped(x.starts, 0))-1, true)
 	return append(data, more...), err
 }
 

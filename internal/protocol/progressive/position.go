@@ -23,7 +23,7 @@ type Position struct {
 // PositionOf returns the position of a request, which has to be within the title of a viewer's path.
 func PositionOf(req *web.Request, viewers string) (p Position, _ error) {
 	err := json.Unmarshal([]byte(req.Position), &p)
-	if err != nil || !IsStream(viewers) || !isOfTitle(p.Path, path.Dir(viewers)+"/") || !IsChunk(p.Path) || p.Offset < 0 {
+	if err != nil || !IsStream(viewers) && !IsFile(viewers) || !isOfTitle(p.Path, path.Dir(viewers)+"/") || !IsChunk(p.Path) || p.Offset < 0 {
 		return p, web.Errorf(http.StatusBadRequest, "the stream cannot go on from the position that the former process has left")
 	}
 	return p, nil

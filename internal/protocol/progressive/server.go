@@ -91,7 +91,7 @@ func (g *Group) Viewers(next web.Handler) web.Handler {
 			resp.Close()
 		}
 		switch {
-		case IsFile(req.Path):
+		case IsFile(req.Path) && !IsChunk(list[0].Path):
 			return serveFile(ctx, next, req, list[0].Path)
 		case isCache: // each viewer of that cache would be one of the origin
 			resp = web.Text(http.StatusNotImplemented, "endless MPEG-TS cannot pass through a cache: request it from an edge\n")

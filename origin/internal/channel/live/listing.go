@@ -75,7 +75,7 @@ func (c *Playlist) keyFrames() (*media.Listing, media.Caching, error) {
 		frames := make(media.Slice, len(s.Window))
 		for i, seg := range s.Window {
 			frames[i] = seg.model
-			frames[i].Gap = frames[i].Gap || seg.KeyFrame.Length <= 0
+			frames[i].Gap = frames[i].Gap || !seg.Framed()
 			frames[i].Location = &media.Location{Name: seg.Name, Offset: seg.KeyFrame.Offset, Length: seg.KeyFrame.Length}
 		}
 		return &media.Listing{Track: c.name, Segments: frames, Events: daterange.Events(s.Ranges), Target: s.TargetDuration(),

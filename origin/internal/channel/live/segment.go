@@ -14,6 +14,7 @@ import (
 	"weir/internal/storage/seglog"
 	"weir/internal/transport/web"
 	"weir/origin/internal/input/pushed"
+	"weir/origin/internal/output/twins"
 	"weir/origin/internal/storage/dvr"
 	"weir/playlist"
 )
@@ -74,6 +75,9 @@ func (s *Segment) Past() media.Segment {
 	return media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: path.Ext(s.Name), Date: s.Date, Slew: s.Slew, Duration: s.Duration,
 		Size: size, Gap: s.Upload == nil, Skipped: s.Skipped, Init: s.Init.Indexed(), Tags: s.Tags}
 }
+
+// Framed reports whether the I-frame playlist has the segment. A watermarked one has its key frame at other bytes in each variant.
+func (s *Segment) Framed() bool { return s.KeyFrame.Length > 0 && !twins.AreIn(s.Init.Indexed()) }
 
 // MediaDate is [media.Segment.MediaDate].
 func (s *Segment) MediaDate() time.Time { return s.Date.Add(-s.Slew) }

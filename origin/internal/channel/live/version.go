@@ -100,7 +100,7 @@ func (s *Version) At(i int) media.Segment { return s.Log[i].Past() }
 // Framed reports whether a segment is listed that begins with a key frame.
 func (s *Version) Framed() bool {
 	for _, seg := range s.Window {
-		if seg.KeyFrame.Length > 0 {
+		if seg.Framed() {
 			return true
 		}
 	}

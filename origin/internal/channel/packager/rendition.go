@@ -11,6 +11,7 @@ import (
 	"weir/origin/internal/channel/multivariant"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/input/sequence"
+	"weir/origin/internal/output/twins"
 	"weir/origin/internal/redundancy/pair"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"
@@ -282,10 +283,10 @@ func (e *encoding) updateFrameRate(rate float64) { e.rate = e.candidate.Update(e
 func (e *encoding) HasVideo() bool { return cmaf.HasVideo(e.tracks) }
 
 // measure adds a segment to the measured bit rates, and its key frame to those of the I-frame playlist.
-func (s *stats) measure(size, keyFrame int64, dur time.Duration, now time.Time) {
-	s.bandwidth.Add(size, dur, now)
-	if keyFrame > 0 {
-		s.iframeBandwidth.Add(keyFrame, dur, now)
+func (s *stats) measure(seg *live.Segment, now time.Time) {
+	s.bandwidth.Add(twins.SizeOfVariant(seg.Init.Indexed(), seg.Upload.Buffer.Size()), seg.Duration, now)
+	if seg.Framed() {
+		s.iframeBandwidth.Add(seg.KeyFrame.Length, seg.Duration, now)
 	} else {
 		s.iframeBandwidth.Cut()
 	}

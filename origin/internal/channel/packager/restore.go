@@ -68,7 +68,7 @@ func (r Writer) restore(log *recording.Restored, s *recording.RenditionState, lo
 	for _, seg := range r.log {
 		if seg.Upload != nil {
 			seg.KeyFrame = leadingKeyFrame(seg.Upload)
-			r.measure(seg.Upload.Buffer.Size(), seg.KeyFrame.Length, seg.Duration, now)
+			r.measure(seg, now)
 		}
 		if seg.Init != nil {
 			r.useInit(seg.Init, r.pub.Store.Retain)

@@ -106,7 +106,7 @@ func (r Writer) publishGap(s *sequence.Step, now time.Time) (listed, ok bool) {
 // appendMedia appends a segment that has media, and counts it.
 func (r Writer) appendMedia(seg *live.Segment, now time.Time) {
 	r.appendSegment(seg, now)
-	r.measure(seg.Upload.Buffer.Size(), seg.KeyFrame.Length, seg.Duration, now)
+	r.measure(seg, now)
 	r.pub.noteArrival(seg, now)
 	r.pub.Env.Metrics.Segments.WithLabelValues(r.pub.Name).Inc()
 	r.pub.Env.Metrics.PublishedAt(r.pub.Name, now)

@@ -14,8 +14,10 @@ import (
 	"time"
 
 	"weir/internal/media"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"
+	"weir/origin/internal/output/twins"
 	"weir/origin/internal/response"
 )
 
@@ -52,7 +54,10 @@ func Open(ctx context.Context, src media.Source, track, name string) (f media.Fi
 	}
 	f.Body.Close()
 	f.Fields = append([]string{web.GrowingField, "1"}, f.Fields...)
-	return media.File{Body: &body{src: src, track: track, name: name, number: s.Number, listing: l}, Segment: s,
+	if p, ok := watermark.ParsePattern(twins.PatternIn(f.Fields)); ok { // that part may be of the segment before
+		f.Fields = twins.WithPattern(f.Fields, (p + watermark.Pattern(s.Number-f.Segment.Number)).String())
+	}
+	return media.File{Body: &body{src: src, track: track, name: name, number: s.Number, pattern: twins.PatternIn(f.Fields), listing: l}, Segment: s,
 		Header: response.MediaHeader(f.Header.Get("Content-Type"), name), Left: max(f.Left, window), Urgency: f.Urgency, Caching: f.Caching}, true
 }
 
@@ -114,6 +119,7 @@ type body struct {
 	src         media.Source
 	track, name string
 	number      uint64
+	pattern     string // that its header has named
 	listing     *media.Listing
 
 	once   sync.Once // sets what follows
@@ -137,6 +143,16 @@ func (b *body) Drain(ctx context.Context, w io.Writer) (int64, error) {
 	return out.n, nil
 }
 
+// open returns the segment or a part of it, unless its pattern has turned out to be another.
+func (b *body) open(ctx context.Context, name string) (media.File, error) {
+	f, err := b.src.Open(ctx, b.track, name)
+	if err == nil && twins.PatternIn(f.Fields) != b.pattern {
+		f.Body.Close()
+		return media.File{}, errAbandoned
+	}
+	return f, err
+}
+
 // sendParts sends each part when it is published, until the segment is listed.
 func (b *body) sendParts(ctx context.Context, out *summed) error {
 	for l, sent := b.listing, 0; ; {
@@ -148,7 +164,7 @@ func (b *body) sendParts(ctx context.Context, out *summed) error {
 				return errAbandoned
 			}
 			for ; sent < len(l.Live.OpenParts); sent++ {
-				f, err := b.src.Open(ctx, b.track, l.Live.OpenParts[sent].Name)
+				f, err := b.open(ctx, l.Live.OpenParts[sent].Name)
 				if err != nil {
 					return err
 				}
@@ -174,7 +190,7 @@ func (b *body) sendParts(ctx context.Context, out *summed) error {
 
 // sendRest sends what the finished segment has beyond the parts that were sent, if it begins with those.
 func (b *body) sendRest(ctx context.Context, out *summed) error {
-	f, err := b.src.Open(ctx, b.track, b.name)
+	f, err := b.open(ctx, b.name)
 	if err != nil {
 		return err
 	}

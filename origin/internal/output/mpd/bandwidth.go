@@ -10,6 +10,7 @@ import (
 	"weir/internal/format/cmaf"
 	"weir/internal/media"
 	"weir/internal/transport/web"
+	"weir/origin/internal/output/twins"
 )
 
 const (
@@ -94,10 +95,11 @@ func (x *inits) peak(ctx context.Context, sel media.Selection, t *track, r *run)
 func sizeOf(ctx context.Context, src media.Source, track string, s *media.Segment) (int64, error) {
 	at := s.Where()
 	if size := cmp.Or(at.Length, s.Size); size > 0 {
-		return size, nil
+		return twins.SizeOfVariant(s.Init, size), nil
 	}
 	if sized, ok := src.(media.Sized); ok {
-		return sized.Size(ctx, track, at.Name)
+		size, err := sized.Size(ctx, track, at.Name)
+		return twins.SizeOfVariant(s.Init, size), err
 	}
 	p, err := media.Read(ctx, src, track, at)
 	return int64(len(p)), err

@@ -17,6 +17,7 @@ import (
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"
 	"weir/origin/internal/output/frames"
+	"weir/origin/internal/output/twins"
 	"weir/origin/internal/response"
 )
 
@@ -72,7 +73,7 @@ func (c *Chunks) Serve(ctx context.Context, req *web.Request, sel media.Selectio
 	if err != nil {
 		return nil, media.Caching{}, err
 	}
-	key := fmt.Sprint(sel.Title, "/", sel.Track, at, f.At(), f.Name())
+	key := fmt.Sprint(sel.Title, twins.Mark(sel.Whole), "/", sel.Track, at, f.At(), f.Name())
 	made, err := c.get(ctx, key, func(ctx context.Context) (chunk, error) {
 		renderings.Inc()
 		scratch := c.scratch.NewArena()

@@ -22,6 +22,7 @@ import (
 	"weir/internal/transport/web"
 	"weir/origin/internal/output/frames"
 	"weir/origin/internal/output/hls"
+	"weir/origin/internal/output/twins"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )
@@ -72,6 +73,9 @@ func (f *Files) Serve(ctx context.Context, req *web.Request, sel media.Selection
 	}
 	if l.Live != nil || !l.Ended {
 		return nil, caching, response.NoFile(req.Path, response.Soon)
+	}
+	if twins.AreListed(l) {
+		return nil, caching, noFile(track, "it is watermarked")
 	}
 	kept := media.Once(&l.Memo, "file"+sel.Track[len(track):], func() *keptLayout { return new(keptLayout) })
 	kept.mu.Lock()

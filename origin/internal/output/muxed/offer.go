@@ -14,6 +14,7 @@ import (
 	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 	"weir/origin/internal/output/frames"
+	"weir/origin/internal/output/twins"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )
@@ -65,8 +66,12 @@ func published(ctx context.Context, req *web.Request, sel media.Selection) (_ me
 	return src, span.End, err
 }
 
-// ServeFileOffer responds with the file of each variant, or of the selected track.
-func ServeFileOffer(ctx context.Context, _ *web.Request, sel media.Selection, _ response.Counter) (*web.Response, media.Caching, error) {
+// ServeFileOffer responds with the file of each variant, or of the selected track. A watermarked title differs for each
+// viewer, and has its stream in their place.
+func ServeFileOffer(ctx context.Context, req *web.Request, sel media.Selection, renderings response.Counter) (*web.Response, media.Caching, error) {
+	if twins.AreOffered(ctx, sel) {
+		return ServeStreamOffer(ctx, req, sel, renderings)
+	}
 	all := func(p *media.Presentation) ([]media.Variant, error) { return frames.Ranked(p), nil }
 	return offer(ctx, sel, progressive.File, all, func(track string) (progressive.Variant, error) {
 		if a, ok := sel.Whole.(media.Amended); ok {

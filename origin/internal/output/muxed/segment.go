@@ -12,6 +12,7 @@ import (
 	"weir/internal/format/mpegts"
 	"weir/internal/media"
 	"weir/internal/protocol/progressive"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 	"weir/origin/encrypt"
 	"weir/origin/internal/output/frames"
@@ -65,7 +66,11 @@ func (c *Chunks) ServeSegment(ctx context.Context, req *web.Request, sel media.S
 	if scheme != sel.Scheme { // before the kept segments, which may be from before the title was encrypted
 		return encrypt.RefuseOutput(ctx, req, sel, renderings)
 	}
-	made, err := c.get(ctx, sel.Title+"/"+sel.Track+"/"+name, func(ctx context.Context) (chunk, error) {
+	key := sel.Title + "/" + sel.Track + "/" + name
+	if _, variant := watermark.ListedPath(req.Path); variant == watermark.B {
+		key = watermark.SecondPath(key)
+	}
+	made, err := c.get(ctx, key, func(ctx context.Context) (chunk, error) {
 		return c.renderSegment(ctx, sel, name, want, renderings)
 	})
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/transport/web"
 	"weir/origin/internal/output/frames"
+	"weir/origin/internal/output/twins"
 	"weir/origin/internal/response"
 )
 
@@ -110,7 +111,7 @@ func (f *Files) listSpan(ctx context.Context, path string, sel media.Selection) 
 		return nil, caching, err
 	}
 	if !hasFile(l) {
-		return nil, caching, onlyStream("it is not over, or too long")
+		return nil, caching, onlyStream("it is not over, too long, or watermarked")
 	}
 	p, _, err := sel.Describe(ctx)
 	if err != nil {
@@ -138,7 +139,7 @@ func (f *Files) listSpan(ctx context.Context, path string, sel media.Selection) 
 
 // hasFile reports whether a listing is that of a span which may have a file.
 func hasFile(l *media.Listing) bool {
-	return l.Ended && !l.Span.Start.IsZero() && !l.Span.Open() && l.Segments.Len() <= maxSpanSegments
+	return l.Ended && !l.Span.Start.IsZero() && !l.Span.Open() && l.Segments.Len() <= maxSpanSegments && !twins.AreListed(l)
 }
 
 func (x *spanFile) segments() int {

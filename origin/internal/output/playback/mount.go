@@ -17,6 +17,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/protocol/progressive"
 	"weir/internal/protocol/utc"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 	"weir/origin/encrypt"
 	"weir/origin/internal/channel/live"
@@ -26,6 +27,7 @@ import (
 	"weir/origin/internal/output/mpd"
 	"weir/origin/internal/output/muxed"
 	"weir/origin/internal/output/slot"
+	"weir/origin/internal/output/twins"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )
@@ -81,6 +83,7 @@ type Mount struct {
 	Around func(context.Context, *web.Request) (response.Kind, *web.Response, error)
 
 	times     media.Times
+	variants  twins.Picker
 	chunks    muxed.Chunks
 	manifests mpd.Manifests
 	files     muxed.Files
@@ -171,21 +174,41 @@ func (m *Mount) route(ctx context.Context, req *web.Request) (response.Kind, *we
 		return response.Other, nil, err
 	}
 	sel := media.Selection{Source: src, Whole: src, Title: strings.TrimSuffix(strings.TrimSuffix(req.Path, file), "/"), Times: &m.times}
-	if r, ok := src.(media.Recorded); ok && strings.HasPrefix(file, playlist.SpanMark) {
+	variant := watermark.A
+	if twins.MayHave(src) {
+		file, variant = watermark.ListedPath(file)
+		sel = m.variants.Pick(sel, variant)
+	}
+	if r, ok := sel.Whole.(media.Recorded); ok && strings.HasPrefix(file, playlist.SpanMark) {
 		var span string
 		span, file, _ = strings.Cut(file[len(playlist.SpanMark):], "/")
 		if sel.Source, err = r.Past(span); err != nil {
 			return response.Other, nil, err
 		}
 	}
+	clear := sel
 	if sel, err = m.Encrypter.ProtectFile(ctx, sel, file); err != nil {
 		return response.Other, nil, err
 	}
 	kind, resp, err := m.serve(ctx, req, sel, file)
+	switch {
+	case err != nil || resp.Status >= http.StatusBadRequest:
+	case variant == watermark.B && resp.Get(watermark.Field) == "":
+		resp.Close()
+		return kind, nil, response.Absent("no_such_file", "only a watermarked segment has a second path", response.Soon)
+	case leadsToTracks(kind, file) && twins.AreOffered(ctx, clear):
+		resp.Header.Set(watermark.ListingField, "1")
+	}
 	if resp != nil && sel.Scheme != media.Clear {
 		resp.Header.Set(media.EncryptionField, string(encrypt.SettingOf(sel)))
 	}
 	return kind, resp, err
+}
+
+// leadsToTracks reports whether a response is a multivariant playlist, an MPD or an offer.
+func leadsToTracks(kind response.Kind, file string) bool {
+	name := path.Base(file)
+	return kind == response.Multivariant || kind == response.MPD || name == progressive.StreamOffer || name == progressive.FileOffer
 }
 
 // serve responds with a file of a selection: what an output renders, a stored playlist, or media.
@@ -236,6 +259,9 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 		return kind, web.NewResponse(http.StatusNoContent, web.Bytes(nil), "Cache-Control", "max-age=0"), nil
 	} else if err != nil {
 		return kind, nil, err
+	}
+	if _, variant := watermark.ListedPath(req.Path); variant == watermark.B && twins.PatternIn(f.Fields) != "" {
+		f.Header = twins.SecondHeader(f.Header)
 	}
 	resp, err := send(ctx, req, f)
 	if err == nil && !f.Segment.Date.IsZero() && strings.HasPrefix(sel.Title, "/"+Live+"/") {

@@ -280,14 +280,21 @@ type chunker struct {
 	sources map[string]*bench.Source
 	uploads map[string]*io.PipeWriter
 	n       int // chunks so far
+	marked  bool
 }
 
-func (r *rig) chunker() *chunker {
-	c := &chunker{rig: r, sources: map[string]*bench.Source{}, uploads: map[string]*io.PipeWriter{}}
+func (r *rig) chunker() *chunker { return r.chunkerOf(false) }
+
+func (r *rig) chunkerOf(marked bool) *chunker {
+	c := &chunker{rig: r, marked: marked, sources: map[string]*bench.Source{}, uploads: map[string]*io.PipeWriter{}}
 	for _, name := range []string{"hi", "lo"} {
 		src, err := bench.NewSource(name)
 		r.must(err)
-		r.must(r.put(name+"/init.mp4", bytes.NewReader(src.Init())))
+		init := src.Init()
+		if marked {
+			init = r.markedInit(src)
+		}
+		r.must(r.put(name+"/init.mp4", bytes.NewReader(init)))
 		c.sources[name] = src
 	}
 	return c
@@ -304,7 +311,11 @@ func (c *chunker) push(chunks int) {
 				go c.put(fmt.Sprintf("%s/s%d.m4s", name, c.n/5), body)
 				c.Cleanup(func() { _ = w.CloseWithError(io.ErrUnexpectedEOF) })
 			}
-			_, _ = c.uploads[name].Write(c.sources[name].MP4(time.Duration(c.n)*bench.Unit, 1))
+			chunk := c.sources[name].MP4(time.Duration(c.n)*bench.Unit, 1)
+			if c.marked {
+				chunk = c.markedChunk(c.sources[name], c.n)
+			}
+			_, _ = c.uploads[name].Write(chunk)
 			synctest.Wait()
 			if c.n%5 == 4 {
 				_ = c.uploads[name].Close()

@@ -6,6 +6,7 @@
 package slot
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
@@ -17,6 +18,7 @@ import (
 	"weir/internal/format/dash"
 	"weir/internal/media"
 	"weir/internal/transport/web"
+	"weir/origin/internal/output/twins"
 	"weir/origin/internal/response"
 )
 
@@ -28,6 +30,8 @@ const (
 	maxAhead = time.Minute
 	// life is short, because the origins of a split pair fill a slot from different segments.
 	life = 30 * time.Second
+	// maxSegment bounds the bytes of a segment that is joined with others.
+	maxSegment = 1 << 30
 )
 
 // nothing is the body of a slot without segments: QuickTime's placeholder, which players skip, around media data without
@@ -147,15 +151,22 @@ func (s *slot) join(ctx context.Context, segments []media.Segment) (media.File, 
 		return f, nil
 	case 1: // which needs no copy
 		one, err := media.Open(ctx, s.src, s.track, segments[0].Where())
-		f.Body = one.Body
+		f.Body, f.Fields = one.Body, twins.WithPattern(nil, twins.PatternIn(one.Fields))
 		return f, err
 	}
+	var pattern string // of the first that is marked
 	for i := range segments {
-		var err error
-		if parts[i], err = media.Read(ctx, s.src, s.track, segments[i].Where()); err != nil {
+		one, err := media.Open(ctx, s.src, s.track, segments[i].Where())
+		if err != nil {
 			return media.File{}, err
 		}
+		parts[i], err = web.ReadAll(ctx, one.Body, maxSegment)
+		one.Body.Close()
+		if err != nil {
+			return media.File{}, err
+		}
+		pattern = cmp.Or(pattern, twins.PatternIn(one.Fields))
 	}
-	f.Body = web.Joined(parts...)
+	f.Body, f.Fields = web.Joined(parts...), twins.WithPattern(nil, pattern)
 	return f, nil
 }
