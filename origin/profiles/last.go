@@ -19,15 +19,16 @@ import (
 const (
 	// saveBytes is about how much of shards is written each second. Playbacks that have to wait for that are durable
 	// meanwhile as activity, in which the first sweep after a crash finds them.
-	saveBytes    = 128 << 10
+	saveBytes    = 64 << 10
+	saveShards   = 128 // bounds a second whose shards are small, or larger than the last one that was seen
 	shardsAtOnce = 64
 	lastSave     = time.Second // for the playbacks that wait when the origin stops
 
-	// An origin without playbacks of its own reads at once up to cheapBytes of changed shards, of which each counts
-	// rowBytes more than it has. More can wait until somebody asks.
+	// An origin reads at once up to cheapBytes of the shards that others have changed, of which each counts rowBytes more
+	// than it has. More can wait until somebody asks.
 	cheapBytes, rowBytes = 32 << 10, 2 << 10
-	// savedWithin is well above the time for which a playback waits to be saved.
-	savedWithin = 15 * time.Minute
+	// savedWithin is well above the time for which a playback waits to be saved, even at one shard a second.
+	savedWithin = 30 * time.Minute
 )
 
 // A Listing has the last playbacks in memory, for the list of subscribers.
@@ -59,7 +60,7 @@ type lastStore struct {
 	faults      faultlog.Log
 	started     time.Time
 
-	mu      sync.Mutex // guards waiting and erased
+	mu      sync.Mutex // guards waiting and erased, and is held while the listing takes or forgets what waits
 	waiting [shards]profile.LastPlaybacks
 	erased  uint32 // as in read
 
@@ -67,7 +68,7 @@ type lastStore struct {
 	read      head   // what the listing has of the table
 	since     uint32 // what the listing was told
 	behind    bool   // the listing lacks shards whose reading was postponed
-	shardSize int    // of the last one that was read
+	shardSize int    // of the last one that was read or saved
 	next      int    // the shard that is saved first
 }
 
@@ -85,9 +86,8 @@ func (l *lastStore) note(times profile.LastPlaybacks) {
 		return
 	}
 	l.mu.Lock()
-	erased := l.erased
-	l.mu.Unlock()
-	dropBefore(times, erased)
+	defer l.mu.Unlock()
+	dropBefore(times, l.erased)
 	l.listing.Raise(times)
 	l.await(times)
 }
@@ -102,10 +102,8 @@ func (l *lastStore) noteMissed(times profile.LastPlaybacks) {
 	l.note(times)
 }
 
-// await has playbacks wait to be saved.
+// await has playbacks wait to be saved, which the listing has. It needs l.mu.
 func (l *lastStore) await(times profile.LastPlaybacks) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	for id, at := range times {
 		shard := shardOf(id)
 		if l.waiting[shard] == nil {
@@ -150,12 +148,8 @@ func (l *lastStore) run(ctx context.Context, note func(context.Context, error)) 
 }
 
 func (l *lastStore) step(ctx context.Context) error {
-	times := l.takeWaiting(max(1, saveBytes/max(1, l.shardSize)))
-	unsaved := l.merge(ctx, times)
-	if unsaved != nil {
-		l.await(times)
-	}
-	unread := l.follow(ctx, len(times) == 0) // a full disk can still be read
+	unsaved := l.save(ctx)
+	unread := l.follow(ctx) // a full disk can still be read
 	switch {
 	case !l.behind:
 		l.listing.KnownSince(l.since)
@@ -165,8 +159,26 @@ func (l *lastStore) step(ctx context.Context) error {
 	return errors.Join(unsaved, unread)
 }
 
+// save stores a second's share of the playbacks that wait. The listing has those, so it need not read a shard again unless
+// somebody else has changed that too.
+func (l *lastStore) save(ctx context.Context) error {
+	times := l.takeWaiting(min(max(1, saveBytes/max(1, l.shardSize)), saveShards))
+	err := l.mergeAndTell(ctx, times, func(w written) {
+		if l.read.Sums[w.shard] == w.before {
+			l.read.Sums[w.shard] = w.after
+		}
+		l.shardSize = w.size
+	})
+	if err != nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.await(times)
+	}
+	return err
+}
+
 // follow gives the listing what has changed in the table, and begins or ends the period by the setting.
-func (l *lastStore) follow(ctx context.Context, standsBy bool) error {
+func (l *lastStore) follow(ctx context.Context) error {
 	h, err := l.readHead(ctx)
 	if err != nil {
 		return err
@@ -174,7 +186,7 @@ func (l *lastStore) follow(ctx context.Context, standsBy bool) error {
 	if settled := l.settled(h.Period); settled != h.Period {
 		l.since = 0
 		h.Period = settled
-		if err := l.update(ctx, nil, settled, nil); err != nil {
+		if err := l.update(ctx, nil, settled, shardEdit{}); err != nil {
 			return err
 		}
 	}
@@ -183,11 +195,11 @@ func (l *lastStore) follow(ctx context.Context, standsBy bool) error {
 	}
 	if !l.keeps() {
 		l.behind = false
-		return l.rewrite(ctx, h.filled(), nil)
+		return l.rewrite(ctx, h.filled(), shardEdit{})
 	}
 	changed := slices.DeleteFunc(h.filled(), func(shard int) bool { return h.Sums[shard] == l.read.Sums[shard] })
 	isCostly := len(changed)*(l.shardSize+rowBytes) > cheapBytes
-	if standsBy && isCostly && l.since != 0 && l.listing.Postpone() { // neither a start nor an erasure waits
+	if isCostly && l.since != 0 && l.listing.Postpone() { // neither a start nor an erasure waits
 		l.behind = true
 		return nil
 	}
@@ -201,10 +213,14 @@ func (l *lastStore) follow(ctx context.Context, standsBy bool) error {
 // forget empties the listing after an erasure, which another origin may have made. Later playbacks are read again.
 func (l *lastStore) forget(erased uint32) {
 	l.since, l.read = 0, head{Period: period{Erased: erased}}
-	l.listing.Forget()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.erased = erased
+	l.listing.Forget()
+	for _, times := range l.waiting { // these are in no shard yet
+		dropBefore(times, erased)
+		l.listing.Raise(maps.Clone(times))
+	}
 }
 
 // settled returns a period as the setting and the clock want it. An origin without subscribers writes nothing.
@@ -265,7 +281,7 @@ func (l *lastStore) repair(ctx context.Context, some []int, h *head) error {
 	if len(some) == 0 {
 		return nil
 	}
-	if err := l.rewrite(ctx, some, nil); err != nil {
+	if err := l.rewrite(ctx, some, shardEdit{}); err != nil {
 		return err
 	}
 	now, err := l.readHead(ctx)
@@ -298,9 +314,14 @@ func (l *lastStore) headIn(value []byte) head {
 }
 
 func (l *lastStore) timesIn(value []byte) (_ profile.LastPlaybacks, isWhole bool) {
-	times, err := decodeShard(value)
+	all, isWhole := l.playbacksIn(value)
+	return timesOf(all), isWhole
+}
+
+func (l *lastStore) playbacksIn(value []byte) (_ []playback, isWhole bool) {
+	all, err := decodeShard(value)
 	l.noteDamage(err)
-	return times, err == nil
+	return all, err == nil
 }
 
 func (l *lastStore) noteDamage(err error) {
@@ -309,41 +330,58 @@ func (l *lastStore) noteDamage(err error) {
 	}
 }
 
-// update joins the table's period with another, and has change edit some shards, in one transaction. It erases from those
-// what is no longer kept. change may be nil.
-func (l *lastStore) update(ctx context.Context, some []int, other period, change func(shard int, times profile.LastPlaybacks)) error {
+// A shardEdit says what to do with shards. Each function may be nil.
+type shardEdit struct {
+	change func(shard int, stored []playback) []playback // its result may have a subscriber twice, and any order
+	tell   func(written)                                 // is called when a shard is durable
+}
+
+// A written is a shard that was rewritten, with its checksums and its new size.
+type written struct {
+	shard, size   int
+	before, after uint32
+}
+
+// update joins the table's period with another, and edits some shards, in one transaction. It erases from those what is no
+// longer kept.
+func (l *lastStore) update(ctx context.Context, some []int, other period, e shardEdit) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	return l.table.Update(ctx, append(shardKeys(some), headKey), func(values [][]byte) {
+	results := make([]written, len(some))
+	err := l.table.Update(ctx, append(shardKeys(some), headKey), func(values [][]byte) {
 		h, keeps := l.headIn(values[len(some)]), l.keeps()
 		h.Period = l.settled(h.Period.join(other))
 		for i, shard := range some {
-			times, isWhole := l.timesIn(values[i])
-			if isWhole && h.Sums[shard] != 0 && h.Sums[shard] != sumOf(values[i]) { // a head that was damaged has no sums
+			before := sumOf(values[i])
+			all, isWhole := l.playbacksIn(values[i])
+			if isWhole && h.Sums[shard] != 0 && h.Sums[shard] != before { // a head that was damaged has no sums
 				l.noteDamage(errLastSum)
 				isWhole = false
 			}
 			if !isWhole {
 				h.Period = h.Period.join(lossNow())
 			}
-			if change != nil {
-				change(shard, times)
+			if e.change != nil {
+				all = e.change(shard, all)
 			}
-			dropBefore(times, h.Period.Erased)
-			if !keeps {
-				clear(times)
-			}
-			values[i] = encodeShard(times)
+			values[i] = encodeShard(slices.DeleteFunc(all, func(p playback) bool { return !keeps || p.at < h.Period.Erased }))
 			h.Sums[shard] = sumOf(values[i])
+			results[i] = written{shard, len(values[i]), before, h.Sums[shard]}
 		}
 		values[len(some)] = h.encode()
 	})
+	if err == nil && e.tell != nil {
+		for _, w := range results {
+			e.tell(w)
+		}
+	}
+	return err
 }
 
 // rewrite is update for any number of shards.
-func (l *lastStore) rewrite(ctx context.Context, all []int, change func(shard int, times profile.LastPlaybacks)) error {
+func (l *lastStore) rewrite(ctx context.Context, all []int, e shardEdit) error {
 	for some := range slices.Chunk(all, shardsAtOnce) {
-		if err := l.update(ctx, some, period{}, change); err != nil {
+		if err := l.update(ctx, some, period{}, e); err != nil {
 			return err
 		}
 	}
@@ -360,6 +398,10 @@ func byShard(ids []subscriber.ID) map[int][]subscriber.ID {
 
 // merge stores playbacks, but for those of subscribers who are deleted, which it deletes from times.
 func (l *lastStore) merge(ctx context.Context, times profile.LastPlaybacks) error {
+	return l.mergeAndTell(ctx, times, nil)
+}
+
+func (l *lastStore) mergeAndTell(ctx context.Context, times profile.LastPlaybacks, tell func(written)) error {
 	if len(times) == 0 || !l.keeps() {
 		return nil
 	}
@@ -371,11 +413,13 @@ func (l *lastStore) merge(ctx context.Context, times profile.LastPlaybacks) erro
 		delete(times, id)
 	}
 	owners := byShard(slices.Collect(maps.Keys(times)))
-	return l.rewrite(ctx, slices.Sorted(maps.Keys(owners)), func(shard int, stored profile.LastPlaybacks) {
+	add := func(shard int, stored []playback) []playback {
 		for _, id := range owners[shard] {
-			stored.Raise(id, times[id])
+			stored = append(stored, playback{id, times[id]})
 		}
-	})
+		return stored
+	}
+	return l.rewrite(ctx, slices.Sorted(maps.Keys(owners)), shardEdit{add, tell})
 }
 
 // lastRowsOf returns the values of the head and the shards among some rows, by their keys.
@@ -403,7 +447,7 @@ func (l *lastStore) take(ctx context.Context, values map[string][]byte) error {
 	if err := l.merge(ctx, times); err != nil || values[headKey] == nil {
 		return err
 	}
-	return l.update(ctx, nil, l.headIn(values[headKey]).Period, nil) // a file yields its head after the shards
+	return l.update(ctx, nil, l.headIn(values[headKey]).Period, shardEdit{}) // a file yields its head after the shards
 }
 
 // timesToMerge returns the playbacks in the shards of another table, and notes it as a loss if one is damaged.
@@ -412,7 +456,7 @@ func (l *lastStore) timesToMerge(ctx context.Context, values [][]byte) (profile.
 	if areWhole {
 		return times, nil
 	}
-	return times, l.update(ctx, nil, lossNow(), nil)
+	return times, l.update(ctx, nil, lossNow(), shardEdit{})
 }
 
 func (l *lastStore) timesInAll(values [][]byte) (_ profile.LastPlaybacks, areWhole bool) {
@@ -436,11 +480,9 @@ func (l *lastStore) remove(ctx context.Context, gone []subscriber.ID) error {
 	}
 	owners := byShard(gone)
 	theirs := slices.DeleteFunc(h.filled(), func(shard int) bool { return owners[shard] == nil })
-	return l.rewrite(ctx, theirs, func(shard int, stored profile.LastPlaybacks) {
-		for _, id := range owners[shard] {
-			delete(stored, id)
-		}
-	})
+	return l.rewrite(ctx, theirs, shardEdit{change: func(shard int, stored []playback) []playback {
+		return slices.DeleteFunc(stored, func(p playback) bool { return slices.Contains(owners[shard], p.id) })
+	}})
 }
 
 // eachIn passes the shards of a table on, some at a time.

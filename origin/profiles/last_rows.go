@@ -1,10 +1,10 @@
 package profiles
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +23,8 @@ const (
 	headKey    = "last /" // a shard's number follows it
 	shards     = 1024
 	lastFormat = 1 // the first byte of each value
+
+	playbackBytes = 32 // about what one takes in a shard
 )
 
 var (
@@ -112,37 +114,57 @@ func decodeHead(value []byte) (h head, _ error) {
 	return h, nil
 }
 
-// encodeShard returns the same bytes for the same playbacks, so that the origins of a pair come to rest; nil for none.
-func encodeShard(times profile.LastPlaybacks) []byte {
-	if len(times) == 0 {
+// A playback is a subscriber's last one, as a shard has it.
+type playback struct {
+	id subscriber.ID
+	at uint32
+}
+
+// encodeShard keeps each subscriber's latest playback, and may change all. It returns the same bytes for the same playbacks,
+// so that the origins of a pair come to rest; nil for none.
+func encodeShard(all []playback) []byte {
+	if len(all) == 0 {
 		return nil
 	}
-	value := []byte{lastFormat}
-	for _, id := range slices.Sorted(maps.Keys(times)) {
-		value = binary.BigEndian.AppendUint32(value, times[id])
-		value = binary.AppendUvarint(value, uint64(len(id)))
-		value = append(value, id...)
+	slices.SortFunc(all, func(a, b playback) int {
+		return cmp.Or(strings.Compare(string(a.id), string(b.id)), cmp.Compare(b.at, a.at))
+	})
+	all = slices.CompactFunc(all, func(a, b playback) bool { return a.id == b.id })
+	value := append(make([]byte, 0, len(all)*playbackBytes), lastFormat)
+	for _, p := range all {
+		value = binary.BigEndian.AppendUint32(value, p.at)
+		value = binary.AppendUvarint(value, uint64(len(p.id)))
+		value = append(value, p.id...)
 	}
 	return value
 }
 
-// decodeShard returns what comes before any damage.
-func decodeShard(value []byte) (profile.LastPlaybacks, error) {
-	times := make(profile.LastPlaybacks, len(value)/32)
+// decodeShard returns what comes before any damage. The IDs share one copy of the value.
+func decodeShard(value []byte) ([]playback, error) {
 	if len(value) == 0 {
-		return times, nil
+		return nil, nil
 	}
 	if value[0] != lastFormat {
-		return times, errLastRow
+		return nil, errLastRow
 	}
-	for rest := value[1:]; len(rest) > 0; {
+	all, text := make([]playback, 0, 2*len(value)/playbackBytes), subscriber.ID(value)
+	for start := 1; start < len(value); {
+		rest := value[start:]
 		size, n := binary.Uvarint(rest[min(4, len(rest)):])
 		if n <= 0 || size > uint64(len(rest)-4-n) {
-			return times, errLastRow
+			return all, errLastRow
 		}
-		end := 4 + n + int(size)
-		times[subscriber.ID(rest[4+n:end])] = binary.BigEndian.Uint32(rest)
-		rest = rest[end:]
+		start += 4 + n + int(size)
+		all = append(all, playback{text[start-int(size) : start], binary.BigEndian.Uint32(rest)})
 	}
-	return times, nil
+	return all, nil
+}
+
+// timesOf copies the IDs, so that one which is kept does not keep its shard in memory.
+func timesOf(all []playback) profile.LastPlaybacks {
+	times := make(profile.LastPlaybacks, len(all))
+	for _, p := range all {
+		times[subscriber.ID(strings.Clone(string(p.id)))] = p.at
+	}
+	return times
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -144,7 +146,7 @@ type unreadable struct{ records.Table }
 
 func (unreadable) Get(context.Context, []string) ([][]byte, error) { return nil, errQueue }
 
-func TestAnOriginThatStandsByReadsManyPlaybacksOnlyWhenAsked(t *testing.T) {
+func TestAnOriginReadsManyPlaybacksOfAnotherOnlyWhenAsked(t *testing.T) {
 	a := newLister(t, onFile(t))
 	b := restarted(a.o)
 	b.unasked = true
@@ -181,7 +183,55 @@ func TestAnOriginThatStandsByReadsManyPlaybacksOnlyWhenAsked(t *testing.T) {
 	play(100, 3)
 	b.last.note(profile.LastPlaybacks{"fan0": 4})
 	a.times["fan0"] = 4
+	b.tick()
+	if b.since != 0 || b.times["fan0"] != 4 || b.times["fan1"] != 2 {
+		t.Errorf("after it has taken over: %v since %d", b.times, b.since)
+	}
+	b.unasked = false
 	agrees("with a playback of its own")
+}
+
+func TestAnOriginReadsAShardThatItHasSavedOnlyIfAnotherHasChangedIt(t *testing.T) {
+	a := newLister(t, onFile(t))
+	b := restarted(a.o)
+	table := &meteredTable{Table: a.last.table}
+	a.last.table, a.unasked = table, true
+	neighbour := subscriber.ID("bob")
+	for i := 0; shardOf(neighbour) != shardOf("ann"); i++ {
+		neighbour = subscriber.ID(fmt.Sprint("bob", i))
+	}
+	play := func(s lister, id subscriber.ID, at uint32, wantRead int) {
+		t.Helper()
+		s.last.note(profile.LastPlaybacks{id: at})
+		s.tick()
+		if table.shardsRead != wantRead {
+			t.Errorf("after playback %d, %d shards were read", at, table.shardsRead)
+		}
+	}
+	play(a, "ann", 1, 0)
+	play(a, "ann", 2, 0)
+	play(b, neighbour, 3, 0)
+	play(a, "ann", 4, 1)
+	play(a, "ann", 5, 1)
+	a.shows(t, "in a fleet", b.since, profile.LastPlaybacks{"ann": 5, neighbour: 3})
+}
+
+// The playback waits while the origin learns of an erasure that has come before it.
+func TestAPlaybackThatWaitsOutlastsAnEarlierErasure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newLister(t, onFile(t))
+		b := restarted(a.o)
+		a.played("bob", "news", time.Now())
+		for _, keeps := range []bool{false, true} {
+			time.Sleep(time.Hour)
+			*b.keeps = keeps
+			b.tick()
+		}
+		a.played("ann", "news", time.Now())
+		check(a.last.follow(t.Context()))
+		a.tick()
+		a.shows(t, "when it is saved", b.since, profile.LastPlaybacks{"ann": second(time.Now())})
+	})
 }
 
 func TestAnOriginThatStopsSavesTheLastPlaybacks(t *testing.T) {
@@ -303,11 +353,20 @@ func TestLastPlaybacksMoveIntoTheDatabaseAndReturnFromASnapshot(t *testing.T) {
 	})
 }
 
-// A meteredTable counts the bytes that are written to it, or fails.
+// A meteredTable counts the bytes that are written to it and the shards that are read, or fails.
 type meteredTable struct {
 	records.Table
 	written int
 	fault   error
+
+	shardsRead int
+}
+
+func (m *meteredTable) Get(ctx context.Context, keys []string) ([][]byte, error) {
+	if keys[0] != headKey {
+		m.shardsRead += len(keys)
+	}
+	return m.Table.Get(ctx, keys)
 }
 
 func (m *meteredTable) Update(ctx context.Context, keys []string, change func([][]byte)) error {
@@ -340,6 +399,7 @@ func TestAKickOffIsSavedWithinABudgetAlsoAfterAFullDisk(t *testing.T) {
 		t.Error("the failure is not reported")
 	}
 	table.fault = nil
+	s.last.shardSize = 1 // as at an origin that has stood by since the table was empty
 	for range 12 {
 		table.written = 0
 		s.tick()
@@ -354,13 +414,13 @@ func TestAKickOffIsSavedWithinABudgetAlsoAfterAFullDisk(t *testing.T) {
 
 func TestADamagedShardYieldsOnlyWhatItHad(t *testing.T) {
 	times := profile.LastPlaybacks{"1 ann": 7, "2 bob": 9}
-	value := encodeShard(times)
+	value := encodeShard([]playback{{"2 bob", 8}, {"1 ann", 7}, {"2 bob", 9}})
 	for size := range len(value) + 1 {
 		got, err := decodeShard(value[:size])
 		if whole := size <= 1 || size == 11 || size == len(value); whole != (err == nil) {
 			t.Errorf("%d bytes: %v", size, err)
 		}
-		for id, at := range got {
+		for id, at := range timesOf(got) {
 			if times[id] != at {
 				t.Errorf("%d bytes: %v", size, got)
 			}
@@ -423,29 +483,38 @@ func BenchmarkLastPlaybacks(b *testing.B) {
 		times[subscriber.NewID(fmt.Sprintf("customer%07d", i), 1.7e9)] = 1
 	}
 	check(s.last.merge(b.Context(), times))
-	began, size := time.Now(), 0
+	began, size := cpuTime(b), 0
 	check(eachIn(b.Context(), s.Table(), func(values [][]byte) error {
 		s.last.timesInAll(values)
 		return nil
 	}))
-	read := time.Since(began)
+	read := cpuTime(b) - began
 	for rows, err := range records.Pages(b.Context(), s.Table(), false) {
 		for _, row := range must(rows, err) {
 			size += len(row.Value)
 		}
 	}
 	s.tick()
+	table := &meteredTable{Table: s.last.table}
+	s.last.table = table
+	ids, used := slices.Collect(maps.Keys(times)), cpuTime(b)
 	for at := uint32(2); b.Loop(); at++ {
 		some := profile.LastPlaybacks{}
-		for id := range times {
-			some[id] = at
-			if len(some) == rowsPerSecond {
-				break
-			}
+		for i := range rowsPerSecond {
+			some[ids[(int(at)*rowsPerSecond+i)%len(ids)]] = at
 		}
 		s.last.note(some)
 		s.tick()
 	}
-	b.ReportMetric(read.Seconds(), "s/read")
+	b.ReportMetric(float64(cpuTime(b)-used)/float64(table.written), "cpu-ns/saved-byte")
+	b.ReportMetric(read.Seconds(), "cpu-s/read")
 	b.ReportMetric(float64(size)/1e6, "MB")
+}
+
+func cpuTime(b *testing.B) time.Duration {
+	var used syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
