@@ -23,7 +23,7 @@ func TestEveryEdgeHasTheBillOfACDN(t *testing.T) {
 	inFleet(t, edgeNames(3), func(f *fleet) {
 		names := f.names()
 		time.Sleep(250 * time.Millisecond) // so that no request comes in the instant in which its edge counts
-		for range 301 { // which is 601 s with the half after the last
+		for range 301 {                    // which is 601 s with the half after the last
 			for v := range 6 {
 				f.edge(names[v%3]).counter.Record(&audience.Request{Now: time.Now(), Path: "/live/news/720p/index.m3u8", Kind: audience.Segment,
 					CDN: "main", Handout: audience.Handout{Sizes: evenSizes(2e6)},

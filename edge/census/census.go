@@ -140,7 +140,7 @@ func (c *Census) keeps(peers []cluster.Peer) bool {
 }
 
 func (c *Census) round(ctx context.Context, peers []cluster.Peer, at time.Time) {
-	h := c.keeper.collect(ctx, peers) // lastCount requests again the responses that a stop cuts off
+	h := c.keeper.collect(ctx, c.withLastingRelays(peers)) // lastCount requests again the responses that a stop cuts off
 	c.meter.setSkew(h.skew())
 	counted := maps.Clone(h.usage)
 	c.keeper.once(h)

@@ -17,6 +17,28 @@ type relayed struct {
 	At   int64  `json:"a,omitempty"` // in a response: the time of its snapshot, in Unix nanoseconds
 }
 
+// withLastingRelays orders peers so that an autoscaled one relays only if there are too few others. It has the least other
+// work, may vanish at any time, and has no copy of the history to pass on.
+func (c *Census) withLastingRelays(peers []cluster.Peer) []cluster.Peer {
+	peers = slices.Clone(peers)
+	groups := fanout.Groups(peers)
+	var spare []*cluster.Peer // lasting ones that relay nothing
+	for _, group := range groups {
+		for i := 1; i < len(group); i++ {
+			if !c.o.Autoscaled(group[i].Name()) {
+				spare = append(spare, &group[i])
+			}
+		}
+	}
+	for _, group := range groups {
+		if len(spare) > 0 && c.o.Autoscaled(group[0].Name()) {
+			group[0], *spare[0] = *spare[0], group[0]
+			spare = spare[1:]
+		}
+	}
+	return peers
+}
+
 // relay sends a request on to the edges that it names, and adds what they respond to a. It adds up
 // their usage and keeps none of it: if the keeper does not receive a, each edge sends its part again.
 func (c *Census) relay(ctx context.Context, q *request, a *response) {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/edge/cluster"
+	"weir/edge/internal/fanout"
 )
 
 // Seventy edges count through relays, of which e02 is the first. The bill is that of a small cluster,
@@ -40,10 +42,11 @@ func TestRelaysCountEachViewerAndByteOnce(t *testing.T) {
 }
 
 // The keeper and all relays are autoscaled. The last edge has the history all the same, when the keeper has vanished.
+// The keeper takes that edge for an autoscaled one, or it would make it a relay.
 func TestTheHistoryPassesRelaysThatKeepNone(t *testing.T) {
 	tier.Long(t)
 	inFleet(t, nil, func(f *fleet) {
-		f.configure = func(o *Options) { o.Autoscaled = func(edge string) bool { return edge != "e70" } }
+		f.configure = func(o *Options) { o.Autoscaled = func(edge string) bool { return edge != "e70" || o.Edge == "e01" } }
 		for _, name := range edgeNames(70) {
 			f.start(name)
 		}
@@ -52,4 +55,26 @@ func TestTheHistoryPassesRelaysThatKeepNone(t *testing.T) {
 		f.kill("e01")
 		f.report(10, 10, 0)
 	})
+}
+
+func TestAutoscaledEdgesRelayOnlyIfTheOthersAreTooFew(t *testing.T) {
+	var peers []cluster.Peer
+	for _, name := range edgeNames(81) { // nine groups
+		peers = append(peers, &link{to: name})
+	}
+	for lastLasting, want := range map[string]int{"e00": 9, "e04": 5, "e09": 0, "e70": 0} {
+		c := &Census{o: Options{Autoscaled: func(edge string) bool { return edge > lastLasting }}}
+		relays, reached := 0, map[string]bool{}
+		for _, group := range fanout.Groups(c.withLastingRelays(peers)) {
+			if c.o.Autoscaled(group[0].Name()) {
+				relays++
+			}
+			for _, p := range group {
+				reached[p.Name()] = true
+			}
+		}
+		if relays != want || len(reached) != len(peers) {
+			t.Errorf("with lasting edges up to %s, %d autoscaled ones relay, and %d edges are reached", lastLasting, relays, len(reached))
+		}
+	}
 }

@@ -42,7 +42,7 @@ func batch(slot int64, counts []count, pages []*page) []request {
 // spread sends news to peers, and makes their books and this edge's the same. What fails or does not fit into the
 // time is done by a later call.
 func (c *Census) spread(ctx context.Context, peers []cluster.Peer, news []request) {
-	fanout.Each(ctx, peers, func(ctx context.Context, group []cluster.Peer) []cluster.Peer {
+	fanout.Each(ctx, c.withLastingRelays(peers), func(ctx context.Context, group []cluster.Peer) []cluster.Peer {
 		left, err := c.reconcile(ctx, group[0], news, slices.Clone(group[1:])...)
 		if err != nil {
 			return group
