@@ -27,3 +27,16 @@ func TestStartTimesCostsAndProblemsAreTables(t *testing.T) {
 		}
 	}
 }
+
+func TestATimeThatComesTwiceHasItsOffset(t *testing.T) {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for hour, want := range []string{"01:30", "02:30 +02:00", "02:30 +01:00", "03:30"} {
+		at := time.Date(2026, 10, 24, 23+hour, 30, 0, 0, time.UTC).In(berlin)
+		if got := timeCell(&at, berlin); got != "2026-10-25 "+want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}

@@ -180,7 +180,7 @@ func (d *draft) addNotes(r *history.Result) {
 		d.note("Some of these days have only their totals in UTC: the peak, the hours and the bytes. The other figures leave them out.")
 	}
 	if r.Missing > 0 {
-		d.note("%d files of the history could not be read, so the figures are too low. Try again in a minute.", r.Missing)
+		d.note("%d files of the history could not be read, so the figures are too low. If that is still so in a minute, a later release has written them: upgrade the edges.", r.Missing)
 	}
 	if d.Warnings != nil {
 		d.out.Warnings = append(d.out.Warnings, d.Warnings()...)
