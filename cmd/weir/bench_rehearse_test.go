@@ -32,6 +32,9 @@ type venue struct {
 	customers string // as they were at the start
 }
 
+// headOfLastPlaybacks is the key of the row that has only dates and checksums. The shards after it have the subscribers.
+const headOfLastPlaybacks = "last /"
+
 // namesake belongs to no rehearsal, and has a name that a test subscriber could have. Origins refuse that without the note.
 const namesake = "weir-rehearsal-1-0000002"
 
@@ -102,7 +105,7 @@ func (v *venue) rows(name string) (n int) {
 	defer table.Close()
 	for page, err := range records.Pages(v.Context(), table, true) {
 		v.must(err)
-		n += len(page)
+		n += len(slices.DeleteFunc(page, func(row records.Row) bool { return row.Key == headOfLastPlaybacks }))
 	}
 	return n
 }
