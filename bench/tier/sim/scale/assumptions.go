@@ -34,8 +34,8 @@ func (r *Result) assumptions() []string {
 		fmt.Sprintf("The database is in memory and in no zone. Each origin has %d connections for profiles and playbacks. A query takes %v and %v more for each row, and a transaction %d queries. "+
 			"A dead database drops all packets.", profileConnections, queryTime, rowTime, queriesOfTransaction),
 		fmt.Sprintf("The history: each viewer starts in the measured minute, stays at one edge, and sends no CMCD. They are in 26 countries, and %d share a network. "+
-			"The disks are in memory. Beside its row, a shard of last playbacks costs an origin %.0f ns for each byte that it reads, and %.0f ns for each that it rewrites. "+
-			"The table of those is empty at kick-off, and no operator lists subscribers.", viewersOfNetwork, cpuPerReadByte*1e9, cpuPerRewrittenByte*1e9),
+			"The disks are in memory. Beside its row, a shard of last playbacks costs an origin %.0f ns for each byte that it reads, and %.0f ns for each that it rewrites. Each playback costs it %.0f µs. "+
+			"The table of those is empty at kick-off, and no operator lists subscribers.", viewersOfNetwork, cpuPerReadByte*1e9, cpuPerRewrittenByte*1e9, cpuPerLastPlayback*1e6),
 		fmt.Sprintf("The CDN has %d sites, no limit of bandwidth, and the viewers' round trip. Each site checks signatures, pulls each segment once from a real edge, and tries another edge after %v without a response.",
 			cdnSites, cdnTimeout),
 		fmt.Sprintf("Autoscaled edges are not in DNS, and stop at a fixed time after their drain. A probe of one takes %v. A player keeps its connection to the last one that has sent it a segment.", r.ZoneTrip),

@@ -31,8 +31,8 @@ func TestTheHistoryOfAllEdges(t *testing.T) {
 	d.Autoscaled = (d.Edges**autoscaled + 99) / 100
 	cost := measureHistory(t, d, audience)
 	others := slices.Sorted(slices.Values(cost.Edges[1:]))
-	t.Logf("seconds of a core in a minute: the keeper %.3f; the other %d edges %.3f at the median and %.3f at most; autoscaled ones %.3f at most; each shelf %.3f",
-		cost.Edges[0], len(others), quantile(others, 0.5), quantile(others, 1), slices.Max(append(cost.Autoscaled, 0)), cost.Shelf)
+	t.Logf("seconds of a core in a minute: the keeper %.3f; the other %d edges %.3f at the median and %.3f at most; autoscaled ones %.3f; each shelf %.3f",
+		cost.Edges[0], len(others), quantile(others, 0.5), quantile(others, 1), slices.Sorted(slices.Values(cost.Autoscaled)), cost.Shelf)
 	if others[0] <= 0 || cost.Shelf <= 0 {
 		t.Errorf("some work has cost nothing: %+v", cost)
 	}

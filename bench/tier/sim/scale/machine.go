@@ -27,8 +27,12 @@ const (
 	cpuPerEPG   = 15e-3
 	cpuPerRow   = 1.4e-3 / 5 // at an origin, where an arrival reads four rows of profiles and writes one
 
-	// Each byte of a shard of last playbacks, by BenchmarkLastPlaybacks of origin/profiles and BenchmarkIdle of origin/subscribers.
-	cpuPerReadByte, cpuPerRewrittenByte = 55e-9, 80e-9
+	// Each byte of a shard of last playbacks, and each playback that an origin takes in. They are by a CPU profile of
+	// BenchmarkLastPlaybacks of origin/profiles, and by BenchmarkIdle of origin/subscribers.
+	cpuPerReadByte, cpuPerRewrittenByte, cpuPerLastPlayback = 55e-9, 55e-9, 5e-6
+
+	// A second of an edge without viewers, by clusters.md. The model does not charge it, and only the history is compared with it.
+	cpuOfIdleEdge = 0.006
 
 	// Every ten seconds the app posts a report. Every thirty it reads what is on, which is taken to cost as much as Home.
 	cpuPerWatching = cpuPerRequest + cpuPerHome/3

@@ -150,7 +150,7 @@ func (n *originNode) serveSubscribers() error {
 		Activity: profiles.ActivityOptions{
 			Database: table{n.machine, connections, &w.database.activity},
 			Keeps:    func() bool { return true },
-			Listing:  registry{},
+			Listing:  lastPlaybacks{n.machine},
 		},
 		Log: n.log(),
 	})

@@ -126,6 +126,7 @@ func (r *Result) history() report.Section {
 	return report.Section{Title: "The cost of the viewers' history", Figures: r.historyFigures(),
 		Text: []string{"The edges' real counters and census have run apart from the match, for one minute of the whole audience, and their CPU time on this machine was measured. " +
 			"Each edge is charged all of that for each minute of its life, although the history is only a part of it. " +
+			"An autoscaled edge has no viewers there, and is compared with the published CPU time of a real idle edge. " +
 			"Origins store the last playbacks in the match, and are charged for a backup's copy of each page too."}}
 }
 

@@ -109,27 +109,36 @@ func (registry) Gone(context.Context, []subscriber.ID) ([]subscriber.ID, error) 
 // TakeRemoved implements [profiles.Subscribers].
 func (registry) TakeRemoved() (ids []subscriber.ID, all bool) { return nil, true }
 
+// lastPlaybacks stands for those in an origin's memory.
+type lastPlaybacks struct{ origin *machine }
+
 // Loaded implements [profiles.Listing].
-func (registry) Loaded() <-chan struct{} {
+func (lastPlaybacks) Loaded() <-chan struct{} {
 	loaded := make(chan struct{})
 	close(loaded)
 	return loaded
 }
 
 // IsEmpty implements [profiles.Listing].
-func (registry) IsEmpty() bool { return false }
+func (lastPlaybacks) IsEmpty() bool { return false }
 
 // Has implements [profiles.Listing].
-func (registry) Has(subscriber.ID) bool { return true }
+func (lastPlaybacks) Has(subscriber.ID) bool { return true }
 
 // Raise implements [profiles.Listing]. Each playback counts as later than the one before.
-func (registry) Raise(profile.LastPlaybacks) {}
+func (l lastPlaybacks) Raise(times profile.LastPlaybacks) {
+	work := cpuPerLastPlayback * float64(len(times))
+	l.origin.w.post(func() {
+		l.origin.charge(work)
+		l.origin.use.LastPlaybacks += work
+	})
+}
 
 // KnownSince implements [profiles.Listing].
-func (registry) KnownSince(uint32) {}
+func (lastPlaybacks) KnownSince(uint32) {}
 
 // Postpone implements [profiles.Listing]. No operator lists subscribers during a run.
-func (registry) Postpone() bool { return true }
+func (lastPlaybacks) Postpone() bool { return true }
 
 // Forget implements [profiles.Listing].
-func (registry) Forget() {}
+func (lastPlaybacks) Forget() {}

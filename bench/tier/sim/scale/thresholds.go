@@ -230,11 +230,12 @@ func historyFigure(whose string, machines []Use, eachMinute float64) report.Figu
 	share := func(u Use) float64 { return added(u) / other(u) }
 	worst := slices.MaxFunc(machines, func(a, b Use) int { return cmp.Compare(share(a), share(b)) })
 	return report.Figure{Name: "CPU time that the history adds to " + whose,
-		Value: fmt.Sprintf("%.2f %% (%.1f s to %.0f s)", 100*share(worst), added(worst), other(worst)),
+		Value: fmt.Sprintf("%.2f %% (%.3f s to %.2f s)", 100*share(worst), added(worst), other(worst)),
 		Bar:   fmt.Sprintf("at most %g %%", 100*historyBar), Missed: share(worst) > historyBar}
 }
 
 // historyFigures judges each task of an edge at the edge that has the least other work, since any may get any task.
+// An autoscaled edge has the least while it is idle: its viewers add the same work and history as those of a lasting one.
 func (r *Result) historyFigures() []report.Figure {
 	h := r.History
 	figures := []report.Figure{
@@ -243,8 +244,11 @@ func (r *Result) historyFigures() []report.Figure {
 		historyFigure("an origin", r.OriginUse, h.Shelf),
 	}
 	if len(h.Autoscaled) > 0 {
-		figures = append(figures, report.Figure{Name: "CPU time of the census in a minute at an autoscaled edge without viewers: median, most",
-			Value: fmt.Sprintf("%.3f s, %.3f s", quantile(slices.Sorted(slices.Values(h.Autoscaled)), 0.5), slices.Max(h.Autoscaled))})
+		idle := Use{Alive: time.Minute, CPU: cpuOfIdleEdge * time.Minute.Seconds()}
+		// All have one task, which is so small that a pause for the garbage of the whole process would decide the largest figure.
+		median := quantile(slices.Sorted(slices.Values(h.Autoscaled)), 0.5)
+		figures = append(figures, historyFigure("an autoscaled edge, in a minute without viewers, at the median", []Use{idle}, median),
+			report.Figure{Name: "The most that was measured at one of those", Value: fmt.Sprintf("%.3f s", slices.Max(h.Autoscaled))})
 	}
 	return figures
 }

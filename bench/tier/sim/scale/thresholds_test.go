@@ -135,12 +135,14 @@ func TestACostlyHistoryFailsTheMatch(t *testing.T) {
 		r.EdgeUse = []Use{{Alive: 9 * time.Minute, CPU: 1800}, {Alive: 5 * time.Minute, CPU: 500}}
 		r.OriginUse = []Use{{Alive: 9 * time.Minute, CPU: 900}, {Alive: 5 * time.Minute, CPU: 105, LastPlaybacks: 4.9}}
 		r.History.Edges = []float64{4.9, 4.9}
+		r.History.Autoscaled = []float64{0.017, 0.017}
 		change(r)
 		checkMisses(t, Report(r), want...)
 	}
 	f(func(*Result) {})
 	f(func(r *Result) { r.History.Edges[0] = 5.1 }, "the keeper")
 	f(func(r *Result) { r.History.Edges[1] = 5.1 }, "any other edge")
+	f(func(r *Result) { r.History.Autoscaled = []float64{0.019, 0.019} }, "an autoscaled edge")
 	f(func(r *Result) { r.OriginUse[1].LastPlaybacks = 5.1 }, "an origin")
 	f(func(r *Result) { r.History.Shelf = 0.2 }, "the keeper", "any other edge", "an origin")
 }
