@@ -35,7 +35,7 @@ func TestPlaybacksAndRefusalsReachTheOriginUnderTheirSubscriber(t *testing.T) {
 			}
 			return profile.Reply{Receipt: profile.Kept}, nil
 		})
-		viewers := audience.New(audience.Options{})
+		viewers := audience.New(audience.Options{Country: func(netip.Addr) string { return "BR" }})
 		service := profiles.New(profiles.Options{Subscribers: r.Copy, Origins: func() []Origin { return []Origin{{Name: "o1", Handler: store}} },
 			Settings: func() profiles.Settings { return profiles.Settings{} }, Edge: "edge1", Playbacks: viewers.TakePlaybacks})
 		origin := &fake{answer: func(ctx context.Context, req *web.Request) (*web.Response, error) {
@@ -83,6 +83,9 @@ func TestPlaybacksAndRefusalsReachTheOriginUnderTheirSubscriber(t *testing.T) {
 		var got []string
 		for owner, a := range stored {
 			for _, e := range a {
+				if (e.Kind == profile.Played) != (e.Place == profile.PlaceOf(r.Keys(), owner, netip.MustParseAddr("192.0.2.1"), "BR")) {
+					t.Errorf("the place of %+v", e)
+				}
 				got = append(got, fmt.Sprintln(owner, e.Title, e.CatchUp, e.Reason, e.Count, e.Device, e.Edge))
 			}
 		}

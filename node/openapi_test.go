@@ -381,6 +381,7 @@ func (w walker) walkSubscribers() {
 		POST subscribers/ann/link
 		GET subscribers/ann
 		GET subscribers/ann/activity
+		GET shared-accounts?q=ann
 		GET subscribers?external_id=17
 		GET subscribers-export
 		POST subscribers-import name,password

@@ -6,11 +6,13 @@ import (
 
 	"weir/edge"
 	edgeprofiles "weir/edge/profiles"
+	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/origin/catalog"
 	"weir/origin/profiles"
+	"weir/origin/sharing"
 	"weir/origin/subscribers"
 )
 
@@ -60,7 +62,7 @@ func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore, registry *
 	return s, nil
 }
 
-// serveActivity has the API show subscribers' playbacks and refusals. The store may be nil.
+// serveActivity has the API show subscribers' playbacks and refusals, and the accounts that look shared. The store may be nil.
 func serveActivity(env *originEnv, accounts *subscribers.Accounts, store *profiles.Server, served *late[catalog.Catalog]) {
 	a := admin.Activity{Subscriber: accounts.Get, Title: func(isVideo bool, name string) string {
 		kind := catalog.KindChannel
@@ -70,10 +72,14 @@ func serveActivity(env *originEnv, accounts *subscribers.Accounts, store *profil
 		listing, _ := served.get().Listing(kind, name) // one that is gone has no title
 		return listing.Title
 	}}
+	var ranked sharing.Store
 	if store != nil {
-		a.Read = store.Activity
+		a.Read, ranked = store.Activity, store
 	}
 	env.route(a.Routes()...)
+	env.route(admin.SharingRoutes(func(ctx context.Context) (api.SharedAccounts, error) {
+		return sharing.List(ctx, ranked, accounts.Customers)
+	})...)
 }
 
 // serveProfiles has the edge serve the profiles of its subscribers.

@@ -25,6 +25,7 @@ type subscribersCmd struct {
 	Add      subscriberAddCmd      `cmd:"" help:"Add a subscriber, and print their password and link."`
 	List     subscriberListCmd     `cmd:"" help:"List or search the subscribers."`
 	Show     subscriberShowCmd     `cmd:"" help:"Show a subscriber with their link, playbacks and refusals."`
+	Shared   subscriberSharedCmd   `cmd:"" help:"List the accounts that look shared, with the evidence."`
 	Set      subscriberSetCmd      `cmd:"" help:"Change a subscriber's packages, passes, limits or expiry."`
 	Renew    subscriberRenewCmd    `cmd:"" help:"Extend a subscription. The link and the password stay."`
 	Suspend  subscriberSuspendCmd  `cmd:"" help:"End a subscriber's streams, and refuse new ones."`

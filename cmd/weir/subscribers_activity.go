@@ -18,7 +18,7 @@ func printActivity(e env, a *api.SubscriberActivity, limit int) error {
 		return err
 	}
 	now := time.Now()
-	played := newTable("PLAYED", "FOR", "TITLE", "DEVICE", "EDGE", "START", "STALLS", "ERRORS")
+	played := newTable("PLAYED", "FOR", "TITLE", "DEVICE", "PLACE", "EDGE", "START", "STALLS", "ERRORS")
 	for _, p := range a.Playbacks[:min(len(a.Playbacks), limit)] {
 		length := span(p.Until.Sub(p.At))
 		if p.Playing {
@@ -27,7 +27,8 @@ func printActivity(e env, a *api.SubscriberActivity, limit int) error {
 			length += " or more"
 		}
 		start, stalls, failures := qualityOfPlayback(p)
-		played.line(at(p.At, now), length, titleOfEvent(p.SubscriberEvent), printable(p.Device), printable(p.Edge), start, stalls, failures)
+		place := dash(printable(strings.TrimSpace(p.Country + " " + p.Network)))
+		played.line(at(p.At, now), length, titleOfEvent(p.SubscriberEvent), printable(p.Device), place, printable(p.Edge), start, stalls, failures)
 	}
 	if err := printEvents(e, played, "playbacks", len(a.Playbacks), limit); err != nil {
 		return err

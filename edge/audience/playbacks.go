@@ -1,6 +1,7 @@
 package audience
 
 import (
+	"net/netip"
 	"strings"
 	"sync"
 	"time"
@@ -24,9 +25,11 @@ const (
 // A Playback is the session of a subscriber, as it is so far.
 type Playback struct {
 	Subscriber  subscriber.ID
-	Title       string // the prefix of its paths, such as /live/news
-	CatchUp     bool   // it began as the catch-up of a channel
-	Player      string // the User-Agent
+	Title       string     // the prefix of its paths, such as /live/news
+	CatchUp     bool       // it began as the catch-up of a channel
+	Player      string     // the User-Agent
+	Client      netip.Addr // at its beginning; of IPv6 only the network
+	Country     string     // of that; "": not known
 	Began, Last time.Time
 	Ended       bool
 	Seldom      bool // the next news come late, since the audience is large
@@ -103,6 +106,7 @@ func (w *playbacks) report(s *session, now time.Duration, ended bool) {
 	v, p := s.viewer, &s.player
 	s.lastReport = lastReport{at: now, troubles: p.troubles(), ever: true, started: p.firstFrame > 0, seldom: w.seldom && !ended}
 	w.all = append(w.all, Playback{Subscriber: subscriber.NewID(v.subject, v.created), Title: v.title, CatchUp: v.catchUp, Player: v.player.Value(),
+		Client: s.site.addr(), Country: countryName(s.country),
 		Began: w.began.Add(v.began), Last: w.began.Add(max(s.last, v.began)), Ended: ended, Seldom: s.lastReport.seldom,
 		Reports: s.reports, FirstFrame: p.firstFrame, Stalled: p.stalled, Stalls: p.stalls, Errors: p.errors})
 }

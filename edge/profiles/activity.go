@@ -60,7 +60,8 @@ func newActivity(o *Options, origins *origins, reader *reader, dropped prometheu
 		a.playbacks = func(bool) []audience.Playback { return nil }
 	}
 	for kind, capacity := range [profile.Kinds]int{profile.Played: 100_000, profile.Refused: 20_000, profile.LoginFailed: 5000} {
-		a.journals[kind] = &journal{capacity: capacity, edge: profile.Printable(o.Edge), dropped: dropped, byOwner: map[subscriber.ID][]entry{}}
+		a.journals[kind] = &journal{capacity: capacity, edge: profile.Printable(o.Edge), keys: o.Subscribers.Keys, dropped: dropped,
+			byOwner: map[subscriber.ID][]entry{}}
 	}
 	return a
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -95,6 +96,30 @@ func TestAPauseDoesNotSplitAPlayback(t *testing.T) {
 		a := o.stored[ann.ID()]
 		if len(a) != 2 || a[0].Ended || !a[1].Ended || a[1].Until-a[1].At != 6*60_000 || a[1].Stalls != 2 || a[1].Start != 1000 {
 			t.Error(a)
+		}
+	})
+}
+
+// An account that is sold plays in the same app everywhere, and at a kick-off even from the same millisecond.
+func TestOneDeviceNameInTwoPlacesStaysTwoPlaybacks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, o := noting()
+		began := time.Now()
+		play := func(address, country string, from, to time.Duration) {
+			s.activity.journals[profile.Played].play(&audience.Playback{Subscriber: ann.ID(), Title: "/live/sport", Player: "tv",
+				Client: netip.MustParseAddr(address), Country: country, Began: began.Add(from * time.Minute), Last: began.Add(to * time.Minute), Ended: true})
+			s.sendFor(t, time.Second)
+		}
+		play("192.0.2.7", "BR", 0, 1)
+		play("203.0.113.7", "NZ", 0, 2)
+		play("198.51.100.7", "DE", 3, 4) // it is no end of a pause
+		play("192.0.2.8", "BR", 3, 5)    // but this is
+		var got string
+		for _, e := range o.stored[ann.ID()] {
+			got += fmt.Sprint(e.Place.Country, " ", (e.Until-e.At)/60_000, ", ")
+		}
+		if got != "BR 5, DE 1, NZ 2, " {
+			t.Error(got)
 		}
 	})
 }

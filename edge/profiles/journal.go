@@ -27,6 +27,7 @@ const (
 type journal struct {
 	capacity int // events, at about 400 bytes each
 	edge     string
+	keys     func() *subscriber.Keys
 	dropped  prometheus.Counter
 
 	mu      sync.Mutex
@@ -62,18 +63,20 @@ func (j *journal) refuse(owner subscriber.ID, topic profile.Topic, now time.Time
 	}
 }
 
-// play notes how far a session has come.
+// play notes how far a session has come. Sessions in different places are different playbacks.
 func (j *journal) play(p *audience.Playback) {
 	topic := profile.Topic{Kind: profile.Played, Title: profile.Printable(p.Title), CatchUp: p.CatchUp, Device: profile.Printable(p.Player)}
-	began := p.Began.UnixMilli()
+	began, place := p.Began.UnixMilli(), profile.PlaceOf(j.keys(), p.Subscriber, p.Client, p.Country)
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	e := j.find(p.Subscriber, topic, func(e *entry) bool { return e.session == began })
+	e := j.find(p.Subscriber, topic, func(e *entry) bool { return e.session == began && e.Place == place })
 	if e == nil {
-		e = j.find(p.Subscriber, topic, func(e *entry) bool { return e.Ended && began > e.Until && began-e.Until <= sameEvent.Milliseconds() })
+		e = j.find(p.Subscriber, topic, func(e *entry) bool {
+			return e.Ended && e.Place == place && began > e.Until && began-e.Until <= sameEvent.Milliseconds()
+		})
 	}
 	if e == nil {
-		e = j.add(p.Subscriber, topic, began)
+		e = j.add(p.Subscriber, topic, j.freeBeginning(p.Subscriber, topic, began))
 	}
 	if e == nil {
 		return
@@ -81,11 +84,21 @@ func (j *journal) play(p *audience.Playback) {
 	if e.session != began {
 		e.session, e.before = began, counts{e.Stalls, e.Stalled, e.Errors}
 	}
+	e.Place = place
 	e.Until, e.Ended, e.Seldom, e.unsent = p.Last.UnixMilli(), p.Ended, p.Seldom, true
 	e.Reports, e.Start = e.Reports || p.Reports, cmp.Or(e.Start, p.FirstFrame.Milliseconds())
 	e.Stalls = e.before.stalls + int64(p.Stalls)
 	e.Stalled = e.before.stalled + p.Stalled.Milliseconds()
 	e.Errors = e.before.errors + int64(p.Errors)
+}
+
+// freeBeginning returns a time, or the last millisecond before it at which no event of the topic begins. Origins know an event
+// by that, and not by its place. The caller holds j.mu.
+func (j *journal) freeBeginning(owner subscriber.ID, topic profile.Topic, at int64) int64 {
+	for j.find(owner, topic, func(e *entry) bool { return e.At == at }) != nil {
+		at--
+	}
+	return at
 }
 
 // find returns an entry of a topic, or nil. The caller holds j.mu.

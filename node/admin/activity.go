@@ -53,6 +53,7 @@ func (a Activity) get(r *http.Request) (int, any, error) {
 func (a Activity) playbackOf(e profile.Event) api.SubscriberPlayback {
 	overdue := isOverdue(e)
 	return api.SubscriberPlayback{SubscriberEvent: a.describe(e), Playing: !e.Ended && !overdue, Overdue: overdue,
+		Country: e.Place.Country, Network: e.Place.Label(),
 		Reports: e.Reports, StartSeconds: float64(e.Start) / 1000, Stalls: e.Stalls, StalledSeconds: float64(e.Stalled) / 1000, Errors: e.Errors}
 }
 

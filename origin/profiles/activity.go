@@ -16,6 +16,7 @@ import (
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
+	"weir/origin/sharing"
 )
 
 const (
@@ -44,6 +45,9 @@ type activityStore struct {
 	moving atomic.Bool   // the file may have what the database lacks
 	pacer  pacer
 	faults faultlog.Log
+
+	ranking sharing.Ranking // learns of each row that is merged, swept or surveyed
+	survey  survey
 }
 
 // newActivityStore returns nil if the options have no table for one.
@@ -52,7 +56,7 @@ func newActivityStore(o *Options, last *lastStore, merged prometheus.Counter) *a
 		return nil
 	}
 	s := &activityStore{file: o.Activity.File, table: o.Activity.Database, subscribers: o.Subscribers, keeps: o.Activity.Keeps,
-		last: last, merged: merged, log: o.Log, turn: make(chan struct{}, 1)}
+		last: last, merged: merged, log: o.Log, turn: make(chan struct{}, 1), survey: survey{wanted: make(chan struct{}, 1)}}
 	s.moving.Store(s.table != nil && s.file != nil)
 	if s.table == nil {
 		s.table = s.file
@@ -83,13 +87,11 @@ func (s *Server) Activity(ctx context.Context, owner subscriber.ID) (_ profile.A
 	if !s.activity.isOn() {
 		return nil, false, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	values, err := s.activity.table.Get(ctx, activityKeys(owner))
+	all, err := s.Activities(ctx, []subscriber.ID{owner})
 	if err != nil {
 		return nil, true, err
 	}
-	return s.activity.unpack(values[0]).Recent(time.Now()), true, nil
+	return all[0], true, nil
 }
 
 // take stores notes, but for those of subscribers who were deleted while they were on the way. The store may be nil.
@@ -148,16 +150,25 @@ func (s *activityStore) merge(ctx context.Context, pending map[subscriber.ID]pro
 		return context.Cause(ctx)
 	}
 	owners := slices.Sorted(maps.Keys(pending))
-	return s.table.Update(ctx, activityKeys(owners...), func(values [][]byte) {
+	merged := make([]profile.Activity, len(owners))
+	err := s.table.Update(ctx, activityKeys(owners...), func(values [][]byte) {
 		if !s.keeps() {
 			clear(values)
 			return
 		}
 		now := time.Now()
 		for i, owner := range owners {
-			values[i] = s.unpack(values[i]).Merge(pending[owner]).Recent(now).Pack()
+			merged[i] = s.unpack(values[i]).Merge(pending[owner]).Recent(now)
+			values[i] = merged[i].Pack()
 		}
 	})
+	if err != nil {
+		return err
+	}
+	for i, owner := range owners {
+		s.ranking.Note(owner, merged[i])
+	}
+	return nil
 }
 
 // expire erases what is no longer kept from the rows of some subscribers. It first notes their last playbacks, which are
@@ -174,6 +185,8 @@ func (s *activityStore) expire(ctx context.Context, owners []subscriber.ID) erro
 		lastPlaybacks.Raise(owners[i], all.LastPlayback())
 		if value != nil && (!keeps || len(all) == 0 || len(all.Recent(now)) < len(all)) {
 			outdated[owners[i]] = nil
+		} else {
+			s.ranking.Note(owners[i], all)
 		}
 	}
 	s.last.noteMissed(lastPlaybacks)

@@ -49,6 +49,9 @@ func (s *activitySweeper) sweep(ctx context.Context) (err error) {
 	missed, off := s.missed.Swap(false), !s.store.keeps()
 	erases := off && !s.erased
 	s.erased = off
+	if off {
+		s.store.ranking.Clear()
+	}
 	if err == nil && (missed || erases || time.Now().After(s.due)) {
 		err = s.sweepAll(ctx)
 		s.due = time.Now().Add(sweepEvery)
@@ -60,6 +63,7 @@ func (s *activitySweeper) sweep(ctx context.Context) (err error) {
 }
 
 func (s *activitySweeper) sweepAll(ctx context.Context) error {
+	began := time.Now()
 	for rows, err := range records.Pages(ctx, s.store.table, true) {
 		if err != nil {
 			return err
@@ -71,6 +75,7 @@ func (s *activitySweeper) sweepAll(ctx context.Context) error {
 			return err
 		}
 	}
+	s.store.survey.noteComplete(began)
 	return s.store.last.sweep(ctx)
 }
 
@@ -79,6 +84,9 @@ func (s *activitySweeper) removeGone(ctx context.Context, owners []subscriber.ID
 	gone, err := s.store.subscribers.Gone(ctx, slices.Compact(owners))
 	if err != nil {
 		return err
+	}
+	for _, owner := range gone {
+		s.store.ranking.Note(owner, nil)
 	}
 	return errors.Join(removeRows(ctx, s.store.table, activityKeys(gone...)), s.store.last.remove(ctx, gone))
 }

@@ -121,6 +121,7 @@ func (s *Server) Run(ctx context.Context) error {
 	if s.activity != nil {
 		sweeper.activity = newActivitySweeper(s.activity, sweeper.due)
 		repeat(s.noteOfActivity, s.pullActivity, s.activity.moveFile, sweeper.activity.sweep)
+		tasks.Go(func() { s.activity.runSurveys(ctx, s.noteOfActivity) })
 	}
 	if s.last != nil {
 		tasks.Go(func() { s.last.run(ctx, s.noteOfActivity) })

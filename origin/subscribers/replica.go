@@ -125,12 +125,17 @@ func (rp *replica) isUnused(key string) bool {
 	return !isVacated && rp.byKey[key] == nil
 }
 
-func (rp *replica) has(id subscriber.ID) bool {
+func (rp *replica) has(id subscriber.ID) bool { return rp.withID(id) != nil }
+
+// withID returns a subscriber, or nil.
+func (rp *replica) withID(id subscriber.ID) *entry {
 	key, created := id.Parts()
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
-	e := rp.byKey[key]
-	return e != nil && e.created == created
+	if e := rp.byKey[key]; e != nil && e.created == created {
+		return e
+	}
+	return nil
 }
 
 // all returns the subscribers by key. The caller may read them without a lock.

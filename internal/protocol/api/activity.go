@@ -26,9 +26,13 @@ type SubscriberEvent struct {
 	Edge      string    `json:"edge"`                                      // The name of the edge.
 }
 
-// A SubscriberPlayback is one title on one device and edge. A pause of up to five minutes does not end it.
+// A SubscriberPlayback is one title on one device, network and edge. A pause of up to five minutes does not end it.
 type SubscriberPlayback struct {
 	SubscriberEvent
+	Country string `json:"country,omitempty"` // Where it began, as a code of ISO 3166-1. It needs tokens.countries_file on the edge.
+	// A keyed hash of the network in which it began, such as v4-3fa2-91c0: the family, the /16 or /32, and the /24 or /48. It can be compared only with this subscriber's other playbacks.
+	Network string `json:"network,omitempty"`
+
 	Playing        bool    `json:"playing"`                   // Its edge reports it, and has not reported its end.
 	Overdue        bool    `json:"overdue,omitempty"`         // Its edge has neither reported its end nor any news in time, so it may have gone on after until.
 	Reports        bool    `json:"reports"`                   // The player sends CMCD. Otherwise the following are not known.

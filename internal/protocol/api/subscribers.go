@@ -209,6 +209,7 @@ func subscriberOperations() []Operation {
 			Allow: Private, Redact: SubscriberLink, Audit: Silent, Forward: Nowhere,
 			Responses: ok(Subscriber{})},
 		activityOperation(),
+		sharingOperation(),
 		{ID: "setSubscriber", Route: "PUT " + one, Summary: "Add or change a subscriber",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
 			Description: "A repeated request changes nothing more.", Body: SubscriberRequest{},

@@ -48,6 +48,7 @@ type Event struct {
 	Seldom         bool  // the audience is large: see [NewsAfter]
 	Start, Stalled int64 // in milliseconds: until the first frame, and of all stalls
 	Stalls, Errors int64
+	Place          Place
 }
 
 // NewsAfter returns when an edge next reports a playback that runs. Each report rewrites a row at the origins, so those of
@@ -72,6 +73,9 @@ type Topic struct {
 type Activity []Event
 
 // Merge returns the latest version of each event of both, within the bounds. It changes neither.
+//
+// A place is no part of an event's identity, and passes from any version to the latest, since an origin of the last
+// release drops it. So an edge gives playbacks that differ only by their places different beginnings.
 func (a Activity) Merge(other Activity) Activity {
 	all := slices.Concat(a, other)
 	slices.SortFunc(all, func(x, y Event) int { return compareEvents(&y, &x) })
@@ -80,12 +84,16 @@ func (a Activity) Merge(other Activity) Activity {
 		at   int64
 		edge string
 	}
-	seen := make(map[identity]bool, len(all))
+	positions := make(map[identity]int, len(all))
 	var counts [Kinds]int
 	kept := all[:0]
 	for _, e := range all {
-		if id := (identity{e.Topic, e.At, e.Edge}); !seen[id] && counts[e.Kind] < e.Kind.Limit() {
-			seen[id] = true
+		id := identity{e.Topic, e.At, e.Edge}
+		switch at, seen := positions[id]; {
+		case seen && !kept[at].Place.IsKnown():
+			kept[at].Place = e.Place
+		case !seen && counts[e.Kind] < e.Kind.Limit():
+			positions[id] = len(kept)
 			counts[e.Kind]++
 			kept = append(kept, e)
 		}
@@ -101,7 +109,7 @@ func compareEvents(a, b *Event) int {
 	return cmp.Or(cmp.Compare(a.Count, b.Count), cmp.Compare(a.Stalls, b.Stalls), cmp.Compare(a.Stalled, b.Stalled),
 		cmp.Compare(a.Errors, b.Errors), cmp.Compare(a.Start, b.Start), compareBools(a.Reports, b.Reports), compareBools(a.Ended, b.Ended),
 		compareBools(a.Seldom, b.Seldom), cmp.Compare(a.At, b.At), cmp.Compare(a.Edge, b.Edge), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Title, b.Title),
-		compareBools(a.CatchUp, b.CatchUp), cmp.Compare(a.Device, b.Device), cmp.Compare(a.Reason, b.Reason))
+		compareBools(a.CatchUp, b.CatchUp), cmp.Compare(a.Device, b.Device), cmp.Compare(a.Reason, b.Reason), comparePlaces(a.Place, b.Place))
 }
 
 // Recent drops the events that are older than [ActivityLife], in place.

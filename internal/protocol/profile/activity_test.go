@@ -15,7 +15,8 @@ func someEvent(r *rand.Rand) Event {
 	at := r.Int64N(20)
 	return Event{Topic: Topic{Kind: Kind(r.IntN(int(Kinds))), Title: fmt.Sprint("/live/", r.IntN(3)), CatchUp: r.IntN(2) == 0, Device: "tv"},
 		Edge: fmt.Sprint("edge", r.IntN(2)), At: at, Until: at + r.Int64N(4), Count: r.Int64N(2), Ended: r.IntN(2) == 0, Reports: r.IntN(2) == 0,
-		Seldom: r.IntN(2) == 0, Start: r.Int64N(2), Stalled: r.Int64N(2), Stalls: r.Int64N(2), Errors: r.Int64N(2)}
+		Seldom: r.IntN(2) == 0, Start: r.Int64N(2), Stalled: r.Int64N(2), Stalls: r.Int64N(2), Errors: r.Int64N(2),
+		Place: []Place{{}, {Family: 4, Range: 1, Network: 0xff00}, {Country: "NZ", Family: 6, Range: 0xffff}}[at%3]}
 }
 
 func TestActivityMergesLateTwiceAndInAnyOrder(t *testing.T) {
@@ -59,7 +60,7 @@ func TestPackedActivityIsNoLargerThanPromised(t *testing.T) {
 	for i := range maxEvents {
 		text := func(field int) string { return fmt.Sprintf("%0*d", MaxText, 4*i+field) }
 		a = append(a, Event{Topic: Topic{Title: text(0), Device: text(1), Reason: text(2)}, Edge: text(3), At: -1, Until: -2,
-			Count: -1, Start: -1, Stalled: -1, Stalls: -1, Errors: math.MinInt64})
+			Count: -1, Start: -1, Stalled: -1, Stalls: -1, Errors: math.MinInt64, Place: Place{Country: "BR", Family: 4, Network: uint16(i)}})
 	}
 	if packed := a.Pack(); len(packed) > PackedFrame+len(a)*(PackedEvent+4*MaxText) {
 		t.Error(len(packed))

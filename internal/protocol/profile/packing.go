@@ -14,11 +14,11 @@ const (
 	// packedMark is the version of the format.
 	packedMark = 1
 
-	eventNumbers = 16
+	eventNumbers = 17
 	maxEvents    = 1000
 
-	// PackedEvent is the most bytes that an event takes beside its texts, and PackedFrame the most that the rest takes.
-	PackedEvent = 1 + 4*2 + 7*binary.MaxVarintLen64 + 5 + 4*2
+	// PackedEvent is the most bytes that an event takes beside its four texts, and PackedFrame the most that the rest takes.
+	PackedEvent = 1 + 4*2 + 7*binary.MaxVarintLen64 + 5 + 4*2 + 3 + packedPlace
 	PackedFrame = 1 + 2 + 2
 )
 
@@ -42,9 +42,13 @@ func (a Activity) Pack() []byte {
 	}
 	events := binary.AppendUvarint(nil, uint64(len(a)))
 	for _, e := range a {
+		var place int64 // its position and 1; 0: none, as in the events of the last release, which end before it
+		if e.Place.IsKnown() {
+			place = position(e.Place.pack()) + 1
+		}
 		events = append(events, eventNumbers)
 		for _, n := range [eventNumbers]int64{int64(e.Kind), position(e.Title), position(e.Device), position(e.Reason), position(e.Edge),
-			e.At, e.Until - e.At, e.Count, e.Start, e.Stalled, e.Stalls, e.Errors, bit(e.CatchUp), bit(e.Ended), bit(e.Reports), bit(e.Seldom)} {
+			e.At, e.Until - e.At, e.Count, e.Start, e.Stalled, e.Stalls, e.Errors, bit(e.CatchUp), bit(e.Ended), bit(e.Reports), bit(e.Seldom), place} {
 			events = binary.AppendUvarint(events, uint64(n))
 		}
 	}
@@ -60,7 +64,7 @@ func Unpack(packed []byte) (Activity, error) {
 		return nil, nil
 	}
 	r := &unpacker{rest: packed[1:], failed: packed[0] != packedMark}
-	texts := make([]string, r.length(4*maxEvents))
+	texts := make([]string, r.length(5*maxEvents))
 	for i := range texts {
 		size := r.length(MaxText)
 		texts[i], r.rest = string(r.rest[:size]), r.rest[size:]
@@ -72,6 +76,12 @@ func Unpack(packed []byte) (Activity, error) {
 		}
 		return texts[position]
 	}
+	place := func(number int64) Place {
+		if number == 0 {
+			return Place{}
+		}
+		return unpackPlace(text(number - 1))
+	}
 	count := r.length(maxEvents)
 	all := make(Activity, 0, count)
 	for range count {
@@ -79,7 +89,7 @@ func Unpack(packed []byte) (Activity, error) {
 		if uint64(n[0]) < uint64(Kinds) {
 			all = append(all, Event{Topic: Topic{Kind: Kind(n[0]), Title: text(n[1]), Device: text(n[2]), Reason: text(n[3]), CatchUp: n[12] != 0},
 				Edge: text(n[4]), At: n[5], Until: n[5] + n[6], Count: n[7], Start: n[8], Stalled: n[9], Stalls: n[10], Errors: n[11],
-				Ended: n[13] != 0, Reports: n[14] != 0, Seldom: n[15] != 0})
+				Ended: n[13] != 0, Reports: n[14] != 0, Seldom: n[15] != 0, Place: place(n[16])})
 		}
 	}
 	if r.failed {
