@@ -38,6 +38,7 @@ func TestSellingSubscriptions(t *testing.T) {
 		m.Run(Read(m, "docs/import-subscribers.md").Block(m, "sh", "subscribers import"))
 		m.Contains(m.Sh("weir subscribers export"), "bob,,basic,2030-01-31T23:59:59Z,1,")
 		m.Contains(m.Run(Read(m, "docs/support.md").Block(m, "sh", "subscribers show")), "active", "refusals")
+		m.Contains(m.Run(Read(m, "docs/sharing.md").Block(m, "sh", "subscribers shared")), "No account looks shared")
 		m.Run(Read(m, "docs/support.md").Block(m, "sh", "activity.keep"))
 		m.Contains(m.Sh("weir subscribers show ann"), "not kept")
 	})
