@@ -103,7 +103,8 @@ func (d *draft) findTitles(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lineupPatience)
 	defer cancel()
 	var err error
-	switch d.titles, err = d.Lineup(ctx); {
+	d.titles, err = d.Lineup(ctx)
+	switch {
 	case err != nil && d.titles != nil:
 		d.warn("No origin has confirmed the titles and the times of events, so they may be outdated: %v.", err)
 	case err != nil:

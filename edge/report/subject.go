@@ -93,7 +93,8 @@ func (d *draft) findProgramme(ctx context.Context) error {
 	var all []lineup.Programme
 	if d.Programmes != nil && d.titles.Find(dirOf(d.title)) != nil {
 		var err error
-		switch all, err = d.Programmes(ctx, d.title); {
+		all, err = d.Programmes(ctx, d.title)
+		switch {
 		case err != nil && all != nil:
 			d.warn("No origin has confirmed the times of the programme, so they may be outdated: %v.", err)
 		case err != nil:
