@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"weir/internal/protocol/watermark"
@@ -79,13 +80,24 @@ func (m Marker) Filters(g Graph) string {
 		format, gray = "yuv420p10le", 512
 	}
 	size := fmt.Sprintf("scale=%d:%d:flags=bicubic", g.Width, g.Height)
-	enlarge := size + ":in_range=pc:out_range=tv,format=" + format
 	// The first picture counts from long ago, so that no frame is without one after FFmpeg has set its filters up anew.
 	timing := fmt.Sprintf("settb=1/1000,setpts='if(N,PTS+(%d),-60000)'", m.Start.Milliseconds())
-	weaken := fmt.Sprintf("lutyuv=y='%d.5+(val-%[1]d)/%d'", gray, fineness)
-	label := func(name string) string { return "[" + g.A + "_" + name + "]" }
-	return "[" + g.Video + "]" + size + ",format=" + format + ",split" + label("a") + label("b") + ";" +
-		"[" + g.Pictures + "]" + timing + "," + enlarge + "," + weaken + ",split" + label("plus") + label("minus") + ";" +
-		label("a") + label("plus") + "blend=c0_mode=grainmerge:shortest=1[" + g.A + "];" +
-		label("b") + label("minus") + "blend=c0_mode=grainextract:shortest=1[" + g.B + "]"
+	enlarge := fmt.Sprintf("%s:in_range=pc:out_range=tv,format=%s,lutyuv=y='%d.5+(val-%[3]d)/%d'", size, format, gray, fineness)
+	chains := []string{
+		"[" + g.Video + "]" + size + ",format=" + format + ",split=3[@a][@b][@look]",
+		"[@look]" + texture + "[@texture]",
+		"[" + g.Pictures + "]" + timing + "[@pattern]",
+		"[@texture][@pattern]" + mask + "," + enlarge + ",split[@plus][@minus]",
+		"[@a][@plus]blend=c0_mode=grainmerge:shortest=1[" + g.A + "]",
+		"[@b][@minus]blend=c0_mode=grainextract:shortest=1[" + g.B + "]",
+	}
+	return strings.ReplaceAll(strings.Join(chains, ";"), "[@", "["+g.A+"_")
 }
+
+const (
+	// texture measures how busy each cell of a frame is. An edge between two flat areas does not count.
+	texture = "scale=256:144:flags=fast_bilinear,format=gray,sobel,scale=128:72:flags=area,erosion,scale=64:36:flags=area"
+	// mask weakens the pattern to a third where the picture is flat: there it is easily seen, and easily read. The
+	// result is in full range, as gray is, and lies around 128 in limited range.
+	mask = "lut2=c0='(112+(y-128)*clip((x+4)/24,1/3,1))*255/219+0.5':shortest=1"
+)

@@ -66,14 +66,14 @@ func (l *Layout) Correlate(cells *[Cells]float32) (sums [watermark.Patterns]floa
 }
 
 const (
-	// strength is how many steps of 8-bit luma a cell's sign is worth.
-	strength = 1.6
+	// strength is how many steps of 8-bit luma a cell's sign is worth where the picture is busy.
+	strength = 2.2
 	// fineness is how many steps of a drawn pattern make one of luma, so that it is rounded only after it is enlarged.
 	fineness = 16
 )
 
-// draw writes the luma of a pattern in full range, so that it lies around 128 in limited range. It leaves out the broad
-// patches that the signs make by chance: the eye would see them change, and a picture's own shapes drown them.
+// draw writes the luma of a pattern, around 128. It leaves out the broad patches that the signs make by chance: the eye
+// would see them change, and a picture's own shapes drown them.
 func (l *Layout) draw(luma []byte, p watermark.Pattern) {
 	signs := l.Signs(p)
 	for i, sign := range signs {
@@ -85,7 +85,6 @@ func (l *Layout) draw(luma []byte, p watermark.Pattern) {
 				around += signs[y*Columns+x]
 			}
 		}
-		limited := 128 + (sign-around/9)*strength*fineness
-		luma[i] = byte((limited-16)*255/219 + 0.5)
+		luma[i] = byte(128.5 + (sign-around/9)*strength*fineness)
 	}
 }

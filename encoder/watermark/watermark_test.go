@@ -2,9 +2,11 @@ package watermark
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"os/exec"
@@ -106,7 +108,7 @@ func TestEachFrameHasThePatternOfItsSegment(t *testing.T) {
 		}
 		for n := range a {
 			want := m.At(time.Duration(n) * time.Second / 25)
-			if got, psnr := patternOf(a[n]); got != want || psnr < 42 || psnr > 52 {
+			if got, psnr := patternOf(a[n]); got != want || psnr < 50 || psnr > 56 {
 				t.Fatalf("%+v: frame %d has pattern %d at %.1f dB, want %d", c, n, got, psnr, want)
 			}
 			if !slices.EqualFunc(a[n], b[n], func(a, b float64) bool { return a == -b }) {
@@ -138,7 +140,7 @@ func TestTheMarkGoesOnWhenTheSourceChangesItsSize(t *testing.T) {
 	}
 	for n := range a {
 		got, psnr := patternOf(a[n])
-		if psnr > 52 {
+		if psnr > 56 {
 			t.Fatalf("frame %d has no mark", n)
 		}
 		if want := m.At(time.Duration(n) * time.Second / 25); got != want && (n < 125 || n >= 200) {
@@ -159,5 +161,56 @@ func TestTheVideoKeepsItsColourMatrix(t *testing.T) {
 	out, err := cmd.CombinedOutput()
 	if err != nil || !bytes.Contains(out, []byte("color_space:bt709")) || bytes.Contains(out, []byte("color_space:unknown")) {
 		t.Errorf("%v: %v\n%s", cmd, err, out)
+	}
+}
+
+// Nobody sees a mark in texture, so it is stronger there, within the PSNR that is promised.
+func TestABusyPictureHasAStrongerMark(t *testing.T) {
+	tier.Long(t)
+	a, b := variants(t, Marker{Key: key, Segment: time.Second}, false, "-f", "lavfi", "-i", "color=gray:s=128x72:d=0.04,noise=c0s=80")
+	for i := range a[0] {
+		a[0][i] = (a[0][i] - b[0][i]) / 2
+	}
+	if p, psnr := patternOf(a[0]); p != 0 || psnr < 42 || psnr > 46 {
+		t.Errorf("pattern %d at %.1f dB", p, psnr)
+	}
+}
+
+// A frame that waits for the next would add to every viewer's delay, and a source that pauses would lose it.
+func TestNoFrameIsHeldBack(t *testing.T) {
+	tier.Long(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	m := Marker{Key: key, Segment: time.Second}
+	source := strings.Fields("-v error -f rawvideo -s 128x72 -framerate 30000/1001 -probesize 32 -analyzeduration 0 -i pipe:3")
+	filters := "[0:v]null[video];" + m.Filters(Graph{"1:v", "video", "a", "b", width, height, false}) + ";[a][b]vstack"
+	output := strings.Fields("-threads 1 -fps_mode passthrough -flush_packets 1 -f rawvideo -")
+	cmd := exec.CommandContext(ctx, "ffmpeg", slices.Concat(source, m.Input("pipe:0"), []string{"-filter_complex", filters}, output)...)
+	theirs, video, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer video.Close()
+	cmd.Stdin, cmd.Stderr, cmd.ExtraFiles = m.Pictures(), t.Output(), []*os.File{theirs}
+	marked, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	theirs.Close()
+	frame := make([]byte, width*height*3/2)
+	for n := range 70 {
+		if _, err := video.Write(frame); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.CopyN(io.Discard, marked, int64(2*len(frame))); err != nil {
+			t.Fatalf("frame %d did not come out: %v", n, err)
+		}
+	}
+	video.Close()
+	if err := cmd.Wait(); err != nil {
+		t.Errorf("FFmpeg did not end with the video: %v", err)
 	}
 }
