@@ -51,41 +51,21 @@ const maxSuspects = 8
 // look counts the verdicts on this capture, from 1: whoever asks again and again gives chance more tries, and Chance
 // allows for all of them. It is 0 for the only verdict on a capture.
 func Judge(e Evidence, key watermark.CodeKey, candidates iter.Seq[watermark.Viewer], look int) Verdict {
-	return judge(&e, look, func(yield func(watermark.Viewer, watermark.Code) bool) {
-		for v := range candidates {
-			if !yield(v, key.Code(v)) {
-				return
-			}
-		}
-	})
-}
-
-type match struct {
-	viewer watermark.Viewer
-	code   watermark.Code
-	score  float64
-}
-
-func judge(e *Evidence, look int, codes iter.Seq2[watermark.Viewer, watermark.Code]) Verdict {
 	if e.Segments == 0 {
 		return Verdict{Outcome: NoMark}
 	}
-	var verdict Verdict
-	var best []match
-	scores := newScorer(&e.Weights)
-	for viewer, code := range codes {
-		verdict.Candidates++
-		score := scores.of(&code)
-		if len(best) == maxSuspects && score <= best[maxSuspects-1].score {
-			continue
-		}
-		if m := (match{viewer, code, score}); !slices.Contains(best, m) {
-			best = append(best, m)
-			slices.SortStableFunc(best, func(a, b match) int { return cmp.Compare(b.score, a.score) })
-			best = best[:min(len(best), maxSuspects)]
-		}
+	ranking, count := newRanking(&e.Weights), 0
+	for v := range candidates {
+		ranking.add(v, key.Code(v))
+		count++
 	}
-	tries := logTries(verdict.Candidates, look)
+	return e.verdict(ranking.best, count, look)
+}
+
+// verdict names those of the best candidates whom chance does not explain.
+func (e *Evidence) verdict(best []match, candidates, look int) Verdict {
+	verdict := Verdict{Candidates: candidates}
+	tries := logTries(candidates, look)
 	for _, m := range best {
 		chance := math.Exp(tries + logTail(&e.Weights, m.score))
 		if chance >= Threshold {
@@ -110,24 +90,39 @@ func logTries(candidates, look int) float64 {
 	return math.Log(float64(max(candidates, 1)) * max(n*(n+1), 1))
 }
 
-// A scorer has, for each byte of a code, the sum of the weights with the signs that each value gives them.
-type scorer [len(watermark.Code{})][256]float64
-
-func newScorer(weights *[watermark.Patterns]float64) *scorer {
-	s := new(scorer)
-	for p, w := range weights {
-		for value := range 256 {
-			s[p/8][value] += w * float64(1-2*(value>>(p%8)&1))
-		}
-	}
-	return s
+// A ranking keeps the candidates with the highest scores. A score is the sum of the weights with the signs of a code.
+type ranking struct {
+	scores [len(watermark.Code{})][256]float64 // for each value of each byte of a code
+	best   []match
 }
 
-func (s *scorer) of(code *watermark.Code) (score float64) {
-	for i, value := range code {
-		score += s[i][value]
+type match struct {
+	viewer watermark.Viewer
+	code   watermark.Code
+	score  float64
+}
+
+func newRanking(weights *[watermark.Patterns]float64) *ranking {
+	r := new(ranking)
+	for p, w := range weights {
+		for value := range 256 {
+			r.scores[p/8][value] += w * float64(1-2*(value>>(p%8)&1))
+		}
 	}
-	return score
+	return r
+}
+
+func (r *ranking) add(v watermark.Viewer, code watermark.Code) {
+	m := match{viewer: v, code: code}
+	for i, value := range code {
+		m.score += r.scores[i][value]
+	}
+	if len(r.best) == maxSuspects && m.score <= r.best[maxSuspects-1].score || slices.Contains(r.best, m) {
+		return
+	}
+	r.best = append(r.best, m)
+	slices.SortStableFunc(r.best, func(a, b match) int { return cmp.Compare(b.score, a.score) })
+	r.best = r.best[:min(len(r.best), maxSuspects)]
 }
 
 // logTail returns the logarithm of Chernoff's bound on the chance that the weights, with signs by fair coins, add up to

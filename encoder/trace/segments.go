@@ -27,13 +27,13 @@ type division struct {
 	segments []segment
 	length   int // of the usual segment
 	gain     float32
+	// order sums up, for the segments that follow from the one before, their gain times their frames. The gain alone
+	// would favour pieces of segments: their frames have much the same noise, so each gains nearly as much as the whole.
+	order float32
 }
 
-// beats reports whether d shows a mark, and better than another division. The gain counts by the length: the frames of
-// a segment have much the same noise, so each piece of a segment would gain nearly as much as the whole.
-func (d division) beats(other division) bool {
-	return d.gain > found && d.gain*float32(d.length) > other.gain*float32(other.length)
-}
+// beats reports whether d shows a mark, and better than another division.
+func (d division) beats(other division) bool { return d.gain > found && d.order > other.order }
 
 func (d division) frames() (n int) {
 	for _, s := range d.segments {
@@ -70,6 +70,7 @@ type ending struct {
 // frame t. The first and the last segment may reach beyond the frames.
 func divideBy(sums []spectrum, length int) division {
 	const least = 3 // frames of a segment
+	const never = -1e9
 	frames, slack := len(sums)-1, max(1, length/12)
 	endings := make([][watermark.Patterns]ending, frames+length+1)
 	type record struct { // the best ending so far
@@ -80,7 +81,7 @@ func divideBy(sums []spectrum, length int) division {
 	records := make([]record, len(endings))
 	for t := least; t < len(endings); t++ {
 		for p := range endings[t] {
-			endings[t][p].gain = -2 * jumpCost
+			endings[t][p].gain = never
 		}
 		records[t] = records[t-1]
 		for l := length - slack; l <= length+slack; l++ {
@@ -99,7 +100,10 @@ func divideBy(sums []spectrum, length int) division {
 			jumped := records[from].gain - jumpCost
 			for p, v := range &sum {
 				e := ending{jumped, uint8(l), false}
-				if before := &endings[from][uint8(p-1)]; before.length > 0 && before.gain > jumped {
+				if last := &records[from]; last.at > 0 && int(last.pattern) == p {
+					e.gain = never // it would cut a segment in two
+				}
+				if before := &endings[from][uint8(p-1)]; before.length > 0 && before.gain > e.gain {
 					e.gain, e.follows = before.gain, true
 				}
 				e.gain += scale*v*v - cost
@@ -119,8 +123,10 @@ func divideBy(sums []spectrum, length int) division {
 		e := endings[t][p]
 		from := max(t-int(e.length), 0)
 		d.segments = append(d.segments, segment{from, min(t, frames), p})
-		t, p = from, p-1
-		if !e.follows {
+		if e.follows {
+			d.order += (e.gain - endings[from][p-1].gain) * float32(min(t, frames)-from)
+			t, p = from, p-1
+		} else {
 			t, p = records[from].at, records[from].pattern
 		}
 	}
