@@ -138,9 +138,9 @@ func (s *progressiveServer) newStream(ctx context.Context, req *web.Request, q *
 	life, end := context.WithCancel(g.watch.Context())
 	stop := context.AfterFunc(s.endless.Life(), end)
 	context.AfterFunc(life, func() { stop() })
-	st, viewer := &stream{path: strings.Clone(q.Path), guard: g, life: life}, picking.ViewerOf(&q.Grant)
+	st, grant := &stream{path: strings.Clone(q.Path), guard: g, life: life}, q.Grant
 	st.fetch = func(ctx context.Context, path string) (*web.Response, error) {
-		return s.picker.Fetch(ctx, viewer, path, s.objects.Fetch)
+		return s.picker.Fetch(ctx, &grant, path, s.objects.Fetch)
 	}
 	st.chooser = s.placer.NewChooser(placement.Stream{Path: st.path, Player: g.watch.player, Fetch: s.objects.Fetch, Limit: g.watch.Limit,
 		Revoke: func(why error) { s.watcher.revoke(g.watch, why) }})

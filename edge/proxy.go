@@ -135,7 +135,7 @@ func (p *proxy) forward(ctx context.Context, req *web.Request, q *parsedRequest)
 func (p *proxy) forwardPicked(
 	ctx context.Context, q *parsedRequest, out *web.Request, body []byte,
 ) (resp *web.Response, marked bool, err error) {
-	resp, err = p.picker.Fetch(ctx, picking.ViewerOf(&q.Grant), out.Path, func(ctx context.Context, path string) (*web.Response, error) {
+	resp, err = p.picker.Fetch(ctx, &q.Grant, out.Path, func(ctx context.Context, path string) (*web.Response, error) {
 		sent := *out
 		if path != out.Path {
 			sent.Path, sent.Sent = path, ""

@@ -17,7 +17,6 @@ type parsedRequest struct {
 	placement.Decision
 	fwd      forwardReason // why it was forwarded, for Cache-Status
 	guarded  bool          // the response has to break off when the right to it ends
-	picked   bool          // the target is the viewer's variant of a watermarked segment
 	upstream int16         // status of the upstream response; 0: not known
 	fileRate int32         // bytes a second of the video, if the response is guarded; 0: not known
 }

@@ -134,7 +134,7 @@ func (d *deliverer) answer(
 	if marked {
 		picking.Hide(resp)
 	}
-	if q.picked {
+	if q.Picked {
 		d.finishPicked(q, resp)
 	}
 	if q.Renewable != nil && !q.Browses { // only watching prolongs a token

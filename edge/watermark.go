@@ -15,16 +15,16 @@ import (
 // needsPick reports whether an object is a watermarked segment whose variant is yet to be picked. A CDN's pull and a URL that
 // another edge has signed name their variant.
 func (q *parsedRequest) needsPick(o *cache.Object) bool {
-	return o.Watermarked() && !q.picked && !q.IsPull() && !q.IsGuest()
+	return o.Watermarked() && !q.Picked && !q.IsPull() && !q.IsGuest()
 }
 
 // pick reports whether a request that needsPick is for variant B, and then changes its target.
 func (d *deliverer) pick(q *parsedRequest, o *cache.Object) (isSecond bool, _ error) {
-	variant, err := d.picker.Pick(picking.ViewerOf(&q.Grant), q.Path, o.Field(watermark.Field))
+	variant, err := d.picker.Pick(&q.Grant, q.Path, o.Field(watermark.Field))
 	if err != nil {
 		return false, err
 	}
-	q.picked = true
+	q.Picked = true
 	if variant == watermark.B {
 		q.UseSecond()
 	}

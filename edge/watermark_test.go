@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/edge/audience"
 	"weir/edge/cdn"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
@@ -35,11 +34,11 @@ var codeKey = watermark.CodeKey{1, 2, 3}
 // segment's number for a pattern. The body of such a segment is the letter of its variant, size times.
 type marker struct {
 	web.Handler
-	from          atomic.Int64
-	lacksB        atomic.Bool
-	directory     atomic.Pointer[directory.Directory]
-	size, sizeOfB int
-	delay         time.Duration
+	from             atomic.Int64
+	lacksB, lacksAll atomic.Bool
+	directory        atomic.Pointer[directory.Directory]
+	size, sizeOfB    int
+	delay            time.Duration
 
 	mu    sync.Mutex
 	asked map[string]int // by method and path
@@ -62,7 +61,7 @@ func (m *marker) serve(ctx context.Context, req *web.Request) (*web.Response, er
 	own := *req
 	var variant watermark.Variant
 	own.Path, variant = watermark.ListedPath(strings.ToLower(web.WidePath(req.Path))) // as the most lenient server
-	if variant == watermark.B && m.lacksB.Load() {
+	if variant == watermark.B && m.lacksB.Load() || m.lacksAll.Load() {
 		return web.Text(http.StatusServiceUnavailable, "the disk has failed"), nil
 	}
 	resp, err := withChunks(web.HandlerFunc(broadcast), "h264").Serve(ctx, &own)
@@ -341,8 +340,9 @@ func TestAnEdgeKeepsTheKeyOfWatermarksOverARestart(t *testing.T) {
 	})
 }
 
-func newMarkedRig(t *testing.T, m *marker) *offloadRig {
-	r := newOffloadRig(t, Options{Origins: func() []Origin { return []Origin{{Name: "o1", Handler: m}} }}, cdn.Options{})
+func newMarkedRig(t *testing.T, m *marker, o Options) *offloadRig {
+	o.Origins = func() []Origin { return []Origin{{Name: "o1", Handler: m}} }
+	r := newOffloadRig(t, o, cdn.Options{})
 	readDirectories(t, r.Edge)
 	r.use(provider("a", cdn.Always))
 	return r
@@ -363,7 +363,7 @@ func TestACDNSendsEachViewerTheirVariant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMarker()
 		m.from.Store(newestSegment() + 10)
-		r, ann := newMarkedRig(t, m), subscriber.ViewerOf("ann", 0)
+		r, ann := newMarkedRig(t, m, Options{}), subscriber.ViewerOf("ann", 0)
 		v, apple := r.tune(r.ann+newsIndex, 1, asMPV...), r.tune(r.ann+newsIndex, 2, asIPhone...)
 		for range 30 {
 			wait(2 * time.Second)
@@ -383,6 +383,7 @@ func TestACDNSendsEachViewerTheirVariant(t *testing.T) {
 				want(t, "fetches", []int{m.count("GET", listed), m.count("GET", signed.Path)}, "[1 1]")
 			}
 		}
+		want(t, "a new iPhone is placed on the CDN", r.tune(r.ann+newsIndex, 3, asIPhone...).uri != "index.m3u8", false)
 		want(t, "a second path is redirected", v.get(r.ann+watermark.SecondPath(hdSegment(newestSegment()))).Get("Location"), "")
 	})
 }
@@ -391,7 +392,7 @@ func TestACDNsBytesAreThoseOfTheViewersVariants(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMarker()
 		m.size, m.sizeOfB = 1000, 3000
-		r, sent := newMarkedRig(t, m), 0
+		r, sent := newMarkedRig(t, m, Options{}), 0
 		v := r.tune(r.ann+newsIndex, 1, asMPV...)
 		for range 16 {
 			wait(2 * time.Second)
@@ -419,52 +420,40 @@ func TestAnAutoscaledEdgeSendsTheVariantThatIsSigned(t *testing.T) {
 	})
 }
 
-// BenchmarkWatermarks is [BenchmarkAdmission] for a segment with and without a watermark.
-func BenchmarkWatermarks(b *testing.B) {
-	const viewers = 10_000
-	r, m := newRegister(b), newMarker()
-	m.from.Store(2)
-	src, _, sign := signerOf(b)
-	e := newEdge(b, Options{Tokens: src, Subscribers: r.Copy, Audience: audience.New(audience.Options{})}, m)
-	readDirectories(b, e)
-	for e.router.defaultRoute.origins.CodeKey() == nil {
-		time.Sleep(time.Millisecond)
-	}
-	var all []subscriber.Subscriber
-	var tokens []string
-	for i := range viewers {
-		c := token.Claims{Subject: fmt.Sprint("customer", i), IssuedAt: time.Now(), Expires: time.Now().Add(time.Hour), Paths: []string{"/live/"}}
-		all, tokens = append(all, subscriber.Subscriber{Name: c.Subject}), append(tokens, "/t/"+sign(c))
-	}
-	for kind, prefixes := range map[string][]string{"token": tokens, "subscriber": r.put(all...)} {
-		var requests [2][]*web.Request // unmarked and marked
-		for i, prefix := range prefixes {
-			for n := range requests {
-				req := newRequest("GET", prefix+hdSegment(int64(1+n)), "User-Agent", fmt.Sprint(strings.Repeat("Mozilla/5.0 ", 8), i))
-				ask(b, e, req)
-				requests[n] = append(requests[n], req)
-			}
+// Two routes may lead to two services, and admit the same token.
+func TestEachServiceHasItsOwnCodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		other := newMarker()
+		other.directory.Store(&directory.Directory{CodeKey: &watermark.CodeKey{9, 9, 9, 9}, Rights: &rights.Rules{}})
+		e, raw := markedEdge(t, Options{}, newMarker())
+		second := following(t, Options{Tokens: e.opts.Tokens}, other)
+		code := other.directory.Load().CodeKey.Code(bob)
+		for n := range int64(16) {
+			want(t, "of the first", get(t, e, "/t/"+raw+hdSegment(n)).text, lettersOf(bob, n, 1))
+			want(t, "of the second", get(t, second, "/t/"+raw+hdSegment(n)).text, string(rune('A'+code.Variant(watermark.Pattern(n)))))
 		}
-		// The two take turns, and the best round of each counts, so that a busy machine does not change their ratio.
-		b.Run(kind, func(b *testing.B) {
-			best := [2]time.Duration{time.Hour, time.Hour}
-			for b.Loop() {
-				for n := range requests {
-					began := time.Now()
-					for _, req := range requests[n] {
-						req.Came = time.Now()
-						resp, ok := atOnce(e, req)
-						if !ok || resp.Status != 200 {
-							b.Fatal(resp)
-						}
-						resp.Body.Close()
-					}
-					best[n] = min(best[n], time.Since(began))
-				}
-			}
-			b.ReportMetric(float64(best[0])/viewers, "ns/unmarked")
-			b.ReportMetric(float64(best[1])/viewers, "ns/marked")
-			b.ReportMetric(float64(best[1])/float64(best[0]), "ratio")
-		})
-	}
+	})
+}
+
+// The edge asks the origin for the header of a recorded segment, once for its pattern and its size.
+func TestARecordingIsRedirectedByItsPatterns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const dir = "/vod/news/hd/"
+		m := newMarker()
+		src, _, sign := signerOf(t)
+		r := newMarkedRig(t, m, Options{Tokens: src})
+		link := "/t/" + sign(token.Claims{Subject: "bob", Expires: time.Now().Add(48 * time.Hour), Paths: []string{"/"}})
+		if list := get(t, r, link+dir+"index.m3u8", append(asIPhone, "Accept-Encoding", "gzip")...).text; !strings.Contains(list, "\ne-100.m4s\n") {
+			t.Errorf("Apple's player gets signed URLs: %q", list)
+		}
+		for n := range int64(8) {
+			path := fmt.Sprintf("%se-%d.m4s", dir, n)
+			location := get(t, r, link+path, asMPV...).Get("Location")
+			wait(5 * time.Second)
+			want(t, "fetches and HEAD requests", []int{m.count("GET", path), m.count("HEAD", path)}, "[0 1]")
+			want(t, "the variant", r.fromCDN(location).text, lettersOf(bob, n, 1))
+		}
+		m.lacksAll.Store(true)
+		want(t, "with no pattern known", get(t, r, link+dir+"e-9.m4s", asMPV...).Status, http.StatusServiceUnavailable)
+	})
 }

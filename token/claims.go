@@ -51,7 +51,12 @@ type Claims struct {
 	grants [][]string // paths that its key allows, and that of the token it was renewed from
 
 	cleared uint32 // the version of Revocations that did not revoke it; atomic
+	memo    uint32 // see Memo
 }
+
+// Memo returns a word in which an edge keeps what it derives from the subject. A [Verifier] gives the same claims to many
+// requests, so all access has to be atomic.
+func (c *Claims) Memo() *uint32 { return &c.memo }
 
 // A Quality is that of a rendition, or the best that a token allows. Zero is not known, or no
 // limit.

@@ -314,3 +314,29 @@ func TestAURLThatNoLongerWorksChangesOnlyAsItsPlayerTolerates(t *testing.T) {
 	f(func(e *signingEdge) { e.use(cdnNamed("a", Off)) }, AnyChange, "0.m4s")
 	f(func(e *signingEdge) { e.use() }, AnyChange, "0.m4s")
 }
+
+// The edge restarts as a channel is marked, or sees a marked version late. It cannot tell which segments are marked.
+func TestAWatermarkedPlaylistSignsOnlyWhatAnUnmarkedOneHasListed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, e := &channel{lasts: 2 * time.Second, window: 5}, newSigningEdge("", cdnNamed("a", Always))
+		c.play(5)
+		stale, v := c.playlist(false), placedNow(0)
+		signedOf := func(text []byte, marked bool) int {
+			p := Playlist{Path: newsDir + "steady.m3u8", Digest: crc64.Checksum(text, crc64.MakeTable(crc64.ISO)), Watermarked: marked}
+			signed := e.Sign(p, func() ([]byte, error) { return text, nil }, v, func() Tolerance { return NoChange }, time.Now())
+			if signed == nil {
+				return 0
+			}
+			return len(signed.Listing.Segments)
+		}
+		c.play(1)
+		got := []int{signedOf(c.playlist(false), false), signedOf(stale, true)}
+		c.play(2)
+		got = append(got, signedOf(c.playlist(false), true))
+		c.play(1)
+		got = append(got, signedOf(c.playlist(false), false))
+		if fmt.Sprint(got) != "[5 4 3 3]" {
+			t.Errorf("the versions have %v signed segments", got)
+		}
+	})
+}

@@ -56,6 +56,7 @@ type Account struct {
 	Code   string            // of their link
 	Claims token.Claims      // what a token would say of their name, quality and streams
 	Child  *subscriber.Child // not nil: Code is that of a child's link
+	Memo   uint32            // as [token.Claims.Memo]; that of Claims is not used, since children copy them
 
 	code     subscriber.Code // the subscriber's own
 	link     *childLink      // nil unless it is a child's

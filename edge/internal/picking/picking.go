@@ -6,6 +6,7 @@ package picking
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"net/http"
 	"strings"
@@ -28,6 +29,8 @@ type Picker struct {
 	key    func() *watermark.CodeKey
 	sent   prometheus.Counter
 	lacked atomic.Bool // it has had to pick without the key
+
+	anonymous uint32 // the memo of the zero viewer
 }
 
 // New returns a Picker. key returns nil for as long as the edge has none.
@@ -36,8 +39,8 @@ func New(key func() *watermark.CodeKey, r prometheus.Registerer) *Picker {
 		"Watermarked segments that viewers were sent or redirected to, each in that viewer's variant.")}
 }
 
-// ViewerOf returns whose code an admitted request gets. One that needed no credentials has the zero viewer.
-func ViewerOf(g *access.Grant) watermark.Viewer {
+// viewerOf returns whose code an admitted request gets. One that needed no credentials has the zero viewer.
+func viewerOf(g *access.Grant) watermark.Viewer {
 	switch {
 	case g.Account != nil:
 		return subscriber.ViewerOf(g.Account.Name, g.Account.Created)
@@ -57,7 +60,7 @@ var ErrUnlisted = &web.Error{Status: http.StatusForbidden, Reason: "bad_path",
 var errPattern = web.Errorf(http.StatusBadGateway, "the origin's %s is no number from 0 to 255", watermark.Field)
 
 // Pick returns a viewer's variant of the marked segment at a path, given its [watermark.Field]. Without the key that is A.
-func (p *Picker) Pick(v watermark.Viewer, path, field string) (watermark.Variant, error) {
+func (p *Picker) Pick(g *access.Grant, path, field string) (watermark.Variant, error) {
 	pattern, ok := watermark.ParsePattern(field)
 	key := p.key()
 	switch {
@@ -69,8 +72,31 @@ func (p *Picker) Pick(v watermark.Viewer, path, field string) (watermark.Variant
 		p.lacked.Store(true)
 		return watermark.A, nil
 	}
-	code := key.Code(v)
-	return code.Variant(pattern), nil
+	return variantOf(key, g, p.memoOf(g), pattern), nil
+}
+
+func (p *Picker) memoOf(g *access.Grant) *uint32 {
+	switch {
+	case g.Account != nil:
+		return &g.Account.Memo
+	case g.Claims != nil:
+		return g.Claims.Memo()
+	}
+	return &p.anonymous
+}
+
+// variantOf computes a viewer's code once for eight segments, since its hash would add a tenth to each hit. The lowest byte of
+// the memo is one byte of the code. The rest says which, and tells the keys of two routes apart.
+func variantOf(key *watermark.CodeKey, g *access.Grant, memo *uint32, p watermark.Pattern) watermark.Variant {
+	var code watermark.Code
+	about := (binary.BigEndian.Uint32(key[:])<<5|uint32(p/8))<<8 | 1<<31
+	if word := atomic.LoadUint32(memo); word&^0xff == about {
+		code[p/8] = byte(word)
+	} else {
+		code = key.Code(viewerOf(g))
+		atomic.StoreUint32(memo, about|uint32(code[p/8]))
+	}
+	return code.Variant(p)
 }
 
 // isListed reports whether a path is no spelling of a second path, and has a second path that all servers read alike.
@@ -93,7 +119,7 @@ func (p *Picker) Count() { p.sent.Inc() }
 func Hide(resp *web.Response) { request.HideFields(resp, watermark.Field) }
 
 // Fetch returns the response for a viewer's variant, by a fetch that takes either path.
-func (p *Picker) Fetch(ctx context.Context, v watermark.Viewer, path string, fetch progressive.Fetch) (*web.Response, error) {
+func (p *Picker) Fetch(ctx context.Context, g *access.Grant, path string, fetch progressive.Fetch) (*web.Response, error) {
 	resp, err := fetch(ctx, path)
 	if err != nil {
 		return nil, err
@@ -102,7 +128,7 @@ func (p *Picker) Fetch(ctx context.Context, v watermark.Viewer, path string, fet
 	if field == "" {
 		return resp, nil
 	}
-	variant, err := p.Pick(v, path, field)
+	variant, err := p.Pick(g, path, field)
 	if err != nil {
 		resp.Close()
 		return nil, err

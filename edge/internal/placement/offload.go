@@ -107,7 +107,7 @@ func (o *offloader) start(req *web.Request, q *Decision) (Next, *web.Response) {
 	}
 	q.offload.decided = true
 	takesMark := o.takesMark(&q.Request)
-	if !o.isEligible(req, &q.Request) || !takesMark && isApple(req) {
+	if !o.isEligible(req, &q.Request) || !takesMark && isApple(req) || o.staysForWatermarks(req, &q.Request) {
 		o.cdns.Expect(o.titles.startingRate(t, q), q.Now)
 		return LookUp, nil
 	}
@@ -282,12 +282,16 @@ func (o *offloader) redirect(req *web.Request, q *Decision, location string) *we
 
 // awaitTitle waits until a request's title has been read.
 func (o *offloader) awaitTitle(ctx context.Context, q *Decision) {
-	dir := live.MultivariantDir(q.Path)
-	if o.access.IsEntry(&q.Request) {
-		dir = q.Path[:strings.LastIndexByte(q.Path, '/')]
-	}
-	o.titles.await(ctx, dir)
+	o.titles.await(ctx, o.titleDir(&q.Request))
 	q.offload.awaited = true
+}
+
+// titleDir returns the directory of the multivariant playlist for a request.
+func (o *offloader) titleDir(q *access.Request) string {
+	if o.access.IsEntry(q) {
+		return q.Path[:strings.LastIndexByte(q.Path, '/')]
+	}
+	return live.MultivariantDir(q.Path)
 }
 
 // prefixFor returns what the signature for a segment may open; "": there can be none. It is the segment's directory if the
@@ -320,7 +324,7 @@ func dirOf(path string) string { return path[:strings.LastIndexByte(path, '/')+1
 
 // takes reports whether an autoscaled edge or a CDN relieves the edge of a request's viewer, or will as soon as the edge is full.
 func (o *offloader) takes(req *web.Request, q *access.Request) bool {
-	if !o.cdns.InUse() || !o.isEligible(req, q) {
+	if !o.cdns.InUse() || !o.isEligible(req, q) || o.staysForWatermarks(req, q) {
 		return false
 	}
 	isSigned := q.Class == cache.Playlist && (o.takesMark(q) || cdn.MarkIn(req.Query, q.Time()).IsPlaced() && !request.IsRecorded(q.Path))

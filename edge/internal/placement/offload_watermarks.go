@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weir/edge/audience"
+	"weir/edge/internal/access"
 	"weir/edge/internal/live"
-	"weir/edge/internal/picking"
 	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 )
@@ -18,6 +18,18 @@ import (
 // those, so the signature of none may open the directory. Films are never marked.
 func (o *offloader) mayBeWatermarked(path string) bool {
 	return o.picker.HasKey() && !live.IsOfFilm(path)
+}
+
+// staysForWatermarks reports whether a viewer needs the edge's bandwidth, since their title's segments would have to be redirected.
+func (o *offloader) staysForWatermarks(req *web.Request, q *access.Request) bool {
+	if !o.picker.HasKey() || !isApple(req) {
+		return false
+	}
+	var t *title
+	if l := o.titles.load(o.titleDir(q), q.Time()); l != nil {
+		t = l.value.Load()
+	}
+	return t != nil && t.watermarked
 }
 
 // A patternReader learns the watermark's pattern of each segment that the edge redirects, once for all viewers.
@@ -92,7 +104,7 @@ func (o *offloader) pickVariant(q *Decision, field *string) string {
 	if *field == "" {
 		return q.Path
 	}
-	variant, err := o.picker.Pick(picking.ViewerOf(&q.Grant), q.Path, *field)
+	variant, err := o.picker.Pick(&q.Grant, q.Path, *field)
 	if err != nil { // the edge finds the same, and says so
 		return ""
 	}

@@ -121,7 +121,7 @@ func New(o Options) *Placer {
 			front: front, queryAll: o.QueryAll}}
 	sizes := newSizeTable(o.Objects, o.Live)
 	p.offloader = &offloader{cdns: o.CDNs, table: o.Redirects, countries: o.Countries, access: o.Access, live: o.Live, presence: o.Presence,
-		titles: &titleReader{live: o.Live}, sizes: sizes, patterns: &patternReader{objects: o.Objects, live: o.Live, sizes: sizes},
+		titles: &titleReader{live: o.Live, objects: o.Objects, picker: o.Picker}, sizes: sizes, patterns: &patternReader{objects: o.Objects, live: o.Live, sizes: sizes},
 		picker: o.Picker, counter: o.Counter, cors: o.CORS, reply: o.Reply}
 	p.redirector = &redirector{table: o.Redirects, queryAll: o.QueryAll, access: o.Access, steerer: p.steerer,
 		offloader: p.offloader, overflow: o.Control.overflow, cors: o.CORS, reply: o.Reply, metrics: metrics}

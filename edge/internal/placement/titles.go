@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
+	"weir/edge/internal/picking"
 	"weir/edge/internal/request"
 	"weir/internal/protocol/progressive"
+	"weir/internal/protocol/watermark"
 	"weir/playlist"
 	"weir/token"
 )
@@ -22,6 +24,7 @@ type title struct {
 	renditions  map[string]rendition // by their directories
 	variants    []token.Quality      // with their average bit rates
 	lacksSteady bool                 // it is a channel of an origin without the steady form
+	watermarked bool
 }
 
 type rendition struct {
@@ -64,8 +67,10 @@ func (t *title) hasSteadyForm() bool { return t == nil || !t.lacksSteady }
 
 // A titleReader reads each title once for all viewers.
 type titleReader struct {
-	live   *live.Stage
-	titles backgroundCache[string, title] // by the directory of the multivariant playlist
+	live    *live.Stage
+	objects Objects
+	picker  *picking.Picker
+	titles  backgroundCache[string, title] // by the directory of the multivariant playlist
 }
 
 // peek returns the title in a directory, and false if the request should wait for it. It does not block.
@@ -112,11 +117,21 @@ func (r *titleReader) read(dir string) *title {
 	if list, err := playlist.ParseMultivariant(text); err == nil {
 		t = titleOf(list, dir+"/")
 	}
+	t.watermarked = r.picker.HasKey() && r.leadsToWatermarks(ctx, dir+"/index.m3u8")
 	if strings.HasPrefix(dir, "/live/") {
 		steady, err := r.live.ReadPlaylist(ctx, dir+"/steady.m3u8")
 		t.lacksSteady = steady == nil && err == nil
 	}
 	return t
+}
+
+func (r *titleReader) leadsToWatermarks(ctx context.Context, path string) bool {
+	resp, err := r.objects.FetchWhole(ctx, path)
+	if err != nil { // the fetch has counted and logged it
+		return false
+	}
+	defer resp.Close()
+	return resp.Get(watermark.ListingField) != ""
 }
 
 func titleOf(list *playlist.Multivariant, dir string) *title {

@@ -39,6 +39,7 @@ type Target struct {
 	ByPeer     bool   // another edge sent the request
 	Listed     bool   // a playlist lists the object, so a 404 of one upstream is not final
 	Unlocated  bool   // it came through a proxy that is not trusted, so the viewer is in no country
+	Picked     bool   // it is a viewer's variant of a watermarked segment
 	Second     bool   // Key is that of variant B of the watermarked segment at Path: see [Target.UseSecond]
 }
 
