@@ -40,7 +40,7 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 	o := &s.opts
 	var viewers *dispatcher // its placer needs access control, which calls it only for requests
 	control := access.New(access.Options{Parser: c.parser, Shedder: shared.shedder, Videos: shared.videos,
-		Tokens: o.Tokens, RenewWith: o.RenewWith, Clients: o.Clients, Sessions: o.Sessions,
+		Tokens: o.Tokens, RenewWith: o.RenewWith, Clients: o.Clients, Revoked: o.Revoked, Sessions: o.Sessions,
 		Subscribers: o.Subscribers, Public: o.Public, Plays: o.Plays, TokenPlays: o.TokenPlays, Streams: o.Streams,
 		PublicURL: o.PublicURL, OnPort80: o.OnPort80, Doorkeeper: o.Doorkeeper, OnlyCounts: o.DoorkeeperOnlyCounts,
 		Default: s.defaultAccess, Suffix: s.suffix, Strip: s.upstream.Strip,

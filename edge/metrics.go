@@ -76,6 +76,7 @@ func refusals() []string {
 	all := append(token.Reasons(), access.ReasonAddressRate, access.ReasonTokenRate, access.ReasonSession, request.ReasonMethod, request.ReasonLoop, request.ReasonDirective,
 		request.ReasonNotStored, placement.ReasonUnsteered, "bad_path", "bad_host", errNoRoute.Reason)
 	all = append(all, holding.ErrFull.Reason, reasonPaused, placement.ReasonPull, placement.ReasonSignature, access.ErrTerritory.Reason)
+	all = append(all, access.ErrBlocked.Reason, access.ErrEnded.Reason)
 	all = append(all, subscribers.Reasons()...)
 	for p := range overload.Priorities {
 		all = append(all, access.ReasonOverload+"_"+p.String())

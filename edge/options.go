@@ -193,6 +193,9 @@ type Options struct {
 	// Clients limits the request rate of each client. nil: unlimited.
 	Clients *limit.Clients
 
+	// Revoked has the blocks of addresses, devices and accounts. nil: there are none.
+	Revoked *token.Revocations
+
 	// Doorkeeper authorizes new sessions, in addition to tokens. nil: a valid token is enough.
 	Doorkeeper Doorkeeper
 

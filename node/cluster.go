@@ -56,9 +56,9 @@ func (e *edgeNode) servePeers(cfg *config.Edge) error {
 	return applyNow(func(c *changes) error { return e.preparePeers(c, cfg, e.seat.Cluster(), e.peerSocket.Load()) })
 }
 
-// expectsRevocations reports whether the edge checks tokens, and joins others that may have revoked some.
+// expectsRevocations reports whether the edge checks tokens or subscribers, and joins others that may have shut some out.
 func (e *edgeNode) expectsRevocations() bool {
-	return len(e.o.Config.Cluster.Join) > 0 && e.needsTokens()
+	return len(e.o.Config.Cluster.Join) > 0 && (e.needsTokens() || e.o.Config.Subscribers.On())
 }
 
 // prepareCluster gets ready what a reload changes of the cluster: a lone edge becomes a member, or a member gets other addresses.

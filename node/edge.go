@@ -293,7 +293,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	o.Origins = e.origins.List
 	o.Tokens = e.verifier.Source()
 	o.Aware = e.playlists
-	o.Clients = e.clients
+	o.Clients, o.Revoked = e.clients, &e.revocations.Set
 	o.Usage = e.capacity.Usage
 	o.Quality = e.qualityPolicy
 	o.Vitals = func() string { return e.reporter.Vitals() } // made below; not called before Run
@@ -339,7 +339,10 @@ func (e *edgeNode) openOperations(cfg *config.Edge) error {
 	ledger := &edgeLedger{edge: e.name, records: e.records, seat: &e.seat, run: uint64(time.Now().UnixNano())}
 	e.purger = purge.NewPurger(purge.PurgerOptions{Applier: e.purges, Ledger: ledger, Locate: e.edge.Locate})
 	e.revoker = keys.NewRevoker(keys.RevokerOptions{Revocations: e.revocations, Ledger: ledger, Log: e.log})
-	e.sessions = &members.SessionList{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Log: e.log}
+	e.sessions = &members.SessionList{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Log: e.log, Revoked: &e.revocations.Set}
+	if e.subscribers != nil {
+		e.sessions.Subscriber = e.subscribers.Named
+	}
 	if e.hooks != nil {
 		e.sessions.Own = e.hooks
 	}

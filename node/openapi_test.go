@@ -424,6 +424,11 @@ func (w walker) walkEdge() {
 		DELETE links/%s
 		POST revocations {"subject": "ann", "for": 3600}
 		GET revocations
+		POST blocks {"address": "192.0.2.0/24", "for": 60}
+		GET blocks
+		POST sessions/end {"subject": "ann"}
+		POST sessions/end {"subject": "ann", "lift": true}
+		POST subscriber-checks {"name": "ann", "link": "/s/abc", "wait": 0}
 		GET purge/%s
 		GET purge
 		GET cluster

@@ -77,10 +77,13 @@ type revokedKey struct {
 type Revocations struct {
 	version atomic.Uint32 // of the whole set; 0 is none
 	dropped atomic.Int64
+	blocks  atomic.Pointer[blockIndex] // nil: none is in force; written under mu
 
 	mu     sync.RWMutex // guards the rest
 	all    map[revokedKey]Revocation
 	pruned time.Time // when a search for room last found none
+
+	hadBlocks bool
 }
 
 // Add puts a valid revocation in force, and reports whether it changes anything at now. The error
@@ -106,6 +109,10 @@ func (r *Revocations) Keep(x Revocation, now time.Time) (news bool, err error) {
 		return false, ErrFull
 	}
 	r.all[k] = x
+	if _, is := x.Block(); is {
+		r.hadBlocks = true
+		r.blocks.Store(&blockIndex{stale: true})
+	}
 	if known && x.Before.IsZero() {
 		r.pruned = time.Time{}
 	}
@@ -153,12 +160,20 @@ func (r *Revocations) HasRoom(n int, now time.Time) bool {
 	return room >= n
 }
 
+// Has reports whether a value was revoked, also if that has ended or was lifted.
+func (r *Revocations) Has(by RevokedBy, value string) bool {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	_, has := r.all[revokedKey{by, value}]
+	return has
+}
+
 // Dropped returns how many lifted revocations have given way to new ones before they ended.
 func (r *Revocations) Dropped() int64 { return r.dropped.Load() }
 
 // Next adjusts x so that it replaces the known revocation of the same value, whatever the clocks of
-// those who made it say, and revokes at least as much for as long, unless x lifts it. The error is
-// ErrFull.
+// those who made it say, and revokes at least as much for as long, unless x lifts it. A block
+// keeps its own end. The error is ErrFull.
 func (r *Revocations) Next(x Revocation, now time.Time) (Revocation, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -169,7 +184,8 @@ func (r *Revocations) Next(x Revocation, now time.Time) (Revocation, error) {
 	if known && !x.Made.After(old.Made) {
 		x.Made = old.Made.Add(1)
 	}
-	if !known || !now.Before(old.Until) {
+	_, isBlock := x.Block()
+	if !known || !now.Before(old.Until) || isBlock && !x.Before.IsZero() {
 		return x, nil
 	}
 	if x.Until.Before(old.Until) {

@@ -205,6 +205,7 @@ type commands struct {
 	Cluster   clusterCmd     `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
 	CDN       cdnCmd         `cmd:"" name:"cdn" help:"Add, list and check the CDNs that send segments in the edges' place."`
 	Session   sessionCmd     `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
+	Block     blocksCmd      `cmd:"" name:"blocks" help:"Block addresses and networks on all edges for a time, list and lift blocks."`
 	Report    reportCmd      `cmd:"" help:"Report who watched in a past period, an event or a programme, how well, and at what cost."`
 	Viewers   audienceCmd    `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`
 	VOD       vodCmd         `cmd:"" name:"vod" help:"Add videos, and cut finished programmes out of channels."`

@@ -1,16 +1,21 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"weir/edge/subscribers"
 	"weir/internal/protocol/api"
+	"weir/token"
 )
 
 type sessionCmd struct {
 	List sessionListCmd `cmd:"" help:"List sessions: viewer, channel, edge."`
-	End  sessionEndCmd  `cmd:"" help:"End a session, or all of a customer."`
+	End  sessionEndCmd  `cmd:"" help:"End the playback of one device, or of all of a customer."`
 }
 
 type sessionListCmd struct {
@@ -43,9 +48,13 @@ func (c *sessionListCmd) Run(ctx context.Context, e env) error {
 func printSessions(e env, all *api.Sessions) error {
 	now := time.Now()
 	if len(all.Sessions) > 0 {
-		t := newTable("CHANNEL", "SUBJECT", "SESSION", "ADDRESS", "EDGE", "BEGAN", "LAST REQUEST", "PLAYER")
+		t := newTable("CHANNEL", "SUBJECT", "SESSION", "ADDRESS", "EDGE", "BEGAN", "LAST REQUEST", "DEVICE", "PLAYER")
 		for _, s := range all.Sessions {
-			t.line(s.Channel, dash(s.Subject), dash(s.Session), s.Address, s.Edge, ago(s.Began, now), ago(s.Seen, now), dash(s.Player))
+			last := ago(s.Seen, now)
+			if s.Ended {
+				last = "ended"
+			}
+			t.line(s.Channel, dash(s.Subject), dash(s.Session), s.Address, s.Edge, ago(s.Began, now), last, dash(s.Device), dash(s.Player))
 		}
 		if err := t.print(e.out); err != nil {
 			return err
@@ -63,24 +72,66 @@ func printSessions(e env, all *api.Sessions) error {
 }
 
 type sessionEndCmd struct {
-	Subject string        `xor:"what" required:"" placeholder:"NAME" help:"All of a customer (sub)."`
-	Session string        `xor:"what" required:"" placeholder:"NAME" help:"One, by its name (sid)."`
-	For     time.Duration `default:"3650d" placeholder:"D" help:"How long to refuse their tokens: longer than these live (default: ten years)."`
+	Device  string         `xor:"what" required:"" placeholder:"ID" help:"One device, as weir sessions list shows it."`
+	Subject string         `xor:"what" required:"" placeholder:"NAME" help:"All of a subscriber, or of a customer with tokens (sub)."`
+	Session string         `xor:"what" required:"" placeholder:"NAME" help:"The tokens of one session (sid)."`
+	For     *time.Duration `placeholder:"D" help:"How long a device or a subscriber cannot play (default: 10m), or tokens are refused (default: ten years)."`
 
 	edgeFlags `embed:""`
 }
 
 // Help implements kong's HelpProvider.
 func (sessionEndCmd) Help() string {
-	return `Revokes the tokens, as weir token revoke does, which has more options. With a new token the customer can
-watch again. To stop a subscriber, suspend them.
+	return `Players reconnect at once, so edges refuse a device or a subscriber for a time. Afterwards the same link works
+again: to stop a subscriber for good, give them a new link or suspend them. weir blocks lift ends the time early.
 
-Example:
-  weir sessions end --subject ann`
+For a customer with tokens, --subject and --session revoke those, as weir token revoke does. With a new token
+the customer can watch again.
+
+The command fails if it knows no such viewer, or if an edge does not confirm it.
+
+Examples:
+  weir sessions end --device 5f0c1e7a9b3d2c48
+  weir sessions end --subject ann --for 1h`
 }
 
 // Run implements the command.
 func (c *sessionEndCmd) Run(ctx context.Context, e env) error {
-	r := revokeCmd{Subject: c.Subject, Session: c.Session, For: c.For, Wait: 5 * time.Second, edgeFlags: c.edgeFlags}
-	return r.Run(ctx, e)
+	if c.Device != "" {
+		return c.block(ctx, e)
+	}
+	client, err := c.client()
+	if err != nil {
+		return err
+	}
+	running, err := client.Sessions(ctx, api.SessionFilter{Subject: c.Subject, Session: c.Session})
+	if err != nil {
+		return err
+	}
+	subscribes := slices.ContainsFunc(running.Sessions, isSubscribers)
+	hasTokens := len(slices.DeleteFunc(running.Sessions, isSubscribers)) > 0
+	if c.Subject != "" && (subscribes || !hasTokens) {
+		switch err := c.block(ctx, e); {
+		case isNotFound(err) && !subscribes: // it may be a customer with tokens who does not watch now
+		case err != nil, !hasTokens:
+			return err
+		}
+	}
+	r := revokeCmd{Subject: c.Subject, Session: c.Session, For: *cmp.Or(c.For, new(token.LongestRevocation)), Wait: 2 * time.Second, edgeFlags: c.edgeFlags}
+	err = r.Run(ctx, e)
+	switch {
+	case hasTokens, errors.Is(err, errFound):
+		return err
+	case err != nil:
+		return fmt.Errorf("no such session is running, and no tokens were revoked: %w", err)
+	}
+	return errors.New("no such session was running: check the spelling. Tokens with that name are revoked all the same")
+}
+
+func isSubscribers(s api.Session) bool { return s.Issuer == subscribers.Issuer }
+
+func (c *sessionEndCmd) block(ctx context.Context, e env) error {
+	return changeBlock(&c.edgeFlags, e, func(client *api.Client) (api.BlockResult, error) {
+		return client.EndSessions(ctx, api.EndRequest{Device: c.Device, Subject: c.Subject, For: (*api.Seconds)(c.For)})
+	})
 }

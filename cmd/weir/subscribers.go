@@ -331,7 +331,9 @@ type subscriberSuspendCmd struct {
 
 // Run implements the command.
 func (c *subscriberSuspendCmd) Run(ctx context.Context, e env) error {
-	return c.patch(ctx, e, api.SubscriberRequest{Suspended: new(true)})
+	return c.callAndConfirm(ctx, e, false, func(client *api.Client) (api.Subscriber, error) {
+		return client.Subscriber(ctx, http.MethodPatch, c.Name, api.SubscriberRequest{Suspended: new(true)})
+	})
 }
 
 type subscriberResumeCmd struct {
@@ -354,7 +356,7 @@ func (c *subscriberPasswordCmd) Run(ctx context.Context, e env) error {
 	if err := confirm(e, c.Yes, "this ends the password and the link that "+c.Name+" has now"); err != nil {
 		return err
 	}
-	return c.call(ctx, e, true, func(client *api.Client) (api.Subscriber, error) { return client.NewPassword(ctx, c.Name) })
+	return c.callAndConfirm(ctx, e, true, func(client *api.Client) (api.Subscriber, error) { return client.NewPassword(ctx, c.Name) })
 }
 
 type subscriberNewLinkCmd struct {
@@ -368,7 +370,7 @@ func (c *subscriberNewLinkCmd) Run(ctx context.Context, e env) error {
 	if err := confirm(e, c.Yes, "this ends the link that "+c.Name+" has now"); err != nil {
 		return err
 	}
-	return c.call(ctx, e, true, func(client *api.Client) (api.Subscriber, error) { return client.NewLink(ctx, c.Name) })
+	return c.callAndConfirm(ctx, e, true, func(client *api.Client) (api.Subscriber, error) { return client.NewLink(ctx, c.Name) })
 }
 
 type subscriberRemoveCmd struct {

@@ -109,6 +109,7 @@ func (c *Cluster) meta() meta {
 		started:  c.started,
 		lacks:    uint8(c.lacks.Load()),
 		public:   c.opts.Public,
+		blocks:   true,
 	}
 	m.autoscaled = c.autoscaled.Load()
 	if m.public != "" {

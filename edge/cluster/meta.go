@@ -18,7 +18,8 @@ import (
 //
 //	1 byte   version, 1
 //	1 byte   flags: bit 0 draining, bit 1 it reads notes, bit 2 it relays them, bit 3 it exchanges secrets,
-//	         bit 4 it proves its identity to viewers, bit 5 it is autoscaled and sends signed segments.
+//	         bit 4 it proves its identity to viewers, bit 5 it is autoscaled and sends signed segments,
+//	         bit 6 it enforces blocks.
 //	         Only release 1.1 reads bits 1 to 4
 //	1 byte   protocol between peers
 //	uvarint  weight, 1 to 1000
@@ -39,6 +40,7 @@ type meta struct {
 	address  Address                        // only without public
 
 	autoscaled bool
+	blocks     bool
 }
 
 // Optional fields.
@@ -64,6 +66,7 @@ const (
 	flagProves   = 1 << 4
 
 	flagAutoscaled = 1 << 5
+	flagBlocks     = 1 << 6
 )
 
 // append encodes m in at most 24+4*auth.MaxKeys+maxZone+maxPeer+maxPublic bytes: memberlist panics
@@ -75,6 +78,9 @@ func (m meta) append(b []byte) []byte {
 	}
 	if m.autoscaled {
 		flags |= flagAutoscaled
+	}
+	if m.blocks {
+		flags |= flagBlocks
 	}
 	if m.public != "" {
 		flags |= flagNotes | flagRelays
@@ -117,6 +123,7 @@ func parseMeta(b []byte) (m meta, err error) {
 		return meta{}, fmt.Errorf("node meta of version %d: this weir reads version %d", b[0], metaVersion)
 	}
 	m.draining, m.autoscaled, m.protocol = b[1]&flagDraining != 0, b[1]&flagAutoscaled != 0, b[2]
+	m.blocks = b[1]&flagBlocks != 0
 	w, n := binary.Uvarint(b[3:])
 	if n <= 0 {
 		return meta{}, errMeta

@@ -27,6 +27,7 @@ const RevocationRecord = 2
 
 const (
 	saveInterval = time.Second // between writes of what other edges revoked
+	forgetBlocks = time.Minute // between searches for blocks that have ended
 
 	// maxDuty keeps what goes over all revocations, or over all waiting requests, to a twentieth of
 	// the time, however many there are and however fast more of them come.
@@ -108,10 +109,26 @@ func (r *Revocations) kept() []token.Revocation { return r.Set.All(time.Time{}) 
 // Run writes what is new to the file until ctx is done.
 func (r *Revocations) Run(ctx context.Context) error {
 	defer r.close()
+	forgot := time.Now()
 	for range loop.OnBeat(ctx, saveInterval) {
+		if time.Since(forgot) >= forgetBlocks {
+			forgot = time.Now()
+			r.forget()
+		}
 		r.sync()
 	}
 	return nil
+}
+
+// forget erases old blocks, and has the next save erase them from the file.
+func (r *Revocations) forget() {
+	if !r.Set.ForgetBlocks(time.Now()) {
+		return
+	}
+	r.disk.mu.Lock()
+	defer r.disk.mu.Unlock()
+	r.disk.name = ""
+	r.retry()
 }
 
 // Warnings says if there will soon be no room for revocations.
@@ -183,8 +200,14 @@ func (r *Revocations) Apply(record cluster.Record) {
 		r.log.Error("an invalid revocation from another edge was ignored", "edge", record.Node, "error", err)
 		return
 	}
-	if r.add(x) {
+	switch b, isBlock := x.Block(); {
+	case !r.add(x):
+	case !isBlock:
 		r.log.Info("tokens revoked", "scope", x.By, "until", x.Until, "edge", record.Node)
+	case x.Before.IsZero():
+		r.log.Info("block lifted", "scope", b.Kind, "edge", record.Node)
+	default:
+		r.log.Info("viewers blocked", "scope", b.Kind, "until", x.Until, "edge", record.Node)
 	}
 }
 

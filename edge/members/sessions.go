@@ -18,6 +18,7 @@ import (
 	"weir/edge/subscribers"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
+	"weir/token"
 )
 
 // SessionsPath is where an edge serves its sessions to others, on its peer listener.
@@ -41,6 +42,9 @@ type SessionList struct {
 	Own   SessionBook
 	Peers func() []cluster.Peer
 	Log   *slog.Logger
+
+	Revoked    *token.Revocations                     // nil: there are no blocks
+	Subscriber func(name string) *subscribers.Account // nil: the edge has no subscribers
 }
 
 // Sessions returns at most [api.MaxSessions], however many edges there are. Each edge applies the filter, and sends its
@@ -139,6 +143,9 @@ func (l *SessionList) Serve(_ context.Context, req *web.Request) (*web.Response,
 	if err != nil {
 		return nil, web.Errorf(http.StatusBadRequest, "read the filter of sessions: %w", err)
 	}
+	if query.Has(copyParameter) {
+		return jsonResponse(l.ownCopy(query.Get(copyParameter)))
+	}
 	filter, err := filterOf(query)
 	if err != nil {
 		return nil, err
@@ -147,7 +154,11 @@ func (l *SessionList) Serve(_ context.Context, req *web.Request) (*web.Response,
 	if err != nil {
 		return nil, web.Errorf(http.StatusBadRequest, "read the limit of sessions: %w", err)
 	}
-	text, err := json.Marshal(l.ownSessions(filter, int(limit)))
+	return jsonResponse(l.ownSessions(filter, int(limit)))
+}
+
+func jsonResponse(v any) (*web.Response, error) {
+	text, err := json.Marshal(v)
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +173,10 @@ func (l *SessionList) ownSessions(filter *sessionFilter, limit int) api.Sessions
 	}, api.MaxSessions)
 	out := api.Sessions{Sessions: []api.Session{}, All: all}
 	for i := range min(len(some), limit) {
-		out.Sessions = append(out.Sessions, l.sessionOf(&some[i]))
+		s, v, now := l.sessionOf(&some[i]), viewerOf(&some[i].Visit), time.Now()
+		s.Device = v.Device().String()
+		s.Ended = l.Revoked.MayBlock() && (l.Revoked.BlocksViewer(v, now) || l.Revoked.BlocksAddress(v.Client, now))
+		out.Sessions = append(out.Sessions, s)
 	}
 	return out
 }
@@ -170,6 +184,10 @@ func (l *SessionList) ownSessions(filter *sessionFilter, limit int) api.Sessions
 func (l *SessionList) sessionOf(s *visits.Over) api.Session {
 	return api.Session{Edge: l.Edge, Issuer: s.Issuer, Subject: s.Subject, Session: s.Session, Channel: s.Channel,
 		Address: s.Client.String(), Player: s.Player, Began: s.Began, Seen: s.Seen}
+}
+
+func viewerOf(v *visits.Visit) *token.Viewer {
+	return &token.Viewer{Issuer: v.Issuer, Subject: v.Subject, Session: v.Session, Client: v.Client, Player: v.Player}
 }
 
 // A sessionFilter is the selection of a request.
@@ -180,18 +198,19 @@ type sessionFilter struct {
 
 func filterOf(query url.Values) (*sessionFilter, error) {
 	f := api.SessionFilter{Subject: query.Get("subject"), Session: query.Get("session"), Channel: query.Get("channel"), Search: query.Get("q")}
+	f.Device = query.Get("device")
 	if len(f.Search) > maxSearch {
 		return nil, api.Invalid("q", "has more than %d bytes", maxSearch)
 	}
 	return &sessionFilter{SessionFilter: f, words: strings.Fields(strings.ToLower(f.Search))}, nil
 }
 
-// selects reports whether a visit has the subject, the session and the channel.
+// selects reports whether a visit has the subject, the session, the channel and the device.
 func (f *sessionFilter) selects(v *visits.Visit) bool {
 	isSubject := f.Subject == "" || f.Subject == v.Subject || v.Issuer == subscribers.Issuer && strings.EqualFold(f.Subject, v.Subject)
 	isSession := f.Session == "" || f.Session == v.Session
 	isChannel := f.Channel == "" || f.Channel == v.Channel || "/live/"+f.Channel == v.Channel
-	return isSubject && isSession && isChannel
+	return isSubject && isSession && isChannel && (f.Device == "" || f.Device == viewerOf(v).Device().String())
 }
 
 // finds reports whether each word is in one of the texts of a session.

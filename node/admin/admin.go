@@ -148,7 +148,7 @@ func (a *Server) allRoutes() []Route {
 	own := slices.Concat(a.o.API, a.nodeRoutes(), a.logins.routes(), a.debugRoutes(), a.pageRoutes())
 	if a.o.Linking != nil {
 		links := linkAPI{a.o.Linking, &a.o, a.guard}
-		own = slices.Concat(own, links.routes(), revocationAPI{links}.routes())
+		own = slices.Concat(own, links.routes(), revocationAPI{links}.routes(), blockAPI{a.o.Linking}.routes())
 	}
 	if a.o.Tokens != nil {
 		own = append(own, tokenRoutes(a.o.Tokens)...)

@@ -123,6 +123,11 @@ func actionOf(op *api.Operation, response any) string {
 		}
 		return "Revoke tokens"
 	}
+	if b, ok := response.(api.BlockResult); ok && b.Until.IsZero() {
+		return "Lift a block"
+	} else if ok && op.ID == "block" {
+		return "Block an address or a network"
+	}
 	return op.Summary
 }
 
@@ -138,6 +143,8 @@ func objectOf(r *http.Request, body []byte, response any) string {
 	switch x := response.(type) {
 	case api.Revocation:
 		words = []string{x.By, x.Value}
+	case api.BlockResult:
+		words = []string{x.Kind, x.Value, x.Subject}
 	case api.ServiceSettings:
 		words = keysOfSettings(body, x)
 	case api.Snapshot:

@@ -72,6 +72,8 @@ func titleOf(l *api.Link) (text string) {
 
 // Linking is what an edge makes and revokes links with.
 type Linking struct {
+	Blocking
+
 	Links       *Links
 	Key         func() (key token.Key, audience string) // in force; the key has its issuer
 	Replaced    *secrets.Ledger                         // says when the links of former keys end
@@ -272,7 +274,7 @@ func (a linkAPI) revoke(r *http.Request) (int, any, error) {
 	return revoke(r.Context(), a.Revocations, &api.RevocationRequest{Token: id, For: new(api.Seconds(life))})
 }
 
-// unknown says that no link and no viewer has what a revocation names; "": one has, or the edge cannot tell.
+// unknown says that no link and no viewer with a token has what a revocation names; "": one has, or the edge cannot tell.
 func (a linkAPI) unknown(ctx context.Context, r *api.RevocationRequest) string {
 	field, value := "subject", r.Subject
 	if r.Token != "" {
@@ -284,10 +286,8 @@ func (a linkAPI) unknown(ctx context.Context, r *api.RevocationRequest) string {
 	canTell := a.OnlyLinks()
 	if field == "subject" {
 		s, err := a.Sessions.Sessions(ctx, url.Values{field: {value}})
-		if slices.ContainsFunc(s.Sessions, func(s api.Session) bool { return s.Issuer == subscribers.Issuer }) {
-			return fmt.Sprintf("%.64q is a subscriber, and a revocation applies only to tokens: suspend the subscriber to stop them", value)
-		}
-		canTell = (canTell || err == nil) && s.All == 0 && len(s.Silent) == 0
+		hasTokens := slices.ContainsFunc(s.Sessions, func(s api.Session) bool { return s.Issuer != subscribers.Issuer })
+		canTell = (canTell || err == nil) && !hasTokens && (len(s.Silent) == 0 || a.Subscriber(value) != "")
 	}
 	if !canTell {
 		return ""

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,13 +39,18 @@ func (a revocationAPI) list(r *http.Request) (int, any, error) {
 	} else if !r.URL.Query().Has("limit") {
 		p.limit = api.MaxRevocations
 	}
-	all := a.Revocations.All()
+	all := slices.DeleteFunc(a.Revocations.All(), isBlock)
 	page, total := pageOf(p, all, func(x token.Revocation) string { return strings.ToLower(string(x.By) + " " + x.Value) })
 	out := api.Revocations{Revocations: []api.Revocation{}, All: len(all), Total: total}
 	for _, x := range page {
 		out.Revocations = append(out.Revocations, revocationOf(x))
 	}
 	return http.StatusOK, out, nil
+}
+
+func isBlock(x token.Revocation) bool {
+	_, is := x.Block()
+	return is
 }
 
 func revocationOf(x token.Revocation) api.Revocation {
@@ -57,16 +63,23 @@ func (a revocationAPI) revoke(r *http.Request) (int, any, error) {
 		return 0, nil, err
 	}
 	if !a.NeedsToken() {
-		return 0, nil, api.Errorf(http.StatusConflict, "no_tokens", "this edge checks no tokens: there is nothing to revoke (tokens.keys). To stop a subscriber, suspend them")
+		return 0, nil, api.Errorf(http.StatusConflict, "no_tokens", "this edge checks no tokens: there is nothing to revoke (tokens.keys). To stop a subscriber, end their sessions or suspend them")
 	}
 	if err := withoutTokens(&asked); err != nil {
 		return 0, nil, err
+	}
+	if x, err := revocationFor(&asked, time.Now()); err == nil && asked.Lift && !a.Revoked.Has(x.By, x.Value) {
+		return 0, nil, api.Errorf(http.StatusNotFound, "no_such_revocation", "nothing was lifted, since the %s %.64q is not revoked", x.By, x.Value)
 	}
 	unknown := make(chan string, 1)
 	go func() { unknown <- a.unknown(r.Context(), &asked) }() // an edge that hangs must not delay the revocation
 	status, out, err := revoke(r.Context(), a.Revocations, &asked)
 	if err == nil {
 		out.Unknown = <-unknown
+	}
+	if out.Unknown != "" && a.Subscriber(asked.Subject) != "" {
+		return 0, nil, api.Errorf(http.StatusConflict, "is_subscriber",
+			"%.64q is a subscriber and can still watch, since the revocation applies only to tokens: end their sessions, or suspend the subscriber", asked.Subject)
 	}
 	return status, out, err
 }
@@ -116,12 +129,19 @@ func revoke(ctx context.Context, s RevocationService, asked *api.RevocationReque
 		out.Members = append(out.Members, api.PurgeMember{Name: ack.Member, Applied: ack.Done})
 		out.Done = out.Done && ack.Done
 	}
-	if errors.Is(unsaved, api.ErrNoDirectory) {
-		out.Warning = unsaved.Error()
-	} else if unsaved != nil {
-		out.Unsaved = unsaved.Error()
-	}
+	out.Unsaved, out.Warning = whyUnsaved(unsaved)
 	return appliedStatus(out.Done), out, nil
+}
+
+// whyUnsaved tells a failure to save from a cluster that has no place to.
+func whyUnsaved(err error) (failure, warning string) {
+	switch {
+	case err == nil:
+		return "", ""
+	case errors.Is(err, api.ErrNoDirectory):
+		return "", err.Error()
+	}
+	return err.Error(), ""
 }
 
 // revocationFor returns what a request describes.
@@ -141,6 +161,9 @@ func revocationFor(r *api.RevocationRequest, now time.Time) (x token.Revocation,
 	}
 	if x.By == "" {
 		return x, api.BadRequest("give one of token, session, subject and issuer")
+	}
+	if isBlock(x) {
+		return x, api.Invalid("token", "weir keeps this ID for a block")
 	}
 	life := token.LongestRevocation // nothing limits how long an issuer lets tokens live
 	if r.For != nil {

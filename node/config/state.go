@@ -67,9 +67,6 @@ func (c *Edge) KeySetFile(url string) string {
 
 // RevokedFiles returns where the edge may have kept revocations without tokens.revoked_file. It writes to the first.
 func (c *Edge) RevokedFiles() (files []string) {
-	if !c.AnyTokens() {
-		return nil
-	}
 	for _, dir := range c.stateDirs() {
 		files = append(files, below(dir, "revoked.json"))
 	}

@@ -30,6 +30,7 @@ var excuses = []string{
 	"weir_edge_refused_total reason=subscriber_unknown|subscriber_suspended|subscriber_expired",
 	"weir_edge_refused_total reason=subscriber_package|subscriber_pass_ended|subscriber_streams|territory|age_limit",
 	"weir_edge_refused_total reason=session_refused|method|loop|bad_directive|not_stored|unsteered",
+	"weir_edge_refused_total reason=address_blocked|session_ended",
 	"weir_edge_refused_total reason=bad_path|bad_host|no_route",
 	"weir_edge_refused_total reason=cdn_pull",          // probes find a CDN's own wrong key, and the status names it
 	"weir_edge_refused_total reason=segment_signature", // anybody can cause it

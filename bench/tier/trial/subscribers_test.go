@@ -214,9 +214,10 @@ func TestSubscribersAreCountedSuspendedAndOutlastOriginAndDatabase(t *testing.T)
 		t.Errorf("the sessions are %+v (%v)", sessions, err)
 	}
 
-	if said := two.command("sessions", "end", "--subject", "ann3"); !strings.Contains(said, "suspend the subscriber") {
-		t.Errorf("the revocation of a subscriber's name: %s", said)
+	if said := two.command("sessions", "end", "--subject", "ann3"); !strings.Contains(said, "ended on all edges") {
+		t.Errorf("the end of a subscriber's sessions: %s", said)
 	}
+	two.command("blocks", "lift", "account", "ann3")
 
 	startTogether(t, together, []*node{one, two}, lists)
 

@@ -35,9 +35,10 @@ type Options struct {
 	Parser   *request.Parser
 	Shedder  *overload.Shedder
 	Videos   *holding.Budget
-	Tokens   *token.Source  // nil or without a Verifier: no token is needed
-	Clients  *limit.Clients // limits the request rate of each client; nil: unlimited
-	Sessions int            // how many sessions are remembered to tell running from new ones under load; 0: 65,536
+	Tokens   *token.Source      // nil or without a Verifier: no token is needed
+	Clients  *limit.Clients     // limits the request rate of each client; nil: unlimited
+	Revoked  *token.Revocations // has the blocks of addresses, devices and accounts; nil: none
+	Sessions int                // how many sessions are remembered to tell running from new ones under load; 0: 65,536
 
 	Subscribers *subscribers.Copy // nil: links open nothing here
 	Public      bool              // Subscribers alone keep no other viewer out
@@ -115,10 +116,10 @@ func (a *Control) Enter(req *web.Request, q *Request) error {
 	return a.shedLoad(req, q)
 }
 
-// Authorize checks everything but the load: the request rate of the client's address, and what
+// Authorize checks everything but the load: the block and the request rate of the client's address, and what
 // authorizeToken checks.
 func (a *Control) Authorize(req *web.Request, q *Request) error {
-	if a.opts.Clients.LimitsAddresses() {
+	if a.opts.Clients.LimitsAddresses() || a.opts.Revoked.MayBlock() {
 		if err := a.limitAddress(req, q.Time()); err != nil {
 			return err
 		}
@@ -126,10 +127,15 @@ func (a *Control) Authorize(req *web.Request, q *Request) error {
 	return a.authorizeToken(req, q)
 }
 
-// LimitAddress checks only the request rate of the client's address, for a request that needs no token.
+// LimitAddress checks only the block and the request rate of the client's address, for a request that needs no token.
 func (a *Control) LimitAddress(req *web.Request) error { return a.limitAddress(req, time.Now()) }
 
 func (a *Control) limitAddress(req *web.Request, now time.Time) error {
+	if a.opts.Revoked.MayBlock() {
+		if err := a.checkAddress(a.Client(req), now); err != nil {
+			return err
+		}
+	}
 	if c := a.opts.Clients; c.LimitsAddresses() && !req.Counted {
 		if wait := c.Request(c.Who(req.Remote.Addr(), &req.Header), now); wait > 0 {
 			return rateLimited(ReasonAddressRate, "too many requests from this address", wait)
@@ -149,6 +155,12 @@ func (a *Control) authorizeToken(req *web.Request, q *Request) error {
 		return err
 	}
 	t := &q.Grant
+	if a.opts.Revoked.MayBlock() && !q.Browses {
+		if err := a.checkViewer(t, req.Header.Get("User-Agent"), q.Time()); err != nil {
+			q.Grant = Grant{} // the refusal must not count as open to all
+			return err
+		}
+	}
 	if t.has(guest) { // a token that they have is not valid
 		q.HandsDownToken = false
 	}
@@ -330,11 +342,16 @@ func (a *Control) AdmitAfterWait(ctx context.Context, req *web.Request, q *Reque
 	return err
 }
 
-// Recheck checks again, after a wait, what may have changed meanwhile: the time, the keys, the subscription and the rights of
-// the title. It returns the grant as it is now, and does not change q.
+// Recheck checks again, after a wait, what may have changed meanwhile: the time, the keys, the subscription, the rights of
+// the title and the block of the address. It returns the grant as it is now, and does not change q.
 func (a *Control) Recheck(t Grant, q *Request) (Grant, error) {
 	if q.isForImage() || t.has(pull) {
 		return t, nil
+	}
+	if a.opts.Revoked.MayBlock() {
+		if err := a.checkAddress(t.client, time.Now()); err != nil {
+			return t, err
+		}
 	}
 	t, err := a.recheckToken(t, q)
 	return a.applyRights(a.rights(), q, t, err)

@@ -47,6 +47,9 @@ func (h *Hold) Check(active bool) error {
 	}
 	t, err := a.Recheck(q.Grant, q)
 	q.Grant = t
+	if err == nil && a.opts.Revoked.MayBlock() && !t.has(pull) {
+		err = a.checkViewer(&t, h.Req.Header.Get("User-Agent"), time.Now())
+	}
 	if err != nil || t.Claims == nil && a.opts.Doorkeeper == nil {
 		return err
 	}

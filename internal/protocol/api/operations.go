@@ -479,7 +479,27 @@ func tokenOperations() []Operation {
 		{ID: "revoke", Route: "POST /api/v1/revocations", Summary: "Revoke tokens, or lift a revocation",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
 			Body: RevocationRequest{}, Responses: onAllEdges(Revocation{})},
+		{ID: "listBlocks", Route: "GET /api/v1/blocks", Summary: "List the blocked addresses, devices and accounts",
+			Allow: Private, Redact: Nothing, Audit: Silent, Forward: Nowhere,
+			Query: append(newest()[:2:2], optional("limit", 0, "How many to list at most. The default is all.")), Responses: ok(Blocks{})},
+		{ID: "block", Route: "POST /api/v1/blocks", Summary: "Block an address or a network, or lift its block",
+			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
+			Description: "Edges end its running responses, and refuse it all titles, lists and logins. A second request sets another end.",
+			Body:        BlockRequest{}, Responses: confirmed(BlockResult{})},
+		{ID: "endSessions", Route: "POST /api/v1/sessions/end", Summary: "End the sessions of a device or an account",
+			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
+			Description: "Players reconnect at once, so edges refuse their playback for a time. Afterwards the same link or token works again.",
+			Body:        EndRequest{}, Responses: confirmed(BlockResult{})},
+		{ID: "checkSubscriber", Route: "POST /api/v1/subscriber-checks", Summary: "Wait until all edges have a subscriber's change",
+			Allow: Operators, Redact: Nothing, Audit: Logged, Forward: Nowhere,
+			Description: "Call it after a suspension or a new link. It changes nothing.",
+			Body:        SubscriberCheck{}, Responses: confirmed(Confirmation{})},
 	}
+}
+
+// confirmed are the responses that have a [Confirmation].
+func confirmed(body any) []Response {
+	return []Response{{200, body, "It is in force on all edges."}, {202, body, "It may not be in force on the edges that the response names."}}
 }
 
 // onAllEdges are the responses to a change that an edge passes on to the others.
@@ -521,6 +541,7 @@ func viewerOperations() []Operation {
 			Allow: Private, Redact: Nothing, Audit: Silent, Forward: Nowhere,
 			Description: "The list has at most 1000 sessions. Each edge applies the filters to all its sessions.",
 			Query: []Parameter{optional("subject", "", "Only those of this sub."), optional("session", "", "Only those with this ID."), channel,
+				optional("device", "", "Only those of this device."),
 				optional("q", "", "Only those that have each of these words in their subject, session, channel, address, player or edge.")},
 			Responses: ok(Sessions{})},
 	}
@@ -647,6 +668,9 @@ func Reasons() []Reason {
 		{"no_input", "404", "weir does not encode this channel."},
 		{"not_issuing", "404, 409", "This edge signs no tokens. Set issue."},
 		{"no_such_link", "404", "No edge has a link with that ID. It may have expired."},
+		{"no_such_session", "404", "No such session is running, so nothing was ended."},
+		{"no_such_block", "404", "No block of exactly that value is in force."},
+		{"no_such_revocation", "404", "No revocation has that value, so nothing was lifted."},
 		{"no_such_schedule", "404", "No scheduled channel has that name."},
 		{"method", "405", "The path does not take this method. Allow lists those that it takes."},
 		{"changed", "409", "It has another version now. Get it again, and repeat your change."},
@@ -680,6 +704,8 @@ func Reasons() []Reason {
 		{"no_store", "409", "The origin has nowhere to keep this. Set store.dir."},
 		{"no_passwords", "409", "This node cannot check operators' passwords. Log in by a link or a token."},
 		{"no_tokens", "409", "Viewers need no token. Set tokens.keys."},
+		{"is_subscriber", "409", "The subject is a subscriber, whom a revocation of tokens does not stop. End their sessions, or suspend them."},
+		{"wide_block", "409", "The prefix is very wide, or has addresses that many viewers share. Repeat it with force."},
 		{"no_subscribers", "409", "Subscribers are off. Set subscribers.secret_file."},
 		{"in_use", "409", "Subscribers have the package, or it is built in."},
 		{"no_origins", "409", "The edge knows no origin's admin listener. Set admin.origins."},

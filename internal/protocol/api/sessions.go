@@ -16,13 +16,14 @@ const MaxSessions = 1000
 // A SessionFilter selects sessions. Empty fields match all.
 type SessionFilter struct {
 	Subject, Session, Channel string
+	Device                    string
 	Search                    string // words, each of which is in one of a session's texts
 }
 
 // Values returns f as a query.
 func (f *SessionFilter) Values() url.Values {
 	v := url.Values{}
-	for name, s := range map[string]string{"subject": f.Subject, "session": f.Session, "channel": f.Channel, "q": f.Search} {
+	for name, s := range map[string]string{"subject": f.Subject, "session": f.Session, "channel": f.Channel, "device": f.Device, "q": f.Search} {
 		if s != "" {
 			v.Set(name, s)
 		}
@@ -36,11 +37,13 @@ type Session struct {
 	Issuer  string    `json:"issuer,omitempty"`  // The iss of their token, or weir:subscribers for a subscriber.
 	Subject string    `json:"subject,omitempty"` // The sub of their token, or the subscriber's name.
 	Session string    `json:"session,omitempty"` // The ID of the session.
+	Device  string    `json:"device,omitempty"`  // It names their device, to end its sessions by. Edges of release 1.1 send none.
 	Channel string    `json:"channel"`           // The channel that they watch.
 	Address string    `json:"address"`           // Their IP address.
 	Player  string    `json:"player,omitempty"`  // The User-Agent of their player.
 	Began   time.Time `json:"began"`             // When they made their first request.
 	Seen    time.Time `json:"seen"`              // When they made their last request.
+	Ended   bool      `json:"ended,omitempty"`   // True if a block refuses them now. The session leaves the list within a minute.
 }
 
 // Sessions lists the sessions of all edges that responded.

@@ -38,6 +38,10 @@ func Explain(reason string) string {
 		return "The quality is above the limit of the subscription."
 	case "session_refused":
 		return "Your authorization hook refused the session."
+	case "session_ended":
+		return "An operator had ended their session."
+	case "address_blocked":
+		return "An operator had blocked their address."
 	case "no_such_stream":
 		return "The app requested a title that no longer exists: it has to reload its lists."
 	case "rate_address", "rate_token":

@@ -23,6 +23,7 @@ import {
   type Values,
   View,
 } from "../ui";
+import { AccountSessions, report } from "../viewers/sessions";
 import { Activity } from "./activity";
 import { endOf, expiry, monthsAfter, requestOf, State, SubscriberFields, type Subscription } from "./fields";
 import { held, Passes } from "./passes";
@@ -60,9 +61,6 @@ export function Subscriber({ name }: { name: string }) {
                     Expires: expiry(s),
                     Packages: held(s) || "None",
                     "Concurrent streams": s.streams ?? "No limit",
-                    Watching: has("edge") && (
-                      <a href={href(["viewers"], { tab: "sessions", subject: s.name })}>Show their sessions</a>
-                    ),
                     "Highest quality": s.max_height ? `${s.max_height}p` : "No limit",
                     "Highest bit rate": s.max_bitrate ? format.bitrate(s.max_bitrate) : "",
                     "External ID": s.external_id,
@@ -78,6 +76,11 @@ export function Subscriber({ name }: { name: string }) {
                 <Settings of={s} />
               </Card>
             </div>
+            {has("edge") && (
+              <Card title="Running sessions">
+                <AccountSessions subject={s.name} />
+              </Card>
+            )}
             <Passes of={s} />
             <Activity name={s.name} />
           </>
@@ -136,12 +139,26 @@ export function Access({ of: s, onClose }: { of: Subscription; onClose: () => vo
   );
 }
 
+/** confirm reports whether all edges have a subscriber as a change has left them. An origin alone cannot tell. */
+async function confirm(done: string, { name, link = "", suspended }: Subscription) {
+  const request = { body: { name, link, suspended } };
+  report(done, has("edge") ? await body(api.POST("/api/v1/subscriber-checks", request)) : { done: true });
+}
+
+/** Suspension is the button that suspends a subscriber, or resumes them. */
+export function Suspension({ of: { name, suspended } }: { of: Subscription }) {
+  const suspend = async () => confirm(`${name} is suspended.`, await change(name, { suspended: true }));
+  const resume = async () => confirm(`${name} is no longer suspended.`, await change(name, { suspended: false }));
+  if (suspended) return <ChangeButton onClick={resume}>Resume</ChangeButton>;
+  return (
+    <Action label="Suspend…" title={`Suspend ${name}`} verb="Suspend" danger submit={suspend}>
+      <p>Their streams end within two seconds. They keep their password and link for when you resume.</p>
+    </Action>
+  );
+}
+
 function Actions({ of: s }: { of: Subscription }) {
   const { name } = s;
-  const suspend = async (suspended: boolean) => {
-    await change(name, { suspended });
-    return suspended ? `${name} is suspended.` : `${name} is no longer suspended.`;
-  };
   async function renew(value: Values) {
     const expires = endOf(value("expires"));
     if (Date.parse(expires) <= Math.max(now(), Date.parse(s.expires ?? ""))) {
@@ -161,13 +178,7 @@ function Actions({ of: s }: { of: Subscription }) {
       <Action label="Delete…" title={`Delete ${name}`} verb="Delete subscriber" danger submit={remove}>
         <p>Their streams end, and their password and link stop working. Only a snapshot brings them back.</p>
       </Action>
-      {s.suspended ? (
-        <ChangeButton onClick={() => suspend(false)}>Resume</ChangeButton>
-      ) : (
-        <Action label="Suspend…" title={`Suspend ${name}`} verb="Suspend" danger submit={() => suspend(true)}>
-          <p>Their streams end within two seconds. They keep their password and link for when you resume.</p>
-        </Action>
-      )}
+      <Suspension of={s} />
       {s.expires && (
         <Action label="Renew…" kind="primary" title={`Renew ${name}`} verb="Renew" submit={renew}>
           <Renewal of={s} />
@@ -232,11 +243,14 @@ function Edit({ of }: { of: Subscription }) {
 }
 
 /** Renewals replace a subscriber's link alone, or their password with it. */
-function Renewals({ name }: { name: string }) {
+export function Renewals({ name }: { name: string }) {
   const [changed, setChanged] = useState<Subscription>();
   const params = { path: { name } };
-  const newLink = async () => setChanged(await body(api.POST(`${route}/link`, { params })));
-  const submit = async () => setChanged(await body(api.POST(`${route}/password`, { params })));
+  async function show(s: Subscription) {
+    await confirm("The former link no longer works.", s).finally(() => setChanged(s));
+  }
+  const newLink = async () => show(await body(api.POST(`${route}/link`, { params })));
+  const submit = async () => show(await body(api.POST(`${route}/password`, { params })));
   return (
     <>
       <Action label="New link…" title={`Give ${name} a new link`} verb="Replace link" danger submit={newLink}>

@@ -5,6 +5,7 @@ import { History } from "./chart";
 import { ByChannel, ByEdge, ByNetwork, ByShare, PlayerErrors } from "./now";
 import { countOf, QualityFigures, stalling, useViewers, ViewersFigure } from "./quality";
 import { Sessions } from "./records";
+import { Blocks } from "./sessions";
 
 export function Viewers() {
   const channel = param("channel") || undefined;
@@ -39,6 +40,7 @@ function Audience({ channel }: { channel?: string }) {
     countries: "Countries",
     networks: "Networks",
     sessions: "Sessions",
+    ...(!channel && { blocks: "Blocks" }),
     errors: "Errors",
   };
   return (
@@ -54,6 +56,8 @@ function Audience({ channel }: { channel?: string }) {
           <CDNs of={cdns} />
         ) : tab === "sessions" ? (
           <Sessions channel={channel} />
+        ) : tab === "blocks" ? (
+          <Blocks />
         ) : (
           <Loaded of={viewers}>
             {(now) => {

@@ -1,6 +1,7 @@
 // The sessions, and the choice of days.
+import { AccountButton } from "../subscribers/account";
 import { api, Field, format, href, listQuery, Note, param, setParams, Table, usePoll } from "../ui";
-import { channelColumn } from "./now";
+import { idOfSession, sessionColumns } from "./sessions";
 
 /** DayRange sets the params `from` and `to`. */
 export function DayRange() {
@@ -41,7 +42,7 @@ export function Sessions({ channel }: { channel?: string }) {
         rows={data?.sessions.slice(offset, offset + limit)}
         total={data?.sessions.length}
         search
-        id={(s) => [s.edge, s.subject, s.session, s.channel, s.address, s.began].join(" ")}
+        id={idOfSession}
         error={error}
         columns={[
           {
@@ -58,11 +59,7 @@ export function Sessions({ channel }: { channel?: string }) {
               s.subject && <small>{s.address}</small>,
             ],
           },
-          { title: "Channel", cell: (s) => channelColumn.cell({ channel: s.channel.replace(/^\/live\//, "") }) },
-          { title: "Player", kind: "text", cell: (s) => s.player },
-          { title: "Edge", cell: (s) => s.edge },
-          { title: "Started", kind: "number", cell: (s) => format.ago(s.began) },
-          { title: "Last request", kind: "number", cell: (s) => format.ago(s.seen) },
+          ...sessionColumns((s) => s.subject && <AccountButton subject={s.subject} label="Account…" />),
         ]}
       />
     </>

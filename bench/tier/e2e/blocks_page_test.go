@@ -1,0 +1,52 @@
+package e2e
+
+import (
+	"testing"
+	"time"
+
+	"weir/bench/fixture/chromium"
+	"weir/bench/fixture/served"
+	"weir/bench/tier"
+)
+
+// From a subscriber's view and from the list of sessions, the operator ends a running stream and blocks its network.
+func TestThePageEndsSessionsAndBlocksNetworks(t *testing.T) {
+	story(t, tier.Admin)
+	tier.Need(t, "ffmpeg")
+	n := served.Start(t, served.Options{Weir: weirBinary})
+	weir := commandsOf(t, n)
+	n.AwaitLog("found FFmpeg")
+	weir("channel", "add", "tv", "--input", "test:160x90@25", "--ladder", "90p:100kbit/s", "--set", "preset=ultrafast")
+	channel := linkIn(n, weir("subscribers", "add", "ann", "--streams", "0")) + "/live/tv/"
+	eventually(t, time.Minute, "the channel", func() error { _, err := get(t.Context(), channel+"index.m3u8"); return err })
+	p := chromium.Visit(t, n.LoginLink())
+	p.Shows("Logged in as")
+
+	box := receive(t, "HTTP/1.1", channel+"index.ts")
+	p.Go(n.Admin + "/#/subscribers/ann")
+	p.Click("End…")
+	p.ClickIn("Refuse playback for", "End playback")
+	p.Shows("Ended on all edges")
+	_ = box.awaitEnd() // it is cut
+	p.Screenshots("account-sessions")
+	p.Accessible()
+
+	p.Go(n.Admin + "/#/viewers?tab=blocks")
+	p.Click("Lift…")
+	p.ClickIn("can play again", "Lift")
+	p.Shows("Nothing is blocked")
+
+	box = receive(t, "HTTP/1.1", channel+"index.ts")
+	p.Go(n.Admin + "/#/viewers?tab=sessions")
+	p.Click("Account…")
+	p.ShowsIn("dialog", "End all sessions…", "New link…", "Suspend…", "127.0.0.1")
+	p.Screenshots("account-dialog")
+	p.ClickIn("End all sessions…", "Block…")
+	p.Fill("What", "Its network, 127.0.0.1/24")
+	p.ClickIn("Block it for", "Block")
+	p.Shows("127.0.0.0/24 is blocked on all edges")
+	_ = box.awaitEnd()
+	p.Go(n.Admin + "/#/viewers?tab=blocks")
+	p.ShowsIn("table", "127.0.0.0/24")
+	p.Screenshots("blocks")
+}
