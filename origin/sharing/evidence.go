@@ -35,7 +35,7 @@ const (
 	// usualStreams is the highest limit that does not lower the score.
 	usualStreams = 3
 	// likely is the score from which an account is called likely to be shared.
-	likely = 50
+	likely = 100
 )
 
 // Evidence is what a subscriber's activity says about sharing. It does not depend on their limit of streams.
@@ -88,7 +88,7 @@ func Examine(a profile.Activity) Evidence {
 	e.addRefusals(a, h)
 	// A second home is often a member of the family who is away, and a fourth hardly ever.
 	others := min(max(h.otherResidents(), 1), mostResidents)
-	each, lost := others*others/4, lostFactor(a)
+	each, lost := others*others*others/8, lostFactor(a)
 	e.weight = weight{playing: (e.weight.playing + each*e.apart.playing) * lost, refused: e.weight.refused + each*e.apart.refused*lost}
 	e.addDayAndNight(a)
 	return e

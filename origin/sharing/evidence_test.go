@@ -83,7 +83,7 @@ It played in 2 countries at the same time (BR, NZ), for 14 seconds in all.`)
 		tv sport 198.51.100.7 - 0h 3h
 		box news 203.0.113.7 - 1h 3h`
 	const aboutFriends = "It played on up to 3 networks at the same time, for 3 hours in all. 3 of them look like separate homes."
-	f(friends, 3, 5, aboutFriends)
+	f(friends, 3, 4, aboutFriends)
 	f(friends, 9, 2, aboutFriends+"\nIts limit of 9 streams lowers the score.")
 	f(`	tv ! - - 0m 1m
 		box ! - - 2m 3m

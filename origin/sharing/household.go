@@ -17,9 +17,12 @@ const (
 	longestStay = 6 * time.Hour
 
 	// A home counts in full if so much a day is watched there.
-	livedIn = 90 * time.Minute
+	livedIn = 45 * time.Minute
 	// visited is the least that a home counts, and from settled on it is more than a place that a phone has been to.
 	visited, settled = 0.1, 0.5
+	// A device is taken for a phone if it has been on several networks that have played for less than inPassing. What a
+	// phone plays says little about who lives where, and counts by phoneShare.
+	inPassing, phoneShare = 30 * time.Minute, 0.25
 
 	day = 24 * time.Hour
 )
@@ -29,6 +32,7 @@ const (
 type household struct {
 	playbacks []playback // that have a place, by their beginning
 	homeOf    []*home    // by the number of a network
+	cover     time.Duration
 }
 
 type playback struct {
@@ -41,7 +45,11 @@ type playback struct {
 type home struct {
 	families uint8   // the sum of 1 for IPv4 and 2 for IPv6
 	watched  float64 // in a day, as a share of livedIn
-	beside   bool    // it has played beside another
+	country  string
+}
+
+func (h *home) plus(other *home) home {
+	return home{h.families | other.families, h.watched + other.watched, cmp.Or(h.country, other.country)}
 }
 
 // families are the bits of [home.families].
@@ -75,16 +83,34 @@ func newHousehold(a profile.Activity) *household {
 		return &household{}
 	}
 	slices.SortFunc(all, func(x, y playback) int { return cmp.Compare(x.At, y.At) })
-	h := &household{playbacks: all, homeOf: make([]*home, len(networks))}
-	homes, days := make([]home, len(networks)), max(coverOf(a), day).Hours()/day.Hours()
+	h := &household{playbacks: all, homeOf: make([]*home, len(networks)), cover: coverOf(a)}
+	homes, days := make([]home, len(networks)), max(h.cover, shortestCover).Hours()/day.Hours()
+	passing := h.passingNetworks(len(devices))
 	for _, p := range all {
-		home := &homes[p.network]
-		home.families |= p.family()
-		home.watched += float64(p.until-p.At) / float64(livedIn.Milliseconds()) / days
-		h.homeOf[p.network] = home
+		watched := float64(p.until-p.At) / float64(livedIn.Milliseconds()) / days
+		if len(passing[p.device]) > 1 {
+			watched *= phoneShare
+		}
+		homes[p.network] = homes[p.network].plus(&home{p.family(), watched, p.Place.Country})
+		h.homeOf[p.network] = &homes[p.network]
 	}
 	h.followDevices()
 	return h
+}
+
+// passingNetworks returns for each device the networks on which it has played, and hardly anything else has.
+func (h *household) passingNetworks(devices int) [][]int {
+	played := make([]int64, len(h.homeOf))
+	for _, p := range h.playbacks {
+		played[p.network] += p.until - p.At
+	}
+	passing := make([][]int, devices)
+	for _, p := range h.playbacks {
+		if played[p.network] < inPassing.Milliseconds() {
+			passing[p.device] = with(passing[p.device], p.network)
+		}
+	}
+	return passing
 }
 
 // A haunt is a device's name in a provider's range, or with a zero family anywhere.
@@ -99,28 +125,45 @@ func (p *playback) haunt() haunt {
 
 func (p *playback) anywhere() haunt { return haunt{device: int32(p.device)} }
 
-// followDevices joins the networks of each device: first within a range, as of a line that gets a new address each night,
-// and then anywhere.
+// followDevices joins the networks of a line that gets a new address each night, then the two families of a line, and
+// then the places that a device visits.
 func (h *household) followDevices() {
 	several := h.commonNames()
-	first := map[haunt]*playback{}
-	follow := func(p *playback, where haunt) (earlier *playback) {
-		earlier = first[where]
-		if earlier == nil && !several[where] {
-			first[where] = p
+	h.follow((*playback).haunt, func(p *playback, a, b *home) {
+		if !several[p.haunt()] {
+			h.join(a, b, a.plus(b))
 		}
-		return earlier
-	}
+	})
 	for i := range h.playbacks {
 		p := &h.playbacks[i]
-		if earlier := follow(p, p.haunt()); earlier != nil {
-			h.join(earlier, p)
+		for j := range i {
+			a, b := h.homeOf[p.network], h.homeOf[h.playbacks[j].network]
+			if a.families&b.families == 0 && p.device == h.playbacks[j].device && min(a.watched, b.watched) >= settled/2 {
+				h.join(a, b, a.plus(b))
+			}
 		}
 	}
+	h.follow((*playback).anywhere, func(p *playback, a, b *home) {
+		if a.watched < b.watched {
+			a, b = b, a
+		}
+		// Two people with the same app explain two settled homes of one country better than a device that moves.
+		if !several[p.anywhere()] && (b.watched < settled || a.country != b.country) {
+			h.join(a, b, *a)
+		}
+	})
+}
+
+// follow calls moved for each playback that is in another home than the first one of its haunt.
+func (h *household) follow(hauntOf func(*playback) haunt, moved func(p *playback, from, to *home)) {
+	first := map[haunt]int{}
 	for i := range h.playbacks {
 		p := &h.playbacks[i]
-		if earlier := follow(p, p.anywhere()); earlier != nil && !h.areNeighbours(earlier, p) {
-			h.join(earlier, p)
+		network, known := first[hauntOf(p)]
+		if !known {
+			first[hauntOf(p)] = p.network
+		} else if from, to := h.homeOf[network], h.homeOf[p.network]; from != to {
+			moved(p, from, to)
 		}
 	}
 }
@@ -140,23 +183,12 @@ func (h *household) commonNames() map[haunt]bool {
 	return several
 }
 
-// areNeighbours reports whether two playbacks are in settled homes of one country. Two people with the same app explain
-// those better than a device that moves.
-func (h *household) areNeighbours(p, q *playback) bool {
-	a, b := h.homeOf[p.network], h.homeOf[q.network]
-	return min(a.watched, b.watched) >= settled && a.families&b.families != 0 && p.Place.Country == q.Place.Country
-}
-
-func (h *household) join(p, q *playback) {
-	to, from := h.homeOf[p.network], h.homeOf[q.network]
-	if from == to {
-		return
-	}
-	to.families |= from.families
-	to.watched += from.watched
+// join makes one home of two.
+func (h *household) join(a, b *home, both home) {
+	*a = both
 	for network, home := range h.homeOf {
-		if home == from {
-			h.homeOf[network] = to
+		if home == b {
+			h.homeOf[network] = a
 		}
 	}
 }
@@ -216,8 +248,7 @@ type spread struct {
 	others          float64 // the weights of the homes but the first
 }
 
-// spreadOf counts IPv4 and IPv6 apart, and takes the larger count, since one line may have a network of each. It notes
-// which homes have played beside another.
+// spreadOf counts IPv4 and IPv6 apart, and takes the larger count, since one line may have a network of each.
 func (h *household) spreadOf(running []*playback) (s spread) {
 	screens := make([]*playback, 0, 16)
 	for i, p := range running {
@@ -238,32 +269,37 @@ func (h *household) spreadOf(running []*playback) (s spread) {
 		var sum, first float64
 		for _, home := range homes {
 			sum, first = sum+home.weight(), max(first, home.weight())
-			home.beside = home.beside || len(homes) > 1
 		}
 		s.networks, s.homes, s.others = max(s.networks, len(networks), len(homes)), max(s.homes, len(homes)), max(s.others, sum-first)
 	}
 	return s
 }
 
-// otherResidents returns how many homes but the first have played beside another. Those in which little is watched count
-// next to nothing, since phones leave many.
-func (h *household) otherResidents() (most float64) {
-	var homes []*home
-	for _, home := range h.homeOf {
-		if home.beside {
-			homes = with(homes, home)
+// otherResidents returns how many homes there are beside the first. Those in which little is watched count next to
+// nothing, since phones leave many. One that has only IPv4 and one that has only IPv6 count as one and a half.
+func (h *household) otherResidents() float64 {
+	type stay struct {
+		*home
+		from, until int64
+	}
+	var stays []stay
+	for _, p := range h.playbacks {
+		home := h.homeOf[p.network]
+		if i := slices.IndexFunc(stays, func(s stay) bool { return s.home == home }); i >= 0 {
+			stays[i].until = max(stays[i].until, p.until)
+		} else {
+			stays = append(stays, stay{home, p.At, p.until})
 		}
 	}
-	for _, family := range families {
-		var sum, first float64
-		for _, home := range homes {
-			if square := home.weight() * home.weight(); home.families&family != 0 {
-				sum, first = sum+square, max(first, square)
-			}
-		}
-		most = max(most, sum-first)
+	var first float64
+	var byFamilies [4]float64
+	for _, s := range stays {
+		lasting := min(2*float64(s.until-s.from)/float64(h.cover.Milliseconds()+1), 1) // a traveller's hotels follow each other
+		counts := s.weight() * s.weight() * lasting
+		byFamilies[s.families] += counts
+		first = max(first, counts)
 	}
-	return most
+	return byFamilies[3] + max(byFamilies[1], byFamilies[2]) + min(byFamilies[1], byFamilies[2])/2 - first
 }
 
 // with adds an item to a small set.
