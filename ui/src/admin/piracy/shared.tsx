@@ -1,6 +1,76 @@
-import { Empty } from "../ui";
+import { State } from "../subscribers/fields";
+import { sentence } from "../subscribers/subscriber";
+import {
+  ApiError,
+  api,
+  Badge,
+  Card,
+  type Column,
+  Empty,
+  href,
+  listQuery,
+  Note,
+  type Schema,
+  Table,
+  usePoll,
+} from "../ui";
+
+type Account = Schema<"SharedAccount">;
+
+const columns: Column<Account>[] = [
+  { title: "Name", kind: "title", cell: (a) => <a href={href(["subscribers", a.name])}>{a.name}</a> },
+  {
+    title: "Verdict",
+    cell: (a) => (a.likely ? <Badge tone="bad">Likely shared</Badge> : <Badge>Weak evidence</Badge>),
+  },
+  { title: "Score", kind: "number", cell: (a) => a.score },
+  { title: "Evidence", kind: "text", cell: (a) => a.evidence.map((text) => <div key={text}>{text}</div>) },
+  { title: "Streams", cell: (a) => a.streams ?? "No limit" },
+  { title: "State", cell: (a) => <State of={a} /> },
+  {
+    title: "Actions",
+    kind: "actions",
+    cell: (a) => (
+      <a class="button" href={href(["subscribers", a.name])} aria-label={`Act on ${a.name}`}>
+        Act…
+      </a>
+    ),
+  },
+];
 
 /** Shared lists the accounts that look shared. */
 export function Shared() {
-  return <Empty icon="person" title="No account looks shared" />;
+  const query = listQuery();
+  const { data, error } = usePoll(
+    (signal) => api.GET("/api/v1/shared-accounts", { params: { query }, signal }),
+    [query],
+    15_000,
+  );
+  if (error instanceof ApiError && error.reason === "no_subscribers") {
+    return <Empty icon="lock" title="Subscribers are off" />;
+  }
+  return (
+    <>
+      {data?.warnings?.map((text) => (
+        <Note key={text}>{sentence(text)}</Note>
+      ))}
+      <Card>
+        <Table
+          label="shared accounts"
+          columns={columns}
+          rows={data?.accounts}
+          total={data?.total}
+          error={error}
+          id={(a) => a.name}
+          search={!!query.q || !!data?.total}
+          empty={
+            <Empty icon="person" title="No account looks shared">
+              weir looks for several homes or countries at the same time, refusals for too many streams, and viewing
+              around the clock.
+            </Empty>
+          }
+        />
+      </Card>
+    </>
+  );
 }

@@ -23,6 +23,15 @@ const device: Column<Event> = {
 };
 const edge: Column<Event> = { title: "Edge", cell: (e) => e.edge };
 
+function place({ country, network }: Playback) {
+  if (!network) return "–";
+  return (
+    <>
+      {country && format.country(country)} <code class="dim">{network}</code>
+    </>
+  );
+}
+
 function length(p: Playback) {
   if (p.playing) return <Badge tone="good">Playing</Badge>;
   const known = format.duration((Date.parse(p.until) - Date.parse(p.at)) / 1000);
@@ -45,6 +54,7 @@ const playbackColumns: Column<Playback>[] = [
   { title: "Began", cell: (p) => format.dateTime(p.at) },
   { title: "Length", cell: length },
   device,
+  { title: "Place", cell: place },
   edge,
   { title: "Time to start", kind: "number", cell: (p) => (p.start_seconds ? format.duration(p.start_seconds) : "–") },
   { title: "Stalls", kind: "number", cell: stalls },

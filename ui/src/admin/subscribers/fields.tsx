@@ -3,7 +3,7 @@ import { api, Badge, Failure, Field, format, now, type Schema, usePoll, type Val
 
 export type Subscription = Schema<"Subscriber">;
 
-export function State({ of: { state } }: { of: Subscription }) {
+export function State({ of: { state } }: { of: Pick<Subscription, "state"> }) {
   return <Badge tone={({ active: "good", expired: "warn", suspended: "bad" } as const)[state]}>{state}</Badge>;
 }
 
