@@ -1,3 +1,4 @@
+import { useState } from "preact/hooks";
 import { State } from "../subscribers/fields";
 import { sentence } from "../subscribers/subscriber";
 import {
@@ -14,6 +15,7 @@ import {
   Table,
   usePoll,
 } from "../ui";
+import { Act } from "./act";
 
 type Account = Schema<"SharedAccount">;
 
@@ -27,19 +29,11 @@ const columns: Column<Account>[] = [
   { title: "Evidence", kind: "text", cell: (a) => a.evidence.map((text) => <div key={text}>{text}</div>) },
   { title: "Streams", cell: (a) => a.streams ?? "No limit" },
   { title: "State", cell: (a) => <State of={a} /> },
-  {
-    title: "Actions",
-    kind: "actions",
-    cell: (a) => (
-      <a class="button" href={href(["subscribers", a.name])} aria-label={`Act on ${a.name}`}>
-        Act…
-      </a>
-    ),
-  },
 ];
 
 /** Shared lists the accounts that look shared. */
 export function Shared() {
+  const [actedOn, setActedOn] = useState<string>();
   const query = listQuery();
   const { data, error } = usePoll(
     (signal) => api.GET("/api/v1/shared-accounts", { params: { query }, signal }),
@@ -49,6 +43,11 @@ export function Shared() {
   if (error instanceof ApiError && error.reason === "no_subscribers") {
     return <Empty icon="lock" title="Subscribers are off" />;
   }
+  const act = ({ name }: Account) => (
+    <button type="button" aria-label={`Act on ${name}`} onClick={() => setActedOn(name)}>
+      Act…
+    </button>
+  );
   return (
     <>
       {data?.warnings?.map((text) => (
@@ -57,7 +56,7 @@ export function Shared() {
       <Card>
         <Table
           label="shared accounts"
-          columns={columns}
+          columns={[...columns, { title: "Actions", kind: "actions", cell: act }]}
           rows={data?.accounts}
           total={data?.total}
           error={error}
@@ -71,6 +70,7 @@ export function Shared() {
           }
         />
       </Card>
+      {actedOn && <Act name={actedOn} onClose={() => setActedOn(undefined)} />}
     </>
   );
 }
