@@ -16,7 +16,6 @@ import (
 
 	"weir/edge/internal/access"
 	"weir/edge/internal/request"
-	"weir/internal/base/metric"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/progressive"
 	"weir/internal/protocol/subscriber"
@@ -35,8 +34,7 @@ type Picker struct {
 
 // New returns a Picker. key returns nil for as long as the edge has none.
 func New(key func() *watermark.CodeKey, r prometheus.Registerer) *Picker {
-	return &Picker{key: key, sent: metric.With(r).Counter("weir_edge_watermarked_total",
-		"Watermarked segments that viewers were sent or redirected to, each in that viewer's variant.")}
+	return &Picker{key: key, sent: newSentCounter(r)}
 }
 
 // viewerOf returns whose code an admitted request gets. One that needed no credentials has the zero viewer.
