@@ -41,11 +41,17 @@ func (s *Server) shared() (names string) {
 	return names
 }
 
+// noneRemoved causes no sweep, which would rank all rows too.
+type noneRemoved struct{ Subscribers }
+
+func (noneRemoved) TakeRemoved() ([]subscriber.ID, bool) { return nil, true }
+
 // running runs servers until the function that it returns is called.
 func running(t *testing.T, all ...*Server) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var runs sync.WaitGroup
 	for _, s := range all {
+		s.o.Subscribers = noneRemoved{s.o.Subscribers}
 		runs.Go(func() { check(s.Run(ctx)) })
 	}
 	return func() {
