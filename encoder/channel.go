@@ -48,7 +48,7 @@ type channel struct {
 
 	stopUploads func() // only the channel's loop uses it
 
-	mu        sync.Mutex // guards what follows, the sources, and Start, End and Return
+	mu        sync.Mutex // guards what follows, the sources, and Start, End, Return and Watermark
 	began     time.Time
 	current   *run      // on air
 	next      *run      // being prepared to replace current
@@ -69,16 +69,18 @@ type channel struct {
 
 // env is what all channels share.
 type env struct {
-	tools       *ffmpeg.Tools
-	found       atomic.Pointer[ffmpeg.Tools] // replaces tools that were presumed
-	limits      *ffmpeg.Limits
-	rules       Rules
-	origin      Origin
-	hosts       hosts
-	capacity    capacity
-	multiplexes multiplexes
-	refused     sync.Map     // has as keys the names of the channels that have had a [refusal]
-	lostFrames  atomic.Int64 // of video, which runs were too slow to take
+	tools        *ffmpeg.Tools
+	found        atomic.Pointer[ffmpeg.Tools] // replaces tools that were presumed
+	limits       *ffmpeg.Limits
+	rules        Rules
+	origin       Origin
+	hosts        hosts
+	capacity     capacity
+	multiplexes  multiplexes
+	pictureKey   pictureKey
+	markPatience time.Duration
+	refused      sync.Map     // has as keys the names of the channels that have had a [refusal]
+	lostFrames   atomic.Int64 // of video, which runs were too slow to take
 }
 
 // ffmpeg returns what FFmpeg is known to be able to do.
@@ -129,7 +131,7 @@ func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channe
 }
 
 // adjust applies a new definition to the running channel, and reports whether that is possible: it is where only the
-// schedule differs. So a match can get extra time without its publisher being disconnected.
+// schedule or the watermark differs. So a match can get extra time without its publisher being disconnected.
 func (c *channel) adjust(to Channel) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -137,11 +139,11 @@ func (c *channel) adjust(to Channel) bool {
 	if !c.played {
 		adjusted.Start, adjusted.End = to.Start, to.End
 	}
-	adjusted.Return = to.Return
+	adjusted.Return, adjusted.Watermark = to.Return, to.Watermark
 	if !reflect.DeepEqual(adjusted, to) {
 		return false
 	}
-	c.Return = to.Return
+	c.Return, c.Watermark = to.Return, to.Watermark
 	c.reschedule(to.Start, to.End)
 	return true
 }
@@ -319,8 +321,9 @@ func (c *channel) startRun(ctx context.Context, index int, reviewed *run) *run {
 		settings.Skip = late
 	}
 	settings.Barred = r.began.Before(c.sources[index].review.barred)
+	r.mark = c.requestMark(index, r.began)
 	c.runs.Go(func() {
-		err := c.planWithin(r, *settings)
+		err := c.planWithin(ctx, r, *settings)
 		switch {
 		case err != nil, c.keeps(reviewed, r):
 		case r.plan.Args == nil:
@@ -396,13 +399,16 @@ func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first
 	if !c.Ladder.Copies() { // if the GOPs turn out too long, prepare replaces the run, which still drains its queue
 		r.stream.KeepTarget()
 	}
-	if r.feed.needsTap() {
+	if r.isMarked() { // a tap would give its viewer one variant
+		r.stream.Watermark(r.patternAt)
+	} else if r.feed.needsTap() {
 		r.stream.OpenTap()
 	}
 	c.current, c.next = r, nil
 	c.endHeadStart()
 	c.published = c.published.With(r.plan, r.feed.in.Kind == input.Slate)
 	c.sources[r.index].aired(r)
+	c.noteMark(r)
 	if was != nil {
 		was.finish()
 		if was.index != r.index {
@@ -466,6 +472,12 @@ func (c *channel) runEnded(r *run, err error) {
 			c.log.Info("hardware encoder failed while the channel changed its run: trying again", "input", r.feed.in.String(), "error", err)
 			return
 		}
+	}
+	if r.isMarked() { // the input and the card may be healthy, so it is not held against them
+		c.dropMark(r, "encoding with the watermark failed: "+err.Error(), now)
+		return
+	}
+	if r.hardware && onAir.IsZero() {
 		c.card.softwareUntil = now.Add(hardwareBackoff)
 		c.log.Warn("hardware encoder failed: the channel is encoded by software (encoder.hardware)", "input", r.feed.in.String(), "error", err, "retry_in", hardwareBackoff)
 		return
@@ -518,7 +530,7 @@ func (c *channel) status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := Status{Channel: c.Name, State: Failing, OnDemand: c.demand != nil, Input: -1, Switches: c.switches, Restarts: c.crashes}
-	s.Start, s.End = c.Start, c.End
+	s.Start, s.End, s.Watermark = c.Start, c.End, c.Watermark
 	for _, f := range c.sources {
 		x := f.status()
 		x.Error, x.Notes = cmp.Or(f.refused, x.Error, f.crash), slices.Concat(f.notes, x.Notes)
@@ -540,6 +552,10 @@ func (c *channel) status() Status {
 		s.Inputs[r.index].State = "on_air"
 		r.describe(&s)
 		s.AppsOnly = c.sources[r.index].review.obstacle != "" && r.copiesTop() // the run may be older than that finding
+		s.Marked = r.isMarked()
+		if c.Watermark && !s.Marked {
+			s.Unmarked = c.sources[r.index].marking.unmarked
+		}
 		s.Command, s.Said = r.ffmpeg()
 		if s.Command == nil {
 			s.Command, s.Said = s.Inputs[r.index].Command, s.Inputs[r.index].Said

@@ -21,6 +21,7 @@ type Channel struct {
 	Tune       string             // likewise; "": none
 	FieldRate  bool               // each field of interlaced video that is encoded becomes a frame
 	Audio      []ladder.Selection // nil: all tracks are published
+	Watermark  bool               // the video is encoded in two variants, by which a capture names its viewer
 	Segment    time.Duration      // how long segments are
 	PartTarget time.Duration      // how long their parts are at most; 0: a third of a second
 

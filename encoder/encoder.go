@@ -45,6 +45,7 @@ import (
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
 	"weir/encoder/internal/output"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 )
 
@@ -68,6 +69,8 @@ type Options struct {
 	// Capacity returns the processor time, in percent of a core, beyond which no source is encoded that should be copied;
 	// nil: there is no limit.
 	Capacity func() int
+	// PictureKey returns the key for watermarks; nil: channels go without them.
+	PictureKey func(context.Context) (watermark.PictureKey, error)
 	// Backlog is how many bytes of all channels may wait for their origins; 0: only each channel is bounded.
 	Backlog int64
 	Log     *slog.Logger
@@ -113,6 +116,7 @@ func New(o Options) (*Encoder, error) {
 	e.preloaded = map[string]*preloaded{}
 	e.roster = roster{lively: map[string]bool{}, resting: map[State][]string{}}
 	e.env.capacity.limit = o.Capacity
+	e.env.pictureKey.fetch, e.env.markPatience = o.PictureKey, markPatience
 	e.backlog.Bytes = o.Backlog
 	return e, nil
 }
@@ -144,7 +148,7 @@ func (e *Encoder) Run(ctx context.Context) error {
 }
 
 // Set has the encoder run these channels and no others. A channel is restarted only if
-// more than its schedule has changed.
+// more than its schedule or its watermark has changed.
 func (e *Encoder) Set(list []Channel) error { return e.Replace(e.Channels(), list) }
 
 // Replace is Set for some channels: list takes the place of the named ones. It does not touch the others.

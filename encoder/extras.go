@@ -1,6 +1,7 @@
 package encoder
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -30,6 +31,12 @@ type review struct {
 // isDue reports whether the run on air of a source may have another plan now.
 func (v *review) isDue(r *run, now time.Time) bool {
 	return r.yields.Load() || r.feed.obstacle() != v.obstacle || !v.at.IsZero() && now.After(v.at)
+}
+
+// needsReview reports whether the run on air may have another plan now. The caller holds c.mu.
+func (c *channel) needsReview(now time.Time) bool {
+	s := c.sources[c.current.index]
+	return s.marking.wanted != c.Watermark || (c.Ladder.Copies() || c.Watermark) && s.review.isDue(c.current, now)
 }
 
 // note records the newest plan of a source.
@@ -64,14 +71,16 @@ func (r *run) fallsBehind() bool {
 
 // dropExtras has the next runs of a run's source do without extras for a while, if it has any. The caller holds c.mu.
 func (c *channel) dropExtras(r *run, now time.Time) {
-	if r.hasExtras {
+	if r.isMarked() {
+		c.dropSlowMark(r, now)
+	} else if r.hasExtras {
 		c.sources[r.index].review.barred = now.Add(extrasBackoff)
 		r.yields.Store(true)
 	}
 }
 
 // planWithin gives a run the fullest plan for which the machine has room.
-func (c *channel) planWithin(r *run, settings ladder.Settings) (err error) {
+func (c *channel) planWithin(ctx context.Context, r *run, settings ladder.Settings) (err error) {
 	m := r.media()
 	if m.Video != nil {
 		r.obstacle = m.Video.Obstacle
@@ -85,6 +94,12 @@ func (c *channel) planWithin(r *run, settings ladder.Settings) (err error) {
 	}
 	if err := c.env.capacity.acquire(r, c.reservationFor(r), time.Now()); err != nil {
 		return err
+	}
+	if r.mark.wanted {
+		c.planMark(ctx, r, m, settings)
+	}
+	if r.isMarked() {
+		return nil
 	}
 	for thrift := range settings.Thrift {
 		fuller := settings
@@ -106,7 +121,7 @@ func (c *channel) planWithin(r *run, settings ladder.Settings) (err error) {
 // that one, and only its notes change.
 func (c *channel) keeps(was, next *run) bool {
 	isSame := func(a, b ladder.Track) bool { return a.Name == b.Name && a.Copied == b.Copied }
-	if was == nil || was.yields.Load() || !slices.EqualFunc(was.plan.Tracks, next.plan.Tracks, isSame) {
+	if was == nil || was.yields.Load() || was.isMarked() != next.isMarked() || !slices.EqualFunc(was.plan.Tracks, next.plan.Tracks, isSame) {
 		return false
 	}
 	if next.obstacle == cmaf.IntraRefresh && was.obstacle != next.obstacle { // it calls its segments independent
@@ -115,5 +130,6 @@ func (c *channel) keeps(was, next *run) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sources[was.index].describe(next)
+	c.noteMark(next)
 	return true
 }

@@ -67,7 +67,7 @@ func (c *channel) prepare(ctx context.Context, now time.Time, on int, state []co
 		on = -1 // restart the run at a higher frame rate
 	}
 	var reviewed *run
-	if on >= 0 && best == on && c.Ladder.Copies() && c.sources[on].review.isDue(c.current, now) {
+	if on >= 0 && best == on && c.needsReview(now) {
 		on, reviewed = -1, c.current
 	}
 	if best >= 0 && best != on && c.next == nil && !now.Before(c.sources[best].retryAt) {

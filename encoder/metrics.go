@@ -45,6 +45,7 @@ type collector struct {
 
 	onAir, input, faulty, ready, speed, fps *prometheus.Desc
 	restarts, switches, dropped, appsOnly   *prometheus.Desc
+	unmarked                                *prometheus.Desc
 
 	// These are by input.
 	bitRate, jitter, errors, lost, datagrams, repaired *prometheus.Desc
@@ -61,6 +62,7 @@ func NewCollector(all func() []Status) prometheus.Collector {
 		input:    desc("weir_encoder_input", "Which of its inputs the channel has on air, from 1; 0: none."),
 		faulty:   desc("weir_encoder_input_faulty", "1 while the input on air is black, frozen or silent."),
 		appsOnly: desc("weir_encoder_apps_only", "1 while the channel copies video that browsers may not play."),
+		unmarked: desc("weir_encoder_unmarked", "1 while a channel that should have a watermark is on air without it."),
 		ready:    desc("weir_encoder_inputs_ready", "Inputs of the channel that deliver frames now."),
 		speed:    desc("weir_encoder_speed", "Seconds of media published per second, over the last 10 s."),
 		fps:      desc("weir_encoder_frames_per_second", "Video frames published per second, over the last 10 s."),
@@ -79,7 +81,7 @@ func NewCollector(all func() []Status) prometheus.Collector {
 
 // Describe implements [prometheus.Collector].
 func (c *collector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.onAir, c.input, c.faulty, c.ready, c.speed, c.fps, c.restarts, c.switches, c.dropped, c.appsOnly,
+	for _, d := range []*prometheus.Desc{c.onAir, c.input, c.faulty, c.ready, c.speed, c.fps, c.restarts, c.switches, c.dropped, c.appsOnly, c.unmarked,
 		c.bitRate, c.jitter, c.errors, c.lost, c.datagrams, c.repaired} {
 		to <- d
 	}
@@ -106,6 +108,9 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 		emit(c.input, prometheus.GaugeValue, float64(s.Input+1))
 		emit(c.faulty, prometheus.GaugeValue, oneIf(s.Input >= 0 && s.Inputs[s.Input].Fault != ""))
 		emit(c.appsOnly, prometheus.GaugeValue, oneIf(s.AppsOnly))
+		if s.Watermark {
+			emit(c.unmarked, prometheus.GaugeValue, oneIf(s.Unmarked != ""))
+		}
 		emit(c.ready, prometheus.GaugeValue, float64(ready))
 		if s.Progress.Speed > 0 {
 			emit(c.speed, prometheus.GaugeValue, s.Progress.Speed)

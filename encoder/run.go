@@ -29,15 +29,17 @@ type run struct {
 	hardware bool         // a hardware encoder is used
 	ended    chan struct{}
 	began    time.Time
-	from     time.Duration  // the input's media time at which the run starts, possibly with audio
-	skipped  time.Duration  // how much of the follower's first media is not published
-	early    time.Time      // when it was first kept off air because it would repeat published media
+	from     time.Duration // the input's media time at which the run starts, possibly with audio
+	skipped  time.Duration // how much of the follower's first media is not published
+	early    time.Time     // when it was first kept off air because it would repeat published media
+	mark     markRequest
 	stream   *output.Stream // is set as it gets on air, and guarded by the channel
 
 	// These are set with the plan.
 	obstacle    cmaf.Obstacle // of the input's video
 	hasExtras   bool
 	lacksExtras bool
+	unmarked    string // why it lacks the watermark that it is to have
 
 	yields atomic.Bool // it has to give up its extras
 
@@ -86,7 +88,11 @@ func (r *run) encode(ctx context.Context, a airFunc) error {
 	r.follower.onGrid.Store(r.plan.Encoder != "" && !r.copiesTop())
 	start := newStartTime()
 	f := r.feed
-	proc, err := f.launcher.start(ffmpeg.Options{Args: r.plan.Args, Input: true, Pipes: 1, Line: start.read})
+	options := ffmpeg.Options{Args: r.plan.Args, Input: true, Pipes: 1, Line: start.read}
+	if r.isMarked() {
+		options.Streams = []io.Reader{r.plan.Marker.Pictures()}
+	}
+	proc, err := f.launcher.start(options)
 	if err != nil {
 		return err
 	}
@@ -156,6 +162,14 @@ func (r *run) publish(proc *ffmpeg.Process, start *startTime, alive func(), a ai
 	if err != nil {
 		return err
 	}
+	next := reader.Next
+	if r.isMarked() {
+		pairer, err := fragment.NewPairer(h, next)
+		if err != nil {
+			return err
+		}
+		h, next = pairer.Header, pairer.Next
+	}
 	if len(h.Tracks) != len(r.plan.Tracks) {
 		return fmt.Errorf("FFmpeg makes %d tracks instead of %d", len(h.Tracks), len(r.plan.Tracks))
 	}
@@ -166,9 +180,9 @@ func (r *run) publish(proc *ffmpeg.Process, start *startTime, alive func(), a ai
 	r.from = start.get(proc, r.follower.first)
 	list := append(r.renditions(), r.subtitles(fragment.Zero-r.from-r.skipped)...)
 	return r.forward(h, list, a, func() (fragment.Chunk, error) {
-		c, err := reader.Next()
+		c, err := next()
 		for err == nil && r.isSurplus(&c) {
-			c, err = reader.Next()
+			c, err = next()
 		}
 		if err == nil {
 			alive()

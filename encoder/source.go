@@ -20,6 +20,7 @@ type source struct {
 	notes    []string           // of the plan that was on air last
 	tracks   []string           // likewise, its inventory with the subtitles
 	review   review
+	marking  marking
 
 	lease       *lease    // nil: the source is closed, or connects to no host
 	refused     string    // why its host's limit keeps it closed; "": it does not

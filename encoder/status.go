@@ -33,6 +33,9 @@ type Status struct {
 	Inputs     []InputStatus
 	Renditions []string // that are encoded; none: the input is published as it is
 	AppsOnly   bool     // it copies video that browsers may not play
+	Watermark  bool     // it is to have one
+	Marked     bool     // what is on air has one
+	Unmarked   string   // why it has none although it should; "": it has, or is about to
 	Progress   Progress
 	Restarts   int // of encoders and inputs that failed
 	Switches   int // changes of the input on air

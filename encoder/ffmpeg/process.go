@@ -23,9 +23,10 @@ import (
 // Options configures a process.
 type Options struct {
 	Program string
-	Args    []string // every user of the machine can read them, so secrets belong in Scripts or Env
-	Scripts []string // texts that FFmpeg reads from the pipes after Pipes
-	Env     []string // is added to the little that it gets of weir's environment
+	Args    []string    // every user of the machine can read them, so secrets belong in Scripts or Env
+	Scripts []string    // texts that FFmpeg reads from the pipes after Pipes
+	Streams []io.Reader // are copied into the pipes after those, until the process ends
+	Env     []string    // is added to the little that it gets of weir's environment
 	Sandbox Sandbox
 	Access  Access
 	Input   bool     // the caller writes to Process.In, which FFmpeg reads as pipe:0
@@ -113,14 +114,18 @@ func Start(o Options) (*Process, error) {
 		}
 		p.Pipes, p.cmd.ExtraFiles = append(p.Pipes, ours), append(p.cmd.ExtraFiles, their)
 	}
+	var sources []io.Reader
 	for _, script := range o.Scripts {
+		sources = append(sources, strings.NewReader(script))
+	}
+	for _, source := range append(sources, o.Streams...) {
 		ours, their, err := pipe(true)
 		if err != nil {
 			return fail(err)
 		}
 		p.cmd.ExtraFiles = append(p.cmd.ExtraFiles, their)
 		go func() {
-			_, _ = io.WriteString(ours, script) // it fails if the process has ended, which says why
+			_, _ = io.Copy(ours, source) // it fails if the process has ended, which says why
 			_ = ours.Close()
 		}()
 	}

@@ -25,9 +25,12 @@ func (p *plan) build() (args []string, skipped time.Duration) {
 		args = append(args, "-threads", p.threads(min(p.m.Video.shown()), 15))
 	}
 	args = append(args, "-f", "mp4", "-probesize", "200000", "-analyzeduration", "0", "-fpsprobesize", "0", "-i", "pipe:0")
-	audioInput := "0:a:"
+	audioInput, nextInput := "0:a:", "1"
+	if p.isMarked() {
+		args, nextInput = append(args, p.marker().Input(picturesPipe)...), "2"
+	}
 	if p.silence {
-		args, audioInput = append(args, "-f", "lavfi", "-i", fmt.Sprintf("anullsrc=r=%d:cl=stereo", p.silentFormat().SampleRate), "-shortest"), "1:a:"
+		args, audioInput = append(args, "-f", "lavfi", "-i", fmt.Sprintf("anullsrc=r=%d:cl=stereo", p.silentFormat().SampleRate), "-shortest"), nextInput+":a:"
 		if !p.s.Tools.Before(7, 0) { // it would hold ten seconds of video back, to see which track ends first
 			args = append(args, "-shortest_buf_duration", "0.1")
 		}
@@ -51,6 +54,9 @@ func (p *plan) build() (args []string, skipped time.Duration) {
 		args = append(args, p.audioEncoder(audioTracks, &t)...)
 		audioTracks++
 	}
+	if p.isMarked() {
+		args = append(args, p.twinArgs(videoTracks)...)
+	}
 	if videoTracks > 0 {
 		args = append(args, "-force_key_frames", p.keyFrames())
 	}
@@ -68,8 +74,8 @@ func (p *plan) keyFrames() string {
 	}
 	segment := p.s.Segment
 	due := fmt.Sprintf("n_forced*%g", segment.Seconds())
-	if p.s.QuickStart && segment > time.Second {
-		due += fmt.Sprintf("-%g", (segment - time.Second).Seconds())
+	if p.headStart() > 0 {
+		due += fmt.Sprintf("-%g", p.headStart().Seconds())
 	}
 	if !p.followsSource() {
 		return "expr:gte(t," + due + ")"
@@ -123,6 +129,11 @@ func (p *plan) filters() string {
 	if video.isHDR() && p.s.Codec == "h264" {
 		chain += "," + ToneMap
 	}
+	tenBits := video.isHDR() && p.s.Codec != "h264"
+	finish, label := ffmpeg.Upload(p.s.Tools.Hardware, tenBits), "v"
+	if p.isMarked() {
+		finish, label = "null", "u"
+	}
 	var b strings.Builder
 	width, height := video.shown()
 	for n, i := range encoded {
@@ -140,13 +151,15 @@ func (p *plan) filters() string {
 		if !last {
 			fmt.Fprintf(&b, ",split=2[s%d][n%d];", i, i)
 		}
-		finish := "," + ffmpeg.Upload(p.s.Tools.Hardware, video.isHDR() && p.s.Codec != "h264")
 		if last {
-			fmt.Fprintf(&b, "%s[v%d]", finish, i)
+			fmt.Fprintf(&b, ",%s[%s%d]", finish, label, i)
 		} else {
-			fmt.Fprintf(&b, "[s%d]%s[v%d];", i, finish[1:], i)
+			fmt.Fprintf(&b, "[s%d]%s[%s%d];", i, finish, label, i)
 		}
 		chain = fmt.Sprintf("[n%d]null", i)
+	}
+	if p.isMarked() {
+		b.WriteString(p.markFilters(tenBits))
 	}
 	return b.String()
 }

@@ -13,6 +13,8 @@ func (p *plan) cost(frames []frame) (sum float64) {
 	for i, t := range p.tracks {
 		switch {
 		case t.Copied:
+		case t.Kind == "video" && p.isMarked():
+			sum += markedCost * p.costOf(frames[i])
 		case t.Kind == "video":
 			sum += p.costOf(frames[i])
 		default:

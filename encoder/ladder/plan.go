@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/encoder/ffmpeg"
+	"weir/encoder/watermark"
 	"weir/internal/format/cmaf"
 )
 
@@ -29,6 +30,8 @@ type Settings struct {
 
 	Audio     []Selection // nil: all tracks are published
 	FieldRate bool        // each field of interlaced video that is encoded becomes a frame
+
+	Marker *watermark.Marker // has the key and the first pattern of the watermark; nil: the video gets none
 
 	NoBrowsers bool // ladder: copy copies video that only browsers cannot play
 	Thrift     Thrift
@@ -114,6 +117,10 @@ type Plan struct {
 	SourceRate float64 // frames a second above which the source needs a new plan; 0: it never does
 	Silent     bool    // FFmpeg generates the audio, and may go on with that for a moment after the source has ended
 
+	// Marker has the pictures that FFmpeg reads from pipe:4. It then makes a twin of each track of video, behind Tracks.
+	// nil: the video has no watermark.
+	Marker *watermark.Marker
+
 	source  *Media  // as it is encoded
 	frames  []frame // of the video tracks
 	rank    int     // as in Settings
@@ -141,10 +148,13 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 	case !video.isPlayed():
 		p.note("the source has video of codec %s, which no HLS player plays: it is encoded in H.264, not copied", video.Codec)
 		p.convertVideo()
-	case video.Obstacle != "":
+	case video.Obstacle != "" && s.Marker == nil:
 		p.planForBrowsers()
 	default:
 		p.addCopy(video.Side())
+	}
+	if s.Marker != nil {
+		p.encodeCopy()
 	}
 	p.audio = p.selectAudio()
 	p.planAudio()
@@ -162,6 +172,9 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 		out.frames = p.ownFrames()
 	}
 	out.Cost = p.cost(out.frames)
+	if p.isMarked() {
+		out.Marker = p.marker()
+	}
 	if p.silence && l.copy {
 		out.source = &Media{Video: p.m.Video, Audio: []AudioInfo{p.silentFormat()}}
 	}

@@ -15,6 +15,7 @@ type Chunk struct {
 	Key      bool   // a decoder can start with it
 	Splice   bool   // it is a key frame at which an ad break starts or ends
 	Bytes    []byte // moof and mdat; never changed
+	Twin     []byte // likewise, of the same frames in the other variant of a watermark; nil: it has none
 }
 
 // End is when the chunk is over.

@@ -10,6 +10,7 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/subtitle"
 	"weir/internal/format/cmaf"
+	"weir/internal/protocol/watermark"
 )
 
 // A Stream is what one process encodes. Only the one that started last is published.
@@ -34,6 +35,8 @@ type Stream struct {
 	exact     bool      // key frames are exactly a segment apart, so that its end is known when it comes
 	tapped    bool      // it writes to the tap of o
 	zero      time.Time // date of time 0 on the stream's clock
+
+	patternAt func(time.Duration) watermark.Pattern // nil: its chunks have no twins
 
 	starts    []time.Duration // where the newest segments start
 	first     uint64          // number of the first of them
@@ -137,6 +140,7 @@ func (s *Stream) write(c *fragment.Chunk) {
 		s.noteMarks(c)
 		s.newest = max(s.newest, c.End())
 	}
+	twins := s.twinsOf(c)
 	chunks, err := s.parts[c.Track].fit(c, s.header.Tracks[c.Track].Timescale, s.o.opts.PartTarget)
 	if err != nil {
 		s.o.targets[0].fail(fmt.Errorf("dividing a chunk into parts: %w", err))
@@ -145,9 +149,13 @@ func (s *Stream) write(c *fragment.Chunk) {
 	if box := s.subtitlesBefore(c); box != nil {
 		pieces = append(pieces, box)
 	}
-	for _, chunk := range chunks {
+	for i, chunk := range chunks {
 		moof, mdat := s.stamp(chunk, c.Track)
-		pieces = append(pieces, moof, mdat)
+		if i < len(twins) {
+			pieces = append(pieces, s.withTwin(moof, mdat, twins[i], c.Track)...)
+		} else {
+			pieces = append(pieces, moof, mdat)
+		}
 	}
 	for _, r := range s.tracks[c.Track] {
 		if r.open == nil {

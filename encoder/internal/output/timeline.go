@@ -208,6 +208,7 @@ func (s *Stream) joinVideo(c *fragment.Chunk) {
 		var x cmaf.Retimer
 		if _, err := x.Read(init, c.Bytes); err == nil {
 			c.Bytes = x.WithParameterSets(slices.Clone(c.Bytes))
+			c.Twin = s.twinWithParameterSets(&x, c)
 		}
 	}
 	restarter, err := cmaf.NewRestarter(init, c.Bytes)
