@@ -471,6 +471,11 @@ channels:
     # If true, weir makes a frame of each field when it encodes interlaced video. That
     # keeps sport smooth, and takes twice the CPU time. (live)
     field_rate: false
+    # If true, each viewer's video has an invisible watermark, by which weir trace names
+    # the account behind a restream. weir then encodes every rendition twice and copies
+    # no video, segments last 2s at most, and the DVR and the archive take twice the space.
+    # Without room in encoder.capacity, the channel stays on air unmarked. (live)
+    watermark: false
     # The audio tracks that viewers get, in this order. Without it they get all. track is
     # the number that weir channel show lists. side takes one language of dual mono.
     # language, role and name replace the input's labels. (live)

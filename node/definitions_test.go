@@ -81,7 +81,7 @@ func TestTheAPITakesEveryKeyOfAChannel(t *testing.T) {
 	const all = `{"target_duration":"4s","window":"1m","retention":"2m","dvr":"2h","archive":"0s","dvr_max":"1GiB","hold":"5s","low_latency":false,
 		"part_target":"500ms","block_for":"6s","end_with_encoder":true,"ad_markers":"both","memory":"64MiB","renditions":["720p"],"encoders":["a","b"],
 		"input":["srt://127.0.0.1:9","slate"],"ladder":"720p","codec":"hevc","preset":"fast","tune":"grain","encode_for_browsers":false,
-		"field_rate":true,"audio":[{"track":2,"side":"left","language":"eng","role":"main","name":"Stadium"}],"stall":"3s","black":"5s","frozen":"off","silent":"1m",
+		"field_rate":true,"watermark":false,"audio":[{"track":2,"side":"left","language":"eng","role":"main","name":"Stadium"}],"stall":"3s","black":"5s","frozen":"off","silent":"1m",
 		"return_after":"1m","standby":false,"ts_subtitles":false,"scte35":false,"on_demand":true,"linger":"1m","start":"2999-01-01T00:00:00Z","end":"2999-01-02T00:00:00Z","on_air":false,
 		"needs":["gpu"],"cost":50,"pair":true,"title":"News \ud83d\udcfa","description":"All day","logo":"https:\/\/tv.example.com/n.png","tags":["News"],"number":7,
 		"outputs":["udp://127.0.0.1:9"],"encryption":"cbcs","clear_outputs":true,"sub_number":1,"guide_name":"N24","guide_shift":"-30m","age_rating":"12","adult":true,

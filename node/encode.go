@@ -128,12 +128,12 @@ func (b *encodeNode) openAlone(cfg *config.Origin) error {
 	if err != nil {
 		return err
 	}
-	b.lineup = &channels.Lineup{Config: b.live.get, Added: byAPI}
+	b.lineup = &channels.Lineup{Config: b.live.get, Added: byAPI, PictureKey: pictureKeyOf(origins)}
 	if b.transcoder, err = channels.NewTranscoder(b.log, b.o.Registry, b.lineup, origins...); err != nil {
 		return err
 	}
 	b.membership.ownChannels = func() int { return len(b.transcoder.All()) }
-	b.routes = admin.WithSummaries(admin.EncoderRoutes(b.transcoder), b.lineup.Listed)
+	b.routes = admin.WithSummaries(admin.WithCosts(admin.EncoderRoutes(b.transcoder), b.transcoder), b.lineup.Listed)
 	return nil
 }
 
@@ -151,7 +151,7 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 	if err := b.followPublishers(&b.publishers, db, b.o.Config); err != nil {
 		return err
 	}
-	b.lineup = &channels.Lineup{Config: b.live.get}
+	b.lineup = &channels.Lineup{Config: b.live.get, PictureKey: (&recordStore{store: db, database: db}).pictureKey}
 	if b.lineup.Added, err = added.Open(added.Options{Records: db, Log: b.log}); err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 	if b.transcoder, err = channels.NewTranscoder(b.log, b.o.Registry, b.lineup, b.lineup.Fleet.Router().Encoders(nil)); err != nil {
 		return err
 	}
-	b.routes = admin.Forwarder{Fleet: b.lineup.Fleet, Log: b.log}.Routes(admin.EncoderRoutes(b.transcoder))
+	b.routes = admin.Forwarder{Fleet: b.lineup.Fleet, Log: b.log}.Routes(admin.WithCosts(admin.EncoderRoutes(b.transcoder), b.transcoder))
 	b.routes = admin.WithSummaries(b.routes, b.lineup.Listed)
 	b.warners = append(b.warners, db.Warnings, b.lineup.Fleet.Warnings)
 	return serve()

@@ -191,7 +191,7 @@ func (b *originNode) openTitles(cfg *config.Origin, later *lateParts) (err error
 		return err
 	}
 	b.lineup = &channels.Lineup{Config: b.env.config, Added: b.records.added, Stored: b.schedules.stored,
-		Policy: b.encryption.service.Policy, Abilities: b.encryption.service, Publishers: b.publishers.All}
+		Policy: b.encryption.service.Policy, Abilities: b.encryption.service, Publishers: b.publishers.All, PictureKey: b.records.pictureKey}
 	b.carryFFmpeg(b.lineup)
 	b.titles = &titleIndex{lineup: b.lineup, playout: b.schedules.Playout, videos: b.videos}
 	later.titles.bind(b.titles)
@@ -420,6 +420,7 @@ func (b *originNode) serveViewers(cfg *config.Origin, public web.Handler, dir *d
 func (b *originNode) serveAPI() {
 	own := admin.ChannelRoutes(b.channels.origin, b.channels.transcoder)
 	own = admin.WithConfirmation(own, b.channels.transcoder)
+	own = admin.WithCosts(own, b.channels.transcoder)
 	own = admin.WithSchedules(own, b.schedules.Playout, b.listings.scheduler(b.records.store))
 	own, rest := b.encryption.serve(b.env, own, b.env.routes)
 	own = admin.WithOutputs(own, b.outputs.Status)
@@ -449,6 +450,7 @@ func (b *originNode) serveIngest(cfg *config.Origin) (err error) {
 	chain := b.channels.ingest.withPieces(auth.pieces)
 	chain = chain.withScheduleCheck(b.schedules.Playout)
 	chain, encoders := chain.withSettings(b.settings.Keeper, auth)
+	chain = chain.withPictureKey(b.records, auth)
 	chain = chain.withReports(&b.reports, auth)
 	b.addrs.Ingest, err = chain.serve(b.env, &cfg.Ingest)
 	if err != nil {

@@ -30,8 +30,9 @@ type channelAddCmd struct {
 	DVR           string   `name:"dvr" placeholder:"DURATION" help:"How far back viewers can go, as in 2h."`
 	Title         string   `placeholder:"TEXT" help:"What apps call it."`
 	Encryption    string   `placeholder:"SCHEME" complete:"none,cbcs,cenc,cbcs-cenc,aes-128" help:"How viewers receive it: cbcs, cenc, cbcs-cenc, aes-128 or none."`
+	Watermark     bool     `help:"Give each viewer's video an invisible watermark, which weir trace reads. The video is encoded twice."`
 	Set           []string `sep:"none" placeholder:"KEY=VALUE" help:"Any other key of a channel in the config file, as in low_latency=false or 'tags=[News, UK]'. May be repeated."`
-	Yes           bool     `short:"y" help:"Confirm: required if the change deletes catch-up."`
+	Yes           bool     `short:"y" help:"Confirm: required if the change deletes catch-up or turns a watermark on."`
 	operatorFlags `embed:""`
 }
 
@@ -59,7 +60,7 @@ func (c *channelAddCmd) Run(ctx context.Context, e env) error {
 	default:
 		d["ladder"] = c.Ladder
 	}
-	for key, value := range map[string]any{"on_demand": c.OnDemand, "pair": c.Pair, "cost": c.Cost} {
+	for key, value := range map[string]any{"on_demand": c.OnDemand, "pair": c.Pair, "watermark": c.Watermark, "cost": c.Cost} {
 		if value != false && value != 0 {
 			d[key] = value
 		}
@@ -132,7 +133,8 @@ func assign(to api.Settings, words []string) error {
 type channelSetCmd struct {
 	Name          string   `arg:"" channel:"" help:"The channel."`
 	Settings      []string `arg:"" optional:"" sep:"none" placeholder:"KEY=VALUE" help:"Keys of a channel in the config file. KEY= restores the default, and KEY=@- asks for a value that has a secret."`
-	Yes           bool     `short:"y" help:"Confirm: required if the change deletes catch-up."`
+	Watermark     *bool    `negatable:"" help:"Turn the invisible watermark on or off, also while the channel is on air."`
+	Yes           bool     `short:"y" help:"Confirm: required if the change deletes catch-up or turns a watermark on."`
 	operatorFlags `embed:""`
 }
 
@@ -150,6 +152,9 @@ func (c *channelSetCmd) Run(ctx context.Context, e env) error {
 	client, err := c.client()
 	if err != nil {
 		return err
+	}
+	if c.Watermark != nil {
+		c.Settings = append(c.Settings, fmt.Sprint("watermark=", *c.Watermark))
 	}
 	d, err := client.Definition(ctx, c.Name)
 	switch {
@@ -376,6 +381,11 @@ func printEncoder(e env, c *api.Channel, now time.Time) error {
 	t.line(label, state)
 	if x.Error != "" {
 		t.line("error", x.Error)
+	}
+	if x.Unmarked != "" {
+		t.line("watermark", x.Watermark+": "+x.Unmarked)
+	} else if x.Watermark != "" {
+		t.line("watermark", x.Watermark)
 	}
 	if x.Speed > 0 {
 		t.line("speed", fmt.Sprintf("%.2fx, %.1f frames/s", x.Speed, x.FPS))

@@ -36,15 +36,17 @@ func agrees(e env, what string) bool {
 	return err == nil && slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer)))
 }
 
-// confirming makes a change that may delete catch-up. If the node refuses it for that, it asks, and repeats the change.
+// confirming makes a change that may delete catch-up or cost more. If the node refuses it for that, it asks, and repeats the change.
 func confirming[A any](e env, client *api.Client, yes bool, change func(*api.Client) (A, error)) (A, error) {
 	a, err := change(client.Confirming(yes))
-	if reasonOf(err) != api.ReasonDeletesMedia {
+	if reason := reasonOf(err); reason != api.ReasonDeletesMedia && reason != api.ReasonCostsMore {
 		return a, err
 	}
 	what := err.Error() // a node of 1.1 sends only the text
 	if loss := api.LossOf(err); loss != "" {
 		what = loss.Warning()
+	} else if cost := api.CostOf(err); cost != "" {
+		what = string(cost)
 	}
 	if !agrees(e, what) {
 		return a, err

@@ -30,12 +30,11 @@ func WithConfirmation(routes []Route, l Losses) []Route {
 			case "forgetChannel":
 				loss = l.LossOfDefinition(r.Context(), name, nil)
 			case "defineChannel":
-				text, err := api.ReadText(r)
+				text, err := peekText(r)
 				if err != nil {
 					return 0, nil, err
 				}
-				r.Body = io.NopCloser(bytes.NewReader(text))
-				loss = l.LossOfDefinition(r.Context(), name, append([]byte{}, text...))
+				loss = l.LossOfDefinition(r.Context(), name, text)
 			}
 			if err := loss.Refusal(); err != nil {
 				return 0, nil, err
@@ -43,4 +42,36 @@ func WithConfirmation(routes []Route, l Losses) []Route {
 			return call(r)
 		}
 	})
+}
+
+// Costs knows what the definition of a channel needs of the machine.
+type Costs interface {
+	// CheckCost refuses one that cannot have what it needs, or that needs more than before and is not confirmed.
+	CheckCost(ctx context.Context, channel string, text []byte, confirmed bool) error
+}
+
+// WithCosts returns routes that check the cost of a definition first.
+func WithCosts(routes []Route, c Costs) []Route {
+	return wrapped(routes, func(op *api.Operation, call Call) Call {
+		if op.ID != "defineChannel" {
+			return call
+		}
+		return func(r *http.Request) (int, any, error) {
+			text, err := peekText(r)
+			if err == nil {
+				err = c.CheckCost(r.Context(), r.PathValue("channel"), text, api.IsConfirmed(r))
+			}
+			if err != nil {
+				return 0, nil, err
+			}
+			return call(r)
+		}
+	})
+}
+
+// peekText returns the body of a request, which is never nil, and lets it be read again.
+func peekText(r *http.Request) ([]byte, error) {
+	text, err := api.ReadText(r)
+	r.Body = io.NopCloser(bytes.NewReader(text))
+	return append([]byte{}, text...), err
 }

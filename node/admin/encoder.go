@@ -196,6 +196,7 @@ func encoderOf(s *encoder.Status) *api.Encoder {
 	e := &api.Encoder{
 		State: string(s.State), OnDemand: s.OnDemand, Since: s.Since, Renditions: s.Renditions, FPS: s.Progress.FPS, Speed: s.Progress.Speed, Frames: s.Progress.Frames,
 		Dropped: s.Progress.Dropped, Duplicated: s.Progress.Duplicated, Restarts: s.Restarts, Switches: s.Switches, Error: s.Error, Command: s.Command, Said: s.Said,
+		Watermark: watermarkOf(s), Unmarked: s.Unmarked,
 		Inputs: []api.Input{}, Event: eventOf(s.Start, s.End, s.State == encoder.OnAir),
 	}
 	for i, in := range s.Inputs {
@@ -206,6 +207,19 @@ func encoderOf(s *encoder.Status) *api.Encoder {
 			Tracks: in.Tracks, Health: healthOf(&in)})
 	}
 	return e
+}
+
+// watermarkOf returns [api.Encoder.Watermark].
+func watermarkOf(s *encoder.Status) string {
+	switch {
+	case s.Marked:
+		return "on"
+	case s.Unmarked != "":
+		return "missing"
+	case s.Watermark:
+		return "waiting"
+	}
+	return ""
 }
 
 // healthOf returns an input's measurements; nil: it has none.

@@ -151,6 +151,7 @@ func problemsOf(c *api.Channel, now time.Time) (all problem.List) {
 		onAir := e.State == string(encoder.OnAir)
 		add(isSlow(e, now) && len(e.Renditions) > 0, problem.EncoderSlow, "",
 			"The encoder or its input is too slow: it runs at %.2f times real time.", e.Speed)
+		add(e.Unmarked != "", problem.WatermarkMissing, "", "It is on air without its watermark: %s.", e.Unmarked)
 		for i, in := range e.Inputs {
 			add(onAir && in.Fault != "", problem.InputFaulty, strconv.Itoa(i+1)+" "+in.Fault, "Input %d is %s.", i+1, in.Fault)
 			add(onAir && in.State == "on_air" && i > 0, problem.BackupInputOnAir, strconv.Itoa(i+1), "Backup input %d is on air.", i+1)

@@ -12,6 +12,9 @@ import (
 // usualLadder is what a ladder from 720p down costs on a fast core, in percent. A fleet scales it by each node's own figure.
 const usualLadder = 50
 
+// markedCopy is what one variant costs of a source that would be copied without its watermark, which is taken to have 1080p.
+const markedCopy = 60
+
 // costOf estimates what encoding a channel costs, in percent of a core, and reports whether it encodes video. One in ten
 // channels on demand is taken to be open.
 func costOf(c *config.Channel, onDemand bool) (cost float64, video bool) {
@@ -27,6 +30,12 @@ func costOf(c *config.Channel, onDemand bool) (cost float64, video bool) {
 		if c.FieldRate {
 			cost *= 2
 		}
+	}
+	if isMarked(c) {
+		if !video {
+			cost, video = markedCopy, true
+		}
+		cost *= 2
 	}
 	if onDemand {
 		cost /= 10

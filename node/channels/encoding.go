@@ -35,6 +35,9 @@ func EncoderChannel(cfg *config.Origin, name string, c *config.Channel) (encoder
 		x.Audio = append(x.Audio, ladder.Selection(t))
 	}
 	x.Stall = cmp.Or(x.Stall, min(x.Segment*9/10, 3*time.Second))
+	if isMarked(c) { // each segment gives one bit of a viewer's code
+		x.Watermark, x.Segment = true, min(x.Segment, usualSegment)
+	}
 	var err error
 	for _, text := range c.Input {
 		in, err := input.Parse(text)

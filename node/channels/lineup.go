@@ -3,6 +3,7 @@ package channels
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -15,6 +16,7 @@ import (
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
@@ -46,6 +48,9 @@ type Lineup struct {
 	SourceLimit func(host string) int
 	// SourceRules are those of the imported lists for their inputs. It may be nil.
 	SourceRules encoder.Rules
+
+	// PictureKey is [encoder.Options.PictureKey].
+	PictureKey func(context.Context) (watermark.PictureKey, error)
 
 	bases       bases
 	shapes      shapeIndex

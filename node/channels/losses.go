@@ -39,22 +39,27 @@ func isLower(next, was config.Size) bool { return next > 0 && (was == 0 || next 
 // LossOfDefinition implements [admin.Losses]. A text that would be refused loses nothing.
 func (t *Transcoder) LossOfDefinition(ctx context.Context, name string, text []byte) api.Loss {
 	l := t.lineup
-	next := l.inherited(name)
-	if text != nil {
-		own, err := api.DecodeSettings(text)
-		if err != nil || unmask(own, "input", l.written(name).Input, l.written(name)) != nil {
-			return ""
-		}
-		delete(own, "version")
-		delete(own, "outputs")
-		if next, err = readDefinition(jsonOf(own), next, nil); err != nil {
-			return ""
-		}
-	}
-	if l.isConfigured(name) || !l.isKnown(name) {
+	next, ok := l.proposed(name, text)
+	if !ok || l.isConfigured(name) || !l.isKnown(name) {
 		return ""
 	}
 	return l.lossOf(ctx, map[string]depthChange{name: {l.depthsInForce(name), depthsOf(next)}})
+}
+
+// proposed returns the settings that a channel would get by a definition, or by losing its own if that is nil. It reports
+// whether the text is valid.
+func (l *Lineup) proposed(name string, text []byte) (config.Channel, bool) {
+	if text == nil {
+		return l.inherited(name), true
+	}
+	own, err := api.DecodeSettings(text)
+	if err != nil || unmask(own, "input", l.written(name).Input, l.written(name)) != nil {
+		return config.Channel{}, false
+	}
+	delete(own, "version")
+	delete(own, "outputs")
+	next, err := readDefinition(jsonOf(own), l.inherited(name), nil)
+	return next, err == nil
 }
 
 // LossOfRemoval implements [admin.Losses].

@@ -207,6 +207,7 @@ func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 		Tools: tools, Ingest: t.ingest, Name: cfg.Name, Pushed: t.lineup.pushed, Log: t.log, Limits: limits,
 		Connections: t.lineup.connections,
 		Rules:       t.lineup.SourceRules,
+		PictureKey:  t.lineup.PictureKey,
 		Renew:       t.renew,
 		Backlog:     int64(t.lineup.Config().Store.Memory / 4),
 	}

@@ -21,6 +21,7 @@ type Encoding struct {
 	Preset      string        `yaml:"preset" enum:"ultrafast,superfast,veryfast,faster,fast,medium,slow" live:"true"`
 	Tune        string        `yaml:"tune" enum:"none,zerolatency,film,animation,grain" live:"true"`
 	FieldRate   bool          `yaml:"field_rate" live:"true"`
+	Watermark   bool          `yaml:"watermark" live:"true"`
 	Audio       []AudioTrack  `yaml:"audio" live:"true"`
 	ForBrowsers bool          `yaml:"encode_for_browsers" live:"true"`
 	Stall       time.Duration `yaml:"stall" min:"0s" max:"10m" live:"true"`
@@ -170,7 +171,19 @@ func (s *source) encoding(key string, ch *Channel, own func(...string) bool) {
 		s.audio(key+".audio", ch.Audio)
 	}
 	s.tuning(key, ch, own)
+	if ch.Watermark && key != "channels.defaults" && s.given(join(key, "watermark")) {
+		s.watermark(key+".watermark", ch)
+	}
 	s.protection(key, ch, own)
+}
+
+// watermark checks that a channel which sets that key has video that weir encodes.
+func (s *source) watermark(key string, ch *Channel) {
+	if l, err := ladder.Parse(ch.Ladder); err == nil && l.AudioOnly() {
+		s.badf(key, "ladder: audio publishes no video, and audio gets no watermark: choose another ladder, or delete this key")
+	} else if len(ch.Schedule) > 0 {
+		s.badf(key, "a schedule airs stored videos without encoding them: delete this key, and mark another channel that has this one's URL as its input")
+	}
 }
 
 // audio checks that the tracks of a channel fit into a playlist, and that viewers can tell them apart.
@@ -226,6 +239,12 @@ func (c *Origin) checkChannelsWithoutInput(s *source) {
 			if key := "channels." + channel + "." + name; len(c.Channels.Named[channel].Input) == 0 && s.given(key) {
 				s.warnf(key, "does nothing: the channel has no input that weir reads")
 			}
+		}
+	}
+	for _, channel := range c.Channels.unchecked(s) {
+		key, ch := "channels."+channel+".watermark", c.Channels.Named[channel]
+		if ch.Watermark && s.given(key) && len(ch.Input)+len(ch.Schedule) == 0 && !c.Ingest.takesStreams() {
+			s.badf(key, "weir does not encode what is pushed as HLS: give the channel an input, or have its encoder publish by RTMP or SRT. If weir encode pushes it, set this key there")
 		}
 	}
 	for _, channel := range c.Channels.unchecked(s) {

@@ -263,6 +263,7 @@ const (
 	EncoderUnhealthy     Code = "encoder_unhealthy"      // An encoder that pushes is not healthy. Subject: encoder and its health.
 	EncoderFailing       Code = "encoder_failing"        // weir's own encoder fails. Subject: host of the first input, or its scheme if it has none or is multicast.
 	EncoderSlow          Code = "encoder_slow"           // The encoder or its input is slower than real time.
+	WatermarkMissing     Code = "watermark_missing"      // The channel is on air without the watermark that it should have.
 	InputFaulty          Code = "input_faulty"           // An input has a fault, such as frozen video. Subject: input's number and fault.
 	BackupInputOnAir     Code = "backup_input_on_air"    // A backup input is on air. Subject: input's number.
 	OutputFailing        Code = "output_failing"         // An output fails. Subject: output's number and host.

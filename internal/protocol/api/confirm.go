@@ -16,7 +16,7 @@ const (
 
 // confirming returns the query of an operation that may delete recorded media.
 func confirming(others ...Parameter) []Parameter {
-	return append(others, optional(ConfirmParameter, false, "True accepts that catch-up is deleted. Without it, such a request gets 409 deletes_media."))
+	return append(others, optional(ConfirmParameter, false, "True accepts that catch-up is deleted, and what a watermark costs. Without it, such a request gets 409 deletes_media or costs_more."))
 }
 
 // IsConfirmed reports whether a request accepts that it deletes recorded media.

@@ -159,7 +159,10 @@ type Encoder struct {
 	Switches   int       `json:"switches"`             // How often another input took over.
 	Error      string    `json:"error,omitempty"`      // Why it is failing.
 	Command    []string  `json:"command,omitempty"`    // The arguments of the FFmpeg that runs now.
-	Said       []string  `json:"said,omitempty"`       // FFmpeg's last warnings and errors.
+	// It is on while viewers get marked video, missing while they should and do not, and waiting until the channel is on air with it. It is absent if it is off.
+	Watermark string   `json:"watermark,omitempty" enum:"on,missing,waiting"`
+	Unmarked  string   `json:"unmarked,omitempty"` // Why the watermark is missing.
+	Said      []string `json:"said,omitempty"`     // FFmpeg's last warnings and errors.
 }
 
 // An Input is a source that weir's encoder may put on air.
@@ -272,6 +275,7 @@ type Error struct {
 	Reason string       `json:"reason"`           // A fixed word for scripts.
 	Fields []FieldError `json:"fields,omitempty"` // The fields of the request that the error is about.
 	Loss   Loss         `json:"loss,omitempty"`   // With the reason deletes_media, what the change would delete.
+	Cost   Cost         `json:"cost,omitempty"`   // With the reason costs_more, what the change would need.
 
 	RetryAfter time.Duration `json:"-"` // from the header field; 0: there is none
 }

@@ -226,6 +226,7 @@ export function Details({ of: c }: Of) {
             </>
           ),
           Video: e && (e.renditions?.length ? `Transcoded to ${e.renditions.join(", ")}` : runs && "Copied as it is"),
+          Watermark: e?.watermark && { on: "On", waiting: "Not on air yet", missing: "Missing" }[e.watermark],
           Speed: runs && e.fps > 0 && `${Math.round(e.fps)} frames a second, ${e.speed.toFixed(2)} times real time`,
           "So far":
             e &&

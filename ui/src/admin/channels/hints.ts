@@ -20,6 +20,7 @@ export const hints: Record<string, string> = {
   preset: "A slower one looks better and needs more CPU.",
   tune: "The kind of content.",
   field_rate: "It keeps interlaced sport smooth, and needs twice the CPU.",
+  watermark: "A capture of a restream then names the account. The video is encoded twice.",
   audio: "Without any, viewers get all tracks. The channel's inputs list their numbers.",
   encode_for_browsers: "Many broadcasts need it with copy. IPTV apps play them either way.",
   dvr: "How far back viewers can go, such as 2h or 7d.",

@@ -69,6 +69,7 @@ const groups: Record<string, Record<string, string>> = {
     encoders: "Preferred encoders",
   },
   Encryption: { encryption: "Scheme" },
+  Watermark: { watermark: "Mark each viewer's video" },
   Restreaming: { outputs: "Push it on to", clear_outputs: "Also if it is encrypted" },
   "Latency and playlists": {
     low_latency: "Low latency",
@@ -93,7 +94,7 @@ export const labelOf = (key: string) => labels[key] ?? format.words(key);
 export const seamless = [
   "title",
   ...Object.keys(groups["Listing in apps"] ?? {}),
-  ...["outputs", "clear_outputs", "start", "end", "return_after", "needs", "cost", "pair"],
+  ...["outputs", "clear_outputs", "start", "end", "return_after", "needs", "cost", "pair", "watermark"],
 ];
 
 const isList = (p: Property) => p.type === "array" || !p.type;

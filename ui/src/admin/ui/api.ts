@@ -12,6 +12,7 @@ export class ApiError extends Error {
   readonly reason: string;
   readonly fields: { field: string; error: string }[];
   readonly loss: string;
+  readonly cost: string;
 
   constructor(
     message: string,
@@ -19,12 +20,14 @@ export class ApiError extends Error {
     reason = "",
     fields: { field: string; error: string }[] = [],
     loss = "",
+    cost = "",
   ) {
     super(message);
     this.status = status;
     this.reason = reason;
     this.fields = fields;
     this.loss = loss;
+    this.cost = cost;
   }
 }
 
@@ -36,13 +39,13 @@ export const proxyLimit = "proxy_limit";
 
 /** errorOf reads the status and body of a failed response. That of a proxy is a page, or at least has no reason. */
 export function errorOf(status: number, body: string): ApiError {
-  const { error, reason, fields, loss } = parseError(body);
+  const { error, reason, fields, loss, cost } = parseError(body);
   if (status === 413 && !reason) {
     const advice = "Raise its limit, which is client_max_body_size in nginx.";
     return new ApiError(`A proxy in front of weir refuses a request of this size. ${advice}`, status, proxyLimit);
   }
   const message = error || `The node or its proxy responds with status ${status}.`;
-  return new ApiError(message, status, reason, fields ?? [], loss);
+  return new ApiError(message, status, reason, fields ?? [], loss, cost);
 }
 
 function parseError(body: string): Partial<Schema<"Error">> {
@@ -89,15 +92,16 @@ export const askForLogin = () =>
   });
 
 /** question is what the node wants confirmed before it deletes media. The shell shows it as a dialog. */
-export const question = signal<{ text: string; answer: (yes: boolean) => void } | undefined>(undefined);
+export const question = signal<{ text: string; deletes: boolean; answer: (yes: boolean) => void } | undefined>(undefined);
 
-/** sendConfirmed asks the operator whether media may be deleted, and then repeats the request. */
+/** sendConfirmed asks the operator whether media may be deleted or a cost is accepted, and then repeats the request. */
 async function sendConfirmed(request: Request, refusal: ApiError) {
   // An origin of 1.1 sends only the message.
-  const text = refusal.loss ? `This deletes ${refusal.loss}, which cannot be undone.` : refusal.message;
+  let text = refusal.loss ? `This deletes ${refusal.loss}, which cannot be undone.` : refusal.message;
+  if (refusal.cost) text = `${refusal.cost.charAt(0).toUpperCase()}${refusal.cost.slice(1)}.`;
   question.peek()?.answer(false);
   const yes = await new Promise<boolean>((answer) => {
-    question.value = { text, answer };
+    question.value = { text, deletes: !refusal.cost, answer };
   });
   if (question.peek()?.text === text) question.value = undefined;
   if (!yes) throw new ApiError("Nothing was changed.", refusal.status, refusal.reason);
@@ -132,7 +136,7 @@ async function send(request: Request): Promise<Response> {
   if (!reads) changes.value++;
   if (response.ok) return response;
   const refusal = errorOf(response.status, await response.text());
-  if (refusal.reason === "deletes_media") return sendConfirmed(request, refusal);
+  if (refusal.reason === "deletes_media" || refusal.cost) return sendConfirmed(request, refusal);
   throw refusal;
 }
 

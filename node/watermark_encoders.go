@@ -1,0 +1,75 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"weir/internal/protocol/watermark"
+	"weir/internal/transport/web"
+)
+
+// pictureKeyPath is where an origin's ingest listener gives the service's own encoders the key for their watermarks.
+const pictureKeyPath = "/-/watermark"
+
+// pictureKey returns the key for encoders, and makes the service's key if there is none yet.
+func (r *recordStore) pictureKey(ctx context.Context) (watermark.PictureKey, error) {
+	key, err := r.watermarkKey(ctx, true)
+	if err != nil {
+		return watermark.PictureKey{}, err
+	}
+	return key.Pictures(), nil
+}
+
+// withPictureKey sends encoders that key. Whoever has it can remove a watermark, so a partner's stream key does not get it.
+func (in ingestChain) withPictureKey(r *recordStore, auth *encoderAuth) ingestChain {
+	asks := func(req *web.Request) bool { return req.Path == pictureKeyPath && req.Method == http.MethodGet }
+	serve := func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if !asks(req) {
+			return in.handler.Serve(ctx, req)
+		}
+		if !auth.identify(req).Own {
+			return web.NewResponse(http.StatusForbidden, web.String("the key for watermarks is only for the service's own encoders\n"), "Cache-Control", "no-store"), nil
+		}
+		key, err := r.pictureKey(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return web.NewResponse(http.StatusOK, web.Bytes(key[:]), "Content-Type", "application/octet-stream", "Cache-Control", "no-store"), nil
+	}
+	return ingestChain{handler: web.HandlerFunc(serve), beforeBody: func(req *web.Request) error {
+		if asks(req) {
+			return nil
+		}
+		return in.beforeBody(req)
+	}}
+}
+
+// pictureKeyOf returns a function that requests the key from each origin in turn.
+func pictureKeyOf(origins []web.Handler) func(context.Context) (watermark.PictureKey, error) {
+	return func(ctx context.Context) (key watermark.PictureKey, err error) {
+		for _, origin := range origins {
+			if key, err = fetchPictureKey(ctx, origin); err == nil {
+				break
+			}
+		}
+		return key, err
+	}
+}
+
+func fetchPictureKey(ctx context.Context, origin web.Handler) (key watermark.PictureKey, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // the other origin of a pair needs its turn
+	defer cancel()
+	text, status, err := web.Fetch(ctx, origin, &web.Request{Method: http.MethodGet, Path: pictureKeyPath}, int64(len(key)))
+	switch {
+	case status == http.StatusForbidden:
+		return key, errors.New("the origin refuses it: give the encoder a stream key for all channels, or name its publisher in vod.encoders")
+	case err != nil:
+		return key, fmt.Errorf("ask the origin: %w", err)
+	case len(text) != len(key):
+		return key, errors.New("the origin has sent something else")
+	}
+	return watermark.PictureKey(text), nil
+}

@@ -1,0 +1,75 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/watermark"
+	"weir/internal/transport/web"
+)
+
+// An operator reads what a watermark costs before it starts, and why a channel cannot have one.
+func TestAWatermarkNeedsAConfirmation(t *testing.T) {
+	t.Parallel()
+	client, ctx := clientAt(t, newConfigDir(t).origin("origin", "encoder: {ffmpeg: no-ffmpeg}")), t.Context()
+	refused := func(err error, reason string, words ...string) {
+		t.Helper()
+		e, ok := errors.AsType[*api.Error](err)
+		if !ok || e.Reason != reason || (e.Cost != "") != (reason == api.ReasonCostsMore) {
+			t.Fatalf("got %v, want %s", err, reason)
+		}
+		for _, word := range words {
+			if !strings.Contains(e.Text, word) {
+				t.Errorf("%q lacks %q", e.Text, word)
+			}
+		}
+	}
+	marked := api.Settings{"input": "test", "watermark": true, "dvr": "1h", "target_duration": "4s"}
+	_, err := client.Define(ctx, "tv", marked)
+	refused(err, api.ReasonCostsMore, "1.80 cores more if its source has 1080p", "copied now", "twice the space", "2s instead of 4s", "--yes")
+	if d, err := client.Definition(ctx, "tv"); err != nil || d.Version != api.NewChannel {
+		t.Errorf("the refusal has stored %+v: %v", d, err)
+	}
+	for _, c := range []*api.Client{client.Confirming(true), client} { // only the switch needs it
+		if _, err := c.Define(ctx, "tv", marked); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, err = client.Confirming(true).Define(ctx, "tv", api.Settings{"input": []string{}, "watermark": true, "dvr": "1h"})
+	refused(err, "unmarkable", "pushed as HLS", "RTMP or SRT")
+	_, err = client.Define(ctx, "radio", api.Settings{"input": "test", "ladder": "audio", "watermark": true})
+	refused(err, "bad_request", "audio gets no watermark")
+}
+
+// An encoder marks its channels while one origin of a pair is away.
+func TestAnEncoderAsksEachOriginForThePictureKey(t *testing.T) {
+	want := watermark.PictureKey{1, 2}
+	responds := func(status int, body []byte) web.Handler {
+		return web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+			return web.NewResponse(status, web.Bytes(body)), nil
+		})
+	}
+	away, odd, good := responds(http.StatusBadGateway, nil), responds(http.StatusOK, []byte("short")), responds(http.StatusOK, want[:])
+	if got, err := pictureKeyOf([]web.Handler{away, odd, good})(t.Context()); got != want || err != nil {
+		t.Errorf("got %x: %v", got, err)
+	}
+	if _, err := pictureKeyOf([]web.Handler{odd})(t.Context()); err == nil {
+		t.Error("five bytes are taken for a key")
+	}
+}
+
+// Whoever has the key can remove a watermark, so a customer who publishes one channel does not get it.
+func TestOnlyOwnEncodersGetThePictureKey(t *testing.T) {
+	t.Parallel()
+	url := "http://" + newConfigDir(t).origin("origin", "encoder: {ffmpeg: no-ffmpeg}").Addrs().Ingest + pictureKeyPath
+	for key, want := range map[string]int{pairKey: 200, "another-" + pairKey: 403, "": 403} {
+		status, body := ask(t, "GET", url, "Authorization", "Bearer "+key)
+		if status != want || (len(body) == len(watermark.PictureKey{})) != (want == 200) {
+			t.Errorf("the stream key %q gets %d and %d bytes", key, status, len(body))
+		}
+	}
+}
