@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/directory"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"
@@ -254,6 +255,9 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 	later.origin.bind(o)
 	b.live.running = o.RunningChannels
 	b.env.warnOf(o.ArchiveWarnings, o.ClockWarnings, o.RoomWarnings, o.DepthWarnings)
+	if !b.o.private {
+		b.env.warnOf(func() problem.List { return bypassWarnings(b.env.config(), o.MarkedChannels) })
+	}
 	b.life.onStop("store", func(context.Context) error { return o.Close() })
 	b.lineup.Origin = o
 	b.lineup.Peer = b.others.peer

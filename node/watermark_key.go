@@ -8,11 +8,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"weir/internal/base/faultlog"
+	"weir/internal/base/problem"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/watermark"
 	"weir/internal/storage/records"
+	"weir/node/config"
 )
 
 // The record of the service's key for watermarks. It is written once, and nothing removes it.
@@ -110,4 +113,18 @@ func announceCodeKey(env *originEnv, store records.Store, source func() *directo
 		}
 		return last
 	}
+}
+
+// bypassWarnings tells operators that the watermark of some channels names nobody who comes straight to the origin.
+func bypassWarnings(cfg *config.Origin, marked func() []string) problem.List {
+	if !cfg.IsOpenToOthers() {
+		return nil
+	}
+	names := marked()
+	if len(names) == 0 {
+		return nil
+	}
+	return problem.List{problem.Newf(problem.WatermarkBypassed, "",
+		"anybody can fetch the watermarked channels (%d: %s) from this origin, and such a copy cannot be traced: "+
+			"set access.mode to pull-key, cidr or mtls, and send viewers to an edge", len(names), strings.Join(names[:min(len(names), 3)], ", "))}
 }

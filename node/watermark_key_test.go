@@ -7,6 +7,7 @@ import (
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/watermark"
 	"weir/internal/storage/records"
+	"weir/node/config"
 )
 
 func TestTheKeyForWatermarksIsMadeOnceAndReachesTheDirectory(t *testing.T) {
@@ -43,4 +44,19 @@ func TestTheKeyForWatermarksIsMadeOnceAndReachesTheDirectory(t *testing.T) {
 	if first, second := keyOf(open(), "shared"), keyOf(open(), "shared", "former"); first != second {
 		t.Error("the origins of a split pair make different keys")
 	}
+}
+
+func TestAnOpenOriginWarnsOfItsMarkedChannels(t *testing.T) {
+	f := func(listen, mode string, marked []string, want int) {
+		t.Helper()
+		cfg := &config.Origin{}
+		cfg.Listen, cfg.Access.Mode = listen, mode
+		if got := bypassWarnings(cfg, func() []string { return marked }); len(got) != want {
+			t.Errorf("%s, %s, %q: %v", listen, mode, marked, got)
+		}
+	}
+	f(":8080", config.AccessOpen, []string{"news"}, 1)
+	f(":8080", config.AccessOpen, nil, 0)
+	f(":8080", config.AccessPullKey, []string{"news"}, 0)
+	f("127.0.0.1:8080", config.AccessOpen, []string{"news"}, 0)
 }

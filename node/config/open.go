@@ -14,6 +14,12 @@ func (c *Origin) CheckOpen() error {
 		"serve only this machine at 127.0.0.1, or let everybody watch by the line \"public: true\" (--public)", how)}
 }
 
+// IsOpenToOthers reports whether other machines can fetch the origin's media without any key.
+func (c *Origin) IsOpenToOthers() bool {
+	key, _ := exposure(c.Listen, &c.TLS, c.Balancers)
+	return key != "" && c.Access.Mode == AccessOpen
+}
+
 // CheckOpen is [Origin.CheckOpen] for each route of an edge.
 func (c *Edge) CheckOpen() error {
 	s := sourceOf(c)

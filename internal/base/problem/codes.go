@@ -243,6 +243,7 @@ const (
 	EncryptionSettingsUnknown Code = "encryption_settings_unknown" // The origin does not know the encryption settings, and withholds titles.
 	EncryptionSettingsUnsaved Code = "encryption_settings_unsaved" // The second copy of the encryption settings cannot be written.
 	ContentKeysFailing        Code = "content_keys_failing"        // The origin cannot read or store what content keys are made from.
+	WatermarkBypassed         Code = "watermark_bypassed"          // Anybody can fetch a watermarked channel from the origin, in a variant of their choice.
 	DRMSecretNotReplaced      Code = "drm_secret_not_replaced"     // The secret that is to be replaced is still in use.
 	DRMSettingsNotApplied     Code = "drm_settings_not_applied"    // This origin's settings of content keys are not in force.
 	KeyServerFailing          Code = "key_server_failing"          // The key server sends no key for a title. Subject: title.

@@ -25,6 +25,7 @@ import (
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/web"
 	"weir/origin"
+	"weir/origin/internal/output/twins/twinstest"
 	"weir/playlist"
 )
 
@@ -279,20 +280,21 @@ type chunker struct {
 	*rig
 	sources map[string]*bench.Source
 	uploads map[string]*io.PipeWriter
-	n       int // chunks so far
-	marked  bool
+	n       int                         // chunks so far
+	marked  map[string]*twinstest.Video // empty: it has no watermark
 }
 
 func (r *rig) chunker() *chunker { return r.chunkerOf(false) }
 
 func (r *rig) chunkerOf(marked bool) *chunker {
-	c := &chunker{rig: r, marked: marked, sources: map[string]*bench.Source{}, uploads: map[string]*io.PipeWriter{}}
+	c := &chunker{rig: r, marked: map[string]*twinstest.Video{}, sources: map[string]*bench.Source{}, uploads: map[string]*io.PipeWriter{}}
 	for _, name := range []string{"hi", "lo"} {
 		src, err := bench.NewSource(name)
 		r.must(err)
 		init := src.Init()
 		if marked {
-			init = r.markedInit(src)
+			c.marked[name] = twinstest.New(r.T, init, src.MP4(0, 1), bench.Unit)
+			init = c.marked[name].Init
 		}
 		r.must(r.put(name+"/init.mp4", bytes.NewReader(init)))
 		c.sources[name] = src
@@ -312,8 +314,8 @@ func (c *chunker) push(chunks int) {
 				c.Cleanup(func() { _ = w.CloseWithError(io.ErrUnexpectedEOF) })
 			}
 			chunk := c.sources[name].MP4(time.Duration(c.n)*bench.Unit, 1)
-			if c.marked {
-				chunk = c.markedChunk(c.sources[name], c.n)
+			if video := c.marked[name]; video != nil {
+				chunk = video.Chunk(c.n, uint8(firstPattern+c.n/5))
 			}
 			_, _ = c.uploads[name].Write(chunk)
 			synctest.Wait()

@@ -11,9 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench"
 	"weir/internal/base/synctest"
-	"weir/internal/format/cmaf"
 	"weir/internal/media"
 	"weir/internal/protocol/progressive"
 	"weir/internal/protocol/watermark"
@@ -25,39 +23,6 @@ import (
 
 // firstPattern is that of a marked chunker's first segment. The patterns soon begin again.
 const firstPattern = 253
-
-// markedInit returns the init segment of a rendition's video.
-func (r *rig) markedInit(src *bench.Source) []byte {
-	tracks, err := cmaf.Split(src.Init(), 0)
-	r.must(err)
-	init, err := cmaf.WithTwins(tracks[0].Init)
-	r.must(err)
-	return init
-}
-
-// markedChunk returns chunk n of a rendition's video with its twin, which differs in a bit.
-func (r *rig) markedChunk(src *bench.Source, n int) []byte {
-	m, err := cmaf.NewMember(src.Init())
-	r.must(err)
-	samples, err := m.Samples(src.MP4(0, 1))
-	r.must(err)
-	samples = slices.DeleteFunc(samples, func(s cmaf.AccessUnit) bool { return s.Track != 0 })
-	video := m.Tracks()[0]
-	ticks := media.TicksOf(bench.Unit, video.Timescale)
-	var frames []cmaf.Frame
-	var data []byte
-	for _, s := range samples {
-		frames = append(frames, cmaf.Frame{Duration: uint32(ticks) / uint32(len(samples)), Size: uint32(len(s.Data)), Key: s.Key})
-		data = append(data, s.Data...)
-	}
-	first, err := cmaf.WriteFragment(video.ID, uint64(n)*uint64(ticks), frames, data)
-	r.must(err)
-	twin := slices.Clone(first)
-	twin[len(twin)-1] ^= 1
-	p, err := cmaf.WithTwin(first, twin, uint8(firstPattern+n/5))
-	r.must(err)
-	return p
-}
 
 // variants returns both variants of a marked file, after it has checked what holds for all.
 func (r *rig) variants(target string) (a, b answer) {
