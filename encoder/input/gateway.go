@@ -39,7 +39,6 @@ type gateway struct {
 	client *http.Client
 	note   func(error)
 	entry  string // the path that stands for the input's URL
-	login  string // the value of Proxy-Authorization: other users of the machine can connect too
 
 	mu     sync.Mutex
 	secure map[string]bool // by host and port
@@ -56,35 +55,47 @@ func (o *Opening) listen() (net.Listener, error) {
 	return l, nil
 }
 
-// openGateway opens an input by HTTP.
-func (o *Opening) openGateway(ctx context.Context, in *Input, options []string) ([]string, error) {
+// serveProxy makes h the HTTP proxy of the process. It needs a login, since other users of the machine can connect too.
+func (o *Opening) serveProxy(ctx context.Context, h http.Handler) error {
 	l, err := o.listen()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	user := "weir:" + rand.Text()
-	g := &gateway{in: in, client: in.Client(), note: o.note, login: "Basic " + base64.StdEncoding.EncodeToString([]byte(user)), secure: map[string]bool{}, base: in.Address()}
-	g.entry = strings.Repeat("/_", entryDepth) + "/stream" + extension.FindString(path.Base(g.base.Path))
-	g.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // FFmpeg resolves URLs against the last one
-	server := &http.Server{Handler: g, ReadHeaderTimeout: connectTimeout, BaseContext: func(net.Listener) context.Context { return ctx }}
+	login := "Basic " + base64.StdEncoding.EncodeToString([]byte(user))
+	guarded := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if subtle.ConstantTimeCompare([]byte(r.Header.Get("Proxy-Authorization")), []byte(login)) != 1 {
+			w.Header().Set("Proxy-Authenticate", `Basic realm="weir"`)
+			w.WriteHeader(http.StatusProxyAuthRequired)
+			return
+		}
+		h.ServeHTTP(w, r)
+	})
+	server := &http.Server{Handler: guarded, ReadHeaderTimeout: connectTimeout, BaseContext: func(net.Listener) context.Context { return ctx }}
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(l) }) // until it is closed
 	o.closers = append(o.closers, func() {
 		_ = server.Close()
 		serving.Wait()
-		g.client.CloseIdleConnections()
 	})
 	o.process.Env = append(o.process.Env, "http_proxy=http://"+user+"@"+l.Addr().String())
+	return nil
+}
+
+// openGateway opens an input by HTTP.
+func (o *Opening) openGateway(ctx context.Context, in *Input, options []string) ([]string, error) {
+	g := &gateway{in: in, client: in.Client(), note: o.note, secure: map[string]bool{}, base: in.Address()}
+	g.entry = strings.Repeat("/_", entryDepth) + "/stream" + extension.FindString(path.Base(g.base.Path))
+	g.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // FFmpeg resolves URLs against the last one
+	if err := o.serveProxy(ctx, g); err != nil {
+		return nil, err
+	}
+	o.closers = append(o.closers, g.client.CloseIdleConnections)
 	return append(options, "-i", "http://"+entryHost+g.entry), nil
 }
 
 // ServeHTTP implements http.Handler.
 func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if subtle.ConstantTimeCompare([]byte(r.Header.Get("Proxy-Authorization")), []byte(g.login)) != 1 {
-		w.Header().Set("Proxy-Authenticate", `Basic realm="weir"`)
-		w.WriteHeader(http.StatusProxyAuthRequired)
-		return
-	}
 	if r.URL.Hostname() == entryHost {
 		g.redirect(w, g.resolve(*r.URL))
 		return

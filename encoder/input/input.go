@@ -7,6 +7,7 @@ package input
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"path"
@@ -54,6 +55,7 @@ type Input struct {
 
 	settings settings
 	rules    Rules
+	served   http.Handler // has the file; nil: FFmpeg opens the source
 }
 
 // Forms says what may be written, for errors.

@@ -5,13 +5,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // A Listing collects what FFmpeg says of the streams of its first input, before it starts to write.
 type Listing struct {
 	Streams   []Stream
-	Finite    bool // the input has a duration: it is no live stream
-	Segmented bool // it is HLS or DASH, which arrive in bursts
+	Finite    bool          // the input has a duration: it is no live stream
+	Duration  time.Duration // of one that is Finite
+	Segmented bool          // it is HLS or DASH, which arrive in bursts
 
 	// The reader of the input sets these.
 	Mute   bool // it announces audio and sends none
@@ -48,7 +50,8 @@ func (l *Listing) Add(line string) bool {
 	case f[0] == "variant_bitrate":
 		l.rate, _ = strconv.Atoi(f[len(f)-1])
 	case f[0] == "Duration:":
-		l.Finite = f[1] != "N/A," && f[1] != "00:00:00.00," // as live FLV has it
+		l.Finite = f[1] != "N/A," && f[1] != "00:00:00.00,"                                                                                 // as live FLV has it
+		l.Duration, _ = time.ParseDuration(strings.Replace(strings.Replace(strings.TrimSuffix(f[1], ","), ":", "h", 1), ":", "m", 1) + "s") // N/A is none
 	case strings.HasPrefix(line, "Input #0, hls,"), strings.HasPrefix(line, "Input #0, dash,"):
 		l.Segmented = true
 	case strings.HasPrefix(line, "Input #0, mpegts,"):

@@ -72,6 +72,8 @@ func (o *Opening) open(ctx context.Context, in *Input, options []string, source 
 	case in.Kind == Args:
 		return o.openOwn(ctx, in, options, source)
 	case source == "pipe:0":
+	case in.served != nil:
+		return o.openServed(ctx, in, options, source)
 	case in.Kind == HTTP, in.Kind == HLS:
 		return o.openGateway(ctx, in, options)
 	case in.Kind == RTSP, in.Kind == RTMP:
