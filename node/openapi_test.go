@@ -194,6 +194,7 @@ func TestEachOperationSucceedsAsTheOpenAPIDocumentSays(t *testing.T) {
 	origin.walkCatalogue()
 	origin.walkStore()
 	origin.walkSubscribers()
+	origin.walkTraces()
 	origin.call("POST alert-tests")
 	edge.walkEdge()
 	edge.calls(`
@@ -307,6 +308,18 @@ func (w walker) walkVideos() {
 		PUT catalog/series/dragons/poster %[1]s
 		DELETE catalog/series/dragons/poster
 		GET catalog/series/dragons`, "GIF89a\x01\x00\x01\x00\x80\x00\x00\x00\x00\x00\xff\xff\xff,\x00\x00\x00\x00\x01\x00\x01\x00\x00\x02\x02D\x01\x00;")
+}
+
+func (w walker) walkTraces() {
+	if _, err := w.node.origin.records.watermarkKey(w.Context(), true); err != nil {
+		w.Fatal(err)
+	}
+	id := w.call(`POST traces {"file": "capture.ts", "size": 5, "subjects": ["ann"]}`)["id"]
+	w.calls(`
+		PUT traces/%[1]s/capture?offset=0 video
+		GET traces/%[1]s
+		DELETE traces/%[1]s
+		GET traces`, id)
 }
 
 func (w walker) walkCatalogue() {

@@ -86,9 +86,11 @@ func (b *originNode) assemble(later *lateParts) error {
 	stragglers := b.secrets.addOrigin(b.env, b.keys, b.others)
 	b.reports.addOrigin(b.env.config, b.keys, b.encryption.service)
 	serveMover(b.env, mover)
-	if err := b.keepSnapshots(cfg); err != nil {
+	keeper, err := b.keepSnapshots(cfg)
+	if err != nil {
 		return err
 	}
+	b.serveTraces(cfg, keeper)
 	if err := b.serveViewers(cfg, public, dir, stragglers); err != nil {
 		return err
 	}

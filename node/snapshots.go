@@ -15,7 +15,7 @@ import (
 )
 
 // keepSnapshots has the origin make snapshots, and lets operators restore from them.
-func (b *originNode) keepSnapshots(cfg *config.Origin) error {
+func (b *originNode) keepSnapshots(cfg *config.Origin) (*snapshots.Keeper, error) {
 	o := snapshots.Options{Config: b.env.config, State: b.membership.state, Records: b.records.embedded, Log: b.log, Registerer: b.env.registry,
 		MachineID: machineID(), Alerts: func() []string { return b.alertsInForce().To }}
 	if b.records.database != nil {
@@ -27,7 +27,7 @@ func (b *originNode) keepSnapshots(cfg *config.Origin) error {
 	if cfg.Backups.S3.On() {
 		bucket, err := NewBucket(&cfg.Backups.S3, nil, nil)
 		if err != nil {
-			return fmt.Errorf("backups.s3: %w", err)
+			return nil, fmt.Errorf("backups.s3: %w", err)
 		}
 		o.Bucket = bucket
 		b.life.onStop("connections to the bucket of backups", func(context.Context) error {
@@ -54,7 +54,7 @@ func (b *originNode) keepSnapshots(cfg *config.Origin) error {
 	b.env.warnOf(keeper.Warnings)
 	b.env.onReload(func(*config.Origin) { keeper.Wake() })
 	b.life.afterViewers("snapshots", keeper.Run)
-	return nil
+	return keeper, nil
 }
 
 // machineID returns the random ID that a system with systemd keeps outside weir's state; "": there is none.

@@ -37,10 +37,11 @@ type env struct {
 
 // The exit codes.
 const (
-	exitOK    = 0
-	exitFail  = 1
-	exitUsage = 2
-	exitLeft  = 3 // the machine has left its service
+	exitOK     = 0
+	exitFail   = 1
+	exitUsage  = 2
+	exitLeft   = 3 // the machine has left its service
+	exitNobody = 4 // a trace has named nobody
 )
 
 // usageError is an error of the command line or configuration: nothing was started.
@@ -219,6 +220,7 @@ type commands struct {
 	Secret    secretCmd      `cmd:"" help:"Replace the secrets of links, subscribers, content keys, origins and the cluster."`
 	Subs      subscribersCmd `cmd:"" name:"subscribers" help:"Add, list, renew, suspend, import and export subscribers."`
 	Package   packagesCmd    `cmd:"" name:"packages" help:"Make and change the packages of channels and videos that subscribers have."`
+	Trace     traceCmd       `cmd:"" help:"Name the account that a capture or a restream of a marked channel comes from."`
 	TVApp     tvAppCmd       `cmd:"" name:"tv-app" help:"Write your app for the televisions of LG and Samsung."`
 	Purge     purgeCmd       `cmd:"" help:"Remove objects from the caches of all edges of a cluster."`
 	Check     checkCmd       `cmd:"" help:"Check config files and print the effective config."`

@@ -160,7 +160,7 @@ func (a *Server) allRoutes() []Route {
 	if o := a.o.Origin; o != nil {
 		all = append(a.noted(&o.Part, o.API), all...)
 	}
-	return a.withLinksEnded(a.withIssued(all))
+	return a.withKnownSubjects(a.withLinksEnded(a.withIssued(all)))
 }
 
 // Shutdown waits for a second at most: a profile or a scrape may be cut off.

@@ -147,6 +147,8 @@ func objectOf(r *http.Request, body []byte, response any) string {
 		words = []string{x.Kind, x.Value, x.Subject}
 	case api.ServiceSettings:
 		words = keysOfSettings(body, x)
+	case api.Trace:
+		words = []string{x.Source, "(" + x.ID + ")"}
 	case api.Snapshot:
 		words = []string{x.ID}
 	case api.SubscribersRemoval:

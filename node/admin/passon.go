@@ -34,7 +34,7 @@ func (a *Server) passOnOr(otherwise http.Handler) http.HandlerFunc {
 			routes = append(routes, Route{op.ID, a.passOn})
 		}
 	}
-	ofOrigins := apiHandler(a.withLinksEnded(a.withIssued(routes)), a.guard, a.log)
+	ofOrigins := apiHandler(a.withKnownSubjects(a.withLinksEnded(a.withIssued(routes))), a.guard, a.log)
 	return func(w http.ResponseWriter, r *http.Request) {
 		if a.passesOn(r) && path.Clean(r.URL.Path) == r.URL.Path {
 			ofOrigins.ServeHTTP(w, r)

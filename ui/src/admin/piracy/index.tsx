@@ -1,10 +1,12 @@
 import type { ComponentType } from "preact";
 import { Empty, has, param, Tabs, View } from "../ui";
 import { Shared } from "./shared";
+import { Traces } from "./traces";
 
 /** The tabs, by the value of the param `tab`. */
 const parts: Record<string, { title: string; part: ComponentType }> = {
   "": { title: "Shared accounts", part: Shared },
+  traces: { title: "Trace a restream", part: Traces },
 };
 
 /** Piracy finds the accounts that are shared or restreamed. */

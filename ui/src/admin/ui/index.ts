@@ -15,6 +15,7 @@ export {
   proxyLimit,
   type Schema,
 } from "./api";
+export { base64 } from "./base64";
 export * from "./dialog";
 export { download } from "./download";
 export * from "./form";

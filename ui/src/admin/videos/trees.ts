@@ -1,6 +1,6 @@
 // Folders of videos, and the files that lie beside a video. The origin says which file is what.
 import { effect, signal } from "@preact/signals";
-import { ApiError, api, asError, body, type Schema, toast } from "../ui";
+import { ApiError, api, asError, base64, body, type Schema, toast } from "../ui";
 import { fingerprint, start } from "./uploads";
 
 /** Files are those that the operator has chosen, by their path. */
@@ -26,15 +26,6 @@ export async function filesIn(entries: FileSystemEntry[], files: Files = new Map
     for (let some = await next(); some.length; some = await next()) await filesIn(some, files);
   }
   return files;
-}
-
-function base64(file: Blob) {
-  return new Promise<string>((resolve, reject) => {
-    const reader = new FileReader();
-    reader.onload = () => resolve(String(reader.result).split(",")[1] ?? "");
-    reader.onerror = () => reject(reader.error);
-    reader.readAsDataURL(file.slice());
-  });
 }
 
 /** sendSidecars gives a video's details and sidecars to its job, or to the video that was made of the same file. */

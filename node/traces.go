@@ -1,0 +1,40 @@
+package node
+
+import (
+	"context"
+	"sync"
+
+	"weir/encoder/ffmpeg"
+	"weir/internal/protocol/watermark"
+	"weir/internal/storage/records"
+	"weir/node/admin"
+	"weir/node/config"
+	"weir/node/snapshots"
+	"weir/node/tracer"
+)
+
+// serveTraces lets operators trace captures and restreams.
+func (b *originNode) serveTraces(cfg *config.Origin, keeper *snapshots.Keeper) {
+	accounts := b.subscribers.Accounts
+	t := tracer.New(tracer.Options{
+		Key:         func(ctx context.Context) (*watermark.Key, error) { return b.records.watermarkKey(ctx, false) },
+		Subscribers: accounts,
+		Removed: func(ctx context.Context, take func(watermark.Viewer)) error {
+			return keeper.EachSubscriber(ctx, func(saved records.Record) {
+				if v, isRemoved := accounts.Removed(saved); isRemoved {
+					take(v)
+				}
+			})
+		},
+		Program: cfg.Encoder.FFmpeg,
+		Sandbox: cfg.Sandbox(),
+		Limits: sync.OnceValue(func() *ffmpeg.Limits {
+			limits, _ := ffmpeg.NewLimits(float64(cfg.Encoder.CPU)/100, int64(cfg.Encoder.Memory)) // limitWarnings has the error
+			return limits
+		}),
+		Log:        b.log,
+		Registerer: b.env.registry,
+	})
+	b.env.route(admin.TraceRoutes(t)...)
+	b.life.onStop("traces", t.Close)
+}
