@@ -91,8 +91,10 @@ export const askForLogin = () =>
     waiting.value = [...waiting.peek(), resolve];
   });
 
-/** question is what the node wants confirmed before it deletes media. The shell shows it as a dialog. */
-export const question = signal<{ text: string; deletes: boolean; answer: (yes: boolean) => void } | undefined>(undefined);
+/** question is what the node wants confirmed before it makes a change. The shell shows it as a dialog. */
+export const question = signal<{ text: string; deletes: boolean; answer: (yes: boolean) => void } | undefined>(
+  undefined,
+);
 
 /** sendConfirmed asks the operator whether media may be deleted or a cost is accepted, and then repeats the request. */
 async function sendConfirmed(request: Request, refusal: ApiError) {
