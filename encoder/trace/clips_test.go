@@ -24,7 +24,7 @@ import (
 var (
 	clips   = flag.String("clips", "", "a folder of clips to mark and trace, instead of a synthetic one")
 	keep    = flag.String("keep", "", "a folder that keeps what FFmpeg made of the clips, for the next run")
-	attacks = flag.Bool("attacks", false, "also report on changes that a mark need not survive")
+	attacks = flag.Bool("attacks", false, "also read 20 seconds after changes that a mark need not survive")
 )
 
 // A restream is what a pirate does to a capture of 640x360.
@@ -158,12 +158,16 @@ func broadcast(t *testing.T, source []string, path string) {
 	}
 }
 
-// frames writes the detector's frames of two minutes of the restream, which begins within a segment.
+// frames writes the detector's frames of the restream. One that is encoded again begins within a segment.
 func (r restream) frames(t *testing.T, capture, path string) {
 	restreamed := filepath.Join(t.TempDir(), "restream.mkv")
-	how := strings.Fields("-t 120 -c copy")
+	length := "-t 120"
+	if slices.Contains(optional, r) {
+		length = "-t 20"
+	}
+	how := strings.Fields(length + " -c copy")
 	if r.filters != "" {
-		how = strings.Fields("-ss 0.73 -t 120 -c:v libx264 -preset veryfast -threads 1 -g 75 -b:v " + r.rate + " -vf " + r.filters)
+		how = strings.Fields(length + " -ss 0.73 -c:v libx264 -preset veryfast -threads 1 -g 75 -b:v " + r.rate + " -vf " + r.filters)
 	}
 	ffmpeg(t, nil, []string{"-threads", "1", "-i", capture}, how, []string{restreamed})
 	ffmpeg(t, nil, []string{"-threads", "1", "-i", restreamed}, OutputArgs(), []string{path})

@@ -27,8 +27,9 @@ type division struct {
 	segments []segment
 	length   int // of the usual segment
 	gain     float32
-	// order sums up, for the segments that follow from the one before, their gain times their frames. The gain alone
-	// would favour pieces of segments: their frames have much the same noise, so each gains nearly as much as the whole.
+	// order sums up, for each two segments of which one follows from the other, the lesser of their gains times their
+	// frames. The gain alone would favour pieces of segments: their frames have much the same noise, so each piece
+	// gains nearly as much as the whole.
 	order float32
 }
 
@@ -119,15 +120,21 @@ func divideBy(sums []spectrum, length int) division {
 
 	last := records[len(records)-1]
 	d := division{length: length, gain: last.gain}
+	var next float32 // the worth of the segment that follows from this one
 	for t, p := last.at, last.pattern; t > 0; {
 		e := endings[t][p]
-		from := max(t-int(e.length), 0)
-		d.segments = append(d.segments, segment{from, min(t, frames), p})
+		s := segment{max(t-int(e.length), 0), min(t, frames), p}
+		d.segments = append(d.segments, s)
+		before := record{endings[s.from][p-1].gain, s.from, p - 1}
+		if !e.follows {
+			before = records[s.from]
+			before.gain -= jumpCost
+		}
+		worth := max(e.gain-before.gain, 0) * float32(s.to-s.from)
+		d.order += min(worth, next)
+		t, p, next = before.at, before.pattern, 0
 		if e.follows {
-			d.order += (e.gain - endings[from][p-1].gain) * float32(min(t, frames)-from)
-			t, p = from, p-1
-		} else {
-			t, p = records[from].at, records[from].pattern
+			next = worth
 		}
 	}
 	slices.Reverse(d.segments)
