@@ -41,7 +41,7 @@ func TestThePageEndsSessionsAndBlocksNetworks(t *testing.T) {
 	p.Click("Account…")
 	p.ShowsIn("dialog", "End all sessions…", "New link…", "Suspend…", "127.0.0.1")
 	p.Screenshots("account-dialog")
-	p.ClickIn("End all sessions…", "Block…")
+	p.Click("Block…")
 	p.Fill("What", "Its network, 127.0.0.1/24")
 	p.ClickIn("Block it for", "Block")
 	p.Shows("127.0.0.0/24 is blocked on all edges")
