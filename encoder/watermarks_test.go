@@ -171,7 +171,7 @@ func (h *house) running() (*channel, *run) {
 func TestAWatermarkComesAndGoesOnAir(t *testing.T) {
 	t.Parallel()
 	h := newMarkingHouse(t)
-	c := h.channel(clip(t, "a.ts", "V A -t 90 -c:a aac -c:v libx264 -preset ultrafast -g 25"), "copy")
+	c := h.channel("test:320x180", "copy") // its timescale is not that of a ladder
 	h.set(c)
 	first := h.publishes("180p", 1)
 	before, _ := h.running()

@@ -1,6 +1,7 @@
 package ladder
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -36,7 +37,7 @@ func (p *plan) build() (args []string, skipped time.Duration) {
 		}
 	}
 	if filters != "" {
-		args = append(args, "-filter_complex", filters, "-video_track_timescale", "90000") // whatever the source and its rate
+		args = append(args, "-filter_complex", filters, "-video_track_timescale", fmt.Sprint(cmp.Or(p.timescale, 90000)))
 	}
 	videoTracks, audioTracks := 0, 0
 	for i, t := range p.tracks {

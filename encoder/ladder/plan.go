@@ -209,7 +209,8 @@ type plan struct {
 	// Where it keeps the format that viewers play.
 	frames       []frame // of the video tracks; nil: they follow from the source's
 	statesColour bool
-	fitted       bool // as in Plan
+	timescale    uint32 // of the video; 0: the usual one, whatever the source and its rate
+	fitted       bool   // as in Plan
 }
 
 func (p *plan) note(format string, args ...any) {

@@ -16,10 +16,13 @@ const picturesPipe = "pipe:4"
 // markedCost is how many times as dear a rendition is with a watermark.
 const markedCost = 2
 
+// leastTimescale is the coarsest of a copy that its encoding keeps. FFmpeg gives its own files at least that.
+const leastTimescale = 10_000
+
 // isMarked reports whether the video gets a watermark.
 func (p *plan) isMarked() bool { return p.s.Marker != nil && p.tracks[0].Kind == "video" }
 
-// encodeCopy encodes the video that was planned as a copy. It keeps its name and its size, so that viewers need no
+// encodeCopy encodes the video that was planned as a copy. It keeps its name, size and timescale, so that viewers need no
 // discontinuity when the watermark comes or goes.
 func (p *plan) encodeCopy() {
 	if len(p.tracks) == 0 || !p.tracks[0].Copied {
@@ -32,6 +35,9 @@ func (p *plan) encodeCopy() {
 	frames[0].width, frames[0].height = max(2, frames[0].width&^1), max(2, frames[0].height&^1)
 	if p.l.copy {
 		p.splitFields()
+		if scale := p.m.Video.Timescale; scale >= leastTimescale {
+			p.timescale = scale
+		}
 	}
 	top := &p.tracks[0]
 	top.Copied, top.Rate = false, p.l.rate(top.Height, p.usual)
