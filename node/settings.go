@@ -7,7 +7,6 @@ import (
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/node/admin"
-	"weir/node/channels"
 	"weir/node/config"
 	"weir/node/encryption"
 	"weir/node/settings"
@@ -79,8 +78,7 @@ func (p *settingsPart) readRecords(env *originEnv, r *recordStore, checker *late
 	p.follow = store.Run
 	check := func(ctx context.Context, next any) error { return checker.get().check(ctx, next) }
 	loss := func(ctx context.Context, next any) api.Loss { return checker.get().loss(ctx, next) }
-	cost := func(next any) api.Cost { return checker.get().cost(next) }
-	p.editor = &settings.Editor{Store: store, Check: check, Loss: loss, Cost: cost, Volatile: r.volatile}
+	p.editor = &settings.Editor{Store: store, Check: check, Loss: loss, Volatile: r.volatile}
 	env.route(admin.SettingsRoutes(p.editor)...)
 	env.warnOf(func() problem.List {
 		if !r.pulled() { // a new origin has its copy before its records
@@ -115,12 +113,6 @@ func (s *settingsChecker) check(ctx context.Context, next any) error {
 		return err
 	}
 	return s.encryption.CheckConfig(ctx, cfg)
-}
-
-// cost says what a change of the settings needs of the machine.
-func (s *settingsChecker) cost(next any) api.Cost {
-	_, now := s.layers.Configs()
-	return channels.CostOfDefaults(originOf(now), originOf(next))
 }
 
 // loss says which recorded media a change of the settings would delete.

@@ -94,12 +94,3 @@ func describeCost(name string, c *config.Channel, cost encoder.MarkCost) api.Cos
 
 // cores writes percent of a core as cores.
 func cores(percent float64) string { return fmt.Sprintf("%.2f cores", max(0, percent)/100) }
-
-// CostOfDefaults says what it costs if one config follows another, and turns the watermark on for all channels.
-func CostOfDefaults(was, next *config.Origin) api.Cost {
-	if was.Channels.Defaults.Watermark || !next.Channels.Defaults.Watermark {
-		return ""
-	}
-	return "with a watermark, each channel's renditions are encoded twice, and no video is copied. That takes about 0.8 cores for 720p and 1.8 for 1080p" +
-		" at 25 frames a second, and twice the space in the DVR and the archive. Channels stay unmarked if encoder.capacity has no room for them"
-}

@@ -23,9 +23,7 @@ type Editor struct {
 	// Check returns why the service cannot change to a config that is right in itself.
 	Check func(ctx context.Context, next any) error
 	// Loss says which recorded media that change would delete.
-	Loss func(ctx context.Context, next any) api.Loss
-	// Cost says what that change needs of the machine. It may be nil.
-	Cost     func(next any) api.Cost
+	Loss     func(ctx context.Context, next any) api.Loss
 	Volatile bool // the records are in memory
 
 	changing sync.Mutex
@@ -179,11 +177,7 @@ func (e *Editor) check(ctx context.Context, now *stored, changes config.Values, 
 		err = e.Check(ctx, next)
 	}
 	if err == nil && !confirmed {
-		var cost api.Cost
-		if e.Cost != nil {
-			cost = e.Cost(next)
-		}
-		err = cost.Refusal(e.Loss(ctx, next))
+		err = e.Loss(ctx, next).Refusal()
 	}
 	if problems, ok := errors.AsType[config.Problems](err); ok {
 		return invalid(problems.AtSettings(slices.Sorted(maps.Keys(changes))))

@@ -8,12 +8,8 @@ import (
 	"weir/internal/protocol/api"
 )
 
-// noteLoss returns err, unless it says what the restore would delete or cost, and the request is only a preview. That notes it.
+// noteLoss returns err, unless it says what the restore would delete and the request is only a preview. That notes it.
 func (p *restoreRun) noteLoss(err error) error {
-	if cost := api.CostOf(err); cost != "" && p.req.DryRun {
-		p.note(string(cost))
-		return nil
-	}
 	loss, ok := errors.AsType[api.Loss](err)
 	if !ok || !p.req.DryRun {
 		return err
