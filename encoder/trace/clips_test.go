@@ -27,7 +27,7 @@ var (
 	attacks = flag.Bool("attacks", false, "also read 20 seconds after changes that a mark need not survive")
 )
 
-// A restream is what a pirate does to a capture of 640x360.
+// A restream is what a pirate does to a capture.
 type restream struct {
 	name, filters, rate string
 }
@@ -58,7 +58,7 @@ var optional = []restream{
 func TestTwoMinutesOfARestreamNameItsAccount(t *testing.T) {
 	tier.Long(t)
 	tier.Unraced(t)
-	sources := map[string][]string{"synthetic": {"-f", "lavfi", "-i", "testsrc2=s=640x360:d=5"}}
+	sources := map[string][]string{"synthetic": {"-f", "lavfi", "-i", "testsrc2=s=320x180:r=10:d=5"}}
 	if *clips != "" {
 		clear(sources)
 		files, err := os.ReadDir(*clips)
@@ -120,12 +120,17 @@ func broadcast(t *testing.T, source []string, path string) {
 	const segments = 61
 	dir := t.TempDir()
 	clip := filepath.Join(dir, "clip.y4m")
-	ffmpeg(t, nil, source, strings.Fields("-t 21 -vf fps=25,scale=640:360:force_original_aspect_ratio=increase,crop=640:360,setsar=1,format=yuv420p"), []string{clip})
+	width, height, rate := 640, 360, 25
+	if *clips == "" {
+		width, height, rate = 320, 180, 10 // a tenth of the work
+	}
+	fit := fmt.Sprintf("fps=%d,scale=%d:%d:force_original_aspect_ratio=increase,crop=%[2]d:%[3]d,setsar=1,format=yuv420p", rate, width, height)
+	ffmpeg(t, nil, source, []string{"-t", "21", "-vf", fit, clip})
 
 	marker := picture.Marker{Key: key.Pictures(), First: 230, Segment: 2 * time.Second}
 	filters := fmt.Sprintf("[0:v]trim=end=%d,split[plain][video];", 2*segments) +
-		marker.Filters(picture.Graph{Pictures: "1:v", Video: "video", A: "marked", B: "b", Width: 640, Height: 360}) +
-		";[marked]split[measured][a0];[measured][plain]psnr,nullsink;[a0]null[a]"
+		marker.Filters(picture.Graph{Pictures: "1:v", Video: "video", A: "marked", B: "b", Width: width, Height: height}) +
+		";[marked][plain]psnr[a]" // which passes its first input on
 	args := slices.Concat([]string{"-stream_loop", "-1", "-i", clip}, marker.Input("pipe:0"), []string{"-filter_complex", filters})
 	for variant, label := range []string{"[a]", "[b]"} {
 		args = append(args, "-map", label)
