@@ -46,7 +46,7 @@ type activityStore struct {
 	pacer  pacer
 	faults faultlog.Log
 
-	ranking sharing.Ranking // learns of each row that is merged, swept or surveyed
+	ranking sharing.Ranking // once somebody has asked for it, it learns of each row that is merged or surveyed
 	survey  survey
 }
 
@@ -162,7 +162,7 @@ func (s *activityStore) merge(ctx context.Context, pending map[subscriber.ID]pro
 			values[i] = merged[i].Pack()
 		}
 	})
-	if err != nil {
+	if err != nil || !s.survey.asked.Load() {
 		return err
 	}
 	for i, owner := range owners {
@@ -185,8 +185,6 @@ func (s *activityStore) expire(ctx context.Context, owners []subscriber.ID) erro
 		lastPlaybacks.Raise(owners[i], all.LastPlayback())
 		if value != nil && (!keeps || len(all) == 0 || len(all.Recent(now)) < len(all)) {
 			outdated[owners[i]] = nil
-		} else {
-			s.ranking.Note(owners[i], all)
 		}
 	}
 	s.last.noteMissed(lastPlaybacks)

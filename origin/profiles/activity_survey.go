@@ -3,6 +3,7 @@ package profiles
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/base/backoff"
@@ -19,9 +20,10 @@ const (
 	surveyPause, pausesPerSurvey = 5 * time.Second, 10
 )
 
-// A survey gives the ranking of shared accounts the rows that the origin has not merged itself: those from before its
-// start, and in a fleet those of other origins. It runs only when somebody wants the list. The daily sweep counts as one.
+// A survey gives the ranking of shared accounts the rows from before the first request for it, and in a fleet those of other
+// origins. It runs only when somebody wants the list, so it adds nothing to a start, or to an origin that stands by.
 type survey struct {
+	asked  atomic.Bool // ever since the start
 	wanted chan struct{}
 
 	mu       sync.Mutex    // guards the rest
@@ -32,6 +34,7 @@ type survey struct {
 
 // ask has a survey run if one is due, and returns what is closed at its end, or nil.
 func (v *survey) ask(isFleet bool) <-chan struct{} {
+	v.asked.Store(true)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.ended == nil && (!v.complete || isFleet && !time.Now().Before(v.next)) {

@@ -41,17 +41,11 @@ func (s *Server) shared() (names string) {
 	return names
 }
 
-// noneRemoved causes no sweep, which would rank all rows too.
-type noneRemoved struct{ Subscribers }
-
-func (noneRemoved) TakeRemoved() ([]subscriber.ID, bool) { return nil, true }
-
 // running runs servers until the function that it returns is called.
 func running(t *testing.T, all ...*Server) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var runs sync.WaitGroup
 	for _, s := range all {
-		s.o.Subscribers = noneRemoved{s.o.Subscribers}
 		runs.Go(func() { check(s.Run(ctx)) })
 	}
 	return func() {
@@ -96,6 +90,44 @@ func TestSharedAccountsAreListedAfterARestartAndAtBothOriginsOfAPair(t *testing.
 	})
 }
 
+// Examining a row costs several times as much as reading it, and an origin that stands by merges or sweeps them all.
+func TestAnOriginRanksNobodyUntilItIsAskedForTheList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := withActivity(t, onFile(t))
+		s.share("eve")
+		check(newActivitySweeper(s.activity, time.Time{}).sweep(t.Context()))
+		if got := s.shared(); got != "…" { // no survey runs yet
+			t.Errorf("after a merge and a sweep: %q", got)
+		}
+		defer running(t, s)()
+		if got := s.shared(); got != "eve " {
+			t.Errorf("after the survey: %q", got)
+		}
+	})
+}
+
+// A slowTable has ten pages, each of which takes a second.
+type slowTable struct{ records.Table }
+
+func (slowTable) Scan(_ context.Context, cursor string, _ bool) ([]records.Row, string, error) {
+	if len(cursor) == 10 {
+		return nil, "", nil
+	}
+	time.Sleep(time.Second)
+	return []records.Row{{Key: activityPrefix + "eve"}}, cursor + "+", nil
+}
+
+func TestALongSurveyIsIdleHalfOfTheTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, began := withActivity(t, onFile(t)), time.Now()
+		s.activity.table = slowTable{}
+		check(s.activity.rankAll(t.Context()))
+		if took := time.Since(began); took != 20*time.Second-awaitSurvey {
+			t.Error(took)
+		}
+	})
+}
+
 func TestAnOriginOfAFleetListsWhatOthersHaveStoredWithoutAScanForEachRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := withActivity(t, onFile(t)).o
@@ -121,14 +153,14 @@ func TestAnAccountLeavesTheListWithItsSubscriberItsEvidenceOrTheSetting(t *testi
 	synctest.Test(t, func(t *testing.T) {
 		s := withActivity(t, onFile(t))
 		keeps := true
+		s.activity.survey.asked.Store(true)
+		s.activity.survey.noteComplete(time.Now())
 		s.share("old")
 		time.Sleep(time.Hour)
 		s.share("eve")
 		s.share("bob")
-		s = New(s.o) // the sweep ranks them too
 		s.activity.keeps = func() bool { return keeps }
 		sweeper := newActivitySweeper(s.activity, time.Time{})
-		check(sweeper.sweep(t.Context()))
 		all := s.shared()
 		s.o.Subscribers.(*allBut).gone = "bob"
 		sweeper.noteRemoved([]subscriber.ID{"bob"}, true)

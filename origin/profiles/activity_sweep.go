@@ -63,7 +63,6 @@ func (s *activitySweeper) sweep(ctx context.Context) (err error) {
 }
 
 func (s *activitySweeper) sweepAll(ctx context.Context) error {
-	began := time.Now()
 	for rows, err := range records.Pages(ctx, s.store.table, true) {
 		if err != nil {
 			return err
@@ -75,7 +74,6 @@ func (s *activitySweeper) sweepAll(ctx context.Context) error {
 			return err
 		}
 	}
-	s.store.survey.noteComplete(began)
 	return s.store.last.sweep(ctx)
 }
 

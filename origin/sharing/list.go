@@ -23,7 +23,7 @@ type Store interface {
 type Customers func(context.Context, []subscriber.ID) (map[subscriber.ID]api.SharedAccount, error)
 
 const (
-	warnIncomplete = "the origin is still reading the stored playbacks, so accounts may be missing: ask again in a minute"
+	warnIncomplete = "the origin is still reading the stored playbacks, so accounts may be missing: ask again in a few minutes"
 	warnCountries  = "playbacks have no countries, so this list goes by networks alone: set tokens.countries_file on the edges"
 )
 
