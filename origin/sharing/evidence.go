@@ -30,6 +30,9 @@ const (
 	usualNetworks, usualCountries = 4, 2
 	// mostResidents bounds how many other homes raise the weight of an hour.
 	mostResidents = 4
+	// From fewestResidents other homes on, over severalDays, the square of those beyond one has residentPoints.
+	fewestResidents, residentPoints = 1.5, 50
+	severalDays                     = 2 * day
 	// shortestCover keeps one evening from being taken for every evening.
 	shortestCover = 3 * day
 	// usualStreams is the highest limit that does not lower the score.
@@ -44,6 +47,8 @@ type Evidence struct {
 	Homes     Peak     // the same, but networks between which a device has moved count as one
 	Countries Peak     // likewise
 	Where     []string // the countries of that peak
+
+	Residents int // the homes that play day after day, if they are at least three
 
 	Occasions int   // on which streams were refused as too many
 	Contested int   // those of them on which several homes played
@@ -87,11 +92,23 @@ func Examine(a profile.Activity) Evidence {
 	e.addPlaces(h)
 	e.addRefusals(a, h)
 	// A second home is often a member of the family who is away, and a fourth hardly ever.
-	others := min(max(h.otherResidents(), 1), mostResidents)
+	residents := h.otherResidents()
+	others := min(max(residents, 1), mostResidents)
 	each, lost := others*others*others/8, lostFactor(a)
 	e.weight = weight{playing: (e.weight.playing + each*e.apart.playing) * lost, refused: e.weight.refused + each*e.apart.refused*lost}
+	e.addResidents(residents, h.cover)
 	e.addDayAndNight(a)
 	return e
+}
+
+// addResidents weighs the homes that come back day after day, at the same time or not. The hours at the same time do not
+// tell friends from a family with a traveller, who has as many.
+func (e *Evidence) addResidents(others float64, cover time.Duration) {
+	if cover < severalDays || others < fewestResidents {
+		return
+	}
+	e.Residents = 1 + int(math.Round(others))
+	e.weight.playing += residentPoints * math.Pow(min(others, mostResidents)-1, 2)
 }
 
 // lostFactor returns how many times longer two weeks are than the time that the playbacks cover, if their bound has cut them

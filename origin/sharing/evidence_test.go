@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -97,6 +98,56 @@ It was refused for too many streams on 1 occasion (50 requests), 1 time while se
 		ffmpeg b 192.0.2.7 - 0h 100h
 		ffmpeg c 192.0.2.7 - 0h 15h
 		ffmpeg c 192.0.2.7 - 15h1m 30h`, 0, 41, "It played up to 3 titles at once around the clock, for 4 days.")
+}
+
+// daily repeats lines for so many days. Each has a beginning and an end in hours, and D in it stands for the day.
+func daily(days int, lines string) (all string) {
+	for d := range days {
+		for line := range strings.Lines(strings.TrimSpace(lines)) {
+			f := strings.Fields(strings.ReplaceAll(line, "D", fmt.Sprint(d)))
+			all += fmt.Sprintf("\n%s %dh%s %[2]dh%[4]s", strings.Join(f[:4], " "), 24*d, f[4], f[5])
+		}
+	}
+	return all
+}
+
+func TestHomesCountThatComeBackDayAfterDay(t *testing.T) {
+	f := func(name, lines string, residents int, isLikely bool) {
+		t.Helper()
+		e := Examine(activityOf(lines))
+		a := e.describe(api.SharedAccount{})
+		isTold := slices.Contains(a.Evidence, fmt.Sprintf("About %d separate homes use it day after day.", residents))
+		if e.Residents != residents || a.Likely != isLikely || isTold != (residents > 0) {
+			t.Error(name, e.Residents, a.Score, a.Evidence)
+		}
+	}
+	const friends = `
+		tv news 192.0.2.7 - 0h 2h
+		box news 198.51.100.7 - 3h 5h
+		stick news 203.0.113.7 - 6h 8h
+		app news 100.64.D.7 - 9h 11h`
+	f("friends who never watch at once", daily(5, friends), 4, true)
+	f("the same on one day", daily(1, friends), 0, false)
+	const family = "tv news 192.0.2.7 - 0h 2h\nbox news 198.51.100.7 - 0h 2h\n"
+	f("a second home", daily(5, family), 0, false)
+	f("a third", daily(5, family+"app news 203.0.113.7 - 0h 2h"), 3, false)
+	f("a phone's place of work", daily(5, family+"phone news 203.0.113.7 - 0h 1h\nphone news 100.64.D.7 - 5h 5h10m"), 0, false)
+	f("televisions that take turns on a line with a new address each night", daily(7, "app news 192.0.2.7 - 0h 2h")+`
+		tv news 100.64.1.7 - 0h 4h
+		box news 100.64.2.7 - 24h 28h
+		tv news 100.64.3.7 - 120h 124h
+		box news 100.64.4.7 - 144h 148h`, 0, false)
+	f("a traveller who returns to two hotels", daily(7, "tv news 192.0.2.7 - 0h 2h")+`
+		phone news 198.51.100.7 - 0h 4h
+		phone news 203.0.113.7 - 24h 28h
+		phone news 198.51.100.7 - 120h 124h
+		phone news 203.0.113.7 - 144h 148h`, 0, false)
+	f("a visit does not part IPv6 from its line", daily(5, `
+		phone news 198.51.100.7 - 0h 20m
+		phone news 2001:db8::1 - 1h 2h
+		tv news 2001:db8::1 - 2h 4h
+		tv news 192.0.2.7 - 4h 6h
+		box news 203.0.113.7 - 0h 2h`), 0, false)
 }
 
 func TestAListReadsFewRowsAndFollowsItsSubscribers(t *testing.T) {

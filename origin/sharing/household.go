@@ -16,13 +16,12 @@ const (
 	// longestStay is for how long a playback counts as being where it began. One that is left on outlasts its line's address.
 	longestStay = 6 * time.Hour
 
-	// A home counts in full if so much a day is watched there.
+	// A home counts in full if so much a day is watched there. A network with less in all was visited in passing.
 	livedIn = 45 * time.Minute
 	// visited is the least that a home counts, and from settled on it is more than a place that a phone has been to.
 	visited, settled = 0.1, 0.5
-	// A device is taken for a phone if it has been on several networks that have played for less than inPassing. What a
-	// phone plays says little about who lives where, and counts by phoneShare.
-	inPassing, phoneShare = 30 * time.Minute, 0.25
+	// Two weeks have fewer than 64 slots. Playbacks with less than sameEvening between them have one in common.
+	slot, sameEvening = 6 * time.Hour, 4 * time.Hour
 
 	day = 24 * time.Hour
 )
@@ -37,25 +36,36 @@ type household struct {
 
 type playback struct {
 	*profile.Event
-	until   int64 // its end, or that of its longest stay
-	network int   // its number
-	device  int   // likewise
+	until   int64   // its end, or that of its longest stay
+	network int     // its number
+	device  int     // likewise
+	watched float64 // what it adds to [home.watched]
 }
 
 type home struct {
 	families uint8   // the sum of 1 for IPv4 and 2 for IPv6
 	watched  float64 // in a day, as a share of livedIn
 	country  string
+	slots    uint64 // a bit for each slot in which it plays, or nearly does
 }
 
 func (h *home) plus(other *home) home {
-	return home{h.families | other.families, h.watched + other.watched, cmp.Or(h.country, other.country)}
+	return home{h.families | other.families, h.watched + other.watched, cmp.Or(h.country, other.country), h.slots | other.slots}
 }
 
 // families are the bits of [home.families].
 var families = [...]uint8{1, 2}
 
 func (p *playback) family() uint8 { return p.Place.Family/2 - 1 }
+
+// slots returns the bits of [home.slots], which count from some time before the playback.
+func (p *playback) slots(since int64) (bits uint64) {
+	first, last := (p.At-since)/slot.Milliseconds(), (p.until-since+sameEvening.Milliseconds())/slot.Milliseconds()
+	for i := first; i <= last; i++ {
+		bits |= 1 << (uint64(i) % 64)
+	}
+	return bits
+}
 
 func (h *home) weight() float64 { return min(max(h.watched, visited), 1) }
 
@@ -84,29 +94,32 @@ func newHousehold(a profile.Activity) *household {
 	}
 	slices.SortFunc(all, func(x, y playback) int { return cmp.Compare(x.At, y.At) })
 	h := &household{playbacks: all, homeOf: make([]*home, len(networks)), cover: coverOf(a)}
-	homes, days := make([]home, len(networks)), max(h.cover, shortestCover).Hours()/day.Hours()
-	passing := h.passingNetworks(len(devices))
-	for _, p := range all {
-		watched := float64(p.until-p.At) / float64(livedIn.Milliseconds()) / days
-		if len(passing[p.device]) > 1 {
-			watched *= phoneShare
-		}
-		homes[p.network] = homes[p.network].plus(&home{p.family(), watched, p.Place.Country})
+	homes, passing := make([]home, len(networks)), h.passingNetworks(len(devices))
+	for i := range all {
+		p := &all[i]
+		p.watched = float64(p.until-p.At) / float64(livedIn.Milliseconds()) / h.days() / float64(1+len(passing[p.device]))
+		homes[p.network] = homes[p.network].plus(&home{p.family(), p.watched, p.Place.Country, p.slots(all[0].At)})
 		h.homeOf[p.network] = &homes[p.network]
 	}
 	h.followDevices()
 	return h
 }
 
-// passingNetworks returns for each device the networks on which it has played, and hardly anything else has.
+func (h *household) days() float64 { return max(h.cover, shortestCover).Hours() / day.Hours() }
+
+// passingNetworks returns for each device the networks on which it has played, and hardly anything else has. The more it
+// has, the surer it is a phone, and what a phone plays says little about who lives where.
 func (h *household) passingNetworks(devices int) [][]int {
 	played := make([]int64, len(h.homeOf))
 	for _, p := range h.playbacks {
 		played[p.network] += p.until - p.At
+		if p.At < h.playbacks[0].At+longestStay.Milliseconds() { // the rest of that evening may have been pushed out
+			played[p.network] += livedIn.Milliseconds()
+		}
 	}
 	passing := make([][]int, devices)
 	for _, p := range h.playbacks {
-		if played[p.network] < inPassing.Milliseconds() {
+		if played[p.network] < livedIn.Milliseconds() {
 			passing[p.device] = with(passing[p.device], p.network)
 		}
 	}
@@ -125,6 +138,11 @@ func (p *playback) haunt() haunt {
 
 func (p *playback) anywhere() haunt { return haunt{device: int32(p.device)} }
 
+// provider is the haunt of all devices in a range.
+func (p *playback) provider() haunt {
+	return haunt{family: uint16(p.Place.Family), hash: p.Place.Range}
+}
+
 // followDevices joins the networks of a line that gets a new address each night, then the two families of a line, and
 // then the places that a device visits.
 func (h *household) followDevices() {
@@ -134,15 +152,9 @@ func (h *household) followDevices() {
 			h.join(a, b, a.plus(b))
 		}
 	})
-	for i := range h.playbacks {
-		p := &h.playbacks[i]
-		for j := range i {
-			a, b := h.homeOf[p.network], h.homeOf[h.playbacks[j].network]
-			if a.families&b.families == 0 && p.device == h.playbacks[j].device && min(a.watched, b.watched) >= settled/2 {
-				h.join(a, b, a.plus(b))
-			}
-		}
-	}
+	h.joinTurns((*playback).provider)
+	h.pairFamilies()
+	h.joinTurns((*playback).anywhere)
 	h.follow((*playback).anywhere, func(p *playback, a, b *home) {
 		if a.watched < b.watched {
 			a, b = b, a
@@ -152,6 +164,60 @@ func (h *household) followDevices() {
 			h.join(a, b, *a)
 		}
 	})
+}
+
+// pairFamilies gives a home with only IPv4 one with only IPv6. Those whose devices have played the longest on both come
+// first, or a phone's visit would take the place of a line's other half.
+func (h *household) pairFamilies() {
+	type pair struct {
+		four, six *home
+		shared    float64
+	}
+	var pairs []pair
+	for i := range h.playbacks {
+		p := &h.playbacks[i]
+		if p.Place.Family != 6 {
+			continue
+		}
+		for j := range h.playbacks {
+			q := &h.playbacks[j]
+			if p.device != q.device || q.Place.Family != 4 {
+				continue
+			}
+			six, four := h.homeOf[p.network], h.homeOf[q.network]
+			at := slices.IndexFunc(pairs, func(x pair) bool { return x.four == four && x.six == six })
+			if at < 0 {
+				at, pairs = len(pairs), append(pairs, pair{four: four, six: six})
+			}
+			pairs[at].shared += p.watched * q.watched
+		}
+	}
+	slices.SortStableFunc(pairs, func(x, y pair) int { return cmp.Compare(y.shared, x.shared) })
+	for _, x := range pairs {
+		if x.four.families&x.six.families == 0 && min(x.four.watched, x.six.watched)*h.days() >= 1 {
+			h.join(x.four, x.six, x.four.plus(x.six))
+			x.six.families = x.four.families // so neither is paired again
+		}
+	}
+}
+
+// joinTurns joins homes that have a haunt in common, and never play on the same evening. Such are the networks of a line
+// whose televisions take turns, and a traveller's hotels.
+func (h *household) joinTurns(hauntOf func(*playback) haunt) {
+	seen := map[haunt][]int{} // networks
+	for i := range h.playbacks {
+		p := &h.playbacks[i]
+		at := hauntOf(p)
+		if slices.Contains(seen[at], p.network) {
+			continue
+		}
+		for _, network := range seen[at] {
+			if a, b := h.homeOf[p.network], h.homeOf[network]; a.slots&b.slots == 0 {
+				h.join(a, b, a.plus(b))
+			}
+		}
+		seen[at] = append(seen[at], p.network)
+	}
 }
 
 // follow calls moved for each playback that is in another home than the first one of its haunt.

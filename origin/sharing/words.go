@@ -11,6 +11,9 @@ func (e *Evidence) sentences(limit int) (all []string) {
 	if e.Networks.Most > 0 {
 		all = append(all, e.aboutNetworks())
 	}
+	if e.Residents > 0 {
+		all = append(all, fmt.Sprintf("About %d separate homes use it day after day.", e.Residents))
+	}
 	if e.Countries.Most > 0 {
 		all = append(all, fmt.Sprintf("It played in %s countries at the same time (%s), for %s in all.",
 			upTo(e.Countries.Most), strings.Join(e.Where, ", "), inWords(e.Countries.For)))
