@@ -14,6 +14,7 @@ import (
 
 	testtier "weir/bench/tier"
 	"weir/internal/base/synctest"
+	"weir/internal/protocol/watermark"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"
@@ -55,6 +56,24 @@ func keepOnDisk(t testing.TB, c *Cache, query Query, u *upstream, body string) {
 	if !c.shelf.Has(query.Key) {
 		t.Fatal("it is not on the disk")
 	}
+}
+
+// Else an edge would send variant A to all.
+func TestASegmentFromDiskIsStillWatermarked(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c := onDisk(t, disktest.NewFake(), Options{})
+		keepOnDisk(t, c, q("/a"), says(200, "body", "Cache-Control", "max-age=600", watermark.Field, "7"), "body")
+		get(t, c, q("/a"), nil, Hit, "body")
+		synctest.Wait()
+		o, ok := c.Lookup(q("/a"))
+		if !ok {
+			t.Fatal("it is not back in memory")
+		}
+		defer o.Release()
+		if !o.Watermarked() || o.Field(watermark.Field) != "7" {
+			t.Errorf("watermarked: %t, with the pattern %q", o.Watermarked(), o.Field(watermark.Field))
+		}
+	})
 }
 
 // What viewers want again comes back from the disk, once for all of them, with

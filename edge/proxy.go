@@ -135,7 +135,7 @@ func (p *proxy) forward(ctx context.Context, req *web.Request, q *parsedRequest)
 func (p *proxy) forwardPicked(
 	ctx context.Context, q *parsedRequest, out *web.Request, body []byte,
 ) (resp *web.Response, marked bool, err error) {
-	resp, err = p.picker.Fetch(ctx, &q.Grant, out.Path, func(ctx context.Context, path string) (*web.Response, error) {
+	fetch := func(ctx context.Context, path string) (*web.Response, error) {
 		sent := *out
 		if path != out.Path {
 			sent.Path, sent.Sent = path, ""
@@ -146,7 +146,12 @@ func (p *proxy) forwardPicked(
 			p.origins.LearnRights(ctx)
 		}
 		return resp, err
-	})
+	}
+	if !q.namesVariant() {
+		resp, err = p.picker.Fetch(ctx, &q.Grant, out.Path, fetch)
+	} else if resp, err = fetch(ctx, out.Path); marked {
+		picking.Hide(resp)
+	}
 	return resp, marked, err
 }
 

@@ -12,10 +12,12 @@ import (
 	"weir/internal/transport/web"
 )
 
-// needsPick reports whether an object is a watermarked segment whose variant is yet to be picked. A CDN's pull and a URL that
-// another edge has signed name their variant.
+// namesVariant reports whether a request is a CDN's pull, or has a URL that another edge has signed. It gets what is at its path.
+func (q *parsedRequest) namesVariant() bool { return q.IsPull() || q.IsGuest() }
+
+// needsPick reports whether an object is a watermarked segment whose variant is yet to be picked.
 func (q *parsedRequest) needsPick(o *cache.Object) bool {
-	return o.Watermarked() && !q.Picked && !q.IsPull() && !q.IsGuest()
+	return o.Watermarked() && !q.Picked && !q.namesVariant()
 }
 
 // pick reports whether a request that needsPick is for variant B, and then changes its target.

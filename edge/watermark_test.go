@@ -16,6 +16,7 @@ import (
 
 	"weir/edge/cdn"
 	"weir/edge/internal/live"
+	"weir/edge/internal/picking"
 	"weir/edge/internal/request"
 	"weir/internal/base/problem"
 	"weir/internal/base/synctest"
@@ -36,6 +37,7 @@ type marker struct {
 	web.Handler
 	from             atomic.Int64
 	lacksB, lacksAll atomic.Bool
+	isEarlyForB      atomic.Bool
 	directory        atomic.Pointer[directory.Directory]
 	size, sizeOfB    int
 	delay            time.Duration
@@ -63,6 +65,9 @@ func (m *marker) serve(ctx context.Context, req *web.Request) (*web.Response, er
 	own.Path, variant = watermark.ListedPath(strings.ToLower(web.WidePath(req.Path))) // as the most lenient server
 	if variant == watermark.B && m.lacksB.Load() || m.lacksAll.Load() {
 		return web.Text(http.StatusServiceUnavailable, "the disk has failed"), nil
+	}
+	if variant == watermark.B && m.isEarlyForB.Load() {
+		return web.NewResponse(http.StatusNotFound, web.String("not yet"), "Cache-Control", "max-age=1"), nil
 	}
 	resp, err := withChunks(web.HandlerFunc(broadcast), "h264").Serve(ctx, &own)
 	resp.Header.Set(web.ExposeHeaders, web.ExposedHeaders)
@@ -455,5 +460,128 @@ func TestARecordingIsRedirectedByItsPatterns(t *testing.T) {
 		}
 		m.lacksAll.Store(true)
 		want(t, "with no pattern known", get(t, r, link+dir+"e-9.m4s", asMPV...).Status, http.StatusServiceUnavailable)
+	})
+}
+
+// No playlist lists variant B, so it has to come and go with A. Else one early request would stall half of the viewers.
+func TestVariantBIsListedAndExpiresWithItsSegment(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const list = "/live/news/hd/steady.m3u8"
+		m := newMarker()
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{}, m)
+		readDirectories(t, e)
+		get(t, e, list)
+		n := newestSegment() + 2
+		n += int64(strings.Index(lettersOf(watermark.Viewer{}, n, 16), "B"))
+		second := watermark.SecondPath(hdSegment(n))
+		wait(time.Until(time.Unix(2*n+2, 0)) - time.Second/2)
+		m.isEarlyForB.Store(true)
+		want(t, "too early", get(t, e, second).Status, http.StatusNotFound)
+		m.isEarlyForB.Store(false)
+		wait(time.Second / 2)
+		get(t, e, list)
+		want(t, "once it is listed", get(t, e, hdSegment(n)).text, "B")
+
+		for range 90 {
+			wait(2 * time.Second)
+			get(t, e, list)
+		}
+		objects := e.router.defaultRoute.objects
+		want(t, "cached sizes", []int64{objects.CachedSize(hdSegment(n)), objects.CachedSize(second)}, "[-1 -1]")
+	})
+}
+
+// An edge that keeps whole queries passes HEAD on to the origin.
+func TestACDNGetsTheHeaderOfTheVariantThatItNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newMarkedRig(t, newMarker(), Options{QueryAll: true})
+		get(t, r, r.ann+newsIndex)
+		n := int64(strings.Index(lettersOf(watermark.Viewer{}, 0, 16), "B"))
+		for letter, path := range map[string]string{"A": hdSegment(n), "B": watermark.SecondPath(hdSegment(n))} {
+			g := ask(t, r, newRequest("HEAD", path, cdn.KeyField, cdnPullKey))
+			want(t, "the tag", g.Get("ETag")+g.Get(watermark.Field), fmt.Sprintf(`"%d%s"`, n, letter))
+		}
+	})
+}
+
+// This origin's 304 has no pattern.
+func TestARevalidatedSegmentKeepsItsPattern(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, confirmed := newMarker(), atomic.Int32{}
+		e := following(t, Options{}, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			resp, err := m.Serve(ctx, req)
+			if err != nil || req.Path == directory.Path {
+				return resp, err
+			}
+			resp.Header.Set("Cache-Control", "max-age=10")
+			if resp.Status == http.StatusNotModified {
+				confirmed.Add(1)
+				picking.Hide(resp)
+			}
+			return resp, nil
+		}))
+		get(t, e, newsIndex)
+		letters := lettersOf(watermark.Viewer{}, 0, 16)
+		want(t, "fetched", captured(t, e, "", ""), letters)
+		wait(time.Minute)
+		want(t, "revalidated", captured(t, e, "", ""), letters)
+		want(t, "cached again", captured(t, e, "", ""), letters)
+		want(t, "304s", confirmed.Load(), 16+strings.Count(letters, "B"))
+	})
+}
+
+func TestAChildsLinkAndAnXtreamLoginHaveTheSubscribersCode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegister(t)
+		parent := r.put(subscriber.Subscriber{Name: "ann", Created: 7})[0]
+		m, letters := newMarker(), lettersOf(subscriber.ViewerOf("ann", 7), 0, 16)
+		origin := web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			if !strings.HasSuffix(req.Path, "/lineup.json") {
+				return m.Serve(ctx, req)
+			}
+			const text = `{"videos": [], "channels": [{"dir": "/live/news/", "id": 1, "age_rating": "6"}]}`
+			return web.NewResponse(http.StatusOK, web.String(text), request.CatalogField, "1"), nil
+		})
+		e := following(t, Options{Subscribers: r.Copy, Xtream: func() *time.Location { return time.UTC }}, origin)
+		r.lineup = e.Lineup
+		go func() { _ = e.RunLineup(t.Context()) }()
+		wait(5 * time.Second)
+		child := r.LinkOf(r.Holder(strings.TrimPrefix(parent, subscriber.LinkPrefix), time.Now()), &subscriber.Child{AgeLimit: 18})
+		want(t, "the child's variants", captured(t, e, child, ""), letters)
+		want(t, "those by Xtream", chunksOf(t, openStream(t, e, newRequest("GET", "/live/ann/pw/1.ts")))(16), letters)
+	})
+}
+
+func TestARouteThatStripsPicksByItsOwnKeyAndHidesIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		other := newMarker()
+		other.directory.Store(&directory.Directory{CodeKey: &watermark.CodeKey{9}, Rights: &rights.Rules{}})
+		e := following(t, Options{QueryAll: true, HonourRequests: true}, other)
+		setRoutes(t, e, Route{Name: "tv", Paths: []string{"/tv/"}, Strip: "/tv", QueryAll: true, Origins: originsOf(newMarker())})
+		synctest.Wait() // until the route follows its origin
+		get(t, e, "/tv"+newsIndex)
+		want(t, "the variants", captured(t, e, "/tv", ""), lettersOf(watermark.Viewer{}, 0, 16))
+		want(t, "a second path", get(t, e, "/tv"+watermark.SecondPath(hdSegment(1))).Status, http.StatusForbidden)
+
+		for _, path := range []string{"/-/directory", "/-/%64irectory", "/tv/-/directory", "/tv/-/%64irectory"} {
+			for _, fields := range [][]string{nil, {"Cache-Control", "no-store", "Connection", "CDN-Loop"}} {
+				req := newRequest("GET", "/?a=b", fields...)
+				req.Path, req.Sent, _ = web.ParsePath(path)
+				want(t, "the status of "+path, ask(t, e, req).Status, http.StatusNotFound)
+			}
+		}
+	})
+}
+
+func TestAStreamKeepsItsCodeWhenItsQualityIsLowered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, r, began := newMarker(), newRegister(t), time.Now()
+		link := r.put(subscriber.Subscriber{Name: "ann"})[0]
+		usage := func() Usage { return Usage{Sent: 85 * time.Since(began).Milliseconds(), MaxRate: 100_000} }
+		e, _ := governed(t, Options{Usage: usage, Subscribers: r.Copy}, m)
+		readDirectories(t, e)
+		want(t, "the chunks", tuneIn(t, e, link)(16), lettersOf(subscriber.ViewerOf("ann", 0), 0, 16))
+		first, last := progressive.ChunkName(0, 0), progressive.ChunkName(15, 15*180000)
+		want(t, "fetches of each rendition", []int{m.count("GET", "/live/news/hd/"+first), m.count("GET", "/live/news/sd/"+last)}, "[1 1]")
 	})
 }

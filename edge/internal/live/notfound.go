@@ -50,7 +50,13 @@ func (m *notFoundKeys) take(key string) bool {
 // DropStale404 removes a cached 404 for an object when a peer's request says that a playlist lists
 // it.
 func (a *Stage) DropStale404(req *web.Request, q *request.Target) {
-	if a.Playlists != nil && req.Header.Get(request.ListedField) != "" && a.notFound.take(q.Key) {
-		a.opts.Cache.Evict(q.Key)
+	if a.Playlists != nil && req.Header.Get(request.ListedField) != "" {
+		a.drop404(q.Key)
+	}
+}
+
+func (a *Stage) drop404(key string) {
+	if a.notFound.take(key) {
+		a.opts.Cache.Evict(key)
 	}
 }

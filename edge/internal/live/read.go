@@ -16,6 +16,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/internal/schedule"
 	"weir/internal/format/dash"
+	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
 	"weir/playlist"
 )
@@ -337,12 +338,12 @@ func (f *attempt) applyReport(rep *schedule.Report, now time.Time) (coming []<-c
 	}
 	for _, key := range rep.Expired {
 		c.Evict(key)
+		c.Evict(watermark.SecondPath(key))
 	}
 	f.metrics.expired.Add(float64(len(rep.Expired)))
 	for _, key := range rep.New {
-		if f.notFound.take(key) {
-			c.Evict(key)
-		}
+		f.drop404(key)
+		f.drop404(watermark.SecondPath(key))
 		f.holds.wake(key)
 	}
 	if rep.Verdict == schedule.Newer && rep.Kind == schedule.Live {
