@@ -69,6 +69,8 @@ func (o *RevocationsOptions) sources() []string {
 type Revocations struct {
 	Set token.Revocations // in force
 
+	hadFile bool // an earlier run has saved what it knew, which may be nothing
+
 	log   *slog.Logger
 	o     RevocationsOptions
 	disk  revocationFile
@@ -88,6 +90,9 @@ func NewRevocations(o RevocationsOptions) (*Revocations, error) {
 	for _, file := range o.sources() {
 		if _, err := r.load(file); err != nil {
 			return nil, fmt.Errorf("tokens.revoked_file: %s: %w: without it revoked tokens would be valid again; delete it to learn them from the other edges", file, err)
+		}
+		if _, err := os.Stat(file); err == nil {
+			r.hadFile = true
 		}
 	}
 	return r, nil
@@ -243,7 +248,7 @@ func (r *Revocations) save() error {
 		_ = disk.OS().MkdirAll(filepath.Dir(file)) // the write reports a failure
 	}
 	err := r.disk.keep(file, unsaved, r.kept)
-	if err != nil {
+	if err != nil && len(r.kept()) > 0 { // an empty list only spares the next start a wait
 		r.retry()
 	}
 	return err

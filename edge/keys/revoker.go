@@ -76,9 +76,8 @@ type Revoker struct {
 
 	issuing sync.Mutex // one revocation after the other: the second applies after the first
 
-	began    time.Time
-	hadSaved bool                            // some revocations were read from a file
-	pulled   atomic.Pointer[map[string]bool] // the edges that have responded to a pull since they joined: whether each has a file
+	began  time.Time
+	pulled atomic.Pointer[map[string]bool] // the edges that have responded to a pull since they joined: whether each has a file
 
 	differing sync.Map    // when an edge that knows other revocations has pulled, by its name
 	pulledBy  atomic.Bool // one was added
@@ -87,7 +86,6 @@ type Revoker struct {
 func NewRevoker(o RevokerOptions) *Revoker {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	r := &Revoker{Revocations: o.Revocations, ledger: o.Ledger, log: o.Log, began: time.Now()}
-	r.hadSaved = len(r.kept()) > 0
 	r.pulled.Store(new(map[string]bool))
 	return r
 }
@@ -128,12 +126,16 @@ func (r *Revoker) Starting() bool {
 	return len(*r.pulled.Load()) == 0 && time.Since(r.began) < startWait
 }
 
-// AwaitFirst returns when an edge that has started without revocations has those of another, or has waited long enough.
-// [Revoker.Pull] has to run meanwhile.
+// AwaitFirst returns when an edge that has started without a file has the revocations of another, or has waited long enough.
+// It has the file written even if there are none, so that a restart does not wait. [Revoker.Pull] has to run meanwhile.
 func (r *Revoker) AwaitFirst() {
-	for r.Starting() && !r.hadSaved {
+	if r.hadFile {
+		return
+	}
+	for r.Starting() {
 		time.Sleep(startInterval / 10)
 	}
+	r.retry()
 }
 
 // issue gives x its place after all that is known, and distributes it.

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"context"
+	"path/filepath"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -50,23 +51,25 @@ func TestAStartingEdgeWaitsForRevocations(t *testing.T) {
 	}
 }
 
-// Only an edge that has no revocations of its own keeps viewers waiting.
-func TestAnEdgeWithoutRevocationsAwaitsThem(t *testing.T) {
-	for _, hasSaved := range []bool{false, true} {
+// Only an edge's first start keeps viewers waiting, also if nothing is revoked and no other edge responds.
+func TestOnlyAnEdgeWithoutAFileAwaitsRevocations(t *testing.T) {
+	f := func(file string, appears, want time.Duration, known int) {
 		synctest.Test(t, func(t *testing.T) {
-			own, other := openRevocations(t, ""), NewRevoker(RevokerOptions{Revocations: openRevocations(t, "")})
+			other := NewRevoker(RevokerOptions{Revocations: openRevocations(t, "")})
 			other.add(revocation("ann"))
-			if hasSaved {
-				own.add(revocation("bob"))
-			}
-			r, began := NewRevoker(RevokerOptions{Revocations: own}), time.Now()
-			go func() { _ = r.Pull(t.Context(), lateMember{namedRevoker{other}, began.Add(time.Second)}) }()
+			r, began := NewRevoker(RevokerOptions{Revocations: openRevocations(t, file)}), time.Now()
+			go func() { _ = r.Pull(t.Context(), lateMember{namedRevoker{other}, began.Add(appears)}) }()
 			r.AwaitFirst()
-			if waited := time.Since(began); len(r.All()) != 1 || hasSaved != (waited == 0) {
-				t.Errorf("with its own: %t: it knows %d after %v", hasSaved, len(r.All()), waited)
+			if waited := time.Since(began); len(r.All()) != known || waited < want || waited > want+want/5 {
+				t.Errorf("it knows %d after %v, want %d after %v", len(r.All()), waited, known, want)
 			}
+			r.close()
 		})
 	}
+	f("", time.Second, time.Second, 1)
+	file := filepath.Join(t.TempDir(), "revoked.json")
+	f(file, time.Hour, startWait, 0)
+	f(file, time.Hour, 0, 0)
 }
 
 // ring is a cluster as one of its edges sees it.
