@@ -90,6 +90,7 @@ type Cluster struct {
 	mu          sync.Mutex // guards the maps and lists below, cancel and closed
 	members     map[string]*member
 	lost        map[string]lostPeer
+	oneLeft     bool                 // another member has left since the peers were saved
 	formerAddrs []string             // former gossip addresses of this node, the latest last
 	skews       map[string]skew      // by name of member
 	distances   map[string]distance  // likewise

@@ -183,6 +183,8 @@ func (c *Cluster) memberGone(n *memberlist.Node) {
 	if !m.self && !m.draining {
 		kind = Died
 		c.markLost(m)
+	} else if !m.self {
+		c.oneLeft = true
 	}
 	c.publishChange()
 	c.emit(Event{Kind: kind, Member: m.describe(c.opts.Zone)})

@@ -20,7 +20,10 @@ import (
 
 const (
 	peerFileHeader = "weir peers v1\n"
-	maxPeerFile    = 64 << 10 // bytes read of the file: 256 lines of at most 130 are 33 KiB
+	maxPeerFile    = 64 << 10 // bytes read of the file: 256 lines of at most 141 are 36 KiB
+
+	// autoscaledMark follows the address of a member that may vanish. Release 1.1 ignores a file that has one, and asks its seeds.
+	autoscaledMark = " autoscaled"
 )
 
 // A peerFile keeps the addresses of the other members, so that a node finds them after a restart
@@ -116,7 +119,7 @@ func parsePeers(text []byte) (map[string]string, error) {
 		if err := nodename.Check(name); err != nil {
 			return nil, err
 		}
-		if _, err := netip.ParseAddrPort(addr); err != nil {
+		if _, err := netip.ParseAddrPort(strings.TrimSuffix(addr, autoscaledMark)); err != nil {
 			return nil, fmt.Errorf("address of %s: %.80q", name, addr)
 		}
 		peers[name] = addr
@@ -160,27 +163,39 @@ func (c *Cluster) loadPeers(s *peerFile) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for name, addr := range peers {
+	for name, entry := range peers {
 		if c.members[name] == nil {
-			c.lost[name] = lostPeer{gossip: addr, since: time.Now()}
+			addr, autoscaled := strings.CutSuffix(entry, autoscaledMark)
+			c.lost[name] = lostPeer{autoscaled: autoscaled, gossip: addr, since: time.Now()}
 		}
 	}
 }
 
-// savePeers writes the addresses of all members that are alive or lost. While this node is alone it
-// keeps the file, so that it finds the others after a restart however long it was cut off.
+// entryOf returns what follows a member's name in the file.
+func entryOf(gossip string, autoscaled bool) string {
+	if autoscaled {
+		return gossip + autoscaledMark
+	}
+	return gossip
+}
+
+// savePeers writes the addresses of all members that are alive or lost. While this node is alone it keeps the file, so that
+// it finds the others after a restart however long it was cut off, unless one has just left, which would then seem lost.
 func (c *Cluster) savePeers(s *peerFile) {
-	members := c.view.Load().members
-	if len(members) == 1 {
+	c.mu.Lock()
+	members, left := c.view.Load().members, c.oneLeft
+	c.oneLeft = false
+	c.mu.Unlock()
+	if len(members) == 1 && !left {
 		return
 	}
 	peers := map[string]string{}
 	for name, l := range c.lostPeers() {
-		peers[name] = l.gossip
+		peers[name] = entryOf(l.gossip, l.autoscaled)
 	}
 	for _, m := range members {
 		if _, err := netip.ParseAddrPort(m.gossip); err == nil && !m.self && nodename.Check(m.name) == nil && len(peers) < maxLost {
-			peers[m.name] = m.gossip
+			peers[m.name] = entryOf(m.gossip, m.autoscaled)
 		}
 	}
 	_, err := withTimeout(s, func() (struct{}, error) { return struct{}{}, s.save(peers) })

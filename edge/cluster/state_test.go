@@ -49,6 +49,35 @@ func TestRestartFindsPeersWithoutSeeds(t *testing.T) {
 	f("", false) // why there is such a file
 }
 
+// An edge that has left, or an autoscaled one that has vanished, is not missed after a restart.
+func TestARestartMissesOnlyLastingEdgesThatDied(t *testing.T) {
+	for end, isMissed := range map[string]bool{"dies": true, "leaves": false, "is scaled in": false} {
+		dir := t.TempDir()
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			defer w.end()
+			other := w.start("seed", func(*Options) {})
+			other.SetAutoscaled(end == "is scaled in")
+			b := w.start("b", func(o *Options) { o.StateDir = dir })
+			w.within(joinTime, all(2, "seed", "b"))
+			time.Sleep(20 * time.Second)
+			if end == "leaves" {
+				if err := other.Leave(time.Second); err != nil {
+					t.Error(err)
+				}
+			}
+			other.kill()
+			time.Sleep(time.Minute)
+			b.kill()
+			b = w.start("b2", func(o *Options) { o.Name, o.StateDir = "b", dir })
+			time.Sleep(10 * time.Second)
+			if l, isLost := b.lostPeers()["seed"]; isMissed != (isLost && !l.autoscaled) {
+				t.Errorf("the other edge %s: lost are %+v", end, b.lostPeers())
+			}
+		})
+	}
+}
+
 // The disk of state_dir hangs (a pipe that nobody writes to hangs like it): a node begins all the same,
 // finds the others, and ends.
 func TestADiskThatHangsHoldsUpNoNode(t *testing.T) {
