@@ -128,7 +128,7 @@ func unconfirmed(c *api.Confirmation) error {
 	if len(c.Unconfirmed) == 0 {
 		return nil
 	}
-	return fmt.Errorf("not confirmed by %s: these edges apply it as soon as they can be reached", strings.Join(c.Unconfirmed, ", "))
+	return fmt.Errorf("the change holds and needs no repeating, but is not confirmed by %s: these edges apply it as soon as they can be reached", strings.Join(c.Unconfirmed, ", "))
 }
 
 // callAndConfirm is call for a change that ends streams. It fails unless all edges confirm that, if the node is an edge.
@@ -144,11 +144,12 @@ func (c *subscriberArg) callAndConfirm(ctx context.Context, e env, link bool, re
 		return err
 	}
 	got, err := client.CheckSubscriber(ctx, api.SubscriberCheck{Name: s.Name, Link: s.Link, Suspended: s.Suspended})
-	if isNotFound(err) { // an origin alone knows no edges
+	if isNotFound(err) { // an origin alone knows no edges, and an edge of release 1.1 cannot ask them
+		printWarnings(e, []string{"the change is stored, but this node cannot tell whether the edges have applied it: to be sure, give --admin of an edge"})
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("the change is stored, but no edge has confirmed it: %w", err)
+		return fmt.Errorf("the change holds and needs no repeating, but no edge has confirmed it: %w", err)
 	}
 	if len(got.Outdated) > 0 {
 		printWarnings(e, []string{"these edges cannot confirm it before they are upgraded: " + strings.Join(got.Outdated, ", ")})

@@ -79,7 +79,7 @@ func (a revocationAPI) revoke(r *http.Request) (int, any, error) {
 	}
 	if out.Unknown != "" && a.Subscriber(asked.Subject) != "" {
 		return 0, nil, api.Errorf(http.StatusConflict, "is_subscriber",
-			"%.64q is a subscriber and can still watch, since the revocation applies only to tokens: end their sessions, or suspend the subscriber", asked.Subject)
+			"%.64q is a subscriber and can still watch, since only tokens with that name were revoked: end their sessions, or suspend the subscriber", asked.Subject)
 	}
 	return status, out, err
 }
