@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { Account } from "../subscribers/account";
 import { State } from "../subscribers/fields";
 import { sentence } from "../subscribers/subscriber";
 import {
@@ -7,6 +8,7 @@ import {
   Badge,
   Card,
   type Column,
+  Dialog,
   Empty,
   href,
   listQuery,
@@ -15,11 +17,10 @@ import {
   Table,
   usePoll,
 } from "../ui";
-import { Act } from "./act";
 
-type Account = Schema<"SharedAccount">;
+type Row = Schema<"SharedAccount">;
 
-const columns: Column<Account>[] = [
+const columns: Column<Row>[] = [
   { title: "Name", kind: "title", cell: (a) => <a href={href(["subscribers", a.name])}>{a.name}</a> },
   {
     title: "Verdict",
@@ -43,7 +44,7 @@ export function Shared() {
   if (error instanceof ApiError && error.reason === "no_subscribers") {
     return <Empty icon="lock" title="Subscribers are off" />;
   }
-  const act = ({ name }: Account) => (
+  const act = ({ name }: Row) => (
     <button type="button" aria-label={`Act on ${name}`} onClick={() => setActedOn(name)}>
       Act…
     </button>
@@ -70,7 +71,14 @@ export function Shared() {
           }
         />
       </Card>
-      {actedOn && <Act name={actedOn} onClose={() => setActedOn(undefined)} />}
+      {actedOn && (
+        <Dialog title={`Act on ${actedOn}`} wide onClose={() => setActedOn(undefined)}>
+          <p>
+            A score is no proof. Read <a href={href(["subscribers", actedOn])}>their playbacks</a> first.
+          </p>
+          <Account subject={actedOn} />
+        </Dialog>
+      )}
     </>
   );
 }

@@ -1,6 +1,6 @@
 // All that an operator can do about an account, for the views that name one.
 import { useState } from "preact/hooks";
-import { ApiError, api, Dialog, Failure, usePoll } from "../ui";
+import { ApiError, api, Dialog, Failure, has, Note, usePoll } from "../ui";
 import { AccountSessions } from "../viewers/sessions";
 import { Renewals, Suspension } from "./subscriber";
 
@@ -12,12 +12,19 @@ export function Account({ subject }: { subject: string }) {
     10_000,
   );
   const isNoSubscriber = error instanceof ApiError && (error.status === 404 || error.reason === "no_subscribers");
-  return (
-    <AccountSessions subject={subject}>
+  const actions = (
+    <>
       {s && <Renewals name={s.name} />}
       {s && <Suspension of={s} />}
       {!isNoSubscriber && <Failure error={error} />}
-    </AccountSessions>
+    </>
+  );
+  if (has("edge")) return <AccountSessions subject={subject}>{actions}</AccountSessions>;
+  return (
+    <>
+      <Note>To end sessions or block an address, open the page of an edge.</Note>
+      <div class="row">{actions}</div>
+    </>
   );
 }
 

@@ -142,7 +142,8 @@ export function Access({ of: s, onClose }: { of: Subscription; onClose: () => vo
 /** confirm reports whether all edges have a subscriber as a change has left them. An origin alone cannot tell. */
 async function confirm(done: string, { name, link = "", suspended }: Subscription) {
   const request = { body: { name, link, suspended } };
-  report(done, has("edge") ? await body(api.POST("/api/v1/subscriber-checks", request)) : { done: true });
+  const untold = { done: true, warning: "this node cannot tell whether the edges have applied it" };
+  report(done, has("edge") ? await body(api.POST("/api/v1/subscriber-checks", request)) : untold);
 }
 
 /** Suspension is the button that suspends a subscriber, or resumes them. */

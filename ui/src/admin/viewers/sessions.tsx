@@ -38,7 +38,7 @@ export function report(done: string, x: Partial<Schema<"BlockResult">>) {
     x.unsaved && `It is not saved, so a restart forgets it: ${x.unsaved}.`,
     x.warning && `${format.capital(x.warning)}.`,
   ].filter(Boolean);
-  if (!x.done) toast(["This may not be in force on all edges.", ...faults].join(" "), "bad");
+  if (!x.done) toast(["The change holds, but may not be in force on all edges yet.", ...faults].join(" "), "bad");
   else toast([done, ...faults].join(" "), faults.length ? "warn" : "good");
 }
 
