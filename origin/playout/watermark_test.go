@@ -53,10 +53,8 @@ func TestAScheduleAirsBothVariants(t *testing.T) {
 		s.air(map[string]string{"tv": "match"})
 		s.elapse(10 * time.Second)
 		list := s.follow("/live/tv/index.m3u8")[0]
-		for _, target := range []string{"/live/tv/index.m3u8", list} {
-			if resp, _ := s.request(http.MethodGet, target); resp.Get(watermark.ListingField) == "" {
-				t.Errorf("%s does not say that it is marked", target)
-			}
+		if resp, _ := s.request(http.MethodGet, list); resp.Get(watermark.ListingField) == "" {
+			t.Errorf("%s does not say that it is marked", list)
 		}
 		segment := s.follow(list)[2]
 		variants := func() [3]string {

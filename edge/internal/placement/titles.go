@@ -3,6 +3,8 @@ package placement
 import (
 	"cmp"
 	"context"
+	"io/fs"
+	"slices"
 	"strings"
 	"time"
 
@@ -116,8 +118,8 @@ func (r *titleReader) read(dir string) *title {
 	t := &title{dir: dir + "/"}
 	if list, err := playlist.ParseMultivariant(text); err == nil {
 		t = titleOf(list, dir+"/")
+		t.watermarked = r.picker.HasKey() && r.leadsToWatermarks(ctx, list, dir+"/")
 	}
-	t.watermarked = r.picker.HasKey() && r.leadsToWatermarks(ctx, dir+"/index.m3u8")
 	if strings.HasPrefix(dir, "/live/") {
 		steady, err := r.live.ReadPlaylist(ctx, dir+"/steady.m3u8")
 		t.lacksSteady = steady == nil && err == nil
@@ -125,8 +127,16 @@ func (r *titleReader) read(dir string) *title {
 	return t
 }
 
-func (r *titleReader) leadsToWatermarks(ctx context.Context, path string) bool {
-	resp, err := r.objects.FetchWhole(ctx, path)
+// leadsToWatermarks asks the playlist of the best variant, since all video is marked together.
+func (r *titleReader) leadsToWatermarks(ctx context.Context, list *playlist.Multivariant, dir string) bool {
+	if len(list.Variants) == 0 {
+		return false
+	}
+	best := slices.MaxFunc(list.Variants, func(a, b playlist.Variant) int { return cmp.Compare(a.Bandwidth, b.Bandwidth) })
+	if live.IsOfFilm(dir+best.URI) || !fs.ValidPath(best.URI) || strings.ContainsAny(best.URI, ":?") { // weir marks none of those
+		return false
+	}
+	resp, err := r.objects.FetchWhole(ctx, dir+best.URI)
 	if err != nil { // the fetch has counted and logged it
 		return false
 	}

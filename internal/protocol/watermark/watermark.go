@@ -52,7 +52,7 @@ func PatternAt(t time.Time, segment time.Duration) Pattern {
 // Field is the header field in which an origin names a marked segment's pattern, as a decimal number. Viewers do not get it.
 const Field = "Weir-Pattern"
 
-// ListingField is the header field, with the value 1, of a playlist, MPD or offer that leads to marked segments.
+// ListingField is the header field, with the value 1, of a media playlist that lists marked segments.
 const ListingField = "Weir-Watermark"
 
 func (p Pattern) String() string { return strconv.Itoa(int(p)) }

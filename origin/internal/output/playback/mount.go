@@ -186,29 +186,18 @@ func (m *Mount) route(ctx context.Context, req *web.Request) (response.Kind, *we
 			return response.Other, nil, err
 		}
 	}
-	clear := sel
 	if sel, err = m.Encrypter.ProtectFile(ctx, sel, file); err != nil {
 		return response.Other, nil, err
 	}
 	kind, resp, err := m.serve(ctx, req, sel, file)
-	switch {
-	case err != nil || resp.Status >= http.StatusBadRequest:
-	case variant == watermark.B && resp.Get(watermark.Field) == "":
+	if variant == watermark.B && err == nil && resp.Status < http.StatusBadRequest && resp.Get(watermark.Field) == "" {
 		resp.Close()
 		return kind, nil, response.Absent("no_such_file", "only a watermarked segment has a second path", response.Soon)
-	case leadsToTracks(kind, file) && twins.AreOffered(ctx, clear):
-		resp.Header.Set(watermark.ListingField, "1")
 	}
 	if resp != nil && sel.Scheme != media.Clear {
 		resp.Header.Set(media.EncryptionField, string(encrypt.SettingOf(sel)))
 	}
 	return kind, resp, err
-}
-
-// leadsToTracks reports whether a response is a multivariant playlist, an MPD or an offer.
-func leadsToTracks(kind response.Kind, file string) bool {
-	name := path.Base(file)
-	return kind == response.Multivariant || kind == response.MPD || name == progressive.StreamOffer || name == progressive.FileOffer
 }
 
 // serve responds with a file of a selection: what an output renders, a stored playlist, or media.

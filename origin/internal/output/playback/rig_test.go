@@ -282,49 +282,67 @@ type chunker struct {
 	uploads map[string]*io.PipeWriter
 	n       int                         // chunks so far
 	marked  map[string]*twinstest.Video // empty: it has no watermark
+	jump    int                         // is added to the patterns
+	series  []string                    // is in the names of each segment so far, and of its init segment
+	next    string                      // the series of the next segment
 }
 
 func (r *rig) chunker() *chunker { return r.chunkerOf(false) }
 
 func (r *rig) chunkerOf(marked bool) *chunker {
 	c := &chunker{rig: r, marked: map[string]*twinstest.Video{}, sources: map[string]*bench.Source{}, uploads: map[string]*io.PipeWriter{}}
+	c.mark(marked)
+	return c
+}
+
+// mark switches the watermark between two segments, by a new init segment and new names, as the encoder does.
+func (c *chunker) mark(on bool) {
+	clear(c.marked)
+	if c.n > 0 {
+		c.next = fmt.Sprintf("-%d-", c.n)
+	}
 	for _, name := range []string{"hi", "lo"} {
 		src, err := bench.NewSource(name)
-		r.must(err)
+		c.must(err)
 		init := src.Init()
-		if marked {
-			c.marked[name] = twinstest.New(r.T, init, src.MP4(0, 1), bench.Unit)
+		if on {
+			c.marked[name] = twinstest.New(c.T, init, src.MP4(0, 1), bench.Unit)
 			init = c.marked[name].Init
 		}
-		r.must(r.put(name+"/init.mp4", bytes.NewReader(init)))
+		c.must(c.put(name+"/init"+c.next+".mp4", bytes.NewReader(init)))
 		c.sources[name] = src
 	}
-	return c
 }
 
 func (c *chunker) push(chunks int) {
 	for range chunks {
 		time.Sleep(bench.Unit)
+		if c.n%5 == 0 {
+			c.series = append(c.series, c.next)
+		}
 		for _, name := range []string{"hi", "lo"} {
 			synctest.Wait()
 			if c.n%5 == 0 {
 				body, w := io.Pipe()
 				c.uploads[name] = w
-				go c.put(fmt.Sprintf("%s/s%d.m4s", name, c.n/5), body)
+				go c.put(fmt.Sprintf("%s/s%s%d.m4s", name, c.next, c.n/5), body)
 				c.Cleanup(func() { _ = w.CloseWithError(io.ErrUnexpectedEOF) })
 			}
 			chunk := c.sources[name].MP4(time.Duration(c.n)*bench.Unit, 1)
 			if video := c.marked[name]; video != nil {
-				chunk = video.Chunk(c.n, uint8(firstPattern+c.n/5))
+				chunk = video.Chunk(c.n, uint8(firstPattern+c.jump+c.n/5))
 			}
 			_, _ = c.uploads[name].Write(chunk)
 			synctest.Wait()
 			if c.n%5 == 4 {
 				_ = c.uploads[name].Close()
 				synctest.Wait()
-				text := "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXT-X-MAP:URI=\"init.mp4\"\n"
-				for i := range c.n/5 + 1 {
-					text += fmt.Sprintf("#EXTINF:2,\ns%d.m4s\n", i)
+				text := "#EXTM3U\n#EXT-X-TARGETDURATION:2\n"
+				for i, series := range c.series {
+					if i == 0 || series != c.series[i-1] {
+						text += "#EXT-X-MAP:URI=\"init" + series + ".mp4\"\n"
+					}
+					text += fmt.Sprintf("#EXTINF:2,\ns%s%d.m4s\n", series, i)
 				}
 				c.must(c.put(name+"/index.m3u8", strings.NewReader(text)))
 			}

@@ -3,6 +3,7 @@ package playback_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"path"
@@ -16,6 +17,7 @@ import (
 	"weir/internal/protocol/progressive"
 	"weir/internal/protocol/watermark"
 	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/origin/internal/storage/dvr"
 	"weir/playlist"
@@ -74,8 +76,8 @@ func TestEachSourceAndFormatHasBothVariants(t *testing.T) {
 				r.Error("the init segment says that it has twins")
 			}
 		}
-		r.flagged(true, "/live/c/index.m3u8", "/live/c/steady.m3u8", "/live/c/hi/index.m3u8", "/live/c/ts.m3u8", "/live/c/hi/ts.m3u8",
-			"/live/c/index.mpd", "/live/c/simple.mpd", "/live/c/"+progressive.StreamOffer, r.span(0, 600)+"index.m3u8")
+		r.flagged(true, "/live/c/hi/index.m3u8", "/live/c/hi/steady.m3u8", "/live/c/hi/ts.m3u8", r.span(0, 4)+"hi/index.m3u8")
+		r.flagged(false, "/live/c/index.m3u8", "/live/c/"+progressive.StreamOffer) // that would cost every title a listing
 		r.variants(fmt.Sprintf("/live/c/hi/%s", r.slotAt(r.at(6))))
 		m, err := playlist.ParseMultivariant(r.body("/live/c/index.m3u8"))
 		r.must(err)
@@ -94,7 +96,7 @@ func TestEachSourceAndFormatHasBothVariants(t *testing.T) {
 			*rig
 			dir string
 		}{{r, r.span(0, 14)}, {r.another(o), r.span(0, 14)}, {r, "/vod/a/"}} {
-			x.flagged(true, x.dir+"index.m3u8", x.dir+"hi/index.m3u8", x.dir+"index.mpd", x.dir+progressive.StreamOffer)
+			x.flagged(true, x.dir+"hi/index.m3u8", x.dir+"hi/ts.m3u8")
 			target := beside(x.dir+"hi/", x.list(x.dir + "hi/index.m3u8").Segments[1].URI)
 			if a, b := x.variants(target); !bytes.Equal(a.body, want[path.Base(target)][0]) || !bytes.Equal(b.body, want[path.Base(target)][1]) {
 				r.Errorf("%s of %s differs from the live segment", target, x.dir)
@@ -156,6 +158,59 @@ func TestMarkedSegmentsGrowInBothVariants(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A segment that is requested before it begins may get another pattern than expected. The player must learn that with the
+// first media, and then get it at once. Parts that it waits for are always right.
+func TestAChangeOfTheWatermarkCostsOneRequest(t *testing.T) {
+	inRig(t, origin.Options{}, &strings.Builder{}, func(r *rig) {
+		c := r.chunker()
+		c.push(5 * 4)
+		later := func(target string) chan answer {
+			got := make(chan answer, 1)
+			go func() { got <- r.request("GET", target) }()
+			synctest.Wait()
+			return got
+		}
+		for _, step := range []struct {
+			name   string
+			change func()
+			chunks int // until the origin publishes; the first segment with a new init segment has to be whole
+		}{{"on", func() { c.mark(true) }, 5}, {"restart", func() { c.jump += 100 }, 2}, {"off", func() { c.mark(false) }, 5}} {
+			list := r.list("/live/c/hi/index.m3u8")
+			last := list.Segments[len(list.Segments)-1].URI
+			n, _ := dvr.NumberIn(last)
+			next := "/live/c/hi/" + strings.TrimSuffix(last, fmt.Sprint(n, ".m4s")) + fmt.Sprint(n+1, ".m4s")
+			part, early := later("/live/c/hi/"+list.Hints[0].URI), make(chan error, 1)
+			resp, err := r.Viewers().Serve(r.Context(), &web.Request{Method: "GET", Path: next})
+			r.must(err)
+			go func() {
+				defer resp.Close()
+				_, err := web.ReadAll(r.Context(), resp.Body, 0) // no byte may come under that header
+				early <- err
+			}()
+			synctest.Wait()
+			step.change()
+			c.push(step.chunks)
+			if len(early) == 0 || len(part) == 0 {
+				t.Fatalf("%s: a request still waits after the first media", step.name)
+			}
+			again := later(next)
+			c.push(10 - step.chunks)
+			want := r.request("GET", next)
+			if (want.header.Get(watermark.Field) == "") != (step.name == "off") || want.status != http.StatusOK {
+				t.Errorf("%s: the segment has %d, %v", step.name, want.status, want.header)
+			}
+			if err := <-early; !errors.Is(err, web.ErrAborted) || !strings.Contains(err.Error(), "abandoned") {
+				t.Errorf("%s: the early request ends with %v", step.name, err)
+			}
+			for i, got := range []answer{<-again, <-part} {
+				if len(got.body) == 0 || !bytes.HasPrefix(want.body, got.body) || got.header.Get(watermark.Field) != want.header.Get(watermark.Field) {
+					t.Errorf("%s: request %d got %d, %d bytes, %v", step.name, i, got.status, len(got.body), got.header)
+				}
+			}
+		}
+	})
 }
 
 func TestWholeEncryptionKeepsTheVariantsApart(t *testing.T) {

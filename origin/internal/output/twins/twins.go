@@ -19,7 +19,6 @@ import (
 	"weir/internal/transport/web"
 	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"
-	"weir/playlist"
 )
 
 const (
@@ -240,12 +239,21 @@ func WithPattern(fields []string, pattern string) []string {
 	return append(slices.Clip(fields), watermark.Field, pattern)
 }
 
+// Indexed is [media.Segments] that know their init segments without going through the segments, of which a DVR has days.
+type Indexed interface {
+	// MayHaveInit reports false only if the function does for the init segment of each.
+	MayHaveInit(func(*media.Init) bool) bool
+}
+
 // AreListed reports whether a listing has marked segments.
 func AreListed(l *media.Listing) bool {
 	if l.Live != nil && l.Live.Open != nil && AreIn(l.Live.Open.Init) {
 		return true
 	}
 	return media.Once(&l.Memo, "twins", func() bool {
+		if index, ok := l.Segments.(Indexed); ok && !index.MayHaveInit(AreIn) {
+			return false
+		}
 		for s := range unlike(l) {
 			if AreIn(s.Init) {
 				return true
@@ -279,10 +287,7 @@ func AreOffered(ctx context.Context, sel media.Selection) bool {
 		return false
 	}
 	i := slices.IndexFunc(p.Variants, func(v media.Variant) bool { return v.Height > 0 })
-	if whole, ok := sel.Whole.(media.Recorded); ok && !p.Span.Start.IsZero() { // it is not over, and this is what it has so far
-		sel.Source, err = whole.Past(p.Span.String()[len(playlist.SpanMark):])
-	}
-	if i < 0 || err != nil {
+	if i < 0 {
 		return false
 	}
 	l, _, err := sel.List(ctx, p.Variants[i].Track, media.Query{Steady: true})

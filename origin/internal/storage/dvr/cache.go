@@ -175,6 +175,15 @@ func (e *cached) Skip(s *media.Segment, until time.Time) (media.Segment, bool) {
 	return media.Segment{}, false
 }
 
+// MayHaveInit implements [twins.Indexed]. It asks about the init segments of the whole index.
+func (e *cached) MayHaveInit(is func(*media.Init) bool) bool {
+	x := e.list.index
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	_, tail := e.list.extent()
+	return slices.ContainsFunc(x.inits, is) || slices.ContainsFunc(tail, func(s media.Segment) bool { return is(s.Init) })
+}
+
 // Playlist implements [hls.Blocks].
 func (e *cached) Playlist(l *media.Listing, gzip, delta bool) hls.Text {
 	form := "plain"
