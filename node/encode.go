@@ -151,7 +151,7 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 	if err := b.followPublishers(&b.publishers, db, b.o.Config); err != nil {
 		return err
 	}
-	b.lineup = &channels.Lineup{Config: b.live.get, PictureKey: (&recordStore{store: db, database: db}).pictureKey}
+	b.lineup = &channels.Lineup{Config: b.live.get, PictureKey: (&recordStore{store: db, database: db}).pictureKey, Unmarking: b.reports.unmarking}
 	if b.lineup.Added, err = added.Open(added.Options{Records: db, Log: b.log}); err != nil {
 		return err
 	}

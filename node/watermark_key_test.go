@@ -1,13 +1,23 @@
 package node
 
 import (
+	"bytes"
 	"context"
+	"encoding/base64"
+	"io"
+	"net/http"
+	"path/filepath"
+	"strings"
 	"testing"
 
+	"weir/internal/protocol/api"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/watermark"
 	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 	"weir/node/config"
+	"weir/node/reports"
+	"weir/origin/backup"
 )
 
 func TestTheKeyForWatermarksIsMadeOnceAndReachesTheDirectory(t *testing.T) {
@@ -43,6 +53,48 @@ func TestTheKeyForWatermarksIsMadeOnceAndReachesTheDirectory(t *testing.T) {
 	}
 	if first, second := keyOf(open(), "shared"), keyOf(open(), "shared", "former"); first != second {
 		t.Error("the origins of a split pair make different keys")
+	}
+}
+
+// Without the key, nothing that was marked can be traced.
+func TestTheKeyForWatermarksOutlastsARestoreAndIsInSnapshots(t *testing.T) {
+	t.Parallel()
+	cfg, ctx := profilesOrigin(t), t.Context()
+	o := newOperator(t, cfg)
+	before := o.makesSnapshot()
+	key, err := o.origin.records.watermarkKey(ctx, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.restores(before, api.SnapshotRestore{All: []string{"subscribers", "packages", "channels", "settings"}, Overwrite: true}, "0 0 0")
+	if now, err := o.origin.records.watermarkKey(ctx, false); now == nil || *now != *key {
+		t.Errorf("an older snapshot has changed the key: %v", err)
+	}
+	files, _ := filepath.Glob(filepath.Join(cfg.Store.Dir, backup.SnapshotsDir, "*"+o.makesSnapshot()+"*"))
+	var unpacked bytes.Buffer
+	for _, file := range files {
+		if err := backup.Unpack(ctx, file, &unpacked, io.Discard); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !bytes.Contains(unpacked.Bytes(), base64.StdEncoding.AppendEncode(nil, key[:])) {
+		t.Errorf("the snapshot %q lacks the key", files)
+	}
+}
+
+// An edge of an earlier release would send variant A to all.
+func TestAWatermarkIsRefusedDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	o, ctx := newOperator(t, profilesOrigin(t)), t.Context()
+	post := &web.Request{Method: http.MethodPost, Body: strings.NewReader(`{"id": "1", "name": "old-edge"}`)}
+	resp, err := o.reports.exchange.ServeOrigin(post, reports.Member)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp.Close()
+	_, err = o.Confirming(true).Define(ctx, "tv", api.Settings{"input": "test", "watermark": true})
+	if err == nil || !strings.Contains(err.Error(), "upgrade old-edge first") {
+		t.Error(err)
 	}
 }
 

@@ -55,6 +55,7 @@ const (
 type report struct {
 	api.Machine
 	Traits Traits          `json:"traits,omitempty"`
+	Marks  bool            `json:"marks,omitempty"` // its release knows watermarks
 	Others []api.Machine   `json:"others,omitempty"`
 	Alerts json.RawMessage `json:"alerts,omitempty"` // only within a pair or a fleet
 	Past   json.RawMessage `json:"past,omitempty"`   // only for an edge that asks for it
@@ -138,7 +139,7 @@ func (x *Exchange) round(ctx context.Context) {
 	maps.Copy(peers, x.o.Neighbours())
 	maps.Copy(peers, nodes)
 	origins, secrets := x.o.Origins()
-	own := &report{}
+	own := &report{Marks: true}
 	if len(peers)+len(origins)+len(x.reports()) > 0 { // a node that is alone spends nothing on fingerprints
 		own.Traits, own.Machine = x.o.Traits(&x.fingerprints), x.describe(len(nodes)+len(origins) > 0)
 		x.fingerprints.sweep()
@@ -244,9 +245,9 @@ func (x *Exchange) Serve(_ context.Context, req *web.Request) (*web.Response, er
 		return respond(x.overview())
 	}
 	if last := x.machine.Load(); req.Query == queryRound && last != nil && last.ID != "" {
-		return respond(&report{Machine: *last, Traits: *x.traits.Load()})
+		return respond(&report{Machine: *last, Traits: *x.traits.Load(), Marks: true})
 	}
-	own := &report{Machine: x.o.Machine(), Traits: *x.traits.Load()}
+	own := &report{Machine: x.o.Machine(), Traits: *x.traits.Load(), Marks: true}
 	if req.Query == queryAlerts && x.o.Alerts != nil {
 		own.Alerts = x.o.Alerts.Tell()
 	}
