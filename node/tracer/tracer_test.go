@@ -229,7 +229,8 @@ func TestARestreamIsFollowedThroughABreak(t *testing.T) {
 	var connections atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, size := int64(0), stream.Size()/8/188*188
-		switch n := connections.Add(1); {
+		n := connections.Add(1)
+		switch {
 		case r.UserAgent() != "VLC":
 			w.WriteHeader(http.StatusForbidden)
 			return
