@@ -149,7 +149,10 @@ func (p *proxy) forwardPicked(
 	}
 	if !q.namesVariant() {
 		resp, err = p.picker.Fetch(ctx, &q.Grant, out.Path, fetch)
-	} else if resp, err = fetch(ctx, out.Path); marked {
+		return resp, marked, err
+	}
+	resp, err = fetch(ctx, out.Path)
+	if marked {
 		picking.Hide(resp)
 	}
 	return resp, marked, err
