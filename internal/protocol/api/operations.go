@@ -668,7 +668,7 @@ func Reasons() []Reason {
 		{ReasonDeletesMedia, "409", "The change would delete catch-up, and the field loss says how much. Repeat it with confirm=true."},
 		{ReasonCostsMore, "409", "The change turns a watermark on, and the field cost says what that needs. Repeat it with confirm=true."},
 		{"no_capacity", "409", "encoder.capacity has no room for the channel's watermark."},
-		{"unmarkable", "409", "The channel cannot have a watermark, because weir encodes no video for it."},
+		{"unmarkable", "409", "The channel cannot have a watermark, because weir encodes no video for it, or a machine runs an earlier release."},
 		{"no_end", "409", "The channel is no event with an end, so it cannot get extra time."},
 		{"no_input", "404", "weir does not encode this channel."},
 		{"not_issuing", "404, 409", "This edge signs no tokens. Set issue."},
