@@ -34,6 +34,25 @@ func TestAMessageBeforeTheFirstFrameIsKept(t *testing.T) {
 	}
 }
 
+// serveBreak returns the URL of a playlist with B-frames, whose fourth and fifth segments are a break.
+func serveBreak(t *testing.T, args, format string) string {
+	t.Helper()
+	file := clip(t, "a.m3u8", args+" -bf 2 -hls_time 1 -hls_list_size 0 -hls_segment_type "+format)
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before := strings.Split(string(text), "#EXTINF") // what stands before each segment
+	before[3] += "#EXT-X-CUE-OUT:30\n"
+	before[5] += "#EXT-X-CUE-IN\n"
+	if err := os.WriteFile(file, []byte(strings.Join(before, "#EXTINF")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(http.FileServer(http.Dir(filepath.Dir(file))))
+	t.Cleanup(server.Close)
+	return server.URL + "/a.m3u8"
+}
+
 // The break of a pulled playlist reaches viewers from its first frame to its last, with B-frames too.
 func TestAPulledPlaylistKeepsItsBreak(t *testing.T) {
 	tier.Long(t)
@@ -41,21 +60,8 @@ func TestAPulledPlaylistKeepsItsBreak(t *testing.T) {
 	for _, format := range []string{"mpegts", "fmp4"} {
 		t.Run(format, func(t *testing.T) {
 			t.Parallel()
-			file := clip(t, "a.m3u8", usualClip+" -bf 2 -hls_time 1 -hls_list_size 0 -hls_segment_type "+format)
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			before := strings.Split(string(text), "#EXTINF") // what stands before each segment
-			before[3] += "#EXT-X-CUE-OUT:30\n"
-			before[5] += "#EXT-X-CUE-IN\n"
-			if err := os.WriteFile(file, []byte(strings.Join(before, "#EXTINF")), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			server := httptest.NewServer(http.FileServer(http.Dir(filepath.Dir(file))))
-			t.Cleanup(server.Close)
 			h := newHouse(t)
-			h.set(h.channel(server.URL+"/a.m3u8", "copy"))
+			h.set(h.channel(serveBreak(t, usualClip, format), "copy"))
 			m := h.publishes("90p", 1)
 			start := m.Segments[0].ProgramDateTime
 			h.until("the break has ended", func() bool {

@@ -6,16 +6,19 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	picture "weir/encoder/watermark"
 	"weir/internal/format/cmaf"
 	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
+	"weir/playlist"
 )
 
 var testKey = watermark.PictureKey{7}
@@ -34,9 +37,19 @@ func newMarkingHouse(t *testing.T) *house {
 type uploadLog struct {
 	rendition string
 
-	mu       sync.Mutex
-	init     []byte
-	segments [][]byte
+	mu     sync.Mutex
+	files  map[string][]byte
+	listed []playlist.Segment
+}
+
+// A storedSegment is a segment with its init segment.
+type storedSegment struct{ init, media []byte }
+
+// logUploads has a house send its uploads to a log, and not to its origin.
+func (h *house) logUploads(rendition string) *uploadLog {
+	u := &uploadLog{rendition: rendition, files: map[string][]byte{}}
+	h.e.opts.Ingest = []web.Handler{u}
+	return u
 }
 
 func (u *uploadLog) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
@@ -44,22 +57,51 @@ func (u *uploadLog) Serve(_ context.Context, req *web.Request) (*web.Response, e
 		return web.NewResponse(404, web.String("")), nil
 	}
 	body, err := io.ReadAll(req.Body)
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	switch {
-	case err != nil, !strings.Contains(req.Path, "/"+u.rendition+"/"):
-	case strings.HasSuffix(req.Path, ".mp4"):
-		u.init = body
-	case strings.HasSuffix(req.Path, ".m4s"):
-		u.segments = append(u.segments, body)
+	_, name, isOurs := strings.Cut(req.Path, "/"+u.rendition+"/")
+	if err == nil && isOurs {
+		err = u.add(name, body)
 	}
 	return web.NewResponse(204, web.String("")), err
 }
 
-func (u *uploadLog) all() (init []byte, segments [][]byte) {
+func (u *uploadLog) add(name string, body []byte) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.init, u.segments
+	if !strings.HasSuffix(name, ".m3u8") {
+		u.files[name] = body
+		return nil
+	}
+	m, err := playlist.ParseMedia(body)
+	if err != nil {
+		return err
+	}
+	for _, s := range m.Segments {
+		if !s.Gap && !slices.ContainsFunc(u.listed, func(x playlist.Segment) bool { return x.URI == s.URI }) {
+			u.listed = append(u.listed, s)
+		}
+	}
+	return nil
+}
+
+// marked returns the segments whose init segments declare twins.
+func (u *uploadLog) marked() (all []storedSegment) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, s := range u.listed {
+		x := storedSegment{u.files[s.Map.URI], u.files[s.URI]}
+		if parsed, err := cmaf.ParseInit(x.init); err == nil && parsed.Tracks[0].Twinned && x.media != nil {
+			all = append(all, x)
+		}
+	}
+	return all
+}
+
+// sends waits for so many more marked segments, and returns all.
+func (h *house) sends(u *uploadLog, more int) []storedSegment {
+	h.t.Helper()
+	want := len(u.marked()) + more
+	h.until(fmt.Sprint("there are ", want, " marked segments"), func() bool { return len(u.marked()) >= want })
+	return u.marked()
 }
 
 // cellsOf decodes a variant of a stored segment into frames with one pixel for each cell.
@@ -78,47 +120,118 @@ func cellsOf(t *testing.T, init, segment []byte, second bool) (frames []byte, pa
 	return frames, pattern
 }
 
+// The arguments of clips in which a watermark is all there is to see.
+const (
+	stillVideo    = "-f lavfi -i color=gray:s=320x180:r=30000/1001 "
+	stillEncoding = "-t 12 -c:v libx264 -preset ultrafast -g 45"
+	stillClip     = stillVideo + "A -c:a aac " + stillEncoding
+)
+
 // A trace goes by the pattern that a segment names. So each of its frames has to have that one, from the first to the last.
 func TestEachFrameHasThePatternOfItsSegment(t *testing.T) {
 	t.Parallel()
-	const still = "-f lavfi -i color=gray:s=320x180:r=30000/1001 "
-	const encoding = "-t 12 -c:v libx264 -preset ultrafast -g 45"
-	sound := clip(t, "sound.ts", still+"-f lavfi -i sine=sample_rate=48000 -c:a aac "+encoding)
+	const hdr = stillClip + " -pix_fmt yuv420p10le -color_trc smpte2084 -color_primaries bt2020 -colorspace bt2020nc"
+	const interlaced = stillClip + " -vf setfield=tff -flags +ildct+ilme"
 	for name, x := range map[string]struct {
-		file   string
-		ladder []string
-		tune   string
-		linger time.Duration
+		clip, ladder string
+		change       func(*Channel)
+		needs        [2]string // of FFmpeg
 	}{
-		"a copy":                         {file: sound, ladder: []string{"copy"}},
-		"a quick start at constant rate": {file: sound, ladder: []string{"source", "180p", "90p"}, tune: "zerolatency", linger: time.Hour},
-		"a ladder with silence":          {file: clip(t, "mute.ts", still+encoding), ladder: []string{"180p", "90p"}},
+		"a copy":                         {clip: stillClip, ladder: "copy"},
+		"a quick start at constant rate": {clip: stillClip, ladder: "source 180p 90p", change: func(c *Channel) { c.Tune, c.Linger = "zerolatency", time.Hour }},
+		"a ladder with silence":          {clip: stillVideo + stillEncoding, ladder: "180p 90p"},
+		"a source with B-frames":         {clip: stillClip + " -bf 3", ladder: "copy"},
+		"a copy's fields":                {clip: interlaced, ladder: "copy", change: func(c *Channel) { c.FieldRate = true }},
+		"HDR as SDR":                     {clip: hdr, ladder: "180p", needs: [2]string{"filter", "zscale"}},
+		"HDR in HEVC":                    {clip: hdr, ladder: "180p:5Mbit/s", change: func(c *Channel) { c.Codec = "hevc" }, needs: [2]string{"encoder", "libx265"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h, uploads := newMarkingHouse(t), &uploadLog{rendition: "180p"}
-			h.e.opts.Ingest = []web.Handler{uploads}
-			c := h.channel(x.file, x.ladder...)
-			c.Watermark, c.Tune, c.Linger = true, x.tune, x.linger
+			h := newMarkingHouse(t)
+			if kind := x.needs[0]; kind != "" {
+				tier.FFmpegWith(t, kind, x.needs[1])
+			}
+			uploads := h.logUploads("180p")
+			c := h.channel(clip(t, "a.ts", x.clip), strings.Fields(x.ladder)...)
+			c.Watermark = true
+			if x.change != nil {
+				x.change(&c)
+			}
 			h.set(c)
-			h.until("there are three segments", func() bool {
-				_, segments := uploads.all()
-				return len(segments) >= 3
-			})
-			h.set()
-			init, segments := uploads.all()
-			if parsed, err := cmaf.ParseInit(init); err != nil || !parsed.Tracks[0].Twinned {
-				t.Errorf("the init segment declares no twins: %v", err)
-			}
-			var patterns []watermark.Pattern
-			for _, segment := range segments[:3] {
-				patterns = append(patterns, checkFrames(t, init, segment))
-			}
+			patterns := h.stopAndCheck(h.sends(uploads, 3))
 			if patterns[1] != patterns[0]+1 || patterns[2] != patterns[0]+2 {
 				t.Errorf("the patterns are %v", patterns)
 			}
 		})
 	}
+}
+
+// The same holds where FFmpeg starts within a source, or has to set its filters up anew.
+func TestFramesKeepThePatternsOfTheirSegmentsAcrossChanges(t *testing.T) {
+	t.Parallel()
+	for name, script := range map[string]func(*house, *uploadLog){
+		"the switch within a long GOP": func(h *house, u *uploadLog) {
+			c := h.channel(clip(h.t, "a.ts", stillClip+" -t 60 -g 140"), "180p")
+			h.set(c)
+			h.until("a segment is listed", func() bool {
+				u.mu.Lock()
+				defer u.mu.Unlock()
+				return len(u.listed) > 0
+			})
+			c.Watermark = true
+			h.set(c)
+			h.sends(u, 3)
+		},
+		"an ad break with B-frames": func(h *house, u *uploadLog) {
+			h.setMarked(serveBreak(h.t, stillClip+" -g 30 -t 30", "mpegts"), "copy")
+			h.sends(u, 5)
+		},
+		"a source of two sizes": func(h *house, u *uploadLog) {
+			first, second := clip(h.t, "a.ts", stillClip+" -t 3"), clip(h.t, "b.ts", stillClip+" -s 160x120 -output_ts_offset 3")
+			h.setMarked(clip(h.t, "both.ts", "-i concat:"+first+"|"+second+" -c copy"), "180p", "90p")
+			h.sends(u, 4)
+		},
+		"a backup of another size": func(h *house, u *uploadLog) { h.failsOverTo(u, clip(h.t, "a.ts", stillClip+" -s 160x120 -r 25")) },
+		"a slate":                  func(h *house, u *uploadLog) { h.failsOverTo(u, "slate") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := newMarkingHouse(t)
+			uploads := h.logUploads("180p")
+			script(h, uploads)
+			h.stopAndCheck(uploads.marked())
+		})
+	}
+}
+
+// setMarked has the encoder run one channel with a watermark.
+func (h *house) setMarked(inputs string, ladder ...string) {
+	h.t.Helper()
+	c := h.channel(inputs, ladder...)
+	c.Watermark = true
+	h.set(c)
+}
+
+// failsOverTo has a marked channel that would copy lose its camera.
+func (h *house) failsOverTo(u *uploadLog, backup string) {
+	h.t.Helper()
+	a := h.camera(h.port(), "-vf", "drawbox=c=gray:t=fill")
+	h.setMarked(a.url+" "+backup, "copy")
+	h.shows("at first", 0)
+	h.sends(u, 1)
+	a.kill()
+	h.shows("without the camera", 1)
+	h.sends(u, 3)
+}
+
+// stopAndCheck ends the channel, checks the frames of its segments, and returns their patterns.
+func (h *house) stopAndCheck(segments []storedSegment) (patterns []watermark.Pattern) {
+	h.t.Helper()
+	h.set()
+	for _, s := range segments {
+		patterns = append(patterns, checkFrames(h.t, s.init, s.media))
+	}
+	return patterns
 }
 
 // checkFrames returns the pattern of a segment, and checks that it is what its variants differ by in each frame.
@@ -218,7 +331,7 @@ func TestAChannelNeverGoesOffTheAirForItsWatermark(t *testing.T) {
 	hasKey.Store(true)
 	review()
 	h.marks(false, "encoder.capacity")
-	if cost, err := h.e.MarkCost(&def); err != nil || cost.Assumed != 0 || !cost.Copied || cost.More < 5 || cost.More > 7 || cost.Room > 0 {
+	if cost, err := h.e.MarkCost(&def); err != nil || cost.Assumed != 0 || !cost.Copied || cost.More < 6 || cost.More > 8 || cost.Room > 0 {
 		t.Errorf("the estimate is %+v: %v", cost, err)
 	}
 	room.Store(100)

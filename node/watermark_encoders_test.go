@@ -3,10 +3,12 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 
+	"weir/bench/tier"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
@@ -30,7 +32,7 @@ func TestAWatermarkNeedsAConfirmation(t *testing.T) {
 	}
 	marked := api.Settings{"input": "test", "watermark": true, "dvr": "1h", "target_duration": "4s"}
 	_, err := client.Define(ctx, "tv", marked)
-	refused(err, api.ReasonCostsMore, "1.80 cores more if its source has 1080p", "copied now", "twice the space", "2s instead of 4s", "--yes")
+	refused(err, api.ReasonCostsMore, "2.05 cores more if its source has 1080p", "copied now", "twice the space", "2s instead of 4s", "--yes")
 	if d, err := client.Definition(ctx, "tv"); err != nil || d.Version != api.NewChannel {
 		t.Errorf("the refusal has stored %+v: %v", d, err)
 	}
@@ -43,6 +45,31 @@ func TestAWatermarkNeedsAConfirmation(t *testing.T) {
 	refused(err, "unmarkable", "pushed as HLS", "RTMP or SRT")
 	_, err = client.Define(ctx, "radio", api.Settings{"input": "test", "ladder": "audio", "watermark": true})
 	refused(err, "bad_request", "audio gets no watermark")
+}
+
+// A confirmation makes no room, and the channel stays as it is.
+func TestAWatermarkIsRefusedWithoutRoom(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	client, ctx := clientAt(t, newConfigDir(t).origin("origin", `encoder: {capacity: 1, hardware: "off"}`)), t.Context()
+	settings := api.Settings{"input": "test:320x180"}
+	if _, err := client.Define(ctx, "tv", settings); err != nil {
+		t.Fatal(err)
+	}
+	tier.Await(t, "the channel to be on air", func() error {
+		if c, err := client.Channel(ctx, "tv"); err != nil || len(c.Renditions) == 0 {
+			return fmt.Errorf("%+v: %v", c, err)
+		}
+		return nil
+	})
+	settings["watermark"] = true
+	_, err := client.Confirming(true).Define(ctx, "tv", settings)
+	if e, ok := errors.AsType[*api.Error](err); !ok || e.Reason != "no_capacity" || !strings.Contains(e.Text, "encoder.capacity") {
+		t.Errorf("got %v", err)
+	}
+	if c, err := client.Channel(ctx, "tv"); err != nil || c.Encoder.Watermark != "" {
+		t.Errorf("the refusal has left %+v: %v", c.Encoder, err)
+	}
 }
 
 // An encoder marks its channels while one origin of a pair is away.

@@ -6,7 +6,11 @@ import "cmp"
 const (
 	audioCost = 3  // of a track
 	videoCost = 40 // of H.264 in 720p at 25 frames a second, with the preset veryfast
+	markCost  = 11 // of the filters that make both variants of a watermark in such video, whatever encodes them
 )
+
+// MarkingShare is what the filters of a watermark take, as a share of what encoding one variant in H.264 does.
+const MarkingShare = float64(markCost) / videoCost
 
 // cost returns [Plan.Cost] for the frames of the plan's video tracks.
 func (p *plan) cost(frames []frame) (sum float64) {
@@ -14,7 +18,7 @@ func (p *plan) cost(frames []frame) (sum float64) {
 		switch {
 		case t.Copied:
 		case t.Kind == "video" && p.isMarked():
-			sum += markedCost * p.costOf(frames[i])
+			sum += 2*p.costOf(frames[i]) + MarkingShare*frames[i].cost(p.m.Video.frames())
 		case t.Kind == "video":
 			sum += p.costOf(frames[i])
 		default:

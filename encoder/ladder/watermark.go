@@ -13,9 +13,6 @@ import (
 // picturesPipe is where FFmpeg reads the pictures of a plan's marker. It follows the pipe for the progress.
 const picturesPipe = "pipe:4"
 
-// markedCost is how many times as dear a rendition is with a watermark.
-const markedCost = 2
-
 // leastTimescale is the coarsest of a copy that its encoding keeps. FFmpeg gives its own files at least that.
 const leastTimescale = 10_000
 

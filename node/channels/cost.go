@@ -19,23 +19,25 @@ const markedCopy = 60
 // channels on demand is taken to be open.
 func costOf(c *config.Channel, onDemand bool) (cost float64, video bool) {
 	cost = 1
+	plain := float64(markedCopy) // of its video in H.264
 	if steps, err := ladder.Parse(c.Ladder); err == nil && steps.AudioOnly() && !steps.Copies() {
 		cost = 3
 	} else if err == nil && !steps.Copies() {
 		height := float64(cmp.Or(steps.Top(), 1080)) / 720
-		cost, video = max(5, usualLadder*height*height), true
+		plain = max(5, usualLadder*height*height)
+		if c.FieldRate {
+			plain *= 2
+		}
+		cost, video = plain, true
 		if c.Codec != "h264" {
 			cost *= 3
-		}
-		if c.FieldRate {
-			cost *= 2
 		}
 	}
 	if isMarked(c) {
 		if !video {
-			cost, video = markedCopy, true
+			cost, video = plain, true
 		}
-		cost *= 2
+		cost = 2*cost + ladder.MarkingShare*plain
 	}
 	if onDemand {
 		cost /= 10

@@ -376,6 +376,15 @@ func originSays(t *testing.T, text, keys string, want ...string) {
 	}
 }
 
+// A channel that asks for a watermark and cannot have one is refused. One that only inherits the key is not.
+func TestAWatermarkNeedsVideoThatWeirEncodes(t *testing.T) {
+	f := func(text string, want ...string) { t.Helper(); originSays(t, text, "", want...) }
+	f("channels: {tv: {input: test, watermark: true}}\n")
+	f("channels: {defaults: {watermark: true}, radio: {input: test, ladder: audio}, pushed: {}}\n")
+	f("channels: {radio: {input: test, ladder: audio, watermark: true}}\n", "channels.radio.watermark: ladder: audio publishes no video")
+	f("channels: {pushed: {watermark: true}}\n", "channels.pushed.watermark: weir does not encode what is pushed as HLS")
+}
+
 // Settings of a disk that is not there, or that contradict each other, are told before an
 // operator relies on a depth that viewers do not have.
 func TestTheDiskIsChecked(t *testing.T) {

@@ -52,6 +52,7 @@ func TestAWrongScheduleIsRefusedWithItsLine(t *testing.T) {
 	f("  tv: {schedule: film.mkv}\n", ":4", "is no entry")
 	f("  tv: {schedule: [20:00 a, 20:00:00 b]}\n", "a has that time already")
 	f("  tv: {schedule: [a], input: test}\n", "contradicts input")
+	f("  tv: {schedule: [a], watermark: true}\n", "channels.tv.watermark", "mark another channel")
 	f("  tv: {schedule: [a], on_air: false}\n", "delete the schedule")
 	f("  tv: {schedule: [a], time_zone: Berlin}\n", "Europe/Berlin")
 	f("  tv: {schedule: [a], segment_duration: 1500ms}\n", "whole seconds")
