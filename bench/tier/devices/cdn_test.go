@@ -1,7 +1,6 @@
 package devices
 
 import (
-	"slices"
 	"testing"
 
 	"weir/bench/fixture/nginxcdn"
@@ -15,7 +14,6 @@ func TestAppsPlayThroughASigningCDN(t *testing.T) {
 	nginx := nginxcdn.For(t, s.Node)
 	s.addVideo("sintel", first, length)
 	s.awaitSegments("news", 5)
-	apps := slices.DeleteFunc(slices.Clone(table), func(d device) bool { return !slices.Contains([]string{"VLC", "mpv", "Kodi"}, d.name) })
 	t.Run("channel", func(t *testing.T) {
 		nginx.Carries(func() {
 			watch(t, apps, func(v *viewer) {

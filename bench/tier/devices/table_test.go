@@ -41,6 +41,9 @@ var table = []device{
 	{name: "dash.js", start: newPage("dashjs"), file: dash, scheme: "cenc"},
 }
 
+// apps are the devices that most subscribers have.
+var apps = slices.DeleteFunc(slices.Clone(table), func(d device) bool { return !slices.Contains([]string{"VLC", "mpv", "Kodi"}, d.name) })
+
 // onPlainHLS returns the devices that are also given index.m3u8, with that file.
 func onPlainHLS() (all []device) {
 	for _, d := range table {
