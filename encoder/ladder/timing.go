@@ -78,10 +78,18 @@ func (p *plan) timing() string {
 	case p.followsSource():
 		return atLeast(rate)
 	case rate == p.m.Video.FrameRate:
-		return Spread(Rational(rate)) + ",fps=" + Rational(rate)
+		return Spread(Rational(rate)) + "," + p.constant(rate)
 	default:
-		return "fps=" + Rational(rate)
+		return p.constant(rate)
 	}
+}
+
+// constant returns the filters that make a frame for each tick of a rate.
+func (p *plan) constant(rate float64) string {
+	if p.isMarked() { // newer FFmpegs count the key frames from the first frame, and the patterns count from 0
+		return fromZero + ",fps=" + Rational(rate)
+	}
+	return "fps=" + Rational(rate)
 }
 
 // atLeast returns filters that work like fps while a source has that rate or less, and keep its frames while it has
@@ -111,14 +119,15 @@ func placeFrames(rate float64) string {
 	return fmt.Sprintf("setpts='%s;%s;if(N,max(ld(1),PREV_OUTPTS+%g),ld(1))'", measure, place, apart)
 }
 
+// fromZero has the fps behind it fill from the start of the audio. Video that starts later would leave a hole at a change
+// of inputs. The start_time of fps would fill from the channel's start whenever FFmpeg sets its filters up anew.
+const fromZero = "setpts='if(eq(N,0)*lt(T,5),0,PTS)'"
+
 // fillTicks returns the filters that repeat a frame at each tick that has none within half a tick.
 //
 // fps makes a spare frame for every tick. The spares pass select 49 hundredths late, so that it has seen the source's
 // frames for their tick, and knows them by their odd timestamps. Only the first has closed captions.
 func fillTicks(rate string) string {
-	// Video that starts after the audio would leave a hole at a change of inputs. The start_time of fps would fill
-	// from the channel's start whenever FFmpeg sets its filters up anew.
-	const fromZero = "setpts='if(eq(N,0)*lt(T,5),0,PTS)'"
 	clock := Hundredths(rate)
 	return "split[own][spare];" +
 		"[spare]sidedata=mode=delete:type=A53_CC:enable=n," + fromZero + "," +
