@@ -145,6 +145,7 @@ var paths = map[string][]tier.Name{
 	"internal/protocol/streams":     {edge},
 	"internal/protocol/subscriber":  {origin, edge},
 	"internal/protocol/threshold":   {edge, docs},
+	"internal/protocol/watermark":   {origin, edge, encoder},
 
 	"internal/storage/blob":    {origin},
 	"internal/storage/disk":    {origin, edge},
