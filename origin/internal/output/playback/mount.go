@@ -173,20 +173,8 @@ func (m *Mount) route(ctx context.Context, req *web.Request) (response.Kind, *we
 	if src == nil || err != nil {
 		return response.Other, nil, err
 	}
-	sel := media.Selection{Source: src, Whole: src, Title: strings.TrimSuffix(strings.TrimSuffix(req.Path, file), "/"), Times: &m.times}
-	variant := watermark.A
-	if twins.MayHave(src) {
-		file, variant = watermark.ListedPath(file)
-		sel = m.variants.Pick(sel, variant)
-	}
-	if r, ok := sel.Whole.(media.Recorded); ok && strings.HasPrefix(file, playlist.SpanMark) {
-		var span string
-		span, file, _ = strings.Cut(file[len(playlist.SpanMark):], "/")
-		if sel.Source, err = r.Past(span); err != nil {
-			return response.Other, nil, err
-		}
-	}
-	if sel, err = m.Encrypter.ProtectFile(ctx, sel, file); err != nil {
+	sel, file, variant, err := m.selectionOf(ctx, req.Path, src, file)
+	if err != nil {
 		return response.Other, nil, err
 	}
 	kind, resp, err := m.serve(ctx, req, sel, file)
@@ -198,6 +186,25 @@ func (m *Mount) route(ctx context.Context, req *web.Request) (response.Kind, *we
 		resp.Header.Set(media.EncryptionField, string(encrypt.SettingOf(sel)))
 	}
 	return kind, resp, err
+}
+
+// selectionOf returns what a viewer's path names of its source, the file within that, and the variant of a watermark.
+func (m *Mount) selectionOf(ctx context.Context, path string, src media.Source, file string) (_ media.Selection, _ string, _ watermark.Variant, err error) {
+	sel := media.Selection{Source: src, Whole: src, Title: strings.TrimSuffix(strings.TrimSuffix(path, file), "/"), Times: &m.times}
+	variant := watermark.A
+	if twins.MayHave(src) {
+		file, variant = watermark.ListedPath(file)
+		sel = m.variants.Pick(sel, variant)
+	}
+	if r, ok := sel.Whole.(media.Recorded); ok && strings.HasPrefix(file, playlist.SpanMark) {
+		var span string
+		span, file, _ = strings.Cut(file[len(playlist.SpanMark):], "/")
+		if sel.Source, err = r.Past(span); err != nil {
+			return sel, file, variant, err
+		}
+	}
+	sel, err = m.Encrypter.ProtectFile(ctx, sel, file)
+	return sel, file, variant, err
 }
 
 // serve responds with a file of a selection: what an output renders, a stored playlist, or media.
@@ -234,8 +241,13 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 		resp, caching, err := render(ctx, req, sel, m.Renderings)
 		return kind, withCaching(resp, caching), err
 	}
+	return serveMedia(ctx, req, sel, track, name)
+}
+
+// serveMedia responds with a segment, a part or an init segment. Its large frame is not on the stack of those who wait for a playlist.
+func serveMedia(ctx context.Context, req *web.Request, sel media.Selection, track, name string) (response.Kind, *web.Response, error) {
 	clear, _, _ := media.CutMark(name)
-	kind = response.Segment
+	kind := response.Segment
 	if strings.HasPrefix(name, media.InitPrefix) {
 		kind = response.Init
 	} else if _, ok := live.ParsePart(clear); ok {
