@@ -15,7 +15,7 @@ import (
 // whatever happens to a relay or to an edge behind it.
 func TestRelaysCountEachViewerAndByteOnce(t *testing.T) {
 	tier.Long(t)
-	const viewers, all = 140, 140 * 58 * time.Second
+	const viewers, all = 140, 140 * 59 * time.Second // from the first segment to the middle of the last
 	f := func(name string, edgeOf func(viewer, turn int) int, least time.Duration, chart bool, how func(from, to string) fault) {
 		t.Run(name, func(t *testing.T) {
 			inFleet(t, edgeNames(70), func(f *fleet) {
