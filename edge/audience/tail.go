@@ -4,7 +4,8 @@ import "time"
 
 // This file counts the time that a viewer watches after their last segment. Only counts do that, so it costs requests nothing.
 
-// longestSegment bounds a tail that is estimated. A longer pace comes of a pause, or of segments from other edges.
+// longestSegment is the longest pace by which a tail is estimated. A longer one comes of a pause, or of segments from other
+// edges, each of which would add a tail too late for the keeper to see that it is the same viewer's.
 const longestSegment = 10 * time.Second
 
 // A tail is the part of a session's watched time that lies after a segment.
@@ -14,9 +15,9 @@ type tail struct{ after, length time.Duration }
 // so on average in the middle. Those of an edge that stops play on until they get their next segment from another.
 func (s *session) estimateTail(now time.Duration, stopping bool) {
 	s.reviseTail()
-	between := min(time.Duration(s.pace)*time.Millisecond, longestSegment)
+	between := time.Duration(s.pace) * time.Millisecond
 	switch {
-	case s.tail.length > 0 || s.hasLeft():
+	case s.tail.length > 0 || s.hasLeft() || between > longestSegment:
 	case now-s.last > s.patience():
 		s.extendTail(between / 2)
 	case stopping:

@@ -175,11 +175,11 @@ func TestTheTimeAfterTheLastSegmentCountsOnce(t *testing.T) {
 		r.Now = r.Now.Add(-1500 * time.Millisecond)
 		v.c.Record(r)
 	})
-	f("is late", 32+5, func(v client) {
+	f("is late", 32, func(v client) { // so long a pause tells nothing of its last segment
 		wait(v.c, 10*time.Second)
 		v.play("news", "", 2*time.Second)
 	})
-	f("is late, and loads the playlist again", 32+5, func(v client) {
+	f("is late, and loads the playlist again", 32, func(v client) {
 		wait(v.c, 10*time.Second)
 		zap(v, "news")
 	})
