@@ -202,6 +202,7 @@ const (
 	ScheduleUnsaved       Code = "schedule_unsaved"        // A schedule's journal cannot be written. Subject: channel.
 	SourceFailing         Code = "source_failing"          // The last refresh of a source has failed. Subject: source.
 	SourceShrunk          Code = "source_shrunk"           // A source's list has lost most of its channels, and is taken only by force. Subject: source.
+	SourceAmbiguous       Code = "source_ambiguous"        // A source's list leaves in doubt which entry is which channel, and waits for an operator. Subject: source.
 	SourceTooLong         Code = "source_too_long"         // A source's list has more channels than the origin takes. Subject: source.
 	SourceMovesWaiting    Code = "source_moves_waiting"    // A source has moved channels to the groups of other packages, and an operator has to decide. Subject: source.
 )

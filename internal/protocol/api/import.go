@@ -25,7 +25,8 @@ type ImportRequest struct {
 	Username    string   `json:"username,omitempty"`    // With it, url is that of a server with the Xtream Codes API.
 	Password    string   `json:"password,omitempty"`    // The password for that username.
 	BackupOf    string   `json:"backup_of,omitempty"`   // A new source adds no channels, but gives those of this source a further input.
-	Force       bool     `json:"force,omitempty"`       // True takes a list that has lost most of its channels.
+	Force       bool     `json:"force,omitempty"`       // True takes a list that has lost most of its channels, or is ambiguous. A channel in doubt then goes by its title and its EPG ID.
+	ByURL       bool     `json:"by_url,omitempty"`      // True takes an ambiguous list, and leaves each channel in doubt on its URL, whatever that shows now.
 	Every       *Seconds `json:"every,omitempty"`       // How often the source's URL is refreshed: 0 for never, or at least 60. A new source has six hours.
 	Connections *int     `json:"connections,omitempty"` // How many connections the source allows. With 0, what its Xtream account says, or any number.
 	EPG         *bool    `json:"epg,omitempty"`         // Whether the EPG that the source names is used, as it is for a new one.
@@ -73,6 +74,8 @@ type Imported struct {
 	// What the import did with it.
 	Result string `json:"result" enum:"added,updated,unchanged,skipped,gone"`
 	Why    string `json:"why,omitempty"` // Why it was skipped, or why its channel lacks the list's URL.
+	// What makes it uncertain which channel the entry is.
+	Doubt string `json:"doubt,omitempty"`
 }
 
 // An Import is the result of importing a list.

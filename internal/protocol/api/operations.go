@@ -642,6 +642,7 @@ func Reasons() []Reason {
 		{"no_such_source", "404", "No source has that name."},
 		{"bad_list", "409", "A source's list cannot be fetched, or is no list. No channel is changed."},
 		{"list_shrunk", "409", "A list has lost most of its channels. No channel is changed without force."},
+		{"list_ambiguous", "409", "A list leaves in doubt which entry is which channel. No channel is changed without force or by_url, and a dry run shows the doubts."},
 		{"no_such_encoder", "404", "No encoder of that name pushes the channel."},
 		{"no_such_image", "404", "There is no such image, or it cannot be fetched."},
 		{"no_such_asset", "404", "No video or asset has that name."},

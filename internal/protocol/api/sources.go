@@ -94,7 +94,8 @@ type SourceChannels struct {
 
 // A RefreshRequest has the origin fetch a source's list now.
 type RefreshRequest struct {
-	Force  bool `json:"force,omitempty"`   // True takes a list that has lost most of its channels.
+	Force  bool `json:"force,omitempty"`   // True takes a list that has lost most of its channels, or is ambiguous. A channel in doubt then goes by its title and its EPG ID.
+	ByURL  bool `json:"by_url,omitempty"`  // True takes an ambiguous list, and leaves each channel in doubt on its URL, whatever that shows now.
 	DryRun bool `json:"dry_run,omitempty"` // True reports what would happen, and changes nothing.
 }
 
