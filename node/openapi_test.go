@@ -298,6 +298,7 @@ func (w walker) walkVideos() {
 	w.call("POST jobs/tears/retry?replace=true")
 	w.calls(`
 		PUT vod/sintel/subtitles/de {0}{25}Hallo
+		PATCH vod/sintel/subtitles/de {"by":0.5}
 		GET vod/sintel/subtitles
 		DELETE vod/sintel/subtitles/de
 		PUT vod/sintel/poster %[1]s

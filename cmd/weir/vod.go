@@ -21,7 +21,7 @@ type vodCmd struct {
 	Cut     vodCutCmd     `cmd:"" help:"Cut an asset out of a channel, between two times."`
 	Remove  vodRemoveCmd  `cmd:"" help:"Remove a video or an asset."`
 
-	Subtitles vodSubtitlesCmd `cmd:"" help:"List, add, replace or remove the subtitles of a video."`
+	Subtitles vodSubtitlesCmd `cmd:"" help:"List, add, replace, shift or remove the subtitles of a video."`
 	Poster    vodPosterCmd    `cmd:"" help:"Give a video or a series a poster from a file."`
 
 	Record     vodRecordCmd     `cmd:"" help:"Record a programme of a channel's EPG."`

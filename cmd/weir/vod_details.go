@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"weir/internal/format/language"
 	"weir/internal/format/timedtext"
@@ -18,6 +19,7 @@ import (
 type vodSubtitlesCmd struct {
 	List   vodSubtitlesListCmd   `cmd:"" help:"List the subtitles of a video."`
 	Add    vodSubtitlesAddCmd    `cmd:"" help:"Add subtitles from a file, or replace those in its language."`
+	Shift  vodSubtitlesShiftCmd  `cmd:"" help:"Show subtitles earlier or later."`
 	Remove vodSubtitlesRemoveCmd `cmd:"" help:"Remove subtitles."`
 }
 
@@ -37,11 +39,18 @@ func printSubtitles(e env, a api.Subtitles) error {
 		_, err := fmt.Fprintln(e.out, "No subtitles: weir vod subtitles add takes them from a file.")
 		return err
 	}
-	t := newTable("ID", "NAME", "FROM", "DEFAULT")
+	t := newTable("ID", "NAME", "FROM", "DEFAULT", "SHIFT", "LOST CUES")
+	var notes []string
 	for _, s := range a.Subtitles {
-		t.line(printable(s.ID), printable(s.Name), s.From, map[bool]string{true: "yes", false: "-"}[s.Default])
+		t.line(printable(s.ID), printable(s.Name), s.From, map[bool]string{true: "yes", false: "-"}[s.Default],
+			s.Shift.Duration().String(), fmt.Sprint(s.Lost.BeforeStart+s.Lost.AfterEnd+s.Lost.Unreadable))
+		for _, note := range s.Notes {
+			notes = append(notes, printable("subtitles "+s.ID+": "+note))
+		}
 	}
-	return t.print(e.out)
+	err := t.print(e.out)
+	printWarnings(e, notes)
+	return err
 }
 
 type vodSubtitlesAddCmd struct {
@@ -103,6 +112,39 @@ func readSmallFile(name string) ([]byte, error) {
 		err = fmt.Errorf("%s is empty, or has more than %d MiB", name, timedtext.MaxBytes>>20)
 	}
 	return file, err
+}
+
+type vodSubtitlesShiftCmd struct {
+	Name    string         `arg:"" help:"The video's name."`
+	ID      string         `arg:"" help:"Their ID, which weir vod subtitles list shows."`
+	Earlier *time.Duration `xor:"shift" required:"" placeholder:"D" help:"Show them so much earlier than now, such as 2.5s or 1h."`
+	Later   *time.Duration `xor:"shift" required:"" placeholder:"D" help:"Show them so much later than now."`
+	Reset   bool           `xor:"shift" required:"" help:"Show them at the times of their file, also if weir has taken a timecode off."`
+
+	operatorFlags `embed:""`
+}
+
+// Help implements kong's HelpProvider.
+func (vodSubtitlesShiftCmd) Help() string {
+	return `Cues that leave the video are kept, and return with the opposite shift.
+
+Examples:
+  weir vod subtitles shift sintel de --later 1.5s
+  weir vod subtitles shift sintel en.forced --earlier 1h`
+}
+
+// Run implements the command.
+func (c *vodSubtitlesShiftCmd) Run(ctx context.Context, e env) error {
+	var shift api.SubtitleShift
+	switch {
+	case c.Earlier != nil:
+		shift.By = new(api.Seconds(-*c.Earlier))
+	case c.Later != nil:
+		shift.By = new(api.Seconds(*c.Later))
+	case c.Reset:
+		shift.To = new(api.Seconds(0))
+	}
+	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.Subtitles, error) { return a.ShiftSubtitles(ctx, c.Name, c.ID, shift) }, printSubtitles)
 }
 
 type vodSubtitlesRemoveCmd struct {

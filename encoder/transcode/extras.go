@@ -15,6 +15,7 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/subtitle"
 	"weir/internal/format/language"
+	"weir/internal/format/timedtext"
 	"weir/internal/protocol/api"
 	"weir/playlist"
 )
@@ -41,11 +42,10 @@ func (a *assembly) cutText(ctx context.Context, r *rendition, file string) error
 	if err != nil {
 		return err
 	}
-	f, err := os.Open(file)
+	cues, err := a.cuesOf(file, r.label)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
 	var segments []playlist.Segment
 	var sizes []int64
 	var shown []subtitle.Cue
@@ -59,18 +59,45 @@ func (a *assembly) cutText(ctx context.Context, r *rendition, file string) error
 			shown = slices.DeleteFunc(shown, func(c subtitle.Cue) bool { return c.End <= from })
 		}
 	}
-	unread := subtitle.Each(f, func(c subtitle.Cue) {
+	for _, c := range cues {
+		c.Start, c.End = c.Start+fragment.Zero, c.End+fragment.Zero
 		writeUntil(c.Start)
 		if len(shown) < maxShown {
 			shown = append(shown, c)
 		}
-	})
+	}
 	writeUntil(subtitle.Open)
-	if err != nil || unread != nil {
-		return cmp.Or(err, unread)
+	if err != nil {
+		return err
 	}
 	r.rates = measure(segments, func(i int) int64 { return sizes[i] })
 	return out.write("index.m3u8", media(segments, false))
+}
+
+// cuesOf returns the cues of a piece's file that lie within the title, from its start. It warns of the others, and of a
+// timecode: a muxer takes subtitles with the times that they have.
+func (a *assembly) cuesOf(file string, l Label) ([]subtitle.Cue, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	var read timedtext.File
+	if err := subtitle.Each(f, func(c subtitle.Cue) {
+		c.Start, c.End = c.Start-fragment.Zero, c.End-fragment.Zero
+		read.Cues = append(read.Cues, c)
+	}); err != nil {
+		return nil, err
+	}
+	origin := read.Origin(a.length())
+	if origin > 0 {
+		a.warnings = append(a.warnings, fmt.Sprintf("subtitles (%s): %s", l.note(), timedtext.OriginNote(origin)))
+	}
+	cues, lost := timedtext.Place(read.Cues, -origin, a.length())
+	if lost != (timedtext.Loss{}) {
+		a.warnings = append(a.warnings, fmt.Sprintf("subtitles (%s): %s", l.note(), lost))
+	}
+	return cues, nil
 }
 
 // length returns how long the title has turned out to be.

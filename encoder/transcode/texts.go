@@ -32,11 +32,12 @@ type texts struct {
 
 type textFile struct {
 	textResult
-	name  string
-	f     *file
-	w     *bufio.Writer // keeps the first error
-	cues  int
-	isCut bool // the stream is too large to be read whole
+	name       string
+	f          *file
+	w          *bufio.Writer // keeps the first error
+	cues       int
+	unreadable int  // cues
+	isCut      bool // the stream is too large to be read whole
 }
 
 // subtitles makes a piece that has only subtitles. If FFmpeg refuses them, it tries each stream alone, and leaves out
@@ -145,8 +146,9 @@ func (x *texts) readCues(stream int, l Label, r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	cues, _ := timedtext.Parse(file, language.Label(l).Tag(), 0) // finish reports a stream without cues
-	for _, c := range cues {
+	read, _ := timedtext.Parse(file, language.Label(l).Tag(), 0) // finish reports a stream without cues
+	t.unreadable = read.Unreadable
+	for _, c := range read.Cues {
 		t.add(c)
 	}
 	return nil
@@ -199,6 +201,9 @@ func (x *texts) finish(r *result) error {
 					return err
 				}
 				continue
+			}
+			if t.unreadable > 0 {
+				r.Warnings = append(r.Warnings, fmt.Sprintf("subtitles (%s): %s", t.note(), timedtext.Loss{Unreadable: t.unreadable}))
 			}
 			if t.isCut {
 				r.Warnings = append(r.Warnings, fmt.Sprintf("subtitles (%s) end early: they have more than %d MiB", t.note(), timedtext.MaxBytes>>20))

@@ -2,8 +2,12 @@ package transcode
 
 import (
 	"bytes"
+	"fmt"
 	"os"
+	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 )
 
 // replaceIn changes bytes of a file, as FFmpeg would refuse to write them.
@@ -51,4 +55,16 @@ func TestBadSubtitlesDoNotRefuseAnEpisode(t *testing.T) {
 	film.has("subtitles-1/0.vtt", "\nEnde\n")
 	film.has("film.json", `^{"series":"Dragons","season":2,"episode":5}`)
 	film.warns(`subtitles \(eng\)`)
+}
+
+// A muxer takes the subtitles of an editing program with the times that they have.
+func TestATimecodeIsTakenOffSubtitlesWithinTheFile(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir, "a.vtt", "WEBVTT\n\n01:00:11.000 --> 01:00:12.000\nOne\n\n01:30:00.000 --> 01:30:01.000\nFar\n")
+	a := &assembly{spans: []time.Duration{time.Minute}}
+	cues, err := a.cuesOf(filepath.Join(dir, "a.vtt"), Label{Language: "ger"})
+	must(t, err)
+	if said := fmt.Sprint(a.warnings); len(cues) != 1 || cues[0].Start != time.Second || !strings.Contains(said, "starts at 01:00:00") || !strings.Contains(said, "1 after the end") {
+		t.Errorf("%+v, %s", cues, said)
+	}
 }

@@ -130,6 +130,7 @@ var fences = []fence{
 	{path: "github.com/maxmind/mmdbwriter", tests: true},
 	{path: "github.com/Eyevinn/mp4ff", places: []string{"internal/format/cmaf"}, tests: true},
 	{path: "github.com/asticode/go-astits", places: []string{"internal/format/mpegts"}, tests: true},
+	{path: "github.com/asticode/go-astisub", places: []string{"internal/format/timedtext/stl.go"}},
 	{path: "github.com/Comcast/scte35-go", places: []string{"internal/format/scte35"}, tests: true},
 	{path: "github.com/bluenviron/gohlslib/v2", tests: true},
 	{path: "github.com/bluenviron/gortmplib", places: []string{"encoder/publish", "origin/restream"}},

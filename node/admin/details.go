@@ -27,6 +27,7 @@ func DetailRoutes(l *film.Library, c *catalog.Catalog, add AddImage) []Route {
 	return []Route{
 		{"listSubtitles", a.subtitles},
 		{"setSubtitles", a.setSubtitles},
+		{"shiftSubtitles", a.shiftSubtitles},
 		{"removeSubtitles", a.removeSubtitles},
 		{"setPoster", a.poster},
 		{"resetPoster", a.poster},
@@ -63,6 +64,14 @@ func (a detailsAPI) setSubtitles(r *http.Request) (int, any, error) {
 		return 0, nil, err
 	}
 	return subtitlesOf(a.library.SetSubtitles(r.Context(), r.PathValue("name"), r.PathValue("id"), file))
+}
+
+func (a detailsAPI) shiftSubtitles(r *http.Request) (int, any, error) {
+	var shift api.SubtitleShift
+	if err := api.ReadBody(r, &shift); err != nil {
+		return 0, nil, err
+	}
+	return subtitlesOf(a.library.ShiftSubtitles(r.Context(), r.PathValue("name"), r.PathValue("id"), shift))
 }
 
 func (a detailsAPI) removeSubtitles(r *http.Request) (int, any, error) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"reflect"
+	"strings"
 
 	"weir/internal/protocol/api"
 	"weir/internal/storage/blob"
@@ -49,7 +50,7 @@ type draft struct {
 
 // SetSidecars replaces the sidecars of a video, and keeps what the operator has added or removed. It changes neither
 // [Info.Version] nor [Library.Generation], and the record stays if they are the same as before. The notes say which files
-// it has left out and why: no sidecar is the reason for an error, and the video keeps what a broken one had before.
+// it has left out and why, and have its [Remark] on others. No sidecar is the reason for an error, and the video keeps what a broken one had before.
 func (l *Library) SetSidecars(ctx context.Context, name string, s Sidecars) (notes []string, err error) {
 	d, err := l.amend(ctx, name, s.applyTo)
 	return d.notes, err
@@ -92,8 +93,11 @@ func (s *Sidecars) applyTo(d *draft) error {
 	}
 	var broken []string
 	for _, f := range s.Subtitles {
-		if isBroken(f.Name, d.AddSidecar(f.Label, f.Text)) {
+		notes, err := d.AddSidecar(f.Label, f.Text)
+		if isBroken(f.Name, err) {
 			broken = append(broken, f.Label)
+		} else if notes != nil {
+			d.notes = append(d.notes, Remark{f.Name, strings.Join(notes, "; ")}.Note())
 		}
 	}
 	for _, label := range broken {
@@ -136,10 +140,30 @@ func (l *Library) SetSubtitles(ctx context.Context, name, id string, text []byte
 func (l *Library) RemoveSubtitles(ctx context.Context, name, id string) ([]api.SubtitleTrack, error) {
 	return l.amendSubtitles(ctx, name, func(d *draft) error {
 		if !d.Remove(id) {
-			return response.Errorf(http.StatusNotFound, "no_such_subtitles", "video %s has no subtitles %s: weir vod subtitles list %[1]s shows their IDs", name, response.Quote(id))
+			return noSubtitles(name, id)
 		}
 		return nil
 	})
+}
+
+// ShiftSubtitles moves the subtitles with an ID in time, wherever they came from, and returns all of the video.
+func (l *Library) ShiftSubtitles(ctx context.Context, name, id string, shift api.SubtitleShift) ([]api.SubtitleTrack, error) {
+	if (shift.By == nil) == (shift.To == nil) {
+		return nil, api.Invalid("by", "or to must be given, and not both")
+	}
+	return l.amendSubtitles(ctx, name, func(d *draft) error {
+		switch err := d.Shift(id, shift); {
+		case errors.Is(err, supplement.ErrNoSubtitles):
+			return noSubtitles(name, id)
+		case err != nil:
+			return api.BadRequest("video %s: the subtitles are not shifted: %v", name, err)
+		}
+		return nil
+	})
+}
+
+func noSubtitles(name, id string) error {
+	return response.Errorf(http.StatusNotFound, "no_such_subtitles", "video %s has no subtitles %s: weir vod subtitles list %[1]s shows their IDs", name, response.Quote(id))
 }
 
 func (l *Library) amendSubtitles(ctx context.Context, name string, change func(*draft) error) ([]api.SubtitleTrack, error) {

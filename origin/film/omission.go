@@ -27,3 +27,21 @@ func ParseOmission(note string) (Omission, bool) {
 	file, why, ok := strings.Cut(note, omissionSeparator)
 	return Omission{file, why}, ok
 }
+
+// A Remark says what the operator should know of subtitles that a video has taken, such as how many cues are lost.
+type Remark struct {
+	File string // its path
+	Text string
+}
+
+// remarkSeparator is a stored format too.
+const remarkSeparator = " is taken, with a note: "
+
+// Note returns the remark as it is stored and shown.
+func (r Remark) Note() string { return r.File + remarkSeparator + r.Text }
+
+// ParseRemark is the inverse of [Remark.Note]. It reports false for any other note.
+func ParseRemark(note string) (Remark, bool) {
+	file, text, ok := strings.Cut(note, remarkSeparator)
+	return Remark{file, text}, ok
+}

@@ -335,9 +335,13 @@ func (w *watcher) refuse(i tree.Ignored) {
 var imageNames = map[api.SidecarKind]string{api.SidecarPoster: film.PosterName, api.SidecarSeriesPoster: film.SeriesPosterName,
 	api.SidecarBackdrop: film.BackdropName, api.SidecarSeriesBackdrop: film.SeriesBackdropName}
 
-// ignoreSidecars lists what notes say was left out of a video.
+// ignoreSidecars lists what notes say was left out of a video, and the remarks on what it has taken.
 func (s *scan) ignoreSidecars(v video, notes []string) {
 	for _, note := range notes {
+		if remark, ok := film.ParseRemark(note); ok {
+			s.ignore(tree.Ignored{Path: remark.File, Reason: "it is taken, but " + remark.Text}, false)
+			continue
+		}
 		i := tree.Ignored{Path: v.Path, Reason: note, Problem: true}
 		omitted, ok := film.ParseOmission(note)
 		for _, x := range v.Sidecars {

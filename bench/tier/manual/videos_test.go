@@ -292,6 +292,7 @@ func TestServeTakesVideosAndSubtitles(t *testing.T) {
 		m.Run(Read(m, vodPage).Block(m, "sh", "Add a video"))
 		m.Write("sintel.de.srt", "1\n00:00:00,100 --> 00:00:00,900\nHallo\n")
 		m.Contains(m.Run(Read(m, "docs/subtitles.md").Block(m, "sh", "subtitles add")), "Deutsch")
+		m.Contains(m.Run(Read(m, "docs/subtitles.md").Block(m, "sh", "subtitles shift")), "300ms")
 		m.Get("http://edge1:8090/vod/sintel/index.m3u8", "RESOLUTION=160x90", `LANGUAGE="de"`)
 		for _, name := range []string{"spring", "tears"} {
 			m.jobEnds(name, "done")

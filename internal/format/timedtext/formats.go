@@ -2,23 +2,22 @@ package timedtext
 
 import (
 	"cmp"
-	"encoding/xml"
-	"io"
 	"regexp"
 	"strings"
-	"time"
 )
 
 var (
-	timing      = regexp.MustCompile(`^(` + clock + `)\s*(?:[-–—]+ ?>|→|,)\s*(` + clock + `)(\s.*)?$`)
-	counter     = regexp.MustCompile(`^\d+$`)
-	loneCounter = regexp.MustCompile(`(.)\n\n+\d+\n*$`)
-	settings    = regexp.MustCompile(`\b(?:vertical|line|position|size|align):[\w%,.-]*[\w%]`)
+	timing = regexp.MustCompile(`^(` + clock + `)\s*(?:[-–—]+ ?>|→|,)\s*(` + clock + `)(\s.*)?$`)
+	// A time at the start of a line with an arrow, a time behind an arrow, or two times with something else between.
+	damagedTiming = regexp.MustCompile(`^.?\d\S*:\S+[:.,].*-->|-->\s*\d+:\d\d[:.]\d|^\d+:\d\d:\d\d[,.]\d+\W+\d+:\d\d:\d\d[,.]\d+$`)
+	counter       = regexp.MustCompile(`^\d+$`)
+	loneCounter   = regexp.MustCompile(`(.)\n\n+\d+\n*$`)
+	settings      = regexp.MustCompile(`\b(?:vertical|line|position|size|align):[\w%,.-]*[\w%]`)
 )
 
 // readBlocks reads the formats in which text follows a line with two times: SubRip, WebVTT, SubViewer and SBV. Only in
 // WebVTT does an empty line end a cue.
-func readBlocks(text string) (cues []Cue) {
+func readBlocks(text string) (f File) {
 	isVTT := strings.HasPrefix(strings.TrimSpace(text), "WEBVTT")
 	var lines []string
 	open := false
@@ -31,7 +30,7 @@ func readBlocks(text string) (cues []Cue) {
 			text = loneCounter.ReplaceAllString(text, "$1")
 		}
 		if open {
-			c := &cues[len(cues)-1]
+			c := &f.Cues[len(f.Cues)-1]
 			c.setText(strings.ReplaceAll(text, "[br]", "\n"), false, style{})
 		}
 		lines, open = nil, false
@@ -44,9 +43,10 @@ func readBlocks(text string) (cues []Cue) {
 		switch m := timing.FindStringSubmatch(line); {
 		case m != nil && (m[3] == "" || strings.ContainsAny(line, ">→")):
 			end(true)
-			cues, open = append(cues, Cue{Start: parseClock(m[1]), End: parseClock(m[2]), Settings: strings.Join(settings.FindAllString(m[3], 5), " ")}), true
-		case strings.Contains(line, "-->") && strings.Count(line, ":") >= 2 && len(line) > 15 && strings.ContainsAny(line[:2], "0123456789"): // damaged times
+			f.Cues, open = append(f.Cues, Cue{Start: parseClock(m[1]), End: parseClock(m[2]), Settings: strings.Join(settings.FindAllString(m[3], 5), " ")}), true
+		case damagedTiming.MatchString(line):
 			end(true)
+			f.Unreadable++
 		case line == "" && isVTT:
 			end(false)
 		case open:
@@ -54,7 +54,7 @@ func readBlocks(text string) (cues []Cue) {
 		}
 	}
 	end(false)
-	return cues
+	return f
 }
 
 var (
@@ -63,13 +63,16 @@ var (
 )
 
 // readFrames reads MicroDVD, which counts frames, and MPL2, which counts tenths of a second.
-func readFrames(text string, frameRate float64) (cues []Cue) {
+func readFrames(text string, frameRate float64) (f File) {
 	for line := range strings.Lines(text) {
 		m := frames.FindStringSubmatch(strings.TrimSpace(line))
 		if m == nil {
+			if strings.ContainsAny(line, "{}[]") {
+				f.Unreadable++
+			}
 			continue
 		}
-		if stated := number(m[4]); cues == nil && number(m[2]) <= 1 && stated > 5 && stated <= 120 {
+		if stated := number(m[4]); f.Cues == nil && number(m[2]) <= 1 && stated > 5 && stated <= 120 {
 			frameRate = stated
 			continue
 		}
@@ -86,9 +89,9 @@ func readFrames(text string, frameRate float64) (cues []Cue) {
 		}
 		c := Cue{Start: seconds(number(m[2]) / rate), End: seconds(number(m[3]) / rate)}
 		c.setText(strings.Join(lines, "\n"), false, style{})
-		cues = append(cues, c)
+		f.Cues = append(f.Cues, c)
 	}
-	return cues
+	return f
 }
 
 var (
@@ -98,8 +101,9 @@ var (
 )
 
 // readSAMI reads the first language of a SAMI file.
-func readSAMI(text string) (cues []Cue) {
+func readSAMI(text string) (f File) {
 	syncs, first := samiSync.FindAllStringSubmatchIndex(text, -1), ""
+	f.Unreadable = strings.Count(strings.ToLower(text), "<sync") - len(syncs)
 	for i, at := range syncs {
 		body := text[at[1]:]
 		if i+1 < len(syncs) {
@@ -108,6 +112,7 @@ func readSAMI(text string) (cues []Cue) {
 		for _, m := range samiClass.FindAllStringSubmatchIndex(body, -1) {
 			first = cmp.Or(first, body[m[2]:m[3]])
 			if !strings.EqualFold(first, body[m[2]:m[3]]) {
+				f.note("only the first of its languages is read")
 				body = body[:m[0]]
 				break
 			}
@@ -117,79 +122,13 @@ func readSAMI(text string) (cues []Cue) {
 		}
 		c := Cue{Start: seconds(number(text[at[2]:at[3]]) / 1000)}
 		c.setText(strings.ReplaceAll(samiOther.ReplaceAllString(body, ""), "\n", " "), false, style{})
-		cues = append(cues, c)
+		f.Cues = append(f.Cues, c)
 	}
-	return cues
-}
-
-var ttmlOffset = regexp.MustCompile(`^([\d.]+)(h|ms|m|s|f|t)?$`)
-
-// readTTML reads the paragraphs that have their own times, up to the first fault of the XML.
-func readTTML(text string) (cues []Cue) {
-	if !strings.Contains(text, "/ttml") && !strings.Contains(text, "/ttaf1") {
-		return nil
-	}
-	d := xml.NewDecoder(strings.NewReader(text))
-	d.Strict, d.Entity = false, xml.HTMLEntity
-	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // it is UTF-8 by now
-	units := map[string]float64{"h": 3600, "m": 60, "s": 1, "": 1, "ms": 0.001, "f": 1.0 / 30, "t": 1}
-	at := func(s string) time.Duration {
-		if m := ttmlOffset.FindStringSubmatch(s); m != nil {
-			return seconds(number(m[1]) * units[m[2]])
-		} else if i := strings.LastIndexByte(s, ':'); strings.Count(s, ":") == 3 {
-			return parseClock(s[:i]) + seconds(number(s[i+1:])*units["f"])
-		}
-		return parseClock(s)
-	}
-	var c Cue
-	var body strings.Builder
-	var closers []string
-	for {
-		token, err := d.Token()
-		if err != nil {
-			return cues
-		}
-		switch t := token.(type) {
-		case xml.StartElement:
-			a := map[string]string{}
-			for _, attr := range t.Attr {
-				a[attr.Name.Local] = attr.Value
-			}
-			switch t.Name.Local {
-			case "tt":
-				units["f"], units["t"] = 1/cmp.Or(number(a["frameRate"]), 30), 1/cmp.Or(number(a["tickRate"]), 1)
-			case "br":
-				body.WriteString("\n")
-			case "p":
-				c = Cue{Start: at(a["begin"])}
-				if a["end"] != "" {
-					c.End = at(a["end"])
-				} else if a["dur"] != "" {
-					c.End = c.Start + at(a["dur"])
-				}
-				body.Reset()
-			}
-			closers = append(closers, "")
-			if a["fontStyle"] == "italic" {
-				body.WriteString("<i>")
-				closers[len(closers)-1] = "</i>"
-			}
-		case xml.CharData:
-			body.WriteString(escaper.Replace(strings.ReplaceAll(string(t), "\n", " ")))
-		case xml.EndElement:
-			body.WriteString(closers[len(closers)-1])
-			closers = closers[:len(closers)-1]
-			if t.Name.Local == "p" {
-				c.setText(body.String(), false, style{})
-				cues = append(cues, c)
-				body.Reset()
-			}
-		}
-	}
+	return f
 }
 
 // readASS reads ASS and SSA.
-func readASS(text string) (cues []Cue) {
+func readASS(text string) (f File) {
 	styles := map[string]style{}
 	format := assFormat("Layer,Start,End,Style,Name,MarginL,MarginR,MarginV,Effect,Text")
 	events, isSSA := format, strings.Contains(text, "[V4 Styles]")
@@ -222,11 +161,13 @@ func readASS(text string) (cues []Cue) {
 			c := Cue{Start: parseClock(field(events, "start")), End: parseClock(field(events, "end"))}
 			if c.End > c.Start {
 				c.setText(field(events, "text"), true, styles[strings.TrimPrefix(field(events, "style"), "*")])
-				cues = append(cues, c)
+				f.Cues = append(f.Cues, c)
+			} else if c.End < c.Start || c.Start > maxTime { // a line without a length is a way to hide it
+				f.Unreadable++
 			}
 		}
 	}
-	return cues
+	return f
 }
 
 // assFormat returns the places of the fields that a Format line names.

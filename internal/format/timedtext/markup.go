@@ -29,6 +29,9 @@ var (
 // setText gives a cue the words of a text with markup. Its tags are balanced, and it has no empty line.
 func (c *Cue) setText(text string, isASS bool, base style) {
 	if len(text) > 4*maxText { // only drawings are that long
+		if !isASS {
+			c.Text = text // settle counts it as unreadable
+		}
 		return
 	}
 	markup, s, w := htmlMarkup, base, writer{}

@@ -1,10 +1,12 @@
 // Package timedtext reads subtitles as people have them, and writes them as WebVTT.
 //
-// It reads SubRip, WebVTT, ASS and SSA, SubViewer and SBV, MicroDVD, MPL2, SAMI and TTML, in any common encoding. It
-// promises that a line that cannot be read costs at most its cue, and that a cue has only words, emphasis and a position.
+// It reads SubRip, WebVTT, ASS and SSA, SubViewer and SBV, MicroDVD, MPL2, SAMI and TTML, in any common encoding, and
+// EBU STL. It promises that a line that cannot be read costs at most its cue and is counted, and that a cue has only words,
+// emphasis and a position.
 package timedtext
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -27,6 +29,7 @@ const (
 	// usualLength is how long a cue is shown if neither it nor the next one says when it ends.
 	usualLength = 5 * time.Second
 	atTop       = "line:0"
+	noColours   = "its colours are left out"
 )
 
 // A Cue is a text that is shown for a while.
@@ -68,53 +71,99 @@ func Delay(cues string, by time.Duration) string {
 	})
 }
 
-// Parse returns the cues of a file in the order in which they start. The language helps to guess its encoding, and the
-// video's frame rate serves formats that count frames. Either may be zero.
-func Parse(file []byte, language string, frameRate float64) ([]Cue, error) {
-	if len(file) > MaxBytes {
-		return nil, fmt.Errorf("it has more than %d MiB", MaxBytes>>20)
-	}
-	if strings.HasPrefix(string(file[:min(len(file), 4)]), "\x00\x00\x01\xba") || strings.HasPrefix(string(file[:min(len(file), 3)]), "PG\x00") {
-		return nil, errors.New("it has bitmaps and no text")
-	}
-	file = textfile.Decode(file, textfile.Options{Language: language})
-	text := strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n", "\x00", "", bom.Mark, "", "\x1a", "", "\u00a0", " ").Replace(string(file))
-	var cues []Cue
-	for _, read := range []func(string) []Cue{readASS, readBlocks, func(s string) []Cue { return readFrames(s, frameRate) }, readSAMI, readTTML} {
-		if found := read(text); len(found) > len(cues) { // a cue may quote another format
-			cues = found
+// ReadWritten returns the cues without IDs that [Cue.Append] has written.
+func ReadWritten(text string) (cues []Cue) {
+	for block := range strings.SplitSeq(strings.Trim(text, "\n"), "\n\n") {
+		times, words, _ := strings.Cut(block, "\n")
+		if start, rest, ok := strings.Cut(times, " --> "); ok {
+			end, settings, _ := strings.Cut(rest, " ")
+			cues = append(cues, Cue{Start: parseClock(start), End: parseClock(end), Settings: settings, Text: words})
 		}
 	}
-	cues = settle(cues)
-	if len(cues) == 0 {
-		return nil, errors.New("it has no subtitles in a format such as SRT, ASS or WebVTT")
-	}
-	return cues, nil
+	return cues
 }
 
-// settle sorts cues, ends those that state no end, drops those that cannot be shown, and joins those that show the
+// A File is what has been read of subtitles.
+type File struct {
+	Cues       []Cue    // in the order in which they start
+	Unreadable int      // cues that are damaged, or have times at which nothing can be shown
+	Notes      []string // for the operator: what else is not read as the file has it
+
+	programme time.Duration // the time at which it says that the video starts
+	hour      time.Duration // how long an hour of its timecode lasts; 0: an hour
+}
+
+func (f *File) note(text string) {
+	if !slices.Contains(f.Notes, text) {
+		f.Notes = append(f.Notes, text)
+	}
+}
+
+// Parse reads a file. The language helps to guess its encoding, and the video's frame rate serves formats that count
+// frames. Either may be zero.
+func Parse(file []byte, language string, frameRate float64) (f File, err error) {
+	switch {
+	case len(file) > MaxBytes:
+		return f, fmt.Errorf("it has more than %d MiB", MaxBytes>>20)
+	case bytes.HasPrefix(file, []byte("\x00\x00\x01\xba")), bytes.HasPrefix(file, []byte("PG\x00")):
+		return f, errors.New("it has bitmaps and no text")
+	case isSTL(file):
+		f, err = readSTL(file)
+	default:
+		f, err = readText(textfile.Decode(file, textfile.Options{Language: language}), frameRate)
+	}
+	f.settle()
+	switch {
+	case err != nil || len(f.Cues) > 0:
+		return f, err
+	case f.Notes != nil:
+		return f, fmt.Errorf("it has no text that can be shown: %s", strings.Join(f.Notes, "; "))
+	}
+	return f, errors.New("it has no subtitles in a format such as SRT, ASS or WebVTT")
+}
+
+// readText reads a text in the format that finds the most cues, since a cue may quote another format.
+func readText(file []byte, frameRate float64) (File, error) {
+	text := strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n", "\x00", "", bom.Mark, "", "\x1a", "", "\u00a0", " ").Replace(string(file))
+	if strings.HasPrefix(strings.TrimSpace(text), "Scenarist_SCC") {
+		return File{}, errors.New("it has closed captions in SCC, which weir does not read: export them as SRT or TTML")
+	}
+	all := []File{readTTML(text), readASS(text), readBlocks(text), readFrames(text, frameRate), readSAMI(text)}
+	return slices.MaxFunc(all, func(a, b File) int { return cmp.Compare(len(a.Cues), len(b.Cues)) }), nil
+}
+
+// settle sorts the cues, ends those that state no end, drops those that cannot be shown, and joins those that show the
 // same text at once or one after the other, as the layers and frames of a sign do.
-func settle(cues []Cue) (settled []Cue) {
+func (f *File) settle() {
+	cues := f.Cues
 	slices.SortStableFunc(cues, func(a, b Cue) int { return cmp.Compare(a.Start, b.Start) })
+	f.Cues = nil
 	last := map[string]int{} // by text
-	for i, c := range cues {
-		if c.End == 0 && i+1 < len(cues) {
-			c.End = min(cues[i+1].Start, c.Start+2*usualLength)
+	next := 0                // the first cue that starts later
+	for _, c := range cues {
+		for next < len(cues) && cues[next].Start <= c.Start {
+			next++
+		}
+		if c.End == 0 && next < len(cues) {
+			c.End = min(cues[next].Start, c.Start+2*usualLength)
 		} else if c.End == 0 {
 			c.End = c.Start + usualLength
 		}
 		c.Start = max(c.Start, 0)
-		if c.Text == "" || len(c.Text) > maxText || c.End <= c.Start || c.End > maxTime {
+		if c.Text == "" {
+			continue
+		}
+		if len(c.Text) > maxText || c.End <= c.Start || c.End > maxTime {
+			f.Unreadable++
 			continue
 		}
 		words := emphasis.Replace(c.Text)
-		if at, ok := last[words]; ok && c.Start <= settled[at].End {
-			settled[at].End = max(settled[at].End, c.End)
+		if at, ok := last[words]; ok && c.Start <= f.Cues[at].End {
+			f.Cues[at].End = max(f.Cues[at].End, c.End)
 			continue
 		}
-		last[words], settled = len(settled), append(settled, c)
+		last[words], f.Cues = len(f.Cues), append(f.Cues, c)
 	}
-	return settled
 }
 
 var emphasis = strings.NewReplacer("<b>", "", "</b>", "", "<i>", "", "</i>", "", "<u>", "", "</u>", "")

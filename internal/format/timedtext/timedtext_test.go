@@ -13,12 +13,12 @@ import (
 // shown returns cues as "START-END[ SETTINGS] TEXT", in seconds, with | for a line break.
 func shown(t *testing.T, file, language string) string {
 	t.Helper()
-	cues, err := Parse([]byte(file), language, 25)
+	f, err := Parse([]byte(file), language, 25)
 	if err != nil {
 		return err.Error()
 	}
 	var all []string
-	for _, c := range cues {
+	for _, c := range f.Cues {
 		all = append(all, strings.TrimSpace(c.Start.String()+"-"+c.End.String()+" "+c.Settings)+" "+strings.ReplaceAll(c.Text, "\n", "|"))
 	}
 	return strings.Join(all, "; ")
@@ -142,8 +142,13 @@ func FuzzCuesAreValidWebVTT(f *testing.F) {
 	for _, c := range formats {
 		f.Add([]byte(c.file))
 	}
+	for _, c := range documents {
+		f.Add([]byte(c.file))
+	}
+	f.Add([]byte(stl("10000000", tti(10, 1, 0xff, 0, "One"))))
 	f.Fuzz(func(t *testing.T, file []byte) {
-		cues, _ := Parse(file, "", 0)
+		read, _ := Parse(file, "", 0)
+		cues := read.Cues
 		for i, c := range cues {
 			if bare := ownTags.ReplaceAllString(c.Text, ""); !utf8.ValidString(c.Text) || strings.ContainsAny(bare, "<>\r") || strings.Contains("\n"+c.Text+"\n", "\n\n") ||
 				strings.Contains(c.Text+c.Settings, "-->") || c.Start < 0 || c.End <= c.Start || i > 0 && c.Start < cues[i-1].Start {

@@ -187,7 +187,7 @@ func channelPath(name string) string { return ChannelsPath + "/" + url.PathEscap
 // request makes one request, and decodes the body into response.
 func (c *Client) request(ctx context.Context, method, path string, body, response any) (status int, err error) {
 	timeout := c.timeout
-	if method == http.MethodPost && (path == AssetsPath || path == StoreMovePath) {
+	if method == http.MethodPost && (path == AssetsPath || path == StoreMovePath) || method == http.MethodPatch && strings.Contains(path, "/subtitles/") {
 		timeout = max(timeout, slow)
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no response within %v", timeout))

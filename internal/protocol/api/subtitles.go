@@ -19,7 +19,23 @@ type SubtitleTrack struct {
 	Forced   bool   `json:"forced,omitempty"`   // True if it has only what the audio does not say in that language.
 	SDH      bool   `json:"sdh,omitempty"`      // True if it also describes sounds.
 	// It came from the video's own file, from a file beside that, or from the operator.
-	From string `json:"from" enum:"video,sidecar,operator"`
+	From  string   `json:"from" enum:"video,sidecar,operator"`
+	Shift Seconds  `json:"shift,omitempty"` // How much later its cues are shown than its file says. It is negative if they are shown earlier.
+	Lost  LostCues `json:"lost,omitzero"`   // The cues of its file that viewers do not see.
+	Notes []string `json:"notes,omitempty"` // What the operator should know: a timecode that weir has found or suspects, lost cues, and what it has not read.
+}
+
+// LostCues counts the cues of subtitles that viewers do not see.
+type LostCues struct {
+	BeforeStart int `json:"before_start,omitempty"` // Those that end before the video starts. A shift brings them back.
+	AfterEnd    int `json:"after_end,omitempty"`    // Those that start after it ends. A shift brings them back.
+	Unreadable  int `json:"unreadable,omitempty"`   // Those that are damaged, or have times at which nothing can be shown.
+}
+
+// A SubtitleShift moves subtitles in time. It has one of its fields.
+type SubtitleShift struct {
+	By *Seconds `json:"by,omitempty"` // Shows them so much later than now, or earlier if it is negative.
+	To *Seconds `json:"to,omitempty"` // Shows them so much later than their file says. 0 gives them the times of their file.
 }
 
 // Subtitles lists the subtitles of a video.
@@ -83,6 +99,12 @@ func (c *Client) Subtitles(ctx context.Context, film string) (a Subtitles, err e
 // SetSubtitles adds a file to them, or replaces those with that ID. nil removes them.
 func (c *Client) SetSubtitles(ctx context.Context, film, id string, file []byte) (a Subtitles, err error) {
 	err = c.setFile(ctx, subtitlesPath(film)+"/"+url.PathEscape(id), file, &a)
+	return a, err
+}
+
+// ShiftSubtitles moves those with that ID in time.
+func (c *Client) ShiftSubtitles(ctx context.Context, film, id string, shift SubtitleShift) (a Subtitles, err error) {
+	_, err = c.request(ctx, http.MethodPatch, subtitlesPath(film)+"/"+url.PathEscape(id), shift, &a)
 	return a, err
 }
 

@@ -35,11 +35,24 @@ const (
 type track struct {
 	ID string `json:"id,omitempty"` // kept only for the operator's
 	language.Label
-	Cues string `json:"cues"` // WebVTT without its header, from the start of the video
+	// Cues is WebVTT without its header, from the start of the video. It goes on behind the end, for the sake of shifts.
+	Cues       string        `json:"cues"`
+	Origin     time.Duration `json:"origin,omitempty"` // the time in its file at which the video starts
+	Leader     string        `json:"leader,omitempty"` // the cues before that, with the times of the file
+	Late       bool          `json:"late,omitempty"`   // it begins an hour late or more, and yet fits; earlier releases did not ask
+	Unreadable int           `json:"unreadable,omitempty"`
+	Notes      string        `json:"notes,omitempty"` // of its reader, one a line
 
-	from string
-	own  *playlist.Rendition // nil: it is added
+	from  string
+	own   *playlist.Rendition // nil: it is added
+	shift time.Duration       // how much later than in its file it is shown
 }
+
+// isOfMedia reports whether viewers receive the track as the media have it.
+func (t track) isOfMedia() bool { return t.own != nil && t.shift == 0 }
+
+// equals reports whether two tracks have the same label and cues, whichever release has read them.
+func (t track) equals(other track) bool { return t.Label == other.Label && t.Cues == other.Cues }
 
 // An index is the multivariant playlist of the media.
 type index struct {
@@ -94,7 +107,7 @@ func (s *State) tracks() (shown, below []track) {
 		if count[t.ID] > 1 {
 			t.ID += fmt.Sprint(".", count[t.ID])
 		}
-		if !slices.Contains(s.Removed, s.digest(t)) {
+		if !slices.Contains(s.Removed, s.digest(t)) && (s.Removed == nil || !slices.Contains(s.Removed, s.formerDigest(t))) {
 			shown = append(shown, *t)
 		}
 	}
@@ -106,15 +119,33 @@ func (s *State) tracks() (shown, below []track) {
 			shown = append(shown, t)
 		}
 	}
+	for i := range shown {
+		s.applyShift(&shown[i])
+	}
 	return shown, below
 }
 
+// digest names a track for as long as its file stays the same. The operator's stay until they are set anew.
 func (s *State) digest(t *track) string {
 	text := idOf(t.Label) + t.Cues
 	if t.own != nil {
 		text = s.media.Version + t.own.URI
+	} else if t.from == "operator" {
+		text = t.ID
+	} else if t.Origin > 0 { // the same cues from 0 are another file, which a shift of this one does not fit
+		text += t.Origin.String()
 	}
 	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text)))
+}
+
+// formerDigest is for a migration. It returns the digest that a sidecar had when a release stored it that knew no
+// timecodes, and dropped the cues behind the end.
+func (s *State) formerDigest(t *track) string {
+	if t.from != "sidecar" {
+		return s.digest(t)
+	}
+	kept := slices.DeleteFunc(t.cues(), func(c timedtext.Cue) bool { return c.Start >= s.media.Duration })
+	return s.digest(&track{Label: t.Label, Cues: written(kept)})
 }
 
 func withID(id string) func(track) bool {
@@ -124,42 +155,43 @@ func withID(id string) func(track) bool {
 // convert returns the track for a file.
 func (s *State) convert(l language.Label, file []byte) (track, error) {
 	shown, _ := s.tracks()
-	cues, err := timedtext.Parse(file, l.Tag(), s.index.first.FrameRate)
+	read, err := timedtext.Parse(file, l.Tag(), s.index.first.FrameRate)
 	if err != nil {
 		return track{}, err
 	}
-	var text []byte
-	for _, c := range cues {
-		if c.Start < s.media.Duration {
-			text = c.Append(text)
-		}
-	}
-	all := len(text)
+	t := trackOf(read, s.media.Duration)
+	t.Label = l
+	size := len(t.Cues) + len(t.Leader)
+	all := size
 	for _, t := range slices.Concat(s.Sidecars.Subtitles, s.Operator.Subtitles) {
-		all += len(t.Cues)
+		all += len(t.Cues) + len(t.Leader)
 	}
 	switch {
-	case text == nil:
-		return track{}, fmt.Errorf("its first line is at %s, after the end of the video", timedtext.Stamp(cues[0].Start))
-	case len(text) > maxTrackBytes:
+	case read.Cues[0].Start >= t.Origin+s.media.Duration:
+		return track{}, fmt.Errorf("its first line is at %s, after the end of the video, and so are all %d", timedtext.Stamp(read.Cues[0].Start), len(read.Cues))
+	case size > maxTrackBytes:
 		return track{}, fmt.Errorf("it has more than %d MiB of text", maxTrackBytes>>20)
 	case len(shown) >= maxTracks || all > maxAllBytes:
 		return track{}, fmt.Errorf("a video may have %d subtitles with %d MiB of text", maxTracks, maxAllBytes>>20)
 	}
-	return track{Label: l, Cues: string(text)}, nil
+	return t, nil
 }
 
 func parseLabel(words string) language.Label {
 	return language.ParseLabel(abridge.Text(words, maxLabel))
 }
 
-// AddSidecar adds subtitles that lie beside the video's file.
-func (s *State) AddSidecar(label string, file []byte) error {
+// AddSidecar adds subtitles that lie beside the video's file, and returns what the operator should know of them.
+func (s *State) AddSidecar(label string, file []byte) (notes []string, err error) {
 	t, err := s.convert(parseLabel(label), file)
-	if err == nil && !slices.Contains(s.Sidecars.Subtitles, t) { // one text may lie there in two formats
-		s.Sidecars.Subtitles = append(s.Sidecars.Subtitles, t)
+	if err != nil || slices.ContainsFunc(s.Sidecars.Subtitles, t.equals) { // one text may lie there in two formats
+		return nil, err
 	}
-	return err
+	s.Sidecars.Subtitles = append(s.Sidecars.Subtitles, t)
+	t.from = "sidecar"
+	s.applyShift(&t)
+	_, notes = t.report(s.media.Duration)
+	return notes, nil
 }
 
 // KeepSidecar takes over subtitles from an earlier layer, for a file with this label that can no longer be read. The
@@ -170,7 +202,7 @@ func (s *State) KeepSidecar(label string, was Layer) {
 		return slices.DeleteFunc(slices.Clone(all), func(t track) bool { return t.Label != l })
 	}
 	before, now := labelled(was.Subtitles), labelled(s.Sidecars.Subtitles)
-	if i := slices.IndexFunc(before, func(t track) bool { return !slices.Contains(now, t) }); i >= 0 && len(now) < len(before) {
+	if i := slices.IndexFunc(before, func(t track) bool { return !slices.ContainsFunc(now, t.equals) }); i >= 0 && len(now) < len(before) {
 		s.Sidecars.Subtitles = append(s.Sidecars.Subtitles, before[i])
 	}
 }
@@ -180,15 +212,15 @@ func (s *State) KeepSidecars(was Layer) {
 	now := slices.Clone(s.Sidecars.Subtitles)
 	var all []track
 	for _, before := range was.Subtitles { // in their order, which is that of the menu
-		i := slices.Index(now, before)
+		i := slices.IndexFunc(now, before.equals)
 		if i < 0 { // a changed file takes its place
-			i = slices.IndexFunc(now, func(t track) bool { return t.Label == before.Label && !slices.Contains(was.Subtitles, t) })
+			i = slices.IndexFunc(now, func(t track) bool { return t.Label == before.Label && !slices.ContainsFunc(was.Subtitles, t.equals) })
 		}
 		if i >= 0 {
 			before = now[i]
 			now = slices.Delete(now, i, i+1)
 		}
-		if !slices.Contains(all, before) {
+		if !slices.ContainsFunc(all, before.equals) {
 			all = append(all, before)
 		}
 	}
@@ -214,17 +246,25 @@ func (s *State) Set(id string, file []byte) error {
 			id += number
 		}
 	}
-	s.Operator.Subtitles = slices.DeleteFunc(s.Operator.Subtitles, withID(id))
+	s.dropOperators(id)
 	t, err := s.convert(l, file)
 	t.ID = id
 	s.Operator.Subtitles = append(s.Operator.Subtitles, t)
 	return err
 }
 
+// dropOperators forgets the operator's subtitles with an ID, and their shift.
+func (s *State) dropOperators(id string) {
+	if i := slices.IndexFunc(s.Operator.Subtitles, withID(id)); i >= 0 {
+		delete(s.Shifts, s.digest(&track{ID: s.Operator.Subtitles[i].ID, from: "operator"}))
+		s.Operator.Subtitles = slices.Delete(s.Operator.Subtitles, i, i+1)
+	}
+}
+
 // Remove removes the subtitles with an ID, and reports whether the video had them.
 func (s *State) Remove(id string) bool {
 	shown, below := s.tracks()
-	s.Operator.Subtitles = slices.DeleteFunc(s.Operator.Subtitles, withID(id))
+	s.dropOperators(id)
 	if i := slices.IndexFunc(below, withID(id)); i >= 0 && !slices.Contains(s.Removed, s.digest(&below[i])) {
 		s.Removed = append(s.Removed, s.digest(&below[i]))
 	}
@@ -236,7 +276,9 @@ func (s *State) List() []api.SubtitleTrack {
 	shown, _ := s.tracks()
 	all := make([]api.SubtitleTrack, len(shown))
 	for i, r := range renditionsOf(shown) {
-		all[i] = api.SubtitleTrack{ID: shown[i].ID, Name: r.Name, Language: r.Language, Default: r.Default, Forced: r.Forced, SDH: shown[i].Impaired, From: shown[i].from}
+		all[i] = api.SubtitleTrack{ID: shown[i].ID, Name: r.Name, Language: r.Language, Default: r.Default, Forced: r.Forced, SDH: shown[i].Impaired, From: shown[i].from,
+			Shift: api.Seconds(shown[i].shift)}
+		all[i].Lost, all[i].Notes = shown[i].report(s.media.Duration)
 	}
 	return all
 }
@@ -252,7 +294,11 @@ func renditionsOf(tracks []track) []playlist.Rendition {
 	for i, t := range tracks {
 		r := playlist.Rendition{Type: "SUBTITLES", Name: t.Name("Subtitles"), Language: t.Tag(), Forced: t.Forced, URI: fmt.Sprint(SubtitlesDir, i+1, "/index.m3u8")}
 		if t.own != nil {
+			added := r.URI
 			r = *t.own
+			if !t.isOfMedia() {
+				r.URI = added
+			}
 		} else if t.Impaired {
 			r.Characteristics = language.SDH
 		}
@@ -277,7 +323,7 @@ func (s *State) buildSubtitles(f *Folder) error {
 		if tag := renditions[i].Language; tag != "" && tag != "und" && !slices.Contains(f.Languages, tag) {
 			f.Languages = append(f.Languages, tag)
 		}
-		if t.own != nil {
+		if t.isOfMedia() {
 			continue
 		}
 		at, err := start()
@@ -287,9 +333,9 @@ func (s *State) buildSubtitles(f *Folder) error {
 		list := playlist.Media{Type: playlist.VOD, EndList: true, TargetDuration: int(math.Ceil(s.media.Duration.Seconds())),
 			Segments: []playlist.Segment{{URI: "0.vtt", Duration: s.media.Duration}}}
 		f.texts[renditions[i].URI] = list.Append(nil)
-		f.texts[fmt.Sprint(SubtitlesDir, i+1, "/0.vtt")] = segmentOf(t.Cues, at)
+		f.texts[fmt.Sprint(SubtitlesDir, i+1, "/0.vtt")] = segmentOf(t.place(s.media.Duration), at)
 	}
-	if slices.ContainsFunc(shown, func(t track) bool { return t.own == nil }) || len(shown) != len(s.index.subtitles) {
+	if slices.ContainsFunc(shown, func(t track) bool { return !t.isOfMedia() }) || len(shown) != len(s.index.subtitles) {
 		f.texts[hlsfolder.Index] = s.index.with(renditions)
 	}
 	return nil

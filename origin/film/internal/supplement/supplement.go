@@ -40,6 +40,9 @@ type State struct {
 	Sidecars Layer    `json:"sidecars,omitzero"`
 	Operator Layer    `json:"operator,omitzero"`
 	Removed  []string `json:"removed,omitempty"` // digests of subtitles of the media or the sidecars, which return when they change
+	// Shifts says, by the digest of subtitles, how much later than in their file the operator wants them.
+	Shifts map[string]time.Duration `json:"shifts,omitempty"`
+	Copies map[string]string        `json:"copies,omitempty"` // likewise: the cues of those of the media that are shifted
 
 	media Media
 	index *index // nil: it has not been read
@@ -60,7 +63,7 @@ func (s *State) Decode(text []byte) error { return json.Unmarshal(text, s) }
 
 // IsEmpty reports whether the video needs no supplement.
 func (s *State) IsEmpty() bool {
-	return len(s.Sidecars.Posters)+len(s.Sidecars.Subtitles)+len(s.Operator.Posters)+len(s.Operator.Subtitles)+len(s.Removed) == 0
+	return len(s.Sidecars.Posters)+len(s.Sidecars.Subtitles)+len(s.Operator.Posters)+len(s.Operator.Subtitles)+len(s.Removed)+len(s.Shifts) == 0
 }
 
 // Load reads the multivariant playlist of the media, once. The methods that need it call it, and [State.Err] has its error.
@@ -95,6 +98,7 @@ func (f *Folder) Open(_ context.Context, file manifest.File) (io.ReadCloser, err
 
 // Build returns the files.
 func (s *State) Build() (*Folder, error) {
+	s.dropStaleCopies()
 	state, err := json.Marshal(s)
 	if err != nil {
 		return nil, err

@@ -26,7 +26,7 @@ var kinds = func() map[string]kind {
 	for k, extensions := range map[kind]string{
 		video:     "3g2 3gp asf avi divx dv dvr-ms f4v flv gxf m2t m2ts m2v m4v mk3d mkv mov mp4 mpeg mpg mts mxf nsv nut ogm ogv qt rm rmvb tp trp ts vob webm wmv wtv xvid y4m",
 		audio:     "aac ac3 aif aiff ape dts eac3 flac m4a m4b mka mp2 mp3 oga ogg opus wav wma wv",
-		subtitles: "ass dfxp mpl sami sbv smi srt ssa sub ttml vtt",
+		subtitles: "ass dfxp mpl sami sbv scc smi srt ssa stl sub ttml vtt",
 		bitmaps:   "idx sup",
 		image:     "jpeg jpg png tbn webp",
 		nfo:       "nfo",
