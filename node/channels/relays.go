@@ -91,7 +91,7 @@ func (l *Lineup) EdgeConfig() *config.Edge {
 func (l *Lineup) withoutSubPath(input string) string {
 	for _, site := range l.sites() {
 		if rest, ok := strings.CutPrefix(input, site+"/"); ok && site != "" {
-			return "http://" + hostOf(site) + "/" + rest
+			return "http://" + net.JoinHostPort(hostOf(site), "80") + "/" + rest
 		}
 	}
 	return input

@@ -33,3 +33,12 @@ func TestAnInputIsAPartIfItIsATitleOfThisService(t *testing.T) {
 		}
 	}
 }
+
+// Else a channel that relays one of this service would lack its age ratings.
+func TestARelayIsRecognisedBelowTheSubPathOfAnIPv6Address(t *testing.T) {
+	const site = "https://[2001:db8::1]/weir"
+	l := &Lineup{Config: func() *config.Origin { return &config.Origin{PublicURL: site} }}
+	if got := l.relaysAmong([]string{site + "/live/news/index.m3u8"}); len(got) != 1 || got[0].Title != "/live/news" {
+		t.Errorf("got %+v", got)
+	}
+}

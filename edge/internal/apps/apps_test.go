@@ -39,6 +39,7 @@ type rig struct {
 	origin web.Handler // nil: it is down
 	zone   *time.Location
 	asked  int // how often a package was
+	site   string
 }
 
 func newRig(t *testing.T, encrypted ...string) *rig {
@@ -64,7 +65,7 @@ func newRig(t *testing.T, encrypted ...string) *rig {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { origin.Close() })
-	r := &rig{T: t, origin: origin.Viewers(nil), zone: time.UTC}
+	r := &rig{T: t, origin: origin.Viewers(nil), zone: time.UTC, site: site}
 	r.start("")
 	return r
 }
@@ -76,7 +77,7 @@ func (r *rig) start(file string) {
 
 func (r *rig) viewer(name string) *Viewer {
 	part := strings.TrimPrefix(strings.TrimRight(name, "0123456789"), "all")
-	return &Viewer{Site: site, Prefix: "/s/" + name, Reach: part, Opens: func(path string) bool { r.asked++; return strings.Contains(path, part) }}
+	return &Viewer{Site: r.site, Prefix: "/s/" + name, Reach: part, Opens: func(path string) bool { r.asked++; return strings.Contains(path, part) }}
 }
 
 func (r *rig) Subscribers() bool { return true }
@@ -329,6 +330,15 @@ func TestAllTimesAreInOneZone(t *testing.T) {
 	r.has(r.get("/streaming/timeshift.php?username=all&password=PASS&stream=1&duration=1&start="+escape(p.Start)), "/@"+p.Unix+"-")
 	r.has(r.get("/xmltv.php?username=all&password=PASS"), `start="`+regexp.MustCompile(`\D`).ReplaceAllString(p.Start, "")+` +0530"`)
 	r.has(r.api("all", "get_account_info"), `"timezone":"Asia/Kolkata"`)
+}
+
+// Apps join the server's url and port to request streams.
+func TestTheServersIPv6AddressHasBrackets(t *testing.T) {
+	r := newRig(t)
+	for site, want := range map[string]string{"http://[2001:db8::1]:8090": "[2001:db8::1]", "https://[2001:db8::80]": "[2001:db8::80]", "http://tv.example:81": "tv.example"} {
+		r.site = site
+		r.has(r.api("all", "get_account_info"), `"url":"`+want+`"`)
+	}
 }
 
 // An edge that restarts while its origins are down still has the lists and the IDs.

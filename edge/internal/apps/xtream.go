@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"weir/internal/protocol/lineup"
@@ -113,11 +114,12 @@ func (r *apiRequest) profile() (*web.Response, error) {
 		securePort = cmp.Or(site.Port(), securePort)
 		port = securePort
 	}
+	host := strings.TrimSuffix(site.Host, ":"+site.Port()) // apps make URLs of it, so an IPv6 address keeps its brackets
 	return jsonResponse(object{
 		"user_info": object{"username": a.Name, "password": r.Get("password"), "message": "", "auth": 1, "status": status,
 			"exp_date": digits(cmp.Or(a.End(), never)), "is_trial": "0", "active_cons": digits(a.Playing()), "created_at": digits(a.Created),
 			"max_connections": digits(a.Subscriber.Streams), "allowed_output_formats": a.outputFormats(r.lineup)},
-		"server_info": object{"url": site.Hostname(), "port": port, "https_port": securePort, "server_protocol": site.Scheme, "rtmp_port": "0",
+		"server_info": object{"url": host, "port": port, "https_port": securePort, "server_protocol": site.Scheme, "rtmp_port": "0",
 			"timezone": r.zone.String(), "timestamp_now": now.Unix(), "time_now": now.In(r.zone).Format(time.DateTime)},
 	})
 }
