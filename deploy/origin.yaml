@@ -799,6 +799,10 @@ catalog:
   # The most that one source of the EPG may have when it is decompressed. A larger one
   # is refused, and its last good EPG stays. (live)
   guide_limit: 2GiB
+  # Makes all programmes of a source later, or earlier if the shift is negative. Set it
+  # if a source's times are wrong although they name a zone. The source is the name of
+  # a partner's list, a host, a file, or a URL as weir shows it. (live)
+  #guide_shifts: [{source: epg.example, shift: -1h}]
   # The languages that come first where the EPG has a text in several. Most apps show
   # only the first. The default is the order of the source. (live)
   #languages: [de, en]

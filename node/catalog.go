@@ -76,6 +76,7 @@ type catalogSources struct {
 	fleet       *channels.FleetListings
 	encrypted   *policy.Rules
 	guides      *sources.Guides
+	lists       sources.Lists
 	refusals    time.Time
 	unavailable error
 }
@@ -216,7 +217,7 @@ func (p *catalogFeed) sourcesNow() catalogSources {
 		from.unavailable = errCatalogLoading
 	}
 	from.edge, from.restreams = p.lineup.EdgeConfig(), p.lineup.Restreams()
-	from.guides = p.sources.Guides()
+	from.guides, from.lists = p.sources.Guides(), p.sources.Lists()
 	from.refusals = p.refusals.Revised()
 	return from
 }
@@ -246,6 +247,9 @@ func (p *catalogFeed) contents() *catalog.Contents {
 		p.stale = slices.AppendSeq(p.stale, maps.Keys(was.restreams.Into))
 		p.stale = slices.AppendSeq(p.stale, maps.Keys(from.restreams.Into))
 	}
+	if !isFirst {
+		p.stale = append(p.stale, from.lists.Differences(was.lists)...)
+	}
 	if isFirst || from.schedules != was.schedules {
 		scheduled := p.schedules.Names()
 		p.stale = slices.Concat(p.stale, p.scheduled, scheduled)
@@ -265,6 +269,7 @@ func (p *catalogFeed) contents() *catalog.Contents {
 	c.PastInputs = p.inputs.Of
 	c.RefusesImage = func(ref catalog.ImageRef) bool { return p.refusals.Has(images.Source(ref)) }
 	c.Guides, c.GuideHosts = from.guides.After(cfg.Catalog.Guide)
+	c.GuideOwners, c.GuideShifts = from.guides.Owners(cfg.Catalog.Guide), cfg.Catalog.Shifts()
 	if isFirst {
 		c.Channels = p.allChannels(c.Zone)
 	} else {
@@ -382,6 +387,7 @@ func (p *catalogFeed) fleetChannels(names []string) map[string]*catalog.Channel 
 
 func (p *catalogFeed) channel(name string, cfg channels.Listing, zone *time.Location) catalog.Channel {
 	c := catalog.Channel{Name: name, Listing: cfg.Entry(), CatchUp: cfg.Depth, Keeps: cfg.Depth, Window: cfg.Window}
+	c.List = p.from.lists.Of(name)
 	c.Event = p.lineup.EventOf(name, cfg.Event)
 	c.Relays = slices.Concat(cfg.Relays, p.lineup.Relays(name))
 	for _, title := range p.lineup.Restreams().Into[name] {

@@ -22,12 +22,28 @@ type Catalog struct {
 	Guide       []string      `yaml:"guide" kind:"guide" words:"true" live:"true"`
 	GuideEvery  time.Duration `yaml:"guide_every" min:"1m" max:"7d" live:"true"`
 	GuideLimit  Size          `yaml:"guide_limit" min:"1MiB" max:"64GiB" live:"true"`
+	GuideShifts []GuideShift  `yaml:"guide_shifts" live:"true"`
 	Languages   []string      `yaml:"languages" kind:"name" words:"true" live:"true"`
 	TimeZone    string        `yaml:"time_zone" kind:"text" live:"true"`
 	MaxAge      time.Duration `yaml:"max_age" min:"1s" max:"24h" live:"true"`
 	URL         string        `yaml:"url" kind:"url" live:"true"`
 	FetchImages bool          `yaml:"fetch_images" live:"true"`
 	Films       []FilmListing `yaml:"films" live:"true"`
+}
+
+// A GuideShift makes all programmes of a source of the EPG later.
+type GuideShift struct {
+	Source string        `yaml:"source" kind:"text"`
+	Shift  time.Duration `yaml:"shift" min:"-24h" max:"24h"`
+}
+
+// Shifts returns the shifts by what they name.
+func (c *Catalog) Shifts() map[string]time.Duration {
+	all := map[string]time.Duration{}
+	for _, x := range c.GuideShifts {
+		all[x.Source] = x.Shift
+	}
+	return all
 }
 
 // Listing is what the catalogue says of a channel.
@@ -190,6 +206,7 @@ func (c *Origin) checkCatalog(s *source) {
 	if all := c.Catalog.Guide; len(all) > catalog.MaxGuides || len(slices.Compact(slices.Sorted(slices.Values(all)))) < len(all) {
 		s.badf("catalog.guide", "allowed are up to %d files and URLs, and each of them once", catalog.MaxGuides)
 	}
+	c.Catalog.checkShifts(s)
 	for _, code := range c.Catalog.Languages {
 		if !languageCode.MatchString(code) {
 			s.badf("catalog.languages", "%q is not the code of a language: allowed are codes as de, eng and pt-BR", code)
@@ -227,6 +244,21 @@ func (c *Origin) checkCatalog(s *source) {
 			s.badf("channels."+name+".stream_id", "channel %s has %d too: an ID names one channel", other, l.StreamID)
 		}
 		numbered[number], identified[l.StreamID] = name, name
+	}
+}
+
+func (c *Catalog) checkShifts(s *source) {
+	for i, x := range c.GuideShifts {
+		key := item("catalog.guide_shifts", i)
+		first := slices.IndexFunc(c.GuideShifts, func(other GuideShift) bool { return other.Source == x.Source })
+		switch shown, _, _ := catalog.ParseGuide(x.Source); {
+		case x.Source == "" || x.Shift%time.Second != 0:
+			s.badf(key, "needs a source and a shift in whole seconds, as in {source: epg.example, shift: -1h}")
+		case shown != x.Source:
+			s.badf(key, "the URL may have a secret: give its host, or write it as %s", shown)
+		case first < i:
+			s.badf(key, "%s is given twice, first as guide_shifts[%d]", x.Source, first)
+		}
 	}
 }
 

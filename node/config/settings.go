@@ -31,6 +31,7 @@ const (
 	AlertsKey    = "alerts.to"
 	HeartbeatKey = "alerts.heartbeat"
 	guideKey     = "catalog.guide"
+	shiftsKey    = "catalog.guide_shifts"
 	storeMaxKey  = "store.max"
 	defaultsKey  = "channels.defaults"
 )
@@ -104,6 +105,7 @@ func settingGroups() []settingGroup {
 			{guideKey, origin, "EPG sources", "The URLs of XMLTV guides.", ""},
 			{"catalog.guide_every", origin, "Refresh every", "How often the sources are read.", ""},
 			{"catalog.guide_limit", origin, "Largest source", "A source may have this size, unpacked.", ""},
+			{shiftsKey, origin, "Time shifts", "Makes all programmes of a source later, or with -1h earlier. The source is a partner list's name, a host, or as the EPG's tab Sources shows it.", ""},
 			{"catalog.languages", origin, "Languages", "Which language to prefer where a source has several, such as de.", ""},
 			{"catalog.time_zone", origin, "EPG's time zone", "It applies to times that name no zone.", ""},
 		}},

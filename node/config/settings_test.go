@@ -91,6 +91,21 @@ func TestPastedSettingsAreUnderstood(t *testing.T) {
 	f(guideKey, "http://a.example/?ids=1,2|User-Agent=My App, http://b.example", `["http://a.example/?ids=1,2|User-Agent=My App" "http://b.example"]`)
 }
 
+// Settings are shown as they are, so a shift must not name its source by a URL with a password.
+func TestAShiftNamesOneSourceWithoutItsSecret(t *testing.T) {
+	f := func(typed, want string) {
+		t.Helper()
+		if got, err := ParseSetting(shiftsKey, typed, nil); !strings.Contains(fmt.Sprint(got, err), want) || strings.Contains(fmt.Sprint(got, err), "hunter2") {
+			t.Errorf("%s: %v, %v, want %s", typed, got, err, want)
+		}
+	}
+	f("{source: partner, shift: -90m}", "shift:-1h30m")
+	f("{source: 'http://epg.example/xmltv.php?password=hunter2', shift: 1h}", "write it as http://epg.example/xmltv.php?***")
+	f("[{source: a, shift: 1h}, {source: a, shift: 2h}]", "twice")
+	f("{shift: 1h}", "needs a source")
+	f("{source: a, shift: 25h}", "out of range")
+}
+
 // The brand gets into the viewers' pages.
 func TestABrandHasOnlyValuesThatThePagesCanUse(t *testing.T) {
 	for key, typed := range map[string]string{"brand.colour": "red;x", "brand.logo": "/vod/paid/poster.jpg", "brand.name": strings.Repeat("n", maxBrand+1)} {

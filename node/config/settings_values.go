@@ -118,6 +118,9 @@ func ParseSetting(key string, typed, former any) (any, error) {
 	if hosts, ok := v.Interface().([]SourceHost); ok { // as plain, a missing field would be a wrong one
 		(&Origin{Encoder: Encoder{SourceHosts: hosts}}).checkDemand(s)
 	}
+	if shifts, ok := v.Interface().([]GuideShift); ok {
+		(&Catalog{GuideShifts: shifts}).checkShifts(s)
+	}
 	if all, ok := v.Interface().([]CDNProvider); ok {
 		if len(s.bad) > 0 {
 			return nil, cdnProblem(s.bad[0], all)

@@ -96,6 +96,7 @@ type state struct {
 	versions map[string]int64             // by key
 	limits   map[string]int               // of connections, by host
 	guides   *Guides
+	lists    Lists
 }
 
 func (s *state) names() []string {
@@ -126,6 +127,7 @@ func (s *state) with(changes []records.Record) *state {
 		decode(next.members[name], channel, r.Value)
 	}
 	next.limits = next.sumLimits()
+	next.lists = next.listsAfter(s, changes)
 	if guides := next.listGuides(); !reflect.DeepEqual(guides, s.guides) {
 		next.guides = guides
 	}
@@ -160,7 +162,7 @@ func (s *state) sumLimits() map[string]int {
 }
 
 func (s *state) listGuides() *Guides {
-	g := &Guides{hosts: map[string]string{}}
+	g := &Guides{hosts: map[string]string{}, lists: map[string][]string{}}
 	for _, name := range s.names() {
 		x := s.sources[name]
 		for _, url := range x.Guides {
@@ -168,6 +170,7 @@ func (s *state) listGuides() *Guides {
 			if rules.Unverified && !input.IsUnverified(url) {
 				url = input.Join(url, input.Option{Name: input.VerifyTLS, Value: "false"})
 			}
+			g.lists[url] = append(g.lists[url], name) // also with NoEPG, since the operator or another list may bring it
 			if x.NoEPG || slices.Contains(g.urls, url) {
 				continue
 			}
@@ -184,6 +187,7 @@ func (s *state) listGuides() *Guides {
 type Guides struct {
 	urls  []string
 	hosts map[string]string
+	lists map[string][]string // that name each
 }
 
 // After returns the operator's own EPGs followed by these, and for each of the latter the host of its list,

@@ -44,12 +44,19 @@ type Channel struct {
 	Radio   bool          // it is a radio station, whatever [Options.Radio] reports
 	Event   Event         // without a start it is always on air
 	Relays  []Relayed     // its inputs that are titles of this service
+	List    PartnerList   // that it is from; zero: none
 
 	// Programmes are sources of programmes; an earlier one wins over a later one. Each returns those that overlap
 	// [from, to) in a slice that the catalogue may change, and must not wait.
 	Programmes []func(from, to time.Time) []Programme
 	// Loading reports whether one of those does not know its programmes yet. nil: all do.
 	Loading func() bool
+}
+
+// A PartnerList is a list that channels are imported from.
+type PartnerList struct {
+	Name string
+	Rank int // from 1, in the order in which the lists were added
 }
 
 // A Film is a stored programme, at /vod/NAME/.
@@ -86,6 +93,10 @@ type Contents struct {
 	// GuideHosts has those of the Guides that a partner's list names, each with the host of that list. They and their
 	// images may be on no other private host.
 	GuideHosts map[string]string
+	// GuideOwners has those of the Guides that partners' lists name. The others are only the operator's.
+	GuideOwners map[string]GuideOwners
+	// GuideShifts makes the programmes of sources later. A key is a source without its secrets, a list's name or a host.
+	GuideShifts map[string]time.Duration
 	// RefusesImage reports whether the origin will not serve an image, so that viewers receive its URL. nil: it serves all.
 	RefusesImage func(ImageRef) bool
 	// PastInputs returns the titles that a title has had as inputs, each with the time by which that was over. It may be nil.
@@ -195,6 +206,8 @@ type Catalog struct {
 	current *view
 	latest  atomic.Pointer[view] // current, for those who cannot wait for mu
 	changes uint64               // how often Options.Changes has had any
+
+	withRoles guideWithRoles // guarded by mu
 
 	listing  sync.Mutex // likewise for a view with lists
 	listed   *view
@@ -316,6 +329,7 @@ func (c *Catalog) followGuides(ctx context.Context, counted *census) {
 	counted.update(v, time.Now())
 	if v.contents.Unavailable == nil || len(counted.wanted) > 0 { // else the channels are not known yet, and would lose their past
 		wants := counted.wants(v.contents)
+		wants.Roles = v.roles.bySource
 		wants.CheckMemory, wants.WithEdge = c.opts.CheckMemory, c.opts.WithEdge
 		c.guides.Refresh(ctx, wants)
 	}
@@ -365,9 +379,10 @@ func (c *Catalog) view() *view {
 		c.changes++
 	}
 	from := sources{contents: contents, revision: revision, changes: c.changes, recorded: c.recorded.Load()}
+	from.roles = c.current.rolesFor(contents)
 	if contents.Guide != "" || len(contents.Guides) > 0 {
 		from.loading = c.guides.IsLoading() // first, or it might pass the guide from before the loading for whole
-		from.guide = c.guides.Guide()
+		from.guide = c.withRoles.of(c.guides.Guide(), from.roles)
 	}
 	if c.opts.Revision != nil {
 		from.schedules = c.opts.Revision()
@@ -432,6 +447,9 @@ func (c *Catalog) Warnings() (all problem.List) {
 	}
 	if w := c.warning.Load(); w != nil && *w != "" && all == nil {
 		all = append(all, problem.New(problem.EPGIDsUnknown, "", *w))
+	}
+	if v := c.latest.Load(); v != nil {
+		all = append(all, v.roles.warnings()...)
 	}
 	if w := c.epg.warning.Load(); w != nil {
 		all = append(all, problem.New(problem.EPGFailing, "", *w))

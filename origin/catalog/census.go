@@ -57,7 +57,7 @@ func (s *census) update(v *view, now time.Time) {
 }
 
 // keptPast returns for how long a channel needs the programmes that a source has dropped.
-func (c *channel) keptPast() time.Duration { return c.past() + time.Hour + max(c.GuideShift, 0) }
+func (c *channel) keptPast() time.Duration { return c.past() + time.Hour + c.shift }
 
 // compareKeys puts first, among the channels with one key, that which needs the longest past.
 func compareKeys(a, b *channel) int {
@@ -150,11 +150,8 @@ func (s *census) wants(from *Contents) guide.Wants {
 	if s.differs {
 		s.revision++
 	}
-	w := guide.Wants{Sources: from.Guides, Hosts: from.GuideHosts, Zone: cmp.Or(from.Zone, time.UTC), Languages: from.Languages,
+	w := guide.Wants{Sources: from.guides(), Hosts: from.GuideHosts, Zone: cmp.Or(from.Zone, time.UTC), Languages: from.Languages,
 		Every: cmp.Or(from.GuideEvery, 6*time.Hour), Limit: cmp.Or(from.GuideLimit, 2<<30), Channels: s.wanted, Revision: s.revision, Added: s.added}
 	s.differs = false
-	if from.Guide != "" {
-		w.Sources = append([]string{from.Guide}, from.Guides...)
-	}
 	return w
 }

@@ -93,6 +93,9 @@ func (s *service) changeAtRandom(random *rand.Rand, titles int) {
 		l.Number, l.SubNumber, l.StreamID = number(0, 0, 0, 1, 7, firstSpare, firstSpare+2), number(0, 0, 1), number(0, 0, 7, 8, firstSpare+1)
 		l.GuideID = pick("", "one.tv", "two.tv", anyChannel()+idSuffix)
 		c := &Channel{Name: channel, Listing: l}
+		if rank := number(0, 0, 1, 2); rank > 0 {
+			c.List = PartnerList{fmt.Sprint("p", rank), rank}
+		}
 		if random.IntN(4) == 0 {
 			c.Relays = []Relayed{{Title: pick("/live/"+anyChannel(), "/vod/"+video), StreamID: number(0, 0, 7, 8)}}
 		}

@@ -28,11 +28,14 @@ type channelList struct {
 }
 
 // A claim says that a channel would like its EPG ID to be its ID for apps. An HD and an SD channel may have one EPG, so
-// only the first gets it.
-type claim struct{ key, channel string }
+// only the first gets it. Partners may use one ID for different stations, so a later list takes none from an earlier one.
+type claim struct {
+	key, channel string
+	rank         int // of its list
+}
 
 func compareClaims(a, b claim) int {
-	return cmp.Or(strings.Compare(a.key, b.key), strings.Compare(a.channel, b.channel))
+	return cmp.Or(strings.Compare(a.key, b.key), cmp.Compare(a.rank, b.rank), strings.Compare(a.channel, b.channel))
 }
 
 // claim returns that of a channel, which may be nil. Its key is "" if there is none.
@@ -40,7 +43,7 @@ func (c *channel) claim() claim {
 	if c == nil || c.wantsNoGuide() || c.GuideShift != 0 || c.Hidden {
 		return claim{}
 	}
-	return claim{guide.Key(c.GuideID), c.Name}
+	return claim{guide.Key(c.GuideID), c.Name, c.List.Rank}
 }
 
 // winnerOf returns the channel that gets an EPG ID as its own, or "".

@@ -15,6 +15,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
+	"weir/origin/catalog/internal/guide"
 )
 
 // quarterWithEPG returns channels of which every fourth has three days of programmes, those for its catch-up.
@@ -43,6 +44,11 @@ func (r *rig) setsChannels() func(name string, c *Channel) {
 	}
 }
 
+// filed returns what the sources have for an ID.
+func (r *rig) filed(id string) *guide.Channel {
+	return r.view().guide.Find(guide.Query{ID: id, Chosen: true}).Channel
+}
+
 // describeCensus returns all that operators and the sources learn from it.
 func describeCensus(s *census) string {
 	return fmt.Sprint(s.listed, s.withoutEPG, s.guideEnd(), s.warningOfIDs(), s.wanted)
@@ -65,11 +71,16 @@ func TestTheEPGAndTheCensusAfterChangesAreThoseOfANewOrigin(t *testing.T) {
 		c.Channels[channels-1].Programmes, c.Guides = schedule, []string{filepath.Join(t.TempDir(), "guide.xml")}
 		r := newRig(t, c)
 		r.must(os.WriteFile(c.Guides[0], []byte(xmltv+"</tv>"), 0o600))
+		partners := filepath.Join(t.TempDir(), "partner.xml") // its texts have the same places in the spool
+		r.must(os.WriteFile(partners, []byte(strings.ReplaceAll(xmltv, "Show", "Quiz")+"</tv>"), 0o600))
+		r.change(func(c *Contents) {
+			c.Guides, c.GuideOwners = append(c.Guides, partners), map[string]GuideOwners{partners: {Lists: []string{"p1"}}}
+		})
 		set, counted := r.setsChannels(), &census{}
 		change := func() {
 			name, n := fmt.Sprint("c", random.IntN(channels+20)), random.IntN(2*stations)
 			edit := func(e Edit) { _ = r.EditVersion(KindChannel, name, "", e) } // the channel may be gone
-			switch random.IntN(12) {
+			switch random.IntN(15) {
 			case 0:
 				set(name, nil)
 			case 1:
@@ -92,6 +103,9 @@ func TestTheEPGAndTheCensusAfterChangesAreThoseOfANewOrigin(t *testing.T) {
 				time.Sleep(time.Duration(n) * time.Minute)
 			case 10:
 				set(fmt.Sprint("c", n), nil)
+			case 11, 12, 13:
+				name = fmt.Sprint("c", n%4*(stations/2))
+				set(name, &Channel{Name: name, List: PartnerList{fmt.Sprint("p", n%3), 1 + n%3}})
 			default:
 				edit(Edit{Description: new(fmt.Sprint(n))})
 			}
@@ -117,7 +131,7 @@ func TestTheEPGAndTheCensusAfterChangesAreThoseOfANewOrigin(t *testing.T) {
 			}
 			for i := range stations {
 				key := fmt.Sprint("c", i)
-				if wanted[key] == 0 && anew.wanted[key] > 0 && r.view().guide.Channels[key].Ends().IsZero() {
+				if wanted[key] == 0 && anew.wanted[key] > 0 && r.filed(key).Ends().IsZero() {
 					t.Fatalf("round %d: the source has %s, which is not read", round, key)
 				}
 			}
@@ -166,7 +180,7 @@ func TestASourceIsReadAgainForAChannelThatCameInItsAbsence(t *testing.T) {
 		follow(c.Channels, file)
 		follow(more)
 		follow(more, file)
-		same(t, r.view().guide.Channels["sport"].Ends().IsZero(), false)
+		same(t, r.filed("sport").Ends().IsZero(), false)
 	})
 }
 

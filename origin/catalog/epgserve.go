@@ -279,7 +279,7 @@ func (c *Catalog) writeEPG() (*epgText, error) {
 // for at most maxAwaited.
 func (c *Catalog) awaitsProgrammes() bool {
 	v := c.view()
-	if !c.running.Load() || c.epg.hadSources.Load() || !v.loading || len(v.guide.Channels) > 0 {
+	if !c.running.Load() || c.epg.hadSources.Load() || !v.loading || !v.guide.IsEmpty() {
 		return false
 	}
 	c.epg.awaited.CompareAndSwap(nil, new(time.Now()))

@@ -59,8 +59,8 @@ type channelPieces struct {
 
 	// These spare the next text the work for what stays.
 	source   programmeSource
-	guide    *guide.Guide // within which the outlines hold
-	outlines []uint64     // the hash of each piece's
+	filed    *guide.Channel // for which the outlines hold
+	outlines []uint64       // the hash of each piece's
 }
 
 func (c *channelPieces) isFrom(s programmeSource) bool {
@@ -72,7 +72,7 @@ func (c *channelPieces) isFrom(s programmeSource) bool {
 type programmeSource struct {
 	filed         *guide.Channel
 	told          *Programme // the first; a change replaces the slice
-	title         string
+	title, list   string
 	catchUp, past time.Duration
 	hour          int64
 }
@@ -81,7 +81,7 @@ func sourceOf(c *channel, hour time.Time) programmeSource {
 	if c.hasMovingProgrammes() {
 		return programmeSource{}
 	}
-	s := programmeSource{filed: c.filed, title: c.Title, catchUp: c.CatchUp, past: c.past(), hour: hour.Unix()}
+	s := programmeSource{filed: c.filed, title: c.Title, list: c.List.Name, catchUp: c.CatchUp, past: c.past(), hour: hour.Unix()}
 	if len(c.told) > 0 {
 		s.told = &c.told[0]
 	}
@@ -271,7 +271,7 @@ func (w *epgWriter) addChannel(c *channel, s *epgSection) (channelPieces, []*pie
 			return was, all, nil
 		}
 	}
-	made := channelPieces{savedChannel: savedChannel{Name: c.Name, ID: c.id}, source: source, guide: w.view.guide}
+	made := channelPieces{savedChannel: savedChannel{Name: c.Name, ID: c.id}, source: source, filed: c.filed}
 	var all []*pieces.Piece
 	for _, p := range w.view.programmePieces(c) {
 		outline, err := w.outlineOf(p)
@@ -283,7 +283,7 @@ func (w *epgWriter) addChannel(c *channel, s *epgSection) (channelPieces, []*pie
 			return w.text, err
 		})
 		var key pieces.Key
-		if i := slices.Index(was.outlines, outline); i >= 0 && was.guide == made.guide {
+		if i := slices.Index(was.outlines, outline); i >= 0 && was.filed == made.filed {
 			key = was.Keys[i]
 		} else if whole, err := render(); err != nil {
 			return made, nil, err

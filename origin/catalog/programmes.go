@@ -28,6 +28,8 @@ type channel struct {
 	told  []Programme    // by SetProgrammes
 	filed *guide.Channel // by XMLTV; nil: nothing
 
+	shift time.Duration // the most by which that is later than in its sources
+
 	airing *airing // of its event; nil: nothing of that was published
 
 	chosen  bool     // the operator has set its GuideID. Those of a list are often for another EPG
@@ -101,6 +103,29 @@ func (v *view) forApps(c *channel, from, to time.Time) []Programme {
 		for t := later(from, hour.Add(-min(c.CatchUp, maxPast))).Truncate(time.Hour); t.Before(earlier(to, hour.Add(48*time.Hour))); t = t.Add(time.Hour) {
 			all = append(all, Programme{Title: c.Title, Start: t, End: t.Add(time.Hour)})
 		}
+	}
+	return all
+}
+
+// placeholderDays is how many days have placeholders. Media servers read the EPG once a day.
+const placeholderDays = 3
+
+// placeholders returns what follows the programmes of a partner's channel in XMLTV if those end within this hour.
+// Plex leaves out a channel without programmes. Lists have thousands of those, so each gets only one a day.
+func (v *view) placeholders(c *channel, programmes []Programme) (all []Programme) {
+	if c.List.Name == "" || !c.Event.Start.IsZero() || !c.Event.End.IsZero() {
+		return nil
+	}
+	today := v.thisHour().UTC().Truncate(day)
+	start := today
+	for _, p := range programmes {
+		start = later(start, p.End)
+	}
+	if !start.Before(v.thisHour().Add(time.Hour)) {
+		return nil
+	}
+	for end := today.Add(day); len(all) < placeholderDays; start, end = end, end.Add(day) {
+		all = append(all, Programme{Title: c.Title, Start: start, End: end, Placeholder: true})
 	}
 	return all
 }

@@ -20,17 +20,14 @@ func (c *channel) findStation(g *guide.Guide, entry value) {
 		listed = entry.Imported.apply(listed)
 	}
 	c.chosen = c.GuideID != "" && (listed.GuideID == "" || entry.Own.GuideID != nil)
-	c.key = guide.Key(cmp.Or(c.GuideID, c.Name))
+	id := cmp.Or(c.GuideID, c.Name)
+	c.key = guide.Key(id)
 	if g == nil || c.wantsNoGuide() {
 		return
 	}
-	if !c.chosen && !g.Has(c.key) {
-		c.matched = g.Find(c.GuideID, c.GuideName, listed.Title, cmp.Or(c.Title, c.Name))
-	}
-	if c.matched != nil {
-		c.key = guide.Key(c.matched.ID)
-	}
-	c.filed = g.Channels[c.key].Shifted(c.GuideShift)
+	found := g.Find(guide.Query{ID: id, Chosen: c.chosen, List: c.List.Name, Shift: c.GuideShift,
+		Names: []string{c.GuideName, listed.Title, cmp.Or(c.Title, c.Name)}})
+	c.key, c.filed, c.matched, c.shift = found.Key, found.Channel, found.ByName, found.Shift
 }
 
 func (c *channel) wantsNoGuide() bool { return guide.Key(c.GuideID) == noGuide }

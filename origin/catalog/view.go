@@ -16,8 +16,9 @@ import (
 type sources struct {
 	contents *Contents
 	guide    *guide.Guide // nil: there is no file
-	revision uint64       // of the entries
-	changes  uint64       // of single channels
+	roles    *guideRoles
+	revision uint64 // of the entries
+	changes  uint64 // of single channels
 	recorded *recordedSince
 
 	loading   bool   // the guide lacks programmes that are still being read

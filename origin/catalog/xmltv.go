@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"regexp"
+	"slices"
 	"strings"
 
 	"weir/internal/base/cowmap"
@@ -24,7 +25,7 @@ var iconElement = regexp.MustCompile(`</?icon[^>]*>`)
 func xmlText(s string) string { return guide.Escape(oneLine(s)) }
 
 // A piece appends some lines of the EPG. Unless whole is set it appends an outline, which is much quicker, and tells
-// whether those lines have changed within one guide.
+// whether those lines have changed within one channel of XMLTV.
 type piece func(dst []byte, whole bool) ([]byte, error)
 
 // linesOf returns those of some channels. Each channel and each programme is one line, and a channel's last display-name
@@ -40,6 +41,7 @@ func (v *view) linesOf(channels []*channel, numbers cowmap.Map[string]) string {
 // programmePieces returns the programmes of a channel as they are in the view's hour.
 func (v *view) programmePieces(c *channel) (all []piece) {
 	programmes := v.forApps(c, v.hour.Add(-c.past()), v.hour.AddDate(100, 0, 0))
+	programmes = append(slices.Clip(programmes), v.placeholders(c, programmes)...)
 	for _, some := range cutProgrammes(c.id, programmes) {
 		all = append(all, pieceOfProgrammes(xmlText(c.id), some))
 	}

@@ -221,6 +221,7 @@ const (
 	EPGSourceFailing       Code = "epg_source_failing"       // A source of the EPG cannot be used. Subject: file or URL.
 	EPGProgrammesSkipped   Code = "epg_programmes_skipped"   // Programmes of a source of the EPG are left out. Subject: file or URL.
 	EPGIDsUnknown          Code = "epg_ids_unknown"          // No source of the EPG has the IDs of some channels.
+	EPGShiftUnused         Code = "epg_shift_unused"         // An item of catalog.guide_shifts names no source of the EPG. Subject: what it names.
 	EPGFailing             Code = "epg_failing"              // The EPG for apps cannot be written.
 	RecordingsFailed       Code = "recordings_failed"        // Planned recordings have failed.
 	ReplaysLost            Code = "replays_lost"             // The replays of events cannot be made.

@@ -72,7 +72,7 @@ type GuideChannel struct {
 
 // A Station is a channel that has programmes in a source of the EPG.
 type Station struct {
-	GuideID string `json:"guide_id"` // Its ID. A channel with this guide_id has its programmes.
+	GuideID string `json:"guide_id"` // Its ID, as LIST/ID if it is a partner's and another source has it too. A channel with this guide_id has its programmes.
 	Title   string `json:"title"`    // Its first display-name, or else its ID.
 }
 
@@ -100,6 +100,9 @@ type GuideSource struct {
 	Problem    string    `json:"problem,omitempty"` // Why it cannot be used, or why programmes are left out.
 
 	ProblemCode problem.Code `json:"problem_code,omitempty"` // The code of that problem.
+
+	Lists []string `json:"lists,omitempty"` // The partners' lists that name it.
+	Shift Seconds  `json:"shift,omitzero"`  // How much later catalog.guide_shifts makes its programmes.
 }
 
 // A RecordRequest chooses a programme of the EPG to become an asset.

@@ -14,10 +14,14 @@ import (
 // These functions read a programme as an origin writes it: in one line, with the elements in the order of xmltv.dtd, and
 // the preferred language first.
 
-// ProgrammeIn reads a line of an origin's XMLTV, without the description. ok is false unless it is a programme.
+// PlaceholderComment is in a programme that is only there for media servers, which leave out a channel without any.
+const PlaceholderComment = "<!--placeholder-->"
+
+// ProgrammeIn reads a line of an origin's XMLTV, without the description. ok is false unless it is a programme, and no
+// placeholder.
 func ProgrammeIn(line []byte) (p Programme, ok bool) {
 	const layout = "20060102150405 -0700"
-	if !bytes.HasPrefix(line, []byte("<programme")) {
+	if !bytes.HasPrefix(line, []byte("<programme")) || bytes.Contains(line, []byte(PlaceholderComment)) {
 		return p, false
 	}
 	start, badStart := time.Parse(layout, string(between(line, ` start="`, `"`)))

@@ -24,13 +24,6 @@ const (
 	maxLoaded     = 4 << 20 // of the programmes of one list: months of a usual channel
 )
 
-// A Guide is the wanted part of one source, or of all. It never changes.
-type Guide struct {
-	Channels map[string]*Channel // by [Key]
-
-	directories []directory // of each source
-}
-
 // Key returns a channel's XMLTV ID as it is compared: apps disregard case, so EPGs do not keep to one.
 func Key(id string) string { return strings.ToLower(strings.TrimSpace(id)) }
 
@@ -142,9 +135,9 @@ func areConsecutive(all []slot) bool {
 	return true
 }
 
-// Shifted returns the channel with programmes that are so much later.
-func (c *Channel) Shifted(by time.Duration) *Channel {
-	if c == nil || by == 0 {
+// shifted returns a channel of one source with programmes that are so much later.
+func (c *Channel) shifted(by time.Duration) *Channel {
+	if by == 0 {
 		return c
 	}
 	shift := func(slots []slot) []slot {
@@ -155,8 +148,22 @@ func (c *Channel) Shifted(by time.Duration) *Channel {
 		return slots
 	}
 	later := *c
-	later.settled, later.others, later.below = shift(c.settled), shift(c.others), c.below.Shifted(by)
+	later.settled, later.others = shift(c.settled), shift(c.others)
 	return &later
+}
+
+// over returns a channel of one source with its gaps filled by another, which may be nil.
+func (c *Channel) over(below *Channel) *Channel {
+	if below == nil {
+		return c
+	}
+	c = new(*c)
+	if c.Logo == "" {
+		c.LogoSource = below.LogoSource
+	}
+	c.Title, c.Logo, c.below = cmp.Or(c.Title, below.Title), cmp.Or(c.Logo, below.Logo), below
+	c.Names, c.Links = cmp.Or(c.Names, below.Names), cmp.Or(c.Links, below.Links)
+	return c
 }
 
 // Between returns the settled programmes that overlap [from, to).
@@ -268,6 +275,9 @@ func AppendXMLTV(b []byte, p *Programme) ([]byte, error) {
 	}
 	e.finish(func(string) int { return 0 })
 	b = e.appendRest(b)
+	if p.Placeholder {
+		b = append(b, lineup.PlaceholderComment...)
+	}
 	if image := p.Picture(); image != absolute(p.Image) {
 		b = append(b, lineup.ImageComment(image+p.Salt)...)
 	}

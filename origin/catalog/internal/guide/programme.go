@@ -31,6 +31,8 @@ type Programme struct {
 	Still     string  `json:"-"`                // the backdrop or the poster of its video, which may be a path on the origin
 	Salt      string  `json:"-"`                // is digested with such a path, so that strangers cannot guess the digest
 
+	Placeholder bool `json:"-"` // see [lineup.PlaceholderComment]
+
 	text spooledText // zero unless it comes from XMLTV. Then it has only its times until [Load]
 }
 

@@ -1,7 +1,6 @@
 package guide
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"weir/internal/base/problem"
+	"weir/internal/protocol/api"
 )
 
 // Wants says what is to be read.
@@ -33,6 +33,8 @@ type Wants struct {
 	Added []string
 	// Hosts has the sources that a partner's list names, each with the only private host that it may lead to.
 	Hosts map[string]string
+	// Roles has those of the sources. One that it lacks is the operator's.
+	Roles map[string]Role
 
 	// CheckMemory returns an error unless so many bytes are free. nil: there are enough.
 	CheckMemory func(need int64, what, remedy string) error
@@ -49,6 +51,9 @@ type Status struct {
 	Ends        time.Time // the last of those
 	Problem     string    // a sentence that names the source; "": none
 	ProblemCode problem.Code
+
+	Lists []string // as in its [Role]
+	Shift api.Seconds
 }
 
 // Sources follows XMLTV files and URLs, and has the last good EPG of each.
@@ -129,7 +134,7 @@ func (s *Sources) Refresh(ctx context.Context, w Wants) {
 		s.statuses.Store(new([]Status))
 		return
 	}
-	s.arrange(w.Sources[:min(len(w.Sources), MaxSources)])
+	s.arrange(w.Sources[:min(len(w.Sources), MaxSources)], w.Roles)
 	for i, from := range s.all {
 		began := time.Now()
 		r, err := from.refresh(ctx, &w, s.disk, &s.downloads)
@@ -155,7 +160,7 @@ func (s *Sources) Refresh(ctx context.Context, w Wants) {
 				s.count(false)
 			}
 		}
-		s.publish()
+		s.publish(w.Roles)
 		if from.saved != i+1 && from.good != nil && s.disk.Dir != "" {
 			from.saved = i + 1
 			if err := save(ctx, s.copyName(i), from.head, from.good); err != nil && ctx.Err() == nil {
@@ -166,9 +171,12 @@ func (s *Sources) Refresh(ctx context.Context, w Wants) {
 }
 
 // arrange makes the sources those that are named. A new one takes over the EPG of one that is gone, until it has its
-// own: the operator has probably changed its name or its password.
-func (s *Sources) arrange(names []string) {
-	if slices.EqualFunc(s.all, names, func(from *source, name string) bool { return from.name == name }) {
+// own, if the two have an owner in common: the operator has probably changed its name or its password.
+func (s *Sources) arrange(names []string, roles map[string]Role) {
+	isAsNamed := func(from *source, name string) bool {
+		return from.name == name && slices.Equal(from.head.Owners, roles[name].owners())
+	}
+	if slices.EqualFunc(s.all, names, isAsNamed) {
 		return
 	}
 	left, all := s.all, make([]*source, len(names))
@@ -184,11 +192,16 @@ func (s *Sources) arrange(names []string) {
 		}
 	}
 	for i, name := range names {
+		owners := roles[name].owners()
 		if all[i] == nil {
-			all[i] = &source{head: head{Source: digest([]byte(name))}}
-			if len(left) > 0 {
-				all[i].good, all[i].head.Read, all[i].saved, left = left[0].good, left[0].head.Read, left[0].saved, left[1:]
+			all[i] = &source{head: head{Source: digest([]byte(name)), Owners: owners}}
+			if at := slices.IndexFunc(left, func(gone *source) bool { return shareAnOwner(gone.head.Owners, owners) }); at >= 0 {
+				all[i].good, all[i].head.Read, all[i].saved = left[at].good, left[at].head.Read, left[at].saved
+				left = slices.Delete(left, at, at+1)
 			}
+		}
+		if !slices.Equal(all[i].head.Owners, owners) {
+			all[i].head.Owners, all[i].saved = owners, 0
 		}
 		all[i].name, all[i].shown = name, Shown(name)
 	}
@@ -206,32 +219,20 @@ func (s *Sources) arrange(names []string) {
 
 // merge publishes the EPG of all sources.
 func (s *Sources) merge() {
-	g := &Guide{Channels: map[string]*Channel{}}
-	for _, from := range slices.Backward(s.all) {
-		if from.good == nil {
-			continue
-		}
-		g.directories = slices.Insert(g.directories, 0, directory{from.good.stations, from.good.aliases()})
-		for key, c := range from.good.Channels {
-			c = new(*c)
-			c.LogoSource, c.source = from.name, from.name
-			if below := g.Channels[key]; below != nil {
-				if c.Logo == "" {
-					c.LogoSource = below.LogoSource
-				}
-				c.Title, c.Logo, c.below = cmp.Or(c.Title, below.Title), cmp.Or(c.Logo, below.Logo), below
-				c.Names, c.Links = cmp.Or(c.Names, below.Names), cmp.Or(c.Links, below.Links)
-			}
-			g.Channels[key] = c
+	g := &Guide{}
+	for _, from := range s.all {
+		if from.good != nil {
+			g.layers = append(g.layers, newLayer(from))
 		}
 	}
 	s.guide.Store(g)
 }
 
-func (s *Sources) publish() {
+func (s *Sources) publish(roles map[string]Role) {
 	all := make([]Status, len(s.all))
 	for i, from := range s.all {
 		all[i] = Status{Source: from.shown, Checked: from.checked, Read: from.head.Read, Problem: from.said, ProblemCode: from.problemCode()}
+		all[i].Lists, all[i].Shift = roles[from.name].Lists, api.Seconds(roles[from.name].Shift)
 		if r := from.good; r != nil {
 			all[i].Channels, all[i].Programmes, all[i].Ends = r.channels, r.programmes, r.ends
 		}

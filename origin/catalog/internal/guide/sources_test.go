@@ -48,6 +48,8 @@ func (r *rig) write(name, text string) string {
 	return name
 }
 
+func (r *rig) channel(id string) *Channel { return r.Guide().Find(Query{ID: id, Chosen: true}).Channel }
+
 // has refreshes the sources, and compares the titles of the news and what is wrong.
 func (r *rig) has(titles, problem string) {
 	r.Helper()
@@ -55,7 +57,7 @@ func (r *rig) has(titles, problem string) {
 	r.Wait()
 	r.Refresh(r.Context(), r.wants)
 	var got []string
-	for _, p := range allOf(r, r.Guide().Channels["news.example"]) {
+	for _, p := range allOf(r, r.channel("news.example")) {
 		got = append(got, p.Title)
 	}
 	problems := ""
@@ -97,7 +99,7 @@ func TestAFileKeepsItsLastGoodGuide(t *testing.T) {
 	}
 	r.wants.Channels["sport.example"] = 0
 	r.has("yesterday later", "left out")
-	if r.Guide().Channels["sport.example"] == nil {
+	if r.channel("sport.example") == nil {
 		t.Error("a channel that began has no programmes")
 	}
 	step(file("UTF-8", sport(on(1, "a day without the news"))), "yesterday", "")
@@ -120,11 +122,11 @@ func TestAStartDoesNotReadTheSavedProgrammes(t *testing.T) {
 	r.write("guide.xml", file("UTF-8", `<channel id="news.example"><display-name>News</display-name></channel>`, on(1, "C"), on(1, "D")))
 	r.has("A & B C D", "")
 	r.restart()
-	if c := r.Guide().Channels["news.example"]; c.Title != "News" || len(allOf(t, c)) != 0 {
+	if c := r.channel("news.example"); c.Title != "News" || len(allOf(t, c)) != 0 {
 		t.Errorf("%+v", c)
 	}
 	r.Restore(t.Context())
-	if all := allOf(t, r.Guide().Channels["news.example"]); len(all) != 3 || all[0].Description != "D" {
+	if all := allOf(t, r.channel("news.example")); len(all) != 3 || all[0].Description != "D" {
 		t.Errorf("%+v", all)
 	}
 }
@@ -148,6 +150,21 @@ func TestSeveralSources(t *testing.T) {
 	if _, err := os.Stat(r.copyName(1)); err == nil {
 		t.Error("the copy of a source that is gone stays")
 	}
+}
+
+// A partner's new password keeps the past for catch-up, but the next partner does not inherit it, also after a restart.
+func TestOnlyASourceOfTheSameOwnerTakesOverAnEPG(t *testing.T) {
+	r := newRig(t)
+	f := func(name, list, text, titles string) {
+		t.Helper()
+		source := r.write(name, file("UTF-8", text))
+		r.wants.Sources, r.wants.Roles = []string{source}, map[string]Role{source: {Lists: []string{list}, Foreign: true}}
+		r.has(titles, "")
+		r.restart()
+	}
+	f("a.xml", "a", on(-1, "past"), "past")
+	f("renamed.xml", "a", on(1, "a1"), "past a1")
+	f("b.xml", "b", on(1, "b1"), "b1")
 }
 
 // A URL is requested conditionally. An error page is reported once, removes nothing, and reveals no password.

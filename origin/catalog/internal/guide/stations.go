@@ -45,7 +45,7 @@ type alias struct {
 	spelling
 	key     string
 	station *Station
-	source  *reading
+	source  *layer // only namesakes sets it
 }
 
 // aliases returns the names of a reading's stations by their cores. It makes them at the first call.
@@ -61,7 +61,7 @@ func (r *reading) aliases() map[string][]alias {
 			names = []string{stem}
 		}
 		for _, name := range names {
-			a := alias{spell(name), key, s, r}
+			a := alias{spelling: spell(name), key: key, station: s}
 			a.country = cmp.Or(a.country, country)
 			r.byCore[a.core] = append(r.byCore[a.core], a)
 		}
@@ -69,42 +69,34 @@ func (r *reading) aliases() map[string][]alias {
 	return r.byCore
 }
 
-// A directory has the stations of one source.
-type directory struct {
-	byKey  map[string]*Station
-	byCore map[string][]alias
-}
-
-// Has reports whether a source has programmes for a key.
-func (g *Guide) Has(key string) bool {
-	return !g.Channels[key].Ends().IsZero() || slices.ContainsFunc(g.directories, func(d directory) bool { return d.byKey[key] != nil })
-}
-
-// Find returns the station of the first name that only one can be meant by, or nil. id, which no source has, may tell
-// the country.
-func (g *Guide) Find(id string, names ...string) *Station {
-	if len(g.directories) == 0 { // spelling thousands of names takes long
+// byName returns the first name that only one station can be meant by, or nil. id may tell the country.
+func (ls layers) byName(id string, names []string) *alias {
+	if len(ls) == 0 { // spelling thousands of names takes long
 		return nil
 	}
 	_, country := cutCountry(Key(id))
-	for _, name := range slices.Compact(names) {
+	for _, name := range names {
 		spelled := spell(name)
 		spelled.country = cmp.Or(spelled.country, country)
-		all := g.namesakes(spelled)
-		if len(all) > 0 && !slices.ContainsFunc(all, func(a alias) bool { return a.key != all[0].key }) {
-			return all[0].station
+		all := ls.namesakes(spelled)
+		isOther := func(a alias) bool { return a.key != all[0].key || !all[0].source.meansTheSame(a.source, a.key, "") }
+		if len(all) > 0 && !slices.ContainsFunc(all, isOther) {
+			return &all[0]
 		}
 	}
 	return nil
 }
 
 // namesakes returns the names that fit one best.
-func (g *Guide) namesakes(name spelling) (all []alias) {
-	for _, d := range g.directories {
-		if name.core == "" || len(d.byCore[name.core]) > maxNamesakes {
+func (ls layers) namesakes(name spelling) (all []alias) {
+	for _, l := range ls {
+		if name.core == "" || len(l.byCore[name.core]) > maxNamesakes {
 			return nil
 		}
-		all = append(all, d.byCore[name.core]...)
+		for _, a := range l.byCore[name.core] {
+			a.source = l
+			all = append(all, a)
+		}
 	}
 	prefer := func(fits func(alias) bool) {
 		if slices.ContainsFunc(all, fits) {
@@ -130,19 +122,21 @@ func (g *Guide) namesakes(name spelling) (all []alias) {
 	return all
 }
 
-// Like returns all stations: first those whose names are most like a title, and else by their titles.
+// Like returns all stations: first those whose names are most like a title, and else by their titles. Each has an ID
+// that leads to it from any channel.
 func (g *Guide) Like(title string) []*Station {
 	type scored struct {
 		*Station
 		score float64
 	}
 	wanted, byKey := spell(cut(title, maxID)).core, map[string]scored{}
-	for _, d := range g.directories {
-		for core, aliases := range d.byCore {
+	for _, l := range g.layers {
+		for core, aliases := range l.byCore {
 			score := likeness(wanted, core)
 			for _, a := range aliases {
-				known := byKey[a.key]
-				byKey[a.key] = scored{cmp.Or(known.Station, a.station), max(known.score, score)}
+				key, station := g.distinct(l, a.key)
+				known := byKey[key]
+				byKey[key] = scored{cmp.Or(known.Station, station), max(known.score, score)}
 			}
 		}
 	}
@@ -153,6 +147,17 @@ func (g *Guide) Like(title string) []*Station {
 		all = append(all, s.Station)
 	}
 	return all
+}
+
+// distinct returns a layer's station and its key. If other owners use that too, a partner's has its list in front.
+func (g *Guide) distinct(l *layer, key string) (string, *Station) {
+	s := l.stations[key]
+	isRival := func(other *layer) bool { return other.stations[key] != nil && !shareAnOwner(l.owners, other.owners) }
+	if l.belongsTo(operator) || !slices.ContainsFunc(g.layers, isRival) || isWorldwide(key) {
+		return key, s
+	}
+	id := l.owners[0] + listSeparator + s.ID
+	return Key(id), &Station{ID: id, Names: s.Names}
 }
 
 // likeness rises with the share of neighbouring bytes that two texts have in common.

@@ -19,10 +19,10 @@ func TestStationsAreFoundByUnambiguousNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &Guide{directories: []directory{{r.stations, r.aliases()}}}
+	g := &Guide{layers{newLayer(&source{good: r})}}
 	later := &reading{stations: map[string]*Station{"other": {"other", []string{"Harbour TV"}}, "k.it": {"k.it", []string{"Kids"}}}}
-	g.directories = append(g.directories, directory{later.stations, later.aliases()})
-	if s := g.Find("Sport1.nl", "Sport 1"); s != nil {
+	g.layers = append(g.layers, newLayer(&source{good: later}))
+	if s := g.Find(Query{ID: "Sport1.nl", Names: []string{"Sport 1"}}).ByName; s != nil {
 		t.Errorf("a Dutch channel finds %s", s.ID)
 	}
 	for want, names := range map[string]string{
@@ -41,7 +41,7 @@ func TestStationsAreFoundByUnambiguousNames(t *testing.T) {
 	} {
 		for name := range strings.SplitSeq(names, ";") {
 			got := ""
-			if s := g.Find("", name); s != nil {
+			if s := g.Find(Query{Names: []string{name}}).ByName; s != nil {
 				got = s.ID
 			}
 			if got != want {
@@ -58,9 +58,9 @@ func BenchmarkFind(b *testing.B) {
 		id := fmt.Sprint(i, ".uk")
 		r.stations[id] = &Station{id, []string{fmt.Sprint("Harbour Sport ", i)}}
 	}
-	g := &Guide{directories: []directory{{r.stations, r.aliases()}}}
+	g := &Guide{layers{newLayer(&source{good: r})}}
 	for b.Loop() {
-		if g.Find("", "", "UK: Harbour Sport 4711 FHD") == nil {
+		if g.Find(Query{ID: "harbour", Names: []string{"", "UK: Harbour Sport 4711 FHD"}}).ByName == nil {
 			b.Fatal("it is not found")
 		}
 	}

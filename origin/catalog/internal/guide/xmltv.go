@@ -27,7 +27,8 @@ const (
 
 // A reading is the result of reading a source.
 type reading struct {
-	Guide
+	Channels map[string]*Channel // the wanted ones, by [Key]
+
 	spool   *Spool
 	ids     map[string]bool // of all channels in the source, also those that were not wanted; nil: unknown
 	skipped int             // programmes that cannot be used, but for those of channels that are not wanted
@@ -42,7 +43,7 @@ type reading struct {
 }
 
 func newReading(d Disk) *reading {
-	return &reading{Guide: Guide{Channels: map[string]*Channel{}}, spool: &Spool{Disk: d}}
+	return &reading{Channels: map[string]*Channel{}, spool: &Spool{Disk: d}}
 }
 
 // channel returns that of a key, which it adds if need be.
