@@ -74,14 +74,16 @@ type programmeSource struct {
 	told          *Programme // the first; a change replaces the slice
 	title, list   string
 	catchUp, past time.Duration
+	placeholder   time.Duration // the length of each
 	hour          int64
 }
 
-func sourceOf(c *channel, hour time.Time) programmeSource {
+func (v *view) sourceOf(c *channel) programmeSource {
 	if c.hasMovingProgrammes() {
 		return programmeSource{}
 	}
-	s := programmeSource{filed: c.filed, title: c.Title, list: c.List.Name, catchUp: c.CatchUp, past: c.past(), hour: hour.Unix()}
+	s := programmeSource{filed: c.filed, title: c.Title, list: c.List.Name, catchUp: c.CatchUp, past: c.past(), hour: v.hour.Unix(),
+		placeholder: v.placeholderLength()}
 	if len(c.told) > 0 {
 		s.told = &c.told[0]
 	}
@@ -93,6 +95,8 @@ type basis struct {
 	guide *guide.Guide
 	hour  int64
 	site  string
+
+	placeholder time.Duration // the length of each
 }
 
 // airedFilms has the videos that have described programmes, by name. One that did not exist is nil.
@@ -263,7 +267,7 @@ func runOf(guideID string, all []*pieces.Piece) lineup.Run {
 
 // addChannel returns the pieces with the programmes of a channel in a section.
 func (w *epgWriter) addChannel(c *channel, s *epgSection) (channelPieces, []*pieces.Piece, error) {
-	was, source := w.earlier[c.Name], sourceOf(c, w.view.hour)
+	was, source := w.earlier[c.Name], w.view.sourceOf(c)
 	standsIn := w.restored && (w.view.loading || c.isLoading())
 	if was.ID == c.id && (standsIn || was.isFrom(source)) {
 		if all, err := w.builder.Reuse(was.Keys); err == nil { // else they are made anew

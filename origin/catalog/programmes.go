@@ -107,11 +107,23 @@ func (v *view) forApps(c *channel, from, to time.Time) []Programme {
 	return all
 }
 
-// placeholderDays is how many days have placeholders. Media servers read the EPG once a day.
-const placeholderDays = 3
+const (
+	// placeholdersLast is for how long after today's start there are placeholders. Media servers read the EPG once a day.
+	placeholdersLast = 3 * day
+	// maxWithDaily is up to how many listed channels each has one a day. A channel's lines are too few to compress well.
+	maxWithDaily = 2000
+)
+
+// placeholderLength returns that of each placeholder.
+func (v *view) placeholderLength() time.Duration {
+	if len(v.inOrder) > maxWithDaily {
+		return placeholdersLast
+	}
+	return day
+}
 
 // placeholders returns what follows the programmes of a partner's channel in XMLTV if those end within this hour.
-// Plex leaves out a channel without programmes. Lists have thousands of those, so each gets only one a day.
+// Plex leaves out a channel without programmes.
 func (v *view) placeholders(c *channel, programmes []Programme) (all []Programme) {
 	if c.List.Name == "" || !c.Event.Start.IsZero() || !c.Event.End.IsZero() {
 		return nil
@@ -124,7 +136,8 @@ func (v *view) placeholders(c *channel, programmes []Programme) (all []Programme
 	if !start.Before(v.thisHour().Add(time.Hour)) {
 		return nil
 	}
-	for end := today.Add(day); len(all) < placeholderDays; start, end = end, end.Add(day) {
+	length := v.placeholderLength()
+	for end := today.Add(length); !end.After(today.Add(placeholdersLast)); start, end = end, end.Add(length) {
 		all = append(all, Programme{Title: c.Title, Start: start, End: end, Placeholder: true})
 	}
 	return all

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/lineup"
@@ -118,5 +119,27 @@ func TestAPartnersChannelWithoutAnEPGHasPlaceholders(t *testing.T) {
 		same(t, r.Overview().Match("kids").Missing, true)
 		_, err := r.Record(t.Context(), RecordRequest{Channel: "kids", Title: "kids"})
 		same(t, strings.Contains(fmt.Sprint(err), "has no programme"), true)
+	})
+}
+
+// The EPG of a list with thousands of channels stays small.
+func TestManyChannelsHaveOnePlaceholderEach(t *testing.T) {
+	tier.LongIfRaced(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := Contents{Channels: []Channel{{Name: "listed", List: PartnerList{"a", 1}}}}
+		for i := range maxWithDaily - 1 {
+			c.Channels = append(c.Channels, Channel{Name: fmt.Sprint("c", i)})
+		}
+		r := newRig(t, c)
+		set := r.setsChannels()
+		has := func(want int) {
+			t.Helper()
+			_, epg := r.get(guidePath)
+			same(t, strings.Count(epg, lineup.PlaceholderComment), want)
+			same(t, strings.Contains(epg, `stop="20000104000000 +0000"`), true)
+		}
+		has(3)
+		set("more", &Channel{Name: "more"})
+		has(1)
 	})
 }
