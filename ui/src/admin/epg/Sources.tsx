@@ -34,6 +34,11 @@ export function Sources() {
         }
         columns={[
           { title: "Source", kind: "title", cell: (s) => s.source },
+          { title: "Partner lists", kind: "text", cell: (s) => s.lists?.join(", ") ?? "–" },
+          {
+            title: "Shift",
+            cell: (s) => (s.shift ? `${s.shift > 0 ? "+" : "−"}${format.length(Math.abs(s.shift))}` : "–"),
+          },
           { title: "State", cell: (s) => <State of={s} /> },
           { title: "Checked", cell: (s) => format.ago(s.checked) },
           { title: "Changed", cell: (s) => format.ago(s.read) },
@@ -44,8 +49,8 @@ export function Sources() {
       />
       {!!rows?.length && (
         <p class="dim">
-          You change these sources in <a href={href(["settings"], { q: "EPG" })}>Settings</a>. A later one fills the
-          gaps of the earlier ones.
+          You change these sources and their shifts in <a href={href(["settings"], { q: "EPG" })}>Settings</a>. A
+          partner's channel takes its own list's EPG first. Otherwise a later source fills the gaps of the earlier ones.
         </p>
       )}
     </Card>
