@@ -24,8 +24,8 @@ type channelImportCmd struct {
 	Group         []string `sep:"none" placeholder:"GROUP" help:"Import only this group; * stands for any text. May be repeated."`
 	Prefix        string   `placeholder:"TEXT" help:"Put this in front of the channels' names, to keep two providers apart."`
 	OnDemand      *bool    `negatable:"" help:"Read a channel's input only while it has viewers (default for new channels), or always."`
-	Force         bool     `help:"Take a list that has lost most of its channels."`
-	DryRun        bool     `help:"Print what would change, and change nothing."`
+	consentFlags  `embed:""`
+	DryRun        bool `help:"Print what would change, and change nothing."`
 	trustFlags    `embed:""`
 	operatorFlags `embed:""`
 }
@@ -45,7 +45,7 @@ Examples:
 // Run implements the command.
 func (c *channelImportCmd) Run(ctx context.Context, e env) error {
 	return runImport(&c.operatorFlags, e, c.DryRun, func(a *api.Client) (api.Import, error) {
-		return sendList(ctx, e, a, c.List, c.with(api.ImportRequest{Groups: c.Group, Prefix: c.Prefix, OnDemand: c.OnDemand, Force: c.Force, DryRun: c.DryRun}))
+		return sendList(ctx, e, a, c.List, c.with(api.ImportRequest{Groups: c.Group, Prefix: c.Prefix, OnDemand: c.OnDemand, Force: c.Force, ByURL: c.ByURL, DryRun: c.DryRun}))
 	})
 }
 
@@ -145,10 +145,12 @@ func printImport(e env, result api.Import, dry bool) error {
 	count, skipped := map[string]int{}, map[string][]string{}
 	for _, x := range result.Entries {
 		count[x.Result]++
-		switch x.Result {
-		case api.Skipped:
+		switch {
+		case x.Doubt != "":
+			t.line(x.Result, x.Channel, x.Title, "in doubt: "+printable(x.Doubt))
+		case x.Result == api.Skipped:
 			skipped[x.Why] = append(skipped[x.Why], x.Title)
-		case api.Added, api.Updated, api.Gone:
+		case x.Result != api.Unchanged:
 			t.line(x.Result, x.Channel, x.Title, x.Why)
 		}
 	}

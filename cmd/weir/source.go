@@ -49,6 +49,12 @@ func (f *trustFlags) with(r api.ImportRequest) api.ImportRequest {
 	return r
 }
 
+// consentFlags take a list that would wait for the operator.
+type consentFlags struct {
+	Force bool `help:"Take a list that has lost most of its channels, or is ambiguous. Channels in doubt go by their titles and EPG IDs."`
+	ByURL bool `name:"by-url" help:"Take an ambiguous list, and leave the channels in doubt on their URLs, whatever those show now."`
+}
+
 type sourceLoginFlags struct {
 	Username string `placeholder:"NAME" help:"Log in to the Xtream server at the URL. weir asks for the password, or reads it from standard input."`
 	DryRun   bool   `help:"Print what would change, and change nothing."`
@@ -116,7 +122,7 @@ func (c *sourceAddCmd) Run(ctx context.Context, e env) error {
 type sourceRefreshCmd struct {
 	sourceArg        `embed:""`
 	List             string `arg:"" optional:"" help:"The list's file, or the URL that the source has from now on."`
-	Force            bool   `help:"Take a list that has lost most of its channels."`
+	consentFlags     `embed:""`
 	trustFlags       `embed:""`
 	sourceLoginFlags `embed:""`
 }
@@ -128,12 +134,12 @@ func (c *sourceRefreshCmd) Run(ctx context.Context, e env) error {
 			if err := c.storeTrust(ctx, a); err != nil {
 				return api.Import{}, err
 			}
-			return a.RefreshSource(ctx, c.Name, api.RefreshRequest{Force: c.Force, DryRun: c.DryRun})
+			return a.RefreshSource(ctx, c.Name, api.RefreshRequest{Force: c.Force, ByURL: c.ByURL, DryRun: c.DryRun})
 		}
 		if _, err := a.Source(ctx, c.Name); err != nil { // the import would make it
 			return api.Import{}, err
 		}
-		return c.send(ctx, e, a, c.List, c.with(api.ImportRequest{Source: c.Name, Force: c.Force}))
+		return c.send(ctx, e, a, c.List, c.with(api.ImportRequest{Source: c.Name, Force: c.Force, ByURL: c.ByURL}))
 	})
 }
 

@@ -49,3 +49,23 @@ func TestASourceIsRefreshedByItsCommands(t *testing.T) {
 	f("source remove partner", 0, "is removed")
 	f("source show partner", 1, "there is no source")
 }
+
+// Two stations trade their URLs, or two URLs their titles: only the operator can tell.
+func TestAnAmbiguousListIsPreviewedAndTaken(t *testing.T) {
+	a, _ := operate(t, func(c *config.Origin) { c.Encoder.FFmpeg = "/nonexistent" })
+	token := adminTokenFile(t)
+	f := func(command, first, second string, wantCode int, want string) {
+		t.Helper()
+		list := fmt.Sprintf("#EXTINF:-1,%s\nhttp://127.0.0.1:1/1\n#EXTINF:-1,%s\nhttp://127.0.0.1:1/2\n", first, second)
+		code, out, errs := weir(t, list, strings.Fields(command+" --admin http://"+a.Admin+" --admin-token "+token)...)
+		if code != wantCode || !regexp.MustCompile("(?s)"+want).MatchString(out+errs) {
+			t.Errorf("%s: exit code %d; no %q in\n%s", command, code, want, out+errs)
+		}
+	}
+	f("source add partner -", "Kids", "Night", 0, "2 added")
+	f("source refresh partner -", "Night", "Kids", 1, "2 of its entries in doubt.*--dry-run.*--force.*--by-url")
+	f("status --json", "", "", 1, `"code": "source_ambiguous",\s+"subject": "partner"`)
+	f("source refresh partner - --dry-run", "Night", "Kids", 0, `night +Night +in doubt: it has the URL of kids \(Kids\), the title of night`)
+	f("source refresh partner - --force", "Night", "Kids", 0, "night +Night .*kids +Kids ")
+	f("source refresh partner - --by-url", "Kids", "Night", 0, "night +Kids .*kids +Night ")
+}

@@ -102,9 +102,12 @@ func stationKey(e api.Entry) string {
 func MatchBackups(entries []api.Entry, channels, earlier map[string]api.Entry) []string {
 	m := newMatching(entries)
 	m.byKey(channels, func(e api.Entry) string { return guideKey(e) + "\n" + titleKey(e) })
-	m.byKey(channels, guideKey)
+	alike := func(e, c api.Entry) bool { return areAlike(wordsOf(e.Title), wordsOf(c.Title)) }
+	m.byKeyIf(channels, guideKey, alike)
 	m.byKey(channels, titleKey)
 	m.byKey(channels, stationKey)
-	m.byURL(earlier)
+	m.byKeyIf(channels, guideKey, func(e, _ api.Entry) bool { return strings.ContainsFunc(e.GuideID, unicode.IsLetter) }) // each partner has its own 101
+	m.byKey(earlier, func(e api.Entry) string { return guideKey(e) + "\n" + titleKey(e) })
+	m.byKeyIf(earlier, func(e api.Entry) string { return cmp.Or(locator(e), e.Input) }, alike) // the URL alone may be another station's by now
 	return m.names
 }

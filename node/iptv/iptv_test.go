@@ -92,7 +92,12 @@ func FuzzParse(f *testing.F) {
 }
 
 // imports is an origin's channels, by name.
-type imports map[string]api.Entry
+type imports map[string]imported
+
+type imported struct {
+	api.Entry
+	isSlot bool
+}
 
 // of imports entries that are written as "TITLE URL" or "TITLE URL GROUP", and demands their names. A title that starts
 // with - is omitted.
@@ -103,21 +108,25 @@ func (known imports) of(t *testing.T, prefix, want string, lines ...string) {
 		f := strings.Fields(line)
 		entries = append(entries, api.Entry{Title: strings.TrimPrefix(f[0], "-"), Input: "http://" + f[1], Tags: f[2:], Omit: line[0] == '-'})
 	}
-	k := Known{Own: imports{}, Loose: imports{}, Taken: func(name string) bool { return name == "pushed" }}
+	k := Known{Own: map[string]api.Entry{}, Loose: map[string]api.Entry{}, Slots: map[string]bool{}, Taken: func(name string) bool { return name == "pushed" }}
 	for name, e := range known {
 		if e.Title == "" || strings.HasPrefix(name, "b-") != (prefix == "b-") {
-			k.Loose[name] = e
+			k.Loose[name] = e.Entry
 		} else {
-			k.Own[name] = e
+			k.Own[name], k.Slots[name] = e.Entry, e.isSlot
 		}
 	}
-	names := Match(entries, prefix, k)
+	found := Match(entries, prefix, k)
+	names := found.Names
+	if len(found.Doubts) > 0 {
+		t.Errorf("%q leave the doubts %v", lines, found.Doubts)
+	}
 	if got := strings.Join(names, " "); got != want {
 		t.Errorf("%q are %q, want %q", lines, got, want)
 	}
 	for i, e := range entries {
 		if !e.Omit {
-			known[names[i]] = e
+			known[names[i]] = imported{e, known[names[i]].isSlot || found.Retitled[names[i]]}
 		}
 	}
 }
@@ -148,7 +157,7 @@ func TestChannelsKeepTheirNames(t *testing.T) {
 	known.of(t, "", "cup idle", "Derby new/play?stream=1&t=a", "Idle new/play?stream=2&t=a")
 	known.of(t, "", "cup idle", "Idle new/play?stream=1&t=b", "Race new/play?stream=2&t=b")
 
-	known = imports{"news": {Input: "http://own/1"}, "kids": {Input: "http://h/2?t=a"}}
+	known = imports{"news": {Entry: api.Entry{Input: "http://own/1"}}, "kids": {Entry: api.Entry{Input: "http://h/2?t=a"}}}
 	known.of(t, "", "news_2 kids pushed_2", "News h/1", "Kids h/2?t=b", "Pushed h/3")
 }
 
@@ -167,14 +176,14 @@ func TestNamesOfAnyScriptStayApart(t *testing.T) {
 // A list with twice the entries takes twice the work, also if they all have one title.
 func TestTheWorkGrowsWithTheList(t *testing.T) {
 	work := func(n int) float64 {
-		entries, known := make([]api.Entry, n), imports{}
+		entries, known := make([]api.Entry, n), map[string]api.Entry{}
 		for i := range entries {
 			entries[i] = api.Entry{Title: "TV", Input: fmt.Sprintf("http://h/%d.ts?t=new", n-i)}
 			known[fmt.Sprint("tv_", i+1)] = api.Entry{Title: "TV", Input: fmt.Sprintf("http://g/%d.ts?t=old", i+1)}
 		}
-		candidates := len((&family{entries: []int{0}, channels: slices.Collect(maps.Keys(known))}).pairs(entries, known))
+		candidates := len((&family{entries: []int{0}, channels: slices.Collect(maps.Keys(known))}).byTraits(entries, known))
 		return testing.AllocsPerRun(1, func() {
-			if names := Match(entries, "", Known{Own: known}); names[0] != fmt.Sprint("tv_", n) || candidates != 1 {
+			if names := Match(entries, "", Known{Own: known}).Names; names[0] != fmt.Sprint("tv_", n) || candidates != 1 {
 				t.Errorf("the first is %s, and has %d candidates", names[0], candidates)
 			}
 		})
@@ -205,7 +214,7 @@ func TestNewURLsAreMatchedWithFewAllocations(t *testing.T) {
 		known.Own[title] = api.Entry{Title: title, Input: "http://h/old/hls/of/channel/" + title + ".m3u8"}
 	}
 	var names []string
-	if each := testing.AllocsPerRun(1, func() { names = Match(entries, "", known) }) / n; each > 45 || names[7] != "c7" {
+	if each := testing.AllocsPerRun(1, func() { names = Match(entries, "", known).Names }) / n; each > 45 || names[7] != "c7" {
 		t.Errorf("%.0f allocations for each entry, of which one gets %s", each, names[7])
 	}
 }

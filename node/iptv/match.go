@@ -37,24 +37,29 @@ type Known struct {
 	Loose map[string]api.Entry   // those of no list, with an input and their details in the catalogue
 	Taken func(name string) bool // reports whether a new channel cannot have a name that neither of the two has
 
+	Order map[string]int  // where the list had those of Own
+	Gone  map[string]bool // those of Own that have left the list
+	Slots map[string]bool // those of Own that were among [Matches.Retitled] lately
+
 	// Excerpt says that channels without an entry are still in the list. An entry that only resembles one is then another channel.
 	Excerpt bool
+	// ByURL gives an entry in doubt the channel that had its URL. Otherwise the URL counts for nothing in such a case.
+	ByURL bool
 }
 
-// Match returns the name of each entry's channel, which is "" for an omitted entry that has none.
-//
-// An entry belongs to the channel with its URL, also if a token or a login in that has changed; else to one of its title;
-// else to the only one with its ID in the EPG. Where several have one title, those belong together that have the most in
-// common.
-func Match(entries []api.Entry, prefix string, known Known) []string {
+// Matches say which channel each entry of a list is.
+type Matches struct {
+	Names      []string        // by entry; "" for an omitted one that has no channel
+	Doubts     map[int]string  // by entry: why an operator has to decide on it
+	Retitled   map[string]bool // the channels that have a quite different title on their URL
+	Renumbered bool            // several stations have taken each other's URLs
+}
+
+// Match finds each entry's channel by its title, its ID in the EPG, its logo and its URL together, or names a new one.
+func Match(entries []api.Entry, prefix string, known Known) Matches {
 	m := newMatching(entries)
 	m.excerpt = known.Excerpt
-	m.byURL(known.Own)
-	m.byTitle(known.Own, prefix, func(name string) string { return Stem(prefix, known.Own[name].Title) })
-	if !m.excerpt {
-		m.byKey(known.Own, guideKey)
-	}
-	m.byLikeness(known.Own, func(e api.Entry) string { return e.Input }, func(name string) string { return known.Own[name].Input }) // several share a URL
+	found := m.weigh(known)
 	m.adopt(known, prefix)
 	last := map[string]int{}
 	for i, e := range entries {
@@ -71,7 +76,8 @@ func Match(entries []api.Entry, prefix string, known Known) []string {
 			}
 		}
 	}
-	return m.names
+	found.Names = m.names
+	return found
 }
 
 // A matching pairs entries with channels in several passes. An earlier pass wins.
@@ -112,6 +118,11 @@ func (m *matching) byURL(channels map[string]api.Entry) {
 
 // byKey pairs an entry and a channel if they alone have a key. "" is no key.
 func (m *matching) byKey(channels map[string]api.Entry, key func(api.Entry) string) {
+	m.byKeyIf(channels, key, func(_, _ api.Entry) bool { return true })
+}
+
+// byKeyIf is byKey for a key that needs further evidence.
+func (m *matching) byKeyIf(channels map[string]api.Entry, key func(api.Entry) string, fits func(entry, channel api.Entry) bool) {
 	if m.isDone(channels) {
 		return
 	}
@@ -122,7 +133,7 @@ func (m *matching) byKey(channels map[string]api.Entry, key func(api.Entry) stri
 		}
 	}
 	for key, f := range families {
-		if key != "" && len(f.entries) == 1 && len(f.channels) == 1 {
+		if key != "" && len(f.entries) == 1 && len(f.channels) == 1 && fits(m.entries[f.entries[0]], channels[f.channels[0]]) {
 			m.give(f.entries[0], f.channels[0])
 		}
 	}
@@ -142,31 +153,21 @@ func (m *matching) families(key func(api.Entry) string) map[string]*family {
 	return all
 }
 
-func (m *matching) byTitle(channels map[string]api.Entry, prefix string, stemOf func(name string) string) {
-	m.byLikeness(channels, func(e api.Entry) string { return Stem(prefix, e.Title) }, stemOf)
-}
-
-// byLikeness pairs as many as it can of the entries and the channels that share a key.
-func (m *matching) byLikeness(channels map[string]api.Entry, ofEntry func(api.Entry) string, ofChannel func(name string) string) {
+// byTitle pairs as many as it can of the entries and the channels that share a stem.
+func (m *matching) byTitle(channels map[string]api.Entry, prefix string, ofChannel func(name string) string) {
 	if m.isDone(channels) {
 		return
 	}
-	families := m.families(ofEntry)
+	families := m.families(func(e api.Entry) string { return Stem(prefix, e.Title) })
 	for _, name := range slices.Sorted(maps.Keys(channels)) {
 		if f := families[ofChannel(name)]; f != nil && !m.used[name] {
 			f.channels = append(f.channels, name)
 		}
 	}
 	for _, f := range families {
+		f.entries = slices.DeleteFunc(f.entries, func(i int) bool { return m.names[i] != "" })
 		for _, p := range f.pairs(m.entries, channels) {
 			m.give(p.entry, p.channel)
-		}
-		rest := slices.DeleteFunc(f.channels, func(name string) bool { return m.used[name] })
-		for _, i := range f.entries {
-			if len(rest) > 0 && m.names[i] == "" {
-				m.give(i, rest[0])
-				rest = rest[1:]
-			}
 		}
 	}
 }
@@ -189,6 +190,10 @@ func (m *matching) adopt(known Known, prefix string) {
 		}
 	}
 	stemOf := func(name string) string { return ordinal.ReplaceAllString(name, "") }
+	m.byKeyIf(near, guideKey, func(e, c api.Entry) bool { return titleKey(e) == titleKey(c) }) // the URLs may have shifted
+	named := maps.Clone(near)
+	maps.DeleteFunc(named, func(name string, c api.Entry) bool { return name != Stem(prefix, c.Title) })
+	m.byKeyIf(named, titleKey, func(e, _ api.Entry) bool { return !looksLikeEvent(e) })
 	m.byURL(near)
 	m.byTitle(near, prefix, func(name string) string { return Stem(prefix, near[name].Title) })
 	m.byTitle(near, prefix, stemOf)
@@ -217,12 +222,28 @@ type pair struct {
 // maxShared is how many members of a family may have a trait that still counts.
 const maxShared = 8
 
-// pairs returns the entries and channels that have traits in common, those with the most first. It returns none if there
-// is no choice.
-func (f *family) pairs(entries []api.Entry, known map[string]api.Entry) []pair {
-	if len(f.channels) == 0 || len(f.channels) == 1 && len(f.entries) == 1 {
-		return nil
+// pairs returns the entries and channels that have traits in common, those with the most first, and then the others in order.
+func (f *family) pairs(entries []api.Entry, known map[string]api.Entry) (all []pair) {
+	var alike []pair
+	if len(f.channels) > 0 && len(f.channels)+len(f.entries) > 2 {
+		alike = f.byTraits(entries, known)
 	}
+	hasEntry, hasChannel := map[string]bool{}, map[int]bool{}
+	for _, p := range alike {
+		if !hasEntry[p.channel] && !hasChannel[p.entry] {
+			all, hasEntry[p.channel], hasChannel[p.entry] = append(all, p), true, true
+		}
+	}
+	rest := slices.DeleteFunc(slices.Clone(f.channels), func(name string) bool { return hasEntry[name] })
+	for _, i := range f.entries {
+		if len(rest) > 0 && !hasChannel[i] {
+			all, rest = append(all, pair{i, rest[0]}), rest[1:]
+		}
+	}
+	return all
+}
+
+func (f *family) byTraits(entries []api.Entry, known map[string]api.Entry) []pair {
 	holders := map[string][]string{}
 	for _, name := range f.channels {
 		for t := range traits(known[name]) {

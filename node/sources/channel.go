@@ -24,6 +24,7 @@ func (p *plan) put(name string, next member) {
 		p.drop(what, next.Title)
 	}
 	p.define(name, next, func(inputs []string) ([]string, error) {
+		inputs = before.Parked.putBack(inputs)
 		if next.Input == before.Input {
 			return inputs, nil
 		}
@@ -44,12 +45,15 @@ func (p *plan) put(name string, next member) {
 func (p *plan) restore(name string) {
 	m := p.members[name]
 	isTaken := m.Deleted && p.channels.IsTaken(name)
+	isUsurped := m.Parked != nil
 	m.Deleted = false
 	p.define(name, m, func(inputs []string) ([]string, error) {
 		if err := p.checkInput(m.Input); err != nil {
 			return nil, err
 		}
 		switch {
+		case isUsurped:
+			return nil, errors.New("it has left the list, and its URL is another station's now")
 		case isTaken:
 			return nil, errors.New("another channel has its name now")
 		case p.source.BackupOf != "", indexOf(inputs, m.Input) >= 0:

@@ -35,7 +35,14 @@ func (s *Service) Import(ctx context.Context, r *api.ImportRequest) (api.Import,
 	if err != nil {
 		return api.Import{}, err
 	}
-	out, err := s.change(ctx, r.DryRun, func(p *plan) error { return p.importList(r, l) })
+	var last *plan
+	out, err := s.change(ctx, r.DryRun, func(p *plan) error {
+		last = p
+		return p.importList(r, l)
+	})
+	if web.ReasonOf(err) == listAmbiguous { // a script may have sent it
+		s.noteProblem(ctx, last.name, err)
+	}
 	if r.Entries != nil {
 		return out, err
 	}
@@ -108,7 +115,7 @@ func (p *plan) importList(r *api.ImportRequest, l list) error {
 	if err := p.configure(r, l.from); err != nil {
 		return err
 	}
-	p.force, p.onDemand = r.Force, r.OnDemand
+	p.force, p.byURL, p.onDemand = r.Force, r.ByURL, r.OnDemand
 	p.out.Warnings = p.channels.Warnings()
 	if r.Source != "" && len(r.Groups) == 0 {
 		return p.refresh(l)
@@ -168,7 +175,7 @@ func (s *source) set(to api.SourceSettings) error {
 	case to.Connections != nil && (*to.Connections < 0 || *to.Connections > 1_000_000):
 		return api.Invalid("connections", "allowed are 0 to 1000000")
 	}
-	s.Every = *cmp.Or(to.Every, &s.Every)
+	s.Every, s.OwnEvery = *cmp.Or(to.Every, &s.Every), s.OwnEvery || to.Every != nil
 	s.Connections = *cmp.Or(to.Connections, &s.Connections)
 	if to.Every != nil && s.Every == 0 { // no refresh would end the warning
 		s.Problem, s.ProblemCode = "", ""

@@ -14,6 +14,7 @@ import (
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/node/channels"
+	"weir/node/iptv"
 	"weir/origin/catalog"
 )
 
@@ -26,7 +27,9 @@ type plan struct {
 	streamIDs map[int]string // the channel of each ID that is taken
 	now       time.Time
 
-	force     bool  // a list may have lost most of its channels
+	force     bool  // a list may have lost most of its channels, or be ambiguous
+	byURL     bool  // it may be ambiguous, and its URLs decide
+	isPreview bool  // nothing is stored, so an ambiguous list shows its doubts
 	onDemand  *bool // for all channels of the list; nil: they stay as they are
 	refreshes bool  // an existing source follows its whole list, with the groups that it has
 
@@ -41,6 +44,9 @@ type plan struct {
 	radios  []string                    // the new channels that are radio stations
 	dropped map[string]*api.Dropped
 	out     api.Import
+
+	matches iptv.Matches
+	doubts  map[string]string // by channel
 
 	steadyURLs bool // most channels that the source takes over still have the URLs of their entries
 }
@@ -162,7 +168,10 @@ func (p *plan) allDropped() (all []api.Dropped) {
 	return all
 }
 
-func (p *plan) report(x api.Imported) { p.out.Entries = append(p.out.Entries, x) }
+func (p *plan) report(x api.Imported) {
+	x.Doubt = p.doubts[x.Channel]
+	p.out.Entries = append(p.out.Entries, x)
+}
 
 func (p *plan) result() api.Import {
 	p.out.Dropped = p.allDropped()

@@ -99,7 +99,7 @@ func (w *world) publish() {
 			entries = append(entries, s.title+" "+s.url+" group-title="+s.group)
 		}
 	}
-	w.send(api.ImportRequest{Source: "partner"}, entries...)
+	w.send(api.ImportRequest{Source: "partner", ByURL: true}, entries...) // a trade of titles needs that answer
 }
 
 func (w *world) operate(t *rapid.T) {

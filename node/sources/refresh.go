@@ -53,7 +53,7 @@ func (s *Service) refreshFrom(ctx context.Context, name string, from *source, r 
 		if p.source.location != from.location {
 			return api.Changed("source " + name)
 		}
-		p.force = r.Force
+		p.force, p.byURL = r.Force, r.ByURL
 		return p.refresh(l)
 	})
 }
@@ -61,8 +61,11 @@ func (s *Service) refreshFrom(ctx context.Context, name string, from *source, r 
 // noteProblem stores why a refresh failed, so that every origin shows it, and logs only the first of a series.
 func (s *Service) noteProblem(ctx context.Context, name string, failure error) {
 	code := problem.SourceFailing
-	if web.ReasonOf(failure) == "list_shrunk" {
+	switch web.ReasonOf(failure) {
+	case "list_shrunk":
 		code = problem.SourceShrunk
+	case listAmbiguous:
+		code = problem.SourceAmbiguous
 	}
 	isFirst := false
 	_, err := s.changeSource(ctx, name, false, func(p *plan) error {

@@ -2,8 +2,8 @@
 // (docs/internals/decisions/inputs.md).
 //
 // It promises that no refresh undoes what an operator has changed or deleted, that it deletes no channel, that an
-// unchanged list writes nothing, that a bad one changes no channel, that none moves a channel between packages unasked,
-// and that it shows only the host of a source's URL.
+// unchanged list writes nothing, that a bad one changes no channel, that none moves a channel between packages or
+// makes it another station unasked, and that it shows only the host of a source's URL.
 package sources
 
 import (
@@ -80,6 +80,7 @@ func (s *Service) change(ctx context.Context, dry bool, fill func(*plan) error) 
 	for range maxAttempts {
 		p, err := s.newPlan(ctx)
 		if err == nil {
+			p.isPreview = dry
 			err = fill(p)
 		}
 		if err == nil && !dry {

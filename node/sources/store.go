@@ -40,6 +40,7 @@ type source struct {
 	BackupOf    string      `json:"backup_of,omitempty"`
 	AlwaysOpen  bool        `json:"always_open,omitempty"` // its new channels are not on demand
 	Every       api.Seconds `json:"every"`
+	OwnEvery    bool        `json:"own_every,omitempty"`   // an operator has chosen that
 	Connections int         `json:"connections,omitempty"` // the operator's, which wins over Allowed
 	NoEPG       bool        `json:"no_epg,omitempty"`
 
@@ -86,6 +87,8 @@ type member struct {
 	Left     time.Time `json:"left,omitzero"`     // the list
 	Deleted  bool      `json:"deleted,omitempty"` // by an operator
 	Move     *move     `json:"move,omitempty"`    // that it has not followed
+	Retitled time.Time `json:"retitled,omitzero"` // when its URL last got a quite different title, as a slot for events does
+	Parked   *parked   `json:"parked,omitempty"`  // its input, while that is another station's
 }
 
 // A state is all records at one time. It never changes.

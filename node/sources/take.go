@@ -40,6 +40,9 @@ func (p *plan) take(l list, entries []api.Entry, skipped []api.Imported) error {
 		}
 		p.source.Problem, p.source.ProblemCode, p.source.Entries = "", "", len(items)
 	}
+	if err := p.checkDoubts(items); err != nil {
+		return err
+	}
 	if err := p.checkRoom(items); err != nil {
 		return err
 	}
@@ -58,6 +61,8 @@ func (p *plan) take(l list, entries []api.Entry, skipped []api.Imported) error {
 	p.out.Entries = append(p.out.Entries, skipped...)
 	if l.complete {
 		p.leaveAllBut(listed)
+		p.parkUsurped(entries)
+		p.noteRenumbering()
 		p.source.Dropped = p.allDropped()
 	}
 	if movesWaiting(p.members) > 0 {
@@ -110,7 +115,7 @@ func (p *plan) putAll(items []item, complete bool) map[string]bool {
 			p.members[x.channel] = before
 			p.setDetails(x.channel, before, false)
 		default:
-			p.put(x.channel, p.holdMove(x.channel, member{Entry: x.Entry, Position: position, Deleted: before.Deleted}, complete))
+			p.put(x.channel, p.holdMove(x.channel, member{Entry: x.Entry, Position: position, Deleted: before.Deleted, Retitled: p.retitled(x.channel)}, complete))
 		}
 	}
 	return listed
@@ -135,10 +140,12 @@ func (p *plan) match(entries []api.Entry, complete bool) []item {
 			}
 		}
 	}
-	known := iptv.Known{Own: entriesOf(p.members), Loose: p.loose(entries, owned), Excerpt: !complete,
-		Taken: func(name string) bool { return reserved[name] || p.channels.IsTaken(name) }}
+	known := p.known()
+	known.Loose, known.Excerpt = p.loose(entries, owned), !complete
+	known.Taken = func(name string) bool { return reserved[name] || p.channels.IsTaken(name) }
+	p.matches = iptv.Match(entries, p.source.Prefix, known)
 	items := make([]item, len(entries))
-	for i, name := range iptv.Match(entries, p.source.Prefix, known) {
+	for i, name := range p.matches.Names {
 		items[i] = item{Entry: entries[i], channel: name}
 		if _, isMember := p.members[name]; !isMember && elsewhere[entries[i].Input] != "" {
 			items[i].skip = "source " + elsewhere[entries[i].Input] + " has this stream"

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import description from "../../../internal/protocol/api/openapi.json" with { type: "json" };
-import { offersAdoption, offersKept, offersShorterList } from "./remedies.ts";
+import { offersAdoption, offersDoubts, offersKept, offersShorterList } from "./remedies.ts";
 
 const codes = description.components.schemas.ProblemCode.enum;
 
@@ -19,5 +19,7 @@ test("rewording every problem changes no button", () => {
     assert.deepEqual(offering(offersKept), ["records_recovered", "subscribers_kept"]);
     const shorter = codes.filter((code) => offersShorterList({ problem: text, problem_code: code }));
     assert.deepEqual(shorter, ["source_shrunk"]);
+    const doubted = codes.filter((code) => offersDoubts({ problem: text, problem_code: code }));
+    assert.deepEqual(doubted, ["source_ambiguous"]);
   }
 });

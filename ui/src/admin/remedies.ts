@@ -18,3 +18,6 @@ export const offersKept = any(["subscribers_kept", "records_recovered"]);
 
 export const offersShorterList = (source: Pick<Schema<"Source">, "problem_code">) =>
   source.problem_code === "source_shrunk";
+
+export const offersDoubts = (source?: Pick<Schema<"Source">, "problem_code">) =>
+  source?.problem_code === "source_ambiguous";

@@ -1,5 +1,7 @@
 // The import of an M3U list, with a preview.
 import { useRef, useState } from "preact/hooks";
+import { offersDoubts } from "../remedies";
+import { Doubts } from "../sources/doubts";
 import { countOf, Dropped, ForceField, ListFields, listOf, refreshed } from "../sources/parts";
 import { TrustFields, trustOf } from "../sources/trust";
 import {
@@ -118,14 +120,15 @@ function Result(props: {
   const changes = count("added") + count("updated");
   const groups = result.groups?.filter((g) => g.channels) ?? [];
   const rows = result.entries.map((e, index) => ({ ...e, index }));
-  async function run() {
-    const { entries, warnings } = await send(request);
+  async function run(choice?: Schema<"RefreshRequest">) {
+    const { entries, warnings } = await send({ ...request, ...choice });
     for (const text of warnings ?? []) toast(text, "warn");
     go(["channels"]);
     return `Imported ${format.plural(entries.filter((e) => /added|updated/.test(e.result)).length, "channel")}.`;
   }
+  if (offersDoubts(source) && result.entries.some((e) => e.doubt)) return <Doubts preview={result} take={run} />;
   const button = (
-    <ChangeButton kind="primary" disabled={!source || props.outdated} onClick={run}>
+    <ChangeButton kind="primary" disabled={!source || props.outdated} onClick={() => run()}>
       {changes || !source ? `Import ${format.plural(changes, "channel")}` : "Take the list"}
     </ChangeButton>
   );

@@ -49,7 +49,7 @@ export async function listOf(value: (name: string) => string, data: FormData): P
 }
 
 export const ForceField = () => (
-  <Field label="Take it even if it has lost most of its channels" name="force" type="checkbox" />
+  <Field label="Take it even if it has lost most of its channels, or is ambiguous" name="force" type="checkbox" />
 );
 
 export const countOf = (result: Schema<"Import">, kind: string) =>

@@ -1,7 +1,9 @@
 // One source, with its channels.
-import { offersShorterList } from "../remedies";
+import { useState } from "preact/hooks";
+import { offersDoubts, offersShorterList } from "../remedies";
 import {
   Action,
+  ApiError,
   api,
   Badge,
   body,
@@ -22,6 +24,7 @@ import {
   usePoll,
   View,
 } from "../ui";
+import { Doubts } from "./doubts";
 import { countOf, Dropped, ForceField, ListFields, listOf, origin, refreshed, type Source } from "./parts";
 import { TrustFields, trustOf } from "./trust";
 
@@ -36,8 +39,33 @@ function summary(result: Schema<"Import">) {
   return `${counts.join(", ")}.`;
 }
 
-const refresh = (name: string, force = false) =>
-  body(api.POST("/api/v1/sources/{name}/refresh", { ...at(name), body: { force } })).then(summary);
+/** A Send refreshes a source, or gives it another list. */
+type Send = (choice: Schema<"RefreshRequest">) => Promise<Schema<"Import">>;
+
+const refresher =
+  (name: string): Send =>
+  (choice) =>
+    body(api.POST("/api/v1/sources/{name}/refresh", { ...at(name), body: choice }));
+
+/** useSending sends lists, and has the preview of one that is ambiguous. */
+function useSending(name: string) {
+  const [waiting, setWaiting] = useState<{ name: string; preview: Schema<"Import">; send: Send }>();
+  async function take(send: Send, choice: Schema<"RefreshRequest"> = {}) {
+    try {
+      const result = await send(choice);
+      setWaiting(undefined);
+      return summary(result);
+    } catch (e) {
+      if (!(e instanceof ApiError) || e.reason !== "list_ambiguous") throw e;
+      setWaiting({ name, preview: await send({ dry_run: true }), send });
+      return "The list waits for your decision.";
+    }
+  }
+  const doubts = waiting?.name === name && (
+    <Doubts preview={waiting.preview} take={(choice) => take(waiting.send, choice)} />
+  );
+  return { take, doubts };
+}
 
 async function restore(name: string, channels?: string[]) {
   const result = await body(api.POST("/api/v1/sources/{name}/restore", { ...at(name), body: { channels } }));
@@ -64,11 +92,12 @@ const grouping = (groups?: string[], packages?: string[]) =>
 
 export function SourceView({ name }: { name: string }) {
   const source = usePoll((signal) => api.GET("/api/v1/sources/{name}", { ...at(name), signal }), [name]);
+  const { take, doubts } = useSending(name);
   return (
     <View
       title={name}
       back={{ title: "Partner lists", href: href(["sources"]) }}
-      actions={source.data && <Actions source={source.data} />}
+      actions={source.data && <Actions source={source.data} take={take} />}
     >
       <Loaded of={source}>
         {(s) => (
@@ -77,10 +106,17 @@ export function SourceView({ name }: { name: string }) {
               <Note tone="warn">
                 {format.capital(s.problem)}.{" "}
                 {offersShorterList(s) && (
-                  <ChangeButton onClick={() => refresh(name, true)}>Take the shorter list</ChangeButton>
+                  <ChangeButton onClick={() => take(refresher(name), { force: true })}>
+                    Take the shorter list
+                  </ChangeButton>
                 )}
+                {offersDoubts(s) && !doubts && s.kind !== "file" && (
+                  <ChangeButton onClick={() => take(refresher(name))}>Show the doubts</ChangeButton>
+                )}
+                {offersDoubts(s) && !doubts && s.kind === "file" && "Replace the list to see them here."}
               </Note>
             )}
+            {doubts}
             {!!s.moves && (
               <Note tone="warn">
                 The list has moved {format.plural(s.moves, "channel")} to groups of other packages. Their groups stay
@@ -113,11 +149,11 @@ export function SourceView({ name }: { name: string }) {
   );
 }
 
-function Actions({ source }: { source: Source }) {
+function Actions({ source, take }: { source: Source; take: (send: Send) => Promise<string> }) {
   const { name } = source;
   const replace: Submit = async (value, data) => {
     const request = { ...(await listOf(value, data)), source: name, force: !!value("force") };
-    return summary(await body(api.POST("/api/v1/import", { body: request })));
+    return take((choice) => body(api.POST("/api/v1/import", { body: { ...request, ...choice } })));
   };
   async function remove() {
     await api.DELETE("/api/v1/sources/{name}", at(name));
@@ -126,7 +162,7 @@ function Actions({ source }: { source: Source }) {
   return (
     <>
       {source.kind !== "file" && (
-        <ChangeButton kind="primary" onClick={() => refresh(name)}>
+        <ChangeButton kind="primary" onClick={() => take(refresher(name))}>
           Refresh now
         </ChangeButton>
       )}
