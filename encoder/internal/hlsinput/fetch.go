@@ -36,6 +36,7 @@ type request struct {
 	limit    int64
 	silence  time.Duration  // 0: maxSilence
 	response *http.Response // not nil: the request has been sent
+	header   *http.Header   // not nil: it receives that of the response
 }
 
 // A statusError is a response other than the resource.
@@ -82,6 +83,9 @@ func (s *Source) get(ctx context.Context, r request) (_ []byte, _ *url.URL, err 
 	defer context.AfterFunc(ctx, func() { _ = resp.Body.Close() })() // the first response has another context
 	if resp.Request != nil {
 		r.address = resp.Request.URL
+	}
+	if r.header != nil {
+		*r.header = resp.Header
 	}
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusPartialContent {
 		return nil, nil, statusError{r.address.Host, resp.StatusCode}
@@ -196,19 +200,22 @@ func (f *follower) download(ctx context.Context, g *playlist.Segment) (data, ini
 // getClear returns a resource, decrypted if it has a key (HLSbis 5.2).
 func (f *follower) getClear(ctx context.Context, uri string, part *playlist.ByteRange, key *playlist.Key, limit int64) ([]byte, error) {
 	if key == nil {
-		data, _, err := f.get(ctx, f.base, uri, part, limit)
+		data, _, err := f.get(ctx, f.list.base, uri, part, limit)
 		return data, err
 	}
 	keys := append([]playlist.Key{*key}, key.Also...)
 	i := slices.IndexFunc(keys, func(k playlist.Key) bool {
 		return k.Method == "AES-128" && cmp.Or(k.KeyFormat, "identity") == "identity"
 	})
+	if !slices.ContainsFunc(keys, func(k playlist.Key) bool { return cmp.Or(k.KeyFormat, "identity") == "identity" }) {
+		return nil, errDRM
+	}
 	if i < 0 {
 		return nil, fmt.Errorf("it is encrypted by %.20s: %w", key.Method, ErrUnsupported)
 	}
 	key = &keys[i]
 	if key.URI != f.key.name {
-		secret, _, err := f.get(ctx, f.base, key.URI, nil, 1<<10)
+		secret, _, err := f.get(ctx, f.list.base, key.URI, nil, 1<<10)
 		if err == nil && len(secret) < aes.BlockSize {
 			err = fmt.Errorf("it has %d bytes", len(secret))
 		}
@@ -217,7 +224,7 @@ func (f *follower) getClear(ctx context.Context, uri string, part *playlist.Byte
 		}
 		f.key = resource{key.URI, secret[:aes.BlockSize]} // a line end may follow
 	}
-	data, _, err := f.get(ctx, f.base, uri, part, limit)
+	data, _, err := f.get(ctx, f.list.base, uri, part, limit)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/base/backoff"
 	"weir/internal/base/faultlog"
+	"weir/internal/format/dash"
 	"weir/playlist"
 )
 
@@ -42,10 +43,11 @@ type follower struct {
 	ownServer bool                // it reads only from the server of the index
 	start     start               // unless it leads
 
-	list   *playlist.Media // nil: none has been loaded
-	base   *url.URL        // its address
-	reload time.Time       // when it may be loaded again
-	behind time.Time       // since when the server sends playlists that end before it; zero: it does not
+	like *dash.Representation // that it follows through the periods of an MPD
+
+	list   *listing  // nil: none has been loaded
+	reload time.Time // when it may be loaded again
+	behind time.Time // since when the server sends playlists that end before it; zero: it does not
 
 	next      uint64        // media sequence number
 	offset    time.Duration // where that segment starts, from the start
@@ -59,6 +61,13 @@ type follower struct {
 	faults          faultlog.Log
 }
 
+// A listing is a media playlist, or a representation of an MPD in that form. It never changes.
+type listing struct {
+	*playlist.Media
+	base   *url.URL // its address
+	places []place  // of the segments of an MPD
+}
+
 // A segment is what a follower has downloaded.
 type segment struct {
 	number           uint64
@@ -67,22 +76,17 @@ type segment struct {
 	gap              bool // it has no data
 	data, init       []byte
 	cues             []playlist.Cue // of ad breaks
+	place            place          // if it is of an MPD
 }
 
 // resume loads the variant's playlist and chooses the first segment.
 func (f *follower) resume(ctx context.Context, x *index, at position) (start, error) {
-	text, base, err := x.media, x.base, error(nil)
-	if text == nil {
-		if text, base, err = f.getPlaylist(ctx, x); err != nil {
-			return start{}, fmt.Errorf("the playlist of %s: %w", f.name, err)
-		}
-	}
-	m, err := parseMedia(text)
+	m, err := f.firstListing(ctx, x)
 	if err != nil {
-		return start{}, fmt.Errorf("%w: %w", err, ErrUnsupported)
+		return start{}, err
 	}
-	f.list, f.base = m, base
-	f.source.marked = hasMarks(m)
+	f.keep(m)
+	f.source.marked = hasMarks(m.Media)
 	f.reload = time.Now().Add(f.interval(true))
 	listed := at.begun && at.next >= m.First() && at.next <= m.Next()
 	switch {
@@ -97,6 +101,46 @@ func (f *follower) resume(ctx context.Context, x *index, at position) (start, er
 	}
 	i := f.next - m.First()
 	return start{before: length(m.Segments[:i]), after: length(m.Segments[i:]), target: f.target()}, nil
+}
+
+// firstListing returns the variant's playlist at the start of a Read.
+func (f *follower) firstListing(ctx context.Context, x *index) (_ *listing, err error) {
+	if x.mpd != nil {
+		return f.listingOf(x, f.source.led)
+	}
+	text, base := x.media, x.base
+	if text == nil {
+		if text, base, err = f.getPlaylist(ctx, x); err != nil {
+			return nil, fmt.Errorf("the playlist of %s: %w", f.name, err)
+		}
+	}
+	m, err := parseMedia(text)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", err, ErrUnsupported)
+	}
+	return &listing{Media: m, base: base}, nil
+}
+
+// nextListing returns the playlist as it is now.
+func (f *follower) nextListing(ctx context.Context) (*listing, error) {
+	x := f.source.index.Load()
+	if x.mpd != nil {
+		return f.reloadMPD(ctx, x)
+	}
+	text, base, err := f.getPlaylist(ctx, x)
+	if err != nil {
+		return nil, err
+	}
+	m, err := parseMedia(text)
+	return &listing{Media: m, base: base}, err
+}
+
+// keep makes a playlist the current one.
+func (f *follower) keep(m *listing) {
+	f.list, f.behind = m, time.Time{}
+	if f.leads && m.places != nil {
+		f.source.led = m
+	}
 }
 
 // join chooses the first segment of a rendition. That is a segment early, as its playlist may be ahead of the variant's.
@@ -114,7 +158,7 @@ func (f *follower) join() {
 	}
 }
 
-func liveStart(m *playlist.Media) uint64 {
+func liveStart(m *listing) uint64 {
 	return m.Next() - uint64(min(len(m.Segments), liveSegments))
 }
 
@@ -193,7 +237,8 @@ func (f *follower) readSegment(ctx context.Context, g *playlist.Segment, use fun
 	data, init, err := f.download(ctx, g)
 	cues, breaks := f.cuesOf(g)
 	if err == nil {
-		err = use(&segment{number: f.next, offset: f.offset, duration: g.Duration, discontinuity: g.Discontinuity || f.broken, data: data, init: init, cues: cues})
+		err = use(&segment{number: f.next, offset: f.offset, duration: g.Duration, discontinuity: g.Discontinuity || f.broken, data: data, init: init, cues: cues,
+			place: f.list.placeOf(f.next)})
 	}
 	if err != nil {
 		f.tries++
@@ -216,7 +261,7 @@ func (f *follower) cuesOf(g *playlist.Segment) (cues []playlist.Cue, after break
 		}
 	}
 	after = f.breaks
-	cues = after.read(f.list, f.next, f.offset)
+	cues = after.read(f.list.Media, f.next, f.offset)
 	return cues, after
 }
 
@@ -230,7 +275,7 @@ func (f *follower) retry(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case errors.Is(err, ErrUnsupported) && (f.leads || !f.proven), f.failures >= maxFailures, f.hasty && !f.proven && f.failures > attempts:
+	case errors.Is(err, ErrUnsupported) && (f.leads || !f.proven), errors.Is(err, errDRM), f.failures >= maxFailures, f.hasty && !f.proven && f.failures > attempts:
 		return err
 	case f.tries == attempts:
 		f.warn(err)
@@ -284,11 +329,7 @@ func (f *follower) getPlaylist(ctx context.Context, x *index) ([]byte, *url.URL,
 func (f *follower) load(ctx context.Context) error {
 	backoff.Sleep(ctx, time.Until(f.reload))
 	began := time.Now()
-	text, base, err := f.getPlaylist(ctx, f.source.index.Load())
-	var m *playlist.Media
-	if err == nil {
-		m, err = parseMedia(text)
-	}
+	m, err := f.nextListing(ctx)
 	if err != nil {
 		return fmt.Errorf("the playlist of %s: %w", f.name, err)
 	}
@@ -297,7 +338,7 @@ func (f *follower) load(ctx context.Context) error {
 		f.reload = began.Add(f.interval(false))
 		return nil
 	}
-	f.list, f.base, f.behind = m, base, time.Time{}
+	f.keep(m)
 	f.reload = began.Add(f.interval(former == nil || m.Next() != former.Next()))
 	switch {
 	case former == nil:
@@ -314,7 +355,7 @@ func (f *follower) load(ctx context.Context) error {
 
 // isStale reports whether a playlist is an old copy from a cache. Otherwise one that ends earlier than the last is that of
 // a packager that has restarted: it is far behind twice in a row, or a little for long.
-func (f *follower) isStale(m *playlist.Media) bool {
+func (f *follower) isStale(m *listing) bool {
 	switch {
 	case m.Next() >= f.list.Next():
 		return false

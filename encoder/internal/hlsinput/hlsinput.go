@@ -1,4 +1,5 @@
-// Package hlsinput follows an HLS source as a player does, and passes on its media as the units of one programme.
+// Package hlsinput follows an HLS or DASH source as a player does, and passes on its media as the units of one
+// programme. It reads the representations of an MPD as if they were playlists.
 //
 // It promises to pass on each segment once, to request only HTTP and HTTPS, to take subtitles only from the server of
 // their playlist, and to poll no more often than players do. Its errors contain no path and no query.
@@ -16,6 +17,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"weir/encoder/internal/subtitle"
 	"weir/internal/format/mpegts"
 	"weir/playlist"
@@ -26,6 +29,8 @@ var (
 	ErrEnded = errors.New("the source has ended (EXT-X-ENDLIST)")
 	// ErrUnsupported is returned, before any call of the sink, for a source that only FFmpeg may be able to read.
 	ErrUnsupported = errors.New("weir does not read this itself")
+
+	errDRM = errors.New("the source needs DRM, which weir cannot decrypt")
 )
 
 // A Client sends requests and follows redirects, as that of net/http does.
@@ -33,7 +38,7 @@ type Client interface {
 	Do(*http.Request) (*http.Response, error)
 }
 
-// A Source is an HLS input, and how far it has been read. One Read runs at a time.
+// A Source is an HLS or DASH input, and how far it has been read. One Read runs at a time.
 type Source struct {
 	Client  Client
 	Address *url.URL
@@ -45,6 +50,9 @@ type Source struct {
 	index    atomic.Pointer[index] // the newest
 	position position
 	marked   bool
+
+	led       *listing           // the variant's last one of an MPD, which gives the next its sequence numbers
+	reloading singleflight.Group // of the MPD
 }
 
 // HasMarks reports whether the variant's playlist marked ad breaks when the last Read started.

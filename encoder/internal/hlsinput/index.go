@@ -23,16 +23,22 @@ const (
 	maxAudio      = 14
 )
 
-// An index is the playlist at the source's address. A media playlist counts as the only variant.
+// An index is the playlist at the source's address. A media playlist counts as the only variant, and an MPD as a
+// multivariant playlist.
 type index struct {
 	playlist.Multivariant
-	base  *url.URL // after redirects
-	media []byte   // nil: it is a multivariant playlist
+	base  *url.URL  // after redirects
+	media []byte    // nil: it is a multivariant playlist
+	mpd   *manifest // nil: it is HLS
 }
 
 // readIndex reads the playlist at the source's address, from first unless that is nil.
 func (s *Source) readIndex(ctx context.Context, first *http.Response) (*index, error) {
-	text, base, err := s.get(ctx, request{address: s.Address, limit: maxPlaylist, response: first})
+	var header http.Header
+	text, base, err := s.get(ctx, request{address: s.Address, limit: maxPlaylist, response: first, header: &header})
+	if err == nil && IsMPD(text) {
+		return s.readFirstMPD(ctx, text, base, header)
+	}
 	if err == nil {
 		text, err = tidy(text)
 	}

@@ -175,6 +175,10 @@ func (t *track) demuxMP4(g *segment) error {
 	slices.SortStableFunc(samples, func(a, b cmaf.AccessUnit) int { return cmp.Compare(a.DTS, b.DTS) })
 	arrived := time.Now()
 	for _, s := range samples {
+		s.PTS, s.DTS = s.PTS+g.place.shift, s.DTS+g.place.shift
+		if g.place.cut != 0 && s.PTS >= g.place.cut { // later frames may depend on it
+			break
+		}
 		u := mpegts.Unit{PID: mediaPID + uint16(s.Track), PTS: s.PTS & clockMask, DTS: s.DTS & clockMask, Timed: true, Random: s.Key, PCR: -1, Arrived: arrived, Data: s.Data}
 		t.units = append(t.units, unit{Unit: u, streams: t.tracks})
 	}

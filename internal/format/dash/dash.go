@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -28,7 +29,9 @@ type MPD struct {
 	Delay     time.Duration // suggestedPresentationDelay
 	Latency   time.Duration // the target of its ServiceDescription
 	Length    time.Duration // mediaPresentationDuration
+	Depth     time.Duration // timeShiftBufferDepth
 	Clock     string        // URL of its time source, if that is one by http-iso
+	Location  string        // where its next version is, relative to it
 	Periods   []Period
 
 	text []byte
@@ -42,6 +45,7 @@ func (m *MPD) Dynamic() bool { return m.Type == "dynamic" }
 type Period struct {
 	ID              string
 	Start           time.Duration // after that of the MPD
+	Duration        time.Duration
 	Representations []Representation
 }
 
@@ -54,6 +58,7 @@ type Representation struct {
 	Height    int
 	License   string // URL of the licence server
 	KeyID     string // default_KID
+	Protected bool   // it has ContentProtection
 
 	// Bitrate and Height are what a limit of quality is compared with. As in HLS, the bit rate of video includes that
 	// of the audio. They are 0 for what only accompanies video, and for subtitles and thumbnails.
@@ -66,6 +71,7 @@ type Representation struct {
 	Growing         bool          // availabilityTimeComplete is false: the last segments may not exist yet
 
 	timescale, duration, offset, startNumber uint64
+	endNumber                                uint64 // 0: there is none
 	timeline                                 []run
 	list                                     *element // SegmentList
 	set, element                             *element
@@ -90,7 +96,7 @@ func Read(text []byte) (*MPD, error) {
 	}
 	m := &MPD{text: text, root: root, Type: root.attr("type"), Start: date(root.attr("availabilityStartTime")), Published: date(root.attr("publishTime")),
 		Update: duration(root.attr("minimumUpdatePeriod")), Delay: duration(root.attr("suggestedPresentationDelay")),
-		Length:  duration(root.attr("mediaPresentationDuration")),
+		Length: duration(root.attr("mediaPresentationDuration")), Depth: duration(root.attr("timeShiftBufferDepth")), Location: root.child("Location").value(),
 		Latency: ticks(root.child("ServiceDescription").child("Latency").number("target"), 1000)}
 	for _, e := range root.all("UTCTiming") {
 		if m.Clock == "" && strings.Contains(e.attr("schemeIdUri"), ":utc:http-iso:") {
@@ -101,7 +107,7 @@ func Read(text []byte) (*MPD, error) {
 	var end time.Duration
 	count, runs := 0, 0
 	for _, period := range root.all("Period") {
-		p := Period{ID: period.attr("id"), Start: cmp.Or(duration(period.attr("start")), end)}
+		p := Period{ID: period.attr("id"), Start: cmp.Or(duration(period.attr("start")), end), Duration: duration(period.attr("duration"))}
 		inPeriod := all.within(period)
 		for _, set := range period.all("AdaptationSet") {
 			inSet := inPeriod.within(set)
@@ -120,7 +126,7 @@ func Read(text []byte) (*MPD, error) {
 			}
 		}
 		p.grade()
-		m.Periods, end = append(m.Periods, p), p.Start+duration(period.attr("duration"))
+		m.Periods, end = append(m.Periods, p), p.Start+p.Duration
 	}
 	return m, nil
 }
@@ -139,6 +145,26 @@ func (e *element) all(name string) (list []*element) {
 func (r *Representation) Codecs() string {
 	return cmp.Or(r.element.attr("codecs"), r.set.attr("codecs"))
 }
+
+// MediaType returns that of the representation's segments, such as video/mp4; "": it names none.
+func (r *Representation) MediaType() string {
+	return cmp.Or(r.element.attr("mimeType"), r.set.attr("mimeType"))
+}
+
+// Roles returns those of the representation's adaptation set, such as main and description (5.8.5.5).
+func (r *Representation) Roles() (roles []string) {
+	for _, e := range slices.Concat(r.set.all("Role"), r.set.all("Accessibility")) {
+		role := e.attr("value")
+		if strings.Contains(e.attr("schemeIdUri"), "AudioPurposeCS") { // as DVB has them
+			role = map[string]string{"1": "description", "2": "enhanced-audio-intelligibility"}[role]
+		}
+		roles = append(roles, role)
+	}
+	return roles
+}
+
+// IsBeside reports whether two representations are in one adaptation set.
+func (r *Representation) IsBeside(other *Representation) bool { return r.set == other.set }
 
 // IsTrickMode reports whether the representation is only for seeking and fast forward.
 func (r *Representation) IsTrickMode() bool {
@@ -164,6 +190,7 @@ func (r Representation) within(e *element) Representation {
 	r.list = cmp.Or(e.child("SegmentList"), r.list)
 	for _, c := range e.all("ContentProtection") {
 		r.License, r.KeyID = cmp.Or(r.License, c.child("Laurl").value()), cmp.Or(c.attr("default_KID"), r.KeyID)
+		r.Protected = true
 	}
 	t := e.child("SegmentTemplate")
 	if t == nil {
@@ -172,6 +199,7 @@ func (r Representation) within(e *element) Representation {
 	r.Init, r.Media = cmp.Or(t.attr("initialization"), r.Init), cmp.Or(t.attr("media"), r.Media)
 	r.timescale, r.duration = cmp.Or(t.number("timescale"), r.timescale), cmp.Or(t.number("duration"), r.duration)
 	r.offset = cmp.Or(t.number("presentationTimeOffset"), r.offset)
+	r.endNumber = cmp.Or(t.number("endNumber"), r.endNumber)
 	if t.attr("startNumber") != "" {
 		r.startNumber = t.number("startNumber")
 	}
@@ -216,8 +244,13 @@ func join(base, url string) string {
 		return url
 	}
 	base, _, _ = strings.Cut(base, "?")
+	if server := serverPart.FindString(base); server != "" && (server == base || strings.HasPrefix(url, "/")) {
+		return server + "/" + strings.TrimPrefix(url, "/")
+	}
 	return base[:strings.LastIndexByte(base, '/')+1] + url
 }
+
+var serverPart = regexp.MustCompile(`^(\w+:)?//[^/]*`)
 
 // date reads an xs:dateTime. One without a zone is in UTC.
 func date(text string) time.Time {

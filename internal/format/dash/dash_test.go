@@ -37,7 +37,7 @@ func TestRepresentationsInheritTemplatesAndListTheirSegments(t *testing.T) {
 	all := m.Periods[0].Representations
 	f("video 500 480 media/sd/init.mp4 weir.clearkey k", all[1].Kind, all[1].Bitrate, all[1].Height, all[1].InitURL(), all[1].License, all[1].KeyID)
 	last, before := all[1].Segments(4)
-	f("[{media/sd/010-140.m4s 10 4s 2s} {media/sd/011-160.m4s 11 6s 1s} {media/sd/012-170.m4s 12 7s 3s} {media/sd/013-200.m4s 13 10s 3s}] 3", last, before)
+	f("[{media/sd/010-140.m4s 10 4s 2s } {media/sd/011-160.m4s 11 6s 1s } {media/sd/012-170.m4s 12 7s 3s } {media/sd/013-200.m4s 13 10s 3s }] 3", last, before)
 	f("[media/en.mp4] 0 0 0", slices.Collect(all[2].Files), all[2].Bitrate, all[3].Bitrate, all[3].Height)
 }
 
@@ -127,6 +127,7 @@ func TestOnlyAnMPDWithoutLocationsOfItsOwnIsSteered(t *testing.T) {
 // Whatever can be read can be rewritten, and then read again.
 func FuzzRead(f *testing.F) {
 	f.Add([]byte(live))
+	f.Add([]byte(`<MPD><Period><AdaptationSet><Representation><SegmentList startNumber="3"><SegmentTimeline><S d="1" r="-1"/></SegmentTimeline><SegmentURL mediaRange="0-9"/></SegmentList></Representation></AdaptationSet></Period></MPD>`))
 	f.Add([]byte(`<MPD><Period><AdaptationSet><Representation><SegmentList><SegmentURL media='"'/></SegmentList><Laurl><![CDATA[a]]><b/></Laurl></Representation></AdaptationSet></Period></MPD>`))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		m, err := Read(text)
@@ -138,6 +139,10 @@ func FuzzRead(f *testing.F) {
 				if last, _ := r.Segments(3); len(last) > 3 {
 					t.Errorf("%d segments", len(last))
 				}
+				if last := r.Complete(m.End(0), time.Hour, 3); len(last) > 3 {
+					t.Errorf("%d complete segments", len(last))
+				}
+				_, _, _ = r.InitSegment(), r.Offset(), r.HasSegments()
 				_, _ = r.InitURL(), slices.Collect(r.Files)
 			}
 		}

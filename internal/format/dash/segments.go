@@ -10,6 +10,7 @@ type Segment struct {
 	URL             string // relative to the MPD
 	Number          uint64
 	Start, Duration time.Duration // Start counts from that of the period
+	Range           string        // of the URL's bytes, as in 0-99; "": all
 }
 
 // InitURL returns the URL of the init segment, relative to the MPD; "": the template names none.
@@ -47,6 +48,18 @@ func (r *Representation) Segments(n int) (last []Segment, before uint64) {
 	if !ok {
 		return nil, 0
 	}
+	runs := r.runs()
+	if len(runs) > 0 {
+		runs[len(runs)-1].count = max(runs[len(runs)-1].count, 1)
+	}
+	return r.lastOf(runs, n, t.fill)
+}
+
+// maxRun bounds the segments of a run. Some sources count theirs from 1970.
+const maxRun = 1 << 36
+
+// runs returns the timeline with all starts and counts. Only the last count may be 0.
+func (r *Representation) runs() []run {
 	runs := slices.Clone(r.timeline)
 	var end uint64
 	for i := range runs {
@@ -54,18 +67,34 @@ func (r *Representation) Segments(n int) (last []Segment, before uint64) {
 		if !s.timed {
 			s.start = end
 		}
-		if s.count == 0 && i+1 < len(runs) && runs[i+1].start > s.start && s.duration > 0 {
-			s.count = (runs[i+1].start - s.start + s.duration - 1) / s.duration
+		if s.count == 0 && i+1 < len(runs) {
+			s.count = max(1, s.startedBefore(runs[i+1].start))
 		}
-		s.count = min(max(s.count, 1), 1<<28)
-		end, before = s.start+s.count*s.duration, before+s.count
+		s.count = min(s.count, maxRun)
+		end = s.start + s.count*s.duration
+	}
+	return runs
+}
+
+// startedBefore returns how many segments would start before a time if the run had no end.
+func (s run) startedBefore(at uint64) uint64 {
+	if at <= s.start || s.duration == 0 {
+		return 0
+	}
+	return (at - s.start + s.duration - 1) / s.duration
+}
+
+// lastOf returns the last segments of some runs, at most n, and how many come before them.
+func (r *Representation) lastOf(runs []run, n int, url func(number, time uint64) string) (last []Segment, before uint64) {
+	for _, s := range runs {
+		before += s.count
 	}
 	for _, s := range slices.Backward(runs) {
 		for ; s.count > 0 && len(last) < n; s.count-- {
 			before--
 			number, at := r.startNumber+before, s.start+(s.count-1)*s.duration
 			start := ticks(at-min(at, r.offset), r.timescale) - ticks(r.offset-min(at, r.offset), r.timescale)
-			last = append(last, Segment{t.fill(number, at), number, start, ticks(s.duration, r.timescale)})
+			last = append(last, Segment{URL: url(number, at), Number: number, Start: start, Duration: ticks(s.duration, r.timescale)})
 		}
 	}
 	slices.Reverse(last)
