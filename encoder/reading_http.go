@@ -1,12 +1,10 @@
 package encoder
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 
@@ -19,54 +17,39 @@ import (
 // sniffLength is how much of a response tells what it is.
 const sniffLength = 1 << 10
 
-// readHTTP reads an input by what its server sends, since a URL need not show the format. FFmpeg gets what is neither HLS nor a
+// readHTTP reads an input by what its server sends, since a URL need not show the format. FFmpeg gets what is neither HLS, DASH nor a
 // transport stream.
 func (r *reading) readHTTP(ctx context.Context) error {
 	f := r.feed
-	in := r.in // which changes when FFmpeg takes over
-	warn := func(err error) {
-		f.journal.warn("a part of the input cannot be read: it continues without", in.Explain(err).Error())
-	}
-	client := r.in.Client()
-	f.memory.continueHLS(&hlsinput.Source{Address: r.in.Address(), Client: client, Health: &f.health, Warn: warn})
-	defer client.CloseIdleConnections() // a provider may count them
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.in.URL(), nil)
+	turn, _ := f.failures()
+	o, err := (&opener{turn: turn}).open(ctx, r.in, 0)
 	if err != nil {
-		return r.in.Explain(err)
+		return err
 	}
-	resp, err := client.Do(req)
-	if err != nil {
-		return r.in.Explain(err)
-	}
-	defer resp.Body.Close()
-	leave := func() error {
-		_ = resp.Body.Close()
-		client.CloseIdleConnections()
+	defer o.close()
+	r.in = o.in // which changes again when FFmpeg takes over
+	if o.client == nil {
 		return r.readByFFmpeg(ctx, nil)
 	}
-	switch {
-	case input.WantsDigest(resp):
-		return leave()
-	case resp.StatusCode == http.StatusUnauthorized, resp.StatusCode == http.StatusForbidden:
-		return fmt.Errorf("the server responded with %s: check the URL, and whether it wants a user_agent or headers", statusOf(resp))
-	case resp.StatusCode/100 != 2:
-		return fmt.Errorf("the server responded with %s", statusOf(resp))
+	warn := func(err error) {
+		f.journal.warn("a part of the input cannot be read: it continues without", o.in.Explain(err).Error())
 	}
-	body := bufio.NewReaderSize(resp.Body, sniffLength)
-	head, err := body.Peek(sniffLength)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return r.in.Explain(err)
+	f.memory.continueHLS(&hlsinput.Source{Address: o.in.Address(), Client: o.client, Health: &f.health, Warn: warn})
+	leave := func() error {
+		o.close()
+		return r.readByFFmpeg(ctx, nil)
 	}
-	receive := func(to *receiver) error { return r.in.Explain(to.copyFrom(ctx, body)) }
+	resp, head := o.resp, o.head
+	receive := func(to *receiver) error { return o.in.Explain(to.copyFrom(ctx, resp.Body)) }
 	finite := resp.ContentLength >= 0
 	f.memory.noteResponse(finite)
 	switch text := bytes.TrimSpace(textfile.UTF8(head)); {
 	case hlsinput.Detect(head):
-		resp.Body = struct {
-			io.Reader
-			io.Closer
-		}{body, resp.Body}
-		return r.readHLS(ctx, resp)
+		return r.readSegments(ctx, resp, r.in.AsHLS())
+	case hlsinput.IsMPD(head) && bytes.Contains(text, []byte("dynamic")): // at the live edge, FFmpeg polls without a pause
+		return r.readSegments(ctx, resp, r.in.InRealTime())
+	case hlsinput.IsMPD(head):
+		return r.readSegments(ctx, resp, r.in)
 	case mpegts.Detect(head):
 		r.pace, r.segmented = buffered, finite
 		if finite && r.in.Waits() {
@@ -77,12 +60,7 @@ func (r *reading) readHTTP(ctx context.Context) error {
 		return errors.New("the server sends nothing")
 	case bytes.HasPrefix(bytes.ToLower(text), []byte("<!doctype html")), bytes.HasPrefix(bytes.ToLower(text), []byte("<html")):
 		return errors.New("the server sends a web page, and no stream: check the URL, and whether it wants a user_agent or headers")
-	case bytes.HasPrefix(text, []byte("#EXTM3U")):
-		return errors.New("the server sends a list of channels, and no stream: weir channel import adds them")
-	case text[0] == '<' && bytes.Contains(text, []byte("dynamic")): // at the live edge of DASH, FFmpeg polls without a pause
-		r.in = r.in.InRealTime()
-		return leave()
-	case finite || text[0] == '<' || r.in.Paced(): // FFmpeg has to seek in a file, and to request the segments of DASH
+	case finite || text[0] == '<' || r.in.Paced(): // FFmpeg has to seek in a file, and to request what a manifest names
 		return leave()
 	}
 	r.fragmented = len(head) >= 8 && string(head[4:8]) == "ftyp"
@@ -95,8 +73,8 @@ func statusOf(resp *http.Response) string {
 	return strings.TrimSpace(fmt.Sprint(resp.StatusCode, " ", http.StatusText(resp.StatusCode)))
 }
 
-// readHLS reads a source whose playlist is the response.
-func (r *reading) readHLS(ctx context.Context, first *http.Response) error {
+// readSegments reads a source whose playlist or MPD is the response. forFFmpeg is the input in case that weir cannot.
+func (r *reading) readSegments(ctx context.Context, first *http.Response, forFFmpeg input.Input) error {
 	f := r.feed
 	hls := f.memory.hlsSource()
 	f.memory.noteResponse(false) // the length was that of the playlist
@@ -121,6 +99,6 @@ func (r *reading) readHLS(ctx context.Context, first *http.Response) error {
 		f.journal.warn("ad breaks in the input's playlist are left out", "weir gets them only from a source that FFmpeg does not read")
 	}
 	_ = first.Body.Close()
-	r.in = r.in.AsHLS()
+	r.in = forFFmpeg
 	return r.readByFFmpeg(ctx, nil)
 }

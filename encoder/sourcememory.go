@@ -37,12 +37,13 @@ func (m *sourceMemory) noteExit(kind input.Kind, l *input.Listing, err error) {
 func (m *sourceMemory) isFinite() bool  { return m.finite }
 func (m *sourceMemory) wasPlayed() bool { return m.played }
 
-// continueHLS has the source of an earlier reading go on with the client of a fresh one, or else keeps the fresh one.
+// continueHLS has the source of an earlier reading go on with the address and the client of a fresh one, or else keeps
+// the fresh one.
 func (m *sourceMemory) continueHLS(fresh *hlsinput.Source) {
 	if m.hls == nil {
 		m.hls = fresh
 	}
-	m.hls.Client = fresh.Client
+	m.hls.Address, m.hls.Client, m.hls.Warn = fresh.Address, fresh.Client, fresh.Warn
 }
 
 // hlsSource returns nil unless weir has requested the input by HTTP.

@@ -102,9 +102,10 @@ func isDigest(req *http.Request) bool {
 // RoundTrip implements http.RoundTripper.
 func (t *transport) RoundTrip(given *http.Request) (*http.Response, error) {
 	req := given.Clone(given.Context())
+	req.URL.RawQuery = escapeTarget(req.URL.RawQuery)
 	req.Header.Set("User-Agent", cmp.Or(t.settings.userAgent, defaultAgent))
 	req.Header.Set("Accept", cmp.Or(req.Header.Get("Accept"), "*/*"))
-	own := t.isOwn(req.URL)
+	own := isSameServer(t.own, req.URL)
 	// A camera that wants Digest keeps its password off the network, so without TLS the server has to ask first.
 	logsIn := own && t.own.User != nil && !isDigest(req)
 	withheld := logsIn && req.URL.Scheme != "https" && !t.challenged.Load()
@@ -131,6 +132,9 @@ func (t *transport) RoundTrip(given *http.Request) (*http.Response, error) {
 		t.challenged.Store(true)
 		return t.RoundTrip(given)
 	}
+	if err == nil && resp.Header.Get("Location") != "" {
+		resp.Header.Set("Location", escapeURL(resp.Header.Get("Location")))
+	}
 	if err != nil || resp.StatusCode != http.StatusOK || !strings.EqualFold(resp.Header.Get("Content-Encoding"), "gzip") {
 		return resp, err
 	}
@@ -146,13 +150,13 @@ func (t *transport) RoundTrip(given *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// isOwn reports whether a URL is on the input's own server, which may have moved from http to https.
-func (t *transport) isOwn(u *url.URL) bool {
+// isSameServer reports whether a URL is on an input's own server, which may have moved from http to https.
+func isSameServer(own, u *url.URL) bool {
 	port := func(u *url.URL) string {
 		return cmp.Or(u.Port(), usualPorts[u.Scheme])
 	}
-	return strings.EqualFold(u.Hostname(), t.own.Hostname()) &&
-		(u.Scheme == t.own.Scheme && port(u) == port(t.own) || u.Scheme == "https" && port(u) == "443" && port(t.own) == "80")
+	return strings.EqualFold(u.Hostname(), own.Hostname()) &&
+		(u.Scheme == own.Scheme && port(u) == port(own) || u.Scheme == "https" && port(u) == "443" && port(own) == "80")
 }
 
 // proxy follows FFmpeg's rule: http_proxy is for http and https alike, except for the domains in no_proxy.

@@ -90,7 +90,7 @@ func TestUnusualServers(t *testing.T) {
 			fmt.Fprint(z, "#EXTM3U")
 			_ = z.Close()
 		default:
-			w.Header().Set("Location", map[string]string{"loop": "/loop?t=hunter2", "local": "file:///hunter2", "broken": "/hunter2%zz"}[name])
+			w.Header().Set("Location", map[string]string{"loop": "/loop?t=hunter2", "local": "file:///hunter2", "broken": "http://[hunter2/"}[name])
 			w.WriteHeader(http.StatusFound)
 		}
 	})

@@ -232,6 +232,9 @@ func (in Input) url(name string) (Input, error) {
 		text = escapePassword(kind, text)
 	}
 	address, query, _ := strings.Cut(text, "?") // of which nothing is decoded: it may start with a #
+	if kind == HTTP { // the client encodes the query
+		address = escapeURL(address)
+	}
 	u, err := url.Parse(address)
 	if err != nil { // it is not in the error, for it may have a password
 		return in, fmt.Errorf("%s: is followed by no URL: allowed is %s; in a password, @ is written %%40, : %%3A, / %%2F, # %%23, ? %%3F and %% %%25", name, Forms)

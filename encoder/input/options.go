@@ -100,6 +100,42 @@ func (in *Input) With(options []Option) string {
 	return Join(in.Text, kept...)
 }
 
+// inherit gives an input with a URL those of the options that it can use and does not have, and returns them.
+func (in *Input) inherit(options []Option, withSecrets bool) (taken []Option) {
+	protocol, _, _ := strings.Cut(in.URL(), ":")
+	before := in.settings.args(protocol)
+	in.settings.headers = slices.Clone(in.settings.headers) // copies of the input share them
+	for _, o := range options {
+		o.Name = canonical(o.Name)
+		if o.Value != "" && (withSecrets || isPublic(o.Name)) && !in.settings.has(o.Name) && new(settings).set(protocol, o) == nil {
+			_ = in.settings.set(protocol, o)
+			taken = append(taken, o)
+		}
+	}
+	if in.Kind == RTSP && len(taken) > 0 { // FFmpeg sends them
+		in.source = slices.Concat(in.settings.args(protocol), in.source[len(before):])
+		in.masks = map[string]string{cmp.Or(in.settings.userAgent, hidden): hidden}
+	}
+	return taken
+}
+
+// CheckHeader returns why a header cannot be an option. The error does not repeat the value.
+func CheckHeader(name, value string) error {
+	name = canonical(name)
+	if name == VerifyTLS || name == RTSPTransport {
+		return fmt.Errorf("%s is no header", name)
+	}
+	return new(settings).set("http", Option{name, value})
+}
+
+// Shown returns the option's value, unless that may be a secret.
+func (o Option) Shown() string {
+	if isPublic(canonical(o.Name)) {
+		return o.Value
+	}
+	return hidden
+}
+
 // canonical returns the one spelling of an option's name.
 func canonical(name string) string {
 	name = unescape(strings.TrimPrefix(strings.TrimSpace(name), "!"))
@@ -138,6 +174,11 @@ type settings struct {
 	verify    bool
 	verifySet bool // the operator chose, either way
 	transport string
+}
+
+func (s *settings) has(name string) bool {
+	return name == UserAgent && s.userAgent != "" || name == RTSPTransport && s.transport != "" ||
+		slices.ContainsFunc(s.headers, func(h Option) bool { return strings.EqualFold(h.Name, name) })
 }
 
 // ownHeaders decide how a body is delivered, which is up to the reader.

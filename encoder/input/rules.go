@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 )
 
 // Rules are what the list that has named an input decides about its connections. An operator's own input has none.
@@ -15,11 +16,35 @@ type Rules struct {
 	Fenced     bool   // it reaches no private address but those of Own
 	Own        string // the list's host; "": it has none
 	Unverified bool   // any certificate is accepted, unless the input has verify_tls
+
+	Options string // the list's, as [Join] puts them behind a URL. The input's own win
+	Home    string // the host that may receive the secret ones, with https:// in front if it has to be reached so
+}
+
+// options returns those that hold for an input, and whether it may have the secret ones.
+func (r *Rules) options(in *Input) (options []Option, isHome bool) {
+	_, options = Cut(r.Options)
+	host, needsTLS := strings.CutPrefix(r.Home, "https://")
+	u := in.Address()
+	isHome = u != nil && strings.EqualFold(u.Hostname(), host) && (!needsTLS || u.Scheme == "https")
+	return slices.DeleteFunc(options, func(o Option) bool { return canonical(o.Name) == VerifyTLS }), isHome // Unverified stands for it
+}
+
+// Give returns the text of an input with the list's options, for a reader that knows no rules.
+func (r *Rules) Give(text string) string {
+	in, err := Parse(text)
+	if err != nil {
+		return text
+	}
+	return Join(text, in.inherit(r.options(&in))...)
 }
 
 // Under returns the input under a list's rules.
 func (in Input) Under(r Rules) Input {
 	in.rules = r
+	if r.Options != "" && in.URL() != "" {
+		in.inherit(r.options(&in))
+	}
 	return in
 }
 
