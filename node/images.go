@@ -30,6 +30,7 @@ func (p *catalogFeed) serveImages(env *originEnv, cfg *config.Origin, next web.H
 	o := images.Options{Records: p.records, Refusals: &p.refusals, Titles: next, Log: env.log, Registerer: env.registry}
 	o.FFmpeg = func() string { return p.config().Encoder.FFmpeg }
 	o.Sandbox = p.config().Sandbox()
+	o.Rules = p.sources.ImageRules
 	o.Find = func(path string) (images.Source, bool) {
 		ref, ok := p.served.FindImage(path)
 		return images.Source(ref), ok

@@ -73,7 +73,7 @@ func sendList(ctx context.Context, e env, client *api.Client, list string, r api
 	if err != nil {
 		return api.Import{}, fmt.Errorf("--group: %w. %s", err, groupsOf(iptv.Groups(all)))
 	}
-	r.Entries, r.Guides, r.Complete = entries, iptv.Guides(all, nil), true
+	r.Entries, r.Guides, r.Skipped, r.Complete = entries, iptv.Guides(all, nil), iptv.CountSkipped(skipped), true
 	if strings.Contains(list, "://") {
 		r.From = list
 	} else if list != "-" {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -33,7 +34,25 @@ type sourceFlags struct {
 	Every       *time.Duration `placeholder:"DURATION" help:"How often to refresh a URL or a login; 0s: never. A new source has 6h."`
 	Connections *int           `placeholder:"N" help:"How many connections the partner allows; 0: what its Xtream account says, or any number."`
 	EPG         *bool          `negatable:"" help:"Whether to use the EPG that the source names, as a new one does."`
+	UserAgent   *string        `placeholder:"TEXT" help:"Send this User-Agent for its list, streams, EPG and logos; '': the default."`
+	Header      []string       `sep:"none" placeholder:"'NAME: VALUE'" help:"Send this header too; 'NAME:' removes it. May be repeated."`
 	trustFlags  `embed:""`
+}
+
+// headers returns the changes of a source's headers.
+func (f *sourceFlags) headers() (map[string]string, error) {
+	all := map[string]string{}
+	for _, line := range f.Header {
+		name, value, ok := strings.Cut(line, ":")
+		if !ok { // the line may be a secret
+			return nil, usageError{errors.New("--header is written 'NAME: VALUE'")}
+		}
+		all[name] = value
+	}
+	if f.UserAgent != nil {
+		all["User-Agent"] = *f.UserAgent
+	}
+	return all, nil
 }
 
 // trustFlags say what a partner's list may do.
@@ -106,6 +125,10 @@ Examples:
 
 // Run implements the command.
 func (c *sourceAddCmd) Run(ctx context.Context, e env) error {
+	headers, err := c.headers()
+	if err != nil {
+		return err
+	}
 	return runImport(&c.operatorFlags, e, c.DryRun, func(a *api.Client) (api.Import, error) {
 		all, err := a.Sources(ctx)
 		if err != nil {
@@ -115,7 +138,7 @@ func (c *sourceAddCmd) Run(ctx context.Context, e env) error {
 			return api.Import{}, fmt.Errorf("there is a source %s already: weir source refresh %[1]s LIST gives it another list", c.Name)
 		}
 		return c.send(ctx, e, a, c.List, c.with(api.ImportRequest{Source: c.Name, Prefix: c.Prefix, BackupOf: c.BackupOf, OnDemand: c.OnDemand,
-			Groups: c.Group, Every: (*api.Seconds)(c.Every), Connections: c.Connections, EPG: c.EPG}))
+			Groups: c.Group, Every: (*api.Seconds)(c.Every), Connections: c.Connections, EPG: c.EPG, Headers: headers}))
 	})
 }
 
@@ -260,7 +283,13 @@ func sourceTable(s api.Source) *table {
 	if s.Unverified {
 		t.line("certificates", "not verified")
 	}
+	for _, name := range slices.Sorted(maps.Keys(s.Headers)) {
+		optional("header", name+": "+s.Headers[name])
+	}
 	optional("problem", s.Problem)
+	for _, d := range s.Skipped {
+		t.line("skipped", droppedText(d))
+	}
 	for _, d := range s.Dropped {
 		t.line("dropped", droppedText(d))
 	}
@@ -275,7 +304,11 @@ type sourceSetCmd struct {
 
 // Run implements the command.
 func (c *sourceSetCmd) Run(ctx context.Context, e env) error {
-	to := api.SourceSettings{Every: (*api.Seconds)(c.Every), Connections: c.Connections, EPG: c.EPG,
+	headers, err := c.headers()
+	if err != nil {
+		return err
+	}
+	to := api.SourceSettings{Every: (*api.Seconds)(c.Every), Connections: c.Connections, EPG: c.EPG, Headers: headers,
 		AllowPrivate: c.AllowPrivate, FollowGroups: c.FollowGroups, VerifyTLS: c.VerifyTLS}
 	switch {
 	case c.AllGroups && len(c.Group) > 0:

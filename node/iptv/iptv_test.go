@@ -43,13 +43,18 @@ func TestListsAsProvidersWriteThem(t *testing.T) {
 	f("#KODIPROP:inputstream.adaptive.stream_headers=apikey=a%20b&Origin=o\n#EXTINF:-1,A\n"+`#EXTHTTP:{"cookie":"a=b","X-Bad":"a\r\nb"}`+"\nhttp://h/1", "A [] 0 http://h/1|!apikey=a b&Origin=o&cookie=a=b")
 	f("#EXTINF:-1,A\n#EXTVLCOPT:http-user-agent=P\nrtmp://h/live/a", "A [] 0 rtmp://h/live/a")
 
-	for _, local := range []string{"/etc/hosts", "file:///etc/hosts", "args: -i http://h/1", "loop:a.ts", "v4l2:/dev/video0", "test", "publish", "srt://:9000", "plugin://x/?key=hunter2"} {
+	for _, local := range []string{"/etc/hosts", "file:///etc/hosts", "args: -i http://h/1", "loop:a.ts", "v4l2:/dev/video0", "test", "publish", "srt://:9000", "other://x/?key=hunter2"} {
 		f("#EXTINF:-1,A\n"+local, "A [] 0 "+notAStream)
 	}
 	f("#EXTINF:-1,A\n#EXTINF:-1,B\nhttp://me:hunter2@h:0/1", "A [] 0 it has no URL\nB [] 0 its URL: a port is a number from 1 to 65535")
 	f("#EXTINF:-1,A\nhttp://h/series/u/p/1\n#EXTINF:-1,B\nhttp://h/b.MKV?a", "A [] 0 it is a movie or an episode\nB [] 0 it is a movie or an episode")
 	f("#EXTINF:-1,A\n#KODIPROP:inputstream.adaptive.license_key=a:b\nhttp://h/1.mpd", "A [] 0 it needs DRM")
 	f("#EXTINF:-1,A\nhttps://www.youtube.com/@a/live", "A [] 0 its URL is that of a web page")
+	f("#EXTINF:-1,A\nplugin://x/?key=hunter2\n#EXTINF:-1,B\nacestream://1", "A [] 0 it needs an add-on of Kodi (plugin://)\nB [] 0 it needs Ace Stream (acestream://)")
+	f("#EXTINF:-1,A\n#KODIPROP:inputstream.adaptive.license_type=com.widevine.alpha\nhttp://h/1\n#EXTINF:-1,B\nhttp://h/2|drmScheme=clearkey", "A [] 0 it needs DRM\nB [] 0 it needs DRM")
+	f("#EXTINF:-1,A\nhttp://h/a.isml/Manifest\n#EXTINF:-1,B\nhttps://www.dailymotion.com/cdn/a.m3u8", "A [] 0 weir does not read Smooth Streaming or HDS\nB [] 0 https://www.dailymotion.com/cdn/a.m3u8")
+	f("#EXTINF:-1,A\nhttp://h/api/stream.mp4?src=a\n#EXTINF:-1 tvg-id=b.de,B\nhttp://h/b.mp4", "A [] 0 http://h/api/stream.mp4?src=a\nB [] 0 b.de http://h/b.mp4")
+	f("#EXTINF:5400,A\nhttp://h/stream.mp4\n#EXTINF:-1 tvg-id=tt1,B\nhttp://h/b.mp4", "A [] 0 it is a movie or an episode\nB [] 0 tt1 it is a movie or an episode")
 	for list, want := range map[string]string{"": "no M3U list", "<html>\nWrong password": "no M3U list", "#EXTM3U\n#EXT-X-TARGETDURATION:2": "weir channel add"} {
 		if got := described(t, list); !strings.Contains(got, want) {
 			t.Errorf("%q: %s", list, got)

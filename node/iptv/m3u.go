@@ -102,12 +102,16 @@ type pending struct {
 	attributes map[string]string
 	options    []input.Option
 	encrypted  bool
+	hasLength  bool // as no live stream has
 	program    string
 	dropped    []string
 }
 
 var (
 	bareURL = regexp.MustCompile(`^[A-Za-z]+://`)
+
+	// Some lists give each channel 0 or 1.
+	length = regexp.MustCompile(`^\s*[1-9]\d`)
 
 	webDocument = regexp.MustCompile(`(?i)^<(!doctype|html|head|body)`)
 
@@ -116,17 +120,14 @@ var (
 	// Some lists have a comma behind the duration, and then their attributes.
 	earlyComma = regexp.MustCompile(`^,\s*(?:tvg|group)-\w+=`)
 
-	webPage = regexp.MustCompile(`^(www\.|m\.)?(youtube\.com|youtu\.be|twitch\.tv|dailymotion\.com)$`)
-
-	// IPTV servers have /movie/USER/PASSWORD/123.mkv.
-	filmPath = regexp.MustCompile(`(?i)^/(movie|series)/[^/]+/[^/]+/\d+|\.(mp4|mkv|avi|mov|m4v|wmv)$`)
-	// Their channels are at /live/USER/PASSWORD/123.ts, or without /live. Other servers have /hls/news/720.m3u8.
+	// The channels of IPTV servers are at /live/USER/PASSWORD/123.ts, or without /live. Other servers have /hls/news/720.m3u8.
 	xtreamPath = regexp.MustCompile(`^(/live)?/[^/]+/[^/]+/([1-9]\d{0,8})(\.ts|\.m3u8)?$`)
 )
 
 // describe reads the duration, the attributes and the title of EXTINF.
 func (p *pending) describe(rest string) {
 	p.described, p.attributes = true, map[string]string{}
+	p.hasLength = length.MatchString(rest)
 	rest = strings.TrimLeft(rest[:min(len(rest), maxLine)], "-+.0123456789 \t")
 	if earlyComma.MatchString(rest) {
 		rest = rest[1:]
@@ -179,8 +180,8 @@ func (p *pending) option(tag, text string) {
 	case tag == "#KODIPROP" && strings.HasSuffix(name, "_headers"):
 		_, options := input.Cut("|!" + strings.TrimPrefix(value, "!"))
 		p.options = append(p.options, options...)
-	case tag == "#KODIPROP" && (strings.HasSuffix(name, ".license_key") || strings.Contains(name, ".drm")):
-		p.encrypted = true
+	case tag == "#KODIPROP" && (strings.HasSuffix(name, ".license_key") || strings.HasSuffix(name, ".license_type") || strings.Contains(name, ".drm")):
+		p.encrypted = p.encrypted || strings.Trim(value, `" `) != ""
 	case tag == "#EXTVLCOPT" && name == "program":
 		p.program = strings.Trim(value, `" `)
 	case tag == "#EXTVLCOPT", tag == "#KODIPROP":
@@ -212,17 +213,15 @@ func (p *pending) entry(line, group string) Entry {
 	if name := printable(a["tvg-name"]); name != e.Title && !strings.Contains(name, "://") {
 		e.GuideName = name
 	}
-	switch u := in.Address(); {
+	protocol, _, _ := strings.Cut(address, ":")
+	u := in.Address()
+	switch why := p.whyUnplayable(line, u); {
 	case line == "":
 		e.Skip = "it has no URL"
 	case err != nil:
-		e.Skip = err.Error()
-	case webPage.MatchString(in.Host()):
-		e.Skip = "its URL is that of a web page"
-	case p.encrypted:
-		e.Skip = "it needs DRM"
-	case a["media"] == "true", slices.Contains([]string{"movie", "movies", "serie", "series", "vod"}, strings.ToLower(a["tvg-type"])), u != nil && filmPath.MatchString(u.Path):
-		e.Skip = "it is a movie or an episode"
+		e.Skip = cmp.Or(otherPrograms[strings.ToLower(protocol)], err.Error())
+	case why != "":
+		e.Skip = why
 	default:
 		if u != nil {
 			e.StreamID, _ = strconv.Atoi(streamID(u)) // 0 without one

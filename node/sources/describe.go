@@ -78,7 +78,8 @@ func (s *Service) describe(name string, x *source, t *tally) api.Source {
 	out := api.Source{Name: name, Kind: "file", From: x.shownFile(), Prefix: x.Prefix, Groups: x.Groups, BackupOf: x.BackupOf,
 		Connections: cmp.Or(x.Connections, x.Allowed), EPG: !x.NoEPG, Listed: t.listed, Gone: t.gone, Deleted: t.deleted,
 		Changed: x.Changed, Checked: s.lastChecked(name), Problem: x.Problem, ProblemCode: x.problemCode(), Dropped: x.Dropped,
-		AllowPrivate: x.AllowPrivate, FollowGroups: x.FollowGroups, Unverified: x.rules().Unverified, Moves: t.moves}
+		AllowPrivate: x.AllowPrivate, FollowGroups: x.FollowGroups, Unverified: x.rules().Unverified, Moves: t.moves,
+		Headers: x.shownHeaders(), Skipped: x.Skipped}
 	if x.URL != "" {
 		out.Kind, out.From, out.Every = "url", x.host(), x.Every
 	}

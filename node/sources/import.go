@@ -24,6 +24,7 @@ const (
 	usualEvery = 6 * time.Hour
 	leastEvery = time.Minute
 	maxSources = 1000
+	maxSkipped = 128 << 10
 )
 
 // Import takes the list of a request into its source, which it makes if there is none.
@@ -66,8 +67,10 @@ func check(r *api.ImportRequest) error {
 		return api.Invalid("source", "allowed are up to 64 of a-z, 0-9, _ and -, with a letter or digit first")
 	case (r.Username != "" || r.Password != "") && (r.Username == "" || r.Password == "" || r.URL == ""):
 		return api.Invalid("username", "an Xtream login needs the server's URL, a username and a password")
+	case len(jsonOf(r.Skipped)) > maxSkipped:
+		return api.Invalid("skipped", "allowed are %d bytes", maxSkipped)
 	}
-	return nil
+	return new(source).setHeaders(r.Headers)
 }
 
 func listOf(ctx context.Context, r *api.ImportRequest, rules input.Rules) (list, error) {
@@ -78,7 +81,7 @@ func listOf(ctx context.Context, r *api.ImportRequest, rules input.Rules) (list,
 		}
 		return l, nil
 	}
-	l := list{from: location{File: fmt.Sprintf("%.200s", r.From)}, guides: r.Guides, complete: r.Complete}
+	l := list{from: location{File: fmt.Sprintf("%.200s", r.From)}, guides: r.Guides, skipped: r.Skipped, complete: r.Complete}
 	if strings.Contains(r.From, "://") {
 		l.from = location{URL: r.From}
 	}
@@ -143,13 +146,13 @@ func (p *plan) configure(r *api.ImportRequest, from location) error {
 		s.Groups = distinct(slices.Concat(s.Groups, r.Groups))
 	}
 	if from.URL != "" || from.File != "" && s.URL == "" { // a saved copy does not end the schedule
-		s.location = from
+		s.moveTo(from)
 	}
 	if r.OnDemand != nil {
 		s.AlwaysOpen = !*r.OnDemand
 	}
 	return s.set(api.SourceSettings{Every: r.Every, Connections: r.Connections, EPG: r.EPG,
-		AllowPrivate: r.AllowPrivate, FollowGroups: r.FollowGroups, VerifyTLS: r.VerifyTLS})
+		AllowPrivate: r.AllowPrivate, FollowGroups: r.FollowGroups, VerifyTLS: r.VerifyTLS, Headers: r.Headers})
 }
 
 func (p *plan) create(r *api.ImportRequest) error {
@@ -188,7 +191,7 @@ func (s *source) set(to api.SourceSettings) error {
 	if to.Groups != nil {
 		s.Groups = distinct(to.Groups)
 	}
-	return nil
+	return s.setHeaders(to.Headers)
 }
 
 func distinct(all []string) []string { return slices.Compact(slices.Sorted(slices.Values(all))) }

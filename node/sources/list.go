@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/encoder/input"
+	"weir/internal/protocol/api"
 	"weir/node/iptv"
 )
 
@@ -22,6 +23,7 @@ type list struct {
 	complete bool // a channel that it lacks has left it
 	outside  bool // it has come from a public address
 	guides   []string
+	skipped  []api.Dropped // by the command that has read it
 	account  *iptv.Account // nil: none is known
 }
 
@@ -38,6 +40,7 @@ func fetch(ctx context.Context, from location, rules input.Rules) (l list, err e
 	defer cancel()
 	l = list{from: from, complete: true}
 	ctx = l.noteOutside(ctx)
+	from.URL = iptv.Address(from.URL) + rules.Options
 	if from.Username == "" {
 		if l.entries, err = iptv.Fetch(ctx, from.URL, maxFetched, rules); err == nil {
 			l.guides = iptv.Guides(l.entries, nil)
@@ -63,7 +66,7 @@ func (l *list) findAccount(ctx context.Context, rules input.Rules) {
 	if !ok {
 		return
 	}
-	login.Rules = rules
+	login.Server, login.Rules = iptv.Address(login.Server)+rules.Options, rules
 	ctx, cancel := context.WithTimeout(ctx, accountWithin)
 	defer cancel()
 	if account, err := login.Account(ctx); err == nil {

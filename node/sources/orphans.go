@@ -23,6 +23,8 @@ type formerRules struct {
 	Fenced     bool   `json:"fenced,omitempty"`
 	Own        string `json:"own,omitempty"`
 	Unverified bool   `json:"unverified,omitempty"`
+	Options    string `json:"options,omitempty"`
+	Home       string `json:"home,omitempty"`
 }
 
 func (o orphan) rulesOf(text string) input.Rules { return input.Rules(o.Inputs[iptv.Address(text)]) }

@@ -10,9 +10,16 @@ import (
 	"weir/node/iptv"
 )
 
-// rules returns those for the list's URL, its streams and its EPG.
+// rules returns those for the list's URL, its streams, its EPG and its logos.
 func (s *source) rules() input.Rules {
-	return input.Rules{Fenced: !s.AllowPrivate, Own: s.own(), Unverified: s.Unverified || input.IsUnverified(s.URL)}
+	r := input.Rules{Fenced: !s.AllowPrivate, Own: s.own(), Unverified: s.Unverified || input.IsUnverified(s.URL), Options: input.Join("", s.options()...)}
+	if r.Options != "" {
+		r.Home = s.host()
+		if strings.HasPrefix(strings.ToLower(s.URL), "https:") {
+			r.Home = "https://" + r.Home
+		}
+	}
+	return r
 }
 
 // rulesFor returns those for the URL of a request, before it is known which source it is for.
@@ -22,7 +29,8 @@ func (s *state) rulesFor(r *api.ImportRequest) input.Rules {
 		x = *named
 	}
 	x.trust(r.AllowPrivate, r.VerifyTLS)
-	x.URL = strings.TrimSpace(cmp.Or(r.URL, r.From))
+	x.moveTo(location{URL: strings.TrimSpace(cmp.Or(r.URL, r.From))})
+	_ = x.setHeaders(r.Headers) // check has refused bad ones, and the plan refuses too many
 	return x.rules()
 }
 

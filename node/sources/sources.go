@@ -116,6 +116,9 @@ func (s *Service) Change(ctx context.Context, name string, to api.SourceSettings
 		if err := p.source.set(to); err != nil {
 			return err
 		}
+		if len(to.Headers) > 0 {
+			p.renewLogin()
+		}
 		return p.decideMoves(to)
 	})
 	return result.Source, err

@@ -48,6 +48,8 @@ type source struct {
 	FollowGroups bool `json:"follow_groups,omitempty"`
 	Unverified   bool `json:"unverified,omitempty"`
 
+	Headers map[string]string `json:"headers,omitempty"` // the operator's changes of the options behind URL; "" removes one
+
 	// What the list said last.
 	Entries     int           `json:"entries,omitempty"` // in all groups
 	Allowed     int           `json:"allowed,omitempty"` // connections
@@ -56,6 +58,7 @@ type source struct {
 	Outside     string        `json:"outside,omitempty"` // its host, once that has had a public address
 	Guides      []string      `json:"guides,omitempty"`
 	Dropped     []api.Dropped `json:"dropped,omitempty"`
+	Skipped     []api.Dropped `json:"skipped,omitempty"`
 	Changed     time.Time     `json:"changed,omitzero"`
 	Problem     string        `json:"problem,omitempty"`
 	ProblemCode problem.Code  `json:"problem_code,omitempty"` // 1.1 stores none
@@ -169,7 +172,7 @@ func (s *state) listGuides() *Guides {
 	for _, name := range s.names() {
 		x := s.sources[name]
 		for _, url := range x.Guides {
-			rules := x.rules()
+			rules, url := x.rules(), x.guideWithOptions(url)
 			if rules.Unverified && !input.IsUnverified(url) {
 				url = input.Join(url, input.Option{Name: input.VerifyTLS, Value: "false"})
 			}

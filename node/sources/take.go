@@ -63,7 +63,7 @@ func (p *plan) take(l list, entries []api.Entry, skipped []api.Imported) error {
 		p.leaveAllBut(listed)
 		p.parkUsurped(entries)
 		p.noteRenumbering()
-		p.source.Dropped = p.allDropped()
+		p.source.Dropped, p.source.Skipped = p.allDropped(), append(iptv.CountSkipped(skipped), l.skipped...)
 	}
 	if movesWaiting(p.members) > 0 {
 		p.out.Warnings = append(p.out.Warnings, movesWarning(p.name))

@@ -25,7 +25,7 @@ func (r *rig) rules(channel string) (all []any) {
 	for _, text := range r.inputs(channel) {
 		rules, err := r.store.Rules(r.t.Context(), channel, text)
 		r.ok(err)
-		all = append(all, rules)
+		all = append(all, fmt.Sprintf("{%v %s %v}", rules.Fenced, rules.Own, rules.Unverified))
 	}
 	return all
 }

@@ -51,8 +51,13 @@ func (s *Store) fetch(ctx context.Context, from Source) ([]byte, error) {
 	if !from.Foreign { // the operator has chosen the host, but not where that redirects to
 		from.Host = u.Host
 	}
+	var rules input.Rules
+	if from.Foreign && s.opts.Rules != nil {
+		rules = s.opts.Rules(from.URL)
+	}
+	rules.Fenced, rules.Own = true, from.Host
 	ended := lane.begin()
-	file, err := download(ctx, u, from.Host)
+	file, err := download(ctx, u, rules)
 	ended()
 	if err != nil {
 		return nil, err
@@ -64,12 +69,14 @@ func (s *Store) fetch(ctx context.Context, from Source) ([]byte, error) {
 	return checked, err
 }
 
-// download returns the body at a URL. own is the one host that may have a private address.
-func download(ctx context.Context, u *url.URL, own string) ([]byte, error) {
-	in, err := input.Parse(input.Join(u.String(), input.Option{Name: input.UserAgent, Value: userAgent}))
+// download returns the body at a URL.
+func download(ctx context.Context, u *url.URL, rules input.Rules) ([]byte, error) {
+	in, err := input.Parse(u.String())
 	if err != nil {
 		return nil, errBadURL
 	}
+	rules.Options = input.Join(rules.Options, input.Option{Name: input.UserAgent, Value: userAgent}) // the first one counts
+	in = in.Under(rules)
 	ctx, cancel := context.WithTimeoutCause(ctx, fetchWithin, fmt.Errorf("it takes more than %s", fetchWithin))
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, in.URL(), nil)
@@ -77,7 +84,7 @@ func download(ctx context.Context, u *url.URL, own string) ([]byte, error) {
 		return nil, errBadURL
 	}
 	req.Header.Set("Accept", "image/png, image/jpeg, image/webp, image/gif")
-	client := in.ConfinedClient(own)
+	client := in.Client()
 	defer client.CloseIdleConnections()
 	resp, err := client.Do(req)
 	if err != nil {

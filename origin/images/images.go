@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/encoder/ffmpeg"
+	"weir/encoder/input"
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loadcache"
 	"weir/internal/base/redact"
@@ -49,6 +50,8 @@ type Source struct {
 type Options struct {
 	// Find returns the source of a path that the catalogue has handed out.
 	Find func(path string) (Source, bool)
+	// Rules returns the options of the list that has named an image's URL. nil: no list has any.
+	Rules func(url string) input.Rules
 	// Titles serves /vod/, for the sources that have a path there.
 	Titles web.Handler
 	// FFmpeg returns the program that decodes frames.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/encoder/input"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 	"weir/internal/storage/disk"
@@ -74,6 +75,21 @@ func TestALogoIsFetchedOnceForAllViewersAndRestarts(t *testing.T) {
 		if _, err := s.Get(t.Context(), lineup.ImagePath(from.URL+"?unlisted")); web.StatusOf(err) != 404 || requests.Load() != 1 {
 			t.Errorf("%v after %d requests", err, requests.Load())
 		}
+	}
+}
+
+func TestALogoIsRequestedWithItsListsOptions(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.UserAgent() == "Box" {
+			_, _ = w.Write(logo())
+		}
+	}))
+	defer server.Close()
+	from := Source{URL: server.URL + "/a.png", Foreign: true, Host: "127.0.0.1"}
+	s := storeOf(t, "", from)
+	s.opts.Rules = func(string) input.Rules { return input.Rules{Options: "|User-Agent=Box"} }
+	if _, err := s.fetch(t.Context(), from); err != nil {
+		t.Error(err)
 	}
 }
 

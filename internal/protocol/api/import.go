@@ -35,9 +35,12 @@ type ImportRequest struct {
 	FollowGroups *bool `json:"follow_groups,omitempty"` // Whether it may move channels between packages without asking. A new source has false.
 	VerifyTLS    *bool `json:"verify_tls,omitempty"`    // Whether the certificates of the list, its streams and its EPG are verified, as they are for a new source.
 
-	From     string   `json:"from,omitempty"`     // The name of the file, or the URL, from which entries or list were read. The origin refreshes a URL.
-	Complete bool     `json:"complete,omitempty"` // True says that entries are the whole list, so that the source's other channels have left it.
-	Guides   []string `json:"guides,omitempty"`   // With entries, the URLs of the EPG that the list names.
+	Headers map[string]string `json:"headers,omitempty"` // Headers to set for its list, streams, EPG and logos, such as User-Agent. An empty value removes one, and the others stay.
+
+	From     string    `json:"from,omitempty"`     // The name of the file, or the URL, from which entries or list were read. The origin refreshes a URL.
+	Complete bool      `json:"complete,omitempty"` // True says that entries are the whole list, so that the source's other channels have left it.
+	Guides   []string  `json:"guides,omitempty"`   // With entries, the URLs of the EPG that the list names.
+	Skipped  []Dropped `json:"skipped,omitempty"`  // With entries, those of the list that weir cannot play, by their reasons.
 }
 
 // An Entry is a channel as a list has it.

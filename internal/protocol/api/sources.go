@@ -30,6 +30,8 @@ type Source struct {
 	Unverified   bool `json:"unverified,omitempty"`    // It has verify_tls false, or its URL has.
 	Moves        int  `json:"moves,omitempty"`         // How many moves of channels between packages wait for an operator.
 
+	Headers map[string]string `json:"headers,omitempty"` // The headers of its requests, also those behind its URL. A secret value is ***.
+
 	Listed      int          `json:"listed"`                 // How many of its channels the list has.
 	Gone        int          `json:"gone"`                   // How many have left the list, and are hidden.
 	Deleted     int          `json:"deleted"`                // How many an operator has deleted.
@@ -38,6 +40,7 @@ type Source struct {
 	Problem     string       `json:"problem,omitempty"`      // What was wrong with the last refresh.
 	ProblemCode problem.Code `json:"problem_code,omitempty"` // The code of that problem.
 	Dropped     []Dropped    `json:"dropped,omitempty"`      // What the list says, and weir does not keep.
+	Skipped     []Dropped    `json:"skipped,omitempty"`      // Its entries that weir cannot play, by their reasons.
 }
 
 // Sources is a list of sources.
@@ -55,6 +58,8 @@ type SourceSettings struct {
 	AllowPrivate *bool `json:"allow_private,omitempty"` // Whether its streams and its EPG may be at any private address, and not only at the list's own. A new source has false.
 	FollowGroups *bool `json:"follow_groups,omitempty"` // Whether it may move channels between packages without asking. A new source has false.
 	VerifyTLS    *bool `json:"verify_tls,omitempty"`    // Whether the certificates of the list, its streams and its EPG are verified, as they are for a new source.
+
+	Headers map[string]string `json:"headers,omitempty"` // Headers to set for its list, streams, EPG and logos, such as User-Agent. An empty value removes one, and the others stay.
 
 	AcceptMoves  []string `json:"accept_moves,omitempty"`  // These channels go to the groups to which the list has moved them.
 	DeclineMoves []string `json:"decline_moves,omitempty"` // These keep their groups, without a warning until the list moves them again.
