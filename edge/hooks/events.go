@@ -17,6 +17,7 @@ const (
 	sendInterval  = time.Second
 	sendTimeout   = 10 * time.Second
 	maxBackoff    = 30 * time.Second
+	maxPause      = 5 * time.Minute // that the service may ask for, since the queue fills meanwhile
 	finalAttempts = 2 * time.Second // for what is left when the edge stops
 )
 
@@ -47,7 +48,8 @@ type eventQueue struct {
 	edge    string
 	log     *slog.Logger
 	metrics *hookMetrics
-	batch   int // events in the next request
+	batch   int           // events in the next request
+	asked   time.Duration // the pause that the last response has asked for
 
 	mu     sync.Mutex
 	queued []Event // guarded by mu
@@ -80,7 +82,7 @@ func (q *eventQueue) run(ctx context.Context) {
 			}
 			continue
 		}
-		pause = backoff.Next(pause, 2*sendInterval, maxBackoff)
+		pause = max(backoff.Next(pause, 2*sendInterval, maxBackoff), min(q.asked, maxPause))
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalAttempts)
 	defer cancel()
@@ -104,7 +106,8 @@ func (q *eventQueue) send(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	status, _, err := q.service.post(ctx, batch)
+	status, _, asked, err := q.service.post(ctx, batch)
+	q.asked = asked
 	switch {
 	case err != nil:
 	case status == http.StatusBadRequest || status == http.StatusRequestEntityTooLarge || status == http.StatusUnprocessableEntity:

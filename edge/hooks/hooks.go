@@ -262,7 +262,7 @@ func (h *Hooks) call(v *visits.Visit) (status int, text []byte, err error) {
 		return 0, nil, errCalls
 	}
 	for range 2 {
-		if status, text, err = h.o.Authorize.post(ctx, Event{Event: "authorize", Time: time.Now()}.of(v)); err == nil || ctx.Err() != nil {
+		if status, text, _, err = h.o.Authorize.post(ctx, Event{Event: "authorize", Time: time.Now()}.of(v)); err == nil || ctx.Err() != nil {
 			break
 		}
 	}

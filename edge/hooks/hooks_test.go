@@ -134,3 +134,22 @@ func TestAnOutageLiftsNoRefusal(t *testing.T) {
 		}
 	})
 }
+
+func TestEventsWaitAsLongAsTheServiceAsks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var requests atomic.Int64
+		busy := &Service{Client: web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+			requests.Add(1)
+			resp := web.NewResponse(429, nil)
+			resp.Header.Add("Retry-After", "100")
+			return resp, nil
+		})}
+		q := New(Options{Events: busy}).events
+		q.add(Event{}, &visits.Visit{})
+		go q.run(t.Context())
+		time.Sleep(150 * time.Second)
+		if n := requests.Load(); n != 2 {
+			t.Errorf("%d requests", n)
+		}
+	})
+}

@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"net/http"
 	"strconv"
+	"time"
 
+	"weir/internal/transport/retryafter"
 	"weir/internal/transport/web"
 )
 
@@ -21,12 +23,12 @@ type Service struct {
 	Secret string // shown as a bearer token; "": none
 }
 
-// post sends v as JSON, and returns the status and how a 4xx response starts. The status counts even if
-// the body cannot be read: a refusal with a long page is a refusal.
-func (s *Service) post(ctx context.Context, v any) (status int, text []byte, err error) {
+// post sends v as JSON, and returns the status, how a 4xx response starts, and the pause that it asks for. The status counts
+// even if the body cannot be read: a refusal with a long page is a refusal.
+func (s *Service) post(ctx context.Context, v any) (status int, text []byte, pause time.Duration, err error) {
 	body, err := json.Marshal(v)
 	if err != nil {
-		return 0, nil, err
+		return 0, nil, 0, err
 	}
 	req := &web.Request{Method: http.MethodPost, Path: s.Path, Query: s.Query, Body: bytes.NewReader(body),
 		Header: web.NewHeader("Content-Type", "application/json", "Content-Length", strconv.Itoa(len(body)), "User-Agent", "weir")}
@@ -35,11 +37,11 @@ func (s *Service) post(ctx context.Context, v any) (status int, text []byte, err
 	}
 	resp, err := s.Client.Serve(ctx, req)
 	if err != nil {
-		return 0, nil, err
+		return 0, nil, 0, err
 	}
 	defer resp.Close()
 	if resp.Body != nil && resp.Status/100 == 4 {
 		text, _ = web.ReadAll(ctx, resp.Body, maxResponse)
 	}
-	return resp.Status, text, nil
+	return resp.Status, text, retryafter.Parse(resp.Get("Retry-After"), time.Now()), nil
 }

@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/mail"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -101,7 +102,8 @@ type mailServer struct {
 
 type mailSession struct {
 	*mailServer
-	to []string
+	conn *smtp.Conn
+	to   []string
 }
 
 func (*mailSession) AuthMechanisms() []string             { return []string{sasl.Plain} }
@@ -111,6 +113,9 @@ func (*mailSession) Logout() error                        { return nil }
 
 func (*mailSession) Auth(string) (sasl.Server, error) {
 	return sasl.NewPlainServer(func(_, user, password string) error {
+		if user == "office" {
+			return &smtp.SMTPError{Code: 535, EnhancedCode: smtp.EnhancedCode{5, 7, 139}, Message: "basic authentication is disabled"}
+		}
 		if user != "ann" || password != "se/cret" {
 			return errors.New(password + " is wrong")
 		}
@@ -119,6 +124,9 @@ func (*mailSession) Auth(string) (sasl.Server, error) {
 }
 
 func (s *mailSession) Rcpt(to string, _ *smtp.RcptOptions) error {
+	if !strings.ContainsAny(s.conn.Hostname(), ".[") {
+		return &smtp.SMTPError{Code: 504, Message: "greet with a full name"}
+	}
 	if strings.HasPrefix(to, "gone@") {
 		return &smtp.SMTPError{Code: 550, Message: "no such user"}
 	}
@@ -151,7 +159,7 @@ func serveMail(t *testing.T, security string) *mailServer {
 	ln := listen(t)
 	m := &mailServer{ln.Addr().String(), x509.NewCertPool(), make(chan string, 4)}
 	m.roots.AddCert(certified.Certificate())
-	server := smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) { return &mailSession{mailServer: m}, nil }))
+	server := smtp.NewServer(smtp.BackendFunc(func(c *smtp.Conn) (smtp.Session, error) { return &mailSession{mailServer: m, conn: c}, nil }))
 	secure := &tls.Config{Certificates: certified.TLS.Certificates}
 	switch security {
 	case "starttls":
@@ -210,7 +218,7 @@ func sendQueued(t *testing.T, url string, texts ...string) (*Announcer, *outbox)
 func TestAMailboxThatIsGoneKeepsNoMailFromTheOthers(t *testing.T) {
 	server := serveMail(t, "")
 	a, b := sendQueued(t, "smtp://"+server.addr+"?from=weir@example.com&to=a@example.com,gone@example.com,b@example.com", "news")
-	if got := a.Warnings().Texts(); len(server.letters) != 2 || len(b.queue) != 0 || len(got) != 1 || !strings.Contains(got[0], "no mail for gone@example.com (") {
+	if got := a.Warnings().Texts(); len(server.letters) != 2 || len(b.queue) != 0 || len(got) != 1 || !strings.Contains(got[0], "no mail for gone@example.com: ") || !strings.Contains(got[0], "no such user") {
 		t.Errorf("%d mails, %d to be sent again, and the warnings %q", len(server.letters), len(b.queue), got)
 	}
 	if _, b := sendQueued(t, "smtp://"+server.addr+"?from=weir@example.com&to=gone@example.com,gone@example.org", "news"); len(b.queue) != 1 {
@@ -281,12 +289,36 @@ func TestATestReportsEachTargetWithoutItsSecret(t *testing.T) {
 	for _, r := range result.Targets {
 		got = append(got, r.Format+" "+r.Error+".")
 	}
-	want := []string{"json .", "mail .", "redirect (307)", "404 Not Found", "telegram ", "*** is wrong", "does not respond in time", "heartbeat ."}
+	want := []string{"json .", "mail .", "redirect (307)", "404 Not Found", "telegram ", "*** is wrong", "does not respond in time: it sends no greeting, and on port 465", "heartbeat ."}
 	if err != nil || result.Passed || !slices.EqualFunc(got, want, strings.Contains) || len(a.Warnings()) != 5 {
 		t.Errorf("%v: %q, with the warnings %q", err, got, a.Warnings())
 	}
 	shown, _ := json.Marshal([]any{result, a.Warnings(), log.String()})
 	if bytes.Contains(shown, []byte(secret)) {
 		t.Errorf("the secret is shown: %s", shown)
+	}
+}
+
+func TestTheGreetingIsAFullNameOrAnAddress(t *testing.T) {
+	for host, want := range map[string]string{"tv1.example.com": "tv1.example.com", "tv1": "[192.0.2.1]", "": "[192.0.2.1]", "tv_1.example.com": "[192.0.2.1]",
+		"10.0.0.1": "[192.0.2.1]", "localhost.localdomain": "[192.0.2.1]", "ip-10-0-0-1.ec2.internal": "[192.0.2.1]"} {
+		if got := greeting(host, netip.MustParseAddr("::ffff:192.0.2.1")); got != want {
+			t.Errorf("%q: %s", host, got)
+		}
+	}
+	if got := greeting("tv1", netip.MustParseAddr("fe80::1%eth0")); got != "[IPv6:fe80::1]" {
+		t.Error(got)
+	}
+}
+
+func TestAMailServersRefusalComesWithWhatToDo(t *testing.T) {
+	server := serveMail(t, "")
+	for start, want := range map[string][]string{"smtps://": {"write smtp://"}, "smtp://office:secret@": {"basic authentication is disabled", "MX host"}} {
+		_, b := sendQueued(t, start+server.addr+addresses, "news")
+		for _, text := range want {
+			if !strings.Contains(textOf(b.err), text) {
+				t.Errorf("%s: %v", start, b.err)
+			}
+		}
 	}
 }

@@ -42,7 +42,9 @@ func (a *Announcer) beat(ctx context.Context, running *sync.WaitGroup, url strin
 func (a *Announcer) beatOnce(ctx context.Context, url string) {
 	bounded, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	err := explain(bounded, a.o.request(bounded, url), url)
+	err := a.o.request(bounded, url)
+	paused := time.Now().Add(pauseAfter(err))
+	err = explain(bounded, err, url)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch h := &a.heartbeat; {
@@ -51,6 +53,9 @@ func (a *Announcer) beatOnce(ctx context.Context, url string) {
 		h.failures, h.err = 0, nil
 	default:
 		h.failures, h.err = h.failures+1, err
+		if paused.After(h.next) {
+			h.next = paused
+		}
 		if h.failures == 1 {
 			a.o.Log.Warn("the heartbeat does not reach its monitor", "error", err)
 		}

@@ -10,6 +10,9 @@ import (
 	"io"
 	"net"
 	netmail "net/mail"
+	"net/netip"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -28,8 +31,18 @@ func sendMail(ctx context.Context, t config.AlertTarget, m *message, roots *x509
 	ctx, cancel := context.WithCancel(ctx) // which closes the connection
 	defer cancel()
 	secure := &tls.Config{ServerName: t.URL.Hostname(), RootCAs: roots}
+	conn, err := dialMail(ctx, t)
+	if err != nil {
+		return err
+	}
+	var line net.Conn = conn
+	if t.URL.Scheme == "smtps" {
+		line = tls.Client(conn, secure)
+	}
+	host, _ := os.Hostname() // without one, the address serves
 	options := []mail.Option{mail.WithTimeout(sendTimeout), mail.WithTLSConfig(secure), mail.WithTLSPolicy(mail.TLSOpportunistic),
-		mail.WithDialContextFunc(func(context.Context, string, string) (net.Conn, error) { return dialMail(ctx, t, secure) })}
+		mail.WithHELO(greeting(host, conn.LocalAddr().(*net.TCPAddr).AddrPort().Addr())),
+		mail.WithDialContextFunc(func(context.Context, string, string) (net.Conn, error) { return line, nil })}
 	if t.NoTLS || t.URL.Scheme == "smtps" { // that has TLS from the start
 		options = append(options, mail.WithTLSPolicy(mail.NoTLS))
 	}
@@ -42,18 +55,19 @@ func sendMail(ctx context.Context, t config.AlertTarget, m *message, roots *x509
 		return err
 	}
 	if err := client.DialWithContext(ctx); err != nil {
-		return err
+		return adviseOnMail(err, t, conn.replies.N == maxReplies)
 	}
 	defer client.Close() // an error of the farewell must not have it sent again
 	err = post(client, t.From.String(), t.To, m)
 	if !isRefusal(err, mail.ErrSMTPRcptTo) || len(t.To) == 1 {
-		return err
+		return adviseOnMail(err, t, false)
 	}
 	// The library sends nothing if one mailbox is gone, and does not say which.
 	var refused []string
+	var reason error
 	for i, one := range t.To {
-		if post(client, t.From.String(), t.To[i:i+1], m) != nil {
-			refused = append(refused, one.Address)
+		if err := post(client, t.From.String(), t.To[i:i+1], m); err != nil {
+			refused, reason = append(refused, one.Address), err
 		}
 	}
 	switch len(refused) {
@@ -62,7 +76,43 @@ func sendMail(ctx context.Context, t config.AlertTarget, m *message, roots *x509
 	case len(t.To):
 		return err
 	}
-	return finalError{fmt.Errorf("it takes no mail for %s", strings.Join(refused, ", "))}
+	return finalError{fmt.Errorf("it takes no mail for %s: %w", strings.Join(refused, ", "), reason)}
+}
+
+var (
+	fullName  = regexp.MustCompile(`(?i)^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z]([a-z0-9-]*[a-z0-9])$`)
+	localName = regexp.MustCompile(`(?i)^localhost\.|\.(local|localdomain|localhost|internal|lan|home|arpa)$`)
+)
+
+// greeting returns what follows EHLO: the machine's name if that is a full one, or else its address (RFC 5321, 4.1.3 and 4.1.4).
+func greeting(host string, own netip.Addr) string {
+	own = own.Unmap().WithZone("")
+	switch {
+	case fullName.MatchString(host) && !localName.MatchString(host):
+		return host
+	case own.Is6():
+		return "[IPv6:" + own.String() + "]"
+	}
+	return "[" + own.String() + "]"
+}
+
+// noPasswords matches the codes with which Microsoft 365 refuses a login by password.
+var noPasswords = regexp.MustCompile(`\b5\.7\.(30|139)\b`)
+
+// adviseOnMail adds what to do to an error whose cause is known. silent: the server has not sent a byte.
+func adviseOnMail(err error, t config.AlertTarget, silent bool) error {
+	_, notTLS := errors.AsType[tls.RecordHeaderError](err)
+	switch {
+	case err == nil:
+		return nil
+	case silent && t.URL.Scheme == "smtp":
+		return advisedError{err, "it sends no greeting, and on port 465 a server waits for TLS: write smtps:// for such a port"}
+	case notTLS && t.URL.Scheme == "smtps":
+		return advisedError{err, "this port does not start with TLS: write smtp://, or use port 465"}
+	case noPasswords.MatchString(err.Error()):
+		return advisedError{err, "Microsoft 365 takes no passwords by default: send to your domain's MX host on port 25, without a login"}
+	}
+	return err
 }
 
 // post sends one mail on the client's connection.
@@ -101,26 +151,22 @@ func letterOf(from string, recipients []*netmail.Address, m *message) (*mail.Msg
 }
 
 // dialMail returns a connection that ends with ctx.
-func dialMail(ctx context.Context, t config.AlertTarget, secure *tls.Config) (net.Conn, error) {
+func dialMail(ctx context.Context, t config.AlertTarget) (*boundedConn, error) {
 	port := cmp.Or(t.URL.Port(), map[string]string{"smtp": "587", "smtps": "465"}[t.URL.Scheme])
 	raw, err := dns.Dial(testTimeout)(ctx, "tcp", net.JoinHostPort(t.URL.Hostname(), port))
 	if err != nil {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { raw.Close() })
-	conn := boundedConn{raw, io.LimitReader(raw, maxReplies)}
-	if t.URL.Scheme == "smtps" {
-		return tls.Client(conn, secure), nil
-	}
-	return conn, nil
+	return &boundedConn{raw, io.LimitedReader{R: raw, N: maxReplies}}, nil
 }
 
 type boundedConn struct {
 	net.Conn
-	replies io.Reader
+	replies io.LimitedReader
 }
 
-func (c boundedConn) Read(p []byte) (int, error) { return c.replies.Read(p) }
+func (c *boundedConn) Read(p []byte) (int, error) { return c.replies.Read(p) }
 
 // A login takes a mechanism that the server offers. The library's own choice knows only of TLS that it has dialled itself.
 type login struct {
@@ -139,6 +185,8 @@ func (l *login) Start(server *smtp.ServerInfo) (string, []byte, error) {
 		l.Auth = smtp.LoginAuth(l.user, l.password, server.Name, true)
 	case slices.Contains(server.Auth, "CRAM-MD5"):
 		l.Auth = smtp.CRAMMD5Auth(l.user, l.password)
+	case slices.Contains(server.Auth, "XOAUTH2"):
+		return "", nil, errors.New("the server takes no passwords, only OAuth: send to your domain's MX host on port 25 without a login, or use a relay")
 	default:
 		return "", nil, errors.New("the server offers no login by PLAIN, LOGIN or CRAM-MD5: leave out the user, or try another port")
 	}

@@ -31,6 +31,7 @@ type outbox struct {
 	err     error // of the last attempt, without secrets
 	wait    time.Duration
 	retry   time.Time
+	paused  time.Time // until then the target has asked for no requests
 }
 
 func newOutbox(url string) *outbox {
@@ -69,7 +70,7 @@ func (a *Announcer) flush(ctx context.Context, running *sync.WaitGroup) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, b := range a.outboxes {
-		if len(b.queue) > 0 && !b.sending && !time.Now().Before(b.retry) {
+		if len(b.queue) > 0 && !b.sending && !time.Now().Before(b.retry) && !time.Now().Before(b.paused) {
 			b.sending = true
 			m := b.queue[0]
 			running.Go(func() { a.send(ctx, b, m) })
@@ -82,6 +83,7 @@ func (a *Announcer) send(ctx context.Context, b *outbox, m *message) {
 	defer cancel()
 	err := a.o.deliver(bounded, b.target, m)
 	_, isFinal := errors.AsType[finalError](err)
+	pause := pauseAfter(err)
 	err = explain(bounded, err, b.url)
 	if err != nil && ctx.Err() != nil { // the node stops, and keeps the message in its file
 		return
@@ -93,13 +95,14 @@ func (a *Announcer) send(ctx context.Context, b *outbox, m *message) {
 		b.remove(func(other *message) bool { return other == m })
 		loop.Wake(a.changed)
 	}
-	a.attempted(b, err)
+	a.attempted(b, err, pause)
 }
 
 // test sends a message past the queue. One that fails is retried, so that the warning ends by itself once the target works.
 func (a *Announcer) test(ctx context.Context, b *outbox, m *message) error {
 	err := a.o.deliver(ctx, b.target, m)
 	_, isFinal := errors.AsType[finalError](err)
+	pause := pauseAfter(err)
 	err = explain(ctx, err, b.url)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -108,7 +111,7 @@ func (a *Announcer) test(ctx context.Context, b *outbox, m *message) error {
 	} else if len(b.queue) == 0 && !isFinal {
 		a.enqueue(b, m)
 	}
-	a.attempted(b, err)
+	a.attempted(b, err, pause)
 	return err
 }
 
@@ -117,8 +120,9 @@ func (b *outbox) remove(matches func(*message) bool) {
 	b.queue = slices.DeleteFunc(slices.Clone(b.queue), matches)
 }
 
-// attempted notes how a delivery has ended. The caller holds a.mu.
-func (a *Announcer) attempted(b *outbox, err error) {
+// attempted notes how a delivery has ended, and the pause that the target has asked for. The caller holds a.mu.
+func (a *Announcer) attempted(b *outbox, err error, pause time.Duration) {
+	b.paused = time.Now().Add(pause)
 	if err == nil {
 		a.metrics.messages.WithLabelValues(sent).Inc()
 		b.err, b.wait, b.retry = nil, 0, time.Time{}
@@ -128,7 +132,7 @@ func (a *Announcer) attempted(b *outbox, err error) {
 	a.metrics.messages.WithLabelValues(failed).Inc()
 	b.wait = backoff.Next(b.wait, firstRetry, lastRetry)
 	if b.err == nil {
-		a.o.Log.Warn("an alert cannot be sent", "upstream", b.name(), "error", err, "retry_in", b.wait)
+		a.o.Log.Warn("an alert cannot be sent", "upstream", b.name(), "error", err, "retry_in", max(b.wait, pause))
 	}
 	b.err, b.retry = err, time.Now().Add(b.wait)
 }

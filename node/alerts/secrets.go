@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"net/url"
 	"strings"
 
@@ -26,20 +27,30 @@ func secretsOf(cfg config.Alerts) (all redact.Secrets) {
 	return all
 }
 
-// secretsIn returns the parts of a URL that a server might repeat, also in the encodings of SMTP's logins.
+// secretsIn returns the parts of a URL that a server might repeat, also in the encodings of URLs and logins.
 func secretsIn(text string) redact.Secrets {
 	u, err := url.Parse(text)
 	if err != nil {
 		return redact.Secrets{text}
 	}
-	all := redact.Secrets(strings.Split(u.Path, "/"))
+	all := redact.Secrets(strings.Split(u.Path+"/"+u.EscapedPath(), "/"))
+	for _, name := range strings.Split(u.Path, "/") {
+		if _, token, found := strings.Cut(name, ":"); found { // as in Telegram's botID:TOKEN
+			all = append(all, token)
+		}
+	}
 	if password, has := u.User.Password(); has {
 		encode := base64.StdEncoding.EncodeToString
-		all = append(all, password, encode([]byte(password)), encode([]byte("\x00"+u.User.Username()+"\x00"+password)))
+		all = append(all, password, encode([]byte(password)), encode([]byte("\x00"+u.User.Username()+"\x00"+password)),
+			encode([]byte(u.User.Username()+":"+password)))
+	} else if u.User != nil { // a token
+		all = append(all, u.User.Username(), base64.StdEncoding.EncodeToString([]byte(u.User.Username()+":")))
 	}
 	if strings.HasPrefix(u.Scheme, "http") {
 		for _, values := range u.Query() {
-			all = append(all, values...)
+			for _, value := range values {
+				all = append(all, value, url.QueryEscape(value))
+			}
 		}
 	}
 	return all
@@ -49,6 +60,9 @@ func secretsIn(text string) redact.Secrets {
 func explain(ctx context.Context, err error, target string) error {
 	if err == nil {
 		return nil
+	}
+	if advised, ok := errors.AsType[advisedError](err); ok {
+		return fmt.Errorf("%w: %s", explain(ctx, advised.error, target), advised.advice)
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return errors.New("it does not respond in time")

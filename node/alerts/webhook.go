@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"mime"
 	"net/http"
 	"regexp"
@@ -60,7 +59,7 @@ func payload(t config.AlertTarget, m *message) any {
 	return m
 }
 
-// call makes one request. It follows no redirect, which would take the message elsewhere, and reads no body.
+// call makes one request. It follows no redirect, which would take the message elsewhere.
 func call(ctx context.Context, method, url string, header http.Header, body []byte) error {
 	req, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {
@@ -77,16 +76,8 @@ func call(ctx context.Context, method, url string, header http.Header, body []by
 		return err
 	}
 	defer resp.Body.Close()
-	switch status := resp.StatusCode; {
-	case status/100 == 2:
+	if resp.StatusCode/100 == 2 {
 		return nil
-	case status/100 == 3:
-		return fmt.Errorf("it responds with a redirect (%d): give the URL that it leads to", status)
-	case status == http.StatusBadRequest || status == http.StatusRequestEntityTooLarge || status == http.StatusUnprocessableEntity:
-		return finalError{fmt.Errorf("it refuses a message with %d %s: check the URL and its format", status, http.StatusText(status))}
-	case status/100 == 4 && status != http.StatusTooManyRequests:
-		return fmt.Errorf("it responds with %d %s: check the URL and its format", status, http.StatusText(status))
-	default:
-		return fmt.Errorf("it responds with %d %s", status, http.StatusText(status))
 	}
+	return errorOf(resp)
 }

@@ -161,6 +161,7 @@ var paths = map[string][]tier.Name{
 	"internal/transport/hostaddr":    {edge, docs},
 	"internal/transport/limit":       {wire},
 	"internal/transport/rawsocket":   {origin, encoder},
+	"internal/transport/retryafter":  {edge, node},
 	"internal/transport/spool":       {wire, origin, edge},
 	"internal/transport/tunnel":      {node, origin, edge},
 	"internal/transport/upstream":    {wire, edge},
