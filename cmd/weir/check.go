@@ -28,7 +28,7 @@ type checkCmd struct {
 	Quiet bool     `short:"q" help:"Print only errors and warnings."`
 
 	Inputs bool `help:"Also read the inputs of an origin's channels for a moment, and say what each has."`
-	Bucket bool `help:"Also list, write, read and delete a small object in an origin's bucket (store.s3)."`
+	Bucket bool `help:"Also list, write, read and delete a small object in an origin's buckets (store.s3 and backups.s3)."`
 
 	nodeArgs []string // the flags at the end of Files
 }
@@ -78,7 +78,7 @@ func (c *checkCmd) Run(ctx context.Context, e env) error {
 		if c.Inputs && !checkInputs(ctx, e, file) {
 			bad = true
 		}
-		if c.Bucket && !checkBucket(ctx, e, file) {
+		if c.Bucket && !checkBuckets(ctx, e, file) {
 			bad = true
 		}
 	}
@@ -193,15 +193,23 @@ func bucketWarnings(c *config.S3) []string {
 	return nil
 }
 
-// checkBucket tries an origin's bucket, and reports whether all works that the origin does with it.
-func checkBucket(ctx context.Context, e env, file string) (ok bool) {
+// checkBuckets tries an origin's buckets, and reports whether all works that the origin does with them.
+func checkBuckets(ctx context.Context, e env, file string) (ok bool) {
 	cfg, _, err := loadOrigin(file)
-	if err != nil || !cfg.Store.S3.On() {
-		fmt.Fprintf(e.out, "%s: has no store.s3, so there is no bucket to try\n", file)
+	if err != nil || !cfg.Store.S3.On() && !cfg.Backups.S3.On() {
+		fmt.Fprintf(e.out, "%s: has no store.s3 and no backups.s3, so there is no bucket to try\n", file)
 		return true
 	}
+	ofStore := !cfg.Store.S3.On() || checkStoreBucket(ctx, e, file, &cfg.Store.S3)
+	ofBackups := !cfg.Backups.S3.On() || checkBackupBucket(ctx, e, file, &cfg.Backups.S3)
+	return ofStore && ofBackups
+}
+
+const bucketWorks = "%s: can be listed, written, read and deleted from, with the credentials in %s\n"
+
+func checkStoreBucket(ctx context.Context, e env, file string, c *config.S3) (ok bool) {
 	var credentials string
-	bucket, err := node.NewBucket(&cfg.Store.S3, nil, nil)
+	bucket, err := node.NewBucket(c, nil, nil)
 	if err == nil {
 		defer bucket.Close()
 		credentials, err = bucket.Check(ctx)
@@ -213,7 +221,7 @@ func checkBucket(ctx context.Context, e env, file string) (ok bool) {
 	for _, w := range bucket.Warnings().Texts() {
 		fmt.Fprintf(e.err, "warning: %s: %s\n", file, w)
 	}
-	fmt.Fprintf(e.out, "%s: can be listed, written, read and deleted from, with the credentials in %s\n", bucket, credentials)
+	fmt.Fprintf(e.out, bucketWorks, bucket, credentials)
 	return true
 }
 

@@ -1,8 +1,11 @@
 package main
 
 import (
+	"context"
+	"fmt"
 	"time"
 
+	"weir/node"
 	"weir/node/config"
 	"weir/node/snapshots"
 )
@@ -42,4 +45,25 @@ func placeWarnings(c *config.Origin) []string {
 	case <-time.After(placeWithin):
 		return []string{"backups.dir does not respond"}
 	}
+}
+
+func checkBackupBucket(ctx context.Context, e env, file string, c *config.S3) (ok bool) {
+	var credentials string
+	var kept error
+	bucket, err := node.NewBucket(c, nil, nil)
+	if err == nil {
+		defer bucket.Close()
+		credentials, kept, err = bucket.CheckPurge(ctx)
+	}
+	if err != nil {
+		fmt.Fprintf(e.err, "%s: backups.s3: %s\n", file, snapshots.InBackups(err))
+		return false
+	}
+	fmt.Fprintf(e.out, bucketWorks, bucket, credentials)
+	if kept != nil {
+		fmt.Fprintf(e.err, "warning: %s: %s\n", file, snapshots.VersionsWarning(kept))
+	} else if bucket.Versioned() {
+		fmt.Fprintf(e.out, "%s: has versioning, and the versions of deleted snapshots are deleted too\n", bucket)
+	}
+	return true
 }

@@ -39,6 +39,7 @@ type stock struct {
 	former       *neighbour // the store that this one may have replaced by mistake; nil: there is none
 	formerAlerts []string   // where that sent alerts
 	inClear      string     // the directory of another store with copies that are not encrypted; "": there is none
+	undeleted    string     // why deleted copies stay as versions; "": none does
 }
 
 // stock returns what is known of the destination, and whether the config has one.
@@ -70,7 +71,7 @@ func (c *copier) run(ctx context.Context) {
 			if ctx.Err() == nil {
 				c.work.end(err)
 			}
-			if found, _ := c.stock(); err != nil || found.former != nil || c.isOnOwnDisk() || found.inClear != "" {
+			if found, _ := c.stock(); err != nil || found.former != nil || c.isOnOwnDisk() || found.inClear != "" || found.undeleted != "" {
 				retry = time.After(retryAfter)
 			}
 		case <-ctx.Done():
@@ -100,7 +101,7 @@ func (c *copier) round(ctx context.Context) error {
 	case isFull(err):
 		return fmt.Errorf("%s: %w: make room there, or lower backups.max", where, blob.ErrNoSpace)
 	case err != nil:
-		return fmt.Errorf("%s: %s", where, strings.ReplaceAll(steady(err).Error(), "store.s3", "backups.s3")) // a bucket names its keys
+		return fmt.Errorf("%s: %s", where, InBackups(steady(err)))
 	}
 	return nil
 }
@@ -116,7 +117,7 @@ func (c *copier) visit(ctx context.Context, p destination, local []file) error {
 		return err
 	}
 	before, _ := c.stock()
-	s := &shelf{copier: c, folder: own, now: stock{where: own.where, kind: kind, listed: true, inClear: before.inClear}}
+	s := &shelf{copier: c, folder: own, now: stock{where: own.where, kind: kind, listed: true, inClear: before.inClear, undeleted: before.undeleted}}
 	if s.now.files, err = own.list(ctx); err != nil {
 		return err
 	}
@@ -127,6 +128,7 @@ func (c *copier) visit(ctx context.Context, p destination, local []file) error {
 		return err
 	}
 	s.publish()
+	defer s.purge(ctx, neighbours) // also after a failure, since versions may be what fills the bucket
 	if s.keys, err = c.k.keys(ctx, c.k.o.Config().Backups.Encrypt); err != nil {
 		return err
 	}
@@ -137,6 +139,45 @@ func (c *copier) visit(ctx context.Context, p destination, local []file) error {
 	s.publish()
 	return cmp.Or(err, c.k.settleKey(ctx))
 }
+
+// A purger is a store that may keep versions of deleted objects.
+type purger interface {
+	Purge(ctx context.Context, prefix string, wanted func(key string) bool) error
+}
+
+// purge deletes the versions of deleted copies, whenever those were deleted: this store's, and those of stores that no longer run.
+func (s *shelf) purge(ctx context.Context, neighbours []neighbour) {
+	store, ok := s.store.(purger)
+	if !ok {
+		return
+	}
+	prefixes := []string{s.prefix}
+	for _, n := range neighbours {
+		if s.hasEnded(n) {
+			prefixes = append(prefixes, n.prefix)
+		}
+	}
+	s.now.undeleted = ""
+	for _, prefix := range prefixes {
+		err := store.Purge(ctx, prefix, func(key string) bool {
+			s.work.begin()
+			_, isCopy := fileOf(strings.TrimPrefix(key, prefix), 0)
+			return isCopy
+		})
+		if err != nil && ctx.Err() == nil {
+			s.now.undeleted = VersionsWarning(steady(err))
+		}
+	}
+	s.publish()
+}
+
+// VersionsWarning says that a bucket keeps deleted snapshots, and why.
+func VersionsWarning(why error) string {
+	return "deleted snapshots stay in backups.s3 as versions: " + InBackups(why)
+}
+
+// InBackups returns the error of a bucket with the config keys of backups. By itself a bucket names those of the store.
+func InBackups(err error) string { return strings.ReplaceAll(err.Error(), "store.s3", "backups.s3") }
 
 // A shelf is this store's directory in an open destination.
 type shelf struct {
@@ -298,6 +339,9 @@ func (c *copier) warnings() problem.List {
 	all := c.work.warnings()
 	if c.isOnOwnDisk() {
 		all = append(all, problem.New(problem.SnapshotsOnOwnDisk, "", config.OwnDiskWarning))
+	}
+	if found.undeleted != "" {
+		all = append(all, problem.New(problem.BucketKeepsVersions, c.k.o.Config().Backups.S3.Bucket, found.undeleted))
 	}
 	if found.inClear != "" {
 		all = append(all, problem.New(problem.SnapshotsUnencrypted, c.key(),

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -262,6 +263,55 @@ func TestABucketThatRefusesDeletionsStillGetsCopies(t *testing.T) {
 		defer r.start()()
 		if all := r.after(3*time.Hour + 90*time.Second); len(r.copies()) != 4 || len(all.Snapshots) != 1 || !warns(all, "cannot be deleted") {
 			t.Errorf("%+v, and the bucket has %v", all, r.copies())
+		}
+	})
+}
+
+// A versionedBucket hides what is deleted until it is purged.
+type versionedBucket struct {
+	blob.Store
+	hidden sync.Map
+	locked atomic.Bool
+}
+
+func (b *versionedBucket) Delete(ctx context.Context, key string) error {
+	b.hidden.Store(key, true)
+	return b.Store.Delete(ctx, key)
+}
+
+func (b *versionedBucket) Purge(_ context.Context, prefix string, wanted func(string) bool) error {
+	if b.locked.Load() {
+		return errors.New("an object lock")
+	}
+	for key := range b.hidden.Range {
+		if strings.HasPrefix(key.(string), prefix) && wanted(key.(string)) {
+			b.hidden.Delete(key)
+		}
+	}
+	return nil
+}
+
+func TestDeletedCopiesDoNotStayAsVersionsUnnoticed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.cfg.Backups.Max = 1
+		bucket, notes := &versionedBucket{Store: r.bucket}, r.db.FirstID()+"/notes.txt"
+		bucket.hidden.Store(notes, true)
+		bucket.hidden.Store(r.db.FirstID()+"/1999-01-04-150000.zip", true) // of an earlier release
+		bucket.locked.Store(true)
+		r.o.Bucket = bucket
+		defer r.start()()
+		if all := r.after(2*time.Hour + 90*time.Second); !warns(all, "as versions: an object lock") {
+			t.Errorf("%+v", all)
+		}
+		bucket.locked.Store(false)
+		all := r.after(2 * retryAfter)
+		var hidden []any
+		for key := range bucket.hidden.Range {
+			hidden = append(hidden, key)
+		}
+		if len(all.Warnings) > 0 || len(hidden) != 1 || hidden[0] != notes || len(r.copies()) != 1 {
+			t.Errorf("%q; the bucket has %v, and hides %v", all.Warnings, r.copies(), hidden)
 		}
 	})
 }

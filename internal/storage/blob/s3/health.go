@@ -35,6 +35,9 @@ const (
 	opList   op = "list"
 	opDelete op = "delete"
 	opSweep  op = "sweep"
+
+	opVersions op = "versions"
+	opPurge    op = "purge"
 )
 
 // permission names what a policy must allow for op.
@@ -45,6 +48,9 @@ func (o op) permission() string {
 		opList:   "s3:ListBucket",
 		opDelete: "s3:DeleteObject",
 		opSweep:  "s3:ListBucketMultipartUploads and s3:AbortMultipartUpload",
+
+		opVersions: "s3:ListBucketVersions",
+		opPurge:    "s3:DeleteObjectVersion (which an object lock overrules)",
 	}[o]
 }
 
@@ -119,7 +125,7 @@ func (b *Bucket) Warnings() (all problem.List) {
 		all = append(all, problem.Newf(problem.BucketCredentialsStale, b.name,
 			"the bucket %s (store.s3) is used with the credentials that were read earlier: %v", b.name, err))
 	}
-	if b.transport.versioned.Load() && b.hoards.Load() {
+	if b.Versioned() && b.hoards.Load() {
 		all = append(all, problem.New(problem.BucketKeepsVersions, b.name, b.hoardingWarning()))
 	}
 	return all
@@ -137,7 +143,7 @@ func (b *Bucket) Run(ctx context.Context) error {
 				b.log.Warn("parts of abandoned uploads may stay in the bucket", "error", err)
 			}
 		}
-		if b.health.failure() == nil && b.transport.versioned.Load() && time.Since(rulesRead) >= rulesEvery {
+		if b.health.failure() == nil && b.Versioned() && time.Since(rulesRead) >= rulesEvery {
 			rulesRead = time.Now()
 			b.checkRules(ctx)
 		}
@@ -169,18 +175,24 @@ func (b *Bucket) probe(ctx context.Context) {
 // Check tries all that weir does with a bucket, on a small object that it deletes again. It returns where the
 // credentials are from. Afterwards Warnings says whether deleted objects stay in the bucket.
 func (b *Bucket) Check(ctx context.Context) (credentials string, err error) {
-	key, data := probeKey+"-"+rand.Text(), []byte(rand.Text())
-	if _, err := b.page(ctx, key, "", 1); err != nil {
-		return "", b.failed("list", "", err)
+	if err = b.checkObject(ctx); err == nil {
+		err = b.sweep(ctx, time.Time{})
 	}
-	if err := b.putWhole(ctx, key, bytes.NewReader(data), int64(len(data))); err != nil {
-		return "", err
-	}
-	err = errors.Join(b.checkRange(ctx, key, 3, data[3:9]), b.delete(blob.Patient(ctx), key), b.sweep(ctx, time.Time{}))
-	if b.transport.versioned.Load() {
+	if b.Versioned() {
 		b.checkRules(ctx)
 	}
 	return b.keys.current().from, err
+}
+
+func (b *Bucket) checkObject(ctx context.Context) error {
+	key, data := probeKey+"-"+rand.Text(), []byte(rand.Text())
+	if _, err := b.page(ctx, key, "", 1); err != nil {
+		return b.failed("list", "", err)
+	}
+	if err := b.putWhole(ctx, key, bytes.NewReader(data), int64(len(data))); err != nil {
+		return err
+	}
+	return errors.Join(b.checkRange(ctx, key, 3, data[3:9]), b.delete(blob.Patient(ctx), key))
 }
 
 func (b *Bucket) checkRange(ctx context.Context, key string, off int64, want []byte) error {

@@ -76,7 +76,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if date, err := http.ParseTime(res.Header.Get("Date")); err == nil {
 		t.ahead.Store(int64(time.Since(date)))
 	}
-	if req.Method == http.MethodDelete && strings.EqualFold(res.Header.Get("X-Amz-Delete-Marker"), "true") {
+	if req.Method == http.MethodDelete && req.URL.RawQuery == "" && strings.EqualFold(res.Header.Get("X-Amz-Delete-Marker"), "true") {
 		t.versioned.Store(res.Header.Get("X-Amz-Version-Id") != "null") // with suspended versioning the marker replaces the object
 	}
 	object := req.Method == http.MethodGet && req.URL.RawQuery == "" && res.StatusCode < http.StatusMultipleChoices

@@ -1,26 +1,37 @@
 package s3
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/lifecycle"
+
+	"weir/internal/storage/blob"
 )
 
 // rulesEvery is how often the lifecycle rules of a versioned bucket are read.
 const rulesEvery = 5 * time.Minute
 
-// checkRules finds out whether a lifecycle rule deletes the versions that a DELETE has hidden. Backblaze B2 keeps
-// versions in every bucket, so a rule is the only remedy there. Rules that cannot be read count as none.
-func (b *Bucket) checkRules(ctx context.Context) {
+// hasRule reports whether a lifecycle rule deletes the versions that a DELETE has hidden. Backblaze B2 keeps versions in
+// every bucket. Rules that cannot be read count as none.
+func (b *Bucket) hasRule(ctx context.Context) bool {
 	rules, err := b.client.GetBucketLifecycle(ctx, b.name)
+	return err == nil && slices.ContainsFunc(rules.Rules, b.deletesHidden)
+}
+
+// checkRules notes whether hidden versions stay for ever.
+func (b *Bucket) checkRules(ctx context.Context) {
+	hoards := !b.hasRule(ctx)
 	if ctx.Err() != nil {
 		return
 	}
-	hoards := err != nil || !slices.ContainsFunc(rules.Rules, b.deletesHidden)
 	was := b.hoards.Swap(hoards)
 	if hoards && !was {
 		b.log.Warn("deleted objects stay in the bucket", "error", b.hoardingWarning())
@@ -39,4 +50,100 @@ func (b *Bucket) deletesHidden(r lifecycle.Rule) bool {
 func (b *Bucket) hoardingWarning() string {
 	return fmt.Sprintf("the bucket %s (store.s3) has versioning, so what weir deletes only gets a delete marker and is still billed: "+
 		"add a lifecycle rule that deletes noncurrent versions after a day; if there is one, allow s3:GetLifecycleConfiguration", b.name)
+}
+
+// Limits of one purge. The next one goes on.
+const (
+	maxVersions = 100_000 // that are listed
+	maxKept     = 10      // objects whose versions cannot be deleted
+)
+
+// Versioned reports whether the server has been seen to keep a version of what was deleted.
+func (b *Bucket) Versioned() bool { return b.transport.versioned.Load() }
+
+// Purge deletes all versions and delete markers of the deleted objects below a prefix. It calls wanted before each object. An
+// object that is not deleted keeps all its versions. An error says that versions stay, and that no lifecycle rule deletes them.
+func (b *Bucket) Purge(ctx context.Context, prefix string, wanted func(key string) bool) error {
+	err := b.purge(blob.Patient(ctx), prefix, wanted)
+	if err == nil || b.hasRule(ctx) {
+		return nil
+	}
+	return fmt.Errorf("%w; or add a lifecycle rule that deletes noncurrent versions, and allow s3:GetLifecycleConfiguration", err)
+}
+
+func (b *Bucket) purge(ctx context.Context, prefix string, wanted func(key string) bool) (first error) {
+	versions, err := b.listVersions(ctx, prefix)
+	if err != nil && !b.Versioned() { // some servers know no versions, and a key needs no permission for what there is not
+		return nil
+	} else if err != nil {
+		return err
+	}
+	kept := 0
+	for _, key := range slices.Sorted(maps.Keys(versions)) {
+		marker := slices.IndexFunc(versions[key], func(v version) bool { return v.hides })
+		if marker < 0 || kept == maxKept || !wanted(strings.TrimPrefix(key, b.prefix)) {
+			continue
+		}
+		// The marker goes last, or a version that cannot be deleted would be the object again.
+		all := versions[key]
+		if err := b.deleteVersions(ctx, key, slices.Concat(all[:marker], all[marker+1:], all[marker:marker+1])); err != nil {
+			first = cmp.Or(first, err)
+			kept++
+		}
+	}
+	return first
+}
+
+// A version is one of an object, or a delete marker.
+type version struct {
+	id    string
+	hides bool // it is a delete marker, and the latest
+}
+
+// listVersions returns the versions below a prefix, by the names of their objects in the bucket.
+func (b *Bucket) listVersions(ctx context.Context, prefix string) (all map[string][]version, err error) {
+	o := minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true, WithVersions: true}
+	err = b.call(ctx, opVersions, func() error {
+		all = map[string][]version{}
+		listed := 0
+		for v := range b.client.ListObjectsIter(ctx, b.name, o) {
+			if v.Err != nil {
+				return v.Err
+			}
+			if listed == maxVersions {
+				delete(all, v.Key) // it has more
+				return nil
+			}
+			listed++
+			if strings.HasPrefix(v.Key, o.Prefix) {
+				all[v.Key] = append(all[v.Key], version{cmp.Or(v.VersionID, "null"), v.IsDeleteMarker && v.IsLatest})
+			}
+		}
+		return ctx.Err()
+	})
+	return all, err
+}
+
+func (b *Bucket) deleteVersions(ctx context.Context, name string, all []version) error {
+	for _, v := range all {
+		err := b.call(ctx, opPurge, func() error {
+			err := b.client.RemoveObject(ctx, b.name, name, minio.RemoveObjectOptions{VersionID: v.id})
+			if minio.ToErrorResponse(err).Code == minio.NoSuchVersion {
+				return nil
+			}
+			return err
+		})
+		if err != nil && !errors.Is(err, blob.ErrNotFound) {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckPurge is [Bucket.Check] for a bucket that is purged. kept is the error of [Bucket.Purge].
+func (b *Bucket) CheckPurge(ctx context.Context) (credentials string, kept, err error) {
+	if err := b.checkObject(ctx); err != nil {
+		return "", nil, err
+	}
+	return b.keys.current().from, b.Purge(ctx, probeKey, func(string) bool { return true }), nil
 }

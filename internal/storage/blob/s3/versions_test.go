@@ -3,7 +3,9 @@ package s3
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -70,4 +72,45 @@ func TestABucketThatKeepsDeletedObjectsGetsAWarningUntilARuleDeletesThem(t *test
 	f("v1", enabled+expires+"<Filter><Tag><Key>a</Key><Value>b</Value></Tag></Filter>", true)
 	f("v1", "<Status>Disabled</Status>"+expires, true)
 	f("v1", enabled+"<Expiration><Days>1</Days></Expiration>", true)
+}
+
+// Snapshots have customers' data, so one that is deleted must not stay as a version.
+func TestAPurgeLeavesNothingOfDeletedObjectsOrSaysWhy(t *testing.T) {
+	const denied = "<Error><Code>AccessDenied</Code></Error>"
+	entry := func(kind, key, id string, latest bool) string {
+		return fmt.Sprintf("<%s><Key>tv/%s</Key><VersionId>%s</VersionId><IsLatest>%t</IsLatest></%[1]s>", kind, key, id, latest)
+	}
+	listing := "<ListVersionsResult>" + entry("DeleteMarker", "a", "a3", true) + entry("Version", "a", "a2", false) + entry("Version", "a", "null", false) +
+		entry("Version", "b", "b1", false) + entry("DeleteMarker", "b", "b2", true) +
+		entry("Version", "current", "c3", true) + entry("DeleteMarker", "current", "c2", false) + entry("Version", "current", "c1", false) +
+		entry("DeleteMarker", "foreign", "f2", true) + entry("Version", "foreign", "f1", false) + "</ListVersionsResult>"
+	f := func(refused, wantDeleted, wantError string, versioned bool) {
+		t.Helper()
+		var deleted []string
+		b := open(t, "http://127.0.0.1:1", Options{Prefix: "tv"})
+		b.transport.versioned.Store(versioned)
+		intercept(b, func(r *http.Request, _ http.RoundTripper) (*http.Response, error) {
+			query := r.URL.Query()
+			switch {
+			case slices.ContainsFunc(strings.Fields(refused), func(word string) bool { return query.Has(word) || query.Get("versionId") == word }):
+				return respond(403, denied), nil
+			case query.Has("versions"):
+				return respond(200, listing), nil
+			case query.Has("lifecycle"):
+				return respond(200, "<LifecycleConfiguration><Rule><Status>Enabled</Status><NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays>"+
+					"</NoncurrentVersionExpiration></Rule></LifecycleConfiguration>"), nil
+			}
+			deleted = append(deleted, query.Get("versionId"))
+			return respond(204, ""), nil
+		})
+		err := b.Purge(t.Context(), "", func(key string) bool { return key != "foreign" })
+		if strings.Join(deleted, " ") != wantDeleted || (err != nil) != (wantError != "") || !strings.Contains(fmt.Sprint(err), wantError) {
+			t.Errorf("without %q: deleted %q, %v", refused, deleted, err)
+		}
+	}
+	f("lifecycle", "a2 null a3 b1 b2", "", false)
+	f("lifecycle a2", "b1 b2", "object lock", false)
+	f("a2", "b1 b2", "", true)
+	f("lifecycle versions", "", "s3:ListBucketVersions", true)
+	f("lifecycle versions", "", "", false)
 }
