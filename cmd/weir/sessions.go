@@ -1,8 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -110,6 +112,9 @@ func (c *sessionEndCmd) Run(ctx context.Context, e env) error {
 	}
 	subscribes := slices.ContainsFunc(running.Sessions, isSubscribers)
 	hasTokens := len(slices.DeleteFunc(running.Sessions, isSubscribers)) > 0
+	if c.JSON && c.Subject != "" && subscribes && hasTokens {
+		return c.endBothAsJSON(ctx, e)
+	}
 	if c.Subject != "" && (subscribes || !hasTokens) {
 		switch err := c.block(ctx, e); {
 		case isNotFound(err) && !subscribes: // it may be a customer with tokens who does not watch now
@@ -117,8 +122,7 @@ func (c *sessionEndCmd) Run(ctx context.Context, e env) error {
 			return err
 		}
 	}
-	r := revokeCmd{Subject: c.Subject, Session: c.Session, For: *cmp.Or(c.For, new(token.LongestRevocation)), Wait: 2 * time.Second, edgeFlags: c.edgeFlags}
-	err = r.Run(ctx, e)
+	err = c.revoke(ctx, e)
 	switch {
 	case hasTokens, errors.Is(err, errFound):
 		return err
@@ -126,6 +130,31 @@ func (c *sessionEndCmd) Run(ctx context.Context, e env) error {
 		return fmt.Errorf("no such session is running, and no tokens were revoked: %w", err)
 	}
 	return errors.New("no such session was running: check the spelling. Tokens with that name are revoked all the same")
+}
+
+// endBothAsJSON ends a subscriber's sessions and those of the tokens of the same name, and prints one document.
+func (c *sessionEndCmd) endBothAsJSON(ctx context.Context, e env) error {
+	var block, revocation bytes.Buffer
+	inner := e
+	inner.out = &block
+	err := c.block(ctx, inner)
+	if block.Len() == 0 {
+		return err
+	}
+	if err == nil {
+		inner.out = &revocation
+		err = c.revoke(ctx, inner)
+	}
+	both := struct {
+		Block      json.RawMessage `json:"block"`
+		Revocation json.RawMessage `json:"revocation,omitempty"`
+	}{block.Bytes(), revocation.Bytes()}
+	return cmp.Or(printJSON(e, both), err)
+}
+
+func (c *sessionEndCmd) revoke(ctx context.Context, e env) error {
+	r := revokeCmd{Subject: c.Subject, Session: c.Session, For: *cmp.Or(c.For, new(token.LongestRevocation)), Wait: 2 * time.Second, edgeFlags: c.edgeFlags}
+	return r.Run(ctx, e)
 }
 
 func isSubscribers(s api.Session) bool { return s.Issuer == subscribers.Issuer }

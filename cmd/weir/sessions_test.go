@@ -1,7 +1,9 @@
 package main
 
 import (
+	"encoding/json"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/edge/subscribers"
 	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/token"
@@ -82,5 +85,28 @@ func TestAListOfSessionsSaysThatThereAreMore(t *testing.T) {
 	}
 	if !strings.Contains(out.String(), "2 of 500000 sessions: find the others with --subject") {
 		t.Error(out.String())
+	}
+}
+
+func TestEndingASubscriberAndTokensOfOneNamePrintsOneDocument(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var reply any = map[string]any{"value": "ann", "done": true}
+		if r.Method == http.MethodGet {
+			reply = api.Sessions{Sessions: []api.Session{{Issuer: subscribers.Issuer}, {Issuer: "shop"}}}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		if err := json.NewEncoder(w).Encode(reply); err != nil {
+			t.Error(err)
+		}
+	}))
+	defer server.Close()
+	file := filepath.Join(t.TempDir(), "admin.token")
+	if err := os.WriteFile(file, []byte(adminToken+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	code, out, errs := weir(t, "", "sessions", "end", "--subject", "ann", "--json", "--admin", server.URL, "--admin-token", file)
+	var got struct{ Block, Revocation struct{ Value string } }
+	if err := json.Unmarshal([]byte(out), &got); err != nil || code != 0 || got.Block.Value != "ann" || got.Revocation.Value != "ann" {
+		t.Errorf("%d, %v: %s%s", code, err, out, errs)
 	}
 }
