@@ -23,7 +23,7 @@ func (u unsupportedCodec) Error() string {
 // Adobe Flash Video File Format Specification 10.1, E.4.2.1 and E.4.3.1
 var (
 	oldAudio = map[byte]string{
-		0: "PCM", 1: "ADPCM", 3: "PCM", 4: "Nellymoser", 5: "Nellymoser", 6: "Nellymoser", 7: "G.711", 8: "G.711",
+		0: "PCM", 1: "ADPCM", 3: "PCM", 4: "Nellymoser", 5: "Nellymoser", 6: "Nellymoser",
 		11: "Speex", 14: "MP3 at 8 kHz", 15: "device-specific audio",
 	}
 	oldVideo = map[byte]string{

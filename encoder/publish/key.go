@@ -18,7 +18,9 @@ type Key struct {
 
 var (
 	channelName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,63}$`)
-	secretText  = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,256}$`)
+	// instanceName matches the number that cameras put behind the application, as in live/0/KEY.
+	instanceName = regexp.MustCompile(`^[0-9]{1,2}$`)
+	secretText   = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,256}$`)
 )
 
 // errPlay is the error for a client that wants to watch.
@@ -62,7 +64,7 @@ func ParseKey(s string) ([]Key, error) {
 		if !isApp || s == "live/"+last {
 			all = append(all, Key{before, last})
 		}
-		if isApp {
+		if isApp || instanceName.MatchString(before) {
 			all = append(all, Key{"", last})
 		}
 		if user := f["u"]; user != "" {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bluenviron/gortmplib/pkg/amf0"
@@ -28,6 +29,7 @@ type muxer struct {
 	counters map[uint16]byte // the next continuity_counter of each PID
 
 	announced struct{ known, video, audio bool } // by metadata
+	stereo    bool                               // FFmpeg says so only in its metadata, and marks all frames of G.711 as mono
 	tracks    map[trackID]*track
 	ts        *mpegts.Writer // nil: the stream has not started
 	stale     bool           // ts lacks a track
@@ -56,7 +58,10 @@ func (m *muxer) add(msg message.Message) error {
 		return m.addTo(trackID{false, msg.TrackID}, msg.Wrapped)
 	case *message.AudioExMultitrack:
 		return m.addTo(trackID{true, msg.TrackID}, msg.Wrapped)
-	case *message.Audio, *message.AudioExSequenceStart, *message.AudioExCodedFrames:
+	case *message.Audio:
+		msg.IsStereo = msg.IsStereo || m.stereo
+		return m.addTo(trackID{audio: true}, msg)
+	case *message.AudioExSequenceStart, *message.AudioExCodedFrames:
 		return m.addTo(trackID{audio: true}, msg)
 	}
 	return m.addTo(trackID{}, msg)
@@ -89,17 +94,20 @@ func (m *muxer) addTo(id trackID, msg message.Message) error {
 	}
 	from := m.out.Len()
 	err = t.write(m.ts, f)
-	m.renumber(m.out.Bytes()[from:])
+	m.amend(m.out.Bytes()[from:])
 	return err
 }
 
-// renumber continues the continuity counters of packets, which each new writer would start from 0.
-func (m *muxer) renumber(packets []byte) {
+// amend continues the continuity counters of packets, which each new writer would start from 0, and completes the PMT.
+func (m *muxer) amend(packets []byte) {
 	for p := range slices.Chunk(packets, 188) {
 		if len(p) == 188 && p[3]&0x10 != 0 { // it has a payload: ISO/IEC 13818-1, 2.4.3.3
 			pid := uint16(p[1]&0x1f)<<8 | uint16(p[2])
 			p[3] = p[3]&0xf0 | m.counters[pid]&0xf
 			m.counters[pid]++
+			if pid == pmtPID {
+				registerPCM(p)
+			}
 		}
 	}
 }
@@ -132,8 +140,13 @@ func (m *muxer) metadata(words amf0.Data) {
 		m.announced.known = true
 		m.announced.video = has("videocodecid")
 		m.announced.audio = has("audiocodecid")
-		if v, _ := object.Get("audiocodecid"); v == float64(message.CodecMPEG1Audio) && m.tracks[trackID{audio: true}] == nil {
-			_ = m.header(trackID{audio: true}, mp3()) // which has no header of its own
+		encoder, _ := object.GetString("encoder")
+		stereo, _ := object.Get("stereo")
+		m.stereo = stereo == true && strings.HasPrefix(encoder, "Lavf")
+		codec, _ := object.GetFloat64("audiocodecid")
+		// MP3 and G.711 have no header of their own.
+		if t, _ := headerOf(&message.Audio{Codec: uint8(codec)}); t != nil && codec < 16 && m.tracks[trackID{audio: true}] == nil {
+			_ = m.header(trackID{audio: true}, t)
 		}
 	}
 }

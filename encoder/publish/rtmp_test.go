@@ -3,8 +3,11 @@ package publish
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
+	"math"
+	"math/cmplx"
 	"net"
 	"net/url"
 	"os"
@@ -110,9 +113,13 @@ func TestRTMPTakesEachFormOfKey(t *testing.T) {
 	f("live", "news/"+secret)
 	f("live", "news?key="+secret)
 	f("live", "  news/"+secret+"\r\n")
-	f("any/_definst_", secret)      // the application is free
-	f("any/other", "news/"+secret)  // also a longer one
-	f("a/b/c", secret)              // and one of three parts
+	f("any/_definst_", secret)     // the application is free
+	f("any/other", "news/"+secret) // also a longer one
+	f("a/b/c", secret)             // and one of three parts
+	f("live/0", secret)            // a camera's instance
+	f("live", "1/"+secret)
+	f("live/0/"+secret, "")
+	f("live/0", "news/"+secret)
 	f("live/news", secret)          // FFmpeg, of rtmp://HOST/live/news/SECRET
 	f("live/news/"+secret, "")      // OBS, with all of it in the field "server"
 	f("live/news", "?key="+secret)  // the same in two fields
@@ -216,6 +223,39 @@ func TestRTMPAcceptsVideoOnlyAudioOnlyAndMP3(t *testing.T) {
 	f("h264 mp3", testVideo, testAudio, x264, "-c:a libmp3lame -ar 44100")
 }
 
+// A camera's sound keeps its pitch, its level and its length.
+func TestRTMPConvertsG711(t *testing.T) {
+	t.Parallel()
+	st := newTestServer(t, "rtmp", Options{})
+	f := func(want string, args ...string) {
+		t.Helper()
+		push(t, "rtmp://"+st.addr+"/live/"+secret, append(args, "-t 1 -f flv")...)
+		got := next(t, st.streams, "stream")
+		if have := strings.Join(probe(t, got.media, "program_stream=codec_name"), " "); got.err != nil || have != want {
+			t.Fatalf("%s arrived as %s, %v", want, have, got.err)
+		}
+		decode := ffmpeg(t, "-", "-f mpegts -i - -vn -ac 1 -f s16le")
+		decode.Stdin = bytes.NewReader(got.media)
+		pcm, err := decode.Output()
+		if err != nil || len(pcm) < 2*47000 || len(pcm) > 2*50000 {
+			t.Fatalf("%d bytes of sound, %v", len(pcm), err)
+		}
+		var tone complex128
+		var power float64
+		for i := range 24000 {
+			x := float64(int16(binary.LittleEndian.Uint16(pcm[2*(4800+i):])))
+			tone += cmplx.Rect(x/12000, 2*math.Pi*3000*float64(i)/48000)
+			power += x * x / 24000
+		}
+		if level := cmplx.Abs(tone); math.Abs(level-16384) > 500 || level*level/2 < 0.999*power {
+			t.Errorf("%s: the tone has the level %.0f, and %.4f of the power", want, level, level*level/2/power)
+		}
+	}
+	const tone = "0.5*sin(2*PI*3000*t)"
+	f("h264 s302m", testVideo, "-f lavfi -i aevalsrc="+tone+":s=8000", x264, "-c:a pcm_alaw")
+	f("s302m", "-f lavfi -i aevalsrc="+tone+"|"+tone+":s=8000", "-c:a pcm_mulaw")
+}
+
 // After 4.7 hours RTMP writes times in another field.
 func TestRTMPExtendedTimestamps(t *testing.T) {
 	t.Parallel()
@@ -240,7 +280,7 @@ func TestRTMPNamesTheCodecThatIsRefused(t *testing.T) {
 		}
 	}
 	f("Sorenson H.263", testVideo, "-c:v flv")
-	f("G.711", testVideo, testAudio, x264, "-c:a pcm_alaw -ar 8000")
+	f("ADPCM", testVideo, testAudio, x264, "-c:a adpcm_swf -ar 22050")
 	st.stop()
 	if n := testutil.ToFloat64(st.metrics.refusals[reasonFormat]); n != 2 {
 		t.Errorf("%v refusals", n)

@@ -31,6 +31,9 @@ type track struct {
 	ts         mpegts.Track
 	parameters [][]byte // of H.264 and HEVC: they are sent before each key frame
 	written    bool     // the track is part of the MPEG-TS
+
+	g711 g711Format    // of the latest frame, if the track has that codec
+	pcm  *pcmConverter // nil: none has been converted
 }
 
 // frameOf returns the frame in a message, if there is one.
@@ -73,6 +76,8 @@ func headerOf(msg message.Message) (*track, error) {
 			return aac(msg.AACConfig)
 		case msg.Codec == message.CodecMPEG1Audio:
 			return mp3(), nil
+		case msg.Codec == message.CodecPCMA, msg.Codec == message.CodecPCMU:
+			return g711Track(msg), nil
 		}
 	case *message.AudioExSequenceStart:
 		switch msg.FourCC {
@@ -127,7 +132,7 @@ func (t *track) update(h *track) bool {
 	if reflect.TypeOf(t.ts.Codec) != reflect.TypeOf(h.ts.Codec) {
 		return false
 	}
-	t.parameters = h.parameters
+	t.parameters, t.g711 = h.parameters, h.g711
 	if now, ok := h.ts.Codec.(*codecs.MPEG4Audio); ok {
 		*t.ts.Codec.(*codecs.MPEG4Audio) = *now // each frame of ADTS repeats it
 	}
@@ -195,6 +200,8 @@ func (t *track) write(to *mpegts.Writer, f frame) error {
 			return fmt.Errorf("MP3 (its sampling rate must be 32 kHz or more): %w", err)
 		}
 		return nil
+	case *codecs.KLV:
+		return t.writeG711(to, f)
 	case *codecs.AC3:
 		return to.WriteAC3(&t.ts, at, f.data)
 	case *codecs.Opus:
