@@ -9,10 +9,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
-	"strings"
-
-	"weir/internal/format/textfile"
 )
 
 // MaxFiles bounds the files and folders of a tree.
@@ -150,52 +146,6 @@ func Confine(dir, name string) error {
 func within(dir, name string) bool {
 	rel, err := filepath.Rel(dir, name)
 	return err == nil && filepath.IsLocal(rel)
-}
-
-// A rule is a pattern that excludes files below the folder of its list.
-type rule struct{ list, pattern string }
-
-// rulesOf returns the rules that apply within a folder. Jellyfin reads .ignore, Kodi .nomedia, and Plex .plexignore.
-func rulesOf(d folder, entries []fs.DirEntry) ([]rule, error) {
-	rules := slices.Clip(d.rules)
-	for _, e := range entries {
-		if name := e.Name(); name != ".ignore" && name != ".nomedia" && name != ".plexignore" {
-			continue
-		}
-		text, err := ReadFile(filepath.Join(d.real, e.Name()), 1<<20)
-		if err != nil {
-			return nil, err
-		}
-		lines := strings.TrimSpace(string(textfile.UTF8(text)))
-		if e.Name() == ".nomedia" || e.Name() == ".ignore" && lines == "" {
-			lines = "*"
-		}
-		for line := range strings.Lines(lines) {
-			line = strings.Trim(strings.TrimSpace(line), "/")
-			if line != "" && line[0] != '#' {
-				rules = append(rules, rule{path.Join(d.path, e.Name()), strings.TrimPrefix(line, "**/")})
-			}
-		}
-	}
-	return rules, nil
-}
-
-// excluded returns why a file or folder is not looked at; "": it is.
-func excluded(f folder) string {
-	name := path.Base(f.path)
-	if why := litter(name); why != "" {
-		return why
-	}
-	for _, r := range f.rules {
-		text := name
-		if strings.Contains(r.pattern, "/") {
-			text = strings.TrimPrefix(f.path, path.Dir(r.list)+"/")
-		}
-		if matches, _ := path.Match(r.pattern, text); matches || r.pattern == text { // a name with [ may be no valid pattern
-			return r.list + " excludes it"
-		}
-	}
-	return ""
 }
 
 // ErrTooLarge says that a file has more bytes than one of its kind may have.

@@ -1,0 +1,50 @@
+package tree
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// What an operator has excluded is not published.
+func TestIgnoreFollowsTheRulesOfGit(t *testing.T) {
+	top := t.TempDir()
+	files := []string{"!x", "#y", "Film [2020].mkv", "a/b/x.mp4", "a/b/y.mkv", "a/x.mp4", "b/x.mp4", "e\u0301 {1}.mkv", "s1/b", "x.mp4"}
+	write := func(name, text string) {
+		name = filepath.Join(top, name)
+		if os.MkdirAll(filepath.Dir(name), 0o700) != nil || os.WriteFile(name, []byte(text), 0o600) != nil {
+			t.Fatal(name)
+		}
+	}
+	for _, name := range files {
+		write(name, "x")
+	}
+	f := func(outer, inner, plex, want string) {
+		t.Helper()
+		write(".ignore", "#y\n"+outer)
+		write("a/.ignore", "#\n"+inner)
+		write(".plexignore", plex)
+		found, err := Walk{Dir: top}.List(t.Context())
+		missing := slices.DeleteFunc(slices.Clone(files), func(name string) bool {
+			return slices.ContainsFunc(found.Files, func(f File) bool { return f.Path == name })
+		})
+		if got := strings.Join(missing, " "); err != nil || got != want {
+			t.Errorf("%q, %q and %q exclude %q, %v", outer, inner, plex, got, err)
+		}
+	}
+	f("**/b/*.mp4", "", "", "a/b/x.mp4 b/x.mp4")
+	f("a/**/x.mp4", "", "", "a/b/x.mp4 a/x.mp4")
+	f("/x.mp4  \r\n", "/x.mp4", "", "a/x.mp4 x.mp4")
+	f("b/", "", "", "a/b/x.mp4 a/b/y.mkv b/x.mp4")
+	f("*.mp4\n!/x.mp4", "!b/x.mp4", "", "a/x.mp4 b/x.mp4")
+	f("!/x.mp4\n/*.mp4", "", "", "x.mp4")
+	f("a/\n!a/x.mp4", "!x.mp4", "", "a/b/x.mp4 a/b/y.mkv a/x.mp4")
+	f("a/**\n!a/x.mp4", "", "", "a/b/x.mp4 a/b/y.mkv")
+	f("*\n!*/\n!*.m??", "", "", "!x #y s1/b")
+	f("\\!x\n\\#y", "", "", "!x #y")
+	f("Film [2020].mkv\n\u00e9 {1}.*", "", "", "Film [2020].mkv e\u0301 {1}.mkv")
+	f("s[[:digit:]]\n[!x].mkv", "", "", "a/b/y.mkv s1/b")
+	f("", "!y.mkv", "!x\ny.mkv", "!x a/b/y.mkv")
+}
