@@ -78,8 +78,11 @@ func (o *Opening) open(ctx context.Context, in *Input, options []string, source 
 		return o.openGateway(ctx, in, options)
 	case in.Kind == RTSP, in.Kind == RTMP:
 		return o.openStream(ctx, in, options)
-	case in.Kind == SRT && len(in.Secrets()) > 0:
-		return o.rawScript(options, source), nil
+	case in.Kind == SRT:
+		source = o.listenOnBothFamilies(in, source)
+		if len(in.Secrets()) > 0 {
+			return o.rawScript(options, source), nil
+		}
 	}
 	return append(options, "-i", source), nil
 }
