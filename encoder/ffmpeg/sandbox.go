@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A Sandbox confines processes to the system's libraries and to their [Access]. Its zero value does so too.
@@ -15,6 +16,8 @@ type Sandbox struct {
 	// Withheld are the files and directories with weir's keys and records. They stay closed wherever they lie, and
 	// whatever an Access says.
 	Withheld []string
+	// Patience is how long FFmpeg may take to say what it can do. 0: 10 s.
+	Patience time.Duration
 }
 
 // Access is what one process may open besides its program, its libraries and the graphics cards. It writes only to pipes.

@@ -2,6 +2,7 @@ package ffmpeg
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -222,7 +223,7 @@ func Upload(h Hardware, tenBits bool) string {
 
 // output runs a command that ends by itself. The error is the first line that it wrote: the others are consequences.
 func (s Sandbox) output(ctx context.Context, program string, args ...string) ([]byte, error) {
-	text, _, err := s.timedOutput(ctx, queryTimeout, program, args...)
+	text, _, err := s.timedOutput(ctx, cmp.Or(s.Patience, queryTimeout), program, args...)
 	return text, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"time"
 
 	"weir/encoder/ffmpeg"
 	"weir/encoder/transcode"
@@ -20,6 +21,9 @@ type Transcoder interface {
 
 // lowestPriority is the nice value at which live channels hardly notice videos.
 const lowestPriority = 19
+
+// ffmpegPatience is how long FFmpeg may take to say what it can do. A saturated machine only delays a job.
+const ffmpegPatience = 10 * time.Minute
 
 // FFmpeg is the [Transcoder] that runs FFmpeg, on one processor for each piece. It looks for the program when it is
 // first needed.
@@ -39,7 +43,9 @@ func (f *FFmpeg) complete(ctx context.Context, o *transcode.Options) error {
 	f.finding.Lock()
 	defer f.finding.Unlock()
 	if f.tools == nil {
-		tools, _, err := ffmpeg.Detect(ctx, f.Program, "off", f.Sandbox)
+		sandbox := f.Sandbox
+		sandbox.Patience = ffmpegPatience
+		tools, _, err := ffmpeg.Detect(ctx, f.Program, "off", sandbox)
 		if err != nil {
 			return err
 		}
