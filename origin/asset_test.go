@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -144,6 +146,22 @@ func TestKillLeavesAssetsWholeOrAbsent(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The store is on exFAT.
+func TestMakeAssetWithoutHardLinks(t *testing.T) {
+	onDisk(t, 23, Options{Defaults: Channel{Window: 12 * time.Second, DVR: time.Minute}}, func(m *machine) {
+		m.run(m.encoder(bench.EncoderOptions{Continuous: true}), 5)
+		m.disk.Fail(disktest.Link, &os.LinkError{Op: "link", Err: syscall.EPERM})
+		r := AssetRequest{Asset: "final", Channel: "c"}
+		if _, err := m.o.MakeAsset(m.Context(), r); web.StatusOf(err) != 409 || !strings.Contains(err.Error(), "move store.dir") {
+			t.Errorf("%v", err)
+		}
+		m.disk.Fail(disktest.Link, nil)
+		if _, err := m.o.MakeAsset(m.Context(), r); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // What cannot be made says why.

@@ -227,7 +227,10 @@ func (r *reader) begin(store directory) error {
 // put makes a directory, a link or a file. It leaves no file that is not intact.
 func (r *reader) put(ctx context.Context, e entry, into *os.Root, name string) error {
 	if e.link != "" {
-		return into.Link(strings.TrimPrefix(e.link, storePrefix), name)
+		if err := into.Link(strings.TrimPrefix(e.link, storePrefix), name); err != nil {
+			return fmt.Errorf("%s: recordings need a file system with hard links: %w", into.Name(), err)
+		}
+		return nil
 	}
 	if e.mode.IsDir() {
 		return cmp.Or(into.Mkdir(name, e.mode.Perm()|0o700), r.owner.give(into.Lchown, name))

@@ -1,7 +1,7 @@
 // Package doctor finds what on a machine will hurt with many viewers.
 //
-// It changes nothing, and asks the network only for the addresses of names in
-// the configs. Each threshold is a sum that its finding states. What it cannot
+// It leaves nothing changed, and asks the network only for the addresses of names
+// in the configs. Each threshold is a sum that its finding states. What it cannot
 // read is "cannot tell", never a guess.
 package doctor
 

@@ -257,6 +257,23 @@ func TestConfigsChangeWhatIsNeeded(t *testing.T) {
 	f(1, "weir check -q edge.yaml", "edge", "origins: 7")
 }
 
+func TestAStoreNeedsHardLinks(t *testing.T) {
+	dir := t.TempDir()
+	s, err := measure(dir)
+	if left, _ := os.ReadDir(dir); err != nil || s.NoLinks != nil || len(left) > 0 {
+		t.Errorf("%+v, %v, and the directory has %v", s, err, left)
+	}
+	x := new(exam)
+	x.System.Space = func(context.Context, string) (Space, error) {
+		return Space{Free: 5 << 30, NoLinks: fs.ErrPermission}, nil
+	}
+	for section, want := range map[string]Status{"store": Problem, "cache.disk": OK} {
+		if f := x.disk(t.Context(), node{}, section, dir, 0, 0, ""); f.Status != want {
+			t.Errorf("%s: %+v", section, f)
+		}
+	}
+}
+
 // On a machine with the kernel's defaults, the package's own settings leave no problem and no note.
 func TestThePackageSatisfiesTheDoctor(t *testing.T) {
 	m := newFake(t)

@@ -159,6 +159,12 @@ func (x *exam) disk(ctx context.Context, n node, section, dir string, most, keep
 		f.Why = fmt.Sprintf("%s It needs %s for %s and %s for %s.", harm, units.Size(int64(most)), media, units.Size(int64(keepFree)), n.key(section+".keep_free"))
 		f.Advice = fmt.Sprintf("Make room (df -h %s), lower those keys, or move %s.dir to a larger disk.", machine.Quote(dir), section)
 	}
+	if section == "store" && s.NoLinks != nil {
+		f.Status = Problem
+		f.Found += ", but takes no hard links: " + s.NoLinks.Error()
+		f.Why = strings.TrimSpace(f.Why + " Recordings and cuts consist of hard links, so the origin refuses them.")
+		f.Advice = strings.TrimSpace(f.Advice + " Move store.dir to a file system such as ext4 or XFS.")
+	}
 	return f
 }
 

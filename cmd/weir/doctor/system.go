@@ -30,8 +30,11 @@ type System struct {
 	Space     func(ctx context.Context, dir string) (Space, error)
 }
 
-// Space is what a directory has, in bytes.
-type Space struct{ Free, Used int64 }
+// Space is what a directory has.
+type Space struct {
+	Free, Used int64 // bytes
+	NoLinks    error // why no hard link can be made; nil: one can, or this user cannot write there
+}
 
 // Local returns the machine that this process runs on.
 func Local() System {
@@ -83,6 +86,7 @@ func space(ctx context.Context, dir string) (Space, error) {
 func measure(dir string) (s Space, err error) {
 	for at := dir; ; at = filepath.Dir(at) {
 		if s.Free, err = disk.OS().Free(at); !errors.Is(err, fs.ErrNotExist) || at == filepath.Dir(at) {
+			s.NoLinks = tryLink(at)
 			break
 		}
 	}
@@ -102,6 +106,18 @@ func measure(dir string) (s Space, err error) {
 		return err
 	})
 	return s, err
+}
+
+// tryLink makes a hard link to an empty file, and deletes both. The type of a file system does not tell, as with FUSE and shares.
+func tryLink(dir string) error {
+	f, err := os.CreateTemp(dir, ".weir-doctor-")
+	if err != nil {
+		return nil
+	}
+	f.Close()
+	defer os.Remove(f.Name())
+	defer os.Remove(f.Name() + ".link")
+	return errors.Unwrap(os.Link(f.Name(), f.Name()+".link")) // without the names
 }
 
 // read returns a file's text; "" where it cannot be read.

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"os"
 	"slices"
+	"syscall"
 	"time"
 
 	"weir/internal/storage/records"
@@ -186,6 +188,12 @@ func NothingKept(name, channel string) error {
 	return response.Errorf(http.StatusConflict, "nothing_kept", "asset %s: channel %s: %w (channels.*.dvr says how much is kept)", name, channel, ErrNothingKept)
 }
 
+// lacksLinks reports whether an error says that a file system makes no hard links, as exFAT and many network shares.
+func lacksLinks(err error) bool {
+	e, ok := errors.AsType[*os.LinkError](err)
+	return ok && e.Op == "link" && (errors.Is(e, errors.ErrUnsupported) || errors.Is(e, syscall.EPERM) || errors.Is(e, syscall.EXDEV))
+}
+
 // link makes the programme's directory, and commits it.
 func (d *Draft) link(is *description, files map[uint64]bool, from *recording.Recorder) error {
 	first, last := uint64(0), uint64(0)
@@ -201,6 +209,10 @@ func (d *Draft) link(is *description, files map[uint64]bool, from *recording.Rec
 		// of the programme, if its number or those around it were recorded again.
 		return f.ID >= first-1 && f.ID <= last || is.Info.Gaps > 0 && f.Entries > 0 && f.First.Before(is.Info.End) && !f.Last.Before(is.Info.Start)
 	})
+	if lacksLinks(err) {
+		return response.Errorf(http.StatusConflict, "no_hard_links",
+			"asset %s: a recording consists of hard links, which the store's file system refuses: move store.dir to one such as ext4 or XFS: %w", d.name, err)
+	}
 	if err != nil {
 		return err
 	}
