@@ -695,6 +695,7 @@ func Reasons() []Reason {
 		{"too_many_date_ranges", "409", "The playlists have 256 date ranges, or 64 KiB of them. End some."},
 		{"asset_exists", "409", "An asset has that name."},
 		{"nothing_kept", "409", "The segments of that period have expired."},
+		{"no_hard_links", "409", "The store's file system has no hard links, of which a recording consists. Move store.dir."},
 		{"film_exists", "409", "A video has that name. Set replace to replace it."},
 		{"too_many_films", "409", "The origin has as many videos as it can have."},
 		{"job_exists", "409", "Another job has that name. Set replace to replace it."},
