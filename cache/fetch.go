@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 	"time"
 
 	"weir/cache/internal/header"
+	"weir/internal/transport/retryafter"
 	"weir/internal/transport/web"
 )
 
@@ -196,14 +196,7 @@ func (f *flight) shareFailure(a response) error {
 // retryAfter returns how long upstream asks not to be asked again, at most an hour (RFC 9110
 // section 10.2.3); 0: it does not say.
 func retryAfter(a response) time.Duration {
-	said := a.resp.Get("Retry-After")
-	if n, err := strconv.Atoi(said); err == nil {
-		return time.Duration(min(max(0, n), 3600)) * time.Second
-	}
-	if at, ok := web.ParseHTTPDate(said); ok {
-		return min(max(0, at.Sub(a.received)), time.Hour)
-	}
-	return 0
+	return retryafter.Parse(a.resp.Get("Retry-After"), a.received)
 }
 
 // passThrough gives the response as it is to the request that started the flight, and settles the
