@@ -78,10 +78,14 @@ const maxWords = 32
 // label matches the "Arena 12:" in front of a slot's event.
 var label = regexp.MustCompile(`^.*?\pL.*?\d+ ?(: |\|| - )`)
 
-func haveOneLabel(a, b *record) bool {
-	text := label.FindString(a.Title)
-	return text != "" && text == label.FindString(b.Title)
+func labelOf(title string) string {
+	if !strings.ContainsAny(title, ":|-") { // the search is slow
+		return ""
+	}
+	return label.FindString(title)
 }
+
+func haveOneLabel(a, b *record) bool { return agree(labelOf(a.Title), labelOf(b.Title)) }
 
 // agree reports whether two values are the same, and differ whether they contradict each other.
 func agree(a, b string) bool  { return a != "" && a == b }
@@ -202,7 +206,7 @@ func findPlaces(entries, channels []*record, isExcerpt bool) {
 }
 
 // findTitles gives each record its title's key. Words such as HD count only if the other side has that very title, since
-// they then tell twins apart.
+// they then tell twins apart. Of a slot's title of the day, only the label counts.
 func findTitles(entries, channels []*record, isExcerpt bool) {
 	all := slices.Concat(entries, channels)
 	for _, r := range all {
@@ -213,8 +217,12 @@ func findTitles(entries, channels []*record, isExcerpt bool) {
 	}
 	ofEntries, ofChannels := indexBy(entries, titleOf), indexBy(channels, titleOf)
 	for _, r := range all {
-		if ofEntries[r.title] == nil || ofChannels[r.title] == nil {
-			r.title, r.words = "\n"+cmp.Or(stationKey(r.Entry), r.title), wordsOf(r.Title)
+		if ofEntries[r.title] != nil && ofChannels[r.title] != nil {
+			continue
+		}
+		r.title, r.words = "\n"+cmp.Or(stationKey(r.Entry), r.title), wordsOf(r.Title)
+		if slot := labelOf(r.Title); slot != "" && looksLikeEvent(r.Entry) {
+			r.title = "\n" + slot
 		}
 	}
 }

@@ -108,7 +108,7 @@ func (w *weighing) compare() {
 	for _, c := range w.channels {
 		if w.isOpen(c) {
 			next := c.atPlace // a slot may have had a placeholder, which others have too
-			wasIdle := next != nil && (len(c.words) > 0 || len(w.byTitle[c.title]) > 1) && !differ(c.guide, next.guide)
+			wasIdle := next != nil && (len(c.words) > 0 || len(w.byTitle[c.title]) > 1) && (c.guide == "" || c.guide == next.guide)
 			c.isEvent = looksLikeEvent(c.Entry) || wasIdle && looksLikeEvent(next.Entry)
 			c.isSlot = c.isEvent || w.known.Slots[c.channel]
 		}
@@ -201,10 +201,11 @@ func (w *weighing) isRefuted(l *link) bool {
 		return otherGuide && otherLogo && !l.sharesGroups()
 	case l.has(likeTitle):
 		return !l.has(sameGuide)
-	case l.has(samePlace) && c.isSlot:
-		return otherGuide && (!c.isEvent || !looksLikeEvent(e.Entry))
+	case l.has(samePlace) && c.isEvent:
+		return e.guide != "" && !l.has(sameGuide) && !looksLikeEvent(e.Entry)
 	case l.has(samePlace):
-		return otherGuide || otherLogo && !l.has(sameGuide) || c.isGone && e.StreamID == 0 && !l.has(sameGuide)
+		isLeftOut := w.excerpt && e.guide == ""
+		return !l.has(sameGuide) && (e.guide != c.guide && !isLeftOut || !c.isSlot && (otherLogo || c.isGone && e.StreamID == 0))
 	}
 	return w.excerpt || !telling.has(sameGuide) || otherLogo
 }
@@ -220,7 +221,7 @@ func (w *weighing) isTitleOfTheDay(l *link) bool {
 	}
 	// An Xtream server keeps its IDs, so a lone title between one that is new and one that has ended is an event.
 	isAmidNews := !c.isEvent && streamID(address(e.Input)) != "" && len(c.atPlace.words) > 0 && len(e.atPlace.words) > 0
-	return c.isSlot && e.atPlace.isSlot || w.hasNamesakes(l) || isAmidNews
+	return c.isSlot && e.atPlace.isSlot && !w.isRefuted(newLink(e, e.atPlace)) || w.hasNamesakes(l) || isAmidNews
 }
 
 func (w *weighing) score(l *link) {

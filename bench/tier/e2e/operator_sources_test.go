@@ -97,3 +97,32 @@ func TestASourcesMovesAndAddressesInChromium(t *testing.T) {
 	p.Click("Refresh now")
 	p.Shows("Camera")
 }
+
+// A partner renames all channels at once, and the operator decides that they are the same stations.
+func TestAnAmbiguousListInChromium(t *testing.T) {
+	story(t, tier.Admin)
+	tier.Need(t, "ffmpeg")
+	var title atomic.Value
+	title.Store("Sport")
+	partner := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		for i := range 3 {
+			fmt.Fprintf(w, "#EXTINF:-1,%s %d\nhttp://%s/%[2]d.ts\n", title.Load(), i+1, r.Host)
+		}
+	}))
+	t.Cleanup(partner.Close)
+	n := served.Start(t, served.Options{Weir: weirBinary})
+	if out, err := n.Command("source", "add", "arena", partner.URL).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	title.Store("Night")
+	p := chromium.Visit(t, n.LoginLink())
+	p.Click("Partner lists")
+	p.Click("arena")
+	p.Click("Refresh now")
+	p.Shows("3 entries in doubt", "It has only the URL of sport-1 (Sport 1)")
+	p.Screenshots("doubts")
+	p.Accessible()
+	p.Click("Go by URLs")
+	p.Shows("0 added, 3 updated")
+	p.Hides("in doubt")
+}
