@@ -13,6 +13,7 @@ import {
   Thumbnail,
   usePoll,
 } from "../ui";
+import { sentence } from "./folders";
 
 /** fileOf returns the options of a request whose body is the file of a form. */
 function fileOf(form: FormData) {
@@ -21,7 +22,7 @@ function fileOf(form: FormData) {
 }
 
 const sources = { video: "The video's file", sidecar: "A file beside it", operator: "Uploaded" };
-const formats = ".srt,.ass,.ssa,.vtt,.sub,.sbv,.smi,.sami,.ttml,.dfxp,.xml,.mpl,.txt";
+const formats = ".srt,.ass,.ssa,.vtt,.sub,.sbv,.smi,.sami,.ttml,.dfxp,.stl,.xml,.mpl,.txt";
 
 function SubtitleFile() {
   const hint = "SRT, ASS, WebVTT or another text format, in any common encoding.";
@@ -37,6 +38,10 @@ export function SubtitlesCard({ name }: { name: string }) {
   const put = async (id: string, form: FormData) => {
     await api.PUT("/api/v1/vod/{name}/subtitles/{id}", { params: { path: { name, id } }, ...fileOf(form) });
     return "The subtitles are saved.";
+  };
+  const shift = async (id: string, to: number) => {
+    await api.PATCH("/api/v1/vod/{name}/subtitles/{id}", { params: { path: { name, id } }, body: { to } });
+    return "The subtitles are shifted.";
   };
   const remove = async ({ id }: Schema<"SubtitleTrack">) => {
     await api.DELETE("/api/v1/vod/{name}/subtitles/{id}", { params: { path: { name, id } } });
@@ -82,7 +87,14 @@ export function SubtitlesCard({ name }: { name: string }) {
             cell: (s) => (
               <>
                 {s.name} {s.default && <Badge>default</Badge>}
-                <small>{sources[s.from]}</small>
+                {s.lost && <Badge tone="warn">lost cues</Badge>}
+                <small>
+                  {sources[s.from]}
+                  {s.shift ? `, shown ${Math.abs(s.shift)} s ${s.shift < 0 ? "earlier" : "later"}` : ""}
+                </small>
+                {s.notes?.map((note) => (
+                  <small key={note}>{sentence(note)}</small>
+                ))}
               </>
             ),
           },
@@ -91,6 +103,23 @@ export function SubtitlesCard({ name }: { name: string }) {
             kind: "actions",
             cell: (s) => (
               <>
+                <Action
+                  label="Shift…"
+                  kind="quiet"
+                  title={`Shift ${s.name}`}
+                  verb="Shift"
+                  submit={(value) => shift(s.id, Number(value("to")))}
+                >
+                  <Field
+                    label="Seconds later than in their file"
+                    name="to"
+                    type="number"
+                    step="any"
+                    required
+                    initial={s.shift ?? 0}
+                    hint="A negative number shows them earlier, such as -3600 by an hour. 0 gives them the times of their file."
+                  />
+                </Action>
                 <Action
                   label="Replace…"
                   kind="quiet"
