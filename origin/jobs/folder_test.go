@@ -117,6 +117,14 @@ func TestALibraryFollowsItsFilesWithoutEncodingAgain(t *testing.T) {
 	})
 }
 
+func TestRemarksOnSubtitlesAreListedByTheirFileAndAreNoProblem(t *testing.T) {
+	s := &scan{watcher: &watcher{}}
+	s.ignoreSidecars(video{}, []string{film.Remark{File: "a.de.srt", Text: "cues are left out: 2 unreadable"}.Note()})
+	if all := s.folderReport.ignored; len(all) != 1 || all[0].Path != "a.de.srt" || all[0].Problem || !strings.Contains(all[0].Reason, "2 unreadable") {
+		t.Errorf("%+v", all)
+	}
+}
+
 func TestBadInputInALibraryIsSaidOnceAndRemovesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 1, withLibrary)

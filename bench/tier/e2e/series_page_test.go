@@ -103,7 +103,7 @@ func TestABrowserPlaysAnEpisodeWithTheSubtitlesBesideIt(t *testing.T) {
 		}
 	}
 	signs := write("It.Follows.en.forced.vtt", "WEBVTT\n\n00:01.000 --> 00:02.000\nBakery\n")
-	weir("de Deutsch sidecar - en.forced English (forced) operator", "vod", "subtitles", "add", episode, signs)
+	weir("de Deutsch sidecar - 0s 0 en.forced English (forced) operator", "vod", "subtitles", "add", episode, signs)
 	weir("/catalog/images/", "vod", "poster", "--series", "Драконы", ffmpeg("other.png", "smptebars=s=200x320 -frames:v 1"))
 	s.Go(n.LoginLink())
 	s.Click("Videos")
@@ -132,6 +132,11 @@ func TestABrowserPlaysAnEpisodeWithTheSubtitlesBesideIt(t *testing.T) {
 	s.Fill("Language", "Russian")
 	s.Click("Add")
 	s.Shows("Русский", "English (forced)")
+	s.Click("Shift…")
+	s.Fill("Seconds later than in their file", "-60.5")
+	s.Click("Shift")
+	s.Shows("shown 60.5 s earlier", "1 before the start of the video")
+	weir("de Deutsch sidecar - -500ms 0", "vod", "subtitles", "shift", episode, "de", "--later", "1m")
 	s.Click("Upload a poster…")
 	s.Choose("Image", filepath.Join(dir, "other.png"))
 	s.Click("Upload")
@@ -141,7 +146,7 @@ func TestABrowserPlaysAnEpisodeWithTheSubtitlesBesideIt(t *testing.T) {
 	s.Click("Remove…")
 	s.Click("Remove")
 	s.Hides("Deutsch")
-	weir("DEFAULT ru Русский operator -", "vod", "subtitles", "remove", episode, "en.forced")
+	weir("LOST CUES ru Русский operator - 0s 0", "vod", "subtitles", "remove", episode, "en.forced")
 	weir("series Драконы season 2 episode 7", "catalog", "set", "film", episode, "--episode", "7")
 
 	const heat = "Heat (1995)/"
