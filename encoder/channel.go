@@ -43,23 +43,27 @@ type channel struct {
 
 	edition atomic.Uint64 // the encoder's, when it last received the definition
 
+	lacksConnection atomic.Bool // isRefused, for those who must not wait for mu
+
 	runs    sync.WaitGroup
 	workers sync.WaitGroup // the feeds, which may start before the channel does
 
 	stopUploads func() // only the channel's loop uses it
 
-	mu        sync.Mutex // guards what follows, the sources, and Start, End, Return and Watermark
-	began     time.Time
-	current   *run      // on air
-	next      *run      // being prepared to replace current
-	seen      time.Time // date up to which media was published before the current run
-	switches  int
-	crashes   int  // runs that failed
-	over      bool // it has ended for viewers
-	displaced bool // it lingered, and another channel has taken its connection
-	published ladder.Published
-	fitted    *ladder.Plan // whose format the slates have
-	card      card
+	mu         sync.Mutex // guards what follows, the sources, and Start, End, Return and Watermark
+	began      time.Time
+	current    *run      // on air
+	next       *run      // being prepared to replace current
+	seen       time.Time // date up to which media was published before the current run
+	switches   int
+	crashes    int  // runs that failed
+	over       bool // it has ended for viewers
+	displaced  bool // it lingered, and another channel has taken its connection
+	leftToPeer bool // the other origin of a pair reads it
+	published  ladder.Published
+	fitted     *ladder.Plan // whose format the slates have
+	card       card
+	wasRadio   bool // it has been on air without video
 
 	ending      ending    // is set with over
 	played      bool      // it is over because its files are
@@ -75,6 +79,7 @@ type env struct {
 	rules        Rules
 	origin       Origin
 	hosts        hosts
+	peer         Peer // nil: the encoder is on no origin
 	capacity     capacity
 	multiplexes  multiplexes
 	pictureKey   pictureKey
@@ -216,12 +221,14 @@ func (c *channel) step(ctx context.Context, now time.Time, workers *sync.WaitGro
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.fitSlates()
+	c.judgeContents(now)
 	state := make([]condition, len(c.sources))
 	played := len(c.sources) > 0 && (c.next == nil || isOver(c.next)) // all inputs are files that were played to the end
 	for i, f := range c.sources {
 		state[i] = f.condition(now)
 		state[i].healthy = min(state[i].healthy, now.Sub(f.failed))
 		state[i].fresh = f.cancel == nil || now.Sub(f.openedAt) < openGrace
+		state[i].partial = state[i].partial || state[i].substitute && state[i].audioOnly && c.published.Height == 0 // the slate would lack video too
 		played = played && state[i].over
 	}
 	if played && !c.over {
@@ -229,7 +236,15 @@ func (c *channel) step(ctx context.Context, now time.Time, workers *sync.WaitGro
 		c.played = true
 		c.end(ctx, now, workers)
 	}
-	if !c.isWanted(ctx, now, workers) {
+	wanted := c.isWanted(ctx, now, workers)
+	c.leftToPeer = c.leavesToPeer(now)
+	c.lacksConnection.Store(c.isRefused())
+	if c.leftToPeer {
+		c.leaveToPeer()
+		c.began = now
+		return
+	}
+	if !wanted {
 		c.standBy(ctx, now, workers)
 		c.began = now // openGrace counts from the start of the event
 		return
@@ -273,7 +288,7 @@ func (c *channel) open(ctx context.Context, now time.Time, on int, state []condi
 	settled := c.current != nil || now.Sub(c.began) > openGrace/2 // the preferred input gets a head start
 	spare := on >= 0 && (!c.Cold || state[on].fault)
 	for i, f := range c.sources {
-		skipsFirst := c.sources[0].refused != "" || c.demand != nil && state[0].failing
+		skipsFirst := c.sources[0].refused != "" || c.demand != nil && state[0].failing || c.isDoubtful(0, state)
 		wanted := i <= max(on, 0) || on < 0 && (settled || skipsFirst)
 		if !wanted && spare && f.in.Kind != input.Slate && !state[i].over {
 			wanted, spare = true, !state[i].fresh && (!c.isUsable(state[i]) || state[i].fault || f.fails > 1)
@@ -407,6 +422,7 @@ func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first
 	c.current, c.next = r, nil
 	c.endHeadStart()
 	c.published = c.published.With(r.plan, r.feed.in.Kind == input.Slate)
+	c.wasRadio = c.wasRadio || c.published.AudioOnly
 	c.sources[r.index].aired(r)
 	c.noteMark(r)
 	if was != nil {
@@ -570,6 +586,9 @@ func (c *channel) status() Status {
 		s.State = Waiting
 	case s.OnDemand && c.demand.openedAt().IsZero():
 		s.State = Idle
+	case c.leftToPeer:
+		s.State, s.Error = Standby, ""
+		s.Inputs[0].Notes = []string{"the other origin of the pair reads the inputs, since their account has a limit of connections"}
 	}
 	return s
 }

@@ -28,7 +28,7 @@ type Origin interface {
 
 // Why a viewer gets no playlist of an on-demand channel. The texts are for viewers, and name no source.
 var (
-	ErrNoConnection = errors.New("its source allows no further connection (encoder.source_hosts)")
+	ErrNoConnection = errors.New("its source allows no further connection (the limit of its list, or encoder.source_hosts)")
 	ErrNoMedia      = errors.New("its source delivers no media")
 	ErrOpening      = errors.New("its source is still being opened: try again")
 )
@@ -302,7 +302,7 @@ func (c *channel) goesIdle(now time.Time) bool {
 	}
 	c.demand.setTarget(max(c.Segment, c.env.origin.TargetDuration(c.Name)))
 	linger := c.Linger
-	if c.current == nil && (c.isRefused() || c.lacksCapacity()) { // it would take what becomes free without a viewer
+	if c.current == nil && (c.isRefused() || c.lacksCapacity() || c.leftToPeer) { // it would take what becomes free without a viewer
 		linger = 0
 	}
 	if !c.displaced && !c.demand.evicted.Load() && c.demand.isWanted(now, linger) {
@@ -322,7 +322,7 @@ func (c *channel) lacksCapacity() bool {
 	return slices.ContainsFunc(c.sources, (*source).lacksCapacity)
 }
 
-// isRefused reports whether the limits of their hosts keep all inputs closed. The caller holds c.mu.
+// isRefused reports whether the limits of their accounts or hosts keep all inputs closed. The caller holds c.mu.
 func (c *channel) isRefused() bool {
 	return len(c.sources) > 0 && c.sources[0].refused != "" &&
 		!slices.ContainsFunc(c.sources, func(s *source) bool { return s.refused == "" && s.in.Kind != input.Slate })
@@ -361,7 +361,7 @@ func (c *channel) refusal(came, now time.Time) error {
 		case now.Before(s.yieldsUntil):
 			return false
 		case s.refused != "":
-			return !c.env.hosts.isBusy(s.in.Host(), came)
+			return !c.env.hosts.isBusy(s.allowance, came, now)
 		case s.lacksCapacity():
 			return c.next != nil || s.failed.Before(came) || !c.env.capacity.isBusy(came)
 		}
@@ -373,6 +373,8 @@ func (c *channel) refusal(came, now time.Time) error {
 		return s.cancel != nil && !is.failing && !s.hasCrashed() && (is.live || now.Sub(s.openedAt) < viewerWait-time.Second)
 	}
 	switch {
+	case c.leftToPeer:
+		return c.peersRefusal(late)
 	case !late && slices.ContainsFunc(c.sources, hopeful):
 		return nil
 	case refused && slices.ContainsFunc(c.sources, hopeful):

@@ -15,7 +15,7 @@
 //   - A source is one of the channel's inputs: a feed, and the channel's backoff for failed runs of it.
 //   - A demand tracks the viewers of an on-demand channel, whose loop runs only while it has some.
 //   - Before and after its event a channel stands by: it reads its inputs for a preview, and publishes nothing.
-//   - A lease lets a source connect to a host that allows only so many connections.
+//   - A lease lets a source connect with an account, or to a host, that allows only so many connections.
 //   - A reservation is a run's share of the machine's capacity.
 //   - A feed keeps an input open. It starts one reading after another, and buffers the latest GOPs in its fanout.
 //   - A reading is one connection to the input, or a publisher's session, as chunks of fragmented MP4. Package transmux
@@ -64,6 +64,12 @@ type Options struct {
 	Renew func(channel string)
 	// Connections returns how many connections inputs may have to a host; 0 or nil: any number.
 	Connections func(host string) int
+	// Accounts has the limits of the hosts for which Connections has none; nil: there are no lists.
+	Accounts Accounts
+	// Claims is how the machines of a fleet keep those limits together; nil: this one is in none.
+	Claims Claims
+	// Peer is how a pair keeps them; nil: the encoder is on no origin.
+	Peer Peer
 	// Rules are those of the partners' lists; nil: no list names an input.
 	Rules Rules
 	// Capacity returns the processor time, in percent of a core, beyond which no source is encoded that should be copied;
@@ -75,6 +81,10 @@ type Options struct {
 	Backlog int64
 	Log     *slog.Logger
 }
+
+// Accounts returns the source whose account an input of a channel uses, and how many connections that allows; 0: any
+// number. The source is "" if it uses none. It must not block.
+type Accounts func(channel string, in *input.Input) (source string, connections int)
 
 // An Encoder runs channels.
 type Encoder struct {
@@ -113,6 +123,7 @@ func New(o Options) (*Encoder, error) {
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits, rules: o.Rules, origin: o.Origin, hosts: hosts{limit: o.Connections}}, channels: map[string]*running{}, latest: map[string]*running{}, stopped: make(chan struct{})}
+	e.env.hosts.account, e.env.hosts.claims, e.env.peer = o.Accounts, o.Claims, o.Peer
 	e.preloaded = map[string]*preloaded{}
 	e.roster = roster{lively: map[string]bool{}, resting: map[State][]string{}}
 	e.env.capacity.limit = o.Capacity
@@ -144,6 +155,7 @@ func (e *Encoder) Run(ctx context.Context) error {
 	}
 	e.mu.Unlock()
 	e.all.Wait()
+	e.env.hosts.negotiations.Wait() // the machine that takes a channel over needs its connection
 	return nil
 }
 

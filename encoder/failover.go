@@ -51,6 +51,9 @@ func (c *channel) prepare(ctx context.Context, now time.Time, on int, state []co
 		c.cancelNext()
 	}
 	best := c.choose(on, state, now)
+	if best >= 0 && c.next == nil && c.awaitsBackup(best, state, now) {
+		return
+	}
 	if on < 0 && c.current != nil && !isOver(c.current) {
 		c.current.finish() // the run drains its queue and ends
 	}

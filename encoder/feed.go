@@ -31,6 +31,9 @@ type feed struct {
 	rules       rulesFunc
 	onRefusal   func()
 
+	isStream     bool // see [isStream]
+	shouldBeLive bool // a clip is a fault
+
 	// These guard themselves.
 	slate      atomic.Pointer[input.Input] // is read in place of in; nil: in is
 	refusal    atomic.Pointer[refusal]     // of the latest reading; nil: it had none
@@ -48,6 +51,7 @@ type feed struct {
 	shown    string // of in, from the first status on
 	attempts attempts
 	liveness liveness
+	content  content
 	fanout   fanout
 	video    videoCheck
 }
@@ -80,23 +84,25 @@ type feedOptions struct {
 
 func newFeed(o feedOptions) *feed {
 	return &feed{
-		in:          o.in,
-		tools:       o.tools,
-		multiplexes: o.multiplexes,
-		chunk:       o.chunk,
-		lead:        o.lead,
-		gap:         o.gap,
-		stall:       o.stall,
-		noBreaks:    o.noBreaks,
-		noRelay:     o.noRelay,
-		rules:       o.rules,
-		journal:     journal{log: o.log, input: &o.in},
-		onRefusal:   o.onRefusal,
-		launcher:    launcher{in: &o.in, tools: o.tools, limits: o.limits},
-		publishers:  publisherSlot{arrivals: make(chan *session)},
-		monitor:     faultMonitor{in: &o.in, tools: o.tools, limits: o.limits, faults: o.faults, assumed: o.assumed, reported: o.reported},
-		liveness:    liveness{gap: o.gap, reported: o.reported},
-		fanout:      fanout{keep: o.keep, overlap: o.overlap, copied: o.copied, lostFrames: o.lostFrames},
+		in:           o.in,
+		tools:        o.tools,
+		multiplexes:  o.multiplexes,
+		chunk:        o.chunk,
+		lead:         o.lead,
+		gap:          o.gap,
+		stall:        o.stall,
+		noBreaks:     o.noBreaks,
+		noRelay:      o.noRelay,
+		rules:        o.rules,
+		journal:      journal{log: o.log, input: &o.in},
+		onRefusal:    o.onRefusal,
+		isStream:     isStream(&o.in),
+		shouldBeLive: shouldBeLive(&o.in),
+		launcher:     launcher{in: &o.in, tools: o.tools, limits: o.limits},
+		publishers:   publisherSlot{arrivals: make(chan *session)},
+		monitor:      faultMonitor{in: &o.in, tools: o.tools, limits: o.limits, faults: o.faults, assumed: o.assumed, reported: o.reported},
+		liveness:     liveness{gap: o.gap, reported: o.reported},
+		fanout:       fanout{keep: o.keep, overlap: o.overlap, copied: o.copied, lostFrames: o.lostFrames},
 	}
 }
 

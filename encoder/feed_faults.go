@@ -1,6 +1,7 @@
 package encoder
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -43,9 +44,9 @@ func (f *feed) forgetFault() {
 	f.liveness.forgetFault()
 }
 
-// fault returns black, frozen or silent; "": the input is none of them.
+// fault returns what is wrong with the frames of the input; "": nothing is.
 func (f *feed) fault() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.liveness.currentFault()
+	return cmp.Or(f.content.fault(), f.liveness.currentFault())
 }

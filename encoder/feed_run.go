@@ -39,6 +39,10 @@ func (f *feed) run(ctx context.Context) {
 		if reopened || errors.Is(err, errRecode) {
 			continue
 		}
+		if errors.Is(err, errRecheck) {
+			backoff.Sleep(ctx, HangUp)
+			continue
+		}
 		if isSourceChange(err) && time.Since(began) > time.Second {
 			f.journal.noteChange("source changed: reopening the input", err.Error())
 			continue
@@ -56,6 +60,7 @@ func (f *feed) run(ctx context.Context) {
 			continue
 		}
 		if err == nil {
+			f.noteEnd()
 			err = errors.New("the source ended")
 		}
 		wait = nextBackoff(wait, time.Since(began))
@@ -125,6 +130,7 @@ func (f *feed) reset() {
 	f.attempts.end()
 	f.fanout.reset()
 	f.liveness.reset()
+	f.content.reset()
 	f.journal.forgetDrift()
 }
 
@@ -144,6 +150,7 @@ func (f *feed) noteOver() {
 func (f *feed) end() {
 	f.publishers.dropKept()
 	f.memory.forgetHLS()
+	f.memory.noteWhole(response{})
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.attempts.forgetError() // the status is closed, not resting

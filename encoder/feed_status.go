@@ -15,26 +15,33 @@ type condition struct {
 	ready   bool          // a key frame is buffered, so a run can start
 	quiet   time.Duration // time since the last frame
 	healthy time.Duration // duration of uninterrupted delivery
-	fault   bool          // it is black, frozen or silent
+	fault   bool          // it is black, frozen, silent or a substitute
 	partial bool          // but viewers still get its video or its audio: see [Channel.Assumed]
 	failing bool          // its last reading failed
 	over    bool
 	fresh   bool // the channel has not opened it, or did so within openGrace
+
+	substitute bool // it delivers a clip, or only the audio of a channel that has video
+	audioOnly  bool
 }
 
 func (f *feed) condition(now time.Time) condition {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	substitute := f.content.fault() != ""
 	return condition{
 		open:    f.attempts.isOpen(),
 		live:    f.fanout.isLive(),
 		ready:   f.fanout.isReady(),
 		quiet:   f.liveness.quietFor(now),
 		healthy: f.liveness.healthyFor(now),
-		fault:   f.liveness.givesWay(),
-		partial: f.liveness.givesWay() && f.monitor.partial.Load(),
+		fault:   f.liveness.givesWay() || substitute,
+		partial: f.liveness.givesWay() && f.monitor.partial.Load() && !substitute || f.content.mayBeMeant(),
 		failing: f.attempts.isFailing(),
 		over:    f.attempts.isOver(),
+
+		substitute: substitute,
+		audioOnly:  f.content.audioOnly,
 	}
 }
 
@@ -48,7 +55,7 @@ func (f *feed) status() InputStatus {
 	s := InputStatus{
 		Input:    f.shown,
 		State:    "closed",
-		Fault:    f.liveness.currentFault(),
+		Fault:    cmp.Or(f.content.fault(), f.liveness.currentFault()),
 		Rate:     f.video.bitRate(),
 		Restarts: restarts,
 		Error:    cmp.Or(f.publishers.lastRefusal(), lastError),

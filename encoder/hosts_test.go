@@ -15,8 +15,8 @@ func limited(n int) *hosts { return &hosts{limit: func(string) int { return n }}
 
 // leaseOf returns a lease of a channel of its own; nil: the host refuses it.
 func leaseOf(h *hosts, connection string, p priority) *lease {
-	l := &lease{hosts: h, host: "iptv.example", connection: connection, channel: &channel{}, priority: p, released: make(chan struct{})}
-	if _, ok := h.acquire(l); !ok {
+	l := &lease{hosts: h, connection: connection, channel: &channel{}, priority: p, released: make(chan struct{})}
+	if !h.acquire(l, allowance{host: "iptv.example", limit: h.limit("")}) {
 		return nil
 	}
 	return l
@@ -52,8 +52,8 @@ func TestASourceConnectsAfterTheOneThatItDisplacesHasClosed(t *testing.T) {
 		h, began := limited(1), time.Now()
 		old, next := leaseOf(h, "a", lingering), leaseOf(h, "b", needed)
 		time.AfterFunc(time.Second, old.release)
-		next.await()
-		if time.Since(began) != time.Second+hangUp {
+		next.await(t.Context())
+		if time.Since(began) != time.Second+HangUp {
 			t.Errorf("it connects after %v", time.Since(began))
 		}
 		next.release()

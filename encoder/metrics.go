@@ -60,7 +60,7 @@ func NewCollector(all func() []Status) prometheus.Collector {
 		all:      all,
 		onAir:    desc("weir_encoder_on_air", "1 while the channel has an input on air, 0 while it should and has none."),
 		input:    desc("weir_encoder_input", "Which of its inputs the channel has on air, from 1; 0: none."),
-		faulty:   desc("weir_encoder_input_faulty", "1 while the input on air is black, frozen or silent."),
+		faulty:   desc("weir_encoder_input_faulty", "1 while the input on air is black, frozen, silent, not live or without video."),
 		appsOnly: desc("weir_encoder_apps_only", "1 while the channel copies video that browsers may not play."),
 		unmarked: desc("weir_encoder_unmarked", "1 while a channel that should have a watermark is on air without it."),
 		ready:    desc("weir_encoder_inputs_ready", "Inputs of the channel that deliver frames now."),

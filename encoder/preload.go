@@ -23,20 +23,17 @@ type preloaded struct {
 }
 
 // CanShare reports whether a channel is on air with an input that another machine may read at the same time. A publisher
-// has only one connection, and a host with a limit may have none to spare.
+// has only one connection, and an account or a host with a limit may have none to spare.
 func (e *Encoder) CanShare(channel string) bool {
 	e.mu.Lock()
 	c := e.channels[channel]
 	e.mu.Unlock()
-	if c == nil || slices.ContainsFunc(c.Inputs, e.isLimited) {
+	isLimited := func(in input.Input) bool { return e.env.hosts.allowanceOf(channel, &in).limit > 0 }
+	if c == nil || slices.ContainsFunc(c.Inputs, isLimited) {
 		return false
 	}
 	on := c.status().Input
 	return on >= 0 && isPreloadable(on, c.Inputs[on])
-}
-
-func (e *Encoder) isLimited(in input.Input) bool {
-	return in.Host() != "" && e.opts.Connections != nil && e.opts.Connections(in.Host()) > 0
 }
 
 // isPreloadable reports whether weir itself reads the programme from the input at an index. A slate, and a test pattern

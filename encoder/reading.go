@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/encoder/input"
+	"weir/encoder/internal/hlsinput"
 	"weir/encoder/internal/transmux"
 )
 
@@ -44,13 +45,16 @@ type reading struct {
 	cancel context.CancelCauseFunc
 	queue  *readAhead
 	grace  atomic.Int64 // how long after opened the source is known not to have stalled, although no chunk comes
+	clip   atomic.Int32 // a [clipKind]
 
 	// The fetching goroutine sets these before its first chunk.
 	pace       pace
-	segmented  bool          // the source is fetched in files, whose arrival says nothing about its clocks
-	fragmented bool          // it is endless MP4
-	measured   bool          // its health is measured before FFmpeg gets it
-	start      time.Duration // media time at which the source starts; 0: with its first chunk
+	segmented  bool             // the source is fetched in files, whose arrival says nothing about its clocks
+	fragmented bool             // it is endless MP4
+	measured   bool             // its health is measured before FFmpeg gets it
+	file       bool             // its server has responded with a file
+	hls        *hlsinput.Source // nil: it is no playlist that weir follows
+	start      time.Duration    // media time at which the source starts; 0: with its first chunk
 }
 
 // read runs one reading of the input. from is the publisher, or nil for other inputs. It returns nil if the source ended.
@@ -141,6 +145,7 @@ func (r *reading) forward(ctx context.Context) error {
 		if err := p.wait(ctx, f, &x, stalled); err != nil {
 			return err
 		}
+		f.judge(x.header, r.clipKind())
 		f.add(x.header, x.Chunk)
 		if x.Track == max(0, x.header.Video()) {
 			p.allowPause(f, stalled)

@@ -179,6 +179,9 @@ func (x *ffmpegReading) read(ctx context.Context) error {
 		defer f.launcher.endConverting()
 		f.refuseCopy("its codec is not H.264")
 	}
+	if x.listing.Finite && (x.file || x.in.Kind == input.HLS) {
+		x.clip.Store(int32(recorded))
+	}
 	x.segmented = x.segmented || x.listing.Segmented
 	switch {
 	case x.pace != asItComes:

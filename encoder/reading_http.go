@@ -40,9 +40,10 @@ func (r *reading) readHTTP(ctx context.Context) error {
 		return r.readByFFmpeg(ctx, nil)
 	}
 	resp, head := o.resp, o.head
-	receive := func(to *receiver) error { return o.in.Explain(to.copyFrom(ctx, resp.Body)) }
+	receive := func(to *receiver) error { return o.in.Explain(to.copyFrom(ctx, r.watchForClip(resp.Body))) }
 	finite := resp.ContentLength >= 0
 	f.memory.noteResponse(finite)
+	r.file = isFile(resp)
 	switch text := bytes.TrimSpace(textfile.UTF8(head)); {
 	case hlsinput.Detect(head):
 		return r.readSegments(ctx, resp, r.in.AsHLS())
@@ -81,6 +82,7 @@ func (r *reading) readSegments(ctx context.Context, first *http.Response, forFFm
 	r.pace = buffered
 	r.segmented = true
 	if !f.memory.needsRecode() {
+		r.hls = hls
 		p := r.newProgram(ctx, false)
 		err := hls.Read(ctx, first, struct {
 			mpegts.Sink

@@ -22,8 +22,10 @@ type source struct {
 	review   review
 	marking  marking
 
+	allowance   allowance
+	allowanceAt time.Time // when that was looked up
 	lease       *lease    // nil: the source is closed, or connects to no host
-	refused     string    // why its host's limit keeps it closed; "": it does not
+	refused     string    // why the limit of that keeps it closed; "": it does not
 	yieldsUntil time.Time // it failed, and leaves its connection to another input until then
 
 	crashed *run      // the last run, if it failed
@@ -50,7 +52,7 @@ func (s *source) open(ctx context.Context, now time.Time, workers *sync.WaitGrou
 		}
 		if lease != nil {
 			defer lease.release()
-			lease.await()
+			lease.await(ctx)
 		}
 		s.run(ctx)
 	})

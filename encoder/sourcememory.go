@@ -12,6 +12,7 @@ type sourceMemory struct {
 	finite bool             // the source is a file, whatever its URL says
 	played bool             // an HLS source that FFmpeg reads was live, or read to its end
 	hls    *hlsinput.Source // of an input by HTTP; it knows where to continue
+	whole  response         // the last one without a declared length that has ended
 }
 
 // listing returns the streams that FFmpeg has to be started for. The caller does not change them.
@@ -33,6 +34,9 @@ func (m *sourceMemory) noteExit(kind input.Kind, l *input.Listing, err error) {
 		m.played = true
 	}
 }
+
+func (m *sourceMemory) noteWhole(r response) { m.whole = r }
+func (m *sourceMemory) lastWhole() response  { return m.whole }
 
 func (m *sourceMemory) isFinite() bool  { return m.finite }
 func (m *sourceMemory) wasPlayed() bool { return m.played }

@@ -18,6 +18,7 @@ const (
 	Failing  State = "failing"  // no input does
 	Waiting  State = "waiting"  // for the beginning of its event
 	Idle     State = "idle"     // it is on demand, and has no viewers
+	Standby  State = "standby"  // the other origin of a pair reads it, since its account has a limit
 	Stopped  State = "stopped"  // by the operator
 	Ended    State = "ended"
 )
@@ -48,7 +49,7 @@ type Status struct {
 type InputStatus struct {
 	Input    string
 	State    string // on_air, ready, opening, resting, closed, played
-	Fault    string // black, frozen or silent
+	Fault    string // black, frozen, silent, not live or without video
 	Rate     int64  // video bit rate; 0: unknown
 	Restarts int
 	Error    string   // of the last failure

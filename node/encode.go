@@ -25,6 +25,7 @@ import (
 	"weir/node/publishers"
 	"weir/node/secrets"
 	"weir/node/settings"
+	"weir/node/sources"
 )
 
 // NewEncoder assembles a node that encodes the channels of an origin's config and pushes them to the origins
@@ -155,6 +156,12 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 	if b.lineup.Added, err = added.Open(added.Options{Records: db, Log: b.log}); err != nil {
 		return err
 	}
+	lists, err := sources.Open(context.Background(), db)
+	if err != nil { // the node starts without its database too
+		b.log.Warn("sources cannot be brought up to date, retrying", "error", err)
+	}
+	b.life.background("sources", func(ctx context.Context) error { lists.Run(ctx, b.log); return nil })
+	b.lineup.SourceAccounts = lists.Account
 	serve, err := b.joinFleet(b.o, db, b.lineup, func(names []string) { b.transcoder.FollowFleet(names) })
 	if err != nil {
 		return err

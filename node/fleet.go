@@ -62,6 +62,7 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 		options.Origin = l.Movable()
 		options.OnAir = l.OnAir
 	}
+	l.Claims = channels.FleetClaims(db, options.Name, n.log)
 	l.Fleet = fleet.New(options)
 	n.shareHealth(l.Fleet, options.Name)
 	n.shareSecrets(l.Fleet)

@@ -19,7 +19,7 @@ type metrics struct {
 
 func newSourceBusyCounter(reg prometheus.Registerer) prometheus.Counter {
 	return metric.With(reg).Counter("weir_origin_source_busy_total",
-		"Requests for on-demand channels that were refused because encoder.source_hosts allows no further connection.")
+		"Requests for on-demand channels that were refused because their account or host allows no further connection.")
 }
 
 func newEncoderBusyCounter(reg prometheus.Registerer) prometheus.Counter {

@@ -264,7 +264,8 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 	b.life.onStop("store", func(context.Context) error { return o.Close() })
 	b.lineup.Origin = o
 	b.lineup.Peer = b.others.peer
-	b.lineup.SourceLimit = b.sources.Connections
+	b.lineup.SourceAccounts = b.sources.Account
+	b.lineup.PeerEncoder = demand
 	b.lineup.SourceRules = b.sources.Rules
 	return nil
 }

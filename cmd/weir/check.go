@@ -16,6 +16,7 @@ import (
 	"weir/encoder"
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
+	"weir/internal/base/backoff"
 	"weir/internal/protocol/subscriber"
 	"weir/node"
 	"weir/node/channels"
@@ -260,6 +261,11 @@ func checkInputs(ctx context.Context, e env, file string) (ok bool) {
 		for i, in := range c.Inputs {
 			r := &result{key: fmt.Sprintf("channels.%s.input[%d]: %s", name, i, in.String())}
 			results = append(results, r)
+			if cfg.Encoder.Connections(in.Host()) > 0 { // one at a time, and after the provider has noticed the last close
+				r.text, r.err = examine(ctx, tools, &c, in)
+				backoff.Sleep(ctx, encoder.HangUp)
+				continue
+			}
 			slots <- struct{}{}
 			all.Go(func() {
 				r.text, r.err = examine(ctx, tools, &c, in)

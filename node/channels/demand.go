@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -25,13 +26,14 @@ import (
 )
 
 // A Demand opens on-demand channels for their viewers. The origins of a pair report to each other which channels have
-// viewers, so that both read those, as they do channels that are always open.
+// viewers, so that both read those, as they do channels that are always open. Where an account has a limit, only one does.
 type Demand struct {
 	Transcoder *Transcoder
-	remote     atomic.Pointer[[]string] // the channels that have viewers at the other origin
-	CountBusy  func()                   // counts a request that encoder.source_hosts refuses; nil: none is counted
-	CountFull  func()                   // likewise, that encoder.capacity refuses
-	Refuses    func(string) bool        // reports whether the origin has no memory for a channel; may be nil
+	remote     atomic.Pointer[peerReport] // nil: the other origin has made none
+	reads      atomic.Bool                // this origin reads the channels of accounts with a limit
+	CountBusy  func()                     // counts a request that a limit of connections refuses; nil: none is counted
+	CountFull  func()                     // likewise, that encoder.capacity refuses
+	Refuses    func(string) bool          // reports whether the origin has no memory for a channel; may be nil
 }
 
 // Viewers returns a handler that holds requests for live playlists, MPDs, slots and MPEG-TS until their channel is open, and passes all on to next.
@@ -184,12 +186,72 @@ func lingerOf(cfg *config.Origin, c *config.Channel) time.Duration {
 	return c.Linger
 }
 
-// watched returns the names of the channels that have viewers here, one a line.
-func (d *Demand) watched() []byte {
-	if e := d.Transcoder.encoder.Load(); e != nil {
-		return []byte(strings.Join(e.Watched(), "\n"))
+// The lines of a report that name no channel with viewers. The last release takes them for channels that it does not have.
+const (
+	readsLine     = "+reads"
+	refusedPrefix = "!"
+)
+
+// A peerReport is what the other origin says of its channels.
+type peerReport struct {
+	watched, refused []string
+	reads            bool
+}
+
+func parsePeerReport(text string) *peerReport {
+	r := &peerReport{}
+	for line := range strings.FieldsSeq(text) {
+		switch name, isRefused := strings.CutPrefix(line, refusedPrefix); {
+		case line == readsLine:
+			r.reads = true
+		case isRefused:
+			r.refused = append(r.refused, name)
+		default:
+			r.watched = append(r.watched, name)
+		}
 	}
-	return nil
+	return r
+}
+
+// watched returns this origin's report, which names the channels that have viewers here, one a line.
+func (d *Demand) watched() []byte {
+	var lines []string
+	if e := d.Transcoder.encoder.Load(); e != nil {
+		lines = e.Watched()
+		for _, name := range e.WithoutConnection() {
+			lines = append(lines, refusedPrefix+name)
+		}
+	}
+	if d.reads.Load() {
+		lines = append(lines, readsLine)
+	}
+	return []byte(strings.Join(lines, "\n"))
+}
+
+// Reads implements [encoder.Peer].
+func (d *Demand) Reads() bool {
+	if !d.Transcoder.lineup.Config().Peer.On() {
+		d.reads.Store(true) // and goes on with that when it gets a peer
+	}
+	return !d.reads.Load()
+}
+
+// IsRefused implements [encoder.Peer].
+func (d *Demand) IsRefused(channel string) bool {
+	r := d.remote.Load()
+	return r != nil && slices.Contains(r.refused, channel)
+}
+
+// goesOnReading reports whether an origin is the one that reads accounts with a limit. That stays the same one for as long
+// as it runs, so that the other's return interrupts no channel. The arbiter decides where both or neither have done so.
+func goesOnReading(reads, peerReads bool, peer origin.PeerStatus) bool {
+	switch {
+	case peer.State == origin.PeerOff, peer.State == origin.PeerAway:
+		return reads || peer.Ready
+	case reads == peerReads:
+		return peer.Arbiter && (reads || peer.Ready)
+	}
+	return reads
 }
 
 // Name implements [origin.Shared].
@@ -219,15 +281,20 @@ func (d *Demand) Pull(ctx context.Context, peer web.Handler) error {
 			return err
 		}
 	}
-	d.remote.Store(new(strings.Fields(string(text))))
+	d.remote.Store(parsePeerReport(string(text)))
 	return nil
 }
 
 // FollowPeer keeps the channels open that have viewers at the other origin of o's pair, until ctx is done.
 func (d *Demand) FollowPeer(ctx context.Context, o *origin.Origin) error {
 	for range loop.Every(ctx, 100*time.Millisecond) {
-		if e, names := d.Transcoder.encoder.Load(), d.remote.Load(); e != nil && names != nil && len(*names) > 0 && o.PeerStatus().State != origin.PeerAway {
-			e.KeepOpen(*names)
+		peer := o.PeerStatus()
+		r := d.remote.Load()
+		if !slices.Contains(peer.Behind, d.Name()) { // or else the report may be from before the other origin's restart
+			d.reads.Store(goesOnReading(d.reads.Load(), r != nil && r.reads, peer))
+		}
+		if e := d.Transcoder.encoder.Load(); e != nil && r != nil && peer.State != origin.PeerAway {
+			e.KeepOpen(r.watched)
 		}
 	}
 	return nil

@@ -44,8 +44,10 @@ type Lineup struct {
 	Edge       func() *config.Edge       // in force; nil: this process has no edge
 	Publishers func() []origin.Publisher // of that origin
 
-	// SourceLimit returns how many connections the imported lists allow to a host; 0: any number. It may be nil.
-	SourceLimit func(host string) int
+	// SourceAccounts are those of the imported lists. It may be nil.
+	SourceAccounts encoder.Accounts
+	Claims         encoder.Claims // on those accounts; nil: the node is in no fleet
+	PeerEncoder    encoder.Peer   // nil: the node is no origin
 	// SourceRules are those of the imported lists for their inputs. It may be nil.
 	SourceRules encoder.Rules
 
@@ -64,13 +66,8 @@ type Lineup struct {
 	unusables   unusableIndex
 }
 
-// connections returns how many connections inputs may have to a host; 0: any number.
-func (l *Lineup) connections(host string) int {
-	if n := l.Config().Encoder.Connections(host); n > 0 || l.SourceLimit == nil {
-		return n
-	}
-	return l.SourceLimit(host)
-}
+// connections returns how many connections the operator allows to a host; 0: any number.
+func (l *Lineup) connections(host string) int { return l.Config().Encoder.Connections(host) }
 
 // isEmpty reports whether no channel may ever need FFmpeg.
 func (l *Lineup) isEmpty() bool {

@@ -206,6 +206,9 @@ func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	o := encoder.Options{
 		Tools: tools, Ingest: t.ingest, Name: cfg.Name, Pushed: t.lineup.pushed, Log: t.log, Limits: limits,
 		Connections: t.lineup.connections,
+		Accounts:    t.lineup.SourceAccounts,
+		Claims:      t.lineup.Claims,
+		Peer:        t.lineup.PeerEncoder,
 		Rules:       t.lineup.SourceRules,
 		PictureKey:  t.lineup.PictureKey,
 		Renew:       t.renew,

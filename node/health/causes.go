@@ -130,7 +130,7 @@ var causes = []cause{
 		events:  events("weir_origin_source_busy_total"),
 		harm:    refusedRequest,
 		because: "a source that the log names has no connection left for on-demand channels",
-		remedy:  "raise its connections in {origin.encoder.source_hosts} if its provider allows that",
+		remedy:  "raise its connections by weir source set, or in {origin.encoder.source_hosts}, if its provider allows that",
 	},
 	{
 		name:    "encoder_capacity",

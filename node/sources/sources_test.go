@@ -252,7 +252,7 @@ func TestAnXtreamLoginBringsItsEPGAndItsLimit(t *testing.T) {
 	r.is(out.Dropped, "[{the provider's catch-up 1 24}]")
 	r.is(strings.Contains(string(jsonOf(out)), "hunter"), "false")
 	r.is(r.inputs("24")[0], server.URL+"/live/me/hunter%2F2/7.ts")
-	r.is([]any{r.listing("24").Tags, r.listing("24").Adult, r.listing("24").StreamID, r.store.Connections("127.0.0.1")}, "[[Late] true 7 2]")
+	r.is([]any{r.listing("24").Tags, r.listing("24").Adult, r.listing("24").StreamID, accountOf(r.store, "24", r.inputs("24")[0])}, "[[Late] true 7 partner 2]")
 	_, hosts := r.store.Guides().After(nil)
 	r.is(hosts, "map["+server.URL+"/xmltv.php?password=hunter%2F2&username=me:127.0.0.1]")
 
@@ -261,7 +261,7 @@ func TestAnXtreamLoginBringsItsEPGAndItsLimit(t *testing.T) {
 	r.is(r.refresh(), "unchanged 24, unchanged two")
 	r.is(r.store.Guides().urls, "[]")
 	r.is(results(r.Import(t.Context(), &api.ImportRequest{URL: server.URL + "/get.php?username=you&password=hunter/2"})), "added three")
-	r.is([]int{r.store.Connections("127.0.0.1"), len(r.store.Guides().urls)}, "[3 1]")
+	r.is([]any{accountOf(r.store, "24", r.inputs("24")[0]), accountOf(r.store, "three", r.inputs("three")[0]), len(r.store.Guides().urls)}, "[partner 1 127-0-0-1 2 1]")
 }
 
 // An encoder restarts a channel only after a write of its definition, so no viewer notices such a refresh.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"reflect"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"weir/encoder/input"
+	"weir/internal/base/loop"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
@@ -100,7 +102,7 @@ type state struct {
 	members  map[string]map[string]member // by source and channel
 	orphans  map[string]orphan            // by channel
 	versions map[string]int64             // by key
-	limits   map[string]int               // of connections, by host
+	accesses func() []*access             // finds them at the first call
 	guides   *Guides
 	lists    Lists
 }
@@ -132,8 +134,8 @@ func (s *state) with(changes []records.Record) *state {
 		}
 		decode(next.members[name], channel, r.Value)
 	}
-	next.limits = next.sumLimits()
 	next.lists = next.listsAfter(s, changes)
+	next.accesses = sync.OnceValue(next.findAccounts)
 	if guides := next.listGuides(); !reflect.DeepEqual(guides, s.guides) {
 		next.guides = guides
 	}
@@ -147,24 +149,6 @@ func decode[T any](into map[string]T, key string, text []byte) {
 	} else { // a removal, or the form of a later release
 		delete(into, key)
 	}
-}
-
-// sumLimits adds up the accounts on each host. Sources with the same login share one.
-func (s *state) sumLimits() map[string]int {
-	type account struct{ host, username string }
-	accounts := map[account]int{}
-	for _, x := range s.sources {
-		login, _ := x.login()
-		for _, host := range x.Hosts {
-			a := account{host, login.Username}
-			accounts[a] = max(accounts[a], cmp.Or(x.Connections, x.Allowed))
-		}
-	}
-	limits := map[string]int{}
-	for a, n := range accounts {
-		limits[a.host] += n
-	}
-	return limits
 }
 
 func (s *state) listGuides() *Guides {
@@ -245,8 +229,16 @@ func (s *Store) read(ctx context.Context) (*state, error) {
 	return s.current.Load(), nil
 }
 
-// Connections returns how many connections the sources allow to a host; 0: any number.
-func (s *Store) Connections(host string) int { return s.current.Load().limits[strings.ToLower(host)] }
+// Run keeps the store up to date on a node without a [Service], until ctx is done.
+func (s *Store) Run(ctx context.Context, log *slog.Logger) {
+	var err error
+	for range loop.Every(ctx, time.Second) {
+		failed := err != nil
+		if _, err = s.read(ctx); err != nil && !failed && ctx.Err() == nil {
+			log.Warn("sources cannot be brought up to date, retrying", "error", err)
+		}
+	}
+}
 
 // Guides returns the same pointer until they change.
 func (s *Store) Guides() *Guides { return s.current.Load().guides }

@@ -87,6 +87,7 @@ func (f *follower) resume(ctx context.Context, x *index, at position) (start, er
 	}
 	f.keep(m)
 	f.source.marked = hasMarks(m.Media)
+	f.source.recorded.Store(m.EndList)
 	f.reload = time.Now().Add(f.interval(true))
 	listed := at.begun && at.next >= m.First() && at.next <= m.Next()
 	switch {
@@ -243,6 +244,9 @@ func (f *follower) readSegment(ctx context.Context, g *playlist.Segment, use fun
 	if err != nil {
 		f.tries++
 		return fmt.Errorf("segment %d of %s: %w", f.next, f.name, err)
+	}
+	if f.leads {
+		f.source.loops.Store(f.source.loop.add(data, g.Duration))
 	}
 	f.breaks = breaks
 	f.advance(g, false)

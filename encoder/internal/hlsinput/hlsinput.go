@@ -50,10 +50,17 @@ type Source struct {
 	index    atomic.Pointer[index] // the newest
 	position position
 	marked   bool
+	loop     loopCheck // of the variant
+	loops    atomic.Bool
+	recorded atomic.Bool // the variant's playlist had ended when the last Read started
 
 	led       *listing           // the variant's last one of an MPD, which gives the next its sequence numbers
 	reloading singleflight.Group // of the MPD
 }
+
+// IsClip reports whether the source is not live: it was complete from the start, or repeats its segments. It may be called
+// during a Read.
+func (s *Source) IsClip() bool { return s.recorded.Load() || s.loops.Load() }
 
 // HasMarks reports whether the variant's playlist marked ad breaks when the last Read started.
 func (s *Source) HasMarks() bool { return s.marked }

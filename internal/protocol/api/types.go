@@ -142,8 +142,8 @@ type SwitchRequest struct {
 
 // An Encoder is the state of weir's own encoder for a channel. It contains no secret.
 type Encoder struct {
-	// It is failing while no input delivers, waiting before the channel's start time, and idle while it is on demand and has no viewers.
-	State      string    `json:"state" enum:"on_air,starting,failing,waiting,idle,stopped,ended"`
+	// It is failing while no input delivers, waiting before the channel's start time, idle while it is on demand and has no viewers, and standby while the other origin of a pair reads its inputs.
+	State      string    `json:"state" enum:"on_air,starting,failing,waiting,idle,standby,stopped,ended"`
 	OnDemand   bool      `json:"on_demand,omitempty"`  // True if its inputs are open only while it has viewers.
 	Since      time.Time `json:"since,omitzero"`       // When the current input went on air.
 	Event      *Event    `json:"event,omitempty"`      // When the channel is on air, if it has a start or an end.
@@ -170,7 +170,7 @@ type Input struct {
 	Input string `json:"input"` // Its URL or name, without secrets.
 	// It is resting before a retry, and played when a file has reached its end.
 	State    string   `json:"state" enum:"on_air,ready,opening,resting,closed,played"`
-	Fault    string   `json:"fault,omitempty"`            // What is wrong with its content: black, frozen or silent.
+	Fault    string   `json:"fault,omitempty"`            // What is wrong with its content: black, frozen, silent, not live or without video.
 	Rate     int64    `json:"rate"`                       // The bit rate of its video, or 0 if that is not known.
 	Restarts int      `json:"restarts"`                   // How often it was opened again.
 	Error    string   `json:"error,omitempty"`            // Why it last failed, or why its publisher was refused.

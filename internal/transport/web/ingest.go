@@ -22,7 +22,7 @@ const (
 	// the channel's renditions that have published nothing since its MediaDate.
 	MediaEnd = "Media-End"
 
-	// MediaFault, with a playlist, says what is wrong with the newest media: "black", "frozen", "silent", or "slate"
-	// if no input works. The origin then prefers another encoder of the channel.
+	// MediaFault, with a playlist, says what is wrong with the newest media: "black", "frozen", "silent", "not live",
+	// "without video", or "slate" if no input works. The origin then prefers another encoder of the channel.
 	MediaFault = "Media-Fault"
 )

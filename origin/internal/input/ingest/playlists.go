@@ -55,7 +55,7 @@ func onlyHeader(text []byte) bool {
 // readEncoderFields adds to a pushed playlist what weir's encoder sends in its header. Other encoders send none of it.
 func readEncoderFields(h web.Header, p *sequence.Playlist) {
 	p.Final = p.EndList && h.Get(web.MediaEnd) == "?1"
-	if fault := h.Get(web.MediaFault); slices.Contains([]string{"black", "frozen", "silent", "slate"}, fault) {
+	if fault := h.Get(web.MediaFault); slices.Contains([]string{"black", "frozen", "silent", "not live", "without video", "slate"}, fault) {
 		p.Fault = fault
 	}
 	if d, err := time.ParseDuration(h.Get(web.MediaPartTarget)); err == nil && d <= live.MaxPartTarget {

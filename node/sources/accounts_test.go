@@ -1,0 +1,64 @@
+package sources
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"weir/encoder/input"
+	"weir/internal/protocol/api"
+)
+
+// accountOf returns the name and the limit of the account that a channel's input uses.
+func accountOf(s *Store, channel, text string) string {
+	in, err := input.Parse(text)
+	if err != nil {
+		return err.Error()
+	}
+	name, connections := s.Account(channel, &in)
+	return fmt.Sprint(name, " ", connections)
+}
+
+func TestAnInputCountsAgainstItsOwnAccount(t *testing.T) {
+	all := &state{sources: map[string]*source{}, members: map[string]map[string]member{}}
+	add := func(name string, from location, limit int, streams ...string) {
+		x := &source{location: from, Rank: len(all.sources), Allowed: limit}
+		all.sources[name], all.members[name] = x, map[string]member{}
+		for i, stream := range streams {
+			host, _, _ := strings.Cut(stream, "/")
+			x.Hosts = append(x.Hosts, host)
+			all.members[name][fmt.Sprint("c", i)] = member{Entry: api.Entry{Input: "http://" + stream}}
+		}
+	}
+	add("first", location{URL: "http://a", Username: "ann", Password: "p/1"}, 1, "a/live/ann/p%2F1/1.ts")
+	add("second", location{URL: "http://a/get.php?username=bob&password=p2"}, 2, "a/bob/p2/1", "b/bob/p2/2")
+	add("mirror", location{URL: "http://c", Username: "ann", Password: "p/1"}, 1, "c/live/ann/p%2F1/1.ts")
+	add("saved", location{File: "bob.m3u"}, 0, "d/bob/p2/1", "d/bob/p2/2")
+	add("other", location{URL: "http://e", Username: "ann", Password: "p3"}, 3, "e/live/ann/p3/1.ts")
+	add("news", location{File: "news.m3u"}, 4, "f/news.m3u8", "g/more.m3u8")
+	add("sport", location{File: "sport.m3u"}, 4, "f/sport.m3u8")
+	add("token1", location{File: "1.m3u"}, 5, "h/a.m3u8?token=x", "h/b.m3u8?token=x")
+	add("token2", location{File: "2.m3u"}, 6, "h/a.m3u8?token=y")
+	var s Store
+	s.current.Store(all.with(nil))
+	f := func(channel, stream, want string) {
+		t.Helper()
+		if got := accountOf(&s, channel, "http://"+stream); got != want {
+			t.Errorf("%s: %q, want %q", stream, got, want)
+		}
+	}
+	f("c0", "a/live/ann/p%2F1/1.ts|User-Agent=x", "first 1")
+	f("c0", "a/bob/p2/1", "second 2")
+	f("c1", "b/bob/p2/2", "second 2")
+	f("c0", "c/live/ann/p%2F1/1.ts", "first 1")
+	f("c1", "d/bob/p2/2", "second 2")
+	f("c0", "e/live/ann/p3/1.ts", "other 3")
+	f("c1", "g/more.m3u8", "news 4")
+	f("c0", "f/sport.m3u8", "news 4")
+	f("c0", "h/a.m3u8?token=x", "token1 5")
+	f("c0", "h/a.m3u8?token=y", "token2 6")
+	f("own", "z/live/bob/p2/7.ts", "second 2")
+	f("own", "f/film.m3u8", "news 4")
+	f("own", "a/live/eve/p9/7.ts", " 0")
+	f("own", "z/film.m3u8", " 0")
+}
