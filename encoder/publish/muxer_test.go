@@ -242,6 +242,9 @@ func FuzzRTMPMessages(f *testing.F) {
 	f.Add(pushed(func(w *gortmplib.Writer) error {
 		return w.WriteMPEG1Audio(w.Tracks[0], 0, []byte{0xff, 0xfb, 0x90, 0x64, 0, 0, 0, 0})
 	}, &codecs.MPEG1Audio{}))
+	f.Add(pushed(func(w *gortmplib.Writer) error {
+		return w.WriteG711(w.Tracks[0], 0, make([]byte, 333))
+	}, &codecs.G711{MULaw: true, ChannelCount: 2}))
 	f.Fuzz(func(t *testing.T, messages []byte) {
 		media, err := read(t, messages)
 		if err != nil && strings.Contains(err.Error(), "panicked") {
