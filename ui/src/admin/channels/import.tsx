@@ -2,6 +2,7 @@
 import { useRef, useState } from "preact/hooks";
 import { offersDoubts } from "../remedies";
 import { Doubts } from "../sources/doubts";
+import { HeadersField, headersOf } from "../sources/headers";
 import { countOf, Dropped, ForceField, ListFields, listOf, refreshed } from "../sources/parts";
 import { TrustFields, trustOf } from "../sources/trust";
 import {
@@ -62,6 +63,7 @@ export function ImportList() {
       on_demand: value("mode") ? value("mode") === "true" : undefined,
       epg: value("no_epg") ? false : undefined,
       force: !!value("force"),
+      headers: headersOf(value("headers")),
       ...trustOf(value),
     });
   };
@@ -91,6 +93,7 @@ export function ImportList() {
               )}
             </div>
             <Field label="Leave out the EPG that the list names" name="no_epg" type="checkbox" />
+            <HeadersField />
             <TrustFields />
             {roles.length > 0 && <ForceField />}
           </Form>

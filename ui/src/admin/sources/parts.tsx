@@ -59,11 +59,17 @@ export const refreshed = (s: Source) => (s.every ? `every ${format.duration(s.ev
 
 export const origin = (s: Source) => [kinds[s.kind], s.from].filter(Boolean).join(": ");
 
-export function Dropped({ all }: { all?: Schema<"Dropped">[] }) {
+export function Dropped({
+  all,
+  title = "What weir does not keep of the list",
+}: {
+  all?: Schema<"Dropped">[];
+  title?: string;
+}) {
   if (!all?.length) return null;
   return (
     <details open={all.length < 4}>
-      <summary>What weir does not keep of the list</summary>
+      <summary>{title}</summary>
       <ul class="lines">
         {all.map((d) => (
           <li key={d.what}>

@@ -25,6 +25,7 @@ import {
   View,
 } from "../ui";
 import { Doubts } from "./doubts";
+import { HeadersField, headersOf } from "./headers";
 import { countOf, Dropped, ForceField, ListFields, listOf, origin, refreshed, type Source } from "./parts";
 import { TrustFields, trustOf } from "./trust";
 
@@ -139,6 +140,7 @@ export function SourceView({ name }: { name: string }) {
                   EPG: s.epg ? (s.guides?.join(", ") ?? "none") : "not used",
                 }}
               />
+              <Dropped all={s.skipped} title="Entries that weir cannot play" />
               <Dropped all={s.dropped} />
             </Card>
             <Members source={s} />
@@ -194,6 +196,7 @@ function Edit({ source }: { source: Source }) {
           .split(/\s*\n\s*/)
           .filter(Boolean),
         epg: !!value("epg"),
+        headers: headersOf(value("headers"), source.headers),
         allow_private: false,
         follow_groups: false,
         verify_tls: true,
@@ -232,6 +235,7 @@ function Edit({ source }: { source: Source }) {
         hint="A refresh adds channels of these groups, one on each line, or else of all. A * stands for any text."
       />
       <Field label="Use the EPG that the list names" name="epg" type="checkbox" initial={source.epg} />
+      <HeadersField source={source} />
       <TrustFields source={source} />
     </Action>
   );
