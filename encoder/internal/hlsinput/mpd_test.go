@@ -114,9 +114,12 @@ func TestLiveDASHIsFollowed(t *testing.T) {
 	})
 	f("periods", 100, 94, func(start string, seconds int) string {
 		text := ""
-		for at := (seconds - 20) / 10 * 10; at+2 <= seconds; at += 10 {
-			text += period(fmt.Sprintf(`start="PT%dS"`, at), fmt.Sprintf(`%s presentationTimeOffset="%d"`, byTime, 10*at),
-				fmt.Sprintf(`<S t="%d" d="20" r="%d"/>`, 10*at, min(5, (seconds-at)/2)-1))
+		for at := (seconds - 20) / 10 * 10; at <= seconds; at += 10 {
+			timeline := " " // a period is announced before its first segment
+			if at+2 <= seconds {
+				timeline = fmt.Sprintf(`<S t="%d" d="20" r="%d"/>`, 10*at, min(5, (seconds-at)/2)-1)
+			}
+			text += period(fmt.Sprintf(`start="PT%dS"`, at), fmt.Sprintf(`%s presentationTimeOffset="%d"`, byTime, 10*at), timeline)
 		}
 		return dynamic(start, text)
 	})
@@ -126,7 +129,7 @@ func TestLiveDASHIsFollowed(t *testing.T) {
 	})
 	f("a list", 100, 94, func(start string, seconds int) string {
 		first, _ := window(seconds, 5)
-		list := fmt.Sprintf(`<SegmentList duration="2" startNumber="%d">`, first+1)
+		list := fmt.Sprintf(`<SegmentList duration="2" startNumber="%d">`, min(first+1, 50)) // FFmpeg's is as wrong
 		for n := first; n < seconds/2; n++ {
 			list += fmt.Sprintf(`<SegmentURL media="%d"/>`, n)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"sort"
 	"time"
@@ -54,6 +55,9 @@ func (f *follower) listingOf(x *index, former *listing) (*listing, error) {
 	}
 	slices.Reverse(l.Segments)
 	slices.Reverse(l.places)
+	if former != nil && f.like.Media == "" && len(m.Periods) == 1 {
+		l.alignWith(former)
+	}
 	l.numberAfter(former)
 	return l, nil
 }
@@ -141,6 +145,26 @@ func rangeOf(g dash.Segment) *playlist.ByteRange {
 		return nil
 	}
 	return &playlist.ByteRange{Offset: int64(first), Length: int64(last - first + 1)}
+}
+
+// alignWith gives the segments of a SegmentList the times that they had in a former listing. FFmpeg's startNumber does not
+// follow its window.
+func (l *listing) alignWith(former *listing) {
+	if len(l.Segments) == 0 {
+		return
+	}
+	first := l.Segments[0]
+	i := slices.IndexFunc(former.Segments, func(g playlist.Segment) bool {
+		return g.URI == first.URI && reflect.DeepEqual(g.ByteRange, first.ByteRange)
+	})
+	if i < 0 {
+		return
+	}
+	by := former.places[i].start - l.places[0].start
+	for k := range l.places {
+		l.places[k].start += by
+		l.places[k].end += by
+	}
 }
 
 // numberAfter gives each segment the number that it had in a former listing. It goes by their times, since a timeline need

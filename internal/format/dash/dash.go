@@ -73,6 +73,7 @@ type Representation struct {
 	timescale, duration, offset, startNumber uint64
 	endNumber                                uint64 // 0: there is none
 	timeline                                 []run
+	hasTimeline                              bool     // a new period's may be empty
 	list                                     *element // SegmentList
 	set, element                             *element
 }
@@ -204,7 +205,7 @@ func (r Representation) within(e *element) Representation {
 		r.startNumber = t.number("startNumber")
 	}
 	if line := t.child("SegmentTimeline"); line != nil {
-		r.timeline = line.timeline
+		r.timeline, r.hasTimeline = line.timeline, true
 	}
 	r.Early = cmp.Or(duration("PT"+t.attr("availabilityTimeOffset")+"S"), r.Early)
 	r.Growing = r.Growing || t.attr("availabilityTimeComplete") == "false"

@@ -47,14 +47,14 @@ func (r *Representation) Offset() time.Duration {
 
 // HasSegments reports whether a template or a list names the segments, and not an index within one file.
 func (r *Representation) HasSegments() bool {
-	all, urls := r.withList()
+	all, _ := r.withList()
 	_, ok := r.MediaTemplate(func(url string) string { return url })
-	return (ok || len(urls) > 0) && (all.duration > 0 || all.timeline != nil)
+	return (ok || r.Media == "" && r.list != nil) && (all.duration > 0 || all.hasTimeline)
 }
 
 // GoesByClock reports whether only the time says which segment is the newest.
 func (r *Representation) GoesByClock() bool {
-	return r.Media != "" && (len(r.timeline) == 0 || r.timeline[len(r.timeline)-1].count == 0)
+	return r.Media != "" && (!r.hasTimeline || len(r.timeline) > 0 && r.timeline[len(r.timeline)-1].count == 0)
 }
 
 // InitSegment returns that of a template or a list. Its URL is "" if there is none.
@@ -83,7 +83,7 @@ func (r Representation) withList() (Representation, []*element) {
 		r.startNumber = r.list.number("startNumber")
 	}
 	if line := r.list.child("SegmentTimeline"); line != nil {
-		r.timeline = line.timeline
+		r.timeline, r.hasTimeline = line.timeline, true
 	}
 	return r, r.list.all("SegmentURL")
 }
@@ -93,7 +93,7 @@ func (r Representation) withList() (Representation, []*element) {
 func (r *Representation) Complete(length, now time.Duration, n int) []Segment {
 	all, urls := r.withList()
 	runs, most := all.runs(), uint64(maxRun)
-	if all.timeline == nil {
+	if !all.hasTimeline {
 		runs = []run{{start: all.offset, duration: all.duration}}
 	}
 	t, isTemplate := r.MediaTemplate(func(url string) string { return url })
@@ -102,7 +102,7 @@ func (r *Representation) Complete(length, now time.Duration, n int) []Segment {
 	case !isTemplate:
 		most = uint64(len(urls))
 		url = func(number, _ uint64) string { return r.fileOf(urls[number-all.startNumber].attr("media")) }
-		if all.timeline == nil { // a list that slides says only by its first number where it is
+		if !all.hasTimeline { // a list that slides says only by its first number where it is
 			runs[0].start += (max(all.startNumber, 1) - 1) * all.duration
 			length = Endless
 		}
