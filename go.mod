@@ -9,7 +9,6 @@ require (
 	github.com/abema/go-mp4 v1.8.0
 	github.com/agnivade/levenshtein v1.2.2
 	github.com/alecthomas/kong v1.17.0
-	github.com/asticode/go-astisub v0.45.0
 	github.com/asticode/go-astits v1.17.0
 	github.com/bluenviron/gohlslib/v2 v2.4.3
 	github.com/bluenviron/gortmplib v1.0.1

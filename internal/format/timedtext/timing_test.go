@@ -41,7 +41,10 @@ var documents = []struct{ name, file, want string }{
 		D</p></div></body>`), "0s-1s line:0 align:left <b><i>A</i> B</b>; 0s-1s <i>C|D</i>"},
 	{"images", ttml("", "", `<body><div end="1s" smpte:backgroundImage="a.png"/></body>`), "it has no text that can be shown: its images are left out"},
 	{"SCC", "Scenarist_SCC V1.0\n\n01:00:00:00\t9420", "it has closed captions in SCC, which weir does not read: export them as SRT or TTML"},
-	{"EBU STL", stl("10000000", tti(10, 1, 0, 0, "\x0d\x0b\x0bK\xc8oln\x0a"), tti(10, 1, 0xff, 0, "\x80two"), tti(10, 3, 0xff, 1, "comment")), "10h0m1s-10h0m2.2s Köln|<i>two</i>"},
+	{"EBU STL", stl("10000000", tti(10, 1, 0xff, 0, "\x0d\x0b\x0bK\xc8oln\x0a\x8a\x8a\x80two\x81, \xfb"), tti(10, 3, 0xff, 1, "comment")), "10h0m1s-10h0m2.2s Köln|<i>two</i>, ß"},
+	{"a word in two blocks", stl("", tti(0, 1, 0, 0, "Caf\xc2"), tti(0, 1, 0xff, 0, "e"), tti(0, 3, 0, 0, "A"), tti(0, 5, 0, 0, "B")), "1s-2.2s Café; 3s-4.2s A; 5s-6.2s B"},
+	{"a short start of the programme", stl("0", tti(0, 1, 0xff, 0, "A")), "1s-2.2s A"},
+	{"24 frames a second", strings.Replace(stl("", tti(0, 1, 0xff, 0, "A")), "STL25", "STL24", 1), "1s-2.208s A"},
 }
 
 // stl returns a file of open subtitles with 25 frames a second.
