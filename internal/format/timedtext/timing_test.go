@@ -85,6 +85,22 @@ func TestWhatIsNotReadIsCounted(t *testing.T) {
 	f(ttml("", "", `<body><div>`+p+`<p end="1s" tts:color="red">B</p></div></body>`), 0, "colours")
 }
 
+// What is read again for each cue or each change is short, or counts towards the bound of the work.
+func TestTheWorkForTTMLIsBounded(t *testing.T) {
+	var d document
+	d.decode(ttml("", "", `<body tts:origin="`+strings.Repeat("0", 2*maxValue)+`"/>`))
+	if n := len(d.body.attrs["origin"]); n > maxValue {
+		t.Errorf("an attribute has %d bytes", n)
+	}
+	blank := strings.Repeat(" ", maxSteps/10)
+	for i := range 100 {
+		blank += fmt.Sprintf(`<set begin="%ds"/>`, i)
+	}
+	if f := readTTML(ttml("", "", "<body><p>"+blank+"</p></body>")); !strings.Contains(fmt.Sprint(f.Notes), "too often") {
+		t.Errorf("notes: %q", f.Notes)
+	}
+}
+
 func TestATimecodeIsToldFromSubtitlesThatBeginLate(t *testing.T) {
 	f := func(file string, minutes int, want time.Duration) {
 		t.Helper()

@@ -16,6 +16,8 @@ const (
 	maxDepth    = 64
 	maxElements = 500_000
 	maxRows     = 15 // of the screen
+	// maxValue bounds an attribute, which each cue within its element may read again. Only images are longer.
+	maxValue = 1 << 10
 	// maxSteps bounds the work for a document. A paragraph is gone through again whenever something in it changes.
 	maxSteps = 5_000_000
 )
@@ -99,7 +101,7 @@ func (d *document) decode(text string) (start string) {
 		case xml.StartElement:
 			e := &element{name: t.Name.Local, attrs: map[string]string{}}
 			for _, a := range t.Attr {
-				e.attrs[a.Name.Local] = strings.TrimSpace(a.Value)
+				e.attrs[a.Name.Local] = strings.TrimSpace(a.Value[:min(len(a.Value), maxValue)])
 			}
 			if strings.Contains(t.Name.Space, ":") && !strings.Contains(t.Name.Space, "w3.org/") && e.name != "documentStartOfProgramme" {
 				e.name = "foreign"
@@ -253,7 +255,7 @@ func (d *document) readParagraph(path []*element) {
 func (d *document) cuesAt(runs []run, t time.Duration) (cues []Cue) {
 	var regions []*element
 	for _, r := range runs {
-		d.steps += 1 + len(regions)
+		d.steps += 1 + len(regions) + len(r.leaf().text)/8
 		if r.has(t) && r.leaf().hasWords() && !slices.Contains(regions, r.region) && d.steps <= maxSteps {
 			regions = append(regions, r.region)
 		}
@@ -284,7 +286,6 @@ func (d *document) cuesAt(runs []run, t time.Duration) (cues []Cue) {
 
 // write adds a text or a line break to a cue.
 func (d *document) write(w *writer, e *element, p properties) {
-	d.steps += len(e.text) / 8
 	if p["display"] == "none" || !e.hasWords() && strings.HasSuffix(strings.ToLower(p["ruby"]), "container") {
 		return
 	}
