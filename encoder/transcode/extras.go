@@ -92,6 +92,8 @@ func (a *assembly) cuesOf(file string, l Label) ([]subtitle.Cue, error) {
 	origin := read.Origin(a.length())
 	if origin > 0 {
 		a.warnings = append(a.warnings, fmt.Sprintf("subtitles (%s): %s", l.note(), timedtext.OriginNote(origin)))
+	} else if timedtext.BeginAt(read.Cues, time.Hour) {
+		a.warnings = append(a.warnings, fmt.Sprintf("subtitles (%s): %s", l.note(), timedtext.LateNote))
 	}
 	cues, lost := timedtext.Place(read.Cues, -origin, a.length())
 	if lost != (timedtext.Loss{}) {

@@ -68,3 +68,14 @@ func TestATimecodeIsTakenOffSubtitlesWithinTheFile(t *testing.T) {
 		t.Errorf("%+v, %s", cues, said)
 	}
 }
+
+func TestSubtitlesWithinTheFileThatBeginLateAndFitAreNoted(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir, "a.vtt", "WEBVTT\n\n01:00:11.000 --> 01:00:12.000\nOne\n\n02:00:00.000 --> 02:00:01.000\nTwo\n")
+	a := &assembly{spans: []time.Duration{130 * time.Minute}}
+	cues, err := a.cuesOf(filepath.Join(dir, "a.vtt"), Label{Language: "ger"})
+	must(t, err)
+	if said := fmt.Sprint(a.warnings); len(cues) != 2 || cues[0].Start < time.Hour || !strings.Contains(said, "keep their times") {
+		t.Errorf("%+v, %s", cues, said)
+	}
+}

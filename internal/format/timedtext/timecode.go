@@ -42,10 +42,10 @@ func (f File) Origin(length time.Duration) time.Duration {
 	return 0
 }
 
-// BeginAt reports whether sorted cues could be those of a timeline that starts at a time: some come after it, and before
+// BeginAt reports whether cues could be those of a timeline that starts at a time: some come after it, and before
 // it come only those of a leader.
 func BeginAt(cues []Cue, origin time.Duration) bool {
-	return len(cues) > 0 && cues[len(cues)-1].End > origin &&
+	return slices.ContainsFunc(cues, func(c Cue) bool { return c.End > origin && c.Start >= origin-leader }) &&
 		!slices.ContainsFunc(cues, func(c Cue) bool { return c.Start > leader && c.Start < origin-leader })
 }
 
@@ -53,6 +53,9 @@ func BeginAt(cues []Cue, origin time.Duration) bool {
 func OriginNote(origin time.Duration) string {
 	return fmt.Sprintf("its times are taken for a timecode that starts at %s, so the cues are shown that much earlier", Stamp(origin))
 }
+
+// LateNote tells the operator of cues that begin at one hour and yet fit the video.
+const LateNote = "its cues begin only after an hour, and keep their times: shift them an hour earlier if those are a timecode that starts at 01:00:00"
 
 // A Loss counts the cues that viewers do not see.
 type Loss struct{ BeforeStart, AfterEnd, Unreadable int }

@@ -120,6 +120,8 @@ func TestATimecodeIsToldFromSubtitlesThatBeginLate(t *testing.T) {
 	f(at(0, 59, 60, 90, 110, 120, 150), 95, time.Hour)
 	f(at(61), 20, time.Hour)
 	f(at(600, 690), 95, 10*time.Hour)
+	f(at(60, 90, 120, 150, 188), 130, time.Hour)
+	f(at(60, 90, 120), 130, 0) // both fit
 	f(at(680), 95, 10*time.Hour)
 	f(at(70, 80), 95, 0)                     // forced subtitles
 	f(at(70, 80, 96, 97), 95, 0)             // with the translators' names

@@ -61,3 +61,10 @@ func TestSubtitlesThatBeginLateAndFitKeepTheirTimesWithANote(t *testing.T) {
 		t.Errorf("%+v, %q, %v", track, notes, err)
 	}
 }
+
+func TestACueThatLastsForHoursDoesNotBeginLate(t *testing.T) {
+	read, err := timedtext.Parse([]byte("00:00:01,000 --> 09:00:00,000\nPreview\n"), "", 0)
+	if _, notes := trackOf(read, time.Minute).report(time.Minute); err != nil || notes != nil {
+		t.Errorf("%q, %v", notes, err)
+	}
+}

@@ -65,7 +65,7 @@ func (t track) report(length time.Duration) (_ api.LostCues, notes []string) {
 	case t.Origin > 0 && t.shift == -t.Origin:
 		notes = append(notes, timedtext.OriginNote(t.Origin)+": reset the shift if that is wrong")
 	case t.Late && t.shift == 0:
-		notes = append(notes, "its cues begin only after an hour, and keep their times: shift them an hour earlier if those are a timecode that starts at 01:00:00")
+		notes = append(notes, timedtext.LateNote)
 	case t.Origin == 0 && !t.Late && t.own == nil && timedtext.BeginAt(cues, time.Hour):
 		notes = append(notes, "its cues begin only after an hour: if that is a timecode, add or touch the file again, since an earlier release has not stored those after the end of the video")
 	}
