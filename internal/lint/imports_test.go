@@ -146,7 +146,7 @@ var fences = []fence{
 	{path: "github.com/chromedp/cdproto", places: []string{"bench/fixture/chromium"}, tests: true}, // what Chromium says of its network
 	{path: "github.com/google/go-cmp", tests: true},
 	{path: "go.uber.org/goleak", tests: true},
-	{path: "golang.org/x/net", places: []string{"node/config/weborigin.go", "internal/format/textfile/reader.go", "internal/transport/wire/h2", "encoder/internal/datagram", "encoder/input/ipv6.go", "origin/restream", "bench/fixture/webdriver"}, tests: true},                                                                // hosts as browsers write them; encodings that XML declares; HTTP/2 frame by frame; multicast groups; WebSocket
+	{path: "golang.org/x/net", places: []string{"node/config/weborigin.go", "internal/format/textfile/reader.go", "internal/transport/wire/h2", "encoder/internal/datagram", "encoder/input/ipv6.go", "origin/restream", "bench/fixture/webdriver"}, tests: true},                                                                                                    // hosts as browsers write them; encodings that XML declares; HTTP/2 frame by frame; multicast groups; WebSocket
 	{path: "golang.org/x/text", places: []string{"edge/internal/browse/text.go", "origin/catalog/internal/guide", "origin/jobs/name.go", "origin/jobs/internal/tree", "node/operators", "internal/protocol/subscriber", "origin/film/internal/hlsfolder", "encoder/internal/teletext", "internal/format/textfile", "internal/format/timedtext/stl.go"}, tests: true}, // letters with accents; encodings
 	{path: "github.com/gogs/chardet", places: []string{"internal/format/textfile/detect.go"}},
 	{path: "golang.org/x/crypto", places: []string{"node/operators"}},
