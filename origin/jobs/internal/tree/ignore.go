@@ -16,7 +16,7 @@ import (
 
 // The lists of what to ignore.
 const (
-	ofJellyfin = ".ignore" // by the rules of gitignore
+	ofJellyfin = ".ignore" // by the rules of gitignore, and as plain patterns
 	ofKodi     = ".nomedia"
 	ofPlex     = ".plexignore"
 )
@@ -24,6 +24,7 @@ const (
 // A rule is a line of a list. It applies to what is below the list's folder.
 type rule struct {
 	list     string
+	plain    string // the whole line as a pattern of [path.Match], without slashes at its ends; "": it is not read so
 	text     string // the pattern as it was written
 	glob     string
 	anchored bool // it is compared with the path from the list's folder on; or else with the name
@@ -42,7 +43,7 @@ func rulesOf(d folder, entries []fs.DirEntry) ([]rule, error) {
 		if err != nil {
 			return nil, err
 		}
-		lines := norm.NFC.String(string(textfile.UTF8(text)))
+		lines := string(textfile.UTF8(text))
 		if e.Name() == ofKodi || e.Name() == ofJellyfin && strings.TrimSpace(lines) == "" {
 			lines = "*"
 		}
@@ -62,8 +63,12 @@ var toGlob = strings.NewReplacer(`\\`, `\\`, `\{`, `\{`, `\}`, `\}`, "{", `\{`, 
 
 // parseRule reads a line as https://git-scm.com/docs/gitignore says under "Pattern format", but without blanks at its start.
 func parseRule(list, line string) rule {
-	r := rule{list: list}
-	if path.Base(list) == ofJellyfin {
+	r := rule{list: list, plain: strings.TrimPrefix(strings.Trim(strings.TrimSpace(line), "/"), "**/")}
+	if r.plain == "*" { // whoever writes /* or */ does not mean every name
+		r.plain = ""
+	}
+	line = norm.NFC.String(line)
+	if path.Base(list) == ofJellyfin && strings.TrimSpace(line) != "!*" { // that may mean the names which start with !
 		line, r.negated = strings.CutPrefix(line, "!")
 	}
 	r.text = strings.TrimSpace(line)
@@ -83,12 +88,24 @@ func parseRule(list, line string) rule {
 	return r
 }
 
-func (r *rule) matches(f folder) bool {
-	text := path.Base(f.path)
-	if r.anchored {
-		text = strings.TrimPrefix(f.path, path.Dir(r.list)+"/")
+// subject returns what a pattern is compared with.
+func (r *rule) subject(f folder, anchored bool) string {
+	if anchored {
+		return strings.TrimPrefix(f.path, path.Dir(r.list)+"/")
 	}
-	text = norm.NFC.String(text)
+	return path.Base(f.path)
+}
+
+// matchesPlainly reports whether the line excludes a file for somebody who does not know git's rules: /name at any depth,
+// name/ also a file, and !name a folder that is named so to come first. Lists rely on that, and a doubt must not publish.
+func (r *rule) matchesPlainly(f folder) bool {
+	text := r.subject(f, strings.Contains(r.plain, "/"))
+	matches, _ := path.Match(r.plain, text) // a name with [ may be no valid pattern
+	return matches || r.plain == text
+}
+
+func (r *rule) matches(f folder) bool {
+	text := norm.NFC.String(r.subject(f, r.anchored))
 	matches, _ := doublestar.Match(r.glob, text) // a pattern that is not valid matches nothing
 	// People exclude "Film [2020]" by its name, although that is a pattern for other names.
 	if !matches && (r.negated || r.text != text) {
@@ -112,11 +129,11 @@ func excluded(f folder) string {
 	takenBack := false
 	for _, r := range slices.Backward(f.rules) {
 		switch {
-		case takenBack && path.Base(r.list) == ofJellyfin, !r.matches(f):
-		case r.negated:
-			takenBack = true
-		default:
+		case takenBack && path.Base(r.list) == ofJellyfin:
+		case r.matchesPlainly(f), !r.negated && r.matches(f):
 			return r.list + " excludes it"
+		case r.negated && r.matches(f):
+			takenBack = true
 		}
 	}
 	return ""

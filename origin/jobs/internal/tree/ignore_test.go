@@ -9,7 +9,7 @@ import (
 )
 
 // What an operator has excluded is not published.
-func TestIgnoreFollowsTheRulesOfGit(t *testing.T) {
+func TestIgnoreExcludesWhatGitOrAPlainPatternDoes(t *testing.T) {
 	top := t.TempDir()
 	files := []string{"!x", "#y", "Film [2020].mkv", "a/b/x.mp4", "a/b/y.mkv", "a/x.mp4", "b/x.mp4", "e\u0301 {1}.mkv", "s1/b", "x.mp4"}
 	write := func(name, text string) {
@@ -36,10 +36,15 @@ func TestIgnoreFollowsTheRulesOfGit(t *testing.T) {
 	}
 	f("**/b/*.mp4", "", "", "a/b/x.mp4 b/x.mp4")
 	f("a/**/x.mp4", "", "", "a/b/x.mp4 a/x.mp4")
-	f("/x.mp4  \r\n", "/x.mp4", "", "a/x.mp4 x.mp4")
-	f("b/", "", "", "a/b/x.mp4 a/b/y.mkv b/x.mp4")
+	f("/x.mp4  \r\n", "", "", "a/b/x.mp4 a/x.mp4 b/x.mp4 x.mp4")
+	f("", "/x.mp4", "", "a/b/x.mp4 a/x.mp4")
+	f("b/", "", "", "a/b/x.mp4 a/b/y.mkv b/x.mp4 s1/b")
 	f("*.mp4\n!/x.mp4", "!b/x.mp4", "", "a/x.mp4 b/x.mp4")
-	f("!/x.mp4\n/*.mp4", "", "", "x.mp4")
+	f("!/x.mp4\n/*.mp4", "", "", "a/b/x.mp4 a/x.mp4 b/x.mp4 x.mp4")
+	f("/*\n!/a\n!/*.mkv", "", "", "!x #y b/x.mp4 s1/b x.mp4")
+	f("!x", "", "", "!x")
+	f("s1\n!*", "", "", "!x s1/b")
+	f("**/Film [2020].mkv\ne*", "", "", "Film [2020].mkv e\u0301 {1}.mkv")
 	f("a/\n!a/x.mp4", "!x.mp4", "", "a/b/x.mp4 a/b/y.mkv a/x.mp4")
 	f("a/**\n!a/x.mp4", "", "", "a/b/x.mp4 a/b/y.mkv")
 	f("*\n!*/\n!*.m??", "", "", "!x #y s1/b")
