@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"os"
 	"slices"
 	"strings"
@@ -128,10 +129,10 @@ func (c *copier) visit(ctx context.Context, p destination, local []file) error {
 		return err
 	}
 	s.publish()
-	defer s.purge(ctx, neighbours) // also after a failure, since versions may be what fills the bucket
 	if s.keys, err = c.k.keys(ctx, c.k.o.Config().Backups.Encrypt); err != nil {
 		return err
 	}
+	defer s.purge(ctx) // also after a failure, since versions may be what fills the bucket
 	if err := cmp.Or(s.update(ctx, local), s.saveAlerts(ctx)); err != nil {
 		return err
 	}
@@ -142,33 +143,45 @@ func (c *copier) visit(ctx context.Context, p destination, local []file) error {
 
 // A purger is a store that may keep versions of deleted objects.
 type purger interface {
-	Purge(ctx context.Context, prefix string, wanted func(key string) bool) error
+	Purge(ctx context.Context, prefix string, choose func(deleted []blob.Info) iter.Seq[string]) error
 }
 
-// purge deletes the versions of deleted copies, whenever those were deleted: this store's, and those of stores that no longer run.
-func (s *shelf) purge(ctx context.Context, neighbours []neighbour) {
+// purge deletes the versions of those of this store's deleted copies that it no longer wants.
+func (s *shelf) purge(ctx context.Context) {
 	store, ok := s.store.(purger)
 	if !ok {
 		return
 	}
-	prefixes := []string{s.prefix}
-	for _, n := range neighbours {
-		if s.hasEnded(n) {
-			prefixes = append(prefixes, n.prefix)
-		}
-	}
 	s.now.undeleted = ""
-	for _, prefix := range prefixes {
-		err := store.Purge(ctx, prefix, func(key string) bool {
-			s.work.begin()
-			_, isCopy := fileOf(strings.TrimPrefix(key, prefix), 0)
-			return isCopy
-		})
-		if err != nil && ctx.Err() == nil {
-			s.now.undeleted = VersionsWarning(steady(err))
-		}
+	if err := store.Purge(ctx, s.prefix, s.unwanted); err != nil && ctx.Err() == nil {
+		s.now.undeleted = VersionsWarning(steady(err))
 	}
 	s.publish()
+}
+
+// unwanted returns the keys of the deleted copies that [shelf.prune] would delete if they were all still there. Somebody else has
+// deleted the others, perhaps by mistake, and their versions may be all that is left of a snapshot.
+func (s *shelf) unwanted(deleted []blob.Info) iter.Seq[string] {
+	var hidden []file
+	for _, object := range deleted {
+		if f, ok := fileOf(strings.TrimPrefix(object.Key, s.prefix), object.Size); ok {
+			hidden = append(hidden, f)
+		}
+	}
+	isBareMarker := func(f file) bool { return f.size == 0 }
+	wanted := s.wantedOf(slices.DeleteFunc(slices.Clone(hidden), isBareMarker))
+	return func(yield func(string) bool) {
+		for _, f := range hidden {
+			_, isWanted := slices.BinarySearchFunc(wanted, f, byTime)
+			if isWanted && !s.isReplaced(f) {
+				continue
+			}
+			s.work.begin()
+			if !yield(s.prefix + f.name()) {
+				return
+			}
+		}
+	}
 }
 
 // VersionsWarning says that a bucket keeps deleted snapshots, and why.
@@ -191,13 +204,11 @@ type shelf struct {
 func (s *shelf) update(ctx context.Context, local []file) error {
 	// A key that may not delete, as is wise for backups, must not keep new copies out.
 	undeleted := s.prune(ctx)
-	all := slices.Clone(s.now.files)
+	var possible []file
 	for _, f := range local {
-		all = append(all, file{made: f.made, size: s.keys.target.SizeOf(f.size)})
+		possible = append(possible, file{made: f.made, size: s.keys.target.SizeOf(f.size)})
 	}
-	slices.SortStableFunc(all, byTime)
-	wanted, _ := retain(slices.CompactFunc(all, sameTime), s.k.o.Config().Backups, time.Now())
-	for _, f := range slices.Backward(wanted) {
+	for _, f := range slices.Backward(s.wantedOf(possible)) {
 		if s.hasCurrent(f) {
 			continue
 		}
@@ -211,6 +222,17 @@ func (s *shelf) update(ctx context.Context, local []file) error {
 	}
 	return undeleted
 }
+
+// wantedOf returns the snapshots that the destination would keep if it had further copies.
+func (s *shelf) wantedOf(further []file) []file {
+	all := slices.Concat(s.now.files, further)
+	slices.SortStableFunc(all, byTime)
+	wanted, _ := retain(slices.CompactFunc(all, sameTime), s.k.o.Config().Backups, time.Now())
+	return wanted
+}
+
+// isReplaced reports whether the destination has a better copy of the same snapshot.
+func (s *shelf) isReplaced(f file) bool { return s.keys.outdates(f) && s.hasCurrent(f) }
 
 // hasCurrent reports whether the destination has a copy of a snapshot that can stay as it is.
 func (s *shelf) hasCurrent(f file) bool {
@@ -295,7 +317,7 @@ func (d folder) put(ctx context.Context, f file, content io.Reader, to backup.Pu
 func (s *shelf) prune(ctx context.Context) error {
 	var current, replaced []file
 	for _, f := range s.now.files {
-		if s.keys.outdates(f) && s.hasCurrent(f) {
+		if s.isReplaced(f) {
 			replaced = append(replaced, f)
 		} else {
 			current = append(current, f)

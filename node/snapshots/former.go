@@ -144,16 +144,12 @@ func (s *shelf) saveAlerts(ctx context.Context) error {
 	return s.store.Put(ctx, key, bytes.NewReader(sealed), int64(len(sealed)))
 }
 
-// hasEnded reports whether another store no longer runs.
-func (s *shelf) hasEnded(n neighbour) bool {
-	return n.precedes(s.k.o.Records.Birth()) || time.Since(n.newest().made) > abandonedAfter
-}
-
 // encryptNeighbours encrypts the clear copies of stores that no longer run, and returns a directory that keeps some;
 // "": none does. It waits for a stored key, since no origin has those snapshots to write them again.
 func (s *shelf) encryptNeighbours(ctx context.Context, all []neighbour) (inClear string, _ error) {
+	born := s.k.o.Records.Birth()
 	for _, n := range all {
-		ended := s.hasEnded(n)
+		ended := n.precedes(born) || time.Since(n.newest().made) > abandonedAfter
 		for _, f := range n.files {
 			if f.key != "" || s.keys.target == "" || s.keys.stored == "" {
 				continue

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -270,25 +271,70 @@ func TestABucketThatRefusesDeletionsStillGetsCopies(t *testing.T) {
 // A versionedBucket hides what is deleted until it is purged.
 type versionedBucket struct {
 	blob.Store
-	hidden sync.Map
+	hidden sync.Map // sizes, by keys
 	locked atomic.Bool
 }
 
 func (b *versionedBucket) Delete(ctx context.Context, key string) error {
-	b.hidden.Store(key, true)
+	data, err := blob.ReadAll(ctx, b.Store, key, 1<<30)
+	if err != nil {
+		return err
+	}
+	b.hidden.Store(key, len(data))
 	return b.Store.Delete(ctx, key)
 }
 
-func (b *versionedBucket) Purge(_ context.Context, prefix string, wanted func(string) bool) error {
+func (b *versionedBucket) Purge(_ context.Context, prefix string, choose func([]blob.Info) iter.Seq[string]) error {
 	if b.locked.Load() {
 		return errors.New("an object lock")
 	}
-	for key := range b.hidden.Range {
-		if strings.HasPrefix(key.(string), prefix) && wanted(key.(string)) {
-			b.hidden.Delete(key)
+	var deleted []blob.Info
+	for key, size := range b.hidden.Range {
+		if strings.HasPrefix(key.(string), prefix) {
+			deleted = append(deleted, blob.Info{Key: key.(string), Size: int64(size.(int))})
 		}
 	}
+	for key := range choose(deleted) {
+		b.hidden.Delete(key)
+	}
 	return nil
+}
+
+func TestVersionsStayOfCopiesThatOthersHaveDeletedAndOfOtherStores(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		must(t, r.db.AcceptBirth())
+		bucket, own, other := &versionedBucket{Store: r.bucket}, r.db.FirstID()+"/", "aaaaaaaaaaaaaaaa/"
+		encrypted := "." + r.key.Public().ID() + ".zip.age"
+		for _, key := range []string{own + "1999-12-21-000000" + encrypted, other + "1999-01-02-000000" + encrypted} {
+			must(t, r.bucket.Put(t.Context(), key, strings.NewReader("x"), 1))
+		}
+		deleted := []struct {
+			key   string
+			size  int
+			stays bool
+		}{
+			{own + "1999-11-01-000000" + encrypted, 1, false}, // too old
+			{own + "1999-12-20-000000" + encrypted, 0, false}, // only its marker is left
+			{own + "1999-12-20-010000.zip", 1, true},
+			{own + "1999-12-20-010000" + encrypted, 1, true},
+			{own + "1999-12-20-020000" + encrypted, 1, false}, // not the first of its day
+			{own + "1999-12-21-000000.zip", 1, false},         // replaced
+			{own + "1999-12-31-230000" + encrypted, 1, true},
+			{other + "1999-01-01-000000" + encrypted, 1, true},
+		}
+		for _, d := range deleted {
+			bucket.hidden.Store(d.key, d.size)
+		}
+		r.o.Bucket = bucket
+		defer r.start()()
+		r.after(90 * time.Second)
+		for _, d := range deleted {
+			if _, stays := bucket.hidden.Load(d.key); stays != d.stays {
+				t.Errorf("%s stays: %t", d.key, stays)
+			}
+		}
+	})
 }
 
 func TestDeletedCopiesDoNotStayAsVersionsUnnoticed(t *testing.T) {
@@ -296,8 +342,8 @@ func TestDeletedCopiesDoNotStayAsVersionsUnnoticed(t *testing.T) {
 		r := newRig(t)
 		r.cfg.Backups.Max = 1
 		bucket, notes := &versionedBucket{Store: r.bucket}, r.db.FirstID()+"/notes.txt"
-		bucket.hidden.Store(notes, true)
-		bucket.hidden.Store(r.db.FirstID()+"/1999-01-04-150000.zip", true) // of an earlier release
+		bucket.hidden.Store(notes, 1)
+		bucket.hidden.Store(r.db.FirstID()+"/1999-01-04-150000.zip", 1) // of an earlier release
 		bucket.locked.Store(true)
 		r.o.Bucket = bucket
 		defer r.start()()

@@ -175,7 +175,7 @@ func (b *Bucket) probe(ctx context.Context) {
 // Check tries all that weir does with a bucket, on a small object that it deletes again. It returns where the
 // credentials are from. Afterwards Warnings says whether deleted objects stay in the bucket.
 func (b *Bucket) Check(ctx context.Context) (credentials string, err error) {
-	if err = b.checkObject(ctx); err == nil {
+	if _, err = b.checkObject(ctx); err == nil {
 		err = b.sweep(ctx, time.Time{})
 	}
 	if b.Versioned() {
@@ -184,15 +184,16 @@ func (b *Bucket) Check(ctx context.Context) (credentials string, err error) {
 	return b.keys.current().from, err
 }
 
-func (b *Bucket) checkObject(ctx context.Context) error {
+// checkObject writes, reads and deletes an object, and returns its key.
+func (b *Bucket) checkObject(ctx context.Context) (string, error) {
 	key, data := probeKey+"-"+rand.Text(), []byte(rand.Text())
 	if _, err := b.page(ctx, key, "", 1); err != nil {
-		return b.failed("list", "", err)
+		return "", b.failed("list", "", err)
 	}
 	if err := b.putWhole(ctx, key, bytes.NewReader(data), int64(len(data))); err != nil {
-		return err
+		return "", err
 	}
-	return errors.Join(b.checkRange(ctx, key, 3, data[3:9]), b.delete(blob.Patient(ctx), key))
+	return key, errors.Join(b.checkRange(ctx, key, 3, data[3:9]), b.delete(blob.Patient(ctx), key))
 }
 
 func (b *Bucket) checkRange(ctx context.Context, key string, off int64, want []byte) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -61,32 +62,41 @@ const (
 // Versioned reports whether the server has been seen to keep a version of what was deleted.
 func (b *Bucket) Versioned() bool { return b.transport.versioned.Load() }
 
-// Purge deletes all versions and delete markers of the deleted objects below a prefix. It calls wanted before each object. An
-// object that is not deleted keeps all its versions. An error says that versions stay, and that no lifecycle rule deletes them.
-func (b *Bucket) Purge(ctx context.Context, prefix string, wanted func(key string) bool) error {
-	err := b.purge(blob.Patient(ctx), prefix, wanted)
+// Purge deletes all versions and delete markers of deleted objects below a prefix: of those whose keys choose returns. That gets
+// them all, sorted, each with the size of its largest version. An error says that versions stay, and that no lifecycle rule
+// deletes them.
+func (b *Bucket) Purge(ctx context.Context, prefix string, choose func(deleted []blob.Info) iter.Seq[string]) error {
+	err := b.purge(blob.Patient(ctx), prefix, choose)
 	if err == nil || b.hasRule(ctx) {
 		return nil
 	}
 	return fmt.Errorf("%w; or add a lifecycle rule that deletes noncurrent versions, and allow s3:GetLifecycleConfiguration", err)
 }
 
-func (b *Bucket) purge(ctx context.Context, prefix string, wanted func(key string) bool) (first error) {
+func (b *Bucket) purge(ctx context.Context, prefix string, choose func([]blob.Info) iter.Seq[string]) (first error) {
 	versions, err := b.listVersions(ctx, prefix)
 	if err != nil && !b.Versioned() { // some servers know no versions, and a key needs no permission for what there is not
 		return nil
 	} else if err != nil {
 		return err
 	}
+	hides := func(v version) bool { return v.hides }
+	var deleted []blob.Info
+	for _, name := range slices.Sorted(maps.Keys(versions)) {
+		if all := versions[name]; slices.ContainsFunc(all, hides) {
+			largest := slices.MaxFunc(all, func(a, b version) int { return cmp.Compare(a.size, b.size) })
+			deleted = append(deleted, blob.Info{Key: strings.TrimPrefix(name, b.prefix), Size: largest.size})
+		}
+	}
 	kept := 0
-	for _, key := range slices.Sorted(maps.Keys(versions)) {
-		marker := slices.IndexFunc(versions[key], func(v version) bool { return v.hides })
-		if marker < 0 || kept == maxKept || !wanted(strings.TrimPrefix(key, b.prefix)) {
+	for key := range choose(deleted) {
+		// The marker goes last, or a version that cannot be deleted would be the object again.
+		all := versions[b.prefix+key]
+		marker := slices.IndexFunc(all, hides)
+		if marker < 0 || kept == maxKept {
 			continue
 		}
-		// The marker goes last, or a version that cannot be deleted would be the object again.
-		all := versions[key]
-		if err := b.deleteVersions(ctx, key, slices.Concat(all[:marker], all[marker+1:], all[marker:marker+1])); err != nil {
+		if err := b.deleteVersions(ctx, b.prefix+key, slices.Concat(all[:marker], all[marker+1:], all[marker:marker+1])); err != nil {
 			first = cmp.Or(first, err)
 			kept++
 		}
@@ -97,6 +107,7 @@ func (b *Bucket) purge(ctx context.Context, prefix string, wanted func(key strin
 // A version is one of an object, or a delete marker.
 type version struct {
 	id    string
+	size  int64
 	hides bool // it is a delete marker, and the latest
 }
 
@@ -116,7 +127,7 @@ func (b *Bucket) listVersions(ctx context.Context, prefix string) (all map[strin
 			}
 			listed++
 			if strings.HasPrefix(v.Key, o.Prefix) {
-				all[v.Key] = append(all[v.Key], version{cmp.Or(v.VersionID, "null"), v.IsDeleteMarker && v.IsLatest})
+				all[v.Key] = append(all[v.Key], version{cmp.Or(v.VersionID, "null"), v.Size, v.IsDeleteMarker && v.IsLatest})
 			}
 		}
 		return ctx.Err()
@@ -142,8 +153,10 @@ func (b *Bucket) deleteVersions(ctx context.Context, name string, all []version)
 
 // CheckPurge is [Bucket.Check] for a bucket that is purged. kept is the error of [Bucket.Purge].
 func (b *Bucket) CheckPurge(ctx context.Context) (credentials string, kept, err error) {
-	if err := b.checkObject(ctx); err != nil {
+	key, err := b.checkObject(ctx)
+	if err != nil {
 		return "", nil, err
 	}
-	return b.keys.current().from, b.Purge(ctx, probeKey, func(string) bool { return true }), nil
+	own := func([]blob.Info) iter.Seq[string] { return slices.Values([]string{key}) }
+	return b.keys.current().from, b.Purge(ctx, key, own), nil
 }

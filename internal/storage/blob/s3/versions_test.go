@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"net/http"
 	"slices"
 	"strings"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"weir/internal/base/synctest"
+
+	"weir/internal/storage/blob"
 )
 
 // versioned returns a bucket with the prefix tv/weir whose server responds to a DELETE with a marker of that
@@ -78,7 +81,7 @@ func TestABucketThatKeepsDeletedObjectsGetsAWarningUntilARuleDeletesThem(t *test
 func TestAPurgeLeavesNothingOfDeletedObjectsOrSaysWhy(t *testing.T) {
 	const denied = "<Error><Code>AccessDenied</Code></Error>"
 	entry := func(kind, key, id string, latest bool) string {
-		return fmt.Sprintf("<%s><Key>tv/%s</Key><VersionId>%s</VersionId><IsLatest>%t</IsLatest></%[1]s>", kind, key, id, latest)
+		return fmt.Sprintf("<%s><Key>tv/%s</Key><VersionId>%s</VersionId><IsLatest>%t</IsLatest><Size>%d</Size></%[1]s>", kind, key, id, latest, len(id))
 	}
 	listing := "<ListVersionsResult>" + entry("DeleteMarker", "a", "a3", true) + entry("Version", "a", "a2", false) + entry("Version", "a", "null", false) +
 		entry("Version", "b", "b1", false) + entry("DeleteMarker", "b", "b2", true) +
@@ -103,7 +106,12 @@ func TestAPurgeLeavesNothingOfDeletedObjectsOrSaysWhy(t *testing.T) {
 			deleted = append(deleted, query.Get("versionId"))
 			return respond(204, ""), nil
 		})
-		err := b.Purge(t.Context(), "", func(key string) bool { return key != "foreign" })
+		err := b.Purge(t.Context(), "", func(all []blob.Info) iter.Seq[string] {
+			if want := []blob.Info{{Key: "a", Size: 4}, {Key: "b", Size: 2}, {Key: "foreign", Size: 2}}; !slices.Equal(all, want) {
+				t.Errorf("the deleted objects are %v", all)
+			}
+			return slices.Values([]string{"a", "b", "current"})
+		})
 		if strings.Join(deleted, " ") != wantDeleted || (err != nil) != (wantError != "") || !strings.Contains(fmt.Sprint(err), wantError) {
 			t.Errorf("without %q: deleted %q, %v", refused, deleted, err)
 		}
