@@ -140,6 +140,17 @@ func (l *link) isTrade() bool {
 // isRetitled reports whether the entry's title has nothing to do with the channel's.
 func (l *link) isRetitled() bool { return !l.has(sameTitle | likeTitle) }
 
+// areTwins reports whether two records, if there are two, are streams of one station by their titles and their EPG IDs.
+func areTwins(a, b *record) bool {
+	return a != nil && b != nil && agree(a.guide, b.guide) && stationKey(a.Entry) == stationKey(b.Entry)
+}
+
+// isUsurped reports whether one of a displaced link's two URLs has gone to another station, and not to a twin.
+func (l *link) isUsurped() bool {
+	e, c := l.entry, l.channel
+	return e.atPlace != nil && !areTwins(e, e.atPlace) || c.atPlace != nil && !areTwins(c, c.atPlace)
+}
+
 func (l *link) sharesGroups() bool { return slices.Equal(l.entry.Tags, l.channel.Tags) }
 
 // An index has records by a key.

@@ -90,7 +90,8 @@ func titleKey(e api.Entry) string {
 	}, e.Title)
 }
 
-var quality = regexp.MustCompile(`(?i)\b(sd|[fu]?hd|4k|hevc|h\.?26[45]|\d{3,4}[pi])\b`)
+// quality matches what a title says of its stream, and not of its station. Public lists add the last two.
+var quality = regexp.MustCompile(`(?i)\b(sd|[fu]?hd|4k|hevc|h\.?26[45]|\d{3,4}[pi]|geo-blocked|not 24/7)\b`)
 
 // stationKey is titleKey without words such as HD.
 func stationKey(e api.Entry) string {

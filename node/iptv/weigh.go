@@ -159,6 +159,9 @@ func (w *weighing) link(e *record, channels []*record) {
 		if l.evidence == 0 {
 			continue
 		}
+		if l.has(samePlace) && l.isRetitled() && len(e.words) > 0 && w.hasNamesakes(l) && areTwins(e, c) { // one of them has got a label
+			l.evidence |= likeTitle
+		}
 		w.links = append(w.links, l)
 		if !l.has(sameTitle|sameGuide) || !w.hasNamesakes(l) && len(w.byGuide[c.guide]) < 2 {
 			continue
@@ -287,7 +290,7 @@ func (w *weighing) pairNamesakes() {
 // findShifts notes where stations have taken each other's URLs: beside an entry, or in a tenth of the list.
 func (w *weighing) findShifts() {
 	w.shifted = make([]bool, len(w.listed))
-	n := 0
+	n, usurped := 0, 0
 	for i, e := range w.listed {
 		l := e.link
 		if l == nil || !l.isDisplaced() || l.channel.isGone || w.isTitleOfTheDay(l) && !w.telling(l).has(sameGuide) {
@@ -295,6 +298,9 @@ func (w *weighing) findShifts() {
 		}
 		n++
 		w.shifted[i] = true
+		if l.isUsurped() {
+			usurped++
+		}
 	}
 	spread := func(from, to int) { // also through a run of slots or of namesakes
 		l := w.listed[from].link
@@ -306,7 +312,7 @@ func (w *weighing) findShifts() {
 	for i := len(w.listed) - 1; i > 0; i-- {
 		spread(i, i-1)
 	}
-	w.verdicts.Renumbered = n >= several
+	w.verdicts.Renumbered = usurped >= several
 	if n > 0 && 10*n >= len(w.listed) {
 		w.shifted = slices.Repeat([]bool{true}, len(w.listed))
 	}
@@ -360,6 +366,7 @@ func (w *weighing) judge() {
 	if w.areMany(len(strange)) {
 		doubted = append(doubted, strange...)
 	}
+	doubted = slices.DeleteFunc(doubted, func(e *record) bool { return e.link != nil && areTwins(e, e.link.channel) })
 	w.decide(append(doubted, w.relabelled()...))
 }
 

@@ -43,6 +43,29 @@ func TestARenumberedListKeepsItsStations(t *testing.T) {
 	}
 }
 
+func TestEditsPackagesAndIDsStayWithTheirStations(t *testing.T) {
+	r := newRig(t)
+	send := func(entries ...string) {
+		r.send(api.ImportRequest{Source: "partner"}, byPlace("h/live/u/p/%d.ts", entries...)...)
+	}
+	news, kids, night := "News tvg-id=n group-title=Basic", "Kids group-title=Basic", "Night tvg-id=x group-title=Sold"
+	send(news, kids, night)
+	r.ok(r.lineup.Catalog.EditChannels(map[string]catalog.Edit{"night": {Adult: new(true)}, "kids": {Title: new("Own")}}))
+	for _, list := range [][]string{{night, news, kids}, {"Shop", night, news}, {kids, "Shop", news, night}} {
+		send(list...)
+		r.restart()
+		for name, want := range map[string]string{"news": "[News false [Basic] 1]", "kids": "[Own false [Basic] 2]", "night": "[Night true [Sold] 3]"} {
+			l, input := r.listing(name), slate
+			r.is([]any{l.Title, l.Adult, l.Tags, l.StreamID}, want)
+			if at := slices.IndexFunc(list, func(e string) bool { return strings.HasPrefix(strings.ToLower(e), name) }); at >= 0 {
+				input = fmt.Sprintf("http://h/live/u/p/%d.ts", at+1)
+			}
+			r.is(r.inputs(name), "["+input+"]")
+		}
+		r.is([]any{r.listing("shop").StreamID, r.Warnings()}, "[0 []]")
+	}
+}
+
 func TestTheEvidenceIsWeighedTogether(t *testing.T) {
 	f := func(before, after, want string) {
 		t.Helper()
@@ -108,6 +131,22 @@ func TestAnAmbiguousListWaitsForTheOperator(t *testing.T) {
 		r.is(results(r.Refresh(t.Context(), "partner", choice)), want)
 		r.is([]any{strings.Count(r.refresh(), "unchanged"), r.Warnings()}, "[3 []]")
 	}
+}
+
+// Public lists have several streams of a station, and keep changing what the titles say of those.
+func TestTheStreamsOfOneStationAreNoDoubt(t *testing.T) {
+	f := func(before, after []string, want string) {
+		t.Helper()
+		r := newRig(t)
+		list := func(entries []string) string { return strings.ReplaceAll(m3u(entries...), "_", " ") }
+		r.addPartner(t, list(before)).list.Store(list(after))
+		r.is([]any{r.refresh(), r.store.current.Load().sources["partner"].Every.Duration()}, "["+want+" 6h0m0s]")
+	}
+	f([]string{"A h/1 tvg-id=a", "A h/2 tvg-id=a", "A_720p h/3 tvg-id=a"},
+		[]string{"A_[Geo-blocked] h/1 tvg-id=a", "A h/4 tvg-id=a"}, "updated a, updated a_2, gone a-720p")
+	f([]string{"A_480p h/1 tvg-id=a"}, []string{"A_Spanish_480p h/1 tvg-id=es", "A_1080p h/2 tvg-id=a"}, "added a-spanish-480p, updated a-480p")
+	f([]string{"A_SD h/1 tvg-id=a", "A_HD h/2 tvg-id=a", "A_4K h/3 tvg-id=a"},
+		[]string{"A_HD h/1 tvg-id=a", "A_4K h/2 tvg-id=a", "A_SD h/3 tvg-id=a"}, "updated a-hd, updated a-4k, updated a-sd")
 }
 
 // Favourites and recordings reach a hidden channel too.
