@@ -1,6 +1,7 @@
 package sources
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"slices"
@@ -48,22 +49,29 @@ func (p *plan) retitled(channel string) time.Time {
 
 // checkDoubts refuses a list in which it is uncertain which entry is which channel, unless an operator has decided.
 func (p *plan) checkDoubts(items []item) error {
-	if len(p.matches.Doubts) == 0 {
-		return nil
-	}
 	p.doubts = map[string]string{}
-	example := ""
+	example, digest := "", sha256.New()
 	for i, x := range items {
 		doubt := p.matches.Doubts[i]
-		if doubt != "" && x.channel != "" {
+		if doubt == "" {
+			continue
+		}
+		fmt.Fprintf(digest, "%q %q %q\n", x.Title, x.GuideID, doubt)
+		if x.channel != "" {
 			p.doubts[x.channel] = doubt
 		}
-		if doubt != "" && example == "" {
+		if example == "" {
 			example = fmt.Sprintf("%.80q, where %s", x.Title, doubt)
 		}
 	}
-	if p.force || p.byURL {
+	isDecided := p.force || p.byURL
+	isUnseen := p.notePreview(string(digest.Sum(nil)), isDecided)
+	switch {
+	case len(p.matches.Doubts) == 0, isDecided && !isUnseen:
 		return nil
+	case isDecided:
+		return api.Errorf(http.StatusConflict, listAmbiguous, "the list has changed since its preview, and leaves other entries in doubt, such as %s, "+
+			"so no channel is changed: weir source refresh %s --dry-run shows them", example, p.name)
 	}
 	err := api.Errorf(http.StatusConflict, listAmbiguous, "the list leaves %d of its entries in doubt, such as %s, so no channel is changed: "+
 		"weir source refresh %s --dry-run shows them, --force goes by their titles and EPG IDs, and --by-url by their URLs", len(p.matches.Doubts), example, p.name)
@@ -73,6 +81,22 @@ func (p *plan) checkDoubts(items []item) error {
 	p.source.Problem, p.source.ProblemCode = err.Error(), problem.SourceAmbiguous
 	p.out.Warnings = append(p.out.Warnings, "the list is ambiguous, and waits for you: --force takes it as shown here, and --by-url leaves the channels in doubt on their URLs")
 	return nil
+}
+
+// notePreview remembers the doubts that a preview shows, and reports whether a decision meets others. A list is fetched
+// again for the decision, and the partner may have changed it. A preview holds up one decision only, so that a forgotten
+// one does not stop a script for good.
+func (p *plan) notePreview(doubts string, isDecided bool) (isUnseen bool) {
+	previews := p.service.previews
+	seen, wasShown := previews[p.name]
+	switch {
+	case p.isPreview && !p.isNew():
+		previews[p.name] = doubts
+	case p.isPreview:
+	case isDecided, len(p.matches.Doubts) == 0:
+		delete(previews, p.name)
+	}
+	return !p.isPreview && wasShown && seen != doubts
 }
 
 // noteRenumbering has a list refreshed more often once its stations have taken each other's URLs. From each such change

@@ -133,6 +133,29 @@ func TestAnAmbiguousListWaitsForTheOperator(t *testing.T) {
 	}
 }
 
+// The decision fetches the list again.
+func TestADecisionHoldsForThePreviewedDoubts(t *testing.T) {
+	r := newRig(t)
+	p := r.addPartner(t, m3u("A h/1", "B h/2", "C h/3"))
+	refresh := func(request api.RefreshRequest, entries ...string) string {
+		p.list.Store(m3u(entries...))
+		return results(r.Refresh(t.Context(), "partner", request))
+	}
+	preview, byURL := api.RefreshRequest{DryRun: true}, api.RefreshRequest{ByURL: true}
+	refresh(preview, "X h/1", "Y h/2", "Z h/3")
+	refresh(api.RefreshRequest{}, "Night h/1", "X h/2", "Y h/3") // by its schedule
+	got := refresh(byURL, "Night h/1", "X h/2", "Y h/3")
+	r.is([]any{strings.Contains(got, "has changed since its preview"), r.listing("a").Title}, "[true A]")
+	refresh(preview, "Night h/1?token=1", "X h/2", "Y h/3")
+	r.is(refresh(byURL, "Night h/1?token=2", "X h/2", "Y h/3"), "updated a, updated b, updated c")
+}
+
+func TestAShrunkListTellsOfItsDoubts(t *testing.T) {
+	r := newRig(t)
+	r.partner(api.ImportRequest{}, strings.Fields("A B C D E F G")...)
+	r.is(strings.Contains(r.partner(api.ImportRequest{}, "X", "Y", "Z"), "the 3 in doubt"), "true")
+}
+
 // Public lists have several streams of a station, and keep changing what the titles say of those.
 func TestTheStreamsOfOneStationAreNoDoubt(t *testing.T) {
 	f := func(before, after []string, want string) {

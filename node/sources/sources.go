@@ -56,14 +56,15 @@ type Service struct {
 	opts      Options
 	store     *Store
 	refreshes *prometheus.CounterVec
-	checked   sync.Map   // when this origin last requested each source's list
-	changing  sync.Mutex // is held from the planning of a change until it is stored
+	checked   sync.Map          // when this origin last requested each source's list
+	changing  sync.Mutex        // is held from the planning of a change until it is stored
+	previews  map[string]string // a digest of the doubts that each source's last preview showed; guarded by changing
 	tallies   atomic.Pointer[tallies]
 }
 
 // New returns a Service.
 func New(o Options) *Service {
-	s := &Service{opts: o, store: o.Store}
+	s := &Service{opts: o, store: o.Store, previews: map[string]string{}}
 	s.registerMetrics()
 	return s
 }

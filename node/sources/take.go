@@ -240,7 +240,11 @@ func (p *plan) checkSize(items []item) error {
 	if p.force || !hasShrunk(before, after) {
 		return nil
 	}
-	return api.Errorf(http.StatusConflict, "list_shrunk", "the list has shrunk from %d channels to %d, so none is changed: if that is right, take it with --force", before, after)
+	doubts := ""
+	if n := len(p.matches.Doubts); n > 0 { // --force would decide on them too
+		doubts = fmt.Sprintf(", after --force --dry-run has shown you how it takes the %d in doubt", n)
+	}
+	return api.Errorf(http.StatusConflict, "list_shrunk", "the list has shrunk from %d channels to %d, so none is changed: if that is right, take it with --force%s", before, after, doubts)
 }
 
 func hasShrunk(before, after int) bool { return 2*after < before && (after == 0 || before-after > 2) }
