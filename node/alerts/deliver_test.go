@@ -137,7 +137,7 @@ func (s *mailSession) Rcpt(to string, _ *smtp.RcptOptions) error {
 func (s *mailSession) Data(r io.Reader) error {
 	text, err := io.ReadAll(r)
 	if bytes.Contains(text, []byte("casino")) {
-		return &smtp.SMTPError{Code: 554, Message: "this is spam"}
+		return &smtp.SMTPError{Code: 550, EnhancedCode: smtp.EnhancedCode{5, 7, 30}, Message: "this is spam"} // Gmail's code for DKIM, and Microsoft's for a login
 	}
 	s.letters <- "Envelope: " + strings.Join(s.to, " ") + "\r\n" + string(text)
 	return err

@@ -60,7 +60,7 @@ func sendMail(ctx context.Context, t config.AlertTarget, m *message, roots *x509
 	defer client.Close() // an error of the farewell must not have it sent again
 	err = post(client, t.From.String(), t.To, m)
 	if !isRefusal(err, mail.ErrSMTPRcptTo) || len(t.To) == 1 {
-		return adviseOnMail(err, t, false)
+		return err
 	}
 	// The library sends nothing if one mailbox is gone, and does not say which.
 	var refused []string
@@ -99,12 +99,11 @@ func greeting(host string, own netip.Addr) string {
 // noPasswords matches the codes with which Microsoft 365 refuses a login by password.
 var noPasswords = regexp.MustCompile(`\b5\.7\.(30|139)\b`)
 
-// adviseOnMail adds what to do to an error whose cause is known. silent: the server has not sent a byte.
+// adviseOnMail adds what to do to an error of the greeting or the login, if its cause is known. Later on, other servers mean
+// other things by the same codes. silent: the server has not sent a byte.
 func adviseOnMail(err error, t config.AlertTarget, silent bool) error {
 	_, notTLS := errors.AsType[tls.RecordHeaderError](err)
 	switch {
-	case err == nil:
-		return nil
 	case silent && t.URL.Scheme == "smtp":
 		return advisedError{err, "it sends no greeting, and on port 465 a server waits for TLS: write smtps:// for such a port"}
 	case notTLS && t.URL.Scheme == "smtps":

@@ -39,12 +39,21 @@ type advisedError struct {
 type refusal struct {
 	Description string  `json:"description"` // of Telegram
 	Message     string  `json:"message"`     // of Discord
-	Error       string  `json:"error"`       // of ntfy
+	Error       any     `json:"error"`       // a text of ntfy, or an object with a message, as Google and Microsoft send
 	RetryAfter  float64 `json:"retry_after"` // of Discord, in seconds
 	Parameters  struct {
 		RetryAfter float64 `json:"retry_after"`
 		NewChat    int64   `json:"migrate_to_chat_id"`
 	} `json:"parameters"` // of Telegram
+}
+
+// reason returns the service's own words; "": it has sent none.
+func (r *refusal) reason() string {
+	text, _ := r.Error.(string)
+	if object, ok := r.Error.(map[string]any); ok {
+		text, _ = object["message"].(string)
+	}
+	return cmp.Or(r.Description, r.Message, text)
 }
 
 // readRefusal reads JSON, or plain text as Slack sends it. A page or a body that is cut off gives no reason: the latter may end
@@ -70,7 +79,7 @@ func errorOf(resp *http.Response) error {
 	}
 	r := readRefusal(resp.Body)
 	said := fmt.Sprintf("%d %s", status, http.StatusText(status))
-	switch reason := cmp.Or(r.Description, r.Message, r.Error); {
+	switch reason := r.reason(); {
 	case r.Parameters.NewChat != 0:
 		said += fmt.Sprintf(": the group has a new ID: write chat_id=%d", r.Parameters.NewChat)
 	case reason != "":

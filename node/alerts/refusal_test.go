@@ -32,6 +32,7 @@ func TestAServicesReasonAndPauseAreRead(t *testing.T) {
 	f(404, "", `{"message":"Unknown Webhook","code":10015}`, "404 Not Found: Unknown Webhook", 0)
 	f(410, "", "channel_is_archived\n", "410 Gone: channel_is_archived", 0)
 	f(403, "", `{"code":40301,"http":403,"error":"forbidden"}`, "403 Forbidden: forbidden", 0)
+	f(401, "", `{"error":{"code":"InvalidToken","message":"the signature has expired"}}`, "401 Unauthorized: the signature has expired", 0)
 	f(429, "40", "", "429 Too Many Requests", 40*time.Second)
 	f(429, "", `{"retry_after":1e30,"error":{}}`, "429 Too Many Requests", time.Hour)
 	f(503, "Mon, 01 Jan 2001 12:05:00 GMT", "<html>Sorry", "503 Service Unavailable", 5*time.Minute)
