@@ -138,7 +138,7 @@ func (e *epg) hourAt(now time.Time) time.Time {
 // renew makes a new text if the EPG has changed.
 func (e *epg) renew(ctx context.Context, v *view, hour time.Time, isDue bool) error {
 	w := &epgWriter{view: v.inHour(hour), numbers: v.tunerNumbers(), seed: e.seed, restored: e.restored.Load()}
-	last, from, holding := e.last.Load(), basis{v.guide, hour.Unix(), v.contents.URL, v.placeholderLength()}, e.sections
+	last, from, holding := e.last.Load(), basis{v.guide, hour.Unix(), v.contents.URL, v.hasPlaceholders()}, e.sections
 	if from != e.basis || last == nil || last.set.HasFailed() {
 		holding = nil
 	}

@@ -74,7 +74,7 @@ type programmeSource struct {
 	told          *Programme // the first; a change replaces the slice
 	title, list   string
 	catchUp, past time.Duration
-	placeholder   time.Duration // the length of each
+	placeholders  bool
 	hour          int64
 }
 
@@ -83,7 +83,7 @@ func (v *view) sourceOf(c *channel) programmeSource {
 		return programmeSource{}
 	}
 	s := programmeSource{filed: c.filed, title: c.Title, list: c.List.Name, catchUp: c.CatchUp, past: c.past(), hour: v.hour.Unix(),
-		placeholder: v.placeholderLength()}
+		placeholders: v.hasPlaceholders()}
 	if len(c.told) > 0 {
 		s.told = &c.told[0]
 	}
@@ -96,7 +96,7 @@ type basis struct {
 	hour  int64
 	site  string
 
-	placeholder time.Duration // the length of each
+	placeholders bool
 }
 
 // airedFilms has the videos that have described programmes, by name. One that did not exist is nil.

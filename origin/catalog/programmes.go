@@ -108,24 +108,19 @@ func (v *view) forApps(c *channel, from, to time.Time) []Programme {
 }
 
 const (
-	// placeholdersLast is for how long after today's start there are placeholders. Media servers read the EPG once a day.
-	placeholdersLast = 3 * day
-	// maxWithDaily is up to how many listed channels each has one a day. A channel's lines are too few to compress well.
-	maxWithDaily = 2000
+	// placeholderDays is how many days have placeholders. Media servers read the EPG once a day.
+	placeholderDays = 3
+	// maxWithPlaceholders is up to how many listed channels there are any. Each channel's are compressed by themselves,
+	// so those of a large list would be most of what all apps download. Plex is reported to take about 480 channels.
+	maxWithPlaceholders = 2000
 )
 
-// placeholderLength returns that of each placeholder.
-func (v *view) placeholderLength() time.Duration {
-	if len(v.inOrder) > maxWithDaily {
-		return placeholdersLast
-	}
-	return day
-}
+func (v *view) hasPlaceholders() bool { return len(v.inOrder) <= maxWithPlaceholders }
 
 // placeholders returns what follows the programmes of a partner's channel in XMLTV if those end within this hour.
 // Plex leaves out a channel without programmes.
 func (v *view) placeholders(c *channel, programmes []Programme) (all []Programme) {
-	if c.List.Name == "" || !c.Event.Start.IsZero() || !c.Event.End.IsZero() {
+	if c.List.Name == "" || !v.hasPlaceholders() || !c.Event.Start.IsZero() || !c.Event.End.IsZero() {
 		return nil
 	}
 	today := v.thisHour().UTC().Truncate(day)
@@ -136,8 +131,7 @@ func (v *view) placeholders(c *channel, programmes []Programme) (all []Programme
 	if !start.Before(v.thisHour().Add(time.Hour)) {
 		return nil
 	}
-	length := v.placeholderLength()
-	for end := today.Add(length); !end.After(today.Add(placeholdersLast)); start, end = end, end.Add(length) {
+	for end := today.Add(day); len(all) < placeholderDays; start, end = end, end.Add(day) {
 		all = append(all, Programme{Title: c.Title, Start: start, End: end, Placeholder: true})
 	}
 	return all

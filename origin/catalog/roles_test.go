@@ -123,11 +123,11 @@ func TestAPartnersChannelWithoutAnEPGHasPlaceholders(t *testing.T) {
 }
 
 // The EPG of a list with thousands of channels stays small.
-func TestManyChannelsHaveOnePlaceholderEach(t *testing.T) {
+func TestManyChannelsHaveNoPlaceholders(t *testing.T) {
 	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := Contents{Channels: []Channel{{Name: "listed", List: PartnerList{"a", 1}}}}
-		for i := range maxWithDaily - 1 {
+		for i := range maxWithPlaceholders - 1 {
 			c.Channels = append(c.Channels, Channel{Name: fmt.Sprint("c", i)})
 		}
 		r := newRig(t, c)
@@ -136,10 +136,12 @@ func TestManyChannelsHaveOnePlaceholderEach(t *testing.T) {
 			t.Helper()
 			_, epg := r.get(guidePath)
 			same(t, strings.Count(epg, lineup.PlaceholderComment), want)
-			same(t, strings.Contains(epg, `stop="20000104000000 +0000"`), true)
+			same(t, strings.Contains(epg, `stop="20000104000000 +0000"`), want > 0)
 		}
 		has(3)
 		set("more", &Channel{Name: "more"})
-		has(1)
+		has(0)
+		set("more", nil)
+		has(3)
 	})
 }
