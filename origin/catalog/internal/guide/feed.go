@@ -49,7 +49,7 @@ func (f feed) keys() (all []string) {
 // parent returns the feed that a "+1" feed repeats, and how much later it does. That is 0 for any other feed.
 func (f feed) parent() (_ feed, later time.Duration) {
 	m := delayed.FindStringSubmatch(f.name)
-	if m == nil || strings.HasSuffix(f.channel, ".ru") { // there +2 is for a zone east of Moscow, and airs earlier
+	if m == nil || strings.HasSuffix(f.channel, ".ru") { // there it names a zone: Mir.ru@Plus2 is for Yekaterinburg
 		return feed{}, 0
 	}
 	hours, _ := strconv.Atoi(m[2]) // they are digits
