@@ -27,7 +27,7 @@ import (
 // A head is what an origin needs of a copy before it has read the programmes.
 type head struct {
 	Source     string              `json:"source"`           // the digest of its file name or URL
-	Owners     []string            `json:"owners,omitempty"` // as [Role.owners]
+	Owners     []string            `json:"owners,omitempty"` // as [Role.owners]; 1.1 stores none
 	Read       time.Time           `json:"read"`
 	Settings   string              `json:"settings"` // with which it was read
 	Wanted     map[string]bool     `json:"wanted"`   // then

@@ -20,14 +20,15 @@ type Role struct {
 // operator is the owner of the sources in catalog.guide. No list has that name.
 const operator = ""
 
-// owners returns the lists and the operator, as far as the source is theirs. nil is the operator alone.
+// owners returns the lists and the operator, as far as the source is theirs.
 func (r Role) owners() []string {
-	if r.Foreign || len(r.Lists) == 0 {
+	if r.Foreign {
 		return r.Lists
 	}
 	return slices.Concat(r.Lists, []string{operator})
 }
 
+// isAmong takes a source whose owners are not known yet for the operator's.
 func isAmong(owners []string, owner string) bool {
 	return slices.Contains(owners, owner) || len(owners) == 0 && owner == operator
 }

@@ -171,7 +171,7 @@ func (s *Sources) Refresh(ctx context.Context, w Wants) {
 }
 
 // arrange makes the sources those that are named. A new one takes over the EPG of one that is gone, until it has its
-// own, if the two have an owner in common: the operator has probably changed its name or its password.
+// own: the operator has probably changed its name or its password.
 func (s *Sources) arrange(names []string, roles map[string]Role) {
 	isAsNamed := func(from *source, name string) bool {
 		return from.name == name && slices.Equal(from.head.Owners, roles[name].owners())
@@ -195,7 +195,8 @@ func (s *Sources) arrange(names []string, roles map[string]Role) {
 		owners := roles[name].owners()
 		if all[i] == nil {
 			all[i] = &source{head: head{Source: digest([]byte(name)), Owners: owners}}
-			if at := slices.IndexFunc(left, func(gone *source) bool { return shareAnOwner(gone.head.Owners, owners) }); at >= 0 {
+			at := slices.IndexFunc(left, func(gone *source) bool { return gone.passesTo(i, owners) })
+			if at >= 0 {
 				all[i].good, all[i].head.Read, all[i].saved = left[at].good, left[at].head.Read, left[at].saved
 				left = slices.Delete(left, at, at+1)
 			}
@@ -215,6 +216,14 @@ func (s *Sources) arrange(names []string, roles map[string]Role) {
 	}
 	s.all = all
 	s.merge()
+}
+
+// passesTo reports whether the EPG of a source that is gone may go to a new one at an index.
+func (s *source) passesTo(i int, owners []string) bool {
+	if s.head.Owners == nil { // a copy of 1.1, which gave a list's EPG none of the list's options
+		return s.saved == i+1
+	}
+	return shareAnOwner(s.head.Owners, owners)
 }
 
 // merge publishes the EPG of all sources.

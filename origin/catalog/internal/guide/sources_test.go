@@ -167,6 +167,26 @@ func TestOnlyASourceOfTheSameOwnerTakesOverAnEPG(t *testing.T) {
 	f("b.xml", "b", on(1, "b1"), "b1")
 }
 
+// An upgrade changes the URLs of partners' EPGs, which get their lists' options. Each keeps its own past all the same.
+func TestACopyWithoutOwnersStaysInItsPlace(t *testing.T) {
+	r := newRig(t)
+	unread := filepath.Join(r.dir, "absent.xml")
+	r.wants.Sources = []string{unread, r.write("a.xml", file("UTF-8", on(-1, "past")))}
+	r.has("past", "no such file")
+	saved, err := os.ReadFile(r.copyName(1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.write("store/guide-2.json", strings.Replace(string(saved), `"owners":[""],`, "", 1))
+	r.restart()
+	renamed := r.write("renamed.xml", file("UTF-8", on(1, "a1")))
+	r.wants.Sources, r.wants.Roles = []string{unread, renamed}, map[string]Role{renamed: {Lists: []string{"a"}, Foreign: true}}
+	r.has("past a1", "no such file")
+	if n := r.Statuses()[0].Programmes; n != 0 {
+		t.Errorf("the operator's source has %d of the partner's programmes", n)
+	}
+}
+
 // A URL is requested conditionally. An error page is reported once, removes nothing, and reveals no password.
 func TestAURLKeepsItsLastGoodGuide(t *testing.T) {
 	var mu sync.Mutex
