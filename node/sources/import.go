@@ -162,7 +162,7 @@ func (p *plan) create(r *api.ImportRequest) error {
 	if first := p.all.sources[r.BackupOf]; r.BackupOf != "" && (first == nil || first.BackupOf != "") {
 		return api.Invalid("backup_of", "there is no source %.64q with channels of its own: weir source list shows them", r.BackupOf)
 	}
-	p.source = source{Prefix: r.Prefix, Groups: distinct(r.Groups), BackupOf: r.BackupOf, Every: api.Seconds(usualEvery)}
+	p.source = source{Prefix: r.Prefix, Groups: distinct(r.Groups), BackupOf: r.BackupOf, Every: api.Seconds(usualEvery), YieldsIDs: true}
 	for _, other := range p.all.sources {
 		p.source.Rank = min(max(p.source.Rank, other.Rank+1), maxSources)
 	}

@@ -65,6 +65,9 @@ func (s *state) asList(name string) catalog.PartnerList {
 	if x == nil || x.BackupOf != "" {
 		return catalog.PartnerList{}
 	}
+	if !x.YieldsIDs { // apps keep the IDs that they have
+		return catalog.PartnerList{Name: name}
+	}
 	return catalog.PartnerList{Name: name, Rank: x.Rank + 1}
 }
 

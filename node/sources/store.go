@@ -36,7 +36,8 @@ type location struct {
 // A source is a list's record.
 type source struct {
 	location
-	Rank        int         `json:"rank"` // among the sources, in apps' lists
+	Rank        int         `json:"rank"`                 // among the sources, in apps' lists
+	YieldsIDs   bool        `json:"yields_ids,omitempty"` // it takes no EPG ID from earlier lists. Those of 1.1 share theirs by the channels' names
 	Prefix      string      `json:"prefix,omitempty"`
 	Groups      []string    `json:"groups,omitempty"`
 	BackupOf    string      `json:"backup_of,omitempty"`

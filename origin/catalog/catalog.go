@@ -56,7 +56,7 @@ type Channel struct {
 // A PartnerList is a list that channels are imported from.
 type PartnerList struct {
 	Name string
-	Rank int // from 1, in the order in which the lists were added
+	Rank int // from 1, in the order in which the lists were added; 0: level with the operator's channels
 }
 
 // A Film is a stored programme, at /vod/NAME/.
