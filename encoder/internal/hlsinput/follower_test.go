@@ -356,7 +356,7 @@ func TestVODIsContinued(t *testing.T) {
 	})
 }
 
-// No playlist and no segment makes the reader panic, spin or hang.
+// No playlist, MPD or segment makes the reader panic, spin or hang.
 func FuzzRead(f *testing.F) {
 	o := separate()
 	f.Add(o.files["/index"], o.lists["v"].text(0), o.lists["v"].segment(1))
@@ -364,6 +364,8 @@ func FuzzRead(f *testing.F) {
 	f.Add("#EXTM3U\n#EXTINF:2,\n1\n#EXT-X-ENDLIST", "", packed(0, 5))
 	f.Add("#EXTM3U\n#EXT-X-MAP:URI=\"i\"\n#EXTINF:2,\n1\n#EXT-X-ENDLIST", "", testdata("h264-aac.mp4"))
 	f.Add("#EXTM3U\n#EXTINF:2,\n1\n#EXT-X-ENDLIST", "", testdata("hevc.mp4"))
+	f.Add(dynamic("", period("", byNumber+` duration="20"`, "")+period(`start="PT9S"`, byTime, `<S d="20" r="-1"/>`)), "", packed(0, 5))
+	f.Add(`<MPD><Period><AdaptationSet contentType="audio"><Representation><SegmentList duration="2"><SegmentURL mediaRange="0-9"/></SegmentList></Representation></AdaptationSet></Period></MPD>`, "", packed(0, 5))
 	f.Fuzz(func(t *testing.T, index, list string, segment []byte) {
 		synctest.Test(t, func(t *testing.T) {
 			o := &origin{fault: func(r *http.Request) *http.Response {

@@ -138,6 +138,9 @@ func indexOfMPD(text []byte, base *url.URL) (*index, error) {
 	x := &index{base: base, mpd: &manifest{MPD: m, read: time.Now(), offered: map[string]*dash.Representation{}}}
 	offer := func(r *dash.Representation) string {
 		uri := r.Kind + "/" + r.ID
+		if x.mpd.offered[uri] != nil { // some sources repeat their IDs in each set
+			uri += "/" + strconv.Itoa(len(x.mpd.offered))
+		}
 		x.mpd.offered[uri] = r
 		return uri
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"path"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"weir/internal/base/synctest"
+	"weir/playlist"
 )
 
 // presented returns an origin with an MPD at /a.mpd, whose text depends on how many seconds of media exist. The segments
@@ -229,4 +231,48 @@ func TestWhatIsNotFollowedHasItsReason(t *testing.T) {
 	f("#EXTM3U\n#EXT-X-KEY:METHOD=SAMPLE-AES,URI=\"skd://k\",KEYFORMAT=\"com.apple.streamingkeydelivery\"\n#EXTINF:2,\n1\n", errDRM)
 	f(strings.Replace(mpd, "video/mp2t", "video/webm", 1), ErrUnsupported)
 	f("<MPD><Period>"+sets+"</Period></MPD>", ErrUnsupported)
+}
+
+// listed returns the listing of an MPD's variant, or with a language that of its audio.
+func listed(t *testing.T, mpd, language string, former *listing) *listing {
+	t.Helper()
+	x, err := indexOfMPD([]byte(mpd), &url.URL{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	uri := x.Variants[0].URI
+	for _, r := range x.Renditions {
+		if r.Language == language {
+			uri = r.URI
+		}
+	}
+	l, err := (&follower{locate: func(*index) string { return uri }}).listingOf(x, former)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+func TestAShortMPDMakesNoHugeListing(t *testing.T) {
+	one := period(`duration="P1D"`, `media="`+strings.Repeat("a", 4000)+`$Number$"`, `<S d="20" r="19999"/>`)
+	size := 0
+	for _, g := range listed(t, "<MPD>"+one+one+one+"</MPD>", "", nil).Segments {
+		size += len(g.URI)
+	}
+	if size == 0 || size > 2*maxPlaylist {
+		t.Errorf("its URLs have %d bytes", size)
+	}
+}
+
+func TestSetsWithTheSameIDsStayApart(t *testing.T) {
+	set := `<AdaptationSet contentType="audio" lang="%s"><Representation id="1"><SegmentTemplate media="%[1]s$Number$" duration="2"/></Representation></AdaptationSet>`
+	mpd := `<MPD><Period duration="PT2S">` + fmt.Sprintf(set, "de") + fmt.Sprintf(set, "en") + "</Period></MPD>"
+	same(t, "German", listed(t, mpd, "de", nil).Segments[0].URI, "de1")
+	same(t, "English", listed(t, mpd, "en", nil).Segments[0].URI, "en1")
+}
+
+func TestAPlaylistMayBecomeAnMPD(t *testing.T) {
+	mpd := `<MPD><Period><AdaptationSet contentType="video"><Representation><SegmentList duration="2"><SegmentURL media="a"/></SegmentList></Representation></AdaptationSet></Period></MPD>`
+	former := &listing{Media: &playlist.Media{Segments: []playlist.Segment{{URI: "a"}}}}
+	same(t, "segments", len(listed(t, mpd, "", former).Segments), 1)
 }

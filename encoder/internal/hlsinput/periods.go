@@ -48,9 +48,18 @@ func (f *follower) listingOf(x *index, former *listing) (*listing, error) {
 	}
 	l := &listing{base: x.base, places: []place{}, Media: &playlist.Media{TargetDuration: 2}}
 	l.EndList = !m.Dynamic() || m.Update == 0 && m.Length > 0 && now > m.Length+maxReload
-	for i := range slices.Backward(m.Periods) { // from the end, since the newest segments count
-		if r := nearest(readable(&m.Periods[i], f.like.Kind), f.like); r != nil && len(l.places) < room {
-			l.addPeriod(m.Periods[i].Start, r, m.segments(i, r, now, room-len(l.places)))
+	size := 0 // of the URLs
+	// From the end, since the newest segments count.
+	for i := len(m.Periods) - 1; i >= 0 && room > 0 && size < maxPlaylist; i-- {
+		r := nearest(readable(&m.Periods[i], f.like.Kind), f.like)
+		if r == nil {
+			continue
+		}
+		segments := m.segments(i, r, now, room)
+		l.addPeriod(m.Periods[i].Start, r, segments)
+		room -= len(segments)
+		for _, g := range segments {
+			size += len(g.URL)
 		}
 	}
 	slices.Reverse(l.Segments)
@@ -150,7 +159,7 @@ func rangeOf(g dash.Segment) *playlist.ByteRange {
 // alignWith gives the segments of a SegmentList the times that they had in a former listing. FFmpeg's startNumber does not
 // follow its window.
 func (l *listing) alignWith(former *listing) {
-	if len(l.Segments) == 0 {
+	if len(l.Segments) == 0 || len(former.places) == 0 { // the source may have been HLS
 		return
 	}
 	first := l.Segments[0]

@@ -76,11 +76,15 @@ type Representation struct {
 	hasTimeline                              bool     // a new period's may be empty
 	list                                     *element // SegmentList
 	set, element                             *element
+	codecs, mediaType                        string
+	roles                                    []string
+	trickMode                                bool
 }
 
 const (
 	maxRepresentations = 1 << 15 // of all periods together
 	maxURL             = 4 << 10
+	maxRoles           = 16
 	maxRuns            = 1 << 24 // of timelines and lists, counted for each representation that inherits them
 )
 
@@ -112,15 +116,17 @@ func Read(text []byte) (*MPD, error) {
 		inPeriod := all.within(period)
 		for _, set := range period.all("AdaptationSet") {
 			inSet := inPeriod.within(set)
+			inSet.roles, inSet.trickMode = rolesOf(set), slices.ContainsFunc(set.children, marksTrickMode)
 			for _, e := range set.all("Representation") {
 				r := inSet.within(e)
 				r.ID, r.set, r.element = e.attr("id"), set, e
 				count, runs = count+1, runs+len(r.timeline)
 				if r.list != nil {
-					runs += len(r.list.children)
+					runs += len(r.list.children) + len(r.list.Attr)
 				}
-				if count > maxRepresentations || runs > maxRuns || len(r.ID)+len(r.Base)+len(r.Init)+len(r.Media) > maxURL {
-					return nil, fmt.Errorf("an MPD with more than %d representations, %d segments or %d bytes in a URL", maxRepresentations, maxRuns, maxURL)
+				size := max(len(r.ID)+len(r.Base)+len(r.Init)+len(r.Media), len(r.codecs)+len(r.Language))
+				if count > maxRepresentations || runs > maxRuns || size > maxURL {
+					return nil, fmt.Errorf("an MPD with more than %d representations, %d segments or %d bytes in a URL or a name", maxRepresentations, maxRuns, maxURL)
 				}
 				r.SegmentDuration = ticks(r.duration, r.timescale)
 				p.Representations = append(p.Representations, r)
@@ -143,18 +149,24 @@ func (e *element) all(name string) (list []*element) {
 }
 
 // Codecs returns the codecs of the representation, as in RFC 6381; "": it names none.
-func (r *Representation) Codecs() string {
-	return cmp.Or(r.element.attr("codecs"), r.set.attr("codecs"))
-}
+func (r *Representation) Codecs() string { return r.codecs }
 
 // MediaType returns that of the representation's segments, such as video/mp4; "": it names none.
-func (r *Representation) MediaType() string {
-	return cmp.Or(r.element.attr("mimeType"), r.set.attr("mimeType"))
-}
+func (r *Representation) MediaType() string { return r.mediaType }
 
 // Roles returns those of the representation's adaptation set, such as main and description (5.8.5.5).
-func (r *Representation) Roles() (roles []string) {
-	for _, e := range slices.Concat(r.set.all("Role"), r.set.all("Accessibility")) {
+func (r *Representation) Roles() []string { return r.roles }
+
+// IsBeside reports whether two representations are in one adaptation set.
+func (r *Representation) IsBeside(other *Representation) bool { return r.set == other.set }
+
+// IsTrickMode reports whether the representation is only for seeking and fast forward.
+func (r *Representation) IsTrickMode() bool { return r.trickMode }
+
+// rolesOf returns the first roles of an adaptation set.
+func rolesOf(set *element) (roles []string) {
+	all := slices.Concat(set.all("Role"), set.all("Accessibility"))
+	for _, e := range all[:min(len(all), maxRoles)] {
 		role := e.attr("value")
 		if strings.Contains(e.attr("schemeIdUri"), "AudioPurposeCS") { // as DVB has them
 			role = map[string]string{"1": "description", "2": "enhanced-audio-intelligibility"}[role]
@@ -164,21 +176,13 @@ func (r *Representation) Roles() (roles []string) {
 	return roles
 }
 
-// IsBeside reports whether two representations are in one adaptation set.
-func (r *Representation) IsBeside(other *Representation) bool { return r.set == other.set }
-
-// IsTrickMode reports whether the representation is only for seeking and fast forward.
-func (r *Representation) IsTrickMode() bool {
-	for _, e := range r.set.children {
-		if e.attr("schemeIdUri") == "http://dashif.org/guidelines/trickmode" {
-			return true
-		}
-	}
-	return false
+func marksTrickMode(e *element) bool {
+	return e.attr("schemeIdUri") == "http://dashif.org/guidelines/trickmode"
 }
 
 // within returns what holds inside an element, if r holds around it.
 func (r Representation) within(e *element) Representation {
+	r.codecs, r.mediaType = cmp.Or(e.attr("codecs"), r.codecs), cmp.Or(e.attr("mimeType"), r.mediaType)
 	kind, _, _ := strings.Cut(e.attr("mimeType"), "/")
 	if kind == "application" {
 		kind = "" // it may be any

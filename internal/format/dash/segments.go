@@ -84,17 +84,20 @@ func (s run) startedBefore(at uint64) uint64 {
 	return (at - s.start + s.duration - 1) / s.duration
 }
 
-// lastOf returns the last segments of some runs, at most n, and how many come before them.
+// lastOf returns the last segments of some runs, at most n, and how many come before them. It stops when their URLs
+// are longer than an MPD may be, since a few bytes of a template stand for any number.
 func (r *Representation) lastOf(runs []run, n int, url func(number, time uint64) string) (last []Segment, before uint64) {
 	for _, s := range runs {
 		before += s.count
 	}
+	size := 0
 	for _, s := range slices.Backward(runs) {
-		for ; s.count > 0 && len(last) < n; s.count-- {
+		for ; s.count > 0 && len(last) < n && size < MaxBytes; s.count-- {
 			before--
 			number, at := r.startNumber+before, s.start+(s.count-1)*s.duration
 			start := ticks(at-min(at, r.offset), r.timescale) - ticks(r.offset-min(at, r.offset), r.timescale)
 			last = append(last, Segment{URL: url(number, at), Number: number, Start: start, Duration: ticks(s.duration, r.timescale)})
+			size += len(last[len(last)-1].URL)
 		}
 	}
 	slices.Reverse(last)
