@@ -27,7 +27,7 @@ type launcher struct {
 func (l *launcher) start(o ffmpeg.Options) (*ffmpeg.Process, error) {
 	o.Program = l.tools.Program
 	o.Sandbox = l.tools.Sandbox
-	o.Secrets = l.in.Unshown()
+	o.Secrets = append(o.Secrets, l.in.Unshown()...)
 	o.Limits = l.limits
 	return ffmpeg.Start(o)
 }
@@ -36,6 +36,7 @@ func (l *launcher) start(o ffmpeg.Options) (*ffmpeg.Process, error) {
 // input in the place of the script or the gateway that stands for it. The caller closes the opening.
 func (l *launcher) startReader(ctx context.Context, in *input.Input, o ffmpeg.Options) (*ffmpeg.Process, *input.Opening, error) {
 	shown := o.Args
+	o.Secrets = in.Unshown() // a pointer file may have led to others
 	opening, err := in.Open(ctx, &o)
 	if err != nil {
 		return nil, nil, err

@@ -3,6 +3,7 @@ package encoder
 import (
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -51,4 +52,37 @@ func TestPointerFilesLeadToTheStream(t *testing.T) {
 	f("/dead.m3u", 0, "no stream of the server's playlist opens: the server responded with 404 Not Found")
 	f("/loop.m3u", 0, "more than 4 times")
 	f("/long", 0, input.ErrChannels.Error())
+}
+
+// A server may repeat the URL that a pointer file has named, whose secrets are not those of the channel's input.
+func TestTheSecretsOfAnEntryAreHidden(t *testing.T) {
+	t.Parallel()
+	const key = "k3yOfTheEntry9x7"
+	camera, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = camera.Close() })
+	go func() {
+		for c, err := camera.Accept(); err == nil; c, err = camera.Accept() {
+			_, _ = c.Read(make([]byte, 4<<10))
+			fmt.Fprintf(c, "RTSP/1.0 404 No account %s\r\nCSeq: 1\r\n\r\n", key)
+			_ = c.Close()
+		}
+	}()
+	station := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, "[playlist]\nFile1=rtsp://%s/live?token=%s\n", camera.Addr(), key)
+	}))
+	t.Cleanup(station.Close)
+	h := newHouse(t)
+	h.set(h.channel(station.URL+"/a.pls", "copy"))
+	var shown string
+	h.until("FFmpeg has repeated the response", func() bool {
+		s, _ := h.e.Status("c")
+		shown = fmt.Sprint(s)
+		return strings.Contains(shown, "No account")
+	})
+	if strings.Contains(shown, key) {
+		t.Error(shown)
+	}
 }
