@@ -31,6 +31,7 @@ type journal struct {
 	repairs Repairs
 	change  string // when and how the source changed last; "": never
 	drift   string // what is wrong with its clocks; "": nothing
+	caveat  string // of the way in which it is read now; "": none
 	bitmaps bool   // it has bitmap subtitles, which was logged
 
 	subtitles []string        // of its programme, that only MPEG-TS can carry
@@ -41,7 +42,7 @@ type journal struct {
 func (j *journal) report() (notes []string, _ Repairs) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return slices.DeleteFunc([]string{j.change, j.drift}, func(note string) bool { return note == "" }), j.repairs
+	return slices.DeleteFunc([]string{j.change, j.drift, j.caveat}, func(note string) bool { return note == "" }), j.repairs
 }
 
 // noteEvent logs and records a change or a repair of the source.
@@ -78,6 +79,13 @@ func (j *journal) forgetDrift() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.drift = ""
+}
+
+// noteCaveat records what may go wrong by the way in which the source is read now; "": nothing.
+func (j *journal) noteCaveat(text string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.caveat = text
 }
 
 // noteChange logs and records how a source that continues has changed.

@@ -17,6 +17,8 @@ import (
 // sniffLength is how much of a response tells what it is.
 const sniffLength = 1 << 10
 
+const mayRepeat = "FFmpeg reads this live MPD and may repeat segments: weir itself follows only segments of H.264 or HEVC with AAC or AC-3"
+
 // readHTTP reads an input by what its server sends, since a URL need not show the format. FFmpeg gets what is neither HLS, DASH nor a
 // transport stream.
 func (r *reading) readHTTP(ctx context.Context) error {
@@ -46,11 +48,11 @@ func (r *reading) readHTTP(ctx context.Context) error {
 	r.file = isFile(resp)
 	switch text := bytes.TrimSpace(textfile.UTF8(head)); {
 	case hlsinput.Detect(head):
-		return r.readSegments(ctx, resp, r.in.AsHLS())
+		return r.readSegments(ctx, resp, r.in.AsHLS(), "")
 	case hlsinput.IsMPD(head) && bytes.Contains(text, []byte("dynamic")): // at the live edge, FFmpeg polls without a pause
-		return r.readSegments(ctx, resp, r.in.InRealTime())
+		return r.readSegments(ctx, resp, r.in.InRealTime(), mayRepeat)
 	case hlsinput.IsMPD(head):
-		return r.readSegments(ctx, resp, r.in)
+		return r.readSegments(ctx, resp, r.in, "")
 	case mpegts.Detect(head):
 		r.pace, r.segmented = buffered, finite
 		if finite && r.in.Waits() {
@@ -74,8 +76,9 @@ func statusOf(resp *http.Response) string {
 	return strings.TrimSpace(fmt.Sprint(resp.StatusCode, " ", http.StatusText(resp.StatusCode)))
 }
 
-// readSegments reads a source whose playlist or MPD is the response. forFFmpeg is the input in case that weir cannot.
-func (r *reading) readSegments(ctx context.Context, first *http.Response, forFFmpeg input.Input) error {
+// readSegments reads a source whose playlist or MPD is the response. forFFmpeg is the input in case that weir cannot,
+// and caveat what the status then says.
+func (r *reading) readSegments(ctx context.Context, first *http.Response, forFFmpeg input.Input, caveat string) error {
 	f := r.feed
 	hls := f.memory.hlsSource()
 	f.memory.noteResponse(false) // the length was that of the playlist
@@ -102,5 +105,7 @@ func (r *reading) readSegments(ctx context.Context, first *http.Response, forFFm
 	}
 	_ = first.Body.Close()
 	r.in = forFFmpeg
+	f.journal.noteCaveat(caveat)
+	defer f.journal.noteCaveat("")
 	return r.readByFFmpeg(ctx, nil)
 }

@@ -201,3 +201,22 @@ func TestAnAudioTrackMayStopAndReturn(t *testing.T) {
 		t.Errorf("%+v\n%s", in, m.Append(nil))
 	}
 }
+
+func TestTheStatusSaysThatFFmpegReadsLiveDASH(t *testing.T) {
+	t.Parallel()
+	partner := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/a.mpd" { // FFmpeg is kept waiting
+			<-r.Context().Done()
+			return
+		}
+		fmt.Fprint(w, `<MPD xmlns="urn:mpeg:dash:schema:mpd:2011" profiles="urn:mpeg:dash:profile:isoff-live:2011" type="dynamic"><Period><AdaptationSet mimeType="video/webm">
+<Representation id="v" codecs="vp9"><SegmentTemplate initialization="i.webm" media="$Number$.webm" duration="2"/></Representation></AdaptationSet></Period></MPD>`)
+	}))
+	t.Cleanup(partner.Close)
+	h := newHouse(t)
+	h.set(h.channel(partner.URL+"/a.mpd", "copy"))
+	h.until("the input has the note", func() bool {
+		s, _ := h.e.Status("c")
+		return len(s.Inputs) > 0 && strings.Contains(fmt.Sprint(s.Inputs[0].Notes), mayRepeat)
+	})
+}
