@@ -232,8 +232,8 @@ func (in Input) url(name string) (Input, error) {
 		text = escapePassword(kind, text)
 	}
 	address, query, _ := strings.Cut(text, "?") // of which nothing is decoded: it may start with a #
-	if kind == HTTP { // the client encodes the query
-		address = escapeURL(address)
+	if kind == HTTP {
+		address = escapeURL(address) // the client encodes the query
 	}
 	u, err := url.Parse(address)
 	if err != nil { // it is not in the error, for it may have a password
