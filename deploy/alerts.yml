@@ -532,8 +532,8 @@ groups:
         for: 30s
         labels: {severity: page}
         annotations:
-          summary: "channel {{ $labels.channel }} is black, frozen or silent, and has no better input"
-          action: "weir channel show {{ $labels.channel }} says which. If the programme is meant to be so, raise its black, frozen or silent."
+          summary: "channel {{ $labels.channel }} is black, frozen, silent, not live or without video, and has no better input"
+          action: "weir channel show {{ $labels.channel }} says which. If the programme is meant to be so, raise its black, frozen or silent, or give a radio station ladder: audio."
 
       # One glitch has left the window long before this fires. Broadcasters list audio that they send only at times (pid).
       - alert: WeirInputDamaged

@@ -644,8 +644,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, channel: news}
             exp_annotations:
-              summary: "channel news is black, frozen or silent, and has no better input"
-              action: "weir channel show news says which. If the programme is meant to be so, raise its black, frozen or silent."
+              summary: "channel news is black, frozen, silent, not live or without video, and has no better input"
+              action: "weir channel show news says which. If the programme is meant to be so, raise its black, frozen or silent, or give a radio station ladder: audio."
       - {alertname: WeirEncoderSlow, eval_time: 1m}
       - alertname: WeirEncoderSlow
         eval_time: 5m
@@ -913,8 +913,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, channel: news}
             exp_annotations:
-              summary: "channel news is black, frozen or silent, and has no better input"
-              action: "weir channel show news says which. If the programme is meant to be so, raise its black, frozen or silent."
+              summary: "channel news is black, frozen, silent, not live or without video, and has no better input"
+              action: "weir channel show news says which. If the programme is meant to be so, raise its black, frozen or silent, or give a radio station ladder: audio."
       - alertname: WeirChannelOffAir
         eval_time: 12m
         exp_alerts:
