@@ -3,6 +3,7 @@ package sources
 import (
 	"cmp"
 	"net/url"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -80,13 +81,40 @@ func (a *access) hasLogin(c credential) bool {
 	return c.username != "" && c.secret != "" && a.credential == c
 }
 
+// A stream is what one provider has under all its host names, and another one has not.
+type stream struct{ file, title string }
+
+func streamOf(m member) stream {
+	file, _, _ := strings.Cut(path.Base(iptv.Address(m.Input)), ".")
+	return stream{file, m.Title}
+}
+
+// areOfOneProvider reports whether two lists are, whatever their hosts. People use one password at several providers.
+func (s *state) areOfOneProvider(a, b string) bool {
+	x, y := s.sources[a], s.sources[b]
+	if len(x.Groups)+len(y.Groups) > 0 && 10*min(x.Entries, y.Entries) >= 9*max(x.Entries, y.Entries) { // parts of one list
+		return true
+	}
+	streams := map[stream]bool{}
+	for _, m := range s.members[a] {
+		streams[streamOf(m)] = true
+	}
+	for _, m := range s.members[b] {
+		if streams[streamOf(m)] {
+			return true
+		}
+	}
+	return false
+}
+
 // findAccounts returns the access of each source. Those of one account have the highest of their limits.
 func (s *state) findAccounts() (all []*access) {
 	for _, name := range s.names() {
 		x := s.sources[name]
 		a := &access{source: name, credential: s.credentialOf(name), hosts: x.Hosts, account: &account{name: name}}
 		same := slices.IndexFunc(all, func(o *access) bool {
-			return o.hasLogin(a.credential) || slices.ContainsFunc(a.hosts, func(host string) bool { return o.isAt(host, a.credential) })
+			sharesHost := slices.ContainsFunc(a.hosts, func(host string) bool { return o.isAt(host, a.credential) })
+			return sharesHost || o.hasLogin(a.credential) && s.areOfOneProvider(o.source, name)
 		})
 		if same >= 0 {
 			a.account = all[same].account
@@ -106,6 +134,7 @@ func (s *Store) Account(channel string, in *input.Input) (source string, connect
 	}
 	accesses, c, host, address := all.accesses(), credentialOf(in.Text), strings.ToLower(in.Host()), iptv.Address(in.Text)
 	for _, belongs := range []func(*access) bool{
+		func(a *access) bool { return a.hasLogin(c) && slices.Contains(a.hosts, host) },
 		func(a *access) bool { return a.hasLogin(c) },
 		func(a *access) bool { return iptv.Address(all.members[a.source][channel].Input) == address },
 		func(a *access) bool { return a.account.connections > 0 && a.isAt(host, c) },

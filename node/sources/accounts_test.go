@@ -39,6 +39,10 @@ func TestAnInputCountsAgainstItsOwnAccount(t *testing.T) {
 	add("sport", location{File: "sport.m3u"}, 4, "f/sport.m3u8")
 	add("token1", location{File: "1.m3u"}, 5, "h/a.m3u8?token=x", "h/b.m3u8?token=x")
 	add("token2", location{File: "2.m3u"}, 6, "h/a.m3u8?token=y")
+	add("elsewhere", location{URL: "http://i", Username: "ann", Password: "p/1"}, 7, "i/live/ann/p%2F1/1.ts", "i/live/ann/p%2F1/9.ts")
+	all.members["elsewhere"]["c0"] = member{Entry: api.Entry{Input: "http://i/live/ann/p%2F1/1.ts", Title: "Another station"}}
+	add("part", location{URL: "http://j", Username: "ann", Password: "p3"}, 3, "j/live/ann/p3/8.ts")
+	all.sources["other"].Entries, all.sources["part"].Entries, all.sources["part"].Groups = 500, 498, []string{"Sport"}
 	var s Store
 	s.current.Store(all.with(nil))
 	f := func(channel, stream, want string) {
@@ -57,6 +61,8 @@ func TestAnInputCountsAgainstItsOwnAccount(t *testing.T) {
 	f("c0", "f/sport.m3u8", "news 4")
 	f("c0", "h/a.m3u8?token=x", "token1 5")
 	f("c0", "h/a.m3u8?token=y", "token2 6")
+	f("c0", "i/live/ann/p%2F1/1.ts", "elsewhere 7")
+	f("c0", "j/live/ann/p3/8.ts", "other 3")
 	f("own", "z/live/bob/p2/7.ts", "second 2")
 	f("own", "f/film.m3u8", "news 4")
 	f("own", "a/live/eve/p9/7.ts", " 0")
