@@ -79,7 +79,8 @@ type env struct {
 	rules        Rules
 	origin       Origin
 	hosts        hosts
-	peer         Peer // nil: the encoder is on no origin
+	peer         Peer                      // nil: the encoder is on no origin
+	isTelevision func(channel string) bool // may be nil
 	capacity     capacity
 	multiplexes  multiplexes
 	pictureKey   pictureKey

@@ -126,9 +126,10 @@ func (f *feed) recheck(onAir bool, now time.Time) {
 // isStream reports whether an input is meant to have the channel live. The operator's own media say nothing about that.
 func isStream(in *input.Input) bool { return in.Kind == input.Publish || in.URL() != "" && !in.Ends() }
 
-// judgeContents finds out from all inputs whether the channel has video, unless its ladder says that. The caller holds c.mu.
+// judgeContents finds out from all inputs and the lists whether the channel has video, unless its ladder says that. The caller holds c.mu.
 func (c *channel) judgeContents(now time.Time) {
-	hasVideo := c.followsSource() && slices.ContainsFunc(c.sources, func(s *source) bool { return s.isStream && s.hasVideo() })
+	showsVideo := slices.ContainsFunc(c.sources, func(s *source) bool { return s.isStream && s.hasVideo() })
+	hasVideo := c.followsSource() && (showsVideo || c.env.isTelevision != nil && c.env.isTelevision(c.Name))
 	for i, s := range c.sources {
 		if s.isStream {
 			s.expectVideo(hasVideo)

@@ -120,3 +120,18 @@ func TestARadioStationHasNoFault(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 }
+
+// The only input has had no video since weir started, but the channel's list says that it is no radio station.
+func TestAListSaysThatVideoIsMissing(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	h.e.env.isTelevision = func(string) bool { return true }
+	sound := clip(t, "sound.ts", "A -t 60 -c:a aac")
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { sendLive(w, r, sound) }))
+	t.Cleanup(func() { h.set(); provider.Close() })
+	c := h.channel(provider.URL+"/1", "copy")
+	c.Stall = time.Hour
+	h.set(c)
+	h.shows("the audio", 0)
+	h.until("the status names the fault", func() bool { s, _ := h.e.Status("c"); return s.Inputs[0].Fault == withoutVideo })
+}

@@ -66,6 +66,8 @@ type Options struct {
 	Connections func(host string) int
 	// Accounts has the limits of the hosts for which Connections has none; nil: there are no lists.
 	Accounts Accounts
+	// IsTelevision reports whether a list says that a channel has video; nil: there are no lists. It must not block.
+	IsTelevision func(channel string) bool
 	// Claims is how the machines of a fleet keep those limits together; nil: this one is in none.
 	Claims Claims
 	// Peer is how a pair keeps them; nil: the encoder is on no origin.
@@ -124,6 +126,7 @@ func New(o Options) (*Encoder, error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits, rules: o.Rules, origin: o.Origin, hosts: hosts{limit: o.Connections}}, channels: map[string]*running{}, latest: map[string]*running{}, stopped: make(chan struct{})}
 	e.env.hosts.account, e.env.hosts.claims, e.env.peer = o.Accounts, o.Claims, o.Peer
+	e.env.isTelevision = o.IsTelevision
 	e.preloaded = map[string]*preloaded{}
 	e.roster = roster{lively: map[string]bool{}, resting: map[State][]string{}}
 	e.env.capacity.limit = o.Capacity

@@ -162,6 +162,7 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 	}
 	b.life.background("sources", func(ctx context.Context) error { lists.Run(ctx, b.log); return nil })
 	b.lineup.SourceAccounts = lists.Account
+	b.lineup.IsTelevision = lists.IsTelevision
 	serve, err := b.joinFleet(b.o, db, b.lineup, func(names []string) { b.transcoder.FollowFleet(names) })
 	if err != nil {
 		return err

@@ -265,6 +265,7 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 	b.lineup.Origin = o
 	b.lineup.Peer = b.others.peer
 	b.lineup.SourceAccounts = b.sources.Account
+	b.lineup.IsTelevision = b.sources.IsTelevision
 	b.lineup.PeerEncoder = demand
 	b.lineup.SourceRules = b.sources.Rules
 	return nil

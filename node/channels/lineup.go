@@ -48,6 +48,8 @@ type Lineup struct {
 	SourceAccounts encoder.Accounts
 	Claims         encoder.Claims // on those accounts; nil: the node is in no fleet
 	PeerEncoder    encoder.Peer   // nil: the node is no origin
+	// IsTelevision reports whether those lists say that a channel has video. It may be nil.
+	IsTelevision func(channel string) bool
 	// SourceRules are those of the imported lists for their inputs. It may be nil.
 	SourceRules encoder.Rules
 

@@ -214,6 +214,7 @@ func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 		Renew:       t.renew,
 		Backlog:     int64(t.lineup.Config().Store.Memory / 4),
 	}
+	o.IsTelevision = t.lineup.IsTelevision
 	o.Capacity = func() int { return cmp.Or(t.lineup.Config().Encoder.Capacity, usualCapacity*runtime.GOMAXPROCS(0)) }
 	if t.lineup.Origin != nil {
 		o.Origin = t.lineup.Origin

@@ -104,6 +104,7 @@ type state struct {
 	orphans  map[string]orphan            // by channel
 	versions map[string]int64             // by key
 	accesses func() []*access             // finds them at the first call
+	television func() map[string]bool // likewise
 	guides   *Guides
 	lists    Lists
 }
@@ -137,6 +138,7 @@ func (s *state) with(changes []records.Record) *state {
 	}
 	next.lists = next.listsAfter(s, changes)
 	next.accesses = sync.OnceValue(next.findAccounts)
+	next.television = sync.OnceValue(next.findTelevision)
 	if guides := next.listGuides(); !reflect.DeepEqual(guides, s.guides) {
 		next.guides = guides
 	}
