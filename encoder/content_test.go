@@ -2,10 +2,12 @@ package encoder
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -134,4 +136,73 @@ func TestAListSaysThatVideoIsMissing(t *testing.T) {
 	h.set(c)
 	h.shows("the audio", 0)
 	h.until("the status names the fault", func() bool { s, _ := h.e.Status("c"); return s.Inputs[0].Fault == withoutVideo })
+}
+
+// A cover is no video, so the station that has one does not discredit the one that has none.
+func TestACoverDoesNotMakeRadioTelevision(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	cover := clip(t, "cover.jpg", "V -frames:v 1")
+	files := map[string]string{
+		"/1": clip(t, "plain.mp3", "A -t 60"),
+		"/2": clip(t, "cover.mp3", "A -i "+cover+" -t 60 -map 0 -map 1 -c:v copy -disposition:v attached_pic"),
+	}
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { sendLive(w, r, files[r.URL.Path]) }))
+	t.Cleanup(func() { h.set(); provider.Close() })
+	c := h.channel(provider.URL+"/1 "+provider.URL+"/2", "copy")
+	c.Stall = time.Hour
+	h.set(c)
+	h.until("the backup is ready", func() bool { s, _ := h.e.Status("c"); return s.Input == 0 && s.Inputs[1].State == "ready" })
+	time.Sleep(3 * tick)
+	if s, _ := h.e.Status("c"); s.Inputs[0].Fault+s.Inputs[1].Fault != "" {
+		t.Errorf("%+v", s)
+	}
+}
+
+// A playlist goes on for ever, with the same three segments under new numbers.
+func TestALoopingPlaylistGivesWayToABackup(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	const video = "V A -s 160x90 -c:v libx264 -preset ultrafast -g 25"
+	live, dir := clip(t, "live.ts", video+" -t 60"), filepath.Dir(clip(t, "s.m3u8", video+" -t 6 -hls_time 2"))
+	began := time.Now()
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/backup":
+			sendLive(w, r, live)
+		case "/1.m3u8":
+			first := int(time.Since(began) / (2 * time.Second))
+			fmt.Fprintf(w, "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXT-X-MEDIA-SEQUENCE:%d\n", first)
+			for n := first; n < first+5; n++ {
+				fmt.Fprintf(w, "#EXTINF:2,\ns%d.ts?n=%d\n", n%3, n)
+			}
+		default:
+			http.ServeFile(w, r, filepath.Join(dir, r.URL.Path))
+		}
+	}))
+	t.Cleanup(func() { h.set(); provider.Close() })
+	c := h.channel(provider.URL+"/1.m3u8 "+provider.URL+"/backup", "copy")
+	c.Stall = time.Hour
+	h.set(c)
+	time.Sleep(20 * time.Second) // no loop is known earlier
+	h.until("the backup replaces the loop", func() bool { s, _ := h.e.Status("c"); return s.Input == 1 && s.Inputs[0].Fault == notLive })
+}
+
+// The first channel has the only connection of the first account.
+func TestAFullAccountGivesWayToASecondOne(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	h.e.env.hosts.account = func(_ string, in *input.Input) (string, int) { return path.Base(in.URL()), 1 }
+	live := clip(t, "live.ts", "V A -t 60 -s 160x90 -c:v libx264 -preset ultrafast -g 25")
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { sendLive(w, r, live) }))
+	t.Cleanup(func() { h.set(); provider.Close() })
+	first, c := h.channel(provider.URL+"/1/ann "+provider.URL+"/1/bob", "copy"), h.channel(provider.URL+"/2/ann "+provider.URL+"/2/bob", "copy")
+	first.Name, first.Stall, c.Stall = "first", time.Hour, time.Hour
+	h.set(first)
+	h.until("the first has both", func() bool { s, _ := h.e.Status("first"); return s.Input == 0 && s.Inputs[1].State == "ready" })
+	h.set(first, c)
+	h.shows("the second account", 1)
+	if s, _ := h.e.Status("first"); s.Input != 0 || s.Inputs[1].State != "closed" {
+		t.Errorf("%+v", s)
+	}
 }
