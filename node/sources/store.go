@@ -99,14 +99,14 @@ type member struct {
 
 // A state is all records at one time. It never changes.
 type state struct {
-	sources  map[string]*source
-	members  map[string]map[string]member // by source and channel
-	orphans  map[string]orphan            // by channel
-	versions map[string]int64             // by key
-	accesses func() []*access             // finds them at the first call
-	television func() map[string]bool // likewise
-	guides   *Guides
-	lists    Lists
+	sources    map[string]*source
+	members    map[string]map[string]member // by source and channel
+	orphans    map[string]orphan            // by channel
+	versions   map[string]int64             // by key
+	accesses   func() []*access             // finds them at the first call
+	television func() map[string]bool       // likewise
+	guides     *Guides
+	lists      Lists
 }
 
 func (s *state) names() []string {
