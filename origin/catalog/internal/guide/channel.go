@@ -95,6 +95,7 @@ func (c *Channel) settle() error {
 		return nil
 	}
 	programmes := c.programmes(all)
+	dropFalseEnds(programmes)
 	kept, inSlot := programmes[:0], map[string]int{}
 	for i, p := range programmes {
 		if first := i == 0 || all[i-1].start != all[i].start; first && (i+1 == len(all) || all[i+1].start != all[i].start) {
@@ -123,6 +124,28 @@ func (c *Channel) settle() error {
 	settled, others := settle(kept)
 	c.settled, c.others = slotsOf(settled), slotsOf(others)
 	return nil
+}
+
+// dropFalseEnds takes the end from each sorted programme that has no length although nothing else is on. Some sources
+// write the start as the stop of all their programmes. One within another programme is a mere mark, and stays so.
+func dropFalseEnds(all []Programme) {
+	var taken time.Time // until when a programme is on
+	for len(all) > 0 {
+		n, start := 0, all[0].Start
+		for ; n < len(all) && all[n].Start.Equal(start); n++ {
+			end := all[n].End
+			if end.Before(start) {
+				end = start.Add(usualLength)
+			}
+			if end.After(taken) {
+				taken = end
+			}
+		}
+		for i := 0; i < n && !taken.After(start); i++ {
+			all[i].End = time.Time{}
+		}
+		all = all[n:]
+	}
 }
 
 // areConsecutive reports whether sorted slots are settled already, as those of most channels are.
