@@ -2,7 +2,9 @@ package encoder
 
 import (
 	"errors"
+	"io"
 	"log/slog"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -23,6 +25,26 @@ func TestTheBackoffOfAnInputGrowsAndResets(t *testing.T) {
 	f(29*time.Second, 10)
 	f(31*time.Second, 0.5)
 	f(time.Second, 1)
+}
+
+// A provider ends each response after 20 s. With a growing backoff, viewers would lose more of the channel each time.
+func TestALiveStreamThatIsCutOffNeedsNoBackoff(t *testing.T) {
+	now := time.Now()
+	live := content{since: now.Add(-20 * time.Second)}
+	f := func(what string, c content, err error, want bool) {
+		t.Helper()
+		x := &feed{shouldBeLive: true, content: c}
+		if got := x.wasCutOff(err, now); got != want {
+			t.Errorf("%s: %t", what, got)
+		}
+	}
+	f("it ends", live, nil, true)
+	f("it ends within a chunk", live, io.ErrUnexpectedEOF, true)
+	f("it is reset", live, syscall.ECONNRESET, true)
+	f("it stalls", live, errStalled, false)
+	f("it had no frame", content{}, nil, false)
+	f("it ends at once", content{since: now.Add(-time.Second)}, nil, false)
+	f("a clip", content{since: live.since, clip: replayed}, nil, false)
 }
 
 // An encoder that fails after half a minute on air is restarted on the same input, whatever failed before.

@@ -66,6 +66,11 @@ func (c *content) isDue(onAir bool, now time.Time) bool {
 
 func (c *content) isLiveVideo() bool { return !c.since.IsZero() && c.clip == noClip && !c.audioOnly }
 
+// isLiveSince reports whether the reading has delivered the channel from before a time on.
+func (c *content) isLiveSince(t time.Time) bool {
+	return !c.since.IsZero() && c.since.Before(t) && c.fault() == ""
+}
+
 // reset records the end of a reading.
 func (c *content) reset() {
 	c.wasLive = c.wasLive || !c.since.IsZero() && c.clip == noClip

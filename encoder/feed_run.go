@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
+	"syscall"
 	"time"
 
 	"weir/encoder/input"
@@ -30,6 +32,7 @@ func (f *feed) run(ctx context.Context) {
 		} else {
 			err = f.read(ctx, nil)
 		}
+		cutOff := f.wasCutOff(err, time.Now())
 		f.reset()
 		f.monitor.wait()
 		if ctx.Err() != nil {
@@ -64,6 +67,9 @@ func (f *feed) run(ctx context.Context) {
 			err = errors.New("the source ended")
 		}
 		wait = nextBackoff(wait, time.Since(began))
+		if cutOff {
+			wait = 0
+		}
 		f.noteFailure(err)
 		f.journal.noteRetry(err, wait)
 		if !backoff.Sleep(ctx, wait) {
@@ -78,6 +84,18 @@ func nextBackoff(last, lasted time.Duration) time.Duration {
 		return minBackoff
 	}
 	return backoff.Next(last, minBackoff, maxBackoff)
+}
+
+// cutOffAfter is how long a stream must have been live for its server's hanging up to need no backoff.
+const cutOffAfter = 10 * time.Second
+
+// wasCutOff reports whether the current reading, which has ended with err, was a live stream by HTTP whose server has
+// hung up. Some providers do that every 20 s. Their backlog bridges the hole only if the next request comes at once.
+func (f *feed) wasCutOff(err error, now time.Time) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	hungUp := err == nil || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
+	return hungUp && f.shouldBeLive && f.content.isLiveSince(now.Add(-cutOffAfter))
 }
 
 // readPublisher waits for a publisher, and runs one reading of its stream.
