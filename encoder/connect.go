@@ -88,8 +88,8 @@ func (c *channel) allowanceOf(s *source, now time.Time) allowance {
 
 // A Peer is the other origin of a pair. Only one of the two reads the channels of accounts with a limit.
 type Peer interface {
-	// Reads reports whether the other origin is that one.
-	Reads() bool
+	// Reads reports whether the other origin is that one, and can read such a channel.
+	Reads(channel string) bool
 	// IsRefused reports whether it has no connection for a channel.
 	IsRefused(channel string) bool
 }
@@ -97,13 +97,14 @@ type Peer interface {
 // leavesToPeer reports whether the other origin of a pair reads the channel for both. A source that connects to weir has
 // chosen its origin. The caller holds c.mu.
 func (c *channel) leavesToPeer(now time.Time) bool {
-	if c.env.peer == nil || !c.env.peer.Reads() || slices.ContainsFunc(c.sources, func(s *source) bool { return s.in.Listens() }) {
+	if c.env.peer == nil || slices.ContainsFunc(c.sources, func(s *source) bool { return s.in.Listens() }) {
 		return false
 	}
-	return slices.ContainsFunc(c.sources, func(s *source) bool {
+	isLimited := slices.ContainsFunc(c.sources, func(s *source) bool {
 		a := c.allowanceOf(s, now)
 		return a.source != "" && a.limit > 0
 	})
+	return isLimited && c.env.peer.Reads(c.Name)
 }
 
 // leaveToPeer closes the inputs. The channel still counts its viewers, for whom the other origin keeps it open.

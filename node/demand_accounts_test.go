@@ -44,3 +44,23 @@ func TestAPairKeepsTheLimitOfAnAccount(t *testing.T) {
 	reader.halt()
 	watch(other, "two")
 }
+
+// Whichever origin reads the account, it lacks one of the two channels.
+func TestAPairPlaysAChannelOfAnAccountThatOneFileHas(t *testing.T) {
+	p := newProvider(t, 1, 0)
+	a, b := newPairSites(t)
+	for name, s := range map[string]*pairSite{"left": a, "right": b} {
+		s.more = fmt.Sprintf("channels: {%s: {input: %s/%[1]s, ladder: copy, on_demand: true}}", name, p.url)
+	}
+	a.start(pairKey)
+	b.start(pairKey)
+	a.becomes("in_sync")
+	list := api.ImportRequest{Source: "partner", Entries: []api.Entry{{Title: "One", Input: p.url + "/one"}}, AllowPrivate: new(true), Connections: new(2)}
+	if _, err := a.Import(t.Context(), list); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the other origin has the list", func() bool { _, err := b.Channel(t.Context(), "one"); return err == nil })
+	for name, s := range map[string]*pairSite{"left": a, "right": b} {
+		eventually(t, name+" opens", func() bool { status, _ := ask(t, "GET", liveURL(s.running, name)); return status == http.StatusOK })
+	}
+}

@@ -10,6 +10,7 @@ import (
 
 	"weir/encoder"
 	"weir/internal/storage/records"
+	"weir/node/config"
 	"weir/origin"
 )
 
@@ -57,4 +58,39 @@ func TestOneOriginOfAPairReadsTheAccounts(t *testing.T) {
 	f("the other returns as the arbiter", true, true, false, other)
 	f("a split ends: the arbiter", true, true, true, arbiter)
 	f("a split ends: the other", false, true, true, other)
+}
+
+func TestAnOriginReadsWhatTheOtherCannot(t *testing.T) {
+	site := func(names ...string) *Demand {
+		cfg := &config.Origin{Channels: config.Channels{Named: map[string]config.Channel{}}}
+		cfg.Peer.Origins = []string{"a:1", "b:1"}
+		for _, name := range names {
+			var c config.Channel
+			c.Input = []string{"http://iptv.example/1"}
+			cfg.Channels.Named[name] = c
+		}
+		return &Demand{Transcoder: &Transcoder{lineup: &Lineup{Config: func() *config.Origin { return cfg }}}}
+	}
+	reader, other := site("both"), site("both", "own")
+	reader.reads.Store(true)
+	var got string
+	for range 3 {
+		got = fmt.Sprint(other.Reads("both"), other.Reads("imported"), other.Reads("own"))
+		reader.remote.Store(parsePeerReport(string(other.watched())))
+		other.remote.Store(parsePeerReport(string(reader.watched())))
+	}
+	if got != "true true false" || other.remote.Load().unable {
+		t.Errorf("the other origin leaves to the reader: %s, %+v", got, other.remote.Load())
+	}
+	reader.Transcoder.failure.Store(new("FFmpeg is missing"))
+	if r := parsePeerReport(string(reader.watched())); !r.unable || len(r.watched) > 0 {
+		t.Errorf("without an encoder: %+v", r)
+	}
+}
+
+func TestAReportOfTheOtherOriginIsReadWhole(t *testing.T) {
+	got := fmt.Sprint(*parsePeerReport("!full\n+reads\n-gone\n?own\nnews"))
+	if want := "{[news] [full] [own] [gone] true false}"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
 }

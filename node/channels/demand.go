@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,6 +32,9 @@ type Demand struct {
 	Transcoder *Transcoder
 	remote     atomic.Pointer[peerReport] // nil: the other origin has made none
 	reads      atomic.Bool                // this origin reads the channels of accounts with a limit
+	isDeaf     atomic.Bool                // it does not hear the other origin
+	unaided    atomic.Bool                // the other origin has long been unable to read for this one
+	inFile     sync.Map                   // has as keys the channels with a limit that the config file defines, which the other origin may lack
 	CountBusy  func()                     // counts a request that a limit of connections refuses; nil: none is counted
 	CountFull  func()                     // likewise, that encoder.capacity refuses
 	Refuses    func(string) bool          // reports whether the origin has no memory for a channel; may be nil
@@ -189,25 +193,37 @@ func lingerOf(cfg *config.Origin, c *config.Channel) time.Duration {
 // The lines of a report that name no channel with viewers. The last release takes them for channels that it does not have.
 const (
 	readsLine     = "+reads"
+	unableLine    = "+unable" // it cannot read for the other origin, for lack of an encoder or of that one's reports
 	refusedPrefix = "!"
+	inFilePrefix  = "?" // asks whether the other origin's file has the channel too
+	lackedPrefix  = "-" // it has not
 )
+
+// unableFor is how long the other origin has to be unable before this one reads too. After a restart it briefly is.
+const unableFor = 5 * time.Second
 
 // A peerReport is what the other origin says of its channels.
 type peerReport struct {
-	watched, refused []string
-	reads            bool
+	watched, refused, inFile, lacked []string
+	reads, unable                    bool
 }
 
 func parsePeerReport(text string) *peerReport {
 	r := &peerReport{}
 	for line := range strings.FieldsSeq(text) {
-		switch name, isRefused := strings.CutPrefix(line, refusedPrefix); {
+		switch prefix, name := line[:1], line[1:]; {
 		case line == readsLine:
 			r.reads = true
-		case isRefused:
+		case line == unableLine:
+			r.unable = true
+		case prefix == refusedPrefix:
 			r.refused = append(r.refused, name)
+		case prefix == inFilePrefix:
+			r.inFile = append(r.inFile, name)
+		case prefix == lackedPrefix:
+			r.lacked = append(r.lacked, name)
 		default:
-			r.watched = append(r.watched, name)
+			r.watched = append(r.watched, line)
 		}
 	}
 	return r
@@ -225,15 +241,43 @@ func (d *Demand) watched() []byte {
 	if d.reads.Load() {
 		lines = append(lines, readsLine)
 	}
+	if d.isDeaf.Load() || d.Transcoder.failure.Load() != nil {
+		lines = append(lines, unableLine)
+	}
+	for name := range d.inFile.Range {
+		lines = append(lines, inFilePrefix+name.(string))
+	}
+	if r := d.remote.Load(); r != nil {
+		for _, name := range r.inFile {
+			if !d.isInFile(name) {
+				lines = append(lines, lackedPrefix+name)
+			}
+		}
+	}
+	slices.Sort(lines)
 	return []byte(strings.Join(lines, "\n"))
 }
 
+// isInFile reports whether the config file gives a channel its inputs. The origins of a pair share all other channels.
+func (d *Demand) isInFile(channel string) bool {
+	c, ok := d.Transcoder.lineup.Config().Channels.Named[channel]
+	return ok && len(c.Input) > 0
+}
+
 // Reads implements [encoder.Peer].
-func (d *Demand) Reads() bool {
+func (d *Demand) Reads(channel string) bool {
 	if !d.Transcoder.lineup.Config().Peer.On() {
 		d.reads.Store(true) // and goes on with that when it gets a peer
 	}
-	return !d.reads.Load()
+	if d.reads.Load() || d.unaided.Load() {
+		return false
+	}
+	if !d.isInFile(channel) {
+		return true
+	}
+	d.inFile.LoadOrStore(channel, nil)
+	r := d.remote.Load()
+	return r == nil || !slices.Contains(r.lacked, channel)
 }
 
 // IsRefused implements [encoder.Peer].
@@ -287,9 +331,15 @@ func (d *Demand) Pull(ctx context.Context, peer web.Handler) error {
 
 // FollowPeer keeps the channels open that have viewers at the other origin of o's pair, until ctx is done.
 func (d *Demand) FollowPeer(ctx context.Context, o *origin.Origin) error {
+	able := time.Now() // when the other origin last was
 	for range loop.Every(ctx, 100*time.Millisecond) {
 		peer := o.PeerStatus()
 		r := d.remote.Load()
+		if r == nil || !r.unable || peer.State == origin.PeerAway {
+			able = time.Now()
+		}
+		d.isDeaf.Store(peer.State == origin.PeerAway)
+		d.unaided.Store(time.Since(able) > unableFor)
 		if !slices.Contains(peer.Behind, d.Name()) { // or else the report may be from before the other origin's restart
 			d.reads.Store(goesOnReading(d.reads.Load(), r != nil && r.reads, peer))
 		}
