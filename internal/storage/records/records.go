@@ -144,6 +144,18 @@ func (f *Feed) Sync(ctx context.Context) error {
 	if !f.Behind() { // an idle origin does not touch the disk
 		return nil
 	}
+	return f.read(ctx)
+}
+
+// Read is Sync that also passes on a write which has not returned yet, if another reader may have seen it.
+func (f *Feed) Read(ctx context.Context) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.read(ctx)
+}
+
+// read passes on all changes. The caller holds f.mu.
+func (f *Feed) read(ctx context.Context) error {
 	next := f.store.Changed(f.kind)
 	for {
 		page, err := f.store.Changes(ctx, f.kind, f.after)
