@@ -34,7 +34,7 @@ func (c *channel) mayConnect(s *source, p priority, now time.Time) bool {
 		c.demand.contested.Store(true)
 	}
 	if s.lease != nil && c.env.hosts.recount(s.lease, a) && a.limit > 0 && now.Sub(s.openedAt) < openGrace {
-		return false // the channel has arrived before the record of its list
+		return false // its list has got a limit while it opened
 	}
 	if s.lease != nil {
 		had, ok := c.env.hosts.renew(s.lease, p)

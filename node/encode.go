@@ -153,12 +153,12 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 		return err
 	}
 	b.lineup = &channels.Lineup{Config: b.live.get, PictureKey: (&recordStore{store: db, database: db}).pictureKey, Unmarking: b.reports.unmarking}
-	if b.lineup.Added, err = added.Open(added.Options{Records: db, Log: b.log}); err != nil {
-		return err
-	}
 	lists, err := sources.Open(context.Background(), db)
 	if err != nil { // the node starts without its database too
 		b.log.Warn("sources cannot be brought up to date, retrying", "error", err)
+	}
+	if b.lineup.Added, err = added.Open(added.Options{Records: db, ReadOthers: lists.CatchUp, Log: b.log}); err != nil {
+		return err
 	}
 	b.life.background("sources", func(ctx context.Context) error { lists.Run(ctx, b.log); return nil })
 	b.lineup.SourceAccounts = lists.Account

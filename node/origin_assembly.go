@@ -13,7 +13,6 @@ import (
 	"weir/node/publishers"
 	"weir/node/reports"
 	"weir/node/secrets"
-	"weir/node/sources"
 	"weir/node/storemove"
 	"weir/origin"
 	"weir/origin/catalog"
@@ -125,8 +124,8 @@ func (b *originNode) openStores(cfg *config.Origin, later *lateParts) (err error
 		return err
 	}
 	b.others = &otherOrigins{peer: peer, inFleet: b.records.database != nil}
-	b.sources, err = sources.Open(context.Background(), b.records.store)
-	return err
+	b.sources = b.records.sources
+	return nil
 }
 
 func (b *originNode) openRecords(cfg *config.Origin, peer *peerClient) (*recordStore, error) {

@@ -16,6 +16,7 @@ import (
 	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/node/snapshots"
+	"weir/node/sources"
 	"weir/origin"
 )
 
@@ -26,6 +27,7 @@ type recordStore struct {
 	embedded *records.DB     // the same store if it is not, else nil
 	volatile bool            // the records are only in memory
 	added    *added.Channels // by the API
+	sources  *sources.Store  // the lists that some of those come from
 	peer     *peerClient
 }
 
@@ -99,12 +101,21 @@ func prepareDatabase(c *changes, db *postgres.Store, old, new *config.Origin) er
 }
 
 // openFleetRecords returns the records of an origin with a database.
-func openFleetRecords(env *originEnv, db *postgres.Store, peer *peerClient) (r *recordStore, err error) {
-	r = &recordStore{store: db, database: db, peer: peer}
+func openFleetRecords(env *originEnv, db *postgres.Store, peer *peerClient) (*recordStore, error) {
+	r := &recordStore{store: db, database: db, peer: peer}
 	env.warnOf(db.Warnings)
 	env.onPrepare(func(c *changes, next *config.Origin) error { return prepareDatabase(c, db, env.config(), next) })
-	r.added, err = added.Open(added.Options{Records: db, Log: env.log}) // a file would undo the changes of other nodes
-	return r, err
+	return r, r.openChannels(added.Options{Log: env.log}) // a file would undo the changes of other nodes
+}
+
+// openChannels reads the partners' lists and the added channels.
+func (r *recordStore) openChannels(o added.Options) (err error) {
+	if r.sources, err = sources.Open(context.Background(), r.store); err != nil {
+		return err
+	}
+	o.Records, o.ReadOthers = r.store, r.sources.CatchUp
+	r.added, err = added.Open(o)
+	return err
 }
 
 // openEmbeddedRecords opens the records of an origin without a database. It reads the added channels before the bucket
@@ -130,9 +141,7 @@ func openEmbeddedRecords(env *originEnv, cfg *config.Origin, bucket blob.Store,
 	r := &recordStore{store: db, embedded: db, volatile: RecordsFile(cfg) == "", peer: peer}
 	env.shareWithPeer(db.Mirror())
 	env.warnOf(db.Warnings)
-	r.added, err = added.Open(added.Options{Records: db, File: cfg.ChannelsFile(false), Paired: cfg.Peer.On(),
-		Fetch: r.sync, Log: env.log})
-	return r, err
+	return r, r.openChannels(added.Options{File: cfg.ChannelsFile(false), Paired: cfg.Peer.On(), Fetch: r.sync, Log: env.log})
 }
 
 // pulled reports whether the records have what the other origin of a pair has, or need not wait for it.

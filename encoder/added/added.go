@@ -39,7 +39,10 @@ type Options struct {
 	Paired  bool   // another origin has the same records
 	// Fetch brings into Records what other origins have written. It is called before each change, and may be nil.
 	Fetch func(context.Context) error
-	Log   *slog.Logger
+	// ReadOthers reads the other records of [Channels.DefineWith]. Changes of channels come into force only after it has
+	// succeeded. It may be nil.
+	ReadOthers func(context.Context) error
+	Log        *slog.Logger
 }
 
 // Channels are the channels that operators added or stopped.
@@ -64,7 +67,7 @@ type Channels struct {
 // Open returns the channels of the records and of the file.
 func Open(o Options) (*Channels, error) {
 	c := &Channels{opts: o}
-	c.feed = records.NewFeed(o.Records, kind, c.apply)
+	c.feed = records.NewFeed(othersFirst{o.Records, o.ReadOthers}, kind, c.apply)
 	c.extraFeed = records.NewFeed(o.Records, extraTimeKind, c.applyExtraTimes)
 	if err := c.syncFeeds(); err != nil {
 		return nil, err
@@ -76,6 +79,21 @@ func Open(o Options) (*Channels, error) {
 	}
 	c.CatchUp()
 	return c, nil
+}
+
+// othersFirst is a store that returns changes only when the records that were written with them have been read.
+type othersFirst struct {
+	records.Store
+	readOthers func(context.Context) error
+}
+
+// Changes implements [records.Store].
+func (s othersFirst) Changes(ctx context.Context, kind string, after uint64) ([]records.Record, error) {
+	page, err := s.Store.Changes(ctx, kind, after)
+	if err != nil || len(page) == 0 || s.readOthers == nil {
+		return page, err
+	}
+	return page, s.readOthers(ctx)
 }
 
 // all returns a copy of all entries.
@@ -256,14 +274,13 @@ func (c *Channels) lookUp(names []string) channels {
 
 // write puts values in the records, in place of those that were read.
 func (c *Channels) write(read channels, values texts, alsoEqual bool, others ...records.Change) error {
-	var changes []records.Change
+	changes := slices.Clone(others) // first, since other nodes receive a large write in pages
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		was, value := read[nameOf(key)], values[key]
 		if old := was.record(key); alsoEqual || !bytes.Equal(value, old.Value) {
 			changes = append(changes, records.Change{Kind: kind, Key: key, Value: value, Replaces: old.Version, ByField: true})
 		}
 	}
-	changes = append(changes, others...)
 	if len(changes) == 0 {
 		return nil
 	}

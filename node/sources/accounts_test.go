@@ -1,12 +1,16 @@
 package sources
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 
+	"weir/encoder/added"
 	"weir/encoder/input"
 	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 )
 
 // accountOf returns the name and the limit of the account that a channel's input uses.
@@ -67,4 +71,45 @@ func TestAnInputCountsAgainstItsOwnAccount(t *testing.T) {
 	f("own", "f/film.m3u8", "news 4")
 	f("own", "a/live/eve/p9/7.ts", " 0")
 	f("own", "z/film.m3u8", " 0")
+}
+
+// A lateCopy is another node's copy of the records. That has them up to a position, and has announced only the channels.
+type lateCopy struct {
+	records.Store
+	upTo uint64
+}
+
+func (c *lateCopy) Changes(ctx context.Context, kind string, after uint64) ([]records.Record, error) {
+	page, err := c.Store.Changes(ctx, kind, after)
+	for len(page) > 0 && page[len(page)-1].Position > c.upTo {
+		page = page[:len(page)-1]
+	}
+	return page, err
+}
+
+func (c *lateCopy) Changed(of string) <-chan struct{} {
+	announced := make(chan struct{})
+	if of != kind {
+		close(announced)
+	}
+	return announced
+}
+
+// Another node receives an import record by record. If it had a channel before its limit, the provider would see a connection
+// too many.
+func TestANodeKnowsTheLimitOfEachChannelThatItHas(t *testing.T) {
+	r := newRig(t)
+	there := &lateCopy{Store: r.db}
+	lists, err := Open(t.Context(), there)
+	r.ok(err)
+	channels, err := added.Open(added.Options{Records: there, ReadOthers: lists.CatchUp, Log: slog.Default()})
+	r.ok(err)
+	r.is(r.send(api.ImportRequest{Source: "partner", Connections: new(1)}, "One h/1.ts", "Two h/2.ts"), "added one, added two")
+	for ; channels.Len() < 2 && there.upTo < 100; there.upTo++ {
+		channels.Sync()
+		for _, name := range channels.Names() {
+			r.is(accountOf(lists, name, r.inputs(name)[0]), "partner 1")
+		}
+	}
+	r.is(channels.Len(), "2")
 }

@@ -219,10 +219,18 @@ func Open(ctx context.Context, from records.Store) (*Store, error) {
 }
 
 // read returns the state with all that was written before.
-func (s *Store) read(ctx context.Context) (*state, error) {
+func (s *Store) read(ctx context.Context) (*state, error) { return s.readBy(ctx, s.feed.Sync) }
+
+// CatchUp implements added.Options.ReadOthers, so that no channel of a list opens before its account is known.
+func (s *Store) CatchUp(ctx context.Context) error {
+	_, err := s.readBy(ctx, s.feed.Read)
+	return err
+}
+
+func (s *Store) readBy(ctx context.Context, readFeed func(context.Context) error) (*state, error) {
 	s.reading.Lock()
 	defer s.reading.Unlock()
-	if err := s.feed.Sync(ctx); err != nil {
+	if err := readFeed(ctx); err != nil {
 		return nil, fmt.Errorf("read the sources: %w", err)
 	}
 	if len(s.unread) > 0 {
