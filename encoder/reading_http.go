@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 
@@ -42,7 +43,8 @@ func (r *reading) readHTTP(ctx context.Context) error {
 		return r.readByFFmpeg(ctx, nil)
 	}
 	resp, head := o.resp, o.head
-	receive := func(to *receiver) error { return o.in.Explain(to.copyFrom(ctx, r.watchForClip(resp.Body))) }
+	var body io.Reader = resp.Body
+	receive := func(to *receiver) error { return o.in.Explain(to.copyFrom(ctx, r.watchForClip(body))) }
 	finite := resp.ContentLength >= 0
 	f.memory.noteResponse(finite)
 	r.file = isFile(resp)
@@ -57,6 +59,11 @@ func (r *reading) readHTTP(ctx context.Context) error {
 		r.pace, r.segmented = buffered, finite
 		if finite && r.in.Waits() {
 			r.pace = paused
+		}
+		if !r.file {
+			continued := r.continued(ctx, o)
+			defer continued.close()
+			body = continued
 		}
 		return r.readTransport(ctx, !finite, receive)
 	case len(text) == 0:
