@@ -12,7 +12,7 @@ import (
 type airing struct {
 	Start time.Time `json:"start"`          // of the event that it is about
 	Began time.Time `json:"began"`          // its first media end no later than this
-	Ended time.Time `json:"ended,omitzero"` // its playlists end there; zero: they have no end
+	Ended time.Time `json:"ended,omitzero"` // its playlists end there, or an operator has stopped them; zero: they go on
 
 	Replay *replay `json:"replay,omitempty"` // nil: the channel has become an ordinary one
 }
@@ -114,21 +114,29 @@ func (k *airingKeeper) observe(c *channel, now time.Time) *airing {
 		return nil
 	}
 	o := &k.catalog.opts
-	until, ended := o.Airing(c.Name)
-	if !until.After(c.Event.Start) {
+	last, ended := o.Airing(c.Name)
+	abandoned := c.Event.Stopped && c.event(now) != nil
+	if !last.After(c.Event.Start) {
 		if _, follows := o.Published(c.Name); follows || c.airing == nil {
 			return nil
 		}
-		return new(*c.airing) // its live playlists have expired
+		a := *c.airing // its live playlists have expired
+		if abandoned && a.Ended.IsZero() {
+			a.Ended = now.Truncate(time.Second).UTC()
+		}
+		return &a
 	}
-	until = until.Add(time.Second - 1).Truncate(time.Second).UTC()
+	until := last.Add(time.Second - 1).Truncate(time.Second).UTC()
 	a := airing{Start: c.Event.Start.UTC(), Began: until}
 	if c.airing != nil {
 		a = *c.airing
 	}
-	if ended {
+	switch {
+	case ended:
 		a.Ended = until
-	} else if until.After(a.Ended) { // it has gone on
+	case abandoned: // its playlists only stall, so a replay that reached beyond them would wait for more
+		a.Ended = last.Truncate(time.Second).UTC()
+	case until.After(a.Ended): // it has gone on
 		a.Ended = time.Time{}
 	}
 	return &a

@@ -98,12 +98,41 @@ func TestAnEventIsAnnouncedOnceAndFollowsItsPlan(t *testing.T) {
 		m.announces("Final 0130-0430")
 		m.publish(300, false)
 		m.announces("Final 0130-0700")
-		m.plan(Event{Start: at(90), Stopped: true}) // a pause cancels nothing
-		m.lists(lineup.Event{Start: at(90).Unix()})
 		m.publish(25*60+31, false)
-		if e := m.lineup().Channels[0].Event; e != nil {
-			t.Errorf("a channel that was launched yesterday is an event: %+v", e)
+		for _, stopped := range []bool{false, true} {
+			m.plan(Event{Start: at(90), Stopped: stopped})
+			time.Sleep(5 * time.Second)
+			if e := m.lineup().Channels[0].Event; e != nil {
+				t.Errorf("a channel that was launched yesterday is an event: %+v", e)
+			}
 		}
+	})
+}
+
+// Home does not lead with an abandoned match as live. What was aired keeps its programme and its replay.
+func TestAnEventThatIsStoppedOnAirEndsThereUntilItGoesOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMatch(t)
+		stop := func(stopped bool) {
+			m.plan(Event{Start: at(60), End: at(180), Stopped: stopped})
+			time.Sleep(5 * time.Second)
+		}
+		m.publish(70, false)
+		m.publish(100, false)
+		stop(true)
+		m.announces("Final 0100-0140")
+		m.lists(lineup.Event{Start: at(60).Unix(), End: at(100).Unix()})
+
+		stop(false)
+		m.publish(110, false)
+		m.announces("Final 0100-0300")
+
+		m.mu.Lock()
+		m.until = time.Time{} // the feed is lost, and the playlists expire
+		m.mu.Unlock()
+		time.Sleep(time.Until(at(150)))
+		stop(true)
+		m.announces("Final 0100-0230")
 	})
 }
 
