@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 	"unique"
 
@@ -200,6 +201,9 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 		out.Notes = append(out.Notes, "one of this name was added after the snapshot, and is replaced: that one's link and profiles end")
 	}
 	w.settleTerms(old, last, e, &out)
+	if lifted := liftedLimits(last, e, time.Now()); lifted != nil {
+		out.Notes = append(out.Notes, "they get more than they had last: "+strings.Join(lifted, ", "))
+	}
 	e.version = 0
 	if old != nil {
 		e.version, e.stamp, e.played = old.version, old.stamp, old.played // so that only their values are compared
@@ -269,6 +273,37 @@ func (w *restoration) settleTerms(old, last, e *entry, out *Outcome) {
 		e.expires = last.expires
 		out.Notes = append(out.Notes, "they got an earlier expiry after the snapshot, and keep it, unless you reopen accounts (--reopen)")
 	}
+}
+
+// liftedLimits names all by which e allows more than last, which may be nil.
+func liftedLimits(last, e *entry, now time.Time) (all []string) {
+	if last == nil {
+		return nil
+	}
+	was, is := last.terms.Value(), e.terms.Value()
+	if was.suspended && !is.suspended {
+		all = append(all, "no suspension")
+	}
+	limit := func(name string, was, is int64) {
+		if was != 0 && (is == 0 || is > was) { // 0 is no limit
+			all = append(all, name)
+		}
+	}
+	limit("more time", last.expires, e.expires)
+	limit("more streams", int64(was.streams), int64(is.streams))
+	limit("a higher resolution", int64(was.maxHeight), int64(is.maxHeight))
+	limit("a higher bit rate", was.maxBitrate, is.maxBitrate)
+	had, has := last.holdings(now), e.holdings(now)
+	for _, name := range has.held(now) {
+		switch {
+		case slices.Contains(had.packages, name):
+		case slices.Contains(has.packages, name):
+			all = append(all, "the package "+name)
+		case has.endOf(name) > had.endOf(name):
+			all = append(all, "a pass for "+name)
+		}
+	}
+	return all
 }
 
 // takeLogin gives e the password and the link of another entry.

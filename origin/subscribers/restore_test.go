@@ -3,8 +3,10 @@ package subscribers
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
+	"unique"
 
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/subscriber"
@@ -93,6 +95,51 @@ func TestARestoreLiftsNoLaterSuspensionOrExpiry(t *testing.T) {
 			f(removed, RestoreOptions{Overwrite: true, Reopen: true}, "false 1 2 true false")
 		}
 	})
+}
+
+// The operator reads in the preview what a customer would get back.
+func TestARestoreNamesEachLaterLimitThatItLifts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := func(removed bool, o RestoreOptions, want string) {
+			t.Helper()
+			r := start(t)
+			r.put("ann", `{"packages": ["all"], "streams": 2, "max_height": 1080}`)
+			saved := r.saves("ann")
+			r.put("ann", `{"packages": [], "streams": 1, "max_height": 720, "max_bitrate": 900000, "suspended": true, "expires": "2001-01-31"}`)
+			if removed {
+				r.removes("ann")
+			}
+			o.DryRun = true
+			if _, got, _ := strings.Cut(strings.Join(r.restores(saved, o).Notes, "; "), "more than they had last: "); got != want {
+				t.Errorf("removed %v, %+v: %q, want %q", removed, o, got, want)
+			}
+		}
+		const limits = "more streams, a higher resolution, a higher bit rate, the package all"
+		for _, removed := range []bool{false, true} {
+			f(removed, RestoreOptions{}, "")
+			f(removed, RestoreOptions{Overwrite: true}, limits)
+			f(removed, RestoreOptions{Overwrite: true, Reopen: true}, "no suspension, more time, "+limits)
+		}
+	})
+}
+
+func TestOnlyALongerPassCountsAsALiftedLimit(t *testing.T) {
+	now := time.Unix(1_800_000_000, 0)
+	with := func(ends time.Duration, packages ...string) *entry {
+		h := holdings{packages: packages, passes: []subscriber.Pass{{Package: "sport", Ends: now.Add(ends).Unix()}}}
+		return &entry{terms: unique.Make(terms{packages: h.list()})}
+	}
+	f := func(last, e *entry, want string) {
+		t.Helper()
+		if got := strings.Join(liftedLimits(last, e, now), ", "); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+	f(with(time.Hour), with(2*time.Hour), "a pass for sport")
+	f(with(time.Hour), with(time.Hour, "sport"), "the package sport")
+	f(with(2*time.Hour), with(time.Hour), "")
+	f(with(time.Hour, "sport"), with(2*time.Hour), "")
+	f(with(-2*time.Hour), with(-time.Hour), "")
 }
 
 // Whoever has the link of a customer who has left does not watch as the next one. An undone removal brings it back.
