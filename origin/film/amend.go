@@ -61,6 +61,9 @@ func (s *Sidecars) applyTo(d *draft) error {
 	all := s.Bounded().Over(own)
 	if s.Adding {
 		all = all.Over(d.former)
+		if strings.EqualFold(all.Series, d.former.Series) { // a file's name has only the series' title
+			all.SeriesDescription = cmp.Or(all.SeriesDescription, d.former.SeriesDescription)
+		}
 	}
 	if all.Series == "" {
 		all = all.Over(api.Details{Title: s.Untitled}.Bounded())
