@@ -50,7 +50,8 @@ type record struct {
 	Duration  time.Duration `json:"duration,omitempty"`
 	Speed     float64       `json:"speed,omitempty"`
 	Notes     []string      `json:"notes,omitempty"`
-	LeftOut   []string      `json:"left_out,omitempty"` // notes about its sidecars
+	LeftOut   []string      `json:"left_out,omitempty"`  // notes about its sidecars
+	Displaced []string      `json:"displaced,omitempty"` // notes about other files whose jobs had its name, and made no title
 
 	Confined bool `json:"confined,omitempty"` // Watched may be no link that leads out of its folder
 
@@ -60,6 +61,23 @@ type record struct {
 // sameAs reports whether a later job o requests the same of the same source.
 func (r *record) sameAs(o *record) bool {
 	return r.Fingerprint != "" && r.Fingerprint == o.Fingerprint && r.Size == o.Size && r.Watched == o.Watched && o.Settings.Continues(r.Settings)
+}
+
+// displace notes in r what is lost with the record of the job that has had its name.
+func (r *record) displace(old *record) {
+	const maxNotes = 5
+	if old.State == api.JobDone || old.State == api.JobCancelled {
+		return
+	}
+	r.Displaced = old.Displaced
+	if old.File != r.File {
+		what := "was cancelled for this one"
+		if old.State == api.JobFailed {
+			what = "had failed"
+		}
+		latest := old.Displaced[max(0, len(old.Displaced)-maxNotes+1):]
+		r.Displaced = append(slices.Clone(latest), fmt.Sprintf("%s has made no video: its job had the same name, and %s", old.File, what))
+	}
 }
 
 // precedes reports whether a job starts before another. A library may have weeks of work, so all other jobs go first,
@@ -112,7 +130,7 @@ func (j *job) stale(now time.Time) bool {
 
 func (j *job) status() api.Job {
 	s := api.Job{Film: j.Film, ID: j.ID, File: j.File, Fingerprint: j.Fingerprint, Path: api.FilmPath(j.Film), State: j.state(), Size: j.Size, Received: j.Received,
-		Duration: api.Seconds(j.Duration), Speed: j.Speed, Notes: slices.Concat(j.Notes, j.LeftOut), Error: j.Error, Kept: j.Kept, Overtaken: j.Overtaken, Added: j.Added, Ended: j.Ended}
+		Duration: api.Seconds(j.Duration), Speed: j.Speed, Notes: slices.Concat(j.Displaced, j.Notes, j.LeftOut), Error: j.Error, Kept: j.Kept, Overtaken: j.Overtaken, Added: j.Added, Ended: j.Ended}
 	switch s.State {
 	case api.JobUploading:
 		if j.Size > 0 {

@@ -3,6 +3,7 @@ package jobs
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -62,5 +63,28 @@ func TestAnotherFileDoesNotTakeAJobThatWaitsForItsUpload(t *testing.T) {
 		r.must(submit("Interview.mp4", "1"))
 		r.refused("job_exists", submit("Interview.mov", "2"))
 		r.must(submit("Interview.mp4", "3")) // it was exported again
+	})
+}
+
+// A name has one job, so the list of jobs has no other place for a file that has given way.
+func TestAJobNamesTheFileWhoseJobItHasCancelled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 1)
+		f := func(file string, want ...string) {
+			t.Helper()
+			j, _, err := r.Submit(t.Context(), api.JobRequest{Film: "interview", File: file, Size: 3, Replace: true})
+			r.must(err)
+			if !slices.Equal(j.Notes, want) {
+				t.Errorf("%s: %q, want %q", file, j.Notes, want)
+			}
+		}
+		const note = "Interview.mp4 has made no video: its job had the same name, and was cancelled for this one"
+		f("Interview.mp4")
+		f("Interview.mp4")
+		f("Interview.mov", note)
+		f("Interview.mov", note)
+		_, err := r.Cancel(t.Context(), "interview")
+		r.must(err)
+		f("Interview.mkv")
 	})
 }

@@ -427,6 +427,9 @@ func (q *Queue) create(ctx context.Context, r record, old *job) (*job, error) {
 		return nil, err
 	}
 	if old != nil {
+		q.halt(old) // so that its state is final
+		_, was := q.find(r.Film)
+		r.displace(&was)
 		q.cancel(old)
 		q.forget(old)
 	}
