@@ -192,8 +192,7 @@ func uploadOverABadLine(t *testing.T, n *served.Node, p *chromium.Page) {
 	// Three files are dropped. One has a name that is taken, one only looks like a video, and one is ignored.
 	p.Go(n.Admin + "/#/videos")
 	p.LogIn(n.Token)
-	p.Holds(`(d => (['Notes.avi', 'Peace.mp4', 'Readme.txt'].forEach(name => d.items.add(new File(['text'], name))),
-		!dispatchEvent(new DragEvent('drop', {dataTransfer: d, cancelable: true}))))(new DataTransfer())`)
+	drop(p, "Notes.avi", "Peace.mp4", "Readme.txt")
 	p.ShowsIn("dialog", "Notes.avi", "Peace.mp4", "weir ignores 1 file", "Readme.txt")
 	p.Click("Upload")
 	p.ShowsIn("dialog .field", "there is a video peace already")

@@ -110,6 +110,7 @@ export function useAdding() {
     if (reading.current) throw new Error("weir is still reading the files. Upload them when they are listed.");
     if (!(folder ? tree.videos : chosen).length) throw new Error("None of the files is a video.");
     if (folder) return void uploadTree(tree.videos, files, options);
+    checkNames(chosen, value);
     const refused: ApiError["fields"] = [];
     for (const one of chosen) {
       const { file, fingerprint, video } = one;
@@ -266,6 +267,17 @@ export function useAdding() {
 
 /** fieldOf returns the name of a file's field in the form. */
 const fieldOf = (one: Chosen, field: string) => `${field} of ${one.file.name} ${one.fingerprint}`;
+
+/** checkNames refuses files that would get one name. With Replace, the later one would cancel the job of the earlier. */
+function checkNames(chosen: Chosen[], value: Values) {
+  const nameOf = (one: Chosen) => value(fieldOf(one, "film"));
+  const refused = chosen.flatMap((one) => {
+    const first = chosen.find((other) => nameOf(other) === nameOf(one)) ?? one;
+    const error = `${first.file.name} has this name too. Choose another one.`;
+    return first === one ? [] : { field: fieldOf(one, "film"), error };
+  });
+  if (refused.length) throw new ApiError("", 400, "", refused);
+}
 
 const report = (e: unknown) => toast(asError(e).message, "bad");
 

@@ -1,5 +1,5 @@
 // The list of series, and the view of one.
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { EncryptionCard } from "../access/encryption";
 import { ReportLink } from "../reports/link";
 import {
@@ -143,13 +143,30 @@ function Season({ season, episodes }: { season: number; episodes?: Schema<"Episo
   );
 }
 
+const texts = ["title", "description", "age_rating", "backdrop"] as const;
+
 function Details({ series }: { series: Schema<"Series"> }) {
   // What the fields had when they were last saved. Only a field that differs is sent, so that others' changes stay.
   const [s, setShown] = useState(series);
   const [taken, setTaken] = useState(false);
+  const [overtaken, setOvertaken] = useState(false);
+  const stored = useRef({ ...series }); // likewise, as the node has them: it may tidy a text
+
+  /** checkOthers refuses to overwrite a text that was changed elsewhere. A box has no third value to lose. */
+  async function checkOthers(change: Schema<"SeriesChange">) {
+    const now = await body(api.GET("/api/v1/catalog/series/{name}", { params: { path: { name: s.name } } }));
+    const refused = texts.flatMap((field) => {
+      const theirs = now[field] ?? "";
+      if (change[field] === undefined || [stored.current[field] ?? "", change[field]].includes(theirs)) return [];
+      return { field, error: `Somebody has ${theirs ? `changed this to “${theirs}”` : "emptied this"} meanwhile.` };
+    });
+    setOvertaken(refused.length > 0);
+    if (refused.length) throw new ApiError("", 409, "", refused);
+  }
+
   async function submit(value: Values) {
     // What is not sent keeps following the library.
-    const changed = (field: string, was = "") => (value(field) === was ? undefined : value(field));
+    const changed = (field: string, was = "") => (value(field) === was.trim() ? undefined : value(field));
     const hidden = !!value("hidden") === !!s.hidden ? undefined : !s.hidden;
     const change = {
       title: changed("title", s.title),
@@ -160,12 +177,17 @@ function Details({ series }: { series: Schema<"Series"> }) {
       adult: !!value("adult") === !!s.adult ? undefined : !s.adult,
       hidden,
     };
+    if (!value("overwrite")) await checkOthers(change);
     const request = { params: { path: { name: s.name } }, body: { ...change, merge: !!value("merge") || undefined } };
     const saved = await body(api.PATCH("/api/v1/catalog/series/{name}", request)).catch((error) => {
       setTaken(error instanceof ApiError && error.reason === "exists");
       throw error;
     });
     setShown({ ...s, ...Object.fromEntries(Object.entries(change).filter(([, sent]) => sent !== undefined)) });
+    for (const field of texts) {
+      if (change[field] !== undefined) stored.current[field] = saved[field] ?? "";
+    }
+    setOvertaken(false);
     if (saved.name !== s.name) go(["videos", "series", saved.name]);
     return "The details are saved.";
   }
@@ -210,6 +232,7 @@ function Details({ series }: { series: Schema<"Series"> }) {
           initial={s.hidden}
           hint="Apps and the player's list leave out its episodes. Their links still play."
         />
+        {overtaken && <Field label="Replace their changes with mine" name="overwrite" type="checkbox" />}
       </Form>
     </Card>
   );
