@@ -22,6 +22,18 @@ test("newer styles are found, but not within @supports", () => {
   }
 });
 
+test("a pseudo-class after ::part() is found, also within @supports and in a library", () => {
+  for (const [text, want] of Object.entries({
+    ".keys .player ::part(menu-item):focus{color:red}": ["::part():focus"],
+    "a,b::part(c):hover{color:red}": ["::part():hover"],
+    "@supports (color:red){::part(a):focus-within{color:red}}": ["::part():focus-within"],
+    "a:focus::part(b),::part(b)::after{color:red}": [],
+  })) {
+    assert.deepEqual(names(inStyles(text)), want, text);
+    assert.deepEqual(names(inBundle(`a.innerHTML="<style>${text}</style>"`)), want, text);
+  }
+});
+
 test("newer APIs are found in a library", () => {
   const text = 'a.at(-1);Object.hasOwn(a,b);new WeakRef(a);a.matches(":is(b)");a.flat();a.at=1';
   assert.deepEqual(names(inBundle(text)), [".at()", "Object.hasOwn", "WeakRef", ":is"]);

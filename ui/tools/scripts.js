@@ -4,6 +4,7 @@ import { relative } from "node:path";
 import * as ts from "typescript7/ast";
 import { API } from "typescript7/sync";
 import { api, children, css, descendants, lacking, owners } from "./mdn.js";
+import { crashingSelectors } from "./styles.js";
 
 function visit(node, each) {
   each(node);
@@ -106,5 +107,5 @@ export function inBundle(text) {
       use(node.text, global(node.text)); // Shorter names are the minifier's.
     }
   });
-  return [...findings.values()];
+  return [...findings.values(), ...crashingSelectors(text)];
 }

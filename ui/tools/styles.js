@@ -24,7 +24,15 @@ function declared(rule, property) {
   return found ? generate(found.value) : "";
 }
 
-/** Returns findings: {name, browsers, where}. It passes over what lies within `@supports`. */
+/** Returns findings for a pseudo-class after `::part()`. MDN's data allow that, but Chromium 79 and 80 crash at `:focus`. */
+export const crashingSelectors = (text) =>
+  [...text.matchAll(/::part\([^)]*\)(:[\w-]+)/gi)].map(([where, pseudoClass]) => ({
+    name: `::part()${pseudoClass}`,
+    browsers: "chrome 79, which may crash at it",
+    where,
+  }));
+
+/** Returns findings: {name, browsers, where}. Within `@supports` it finds only what crashes. */
 export function inStyles(text) {
   const sheet = parse(text, { parseCustomProperty: true });
   const flexible = new Set();
@@ -37,7 +45,7 @@ export function inStyles(text) {
     return display ? display.includes("flex") : subjects(rule).some((name) => name[0] === "." && flexible.has(name));
   };
 
-  const findings = [];
+  const findings = crashingSelectors(generate(sheet));
   walk(sheet, function (node) {
     const { rule, declaration } = this;
     const use = (name, feature, prefixed) => {

@@ -23,6 +23,7 @@ func TestABrowserRemembersWithoutALogin(t *testing.T) {
 	d.push(keyDown)
 	d.selects(keyRight, "Audio")
 	d.focuses("English")
+	d.Holds(`getComputedStyle(document.activeElement.shadowRoot.activeElement).backgroundColor === 'rgb(242, 244, 248)'`)
 	d.examine("audio")
 	d.selects(keyDown, "Deutsch")
 	d.push(keyBack, keyUp)
