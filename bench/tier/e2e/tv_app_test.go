@@ -118,6 +118,58 @@ func TestTheAppForTizen(t *testing.T) {
 	tv.Holds(`window.exited`)
 }
 
+// The screen saver stays away while a title plays. Where the service's pages lack Samsung's API, they darken in its place.
+func TestSamsungsScreenSaverSparesATitleThatPlays(t *testing.T) {
+	story(t, tier.App)
+	s := startTinyService(t)
+	dir := writeTVApp(t, s.Viewers) + "/tizen"
+	const webapis = `window.webapis = {appcommon: {
+		AppCommonScreenSaverState: {SCREEN_SAVER_OFF: 0, SCREEN_SAVER_ON: 1},
+		setScreenSaver: (state) => localStorage.saver = (localStorage.saver ?? '') + state,
+	}}`
+	// A television resolves $WEBAPIS itself.
+	if err := os.MkdirAll(dir+"/$WEBAPIS/webapis", 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(dir+"/$WEBAPIS/webapis/webapis.js", []byte(webapis), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	tv := newTelevision(t)
+	tv.posesAs(onTizen)
+	tv.atEachLoad(t, samsungsAPI)
+	tv.Go(s.Viewers + s.link)
+	tv.Shows("On now")
+	tv.Go("file://" + dir + "/index.html")
+	tv.Shows("On now")
+	tv.push(remoteKey{code: 10009})
+	tv.focuses("Exit")
+	tv.push(keyOK)
+	tv.Holds(`window.exited`)
+	tv.expects(`localStorage.saver`, "01")
+
+	// The test takes over the guard's interval, to let minutes pass.
+	tv.atEachLoad(t, `{
+		const real = setInterval
+		window.setInterval = (tick, ms) => String(tick).includes('"dark"') ? window.pass = (seconds) => Array.from({length: seconds}, tick) : real(tick, ms)
+	}`)
+	const isDark = `getComputedStyle(document.body, '::after').content !== 'none'`
+	tv.Go(s.Viewers + "/play/live/one")
+	tv.watches("One", "/live/one/")
+	tv.expects(`Array.from({length: 200}, () => pass(1, `+theVideo+`.currentTime += 0.001)) && `+isDark, "false")
+	tv.pausesAt()
+	tv.expects(`pass(100) && `+isDark, "false")
+	tv.expects(`pass(20) && `+isDark, "true")
+	tv.push(keyPlay)
+	tv.expects(isDark, "false")
+
+	tv.atEachLoad(t, webapis)
+	tv.Go(s.Viewers + "/play/live/one")
+	tv.watches("One", "/live/one/")
+	tv.expects(`pass(1) && localStorage.saver`, "0")
+	tv.pausesAt()
+	tv.expects(`pass(200) && [localStorage.saver, `+isDark+`]`, "01,false")
+}
+
 // In the package, Back is a key, and at Home it is passed to webOS. A set that is too old for the app says so.
 func TestTheAppForWebOS(t *testing.T) {
 	story(t, tier.App)

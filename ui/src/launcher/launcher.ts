@@ -1,9 +1,10 @@
 // The one page in the packages that weir tv-app writes. It opens the operator's service once that responds. Samsung
-// gives its API only to this page, so it registers the keys first, and exits when the app comes back to it.
+// gives its API only to this page, so it first registers the keys and turns the screen saver off, and exits when the app
+// comes back to it.
 
 import "./launcher.css";
 import { exitByAPI } from "../player/remote/exit.ts";
-import { registerKeys } from "../player/remote/tizen.ts";
+import { registerKeys, setScreenSaver } from "../player/remote/tizen.ts";
 import { directions, localeFor } from "../player/texts/languages.ts";
 
 /** What the command has written into the page. */
@@ -67,6 +68,7 @@ function attempt() {
 
 function openService() {
   if (service.platform === "webos") return location.replace(service.home);
+  setScreenSaver(false); // remote/saver.ts takes over.
   history.replaceState({ opened: true }, "");
   location.assign(service.home);
 }

@@ -1,6 +1,6 @@
 // Ends the app by what a television's maker offers. The app and the launcher of its package share this.
 
-import { tizen } from "./tizen.ts";
+import { setScreenSaver, tizen } from "./tizen.ts";
 
 /** Returns whether the page has an API for it. webOS asks the viewer itself, or shows its own Home. */
 export function exitByAPI(): boolean {
@@ -9,6 +9,7 @@ export function exitByAPI(): boolean {
     .map((name) => Reflect.get(window, name))
     .find((api) => api?.platformBack);
   const application = tizen()?.application;
+  setScreenSaver(true);
   if (webOS) webOS.platformBack();
   else application?.getCurrentApplication().exit();
   return !!(webOS || application);

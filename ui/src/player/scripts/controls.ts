@@ -26,7 +26,9 @@ import "media-chrome/dist/menu/media-captions-menu.js";
 import "media-chrome/dist/menu/media-captions-menu-button.js";
 import "media-chrome/dist/menu/media-rendition-menu.js";
 import "media-chrome/dist/menu/media-rendition-menu-button.js";
+import "../watch/screen/menus.ts";
 import "../watch/screen/screen.css";
+import { guardScreen } from "../remote/saver.ts";
 import { registerKeys } from "../remote/tizen.ts";
 import { updateCookie } from "../service/cookie.ts";
 
@@ -35,4 +37,5 @@ export { EventNotice } from "../watch/screen/notice.tsx";
 export { EmbeddedScreen, Screen } from "../watch/screen/screen.tsx";
 
 registerKeys();
+guardScreen();
 updateCookie(); // A viewer who logs in for a title may never browse.
