@@ -26,8 +26,8 @@ var contentTypes = map[string]string{
 }
 
 // pagePolicy lets the page load only what this listener serves, and lets no string become markup or
-// script. blob: is how Media Source Extensions play.
-const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; connect-src 'self'; media-src 'self' blob:; img-src data:; " +
+// script. blob: is how Media Source Extensions play, and hls.js gives subtitle tracks a data: URL.
+const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; connect-src 'self'; media-src 'self' blob: data:; img-src data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
 const noPage = "This binary was built without npm, so it has no operator's page. Install Node.js 26 with npm, and run make build again.\n" +

@@ -127,6 +127,9 @@ func TestABrowserPlaysAnEpisodeWithTheSubtitlesBesideIt(t *testing.T) {
 	s.Screenshots("one-series")
 	s.Accessible()
 	s.Click("The Long Night")
+	s.Holds(`document.querySelector('video').play().then(() => document.querySelector('video track'))`)
+	// The page's policy allows the URL that hls.js gives a track.
+	s.Holds(`[document.querySelector('video track')].some((e) => (e.track.mode = 'showing') && e.readyState > 1)`)
 	s.Click("Add subtitles…")
 	s.Choose("File", write("ru.srt", "1\n00:00:01,000 --> 00:00:02,000\n\xcf\xf0\xe8\xe2\xe5\xf2\n"))
 	s.Fill("Language", "Russian")
