@@ -199,6 +199,7 @@ func TestAViewerBrowses(t *testing.T) {
 		p.Fill("Name", "Tim "+markup)
 		p.Click("For a child")
 		p.Fill("New PIN", "2468")
+		p.Fill("Repeat the new PIN", "2468")
 		inspect(p, "profile", "Age limit")
 		p.Click("Save")
 		inspect(p, "profiles", "Who is watching?", "Tim "+markup)

@@ -28,6 +28,7 @@ func TestAMatchIsFoundAwaitedWatchedAndResumed(t *testing.T) {
 	tv.Holds(`document.activeElement.id === 'search'`)
 	tv.Keys("rovers")
 	tv.ShowsIn(".card", teams)
+	tv.expects(`[...document.querySelectorAll('.card')].some((card) => card.querySelector('.mark') && /^\d+$/.test(card.querySelector('small bdi')?.textContent))`, "false")
 	tv.push(keyOK)
 	tv.focuses(teams)
 	tv.examine("match-found")

@@ -45,6 +45,7 @@ func TestALoginOutlastsThePagesStorage(t *testing.T) {
 	p.Fill("Name", "Tim")
 	p.Click("For a child")
 	p.Fill("New PIN", "2468")
+	p.Fill("Repeat the new PIN", "2468")
 	p.Click("Save")
 	p.Shows("Tim")
 	p.Holds(cookieHasFollowed)

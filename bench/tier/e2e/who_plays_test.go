@@ -179,6 +179,7 @@ func TestTheAppSaysWhoPlays(t *testing.T) {
 		p.Fill("Name", "Tim")
 		p.Click("For a child")
 		p.Fill("New PIN", "2468")
+		p.Fill("Repeat the new PIN", "2468")
 		p.Click("Save")
 		p.Click("Tim")
 		p.Hides("Who is watching?")

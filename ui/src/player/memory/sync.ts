@@ -15,6 +15,8 @@ const firstPause = 5;
 const tolerance = 5000;
 /** A video waits at most so many milliseconds for the position that another device may have. */
 const patience = 2000;
+/** For so many milliseconds after a read, no other device has played on far enough to matter. */
+const freshFor = 5000;
 
 /** What the server has, as far as the device knows. */
 let theirs: Memory = copy.value.sent ? copy.value : {};
@@ -47,6 +49,17 @@ async function read() {
 
 /** Resolves when the server has responded, has failed, or takes too long. */
 export const copyIsRecent = () => Promise.race([reading, new Promise((done) => setTimeout(done, patience))]);
+
+function refresh() {
+  mustRead = true;
+  sync();
+}
+
+/** Is copyIsRecent for a position that is about to be played from. Another device may have moved it since the last read. */
+export function readAgain() {
+  if (Math.abs(Date.now() - readAt) > freshFor) refresh();
+  return copyIsRecent();
+}
 
 async function send() {
   const changes = news(copy.value, theirs);
@@ -100,10 +113,6 @@ export function startSync(showsChannel: boolean) {
   const isRecent = copy.value.sent && Math.abs(Date.now() - (copy.value.readAt ?? 0)) < 60_000;
   mustRead = !(showsChannel && isRecent && performance.navigation?.type === 1);
   if (!mustRead) readAt = copy.value.readAt ?? 0;
-  const refresh = () => {
-    mustRead = true;
-    sync();
-  };
   const leave = () => send().catch(failed);
   // These run after the player's listener on the document, which notes the last position.
   addEventListener("visibilitychange", () => (document.hidden ? leave() : refresh()));

@@ -60,9 +60,13 @@ async function read(path: string) {
   for (const oldest of [...readings.keys()].slice(0, -maxReadings)) readings.delete(oldest);
 }
 
-/** Reads a path, and again every so many seconds while the page is visible. An outage keeps the last response. */
-export function useAPI<T>(path: Path<T> | undefined, seconds = 300): Reading<T> {
+/**
+ * Reads a path, and again every so many seconds while the page is visible, and when `occasion` changes. An outage keeps
+ * the last response.
+ */
+export function useAPI<T>(path: Path<T> | undefined, seconds = 300, occasion?: unknown): Reading<T> {
   const [own, setOwn] = useState<{ path?: string; reading?: Reading<unknown> }>({});
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the occasion only says when to read.
   useEffect(() => {
     if (!path) return;
     let timer = 0;
@@ -85,7 +89,7 @@ export function useAPI<T>(path: Path<T> | undefined, seconds = 300): Reading<T> 
       stopped = true;
       clearTimeout(timer);
     };
-  }, [path, seconds]);
+  }, [path, seconds, occasion]);
   return ((own.path === path ? own.reading : readings.get(path ?? "")) ?? {}) as Reading<T>;
 }
 

@@ -10,7 +10,7 @@ import { loadTexts } from "../texts/texts.ts";
 export function LateHelp(props: { problem: Problem; retry: () => void }) {
   const [app, setApp] = useState<AppScript>();
   const { contact, sign_up_url, renew_url } = service.value ?? {};
-  const wanted = !!(contact || sign_up_url || renew_url) || props.problem === "subscriber_expired";
+  const wanted = !!(contact || sign_up_url || renew_url) || /^subscriber_(expired|suspended)/.test(props.problem);
   useEffect(() => {
     let timer = 0;
     const load = () =>

@@ -2,12 +2,12 @@
 
 import "./video.ts";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { copyIsRecent } from "../memory/sync.ts";
+import { readAgain } from "../memory/sync.ts";
 import { useControls, useEarlyKeys, useLineIsFree, usePrefetch } from "../page/loading.ts";
 import { spanURL } from "../playback/playlists.ts";
 import type { Details, Programme } from "../service/api.ts";
 import { edgeURL, pageURL, type Title } from "../service/link.ts";
-import type { Problem } from "../service/problem.ts";
+import { isRefusal, type Problem } from "../service/problem.ts";
 import { t } from "../texts/texts.ts";
 import { recordedFrom, useEvent } from "./event.ts";
 import { Message } from "./message.tsx";
@@ -17,6 +17,8 @@ import type { WeirVideo } from "./video.ts";
 interface Props extends Title {
   /** What the catalogue says. It is null if the title is not listed, and undefined until that is known. */
   entry: Details | null | undefined;
+  /** Is called when the edge no longer refuses the viewer, as after a renewal. */
+  onAdmitted: () => void;
   /** Where to begin: seconds of a video, or Unix seconds of a channel. */
   start?: number;
   /** An iframe starts muted, keeps no history, and leads to no other title. */
@@ -72,7 +74,7 @@ function useTitle({ kind, name, start, embedded, entry }: Props, { held, replay 
     const at = replay?.start ?? start;
     if (kind === "live" && at) openAt(at);
     else if (kind === "live" || embedded) open(start);
-    else copyIsRecent().then(() => open(start ?? positionOf(title)));
+    else readAgain().then(() => open(start ?? positionOf(title)));
     // A reload continues the video.
     if (kind === "vod" && start !== undefined && !embedded) history.replaceState(history.state, "", pageURL(title));
     return () => {
@@ -101,6 +103,9 @@ export function Player(props: Props) {
 
   const shift = media?.timeshift;
   const problem = event.held ? "held" : refine(media?.playback?.problem.value, props, past);
+  const refused = !!problem && isRefusal(problem);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: it is called at the end of a refusal, and at no other time.
+  useEffect(() => (refused ? props.onAdmitted : undefined), [refused]);
   const isOffEvent = event.first && /^(held|off_air|unknown_live)$/.test(problem ?? "");
   const retry = () => media?.playback?.load(shift && { url: shift.url, live: true });
   const message = problem && <Message problem={event.held ? "off_air" : problem} retry={retry} />;

@@ -1,9 +1,10 @@
 // Where a title begins, and how far the viewer has come.
 
 import { noteViewing, placeOn, viewingOf, viewings } from "../memory/memory.ts";
-import { copyIsRecent, sendSoon } from "../memory/sync.ts";
+import { copyIsRecent, readAgain, sendSoon } from "../memory/sync.ts";
 import type { Playback } from "../playback/playback.ts";
 import { secondsUntil, spanURL } from "../playback/playlists.ts";
+import { isTelevision } from "../remote/keys.ts";
 import { type Details, endpoint, get, type Programme } from "../service/api.ts";
 import type { Title } from "../service/link.ts";
 import { now } from "../service/service.ts";
@@ -34,7 +35,7 @@ export async function pastProgramme(channel: string, at: number): Promise<Progra
  * memory/replays.ts has the form of such a viewing.
  */
 export async function positionIn(channel: string, url: string, { start, end }: Programme): Promise<number> {
-  await copyIsRecent();
+  await readAgain();
   for (const { name, position, finished } of viewings()) {
     const [of, since] = name.split("/@");
     const date = Number(since) + position;
@@ -55,7 +56,9 @@ export async function resumeChannel({ timeshift, begin, playback, nativeEl: { st
   let timer = 0;
   style.opacity = "0";
   playback?.lifetime.atEnd(reveal);
-  if (!placeOn(name, now())) {
+  if (placeOn(name, now())) {
+    readAgain();
+  } else {
     begin();
     timer = setTimeout(show, hiddenFor);
   }
@@ -72,11 +75,14 @@ export function keepHistory(playback: Playback, title: Title, details: () => Det
   if (title.kind === "live") return;
   const { video, lifetime } = playback;
   let noted = 0;
+  /** What the history had when the viewer paused. */
+  let paused: { kept?: number } | undefined;
+  let reading = false;
   const noteVideo = () => {
     const position = Math.floor(video.currentTime);
     const duration = Math.floor(video.duration);
     // A device that stands paused must not overwrite what another has played since.
-    if (!video.played.length || !Number.isFinite(duration) || position === noted) return;
+    if (reading || !video.played.length || !Number.isFinite(duration) || position === noted) return;
     if (position < Math.min(glimpse, duration)) return;
     noted = position;
     const { series, following } = details() ?? {};
@@ -91,10 +97,27 @@ export function keepHistory(playback: Playback, title: Title, details: () => Det
     noteVideo();
     sendSoon();
   };
+  const followOtherDevice = async () => {
+    if (!paused) return;
+    const { kept } = paused;
+    paused = undefined;
+    reading = true;
+    await readAgain();
+    reading = false;
+    const position = positionOf(title);
+    if (position && position !== kept && position !== noted && !lifetime.ended) video.currentTime = position;
+  };
   lifetime.every(1000 * glimpse, noteVideo);
-  lifetime.on(document, "visibilitychange", noteVideo);
+  lifetime.on(document, "visibilitychange", () => {
+    noteVideo();
+    if (document.hidden && isTelevision()) paused ??= { kept: positionOf(title) }; // It stops without a pause.
+  });
   lifetime.on(window, "pagehide", noteVideo);
-  lifetime.on(video, "pause", report);
+  lifetime.on(video, "pause", () => {
+    report();
+    if (!playback.wanted) paused ??= { kept: positionOf(title) };
+  });
+  lifetime.on(video, "playing", followOtherDevice);
   lifetime.on(video, "seeked", () => video.paused && report());
   lifetime.atEnd(report);
 }

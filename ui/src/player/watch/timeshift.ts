@@ -3,6 +3,7 @@
 import { signal } from "@preact/signals";
 import type { Playback } from "../playback/playback.ts";
 import { firstRecorded, secondsUntil, spanURL } from "../playback/playlists.ts";
+import { endpoint, get } from "../service/api.ts";
 import { isRefusal, problemOf, waitAfter } from "../service/problem.ts";
 import { now as edgeTime } from "../service/service.ts";
 import { sleep } from "../service/site.ts";
@@ -26,6 +27,8 @@ export class Timeshift {
   #pinned: number | undefined;
   /** The date at which the present recording was opened. */
   #loaded = 0;
+  /** The date of the last frame, which outlasts a refusal. */
+  #seen = 0;
   #timer = 0;
   #probed = 0;
   #depth = reach;
@@ -41,6 +44,7 @@ export class Timeshift {
     lifetime.atEnd(() => clearTimeout(this.#timer));
     lifetime.on(video, "timeupdate", () => {
       const date = playback.date;
+      this.#seen = date ?? this.#seen;
       if (date && this.isLive && !video.paused) this.#offset = date - Date.now() / 1000;
     });
     lifetime.on(video, "pause", () => {
@@ -55,9 +59,11 @@ export class Timeshift {
       if (!this.#timer) this.#pinned = undefined;
     });
     lifetime.on(video, "ended", () => playback.source.live || this.#goOn());
-    // The viewer has reached a time of which the DVR has nothing, or which leads into a locked programme.
     playback.problem.subscribe((problem) => {
-      if (/^(unknown|off_air|age_limit)$/.test(problem ?? "") && !playback.source.live) this.#load(Infinity);
+      const { live } = playback.source;
+      if (problem === "age_limit" && (!live || this.#pinned)) this.#finishProgramme();
+      // The viewer has reached a time of which the DVR has nothing.
+      if ((problem === "unknown" || problem === "off_air") && !live) this.#load(Infinity);
     });
   }
 
@@ -129,6 +135,29 @@ export class Timeshift {
     if (playback.video.ended && !playback.source.live) this.#load(hasMore ? date : Infinity);
   }
 
+  /** An open span reaches into a locked programme once that begins. One that ends with the viewer's own does not. */
+  async #finishProgramme() {
+    const { playback } = this;
+    const { url } = playback.source;
+    if (/\/@\d+-/.test(url)) return this.#load(Infinity);
+    const date = this.#pinned ?? this.#seen;
+    const channel = decodeURIComponent(this.url.split("/").reverse()[1] ?? "");
+    playback.problem.value = undefined;
+    // At the end of one programme, this finds the next.
+    const found = await get(endpoint("programme", { channel, at: Math.floor(date) + nearLive })).catch(() => undefined);
+    if (playback.source.url !== url) return;
+    if (!found || found.programme.locked) return this.#load(Infinity);
+    const { start, end } = found.programme;
+    const from = Math.max(start, roundDown(date, 60), Math.floor(Math.min(this.oldest.value ?? 0, date)));
+    this.#loadSpan(Math.max(date, from), from, end);
+  }
+
+  #loadSpan(date: number, from: number, until?: number) {
+    this.#pinned = this.#loaded = this.#seen = date;
+    this.playback.problem.value = undefined;
+    this.playback.load({ url: spanURL(this.url, from, until), live: false, position: date - from });
+  }
+
   #load(wanted: number) {
     const { playback } = this;
     const earliest = Math.ceil(Math.max(this.oldest.value ?? Infinity, this.now - this.#depth));
@@ -144,10 +173,7 @@ export class Timeshift {
     } else if (!playback.source.live && !ended && position >= start && position < end) {
       playback.video.currentTime = position;
     } else {
-      const from = Math.max(roundDown(date, 60), earliest);
-      this.#pinned = this.#loaded = date;
-      playback.problem.value = undefined;
-      playback.load({ url: spanURL(this.url, from), live: false, position: date - from });
+      this.#loadSpan(date, Math.max(roundDown(date, 60), earliest));
     }
   }
 }

@@ -10,19 +10,20 @@ import { Avatar } from "./choose.tsx";
 import { Expiry } from "./expiry.tsx";
 import { currentProfile, household } from "./profiles.ts";
 import { Contact } from "./shop.tsx";
-import { isChild } from "./subscription.ts";
+import { isChild, useSubscription } from "./subscription.ts";
 
 /** Leads to all that is the viewer's own. */
 export function Account() {
   const profile = currentProfile();
   const name = profile?.name || account?.name;
   const isAdult = account && !isChild();
+  const isActive = (useSubscription(10).data?.state ?? "active") === "active";
   const helpsThemselves = isAdult && service.value?.self_service;
   const items = [
     { view: "profiles", text: t("profiles.switch"), icon: <Icon name="viewers" />, shown: household.value },
     { view: "favourites", text: t("view.favourites"), icon: <Icon name="heart" />, shown: true },
     { view: "history", text: t("view.history"), icon: <Icon name="clock" />, shown: keepsHistory.value },
-    { view: "link", text: t("code.heading"), icon: <Icon name="channel" />, shown: isAdult },
+    { view: "link", text: t("code.heading"), icon: <Icon name="channel" />, shown: isAdult && isActive },
     { view: "pin", text: t("pin.change"), icon: <Icon name="lock" />, shown: isAdult && household.value?.has_pin },
     { view: "password", text: t("password.change"), icon: <Icon name="key" />, shown: helpsThemselves },
     { view: "devices", text: t("devices.logOut"), icon: <Icon name="leave" />, shown: helpsThemselves },

@@ -8,7 +8,7 @@ import { t } from "../../texts/texts.ts";
 import { Confirmed, Form, Switch } from "../ui/form.tsx";
 import { Heading, PendingTitle } from "../ui/states.tsx";
 import { colourStyle } from "./choose.tsx";
-import { LeaveChildsProfile, PINField, savePIN } from "./pin.tsx";
+import { LeaveChildsProfile, NewPIN, savePIN } from "./pin.tsx";
 import { household, mainID, type Profile, setHousehold } from "./profiles.ts";
 import { post } from "./send.ts";
 
@@ -44,7 +44,7 @@ function ProfileForm({ profile }: { profile?: Profile }) {
   const forChild = age !== undefined;
   const needsPIN = forChild && !household.value?.has_pin;
   const save = async (field: (name: string) => string) => {
-    if (needsPIN) await savePIN(field("pin"));
+    if (needsPIN) await savePIN(field);
     const body = { name: field("name").trim(), colour, age_limit: age, unrated: forChild && unrated };
     setHousehold(await post(profile ? "profiles/{id}" : "profiles", body, { id: profile?.id }));
     back();
@@ -97,7 +97,7 @@ function ProfileForm({ profile }: { profile?: Profile }) {
         </fieldset>
       )}
       {forChild && <Switch label={t("profiles.unrated")} on={unrated} set={setUnrated} />}
-      {needsPIN && <PINField label={t("pin.new")} hint={t("pin.why")} />}
+      {needsPIN && <NewPIN />}
     </Form>
   );
 }

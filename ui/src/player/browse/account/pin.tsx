@@ -3,6 +3,7 @@
 import { useRef } from "preact/hooks";
 import { back } from "../../page/router.ts";
 import { pageURL, setAccount } from "../../service/link.ts";
+import { Failure } from "../../service/problem.ts";
 import { t } from "../../texts/texts.ts";
 import { Form } from "../ui/form.tsx";
 import { Heading } from "../ui/states.tsx";
@@ -14,32 +15,45 @@ import { post } from "./send.ts";
 const latinDigits = (pin: string) => pin.replace(/[٠-٩۰-۹]/g, (digit) => `${digit.charCodeAt(0) % 16}`);
 
 /** The field is no password to the browser, which would offer to fill it in for the child. A style hides its digits. */
-export function PINField({ label, hint }: { label: string; hint: string }) {
+function PINField({ label, hint, name = "pin" }: { label: string; hint?: string; name?: string }) {
   return (
     <label>
       {label}
       <input
         class="pin"
-        name="pin"
+        name={name}
         inputMode="numeric"
         pattern="[0-9٠-٩۰-۹]{4,8}"
         maxLength={8}
         autocomplete="off"
         required
       />
-      <small>{hint}</small>
+      {hint && <small>{hint}</small>}
     </label>
   );
 }
 
-export const savePIN = async (pin: string) => setHousehold(await post("pin", { pin: latinDigits(pin) }));
+/** The digits are hidden, so only the repetition finds a slip. */
+export const NewPIN = () => (
+  <>
+    <PINField label={t("pin.new")} hint={t("pin.why")} />
+    <PINField label={t("pin.again")} name="again" />
+  </>
+);
+
+/** Saves what the fields of NewPIN have. */
+export async function savePIN(field: (name: string) => string) {
+  const pin = latinDigits(field("pin"));
+  if (pin !== latinDigits(field("again"))) throw new Failure("pins_differ");
+  setHousehold(await post("pin", { pin }));
+}
 
 export function ChangePIN() {
   return (
     <div class="sheet stack">
       <Heading text={t("pin.change")} />
-      <Form verb={t("form.save")} submit={(field) => savePIN(field("pin")).then(back)}>
-        <PINField label={t("pin.new")} hint={t("pin.why")} />
+      <Form verb={t("form.save")} submit={(field) => savePIN(field).then(back)}>
+        <NewPIN />
       </Form>
     </div>
   );

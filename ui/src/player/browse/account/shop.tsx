@@ -9,8 +9,9 @@ import type { Problem } from "../../service/problem.ts";
 import { service } from "../../service/service.ts";
 import { type TextKey, t } from "../../texts/texts.ts";
 import { QRCode } from "../ui/qr.tsx";
+import { viewURL } from "../urls.ts";
 import { fillURL, splitAddresses } from "./addresses.ts";
-import { dateOf, isChild, useSubscription } from "./subscription.ts";
+import { dateOf, isChild, isInactive, useSubscription } from "./subscription.ts";
 
 /** Returns the ID of the title that the page's URL names. */
 export function wantedTitle(): string | undefined {
@@ -83,6 +84,11 @@ export function Help({ problem, retry }: { problem: Problem; retry: () => void }
       {problem === "token_missing" && <Offer url={signUpURL()} />}
       {["subscriber_expired", "subscriber_package", "subscriber_pass_ended"].includes(problem) && (
         <Purchase expired={problem === "subscriber_expired"} onBought={retry} />
+      )}
+      {isInactive(problem) && isChild() && window === top && (
+        <a class="button" href={viewURL("profiles")}>
+          {t("pin.enter")}
+        </a>
       )}
       <Contact />
     </>

@@ -2,6 +2,7 @@
 
 import { endpoint, type Schema, useAPI } from "../../service/api.ts";
 import { account } from "../../service/link.ts";
+import type { Problem } from "../../service/problem.ts";
 import { locale } from "../../texts/texts.ts";
 import { household } from "./profiles.ts";
 
@@ -9,6 +10,9 @@ export type Subscription = Schema<"Subscription">;
 
 /** Whether the device is in a child's profile. The length of its link tells that before the profiles have loaded. */
 export const isChild = () => !!household.value?.child || /^\/s\/\w{28}$/.test(account?.link ?? "");
+
+/** Whether a problem is that the subscription has expired or is suspended. */
+export const isInactive = (problem?: Problem) => problem === "subscriber_expired" || problem === "subscriber_suspended";
 
 /** Reads the subscription every so many seconds. A guest and a child have none. */
 export const useSubscription = (seconds?: number) =>

@@ -19,6 +19,7 @@ import { Login } from "../account/login.tsx";
 import { ChangePassword, LogOutOthers } from "../account/password.tsx";
 import { ChangePIN } from "../account/pin.tsx";
 import { mayChoose, mustChoose, useProfiles } from "../account/profiles.ts";
+import { isInactive } from "../account/subscription.ts";
 import { Home } from "../home/home.tsx";
 import { Channels } from "../live/channels.tsx";
 import { Guide } from "../live/guide.tsx";
@@ -60,6 +61,9 @@ const subscribersViews = new Map<string, ComponentType>([
   ["link", ConfirmCode],
 ]);
 
+/** These work without a running subscription. The edge logs no television in then. */
+const accountViews = ["account", "profiles", "profile", "pin", "password", "devices"];
+
 export function App() {
   const { data: home, problem } = useAPI(endpoint("home"), 60);
   useProfiles(["account", "profiles", "profile", "pin"].includes(currentView()));
@@ -72,7 +76,7 @@ export function App() {
   if (view === "exit") return plain(<ConfirmExit />);
   if (!service.value) return plain(<Pending />);
   if (needsLogin.value || (wantsLogin && offersLogin())) return plain(restoring ? <Pending /> : <Login />);
-  const seesAccount = problem === "subscriber_expired" && ["account", "password", "devices"].includes(view);
+  const seesAccount = isInactive(problem) && accountViews.includes(view);
   if (problem && isRefusal(problem) && !seesAccount) return plain(<Pending problem={problem} />);
   if (view === "home" && mustChoose()) return plain(<ChooseProfile />);
   const channel = view === "home" && home && onlyChannel(home);

@@ -28,7 +28,8 @@ export function factsOf(entry: Entry & Partial<Replay>): Fact[] {
   if (entry.kind === "live") {
     const programme = programmeOf(entry);
     const channel = programme && programme.title !== entry.title && entry.title;
-    return [entry.number, channel, programme?.categories?.[0] ?? (!channel && entry.genres?.[0])];
+    // Nobody knows an event by its number, which would often stand alone.
+    return [!entry.event && entry.number, channel, programme?.categories?.[0] ?? (!channel && entry.genres?.[0])];
   }
   if (entry.series) return [entry.series_title, episodeLabel(entry)];
   const extent = entry.episodes

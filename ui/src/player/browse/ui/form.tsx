@@ -8,6 +8,7 @@ import { type TextKey, t } from "../../texts/texts.ts";
 
 const refusals: Record<Problem, TextKey> = {
   wrong_pin: "refused.pin",
+  pins_differ: "refused.pinsDiffer",
   rate_pin: "refused.rate",
   rate_profiles: "refused.rate",
   rate_login: "refused.rate",

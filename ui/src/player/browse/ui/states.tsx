@@ -9,7 +9,7 @@ import { service } from "../../service/service.ts";
 import { t } from "../../texts/texts.ts";
 import { LogOut, useLogin } from "../../watch/login.tsx";
 import { Help, Purchase, useShopURL, wantedTitle } from "../account/shop.tsx";
-import { isChild } from "../account/subscription.ts";
+import { isChild, isInactive } from "../account/subscription.ts";
 import { viewURL } from "../urls.ts";
 
 export { Contact } from "../account/shop.tsx";
@@ -76,7 +76,7 @@ function Trouble({ problem }: { problem: Problem }) {
             {t("player.retry")}
           </button>
         )}
-        {problem === "subscriber_expired" && !isChild() && (
+        {isInactive(problem) && !isChild() && (
           <a class="button" href={viewURL("account")}>
             {t("view.account")}
           </a>
