@@ -136,7 +136,7 @@ func (k *airingKeeper) observe(c *channel, now time.Time) *airing {
 		a.Ended = until
 	case abandoned: // its playlists only stall, so a replay that reached beyond them would wait for more
 		a.Ended = last.Truncate(time.Second).UTC()
-	case until.After(a.Ended): // it has gone on
+	case last.Sub(a.Ended) >= time.Second: // it has gone on, by more than its end was rounded
 		a.Ended = time.Time{}
 	}
 	return &a

@@ -119,11 +119,15 @@ func TestAnEventThatIsStoppedOnAirEndsThereUntilItGoesOn(t *testing.T) {
 		}
 		m.publish(70, false)
 		m.publish(100, false)
+		m.mu.Lock()
+		m.until = m.until.Add(500 * time.Millisecond) // media seldom end at a full second
+		m.mu.Unlock()
 		stop(true)
 		m.announces("Final 0100-0140")
 		m.lists(lineup.Event{Start: at(60).Unix(), End: at(100).Unix()})
 
 		stop(false)
+		m.announces("Final 0100-0140") // its feed has yet to arrive
 		m.publish(110, false)
 		m.announces("Final 0100-0300")
 
