@@ -7,7 +7,7 @@ import (
 )
 
 // unfit matches an escape, or else a character that a request's target cannot have (RFC 3986 section 2).
-var unfit = regexp.MustCompile("%[[:xdigit:]]{2}|[^!#$&-;=?-\\[\\]_a-z~]")
+var unfit = regexp.MustCompile(`%[[:xdigit:]]{2}|[^!#$&-;=?-\[\]_a-z~]`)
 
 // escapeTarget encodes what people type in a path or a query as it is, as FFmpeg does. It keeps what is encoded already.
 func escapeTarget(target string) string {
