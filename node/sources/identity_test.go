@@ -75,7 +75,8 @@ func TestTheEvidenceIsWeighedTogether(t *testing.T) {
 		if strings.Contains(got, "in doubt") {
 			got = "waits"
 		}
-		if got = strings.NewReplacer("updated ", "", "unchanged ", "").Replace(got); got != want {
+		got = strings.NewReplacer("updated ", "", "unchanged ", "").Replace(got)
+		if got != want {
 			t.Errorf("from %s to %s:\n got %s\nwant %s", before, after, got, want)
 		}
 	}
