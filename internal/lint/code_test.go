@@ -67,7 +67,8 @@ var sockets = map[string][]string{
 var rim = []string{
 	"internal/transport/wire", "internal/transport/wire/wiretest", "internal/transport/upstream", "internal/transport/dns", "internal/storage/blob/s3", "internal/protocol/api/client.go",
 	"edge/cluster", "internal/transport/hostaddr", "internal/storage/records/copyserver.go", "internal/storage/records/copyknock.go",
-	"encoder/input/client.go", "encoder/input/confined.go", "encoder/input/gateway.go", "encoder/relay", "origin/jobs/worker.go", "origin/restream/datagrams.go", "origin/restream/rtmpconn.go",
+	"encoder/input/client.go", "encoder/input/confined.go", "encoder/input/gateway.go", "encoder/input/ipv6.go", "encoder/reading_pointer.go",
+	"encoder/relay", "origin/jobs/worker.go", "origin/restream/datagrams.go", "origin/restream/rtmpconn.go",
 }
 
 func socketsAtTheRim(t *tree) (out []string) {
