@@ -225,10 +225,15 @@ func (a *Announcer) Test(ctx context.Context) (api.AlertTest, error) {
 	defer cancel()
 	m := testMessage(a.o.Name())
 	results := make([]api.AlertResult, len(outboxes))
+	var urls []string
+	for _, b := range outboxes {
+		urls = append(urls, b.url)
+	}
+	shown := config.MaskedAlerts(urls)
 	var sending sync.WaitGroup
 	for i, b := range outboxes {
 		sending.Go(func() {
-			results[i] = api.AlertResult{Target: config.MaskedAlert(b.url), Format: b.target.Format, Error: textOf(a.test(ctx, b, m))}
+			results[i] = api.AlertResult{Target: shown[i], Format: b.target.Format, Error: textOf(a.test(ctx, b, m))}
 		})
 	}
 	var ofHeartbeat []api.AlertResult

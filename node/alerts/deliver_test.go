@@ -293,6 +293,9 @@ func TestATestReportsEachTargetWithoutItsSecret(t *testing.T) {
 	if err != nil || result.Passed || !slices.EqualFunc(got, want, strings.Contains) || len(a.Warnings()) != 5 {
 		t.Errorf("%v: %q, with the warnings %q", err, got, a.Warnings())
 	}
+	if got := result.Targets[2].Target; got != web.URL+"/***#[3]" {
+		t.Errorf("the second webhook of a host is shown as %s", got)
+	}
 	shown, _ := json.Marshal([]any{result, a.Warnings(), log.String()})
 	if bytes.Contains(shown, []byte(secret)) {
 		t.Errorf("the secret is shown: %s", shown)

@@ -193,7 +193,20 @@ func MaskedAlert(text string) string {
 	return t.URL.Scheme + "://" + Masked + "@" + t.URL.Host + "?" + t.URL.RawQuery
 }
 
-// maskedAlerts returns a value of [AlertsKey] or [HeartbeatKey] without its secrets. Targets that would look alike get their number.
+// MaskedAlerts returns what may be shown of targets. Those that would look alike get their number.
+func MaskedAlerts(targets []string) []string {
+	out := make([]string, len(targets))
+	for i, text := range targets {
+		shown := MaskedAlert(text)
+		if slices.Contains(out, shown) {
+			shown = item(shown+"#", i+1)
+		}
+		out[i] = shown
+	}
+	return out
+}
+
+// maskedAlerts returns a value of [AlertsKey] or [HeartbeatKey] without its secrets.
 func maskedAlerts(value any) any {
 	if text, ok := value.(string); ok && text != "" {
 		return MaskedAlert(text)
@@ -203,15 +216,18 @@ func maskedAlerts(value any) any {
 		return value
 	}
 	out := make([]any, len(list))
-	for i, target := range list {
-		text, _ := target.(string)
-		shown := MaskedAlert(text)
-		if slices.Contains(out, any(shown)) {
-			shown = item(shown+"#", i+1)
-		}
+	for i, shown := range MaskedAlerts(alertTexts(list)) {
 		out[i] = shown
 	}
 	return out
+}
+
+func alertTexts(list []any) []string {
+	texts := make([]string, len(list))
+	for i, target := range list {
+		texts[i], _ = target.(string)
+	}
+	return texts
 }
 
 // unmaskAlerts puts the former URLs in the place of their masks.
@@ -224,6 +240,28 @@ func unmaskAlerts(n *yaml.Node, former any) {
 	for _, typed := range append([]*yaml.Node{n}, n.Content...) {
 		if i := slices.Index(masked, any(typed.Value)); i >= 0 && typed.Value != Masked {
 			*typed = *nodeOfJSON(all[i])
+		} else if whole, ok := withFormerLogin(typed.Value, alertTexts(all)); ok {
+			*typed = *nodeOfJSON(whole)
 		}
 	}
+}
+
+// withFormerLogin returns a mail target whose addresses were edited, with its login in the place of the mask. That has to
+// be the only one for its server, and goes to no other server, and not without the TLS that it had.
+func withFormerLogin(typed string, former []string) (whole string, ok bool) {
+	server, query, _ := strings.Cut(typed, "?")
+	for _, text := range former {
+		was, err := ParseAlertTarget(text)
+		if err != nil || was.Format != AlertMail || was.URL.User == nil || !strings.HasPrefix(MaskedAlert(text), server+"?") {
+			continue
+		}
+		login, _, _ := strings.Cut(text, "?")
+		edited := login + "?" + query
+		is, _ := ParseAlertTarget(edited) // the caller reports what is wrong with the addresses
+		if is.NoTLS && !was.NoTLS || ok && edited != whole {
+			return "", false
+		}
+		whole, ok = edited, true
+	}
+	return whole, ok
 }

@@ -62,6 +62,22 @@ func TestTargetsAreShownMaskedAndKeepTheirSecretsWhenSentBack(t *testing.T) {
 	if want := "[https://ntfy.sh/hunter2b " + mail + "]"; fmt.Sprint(kept) != want {
 		t.Errorf("got %v, %v", kept, err)
 	}
+	for typed, want := range map[string]string{
+		"smtp://***@mail.example?from=a@b&to=new@d":       "[smtp://ann:hunter2@mail.example?from=a@b&to=new@d]",
+		"smtp://***@mail.example?from=a@b":                "recipients",
+		"smtp://***@other.example?from=a@b&to=c@d":        "give the whole URL",
+		"smtp://***@mail.example:25?from=a@b&to=c@d":      "give the whole URL",
+		"smtp://***@mail.example?from=a@b&to=c@d&tls=off": "give the whole URL",
+	} {
+		got, err := ParseSetting(AlertsKey, typed, to)
+		if !strings.Contains(fmt.Sprint(got, err), want) || strings.Contains(fmt.Sprint(err), "hunter2") {
+			t.Errorf("%s: got %v, %v, want %s", typed, got, err, want)
+		}
+	}
+	twoLogins := []any{mail, "smtp://bob:secret@mail.example?from=a@b&to=g@h"}
+	if got, err := ParseSetting(AlertsKey, "smtp://***@mail.example?from=a@b&to=new@d", twoLogins); err == nil {
+		t.Errorf("one of two logins was guessed: %v", got)
+	}
 	if kept, err := ParseSetting(HeartbeatKey, maskedAlerts(heartbeat), heartbeat); kept != heartbeat {
 		t.Errorf("got %v, %v", kept, err)
 	}

@@ -67,7 +67,8 @@ function Input({ of: s }: { of: Setting }) {
     // Without brackets, one height also stands for all below it.
     return <Field {...common} initial={Array.isArray(s.value) ? `[${common.initial}]` : common.initial} />;
   }
-  const masked = common.initial.includes("***") ? " A line with *** keeps its secret unless you edit it." : "";
+  const mail = common.initial.includes("://***@") ? " You may edit a mail server's from and to." : "";
+  const masked = common.initial.includes("***") ? ` A line with *** keeps its secret unless you edit it.${mail}` : "";
   return <Field {...common} rows={4} initial={items.join("\n")} hint={`${s.help} Write one a line.${masked}`} />;
 }
 
