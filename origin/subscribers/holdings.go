@@ -223,6 +223,21 @@ func (ed *editor) setHoldings(t *terms, req *api.SubscriberRequest, isNew bool) 
 	return nil
 }
 
+// A noPackageError does not repeat the name in its text, since a password may have got into its place.
+type noPackageError struct {
+	unnamed, named error
+}
+
+func (e noPackageError) Error() string { return e.unnamed.Error() }
+func (e noPackageError) Unwrap() error { return e.unnamed }
+
+// noPackage returns the error for a name in a field. unnamed says it without the name.
+func (ed *editor) noPackage(field, unnamed, name string) error {
+	const text = "%s, or choose among %.200s"
+	choice := strings.Join(ed.replica.packageNames(), ", ")
+	return noPackageError{api.Invalid(field, text, unnamed, choice), api.Invalid(field, text, fmt.Sprintf("%.80q is no package: add it first", name), choice)}
+}
+
 // earliestListedEnd is the least number after a package's name that counts as Unix seconds. A smaller one is a typed date.
 const earliestListedEnd = 1e9
 
@@ -239,7 +254,7 @@ func (ed *editor) withPackages(h holdings, given []string, now time.Time) (holdi
 		case ed.replica.packages[name] != nil || slices.Contains(h.packages, name):
 			names = append(names, name)
 		default:
-			return h, api.Invalid("packages", "name %d in the list is no package: add it first, or choose among %.200s", i+1, strings.Join(ed.replica.packageNames(), ", "))
+			return h, ed.noPackage("packages", fmt.Sprintf("name %d in the list is no package: add it first", i+1), name)
 		}
 	}
 	slices.Sort(names)
@@ -262,7 +277,7 @@ func (ed *editor) withPasses(h holdings, given map[string]string, now time.Time)
 		case slices.Contains(names, pass.Package):
 			return h, api.Invalid("passes", "has two for one package, and case does not count")
 		case ends != 0 && !ed.mayGive(h, pass, now):
-			return h, api.Invalid("passes", "one is for a package that does not exist: add that first, or choose among %.200s", strings.Join(ed.replica.packageNames(), ", "))
+			return h, ed.noPackage("passes", "one is for a package that does not exist: add that first", pass.Package)
 		}
 		names = append(names, pass.Package)
 		h = h.withPass(pass)

@@ -185,7 +185,7 @@ func TestPassesAreImportedAsPeopleWriteThem(t *testing.T) {
 			"final=":                                         "pass 1 has no date",
 			"final=01/02/2030":                               "is ambiguous",
 			"final=2030-01-01,FINAL=2030-01-02":              "the same package",
-			"fnial=2030-01-01":                               "does not exist",
+			"fnial=2030-01-01":                               `"fnial" is no package`,
 		} {
 			r := startWithPackages(t)
 			r.put("ann", `{"packages": ["basic"], "passes": {"basic": "2000-01-02"}}`)

@@ -48,7 +48,7 @@ type importer struct {
 	dryRun, onlyNew, endless bool
 
 	names, ids map[string]int // the lines that have them
-	problems   []lineError
+	problems   []mistake
 	edits      []edit
 	passwords  strings.Builder
 	result     api.SubscribersImport
@@ -108,21 +108,41 @@ func (im *importer) makeRoom(rows int64) {
 	}
 }
 
-// refuse notes a [lineError].
+// A mistake is a problem with the first line that has it.
+type mistake struct {
+	lineError
+	quoting string // its text with what the cell has, if that could be a password in the wrong column
+	more    int    // how many further lines have it
+}
+
+// refuse notes a [mistake] or a [lineError].
 func (im *importer) refuse(err error) {
-	if p, _ := errors.AsType[lineError](err); len(im.problems) <= maxProblems {
+	p, ok := errors.AsType[mistake](err)
+	if !ok {
+		p.lineError, _ = errors.AsType[lineError](err)
+	}
+	isSame := func(other mistake) bool { return cmp.Or(other.quoting, other.text) == cmp.Or(p.quoting, p.text) }
+	if i := slices.IndexFunc(im.problems, isSame); i >= 0 {
+		im.problems[i].more++
+	} else if len(im.problems) <= maxProblems {
 		im.problems = append(im.problems, p)
 	}
 }
 
 func (im *importer) refusal() error {
-	slices.SortStableFunc(im.problems, func(a, b lineError) int { return a.line - b.line })
+	slices.SortStableFunc(im.problems, func(a, b mistake) int { return a.line - b.line })
 	text := "nothing was imported:"
 	var fields []api.FieldError
 	for i, p := range im.problems {
 		if i == maxProblems {
 			text += "\nand more"
 			break
+		}
+		if p.quoting != "" && (p.more > 0 || im.columns[fieldPassword] < 0) { // a password is one subscriber's
+			p.text = p.quoting
+		}
+		if p.more > 0 {
+			p.text += fmt.Sprintf(" (in %d lines)", p.more+1)
 		}
 		text, fields = text+"\n"+p.Error(), append(fields, api.FieldError{Field: fmt.Sprint("line ", p.line), Text: p.text})
 	}
@@ -315,7 +335,11 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 		im.repeated++
 	}
 	if e, err = im.editor.edited(old, name, &req); err != nil {
-		return nil, nil, "", lineError{row.line, api.FieldsOf(err)[0].Error()}
+		p := mistake{lineError: lineError{row.line, api.FieldsOf(err)[0].Error()}}
+		if missing, ok := errors.AsType[noPackageError](err); ok {
+			p.quoting = api.FieldsOf(missing.named)[0].Error()
+		}
+		return nil, nil, "", p
 	}
 	if e != old {
 		im.pastPasses += len(pastPasses(req.Passes, time.Now()))

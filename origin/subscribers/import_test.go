@@ -148,13 +148,31 @@ func TestAFileWithAMistakeIsRefusedWhole(t *testing.T) {
 		}
 	}
 	for file, want := range map[string]string{"": "no header", "ann,hunter2\n": "no header", "PK\x03\x04\x00\x00\x01": "not text", "name,Note,note\n": "two columns",
-		"name,password_hash\n": "not clear", "name,Subscription expired on\n": "not clear", "name,streams\n" + strings.Repeat("ann,x\n", 100): "and more"} {
+		"name,password_hash\n": "not clear", "name,Subscription expired on\n": "not clear", "name,streams\n" + strings.Repeat("ann,x\n", 100): "(in 99 lines)"} {
 		if _, err := r.load(file); web.ReasonOf(err) != "bad_csv" || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%.50q: %v; want %s", file, err, want)
 		}
 	}
 	if got, err := r.load(good, ImportOptions{DryRun: true}); err != nil || got.Added != 1 || r.export() != before {
 		t.Errorf("%+v, %v\n%s", got, err, r.export())
+	}
+}
+
+func TestAMistakeOfManyLinesIsListedOnceWithItsPackage(t *testing.T) {
+	r := start(t)
+	same, different := "name,password,packages\n", "name,packages\n"
+	for i := range 500 {
+		same += fmt.Sprintf("user%d,hunter2,sport\n", i)
+		different += fmt.Sprintf("user%d,sport%[1]d\n", i)
+	}
+	_, err := r.load(same + "last,all,hunter2\n")
+	fields := api.FieldsOf(err)
+	if len(fields) != 2 || fields[0].Error() != `line 2: packages: "sport" is no package: add it first, or choose among all (in 500 lines)` || strings.Contains(err.Error(), "hunter2") {
+		t.Errorf("got %v", err)
+	}
+	_, err = r.load(different)
+	if len(api.FieldsOf(err)) != maxProblems || !strings.Contains(err.Error(), `"sport7" is no`) || !strings.HasSuffix(err.Error(), "and more") {
+		t.Errorf("got %v", err)
 	}
 }
 
