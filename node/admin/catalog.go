@@ -118,6 +118,9 @@ func (a catalogAPI) between(r *http.Request, from, to time.Time) (int, any, erro
 	name := r.PathValue("name")
 	all, err := a.catalog.Programmes(name, from, to)
 	out := api.Programmes{Programmes: []api.Programme{}, Keeps: api.Seconds(a.catalog.Overview().Keeps(name))}
+	if out.Keeps > 0 {
+		out.RecordedSince = a.catalog.RecordedSince(name).UTC()
+	}
 	for i := range all {
 		out.Programmes = append(out.Programmes, *a.programmeOf(name, &all[i]))
 	}

@@ -101,6 +101,15 @@ func markDry(dry bool, response any) any {
 	return response
 }
 
+// A specified is a response with what the list of changes says, where that is more than the operation's summary.
+type specified struct {
+	response       any
+	action, detail string
+}
+
+// MarshalJSON implements [json.Marshaler].
+func (s specified) MarshalJSON() ([]byte, error) { return json.Marshal(s.response) }
+
 // note adds a change to the list of a part.
 func (a *Server) note(p *Part, c caller, action, object string, status int, err error) {
 	result := "done"
@@ -117,6 +126,9 @@ func (a *Server) note(p *Part, c caller, action, object string, status int, err 
 
 // actionOf says what a request for an operation does.
 func actionOf(op *api.Operation, response any) string {
+	if s, ok := response.(specified); ok {
+		return s.action
+	}
 	if x, ok := response.(api.Revocation); ok && op.ID == "revoke" {
 		if x.By != "" && x.Before.IsZero() {
 			return "Lift a revocation"
@@ -141,6 +153,8 @@ var (
 func objectOf(r *http.Request, body []byte, response any) string {
 	var words []string
 	switch x := response.(type) {
+	case specified:
+		words = []string{x.detail}
 	case api.Revocation:
 		words = []string{x.By, x.Value}
 	case api.BlockResult:

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/protocol/api"
+	"weir/origin/catalog"
 )
 
 // A channelQuery selects a page of the channels.
@@ -48,9 +49,18 @@ func (q *channelQuery) hasState(c *api.Channel) bool {
 
 // A match is a channel that a query selects, with its place in the query's order.
 type match struct {
-	distance, status, number int
-	name                     string
-	channel                  *api.Channel // nil: it rests
+	distance, status int
+	number           int64
+	name             string
+	channel          *api.Channel // nil: it rests
+}
+
+// placeOf orders channels by their numbers, such as 5, 5.2, 5.10 and 6. Those without one come last.
+func placeOf(l *catalog.Listing) int64 {
+	if l.Number == 0 {
+		return math.MaxInt64
+	}
+	return int64(l.Number)<<32 + int64(l.SubNumber)
 }
 
 func compareMatches(a, b match) int {
@@ -139,7 +149,7 @@ func (s *channelSearch) matchOf(e *searchEntry, rank int) (match, bool) {
 	m := match{name: e.name}
 	if len(s.words) > 0 && e.text.all == "" {
 		l := s.Of(e.name)
-		e.text, e.number = searchTextOf(e.name, &l), cmp.Or(l.Number, math.MaxInt)
+		e.text, e.number = searchTextOf(e.name, &l), placeOf(&l)
 	}
 	if !s.matches(e.text.all) {
 		return m, false
@@ -151,7 +161,7 @@ func (s *channelSearch) matchOf(e *searchEntry, rank int) (match, bool) {
 		m.status = rank
 	}
 	if s.order != "name" && e.number == 0 {
-		e.number = cmp.Or(s.Of(e.name).Number, math.MaxInt)
+		e.number = placeOf(new(s.Of(e.name)))
 	}
 	if s.order != "name" {
 		m.number = e.number

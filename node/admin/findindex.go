@@ -2,10 +2,10 @@ package admin
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
+	"weir/internal/protocol/lineup"
 	"weir/origin/catalog"
 )
 
@@ -26,7 +26,7 @@ type restingIndex struct {
 // A searchEntry is what a channel is found and ordered by. A part is zero until a search needs it.
 type searchEntry struct {
 	name   string
-	number int // the highest if it has none
+	number int64 // by placeOf
 	text   searchText
 }
 
@@ -60,10 +60,7 @@ type searchText struct {
 }
 
 func searchTextOf(name string, l *catalog.Listing) searchText {
-	name, title, number := strings.ToLower(name), strings.ToLower(l.Title), ""
-	if l.Number != 0 {
-		number = strconv.Itoa(l.Number)
-	}
+	name, title, number := strings.ToLower(name), strings.ToLower(l.Title), lineup.NumberText(l.Number, l.SubNumber)
 	all := name + " " + title + " " + number + " " + strings.ToLower(strings.Join(l.Tags, " "))
 	end := len(name) + len(title) + 2
 	return searchText{all, all[:len(name)], all[len(name):end], all[end : end+len(number)]}

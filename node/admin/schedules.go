@@ -47,9 +47,9 @@ func (a scheduleAPI) list(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	names, total := pageOf(p, a.playout.Names(), strings.ToLower)
-	out := api.ScheduledChannels{Schedules: []api.ScheduledChannel{}, Total: total}
 	overview := a.catalog.Overview()
+	names, total := pageOf(p, a.playout.Names(), func(name string) string { return strings.ToLower(name + " " + overview.ChannelTitle(name)) })
+	out := api.ScheduledChannels{Schedules: []api.ScheduledChannel{}, Total: total}
 	for _, name := range names {
 		if c, ok := a.get(name); ok {
 			c.Schedule = nil
@@ -86,7 +86,7 @@ func (a scheduleAPI) show(r *http.Request) (int, any, error) {
 }
 
 func withTitles(c api.ScheduledChannel, o catalog.Overview) api.ScheduledChannel {
-	c.Titles = map[string]string{}
+	c.Title, c.Titles = o.ChannelTitle(c.Name), map[string]string{}
 	add := func(name string) {
 		if title := o.FilmTitle(name); title != "" {
 			c.Titles[name] = title

@@ -3,10 +3,13 @@ package admin
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"weir/internal/format/duration"
 	"weir/internal/protocol/api"
@@ -116,7 +119,53 @@ func (a subscriberAPI) set(r *http.Request) (int, any, error) {
 	if json.Unmarshal(text, &raw) == nil && string(raw.Expires) == "null" { // as billing systems say never
 		req.Expires = new("")
 	}
-	return createdOrOK(a.accounts.Set(r.Context(), r.PathValue("name"), req, r.Method == http.MethodPut))
+	name := r.PathValue("name")
+	before, found := a.accounts.Peek(name)
+	after, added, err := a.accounts.Set(r.Context(), name, req, r.Method == http.MethodPut)
+	if err != nil || !found || added {
+		return createdOrOK(after, added, err)
+	}
+	return okWith(specify(before, after), nil)
+}
+
+// specify has the list of changes name a renewal, a suspension and passes.
+func specify(before, after api.Subscriber) any {
+	var actions, details []string
+	add := func(action, detail string) {
+		actions, details = append(actions, action), append(details, detail)
+	}
+	until := func(t time.Time) string { return "until " + t.UTC().Format(time.RFC3339) }
+	switch {
+	case after.Expires.Equal(before.Expires):
+	case after.Expires.IsZero():
+		add("Renew a subscription", "without an end")
+	case before.Expires.IsZero() || after.Expires.Before(before.Expires):
+		add("Shorten a subscription", until(after.Expires))
+	default:
+		add("Renew a subscription", until(after.Expires))
+	}
+	if after.Suspended && !before.Suspended {
+		add("Suspend a subscriber", "suspended")
+	} else if before.Suspended && !after.Suspended {
+		add("Resume a subscriber", "no longer suspended")
+	}
+	for _, name := range slices.Sorted(maps.Keys(after.Passes)) {
+		if was, had := before.Passes[name]; !had {
+			add("Give a pass", name+" "+until(after.Passes[name]))
+		} else if !was.Equal(after.Passes[name]) {
+			add("Change a pass", name+" "+until(after.Passes[name]))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(before.Passes)) {
+		if _, has := after.Passes[name]; !has {
+			add("Remove a pass", "without "+name)
+		}
+	}
+	if len(actions) == 0 {
+		return after
+	}
+	slices.Sort(actions)
+	return specified{after, strings.Join(slices.Compact(actions), "; "), after.Name + ": " + strings.Join(details, ", ")}
 }
 
 func (a subscriberAPI) remove(r *http.Request) (int, any, error) {

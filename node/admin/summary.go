@@ -67,7 +67,7 @@ func withResponses(routes []Route, change func(r *http.Request, response any) (a
 }
 
 func summarize(c api.Channel, l catalog.Listing, now time.Time) api.Channel {
-	c.Number, c.Tags = l.Number, l.Tags
+	c.Number, c.SubNumber, c.Hidden, c.Tags = l.Number, l.SubNumber, l.Hidden, l.Tags
 	c.Logo = l.Image
 	if l.Title != c.Name {
 		c.Title = l.Title

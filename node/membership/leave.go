@@ -25,6 +25,12 @@ type resignation struct {
 	Force bool `json:"force"`
 }
 
+// mustStay returns a refusal that force does not overcome.
+func mustStay(format string, args ...any) error {
+	return api.Errorf(http.StatusConflict, "must_stay", format, args...)
+}
+
+// cannotLeave returns one that it does.
 func cannotLeave(format string, args ...any) error {
 	return api.Errorf(http.StatusConflict, "cannot_leave", format, args...)
 }
@@ -50,7 +56,7 @@ func (rm *Removals) Remove(ctx context.Context, name string, force bool) (api.Jo
 		return rm.resign(ctx, s, force)
 	}
 	if rm.registry == nil {
-		return api.JoinedMachine{}, cannotLeave("an %s removes only itself: use %s", s.Role, namesOf(s.otherOrigins()))
+		return api.JoinedMachine{}, mustStay("an %s removes only itself: use %s", s.Role, namesOf(s.otherOrigins()))
 	}
 	if err := rm.registry.sync(ctx); err != nil {
 		return api.JoinedMachine{}, err
@@ -65,7 +71,7 @@ func (rm *Removals) Remove(ctx context.Context, name string, force bool) (api.Jo
 // resign has another origin remove this machine, so that the record is on one that stays.
 func (rm *Removals) resign(ctx context.Context, s *state, force bool) (api.JoinedMachine, error) {
 	if len(s.otherOrigins()) == 0 {
-		return api.JoinedMachine{}, cannotLeave("%s is the service's only origin: invite another first, or just stop weir", s.Self.Name)
+		return api.JoinedMachine{}, mustStay("%s is the service's only origin: invite another first, or just stop weir", s.Self.Name)
 	}
 	c, err := newClient(s)
 	if err != nil {
@@ -75,12 +81,16 @@ func (rm *Removals) resign(ctx context.Context, s *state, force bool) (api.Joine
 	err = c.call(ctx, s.contacts(), removePath, resignation{force}, new(api.JoinedMachine))
 	switch {
 	case err == nil, hasReason(err, reasonRemoved):
-	case isRefusal(err):
+	case hasReason(err, "cannot_leave"):
 		return api.JoinedMachine{}, cannotLeave("%v", err)
+	case isRefusal(err):
+		return api.JoinedMachine{}, mustStay("%v", err)
 	case hasReason(err, reasonUnknown) && rm.registry != nil:
-		return api.JoinedMachine{}, cannotLeave("the other origin has not copied the service's records yet: wait until weir status shows that they are in sync")
-	case !force || rm.registry != nil: // this origin may be the last that has the service's data
-		return api.JoinedMachine{}, cannotLeave("no other origin has removed this machine (an edge or an encoder can leave anyway with --force): %v", err)
+		return api.JoinedMachine{}, mustStay("the other origin has not copied the service's records yet: wait until weir status shows that they are in sync")
+	case rm.registry != nil:
+		return api.JoinedMachine{}, mustStay("no other origin has removed this machine, which may be the last that has the service's data: %v", err)
+	case !force:
+		return api.JoinedMachine{}, cannotLeave("no origin has removed this machine: %v (--force removes the machine anyway)", err)
 	}
 	rm.store.changing.Lock()
 	defer rm.store.changing.Unlock()
@@ -98,7 +108,7 @@ func (rm *Removals) remove(ctx context.Context, key string, force, resigns bool)
 	rm.store.changing.Lock()
 	defer rm.store.changing.Unlock()
 	if rm.store.state.Load().hasLeft() {
-		return api.JoinedMachine{}, cannotLeave("this origin is leaving the service itself")
+		return api.JoinedMachine{}, mustStay("this origin is leaving the service itself")
 	}
 	leaver, err := rm.registry.member(key)
 	if err == nil && leaver.State == api.MachineJoined && leaver.Role != api.PartEdge {

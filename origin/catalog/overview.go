@@ -37,6 +37,14 @@ func (o Overview) FilmTitle(name string) string {
 	return ""
 }
 
+// ChannelTitle returns the title of a channel, or "" if there is none of that name.
+func (o Overview) ChannelTitle(name string) string {
+	if ch := o.v.table.get(name); ch != nil {
+		return ch.Title
+	}
+	return ""
+}
+
 // Channels returns all channels in the order that apps get, and then the hidden ones. The caller must not change them.
 func (o Overview) Channels() []Item { return o.v.withChannels().items() }
 
@@ -55,6 +63,16 @@ func (o Overview) Keeps(channel string) time.Duration {
 		return ch.Keeps
 	}
 	return 0
+}
+
+// RecordedSince returns when a channel's stored media begin, the present if none are known, or zero while an
+// origin has not told.
+func (c *Catalog) RecordedSince(channel string) time.Time {
+	since, known := c.recordedSince(channel)
+	if known && since.IsZero() {
+		return time.Now()
+	}
+	return since
 }
 
 // IsAdded reports whether a programme of a channel is one of [Catalog.SetProgrammes].

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -49,7 +50,11 @@ func (a *Accounts) List(ctx context.Context, q Query) (out api.Subscribers, _ er
 			return out, nil
 		}
 	}
-	page, total := newListing(q, now).page(a.candidates(q.ExternalID))
+	candidates := a.candidates(q.ExternalID)
+	if link := pastedLink.FindStringSubmatch(strings.Join(q.Words, " ")); link != nil && subscriber.IsCode(link[1]) {
+		candidates, q.Words = a.ownerOf(link[1], candidates), nil
+	}
+	page, total := newListing(q, now).page(candidates)
 	out.Total = total
 	for _, e := range page[:min(q.Limit, len(page))] {
 		out.Subscribers = append(out.Subscribers, a.describe(e))
@@ -69,6 +74,28 @@ func (a *Accounts) candidates(externalID *string) order {
 	defer a.replica.mu.Unlock()
 	if e := a.replica.byExternalID[*externalID]; e != nil {
 		return order{{entries: []*entry{e}}}
+	}
+	return nil
+}
+
+// pastedLink matches a subscriber's link, or a URL below it. The group is its code.
+var pastedLink = regexp.MustCompile(subscriber.LinkPrefix + `([a-z]+)`)
+
+// ownerOf returns the subscriber whose link, or whose child's link, has a code by one of the secrets that count.
+func (a *Accounts) ownerOf(text string, all order) order {
+	for _, keys := range *a.feed.secrets.Load() {
+		code, ok := subscriber.ParseCode(text)
+		if !ok {
+			code, _, ok = keys.OpenChildCode(text)
+		}
+		if !ok {
+			continue
+		}
+		for _, b := range all {
+			if i := slices.IndexFunc(b.entries, func(e *entry) bool { return keys.Code(e.hash) == code }); i >= 0 {
+				return order{{entries: []*entry{b.entries[i]}}}
+			}
+		}
 	}
 	return nil
 }

@@ -87,6 +87,15 @@ func (a *Accounts) Get(ctx context.Context, name string) (s api.Subscriber, _ er
 	return a.withLink(name)
 }
 
+// Peek returns a subscriber without waiting for their last playback, and without their link.
+func (a *Accounts) Peek(name string) (s api.Subscriber, found bool) {
+	e, _ := a.replica.find(name) // its only error is that there is none
+	if e == nil {
+		return s, false
+	}
+	return a.describe(e), true
+}
+
 func (a *Accounts) withLink(name string) (s api.Subscriber, _ error) {
 	e, err := a.replica.find(name)
 	if err == nil {

@@ -53,6 +53,8 @@ type Programme struct {
 type Programmes struct {
 	Programmes []Programme `json:"programmes"`     // The programmes, by their start.
 	Keeps      Seconds     `json:"keeps,omitzero"` // In a response: how far back the channel can be recorded; absent without DVR.
+	// In a response: when the channel's stored media begin, or the present if it has none. Absent while that is not known.
+	RecordedSince time.Time `json:"recorded_since,omitzero"`
 }
 
 // A GuideChannel is a channel with what its EPG has on now and next.

@@ -57,6 +57,8 @@ type ScheduledChannel struct {
 	DVR             Seconds  `json:"dvr"`                    // How far back viewers can go.
 	Status          Schedule `json:"status"`                 // What airs now and next.
 
+	// The channel's title in the catalogue.
+	Title string `json:"title,omitempty"`
 	// The titles that apps show for the names in its entries and its status. A name that no video or asset has is missing.
 	Titles map[string]string `json:"titles"`
 	// The titles of the entries that are series, by name.

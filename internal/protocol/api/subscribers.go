@@ -196,7 +196,7 @@ func subscriberOperations() []Operation {
 		{ID: "listSubscribers", Route: "GET /api/v1/subscribers", Summary: "List the subscribers",
 			Allow: Private, Redact: Nothing, Audit: Silent, Forward: Nowhere,
 			Query: []Parameter{
-				optional("q", "", "Words that must all occur in the name, external ID or note. Case does not count."),
+				optional("q", "", "Words that must all occur in the name, external ID or note. Case does not count. A subscriber's link finds its owner."),
 				optional("external_id", "", "Only the subscriber with exactly this ID."),
 				optional("state", "", "Only those that are active, expired or suspended."),
 				optional("package", "", "Only those that have this package, or a running pass for it."),

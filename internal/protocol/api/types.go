@@ -89,6 +89,8 @@ type Channel struct {
 	Title          string       `json:"title,omitempty"`           // Its title in the catalogue, unless that is its name.
 	Logo           string       `json:"logo,omitempty"`            // The URL or path of its logo.
 	Number         int          `json:"number,omitempty"`          // Its number in the catalogue.
+	SubNumber      int          `json:"sub_number,omitempty"`      // What follows the dot in a number such as 7.1.
+	Hidden         bool         `json:"hidden,omitempty"`          // Apps do not list it.
 	Tags           []string     `json:"tags,omitempty"`            // Its groups in the catalogue.
 	Warning        string       `json:"warning,omitempty"`         // In the response to a change, why a restart would forget that change.
 
