@@ -204,9 +204,9 @@ func (s *source) certificate(at string, p KeyPair) Certificate {
 	now := time.Now()
 	switch left := c.Expires().Sub(now); {
 	case left <= 0:
-		s.warnf(join(at, "cert_file"), "%s expired at %s: browsers refuse it", p.CertFile, c.Expires().UTC().Format(time.DateTime))
+		s.warnf(join(at, "cert_file"), "%s expired at %s UTC: browsers refuse it", p.CertFile, c.Expires().UTC().Format(time.DateTime))
 	case now.Before(c.pair.Leaf.NotBefore):
-		s.warnf(join(at, "cert_file"), "%s is not valid before %s", p.CertFile, c.pair.Leaf.NotBefore.UTC().Format(time.DateTime))
+		s.warnf(join(at, "cert_file"), "%s is not valid before %s UTC", p.CertFile, c.pair.Leaf.NotBefore.UTC().Format(time.DateTime))
 	case left < 7*24*time.Hour:
 		s.warnf(join(at, "cert_file"), "%s expires in %s", p.CertFile, short(left.Truncate(time.Minute)))
 	}

@@ -67,7 +67,7 @@ func (s *Summary) find(joined []api.JoinedMachine) []Finding {
 	f := finder{joined: joined, members: s.members, index: map[string]int{}}
 	for _, m := range joined {
 		if !m.Missing.IsZero() {
-			f.add(named(Machine, m.Name, string(problem.MachineMissing), "missing since "+m.Missing.UTC().Format("2 Jan 15:04 MST")+" (weir machines)"))
+			f.add(named(Machine, m.Name, string(problem.MachineMissing), "missing since "+m.Missing.UTC().Format("2006-01-02 15:04 MST")+" (weir machines)"))
 		}
 	}
 	for _, m := range s.members {

@@ -33,7 +33,7 @@ func TestAnOperatorAsksWhetherAnEventFits(t *testing.T) {
 
 	p.Fill("Arrival within", "3m")
 	check("0.5k")
-	p.ShowsIn(card, "No: the service can carry 145 viewers of final at 4.4 Mbit/s, and you expect 500.", "weir settings set quality.caps=final:360p")
+	p.ShowsIn(card, "No: the service can carry 145 viewers of final at 4.4 Mbit/s, and you expect 500.", "quality.caps=final:360p under “Settings”")
 	answer, err := n.API.Headroom(t.Context(), url.Values{"channel": {"final"}, "viewers": {"500"}, "ramp": {"3m"}})
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-// Whether the service can carry an event's audience. The node judges, as it does for weir doctor.
+// Whether the service can carry a channel's audience. The node judges, as it does for weir doctor.
 import { useState } from "preact/hooks";
 import { api, Badge, body, Card, Field, Form, format, Note, type Schema, type Submit } from "../ui";
 import type { Channel } from "./parts";
@@ -65,7 +65,7 @@ function FindingLine({ of: f }: { of: Finding }) {
       <div>{f.found}</div>
       {f.why && <small>{f.why}</small>}
       {f.advice && <small>{f.advice}</small>}
-      {f.fix && <pre>{f.fix.join("\n")}</pre>}
+      {f.fix && <small>Where: {f.fix.join("; ")}</small>}
     </li>
   );
 }

@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 import createClient from "openapi-fetch";
 import type { components, paths } from "../../openapi";
+import { withPageTerms } from "./terms";
 
 /** Schema is a type of the API by its name in internal/protocol/api. */
 export type Schema<Name extends keyof components["schemas"]> = components["schemas"][Name];
@@ -50,7 +51,7 @@ export function errorOf(status: number, body: string): ApiError {
 
 function parseError(body: string): Partial<Schema<"Error">> {
   try {
-    return JSON.parse(body) ?? {};
+    return withPageTerms(JSON.parse(body) ?? {});
   } catch {
     return /^\s*(<|$)/.test(body) ? {} : { error: body.slice(0, 200) };
   }
@@ -145,11 +146,11 @@ async function send(request: Request): Promise<Response> {
 /** api is the typed client. A request that fails throws an ApiError. */
 export const api = createClient<paths>({ baseUrl: new URL(".", document.baseURI).href, fetch: send });
 
-/** body returns the body of a response. */
+/** body returns the body of a response, with its messages in the page's terms. */
 export async function body<T>(request: Promise<{ data?: T }>): Promise<T> {
   const { data } = await request;
   if (data === undefined) throw new Error("The node's response is empty.");
-  return data;
+  return withPageTerms(data);
 }
 
 /** ifServed turns a route that the node does not have into null. */

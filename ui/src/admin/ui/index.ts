@@ -27,4 +27,5 @@ export { has, node, readOnly } from "./node";
 export * from "./poll";
 export * from "./route";
 export * from "./table";
+export { inLocalTime } from "./terms";
 export { toast } from "./toast";
