@@ -1,4 +1,4 @@
-import { api, Badge, Card, Empty, format, listQuery, type Schema, Table, usePoll, View } from "../ui";
+import { api, Badge, Card, Empty, format, inLocalTime, listQuery, type Schema, Table, usePoll, View } from "../ui";
 import { Missing } from "./parts";
 
 /** Changes lists who changed what. */
@@ -22,7 +22,11 @@ export function Changes() {
           search={!!query.q || !!data?.total}
           empty={<Empty icon="list" title="Nothing has been changed yet" />}
           columns={[
-            { title: "Change", kind: "title", cell: (c) => <Lines first={c.action} second={c.object} /> },
+            {
+              title: "Change",
+              kind: "title",
+              cell: (c) => <Lines first={c.action} second={inLocalTime(c.object ?? "")} />,
+            },
             { title: "Time", cell: (c) => <Lines first={format.date(c.time)} second={format.clock(c.time)} /> },
             {
               title: "Operator",

@@ -12,6 +12,7 @@ import {
   Action,
   ApiError,
   api,
+  Badge,
   body,
   Card,
   ChangeButton,
@@ -59,11 +60,18 @@ export function ChannelView({ name }: { name: string }) {
   }
   const tab = param("tab");
   const tabs = { "": "Status", ...(c.schedule ? { schedule: "Schedule" } : { settings: "Settings" }) };
-  const about = [c.title && name, c.number && `Number ${c.number}`, c.tags?.join(", ")].filter(Boolean).join(" · ");
+  const about = [c.title && name, c.number && `Number ${format.channelNumber(c)}`, c.tags?.join(", ")]
+    .filter(Boolean)
+    .join(" · ");
   return (
     <View
       title={titleOf(c)}
-      badge={<Status of={c} />}
+      badge={
+        <>
+          <Status of={c} />
+          {c.hidden && <Badge>hidden</Badge>}
+        </>
+      }
       about={about}
       back={back}
       actions={c.status !== "removed" && <Actions of={c} definition={definition.data} />}
@@ -109,6 +117,9 @@ function Now({ of: c, definition }: { of: Channel; definition?: Definition }) {
         <Details of={c} />
         <ChannelViewers channel={c.channel} />
       </div>
+      {!isAhead(c) && has("origin") && c.status !== "ended" && c.status !== "removed" && (
+        <HeadroomCard key={c.channel} of={c} />
+      )}
       {definition?.source === "file" && <Owned what="this channel" />}
     </>
   );

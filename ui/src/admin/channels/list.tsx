@@ -1,6 +1,7 @@
 import { EncryptAll, Encrypted } from "../access/encryption";
 import {
   api,
+  Badge,
   Card,
   ChangeButton,
   Empty,
@@ -108,7 +109,7 @@ export function ChannelList() {
             { title: "Channel", kind: "title", sort: "name", cell: (c) => <Title of={c} /> },
             { title: "Status", sort: "status", cell: (c) => <Status of={c} /> },
             rows?.some(startOf) && { title: "Event", cell: (c) => startOf(c) && format.dateTime(startOf(c)) },
-            rows?.some((c) => c.number) && { title: "Number", sort: "number", cell: (c) => c.number },
+            rows?.some((c) => c.number) && { title: "Number", sort: "number", cell: format.channelNumber },
             rows?.some((c) => c.tags) && { title: "Groups", cell: (c) => c.tags?.join(", ") },
             { title: "Source", kind: "detail", cell: (c) => <span class="dim">{sourceOf(c)}</span> },
             node.value.fleet && { title: "Origin", cell: (c) => c.placement?.origin ?? "–" },
@@ -133,7 +134,7 @@ function Title({ of: c }: { of: Channel }) {
   const [problem, ...more] = c.problems ?? [];
   return (
     <>
-      <a href={href(["channels", c.channel])}>{titleOf(c)}</a> <Encrypted of={c} />
+      <a href={href(["channels", c.channel])}>{titleOf(c)}</a> {c.hidden && <Badge>hidden</Badge>} <Encrypted of={c} />
       {c.title && <small>{c.channel}</small>}
       {problem && (
         <small class="warn">

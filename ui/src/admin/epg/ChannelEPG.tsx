@@ -7,11 +7,9 @@ import {
   Badge,
   Card,
   Empty,
-  Field,
   format,
   href,
   Icon,
-  ImageField,
   now,
   paged,
   param,
@@ -21,11 +19,10 @@ import {
   usePoll,
   type Values,
 } from "../ui";
+import { EditProgramme, ProgrammeFields, programmeOf, route } from "./programme";
 import { RecordButton, span, useRecordings } from "./record";
 
 type Programme = Schema<"Programme">;
-
-const route = "/api/v1/catalog/channels/{name}/programmes";
 
 /** midnight returns the start of the day that is some days after one. A day may have 23 or 25 hours. */
 const midnight = (day: Date, days = 0) => new Date(day.getFullYear(), day.getMonth(), day.getDate() + days);
@@ -46,42 +43,23 @@ export function ChannelEPG({ name }: { name: string }) {
     10_000,
   );
   const recordings = useRecordings().data?.recordings;
+  const isLost = (p: Programme) => Date.parse(p.end) <= Date.parse(data?.recorded_since ?? "");
 
   // Today's list starts shortly before what is on.
   const over = data?.programmes.filter((p) => Date.parse(p.end) <= now()).length ?? 0;
   const skipped = dayOf(day) === dayOf(today) && !param("earlier") && !param("q") ? Math.max(0, over - 3) : 0;
 
   async function add(value: Values) {
-    const [start, end] = [new Date(value("start")), new Date(value("end"))];
-    const programme = {
-      title: value("title"),
-      subtitle: value("subtitle"),
-      description: value("description"),
-      categories: value("categories")
-        .split(",")
-        .flatMap((item) => item.trim() || []),
-      image: value("image"),
-      start: start.toISOString(),
-      end: end.toISOString(),
-    };
+    const programme = programmeOf(value);
     await api.POST(route, { params: { path }, body: { programmes: [programme] } });
-    setParams({ day: dayOf(start), earlier: end.getTime() < now() ? 1 : 0 });
+    setParams({ day: dayOf(new Date(programme.start)), earlier: Date.parse(programme.end) < now() ? 1 : 0 });
     return `${programme.title} is added.`;
   }
   const hour = (later: number) =>
     local(new Date(day.getFullYear(), day.getMonth(), day.getDate(), today.getHours() + later));
   const adding = (
     <Action label="Add a programme" icon="add" title="Add a programme" verb="Add" submit={add}>
-      <Field label="Title" name="title" required />
-      <div class="fields">
-        <Field label="Start" name="start" type="datetime-local" initial={hour(1)} required />
-        <Field label="End" name="end" type="datetime-local" initial={hour(2)} required />
-      </div>
-      <Field label="Subtitle" name="subtitle" />
-      <Field label="Description" name="description" rows={3} />
-      <Field label="Categories" name="categories" hint="Separate them with commas." />
-      <ImageField label="Image URL" name="image" />
-      <small>It replaces what the EPG has for its time.</small>
+      <ProgrammeFields of={{ title: "", start: hour(1), end: hour(2) }} />
     </Action>
   );
   const removing = (p: Programme) => (
@@ -151,7 +129,8 @@ export function ChannelEPG({ name }: { name: string }) {
             cell: (p) => (
               <div class="row">
                 {Date.parse(p.end) <= now() && <ReportLink channel={name} programme={p.start} of={p.title} />}
-                <RecordButton channel={name} keeps={data?.keeps} of={p} all={recordings} />
+                <RecordButton channel={name} keeps={isLost(p) ? 0 : data?.keeps} of={p} all={recordings} />
+                <EditProgramme channel={name} of={p} />
                 {p.added && removing(p)}
               </div>
             ),

@@ -102,7 +102,7 @@ function Fields({ base, save, conflict }: ReturnType<typeof useDraft<Partial<Sch
       body(api.PUT("/api/v1/schedules/{channel}", { params, body: { ...request, version } })),
     );
     if (saved && !base.channel) go(["schedules", channel]);
-    return saved && `The schedule of ${channel} is saved.`;
+    return saved && `The schedule of ${base.title || channel} is saved.`;
   }
   const number = { type: "number", min: 0, placeholder: "As in the config" } as const;
   return (

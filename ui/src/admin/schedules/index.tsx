@@ -39,11 +39,12 @@ export function Schedules({ path: [name] }: { path: string[] }) {
 
 function One({ name }: { name: string }) {
   const schedule = useSchedule(name);
+  const title = schedule.data?.title || name;
   const remove = async () => {
     const params = { path: { channel: name }, query: { version: schedule.data?.version } };
     await api.DELETE("/api/v1/schedules/{channel}", { params });
     go(["schedules"]);
-    return `${name} is deleted.`;
+    return `${title} is deleted.`;
   };
   const actions = schedule.data && (
     <>
@@ -51,14 +52,14 @@ function One({ name }: { name: string }) {
         Open the channel
       </a>
       {schedule.data.source === "api" && (
-        <Action label="Delete…" icon="remove" title={`Delete ${name}?`} verb="Delete" danger submit={remove}>
+        <Action label="Delete…" icon="remove" title={`Delete ${title}?`} verb="Delete" danger submit={remove}>
           <p>The channel goes off the air at once. Its videos stay.</p>
         </Action>
       )}
     </>
   );
   return (
-    <View title={name} back={back} actions={actions}>
+    <View title={title} about={title !== name && name} back={back} actions={actions}>
       <Loaded of={schedule}>{(s) => <ScheduleCards of={s} />}</Loaded>
     </View>
   );
@@ -93,8 +94,9 @@ function List() {
               kind: "title",
               cell: (s) => (
                 <>
-                  <a href={href(["schedules", s.channel])}>{s.channel}</a>
+                  <a href={href(["schedules", s.channel])}>{s.title || s.channel}</a>
                   <small>
+                    {s.title && s.title !== s.channel && `${s.channel} · `}
                     {format.plural(s.entries, "entry", "entries")}
                     {s.source === "file" && ", from the config file"}
                   </small>

@@ -11,6 +11,7 @@ import {
   format,
   Icon,
   Note,
+  node,
   type Schema,
   toast,
 } from "../ui";
@@ -158,7 +159,9 @@ function Importer({ onClose }: { onClose: () => void }) {
 function Passwords({ of: result, onClose }: { of: Result; onClose: () => void }) {
   const [saved, setSaved] = useState(false);
   function save() {
-    download("passwords.csv", [result.passwords ?? ""], "text/csv");
+    const server = node.value.urls.viewers ?? "";
+    const lines = result.passwords?.replace(/(?<=,)\/s\/\w+(?=\r\n)/g, (link) => server + link);
+    download("passwords.csv", [lines ?? ""], "text/csv");
     setSaved(true);
   }
   return (
@@ -168,6 +171,7 @@ function Passwords({ of: result, onClose }: { of: Result; onClose: () => void })
         weir has generated {format.plural(result.generated, "password")}, which it cannot show again. Download the file
         now.
       </Note>
+      {!node.value.urls.viewers && <Note>This node does not know the viewers' URL. Put it in front of the links.</Note>}
       <div class="row buttons">
         <button type="button" class={saved ? undefined : "primary"} onClick={save}>
           <Icon name="down" />

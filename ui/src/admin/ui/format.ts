@@ -18,6 +18,8 @@ const numbers = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
 export const count = known(numbers.format);
 export const plural = (n: number, one: string, many = `${one}s`) => `${count(n)} ${n === 1 ? one : many}`;
 export const bytes = scaled(1024, ["B", "KiB", "MiB", "GiB", "TiB", "PiB"]);
+/** traffic formats bytes in decimal units, by which most CDNs bill. */
+export const traffic = scaled(1000, ["B", "kB", "MB", "GB", "TB", "PB"]);
 export const bitrate = scaled(1000, ["bit/s", "kbit/s", "Mbit/s", "Gbit/s", "Tbit/s"]);
 
 /** percent formats a share from 0 to 1. */
@@ -54,6 +56,10 @@ export const date = times({ dateStyle: "medium" });
 export const dateTime = times({ dateStyle: "medium", timeStyle: "short" });
 export const since = (t: Time) => duration(Math.round(Math.max(0, now() - milliseconds(t)) / 1000));
 export const ago = (t: Time) => (t ? `${since(t)} ago` : "–");
+
+/** channelNumber returns a number such as 7 or 7.1, or "". */
+export const channelNumber = (c: { number?: number; sub_number?: number }) =>
+  c.number ? [c.number, c.sub_number].filter(Boolean).join(".") : "";
 
 /** words turns a state of the API, such as on_air, into words. */
 export const words = (state: string) => state.replaceAll("_", " ");

@@ -41,9 +41,23 @@ export function setParams(params: Params) {
 
 export const pageSize = 25;
 
+/** sought returns what identifies a pasted link: a token's ID, a subscriber's code, or the name in an IPTV app's URL. */
+function sought(text: string) {
+  const [, claims] = text.match(/eyJ[\w-]+\.([\w-]+)\./) ?? [];
+  const [code] = text.match(/\/s\/[a-z]{14,}/i) ?? [];
+  const name = text.includes("://") && new URLSearchParams(text.split("?")[1]).get("username");
+  try {
+    if (claims)
+      return String(JSON.parse(atob(claims.replaceAll("-", "+").replaceAll("_", "/"))).jti ?? claims.slice(0, 200));
+  } catch {
+    return text.slice(0, 200); // it only looks like a token
+  }
+  return code ?? (name || text);
+}
+
 /** listQuery returns the search text and the page of the view's list, as the API takes them. */
 export const listQuery = () => ({
-  q: param("q").trim(),
+  q: sought(param("q").trim()),
   offset: Math.max(0, Number.parseInt(param("offset"), 10) || 0),
   limit: pageSize,
 });

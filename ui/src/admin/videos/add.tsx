@@ -40,8 +40,11 @@ function turnedOff(value: Values): Options["off"] {
   return off;
 }
 
-/** useAdding returns a function that opens the dialog, and the dialog. Files that are dropped on the page open it too. */
-export function useAdding() {
+/**
+ * useAdding returns the button that opens the dialog, and the dialog. Files that are dropped on the page open it too.
+ * With `replaced` it takes one file, which becomes that video.
+ */
+export function useAdding(replaced?: { film: string; title: string }) {
   const [choice, setChoice] = useState<Choice>();
   const [dragging, setDragging] = useState(false);
   const latest = useRef(choice);
@@ -104,28 +107,31 @@ export function useAdding() {
       loudness: Number(value("loudness")),
       off: turnedOff(value),
       surround: value("surround"),
-      replace: !!value("replace"),
+      replace: !!replaced || !!value("replace"),
       encryption: (value("encryption") || undefined) as Options["encryption"],
     };
     if (reading.current) throw new Error("weir is still reading the files. Upload them when they are listed.");
     if (!(folder ? tree.videos : chosen).length) throw new Error("None of the files is a video.");
+    if (replaced && (folder || chosen.length > 1))
+      throw new Error("Choose one video, with its subtitles if it has any.");
     if (folder) return void uploadTree(tree.videos, files, options);
     checkNames(chosen, value);
     const refused: ApiError["fields"] = [];
     for (const one of chosen) {
       const { file, fingerprint, video } = one;
-      const [film, title] = [value(fieldOf(one, "film")), value(fieldOf(one, "title"))];
+      const { film, title } = replaced ?? { film: value(fieldOf(one, "film")), title: value(fieldOf(one, "title")) };
       const request = { ...options, film, title, file: file.name, size: file.size, fingerprint };
       try {
         const job = await body(api.POST("/api/v1/jobs", { body: request }));
         const details = video.details.series ? { ...video.details, title } : video.details;
-        await sendSidecars({ ...video, film, details }, files, fingerprint).catch(report);
+        // What the file's name suggests must not take the place of a video's details.
+        await sendSidecars({ ...video, film, details: replaced ? {} : details }, files, fingerprint).catch(report);
         if (job.state === "uploading") void start(file, job);
         else toast(`${file.name} was uploaded before.`, "info");
         setChoice((now) => now && { ...now, chosen: now.chosen.filter((c) => c !== one) });
       } catch (e) {
         const field = e instanceof ApiError ? (e.fields[0]?.field ?? "film") : "";
-        if (!(e instanceof ApiError) || ![400, 409, 413].includes(e.status) || field in options) throw e;
+        if (!(e instanceof ApiError) || ![400, 409, 413].includes(e.status) || field in options || replaced) throw e;
         refused.push({ field: fieldOf(one, field), error: e.message });
       }
     }
@@ -134,8 +140,14 @@ export function useAdding() {
 
   const close = () => setChoice(undefined);
   const dialog = choice && (
-    <Dialog title="Upload videos" wide onClose={close}>
-      <Form verb="Upload" submit={submit} onDone={close} onCancel={close}>
+    <Dialog title={replaced ? `Replace ${replaced.title}` : "Upload videos"} wide onClose={close}>
+      <Form verb={replaced ? "Replace video" : "Upload"} submit={submit} onDone={close} onCancel={close}>
+        {replaced && (
+          <p>
+            The new file takes its place once it is encoded, and the old one is deleted. The video keeps its links, its
+            details, its poster and its subtitle files.
+          </p>
+        )}
         <div class="fields">
           <Field
             label="Files"
@@ -146,14 +158,16 @@ export function useAdding() {
             hint="Choose videos in any format that FFmpeg reads, with their subtitles. An upload that was broken off resumes."
             onInput={(_, files) => read(choose(files))}
           />
-          <Field
-            label="Folder"
-            name="folder"
-            type="file"
-            webkitdirectory
-            hint="Or choose a folder of movies or series, as Jellyfin, Plex and Kodi have them."
-            onInput={(_, files) => read(chooseFolder(new Map(files.map((f) => [f.webkitRelativePath, f]))))}
-          />
+          {!replaced && (
+            <Field
+              label="Folder"
+              name="folder"
+              type="file"
+              webkitdirectory
+              hint="Or choose a folder of movies or series, as Jellyfin, Plex and Kodi have them."
+              onInput={(_, files) => read(chooseFolder(new Map(files.map((f) => [f.webkitRelativePath, f]))))}
+            />
+          )}
         </div>
         {choice.folder && <Found videos={choice.tree.videos} />}
         {choice.chosen.map((one) => (
@@ -161,25 +175,27 @@ export function useAdding() {
             <legend>
               {one.file.name} <small>{[format.bytes(one.file.size), ...additions(one.video)].join(" · ")}</small>
             </legend>
-            <div class="fields">
-              <Field
-                label="Title"
-                name={fieldOf(one, "title")}
-                initial={one.video.details.series ? one.video.details.title : one.file.name.replace(/\.\w{1,5}$/, "")}
-              />
-              <Field
-                label="Name"
-                name={fieldOf(one, "film")}
-                initial={one.video.film}
-                required
-                hint="It is part of the URL: a-z, 0-9, - and _."
-              />
-            </div>
+            {!replaced && (
+              <div class="fields">
+                <Field
+                  label="Title"
+                  name={fieldOf(one, "title")}
+                  initial={one.video.details.series ? one.video.details.title : one.file.name.replace(/\.\w{1,5}$/, "")}
+                />
+                <Field
+                  label="Name"
+                  name={fieldOf(one, "film")}
+                  initial={one.video.film}
+                  required
+                  hint="It is part of the URL: a-z, 0-9, - and _."
+                />
+              </div>
+            )}
           </fieldset>
         ))}
         <Doubts all={choice.tree.videos.filter((v) => v.doubt)} />
         <Ignored all={choice.tree.ignored} />
-        <Field label="Replace a video of the same name" name="replace" type="checkbox" />
+        {!replaced && <Field label="Replace a video of the same name" name="replace" type="checkbox" />}
         <Field
           label="Encryption"
           name="encryption"
@@ -244,8 +260,8 @@ export function useAdding() {
   );
   return {
     button: (
-      <ChangeButton icon="upload" kind="primary" onClick={() => setChoice(nothing)}>
-        Upload videos
+      <ChangeButton icon="upload" kind={replaced ? undefined : "primary"} onClick={() => setChoice(nothing)}>
+        {replaced ? "Replace…" : "Upload videos"}
       </ChangeButton>
     ),
     dialog: (

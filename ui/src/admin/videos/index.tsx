@@ -46,6 +46,9 @@ function Title({ video }: { video: Video }) {
   );
 }
 
+/** pictureOf returns the path of a video's poster, or else that of its stream, unless no frame of that can be copied. */
+const pictureOf = (v: Video) => ("film" in v && v.poster ? `/vod/${v.film}/poster.jpg` : !v.encryption && v.path);
+
 function List() {
   const query = listQuery();
   const { rows, total, unknown, error } = useVideos({ ...query, order: param("sort") === "name" ? "name" : "newest" });
@@ -79,7 +82,7 @@ function List() {
             {
               title: "Poster",
               kind: "picture",
-              cell: (v) => <Thumbnail icon="video" path={"film" in v && v.poster && `/vod/${v.film}/poster.jpg`} />,
+              cell: (v) => <Thumbnail icon="video" path={pictureOf(v)} />,
             },
             { title: "Name", kind: "title", sort: "name", cell: (v) => <Title video={v} /> },
             { title: "Renditions", kind: "detail", cell: (v) => v.renditions.join(", ") },

@@ -20,7 +20,9 @@ import {
   usePoll,
   View,
 } from "../ui";
+import { useAdding } from "./add";
 import { PosterCard, SubtitlesCard } from "./files";
+import { CurrentJobs, useCurrentJobs } from "./jobs";
 import type { Video } from "./list";
 import { ListingCard, useListing } from "./listing";
 
@@ -30,6 +32,9 @@ export function VideoView({ name }: { name: string }) {
   const params = { path: { name } };
   const video = usePoll<Video>((signal) => api.GET("/api/v1/vod/{name}", { params, signal }), [name], 5000);
   const listing = useListing("films", name);
+  const title = listing.data?.title || name;
+  const replacing = useAdding({ film: name, title });
+  const jobs = useCurrentJobs().all.filter((job) => job.film === name);
   if (video.error instanceof ApiError && video.error.reason === "no_such_asset") {
     return (
       <View title={name} back={back}>
@@ -41,7 +46,7 @@ export function VideoView({ name }: { name: string }) {
       </View>
     );
   }
-  const title = listing.data?.title || name;
+  const isFilm = !!video.data && "film" in video.data;
   const series = listing.data?.series;
   const remove = async () => {
     await api.DELETE("/api/v1/vod/{name}", { params: { ...params, query: { version: video.data?.version } } });
@@ -56,12 +61,15 @@ export function VideoView({ name }: { name: string }) {
       actions={
         <>
           <ReportLink channel={`/vod/${name}`} period="30d" />
+          {isFilm && listing.data && replacing.button}
           <Action label="Delete…" icon="remove" title={`Delete ${title}?`} verb="Delete" danger submit={remove}>
             <p>Viewers can no longer start it, and scheduled channels leave it out. This cannot be undone.</p>
           </Action>
         </>
       }
     >
+      {isFilm && replacing.dialog}
+      <CurrentJobs all={jobs} more={false} />
       <Loaded of={video}>
         {(v) => (
           <div class="columns">

@@ -60,11 +60,12 @@ function Now({ of: { cdns, currency, warnings } }: { of: Schema<"CDNs"> }) {
 function month({ month_bytes: bytes, monthly_limit: limit }: CDN) {
   if (!limit) return `≈\u00a0${format.bytes(bytes)}`;
   const share = bytes / limit;
+  const inItsUnit = limit % 1e6 === 0 ? format.traffic : format.bytes; // as it was given: 50TB or 50TiB
   return (
     <>
-      ≈&nbsp;{format.bytes(bytes)}
+      ≈&nbsp;{inItsUnit(bytes)}
       <small class={share >= 1 ? "bad" : share >= 0.8 ? "warn" : undefined}>
-        {format.percent(share)} of {format.bytes(limit)}
+        {format.percent(share)} of {inItsUnit(limit)}
       </small>
     </>
   );
