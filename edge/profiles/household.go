@@ -75,21 +75,21 @@ func (s *Service) list(ctx context.Context, c *call) (any, error) {
 }
 
 func (s *Service) add(ctx context.Context, c *call) (any, error) {
-	fields, err := c.fields()
-	if err != nil {
+	var asked viewerapi.NewProfile
+	if err := c.decodeFields(&asked, &asked.ProfileFields); err != nil {
 		return nil, err
 	}
-	var random subscriber.Child
-	_, _ = rand.Read(random.Profile[:]) // it never fails
-	return s.listAfter(ctx, c, profile.Call{Op: profile.Add, Profile: idOf(&random), Fields: fields})
+	var added subscriber.Child
+	copy(added.Profile[:], s.o.Subscribers.Keys().Sum("profile", string(c.account.ID())+" "+cmp.Or(asked.Key, rand.Text())))
+	return s.listAfter(ctx, c, profile.Call{Op: profile.Add, Profile: idOf(&added), Fields: asked.ProfileFields})
 }
 
 func (s *Service) replace(ctx context.Context, c *call) (any, error) {
-	fields, err := c.fields()
-	if err != nil {
+	var asked viewerapi.ProfileChange
+	if err := c.decodeFields(&asked, &asked.ProfileFields); err != nil {
 		return nil, err
 	}
-	return s.listAfter(ctx, c, profile.Call{Op: profile.Replace, Profile: c.profile, Fields: fields})
+	return s.listAfter(ctx, c, profile.Call{Op: profile.Replace, Profile: c.profile, Fields: asked.ProfileFields, Was: asked.Was})
 }
 
 func (s *Service) remove(ctx context.Context, c *call) (any, error) {
@@ -99,26 +99,26 @@ func (s *Service) remove(ctx context.Context, c *call) (any, error) {
 	return s.listAfter(ctx, c, profile.Call{Op: profile.Remove, Profile: c.profile})
 }
 
-// fields reads and checks the profile in the body.
-func (c *call) fields() (f viewerapi.ProfileFields, err error) {
-	if err := c.decode(&f); err != nil {
-		return f, err
+// decodeFields reads a body, and checks the profile f that is a part of it.
+func (c *call) decodeFields(body any, f *viewerapi.ProfileFields) error {
+	if err := c.decode(body); err != nil {
+		return err
 	}
 	f.Name = strings.TrimSpace(f.Name)
 	tooLong := utf8.RuneCountInString(f.Name) > maxName && f.Name != c.account.Name // the first profile has that name
 	switch {
 	case f.Name == "" || tooLong || strings.ContainsFunc(f.Name, unicode.IsControl):
-		return f, badRequest("name must be one line of 1 to %d characters", maxName)
+		return badRequest("name must be one line of 1 to %d characters", maxName)
 	case f.Colour < 0 || f.Colour > maxColour:
-		return f, badRequest("colour must be from 0 to %d", maxColour)
+		return badRequest("colour must be from 0 to %d", maxColour)
 	case f.AgeLimit == nil:
 		f.Unrated = false
 	case *f.AgeLimit < 0 || *f.AgeLimit > agerating.Max:
-		return f, badRequest("age_limit must be from 0 to %d", agerating.Max)
+		return badRequest("age_limit must be from 0 to %d", agerating.Max)
 	case c.profile == profile.Main:
-		return f, badRequest("the first profile cannot have an age_limit: add one for the child")
+		return badRequest("the first profile cannot have an age_limit: add one for the child")
 	}
-	return f, nil
+	return nil
 }
 
 // hashPIN returns the hash of the PIN in the body. Its key is not in the store, which alone is of no use for guessing.

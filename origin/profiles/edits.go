@@ -3,9 +3,11 @@ package profiles
 import (
 	"crypto/subtle"
 	"net/http"
+	"reflect"
 	"time"
 
 	"weir/internal/protocol/profile"
+	"weir/internal/protocol/viewerapi"
 )
 
 // After freeAttempts wrong PINs in a row the next attempt has to wait a minute, and each further one twice as long.
@@ -30,7 +32,7 @@ func apply(h *profile.Household, c *profile.Call, now int64) error {
 		return tryPIN(&h.Lock, c.PIN, now)
 	}
 	old := h.Profiles[c.Profile].Details
-	next := profile.Details{ProfileFields: c.Fields, Created: old.Created, Changed: max(now, old.Changed+1), Removed: c.Op == profile.Remove}
+	next := profile.Details{ProfileFields: fieldsAfter(old.ProfileFields, c), Created: old.Created, Changed: max(now, old.Changed+1), Removed: c.Op == profile.Remove}
 	switch ids := h.IDs(); {
 	case c.Fields.AgeLimit != nil && h.Lock.Hash == "":
 		return errPINNeeded
@@ -44,6 +46,28 @@ func apply(h *profile.Household, c *profile.Call, now int64) error {
 	}
 	h.Merge(profile.Household{Profiles: map[string]profile.Profile{c.Profile: {Details: next}}})
 	return nil
+}
+
+// fieldsAfter returns the fields of a call. Those that its form has left untouched stay as another device has set them.
+func fieldsAfter(stored viewerapi.ProfileFields, c *profile.Call) viewerapi.ProfileFields {
+	next := c.Fields
+	if c.Was == nil {
+		return next
+	}
+	if next.Name == c.Was.Name {
+		next.Name = stored.Name
+	}
+	if next.Colour == c.Was.Colour {
+		next.Colour = stored.Colour
+	}
+	if reflect.DeepEqual(next.AgeLimit, c.Was.AgeLimit) {
+		next.AgeLimit = stored.AgeLimit
+	}
+	if next.Unrated == c.Was.Unrated {
+		next.Unrated = stored.Unrated
+	}
+	next.Unrated = next.Unrated && next.AgeLimit != nil
+	return next
 }
 
 // tryPIN changes the lock after a right PIN too. So a store that cannot count attempts fails for all PINs alike.

@@ -212,3 +212,20 @@ func TestADamagedFileIsAWarning(t *testing.T) {
 	check(os.Remove(name))
 	s.send(watched("ann", "sintel", 1))
 }
+
+// One parent lowers a child's age limit while the other has the form open, and then saves a new name.
+func TestAStaleFormKeepsAnotherDevicesAgeLimit(t *testing.T) {
+	var h profile.Household
+	shown := viewerapi.ProfileFields{Name: "Kim", AgeLimit: new(12)}
+	for i, c := range []profile.Call{
+		{Op: profile.SetPIN, PIN: "hash"},
+		{Op: profile.Add, Profile: "kim", Fields: shown},
+		{Op: profile.Replace, Profile: "kim", Fields: viewerapi.ProfileFields{Name: "Kim", AgeLimit: new(6)}, Was: &shown},
+		{Op: profile.Replace, Profile: "kim", Fields: viewerapi.ProfileFields{Name: "Kimberly", AgeLimit: new(12)}, Was: &shown},
+	} {
+		check(apply(&h, &c, int64(i+1)))
+	}
+	if d := h.Profiles["kim"].Details; d.Name != "Kimberly" || *d.AgeLimit != 6 {
+		t.Errorf("%s has the limit %d", d.Name, *d.AgeLimit)
+	}
+}

@@ -46,15 +46,16 @@ const (
 
 // A Call is a request of one node to another.
 type Call struct {
-	Op      Op                      `json:"op"`
-	Changes []Change                `json:"changes,omitempty"`
-	Notes   []Note                  `json:"notes,omitempty"`
-	Login   *subscriber.LoginChange `json:"login,omitempty"`
-	Owner   subscriber.ID           `json:"owner,omitempty"`
-	Profile string                  `json:"profile,omitempty"`
-	Fields  viewerapi.ProfileFields `json:"fields,omitzero"`
-	PIN     string                  `json:"pin,omitempty"` // its hash
-	Cursor  string                  `json:"cursor,omitempty"`
+	Op      Op                       `json:"op"`
+	Changes []Change                 `json:"changes,omitempty"`
+	Notes   []Note                   `json:"notes,omitempty"`
+	Login   *subscriber.LoginChange  `json:"login,omitempty"`
+	Owner   subscriber.ID            `json:"owner,omitempty"`
+	Profile string                   `json:"profile,omitempty"`
+	Fields  viewerapi.ProfileFields  `json:"fields,omitzero"`
+	Was     *viewerapi.ProfileFields `json:"was,omitempty"` // as in [viewerapi.ProfileChange]
+	PIN     string                   `json:"pin,omitempty"` // its hash
+	Cursor  string                   `json:"cursor,omitempty"`
 
 	Owners  []subscriber.ID `json:"owners,omitempty"`
 	Meeting *Meeting        `json:"meeting,omitempty"`

@@ -10,6 +10,18 @@ type ProfileFields struct {
 	Unrated  bool   `json:"unrated,omitempty"`   // The child may also watch titles without a rating.
 }
 
+// A NewProfile is the request for another profile.
+type NewProfile struct {
+	ProfileFields
+	Key string `json:"key,omitempty"` // A random text. A repeat of the request with the same one adds no second profile.
+}
+
+// A ProfileChange has all fields of a profile, as they are to be.
+type ProfileChange struct {
+	ProfileFields
+	Was *ProfileFields `json:"was,omitempty"` // What the form showed. Only the fields that differ from it are changed.
+}
+
 // A Profile is one of the people who share a subscription.
 type Profile struct {
 	ID string `json:"id"` // That of the first one is main.
@@ -100,9 +112,9 @@ func ProfileOperations() []api.Operation {
 			Description: "A device that enters a child's profile has to forget the subscriber's link.", Responses: ok(Profiles{})},
 		{ID: "addProfile", Route: "POST " + all, Summary: "Add a profile",
 			Description: "The reasons of a 409 are pin_needed for a child's profile before there is a PIN, and too_many_profiles.",
-			Body:        ProfileFields{}, Responses: ok(Profiles{})},
+			Body:        NewProfile{}, Responses: ok(Profiles{})},
 		{ID: "changeProfile", Route: "POST " + one, Summary: "Replace the fields of a profile",
-			Description: "The profile main cannot be a child's.", Body: ProfileFields{}, Responses: ok(Profiles{})},
+			Description: "The profile main cannot be a child's.", Body: ProfileChange{}, Responses: ok(Profiles{})},
 		{ID: "removeProfile", Route: "POST " + one + "/remove", Summary: "Remove a profile with its memory",
 			Description: "The profile main cannot be removed.", Responses: ok(Profiles{})},
 		{ID: "setPIN", Route: "POST " + Root + "pin", Summary: "Set the PIN", Body: PIN{}, Responses: ok(Profiles{})},

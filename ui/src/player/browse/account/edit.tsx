@@ -37,7 +37,9 @@ export function EditProfile() {
   );
 }
 
-function ProfileForm({ profile }: { profile?: Profile }) {
+function ProfileForm(props: { profile?: Profile }) {
+  const [profile] = useState(props.profile); // as it was when the form opened
+  const [key] = useState(() => crypto.getRandomValues(new Uint32Array(4)).join("-"));
   const [colour, setColour] = useState(profile?.colour ?? household.value?.profiles.length ?? 0);
   const [age, setAge] = useState(profile?.age_limit);
   const [unrated, setUnrated] = useState(!!profile?.unrated);
@@ -46,7 +48,12 @@ function ProfileForm({ profile }: { profile?: Profile }) {
   const save = async (field: (name: string) => string) => {
     if (needsPIN) await savePIN(field);
     const body = { name: field("name").trim(), colour, age_limit: age, unrated: forChild && unrated };
-    setHousehold(await post(profile ? "profiles/{id}" : "profiles", body, { id: profile?.id }));
+    if (profile) {
+      const { id, link, ...was } = profile;
+      setHousehold(await post("profiles/{id}", { ...body, was }, { id }));
+    } else {
+      setHousehold(await post("profiles", { ...body, key }));
+    }
     back();
   };
   return (
