@@ -27,6 +27,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/cluster"
+	"weir/internal/base/loadcache"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 	"weir/node/operators"
@@ -94,6 +95,8 @@ type Server struct {
 	logins  *logins
 	origins *originsAPI // nil: the node is no edge
 	routes  []Route     // that the node serves itself
+
+	outcomes *loadcache.Cache // of changes that their clients may repeat
 }
 
 // New returns a server that is ready to serve.
@@ -106,6 +109,7 @@ func New(o Options) *Server {
 		o.Log.Warn("cannot tell which logins have logged out", "error", err)
 	}
 	a := &Server{o: o, log: o.Log, guard: g, logins: &logins{guard: g, site: o.Site, address: o.Address}}
+	a.outcomes = loadcache.New(loadcache.Options{Bytes: maxRepeatBytes})
 	if o.Origins != nil {
 		a.origins = &originsAPI{config: o.Origins, guard: g}
 	}
@@ -160,7 +164,7 @@ func (a *Server) allRoutes() []Route {
 	if o := a.o.Origin; o != nil {
 		all = append(a.noted(&o.Part, o.API), all...)
 	}
-	return a.withKnownSubjects(a.withLinksEnded(a.withIssued(all)))
+	return a.appliedOnce(a.withKnownSubjects(a.withLinksEnded(a.withIssued(all))))
 }
 
 // Shutdown waits for a second at most: a profile or a scrape may be cut off.

@@ -89,7 +89,7 @@ func (a Encryption) serve(r *http.Request, prefix string) (int, any, error) {
 	case http.MethodPut:
 		err = a.set(r, subject)
 	case http.MethodDelete:
-		err = a.Policy.Change(ctx, subject, "", nil)
+		err = a.Policy.Change(ctx, subject, r.URL.Query().Get("version"), nil)
 	}
 	verdict, unknown := a.Policy.Verdicts(ctx)
 	if err = cmp.Or(err, unknown); err != nil {

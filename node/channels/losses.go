@@ -56,6 +56,10 @@ func (l *Lineup) proposed(name string, text []byte) (config.Channel, bool) {
 	if err != nil || unmask(own, "input", l.written(name).Input, l.written(name)) != nil {
 		return config.Channel{}, false
 	}
+	present := definitions{l}.version(name, l.Added.Version(name))
+	if version, ok := own["version"]; ok && version != present {
+		return config.Channel{}, false // it will be refused, so nobody has to confirm what it would undo
+	}
 	delete(own, "version")
 	delete(own, "outputs")
 	next, err := readDefinition(jsonOf(own), l.inherited(name), nil)

@@ -47,7 +47,8 @@ func accountOf(r records.Record) (a account) {
 }
 
 func (a account) shown(name string) api.Operator {
-	return api.Operator{Name: name, ReadOnly: a.ReadOnly, PasswordSet: a.PasswordSet, PasswordID: a.PasswordID, MadeBy: a.MadeBy, PasswordBy: a.PasswordBy}
+	return api.Operator{Name: name, ReadOnly: a.ReadOnly, PasswordSet: a.PasswordSet, PasswordID: a.PasswordID, MadeBy: a.MadeBy, PasswordBy: a.PasswordBy,
+		Version: api.VersionFrom(a.PasswordID, a.ReadOnly)}
 }
 
 // Options configures [Accounts]. Records must be given.
@@ -114,6 +115,9 @@ func (s *Accounts) Add(ctx context.Context, wanted api.OperatorRequest) (none ap
 func (s *Accounts) Change(ctx context.Context, name string, c api.OperatorChange) (none api.Operator, _ error) {
 	r, err := s.readExisting(ctx, name)
 	if err != nil {
+		return none, err
+	}
+	if err := api.CheckVersion("operator "+r.Key, c.Version, accountOf(r).shown(r.Key).Version); err != nil {
 		return none, err
 	}
 	return s.write(ctx, r, c)

@@ -110,3 +110,14 @@ func TestWrongPasswordsAreRateLimited(t *testing.T) {
 		}
 	})
 }
+
+func TestAnOutdatedChangeGivesNoRightsBack(t *testing.T) {
+	s := withAnn(t)
+	shown, _ := s.Find(t.Context(), "ann")
+	if _, err := s.Change(t.Context(), "ann", api.OperatorChange{ReadOnly: new(true), Version: shown.Version}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Change(t.Context(), "ann", api.OperatorChange{ReadOnly: new(false), Version: shown.Version}); web.ReasonOf(err) != "changed" {
+		t.Errorf("the outdated change ends with %v", err)
+	}
+}

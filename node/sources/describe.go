@@ -3,6 +3,8 @@ package sources
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"strings"
 
 	"weir/internal/protocol/api"
 	"weir/node/iptv"
@@ -74,12 +76,18 @@ func (m *member) state(removed bool) string {
 	return api.InList
 }
 
+// version returns that of the settings. A refresh leaves it as it is.
+func (s *source) version() string {
+	return api.VersionFrom(s.Every, s.Connections, s.NoEPG, strings.Join(s.Groups, "\n"), s.AllowPrivate, s.FollowGroups, s.rules().Unverified,
+		fmt.Sprint(s.shownHeaders()))
+}
+
 func (s *Service) describe(name string, x *source, t *tally) api.Source {
 	out := api.Source{Name: name, Kind: "file", From: x.shownFile(), Prefix: x.Prefix, Groups: x.Groups, BackupOf: x.BackupOf,
 		Connections: cmp.Or(x.Connections, x.Allowed), EPG: !x.NoEPG, Listed: t.listed, Gone: t.gone, Deleted: t.deleted,
 		Changed: x.Changed, Checked: s.lastChecked(name), Problem: x.Problem, ProblemCode: x.problemCode(), Dropped: x.Dropped,
 		AllowPrivate: x.AllowPrivate, FollowGroups: x.FollowGroups, Unverified: x.rules().Unverified, Moves: t.moves,
-		Headers: x.shownHeaders(), Skipped: x.Skipped}
+		Headers: x.shownHeaders(), Skipped: x.Skipped, Version: x.version()}
 	if x.URL != "" {
 		out.Kind, out.From, out.Every = "url", x.host(), x.Every
 	}

@@ -114,6 +114,9 @@ func notFound(name string) error {
 // Change changes the settings of a source.
 func (s *Service) Change(ctx context.Context, name string, to api.SourceSettings) (*api.Source, error) {
 	result, err := s.changeSource(ctx, name, false, func(p *plan) error {
+		if err := api.CheckVersion("source "+name, to.Version, p.source.version()); err != nil {
+			return err
+		}
 		if err := p.source.set(to); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 func (r *rig) set(source string, to api.SourceSettings) {
@@ -176,4 +177,16 @@ func TestAListFromAPublicAddressHasNoPrivateHost(t *testing.T) {
 	r.ok(err)
 	r.is(r.rules("a"), "[{true  false}]")
 	r.is([]any{strings.Contains(r.refresh(), "--allow-private"), p.requests.Load()}, "[true 1]")
+}
+
+func TestOnlyAChangeOfSettingsOutdatesASourcesVersion(t *testing.T) {
+	r := newRig(t)
+	p := r.addPartner(t, m3u("One h/a"))
+	shown, err := r.Get(t.Context(), "partner")
+	r.ok(err)
+	p.list.Store(m3u("One h/a", "Two h/b"))
+	r.refresh()
+	r.set("partner", api.SourceSettings{FollowGroups: new(true), Version: shown.Version})
+	_, err = r.Change(t.Context(), "partner", api.SourceSettings{FollowGroups: new(false), Version: shown.Version})
+	r.is(web.ReasonOf(err), "changed")
 }

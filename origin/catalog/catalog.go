@@ -209,6 +209,7 @@ type Catalog struct {
 
 	withRoles guideWithRoles // guarded by mu
 
+	editing  sync.Mutex // is held from reading a series until its change is stored
 	listing  sync.Mutex // likewise for a view with lists
 	listed   *view
 	films    *filmLister

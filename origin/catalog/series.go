@@ -116,6 +116,7 @@ func (s *series) summary() api.Series {
 	out, last := api.Series{Name: s.slug, Title: s.name, Description: s.description, Poster: s.image, Year: s.year, Count: len(s.episodes), Hidden: s.films == nil}, 0
 	out.AgeRating, out.Adult = s.ageRating, s.adult
 	out.Backdrop, out.Featured = s.backdrop, s.featured
+	out.Version = api.VersionFrom(out.Title, out.Description, out.Hidden, out.AgeRating, out.Adult, out.Backdrop, out.Featured)
 	for _, f := range s.episodes {
 		if f.Season > last {
 			out.Seasons, last = out.Seasons+1, f.Season
@@ -157,8 +158,13 @@ func (c *Catalog) EditSeries(title string, change api.SeriesChange) (api.Series,
 	if err != nil {
 		return api.Series{}, badRequest("series %s: %w", response.Quote(title), err)
 	}
+	c.editing.Lock()
+	defer c.editing.Unlock()
 	s, err := c.Series(title)
 	if err != nil {
+		return s, err
+	}
+	if err := api.CheckVersion("series "+response.Quote(s.Title), change.Version, s.Version); err != nil {
 		return s, err
 	}
 	if change.Title != nil && !change.Merge {

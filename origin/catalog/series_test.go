@@ -47,8 +47,10 @@ func TestEpisodesAreListedInOrderUnderTheirSeries(t *testing.T) {
 	same(t, fmt.Sprint(s.Name, s.Seasons, s.Count), "renamed2 6")
 	r.open() // the edits outlast a restart
 	same(t, names("/catalog/series/renamed/1.json"), "e2 zebra e10 s2 special ")
-	_, err = r.EditSeries("renamed", api.SeriesChange{Hidden: new(true)})
+	_, err = r.EditSeries("renamed", api.SeriesChange{Hidden: new(true), Version: s.Version})
 	r.must(err)
+	_, err = r.EditSeries("renamed", api.SeriesChange{Hidden: new(false), Version: s.Version})
+	same(t, web.ReasonOf(err), "changed")
 	resp, _ := r.get("/catalog/series/renamed/1.json")
 	same(t, resp.Status, http.StatusNotFound)
 	same(t, r.AllSeries()[0].Hidden, true)

@@ -297,7 +297,7 @@ func encryptionOperations() []Operation {
 				Body: EncryptionRequest{}, Responses: ok(Encryption{})},
 			Operation{ID: "reset" + k.id + "Encryption", Route: "DELETE" + path, Summary: "Take back the encryption of " + k.what,
 				Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,
-				Responses: ok(Encryption{})})
+				Query: []Parameter{optional("version", "", "It is taken back only if it has this version.")}, Responses: ok(Encryption{})})
 	}
 	return append(all,
 		Operation{ID: "listChannelKeys", Route: "GET /api/v1/encryption/channels/{name}/keys", Summary: "List the key IDs of a channel",

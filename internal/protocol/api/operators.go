@@ -20,6 +20,7 @@ type Operator struct {
 	PasswordSet time.Time `json:"password_set"` // When their password was set.
 	PasswordID  string    `json:"password_id"`  // A random ID that each new password gets. A login ends when it changes.
 
+	Version    string  `json:"version,omitempty"`     // It differs when their password or their rights do.
 	MadeBy     string  `json:"made_by,omitempty"`     // The operator or the admin token that has added them.
 	PasswordBy string  `json:"password_by,omitempty"` // Who else has last given them a password.
 	Issued     *Issued `json:"issued,omitempty"`      // What they have made, in the response that ends their password or their right to change.
@@ -43,6 +44,7 @@ type OperatorRequest struct {
 type OperatorChange struct {
 	Password *string `json:"password,omitempty"`  // A new password, which ends all their logins.
 	ReadOnly *bool   `json:"read_only,omitempty"` // Whether they can change nothing, also with the logins that they have.
+	Version  string  `json:"version,omitempty"`   // With an outdated one, the request gets 409 changed.
 
 	By string `json:"-"` // the caller
 }

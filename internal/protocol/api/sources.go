@@ -25,6 +25,8 @@ type Source struct {
 	EPG         bool     `json:"epg"`                         // Whether the EPG that it names is used.
 	Guides      []string `json:"guides,omitempty"`            // The hosts of that EPG.
 
+	Version string `json:"version,omitempty"` // It differs when its settings do.
+
 	AllowPrivate bool `json:"allow_private,omitempty"` // Its streams and its EPG may be at any private address.
 	FollowGroups bool `json:"follow_groups,omitempty"` // It moves channels between packages without asking.
 	Unverified   bool `json:"unverified,omitempty"`    // It has verify_tls false, or its URL has.
@@ -63,6 +65,8 @@ type SourceSettings struct {
 
 	AcceptMoves  []string `json:"accept_moves,omitempty"`  // These channels go to the groups to which the list has moved them.
 	DeclineMoves []string `json:"decline_moves,omitempty"` // These keep their groups, without a warning until the list moves them again.
+
+	Version string `json:"version,omitempty"` // With an outdated one, the request gets 409 changed.
 }
 
 // The states of a source's channel. Gone is also a result of an import.

@@ -57,6 +57,7 @@ type Series struct {
 	Hidden      bool      `json:"hidden,omitempty"`      // True if all its episodes are hidden.
 	AgeRating   string    `json:"age_rating,omitempty"`  // That of its first episode that has one. It applies to those that have none.
 	Adult       bool      `json:"adult,omitempty"`       // True if an episode, and so the series, is only for adults.
+	Version     string    `json:"version,omitempty"`     // It differs when a field does that a change can set.
 	Episodes    []Episode `json:"episodes,omitempty"`    // Its episodes in order, with the specials last. A list of series leaves them out.
 }
 
@@ -86,6 +87,7 @@ type SeriesChange struct {
 	Adult       *bool   `json:"adult,omitempty"`       // True marks it as only for adults.
 	Backdrop    *string `json:"backdrop,omitempty"`    // The URL of a wide image without text, which the viewers' app shows behind it.
 	Featured    *bool   `json:"featured,omitempty"`    // True has the viewers' app lead with it, for those who may watch it.
+	Version     string  `json:"version,omitempty"`     // With an outdated one, the request gets 409 changed.
 }
 
 func subtitlesPath(film string) string { return AssetsPath + "/" + url.PathEscape(film) + "/subtitles" }
