@@ -62,11 +62,10 @@ func TestThePageLosesNoFileOrRatingToAnother(t *testing.T) {
 		}
 	}
 	p.Click("Save")
-	p.Shows("changed this to “18” meanwhile")
+	p.ShowsIn(".conflict", "Age rating 18 6")
 	p.Screenshots("two-ratings")
 	has("18")
-	p.Click("Replace their changes with mine")
-	p.Click("Save")
+	p.Click("Save mine")
 	p.Shows("The details are saved.")
 	has("6")
 }

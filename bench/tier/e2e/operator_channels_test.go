@@ -190,17 +190,17 @@ func editBesideAnother(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.Hides("Saving restarts")
 	p.Fill("DVR", "3h")
 	p.Shows("Saving restarts the channel")
-	if out, err := n.Command("channel", "set", "news", "number=8", "tags=[Sport]", "low_latency=").CombinedOutput(); err != nil {
+	if out, err := n.Command("channel", "set", "news", "number=8", "title=Theirs", "tags=[Sport]", "low_latency=").CombinedOutput(); err != nil {
 		t.Fatalf("%s, %v", out, err)
 	}
 	p.Click("Save")
-	p.Shows("another operator has changed this channel", "Number is now 8")
+	p.ShowsIn(".conflict", "Title Theirs Channel 7 HD")
 	if p.Value("Title") != "Channel 7 HD" || p.Value("DVR") != "3h" {
 		t.Error("the form has lost what was typed")
 	}
 	p.Screenshots("conflict")
 	wantSettings(t, n, "dvr:2h")
-	p.Click("Save")
+	p.Click("Save mine")
 	p.Shows("Channel 7 HD is saved")
 	wantSettings(t, n, "map[audio:[map[name:Studio role:main track:1]] dvr:3h input:[test:320x180@10 rtsp://admin:***@127.0.0.1:9/2] ladder:[180p 144p] number:8 preset:ultrafast programmes:[map[")
 	wantSettings(t, n, "tags:[Sport] title:Channel 7 HD]")

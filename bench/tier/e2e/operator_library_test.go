@@ -246,12 +246,11 @@ func editAVideo(t *testing.T, n *served.Node, p *chromium.Page) {
 		t.Fatal(err)
 	}
 	p.Click("Save")
-	p.Shows("Another operator has changed this")
+	p.ShowsIn(".conflict", "Title Theirs "+pageMarkup)
 	p.ShowsIn("h1", "Theirs")
 	p.Screenshots("conflict")
 	p.Accessible()
-	p.Click("Keep mine")
-	p.Click("Save")
+	p.Click("Save mine")
 	p.ShowsIn("h1", pageMarkup)
 	if l, err := n.API.Listing(t.Context(), "film", "peace"); err != nil || *l.Description != "A long story" || !slices.Equal(*l.Tags, []string{"Drama", "Classics"}) {
 		t.Errorf("the listing is %+v, %v", l, err)
@@ -301,8 +300,7 @@ func editASchedule(t *testing.T, n *served.Node, p *chromium.Page) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	p.Shows("missing is left out")
-	p.Click("Save")
-	p.Click("Load their version")
+	p.ShowsIn("[aria-label=Entries]", "missing") // a form that is not touched follows the node
 	p.Click("Remove missing")
 	p.Click("Save")
 	p.Hides("missing")

@@ -70,7 +70,7 @@ function LoginForm({ onCancel }: { onCancel?: () => void }) {
       ? byToken(value("token"))
       : byPassword(value("name"), value("password"));
   return (
-    <Form verb="Log in" submit={submit} onCancel={onCancel}>
+    <Form verb="Log in" submit={submit} isEdited={() => false} onCancel={onCancel}>
       {!isSecureContext && <Note tone="warn">This page has no HTTPS, so the network can read what you type.</Note>}
       <Field label="Name" name="name" autocomplete="username" autofocus />
       <Field label="Password" name="password" type="password" autocomplete="current-password" />

@@ -26,6 +26,7 @@ import { stored } from "./ui/api";
 import { described, unreachable } from "./ui/node";
 import { Question } from "./ui/question";
 import { Toasts } from "./ui/toast";
+import { hasUnsaved } from "./ui/unsaved";
 import { views } from "./views";
 
 const theme = stored("weir.theme");
@@ -118,7 +119,7 @@ function onKey(e: KeyboardEvent) {
   const taken = target.closest("input, select, textarea, form") || document.querySelector("dialog[open]");
   if (taken || e.ctrlKey || e.metaKey || e.altKey) return;
   const search = () => document.querySelector<HTMLElement>("main input[type=search]");
-  const typed = document.querySelector("main form[data-edited]"); // a stray key must not lose it
+  const typed = hasUnsaved(); // a stray key must not lose it
   if (e.key === "Escape" && !typed) document.querySelector<HTMLElement>("main a.back")?.click();
   if (e.key !== "/") return;
   e.preventDefault();

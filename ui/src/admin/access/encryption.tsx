@@ -1,5 +1,5 @@
 // How channels, videos and series are encrypted.
-import { Action, api, Badge, body, Card, Facts, Field, Loaded, Note, type Schema, usePoll, type Values } from "../ui";
+import { api, Badge, body, Card, type Edit, EditAction, Facts, Field, Loaded, Note, type Schema, usePoll } from "../ui";
 
 type Encryption = Schema<"Encryption">;
 type Scheme = Encryption["encryption"];
@@ -24,14 +24,19 @@ function useEncryption({ kind, name = "" }: Subject) {
   const path = `/api/v1/encryption/${kind === "all" ? kind : `${kind}/{name}`}` as "/api/v1/encryption/videos/{name}";
   const params = { path: { name } };
   const poll = usePoll((signal) => api.GET(path, { params, signal }), [path, name], 5000);
-  async function submit(value: Values) {
+  async function save({ base: { version }, value }: Edit<Encryption>) {
     const encryption = value("encryption") as Scheme | "";
     const request = encryption
-      ? api.PUT(path, { params, body: { encryption, version: poll.data?.version } })
-      : api.DELETE(path, { params });
+      ? api.PUT(path, { params, body: { encryption, version } })
+      : // An origin of 1.1 ignores this version.
+        api.DELETE(path, { params: { ...params, query: { version } } });
     return `The encryption is now ${(await body(request)).encryption}.`;
   }
-  return { poll, submit };
+  const effects = ({ base, text }: Edit<Encryption>) => [
+    text("encryption") === "none" && base.encryption !== "none" && "It is then sent unencrypted.",
+  ];
+  const read = () => body(api.GET(path, { params }));
+  return { poll, editing: { read, fields: (e: Encryption) => ({ encryption: e.own }), effects, save } };
 }
 
 const effect = "It takes effect at once, and viewers have to start their players again.";
@@ -48,18 +53,17 @@ function reasonOf(e: Encryption) {
 }
 
 export function EncryptionCard(subject: Subject) {
-  const { poll, submit } = useEncryption(subject);
+  const { poll, editing } = useEncryption(subject);
   const e = poll.data;
   const change = e && (e.source !== "file" || e.encryption === "none") && (
-    <Action label="Change encryption…" title="Change the encryption" verb="Save" submit={submit}>
+    <EditAction label="Change encryption…" title="Change the encryption" of={e} {...editing}>
       <Field
         label="Scheme"
         name="encryption"
-        initial={e.own}
         options={{ "": "The default", ...schemes }}
         hint={`${effect} What is encrypted plays neither as MPEG-TS nor as a file.`}
       />
-    </Action>
+    </EditAction>
   );
   return (
     <Card title="Encryption" actions={change}>
@@ -77,23 +81,17 @@ export function EncryptionCard(subject: Subject) {
 
 /** EncryptAll is the button for the default of all channels and videos. */
 export function EncryptAll() {
-  const { poll, submit } = useEncryption({ kind: "all" });
+  const { poll, editing } = useEncryption({ kind: "all" });
   const { none, ...others } = schemes;
+  if (!poll.data) return null;
   return (
-    <Action
-      label="Encryption…"
-      title="Encrypt all channels and videos"
-      verb="Save"
-      submit={submit}
-      disabled={!poll.data}
-    >
+    <EditAction label="Encryption…" title="Encrypt all channels and videos" of={poll.data} {...editing}>
       <Field
         label="Scheme"
         name="encryption"
-        initial={poll.data?.own}
         options={{ "": "As in the config", ...others }}
         hint={`It holds for those without a setting of their own. ${effect}`}
       />
-    </Action>
+    </EditAction>
   );
 }

@@ -1,6 +1,5 @@
 // Where a channel or a video may be watched, and whether it is free to all.
-import { useState } from "preact/hooks";
-import { Action, api, body, Card, Facts, Field, Loaded, Note, type Schema, toast, usePoll, type Values } from "../ui";
+import { api, body, Card, type Edit, EditAction, Facts, Field, Loaded, Note, type Schema, toast, usePoll } from "../ui";
 import { sentence } from "./parts";
 
 type Rights = Schema<"Rights">;
@@ -20,11 +19,20 @@ function countriesOf(r: Rights) {
   return r.from ? `${names}, since it has the media of ${r.from.join(", ")}` : names;
 }
 
-/** Keeps the version that a form has opened with, while the card goes on polling. */
-function Version({ of }: { of: Rights }) {
-  const [version] = useState(of.version);
-  return <input type="hidden" name="version" value={version} />;
+/** countryEffects says where an edit of the field countries opens and closes something. */
+export function countryEffects<T>({ was, value }: Edit<T>) {
+  const codes = (text: string) => countriesIn(text.toUpperCase()).filter((code) => code !== "ALL");
+  const [before, after] = [codes(was("countries")), codes(value("countries"))];
+  const closed = before.filter((code) => !after.includes(code));
+  if (!after.length) return [before.length > 0 && `It is no longer limited to ${before.join(", ")}.`];
+  if (!before.length) return [`Viewers outside ${after.join(", ")} lose it.`];
+  return [closed.length > 0 && `Viewers in ${closed.join(", ")} lose it.`];
 }
+
+const effects = (edit: Edit<Rights>) => [
+  ...countryEffects(edit),
+  edit.flag("free") && "Anybody can then watch it, without paying.",
+];
 
 export function RightsCard({ kind, name }: Pick<Rights, "kind" | "name">) {
   // Both kinds have the same operations.
@@ -32,8 +40,7 @@ export function RightsCard({ kind, name }: Pick<Rights, "kind" | "name">) {
   const params = { path: { name } };
   const poll = usePoll((signal) => api.GET(path, { params, signal }), [path, name], 5000);
   const r = poll.data;
-  async function submit(value: Values) {
-    const version = value("version");
+  async function save({ base: { version }, value }: Edit<Rights>) {
     const setting = { countries: countriesIn(value("countries")), free: !!value("free"), version };
     const isDefault = !setting.free && setting.countries.length === 0;
     const request = isDefault
@@ -43,24 +50,24 @@ export function RightsCard({ kind, name }: Pick<Rights, "kind" | "name">) {
     return "The rights are saved.";
   }
   const change = r && r.source !== "file" && (
-    <Action label="Change rights…" title="Change the rights" verb="Save" submit={submit}>
-      <Version of={r} />
+    <EditAction
+      label="Change rights…"
+      title="Change the rights"
+      of={r}
+      read={() => body(api.GET(path, { params }))}
+      fields={(r) => ({ countries: r.own, free: r.free })}
+      effects={effects}
+      save={save}
+    >
       <Field
         label="Countries"
         name="countries"
-        initial={r.own?.join(", ")}
         required={r.unreadable}
         placeholder="DE, AT, CH"
         hint="Their codes of two letters. Without any, only the titles whose media it has can limit it. With “all”, it plays everywhere."
       />
-      <Field
-        label="Free to all"
-        name="free"
-        type="checkbox"
-        initial={r.free}
-        hint="Viewers need neither a link nor a subscription."
-      />
-    </Action>
+      <Field label="Free to all" name="free" type="checkbox" hint="Viewers need neither a link nor a subscription." />
+    </EditAction>
   );
   return (
     <Card title="Rights" actions={change}>

@@ -1,17 +1,19 @@
 // The form that adds a channel, and changes one.
-import { useRef, useState } from "preact/hooks";
+import { useMemo, useRef, useState } from "preact/hooks";
 import {
   ApiError,
   api,
   asError,
   body,
   Card,
+  type Edit,
+  Editor,
   Failure,
   Field,
-  Form,
   go,
   has,
   Loaded,
+  linesIn,
   Note,
   node,
   Owned,
@@ -19,14 +21,16 @@ import {
   type Schema,
   toast,
   usePoll,
+  type Values,
   View,
+  valuesOf,
 } from "../ui";
+import { listingEffects } from "../videos/effects";
 import { makeKeyFor } from "./keys";
 import { at, back, type Channel, done } from "./parts";
 import {
   Groups,
   initialOf,
-  items,
   labelOf,
   type Properties,
   parse,
@@ -68,27 +72,46 @@ function sourceOf(input = "") {
 
 const inputsOf = (settings: Settings) => (settings.input ?? []) as string[];
 
-/** changesOf returns the settings whose fields differ from what they started with. Those that were cleared are undefined. */
-function changesOf(data: FormData, properties: Properties, { settings, defaults }: Opened) {
-  const value = (name: string) => String(data.get(name) ?? "").trim();
-  const changes: Settings = {};
-  for (const [key, p] of Object.entries(properties)) {
-    if (key === "input" || key === "version" || key in tables) continue;
-    if (value(key) !== initialOf(key, p, settings, defaults).trim()) changes[key] = parse(key, value(key), p);
-  }
+const linesOf = (rows: Settings[]) => rows.map((row) => Object.values(row).join(" · ")).join("\n");
+
+/** spreadOf returns the settings that have several fields: the inputs, and the rows of each table. */
+function spreadOf(value: Values, data: FormData) {
   const source = value("source");
   let first = source === "url" || source === "multicast" ? value("address") : source;
   if (source === "multicast" && !first.includes("://")) first = `udp://@${first}`;
-  const inputs = source === "http" ? [] : [first, ...items(value("backups"), "\n")];
-  if (inputs.join("\n") !== inputsOf(settings).join("\n")) changes.input = inputs;
-  for (const [name, { columns }] of Object.entries(tables)) {
-    const before = (settings[name] ?? []) as Settings[];
+  const rows = Object.entries(tables).map(([name, { columns }]): [string, Settings[]] => {
     const fields = [...data.keys()].filter((field) => field.startsWith(`${name}[`)).length;
-    const rows = rowsOf(name, (i, key) => value(`${name}[${i}].${key}`), fields / Object.keys(columns).length);
-    const unchanged = rowsOf(name, (i, key) => textOf(before[i]?.[key], {}), before.length);
-    if (JSON.stringify(rows) !== JSON.stringify(unchanged)) changes[name] = rows;
+    return [name, rowsOf(name, (i, key) => value(`${name}[${i}].${key}`), fields / Object.keys(columns).length)];
+  });
+  return { input: source === "http" ? [] : [first, ...linesIn(value("backups"))], rows };
+}
+
+function composed(value: Values, data: FormData) {
+  const { input, rows } = spreadOf(value, data);
+  return { input: input.join("\n"), ...Object.fromEntries(rows.map(([name, all]) => [name, linesOf(all)])) };
+}
+
+/** editing returns what an Editor needs to know of the settings. */
+function editing(properties: Properties) {
+  const keys = Object.keys(properties).filter((key) => key !== "version");
+  function fields({ settings, defaults }: Opened) {
+    const texts = keys.map((key) => {
+      if (key === "input") return [key, inputsOf(settings).join("\n")];
+      if (!(key in tables)) return [key, initialOf(key, properties[key] ?? {}, settings, defaults)];
+      const rows = (settings[key] ?? []) as Settings[];
+      return [key, linesOf(rowsOf(key, (i, column) => textOf(rows[i]?.[column], {}).trim(), rows.length))];
+    });
+    return Object.fromEntries(texts);
   }
-  return changes;
+  return { fields, composed, labels: Object.fromEntries(keys.map((key) => [key, labelOf(key)])) };
+}
+
+/** settingsOf returns all settings after an edit. Those that were cleared are undefined. */
+function settingsOf({ base, touched, value, data }: Edit<Opened>, properties: Properties): Settings {
+  const { input, rows } = spreadOf(valuesOf(data), data);
+  const spread: Settings = { input, ...Object.fromEntries(rows) };
+  const changes = touched.map((key) => [key, spread[key] ?? parse(key, value(key), properties[key] ?? {})]);
+  return { ...base.settings, ...Object.fromEntries(changes), version: base.version };
 }
 
 /** put stores settings. The form has the first input in one field and the others in another, so their errors go there. */
@@ -107,7 +130,7 @@ async function put(name: string, settings: Settings, what: string) {
   }
 }
 
-type Opened = { settings: Settings; defaults: Settings };
+type Opened = { settings: Settings; defaults: Settings; version: string };
 
 function Fields({ properties, settings, defaults }: Opened & { properties: Properties }) {
   const [first, ...backups] = inputsOf(settings);
@@ -149,14 +172,12 @@ function Fields({ properties, settings, defaults }: Opened & { properties: Prope
 }
 
 const slugOf = (title: string) =>
-  items(
-    title
-      .toLowerCase()
-      .normalize("NFD")
-      .replace(/\p{M}/gu, "")
-      .replace(/[^a-z0-9]/g, " "),
-    " ",
-  )
+  title
+    .toLowerCase()
+    .normalize("NFD")
+    .replace(/\p{M}/gu, "")
+    .split(/[^a-z0-9]/)
+    .filter(Boolean)
     .join("-")
     .slice(0, 64);
 
@@ -172,11 +193,11 @@ export function AddChannel() {
   const [title, setTitle] = useState("");
   const [typed, setTyped] = useState<string>();
   const name = typed ?? (slugOf(title) || free.current);
-  const opened = { settings: { input: ["publish"] }, defaults: blank.data?.defaults ?? {} };
-  async function add(channel: string, data: FormData) {
-    const settings = { ...opened.settings, ...changesOf(data, properties ?? {}, opened), version: "new" };
+  const opened: Opened = { settings: { input: ["publish"] }, defaults: blank.data?.defaults ?? {}, version: "new" };
+  async function add(channel: string, settings: Settings) {
     const text = await put(channel, settings, "added");
-    if (has("origin") && (!settings.input.length || settings.input.includes("publish"))) {
+    const inputs = inputsOf(settings);
+    if (has("origin") && (!inputs.length || inputs.includes("publish"))) {
       await makeKeyFor(channel).catch((e) => toast(`It has no stream key yet: ${asError(e).message}`, "warn"));
     }
     go(["channels", channel]);
@@ -188,11 +209,13 @@ export function AddChannel() {
         <Failure error={list.error ?? error} />
         <Loaded of={{ ...blank, data: blank.data && properties }}>
           {(properties) => (
-            <Form
+            <Editor
               verb="Add channel"
               pinned
               disabled={readOnly.value}
-              submit={(value, data) => add(value("channel"), data)}
+              of={opened}
+              {...editing(properties)}
+              save={(edit) => add(edit.value("channel"), settingsOf(edit, properties))}
               onCancel={() => go(["channels"])}
             >
               <div class="columns">
@@ -207,7 +230,7 @@ export function AddChannel() {
                 />
               </div>
               <Fields properties={properties} {...opened} />
-            </Form>
+            </Editor>
           )}
         </Loaded>
       </Card>
@@ -217,66 +240,50 @@ export function AddChannel() {
 
 export function EditChannel({ of: c, definition }: { of: Channel; definition: Definition }) {
   const poll = useProperties();
-  // The fields follow the node until the operator types. From then on they stay, and a save sends what differs.
-  const [draft, setDraft] = useState<{ opened: Definition; base: Definition; keys: string[] }>();
-  const { opened, base } = draft ?? { opened: definition, base: definition };
-  const owned = opened.source === "file";
-  const own = (d: Definition): Settings => ({ input: c.encoder && !owned ? ["publish"] : [], ...d.settings });
-  const start = { settings: own(opened), defaults: opened.defaults };
-  async function save(data: FormData, properties: Properties) {
-    try {
-      const changes = changesOf(data, properties, start);
-      const text = await put(c.channel, { ...own(base), ...changes, version: base.version }, "saved");
-      go(["channels", c.channel]);
-      return text;
-    } catch (e) {
-      if (!(e instanceof ApiError) || e.reason !== "changed") throw e;
-      const latest = await body(api.GET("/api/v1/channels/{channel}/encoder", at(c.channel)));
-      setDraft({ opened, base: latest, keys: draft?.keys ?? [] });
-      throw new Error(conflict(own(base), own(latest)));
-    }
+  const owned = definition.source === "file";
+  const pushed = !!c.encoder && !owned;
+  const open = (d: Definition): Opened => ({ ...d, settings: { input: pushed ? ["publish"] : [], ...d.settings } });
+  // biome-ignore lint/correctness/useExhaustiveDependencies: these are all that open depends on.
+  const opened = useMemo(() => open(definition), [definition, pushed]);
+  const read = async () => open(await body(api.GET("/api/v1/channels/{channel}/encoder", at(c.channel))));
+  const effects = (edit: Edit<Opened>) => [
+    ...listingEffects(edit),
+    edit.text("encryption") === "none" && "It is then sent unencrypted.",
+    c.status === "live" &&
+      edit.touched.some((key) => !seamless.includes(key)) &&
+      "Saving restarts the channel. Viewers wait a few seconds, and an encoder may have to reconnect.",
+  ];
+  async function save(settings: Settings) {
+    const text = await put(c.channel, settings, "saved");
+    go(["channels", c.channel]);
+    return text;
   }
   return (
     <Card>
       {owned && <Owned what="this channel">To change it, edit the file and reload weir.</Owned>}
       <Loaded of={poll}>
         {(properties) => (
-          <div
-            onInput={({ currentTarget }) => {
-              const data = new FormData(currentTarget.querySelector("form") ?? undefined);
-              setDraft({ opened, base, keys: Object.keys(changesOf(data, properties, start)) });
-            }}
+          <Editor
+            verb="Save"
+            pinned
+            disabled={owned || readOnly.value}
+            of={opened}
+            read={read}
+            {...editing(properties)}
+            effects={effects}
+            save={(edit) => save(settingsOf(edit, properties))}
           >
-            <Form
-              key={opened.version}
-              verb="Save"
-              pinned
-              disabled={owned || readOnly.value}
-              submit={(_, data) => save(data, properties)}
-            >
-              <div class="columns">
-                <Field label="Title" name="title" initial={opened.settings.title} hint={titleHint} />
-              </div>
-              <Fields properties={properties} {...start} />
-              {c.status === "live" && draft?.keys.some((key) => !seamless.includes(key)) && (
-                <Note tone="warn">
-                  Saving restarts the channel. Viewers wait a few seconds, and an encoder may have to reconnect.
-                </Note>
-              )}
-            </Form>
-          </div>
+            {(loaded) => (
+              <>
+                <div class="columns">
+                  <Field label="Title" name="title" hint={titleHint} />
+                </div>
+                <Fields properties={properties} {...loaded} />
+              </>
+            )}
+          </Editor>
         )}
       </Loaded>
     </Card>
   );
-}
-
-function conflict(before: Settings, after: Settings) {
-  const show = (value: unknown) =>
-    value === undefined ? "the default" : typeof value === "boolean" ? (value ? "on" : "off") : textOf(value, {});
-  const theirs = Object.keys({ ...before, ...after })
-    .filter((key) => JSON.stringify(before[key]) !== JSON.stringify(after[key]))
-    .map((key) => (key in tables ? labelOf(key) : `${labelOf(key)} is now ${show(after[key])}`));
-  const what = theirs.length ? `: ${theirs.join("; ")}` : "";
-  return `Nothing was saved, because another operator has changed this channel${what}. Save again to apply your changes on top of theirs.`;
 }

@@ -30,7 +30,7 @@ export function HeadroomCard({ of: c }: { of: Channel }) {
   };
   return (
     <Card title="Capacity">
-      <Form submit={submit} verb="Check capacity">
+      <Form submit={submit} isEdited={() => false} verb="Check capacity">
         <div class="fields">
           <Field name="viewers" label="Expected viewers" placeholder="500,000" hint="At the same time." required />
           <Field name="ramp" label="Arrival within" placeholder="30s" hint="More fit if they take some minutes." />

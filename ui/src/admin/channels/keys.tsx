@@ -17,6 +17,7 @@ import {
   format,
   has,
   href,
+  itemsIn,
   listQuery,
   Note,
   node,
@@ -29,7 +30,6 @@ import {
 } from "../ui";
 import { token } from "../ui/api";
 import { type Channel, NoOrigin } from "./parts";
-import { items } from "./settings";
 
 type Publisher = Schema<"Publisher">;
 
@@ -161,7 +161,7 @@ export function StreamKeys() {
     const given = Object.keys(limits).map((key) => [key, value(`limit_${key}`)]);
     const request = {
       name: value("name"),
-      channels: items(value("channels"), ","),
+      channels: itemsIn(value("channels")),
       limits: Object.fromEntries(given.filter(([, text]) => text)),
     };
     setShown(await body(api.POST("/api/v1/publishers", { body: request })));

@@ -1,6 +1,18 @@
 // The fields for a channel's settings. They are made from the API's description, so a new key appears by itself.
 import { useState } from "preact/hooks";
-import { api, Field, format, Icon, ImageField, usePoll, type Values } from "../ui";
+import {
+  api,
+  Field,
+  format,
+  Icon,
+  ImageField,
+  itemsIn,
+  linesIn,
+  listHint,
+  listText,
+  usePoll,
+  type Values,
+} from "../ui";
 import { hints } from "./hints";
 
 export type Settings = Record<string, unknown>;
@@ -106,7 +118,8 @@ const ladders = ["copy", "2160p", "1440p", "1080p", "720p", "480p", "360p", "240
 /** textOf returns a value as its field has it. */
 export function textOf(value: unknown, p: Property) {
   if (p.type === "boolean") return value ? "on" : "";
-  const text = Array.isArray(value) ? value.join(isURLs(p) ? "\n" : ", ") : String(value ?? "");
+  if (Array.isArray(value)) return isURLs(p) ? value.join("\n") : listText(value);
+  const text = String(value ?? "");
   if (p["x-kind"] !== "date" || !text || !zoned.test(text)) return text;
   const date = new Date(text);
   return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
@@ -117,18 +130,12 @@ export function parse(key: string, text: string, p: Property): unknown {
   if (p.type === "boolean") return !!text;
   if (!text) return undefined;
   if (p.type === "integer") return Number(text);
-  if (isURLs(p)) return items(text, "\n");
+  if (isURLs(p)) return linesIn(text);
   if (key === "ladder" && ladders.includes(text)) return text;
   if (p["x-kind"] === "date" && /^[\d-]+T[\d:]+$/.test(text)) return new Date(text).toISOString();
   // A list may be in brackets, as in the config file. A group's name may have brackets of its own.
-  return isList(p) ? items(key === "tags" ? text : text.replace(/^\[(.*)\]$/, "$1"), ",") : text;
+  return isList(p) ? itemsIn(key === "tags" ? text : text.replace(/^\[(.*)\]$/, "$1")) : text;
 }
-
-export const items = (text: string, between: string) =>
-  text
-    .split(between)
-    .map((item) => item.trim())
-    .filter(Boolean);
 
 /** initialOf returns the text that the field of a key starts with. */
 export function initialOf(key: string, p: Property, settings: Settings, defaults: Settings) {
@@ -181,7 +188,7 @@ function Setting({ name, properties, settings, defaults }: Props & { name: strin
   const usual = textOf(defaults[name], p);
   const hint = (
     <>
-      {hints[name] ?? p.description} <code>{name}</code>
+      {hints[name] ?? p.description} {name === "tags" && listHint} <code>{name}</code>
     </>
   );
   const common = { name, label: labelOf(name), hint, initial };
@@ -221,10 +228,10 @@ export const tables: Record<string, { add: string; columns: Record<string, Colum
       title: { label: "Programme" },
       start: { label: "Starts at", example: "20:15" },
       length: { label: "Length", example: "30m" },
-      days: { label: "Days", example: "sat, sun", parse: (text) => items(text, ",") },
+      days: { label: "Days", example: "sat, sun", parse: itemsIn },
       description: { label: "About" },
       subtitle: { label: "Sub-title" },
-      categories: { label: "Categories", parse: (text) => items(text, ",") },
+      categories: { label: "Categories", parse: itemsIn },
       image: { label: "Image URL" },
     },
   },

@@ -49,6 +49,9 @@ export function ChannelEPG({ name }: { name: string }) {
   const over = data?.programmes.filter((p) => Date.parse(p.end) <= now()).length ?? 0;
   const skipped = dayOf(day) === dayOf(today) && !param("earlier") && !param("q") ? Math.max(0, over - 3) : 0;
 
+  // Not its title: another operator's change of that would close the row's dialog.
+  const idOf = (p: Programme) => `${p.start} ${data?.programmes.filter((x) => x.start === p.start).indexOf(p)}`;
+
   async function add(value: Values) {
     const programme = programmeOf(value);
     await api.POST(route, { params: { path }, body: { programmes: [programme] } });
@@ -83,7 +86,7 @@ export function ChannelEPG({ name }: { name: string }) {
       <Table
         label="programmes"
         {...paged(data?.programmes.slice(skipped), (p) => `${p.title} ${p.subtitle ?? ""}`)}
-        id={(p) => `${p.start} ${p.title} ${p.subtitle}`}
+        id={idOf}
         error={error}
         tools={
           <>

@@ -1,7 +1,19 @@
 // The fields of a programme, and the dialog that edits one.
-import { useState } from "preact/hooks";
 import { local } from "../reports/period";
-import { api, body, ChangeButton, Dialog, Field, Form, ImageField, type Schema, type Values } from "../ui";
+import {
+  ApiError,
+  api,
+  body,
+  type Edit,
+  EditAction,
+  Field,
+  ImageField,
+  itemsIn,
+  listHint,
+  listText,
+  type Schema,
+  type Values,
+} from "../ui";
 
 type Programme = Schema<"Programme">;
 
@@ -19,67 +31,75 @@ export function ProgrammeFields({ of: p }: { of: Programme }) {
       </div>
       <Field label="Subtitle" name="subtitle" initial={p.subtitle} />
       <Field label="Description" name="description" initial={p.description} rows={3} />
-      <Field
-        label="Categories"
-        name="categories"
-        initial={p.categories?.join(", ")}
-        hint="Separate them with commas."
-      />
+      <Field label="Categories" name="categories" initial={listText(p.categories ?? [])} hint={listHint} />
       <ImageField label="Image URL" name="image" initial={p.image} />
       <small>It replaces what the EPG has for its time.</small>
     </>
   );
 }
 
-/** programmeOf reads the fields. Untouched ones keep what they cannot show: seconds, and commas within a category. */
+/** programmeOf reads the fields. Untouched times keep their seconds. */
 export function programmeOf(value: Values, was?: Programme): Programme {
   const time = (name: "start" | "end") =>
     was && value(name) === minuteOf(was[name]) ? was[name] : new Date(value(name)).toISOString();
-  const typed = value("categories")
-    .split(",")
-    .flatMap((item) => item.trim() || []);
   return {
     title: value("title"),
     subtitle: value("subtitle"),
     description: value("description"),
-    categories: value("categories") === was?.categories?.join(", ") ? was.categories : typed,
+    categories: itemsIn(value("categories")),
     image: value("image"),
     start: time("start"),
     end: time("end"),
   };
 }
 
+/** during returns what the EPG has now for the time of a programme. */
+async function during(name: string, { start, end }: Programme) {
+  const params = { path: { name }, query: { from: start, to: end } };
+  return (await body(api.GET(route, { params }))).programmes;
+}
+
 export function EditProgramme({ channel, of }: { channel: string; of: Programme }) {
-  const [opened, setOpened] = useState<Programme>();
-  const close = () => setOpened(undefined);
+  async function read() {
+    const slot = (await during(channel, of)).filter((p) => p.start === of.start);
+    const now = slot.length === 1 ? slot[0] : slot.find((p) => p.title === of.title);
+    if (!now) throw new Error("Nothing was saved, because this programme was moved or removed after you opened it.");
+    return now;
+  }
   return (
-    <>
-      <ChangeButton onClick={() => setOpened(of)}>
-        Edit…<span class="offscreen"> {of.title}</span>
-      </ChangeButton>
-      {opened && (
-        <Dialog title={`Edit ${opened.title}`} onClose={close}>
-          <Form
-            verb="Save"
-            submit={(value) => save(channel, opened, programmeOf(value, opened))}
-            onDone={close}
-            onCancel={close}
-          >
-            <ProgrammeFields of={opened} />
-            {!opened.added && <small>Its source's version stays below yours, and returns when you remove that.</small>}
-          </Form>
-        </Dialog>
-      )}
-    </>
+    <EditAction
+      label={
+        <>
+          Edit…<span class="offscreen"> {of.title}</span>
+        </>
+      }
+      title={`Edit ${of.title}`}
+      of={of}
+      read={read}
+      fields={(p) => ({
+        title: p.title,
+        subtitle: p.subtitle,
+        description: p.description,
+        categories: p.categories,
+        image: p.image,
+        start: minuteOf(p.start),
+        end: minuteOf(p.end),
+      })}
+      save={(edit) => save(channel, edit)}
+    >
+      <ProgrammeFields of={of} />
+      {!of.added && <small>Its source's version stays below yours, and returns when you remove that.</small>}
+    </EditAction>
   );
 }
 
 /** save adds the edited programme before it removes what is left of the former, so that a failure loses neither. */
-async function save(name: string, was: Programme, edited: Programme) {
+async function save(name: string, { base: was, value }: Edit<Programme>) {
   const path = { name };
-  const { programmes } = await body(api.GET(route, { params: { path, query: { from: was.start, to: was.end } } }));
-  if (!programmes.some((p) => JSON.stringify(p) === JSON.stringify(was))) {
-    throw new Error("Nothing was saved, because this programme was changed elsewhere after you opened it.");
+  const edited = programmeOf(value, was);
+  // A programme may come from XMLTV, and has no version.
+  if (!(await during(name, was)).some((p) => JSON.stringify(p) === JSON.stringify(was))) {
+    throw new ApiError("This programme was changed.", 409, "changed");
   }
   await api.POST(route, { params: { path }, body: { programmes: [edited] } });
   const [start, end] = [Date.parse(was.start), Date.parse(was.end)];

@@ -197,7 +197,7 @@ export function Owners() {
   return (
     <Card title="Which edge fetches a URL">
       <div class="inline">
-        <Form verb="Look up" submit={async (value) => setURL(value("url"))}>
+        <Form verb="Look up" isEdited={() => false} submit={async (value) => setURL(value("url"))}>
           <Field label="Path or URL" name="url" placeholder="/live/news/index.m3u8" required />
         </Form>
       </div>

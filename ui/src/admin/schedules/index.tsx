@@ -10,6 +10,7 @@ import {
   href,
   Loaded,
   listQuery,
+  type Submit,
   Table,
   usePoll,
   View,
@@ -40,8 +41,8 @@ export function Schedules({ path: [name] }: { path: string[] }) {
 function One({ name }: { name: string }) {
   const schedule = useSchedule(name);
   const title = schedule.data?.title || name;
-  const remove = async () => {
-    const params = { path: { channel: name }, query: { version: schedule.data?.version } };
+  const remove: Submit = async (value) => {
+    const params = { path: { channel: name }, query: { version: value("version") } };
     await api.DELETE("/api/v1/schedules/{channel}", { params });
     go(["schedules"]);
     return `${title} is deleted.`;
@@ -52,7 +53,15 @@ function One({ name }: { name: string }) {
         Open the channel
       </a>
       {schedule.data.source === "api" && (
-        <Action label="Delete…" icon="remove" title={`Delete ${title}?`} verb="Delete" danger submit={remove}>
+        <Action
+          label="Delete…"
+          icon="remove"
+          title={`Delete ${title}?`}
+          verb="Delete"
+          danger
+          version={schedule.data.version}
+          submit={remove}
+        >
           <p>The channel goes off the air at once. Its videos stay.</p>
         </Action>
       )}

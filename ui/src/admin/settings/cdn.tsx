@@ -1,11 +1,10 @@
 // The dialog that adds or edits an entry of cdn.providers.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { api, ChangeButton, CopyField, Dialog, Field, Form, fieldError, type Submit, type Values } from "../ui";
+import { api, CopyField, EditAction, Field, fieldError, type Values } from "../ui";
 import { uses } from "../viewers/cdns";
+import { type Props, reread } from "./change";
 import { itemsOf, type Setting } from "./value";
-
-export type Props = { of: Setting; version: string };
 
 export type Entry = {
   name: string;
@@ -38,32 +37,52 @@ export const save = ({ of: { key }, version }: Props, entries: Entry[]) =>
     body: { version, ...(entries.length ? { set: { [key]: entries } } : { unset: [key] }) },
   });
 
+const fieldsOf = (e?: Entry) => ({
+  name: e?.name,
+  kind: e?.kind ?? "cloudfront",
+  host: e?.host,
+  key: "",
+  key_id: e?.key_id,
+  pull_key: "",
+  former: !!e && e.pull_key.length > 1,
+  use: e?.use || "overflow",
+  countries: e?.countries,
+  monthly_limit: e?.monthly_limit?.replace(/^0B$/, ""),
+  price: e?.price,
+});
+
 /** Edit adds an entry if it is given none. */
 export function Edit({ entry, ...now }: Props & { entry?: Entry }) {
-  const [opened, setOpened] = useState<Props>();
-  const close = () => setOpened(undefined);
-  const submit: Submit = async (value) => {
-    const all = entriesOf(now.of);
-    const typed = entryOf(value, entry);
-    if (!entry && all.some((e) => e.name === typed.name)) throw fieldError("name", "Another CDN has this name.");
-    // Another operator's change stops this one only if it is of the same setting.
-    const base = opened && JSON.stringify(opened.of.value) !== JSON.stringify(now.of.value) ? opened : now;
-    await save(base, entry ? all.map((e) => (e.name === entry.name ? typed : e)) : [...all, typed]);
+  const entryIn = ({ of }: Props) => entriesOf(of).find((e) => e.name === entry?.name);
+  async function put(base: Props, value: Values) {
+    const all = entriesOf(base.of);
+    const was = entryIn(base);
+    if (entry && !was) throw new Error("Another operator has removed this CDN.");
+    if (was && was.pull_key.length > 1 && value("pull_key")) {
+      throw fieldError(
+        "pull_key",
+        "Another operator has just replaced it. A third key would drop the one that the CDN sends.",
+      );
+    }
+    const typed = entryOf(value, was);
+    if (!was && all.some((e) => e.name === typed.name)) throw fieldError("name", "Another CDN has this name.");
+    await save(base, was ? all.map((e) => (e === was ? typed : e)) : [...all, typed]);
     return `${typed.name} is saved.`;
-  };
+  }
   return (
-    <>
-      <ChangeButton icon={entry ? undefined : "add"} onClick={() => setOpened(now)}>
-        {entry ? "Edit…" : "Add a CDN"}
-      </ChangeButton>
-      {opened && (
-        <Dialog title={entry ? `Edit ${entry.name}` : "Add a CDN"} wide onClose={close}>
-          <Form verb={entry ? "Save" : "Add CDN"} submit={submit} onDone={close} onCancel={close}>
-            <Fields of={entry} />
-          </Form>
-        </Dialog>
-      )}
-    </>
+    <EditAction
+      label={entry ? "Edit…" : "Add a CDN"}
+      icon={entry ? undefined : "add"}
+      title={entry ? `Edit ${entry.name}` : "Add a CDN"}
+      verb={entry ? "Save" : "Add CDN"}
+      wide
+      of={now}
+      read={() => reread(now.of)}
+      fields={(base) => fieldsOf(entryIn(base))}
+      save={({ base, value }) => put(base, value)}
+    >
+      {(opened) => <Fields of={entryIn(opened)} />}
+    </EditAction>
   );
 }
 
@@ -75,7 +94,7 @@ function entryOf(value: Values, was?: Entry): Entry {
     kind: value("kind"),
     host: value("host"),
     key: value("key") || masked,
-    key_id: value("key_id"),
+    key_id: value("kind") === "cloudfront" ? value("key_id") : "",
     pull_key: [value("pull_key") || masked, ...(value("former") ? [masked] : [])],
     use: value("use"),
     countries: value("countries").match(/[^\s,;]+/g) ?? [],
@@ -95,13 +114,13 @@ function Fields({ of: was }: { of?: Entry }) {
       <div class="fields">
         {!was && <Field label="Name" name="name" placeholder="main" required />}
         <Field label="Kind" name="kind" options={kinds} value={kind} onInput={setKind} />
-        <Field label="Host" name="host" placeholder="cdn.example.com" initial={was?.host} required />
+        <Field label="Host" name="host" placeholder="cdn.example.com" required />
       </div>
       <Secret key={kind} label="Key" name="key" rows={3} stored={kind === was?.kind} random={kind === "weir"}>
         {keyHints[kind]}
       </Secret>
       {kind === "cloudfront" && (
-        <Field label="Key ID" name="key_id" hint="CloudFront's ID of the public key." initial={was?.key_id} required />
+        <Field label="Key ID" name="key_id" hint="CloudFront's ID of the public key." required />
       )}
       {was && was.pull_key.length > 1 ? (
         <p>
@@ -122,26 +141,10 @@ function Fields({ of: was }: { of?: Entry }) {
         />
       )}
       <div class="fields">
-        <Field
-          label="Use"
-          name="use"
-          options={uses}
-          initial={was?.use || "overflow"}
-          hint="Overflow is when the edges are nearly full."
-        />
-        <Field
-          label="Countries"
-          name="countries"
-          initial={was?.countries?.join(", ")}
-          hint="Only viewers there get it, such as US, CA."
-        />
-        <Field
-          label="Monthly limit"
-          name="monthly_limit"
-          initial={was?.monthly_limit?.replace(/^0B$/, "")}
-          hint="The overflow ends at this size, such as 50TB."
-        />
-        <Field label="Price of a GB" name="price" initial={was?.price} hint="It gives the cost, such as 0.008." />
+        <Field label="Use" name="use" options={uses} hint="Overflow is when the edges are nearly full." />
+        <Field label="Countries" name="countries" hint="Only viewers there get it, such as US, CA." />
+        <Field label="Monthly limit" name="monthly_limit" hint="The overflow ends at this size, such as 50TB." />
+        <Field label="Price of a GB" name="price" hint="It gives the cost, such as 0.008." />
       </div>
     </>
   );

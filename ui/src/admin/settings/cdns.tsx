@@ -19,8 +19,8 @@ import {
   Table,
 } from "../ui";
 import { StateOf, useCDNs, uses } from "../viewers/cdns";
-import { Edit, type Entry, entriesOf, kinds, type Props, save } from "./cdn";
-import { Reset } from "./change";
+import { Edit, type Entry, entriesOf, kinds, save } from "./cdn";
+import { type Props, Reset } from "./change";
 
 export function CDNs(props: Props) {
   const s = props.of;

@@ -1,75 +1,74 @@
 // The dialogs that change one setting, and that give it its default back.
 import { useState } from "preact/hooks";
-import {
-  Action,
-  api,
-  ChangeButton,
-  Dialog,
-  Field,
-  Form,
-  format,
-  Icon,
-  ImageField,
-  Note,
-  type Submit,
-  type Values,
-} from "../ui";
+import { Action, api, body, type Edit, EditAction, Field, format, Icon, ImageField, Note, type Values } from "../ui";
 import { itemsOf, linesOf, type Setting } from "./value";
 
-type Props = { of: Setting; version: string };
+export type Props = { of: Setting; version: string };
+
+/** reread returns a setting as it is now. */
+export async function reread({ key }: Setting): Promise<Props> {
+  const { settings, version } = await body(api.GET("/api/v1/settings"));
+  const of = settings.find((s) => s.key === key);
+  if (!of) throw new Error("The node no longer has this setting.");
+  return { of, version };
+}
+
+/** textOf returns a setting as its field has it. The node parses that by the rules of the config file. */
+function textOf(s: Setting) {
+  if (s.fields) return linesOf(s, s.value).join("\n");
+  const items = itemsOf(s.value);
+  if (!s.key.endsWith(".ladder")) return items.join(s.list ? "\n" : ", ");
+  // Without brackets, one height also stands for all below it.
+  return Array.isArray(s.value) ? `[${items.join(", ")}]` : items.join(", ");
+}
 
 export function Change(now: Props) {
-  const [opened, setOpened] = useState<Props>();
-  const close = () => setOpened(undefined);
-  return (
-    <>
-      <ChangeButton onClick={() => setOpened(now)}>
-        Change…<span class="offscreen"> {now.of.title}</span>
-      </ChangeButton>
-      {opened && <Editor opened={opened} now={now} onClose={close} />}
-    </>
-  );
-}
-
-function Editor({ opened, now, onClose }: { opened: Props; now: Props; onClose: () => void }) {
-  const s = opened.of;
-  const [rows, setRows] = useState(itemsOf(s.value).length + 1);
-  const submit: Submit = async (value) => {
-    // Another operator's change stops this one only if it is of the same setting.
-    const { version } = JSON.stringify(now.of.value) === JSON.stringify(s.value) ? now : opened;
-    const typed = s.fields ? objectsOf(s, rows, value) : value(s.key);
-    await api.PATCH("/api/v1/settings", { body: { set: { [s.key]: typed }, version } });
+  const s = now.of;
+  const composed = (value: Values, data: FormData) => ({ [s.key]: textOf({ ...s, value: objectsOf(s, value, data) }) });
+  async function save({ base, value, data, touched }: Edit<Props>) {
+    const typed = s.fields ? objectsOf(s, value, data) : value(s.key);
+    if (touched.length)
+      await api.PATCH("/api/v1/settings", { body: { set: { [s.key]: typed }, version: base.version } });
     return `“${s.title}” is saved.`;
-  };
+  }
   return (
-    <Dialog title={s.fields ? s.title : s.group} onClose={onClose}>
-      <Form verb="Save" submit={submit} onDone={onClose} onCancel={onClose}>
-        {s.fields ? <Objects of={s} rows={rows} onAdd={() => setRows(rows + 1)} /> : <Input of={s} />}
-        {s.caution && <Note tone="warn">{s.caution}</Note>}
-        <small>
-          Default: {linesOf(s, s.default).join(", ")} · Config key: <code>{s.key}</code>
-        </small>
-      </Form>
-    </Dialog>
+    <EditAction
+      label={
+        <>
+          Change…<span class="offscreen"> {s.title}</span>
+        </>
+      }
+      title={s.fields ? s.title : s.group}
+      of={now}
+      read={() => reread(s)}
+      fields={({ of }) => ({ [s.key]: textOf(of) })}
+      composed={s.fields && composed}
+      labels={{ [s.key]: s.title }}
+      save={save}
+    >
+      {({ of: opened }) => (
+        <>
+          {s.fields ? <Objects of={opened} /> : <Input of={opened} />}
+          {s.caution && <Note tone="warn">{s.caution}</Note>}
+          <small>
+            Default: {linesOf(s, s.default).join(", ")} · Config key: <code>{s.key}</code>
+          </small>
+        </>
+      )}
+    </EditAction>
   );
 }
 
-/** Input leaves the text as it is typed, since the node parses it by the rules of the config file. */
 function Input({ of: s }: { of: Setting }) {
-  const items = itemsOf(s.value);
-  const common = { label: s.title, name: s.key, hint: s.help, initial: items.join(", ") };
+  const common = { label: s.title, name: s.key, hint: s.help, initial: textOf(s) };
   if (s.type === "boolean") return <Field {...common} options={{ true: "On", false: "Off" }} />;
   if (s.enum) return <Field {...common} options={s.enum.map((word): [string, string] => [word, word])} />;
   if (s.key === "brand.logo") return <ImageField {...common} stored />;
   if (s.key === "brand.colour") return <ColourField {...common} />;
-  if (!s.list) return <Field {...common} />;
-  if (s.key.endsWith(".ladder")) {
-    // Without brackets, one height also stands for all below it.
-    return <Field {...common} initial={Array.isArray(s.value) ? `[${common.initial}]` : common.initial} />;
-  }
+  if (!s.list || s.key.endsWith(".ladder")) return <Field {...common} />;
   const mail = common.initial.includes("://***@") ? " You may edit a mail server's from and to." : "";
   const masked = common.initial.includes("***") ? ` A line with *** keeps its secret unless you edit it.${mail}` : "";
-  return <Field {...common} rows={4} initial={items.join("\n")} hint={`${s.help} Write one a line.${masked}`} />;
+  return <Field {...common} rows={4} hint={`${s.help} Write one a line.${masked}`} />;
 }
 
 /** ColourField takes a pasted colour, or one from the browser's picker. */
@@ -92,8 +91,9 @@ function ColourField({ initial, ...field }: { label: string; name: string; hint:
 const nameOf = (s: Setting, row: number, field: string) => `${s.key}[${row}].${field}`;
 
 /** Objects has a row of fields for each item of a list. */
-function Objects({ of: s, rows, onAdd }: { of: Setting; rows: number; onAdd: () => void }) {
+function Objects({ of: s }: { of: Setting }) {
   const items = itemsOf(s.value) as Record<string, unknown>[];
+  const [rows, setRows] = useState(items.length + 1);
   return (
     <>
       <p>{s.help} To remove a row, clear its fields.</p>
@@ -111,7 +111,7 @@ function Objects({ of: s, rows, onAdd }: { of: Setting; rows: number; onAdd: () 
         </div>
       ))}
       <div class="row">
-        <button type="button" onClick={onAdd}>
+        <button type="button" onClick={() => setRows(rows + 1)}>
           <Icon name="add" />
           Add a row
         </button>
@@ -121,7 +121,8 @@ function Objects({ of: s, rows, onAdd }: { of: Setting; rows: number; onAdd: () 
 }
 
 /** objectsOf reads the fields of Objects, without the empty ones. */
-function objectsOf(s: Setting, rows: number, value: Values) {
+function objectsOf(s: Setting, value: Values, data: FormData) {
+  const rows = [...data.keys()].length / (s.fields?.length ?? 1);
   const all = [...Array(rows).keys()].map((row) =>
     (s.fields ?? []).flatMap(({ name, type, list }): [string, unknown][] => {
       const text = value(nameOf(s, row, name));

@@ -6,6 +6,8 @@ import {
   api,
   body,
   Card,
+  type Edit,
+  EditAction,
   Empty,
   Field,
   fieldError,
@@ -50,7 +52,7 @@ export function Operators() {
           {
             title: "Actions",
             kind: "actions",
-            cell: (o) => [<Edit key="edit" of={o} />, <Remove key="remove" of={o} />],
+            cell: (o) => [<Change key="edit" of={o} />, <Remove key="remove" of={o} />],
           },
         ]}
       />
@@ -65,7 +67,7 @@ function Fields({ of }: { of?: Operator }) {
     <>
       <Field {...secret} label={of ? "New password" : "Password"} name="password" hint={hint} />
       <Field {...secret} label="Repeat the password" name="repeated" />
-      <Field label="Rights" name="rights" options={rights} initial={rightsOf(of)} />
+      <Field label="Rights" name="rights" options={rights} />
     </>
   );
 }
@@ -96,21 +98,38 @@ export function AddOperator() {
   );
 }
 
-function Edit({ of }: { of: Operator }) {
+function Change({ of }: { of: Operator }) {
   const { name } = of;
-  const submit: Submit = async (value) => {
+  async function read() {
+    const now = (await body(api.GET("/api/v1/operators"))).operators.find((o) => o.name === name);
+    if (!now) throw new Error(`${name} was removed meanwhile.`);
+    return now;
+  }
+  const effects = ({ flag }: Edit<Operator>) => [
+    flag("rights") === false && `${name} can then change everything.`,
+    flag("rights") && isSelf(of) && "You can then change nothing, and only another operator can undo that.",
+  ];
+  const save = async ({ base, value, flag }: Edit<Operator>) => {
     const password = passwordOf(value) || undefined;
     const own = isSelf(of);
-    const change = { password, read_only: !!value("rights") };
+    const change = { password, read_only: flag("rights"), version: base.version };
     const saved = await body(api.PATCH("/api/v1/operators/{name}", { params: { path: { name } }, body: change }));
     issued.value = saved.issued?.text ?? "";
     if (password && own) await logIn({ name, password }); // the change has ended this login too
     return `${name} is saved.`;
   };
   return (
-    <Action label="Edit…" title={`Edit ${name}`} verb="Save" submit={submit}>
+    <EditAction
+      label="Edit…"
+      title={`Edit ${name}`}
+      of={of}
+      read={read}
+      fields={(o) => ({ password: "", rights: rightsOf(o) })}
+      effects={effects}
+      save={save}
+    >
       <Fields of={of} />
-    </Action>
+    </EditAction>
   );
 }
 

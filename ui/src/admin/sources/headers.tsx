@@ -2,15 +2,17 @@
 import { Field } from "../ui";
 import type { Source } from "./parts";
 
-export function HeadersField({ source }: { source?: Source }) {
+export const headersText = (headers: Source["headers"] = {}) =>
+  Object.entries(headers)
+    .map(([name, text]) => `${name}: ${text}`)
+    .join("\n");
+
+export function HeadersField() {
   return (
     <Field
       label="Headers"
       name="headers"
       rows={2}
-      initial={Object.entries(source?.headers ?? {})
-        .map(([name, text]) => `${name}: ${text}`)
-        .join("\n")}
       hint="One on each line, such as User-Agent: Player. They are for the list, its streams, its EPG and its logos."
     />
   );

@@ -9,12 +9,15 @@ import {
   body,
   Card,
   ChangeButton,
+  type Edit,
+  EditAction,
   Facts,
   Field,
   format,
   go,
   href,
   Loaded,
+  linesIn,
   listQuery,
   Note,
   type Schema,
@@ -25,9 +28,9 @@ import {
   View,
 } from "../ui";
 import { Doubts } from "./doubts";
-import { HeadersField, headersOf } from "./headers";
+import { HeadersField, headersOf, headersText } from "./headers";
 import { countOf, Dropped, ForceField, ListFields, listOf, origin, refreshed, type Source } from "./parts";
-import { TrustFields, trustOf } from "./trust";
+import { TrustFields } from "./trust";
 
 const at = (name: string) => ({ params: { path: { name } } });
 
@@ -172,7 +175,7 @@ function Actions({ source, take }: { source: Source; take: (send: Send) => Promi
         <ListFields initial={source.kind} />
         <ForceField />
       </Action>
-      <Edit source={source} />
+      <Change source={source} />
       <Action label="Remove" title={`Remove the source ${name}`} verb="Remove" submit={remove} danger>
         <p>
           {source.backup_of
@@ -184,29 +187,45 @@ function Actions({ source, take }: { source: Source; take: (send: Send) => Promi
   );
 }
 
-function Edit({ source }: { source: Source }) {
-  const save: Submit = async (value) => {
-    const connections = Number(value("connections"));
-    await api.PATCH("/api/v1/sources/{name}", {
-      ...at(source.name),
-      body: {
-        every: source.kind === "file" ? undefined : Math.round(Number(value("every")) * 3600),
-        connections: connections === source.connections ? undefined : connections, // or it would stop following the account
-        groups: value("groups")
-          .split(/\s*\n\s*/)
-          .filter(Boolean),
-        epg: !!value("epg"),
-        headers: headersOf(value("headers"), source.headers),
-        allow_private: false,
-        follow_groups: false,
-        verify_tls: true,
-        ...trustOf(value),
-      },
-    });
-    return "The source is saved.";
+const fieldsOf = (s: Source) => ({
+  every: s.every / 3600,
+  connections: s.connections,
+  groups: s.groups?.join("\n"),
+  epg: s.epg,
+  headers: headersText(s.headers),
+  allow_private: s.allow_private,
+  follow_groups: s.follow_groups,
+  unverified: s.unverified,
+});
+
+async function save({ base, value, touched, number, flag }: Edit<Source>) {
+  const ifTouched = <V,>(name: string, sent: V) => (touched.includes(name) ? sent : undefined);
+  const change = {
+    every: ifTouched("every", Math.round(Number(value("every")) * 3600)),
+    connections: number("connections"),
+    groups: ifTouched("groups", linesIn(value("groups"))),
+    epg: flag("epg"),
+    headers: headersOf(value("headers"), base.headers),
+    allow_private: flag("allow_private"),
+    follow_groups: flag("follow_groups"),
+    verify_tls: ifTouched("unverified", !value("unverified")),
+    version: base.version,
   };
+  await api.PATCH("/api/v1/sources/{name}", { ...at(base.name), body: change });
+  return "The source is saved.";
+}
+
+function Change({ source }: { source: Source }) {
+  const read = () => body(api.GET("/api/v1/sources/{name}", at(source.name)));
   return (
-    <Action label="Edit" title={`Edit the source ${source.name}`} verb="Save" submit={save}>
+    <EditAction
+      label="Edit"
+      title={`Edit the source ${source.name}`}
+      of={source}
+      read={read}
+      fields={fieldsOf}
+      save={save}
+    >
       {source.kind !== "file" && (
         <Field
           label="Hours between refreshes"
@@ -215,7 +234,6 @@ function Edit({ source }: { source: Source }) {
           min={0}
           step="any"
           required
-          initial={source.every / 3600}
           hint="With 0, weir refreshes it only when you ask."
         />
       )}
@@ -224,20 +242,18 @@ function Edit({ source }: { source: Source }) {
         name="connections"
         type="number"
         min={0}
-        initial={source.connections}
         hint="With 0, what its Xtream account says, or any number."
       />
       <Field
         label="Groups"
         name="groups"
         rows={3}
-        initial={source.groups?.join("\n")}
         hint="A refresh adds channels of these groups, one on each line, or else of all. A * stands for any text."
       />
-      <Field label="Use the EPG that the list names" name="epg" type="checkbox" initial={source.epg} />
-      <HeadersField source={source} />
-      <TrustFields source={source} />
-    </Action>
+      <Field label="Use the EPG that the list names" name="epg" type="checkbox" />
+      <HeadersField />
+      <TrustFields />
+    </EditAction>
   );
 }
 
@@ -315,6 +331,8 @@ function DeleteGone({ source }: { source: Source }) {
   async function remove() {
     const all = await body(api.GET("/api/v1/sources/{name}/channels", at(source.name)));
     const channels = all.channels.filter((c) => c.state === "gone").map((c) => c.channel);
+    if (channels.length > source.gone)
+      throw new Error("Nothing was deleted, because more channels have just left the list.");
     const { done, refused } = await body(api.POST("/api/v1/channels-batch", { body: { channels, remove: true } }));
     const [why] = Object.values(refused ?? {});
     if (why) toast(why, "warn");

@@ -1,29 +1,25 @@
 // What a partner's list may do only if the operator allows it.
 import { Field, type Submit } from "../ui";
-import type { Source } from "./parts";
 
-export function TrustFields({ source }: { source?: Source }) {
+export function TrustFields() {
   return (
     <>
       <Field
         label="Allow private addresses"
         name="allow_private"
         type="checkbox"
-        initial={source?.allow_private}
         hint="Its streams and its EPG may then be anywhere in your network, or multicast."
       />
       <Field
         label="Follow moves between packages"
         name="follow_groups"
         type="checkbox"
-        initial={source?.follow_groups}
         hint="The partner's groups then decide which packages have a channel, without a question."
       />
       <Field
         label="Accept any certificate"
         name="unverified"
         type="checkbox"
-        initial={source?.unverified}
         hint="Another server can then pose as the partner's, and receive your password."
       />
     </>

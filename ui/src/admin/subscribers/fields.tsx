@@ -1,5 +1,5 @@
 // The values of a subscriber, in forms and as text.
-import { api, Badge, Failure, Field, format, now, type Schema, usePoll, type Values } from "../ui";
+import { api, Badge, type Edit, Failure, Field, format, linesIn, now, type Schema, usePoll } from "../ui";
 
 export type Subscription = Schema<"Subscriber">;
 
@@ -23,21 +23,49 @@ export function monthsAfter(time: number, months: number) {
   return dayOf(last);
 }
 
-const expiryDay = (s: Subscription) => (s.expires ? dayOf(new Date(s.expires)) : "");
+export const expiryDay = (s: Subscription) => (s.expires ? dayOf(new Date(s.expires)) : "");
 
-/** requestOf returns what SubscriberFields say. An expiry whose day is not changed keeps its time. */
-export function requestOf(value: Values, data: FormData, was?: Subscription): Schema<"SubscriberRequest"> {
+/** fieldsOf returns what SubscriberFields show. */
+export const fieldsOf = (s: Subscription) => ({
+  packages: s.packages.toSorted().join("\n"),
+  expires: expiryDay(s),
+  streams: s.streams,
+  max_height: s.max_height,
+  password: "",
+  external_id: s.external_id,
+  max_bitrate: s.max_bitrate && s.max_bitrate / 1e6,
+  note: s.note,
+});
+
+/** requestOf returns what SubscriberFields say, without those for which `text` returns undefined. */
+export function requestOf(text: (name: string) => string | undefined): Schema<"SubscriberRequest"> {
+  function as<V>(name: string, parse: (typed: string) => V) {
+    const typed = text(name);
+    return typed === undefined ? undefined : parse(typed);
+  }
   return {
-    password: value("password") || undefined,
-    packages: value("packages_shown") ? data.getAll("packages").map(String) : undefined,
-    expires: was && expiryDay(was) === value("expires") ? undefined : endOf(value("expires")),
-    streams: Number(value("streams")),
-    max_height: Number(value("max_height")),
-    max_bitrate: Math.round(Number(value("max_bitrate")) * 1e6),
-    external_id: value("external_id"),
-    note: value("note"),
-    version: was?.version,
+    password: text("password") || undefined,
+    packages: as("packages", linesIn),
+    expires: as("expires", endOf),
+    streams: as("streams", Number),
+    max_height: as("max_height", Number),
+    max_bitrate: as("max_bitrate", (typed) => Math.round(Number(typed) * 1e6)),
+    external_id: text("external_id"),
+    note: text("note"),
   };
+}
+
+export function effectsOf({ base, was, value, text }: Edit<Subscription>) {
+  const lost = base.packages.filter((name) => !linesIn(value("packages")).includes(name));
+  const day = text("expires");
+  const shortens = !!day && (!was("expires") || day < was("expires"));
+  return [
+    lost.length > 0 && `They lose the ${lost.length > 1 ? "packages" : "package"} ${lost.join(", ")}.`,
+    shortens &&
+      `This shortens the subscription, which now ${base.expires ? `ends on ${expiry(base, format.date)}` : "has no end"}.`,
+    day === "" && "The subscription then never ends.",
+    text("streams") === "" && "They can then watch any number of streams at once.",
+  ];
 }
 
 /** SubscriberFields are those of a new subscriber, or of the one that is edited. */
@@ -53,7 +81,7 @@ export function SubscriberFields({ of: s }: { of?: Subscription }) {
           name="expires"
           type="date"
           max="9999-01-01"
-          initial={s ? expiryDay(s) : monthsAfter(now(), 1)}
+          initial={s ? undefined : monthsAfter(now(), 1)}
           hint="Leave it empty for no end."
         />
         <Field
@@ -62,14 +90,13 @@ export function SubscriberFields({ of: s }: { of?: Subscription }) {
           type="number"
           min={1}
           max={100}
-          initial={s ? s.streams : 1}
+          initial={s ? undefined : 1}
           hint="Leave it empty for no limit."
         />
       </div>
       <Field
         label="Highest quality"
         name="max_height"
-        initial={s?.max_height}
         options={[["", "No limit"], ...heights.map((h): [string, string] => [String(h), `${h}p`])]}
       />
       <details>
@@ -82,21 +109,9 @@ export function SubscriberFields({ of: s }: { of?: Subscription }) {
               s ? "Leave it empty to keep it. Another one changes the link too." : "Leave it empty to generate one."
             }
           />
-          <Field
-            label="External ID"
-            name="external_id"
-            initial={s?.external_id}
-            hint="Their ID in your billing system."
-          />
-          <Field
-            label="Highest bit rate in Mbit/s"
-            name="max_bitrate"
-            type="number"
-            min={0}
-            step="any"
-            initial={s?.max_bitrate && s.max_bitrate / 1e6}
-          />
-          <Field label="Note" name="note" rows={2} initial={s?.note} />
+          <Field label="External ID" name="external_id" hint="Their ID in your billing system." />
+          <Field label="Highest bit rate in Mbit/s" name="max_bitrate" type="number" min={0} step="any" />
+          <Field label="Note" name="note" rows={2} />
         </div>
       </details>
     </>

@@ -157,11 +157,12 @@ function Add() {
         kind="primary"
         title="Add a subscriber"
         verb="Add subscriber"
-        submit={async (value, data) => {
+        submit={async (value) => {
           const name = value("name");
           // A URL cannot have such a name in its path.
           if (/^\.*$/.test(name)) throw new Error("Give the subscriber a name.");
-          const request = { ...requestOf(value, data), version: "new" };
+          const text = (field: string) => (field === "packages" && !value("packages_shown") ? undefined : value(field));
+          const request = { ...requestOf(text), version: "new" };
           setAdded(await body(api.PUT("/api/v1/subscribers/{name}", { params: { path: { name } }, body: request })));
         }}
       >

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { countriesIn, countryNames } from "../access/rights";
+import { countriesIn, countryEffects, countryNames } from "../access/rights";
 import {
   Action,
   api,
@@ -7,17 +7,20 @@ import {
   Card,
   ChangeButton,
   Dialog,
+  type Edit,
+  Editor,
   Failure,
   Field,
-  Form,
   format,
   href,
   Icon,
+  linesIn,
   listQuery,
   type Schema,
   Table,
   toast,
   usePoll,
+  type Values,
 } from "../ui";
 import { sentence } from "./subscriber";
 
@@ -47,7 +50,7 @@ export function PackageList() {
       <ChangeButton icon="edit" onClick={() => setEdited(p)}>
         Edit
       </ChangeButton>
-      {!p.subscribers && <Remove name={p.name} />}
+      {!p.subscribers && <Remove of={p} />}
     </div>
   );
   return (
@@ -75,18 +78,18 @@ export function PackageList() {
           },
         ]}
       />
-      {edited && <Editor of={edited} onClose={() => setEdited(undefined)} />}
+      {edited && <PackageEditor of={edited} onClose={() => setEdited(undefined)} />}
     </Card>
   );
 }
 
-function Remove({ name }: { name: string }) {
-  async function submit() {
-    await api.DELETE(route, { params: { path: { name } } });
+function Remove({ of: { name, version } }: { of: Package }) {
+  async function submit(value: Values) {
+    await api.DELETE(route, { params: { path: { name }, query: { version: value("version") } } });
     return `${name} is deleted.`;
   }
   return (
-    <Action label="Delete…" title={`Delete ${name}`} verb="Delete package" danger submit={submit}>
+    <Action label="Delete…" title={`Delete ${name}`} verb="Delete package" danger version={version} submit={submit}>
       <p>No subscriber has this package. Its channels and videos stay.</p>
     </Action>
   );
@@ -99,67 +102,111 @@ export function AddPackage() {
       <ChangeButton icon="add" kind="primary" onClick={() => setOpen(true)}>
         Add a package
       </ChangeButton>
-      {open && <Editor onClose={() => setOpen(false)} />}
+      {open && <PackageEditor onClose={() => setOpen(false)} />}
     </>
   );
 }
 
 const same = (a: Choice, b: Choice) => a.field === b.field && a.name.toLowerCase() === b.name.toLowerCase();
 
-function Editor({ of: p, onClose }: { of?: Package; onClose: () => void }) {
+const blank: Package = { name: "", subscribers: 0, version: "new" };
+
+const fieldsOf = (p: Package) => ({
+  name: p.name,
+  countries: p.countries,
+  all: p.all,
+  ...Object.fromEntries(fields.map((f) => [f, p[f]?.join("\n")])),
+});
+
+function effectsOf(edit: Edit<Package>) {
+  const { base, value, flag } = edit;
+  if (!base.subscribers) return [];
+  const whom = format.plural(base.subscribers, "subscriber");
+  const lost = fields.flatMap((f) => {
+    const kept = new Set(linesIn(value(f)));
+    return base[f]?.filter((name) => !kept.has(name)) ?? [];
+  });
+  const names = lost.length > 10 ? `${lost.slice(0, 10).join(", ")} and ${lost.length - 10} more` : lost.join(", ");
+  return [
+    ...countryEffects(edit),
+    flag("all") && `This opens all channels and videos to ${whom}.`,
+    flag("all") === false && `This leaves ${whom} only what is in the package.`,
+    !value("all") && lost.length > 0 && `This takes ${names} from ${whom}.`,
+  ];
+}
+
+async function save({ base, value }: Edit<Package>) {
+  const name = value("name");
+  if (/^\.*$/.test(name)) throw new Error("Give the package a name.");
+  const lists = Object.fromEntries(fields.map((f) => [f, linesIn(value(f))]));
+  const request = { ...lists, all: !!value("all"), countries: countriesIn(value("countries")), version: base.version };
+  const saved = await body(api.PUT(route, { params: { path: { name } }, body: request }));
+  for (const text of saved.warnings ?? []) toast(sentence(text), "warn");
+  return `${saved.name} is saved.`;
+}
+
+function PackageEditor({ of: p, onClose }: { of?: Package; onClose: () => void }) {
+  return (
+    <Dialog title={p ? `Edit ${p.name}` : "Add a package"} wide onClose={onClose}>
+      <Editor
+        verb={p ? "Save" : "Add package"}
+        of={p ?? blank}
+        read={p && (() => body(api.GET(route, { params: { path: { name: p.name } } })))}
+        fields={fieldsOf}
+        labels={Object.fromEntries(fields.map((f) => [f, format.capital(f)]))}
+        effects={effectsOf}
+        save={save}
+        onDone={onClose}
+        onCancel={onClose}
+      >
+        <Fields of={p} />
+      </Editor>
+    </Dialog>
+  );
+}
+
+function Fields({ of: p }: { of?: Package }) {
   const [all, setAll] = useState(!!p?.all);
   const [chosen, setChosen] = useState(
     fields.flatMap((field) => (p?.[field] ?? []).map((name): Choice => ({ field, name }))),
   );
   const toggle = (c: Choice) =>
     setChosen((old) => (old.some((o) => same(o, c)) ? old.filter((o) => !same(o, c)) : [...old, c]));
-  async function save(name: string, countries: string[]) {
-    if (/^\.*$/.test(name)) throw new Error("Give the package a name.");
-    const lists = Object.fromEntries(fields.map((f) => [f, chosen.filter((c) => c.field === f).map((c) => c.name)]));
-    const request = { ...lists, all, countries, version: p?.version ?? "new" };
-    const saved = await body(api.PUT(route, { params: { path: { name } }, body: request }));
-    for (const text of saved.warnings ?? []) toast(sentence(text), "warn");
-    return `${saved.name} is saved.`;
-  }
+  const namesOf = (field: string) => chosen.flatMap((c) => (c.field === field ? c.name : []));
   return (
-    <Dialog title={p ? `Edit ${p.name}` : "Add a package"} wide onClose={onClose}>
-      <Form
-        verb={p ? "Save" : "Add package"}
-        submit={(value) => save(p?.name ?? value("name"), countriesIn(value("countries")))}
-        onDone={onClose}
-        onCancel={onClose}
-      >
-        {!p && <Field label="Name" name="name" required autofocus placeholder="basic" />}
-        <Field
-          label="Countries"
-          name="countries"
-          initial={p?.countries?.join(", ")}
-          placeholder="Everywhere"
-          hint="The package holds only in these. Give their codes of two letters, such as DE, AT, CH."
-        />
-        <Field label="All channels and videos" name="all" type="checkbox" value={all} onInput={(on) => setAll(!!on)} />
-        {!all && (
-          <div class="columns package-editor">
-            <Picker chosen={chosen} toggle={toggle} />
-            <div class="field">
-              <strong>In the package</strong>
-              {!chosen.length && <p class="dim">Nothing is chosen yet.</p>}
-              <ul class="lines package-choices">
-                {chosen.map((c) => (
-                  <li key={`${c.field} ${c.name}`}>
-                    <span>{c.title || c.name}</span>
-                    <span class="dim">{kinds[c.field]}</span>
-                    <button type="button" class="quiet" aria-label={`Take out ${c.name}`} onClick={() => toggle(c)}>
-                      <Icon name="close" />
-                    </button>
-                  </li>
-                ))}
-              </ul>
-            </div>
+    <>
+      {!p && <Field label="Name" name="name" required autofocus placeholder="basic" />}
+      <Field
+        label="Countries"
+        name="countries"
+        placeholder="Everywhere"
+        hint="The package holds only in these. Give their codes of two letters, such as DE, AT, CH."
+      />
+      <Field label="All channels and videos" name="all" type="checkbox" value={all} onInput={(on) => setAll(!!on)} />
+      {!all && (
+        <div class="columns package-editor">
+          <Picker chosen={chosen} toggle={toggle} />
+          <div class="field">
+            <strong>In the package</strong>
+            {!chosen.length && <p class="dim">Nothing is chosen yet.</p>}
+            <ul class="lines package-choices">
+              {chosen.map((c) => (
+                <li key={`${c.field} ${c.name}`}>
+                  <span>{c.title || c.name}</span>
+                  <span class="dim">{kinds[c.field]}</span>
+                  <button type="button" class="quiet" aria-label={`Take out ${c.name}`} onClick={() => toggle(c)}>
+                    <Icon name="close" />
+                  </button>
+                </li>
+              ))}
+            </ul>
           </div>
-        )}
-      </Form>
-    </Dialog>
+        </div>
+      )}
+      {fields.map((f) => (
+        <input key={f} type="hidden" name={f} value={namesOf(f).join("\n")} />
+      ))}
+    </>
   );
 }
 

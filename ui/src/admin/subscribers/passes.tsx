@@ -1,5 +1,19 @@
 // A subscriber's passes: the packages that they have until some time.
-import { Action, api, Badge, body, Card, Failure, Field, format, now, Table, usePoll, type Values } from "../ui";
+import {
+  Action,
+  api,
+  Badge,
+  body,
+  Card,
+  EditAction,
+  Failure,
+  Field,
+  format,
+  now,
+  Table,
+  usePoll,
+  type Values,
+} from "../ui";
 import type { Subscription } from "./fields";
 
 type Pass = { name: string; ends: string };
@@ -39,26 +53,34 @@ export function Passes({ of: s }: { of: Subscription }) {
     const saved = await setPass(s, name, ends.toISOString(), version);
     return `The pass for ${name} ends on ${format.dateTime(saved.passes?.[name] ?? ends.toISOString())}.`;
   }
-  async function remove(name: string) {
-    await setPass(s, name, "", s.version);
+  async function remove(name: string, version: string) {
+    await setPass(s, name, "", version);
     return `The pass for ${name} is removed.`;
   }
-  const actions = ({ name, ends }: Pass) => (
+  const actions = ({ name }: Pass) => (
     <>
-      <Action
+      <EditAction
         label="Change…"
         title={`Change the pass for ${name}`}
-        verb="Save"
-        submit={(value) => save(name, value, s.version)}
+        of={s}
+        read={() => body(api.GET("/api/v1/subscribers/{name}", { params: { path: { name: s.name } } }))}
+        fields={({ passes }) => ({ ends: passes?.[name] && minuteOf(Date.parse(passes[name])) })}
+        effects={({ was, value }) => [
+          !!value("ends") &&
+            value("ends") < was("ends") &&
+            `This shortens the pass, which now ends on ${format.dateTime(was("ends"))}.`,
+        ]}
+        save={async ({ base, value, touched }) => touched.length > 0 && save(name, value, base.version)}
       >
-        <End initial={Date.parse(ends)} />
-      </Action>
+        <End />
+      </EditAction>
       <Action
         label="Remove…"
         title={`Remove the pass for ${name}`}
         verb="Remove pass"
         danger
-        submit={() => remove(name)}
+        version={s.version}
+        submit={(value) => remove(name, value("version"))}
       >
         <p>Streams that only this pass allows end within two seconds.</p>
       </Action>
@@ -108,7 +130,7 @@ function PackageChoice() {
   );
 }
 
-function End({ initial }: { initial: number }) {
+function End({ initial }: { initial?: number }) {
   return (
     <Field
       label="Ends"
@@ -116,7 +138,7 @@ function End({ initial }: { initial: number }) {
       type="datetime-local"
       max="9999-01-01T00:00"
       required
-      initial={minuteOf(initial)}
+      initial={initial && minuteOf(initial)}
       hint="This is in your time zone. A pass that ends with an event follows its extra time."
     />
   );

@@ -7,9 +7,10 @@ import {
   ChangeButton,
   CopyField,
   Dialog,
+  type Edit,
+  EditAction,
   Facts,
   Field,
-  Form,
   format,
   go,
   has,
@@ -25,13 +26,26 @@ import {
 } from "../ui";
 import { AccountSessions, report } from "../viewers/sessions";
 import { Activity } from "./activity";
-import { endOf, expiry, monthsAfter, requestOf, State, SubscriberFields, type Subscription } from "./fields";
+import {
+  effectsOf,
+  endOf,
+  expiry,
+  expiryDay,
+  fieldsOf,
+  monthsAfter,
+  requestOf,
+  State,
+  SubscriberFields,
+  type Subscription,
+} from "./fields";
 import { held, Passes } from "./passes";
 
 const route = "/api/v1/subscribers/{name}";
 
 const change = (name: string, request: Schema<"SubscriberRequest">) =>
   body(api.PATCH(route, { params: { path: { name } }, body: request }));
+
+const read = (name: string) => body(api.GET(route, { params: { path: { name } } }));
 
 export const sentence = (text: string) => `${format.capital(text)}.`;
 
@@ -55,7 +69,7 @@ export function Subscriber({ name }: { name: string }) {
               </Note>
             ))}
             <div class="columns">
-              <Card title="Subscription" actions={<Edit of={s} />}>
+              <Card title="Subscription" actions={<Change of={s} />}>
                 <Facts
                   of={{
                     Expires: expiry(s),
@@ -160,37 +174,53 @@ export function Suspension({ of: { name, suspended } }: { of: Subscription }) {
 
 function Actions({ of: s }: { of: Subscription }) {
   const { name } = s;
-  async function renew(value: Values) {
+  async function renew({ base, value }: Edit<Subscription>) {
     const expires = endOf(value("expires"));
-    if (Date.parse(expires) <= Math.max(now(), Date.parse(s.expires ?? ""))) {
-      throw new Error("That day adds no time. Choose a later one, or shorten the subscription under Edit.");
+    if (Date.parse(expires) <= Math.max(now(), base.expires ? Date.parse(base.expires) : Infinity)) {
+      const ends = base.expires ? `its last day is ${expiry(base, format.date)}` : "it has no end";
+      throw new Error(`That day adds no time: ${ends}. Choose a later one, or shorten the subscription under Edit.`);
     }
-    const renewed = await change(name, { expires, version: value("version") });
+    const renewed = await change(name, { expires, version: base.version });
     const until = `${name} is renewed until ${expiry(renewed, format.date)}`;
     return renewed.suspended ? `${until}, and cannot watch until you choose Resume.` : `${until}.`;
   }
-  async function remove() {
-    await api.DELETE(route, { params: { path: { name } } });
+  async function remove(value: Values) {
+    await api.DELETE(route, { params: { path: { name }, query: { version: value("version") } } });
     go(["subscribers"]);
     return `${name} is deleted.`;
   }
   return (
     <>
-      <Action label="Delete…" title={`Delete ${name}`} verb="Delete subscriber" danger submit={remove}>
+      <Action
+        label="Delete…"
+        title={`Delete ${name}`}
+        verb="Delete subscriber"
+        danger
+        version={s.version}
+        submit={remove}
+      >
         <p>Their streams end, and their password and link stop working. Only a snapshot brings them back.</p>
       </Action>
       <Suspension of={s} />
       {s.expires && (
-        <Action label="Renew…" kind="primary" title={`Renew ${name}`} verb="Renew" submit={renew}>
-          <Renewal of={s} />
-        </Action>
+        <EditAction
+          label="Renew…"
+          kind="primary"
+          title={`Renew ${name}`}
+          verb="Renew"
+          of={s}
+          read={() => read(name)}
+          fields={(s) => ({ expires: expiryDay(s) })}
+          save={renew}
+        >
+          {(opened) => <Renewal of={opened} />}
+        </EditAction>
       )}
     </>
   );
 }
 
-function Renewal({ of }: { of: Subscription }) {
-  const [s] = useState(of); // as they were when the form opened
+function Renewal({ of: s }: { of: Subscription }) {
   const after = (months: number) => monthsAfter(Math.max(now(), Date.parse(s.expires ?? "")), months);
   const [day, setDay] = useState(after(1));
   const periods = [1, 3, 6, 12].map((n): [string, string] => [after(n), format.plural(n, "month")]);
@@ -201,7 +231,6 @@ function Renewal({ of }: { of: Subscription }) {
         The subscription {s.state === "expired" ? "ended" : "ends"} on {expiry(s, format.date)}. The password and the
         link stay.
       </p>
-      <input type="hidden" name="version" value={s.version} />
       <div class="fields">
         <Field
           label="Add"
@@ -216,30 +245,25 @@ function Renewal({ of }: { of: Subscription }) {
   );
 }
 
-function Edit({ of }: { of: Subscription }) {
-  const [s, setEdited] = useState<Subscription>(); // as they were when the form opened
-  const close = () => setEdited(undefined);
+function Change({ of: s }: { of: Subscription }) {
+  async function save({ base, text }: Edit<Subscription>) {
+    await change(s.name, { ...requestOf(text), version: base.version });
+    return `${s.name} is saved.`;
+  }
   return (
-    <>
-      <ChangeButton icon="edit" onClick={() => setEdited(of)}>
-        Edit
-      </ChangeButton>
-      {s && (
-        <Dialog title={`Edit ${s.name}`} onClose={close}>
-          <Form
-            verb="Save"
-            onDone={close}
-            onCancel={close}
-            submit={async (value, data) => {
-              await change(s.name, requestOf(value, data, s));
-              return `${s.name} is saved.`;
-            }}
-          >
-            <SubscriberFields of={s} />
-          </Form>
-        </Dialog>
-      )}
-    </>
+    <EditAction
+      label="Edit"
+      icon="edit"
+      title={`Edit ${s.name}`}
+      of={s}
+      read={() => read(s.name)}
+      fields={fieldsOf}
+      labels={{ packages: "Packages" }}
+      effects={effectsOf}
+      save={save}
+    >
+      {(opened) => <SubscriberFields of={opened} />}
+    </EditAction>
   );
 }
 

@@ -92,21 +92,29 @@ export const askForLogin = () =>
     waiting.value = [...waiting.peek(), resolve];
   });
 
-/** question is what the node wants confirmed before it makes a change. The shell shows it as a dialog. */
-export const question = signal<{ text: string; deletes: boolean; answer: (yes: boolean) => void } | undefined>(
-  undefined,
-);
+type Question = { title: string; text: string; verb: string; danger: boolean };
+
+/** question is what the operator has to confirm. The shell shows it as a dialog. */
+export const question = signal<(Question & { answer: (yes: boolean) => void }) | undefined>(undefined);
+
+export async function ask(asked: Question) {
+  question.peek()?.answer(false);
+  let answer = (_: boolean) => {};
+  const yes = await new Promise<boolean>((resolve) => {
+    answer = resolve;
+    question.value = { ...asked, answer };
+  });
+  if (question.peek()?.answer === answer) question.value = undefined;
+  return yes;
+}
 
 /** sendConfirmed asks the operator whether media may be deleted or a cost is accepted, and then repeats the request. */
 async function sendConfirmed(request: Request, refusal: ApiError) {
   // An origin of 1.1 sends only the message.
   let text = refusal.loss ? `This deletes ${refusal.loss}, which cannot be undone.` : refusal.message;
   if (refusal.cost) text = `${refusal.cost.charAt(0).toUpperCase()}${refusal.cost.slice(1)}.`;
-  question.peek()?.answer(false);
-  const yes = await new Promise<boolean>((answer) => {
-    question.value = { text, deletes: !refusal.cost, answer };
-  });
-  if (question.peek()?.text === text) question.value = undefined;
+  const verb = refusal.cost ? "Turn the watermark on" : "Delete catch-up";
+  const yes = await ask({ title: `${verb}?`, text, verb, danger: !refusal.cost });
   if (!yes) throw new ApiError("Nothing was changed.", refusal.status, refusal.reason);
   const url = new URL(request.url);
   url.searchParams.set("confirm", "true");
@@ -114,10 +122,32 @@ async function sendConfirmed(request: Request, refusal: ApiError) {
   return send(new Request(url, { method, headers, signal, body: (await request.text()) || undefined }));
 }
 
+/** The last change, if the node's response to it is lost. It may have been applied. */
+let unanswered: { request: Request; key: string } | undefined;
+
+/** keyOf returns a change's Idempotency-Key. A repeat has the same, so that the node does not apply it twice. */
+async function keyOf(request: Request) {
+  const last = unanswered;
+  unanswered = undefined;
+  if (last?.request.method === request.method && last.request.url === request.url) {
+    const [before, now] = await Promise.all([last.request.text(), request.clone().text()]);
+    if (before === now) return last.key;
+  }
+  return crypto.getRandomValues(new Uint32Array(4)).join("-");
+}
+
+const lost = "The node does not respond, so this may or may not be saved. Try it again: it will not apply twice.";
+
 let skew = 0;
 
 /** now returns the node's time in milliseconds, to about a second: the browser's clock may be wrong. */
 export const now = () => Date.now() + skew;
+
+/** whole waits for the end of a response, so that a cut within its body counts as one before it. */
+async function whole(response: Response) {
+  await response.clone().arrayBuffer();
+  return response;
+}
 
 async function send(request: Request): Promise<Response> {
   const reads = request.method === "GET";
@@ -125,9 +155,14 @@ async function send(request: Request): Promise<Response> {
   const sent = logsIn ? "" : token.peek();
   const attempt = request.clone();
   if (sent) attempt.headers.set("Authorization", `Bearer ${sent}`);
-  const response = await fetch(attempt, { signal: request.signal }).catch(() => {
-    throw new ApiError("The node does not respond.", 0);
-  });
+  const key = reads || logsIn ? "" : await keyOf(request);
+  if (key) attempt.headers.set("Idempotency-Key", key);
+  const response = await fetch(attempt, { signal: request.signal })
+    .then((arriving) => (key ? whole(arriving) : arriving))
+    .catch(() => undefined);
+  // A proxy, or the edge that passes a change on, may have lost the response too.
+  if (key && (!response || response.status >= 502)) unanswered = { request: request.clone(), key };
+  if (!response) throw new ApiError(key ? lost : "The node does not respond.", 0);
   const ahead = Date.parse(response.headers.get("Date") ?? "") + 500 - Date.now();
   if (Math.abs(ahead - skew) > 2000) skew = ahead;
   if (response.status === 401 && !logsIn) {

@@ -2,7 +2,7 @@ import { type ComponentChildren, createPortal } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Icon, type IconName } from "../../design/icons";
 import { asError } from "./api";
-import { Form, type Submit } from "./form";
+import { Form, isRepeated, type Submit } from "./form";
 import { readOnly } from "./node";
 import { toast } from "./toast";
 
@@ -49,8 +49,8 @@ type ButtonProps = { icon?: IconName; kind?: "primary" | "danger" | "quiet"; dis
  */
 export function ChangeButton(props: ButtonProps & { onClick: () => unknown; children: ComponentChildren }) {
   const [busy, setBusy] = useState(false);
-  async function click() {
-    if (busy) return;
+  async function click(event: MouseEvent) {
+    if (busy || isRepeated(event)) return;
     setBusy(true);
     try {
       const done = await props.onClick();
@@ -75,18 +75,10 @@ export function ChangeButton(props: ButtonProps & { onClick: () => unknown; chil
   );
 }
 
-/** Action is a button with `label` that opens a dialog, which has a form of its children, or only asks to confirm. */
-export function Action(
-  props: ButtonProps & {
-    label: string;
-    title: string;
-    verb: string;
-    danger?: boolean;
-    wide?: boolean;
-    submit: Submit;
-    children?: ComponentChildren;
-  },
-) {
+export type ActionProps = ButtonProps & { label: ComponentChildren; title: string; wide?: boolean };
+
+/** Opener is a button with `label` that opens a dialog. */
+export function Opener(props: ActionProps & { children: (close: () => void) => ComponentChildren }) {
   const [open, setOpen] = useState(false);
   const close = () => setOpen(false);
   return (
@@ -96,11 +88,39 @@ export function Action(
       </ChangeButton>
       {open && (
         <Dialog title={props.title} wide={props.wide} onClose={close}>
-          <Form verb={props.verb} danger={props.danger} submit={props.submit} onDone={close} onCancel={close}>
-            {props.children}
-          </Form>
+          {props.children(close)}
         </Dialog>
       )}
     </>
   );
+}
+
+/**
+ * Action is an Opener whose dialog has a form of its children, or only asks to confirm. The form's value "version" is
+ * what `version` was when it opened.
+ */
+export function Action(
+  props: ActionProps & {
+    verb: string;
+    danger?: boolean;
+    version?: string;
+    submit: Submit;
+    children?: ComponentChildren;
+  },
+) {
+  return (
+    <Opener {...props}>
+      {(close) => (
+        <Form verb={props.verb} danger={props.danger} submit={props.submit} onDone={close} onCancel={close}>
+          {props.children}
+          {props.version && <Version of={props.version} />}
+        </Form>
+      )}
+    </Opener>
+  );
+}
+
+function Version({ of }: { of: string }) {
+  const [version] = useState(of);
+  return <input type="hidden" name="version" value={version} />;
 }

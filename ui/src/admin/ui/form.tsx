@@ -1,12 +1,19 @@
-import { type ComponentChildren, createContext } from "preact";
-import { useContext, useEffect, useId, useRef, useState } from "preact/hooks";
+import { type ComponentChildren, createContext, type RefObject } from "preact";
+import { useContext, useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Icon } from "../../design/icons";
 import { ApiError, asError } from "./api";
 import { Note } from "./layout";
 import { toast } from "./toast";
+import { forms, saves } from "./unsaved";
 
 /** Values has the trimmed text of a form's field by its name: "" if it is empty or missing, or a box is not checked. */
 export type Values = (name: string) => string;
+
+/** Boxes that share a name give their values in sorted lines. */
+export const valuesOf =
+  (data: FormData): Values =>
+  (name) =>
+    data.getAll(name).map(String).sort().join("\n").trim();
 
 /** Submit sends a form. A text that it returns becomes a toast, and the form shows what it throws. */
 export type Submit = (value: Values, data: FormData) => Promise<unknown>;
@@ -15,11 +22,22 @@ type Refusal = { top: string[]; fields: Map<string, string> };
 
 const FieldErrors = createContext(new Map<string, string>());
 
+/** Shown has the texts that the fields of an Editor start with, by their names. */
+export const Shown = createContext<Record<string, string>>({});
+
+/** An Explained error is one that the form's children show. */
+export class Explained extends Error {}
+
+/** isRepeated is true for the second click of a double click, which must not start a second change. */
+export const isRepeated = (click: MouseEvent) => click.detail > 1;
+
 /** refusalOf puts each error at the field with the longest name that starts its path: input[1].url goes to input. */
 function refusalOf(error: Error, names: string[]): Refusal {
+  if (error instanceof Explained) return { top: [], fields: new Map() };
   if (!(error instanceof ApiError) || !error.fields.length) {
     const changed = error instanceof ApiError && error.reason === "changed";
-    const advice = "Nothing was saved, because this was changed elsewhere after you opened it.";
+    const advice =
+      "Nothing was saved, because this was changed elsewhere after you opened it. Cancel, and look at it again.";
     return { top: [changed ? advice : error.message], fields: new Map() };
   }
   const refusal: Refusal = { top: [], fields: new Map() };
@@ -41,17 +59,27 @@ export type FormProps = {
   pinned?: boolean;
   /** It shows its fields, but has no button and takes no input. */
   disabled?: boolean;
+  /** Whether leaving the view would lose something. By default any input since the last save counts. */
+  isEdited?: () => boolean;
+  element?: RefObject<HTMLFormElement | null>;
   onDone?: () => void;
   onCancel?: () => void;
   children?: ComponentChildren;
 };
 
 /** Form keeps what was typed when the node refuses it, and shows the errors at their fields. */
-export function Form({ submit, verb, danger, pinned, disabled, onDone, onCancel, children }: FormProps) {
-  const form = useRef<HTMLFormElement>(null);
+export function Form(props: FormProps) {
+  const { submit, verb, danger, pinned, disabled, onDone, onCancel, children } = props;
+  const own = useRef<HTMLFormElement>(null);
+  const form = props.element ?? own;
   const [busy, setBusy] = useState(false);
   const [edited, setEdited] = useState(false);
   const [refusal, setRefusal] = useState<Refusal>();
+  const isEdited = props.isEdited ?? (() => edited);
+  useLayoutEffect(() => {
+    forms.add(isEdited);
+    return () => void forms.delete(isEdited);
+  }, [isEdited]);
   // Not a layout effect: fields that get their errors by context are rendered after the form.
   useEffect(() => {
     const first = refusal && form.current?.querySelector<HTMLElement>("[role=alert], [aria-invalid=true]");
@@ -59,13 +87,13 @@ export function Form({ submit, verb, danger, pinned, disabled, onDone, onCancel,
     for (const field of form.current?.querySelectorAll("[aria-invalid=true]") ?? []) reveal(field);
     first.focus();
     first.scrollIntoView({ block: "center" });
-  }, [refusal]);
+  }, [refusal, form]);
 
   async function send(element: HTMLFormElement) {
     const data = new FormData(element);
     setBusy(true);
     try {
-      const done = await submit((name) => String(data.get(name) ?? "").trim(), data);
+      const done = await submit(valuesOf(data), data);
       if (typeof done === "string") toast(done);
       setRefusal(undefined);
       setEdited(false);
@@ -82,12 +110,13 @@ export function Form({ submit, verb, danger, pinned, disabled, onDone, onCancel,
     <form
       ref={form}
       class="stack"
-      data-edited={edited || undefined}
       onInput={() => setEdited(true)}
       onInvalidCapture={(e) => e.target instanceof Element && reveal(e.target)}
       onSubmit={(e) => {
         e.preventDefault();
-        if (!busy) void send(e.currentTarget);
+        if (busy) return;
+        const saving: Promise<void> = send(e.currentTarget).finally(() => saves.delete(saving));
+        saves.add(saving);
       }}
     >
       {refusal?.top.map((text) => (
@@ -105,7 +134,12 @@ export function Form({ submit, verb, danger, pinned, disabled, onDone, onCancel,
           </button>
         )}
         {!disabled && (
-          <button type="submit" class={danger ? "danger" : "primary"} aria-disabled={busy}>
+          <button
+            type="submit"
+            class={danger ? "danger" : "primary"}
+            aria-disabled={busy}
+            onClick={(e) => isRepeated(e) && e.preventDefault()}
+          >
             {verb}
           </button>
         )}
@@ -154,7 +188,8 @@ type FieldProps = {
 export function Field({ label, hint, options, rows, type, initial, value, onInput, suggestions, ...rest }: FieldProps) {
   const id = useId();
   const error = useContext(FieldErrors).get(rest.name);
-  const [typed, setTyped] = useState(initial);
+  const edited = useContext(Shown)[rest.name];
+  const [typed, setTyped] = useState(initial ?? edited);
   // Browsers follow autofocus only while a page loads.
   useEffect(() => {
     if (rest.autofocus) document.getElementById(id)?.focus();

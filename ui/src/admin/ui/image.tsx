@@ -1,9 +1,9 @@
 // Logos and posters. The page loads them from the node, also those that another host has.
 import "./image.css";
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import { api, asError, authorization, body, errorOf } from "./api";
-import { Field } from "./form";
+import { Field, Shown } from "./form";
 
 const isURL = (image: string) => /^https?:\/\//i.test(image);
 
@@ -83,7 +83,8 @@ type Props = {
 /** ImageField takes the URL of an image, or uploads a file and then has its path. */
 export function ImageField({ label, name = "image", hint, initial, value, onChange, disabled, stored }: Props) {
   const chooser = useRef<HTMLInputElement>(null);
-  const [typed, setTyped] = useState(initial ?? "");
+  const edited = useContext(Shown)[name];
+  const [typed, setTyped] = useState(initial ?? edited ?? "");
   const text = value ?? typed;
   const [saved] = useState(text);
   const [status, setStatus] = useState("");

@@ -18,10 +18,12 @@ export {
 export { base64 } from "./base64";
 export * from "./dialog";
 export { download } from "./download";
+export * from "./edit";
 export * from "./form";
 export * as format from "./format";
 export { ImageField, Picture } from "./image";
 export * from "./layout";
+export * from "./lists";
 export * from "./media";
 export { has, node, readOnly } from "./node";
 export * from "./poll";

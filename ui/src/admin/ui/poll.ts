@@ -1,5 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import { ApiError, asError, body, changes, token } from "./api";
+import { hasUnsaved } from "./unsaved";
 
 /** A Poll has the latest data, and the error if the latest request failed. It has neither at first. */
 export type Poll<T> = { data?: T; error?: Error };
@@ -12,8 +13,7 @@ const first = new Set<Promise<unknown>>();
 const painted = () => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
 
 /** Data end with the login that has read them, unless a form would lose its input. The shell then hides them. */
-const endsData = (error?: Error) =>
-  error instanceof ApiError && error.status === 401 && !document.querySelector("form[data-edited]");
+const endsData = (error?: Error) => error instanceof ApiError && error.status === 401 && !hasUnsaved();
 
 /** settled waits until the page shows the data for what was typed last. */
 export async function settled() {

@@ -1,5 +1,7 @@
 // Routes are in the fragment, as #/channels/news?tab=inputs, so that links and Back work.
 import { signal } from "@preact/signals";
+import { ask } from "./api";
+import { hasUnsaved, staysUnsaved } from "./unsaved";
 
 type Params = Record<string, string | number | undefined>;
 
@@ -17,7 +19,26 @@ export const route = signal(read());
 const follow = () => {
   route.value = read();
 };
-addEventListener("hashchange", follow);
+
+const viewOf = ({ path, query }: ReturnType<typeof read>) => href(path, { tab: query.get("tab") ?? "" });
+
+const leaving = {
+  title: "Leave without saving?",
+  text: "A form here has changes that are not saved.",
+  verb: "Discard my changes",
+  danger: true,
+};
+
+addEventListener("hashchange", async () => {
+  const from = route.peek();
+  const logsIn = location.hash.startsWith("#login=");
+  if (logsIn || viewOf(read()) === viewOf(from) || !hasUnsaved()) return follow();
+  const wanted = location.href;
+  history.pushState(null, "", href(from.path, Object.fromEntries(from.query)));
+  if ((await staysUnsaved()) && !(await ask(leaving))) return;
+  history.replaceState(null, "", wanted);
+  follow();
+});
 
 /** href returns the link to a view. It leaves out params that are empty or 0. */
 export function href(path: string[], params: Params = {}) {

@@ -1,5 +1,5 @@
 // The list of series, and the view of one.
-import { useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { EncryptionCard } from "../access/encryption";
 import { ReportLink } from "../reports/link";
 import {
@@ -8,9 +8,10 @@ import {
   Badge,
   body,
   Card,
+  type Edit,
+  Editor,
   Empty,
   Field,
-  Form,
   format,
   go,
   href,
@@ -22,9 +23,9 @@ import {
   Table,
   Thumbnail,
   usePoll,
-  type Values,
   View,
 } from "../ui";
+import { listingEffects } from "./effects";
 import { PosterCard } from "./files";
 
 export function SeriesList() {
@@ -143,62 +144,52 @@ function Season({ season, episodes }: { season: number; episodes?: Schema<"Episo
   );
 }
 
-const texts = ["title", "description", "age_rating", "backdrop"] as const;
+type Series = Schema<"Series">;
 
-function Details({ series }: { series: Schema<"Series"> }) {
-  // What the fields had when they were last saved. Only a field that differs is sent, so that others' changes stay.
-  const [s, setShown] = useState(series);
+function fieldsOf({ title, description, age_rating, backdrop, featured, adult, hidden }: Series) {
+  return { title, description, age_rating, backdrop, featured, adult, hidden };
+}
+
+function Details({ series }: { series: Series }) {
   const [taken, setTaken] = useState(false);
-  const [overtaken, setOvertaken] = useState(false);
-  const stored = useRef({ ...series }); // likewise, as the node has them: it may tidy a text
-
-  /** checkOthers refuses to overwrite a text that was changed elsewhere. A box has no third value to lose. */
-  async function checkOthers(change: Schema<"SeriesChange">) {
-    const now = await body(api.GET("/api/v1/catalog/series/{name}", { params: { path: { name: s.name } } }));
-    const refused = texts.flatMap((field) => {
-      const theirs = now[field] ?? "";
-      if (change[field] === undefined || [stored.current[field] ?? "", change[field]].includes(theirs)) return [];
-      return { field, error: `Somebody has ${theirs ? `changed this to “${theirs}”` : "emptied this"} meanwhile.` };
-    });
-    setOvertaken(refused.length > 0);
-    if (refused.length) throw new ApiError("", 409, "", refused);
-  }
-
-  async function submit(value: Values) {
+  const route = "/api/v1/catalog/series/{name}";
+  const params = { path: { name: series.name } };
+  async function save({ base, value, text, flag }: Edit<Series>) {
     // What is not sent keeps following the library.
-    const changed = (field: string, was = "") => (value(field) === was.trim() ? undefined : value(field));
-    const hidden = !!value("hidden") === !!s.hidden ? undefined : !s.hidden;
     const change = {
-      title: changed("title", s.title),
-      description: changed("description", s.description),
-      age_rating: changed("age_rating", s.age_rating),
-      backdrop: changed("backdrop", s.backdrop),
-      featured: !!value("featured") === !!s.featured ? undefined : !s.featured,
-      adult: !!value("adult") === !!s.adult ? undefined : !s.adult,
-      hidden,
+      title: text("title"),
+      description: text("description"),
+      age_rating: text("age_rating"),
+      backdrop: text("backdrop"),
+      featured: flag("featured"),
+      adult: flag("adult"),
+      hidden: flag("hidden"),
+      merge: !!value("merge") || undefined,
+      version: base.version,
     };
-    if (!value("overwrite")) await checkOthers(change);
-    const request = { params: { path: { name: s.name } }, body: { ...change, merge: !!value("merge") || undefined } };
-    const saved = await body(api.PATCH("/api/v1/catalog/series/{name}", request)).catch((error) => {
-      setTaken(error instanceof ApiError && error.reason === "exists");
+    const saved = await body(api.PATCH(route, { params, body: change })).catch((error) => {
+      if (error instanceof ApiError && error.reason === "exists") setTaken(true);
       throw error;
     });
-    setShown({ ...s, ...Object.fromEntries(Object.entries(change).filter(([, sent]) => sent !== undefined)) });
-    for (const field of texts) {
-      if (change[field] !== undefined) stored.current[field] = saved[field] ?? "";
-    }
-    setOvertaken(false);
-    if (saved.name !== s.name) go(["videos", "series", saved.name]);
+    setTaken(false);
+    if (saved.name !== base.name) go(["videos", "series", saved.name]);
     return "The details are saved.";
   }
   return (
     <Card title="In apps and the player">
-      <Form verb="Save the details" submit={submit} disabled={readOnly.value}>
+      <Editor
+        verb="Save the details"
+        of={series}
+        read={() => body(api.GET(route, { params }))}
+        fields={fieldsOf}
+        effects={listingEffects}
+        save={save}
+        disabled={readOnly.value}
+      >
         <Field
           label="Title"
           name="title"
           required
-          initial={s.title}
           hint="Schedules and packages that name the series follow its new title."
         />
         {taken && (
@@ -209,31 +200,27 @@ function Details({ series }: { series: Schema<"Series"> }) {
             hint="All packages that have one of them get the episodes of both."
           />
         )}
-        <Field label="Description" name="description" rows={3} initial={s.description} />
-        <Field label="Age rating" name="age_rating" initial={s.age_rating} hint="A change applies to all episodes." />
+        <Field label="Description" name="description" rows={3} />
+        <Field label="Age rating" name="age_rating" hint="A change applies to all episodes." />
         <ImageField
           label="Backdrop URL"
           name="backdrop"
-          initial={s.backdrop}
           hint="A wide image without text, which the viewers' app shows behind it."
         />
         <Field
           label="Featured"
           name="featured"
           type="checkbox"
-          initial={s.featured}
           hint="The viewers' app leads with it, for those who may watch it."
         />
-        <Field label="Only for adults" name="adult" type="checkbox" initial={s.adult} />
+        <Field label="Only for adults" name="adult" type="checkbox" />
         <Field
           label="Hidden"
           name="hidden"
           type="checkbox"
-          initial={s.hidden}
           hint="Apps and the player's list leave out its episodes. Their links still play."
         />
-        {overtaken && <Field label="Replace their changes with mine" name="overwrite" type="checkbox" />}
-      </Form>
+      </Editor>
     </Card>
   );
 }

@@ -17,6 +17,7 @@ import {
   href,
   Loaded,
   Preview,
+  type Submit,
   usePoll,
   View,
 } from "../ui";
@@ -48,8 +49,8 @@ export function VideoView({ name }: { name: string }) {
   }
   const isFilm = !!video.data && "film" in video.data;
   const series = listing.data?.series;
-  const remove = async () => {
-    await api.DELETE("/api/v1/vod/{name}", { params: { ...params, query: { version: video.data?.version } } });
+  const remove: Submit = async (value) => {
+    await api.DELETE("/api/v1/vod/{name}", { params: { ...params, query: { version: value("version") } } });
     go(["videos"]);
     return `${title} is deleted.`;
   };
@@ -62,7 +63,15 @@ export function VideoView({ name }: { name: string }) {
         <>
           <ReportLink channel={`/vod/${name}`} period="30d" />
           {isFilm && listing.data && replacing.button}
-          <Action label="Delete…" icon="remove" title={`Delete ${title}?`} verb="Delete" danger submit={remove}>
+          <Action
+            label="Delete…"
+            icon="remove"
+            title={`Delete ${title}?`}
+            verb="Delete"
+            danger
+            version={video.data?.version}
+            submit={remove}
+          >
             <p>Viewers can no longer start it, and scheduled channels leave it out. This cannot be undone.</p>
           </Action>
         </>

@@ -1,0 +1,213 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weir/bench/fixture/chromium"
+	"weir/bench/fixture/served"
+	"weir/bench/tier"
+	"weir/internal/protocol/api"
+)
+
+// A formsRig is a page behind a proxy that can lose the responses to changes.
+type formsRig struct {
+	*chromium.Page
+	t     *testing.T
+	node  *served.Node
+	base  string
+	isCut *atomic.Bool
+}
+
+// A form changes what was touched and nothing else, once, whatever another operator, the mouse or the network does.
+func TestAFormChangesOnlyWhatItNames(t *testing.T) {
+	story(t, tier.Admin)
+	n := served.Start(t, served.Options{Weir: weirBinary})
+	proxy := newAdminProxy(t, n.Admin)
+	var isCut atomic.Bool
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet || !isCut.Load() {
+			proxy.mux.ServeHTTP(w, r)
+			return
+		}
+		proxy.mux.ServeHTTP(httptest.NewRecorder(), r)
+		panic(http.ErrAbortHandler)
+	}))
+	t.Cleanup(func() { front.CloseClientConnections(); front.Close() })
+	_, code, _ := strings.Cut(n.LoginLink(), "#")
+	p := chromium.Visit(t, front.URL+"/#"+code)
+	p.Shows("Logged in as")
+	for _, step := range []struct {
+		name string
+		run  func(formsRig)
+	}{
+		{"two operators", formsRig.twoOperators},
+		{"a package", formsRig.mergeAPackage},
+		{"an operator's rights", formsRig.keepRights},
+		{"a cut", formsRig.cutASave},
+		{"extra time", formsRig.extendOnce},
+		{"a comma and a link", formsRig.keepAGroup},
+	} {
+		t.Run(step.name, func(t *testing.T) {
+			isCut.Store(false)
+			step.run(formsRig{p.In(t), t, n, front.URL + "/#/", &isCut})
+		})
+	}
+}
+
+func (r formsRig) check(_ any, err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r formsRig) subscriber(method, name string, change any) api.Subscriber {
+	r.t.Helper()
+	s, err := r.node.API.Subscriber(r.t.Context(), method, name, change)
+	r.check(s, err)
+	return s
+}
+
+func (r formsRig) twoOperators() {
+	set := func(change object) { r.subscriber(http.MethodPut, "ann", change) }
+	has := func(want string) {
+		r.t.Helper()
+		s := r.subscriber(http.MethodGet, "ann", nil)
+		if got := fmt.Sprintln(s.Streams, s.MaxHeight, s.Expires.Year(), s.Note); got != want+"\n" {
+			r.t.Errorf("ann has %s, want %s", got, want)
+		}
+	}
+	set(object{"streams": 1, "expires": "2090-06-01"})
+	r.Go(r.base + "subscribers/ann")
+	r.Click("Edit")
+	r.Fill("Concurrent streams", "2")
+	set(object{"note": "paid"})
+	r.Click("Save")
+	r.Shows("ann is saved.", "Concurrent streams 2")
+	has("2 0 2090 paid")
+
+	r.Click("Edit")
+	r.Fill("Concurrent streams", "3")
+	r.Fill("Last day", "2080-06-01")
+	r.Shows("This shortens the subscription")
+	set(object{"streams": 4, "max_height": 720})
+	r.Click("Save")
+	r.ShowsIn(".conflict", "Concurrent streams 4 3")
+	r.Screenshots("conflict")
+	r.Accessible()
+	has("4 720 2090 paid")
+	r.Click("Keep theirs")
+	r.Shows("Highest quality 720p", "2080")
+	has("4 720 2080 paid")
+
+	r.Click("Delete…")
+	r.Shows("Delete subscriber")
+	set(object{"expires": "2095-06-01"})
+	r.Click("Delete subscriber")
+	r.Shows("changed elsewhere")
+	has("4 720 2095 paid")
+}
+
+// The API replaces a package whole, so the form has to send the other operator's fields too.
+func (r formsRig) mergeAPackage() {
+	r.check(r.node.API.Package(r.t.Context(), http.MethodPut, "basic", object{"channels": []string{"a"}}))
+	r.Go(r.base + "subscribers?tab=packages")
+	r.Click("Edit")
+	r.Fill("Countries", "DE")
+	r.check(r.node.API.Package(r.t.Context(), http.MethodPut, "basic", object{"channels": []string{"a", "b"}}))
+	r.Click("Save")
+	r.Shows("2 channels, only in Germany")
+}
+
+func (r formsRig) keepRights() {
+	const password = "a long enough password"
+	r.check(r.node.API.AddOperator(r.t.Context(), api.OperatorRequest{Name: "bob", Password: password}))
+	r.Go(r.base + "settings?tab=operators")
+	r.Click("Edit…")
+	r.Fill("New password", password+"!")
+	r.Fill("Repeat the password", password+"!")
+	r.check(r.node.API.ChangeOperator(r.t.Context(), "bob", api.OperatorChange{ReadOnly: new(true)}))
+	r.Click("Save")
+	r.Shows("bob is saved.")
+	if all, err := r.node.API.Operators(r.t.Context()); err != nil || !all.Operators[0].ReadOnly {
+		r.t.Errorf("a new password has given the rights back: %+v, %v", all, err)
+	}
+}
+
+// saveTwice clicks a button while the node's response is lost, and then again.
+func (r formsRig) saveTwice(button string) {
+	r.t.Helper()
+	r.isCut.Store(true)
+	r.Click(button)
+	r.Shows("may or may not be saved")
+	r.isCut.Store(false)
+	r.Click(button)
+}
+
+func (r formsRig) cutASave() {
+	r.Go(r.base + "subscribers")
+	r.Click("Add a subscriber")
+	r.Fill("Name", "carl")
+	r.Fill("Last day", "2090-01-15")
+	r.saveTwice("Add subscriber")
+	r.Shows("Pass the password on now") // only the first response had it
+	r.Click("Done")
+	r.Click("Renew…")
+	r.saveTwice("Renew")
+	r.Shows("carl is renewed until")
+	if s := r.subscriber(http.MethodGet, "carl", nil); s.Expires.Month() != time.February {
+		r.t.Errorf("one month more ends on %v", s.Expires)
+	}
+}
+
+func (r formsRig) extendOnce() {
+	end := time.Now().Add(2 * time.Hour).Truncate(time.Minute)
+	r.check(r.node.API.Define(r.t.Context(), "match", object{"input": []string{"publish"}, "end": end.Format(time.RFC3339)}))
+	has := func(extra time.Duration) {
+		r.t.Helper()
+		c, err := r.node.API.Channel(r.t.Context(), "match")
+		r.check(c, err)
+		if c.Times().End.Sub(end) != extra {
+			r.t.Errorf("the extra time is %v, want %v", c.Times().End.Sub(end), extra)
+		}
+	}
+	r.Go(r.base + "channels/match")
+	r.saveTwice("Add 5 minutes")
+	r.Shows("has 5 more minutes")
+	has(5 * time.Minute)
+	r.DoubleClick("Add 15 minutes", func() { r.Shows("has 15 more minutes") })
+	r.Click("Add 30 minutes")
+	r.Shows("has 30 more minutes")
+	has(50 * time.Minute)
+}
+
+func (r formsRig) keepAGroup() {
+	r.check(r.node.API.Define(r.t.Context(), "kids", object{"input": []string{"publish"}, "tags": []string{"Kids, Family"}}))
+	r.Go(r.base + "channels/kids?tab=settings")
+	r.Click("Listing in apps")
+	typed := r.Value("Groups") + ", Extra"
+	r.Fill("Groups", typed)
+	r.Click("Videos")
+	r.Shows("Leave without saving?")
+	r.Screenshots("leaving")
+	r.Click("Cancel")
+	r.Holds(`location.hash === '#/channels/kids?tab=settings'`)
+	r.Click("Save")
+	r.Shows("kids is saved")
+	if l, err := r.node.API.Listing(r.t.Context(), "channel", "kids"); err != nil || !slices.Equal(*l.Tags, []string{"Kids, Family", "Extra"}) {
+		r.t.Errorf("%q has given the groups %q: %v", typed, *l.Tags, err)
+	}
+
+	r.Go(r.base + "channels/kids?tab=settings")
+	r.Fill("Title", "Unwanted")
+	r.Click("Subscribers")
+	r.Click("Discard my changes")
+	r.Shows("Add a subscriber")
+}
