@@ -100,10 +100,8 @@ func (k *airingKeeper) follow(ctx context.Context, v *view, c *channel, now time
 // prolongRecordings adds the changes that have a channel's recordings cut again if their programmes have gone on.
 func (v *view) prolongRecordings(channel string, found changes) {
 	for _, r := range v.entries.recordings(true) {
-		if r.Channel == channel && r.State == Done && r.is(v.film(r.Name)) && v.follow(*r).End.After(r.End) {
-			again := *r
-			again.State, again.Again, again.Error, again.Missing = Pending, true, "", 0
-			found[recordingKey(r.Name)] = &value{Recording: &again}
+		if r.Channel == channel && v.hasGoneOn(r) {
+			found[recordingKey(r.Name)] = &value{Recording: r.reopened()}
 		}
 	}
 }

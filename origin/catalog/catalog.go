@@ -288,6 +288,7 @@ func (c *Catalog) Run(ctx context.Context) error {
 		c.guides.Restore(ctx) // a recording follows its programme
 		c.recorder.cutDue(ctx)
 	})
+	every(time.Minute, c.recorder.findEarlier)
 	every(time.Second, func() { c.saveIDs(ctx) })
 	if c.opts.Radio != nil {
 		every(time.Second/2, (&radios{entries: c.entries, view: c.view, opts: c.opts}).check)

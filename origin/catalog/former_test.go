@@ -115,6 +115,63 @@ func TestARecordingGetsTheExtraTimeAfterItsEnd(t *testing.T) {
 	})
 }
 
+func TestARecordingIsNotCutAgainFromADeletedChannel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newSoldMatch(t)
+		m.plan(Event{Start: at(1), End: at(5)})
+		m.record(RecordRequest{Title: "Final"})
+		m.publish(5, true)
+		m.plan(Event{Start: at(1), End: at(9)})
+		m.publish(6, false)
+		same(t, m.Recordings()[0].State, Pending)
+		m.change(func(c *Contents) { c.Channels = nil })
+		time.Sleep(time.Minute)
+		m.hasCut("00:01-00:05 at 00:05:00")
+		same(t, m.Recordings()[0].State, Done)
+	})
+}
+
+func TestARecordingFollowsAPostponedEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newSoldMatch(t)
+		m.record(RecordRequest{Title: "Final"})
+		m.plan(Event{Start: at(60), End: at(180), Stopped: true})
+		same(t, m.Recordings()[0].Error, "its event is cancelled")
+		const week = 7 * 24 * 60
+		m.plan(Event{Start: at(week), End: at(week + 90)})
+		same(t, m.Recordings()[0].Start, at(week))
+	})
+}
+
+func TestARecordingDoesNotFollowTheTimesOfTheNextEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newSoldMatch(t)
+		m.plan(Event{Start: at(1), End: at(5)})
+		m.record(RecordRequest{Title: "Final", Name: "final", After: 5 * time.Minute})
+		m.publish(2, false)
+		m.publish(5, true)
+		m.plan(Event{Start: at(600), End: at(700)})
+		for range 2 { // before and after the former event has become a recording
+			same(t, m.Recordings()[0].Start, at(1))
+			time.Sleep(5 * time.Second)
+		}
+	})
+}
+
+// The EPG learns only after the cut that the programme has overrun.
+func TestARepeatedRequestRecordsTheRestOfAProgramme(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newSoldMatch(t)
+		m.plan(Event{})
+		m.must(m.SetProgrammes("news", []Programme{programme("Talk", -10, -5)}))
+		m.record(RecordRequest{Title: "Talk", Before: time.Minute})
+		m.must(m.SetProgrammes("news", []Programme{programme("Talk", -10, 2)}))
+		same(t, m.record(RecordRequest{Title: "Talk"}).State, Pending)
+		time.Sleep(3 * time.Minute)
+		m.hasCut("23:49-23:55 at 00:00:00", "23:49-00:02 at 00:02:00")
+	})
+}
+
 func TestAnOverlappingProgrammeTrimsTheOther(t *testing.T) {
 	r := newRig(t, news())
 	now := time.Now().UTC().Truncate(time.Hour)

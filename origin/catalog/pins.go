@@ -37,7 +37,7 @@ func (c *Catalog) Pins(channels []string) map[string]Pin {
 		}
 	}
 	for _, r := range v.recordings {
-		if r.State == Pending && r.Start.Sub(now) < maxShift+r.Before {
+		if c.recorder.isNear(r) {
 			add(r.Channel, v.follow(*r).Start.Add(-r.Before), true)
 		}
 	}

@@ -29,6 +29,7 @@ type channel struct {
 	filed *guide.Channel // by XMLTV; nil: nothing
 
 	shift time.Duration // the most by which that is later than in its sources
+	later time.Duration // by which that of its first source is; it may be negative
 
 	airing *airing // of its event; nil: nothing of that was published
 

@@ -44,6 +44,10 @@ type Recording struct {
 
 	Again  bool      `json:"again,omitempty"`  // its event has gone on, so its video is to be replaced
 	Replay *Audience `json:"replay,omitempty"` // it is the replay of a former event, for these viewers
+
+	Shift *time.Duration `json:"shift,omitempty"` // of its channel's XMLTV, which Start includes; nil: it is not from there
+	Reach time.Duration  `json:"reach,omitempty"` // a programme of its title that starts less far from Start is the same one
+	Event time.Time      `json:"event,omitzero"`  // the start of its channel's event when it was planned
 }
 
 func recordingKey(name string) string { return "recording/" + name }
@@ -63,6 +67,33 @@ func (r *Recording) take(v *view, c *channel, p *Programme) {
 		r.Title += ": " + p.Subtitle
 	}
 	r.Image = v.programmeRef(c, p)
+}
+
+// reopened returns a copy that is to be cut again. It keeps its times and what it lacks, in case that is cancelled.
+func (r *Recording) reopened() *Recording {
+	again := *r
+	again.State, again.Again, again.Error = Pending, true, ""
+	return &again
+}
+
+// hasTitleOf reports whether a programme has the recording's title.
+func (r *Recording) hasTitleOf(p *Programme) bool {
+	return r.Title == p.Title || r.Title == p.Title+": "+p.Subtitle
+}
+
+// prepareToFollow notes what tells a recording's programme from the others of its channel once it has moved.
+func (r *Recording) prepareToFollow(c *channel, p *Programme, all []Programme) {
+	r.Reach = maxMove
+	if c.event(time.Now()) != nil {
+		r.Reach, r.Event = maxPostponement, c.Event.Start.UTC()
+	} else if _, isFiled := c.filed.SourceOf(p); isFiled {
+		r.Shift = new(c.later)
+	}
+	for i := range all {
+		if other := &all[i]; r.hasTitleOf(other) && !other.Start.Equal(r.Start) {
+			r.Reach = min(r.Reach, other.Start.Sub(r.Start).Abs())
+		}
+	}
 }
 
 // describe gives the video of a recording the details that it lacks.
@@ -116,12 +147,14 @@ func (c *Catalog) Record(ctx context.Context, req RecordRequest) (Recording, err
 	case ch.Keeps <= 0:
 		return Recording{}, response.Errorf(http.StatusConflict, "no_dvr", "channel %s keeps nothing to record from (channels.%[1]s.dvr)", ch.Name)
 	}
-	p, err := choose(v.sharing(ch, now.Add(-ch.Keeps), now.AddDate(1, 0, 0)), req, now)
+	all := v.sharing(ch, now.Add(-max(ch.Keeps, maxMove)), now.Add(maxPostponement))
+	p, err := choose(slices.DeleteFunc(slices.Clone(all), func(p Programme) bool { return !p.End.After(now.Add(-ch.Keeps)) }), req, now)
 	if err != nil {
 		return Recording{}, err
 	}
 	r := Recording{Name: cmp.Or(req.Name, nameOf(ch.Name, p)), Channel: ch.Name, Start: p.Start, End: p.End, Before: req.Before, After: req.After, State: Pending}
 	r.take(v, ch, &p)
+	r.prepareToFollow(ch, &p, all)
 	if needs := later(now, r.End.Add(r.After)).Sub(r.Start); needs > ch.Keeps && !r.is(v.film(r.Name)) {
 		return Recording{}, response.Errorf(http.StatusConflict, "too_long", "%.60q begins %v before it can be cut, and channel %s keeps only %v (channels.%[3]s.dvr)",
 			p.Title, duration.Format(needs.Round(time.Second)), ch.Name, duration.Format(ch.Keeps))

@@ -3,6 +3,8 @@ package catalog
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 )
 
@@ -201,5 +204,62 @@ func TestARecordingWithGapsSaysSo(t *testing.T) {
 		r.run()
 		time.Sleep(6 * time.Minute)
 		same(t, r.Recordings()[0].Error, "7 of its segments are gaps: the source, or the disk (store.dir), lost them")
+	})
+}
+
+// A recording has its programme, and not what has taken that time. Another airing of its title is not taken for it.
+func TestARecordingFollowsAProgrammeThatMovesFar(t *testing.T) {
+	f := func(planned, now []Programme, want string) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t, news(planned...))
+			r.record(RecordRequest{Title: "Show", Next: true})
+			r.change(func(c *Contents) { c.Channels = news(now...).Channels })
+			r.run()
+			time.Sleep(100 * time.Minute)
+			r.hasCut(want)
+		})
+	}
+	f([]Programme{programme("Show", 5, 10)}, []Programme{programme("Talk", 5, 10), programme("Show", 85, 90)}, "01:25-01:30 at 01:30:00")
+	f([]Programme{programme("Show", 300, 305)}, []Programme{programme("Show", 5, 10)}, "00:05-00:10 at 00:10:00")
+	f([]Programme{programme("Show", 5, 10), programme("Show", 65, 70)}, []Programme{programme("Renamed", 5, 10), programme("Show", 65, 70)},
+		"00:05-00:10 at 00:10:00")
+}
+
+// With hourly news, a shift by an hour puts another bulletin at the planned time.
+func TestARecordingFollowsTheShiftOfItsEPG(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := news()
+		c.Guide, c.Channels[0].GuideID = filepath.Join(t.TempDir(), "guide.xml"), "news"
+		text := "<tv>"
+		for hour := range 6 {
+			text += fmt.Sprintf(`<programme channel="news" start="200001010%d00" stop="200001010%[1]d10"><title>News</title></programme>`, hour)
+		}
+		if err := os.WriteFile(c.Guide, []byte(text+"</tv>"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		r := newRig(t, c)
+		r.run()
+		time.Sleep(3 * time.Second)
+		r.record(RecordRequest{Title: "News", At: at(180)})
+		r.must(r.EditVersion(KindChannel, "news", "", Edit{GuideShift: new(api.Seconds(time.Hour))}))
+		same(t, r.Recordings()[0].Start.UTC(), at(240))
+		r.change(func(c *Contents) { c.GuideShifts = map[string]time.Duration{c.Guide: -3 * time.Hour} })
+		time.Sleep(80 * time.Minute)
+		r.hasCut("01:00-01:10 at 01:10:00")
+	})
+}
+
+func TestAPendingRecordingSaysWhatKeepsItsMediaAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, news(programme("A", -5, 5)))
+		r.record(RecordRequest{Title: "A"})
+		same(t, r.Recordings()[0].Error, "")
+		r.lag = time.Minute
+		same(t, r.Recordings()[0].Error, "its channel is off the air")
+		r.change(func(c *Contents) { c.Channels = []Channel{{Name: "news"}} })
+		same(t, r.Recordings()[0].Error, "its channel no longer has a DVR")
+		r.change(func(c *Contents) { c.Channels = nil })
+		same(t, r.Recordings()[0].Error, "its channel is gone")
 	})
 }

@@ -23,6 +23,11 @@ const (
 	retryFor      = 10 * time.Minute
 	maxShift      = 30 * time.Minute // by which the guide may move a programme beyond its own time
 	forgetAfter   = 24 * time.Hour   // a recording whose film was removed
+	offAirAfter   = 30 * time.Second // without new media
+
+	// A programme that has left its time is looked for so far away. Further off it may be another day's episode.
+	maxMove         = 20 * time.Hour
+	maxPostponement = 365 * 24 * time.Hour // of an event, and so far ahead a recording can be planned
 )
 
 // A recorder cuts recordings when they are due. In a pair both origins know them, and the one that leads the channel
@@ -32,7 +37,8 @@ type recorder struct {
 	entries *entries
 	view    func() *view
 	warning atomic.Pointer[string]
-	missing map[string]time.Time // since when films of recordings are gone; only forgetRemoved uses it
+	earlier atomic.Pointer[map[string]time.Time] // the starts that findEarlier has found
+	missing map[string]time.Time                 // since when films of recordings are gone; only forgetRemoved uses it
 
 	mu      sync.Mutex // guards cutting and failing
 	cutting map[string]bool
@@ -112,6 +118,10 @@ func (rec *recorder) add(ctx context.Context, r Recording) (Recording, error) {
 		return r, err
 	}
 	defer release()
+	if repeated && rec.mayProlong(v, old) {
+		again := old.reopened()
+		return v.follow(*again), rec.replace(r.Name, was.version, again)
+	}
 	// The film of the programme before overlaps this one by its margin or its last segment, so r.is cannot tell.
 	if f := v.film(r.Name); f != nil && !(repeated && r.is(f) && time.Now().After(r.End)) {
 		return r, response.Errorf(http.StatusConflict, "asset_exists", "asset %s exists: choose another name", r.Name)
@@ -130,6 +140,17 @@ func (rec *recorder) add(ctx context.Context, r Recording) (Recording, error) {
 		return r, rec.replace(r.Name, was.version, &r)
 	}
 	return made, err
+}
+
+// mayProlong reports whether a programme has gone on after its recording was cut, and the DVR still has all of both.
+func (rec *recorder) mayProlong(v *view, r *Recording) bool {
+	c := v.table.get(r.Channel)
+	return rec.opts.CutAgain != nil && v.hasGoneOn(r) && c != nil && time.Since(r.Start.Add(-r.Before)) < c.Keeps
+}
+
+// hasGoneOn reports whether a recording has its video, and its programme now ends later.
+func (v *view) hasGoneOn(r *Recording) bool {
+	return r.State == Done && r.is(v.film(r.Name)) && v.follow(*r).End.After(r.End)
 }
 
 // isOver reports whether all of a recording is published here. It waits for another origin for patience longer.
@@ -180,6 +201,8 @@ func (rec *recorder) makeFilm(ctx context.Context, v *view, r *Recording) error 
 	switch {
 	case r.Again && v.film(r.Name) == nil: // an operator has removed it
 		return nil
+	case r.Again && v.table.get(r.Channel) == nil: // the video has more than is left of its channel
+		return nil
 	case r.Again && o.CutAgain != nil && r.is(v.film(r.Name)):
 		return o.CutAgain(ctx, r.Name, r.Channel, start, end)
 	case r.Replay != nil && o.Admit != nil: // first, so that it is never open to others
@@ -191,40 +214,103 @@ func (rec *recorder) makeFilm(ctx context.Context, v *view, r *Recording) error 
 }
 
 // follow returns a pending recording with the times that the guide has now: programmes overrun, are postponed,
-// and are interrupted.
+// and are interrupted, and a channel's whole guide may be shifted.
 func (v *view) follow(r Recording) Recording {
 	c := v.table.get(r.Channel)
 	if c == nil || r.Replay != nil {
 		return r
 	}
+	isPlanned := r.State == Pending && !r.Again // else its video is cut, and the media do not move
 	var best *Programme
-	for _, p := range v.sharing(c, r.Start.Add(-maxShift), r.End.Add(maxShift)) {
-		if r.Title != p.Title+": "+p.Subtitle && r.Title != p.Title {
+	if isPlanned && r.Shift != nil && *r.Shift != c.later {
+		shifted := r
+		shifted.Start, shifted.End = r.Start.Add(c.later-*r.Shift), r.End.Add(c.later-*r.Shift)
+		best = v.nearest(c, &shifted, maxShift)
+	}
+	if best == nil {
+		best = v.nearest(c, &r, maxShift)
+	}
+	if best == nil && isPlanned && r.Reach > maxShift && !v.hasAired(c.Name, r.Event) {
+		best = v.nearest(c, &r, r.Reach)
+	}
+	if best == nil {
+		return r
+	}
+	r.Start, r.End = best.Start, best.End
+	r.take(v, c, best) // who plays in a final is known only days before
+	if r.Shift != nil {
+		r.Shift = new(c.later)
+	}
+	return r
+}
+
+// nearest returns the programme with a recording's title that overlaps it, or starts less than reach from it, or nil.
+func (v *view) nearest(c *channel, r *Recording, reach time.Duration) (best *Programme) {
+	for _, p := range v.sharing(c, r.Start.Add(-reach), r.End.Add(reach)) {
+		if !r.hasTitleOf(&p) {
 			continue
 		}
 		shift := p.Start.Sub(r.Start).Abs()
-		near := shift < maxShift || p.Start.Before(r.End) && p.End.After(r.Start)
+		near := shift < reach || p.Start.Before(r.End) && p.End.After(r.Start)
 		if near && (best == nil || shift < best.Start.Sub(r.Start).Abs()) {
 			best = &p
 		} else if best != nil && p.Start.After(best.End) && p.Start.Before(r.End) { // it goes on after an interruption
 			best.End = p.End
 		}
 	}
-	if best != nil {
-		r.Start, r.End = best.Start, best.End
-		r.take(v, c, best) // who plays in a final is known only days before
+	return best
+}
+
+// findEarlier notes the planned recordings whose programmes have moved ahead. The others need no look until they are near.
+func (rec *recorder) findEarlier() {
+	v, found := rec.view(), map[string]time.Time{}
+	for _, r := range v.recordings {
+		if start := v.follow(*r).Start; r.State == Pending && start.Before(r.Start) {
+			found[r.Name] = start
+		}
 	}
-	return r
+	rec.earlier.Store(&found)
+}
+
+// isNear reports whether a recording is pending, and may begin soon.
+func (rec *recorder) isNear(r *Recording) bool {
+	start := r.Start
+	if moved := rec.earlier.Load(); moved != nil {
+		start = cmp.Or((*moved)[r.Name], start)
+	}
+	return r.State == Pending && time.Until(start) < maxShift+r.Before
 }
 
 // describe returns a pending recording as it stands.
 func (rec *recorder) describe(v *view, r Recording) Recording {
+	r = v.follow(r)
 	if f := rec.failureOf(r.Name); f.err != nil {
 		r.Error = f.err.Error()
-	} else if v.table.get(r.Channel) == nil && v.contents.Unavailable == nil {
-		r.Error = "its channel is gone"
+	} else if v.contents.Unavailable == nil {
+		r.Error = rec.obstacle(v.table.get(r.Channel), &r)
 	}
-	return v.follow(r)
+	return r
+}
+
+// obstacle returns what keeps a channel from giving a pending recording its media, or "". c is nil if it is gone.
+func (rec *recorder) obstacle(c *channel, r *Recording) string {
+	now := time.Now()
+	switch {
+	case c == nil:
+		return "its channel is gone"
+	case r.Replay != nil:
+		return ""
+	case c.Keeps <= 0:
+		return "its channel no longer has a DVR"
+	case c.Event.Stopped && c.airing == nil:
+		return "its event is cancelled"
+	case now.Sub(r.Start) < offAirAfter, now.After(r.End), rec.opts.Elsewhere != nil && rec.opts.Elsewhere(c.Name):
+		return ""
+	}
+	if until, _ := rec.opts.Published(c.Name); now.Sub(until) >= offAirAfter {
+		return "its channel is off the air"
+	}
+	return ""
 }
 
 // cutDue cuts the recordings that are over, and sets the warning.
@@ -235,7 +321,7 @@ func (rec *recorder) cutDue(ctx context.Context) {
 	}
 	var failed []string
 	for _, r := range v.recordings {
-		if r.State == Pending && time.Until(r.Start) < maxShift && ctx.Err() == nil {
+		if rec.isNear(r) && ctx.Err() == nil {
 			rec.attempt(ctx, r)
 		} else if r.State == Failed {
 			rec.reopen(r.Name)

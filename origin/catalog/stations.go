@@ -28,6 +28,7 @@ func (c *channel) findStation(g *guide.Guide, entry value) {
 	found := g.Find(guide.Query{ID: id, Chosen: c.chosen, List: c.List.Name, Shift: c.GuideShift,
 		Names: []string{c.GuideName, listed.Title, cmp.Or(c.Title, c.Name)}})
 	c.key, c.filed, c.matched, c.shift = found.Key, found.Channel, found.ByName, found.Shift
+	c.later = found.Later
 }
 
 func (c *channel) wantsNoGuide() bool { return guide.Key(c.GuideID) == noGuide }

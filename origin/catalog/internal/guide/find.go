@@ -25,6 +25,7 @@ type Found struct {
 	Channel *Channel      // nil: no source has it, or it was not wanted
 	ByName  *Station      // nil unless a name has led to it
 	Shift   time.Duration // the most by which its programmes are later than in their sources
+	Later   time.Duration // by which those of its first source are; it may be negative
 }
 
 // A search is that for one channel.
@@ -159,6 +160,7 @@ func join(all layers, key string, shift time.Duration) Found {
 		found.Shift = max(found.Shift, shift+l.shift)
 		if c := l.channels[key]; c != nil {
 			found.Channel = c.shifted(shift + l.shift).over(found.Channel)
+			found.Later = shift + l.shift
 		}
 	}
 	return found

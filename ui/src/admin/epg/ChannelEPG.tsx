@@ -121,7 +121,7 @@ export function ChannelEPG({ name }: { name: string }) {
             kind: "title",
             cell: (p) => (
               <>
-                {[p.title, p.subtitle].filter(Boolean).join(": ")} {isOn(p) && <Badge tone="good">on air</Badge>}
+                {[p.title, p.subtitle].filter(Boolean).join(": ")} {isOn(p) && <Badge tone="info">now</Badge>}
                 <small>{p.description}</small>
               </>
             ),
