@@ -95,7 +95,8 @@ func TestAFormerCustomerWatchesByAPass(t *testing.T) {
 		const login = "/player_api.php?username=ann&password=pw"
 		f(login, `"status":"Active"`, fmt.Sprintf(`"exp_date":"%d"`, end))
 		f(ann+"/live/news/hd/1.m4s", "bytes of")
-		f(ann+"/live/film/hd/1.m4s", "subscriber_package")
+		f(ann+"/live/film/hd/1.m4s", "subscriber_expired")
+		f(ann+"/live/other/hd/1.m4s", "subscriber_package")
 		time.Sleep(time.Hour)
 		f(login, `"status":"Expired"`)
 		f(ann+"/live/news/hd/1.m4s", "subscriber_expired")

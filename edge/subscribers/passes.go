@@ -41,6 +41,7 @@ type passes struct {
 	running  []runningPass
 	ended    []*contents
 	lasting  []*contents // the packages, until the expiry
+	lapsed   []*contents // the packages, after it
 	from, to int64       // the account is right from this second on, and before that one; a clock may also be set back
 }
 
@@ -74,7 +75,7 @@ func (a *Account) takePackages(all map[string]*contents) {
 	now := time.Now()
 	p := &passes{to: math.MaxInt64}
 	if a.PackagesExpired(now) {
-		p.from, a.contents = a.Expires, nil
+		p.from, p.lapsed, a.contents = a.Expires, a.contents, nil
 	} else {
 		p.to, p.lasting = cmp.Or(a.Expires, p.to), a.contents
 	}
@@ -95,9 +96,19 @@ func (a *Account) takePackages(all map[string]*contents) {
 	a.passes = p
 }
 
-// HadPassFor reports whether a pass that has ended would open a normalised path.
-func (a *Account) HadPassFor(path string) bool {
-	return a.passes != nil && slices.ContainsFunc(a.passes.ended, a.containsTitleOf(path, anyCountry))
+// Lapse returns [ErrExpired] or [ErrPassEnded] if an expired package or an ended pass would open a normalised path, and
+// else nil. It is for accounts that are [Account.Active], as a pass keeps them after their expiry.
+func (a *Account) Lapse(path string) error {
+	if a.passes == nil {
+		return nil
+	}
+	switch opens := a.containsTitleOf(path, anyCountry); {
+	case slices.ContainsFunc(a.passes.lapsed, opens):
+		return ErrExpired
+	case slices.ContainsFunc(a.passes.ended, opens):
+		return ErrPassEnded
+	}
+	return nil
 }
 
 // EndOf returns when the last of the packages and passes ends that open a normalised path in a country. Zero means never.

@@ -1,6 +1,7 @@
 package subscribers
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -43,7 +44,8 @@ func TestAPassEndsByTheEdgesClock(t *testing.T) {
 			ann, bob, eve := logsIn(t, c, "ann", "pw", nil), logsIn(t, c, "bob", "pw", nil), logsIn(t, c, "eve", "pw", nil)
 			kid := c.Holder(child, time.Now())
 			got := fmt.Sprintf("final %t %t %t, news %t %t, as bob %t, ended %t %t %t, %d held", ann.Opens(finalPath), kid.Opens(finalPath), eve.Opens(finalPath),
-				ann.Opens(newsPath), eve.Opens(newsPath), ann.Reach() == bob.Reach(), ann.HadPassFor(finalPath), kid.HadPassFor(finalPath), eve.HadPassFor(newsPath),
+				ann.Opens(newsPath), eve.Opens(newsPath), ann.Reach() == bob.Reach(),
+				errors.Is(ann.Lapse(finalPath), ErrPassEnded), errors.Is(kid.Lapse(finalPath), ErrPassEnded), eve.Lapse(newsPath) != nil,
 				len(ann.HeldPackages(time.Now())))
 			if got != want {
 				t.Errorf("got  %s\nwant %s", got, want)
@@ -69,6 +71,9 @@ func TestAPassOutlastsTheExpiry(t *testing.T) {
 			t.Helper()
 			a := logsIn(t, c, "ann", "pw", nil)
 			held := a.HeldPackages(time.Now())
+			if err := a.Lapse(newsPath); errors.Is(err, ErrExpired) == a.Opens(newsPath) || a.Lapse("/live/other/index.m3u8") != nil {
+				t.Errorf("the lapse of their own package is %v, or another title has one", err)
+			}
 			got := fmt.Sprintf("final %t, news %t, %d held, the last for %v", a.Opens(finalPath), a.Opens(newsPath),
 				len(held), time.Until(held[len(held)-1].Ends))
 			if got != want {

@@ -57,7 +57,7 @@ func TestAPassIsSetByItself(t *testing.T) {
 }
 
 // The shop sends only the pass, and later the whole subscriber as its billing has them.
-func TestAFormerCustomerIsActiveDuringTheirPass(t *testing.T) {
+func TestAFormerCustomerStaysExpiredDuringTheirPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startWithPackages(t)
 		const billed = `{"packages": ["basic"], "expires": "1999-06-30"}`
@@ -69,8 +69,8 @@ func TestAFormerCustomerIsActiveDuringTheirPass(t *testing.T) {
 			}
 		}
 		f(billed, "expired 1999 []")
-		f(`{"passes": {"final": "2000-01-01"}}`, "active 1999 [their packages have expired")
-		f(billed, "active 1999 [their packages have expired")
+		f(`{"passes": {"final": "2000-01-01"}}`, "expired 1999 [their packages have expired")
+		f(billed, "expired 1999 [their packages have expired")
 		time.Sleep(day)
 		f(billed, "expired 1999 []")
 	})

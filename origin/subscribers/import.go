@@ -263,7 +263,7 @@ func (im *importer) countAccess(old, e *entry) {
 	if state == api.SubscriberSuspended && was != state {
 		im.result.Suspended++
 	}
-	if state == api.SubscriberActive && was != state {
+	if state == api.SubscriberActive && was != state || e.mayWatch(now) && (old == nil || !old.mayWatch(now)) {
 		im.result.Opened++
 	}
 	if state == api.SubscriberActive && e.expires == 0 && (was != state || old.expires != 0) {

@@ -29,7 +29,7 @@ func plainMatch(q Query, e *entry, now time.Time) bool {
 	held, state := e.holdings(now).held(now), api.SubscriberActive
 	if e.terms.Value().suspended {
 		state = api.SubscriberSuspended
-	} else if hasPassed(e.expires, now) && !e.holdings(now).hasRunningPass(now) {
+	} else if hasPassed(e.expires, now) {
 		state = api.SubscriberExpired
 	}
 	return (q.State == "" || q.State == state) && (q.Package == "" || slices.Contains(held, q.Package)) && (q.Expires == "" || e.expires == 0) &&

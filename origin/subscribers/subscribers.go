@@ -44,10 +44,16 @@ func (e *entry) state(now time.Time) string {
 	switch {
 	case e.terms.Value().suspended:
 		return api.SubscriberSuspended
-	case hasPassed(e.expires, now) && !e.hasRunningPass(now):
+	case hasPassed(e.expires, now):
 		return api.SubscriberExpired
 	}
 	return api.SubscriberActive
+}
+
+// mayWatch reports whether a subscription or a pass opens anything.
+func (e *entry) mayWatch(now time.Time) bool {
+	state := e.state(now)
+	return state == api.SubscriberActive || state == api.SubscriberExpired && e.hasRunningPass(now)
 }
 
 // hasPassed reports whether an expiry has; 0 never does.

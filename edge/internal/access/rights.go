@@ -172,8 +172,9 @@ func (a *Control) checkPackages(account *subscribers.Account, q *Request, client
 		return nil
 	case account.HasCountries() && account.Opens(path):
 		return q.errTerritory()
-	case account.HadPassFor(path):
-		return subscribers.ErrPassEnded
+	}
+	if err := account.Lapse(path); err != nil {
+		return err
 	}
 	return subscribers.ErrPackage
 }
@@ -187,7 +188,7 @@ type View struct {
 	AgeLimit *int // of a child's profile; nil: it is none
 
 	Free   func(path string) bool  // whether its title is free to all
-	Barred func(path string) error // the refusal if only their country or the end of a pass keeps it from the lists, and else nil
+	Barred func(path string) error // the refusal if only their country, their expiry or the end of a pass keeps it from the lists, and else nil
 }
 
 // View returns what an admitted viewer may watch. With anyPath, the paths of their token do not count. The result does not
@@ -218,8 +219,8 @@ func (a *Control) View(req *web.Request, q *Request, anyPath bool) View {
 		if !opens(path) && (table.Of(path).Free || paid(path) || account != nil && account.Opens(path)) {
 			return abroad
 		}
-		if account != nil && account.HadPassFor(path) && !opens(path) {
-			return subscribers.ErrPassEnded
+		if account != nil && !opens(path) {
+			return account.Lapse(path)
 		}
 		return nil
 	}

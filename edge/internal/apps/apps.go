@@ -43,7 +43,7 @@ type Viewer struct {
 	AgeLimit   *int                   // of a child's profile; nil: it is none. Reach differs with it
 
 	Free   func(path string) bool  // whether its title is free to all; nil: none is
-	Barred func(path string) error // the refusal if only their country or the end of a pass keeps them from it; nil: it never does
+	Barred func(path string) error // the refusal if only their country, their expiry or the end of a pass keeps them from it; nil: it never does
 }
 
 // An Account is that of a subscriber who has given their password.

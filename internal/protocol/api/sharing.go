@@ -24,7 +24,7 @@ type SharedAccounts struct {
 // A SharedAccount is a subscriber with what their playbacks and refusals of the last two weeks say about sharing.
 type SharedAccount struct {
 	Name       string   `json:"name"`                                  // Of the subscriber.
-	State      string   `json:"state" enum:"active,expired,suspended"` // Only active subscribers may watch.
+	State      string   `json:"state" enum:"active,expired,suspended"` // Expired subscribers may watch only by a pass.
 	ExternalID string   `json:"external_id,omitempty"`                 // Their ID in your billing system.
 	Streams    int      `json:"streams,omitempty"`                     // Their limit of concurrent streams. If it is absent, there is none.
 	Score      int      `json:"score"`                                 // The weight of the evidence, from 1 on. A later release may weigh it differently.

@@ -27,7 +27,7 @@ const (
 // A Subscriber is a customer who watches with a name and a password, or with a link.
 type Subscriber struct {
 	Name string `json:"name"` // What they log in with. Case does not count.
-	// Only active subscribers may watch. A running pass keeps them active after their expiry.
+	// Active subscribers may watch their packages. Expired ones may watch only what their running passes open.
 	State      string    `json:"state" enum:"active,expired,suspended"`
 	ExternalID string    `json:"external_id,omitempty"` // Their ID in your billing system.
 	Note       string    `json:"note,omitempty"`        // Your own text about them.

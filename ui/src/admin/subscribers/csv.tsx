@@ -19,7 +19,8 @@ import { sentence } from "./subscriber";
 
 type Result = Schema<"SubscribersImport">;
 
-export function Export() {
+/** Export saves all subscribers, and says so where the list shows only some. */
+export function Export({ filtered }: { filtered: boolean }) {
   const [busy, setBusy] = useState(false);
   async function save() {
     if (busy) return;
@@ -33,6 +34,7 @@ export function Export() {
         after = part.next;
       } while (after);
       download("subscribers.csv", parts, "text/csv");
+      if (filtered) toast("The file has all subscribers, also those whom the list's filter leaves out.");
     } catch (e) {
       toast(asError(e).message, "bad");
     }
@@ -40,7 +42,7 @@ export function Export() {
   }
   return (
     <button type="button" aria-disabled={busy} onClick={save}>
-      Export
+      {filtered ? "Export all" : "Export"}
     </button>
   );
 }

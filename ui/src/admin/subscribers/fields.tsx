@@ -3,8 +3,10 @@ import { api, Badge, type Edit, Failure, Field, format, linesIn, now, type Schem
 
 export type Subscription = Schema<"Subscriber">;
 
-export function State({ of: { state } }: { of: Pick<Subscription, "state"> }) {
-  return <Badge tone={({ active: "good", expired: "warn", suspended: "bad" } as const)[state]}>{state}</Badge>;
+export function State({ of: { state, passes = {} } }: { of: Pick<Subscription, "state" | "passes"> }) {
+  const byPass = state === "expired" && Object.values(passes).some((ends) => Date.parse(ends) > now());
+  const tone = ({ active: "good", expired: "warn", suspended: "bad" } as const)[state];
+  return <Badge tone={tone}>{byPass ? "expired, has a pass" : state}</Badge>;
 }
 
 export const expiry = (s: Subscription, as = format.dateTime) => (s.expires ? as(s.expires) : "Never");

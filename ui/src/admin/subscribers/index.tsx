@@ -68,7 +68,7 @@ function Lists() {
   const filtered = !!(param("state") || query.package);
   const actions = (
     <>
-      <Export />
+      <Export filtered={filtered || !!query.q} />
       <Import />
       <Add />
     </>

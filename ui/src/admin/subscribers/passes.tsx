@@ -86,6 +86,7 @@ export function Passes({ of: s }: { of: Subscription }) {
       </Action>
     </>
   );
+  const running = s.suspended ? <Badge tone="bad">suspended</Badge> : <Badge tone="good">running</Badge>;
   const add = (
     <Action
       label="Add a pass"
@@ -107,10 +108,7 @@ export function Passes({ of: s }: { of: Subscription }) {
         empty="They have no pass. A pass gives them a package until some time, such as for one match."
         columns={[
           { title: "Package", kind: "title", cell: (pass) => pass.name },
-          {
-            title: "State",
-            cell: (pass) => (hasEnded(pass) ? <Badge>ended</Badge> : <Badge tone="good">running</Badge>),
-          },
+          { title: "State", cell: (pass) => (hasEnded(pass) ? <Badge>ended</Badge> : running) },
           { title: "Ends", cell: (pass) => format.dateTime(pass.ends) },
           { title: "Actions", kind: "actions", cell: actions },
         ]}

@@ -6,7 +6,7 @@ import { param, routeTitle } from "../../page/router.ts";
 import { isTelevision } from "../../remote/keys.ts";
 import { account } from "../../service/link.ts";
 import type { Problem } from "../../service/problem.ts";
-import { service } from "../../service/service.ts";
+import { now, service } from "../../service/service.ts";
 import { type TextKey, t } from "../../texts/texts.ts";
 import { QRCode } from "../ui/qr.tsx";
 import { viewURL } from "../urls.ts";
@@ -110,7 +110,8 @@ export function Purchase({ expired, onBought }: { expired?: boolean; onBought: (
     if (changed) onBought();
   });
   // The renewal may also have come before this showed, as when the viewer has paid under Account.
-  const renewed = expired && data?.state === "active";
+  // A pass keeps an account active after its expiry.
+  const renewed = expired && data?.state === "active" && (data.expires || Infinity) > now();
   // biome-ignore lint/correctness/useExhaustiveDependencies: each render brings another onBought.
   useEffect(() => {
     if (!renewed) return;
