@@ -77,10 +77,11 @@ func (a assetAPI) page(p paging, byName bool) api.Assets {
 	for _, item := range page {
 		if f, found := a.films.Film(item.Name); found {
 			f.CatalogTitle, f.Hidden, f.Series, f.SeriesName = item.Title, item.Hidden, item.Series, item.SeriesName
+			f.Image = item.Poster
 			out.Films = append(out.Films, f)
 		} else if i, found := slices.BinarySearchFunc(assets, item.Name, func(i origin.AssetInfo, name string) int { return strings.Compare(i.Asset, name) }); found {
 			x := assetOf(assets[i])
-			x.CatalogTitle, x.Hidden = item.Title, item.Hidden
+			x.CatalogTitle, x.Hidden, x.Image = item.Title, item.Hidden, item.Poster
 			out.Assets = append(out.Assets, x)
 		}
 	}

@@ -82,12 +82,35 @@ func (a detailsAPI) poster(r *http.Request) (int, any, error) {
 	name := r.PathValue("name")
 	image, err := fileOf(r, film.MaxPoster)
 	if err == nil {
-		err = a.library.SetPoster(r.Context(), name, false, image)
+		err = a.setPoster(r.Context(), name, image)
 	}
 	if err != nil {
 		return 0, nil, err
 	}
 	return catalogAPI{catalog: a.catalog, kind: catalog.KindFilm}.show(r)
+}
+
+// setPoster makes an image the one that viewers see, whichever a listing has named. nil brings back the original.
+func (a detailsAPI) setPoster(ctx context.Context, name string, image []byte) error {
+	path := "/vod/" + name + "/poster.jpg"
+	_, isUpload := a.library.Get(name)
+	_, unlisted := a.catalog.Listing(catalog.KindFilm, name)
+	var err error
+	if isUpload || unlisted != nil {
+		err = a.library.SetPoster(ctx, name, false, image)
+	} else if image != nil { // a recording stores no files of its own
+		path, err = a.addImage(ctx, image)
+	}
+	if err == nil {
+		err = a.catalog.SetPoster(name, nil)
+	}
+	if err != nil || image == nil {
+		return err
+	}
+	if l, err := a.catalog.Listing(catalog.KindFilm, name); err != nil || l.Image == path {
+		return err
+	}
+	return a.catalog.SetPoster(name, &path) // it is a recording, or the config file names another
 }
 
 func (a detailsAPI) listSeries(r *http.Request) (int, any, error) {

@@ -132,6 +132,7 @@ func (k *filmLister) listed(v *view, name string) *film {
 	}
 	f := v.withPosters(v.merged(*from))
 	f.order, f.item = orderOfFilm(&f.Film), itemOf(name, &f.Listing)
+	f.item.Poster = f.Image
 	return &f
 }
 

@@ -278,6 +278,20 @@ func (c *Catalog) EditVersion(kind Kind, name, version string, e Edit) error {
 	})
 }
 
+// SetPoster replaces the image that an edit has given a video. nil takes it back, and leaves the other edits.
+func (c *Catalog) SetPoster(name string, image *string) error {
+	key := KindFilm.key(name)
+	return c.entries.update(func() (changes, error) {
+		v := c.entries.get(key).value
+		own := v.own()
+		if own.Image == nil && image == nil {
+			return nil, nil
+		}
+		own.Image, v.OwnImage = image, image != nil
+		return changes{key: v.layered(own, v.Imported)}, nil
+	})
+}
+
 // Edited returns what edits say of a channel, which need not be listed.
 func (c *Catalog) Edited(channel string) Listing {
 	_, _ = c.entries.catchUp() // after an error they are the last that could be read

@@ -11,6 +11,7 @@ type Item struct {
 	Number, SubNumber  int
 	Hidden             bool
 	Series, SeriesName string // the title of its series, and the name in paths
+	Poster             string // of a video, as viewers receive it
 	Text               string // its name and title in lower case, for a search
 }
 

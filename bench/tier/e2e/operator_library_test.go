@@ -234,12 +234,13 @@ func editAVideo(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.Shows("Война и мир", "Renditions 180p", "Make a link")
 	p.Holds(`document.querySelector('video').play().then(() => true)`)
 	p.Plays()
+	p.Click("Use a URL…")
+	p.Fill("Poster URL", "javascript:alert(1)")
+	p.Click("Use it")
+	p.ShowsIn(".field", "is not the URL of an image")
+	p.Click("Cancel")
 	p.Fill("Title", pageMarkup)
 	p.Fill("Tags", "Drama, Classics")
-	p.Fill("Poster URL", "javascript:alert(1)")
-	p.Click("Save")
-	p.ShowsIn(".field", "is not the URL of an image")
-	p.Fill("Poster URL", "/vod/peace/series.jpg")
 
 	// Another operator is first.
 	if _, err := n.API.EditListing(t.Context(), "film", "peace", api.Listing{Title: new("Theirs"), Description: new("A long story")}); err != nil {

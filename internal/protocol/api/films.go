@@ -18,6 +18,7 @@ type Film struct {
 	Version      string    `json:"version"`                 // It differs from that of every other title that had or will have this name.
 	Title        string    `json:"title,omitempty"`         // The title that its source had.
 	CatalogTitle string    `json:"catalog_title,omitempty"` // In a list that is searched or paged: the title that apps show.
+	Image        string    `json:"image,omitempty"`         // In such a list: the URL or path of the poster that apps show.
 	Hidden       bool      `json:"hidden,omitempty"`        // In such a list: apps do not list it.
 	Series       string    `json:"series,omitempty"`        // In such a list: the title of its series.
 	SeriesName   string    `json:"series_name,omitempty"`   // In such a list: the name of that series in paths.

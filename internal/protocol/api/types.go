@@ -242,6 +242,7 @@ type Asset struct {
 	Made       time.Time `json:"made"`       // When it was made.
 
 	CatalogTitle string `json:"catalog_title,omitempty"`                                 // In a list that is searched or paged: the title that apps show.
+	Image        string `json:"image,omitempty"`                                         // In such a list: the URL or path of the poster that apps show.
 	Hidden       bool   `json:"hidden,omitempty"`                                        // In such a list: apps do not list it.
 	Encryption   string `json:"encryption,omitempty" enum:"cbcs,cenc,cbcs-cenc,aes-128"` // How it is encrypted, if it is.
 }

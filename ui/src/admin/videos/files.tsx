@@ -156,6 +156,10 @@ export function PosterCard({ of, name, path }: { of: "vod" | "catalog/series"; n
     if (path) forgetPicture(path);
     return text;
   };
+  const link = async (poster: string) => {
+    await api.PATCH("/api/v1/catalog/films/{name}", { params, body: { poster } });
+    return done("The poster is saved.");
+  };
   return (
     <Card title="Poster">
       <div class="row">
@@ -177,6 +181,17 @@ export function PosterCard({ of, name, path }: { of: "vod" | "catalog/series"; n
             hint="JPEG, PNG, WebP or GIF."
           />
         </Action>
+        {of === "vod" && (
+          <Action
+            label="Use a URL…"
+            kind="quiet"
+            title="Use a poster from a URL"
+            verb="Use it"
+            submit={(value) => link(value("poster"))}
+          >
+            <Field label="Poster URL" name="poster" required hint="It takes the place of the present poster." />
+          </Action>
+        )}
         <ChangeButton
           kind="quiet"
           onClick={() => api.DELETE(route, { params }).then(() => done("The original poster is back."))}

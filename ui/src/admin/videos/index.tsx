@@ -47,7 +47,7 @@ function Title({ video }: { video: Video }) {
 }
 
 /** pictureOf returns the path of a video's poster, or else that of its stream, unless no frame of that can be copied. */
-const pictureOf = (v: Video) => ("film" in v && v.poster ? `/vod/${v.film}/poster.jpg` : !v.encryption && v.path);
+const pictureOf = (v: Video) => v.image || (!v.encryption && v.path);
 
 function List() {
   const query = listQuery();

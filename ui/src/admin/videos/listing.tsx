@@ -47,7 +47,6 @@ function ListingForm({ kind, name, latest }: Props & { latest: Schema<"Listing">
     const change = {
       title: text("title"),
       description: text("description"),
-      poster: text("poster"),
       logo: text("logo"),
       backdrop: text("backdrop"),
       featured: flag("featured"),
@@ -102,7 +101,6 @@ function ListingForm({ kind, name, latest }: Props & { latest: Schema<"Listing">
             <Field label="Season" name="season" type="number" min={0} />
             <Field label="Episode" name="episode" type="number" min={0} />
           </div>
-          <ImageField label="Poster URL" name="poster" />
         </>
       ) : (
         <div class="fields">

@@ -90,7 +90,7 @@ export function VideoView({ name }: { name: string }) {
                 <Media name={name} video={v} />
               </Card>
               {"film" in v && <SubtitlesCard name={name} />}
-              {"film" in v && <PosterCard of="vod" name={name} path={listing.data?.poster} />}
+              <PosterCard of="vod" name={name} path={listing.data?.poster} />
             </div>
             <div class="stack">
               <LinkPanel kind="video" name={name} />
