@@ -32,6 +32,7 @@ func (n *Node) sendAlerts(o *admin.Options) reports.Alerts {
 	switch origin.Part.Name {
 	case api.PartOrigin:
 		options.Find, options.PastFile = n.findProblems, besideSettings(n.settings.File(), "problems.json")
+		options.Fate = func(ctx context.Context, channel string) string { return status.Fate(ctx, n.ownClient(), channel) }
 	case api.PartEdge:
 		lookout := &alerts.Lookout{Origins: n.originsByName, Speaks: n.speaksForCluster}
 		options.Find, options.Deputy = lookout.Find, lookout.StandsIn
@@ -68,11 +69,16 @@ func besideSettings(settings, name string) string {
 
 // findProblems asks the node's own admin listener what weir status would.
 func (n *Node) findProblems(ctx context.Context) ([]status.Finding, bool) {
+	return status.Find(ctx, n.ownClient())
+}
+
+// ownClient returns a client of the node's own admin listener.
+func (n *Node) ownClient() *api.Client {
 	client, err := api.New(api.Options{URL: "http://localhost", Timeout: 8 * time.Second, Transport: n.admin.server})
 	if err != nil {
 		panic("BUG: " + err.Error())
 	}
-	return status.Find(ctx, client)
+	return client
 }
 
 // pastProblems returns those that the service had between two times, in the order in which they began.

@@ -32,12 +32,14 @@ const (
 	testTimeout = 10 * time.Second // below that of the API's clients
 )
 
-// Options configures an [Announcer]. All but the files, Deputy and Registerer are required.
+// Options configures an [Announcer]. All but the files, Fate, Deputy and Registerer are required.
 type Options struct {
 	Name   func() string        // of this machine
 	Config func() config.Alerts // in force
 	// Find returns the problems that there are now. Unless complete is true, there may be others.
 	Find func(context.Context) (all []status.Finding, complete bool)
+	// Fate returns a word such as "deleted" if a channel's problem has ended without a recovery, and else "".
+	Fate func(ctx context.Context, channel string) string
 	// Deputy reports whether an edge has to stand in for the origins now; nil: the node is an origin.
 	Deputy     func() bool
 	File       string // keeps what is announced and what is unsent over a restart; "": nothing does
@@ -171,6 +173,7 @@ func (a *Announcer) look(ctx context.Context, now time.Time) {
 	}
 	name, leads := a.o.Name(), a.role() == inCharge
 	found = cleaned(found, secretsOf(a.o.Config()))
+	fates := a.fates(ctx, now)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.tracker.see(now, found, complete)
@@ -181,11 +184,35 @@ func (a *Announcer) look(ctx context.Context, now time.Time) {
 	if len(began)+len(ended) == 0 {
 		return
 	}
+	for i, f := range ended {
+		if fate := fates[f.Key]; fate != "" {
+			ended[i].Cause, ended[i].Text = fate+" "+f.Cause, fate+", not recovered. The problem was: "+f.Text
+		}
+	}
 	m := newMessage(name, began, ended, a.tracker.open())
 	a.o.Log.Info("sending an alert", "value", m.Subject)
 	for _, b := range a.outboxes {
 		a.enqueue(b, m)
 	}
+}
+
+// fates returns [Options.Fate] by the keys of the problems whose ends may be announced now.
+func (a *Announcer) fates(ctx context.Context, now time.Time) map[string]string {
+	if a.o.Fate == nil {
+		return nil
+	}
+	a.mu.Lock()
+	ending := a.tracker.ended(now, true)
+	a.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	all := map[string]string{}
+	for _, f := range ending {
+		if f.Kind == status.Channel && len(f.Names) == 1 {
+			all[f.Key] = a.o.Fate(ctx, f.Names[0])
+		}
+	}
+	return all
 }
 
 // Warnings says which targets do not take their messages, and what cannot be saved.

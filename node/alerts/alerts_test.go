@@ -102,6 +102,7 @@ func (s *service) start(name string, lookout *Lookout) *Announcer {
 			s.do(func() { all, complete, s.looks = s.problems, !s.incomplete, s.looks+1 })
 			return slices.DeleteFunc(slices.Clone(all), func(f status.Finding) bool { return f.Key == status.MachineKey(name) }), complete
 		},
+		Fate: func(_ context.Context, channel string) string { return map[string]string{"gone": "deleted"}[channel] },
 		deliver: func(_ context.Context, t config.AlertTarget, m *message) error {
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -167,6 +168,14 @@ func finding(kind, name, text string) status.Finding {
 
 func missing(name string) status.Finding { return finding(status.Machine, name, "missing") }
 func stalled(name string) status.Finding { return finding(status.Channel, name, "No upload has come") }
+
+func TestADeletedChannelDoesNotPassForARecovery(t *testing.T) {
+	inService(t, func(s *service) {
+		s.lasts(time.Minute, stalled("gone"), stalled("news"))
+		s.lasts(3 * time.Minute)
+		s.expect("Problem: 2 channels", "Ended: channel gone: deleted, not recovered. The problem was: No upload has come\nEnded: channel news: No upload")
+	}, "m1")
+}
 
 func TestThreeOriginsSendOneMessageWhenAProblemBeginsAndOneWhenItEnds(t *testing.T) {
 	inService(t, func(s *service) {

@@ -62,6 +62,17 @@ func Find(ctx context.Context, c *api.Client) (all []Finding, complete bool) {
 	return s.find(joined.Machines), !s.incomplete
 }
 
+// Fate returns what has become of a channel whose problem is gone, if that is no recovery, and else "".
+func Fate(ctx context.Context, c *api.Client, channel string) string {
+	switch x, err := c.Channel(ctx, channel); {
+	case reasonOf(err) == "no_such_channel", x.Status == api.Removed:
+		return "deleted"
+	case x.Status == api.Stopped, x.Status == api.Ended:
+		return x.Status
+	}
+	return "" // also if the node cannot tell: the problem has ended all the same
+}
+
 // find returns each problem once. A machine's death comes first, and stands for what gossip and the fleet say of it.
 func (s *Summary) find(joined []api.JoinedMachine) []Finding {
 	f := finder{joined: joined, members: s.members, index: map[string]int{}}
