@@ -40,6 +40,9 @@ func newRefusalNoter(s *routeSpec, control *access.Control, titles func() *lineu
 
 // ofRequest notes that a viewer may not have a path, which may begin with a link or a token.
 func (n refusalNoter) ofRequest(req *web.Request, path string, err error) {
+	if isProbe(req) {
+		return
+	}
 	n.ofLink(req, path, err)
 	reason := web.ReasonOf(err)
 	if n.audience == nil || req.Method != http.MethodGet || !keepsFromPlaying(reason) {
@@ -57,6 +60,11 @@ func (n refusalNoter) ofRequest(req *web.Request, path string, err error) {
 		}
 	}
 	n.audience.NoteRefusal(&r, reason, n.lineup().Find(rest) != nil)
+}
+
+// isProbe reports whether the app has sent a request to learn what a channel's DVR has.
+func isProbe(req *web.Request) bool {
+	return strings.Contains(req.Query, request.Probe) && strings.Contains(req.Path, "/@")
 }
 
 // keepsFromPlaying reports whether a reason is about the viewer's rights or the edge's load, and not about a bad request.
@@ -90,7 +98,7 @@ func (n refusalNoter) of(account *subscribers.Account, path, player string, err 
 
 // ofOrigin notes an origin's error that keeps a title from playing, as when a channel is not on air.
 func (n refusalNoter) ofOrigin(req *web.Request, q *parsedRequest, status int) {
-	if n.service == nil || q.Grant.Account == nil || !beginsPlayback(q.Path) {
+	if n.service == nil || q.Grant.Account == nil || !beginsPlayback(q.Path) || isProbe(req) {
 		return
 	}
 	switch player := req.Header.Get("User-Agent"); {

@@ -58,6 +58,7 @@ func TestPlaybacksAndRefusalsReachTheOriginUnderTheirSubscriber(t *testing.T) {
 			links[0] + "/live/news/hd/1.m4s",
 			links[0] + "/live/news/hd/gone.m4s",
 			links[0] + "/live/news/@1600000000/index.m3u8",
+			links[0] + "/live/news/@1600000000-1600000060/index.m3u8?weir_probe=1",
 			links[0] + "/vod/sintel/index.m3u8",
 			r.LinkOf(ann, &subscriber.Child{AgeLimit: 6}) + "/live/news/@1700000000/index.m3u8",
 			links[1] + "/live/news/index.m3u8",

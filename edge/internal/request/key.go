@@ -93,6 +93,10 @@ const CMCD = "CMCD"
 // Direct is the query parameter by which a player declines a redirect to a CDN. It is not sent upstream either.
 const Direct = "weir_direct"
 
+// Probe is the query parameter by which the app asks what a DVR has, which no viewer has tried to play. It is not sent
+// upstream either.
+const Probe = "weir_probe"
+
 // WithoutParameter returns query without the parameters called name.
 func WithoutParameter(query, name string) string {
 	if !strings.Contains(query, name) {

@@ -50,7 +50,7 @@ func (p *Parser) Parse(r *Target, req *web.Request, query string) error {
 	}
 	r.inform = req.Inform
 	if p.QueryAll {
-		r.Query = WithoutParameter(WithoutParameter(query, CMCD), Direct)
+		r.Query = WithoutParameter(WithoutParameter(WithoutParameter(query, CMCD), Direct), Probe)
 		r.Blocking = strings.Contains(r.Query, "_HLS_msn=")
 		h := p.Headers.sharedHeader(&req.Header, r.Gzip)
 		r.Header = &h

@@ -2,12 +2,15 @@
 
 import { request } from "../service/problem.ts";
 
-/** Returns the text of the first rendition's playlist. */
-async function rendition(url: string, init: RequestInit): Promise<string> {
-  const top = await request(url, { cache: "no-store" });
+/** Returns a URL whose failure the edge does not list among the viewer's refusals, if it is that of a span. */
+const probingURL = (url: string) => `${url}${url.includes("?") ? "&" : "?"}weir_probe=1`;
+
+/** Returns the text of the first rendition's playlist. `mark` changes the URLs that it requests. */
+async function rendition(url: string, init: RequestInit, mark = (url: string) => url): Promise<string> {
+  const top = await request(mark(url), { cache: "no-store" });
   const text = await top.text();
   const uri = /^#EXT-X-STREAM-INF:.*\s+(\S+)/m.exec(text)?.[1];
-  return uri ? (await request(new URL(uri, top.url), init)).text() : text;
+  return uri ? (await request(mark(new URL(uri, top.url).href), init)).text() : text;
 }
 
 /** Returns how a stream stands at the edge. `tail` changes whenever its playlist grows. */
@@ -36,7 +39,7 @@ export function spanURL(url: string, from: number, until?: number): string {
  * It may begin late, and lack what the encoder did not send.
  */
 export async function secondsUntil(url: string, date: number, margin: number): Promise<number> {
-  const tags = (await rendition(url, {})).matchAll(/^#EXT(?:INF:([\d.]+)|-X-PROGRAM-DATE-TIME:(.*))/gm);
+  const tags = (await rendition(url, {}, probingURL)).matchAll(/^#EXT(?:INF:([\d.]+)|-X-PROGRAM-DATE-TIME:(.*))/gm);
   let seconds = 0;
   let at = 0;
   for (const [, text = 0, dated] of tags) {
@@ -50,6 +53,6 @@ export async function secondsUntil(url: string, date: number, margin: number): P
 
 /** Returns the Unix seconds of a channel's first recorded segment in a span. */
 export async function firstRecorded(url: string, from: number, until: number): Promise<number> {
-  const head = await rendition(spanURL(url, from, until), { headers: { Range: "bytes=0-4095" } });
+  const head = await rendition(spanURL(url, from, until), { headers: { Range: "bytes=0-4095" } }, probingURL);
   return Date.parse(/^#EXT-X-PROGRAM-DATE-TIME:(.*)/m.exec(head)?.[1] ?? "") / 1000;
 }

@@ -16,9 +16,9 @@ async function draw(canvas: HTMLCanvasElement, url: string, second: number) {
     setTimeout(done, 10_000);
     if (Hls) hls?.on(Hls.Events.ERROR, (_, { fatal, response }) => (fatal || response) && done(undefined));
     // The smallest rendition obeys any ceiling.
-    hls?.loadSource(`${spanURL(url, second, second + 1)}?weir_cmsd=1`);
+    hls?.loadSource(`${spanURL(url, second, second + 1)}?weir_cmsd=1&weir_probe=1`);
     hls?.attachMedia(video);
-    if (!hls) video.src = spanURL(url, second, second + 1);
+    if (!hls) video.src = `${spanURL(url, second, second + 1)}?weir_probe=1`;
   });
   canvas.hidden = !video.videoWidth || video.readyState < 2;
   if (!canvas.hidden) {
