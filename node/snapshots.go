@@ -70,6 +70,11 @@ func machineID() string {
 // followChannelRecords puts in force what was written past the editors of channels and schedules.
 func (b *originNode) followChannelRecords(ctx context.Context, started []string) (err error) {
 	b.records.added.CatchUp()
+	for _, s := range b.channels.origin.Streams() {
+		if s.State == origin.StateRemoved && b.records.added.Definition(s.Channel) != nil {
+			err = errors.Join(err, b.channels.origin.FreeName(ctx, s.Channel), b.channels.transcoder.Refresh(s.Channel))
+		}
+	}
 	for _, name := range started {
 		if s, unknown := b.channels.origin.Stream(name); unknown == nil && s.State == origin.StateEnded {
 			err = errors.Join(err, b.channels.origin.Resume(name))

@@ -231,6 +231,14 @@ func TestARestoredChannelIsOnAirAgain(t *testing.T) {
 	o.restores(id, api.SnapshotRestore{All: []string{"channels"}}, "0 1 0")
 	since = time.Now()
 	eventually(t, "the channel after the restore", publishes)
+
+	o.sends("DELETE channels/news?confirm=true")
+	o.restores(id, api.SnapshotRestore{All: []string{"channels"}}, "1 0 0")
+	if s, err := o.origin.channels.origin.Stream("news"); err == nil && s.State == origin.StateRemoved {
+		t.Error("the restored channel is still deleted")
+	}
+	since = time.Now()
+	eventually(t, "the deleted channel after the restore", publishes)
 }
 
 // The encoder follows the records by itself, and may see that a channel is started before the restore has resumed it.

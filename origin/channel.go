@@ -25,6 +25,7 @@ type channel struct {
 	switched atomic.Bool                  // it has a switcher
 	unfed    atomic.Bool                  // that has no encoders
 	deferred atomic.Bool                  // [Moves.Defer] has placed it, so it can start again by itself
+	unwanted atomic.Bool                  // [Origin.FreeName] has asked for its removal
 	leaves   atomic.Bool                  // it is being removed, or replaced by [Origin.Reconfigure]
 	left     chan struct{}                // is closed when that is done, or takes too long
 	assigned atomic.Pointer[replica.Role] // set once, under mu
@@ -128,7 +129,7 @@ func (c *channel) needsTick(now time.Time) bool {
 func (c *channel) tick(now time.Time, short bool) (over bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.role().Tick(now) {
+	if c.role().Tick(now) || c.unwanted.Load() {
 		return true
 	}
 	if c.switcher != nil {

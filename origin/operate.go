@@ -2,6 +2,7 @@ package origin
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"time"
@@ -54,6 +55,23 @@ func (o *Origin) Remove(name string) error { return o.removeChannel(name, false)
 
 // ForceRemove is [Origin.Remove], but deletes the archive whoever has uploaded it: that of an origin whose disk is lost, say.
 func (o *Origin) ForceRemove(name string) error { return o.removeChannel(name, true) }
+
+// FreeName drops what is left of a removed channel at once, so that one which returns need not wait for its media to
+// expire. An origin of a pair or a fleet keeps it, since the others go by its removal.
+func (o *Origin) FreeName(ctx context.Context, name string) error {
+	c := o.channel(name)
+	if c == nil || c.in.State() != StateRemoved || o.link.Load() != nil || c.in.Tenure() != nil {
+		return nil
+	}
+	c.unwanted.Store(true)
+	c.nextDue.Store(0)
+	select {
+	case <-c.left:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
 
 func (o *Origin) removeChannel(name string, force bool) error {
 	x := o.archived(name, o.channel(name))
