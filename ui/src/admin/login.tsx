@@ -74,7 +74,7 @@ function LoginForm({ onCancel }: { onCancel?: () => void }) {
       {!isSecureContext && <Note tone="warn">This page has no HTTPS, so the network can read what you type.</Note>}
       <Field label="Name" name="name" autocomplete="username" autofocus />
       <Field label="Password" name="password" type="password" autocomplete="current-password" />
-      <p class="alternative dim">
+      <p class="alternative of-login dim">
         Without a password, run <code>weir login</code> on the node and open the link that it prints, or paste a token.
       </p>
       <Field label="Admin token" name="token" type="password" />

@@ -1,4 +1,5 @@
 // What is around every view: the navigation, the banners, the keys, and the login.
+import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Wordmark } from "../design/icons";
@@ -22,7 +23,7 @@ import {
   usePoll,
   View,
 } from "./ui";
-import { stored } from "./ui/api";
+import { stored, token, waiting } from "./ui/api";
 import { described, unreachable } from "./ui/node";
 import { Question } from "./ui/question";
 import { Toasts } from "./ui/toast";
@@ -32,9 +33,28 @@ import { views } from "./views";
 const theme = stored("weir.theme");
 theme.subscribe((now) => document.documentElement.setAttribute("data-theme", now));
 
+/** endedLogins makes the view anew, and so drops all that it has read. That needs no request, which a hidden tab puts off. */
+const endedLogins = signal(0);
+
+/** hidesInput is true while a view whose login has ended is kept for its input. */
+const hidesInput = signal(false);
+
+let wasLoggedIn = false;
+token.subscribe((now) => {
+  if (now) hidesInput.value = false;
+  // A change that has met the end of its login begins to wait for the next one only after this call.
+  else if (wasLoggedIn) queueMicrotask(dropView);
+  wasLoggedIn = !!now;
+});
+
+function dropView() {
+  if (hasUnsaved()) hidesInput.value = true;
+  else if (!waiting.peek().length) endedLogins.value++;
+}
+
 export function App() {
   const { data, error } = usePoll((signal) => api.GET("/api/v1/node", { signal }));
-  const locked = error instanceof ApiError && error.status === 401;
+  const locked = (error instanceof ApiError && error.status === 401) || hidesInput.value;
   const answered = useRef(0);
   useLayoutEffect(() => {
     if (!data) return;
@@ -97,7 +117,7 @@ function Shell({ banner, locked }: { banner: ComponentChildren; locked: boolean 
           </Note>
         )}
         <EndingEvents />
-        <Boundary key={page}>
+        <Boundary key={`${page} ${endedLogins.value}`}>
           {entry ? (
             <entry.view path={rest} />
           ) : (

@@ -25,6 +25,7 @@ import {
   Loaded,
   Note,
   node,
+  now,
   Owned,
   Preview,
   param,
@@ -37,12 +38,12 @@ import {
 } from "../ui";
 import { ChannelViewers } from "../viewers";
 import { Details, Encoders, Inputs, Outputs, Renditions } from "./details";
-import { EventCard, isAhead, isOffAir } from "./event";
+import { EventCard, endOf, isAhead, isOffAir } from "./event";
 import { FeedPreview } from "./feed";
 import { EditChannel, useDefinition } from "./form";
 import { HeadroomCard } from "./headroom";
 import { PushCard, useKeys, withdraw } from "./keys";
-import { at, back, type Channel, done, isPushed, pathOf, Start, Status, titleOf } from "./parts";
+import { at, back, type Channel, done, isPushed, isRestored, pathOf, Start, Status, titleOf } from "./parts";
 
 type Definition = Schema<"Definition">;
 
@@ -147,6 +148,7 @@ function Screen({ of: c }: { of: Channel }) {
   }
   const encoder = "It plays here as soon as your encoder connects and sends its first segment.";
   const connected = c.encoder?.state === "on_air";
+  const over = endOf(c) <= now() ? "Its event is over." : "Its encoder or its input has ended the stream.";
   const texts: Record<string, [string, string]> = {
     waiting: connected
       ? ["The stream has started", "It plays here after its first segment."]
@@ -155,8 +157,10 @@ function Screen({ of: c }: { of: Channel }) {
         : ["Waiting for the input", "It plays here by itself."],
     failing: ["No signal", isPushed(c) ? encoder : "weir keeps trying its inputs."],
     stopped: ["It is stopped", "weir reads no input until you start it."],
-    ended: ["It has ended", c.state === "ended" ? "Encoders are refused until you resume it." : "Its event is over."],
-    removed: ["It is deleted", "Its name is free again when its media have expired."],
+    ended: ["It has ended", c.state === "ended" ? "Encoders are refused until you resume it." : over],
+    removed: isRestored(c)
+      ? ["It is restored", "It goes on air when its former segments have expired, which takes about a minute."]
+      : ["It is deleted", "Its name is free again when its media have expired."],
   };
   const [title, text] = onDemand
     ? ["It runs on demand", "A preview opens its input, as a viewer does."]

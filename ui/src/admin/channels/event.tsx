@@ -13,7 +13,7 @@ export const isAhead = (c: Channel) => !!eventOf(c) && c.status !== "ended" && c
 
 export const startOf = (c: Channel) => eventOf(c)?.start;
 
-const endOf = (c: Channel) => Date.parse(eventOf(c)?.end ?? "");
+export const endOf = (c: Channel) => Date.parse(eventOf(c)?.end ?? "");
 
 /** mayGoOn is true for an event that runs, or that its end has cut a short while ago. */
 const mayGoOn = (c: Channel) =>
@@ -47,6 +47,18 @@ function when(time?: string) {
   return `${format.dateTime(time)}, ${ahead > 0 ? `in ${format.duration(Math.round(ahead))}` : format.ago(time)}`;
 }
 
+/** timesOf returns an event's start and end as they have turned out. It counts down only to what will happen. */
+function timesOf(c: Channel, { start, end }: { start?: string; end?: string }) {
+  const isOff = c.status === "ended" || c.status === "removed" || c.status === "stopped";
+  if (!isOff) return { Start: when(start), End: when(end) ?? "When you end it" };
+  const planned = (time?: string) =>
+    time && Date.parse(time) > now() ? `It was planned for ${format.dateTime(time)}` : when(time);
+  const endedAt = c.state === "ended" ? c.state_since : c.last_push;
+  const isEarly = endedAt && Date.parse(endedAt) > Date.parse(start ?? "0") && !(Date.parse(endedAt) >= endOf(c));
+  if (!isEarly) return { Start: planned(start), End: planned(end) };
+  return { Start: planned(start), "Went off air": when(endedAt), End: endOf(c) > now() && planned(end) };
+}
+
 export function EventCard({ of: c }: { of: Channel }) {
   const event = eventOf(c);
   if (!event) return null;
@@ -64,7 +76,7 @@ export function EventCard({ of: c }: { of: Channel }) {
   const isCut = c.encoder?.state === "ended" && isOffAir(c);
   return (
     <Card title="Event" actions={buttons}>
-      <Facts across of={{ Start: when(event.start), End: when(event.end) ?? "When you end it" }} />
+      <Facts across of={timesOf(c, event)} />
       {isCut && <Note tone="warn">The event has ended, but its feed still runs. Extra time puts it on air again.</Note>}
     </Card>
   );

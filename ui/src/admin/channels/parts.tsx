@@ -13,7 +13,11 @@ export const statuses: Record<NonNullable<Channel["status"]>, [title: string, to
   removed: ["Deleted", "dim"],
 };
 
+/** isRestored is true for a deleted channel that a snapshot has brought back, until its former media have expired. */
+export const isRestored = (c: Channel) => c.status === "removed" && !!c.encoder;
+
 export function Status({ of }: { of: Channel }) {
+  if (isRestored(of)) return <Badge tone="info">restored</Badge>;
   const [title, tone] = statuses[of.status ?? "waiting"];
   return <Badge tone={tone}>{title.toLowerCase()}</Badge>;
 }

@@ -104,6 +104,8 @@ let queue: Promise<unknown> = Promise.resolve();
 /** forgetPicture has thumbnails take the picture at a path again. */
 export const forgetPicture = (path: string) => pictures.delete(path);
 
+token.subscribe((now) => now || pictures.clear()); // they end with the login that has read them
+
 /** take returns an image, or a frame of a stream's smallest rendition. */
 async function take(path: string, signal: AbortSignal) {
   if (!path.startsWith("/") || !path.endsWith(".m3u8")) {

@@ -13,7 +13,8 @@ const first = new Set<Promise<unknown>>();
 const painted = () => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
 
 /** Data end with the login that has read them, unless a form would lose its input. The shell then hides them. */
-const endsData = (error?: Error) => error instanceof ApiError && error.status === 401 && !hasUnsaved();
+const endsData = (error?: Error) =>
+  error instanceof ApiError && (error.status === 403 || (error.status === 401 && !hasUnsaved()));
 
 /** settled waits until the page shows the data for what was typed last. */
 export async function settled() {
