@@ -33,7 +33,8 @@ func TestAnOperatorAsksWhetherAnEventFits(t *testing.T) {
 
 	p.Fill("Arrival within", "3m")
 	check("0.5k")
-	p.ShowsIn(card, "No: the service can carry 145 viewers of final at 4.4 Mbit/s, and you expect 500.", "quality.caps=final:360p under “Settings”")
+	// 70 % of the bandwidth are 644 Mbit/s, and a third of the viewers need 7 % more for MPEG-TS.
+	p.ShowsIn(card, "No: the service can carry 142 viewers of final at 4.4 Mbit/s, and you expect 500.", "quality.caps=final:240p under “Settings”")
 	answer, err := n.API.Headroom(t.Context(), url.Values{"channel": {"final"}, "viewers": {"500"}, "ramp": {"3m"}})
 	if err != nil {
 		t.Fatal(err)
