@@ -167,6 +167,15 @@ func TestAnOperatorAddsAndChecksACDN(t *testing.T) {
 	p.Accessible()
 
 	p.Click("Settings")
+	p.ClickIn("main", "Edit…")
+	p.Fill("Monthly limit", "50TB")
+	p.Click("Save")
+	p.Hides("Edit main")
+	p.Click("Viewers")
+	p.Click("CDNs")
+	p.ShowsIn("table[aria-label=CDNs]", "0 % of 50 TB")
+
+	p.Click("Settings")
 	p.ClickIn("main", "Remove…")
 	p.Click("Remove CDN")
 	p.Shows("There are no CDNs")

@@ -330,7 +330,6 @@ func recordFromTheEPG(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.Click("News 24")
 
 	start := now.Add(3 * time.Hour).Truncate(time.Minute)
-	inTokyo := func(t time.Time) string { return t.UTC().Add(9 * time.Hour).Format("2006-01-02T15:04") }
 	p.Click("Add a programme")
 	p.Fill("Title", pageMarkup)
 	p.Fill("Start", inTokyo(start))
@@ -360,7 +359,7 @@ func recordFromTheEPG(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.Shows("Now and next")
 	p.Click("Delete")
 	p.Click("Delete")
-	p.Shows("cinema is deleted")
+	p.Shows("Cinema Classics is deleted")
 	p.Go(n.Admin + "/#/videos/peace")
 	p.Shows("Renditions")
 	p.Click("Delete")

@@ -184,6 +184,11 @@ func addAndRemoveAnEdge(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.Shows("Logged in as ann", "edge2 (this machine)")
 
 	p.Go(n.Admin + "/#/machines")
+	p.ClickIn("(this machine)", "Remove…")
+	p.Click("Remove machine")
+	p.ShowsIn("dialog", "only origin")
+	p.Hides("Remove it anyway")
+	p.Click("Cancel")
 	p.ClickIn("edge2", "Remove…")
 	p.Click("Remove machine")
 	p.Shows("edge2 is removed")
