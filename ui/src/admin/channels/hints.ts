@@ -2,7 +2,7 @@
 export const hints: Record<string, string> = {
   number: "Its position in apps' lists.",
   sub_number: "What follows the dot in a number such as 7.1.",
-  tags: "Apps list it under these, such as News, Sport.",
+  tags: 'Apps list it under these, such as News, Sport. Write one with a comma in quotes: "Kids, Family".',
   logo: "Paste the URL of an image, or upload one.",
   backdrop: "A wide image without text, which the viewers' app shows behind it.",
   featured: "The viewers' app leads with it, for those who may watch it.",

@@ -1,18 +1,6 @@
 // The fields for a channel's settings. They are made from the API's description, so a new key appears by itself.
 import { useState } from "preact/hooks";
-import {
-  api,
-  Field,
-  format,
-  Icon,
-  ImageField,
-  itemsIn,
-  linesIn,
-  listHint,
-  listText,
-  usePoll,
-  type Values,
-} from "../ui";
+import { api, Field, format, Icon, ImageField, itemsIn, linesIn, listText, usePoll, type Values } from "../ui";
 import { hints } from "./hints";
 
 export type Settings = Record<string, unknown>;
@@ -188,7 +176,7 @@ function Setting({ name, properties, settings, defaults }: Props & { name: strin
   const usual = textOf(defaults[name], p);
   const hint = (
     <>
-      {hints[name] ?? p.description} {name === "tags" && listHint} <code>{name}</code>
+      {hints[name] ?? p.description} <code>{name}</code>
     </>
   );
   const common = { name, label: labelOf(name), hint, initial };

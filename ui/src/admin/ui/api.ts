@@ -160,8 +160,9 @@ async function send(request: Request): Promise<Response> {
   const response = await fetch(attempt, { signal: request.signal })
     .then((arriving) => (key ? whole(arriving) : arriving))
     .catch(() => undefined);
-  // A proxy, or the edge that passes a change on, may have lost the response too.
-  if (key && (!response || response.status >= 502)) unanswered = { request: request.clone(), key };
+  // A proxy, or the edge that passes a change on, may have lost the response too. A repeat may need a new login first.
+  const isOpen = !response || response.status >= 502 || response.status === 401;
+  if (key && isOpen) unanswered = { request: request.clone(), key };
   if (!response) throw new ApiError(key ? lost : "The node does not respond.", 0);
   const ahead = Date.parse(response.headers.get("Date") ?? "") + 500 - Date.now();
   if (Math.abs(ahead - skew) > 2000) skew = ahead;
