@@ -53,6 +53,7 @@ func TestAFormChangesOnlyWhatItNames(t *testing.T) {
 		{"a cut", formsRig.cutASave},
 		{"extra time", formsRig.extendOnce},
 		{"a comma and a link", formsRig.keepAGroup},
+		{"a programme", formsRig.mergeAProgramme},
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			isCut.Store(false)
@@ -210,4 +211,59 @@ func (r formsRig) keepAGroup() {
 	r.Click("Subscribers")
 	r.Click("Discard my changes")
 	r.Shows("Add a subscriber")
+}
+
+func (r formsRig) mergeAProgramme() {
+	r.check(r.node.API.Define(r.t.Context(), "talk", object{"input": []string{"publish"}}))
+	start := time.Now().Add(-time.Hour)
+	programme := api.Programme{Title: "Debate", Start: start, End: start.Add(3 * time.Hour)}
+	r.check(r.node.API.AddProgrammes(r.t.Context(), "talk", programme))
+	r.Go(r.base + "epg/talk")
+	r.Click("Edit…")
+	r.Fill("Description", "Two parties meet.")
+	programme.Title = "The Debate"
+	r.check(r.node.API.AddProgrammes(r.t.Context(), "talk", programme))
+	r.Click("Save")
+	r.Shows("The Debate is saved.")
+	r.ShowsIn("table", "The Debate", "Two parties meet.")
+}
+
+// A parent's form neither adds a profile twice after a lost response, nor undoes the limit that another device has set.
+func TestTheProfilesFormChangesOnlyWhatItNames(t *testing.T) {
+	story(t, tier.App)
+	s := startTinyService(t)
+	p := newPhone(t)
+	root := s.Viewers + s.link + "/catalog/viewer/v1/profiles"
+	others := `fetch('` + root + `').then((r) => r.json()).then(({profiles}) => profiles.slice(1))`
+	p.Go(s.Viewers + s.link)
+	p.Shows("On now")
+	p.Go(s.Viewers + "/play/?view=profiles")
+	p.Click("Add profile")
+	p.Fill("Name", "Tim")
+	p.Click("For a child")
+	p.Fill("New PIN", "2468")
+	p.Fill("Repeat the new PIN", "2468")
+	p.Holds(`((real) => window.fetch = async (url, init) => {
+		const response = await real(url, init);
+		if (init?.method !== 'POST' || !String(url).includes('/profiles')) return response;
+		window.fetch = real;
+		throw new TypeError('the connection is cut');
+	})(window.fetch) && true`)
+	p.Click("Save")
+	p.Holds(`!!document.querySelector('form [role=alert]')`)
+	p.Click("Save")
+	p.Shows("Who is watching?", "Tim")
+	ids := chromium.Await[[]string](p.Page, others+`.then((all) => all.map(({id}) => id))`)
+	if len(ids) != 1 {
+		t.Fatalf("the added profiles are %q", ids)
+	}
+
+	p.Go(s.Viewers + "/play/?view=profile&id=" + ids[0])
+	p.Fill("Name", "Timothy")
+	p.Holds(`fetch('` + root + "/" + ids[0] + `', {method: 'POST', body: '{"name": "Tim", "colour": 1, "age_limit": 0}'}).then((r) => r.ok)`)
+	p.Click("Save")
+	saved := others + `.then(([tim]) => tim.name === 'Timothy' && 'up to ' + tim.age_limit)`
+	if limit := chromium.Await[string](p.Page, saved); limit != "up to 0" {
+		t.Errorf("the new name has made it %s", limit)
+	}
 }
