@@ -63,6 +63,7 @@ type Service struct {
 	sender   *sender
 	activity *activity
 	meetings *meetings
+	learned  *learned
 
 	requests *limit.Keyed // of each subscriber, and apart from that of their children
 	starts   *limit.Keyed // of logins, from each address
@@ -84,7 +85,7 @@ type handler struct {
 // New returns a Service. [Service.Run] makes its calls to other nodes.
 func New(o Options) *Service {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	s := &Service{o: o, queue: newQueue(), recent: new(recent),
+	s := &Service{o: o, queue: newQueue(), recent: new(recent), learned: newLearned(),
 		requests: limit.NewKeyed(limit.Rate{PerSecond: 1, Burst: 120}),
 		starts:   limit.NewKeyed(limit.Rate{PerSecond: 1, Burst: 1000}), // a carrier's televisions share an address
 		polls:    limit.NewKeyed(limit.Rate{PerSecond: 1, Burst: 30})}
@@ -116,10 +117,11 @@ func New(o Options) *Service {
 	return s
 }
 
-// Run reads profiles, passes changes, activity and codes on, and follows children's limits, until ctx is done.
+// Run reads profiles, passes changes, activity and codes on, and follows children's limits and the neighbours of
+// titles, until ctx is done.
 func (s *Service) Run(ctx context.Context) error {
 	var following sync.WaitGroup
-	for _, run := range []func(context.Context){s.reader.run, s.meetings.run, s.origins.survey, s.followLimits, s.activity.run} {
+	for _, run := range []func(context.Context){s.reader.run, s.meetings.run, s.origins.survey, s.followLimits, s.followNeighbours, s.activity.run} {
 		following.Go(func() { run(ctx) })
 	}
 	s.sender.run(ctx)

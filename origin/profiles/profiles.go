@@ -1,5 +1,6 @@
 // Package profiles stores viewers' profiles for edges, in a file that a pair mirrors or in a fleet's database. Beside
-// them it keeps each subscriber's playbacks and refusals for two weeks, and their last playback for good.
+// them it keeps each subscriber's playbacks and refusals for two weeks, and their last playback for good. From the
+// histories it learns which titles are watched together.
 //
 // It promises that a batch is durable when it is acknowledged, that an attempt at a PIN is stored before it is answered,
 // that a subscriber's profiles are deleted with them, and that it holds no profile in memory.
@@ -74,6 +75,7 @@ type Server struct {
 	activity *activityStore // nil: there is no table for it
 	last     *lastStore     // nil: none are kept
 	logins   *profile.Logins
+	learning *learning
 	metrics  metrics
 	calls    atomic.Int64
 	moving   atomic.Bool // the file may have what the database lacks
@@ -99,13 +101,14 @@ func New(o Options) *Server {
 	if o.Database == nil {
 		s.store.table = o.File
 	}
+	s.learning = newLearning(s.store, &s.metrics)
 	s.last = newLastStore(&o, s.store.table)
 	s.activity = newActivityStore(&o, s.last, s.metrics.notes)
 	s.moving.Store(o.Database != nil && o.File != nil)
 	return s
 }
 
-// Run follows the peer, moves the files into the database, and deletes what is no longer kept, until ctx is done.
+// Run follows the peer, moves the files into the database, learns, and deletes what is no longer kept, until ctx is done.
 func (s *Server) Run(ctx context.Context) error {
 	sweeper := &sweeper{store: s.store, subscribers: s.o.Subscribers, due: time.Now().Add(firstSweep)}
 	var tasks sync.WaitGroup
@@ -126,6 +129,7 @@ func (s *Server) Run(ctx context.Context) error {
 	if s.last != nil {
 		tasks.Go(func() { s.last.run(ctx, s.noteOfActivity) })
 	}
+	tasks.Go(func() { s.learning.run(ctx, s.note) })
 	repeat(s.note, s.pull, s.moveFile, sweeper.sweep)
 	tasks.Wait()
 	return nil
@@ -184,6 +188,9 @@ var errBusy = errors.New("too many calls wait for the disk or the database")
 func (s *Server) respond(ctx context.Context, c *profile.Call) (profile.Reply, error) {
 	if c.Op == profile.Poll {
 		return s.logins.Respond(ctx, c)
+	}
+	if c.Neighbours != nil {
+		return profile.Reply{Neighbours: s.learning.after(ctx, *c.Neighbours)}, nil
 	}
 	reply, err := s.useStore(ctx, c)
 	if err != nil {

@@ -137,6 +137,7 @@ var paths = map[string][]tier.Name{
 	"internal/protocol/directory":   {origin, edge},
 	"internal/protocol/lineup":      {origin, edge},
 	"internal/protocol/lowlatency":  {wire, edge},
+	"internal/protocol/neighbours":  {node, app},
 	"internal/protocol/presence":    {node, encoder},
 	"internal/protocol/profile":     {node, app},
 	"internal/protocol/progressive": {origin, edge, players},

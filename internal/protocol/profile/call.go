@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"weir/internal/protocol/neighbours"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/protocol/viewerapi"
 	"weir/internal/transport/web"
@@ -32,7 +33,7 @@ type Op string
 // The calls, and the fields that they need. Those from Add to SetPIN return the Household, with the memory of Profile alone.
 const (
 	Store   Op = "store"   // Changes, Notes or Login; returns Receipt for notes, and LoginStored
-	Read    Op = "read"    // Owners, perhaps with a Meeting; returns Stored
+	Read    Op = "read"    // Owners, perhaps with a Meeting; returns Stored. With Neighbours, it returns only those
 	Add     Op = "add"     // Owner, Profile, Fields
 	Replace Op = "replace" // likewise
 	Remove  Op = "remove"  // Owner, Profile
@@ -59,6 +60,8 @@ type Call struct {
 
 	Owners  []subscriber.ID `json:"owners,omitempty"`
 	Meeting *Meeting        `json:"meeting,omitempty"`
+
+	Neighbours *string `json:"neighbours,omitempty"` // the version of the table that the edge has; "": none
 }
 
 // A Change is to be merged into a subscriber's household.
@@ -95,6 +98,8 @@ type Reply struct {
 	LoginStored bool `json:"login_stored,omitempty"`
 
 	Pause time.Duration `json:"pause,omitempty"` // before the edge's next notes, at most MaxPause
+
+	Neighbours *neighbours.Table `json:"neighbours,omitempty"` // nil: the origin has no other table than the edge
 
 	Stored []Stored `json:"stored,omitempty"` // for each of Owners, or else for the first ones
 	Met    *Met     `json:"met,omitempty"`
