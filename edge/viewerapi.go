@@ -26,9 +26,12 @@ func newBrowseServer(s *routeSpec, source *apps.Server, backend *appBackend, rep
 		about.Login = backend.Subscribers()
 		return about
 	}
-	api := browse.New(browse.Options{Source: source, Service: service, Watched: s.watched,
-		Admit: backend.Admit, Limit: backend.access.LimitAddress, Log: s.opts.Log, HasMemory: s.opts.HasMemory})
-	return &browseServer{api: api, access: backend.access, reply: reply}
+	o := browse.Options{Source: source, Service: service, Watched: s.watched,
+		Admit: backend.Admit, Limit: backend.access.LimitAddress, Log: s.opts.Log, HasMemory: s.opts.HasMemory}
+	if s.opts.Subscribers != nil && s.opts.Profiles != nil {
+		o.Neighbours = s.opts.Profiles.Neighbours
+	}
+	return &browseServer{api: browse.New(o), access: backend.access, reply: reply}
 }
 
 // serves reports whether a path is that of such an operation.

@@ -18,6 +18,7 @@ import (
 	"weir/internal/base/loadcache"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/neighbours"
 	"weir/internal/protocol/viewerapi"
 	"weir/internal/storage/spill"
 	"weir/internal/transport/web"
@@ -43,12 +44,14 @@ type Source interface {
 	GuideDisk() spill.Disk
 }
 
-// Options configures a [Server]. All fields but HasMemory are required.
+// Options configures a [Server]. All fields but HasMemory and Neighbours are required.
 type Options struct {
 	Source  Source
 	Service func() viewerapi.Service
 	// Watched returns for how many hours each title was watched lately, by its name in package audience.
 	Watched func() (map[string]float64, error)
+	// Neighbours returns which titles are watched together, or nil.
+	Neighbours func(context.Context) *neighbours.Table
 	// Admit checks the link or the token of a request, and Limit only the request rate of its address.
 	Admit func(context.Context, *web.Request) (*apps.Viewer, error)
 	Limit func(*web.Request) error
@@ -69,16 +72,17 @@ type Server struct {
 	turns, searchTurns chan struct{}
 
 	indexer               indexer
-	ranking               *loadcache.Cache // keeps only its latest value
+	ranking, kinship      *loadcache.Cache // keep only their latest value
 	lastRanking           atomic.Pointer[ranking]
 	selections, responses *loadcache.Cache
 }
 
-// An operation is a row of the API's table with one of two kinds of handlers.
+// An operation is a row of the API's table with one of three kinds of handlers.
 type operation struct {
 	api.Operation
-	open   func(context.Context) (*document, error) // for all
-	browse func(*view, query) (any, error)          // for an admitted viewer
+	open   func(context.Context) (*document, error)               // for all
+	browse func(*view, query) (any, error)                        // for an admitted viewer
+	own    func(context.Context, *view, query) (*document, error) // likewise, but no other shares the response
 
 	needsGuide bool // its response would be wrong without the programmes
 }
@@ -92,6 +96,7 @@ func New(o Options) *Server {
 		searchTurns: make(chan struct{}, max(runtime.GOMAXPROCS(0)/4, 1)),
 		indexer:     indexer{build: newIndex},
 		ranking:     loadcache.New(loadcache.Options{Bytes: 1}),
+		kinship:     loadcache.New(loadcache.Options{Bytes: 1}),
 		selections:  loadcache.New(loadcache.Options{Bytes: maxSelections}),
 		responses:   loadcache.New(loadcache.Options{Bytes: maxResponses}),
 	}
@@ -116,6 +121,8 @@ func New(o Options) *Server {
 		"getTitle":     {browse: (*view).details},
 		"listSimilar":  {browse: (*view).similar},
 		"search":       {browse: (*view).search},
+
+		"getPersonalHome": {own: s.personalHome},
 	}
 	for _, section := range viewerapi.Sections() {
 		for _, row := range section.Operations {
@@ -129,7 +136,9 @@ func New(o Options) *Server {
 }
 
 // Has reports whether the Server has an operation at a path, which is without the viewer's link or token.
-func (s *Server) Has(path string) bool { return s.operations[path] != nil }
+func (s *Server) Has(path string) bool {
+	return s.operations[path] != nil
+}
 
 // Respond responds to a GET or HEAD of a path that the Server has. The caller applies the request's conditions.
 func (s *Server) Respond(ctx context.Context, req *web.Request, path string) (*web.Response, error) {
@@ -166,6 +175,13 @@ func (s *Server) documentFor(ctx context.Context, req *web.Request, op *operatio
 	g, err := s.guideFor(ctx, op)
 	if err != nil {
 		return nil, err
+	}
+	if op.own != nil {
+		v, err := s.viewOf(ctx, l, x, g, viewer)
+		if err != nil {
+			return nil, err
+		}
+		return op.own(ctx, v, q)
 	}
 	key := fmt.Sprintln(op.ID, q.Encode(), l.Version, x.of.Version, g.version.Tag, time.Now().Unix()/shareFor, viewer.Reach)
 	return s.shared(ctx, key, func() (*document, error) {

@@ -13,6 +13,7 @@ import (
 	"weir/edge/internal/apps"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/neighbours"
 	"weir/internal/protocol/viewerapi"
 	"weir/internal/transport/web"
 )
@@ -27,6 +28,9 @@ type rig struct {
 	checks  int // of a viewer's rights
 
 	ageLimit *int // of all viewers
+
+	neighbours *neighbours.Table
+	historyOff bool
 }
 
 func newRig(t testing.TB, l *lineup.Piece, xmltv string) *rig {
@@ -39,7 +43,9 @@ func newRig(t testing.TB, l *lineup.Piece, xmltv string) *rig {
 func (r *rig) start() {
 	log := slog.New(slog.DiscardHandler)
 	r.server = New(Options{Source: apps.New(apps.Options{Edge: r, Lineups: apps.NewFollower(r, "", log)}), Admit: r.Admit, Log: log,
-		Watched: func() (map[string]float64, error) { return r.watched, nil }})
+		Service:    func() viewerapi.Service { return viewerapi.Service{History: !r.historyOff} },
+		Neighbours: func(context.Context) *neighbours.Table { return r.neighbours },
+		Watched:    func() (map[string]float64, error) { return r.watched, nil }})
 }
 
 func (r *rig) publish(l *lineup.Piece, xmltv string) {

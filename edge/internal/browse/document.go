@@ -23,9 +23,9 @@ var compressors = sync.Pool{New: func() any { return gzip.NewWriter(nil) }}
 // that those of hundreds of mixes of packages fit into the cache: nearly all apps accept gzip.
 type document struct {
 	plain   []byte // nil: it is gzipped
-	gzipped []byte // nil: it is too short for that
+	gzipped []byte // nil: it is not worth that
 	size    int64  // of the text
-	hash    string
+	hash    string // "": it is for one request
 }
 
 func encode(body any) (*document, error) {
@@ -54,7 +54,10 @@ func newDocument(text []byte) *document {
 
 func (d *document) response(req *web.Request) (*web.Response, error) {
 	resp := web.NewResponse(http.StatusOK, web.Bytes(d.plain), "Content-Type", "application/json", "Cache-Control", "private, no-cache",
-		"Vary", "Accept-Encoding", "X-Content-Type-Options", "nosniff", "ETag", `"`+d.hash+`"`)
+		"Vary", "Accept-Encoding", "X-Content-Type-Options", "nosniff")
+	if d.hash != "" {
+		resp.Header.Set("ETag", `"`+d.hash+`"`)
+	}
 	switch {
 	case d.gzipped == nil:
 	case web.AcceptsGzip(&req.Header):

@@ -9,8 +9,6 @@ import (
 )
 
 func (v *view) home(query) (any, error) {
-	// Adult titles stay off the screen that everybody in the room sees first, unless the viewer has no others.
-	onlyAdult := !slices.ContainsFunc(v.items, func(x *item) bool { return v.lists(x) && !x.entry.Adult })
 	row := func(lists ...[]*item) []viewerapi.Title {
 		var chosen []*item
 		for _, all := range lists {
@@ -18,7 +16,7 @@ func (v *view) home(query) (any, error) {
 				if len(chosen) == viewerapi.RowLength {
 					break
 				}
-				if v.lists(x) && v.suitsHome(x, onlyAdult) && !slices.Contains(chosen, x) {
+				if v.lists(x) && v.suitsHome(x) && !slices.Contains(chosen, x) {
 					chosen = append(chosen, x)
 				}
 			}
@@ -42,13 +40,14 @@ func (v *view) home(query) (any, error) {
 	}, nil
 }
 
-// suitsHome reports whether a title, or what a channel shows, is neither locked nor for adults.
-func (v *view) suitsHome(x *item, allowsAdult bool) bool {
+// suitsHome reports whether a title, or what a channel shows, is neither locked nor for adults. Adult titles stay off
+// the screen that everybody in the room sees first, unless the viewer has no others.
+func (v *view) suitsHome(x *item) bool {
 	age := 0
 	if x.kind == viewerapi.Live {
 		age = v.ageOnHome(x)
 	}
-	return !v.locks(age) && (allowsAdult || !x.entry.Adult && age != agerating.Adult)
+	return !v.locks(age) && (v.onlyAdult || !x.entry.Adult && age != agerating.Adult)
 }
 
 // ageOnHome returns the age of what is on now, or that of a whole event which is not.

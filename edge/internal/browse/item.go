@@ -14,6 +14,11 @@ import (
 
 type id struct{ kind, name string }
 
+func parseID(text string) id {
+	kind, name, _ := strings.Cut(strings.TrimSpace(text), "/")
+	return id{kind, name}
+}
+
 func (a id) compare(b id) int {
 	return cmp.Or(strings.Compare(a.name, b.name), strings.Compare(a.kind, b.kind))
 }

@@ -60,8 +60,12 @@ func (r *ranking) popularity(work *item) float64 {
 	return r.hours[work.slot] / cmp.Or(r.hours[r.popularWorks[0].slot], 1)
 }
 
-// similar scores each work by the traits that it shares with a title. A trait weighs by its inverse document frequency, so
-// a shared actor counts more than a shared "Drama". Popularity adds up to half.
+// rarity returns the inverse document frequency of a trait, so a shared actor counts more than a shared "Drama".
+func (x *index) rarity(t traitID) float64 {
+	return math.Log1p(float64(len(x.worksByTitle)) / float64(len(x.worksWith[t])))
+}
+
+// similar scores each work by the rarity of the traits that it shares with a title. Popularity adds up to half.
 func (v *view) similar(q query) (any, error) {
 	title := v.find(q.Get("id"))
 	if title == nil {
@@ -70,9 +74,8 @@ func (v *view) similar(q query) (any, error) {
 	title = cmp.Or(title.series, title)
 	scores := make([]float64, len(v.slots))
 	for _, t := range title.traits {
-		works := v.worksWith[t.traitID]
-		weight := math.Log1p(float64(len(v.worksByTitle)) / float64(len(works)))
-		for _, w := range works {
+		weight := v.rarity(t.traitID)
+		for _, w := range v.worksWith[t.traitID] {
 			scores[w.slot] += weight
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"weir/edge/internal/apps"
@@ -27,8 +26,9 @@ type view struct {
 
 // A selection is what some viewers may watch of an index. It never changes.
 type selection struct {
-	listed []bool // by slot
-	counts viewerapi.Counts
+	listed    []bool // by slot
+	counts    viewerapi.Counts
+	onlyAdult bool // they may watch no other titles
 }
 
 // viewOf returns a view of an index, which may be older than l. What the viewer may watch follows l at once.
@@ -84,6 +84,7 @@ func newSelection(x *index, lists func(n int, e *lineup.Entry) bool) *selection 
 			s.counts.Series++
 		}
 	}
+	s.onlyAdult = !slices.ContainsFunc(x.items, func(it *item) bool { return s.lists(it) && !it.entry.Adult })
 	return s
 }
 
@@ -102,8 +103,7 @@ func (s *selection) filter(all []*item, tests ...func(*item) bool) (out []*item)
 
 // find returns the item with an ID such as live/news, or nil unless the viewers may watch it.
 func (v *view) find(text string) *item {
-	kind, name, _ := strings.Cut(strings.TrimSpace(text), "/")
-	if x := v.item(id{kind, name}); x != nil && v.lists(x) {
+	if x := v.item(parseID(text)); x != nil && v.lists(x) {
 		return x
 	}
 	return nil

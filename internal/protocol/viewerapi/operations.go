@@ -78,6 +78,12 @@ func browsingOperations() []api.Operation {
 	return []api.Operation{
 		{ID: "getHome", Route: "GET " + Root + "home", Summary: "Get what is featured, on, new and most watched",
 			Responses: ok(Home{})},
+		{ID: "getPersonalHome", Route: "GET " + Root + "home/personal", Summary: "Get the rows of Home that follow from a viewer's history",
+			Description: "The lists have commas between their items, and an episode stands for its series. While the service keeps no history, the rows are empty.",
+			Query: []api.Parameter{optional("watched", "", "The IDs of the videos and series that the viewer has watched, the latest first. The first ten choose the titles, and no row has any of them."),
+				optional("without", "", "Further IDs to leave out, such as those that the viewer has dismissed."),
+				optional("channels", "", "The channels of the history, each as its name, its duration and its at, with colons between them: news:7200:1800000000000.")},
+			Responses: ok(PersonalHome{})},
 		{ID: "listTitles", Route: "GET " + Root + "titles", Summary: "Look titles up, such as a profile's favourites",
 			Description: "The response has the order of the request, and lacks the titles that are gone or that the viewer may not watch.",
 			Query: []api.Parameter{required("ids", "", "At most 200 IDs, with commas between them."),

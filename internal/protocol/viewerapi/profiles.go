@@ -47,9 +47,9 @@ type MemoryItem struct {
 	Kind     string  `json:"kind" enum:"live,vod,series"` // The title's kind.
 	Name     string  `json:"name"`                        // The title's name, of at most 200 bytes. A past programme or an event is a vod with the name CHANNEL/@START, in Unix seconds.
 	At       int64   `json:"at"`                          // When the item changed, in Unix milliseconds. The later change wins.
-	Removed  bool    `json:"removed,omitempty"`           // The viewer has removed the title from the list.
+	Removed  bool    `json:"removed,omitempty"`           // The viewer has removed the title from the list. In a history, that also dismisses it from the personal rows of Home.
 	Position float64 `json:"position,omitempty"`          // How many seconds of a video they have watched. For a channel that they left behind live, the Unix seconds of that picture.
-	Duration float64 `json:"duration,omitempty"`          // How many seconds it has.
+	Duration float64 `json:"duration,omitempty"`          // How many seconds it has. For a channel, how many the profile has spent on it, halved every 14 days up to this change.
 	Finished bool    `json:"finished,omitempty"`          // They have watched it to the end.
 	Series   string  `json:"series,omitempty"`            // The name of an episode's series.
 }

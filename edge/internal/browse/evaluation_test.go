@@ -1,0 +1,104 @@
+package browse
+
+import (
+	"cmp"
+	"flag"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/neighbours"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/viewerapi"
+)
+
+var (
+	ratings  = flag.String("ratings", "", "a file whose lines have a viewer, a title, a rating and Unix seconds, such as u.data of GroupLens's MovieLens 100K")
+	leastHit = flag.Float64("least", 27, "for how many percent of the viewers For you must have the hidden title")
+	tieSeed  = flag.Uint64("ties", 1, "the seed by which titles with the same time are ordered")
+)
+
+// readRatings returns each viewer's titles, the latest first. Those with the same time are shuffled, since the order of a
+// file may give the last one away.
+func readRatings(t *testing.T) (viewers [][]viewerapi.MemoryItem) {
+	text, err := os.ReadFile(*ratings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	byViewer := map[string][]viewerapi.MemoryItem{}
+	for line := range strings.Lines(string(text)) {
+		fields := strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune("\t,:\r\n", r) })
+		if len(fields) != 4 {
+			continue
+		}
+		if seconds, err := strconv.ParseInt(fields[3], 10, 64); err == nil { // else it is a heading
+			byViewer[fields[0]] = append(byViewer[fields[0]], viewerapi.MemoryItem{Kind: viewerapi.Video, Name: fields[1], At: 1000 * seconds, Finished: true})
+		}
+	}
+	random := rand.New(rand.NewPCG(*tieSeed, 0))
+	for _, name := range slices.Sorted(maps.Keys(byViewer)) {
+		items := byViewer[name]
+		random.Shuffle(len(items), func(i, j int) { items[i], items[j] = items[j], items[i] })
+		slices.SortStableFunc(items, func(a, b viewerapi.MemoryItem) int { return cmp.Compare(b.At, a.At) })
+		viewers = append(viewers, items)
+	}
+	return viewers
+}
+
+// Each viewer's last title is hidden. The others pass through a profile's merge, the learner and the API, with their bounds.
+func TestForYouHasTheTitleThatAViewerWatchesNext(t *testing.T) {
+	if *ratings == "" {
+		t.Skip("it needs -ratings")
+	}
+	viewers, audiences := readRatings(t), map[string]int{}
+	l, isListed := &lineup.Piece{Channels: []*lineup.Entry{}}, map[string]bool{}
+	var learner neighbours.Learner
+	var histories [][]viewerapi.MemoryItem
+	for _, items := range viewers {
+		var h profile.Household
+		h.Merge(profile.Household{Profiles: map[string]profile.Profile{profile.Main: {Memory: viewerapi.Memory{History: items[1:]}}}})
+		histories = append(histories, h.Profiles[profile.Main].History)
+		learner.Add(h.Profiles[profile.Main].History)
+		for _, item := range items[1:] {
+			audiences[item.Name]++
+		}
+		for _, item := range items {
+			isListed[item.Name] = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(isListed)) {
+		l.Videos = append(l.Videos, &lineup.Entry{Dir: "/vod/" + name + "/"})
+	}
+	r := newRig(t, l, "")
+	r.learn(&learner)
+	mostWatched := slices.SortedFunc(maps.Keys(audiences), func(a, b string) int { return cmp.Or(audiences[b]-audiences[a], cmp.Compare(a, b)) })
+	var hits, popularHits float64
+	for i, items := range viewers {
+		hidden, share := items[0].Name, 100/float64(len(viewers))
+		var watched []string
+		for _, item := range histories[i] {
+			watched = append(watched, "vod/"+item.Name)
+		}
+		row := r.personal("paid", "watched="+strings.Join(watched, ",")).ForYou
+		if slices.ContainsFunc(row, func(t viewerapi.Title) bool { return t.Name == hidden }) {
+			hits += share
+		}
+		seen := map[string]bool{}
+		for _, item := range items[1:] {
+			seen[item.Name] = true
+		}
+		unseen := slices.DeleteFunc(slices.Clone(mostWatched), func(name string) bool { return seen[name] })
+		if slices.Contains(first(unseen, viewerapi.RowLength), hidden) {
+			popularHits += share
+		}
+	}
+	t.Logf("%d viewers, %d titles: For you has the hidden title for %.1f %%, and the most watched for %.1f %%", len(viewers), len(l.Videos), hits, popularHits)
+	if hits < *leastHit {
+		t.Errorf("want at least %v %%", *leastHit)
+	}
+}
