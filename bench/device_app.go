@@ -156,6 +156,7 @@ func (a *viewersApp) openHome(ctx context.Context) error {
 		return err
 	}
 	backoff.SleepOrWake(ctx, time.Until(patient), profile)
+	a.readPersonalRows(ctx)
 	if images := imagesOf(&home); len(images) > 0 {
 		a.tasks.Go(func() { _ = a.take(Images, func() error { return a.loadImages(ctx, images) }) })
 	}
@@ -176,6 +177,15 @@ func (a *viewersApp) readProfile(ctx context.Context) <-chan struct{} {
 		_ = a.load(ctx, Profile, a.root()+"profiles/main/memory")
 	})
 	return over
+}
+
+// readPersonalRows requests the rows that follow from a history. Most subscribers have one, but test subscribers have none
+// at first, and never a video. So it names the channel that they are about to watch. The app goes on without the rows.
+func (a *viewersApp) readPersonalRows(ctx context.Context) {
+	if a.service.History {
+		target := fmt.Sprintf("%shome/personal?watched=&channels=%s:3600:%d&without=", a.root(), url.QueryEscape(a.opts.Channel.Name), time.Now().UnixMilli())
+		_, _ = a.sendOnce(ctx, request{step: Home, target: target, mayLack: true})
+	}
 }
 
 // imagesOf returns the paths of the first images of Home. The app loads none from other hosts.

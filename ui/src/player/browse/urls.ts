@@ -31,5 +31,8 @@ export function openURL(entry: Entry & Partial<Replay>): string {
   return pageURL(undefined, { [entry.kind === "series" ? "series" : "video"]: entry.name });
 }
 
+/** The details of a recommended title let the viewer dismiss it. */
+export const suggestedURL = (entry: Entry) => `${openURL(entry)}&suggested=1`;
+
 export const programmeURL = (channel: Entry, programme: Programme) =>
   viewURL("programme", { channel: channel.name, at: programme.start });

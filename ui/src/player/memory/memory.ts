@@ -12,6 +12,7 @@ export interface Viewing extends Item {
   at: number;
   /** Seconds. A channel's position is the Unix seconds at which the viewer stood behind live, or else 0. */
   position: number;
+  /** Seconds. That of a channel is the time that the viewer has lately spent on it. */
   duration: number;
   finished: boolean;
   series?: string;
@@ -24,6 +25,9 @@ const history = computed(() => {
 
 /** Returns the history, latest first. */
 export const viewings = (): Viewing[] => [...history.value.values()];
+
+/** Returns the history with its removals, latest first. */
+export const historyChanges = () => copy.value.history ?? [];
 
 export const viewingOf = (item: Item): Viewing | undefined => history.value.get(idOf(item));
 
@@ -49,9 +53,30 @@ export function placeOn(name: string, now: number): number {
   return viewing && now - viewing.at / 1000 < holdsPlace ? viewing.position : 0;
 }
 
+/** The time on a channel counts half after so many milliseconds. The edge has the same value. */
+const halfLife = 14 * 86_400_000;
+
+function timeOn(channel: Item, at: number): number | undefined {
+  const last = history.peek().get(idOf(channel));
+  return (last && Math.round(last.duration * 0.5 ** ((at - last.at) / halfLife))) || undefined;
+}
+
+/** Adds to the time on a channel. That is no change, so it causes no request, and travels with the channel's next one. */
+export function spendOn(name: string, seconds: number) {
+  const longer = copy
+    .peek()
+    .history?.map((c) =>
+      c.kind === "live" && c.name === name && !c.removed ? { ...c, duration: (c.duration ?? 0) + seconds } : c,
+    );
+  store({ history: longer });
+}
+
 /** Notes what plays. The server hears of it with the next report. */
 export function noteViewing(viewing: Item & Partial<Viewing>) {
-  if (!copy.peek().historyOff) change((at) => ({ history: [{ ...viewing, at }] }));
+  if (copy.peek().historyOff) return;
+  change((at) => ({
+    history: [{ ...viewing, at, duration: viewing.kind === "live" ? timeOn(viewing, at) : viewing.duration }],
+  }));
 }
 
 /** Makes a change that the viewer has asked for, and expects on their other devices. */
@@ -60,6 +85,7 @@ function choose(make: (at: number) => Memory) {
   sendSoon();
 }
 
+/** Removes a title from the history, and keeps it out of the personal rows of Home. */
 export const forget = ({ kind, name }: Item) => choose((at) => ({ history: [{ kind, name, at, removed: true }] }));
 
 export function clearHistory() {

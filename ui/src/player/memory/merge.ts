@@ -36,7 +36,10 @@ export const idOf = ({ kind, name }: Item) => `${kind}/${name}`;
 
 /** Sorts the change that wins first. */
 const latestFirst = (a: Change, b: Change) =>
-  b.at - a.at || Number(!!b.removed) - Number(!!a.removed) || (b.position ?? 0) - (a.position ?? 0);
+  b.at - a.at ||
+  Number(!!b.removed) - Number(!!a.removed) ||
+  (b.position ?? 0) - (a.position ?? 0) ||
+  (b.duration ?? 0) - (a.duration ?? 0);
 
 /** Keeps the latest change of each item, as far as there is room. Channels may have room of their own. */
 function latest(changes: Change[], room: { titles: number; gone: number; live?: number }): Change[] {

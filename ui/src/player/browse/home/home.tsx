@@ -7,13 +7,14 @@ import { type Entry, endpoint, useAPI } from "../../service/api.ts";
 import { pageURL } from "../../service/link.ts";
 import { episodeLabel } from "../../texts/format.ts";
 import { namesOf, programmeOf } from "../../texts/programmes.ts";
-import { t } from "../../texts/texts.ts";
+import { rightToLeft, t } from "../../texts/texts.ts";
 import { useContinuing } from "../remembered/continuing.ts";
 import { useEntries } from "../remembered/lookup.ts";
 import { Facts, factsOf, Row, timesOf } from "../ui/cards.tsx";
 import { Hero, Play, StartOver, Subtitle, Synopsis } from "../ui/hero.tsx";
 import { Contact, Empty, Heading, Pending } from "../ui/states.tsx";
-import { openURL, playURL, viewURL } from "../urls.ts";
+import { openURL, playURL, suggestedURL, viewURL } from "../urls.ts";
+import { usePersonal, usualFirst } from "./personal.ts";
 
 /** More titles are looked up than a row shows, since some may be gone. */
 const lookedUp = 30;
@@ -31,7 +32,8 @@ export function Home() {
   const { data: home, problem } = useAPI(endpoint("home"), 60);
   const begun = useContinuing();
   const liked = useEntries(favourites().slice(0, lookedUp));
-  if (!home || !remembers.value || !(begun.data || begun.problem)) return <Pending problem={problem} />;
+  const personal = usePersonal(remembers.value);
+  if (!home || !personal || !(begun.data || begun.problem)) return <Pending problem={problem} />;
   // The edge puts adult titles on Home only for a viewer who has no others.
   const { featured: chosen = [], upcoming = [], replays = [] } = home;
   const onlyAdult = [...home.on_now, ...home.new, ...upcoming, ...replays].some((entry) => entry.adult);
@@ -39,17 +41,36 @@ export function Home() {
     all?.filter((entry) => entry.event?.state !== "over" && (onlyAdult || suitsTheRoom(entry)));
   // Live events are first under "On now".
   const alsoChosen = chosen.slice(1).filter((entry) => entry.event?.state !== "live");
+  const continuing = {
+    heading: t("home.continue"),
+    entries: forHome(begun.data),
+    wide: true,
+    urlOf: playURL,
+    all: viewURL("history"),
+  };
+  const channels = usualFirst(home.on_now, personal.channels);
+  const onNow = { heading: t("home.onNow"), entries: channels, wide: true, all: viewURL("live") };
+  const coming = { heading: t("home.upcoming"), entries: upcoming, wide: true };
+  const ended = { heading: t("home.replays"), entries: replays, wide: true };
+  const added = { heading: t("list.new"), entries: home.new };
+  const [because, alsoBecause] = personal.because.map(({ watched: { title }, titles }) => ({
+    heading: t("home.because", { title: rightToLeft ? `\u2068${title}\u2069` : title }),
+    entries: titles,
+    urlOf: suggestedURL,
+  }));
   const rows = [
-    { heading: t("home.continue"), entries: forHome(begun.data), wide: true, urlOf: playURL, all: viewURL("history") },
+    continuing,
     { heading: t("home.featured"), entries: alsoChosen, wide: true },
     { heading: t("view.favourites"), entries: forHome(liked.data), wide: true, all: viewURL("favourites") },
-    { heading: t("home.onNow"), entries: home.on_now, wide: true, all: viewURL("live") },
-    { heading: t("home.upcoming"), entries: upcoming, wide: true },
-    { heading: t("home.replays"), entries: replays, wide: true },
-    { heading: t("list.new"), entries: home.new },
+    onNow,
+    { heading: t("home.forYou"), entries: personal.for_you, urlOf: suggestedURL },
+    coming,
+    ended,
+    added,
+    because,
     { heading: t("list.popular"), entries: home.popular },
+    alsoBecause?.heading === because?.heading ? undefined : alsoBecause,
   ];
-  const [continuing, , , onNow, coming, ended, added] = rows;
   const lead = { heading: t(chosen[0]?.event?.state === "live" ? "home.onNow" : "home.featured"), entries: chosen };
   const featured = [lead, continuing, added, onNow, coming, ended].find((row) => row?.entries?.length);
   return (
@@ -62,9 +83,7 @@ export function Home() {
           <Contact />
         </Empty>
       )}
-      {rows.map((row) => (
-        <Row key={row.heading} {...row} />
-      ))}
+      {rows.map((row) => row && <Row key={row.heading} {...row} />)}
     </>
   );
 }

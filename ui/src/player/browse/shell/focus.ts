@@ -14,13 +14,20 @@ interface ViewState {
 const states: ViewState[] = [];
 
 /** A hasty OK on Home should play, and not lead to the shop. */
-const controls = 'main a:not([tabindex="-1"]):not(#renew), main button, main input';
+const controls = 'main a:not([tabindex="-1"]):not(#renew), main button:not([tabindex="-1"]), main input';
 
 /** Returns the control at which a view begins. In a view that has scrolled, that is the first on the screen. */
 export function firstControl(): HTMLElement | undefined {
   const onScreen = (selector: string) =>
     [...document.querySelectorAll<HTMLElement>(selector)].find((element) => element.getBoundingClientRect().top > 0);
   return onScreen("main [data-first]") ?? onScreen("main [aria-current]") ?? onScreen(controls);
+}
+
+/** Returns the first card of the shelf that a card was in. One that the viewer has dismissed or finished is gone. */
+function shelfOf(card = "") {
+  const list = card.replace(/\/(live|vod|series)\/.*/, "/");
+  const cards = list === card ? [] : [...document.querySelectorAll<HTMLElement>(".shelf .card")];
+  return cards.find(({ id }) => id.startsWith(list));
 }
 
 export function useRestoredFocus() {
@@ -43,7 +50,7 @@ export function useRestoredFocus() {
         found.closest(".shelf li")?.scrollIntoView({ block: "nearest", inline: "center" });
         sought = undefined;
       } else if (document.activeElement === document.body) {
-        firstControl()?.focus({ preventScroll: true });
+        (shelfOf(sought?.id) ?? firstControl())?.focus({ preventScroll: true });
       }
     };
     const note = ({ target }: Event) => {

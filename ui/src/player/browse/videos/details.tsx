@@ -1,7 +1,8 @@
 // The details of a movie or a series.
 
-import { viewings } from "../../memory/memory.ts";
-import { param } from "../../page/router.ts";
+import { Icon } from "../../../design/icons.tsx";
+import { forget, isForgotten, keepsHistory, viewingOf, viewings } from "../../memory/memory.ts";
+import { back, param } from "../../page/router.ts";
 import { type Details, type Entry, endpoint, idOf, useAPI } from "../../service/api.ts";
 import { length, seasonName } from "../../texts/format.ts";
 import { namesOf } from "../../texts/programmes.ts";
@@ -37,6 +38,9 @@ export function VideoDetails() {
           {video && <Play entry={video} />}
           {video && isBegun(video) && <StartOver entry={video} start={0} />}
           <Favourite entry={title} />
+          {param("suggested") && keepsHistory.value && !latest && !viewingOf(title) && !isForgotten(title) && (
+            <Dismiss entry={title} />
+          )}
         </div>
         <Synopsis text={title.description} />
         <div>
@@ -47,6 +51,19 @@ export function VideoDetails() {
       {series && <Episodes series={title} next={video} />}
       <Row heading={t("title.similar")} entries={similar} />
     </>
+  );
+}
+
+function Dismiss({ entry }: { entry: Entry }) {
+  const dismiss = () => {
+    forget(entry);
+    back();
+  };
+  return (
+    <button type="button" id="dismiss" onClick={dismiss}>
+      <Icon name="close" />
+      {t("title.dismiss")}
+    </button>
   );
 }
 

@@ -1,7 +1,7 @@
 // Notes where the viewer stands on a channel: in a past programme, in an event, or behind live.
 
 import { useEffect, useRef } from "preact/hooks";
-import { keepsHistory, noteViewing, viewingOf } from "../../memory/memory.ts";
+import { keepsHistory, noteViewing, spendOn, viewingOf } from "../../memory/memory.ts";
 import { isAtEnd, replayOf } from "../../memory/replays.ts";
 import { sendSoon } from "../../memory/sync.ts";
 import { Lifetime } from "../../playback/lifetime.ts";
@@ -14,6 +14,8 @@ import type { Showing } from "./showing.ts";
 
 /** Fewer seconds than these are not worth resuming, and make no channel a watched one. */
 const glimpse = 5;
+/** The time on a channel is counted in steps of so many seconds. */
+const stay = 60;
 
 /** A programme, or an event, whose end may be unknown. */
 interface Span {
@@ -157,6 +159,7 @@ export function usePosition({ kind, name, entry, past, media }: Showing) {
     keeper.look();
     lifetime.on(video, "timeupdate", () => keeper.look());
     lifetime.every(1000 * glimpse, () => keeper.note());
+    lifetime.every(1000 * stay, () => video.paused || !playback.date || spendOn(name, stay));
     lifetime.on(document, "visibilitychange", () => keeper.note({ leaving: document.hidden }));
     lifetime.on(window, "pagehide", () => keeper.note({ leaving: true }));
     lifetime.on(video, "pause", report);
