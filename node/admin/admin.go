@@ -109,7 +109,7 @@ func New(o Options) *Server {
 		o.Log.Warn("cannot tell which logins have logged out", "error", err)
 	}
 	a := &Server{o: o, log: o.Log, guard: g, logins: &logins{guard: g, site: o.Site, address: o.Address}}
-	a.outcomes = loadcache.New(loadcache.Options{Bytes: maxRepeatBytes})
+	a.outcomes = newOutcomes()
 	if o.Origins != nil {
 		a.origins = &originsAPI{config: o.Origins, guard: g}
 	}
@@ -164,7 +164,7 @@ func (a *Server) allRoutes() []Route {
 	if o := a.o.Origin; o != nil {
 		all = append(a.noted(&o.Part, o.API), all...)
 	}
-	return a.appliedOnce(a.withKnownSubjects(a.withLinksEnded(a.withIssued(all))))
+	return appliedOnce(a.outcomes, a.withKnownSubjects(a.withLinksEnded(a.withIssued(all))))
 }
 
 // Shutdown waits for a second at most: a profile or a scrape may be cut off.

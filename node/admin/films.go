@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -201,7 +202,7 @@ func strictQuery(r *http.Request, known ...string) (url.Values, error) {
 // A boundedBody is the body of a request to the API: [api.MaxBody] bytes at most, within the listener's ReadTimeout.
 type boundedBody struct {
 	io.ReadCloser
-	whole upload
+	whole io.Reader
 }
 
 func newBoundedBody(w http.ResponseWriter, body io.ReadCloser) *boundedBody {
@@ -210,6 +211,23 @@ func newBoundedBody(w http.ResponseWriter, body io.ReadCloser) *boundedBody {
 
 // uploadOf returns a request's body without those bounds. The caller bounds its size.
 func uploadOf(r *http.Request) io.Reader { return r.Body.(*boundedBody).whole }
+
+// peekUpload returns a request's body, or more than [api.MaxBody] bytes of its start, and lets it be read again.
+func peekUpload(r *http.Request) ([]byte, error) {
+	if r.ContentLength == 0 {
+		return nil, nil
+	}
+	start, err := io.ReadAll(io.LimitReader(uploadOf(r), api.MaxBody+1))
+	if err != nil {
+		return nil, api.BadRequest("the body is incomplete: %w", err)
+	}
+	var again io.Reader = bytes.NewReader(start)
+	if len(start) > api.MaxBody {
+		again = io.MultiReader(again, uploadOf(r))
+	}
+	*r.Body.(*boundedBody) = boundedBody{http.MaxBytesReader(nil, io.NopCloser(again), api.MaxBody), again}
+	return start, nil
+}
 
 // An upload is a body that may take any time, as long as it never stalls for maxStall.
 type upload struct {

@@ -87,6 +87,7 @@ func forNodes(routes []Route, log *slog.Logger) web.Handler {
 			return nil, err
 		}
 		r.RemoteAddr = req.Remote.String()
+		r.Header.Set(api.RepeatField, req.Header.Get(api.RepeatField))
 		r.ContentLength = -1 // the link does not state it
 		if r.Body == nil {
 			r.Body = http.NoBody
@@ -132,7 +133,7 @@ func (a fleetAPI) atOrigin(op *api.Operation, local Call) Call {
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), callWithin)
 		defer cancel()
-		req := &web.Request{Method: op.Method(), Path: r.URL.Path, Query: r.URL.RawQuery}
+		req := &web.Request{Method: op.Method(), Path: r.URL.Path, Query: r.URL.RawQuery, Header: repeatHeader(r)}
 		text, err := api.ReadText(r)
 		if err != nil {
 			return 0, nil, err

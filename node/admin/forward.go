@@ -35,8 +35,9 @@ func (f Forwarder) Routes(routes []Route) []Route {
 			offered[s] = append(offered[s], route)
 		}
 	}
+	outcomes := newOutcomes()
 	for s, routes := range offered {
-		f.Fleet.Offer(s, forNodes(routes, f.Log))
+		f.Fleet.Offer(s, forNodes(appliedOnce(outcomes, routes), f.Log))
 	}
 	a := fleetAPI{f.Fleet}
 	return append(wrapped(routes, func(op *api.Operation, local Call) Call {
@@ -94,7 +95,7 @@ func (f Forwarder) forward(op *api.Operation, local Call) Call {
 			ctx, cancel = context.WithTimeout(ctx, showWithin)
 			defer cancel()
 		}
-		resp, err := f.Fleet.Send(ctx, node, serviceOf(op), &web.Request{Method: op.Method(), Path: r.URL.Path, Query: r.URL.RawQuery, Body: body})
+		resp, err := f.Fleet.Send(ctx, node, serviceOf(op), &web.Request{Method: op.Method(), Path: r.URL.Path, Query: r.URL.RawQuery, Header: repeatHeader(r), Body: body})
 		if err != nil && reads {
 			return local(r) // the job's record says all but its progress
 		} else if err != nil {

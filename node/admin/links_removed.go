@@ -76,7 +76,7 @@ func (end endOfLinks) afterBatch(change Call) Call {
 		if err != nil {
 			return 0, nil, err
 		}
-		r.Body.(*boundedBody).whole.body = bytes.NewReader(text) // for the call to read again
+		r.Body.(*boundedBody).whole = bytes.NewReader(text) // for the call to read again
 		status, response, err := change(r)
 		if err != nil {
 			return 0, nil, err

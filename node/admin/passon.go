@@ -34,7 +34,7 @@ func (a *Server) passOnOr(otherwise http.Handler) http.HandlerFunc {
 			routes = append(routes, Route{op.ID, a.passOn})
 		}
 	}
-	ofOrigins := apiHandler(a.appliedOnce(a.withKnownSubjects(a.withLinksEnded(a.withIssued(routes)))), a.guard, a.log)
+	ofOrigins := apiHandler(appliedOnce(a.outcomes, a.withKnownSubjects(a.withLinksEnded(a.withIssued(routes)))), a.guard, a.log)
 	return func(w http.ResponseWriter, r *http.Request) {
 		if a.passesOn(r) && path.Clean(r.URL.Path) == r.URL.Path {
 			ofOrigins.ServeHTTP(w, r)
@@ -53,7 +53,9 @@ func (a *Server) passOn(r *http.Request) (int, any, error) {
 	changes, limit := f.Method != http.MethodGet, passedReadTimeout
 	if changes {
 		limit = passedIdleTimeout
-		f.Header[api.RepeatField] = r.Header[api.RepeatField]
+	}
+	if key := r.Header.Get(api.RepeatField); key != "" {
+		f.Header.Set(api.RepeatField, key)
 	}
 	idle := time.AfterFunc(limit, func() { cancel(errors.New("no response within " + limit.String())) })
 	defer idle.Stop()

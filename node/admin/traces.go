@@ -86,7 +86,7 @@ func (a *Server) withKnownSubjects(routes []Route) []Route {
 			if err != nil {
 				return 0, nil, err
 			}
-			r.Body.(*boundedBody).whole.body = bytes.NewReader(text)
+			r.Body.(*boundedBody).whole = bytes.NewReader(text)
 			r.ContentLength = int64(len(text))
 			return call(r)
 		}
