@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -9,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/chromedp/chromedp/kb"
 
 	"weir/bench/fixture/chromium"
 	"weir/bench/fixture/served"
@@ -54,6 +58,8 @@ func TestAFormChangesOnlyWhatItNames(t *testing.T) {
 		{"extra time", formsRig.extendOnce},
 		{"a comma and a link", formsRig.keepAGroup},
 		{"a programme", formsRig.mergeAProgramme},
+		{"Escape", formsRig.keepADialog},
+		{"a pull key", formsRig.keepAPullKey},
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			isCut.Store(false)
@@ -226,6 +232,54 @@ func (r formsRig) mergeAProgramme() {
 	r.Click("Save")
 	r.Shows("The Debate is saved.")
 	r.ShowsIn("table", "The Debate", "Two parties meet.")
+}
+
+func (r formsRig) keepADialog() {
+	const dialogs = `document.querySelectorAll('dialog[open]').length === `
+	r.Go(r.base + "subscribers")
+	r.Click("Add a subscriber")
+	r.Holds(dialogs + "1")
+	r.Keys(kb.Escape)
+	r.Holds(dialogs + "0")
+
+	r.Click("Add a subscriber")
+	r.Fill("Name", "dora")
+	r.Keys(kb.Escape)
+	r.Shows("Leave without saving?")
+	r.Keys(kb.Escape)
+	r.Holds(dialogs + "1")
+	if name := r.Value("Name"); name != "dora" {
+		r.t.Errorf("Escape has left the name %q", name)
+	}
+	r.Click("Close")
+	r.Click("Discard my changes")
+	r.Holds(dialogs + "0")
+}
+
+// Two operators replace a CDN's pull key, while the CDN still sends the first.
+func (r formsRig) keepAPullKey() {
+	key := func(letter string) string { return strings.Repeat(letter, 64) }
+	set := func(pullKeys ...string) {
+		cdn := object{"name": "main", "kind": "weir", "host": r.node.Viewers, "key": key("k"), "pull_key": pullKeys}
+		text, err := json.Marshal(object{"set": object{"cdn.providers": []object{cdn}}})
+		r.check(text, err)
+		change := api.Forwarded{Method: http.MethodPatch, Target: "/api/v1/settings", Header: http.Header{"Content-Type": {"application/json"}},
+			Body: bytes.NewReader(text), Size: int64(len(text))}
+		r.check(r.node.API.Forward(r.t.Context(), change, new(object)))
+	}
+	set(key("a"))
+	r.Go(r.base + "settings")
+	r.ClickIn("main", "Edit…")
+	r.Click("Make a random pull key")
+	r.Shows("Also accept the former pull key")
+	set(key("b"), key("a"))
+	r.Click("Save")
+	r.Shows("A third key would drop the one that the CDN sends.")
+	r.Click("Cancel")
+	r.Click("Export as YAML…")
+	if yaml := r.Value("weir.yaml"); !strings.Contains(yaml, key("a")) || !strings.Contains(yaml, key("b")) {
+		r.t.Errorf("a pull key is lost:\n%s", yaml)
+	}
 }
 
 // A parent's form neither adds a profile twice after a lost response, nor undoes the limit that another device has set.

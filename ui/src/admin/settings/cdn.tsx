@@ -59,10 +59,7 @@ export function Edit({ entry, ...now }: Props & { entry?: Entry }) {
     const was = entryIn(base);
     if (entry && !was) throw new Error("Another operator has removed this CDN.");
     if (was && was.pull_key.length > 1 && value("pull_key")) {
-      throw fieldError(
-        "pull_key",
-        "Another operator has just replaced it. A third key would drop the one that the CDN sends.",
-      );
+      throw new Error("The pull key has just been replaced. A third key would drop the one that the CDN sends.");
     }
     const typed = entryOf(value, was);
     if (!was && all.some((e) => e.name === typed.name)) throw fieldError("name", "Another CDN has this name.");

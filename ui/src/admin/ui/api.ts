@@ -136,7 +136,8 @@ async function keyOf(request: Request) {
   return crypto.getRandomValues(new Uint32Array(4)).join("-");
 }
 
-const lost = "The node does not respond, so this may or may not be saved. Try it again: it will not apply twice.";
+const lost =
+  "The node does not respond, so this may or may not be saved. Try it again: within ten minutes it applies only once, unless the node has restarted.";
 
 let skew = 0;
 

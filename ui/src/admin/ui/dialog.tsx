@@ -5,8 +5,12 @@ import { asError } from "./api";
 import { Form, isRepeated, type Submit } from "./form";
 import { readOnly } from "./node";
 import { toast } from "./toast";
+import { hasUnsaved, mayLeave } from "./unsaved";
 
-/** Dialog is open while it is rendered. Escape and its close button call onClose; without one it cannot be closed. */
+/**
+ * Dialog is open while it is rendered. Escape and its close button call onClose, and ask first if that would drop what
+ * was typed. Without onClose it cannot be closed.
+ */
 export function Dialog(props: { title: string; onClose?: () => void; wide?: boolean; children: ComponentChildren }) {
   const id = useId();
   const ref = useRef<HTMLDialogElement>(null);
@@ -16,18 +20,33 @@ export function Dialog(props: { title: string; onClose?: () => void; wide?: bool
     if (!dialog?.querySelector("[autofocus]")) dialog?.querySelector<HTMLElement>(firstControl)?.focus();
     return () => dialog?.close(); // returns the focus to what opened it
   }, []);
+  async function dismiss() {
+    const dialog = ref.current;
+    if (!dialog?.isConnected) return;
+    const isTyped = hasUnsaved(dialog);
+    if (!dialog.open && (isTyped || !props.onClose)) dialog.showModal();
+    if (props.onClose && (!isTyped || (await mayLeave(dialog)))) props.onClose();
+  }
+  // The browser would close the dialog before the question, and then both of them at once.
+  function onKeyDown(e: KeyboardEvent) {
+    if (e.key !== "Escape" || e.isComposing) return;
+    e.preventDefault();
+    e.stopPropagation();
+    dismiss();
+  }
   return createPortal(
     <dialog
       ref={ref}
       class={props.wide ? "wide" : undefined}
       aria-labelledby={id}
-      onClose={({ currentTarget: d }) => d.isConnected && (props.onClose ? props.onClose() : d.showModal())}
+      onKeyDown={onKeyDown}
+      onClose={dismiss}
     >
       <div class="stack">
         <header class="row">
           <h2 id={id}>{props.title}</h2>
           {props.onClose && (
-            <button type="button" class="quiet" aria-label="Close" onClick={props.onClose}>
+            <button type="button" class="quiet" aria-label="Close" onClick={dismiss}>
               <Icon name="close" />
             </button>
           )}

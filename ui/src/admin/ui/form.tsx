@@ -77,9 +77,11 @@ export function Form(props: FormProps) {
   const [refusal, setRefusal] = useState<Refusal>();
   const isEdited = props.isEdited ?? (() => edited);
   useLayoutEffect(() => {
-    forms.add(isEdited);
-    return () => void forms.delete(isEdited);
-  }, [isEdited]);
+    const element = form.current;
+    if (!element) return;
+    forms.set(element, isEdited);
+    return () => void forms.delete(element);
+  }, [isEdited, form]);
   // Not a layout effect: fields that get their errors by context are rendered after the form.
   useEffect(() => {
     const first = refusal && form.current?.querySelector<HTMLElement>("[role=alert], [aria-invalid=true]");

@@ -1,7 +1,6 @@
 // Routes are in the fragment, as #/channels/news?tab=inputs, so that links and Back work.
 import { signal } from "@preact/signals";
-import { ask } from "./api";
-import { hasUnsaved, staysUnsaved } from "./unsaved";
+import { hasUnsaved, mayLeave } from "./unsaved";
 
 type Params = Record<string, string | number | undefined>;
 
@@ -22,20 +21,13 @@ const follow = () => {
 
 const viewOf = ({ path, query }: ReturnType<typeof read>) => href(path, { tab: query.get("tab") ?? "" });
 
-const leaving = {
-  title: "Leave without saving?",
-  text: "A form here has changes that are not saved.",
-  verb: "Discard my changes",
-  danger: true,
-};
-
 addEventListener("hashchange", async () => {
   const from = route.peek();
   const logsIn = location.hash.startsWith("#login=");
   if (logsIn || viewOf(read()) === viewOf(from) || !hasUnsaved()) return follow();
   const wanted = location.href;
   history.pushState(null, "", href(from.path, Object.fromEntries(from.query)));
-  if ((await staysUnsaved()) && !(await ask(leaving))) return;
+  if (!(await mayLeave())) return;
   history.replaceState(null, "", wanted);
   follow();
 });
