@@ -38,8 +38,9 @@ var notShown = []string{
 	"origin/catalog/internal/guide/xz.go", "origin/jobs/archive.go", "internal/transport/wire/connlimiter.go",
 }
 
-// An operator who works in the page is not sent to a flag or a command where the page has a control. If this fails for
-// a new message, give it a rule or a place in src/admin/ui/terms.ts.
+const remedy = "Give it a phrase or a place in ui/src/admin/ui/terms.ts, or put its file in notShown if the page never has it."
+
+// An operator who works in the page is not sent to a flag or a command where the page has a control.
 func TestMessagesNameThePagesControls(t *testing.T) {
 	tier.Need(t, "node")
 	help, err := os.ReadFile("../cmd/weir/testdata/help.txt")
@@ -62,7 +63,7 @@ func TestMessagesNameThePagesControls(t *testing.T) {
 	const withoutTheirFlags = `text.replace(new RegExp(withoutControl.source + "( --?[\\w-]+| [\\w:/@]+)*", "g"), "")`
 	for i, text := range reworded(t, texts, withoutTheirFlags) {
 		if terminal.MatchString(text) {
-			t.Errorf("%s: the page would show: %s", places[i], text)
+			t.Errorf("%s: the page would show: %s\n%s", places[i], text, remedy)
 		}
 		for _, control := range regexp.MustCompile(`“(.*?)”`).FindAllStringSubmatch(text, -1) {
 			if !strings.Contains(page, control[1]) {

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
 process.env.TZ = "Asia/Tokyo";
-const { inPageTerms, withPageTerms } = await import("./terms.ts");
+const { inPageTerms, messageFields, withPageTerms } = await import("./terms.ts");
 
 test("a message names controls and local times", () => {
   for (const [message, want] of [
@@ -30,6 +31,9 @@ test("quotations, examples, URLs and commands without a control stay", () => {
     'programme "weir status at 2027-05-25T19:00:00Z" is too long',
     "it must be a time such as 2027-01-31T23:00:00Z",
     "/live/news/20270525T190000Z/index.m3u8?from=2027-05-25T19:00:00Z",
+    "20190501T100000Z.ts is damaged",
+    "show--follow-groups.mp4 is skipped",
+    "http://a/--by-url?t=1,2027-05-25T19:00:00Z responds with 404",
     "use the link that weir login prints",
     "run weir channel remove --force",
   ]) {
@@ -48,4 +52,31 @@ test("only the messages of a response change", () => {
   assert.deepEqual(withPageTerms(response), {
     all: [{ ...own, warnings: ["“Overview”"], origin_error: "“Overview”" }],
   });
+});
+
+test("messages change also by a channel's name, and in a list of titles", () => {
+  const response = (text) => ({
+    refused: { news: text },
+    titles: [{ problem: text }],
+    all: [{ titles: { help: "EOF" } }],
+  });
+  assert.deepEqual(withPageTerms(response("weir status")), response("“Overview”"));
+});
+
+// A form would save the page's words in the place of the operator's.
+test("no text of a request has the name of a message", () => {
+  const { paths, components } = JSON.parse(
+    readFileSync(`${import.meta.dirname}/../../../../internal/protocol/api/openapi.json`),
+  );
+  const parts = new Set(Object.values(paths).flatMap((path) => Object.values(path).map((op) => op.requestBody)));
+  const found = [];
+  for (const part of parts) {
+    if (!part || typeof part !== "object") continue;
+    if (part.$ref) parts.add(components.schemas[part.$ref.split("/").pop()]);
+    for (const inner of Object.values(part)) parts.add(inner);
+    for (const [name, { type, items }] of Object.entries(part.properties ?? {})) {
+      if (messageFields.test(name) && [type, items?.type].flat().includes("string")) found.push(name);
+    }
+  }
+  assert.deepEqual(found, ["missing"]); // of TraceKnown, where it is a message
 });

@@ -66,7 +66,7 @@ const phrases: Rule[] = [
   [/in the page or by weir publisher add/g, "under “Stream keys”"],
   // These flags only repeat a key of the config, or skip a check that the page does not skip.
   [
-    / \(--(admin-token|cache-dir|cluster-key|data|name|origin|public|state|tls-\w+|(publish|pull|token)-key)\b[^)]*\)/g,
+    / \(--(admin-token|cache-dir|cluster-key|data|name|origin|public|state|tls-\w+|(publish|pull|token)-key)\b[^()]*\)/g,
     "",
   ],
   [/, --(publish|token)-key\)/g, ")"],
@@ -137,7 +137,7 @@ const commands = Object.entries(places).map(([command, place]): Rule => {
 const grammar: Rule[] = [
   [/\brun (?=“)/g, "use "],
   [/\bRun (?=“)/g, "Use "],
-  [/\((?=“[^”]*”(?: under “[^”]*”)?\))/g, "(see "],
+  [/\((?=“[^“”]*”(?: under “[^“”]*”)?\))/g, "(see "],
   [/” against /g, "” on "],
   [/“Backups” prints/g, "“Backups” shows"],
 ];
@@ -147,10 +147,13 @@ const silence = "no response came in time";
 /** internals are the errors of Go's libraries. */
 const internals: Rule[] = [
   [/\b(?:Get|Head|Post|Put|Patch|Delete) "([^"]*)": /g, "$1: "],
-  [/ \(Client\.Timeout[^)]*\)/g, ""],
+  [/ \(Client\.Timeout[^()]*\)/g, ""],
   [/(?:dial \w+: )?lookup (\S+)(?: on \S+)?: no such host/g, "the DNS does not know $1"],
   [/(?:dial \w+: )?lookup (\S+)(?: on \S+)?: /g, "the DNS does not resolve $1: "],
-  [/\b(?:dial|read|write) (?:tcp|udp)[46]? (?:\S+->)?(\S+): (?:(?:connect|read|write|sendto|recvfrom): )?/g, "$1: "],
+  [
+    /\b(?:dial|read|write) (?:tcp|udp)[46]? (?:[^\s>]+->)?(\S+): (?:(?:connect|read|write|sendto|recvfrom): )?/g,
+    "$1: ",
+  ],
   [/(?:net\/http|http2): timeout awaiting response headers|net\/http: TLS handshake timeout/g, silence],
   [/context deadline exceeded|i\/o timeout/g, silence],
   [/net\/http: request canceled(?: while waiting for connection)?|context canceled/g, "the request was given up"],
@@ -170,19 +173,19 @@ const rules = [...internals, ...phrases, ...commands, ...grammar];
 
 const dateTime = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "short" });
 
-/** The forms in which messages have a time. An example of a form, and a part of a path or of a value, are no time. */
+/** The forms in which messages have a time. An example of a form, and a part of a name or of a value, are no time. */
 const times =
-  /(?<!\bas |\bas in |\d or |[\w/=@.-])(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d):?(\d\d)(?::?\d\d(?:\.\d+)?)?(Z| UTC|[+-]\d\d:\d\d)(?![\w/])/g;
+  /(?<!\bas |\bas in |\d or |[\w/=@.-])(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d):?(\d\d)(?::?\d\d(?:\.\d+)?)?(Z| UTC|[+-]\d\d:\d\d)(?![\w/]|[.-]\w)/g;
 
-/** quoted matches what a message quotes of the operator's or a partner's own text. */
-const quoted = /"(?:[^"\\]|\\.)*"/g;
+/** ownText matches what a message has of the operator's or a partner's own text: a quotation, a URL, a name with --. */
+const ownText = /(?<!\\)"(?:[^"\\]|\\.)*"|(?::\/\/|\w--)\S+/g;
 
-/** outsideQuotes replaces the matches of a pattern that do not begin within quotation marks. */
-function outsideQuotes(text: string, pattern: RegExp, replace: (match: RegExpExecArray) => string) {
+/** outsideOwnText replaces the matches of a pattern that do not begin within such text. */
+function outsideOwnText(text: string, pattern: RegExp, replace: (match: RegExpExecArray) => string) {
+  const marked = text.replace(ownText, (own) => own.charAt(0).padEnd(own.length, "\0"));
   let [result, end] = ["", 0];
   for (const match of text.matchAll(pattern)) {
-    const within = (q: RegExpExecArray) => q.index < match.index && match.index < q.index + q[0].length;
-    if ([...text.matchAll(quoted)].some(within)) continue;
+    if (marked[match.index] === "\0") continue;
     result += text.slice(end, match.index) + replace(match);
     end = match.index + match[0].length;
   }
@@ -191,7 +194,7 @@ function outsideQuotes(text: string, pattern: RegExp, replace: (match: RegExpExe
 
 /** inLocalTime returns a text with its times in the browser's zone. */
 export const inLocalTime = (text: string) =>
-  outsideQuotes(text, times, ([all, year, month, day, hour, minute, zone = ""]) => {
+  outsideOwnText(text, times, ([all, year, month, day, hour, minute, zone = ""]) => {
     const time = Date.parse(`${year}-${month}-${day}T${hour}:${minute}${zone.replace(" UTC", "Z")}`);
     return Number.isNaN(time) ? all : dateTime.format(time);
   });
@@ -201,7 +204,7 @@ export function inPageTerms(message: string) {
   let text = message;
   for (const [pattern, replacement] of rules) {
     if (text.search(pattern) < 0) continue;
-    text = outsideQuotes(text, pattern, (match) => replacement.replace(/\$(\d)/g, (_, n) => match[n] ?? "it"));
+    text = outsideOwnText(text, pattern, (match) => replacement.replace(/\$(\d)/g, (_, n) => match[n] ?? "it"));
   }
   return inLocalTime(text);
 }
@@ -215,8 +218,9 @@ export function withPageTerms<T>(response: T, field = ""): T {
   if (typeof response === "string") return (messageFields.test(field) ? inPageTerms(response) : response) as T;
   if (!response || typeof response !== "object") return response;
   for (const [key, value] of Object.entries(response)) {
-    if (ownFields.has(key)) continue;
-    Reflect.set(response, key, withPageTerms(value, Array.isArray(response) ? field : key));
+    // As a list, titles has records. The keys of refused are the names of channels.
+    if (ownFields.has(key) && !(key === "titles" && Array.isArray(value))) continue;
+    Reflect.set(response, key, withPageTerms(value, Array.isArray(response) || field === "refused" ? field : key));
   }
   return response;
 }
