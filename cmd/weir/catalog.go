@@ -232,7 +232,8 @@ type catalogProgrammeCmd struct {
 // Help implements kong's HelpProvider.
 func (catalogProgrammeCmd) Help() string {
 	return `For its time the programme hides those of the config file, a schedule and the XMLTV file. It replaces
-added programmes of its title that it overlaps, and trims the others. Times before now need a "=": --start=-5m.
+an added programme of its title that has mostly the same time, and trims the others that it overlaps.
+Times before now need a "=": --start=-5m.
 
 Examples:
   weir catalog programme news --title "Election Special" --start now --end +2h

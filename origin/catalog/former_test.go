@@ -182,11 +182,13 @@ func TestAnOverlappingProgrammeTrimsTheOther(t *testing.T) {
 	add("News", 235, 300)
 	add("Flash", 60, 65)
 	add("News", 240, 290) // it has moved
+	add("News", 290, 350)
+	add("News", 240, 295) // it runs into the next
 	all, err := r.Programmes("news", now, now.Add(6*time.Hour))
 	r.must(err)
 	var got []string
 	for _, p := range all {
 		got = append(got, fmt.Sprint(p.Title, " ", p.Start.Sub(now).Minutes(), p.End.Sub(now).Minutes()))
 	}
-	same(t, strings.Join(got, ", "), "Race 0 60, Flash 60 65, Race 65 235, News 240 290")
+	same(t, strings.Join(got, ", "), "Race 0 60, Flash 60 65, Race 65 235, News 240 295, News 295 350")
 }

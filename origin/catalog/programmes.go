@@ -226,8 +226,8 @@ func (c *Catalog) Programmes(channel string, from, to time.Time) ([]Programme, e
 	return v.sharing(ch, from, to), nil
 }
 
-// SetProgrammes adds programmes to a channel's EPG. They replace those of earlier calls that they overlap and that have
-// their title, trim the others, and hide what other sources say of their time.
+// SetProgrammes adds programmes to a channel's EPG. They replace those of earlier calls that they correct, trim the others
+// that they overlap, and hide what other sources say of their time.
 func (c *Catalog) SetProgrammes(channel string, all []Programme) error {
 	all = slices.SortedFunc(slices.Values(all), func(a, b Programme) int { return a.Start.Compare(b.Start) })
 	for i, p := range all {
@@ -247,8 +247,15 @@ func (c *Catalog) SetProgrammes(channel string, all []Programme) error {
 	}
 	all = guide.Settle(all)
 	return c.changeProgrammes(channel, all, func(old Programme) bool {
-		return slices.ContainsFunc(guide.Between(all, old.Start, old.End), func(p Programme) bool { return p.Title == old.Title })
+		return slices.ContainsFunc(guide.Between(all, old.Start, old.End), func(p Programme) bool { return isCorrection(p, old) })
 	})
+}
+
+// isCorrection reports whether a programme is a former one with other times. The next of a series has its title too, but
+// shares less than half of the shorter one's time.
+func isCorrection(p, old Programme) bool {
+	shorter := min(p.End.Sub(p.Start), old.End.Sub(old.Start))
+	return p.Title == old.Title && min(p.End.Sub(old.Start), old.End.Sub(p.Start)) >= shorter/2
 }
 
 // RemoveProgrammes removes the programmes of [Catalog.SetProgrammes] that overlap [from, to).
