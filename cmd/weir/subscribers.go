@@ -52,6 +52,15 @@ func (c *subscriberArg) call(ctx context.Context, e env, link bool, request func
 	})
 }
 
+// serverOfLinks returns what stands before a subscriber's link. It never fails, since passwords must still be printed.
+func serverOfLinks(ctx context.Context, client *api.Client) (server string, warnings []string) {
+	n, err := client.Node(ctx)
+	if err != nil || n.URLs.Viewers == "" {
+		return "", []string{"this node does not know the viewers' URL: put that in front of the link, or set public_url"}
+	}
+	return n.URLs.Viewers, nil
+}
+
 func printSubscriber(ctx context.Context, e env, client *api.Client, s api.Subscriber, link bool) error {
 	t := newTable()
 	t.line("name", s.Name)
@@ -60,11 +69,9 @@ func printSubscriber(ctx context.Context, e env, client *api.Client, s api.Subsc
 		fmt.Fprintln(e.err, "Pass the password on now: weir cannot show it again.")
 	}
 	if link && s.Link != "" {
-		n, err := client.Node(ctx)
-		if err != nil || n.URLs.Viewers == "" { // the password must still be printed
-			s.Warnings = append(s.Warnings, "this node does not know the viewers' URL: put that in front of the link, or set public_url")
-		}
-		t.line("link", n.URLs.Viewers+s.Link)
+		server, warnings := serverOfLinks(ctx, client)
+		s.Warnings = append(s.Warnings, warnings...)
+		t.line("link", server+s.Link)
 	} else if link {
 		s.Warnings = append(s.Warnings, "the link is shown only with an admin token that is not read-only: use sudo, or give --admin-token")
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/url"
 	"os"
+	"regexp"
 	"strconv"
 )
 
@@ -82,9 +83,17 @@ func (c *subscriberImportCmd) Run(ctx context.Context, e env) error {
 	if a.Suspended > 0 {
 		fmt.Fprintf(e.err, suspended, a.Suspended)
 	}
-	_, err = io.WriteString(e.out, a.Passwords)
+	if a.Passwords == "" {
+		return nil
+	}
+	server, warnings := serverOfLinks(ctx, client)
+	printWarnings(e, warnings)
+	_, err = io.WriteString(e.out, linkCell.ReplaceAllStringFunc(a.Passwords, func(cell string) string { return "," + server + cell[1:] }))
 	return err
 }
+
+// linkCell matches the last cell of a row of generated passwords, with its comma.
+var linkCell = regexp.MustCompile(`,/s/\w+\r\n`)
 
 type subscriberExportCmd struct {
 	operatorFlags `embed:""`

@@ -55,7 +55,7 @@ func TestSubscribersByCommandsAndThroughABackup(t *testing.T) {
 	run("", "subscribers suspend bob", `state suspended`)
 	run("", "subscribers suspend bbo", `no subscriber has this name.* FAILS`)
 	run("name;password;expires\ncy;hunter2;hunter2\n", "subscribers import -", `line 2: expires: it is not a date.* FAILS`)
-	run("name;password;expires\ncy;hunter2;1/2/2030\ndan;;\n", "subscribers import - --date-order dmy", `2 added`, `dan,[a-z]{10},/s/`)
+	run("name;password;expires\ncy;hunter2;1/2/2030\ndan;;\n", "subscribers import - --date-order dmy", `2 added`, `dan,[a-z]{10},http://[^/]+/s/`)
 	run("", "subscribers list --state active --limit 2", `ann active .* cy active 2030-02-01 `, `These are 2 of 3`)
 	export, err := n.Command("subscribers", "export").Output()
 	run(string(export), "subscribers import -", `0 added, 0 changed, 4 unchanged`)
