@@ -42,7 +42,7 @@ function turnedOff(value: Values): Options["off"] {
 
 /**
  * useAdding returns the button that opens the dialog, and the dialog. Files that are dropped on the page open it too.
- * With `replaced` it takes one file, which becomes that video.
+ * With `replaced` it takes one file, which becomes that video, and only the button opens it.
  */
 export function useAdding(replaced?: { film: string; title: string }) {
   const [choice, setChoice] = useState<Choice>();
@@ -61,13 +61,14 @@ export function useAdding(replaced?: { film: string; title: string }) {
     const old = add && latest.current && !latest.current.folder ? latest.current : nothing;
     const files: Files = new Map([...old.files, ...picked.map((f) => [f.name, f] as const)]);
     const { jobs } = await body(api.GET("/api/v1/jobs", { params: { query: { order: "active", limit: 500 } } }));
+    const resumable = jobs.filter((j) => j.state === "uploading" && (!replaced || j.film === replaced.film));
     const tree = await readTree(files, true);
     const chosen = new Map<string, Chosen>();
     for (const file of [...old.chosen.map((c) => c.file), ...picked]) {
       const video = tree.videos.find((v) => v.path === file.name);
       if (!video) continue;
       const one = { file, video, fingerprint: await fingerprint(file) };
-      const job = jobs.find((j) => j.state === "uploading" && j.fingerprint === one.fingerprint);
+      const job = resumable.find((j) => j.fingerprint === one.fingerprint);
       if (job) void start(file, job);
       else chosen.set(fieldOf(one, ""), one);
     }
@@ -85,6 +86,7 @@ export function useAdding(replaced?: { film: string; title: string }) {
     for (const type of ["dragover", "dragleave", "drop"] as const) {
       const handle = (e: DragEvent) => {
         if (!e.dataTransfer?.types.includes("Files") || readOnly.peek()) return;
+        if (replaced && !latest.current) return; // the file may be meant for a field of the poster or the subtitles
         e.preventDefault();
         setDragging(type === "dragover" || (type === "dragleave" && !!e.relatedTarget));
         if (type !== "drop") return;

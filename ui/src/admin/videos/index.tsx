@@ -9,7 +9,7 @@ import { WithOrigin } from "./shared";
 import { VideoView } from "./video";
 
 export function Videos({ path: [name, series] }: { path: string[] }) {
-  const view = series ? <SeriesView name={series} /> : name ? <VideoView name={name} /> : <Library />;
+  const view = series ? <SeriesView name={series} /> : name ? <VideoView key={name} name={name} /> : <Library />;
   return <WithOrigin title="Videos">{view}</WithOrigin>;
 }
 
