@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -116,6 +117,9 @@ func replaceAVideo(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.Click("Upload")
 	p.ShowsIn("[aria-label=videos]", "Early Spring")
 	p.Click("Early Spring")
+	p.Shows("Replace…")
+	// A file that is dropped on the view is left to the fields of the poster and the subtitles.
+	p.Holds(`(d => (d.items.add(new File([''], 'a.srt')), dispatchEvent(new DragEvent('dragover', {dataTransfer: d, cancelable: true}))))(new DataTransfer())`)
 	p.Click("Replace…")
 	p.Choose("Files", video("Final Cut (2024).mp4", 8))
 	p.ShowsIn("dialog legend", "Final Cut")
@@ -181,6 +185,10 @@ func workOnSubscribers(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.ShowsIn("tbody", "ann")
 	p.Fill("Search subscribers", link+"/guide.xml")
 	p.Holds(`[...document.querySelectorAll('tbody td.title')].map(td => td.innerText).join() === 'bob'`)
+	p.Holds(`!location.href.includes(` + strconv.Quote(path.Base(link)) + `)`)
+	p.Fill("Search subscribers", "http://tv.example/live/ann/hunter2/17.ts")
+	p.Holds(`[...document.querySelectorAll('tbody td.title')].map(td => td.innerText).join() === 'ann'`)
+	p.Holds(`![location.href, ...performance.getEntries().map(e => e.name)].join().includes('hunter2')`)
 
 	for _, change := range []map[string]any{{"expires": "2091-01-31T20:00:00Z"}, {"passes": map[string]string{"all": "2092-01-31T20:00:00Z"}}} {
 		if _, err := n.API.Subscriber(t.Context(), http.MethodPatch, "bob", change); err != nil {

@@ -54,11 +54,17 @@ export function setParams(params: Params) {
 
 export const pageSize = 25;
 
+/** xtreamPath matches a stream's URL in an IPTV app, which has the name and then the password. */
+const xtreamPath =
+  /^\w+:\/\/[^/]+\/(?:(?:live|movie|series|timeshift)\/)?([^/]+)\/[^/]+\/(?:\d+\/[^/]+\/)?\d+(?:\.\w+)?$/;
+
 /** sought returns what identifies a pasted link: a token's ID, a subscriber's code, or the name in an IPTV app's URL. */
 function sought(text: string) {
   const [, claims] = text.match(/eyJ[\w-]+\.([\w-]+)\./) ?? [];
   const [code] = text.match(/\/s\/[a-z]{14,}/i) ?? [];
-  const name = text.includes("://") && new URLSearchParams(text.split("?")[1]).get("username");
+  const [, inPath] = text.match(xtreamPath) ?? [];
+  const query = inPath ? `username=${inPath.replaceAll("+", "%2B")}` : text.split("?")[1];
+  const name = text.includes("://") && new URLSearchParams(query).get("username");
   try {
     if (claims)
       return String(JSON.parse(atob(claims.replaceAll("-", "+").replaceAll("_", "/"))).jti ?? claims.slice(0, 200));
@@ -68,9 +74,21 @@ function sought(text: string) {
   return code ?? (name || text);
 }
 
+const pasted = signal("");
+
+/** searchText returns what the search field has. */
+export const searchText = () => param("q") || (param("pasted") && pasted.value);
+
+/** setSearch keeps a link out of the page's URL, and so out of the browser's history: it is a secret. */
+export function setSearch(text: string) {
+  const isLink = /:\/\/|\/s\/|eyJ/.test(text);
+  pasted.value = isLink ? text : "";
+  setParams({ q: isLink ? "" : text, pasted: Number(isLink) });
+}
+
 /** listQuery returns the search text and the page of the view's list, as the API takes them. */
 export const listQuery = () => ({
-  q: sought(param("q").trim()),
+  q: sought(searchText().trim()),
   offset: Math.max(0, Number.parseInt(param("offset"), 10) || 0),
   limit: pageSize,
 });

@@ -4,7 +4,7 @@ import { Icon } from "../../design/icons";
 import { count } from "./format";
 import { Failure } from "./layout";
 import { settled } from "./poll";
-import { listQuery, pageSize, param, setParams } from "./route";
+import { listQuery, pageSize, param, searchText, setParams, setSearch } from "./route";
 
 export type Column<Row> = {
   title: string;
@@ -115,8 +115,8 @@ export function Search({ label }: { label: string }) {
         placeholder={`Search ${label}`}
         autocomplete="off"
         spellcheck={false}
-        value={param("q")}
-        onInput={(e) => setParams({ q: e.currentTarget.value })}
+        value={searchText()}
+        onInput={(e) => setSearch(e.currentTarget.value)}
         onKeyDown={async ({ key, currentTarget: field }) => {
           if (key !== "Enter") return;
           await settled();
