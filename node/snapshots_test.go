@@ -18,6 +18,7 @@ import (
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
+	"weir/node/status"
 	"weir/origin"
 )
 
@@ -232,7 +233,16 @@ func TestARestoredChannelIsOnAirAgain(t *testing.T) {
 	since = time.Now()
 	eventually(t, "the channel after the restore", publishes)
 
+	fate := func(channel, want string) { // as an alert tells it
+		t.Helper()
+		if got := status.Fate(t.Context(), o.ownClient(), channel); got != want {
+			t.Errorf("the fate of %s is %q, want %q", channel, got, want)
+		}
+	}
+	fate("news", "")
+	fate("unknown", "deleted")
 	o.sends("DELETE channels/news?confirm=true")
+	fate("news", "deleted")
 	o.restores(id, api.SnapshotRestore{All: []string{"channels"}}, "1 0 0")
 	if s, err := o.origin.channels.origin.Stream("news"); err == nil && s.State == origin.StateRemoved {
 		t.Error("the restored channel is still deleted")
