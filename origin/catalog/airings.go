@@ -90,11 +90,28 @@ func (k *airingKeeper) follow(ctx context.Context, v *view, c *channel, now time
 		}
 		k.ends[c.Name] = e.End
 	}
+	if v.contents.Unavailable == nil {
+		v.anchorRecordings(c, now, found)
+	}
 	a.Replay, err = k.offerOf(ctx, c, now)
 	if !reflect.DeepEqual(a, c.airing) {
 		found[airingKey(c.Name)] = &value{Airing: a}
 	}
 	return err
+}
+
+// anchorRecordings adds the changes that tie recordings to an event which has gone on air. New times of its channel are
+// then those of the next event, and no postponement.
+func (v *view) anchorRecordings(c *channel, now time.Time, found changes) {
+	for _, planned := range v.recordings {
+		if planned.Channel != c.Name || planned.State != Pending || planned.Again || planned.Reach == 0 {
+			continue
+		}
+		if r := v.follow(*planned); !r.Start.After(later(now, c.Event.Start)) {
+			r.Reach = 0
+			found[recordingKey(r.Name)] = &value{Recording: &r}
+		}
+	}
 }
 
 // prolongRecordings adds the changes that have a channel's recordings cut again if their programmes have gone on.

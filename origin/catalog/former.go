@@ -94,22 +94,12 @@ func (k *airingKeeper) retire(c *channel, a *airing, now time.Time, found change
 	case since.IsZero() && (known || until.IsZero()): // its media may be on their way, or have gone with an earlier channel of that name
 		return
 	default:
-		r := &Recording{Name: replayName(c.Name, a.Start), Channel: c.Name, Title: a.Replay.Title,
+		r := &Recording{Name: nameOf(c.Name, Programme{Title: "replay", Start: a.Start}), Channel: c.Name, Title: a.Replay.Title,
 			Description: a.Replay.Description, Start: a.Start, End: end.UTC(), State: Pending, Replay: &a.Replay.Audience}
 		found[recordingKey(r.Name)] = &value{Recording: r}
 		found[KindFilm.key(r.Name)] = &value{Edit: a.Replay.edit()}
 	}
 	found[airingKey(c.Name)] = nil
-}
-
-func replayName(channel string, start time.Time) string {
-	return nameOf(channel, Programme{Title: "replay", Start: start})
-}
-
-// hasAired reports whether a channel has published an event with some start. Its new times are then those of the next one.
-func (v *view) hasAired(channel string, start time.Time) bool {
-	return v.entries.get(airingKey(channel)).Airing.of(Event{Start: start}) != nil ||
-		v.entries.get(recordingKey(replayName(channel, start))).Recording != nil
 }
 
 // lostReplays returns a warning about the replays that are no longer offered before their time, or "".

@@ -158,6 +158,21 @@ func TestARecordingDoesNotFollowTheTimesOfTheNextEvent(t *testing.T) {
 	})
 }
 
+func TestARecordingStaysWithAPostponedEventOnceThatIsOnAir(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newSoldMatch(t)
+		m.plan(Event{Start: at(1), End: at(5)})
+		m.record(RecordRequest{Title: "Final", Name: "final", After: 5 * time.Minute})
+		m.plan(Event{Start: at(41), End: at(45)})
+		m.publish(42, false)
+		m.publish(45, true)
+		m.plan(Event{Start: at(600), End: at(700)})
+		time.Sleep(6 * time.Minute)
+		r := m.recorder.get("final").Recording
+		same(t, fmt.Sprint(r.State, r.Start.UTC(), r.End.UTC()), fmt.Sprint(Done, at(41), at(45)))
+	})
+}
+
 // The EPG learns only after the cut that the programme has overrun.
 func TestARepeatedRequestRecordsTheRestOfAProgramme(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

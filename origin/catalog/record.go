@@ -47,7 +47,6 @@ type Recording struct {
 
 	Shift *time.Duration `json:"shift,omitempty"` // of its channel's XMLTV, which Start includes; nil: it is not from there
 	Reach time.Duration  `json:"reach,omitempty"` // a programme of its title that starts less far from Start is the same one
-	Event time.Time      `json:"event,omitzero"`  // the start of its channel's event when it was planned
 }
 
 func recordingKey(name string) string { return "recording/" + name }
@@ -85,13 +84,13 @@ func (r *Recording) hasTitleOf(p *Programme) bool {
 func (r *Recording) prepareToFollow(c *channel, p *Programme, all []Programme) {
 	r.Reach = maxMove
 	if c.event(time.Now()) != nil {
-		r.Reach, r.Event = maxPostponement, c.Event.Start.UTC()
+		r.Reach = maxPostponement
 	} else if _, isFiled := c.filed.SourceOf(p); isFiled {
 		r.Shift = new(c.later)
 	}
 	for i := range all {
 		if other := &all[i]; r.hasTitleOf(other) && !other.Start.Equal(r.Start) {
-			r.Reach = min(r.Reach, other.Start.Sub(r.Start).Abs())
+			r.Reach = min(r.Reach, other.Start.Sub(r.Start).Abs()/2) // that one may move too
 		}
 	}
 }

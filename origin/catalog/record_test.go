@@ -224,6 +224,10 @@ func TestARecordingFollowsAProgrammeThatMovesFar(t *testing.T) {
 	f([]Programme{programme("Show", 300, 305)}, []Programme{programme("Show", 5, 10)}, "00:05-00:10 at 00:10:00")
 	f([]Programme{programme("Show", 5, 10), programme("Show", 65, 70)}, []Programme{programme("Renamed", 5, 10), programme("Show", 65, 70)},
 		"00:05-00:10 at 00:10:00")
+	f([]Programme{programme("Show", 5, 10), programme("Show", 85, 90)}, []Programme{programme("Renamed", 5, 10), programme("Show", 84, 89)},
+		"00:05-00:10 at 00:10:00")
+	f([]Programme{programme("Show", -55, -50), programme("Show", 5, 10)}, []Programme{programme("Show", -53, -48), programme("Renamed", 5, 10)},
+		"00:05-00:10 at 00:10:00")
 }
 
 // With hourly news, a shift by an hour puts another bulletin at the planned time.

@@ -222,16 +222,16 @@ func (v *view) follow(r Recording) Recording {
 	}
 	isPlanned := r.State == Pending && !r.Again // else its video is cut, and the media do not move
 	var best *Programme
+	shifted := r
 	if isPlanned && r.Shift != nil && *r.Shift != c.later {
-		shifted := r
 		shifted.Start, shifted.End = r.Start.Add(c.later-*r.Shift), r.End.Add(c.later-*r.Shift)
 		best = v.nearest(c, &shifted, maxShift)
 	}
 	if best == nil {
 		best = v.nearest(c, &r, maxShift)
 	}
-	if best == nil && isPlanned && r.Reach > maxShift && !v.hasAired(c.Name, r.Event) {
-		best = v.nearest(c, &r, r.Reach)
+	if best == nil && isPlanned && r.Reach > maxShift {
+		best = v.nearest(c, &shifted, r.Reach)
 	}
 	if best == nil {
 		return r
