@@ -40,7 +40,7 @@ func newRefusalNoter(s *routeSpec, control *access.Control, titles func() *lineu
 
 // ofRequest notes that a viewer may not have a path, which may begin with a link or a token.
 func (n refusalNoter) ofRequest(req *web.Request, path string, err error) {
-	if isProbe(req) {
+	if isExcused(req, err) {
 		return
 	}
 	n.ofLink(req, path, err)
@@ -60,6 +60,12 @@ func (n refusalNoter) ofRequest(req *web.Request, path string, err error) {
 		}
 	}
 	n.audience.NoteRefusal(&r, reason, n.lineup().Find(rest) != nil)
+}
+
+// isExcused reports whether a refusal is left out as that of a probe. One for too many streams never is: anybody can
+// mark their requests, and it is evidence of a shared account.
+func isExcused(req *web.Request, err error) bool {
+	return isProbe(req) && web.ReasonOf(err) != subscribers.ErrStreams.Reason
 }
 
 // isProbe reports whether the app has sent a request to learn what a channel's DVR has.

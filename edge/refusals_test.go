@@ -13,11 +13,20 @@ import (
 	"weir/edge/audience"
 	"weir/edge/internal/request"
 	"weir/edge/profiles"
+	"weir/edge/subscribers"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
 )
+
+// Anybody can add the parameter, and these refusals are evidence of a shared account.
+func TestAProbeHidesNoRefusalForTooManyStreams(t *testing.T) {
+	req := &web.Request{Path: "/live/news/@1600000000/index.m3u8", Query: "weir_probe=1"}
+	if !isExcused(req, subscribers.ErrAge) || isExcused(req, subscribers.ErrStreams) {
+		t.Error("a probe must excuse an age limit, and not too many streams")
+	}
+}
 
 // When a customer calls, the operator sees what they played and why they were refused, whichever app they use.
 func TestPlaybacksAndRefusalsReachTheOriginUnderTheirSubscriber(t *testing.T) {
