@@ -102,8 +102,13 @@ func (l *learning) run(ctx context.Context, note func(context.Context, error)) {
 				continue
 			}
 			p := &shift{resumed: time.Now()}
-			note(ctx, l.learn(ctx, func() error { return p.pause(ctx) }))
-			due = time.Now().Add(min(max(restFactor*p.worked, leastRest), mostRest))
+			err := l.learn(ctx, func() error { return p.pause(ctx) })
+			note(ctx, err)
+			rest := min(max(restFactor*p.worked, leastRest), mostRest)
+			if err != nil { // the wait for a database that is away has counted as work
+				rest = leastRest
+			}
+			due = time.Now().Add(rest)
 		}
 		l.publish(nil, 0)
 	}

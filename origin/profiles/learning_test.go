@@ -1,6 +1,7 @@
 package profiles
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -19,6 +20,7 @@ import (
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/protocol/viewerapi"
+	"weir/internal/storage/records"
 )
 
 func (s *Server) neighbours(version string) *neighbours.Table {
@@ -65,6 +67,36 @@ func TestAnOriginLearnsOnlyWhileEdgesCall(t *testing.T) {
 		defer s.learning.mu.Unlock()
 		if s.learning.table != nil || learnedFrom() != 0 {
 			t.Error("it keeps what it has learned although no edge calls")
+		}
+	})
+}
+
+// A stalling table fails its first scan after half a minute.
+type stalling struct {
+	records.Table
+	failed bool
+}
+
+func (s *stalling) Scan(ctx context.Context, cursor string, keysOnly bool) ([]records.Row, string, error) {
+	if s.failed {
+		return s.Table.Scan(ctx, cursor, keysOnly)
+	}
+	s.failed = true
+	time.Sleep(30 * time.Second)
+	return nil, "", context.DeadlineExceeded
+}
+
+func TestLearningIsRepeatedSoonAfterAFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := onFile(t)
+		s.store.table = &stalling{Table: s.store.table}
+		var running sync.WaitGroup
+		running.Go(func() { s.learning.run(t.Context(), s.note) })
+		t.Cleanup(running.Wait)
+		for began := time.Now(); s.neighbours("") == nil; time.Sleep(20 * time.Second) {
+			if time.Since(began) > 5*time.Minute {
+				t.Fatal("the origin still has no neighbours")
+			}
 		}
 	})
 }
