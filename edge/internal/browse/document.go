@@ -53,7 +53,11 @@ func newDocument(text []byte) *document {
 }
 
 func (d *document) response(req *web.Request) (*web.Response, error) {
-	resp := web.NewResponse(http.StatusOK, web.Bytes(d.plain), "Content-Type", "application/json", "Cache-Control", "private, no-cache",
+	keeping := "private, no-cache"
+	if d.hash == "" {
+		keeping = "private, no-store" // a browser would keep the URL, which has a history, after that is deleted
+	}
+	resp := web.NewResponse(http.StatusOK, web.Bytes(d.plain), "Content-Type", "application/json", "Cache-Control", keeping,
 		"Vary", "Accept-Encoding", "X-Content-Type-Options", "nosniff")
 	if d.hash != "" {
 		resp.Header.Set("ETag", `"`+d.hash+`"`)

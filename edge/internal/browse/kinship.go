@@ -16,12 +16,12 @@ import (
 // touches no item. It has none of a table's neighbours, which so do not outlive the table here.
 type kinship struct {
 	in *index
-	// slotOf has the slot of each title, and for an episode that of its series. A title that is removed is not in it, and
-	// so drops out of all rows at once.
+	// slotOf has the slot of each title. One that is removed is not in it, and so drops out of all rows at once.
 	slotOf  map[id]int32
 	learned []int32 // the slot of each title of the table, or noSlot
 
 	// These are by slot.
+	workOf    []int32 // the slot of an episode's series, and else its own
 	learnedAt []int32 // the position in the table and 1; 0: the table lacks it
 	isAdult   []bool
 	cards     []atomic.Pointer[card] // each is made at its first use
@@ -50,10 +50,11 @@ func (s *Server) kinshipOf(ctx context.Context, x *index) (*neighbours.Table, *k
 }
 
 func newKinship(x *index, table *neighbours.Table) *kinship {
-	k := &kinship{in: x, slotOf: make(map[id]int32, len(x.items)), learned: make([]int32, len(table.Titles)),
+	k := &kinship{in: x, slotOf: make(map[id]int32, len(x.items)), learned: make([]int32, len(table.Titles)), workOf: make([]int32, len(x.slots)),
 		learnedAt: make([]int32, len(x.slots)), isAdult: make([]bool, len(x.slots)), cards: make([]atomic.Pointer[card], len(x.slots))}
 	for _, it := range x.items {
-		k.slotOf[it.id], k.isAdult[it.slot] = int32(cmp.Or(it.series, it).slot), it.entry.Adult
+		k.slotOf[it.id] = int32(it.slot)
+		k.workOf[it.slot], k.isAdult[it.slot] = int32(cmp.Or(it.series, it).slot), it.entry.Adult
 	}
 	for position, text := range table.Titles {
 		slot, exists := k.slotOf[parseID(text)]
@@ -61,6 +62,7 @@ func newKinship(x *index, table *neighbours.Table) *kinship {
 			k.learned[position] = noSlot
 			continue
 		}
+		slot = k.workOf[slot]
 		k.learned[position] = slot
 		k.learnedAt[slot] = cmp.Or(k.learnedAt[slot], int32(position+1))
 	}

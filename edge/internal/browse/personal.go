@@ -99,11 +99,13 @@ func (r *recommender) rowsFor(q query) (chosen rows) {
 	return chosen
 }
 
-// slotsIn yields the slots of the titles in a list of IDs that exist.
-func (k *kinship) slotsIn(ids string) iter.Seq[int32] {
+// slotsIn yields the slots of the titles in a list of IDs, and for an episode that of its series. An episode that the
+// viewer may not watch is like one that does not exist.
+func (r *recommender) slotsIn(ids string) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
 		for text := range strings.SplitSeq(ids, ",") {
-			if slot, exists := k.slotOf[parseID(text)]; exists && !yield(slot) {
+			slot, exists := r.slotOf[parseID(text)]
+			if exists && r.listed[slot] && !yield(r.workOf[slot]) {
 				return
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/neighbours"
 	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/web"
 )
 
 // finished returns a history of videos, the latest first. SERIES:NAME is an episode.
@@ -90,6 +91,8 @@ func TestHomeFollowsWhatIsWatchedTogether(t *testing.T) {
 		r.wantRows("alps", "zoo bay; alps: zoo bay", "vod/cave", "series/dragons")
 		r.wantRows("fire egg alps", "yard zoo bay cave; dragons: yard bay; alps: zoo cave bay")
 		r.wantRows("night paid-movie gone", "")
+		r.wantRows("paid-1", "") // an episode of dragons
+		r.wantRows("alps", "zoo cave dragons bay; alps: zoo cave dragons bay", "vod/paid-1")
 
 		l.Videos = append(l.Videos[:len(l.Videos)-3], l.Videos[len(l.Videos)-2:]...)
 		r.publish(l, xmltv)
@@ -100,6 +103,18 @@ func TestHomeFollowsWhatIsWatchedTogether(t *testing.T) {
 
 		r.historyOff = true
 		r.wantRows("alps", "")
+	})
+}
+
+func TestNoCacheKeepsAURLWithAHistory(t *testing.T) {
+	withSample(t, func(r *rig) {
+		resp, err := r.server.Respond(r.Context(), &web.Request{Host: "paid", Query: "watched=vod/alps"}, viewerapi.Root+"home/personal")
+		if err != nil {
+			r.Fatal(err)
+		}
+		if got := resp.Get("Cache-Control"); got != "private, no-store" {
+			r.Errorf("Cache-Control is %q", got)
+		}
 	})
 }
 
