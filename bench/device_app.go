@@ -183,7 +183,7 @@ func (a *viewersApp) readProfile(ctx context.Context) <-chan struct{} {
 // at first, and never a video. So it names the channel that they are about to watch. The app goes on without the rows.
 func (a *viewersApp) readPersonalRows(ctx context.Context) {
 	if a.service.History {
-		target := fmt.Sprintf("%shome/personal?watched=&channels=%s:3600:%d&without=", a.root(), url.QueryEscape(a.opts.Channel.Name), time.Now().UnixMilli())
+		target := fmt.Sprintf("%spersonal-home?watched=&channels=%s:3600:%d&without=", a.root(), url.QueryEscape(a.opts.Channel.Name), time.Now().UnixMilli())
 		_, _ = a.sendOnce(ctx, request{step: Home, target: target, mayLack: true})
 	}
 }

@@ -738,8 +738,8 @@ profiles:
   # Subscribers have profiles, which origins store. Turn it off to store nothing
   # more about them: each device then remembers for itself.
   serve: true
-  # Remember what viewers have watched, and where they stopped, and make their Home
-  # personal. Without it, profiles still have favourites, languages and age limits.
+  # Remember what viewers have watched, and where they stopped, and give them a personal
+  # Home. Without it, profiles still have favourites, languages and age limits.
   history: true
   # Subscribers can change their password, and log their other devices out. Turn it
   # off if your own site manages passwords. It does not depend on serve.

@@ -61,7 +61,7 @@ func TestHomeIsPersonal(t *testing.T) {
 	history := []viewerapi.MemoryItem{fans[0], {Kind: viewerapi.Live, Name: "c7", At: time.Now().UnixMilli(), Duration: 7200}}
 	s.remember(s.link, history)
 	s.awaitViewed("profiles/main/memory", "c7")
-	const personal = "home/personal?watched=vod/video-00000"
+	const personal = "personal-home?watched=vod/video-00000"
 	s.awaitViewed(personal, "Sundown")
 
 	row := func(heading string) string {
@@ -170,7 +170,7 @@ func newHomeDevice(link string, number, videos int) homeDevice {
 		item := viewerapi.MemoryItem{Kind: viewerapi.Live, Name: fmt.Sprint("c", 1+(number+i)%100), At: time.Now().UnixMilli(), Duration: 3600}
 		d.history, channels = append(d.history, item), append(channels, fmt.Sprintf("%s:3600:%d", item.Name, item.At))
 	}
-	d.personal = "home/personal?watched=" + strings.Join(watched, ",") + "&channels=" + strings.Join(channels, ",")
+	d.personal = "personal-home?watched=" + strings.Join(watched, ",") + "&channels=" + strings.Join(channels, ",")
 	return d
 }
 

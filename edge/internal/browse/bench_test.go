@@ -90,7 +90,7 @@ func BenchmarkBrowse(b *testing.B) {
 		name, _, _ := strings.Cut(target, "?")
 		run(name, target, &s.responses)
 	}
-	run("personal", "home/personal?watched=vod/v1-1,vod/v2-1,vod/v3-1,vod/v4-1,vod/v5-1,series/c6,series/c7,series/c8,series/c9,series/c10")
+	run("personal", "personal-home?watched=vod/v1-1,vod/v2-1,vod/v3-1,vod/v4-1,vod/v5-1,series/c6,series/c7,series/c8,series/c9,series/c10")
 	run("new_lineup", "home", &s.responses, &s.selections, &s.ranking)
 	b.Run("new_index", func(b *testing.B) {
 		l, err := s.opts.Source.Lineup(b.Context())

@@ -47,7 +47,7 @@ func (r *rig) learn(l *neighbours.Learner) {
 
 func (r *rig) personal(viewer string, query string) (home viewerapi.PersonalHome) {
 	r.Helper()
-	text := r.get(viewer, "home/personal?"+query)
+	text := r.get(viewer, "personal-home?"+query)
 	if err := json.Unmarshal([]byte(text), &home); err != nil {
 		r.Fatal(text)
 	}
@@ -108,7 +108,7 @@ func TestHomeFollowsWhatIsWatchedTogether(t *testing.T) {
 
 func TestNoCacheKeepsAURLWithAHistory(t *testing.T) {
 	withSample(t, func(r *rig) {
-		resp, err := r.server.Respond(r.Context(), &web.Request{Host: "paid", Query: "watched=vod/alps"}, viewerapi.Root+"home/personal")
+		resp, err := r.server.Respond(r.Context(), &web.Request{Host: "paid", Query: "watched=vod/alps"}, viewerapi.Root+"personal-home")
 		if err != nil {
 			r.Fatal(err)
 		}
@@ -167,13 +167,13 @@ func TestTheUsualChannelsHaveHadTheMostTimeLately(t *testing.T) {
 		if got := namesOf(r.personal("paid", "channels="+strings.Join(history, ",")).Channels); got != "tele news former" {
 			t.Errorf("the usual channels are %q", got)
 		}
-		r.want("home/personal?channels=news:1:1", "channels.now.title", "Wind & Weather")
+		r.want("personal-home?channels=news:1:1", "channels.now.title", "Wind & Weather")
 		time.Sleep(time.Hour)
 		if got := r.personal("paid", "channels=news:1:1").Channels[0].Now; got != nil && got.End <= time.Now().Unix() {
 			t.Error("a channel keeps a programme that is over")
 		}
 		for _, text := range []string{"news", "news:1", "news:NaN:1", "news:Inf:1", "news:-1:1", "news:1:-1"} {
-			r.want("home/personal?channels="+text, "", "bad_request")
+			r.want("personal-home?channels="+text, "", "bad_request")
 		}
 	})
 }

@@ -78,7 +78,7 @@ func browsingOperations() []api.Operation {
 	return []api.Operation{
 		{ID: "getHome", Route: "GET " + Root + "home", Summary: "Get what is featured, on, new and most watched",
 			Responses: ok(Home{})},
-		{ID: "getPersonalHome", Route: "GET " + Root + "home/personal", Summary: "Get the rows of Home that follow from a viewer's history",
+		{ID: "getPersonalHome", Route: "GET " + Root + "personal-home", Summary: "Get the rows of Home that follow from a viewer's history",
 			Description: "The lists have commas between their items, and an episode stands for its series. While the service keeps no history, the rows are empty.",
 			Query: []api.Parameter{optional("watched", "", "The IDs of the videos and series that the viewer has watched, the latest first. The first ten choose the titles, and no row has any of them."),
 				optional("without", "", "Further IDs to leave out, such as those that the viewer has dismissed."),

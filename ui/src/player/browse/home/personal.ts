@@ -26,7 +26,7 @@ export function usePersonal(isRecent: boolean): Personal | undefined {
   const minute = useRef(0);
   const isOver = last.channels.some((channel) => channel.now && channel.now.end <= now());
   if (isOver) minute.current = Math.floor(now() / 60);
-  const { data, problem } = useAPI<Personal>(taste && `${endpoint("home/personal")}?${taste}`, holdFor, minute.current);
+  const { data, problem } = useAPI<Personal>(taste && `${endpoint("personal-home")}?${taste}`, holdFor, minute.current);
   const settled = useRef(false);
   if (!isRecent) return undefined;
   settled.current ||= !!(data || problem || !taste);
