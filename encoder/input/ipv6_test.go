@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/encoder/ffmpeg"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestAnSRTListenerTakesCallersByIPv6(t *testing.T) {
 	caller, err := net.ListenPacket("udp6", "[::1]:0")
 	if err != nil {
-		t.Skip("the machine has no IPv6:", err)
+		tier.Unsupported(t, "the machine has no IPv6:", err)
 	}
 	defer caller.Close()
 	free, err := net.ListenUDP("udp", nil) // on both families

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/bench/tier"
 	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/neighbours"
 	"weir/internal/protocol/profile"
@@ -53,7 +54,7 @@ func readRatings(t *testing.T) (viewers [][]viewerapi.MemoryItem) {
 // Each viewer's last title is hidden. The others pass through a profile's merge, the learner and the API, with their bounds.
 func TestForYouHasTheTitleThatAViewerWatchesNext(t *testing.T) {
 	if *ratings == "" {
-		t.Skip("it needs -ratings")
+		tier.Unsupported(t, "it needs -ratings")
 	}
 	viewers, audiences := readRatings(t), map[string]int{}
 	l, isListed := &lineup.Piece{Channels: []*lineup.Entry{}}, map[string]bool{}
