@@ -91,7 +91,7 @@ func badViewerPaths(t *testing.T, h *house) {
 	f("/live/victim/\x80\xff.ts")
 	f("/live/victim/../../../../origin.yaml")
 	f("/live/victim/180p/%2e%2e/index.m3u8")
-	raw(t, h.edges[0], "GET", "http://u@other.example/t/"+h.token+"/live/victim/index.m3u8", "").is(t, 400, "bad_path")
+	raw(t, h.edges[0], "GET", "http://u@other.example/t/"+h.token+"/live/victim/index.m3u8", "").is(t, 400, "bad_request") // fasthttp refuses a user
 	raw(t, h.origin, "GET", "ftp://other.example/live/victim/index.m3u8", key).is(t, 400, "bad_path")
 	for _, target := range []string{"*", "live/victim/index.m3u8", ""} {
 		if r := raw(t, h.origin, "GET", target, key); r.status < 400 || r.status > 499 {
