@@ -203,7 +203,7 @@ func (d homeDevice) openHome(t *testing.T, client *http.Client, isPersonal bool)
 func cpuTimeOf(t *testing.T, pid int) (sum time.Duration) {
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
 	if len(threads) == 0 {
-		t.Skip("the kernel has no schedstat:", err)
+		tier.Unsupported(t, "the kernel has no schedstat:", err)
 	}
 	for _, name := range threads {
 		var ran time.Duration
