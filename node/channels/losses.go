@@ -58,7 +58,7 @@ func (l *Lineup) proposed(name string, text []byte) (config.Channel, bool) {
 	}
 	present := definitions{l}.version(name, l.Added.Version(name))
 	if version, ok := own["version"]; ok && version != present {
-		return config.Channel{}, false // it will be refused, so nobody has to confirm what it would undo
+		return config.Channel{}, false // the origin refuses this change, so the operator need not confirm its losses
 	}
 	delete(own, "version")
 	delete(own, "outputs")
