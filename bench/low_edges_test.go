@@ -102,6 +102,7 @@ func (r *ring) Failed(name string) {
 
 func (r *ring) Former(string) edge.Peer { return nil }
 func (r *ring) Heir(string) bool        { return true }
+func (r *ring) Draining() bool          { return false }
 func (r *ring) Alive() int              { return len(r.of.edges) }
 
 func (r *ring) Verify(*web.Request) error { return nil }

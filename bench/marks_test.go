@@ -160,6 +160,8 @@ func (e *troubledEdge) Heir(key string) bool {
 	return self
 }
 
+func (e *troubledEdge) Draining() bool { return false }
+
 func (e *troubledEdge) Alive() int { return len(e.of.edges) }
 
 func (e *troubledEdge) Named(name string) edge.Peer {

@@ -208,6 +208,8 @@ type ring struct {
 	former func(key string) string // "": nobody owned it before; nil: none was
 	heir   func(key string) bool   // nil: of all
 
+	drained []string // the edges of whose drains it knows
+
 	mu     sync.Mutex
 	failed []string
 	sour   bool // refuses whatever proof
@@ -241,7 +243,7 @@ func (r *ring) Second(key string) (peers.Peer, bool) {
 	defer r.mu.Unlock()
 	for i := range len(r.peers) {
 		name := fmt.Sprintf("e%d", i+1)
-		if name != r.owner(key) && !slices.Contains(r.failed, name) {
+		if name != r.owner(key) && !slices.Contains(r.failed, name) && !slices.Contains(r.drained, name) {
 			return r.peers[name], name == r.self
 		}
 	}
@@ -276,6 +278,8 @@ func (r *ring) Former(key string) peers.Peer {
 }
 
 func (r *ring) Heir(key string) bool { return r.heir == nil || r.heir(key) }
+
+func (r *ring) Draining() bool { return slices.Contains(r.drained, r.self) }
 
 func (r *ring) Alive() int { return len(r.peers) }
 

@@ -227,12 +227,21 @@ func (s *peerServer) refuseNotStored() *web.Response {
 	return resp
 }
 
-// mustShed reports whether a peer's request for a segment is refused because of overload. Here says that the
+// mustShed reports whether a peer's request for a segment is left to the second owner. Here says that the
 // object is cached or being fetched. An init segment is too small to be worth a second fetch from the origin.
 func (s *peerServer) mustShed(req *web.Request, class cache.Class, here bool) bool {
+	if class != cache.Segment || req.Header.Has(request.InsistField) {
+		return false
+	}
+	if req.Header.Has(request.ResumeField) { // the rest of a body is requested from one owner only
+		return false
+	}
 	level := s.shedder.Level.Load()
-	return level >= peers.ShedUncachedLevel && (!here || level >= peers.ShedCachedLevel) && class == cache.Segment &&
-		!req.Header.Has(request.InsistField) && !req.Header.Has(request.ResumeField) // the rest of a body is requested from one owner only
+	if here {
+		return level >= peers.ShedCachedLevel
+	}
+	// The edges that have heard of a drain ask the second owner already, which would fetch the object too.
+	return level >= peers.ShedUncachedLevel || s.cluster.Draining()
 }
 
 // isCached reports whether an object is cached or being fetched.
@@ -244,7 +253,7 @@ func (s *peerServer) isCached(q cache.Query) bool {
 	return ok
 }
 
-// refuseOverloaded refuses a peer's request because of overload.
+// refuseOverloaded refuses a peer's request because of overload or a drain.
 func (s *peerServer) refuseOverloaded() *web.Response {
 	resp := web.ErrorResponse(&web.Error{Status: http.StatusServiceUnavailable, Reason: request.ReasonBusy, Err: peers.ErrOverloaded})
 	resp.Header.Add(request.NodeField, s.node)

@@ -124,6 +124,36 @@ func TestOverloadSendsNoRequestsToTheOrigin(t *testing.T) {
 	})
 }
 
+// Autoscaled edges drain at once, and the others hear of that one by one. Meanwhile they disagree on the owner, and a new
+// segment must not be fetched by each edge that one of them takes for it.
+func TestEdgesThatDrainLeaveNewSegmentsToTheNextOwner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		edges, rings, origin, _ := pressed(t, Options{})
+		served(t, edges[3], "/l/before.m4s")
+		hears := func(r *ring, owner string, drained ...string) {
+			r.owner = func(string) string { return owner }
+			r.drained = drained
+		}
+		hears(rings[0], "e2", "e1")
+		hears(rings[2], "e2", "e1")
+		served(t, edges[4], "/l/before.m4s")
+		served(t, edges[4], "/l/one.m4s")
+		served(t, edges[2], "/l/one.m4s")
+		want(t, "origin requests after one drain", origin.count(), 2)
+
+		hears(rings[1], "e3", "e1", "e2")
+		hears(rings[2], "e3", "e1", "e2")
+		hears(rings[3], "e2", "e1")
+		for _, e := range edges[2:] {
+			served(t, e, "/l/two.m4s")
+		}
+		want(t, "origin requests after two drains", origin.count(), 4)
+		for _, r := range rings {
+			want(t, "marked by "+r.self, r.failures(), "[]")
+		}
+	})
+}
+
 // Slices of large objects are shed like other media.
 func TestOverloadedOwnerShedsSlices(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

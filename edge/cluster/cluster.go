@@ -265,6 +265,9 @@ func (c *Cluster) drain(timeout time.Duration) error {
 	return nil
 }
 
+// Draining reports whether this node has drained, and not undrained since.
+func (c *Cluster) Draining() bool { return c.draining.Load() }
+
 // Undrain makes this node own keys again after Drain, gradually if there is a ramp. It waits until
 // another member knows, at most timeout. After Leave it fails.
 func (c *Cluster) Undrain(timeout time.Duration) error {

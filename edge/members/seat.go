@@ -62,6 +62,12 @@ func (s *Seat) Heir(key string) bool {
 	return c == nil || c.Heir(key)
 }
 
+// Draining is [cluster.Cluster.Draining].
+func (s *Seat) Draining() bool {
+	c := s.Cluster()
+	return c != nil && c.Draining()
+}
+
 // Named is [cluster.Cluster.Named].
 func (s *Seat) Named(name string) cluster.Peer {
 	if c := s.Cluster(); c != nil {

@@ -13,7 +13,7 @@
 // when a body with a strong ETag has brought no byte for a second, and then gets the rest elsewhere.
 //
 // An edge that has just become the owner asks the former one for its copy. An overloaded owner refuses
-// media to its peers, which then ask the second owner.
+// media to its peers, which then ask the second owner. So does one that drains, for media that it lacks.
 //
 // For a minute after a change (or cluster.ramp, if longer), a new owner first asks the former owner for a
 // copy. This does not cover blocking playlist requests, or objects that are only on disk.
@@ -67,6 +67,8 @@ type Peers interface {
 	// Heir reports whether this edge owns key, or will own it if the owner fails, regardless of calls of
 	// Failed.
 	Heir(key string) bool
+	// Draining reports whether this edge has given up its keys, which other edges may not know yet.
+	Draining() bool
 	// Alive returns the number of live edges, including this one.
 	Alive() int
 	// Named returns the live edge with that name; nil if there is none, or it is this edge.
