@@ -111,7 +111,14 @@ func (p *player) browse(then func()) {
 		return
 	}
 	p.call(&apiCall{target: viewerapi.Root + "home", served: Homes, failed: FailedLists, cpu: cpuPerHome}, then)
+	p.call(&apiCall{target: personalPath(p.channel), optional: true, served: PersonalRows, failed: FailedRows, cpu: cpuPerPersonalRows}, func() {})
 	p.eachMember(func(member int) { p.callProfiles(member, profilesPath, "", func() {}) })
+}
+
+// personalPath returns the request for the personal rows of a viewer with a usual channel. It also names a video, so
+// that the edge needs the neighbours of titles, and an origin learns them.
+func personalPath(channel int) string {
+	return fmt.Sprintf("%spersonal-home?watched=vod/film&channels=%s:3600:%d", viewerapi.Root, channelName(channel), time.Now().UnixMilli())
 }
 
 func (p *player) list(action string, bytes float64, then func()) {

@@ -8,6 +8,8 @@ const (
 	Logins Counter = iota
 	FailedLogins
 	Homes
+	PersonalRows
+	FailedRows
 	Lists
 	FailedLists // also of Home
 	EPGs
@@ -34,6 +36,8 @@ func (c Counter) String() string {
 		Logins:             "Logins",
 		FailedLogins:       "Logins that failed",
 		Homes:              "Loads of Home",
+		PersonalRows:       "Loads of Home's personal rows",
+		FailedRows:         "Loads of those that an edge put off, or that failed",
 		Lists:              "Lists for IPTV apps",
 		FailedLists:        "Loads of Home or of a list that failed",
 		EPGs:               "EPGs for IPTV apps",

@@ -83,7 +83,7 @@ func (d *device) await(ctx context.Context, target, body string) ([]byte, error)
 	return d.call(ctx, target, body)
 }
 
-// useApp logs in, loads Home and plays. Beside that it reads its profiles, and stores the channel.
+// useApp logs in, loads Home and plays. Beside that it reads its profiles and its personal rows, and stores the channel.
 func (d *device) useApp(ctx context.Context) error {
 	if !d.returning {
 		if _, err := d.await(ctx, "/s/login", loginOf(d.number)); err != nil {
@@ -93,7 +93,7 @@ func (d *device) useApp(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
 	background.Go(func() {
-		for _, c := range [][2]string{{profilesPath, ""}, {memoryPath, ""}, {memoryPath, watching(d.channel, time.Now())}} {
+		for _, c := range [][2]string{{profilesPath, ""}, {memoryPath, ""}, {personalPath(d.channel), ""}, {memoryPath, watching(d.channel, time.Now())}} {
 			if _, err := d.call(ctx, d.link+c[0], c[1]); err != nil && ctx.Err() == nil {
 				d.site.t.Error(err)
 			}

@@ -27,6 +27,9 @@ const (
 	cpuPerEPG   = 15e-3
 	cpuPerRow   = 1.4e-3 / 5 // at an origin, where an arrival reads four rows of profiles and writes one
 
+	// With its personal rows, Home may cost 1.5 times as much.
+	cpuPerPersonalRows = cpuPerHome / 2
+
 	// Each byte of a shard of last playbacks, and each playback that an origin takes in. They are by a CPU profile of
 	// BenchmarkLastPlaybacks of origin/profiles, and by BenchmarkIdle of origin/subscribers.
 	cpuPerReadByte, cpuPerRewrittenByte, cpuPerLastPlayback = 55e-9, 55e-9, 5e-6

@@ -49,11 +49,11 @@ func smallMatch(t *testing.T) {
 	}
 
 	before := r.Between(0, s.Losses[0].At)
-	checkUsed(t, before, Logins, Homes, Lists, EPGs, ProfileReads, ProfileChanges, ProfileCalls, Rows, Redirects, Chunks, Updates)
+	checkUsed(t, before, Logins, Homes, PersonalRows, Lists, EPGs, ProfileReads, ProfileChanges, ProfileCalls, Rows, Redirects, Chunks, Updates)
 	checkUsed(t, r.afterLoss(2), Offloaded, Pulls)
 	checkFigures(t, startFigure("before any loss", before), r.refusedFigure("before any loss", before), r.stallsBeforeLosses())
 	checkFigures(t, r.scaleInFigures(s.Losses[0].At)...)
-	if n := before.Counts[FailedLogins] + before.Counts[FailedLists] + before.Counts[FailedProfiles]; n > 0 {
+	if n := before.Counts[FailedLogins] + before.Counts[FailedLists] + before.Counts[FailedRows] + before.Counts[FailedProfiles]; n > 0 {
 		t.Errorf("before any loss, %v requests for logins, lists and profiles failed: %v", n, before.Failures)
 	}
 
