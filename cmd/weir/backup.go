@@ -101,7 +101,7 @@ func (backupCmd) Help() string {
 	return `Run it on the origin's machine, as root or as the origin's user. The origin may be running. The backup has
 store.dir, encoder.channels_file, drm.secret_file and the records of a fleet's database, with a checksum of
 each file. It does not have the config, other key files, or what is in a bucket. It may hold secrets, so only
-you can read it. Once you have confirmed a recovery key, all but its media are encrypted to that.
+you can read it. Once you have confirmed a recovery key, its records, profiles and keys are encrypted to that.
 Of weir serve it also has the keys, links, revocations and certificates in its state directory, and the
 viewers' day totals and history.
 
