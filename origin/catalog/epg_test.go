@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -206,22 +205,17 @@ func TestThereIsNoEPGBeforeASourceIsRead(t *testing.T) {
 // have their own do not wait for as long as a download may take.
 func TestAHangingSourceHoldsUpTheFirstEPGOnlyForAWhile(t *testing.T) {
 	tier.LongIfRaced(t)
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer silent.Close()
 	synctest.Test(t, func(t *testing.T) {
-		c := Contents{Guides: []string{"http://" + silent.Addr().String() + "/guide.xml"}}
+		// Nothing can listen on this port. An open connection would stop the fake clock, and may outlive its request.
+		c := Contents{Guides: []string{"http://127.0.0.1:0/guide.xml"}}
 		own := programme("Show", 0, 600)
 		own.Description = strings.Repeat("x", largeEPG)
 		c.Channels = []Channel{{Name: "own", Programmes: []func(from, to time.Time) []Programme{source(own)}}}
 		r := newRig(t, c)
 		r.running.Store(true)
-		ctx, cancel := context.WithCancel(t.Context())
-		r.followGuides(ctx, &census{})
-		cancel() // a connection would stop the fake clock. Nothing collects the result, so the source stays unread
-		r.guides.Wait()
+		r.followGuides(t.Context(), &census{})
+		r.guides.Wait() // nothing collects the download's failure, so the source stays unread
+		same(t, len(r.Guides()), 1)
 		resp, _ := r.get(guidePath)
 		same(t, resp.Status, 503)
 		time.Sleep(2 * time.Minute)
