@@ -22,6 +22,16 @@ const reportToSite = `
 	else setInterval(() => parent.postMessage({name: location.pathname.split('/').pop(), text: document.body?.innerText ?? '',
 		frames: document.querySelector('video')?.getVideoPlaybackQuality().totalVideoFrames}, '*'), 100);`
 
+// embeddingSite shows a video once the player of a channel has loaded. In the other order, an edge could not tell a short
+// video that is all buffered from one that the viewer has left for the channel.
+const embeddingSite = `<!doctype html><body style="display: flex">%s<template>%s</template><script>
+	const timer = setInterval(() => {
+		if (!window.news?.frames && !window.news?.text.includes('revoked')) return;
+		clearInterval(timer);
+		document.body.append(document.querySelector('template').content);
+	}, 100);
+</script>`
+
 // With an empty directory and the page alone, an operator puts OBS on air, uploads a video, shows both on their own site,
 // and cuts the viewer off.
 func TestTheFirstHourInChromium(t *testing.T) {
@@ -49,7 +59,7 @@ func TestTheFirstHourInChromium(t *testing.T) {
 	p.Click("Add channel")
 	sendVideo(t, asOBS, p.Value("Server")+"/"+p.Value("Stream key"))
 	p.Plays()
-	iframes := embedCode()
+	channel := embedCode()
 
 	p.Click("Videos")
 	p.Click("Upload videos")
@@ -58,10 +68,10 @@ func TestTheFirstHourInChromium(t *testing.T) {
 	p.Click("Upload")
 	p.ShowsIn("[aria-label=videos]", "Sintel")
 	p.ClickIn("90p", "Sintel")
-	iframes += embedCode()
+	video := embedCode()
 
 	site := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `<!doctype html><body style="display: flex">%s`, iframes)
+		fmt.Fprintf(w, embeddingSite, channel, video)
 	}))
 	viewer := chromium.Visit(t, "about:blank", chromedp.Flag("autoplay-policy", "document-user-activation-required"),
 		chromedp.Flag("disable-site-isolation-trials", true)) // so that the script reaches the iframes
