@@ -32,7 +32,7 @@ func TestTheReadmeLeadsToTheDemo(t *testing.T) {
 	m.Run(`make() { [ "$*" = package ] && mkdir dist && cp /srv/*.deb dist; }` + "\n" + install)
 	m.Start("exec >demo.out\n" + run)
 	plays(m, strings.TrimSpace(m.Await(`grep '^ffplay ' demo.out | cut -d' ' -f2`)))
-	says(t, m.Run(`curl -fsS "$(grep -om1 'http://[^ ]*' demo.out)"`), "/play/files/", "/main.js")
+	says(t, m.Run(`curl -fsS "$(grep -om1 'http://[^ ]*' demo.out)"`), "/play/files/", "/start.js")
 }
 
 // A reader with a browser on another machine follows docs/quickstart.md, and then turns HTTPS on. Each time the channel
