@@ -2,6 +2,8 @@ package encoder
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"image/jpeg"
 	"testing"
 	"time"
@@ -91,6 +93,12 @@ func TestAFeedIsPreviewedAsAPicture(t *testing.T) {
 	size, err := jpeg.DecodeConfig(bytes.NewReader(picture))
 	if err != nil || size.Width != 960 {
 		t.Errorf("the picture of %s: %+v, %v", p.Tracks[0].Codec, size, err)
+	}
+
+	late, cancel := context.WithCancelCause(t.Context())
+	cancel(errSlowPicture)
+	if _, err := h.e.Picture(late, &p); !errors.Is(err, errSlowPicture) {
+		t.Errorf("the error does not say why FFmpeg was killed: %v", err)
 	}
 }
 

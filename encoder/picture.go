@@ -13,6 +13,8 @@ import (
 // pictureWithin is how long FFmpeg may take for a picture.
 const pictureWithin = 5 * time.Second
 
+var errSlowPicture = fmt.Errorf("FFmpeg has not decoded it within %v: the machine may be overloaded", pictureWithin)
+
 // Picture returns the first frame of a preview as JPEG, for a browser that cannot decode its video. It returns nil if the
 // preview has no video or continues another, or while another picture is being made.
 func (e *Encoder) Picture(ctx context.Context, p *Preview) ([]byte, error) {
@@ -20,10 +22,11 @@ func (e *Encoder) Picture(ctx context.Context, p *Preview) ([]byte, error) {
 		return nil, nil
 	}
 	defer e.picturing.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, pictureWithin)
+	ctx, cancel := context.WithTimeoutCause(ctx, pictureWithin, errSlowPicture)
 	defer cancel()
 	tools := e.env.ffmpeg()
-	jpeg, err := ffmpeg.Frame(ctx, tools.Program, tools.Sandbox, slices.Concat(p.Tracks[0].Init, p.Tracks[0].Media))
+	const nice = 0 // an operator waits, and at a lower priority FFmpeg would be too late beside busy encoders
+	jpeg, err := ffmpeg.Frame(ctx, tools.Program, tools.Sandbox, nice, slices.Concat(p.Tracks[0].Init, p.Tracks[0].Media))
 	if err != nil {
 		return nil, fmt.Errorf("take a picture of the input %s: %w", p.Input, err)
 	}

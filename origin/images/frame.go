@@ -124,7 +124,8 @@ func (s *Store) readSegment(ctx context.Context, rendition string) ([]byte, erro
 
 // decodeFrame returns the first frame of a segment as JPEG.
 func (s *Store) decodeFrame(ctx context.Context, segment []byte) ([]byte, error) {
-	file, err := ffmpeg.Frame(ctx, s.opts.FFmpeg(), s.opts.Sandbox, segment)
+	const nice = 10 // so that live channels go first
+	file, err := ffmpeg.Frame(ctx, s.opts.FFmpeg(), s.opts.Sandbox, nice, segment)
 	if err != nil {
 		return nil, err
 	}
