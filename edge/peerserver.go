@@ -241,7 +241,8 @@ func (s *peerServer) mustShed(req *web.Request, class cache.Class, here bool) bo
 		return level >= peers.ShedCachedLevel
 	}
 	// The edges that have heard of a drain ask the second owner already, which would fetch the object too.
-	return level >= peers.ShedUncachedLevel || s.cluster.Draining()
+	isLeaving := s.cluster.Draining() && !peers.AsksRelay(req)
+	return level >= peers.ShedUncachedLevel || isLeaving
 }
 
 // isCached reports whether an object is cached or being fetched.

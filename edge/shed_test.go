@@ -154,6 +154,51 @@ func TestEdgesThatDrainLeaveNewSegmentsToTheNextOwner(t *testing.T) {
 	})
 }
 
+// An edge may hear of the drain while its request is under way. The second owner is the first by then, and fetches alone.
+func TestAnEdgeThatHearsOfADrainLateStaysWithTheNextOwner(t *testing.T) {
+	for name, isHeld := range map[string]bool{"before the refusal": false, "while the next owner holds the request": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newTower(20, 2)
+				edges, rings := towerCluster(t, 4, w, Options{})
+				asker := rings[3]
+				hear := func() {
+					asker.mu.Lock()
+					defer asker.mu.Unlock()
+					asker.owner, asker.drained = func(string) string { return "e1" }, []string{"e2"}
+				}
+				says(t, edges[3], plainList, 200, "").ends(t, "s20.p1.m4s")
+				rings[1].drained = []string{"e2"}
+				asker.peers["e2"].Handler = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+					if !isHeld {
+						hear()
+					}
+					return edges[1].PeerHandler().Serve(ctx, req)
+				})
+				w.count("")
+				l := parks(t, edges[3], "/v/s20.p2.m4s")
+				hear()
+				wait(1600 * time.Millisecond)
+				w.air()
+				want(t, "text", l.got(200).text, "bytes of s20.p2.m4s")
+				want(t, "origin requests", w.count("/v/s20.p2.m4s"), 1)
+				second := map[bool]int{true: 1}[isHeld]
+				sheds(t, edges, map[string]int{"refused": 1, "second": second})
+			})
+		})
+	}
+}
+
+// A draining edge relays for as long as it has viewers, and fetches nothing from the origins for that.
+func TestAnEdgeThatDrainsStillRelays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		edges, rings, _, _ := pressed(t, Options{})
+		rings[2].drained = []string{"e3"}
+		ask(t, edges[2].PeerHandler(), newRequest("GET", "/l/s.m4s", "Weir-Peer", "proof", request.TreeField, "2 e4"))
+		sheds(t, edges, nil)
+	})
+}
+
 // Slices of large objects are shed like other media.
 func TestOverloadedOwnerShedsSlices(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

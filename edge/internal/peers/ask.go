@@ -25,6 +25,9 @@ func (p *Stage) askOwners(ctx context.Context, of Ring, r *request.Request, req 
 		}
 		asked := time.Now()
 		resp, err := p.askTree(ctx, peer, of.Owner, r, req)
+		if errors.Is(err, ErrOverloaded) && !isOwner(of, peer, r.OwnerKey()) {
+			continue // this edge has heard of its drain meanwhile, so the second owner is now the first
+		}
 		if errors.Is(err, ErrOverloaded) {
 			if resp, err := p.askSecond(ctx, of, peer, r, req); !errors.Is(err, errNoSecond) {
 				return resp, err

@@ -22,7 +22,7 @@ func newPeerMetrics(r prometheus.Registerer, fanout func() float64) *peerMetrics
 		resumes: metric.Begin(f.CounterVec("weir_edge_resumes_total",
 			"Bodies that were cut on their way here, by whether another upstream could go on with them (ok, failed).", "result"), "ok", "failed"),
 		shed: metric.Begin(f.CounterVec("weir_edge_peers_shed_total",
-			"Requests between edges for media whose owner has too much to do: refused here, or of this edge refused there and then asked of the second owner (second, or self if that is this edge), or of the first again (insisted).", "result"), "refused", "self", "second", "insisted"),
+			"Requests between edges for media whose owner has too much to do or drains: refused here, or of this edge refused there and then asked of the second owner (second, or self if that is this edge), or of the first again (insisted).", "result"), "refused", "self", "second", "insisted"),
 		referrals: metric.Begin(f.CounterVec("weir_edge_referrals_total",
 			"Referrals to the relays of a hot object: sent by this edge, accepted by it as a relay, or followed by it until a relay responded (relayed) or none did (returned to the owner).", "result"), "sent", "accepted", "relayed", "returned"),
 	}

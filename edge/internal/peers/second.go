@@ -13,6 +13,8 @@ import (
 // versions. First it refuses objects that it would have to fetch, then also those in its cache. A peer
 // that both owners have refused insists, and the first one serves it. So overload never sends edges to
 // the origin, which gets at most two requests for an object.
+//
+// An owner that drains refuses objects that it would have to fetch in the same way.
 const (
 	ShedUncachedLevel = 2 // load level from which on objects that are not cached are refused
 	ShedCachedLevel   = 4 // load level from which on cached objects are refused, too
@@ -42,7 +44,13 @@ func (p *Stage) askSecond(ctx context.Context, of Ring, first Peer, r *request.R
 		return nil, errNoSecond
 	}
 	p.metrics.shed.WithLabelValues("second").Inc()
-	resp, err := p.askTree(ctx, second, of.Second, r, req)
+	whose := func(key string) (Peer, bool) {
+		if isOwner(of, second, key) { // the first has drained
+			return second, false
+		}
+		return of.Second(key)
+	}
+	resp, err := p.askTree(ctx, second, whose, r, req)
 	switch {
 	case err == nil && serves(r, resp):
 		return resp, nil
@@ -54,6 +62,12 @@ func (p *Stage) askSecond(ctx context.Context, of Ring, first Peer, r *request.R
 		p.opts.Cluster.Failed(second.Name())
 	}
 	return nil, errNoSecond
+}
+
+// isOwner reports whether a peer is the first owner of a key.
+func isOwner(of Ring, peer Peer, key string) bool {
+	owner, _ := of.Owner(key)
+	return owner != nil && owner.Name() == peer.Name()
 }
 
 // insist asks an overloaded owner again, so that it does not refuse. An error of that owner leaves the request to the next
