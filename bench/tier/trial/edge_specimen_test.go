@@ -18,6 +18,15 @@ import (
 // edgeNotes describe an edge's disk cache and its state directory.
 type edgeNotes struct {
 	Days []api.ViewerDay // none: the release did not count viewers
+
+	History []historyRow `json:",omitzero"` // of those days
+}
+
+// A historyRow has figures of a report that the day totals lack.
+type historyRow struct {
+	By, Value       string // of a breakdown
+	Viewers, Starts int64
+	Bytes           int64
 }
 
 // Specimens have these objects, so they cannot change.
@@ -72,6 +81,12 @@ func writeEdge(t *testing.T, weir, dir string) any {
 		notes.Days = n.days("")
 		return len(notes.Days) > 0
 	})
+	if !isRelease11(weir) {
+		n.until("the saved history", func() bool {
+			notes.History = n.history(notes.Days)
+			return slices.ContainsFunc(notes.History, func(r historyRow) bool { return r.Viewers > 0 && r.Bytes > 0 })
+		})
+	}
 	return notes
 }
 
@@ -86,6 +101,9 @@ func openEdge(t *testing.T, s specimen) {
 		query := "?from=" + want.Day + "&to=" + want.Day
 		n.until(fmt.Sprintf("the totals %+v", want), func() bool { return slices.Contains(n.days(query), want) })
 		n.until(fmt.Sprintf("a report with %+v", want), func() bool { return n.reports(want) })
+	}
+	for _, want := range notes.History {
+		n.until(fmt.Sprintf("the history %+v", want), func() bool { return slices.Contains(n.history(notes.Days), want) })
 	}
 	for _, object := range cachedObjects {
 		n.serves(object, "old")
@@ -108,6 +126,22 @@ func (n *node) days(query string) []api.ViewerDay {
 	var totals api.ViewerDays
 	(&operated{node: n}).call("GET", "/viewers/days"+query, "", &totals)
 	return totals.Days
+}
+
+// history returns the rows of all breakdowns in the report of some days.
+func (n *node) history(days []api.ViewerDay) (rows []historyRow) {
+	n.Helper()
+	var r api.Report
+	query := url.Values{"from": {days[0].Day}, "to": {days[len(days)-1].Day}, "zone": {"UTC"}}
+	(&operated{node: n}).call("GET", "/viewers/report?"+query.Encode(), "", &r)
+	for _, breakdown := range r.Breakdowns {
+		for _, row := range breakdown.Rows {
+			if row.Viewers != nil {
+				rows = append(rows, historyRow{breakdown.By, row.Value, *row.Viewers, row.Starts, row.EdgeBytes})
+			}
+		}
+	}
+	return rows
 }
 
 // reports returns whether the report of a day has the totals of a channel.

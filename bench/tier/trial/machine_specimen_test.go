@@ -8,8 +8,10 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,12 +31,22 @@ type machineNotes struct {
 	Recording         map[string]uint32 // the checksums of an encrypted asset's segments and key
 	XtreamIDs         map[string]int
 	Backups           []string // directories
+
+	Block    api.Block              `json:",omitzero"`
+	Playback api.SubscriberPlayback `json:",omitzero"` // of the recording, by ann
+	Recovery recoveryNotes          `json:",omitzero"`
 }
+
+// recoveryNotes describe a recovery key, and what is encrypted to it. All but Public are paths in the specimen.
+type recoveryNotes struct{ Public, Key, Backup, SnapshotCopy string }
 
 const recordingDir = "/vod/bulletin/lo/"
 
 func writeMachine(t *testing.T, weir, dir string) any {
-	m := newMachine(t, filepath.Join(t.TempDir(), "state"))
+	m, copies := newMachine(t, filepath.Join(t.TempDir(), "state")), t.TempDir()
+	if !isRelease11(weir) {
+		m.configure(fmt.Sprintf("origin: {backups: {dir: %q, same_disk: true}}", copies))
+	}
 	m.startAs(weir)
 	m.ready()
 	admin := m.asAdmin()
@@ -62,10 +74,43 @@ func writeMachine(t *testing.T, weir, dir string) any {
 		return len(notes.Recording) > 1 && len(notes.XtreamIDs) > 0
 	})
 	notes.demand(m)
+	if !isRelease11(weir) {
+		m.run(weir, "blocks", "add", "192.0.2.0/24", "--for=30d")
+		notes.Block = admin.blocks()[0]
+		m.until("ann's playback", func() bool { return len(admin.playbacks()) > 0 && !admin.lastPlayback().IsZero() })
+		notes.Playback = admin.playbacks()[0]
+	}
 
 	m.run(weir, "backup", filepath.Join(dir, "backup"), "--state", m.state)
+	if !isRelease11(weir) {
+		notes.Recovery = m.writeEncrypted(weir, dir, copies)
+	}
 	m.end(syscall.SIGTERM)
 	copyFiles(t, filepath.Join(dir, "state"), m.state)
+	return notes
+}
+
+// writeEncrypted confirms a recovery key, and puts it into dir with a backup and the copy of a snapshot.
+func (m *machine) writeEncrypted(weir, dir, copies string) recoveryNotes {
+	admin := m.asAdmin()
+	notes := recoveryNotes{Key: "recovery.key", Backup: "encrypted"}
+	key := filepath.Join(dir, notes.Key)
+	m.must(os.WriteFile(key, []byte(m.run(weir, "snapshots", "key", "show")+"\n"), 0o600))
+	m.run(weir, "snapshots", "key", "confirm", key)
+	var list api.Snapshots
+	m.must(json.Unmarshal(admin.expect("GET /snapshots", "", `{"recovery": {"encrypt": true}}`), &list))
+	notes.Public = list.Recovery.Public
+	m.run(weir, "backup", filepath.Join(dir, notes.Backup), "--state", m.state)
+
+	var snapshot api.Snapshot
+	m.must(json.Unmarshal(admin.expect("POST /snapshots", `{}`, `{}`), &snapshot))
+	notes.SnapshotCopy = snapshot.ID + "." + list.Recovery.ID + ".zip.age"
+	var found []string
+	m.until("the copy of the snapshot", func() bool {
+		found, _ = filepath.Glob(filepath.Join(copies, "*", notes.SnapshotCopy))
+		return len(found) > 0
+	})
+	m.must(os.Link(found[0], filepath.Join(dir, notes.SnapshotCopy)))
 	return notes
 }
 
@@ -74,9 +119,8 @@ func writeMachine(t *testing.T, weir, dir string) any {
 func openMachine(t *testing.T, s specimen) {
 	var notes machineNotes
 	s.readNotes(&notes)
-	open := func(m *machine) {
-		m.start()
-		m.ready()
+	check := func(m *machine) {
+		notes.demandRecords(m.asAdmin())
 		notes.demand(m)
 		m.must(m.push(notes.StreamKey, 1))
 		if m.push("x"+notes.StreamKey, 1) == nil {
@@ -84,11 +128,27 @@ func openMachine(t *testing.T, s specimen) {
 		}
 	}
 	first := newMachine(t, filepath.Join(s.dir, "state"))
-	open(first)
+	first.start()
+	first.ready()
+	notes.demandPlayback(first.asAdmin()) // before ann plays again; backups have no playbacks
+	check(first)
 	for _, backup := range notes.Backups {
-		m := newMachine(t, filepath.Join(t.TempDir(), "restored"))
-		m.run(binary, "restore", filepath.Join(s.dir, backup), "--state", m.state)
-		open(m)
+		check(restoreMachine(t, filepath.Join(s.dir, backup)))
+	}
+	if r := notes.Recovery; r.Key != "" {
+		first.asAdmin().expect("GET /snapshots", "", fmt.Sprintf(`{"recovery": {"public": %q}}`, r.Public))
+		key, backup := "--key="+filepath.Join(s.dir, r.Key), filepath.Join(s.dir, r.Backup)
+		check(restoreMachine(t, backup, key))
+		said, err := exec.Command(binary, "restore", backup, "--state", filepath.Join(t.TempDir(), "keyless")).CombinedOutput()
+		if err == nil || !strings.Contains(string(said), "--key") {
+			t.Errorf("a restore without the recovery key says %s (%v)", said, err)
+		}
+
+		m := restoreMachine(t, filepath.Join(s.dir, r.SnapshotCopy), key) // it has no media
+		notes.demandRecords(m.asAdmin())
+		m.asViewer(notes.Subscriber).await("GET /profiles", `{"profiles": [{"name": "ann"}]}`)
+		m.asAdmin().expect("GET /packages/basic", "", `{"channels": ["pay"], "videos": ["bulletin"]}`)
+		m.must(m.push(notes.StreamKey, 1))
 	}
 	if tier.Short(t) {
 		return
@@ -97,6 +157,62 @@ func openMachine(t *testing.T, s specimen) {
 	edge.join(binary, first)
 	edge.ready()
 	notes.demand(edge)
+}
+
+// restoreMachine runs weir restore with some arguments on a new machine, and starts that.
+func restoreMachine(t *testing.T, args ...string) *machine {
+	t.Helper()
+	m := newMachine(t, filepath.Join(t.TempDir(), "restored"))
+	m.run(binary, append([]string{"restore", "--state", m.state}, args...)...)
+	m.start()
+	m.ready()
+	return m
+}
+
+// demandRecords fails unless the machine has the time of ann's last playback, and the block for as long as that lasts.
+func (notes machineNotes) demandRecords(admin apiClient) {
+	admin.Helper()
+	if at := notes.Playback.At; !at.IsZero() {
+		admin.until("ann's last playback", func() bool { return admin.lastPlayback().Sub(at).Abs() < 10*time.Minute })
+	}
+	if want := notes.Block; time.Until(want.Until) > time.Hour {
+		isWanted := func(b api.Block) bool {
+			return b.Kind == want.Kind && b.Value == want.Value && b.Until.Equal(want.Until)
+		}
+		admin.until("the block", func() bool { return slices.ContainsFunc(admin.blocks(), isWanted) })
+	}
+}
+
+// demandPlayback fails unless the machine has ann's playback, for as long as weir shows that.
+func (notes machineNotes) demandPlayback(admin apiClient) {
+	admin.Helper()
+	want := notes.Playback
+	if time.Since(want.At) > activityShown {
+		return
+	}
+	admin.until("ann's playback with its network", func() bool {
+		return slices.ContainsFunc(admin.playbacks(), func(p api.SubscriberPlayback) bool {
+			return p.At.Equal(want.At) && p.Name == "bulletin" && p.Network != "" && p.Network == want.Network
+		})
+	})
+}
+
+func (c apiClient) lastPlayback() time.Time {
+	var ann api.Subscriber
+	c.must(json.Unmarshal(c.expect("GET /subscribers/ann", "", `{}`), &ann))
+	return ann.LastPlayback
+}
+
+func (c apiClient) blocks() []api.Block {
+	var list api.Blocks
+	c.must(json.Unmarshal(c.expect("GET /blocks", "", `{}`), &list))
+	return list.Blocks
+}
+
+func (c apiClient) playbacks() []api.SubscriberPlayback {
+	var activity api.SubscriberActivity
+	c.must(json.Unmarshal(c.expect("GET /subscribers/ann/activity", "", `{}`), &activity))
+	return activity.Playbacks
 }
 
 // demand fails unless all that was handed out to viewers works as before.
@@ -115,6 +231,8 @@ func (notes machineNotes) demand(m *machine) {
 type catchUpNotes struct {
 	Dir  string            // of its playlist, below a subscriber's link
 	Sums map[string]uint32 // of its segments and its key
+
+	Marked *stock `json:",omitzero"` // a span of a watermarked channel, as each of several subscribers gets it
 }
 
 func writeCatchUp(t *testing.T, weir, dir string) any {
@@ -133,9 +251,32 @@ func writeCatchUp(t *testing.T, weir, dir string) any {
 		notes.Sums = m.encrypted(notes.Dir)
 		return len(notes.Sums) > 1
 	})
+	if !isRelease11(weir) {
+		notes.Marked = m.writeMarked(weir, m.pathOf(ann.Link))
+	}
 	m.end(syscall.SIGTERM)
 	copyFiles(t, dir, m.state)
 	return notes
+}
+
+// writeMarked airs a watermarked channel. Each segment tells one bit of a viewer's code, so it takes many viewers to
+// tell the key from another.
+func (m *machine) writeMarked(weir, link string) *stock {
+	m.run(weir, "channel", "add", "marked", "--input=test", "--ladder=240p: 100kbit/s", "--watermark", "--yes")
+	span := strings.TrimPrefix(m.airedSpan(link+"/live/marked/"), link)
+	m.run(weir, "channel", "stop", "marked")
+	var dirs []string
+	for i := range 16 {
+		var viewer api.Subscriber
+		m.must(json.Unmarshal(m.asAdmin().expect(fmt.Sprint("PUT /subscribers/viewer", i), `{}`, `{}`), &viewer))
+		dirs = append(dirs, m.pathOf(viewer.Link)+span)
+		m.awaitStatus(dirs[i]+"index.m3u8", http.StatusOK)
+	}
+	marked := m.stockOf(dirs, 2)
+	if !slices.ContainsFunc(dirs, func(dir string) bool { return !maps.Equal(marked.Lists[dir], marked.Lists[dirs[0]]) }) {
+		m.Fatal("all viewers get the same segments of the watermarked channel")
+	}
+	return marked
 }
 
 func openCatchUp(t *testing.T, s specimen) {
@@ -145,6 +286,15 @@ func openCatchUp(t *testing.T, s specimen) {
 	m.start()
 	m.ready()
 	m.until("the span with its key", func() bool { return maps.Equal(m.encrypted(notes.Dir), notes.Sums) })
+	if notes.Marked == nil {
+		return
+	}
+	notes.Marked.demand(m.node, "")
+	m.end(syscall.SIGTERM)
+	m.must(os.RemoveAll(filepath.Join(m.state, "edge"))) // the edge's copy of the key would hide that the origin has lost it
+	m.start()
+	m.ready()
+	notes.Marked.demand(m.node, "")
 }
 
 func (m *machine) asAdmin() apiClient {

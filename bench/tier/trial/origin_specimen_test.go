@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -26,6 +27,7 @@ type originNotes struct {
 	Archive    *stock `json:",omitzero"`
 	Subscriber string `json:",omitzero"` // the link of ann; "": there is none
 	Ports      []int  `json:",omitzero"`
+	Subtitled  bool   `json:",omitzero"` // the video "subtitled" has shifted subtitles
 }
 
 const channelsFile = "encoder: {channels_file: channels.json}\n"
@@ -39,9 +41,41 @@ func writeOrigin(t *testing.T, weir, dir string) any {
 	all.change(n)
 	all.change(n)
 	all.demand(n)
-	notes := originNotes{Ledgers: []*ledger{all}, Media: n.media()}
+	notes := originNotes{Ledgers: []*ledger{all}, Subtitled: !isRelease11(weir)}
+	if notes.Subtitled {
+		n.finish(n.upload("subtitled", 3))
+		n.call("PUT", subtitlesPath+"/de", "1\n00:00:00,100 --> 00:00:00,400\nGuten Abend\n", nil)
+		n.call("PATCH", subtitlesPath+"/de", `{"by": 0.25}`, nil)
+	}
+	notes.Media = n.media()
 	n.keep(dir)
 	return notes
+}
+
+const subtitlesPath = "/vod/subtitled/subtitles"
+
+// demandShift fails unless viewers get the shifted cue, and the shift can be taken back.
+func (n *operated) demandShift() {
+	n.Helper()
+	awaitCue := func(times string) {
+		n.Helper()
+		n.until("the cue at "+times, func() bool { return strings.Contains(n.firstCues(), times+"\nGuten Abend") })
+	}
+	awaitCue("00.350 --> 00:00:00.650")
+	n.call("PATCH", subtitlesPath+"/de", `{"to": 0}`, nil)
+	awaitCue("00.100 --> 00:00:00.400")
+}
+
+var subtitlesURI = regexp.MustCompile(`TYPE=SUBTITLES.*URI="([^"]+)"`)
+
+// firstCues returns the first segment of the subtitles.
+func (n *operated) firstCues() string {
+	const dir = "/vod/subtitled/"
+	uri := subtitlesURI.FindStringSubmatch(n.text(n.view + dir + "index.m3u8"))
+	if uri == nil {
+		return ""
+	}
+	return n.text(n.view + path.Join(dir, path.Dir(uri[1]), firstURI.FindString(n.text(n.view+dir+uri[1]))))
 }
 
 func openOrigin(t *testing.T, s specimen) {
@@ -51,6 +85,9 @@ func openOrigin(t *testing.T, s specimen) {
 	n.load(s.dir)
 	n.become(binary)
 	notes.demand(n)
+	if notes.Subtitled {
+		n.demandShift()
+	}
 	notes.Ledgers[0].resume(n)
 	notes.Ledgers[0].demand(n)
 	n.quiet()

@@ -169,8 +169,8 @@ func (m *machine) logIn(name string, readOnly bool) apiClient {
 	return m.asOperator(login.Token)
 }
 
-// demandSettings checks a setting of each type.
-func demandSettings(c apiClient) {
+// settingsOf returns the values of all settings by their keys.
+func settingsOf(c apiClient) map[string]string {
 	var list struct {
 		Settings []struct {
 			Key   string
@@ -182,6 +182,12 @@ func demandSettings(c apiClient) {
 	for _, setting := range list.Settings {
 		got[setting.Key] = fmt.Sprint(setting.Value)
 	}
+	return got
+}
+
+// demandSettings checks a setting of each type.
+func demandSettings(c apiClient) {
+	got := settingsOf(c)
 	for key, want := range map[string]string{"brand.name": "Valley TV", "channels.defaults.dvr": "3h",
 		"store.max": "5GiB", "catalog.languages": "[de en]", "channels.defaults.low_latency": "false"} {
 		if got[key] != want {
