@@ -164,7 +164,8 @@ func TestWhatIsNoStreamIsNamed(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		fmt.Fprint(w, map[string]string{"/a.m3u8": "\n<!DOCTYPE html><p>Sign in", "/b.m3u8": "#EXTM3U\n#EXTINF:-1 tvg-id=\"one\",One\nhttp://127.0.0.1/1.ts\n"}[r.URL.Path])
+		const channels = "#EXTM3U\n#EXTINF:-1 tvg-id=\"one\",One\nhttp://%s/1.ts\n#EXTINF:-1 tvg-id=\"two\",Two\nhttp://%[1]s/2.ts\n"
+		fmt.Fprint(w, map[string]string{"/a.m3u8": "\n<!DOCTYPE html><p>Sign in", "/b.m3u8": fmt.Sprintf(channels, r.Host)}[r.URL.Path])
 	}))
 	t.Cleanup(server.Close)
 	address := fmt.Sprint("127.0.0.1:", h.port())
