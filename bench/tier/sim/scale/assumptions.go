@@ -28,7 +28,7 @@ func (r *Result) assumptions() []string {
 			"and more for slow start. The links between zones have no limit.", 100*payload, r.LocalTrip, r.ZoneTrip, r.ViewerTrip, r.Line/1e6),
 		fmt.Sprintf("CPU time, as assumed for the steps in docs/internals/performance: %.2f s a gigabyte (README.md, for slow viewers), %.0f µs a request (README.md), %.0f µs a new connection with its token "+
 			"(connections.md), %.0f µs a request between machines (edges.md).", cpuPerByte*1e9, cpuPerRequest*1e6, cpuPerHandshake*1e6, cpuPerPeerRequest*1e6),
-		fmt.Sprintf("CPU time of an arrival, as measured for 500 channels: %g ms a login or another request of an IPTV app, %g ms for Home and half as much for its personal rows, %g ms an EPG, and %.2f ms at an origin for each row of the database. "+
+		fmt.Sprintf("CPU time of an arrival, as measured for 500 channels: %g ms a login or another request of an IPTV app, %g ms for Home (and an assumed half of that for its personal rows), %g ms an EPG, and %.2f ms at an origin for each row of the database. "+
 			"The first list of a mix of packages costs each edge %v more, and its first EPG %v. Subscribers have %d mixes. A list stands for %g kB, and an EPG for %g MB, which gets the bandwidth that media leave, and does not share the viewer's line.",
 			cpuPerLogin*1e3, cpuPerHome*1e3, cpuPerEPG*1e3, cpuPerRow*1e3, firstListCPU, firstEPGCPU, 1<<addOns, r.ListBytes/1e3, r.EPGBytes/1e6),
 		fmt.Sprintf("The database is in memory and in no zone. Each origin has %d connections for profiles and playbacks. A query takes %v and %v more for each row, and a transaction %d queries. "+

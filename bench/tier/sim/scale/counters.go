@@ -37,7 +37,7 @@ func (c Counter) String() string {
 		FailedLogins:       "Logins that failed",
 		Homes:              "Loads of Home",
 		PersonalRows:       "Loads of Home's personal rows",
-		FailedRows:         "Loads of those that an edge put off, or that failed",
+		FailedRows:         "Loads of personal rows that an edge put off, or that failed",
 		Lists:              "Lists for IPTV apps",
 		FailedLists:        "Loads of Home or of a list that failed",
 		EPGs:               "EPGs for IPTV apps",
