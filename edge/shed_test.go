@@ -130,20 +130,20 @@ func TestEdgesThatDrainLeaveNewSegmentsToTheNextOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		edges, rings, origin, _ := pressed(t, Options{})
 		served(t, edges[3], "/l/before.m4s")
-		hears := func(r *ring, owner string, drained ...string) {
+		setView := func(r *ring, owner string, drained ...string) {
 			r.owner = func(string) string { return owner }
 			r.drained = drained
 		}
-		hears(rings[0], "e2", "e1")
-		hears(rings[2], "e2", "e1")
+		setView(rings[0], "e2", "e1")
+		setView(rings[2], "e2", "e1")
 		served(t, edges[4], "/l/before.m4s")
 		served(t, edges[4], "/l/one.m4s")
 		served(t, edges[2], "/l/one.m4s")
 		want(t, "origin requests after one drain", origin.count(), 2)
 
-		hears(rings[1], "e3", "e1", "e2")
-		hears(rings[2], "e3", "e1", "e2")
-		hears(rings[3], "e2", "e1")
+		setView(rings[1], "e3", "e1", "e2")
+		setView(rings[2], "e3", "e1", "e2")
+		setView(rings[3], "e2", "e1")
 		for _, e := range edges[2:] {
 			served(t, e, "/l/two.m4s")
 		}
@@ -162,7 +162,7 @@ func TestAnEdgeThatHearsOfADrainLateStaysWithTheNextOwner(t *testing.T) {
 				w := newTower(20, 2)
 				edges, rings := towerCluster(t, 4, w, Options{})
 				asker := rings[3]
-				hear := func() {
+				learnOfDrain := func() {
 					asker.mu.Lock()
 					defer asker.mu.Unlock()
 					asker.owner, asker.drained = func(string) string { return "e1" }, []string{"e2"}
@@ -171,13 +171,13 @@ func TestAnEdgeThatHearsOfADrainLateStaysWithTheNextOwner(t *testing.T) {
 				rings[1].drained = []string{"e2"}
 				asker.peers["e2"].Handler = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 					if !isHeld {
-						hear()
+						learnOfDrain()
 					}
 					return edges[1].PeerHandler().Serve(ctx, req)
 				})
 				w.count("")
 				l := parks(t, edges[3], "/v/s20.p2.m4s")
-				hear()
+				learnOfDrain()
 				wait(1600 * time.Millisecond)
 				w.air()
 				want(t, "text", l.got(200).text, "bytes of s20.p2.m4s")

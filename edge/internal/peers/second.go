@@ -14,7 +14,7 @@ import (
 // that both owners have refused insists, and the first one serves it. So overload never sends edges to
 // the origin, which gets at most two requests for an object.
 //
-// An owner that drains refuses objects that it would have to fetch in the same way.
+// A draining owner also sends its peers to the second owner, but only for objects that it would have to fetch.
 const (
 	ShedUncachedLevel = 2 // load level from which on objects that are not cached are refused
 	ShedCachedLevel   = 4 // load level from which on cached objects are refused, too
