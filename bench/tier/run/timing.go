@@ -42,15 +42,16 @@ func (r *runner) timing(tests set) {
 		return
 	}
 
-	// The release may fail a newer test, or lack what it needs to compile. It then has no figure.
+	// The release may fail a newer test, or lack what it needs to compile. It then has no figure,
+	// and need not wait out the deadline of each further subtest.
 	env := []string{tier.BinaryKey + "=" + weir, tier.PagesKey + "=" + pages}
 	release := &runner{interrupted: r.interrupted, all: r.all, report: newReport(io.Discard), env: env}
 	for _, t := range tests {
 		r.report.step(t.String())
 		if isSuite(t.dir) {
-			release.measure(t, "")
+			release.measure(t, "", "-failfast")
 		} else {
-			release.measure(t, tree)
+			release.measure(t, tree, "-failfast")
 		}
 		r.measure(t, "")
 	}
@@ -79,9 +80,9 @@ func (r *runner) judgeAlone(tests set) {
 func isTimed(t test) bool { return t.in(tier.Timing) }
 
 // measure runs one test alone, in another tree or ("") in this one.
-func (r *runner) measure(t test, tree string) {
+func (r *runner) measure(t test, tree string, flags ...string) {
 	c := call{flags: []string{"-parallel", "1"}, env: []string{tier.TimingKey + "=1"}, tree: tree}
-	r.goTest(c, []string{t.dir}, "-run", exactly([]string{t.name}))
+	r.goTest(c.with(flags...), []string{t.dir}, "-run", exactly([]string{t.name}))
 }
 
 // transplant fills a directory with the code of a release and the tests of this tree, for
