@@ -116,7 +116,8 @@ func TestAWrapperRunsAnFFmpegWithItsOwnLibraries(t *testing.T) {
 	if out, err := exec.Command("cp", installed, home+"/bin/ffmpeg").CombinedOutput(); err != nil {
 		t.Fatal(err, string(out))
 	}
-	o := Options{Program: script(t, `exec "`+home+`/bin/ffmpeg" "$@"`)}
+	libraries := filepath.Join(resolve(installed), "../../lib") // conda's FFmpeg looks for them beside itself
+	o := Options{Program: script(t, `LD_LIBRARY_PATH="`+libraries+`" exec "`+home+`/bin/ffmpeg" "$@"`)}
 	for name, want := range map[string]string{"lib/libx.so": "lib/libx.so", ".ssh/key": "Permission denied"} {
 		if got := copied(t, o, home+"/"+name); !strings.Contains(got, want) {
 			t.Errorf("%s: %s", name, got)

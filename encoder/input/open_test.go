@@ -23,6 +23,7 @@ import (
 	srt "github.com/datarhei/gosrt"
 
 	"weir/bench/fixture/rtspcam"
+	"weir/bench/tier"
 	"weir/encoder/ffmpeg"
 )
 
@@ -298,6 +299,7 @@ func TestTheGatewayServesOnlyItsFFmpeg(t *testing.T) {
 
 // The passphrase and the stream ID arrive as they are, whatever characters they have, and so do the source's bytes.
 func TestSRTGetsItsSecretsWithoutArguments(t *testing.T) {
+	tier.FFmpegWith(t, "protocol", "srt")
 	t.Parallel()
 	const passphrase, id = secret + ` '\:,;[]=`, "#!::r=" + secret + ",m=request"
 	l, err := srt.Listen("srt", "127.0.0.1:0", srt.DefaultConfig())
