@@ -122,6 +122,9 @@ func TestADrainedEdgeHasPlayersConnectAnew(t *testing.T) {
 		defer resp.Body.Close()
 		text, err := io.ReadAll(resp.Body)
 		first.must(err)
+		if resp.StatusCode != http.StatusOK {
+			t.Fatalf("%s: %s: %s", of, resp.Status, text)
+		}
 		last := of
 		for line := range strings.Lines(string(text)) {
 			if uri, err := of.Parse(strings.TrimSpace(line)); err == nil && line[0] != '#' && line != "\n" {
@@ -131,6 +134,7 @@ func TestADrainedEdgeHasPlayersConnectAnew(t *testing.T) {
 		return last
 	}
 	own := strings.TrimSuffix(first.link(), "playlist.m3u")
+	first.serves(own+"live/tv/90p/steady.m3u8", "#EXTINF") // the channel has only just begun
 	media := lastURI(&url.URL{Scheme: "http", Host: first.address("viewers"), Path: own + "live/tv/steady.m3u8"})
 	lastURI(lastURI(media))
 	if out := first.do("cluster", "drain"); !strings.Contains(out, "1 with a playlist here") || dials.Load() != 1 {
