@@ -16,6 +16,7 @@ import (
 	"weir/internal/base/synctest"
 	"weir/internal/format/cmaf"
 	"weir/internal/format/mpegts"
+	"weir/internal/protocol/seam"
 )
 
 // ffmpegOutput fails the test if FFmpeg reports an error.
@@ -142,7 +143,7 @@ func (b *broadcast) watch(t *testing.T, timelines, wholeFrom int, air func(*stat
 func (b *broadcast) checkResets(t *testing.T, segment []byte) {
 	t.Helper()
 	if open, err := cmaf.NewRestarter(b.header.Tracks[0].Init, segment); open != nil || err != nil {
-		t.Errorf("a timeline begins with an open GOP, or: %v", err)
+		t.Errorf("the segment begins with an open GOP, or: %v", err)
 	}
 }
 
@@ -198,6 +199,16 @@ func TestJointsOfOpenGOPsDecodeInHEVC(t *testing.T) {
 		b.decoding = leniently
 	}
 	b.checkJoints(t)
+
+	filler, err := seam.NewFiller(b.header.Tracks[0].Init, b.chunks[b.keys[2]].Bytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	stills, err := filler.Segments(0, 90_000, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.checkResets(t, stills[0])
 }
 
 // keepsReferencesAtBLA reports whether FFmpeg is 7.1 or later. That keeps its reference frames at a BLA frame, against
