@@ -42,7 +42,7 @@ func (r *runner) timing(tests set) {
 		return
 	}
 
-	// The release may fail a newer test, or lack what it needs to compile. It then has no figure,
+	// The release may fail a newer test, or lack what it needs to compile. It then has no further figures,
 	// and need not wait out the deadline of each further subtest.
 	env := []string{tier.BinaryKey + "=" + weir, tier.PagesKey + "=" + pages}
 	release := &runner{interrupted: r.interrupted, all: r.all, report: newReport(io.Discard), env: env}

@@ -45,7 +45,7 @@ const surgeStalledBar = 0.001
 
 // A Threshold is how much viewers may stall after a loss, beside what is required. The zero value allows no stall.
 //
-// These thresholds notice a change for the worse. They rest on the worst figures of the published runs with three zones,
+// These thresholds notice a change for the worse. They rest on the worst figures of several runs with three zones,
 // origins and channels, and with a ladder.
 type Threshold struct {
 	Share   float64       // of all viewers
