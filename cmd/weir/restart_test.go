@@ -87,6 +87,7 @@ func (x *installation) connect(listener string) error {
 
 // A subscriber's app, a load balancer and two encoders connect all the time, and none of them notices two restarts.
 func TestARestartRefusesNobody(t *testing.T) {
+	tier.Unraced(t) // reading the subscribers would take longer than a restart waits for them
 	x := newInstallation(t)
 	token, err := os.ReadFile(filepath.Join(x.state, "keys", "admin.token"))
 	x.must(err)
