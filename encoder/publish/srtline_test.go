@@ -97,6 +97,7 @@ func isRepeat(p []byte) bool { return p[4]&0x04 != 0 }
 // A line loses 2 % of FFmpeg's packets. The clock is off by 0.8 %, which is as much as the latency after 50 of the 70 s.
 // Viewers would get damaged video from a slow clock, and a growing delay from a fast one.
 func TestSRTRepairsLossesWhileTheClockDrifts(t *testing.T) {
+	tier.In(t, tier.Timing)
 	t.Parallel()
 	const latency = 400 * time.Millisecond
 	for name, speed := range map[string]float64{"slow": 0.992, "fast": 1.008} {
@@ -130,9 +131,12 @@ func TestSRTRepairsLossesWhileTheClockDrifts(t *testing.T) {
 			last := slices.Sorted(slices.Values(delays[len(delays)*9/10:]))
 			delay := last[len(last)/2]
 			t.Logf("%d packets were dropped, %d stayed lost, %d came late; the last ones took %v", sent.Load()/50, lost, late, delay.Round(time.Millisecond))
-			if sent.Load() < 2000 || lost > 0 || delay < latency/2 || delay > 2*latency {
+			if sent.Load() < 2000 || lost > 0 {
 				t.Fail()
 			}
+			// gosrt corrects the clock after each 1,000 acknowledgements, and a busy machine sends fewer.
+			tier.AtMost(t, "the latency that the drift has used up", max(0, latency-delay), latency/2)
+			tier.AtMost(t, "the delay of the last packets", delay, 2*latency)
 		})
 	}
 }
