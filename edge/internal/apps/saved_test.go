@@ -103,6 +103,7 @@ func TestTheSavedEPGIsServedAfterARestart(t *testing.T) {
 		r := &rig{T: t, origin: origin}
 		restart := func() {
 			time.Sleep(time.Minute)
+			synctest.Wait() // the former server has read r.origin in the background
 			r.start(filepath.Join(dir, "lineup.json.gz"))
 		}
 		epg := r.text(r.Fetch(t.Context(), GuidePath))
