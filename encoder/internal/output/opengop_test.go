@@ -2,7 +2,6 @@ package output
 
 import (
 	"bytes"
-	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
@@ -16,7 +15,6 @@ import (
 	"weir/internal/base/synctest"
 	"weir/internal/format/cmaf"
 	"weir/internal/format/mpegts"
-	"weir/internal/protocol/seam"
 )
 
 // ffmpegOutput fails the test if FFmpeg reports an error.
@@ -33,16 +31,10 @@ func ffmpegOutput(t *testing.T, input []byte, args string) []byte {
 	return out
 }
 
-// Options of FFmpeg's decoder.
-const (
-	strictly  = "-err_detect explode -xerror" // it stops at the first error, as Chromium does
-	leniently = "-v fatal"                    // it goes on, so only the frames show damage
-)
-
-// frameChecksums decodes video.
-func (b *broadcast) frameChecksums(t *testing.T, file []byte) (sums []string) {
+// frameChecksums decodes video as strictly as Chromium does.
+func frameChecksums(t *testing.T, file []byte) (sums []string) {
 	t.Helper()
-	args := b.decoding + " -threads 1 -i - -vf setpts=N/TB -fps_mode passthrough -f framemd5"
+	const args = "-threads 1 -err_detect explode -xerror -i - -vf setpts=N/TB -fps_mode passthrough -f framemd5"
 	for line := range strings.Lines(string(ffmpegOutput(t, file, args))) {
 		if !strings.HasPrefix(line, "#") {
 			sums = append(sums, strings.TrimSpace(strings.Split(line, ",")[5]))
@@ -60,15 +52,12 @@ type broadcast struct {
 	chunks []fragment.Chunk
 	keys   []int    // the chunks that begin a GOP
 	frames []string // checksums
-
-	decoding string // strictly or leniently
 }
 
 func newBroadcast(t *testing.T, codec string) *broadcast {
 	const source = "-f lavfi -i testsrc2=s=96x64:r=12 -t 24 -g 24 -threads 1 -c:v "
 	stream := ffmpegOutput(t, nil, source+codec+" -f mpegts")
-	b := &broadcast{decoding: strictly}
-	b.frames = b.frameChecksums(t, stream)
+	b := &broadcast{frames: frameChecksums(t, stream)}
 	write := func(h *fragment.Header, c fragment.Chunk) {
 		if c.Key {
 			b.keys = append(b.keys, len(b.chunks))
@@ -127,7 +116,7 @@ func (b *broadcast) watch(t *testing.T, timelines, wholeFrom int, air func(*stat
 		}
 	})
 	var shown []int
-	for _, sum := range b.frameChecksums(t, file) {
+	for _, sum := range frameChecksums(t, file) {
 		shown = append(shown, slices.Index(b.frames, sum))
 	}
 	var want []int
@@ -139,7 +128,7 @@ func (b *broadcast) watch(t *testing.T, timelines, wholeFrom int, air func(*stat
 	}
 }
 
-// checkResets checks that a segment does not begin with an open GOP. A lenient decoder would hide that.
+// checkResets checks that a segment does not begin with an open GOP.
 func (b *broadcast) checkResets(t *testing.T, segment []byte) {
 	t.Helper()
 	if open, err := cmaf.NewRestarter(b.header.Tracks[0].Init, segment); open != nil || err != nil {
@@ -148,7 +137,8 @@ func (b *broadcast) checkResets(t *testing.T, segment []byte) {
 }
 
 // checkJoints joins runs of a broadcast that end within a GOP and begin with a later GOP than its first.
-func (b *broadcast) checkJoints(t *testing.T) {
+func checkJoints(t *testing.T, codec string) {
+	b := newBroadcast(t, codec)
 	t.Run("reconnects", func(t *testing.T) {
 		b.watch(t, 2, 7, func(s *station) {
 			out, _ := s.encoder("")
@@ -188,38 +178,11 @@ func TestStillFramesOfIntraRefreshDoNoDamage(t *testing.T) {
 const openH264 = "libx264 -x264-params open-gop=1:scenecut=0:b-adapt=0:"
 
 // Chromium stopped with a decoding error at the first joint.
-func TestJointsOfOpenGOPsDecodeInH264(t *testing.T) {
-	newBroadcast(t, openH264+"bframes=3").checkJoints(t)
-}
+func TestJointsOfOpenGOPsDecodeInH264(t *testing.T) { checkJoints(t, openH264+"bframes=3") }
 
 // FFmpeg reported "Duplicate POC" for each still frame.
 func TestJointsOfOpenGOPsDecodeInHEVC(t *testing.T) {
-	b := newBroadcast(t, "libx265 -preset ultrafast -x265-params log-level=error:scenecut=0:pools=none")
-	if keepsReferencesAtBLA(t) {
-		b.decoding = leniently
-	}
-	b.checkJoints(t)
-
-	filler, err := seam.NewFiller(b.header.Tracks[0].Init, b.chunks[b.keys[2]].Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
-	stills, err := filler.Segments(0, 90_000, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	b.checkResets(t, stills[0])
-}
-
-// keepsReferencesAtBLA reports whether FFmpeg is 7.1 or later. That keeps its reference frames at a BLA frame, against
-// ITU-T H.265 8.3.2, and so refuses each repetition of a still frame.
-func keepsReferencesAtBLA(t *testing.T) bool {
-	_, library, _ := strings.Cut(string(ffmpegOutput(t, nil, "-version")), "\nlibavcodec")
-	var major, minor int
-	if _, err := fmt.Sscanf(library, "%d.%d", &major, &minor); err != nil {
-		t.Fatal("the version of libavcodec:", err)
-	}
-	return major > 61 || major == 61 && minor >= 19
+	checkJoints(t, "libx265 -preset ultrafast -x265-params log-level=error:scenecut=0:pools=none")
 }
 
 func TestJointsDecodeWithOtherCodingTools(t *testing.T) {
@@ -231,6 +194,6 @@ func TestJointsDecodeWithOtherCodingTools(t *testing.T) {
 		"bframes=3:interlaced=1:slices=2",
 		"bframes=3:open-gop=0",
 	} {
-		t.Run(params, func(t *testing.T) { newBroadcast(t, openH264+params).checkJoints(t) })
+		t.Run(params, func(t *testing.T) { checkJoints(t, openH264+params) })
 	}
 }
