@@ -180,9 +180,22 @@ const openH264 = "libx264 -x264-params open-gop=1:scenecut=0:b-adapt=0:"
 // Chromium stopped with a decoding error at the first joint.
 func TestJointsOfOpenGOPsDecodeInH264(t *testing.T) { checkJoints(t, openH264+"bframes=3") }
 
-// FFmpeg reported "Duplicate POC" for each still frame.
-func TestJointsOfOpenGOPsDecodeInHEVC(t *testing.T) {
-	checkJoints(t, "libx265 -preset ultrafast -x265-params log-level=error:scenecut=0:pools=none")
+const openHEVC = "libx265 -preset ultrafast -x265-params log-level=error:scenecut=0:"
+
+// FFmpeg reported "Duplicate POC" for each still frame, and from 7.1 on also if they were BLA frames.
+func TestJointsOfOpenGOPsDecodeInHEVC(t *testing.T) { checkJoints(t, openHEVC+"pools=none") }
+
+func TestJointsDecodeWithOtherCodingToolsOfHEVC(t *testing.T) {
+	tier.Long(t)
+	for _, params := range []string{
+		"pools=none:bframes=7:b-adapt=0:rc-lookahead=10:ref=4:sao=1:hash=1",
+		"pools=none:bframes=4:b-adapt=0:temporal-layers=1:log2-max-poc-lsb=16",
+		"pools=none:bframes=4:b-adapt=0:temporal-mvp=0:repeat-headers=1:opt-qp-pps=1",
+		"pools=2:bframes=4:b-adapt=0:ctu=16:wpp=1:slices=2",
+		"pools=none:open-gop=0",
+	} {
+		t.Run(params, func(t *testing.T) { checkJoints(t, openHEVC+params) })
+	}
 }
 
 func TestJointsDecodeWithOtherCodingTools(t *testing.T) {

@@ -27,6 +27,15 @@ func unescape(p []byte) []byte {
 	return out
 }
 
+// cutPayload returns about the first n bytes of a NAL unit's payload unescaped, and the rest as it is.
+func cutPayload(p []byte, n int) (head, tail []byte) {
+	cut := min(len(p), n)
+	for cut < len(p) && p[cut-1] <= 3 { // no escape sequence spans the cut
+		cut++
+	}
+	return unescape(p[:cut]), p[cut:]
+}
+
 func (r *bitReader) bit() uint32 {
 	if r.pos>>3 >= len(r.p) {
 		r.bad = true

@@ -150,30 +150,41 @@ func skipScaling265(r *bitReader) {
 
 // skipReferences265 reads past the short-term reference picture sets (7.3.7).
 func skipReferences265(r *bitReader) bool {
-	var deltas [65]uint32
-	n := int(r.ue(64))
-	for i := range n {
-		if i > 0 && r.flag() { // inter_ref_pic_set_prediction_flag
-			r.skip(1)
-			r.ue(anyValue)
-			for range deltas[i-1] + 1 {
-				used := r.flag()      // used_by_curr_pic_flag
-				if used || r.flag() { // use_delta_flag
-					deltas[i]++
-				}
-			}
-		} else {
-			deltas[i] = r.ue(16) + r.ue(16)
-			for range deltas[i] {
-				r.ue(anyValue)
-				r.skip(1)
-			}
-		}
-		if r.bad || deltas[i] > 32 {
+	var sizes []uint32
+	for range r.ue(64) {
+		size := skipReferenceSet265(r, sizes, false)
+		if r.bad || size > 32 {
 			return false
 		}
+		sizes = append(sizes, size)
 	}
 	return !r.bad
+}
+
+// skipReferenceSet265 reads past one such set, and returns how many pictures it has. It may be predicted from one of
+// the sets before it, whose sizes it takes.
+func skipReferenceSet265(r *bitReader, before []uint32, inSlice bool) (size uint32) {
+	if len(before) == 0 || !r.flag() { // inter_ref_pic_set_prediction_flag
+		size = r.ue(16) + r.ue(16)
+		for range size {
+			r.ue(anyValue)
+			r.skip(1)
+		}
+		return size
+	}
+	from := uint32(len(before) - 1)
+	if inSlice {
+		from -= r.ue(from) // delta_idx_minus1
+	}
+	r.skip(1)
+	r.ue(anyValue)
+	for range before[from] + 1 {
+		used := r.flag()      // used_by_curr_pic_flag
+		if used || r.flag() { // use_delta_flag
+			size++
+		}
+	}
+	return size
 }
 
 // timing265 reads on in the VUI (annex E.2.1) to the frame rate.

@@ -1,7 +1,6 @@
 package cmaf
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 )
@@ -9,11 +8,17 @@ import (
 // A Restarter rewrites video that begins with an open GOP, so that it can follow any other video in one decoder.
 //
 // The key frame of an open GOP does not reset a decoder, which would look for the frames before it among those of the
-// other video. So a CRA frame of HEVC becomes a BLA frame, and an I-frame of H.264 becomes an IDR frame. All samples
-// keep their times.
+// other video. So it becomes an IDR frame. All samples keep their times.
 type Restarter struct {
-	h264 *restart264 // nil: the video is HEVC
-	done bool
+	codec rewriter
+	done  bool
+}
+
+// A rewriter is the part of a Restarter that knows the codec.
+type rewriter interface {
+	// rewrite returns the NAL units of the next sample, and reports whether the decoder is reset so that all later ones
+	// can stay as they are.
+	rewrite(units [][]byte) (out [][]byte, resets bool)
 }
 
 // NewRestarter returns the Restarter for a track that begins with a segment, of which first has at least one chunk. It
@@ -54,10 +59,10 @@ func rewritable(init *Init) *videoTrack {
 func restarterAt(video *videoTrack, key [][]byte) *Restarter {
 	if _, ok := video.codec.(*avcHeaders); ok {
 		if h264 := newRestart264(video, key); h264 != nil {
-			return &Restarter{h264: h264}
+			return &Restarter{codec: h264}
 		}
 	} else if slices.ContainsFunc(key, isCRA) {
-		return &Restarter{}
+		return &Restarter{codec: newRestart265(video, key)}
 	}
 	return nil
 }
@@ -141,12 +146,7 @@ func (x *Restarter) Sample(sample []byte) []byte {
 	if units == nil {
 		return sample
 	}
-	if x.h264 != nil {
-		units, x.done = x.h264.rewrite(units)
-	} else {
-		breakLink(units)
-		x.done = true
-	}
+	units, x.done = x.codec.rewrite(units)
 	return sampleOf(units)
 }
 
@@ -176,23 +176,4 @@ func unitsOf(sample []byte) (units [][]byte) {
 		}
 	}
 	return units
-}
-
-// Types of NAL units (ITU-T H.265 table 7-1).
-const (
-	blaWithLeading = 16
-	cra            = 21
-)
-
-func isCRA(nal []byte) bool { return len(nal) > 2 && nal[0]>>1 == cra }
-
-// breakLink replaces the slices of a CRA frame by those of a BLA frame. A decoder then forgets its reference frames,
-// and skips the RASL frames that need them (ITU-T H.265 8.1.3).
-func breakLink(units [][]byte) {
-	for i, nal := range units {
-		if isCRA(nal) {
-			units[i] = bytes.Clone(nal)
-			units[i][0] = blaWithLeading<<1 | nal[0]&1
-		}
-	}
 }

@@ -1,15 +1,6 @@
 package cmaf
 
-import (
-	"maps"
-	"slices"
-)
-
-// maxLeading bounds the pictures that become copies of a key frame: 16 B-frames of two fields.
-const maxLeading = 32
-
-// maxCopied bounds the bytes of those copies, each of which a source can cause with a few bytes.
-const maxCopied = 16 << 20
+import "slices"
 
 // A restart264 makes an IDR frame of the key frame of an open GOP, and fits the pictures after it to that.
 //
@@ -19,42 +10,17 @@ const maxCopied = 16 << 20
 type restart264 struct {
 	video    *videoTrack
 	key      []*slice264 // the first picture: a frame or a field
-	copies   int         // how many more may be made of it
-	pictures int         // that have begun
-	trailing bool        // the leading pictures are over
-	number   uint32      // the source's frame_num of the last picture
-	age      int64       // how far that is from the key frame's, without wrapping
-
-	// Some encoders send a new picture parameter set for each picture, under one ID.
-	keySets  pictureSets // that came with the key frame
-	newSets  pictureSets // the source's latest, up to the end of the leading pictures
-	reverted bool        // the decoder has got keySets again, for a copy
-}
-
-// pictureSets holds the NAL units of picture parameter sets by their IDs.
-type pictureSets map[uint32][]byte
-
-// keep ignores any other NAL unit.
-func (p pictureSets) keep(nal []byte) {
-	if nal[0]&31 == pictureSet && len(nal) <= maxHeader {
-		r := bitReader{p: nal[1:]}
-		p[r.ue(255)] = slices.Clone(nal)
-	}
-}
-
-// unlike returns the sets for whose ID the others have a different one.
-func (p pictureSets) unlike(others pictureSets) (units [][]byte) {
-	for _, id := range slices.Sorted(maps.Keys(p)) {
-		if other, ok := others[id]; ok && !slices.Equal(other, p[id]) {
-			units = append(units, p[id])
-		}
-	}
-	return units
+	copies   keyCopies
+	pictures int    // that have begun
+	trailing bool   // the leading pictures are over
+	number   uint32 // the source's frame_num of the last picture
+	age      int64  // how far that is from the key frame's, without wrapping
 }
 
 // newRestart264 returns nil if a key frame is an IDR frame or cannot become one, as with intra refresh.
 func newRestart264(video *videoTrack, units [][]byte) *restart264 {
-	x := &restart264{video: video, keySets: pictureSets{}, newSets: pictureSets{}}
+	x := &restart264{video: video}
+	sets := pictureSets{}
 	size := 0
 	for _, nal := range units {
 		s := readUnit264(nal, video)
@@ -63,7 +29,7 @@ func newRestart264(video *videoTrack, units [][]byte) *restart264 {
 		}
 		size += 4 + len(nal)
 		if x.key == nil {
-			x.keySets.keep(nal)
+			sets.keep264(nal)
 		}
 		if !video.codec.(headers).isSlice(nal) {
 			continue
@@ -78,11 +44,10 @@ func newRestart264(video *videoTrack, units [][]byte) *restart264 {
 		return nil
 	}
 	x.number = x.key[0].number
-	x.copies = min(maxLeading, maxCopied/size)
+	x.copies = newKeyCopies(sets, size)
 	return x
 }
 
-// rewrite returns the NAL units of the next sample, and reports whether the source resets the decoder with it.
 func (x *restart264) rewrite(units [][]byte) (out [][]byte, resets bool) {
 	for _, nal := range units {
 		if nal[0]&31 == idrSlice {
@@ -91,7 +56,7 @@ func (x *restart264) rewrite(units [][]byte) (out [][]byte, resets bool) {
 		s := readUnit264(nal, x.video)
 		if s == nil {
 			if !x.trailing {
-				x.newSets.keep(nal)
+				x.copies.newSets.keep264(nal)
 			}
 			out = append(out, nal)
 			continue
@@ -100,7 +65,7 @@ func (x *restart264) rewrite(units [][]byte) (out [][]byte, resets bool) {
 		p := x.renumber(s)
 		switch {
 		case !x.leads(s, p):
-			out = append(out, x.restoreSets()...)
+			out = append(out, x.copies.restoreSets()...)
 			out = append(out, s.as(p))
 		case s.first:
 			out = append(out, x.copyKey(p)...)
@@ -111,22 +76,11 @@ func (x *restart264) rewrite(units [][]byte) (out [][]byte, resets bool) {
 
 // copyKey returns the key frame as another picture, behind the parameter sets that it needs.
 func (x *restart264) copyKey(p picture264) [][]byte {
-	x.copies--
-	x.reverted = true
-	units := x.keySets.unlike(x.newSets)
+	units := x.copies.begin()
 	for _, k := range x.key {
 		units = append(units, k.as(p))
 	}
 	return units
-}
-
-// restoreSets returns the source's parameter sets that copyKey has displaced.
-func (x *restart264) restoreSets() [][]byte {
-	if !x.reverted {
-		return nil
-	}
-	x.reverted = false
-	return x.newSets.unlike(x.keySets)
 }
 
 // renumber returns the picture of the next slice as it is after the IDR frame.
@@ -159,6 +113,6 @@ func (x *restart264) leads(s *slice264, p picture264) bool {
 	if x.age == 0 || x.trailing {
 		return false
 	}
-	x.trailing = p.order <= 1<<s.orderBits/2 || s.first && x.copies == 0
+	x.trailing = p.order <= 1<<s.orderBits/2 || s.first && x.copies.left == 0
 	return !x.trailing && s.field == x.key[0].field
 }

@@ -69,11 +69,8 @@ func readSlice264(nal []byte, sets *avcHeaders) *slice264 {
 	if nal[0]&31 != plainSlice {
 		return nil
 	}
-	cut := min(len(nal), maxHeader)
-	for cut < len(nal) && nal[cut-1] <= 3 { // no escape sequence spans the cut
-		cut++
-	}
-	s := &slice264{head: unescape(nal[1:cut]), tail: nal[cut:]}
+	s := &slice264{}
+	s.head, s.tail = cutPayload(nal[1:], maxHeader)
 	s.priority = nal[0] >> 5 & 3
 	r := &bitReader{p: s.head}
 	s.first = r.ue(anyValue) == 0
