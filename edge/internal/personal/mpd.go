@@ -106,7 +106,7 @@ func (w *Writer) personaliseMPD(ctx context.Context, resp *web.Response, v *View
 	if v.Gzip {
 		resp.Body = gzippedBody(text.gzipped, fill)
 	} else {
-		resp.Body = filled{web.Bytes(nil), text.plain, fill}
+		resp.Body = newFilled(fill, text.plain)
 	}
 	setRewrittenHeader(resp, text.tag)
 	if private || text.lowered || v.Forwarded && text.sited {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"sort"
 
 	"weir/internal/format/m3u8/rewrite"
 	"weir/internal/transport/web"
@@ -103,11 +102,11 @@ func (w *Writer) wholeBody(ctx context.Context, key sharedKey, d *Shared, zip bo
 // filledBody returns a document with the viewer's credentials in its holes.
 func (w *Writer) filledBody(ctx context.Context, key sharedKey, d *Shared, zip bool) (web.Body, error) {
 	var stretches []*rewrite.Stretch
-	plain := concatenated{Body: web.Bytes(nil)}
+	var plain []*template
 	if key.fill >= 0 {
 		stretches = append(stretches, rewrite.Pack([]byte(d.Head), nil, key.fill))
 	} else {
-		plain.add(web.String(d.Head))
+		plain = append(plain, &template{text: []byte(d.Head)})
 	}
 	for _, p := range d.Parts {
 		key.part = p.Key
@@ -121,11 +120,11 @@ func (w *Writer) filledBody(ctx context.Context, key sharedKey, d *Shared, zip b
 		case key.fill >= 0:
 			stretches = append(stretches, t.stretches...)
 		default:
-			plain.add(filled{web.Bytes(nil), t.plain, d.Fill})
+			plain = append(plain, t.plain)
 		}
 	}
 	if key.fill < 0 {
-		return plain, nil
+		return newFilled(d.Fill, plain...), nil
 	}
 	z := rewrite.Join(stretches...)
 	if zip {
@@ -187,68 +186,4 @@ func writeGzipped(d *Shared) (t sharedText, size int, err error) {
 	var gzipped bytes.Buffer
 	n, _ := gzipTo(&gzipped, func(out *lineWriter) { err = d.Write(out) }) // a bytes.Buffer does not fail
 	return sharedText{gzipped: web.Bytes(bytes.Clone(gzipped.Bytes())), n: n}, gzipped.Len(), err
-}
-
-// A template is a text without what belongs in its holes.
-type template struct {
-	text  []byte
-	holes []rewrite.QuerySlot
-}
-
-// A filled is one viewer's copy of a template. It makes its bytes while they are sent.
-type filled struct {
-	web.Body // an empty one, which has no file and never waits
-	*template
-	fill string
-}
-
-// Len implements [web.Body].
-func (f filled) Len() int64 { return int64(len(f.text) + len(f.holes)*len(f.fill)) }
-
-// View implements [web.Body].
-func (f filled) View(off int64) ([]byte, web.State) {
-	at := int(off)
-	// i is the first hole that ends after the offset.
-	i := sort.Search(len(f.holes), func(i int) bool { return f.holes[i].At+(i+1)*len(f.fill) > at })
-	at -= i * len(f.fill)
-	if i == len(f.holes) {
-		return f.text[min(at, len(f.text)):], web.Complete
-	}
-	if f.holes[i].At-at >= maxCopied {
-		return f.text[at:f.holes[i].At], web.Complete
-	}
-	skip, out := max(0, at-f.holes[i].At), make([]byte, 0, maxCopied+len(f.fill))
-	for at -= skip; i < len(f.holes) && len(out)+f.holes[i].At-at < maxCopied; i++ {
-		out, at = append(append(out, f.text[at:f.holes[i].At]...), f.fill...), f.holes[i].At
-	}
-	return out[skip:], web.Complete
-}
-
-// A concatenated is bodies in a row, which are complete and need no Close.
-type concatenated struct {
-	web.Body // an empty one, which has no file and never waits
-	parts    []web.Body
-	ends     []int64
-}
-
-func (c *concatenated) add(part web.Body) {
-	c.ends = append(c.ends, c.Len()+part.Len())
-	c.parts = append(c.parts, part)
-}
-
-// Len implements [web.Body].
-func (c concatenated) Len() int64 {
-	if len(c.ends) == 0 {
-		return 0
-	}
-	return c.ends[len(c.ends)-1]
-}
-
-// View implements [web.Body].
-func (c concatenated) View(off int64) ([]byte, web.State) {
-	i := sort.Search(len(c.ends), func(i int) bool { return c.ends[i] > off })
-	if i == len(c.ends) {
-		return nil, web.Complete
-	}
-	return c.parts[i].View(off - (c.ends[i] - c.parts[i].Len()))
 }
