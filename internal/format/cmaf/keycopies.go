@@ -15,7 +15,7 @@ const maxCopied = 16 << 20
 // sets. Some encoders send a new set for each picture, under one ID.
 type keyCopies struct {
 	left     int         // how many more may be made
-	keySets  pictureSets // that came with the key frame
+	keySets  pictureSets // in force at the key frame
 	newSets  pictureSets // the source's latest, up to the end of the leading pictures
 	reverted bool        // the decoder has got keySets again, for a copy
 }
@@ -46,7 +46,7 @@ type pictureSets map[uint32][]byte
 
 // keep264 ignores any other NAL unit.
 func (p pictureSets) keep264(nal []byte) {
-	if nal[0]&31 == pictureSet {
+	if len(nal) > 0 && nal[0]&31 == pictureSet {
 		p.keep(nal, nal[1:])
 	}
 }

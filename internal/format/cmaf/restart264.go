@@ -21,6 +21,9 @@ type restart264 struct {
 func newRestart264(video *videoTrack, units [][]byte) *restart264 {
 	x := &restart264{video: video}
 	sets := pictureSets{}
+	for _, nal := range video.configured {
+		sets.keep264(nal)
+	}
 	size := 0
 	for _, nal := range units {
 		s := readUnit264(nal, video)

@@ -19,7 +19,6 @@ type restart265 struct {
 	pictures int     // that have begun
 	kept     []int32 // the counts of the key frame and of its second field, which may precede the leading pictures
 	trailing bool    // the leading pictures are over
-	copied   bool    // the current picture is a copy
 }
 
 // newRestart265 returns a brokenLink for a CRA frame that cannot become an IDR frame.
@@ -29,6 +28,9 @@ func newRestart265(video *videoTrack, units [][]byte) rewriter {
 	}
 	x := &restart265{video: video, kept: []int32{0}}
 	sets := pictureSets{}
+	for _, nal := range video.configured {
+		sets.keep265(nal)
+	}
 	size := 0
 	for _, nal := range units {
 		s := readUnit265(nal, video)
@@ -62,7 +64,11 @@ func isOfOtherLayer(nal []byte) bool {
 }
 
 func (x *restart265) rewrite(units [][]byte) (out [][]byte, resets bool) {
-	unsent := x.key
+	var unsent []*keySlice265
+	if x.pictures == 0 {
+		unsent = x.key
+	}
+	copied := false // the current picture is a copy
 	for _, nal := range units {
 		kind := kind265(nal)
 		if x.pictures > 0 && blaWithLeading <= kind && kind < cra {
@@ -70,10 +76,10 @@ func (x *restart265) rewrite(units [][]byte) (out [][]byte, resets bool) {
 		}
 		s := readUnit265(nal, x.video)
 		if s != nil && s.first {
-			x.begin(s)
+			copied = x.begin(s)
 		}
 		switch {
-		case kind == suffixSEI && x.copied: // it may have the checksum of the source's picture
+		case kind == suffixSEI && copied: // it may have the checksum of the source's picture
 		case s == nil:
 			if !x.trailing {
 				x.copies.newSets.keep265(nal)
@@ -82,30 +88,30 @@ func (x *restart265) rewrite(units [][]byte) (out [][]byte, resets bool) {
 		case x.pictures == 1 && len(unsent) > 0:
 			out = append(out, unsent[0].asIDR())
 			unsent = unsent[1:]
-		case !x.copied:
+		case !copied:
 			out = append(out, x.copies.restoreSets()...)
 			out = append(out, s.withOrder(uint32(x.order(s))))
 		case s.first:
-			out = append(out, x.copyKey(x.order(s))...)
+			out = append(out, x.copyKey(s)...)
 		}
 	}
 	return out, false
 }
 
-// begin decides what becomes of the picture with that first slice.
-func (x *restart265) begin(s *slice265) {
+// begin takes the first slice of a picture, and reports whether a copy of the key frame replaces that picture.
+func (x *restart265) begin(s *slice265) bool {
 	x.pictures++
-	x.copied = false
 	kind := kind265(s.nal)
 	switch order := x.order(s); {
 	case x.pictures == 1 || x.trailing:
 	case radl <= kind && kind <= rasl && order < 0 && x.copies.left > 0:
-		x.copied = true
+		return true
 	case x.pictures == 2 && kind < radl && order > 0:
 		x.kept = append(x.kept, order)
 	default:
 		x.trailing = true
 	}
+	return false
 }
 
 // order returns the picture order count of a slice as it is after the IDR frame, as far as its bits reach.
@@ -114,11 +120,13 @@ func (x *restart265) order(s *slice265) int32 {
 	return int32(s.order-x.key[0].order) << spare >> spare
 }
 
-// copyKey returns the key frame as a leading picture, behind the parameter sets that it needs.
-func (x *restart265) copyKey(order int32) [][]byte {
+// copyKey returns the key frame as the picture of a slice, behind the parameter sets that it needs.
+func (x *restart265) copyKey(s *slice265) [][]byte {
 	units := x.copies.begin()
 	for _, k := range x.key {
-		units = append(units, k.asLeading(order, x.kept))
+		nal := k.asLeading(x.order(s), x.kept)
+		nal[1] = s.nal[1] // its temporal sub-layer
+		units = append(units, nal)
 	}
 	return units
 }

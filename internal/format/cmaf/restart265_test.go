@@ -88,6 +88,34 @@ func TestACRAFrameBecomesAnIDRFrame(t *testing.T) {
 	}
 }
 
+// A slice is noise under another picture's parameter set.
+func TestCopiesOfACRAFrameHaveTheParameterSetOfTheInitSegment(t *testing.T) {
+	configured, other := []byte("\x44\x01\xe0\x71\x80\x12"), []byte("\x44\x01\xe1\x71\x80\x12")
+	video := hevcTrack(false)
+	video.configured = [][]byte{nil, configured}
+	key := hevcPicture{cra, 8, nil, 0xaa}.units()
+	x := restarterAt(video, key)
+	x.Sample(sampleOf(key))
+	got := x.Sample(sampleOf(slices.Concat([][]byte{other}, hevcPicture{rasl, 6, nil, 0xbb}.units())))
+	want := sampleOf(slices.Concat([][]byte{other, configured}, hevcPicture{radl, 254, []uint32{2}, 0xaa}.units()))
+	if !bytes.Equal(got, want) {
+		t.Errorf("the leading picture is %x, want %x", got, want)
+	}
+}
+
+func TestAPictureWithoutItsFirstSliceStaysAsItIs(t *testing.T) {
+	key := hevcPicture{cra, 8, nil, 0xaa}.units()
+	leading := hevcPicture{rasl, 6, nil, 0xbb}.units()
+	damaged := sampleOf(leading[1:])
+	x := restarterAt(hevcTrack(false), key)
+	for i, before := range [][][]byte{key, leading} {
+		x.Sample(sampleOf(before))
+		if got := x.Sample(damaged); !bytes.Equal(got, damaged) {
+			t.Errorf("after picture %d it is %x, want %x", i, got, damaged)
+		}
+	}
+}
+
 func TestHEVCThatCannotBeRenumberedBeginsWithABLAFrame(t *testing.T) {
 	key := hevcPicture{kind: cra, order: 40, data: 0xaa}
 	broken := hevcPicture{kind: blaWithLeading, order: 40, data: 0xaa}

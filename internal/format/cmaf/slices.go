@@ -47,6 +47,7 @@ func newHeaders(codec string) any {
 type videoTrack struct {
 	codec      any           // from newHeaders
 	lengthSize int           // bytes before each NAL unit
+	configured [][]byte      // the parameter sets of the decoder configuration
 	wasted     time.Duration // in calls of the parser that have failed
 	found      []extent
 }
@@ -62,6 +63,7 @@ func newVideoTrack(t *Track) *videoTrack {
 	sets := func(f *fields, n int) {
 		for ; n > 0 && !f.bad; n-- {
 			nal := f.take(int(f.u16()))
+			v.configured = append(v.configured, nal)
 			v.try(func() error { _, err := v.codec.(headers).read(nal); return err })
 		}
 	}
