@@ -134,7 +134,8 @@ func TestSRTRepairsLossesWhileTheClockDrifts(t *testing.T) {
 			if sent.Load() < 2000 || lost > 0 {
 				t.Fail()
 			}
-			// gosrt corrects the clock after each 1,000 acknowledgements, and a busy machine sends fewer.
+			// gosrt corrects the clock by the mean of each 1,000 acknowledgements, which take 23 s on this line. Just
+			// before a correction it therefore lags by 270 ms, and misses the first bar if the test ends then.
 			tier.AtMost(t, "the latency that the drift has used up", max(0, latency-delay), latency/2)
 			tier.AtMost(t, "the delay of the last packets", delay, 2*latency)
 		})
