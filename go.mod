@@ -10,15 +10,15 @@ require (
 	github.com/agnivade/levenshtein v1.2.2
 	github.com/alecthomas/kong v1.17.0
 	github.com/asticode/go-astits v1.17.0
-	github.com/bluenviron/gohlslib/v2 v2.4.3
+	github.com/bluenviron/gohlslib/v2 v2.4.10
 	github.com/bluenviron/gortmplib v1.0.1
-	github.com/bluenviron/mediacommon/v2 v2.9.3
+	github.com/bluenviron/mediacommon/v2 v2.11.0
 	github.com/bmatcuk/doublestar/v4 v4.10.9
-	github.com/caddyserver/certmagic v0.25.6
+	github.com/caddyserver/certmagic v0.26.1
 	github.com/cespare/xxhash/v2 v2.3.0
-	github.com/chromedp/cdproto v0.162.8
-	github.com/chromedp/chromedp v0.25.0
-	github.com/datarhei/gosrt v0.17.0
+	github.com/chromedp/cdproto v0.162.11
+	github.com/chromedp/chromedp v0.25.3
+	github.com/datarhei/gosrt v0.19.0
 	github.com/dgraph-io/ristretto/v2 v2.4.2
 	github.com/dustin/go-humanize v1.1.0
 	github.com/emersion/go-sasl v0.0.0-20241020182733-b788ff22d5a6

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	srt "github.com/datarhei/gosrt"
+	"github.com/datarhei/gosrt/packet"
 
 	"weir/bench/fixture/rtspcam"
 	"weir/bench/tier"
@@ -314,7 +315,7 @@ func TestSRTGetsItsSecretsWithoutArguments(t *testing.T) {
 			return
 		}
 		if request.StreamId() != id || request.SetPassphrase(passphrase) != nil {
-			request.Reject(srt.REJ_BADSECRET)
+			request.Reject(packet.REJ_BADSECRET)
 			return
 		}
 		c, err := request.Accept()

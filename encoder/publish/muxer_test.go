@@ -129,6 +129,29 @@ func TestKeyFramesCarryTablesAndParameterSets(t *testing.T) {
 	}
 }
 
+// gortmplib 1.0.2 to 1.0.7 close the connection at such a configuration.
+func TestVideoMayHaveSeveralParameterSets(t *testing.T) {
+	second := []byte{0x68, 0x53, 0x8f, 0x20}
+	set := func(nal []byte) mp4.AVCParameterSet {
+		return mp4.AVCParameterSet{Length: uint16(len(nal)), NALUnit: nal}
+	}
+	config := &mp4.AVCDecoderConfiguration{
+		AnyTypeBox: mp4.AnyTypeBox{Type: mp4.BoxTypeAvcC()}, ConfigurationVersion: 1, LengthSizeMinusOne: 3,
+		NumOfSequenceParameterSets: 1, SequenceParameterSets: []mp4.AVCParameterSet{set(sps)},
+		NumOfPictureParameterSets: 2, PictureParameterSets: []mp4.AVCParameterSet{set(pps), set(second)},
+	}
+	media, err := read(t, pushed(func(w *gortmplib.Writer) error {
+		return errors.Join(
+			w.Conn.Write(&message.Video{
+				ChunkStreamID: message.VideoChunkStreamID, MessageStreamID: 0x1000000, Codec: message.CodecH264, IsKeyFrame: true, AVCConfig: config,
+			}),
+			w.WriteH264(w.Tracks[0], 0, 0, [][]byte{{0x65, 0x88, 0x84}}))
+	}, &codecs.H264{SPS: sps, PPS: pps}))
+	if !errors.Is(err, io.ErrUnexpectedEOF) || !bytes.Contains(media, pps) || !bytes.Contains(media, second) {
+		t.Errorf("the key frame lacks a parameter set (%v): %x", err, media)
+	}
+}
+
 // Some encoders announce audio and have none.
 func TestWaitForAnnouncedAudioTimesOut(t *testing.T) {
 	const second = time.Second

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	srt "github.com/datarhei/gosrt"
+	"github.com/datarhei/gosrt/packet"
 
 	"weir/internal/base/unexported"
 )
@@ -123,13 +124,13 @@ func (s *SRT) Serve(ctx context.Context, l *SRTListener) error {
 	}
 }
 
-// srtReasons are the rejection codes sent to clients. SRT's access control defines those from 1400 on.
-var srtReasons = map[string]srt.RejectionReason{
-	reasonLimit:        srt.REJX_OVERLOAD,
-	reasonKey:          srt.REJX_BAD_REQUEST,
-	reasonUnauthorized: srt.REJX_UNAUTHORIZED,
-	reasonPassphrase:   srt.REJ_BADSECRET,
-	reasonPlay:         srt.REJX_BAD_MODE,
+// srtReasons are the rejection codes sent to clients. Those with REJX are from SRT's access control.
+var srtReasons = map[string]packet.RejectionReason{
+	reasonLimit:        packet.REJX_OVERLOAD,
+	reasonKey:          packet.REJX_BAD_REQUEST,
+	reasonUnauthorized: packet.REJX_UNAUTHORIZED,
+	reasonPassphrase:   packet.REJ_BADSECRET,
+	reasonPlay:         packet.REJX_BAD_MODE,
 }
 
 // authenticate checks the connection limit, the key and the passphrase. The library keeps no state for a client until it
