@@ -61,7 +61,8 @@ func newAuthority(s *Settings, log *slog.Logger) *authority {
 	cache := certmagic.NewCache(certmagic.CacheOptions{Logger: zap.NewNop(),
 		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return a.config, nil }})
 	cache.Stop() // a config needs one, and it stays empty
-	a.config = certmagic.New(cache, certmagic.Config{Logger: logger, Storage: &scratch{}, Issuers: []certmagic.Issuer{}, DisableStorageCheck: true})
+	a.config = certmagic.New(cache, certmagic.Config{Logger: logger, Storage: &scratch{}, Issuers: []certmagic.Issuer{}, DisableStorageCheck: true,
+		KeySource: certmagic.StandardKeyGenerator{KeyType: certmagic.P256}})
 	// Without an address certmagic would ask for one on standard input. It trims the space before it registers.
 	template := certmagic.ACMEIssuer{CA: s.CA, Email: cmp.Or(s.Email, " "), Agreed: true, TrustedRoots: s.Roots, Logger: logger}
 	if s.BindingID != "" {
@@ -126,9 +127,14 @@ func (a *authority) order(ctx context.Context, o *order) (*certificate, *account
 	c, err := newCertificate(o.name, files.files[keys.SiteCert(issuer, o.name)], files.files[keys.SitePrivateKey(issuer, o.name)],
 		provenance{CA: a.s.CA, Obtained: time.Now().UTC(), Account: used, Renewal: o.renewal})
 	if err != nil {
-		return nil, used, &refusal{err: fmt.Errorf("%w, which cannot be used: %w", errLost, err)}
+		return nil, used, unusable(err)
 	}
 	return c, used, nil
+}
+
+// unusable returns the error for a certificate that the CA has issued, and that has a fault.
+func unusable(fault error) error {
+	return &refusal{err: fmt.Errorf("%w, which cannot be used: %w", errLost, fault)}
 }
 
 // obtain has certmagic put a new certificate into files.
@@ -154,6 +160,8 @@ func (o *order) failure(err error, challenged bool) error {
 	issued := strings.Contains(err.Error(), "polling order status") || strings.Contains(err.Error(), "downloading certificate chain")
 	p, ok := errors.AsType[rfc.Problem](err)
 	switch refused := ok && p.Status < 500; {
+	case strings.Contains(err.Error(), "issued certificate"): // it has another key or name, or a damaged chain
+		return unusable(err)
 	case issued || finalizing && !refused:
 		return fmt.Errorf("%w, which did not arrive: %w", errLost, err)
 	case !refused:

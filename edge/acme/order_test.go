@@ -36,6 +36,7 @@ type site struct {
 	broken atomic.Pointer[string] // the CA drops requests whose path starts so
 	full   atomic.Bool            // its rate limit is reached
 	closed atomic.Bool            // port 80
+	mixed  atomic.Bool            // the CA sends somebody else's certificate
 }
 
 func newSite(t *testing.T, bindings map[string]string) *site {
@@ -55,6 +56,11 @@ func newSite(t *testing.T, bindings map[string]string) *site {
 	}, Before: func(w http.ResponseWriter, r *http.Request) bool {
 		if p := s.broken.Load(); p != nil && strings.HasPrefix(r.URL.Path, *p) {
 			panic(http.ErrAbortHandler)
+		}
+		if s.mixed.Load() && strings.HasPrefix(r.URL.Path, "/certZ/") {
+			w.Header().Set("Content-Type", "application/pem-certificate-chain")
+			_, _ = w.Write(must(os.ReadFile(s.ca.CAFile)))
+			return true
 		}
 		// Pebble's own advice after a revocation is a window of one second, which certmagic does not accept.
 		if r.URL.Path == "/revoke-cert" {
@@ -101,6 +107,7 @@ func TestOrders(t *testing.T) {
 		"LostCertificatesAreNotOrderedInARow": lostCertificatesAreNotOrderedInARow,
 		"RefusalsStayWithinTheLimits":         refusalsStayWithinTheLimits,
 		"ADeactivatedAccountIsReplaced":       aDeactivatedAccountIsReplaced,
+		"CertificatesHaveKeysOfP256":          certificatesHaveKeysOfP256,
 		"AnotherBindingIsSent":                anotherBindingIsSent,
 		"ARevokedCertificateIsReplaced":       aRevokedCertificateIsReplaced,
 	} {
@@ -117,6 +124,20 @@ func lostCertificatesAreNotOrderedInARow(t *testing.T) {
 	s.attempt(2 * time.Minute)
 	s.broken.Store(new("/finalize-order/"))
 	s.attempt(30 * time.Minute)
+	s.broken.Store(nil)
+	s.mixed.Store(true)
+	s.attempt(4 * time.Hour)
+}
+
+// certmagic's own default is P-384, which makes each full handshake several times as costly.
+func certificatesHaveKeysOfP256(t *testing.T) {
+	s := newSite(t, nil)
+	for _, order := range []string{"the first certificate", "its renewal"} {
+		s.attempt(0)
+		if curve := s.names[tv].held.pair.Leaf.PublicKey.(*ecdsa.PublicKey).Params().Name; curve != "P-256" {
+			t.Errorf("%s has a key of %s", order, curve)
+		}
+	}
 }
 
 func refusalsStayWithinTheLimits(t *testing.T) {
