@@ -84,7 +84,7 @@ func resend(t *testing.T, media []byte, c *client) {
 			})
 		case *tscodecs.AC3:
 			to.Codec = &codecs.AC3{SampleRate: codec.SampleRate, ChannelCount: codec.ChannelCount}
-			in.OnDataAC3(track, func(pts int64, frame []byte) error { return out.WriteAC3(to, at(pts), frame) })
+			in.OnDataAC32(track, func(pts int64, frames [][]byte) error { return out.WriteAC3(to, at(pts), slices.Concat(frames...)) })
 		case *tscodecs.Opus:
 			to.Codec = &codecs.Opus{IDHeader: &opus.IDHeader{Version: 1, ChannelCount: 2, InputSampleRate: 48000}}
 			in.OnDataOpus(track, func(pts int64, packets [][]byte) error {

@@ -66,7 +66,7 @@ func (s *SRT) Listen(addr string) (*SRTListener, error) {
 }
 
 // admitOlderVersions lets ln accept clients from SRT 1.3.0 on, since when the handshake has been the same. The library's
-// config allows only its own version, 1.4.1. Only Accept2 reads the field.
+// config allows none before 1.4.1. Only Accept2 reads the field.
 func (s *SRT) admitOlderVersions(ln srt.Listener) {
 	config, err := unexported.Field[srt.Config](ln, "config")
 	if err != nil {

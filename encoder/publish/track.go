@@ -203,7 +203,7 @@ func (t *track) write(to *mpegts.Writer, f frame) error {
 	case *codecs.KLV:
 		return t.writeG711(to, f)
 	case *codecs.AC3:
-		return to.WriteAC3(&t.ts, at, f.data)
+		return to.WriteAC32(&t.ts, at, [][]byte{f.data})
 	case *codecs.Opus:
 		return to.WriteOpus(&t.ts, at, [][]byte{f.data})
 	}
