@@ -45,3 +45,8 @@ func TestTheCheckForOldBrowsers(t *testing.T) {
 	tier.Need(t, "node")
 	runNode(t, "tools/compat.test.js")
 }
+
+func TestTheCorrectionOfHLSJS(t *testing.T) {
+	tier.Need(t, "node")
+	runNode(t, "tools/hls.test.js")
+}

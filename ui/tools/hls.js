@@ -1,5 +1,6 @@
 // Cuts hls.js down to what the first frame of fragmented MP4 needs, and makes modules of the parts that few streams need.
-// esbuild then drops all that no longer has a use. The build fails if an update of hls.js defeats a pattern.
+// esbuild then drops all that no longer has a use. It also corrects one fault.
+// The build fails if an update of hls.js defeats a pattern.
 
 import { readFileSync } from "node:fs";
 
@@ -12,10 +13,21 @@ const formats = /^const muxConfig = \[.*?\n\}\];\n\{.*?\n\}/ms;
 /** The statements that keep the writer of MP4, which only the conversion of other formats uses. */
 const writer = /^_MP = MP4;.*?(?=\n\n)/ms;
 
+/**
+ * hls.js aligns two playlists by the dates of the middle segment of one and the first of the other, so any steps in the
+ * dates between those move a playlist against its media. This has it compare segments that are shown at the same time.
+ */
+const alignedAtOneDate = [
+  "frag = findFirstFragWithCC(fragments, refFrag.cc)",
+  `const middle = refFrag.programDateTime + 500 * refFrag.duration;
+    frag = fragments.find((f) => f && f.cc === refFrag.cc && f.endProgramDateTime > middle) || findFirstFragWithCC(fragments, refFrag.cc)`,
+];
+
 /** The replacements that make each module. */
 const modules = {
   "hls.js": [
     withoutLog,
+    alignedAtOneDate,
     // The app's previews are images, so it never loads I-frames.
     ["iframeController: IFrameController", "iframeController: undefined"],
     ["chunkMeta.iframe && initSegmentData && TSDemuxer.probe(", "false && ("],
@@ -44,13 +56,14 @@ function replace(text, [pattern, replacement]) {
   return replaced;
 }
 
+/** Returns the code of one of those modules. */
+export const sourceOf = (name) => modules[name].reduce(replace, readFileSync(file, "utf8"));
+
 /** The plugin of esbuild that provides those modules. */
 export const hlsInParts = {
   name: "hls",
   setup(bundler) {
     bundler.onResolve({ filter: /^hls\.js/ }, ({ path }) => ({ path, namespace: "hls" }));
-    bundler.onLoad({ filter: /./, namespace: "hls" }, ({ path }) => ({
-      contents: modules[path].reduce(replace, readFileSync(file, "utf8")),
-    }));
+    bundler.onLoad({ filter: /./, namespace: "hls" }, ({ path }) => ({ contents: sourceOf(path) }));
   },
 };
