@@ -160,7 +160,7 @@ func (o *order) failure(err error, challenged bool) error {
 	issued := strings.Contains(err.Error(), "polling order status") || strings.Contains(err.Error(), "downloading certificate chain")
 	p, ok := errors.AsType[rfc.Problem](err)
 	switch refused := ok && p.Status < 500; {
-	case strings.Contains(err.Error(), "issued certificate"): // it has another key or name, or a damaged chain
+	case !ok && strings.Contains(err.Error(), "issued certificate"): // it has another key or name, or a damaged chain
 		return unusable(err)
 	case issued || finalizing && !refused:
 		return fmt.Errorf("%w, which did not arrive: %w", errLost, err)
