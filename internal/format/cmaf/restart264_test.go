@@ -51,6 +51,20 @@ func TestCopiesOfAKeyFrameHaveItsParameterSet(t *testing.T) {
 	}
 }
 
+func TestCopiesOfAKeyFrameHaveTheParameterSetOfTheInitSegment(t *testing.T) {
+	const onePictureSet = "avcC\x01\x42\x00\x1e\xff\xe0\x01\x00\x04" // of four bytes, and no sequence parameter set
+	video := newVideoTrack(&Track{Codec: "avc1", Config: append([]byte(onePictureSet), keyPPS...)})
+	video.codec.(*avcHeaders).sps[0] = &avc.SPS{FrameMbsOnlyFlag: true}
+	key := [][]byte{intraSlice(3, 8, 100)}
+	x := restarterAt(video, key)
+	x.Sample(sampleOf(key))
+	got := unitsOf(x.Sample(sampleOf([][]byte{otherPPS, intraSlice(4, 6, 10)})))
+	want := [][]byte{otherPPS, keyPPS, intraSlice(1, 14, 100)}
+	if !slices.EqualFunc(got, want, bytes.Equal) {
+		t.Errorf("the NAL units are %x, want %x", got, want)
+	}
+}
+
 func TestCopiesOfAHugeKeyFrameAreBounded(t *testing.T) {
 	x := afterKeyFrame(t, 3<<20)
 	leading := slices.Repeat([][]byte{intraSlice(4, 6, 1)}, maxLeading)

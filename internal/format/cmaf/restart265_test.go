@@ -103,6 +103,23 @@ func TestCopiesOfACRAFrameHaveTheParameterSetOfTheInitSegment(t *testing.T) {
 	}
 }
 
+func TestACopyOfACRAFrameStaysInItsPicturesSubLayer(t *testing.T) {
+	inSecondSubLayer := func(p hevcPicture) []byte {
+		units := p.units()
+		for _, nal := range units {
+			nal[1] = 2
+		}
+		return sampleOf(units)
+	}
+	key := hevcPicture{cra, 8, nil, 0xaa}.units()
+	x := restarterAt(hevcTrack(false), key)
+	x.Sample(sampleOf(key))
+	got := x.Sample(inSecondSubLayer(hevcPicture{rasl, 6, nil, 0xbb}))
+	if want := inSecondSubLayer(hevcPicture{radl, 254, []uint32{2}, 0xaa}); !bytes.Equal(got, want) {
+		t.Errorf("the leading picture is %x, want %x", got, want)
+	}
+}
+
 func TestAPictureWithoutItsFirstSliceStaysAsItIs(t *testing.T) {
 	key := hevcPicture{cra, 8, nil, 0xaa}.units()
 	leading := hevcPicture{rasl, 6, nil, 0xbb}.units()
