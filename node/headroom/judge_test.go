@@ -155,7 +155,7 @@ func TestAnEdgeCarriesNoMoreThanItsMachine(t *testing.T) {
 	s.finds(3000, "room problem", "more cores")
 	s.finds(1000, "room note", "CPUs may be full from 654 viewers")
 	s.Channel.LowLatency = true
-	s.carries(1743)
+	s.carries(1448)
 	s.Channel.LowLatency = false
 	s.edge(1).ProcessorPercent = 50
 	s.carries(1309)

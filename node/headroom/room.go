@@ -29,7 +29,7 @@ const (
 	fastBitTime  = slowBitTime / 4 // of one to a fast client
 	playlistTime = 23e-6           // of a playlist with a CDN's URLs, of which a viewer loads about one a second
 
-	lowLatencyTime = 1.0 / 2900 // of a viewer's parts and blocking reloads in a second
+	lowLatencyTime = 1.0 / 1800 // of a viewer's parts and blocking reloads in a second
 )
 
 // A model calculates how many viewers of one channel fit beside all else that the edges send.
