@@ -81,12 +81,10 @@ func writeEdge(t *testing.T, weir, dir string) any {
 		notes.Days = n.days("")
 		return len(notes.Days) > 0
 	})
-	if !isRelease11(weir) {
-		n.until("the saved history", func() bool {
-			notes.History = n.history(notes.Days)
-			return slices.ContainsFunc(notes.History, func(r historyRow) bool { return r.Viewers > 0 && r.Bytes > 0 })
-		})
-	}
+	n.until("the saved history", func() bool {
+		notes.History = n.history(notes.Days)
+		return slices.ContainsFunc(notes.History, func(r historyRow) bool { return r.Viewers > 0 && r.Bytes > 0 })
+	})
 	return notes
 }
 

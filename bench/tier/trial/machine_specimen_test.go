@@ -44,9 +44,7 @@ const recordingDir = "/vod/bulletin/lo/"
 
 func writeMachine(t *testing.T, weir, dir string) any {
 	m, copies := newMachine(t, filepath.Join(t.TempDir(), "state")), t.TempDir()
-	if !isRelease11(weir) {
-		m.configure(fmt.Sprintf("origin: {backups: {dir: %q, same_disk: true}}", copies))
-	}
+	m.configure(fmt.Sprintf("origin: {backups: {dir: %q, same_disk: true}}", copies))
 	m.startAs(weir)
 	m.ready()
 	admin := m.asAdmin()
@@ -74,17 +72,13 @@ func writeMachine(t *testing.T, weir, dir string) any {
 		return len(notes.Recording) > 1 && len(notes.XtreamIDs) > 0
 	})
 	notes.demand(m)
-	if !isRelease11(weir) {
-		m.run(weir, "blocks", "add", "192.0.2.0/24", "--for=30d")
-		notes.Block = admin.blocks()[0]
-		m.until("ann's playback", func() bool { return len(admin.playbacks()) > 0 && !admin.lastPlayback().IsZero() })
-		notes.Playback = admin.playbacks()[0]
-	}
+	m.run(weir, "blocks", "add", "192.0.2.0/24", "--for=30d")
+	notes.Block = admin.blocks()[0]
+	m.until("ann's playback", func() bool { return len(admin.playbacks()) > 0 && !admin.lastPlayback().IsZero() })
+	notes.Playback = admin.playbacks()[0]
 
 	m.run(weir, "backup", filepath.Join(dir, "backup"), "--state", m.state)
-	if !isRelease11(weir) {
-		notes.Recovery = m.writeEncrypted(weir, dir, copies)
-	}
+	notes.Recovery = m.writeEncrypted(weir, dir, copies)
 	m.end(syscall.SIGTERM)
 	copyFiles(t, filepath.Join(dir, "state"), m.state)
 	return notes
@@ -251,9 +245,7 @@ func writeCatchUp(t *testing.T, weir, dir string) any {
 		notes.Sums = m.encrypted(notes.Dir)
 		return len(notes.Sums) > 1
 	})
-	if !isRelease11(weir) {
-		notes.Marked = m.writeMarked(weir, m.pathOf(ann.Link))
-	}
+	notes.Marked = m.writeMarked(weir, m.pathOf(ann.Link))
 	m.end(syscall.SIGTERM)
 	copyFiles(t, dir, m.state)
 	return notes

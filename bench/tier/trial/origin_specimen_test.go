@@ -41,12 +41,10 @@ func writeOrigin(t *testing.T, weir, dir string) any {
 	all.change(n)
 	all.change(n)
 	all.demand(n)
-	notes := originNotes{Ledgers: []*ledger{all}, Subtitled: !isRelease11(weir)}
-	if notes.Subtitled {
-		n.finish(n.upload("subtitled", 3))
-		n.call("PUT", subtitlesPath+"/de", "1\n00:00:00,100 --> 00:00:00,400\nGuten Abend\n", nil)
-		n.call("PATCH", subtitlesPath+"/de", `{"by": 0.25}`, nil)
-	}
+	notes := originNotes{Ledgers: []*ledger{all}, Subtitled: true}
+	n.finish(n.upload("subtitled", 3))
+	n.call("PUT", subtitlesPath+"/de", "1\n00:00:00,100 --> 00:00:00,400\nGuten Abend\n", nil)
+	n.call("PATCH", subtitlesPath+"/de", `{"by": 0.25}`, nil)
 	notes.Media = n.media()
 	n.keep(dir)
 	return notes

@@ -36,13 +36,11 @@ func (s *service) fillMatch(weir string) {
 	s.match = &soldMatch{Link: fan.Link, Refused: time.Now()}
 
 	m.asViewer(fan.Link).await("GET /profiles", `{"profiles": [{"name": "fan"}]}`)
-	if !isRelease11(weir) {
-		m.run(weir, "cdn", "set", "main", "--price=0.008")
-		m.run(weir, "settings", "set", "cdn.currency=EUR")
-		m.asViewer(fan.Link).expect("POST /profiles/main/memory", fanMemory, `{}`)
-		s.match.Priced = true
-		s.match.Tastes = true
-	}
+	m.run(weir, "cdn", "set", "main", "--price=0.008")
+	m.run(weir, "settings", "set", "cdn.currency=EUR")
+	m.asViewer(fan.Link).expect("POST /profiles/main/memory", fanMemory, `{}`)
+	s.match.Priced = true
+	s.match.Tastes = true
 	resp, err := m.client.Get(m.view + fan.Link + "/live/p-news/index.m3u8")
 	m.must(err)
 	resp.Body.Close()

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -110,9 +109,6 @@ func TestWhatAnOlderWeirStoresOpensWhole(t *testing.T) {
 }
 
 func specimenName(r tier.RecordedRelease) string { return r.Commit[:8] }
-
-// isRelease11 reports whether a binary is that of the last release before 1.2.0, which cannot store what is new in that.
-func isRelease11(weir string) bool { return strings.HasPrefix(filepath.Base(weir), "weir-cd0a5d0b") }
 
 func must(t testing.TB, err error) {
 	t.Helper()
