@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -238,5 +239,14 @@ func aRevokedCertificateIsReplaced(t *testing.T) {
 	s.round(t.Context())
 	if c := s.names[tv].held; key.Public().(*ecdsa.PublicKey).Equal(c.pair.Leaf.PublicKey) || c.Account.id() == leaked.Account.id() {
 		t.Errorf("a leaked key is still in use: %q", s.Warnings())
+	}
+}
+
+// certmagic's own verdict on a certificate has these words too.
+func TestARefusalThatSpeaksOfAnIssuedCertificateIsARefusal(t *testing.T) {
+	limit := rfc.Problem{Status: http.StatusTooManyRequests, Type: rfc.ProblemTypeRateLimited, Detail: "too many issued certificates"}
+	err := new(order).failure(limit, false)
+	if r, ok := errors.AsType[*refusal](err); !ok || !r.limited {
+		t.Errorf("the failure is %v, want a rate limit", err)
 	}
 }
