@@ -2,7 +2,8 @@
 //
 // It promises that no byte or second of an edge is added to the totals twice, whichever edges stop or lose each
 // other; that every edge has a copy of the totals; that requests between edges grow with the cluster and not with
-// its square; and that only a request for the history waits for the disk.
+// its square; that no hash of a viewer travels in the clear, but to and from an edge of release 1.2; and that only a request
+// for the history waits for the disk.
 //
 // The keeper's round costs two requests for each edge, and more with over a thousand channels or for an
 // edge that lacks earlier days. In a large cluster most of them are made by relays.
@@ -53,6 +54,12 @@ type Options struct {
 	// Autoscaled reports whether an edge may vanish, and so gets no copy of the history. nil: none may.
 	Autoscaled func(edge string) bool
 
+	// Secrets and KeysDir are those of [history.Options].
+	Secrets func() []string
+	KeysDir string
+	// ClusterSecrets returns those that all edges accept, the one in use first. nil: the cluster has none.
+	ClusterSecrets func() []string
+
 	Registerer prometheus.Registerer // nil: metrics are not registered
 }
 
@@ -66,6 +73,7 @@ type Audience interface {
 // A Census is one edge's part in counting the viewers of all.
 type Census struct {
 	o      Options
+	client client
 	survey survey
 	meter  *meter
 	keeper *keeper
@@ -86,10 +94,10 @@ func New(o Options) *Census {
 	if o.Autoscaled == nil {
 		o.Autoscaled = func(string) bool { return false }
 	}
-	c := &Census{o: o, book: newBook(), hour: lastHour{series: make(map[string]*series)},
+	c := &Census{o: o, client: o.client(), book: newBook(), hour: lastHour{series: make(map[string]*series)},
 		meter:  &meter{own: o.Own, last: new(audience.Snapshot), offers: make(map[uint64]offer), tallied: time.Now()},
 		copier: copier{noticed: make(chan struct{}, 1), notices: make(map[string]*notice), had: make(map[uint64]time.Time)}}
-	c.keeper = newKeeper(o.Edge, c.meter, c.book)
+	c.keeper = newKeeper(o.Edge, c.client, c.meter, c.book)
 	c.store = &store{fs: cmp.Or(o.FS, disk.OS()), dir: o.Dir, book: c.book, log: o.Log, faults: newDiskFaults(o.Registerer), files: make(map[ref]bool),
 		shelf: newShelf(&o), shelved: make(chan struct{}, 1), readers: make(chan struct{}, maxReaders)}
 	c.chronicle = &chronicle{store: c.store, hour: &c.hour, meter: c.meter, drafts: make(map[int64]*draft), written: make(map[uint64]history.Ref)}

@@ -137,7 +137,7 @@ func (c *Census) askAnother(ctx context.Context, notices map[string]*notice) {
 		return
 	}
 	p := others[rand.IntN(len(others))]
-	if a, err := query(ctx, p, &request{Notice: &notice{}}); err != nil {
+	if a, err := c.client.query(ctx, p, &request{Notice: &notice{}}); err != nil {
 		c.o.Log.Debug("an edge did not say what it has of the history of viewers", "peer", p.Name(), "error", err)
 	} else if a.Notice != nil {
 		notices[p.Name()] = a.Notice
@@ -179,7 +179,7 @@ func (c *Census) lacking(refs []history.Ref) []history.Ref {
 
 // repair fetches some pages of the days in which a peer differs, the newest day first. It reports whether those were all.
 func (c *Census) repair(ctx context.Context, p cluster.Peer) (whole bool, _ error) {
-	a, err := query(ctx, p, &request{Digest: true})
+	a, err := c.client.query(ctx, p, &request{Digest: true})
 	if err != nil {
 		return false, err
 	}
@@ -189,7 +189,7 @@ func (c *Census) repair(ctx context.Context, p cluster.Peer) (whole bool, _ erro
 		if digest == own[day] || !c.copier.had[digest].IsZero() {
 			continue
 		}
-		list, err := query(ctx, p, &request{List: &day})
+		list, err := c.client.query(ctx, p, &request{List: &day})
 		if err != nil {
 			return false, err
 		}
@@ -229,7 +229,7 @@ func (c *copier) isBehind() bool {
 func (c *Census) fetch(ctx context.Context, p cluster.Peer, refs []history.Ref) (all bool, _ error) {
 	for len(refs) > 0 {
 		some := refs[:min(len(refs), maxWant)]
-		a, err := queryWithin(ctx, readTimeout, p, &request{Fetch: some})
+		a, err := c.client.queryWithin(ctx, readTimeout, p, &request{Fetch: some})
 		if err != nil {
 			return false, err
 		}

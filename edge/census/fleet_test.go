@@ -101,7 +101,7 @@ func (f *fleet) start(name string) {
 		f.disks[name] = disktest.NewFake()
 	}
 	e := &testEdge{counter: audience.New(audience.Options{Edge: name, Country: countryOf}), diskDone: make(chan struct{})}
-	o := Options{Edge: name, Own: e.counter, Dir: dir, FS: f.disks[name].FS(), Log: slog.New(slog.DiscardHandler),
+	o := Options{Edge: name, Own: e.counter, Dir: dir, KeysDir: "/keys", FS: f.disks[name].FS(), Log: slog.New(slog.DiscardHandler),
 		Peers: func() (peers []cluster.Peer) {
 			f.mu.Lock()
 			defer f.mu.Unlock()

@@ -27,6 +27,8 @@ type piece struct {
 	From int         `json:"from"`
 	Last bool        `json:"last,omitempty"`
 	Data []byte      `json:"data"`
+
+	Sealed bool `json:"sealed,omitempty"` // Data is, on its way
 }
 
 // lasting returns some of the peers that are not autoscaled.
@@ -43,11 +45,11 @@ func (c *Census) handOver(ctx context.Context, peers []cluster.Peer) {
 	}
 	var responded [keepsAll + 1]atomic.Int32
 	each(c.lasting(peers), func(_ int, p cluster.Peer) {
-		a, err := query(ctx, p, &request{Notice: &notice{}, Offer: own[:min(len(own), maxWant)]})
+		a, err := c.client.query(ctx, p, &request{Notice: &notice{}, Offer: own[:min(len(own), maxWant)]})
 		if err == nil && a.Notice != nil && a.Notice.Role > ignores {
 			place := responded[min(a.Notice.Role, keepsAll)].Add(1)
 			if place <= heirs {
-				err = c.push(ctx, p, a.Listed)
+				err = c.push(ctx, p, a.Listed, a.sealed)
 			}
 		}
 		if err != nil {
@@ -56,7 +58,8 @@ func (c *Census) handOver(ctx context.Context, peers []cluster.Peer) {
 	})
 }
 
-func (c *Census) push(ctx context.Context, p cluster.Peer, refs []history.Ref) error {
+// push sends pages, which it seals for an edge that has sealed its response.
+func (c *Census) push(ctx context.Context, p cluster.Peer, refs []history.Ref, sealed bool) error {
 	for _, r := range refs {
 		pages, err := c.store.pages(ctx, []history.Ref{r})
 		if err != nil {
@@ -65,7 +68,7 @@ func (c *Census) push(ctx context.Context, p cluster.Peer, refs []history.Ref) e
 		page := cmp.Or(pages[0], new(history.Page))
 		for from := 0; from < len(page.Form); from += pieceSize {
 			to := min(from+pieceSize, len(page.Form))
-			if _, err := query(ctx, p, &request{Piece: &piece{page.Ref, from, to == len(page.Form), page.Form[from:to]}}); err != nil {
+			if _, err := c.client.query(ctx, p, &request{Piece: &piece{page.Ref, from, to == len(page.Form), page.Form[from:to], sealed}}); err != nil {
 				return err
 			}
 		}

@@ -308,7 +308,7 @@ func TestADamagedPageOfTheHistoryIsReplaced(t *testing.T) {
 		f.watch(10, 20*time.Second, staying)
 		time.Sleep(20 * time.Minute)
 		for _, r := range f.edge("e02").Shelf().Refs() {
-			if err := f.disks["e02"].Edit(dir+"/"+HistoryDir+"/"+r.File(), func(b []byte) []byte { return b[:3] }); err != nil {
+			if err := f.disks["e02"].Edit(f.fileOf("e02", r), func(b []byte) []byte { return b[:3] }); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -566,7 +566,7 @@ func TestADamagedMinuteIsNotMigratedAsWell(t *testing.T) {
 		p := history.NewPage(history.Ref{Level: history.Minute, Start: start.Unix(), Version: 1}, history.Tally{"news": sent, history.AllTitles: sent})
 		e.store.shelve(p)
 		synctest.Wait()
-		if err := f.disks["e01"].Edit(dir+"/"+HistoryDir+"/"+p.File(), func(b []byte) []byte { return b[:3] }); err != nil {
+		if err := f.disks["e01"].Edit(f.fileOf("e01", p.Ref), func(b []byte) []byte { return b[:3] }); err != nil {
 			t.Fatal(err)
 		}
 		e.book.put((&content{ref: ref{dayOf(start), 1, 1}, Rows: []row{{Channel: "news", Bytes: 1100}}}).page())

@@ -149,7 +149,7 @@ func (c *Census) fillHistory(ctx context.Context, q span, counts []int) {
 		peers = []cluster.Peer{peers[0], peers[len(peers)-1]}
 	}
 	responses := make([]*response, len(peers))
-	each(peers, func(i int, p cluster.Peer) { responses[i], _ = query(ctx, p, &request{History: &q}) }) // a gap stays a gap
+	each(peers, func(i int, p cluster.Peer) { responses[i], _ = c.client.query(ctx, p, &request{History: &q}) }) // a gap stays a gap
 	for _, a := range responses {
 		if a != nil && len(a.History) == len(counts) {
 			for i, n := range a.History {

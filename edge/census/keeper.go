@@ -25,6 +25,7 @@ const (
 // A keeper collects the usage of all edges and adds it to the totals. Every edge has one, and as a rule only one
 // of them works. It is for one goroutine.
 type keeper struct {
+	client client
 	meter  *meter
 	writer writer
 
@@ -44,8 +45,8 @@ type receipt struct {
 	at       time.Time
 }
 
-func newKeeper(edge string, m *meter, b *book) *keeper {
-	return &keeper{meter: m, writer: writer{edge: edge, book: b}, run: rand.Uint64(),
+func newKeeper(edge string, c client, m *meter, b *book) *keeper {
+	return &keeper{client: c, meter: m, writer: writer{edge: edge, book: b}, run: rand.Uint64(),
 		got: make(map[string]receipt), owing: make(map[string]time.Time)}
 }
 
@@ -140,7 +141,7 @@ func (k *keeper) query(ctx context.Context, peers []cluster.Peer, settle bool) m
 		for _, p := range group[1:] {
 			q.Relay = append(q.Relay, relayed{Edge: p.Name(), Got: k.got[p.Name()].round})
 		}
-		a, err := query(ctx, group[0], q)
+		a, err := k.client.query(ctx, group[0], q)
 		mu.Lock()
 		defer mu.Unlock()
 		switch {

@@ -19,4 +19,6 @@ func newDiskFaults(reg prometheus.Registerer) diskFaults {
 func measureShelf(reg prometheus.Registerer, s *history.Shelf) {
 	metric.With(reg).GaugeFunc("weir_viewers_history_bytes", "The most that this edge's history of viewers takes of its disk, or without one of its memory.",
 		func() float64 { return float64(s.Status().Bytes) })
+	metric.With(reg).GaugeFunc("weir_viewers_history_outdated_files", "Files of the history that are still in the clear, or under a former key.",
+		func() float64 { return float64(s.Outdated()) })
 }

@@ -57,7 +57,7 @@ func (c *Census) Read(ctx context.Context, q history.Query) (*history.Result, er
 		return c.store.read(ctx, q)
 	}
 	if s := c.source.Load(); s != nil && s.peer != nil && time.Since(s.chosen) < sourceMemory {
-		if r, err := readFrom(ctx, s.peer, q); err == nil { // else that edge may have stopped
+		if r, err := c.readFrom(ctx, s.peer, q); err == nil { // else that edge may have stopped
 			return r, nil
 		}
 	}
@@ -66,14 +66,14 @@ func (c *Census) Read(ctx context.Context, q history.Query) (*history.Result, er
 	if s.peer == nil {
 		return c.store.read(ctx, q)
 	}
-	return readFrom(ctx, s.peer, q)
+	return c.readFrom(ctx, s.peer, q)
 }
 
-func readFrom(ctx context.Context, p cluster.Peer, q history.Query) (*history.Result, error) {
+func (c *Census) readFrom(ctx context.Context, p cluster.Peer, q history.Query) (*history.Result, error) {
 	ask := func(titles []string, chosen map[string]string) (*remoteResult, error) {
 		q := q
 		q.Titles = titles
-		a, err := queryWithin(ctx, readTimeout, p, &request{Query: &remoteQuery{q, q.From.Location().String(), chosen}})
+		a, err := c.client.queryWithin(ctx, readTimeout, p, &request{Query: &remoteQuery{q, q.From.Location().String(), chosen}})
 		if err == nil && (a.Result == nil || a.Result.Whole == nil) {
 			err = errors.New("it has sent no result")
 		}
@@ -188,7 +188,7 @@ func (c *Census) readFor(ctx context.Context, remote *remoteQuery) (*remoteResul
 func (c *Census) bestSource(ctx context.Context) *source {
 	peers := c.lasting(c.o.Peers())
 	responses := make([]*response, len(peers))
-	each(peers, func(i int, p cluster.Peer) { responses[i], _ = query(ctx, p, &request{Notice: &notice{}}) }) // any may be missing
+	each(peers, func(i int, p cluster.Peer) { responses[i], _ = c.client.query(ctx, p, &request{Notice: &notice{}}) }) // any may be missing
 	best := &source{notice: c.notice(), chosen: time.Now()}
 	for i, a := range responses {
 		if a != nil && a.Notice != nil && cmp.Or(cmp.Compare(a.Notice.Role, best.notice.Role), cmp.Compare(a.Notice.Bytes, best.notice.Bytes)) > 0 {

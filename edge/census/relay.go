@@ -69,7 +69,7 @@ func (c *Census) relay(ctx context.Context, q *request, a *response) {
 	each(peers, func(i int, p cluster.Peer) {
 		collect := *q.Collect
 		collect.Got = got[p.Name()]
-		responses[i], _ = query(ctx, p, &request{Snapshot: true, Collect: &collect}) // the keeper retries, and reports the error
+		responses[i], _ = c.client.query(ctx, p, &request{Snapshot: true, Collect: &collect}) // the keeper retries, and reports the error
 	})
 	sum, snapshots := newHarvest(), []*audience.Snapshot(nil)
 	add := func(edge string, r *response) {

@@ -27,6 +27,8 @@ const (
 
 // A request comes from another edge, in JSON.
 type request struct {
+	Seal string `json:"seal,omitempty"` // the ID of a [sealer]: seal the response with it
+
 	Snapshot bool        `json:"snapshot,omitempty"` // send it
 	Samples  int         `json:"samples,omitempty"`  // thinned to so many samples; 0: with all
 	Collect  *collection `json:"collect,omitempty"`
@@ -68,6 +70,7 @@ type response struct {
 	Twice   []int     `json:"twice,omitempty"`   // of the channels of that snapshot
 
 	snapshot *audience.Snapshot
+	sealed   bool // it has come so
 }
 
 // Serve responds to another edge whose signature was verified.
@@ -78,7 +81,8 @@ func (c *Census) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 	}
 	var q request
 	var a *response
-	if err = json.Unmarshal(body, &q); err == nil {
+	seal, err := c.client.read(body, &q)
+	if err == nil {
 		a, err = c.respond(&q)
 	}
 	if err != nil {
@@ -101,17 +105,39 @@ func (c *Census) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 	if a.snapshot != nil {
 		text = a.snapshot.Append(text)
 	}
-	return web.NewResponse(http.StatusOK, web.Bytes(text), "Cache-Control", "no-store"), nil
+	return web.NewResponse(http.StatusOK, web.Bytes(seal.seal(text)), "Cache-Control", "no-store"), nil
 }
 
-func query(ctx context.Context, p cluster.Peer, q *request) (*response, error) {
-	return queryWithin(ctx, requestTimeout, p, q)
+// A client makes requests to other edges, and has the secrets for theirs.
+type client struct{ secrets func() []string }
+
+func (o *Options) client() client {
+	if o.ClusterSecrets == nil {
+		return client{func() []string { return nil }}
+	}
+	return client{o.ClusterSecrets}
 }
 
-func queryWithin(ctx context.Context, limit time.Duration, p cluster.Peer, q *request) (*response, error) {
+// read parses another edge's request, and returns the sealer of its response, which may be nil.
+func (c client) read(body []byte, q *request) (*sealer, error) {
+	if err := json.Unmarshal(body, q); err != nil {
+		return nil, err
+	}
+	seal, err := c.sealerOf(q)
+	if err == nil && q.Piece != nil && q.Piece.Sealed {
+		q.Piece.Data, err = seal.open(q.Piece.Data)
+	}
+	return seal, err
+}
+
+func (c client) query(ctx context.Context, p cluster.Peer, q *request) (*response, error) {
+	return c.queryWithin(ctx, requestTimeout, p, q)
+}
+
+func (c client) queryWithin(ctx context.Context, limit time.Duration, p cluster.Peer, q *request) (*response, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no response within %v", limit))
 	defer cancel()
-	text, err := exchange(ctx, p, q)
+	text, sealed, err := c.exchange(ctx, p, *q)
 	if cause := context.Cause(ctx); err != nil && cause != nil {
 		err = cause
 	}
@@ -119,7 +145,7 @@ func queryWithin(ctx context.Context, limit time.Duration, p cluster.Peer, q *re
 		return nil, err
 	}
 	line, form, _ := bytes.Cut(text, []byte("\n"))
-	var a response
+	a := response{sealed: sealed}
 	if err = json.Unmarshal(line, &a); err == nil && q.Snapshot {
 		if a.snapshot, err = audience.ParseSnapshot(form); err == nil {
 			a.snapshot.Edge = p.Name()
@@ -134,13 +160,26 @@ func queryWithin(ctx context.Context, limit time.Duration, p cluster.Peer, q *re
 	return &a, nil
 }
 
-func exchange(ctx context.Context, p cluster.Peer, q *request) ([]byte, error) {
-	body, err := json.Marshal(q)
-	if err != nil {
-		return nil, err
+// exchange returns the text of a peer's response, and whether that has come sealed.
+func (c client) exchange(ctx context.Context, p cluster.Peer, q request) (text []byte, sealed bool, _ error) {
+	seal := c.sealerInUse()
+	if seal != nil {
+		q.Seal = seal.id
 	}
-	text, _, err := web.Fetch(ctx, cluster.Aside(p), ledger.Letter(Path, body), maxResponse)
-	return text, err
+	if q.Piece != nil && q.Piece.Sealed {
+		q.Piece = new(*q.Piece)
+		q.Piece.Data = seal.seal(q.Piece.Data)
+	}
+	body, err := json.Marshal(&q)
+	if err != nil {
+		return nil, false, err
+	}
+	text, _, err = web.Fetch(ctx, cluster.Aside(p), ledger.Letter(Path, body), maxResponse+sealOverhead)
+	if err != nil || !isSealed(text) {
+		return text, false, err
+	}
+	text, err = seal.open(text)
+	return text, true, err
 }
 
 // each calls f for all peers at once, and waits for them. With a limit, silent peers would use up the time of those

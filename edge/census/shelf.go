@@ -22,6 +22,8 @@ const (
 	keepFree = 256 << 20
 	// tidyTime is for how long the history may keep the disk's goroutine from the totals.
 	tidyTime = step
+	// reencryptTime is likewise, for work that goes on at once when nothing else waits.
+	reencryptTime = time.Second
 
 	maxReaders = 16      // of the history's files at once
 	maxFetched = 1 << 20 // bytes of pages, after which a response takes no more
@@ -30,7 +32,7 @@ const (
 var errSlowDisk = errors.New("the disk with the history does not respond: check viewers.dir")
 
 func newShelf(o *Options) *history.Shelf {
-	shelf := history.Options{FS: o.FS, Size: o.HistoryMax, KeepFree: keepFree}
+	shelf := history.Options{FS: o.FS, Size: o.HistoryMax, KeepFree: keepFree, Secrets: o.Secrets, KeysDir: o.KeysDir}
 	if o.Dir != "" {
 		shelf.Dir = filepath.Join(o.Dir, HistoryDir)
 	}
@@ -46,7 +48,8 @@ func (s *store) shelve(p history.Page) {
 	loop.Wake(s.shelved)
 }
 
-// tidy saves the history. Until ctx is done it also migrates totals, and if it is thorough joins and removes pages.
+// tidy saves the history. Until ctx is done it also migrates totals and replaces outdated files, and if it is thorough
+// joins and removes pages.
 func (s *store) tidy(ctx context.Context, thorough bool) {
 	ctx, cancel := context.WithTimeout(ctx, tidyTime)
 	defer cancel()
@@ -54,7 +57,7 @@ func (s *store) tidy(ctx context.Context, thorough bool) {
 		if thorough || s.tidied.err != nil { // only this goroutine writes that
 			err = s.shelf.Tidy(ctx)
 		}
-		return cmp.Or(err, s.migrate(ctx), s.shelf.Save())
+		return cmp.Or(err, s.migrate(ctx), s.shelf.Save(), s.reencrypt(ctx))
 	}, &s.tidied)
 	switch {
 	case ok:
@@ -63,6 +66,16 @@ func (s *store) tidy(ctx context.Context, thorough bool) {
 	default:
 		s.faults.read.Inc()
 	}
+}
+
+func (s *store) reencrypt(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, reencryptTime)
+	defer cancel()
+	more, err := s.shelf.Reencrypt(ctx)
+	if more {
+		loop.Wake(s.shelved)
+	}
+	return err
 }
 
 // takesMore reports whether the shelf knows what it has, and its disk keeps up.
@@ -135,6 +148,10 @@ func (s *store) historyWarnings() (out []string) {
 	}
 	if status.Lost {
 		out = append(out, "some of the history could not be saved in time: it is missing unless another edge has it")
+	}
+	if status.Locked > 0 {
+		out = append(out, fmt.Sprintf("%d files of the history are encrypted with a key that this edge lacks, so their figures are missing unless another edge has them: "+
+			"put %s.key back into history-keys of the edge's state, or else delete the files that end with %[2]s.enc", status.Locked, status.LockedKey))
 	}
 	for _, r := range status.Damaged[:min(len(status.Damaged), maxDamaged)] {
 		out = append(out, fmt.Sprintf("the history's %s from %s was damaged: its numbers may be missing until another edge has sent them",

@@ -101,7 +101,7 @@ func (c *Census) reconcile(ctx context.Context, p cluster.Peer, news []request, 
 // send makes requests in turn, takes the pages in the responses, and returns the last response.
 func (c *Census) send(ctx context.Context, p cluster.Peer, requests []request) (a *response, err error) {
 	for i := range requests {
-		if a, err = query(ctx, p, &requests[i]); err != nil {
+		if a, err = c.client.query(ctx, p, &requests[i]); err != nil {
 			return nil, err
 		}
 		if err := c.take(a.Pages); err != nil {

@@ -69,7 +69,7 @@ func (r *result) fill(ctx context.Context, o *Options) {
 	peers := o.Peers()
 	responses, errs := make([]*response, len(peers)), make([]error, len(peers))
 	q := &request{Snapshot: true, Samples: samplesOfEach(len(peers))}
-	each(peers, func(i int, p cluster.Peer) { responses[i], errs[i] = query(ctx, p, q) })
+	each(peers, func(i int, p cluster.Peer) { responses[i], errs[i] = o.client().query(ctx, p, q) })
 	r.lasts = surveyIntervalOf(len(peers))
 	r.snapshots, r.silent = []*audience.Snapshot{o.Own.Snapshot()}, make(map[string]error)
 	for i, p := range peers {

@@ -247,7 +247,7 @@ func TestTheHistoryOutlastsAFullDiskAndADamagedFile(t *testing.T) {
 		must(t, s.Tidy(t.Context()))
 		same(t, "waiting", s.Status().Waiting, 0)
 		hour := Ref{Level: Hour, Start: began.Unix(), Version: 2}
-		must(t, fake.Edit("/h/"+hour.File(), func(b []byte) []byte { b[leadSize+3]++; return b }))
+		must(t, fake.Edit(s.path(file{hour, s.keyInUse}), func(b []byte) []byte { b[headerSize+leadSize+3]++; return b }))
 		same(t, "missing", read(t, s, Query{From: began, To: began.Add(time.Hour), Step: Hour}).Missing, 1)
 		same(t, "damaged", len(s.Status().Damaged), 1)
 		must(t, s.Tidy(t.Context()))
@@ -320,7 +320,7 @@ func TestAPageOfALaterReleaseIsLeftAlone(t *testing.T) {
 		must(t, s.Tidy(t.Context()))
 		same(t, "files that are read again", fake.Calls(disktest.Open), opened)
 
-		must(t, fake.Edit("/h/"+later.File(), func(b []byte) []byte { b[0]--; return b }))
+		must(t, fake.Edit(s.path(file{later.Ref, s.keyInUse}), func(b []byte) []byte { b[headerSize] ^= formVersion ^ (formVersion + 1); return b }))
 		s = NewShelf(Options{Dir: "/h", FS: fake.FS()})
 		must(t, s.Tidy(t.Context()))
 		same(t, "after the upgrade", minutesIn(t, s, began, day), 2)
@@ -450,7 +450,7 @@ func busyDay() Tally {
 
 // BenchmarkRead reads from a year of full pages. The days of its zone begin at half past the hour, which is the worst case.
 func BenchmarkRead(b *testing.B) {
-	tally, s := busyDay(), NewShelf(Options{Dir: b.TempDir()})
+	tally, s := busyDay(), NewShelf(Options{Dir: b.TempDir(), KeysDir: b.TempDir()})
 	end := time.Now().UTC().Truncate(day)
 	forms := map[Level][]byte{Day: tally.Form(Day.room())}
 	for _, title := range tally {

@@ -14,7 +14,7 @@ const (
 
 // A slot has the latest version of a page.
 type slot struct {
-	Ref
+	file // its key counts once it is on the disk
 	size int64
 	form []byte // nil: it is on the disk
 }

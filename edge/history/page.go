@@ -74,25 +74,24 @@ func (r Ref) isValid() bool {
 
 func (r Ref) period() period { return period{r.Level, r.Start} }
 
-// File returns where the page is in a shelf's directory. The name has the version, so that a process with an earlier one
-// never replaces a later one: during an upgrade two share the directory.
-func (r Ref) File() string {
-	return fmt.Sprintf("%s.%s.%x.%d.page", time.Unix(r.Start, 0).UTC().Format(fileTime), r.Level, r.ID, r.Version)
+// Name returns the beginning of the path of the page's file in a shelf's directory.
+func (r Ref) Name() string {
+	return fmt.Sprintf("%s.%s.%x.%d", time.Unix(r.Start, 0).UTC().Format(fileTime), r.Level, r.ID, r.Version)
 }
 
 const fileTime = "2006-01-02/1504"
 
-// RefOf is the reverse of [Ref.File].
-func RefOf(file string) (r Ref, ok bool) {
-	parts := strings.Split(file, ".")
-	if len(parts) != 5 {
+// refOf is the reverse of [Ref.Name].
+func refOf(name string) (r Ref, ok bool) {
+	parts := strings.Split(name, ".")
+	if len(parts) != 4 {
 		return r, false
 	}
 	start, _ := time.Parse(fileTime, parts[0]) // the comparison below finds errors
 	r.Start, r.Level = start.Unix(), Level(parts[1])
 	r.ID, _ = strconv.ParseUint(parts[2], 16, 64)
 	r.Version, _ = strconv.ParseUint(parts[3], 10, 64)
-	return r, r.isValid() && r.File() == file
+	return r, r.isValid() && r.Name() == name
 }
 
 // A Page is the tally of a minute, an hour or a day. It never changes.
@@ -129,10 +128,10 @@ func (t *Title) notePeaks(start int64) {
 // Check returns an error unless a page from another edge or from a backup is whole.
 func (p Page) Check() error {
 	if !p.isValid() || len(p.Form) > MaxPage {
-		return fmt.Errorf("%.100q is no page of the history", p.File())
+		return fmt.Errorf("%.100q is no page of the history", p.Name())
 	}
 	if _, err := Parse(p.Form); err != nil {
-		return fmt.Errorf("the page %s of the history: %w", p.File(), err)
+		return fmt.Errorf("the page %s of the history: %w", p.Name(), err)
 	}
 	return nil
 }

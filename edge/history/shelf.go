@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"path/filepath"
@@ -28,15 +27,21 @@ type Options struct {
 	FS       disk.FS // nil: the system's
 	Size     int64   // the most bytes of all pages; 0: 16 GiB
 	KeepFree int64   // bytes of the disk
+
+	// Secrets returns those of the service. The first gives the key of new files, and the others open files too. Without
+	// any, or if it is nil, the key is random.
+	Secrets func() []string
+	KeysDir string // for each key that files were written with; "": beside Dir
 }
 
-// A Shelf has the latest version of each page that an edge knows of. Only [Shelf.Tidy] and [Shelf.Save] change the
-// disk, and only those, [Shelf.Page] and [Shelf.Read] wait for it.
+// A Shelf has the latest version of each page that an edge knows of. Only [Shelf.Tidy], [Shelf.Save] and
+// [Shelf.Reencrypt] change the disk, and only those, [Shelf.Page] and [Shelf.Read] wait for it.
 type Shelf struct {
-	o Options
+	o    Options
+	keys *keyring
 
 	// Of Tidy.
-	scanned bool
+	scanned bool              // the index has the files of all days
 	partial []string          // files that were being written at the last scan
 	passed  map[period]uint64 // hours and days that were joined without pages of a later release: the version of their parts
 
@@ -44,25 +49,29 @@ type Shelf struct {
 	index    *index
 	inMemory map[*slot]bool
 	waiting  int64        // their bytes
-	obsolete []Ref        // whose files are to be removed
+	obsolete []file       // that are to be removed
+	keyInUse string       // its ID
+	locked   []file       // under keys that the edge lacks
+	misses   bool         // a file was gone, so another process may have written it anew
 	damaged  map[Ref]bool // without their versions, until the shelf has them again
 	lost     bool         // a page was dropped before it was saved
 }
 
 // NewShelf returns an empty Shelf. The first call of [Shelf.Tidy] gives it what the directory has.
 func NewShelf(o Options) *Shelf {
+	keys := newKeyring(&o)
 	o.FS, o.Size = cmp.Or(o.FS, disk.OS()), cmp.Or(o.Size, usualSize)
 	if o.Dir == "" {
 		o.Size = maxInMemory
 	}
-	return &Shelf{o: o, passed: map[period]uint64{}, index: newIndex(), inMemory: map[*slot]bool{}, damaged: map[Ref]bool{}}
+	return &Shelf{o: o, keys: keys, passed: map[period]uint64{}, index: newIndex(), inMemory: map[*slot]bool{}, damaged: map[Ref]bool{}}
 }
 
 // Put takes a page, unless the shelf has that version or a later one, or keeps its time no more.
 func (s *Shelf) Put(p Page) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.put(&slot{p.Ref, int64(len(p.Form)) + slotSize, p.Form})
+	s.put(&slot{file{Ref: p.Ref}, int64(len(p.Form)) + slotSize, p.Form})
 	for s.waiting > maxInMemory {
 		s.evict()
 	}
@@ -84,7 +93,7 @@ func (s *Shelf) evict() {
 	s.release(page)
 	s.lost = true
 	// The file of an earlier version is now all that is left of it.
-	s.obsolete = slices.DeleteFunc(s.obsolete, func(r Ref) bool { return r.period() == page.period() && r.ID == page.ID })
+	s.obsolete = slices.DeleteFunc(s.obsolete, func(f file) bool { return f.period() == page.period() && f.ID == page.ID })
 }
 
 // put reports whether the shelf has taken a page. The caller holds s.mu.
@@ -109,7 +118,7 @@ func (s *Shelf) release(page *slot) {
 		delete(s.inMemory, page)
 		s.waiting -= page.size
 	} else {
-		s.obsolete = append(s.obsolete, page.Ref)
+		s.obsolete = append(s.obsolete, page.file)
 	}
 }
 
@@ -138,13 +147,27 @@ type Status struct {
 	Waiting int64 // of those, how many are only in memory
 	Damaged []Ref // pages that were unreadable, and that it has not got again
 	Lost    bool  // it has dropped pages from memory that were not saved
+
+	Locked    int    // files under keys that it lacks
+	LockedKey string // the ID of one of those
 }
 
 // Status returns the present one.
 func (s *Shelf) Status() Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return Status{s.index.size, s.waiting, slices.Collect(maps.Keys(s.damaged)), s.lost}
+	status := Status{Bytes: s.index.size, Waiting: s.waiting, Damaged: slices.Collect(maps.Keys(s.damaged)), Lost: s.lost, Locked: len(s.locked)}
+	if len(s.locked) > 0 {
+		status.LockedKey = s.locked[0].key
+	}
+	return status
+}
+
+// Outdated returns how many files [Shelf.Reencrypt] has yet to replace.
+func (s *Shelf) Outdated() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.outdated())
 }
 
 // Page returns the latest version of a page. Its error is [fs.ErrNotExist] if there is none that this release can read.
@@ -175,18 +198,14 @@ func (s *Shelf) latest(r Ref) (_ slot, ok bool) {
 	return slot{}, false
 }
 
-// open passes a page to read, or a later version if that has replaced it meanwhile. The shelf drops a page that is
-// damaged or gone, so that it is fetched or made again. One of a later release stays for the next upgrade.
+// open passes a page to read, or the file that has replaced it meanwhile.
 func (s *Shelf) open(page slot, read func(source, slot) error) error {
 	err := s.readFrom(page, read)
-	if later, ok := s.latest(page.Ref); errors.Is(err, fs.ErrNotExist) && ok && later.Version > page.Version {
+	if later, ok := s.latest(page.Ref); errors.Is(err, fs.ErrNotExist) && ok && later.Version >= page.Version && later.file != page.file {
 		return s.open(later, read)
 	}
-	if errors.Is(err, errForm) || errors.Is(err, fs.ErrNotExist) {
-		s.drop(page.Ref, errors.Is(err, errForm))
-	}
 	if err != nil {
-		return fmt.Errorf("read %s: %w", s.path(page.Ref), err)
+		return s.failedToRead(page, err)
 	}
 	return nil
 }
@@ -195,34 +214,41 @@ func (s *Shelf) readFrom(page slot, read func(source, slot) error) error {
 	if page.form != nil {
 		return read(sourceOf(page.form), page)
 	}
-	f, err := s.o.FS.Open(s.path(page.Ref))
+	f, err := s.o.FS.Open(s.path(page.file))
 	if err != nil {
 		return err
 	}
 	defer f.Close() // it was only read
-	return read(func(from, to int) ([]byte, error) {
-		if int64(to) > min(page.size-slotSize, MaxPage) {
-			return nil, errForm
-		}
-		b := make([]byte, to-from)
-		_, err := f.ReadAt(b, int64(from))
-		if errors.Is(err, io.EOF) {
-			err = errForm
-		}
-		return b, err
-	}, page)
+	form, err := sourceIn(f, page.size-slotSize, s.keys.get(page.key))
+	if err != nil {
+		return err
+	}
+	return read(form, page)
 }
 
-func (s *Shelf) drop(r Ref, isDamaged bool) {
+// failedToRead drops a page that is damaged or gone, so that it is fetched or made again. One of a later release stays for
+// the next upgrade. It returns err with the file's name.
+func (s *Shelf) failedToRead(page slot, err error) error {
+	if errors.Is(err, errForm) || errors.Is(err, fs.ErrNotExist) {
+		s.drop(page.file, errors.Is(err, errForm))
+	}
+	return fmt.Errorf("read %s: %w", s.path(page.file), err)
+}
+
+func (s *Shelf) drop(f file, isDamaged bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if page := s.index.find(r); page != nil && page.Version == r.Version {
-		s.index.remove(page)
+	page := s.index.find(f.Ref)
+	if page == nil || page.file != f {
+		return
+	}
+	s.index.remove(page)
+	if isDamaged {
 		s.release(page)
-		if isDamaged {
-			s.damaged[Ref{Level: r.Level, Start: r.Start, ID: r.ID}] = true
-		}
+		s.damaged[Ref{Level: f.Level, Start: f.Start, ID: f.ID}] = true
+	} else {
+		s.misses = true
 	}
 }
 
-func (s *Shelf) path(r Ref) string { return filepath.Join(s.o.Dir, r.File()) }
+func (s *Shelf) path(f file) string { return filepath.Join(s.o.Dir, f.name()) }

@@ -1,7 +1,8 @@
 // Package history keeps who has watched what, how well and at which cost, by the minute, the hour and the day.
 //
-// It promises that it holds no address and no name of a viewer, that each page and the whole have a bounded size, that
-// the totals of all titles are exact however much detail has had to go, and that no clock erases anything.
+// It promises that it holds no address and no name of a viewer, that their hashes reach the disk only encrypted, that each
+// page and the whole have a bounded size, that the totals of all titles are exact however much detail has had to go, and
+// that no clock erases anything.
 //
 // An edge's viewers add to a [Tally]. The keeper of the census makes a [Page] of each minute's, and a [Shelf] joins those
 // into hours and days. A report reads the fewest pages that cover its period.

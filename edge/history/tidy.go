@@ -9,7 +9,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"weir/internal/storage/disk"
@@ -32,42 +31,75 @@ func (s *Shelf) Tidy(ctx context.Context) error {
 	return cmp.Or(err, s.removeObsolete())
 }
 
-// scan reads the names of all files at its first call, and then those of the last two days.
+// scan reads the keys and the names of files. While all files are under the key in use, it reads only those of the last two
+// days, but for its first call.
 func (s *Shelf) scan() error {
 	if s.o.Dir == "" {
 		return nil
 	}
-	var days []string
-	for _, ago := range []time.Duration{day, 0} {
-		days = append(days, time.Now().UTC().Add(-ago).Format(time.DateOnly))
-	}
-	if !s.scanned {
-		all, err := s.list("")
-		if err != nil {
-			return err
-		}
-		days = nil
-		for _, dir := range all {
-			if _, err := time.Parse(time.DateOnly, dir.Name); err == nil {
-				days = append(days, dir.Name)
-			}
-		}
+	unread := s.keys.refresh()
+	s.mu.Lock()
+	s.keyInUse = s.keys.inUse.id
+	s.scanned = s.scanned && len(s.locked) == 0 && !s.misses
+	s.misses = false
+	s.mu.Unlock()
+	days, err := s.daysToScan()
+	if err != nil {
+		return err
 	}
 	for _, file := range s.partial { // it has been renamed by now, or its process has died
 		_ = s.o.FS.Remove(filepath.Join(s.o.Dir, file)) // it does no harm
 	}
 	s.partial = nil
-	for _, dir := range days {
-		files, err := s.list(dir)
+	var locked []file
+	for _, day := range days {
+		more, err := s.scanDay(day)
 		if err != nil {
 			return err
 		}
-		for _, f := range files {
-			s.found(dir+"/"+f.Name, f.Size)
+		locked = append(locked, more...)
+	}
+	s.noteLocked(locked)
+	s.scanned = true
+	return unread
+}
+
+func (s *Shelf) daysToScan() (days []string, _ error) {
+	if s.scanned {
+		now := time.Now().UTC()
+		return []string{now.Add(-day).Format(time.DateOnly), now.Format(time.DateOnly)}, nil
+	}
+	all, err := s.list("")
+	for _, dir := range all {
+		if _, err := time.Parse(time.DateOnly, dir.Name); err == nil {
+			days = append(days, dir.Name)
 		}
 	}
-	s.scanned = true
-	return nil
+	return days, err
+}
+
+// scanDay takes in the files of a directory, and returns those under keys that the edge lacks.
+func (s *Shelf) scanDay(dir string) (locked []file, _ error) {
+	all, err := s.list(dir)
+	if err != nil {
+		return nil, err
+	}
+	sizes := map[file]int64{}
+	for _, info := range all {
+		name := dir + "/" + info.Name
+		switch f, isPage := fileOf(name); {
+		case isPage && f.key != "" && s.keys.get(f.key) == nil:
+			locked = append(locked, f)
+		case isPage:
+			sizes[f] = info.Size
+		case isPartial(name):
+			s.partial = append(s.partial, name)
+		}
+	}
+	for f := range sizes {
+		s.found(f, sizes)
+	}
+	return locked, nil
 }
 
 func (s *Shelf) list(dir string) ([]disk.Info, error) {
@@ -78,21 +110,41 @@ func (s *Shelf) list(dir string) ([]disk.Info, error) {
 	return all, err
 }
 
-// found takes in a file, or adds it to those that are being written.
-func (s *Shelf) found(file string, size int64) {
-	r, isPage := RefOf(file)
-	switch {
-	case isPage:
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if slices.Contains(s.obsolete, r) {
-			return
+// found takes in one of the files of a directory, which all have their sizes. An interrupted [Shelf.Reencrypt] leaves two
+// of one page.
+func (s *Shelf) found(f file, sizes map[file]int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	page := &slot{file: f, size: f.formSize(sizes[f]) + slotSize}
+	if slices.Contains(s.obsolete, f) || s.put(page) {
+		return
+	}
+	own := s.index.find(f.Ref)
+	if own == nil || own.Version > f.Version || own.form != nil {
+		s.obsolete = append(s.obsolete, f)
+		return
+	}
+	switch _, exists := sizes[own.file]; {
+	case own.file == f:
+	case !exists: // another process has encrypted it anew
+		s.index.put(page)
+	case own.key == s.keyInUse:
+		s.obsolete = append(s.obsolete, f)
+	}
+}
+
+// noteLocked keeps files that cannot be read for the day on which their key returns, until the shelf has their pages from
+// another edge or keeps their time no more.
+func (s *Shelf) noteLocked(files []file) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.locked = nil
+	for _, f := range files {
+		if s.index.lacks(f.Ref) {
+			s.locked = append(s.locked, f)
+		} else {
+			s.obsolete = append(s.obsolete, f)
 		}
-		if own := s.index.find(r); !s.put(&slot{Ref: r, size: size + slotSize}) && (own == nil || own.Version > r.Version) {
-			s.obsolete = append(s.obsolete, r)
-		}
-	case strings.Contains(file, ".page."):
-		s.partial = append(s.partial, file)
 	}
 }
 
@@ -107,18 +159,23 @@ func (s *Shelf) Save() error {
 	s.mu.Unlock()
 	slices.SortFunc(unsaved, func(a, b *slot) int { return cmp.Compare(b.Start, a.Start) })
 	for _, page := range unsaved {
-		if err := s.write(page); err != nil {
-			return fmt.Errorf("save %s: %w", s.path(page.Ref), err)
+		k, err := s.keys.forWriting()
+		if err != nil {
+			return err
 		}
-		s.saved(page)
+		f := file{page.Ref, k.id}
+		if err := s.write(s.path(f), k.encrypt(page.form)); err != nil {
+			return fmt.Errorf("save %s: %w", s.path(f), err)
+		}
+		s.saved(page, f)
 	}
 	return nil
 }
 
 var errNoRoom = errors.New("the disk is nearly full")
 
-func (s *Shelf) write(page *slot) error {
-	dir := filepath.Dir(s.path(page.Ref))
+func (s *Shelf) write(name string, content []byte) error {
+	dir := filepath.Dir(name)
 	for {
 		if err := s.o.FS.MkdirAll(dir); err != nil { // making room may remove it
 			return err
@@ -127,9 +184,9 @@ func (s *Shelf) write(page *slot) error {
 		if err != nil {
 			return err
 		}
-		lacking := s.o.KeepFree + page.size - free
+		lacking := s.o.KeepFree + int64(len(content)) + slotSize - free
 		if lacking <= 0 {
-			return disk.ReplaceShared(s.o.FS, s.path(page.Ref), page.form)
+			return disk.ReplaceShared(s.o.FS, name, content)
 		}
 		if err := s.makeRoom(lacking); err != nil {
 			return err
@@ -153,15 +210,15 @@ func (s *Shelf) makeRoom(lacking int64) error {
 	return s.removeObsolete()
 }
 
-func (s *Shelf) saved(page *slot) {
+func (s *Shelf) saved(page *slot, f file) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.obsolete = slices.DeleteFunc(s.obsolete, func(r Ref) bool { return r == page.Ref }) // it has replaced a damaged file
+	s.obsolete = slices.DeleteFunc(s.obsolete, func(other file) bool { return other == f }) // it has replaced a damaged file
 	if s.inMemory[page] {
 		s.release(page)
-		page.form = nil
+		page.file, page.form = f, nil
 	} else { // a later version has come meanwhile
-		s.obsolete = append(s.obsolete, page.Ref)
+		s.obsolete = append(s.obsolete, f)
 	}
 }
 
@@ -229,20 +286,20 @@ func (s *Shelf) expire() {
 
 // removeObsolete removes the files of pages that have left the index, once the versions that replace them are saved.
 func (s *Shelf) removeObsolete() (failed error) {
-	var due []Ref
+	var due []file
 	s.mu.Lock()
-	s.obsolete = slices.DeleteFunc(s.obsolete, func(r Ref) bool {
-		own := s.index.find(r)
-		if own == nil || own.Version != r.Version && own.form == nil {
-			due = append(due, r)
+	s.obsolete = slices.DeleteFunc(s.obsolete, func(f file) bool {
+		own := s.index.find(f.Ref)
+		if own == nil || own.file != f && own.form == nil {
+			due = append(due, f)
 		}
 		return own == nil || own.form == nil
 	})
 	s.mu.Unlock()
 	dirs := map[string]bool{}
-	for _, r := range due {
-		dirs[filepath.Dir(s.path(r))] = true
-		if err := s.o.FS.Remove(s.path(r)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	for _, f := range due {
+		dirs[filepath.Dir(s.path(f))] = true
+		if err := s.o.FS.Remove(s.path(f)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			failed = cmp.Or(failed, err)
 		}
 	}
