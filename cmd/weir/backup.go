@@ -101,7 +101,7 @@ func (backupCmd) Help() string {
 	return `Run it on the origin's machine, as root or as the origin's user. The origin may be running. The backup has
 store.dir, encoder.channels_file, drm.secret_file and the records of a fleet's database, with a checksum of
 each file. It does not have the config, other key files, or what is in a bucket. It may hold secrets, so only
-you can read it. Once you have confirmed a recovery key, its records, profiles and keys are encrypted to that.
+you can read it. Once you have confirmed a recovery key, all but its media is encrypted to that.
 Of weir serve it also has the keys, links, revocations and certificates in its state directory, and the
 viewers' day totals and history.
 
@@ -143,7 +143,7 @@ func (c *backupCmd) Run(ctx context.Context, e env) error {
 		made.Notes = append(made.Notes, "the DVR that other origins of the fleet have recorded is not in the backup: back them up too")
 	}
 	if len(store.StateDirs) == 0 {
-		made.Notes = append(made.Notes, "the viewers' day totals and history are not in the backup: copy viewers/ of one edge that is not autoscaled")
+		made.Notes = append(made.Notes, "the viewers' day totals and history are not in the backup: copy viewers/ and history-keys/ of one edge that is not autoscaled")
 	} else if c.viewersDir != "" && filepath.Dir(filepath.Clean(c.viewersDir)) != filepath.Join(store.State, config.EdgeDir) {
 		made.Notes = append(made.Notes, "the viewers' day totals and history are not in the backup: copy "+c.viewersDir+" too")
 	}
@@ -155,7 +155,7 @@ func (c *backupCmd) Run(ctx context.Context, e env) error {
 		made.Notes = append(made.Notes, "keep a copy of "+s.SecretFile+" too: without it, the subscribers in the backup cannot log in")
 	}
 	if store.Key != "" {
-		made.Notes = append(made.Notes, "the records and the keys in the backup are encrypted: a restore needs the recovery key "+store.Key.ID())
+		made.Notes = append(made.Notes, "all but the media in the backup is encrypted: a restore needs the recovery key "+store.Key.ID())
 	} else if cfg.Backups.Encrypt {
 		made.Notes = append(made.Notes, "the backup is not encrypted before you have stored a recovery key: see weir snapshots key show")
 	}

@@ -47,6 +47,8 @@ const (
 	recordsFile = "records.db"
 	fleetFile   = recordsFile + records.ReplicaSuffix // the copy of a fleet's database
 	lockFile    = "lock"
+	liveDir     = "live"
+	objectsDir  = "objects"
 	assetsDir   = "vod"
 	assetFile   = "asset.json" // in an asset's directory
 	// restoringFile exists from the start of a restore until all is durable.
@@ -71,7 +73,7 @@ type Store struct {
 	SecretFile   string    // of content keys; "": the config names none
 	KeepFree     int64     // bytes that a backup on the same file system leaves free
 	HasBucket    bool      // its videos are not in Dir
-	Key          PublicKey // to which a backup encrypts the records and the keys; "": it does not
+	Key          PublicKey // to which a backup encrypts all but the media; "": it does not
 	// State is the state directory of weir serve, of which a backup also takes StateDirs; "": there is none.
 	State     string
 	StateDirs []string

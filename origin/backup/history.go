@@ -10,9 +10,8 @@ import (
 	"strings"
 )
 
-// historyDir is where the edge of weir serve has the history of its viewers, below [Store.State]. That is large, has
-// neither secrets nor personal data, and none of its files ever changes. So it is treated as media are: a backup copies
-// each file once and in the clear, and a snapshot does without.
+// historyDir is where the edge of weir serve has the history of its viewers, below [Store.State]. That is large, and none of
+// its files ever changes. So a backup walks it as it does the store, and a snapshot does without.
 const historyDir = "edge/viewers/history"
 
 func isHistory(listedAs string) bool { return strings.HasPrefix(listedAs, statePrefix+historyDir+"/") }

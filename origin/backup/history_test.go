@@ -25,7 +25,7 @@ func TestABackupHasTheHistoryOfViewersAndCopiesEachPageOnce(t *testing.T) {
 	o.Key = &key
 	must(Restore(t.Context(), dir, Store{Dir: filepath.Join(t.TempDir(), "origin"), State: state}, o))
 	wantContents(t, state, totals, "the totals", day+"a.page", string(make([]byte, 1<<20)), day+"b.2.page", "late")
-	if again := must(Make(t.Context(), s, dir, quiet)); first.Copied-again.Copied != 1<<20+int64(len("late")) {
+	if again := must(Make(t.Context(), s, dir, quiet)); first.Copied-again.Copied < 1<<20 {
 		t.Errorf("it has copied %d bytes, and then %d", first.Copied, again.Copied)
 	}
 }

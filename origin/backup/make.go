@@ -249,7 +249,8 @@ func (m *maker) measure(ctx context.Context, s Store) error {
 			return nil
 		}
 		m.noteLinks(e, info)
-		if c, ok := m.copyOf(e); ok && !m.encrypts(e.path) {
+		e = m.asCopied(e)
+		if c, ok := m.copyOf(e); ok {
 			c.wanted = true
 			m.copies[e.id()] = c
 		} else {
@@ -427,7 +428,8 @@ func (m *maker) take(ctx context.Context, path string, info fs.FileInfo, from *o
 	if !e.hasContent() {
 		return e, nil
 	}
-	if c, ok := m.copyOf(e); ok && !m.encrypts(path) {
+	e = m.asCopied(e)
+	if c, ok := m.copyOf(e); ok {
 		e.sum = c.sum
 	} else if e, info, err = m.copyFile(ctx, path, from, name); err != nil {
 		return e, err

@@ -243,7 +243,7 @@ func (r *reader) put(ctx context.Context, e entry, into *os.Root, name string) e
 		return cmp.Or(into.Remove(name), err)
 	}
 	// With its former time the next backup finds the file's copy.
-	return cmp.Or(into.Chtimes(name, time.Time{}, time.Unix(0, e.modified)), r.owner.give(into.Lchown, name))
+	return cmp.Or(into.Chtimes(name, time.Time{}, time.Unix(0, r.timeOf(e))), r.owner.give(into.Lchown, name))
 }
 
 // putState makes a file in the state directory of weir serve, unless it exists. state is "" if there is none.

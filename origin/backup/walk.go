@@ -36,7 +36,7 @@ func rank(name string) int {
 		return -1
 	case manifestsDir: // the origin finds the files of an unfinished version by its manifest
 		return 1
-	case "live": // it ages fastest
+	case liveDir: // it ages fastest
 		return 1
 	}
 	return 0
