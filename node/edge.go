@@ -359,7 +359,9 @@ func (e *edgeNode) openCensus(cfg *config.Edge) error {
 		return e.isExpendable(name)
 	}
 	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Dir: cfg.ViewersDir(), Log: e.log, Registerer: e.o.Registry,
-		HistoryMax: int64(cfg.Viewers.HistoryMax), Autoscaled: mayVanish})
+		HistoryMax: int64(cfg.Viewers.HistoryMax), Autoscaled: mayVanish, KeysDir: cfg.StateFile("history-keys"),
+		Secrets:        func() []string { return historySecrets(e.live.get()) },
+		ClusterSecrets: func() []string { return censusSecrets(e.live.get()) }})
 	e.life.background("census", e.census.Run)
 	return nil
 }
