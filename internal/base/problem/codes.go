@@ -17,6 +17,7 @@ const (
 	WarningsLeftOut      Code = "warnings_left_out"     // The node has more warnings than fit into its report.
 	Uncoded              Code = "uncoded"               // A node of release 1.1 has sent a warning, which has no code. Subject: start of the text.
 	AdminTokenEnded      Code = "admin_token_ended"     // An admin token has ended, and what it issued may still work. Subject: token.
+	LogoutsUnsaved       Code = "logouts_unsaved"       // The node cannot store which logins have logged out.
 	FormerPullKeyUsed    Code = "former_pull_key_used"  // A client still sends the former pull key.
 	SecretsNotApplied    Code = "secrets_not_applied"   // A change of secrets is not in force.
 	AlertsUndelivered    Code = "alerts_undelivered"    // Alerts do not reach a target. Subject: ID of the target.
@@ -84,6 +85,7 @@ const (
 	MemberLost          Code = "member_lost"           // Gossip has lost an edge. Subject: edge.
 	MemberFailing       Code = "member_failing"        // Requests to an edge fail. Subject: edge.
 	MemberDraining      Code = "member_draining"       // An edge is draining. Subject: edge.
+	DrainUnsaved        Code = "drain_unsaved"         // The edge cannot store whether it is drained.
 	MemberUnroutable    Code = "member_unroutable"     // An edge advertises what this one does not understand. Subject: edge.
 	OwnersDiffer        Code = "owners_differ"         // The members of a zone see different owners.
 	OwnersUnknown       Code = "owners_unknown"        // Not all members of the zone report which owners they see.
