@@ -130,6 +130,7 @@ func (e *edgeNode) status() admin.Status {
 	s.Problems = append(s.Problems, e.edge.QualityWarnings()...)
 	s.Problems = append(s.Problems, e.cdns.Warnings()...)
 	s.Problems = append(s.Problems, e.revocations.Warnings()...)
+	s.Problems = append(s.Problems, e.drained.Warnings()...)
 	s = e.Node.status(e.viewers.status(s))
 	if len(s.Reasons) == 1 && e.reporter.IsNeeded() { // the drain is the only reason
 		s.Needed = true

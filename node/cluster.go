@@ -157,7 +157,7 @@ func (e *edgeNode) preparePeers(c *changes, cfg *config.Edge, member *cluster.Cl
 }
 
 func (e *edgeNode) peerHandler() *peerHandler {
-	h := &peerHandler{verify: e.seat.Verify, objects: e.edge.PeerHandler(), drain: admin.PeerDrain(e.reporter), revocations: e.revoker, sessions: e.sessions, streams: e.streams, census: e.census}
+	h := &peerHandler{verify: e.seat.Verify, objects: e.edge.PeerHandler(), drain: admin.PeerDrain(e.changeDrain), revocations: e.revoker, sessions: e.sessions, streams: e.streams, census: e.census}
 	h.machine, h.secrets = e.peerMachine(), e.peerSecrets()
 	h.history = admin.PeerHistory(e.name, e.changes, e.links)
 	if e.profiles != nil {

@@ -13,6 +13,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 	"weir/node/config"
+	"weir/node/status"
 )
 
 // edgesOf starts n edges in one cluster before an origin, and waits until they
@@ -59,8 +60,8 @@ func memberOf(c api.Cluster, name string) api.Member {
 }
 
 // An operator drains an edge: balancers hear that it is not ready, its peers
-// give its keys to others, and its viewers are served as before. Nothing but
-// taking it back, or a restart, changes that: a reload does not.
+// give its keys to others, and its viewers are served as before. A reload
+// does not change that.
 func TestDrainAndUndrainEdge(t *testing.T) {
 	tier.Long(t)
 	origin, asked := webServer(t, "here")
@@ -308,4 +309,58 @@ func TestReportedOwnerAsksTheOrigin(t *testing.T) {
 	if code := say(t, http.MethodGet, "http://"+edges[0].Addrs().Admin+"/api/v1/channels", "", "", new(api.Error)); code != 404 {
 		t.Errorf("an edge has channels: %d", code)
 	}
+}
+
+// An edge that is about to be switched off gets no viewers when an upgrade or a reboot has started it again. It finds its
+// cluster, and so knows whether it is the last edge.
+func TestADrainOutlastsAStop(t *testing.T) {
+	tier.Long(t)
+	origin, _ := webServer(t, "here")
+	var second *config.Edge
+	edges := edgesOf(t, 2, origin, func(_ int, c *config.Edge) {
+		c.Cluster.StateDir = t.TempDir()
+		second = c
+	})
+	e1, e2 := edges[0], edges[1]
+	order := func(verb string) {
+		t.Helper()
+		if code := say(t, "POST", "http://"+e1.Addrs().Admin+api.ClusterPath+"/members/"+verb, adminToken, "", nil); code != 200 {
+			t.Fatalf("%s: %d", verb, code)
+		}
+	}
+	startAgain := func(state string, ready int) {
+		t.Helper()
+		e2.stop()
+		if err := e2.wait(t); err != nil {
+			t.Fatal(err)
+		}
+		e2 = startEdge(t, second)
+		eventually(t, "the other edge sees it as "+state, func() bool {
+			m := memberOf(clusterOf(t, e1), "e2")
+			return m.State == state && m.Gossip == e2.Addrs().Gossip
+		})
+		eventually(t, "both know each other", func() bool { return len(clusterOf(t, e2).Members) == 2 })
+		if code, body := ask(t, "GET", "http://"+e2.Addrs().Admin+"/-/ready"); code != ready {
+			t.Fatalf("as %s it responds with %d %s", state, code, body)
+		}
+	}
+	order("e2/drain?until_stop=true")
+	startAgain("alive", 200)
+
+	order("e2/drain")
+	startAgain("draining", 503)
+	s, err := status.Summarize(t.Context(), []*api.Client{e1.ownClient()})
+	if err != nil || !slices.Equal(s.Drained, []string{"edge e2"}) {
+		t.Errorf("the status names %v: %v", s.Drained, err)
+	}
+
+	order("e1/drain")
+	startAgain("draining", 200)
+	if code, body := ask(t, "GET", "http://"+e2.Addrs().Viewers+"/live/1.ts"); code != 200 || body != "here" {
+		t.Errorf("a viewer of the last edges gets %d %s", code, body)
+	}
+
+	order("e2/undrain")
+	eventually(t, "it owns the keys", func() bool { return memberOf(clusterOf(t, e1), "e2").Share == 1 })
+	startAgain("alive", 200)
 }

@@ -10,19 +10,30 @@ import (
 	"weir/internal/protocol/api"
 	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/drain"
 )
 
 // drainPart is what an edge knows of its drain.
 type drainPart struct {
 	// counted is who depended on the edge up to a second ago; nil: it does not drain. Those who poll it are not among its requests.
 	counted atomic.Pointer[api.Remaining]
+	drained *drain.Memory
 }
 
 // emptyEvery is how often a stopping edge looks whether it is empty.
 const emptyEvery = 250 * time.Millisecond
 
+// meetWithin is how long an edge that starts drained looks for the others before it takes itself for the last one.
+const meetWithin = time.Second
+
 // openDrain has the edge follow its drains. It is called after serveViewers, so that it stops before the listeners.
-func (e *edgeNode) openDrain(*config.Edge) error {
+func (e *edgeNode) openDrain(cfg *config.Edge) error {
+	e.drained = drain.OpenMemory(drain.MemoryOptions{File: cfg.StateFile(drain.FileName), Apply: e.reporter.SetDrained, Log: e.log,
+		Carry: func(state func() []byte) []byte { return e.restart.sockets.Carry("drain", state) }})
+	e.life.background("memory of the drain", e.drained.Run)
+	if e.drained.IsDrained() {
+		e.startDrained()
+	}
 	e.awaitViewers = e.awaitEmpty
 	e.membership.edges = e.members()
 	export := exportRemaining(e.o.Registry)
@@ -33,9 +44,39 @@ func (e *edgeNode) openDrain(*config.Edge) error {
 	return nil
 }
 
+// startDrained keeps the edge out of service from its first request on.
+func (e *edgeNode) startDrained() {
+	e.log.Info("starting drained: weir cluster undrain puts the edge back into service", "edge", e.name)
+	e.state.SetDrained(true)
+	c := e.seat.Cluster()
+	if c == nil {
+		return
+	}
+	_ = c.Drain(0) // gossip does not run yet, so there is nobody to inform
+
+	met := make(chan struct{}) // until then the edge would pass health checks as the last one
+	e.awaited = append(e.awaited, met)
+	e.life.background("first look at the cluster", func(ctx context.Context) error {
+		looking, cancel := context.WithTimeout(ctx, meetWithin)
+		defer cancel()
+		for range loop.Every(looking, 10*time.Millisecond) {
+			if len(c.Members()) > 1 {
+				break
+			}
+		}
+		close(met)
+		return nil
+	})
+}
+
+// changeDrain drains or undrains this edge. It must not be called before Run.
+func (e *edgeNode) changeDrain(order api.DrainOrder) (api.Drained, error) {
+	return e.drained.Change(order)
+}
+
 // members returns what drains any edge of the cluster.
 func (e *edgeNode) members() admin.Members {
-	return admin.Members{Service: e.reporter, Self: e.name, Peer: e.peer}
+	return admin.Members{Service: e.reporter, Self: e.name, Change: e.changeDrain, Peer: e.peer}
 }
 
 // remaining returns who depends on the edge now.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -12,6 +13,7 @@ import (
 type clusterDrainCmd struct {
 	Edge      string        `arg:"" optional:"" help:"The edge's name, as weir cluster status shows it (default: this edge)."`
 	Wait      time.Duration `default:"0s" placeholder:"DURATION" help:"Wait until the edge is empty, at most this long. Exit with 1 if it is not."`
+	UntilStop bool          `help:"Also end the drain when the edge stops or restarts, as a preStop hook needs."`
 	edgeFlags `embed:""`
 }
 
@@ -19,7 +21,7 @@ type clusterDrainCmd struct {
 func (clusterDrainCmd) Help() string {
 	return `The edge reports itself as not ready (/-/ready responds with 503), so that load balancers send no new viewers,
 and its keys move to the other edges. It cuts nothing: it serves its viewers for as long as they stay, and
-says how many are left and why. A reload does not end the drain; weir cluster undrain or a restart does.
+says how many are left and why. The drain lasts until weir cluster undrain, also through a restart.
 
 Examples:
   weir cluster drain
@@ -33,7 +35,11 @@ func (c *clusterDrainCmd) Run(ctx context.Context, e env) error {
 	if err != nil {
 		return err
 	}
-	d, err := client.Drain(ctx, c.Edge)
+	order := api.Drain
+	if c.UntilStop {
+		order = api.DrainUntilStop
+	}
+	d, err := client.OrderDrain(ctx, c.Edge, order)
 	if err != nil {
 		return err
 	}
@@ -43,6 +49,9 @@ func (c *clusterDrainCmd) Run(ctx context.Context, e env) error {
 	}
 	if d.Needed != "" {
 		fmt.Fprintf(e.err, "weir: %s\n", d.Needed)
+	}
+	if !d.Lasts && d.Unsaved == "" && !c.UntilStop {
+		fmt.Fprintf(e.err, "weir: %s takes viewers again after a stop, since it has no cluster.state_dir or runs an earlier release\n", d.Node)
 	}
 	if c.Wait > 0 {
 		if err := waiterOf(e, client, c.Wait).AwaitEmpty(ctx, &d); err != nil {
@@ -58,7 +67,15 @@ func (c *clusterDrainCmd) Run(ctx context.Context, e env) error {
 	if err == nil && c.Wait > 0 && d.HasViewers() {
 		return fmt.Errorf("%s is not empty after %v, and stays drained: wait again, or stop it and cut those viewers off", d.Node, c.Wait)
 	}
-	return err
+	return cmp.Or(err, unsavedDrain(d))
+}
+
+// unsavedDrain returns an error if the edge has applied a change, and could not store it.
+func unsavedDrain(d api.Drained) error {
+	if d.Unsaved == "" {
+		return nil
+	}
+	return fmt.Errorf("%s: %s", d.Node, d.Unsaved)
 }
 
 // waiterOf returns what waits for an edge's viewers, and prints the progress.
@@ -80,12 +97,17 @@ func (clusterUndrainCmd) Help() string {
 
 // Run implements the command.
 func (c *clusterUndrainCmd) Run(ctx context.Context, e env) error {
-	return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.Drained, error) { return client.Undrain(ctx, c.Edge) },
-		func(d api.Drained) error {
-			_, err := fmt.Fprintf(e.out, "%s is undrained: ready, and owns keys again.\n", d.Node)
-			sayUnheard(e, d)
-			return err
-		})
+	var d api.Drained
+	undrain := func(client *api.Client) (_ api.Drained, err error) {
+		d, err = client.OrderDrain(ctx, c.Edge, api.Undrain)
+		return d, err
+	}
+	err := callAPI(&c.edgeFlags, e, undrain, func(d api.Drained) error {
+		_, err := fmt.Fprintf(e.out, "%s is undrained: ready, and owns keys again.\n", d.Node)
+		sayUnheard(e, d)
+		return err
+	})
+	return cmp.Or(err, unsavedDrain(d))
 }
 
 // sayUnheard prints that no other edge knows yet, if so.

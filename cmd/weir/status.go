@@ -95,6 +95,9 @@ func printSummary(w io.Writer, s *status.Summary) error {
 		alive := slices.DeleteFunc(slices.Clone(s.Fleet), func(n api.FleetNode) bool { return n.State != "alive" })
 		t.line("Fleet", fmt.Sprintf("%d of %d nodes alive", len(alive), len(s.Fleet)))
 	}
+	if len(s.Drained) > 0 {
+		t.line("Drained", strings.Join(s.Drained, ", "))
+	}
 	if s.Channels != nil {
 		var counts []string
 		for _, name := range api.Statuses {

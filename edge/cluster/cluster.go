@@ -74,6 +74,7 @@ type Cluster struct {
 	diagnosis   atomic.Pointer[diagnosis]     // nil: nothing was diagnosed yet
 	view        atomic.Pointer[view]
 	draining    atomic.Bool
+	leaving     atomic.Bool  // Leave was called
 	lacks       atomic.Int32 // percent of the weight that does not count yet, as set by ramp
 	ramp        ramp
 	announceDue chan struct{}           // signals that lacks, used or address may have changed
@@ -329,6 +330,7 @@ func broadcast(timeout time.Duration, tell func(time.Duration) error) error {
 func (c *Cluster) Leave(timeout time.Duration) error {
 	c.life.Lock()
 	defer c.life.Unlock()
+	c.leaving.Store(true)
 	timeout = max(timeout, 2*time.Millisecond)
 	err := c.drain(timeout / 2)
 	if c.ml == nil || c.left {

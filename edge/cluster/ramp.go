@@ -75,7 +75,7 @@ func (c *Cluster) announceSoon() {
 // runRamp takes the steps of the ramp until ctx is done.
 func (c *Cluster) runRamp(ctx context.Context) {
 	if c.lacks.Load() > 0 {
-		for c.opts.Ready != nil && !c.opts.Ready() {
+		for c.opts.Ready != nil && !c.opts.Ready() && !c.Draining() { // Undrain starts the ramp anew
 			if !backoff.Sleep(ctx, readyLook) {
 				return
 			}

@@ -131,8 +131,8 @@ func (c *Cluster) joinOnce(ctx context.Context, targets []string) (tried, reache
 // most maxTargets, at random. Seeds come first, so that many dead members cannot displace those
 // that the operator has named.
 func (c *Cluster) targets(found []netip.AddrPort) []string {
-	if c.draining.Load() {
-		return nil // a node that leaves does not look for others
+	if c.leaving.Load() {
+		return nil // one that is only drained may have restarted, and nobody looks for it
 	}
 	skip := map[string]bool{}
 	for _, m := range c.view.Load().members { // this node is one of them

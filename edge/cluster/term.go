@@ -118,7 +118,7 @@ func (c *Cluster) readvertise(ctx context.Context, seeds []netip.AddrPort) error
 		return nil
 	}
 	defer c.life.Unlock()
-	if c.left || c.draining.Load() || !now.guess && !c.moves.expired(c.opts.RejoinEvery) {
+	if c.left || !now.guess && !c.moves.expired(c.opts.RejoinEvery) {
 		return nil
 	}
 	level := slog.LevelWarn

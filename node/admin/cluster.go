@@ -7,12 +7,11 @@ import (
 	"weir/internal/protocol/api"
 )
 
-// A ClusterService shows the cluster of an edge, and takes the edge out of it.
+// A ClusterService shows the cluster of an edge.
 type ClusterService interface {
 	Cluster(ctx context.Context) api.Cluster
 	Owner(url string) (api.Ownership, error) // of what a URL requests
 	Keys() api.Keys                          // the cluster's secrets, by their marks
-	SetDrained(on bool) (api.Drained, error)
 }
 
 // ClusterRoutes returns the API about a cluster of edges.
@@ -28,7 +27,5 @@ func ClusterRoutes(s ClusterService) []Route {
 		{"getCluster", func(r *http.Request) (int, any, error) { return http.StatusOK, s.Cluster(r.Context()), nil }},
 		{"getOwner", owner},
 		{"listClusterKeys", func(*http.Request) (int, any, error) { return http.StatusOK, s.Keys(), nil }},
-		{"drainEdge", func(*http.Request) (int, any, error) { return okWith(s.SetDrained(true)) }},
-		{"undrainEdge", func(*http.Request) (int, any, error) { return okWith(s.SetDrained(false)) }},
 	}
 }

@@ -20,19 +20,30 @@ const (
 	maxMemberAnswer = 16 << 10
 )
 
+// untilStopField marks the drain that an edge requests of another as an [api.DrainUntilStop].
+const untilStopField = "Weir-Until-Stop"
+
 // Members drains any member of a cluster.
 type Members struct {
 	Service ClusterService
-	Self    string                        // the name of this edge
-	Peer    func(name string) web.Handler // returns another, or nil
+	Self    string                                    // the name of this edge
+	Change  func(api.DrainOrder) (api.Drained, error) // of this edge
+	Peer    func(name string) web.Handler             // returns another, or nil
 }
 
-// MemberRoutes returns the API that drains any member of a cluster.
+// MemberRoutes returns the API that drains this edge, or any other member of its cluster.
 func MemberRoutes(m Members) []Route {
-	return []Route{
-		{"drainMember", func(r *http.Request) (int, any, error) { return okWith(m.Drain(r.Context(), r.PathValue("member"))) }},
-		{"undrainMember", func(r *http.Request) (int, any, error) { return okWith(m.Undrain(r.Context(), r.PathValue("member"))) }},
+	drain := func(r *http.Request) (int, any, error) {
+		order := api.Drain
+		if r.URL.Query().Get(api.UntilStopParameter) == "true" {
+			order = api.DrainUntilStop
+		}
+		return okWith(m.OrderDrain(r.Context(), r.PathValue("member"), order))
 	}
+	undrain := func(r *http.Request) (int, any, error) {
+		return okWith(m.OrderDrain(r.Context(), r.PathValue("member"), api.Undrain))
+	}
+	return []Route{{"drainEdge", drain}, {"undrainEdge", undrain}, {"drainMember", drain}, {"undrainMember", undrain}}
 }
 
 // Cluster returns what this edge knows of all members. It never fails.
@@ -40,35 +51,37 @@ func (m Members) Cluster(ctx context.Context) (api.Cluster, error) {
 	return m.Service.Cluster(ctx), nil
 }
 
-// Drain drains an edge, and without a name this one.
-func (m Members) Drain(ctx context.Context, edge string) (api.Drained, error) {
-	return m.call(ctx, edge, "drain")
-}
-
-// Undrain undoes Drain.
-func (m Members) Undrain(ctx context.Context, edge string) (api.Drained, error) {
-	return m.call(ctx, edge, "undrain")
-}
-
-func (m Members) call(ctx context.Context, edge, verb string) (api.Drained, error) {
+// OrderDrain drains or undrains an edge, and without a name this one.
+func (m Members) OrderDrain(ctx context.Context, edge string, order api.DrainOrder) (api.Drained, error) {
 	if edge == "" || edge == m.Self {
-		return m.Service.SetDrained(verb == "drain")
+		return m.Change(order)
 	}
 	p := m.Peer(edge)
 	if p == nil {
 		return api.Drained{}, api.Errorf(http.StatusNotFound, "no_such_member", "%.64q is no member of the cluster that can be reached", edge)
 	}
-	d, err := askToDrain(ctx, p, verb)
+	d, err := askToDrain(ctx, p, order)
 	if err != nil {
-		return d, api.Errorf(http.StatusBadGateway, "member", "%s edge %s: %v", verb, edge, err)
+		return d, api.Errorf(http.StatusBadGateway, "member", "%s edge %s: %v", verbOf(order), edge, err)
 	}
 	return d, nil
 }
 
-func askToDrain(ctx context.Context, peer web.Handler, verb string) (d api.Drained, err error) {
+func verbOf(order api.DrainOrder) string {
+	if order == api.Undrain {
+		return "undrain"
+	}
+	return "drain"
+}
+
+func askToDrain(ctx context.Context, peer web.Handler, order api.DrainOrder) (d api.Drained, err error) {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
-	resp, err := peer.Serve(ctx, ledger.Letter(PeerDrainPath, []byte(verb)))
+	req := ledger.Letter(PeerDrainPath, []byte(verbOf(order)))
+	if order == api.DrainUntilStop {
+		req.Header.Set(untilStopField, "true")
+	}
+	resp, err := peer.Serve(ctx, req)
 	if err != nil {
 		return d, err
 	}
@@ -86,16 +99,22 @@ func askToDrain(ctx context.Context, peer web.Handler, verb string) (d api.Drain
 
 // PeerDrain returns what answers another edge at [PeerDrainPath]. The caller verifies that the request
 // comes from a member.
-func PeerDrain(s ClusterService) web.Handler {
+func PeerDrain(change func(api.DrainOrder) (api.Drained, error)) web.Handler {
 	return web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
 		verb, err := ledger.ReadLetter(req, 16)
 		if err != nil {
 			return nil, err
 		}
-		if string(verb) != "drain" && string(verb) != "undrain" {
+		order := api.Drain
+		switch {
+		case string(verb) == verbOf(api.Undrain):
+			order = api.Undrain
+		case string(verb) != verbOf(api.Drain):
 			return nil, api.BadRequest("%q is neither drain nor undrain", verb)
+		case req.Header.Has(untilStopField):
+			order = api.DrainUntilStop
 		}
-		d, err := s.SetDrained(string(verb) == "drain")
+		d, err := change(order)
 		if err != nil {
 			return nil, err
 		}

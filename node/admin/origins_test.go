@@ -125,34 +125,30 @@ func TestPagesShareTheListOfChannels(t *testing.T) {
 	}
 }
 
-type drainable struct {
-	ClusterService
-	name    string
-	drained bool
-}
-
-func (d *drainable) SetDrained(on bool) (api.Drained, error) {
-	d.drained = on
-	return api.Drained{Node: d.name, Draining: on}, nil
-}
-
 // An operator drains any edge from any other. An edge that refuses is named.
 func TestAnEdgeDrainsOtherMembers(t *testing.T) {
-	self, other := &drainable{name: "e1"}, &drainable{name: "e2"}
-	peers := map[string]web.Handler{"e2": PeerDrain(other),
-		"old": web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return web.Text(405, "no"), nil })}
-	h := listenerWith(Page{}, MemberRoutes(Members{Service: self, Self: "e1", Peer: func(name string) web.Handler { return peers[name] }})...)
-	f := func(path, field string, status int, text string, e1, e2 bool) {
-		t.Helper()
-		answers(t, send(h, "POST", api.ClusterPath+"/members/"+path, field), status, text)
-		if self.drained != e1 || other.drained != e2 {
-			t.Errorf("after %s: e1 drained %v, e2 %v", path, self.drained, other.drained)
+	orders := map[string]api.DrainOrder{}
+	edge := func(name string) func(api.DrainOrder) (api.Drained, error) {
+		return func(order api.DrainOrder) (api.Drained, error) {
+			orders[name] = order
+			return api.Drained{Node: name, Draining: order != api.Undrain}, nil
 		}
 	}
-	f("e2/drain", "Accept: */*", 401, "admin_token", false, false)
-	f("e2/drain", asAdmin, 200, `"node": "e2"`, false, true)
-	f("e1/drain", asAdmin, 200, `"node": "e1"`, true, true)
-	f("e2/undrain", asAdmin, 200, `"draining": false`, true, false)
-	f("e3/drain", asAdmin, 404, "no_such_member", true, false)
-	f("old/drain", asAdmin, 502, "drain edge old", true, false)
+	peers := map[string]web.Handler{"e2": PeerDrain(edge("e2")),
+		"old": web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return web.Text(405, "no"), nil })}
+	h := listenerWith(Page{}, MemberRoutes(Members{Change: edge("e1"), Self: "e1", Peer: func(name string) web.Handler { return peers[name] }})...)
+	f := func(path, field string, status int, text string, e1, e2 api.DrainOrder) {
+		t.Helper()
+		answers(t, send(h, "POST", api.ClusterPath+"/members/"+path, field), status, text)
+		if orders["e1"] != e1 || orders["e2"] != e2 {
+			t.Errorf("after %s: %v", path, orders)
+		}
+	}
+	f("e2/drain", "Accept: */*", 401, "admin_token", api.Undrain, api.Undrain)
+	f("e2/drain?until_stop=true", asAdmin, 200, `"node": "e2"`, api.Undrain, api.DrainUntilStop)
+	f("e2/drain", asAdmin, 200, `"node": "e2"`, api.Undrain, api.Drain)
+	f("e1/drain", asAdmin, 200, `"node": "e1"`, api.Drain, api.Drain)
+	f("e2/undrain", asAdmin, 200, `"draining": false`, api.Drain, api.Undrain)
+	f("e3/drain", asAdmin, 404, "no_such_member", api.Drain, api.Undrain)
+	f("old/drain", asAdmin, 502, "drain edge old", api.Drain, api.Undrain)
 }

@@ -1,5 +1,5 @@
-// Package drain waits for the viewers of a drained edge. Commands do that through the API, and a node does it before it
-// removes a machine.
+// Package drain remembers that an edge is drained, and waits for its viewers. Commands wait through the API, and a node
+// does so before it removes a machine.
 package drain
 
 import (
@@ -19,8 +19,7 @@ import (
 // Edges are those of a cluster, as one of them sees them. The name "" stands for that one.
 type Edges interface {
 	Cluster(context.Context) (api.Cluster, error)
-	Drain(ctx context.Context, edge string) (api.Drained, error)
-	Undrain(ctx context.Context, edge string) (api.Drained, error)
+	OrderDrain(ctx context.Context, edge string, order api.DrainOrder) (api.Drained, error)
 }
 
 // How often a Waiter asks the edge, and how often at most it reports a count that has changed.
@@ -114,7 +113,7 @@ func (w Waiter) Remove(ctx context.Context, all api.Membership, machine string, 
 	if err == nil || !m.Vitals.Ready {
 		return err
 	}
-	if _, stuck := w.Edges.Undrain(context.WithoutCancel(ctx), edge); stuck != nil {
+	if _, stuck := w.Edges.OrderDrain(context.WithoutCancel(ctx), edge, api.Undrain); stuck != nil {
 		w.Say("%s may still be drained: %v", m.Name, stuck)
 	}
 	return err
@@ -124,7 +123,7 @@ func (w Waiter) Remove(ctx context.Context, all api.Membership, machine string, 
 func (w Waiter) empty(ctx context.Context, m *api.Member, edge string) (err error) {
 	d := api.Drained{Node: m.Name, Remaining: m.Vitals.Remaining}
 	if m.Vitals.Ready || d.Remaining == nil { // else it drains already, and may be stopping, when it refuses the request
-		if d, err = w.Edges.Drain(ctx, edge); err != nil {
+		if d, err = w.Edges.OrderDrain(ctx, edge, api.DrainUntilStop); err != nil {
 			return err
 		}
 	}

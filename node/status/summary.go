@@ -31,6 +31,7 @@ type Summary struct {
 	Jobs       int                `json:"jobs,omitempty"` // that are under way
 	Viewers    *int               `json:"viewers,omitempty"`
 	Fleet      []api.FleetNode    `json:"fleet,omitempty"`
+	Drained    []string           `json:"drained,omitempty"` // the edges and the nodes of the fleet that are drained, or stop
 	Machines   []api.Machine      `json:"machines,omitempty"`
 
 	AfterUpgrade []string `json:"after_upgrade,omitempty"` // problems that wait until all machines run one release
@@ -71,6 +72,7 @@ func Summarize(ctx context.Context, clients []*api.Client) (Summary, error) {
 	}
 	s.noteMachines()
 	s.note(headroom.Unused(s.Machines, s.members)...)
+	s.noteDrained()
 	s.postpone()
 	return s, nil
 }
@@ -89,6 +91,20 @@ func (s *Summary) noteMachines() {
 	for _, d := range rest {
 		if !slices.ContainsFunc(s.Machines, func(m api.Machine) bool { return m.AllProblems().Contains(d.Problem) }) {
 			s.list(d)
+		}
+	}
+}
+
+// noteDrained names those that are out of service. That is a problem only for some minutes, and a drain may last for days.
+func (s *Summary) noteDrained() {
+	for _, m := range s.members {
+		if m.State == "draining" {
+			s.Drained = append(s.Drained, "edge "+m.Name)
+		}
+	}
+	for _, n := range s.Fleet {
+		if n.State == "draining" {
+			s.Drained = append(s.Drained, "node "+n.Name)
 		}
 	}
 }

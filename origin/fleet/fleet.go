@@ -295,7 +295,7 @@ func (f *Fleet) step(ctx context.Context) error {
 	}
 	for name := range f.known.nodes {
 		if f.known.pulse.states[name] == gone {
-			return f.removeNode(ctx, name)
+			return f.put(ctx, kindNode, name, nil) // its drain stays, in case it returns
 		}
 	}
 	return nil

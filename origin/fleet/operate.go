@@ -227,7 +227,12 @@ func (f *Fleet) Remove(ctx context.Context, node string) error {
 		if f.known.state(node) != Dead {
 			return api.Errorf(http.StatusConflict, "node_alive", "node %s is alive: stop it first", node)
 		}
-		return f.removeNode(ctx, node)
+		if _, drained := f.known.drained[node]; drained {
+			if err := f.put(ctx, kindDrained, node, nil); err != nil {
+				return err
+			}
+		}
+		return f.put(ctx, kindNode, node, nil)
 	})
 }
 
@@ -245,13 +250,4 @@ func (f *Fleet) change(node string, write func() error) error {
 
 func errNoNode(node string) error {
 	return api.Errorf(http.StatusNotFound, "no_such_node", "the fleet has no node %.64q (weir fleet status)", node)
-}
-
-func (f *Fleet) removeNode(ctx context.Context, node string) error {
-	if _, drained := f.known.drained[node]; drained {
-		if err := f.put(ctx, kindDrained, node, nil); err != nil {
-			return err
-		}
-	}
-	return f.put(ctx, kindNode, node, nil)
 }

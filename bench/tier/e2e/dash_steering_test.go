@@ -54,7 +54,7 @@ func TestDASHPlayersMoveWhenTheirEdgeDrains(t *testing.T) {
 	}
 	for i := range h.edges {
 		name, other := fmt.Sprintf("e%d", i+1), h.edges[1-i]
-		h.weir("cluster", "drain", "--admin", h.admin[name], "--admin-token", filepath.Join(h.dir, "admin.token"))
+		h.weir("cluster", "drain", "--until-stop", "--admin", h.admin[name], "--admin-token", filepath.Join(h.dir, "admin.token"))
 		for _, p := range all {
 			p.until("the move to "+other, func(finding) bool {
 				from := ask[map[string]string](p, "video.from")

@@ -62,7 +62,7 @@ func TestRollingRestart(t *testing.T) {
 
 	for i := range h.edges {
 		name := fmt.Sprintf("e%d", i+1)
-		h.weir("cluster", "drain", "--admin", h.admin[name], "--admin-token", filepath.Join(h.dir, "admin.token"))
+		h.weir("cluster", "drain", "--until-stop", "--admin", h.admin[name], "--admin-token", filepath.Join(h.dir, "admin.token"))
 		h.eventually(5*time.Second, "the balancer hears that it drains", func() error {
 			if f.ready[i].Load() {
 				return errNotYet

@@ -186,7 +186,7 @@ func TestPlayersMoveWhenTheirEdgeDrains(t *testing.T) {
 	h.plays(look, 2)
 	for i := range h.edges {
 		name := fmt.Sprintf("e%d", i+1)
-		h.weir("cluster", "drain", "--admin", h.admin[name], "--admin-token", filepath.Join(h.dir, "admin.token"))
+		h.weir("cluster", "drain", "--until-stop", "--admin", h.admin[name], "--admin-token", filepath.Join(h.dir, "admin.token"))
 		began := time.Now()
 		h.eventually(15*time.Second, "the player leaves "+name, func() error {
 			if s := look(); s.host() == h.authority(i) || s.Manifests[len(s.Manifests)-1] == h.authority(i) {

@@ -8,6 +8,19 @@ import (
 	"strings"
 )
 
+// A DrainOrder is what an edge is told about its drain.
+type DrainOrder int
+
+// The orders.
+const (
+	Undrain        DrainOrder = iota
+	Drain                     // until the undrain
+	DrainUntilStop            // also ends with the process
+)
+
+// UntilStopParameter makes a drain a [DrainUntilStop] if it is true.
+const UntilStopParameter = "until_stop"
+
 // Drained is the response to draining an edge, or undoing that.
 type Drained struct {
 	Node     string `json:"node"`              // The edge that was drained or undrained.
@@ -15,6 +28,9 @@ type Drained struct {
 	Ready    bool   `json:"ready"`             // True if it should receive traffic.
 	Told     bool   `json:"told"`              // True if another edge knows of the change, or if there is no other.
 	Warning  string `json:"warning,omitempty"` // Why no other edge knows.
+
+	Lasts   bool   `json:"lasts,omitempty"`   // True if the drain is stored, and so outlasts a stop and a crash.
+	Unsaved string `json:"unsaved,omitempty"` // Why the edge could not store the change. It keeps trying.
 
 	Remaining *Remaining `json:"remaining,omitempty"` // Who still depends on it. It is absent after an undrain.
 	Needed    string     `json:"needed,omitempty"`    // Why the other edges cannot replace it, if there are none, or only autoscaled ones.
@@ -74,15 +90,11 @@ func (r Remaining) String() string {
 	return fmt.Sprintf("%d viewers left (%s)", all, strings.Join(reasons, ", "))
 }
 
-// Drain moves an edge's keys and new viewers to others, while it still serves. Without a name, that is the edge that responds.
-func (c *Client) Drain(ctx context.Context, edge string) (a Drained, err error) {
-	_, err = c.request(ctx, http.MethodPost, memberPath(edge)+"/drain", nil, &a)
-	return a, err
-}
-
-// Undrain undoes Drain.
-func (c *Client) Undrain(ctx context.Context, edge string) (a Drained, err error) {
-	_, err = c.request(ctx, http.MethodPost, memberPath(edge)+"/undrain", nil, &a)
+// OrderDrain moves an edge's keys and new viewers to others while it still serves, or undoes that. Without a name, that
+// is the edge that responds.
+func (c *Client) OrderDrain(ctx context.Context, edge string, order DrainOrder) (a Drained, err error) {
+	verb := map[DrainOrder]string{Undrain: "/undrain", Drain: "/drain", DrainUntilStop: "/drain?" + UntilStopParameter + "=true"}[order]
+	_, err = c.request(ctx, http.MethodPost, memberPath(edge)+verb, nil, &a)
 	return a, err
 }
 

@@ -166,11 +166,12 @@ function Drain({ member: { name, state }, cluster }: { member: Member; cluster: 
   const verb = state === "draining" ? "undrain" : "drain";
   const label = verb === "drain" ? "Drain" : "Undrain";
   async function submit() {
-    const { warning, needed } = await body(
+    const { warning, needed, unsaved, lasts } = await body(
       api.POST(`/api/v1/cluster/members/{member}/${verb}`, { params: { path: { member: name } } }),
     );
-    const caution = needed ?? warning;
-    toast(`${name} is ${verb}ed. ${caution ?? ""}`, caution ? "warn" : "good");
+    const forgets = verb === "drain" && !lasts ? "It cannot store that, so the drain ends when it stops." : undefined;
+    const caution = [needed ?? warning, unsaved ?? forgets].filter(Boolean).join(" ");
+    toast(`${name} is ${verb}ed. ${caution}`, caution ? "warn" : "good");
   }
   return (
     <Action
@@ -184,7 +185,8 @@ function Drain({ member: { name, state }, cluster }: { member: Member; cluster: 
         <p>It takes viewers and objects again.</p>
       ) : (
         <p>
-          It reports that it is not ready, so that new viewers go elsewhere, and serves those who stay.{" "}
+          It reports that it is not ready, so that new viewers go elsewhere, and serves those who stay. That lasts until
+          you undrain it, also through a restart.{" "}
           {!cluster.members.some((m) => m.name !== name && serves(m)) && <b>No other edge is alive.</b>}
         </p>
       )}
