@@ -18,6 +18,7 @@ import (
 	"weir/node/snapshots"
 	"weir/node/sources"
 	"weir/origin"
+	"weir/origin/fleet"
 )
 
 // A recordStore has an origin's records, and knows whether they are as new as those of the other origins.
@@ -70,8 +71,11 @@ const databaseWait = 15 * time.Second
 // openDatabase opens the database of a fleet for an origin or a weir encode, and follows it while the node runs.
 func (n *Node) openDatabase(o Options[config.Origin], encoder bool, bucket blob.Store) (*postgres.Store, error) {
 	file := copyFile(o.Config, encoder)
+	isUpgrading := func(ctx context.Context, db *postgres.Store) (bool, error) {
+		return fleet.HasOtherRelease(ctx, db, db, o.Version)
+	}
 	db, err := postgres.Open(context.Background(), postgres.Options{URL: o.Config.DatabaseURL(), File: file, Wait: databaseWait, Bucket: bucket,
-		Log: n.log, Registerer: o.Registry})
+		NeedsKeys: isUpgrading, Log: n.log, Registerer: o.Registry})
 	if e, ok := errors.AsType[*web.Error](err); ok && e.Reason == "database" {
 		return nil, fmt.Errorf("this node has no local copy of its database to start from: %w", err)
 	} else if errors.Is(err, disk.ErrLocked) {
@@ -86,6 +90,9 @@ func (n *Node) openDatabase(o Options[config.Origin], encoder bool, bucket blob.
 		if err := bringChannels(context.Background(), o.Config, db); err != nil {
 			return nil, fmt.Errorf("move this encoder's channels into the service's database: %w", err)
 		}
+	}
+	if !encoder {
+		n.life.afterViewers("former records", func(ctx context.Context) error { return n.eraseInFormer(ctx, RecordsFile(o.Config), db) })
 	}
 	return db, checkMoved(context.Background(), o.Config, encoder, db)
 }

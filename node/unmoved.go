@@ -7,8 +7,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"time"
 
 	"weir/encoder/added"
+	"weir/internal/base/backoff"
+	"weir/internal/base/faultlog"
 	"weir/internal/storage/records"
 	"weir/internal/storage/records/postgres"
 	"weir/node/config"
@@ -60,6 +63,23 @@ func checkMoved(ctx context.Context, cfg *config.Origin, encoder bool, db *postg
 		return fmt.Errorf("%s has records that are not in the database (%d): run %s with this node's config, or delete the file to do without them", x.File, x.Count(), command)
 	}
 	return nil
+}
+
+// eraseInFormer takes removed subscribers out of the file that an origin had before it got a database, until ctx is done.
+func (n *Node) eraseInFormer(ctx context.Context, file string, db *postgres.Store) error {
+	const retryAfter = time.Minute
+	var faults faultlog.Log
+	for {
+		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		if err := records.EraseAlong(ctx, file, db, n.log); ctx.Err() == nil {
+			faults.Any("erase").Warn(n.log, "removed subscribers stay in the file from before the move into the database, retrying: delete it unless you want to go back", "file", file, "error", err)
+		}
+		if !backoff.Sleep(ctx, retryAfter) {
+			return nil
+		}
+	}
 }
 
 // bringChannels moves the channels of an encoder that has joined a service into that service's database, once.

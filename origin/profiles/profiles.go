@@ -131,6 +131,12 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	tasks.Go(func() { s.learning.run(ctx, s.note) })
 	repeat(s.note, s.pull, s.moveFile, sweeper.sweep)
+	if s.o.Database == nil { // else the files are about to be deleted
+		repeat(s.note, s.o.File.Wipe)
+		if s.activity != nil && s.activity.file != nil {
+			repeat(s.noteOfActivity, s.activity.file.Wipe)
+		}
+	}
 	tasks.Wait()
 	return nil
 }

@@ -22,10 +22,27 @@ type sweeper struct {
 	due         time.Time // when all keys are checked
 
 	activity *activitySweeper // is told who was removed; may be nil
+
+	// A call that has found a subscriber just before their removal may still store something of them. So each is swept a
+	// second time, when that call has ended.
+	recent, older []subscriber.ID
+	aged          time.Time
+}
+
+// withRepeats returns those who have just been removed, and those who are due for their second sweep.
+func (s *sweeper) withRepeats(removed []subscriber.ID) []subscriber.ID {
+	s.recent = append(s.recent, removed...)
+	if time.Since(s.aged) < callTimeout {
+		return removed
+	}
+	removed = append(removed, s.older...)
+	s.recent, s.older, s.aged = nil, s.recent, time.Now()
+	return removed
 }
 
 func (s *sweeper) sweep(ctx context.Context) error {
 	removed, all := s.subscribers.TakeRemoved()
+	removed = s.withRepeats(removed)
 	if s.activity != nil {
 		s.activity.noteRemoved(removed, all)
 	}

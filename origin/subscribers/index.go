@@ -135,13 +135,25 @@ func (x *index) set(key string, e *entry) (old *entry) {
 			x.byExternalID[e.externalID] = e
 		}
 	} else {
-		x.vacated[maphash.String(x.seed, key)] = struct{}{}
+		x.vacated[x.vacancyOf(key)] = struct{}{}
 	}
 	x.dirty = append(x.dirty, key)
 	if len(x.dirty) > maxDirty+len(x.byKey)/4 {
 		x.sorted()
 	}
 	return old
+}
+
+// vacancyOf returns the same for a key and for the hash under which its tombstone is stored.
+func (x *index) vacancyOf(key string) uint64 { return maphash.String(x.seed, records.HashedKey(key)) }
+
+// isVacated reports whether a key has had a record without a subscriber.
+func (x *index) isVacated(key string) bool {
+	if len(x.vacated) == 0 {
+		return false
+	}
+	_, found := x.vacated[x.vacancyOf(key)]
+	return found
 }
 
 func (x *index) count(e *entry, n int) {

@@ -37,9 +37,6 @@ type offer struct {
 	inForce   bool
 }
 
-// settledOffer is the value of an offer that is over.
-const settledOffer = `"settled"`
-
 // maxOffers bounds the offers in memory.
 const maxOffers = maxRows
 
@@ -293,7 +290,7 @@ func (rp *replica) replaceOffers(changes []records.Change) (replaced []*offer) {
 func (rp *replica) settle(ctx context.Context, offers []*offer) error {
 	ends := make([]records.Record, len(offers))
 	for i, o := range offers {
-		ends[i] = records.Record{Kind: offerKind, Key: offerKey(o.kind, o.key), Value: json.RawMessage(settledOffer), Version: 2*o.Version + 3}
+		ends[i] = records.Record{Kind: offerKind, Key: offerKey(o.kind, o.key), Value: json.RawMessage(records.SettledOffer), Version: 2*o.Version + 3}
 	}
 	if len(ends) > 0 {
 		if err := rp.records.Merge(ctx, false, ends...); err != nil {

@@ -29,7 +29,7 @@ import (
 
 // The kinds of records. The key of a subscriber is their folded name.
 const (
-	subscriberKind = "subscriber"
+	subscriberKind = records.SubscriberKind
 	packageKind    = "package"
 	deadLinkKind   = "dead-link"
 	departureKind  = "departure"

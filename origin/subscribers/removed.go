@@ -80,6 +80,17 @@ func (ow *Owners) TakeRemoved() (ids []subscriber.ID, all bool) {
 	return ids, all
 }
 
+// IsRemoved reports whether a subscriber of a name was removed, and nobody has that name now.
+func (ow *Owners) IsRemoved(name string) bool {
+	if !ow.feed.isLoaded() {
+		return false
+	}
+	key := subscriber.Fold(name)
+	ow.replica.mu.Lock()
+	defer ow.replica.mu.Unlock()
+	return ow.replica.byKey[key] == nil && ow.replica.isVacated(key)
+}
+
 // Admits reports whether a credential is that of an edge.
 func (ow *Owners) Admits(credential string) bool {
 	return !ow.isOff && ow.feed.admits(credential)

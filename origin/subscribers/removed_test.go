@@ -1,6 +1,8 @@
 package subscribers
 
 import (
+	"errors"
+	"path/filepath"
 	"testing"
 
 	"weir/internal/protocol/subscriber"
@@ -26,5 +28,24 @@ func TestProfilesDoNotWaitForTheFirstReading(t *testing.T) {
 	}
 	if gone, err := restarted.Owners.Gone(t.Context(), ids); err != nil || len(gone) != 1 {
 		t.Errorf("after the reading: %v are gone, %v", gone, err)
+	}
+}
+
+// The origin is killed right after a removal, and then reads only a hash of the name.
+func TestAStartKnowsWhoWasRemovedAndSweepsTheirProfiles(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "records.db")
+	store := newStore(t, file)
+	before := running{New(Options{Secret: secret, Records: store}), Options{}, t}
+	link := before.put("Ann", `{"password": "s3cretword"}`).Link
+	_, err := before.Accounts.Remove(t.Context(), "ann", "")
+	check(t, errors.Join(err, store.Close()))
+
+	r := start(t, on(newStore(t, file)))
+	check(t, r.replica.catchUp(t.Context()))
+	if _, all := r.Owners.TakeRemoved(); all || !r.Owners.IsRemoved("ANN") || r.Owners.IsRemoved("bob") {
+		t.Error("it calls for no sweep, or does not know who was removed")
+	}
+	if again := r.put("ann", `{"password": "s3cretword"}`); again.Link == link || r.Owners.IsRemoved("ann") {
+		t.Error("added again, she has her former link, or counts as removed")
 	}
 }

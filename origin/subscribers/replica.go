@@ -3,7 +3,6 @@ package subscribers
 import (
 	"context"
 	"errors"
-	"hash/maphash"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -121,8 +120,7 @@ func (rp *replica) find(name string) (*entry, error) {
 func (rp *replica) isUnused(key string) bool {
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
-	_, isVacated := rp.vacated[maphash.String(rp.seed, key)]
-	return !isVacated && rp.byKey[key] == nil
+	return rp.byKey[key] == nil && !rp.isVacated(key)
 }
 
 func (rp *replica) has(id subscriber.ID) bool { return rp.withID(id) != nil }
@@ -209,6 +207,9 @@ func (rp *replica) applyRecord(rec records.Record) {
 	if rec.Kind != packageKind {
 		old := rp.set(rec.Key, c.entry)
 		rp.removals.note(old, c.entry)
+		if c.entry == nil && !rp.feed.isLoaded() { // a kill may have come before their profiles were deleted
+			rp.removals.miss()
+		}
 		rp.feed.publish(old.change(), c.subscriberChange(rec.Key), rec.Version)
 	} else if rec.Key != allPackage {
 		rp.setPackage(rec.Key, c.pack, c.stamp, rec.Version)

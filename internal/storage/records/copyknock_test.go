@@ -13,8 +13,6 @@ import (
 	"sync"
 	"testing"
 
-	bolt "go.etcd.io/bbolt"
-
 	"weir/bench/tier"
 	"weir/internal/base/backoff"
 )
@@ -44,8 +42,8 @@ func TestABackupInAnotherContainerGetsACopyAndLeavesNoSocket(t *testing.T) {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	defer stop()
-	view := func(_ context.Context, read func(*bolt.Tx) error) error { return db.bolt.View(read) }
-	s := copyServer{file: file, id: db.firstID, view: view, log: slog.New(slog.DiscardHandler)}
+	image := func(_ context.Context, to ImageWriter) error { return db.WriteImage(to) }
+	s := copyServer{file: file, id: db.firstID, image: image, log: slog.New(slog.DiscardHandler)}
 	accept := func(socket *net.UnixListener) { s.accept(ctx, socket, make(chan struct{}, 1), &serving) }
 	serving.Go(func() { _ = s.answerKnocks(ctx, accept) })
 	for !isByteLocked(d.dir, d.served) && ctx.Err() == nil {

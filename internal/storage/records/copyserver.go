@@ -13,8 +13,6 @@ import (
 	"sync"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
 	"weir/internal/base/backoff"
 )
 
@@ -44,23 +42,23 @@ func socketOf(file string) (string, error) {
 
 // A copyServer hands out copies of one file.
 type copyServer struct {
-	file string
-	id   func() string
-	view func(context.Context, func(*bolt.Tx) error) error
-	log  *slog.Logger
+	file  string
+	id    func() string
+	image func(context.Context, ImageWriter) error
+	log   *slog.Logger
 }
 
 // ServeCopies lets [Copy] and [ReadExport] in other processes read the file beside its changes, until ctx is done. It has
 // to return before the DB is closed.
 func (db *DB) ServeCopies(ctx context.Context) error {
-	view := func(_ context.Context, read func(*bolt.Tx) error) error { return guarded(db.bolt.View, read) }
-	copyServer{file: db.opts.File, id: db.firstID, view: view, log: db.opts.Log}.run(ctx)
+	image := func(_ context.Context, to ImageWriter) error { return db.WriteImage(to) }
+	copyServer{file: db.opts.File, id: db.firstID, image: image, log: db.opts.Log}.run(ctx)
 	return nil
 }
 
 // ServeCopies lets [CopyTable] in other processes read the file beside its changes, until ctx is done.
 func (t *TableFile) ServeCopies(ctx context.Context, log *slog.Logger) error {
-	copyServer{file: t.name, id: func() string { return "" }, view: t.viewFile, log: log}.run(ctx)
+	copyServer{file: t.name, id: func() string { return "" }, image: t.writeFile, log: log}.run(ctx)
 	return nil
 }
 
@@ -139,13 +137,7 @@ func (s copyServer) serve(ctx context.Context, conn net.Conn) error {
 	} else if err != nil {
 		return err
 	}
-	return s.view(ctx, func(tx *bolt.Tx) error {
-		if err := binary.Write(client, binary.BigEndian, tx.Size()); err != nil {
-			return err
-		}
-		_, err := tx.WriteTo(client)
-		return err
-	})
+	return s.image(ctx, func(size int64) (io.Writer, error) { return client, binary.Write(client, binary.BigEndian, size) })
 }
 
 // An impatient connection fails if one read or write takes too long.

@@ -54,12 +54,17 @@ type Options struct {
 // A DB is the embedded [Store].
 type DB struct {
 	opts    Options
-	bolt    *bolt.DB
+	bolt    *boltFile
 	run     string // tells this process from others
 	opened  time.Time
 	damaged []string // files that were set aside
 	full    error    // why the records are in memory, and not in their file
 	mirror  Mirror
+
+	keys            keyCache
+	index           hashIndex   // writing guards it
+	isMigrated      atomic.Bool // no tombstone is stored under its key
+	erasureFailures prometheus.Counter
 
 	wasSealed  bool                  // so the start has not verified the file
 	wasSlow    atomic.Bool           // the last commit may have reached the file too late for its seal
@@ -86,7 +91,7 @@ func Open(o Options) (*DB, error) {
 		o.Now = time.Now
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	db := &DB{opts: o, run: newID(), opened: time.Now(), changed: map[string]chan struct{}{}, suspected: make(chan struct{})}
+	db := &DB{opts: o, run: newID(), opened: time.Now(), index: hashIndex{}, changed: map[string]chan struct{}{}, suspected: make(chan struct{})}
 	db.mirror.db = db
 	_, missing := os.Stat(o.File)
 	err := db.open()
@@ -100,7 +105,7 @@ func Open(o Options) (*DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	runtime.AddCleanup(db, func(b *bolt.DB) { _ = b.Close() }, db.bolt) // for owners that have no Close
+	runtime.AddCleanup(db, func(b *boltFile) { _ = b.Close() }, db.bolt) // for owners that have no Close
 	db.register(o.Registerer)
 	return db, nil
 }
@@ -136,6 +141,8 @@ type txn struct {
 	kinds map[string]bool // that it has changed
 	draft *Draft          // collects what it changes; nil: it is to be committed
 	puts  int
+	keys  *keyCache
+	index hashIndex // only a transaction that writes has one
 
 	decoder decoder
 	written []Record // by write, in the order of their positions
@@ -175,7 +182,7 @@ func (b *batch) has(t *txn, kind string, after uint64) bool {
 
 // view calls f with a transaction that only reads.
 func (db *DB) view(f func(*txn) error) error {
-	if err := guarded(db.bolt.View, func(tx *bolt.Tx) error { return f(&txn{Tx: tx}) }); err != nil {
+	if err := guarded(db.bolt.View, func(tx *bolt.Tx) error { return f(&txn{Tx: tx, keys: &db.keys}) }); err != nil {
 		if _, isRefusal := errors.AsType[*web.Error](err); !isRefusal {
 			db.breakSeal()
 		}
@@ -184,12 +191,15 @@ func (db *DB) view(f func(*txn) error) error {
 	return nil
 }
 
+// errRolledBack ends a transaction that is not meant to be committed.
+var errRolledBack = &web.Error{Err: errors.New("the transaction is rolled back")}
+
 // update commits what f does, unless it fails.
 func (db *DB) update(f func(*txn) error) error {
 	db.writing.Lock()
 	defer db.writing.Unlock()
 	db.mu.Lock()
-	was := txn{run: db.run, is: db.is, at: db.at}
+	was := txn{run: db.run, is: db.is, at: db.at, keys: &db.keys, index: db.index}
 	db.mu.Unlock()
 	var t txn
 	var written *batch
@@ -199,6 +209,9 @@ func (db *DB) update(f func(*txn) error) error {
 		err := f(&t)
 		if err == nil && t.is != was.is {
 			err = t.putJSON(metaBucket, identityKey, t.is)
+		}
+		if err == nil && db.isMigrated.Load() {
+			err = t.bucket(metaBucket).Put([]byte(hashedUpToKey), position(t.at.Position))
 		}
 		if err != nil {
 			return err
@@ -281,9 +294,14 @@ func (t *txn) textOf(kind, key string) []byte {
 	return text
 }
 
-// get returns a record, and whether it is stored.
+// get returns a record, and whether it is stored. In a transaction that writes, a hashed key leads to the record that it
+// stands for, and the result has the key of that.
 func (t *txn) get(kind, key string) (r Record, found bool, err error) {
-	if text := t.textOf(kind, key); text != nil {
+	text := t.textOf(kind, key)
+	if text == nil {
+		text, key = t.locate(kind, key)
+	}
+	if text != nil {
 		found = true
 		r, err = t.decoder.decode(text)
 	}
@@ -293,9 +311,10 @@ func (t *txn) get(kind, key string) (r Record, found bool, err error) {
 
 // put replaces the record that get has returned. nil deletes it.
 func (t *txn) put(old Record, r *Record) error {
-	if t.draft != nil {
-		t.draft.Edits = append(t.draft.Edits, Edit{old.Kind, old.Key, r})
+	if r != nil {
+		r.Kind, r.Key = old.Kind, old.Key
 	}
+	t.draft.add(old, r)
 	all, err := t.bucket(recordsBucket).CreateBucketIfNotExists([]byte(old.Kind))
 	if err != nil {
 		return err
@@ -308,7 +327,10 @@ func (t *txn) put(old Record, r *Record) error {
 	if t.puts > bulkPuts { // bolt leaves pages half empty, which doubles the memory and the file of an import
 		all.FillPercent, feed.FillPercent = 0.9, 0.9
 	}
-	if old.Position != 0 {
+	switch {
+	case r.IsTombstone() || old.Position != 0 && old.IsTombstone():
+		err = errors.Join(t.drop(old.Kind, old.Key), t.drop(old.Kind, HashedKey(old.Key)))
+	case old.Position != 0:
 		err = feed.Delete(position(old.Position))
 	}
 	if err != nil || r == nil {
@@ -321,11 +343,7 @@ func (t *txn) put(old Record, r *Record) error {
 		return err
 	}
 	t.at, t.kinds[old.Kind], t.is.Used = cursor{t.run, r.Position}, true, t.is.Used || r.Version > 0
-	text, err := json.Marshal(r)
-	if err != nil {
-		return err
-	}
-	return errors.Join(all.Put([]byte(old.Key), text), feed.Put(position(r.Position), []byte(old.Key)))
+	return t.store(*r)
 }
 
 // checked returns a value in the one spelling that all stores give it.
@@ -365,6 +383,7 @@ func (db *DB) Write(_ context.Context, changes ...Change) error {
 
 func (t *txn) write(changes []Change, now int64) error {
 	first := t.bucket(feedsBucket).Sequence() + 1 // a key that has a later position is written twice
+	var removed []string
 	for _, c := range changes {
 		value, err := checked(c.Kind, c.Key, c.Value)
 		if err != nil {
@@ -391,8 +410,24 @@ func (t *txn) write(changes []Change, now int64) error {
 		if r != nil && len(changes) > bulkPuts && old.Position < first {
 			t.written = append(t.written, *r)
 		}
+		if r.IsTombstone() {
+			removed = append(removed, r.Key)
+		}
 	}
-	return nil
+	return t.discardConflicts(removed, now)
+}
+
+// discardConflicts ends those over subscribers who are removed, since each has a copy of them.
+func (t *txn) discardConflicts(removed []string, now int64) error {
+	conflicts, err := t.conflictsOver(removed)
+	if err != nil || len(conflicts) == 0 {
+		return err
+	}
+	changes := make([]Change, len(conflicts))
+	for i, c := range conflicts {
+		changes[i] = Change{Kind: ConflictKind, Key: c.Key, Replaces: c.Version}
+	}
+	return t.write(changes, now)
 }
 
 // Merge implements [Store].
@@ -419,6 +454,7 @@ func (t *txn) merge(records []Record, yield bool) error {
 			return err
 		}
 		var lost *Record
+		r.Key = old.Key
 		if found {
 			r, lost = merge(old, r, yield && mayConflict(r.Kind))
 			if r.equals(&old) {
@@ -480,7 +516,7 @@ func (t *txn) changes(kinds []string, after uint64) (page []Record, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		r.Position = e.position
+		r.Key, r.Position = t.keys.keyOf(e.key), e.position
 		page, size = append(page, r), size+len(r.Value)
 	}
 	return page, nil

@@ -80,7 +80,7 @@ func refill(ctx context.Context, f *os.File, file string) error {
 
 // ReadKinds returns the records of some kinds in a file that [Copy] has made, removals too. It reads no others.
 func ReadKinds(file string, kinds ...string) (all []Record, _ error) {
-	b, err := bolt.Open(file, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Nanosecond})
+	b, err := openWith(file, bolt.Options{ReadOnly: true, Timeout: time.Nanosecond})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}

@@ -46,11 +46,11 @@ func newID() string { return strings.ToLower(rand.Text()[:16]) }
 
 // openBolt opens or makes a database with room to grow. To map a larger file, bolt has the writer wait for all readers,
 // among which may be a backup.
-func openBolt(name string, open func(string, int, os.FileMode) (*os.File, error)) (*bolt.DB, error) {
+func openBolt(name string, open func(string, int, os.FileMode) (*os.File, error)) (*boltFile, error) {
 	o := bolt.Options{Timeout: time.Nanosecond, FreelistType: bolt.FreelistMapType, OpenFile: open}
 	spare := spareAddresses()
 	if spare == 0 {
-		return bolt.Open(name, 0o600, &o)
+		return openWith(name, o)
 	}
 	var size int64
 	if info, err := os.Stat(name); err == nil { // else it is new, or bolt says why not
@@ -58,9 +58,9 @@ func openBolt(name string, open func(string, int, os.FileMode) (*os.File, error)
 	}
 	roomy := o
 	roomy.InitialMmapSize = int(size + spare)
-	b, err := bolt.Open(name, 0o600, &roomy)
+	b, err := openWith(name, roomy)
 	if errors.Is(err, syscall.ENOMEM) {
-		return bolt.Open(name, 0o600, &o)
+		return openWith(name, o)
 	} else if err != nil {
 		return nil, err
 	}
@@ -69,12 +69,12 @@ func openBolt(name string, open func(string, int, os.FileMode) (*os.File, error)
 }
 
 // openFile opens or makes a database, and verifies it: a copy that was made while it was written may be torn.
-func openFile(name string, open func(string, int, os.FileMode) (*os.File, error)) (*bolt.DB, error) {
+func openFile(name string, open func(string, int, os.FileMode) (*os.File, error)) (*boltFile, error) {
 	return openUnless(func(*bolt.Tx) bool { return false }, name, open)
 }
 
 // openUnless is openFile, but checks only the size of a file that isTrusted.
-func openUnless(isTrusted func(*bolt.Tx) bool, name string, open func(string, int, os.FileMode) (*os.File, error)) (b *bolt.DB, err error) {
+func openUnless(isTrusted func(*bolt.Tx) bool, name string, open func(string, int, os.FileMode) (*os.File, error)) (b *boltFile, err error) {
 	var file *os.File
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -204,7 +204,7 @@ func (db *DB) WasDamaged() bool { return len(db.damaged) > 0 }
 
 // openVolatile opens a database in a file that has no name.
 func (db *DB) openVolatile() (err error) {
-	db.bolt, err = bolt.Open("records", 0o600, &bolt.Options{NoSync: true, NoGrowSync: true, FreelistType: bolt.FreelistMapType,
+	db.bolt, err = openWith("records", bolt.Options{NoSync: true, NoGrowSync: true, FreelistType: bolt.FreelistMapType,
 		OpenFile: func(string, int, os.FileMode) (*os.File, error) { return namelessFile() }})
 	return err
 }
@@ -227,13 +227,6 @@ func isFull(err error) bool {
 }
 
 // Snapshot writes a consistent copy of the open file, and blocks no change. Another process uses [Copy].
-func (db *DB) Snapshot(w io.Writer) error {
-	return guarded(db.bolt.View, writingTo(w))
-}
+func (db *DB) Snapshot(w io.Writer) error { return db.WriteImage(onto(w)) }
 
-func writingTo(w io.Writer) func(*bolt.Tx) error {
-	return func(tx *bolt.Tx) error {
-		_, err := tx.WriteTo(w)
-		return err
-	}
-}
+func onto(w io.Writer) ImageWriter { return func(int64) (io.Writer, error) { return w, nil } }

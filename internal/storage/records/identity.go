@@ -69,6 +69,7 @@ func (db *DB) readIdentity() error {
 	err := db.view(func(t *txn) error {
 		err := t.readState()
 		db.is, db.at = t.is, t.at
+		db.isMigrated.Store(t.isMigrated())
 		return err
 	})
 	if err != nil || db.is.ID != "" {

@@ -8,6 +8,7 @@ import (
 
 func (db *DB) register(reg prometheus.Registerer) {
 	f := metric.With(reg)
+	db.erasureFailures = f.Counter("weir_records_erasure_failures_total", "Failed attempts to erase what was deleted from the file of records.")
 	f.GaugeFunc("weir_records_conflicts", "Changes that lost a conflict, and wait for an operator.", func() float64 {
 		db.mu.Lock()
 		defer db.mu.Unlock()

@@ -4,6 +4,9 @@
 // returns, and costs the same however many records there are. A removal stays as a record without a value. Readers
 // follow a [Feed] of changes.
 //
+// What is deleted or replaced is overwritten in the file within seconds, and is in no later image of it. The removal of a
+// subscriber keeps only a hash of their name ([HashedKey]).
+//
 // [DB] keeps records in one file, and a [Mirror] keeps the files of a pair the same. A change that knew of another
 // replaces it, whatever the clocks say. Of two that did not know of each other one wins, and the other stays as a
 // [Conflict], unless they are of different fields ([Change.ByField]). A DB has an identity: one that is foreign, or was restored from a copy, changes nothing of its peer or
@@ -86,7 +89,8 @@ type Store interface {
 	// A record without Seen is ordered by its version alone. Version 0 loses to all others, and leaves a new store blank.
 	Merge(ctx context.Context, yield bool, records ...Record) error
 	// Changes returns the next records of a kind whose position is above after, in that order; none: there are no more.
-	// Callers may share their values and maps, and must not change those.
+	// Callers may share their values and maps, and must not change those. A tombstone that this process has not stored
+	// within the last day may have its [HashedKey].
 	Changes(ctx context.Context, kind string, after uint64) ([]Record, error)
 	// Changed returns a channel that is closed at the next change of a kind.
 	Changed(kind string) <-chan struct{}

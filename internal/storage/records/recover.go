@@ -53,7 +53,7 @@ func (f Fallback) write(name string) error {
 		return err
 	}
 	err = guarded(b.Update, func(tx *bolt.Tx) error {
-		t := &txn{Tx: tx, run: newID(), kinds: map[string]bool{}}
+		t := &txn{Tx: tx, run: newID(), kinds: map[string]bool{}, index: hashIndex{}}
 		if t.bucket(metaBucket).Get([]byte(sourceKey)) != nil {
 			return errors.New("it has the records of a fleet")
 		}

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"iter"
-
-	"weir/internal/transport/web"
 )
 
 // ReplicaSuffix makes the name of a node's local copy from that of its embedded store.
@@ -33,6 +31,20 @@ type Edit struct {
 type Draft struct {
 	Base  Source
 	Edits []Edit
+	// Hashed forgets the hashed keys of those Edits that replace a record. So a tombstone that the shared store has moved there
+	// after Base counts as a change, and an older one goes.
+	Hashed []Edit
+}
+
+// add notes that a record is replaced. The Draft may be nil.
+func (d *Draft) add(old Record, r *Record) {
+	if d == nil {
+		return
+	}
+	d.Edits = append(d.Edits, Edit{old.Kind, old.Key, r})
+	if isPersonal(old.Kind) && old.Position != 0 && !isHashed(old.Key) {
+		d.Hashed = append(d.Hashed, Edit{Kind: old.Kind, Key: HashedKey(old.Key)})
+	}
 }
 
 // A Replica is a DB as the local copy of a store that several machines share. Only Apply may change such a DB.
@@ -63,7 +75,8 @@ func (r Replica) Apply(upTo *Source, edits []Edit) error {
 	return r.db.update(func(t *txn) error {
 		for _, e := range edits {
 			old, found, err := t.get(e.Kind, e.Key)
-			if err == nil && (!found || e.Record == nil || !e.Record.equals(&old)) {
+			isOutlived := old.Key != e.Key && e.Record != nil && old.Version > e.Record.Version // they were added again
+			if err == nil && !isOutlived && (!found || e.Record == nil || !e.Record.equals(&old)) {
 				err = t.put(old, e.Record)
 			}
 			if err != nil {
@@ -105,6 +118,7 @@ func (t *txn) join(theirs Record) error {
 	if err != nil {
 		return err
 	}
+	theirs.Key = ours.Key
 	if !found || ours.Value == nil || !mayConflict(ours.Kind) {
 		return t.merge([]Record{theirs}, false)
 	}
@@ -119,8 +133,6 @@ func (t *txn) join(theirs Record) error {
 	return cmp.Or(err, t.merge([]Record{kept}, false))
 }
 
-var errDrafted = &web.Error{Err: errors.New("a draft is rolled back")}
-
 func (r Replica) draft(change func(*txn) error) (d Draft, _ error) {
 	err := r.db.update(func(t *txn) (err error) {
 		t.draft = &d
@@ -130,9 +142,9 @@ func (r Replica) draft(change func(*txn) error) (d Draft, _ error) {
 		if err := change(t); err != nil {
 			return err
 		}
-		return errDrafted
+		return errRolledBack
 	})
-	if errors.Is(err, errDrafted) {
+	if errors.Is(err, errRolledBack) {
 		err = nil
 	}
 	return d, err

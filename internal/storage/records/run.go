@@ -18,12 +18,13 @@ const (
 	leaveWithin = time.Second
 )
 
-// Run reports conflicts and damage, and keeps the DB's cursor in the bucket up to date. It returns when ctx is done.
+// Run reports conflicts and damage, erases what was deleted, and keeps the DB's cursor in the bucket up to date. It returns when ctx is done.
 func (db *DB) Run(ctx context.Context) error {
 	var faults faultlog.Log
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	tasks.Go(func() { db.keepSound(ctx) })
+	tasks.Go(func() { db.keepErased(ctx) })
 	tasks.Go(func() {
 		NewFeed(db, ConflictKind, func([]Record) {}).Run(ctx, func(err error) {
 			if err == nil {

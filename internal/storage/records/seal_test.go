@@ -183,7 +183,8 @@ func TestASlowCommitIsSealedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := reopen(t, file)
 		db.bolt.NoSync = true
-		db.wasSealed = true // else Run seals it anyway
+		db.wasSealed = true                            // else Run seals it anyway
+		db.bolt.wiper.last = time.Now().Add(time.Hour) // a wipe commits too
 		commits := func() (n int) {
 			check(t, db.view(func(t *txn) error { n = t.ID(); return nil }))
 			return n

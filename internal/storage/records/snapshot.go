@@ -14,8 +14,8 @@ import (
 // An ImageWriter receives the size of a file's image in bytes, and returns the writer for that image.
 type ImageWriter = func(size int64) (io.Writer, error)
 
-// WriteImage writes the DB's file as one transaction sees it. Changes go on meanwhile.
-func (db *DB) WriteImage(to ImageWriter) error { return guarded(db.bolt.View, imageTo(to)) }
+// WriteImage writes the DB's file as one transaction sees it, without what was deleted before. Changes go on meanwhile.
+func (db *DB) WriteImage(to ImageWriter) error { return db.bolt.writeImage(to) }
 
 // FirstID returns the ID that the DB had first, which no adoption changes.
 func (db *DB) FirstID() string { return db.firstID() }
@@ -26,17 +26,7 @@ func (t *TableFile) WriteImage(ctx context.Context, to ImageWriter) error {
 	if db == nil || err != nil {
 		return t.named(err)
 	}
-	return guarded(db.View, imageTo(to))
-}
-
-func imageTo(to ImageWriter) func(*bolt.Tx) error {
-	return func(tx *bolt.Tx) error {
-		w, err := to(tx.Size())
-		if err != nil {
-			return err
-		}
-		return writingTo(w)(tx)
-	}
+	return db.writeImage(to)
 }
 
 // An Image reads the records in a file that [DB.WriteImage] has written.
@@ -46,7 +36,7 @@ type Image struct{ db *DB }
 func OpenImage(file string) (*Image, error) {
 	db := &DB{opts: Options{File: file}}
 	err := guarded(func(func(*bolt.Tx) error) (err error) {
-		db.bolt, err = bolt.Open(file, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Nanosecond})
+		db.bolt, err = openWith(file, bolt.Options{ReadOnly: true, Timeout: time.Nanosecond})
 		return err
 	}, nil)
 	if err != nil {

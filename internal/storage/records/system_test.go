@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
 	"weir/internal/base/synctest"
 )
 
@@ -36,7 +34,7 @@ func TestAClientThatStallsIsCutOff(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer db.Close()
-		view := func(_ context.Context, read func(*bolt.Tx) error) error { return db.bolt.View(read) }
+		image := func(_ context.Context, to ImageWriter) error { return db.WriteImage(to) }
 		server, client := net.Pipe()
 		go func() {
 			_, _ = client.Read(make([]byte, 100))
@@ -44,7 +42,7 @@ func TestAClientThatStallsIsCutOff(t *testing.T) {
 			_, _ = io.ReadFull(client, make([]byte, 100))
 		}()
 		began := time.Now()
-		err = copyServer{id: db.firstID, view: view}.serve(t.Context(), server)
+		err = copyServer{id: db.firstID, image: image}.serve(t.Context(), server)
 		if err == nil || time.Since(began) != copyStall || db.bolt.Stats().OpenTxN != 0 {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}

@@ -39,8 +39,10 @@ type TableFile struct {
 	writing chan struct{} // has a value during a write
 	probe   probe
 
+	wasSought bool // Wipe has looked for the file
+
 	mu    sync.Mutex // guards the rest
-	bolt  *bolt.DB
+	bolt  *boltFile
 	fault error // why the file is not opened again
 }
 
@@ -51,7 +53,7 @@ func NewTableFile(name string) *TableFile {
 
 // open returns the file for one transaction, or nil if there is none, and none is to be made.
 // Unlike openFile it does not read the whole file.
-func (t *TableFile) open(ctx context.Context, create bool) (*bolt.DB, error) {
+func (t *TableFile) open(ctx context.Context, create bool) (*boltFile, error) {
 	if err := t.probe.await(ctx); err != nil {
 		return nil, err
 	}
@@ -121,19 +123,37 @@ func (t *TableFile) view(ctx context.Context, read func(tableTx)) error {
 
 // Snapshot writes a consistent copy of the file, and blocks no change. The error is [fs.ErrNotExist] before the first write.
 func (t *TableFile) Snapshot(w io.Writer) error {
-	return t.viewFile(context.Background(), writingTo(w))
+	return t.writeFile(context.Background(), onto(w))
 }
 
-func (t *TableFile) viewFile(ctx context.Context, read func(*bolt.Tx) error) error {
+func (t *TableFile) writeFile(ctx context.Context, to ImageWriter) error {
 	db, err := t.open(ctx, false)
 	if db == nil || err != nil {
 		return t.named(cmp.Or(err, fs.ErrNotExist))
 	}
-	return t.named(guarded(db.View, read))
+	return t.named(db.writeImage(to))
 }
 
-// errSameRows rolls a transaction back, which spares the disk a commit.
-var errSameRows = errors.New("no row has changed")
+// Wipe overwrites what was deleted or replaced in the file, if that is due. The file's owner calls it each second, and those
+// calls do not overlap.
+func (t *TableFile) Wipe(ctx context.Context) (err error) {
+	t.mu.Lock()
+	db, fault := t.bolt, t.fault
+	t.mu.Unlock()
+	if fault != nil { // it is closed, or each read reports the damage
+		return nil
+	}
+	if db == nil && !t.wasSought { // later a write opens it
+		db, err = t.open(ctx, false)
+		t.wasSought = err == nil
+	}
+	if db == nil || !db.isWipeDue() {
+		return t.named(err)
+	}
+	return db.wipe(ctx, func(write func(*bolt.Tx) error) error {
+		return t.update(ctx, func(x tableTx) error { return write(x.rows.Tx()) })
+	})
+}
 
 func (t *TableFile) update(ctx context.Context, write func(tableTx) error) error {
 	select {
@@ -155,7 +175,7 @@ func (t *TableFile) update(ctx context.Context, write func(tableTx) error) error
 			return write(bucketsOf(tx))
 		})
 	}
-	if errors.Is(err, errSameRows) {
+	if errors.Is(err, errRolledBack) {
 		err = nil
 	}
 	return t.named(errors.Join(err, unlock()))
@@ -215,7 +235,7 @@ func (t *TableFile) Update(ctx context.Context, keys []string, change func([][]b
 		after := slices.Clone(before)
 		change(after)
 		if slices.EqualFunc(before, after, bytes.Equal) {
-			return errSameRows
+			return errRolledBack // that spares the disk a commit
 		}
 		for i, key := range keys {
 			if bytes.Equal(before[i], after[i]) {

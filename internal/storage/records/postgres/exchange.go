@@ -168,9 +168,10 @@ func (s *Store) forget(ctx context.Context, r *replica, edits []records.Edit) er
 
 // send stores a draft in one round trip, and reports whether it was still valid.
 func (s *Store) send(ctx context.Context, d records.Draft) (done bool, err error) {
-	n, size := len(d.Edits), 0
+	edits := slices.Concat(d.Hashed, d.Edits)
+	n, size := len(edits), 0
 	kinds, keys, bodies := make([]string, n), make([][]byte, n), make([][]byte, n)
-	for i, e := range d.Edits {
+	for i, e := range edits {
 		kinds[i], keys[i] = e.Kind, []byte(e.Key)
 		if e.Record != nil {
 			e.Record.Position = 0

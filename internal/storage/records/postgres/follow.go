@@ -22,6 +22,7 @@ func (s *Store) Run(ctx context.Context) error {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	tasks.Go(func() { _ = s.local.Run(ctx) }) // it has no error
+	tasks.Go(func() { s.keepHashed(ctx) })
 	var faults faultlog.Log
 	tasks.Go(func() {
 		for {

@@ -48,7 +48,9 @@ type Options struct {
 	URL  string
 	File string // holds the local copy. "": it is in memory.
 	// Wait is how long Open waits for a database that is not up yet, if there is no copy to start from.
-	Wait       time.Duration
+	Wait time.Duration
+	// NeedsKeys reports whether the fleet has a node that may not know hashed tombstones. nil: it has none.
+	NeedsKeys  func(context.Context, *Store) (bool, error)
 	Bucket     blob.Store            // where the origin keeps films and archive. nil: it has none.
 	Log        *slog.Logger          // nil: nothing is logged
 	Registerer prometheus.Registerer // nil: no metrics
