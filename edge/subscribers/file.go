@@ -2,11 +2,13 @@ package subscribers
 
 import (
 	"bufio"
+	"bytes"
 	"compress/gzip"
 	"context"
 	"errors"
 	"io"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +21,11 @@ import (
 const (
 	maxPending = 4 << 20 // bytes of changes that wait for the disk; beyond that the file is written anew
 	retrySave  = 5 * time.Second
+
+	// After a removal the file is written anew at once. The next such write waits for as long as this one would take at
+	// eraseRate, in bytes a second, so a large service that removes customers all day does not keep the disk busy.
+	eraseRate       = 256 << 10
+	leastErasePause = time.Second
 )
 
 // A file has the frames of the feed: a whole copy, and then the batches since. Each write is a member of gzip, for its
@@ -28,15 +35,20 @@ type file struct {
 	wake    chan struct{}
 	trouble atomic.Pointer[string] // why it cannot be written
 	room    int64                  // how many bytes may be appended before it is written anew; only for save
+	size    int64                  // of its last whole copy; likewise
 
 	mu      sync.Mutex // guards the rest
 	pending []byte
 	whole   bool // the next write has to replace the file
+	// hasRemoved says that the file, with what is pending, has the name of a removed subscriber.
+	hasRemoved bool
 }
 
 // add has a batch saved, or else the whole copy.
 func (f *file) add(frames []byte, whole bool) {
+	removes := !whole && hasRemoval(frames)
 	f.mu.Lock()
+	f.hasRemoved = f.hasRemoved || removes
 	f.whole = f.whole || whole || len(f.pending) > maxPending
 	if f.whole {
 		f.pending = nil
@@ -50,15 +62,32 @@ func (f *file) add(frames []byte, whole bool) {
 	}
 }
 
+func hasRemoval(frames []byte) bool {
+	for change, err := range subscriber.Decode(bytes.NewReader(frames)) {
+		if err != nil || namesRemoved(change) {
+			return true
+		}
+	}
+	return false
+}
+
+// namesRemoved reports whether a change is a removal with the subscriber's name.
+func namesRemoved(change *subscriber.Change) bool {
+	return change.Op == subscriber.RemoveSubscriber && !strings.HasPrefix(change.Name, hashedPrefix)
+}
+
 // roomAfter returns how many bytes may be appended to a whole copy of a size.
 func roomAfter(size int64) int64 { return size/4 + 64<<10 }
 
 // save writes what is pending until ctx is done, and then once more.
 func (c *Copy) save(ctx context.Context) {
 	f := c.file
+	var mayErase time.Time
+	var erase <-chan time.Time // nil: no removal waits for that time
 	for f.name != "" {
 		select {
 		case <-f.wake:
+		case <-erase:
 		case <-ctx.Done():
 			if len(f.wake) == 0 {
 				return
@@ -66,14 +95,22 @@ func (c *Copy) save(ctx context.Context) {
 			<-f.wake
 		}
 		f.mu.Lock()
-		frames, whole := f.pending, f.whole || int64(len(f.pending)) > f.room
-		f.pending, f.whole = nil, false
+		erases := f.hasRemoved && !time.Now().Before(mayErase)
+		frames, whole := f.pending, f.whole || erases || int64(len(f.pending)) > f.room
+		f.pending, f.whole, f.hasRemoved = nil, false, f.hasRemoved && !whole
+		erase = nil
+		if f.hasRemoved {
+			erase = time.After(time.Until(mayErase))
+		}
 		f.mu.Unlock()
 		var err error
 		if whole {
 			err = c.replaceFile()
 		} else if len(frames) > 0 {
 			err = f.append(frames)
+		}
+		if erases {
+			mayErase = time.Now().Add(max(leastErasePause, time.Duration(f.size)*time.Second/eraseRate))
 		}
 		if err == nil {
 			f.trouble.Store(nil)
@@ -127,8 +164,8 @@ func (c *Copy) writeWhole(w io.Writer) error {
 	for name := range c.packages {
 		frames = c.packageChange(name).Append(frames)
 	}
-	for name, stamp := range c.history.removals {
-		frames = (&subscriber.Change{Op: subscriber.RemoveSubscriber, Name: name, Stamp: stamp}).Append(frames)
+	for key, stamp := range c.history.removals {
+		frames = (&subscriber.Change{Op: subscriber.RemoveSubscriber, Name: key, Stamp: stamp}).Append(frames)
 	}
 	c.mu.RUnlock()
 	change := subscriber.Change{Op: subscriber.SetSubscriber}
@@ -155,6 +192,6 @@ func (c *Copy) writeWhole(w io.Writer) error {
 		}
 		size, frames = size+int64(len(frames)), frames[:0]
 	}
-	c.file.room = roomAfter(size)
+	c.file.size, c.file.room = size, roomAfter(size)
 	return nil
 }

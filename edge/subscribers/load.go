@@ -59,7 +59,8 @@ func (c *Copy) load(ctx context.Context) error {
 	}
 	outdated := intact.frames * int64(changes-c.Len()) / int64(max(changes, 1))
 	c.file.room, c.file.whole = roomAfter(intact.frames)-outdated, commits == 0
-	if intact.frames > intact.size { // an earlier release has compressed it, which would slow every start
+	isCompressed := intact.frames > intact.size // by an earlier release, which would slow every start
+	if isCompressed || c.file.hasRemoved {
 		c.file.add(nil, true)
 	}
 	return nil
@@ -111,6 +112,7 @@ func (c *Copy) replay(ctx context.Context, members io.Reader) (changes, commits 
 			return changes, commits, err
 		}
 		changes++
+		c.file.hasRemoved = c.file.hasRemoved || namesRemoved(change)
 		if change.Op == subscriber.Commit {
 			commits++
 		}
@@ -125,12 +127,14 @@ type firstRun struct {
 	copy    *Copy
 	table   *table // nil: the run has ended
 	count   int
+	isLater bool // it is past the whole copy, whose subscribers need not be looked up among the removals
 	scratch record
 }
 
 // apply is [Copy.apply].
 func (f *firstRun) apply(change *subscriber.Change) error {
 	isSubscriber := change.Op == subscriber.SetSubscriber
+	f.isLater = f.isLater || change.Op == subscriber.Commit
 	if f.count > 0 && !isSubscriber && change.Op != subscriber.Commit {
 		f.end()
 	}
@@ -139,7 +143,7 @@ func (f *firstRun) apply(change *subscriber.Change) error {
 	}
 	f.copy.mu.Lock()
 	f.copy.cursor = ""
-	isRemoved := f.copy.keepsRemoval(change.Subscriber.Name, change.Stamp)
+	isRemoved := f.isLater && f.copy.keepsRemoval(change.Subscriber.Name, change.Stamp)
 	f.copy.mu.Unlock()
 	if isRemoved {
 		return nil

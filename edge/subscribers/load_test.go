@@ -116,7 +116,7 @@ func TestTheLastOfASubscriberInTheFileHolds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var frames []byte
 		for _, change := range []subscriber.Change{
-			{Op: subscriber.RemoveSubscriber, Name: "bob", Stamp: subscriber.Stamp{Version: 1}},
+			{Op: subscriber.RemoveSubscriber, Name: "bob", Stamp: subscriber.Stamp{Version: 1}}, {Op: subscriber.Commit},
 			set("ann", "first"), set("bob", "pw"), set("Ann", "second"), set("cat", "pw"), set("ann", "third"),
 			{Op: subscriber.Commit}, {Op: subscriber.RemoveSubscriber, Name: "cat"}, set("dan", "pw"), {Op: subscriber.Commit},
 		} {

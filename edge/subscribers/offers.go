@@ -2,9 +2,11 @@ package subscribers
 
 import (
 	"context"
+	"encoding/hex"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/edge/internal/request"
@@ -25,7 +27,7 @@ const (
 // A history is what the copy needs beside its records to notice that an origin lacks changes. Copy.mu guards it.
 type history struct {
 	packages map[string]subscriber.Stamp
-	removals map[string]subscriber.Stamp // of subscribers, by their folded names
+	removals map[string]subscriber.Stamp // of subscribers, by [Copy.removalKey]
 	offers   map[offerKey][]byte         // the frames that no origin has taken yet
 }
 
@@ -38,17 +40,37 @@ func newHistory() history {
 	return history{map[string]subscriber.Stamp{}, map[string]subscriber.Stamp{}, map[offerKey][]byte{}}
 }
 
-func (h *history) noteRemoval(name string, stamp subscriber.Stamp) {
+// hashedPrefix begins a key of a removal. No subscriber has a slash in their name.
+const hashedPrefix = "/"
+
+// removalKey returns what stands for a removed subscriber's name, in memory and in the file. A key stays as it is.
+func (c *Copy) removalKey(name string) string {
+	if strings.HasPrefix(name, hashedPrefix) {
+		return name
+	}
+	hash := c.keys.Hash(name, "\x00removed") // no password has that control character
+	return hashedPrefix + hex.EncodeToString(hash.PasswordPart())
+}
+
+// IsRemoved reports whether the copy remembers the removal of a name, and nobody has that name now.
+func (c *Copy) IsRemoved(name string) bool {
+	key := c.removalKey(name)
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.history.removals[key].Version != 0 && c.table.named(name) == nil
+}
+
+func (h *history) noteRemoval(key string, stamp subscriber.Stamp) {
 	if stamp.Version == 0 {
 		return
 	}
-	h.removals[subscriber.Fold(name)] = stamp
+	h.removals[key] = stamp
 	if len(h.removals) <= maxRemovals {
 		return
 	}
 	byAge := func(a, b string) int { return int(h.removals[a].Version - h.removals[b].Version) }
-	for _, name := range slices.SortedFunc(maps.Keys(h.removals), byAge)[:maxRemovals/2] {
-		delete(h.removals, name)
+	for _, key := range slices.SortedFunc(maps.Keys(h.removals), byAge)[:maxRemovals/2] {
+		delete(h.removals, key)
 	}
 }
 
@@ -89,14 +111,14 @@ func (c *Copy) keepsRemoval(name string, sent subscriber.Stamp) bool {
 	if len(c.history.removals) == 0 {
 		return false
 	}
-	name = subscriber.Fold(name)
-	own := c.history.removals[name]
+	key := c.removalKey(name)
+	own := c.history.removals[key]
 	if c.keepsOwn(own, sent, func() *subscriber.Change {
-		return &subscriber.Change{Op: subscriber.RemoveSubscriber, Name: name, Stamp: own}
+		return &subscriber.Change{Op: subscriber.RemoveSubscriber, Name: subscriber.Fold(name), Stamp: own}
 	}) {
 		return true
 	}
-	delete(c.history.removals, name)
+	delete(c.history.removals, key)
 	return false
 }
 

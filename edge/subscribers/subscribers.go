@@ -1,7 +1,8 @@
 // Package subscribers keeps an edge's copy of all subscribers and packages.
 //
 // It promises that a login and a link are checked without another machine, also after a restart; that a change holds as
-// soon as an origin has sent it, whatever the disk does; that an origin which lacks changes takes none away; and that wrong guesses are slowed in a fixed amount of memory.
+// soon as an origin has sent it, whatever the disk does; that an origin which lacks changes takes none away; that the file
+// loses the name of a removed subscriber; and that wrong guesses are slowed in a fixed amount of memory.
 package subscribers
 
 import (
@@ -290,7 +291,7 @@ func (c *Copy) change(change *subscriber.Change) error {
 	case subscriber.SetSubscriber:
 		return c.set(&change.Subscriber, change.Stamp)
 	case subscriber.RemoveSubscriber:
-		c.history.noteRemoval(change.Name, change.Stamp)
+		c.history.noteRemoval(c.removalKey(change.Name), change.Stamp)
 		if r := c.table.named(change.Name); r != nil {
 			c.remove(r)
 		}

@@ -217,6 +217,8 @@ func TestARestartNeedsNoOrigin(t *testing.T) {
 		if len(c.Warnings()) > 0 || o.resets != 1 {
 			t.Errorf("with the origin back: %d resets, warnings %q", o.resets, c.Warnings())
 		}
+		o.add(set("dan", "pw")) // it is appended to the file
+		synctest.Wait()
 		stop()
 
 		text, _ := os.ReadFile(opts.File)
