@@ -190,7 +190,7 @@ func TestAnInterruptedRehearsalLeavesNothing(t *testing.T) {
 	}
 	v.hasOnlyItsCustomers()
 	v.until("[0 0]", func() string { return fmt.Sprint([]int{v.rows(records.ProfilesFile), v.rows(records.ActivityFile)}) })
-	v.until("(3) weir-rehearsal-2, weir-rehearsal-2-0000001", func() string { return fmt.Sprint(v.ask(api.ChangesPath, v.secret("admin.token"))) })
+	v.until("(3)", func() string { return fmt.Sprint(v.ask(api.ChangesPath, v.secret("admin.token"))) })
 
 	// A machine was lost, and its subscribers have expired. The next rehearsal takes over their names.
 	const note = "Test subscriber of weir bench viewers (run lost)"

@@ -22,6 +22,14 @@ import (
 // maxChanges is how many changes an edge keeps, and the origins of a pair or a fleet together.
 const maxChanges = 10_000
 
+// Actions that [objectWithout] knows. Stored entries have these texts.
+const (
+	actionPassOn      = "Pass a change on to an origin"
+	actionLiftBlock   = "Lift a block"
+	actionEndSessions = "End the sessions of a device or an account"
+	actionRemoveMany  = "Remove many subscribers"
+)
+
 // Changes are the requests by which operators changed something.
 type Changes = journal.Journal[api.Change]
 
@@ -79,6 +87,9 @@ func (a *Server) noted(p *Part, routes []Route) []Route {
 			}
 			by := a.guard.caller(r) // before a reload or time ends their token
 			status, response, err := call(r)
+			if same, is := response.(unchanged); is {
+				return status, same.response, err
+			}
 			if _, dry := response.(dryRun); !dry || op.Audit == api.Listed {
 				a.note(p, by, actionOf(op, response), objectOf(r, body.Bytes(), response), status, err)
 			}
@@ -100,6 +111,13 @@ func markDry(dry bool, response any) any {
 	}
 	return response
 }
+
+// An unchanged is the response to a request that has found all as it wants it. A billing system may send one for each
+// customer every night, which would push all real changes out of the list.
+type unchanged struct{ response any }
+
+// MarshalJSON implements [json.Marshaler].
+func (u unchanged) MarshalJSON() ([]byte, error) { return json.Marshal(u.response) }
 
 // A specified is a response with what the list of changes says, where that is more than the operation's summary.
 type specified struct {
@@ -136,7 +154,7 @@ func actionOf(op *api.Operation, response any) string {
 		return "Revoke tokens"
 	}
 	if b, ok := response.(api.BlockResult); ok && b.Until.IsZero() {
-		return "Lift a block"
+		return actionLiftBlock
 	} else if ok && op.ID == "block" {
 		return "Block an address or a network"
 	}
@@ -166,7 +184,7 @@ func objectOf(r *http.Request, body []byte, response any) string {
 	case api.Snapshot:
 		words = []string{x.ID}
 	case api.SubscribersRemoval:
-		words = []string{"(" + strconv.Itoa(len(x.Removed)) + ")", strings.Join(x.Removed, ", ")}
+		words = []string{"(" + strconv.Itoa(len(x.Removed)) + ")"}
 	case api.Purge:
 		words = []string{x.Scope, shownOfPurge(x)}
 	case api.Link:

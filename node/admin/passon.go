@@ -72,7 +72,7 @@ func (a *Server) passOn(r *http.Request) (int, any, error) {
 		status, err = o.send(ctx, origin, f, &response)
 	}
 	if changes && web.ReasonOf(err) == reasonOrigins {
-		a.note(&a.o.Part, by, "Pass a change on to an origin", r.Method+" "+r.URL.Path, 0, err)
+		a.note(&a.o.Part, by, actionPassOn, r.Method+" "+r.URL.Path, 0, err)
 	}
 	return status, response, err
 }

@@ -125,6 +125,9 @@ func (a subscriberAPI) set(r *http.Request) (int, any, error) {
 	if err != nil || !found || added {
 		return createdOrOK(after, added, err)
 	}
+	if after.Version == before.Version {
+		return okWith(unchanged{after}, nil)
+	}
 	return okWith(specify(before, after), nil)
 }
 
@@ -253,5 +256,11 @@ func (a subscriberAPI) setPackage(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	return createdOrOK(a.packages.Set(r.Context(), r.PathValue("name"), req))
+	name := r.PathValue("name")
+	before, missing := a.packages.Get(r.Context(), name) // Set reports any other error
+	after, added, err := a.packages.Set(r.Context(), name, req)
+	if err == nil && missing == nil && after.Version == before.Version {
+		return okWith(unchanged{after}, nil)
+	}
+	return createdOrOK(after, added, err)
 }

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
 
@@ -42,6 +43,11 @@ func (s *copiedStore) Next(ctx context.Context) ([]Line, error) {
 		failure = errors.Join(failure, err)
 	}
 	return append(lines, theirs...), failure
+}
+
+// Replace implements [Store].
+func (s *copiedStore) Replace(ctx context.Context, values map[string]json.RawMessage) error {
+	return errors.Join(s.own.Replace(ctx, values), s.shared.Replace(ctx, values))
 }
 
 // Forget implements [Store].

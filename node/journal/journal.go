@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -47,6 +48,7 @@ type Journal[T any] struct {
 	entries []entry[T] // the oldest first; only appended to or replaced, since readers share it
 	known   map[string]bool
 	unsaved []Line
+	revised map[string]json.RawMessage // the values that the store has yet to replace
 }
 
 type entry[T any] struct {
@@ -57,7 +59,7 @@ type entry[T any] struct {
 // New returns a journal that has not read its store yet.
 func New[T any](o Options[T]) *Journal[T] {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	return &Journal[T]{o: o, busy: make(chan struct{}, 1), known: map[string]bool{}}
+	return &Journal[T]{o: o, busy: make(chan struct{}, 1), known: map[string]bool{}, revised: map[string]json.RawMessage{}}
 }
 
 // Lasting reports whether the entries survive a restart.
@@ -77,6 +79,53 @@ func (j *Journal[T]) Add(v T) error {
 	}
 	j.mu.Unlock()
 	return j.sync()
+}
+
+// Revise replaces the entries for which revise returns true, also in the store. It may do that once for an entry. Each
+// process that shares the store does it for itself, with the same result.
+func (j *Journal[T]) Revise(revise func(T) (T, bool)) {
+	j.mu.Lock()
+	all := j.entries
+	j.mu.Unlock()
+	values := map[string]*T{}
+	for _, e := range all {
+		if v, differs := revise(*e.value); differs {
+			values[e.key] = new(v)
+		}
+	}
+	if len(values) == 0 {
+		return
+	}
+	if err := j.replace(values); err != nil {
+		j.faults.Any("revise").Warn(j.o.Log, "an entry of the list of changes or links cannot be replaced", "error", err)
+	}
+	_ = j.sync() // it logs its error, and Run tries again
+}
+
+// replace gives some entries other values in memory, and has the next sync store them.
+func (j *Journal[T]) replace(values map[string]*T) error {
+	texts := map[string]json.RawMessage{}
+	for key, v := range values {
+		text, err := json.Marshal(v)
+		if err != nil {
+			return err
+		}
+		texts[key] = text
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.entries = slices.Clone(j.entries)
+	for i, e := range j.entries {
+		if v := values[e.key]; v != nil {
+			j.entries[i].value, j.revised[e.key] = v, texts[e.key]
+		}
+	}
+	for i, l := range j.unsaved {
+		if text := texts[l.Key]; text != nil {
+			j.unsaved[i].Value = text
+		}
+	}
+	return nil
 }
 
 // Newest returns the entries, the newest first. The error says why some may be missing.
@@ -172,6 +221,7 @@ func (j *Journal[T]) prune() map[string]bool {
 	j.unsaved = slices.DeleteFunc(j.unsaved, func(l Line) bool { return gone[l.Key] })
 	for key := range gone {
 		delete(j.known, key)
+		delete(j.revised, key)
 	}
 	return gone
 }
@@ -190,6 +240,7 @@ func (j *Journal[T]) exchange(gone map[string]bool) error {
 		j.mu.Unlock()
 		failures = append(failures, err)
 	}
+	failures = append(failures, j.saveRevised(ctx))
 	if len(gone) > 0 {
 		failures = append(failures, j.o.Store.Forget(ctx, gone))
 	}
@@ -211,4 +262,20 @@ func (j *Journal[T]) exchange(gone map[string]bool) error {
 	defer j.mu.Unlock()
 	j.insert(added)
 	return cmp.Or(append(failures, err)...)
+}
+
+func (j *Journal[T]) saveRevised(ctx context.Context) error {
+	j.mu.Lock()
+	values := maps.Clone(j.revised)
+	j.mu.Unlock()
+	if len(values) == 0 {
+		return nil
+	}
+	if err := j.o.Store.Replace(ctx, values); err != nil {
+		return err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	maps.DeleteFunc(j.revised, func(key string, _ json.RawMessage) bool { return values[key] != nil })
+	return nil
 }

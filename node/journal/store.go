@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"weir/internal/storage/disk"
 	"weir/internal/storage/records"
@@ -27,6 +28,8 @@ type Store interface {
 	Append(ctx context.Context, lines []Line) error
 	// Next returns the lines that were added since its last call, and possibly earlier ones. It may return some with an error.
 	Next(ctx context.Context) ([]Line, error)
+	// Replace gives the lines with these keys other values.
+	Replace(ctx context.Context, values map[string]json.RawMessage) error
 	// Forget deletes the lines with these keys.
 	Forget(ctx context.Context, keys map[string]bool) error
 }
@@ -67,6 +70,18 @@ func (s *recordStore) Next(ctx context.Context) (lines []Line, err error) {
 	return lines, err
 }
 
+// revisedVersion is above that of a line as it was appended, also after a move into a database.
+const revisedVersion = 2
+
+// Replace implements [Store]. Origins that do the same write the same records, and so have no conflict.
+func (s *recordStore) Replace(ctx context.Context, values map[string]json.RawMessage) error {
+	var all []records.Record
+	for key, value := range values {
+		all = append(all, records.Record{Kind: s.kind, Key: key, Value: value, Version: revisedVersion})
+	}
+	return s.store.Merge(ctx, false, all...)
+}
+
 // Forget implements [Store].
 func (s *recordStore) Forget(ctx context.Context, keys map[string]bool) error {
 	var all []records.Change
@@ -105,7 +120,7 @@ func (s *fileStore) Append(_ context.Context, lines []Line) error {
 	if err != nil {
 		return err
 	}
-	text, err := format(lines, nil)
+	text, err := format(lines)
 	size, _ := f.Seek(0, io.SeekEnd) // after an error it is 0, and Write fails too
 	if last := []byte{'\n'}; size > 0 {
 		_, _ = f.ReadAt(last, size-1)
@@ -157,27 +172,41 @@ func (s *fileStore) Next(context.Context) (lines []Line, damage error) {
 
 var errDamaged = errors.New("a damaged line is left out")
 
+// Replace implements [Store].
+func (s *fileStore) Replace(ctx context.Context, values map[string]json.RawMessage) error {
+	return s.rewrite(ctx, func(lines []Line) []Line {
+		for i, l := range lines {
+			if value := values[l.Key]; value != nil {
+				lines[i].Value = value
+			}
+		}
+		return lines
+	})
+}
+
 // Forget implements [Store].
 func (s *fileStore) Forget(ctx context.Context, keys map[string]bool) error {
+	return s.rewrite(ctx, func(lines []Line) []Line {
+		return slices.DeleteFunc(lines, func(l Line) bool { return keys[l.Key] })
+	})
+}
+
+func (s *fileStore) rewrite(ctx context.Context, edit func([]Line) []Line) error {
 	s.file = nil
 	lines, err := InFile(s.name).Next(ctx)
 	if err != nil && !errors.Is(err, errDamaged) {
 		return err
 	}
-	text, err := format(lines, keys)
+	text, err := format(edit(lines))
 	if err != nil {
 		return err
 	}
 	return disk.ReplaceShared(disk.OS(), s.name, text)
 }
 
-// format returns the text of the lines whose keys are not in without.
-func format(lines []Line, without map[string]bool) ([]byte, error) {
+func format(lines []Line) ([]byte, error) {
 	var text bytes.Buffer
 	for _, l := range lines {
-		if without[l.Key] {
-			continue
-		}
 		if err := json.NewEncoder(&text).Encode(l); err != nil {
 			return nil, err
 		}
