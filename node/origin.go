@@ -113,7 +113,7 @@ func (b *originNode) isBehindEdge() bool { return b.o.handover != nil }
 // adminOptions returns what the admin listener shows of the origin.
 func (b *originNode) adminOptions() admin.Options {
 	return admin.Options{
-		Part:   b.part(),
+		Part:   b.erasingNames(b.part()),
 		Config: func() []byte { return b.live.get().Effective() },
 		Status: b.status,
 		Reload: func() (any, error) { return b.Reload() },
