@@ -102,7 +102,7 @@ func (a *viewersApp) readService(ctx context.Context, step Step) error {
 
 func (a *viewersApp) logInByPassword(ctx context.Context, step Step) (login viewerapi.Login, _ error) {
 	form := url.Values{"username": {a.opts.Name}, "password": {a.opts.Password}, "even_expired": {"true"}}
-	err := a.read(ctx, request{step: step, target: "/s/login", post: form.Encode(), postType: "application/x-www-form-urlencoded"}, &login)
+	err := a.read(ctx, request{step: step, target: "/s/login", post: form.Encode(), postType: formType}, &login)
 	return login, err
 }
 
@@ -179,12 +179,14 @@ func (a *viewersApp) readProfile(ctx context.Context) <-chan struct{} {
 	return over
 }
 
+const formType = "application/x-www-form-urlencoded"
+
 // readPersonalRows requests the rows that follow from a history. Most subscribers have one, but test subscribers have none
 // at first, and never a video. So it names the channel that they are about to watch. The app goes on without the rows.
 func (a *viewersApp) readPersonalRows(ctx context.Context) {
 	if a.service.History {
-		target := fmt.Sprintf("%spersonal-home?watched=&channels=%s:3600:%d&without=", a.root(), url.QueryEscape(a.opts.Channel.Name), time.Now().UnixMilli())
-		_, _ = a.sendOnce(ctx, request{step: Home, target: target, mayLack: true})
+		form := fmt.Sprintf("watched=&channels=%s:3600:%d&without=", url.QueryEscape(a.opts.Channel.Name), time.Now().UnixMilli())
+		_, _ = a.sendOnce(ctx, request{step: Home, target: a.root() + "personal-home", post: form, postType: formType, mayLack: true})
 	}
 }
 

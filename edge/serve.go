@@ -95,20 +95,21 @@ type progress struct {
 type step uint8
 
 const (
-	done        step = iota
-	admission        // the viewer may be admitted after a wait
-	redirection      // the viewer may be handed to another edge
-	edgeList         // a steering manifest, or the edges that the app remembers
-	placing          // the placer has to read something first
-	forwarding       // forward the request to an origin
-	eventReport      // read what a player reports
-	profileCall      // a subscriber's profiles, or a login by code
-	keyDelivery      // a content key, or a ClearKey licence
-	browsing         // an operation of the viewers' API
-	muxing           // endless MPEG-TS, or a video as one file
-	negotiation      // the request has conditions, or directives for caches
-	delivery         // the object is cached, but making the response may block
-	awaitFetch       // nothing fresh is cached: wait for a fetch
+	done           step = iota
+	admission           // the viewer may be admitted after a wait
+	redirection         // the viewer may be handed to another edge
+	edgeList            // a steering manifest, or the edges that the app remembers
+	placing             // the placer has to read something first
+	forwarding          // forward the request to an origin
+	eventReport         // read what a player reports
+	profileCall         // a subscriber's profiles, or a login by code
+	keyDelivery         // a content key, or a ClearKey licence
+	browsing            // an operation of the viewers' API
+	browsingByForm      // one whose parameters are in the body
+	muxing              // endless MPEG-TS, or a video as one file
+	negotiation         // the request has conditions, or directives for caches
+	delivery            // the object is cached, but making the response may block
+	awaitFetch          // nothing fresh is cached: wait for a fetch
 )
 
 // begin does everything that does not block. It parses the request and admits the viewer, and only then goes on to
@@ -182,6 +183,8 @@ func (d *dispatcher) beginOther(req *web.Request) progress {
 		return progress{next: eventReport}
 	case d.profiles.serves(req):
 		return progress{next: profileCall}
+	case d.browser.takesForm(req):
+		return progress{next: browsingByForm}
 	case !d.proxy.forwardsMethod(req.Method):
 		return progress{resp: d.reply.Refuse(req, cache.Other, d.proxy.refusedMethod())}
 	}
@@ -273,6 +276,8 @@ func (d *dispatcher) complete(
 		return d.keys.serve(ctx, req)
 	case browsing:
 		return d.browser.serve(ctx, req, q)
+	case browsingByForm:
+		return d.browser.serveForm(ctx, req)
 	case muxing:
 		resp, err := d.progressive.serve(ctx, req, q)
 		if !errors.Is(err, errNoOffer) {

@@ -2,6 +2,8 @@ package edge
 
 import (
 	"context"
+	"net/http"
+	"strings"
 
 	"weir/edge/internal/access"
 	"weir/edge/internal/apps"
@@ -41,6 +43,27 @@ func (s *browseServer) serves(path string) bool { return s.api.Has(path) }
 func (s *browseServer) serve(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, error) {
 	s.reply.metrics.apps.WithLabelValues(browsingKind).Inc()
 	resp, err := s.api.Respond(ctx, req, q.Path)
+	resp, err = s.reply.finish(ctx, req, resp, err)
+	s.access.GiveWay(req, resp, overload.List)
+	return resp, err
+}
+
+// takesForm reports whether a request is a POST with the parameters of such an operation.
+func (s *browseServer) takesForm(req *web.Request) bool {
+	if req.Method != http.MethodPost || !strings.Contains(req.Path, viewerapi.Root) {
+		return false
+	}
+	_, path := cutPrefix(req.Path)
+	return s.api.TakesForm(path)
+}
+
+// serveForm responds to such a POST. It only reads, so it is admitted and limited as a GET is.
+func (s *browseServer) serveForm(ctx context.Context, req *web.Request) (*web.Response, error) {
+	read := *req
+	read.Method, read.Body = http.MethodGet, nil
+	_, path := cutPrefix(req.Path)
+	s.reply.metrics.apps.WithLabelValues(browsingKind).Inc()
+	resp, err := s.api.RespondToForm(ctx, &read, path, req.Body)
 	resp, err = s.reply.finish(ctx, req, resp, err)
 	s.access.GiveWay(req, resp, overload.List)
 	return resp, err

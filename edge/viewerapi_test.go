@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/edge/internal/access"
 	"weir/edge/internal/live"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/protocol/viewerapi"
@@ -25,19 +26,25 @@ func TestTheViewersAPIListsWhatALinkOrATokenOpens(t *testing.T) {
 	e := awareEdge(t, live.PlaylistsOptions{}, Options{Subscribers: r.Copy, Tokens: tokens}, origin)
 	f := func(prefix string, status int, want string) {
 		t.Helper()
-		resp := ask(t, e, newRequest("GET", prefix+viewerapi.Root+"channels"))
-		var page viewerapi.Titles
-		_ = json.Unmarshal([]byte(resp.text), &page) // a refusal has no titles
-		var names []string
-		for _, title := range page.Titles {
-			names = append(names, title.Name)
-		}
-		if resp.Status != status || strings.Join(names, " ") != want || status == 200 && !strings.Contains(resp.Get("Cache-Control"), "private") {
-			t.Errorf("%d %v %s, want %d %s", resp.Status, resp.Header, resp.text, status, want)
+		form := newRequest("POST", prefix+viewerapi.Root+"titles", "Origin", "https://app.example")
+		form.Body = strings.NewReader("ids=live%2Fnews,live/premium")
+		for keeping, req := range map[string]*web.Request{"private": newRequest("GET", prefix+viewerapi.Root+"channels"), "private, no-store": form} {
+			resp := ask(t, e, req)
+			var page viewerapi.Titles
+			_ = json.Unmarshal([]byte(resp.text), &page) // a refusal has no titles
+			var names []string
+			for _, title := range page.Titles {
+				names = append(names, title.Name)
+			}
+			isKeptRight := strings.Contains(resp.Get("Cache-Control"), keeping) && resp.Get(web.AllowOrigin) != ""
+			if resp.Status != status || strings.Join(names, " ") != want || status == 200 && !isKeptRight {
+				t.Errorf("%s: %d %v %s, want %d %s", req.Method, resp.Status, resp.Header, resp.text, status, want)
+			}
 		}
 	}
 	f("/t/"+sign(time.Hour, "/live/"), 200, "news premium")
 	f("/t/"+sign(time.Hour, "/live/premium/"), 200, "premium")
+	f("/t/"+access.CORSMark+sign(time.Hour, "/live/premium/"), 200, "premium")
 	f(links[0], 200, "news")
 	f(links[1], 403, "")
 	f("", 403, "")

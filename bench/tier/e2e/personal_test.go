@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -71,6 +72,7 @@ func TestHomeIsPersonal(t *testing.T) {
 	phone.Go(s.link)
 	inspect(phone.Page, "home", "For you", "Because you watched Dry Creek "+markup)
 	phone.Holds(row("For you") + `.includes('The Last Coach') && !` + row("For you") + `.includes('Dry Creek')`)
+	phone.Holds(`performance.getEntriesByType('resource').every((e) => !/viewer\/v1\/.*(video-0|c7)/.test(e.name))`) // her history is in no URL
 
 	tv.Go(s.link)
 	tv.Shows("For you")
@@ -192,10 +194,11 @@ func (d homeDevice) openHome(t *testing.T, client *http.Client, isPersonal bool)
 	read(client.Get(root + "home"))
 	profiles.Wait()
 	if len(d.begun) > 0 { // a title that is gone keeps two arrivals from sharing the response
-		read(client.Get(fmt.Sprintf("%stitles?ids=%s,vod/%d", root, strings.Join(d.begun, ","), rand.Int())))
+		read(client.PostForm(root+"titles", url.Values{"ids": {fmt.Sprintf("%s,vod/%d", strings.Join(d.begun, ","), rand.Int())}}))
 	}
 	if isPersonal {
-		read(client.Get(root + d.personal))
+		path, form, _ := strings.Cut(d.personal, "?")
+		read(client.Post(root+path, "application/x-www-form-urlencoded", strings.NewReader(form)))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"runtime"
@@ -64,6 +65,7 @@ type Options struct {
 type Server struct {
 	opts       Options
 	operations map[string]*operation // by path
+	takesForm  map[string]bool       // the paths whose parameters may come in a POST
 	guide      *refresher[guide]
 	watched    *refresher[map[string]float64]
 
@@ -92,6 +94,7 @@ func New(o Options) *Server {
 	s := &Server{
 		opts:        o,
 		operations:  map[string]*operation{},
+		takesForm:   map[string]bool{},
 		turns:       make(chan struct{}, max(runtime.GOMAXPROCS(0)/4, 1)),
 		searchTurns: make(chan struct{}, max(runtime.GOMAXPROCS(0)/4, 1)),
 		indexer:     indexer{build: newIndex},
@@ -130,6 +133,9 @@ func New(o Options) *Server {
 				op.Operation = row
 				s.operations[row.Path()] = op
 			}
+			if _, isForm := row.Body.(viewerapi.Form); isForm {
+				s.takesForm[row.Path()] = true
+			}
 		}
 	}
 	return s
@@ -142,14 +148,33 @@ func (s *Server) Has(path string) bool {
 
 // Respond responds to a GET or HEAD of a path that the Server has. The caller applies the request's conditions.
 func (s *Server) Respond(ctx context.Context, req *web.Request, path string) (*web.Response, error) {
-	d, err := s.documentFor(ctx, req, s.operations[path])
+	d, err := s.documentFor(ctx, req, s.operations[path], req.Query)
 	if err != nil {
 		return nil, err
 	}
 	return d.response(req)
 }
 
-func (s *Server) documentFor(ctx context.Context, req *web.Request, op *operation) (*document, error) {
+// TakesForm reports whether the Server has an operation at a path whose parameters may be the body of a POST. Apps send a
+// history that way, since proxies and CDNs log URLs.
+func (s *Server) TakesForm(path string) bool { return s.takesForm[path] && s.Has(path) }
+
+// RespondToForm is Respond with the parameters of a form, which may be nil, in the place of those of the request's query.
+func (s *Server) RespondToForm(ctx context.Context, req *web.Request, path string, form io.Reader) (*web.Response, error) {
+	parameters, err := readForm(form)
+	if err != nil {
+		return nil, err
+	}
+	d, err := s.documentFor(ctx, req, s.operations[path], parameters)
+	if err != nil {
+		return nil, err
+	}
+	once := *d
+	once.hash = ""
+	return once.response(req)
+}
+
+func (s *Server) documentFor(ctx context.Context, req *web.Request, op *operation, parameters string) (*document, error) {
 	if op.open != nil {
 		if err := s.opts.Limit(req); err != nil {
 			return nil, err
@@ -160,7 +185,7 @@ func (s *Server) documentFor(ctx context.Context, req *web.Request, op *operatio
 	if err != nil {
 		return nil, err
 	}
-	q, err := parseQuery(req.Query, op.Query)
+	q, err := parseQuery(parameters, op.Query)
 	if err != nil {
 		return nil, err
 	}

@@ -55,25 +55,26 @@ func newDocument(text []byte) *document {
 func (d *document) response(req *web.Request) (*web.Response, error) {
 	keeping := "private, no-cache"
 	if d.hash == "" {
-		keeping = "private, no-store" // a browser would keep the URL, which has a history, after that is deleted
+		keeping = "private, no-store" // a browser would keep what follows from a history after that is deleted
 	}
 	resp := web.NewResponse(http.StatusOK, web.Bytes(d.plain), "Content-Type", "application/json", "Cache-Control", keeping,
 		"Vary", "Accept-Encoding", "X-Content-Type-Options", "nosniff")
-	if d.hash != "" {
-		resp.Header.Set("ETag", `"`+d.hash+`"`)
-	}
+	tag := d.hash
 	switch {
 	case d.gzipped == nil:
 	case web.AcceptsGzip(&req.Header):
 		resp.Body = web.Bytes(d.gzipped)
 		resp.Header.Set("Content-Encoding", "gzip")
-		resp.Header.Set("ETag", `"`+d.hash+`-gzip"`)
+		tag += "-gzip"
 	default:
 		text, err := playlistio.Gunzip(d.gzipped, d.size)
 		if err != nil {
 			return nil, fmt.Errorf("decompress a response of the viewers' API: %w", err)
 		}
 		resp.Body = web.Bytes(text)
+	}
+	if d.hash != "" {
+		resp.Header.Set("ETag", `"`+tag+`"`)
 	}
 	return resp, nil
 }

@@ -36,7 +36,7 @@ const (
 	leastPart = 0.05 // of the first channel's time, below which a viewer has only zapped through
 )
 
-// personalHome makes the rows for the history in a query. They are sent once, so they are neither kept nor compressed,
+// personalHome makes the rows for the history in a request. They are sent once, so they are neither kept nor compressed,
 // which would double the work.
 func (s *Server) personalHome(ctx context.Context, v *view, q query) (*document, error) {
 	visits, err := parseVisits(q.Get("channels"))

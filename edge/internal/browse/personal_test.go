@@ -3,6 +3,7 @@ package browse
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -47,9 +48,12 @@ func (r *rig) learn(l *neighbours.Learner) {
 
 func (r *rig) personal(viewer string, query string) (home viewerapi.PersonalHome) {
 	r.Helper()
-	text := r.get(viewer, "personal-home?"+query)
-	if err := json.Unmarshal([]byte(text), &home); err != nil {
-		r.Fatal(text)
+	resp, err := r.server.RespondToForm(r.Context(), &web.Request{Host: viewer}, viewerapi.Root+"personal-home", strings.NewReader(query))
+	if err != nil {
+		r.Fatal(err)
+	}
+	if err := json.NewDecoder(web.NewReader(r.Context(), resp.Body, 0)).Decode(&home); err != nil {
+		r.Fatal(err)
 	}
 	return home
 }
@@ -114,6 +118,29 @@ func TestNoCacheKeepsAURLWithAHistory(t *testing.T) {
 		}
 		if got := resp.Get("Cache-Control"); got != "private, no-store" {
 			r.Errorf("Cache-Control is %q", got)
+		}
+	})
+}
+
+func TestAFormHasTheParametersOfItsGet(t *testing.T) {
+	withSample(t, func(r *rig) {
+		for _, section := range viewerapi.Sections() {
+			for _, row := range section.Operations {
+				form, isForm := row.Body.(viewerapi.Form)
+				if !isForm || !r.server.TakesForm(row.Path()) {
+					continue
+				}
+				fields, declared := reflect.TypeOf(form.Fields), r.server.operations[row.Path()].Query
+				for i, p := range declared {
+					if name, _, isOptional := strings.Cut(fields.Field(i).Tag.Get("json"), ","); name != p.Name || isOptional == p.Required || fields.NumField() != len(declared) {
+						r.Errorf("%s has the field %s for the parameter %s", row.ID, name, p.Name)
+					}
+				}
+				_, err := r.server.RespondToForm(r.Context(), &web.Request{Host: "paid"}, row.Path(), strings.NewReader(strings.Repeat("x", maxForm+1)))
+				if err == nil || !strings.Contains(err.Error(), "KiB") {
+					r.Errorf("%s takes a form of any size: %v", row.ID, err)
+				}
+			}
 		}
 	})
 }

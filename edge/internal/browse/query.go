@@ -2,6 +2,7 @@ package browse
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -35,6 +36,23 @@ func parseQuery(text string, declared []api.Parameter) (query, error) {
 		}
 	}
 	return q, nil
+}
+
+// maxForm holds 200 IDs of the greatest length.
+const maxForm = 48 << 10
+
+func readForm(body io.Reader) (string, error) {
+	if body == nil {
+		return "", nil
+	}
+	text, err := io.ReadAll(io.LimitReader(body, maxForm+1))
+	switch {
+	case err != nil:
+		return "", badRequest("the form cannot be read: %w", err)
+	case len(text) > maxForm:
+		return "", badRequest("the form has more than %d KiB: leave the oldest IDs out", maxForm>>10)
+	}
+	return string(text), nil
 }
 
 func isNumber(text string) bool {

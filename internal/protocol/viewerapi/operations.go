@@ -71,6 +71,7 @@ func serviceOperations() []api.Operation {
 }
 
 func browsingOperations() []api.Operation {
+	const asInForm, sameAsGet = "As in the form.", "It is the GET with its parameters in the body, where no proxy logs them."
 	id := required("id", "", "The ID of a title, such as live/news, vod/sintel or series/dragons.")
 	group := optional("group", "", "Only the channels of this group.")
 	around := optional("around", "", "The name of a channel or an episode. If the list has it, the response is the page with it, whatever the offset.")
@@ -78,16 +79,18 @@ func browsingOperations() []api.Operation {
 	return []api.Operation{
 		{ID: "getHome", Route: "GET " + Root + "home", Summary: "Get what is featured, on, new and most watched",
 			Responses: ok(Home{})},
-		{ID: "getPersonalHome", Route: "GET " + Root + "personal-home", Summary: "Get the rows of Home that follow from a viewer's history",
-			Description: "The lists have commas between their items, and an episode stands for its series. While the service keeps no history, the rows are empty.",
-			Query: []api.Parameter{optional("watched", "", "The IDs of the videos and series that the viewer has watched, the latest first. The first ten choose the titles, and no row has any of them."),
-				optional("without", "", "Further IDs to leave out, such as those that the viewer has dismissed."),
-				optional("channels", "", "The channels of the history, each as its name, its duration and its at, with colons between them: news:7200:1800000000000.")},
-			Responses: ok(PersonalHome{})},
+		{ID: "postPersonalHome", Route: "POST " + Root + "personal-home", Summary: "Get the rows of Home that follow from a viewer's history",
+			Description: "While the service keeps no history, the rows are empty.", Body: Form{HistoryForm{}}, Responses: ok(PersonalHome{})},
+		{ID: "getPersonalHome", Route: "GET " + Root + "personal-home", Summary: "Get those rows for a history in the URL",
+			Description: "Use the POST instead, since proxies and CDNs log URLs.",
+			Query:       []api.Parameter{optional("watched", "", asInForm), optional("without", "", asInForm), optional("channels", "", asInForm)},
+			Responses:   ok(PersonalHome{})},
 		{ID: "listTitles", Route: "GET " + Root + "titles", Summary: "Look titles up, such as a profile's favourites",
 			Description: "The response has the order of the request, and lacks the titles that are gone or that the viewer may not watch.",
 			Query: []api.Parameter{required("ids", "", "At most 200 IDs, with commas between them."),
 				optional("following", 0, "With 1, the response has the episode after each of these instead, if there is one.")}, Responses: ok(Titles{})},
+		{ID: "postTitles", Route: "POST " + Root + "titles", Summary: "Look the titles of a history up", Description: sameAsGet,
+			Body: Form{TitlesForm{}}, Responses: ok(Titles{})},
 		{ID: "listGenres", Route: "GET " + Root + "genres", Summary: "List the groups of channels and the genres of videos",
 			Responses: ok(Genres{})},
 		{ID: "listChannels", Route: "GET " + Root + "channels", Summary: "List channels by number, with what is on now and next",
@@ -100,6 +103,8 @@ func browsingOperations() []api.Operation {
 		{ID: "getProgramme", Route: "GET " + Root + "programme", Summary: "Get a programme with its description",
 			Query:     []api.Parameter{required("channel", "", "The name of its channel."), optional("at", int64(0), "A time at which it runs. The default is now.")},
 			Responses: ok(Broadcast{})},
+		{ID: "postProgramme", Route: "POST " + Root + "programme", Summary: "Get a programme of a history", Description: sameAsGet,
+			Body: Form{ProgrammeForm{}}, Responses: ok(Broadcast{})},
 		{ID: "listMovies", Route: "GET " + Root + "movies", Summary: "List the videos that are no episodes",
 			Query: videos, Responses: ok(Titles{})},
 		{ID: "listSeries", Route: "GET " + Root + "series", Summary: "List series",
@@ -108,6 +113,8 @@ func browsingOperations() []api.Operation {
 			Query: paged(required("series", "", "The name of the series."), optional("season", 0, "Only those of this season."), around), Responses: ok(Titles{})},
 		{ID: "getTitle", Route: "GET " + Root + "title", Summary: "Get the details of a title, and what follows it",
 			Query: []api.Parameter{id}, Responses: ok(Details{})},
+		{ID: "postTitle", Route: "POST " + Root + "title", Summary: "Get the details of a title of a history", Description: sameAsGet,
+			Body: Form{TitleForm{}}, Responses: ok(Details{})},
 		{ID: "listSimilar", Route: "GET " + Root + "similar", Summary: "List up to 20 similar movies and series",
 			Description: "They share genres, actors or directors with the title. What few titles share counts more, and so does what is much watched.",
 			Query:       []api.Parameter{id}, Responses: ok(Titles{})},

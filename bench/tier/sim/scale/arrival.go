@@ -111,14 +111,16 @@ func (p *player) browse(then func()) {
 		return
 	}
 	p.call(&apiCall{target: viewerapi.Root + "home", served: Homes, failed: FailedLists, cpu: cpuPerHome}, then)
-	p.call(&apiCall{target: personalPath(p.channel), optional: true, served: PersonalRows, failed: FailedRows, cpu: cpuPerPersonalRows}, func() {})
+	p.call(&apiCall{target: personalPath, body: historyForm(p.channel), optional: true, served: PersonalRows, failed: FailedRows, cpu: cpuPerPersonalRows}, func() {})
 	p.eachMember(func(member int) { p.callProfiles(member, profilesPath, "", func() {}) })
 }
 
-// personalPath returns the request for the personal rows of a viewer with a usual channel. It also names a video, so
+const personalPath = viewerapi.Root + "personal-home"
+
+// historyForm returns the request's body for the personal rows of a viewer with a usual channel. It also names a video, so
 // that the edge needs the neighbours of titles, and an origin learns them.
-func personalPath(channel int) string {
-	return fmt.Sprintf("%spersonal-home?watched=vod/film&channels=%s:3600:%d", viewerapi.Root, channelName(channel), time.Now().UnixMilli())
+func historyForm(channel int) string {
+	return fmt.Sprintf("watched=vod/film&channels=%s:3600:%d", channelName(channel), time.Now().UnixMilli())
 }
 
 func (p *player) list(action string, bytes float64, then func()) {
@@ -129,7 +131,7 @@ func (p *player) list(action string, bytes float64, then func()) {
 // call makes a call for the whole party at the service's address, and repeats it until it succeeds.
 func (p *player) call(c *apiCall, then func()) {
 	w := p.w
-	r := &request{p: p, c: &p.site, target: c.target, call: c, repeatable: c.body == ""}
+	r := &request{p: p, c: &p.site, target: c.target, call: c, repeatable: c.body == "" || c.target == personalPath}
 	r.done = func(a *answer) {
 		if a.failure == "" {
 			w.record.add(c.served, w.Party)

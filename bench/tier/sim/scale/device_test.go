@@ -93,7 +93,7 @@ func (d *device) useApp(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
 	background.Go(func() {
-		for _, c := range [][2]string{{profilesPath, ""}, {memoryPath, ""}, {personalPath(d.channel), ""}, {memoryPath, watching(d.channel, time.Now())}} {
+		for _, c := range [][2]string{{profilesPath, ""}, {memoryPath, ""}, {personalPath, historyForm(d.channel)}, {memoryPath, watching(d.channel, time.Now())}} {
 			if _, err := d.call(ctx, d.link+c[0], c[1]); err != nil && ctx.Err() == nil {
 				d.site.t.Error(err)
 			}

@@ -16,7 +16,7 @@ test("a series counts once, and what was dismissed or only glimpsed chooses noth
   assert.equal(tasteOf([dismissed, glimpsed]), undefined);
 });
 
-test("the fullest history fits a URL", () => {
+test("the fullest history has a bounded size", () => {
   const named = (i) => `${i}`.padEnd(200, "x");
   const videos = Array.from({ length: 400 }, (_, i) => video(named(i)));
   const channels = Array.from({ length: 50 }, (_, i) => ({ kind: "live", name: named(i), at: 1 }));

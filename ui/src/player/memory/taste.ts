@@ -6,7 +6,7 @@ import { parseReplay } from "./replays.ts";
 /** The edge goes by so many titles. */
 const choosing = 10;
 const mostChannels = 20;
-/** Proxies allow a URL 8 kB. What does not fit, the device leaves out of the rows by itself. */
+/** It bounds the edge's work. What does not fit, the device leaves out of the rows by itself. */
 const room = 7000;
 /** A video is watched after so many seconds, or a tenth of a shorter one. Origins learn by the same rule. */
 const glimpse = 120;
@@ -20,7 +20,7 @@ export function worksIn(history: Change[]) {
   return new Set(videos.map((change) => (change.series ? `series/${change.series}` : idOf(change))));
 }
 
-/** Returns the query for the rows, or undefined if nothing could follow from the history. */
+/** Returns the form for the rows, or undefined if nothing could follow from the history. */
 export function tasteOf(history: Change[]): string | undefined {
   const watched = [...worksIn(history.filter(isWatched))].slice(0, choosing);
   const without = watched.length > 0 ? [...worksIn(history)].filter((id) => !watched.includes(id)) : [];

@@ -5,7 +5,7 @@ import type { components, paths } from "../../viewerapi.d.ts";
 import { edgeURL, type Params, queryOf } from "./link.ts";
 import { isRefusal, isTransient, type Problem, problemOf, request, waitAfter } from "./problem.ts";
 import { jittered } from "./retry.ts";
-import { atSite } from "./site.ts";
+import { atSite, type Init } from "./site.ts";
 
 export const apiRoot = "/catalog/viewer/v1/";
 
@@ -29,7 +29,12 @@ export function endpoint<R extends keyof Routes>(
   return route + queryOf((query ?? {}) as Params);
 }
 
-export const get = async <T>(path: Path<T>): Promise<T> => (await request(edgeURL(apiRoot + path))).json();
+/** Reads a path. What follows a "#" is sent as a form: see memory/inbody.ts. */
+export async function get<T>(path: Path<T>): Promise<T> {
+  const [route, form] = path.split("#");
+  const init: Init = form ? { method: "POST", body: new URLSearchParams(form), onlyReads: true } : {};
+  return (await request(edgeURL(apiRoot + route), init)).json();
+}
 
 export interface Reading<T> {
   data?: T;

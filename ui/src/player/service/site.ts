@@ -29,6 +29,9 @@ export const sleep = (seconds: number) => new Promise<undefined>((done) => setTi
 /** After so many seconds without a response, an edge may be dead. */
 export const patience = 2;
 
+/** With `onlyReads`, a POST may be repeated like a GET. */
+export type Init = RequestInit & { onlyReads?: boolean };
+
 /** A request that has failed or hangs. */
 export interface Unanswered {
   /** The URL at the page's address, and the one that was requested for it. */
@@ -46,13 +49,13 @@ export interface Repeater {
 }
 
 /**
- * Is fetch, but in a cluster a GET that fails or hangs is repeated where that can help. A request that starts a stream
+ * Is fetch, but in a cluster a read that fails or hangs is repeated where that can help. A request that starts a stream
  * has `awaited`, which returns whether the player still waits for it.
  */
-export function send(url: string, init: RequestInit, awaited?: () => boolean): Promise<Response> {
+export function send(url: string, init: Init, awaited?: () => boolean): Promise<Response> {
   const sent = atSite(url);
   const first = takeOrFetch(sent, init);
-  if (!inCluster() || init.method || !isMovable(url)) return first;
+  if (!inCluster() || (init.method && !init.onlyReads) || !isMovable(url)) return first;
   return new Promise((resolve, reject) => {
     let done = false;
     const ended = first.then(

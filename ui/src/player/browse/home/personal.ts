@@ -1,6 +1,7 @@
 // The rows of Home that follow from the viewer's history.
 
 import { useRef } from "preact/hooks";
+import { inBody } from "../../memory/inbody.ts";
 import { historyChanges } from "../../memory/memory.ts";
 import { tasteOf, worksIn } from "../../memory/taste.ts";
 import { type Entry, endpoint, idOf, type Schema, useAPI } from "../../service/api.ts";
@@ -23,10 +24,11 @@ let last = none;
 export function usePersonal(isRecent: boolean): Personal | undefined {
   const history = historyChanges();
   const taste = isRecent ? tasteOf(history) : undefined;
+  const path = taste && inBody<Personal>(`${endpoint("personal-home")}?${taste}`);
   const minute = useRef(0);
   const isOver = last.channels.some((channel) => channel.now && channel.now.end <= now());
   if (isOver) minute.current = Math.floor(now() / 60);
-  const { data, problem } = useAPI<Personal>(taste && `${endpoint("personal-home")}?${taste}`, holdFor, minute.current);
+  const { data, problem } = useAPI<Personal>(path, holdFor, minute.current);
   const settled = useRef(false);
   if (!isRecent) return undefined;
   settled.current ||= !!(data || problem || !taste);

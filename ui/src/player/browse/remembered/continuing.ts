@@ -1,5 +1,6 @@
 // The row "Continue watching".
 
+import { inBody } from "../../memory/inbody.ts";
 import { isForgotten, toContinue, viewingOf, viewings } from "../../memory/memory.ts";
 import { isAtEnd, parseReplay } from "../../memory/replays.ts";
 import { type Entry, endpoint, idOf, type Reading, useAPI } from "../../service/api.ts";
@@ -30,7 +31,7 @@ export function useContinuing(): Reading<Entry[]> {
   ]);
   const finished = finishedSeries().slice(0, lookedUp.series);
   const ids = finished.map(idOf).join();
-  const following = useAPI(ids ? endpoint("titles", { ids, following: 1 }) : undefined, 60);
+  const following = useAPI(ids ? inBody(endpoint("titles", { ids, following: 1 })) : undefined, 60);
   if (!begun.data) return begun;
   if (ids && !following.data && !following.problem) return {};
 

@@ -1,4 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
+import { inBody } from "../../memory/inbody.ts";
 import type { Item } from "../../memory/memory.ts";
 import { parseReplay } from "../../memory/replays.ts";
 import { type Entry, endpoint, get, idOf, type Reading } from "../../service/api.ts";
@@ -8,7 +9,7 @@ import { replayOn } from "./replays.ts";
 /** What the edge said last of each ID. A title that is gone has no entry. */
 const known = new Map<string, Entry | undefined>();
 
-/** So many of the longest names fit the 8 kB that proxies allow a URL. */
+/** So many of the longest names fit 8 kB, beyond which nginx writes a body to its disk. */
 const perRequest = 30;
 /** Each replay needs a request of its own, and so many are under way at most. */
 const atOnce = 10;
@@ -16,7 +17,7 @@ const atOnce = 10;
 async function lookUpTitles(ids: string[]) {
   for (let from = 0; from < ids.length; from += perRequest) {
     const some = ids.slice(from, from + perRequest);
-    const { titles } = await get(endpoint("titles", { ids: some.join() }));
+    const { titles } = await get(inBody(endpoint("titles", { ids: some.join() })));
     for (const id of some) known.set(id, undefined);
     for (const title of titles) known.set(idOf(title), title);
   }

@@ -1,5 +1,6 @@
 // Makes titles of the past programmes and events that the history has, so that cards and lists show them like videos.
 
+import { inBody } from "../../memory/inbody.ts";
 import { placeOn, viewingOf } from "../../memory/memory.ts";
 import { replayOf } from "../../memory/replays.ts";
 import { type Entry, endpoint, get, type Programme } from "../../service/api.ts";
@@ -18,7 +19,7 @@ async function programmeAt(channel: string, at: number): Promise<Programme | und
   const { name } = replayOf(channel, at);
   if (settled.has(name)) return settled.get(name);
   try {
-    const { programme } = await get(endpoint("programme", { channel, at }));
+    const { programme } = await get(inBody(endpoint("programme", { channel, at })));
     if (programme.end < now() && programme.url) settled.set(name, programme);
     return programme;
   } catch (error) {

@@ -1,6 +1,7 @@
 // The details of a movie or a series.
 
 import { Icon } from "../../../design/icons.tsx";
+import { inBody } from "../../memory/inbody.ts";
 import { forget, isForgotten, keepsHistory, viewingOf, viewings } from "../../memory/memory.ts";
 import { back, param } from "../../page/router.ts";
 import { type Details, type Entry, endpoint, idOf, useAPI } from "../../service/api.ts";
@@ -20,7 +21,7 @@ export function VideoDetails() {
   const { data: title, problem } = useAPI(endpoint("title", { id }));
   const similar = useAPI(endpoint("similar", { id })).data?.titles;
   const latest = viewings().find((viewing) => series && viewing.series === series);
-  const seen = useAPI(latest && endpoint("title", { id: idOf(latest) }));
+  const seen = useAPI(latest && inBody(endpoint("title", { id: idOf(latest) })));
   if (!title || (latest && !seen.data && !seen.problem)) return <PendingTitle problem={problem} />;
   const episode = latest?.finished ? seen.data?.following : seen.data;
   const video = series ? (episode ?? title.following) : title;
