@@ -182,6 +182,7 @@ const (
 	SnapshotsOnOwnDisk     Code = "snapshots_on_own_disk"    // The copies of snapshots are on the machine's own disk.
 	SnapshotsUnencrypted   Code = "snapshots_unencrypted"    // Another origin has copies of snapshots that are not encrypted. Subject: config key.
 	FormerStateFound       Code = "former_state_found"       // The origin has started empty, although a former one has left snapshots.
+	TrialCopy              Code = "trial_copy"               // The origin was restored for a trial, and reaches nothing outside itself.
 	RecoveryKeyNotApplied  Code = "recovery_key_not_applied" // The recovery key is not in force.
 	RecoveryKeyUnconfirmed Code = "recovery_key_unconfirmed" // The recovery key is not confirmed as stored.
 )
