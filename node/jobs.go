@@ -22,6 +22,7 @@ import (
 	"weir/internal/storage/blob"
 	"weir/internal/storage/disk"
 	"weir/internal/transport/dns"
+	"weir/internal/transport/outside"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/encryption"
@@ -80,12 +81,12 @@ func runVideoJobs(env *originEnv, cfg *config.Origin, with jobsOptions) (*videoJ
 	if o.Dir != "" {
 		env.life.background("jobs", q.Run)
 	}
-	if cfg.VOD.Watch != "" {
+	if cfg.VOD.Watch != "" && !outside.IsClosed() {
 		env.life.background("watched videos", func(ctx context.Context) error {
 			return q.Watch(ctx, cfg.VOD.Watch, cfg.VOD.Settle)
 		})
 	}
-	if cfg.VOD.Library != "" {
+	if cfg.VOD.Library != "" && !outside.IsClosed() {
 		env.life.background("library of videos", func(ctx context.Context) error {
 			return q.WatchLibrary(ctx, cfg.VOD.Library, cfg.VOD.Settle)
 		})

@@ -2,9 +2,11 @@ package node
 
 import (
 	"context"
+	"strings"
 
 	"weir/internal/base/problem"
 	"weir/internal/protocol/directory"
+	"weir/internal/transport/outside"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"
 	"weir/node/admin"
@@ -15,6 +17,7 @@ import (
 	"weir/node/secrets"
 	"weir/node/storemove"
 	"weir/origin"
+	"weir/origin/backup"
 	"weir/origin/catalog"
 	"weir/origin/fleet"
 )
@@ -36,6 +39,9 @@ type lateParts struct {
 // assemble makes all parts, in the order that stopping reverses.
 func (b *originNode) assemble(later *lateParts) error {
 	cfg := b.o.Config
+	if err := backup.SecludeTrial(cfg.Store.Dir); err != nil {
+		return err
+	}
 	demand := newDemand(b.o.Registry)
 	exportOriginLimits(b.env)
 	slab := b.openSlab(cfg)
@@ -421,6 +427,7 @@ func (b *originNode) serveViewers(cfg *config.Origin, public web.Handler, dir *d
 		return err
 	}
 	b.addrs.Viewers, b.addrs.ViewersTLS = b.delivery.listeners.addrs()
+	outside.AddOwn(strings.TrimPrefix(config.LocalURL(b.addrs.Viewers), "http://")) // for the edge of this process
 	return nil
 }
 

@@ -3,6 +3,7 @@ package node
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/transport/outside"
 	"weir/internal/transport/tunnel"
 	"weir/node/listen"
 	"weir/node/membership"
@@ -28,8 +29,10 @@ func tunnelOf(t *membership.Transport, s tunnel.Service) listen.Tunnel {
 	return t.Tunnel(s)
 }
 
-// openPort opens a port for other nodes, which is closed at the latest when the node has stopped. t may be nil.
+// openPort opens a port for other nodes, which is closed at the latest when the node has stopped. t may be nil. A trial
+// copy opens only that for encoders.
 func openPort(life *lifecycle, o listen.Options, t listen.Tunnel) (*listen.Port, error) {
+	o.Closed = outside.IsClosed() && o.Key != "ingest.listen"
 	p, err := listen.OpenPort(o, t)
 	if err == nil {
 		life.onStop(o.Key+" socket", p.Shutdown)

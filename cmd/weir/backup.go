@@ -25,7 +25,9 @@ type storeDirFlags struct {
 	State  string `placeholder:"DIR" env:"WEIR_STATE" help:"The state directory of a weir serve."`
 	Data   string `placeholder:"DIR" help:"The origin's store.dir, in place of the one in its config."`
 
-	viewersDir string // of weir serve, once the config is loaded
+	// Once the config is loaded:
+	viewersDir string // of weir serve
+	effective  func() []byte
 }
 
 // node returns the config file that the flags mean, and whether it is for weir serve, with that state directory.
@@ -51,10 +53,12 @@ func (f *storeDirFlags) load() (cfg *config.Origin, store backup.Store, err erro
 	file, state, serve := f.node()
 	if !serve {
 		cfg, _, err = config.LoadOrigin(file, flags{}.add("--data", "store.dir", f.Data)...)
+		f.effective = cfg.Effective
 	} else if c, _, bad := config.CheckServe(file, flags{}.add("--state", "state", state).add("--data", "origin.store.dir", f.Data)...); bad != nil {
 		err = bad
 	} else {
 		cfg, store.State, f.viewersDir = &c.Origin, c.State, c.Edge.ViewersDir()
+		f.effective = c.Effective
 	}
 	if err != nil && file != f.Config {
 		err = fmt.Errorf("%w\nweir: name the origin by --config FILE, its store.dir by --data DIR, or a weir serve by --state DIR", err)
@@ -167,8 +171,10 @@ func (c *backupCmd) Run(ctx context.Context, e env) error {
 type restoreCmd struct {
 	Dir         string `arg:"" help:"The directory that weir backup wrote, or the file of a snapshot or of its copy."`
 	Key         string `placeholder:"FILE" help:"The recovery key, for an encrypted backup or copy of a snapshot."`
-	Check       bool   `xor:"check" help:"Only verify the checksums. This needs no config."`
+	Check       bool   `xor:"check,trial" help:"Only verify the checksums. This needs no config."`
 	SkipDamaged bool   `xor:"check" help:"Restore a backup that has damaged or missing files, without them."`
+	Trial       bool   `xor:"trial" help:"Make a copy that runs beside production: it reaches nothing outside itself."`
+	Yes         bool   `help:"Do not ask."`
 
 	storeDirFlags `embed:""`
 }
@@ -177,6 +183,10 @@ type restoreCmd struct {
 func (restoreCmd) Help() string {
 	return `Stop the origin and move its store.dir away first: a restore replaces nothing. It verifies the checksum of
 each file, and names those that are damaged or missing. No origin starts on an unfinished restore.
+
+The restored service acts as production, so the command names what it takes over, and asks at a terminal.
+With --trial it pushes to no output, opens no provider's input, sends no alert, copies no snapshot, and
+connects to no other server, until you run weir promote.
 
 A snapshot has no videos and no catch-up. To bring back only some subscribers, packages, channels or settings
 while weir runs, use weir snapshots restore.
@@ -188,6 +198,7 @@ Exit codes: 0 done, 1 the backup is damaged or the restore failed, 2 wrong comma
 Examples:
   weir restore /mnt/backup/origin --check
   weir restore /mnt/backup/origin
+  weir restore /mnt/backup/origin --trial
   weir restore /mnt/backup/origin --data /srv/weir
   weir restore /mnt/backup/weir --state /var/lib/weir
   weir restore 2027-01-04-150000.aqmcac8p.zip.age --key recovery.key`
@@ -215,6 +226,11 @@ func (c *restoreCmd) Run(ctx context.Context, e env) error {
 	if err != nil {
 		return err
 	}
+	o.Trial = c.Trial
+	o.Confirm = func(stored backup.Contents) error {
+		m.clear()
+		return confirmTakeover(ctx, e, c.Yes, c.effective(), stored)
+	}
 	got, err := backup.Restore(ctx, c.Dir, store, o)
 	m.clear()
 	if err != nil {
@@ -234,7 +250,9 @@ func (c *restoreCmd) Run(ctx context.Context, e env) error {
 	if backup.IsSnapshot(c.Dir) {
 		got.Notes = append(got.Notes, "a snapshot has no media: videos and catch-up that were only in store.dir are not restored")
 	}
-	if cfg.DatabaseURL() != "" {
+	if c.Trial {
+		got.Notes = append(got.Notes, "a trial copy reaches nothing outside itself until you run weir promote. Production's links, logins and keys work here too")
+	} else if cfg.DatabaseURL() != "" {
 		got.Notes = append(got.Notes, "if the database is lost too, make an empty one, start the origin, and run weir store adopt against it")
 	} else if cfg.Peer.On() || cfg.Store.S3.On() || c.Config == "" && c.Data != "" {
 		got.Notes = append(got.Notes, "if the origin has a peer or a bucket that has seen later changes, it changes nothing until you run weir store adopt against it")
@@ -244,7 +262,11 @@ func (c *restoreCmd) Run(ctx context.Context, e env) error {
 	if len(store.StateDirs) > 0 {
 		node = "weir"
 	}
-	_, err = fmt.Fprintf(e.out, "The backup of %s is restored in %s: %d files, each verified. Start %s.\n", got.Made.Format(time.RFC3339), covered(store), got.Files-got.Damaged, node)
+	where := covered(store)
+	if c.Trial {
+		where += ", as a trial copy"
+	}
+	_, err = fmt.Fprintf(e.out, "The backup of %s is restored in %s: %d files, each verified. Start %s.\n", got.Made.Format(time.RFC3339), where, got.Files-got.Damaged, node)
 	return err
 }
 

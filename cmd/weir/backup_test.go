@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -14,6 +15,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
 	"weir/node"
 	"weir/node/config"
 )
@@ -122,4 +124,47 @@ func TestAnOperatorBacksUpAndRestoresAnOrigin(t *testing.T) {
 	if left, _ := filepath.Glob("second/objects/films/*"); fmt.Sprint(left) != "[second/objects/films/film second/objects/films/new]" {
 		t.Errorf("the films %v are on the disk", left)
 	}
+}
+
+// Only a restore that makes production asks. One that is declined leaves nothing behind, and each decides anew what the copy is.
+func TestARestoreAsksUnlessItIsATrial(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.Mkdir("first", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	db, err := records.Open(records.Options{File: "first/records.db"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	news := records.Change{Kind: "channel", Key: "news", Value: []byte(`{"outputs": ["rtmp://partner.example/live/KEY"]}`)}
+	if err := errors.Join(db.Write(t.Context(), news), db.Close()); err != nil {
+		t.Fatal(err)
+	}
+	script := func(want int, text, args string) {
+		t.Helper()
+		if code, out, errs := weir(t, "", strings.Fields(args)...); code != want || !strings.Contains(errs+out, text) || strings.Contains(errs, "KEY") {
+			t.Errorf("weir %s: exit code %d, want %d and %q in\n%s%s", args, code, want, text, errs, out)
+		}
+	}
+	answering := func(answer string, want int, args string) {
+		t.Helper()
+		if code := run(t.Context(), typing(t, answer), strings.Fields(args)); code != want {
+			t.Errorf("weir %s, and %q: exit code %d", args, answer, code)
+		}
+	}
+	script(0, "is backed up", "backup copy --data first")
+	script(0, "pushes to the outputs of channels: news", "restore copy --data scripted")
+	answering("n", 2, "restore copy --data second")
+	if _, err := os.Stat("second"); err == nil {
+		t.Error("a restore that was declined has made its directory")
+	}
+	answering("y", 0, "restore copy --data second")
+	answering("n", 0, "restore copy --data third --yes")
+	script(1, "is no trial copy", "promote --data third")
+
+	answering("n", 0, "restore copy --data trial --trial")
+	answering("n", 2, "promote --data trial")
+	script(1, "is a trial copy", "backup copy --data trial")
+	script(0, "pushes to the outputs of channels: news", "promote --data trial")
+	script(0, "is backed up", "backup copy --data trial")
 }

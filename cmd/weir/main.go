@@ -227,6 +227,7 @@ type commands struct {
 	Backup    backupCmd      `cmd:"" help:"Copy the store of an origin, which may be running, into a directory."`
 	Snapshots snapshotsCmd   `cmd:"" help:"List an origin's snapshots, make one, or undo a mistake from one while weir runs."`
 	Restore   restoreCmd     `cmd:"" help:"Verify a backup, and restore an origin's store from it."`
+	Promote   promoteCmd     `cmd:"" help:"Make a copy production that was restored for a trial."`
 	Doctor    doctorCmd      `cmd:"" help:"Find what on this machine or in the service will hurt with many viewers, and say how to fix it."`
 	Login     loginCmd       `cmd:"" help:"Print a link that opens the operator's page, logged in."`
 	Staff     operatorsCmd   `cmd:"" name:"operators" help:"Add, list and remove the operators who log in to the page with a password."`

@@ -18,6 +18,8 @@ import (
 	"github.com/mholt/acmez/v3"
 	rfc "github.com/mholt/acmez/v3/acme"
 	"go.uber.org/zap"
+
+	"weir/internal/transport/outside"
 )
 
 // An authority is the client of one CA, for one goroutine. certmagic registers the account and carries out single
@@ -80,6 +82,9 @@ func (a *authority) serves(s *Settings) bool {
 
 // order returns the account that it used, if there is one, also with an error.
 func (a *authority) order(ctx context.Context, o *order) (*certificate, *account, error) {
+	if err := outside.Check(); err != nil {
+		return nil, nil, err
+	}
 	// certmagic tries to listen for the challenge, finds the address in use, and leaves the response to its user.
 	at, err := netip.ParseAddrPort(o.way.listener)
 	if err != nil {
@@ -202,6 +207,9 @@ func (a *authority) seed(files *scratch, name string, c *certificate) error {
 
 // advice returns when the CA wants c renewed, nil if it gives no such advice, and when to ask again.
 func (a *authority) advice(ctx context.Context, c *certificate) (w *window, again time.Duration, err error) {
+	if outside.IsClosed() {
+		return nil, adviceEvery, nil
+	}
 	info, err := a.issuer.GetRenewalInfo(ctx, certmagic.Certificate{Certificate: c.pair})
 	switch {
 	case errors.Is(err, rfc.ErrUnsupported):

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"weir/internal/base/loop"
+	"weir/internal/transport/outside"
 )
 
 const (
@@ -65,6 +66,9 @@ func (c *Cluster) config() *memberlist.Config {
 func (c *Cluster) open() (*guard, error) {
 	if c.opts.Transport != nil {
 		return newGuard(c.opts.Transport, c.lines.Refuse), nil
+	}
+	if outside.IsClosed() { // a network that has no other member
+		return newGuard(new(memberlist.MockNetwork).NewTransport(c.opts.Name), c.lines.Refuse), nil
 	}
 	ip, port, err := c.opts.bindAddr()
 	if err != nil {

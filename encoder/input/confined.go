@@ -1,6 +1,7 @@
 package input
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"weir/internal/transport/dns"
 	"weir/internal/transport/hostaddr"
+	"weir/internal/transport/outside"
 )
 
 // ErrPrivate is why an [Input.ConfinedClient] refuses a server.
@@ -46,7 +48,7 @@ func (f fence) dial(ctx context.Context, network, address string) (net.Conn, err
 	d := dns.Dialer(connectTimeout)
 	d.ControlContext = func(ctx context.Context, _, resolved string, _ syscall.RawConn) error {
 		a, err := netip.ParseAddrPort(resolved)
-		if err != nil {
+		if err = cmp.Or(err, outside.CheckAddress(resolved)); err != nil { // this takes the place of d.Control
 			return err
 		}
 		return f.check(ctx, host, a.Addr())

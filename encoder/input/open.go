@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"weir/encoder/ffmpeg"
+	"weir/internal/transport/outside"
 )
 
 // An Opening is what weir does for one FFmpeg that reads an input. It keeps the input's secrets out of FFmpeg's
@@ -26,6 +27,9 @@ type Opening struct {
 // Open changes the options of a process, whose arguments are those of [Input.Read] or [Input.Relay], so that it can be
 // started. Close the result when the process has ended.
 func (in *Input) Open(ctx context.Context, process *ffmpeg.Options) (*Opening, error) {
+	if err := outside.Check(); err != nil && in.Connects() {
+		return nil, err
+	}
 	o := &Opening{process: process}
 	process.Access = in.access()
 	var args []string

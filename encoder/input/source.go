@@ -36,6 +36,17 @@ func (in *Input) Host() string {
 	return strings.ToLower(u.Hostname())
 }
 
+// Connects reports whether reading the input may open a connection. FFmpeg's own options may do anything.
+func (in *Input) Connects() bool {
+	switch in.Kind {
+	case File, Loop, Device, Test, Publish, Slate, UDP, RTP:
+		return false
+	case Args:
+		return true
+	}
+	return in.served == nil && !in.Listens()
+}
+
 // Multiplex returns what the inputs have in common that are programmes of one transport stream, which weir receives
 // once; "": the input has a connection of its own. It may contain secrets.
 func (in *Input) Multiplex() string {

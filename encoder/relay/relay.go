@@ -31,7 +31,7 @@ var errSilent = fmt.Errorf("no response for %v", responseTimeout)
 type File struct {
 	URL    string // of HTTP or HTTPS
 	Header http.Header
-	Client *http.Client // nil: a default one
+	Client *http.Client // nil: a default one, for tests
 }
 
 // Open starts a relay for one process, and returns its address and the size of the file. stop returns the first

@@ -20,6 +20,7 @@ import (
 	"weir/internal/base/loop"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
+	"weir/internal/transport/outside"
 	"weir/node/config"
 	"weir/node/status"
 )
@@ -91,6 +92,9 @@ func (a *Announcer) Run(ctx context.Context) error {
 	running.Go(func() { a.watch(ctx) })
 	for range loop.OnBeat(ctx, tick) {
 		cfg := a.o.Config()
+		if outside.IsClosed() { // else its messages would wait in the outboxes until it is production
+			cfg = config.Alerts{}
+		}
 		a.follow(cfg)
 		a.flush(ctx, &running)
 		a.beat(ctx, &running, cfg.Heartbeat)

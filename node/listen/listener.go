@@ -22,6 +22,7 @@ type Options struct {
 	Key       string // config key of the address, for errors and the log
 	Address   string
 	SharePort bool         // other processes may listen on the same port
+	Closed    bool         // a [Port] never opens its socket
 	Sockets   *Sockets     // may have the socket already, and keeps it; nil: it ends with the listener
 	Log       *slog.Logger // nil: discard
 }

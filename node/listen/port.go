@@ -58,8 +58,8 @@ func OpenPort(o Options, t Tunnel) (p *Port, err error) {
 }
 
 func (p *Port) needsPlain() (needed bool, changed <-chan struct{}) {
-	if p.tunnel == nil || p.o.Address == "" {
-		return p.tunnel == nil, nil
+	if p.tunnel == nil || p.o.Address == "" || p.o.Closed {
+		return p.tunnel == nil && !p.o.Closed, nil
 	}
 	return p.tunnel.NeedsPlain()
 }

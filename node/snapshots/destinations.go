@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/storage/blob"
+	"weir/internal/transport/outside"
 )
 
 // maxStores bounds the directories of a destination that are looked at.
@@ -46,7 +47,7 @@ func (k *Keeper) bucketDestination() (destination, bool) {
 		own, others := k.folders(names, func(id string) folder { return folder{p.root + "/" + id, k.o.Bucket, id + "/"} })
 		return api.InBucket, own, others, err
 	}
-	return p, k.o.Bucket != nil
+	return p, k.o.Bucket != nil && !outside.IsClosed()
 }
 
 // directoriesOf returns those at the top of a bucket. It skips their content, which may be the origin's media.
@@ -114,7 +115,7 @@ func (k *Keeper) directoryDestination() (destination, bool) {
 		}
 		return kind, own, others, own.store.(*blob.Disk).Sweep()
 	}
-	return p, cfg.Backups.Dir != ""
+	return p, cfg.Backups.Dir != "" && !outside.IsClosed()
 }
 
 // list returns the copies in the folder, the oldest first.

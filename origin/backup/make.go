@@ -68,7 +68,7 @@ type inode struct {
 func Make(ctx context.Context, s Store, dir string, progress Progress) (_ Summary, err error) {
 	m := &maker{copier: copier{progress: progress}, copies: map[copyID]copyState{}, linked: map[inode]string{}, journaled: time.Now(), key: s.Key}
 	m.titles = titles{assets: map[[2]string]bool{}, manifests: map[string]bool{}}
-	if err := cmp.Or(checkApart(dir, s), CheckWhole(s.Dir)); err != nil {
+	if err := cmp.Or(checkApart(dir, s), CheckWhole(s.Dir), checkNoTrial(s.Dir)); err != nil {
 		return Summary{}, err
 	}
 	if m.store, err = openDirectory(ctx, s.Dir, false); err != nil {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -29,6 +30,9 @@ type ReadOptions struct {
 	SkipDamaged bool
 	// Key opens an encrypted snapshot or backup. It may be nil.
 	Key *RecoveryKey
+	// Trial has a restore make a trial copy. Any other calls Confirm, if that is set, before it writes anything.
+	Trial   bool
+	Confirm func(Contents) error
 }
 
 // A reader reads one backup.
@@ -38,18 +42,22 @@ type reader struct {
 	opts  ReadOptions
 	dir   source
 	owner owner
-	keyID string          // as in the header
-	lost  map[string]bool // the paths of damaged files
+	keyID string           // as in the header
+	lost  map[string]bool  // the paths of damaged files
+	loose map[string]entry // by their paths: the files that [Contents] may read
 }
 
 // openBackup verifies the manifest of a backup. The caller closes r.dir.
 func openBackup(ctx context.Context, dir string, o ReadOptions) (r *reader, err error) {
-	r = &reader{copier: copier{progress: o.Progress}, opts: o, lost: map[string]bool{}}
+	r = &reader{copier: copier{progress: o.Progress}, opts: o, lost: map[string]bool{}, loose: map[string]entry{}}
 	if r.dir, err = openSource(ctx, dir, o.Key); err != nil {
 		return nil, err
 	}
 	h, err := readManifestOf(r.dir, func(e entry) error {
 		r.count(e)
+		if path.Dir(e.path)+"/" == storePrefix || strings.HasPrefix(e.path, statePrefix) && !isHistory(e.path) {
+			r.loose[e.path] = e
+		}
 		r.progress(0, 0)
 		return context.Cause(ctx)
 	})
@@ -144,6 +152,11 @@ func Restore(ctx context.Context, dir string, s Store, o ReadOptions) (Summary, 
 	if err := r.checkKey(true); err != nil {
 		return Summary{}, err
 	}
+	if !o.Trial && o.Confirm != nil {
+		if err := o.Confirm(r); err != nil {
+			return Summary{}, err
+		}
+	}
 	r.owner = r.owner.in(s.Dir)
 	if err := r.owner.makeDirs(filepath.Clean(s.Dir)); err != nil {
 		return Summary{}, fmt.Errorf("store.dir: %w", err)
@@ -165,6 +178,9 @@ func Restore(ctx context.Context, dir string, s Store, o ReadOptions) (Summary, 
 		}
 		return r.putOther(ctx, e, s.others()[e.path])
 	})
+	if err == nil && o.Trial {
+		err = cmp.Or(store.WriteFile(trialFile, []byte(trialText), 0o640), r.owner.give(store.Lchown, trialFile))
+	}
 	if err == nil && o.Key != nil {
 		err = r.noteKey(store)
 	}

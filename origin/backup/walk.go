@@ -49,6 +49,8 @@ func isLeftOut(name string) bool {
 		return true
 	case recordsFile + records.SocketSuffix, fleetFile + records.SocketSuffix, records.ProfilesFile + records.SocketSuffix:
 		return true
+	case trialFile:
+		return true
 	case SnapshotsDir: // they are backups themselves
 		return true
 	case records.ActivityFile, records.ActivityFile + records.LockSuffix: // it is personal data that may be kept for only two weeks

@@ -1,6 +1,7 @@
 package restream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"weir/internal/base/backoff"
 	"weir/internal/media"
 	"weir/internal/protocol/api"
+	"weir/internal/transport/outside"
 	"weir/origin/internal/output/frames"
 )
 
@@ -97,7 +99,7 @@ func (o *output) turn(ctx context.Context, running *sync.WaitGroup, on bool) {
 // run pushes until ctx is done.
 func (o *output) run(ctx context.Context) {
 	t, err := Parse(o.text)
-	if err != nil {
+	if err = cmp.Or(err, outside.Check()); err != nil {
 		o.enter(api.Failing, err.Error())
 		return
 	}

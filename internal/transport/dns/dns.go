@@ -10,6 +10,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"weir/internal/transport/outside"
 )
 
 // shareFor is how long lookups share a resolver. A surge of connections still makes only one query.
@@ -25,13 +27,16 @@ func Lookup(ctx context.Context, host string) ([]netip.Addr, error) {
 // Dial returns a function that connects within timeout, the lookup included.
 func Dial(timeout time.Duration) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		if err := outside.CheckAddress(address); err != nil { // without a lookup
+			return nil, err
+		}
 		return Dialer(timeout).DialContext(ctx, network, address)
 	}
 }
 
 // Dialer returns the dialer for one such connection.
 func Dialer(timeout time.Duration) *net.Dialer {
-	return &net.Dialer{Timeout: timeout, Resolver: system.get()}
+	return &net.Dialer{Timeout: timeout, Resolver: system.get(), Control: outside.Control}
 }
 
 // resolvers hands out a resolver, and replaces it after [shareFor].

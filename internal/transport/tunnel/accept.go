@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/base/backoff"
+	"weir/internal/transport/outside"
 )
 
 const (
@@ -43,6 +44,10 @@ func (e *Endpoint) Serve(ln net.Listener) {
 			continue
 		}
 		pause = 0
+		if outside.IsClosed() { // production's machines may know its address
+			_ = socket.Close()
+			continue
+		}
 		e.enter(socket)
 		handshakes.Go(func() { e.accept(ctx, socket) })
 	}

@@ -25,6 +25,7 @@ import (
 
 	"weir/internal/base/faultlog"
 	"weir/internal/transport/dns"
+	"weir/internal/transport/outside"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/tunnel"
 	"weir/internal/transport/web"
@@ -122,7 +123,7 @@ func New(o Options) (*Client, error) {
 		o.Router = tunnel.Direct
 	}
 	if o.Dial == nil {
-		o.Dial = (&net.Dialer{KeepAlive: 15 * time.Second}).DialContext
+		o.Dial = (&net.Dialer{KeepAlive: 15 * time.Second, Control: outside.Control}).DialContext
 	}
 	c := &Client{opts: o, log: o.Log.With("upstream", o.Name), metrics: newMetrics(o.Registerer, o.Name)}
 	c.resolver = &resolver{lookup: o.Lookup, log: c.log, metrics: c.metrics}
