@@ -193,6 +193,7 @@ func (n *Node) Ready() bool { return n.state.Ready() }
 
 // status completes what /-/ready shows.
 func (n *Node) status(s admin.Status) admin.Status {
+	s.Problems = append(trialWarnings(), s.Problems...) // it explains many of the others
 	if n.warnings != nil {
 		s.Problems = append(s.Problems, n.warnings()...)
 	}

@@ -16,6 +16,7 @@ import (
 	"weir/node/listen"
 	"weir/node/membership"
 	"weir/node/statedir"
+	"weir/origin/backup"
 )
 
 type serveCmd struct {
@@ -127,6 +128,9 @@ func (c *serveCmd) runOnce(ctx context.Context, p *process) (outdated bool, _ er
 		return false, withAdvice(err, checked.State)
 	}
 	defer dir.Close()
+	if err := backup.SecludeTrial(checked.Origin.Store.Dir); err != nil {
+		return false, withAdvice(err, checked.State)
+	}
 	if err := membership.Resume(ctx, checked); err != nil {
 		return false, withAdvice(err, checked.State)
 	}

@@ -60,6 +60,6 @@ func checkNoClone(ctx context.Context, s *state, address string) error {
 		return nil
 	}
 	return fmt.Errorf("the %s %s runs at %s already, so one of the two machines is a clone or a restored copy. To replace that one, stop it first. "+
-		"To try a backup, cut this machine off from the service's network. To add an %[1]s, move this state directory away, and run weir join",
+		"To try a backup, restore it with --trial. To add an %[1]s, move this state directory away, and run weir join",
 		s.Role, s.Self.Name, address)
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"weir/internal/transport/outside"
 )
 
 // unknownToPgx has the parameters of libpq that pgx would send to the server, each with its environment variable.
@@ -129,6 +131,9 @@ func (p parameters) dialer(dial pgconn.DialFunc) (pgconn.DialFunc, error) {
 		Count:    count,
 	}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		if err := outside.Check(); err != nil {
+			return nil, err
+		}
 		conn, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
