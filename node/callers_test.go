@@ -129,7 +129,7 @@ func (l *listenerUnderTest) admits(op *api.Operation, c kindOfCaller) bool {
 		return true
 	case op.ID == "page/live", op.ID == "page/vod":
 		return c.rank >= readOnlyToken || c.rank >= trustedLocal && !l.restricted
-	case op.ID == "listSecrets", op.ID == "previewInput", op.ID == "logOut":
+	case op.ID == "listSecrets", op.ID == "previewInput", op.ID == "logOut", op.ID == "listLogouts", op.ID == "passLogouts":
 		return c.rank >= readOnlyToken
 	case op.Reads() && op.ID != "getReplacements" && op.ID != "exportSettings": // those have the secrets themselves
 		return c.rank >= trustedLocal

@@ -73,7 +73,7 @@ func (in ingestChain) withSettings(k *settings.Keeper, auth *encoderAuth) (inges
 // withReports takes the reports of encoders.
 func (in ingestChain) withReports(p *reportsPart, auth *encoderAuth) ingestChain {
 	return ingestChain{handler: p.taking(in.handler, auth.trust), beforeBody: func(req *web.Request) error {
-		if req.Path == reports.OriginPath && auth.isEncoder(req) {
+		if req.Path == reports.OriginPath && (auth.isEncoder(req) || reports.AsksLogouts(req)) {
 			return nil
 		}
 		return in.beforeBody(req)

@@ -212,6 +212,8 @@ func TestEachOperationSucceedsAsTheOpenAPIDocumentSays(t *testing.T) {
 			GET node
 			GET machines
 			GET headroom?channel=news&viewers=500k&bitrate=5Mbit/s&mpegts=30&ramp=2m
+			GET logouts?digest=0
+			POST logouts {"digest": "0", "logouts": []}
 			GET changes?q=news&offset=0&limit=10`)
 		login := w.call(`POST login {"code": %q}`, w.call("POST login-codes")["code"])
 		walker{t, w.node, fmt.Sprint(login["token"])}.call("POST logout")

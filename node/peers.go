@@ -16,6 +16,7 @@ import (
 	"weir/internal/protocol/profile"
 	"weir/internal/transport/web"
 	"weir/node/admin"
+	"weir/node/reports"
 	"weir/node/secrets"
 )
 
@@ -59,6 +60,8 @@ func (h *peerHandler) route(req *web.Request) web.Handler {
 		return h.secrets
 	case req.Path == profile.Path && req.Method == http.MethodPost && !req.Header.Has("CDN-Loop"):
 		return h.logins
+	case req.Path == admin.PeerMachinePath && reports.AsksLogouts(req):
+		return h.machine
 	case req.Method != http.MethodGet || req.Header.Has("CDN-Loop"):
 		return nil
 	case req.Path == keys.RevocationsPath:

@@ -23,6 +23,10 @@ type reportsPart struct {
 	traits     []func(reports.Traits, *reports.Fingerprints)
 	neighbours func() map[string]web.Handler             // nil: the node is no edge
 	origins    func() (map[string]web.Handler, []string) // nil: it posts to none
+	upstreams  func() (map[string]web.Handler, []string) // also those that take no report from it; nil: it has none
+
+	adminTokens func() []string // as [Node.adminTokens]
+	isPaired    func() bool     // nil: the node is no origin
 
 	encrypts func() bool // any title; nil: the node is no origin
 
@@ -35,8 +39,10 @@ type reportsPart struct {
 func (n *Node) exchangeReports(o *admin.Options) {
 	x := reports.New(reports.Options{Log: n.log, Registerer: o.Registerer, Traits: n.traits, Alerts: n.sendAlerts(o),
 		Machine: func() api.Machine { return n.admin.server.Machine() },
+		Logouts: func(theirs api.Logouts) (api.Logouts, error) { return n.admin.server.Logouts().Exchange(theirs) },
 		Nodes:   n.health.otherNodes, Neighbours: n.reports.neighbours, Origins: n.reports.origins})
-	n.reports.exchange = x
+	n.reports.exchange, n.reports.adminTokens = x, n.adminTokens
+	n.shareLogouts(o)
 	n.life.background("reports", x.Run)
 	o.Survey, o.OriginsHeadroom = x.Survey, x.Headroom
 	n.reports.headroom = func(ctx context.Context, query url.Values) (api.Headroom, error) { // not called before Run
@@ -66,6 +72,9 @@ func (p *reportsPart) taking(next web.Handler, trustOf func(*web.Request) report
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if req.Path == reports.OriginPath {
 			trust := trustOf(req)
+			if reports.AsksLogouts(req) {
+				return p.exchange.ServeLogoutsAtOrigin(req, trust, p.adminTokens())
+			}
 			if trust == reports.Member && reports.AsksHeadroom(req) {
 				return reports.ServeHeadroom(ctx, req, p.headroom)
 			}
@@ -85,13 +94,14 @@ func (p *reportsPart) addOrigin(inForce func() *config.Origin, k *drm.Keys, e *e
 	p.traits = append(p.traits, func(t reports.Traits, f *reports.Fingerprints) {
 		t.AddOrigin(f, inForce(), k.UnrecordedSecret())
 	})
+	p.isPaired = func() bool { return inForce().Peer.On() }
 	p.encrypts = func() bool { return len(*e.Listed()) > 0 }
 }
 
 // addReports has the edge compared with its neighbours, and by its origins.
 func (e *edgeNode) addReports(*config.Edge) error {
 	p := &e.reports
-	p.neighbours, p.origins = e.neighbours, e.reportedOrigins
+	p.neighbours, p.origins, p.upstreams = e.neighbours, e.reportedOrigins, e.ownOrigins
 	p.fetchesFrom = func() []edge.Origin { return e.origins.List() }
 	p.traits = append(p.traits, func(t reports.Traits, f *reports.Fingerprints) {
 		pulls := slices.ContainsFunc(e.origins.List(), func(o edge.Origin) bool { return o.Name != e.dialer.local })
@@ -123,14 +133,23 @@ func (e *edgeNode) neighbours() map[string]web.Handler {
 	return all
 }
 
-// reportedOrigins returns the edge's origins in other processes that take reports, if it has secrets to show them.
-// Those of routes may belong to other services.
+// reportedOrigins returns ownOrigins, if the edge has secrets to show them.
 func (e *edgeNode) reportedOrigins() (all map[string]web.Handler, secrets []string) {
+	all, secrets = e.ownOrigins()
+	if len(secrets) == 0 {
+		clear(all)
+	}
+	return all, secrets
+}
+
+// ownOrigins returns the edge's origins in other processes that take reports, and the secrets that it shares with them.
+// Those of routes may belong to other services.
+func (e *edgeNode) ownOrigins() (all map[string]web.Handler, secrets []string) {
 	cfg := e.live.get()
 	secrets = slices.DeleteFunc([]string{cfg.OriginKey, cfg.Subscribers.Secret}, func(s string) bool { return s == "" })
 	all = map[string]web.Handler{}
 	for _, o := range e.origins.List() {
-		if len(secrets) > 0 && o.Name != e.dialer.local && e.edge.TakesReports(o.Name) {
+		if o.Name != e.dialer.local && e.edge.TakesReports(o.Name) {
 			all[hostOfOrigin(o.Name)] = o.Handler
 		}
 	}
@@ -139,6 +158,13 @@ func (e *edgeNode) reportedOrigins() (all map[string]web.Handler, secrets []stri
 
 // reportTo has an encoder outside a fleet post to those of encoder.origins that take its reports.
 func (b *encodeNode) reportTo(cfg *config.Encoder, origins []*settings.Ingest) {
+	b.reports.upstreams = func() (map[string]web.Handler, []string) {
+		all := map[string]web.Handler{}
+		for i, origin := range origins {
+			all[hostOfOrigin(cfg.Origins[i])] = origin.Client
+		}
+		return all, nil
+	}
 	b.reports.origins = func() (map[string]web.Handler, []string) {
 		all := map[string]web.Handler{}
 		for i, origin := range origins {

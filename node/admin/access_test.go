@@ -18,6 +18,7 @@ import (
 
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
+	"weir/node/logouts"
 )
 
 var reader = Token{Name: "bob", Secret: "reader-token-0123456789", ReadOnly: true}
@@ -197,6 +198,7 @@ func FuzzCaller(f *testing.F) {
 	f.Add("Bearer "+loginToken(reader, time.Unix(1<<33, 0)), "name=%zz")
 	f.Add("bearer weir-login.99999999999999999999.x", "")
 	g := &guard{access: func() Access { return Access{Token: "a secret that the fuzzer cannot guess", Named: []Token{reader}} }}
+	g.logouts = logouts.Open(logouts.Options{})
 	f.Fuzz(func(t *testing.T, authorization, operator string) {
 		r := httptest.NewRequest("POST", "/", nil)
 		r.Header = http.Header{"Authorization": {authorization}, operatorField: {operator}}

@@ -30,6 +30,7 @@ import (
 	"weir/internal/base/loadcache"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
+	"weir/node/logouts"
 	"weir/node/operators"
 )
 
@@ -59,6 +60,9 @@ type Options struct {
 	Watch       *TokenWatch // nil: one without a file
 	LogoutsFile string      // keeps the logins that have logged out; "": a restart forgets them
 	Removals    *Removals   // of titles, for the edges to revoke their links; nil: the node is no origin
+
+	// Links returns the nodes that share logouts with this one, beside Origins, as in [logouts.Options]; nil: none does.
+	Links func(all bool) map[string]logouts.Link
 
 	Part    Part
 	Origin  *Options              // of an origin in the same node as this edge: its API and Part count; nil: there is none
@@ -104,11 +108,12 @@ func New(o Options) *Server {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	o.Watch = cmp.Or(o.Watch, NewTokenWatch(""))
 	g := &guard{access: o.Access, metrics: newMetrics(o.Registerer), closed: o.Closed, credential: o.Credential, restricted: o.Page.Restricted}
-	g.logouts.file = o.LogoutsFile
-	if err := g.logouts.load(); err != nil {
-		o.Log.Warn("cannot tell which logins have logged out", "error", err)
-	}
 	a := &Server{o: o, log: o.Log, guard: g, logins: &logins{guard: g, site: o.Site, address: o.Address}}
+	ended := logouts.Options{File: o.LogoutsFile, Former: g.loginsOf, Log: o.Log}
+	if o.Links != nil {
+		ended.Links = a.links
+	}
+	g.logouts = logouts.Open(ended)
 	a.outcomes = newOutcomes()
 	if o.Origins != nil {
 		a.origins = &originsAPI{config: o.Origins, guard: g}
@@ -147,9 +152,12 @@ func (a *Server) Serve(ln net.Listener) error {
 	return a.http.Serve(ln)
 }
 
+// Logouts returns the logins that have ended. The caller runs it.
+func (a *Server) Logouts() *logouts.Keeper { return a.guard.logouts }
+
 // allRoutes returns all that the node serves itself.
 func (a *Server) allRoutes() []Route {
-	own := slices.Concat(a.o.API, a.nodeRoutes(), a.logins.routes(), a.debugRoutes(), a.pageRoutes())
+	own := slices.Concat(a.o.API, a.nodeRoutes(), a.logins.routes(), logoutRoutes(a.guard.logouts), a.debugRoutes(), a.pageRoutes())
 	if a.o.Linking != nil {
 		links := linkAPI{a.o.Linking, &a.o, a.guard}
 		own = slices.Concat(own, links.routes(), revocationAPI{links}.routes(), blockAPI{a.o.Linking}.routes())

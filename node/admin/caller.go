@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
+	"weir/node/logouts"
 )
 
 // operatorField says for whom an edge passes a request on. It is a query with name, address and read_only.
@@ -29,7 +30,8 @@ type caller struct {
 	isToken       bool   // the name is that of an admin token, and not of an operator
 	hasCredential bool   // it is a command of root or of the node's user
 
-	unchecked error // why the operator of a login by password could not be looked up
+	signed    logouts.Login // the valid login that the request shows
+	unchecked error         // why the operator of a login by password could not be looked up
 }
 
 // caller returns who sent a request. An edge's word for that counts only with a lasting token, and adds no rights to it.
@@ -48,6 +50,7 @@ func (g *guard) caller(r *http.Request) caller {
 			c.Caller, c.token, login = api.Caller{Name: t.Name, ReadOnly: t.ReadOnly}, &t, false
 		} else if login && isLogin(shown, t, expires) {
 			c.Caller, c.token = api.Caller{Name: t.Name, ReadOnly: t.ReadOnly, Expires: expires}, &t
+			c.signed = byToken(t, expires)
 		}
 	}
 	c.login, c.isToken = login, c.token != nil
@@ -55,9 +58,10 @@ func (g *guard) caller(r *http.Request) caller {
 		c.token, c.unchecked = g.operatorOf(r.Context(), shown, expires)
 		if c.token != nil {
 			c.Caller = api.Caller{Name: c.token.Name, ReadOnly: c.token.ReadOnly, Expires: expires}
+			c.signed = g.byOperator(c.Name, expires)
 		}
 	}
-	if login && c.token != nil && g.logouts.has(c.label(), expires) {
+	if login && c.token != nil && g.logouts.HasEnded(r.Context(), c.signed) {
 		c.Caller, c.token, c.isToken = api.Caller{ReadOnly: true}, nil, false
 	}
 	if c.token != nil && !c.login && isPassedOn(r) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"weir/internal/protocol/api"
+	"weir/node/logouts"
 	"weir/node/operators"
 )
 
@@ -37,6 +38,14 @@ func (a Access) tokens() []Token {
 	return append([]Token{{Name: api.AdminName, Secret: a.Token, MayInvite: true}}, a.Named...)
 }
 
+// Secrets returns those of all lasting tokens.
+func (a Access) Secrets() (all []string) {
+	for _, t := range a.tokens() {
+		all = append(all, t.Secret)
+	}
+	return all
+}
+
 // A guard decides who may do what on the admin listener.
 type guard struct {
 	access     func() Access
@@ -45,7 +54,7 @@ type guard struct {
 	credential string            // as in Options
 	restricted func() bool       // as in Page
 	accounts   operators.Checker // nil: the node takes no passwords
-	logouts    logouts
+	logouts    *logouts.Keeper
 }
 
 // checkHost refuses requests for host names that are not this listener's. A web page in a browser on

@@ -136,7 +136,7 @@ func (l *logins) login(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	expires := l.guard.logouts.nextExpiry(api.TokenLabel + t.Name)
+	expires := l.guard.logouts.Unused(byToken(t, loginEnd()))
 	return http.StatusOK, api.Login{Token: loginToken(t, expires), Caller: api.Caller{Name: t.Name, ReadOnly: t.ReadOnly, Expires: expires}}, nil
 }
 

@@ -1,10 +1,12 @@
 package admin
 
 import (
+	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
-	"time"
 
 	"weir/internal/protocol/api"
 )
@@ -40,16 +42,41 @@ func TestALogoutOutlastsARestart(t *testing.T) {
 	}
 }
 
-func TestManyLogoutsBringNoLoginBack(t *testing.T) {
-	var l logouts
-	var all []time.Time
-	for range maxLogouts + 2 {
-		all = append(all, l.nextExpiry("bob"))
-		if err := l.add("bob", all[len(all)-1]); err != nil {
-			t.Fatal(err)
-		}
+// The logins that have logged out before an upgrade stay ended.
+func TestTheLogoutsOfRelease12Hold(t *testing.T) {
+	access := new(Access)
+	_, accounts := originWithCarol(t, access)
+	o := anOrigin(access)
+	o.Accounts = accounts
+	o.LogoutsFile = filepath.Join(t.TempDir(), "logouts.json")
+	h := listener(o).http.Handler
+	byPassword := logInCarol(t, h)
+	byToken := decoded[api.Login](t, post(h, api.LoginPath, "{}", asReader))
+	kept := decoded[api.Login](t, post(h, api.LoginPath, "{}", asAnn))
+	expires, _ := loginExpiry(byPassword[strings.Index(byPassword, loginPrefix):])
+	text := fmt.Sprintf(`{"carol":[%d],"token %s":[1,%d],"token gone":[%[3]d]}`, expires.Unix(), byToken.Caller.Name, byToken.Caller.Expires.Unix())
+	if err := os.WriteFile(o.LogoutsFile, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
 	}
-	if !l.has("bob", all[0]) || l.has("ann", all[0]) || len(l.ended["bob"]) != maxLogouts {
-		t.Errorf("%d logouts are kept, and the first one counts: %v", len(l.ended["bob"]), l.has("bob", all[0]))
+	h = listener(o).http.Handler
+	answers(t, send(h, "POST", logoutPath, bearer(kept.Token)), 200, "") // which rewrites the file
+
+	for _, h := range []http.Handler{h, listener(o).http.Handler} {
+		answers(t, send(h, "GET", api.NodePath, byPassword), 401, "logged out")
+		answers(t, send(h, "GET", api.NodePath, bearer(byToken.Token)), 401, "logged out")
 	}
+}
+
+func TestALogoutThatIsNotStoredSaysSo(t *testing.T) {
+	f := func(file string, status int, text string) {
+		t.Helper()
+		o := anOrigin(new(Access))
+		o.LogoutsFile = file
+		h := listener(o).http.Handler
+		login := bearer(decoded[api.Login](t, post(h, api.LoginPath, "{}", asAnn)).Token)
+		answers(t, send(h, "POST", logoutPath, login), status, text)
+		answers(t, send(h, "GET", api.NodePath, login), 401, "logged out")
+	}
+	f("", 200, "works again after a restart of the node, which has no directory")
+	f("/dev/null/logouts.json", 500, "works again after a restart of the node (")
 }

@@ -78,8 +78,10 @@ type Options struct {
 	// Nodes returns the others of the pair or the fleet, and Neighbours some edges of the cluster, by their names.
 	Nodes, Neighbours func() map[string]web.Handler
 	// Origins returns the origins that have said that they take reports, and the secrets that the node shares with them.
-	Origins    func() (byName map[string]web.Handler, secrets []string)
-	Alerts     Alerts // nil: the node takes no part in them
+	Origins func() (byName map[string]web.Handler, secrets []string)
+	Alerts  Alerts // nil: the node takes no part in them
+	// Logouts takes those of another node, and returns this one's. They travel on the same paths.
+	Logouts    func(api.Logouts) (api.Logouts, error)
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
 }
@@ -241,6 +243,9 @@ func (x *Exchange) Warnings() problem.List {
 
 // Serve responds to another node at [PeerPath]. The caller verifies that node.
 func (x *Exchange) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
+	if AsksLogouts(req) {
+		return x.ServeLogouts(req)
+	}
 	if req.Query == queryAll {
 		return respond(x.overview())
 	}
@@ -265,7 +270,7 @@ func (x *Exchange) overview() *report {
 	return out
 }
 
-func respond(r *report) (*web.Response, error) {
+func respond(r any) (*web.Response, error) {
 	text, err := json.Marshal(r)
 	if err != nil {
 		return nil, err

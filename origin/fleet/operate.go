@@ -140,6 +140,11 @@ func (f *Fleet) Placement(channel string) *api.Placement {
 	return out
 }
 
+// OtherNames returns the names of all other nodes, also of the dead ones.
+func (f *Fleet) OtherNames() []string {
+	return slices.DeleteFunc(slices.Collect(maps.Keys(f.view.Load().nodes)), func(name string) bool { return name == f.o.Name })
+}
+
 // NodeGroups returns a node that is not dead for each node group but this node's.
 func (f *Fleet) NodeGroups() map[string]string {
 	v, nodes := f.view.Load(), map[string]string{}

@@ -5,14 +5,15 @@ import { ApiError, api, asError, body, Card, Dialog, Field, Form, fieldError, No
 import { authorization, token, waiting } from "./ui/api";
 import { described } from "./ui/node";
 
-/** linkError says why the link that opened the page did not log in. */
-const linkError = signal("");
+/** notice says why the link that opened the page did not log in, or where the last logout may not hold. */
+const notice = signal<string>(history.state?.doubt ?? "");
+history.replaceState(null, "");
 
 export async function logIn(secret: { name: string; password: string } | { code: string } | { token: string }) {
   const request =
     "token" in secret ? { body: {}, headers: { Authorization: `Bearer ${secret.token}` } } : { body: secret };
   token.value = (await body(api.POST("/api/v1/login", request))).token;
-  linkError.value = "";
+  notice.value = "";
 }
 
 /** followLink logs in by the code in the page's URL, and removes it from there. */
@@ -24,19 +25,25 @@ export async function followLink() {
     await logIn({ code });
   } catch (e) {
     if (token.value) return; // an operator who opens the link again is still logged in
-    linkError.value = `The link did not log you in: ${asError(e).message}`;
-    toast(linkError.value, "warn");
+    notice.value = `The link did not log you in: ${asError(e).message}`;
+    toast(notice.value, "warn");
   }
 }
 
-/** logOut ends the login at the node, and drops all that the page has read. */
+/** logOut ends the login at all nodes, and drops all that the page has read. */
 export async function logOut() {
   // The typed client would ask for a new login if this one has ended already.
   const request = { method: "POST", headers: authorization(), signal: AbortSignal.timeout(5000) };
   const response = await fetch(new URL("api/v1/logout", document.baseURI), request).catch(() => null);
   token.value = "";
-  if (response?.ok || response?.status === 401) location.reload();
-  else toast("This browser has forgotten its login, but the node has not confirmed that it has ended.", "warn");
+  if (!response) {
+    toast("This browser has forgotten its login, but the node has not confirmed that it has ended.", "warn");
+    return;
+  }
+  const said = await response.json().catch(() => ({ error: "the node has not confirmed that it has ended" }));
+  const doubt = response.status === 401 ? undefined : (said.warning ?? said.error);
+  history.replaceState({ doubt: doubt && `This browser has forgotten its login. Note that ${doubt}.` }, "");
+  location.reload();
 }
 
 function release(loggedIn: boolean) {
@@ -91,7 +98,7 @@ export function Login({ locked }: { locked: boolean }) {
         <Wordmark />
         <h1 class="offscreen">weir</h1>
         <Card title="Log in">
-          {linkError.value && <Note tone="warn">{linkError.value}</Note>}
+          {notice.value && <Note tone="warn">{notice.value}</Note>}
           <LoginForm />
         </Card>
       </main>

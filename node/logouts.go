@@ -1,0 +1,90 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"weir/edge/cluster"
+	"weir/internal/transport/web"
+	"weir/node/admin"
+	"weir/node/logouts"
+	"weir/node/reports"
+)
+
+// maxProofs is how many of its admin tokens a node proves to an origin, in one header field.
+const maxProofs = 32
+
+// shareLogouts has the admin listener's logouts travel where the reports do.
+func (n *Node) shareLogouts(o *admin.Options) {
+	o.Links = n.logoutLinks
+	n.life.background("logouts", func(ctx context.Context) error { return n.admin.server.Logouts().Run(ctx) })
+	status := o.Status
+	o.Status = func() admin.Status {
+		s := status()
+		s.Problems = slices.Concat(s.Problems, n.admin.server.Logouts().Warnings())
+		return s
+	}
+}
+
+// logoutLinks is [logouts.Options.Links].
+func (n *Node) logoutLinks(all bool) map[string]logouts.Link {
+	links := map[string]logouts.Link{}
+	add := func(kind string, nodes map[string]web.Handler) {
+		for name, node := range nodes {
+			links[kind+name] = logouts.Link{Send: reports.LogoutsTo(node, reports.PeerPath, nil)}
+		}
+	}
+	if all {
+		for _, name := range n.knownNodes() {
+			links[name] = logouts.Away()
+		}
+	}
+	if n.health.otherNodes != nil {
+		add("", n.health.otherNodes())
+	}
+	if c := n.seat.Cluster(); c != nil && all {
+		maps.Copy(links, clusterLinks(c))
+	} else if c != nil {
+		add("edge ", n.reports.neighbours())
+	}
+	if n.reports.upstreams != nil {
+		origins, secrets := n.reports.upstreams()
+		tokens := n.adminTokens()
+		secrets = slices.Concat(secrets, tokens[:min(len(tokens), maxProofs)])
+		for name, origin := range origins {
+			links["origin "+name] = logouts.Link{Send: reports.LogoutsTo(origin, reports.OriginPath, secrets), OneWay: true}
+		}
+	}
+	return links
+}
+
+// knownNodes returns the names of the other nodes of the fleet or the pair, with those that are away.
+func (n *Node) knownNodes() []string {
+	if f := n.membership.placer; f != nil {
+		return f.OtherNames()
+	}
+	if n.reports.isPaired != nil && n.reports.isPaired() {
+		return []string{admin.PeerName}
+	}
+	return nil
+}
+
+// clusterLinks returns those to all other edges. An autoscaled edge that is lost is gone.
+func clusterLinks(c *cluster.Cluster) map[string]logouts.Link {
+	links := map[string]logouts.Link{}
+	for _, m := range c.Members() {
+		peer := c.Peer(m.Name)
+		switch {
+		case m.Self, m.State == cluster.Lost && c.IsAutoscaled(m.Name):
+		case m.State == cluster.Lost, peer == nil:
+			links["edge "+m.Name] = logouts.Away()
+		default:
+			links["edge "+m.Name] = logouts.Link{Send: reports.LogoutsTo(peer, reports.PeerPath, nil)}
+		}
+	}
+	return links
+}
+
+// adminTokens returns the secrets of the node's lasting admin tokens.
+func (n *Node) adminTokens() []string { return n.admin.exposure().access().Secrets() }
