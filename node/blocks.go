@@ -10,6 +10,7 @@ import (
 // blocking returns what the API shuts viewers out with.
 func (e *edgeNode) blocking() admin.Blocking {
 	return admin.Blocking{Subscriber: e.subscriberName, AwaitSubscriber: e.sessions.AwaitSubscriber, Unable: e.unableToConfirm,
+		Blocked: e.sessions.Blocked,
 		Shared: func() (proxies, exempt []netip.Prefix) {
 			c := &e.live.get().Clients
 			return c.TrustedProxies, c.Exempt

@@ -21,14 +21,15 @@ type blockAddCmd struct {
 	Address string        `arg:"" help:"An address, or a prefix such as 192.0.2.0/24. An IPv6 address stands for its /64."`
 	For     time.Duration `default:"24h" placeholder:"D" help:"How long to refuse it, 30d at most (default ${default})."`
 	Force   bool          `help:"Also block a very wide prefix, or one that overlaps clients.trusted_proxies or clients.exempt."`
+	Yes     bool          `short:"y" help:"Confirm: required if it shuts out several accounts, or if an edge does not say how many."`
 
 	edgeFlags `embed:""`
 }
 
 // Help implements kong's HelpProvider.
 func (blockAddCmd) Help() string {
-	return `Edges end its running streams, and refuse it all titles, lists and logins. The command fails, and names the
-edges, unless all have confirmed that within two seconds.
+	return `Edges end its running streams, and refuse it all titles, lists and logins. If several accounts play there, the
+command says how many, and asks first. It fails, and names the edges, unless all confirm the block within two seconds.
 
 Examples:
   weir blocks add 192.0.2.7
@@ -37,7 +38,7 @@ Examples:
 
 // Run implements the command.
 func (c *blockAddCmd) Run(ctx context.Context, e env) error {
-	return changeBlock(&c.edgeFlags, e, func(client *api.Client) (api.BlockResult, error) {
+	return changeBlock(&c.edgeFlags, e, c.Yes, func(client *api.Client) (api.BlockResult, error) {
 		return client.Block(ctx, api.BlockRequest{Address: c.Address, For: new(api.Seconds(c.For)), Force: c.Force})
 	})
 }
@@ -51,7 +52,7 @@ type blockLiftCmd struct {
 
 // Run implements the command.
 func (c *blockLiftCmd) Run(ctx context.Context, e env) error {
-	return changeBlock(&c.edgeFlags, e, func(client *api.Client) (api.BlockResult, error) {
+	return changeBlock(&c.edgeFlags, e, false, func(client *api.Client) (api.BlockResult, error) {
 		switch c.Kind {
 		case "device":
 			return client.EndSessions(ctx, api.EndRequest{Device: c.Value, Lift: true})
@@ -83,10 +84,10 @@ func (c *blockListCmd) Run(ctx context.Context, e env) error {
 }
 
 // changeBlock makes or lifts a block. It fails unless that is in force on all edges, and saved.
-func changeBlock(f *edgeFlags, e env, change func(*api.Client) (api.BlockResult, error)) error {
+func changeBlock(f *edgeFlags, e env, yes bool, change func(*api.Client) (api.BlockResult, error)) error {
 	var b api.BlockResult
 	err := callAPI(f, e, func(client *api.Client) (_ api.BlockResult, err error) {
-		b, err = change(client)
+		b, err = confirming(e, client, yes, change)
 		return b, err
 	}, func(b api.BlockResult) error {
 		_, err := fmt.Fprintln(e.out, blockText(&b))

@@ -36,10 +36,11 @@ func agrees(e env, what string) bool {
 	return err == nil && slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer)))
 }
 
-// confirming makes a change that may delete catch-up or cost more. If the node refuses it for that, it asks, and repeats the change.
+// confirming makes a change that may delete catch-up, cost more or shut out several accounts. If the node refuses it for
+// that, it asks, and repeats the change.
 func confirming[A any](e env, client *api.Client, yes bool, change func(*api.Client) (A, error)) (A, error) {
 	a, err := change(client.Confirming(yes))
-	if reason := reasonOf(err); reason != api.ReasonDeletesMedia && reason != api.ReasonCostsMore {
+	if !slices.Contains([]string{api.ReasonDeletesMedia, api.ReasonCostsMore, api.ReasonShutsOutSeveral}, reasonOf(err)) {
 		return a, err
 	}
 	what := err.Error() // a node of 1.1 sends only the text
@@ -47,6 +48,8 @@ func confirming[A any](e env, client *api.Client, yes bool, change func(*api.Cli
 		what = loss.Warning()
 	} else if cost := api.CostOf(err); cost != "" {
 		what = string(cost)
+	} else if lockout := api.LockoutOf(err); lockout != "" {
+		what = string(lockout)
 	}
 	if !agrees(e, what) {
 		return a, err

@@ -78,6 +78,7 @@ type sessionEndCmd struct {
 	Subject string         `xor:"what" required:"" placeholder:"NAME" help:"All of a subscriber, or of a customer with tokens (sub)."`
 	Session string         `xor:"what" required:"" placeholder:"NAME" help:"The tokens of one session (sid)."`
 	For     *time.Duration `placeholder:"D" help:"How long a device or a subscriber cannot play (default: 10m), or tokens are refused (default: ten years)."`
+	Yes     bool           `short:"y" help:"Confirm: required if it shuts out several accounts, or if an edge does not say how many."`
 
 	edgeFlags `embed:""`
 }
@@ -90,6 +91,7 @@ again: to stop a subscriber for good, give them a new link or suspend them. weir
 For a customer with tokens, --subject and --session revoke those, as weir token revoke does. With a new token
 the customer can watch again.
 
+If the name stands for several accounts, as of two issuers, the command says how many, and asks first.
 The command fails if it knows no such viewer, or if an edge does not confirm it.
 
 Examples:
@@ -110,6 +112,7 @@ func (c *sessionEndCmd) Run(ctx context.Context, e env) error {
 	if err != nil {
 		return err
 	}
+	lockout := running.Lockout()
 	subscribes := slices.ContainsFunc(running.Sessions, isSubscribers)
 	hasTokens := len(slices.DeleteFunc(running.Sessions, isSubscribers)) > 0
 	if c.JSON && c.Subject != "" && subscribes && hasTokens {
@@ -120,7 +123,12 @@ func (c *sessionEndCmd) Run(ctx context.Context, e env) error {
 		case isNotFound(err) && !subscribes: // it may be a customer with tokens who does not watch now
 		case err != nil, !hasTokens:
 			return err
+		default:
+			lockout = "" // the block has asked
 		}
+	}
+	if lockout != "" && !c.Yes && !agrees(e, string(lockout)) {
+		return errors.New(string(lockout) + ": confirm with --yes")
 	}
 	err = c.revoke(ctx, e)
 	switch {
@@ -160,7 +168,7 @@ func (c *sessionEndCmd) revoke(ctx context.Context, e env) error {
 func isSubscribers(s api.Session) bool { return s.Issuer == subscribers.Issuer }
 
 func (c *sessionEndCmd) block(ctx context.Context, e env) error {
-	return changeBlock(&c.edgeFlags, e, func(client *api.Client) (api.BlockResult, error) {
+	return changeBlock(&c.edgeFlags, e, c.Yes, func(client *api.Client) (api.BlockResult, error) {
 		return client.EndSessions(ctx, api.EndRequest{Device: c.Device, Subject: c.Subject, For: (*api.Seconds)(c.For)})
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -85,6 +86,33 @@ func TestAListOfSessionsSaysThatThereAreMore(t *testing.T) {
 	}
 	if !strings.Contains(out.String(), "2 of 500000 sessions: find the others with --subject") {
 		t.Error(out.String())
+	}
+}
+
+// Two shops have a customer 1001, and the operator means one of them.
+func TestEndingTheTokensOfSeveralAccountsNeedsYes(t *testing.T) {
+	var revoked atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var reply any = api.Sessions{All: 2, Sessions: []api.Session{{Issuer: "shop", Subject: "1001"}, {Issuer: "reseller", Subject: "1001"}}}
+		if r.Method == http.MethodPost {
+			revoked.Add(1)
+			reply = map[string]any{"value": "1001", "done": true}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		if err := json.NewEncoder(w).Encode(reply); err != nil {
+			t.Error(err)
+		}
+	}))
+	defer server.Close()
+	for _, whom := range []string{"--subject", "--session"} {
+		revoked.Store(0)
+		code, _, errs := weir(t, "", "sessions", "end", whom, "1001", "--admin", server.URL)
+		if code != 1 || revoked.Load() != 0 || !strings.Contains(errs, "this shuts out 2 accounts: confirm with --yes") {
+			t.Errorf("%s: %d after %d revocations: %s", whom, code, revoked.Load(), errs)
+		}
+		if code, _, errs := weir(t, "", "sessions", "end", whom, "1001", "--yes", "--admin", server.URL); code != 0 || revoked.Load() != 1 {
+			t.Errorf("%s with --yes: %d after %d revocations: %s", whom, code, revoked.Load(), errs)
+		}
 	}
 }
 

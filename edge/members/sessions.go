@@ -154,6 +154,9 @@ func (l *SessionList) Serve(_ context.Context, req *web.Request) (*web.Response,
 	if err != nil {
 		return nil, web.Errorf(http.StatusBadRequest, "read the limit of sessions: %w", err)
 	}
+	if query.Has(kindParameter) {
+		return jsonResponse(l.ownBlocked(token.Block{Kind: token.BlockKind(query.Get(kindParameter)), Value: query.Get(valueParameter)}, int(limit)))
+	}
 	return jsonResponse(l.ownSessions(filter, int(limit)))
 }
 

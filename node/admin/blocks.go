@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/edge/cluster"
+	"weir/edge/subscribers"
 	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
 	"weir/token"
@@ -32,6 +33,8 @@ type Blocking struct {
 	AwaitSubscriber func(ctx context.Context, name, link string, suspended bool) []cluster.Ack
 	// Unable returns the edges of release 1.1, and those that are lost.
 	Unable func() (outdated, lost []string)
+	// Blocked returns a session of each account that a block would hit, from all edges.
+	Blocked func(context.Context, token.Block) api.Sessions
 	// Shared returns clients.trusted_proxies and clients.exempt.
 	Shared func() (proxies, exempt []netip.Prefix)
 }
@@ -106,7 +109,26 @@ func (a blockAPI) block(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	return a.add(r.Context(), token.Block{Kind: token.OfAddress, Value: network.String()}, life, asked.Wait)
+	b := token.Block{Kind: token.OfAddress, Value: network.String()}
+	if err := a.checkLockout(r, b); err != nil {
+		return 0, nil, err
+	}
+	return a.add(r.Context(), b, life, asked.Wait)
+}
+
+// checkLockout refuses a block that may hit several accounts, unless the request is confirmed.
+func (a blockAPI) checkLockout(r *http.Request, b token.Block) error {
+	if api.IsConfirmed(r) || b.Kind == token.OfDevice { // a device has one account
+		return nil
+	}
+	hit := a.Blocked(r.Context(), b)
+	if b.Kind == token.OfAccount && a.Subscriber(b.Value) == b.Value { // also while they do not play
+		hit.Sessions = append(hit.Sessions, api.Session{Issuer: subscribers.Issuer, Subject: b.Value})
+		hit.All++
+	}
+	_, lost := a.Unable()
+	hit.Silent = append(hit.Silent, lost...)
+	return hit.Lockout().Refusal()
 }
 
 // networkOf reads an address or a prefix.
@@ -184,6 +206,9 @@ func (a blockAPI) end(r *http.Request) (int, any, error) {
 		if b, err = a.running(r.Context(), b); err != nil {
 			return 0, nil, err
 		}
+	}
+	if err := a.checkLockout(r, b); err != nil {
+		return 0, nil, err
 	}
 	return a.add(r.Context(), b, life, asked.Wait)
 }

@@ -21,6 +21,7 @@ import (
 type fakeCluster struct {
 	set            token.Revocations
 	outdated, lost []string
+	playing        []api.Session // whom any block would hit
 }
 
 func (c *fakeCluster) Revoke(_ context.Context, x token.Revocation) (_ token.Revocation, _ []cluster.Ack, unsaved, err error) {
@@ -43,6 +44,7 @@ func (c *fakeCluster) linking() *Linking {
 	return &Linking{Revocations: c, Revoked: &c.set, Sessions: c, Links: NewLinks(nil, nil),
 		NeedsToken: func() bool { return true }, OnlyLinks: func() bool { return true }, Blocking: Blocking{
 			Subscriber: func(name string) string { return map[string]string{"ann": "Ann"}[strings.ToLower(name)] },
+			Blocked:    func(context.Context, token.Block) api.Sessions { return api.Sessions{Sessions: c.playing} },
 			Unable:     func() (_, _ []string) { return c.outdated, c.lost },
 			Shared: func() (_, _ []netip.Prefix) {
 				return []netip.Prefix{netip.MustParsePrefix("10.1.2.0/24")}, []netip.Prefix{netip.MustParsePrefix("100.64.0.0/10")}
@@ -51,10 +53,10 @@ func (c *fakeCluster) linking() *Linking {
 
 func TestNoBlockSucceedsWithoutEffectOrByMistake(t *testing.T) {
 	c := &fakeCluster{}
-	a := blockAPI{c.linking()}
+	a, query := blockAPI{c.linking()}, ""
 	f := func(call Call, body string, wantStatus int, want string) {
 		t.Helper()
-		status, out, err := call(httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body)))
+		status, out, err := call(httptest.NewRequest(http.MethodPost, "/"+query, strings.NewReader(body)))
 		text, _ := json.Marshal(out)
 		if err != nil {
 			status, text = web.StatusOf(err), []byte(web.ReasonOf(err)+" "+err.Error())
@@ -96,5 +98,20 @@ func TestNoBlockSucceedsWithoutEffectOrByMistake(t *testing.T) {
 	c.outdated = []string{"e2"} // it acknowledges the record, and does not enforce it
 	f(a.end, `{"subject": "bob"}`, 202, `"done":false,"edges":1,"outdated":["e2"]`)
 	c.outdated, c.lost = nil, []string{"e3"}
+	f(a.end, `{"subject": "bob"}`, 409, "shuts_out_several this shuts out 0 accounts, and perhaps more at the edges that do not respond (e3)")
+	query = "?confirm=true"
 	f(a.end, `{"subject": "bob"}`, 202, `"done":false,"edges":2,"unconfirmed":["e3"]`)
+
+	c.lost, c.playing, query = nil, []api.Session{{Issuer: "shop", Subject: "Ann"}}, ""
+	f(a.block, `{"address": "198.51.100.1"}`, 200, `"done":true`)
+	f(a.end, `{"subject": "ann"}`, 409, "this shuts out 2 accounts: confirm") // the subscriber, who does not play, and the shop's customer
+	c.playing = append(c.playing, api.Session{Issuer: "shop", Subject: "bob"})
+	f(a.block, `{"address": "198.51.100.2", "force": true}`, 409, "this shuts out 2 accounts: confirm")
+	if c.set.BlocksAddress(netip.MustParseAddr("198.51.100.2"), time.Now()) {
+		t.Error("a block that was refused is in force")
+	}
+	f(a.end, `{"device": "00000000000000b0"}`, 200, `"done":true`)
+	f(a.block, `{"address": "198.51.100.1", "lift": true}`, 200, `"done":true`)
+	query = "?confirm=true"
+	f(a.block, `{"address": "198.51.100.2"}`, 200, `"done":true`)
 }

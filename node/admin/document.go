@@ -58,7 +58,8 @@ func describeError(h http.Header, err error) api.Error {
 			h.Set("Retry-After", strconv.Itoa(int(math.Ceil(e.RetryAfter.Seconds()))))
 		}
 	}
-	return api.Error{Text: err.Error(), Reason: cmp.Or(web.ReasonOf(err), "internal"), Fields: api.FieldsOf(err), Loss: api.LossOf(err), Cost: api.CostOf(err)}
+	return api.Error{Text: err.Error(), Reason: cmp.Or(web.ReasonOf(err), "internal"), Fields: api.FieldsOf(err), Loss: api.LossOf(err), Cost: api.CostOf(err),
+		Lockout: api.LockoutOf(err)}
 }
 
 func (d document) write(w http.ResponseWriter, status int) {

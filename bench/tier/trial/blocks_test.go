@@ -71,7 +71,7 @@ func TestEachActionHoldsOnAllEdgesWithinTwoSeconds(t *testing.T) {
 	two.command("blocks", "lift", "device", device)
 	ends("the end of an account's sessions", "session_ended", func() { two.command("sessions", "end", "--subject", "ANN") })
 	three.command("blocks", "lift", "account", "ann")
-	ends("a block", "address_blocked", func() { three.command("blocks", "add", "127.0.0.1/24") })
+	ends("a block", "address_blocked", func() { three.command("blocks", "add", "127.0.0.1/24", "--yes") })
 
 	late, _ := clusterEdge(t, "e4", origin.view, gossip, shared)
 	late.start()
@@ -98,7 +98,7 @@ func TestEachActionHoldsOnAllEdgesWithinTwoSeconds(t *testing.T) {
 	ends("a new link", "subscriber_unknown", func() { confirms(origin.subscriber(http.MethodPost, "ann/link", ``), false, true) })
 
 	three.end(syscall.SIGKILL)
-	said, err := exec.Command(binary, "blocks", "add", "127.0.0.1", "--admin", one.admin, "--admin-token", one.tokenFile()).CombinedOutput()
+	said, err := exec.Command(binary, "blocks", "add", "127.0.0.1", "--yes", "--admin", one.admin, "--admin-token", one.tokenFile()).CombinedOutput()
 	if err == nil || !strings.Contains(string(said), "not confirmed by e3") {
 		t.Errorf("with an edge down: %v, %s", err, said)
 	}

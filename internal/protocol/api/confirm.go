@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// ConfirmParameter is the query parameter by which a request accepts that it deletes recorded media.
+	// ConfirmParameter is the query parameter by which a request accepts a [Loss], a [Cost] or a [Lockout].
 	ConfirmParameter = "confirm"
-	// ReasonDeletesMedia is that of the refusal without it.
+	// ReasonDeletesMedia is that of the refusal of a Loss without it.
 	ReasonDeletesMedia = "deletes_media"
 )
 
@@ -19,7 +19,7 @@ func confirming(others ...Parameter) []Parameter {
 	return append(others, optional(ConfirmParameter, false, "True accepts that catch-up is deleted, and what a watermark costs. Without it, such a request gets 409 deletes_media or costs_more."))
 }
 
-// IsConfirmed reports whether a request accepts that it deletes recorded media.
+// IsConfirmed reports whether a request has [ConfirmParameter].
 func IsConfirmed(r *http.Request) bool {
 	yes, err := strconv.ParseBool(r.URL.Query().Get(ConfirmParameter))
 	return err == nil && yes
@@ -60,7 +60,7 @@ func (l Loss) Refusal() error {
 	return Errorf(http.StatusConflict, ReasonDeletesMedia, "%w", l)
 }
 
-// Confirming returns a client like c whose changes may delete recorded media if yes is true.
+// Confirming returns a client like c whose changes are confirmed if yes is true.
 func (c *Client) Confirming(yes bool) *Client {
 	return &Client{kind: c.kind, base: c.base, token: c.token, credential: c.credential, refused: c.refused, timeout: c.timeout, http: c.http, confirmed: yes}
 }

@@ -273,12 +273,13 @@ type (
 
 // Error is the response to a request that failed.
 type Error struct {
-	Status int          `json:"-"`
-	Text   string       `json:"error"`            // What went wrong and what to do about it, for people.
-	Reason string       `json:"reason"`           // A fixed word for scripts.
-	Fields []FieldError `json:"fields,omitempty"` // The fields of the request that the error is about.
-	Loss   Loss         `json:"loss,omitempty"`   // With the reason deletes_media, what the change would delete.
-	Cost   Cost         `json:"cost,omitempty"`   // With the reason costs_more, what the change would need.
+	Status  int          `json:"-"`
+	Text    string       `json:"error"`             // What went wrong and what to do about it, for people.
+	Reason  string       `json:"reason"`            // A fixed word for scripts.
+	Fields  []FieldError `json:"fields,omitempty"`  // The fields of the request that the error is about.
+	Loss    Loss         `json:"loss,omitempty"`    // With the reason deletes_media, what the change would delete.
+	Cost    Cost         `json:"cost,omitempty"`    // With the reason costs_more, what the change would need.
+	Lockout Lockout      `json:"lockout,omitempty"` // With the reason shuts_out_several, how many accounts the block would hit.
 
 	RetryAfter time.Duration `json:"-"` // from the header field; 0: there is none
 }

@@ -14,6 +14,7 @@ export class ApiError extends Error {
   readonly fields: { field: string; error: string }[];
   readonly loss: string;
   readonly cost: string;
+  readonly lockout: string;
 
   constructor(
     message: string,
@@ -22,6 +23,7 @@ export class ApiError extends Error {
     fields: { field: string; error: string }[] = [],
     loss = "",
     cost = "",
+    lockout = "",
   ) {
     super(message);
     this.status = status;
@@ -29,6 +31,7 @@ export class ApiError extends Error {
     this.fields = fields;
     this.loss = loss;
     this.cost = cost;
+    this.lockout = lockout;
   }
 }
 
@@ -40,13 +43,13 @@ export const proxyLimit = "proxy_limit";
 
 /** errorOf reads the status and body of a failed response. That of a proxy is a page, or at least has no reason. */
 export function errorOf(status: number, body: string): ApiError {
-  const { error, reason, fields, loss, cost } = parseError(body);
+  const { error, reason, fields, loss, cost, lockout } = parseError(body);
   if (status === 413 && !reason) {
     const advice = "Raise its limit, which is client_max_body_size in nginx.";
     return new ApiError(`A proxy in front of weir refuses a request of this size. ${advice}`, status, proxyLimit);
   }
   const message = error || `The node or its proxy responds with status ${status}.`;
-  return new ApiError(message, status, reason, fields ?? [], loss, cost);
+  return new ApiError(message, status, reason, fields ?? [], loss, cost, lockout);
 }
 
 function parseError(body: string): Partial<Schema<"Error">> {
@@ -108,13 +111,20 @@ export async function ask(asked: Question) {
   return yes;
 }
 
-/** sendConfirmed asks the operator whether media may be deleted or a cost is accepted, and then repeats the request. */
-async function sendConfirmed(request: Request, refusal: ApiError) {
+/** questionOf returns what the operator has to accept: that media are deleted, a cost, or that several accounts are shut out. */
+function questionOf({ loss, cost, lockout, message }: ApiError): Omit<Question, "title"> {
+  const sentence = (text: string) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+  if (lockout) return { text: sentence(lockout), verb: "Shut them all out", danger: true };
+  if (cost) return { text: sentence(cost), verb: "Turn the watermark on", danger: false };
   // An origin of 1.1 sends only the message.
-  let text = refusal.loss ? `This deletes ${refusal.loss}, which cannot be undone.` : refusal.message;
-  if (refusal.cost) text = `${refusal.cost.charAt(0).toUpperCase()}${refusal.cost.slice(1)}.`;
-  const verb = refusal.cost ? "Turn the watermark on" : "Delete catch-up";
-  const yes = await ask({ title: `${verb}?`, text, verb, danger: !refusal.cost });
+  const text = loss ? `This deletes ${loss}, which cannot be undone.` : message;
+  return { text, verb: "Delete catch-up", danger: true };
+}
+
+/** sendConfirmed asks the operator about a refusal, and then repeats the request. */
+async function sendConfirmed(request: Request, refusal: ApiError) {
+  const asked = questionOf(refusal);
+  const yes = await ask({ ...asked, title: `${asked.verb}?` });
   if (!yes) throw new ApiError("Nothing was changed.", refusal.status, refusal.reason);
   const url = new URL(request.url);
   url.searchParams.set("confirm", "true");
@@ -176,7 +186,7 @@ async function send(request: Request): Promise<Response> {
   if (!reads) changes.value++;
   if (response.ok) return response;
   const refusal = errorOf(response.status, await response.text());
-  if (refusal.reason === "deletes_media" || refusal.cost) return sendConfirmed(request, refusal);
+  if (refusal.reason === "deletes_media" || refusal.cost || refusal.lockout) return sendConfirmed(request, refusal);
   throw refusal;
 }
 

@@ -85,7 +85,11 @@ function Block({ address }: { address?: string }) {
         <Field label="Address or prefix" name="address" hint="Such as 192.0.2.7 or 2001:db8::/48." required />
       )}
       <Field label="Block it for" name="for" options={periods} initial="86400" />
-      <Field label="Force it, even if it is very wide or many viewers share it" name="force" type="checkbox" />
+      <Field
+        label="Force it, even if it is very wide or overlaps a proxy’s or an exempt network"
+        name="force"
+        type="checkbox"
+      />
     </Action>
   );
 }
