@@ -143,7 +143,7 @@ func (rcv *Receiver) receivePlaylist(ctx context.Context, t Target, req *web.Req
 	if err != nil {
 		return nil, rcv.textError(t, body.n, err)
 	}
-	return text, nil
+	return []byte(t.masked(string(text))), nil
 }
 
 // bodyReader reads an upload's body. It counts and hashes the bytes, and enforces the limits of size and

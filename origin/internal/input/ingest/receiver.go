@@ -67,6 +67,7 @@ func (rcv *Receiver) Local(publisher string, encoder bool) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		t, err := parseLocal(req.Path)
 		t.Publisher, t.local, t.Encoder = publisher, true, encoder
+		t.path = t.masked(t.path)
 		if err != nil {
 			err = badPath(err)
 		} else {
@@ -97,6 +98,10 @@ func (rcv *Receiver) admit(req *web.Request) (Target, error) {
 		return t, err
 	}
 	t.Publisher, t.Limits = who.Name, who.Limits
+	if who.Secret != "" || who.Digest != "" { // an open origin takes any word for a key
+		t.secret = publishers.Sent(req, t.key)
+	}
+	t.path = t.masked(t.path)
 	return t, rcv.checkRequest(t, req)
 }
 
@@ -285,7 +290,7 @@ func (rcv *Receiver) pushMPD(ctx context.Context, t Target, req *web.Request) er
 	if err != nil {
 		return rcv.textError(t, body.n, err)
 	}
-	m, err := mpdingest.Parse(t.pushedTo(), t.path, text)
+	m, err := mpdingest.Parse(t.pushedTo(), t.path, []byte(t.masked(string(text))))
 	if err != nil {
 		return response.Errorf(http.StatusBadRequest, response.BadPlaylist, "channel %s: %s: %w", t.Channel, t.path, err)
 	}

@@ -13,6 +13,7 @@ import (
 type Target struct {
 	key       string // the publisher key in the path, "" without
 	keyed     bool   // the path has the form /ingest/k/{key}/...
+	secret    string // that has admitted the publisher, from the path or the header
 	Channel   string
 	Source    string            // the encoder's name, behind the @; "": none
 	path      string            // inside the channel, without a leading slash
@@ -74,8 +75,15 @@ func splitChannel(rest string) (t Target, err error) {
 	return t, nil
 }
 
-// pushedTo returns the channel as the encoder's URL names it.
-func (t *Target) pushedTo() string { return strings.TrimSuffix(t.Channel+"@"+t.Source, "@") }
+// masked returns a path, a playlist or an MPD of t's publisher without stream keys. All three pass through it before
+// anything reads them. So their names still match, and no message, status or playlist for viewers can have a key.
+func (t *Target) masked(text string) string { return publishers.Mask(text, t.secret) }
+
+// pushedTo returns the channel as the masked URLs of the encoder name it.
+func (t *Target) pushedTo() string {
+	folder := strings.TrimSuffix(t.Channel+"@"+t.Source, "@") + "/"
+	return strings.TrimSuffix(t.masked(folder), "/")
+}
 
 // upload returns what [publishers.Accounts] needs to know of the request.
 func (t *Target) upload() *publishers.Upload {

@@ -109,8 +109,8 @@ func FromQuery(p, query string) string {
 	return p
 }
 
-// QuoteURI is quote for a URI, without what may be secret in one: a password, a publisher's key,
-// and the query.
+// QuoteURI is quote for a URI, without what may be secret in one: a password and the query.
+// The receiver has masked stream keys before.
 func QuoteURI(uri string) string {
 	uri, _, _ = strings.Cut(uri, "?")
 	if before, rest, ok := strings.Cut(uri, "//"); ok {
@@ -118,10 +118,6 @@ func QuoteURI(uri string) string {
 		if at := strings.LastIndexByte(host, '@'); at >= 0 {
 			uri = before + "//***" + host[at:] + "/" + path
 		}
-	}
-	if before, rest, ok := strings.Cut(uri, "/ingest/k/"); ok {
-		_, after, _ := strings.Cut(rest, "/")
-		uri = before + "/ingest/k/***/" + after
 	}
 	return response.Quote(uri)
 }
