@@ -289,7 +289,9 @@ func TestAnImportedChannelReturnsToItsSource(t *testing.T) {
 		member, err := o.origin.records.store.Get(t.Context(), "source", "partner/day-one")
 		return err == nil && bytes.Contains(member.Value, []byte(`"deleted"`))
 	})
-	o.restores(id, api.SnapshotRestore{All: []string{"channels"}, Missing: true}, "1 0 0")
+	if done := o.restores(id, api.SnapshotRestore{All: []string{"channels"}, Missing: true}, "1 0 0"); !slices.Contains(done.Notes, api.LinksStayRevoked) {
+		t.Errorf("the operator does not hear that the channel's links stay revoked: %q", done.Notes)
+	}
 	if source, err := o.Source(t.Context(), "partner"); err != nil || source.Listed != 1 || source.Deleted != 0 {
 		t.Errorf("the source is %+v, %v", source, err)
 	}

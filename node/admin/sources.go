@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	"weir/internal/protocol/api"
@@ -75,6 +76,9 @@ func (a sourceAPI) restore(r *http.Request) (int, any, error) {
 		return 0, nil, err
 	}
 	result, err := a.sources.Restore(r.Context(), r.PathValue("name"), asked.Channels)
+	if slices.ContainsFunc(result.Entries, func(e api.Imported) bool { return e.Result == api.Added }) {
+		result.Warnings = append(result.Warnings, api.LinksStayRevoked)
+	}
 	return http.StatusOK, result, err
 }
 

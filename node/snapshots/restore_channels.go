@@ -162,6 +162,7 @@ func (p *restoreRun) planChannel(ctx context.Context, name string) (changes []re
 	}
 	if returns {
 		p.note("a channel returns without its catch-up, and in a pair or a fleet one that was removed just now goes on air when its last segments have expired")
+		p.note(api.LinksStayRevoked)
 	}
 	item := api.RestoredItem{Kind: channelKind, Name: name, Action: actionOf(len(changes) > 0, !returns), Notes: notes}
 	p.report(item, func() []api.Difference { return differencesOf(parts) })

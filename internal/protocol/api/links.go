@@ -60,3 +60,6 @@ func (c *Client) MakeLink(ctx context.Context, r LinkRequest) (l Link, err error
 	_, err = c.request(ctx, http.MethodPost, LinksPath, r, &l)
 	return l, err
 }
+
+// LinksStayRevoked is what an operator is told when a channel returns that was removed.
+const LinksStayRevoked = "the links that a channel had before its removal stay revoked: make new ones (subscribers' links work again)"

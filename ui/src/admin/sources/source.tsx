@@ -75,6 +75,7 @@ async function restore(name: string, channels?: string[]) {
   const result = await body(api.POST("/api/v1/sources/{name}/restore", { ...at(name), body: { channels } }));
   const skipped = result.entries.find((e) => e.result === "skipped");
   if (skipped) toast(`${skipped.title}: ${skipped.why}`, "warn");
+  for (const warning of result.warnings ?? []) toast(`${format.capital(warning)}.`, "warn");
   return summary(result);
 }
 
