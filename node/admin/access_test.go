@@ -18,6 +18,7 @@ import (
 
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/lineup"
 	"weir/node/logouts"
 )
 
@@ -206,6 +207,29 @@ func FuzzCaller(f *testing.F) {
 			t.Errorf("%+v", c)
 		}
 	})
+}
+
+func TestWithoutPaths(t *testing.T) {
+	f := func(key, value, want string) {
+		t.Helper()
+		d, err := jsonOf(map[string]string{key: value, "z": "next"})
+		var got map[string]string
+		if err == nil {
+			err = json.Unmarshal(withoutPaths(withoutPaths(d.text)), &got) // an edge does it again
+		}
+		if err != nil || got[key] != want || got["z"] != "next" {
+			t.Errorf("%s %q: %q (%v), want %q", key, value, got[key], err, want)
+		}
+	}
+	for _, url := range []string{"http://h/lemon.png", "HTTPS://h?lemon=1&b=2", "http://ann:lemon@h/a", `http://h/a logo (1), "new".png?t=lemon.`, "http://h#lemon"} {
+		f("logo", url, lineup.ImagePath(url))
+		f("other", url, url[:strings.Index(url, ":")]+"://h/***")
+	}
+	f("other", "http://ann:lemon@h", "http://h")
+	f("logo", "/catalog/images/1", "/catalog/images/1")
+	f("error", "http://h/lemon: answered 404", "http://h/***: answered 404")
+	f("error", `get "http://h?lemon": refused by http://h:80, twice`, `get "http://h/***": refused by http://h:80, twice`)
+	f("input", "udp://10.0.0.1@239.1.1.1:5000?program=3", "udp://10.0.0.1@239.1.1.1:5000?program=3")
 }
 
 // No rule recognises all secrets in URLs, so a reader sees only an input's host.

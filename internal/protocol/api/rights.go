@@ -84,7 +84,7 @@ func rightsPathOf(kind, name string) string {
 
 func rightsOperations() []Operation {
 	all := []Operation{{ID: "listRights", Route: "GET /api/v1/rights", Summary: "List the titles that are limited to countries or free",
-		Allow: Readers, Redact: Nothing, Audit: Silent, Forward: AfterSync,
+		Allow: Readers, Redact: URLPaths, Audit: Silent, Forward: AfterSync,
 		Query: paged("path"), Responses: ok(RightsList{})}}
 	for _, k := range []struct{ id, path, what string }{{"Channel", "channels", "a channel"}, {"Video", "videos", "a video or an asset"}} {
 		path := " /api/v1/rights/" + k.path + "/{name}"

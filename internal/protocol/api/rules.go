@@ -28,7 +28,7 @@ type Redaction int
 // The kinds of redaction.
 const (
 	Nothing        Redaction = iota + 1 // all who may call see all
-	URLPaths                            // of inputs and outputs, in which any word may be a password
+	URLPaths                            // of inputs, outputs, lists and images, in which any word may be a password
 	SubscriberLink                      // which lets anybody watch
 	Arguments                           // of a command line
 	AllButState                         // of a [Status], for those who are not among the Readers

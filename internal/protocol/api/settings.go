@@ -90,7 +90,7 @@ func (c *Client) ExportSettings(ctx context.Context, kind string) (a SettingsExp
 func settingsOperations() []Operation {
 	return []Operation{
 		{ID: "listSettings", Route: "GET " + SettingsPath, Summary: "List the service's settings",
-			Allow: Private, Redact: Nothing, Audit: Silent, Forward: AfterSync,
+			Allow: Private, Redact: URLPaths, Audit: Silent, Forward: AfterSync,
 			Responses: ok(ServiceSettings{})},
 		{ID: "changeSettings", Route: "PATCH " + SettingsPath, Summary: "Change the service's settings",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,

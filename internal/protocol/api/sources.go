@@ -160,13 +160,13 @@ func sourcePath(name string) string { return SourcesPath + "/" + url.PathEscape(
 func sourceOperations() []Operation {
 	return []Operation{
 		{ID: "listSources", Route: "GET /api/v1/sources", Summary: "List the sources",
-			Allow: Readers, Redact: Nothing, Audit: Silent, Forward: AfterSync,
+			Allow: Readers, Redact: URLPaths, Audit: Silent, Forward: AfterSync,
 			Responses: ok(Sources{})},
 		{ID: "getSource", Route: "GET /api/v1/sources/{name}", Summary: "Get a source",
-			Allow: Readers, Redact: Nothing, Audit: Silent, Forward: AfterSync,
+			Allow: Readers, Redact: URLPaths, Audit: Silent, Forward: AfterSync,
 			Responses: ok(Source{})},
 		{ID: "listSourceChannels", Route: "GET /api/v1/sources/{name}/channels", Summary: "List a source's channels",
-			Allow: Readers, Redact: Nothing, Audit: Silent, Forward: AfterSync,
+			Allow: Readers, Redact: URLPaths, Audit: Silent, Forward: AfterSync,
 			Query: paged("name, title or state"), Responses: ok(SourceChannels{})},
 		{ID: "changeSource", Route: "PATCH /api/v1/sources/{name}", Summary: "Change a source",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,

@@ -246,7 +246,7 @@ func subscriberOperations() []Operation {
 			Allow: Readers, Redact: Nothing, Audit: Silent, Forward: Nowhere,
 			Query: paged("name"), Responses: ok(Packages{})},
 		{ID: "listPackageChoices", Route: "GET /api/v1/package-choices", Summary: "List what packages can contain",
-			Allow: Readers, Redact: Nothing, Audit: Silent, Forward: Nowhere,
+			Allow: Readers, Redact: URLPaths, Audit: Silent, Forward: Nowhere,
 			Query: paged("name or title"), Responses: ok(PackageChoices{})},
 		{ID: "getPackage", Route: "GET /api/v1/packages/{name}", Summary: "Get a package",
 			Allow: Readers, Redact: Nothing, Audit: Silent, Forward: Nowhere,
