@@ -138,7 +138,7 @@ func issuedLine(o api.Operator) string {
 // readNewPassword takes a password from standard input. No flag takes one, because all users can read a command line.
 func readNewPassword(e env) (string, error) {
 	if in, ok := e.in.(*os.File); ok && atTerminal(e) {
-		return askNewPassword(in, e.err)
+		return askNewPassword(in, exact(e.err))
 	}
 	text, err := io.ReadAll(io.LimitReader(e.in, 4<<10))
 	if err != nil {

@@ -222,7 +222,7 @@ func (p *progress) say(text string) {
 	defer p.mu.Unlock()
 	switch {
 	case p.screen:
-		_, _ = io.WriteString(p.w, "\r\x1b[K"+text)
+		_ = redraw(p.w, "\r\x1b[K", text, "")
 	case time.Since(p.last) > 5*time.Second:
 		p.last = time.Now()
 		_, _ = io.WriteString(p.w, text+"\n")
@@ -232,7 +232,7 @@ func (p *progress) say(text string) {
 // clear makes room for what follows.
 func (p *progress) clear() {
 	if p.screen {
-		_, _ = io.WriteString(p.w, "\r\x1b[K")
+		_ = redraw(p.w, "\r\x1b[K", "", "")
 	}
 }
 

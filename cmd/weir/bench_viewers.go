@@ -137,15 +137,15 @@ type liveScreen struct {
 }
 
 func (s *liveScreen) draw(text string) {
-	out := ""
+	var before, after string
 	if s.lines > 0 {
-		out = fmt.Sprintf("\r\x1b[%dA\x1b[J", s.lines)
+		before = fmt.Sprintf("\r\x1b[%dA\x1b[J", s.lines)
 	}
 	if text != "" {
-		out += "\x1b[?7l" + text + "\x1b[?7h" // a narrow terminal cuts long lines, so that their number holds
+		before, after = before+"\x1b[?7l", "\x1b[?7h" // a narrow terminal cuts long lines, so that their number holds
 	}
 	s.lines = strings.Count(text, "\n")
-	_, _ = io.WriteString(s.w, out) // the report follows on standard output
+	_ = redraw(s.w, before, text, after) // the report follows on standard output
 }
 
 // options checks the command line.

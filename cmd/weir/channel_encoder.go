@@ -165,7 +165,7 @@ func (c *channelSetCmd) Run(ctx context.Context, e env) error {
 	case len(c.Settings) == 0 && c.JSON:
 		return printJSON(e, d)
 	case len(c.Settings) == 0:
-		return yaml.NewEncoder(e.out).Encode(d.Settings)
+		return yaml.NewEncoder(exact(e.out)).Encode(d.Settings)
 	}
 	for _, word := range c.Settings { // the origin never sees a key that is removed
 		key, removed := strings.CutSuffix(word, "=")

@@ -27,7 +27,7 @@ func insist(e env, yes bool, what string) error {
 
 // agrees asks whether to go on. It reports false if no one can see the question or answer it.
 func agrees(e env, what string) bool {
-	screen, ok := e.err.(*os.File)
+	screen, ok := exact(e.err).(*os.File)
 	if !ok || !isatty.IsTerminal(screen.Fd()) || !atTerminal(e) {
 		return false
 	}

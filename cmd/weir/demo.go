@@ -56,7 +56,7 @@ func (c *demoCmd) Run(ctx context.Context, e env) error {
 	case c.Duration < 0:
 		return usageError{fmt.Errorf("--duration: %s is negative", c.Duration)}
 	}
-	e.out = screen(e.out)
+	e.out = screen(exact(e.out))
 	signal.Ignore(syscall.SIGTTIN) // else a demo in the background would be stopped when it reads its terminal
 	return serving(e, logqueue.Options{}, func(lines *logqueue.Writer) error {
 		out, err := logqueue.New(logqueue.Options{To: e.out})
@@ -74,7 +74,7 @@ func (c *demoCmd) Run(ctx context.Context, e env) error {
 
 // terminal reports whether w is one, and returns a function for its current width.
 func terminal(w io.Writer) (is bool, width func() int) {
-	f, ok := w.(*os.File)
+	f, ok := exact(w).(*os.File)
 	if !ok || !isatty.IsTerminal(f.Fd()) {
 		return false, nil
 	}

@@ -20,7 +20,7 @@ import (
 func serving(e env, o logqueue.Options, f func(lines *logqueue.Writer) error) error {
 	// Go ends a process that writes to a closed pipe on descriptor 1 or 2, unless it asks for SIGPIPE.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	o.To = logqueue.Untied(e.err)
+	o.To = logqueue.Untied(exact(e.err))
 	lines, err := logqueue.New(o)
 	if err != nil {
 		return err

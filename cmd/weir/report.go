@@ -75,7 +75,7 @@ func (c *reportCmd) Run(ctx context.Context, e env) error {
 			fmt.Fprintln(e.err, "note:", printable(note))
 		}
 		if c.CSV != "" {
-			return report.WriteCSV(e.out, &r, c.CSV)
+			return report.WriteCSV(exact(e.out), &r, c.CSV)
 		}
 		return c.print(e.out, &r)
 	})

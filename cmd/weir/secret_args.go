@@ -72,7 +72,7 @@ func readSecretLine(e env) (line string, err error) {
 	return term.NewTerminal(struct {
 		io.Reader
 		io.Writer
-	}{in, e.err}, "").ReadPassword("Paste the value for " + fromInput + ", which is not shown: ")
+	}{in, exact(e.err)}, "").ReadPassword("Paste the value for " + fromInput + ", which is not shown: ")
 }
 
 // bytewise keeps a buffer from taking what follows a line.

@@ -132,7 +132,7 @@ type settingsExportCmd struct {
 func (c *settingsExportCmd) Run(ctx context.Context, e env) error {
 	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.SettingsExport, error) { return a.ExportSettings(ctx, c.For) },
 		func(e env, x api.SettingsExport) error {
-			_, err := io.WriteString(e.out, x.YAML)
+			_, err := io.WriteString(exact(e.out), x.YAML)
 			return err
 		})
 }

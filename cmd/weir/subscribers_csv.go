@@ -88,7 +88,7 @@ func (c *subscriberImportCmd) Run(ctx context.Context, e env) error {
 	}
 	server, warnings := serverOfLinks(ctx, client)
 	printWarnings(e, warnings)
-	_, err = io.WriteString(e.out, linkCell.ReplaceAllStringFunc(a.Passwords, func(cell string) string { return "," + server + cell[1:] }))
+	_, err = io.WriteString(exact(e.out), linkCell.ReplaceAllStringFunc(a.Passwords, func(cell string) string { return "," + server + cell[1:] }))
 	return err
 }
 
@@ -111,7 +111,7 @@ func (c *subscriberExportCmd) Run(ctx context.Context, e env) error {
 	for after := ""; ; {
 		part, err := client.ExportSubscribers(ctx, after)
 		if err == nil {
-			_, err = io.WriteString(e.out, part.CSV)
+			_, err = io.WriteString(exact(e.out), part.CSV)
 		}
 		after = part.Next
 		if err != nil || after == "" {

@@ -30,7 +30,7 @@ func (t *table) line(cells ...any) {
 		if i > 0 {
 			fmt.Fprint(t.w, "\t")
 		}
-		fmt.Fprint(t.w, c)
+		fmt.Fprint(t.w, printable(fmt.Sprint(c)))
 	}
 	fmt.Fprintln(t.w)
 }

@@ -14,7 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/mattn/go-isatty"
 
@@ -97,21 +96,21 @@ func (c *audienceCmd) show(e env, v *api.Viewers, first bool) error {
 	if c.JSON {
 		return json.NewEncoder(e.out).Encode(v)
 	}
-	var b bytes.Buffer
+	var before string
 	if toTerminal(e.out) {
-		b.WriteString("\x1b[H\x1b[2J")
+		before = "\x1b[H\x1b[2J"
 	} else if !first {
-		b.WriteString("\n")
+		before = "\n"
 	}
+	var b bytes.Buffer
 	if err := printViewers(&b, v, c.Channel); err != nil {
 		return err
 	}
-	_, err := b.WriteTo(e.out)
-	return err
+	return redraw(e.out, before, b.String(), "")
 }
 
 func toTerminal(w io.Writer) bool {
-	f, ok := screen(w).(*os.File)
+	f, ok := screen(exact(w)).(*os.File)
 	return ok && isatty.IsTerminal(f.Fd())
 }
 
@@ -223,12 +222,4 @@ func estimate(n int, exact bool) string {
 		return strconv.Itoa(n)
 	}
 	return "~" + strconv.Itoa(n)
-}
-
-// printable quotes a name from a viewer's request if it has characters that a terminal would obey.
-func printable(s string) string {
-	if strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		return strconv.Quote(s)
-	}
-	return s
 }

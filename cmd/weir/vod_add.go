@@ -300,7 +300,7 @@ type meter struct {
 }
 
 func newMeter(to io.Writer) *meter {
-	f, ok := to.(*os.File)
+	f, ok := exact(to).(*os.File)
 	return &meter{to: to, terminal: ok && isatty.IsTerminal(f.Fd()) && os.Getenv("TERM") != "dumb"}
 }
 
@@ -335,7 +335,7 @@ func (m *meter) bar(step api.JobState, done float64, details string) {
 func (m *meter) show(step string, tenth int, line string) {
 	switch since := time.Since(m.shown); {
 	case m.terminal && (step != m.step || since > jobPoll/2):
-		fmt.Fprintf(m.to, "\r\x1b[?7l%s\x1b[K\x1b[?7h", line) // without wrapping, or a narrow terminal would scroll
+		_ = redraw(m.to, "\r\x1b[?7l", line, "\x1b[K\x1b[?7h") // without wrapping, or a narrow terminal would scroll
 	case !m.terminal && (step != m.step || tenth != m.tenth && since > time.Second || since > time.Minute):
 		fmt.Fprintln(m.to, line)
 	default:
@@ -358,7 +358,7 @@ func (m *meter) note(all []string) {
 // clear makes room for a line that stays.
 func (m *meter) clear() {
 	if m.terminal && m.step != "" {
-		fmt.Fprint(m.to, "\r\x1b[K")
+		fmt.Fprint(exact(m.to), "\r\x1b[K")
 	}
 }
 
