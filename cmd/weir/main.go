@@ -60,7 +60,7 @@ var errFound error = exitCode(exitFail)
 // run runs one command and returns its exit code.
 func run(ctx context.Context, e env, args []string) (code int) {
 	out := &answer{to: e.out}
-	e.out = out
+	e.out, e.err = escaper{out}, escaper{e.err}
 	type exit int // kong ends the process after --help; here it ends the call
 	defer func() {
 		if r := recover(); r != nil {
