@@ -11,15 +11,19 @@ import (
 	"sync/atomic"
 
 	bolt "go.etcd.io/bbolt"
+
+	"weir/internal/base/loop"
 )
 
 // A boltFile is an open bbolt file that knows its readers and its free pages. bolt never changes a page in place, so what a
 // commit replaces or deletes stays readable in a free page. [boltFile.wipe] overwrites that, and images leave it out.
 type boltFile struct {
 	*bolt.DB
-	file *os.File // the one that bolt has opened
+	file     *os.File // the one that bolt has opened
+	pageSize int64
 
-	committed atomic.Int64 // the ID of the last commit since the file was opened
+	committed atomic.Int64  // the ID of the last commit since the file was opened
+	commits   chan struct{} // is signalled after each
 
 	writing sync.Mutex // is held through a transaction that writes; guards idle
 	idle    []uint64   // the pages that no commit has used since the last wipe began, in order
@@ -32,7 +36,7 @@ type boltFile struct {
 
 // openWith is [bolt.Open] for a boltFile.
 func openWith(name string, o bolt.Options) (_ *boltFile, err error) {
-	b, open := &boltFile{readers: map[int64]int{}}, o.OpenFile
+	b, open := &boltFile{commits: make(chan struct{}, 1), readers: map[int64]int{}}, o.OpenFile
 	if open == nil {
 		open = os.OpenFile
 	}
@@ -43,6 +47,7 @@ func openWith(name string, o bolt.Options) (_ *boltFile, err error) {
 	if b.DB, err = bolt.Open(name, 0o600, &o); err != nil {
 		return nil, err
 	}
+	b.pageSize = int64(b.Info().PageSize)
 	return b, nil
 }
 
@@ -94,6 +99,7 @@ func (b *boltFile) Update(write func(*bolt.Tx) error) error {
 		return err
 	}
 	b.committed.Store(int64(id))
+	loop.Wake(b.commits)
 	if len(idle) > 0 {
 		_ = b.DB.View(func(tx *bolt.Tx) error { // after an error no page is idle, and the next wipe reports it
 			free, err := b.freePages(tx)
@@ -116,9 +122,7 @@ func stillUnused(pages, free []uint64, end uint64) []uint64 {
 	})
 }
 
-func (b *boltFile) pageSize() int64 { return int64(b.Info().PageSize) }
-
-func (b *boltFile) pagesOf(size int64) uint64 { return uint64(size / b.pageSize()) }
+func (b *boltFile) pagesOf(size int64) uint64 { return uint64(size / b.pageSize) }
 
 // Version 2 of bolt's format. Numbers are in the machine's byte order.
 const (
@@ -135,7 +139,7 @@ func (b *boltFile) freePages(tx *bolt.Tx) ([]uint64, error) {
 	if _, err := tx.WriteTo(&meta); len(meta) < metaFreelistAt+8 {
 		return nil, fmt.Errorf("read the meta page: %w", err)
 	}
-	at := int64(binary.NativeEndian.Uint64(meta[metaFreelistAt:])) * b.pageSize()
+	at := int64(binary.NativeEndian.Uint64(meta[metaFreelistAt:])) * b.pageSize
 	head := make([]byte, pageHeader+8)
 	if _, err := b.file.ReadAt(head, at); err != nil {
 		return nil, fmt.Errorf("read the list of free pages: %w", err)
@@ -177,7 +181,7 @@ func (b *boltFile) writeImage(to ImageWriter) error {
 		if err != nil {
 			return err
 		}
-		_, err = tx.WriteTo(&blankingWriter{to: w, free: free, pageSize: b.pageSize()})
+		_, err = tx.WriteTo(&blankingWriter{to: w, free: free, pageSize: b.pageSize})
 		return err
 	})
 }

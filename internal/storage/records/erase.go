@@ -10,6 +10,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loop"
 )
@@ -18,31 +19,37 @@ import (
 func (db *DB) keepErased(ctx context.Context) {
 	var faults faultlog.Log
 	aged, dropped := time.Now(), time.Now()
-	for now := range loop.OnBeat(ctx, time.Second) {
+	for backoff.Sleep(ctx, loop.ToBeat(time.Second)) {
 		if err := db.erase(ctx); err != nil && ctx.Err() == nil {
 			db.erasureFailures.Inc()
 			faults.Any("erase").Warn(db.opts.Log, "what was deleted can still be read in the file of records, retrying", "file", db.opts.File, "error", err)
 		}
-		if now.Sub(aged) >= keyCacheLife {
-			aged = now
+		if time.Since(aged) >= keyCacheLife {
+			aged = time.Now()
 			db.keys.age()
 		}
-		if now.Sub(dropped) >= hashIndexLife && db.writing.TryLock() {
-			dropped = now
+		if time.Since(dropped) >= hashIndexLife && db.writing.TryLock() {
+			dropped = time.Now()
 			clear(db.index)
 			db.writing.Unlock()
+		}
+		if db.opts.File == "" || db.bolt.isWiped() && db.isMigrated.Load() {
+			backoff.SleepOrWake(ctx, hashIndexLife, db.bolt.commits)
 		}
 	}
 }
 
 func (db *DB) erase(ctx context.Context) error {
-	if db.opts.File == "" || db.isSuspect.Load() || !db.bolt.isWipeDue() { // a damaged file may list pages as free that are not
+	if db.opts.File == "" || db.isSuspect.Load() { // a damaged file may list pages as free that are not
 		return nil
+	}
+	if err := db.migrateTombstones(ctx); err != nil || !db.bolt.isWipeDue() {
+		return err
 	}
 	update := func(write func(*bolt.Tx) error) error {
 		return db.update(func(t *txn) error { return write(t.Tx) })
 	}
-	return errors.Join(db.migrateTombstones(ctx), db.bolt.wipe(ctx, update))
+	return db.bolt.wipe(ctx, update)
 }
 
 // EraseAlong keeps the file that a store has left behind at its move into a shared one free of the subscribers who are

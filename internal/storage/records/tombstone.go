@@ -1,6 +1,7 @@
 package records
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -92,7 +93,7 @@ func (c *keyCache) age() {
 // on old removals needs one, so it is made then, and dropped soon after.
 type hashIndex map[string]map[string]string
 
-// hashIndexLife is the longest time for which it stays.
+// hashIndexLife is how often it is dropped.
 const hashIndexLife = time.Minute
 
 // keyBehind returns the stored key that has a hash, or else that hash.
@@ -210,9 +211,9 @@ func (db *DB) migrateTombstones(ctx context.Context) error {
 	for _, kind := range PersonalKinds() {
 		for from := []byte{}; from != nil; {
 			var keys []string
-			err := db.view(func(t *txn) (err error) {
-				keys, from, err = t.unmigrated(kind, from)
-				return err
+			err := db.view(func(t *txn) error {
+				keys, from = t.unmigrated(kind, from)
+				return nil
 			})
 			if err == nil && len(keys) > 0 {
 				err = db.update(func(t *txn) error { return t.migrate(kind, keys) })
@@ -227,10 +228,10 @@ func (db *DB) migrateTombstones(ctx context.Context) error {
 }
 
 // unmigrated returns some keys that need the migration, and the key with which to go on; nil: there is none.
-func (t *txn) unmigrated(kind string, from []byte) (keys []string, next []byte, _ error) {
+func (t *txn) unmigrated(kind string, from []byte) (keys []string, next []byte) {
 	all := t.recordsOf(kind)
 	if all == nil {
-		return nil, nil, nil
+		return nil, nil
 	}
 	c := all.Cursor()
 	key, text := c.Seek(from)
@@ -239,16 +240,12 @@ func (t *txn) unmigrated(kind string, from []byte) (keys []string, next []byte, 
 		if isHashed(string(key)) {
 			continue
 		}
-		r, err := t.decoder.decode(text)
-		if err != nil {
-			return nil, nil, err
-		}
-		r.Kind = kind
-		if r.IsTombstone() || t.textOf(kind, HashedKey(string(key))) != nil {
+		_, value, hasValue := bytes.Cut(text, []byte(`"value":`)) // the kind and the key have their quotes escaped
+		if !hasValue || bytes.HasPrefix(value, []byte(SettledOffer)) || t.textOf(kind, HashedKey(string(key))) != nil {
 			keys = append(keys, string(key))
 		}
 	}
-	return keys, slices.Clone(key), nil
+	return keys, slices.Clone(key)
 }
 
 func (t *txn) migrate(kind string, keys []string) error {

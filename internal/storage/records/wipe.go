@@ -33,12 +33,11 @@ type wiper struct {
 // An updater runs a transaction of the file's owner, with its locks.
 type updater func(write func(*bolt.Tx) error) error
 
-// isWipeDue reports whether free pages may have content. That is so in each file that has just been opened, so a crash and
-// an earlier release leave none.
-func (b *boltFile) isWipeDue() bool {
-	w := &b.wiper
-	return (!w.isDone || b.committed.Load() > w.through) && time.Since(w.last) >= wipeEvery
-}
+// isWiped reports whether no free page has what a commit has deleted. That is not known of a file that has just been opened,
+// so neither a crash nor an earlier release leaves anything behind.
+func (b *boltFile) isWiped() bool { return b.wiper.isDone && b.committed.Load() <= b.wiper.through }
+
+func (b *boltFile) isWipeDue() bool { return !b.isWiped() && time.Since(b.wiper.last) >= wipeEvery }
 
 // wipe overwrites the free pages with zeros. It skips those that have stayed unused since the last wipe, so its cost follows
 // the changes, and not the size of the file. It waits for the readers of older commits, such as a backup.
@@ -131,10 +130,10 @@ func (b *boltFile) forgetIdle() {
 
 // wipeSome overwrites those of some pages that have content and are still idle, and returns how many had content.
 func (b *boltFile) wipeSome(update updater, pages []uint64) (int, error) {
-	zeros, content := make([]byte, b.pageSize()), make([]byte, b.pageSize())
+	zeros, content := make([]byte, b.pageSize), make([]byte, b.pageSize)
 	var filled []uint64
 	for _, page := range pages { // no change waits for these reads
-		if _, err := b.file.ReadAt(content, int64(page)*b.pageSize()); err != nil {
+		if _, err := b.file.ReadAt(content, int64(page)*b.pageSize); err != nil {
 			return 0, err
 		}
 		if !bytes.Equal(content, zeros) {
@@ -152,7 +151,7 @@ func (b *boltFile) wipeSome(update updater, pages []uint64) (int, error) {
 			if info, err := tx.Page(int(page)); err != nil || info != nil && info.Type != "free" { // bolt has the last word
 				return cmp.Or(err, fmt.Errorf("%w: page %d is listed as free, and is in use", errDamaged, page))
 			}
-			if _, err := b.file.WriteAt(zeros, int64(page)*b.pageSize()); err != nil {
+			if _, err := b.file.WriteAt(zeros, int64(page)*b.pageSize); err != nil {
 				return err
 			}
 		}

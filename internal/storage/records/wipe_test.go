@@ -16,6 +16,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"weir/bench/tier"
 	"weir/internal/base/synctest"
 )
 
@@ -47,6 +48,7 @@ func set(t *testing.T, db *DB, kind, key, value string) {
 
 // Whatever is written and deleted, in keys and in values of any size: the file and its images have exactly what is in force.
 func TestAWipeLeavesAllThatIsInForceAndNothingElse(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		name := filepath.Join(t.TempDir(), ProfilesFile)
 		table := NewTableFile(name)
@@ -101,6 +103,24 @@ func TestAWipeLeavesAllThatIsInForceAndNothingElse(t *testing.T) {
 	})
 }
 
+// Commits take free pages while a wipe is under way.
+func TestAWipeSparesThePagesThatCommitsHaveTakenMeanwhile(t *testing.T) {
+	db := newDB(t)
+	long := `"` + strings.Repeat("x", 2*wipeStep*os.Getpagesize()) + `"`
+	set(t, db, "film", "long", long)
+	set(t, db, "film", "long", "")
+	steps := 0
+	check(t, db.bolt.wipe(t.Context(), func(write func(*bolt.Tx) error) error {
+		steps++
+		set(t, db, "film", fmt.Sprint(steps), long[:len(long)/8]+`"`)
+		return db.bolt.Update(write)
+	}))
+	check(t, db.bolt.View(verify))
+	if steps < 4 {
+		t.Error("the wipe has taken", steps, "steps")
+	}
+}
+
 // A backup that has begun before a removal gets all that it has begun with, and the wipe follows it.
 func TestAWipeWaitsForEarlierReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -114,6 +134,7 @@ func TestAWipeWaitsForEarlierReaders(t *testing.T) {
 				return &image, nil
 			}))
 		}()
+		defer time.Sleep(time.Minute) // else Close would wait for that reader
 		synctest.Wait()
 		set(t, db, SubscriberKind, "zoltana", "")
 		eraseNow(t, db)
