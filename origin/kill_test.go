@@ -27,10 +27,7 @@ func TestSegmentsPublishedDuringASyncSurviveAKill(t *testing.T) {
 		m.disk.Resume()
 		m.halt()
 		m.again()
-		is := m.watch("180p")
-		if is == nil {
-			m.Fatal("there is no playlist")
-		}
+		is := m.restored("180p")
 		if before, now := was.Next(), is.Next(); now < before {
 			m.Fatalf("the playlist ended before %d, and ends before %d", before, now)
 		}
@@ -58,7 +55,7 @@ func TestTheFirstSegmentsAfterAStartSurviveAKill(t *testing.T) {
 			e.Skip()
 		}
 		m.kill()
-		restored := m.watch("180p")
+		restored := m.restored("180p")
 		m.disk.Stall(disktest.Create, disktest.Sync, disktest.SyncDir)
 		m.run(e, 4)
 		was := m.watch("180p")
@@ -69,7 +66,7 @@ func TestTheFirstSegmentsAfterAStartSurviveAKill(t *testing.T) {
 		m.disk.Resume()
 		m.halt()
 		m.again()
-		if is := m.watch("180p"); is.Next() < was.Next() {
+		if is := m.restored("180p"); is.Next() < was.Next() {
 			m.Errorf("the playlist went back from %s to %s", sketch(was), sketch(is))
 		}
 	})
@@ -92,8 +89,8 @@ func TestSegmentsWaitingForASyncSurviveAKill(t *testing.T) {
 		}
 		was := m.watch("180p")
 		m.kill()
-		is := m.watch("180p")
-		if is == nil || is.Next() < was.Next() {
+		is := m.restored("180p")
+		if is.Next() < was.Next() {
 			t.Fatalf("the playlist ended before %d, and is %+v", was.Next(), is)
 		}
 		for i, s := range is.Segments {
@@ -105,7 +102,7 @@ func TestSegmentsWaitingForASyncSurviveAKill(t *testing.T) {
 }
 
 // What the disk had no time to be told of is known to no other process, and so is how far the
-// other renditions were: a playlist says nothing of them until they go on, and never less than
+// other renditions were: there is no playlist until they go on, and then it says no less of them than
 // it did.
 func TestReportsNeverGoBack(t *testing.T) {
 	onDisk(t, 34, Options{Defaults: Channel{Window: 12 * time.Second, DVR: 5 * time.Minute}}, func(m *machine) {
@@ -127,8 +124,8 @@ func TestReportsNeverGoBack(t *testing.T) {
 		m.halt()
 		m.again()
 		for _, why := range []string{"a kill", "a restart in good order before anything came"} {
-			if is := reports(); len(was) != 1 || len(is) != 0 {
-				m.Errorf("before %+v, after %s %+v", was, why, is)
+			if a := m.get("/live/c/180p/index.m3u8"); len(was) != 1 || a.status != 503 {
+				m.Errorf("before %+v, after %s %d %s", was, why, a.status, a.body)
 			}
 			m.halt()
 			m.again()
@@ -147,15 +144,22 @@ func TestReportsNeverGoBack(t *testing.T) {
 }
 
 // Whoever reads each version misses no number: also where an origin is killed again and again, and
-// stands in for all numbers that may have been used with gaps, more than a window has room for.
+// stands in for all numbers that may have been used with gaps, more than a window has room for. Only an outage that
+// is longer than the window leaves numbers out, since viewers may have seen those leave.
 func TestEachNumberIsListedOnceOverKills(t *testing.T) {
 	tier.Long(t)
 	tier.Unraced(t)
 	onDisk(t, 36, Options{Defaults: Channel{Window: 12 * time.Second, DVR: 5 * time.Minute}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true, Rungs: 1})
 		m.run(e, 6)
-		was := m.watch("180p")
-		for range 30 {
+		was, contiguous := m.watch("180p"), 0
+		defer func() {
+			if contiguous < 10 {
+				m.Errorf("only %d versions have followed a kill and a short outage", contiguous)
+			}
+		}()
+		edge := func(p *playlist.Media) time.Time { return p.Segments[len(p.Segments)-1].ProgramDateTime }
+		for range 60 {
 			for range 1 + m.rng.IntN(6) {
 				for range m.rng.IntN(5) {
 					time.Sleep(bench.ClipSegment)
@@ -168,12 +172,12 @@ func TestEachNumberIsListedOnceOverKills(t *testing.T) {
 				if m.rng.IntN(2) == 0 {
 					m.kill() // before anybody has read it
 				}
-				is := m.watch("180p")
-				if is == nil {
-					continue
-				}
-				if is.MediaSequence > was.Next() {
-					m.Fatalf("%d to %d were never listed", was.Next(), is.MediaSequence-1)
+				is := m.restored("180p")
+				if edge(is).Sub(edge(was)) <= 10*time.Second && is.Next() > was.Next()+1 {
+					contiguous++
+					if is.MediaSequence > was.Next() {
+						m.Fatalf("%d to %d were never listed", was.Next(), is.MediaSequence-1)
+					}
 				}
 				was = is
 			}

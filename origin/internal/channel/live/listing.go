@@ -6,8 +6,10 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"time"
 
 	"weir/internal/media"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/daterange"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/response"
@@ -18,7 +20,12 @@ var errGone = response.Gone("rendition_gone", "the rendition's encoder is gone",
 
 // list returns the newest version, or the first that has what the query waits for.
 func (c *Playlist) list(ctx context.Context, q media.Query) (_ *media.Listing, caching media.Caching, err error) {
-	s, named := c.Latest(), false
+	s, held, err := c.shown(ctx)
+	caching.Held = held
+	if err != nil {
+		return nil, caching, err
+	}
+	named := false
 	if q.Steady {
 		q.Part = -1
 	}
@@ -31,7 +38,9 @@ func (c *Playlist) list(ctx context.Context, q media.Query) (_ *media.Listing, c
 			return nil, caching, err
 		}
 		named = q.Number >= s.Window[0].Number // the URL names the version, unless its segment left the playlist
-		if s, caching.Held, err = c.park(ctx, Goal{MSN: q.Number, Part: s.partAsked(q.Position), orWhole: q.OrWhole}, response.MediaPlaylist); err != nil {
+		s, held, err = c.park(ctx, Goal{MSN: q.Number, Part: s.partAsked(q.Position), orWhole: q.OrWhole}, response.MediaPlaylist, s.Block)
+		caching.Held += held
+		if err != nil {
 			return nil, caching, err
 		}
 	}
@@ -59,6 +68,30 @@ func (c *Playlist) list(ctx context.Context, q media.Query) (_ *media.Listing, c
 	return media.Once(&s.listings, "segments", func() *media.Listing { return c.listing(s) }), caching, nil
 }
 
+// maxWithheld is how long a request waits for a playlist that is withheld. Players and edges give up after 10 s.
+const maxWithheld = 9 * time.Second
+
+// shown returns the newest version, and waits while that has less than viewers may have had before a restart. held is
+// for how long it waited.
+func (c *Playlist) shown(ctx context.Context) (_ *Version, held time.Duration, err error) {
+	s := c.Latest()
+	if !s.Outrun || len(s.Window) == 0 {
+		return s, 0, nil
+	}
+	s, held, err = c.park(ctx, Goal{Part: -1}, response.MediaPlaylist, min(s.Block, maxWithheld))
+	if web.ReasonOf(err) == ReasonStalled {
+		err = c.withheld()
+	}
+	return s, held, err
+}
+
+func (c *Playlist) withheld() error {
+	e := response.Errorf(http.StatusServiceUnavailable, ReasonStalled,
+		"%s: the origin has restarted with less than viewers may have had, and waits for the encoder's next segment", c.name)
+	e.RetryAfter = time.Second
+	return e
+}
+
 // keyFrames returns the key frames of the newest version.
 func (c *Playlist) keyFrames() (*media.Listing, media.Caching, error) {
 	s := c.Latest()
@@ -66,6 +99,8 @@ func (c *Playlist) keyFrames() (*media.Listing, media.Caching, error) {
 	switch {
 	case s.Gone:
 		return nil, media.Caching{}, errGone
+	case s.Outrun:
+		return nil, media.Caching{}, c.withheld()
 	case !s.Framed():
 		return nil, media.Caching{}, response.Absent("no_iframes", "no segment of the rendition begins with a key frame", response.Soon)
 	case s.Ended:

@@ -260,22 +260,22 @@ func (c *Playlist) prepare(s *Version) {
 	s.slip = c.Latest().slip.after(s)
 }
 
-// park waits for g, but no longer than a request may: then it returns 503. held is for how long it
+// park waits for g, but no longer than within: then it returns 503. held is for how long it
 // waited.
-func (c *Playlist) park(ctx context.Context, g Goal, kind response.Kind) (s *Version, held time.Duration, err error) {
+func (c *Playlist) park(ctx context.Context, g Goal, kind response.Kind, within time.Duration) (s *Version, held time.Duration, err error) {
 	if s := c.Latest(); s.meets(g) {
 		return s, 0, nil
 	}
 	since := time.Now()
 	parked := c.m.parked[kind]
 	parked.now.Inc()
-	s, err = c.Await(ctx, g, since, c.Latest().Block)
+	s, err = c.Await(ctx, g, since, within)
 	held = time.Since(since)
 	parked.now.Dec()
 	parked.held.Observe(held.Seconds())
 	switch {
 	case errors.Is(err, errTimeout):
-		e := response.Errorf(http.StatusServiceUnavailable, ReasonStalled, "%s: timed out after %v: the encoder publishes nothing new", g, c.Latest().Block)
+		e := response.Errorf(http.StatusServiceUnavailable, ReasonStalled, "%s: timed out after %v: the encoder publishes nothing new", g, within)
 		e.RetryAfter = c.Latest().TargetDuration()
 		return nil, held, e
 	case errors.Is(err, errStopping):
@@ -298,7 +298,7 @@ func (c *Playlist) awaitPart(ctx context.Context, p PartID) (seg *Segment, is *P
 		return nil, nil, 0, response.NoFile(p.String(), s.TargetDuration())
 	}
 	if msn, i, ok := s.Hint(); ok && msn == number && i == p.Index && s.NameOf(msn) == p.Segment {
-		if s, held, err = c.park(ctx, Goal{MSN: number, Part: i, hinted: true}, response.Part); err != nil {
+		if s, held, err = c.park(ctx, Goal{MSN: number, Part: i, hinted: true}, response.Part, s.Block); err != nil {
 			return nil, nil, held, err
 		}
 	}

@@ -18,6 +18,9 @@ func (pub *Publication) Maintain(now time.Time) {
 		silent := !pub.status.First.IsZero() && now.Sub(sequence.Later(pub.renditions.Latest(), pub.status.Resumed)) > pub.rule.silence()
 		pub.status.Stalled = pub.status.Stalled || silent && !slices.ContainsFunc(pub.renditions, func(r *Rendition) bool { return r.ended })
 	}
+	for _, r := range pub.renditions {
+		r.forgetOutrun(now)
+	}
 	pub.expireRanges()
 	pub.forgetBefore()
 }

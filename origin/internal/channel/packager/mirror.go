@@ -112,7 +112,7 @@ func (r follower) apply(x *pair.RenditionUpdate, u *pair.Update, now time.Time) 
 		r.Path, r.tracks, r.format, r.rate, r.Language, r.independent = s.Path, s.Tracks, s.Format, s.Rate, s.Language, s.Solo
 		r.bandwidth.Target, r.iframeBandwidth.Target = r.TargetDuration(), r.TargetDuration()
 		// What a restart left open is the leader's to decide.
-		r.skippedNumbers, r.restored, r.outrun, r.newWindow = 0, false, false, false
+		r.skippedNumbers, r.restored, r.outrun, r.newWindow = 0, false, nil, false
 		defer func() { r.applyState(x, now) }()
 	}
 	for i := range x.Segments {

@@ -140,6 +140,9 @@ func (p *placement) listBefore(init *live.Init) {
 		r.noteRounding(p.media.start)
 		r.followClock(p.step.Upload.Seam.Clock, p.now)
 	}
+	if r.outrun != nil && r.restored {
+		r.outrun.continues = p.how == followsOn && p.fill == nil
+	}
 	if p.fill != nil && p.how == followsOn {
 		r.listFill(p.fill, init, r.rule.Epoch, p.now)
 	}

@@ -93,8 +93,8 @@ type numbering struct {
 	numbers        recording.Numbers // their reservation, where there is a recorder
 	requestedUntil uint64            // end of the reservation requested last, and when that was
 	requestedAt    time.Time
-	restored       bool // from disk, and no media were published since
-	outrun         bool // restored, and the previous process may have published more than the disk has
+	restored       bool    // from disk, and no media were published since
+	outrun         *outrun // nil: it has all that the previous process can have published
 }
 
 // encoding describes the media of a rendition.
@@ -152,7 +152,6 @@ func (r *Rendition) appendSegment(seg *live.Segment, now time.Time) {
 	if seg.Upload != nil {
 		seg.Header = response.MediaHeader(response.ContentType(ext, r.HasVideo()), seg.Name)
 	}
-	r.outrun = false
 	r.next++
 	r.date = r.date.Add(seg.Duration)
 	r.expectedStart += seg.Duration
@@ -186,7 +185,8 @@ func (r *Rendition) gap(dur time.Duration, now time.Time) (n int, ok bool) {
 
 // slide removes as many segments from the front of the window as it may.
 func (r *Rendition) slide(now time.Time) {
-	from := r.shortestWindow()
+	shortest := r.shortestWindow()
+	from := shortest
 	// Segments that no version has listed yet stay for one version: more than a window of them is
 	// published at once when all have waited for a lost one.
 	for from > r.from && r.log[from-1].Number >= r.newest.Next {
@@ -195,6 +195,7 @@ func (r *Rendition) slide(now time.Time) {
 	if now.Before(r.heldUntil) && len(r.log)-r.from <= MaxWindow {
 		from = r.from
 	}
+	from = max(from, min(shortest, r.firstSafe()))
 	var total time.Duration
 	for _, s := range r.log[r.from:] {
 		total += s.Duration
@@ -209,12 +210,15 @@ func (r *Rendition) publishVersion() {
 	if r.pending {
 		return
 	}
+	if !r.isOutrun() {
+		r.outrun = nil
+	}
 	r.followRun()
 	r.slideBefore()
 	s := &live.Version{
 		Log: r.log[:len(r.log):len(r.log)], Window: r.log[r.from:len(r.log):len(r.log)], Began: r.began, Before: r.before,
 		Open: r.open, Parts: r.parts[:len(r.parts):len(r.parts)], PartTarget: r.rule.Part, Epoch: r.rule.Epoch,
-		Inits: r.inits, Target: r.listedTarget(), Block: r.rule.Block, Next: r.next, Edge: r.date, Independent: r.independent, Ended: r.ended, Gone: r.gone, Over: r.ended || r.gone && r.newWindow, Outrun: r.outrun, Ranges: r.ranges,
+		Inits: r.inits, Target: r.listedTarget(), Block: r.rule.Block, Next: r.next, Edge: r.date, Independent: r.independent, Ended: r.ended, Gone: r.gone, Over: r.ended || r.gone && r.newWindow, Outrun: r.outrun != nil, Ranges: r.ranges,
 	}
 	s.Depth = max(r.rule.window, MinWindow*r.TargetDuration())
 	s.BitRate, _ = r.bandwidth.Stated()

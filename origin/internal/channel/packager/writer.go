@@ -186,6 +186,7 @@ func (r Writer) CloseSegment(now time.Time) {
 func (r Writer) End(now time.Time) {
 	r.pub.Batch(now, func() {
 		r.CloseSegment(now)
+		r.coverOutrun(now)
 		r.ended, r.newWindow, r.changed = true, true, true
 	}, r.Rendition)
 }
