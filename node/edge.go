@@ -221,6 +221,7 @@ func (e *edgeNode) openTokens(cfg *config.Edge) (err error) {
 	if err != nil {
 		return err
 	}
+	e.revocations.Inherit(e.restart.sockets.Carry("revocations", e.revocations.Unsaved))
 	e.life.background("revocations", e.revocations.Run)
 	e.countries, err = keys.NewCountries(keys.CountriesOptions{File: cfg.Tokens.CountriesFile, Log: e.log, Registerer: e.o.Registry,
 		Load: func(file string) (keys.CountryDatabase, error) { return config.LoadCountries(file) }})

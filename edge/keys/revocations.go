@@ -81,6 +81,8 @@ type Revocations struct {
 	unsaved []token.Revocation // not written to the file
 	rewrite bool               // the file may lack some
 	saved   string             // the file that was configured when save was last called
+	behind  time.Time          // since when the file has lacked some; zero: it has all
+	failure error              // of the last write
 }
 
 // NewRevocations reads what an earlier run left in the files.
@@ -136,14 +138,61 @@ func (r *Revocations) forget() {
 	r.retry()
 }
 
-// Warnings says if there will soon be no room for revocations.
-func (r *Revocations) Warnings() problem.List {
-	if r.Set.HasRoom(token.MaxRevocations/10, time.Now()) {
+// Warnings says if some revocations are not saved, or if there will soon be no room for more.
+func (r *Revocations) Warnings() (all problem.List) {
+	if err := r.whyUnsaved(); err != nil {
+		all = append(all, problem.Newf(problem.RevocationsUnsaved, "", "blocks or revocations are in force, but not saved in %s, "+
+			"so a stop or a crash would lift them unless another edge has them", r.o.file()).Because(err))
+	}
+	if !r.Set.HasRoom(token.MaxRevocations/10, time.Now()) {
+		all = append(all, problem.New(problem.RevocationsNearlyFull, "",
+			"over 90,000 revocations are in force, and beyond 100,000 new ones are refused: "+
+				"lift those whose tokens have expired (weir token revoke --lift), and give new ones a --for that matches your tokens"))
+	}
+	return all
+}
+
+// whyUnsaved returns nil while the file has all revocations, or is about to. It does not wait for the disk.
+func (r *Revocations) whyUnsaved() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case r.behind.IsZero():
+		return nil
+	case r.failure == nil && time.Since(r.behind) >= saveTimeout:
+		return disk.ErrHangs
+	}
+	return r.failure
+}
+
+// Unsaved returns what the next process needs beside the file, for [Revocations.Inherit]; nil: the file has all.
+func (r *Revocations) Unsaved() []byte {
+	r.mu.Lock()
+	behind := r.behind
+	r.mu.Unlock()
+	if behind.IsZero() {
 		return nil
 	}
-	return problem.List{problem.New(problem.RevocationsNearlyFull, "",
-		"over 90,000 revocations are in force, and beyond 100,000 new ones are refused: "+
-			"lift those whose tokens have expired (weir token revoke --lift), and give new ones a --for that matches your tokens")}
+	text, err := json.Marshal(r.kept())
+	if err != nil {
+		r.log.Error("restarting: the revocations that are not saved are lost", "error", err)
+	}
+	return text
+}
+
+// Inherit puts in force what the process before could not save.
+func (r *Revocations) Inherit(unsaved []byte) {
+	if len(unsaved) == 0 {
+		return
+	}
+	var all []token.Revocation
+	err := json.Unmarshal(unsaved, &all)
+	if err == nil {
+		_, err = r.addAll(all)
+	}
+	if err != nil {
+		r.log.Error("restarted: the revocations that were not saved are lost", "error", err)
+	}
 }
 
 // CheckWaiting calls check after revocations were added, until ctx is done: once for all that came
@@ -188,6 +237,7 @@ func (r *Revocations) add(x token.Revocation) bool {
 	if r.o.file() != "" {
 		r.mu.Lock()
 		r.unsaved = append(r.unsaved, x)
+		r.behind = cmp.Or(r.behind, time.Now())
 		r.mu.Unlock()
 	}
 	loop.Wake(r.added) // the check to come sees this one too
@@ -239,6 +289,7 @@ func (r *Revocations) save() error {
 	r.mu.Unlock()
 	if file == "" {
 		r.disk.name = "" // it will lack what comes until there is one again
+		r.noteWrite(nil)
 		return nil
 	}
 	if len(unsaved) == 0 && !rewrite {
@@ -251,7 +302,23 @@ func (r *Revocations) save() error {
 	if err != nil && len(r.kept()) > 0 { // an empty list only spares the next start a wait
 		r.retry()
 	}
+	r.noteWrite(err)
 	return err
+}
+
+// noteWrite notes how a write of all that was unsaved has ended.
+func (r *Revocations) noteWrite(err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.failure = err
+	switch {
+	case err != nil && r.rewrite:
+		r.behind = cmp.Or(r.behind, time.Now())
+	case len(r.unsaved) > 0: // they came during the write
+		r.behind = time.Now()
+	default:
+		r.behind = time.Time{}
+	}
 }
 
 // retry has the next save write all revocations.

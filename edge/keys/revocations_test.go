@@ -11,8 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/base/synctest"
 	"weir/internal/storage/disk"
+	"weir/internal/storage/disk/disktest"
 	"weir/token"
 )
 
@@ -228,4 +230,39 @@ func BenchmarkRevocation(b *testing.B) {
 			}
 		})
 	}
+}
+
+// The operator learns that a block would not outlast a stop, and a restart does not lift it.
+func TestUnsavedRevocationsAreInTheStatusAndOutlastARestart(t *testing.T) {
+	f := func(want string, breaks, heals func(*disktest.Fake)) {
+		t.Helper()
+		file := filepath.Join(t.TempDir(), "revoked.json")
+		synctest.Test(t, func(t *testing.T) {
+			r, d := openRevocations(t, file), disktest.NewFake()
+			r.disk.fs = d.FS()
+			if err := d.FS().MkdirAll(filepath.Dir(file)); err != nil {
+				t.Fatal(err)
+			}
+			breaks(d)
+			r.add(revocation("pirate"))
+			go r.sync()
+			time.Sleep(saveTimeout)
+			if w := r.Warnings(); !w.Has(problem.RevocationsUnsaved) || !strings.Contains(w[0].Text, want) {
+				t.Errorf("the status says %v, want %s", w, want)
+			}
+			next := openRevocations(t, file)
+			next.Inherit(r.Unsaved())
+			if len(next.kept()) != 1 {
+				t.Errorf("the next process has %v", next.kept())
+			}
+			heals(d)
+			synctest.Wait()
+			r.sync()
+			if w := r.Warnings(); len(w) > 0 || r.Unsaved() != nil {
+				t.Errorf("after the recovery the status says %v", w)
+			}
+		})
+	}
+	f("no space", func(d *disktest.Fake) { d.Full(0) }, func(d *disktest.Fake) { d.Room(-1) })
+	f("does not respond", func(d *disktest.Fake) { d.Stall() }, (*disktest.Fake).Resume)
 }

@@ -10,6 +10,8 @@ const (
 	FFmpegMissing        Code = "ffmpeg_missing"        // FFmpeg is not installed.
 	FFmpegUnlimited      Code = "ffmpeg_unlimited"      // FFmpeg's CPU time or memory cannot be limited as configured.
 	StateDirUnwritable   Code = "state_dir_unwritable"  // The node cannot write its address to the state directory, so commands do not find it.
+	DiskUnwritable       Code = "disk_unwritable"       // The disk of some of the node's directories is hanging, broken, read-only or full. Subject: which of those.
+	DirectoryUnused      Code = "directory_unused"      // The node has started without a directory, whose disk has recovered since. Subject: config key.
 	RecentLosses         Code = "recent_losses"         // The node has refused viewers or lost media in the last five minutes. Subject: cause.
 	LimitClose           Code = "limit_close"           // The node is close to a limit. Subject: cause.
 	MetricsUnreadable    Code = "metrics_unreadable"    // Some metrics cannot be read, so problems may go unreported.
@@ -58,6 +60,7 @@ const (
 	CountriesUnknown       Code = "countries_unknown"        // Titles or packages are limited to countries, and the edge has no file of countries.
 	TokenKeysMissing       Code = "token_keys_missing"       // The edge has no keys from a URL, and refuses the tokens that they sign. Subject: URL.
 	RevocationsNearlyFull  Code = "revocations_nearly_full"  // The list of revoked tokens is nearly full.
+	RevocationsUnsaved     Code = "revocations_unsaved"      // Blocks or revocations are in force, and the edge cannot store them.
 	SubscribersStale       Code = "subscribers_stale"        // No origin sends changes of subscribers to the edge.
 	SubscribersNotReturned Code = "subscribers_not_returned" // No origin takes the subscribers that only the edge may have.
 	SubscribersCopyUnsaved Code = "subscribers_copy_unsaved" // The edge cannot store its copy of the subscribers.
