@@ -37,6 +37,7 @@ import (
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/health"
+	"weir/node/listen"
 	"weir/node/machine"
 	"weir/node/membership"
 )
@@ -68,6 +69,8 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 
 	// Store has what the node before has left, and takes what this one leaves to the next; nil: nothing outlives the node.
 	Store *fdstore.Store
+	// Sockets are those of Store, for a caller that has to close them while the node hangs; nil: the node takes them itself.
+	Sockets *listen.Sockets
 
 	state    string          // the directory of a weir serve
 	records  records.Store   // of the origin in an edge's node; nil: it has none
@@ -159,7 +162,7 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 	}
 	n := &Node{log: o.Log, life: newLifecycle(o.Log), up: make(chan struct{}), warnings: o.Warnings}
 	o.Registry = n.openHealth(o.Config, o.Registry)
-	n.inherit(o.Store)
+	n.inherit(o.Store, o.Sockets)
 	n.admin.observe = o.observe
 	n.membership = membershipPart{state: o.state, onChange: o.Outdated}
 	n.metrics = newMetrics(o.Registry, o.Version, &n.state)
@@ -227,7 +230,7 @@ func (n *Node) Run(ctx context.Context) error {
 	began := time.Now()
 	bound, cancel := context.WithTimeout(context.Background(), n.stopWithin())
 	defer cancel()
-	if n.Restarting() {
+	if n.Restarting() && !n.restart.sockets.Forsaken() {
 		n.keepStreams()
 	}
 	n.state.endless.End()

@@ -53,10 +53,12 @@ func (n *Node) Restarting() bool { return n.restart.announced.Load() }
 // Restarted reports whether the node has inherited sockets from the one before it.
 func (n *Node) Restarted() bool { return n.restart.sockets.Inherited() }
 
-// inherit takes over what the node before has left in store, which may be nil.
-func (n *Node) inherit(store *fdstore.Store) {
-	n.restart.store = store
-	n.restart.sockets = listen.Inherit(store, n.log)
+// inherit takes over what the node before has left in store, which may be nil. So may its sockets.
+func (n *Node) inherit(store *fdstore.Store, sockets *listen.Sockets) {
+	if sockets == nil {
+		sockets = listen.Inherit(store, n.log)
+	}
+	n.restart.store, n.restart.sockets = store, sockets
 	n.life.onStop("inherited sockets", func(context.Context) error { n.restart.sockets.CloseUnclaimed(); return nil })
 	if store != nil {
 		n.restart.steady = make(chan struct{})
@@ -90,7 +92,7 @@ func (n *Node) carryFFmpeg(l *channels.Lineup) {
 func (n *Node) noteStart() {
 	for _, item := range n.restart.store.Take(pausedItem) {
 		var paused time.Time
-		if paused.UnmarshalText(item.State) == nil {
+		if n.Restarted() && paused.UnmarshalText(item.State) == nil {
 			took := max(time.Since(paused), 0)
 			n.metrics.restartWait.Set(took.Seconds())
 			n.log.Info("restarted: connections have waited, and none was refused", "took", took.Round(time.Millisecond))
@@ -109,7 +111,9 @@ func (n *Node) closeLeftovers() (cancel func() bool) {
 // handOver leaves the node's sockets to the next one. First the other nodes take over its channels and its objects, so
 // that they do not wait for it. It serves meanwhile, and stays ready.
 func (n *Node) handOver() {
-	n.log.Info("restarting: the ports stay open", "node", n.name)
+	if !n.restart.sockets.Forsaken() {
+		n.log.Info("restarting: the ports stay open", "node", n.name)
+	}
 	if n.leave != nil {
 		n.leave(context.Background())
 	}

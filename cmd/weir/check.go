@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,8 @@ type checkCmd struct {
 
 	Inputs bool `help:"Also read the inputs of an origin's channels for a moment, and say what each has."`
 	Bucket bool `help:"Also list, write, read and delete a small object in an origin's buckets (store.s3 and backups.s3)."`
+	Disks  bool `help:"Check only whether the node's disks can carry a restart: none may hang, and those that it needs have to work."`
+	Probe  bool `hidden:"" help:"Take the arguments for directories, and print the condition of each."`
 
 	nodeArgs []string // the flags at the end of Files
 }
@@ -53,8 +56,14 @@ Examples:
 
 // Run implements the command.
 func (c *checkCmd) Run(ctx context.Context, e env) error {
+	if c.Probe {
+		return printProbes(e, c.Files)
+	}
 	if i := slices.IndexFunc(c.Files, func(arg string) bool { return strings.HasPrefix(arg, "-") }); i > 0 {
 		c.Files, c.nodeArgs = c.Files[:i], c.Files[i:]
+	}
+	if c.Disks {
+		return c.checkDisks()
 	}
 	bad := false
 	for _, file := range c.Files {
@@ -92,22 +101,49 @@ func (c *checkCmd) Run(ctx context.Context, e env) error {
 // kindEncoder is an origin's config as weir encode reads it.
 const kindEncoder = "encoder"
 
-func (c *checkCmd) check(file string) (effective []byte, warn []string, err error) {
-	kind := c.Kind
-	if kind == "auto" {
-		if kind, err = config.Detect(file); err != nil {
-			return nil, nil, err
+// launchOf returns the node that a file and the flags describe.
+func (c *checkCmd) launchOf(file string) (l launch, err error) {
+	l = launch{kind: c.Kind, file: file}
+	if l.kind == "auto" {
+		if l.kind, err = config.Detect(file); err != nil {
+			return l, err
 		}
 	}
-	fs, err := nodeFlagsOf(kind, c.nodeArgs)
-	if err != nil {
-		return nil, nil, usageError{fmt.Errorf("the flags for %s: %w", file, err)}
+	if l.flags, err = nodeFlagsOf(l.kind, c.nodeArgs); err != nil {
+		return l, usageError{fmt.Errorf("the flags for %s: %w", file, err)}
 	}
+	if l.kind == config.KindServe {
+		l.flags = append(stateFlag(), l.flags...)
+	}
+	return l, nil
+}
+
+// checkDisks returns why weir restart would refuse the node of some file.
+func (c *checkCmd) checkDisks() error {
+	for _, file := range c.Files {
+		l, err := c.launchOf(file)
+		if err != nil {
+			return err
+		}
+		faults, err := l.probeApart()
+		if err := cmp.Or(err, faults.Refusal()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *checkCmd) check(file string) (effective []byte, warn []string, err error) {
+	l, err := c.launchOf(file)
+	if err != nil {
+		return nil, nil, err
+	}
+	kind, fs := l.kind, l.flags
 	var places config.Problems
 	switch kind {
 	case config.KindServe:
 		var o *config.Serve
-		if o, places, err = config.CheckServe(file, stateFlag()...); err == nil {
+		if o, places, err = config.CheckServe(file, fs...); err == nil {
 			effective, warn = o.Effective(), slices.Concat(o.Warnings(), bucketWarnings(&o.Origin.Store.S3), nearbyStoreWarnings(o.Origin.Store.Dir).Texts(), backupWarnings(&o.Origin))
 		}
 	case config.KindOrigin:

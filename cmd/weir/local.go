@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
 	"weir/node/config"
 	"weir/node/localauth"
 	"weir/node/machine"
@@ -91,25 +92,48 @@ func unlessMissing(err error) error {
 	return err
 }
 
-// target returns where a command for that kind of node sends its requests, and with which token. Flags win over the
-// environment, and that over what is found on this machine. A token goes only to the node that it came with.
-func (f finder) target(kind, admin, tokenFile string) (o api.Options, err error) {
+// A location is where a command finds its node.
+type location struct {
+	url    string
+	node   *localNode // nil: it is none that was found on this machine
+	hidden error      // why some nodes of this machine may not have been found
+}
+
+// locate returns where a command for that kind of node sends its requests. A flag wins over the environment, and that
+// over what is found on this machine.
+func (f finder) locate(kind, admin string) (location, error) {
 	nodes, hidden := f.nodes()
-	o = api.Options{Kind: kind, URL: cmp.Or(admin, f.getenv(envAdmin))}
+	at := location{url: cmp.Or(admin, f.getenv(envAdmin)), hidden: hidden}
 	own := slices.IndexFunc(nodes, func(n localNode) bool {
-		return sameListener(o.URL, n.URL) || o.URL == "" && (n.kind == kind || n.kind == config.KindServe)
+		return sameListener(at.url, n.URL) || at.url == "" && (n.kind == kind || n.kind == config.KindServe)
 	})
 	switch {
-	case o.URL == "" && f.state != "" && (own < 0 || nodes[own].kind != config.KindServe):
-		return o, fmt.Errorf("%s is %s, and %w", envState, f.state, cmp.Or(hidden, errors.New("no weir serve runs on that directory")))
+	case at.url == "" && f.state != "" && (own < 0 || nodes[own].kind != config.KindServe):
+		return at, fmt.Errorf("%s is %s, and %w", envState, f.state, cmp.Or(hidden, errors.New("no weir serve runs on that directory")))
 	case own >= 0:
-		o.URL = nodes[own].URL // localhost may also lead to another program, at ::1
-	case o.URL == "" && kind == config.KindEdge && hidden != nil && !listens(usualAdmin[kind]) && listens(usualAdmin[config.KindOrigin]):
-		o.URL = usualAdmin[config.KindOrigin] // a weir serve whose state directory this user may not read
-	case o.URL == "":
-		o.URL = usualAdmin[kind]
+		at.node, at.url = &nodes[own], nodes[own].URL // localhost may also lead to another program, at ::1
+		return at, at.node.Err()
+	case at.url == "" && kind == config.KindEdge && hidden != nil && !listens(usualAdmin[kind]) && listens(usualAdmin[config.KindOrigin]):
+		at.url = usualAdmin[config.KindOrigin] // a weir serve whose state directory this user may not read
+	case at.url == "" && disk.ConditionOf(hidden) != disk.Sound && !listens(usualAdmin[kind]) && !listens(usualAdmin[config.KindOrigin]):
+		return at, hidden
+	case at.url == "":
+		at.url = usualAdmin[kind]
 	}
-	o.URL, o.Credential = localauth.For(o.URL)
+	if n, ok := statedir.Ask(at.url); ok {
+		return at, n.Err()
+	}
+	return at, nil
+}
+
+// target is locate, with the token. A token goes only to the node that it came with.
+func (f finder) target(kind, admin, tokenFile string) (o api.Options, err error) {
+	at, err := f.locate(kind, admin)
+	if err != nil {
+		return o, err
+	}
+	o = api.Options{Kind: kind}
+	o.URL, o.Credential = localauth.For(at.url)
 	const give = "give its admin token by " + envToken + " or --admin-token FILE"
 	wrong := func(source string) string { return o.URL + " does not accept the token " + source + ": " + give }
 	switch named := f.getenv(envAdmin); {
@@ -123,14 +147,17 @@ func (f finder) target(kind, admin, tokenFile string) (o api.Options, err error)
 			return o, usageError{fmt.Errorf("%v", err)}
 		}
 		o.Refused = wrong("in " + envToken)
-	case own >= 0 && nodes[own].TokenFile != "":
-		o.Refused = wrong("in " + nodes[own].TokenFile)
-		if o.Token, err = nodes[own].Token(); err != nil { // the local credential may do
+	case at.node != nil && at.node.TokenFile != "":
+		o.Refused = wrong("in " + at.node.TokenFile)
+		o.Token, err = at.node.Token() // the local credential may do without
+		if disk.ConditionOf(err) != disk.Sound {
+			o.Refused = fmt.Sprintf("this command needs the admin token of %s, and %v: %s", o.URL, err, give)
+		} else if err != nil {
 			o.Refused = fmt.Sprintf("this command needs the admin token of %s, and cannot read it (%v): run it with sudo, or %s", o.URL, err, give)
 		}
 	case f.getenv(envToken) != "":
 		o.Refused = fmt.Sprintf("this command needs the admin token of %s, and %s is only sent to %s: give it by --admin-token FILE", o.URL, envToken, envAdmin)
-	case errors.Is(hidden, fs.ErrPermission) && isLocal(o.URL):
+	case errors.Is(at.hidden, fs.ErrPermission) && isLocal(o.URL):
 		o.Refused = fmt.Sprintf("this command needs the admin token of %s, which only root and the service may read: run it with sudo, or %s", o.URL, give)
 	default:
 		o.Refused = fmt.Sprintf("this command needs a token for %s, and found none: %s", o.URL, give)

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -14,11 +14,16 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
+	"weir/internal/storage/disk"
 	"weir/internal/transport/fdstore"
 	"weir/node"
+	"weir/node/config"
+	"weir/node/disks"
+	"weir/node/listen"
 	"weir/node/localauth"
 )
 
@@ -56,23 +61,49 @@ type processFlags struct {
 // A process runs nodes, one after the other, and has the next process take their sockets over.
 type process struct {
 	env     env
-	args    []string // that start the same node again
+	launch  launch
 	store   *fdstore.Store
 	program string // the path at which an upgrade puts the next binary
 	unheld  error  // why systemd does not hold store
 
+	disks         *disks.Monitor
+	readingConfig disk.Turn
+	outline       atomic.Pointer[config.Outline]
+	phase         atomic.Int32                     // of the node
+	sockets       atomic.Pointer[listen.Sockets]   // of the node; nil: it has none yet
+	announced     atomic.Pointer[localauth.Notice] // how commands reach a weir serve; nil: it has not run yet
+	waitsFor      atomic.Pointer[string]           // the fault for which the ports are closed; nil: there is none
+
 	// One goroutine at a time uses these: that of the command, or the one that watches its node.
-	asker    *os.File // the connection of a weir restart that waits for this process to start; nil: there is none
-	replaced bool     // program is to take the place of this process
+	isFirst    bool         // no node has run before, in this process or in one that has left it anything
+	replaced   bool         // program is to take the place of this process
+	keptBinary bool         // it could not, because a disk hangs
+	leftOut    disks.Faults // the directories that the node does without
+	tooFull    disks.Faults // those of them with which a start has failed
+	subject    string       // of its notice; "": it has posted none
+	stopNotice func()
+
+	asker atomic.Pointer[os.File] // the connection of a weir restart that waits for this process to start; nil: there is none
 }
+
+// The phases of a process's node. Connections wait in the ports in all but nodeServes.
+const (
+	nodeStarts int32 = iota
+	nodeServes       // also while it stops for good
+	nodeRestarts
+)
 
 // askerItem is the name, in the store, of the connection of weir restart.
 const askerItem = "weir restart"
 
-// inProcess calls run, and then replaces the process if its node has stopped for that. With --check-only it calls check.
-func (f processFlags) inProcess(ctx context.Context, e env, args []string, check func() error, run func(*process) error) error {
+// A runner runs one node. again: that has stopped to be made anew.
+type runner func(ctx context.Context, p *process) (again bool, _ error)
+
+// inProcess calls run whenever the disks allow, and replaces the process if its node has stopped for that. With
+// --check-only it calls check.
+func (f processFlags) inProcess(ctx context.Context, e env, l launch, check func(flags) error, run runner) error {
 	if f.CheckOnly {
-		return check()
+		return l.checkOnly(check)
 	}
 	program, err := programPath()
 	if err != nil {
@@ -83,27 +114,75 @@ func (f processFlags) inProcess(ctx context.Context, e env, args []string, check
 		return err
 	}
 	defer store.Close()
-	p := &process{env: e, args: args, store: store, program: program, unheld: store.Deposit()}
+	hangups := make(chan os.Signal, 1) // while no node runs, one would end the process
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	p := &process{env: e, launch: l, store: store, program: program, unheld: store.Deposit(), isFirst: !store.Has(),
+		disks: disks.NewMonitor(disk.Private()), readingConfig: disk.NewTurn()}
+	defer p.withdrawNotice()
 	for _, item := range store.Take(askerItem) {
-		p.asker = item.File
-		_ = debug.SetCrashOutput(p.asker, debug.CrashOptions{}) // else weir restart says that the log has the cause
+		p.asker.Store(item.File)
+		_ = debug.SetCrashOutput(item.File, debug.CrashOptions{}) // else weir restart says that the log has the cause
 	}
-	err = run(p)
-	if err == nil && p.replaced && ctx.Err() == nil {
-		err = p.exec()
+	return p.noteFailure(p.runNodes(ctx, run))
+}
+
+// runNodes returns when the process is to end. It does not return if another binary has taken its place.
+func (p *process) runNodes(ctx context.Context, run runner) error {
+	for {
+		if err := p.awaitDisks(ctx); err != nil || ctx.Err() != nil {
+			return err
+		}
+		if p.replaced && !p.isStuck() { // the disk has recovered
+			return p.exec()
+		}
+		p.keptBinary, p.replaced = p.replaced, false
+		again, err := p.runOne(ctx, run)
+		switch {
+		case ctx.Err() != nil:
+			if p.phase.Load() == nodeRestarts && p.isStuck() { // systemd starts no process before this one has ended
+				err = errors.Join(err, p.store.Strip())
+			}
+			return err
+		case err != nil || !again && !p.replaced:
+			return err
+		case p.replaced && !p.isStuck():
+			return p.exec()
+		}
 	}
-	return p.noteFailure(err)
+}
+
+// runOne calls run, and watches the disks meanwhile. A start that a disk has spoilt is no error, and is to be repeated.
+func (p *process) runOne(ctx context.Context, run runner) (again bool, err error) {
+	if err := p.store.Reclaim(); err != nil {
+		return false, err
+	}
+	p.sockets.Store(nil)
+	p.phase.Store(nodeStarts)
+	running, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	watched, stopWatching := context.WithCancel(context.Background())
+	var watching sync.WaitGroup
+	watching.Go(func() { p.watchDisks(watched, giveUp) })
+	again, err = run(running, p)
+	stopWatching()
+	watching.Wait()
+	p.isFirst = false
+	if context.Cause(running) == errDiskFailed || err != nil && p.phase.Load() == nodeStarts && p.mayStartAfter() {
+		return true, nil
+	}
+	return again, err
 }
 
 // exec replaces the process by its program. It returns only if that fails.
 func (p *process) exec() error {
-	if p.asker != nil {
-		if err := p.store.Put(fdstore.Item{Name: askerItem, File: p.asker}); err != nil {
+	if asker := p.asker.Load(); asker != nil {
+		if err := p.store.Put(fdstore.Item{Name: askerItem, File: asker}); err != nil {
 			return err
 		}
 	}
 	signal.Ignore(syscall.SIGHUP, syscall.SIGUSR2) // they would end the new program before it has its handlers
-	return p.store.Exec(p.program, slices.Concat(os.Args[:1], p.args))
+	return p.store.Exec(p.program, slices.Concat(os.Args[:1], p.launch.args))
 }
 
 // programPath returns the path by which the process was started. That may be a link, which an upgrade changes.
@@ -126,14 +205,14 @@ func programPath() (string, error) {
 
 // reply tells a weir restart that waits for this process how its start has ended.
 func (p *process) reply(text string) {
-	if p.asker == nil {
+	asker := p.asker.Swap(nil)
+	if asker == nil {
 		return
 	}
 	_ = debug.SetCrashOutput(nil, debug.CrashOptions{})
-	_ = p.asker.SetWriteDeadline(time.Now().Add(time.Second))
-	fmt.Fprintln(p.asker, text) // the command may have gone
-	_ = p.asker.Close()
-	p.asker = nil
+	_ = asker.SetWriteDeadline(time.Now().Add(time.Second))
+	fmt.Fprintln(asker, text) // the command may have gone
+	_ = asker.Close()
 }
 
 // noteFailure replies with err, unless that is nil, and returns it.
@@ -150,12 +229,12 @@ func (p *process) run(ctx context.Context, log *slog.Logger, n *node.Node) error
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer stop()
-	askers := make(chan *net.UnixConn)
+	requests := make(chan *localauth.Request)
 	if restarts, err := localauth.ListenForRestarts(n.Addrs().Admin); err != nil {
 		log.Warn("weir restart cannot reach this node: send it SIGUSR2 instead", "error", err)
 	} else {
 		defer restarts.Close()
-		watching.Go(func() { passOn(running, restarts, askers) })
+		watching.Go(func() { passOn(running, restarts, requests) })
 	}
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGUSR2)
@@ -166,18 +245,19 @@ func (p *process) run(ctx context.Context, log *slog.Logger, n *node.Node) error
 			select {
 			case <-up:
 				up = nil
+				p.phase.Store(nodeServes)
 				p.tellSystemd(log)
 			case <-steady:
 				steady = nil
 				p.replyRestarted(n)
 			case <-signals:
-				done = p.prepareExec(ctx, log, n, nil)
-			case asker := <-askers:
-				done = p.prepareExec(ctx, log, n, asker)
+				done = p.prepareExec(ctx, log, n, &localauth.Request{})
+			case request := <-requests:
+				done = p.prepareExec(ctx, log, n, request)
 			case <-ctx.Done():
 				if restartedBySystemd(ctx) {
-					n.AnnounceRestart()
-				} else if !fdstore.Supervised() {
+					p.announceRestart(log, n, p.diskRefusal())
+				} else if !fdstore.Supervised() && context.Cause(ctx) != errDiskFailed {
 					log.Info("a stop closes the ports: to upgrade without refusing viewers, run weir restart instead")
 				}
 				return
@@ -189,12 +269,12 @@ func (p *process) run(ctx context.Context, log *slog.Logger, n *node.Node) error
 	return n.Run(running)
 }
 
-func passOn(ctx context.Context, restarts *localauth.Restarts, askers chan<- *net.UnixConn) {
-	for conn := restarts.Next(); conn != nil; conn = restarts.Next() {
+func passOn(ctx context.Context, restarts *localauth.Restarts, requests chan<- *localauth.Request) {
+	for request := restarts.Next(); request != nil; request = restarts.Next() {
 		select {
-		case askers <- conn:
+		case requests <- request:
 		case <-ctx.Done():
-			_ = conn.Close()
+			_ = request.Conn.Close()
 		}
 	}
 }
@@ -204,7 +284,7 @@ func (p *process) tellSystemd(log *slog.Logger) {
 	if p.unheld != nil {
 		log.Error("systemd cannot keep the ports open through a restart", "error", p.unheld)
 	}
-	if err := fdstore.Notify("READY=1"); err != nil {
+	if err := fdstore.Notify("READY=1\nSTATUS="); err != nil {
 		log.Error("systemd does not know that the node is ready", "error", err)
 	}
 }
@@ -215,18 +295,36 @@ func (p *process) replyRestarted(n *node.Node) {
 	if kept, ended := n.InheritedStreams(); kept+ended > 0 {
 		reply += fmt.Sprintf("\nStreams of endless MPEG-TS: %d kept, %d ended. Those over HTTPS cannot be kept.", kept, ended)
 	}
+	if len(p.leftOut) > 0 {
+		reply += fmt.Sprintf("\nIt does without a directory, because %s.", p.leftOut)
+	}
+	if p.keptBinary {
+		reply += "\nIt has read its config anew, but kept its binary, which cannot be replaced while a disk hangs."
+	}
 	p.reply(reply)
 }
 
-// prepareExec has the new binary check the config, and reports whether n is to stop for it. asker may be nil.
-func (p *process) prepareExec(ctx context.Context, log *slog.Logger, n *node.Node, asker *net.UnixConn) bool {
-	err := p.checkProgram(ctx)
+// prepareExec checks the disks, has the new binary check the config, and reports whether n is to stop for it. The
+// request of a signal has no connection.
+func (p *process) prepareExec(ctx context.Context, log *slog.Logger, n *node.Node, request *localauth.Request) bool {
+	asker := request.Conn
 	if asker != nil {
 		defer asker.Close()
 	}
+	var err, fatal error
+	switch refusal := p.diskRefusal(); {
+	case refusal != nil && !request.Force:
+		err = fmt.Errorf("%w (weir restart --force restarts it all the same)", refusal)
+	case len(p.disks.Last(p.dirs()).Blocking()) > 0: // no binary could read the config from there
+		fatal = refusal
+	default:
+		err = p.checkProgram(ctx, request.Force)
+	}
 	if err == nil && asker != nil {
 		p.reply("another restart has begun")
-		p.asker, err = asker.File()
+		var conn *os.File
+		conn, err = asker.File()
+		p.asker.Store(conn)
 	}
 	if err != nil {
 		log.Error("no restart: the node runs on as it is", "error", err)
@@ -237,21 +335,36 @@ func (p *process) prepareExec(ctx context.Context, log *slog.Logger, n *node.Nod
 		return false
 	}
 	p.replaced = true
-	n.AnnounceRestart()
+	p.announceRestart(log, n, fatal)
 	return true
 }
 
+// announceRestart makes the stop of n a restart. If there is a reason why no node can follow soon, its ports close.
+func (p *process) announceRestart(log *slog.Logger, n *node.Node, reason error) {
+	if reason != nil {
+		log.Error("restarting: the ports close, so that viewers go elsewhere", "error", reason)
+		if err := p.sockets.Load().Forsake(); err != nil {
+			log.Error("connections may hang in a port that cannot be closed", "error", err)
+		}
+	}
+	p.phase.Store(nodeRestarts)
+	n.AnnounceRestart()
+}
+
 // checkWithin is how long a binary may take to check a config.
-const checkWithin = 15 * time.Second
+const checkWithin = 20 * time.Second
 
 // maxReply is how much is passed on of what a binary that fails has printed.
 const maxReply = 8 << 10
 
 // checkProgram returns why the binary that is installed now could not take the place of this process.
-func (p *process) checkProgram(ctx context.Context) error {
+func (p *process) checkProgram(ctx context.Context, force bool) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, checkWithin, fmt.Errorf("no result within %v", checkWithin))
 	defer cancel()
-	cmd := exec.CommandContext(ctx, p.program, append(slices.Clone(p.args), "--check-only")...)
+	cmd := exec.CommandContext(ctx, p.program, append(slices.Clone(p.launch.args), "--check-only")...)
+	if force {
+		cmd.Env = append(os.Environ(), envForce+"=1")
+	}
 	cmd.WaitDelay = time.Second
 	out, err := cmd.CombinedOutput()
 	if err == nil {

@@ -20,13 +20,14 @@ import (
 type restartCmd struct {
 	Admin string        `placeholder:"URL" help:"The admin listener of one node on this machine (default: $$WEIR_ADMIN, else all nodes that run here)."`
 	Wait  time.Duration `default:"1m" placeholder:"DURATION" help:"How long to wait for each node (default 1m)."`
+	Force bool          `help:"Restart also if a disk of the node hangs, has failed or is read-only. Its ports may then stay closed until the disk works again."`
 }
 
 // Help implements kong's HelpProvider.
 func (restartCmd) Help() string {
-	return `The binary at the node's path first checks the config. If that fails, the node runs on as it is. Otherwise
-that binary takes over the node's process and its ports, in which new connections wait for it. It works with
-or without systemd, for root and for the node's own user.
+	return `The node first checks its disks, and the binary at its path checks the config. If either fails, the node runs
+on as it is. Otherwise that binary takes over the node's process and its ports, in which new connections wait
+for it. It works with or without systemd, for root and for the node's own user.
 
 Exit codes: 0 all nodes serve again, 1 one was not restarted, or did not start.
 
@@ -35,11 +36,11 @@ Examples:
   weir restart --admin http://127.0.0.1:9191`
 }
 
-// restartedReply begins the reply of a node that serves again. Its version follows, and perhaps a line about
-// streams. Any other reply is an error.
+// restartedReply begins the reply of a node that serves again. Its version follows, and perhaps further
+// lines. Any other reply is an error.
 const restartedReply = "restarted: "
 
-// runsOnReply begins the reply of a node whose new binary has failed its check.
+// runsOnReply begins the reply of a node whose disks or new binary have failed their check.
 const runsOnReply = "it runs on as it is, because"
 
 // crashLines is how much of a crash is shown. Its cause comes first.
@@ -53,7 +54,7 @@ func (c *restartCmd) Run(ctx context.Context, e env) error {
 	}
 	found := false
 	for _, url := range urls {
-		conn, err := localauth.RequestRestart(url, machine.UserListens)
+		conn, err := localauth.RequestRestart(url, c.Force, machine.UserListens)
 		if err != nil {
 			return fmt.Errorf("the node at %s: %w", url, err)
 		}
@@ -65,10 +66,10 @@ func (c *restartCmd) Run(ctx context.Context, e env) error {
 		if err != nil {
 			return fmt.Errorf("the node at %s: %w", url, err)
 		}
-		version, streams, hasStreams := strings.Cut(reply, "\n")
-		fmt.Fprintf(e.out, "The node at %s serves again, with weir %s.\n", url, printable(version))
-		if hasStreams {
-			fmt.Fprintln(e.out, printable(streams))
+		lines := strings.Split(reply, "\n")
+		fmt.Fprintf(e.out, "The node at %s serves again, with weir %s.\n", url, printable(lines[0]))
+		for _, line := range lines[1:] {
+			fmt.Fprintln(e.out, printable(line))
 		}
 	}
 	if !found {
@@ -81,12 +82,12 @@ func (c *restartCmd) Run(ctx context.Context, e env) error {
 // nodes returns the admin listeners at which nodes may run, those of origins first.
 func (c *restartCmd) nodes() (urls []string, _ error) {
 	for _, kind := range []string{config.KindOrigin, kindEncoder, config.KindEdge} {
-		o, err := thisMachine().target(kind, c.Admin, "")
+		o, err := thisMachine().locate(kind, c.Admin)
 		if err != nil {
 			return nil, err
 		}
-		if !slices.Contains(urls, o.URL) {
-			urls = append(urls, o.URL)
+		if !slices.Contains(urls, o.url) {
+			urls = append(urls, o.url)
 		}
 	}
 	return urls, nil

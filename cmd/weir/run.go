@@ -16,6 +16,7 @@ import (
 	"weir/internal/base/problem"
 	"weir/node"
 	"weir/node/config"
+	"weir/node/listen"
 	"weir/node/logqueue"
 	"weir/node/machine"
 )
@@ -31,12 +32,15 @@ type configured interface {
 func runAlone[C config.Origin | config.Edge, P interface {
 	*C
 	configured
-}](ctx context.Context, e env, args []string, f processFlags, load func() (*C, config.Problems, error), warnings func(*C) []string, start func(node.Options[C]) (*node.Node, error)) error {
-	check := func() error {
-		_, _, err := load()
-		return withAdvice(err)
+}](ctx context.Context, e env, l launch, f processFlags, load func(flags) (*C, config.Problems, error), warnings func(*C) []string, start func(node.Options[C]) (*node.Node, error)) error {
+	check := func(fs flags) error {
+		_, _, err := load(fs)
+		return err
 	}
-	return f.inProcess(ctx, e, args, check, func(p *process) error { return runNode[C, P](ctx, p, load, warnings, start) })
+	return f.inProcess(ctx, e, l, check, func(ctx context.Context, p *process) (bool, error) {
+		fs := p.flags()
+		return false, runNode[C, P](ctx, p, func() (*C, config.Problems, error) { return load(fs) }, warnings, start)
+	})
 }
 
 // runNode loads a config, and runs the node it describes until ctx is done. It logs errors itself, and what warnings
@@ -61,9 +65,11 @@ func runNode[C config.Origin | config.Edge | config.Serve, P interface {
 		for _, d := range P(cfg).Derived() {
 			log.Info("default: "+d.Key+" follows "+d.From, "value", d.Value.String())
 		}
+		sockets, ofDisks, ofLog := listen.Inherit(p.store, log), p.diskWarnings(), logWarnings(lines)
+		p.sockets.Store(sockets)
 		n, err := start(node.Options[C]{
-			Config: cfg, Log: log, Level: level, Version: buildVersion(), Registry: reg, Store: p.store,
-			Warnings: logWarnings(lines),
+			Config: cfg, Log: log, Level: level, Version: buildVersion(), Registry: reg, Store: p.store, Sockets: sockets,
+			Warnings: func() problem.List { return append(ofDisks(), ofLog()...) },
 			Reread: func() (*C, error) {
 				next, places, err := load()
 				if err == nil {
@@ -73,7 +79,11 @@ func runNode[C config.Origin | config.Edge | config.Serve, P interface {
 			},
 		})
 		if err != nil {
+			sockets.CloseUnclaimed()
 			return withAdvice(err, ownDirs(cfg)...)
+		}
+		if context.Cause(ctx) == errDiskFailed { // its ports are closed
+			return n.Close()
 		}
 		defer examineFFmpeg(ctx, log, cfg)()
 		defer reloadOnHangup(n)()
@@ -229,10 +239,10 @@ Examples:
 
 // Run implements the command.
 func (c *originCmd) Run(ctx context.Context, e env, k *kong.Context) error {
-	load := func() (*config.Origin, config.Problems, error) {
-		return refuseOpen(config.LoadOrigin(c.Config, c.all()...))
+	load := func(fs flags) (*config.Origin, config.Problems, error) {
+		return refuseOpen(config.LoadOrigin(c.Config, fs...))
 	}
-	return runAlone(ctx, e, k.Args, c.processFlags, load, (*config.Origin).Warnings, func(o node.Options[config.Origin]) (*node.Node, error) {
+	return runAlone(ctx, e, launch{config.KindOrigin, c.Config, c.all(), k.Args}, c.processFlags, load, (*config.Origin).Warnings, func(o node.Options[config.Origin]) (*node.Node, error) {
 		nearby, others := nearbyStoreWarnings(o.Config.Store.Dir), o.Warnings // before the origin writes to the directory
 		warn(o.Log, nearby.Texts(), nil)
 		o.Warnings = func() problem.List { return append(others(), nearby...) }
@@ -290,10 +300,10 @@ Examples:
 
 // Run implements the command.
 func (c *edgeCmd) Run(ctx context.Context, e env, k *kong.Context) error {
-	load := func() (*config.Edge, config.Problems, error) {
-		return refuseOpen(config.LoadEdge(c.Config, c.all()...))
+	load := func(fs flags) (*config.Edge, config.Problems, error) {
+		return refuseOpen(config.LoadEdge(c.Config, fs...))
 	}
-	return runAlone(ctx, e, k.Args, c.processFlags, load, (*config.Edge).Warnings, node.NewEdge)
+	return runAlone(ctx, e, launch{config.KindEdge, c.Config, c.all(), k.Args}, c.processFlags, load, (*config.Edge).Warnings, node.NewEdge)
 }
 
 func (c *edgeCmd) all() flags {
@@ -344,8 +354,8 @@ Examples:
 
 // Run implements the command.
 func (c *encodeCmd) Run(ctx context.Context, e env, k *kong.Context) error {
-	load := func() (*config.Origin, config.Problems, error) { return config.LoadEncoder(c.Config, c.all()...) }
-	return runAlone(ctx, e, k.Args, c.processFlags, load, func(*config.Origin) []string { return nil }, node.NewEncoder) // it has none of an origin's listeners
+	load := func(fs flags) (*config.Origin, config.Problems, error) { return config.LoadEncoder(c.Config, fs...) }
+	return runAlone(ctx, e, launch{kindEncoder, c.Config, c.all(), k.Args}, c.processFlags, load, func(*config.Origin) []string { return nil }, node.NewEncoder) // it has none of an origin's listeners
 }
 
 func (c *encodeCmd) all() flags {

@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 
 	"weir/internal/base/problem"
 	"weir/node"
@@ -79,24 +76,11 @@ func (c *serveCmd) flags() flags {
 
 // Run implements the command.
 func (c *serveCmd) Run(ctx context.Context, e env) error {
-	hangups := make(chan os.Signal, 1) // between two nodes, one would end the process
-	signal.Notify(hangups, syscall.SIGHUP)
-	defer signal.Stop(hangups)
-	check := func() error {
-		_, _, err := config.CheckServe(c.Config, c.flags()...)
-		return withAdvice(err)
+	check := func(fs flags) error {
+		_, _, err := config.CheckServe(c.Config, fs...)
+		return err
 	}
-	return c.inProcess(ctx, e, c.args(), check, func(p *process) error {
-		for {
-			outdated, err := c.runOnce(ctx, p)
-			if err != nil || !outdated || p.replaced || ctx.Err() != nil {
-				return withLeft(e, p.noteFailure(err))
-			}
-			if err := p.store.Reclaim(); err != nil {
-				return err
-			}
-		}
-	})
+	return withLeft(e, c.inProcess(ctx, e, launch{config.KindServe, c.Config, c.flags(), c.args()}, check, c.runOnce))
 }
 
 // args returns the command line of a weir serve with the flags of c, which may be those of weir join.
@@ -113,13 +97,13 @@ func (c *serveCmd) args() []string {
 
 // runOnce serves until ctx is done, or until the node no longer fits the machine's place in its service.
 func (c *serveCmd) runOnce(ctx context.Context, p *process) (outdated bool, _ error) {
-	own, wrong := config.OwnServe(c.Config, c.flags()...)
+	own, wrong := config.OwnServe(c.Config, p.flags()...)
 	if wrong == nil { // else CheckServe reports all that is
 		if err := membership.Check(own.State); err != nil {
 			return false, withAdvice(err, own.State)
 		}
 	}
-	checked, _, err := config.CheckServe(c.Config, c.flags()...)
+	checked, _, err := config.CheckServe(c.Config, p.flags()...)
 	if err != nil {
 		return false, withAdvice(usageError{err})
 	}
@@ -141,11 +125,12 @@ func (c *serveCmd) runOnce(ctx context.Context, p *process) (outdated bool, _ er
 }
 
 func (c *serveCmd) serve(ctx context.Context, p *process, dir *statedir.Dir, state string, outdated func()) error {
+	fs := p.flags()
 	load := func() (*config.Serve, config.Problems, error) {
-		if next, _, err := config.CheckServe(c.Config, c.flags()...); err == nil && next.State != state {
+		if next, _, err := config.CheckServe(c.Config, fs...); err == nil && next.State != state {
 			return nil, nil, fmt.Errorf("state: %s is in use, and only a restart can change it to %s", state, next.State)
 		}
-		return config.LoadServe(c.Config, c.flags()...)
+		return config.LoadServe(c.Config, fs...)
 	}
 	return runNode(ctx, p, load, (*config.Serve).Warnings, func(o node.Options[config.Serve]) (*node.Node, error) {
 		nearby, others := nearbyStoreWarnings(o.Config.Origin.Store.Dir), o.Warnings // before the origin writes to the directory
@@ -157,6 +142,7 @@ func (c *serveCmd) serve(ctx context.Context, p *process, dir *statedir.Dir, sta
 			return nil, withPortFlag(err)
 		}
 		local := statedir.Node{URL: config.LocalURL(n.Addrs().Admin), TokenFile: o.Config.Edge.Admin.TokenFile, Config: c.Config}
+		p.announced.Store(local.Notice())
 		if err := dir.Announce(local); err != nil {
 			o.Log.Warn(err.Error())
 		}

@@ -15,7 +15,7 @@ import (
 type Flag struct {
 	Name   string   // as it was typed, e.g. "--listen"
 	Key    string   // the key it stands for, e.g. "listen"
-	Values []string // one, or the items of a list
+	Values []string // one, or the items of a list; none: the key is emptied
 }
 
 // LoadOrigin reads an origin's config: the defaults, the file (none if ""), the
@@ -97,6 +97,8 @@ func (s *source) flag(f Flag, v reflect.Value) {
 	maps.DeleteFunc(s.lines, func(key string, _ int) bool { return key == f.Key || strings.HasPrefix(key, f.Key+"[") })
 	fail := func(err error) { s.bad = append(s.bad, Problem{File: f.Name, Text: err.Error()}) }
 	switch {
+	case len(f.Values) == 0:
+		v.SetZero()
 	case v.Type() == reflect.TypeFor[[]TokenKey]():
 		keys, err := tokenKeysOf(f.Values)
 		if err != nil {

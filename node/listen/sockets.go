@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"syscall"
 
 	"weir/internal/transport/fdstore"
 )
@@ -25,6 +26,7 @@ type Sockets struct {
 	open      []*socket
 	sharing   bool // the store follows open
 	kept      bool // the store is as the next node will find it
+	forsaken  bool // no node follows that could serve them
 	carried   map[string]func() []byte
 }
 
@@ -184,6 +186,9 @@ func (s *Sockets) put() error {
 		return err
 	}
 	fdstore.CloseFiles(s.store.Take(socketItem))
+	if s.forsaken {
+		return nil
+	}
 	var items []fdstore.Item
 	for _, one := range slices.Concat(s.open, s.unclaimed) {
 		state, err := json.Marshal(one.id)
@@ -203,11 +208,12 @@ func (s *Sockets) Share() {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sharing = !s.kept
+	s.sharing = !s.kept && !s.forsaken
 	s.follow()
 }
 
-// Keep leaves all sockets in the store for the next node, also when this one closes them.
+// Keep leaves all sockets in the store for the next node, also when this one closes them. After Forsake it leaves only
+// what is carried.
 func (s *Sockets) Keep() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -220,6 +226,38 @@ func (s *Sockets) Keep() error {
 		items = append(items, fdstore.Item{Name: name, State: state()})
 	}
 	return s.store.Put(items...)
+}
+
+// Forsake takes all sockets out of the store for good, so that each port closes with its listener. It is for a node
+// whose successor could not serve them.
+func (s *Sockets) Forsake() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sharing, s.forsaken = false, true
+	return s.put()
+}
+
+// Forsaken reports whether Forsake or Refuse was called.
+func (s *Sockets) Forsaken() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.forsaken
+}
+
+// Refuse is Forsake, and has the ports refuse connections at once, while a node that hangs still holds their sockets.
+// Its listeners then fail.
+func (s *Sockets) Refuse() error {
+	err := s.Forsake()
+	s.CloseUnclaimed()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, one := range s.open {
+		if raw, closed := one.file.SyscallConn(); closed == nil && one.id.Network == "tcp" {
+			// On Linux this ends the listening of all duplicates. It fails only if that has ended before.
+			err = errors.Join(err, raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RD) }))
+		}
+	}
+	return err
 }
 
 // Carry has Keep pass some state to the next node, and returns what the node before has passed under that name.

@@ -2,6 +2,7 @@ package listen
 
 import (
 	"crypto/tls"
+	"errors"
 	"log/slog"
 	"net"
 	"testing"
@@ -107,5 +108,29 @@ func TestTicketsOpenAfterARestart(t *testing.T) {
 	}
 	if keys[0] != keys[1] || keys[0] == [32]byte{} {
 		t.Error("the next node has other keys")
+	}
+}
+
+// A node hangs on its disk in the middle of its start. Viewers must be refused, and not wait in its ports.
+func TestPortsRefuseWhileTheirListenersAreStillOpen(t *testing.T) {
+	store := newStore(t)
+	first := nextNode(t, store)
+	claimed, unclaimed := listenAt(t, first, "listen", "127.0.0.1:0"), listenAt(t, first, "admin.listen", "127.0.0.1:0")
+	first.Carry("memo", func() []byte { return []byte("kept") })
+	if err := errors.Join(first.Keep(), claimed.Close(), unclaimed.Close()); err != nil {
+		t.Fatal(err)
+	}
+	next := nextNode(t, store)
+	listenAt(t, next, "listen", "127.0.0.1:0")
+	if err := errors.Join(next.Refuse(), next.Keep(), store.Strip()); err != nil {
+		t.Fatal(err)
+	}
+	for _, ln := range []net.Listener{claimed, unclaimed} {
+		if conn, err := net.Dial("tcp", ln.Addr().String()); err == nil {
+			t.Error("a connection waits in a port", conn.Close())
+		}
+	}
+	if last := nextNode(t, store); last.Inherited() || string(last.Carry("memo", nil)) != "kept" {
+		t.Error("the next node should get what was carried, and no socket")
 	}
 }

@@ -62,23 +62,32 @@ func (i *Issuer) Credential() string { return i.credential }
 // Run hands out the credential until ctx is done, and closes the socket then.
 func (i *Issuer) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { _ = i.Close() })()
+	handOut(i.socket, i.user, func(to io.Writer) error {
+		_, err := io.WriteString(to, i.credential)
+		return err
+	})
+	return nil
+}
+
+// handOut writes a short text to each connection of root or of one user, until the socket is closed.
+func handOut(socket *net.UnixListener, user int, write func(io.Writer) error) {
 	for {
-		conn, err := i.socket.AcceptUnix()
+		conn, err := socket.AcceptUnix()
 		if errors.Is(err, net.ErrClosed) {
-			return nil
+			return
 		}
 		if err != nil {
 			time.Sleep(pause)
 			continue
 		}
-		if user, err := peerOf(conn); err == nil && i.serves(user) {
-			_, _ = io.WriteString(conn, i.credential) // it fits into the buffer, and fails only if the command has gone
+		if peer, err := peerOf(conn); err == nil && serves(peer, user) {
+			_ = write(conn) // it fits into the buffer, and fails only if the command has gone
 		}
 		_ = conn.Close()
 	}
 }
 
-func (i *Issuer) serves(user int) bool { return user == 0 || user == i.user }
+func serves(peer, user int) bool { return peer == 0 || peer == user }
 
 // Close frees the socket's name. It may be called again.
 func (i *Issuer) Close() error {
@@ -138,15 +147,19 @@ func read(socket string) string {
 
 // peerOf returns the user at the other end of a connection, by the kernel's word.
 func peerOf(conn *net.UnixConn) (user int, err error) {
-	raw, err := conn.SyscallConn()
+	peer, err := credentialsOf(conn)
 	if err != nil {
 		return 0, err
 	}
-	var peer *unix.Ucred
+	return int(peer.Uid), nil
+}
+
+func credentialsOf(conn *net.UnixConn) (peer *unix.Ucred, _ error) {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return nil, err
+	}
 	var refused error
 	err = raw.Control(func(fd uintptr) { peer, refused = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) })
-	if err := cmp.Or(err, refused); err != nil {
-		return 0, err
-	}
-	return int(peer.Uid), nil
+	return peer, cmp.Or(err, refused)
 }

@@ -66,8 +66,8 @@ func TestEachListenerHasACredentialOfItsOwnWhileItsNodeRuns(t *testing.T) {
 
 func TestOnlyRootAndTheNodesUserReceiveTheCredential(t *testing.T) {
 	i := Issuer{user: 999}
-	if !i.serves(0) || !i.serves(999) || i.serves(1000) {
-		t.Errorf("root: %v, its user: %v, another: %v", i.serves(0), i.serves(999), i.serves(1000))
+	if !serves(0, i.user) || !serves(999, i.user) || serves(1000, i.user) {
+		t.Errorf("root: %v, its user: %v, another: %v", serves(0, i.user), serves(999, i.user), serves(1000, i.user))
 	}
 	address := "127.0.0.1:" + freePort(t)
 	issue(t, address, os.Geteuid()+1)

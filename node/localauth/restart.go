@@ -15,6 +15,15 @@ import (
 // restartRequest is what a command sends, so that a program which only probes the socket restarts nothing.
 const restartRequest = "restart\n"
 
+// forceRequest follows restartRequest in the same write. A node of 1.2 does not read it.
+const forceRequest = "force\n"
+
+// A Request asks for a restart.
+type Request struct {
+	Conn  *net.UnixConn // for the reply
+	Force bool          // also if a disk cannot carry it
+}
+
 func restartSocketOf(listener netip.AddrPort) string { return socketOf(listener) + "/restart" }
 
 // Restarts receives the requests of root and of the node's user for a restart. They could also send it a signal, but
@@ -34,8 +43,8 @@ func ListenForRestarts(address string) (*Restarts, error) {
 	return &Restarts{socket}, nil
 }
 
-// Next returns the connection of the next request, for the reply. It returns nil after Close.
-func (r *Restarts) Next() *net.UnixConn {
+// Next returns the next request. It returns nil after Close.
+func (r *Restarts) Next() *Request {
 	for {
 		conn, err := r.socket.AcceptUnix()
 		switch {
@@ -43,23 +52,29 @@ func (r *Restarts) Next() *net.UnixConn {
 			return nil
 		case err != nil:
 			time.Sleep(pause)
-		case asksForRestart(conn):
-			return conn
 		default:
+			if request := readRequest(conn); request != nil {
+				return request
+			}
 			_ = conn.Close()
 		}
 	}
 }
 
-func asksForRestart(conn *net.UnixConn) bool {
+// readRequest returns nil unless a user who may do so asks for a restart.
+func readRequest(conn *net.UnixConn) *Request {
 	if user, err := peerOf(conn); err != nil || user != 0 && user != os.Geteuid() {
 		_, _ = io.WriteString(conn, "only root and the node's own user may restart it: use sudo\n") // it fits into the buffer
-		return false
+		return nil
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(timeout))
-	said := make([]byte, len(restartRequest))
-	_, err := io.ReadFull(conn, said)
-	return err == nil && string(said) == restartRequest
+	said := make([]byte, len(restartRequest+forceRequest))
+	n, _ := io.ReadAtLeast(conn, said, len(restartRequest)) // less is no request
+	rest, ok := strings.CutPrefix(string(said[:n]), restartRequest)
+	if !ok {
+		return nil
+	}
+	return &Request{Conn: conn, Force: rest == forceRequest}
 }
 
 // Close frees the socket's name.
@@ -68,7 +83,7 @@ func (r *Restarts) Close() error { return r.socket.Close() }
 // RequestRestart asks the node of this machine whose admin listener has a URL to restart. It returns the connection on
 // which the reply comes, or nil if there is no such node. Any user can take the name of the socket while it is free, and
 // claim a restart. So listens has to say that the socket's user has the admin listener too.
-func RequestRestart(admin string, listens func(address string, user int) bool) (net.Conn, error) {
+func RequestRestart(admin string, force bool, listens func(address string, user int) bool) (net.Conn, error) {
 	conn, address := dialRestarts(admin)
 	if conn == nil {
 		return nil, nil
@@ -80,7 +95,11 @@ func RequestRestart(admin string, listens func(address string, user int) bool) (
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	_, _ = io.WriteString(conn, restartRequest) // a node that has hung up has said why
+	request := restartRequest
+	if force {
+		request += forceRequest
+	}
+	_, _ = io.WriteString(conn, request) // a node that has hung up has said why
 	return conn, nil
 }
 

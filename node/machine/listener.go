@@ -25,6 +25,12 @@ func ServiceListens(address, file string) bool {
 	return onlyListeners(address, trusted)
 }
 
+// IsService reports whether a user is the package's.
+func IsService(uid int) bool {
+	u, err := user.Lookup(serviceGroup)
+	return err == nil && u.Uid == strconv.Itoa(uid)
+}
+
 // UserListens reports whether there are listeners on the TCP port of an address, and all of them belong to a user.
 func UserListens(address string, uid int) bool {
 	return onlyListeners(address, map[string]bool{strconv.Itoa(uid): true})

@@ -49,14 +49,8 @@ func (d *Dir) Warnings() problem.List {
 // announce overwrites the file of the last process, which takes no more room on a full disk. Commands read it only
 // once it is locked.
 func (d *Dir) announce(n Node) (err error) {
-	for _, file := range []*string{&n.TokenFile, &n.Config} {
-		if *file == "" {
-			continue
-		}
-		*file, err = filepath.Abs(*file)
-		if err != nil {
-			return err
-		}
+	if err := n.makeAbsolute(); err != nil {
+		return err
 	}
 	text, err := json.Marshal(n)
 	if err != nil {

@@ -1,14 +1,14 @@
 // Package statedir is the state directory of weir serve.
 //
 // It promises that one process at a time serves from a directory, that each key is made once and is complete on the
-// disk before it is used, and that commands find the address of a process only while that runs.
+// disk before it is used, and that commands find the address of a process only while that runs, also
+// when the disk has failed.
 package statedir
 
 import (
-	"encoding/json"
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"os/user"
@@ -16,10 +16,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
-	"golang.org/x/sys/unix"
-
-	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/disk"
 	"weir/node/config"
@@ -130,59 +128,8 @@ func makeKeys(state string) error {
 	return nil
 }
 
-// A Node is how commands reach a node on this machine.
-type Node struct {
-	URL       string `json:"url"` // of its admin listener
-	TokenFile string `json:"token_file"`
-	Config    string `json:"config,omitempty"`
-	State     string `json:"-"`
-
-	by *syscall.Stat_t // of the file that said this; nil: the caller did
-}
-
-// Token reads TokenFile. It refuses a file that belongs to neither the user nor the group of the node, which could
-// otherwise have root's commands send it any secret of the machine.
-func (n Node) Token() (string, error) {
-	f, err := os.Open(n.TokenFile)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return "", err
-	}
-	if is := info.Sys().(*syscall.Stat_t); n.by != nil && n.by.Uid != 0 && n.by.Uid != is.Uid && n.by.Gid != is.Gid {
-		return "", fmt.Errorf("%s belongs to neither the user nor the group of the node", n.TokenFile)
-	}
-	text, err := io.ReadAll(io.LimitReader(f, maxFile))
-	if err != nil {
-		return "", err
-	}
-	return config.ParseSecret(n.TokenFile, textfile.UTF8(text), 1)
-}
-
-// Close frees the directory for another process.
-func (d *Dir) Close() error { return errors.Join(d.withdraw(), d.unlock()) }
-
-// Find returns the weir serve that runs on a state directory. The error is [fs.ErrNotExist] if none does.
-func Find(path string) (n Node, err error) {
-	f, err := os.Open(filepath.Join(path, nodeFile))
-	if err != nil {
-		return n, err
-	}
-	defer f.Close()
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB); err == nil {
-		return n, fs.ErrNotExist // it has ended, and another program may have its port by now
-	} else if !errors.Is(err, unix.EWOULDBLOCK) {
-		return n, fmt.Errorf("lock %s: %w", f.Name(), err)
-	}
-	if err := json.NewDecoder(io.LimitReader(f, maxFile)).Decode(&n); err != nil {
-		return n, fmt.Errorf("%s: %w", f.Name(), err)
-	}
-	info, err := f.Stat()
-	if err == nil {
-		n.State, n.by = path, info.Sys().(*syscall.Stat_t)
-	}
-	return n, err
+// Close frees the directory for another process. It does not wait for a disk that hangs.
+func (d *Dir) Close() error {
+	_, err := disk.Within(context.Background(), nil, time.Second, func() (any, error) { return nil, d.withdraw() })
+	return errors.Join(err, d.unlock())
 }

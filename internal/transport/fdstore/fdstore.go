@@ -99,6 +99,28 @@ func (s *Store) Discard() {
 	clear(s.inherited)
 }
 
+// Strip closes all files that were put or inherited and not taken. It leaves the items that have only state to the next
+// process, or to Reclaim.
+func (s *Store) Strip() error {
+	err := s.Reclaim()
+	var states []Item
+	s.mu.Lock()
+	for _, items := range s.inherited {
+		CloseFiles(items)
+		states = append(states, slices.DeleteFunc(items, func(item Item) bool { return item.File != nil })...)
+	}
+	clear(s.inherited)
+	s.mu.Unlock()
+	return errors.Join(err, s.Put(states...))
+}
+
+// Has reports whether anything was inherited that nobody has taken.
+func (s *Store) Has() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.inherited) > 0
+}
+
 // Close frees s. What it has put stays open only if systemd holds the store.
 func (s *Store) Close() error {
 	s.Discard()
