@@ -381,7 +381,7 @@ func TestAnEdgeServesWithoutTheDiskOfItsCache(t *testing.T) {
 			edge().log.await(t, "does without a directory", "cache.disk.dir")
 			if name == "hanging" {
 				d.thaw()
-				n.statusSays("run weir restart to use it")
+				n.statusSays("restart the node to use it")
 			}
 		})
 	}

@@ -125,7 +125,7 @@ func (all Faults) Warnings(leftOut Faults) (list problem.List) {
 	for _, f := range leftOut {
 		if !all.Has(f.Key) {
 			list = append(list, problem.Newf(problem.DirectoryUnused, f.Key,
-				"the node has started without %s (%s), whose disk was %v and works again: run weir restart to use it", f.Path, f.Key, f.Condition))
+				"the node has started without %s (%s), whose disk was %v and works again: restart the node to use it", f.Path, f.Key, f.Condition))
 		}
 	}
 	return list
