@@ -34,6 +34,9 @@ type launch struct {
 // its load says why. The config's own disk may hang too.
 func (l launch) outline(turn disk.Turn) (config.Outline, disks.Faults) {
 	o, err := disk.Within(context.Background(), turn, 2*disks.Patience, func() (config.Outline, error) {
+		if info, err := os.Stat(l.file); err == nil && !info.Mode().IsRegular() { // a pipe can be read only once
+			return config.ReadOutline(l.kind, "", l.flags...)
+		}
 		return config.ReadOutline(l.kind, l.file, l.flags...)
 	})
 	if errors.Is(err, disk.ErrHangs) {
@@ -84,9 +87,9 @@ func printProbes(e env, paths []string) error {
 // probeAgain is how long a process that waits for a disk pauses between its probes.
 const probeAgain = time.Second
 
-// awaitDisks returns when a node can start, or when ctx is done. Meanwhile the ports are closed, so that clients go
-// elsewhere. It notes which directories the node has to do without.
-func (p *process) awaitDisks(ctx context.Context) error {
+// awaitDisks returns true when a node can start, or false if ctx is done before. Meanwhile the ports are closed, so that
+// clients go elsewhere. It notes which directories the node has to do without.
+func (p *process) awaitDisks(ctx context.Context) (bool, error) {
 	var said string
 	var awaited disks.Faults // that had files
 	defer p.waitsFor.Store(nil)
@@ -103,11 +106,11 @@ func (p *process) awaitDisks(ctx context.Context) error {
 			if said != "" {
 				p.logApart(func(log *slog.Logger) { log.Info("starting: the disk works again") })
 			}
-			return nil
+			return true, nil
 		}
 		// The unit's sandbox is the likely cause, and systemctl start should say so. systemd tries again by itself.
 		if blocking.Worst() == disk.ReadOnly && fdstore.Supervised() && p.isFirst {
-			return withReadOnlyAdvice(blocking)
+			return false, withReadOnlyAdvice(blocking)
 		}
 		if now := blocking.String(); now != said {
 			said = now
@@ -118,7 +121,7 @@ func (p *process) awaitDisks(ctx context.Context) error {
 			}
 		}
 		if !backoff.Sleep(ctx, probeAgain) {
-			return nil
+			return false, nil
 		}
 	}
 }

@@ -130,7 +130,7 @@ func (f processFlags) inProcess(ctx context.Context, e env, l launch, check func
 // runNodes returns when the process is to end. It does not return if another binary has taken its place.
 func (p *process) runNodes(ctx context.Context, run runner) error {
 	for {
-		if err := p.awaitDisks(ctx); err != nil || ctx.Err() != nil {
+		if ok, err := p.awaitDisks(ctx); !ok || p.replaced && ctx.Err() != nil {
 			return err
 		}
 		if p.replaced && !p.isStuck() { // the disk has recovered
