@@ -8,6 +8,7 @@ type outrun struct {
 	edge      time.Time     // that a live encoder has reached by the restart
 	next      uint64        // the first number that it cannot have used
 	each      time.Duration // how long its segments lasted
+	planned   time.Time     // when the fill of its hole was first planned; zero: it was not
 	continues bool          // the encoder has gone on where the log ends, so it may have paused
 }
 
@@ -55,6 +56,21 @@ func (r *Rendition) forgetOutrun(now time.Time) {
 		r.outrun = nil
 		r.publishVersion()
 	}
+}
+
+// fillWithin is how long the fill after a restart waits for its numbers to be reserved.
+const fillWithin = time.Second
+
+// givesUpFill reports whether a discontinuity has to do. While the disk takes no reservation, the clock would grant a
+// fill its numbers only after a good part of the hole's length. o may be nil.
+func (o *outrun) givesUpFill(now time.Time) bool {
+	if o == nil {
+		return false
+	}
+	if o.planned.IsZero() {
+		o.planned = now
+	}
+	return now.Sub(o.planned) > fillWithin
 }
 
 // coverOutrun lists gaps for what viewers may have had, in a playlist that ends before it has caught up.

@@ -92,6 +92,9 @@ func (r Writer) planFill(u, init *pushed.Upload, at time.Duration, date time.Tim
 	if !r.placed || r.newWindow || r.timeline != r.pub.status.Lines.Latest.Number || (r.format == pushed.WebVTT) != (init == nil) {
 		return nil
 	}
+	if r.outrun.givesUpFill(time.Now()) {
+		return nil
+	}
 	f := &fill{hole: date.Sub(r.date), format: u.Seam.Format}
 	if init != nil {
 		end, last := r.mediaEnd()
