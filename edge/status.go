@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -80,6 +81,9 @@ func (e *Edge) AnnouncedSettings() []*directory.Settings {
 func (e *Edge) AnnouncedRemovals() directory.Removed {
 	return e.router.defaultRoute.origins.Removed()
 }
+
+// IdentifyOrigins has [Edge.TakesReports] tell the truth also before the first viewer has come. It takes a second at most.
+func (e *Edge) IdentifyOrigins(ctx context.Context) { e.router.defaultRoute.origins.Identify(ctx) }
 
 // TakesReports reports whether an origin of the default route has announced that it takes the reports of its edges.
 func (e *Edge) TakesReports(origin string) bool {

@@ -21,7 +21,7 @@ const kindParameter, valueParameter = "block", "value"
 
 // maxAccounts is how many accounts all other edges together send for one block, unless that leaves each fewer than
 // [api.MaxSessions].
-const maxAccounts = 20_000
+const maxAccounts = 5000
 
 // Blocked returns one session of each account that a block of an address or of an account would hit, at each edge. All is
 // larger than the list if an edge has more than it could send.

@@ -62,7 +62,8 @@ type Options struct {
 	Removals    *Removals   // of titles, for the edges to revoke their links; nil: the node is no origin
 
 	// Links returns the nodes that share logouts with this one, beside Origins, as in [logouts.Options]; nil: none does.
-	Links func(all bool) map[string]logouts.Link
+	Links     func(all bool) map[string]logouts.Link
+	FindLinks func(context.Context) // as there
 
 	Part    Part
 	Origin  *Options              // of an origin in the same node as this edge: its API and Part count; nil: there is none
@@ -109,7 +110,7 @@ func New(o Options) *Server {
 	o.Watch = cmp.Or(o.Watch, NewTokenWatch(""))
 	g := &guard{access: o.Access, metrics: newMetrics(o.Registerer), closed: o.Closed, credential: o.Credential, restricted: o.Page.Restricted}
 	a := &Server{o: o, log: o.Log, guard: g, logins: &logins{guard: g, site: o.Site, address: o.Address}}
-	ended := logouts.Options{File: o.LogoutsFile, Former: g.loginsOf, Log: o.Log}
+	ended := logouts.Options{File: o.LogoutsFile, Former: g.loginsOf, FindLinks: o.FindLinks, Log: o.Log}
 	if o.Links != nil {
 		ended.Links = a.links
 	}

@@ -28,7 +28,9 @@ type Options struct {
 	// Links returns the other nodes by their names. Without all, it leaves out those that hear from enough others, and
 	// those that are known to be away.
 	Links func(all bool) map[string]Link
-	Log   *slog.Logger
+	// FindLinks is called before a login is checked, for links that are not known until a node looks; nil: there are none.
+	FindLinks func(context.Context)
+	Log       *slog.Logger
 }
 
 // A Keeper has the logouts of a node. It is safe for concurrent use.
@@ -93,6 +95,9 @@ func (k *Keeper) loadFormer(text []byte) error {
 // HasEnded reports whether a login has logged out. First it asks the nodes that cannot tell this one by themselves, so
 // the caller checks the login's signature before.
 func (k *Keeper) HasEnded(ctx context.Context, l Login) bool {
+	if k.o.FindLinks != nil {
+		k.o.FindLinks(ctx)
+	}
 	k.catchUp(ctx)
 	return k.set.size() > 0 && k.set.hasEnded(l.key(), l.Expires.Unix())
 }
