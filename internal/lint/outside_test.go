@@ -25,6 +25,7 @@ var staysInside = map[string]string{
 	"node/fleet.go":                            "it asks the system for a route, and sends nothing",
 	"node/listen/sockets.go":                   "it listens",
 	"node/localauth/localauth.go":              "commands call their node by it",
+	"node/localauth/notice.go":                 "commands call their node by it",
 	"node/localauth/restart.go":                "commands call their node by it",
 	"node/membership/ports.go":                 "it tries whether a port is free",
 }
