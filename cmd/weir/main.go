@@ -18,6 +18,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"weir/internal/protocol/secret"
 	"weir/node/config"
 )
 
@@ -107,6 +108,7 @@ func run(ctx context.Context, e env, args []string) (code int) {
 func commandLine(more ...kong.Option) *kong.Kong {
 	return kong.Must(new(commands), append(more,
 		kong.Name("weir"),
+		kong.Vars{"secrets": strings.Join(secret.Names(), ", ")},
 		durationsWithDays(),
 		kong.Description(description),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100, NoExpandSubcommands: true}),

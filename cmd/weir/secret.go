@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/secret"
 	"weir/node"
 	"weir/node/config"
 	"weir/node/secrets"
@@ -105,7 +106,7 @@ func termOf(t api.SecretTerm) string {
 
 // secretChange is what the commands that change a secret have in common.
 type secretChange struct {
-	Name  string `arg:"" enum:"links,subscribers,content,pull,cluster,pair,fleet,service,admin" help:"The secret: links, subscribers, content, pull, cluster, pair, fleet, service or admin."`
+	Name  string `arg:"" enum:"${secrets}" help:"The secret: ${secrets}."`
 	Force bool   `help:"Go on although a node does not respond, or cannot take the change."`
 	Yes   bool   `short:"y" help:"Confirm: required on a terminal, for links, subscribers and admin."`
 
@@ -113,14 +114,13 @@ type secretChange struct {
 }
 
 func (c *secretChange) request(ctx context.Context, e env, verb string, grace *time.Duration) error {
-	ends := map[string]string{api.SecretLinks: "all links and tokens that", api.SecretSubscribers: "all subscribers' links that",
-		api.SecretAdmin: "all logins that"}[c.Name]
-	if ends != "" {
-		if err := confirm(e, c.Yes, ends+" the former secret has made stop working when its time is over"); err != nil {
+	how := secret.Named(c.Name).Replacement
+	if how.Ends != "" {
+		if err := confirm(e, c.Yes, how.Ends+" that the former secret has made stop working when its time is over"); err != nil {
 			return err
 		}
 	}
-	c.ofOrigins = slices.Contains([]string{api.SecretContent, api.SecretPair, api.SecretFleet, api.SecretService}, c.Name)
+	c.ofOrigins = how.AtOrigin
 	req := api.SecretRequest{Grace: (*api.Seconds)(grace), Force: c.Force}
 	return callAPI(&c.secretFlags, e, func(a *api.Client) (api.Secrets, error) { return a.ChangeSecret(ctx, c.Name, verb, req) },
 		func(all api.Secrets) error { return printSecrets(e, all, c.Name) })
@@ -134,18 +134,17 @@ type secretReplaceCmd struct {
 
 // Help implements kong's HelpProvider.
 func (secretReplaceCmd) Help() string {
+	var list strings.Builder
+	for _, s := range secret.Replaceable() {
+		does, _, _ := strings.Cut(s.Does, ".")
+		fmt.Fprintf(&list, "  %-12s %s.\n", s.Name, does)
+	}
 	return `The node makes a new secret, and gives it to the edges of its cluster, to the origins of its pair or fleet, and to
 those of admin.origins. It takes over only when all of them accept it. Nothing restarts.
 
-  links        signs viewers' tokens: make new links before the former ones end
-  subscribers  is behind subscribers' links: all get a new link, and keep their password
-  content      is behind the keys of encrypted channels and videos
-  pull         admits edges to origins: give a CDN the new one from the origin's file
-  cluster      admits edges to their cluster
-  pair         admits the origins of a pair to each other
-  fleet        admits the nodes of a fleet to each other
-  service      shows joined machines that an origin is theirs: make new invitations
-  admin        is the admin token of this node, and of all that have the same: it ends at once
+` + list.String() + `
+Before the former secret ends, make new links after links, send subscribers their new links after subscribers, and
+give a CDN the new key after pull. After service make new invitations, and after admin log in again.
 
 Examples:
   weir secret replace pull

@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"weir/internal/format/duration"
+	"weir/internal/protocol/secret"
 	"weir/internal/storage/records/postgres"
 )
 
@@ -25,7 +26,7 @@ func (c *Origin) Effective() []byte { return effective(c) }
 func (c *Edge) Effective() []byte { return effective(c) }
 
 func effective(c fitted) []byte {
-	text, err := yaml.Marshal(mappingOf(reflect.ValueOf(c).Elem()))
+	text, err := yaml.Marshal(mappingOf(reflect.ValueOf(c).Elem(), ""))
 	if err != nil {
 		panic("BUG: config: " + err.Error()) // only scalars we made
 	}
@@ -35,7 +36,7 @@ func effective(c fitted) []byte {
 	return text
 }
 
-func mappingOf(v reflect.Value) *yaml.Node {
+func mappingOf(v reflect.Value, section string) *yaml.Node {
 	m := &yaml.Node{Kind: yaml.MappingNode}
 	for f := range fields(v.Type()) {
 		value := v.FieldByIndex(f.Index)
@@ -45,44 +46,51 @@ func mappingOf(v reflect.Value) *yaml.Node {
 		if v.Type() == reflect.TypeFor[Route]() && value.IsZero() {
 			continue // it says nothing, and "tokens" or "s3" would not be read back as that
 		}
-		if f.Tag.Get("kind") == "input" {
-			value = reflect.ValueOf(withoutSecrets(value.Interface().([]string)))
+		key := join(section, f.Tag.Get("yaml"))
+		if secret.InKey(key) != nil {
+			value = reflect.ValueOf(withoutSecret(f, value))
 		}
-		if f.Tag.Get("kind") == "output" {
-			value = reflect.ValueOf(maskedOutputs(value.Interface().([]string)))
-		}
-		if f.Tag.Get("kind") == "guide" {
-			value = reflect.ValueOf(shownGuides(value.Interface().([]string)))
-		}
-		if f.Tag.Get("kind") == "keyserver" {
-			value = reflect.ValueOf(withoutQuery(value.String()))
-		}
-		if f.Tag.Get("kind") == "database" {
-			value = reflect.ValueOf(postgres.Redacted(value.String()))
-		}
-		if v.Type() == reflect.TypeFor[Alerts]() {
-			value = reflect.ValueOf(maskedAlerts(plain(value)))
-		}
-		if f.Tag.Get("kind") == "cdnkey" {
-			value = reflect.ValueOf(Masked)
-		}
-		if f.Tag.Get("kind") == "pullkey" {
-			value = reflect.ValueOf(slices.Repeat([]string{Masked}, value.Len()))
-		}
-		n := nodeOf(value)
+		n := nodeOf(value, key)
 		n.LineComment = loaded(v, f.Tag.Get("yaml"))
 		m.Content = append(m.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: f.Tag.Get("yaml")}, n)
 	}
 	if c, ok := v.Interface().(Channels); ok {
 		named := c.entries()
 		for _, name := range slices.Sorted(maps.Keys(named)) {
-			m.Content = append(m.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: name}, mappingOf(reflect.ValueOf(named[name])))
+			m.Content = append(m.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: name}, mappingOf(reflect.ValueOf(named[name]), join(section, "NAME")))
 		}
 	}
 	return m
 }
 
-func nodeOf(v reflect.Value) *yaml.Node {
+// withoutSecret returns what may be shown of a key that has a secret, or that names its file.
+func withoutSecret(f reflect.StructField, value reflect.Value) any {
+	switch x := value.Interface(); f.Tag.Get("kind") {
+	case "file", "dir":
+		return x
+	case "input":
+		return withoutSecrets(x.([]string))
+	case "output":
+		return maskedOutputs(x.([]string))
+	case "guide":
+		return shownGuides(x.([]string))
+	case "keyserver":
+		return withoutQuery(value.String())
+	case "database":
+		return postgres.Redacted(value.String())
+	case "alert", "heartbeat":
+		return maskedAlerts(plain(value))
+	}
+	switch {
+	case f.Type == fieldsType: // nodeOf shows only their names
+		return value.Interface()
+	case value.Kind() == reflect.Slice:
+		return slices.Repeat([]string{Masked}, value.Len())
+	}
+	return Masked
+}
+
+func nodeOf(v reflect.Value, key string) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.ScalarNode}
 	switch x := v.Interface().(type) {
 	case string:
@@ -99,11 +107,11 @@ func nodeOf(v reflect.Value) *yaml.Node {
 		n.Value = fmt.Sprint(x)
 	default:
 		if v.Kind() == reflect.Struct {
-			return mappingOf(v)
+			return mappingOf(v, key)
 		}
 		n = &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
 		for i := range v.Len() {
-			n.Content = append(n.Content, nodeOf(v.Index(i)))
+			n.Content = append(n.Content, nodeOf(v.Index(i), key))
 		}
 		switch x.(type) {
 		case []Route, []CDNProvider: // too long for one line

@@ -1,85 +1,70 @@
 package config
 
 import (
-	"os"
-	"path/filepath"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/secret"
 )
 
-// A cluster whose secret is about to change has a file of several lines; what
-// it cannot mean is told by line, and never with a secret.
-func TestClusterSecrets(t *testing.T) {
-	good := func(text string, want ...string) {
-		t.Helper()
-		if got, err := ParseClusterSecrets("f", []byte(text)); err != nil || !slices.Equal(got, want) {
-			t.Errorf("%q: %q, %v", text, got, err)
-		}
-	}
-	good("0123456789abcdef\n", "0123456789abcdef")
-	good("# now\nedges 0123456789abcdef\n\n# soon\n0123456789abcdeg # x\n", "0123456789abcdef", "0123456789abcdeg")
-	bad := func(text, want string) {
-		t.Helper()
-		if got, err := ParseClusterSecrets("f", []byte(text)); err == nil || got != nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "0123") {
-			t.Errorf("%q: %q, %v", text, got, err)
-		}
-	}
-	bad("# none\n", "no secret")
-	bad("0123456789abcde\n", "f:1")
-	bad("0123456789abcdef\na b 0123456789abcdeg\n", "f:2")
-	bad("0123456789abcdef\n0123456789abcdef\n", "f:2")
-	bad("0123456789abcdea\n0123456789abcdeb\n0123456789abcdec\n0123456789abcded\n0123456789abcdee\n", "f:5")
-}
+// harmlessKeys look as if they might have a secret, and have none.
+const harmlessKeys = `
+	admin.origin_ca_file admin.tls.cert_file admin.tls.certificates.cert_file backups.dir backups.s3.ca_file cache.disk.dir cluster.state_dir
+	drm.key_server.ca_file encoder.channels_file ingest.watch.dir origin_tls.ca_file origin_tls.cert_file routes.origin_tls.ca_file
+	routes.origin_tls.cert_file store.dir store.s3.ca_file tls.acme.ca_file tls.cert_file tls.certificates.cert_file tls.client_ca_file
+	tokens.countries_file tokens.key_sets.copy routes.tokens.key_sets.copy tokens.revoked_file viewers.dir vod.library vod.watch
+	drm.replaces_secret tokens.keys.public_key routes.tokens.keys.public_key`
 
-// A seed is an address, or a name of SRV records, which bring their ports.
-func TestSeeds(t *testing.T) {
-	f := func(s string, ok bool) {
-		t.Helper()
-		if err := checkSeed(s); (err == nil) != ok {
-			t.Errorf("%q: %v", s, err)
-		}
-	}
-	f("edge2.example:7946", true)
-	f("[2001:db8::2]:7946", true)
-	f("_gossip._tcp.edges.example", true)
-	f("_gossip._udp.weir.default.svc.cluster.local", true)
-	f("_gossip._tcp.edges.example:7946", false)
-	f("_gossip._sctp.edges.example", false)
-	f("_gossip._tcp.", false)
-	f("_gossip.edges.example", false)
-	f("edge2.example", false)
-}
+// harmlessKinds are those whose checks leave no room for a secret, or whose values are for viewers.
+const harmlessKinds = `brand cap cdnhost colour currency date directory dnsname edgehost email encoder fault hedge height host hostpattern
+	hostport image keyid ladder language listen name originhost path pathprefix peer port prefix price prose public publickey rendition
+	routehost routepath seed shop site text url viewers weborigin`
 
-// A secret that everybody on the machine may read is worth a warning, and no
-// more: the operator may know why.
-func TestReadableSecretIsWarnedOf(t *testing.T) {
-	dir := write(t, "origin.yaml", "admin: {token_file: t}\n", "t", "0123456789abcdef\n")
-	if err := os.Chmod(filepath.Join(dir, "t"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	_, warn, err := LoadOrigin(filepath.Join(dir, "origin.yaml"))
-	if err != nil || len(warn) != 1 || warn[0].Key != "admin.token_file" || warn[0].Line != 1 || !strings.Contains(warn[0].Text, "chmod o-rwx") {
-		t.Error(err, warn)
+// eachKey calls f with each key that has a text or header fields, as the table of secrets spells it.
+func eachKey(keys []Key, section string, f func(name string, k Key)) {
+	for _, k := range keys {
+		name := strings.Replace(join(section, k.Name), "channels.defaults", "channels.*", 1)
+		if k.Type == "string" && k.Enum == nil || k.Type == "headers" {
+			f(name, k)
+		}
+		eachKey(k.Keys, name, f)
 	}
 }
 
-// An edge without a cluster keeps its revocations, links and certificates there.
-func TestAStateDirectoryNeedsNoCluster(t *testing.T) {
-	f := func(cluster string, warnings int) {
-		t.Helper()
-		dir := write(t, "edge.yaml", "origins: [http://o:1]\ncluster: {"+cluster+"}\n")
-		_, warn, err := LoadEdge(filepath.Join(dir, "edge.yaml"))
-		n := 0
-		for _, p := range warn {
-			if p.Key == "cluster.state_dir" {
-				n++
+// A key that the table lacks is shown by weir check, and goes to every machine that needs its section.
+func TestEachKeyThatMayHaveASecretIsInTheTable(t *testing.T) {
+	suspicious, exists := regexp.MustCompile(`(key|secret|token|password|passphrase|credentials)$`), map[string]bool{}
+	for _, root := range []reflect.Type{reflect.TypeFor[Origin](), reflect.TypeFor[Edge]()} {
+		eachKey(Describe(root), "", func(name string, k Key) {
+			exists[name] = true
+			isPlain := slices.Contains(strings.Fields(harmlessKinds), k.Kind) && !suspicious.MatchString(name)
+			if isListed := secret.InKey(name) != nil; !isListed && !isPlain && !slices.Contains(strings.Fields(harmlessKeys), name) {
+				t.Errorf("%s (kind %q) needs a row in the table of package secret, or a place among the harmless keys", name, k.Kind)
+			}
+		})
+	}
+	for _, s := range secret.All() {
+		for _, key := range s.Keys {
+			if !exists[key] {
+				t.Errorf("%s is in %s, which is no key", s.Name, key)
 			}
 		}
-		if err != nil || n != warnings {
-			t.Errorf("%s: %v, %v", cluster, err, warn)
-		}
 	}
-	f("state_dir: s", 0)
-	f("state_dir: s, bind: 127.0.0.1:7946, peers: 127.0.0.1:8091, join: [_gossip._tcp.edges.example]", 0)
+}
+
+func TestAMachineTakesOverNoKeyWithASecretOfAnotherRole(t *testing.T) {
+	if !Needs(api.PartEncoder, "origin.channels.defaults.input") || Needs(api.PartEncoder, "origin.channels.defaults.outputs") {
+		t.Error("an encoder should get the inputs, and not the outputs")
+	}
+}
+
+// Only these settings of edges are sealed, so an edge of 1.2 would not find another.
+func TestTheSecretSettingsOfEdges(t *testing.T) {
+	if got := SecretSettings(api.OnEdge); !slices.Equal(got, []string{AlertsKey, HeartbeatKey, CDNsKey}) {
+		t.Errorf("they are %q", got)
+	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"weir/encoder/input"
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/secret"
 )
 
 // The keys of the first machine's file that joined machines take over beside the settings. A section stands for all below it.
@@ -35,11 +36,11 @@ func Needs(role, key string) bool {
 	among := func(list string) bool {
 		return slices.ContainsFunc(strings.Fields(list), func(section string) bool { return strings.HasPrefix(key+".", section+".") })
 	}
-	switch {
-	case among(keysOfOneMachine):
+	switch held := secret.InKey(key); {
+	case among(keysOfOneMachine), held != nil && !held.IsHeldBy(role):
 		return false
 	case role == api.PartEncoder:
-		return among(keysOfEncoders) && !among("origin.channels.defaults.archive origin.channels.defaults.outputs")
+		return among(keysOfEncoders) && !among("origin.channels.defaults.archive")
 	case role == api.PartEdge:
 		return among(keysOfEdges) || IsSetting(key) && !among("origin")
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/secret"
 )
 
 // A setting is a key that belongs to the service, and can be set for all nodes. Its type, its default and its checks are
@@ -37,7 +38,7 @@ const (
 )
 
 // settingGroups returns all settings, in the order in which operators see them. None may name a local file or program, or
-// concern the admin listener. Those of edges travel where a CDN can read them, so only those that node/settings seals may hold a secret.
+// concern the admin listener. One that has a secret needs a row in the table of package secret.
 func settingGroups() []settingGroup {
 	const (
 		edge, origin, encoding = api.OnEdge, api.OnOrigin, api.OnOrigin | api.OnEncoder
@@ -157,6 +158,16 @@ func allSettings() (all []setting) {
 		all = append(all, g.settings...)
 	}
 	return all
+}
+
+// SecretSettings returns the keys of those settings of some parts that have a secret.
+func SecretSettings(of api.Parts) (keys []string) {
+	for _, x := range allSettings() {
+		if x.on&of != 0 && secret.IsBelow(x.key) {
+			keys = append(keys, x.key)
+		}
+	}
+	return keys
 }
 
 func settingOf(key string) (setting, bool) {

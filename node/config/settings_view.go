@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/secret"
 )
 
 // A Value is what a node has in effect for a setting.
@@ -50,6 +51,9 @@ func (x setting) masked(value any) any {
 		return MaskedCDNs(value)
 	case AlertsKey, HeartbeatKey:
 		return maskedAlerts(value)
+	}
+	if secret.IsBelow(x.key) {
+		return Masked
 	}
 	return value
 }

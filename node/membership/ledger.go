@@ -22,8 +22,9 @@ type Ledger interface {
 	Digest() string
 	Exchange(context.Context, secrets.Message) secrets.Response
 	Reconcile(context.Context, secrets.Neighbour) error
-	Replace(ctx context.Context, kind string, req api.SecretRequest) (api.Secrets, error)
+	Withdraw(ctx context.Context, kind string) error
 	ReplacedAfter(kind string, t time.Time) bool
+	HasFormer(kind string) bool
 	InUse(kind, text string) string
 	IsSuccessor(kind, text string) bool
 }

@@ -10,6 +10,7 @@ import (
 	"weir/internal/base/loop"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/secret"
 )
 
 // Tunnels refuse a removed machine by its key. Gossip and an origin's plain port know only shared secrets, so an origin
@@ -24,18 +25,20 @@ const (
 	retryAfter = 5 * time.Second
 )
 
-// revoke replaces the secrets with which removed machines could still gossip or fetch, until ctx is done.
+// revoke replaces the secrets with which removed machines could still gossip, fetch or forge a watermark, until ctx is done.
 func (ro *Rotation) revoke(ctx context.Context) {
 	due := map[string]time.Time{} // by the kind of secret
+	atRemoval := slices.DeleteFunc(secret.Replaceable(), func(s secret.Secret) bool { return !s.Replacement.AtRemoval })
 	for now := range loop.OnBeat(ctx, interval/2) {
 		s := ro.store.state.Load()
 		if s == nil || s.hasLeft() {
 			continue
 		}
-		for _, kind := range []string{api.SecretPull, api.SecretCluster} {
+		for _, one := range atRemoval {
+			kind, after := one.Name, one.Replacement.After
 			what := problem.New(problem.RemovedMachineHasSecret, kind, "a removed machine still has the "+kind+" secret")
 			removed, found := ro.formerHolder(kind)
-			if !found {
+			if !found || after != "" && (ro.awaitsNewSecret(after) || ro.ledger.HasFormer(after)) {
 				delete(due, kind)
 				ro.faults.report(ctx, what, nil)
 				continue
@@ -107,9 +110,8 @@ func (s *state) obstacle(kind string) error {
 	return nil
 }
 
-// replace ends a secret as soon as the nodes can change over. A machine that is away gets the new one when it returns.
 func (ro *Rotation) replace(ctx context.Context, kind string, removed machine) error {
-	_, err := ro.ledger.Replace(ctx, kind, api.SecretRequest{Grace: new(api.Seconds(0)), Force: true})
+	err := ro.ledger.Withdraw(ctx, kind)
 	if err == nil {
 		ro.log.Info("the "+kind+" secret is replaced, because a machine was removed", "node", removed.Name)
 	}

@@ -21,6 +21,7 @@ type datedLedger struct {
 
 func (l *datedLedger) ReplacedAfter(_ string, t time.Time) bool { return l.made.After(t) }
 
+func (*datedLedger) HasFormer(string) bool        { return false }
 func (*datedLedger) InUse(_, text string) string  { return text }
 func (*datedLedger) IsSuccessor(_, _ string) bool { return false }
 

@@ -3,11 +3,14 @@ package membership
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/secret"
 	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/token"
@@ -39,7 +42,14 @@ func (k *keyring) secretsFor(ctx context.Context, to machine) (map[string][]byte
 	for name, text := range keys {
 		files[keyPath("", name)] = []byte(strings.TrimSpace(text) + "\n")
 	}
+	maps.DeleteFunc(files, func(name string, _ []byte) bool { return !mayHold(to.Role, name) })
 	return files, err
+}
+
+// mayHold reports whether a machine of a role may have a file, by its path in the state directory.
+func mayHold(role, name string) bool {
+	inFile := secret.InFile(name)
+	return len(inFile) == 0 || slices.ContainsFunc(inFile, func(s secret.Secret) bool { return s.IsHeldBy(role) })
 }
 
 // keysOfEdge returns what checks viewers and fetches for them. None of it signs a token or changes a record.

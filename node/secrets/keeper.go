@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 	"weir/internal/base/loop"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/secret"
 )
 
 // Options configures a [Keeper]. All fields but Registerer are required.
@@ -28,6 +28,8 @@ type Options struct {
 	Earliest func(kind string) (time.Time, error)
 	// Apply puts in force what the ledger makes of its config now.
 	Apply func() error
+	// Recorded has the secrets that are in the node's records instead, by their names. It may be nil.
+	Recorded map[string]Recorded
 	// Groups are the nodes that it reaches.
 	Groups     []Group
 	Log        *slog.Logger
@@ -112,7 +114,7 @@ func (k *Keeper) Warnings() problem.List {
 
 // report returns this node's secrets.
 func (k *Keeper) report() api.NodeSecrets {
-	n := api.NodeSecrets{ID: k.id, Name: k.o.Name, Parts: k.o.Parts, Secrets: []api.Secret{}, Replaces: slices.Sorted(maps.Keys(kinds()))}
+	n := api.NodeSecrets{ID: k.id, Name: k.o.Name, Parts: k.o.Parts, Secrets: []api.Secret{}, Replaces: slices.Sorted(slices.Values(secret.Names()))}
 	all := k.o.Held()
 	for _, h := range all {
 		if h.Text == "" {
@@ -126,6 +128,7 @@ func (k *Keeper) report() api.NodeSecrets {
 			n.Secrets = append(n.Secrets, s)
 		}
 	}
+	n.Secrets = append(n.Secrets, k.describeRecorded()...)
 	return n
 }
 

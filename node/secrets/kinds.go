@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"time"
 
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/subscriber"
@@ -14,61 +13,24 @@ import (
 	"weir/token"
 )
 
-// A kind is what sets one secret apart from the others.
-type kind struct {
-	grace time.Duration // the default of how long a former secret counts
-	// least bounds that for secrets that nodes show each other: they do not all change in the same instant.
-	least time.Duration
-	// late has the new secret take over in the middle of the grace. A node that is away can only learn it from the others
-	// while they still use the former one.
-	late bool
-	// fixed says that no operator chooses the grace, since nodes accept only the secret in use.
-	fixed bool
-	// shown says that operators need the new secret, so a replacement waits until it has taken over.
-	shown bool
-	// users are the parts that the change would cut off or leave behind if their release did not know the kind.
-	users []string
-	// needs are the parts of which at least one must take the new secret.
-	needs []string
-	// missing says why a node may lack the secret.
-	missing string
-	// next makes the secret that follows one.
-	next func(text string) (string, error)
-}
-
-const day = 24 * time.Hour
-
-func kinds() map[string]kind {
-	random := func(string) (string, error) { return rand.Text() + rand.Text(), nil }
-	const settle = 4 * time.Second
-	return map[string]kind{
-		api.SecretLinks: {grace: 30 * day, next: nextKeyPair,
-			missing: "use an edge whose issue.key is a key pair"},
-		api.SecretSubscribers: {grace: 30 * day, least: settle, needs: []string{api.PartOrigin, api.PartEdge},
-			next:    func(text string) (string, error) { return subscriber.NewKeys(text).Successor(), nil },
-			missing: "use a node that has subscribers.secret_file"},
-		api.SecretContent: {grace: day, least: settle, next: random,
-			missing: "use an origin, which has one once it has encrypted a title"},
-		api.SecretPull: {grace: day, least: settle, needs: []string{api.PartOrigin, api.PartEdge}, next: random,
-			missing: "use an edge that has origin_key_file, or an origin with access.mode pull-key"},
-		api.SecretCluster: {grace: 10 * time.Minute, least: 2 * settle, late: true, next: random,
-			missing: "use an edge that has cluster.secret_file"},
-		api.SecretPair: {grace: 10 * time.Minute, least: settle, users: []string{api.PartOrigin}, next: random,
-			missing: "use an origin that has peer.key_file"},
-		api.SecretFleet: {grace: 10 * time.Minute, least: settle, users: []string{api.PartOrigin, api.PartEncoder}, next: seed,
-			missing: "use an origin that has a database"},
-		api.SecretService: {fixed: true, users: []string{api.PartOrigin, api.PartEdge, api.PartEncoder}, next: seed,
-			missing: "use an origin of a service whose machines have joined"},
-		api.SecretAdmin: {fixed: true, shown: true, least: settle, late: true, users: []string{api.PartOrigin, api.PartEdge, api.PartEncoder}, next: random,
-			missing: "use a node that has admin.token_file"},
+// successor makes the secret of a kind that follows one.
+func successor(kind, text string) (string, error) {
+	switch kind {
+	case api.SecretLinks:
+		return nextKeyPair(text)
+	case api.SecretSubscribers:
+		return subscriber.NewKeys(text).Successor(), nil
+	case api.SecretFleet, api.SecretService:
+		return seed(), nil
 	}
+	return rand.Text() + rand.Text(), nil
 }
 
 // seed returns 32 random bytes in hexadecimal.
-func seed(string) (string, error) {
+func seed() string {
 	var b [32]byte
 	rand.Read(b[:])
-	return hex.EncodeToString(b[:]), nil
+	return hex.EncodeToString(b[:])
 }
 
 // KeyID returns the public name of a key pair of links; "": the key is no pair.

@@ -10,12 +10,13 @@ import (
 
 	"weir/internal/base/backoff"
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/secret"
 )
 
 const (
 	// maxCounting bounds the secrets of a kind that count at once. Each costs an edge memory, or time for each packet.
 	maxCounting = 3
-	maxGrace    = 366 * day
+	maxGrace    = 366 * 24 * time.Hour
 	// applyWithin is how long after its time a change is in force on all nodes.
 	applyWithin = 1500 * time.Millisecond
 )
@@ -25,7 +26,7 @@ func (k *Keeper) List(ctx context.Context) api.Secrets { return api.Secrets{Node
 
 // A change is an operator's request about one secret.
 type change struct {
-	kind
+	secret.Replacement
 	name  string
 	text  string // as this node's config has it
 	grace time.Duration
@@ -33,19 +34,22 @@ type change struct {
 }
 
 func (k *Keeper) changeOf(name string, req api.SecretRequest) (*change, error) {
-	of, known := kinds()[name]
-	if !known {
-		return nil, api.BadRequest("%.40q is no secret that can be replaced: there are links, subscribers, content, pull, cluster, pair, fleet, service and admin", name)
+	of := secret.Named(name)
+	if of == nil || of.Replacement == nil {
+		return nil, api.BadRequest("%.40q is no secret that can be replaced: there are %s", name, strings.Join(secret.Names(), ", "))
 	}
-	c := &change{kind: of, name: name, force: req.Force}
+	c := &change{Replacement: *of.Replacement, name: name, force: req.Force}
 	if req.Grace != nil {
 		c.grace = req.Grace.Duration()
 	}
 	if c.grace < 0 || c.grace > maxGrace {
 		return nil, api.Invalid("grace", "must be from 0 to 366 days")
 	}
-	if c.grace > 0 && c.fixed {
+	if c.grace > 0 && c.Fixed {
 		return nil, api.Invalid("grace", "the secret %s has none, since its successor takes over at once", name)
+	}
+	if r := k.o.Recorded[name]; r != nil && len(r.Generations()) > 0 {
+		return c, nil
 	}
 	for _, h := range k.o.Held() {
 		if h.Kind == name && h.Text != "" && (name != api.SecretLinks || h.Text != publicHalf(h.Text)) {
@@ -53,7 +57,7 @@ func (k *Keeper) changeOf(name string, req api.SecretRequest) (*change, error) {
 			return c, nil
 		}
 	}
-	return nil, refusal("this node has no secret %s that it can replace: %s", name, of.missing)
+	return nil, refusal("this node has no secret %s that it can replace: %s", name, c.Missing)
 }
 
 func refusal(format string, args ...any) error {
@@ -69,8 +73,11 @@ func (k *Keeper) Replace(ctx context.Context, name string, req api.SecretRequest
 	if err != nil {
 		return none, err
 	}
+	if r := k.o.Recorded[name]; r != nil {
+		return k.renew(ctx, r)
+	}
 	if req.Grace == nil {
-		c.grace = c.kind.grace
+		c.grace = c.Grace
 	}
 	nodes := k.tell(ctx) // this node catches up too
 	r, err := k.offer(c)
@@ -93,16 +100,16 @@ func (k *Keeper) Replace(ctx context.Context, name string, req api.SecretRequest
 			r.From = s.Earliest.UTC()
 		}
 	}
-	grace := max(c.grace, c.least)
+	grace := max(c.grace, c.Least)
 	r.Until = r.From.Add(grace)
-	if c.late {
+	if c.Late {
 		r.From = r.From.Add(grace / 2)
 	}
-	if c.fixed {
+	if c.Fixed {
 		r.Until = r.From
 	}
 	out, err := k.decide(ctx, c, r.New, r)
-	if err != nil || !c.shown {
+	if err != nil || !c.Shown {
 		return out, err
 	}
 	return k.awaitTakeover(ctx, c, r)
@@ -163,10 +170,10 @@ func (k *Keeper) End(ctx context.Context, name string, req api.SecretRequest) (n
 	for i := range running {
 		r := &running[i]
 		r.Until = now.Add(c.grace)
-		if c.late && now.Before(r.From) {
+		if c.Late && now.Before(r.From) {
 			r.From = now
 		}
-		if settled := r.From.Add(c.least); r.Until.Before(settled) {
+		if settled := r.From.Add(c.Least); r.Until.Before(settled) {
 			r.Until = settled
 		}
 	}
@@ -220,7 +227,7 @@ func (c *change) check(nodes []api.NodeSecrets, old, offered string) error {
 	problems := silent(nodes)
 	var parts []string
 	for _, n := range nodes {
-		uses := slices.ContainsFunc(n.Parts, func(part string) bool { return slices.Contains(c.users, part) })
+		uses := slices.ContainsFunc(n.Parts, func(part string) bool { return slices.Contains(c.Users, part) })
 		if uses && !slices.Contains(n.Replaces, c.name) {
 			problems = append(problems, n.Name+": it runs an older weir")
 		}
@@ -236,7 +243,7 @@ func (c *change) check(nodes []api.NodeSecrets, old, offered string) error {
 			problems = append(problems, n.Name+": it does not accept the new secret")
 		}
 	}
-	for _, part := range c.needs {
+	for _, part := range c.Needs {
 		if !slices.Contains(parts, part) {
 			problems = append(problems, "this node reaches no "+part+" that has the secret: use weir serve, or an edge that has admin.origins")
 		}
@@ -252,9 +259,17 @@ func (c *change) refuse(problems []string) error {
 }
 
 // ReplacedAfter reports whether a secret of a kind was made after a time, and has replaced another or is about to.
+// So is one in the records that has not been made yet.
 func (k *Keeper) ReplacedAfter(kind string, t time.Time) bool {
+	if r := k.o.Recorded[kind]; r != nil {
+		all := r.Generations()
+		return len(all) == 0 || all[0].Made.After(t)
+	}
 	return slices.ContainsFunc(k.o.Ledger.list(), func(r replacement) bool { return r.Kind == kind && r.decided() && r.Made.After(t) })
 }
+
+// HasFormer reports whether a secret of a kind that was replaced still counts.
+func (k *Keeper) HasFormer(kind string) bool { return k.o.Ledger.formers(kind, time.Now()) > 0 }
 
 // InUse returns the secret that is in use in the place of one.
 func (k *Keeper) InUse(kind, text string) string { return k.o.Ledger.inUse(kind, text) }

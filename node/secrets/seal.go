@@ -26,7 +26,7 @@ type envelope struct {
 
 // offer returns the replacement of a secret by a new one.
 func offer(kind, old string, made time.Time) (replacement, error) {
-	text, err := kinds()[kind].next(old)
+	text, err := successor(kind, old)
 	if err != nil {
 		return replacement{}, err
 	}

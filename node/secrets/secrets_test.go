@@ -15,6 +15,7 @@ import (
 
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/secret"
 	"weir/internal/transport/web"
 	"weir/token"
 )
@@ -155,8 +156,8 @@ func (s *service) counts(kind string, n int) (inUse string) {
 }
 
 func TestOneRequestReplacesASecretOnAllNodes(t *testing.T) {
-	for kind, of := range kinds() {
-		if of.fixed { // it has no grace
+	for _, kind := range secret.Names() {
+		if secret.Named(kind).Replacement.Fixed { // it has no grace
 			continue
 		}
 		inService(t, func(s *service) {
@@ -298,12 +299,12 @@ func TestTheTimeOfFormerSecretsCanBeEnded(t *testing.T) {
 
 func TestNoSecretOutlastsItsSuccessor(t *testing.T) {
 	inService(t, func(s *service) {
-		for _, grace := range []time.Duration{day, time.Minute} {
+		for _, grace := range []time.Duration{24 * time.Hour, time.Minute} {
 			_, err := s.serve.Replace(s.Context(), api.SecretLinks, within(grace))
 			check(s.T, err)
 		}
 		s.counts(api.SecretLinks, 3)
-		if _, err := s.serve.Replace(s.Context(), api.SecretLinks, within(day)); err == nil || !strings.Contains(err.Error(), "weir secret end links") {
+		if _, err := s.serve.Replace(s.Context(), api.SecretLinks, within(24*time.Hour)); err == nil || !strings.Contains(err.Error(), "weir secret end links") {
 			s.Error(err)
 		}
 		time.Sleep(time.Minute + time.Second)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/secret"
 )
 
 // A thief has a former secret, and gets a later secrets.json. That of an earlier release is rewritten at the start.
@@ -56,7 +57,7 @@ func TestAnAdminTokenThatNoFileGetsIsHandedOut(t *testing.T) {
 }
 
 func TestANodeOfAnEarlierReleaseKeepsThePairsKey(t *testing.T) {
-	c := &change{kind: kinds()[api.SecretPair], name: api.SecretPair, grace: time.Minute}
+	c := &change{Replacement: *secret.Named(api.SecretPair).Replacement, name: api.SecretPair, grace: time.Minute}
 	edge, origin := api.NodeSecrets{Parts: []string{api.PartEdge}}, api.NodeSecrets{Parts: []string{api.PartOrigin}}
 	check(t, c.check([]api.NodeSecrets{edge}, "old", ""))
 	if err := c.check([]api.NodeSecrets{origin}, "old", ""); err == nil || !strings.Contains(err.Error(), "older weir") {

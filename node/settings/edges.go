@@ -24,8 +24,7 @@ const (
 	lookEvery = 250 * time.Millisecond
 )
 
-// Announcing adds the settings of edges to the directories of source. A CDN may read those, so they have no other settings,
-// and secrets only sealed.
+// Announcing adds the settings of edges to the directories of source. They have no other settings, and secrets only sealed.
 func (k *Keeper) Announcing(source func() *directory.Directory, inForce func() *config.Origin) func() *directory.Directory {
 	type state struct {
 		document *document

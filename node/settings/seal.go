@@ -1,47 +1,50 @@
 package settings
 
 import (
-	"crypto/aes"
-	"crypto/cipher"
-	"crypto/hmac"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
 
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/secret"
 	"weir/node/config"
 )
 
-// An edgeDocument is a document as the directory has it, where a CDN can read it. The settings with secrets are not among
+// An edgeDocument is a document as the directory has it, which may pass a proxy. The settings with secrets are not among
 // its clear ones.
 type edgeDocument struct {
 	document
 	// Each of these has its settings once for each secret of subscribers that counts. It is empty if the service has no such
 	// setting, but never missing, since an edge of 1.1 would then keep the values that it has.
-	Sealed       [][]byte `json:"sealed,omitzero"`
-	SealedAlerts [][]byte `json:"sealed_alerts,omitzero"`
+	Sealed       secret.Sealed `json:"sealed,omitzero"`
+	SealedAlerts secret.Sealed `json:"sealed_alerts,omitzero"`
 }
 
 // An envelope is a field of an edgeDocument, with the keys of the settings that it holds.
 type envelope struct {
-	sealed *[][]byte
+	sealed *secret.Sealed
 	keys   []string
 }
 
 // pricesKey has the CDNs' prices in their envelope. An edge of 1.1 ignores it, whereas it refuses an entry with a price.
 const pricesKey = "cdn_prices"
 
-// envelopes returns both envelopes. Edges of 1.1 look for each key in its own.
+// sealedUse names the settings among the things that are sealed.
+const sealedUse = "settings"
+
+// envelopes returns both envelopes, which together hold each setting of edges that has a secret.
 func (d *edgeDocument) envelopes() []envelope {
-	return []envelope{{&d.Sealed, []string{config.CDNsKey}}, {&d.SealedAlerts, []string{config.AlertsKey, config.HeartbeatKey}}}
+	alerts := []string{config.AlertsKey, config.HeartbeatKey}
+	others := slices.DeleteFunc(config.SecretSettings(api.OnEdge), func(key string) bool { return slices.Contains(alerts, key) })
+	return []envelope{{&d.Sealed, others}, {&d.SealedAlerts, alerts}}
 }
 
 // seal takes the secret settings out of d, which must be the caller's own, and encrypts them for each of the secrets.
 func seal(d *document, secrets []string) *edgeDocument {
 	out := &edgeDocument{document: *d}
 	for _, e := range out.envelopes() {
-		*e.sealed = [][]byte{}
+		*e.sealed = secret.Sealed{}
 		values := config.Values{}
 		e.copy(values, d.Settings)
 		if len(values) == 0 {
@@ -53,9 +56,7 @@ func seal(d *document, secrets []string) *edgeDocument {
 		if list, prices := config.CutCDNPrices(values[config.CDNsKey]); len(prices) > 0 {
 			values[config.CDNsKey], values[pricesKey] = list, prices
 		}
-		for _, secret := range secrets {
-			*e.sealed = append(*e.sealed, sealer(secret).Seal(nil, nil, encode(values), nil))
-		}
+		*e.sealed = secret.Seal(sealedUse, encode(values), secrets)
 	}
 	return out
 }
@@ -77,13 +78,9 @@ func (e envelope) open(secrets []string) (config.Values, error) {
 	if len(*e.sealed) == 0 {
 		return nil, nil
 	}
-	for _, secret := range secrets {
-		for _, sealed := range *e.sealed {
-			var values config.Values
-			if text, err := sealer(secret).Open(nil, nil, sealed, nil); err == nil && json.Unmarshal(text, &values) == nil {
-				return values, nil
-			}
-		}
+	var values config.Values
+	if text, ok := e.sealed.Open(sealedUse, secrets); ok && json.Unmarshal(text, &values) == nil {
+		return values, nil
 	}
 	return nil, errors.New("it cannot decrypt its origins' " + e.keys[0] + ": give them the same subscribers.secret_file")
 }
@@ -104,15 +101,6 @@ func (d *edgeDocument) keys() []string {
 		all = append(all, config.CDNsKey)
 	}
 	return all
-}
-
-// sealer returns AES-256-GCM with a key of its own. No proof equals that key, since proofs have another label.
-func sealer(secret string) cipher.AEAD {
-	h := hmac.New(sha256.New, []byte(secret))
-	h.Write([]byte("weir sealed settings\n"))
-	block, _ := aes.NewCipher(h.Sum(nil))          // it takes 32 bytes
-	aead, _ := cipher.NewGCMWithRandomNonce(block) // it takes AES
-	return aead
 }
 
 // checkSealable returns an error if the node is an origin that has CDNs, and no secret to seal them with.

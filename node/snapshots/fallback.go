@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weir/internal/base/backoff"
+	"weir/internal/protocol/secret"
 	"weir/internal/storage/disk"
 	"weir/internal/storage/records"
 	"weir/origin/backup"
@@ -28,11 +29,16 @@ const (
 	laterPause = 200 * time.Millisecond
 )
 
-// limitKinds returns the kinds of records by which operators limit or withdraw access, which a start from a snapshot must not
-// undo. Subscribers are too many for that file, and edges give their later changes back.
+// limitKinds returns the kinds of records that a start from a snapshot must not take back: those by which operators limit or
+// withdraw access, and those with secrets. Subscribers are too many for that file, and edges give their later changes back.
 func limitKinds() []string {
-	return []string{"operator", "publisher", "membership", "rights", "inputs", "encryption", "dead-link",
-		packageKind, settingKind, catalogKind, channelKind, scheduleKind, sourceKind, recoveryKind}
+	all := []string{"rights", "inputs", "encryption", "dead-link", packageKind, settingKind, catalogKind, channelKind, scheduleKind}
+	for _, s := range secret.All() {
+		if !s.Bulk {
+			all = append(all, s.Records...)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
 }
 
 // Fallbacks returns the snapshots in a store.dir as [records.Options.Fallbacks] does, the newest first.

@@ -65,6 +65,7 @@ func generate() (files map[string][]byte, lacking []string, err error) {
 		"internal/protocol/viewerapi/openapi.json": viewerText,
 		"docs/reference/config.md":                 []byte(keys.String()),
 		"docs/reference/problems.md":               []byte(problems.String()),
+		"docs/reference/secrets.md":                []byte(secretsPage().String()),
 		"docs/reference/api-operations.md":         []byte(fields.String()),
 		"docs/reference/viewer-api-operations.md":  []byte(viewerFields.String()),
 	}, slices.Concat(keys.lacking, fields.lacking, problems.lacking, viewerFields.lacking), nil

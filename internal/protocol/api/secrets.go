@@ -20,6 +20,7 @@ const (
 	SecretLinks       = "links"
 	SecretSubscribers = "subscribers"
 	SecretContent     = "content"
+	SecretWatermarks  = "watermarks"
 	SecretPull        = "pull"
 	SecretCluster     = "cluster"
 	SecretPair        = "pair"
@@ -47,15 +48,15 @@ type NodeSecrets struct {
 
 // A Secret is one secret of a node.
 type Secret struct {
-	Name       string       `json:"name" enum:"links,subscribers,content,pull,cluster,pair,fleet,service,admin"` // What it is for.
-	ID         string       `json:"id"`                                                                          // The ID of the secret that is in use.
-	Until      time.Time    `json:"until,omitzero"`                                                              // When it stops counting, if another is about to take over.
-	Others     []SecretTerm `json:"others,omitempty"`                                                            // The secrets that count beside it.
-	File       string       `json:"file,omitempty"`                                                              // Where the node's config has it.
-	Outdated   bool         `json:"outdated,omitempty"`                                                          // That file has an earlier secret, because the node may not write it.
-	SharedWith string       `json:"shared_with,omitempty"`                                                       // The config key that names that file for something else, which is why the node does not write it.
-	Earliest   time.Time    `json:"earliest,omitzero"`                                                           // No other secret can take over before then.
-	Obstacle   string       `json:"obstacle,omitempty"`                                                          // Why it cannot be replaced now.
+	Name       string       `json:"name" enum:"links,subscribers,content,watermarks,pull,cluster,pair,fleet,service,admin"` // What it is for.
+	ID         string       `json:"id"`                                                                                     // The ID of the secret that is in use.
+	Until      time.Time    `json:"until,omitzero"`                                                                         // When it stops counting, if another is about to take over.
+	Others     []SecretTerm `json:"others,omitempty"`                                                                       // The secrets that count beside it.
+	File       string       `json:"file,omitempty"`                                                                         // Where the node's config has it.
+	Outdated   bool         `json:"outdated,omitempty"`                                                                     // That file has an earlier secret, because the node may not write it.
+	SharedWith string       `json:"shared_with,omitempty"`                                                                  // The config key that names that file for something else, which is why the node does not write it.
+	Earliest   time.Time    `json:"earliest,omitzero"`                                                                      // No other secret can take over before then.
+	Obstacle   string       `json:"obstacle,omitempty"`                                                                     // Why it cannot be replaced now.
 }
 
 // A SecretTerm is a secret that counts, and is not in use.
@@ -67,7 +68,7 @@ type SecretTerm struct {
 
 // A SecretRequest replaces a secret, or ends the time in which its former ones count.
 type SecretRequest struct {
-	// For how long the former secret still counts. For a replacement, the default is 30 days for links and subscribers, a day for content and pull, and 10 minutes for cluster, pair and fleet. service and admin have none. To end that time, it is 0.
+	// For how long the former secret still counts. For a replacement, the default is 30 days for links and subscribers, a day for content and pull, and 10 minutes for cluster, pair and fleet. watermarks, service and admin have none. To end that time, it is 0.
 	Grace *Seconds `json:"grace,omitempty"`
 	Force bool     `json:"force,omitempty"` // True goes on although a node does not respond, or cannot take the change.
 }
@@ -102,7 +103,7 @@ func secretOperations() []Operation {
 			Responses: ok(Secrets{})},
 		{ID: "replaceSecret", Route: "POST " + one + "/replace", Summary: "Replace a secret",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
-			Description: "The name is links, subscribers, content, pull, cluster, pair, fleet, service or admin. Each request makes another secret, so do not repeat it blindly.",
+			Description: "The name is one that a Secret can have. Each request makes another secret, so do not repeat it blindly.",
 			Body:        SecretRequest{}, Responses: ok(Secrets{})},
 		{ID: "endFormerSecrets", Route: "POST " + one + "/end", Summary: "End the time in which former secrets count",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
