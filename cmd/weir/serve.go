@@ -99,7 +99,7 @@ func (c *serveCmd) args() []string {
 func (c *serveCmd) runOnce(ctx context.Context, p *process) (outdated bool, _ error) {
 	own, wrong := config.OwnServe(c.Config, p.flags()...)
 	if wrong == nil { // else CheckServe reports all that is
-		if err := membership.Check(own.State); err != nil {
+		if err := membership.Check(own); err != nil {
 			return false, withAdvice(err, own.State)
 		}
 	}

@@ -41,7 +41,7 @@ func Join(ctx context.Context, o JoinOptions) (api.JoinedMachine, error) {
 		err = o.checkState(was)
 	}
 	if errors.Is(err, ErrLeft) { // it still has its secrets if it was killed while it drained
-		err = Check(dir)
+		err = checkLocked(o.Config)
 	}
 	if err != nil {
 		return api.JoinedMachine{}, err
@@ -218,7 +218,7 @@ func (o *JoinOptions) apply(ctx context.Context, c *client, was, s *state, a app
 		return admitted, err
 	}
 	if was != nil && (was.hasLeft() || was.Service != s.Service || was.Self.Role != s.Self.Role) {
-		err = setAside(dir)
+		err = o.setAside(was)
 	}
 	if err == nil && !was.isMember() {
 		err = s.write(dir)
@@ -266,7 +266,13 @@ func (o *JoinOptions) store(ctx context.Context, s *state, a admission) error {
 
 // setAside moves what a former membership has left into a directory of its own. The keys go last, since they say
 // what the rest is.
-func setAside(dir string) error {
+func (o *JoinOptions) setAside(was *state) error {
+	if was.hasLeft() { // it may have learned that only now
+		if err := was.erase(o.Config); err != nil {
+			return err
+		}
+	}
+	dir := o.Config.State
 	aside := filepath.Join(dir, "left-"+time.Now().UTC().Format("20060102T150405.000"))
 	if err := os.Mkdir(aside, 0o700); err != nil {
 		return err

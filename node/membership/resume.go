@@ -6,25 +6,47 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"os"
-	"path/filepath"
 	"reflect"
 	"syscall"
 	"time"
 
 	"weir/internal/protocol/api"
 	"weir/node/config"
+	"weir/node/statedir"
 )
 
 // ErrLeft says that a machine does not serve because it has left its service.
-var ErrLeft = errors.New("this machine has left its service: run weir join with a new invitation, or move its state directory away to run it alone")
+var ErrLeft = errors.New("this machine has left its service: run weir join with a new invitation, or delete keys/membership.json in its state directory to run it alone with the media that it has")
 
 // startPatience is how long origins that do not respond delay the start of a member.
 const startPatience = time.Second
 
-// Check returns why the machine with a state directory must not serve. An edge or an encoder that has left loses its
-// secrets and its copy of the subscribers here. An origin keeps all, since it may have the only copy of a recording.
-func Check(dir string) error {
+// Check returns why a machine must not serve. One that has left loses all but its media here, unless it still runs.
+func Check(cfg *config.Serve) error {
+	err := checkState(cfg.State)
+	if !errors.Is(err, ErrLeft) {
+		return err
+	}
+	lock, err := statedir.Lock(cfg.State)
+	if err != nil {
+		return errors.Join(ErrLeft, err)
+	}
+	return errors.Join(checkLocked(cfg), lock.Close())
+}
+
+// checkLocked is [Check] for a caller that has locked the state directory.
+func checkLocked(cfg *config.Serve) error {
+	if err := checkState(cfg.State); !errors.Is(err, ErrLeft) {
+		return err
+	}
+	s, err := readState(cfg.State)
+	if err == nil {
+		err = s.erase(cfg)
+	}
+	return errors.Join(ErrLeft, err)
+}
+
+func checkState(dir string) error {
 	s, err := readState(dir)
 	switch {
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR): // locking the directory says more
@@ -33,25 +55,10 @@ func Check(dir string) error {
 		return err
 	case s.Self.State == "":
 		return fmt.Errorf("a join of this machine was interrupted: run weir join again, or empty %s to run it alone", dir)
-	case !s.hasLeft():
-		return nil
-	case s.Role != api.PartOrigin:
-		return errors.Join(ErrLeft, s.deleteSecrets(dir))
+	case s.hasLeft():
+		return ErrLeft
 	}
-	return ErrLeft
-}
-
-func (s *state) deleteSecrets(dir string) error {
-	s.Membership, s.View, s.Shared = config.Membership{}, view{}, shared{}
-	s.Roster = roster{}
-	failures := []error{s.write(dir)}
-	for _, name := range []string{config.PullKeyFile, config.SubscribersSecretFile, clusterKeyFile, encoderKeyFile, databaseFile, sharedDir} {
-		failures = append(failures, os.RemoveAll(keyPath(dir, name)))
-	}
-	for _, name := range []string{config.SubscribersCopyFile, config.ProfileChangesFile} {
-		failures = append(failures, os.RemoveAll(filepath.Join(dir, config.EdgeDir, name)))
-	}
-	return errors.Join(failures...)
+	return nil
 }
 
 // Resume brings a machine's layer up to date before its node starts, and completes a join. A member starts also if no
@@ -86,7 +93,7 @@ func Resume(ctx context.Context, cfg *config.Serve) error {
 	if err := s.write(dir); err != nil && s.Self.State != was.Self.State { // else it starts on a full disk too, and warns
 		return err
 	}
-	return Check(dir)
+	return checkLocked(cfg)
 }
 
 func catchUp(ctx context.Context, s *state, dir string) error {
