@@ -168,7 +168,8 @@ func contentsOf(p subscriber.Package) *contents {
 		c.groups[fold(name)] = true
 	}
 	for _, name := range p.Series {
-		c.series[foldSeries(name)] = true
+		c.series[lineup.FoldSeries(name)] = true
+		c.series[lineup.SeriesDigest(name)] = true
 	}
 	return c
 }
@@ -182,11 +183,8 @@ func (c *contents) holdsIn(country string) bool {
 // fold goes through upper case, since a letter may have two lower cases, as the Greek sigma does.
 func fold(name string) string { return strings.ToLower(strings.ToUpper(name)) }
 
-// foldSeries also takes a hyphen for a space, as the catalogue does.
-func foldSeries(title string) string { return fold(strings.ReplaceAll(title, "-", " ")) }
-
 func (c *contents) has(e *lineup.Entry) bool {
-	isNamed := func(series string) bool { return c.series[foldSeries(series)] }
-	return e.Series != "" && isNamed(e.Series) || slices.ContainsFunc(e.Former, isNamed) ||
+	isNamed := func(series string) bool { return c.series[lineup.FoldSeries(series)] }
+	return e.Series != "" && isNamed(e.Series) || slices.ContainsFunc(e.Former, isNamed) || slices.ContainsFunc(e.SeriesDigests, isNamed) ||
 		slices.ContainsFunc(e.Groups, func(g string) bool { return c.groups[fold(g)] })
 }

@@ -11,8 +11,10 @@ func TestAPackageKeepsARenamedSeries(t *testing.T) {
 	c := contentsOf(subscriber.Package{Series: []string{"the show"}})
 	for e, want := range map[*lineup.Entry]bool{
 		{Series: "New", Former: []string{"Old", "The Show"}}: true,
-		{Series: "The-Show"}:                     true,
-		{Series: "New", Former: []string{"Old"}}: false,
+		{Series: "The-Show"}:                                       true,
+		{Series: "New", Former: []string{"Old"}}:                   false,
+		{SeriesDigests: []string{lineup.SeriesDigest("The-Show")}}: true, // it is hidden
+		{SeriesDigests: []string{lineup.SeriesDigest("Old")}}:      false,
 	} {
 		if c.has(e) != want {
 			t.Errorf("%+v: want %t", e, want)

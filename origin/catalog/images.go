@@ -3,6 +3,7 @@ package catalog
 import (
 	"net/url"
 
+	"weir/internal/base/redact"
 	"weir/internal/protocol/lineup"
 	"weir/origin/catalog/internal/guide"
 )
@@ -21,7 +22,10 @@ type ImageRef struct {
 func (v *view) image(ref ImageRef) string {
 	path := v.imagePath(ref)
 	if refuses := v.contents.RefusesImage; path != ref.URL && refuses != nil && refuses(ref) {
-		return ref.URL
+		path = ref.URL
+	}
+	if redact.HasLogin(path) {
+		return ""
 	}
 	return path
 }

@@ -56,12 +56,14 @@ func (w *pieceWriter) hiddenChannelPiece(all []*channel) channelPiece {
 
 // hide adds a hidden title to a piece, if edges need to know anything of it.
 func (w *pieceWriter) hide(p *lineup.Piece, dir string, from *Listing, e *lineup.Entry) {
-	e.Groups, e.Series = w.groups.of(from.Tags), from.Series
+	e.Groups = w.groups.of(from.Tags)
 	if from.Series != "" {
-		e.Former = w.former[slugOf(from.Series)]
+		for _, title := range append([]string{from.Series}, w.former[slugOf(from.Series)]...) {
+			e.SeriesDigests = append(e.SeriesDigests, lineup.SeriesDigest(title))
+		}
 	}
 	hasAge := e.AgeRating != "" || e.Adult || e.MinAge > 0 || len(e.Stricter) > 0 || e.AgesLoading
-	if len(e.Groups) > 0 || e.Series != "" || hasAge || e.Event != nil {
+	if len(e.Groups) > 0 || from.Series != "" || hasAge || e.Event != nil {
 		p.Hidden[lineup.Digest(dir)] = e
 	}
 }

@@ -68,10 +68,10 @@ func TestAnOperatorSetsAChannelsID(t *testing.T) {
 func TestTheLineupKeepsHiddenNames(t *testing.T) {
 	r := newRig(t, Contents{
 		Channels: []Channel{{Name: "news", Listing: Listing{Tags: []string{"Kids TV"}}}, {Name: "secret", Listing: Listing{Hidden: true, Tags: []string{"kids  tv"}}}},
-		Films:    []Film{{Name: "secret-2", Listing: Listing{Hidden: true, Facts: api.Facts{Series: "Dragons"}}}}})
+		Films:    []Film{{Name: "secret-2", Listing: Listing{Hidden: true, Facts: api.Facts{Series: "The secret"}}}}})
 	l := r.lineup()
 	same(t, strings.Join(l.Find("/live/secret/hd/index.m3u8").Groups, ","), "Kids TV")
-	same(t, l.Find("/vod/secret-2/index.m3u8").Series, "Dragons")
+	same(t, l.Find("/vod/secret-2/index.m3u8").SeriesDigests[0], lineup.SeriesDigest("THE-SECRET"))
 	_, text := r.get(lineup.Path)
 	same(t, strings.Contains(text, "secret"), false)
 	for name, want := range map[string]int{"news": 200, "secret": 404} {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
 )
 
@@ -81,9 +82,9 @@ func TestARenamedSeriesKeepsItsSchedulesAndItsFolder(t *testing.T) {
 	r.change(func(c *Contents) { c.Films = []Film{episode(1), episode(2)} })
 	has("Third", 2, "the-show", "second", "third")
 	r.must(r.EditVersion(KindFilm, "e1", "", Edit{Hidden: new(true)}))
-	for _, dir := range []string{"/vod/e1/", "/vod/e2/"} { // for packages
-		same(t, strings.Join(r.lineup().Find(dir).Former, ", "), "Second, The Show")
-	}
+	same(t, strings.Join(r.lineup().Find("/vod/e2/").Former, ", "), "Second, The Show") // for packages
+	same(t, strings.Join(r.lineup().Find("/vod/e1/").SeriesDigests, " "),
+		lineup.SeriesDigest("Third")+" "+lineup.SeriesDigest("Second")+" "+lineup.SeriesDigest("The Show"))
 	rename("third", "THE SHOW")
 	r.open()
 	has("THE SHOW", 2, "the-show", "second", "third")

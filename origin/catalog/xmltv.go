@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weir/internal/base/cowmap"
+	"weir/internal/base/redact"
 	"weir/internal/protocol/lineup"
 	"weir/origin/catalog/internal/guide"
 )
@@ -106,9 +107,25 @@ func (c *channel) xmltv(site, number string) string {
 	if site != "" && lineup.IsImage(c.Image) {
 		logo, from.Links = strings.TrimRight(site, "/")+c.Image, iconElement.ReplaceAllString(from.Links, "")
 	}
+	if redact.HasLogin(logo) {
+		logo = ""
+	}
+	from.Links = withoutLogins(from.Links)
 	// Any other image on this origin would need the viewer's token, and the M3U has that.
 	if icon := `<icon src="` + xmlText(logo) + `"`; logo != "" && !isPath(logo) && !strings.HasPrefix(from.Links, icon) {
 		from.Links = icon + "/>" + from.Links
 	}
 	return `<channel id="` + xmlText(c.id) + `">` + from.Names + "<display-name>" + xmlText(c.Name) + "</display-name>" + from.Links + "</channel>\n"
+}
+
+var linkElement = regexp.MustCompile(`<icon [^>]*>|<url[ >].*?</url>`)
+
+// withoutLogins returns those of a channel's icons and URLs that viewers may have.
+func withoutLogins(links string) string {
+	return linkElement.ReplaceAllStringFunc(links, func(element string) string {
+		if _, url, _ := strings.Cut(element, "://"); redact.HasLogin("http://" + url) {
+			return ""
+		}
+		return element
+	})
 }

@@ -36,20 +36,21 @@ type Lineup struct {
 
 // An Entry is a channel or a video.
 type Entry struct {
-	Dir         string   `json:"dir,omitempty"` // /live/NAME/ or /vod/NAME/
-	ID          int      `json:"id,omitempty"`
-	Title       string   `json:"title,omitempty"`
-	Description string   `json:"description,omitempty"`
-	Image       string   `json:"image,omitempty"`      // a URL, or a path on the origin
-	Backdrop    string   `json:"backdrop,omitempty"`   // likewise
-	Featured    bool     `json:"featured,omitempty"`   // the operator has chosen it for Home
-	Groups      []string `json:"groups,omitempty"`     // its tags, each as the Name of one of the lineup's Groups
-	Series      string   `json:"series,omitempty"`     // the Name of one of the lineup's Series
-	Former      []string `json:"former,omitempty"`     // the titles that its series had before, which packages may still name
-	Encrypted   bool     `json:"encrypted,omitempty"`  // it is no MPEG-TS stream and no file
-	TS          bool     `json:"ts,omitempty"`         // always true: an edge of 1.1 sends apps to ts.m3u8 only then
-	AgeRating   string   `json:"age_rating,omitempty"` // its own or its series'; for a recording the strictest with its channel's and its programmes'
-	Adult       bool     `json:"adult,omitempty"`      // likewise
+	Dir           string   `json:"dir,omitempty"` // /live/NAME/ or /vod/NAME/
+	ID            int      `json:"id,omitempty"`
+	Title         string   `json:"title,omitempty"`
+	Description   string   `json:"description,omitempty"`
+	Image         string   `json:"image,omitempty"`          // a URL, or a path on the origin
+	Backdrop      string   `json:"backdrop,omitempty"`       // likewise
+	Featured      bool     `json:"featured,omitempty"`       // the operator has chosen it for Home
+	Groups        []string `json:"groups,omitempty"`         // its tags, each as the Name of one of the lineup's Groups
+	Series        string   `json:"series,omitempty"`         // the Name of one of the lineup's Series
+	Former        []string `json:"former,omitempty"`         // the titles that its series had before, which packages may still name
+	SeriesDigests []string `json:"series_digests,omitempty"` // a hidden entry has the [SeriesDigest] of each in the place of Series and Former
+	Encrypted     bool     `json:"encrypted,omitempty"`      // it is no MPEG-TS stream and no file
+	TS            bool     `json:"ts,omitempty"`             // always true: an edge of 1.1 sends apps to ts.m3u8 only then
+	AgeRating     string   `json:"age_rating,omitempty"`     // its own or its series'; for a recording the strictest with its channel's and its programmes'
+	Adult         bool     `json:"adult,omitempty"`          // likewise
 
 	// An M3U list has a title's own spelling. These are set only if that differs.
 	Tags      []string `json:"tags,omitempty"`       // from Groups
@@ -163,6 +164,15 @@ func (e *Entry) Playlist() string {
 
 // Digest returns what stands for the directory of a hidden entry.
 func Digest(dir string) string { return hashOf([]byte(dir)) }
+
+// FoldSeries returns what is equal for all spellings of a series' title. It goes through upper case, since a letter may have
+// two lower cases, and takes a hyphen for a space, as the catalogue does.
+func FoldSeries(title string) string {
+	return strings.ToLower(strings.ToUpper(strings.ReplaceAll(title, "-", " ")))
+}
+
+// SeriesDigest returns what stands for the title of a hidden entry's series.
+func SeriesDigest(title string) string { return Digest(FoldSeries(title)) }
 
 func hashOf(text []byte) string {
 	sum := sha256.Sum256(text)

@@ -37,7 +37,7 @@ type Piece struct {
 	Videos   []*Entry `json:"videos,omitzero"`
 	Groups   []*Set   `json:"groups,omitempty"`
 	Series   []*Set   `json:"series,omitempty"`
-	// Hidden has only the groups, the series, the age limits and the event of each, under the [Digest] of its directory.
+	// Hidden has only the groups, the digests of the series, the age limits and the event of each, under the [Digest] of its directory.
 	Hidden map[string]*Entry `json:"hidden,omitempty"`
 
 	ProgrammeImages bool `json:"programme_images,omitempty"`

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"golang.org/x/text/language"
+
+	"weir/internal/base/redact"
 )
 
 // A form is what xmltv.dtd allows in an element.
@@ -119,6 +121,7 @@ func (e *element) finish(rankOf func(lang string) int) bool {
 	e.children = slices.CompactFunc(e.children, func(a, b *element) bool { return a.form.once && a.form == b.form })
 	switch e.name {
 	case "programme":
+		e.dropLogins()
 		return e.child("title") != nil
 	case "rating", "star-rating":
 		if e.child("value") == nil && e.text != "" { // <rating>PG</rating>
@@ -139,6 +142,14 @@ func (e *element) finish(rankOf func(lang string) int) bool {
 		return true
 	}
 	return !e.form.text || e.text != "" || len(e.children) > 0
+}
+
+// dropLogins removes the images and URLs below an element that have a login, since viewers receive its text.
+func (e *element) dropLogins() {
+	e.children = slices.DeleteFunc(e.children, func(c *element) bool {
+		c.dropLogins()
+		return c.name == "icon" && redact.HasLogin(c.attribute("src")) || (c.name == "image" || c.name == "url") && redact.HasLogin(c.text)
+	})
 }
 
 // isImage reports whether apps may receive the URL of an image. One such as file: or smb: leads into the viewer's home.
