@@ -95,7 +95,7 @@ func newEdge(t testing.TB, o Options, origins ...web.Handler) *Edge {
 	}
 	var list []request.Origin
 	for i, h := range origins {
-		list = append(list, request.Origin{Name: fmt.Sprintf("o%d", i+1), Handler: h})
+		list = append(list, request.Origin{Name: fmt.Sprintf("o%d", i+1), Handler: h, Secrets: []string{edgesSecret}})
 	}
 	if o.Origins == nil {
 		o.Origins = func() []request.Origin { return list }

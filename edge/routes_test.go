@@ -27,9 +27,12 @@ func site(name string, pairs ...string) *fake {
 	}}
 }
 
+// edgesSecret opens what origins seal for the edges of tests.
+const edgesSecret = "the subscribers' secret"
+
 func originsOf(handlers ...web.Handler) (list []Origin) {
 	for i, h := range handlers {
-		list = append(list, Origin{Name: fmt.Sprint("o", i+1), Handler: h})
+		list = append(list, Origin{Name: fmt.Sprint("o", i+1), Handler: h, Secrets: []string{edgesSecret}})
 	}
 	return list
 }

@@ -57,7 +57,7 @@ func (e *Edge) Warnings() (all problem.List) {
 	routes := e.router.byName()
 	routed := len(e.router.named()) > 0
 	for _, name := range slices.Sorted(maps.Keys(routes)) {
-		wrong := slices.Concat(routes[name].origins.Warnings(), routes[name].access.Warnings(), routes[name].picker.Warnings())
+		wrong := slices.Concat(routes[name].origins.Warnings(), routes[name].access.Warnings(), routes[name].picker.Warnings(routes[name].origins.CodeKeyIsLocked()))
 		if !routed {
 			return append(wrong, all...)
 		}

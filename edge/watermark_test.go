@@ -29,7 +29,13 @@ import (
 	"weir/token"
 )
 
-var codeKey = watermark.CodeKey{1, 2, 3}
+var codeKey, otherKey = watermark.CodeKey{1, 2, 3}, watermark.CodeKey{9, 9, 9, 9}
+
+// withCodes returns a directory with a key that was made at a Unix time, for the edges of these tests.
+func withCodes(key watermark.CodeKey, made int64) *directory.Directory {
+	sealed := directory.SealCodeKey(watermark.Key{Codes: key, Made: time.Unix(made, 0)}, []string{"another edge's", edgesSecret})
+	return &directory.Directory{Watermarks: sealed, Rights: &rights.Rules{}}
+}
 
 // A marker is an origin of weir with the titles of [broadcast]. It watermarks the video of news from a segment on, with the
 // segment's number for a pattern. The body of such a segment is the letter of its variant, size times.
@@ -50,7 +56,7 @@ var segmentNumber = regexp.MustCompile(`/(?:e|weir)-(\d+)[-.]`)
 
 func newMarker() *marker {
 	m := &marker{size: 1, sizeOfB: 1, asked: map[string]int{}}
-	m.directory.Store(&directory.Directory{CodeKey: &codeKey, Rights: &rights.Rules{}})
+	m.directory.Store(withCodes(codeKey, 1))
 	m.Handler = directory.NewServer(m.directory.Load).Before(web.HandlerFunc(m.serve))
 	return m
 }
@@ -119,7 +125,7 @@ func captured(t *testing.T, e web.Handler, prefix, query string, fields ...strin
 	return letters
 }
 
-var bob = watermark.ViewerOfToken("bob", "")
+var bob = watermark.ViewerOfToken("k1", "bob", "")
 
 // markedEdge returns an edge that requires tokens, and the token of bob.
 func markedEdge(t *testing.T, o Options, origins ...web.Handler) (*Edge, string) {
@@ -139,10 +145,11 @@ func TestEachViewerGetsTheVariantsOfTheirCode(t *testing.T) {
 		}
 		viewers := map[string]watermark.Viewer{
 			r.put(subscriber.Subscriber{Name: "Ann", Created: 7})[0]: {Kind: watermark.Subscriber, Name: "ann", Created: 7},
-			link("bob", "1"): {Kind: watermark.Subject, Name: "bob"},
-			link("bob", "2"): {Kind: watermark.Subject, Name: "bob"},
-			link("", "3"):    {Kind: watermark.TokenID, Name: "3"},
-			link("", ""):     {},
+			link("bob", "1"): bob,
+			link("bob", "2"): bob,
+			link("", "3"):    {Kind: watermark.TokenID, Issuer: "k1", Name: "3"},
+			"/t/" + sign(token.Claims{Subject: "bob", Issuer: "reseller", Expires: time.Now().Add(time.Hour), Paths: []string{"/live/"}}): {
+				Kind: watermark.Subject, Issuer: "reseller", Name: "bob"},
 		}
 		for range 2 {
 			for prefix, v := range viewers {
@@ -180,7 +187,7 @@ func TestWaitingViewersGetTheirVariants(t *testing.T) {
 				blocked++
 				resp, _ = p.Answer(t.Context())
 			}
-			want(t, "the variant", read(resp).text, lettersOf(watermark.ViewerOfToken(fmt.Sprint(i), ""), 5, 1))
+			want(t, "the variant", read(resp).text, lettersOf(watermark.ViewerOfToken("k1", fmt.Sprint(i), ""), 5, 1))
 		}
 		want(t, "viewers, and those who needed a goroutine", []int{len(waiting), blocked}, "[16 1]")
 	})
@@ -264,7 +271,7 @@ func TestACacheInFrontHasAKeyForEachVariant(t *testing.T) {
 			if stored[key] == "" {
 				stored[key] = get(t, e, target, request.CacheField, key).text
 			}
-			want(t, "the variant", stored[key], lettersOf(watermark.ViewerOfToken(fmt.Sprint(i), ""), 3, 1))
+			want(t, "the variant", stored[key], lettersOf(watermark.ViewerOfToken("k1", fmt.Sprint(i), ""), 3, 1))
 		}
 		want(t, "keys", len(stored), 2)
 	})
@@ -338,7 +345,7 @@ func TestAnEdgeKeepsTheKeyOfWatermarksOverARestart(t *testing.T) {
 		if all := e.Warnings(); len(all) != 1 || all[0].Code != problem.WatermarkKeyMissing {
 			t.Errorf("the warnings are %v", all)
 		}
-		m.directory.Store(&directory.Directory{CodeKey: &codeKey, Rights: &rights.Rules{}})
+		m.directory.Store(withCodes(codeKey, 1))
 		wait(time.Minute)
 		want(t, "once it has come", captured(t, e, "/t/"+raw, ""), lettersOf(bob, 0, 16))
 		want(t, "warnings", len(e.Warnings()), 0)
@@ -346,7 +353,7 @@ func TestAnEdgeKeepsTheKeyOfWatermarksOverARestart(t *testing.T) {
 }
 
 func newMarkedRig(t *testing.T, m *marker, o Options) *offloadRig {
-	o.Origins = func() []Origin { return []Origin{{Name: "o1", Handler: m}} }
+	o.Origins = func() []Origin { return originsOf(m) }
 	r := newOffloadRig(t, o, cdn.Options{})
 	readDirectories(t, r.Edge)
 	r.use(provider("a", cdn.Always))
@@ -411,7 +418,7 @@ func TestACDNsBytesAreThoseOfTheViewersVariants(t *testing.T) {
 func TestAnAutoscaledEdgeSendsTheVariantThatIsSigned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMarker()
-		origins := func() []Origin { return []Origin{{Name: "o1", Handler: m}} }
+		origins := func() []Origin { return originsOf(m) }
 		r := newScaledRig(t, Options{Origins: origins}, "x")
 		readDirectories(t, r.Edge)
 		r.edges["x"].Edge = awareEdge(t, live.PlaylistsOptions{NoPrefetch: true},
@@ -425,14 +432,38 @@ func TestAnAutoscaledEdgeSendsTheVariantThatIsSigned(t *testing.T) {
 	})
 }
 
+// The origins of a pair learn of a new key one after the other, and one of 1.2 still states its own in the clear.
+func TestAnEdgeTakesTheNewestKeyThatItCanOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first, second := newMarker(), newMarker()
+		first.directory.Store(&directory.Directory{CodeKey: &otherKey, Rights: &rights.Rules{}})
+		second.directory.Store(&directory.Directory{Rights: &rights.Rules{}})
+		e, _ := markedEdge(t, Options{}, first, second)
+		has := func(when string, key watermark.CodeKey, warnings int) {
+			t.Helper()
+			wait(time.Second)
+			want(t, "the key "+when, *e.router.defaultRoute.origins.CodeKey(), key)
+			want(t, "the warnings "+when, len(e.Warnings()), warnings)
+		}
+		has("beside 1.2", otherKey, 0)
+		second.directory.Store(withCodes(codeKey, 1))
+		has("after the upgrade", codeKey, 0)
+		first.directory.Store(withCodes(otherKey, 2))
+		has("after a replacement", otherKey, 0)
+		locked := directory.SealCodeKey(watermark.Key{Codes: codeKey, Made: time.Unix(3, 0)}, []string{"another edge's"})
+		second.directory.Store(&directory.Directory{Watermarks: locked, Rights: &rights.Rules{}})
+		has("without the secret", otherKey, 1)
+	})
+}
+
 // Two routes may lead to two services, and admit the same token.
 func TestEachServiceHasItsOwnCodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		other := newMarker()
-		other.directory.Store(&directory.Directory{CodeKey: &watermark.CodeKey{9, 9, 9, 9}, Rights: &rights.Rules{}})
+		other.directory.Store(withCodes(otherKey, 1))
 		e, raw := markedEdge(t, Options{}, newMarker())
 		second := following(t, Options{Tokens: e.opts.Tokens}, other)
-		code := other.directory.Load().CodeKey.Code(bob)
+		code := otherKey.Code(bob)
 		for n := range int64(16) {
 			want(t, "of the first", get(t, e, "/t/"+raw+hdSegment(n)).text, lettersOf(bob, n, 1))
 			want(t, "of the second", get(t, second, "/t/"+raw+hdSegment(n)).text, string(rune('A'+code.Variant(watermark.Pattern(n)))))
@@ -555,7 +586,7 @@ func TestAChildsLinkAndAnXtreamLoginHaveTheSubscribersCode(t *testing.T) {
 func TestARouteThatStripsPicksByItsOwnKeyAndHidesIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		other := newMarker()
-		other.directory.Store(&directory.Directory{CodeKey: &watermark.CodeKey{9}, Rights: &rights.Rules{}})
+		other.directory.Store(withCodes(otherKey, 1))
 		e := following(t, Options{QueryAll: true, HonourRequests: true}, other)
 		setRoutes(t, e, Route{Name: "tv", Paths: []string{"/tv/"}, Strip: "/tv", QueryAll: true, Origins: originsOf(newMarker())})
 		synctest.Wait() // until the route follows its origin

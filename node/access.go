@@ -289,6 +289,7 @@ func (e *edgeNode) describe(n *api.Node, host string) {
 func (e *edgeNode) linking() *admin.Linking {
 	return &admin.Linking{Links: e.links, Replaced: e.secrets.ledger, Revocations: e.revoker, Revoked: &e.revocations.Set, NeedsToken: e.needsTokens, Sessions: e.sessions,
 		Blocking:  e.blocking(),
+		Issuers:   func() []string { return e.live.get().Issuers(e.fetchedKeys()) },
 		Key:       func() (token.Key, string) { return e.signer.Key(), e.live.get().Tokens.Audience },
 		OnlyLinks: func() bool { return e.signer.Key().CanSign() && len(e.live.get().Issue.Clients) == 0 }}
 }

@@ -81,7 +81,7 @@ func (d *delivery) prepareListeners(c *changes, old, new *config.Origin) error {
 
 // guard puts an access check in force.
 func (d *delivery) guard(a config.Access) {
-	d.guarded.replace(originAccess(a, d.log).Guard(d.subscribers.Before(d.directory.Before(d.unguarded))))
+	d.guarded.replace(originAccess(a, d.log).Guard(d.subscribers.Before(d.forEdges(d.unguarded))))
 }
 
 // toOperators returns what the operator's page plays from.

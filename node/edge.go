@@ -179,7 +179,7 @@ func (e *edgeNode) openViewers(cfg *config.Edge) (err error) {
 }
 
 func (e *edgeNode) openOrigins(cfg *config.Edge) error {
-	e.origins = newOriginClients(e.dialer)
+	e.origins = newOriginClients(e.dialer, false)
 	e.life.onStop("connections to origins", func(context.Context) error { e.origins.Close(); return nil })
 	var c changes
 	_, err := e.origins.prepare(&c, cfg, config.RouteS3{})

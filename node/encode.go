@@ -26,6 +26,7 @@ import (
 	"weir/node/secrets"
 	"weir/node/settings"
 	"weir/node/sources"
+	"weir/node/watermarks"
 )
 
 // NewEncoder assembles a node that encodes the channels of an origin's config and pushes them to the origins
@@ -152,7 +153,8 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 	if err := b.followPublishers(&b.publishers, db, b.o.Config); err != nil {
 		return err
 	}
-	b.lineup = &channels.Lineup{Config: b.live.get, PictureKey: (&recordStore{store: db, database: db}).pictureKey, Unmarking: b.reports.unmarking}
+	keys := watermarks.New(watermarks.Options{Records: db, Sync: db.Sync, Log: b.log})
+	b.lineup = &channels.Lineup{Config: b.live.get, PictureKey: keys.Pictures, Unmarking: b.reports.unmarking}
 	lists, err := sources.Open(context.Background(), db)
 	if err != nil { // the node starts without its database too
 		b.log.Warn("sources cannot be brought up to date, retrying", "error", err)

@@ -209,8 +209,11 @@ func TestOnlyOperatorsSeeThePasswordOfAnEPG(t *testing.T) {
 	n := d.serve("")
 	epg, _ := webServer(t, "<tv></tv>")
 	d.set(n, fmt.Sprintf(`"catalog.guide": "%s/a?password=lemon\r\n%[1]s/a?password=melon", "player.latency": "steady"`, epg))
-	awaitText(t, n.Addrs().Origin, directory.Path, "steady")
-	_, announced := ask(t, "GET", "http://"+n.Addrs().Origin+directory.Path)
+	var announced string
+	eventually(t, "the settings to be in the directory", func() bool {
+		_, announced = ask(t, "GET", "http://"+n.Addrs().Origin+directory.Path, asEdgeWith(n.origin.live.get().Subscribers.Secret)...)
+		return strings.Contains(announced, "steady")
+	})
 	if d.shows(n, api.SettingsPath, "melon") || d.shows(n, api.ChangesPath, "melon") || strings.Contains(announced+n.log.String(), "melon") {
 		t.Error("the password is shown")
 	}

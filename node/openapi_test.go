@@ -314,7 +314,7 @@ func (w walker) walkVideos() {
 }
 
 func (w walker) walkTraces() {
-	if _, err := w.node.origin.records.watermarkKey(w.Context(), true); err != nil {
+	if _, err := w.node.origin.watermarks.Pictures(w.Context()); err != nil {
 		w.Fatal(err)
 	}
 	id := w.call(`POST traces {"file": "capture.ts", "size": 5, "subjects": ["ann"]}`)["id"]

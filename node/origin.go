@@ -11,6 +11,7 @@ import (
 	"weir/node/journal"
 	"weir/node/publishers"
 	"weir/node/sources"
+	"weir/node/watermarks"
 	"weir/origin/drm"
 	"weir/origin/profiles"
 	"weir/origin/restream"
@@ -83,6 +84,7 @@ type originNode struct {
 
 	// Who may publish and watch.
 	keys        *drm.Keys
+	watermarks  *watermarks.Keys
 	publishers  publishers.Keys
 	countries   *countrySupport
 	rights      *titleRights

@@ -57,6 +57,7 @@ func (b *originNode) assemble(later *lateParts) error {
 	}
 	cfg = b.live.start(b.loadedOrigin())
 	b.o.Config = cfg
+	b.keepWatermarks()
 	if err := b.openAccess(cfg, later); err != nil {
 		return err
 	}
@@ -199,7 +200,7 @@ func (b *originNode) openTitles(cfg *config.Origin, later *lateParts) (err error
 		return err
 	}
 	b.lineup = &channels.Lineup{Config: b.env.config, Added: b.records.added, Stored: b.schedules.stored,
-		Policy: b.encryption.service.Policy, Abilities: b.encryption.service, Publishers: b.publishers.All, PictureKey: b.records.pictureKey,
+		Policy: b.encryption.service.Policy, Abilities: b.encryption.service, Publishers: b.publishers.All, PictureKey: b.watermarks.Pictures,
 		Unmarking: b.reports.unmarking}
 	b.carryFFmpeg(b.lineup)
 	b.titles = &titleIndex{lineup: b.lineup, playout: b.schedules.Playout, videos: b.videos}
@@ -404,7 +405,7 @@ func (b *originNode) openDirectory(cfg *config.Origin, later *late[titleRights])
 	source = b.rights.announcing(source, b.encryption.service.HasHeard)
 	source = b.removals.Announcing(source)
 	source = b.settings.Announcing(source, b.env.config)
-	source = announceCodeKey(b.env, b.records.store, source)
+	source = b.watermarks.Announcing(source, func() []string { return secretsOfEdges(b.env.config()) })
 	return directory.NewServer(reports.Announcing(source))
 }
 
@@ -465,7 +466,7 @@ func (b *originNode) serveIngest(cfg *config.Origin) (err error) {
 	chain := b.channels.ingest.withPieces(auth.pieces)
 	chain = chain.withScheduleCheck(b.schedules.Playout)
 	chain, encoders := chain.withSettings(b.settings.Keeper, auth)
-	chain = chain.withPictureKey(b.records, auth)
+	chain = chain.withPictureKey(b.watermarks, auth)
 	chain = chain.withReports(&b.reports, auth)
 	b.addrs.Ingest, err = chain.serve(b.env, &cfg.Ingest)
 	if err != nil {

@@ -40,14 +40,6 @@ type dialer struct {
 	handover *handover.Table // has that origin's bodies
 }
 
-// origin returns the origin at a URL, which the client reaches.
-func (d *dialer) origin(url string, client *upstream.Client) edge.Origin {
-	if url == d.local {
-		return edge.Origin{Name: url, Handler: d.handover.Client(client, client.CountReceived)}
-	}
-	return edge.Origin{Name: url, Handler: client}
-}
-
 // dial returns a client for what o says.
 func (d *dialer) dial(o upstream.Options) (*upstream.Client, error) {
 	f := &d.fetch
@@ -61,6 +53,7 @@ func (d *dialer) dial(o upstream.Options) (*upstream.Client, error) {
 // originClients are the clients of the origins that one route may fetch from now.
 type originClients struct {
 	dialer  *dialer
+	foreign bool                      // the origins are those of a route, and may belong to another service
 	current atomic.Pointer[originSet] // never changed, only replaced
 }
 
@@ -72,8 +65,8 @@ type originSet struct {
 	clients []*upstream.Client // of each origin
 }
 
-func newOriginClients(d *dialer) *originClients {
-	o := &originClients{dialer: d}
+func newOriginClients(d *dialer, foreign bool) *originClients {
+	o := &originClients{dialer: d, foreign: foreign}
 	o.current.Store(&originSet{})
 	return o
 }
@@ -99,20 +92,32 @@ func (o *originClients) prepare(c *changes, cfg *config.Edge, bucket config.Rout
 	}
 	requests.Router = o.dialer.transport.Router(membership.Media)
 	for i, text := range cfg.Origins {
-		if j := slices.IndexFunc(old.origins, func(o edge.Origin) bool { return o.Name == text }); j >= 0 && same {
-			next.origins, next.clients = append(next.origins, old.origins[j]), append(next.clients, old.clients[j])
-			continue
-		}
 		var client *upstream.Client
-		if requests.Base, err = url.Parse(text); err == nil {
+		if j := slices.IndexFunc(old.origins, func(o edge.Origin) bool { return o.Name == text }); j >= 0 && same {
+			client = old.clients[j]
+		} else if requests.Base, err = url.Parse(text); err == nil {
 			client, err = o.dialer.dial(requests)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("origins[%d]: %w", i, err)
 		}
-		next.origins, next.clients = append(next.origins, o.dialer.origin(text, client)), append(next.clients, client)
+		next.origins, next.clients = append(next.origins, o.origin(cfg, text, client)), append(next.clients, client)
 	}
 	return next.origins, err
+}
+
+// origin returns the origin at a URL, which the client reaches.
+func (o *originClients) origin(cfg *config.Edge, url string, client *upstream.Client) edge.Origin {
+	var handler web.Handler = client
+	if url == o.dialer.local {
+		handler = o.dialer.handover.Client(client, client.CountReceived)
+	}
+	proven := []string{cfg.OriginKey}
+	if !o.foreign {
+		proven = append(proven, cfg.Subscribers.Secret)
+	}
+	secrets := slices.DeleteFunc(append(cfg.Subscribers.Secrets(), cfg.OriginKey), func(s string) bool { return s == "" })
+	return edge.Origin{Name: url, Handler: asEdge(handler, proven...), Secrets: secrets}
 }
 
 func (s *originSet) addBucket(d *dialer, requests upstream.Options) error {

@@ -62,7 +62,7 @@ func (e *edgeNode) prepareRoutes(c *changes, cfg *config.Edge) error {
 	var next []*edgeRoute
 	var list []edge.Route
 	for i := range cfg.Routes {
-		r := &edgeRoute{origins: newOriginClients(e.dialer), stop: func() {}}
+		r := &edgeRoute{origins: newOriginClients(e.dialer, true), stop: func() {}}
 		if j := slices.IndexFunc(former, func(o *edgeRoute) bool { return o.config.Name == cfg.Routes[i].Name }); j >= 0 {
 			*r = *former[j]
 		}

@@ -30,6 +30,7 @@ type secretsPart struct {
 
 	parts    []string
 	held     []func() []secrets.Held
+	recorded map[string]secrets.Recorded
 	groups   []secrets.Group
 	appliers []func() error            // put in force those that no config has
 	content  func() (time.Time, error) // when the secret of content keys may change; nil: the node is no origin
@@ -165,7 +166,8 @@ func (n *Node) keepSecrets(o *admin.Options) {
 		name += " on " + host
 	}
 	p.keeper = secrets.NewKeeper(secrets.Options{Ledger: p.ledger, Name: name, Parts: p.parts, Apply: n.applySecrets, Groups: p.groups,
-		Log: n.log, Registerer: o.Registerer,
+		Recorded: p.recorded,
+		Log:      n.log, Registerer: o.Registerer,
 		Held: func() (all []secrets.Held) {
 			for _, held := range p.held {
 				all = append(all, held()...)

@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync/atomic"
 
+	"weir/internal/protocol/directory"
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire"
 	"weir/node/config"
@@ -96,9 +97,19 @@ func (s *serveNode) outerServer(plain bool) wire.FastOptions {
 	if plain {
 		o.Handler = s.notingFetches(o.Handler)
 	} else {
-		o.Handler = &warmer{next: o.Handler}
+		o.Handler = s.vouching(&warmer{next: o.Handler})
 	}
 	return o
+}
+
+// vouching gives the directory to each machine that the tunnel has admitted, since an edge of 1.2 sends no proof.
+func (s *serveNode) vouching(next web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if req.Path == directory.Path {
+			return asEdge(next, s.origin.live.get().Subscribers.Secret).Serve(ctx, req)
+		}
+		return next.Serve(ctx, req)
+	})
 }
 
 // notingFetches shows the member which clients need the plain port and the machines' pull key.

@@ -17,7 +17,7 @@ import (
 func (b *originNode) serveTraces(cfg *config.Origin, keeper *snapshots.Keeper) {
 	accounts := b.subscribers.Accounts
 	t := tracer.New(tracer.Options{
-		Key:         func(ctx context.Context) (*watermark.Key, error) { return b.records.watermarkKey(ctx, false) },
+		Keys:        b.watermarks.All,
 		Subscribers: accounts,
 		Removed: func(ctx context.Context, take func(watermark.Viewer)) error {
 			return keeper.EachSubscriber(ctx, func(saved records.Record) {

@@ -9,22 +9,14 @@ import (
 
 	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
+	"weir/node/watermarks"
 )
 
 // pictureKeyPath is where an origin's ingest listener gives the service's own encoders the key for their watermarks.
 const pictureKeyPath = "/-/watermark"
 
-// pictureKey returns the key for encoders, and makes the service's key if there is none yet.
-func (r *recordStore) pictureKey(ctx context.Context) (watermark.PictureKey, error) {
-	key, err := r.watermarkKey(ctx, true)
-	if err != nil {
-		return watermark.PictureKey{}, err
-	}
-	return key.Pictures(), nil
-}
-
-// withPictureKey sends encoders that key. Whoever has it can remove a watermark, so a partner's stream key does not get it.
-func (in ingestChain) withPictureKey(r *recordStore, auth *encoderAuth) ingestChain {
+// withPictureKey sends encoders their half of that key. Whoever has it can remove a watermark, so a partner's stream key does not get it.
+func (in ingestChain) withPictureKey(keys *watermarks.Keys, auth *encoderAuth) ingestChain {
 	asks := func(req *web.Request) bool { return req.Path == pictureKeyPath && req.Method == http.MethodGet }
 	serve := func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if !asks(req) {
@@ -33,7 +25,7 @@ func (in ingestChain) withPictureKey(r *recordStore, auth *encoderAuth) ingestCh
 		if !auth.identify(req).Own {
 			return web.NewResponse(http.StatusForbidden, web.String("the key for watermarks is only for the service's own encoders\n"), "Cache-Control", "no-store"), nil
 		}
-		key, err := r.pictureKey(ctx)
+		key, err := keys.Pictures(ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -135,9 +135,8 @@ func TestACDNThatIsSetAtTheOriginReachesItsEdge(t *testing.T) {
 		}
 		_, shown = fetch(t, "http://"+edge.Admin+"/debug/config")
 	}
-	_, directory := fetch(t, "http://"+origin.Viewers+"/-/directory")
-	if !strings.Contains(directory, `"sealed":["`) || slices.ContainsFunc(made, func(s string) bool { return strings.Contains(shown+directory, s) }) {
-		t.Errorf("the directory is %s, and the edge shows\n%s", directory, shown)
+	if slices.ContainsFunc(made, func(s string) bool { return strings.Contains(shown, s) }) {
+		t.Errorf("the edge shows\n%s", shown)
 	}
 }
 

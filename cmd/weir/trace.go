@@ -20,7 +20,8 @@ const (
 
 type traceCmd struct {
 	Source   string        `arg:"" placeholder:"FILE|URL" help:"A capture on this machine, or the URL of a restream, which the origin opens."`
-	Subjects string        `placeholder:"FILE" help:"File with the subjects or IDs of tokens that your back end signs, one a line."`
+	Subjects string        `placeholder:"FILE" help:"File with the subjects of tokens that your back end signs, the IDs of links, or whole tokens, one a line."`
+	Issuer   []string      `sep:"none" placeholder:"ISS" help:"Their issuer, or the ID of their key, if neither is in the edge's config any more."`
 	From     time.Duration `default:"0s" placeholder:"DURATION" help:"Begin this far into a file."`
 	Limit    time.Duration `default:"20m" placeholder:"DURATION" help:"Read at most this much video."`
 
@@ -41,7 +42,7 @@ Examples:
 
 // Run implements the command.
 func (c *traceCmd) Run(ctx context.Context, e env) error {
-	r := api.TraceRequest{From: api.Seconds(c.From), Limit: api.Seconds(c.Limit)}
+	r := api.TraceRequest{From: api.Seconds(c.From), Limit: api.Seconds(c.Limit), Issuers: c.Issuer}
 	var file *os.File
 	var err error
 	if strings.Contains(c.Source, "://") {

@@ -127,7 +127,7 @@ func broadcast(t *testing.T, source []string, path string) {
 	fit := fmt.Sprintf("fps=%d,scale=%d:%d:force_original_aspect_ratio=increase,crop=%[2]d:%[3]d,setsar=1,format=yuv420p", rate, width, height)
 	ffmpeg(t, nil, source, []string{"-t", "21", "-vf", fit, clip})
 
-	marker := picture.Marker{Key: key.Pictures(), First: 230, Segment: 2 * time.Second}
+	marker := picture.Marker{Key: key.Pictures, First: 230, Segment: 2 * time.Second}
 	filters := fmt.Sprintf("[0:v]trim=end=%d,split[plain][video];", 2*segments) +
 		marker.Filters(picture.Graph{Pictures: "1:v", Video: "video", A: "marked", B: "b", Width: width, Height: height}) +
 		";[marked][plain]psnr[a]" // which passes its first input on
@@ -198,7 +198,7 @@ func traced(t *testing.T, path string) bool {
 	if len(soft) > 0 {
 		t.Logf("%d of %d bits right; least %.1f, median %.1f", right, len(soft), soft[0], soft[len(soft)/2])
 	}
-	verdict := Judge(e, key.Codes(), subscribers(1_000_000), 0)
+	verdict := Judge(e, []watermark.CodeKey{key.Codes}, subscribers(1_000_000), 0)
 	for _, s := range verdict.Suspects {
 		t.Logf("named with a chance of error of %.0e", s.Chance)
 		if s.Viewer != pirate {

@@ -16,7 +16,7 @@ var whole = geometry{span{0, Width}, span{0, Height}}
 
 // filmed returns the frames of the pirate's segments: a noisy picture that moves, and is black outside the geometry.
 func filmed(g geometry, first watermark.Pattern, segments, length int) (frames []byte) {
-	layout, random := picture.NewLayout(key.Pictures()), rand.New(rand.NewPCG(uint64(first), 0))
+	layout, random := picture.NewLayout(key.Pictures), rand.New(rand.NewPCG(uint64(first), 0))
 	for n := range segments {
 		p := first + watermark.Pattern(n)
 		signs, variant := layout.Signs(p), float32(sign(codeOf(pirate), p))
@@ -105,7 +105,7 @@ func TestALongCaptureCountsEachSegmentOnceInTheSameMemory(t *testing.T) {
 	tier.Long(t)
 	tier.Unraced(t)
 	const segments = 100
-	d := NewDetector(key.Pictures())
+	d := NewDetector(key.Pictures)
 	for piece := range slices.Chunk(filmed(whole, 200, segments, 20)[7*FrameSize:], 333*FrameSize+5) {
 		d.Write(piece)
 		d.Evidence()
@@ -125,7 +125,7 @@ func TestAMarkIsFoundAfterMinutesWithoutOne(t *testing.T) {
 	tier.Long(t)
 	tier.Unraced(t)
 	e := read(slices.Concat(bytes.Repeat([]byte{90}, 150*Rate*FrameSize), filmed(whole, 0, 70, 20)))
-	if v := Judge(e, key.Codes(), subscribers(1000), 0); !slices.Equal(named(v), []watermark.Viewer{pirate}) {
+	if v := Judge(e, []watermark.CodeKey{key.Codes}, subscribers(1000), 0); !slices.Equal(named(v), []watermark.Viewer{pirate}) {
 		t.Errorf("%s after %d segments", v.Outcome, e.Segments)
 	}
 }

@@ -37,6 +37,7 @@ type Verdict struct {
 // A Suspect is a viewer whose code the capture spells.
 type Suspect struct {
 	Viewer watermark.Viewer
+	Key    int // which of the keys gives the viewer that code
 	// Chance bounds the probability that any innocent candidate ever fits as well.
 	Chance float64
 	// Agreeing are those of the evidence's readings that have the viewer's variant.
@@ -46,20 +47,24 @@ type Suspect struct {
 // maxSuspects bounds a verdict. More accounts than that, mixed, leave too little of each code.
 const maxSuspects = 8
 
-// Judge compares the evidence with the code of each candidate.
+// Judge compares the evidence with the code that each candidate has by each of some keys.
 //
 // look counts the verdicts on this capture, from 1: whoever asks again and again gives chance more tries, and Chance
 // allows for all of them. It is 0 for the only verdict on a capture.
-func Judge(e Evidence, key watermark.CodeKey, candidates iter.Seq[watermark.Viewer], look int) Verdict {
+func Judge(e Evidence, keys []watermark.CodeKey, candidates iter.Seq[watermark.Viewer], look int) Verdict {
 	if e.Segments == 0 {
 		return Verdict{Outcome: NoMark}
 	}
 	ranking, count := newRanking(&e.Weights), 0
 	for v := range candidates {
-		ranking.add(v, key.Code(v))
+		for i := range keys {
+			ranking.add(match{viewer: v, key: i, code: keys[i].Code(v)})
+		}
 		count++
 	}
-	return e.verdict(ranking.best, count, look)
+	verdict := e.verdict(ranking.best, count*len(keys), look)
+	verdict.Candidates = count
+	return verdict
 }
 
 // verdict names those of the best candidates whom chance does not explain.
@@ -74,7 +79,7 @@ func (e *Evidence) verdict(best []match, candidates, look int) Verdict {
 		agreeing := slices.DeleteFunc(slices.Clone(e.Readings), func(r Reading) bool {
 			return (r.Soft > 0) != (m.code.Variant(r.Pattern) == watermark.A)
 		})
-		verdict.Suspects = append(verdict.Suspects, Suspect{m.viewer, chance, agreeing})
+		verdict.Suspects = append(verdict.Suspects, Suspect{m.viewer, m.key, chance, agreeing})
 	}
 	verdict.Outcome = Named
 	if verdict.Suspects == nil {
@@ -98,6 +103,7 @@ type ranking struct {
 
 type match struct {
 	viewer watermark.Viewer
+	key    int
 	code   watermark.Code
 	score  float64
 }
@@ -112,9 +118,8 @@ func newRanking(weights *[watermark.Patterns]float64) *ranking {
 	return r
 }
 
-func (r *ranking) add(v watermark.Viewer, code watermark.Code) {
-	m := match{viewer: v, code: code}
-	for i, value := range code {
+func (r *ranking) add(m match) {
+	for i, value := range m.code {
 		m.score += r.scores[i][value]
 	}
 	if len(r.best) == maxSuspects && m.score <= r.best[maxSuspects-1].score || slices.Contains(r.best, m) {

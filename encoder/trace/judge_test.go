@@ -53,7 +53,7 @@ func TestAVerdictSaysWhoOrWhyNot(t *testing.T) {
 		"a stranger":          {spelled(0, 300, clearly(subscriber(-1))), 0, NoMatch, nil, 0},
 		"two averaged":        {spelled(0, 100, averaged), 0, Named, []watermark.Viewer{subscriber(5), pirate}, 0},
 	} {
-		v := Judge(c.evidence, key.Codes(), subscribers(1000), c.look)
+		v := Judge(c.evidence, []watermark.CodeKey{key.Codes}, subscribers(1000), c.look)
 		if v.Outcome != c.outcome || !slices.Equal(named(v), c.named) || v.More != c.more {
 			t.Errorf("%s: %s, %v, %v more; want %s, %v, %v", name, v.Outcome, named(v), v.More, c.outcome, c.named, c.more)
 		}
@@ -63,7 +63,7 @@ func TestAVerdictSaysWhoOrWhyNot(t *testing.T) {
 func TestASuspectIsNamedOnceWithTheSegmentsThatAgree(t *testing.T) {
 	e := spelled(0, 60, clearly(pirate))
 	e.Add(Reading{Pattern: 60, Soft: -clearly(pirate)(60)})
-	v := Judge(e, key.Codes(), slices.Values([]watermark.Viewer{pirate, subscriber(1), pirate}), 0)
+	v := Judge(e, []watermark.CodeKey{key.Codes}, slices.Values([]watermark.Viewer{pirate, subscriber(1), pirate}), 0)
 	if len(v.Suspects) != 1 || !slices.Equal(v.Suspects[0].Agreeing, e.Readings[:60]) {
 		t.Errorf("%+v", v)
 	}
@@ -157,7 +157,7 @@ func TestNoInnocentIsNamedInTenThousandTrials(t *testing.T) {
 type crowd [4][]uint64
 
 func newCrowd(accounts int) (c crowd) {
-	codes := key.Codes()
+	codes := key.Codes
 	for v := range subscribers(accounts) {
 		code := codes.Code(v)
 		for i := range c {
@@ -185,7 +185,7 @@ func (c crowd) best(e *Evidence) []match {
 		return int(math.Copysign(1, logTries(len(c[0]), 0)+logTail(&e.Weights, top-2*lost)-math.Log(threshold)))
 	})
 	against := make([]uint16, 4096)
-	ranking, codes := newRanking(&e.Weights), key.Codes()
+	ranking, codes := newRanking(&e.Weights), key.Codes
 	for from := 0; from < len(c[0]); from += len(against) {
 		against = against[:min(len(against), len(c[0])-from)]
 		clear(against)
@@ -198,7 +198,7 @@ func (c crowd) best(e *Evidence) []match {
 		}
 		for n, count := range against {
 			if int(count) <= most {
-				ranking.add(subscriber(from+n), codes.Code(subscriber(from+n)))
+				ranking.add(match{viewer: subscriber(from + n), code: codes.Code(subscriber(from + n))})
 			}
 		}
 	}

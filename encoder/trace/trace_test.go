@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	key    = watermark.Key{1, 2, 3}
+	key    = watermark.KeyFromSeed(append([]byte{1, 2, 3}, make([]byte, 29)...))
 	pirate = subscriber(777)
 )
 
@@ -26,10 +26,10 @@ func subscribers(count int) iter.Seq[watermark.Viewer] {
 	}
 }
 
-func codeOf(v watermark.Viewer) watermark.Code { return new(key.Codes()).Code(v) }
+func codeOf(v watermark.Viewer) watermark.Code { return key.Codes.Code(v) }
 
 func read(frames []byte) Evidence {
-	d := NewDetector(key.Pictures())
+	d := NewDetector(key.Pictures)
 	d.Write(frames)
 	return d.Evidence()
 }

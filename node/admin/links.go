@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -26,9 +25,9 @@ import (
 const (
 	usualLinkLife = 30 * 24 * time.Hour
 	maxLinks      = 100_000 // that one edge lists, and that are valid
-	linkIDLength  = 12      // 60 bits: an ID is no secret, and each character makes the link longer
-	maxSubject    = 128
-	maxStreams    = 100
+
+	maxSubject = 128
+	maxStreams = 100
 )
 
 // A storedLink is a link without its token, and with what a revocation may name.
@@ -83,6 +82,7 @@ type Linking struct {
 	// OnlyLinks reports whether the edge signs tokens, and for no client of issue.clients_file.
 	OnlyLinks func() bool
 	Sessions  SessionService
+	Issuers   func() []string // those that the config names, and the IDs of the keys
 }
 
 // linkAPI makes, lists and revokes links.
@@ -207,7 +207,7 @@ func (a linkAPI) make(r *http.Request) (int, any, error) {
 	case rowsOf(a.Links, selection{}, "", matchesLink).Total >= maxLinks:
 		return 0, nil, api.Errorf(http.StatusConflict, "too_many", "this edge lists %d links that have not expired: have your site request tokens instead (issue.clients_file)", maxLinks)
 	}
-	l.ID, l.Subject, l.Streams, l.By, l.Made = rand.Text()[:linkIDLength], strings.TrimSpace(asked.Subject), asked.Streams, cmp.Or(callerOf(r).via, callerOf(r).Name), time.Now().UTC()
+	l.ID, l.Subject, l.Streams, l.By, l.Made = token.NewLinkID(), strings.TrimSpace(asked.Subject), asked.Streams, cmp.Or(callerOf(r).via, callerOf(r).Name), time.Now().UTC()
 	l.Expires = l.Made.Add(life).Truncate(time.Second)
 	key, audience := a.Key()
 	signed, err := token.Sign(key, claimsOf(&l, dir, key.Issuer, audience))

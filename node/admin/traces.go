@@ -93,12 +93,12 @@ func (a *Server) withKnownSubjects(routes []Route) []Route {
 	})
 }
 
-// known returns the subjects and IDs of all edges' links, and the subjects of their sessions.
+// known returns all edges' links, the subjects of their sessions, and the issuers of tokens.
 func (a linkAPI) known(ctx context.Context) *api.TraceKnown {
 	links := a.gather(ctx, selection{paging: paging{limit: maxRows}})
-	k := &api.TraceKnown{Subjects: []string{}, Missing: links.Missing}
+	k := &api.TraceKnown{Subjects: []string{}, Links: map[string]string{}, Issuers: a.Issuers(), Missing: links.Missing}
 	for _, l := range links.Rows {
-		k.Subjects = append(k.Subjects, cmp.Or(l.Subject, l.ID))
+		k.Links[l.ID] = l.Subject
 	}
 	if left := links.Total - len(links.Rows); left > 0 {
 		k.Missing = append(k.Missing, fmt.Sprintf("the oldest %d links", left))
@@ -110,13 +110,13 @@ func (a linkAPI) known(ctx context.Context) *api.TraceKnown {
 	for _, edge := range s.Silent {
 		k.Missing = append(k.Missing, "the sessions of "+edge)
 	}
-	before := len(k.Subjects)
 	for _, one := range s.Sessions {
 		if one.Subject != "" && one.Issuer != subscribers.Issuer {
 			k.Subjects = append(k.Subjects, one.Subject)
+			k.Issuers = append(k.Issuers, one.Issuer)
 		}
 	}
-	if left := s.All - len(s.Sessions); left > 0 && len(k.Subjects) > before {
+	if left := s.All - len(s.Sessions); left > 0 && len(k.Subjects) > 0 {
 		k.Missing = append(k.Missing, fmt.Sprintf("the oldest %d sessions", left))
 	}
 	return k

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -199,4 +200,26 @@ func (c *Edge) WhyNoLinks() string {
 		return "this edge would refuse its own links: add the public half of issue.key to tokens.keys"
 	}
 	return ""
+}
+
+// Issuers returns all that an edge's config, and the keys that it has fetched, could make the issuer of a [token.Holder].
+func (c *Edge) Issuers(fetched []token.Key) []string {
+	all, keys := []string{c.Issue.Issuer}, slices.Clone(fetched)
+	sections := []*Tokens{&c.Tokens}
+	for i := range c.Routes {
+		sections = append(sections, &c.As(&c.Routes[i]).Tokens)
+	}
+	for _, t := range sections {
+		all, keys = append(all, t.Issuers...), append(keys, t.DirKeys...)
+		for _, k := range t.Keys {
+			keys = append(keys, k.Key)
+		}
+		for _, set := range t.KeySets {
+			all = append(all, set.Issuer)
+		}
+	}
+	for _, k := range keys {
+		all = append(all, cmp.Or(k.Issuer, k.ID))
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
 }

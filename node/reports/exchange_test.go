@@ -207,8 +207,8 @@ func TestOnlyThePullKeyOfAnEdgeMakesAMember(t *testing.T) {
 	}
 	f("edges-paris", "11.0.0.1:1", Member)
 	f("paris", "10.0.0.1:1", Member)
-	f("akamai", "11.0.0.1:1", Doubtful)
-	f("our-CDN", "10.0.0.1:1", Doubtful)
+	f("akamai", "11.0.0.1:1", Cache)
+	f("our-CDN", "10.0.0.1:1", Cache)
 }
 
 func TestARestartedEdgeIsListedOnce(t *testing.T) {

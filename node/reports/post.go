@@ -4,34 +4,25 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"io"
 	"maps"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/directory"
-	"weir/internal/transport/hostaddr"
 	"weir/internal/transport/web"
-	"weir/node/config"
 )
 
 // OriginPath is where an origin takes the reports of its edges and encoders.
 const OriginPath = "/-/reports"
 
 const (
-	// credentialField proves that a request comes from a node. The pull key does not, since a CDN adds it to viewers' requests.
-	credentialField = "Weir-Report-Credential"
 	// afterRefusal is how long a node posts nothing to an origin that has refused its report.
 	afterRefusal = time.Minute
 
@@ -106,71 +97,6 @@ func shortened(all problem.List) problem.List {
 		}
 	}
 	return all
-}
-
-// credentials returns a header that proves each secret. An origin needs to share only one, so a node with a wrong one is heard.
-func credentials(secrets []string) (h web.Header) {
-	var all []string
-	for _, secret := range secrets {
-		all = append(all, credential(secret))
-	}
-	if all != nil {
-		h.Set(credentialField, strings.Join(all, " "))
-	}
-	return h
-}
-
-func credential(secret string) string {
-	h := hmac.New(sha256.New, []byte(secret))
-	h.Write([]byte("weir reports"))
-	return hex.EncodeToString(h.Sum(nil))
-}
-
-// Trust is how far an origin believes the sender of a request.
-type Trust int
-
-// The degrees of trust.
-const (
-	Stranger Trust = iota
-	Doubtful       // a CDN, or an edge that lacks the subscribers' secret
-	Member         // a node of the service
-)
-
-// TrustOfEdge returns what a request proves to an origin with these secrets. A CDN has a pull key too, so only that of an
-// edge makes a member, and only where there is no subscribers' secret.
-func TrustOfEdge(req *web.Request, subscribers []string, pullKeys []config.Secret) Trust {
-	if proves(req, subscribers) {
-		return Member
-	}
-	trust := Stranger
-	for _, key := range pullKeys {
-		switch {
-		case !proves(req, []string{key.Secret}):
-		case cmp.Or(subscribers...) == "" && isOfEdge(key.Name, req.Remote.Addr()):
-			return Member
-		default:
-			trust = Doubtful
-		}
-	}
-	return trust
-}
-
-// isOfEdge reports whether the sender of a pull key is an edge, by the key's name or else by the sender's network.
-func isOfEdge(key string, from netip.Addr) bool {
-	key = strings.ToLower(key)
-	return !strings.Contains(key, "cdn") && (strings.HasPrefix(key, "edge") || !hostaddr.IsOnInternet(from))
-}
-
-// proves reports whether a request comes from a node that has one of the secrets.
-func proves(req *web.Request, secrets []string) bool {
-	if req.Header.Has("CDN-Loop") {
-		return false
-	}
-	sent := strings.Fields(req.Header.Get(credentialField))
-	return slices.ContainsFunc(secrets, func(secret string) bool {
-		want := []byte(credential(secret))
-		return secret != "" && slices.ContainsFunc(sent, func(got string) bool { return hmac.Equal([]byte(got), want) })
-	})
 }
 
 // ServeOrigin responds at [OriginPath] to a sender that is no [Stranger]. No response has traits.

@@ -59,7 +59,7 @@ func (s *search) answer(stopped error) api.Trace {
 		t.Text = fmt.Sprintf("%s cannot be traced: %v.", s.source.name, stopped)
 	case isAnonymous:
 		t.State = api.TraceNoMatch
-		t.Text = "Nobody is named. The video was fetched without an account, or with a token that has neither sub nor jti. All such viewers get the same mark."
+		t.Text = "Nobody is named. The video was fetched without an account or a token. All such viewers get the same mark."
 	default:
 		t.State, t.Text = s.whyNobody()
 		t.Notes = s.caveats(stopped)
@@ -73,7 +73,7 @@ func (s *search) whyNobody() (api.TraceState, string) {
 	case s.verdict.Outcome == trace.TooLittle:
 		return api.TraceTooLittle, fmt.Sprintf("%s, which is too few to be sure. It takes about %s more of such video.", found, roughly(s.verdict.More))
 	case s.verdict.Outcome == trace.NoMatch:
-		return api.TraceNoMatch, fmt.Sprintf("%s, and fits none of the %s. If your back end signs tokens, or a link has expired, give a list of their subjects.",
+		return api.TraceNoMatch, fmt.Sprintf("%s, and fits none of the %s. If your back end signs tokens, or a link has expired, give a list of their subjects or IDs, and their issuer.",
 			found, counted(s.candidates.accounts(s.verdict.Candidates), "candidate"))
 	case s.read < leastVideo:
 		return api.TraceNoMark, fmt.Sprintf("Nobody is named. No mark was found in %s of video, which may be too short: capture two minutes.", clock(s.read))
@@ -104,7 +104,7 @@ func (s *search) caveats(stopped error) (all []string) {
 }
 
 func (s *search) suspect(found trace.Suspect) api.TraceSuspect {
-	out := api.TraceSuspect{Name: found.Viewer.Name, Chance: found.Chance, Segments: []api.TraceSegment{}}
+	out := api.TraceSuspect{Name: found.Viewer.Name, Issuer: found.Viewer.Issuer, Chance: found.Chance, Segments: []api.TraceSegment{}}
 	who := ""
 	switch found.Viewer.Kind {
 	case watermark.Subject:
@@ -113,6 +113,10 @@ func (s *search) suspect(found trace.Suspect) api.TraceSuspect {
 	case watermark.TokenID:
 		out.Kind = api.SuspectToken
 		who = fmt.Sprintf("the link or token with the ID %q", out.Name)
+		if subject := s.candidates.links[out.Name]; subject != "" {
+			who = fmt.Sprintf("the link with the ID %q, which was made for %q", out.Name, subject)
+			out.Kind, out.Name, out.Link = api.SuspectSubject, subject, out.Name
+		}
 	default:
 		name, exists := s.o.Subscribers.NameOf(found.Viewer)
 		out.Kind = api.SuspectSubscriber
@@ -124,6 +128,9 @@ func (s *search) suspect(found trace.Suspect) api.TraceSuspect {
 			who += ", who was added on " + out.Created.Format(time.DateOnly) + " and has since been removed"
 		}
 	}
+	if out.Issuer != "" {
+		who += fmt.Sprintf(" from the issuer %q", out.Issuer)
+	}
 	for _, r := range found.Agreeing {
 		variant := "A"
 		if r.Soft < 0 {
@@ -134,6 +141,13 @@ func (s *search) suspect(found trace.Suspect) api.TraceSuspect {
 	}
 	out.Text = fmt.Sprintf("The video comes from %s. That rests on %d of its %s. The chance that this names an innocent account is less than 1 in %s.",
 		who, len(out.Segments), counted(len(s.evidence.Readings), "marked segment"), odds(found.Chance))
+	if found.Key > 0 {
+		out.KeyReplaced = s.keys[found.Key-1].Made
+		out.Text += " The mark is of a former key, which was replaced on " + out.KeyReplaced.Format(time.DateOnly) + ", and whoever has that key could have forged it."
+	}
+	if found.Viewer.Kind == watermark.Subject && out.Issuer == "" {
+		out.Text += " It names no issuer, so it fits each link and token with that subject."
+	}
 	return out
 }
 

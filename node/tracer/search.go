@@ -38,7 +38,7 @@ type search struct {
 	o          *Options
 	job        *job
 	source     *source
-	key        *watermark.Key
+	keys       []watermark.Key // the newest first
 	candidates *candidates
 
 	duration time.Duration // of the source; 0: it is live
@@ -51,40 +51,50 @@ type search struct {
 	looks        int // the verdicts so far that could have named somebody
 	evidence     trace.Evidence
 	verdict      trace.Verdict
+	triesFormer  bool // the former keys count too
 	triedRemoved bool
 }
 
 // A place is a stretch of the source that is read without a jump.
 type place struct {
 	from, read time.Duration
-	detector   *trace.Detector
+	detectors  map[watermark.PictureKey]*trace.Detector
 	earlier    trace.Evidence // of the places before
 }
 
 // evidence returns that of this place and the earlier ones, with the source's times.
 func (p *place) evidence() trace.Evidence {
-	own, all := p.detector.Evidence(), p.earlier
-	all.Length += own.Length
-	all.Segments += own.Segments
-	all.Marked += own.Marked
+	all := p.earlier
+	all.Length += p.read
 	all.Readings = slices.Clone(all.Readings)
-	for _, r := range own.Readings {
-		r.At += p.from
-		all.Readings = append(all.Readings, r)
+	for _, d := range p.detectors { // each segment has the patterns of one key
+		own := d.Evidence()
+		all.Segments += own.Segments
+		all.Marked += own.Marked
+		for _, r := range own.Readings {
+			r.At += p.from
+			all.Readings = append(all.Readings, r)
+		}
+		for pattern, w := range own.Weights {
+			all.Weights[pattern] += w
+		}
 	}
-	for pattern, w := range own.Weights {
-		all.Weights[pattern] += w
-	}
+	slices.SortStableFunc(all.Readings, func(a, b trace.Reading) int { return cmp.Compare(a.At, b.At) })
 	return all
 }
 
-func newSearch(o *Options, j *job, src *source, key *watermark.Key, c *candidates) *search {
-	return &search{o: o, job: j, source: src, key: key, candidates: c, verdict: trace.Verdict{Outcome: trace.NoMark}}
+func newSearch(o *Options, j *job, src *source, keys []watermark.Key, c *candidates) *search {
+	return &search{o: o, job: j, source: src, keys: keys, candidates: c, verdict: trace.Verdict{Outcome: trace.NoMark}}
 }
 
-// moveTo begins a place. It has a detector of its own, since one that has long found nothing searches seldom.
+// moveTo begins a place. It has detectors of its own, since one that has long found nothing searches seldom.
 func (s *search) moveTo(position time.Duration) {
-	s.place = place{from: position, detector: trace.NewDetector(s.key.Pictures()), earlier: s.evidence}
+	s.place = place{from: position, detectors: map[watermark.PictureKey]*trace.Detector{}, earlier: s.evidence}
+	for _, key := range s.keys {
+		if s.place.detectors[key.Pictures] == nil {
+			s.place.detectors[key.Pictures] = trace.NewDetector(key.Pictures)
+		}
+	}
 	s.visited++
 	s.lastMark = s.read
 }
@@ -101,7 +111,7 @@ func (s *search) run(ctx context.Context) {
 		s.look(ctx)
 	}
 	if s.evidence.Segments > 0 && s.verdict.Outcome != trace.Named && ctx.Err() == nil {
-		s.addRemoved(ctx)
+		s.widen(ctx)
 	}
 	answer := s.answer(cmp.Or(context.Cause(ctx), err))
 	s.job.update(func(t *api.Trace) { *t = answer })
@@ -194,7 +204,9 @@ func (s *source) guard(ctx context.Context, frames <-chan struct{}, cancel conte
 
 // take reads a frame. It returns a position if the search should go on there.
 func (s *search) take(ctx context.Context, frame []byte) (next time.Duration) {
-	_, _ = s.place.detector.Write(frame) // it never fails
+	for _, d := range s.place.detectors {
+		_, _ = d.Write(frame) // it never fails
+	}
 	s.place.read += frameTime
 	s.read += frameTime
 	if s.read-s.lastLook >= s.lookAfter() {
@@ -247,7 +259,7 @@ func (s *search) look(ctx context.Context) {
 		s.judge()
 	}
 	if s.verdict.Outcome == trace.NoMatch && ctx.Err() == nil {
-		s.addRemoved(ctx)
+		s.widen(ctx)
 	}
 }
 
@@ -255,7 +267,24 @@ func (s *search) judge() {
 	if math.Exp2(-float64(s.evidence.Segments)) < trace.Threshold { // fewer segments name nobody, and so give chance no try
 		s.looks++
 	}
-	s.verdict = trace.Judge(s.evidence, s.key.Codes(), s.candidates.all, max(s.looks, 1))
+	var codes []watermark.CodeKey
+	for i, key := range s.keys {
+		if i == 0 || s.triesFormer {
+			codes = append(codes, key.Codes)
+		}
+	}
+	s.verdict = trace.Judge(s.evidence, codes, s.candidates.all, max(s.looks, 1))
+}
+
+// widen judges again with what a fresh capture does not need: the former keys, and then the removed subscribers.
+func (s *search) widen(ctx context.Context) {
+	if !s.triesFormer && len(s.keys) > 1 {
+		s.triesFormer = true
+		s.judge()
+	}
+	if s.verdict.Outcome != trace.Named {
+		s.addRemoved(ctx)
+	}
 }
 
 // addRemoved judges again with the subscribers whom only snapshots have, once.

@@ -32,8 +32,8 @@ const (
 
 // Options configures a [Tracer].
 type Options struct {
-	// Key returns the service's key; nil: no channel has ever been marked.
-	Key         func(context.Context) (*watermark.Key, error)
+	// Keys returns the generations of the service's key, the newest first; none: no channel has ever been marked.
+	Keys        func(context.Context) ([]watermark.Key, error)
 	Subscribers Subscribers
 	// Removed calls take with the removed subscribers whom snapshots have, also more than once. Its error says which
 	// snapshots it has not read.
@@ -78,11 +78,11 @@ func (t *Tracer) Start(ctx context.Context, r api.TraceRequest, by string) (api.
 	if err != nil {
 		return api.Trace{}, err
 	}
-	key, err := t.o.Key(ctx)
+	keys, err := t.o.Keys(ctx)
 	if err != nil {
 		return api.Trace{}, err
 	}
-	if key == nil {
+	if len(keys) == 0 {
 		return api.Trace{}, api.Errorf(http.StatusConflict, "no_watermarks",
 			"no channel of this service has ever been marked, so no capture has a watermark: mark the channel, and capture the restream after that")
 	}
@@ -98,7 +98,7 @@ func (t *Tracer) Start(ctx context.Context, r api.TraceRequest, by string) (api.
 		cancel(err)
 		return api.Trace{}, err
 	}
-	go t.work(ctx, newSearch(&t.o, j, src, key, all))
+	go t.work(ctx, newSearch(&t.o, j, src, keys, all))
 	return j.describe(), nil
 }
 

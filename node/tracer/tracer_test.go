@@ -2,6 +2,7 @@ package tracer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -32,7 +33,11 @@ import (
 )
 
 var (
-	key     = watermark.Key{7}
+	key = watermark.KeyFromSeed(append([]byte{7}, make([]byte, 31)...))
+	// The service has replaced its codes once, and then all of its key.
+	second = watermark.Key{Pictures: key.Pictures, Codes: watermark.CodeKey{2}, Made: time.Date(2027, 2, 1, 0, 0, 0, 0, time.UTC)}
+	third  = watermark.Key{Pictures: watermark.PictureKey{3}, Codes: watermark.CodeKey{3}, Made: time.Date(2027, 3, 1, 0, 0, 0, 0, time.UTC)}
+
 	ann     = watermark.Viewer{Kind: watermark.Subscriber, Name: "ann", Created: 1e9}
 	bob     = watermark.Viewer{Kind: watermark.Subscriber, Name: "bob", Created: 1e9}
 	removed = watermark.Viewer{Kind: watermark.Subscriber, Name: "ann", Created: 9e8}
@@ -48,7 +53,7 @@ func (twoSubscribers) NameOf(v watermark.Viewer) (string, bool) { return v.Name,
 
 func newTracer(t *testing.T) *Tracer {
 	tr := New(Options{
-		Key:         func(context.Context) (*watermark.Key, error) { return &key, nil },
+		Keys:        func(context.Context) ([]watermark.Key, error) { return []watermark.Key{key}, nil },
 		Subscribers: twoSubscribers{},
 		Removed: func(_ context.Context, take func(watermark.Viewer)) error {
 			take(removed)
@@ -62,7 +67,8 @@ func newTracer(t *testing.T) *Tracer {
 // A film is a capture in YUV4MPEG2 of any length, whose frames are drawn when they are read. It has segments of a second.
 type film struct {
 	viewer       watermark.Viewer
-	length, mark time.Duration // the mark begins at mark
+	length, mark time.Duration     // the mark begins at mark
+	codes        watermark.CodeKey // zero: those of key
 }
 
 const (
@@ -70,12 +76,12 @@ const (
 	filmFrame  = int64(len("FRAME\n") + 128*72)
 )
 
-var layout = picture.NewLayout(key.Pictures())
+var layout = picture.NewLayout(key.Pictures)
 
 func (f film) size() int64 { return int64(len(filmHeader)) + 5*int64(f.length.Seconds())*filmFrame }
 
 func (f film) frame(n int64) []byte {
-	codes := key.Codes()
+	codes := cmp.Or(f.codes, key.Codes)
 	code, pattern := codes.Code(f.viewer), watermark.Pattern(n/5+200)
 	signs, noise := layout.Signs(pattern), rand.New(rand.NewPCG(uint64(n), 1))
 	amplitude := 2 - 4*float32(code.Variant(pattern))
@@ -181,11 +187,13 @@ func TestEachKindOfCaptureGetsItsAnswer(t *testing.T) {
 		"MP4 that was cut off":          {file: io.NewSectionReader(mp4, 0, mp4.Size()/2), state: api.TraceFailed, words: []string{"has no index"}},
 		"a start within a segment":      {file: io.NewSectionReader(transport, 10_001, transport.Size()-10_001), state: api.TraceNamed, words: []string{"subscriber bob"}},
 		"a removed namesake":            {file: film{viewer: removed, length: minute}.open(), state: api.TraceNamed, words: []string{"has since been removed"}},
-		"a subject in Notepad's file": {request: api.TraceRequest{SubjectsFile: utf16}, file: film{viewer: watermark.ViewerOfToken("jörg", ""), length: minute}.open(),
+		"a subject in Notepad's file": {request: api.TraceRequest{SubjectsFile: utf16}, file: film{viewer: watermark.ViewerOfToken("", "jörg", ""), length: minute}.open(),
 			state: api.TraceNamed, words: []string{`the subject "jörg"`}},
-		"a link": {request: api.TraceRequest{Known: &api.TraceKnown{Subjects: []string{"L1"}}}, file: film{viewer: watermark.ViewerOfToken("", "L1"), length: minute}.open(),
-			state: api.TraceNamed, words: []string{`the ID "L1"`}},
-		"an unknown subject":    {file: film{viewer: watermark.ViewerOfToken("eve", ""), length: 40 * time.Second}.open(), state: api.TraceNoMatch, words: []string{"none of the 3 candidates", "only edges know"}},
+		"a link": {request: api.TraceRequest{Known: &api.TraceKnown{Links: map[string]string{"L1": "John", "L2": "John"}}}, file: film{viewer: watermark.ViewerOfToken("", "", "L1"), length: minute}.open(),
+			state: api.TraceNamed, words: []string{`the ID "L1", which was made for "John"`}},
+		"a reseller's customer": {request: api.TraceRequest{Subjects: []string{"1001"}, Known: &api.TraceKnown{Issuers: []string{"shop", "reseller"}}},
+			file: film{viewer: watermark.ViewerOfToken("reseller", "1001", ""), length: minute}.open(), state: api.TraceNamed, words: []string{`"1001" from the issuer "reseller"`}},
+		"an unknown subject":    {file: film{viewer: watermark.ViewerOfToken("", "eve", ""), length: 40 * time.Second}.open(), state: api.TraceNoMatch, words: []string{"none of the 3 candidates", "only edges know"}},
 		"no account":            {file: film{length: minute}.open(), state: api.TraceNoMatch, words: []string{"without an account"}},
 		"too short":             {file: film{viewer: ann, length: 12 * time.Second}.open(), state: api.TraceTooLittle, words: []string{"more of such video"}},
 		"a limit":               {request: api.TraceRequest{Limit: api.Seconds(12 * time.Second)}, file: film{viewer: ann, length: time.Hour}.open(), state: api.TraceTooLittle, words: []string{"limit of 0:12"}},
@@ -203,6 +211,20 @@ func TestEachKindOfCaptureGetsItsAnswer(t *testing.T) {
 				t.Errorf("the metric counts %v", n)
 			}
 		})
+	}
+}
+
+// The DVR has the patterns of its time, and edges send it by the codes of today.
+func TestATraceReadsAllKeysAndSaysWhenItRestsOnAFormerOne(t *testing.T) {
+	needFFmpeg(t)
+	tr := newTracer(t)
+	tr.o.Keys = func(context.Context) ([]watermark.Key, error) { return []watermark.Key{third, second, key}, nil }
+	for codes, replaced := range map[watermark.CodeKey]time.Time{key.Codes: second.Made, third.Codes: {}} {
+		got := run(t, tr, api.TraceRequest{}, film{viewer: ann, codes: codes, length: time.Minute}.open())
+		expect(t, got, api.TraceNamed, "subscriber ann")
+		if s := got.Suspects[0]; !s.KeyReplaced.Equal(replaced) || strings.Contains(s.Text, "former key, which was replaced on 2027-02-01") == replaced.IsZero() {
+			t.Errorf("the key was replaced at %v: %s", s.KeyReplaced, s.Text)
+		}
 	}
 }
 
@@ -306,7 +328,7 @@ func TestABadRequestStartsNoTrace(t *testing.T) {
 			t.Errorf("%+v: %v", r, err)
 		}
 	}
-	tr.o.Key = func(context.Context) (*watermark.Key, error) { return nil, nil }
+	tr.o.Keys = func(context.Context) ([]watermark.Key, error) { return nil, nil }
 	if _, err := tr.Start(t.Context(), api.TraceRequest{File: "a.ts", Size: 1}, ""); web.ReasonOf(err) != "no_watermarks" {
 		t.Errorf("without a key: %v", err)
 	}

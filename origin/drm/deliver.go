@@ -33,8 +33,7 @@ func (k *Keys) admit(req *web.Request) error {
 	switch {
 	case s.Public:
 		return nil
-	case !h.Has(contentkey.RequestField) || !strings.Contains(loop, "; node=") || strings.Contains(loop, ",") ||
-		h.Has("Via") || h.Has("Forwarded") || h.Has("X-Forwarded-For"):
+	case !contentkey.IsDirect(h) || !strings.Contains(loop, "; node=") || strings.Contains(loop, ","):
 		return contentkey.Refusal(http.StatusForbidden, "this origin delivers content keys only to edges that support them and connect without a proxy (drm.public)")
 	case !s.Guarded && !req.Remote.Addr().IsLoopback():
 		return contentkey.Refusal(http.StatusForbidden, "this origin admits every client, so it delivers content keys only to edges on its machine: set access.mode")

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
@@ -9,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -20,6 +22,9 @@ import (
 	"weir/bench"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/watermark"
+	"weir/internal/storage/records"
+	"weir/node/watermarks"
 )
 
 // machineNotes describe the state directory of a lone weir serve and its backups, by what the operator has handed out.
@@ -275,18 +280,70 @@ func openCatchUp(t *testing.T, s specimen) {
 	var notes catchUpNotes
 	s.readNotes(&notes)
 	m := newMachine(t, s.dir)
+	atEdge, _ := os.ReadFile(filepath.Join(m.state, "edge", "rights.json-watermark.key")) // only later specimens have it
 	m.start()
 	m.ready()
 	m.until("the span with its key", func() bool { return maps.Equal(m.encrypted(notes.Dir), notes.Sums) })
 	if notes.Marked == nil {
 		return
 	}
-	notes.Marked.demand(m.node, "")
+	m.demandVariants(notes.Marked)
 	m.end(syscall.SIGTERM)
-	m.must(os.RemoveAll(filepath.Join(m.state, "edge"))) // the edge's copy of the key would hide that the origin has lost it
-	m.start()
-	m.ready()
-	notes.Marked.demand(m.node, "")
+	keys := m.watermarkKeys()
+	if oldest := keys[len(keys)-1]; !bytes.Equal(oldest.Codes[:], atEdge) || keys[0].Made.IsZero() {
+		t.Errorf("of %d keys for watermarks, none has the codes of the earlier captures, or the one in use is that of 1.2", len(keys))
+	}
+}
+
+// demandVariants fails unless each viewer comes to get one of the stored variants of each segment, whichever key picks it.
+func (m *machine) demandVariants(marked *stock) {
+	together := func(lists map[string]map[string]uint32) map[string]bool {
+		all := map[string]bool{}
+		for _, list := range lists {
+			for name, sum := range list {
+				all[fmt.Sprint(path.Base(name), sum)] = true
+			}
+		}
+		return all
+	}
+	want := together(marked.Lists)
+	m.until("the watermarked span", func() bool {
+		now := map[string]map[string]uint32{}
+		for dir, list := range marked.Lists {
+			now[dir], _ = m.played(dir) // it lacks files then
+			if len(now[dir]) != len(list) {
+				return false
+			}
+		}
+		for file := range together(now) {
+			if !want[file] {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// watermarkKeys returns those in the machine's records, the newest first.
+func (m *machine) watermarkKeys() []watermark.Key {
+	db, err := records.Open(records.Options{})
+	m.must(err)
+	defer db.Close()
+	m.must(db.Merge(m.Context(), false, m.records()...))
+	all, err := watermarks.New(watermarks.Options{Records: db}).All(m.Context())
+	m.must(err)
+	return all
+}
+
+// records returns all that the machine has.
+func (m *machine) records() []records.Record {
+	file := filepath.Join(m.state, "origin", "records.db")
+	if _, err := os.Stat(file + records.ReplicaSuffix); err == nil {
+		file += records.ReplicaSuffix
+	}
+	all, err := records.ReadExport(m.Context(), file)
+	m.must(err)
+	return all.Records
 }
 
 func (m *machine) asAdmin() apiClient {

@@ -98,17 +98,12 @@ func (n *operated) offersAllToEdges() {
 	var lineup struct {
 		Channels []struct{ Steady, TS bool }
 	}
-	var directory struct {
-		Reports bool
-		Rights  any
-	}
 	offers := func() bool {
 		lineup.Channels = nil
 		must(n, json.Unmarshal([]byte(n.text(n.view+"/catalog/lineup.json")), &lineup))
-		must(n, json.Unmarshal([]byte(n.text(n.view+"/-/directory")), &directory))
-		return len(lineup.Channels) == 1 && lineup.Channels[0].Steady && lineup.Channels[0].TS && directory.Reports && directory.Rights != nil
+		return len(lineup.Channels) == 1 && lineup.Channels[0].Steady && lineup.Channels[0].TS
 	}
 	if !eventually(offers) {
-		n.Errorf("the origin's lineup has %+v, and its directory %+v", lineup, directory)
+		n.Errorf("the origin's lineup has %+v", lineup)
 	}
 }

@@ -1,6 +1,7 @@
 package origins
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/internal/protocol/directory"
 	"weir/internal/protocol/watermark"
 	"weir/internal/storage/disk"
 )
@@ -20,6 +22,8 @@ type codeKeyCopy struct {
 	file string // "": none
 	log  *slog.Logger
 	key  atomic.Pointer[watermark.CodeKey]
+
+	locked atomic.Bool // the origins state another one, and have sealed it for other secrets
 
 	mu      sync.Mutex // is held through a change; guards unsaved
 	unsaved bool
@@ -62,18 +66,37 @@ func (c *codeKeyCopy) follow(stated func() *watermark.CodeKey) {
 	c.unsaved = err != nil
 }
 
-// statedCodeKey returns that of the first origin that has one, so that edges with the same origins agree.
-func (d *directories) statedCodeKey() *watermark.CodeKey {
+// statedCodeKey returns the newest key that an origin has, so that edges with the same origins agree. It notes whether the
+// edge lacks the secret for that.
+func (d *directories) statedCodeKey() (unsealed *watermark.CodeKey) {
 	origins := d.list()
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	var newest *directory.SealedCodeKey
+	var secrets []string
 	for _, one := range origins {
-		if r := d.reports[one.Name]; r != nil && r.Directory != nil && r.CodeKey != nil {
-			return r.CodeKey
+		r := d.reports[one.Name]
+		if r == nil || r.Directory == nil {
+			continue
+		}
+		unsealed = cmp.Or(unsealed, r.CodeKey)
+		if r.Watermarks != nil && (newest == nil || r.Watermarks.Made.After(newest.Made)) {
+			newest, secrets = r.Watermarks, one.Secrets
 		}
 	}
-	return nil
+	if newest == nil {
+		return unsealed
+	}
+	key := d.codeKey.key.Load()
+	if key == nil || key.ID() != newest.ID {
+		key = newest.Open(secrets)
+	}
+	d.codeKey.locked.Store(key == nil)
+	return key
 }
+
+// CodeKeyIsLocked reports whether the origins have a key for watermarks that the edge cannot open.
+func (o *Stage) CodeKeyIsLocked() bool { return o.directories.codeKey.locked.Load() }
 
 // CodeKey returns the key for the viewers' watermarks; nil: the edge has none.
 func (o *Stage) CodeKey() *watermark.CodeKey { return o.directories.codeKey.key.Load() }

@@ -149,7 +149,7 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 		}
 		hadNone := r.none // only this goroutine changes it
 		asked := d.record(r, got, err)
-		if got != nil { // before the rights, for which the first viewers wait
+		if err == nil { // before the rights, for which the first viewers wait; a reload may have brought the secret for it
 			d.codeKey.follow(d.statedCodeKey)
 		}
 		if got != nil || err != nil {

@@ -43,7 +43,8 @@ func viewerOf(g *access.Grant) watermark.Viewer {
 	case g.Account != nil:
 		return subscriber.ViewerOf(g.Account.Name, g.Account.Created)
 	case g.Claims != nil:
-		return watermark.ViewerOfToken(g.Claims.Subject, g.Claims.ID)
+		h := g.Claims.Holder()
+		return watermark.ViewerOfToken(h.Issuer, h.Subject, h.ID)
 	}
 	return watermark.Viewer{}
 }
@@ -144,12 +145,17 @@ func (p *Picker) Fetch(ctx context.Context, g *access.Grant, path string, fetch 
 	return resp, nil
 }
 
-// Warnings says whether viewers get marked segments that name nobody.
-func (p *Picker) Warnings() problem.List {
-	if !p.lacked.Load() || p.HasKey() {
-		return nil
+// Warnings says whether viewers get marked segments that name nobody, or that have the codes of a former key. locked: the
+// origins have a key that the edge cannot open.
+func (p *Picker) Warnings(locked bool) problem.List {
+	const remedy = "it has to reach an origin of weir directly, and have that origin's subscribers.secret_file, or if that has none, an edge's pull key"
+	switch {
+	case p.HasKey() && locked:
+		return problem.List{problem.New(problem.WatermarkKeyMissing, "",
+			"the edge cannot open the new key for watermarks, and marks with a former one, which others may have: "+remedy)}
+	case !p.HasKey() && p.lacked.Load():
+		return problem.List{problem.New(problem.WatermarkKeyMissing, "",
+			"the edge lacks the key for watermarks, so its viewers all get the same mark and cannot be traced: "+remedy)}
 	}
-	return problem.List{problem.New(problem.WatermarkKeyMissing, "",
-		"the edge lacks the key for watermarks, so its viewers all get the same mark and cannot be traced: "+
-			"it has to reach an origin of weir directly, by its pull key")}
+	return nil
 }

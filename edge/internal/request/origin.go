@@ -9,6 +9,7 @@ const PublishingField = "Weir-Publishing"
 type Origin struct {
 	Name    string // unique; for logs and metrics
 	Handler web.Handler
+	Secrets []string // open what it seals for edges
 }
 
 // Candidate is an origin that may have a newer version of a playlist than another one sent.

@@ -25,15 +25,18 @@ type TraceRequest struct {
 	Size         int64       `json:"size,omitempty"`          // The size of that file in bytes.
 	From         Seconds     `json:"from,omitempty"`          // Where in a file to begin.
 	Limit        Seconds     `json:"limit,omitempty"`         // How much video to read at most. The default is 20 minutes, and the limit is 6 hours.
-	Subjects     []string    `json:"subjects,omitempty"`      // Further candidates: the sub of tokens, or the jti of those without one.
+	Subjects     []string    `json:"subjects,omitempty"`      // Further candidates: the sub of tokens, the jti of those without one, the IDs of links, or whole tokens.
 	SubjectsFile string      `json:"subjects_file,omitempty"` // A text file with one of those on each line, in any common encoding, as base64.
+	Issuers      []string    `json:"issuers,omitempty"`       // The iss of those tokens, or without one the ID of their key, if no edge has it in its config or in a session.
 	Known        *TraceKnown `json:"known,omitempty"`         // Leave it out. The first edge that receives the request fills it in.
 }
 
 // TraceKnown is whom the edges know by their links and sessions.
 type TraceKnown struct {
-	Subjects []string `json:"subjects"`          // Subjects, and the IDs of links.
-	Missing  []string `json:"missing,omitempty"` // What could not be listed, and why.
+	Subjects []string          `json:"subjects"`          // Those of sessions.
+	Links    map[string]string `json:"links,omitempty"`   // The subjects of links, by their IDs.
+	Issuers  []string          `json:"issuers,omitempty"` // Those of the config and of sessions, and the IDs of keys.
+	Missing  []string          `json:"missing,omitempty"` // What could not be listed, and why.
 }
 
 // A TraceState says whether a trace runs, or how it has ended.
@@ -87,12 +90,15 @@ const (
 
 // A TraceSuspect is a viewer whose code a capture spells.
 type TraceSuspect struct {
-	Kind     string         `json:"kind" enum:"subscriber,removed_subscriber,subject,token"` // A token is one without a subject.
-	Name     string         `json:"name"`                                                    // The subscriber's name, or the token's sub or jti.
-	Created  time.Time      `json:"created,omitzero"`                                        // When the subscriber was added.
-	Chance   float64        `json:"chance"`                                                  // A bound on the probability that any innocent candidate fits as well.
-	Text     string         `json:"text"`                                                    // All of this in plain words.
-	Segments []TraceSegment `json:"segments"`                                                // Those that have this viewer's variant, in order.
+	Kind        string         `json:"kind" enum:"subscriber,removed_subscriber,subject,token"` // A token is one without a subject.
+	Name        string         `json:"name"`                                                    // The subscriber's name, or the token's sub or jti.
+	Link        string         `json:"link,omitempty"`                                          // The ID of the link that was made for that subject. Other links for it have other marks.
+	Issuer      string         `json:"issuer,omitempty"`                                        // The token's iss, or without one the ID of its key. Marks of release 1.2 have none.
+	KeyReplaced time.Time      `json:"key_replaced,omitzero"`                                   // The mark is of a former key, which was replaced then. Whoever has that key could have forged it.
+	Created     time.Time      `json:"created,omitzero"`                                        // When the subscriber was added.
+	Chance      float64        `json:"chance"`                                                  // A bound on the probability that any innocent candidate fits as well.
+	Text        string         `json:"text"`                                                    // All of this in plain words.
+	Segments    []TraceSegment `json:"segments"`                                                // Those that have this viewer's variant, in order.
 }
 
 // A TraceSegment is a segment of a channel in a capture.

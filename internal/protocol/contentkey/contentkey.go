@@ -62,6 +62,11 @@ const (
 // name starts with Weir-, so an edge that does not know about keys never receives one.
 const RequestField = "Weir-Key-Request"
 
+// IsDirect reports whether a request has [RequestField], and no trace of a proxy. The recipes for caches remove that field.
+func IsDirect(h *web.Header) bool {
+	return h.Has(RequestField) && !h.Has("Via") && !h.Has("Forwarded") && !h.Has("X-Forwarded-For")
+}
+
 // Name returns the name of the file that has the bytes of a key.
 func Name(id ID) string { return namePrefix + hex.EncodeToString(id[:]) + nameSuffix }
 

@@ -14,7 +14,7 @@ import (
 	"weir/internal/protocol/watermark"
 )
 
-// Path is where an origin's listener for viewers serves its [Directory] as JSON.
+// Path is where an origin's listener for viewers serves its [Directory] as JSON. That names hidden titles, and is only for edges.
 const Path = "/-/directory"
 
 // GenerationField is the header field in which an origin of a fleet names the generation that a response of a live
@@ -39,7 +39,8 @@ type Directory struct {
 
 	Settings *Settings `json:"settings,omitempty"` // nil: the service has none
 
-	CodeKey *watermark.CodeKey `json:"code_key,omitempty"` // nil: nothing was ever marked, or the origin does not know the key yet
+	Watermarks *SealedCodeKey     `json:"watermarks,omitempty"` // nil: nothing was ever marked, or the origin does not know the key yet
+	CodeKey    *watermark.CodeKey `json:"code_key,omitempty"`   // an origin of 1.2 sends this instead
 
 	Reports bool `json:"reports,omitempty"` // the origin takes the reports of its edges
 

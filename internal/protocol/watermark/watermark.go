@@ -9,33 +9,11 @@
 package watermark
 
 import (
-	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/binary"
 	"strconv"
 	"time"
 )
-
-// A Key is a service's one secret for watermarks. It is never replaced, since older captures would be lost with it.
-type Key [32]byte
-
-// A PictureKey decides what the patterns look like. Encoders have it.
-type PictureKey [32]byte
-
-// A CodeKey decides the viewers' codes. Edges have it.
-type CodeKey [16]byte
-
-// Pictures returns the key for encoders.
-func (k *Key) Pictures() PictureKey { return PictureKey(k.derive("pictures")) }
-
-// Codes returns the key for edges.
-func (k *Key) Codes() CodeKey { return CodeKey(k.derive("codes")) }
-
-func (k *Key) derive(use string) []byte {
-	mac := hmac.New(sha256.New, k[:])
-	mac.Write([]byte(use))
-	return mac.Sum(nil)
-}
 
 // A Pattern numbers one of the [Patterns] pictures. Each segment has the one after that of the segment before, and the
 // first follows the last.
@@ -77,6 +55,7 @@ type Code [Patterns / 8]byte
 // A Viewer is what a code stands for. Those whom nothing identifies share the zero value.
 type Viewer struct {
 	Kind    Kind
+	Issuer  string // of a token; release 1.2 has marked without it
 	Name    string
 	Created int64 // of a subscriber, in Unix seconds: a later one of the same name has another code
 }
@@ -88,25 +67,23 @@ type Kind uint8
 const (
 	Subscriber Kind = 1 // the folded name of a subscriber
 	Subject    Kind = 2 // the claim sub of a token
-	TokenID    Kind = 3 // the claim jti of a token that has no sub
+	TokenID    Kind = 3 // the ID of a link, or of a token that has no sub
 )
 
-// ViewerOfToken returns the viewer who has a token with those claims. Either may be "".
-func ViewerOfToken(sub, jti string) Viewer {
-	switch {
-	case sub != "":
-		return Viewer{Kind: Subject, Name: sub}
-	case jti != "":
-		return Viewer{Kind: TokenID, Name: jti}
+// ViewerOfToken returns the viewer who has a token of an issuer, with a subject or else with an ID.
+func ViewerOfToken(issuer, subject, id string) Viewer {
+	if subject != "" {
+		return Viewer{Kind: Subject, Issuer: issuer, Name: subject}
 	}
-	return Viewer{}
+	return Viewer{Kind: TokenID, Issuer: issuer, Name: id}
 }
 
 // Code returns the code of a viewer.
 func (k *CodeKey) Code(v Viewer) Code {
 	text := append(make([]byte, 0, 128), k[:]...)
 	text = append(text, byte(v.Kind))
-	text = binary.BigEndian.AppendUint64(text, uint64(v.Created))
+	text = binary.BigEndian.AppendUint64(text, uint64(v.Created)+uint64(len(v.Issuer))) // no viewer has both
+	text = append(text, v.Issuer...)
 	return sha256.Sum256(append(text, v.Name...))
 }
 

@@ -7,11 +7,14 @@ import (
 
 // A capture has to name the same account in every later release.
 func TestACodeNeverChanges(t *testing.T) {
-	key := Key{1}
-	codes := key.Codes()
+	codes := KeyFromSeed(append([]byte{1}, make([]byte, 31)...)).Codes
 	code := codes.Code(Viewer{Kind: Subscriber, Name: "ann", Created: 7})
 	if got := hex.EncodeToString(code[:8]); got != "6e203697a30b1b52" {
 		t.Errorf("the code begins with %s", got)
+	}
+	ofToken := codes.Code(ViewerOfToken("shop", "1001", ""))
+	if got := hex.EncodeToString(ofToken[:8]); got != "a196bb5f732e6121" {
+		t.Errorf("the code of a token begins with %s", got)
 	}
 	var variants []byte
 	for p := range Pattern(16) {

@@ -104,7 +104,12 @@ function Start() {
               label="Subjects of your own tokens"
               name="subjects_file"
               type="file"
-              hint="A text file with one sub or jti a line. weir knows subscribers, links and sessions."
+              hint="A text file with one sub, jti or whole token a line. weir knows subscribers, links and sessions."
+            />
+            <Field
+              label="Their issuer"
+              name="issuer"
+              hint="The iss, or else the ID of the key. weir knows those that its edges have now."
             />
             <Field label="Begin at minute" name="from" type="number" min={0} step="any" />
             <Field label="Minutes to read at most" name="limit" type="number" min={1} max={360} initial={20} />
@@ -131,6 +136,7 @@ async function start(value: Values, data: FormData) {
     size: file?.size,
     from: 60 * Number(value("from")),
     limit: 60 * Number(value("limit")),
+    issuers: value("issuer") ? [value("issuer")] : undefined,
     subjects_file: subjects && (await base64(subjects)),
   };
   const trace = await body(api.POST("/api/v1/traces", { body: request }));
@@ -196,7 +202,7 @@ function Answer({ id }: { id: string }) {
           {t.state === "running" && <progress aria-label="Progress" {...progressOf(t)} />}
           {sending.value.includes(id) && <p class="dim">Keep this tab open: it sends the file.</p>}
           {t.suspects.map((s) => (
-            <Named key={s.kind + s.name} suspect={s} />
+            <Named key={s.text} suspect={s} />
           ))}
           {t.notes?.map((text) => (
             <p key={text}>{text}</p>
@@ -220,14 +226,14 @@ function Answer({ id }: { id: string }) {
 const progressOf = (t: Trace) => (t.more ? { value: t.read, max: t.read + t.more } : {});
 
 /** linksOf returns the views at which an operator acts on a suspect, by their titles. */
-function linksOf({ kind, name }: Suspect): Record<string, string> {
+function linksOf({ kind, name, link }: Suspect): Record<string, string> {
   const sessions = href(["viewers"], { tab: "sessions", subject: name });
-  const links = href(["links"], { q: name });
+  const links = href(["links"], { q: link ?? name });
   switch (kind) {
     case "subscriber":
       return { [`Open ${name}`]: href(["subscribers", name]), "Show their sessions": sessions };
     case "subject":
-      return { "Show their sessions": sessions, "Show their links": links };
+      return { "Show their sessions": sessions, [link ? "Show the link" : "Show their links"]: links };
     case "token":
       return { "Show the link": links };
     case "removed_subscriber":

@@ -2,8 +2,7 @@ package node
 
 import (
 	"bytes"
-	"context"
-	"encoding/base64"
+	"encoding/json"
 	"io"
 	"net/http"
 	"path/filepath"
@@ -11,50 +10,11 @@ import (
 	"testing"
 
 	"weir/internal/protocol/api"
-	"weir/internal/protocol/directory"
-	"weir/internal/protocol/watermark"
-	"weir/internal/storage/records"
 	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/node/reports"
 	"weir/origin/backup"
 )
-
-func TestTheKeyForWatermarksIsMadeOnceAndReachesTheDirectory(t *testing.T) {
-	open := func() *records.DB {
-		db, err := records.Open(records.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = db.Close() })
-		return db
-	}
-	keyOf := func(db *records.DB, shared ...string) watermark.Key {
-		key, err := makeWatermarkKey(t.Context(), db, func(context.Context) error { return nil }, shared)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return *key
-	}
-	db, plain := open(), &directory.Directory{}
-	current := announceCodeKey(&originEnv{}, db, func() *directory.Directory { return plain })
-	if current() != plain {
-		t.Error("a service without a key has another directory")
-	}
-	key := keyOf(db)
-	if d := current(); d.CodeKey == nil || *d.CodeKey != key.Codes() || d != current() {
-		t.Error("the directory lacks the key of the codes, or keeps changing")
-	}
-	if keyOf(db) != key || keyOf(db, "of a later peer") != key {
-		t.Error("the key was replaced")
-	}
-	if keyOf(open()) == key {
-		t.Error("two services have one key")
-	}
-	if first, second := keyOf(open(), "shared"), keyOf(open(), "shared", "former"); first != second {
-		t.Error("the origins of a split pair make different keys")
-	}
-}
 
 // Without the key, nothing that was marked can be traced.
 func TestTheKeyForWatermarksOutlastsARestoreAndIsInSnapshots(t *testing.T) {
@@ -62,12 +22,12 @@ func TestTheKeyForWatermarksOutlastsARestoreAndIsInSnapshots(t *testing.T) {
 	cfg, ctx := profilesOrigin(t), t.Context()
 	o := newOperator(t, cfg)
 	before := o.makesSnapshot()
-	key, err := o.origin.records.watermarkKey(ctx, true)
+	key, err := o.origin.watermarks.Pictures(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
 	o.restores(before, api.SnapshotRestore{All: []string{"subscribers", "packages", "channels", "settings"}, Overwrite: true}, "0 0 0")
-	if now, err := o.origin.records.watermarkKey(ctx, false); now == nil || *now != *key {
+	if now, err := o.origin.watermarks.All(ctx); len(now) != 1 || now[0].Pictures != key {
 		t.Errorf("an older snapshot has changed the key: %v", err)
 	}
 	files, _ := filepath.Glob(filepath.Join(cfg.Store.Dir, backup.SnapshotsDir, "*"+o.makesSnapshot()+"*"))
@@ -77,7 +37,7 @@ func TestTheKeyForWatermarksOutlastsARestoreAndIsInSnapshots(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if !bytes.Contains(unpacked.Bytes(), base64.StdEncoding.AppendEncode(nil, key[:])) {
+	if stored, _ := json.Marshal(key); !bytes.Contains(unpacked.Bytes(), stored) {
 		t.Errorf("the snapshot %q lacks the key", files)
 	}
 }
