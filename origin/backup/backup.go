@@ -109,6 +109,9 @@ func (s Store) stateFiles() (map[string]string, error) {
 			if err == nil && name == historyDir && d.IsDir() {
 				return fs.SkipDir
 			}
+			if name == dir+"/drained" { // a machine is often drained for its last backup, and its successor is not
+				return err
+			}
 			if err == nil && !d.IsDir() && name != historyDir && filepath.Ext(name) != ".new" { // that is being written
 				files[statePrefix+name] = filepath.Join(s.State, name)
 			}

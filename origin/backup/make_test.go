@@ -238,11 +238,12 @@ func TestAStoreWithoutRecordsIsBackedUp(t *testing.T) {
 	wantError(t, err, "backup of another store")
 }
 
-// Snapshots stay small, although the edge of a weir serve saves a large EPG among its state.
-func TestTheEdgesEPGIsLeftOut(t *testing.T) {
+// Snapshots stay small, although the edge of a weir serve saves a large EPG among its state. A restored machine is in service.
+func TestTheEdgesEPGAndDrainAreLeftOut(t *testing.T) {
 	s := Store{State: t.TempDir(), StateDirs: []string{"edge"}}
 	write(s.State, "edge/revoked.json", "x")
 	write(s.State, "edge/epg/utc/index", "x")
+	write(s.State, "edge/drained", "x")
 	if files := must(s.stateFiles()); len(files) != 1 || files["state/edge/revoked.json"] == "" {
 		t.Errorf("a backup takes %v", files)
 	}
