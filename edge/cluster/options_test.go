@@ -224,6 +224,8 @@ func TestTargetsAreFewAndSeedsFirst(t *testing.T) {
 	f(3, 16)
 	c.lost = map[string]lostPeer{}
 	f(3, 3)
-	c.draining.Store(true)
+	c.draining.Store(true) // it may have restarted, and nobody looks for it
+	f(3, 3)
+	c.leaving.Store(true)
 	f(0, 0)
 }
