@@ -48,7 +48,6 @@ const (
 	fleetFile   = recordsFile + records.ReplicaSuffix // the copy of a fleet's database
 	lockFile    = "lock"
 	liveDir     = "live"
-	objectsDir  = "objects"
 	assetsDir   = "vod"
 	assetFile   = "asset.json" // in an asset's directory
 	// restoringFile exists from the start of a restore until all is durable.

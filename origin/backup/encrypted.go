@@ -6,8 +6,9 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
-	"path"
 	"strings"
+
+	"weir/internal/protocol/secret"
 )
 
 // With a recovery key, a backup has all files encrypted but the media. Their entries describe the encrypted copies, so a check
@@ -23,9 +24,7 @@ const (
 // isMedia reports whether a path of a manifest is that of catch-up, a recording, a video or its upload.
 func isMedia(listedAs string) bool {
 	name, inStore := strings.CutPrefix(listedAs, storePrefix)
-	top, _, isBelow := strings.Cut(name, "/")
-	isUpload, _ := path.Match("jobs/*/source", name)
-	return inStore && (isBelow && (top == liveDir || top == assetsDir || top == objectsDir) || isUpload)
+	return inStore && secret.IsMedia("origin/"+name)
 }
 
 // encrypts reports whether the copy of a file is encrypted.
