@@ -119,7 +119,7 @@ func serveAPI(w http.ResponseWriter, r *http.Request, route Route, g *guard, log
 		by.Name = login.Caller.Name
 	}
 	if isLogged(op, err) {
-		logChange(log, by, r, status, err)
+		logChange(log, op, by, r, status, err)
 	}
 	if h, ok := response.(http.Handler); ok && err == nil {
 		if op.Redact != api.Nothing {
@@ -162,8 +162,20 @@ type loggedError struct{ error }
 // Unwrap returns the cause.
 func (e loggedError) Unwrap() error { return e.error }
 
-func logChange(log *slog.Logger, by caller, r *http.Request, status int, err error) {
-	fields := []any{"method", r.Method, "path", r.URL.Path, "remote", r.RemoteAddr, "status", status}
+// isAboutCustomers reports whether an operation's path or its refusals may name a customer. No erasure reaches the log.
+func isAboutCustomers(op *api.Operation) bool {
+	return strings.HasPrefix(op.Path(), "/api/v1/subscribers") || strings.HasPrefix(op.Path(), api.SessionsPath)
+}
+
+func logChange(log *slog.Logger, op *api.Operation, by caller, r *http.Request, status int, err error) {
+	path := r.URL.Path
+	if isAboutCustomers(op) {
+		path = strings.Replace(op.Path(), "{name}", "***", 1)
+	}
+	if isAboutCustomers(op) && err != nil && status < http.StatusInternalServerError {
+		err = errors.New(web.ReasonOf(err))
+	}
+	fields := []any{"method", r.Method, "path", path, "remote", r.RemoteAddr, "status", status}
 	if by.Name != "" {
 		fields = append(fields, "operator", by.Name)
 	}
