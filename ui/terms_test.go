@@ -31,7 +31,7 @@ var notShown = []string{
 	// what a node says before it runs, or only to a command
 	"node/statedir/", "node/config/load.go", "node/config/problem.go", "node/admin.go", "origin/backup/", "node/secrets/replace.go", "node/unmoved.go",
 	// what only weir join and weir machines address say
-	"node/membership/service.go",
+	"node/membership/service.go", "node/membership/clone.go",
 	"node/membership/join.go", "node/membership/admit.go", "node/membership/machine.go", "node/membership/zone.go",
 	// the labels of keys, and the flags of other programs
 	"internal/protocol/subscriber/keys.go",

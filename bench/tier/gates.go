@@ -16,7 +16,7 @@ type Gate struct {
 
 // UpgradeGate returns the gate in the row of docs/upgrade.md for some machines, such as "edges".
 func UpgradeGate(machines string) (Gate, error) {
-	root, err := sourceRoot()
+	root, err := SourceRoot()
 	if err != nil {
 		return Gate{}, err
 	}

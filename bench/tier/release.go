@@ -17,7 +17,7 @@ func Release(ref string) (weir string, err error) {
 	if err != nil {
 		return "", err
 	}
-	root, err := sourceRoot()
+	root, err := SourceRoot()
 	if err != nil {
 		return "", err
 	}
@@ -75,7 +75,7 @@ func Unpack(ref, dir string) error {
 	if err != nil {
 		return err
 	}
-	root, err := sourceRoot()
+	root, err := SourceRoot()
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 func scratchRepository(t *testing.T) (sh func(script string) string) {
 	t.Helper()
 	Need(t, "git", "tar")
-	root, err := sourceRoot()
+	root, err := SourceRoot()
 	if err != nil {
 		t.Fatal(err)
 	}

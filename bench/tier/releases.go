@@ -22,7 +22,7 @@ type RecordedRelease struct {
 
 // Releases returns all releases, oldest first. There is at least one. It does not need git.
 func Releases() ([]RecordedRelease, error) {
-	root, err := sourceRoot()
+	root, err := SourceRoot()
 	if err != nil {
 		return nil, err
 	}
@@ -56,8 +56,8 @@ func LastRelease() (RecordedRelease, error) {
 	return releases[len(releases)-1], nil
 }
 
-// sourceRoot returns the nearest directory that has the file RELEASES, from the working directory upwards.
-func sourceRoot() (string, error) {
+// SourceRoot returns the nearest directory that has the file RELEASES, from the working directory upwards.
+func SourceRoot() (string, error) {
 	start, err := os.Getwd()
 	if err != nil {
 		return "", err

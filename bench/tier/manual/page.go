@@ -6,9 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
+
+	"weir/bench/tier"
 )
 
 // A Page is a Markdown file of the manual.
@@ -33,11 +34,11 @@ type Block struct {
 // String returns where the block stands.
 func (b Block) String() string { return fmt.Sprintf("%s:%d", b.Page, b.Line) }
 
+// root is found before any test changes its working directory. A path from the compiler would not work with -trimpath.
+var root, _ = tier.SourceRoot() // a test then fails for the first file that it reads
+
 // Root returns the root of the repository.
-func Root() string {
-	_, file, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(file), "..", "..", "..")
-}
+func Root() string { return root }
 
 // Read returns the page of that name.
 func Read(t testing.TB, name string) Page {

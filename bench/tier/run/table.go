@@ -143,6 +143,7 @@ var paths = map[string][]tier.Name{
 	"internal/protocol/progressive": {origin, edge, players},
 	"internal/protocol/rights":      {origin, edge},
 	"internal/protocol/seam":        {encoder, origin},
+	"internal/protocol/secret":      {node},
 	"internal/protocol/streams":     {edge},
 	"internal/protocol/subscriber":  {origin, edge},
 	"internal/protocol/threshold":   {edge, docs},

@@ -123,7 +123,7 @@ const places: Record<string, string> = {
 
 /** withoutControl matches the commands that the page has no control for, with their flags. They stay as they are. */
 export const withoutControl =
-  /weir (backup|bench|check|encode|join|login|restore|secret|serve|start|store move|vod add|rights reset|machines address|encryption set none|settings set --yes|channel remove --force)\b/;
+  /weir (backup|bench|check|encode|join|login|promote|restore|secret|serve|start|store move|vod add|rights reset|machines address|encryption set none|settings set --yes|channel remove --force)\b/;
 
 /** An argument is any word but those with which messages go on after a command. */
 const argument = String.raw`(?: (?!(?:also|and|first|for|lists|on|or|shows|there|to)\b)[\w.-]*\w)?`;
