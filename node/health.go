@@ -18,6 +18,7 @@ import (
 // healthPart is what a node needs to report its limits and its machine.
 type healthPart struct {
 	monitor    *health.Monitor
+	diskHangs  func() error                  // nil: nothing probes the disks
 	fleetName  string                        // "": the node is in no fleet
 	otherNodes func() map[string]web.Handler // of its fleet or pair; nil: it is alone
 }
@@ -54,6 +55,8 @@ func (n *Node) reportHealth(o *admin.Options) {
 		s.Problems = monitor.Warnings(s.Problems...)
 		return s
 	}
+	o.DiskHangs = n.health.diskHangs
+	o.Ending = func() (ends, restarts bool) { return n.life.stopping.Load(), n.Restarting() }
 	id := rand.Text()
 	o.OtherNodes = n.health.otherNodes
 	o.Machine = func() api.Machine {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -17,6 +18,7 @@ type lifecycle struct {
 	began  time.Time  // when start was called
 	// viewersServed is closed when viewers have had their head start after the parts have started.
 	viewersServed chan struct{}
+	stopping      atomic.Bool // stop was called
 
 	mu     sync.Mutex // guards what follows
 	begun  bool       // started, or closed without
@@ -178,6 +180,7 @@ func (l *lifecycle) fail(err error) {
 
 // stop stops all parts, last to first, and logs those that failed to. A second call does nothing.
 func (l *lifecycle) stop(ctx context.Context) {
+	l.stopping.Store(true)
 	l.mu.Lock()
 	stops := l.stops
 	l.begun, l.stops = true, nil

@@ -42,7 +42,7 @@ type membershipPart struct {
 func newJoined[C config.Origin | config.Edge](o Options[config.Serve], part func(*config.Serve) *C, assemble func(Options[C]) (*Node, error)) (*Node, error) {
 	own := partOptions(&o, part(o.Config))
 	own.Warnings, own.Outdated, own.Store, own.observe, own.state = o.Warnings, o.Outdated, o.Store, o.observe, o.state
-	own.Sockets = o.Sockets
+	own.Sockets, own.DiskHangs = o.Sockets, o.DiskHangs
 	if o.Reread != nil {
 		own.Reread = func() (*C, error) {
 			next, err := o.Reread()

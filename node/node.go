@@ -58,6 +58,9 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 	// Warnings are added to those that /-/ready shows; nil: none.
 	Warnings func() problem.List
 
+	// DiskHangs returns an error while a disk hangs that the node needs, so that the API gives up on it. It may be nil.
+	DiskHangs func() error
+
 	// Outdated is called when a weir serve has to stop because the service's machines have changed: it has left, or its
 	// parts have to be made anew. It may be nil.
 	Outdated func()
@@ -162,6 +165,7 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 	}
 	n := &Node{log: o.Log, life: newLifecycle(o.Log), up: make(chan struct{}), warnings: o.Warnings}
 	o.Registry = n.openHealth(o.Config, o.Registry)
+	n.health.diskHangs = o.DiskHangs
 	n.inherit(o.Store, o.Sockets)
 	n.admin.observe = o.observe
 	n.membership = membershipPart{state: o.state, onChange: o.Outdated}

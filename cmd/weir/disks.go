@@ -217,6 +217,14 @@ func (p *process) diskWarnings() func() problem.List {
 	return func() problem.List { return p.disks.Last(dirs).Warnings(leftOut) }
 }
 
+// diskHangs returns an error while a disk hangs that the node needs.
+func (p *process) diskHangs() error {
+	if hanging := p.disks.Last(p.dirs()).Blocking().Hanging(); len(hanging) > 0 {
+		return errors.New(hanging.String())
+	}
+	return nil
+}
+
 // isStuck reports whether this process waits for some disk, so that no other binary can take its place.
 func (p *process) isStuck() bool {
 	if len(p.disks.Last(p.dirs()).Hanging()) > 0 {

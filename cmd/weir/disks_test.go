@@ -251,6 +251,10 @@ func TestARestartNeverMakesABadDiskWorse(t *testing.T) {
 			n.prints(`exit 1: .*`+named, "check", "--disks", "--kind=serve", os.DevNull)
 			n.must(n.cmd.Process.Signal(syscall.SIGUSR2))
 			n.until("2", func() string { return fmt.Sprint(strings.Count(n.log.String(), "no restart")) })
+			if fault.name == "hanging" {
+				n.prints(`exit 1: .*`+named+`: the change is not confirmed`, "subscribers", "add", "ann")
+				n.prints(`exit 1: .*`+named, "status")
+			}
 			n.plays(3)
 
 			n.prints(`exit 1: .*ports are closed, because `+named, "restart", "--force")

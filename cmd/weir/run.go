@@ -69,7 +69,8 @@ func runNode[C config.Origin | config.Edge | config.Serve, P interface {
 		p.sockets.Store(sockets)
 		n, err := start(node.Options[C]{
 			Config: cfg, Log: log, Level: level, Version: buildVersion(), Registry: reg, Store: p.store, Sockets: sockets,
-			Warnings: func() problem.List { return append(ofDisks(), ofLog()...) },
+			DiskHangs: p.diskHangs,
+			Warnings:  func() problem.List { return append(ofDisks(), ofLog()...) },
 			Reread: func() (*C, error) {
 				next, places, err := load()
 				if err == nil {

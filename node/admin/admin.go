@@ -22,6 +22,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -87,6 +88,8 @@ type Options struct {
 	Log        *slog.Logger          // nil: discard
 	Registerer prometheus.Registerer // nil: no metrics
 
+	Interruptions
+
 	// Observe is for tests. It receives the methods and paths of the node's routes, and wraps all that the listener serves.
 	Observe func(routes []string, h http.Handler) http.Handler
 }
@@ -102,6 +105,8 @@ type Server struct {
 	routes  []Route     // that the node serves itself
 
 	outcomes *loadcache.Cache // of changes that their clients may repeat
+	cutOff   chan struct{}    // is closed when requests have had their time to end
+	cut      func()           // closes it
 }
 
 // New returns a server that is ready to serve.
@@ -115,7 +120,8 @@ func New(o Options) *Server {
 		ended.Links = a.links
 	}
 	g.logouts = logouts.Open(ended)
-	a.outcomes = newOutcomes()
+	a.outcomes, a.cutOff = newOutcomes(), make(chan struct{})
+	a.cut = sync.OnceFunc(func() { close(a.cutOff) })
 	if o.Origins != nil {
 		a.origins = &originsAPI{config: o.Origins, guard: g}
 	}
@@ -173,13 +179,14 @@ func (a *Server) allRoutes() []Route {
 	if o := a.o.Origin; o != nil {
 		all = append(a.noted(&o.Part, o.API), all...)
 	}
-	return appliedOnce(a.outcomes, a.withKnownSubjects(a.withLinksEnded(a.withIssued(all))))
+	return a.interruptible(appliedOnce(a.outcomes, a.withKnownSubjects(a.withLinksEnded(a.withIssued(all)))))
 }
 
 // Shutdown waits for a second at most: a profile or a scrape may be cut off.
 func (a *Server) Shutdown(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second) // the other parts may have used up ctx
 	defer cancel()
+	defer time.AfterFunc(endGrace, a.cut).Stop()
 	if err := a.http.Shutdown(ctx); err != nil {
 		return a.http.Close()
 	}

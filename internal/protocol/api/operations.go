@@ -761,6 +761,7 @@ func Reasons() []Reason {
 		{"peer", "503", "The other origin of the pair cannot be reached."},
 		{"storage", "503", "The store of videos cannot be reached. weir status says why."},
 		{"content_key", "503", "A title has no key. weir status says why."},
+		{"interrupted", "503", "The node has restarted or stopped in the middle of the request. Repeat it."},
 		{"disk", "503", "The disk has failed, or is behind."},
 		{"copying", "503", "The asset is still being copied from the archive."},
 		{"disk_full", "507", "The disk is full. See store.keep_free."},
