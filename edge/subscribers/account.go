@@ -165,7 +165,8 @@ func contentsOf(p subscriber.Package) *contents {
 		c.dirs["/vod/"+name+"/"] = true
 	}
 	for _, name := range p.Groups {
-		c.groups[fold(name)] = true
+		c.groups[lineup.FoldGroup(name)] = true
+		c.groups[lineup.GroupDigest(name)] = true
 	}
 	for _, name := range p.Series {
 		c.series[lineup.FoldSeries(name)] = true
@@ -180,11 +181,8 @@ func (c *contents) holdsIn(country string) bool {
 	return !c.hasCountries() || country == anyCountry || c.source.Countries.Has(country)
 }
 
-// fold goes through upper case, since a letter may have two lower cases, as the Greek sigma does.
-func fold(name string) string { return strings.ToLower(strings.ToUpper(name)) }
-
 func (c *contents) has(e *lineup.Entry) bool {
 	isNamed := func(series string) bool { return c.series[lineup.FoldSeries(series)] }
 	return e.Series != "" && isNamed(e.Series) || slices.ContainsFunc(e.Former, isNamed) || slices.ContainsFunc(e.SeriesDigests, isNamed) ||
-		slices.ContainsFunc(e.Groups, func(g string) bool { return c.groups[fold(g)] })
+		slices.ContainsFunc(e.Groups, func(g string) bool { return c.groups[lineup.FoldGroup(g)] })
 }

@@ -57,6 +57,11 @@ func (w *pieceWriter) hiddenChannelPiece(all []*channel) channelPiece {
 // hide adds a hidden title to a piece, if edges need to know anything of it.
 func (w *pieceWriter) hide(p *lineup.Piece, dir string, from *Listing, e *lineup.Entry) {
 	e.Groups = w.groups.of(from.Tags)
+	for i, name := range e.Groups {
+		if w.groups.names[slugOf(name)] == "" { // only hidden titles have it
+			e.Groups[i] = lineup.GroupDigest(name)
+		}
+	}
 	if from.Series != "" {
 		for _, title := range append([]string{from.Series}, w.former[slugOf(from.Series)]...) {
 			e.SeriesDigests = append(e.SeriesDigests, lineup.SeriesDigest(title))

@@ -64,13 +64,25 @@ func TestAnOperatorSetsAChannelsID(t *testing.T) {
 	same(t, r.lineup().ByID(8).Name(), "a")
 }
 
+// A link to a schedule opens only what airs, and the name of a hidden video would open all of it at an open origin.
+func TestTheCatalogueNamesNoHiddenVideoThatAirs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := news(Programme{Film: "secret", Start: at(0), End: at(10)}, Programme{Film: "bunny", Start: at(10), End: at(20)})
+		c.Films = []Film{{Name: "secret", Listing: Listing{Title: "Premiere", Hidden: true}}, {Name: "bunny"}}
+		_, text := newRig(t, c).get("/catalog.json")
+		if strings.Contains(text, "secret") || !strings.Contains(text, "Premiere") || !strings.Contains(text, `"film":"bunny"`) {
+			t.Error(text)
+		}
+	})
+}
+
 // What is hidden still belongs to the packages of its groups and its series, but the lineup does not name it.
 func TestTheLineupKeepsHiddenNames(t *testing.T) {
 	r := newRig(t, Contents{
-		Channels: []Channel{{Name: "news", Listing: Listing{Tags: []string{"Kids TV"}}}, {Name: "secret", Listing: Listing{Hidden: true, Tags: []string{"kids  tv"}}}},
+		Channels: []Channel{{Name: "news", Listing: Listing{Tags: []string{"Kids TV"}}}, {Name: "secret", Listing: Listing{Hidden: true, Tags: []string{"kids  tv", "secret board"}}}},
 		Films:    []Film{{Name: "secret-2", Listing: Listing{Hidden: true, Facts: api.Facts{Series: "The secret"}}}}})
 	l := r.lineup()
-	same(t, strings.Join(l.Find("/live/secret/hd/index.m3u8").Groups, ","), "Kids TV")
+	same(t, strings.Join(l.Find("/live/secret/hd/index.m3u8").Groups, ","), "Kids TV,"+lineup.GroupDigest("Secret Board"))
 	same(t, l.Find("/vod/secret-2/index.m3u8").SeriesDigests[0], lineup.SeriesDigest("THE-SECRET"))
 	_, text := r.get(lineup.Path)
 	same(t, strings.Contains(text, "secret"), false)

@@ -170,14 +170,22 @@ func (v *view) channelEntry(c *channel, now time.Time) channelEntry {
 	for _, reach := range []time.Duration{time.Minute, 4 * time.Hour, ahead} { // a schedule of short videos has thousands a day
 		all := v.programmes(c, now, now.Add(reach))
 		if len(all) > 0 && !all[0].Start.After(now) {
-			e.Now, all = &all[0], all[1:]
+			e.Now, all = v.forViewers(all[0]), all[1:]
 		}
 		if len(all) > 0 {
-			e.Next = &all[0]
+			e.Next = v.forViewers(all[0])
 			break
 		}
 	}
 	return e
+}
+
+// forViewers returns a programme without the name of a hidden video.
+func (v *view) forViewers(p Programme) *Programme {
+	if f := v.film(p.Film); f != nil && f.Hidden {
+		p.Film = ""
+	}
+	return &p
 }
 
 func (v *view) tagEntries() (all []tagEntry) {

@@ -186,7 +186,7 @@ func (s *plantedService) addTitles() {
 
 	hidden := s.plant(hiddenTitles)
 	s.weir("channel", "add", hidden, "--input=test:160x90@10")
-	s.weir("catalog", "set", "channel", hidden, "--hidden", "--title="+s.plant(hiddenTitles))
+	s.weir("catalog", "set", "channel", hidden, "--hidden", "--title="+s.plant(hiddenTitles), "--tag="+s.plant(hiddenTitles))
 	s.weir("encryption", "set", "aes-128", "--channel="+hidden)
 	s.weir("rights", "set", "--channel="+hidden, "--free")
 	clip := filepath.Join(s.TempDir(), s.plant(hiddenTitles)+".mp4")

@@ -43,7 +43,7 @@ type Entry struct {
 	Image         string   `json:"image,omitempty"`          // a URL, or a path on the origin
 	Backdrop      string   `json:"backdrop,omitempty"`       // likewise
 	Featured      bool     `json:"featured,omitempty"`       // the operator has chosen it for Home
-	Groups        []string `json:"groups,omitempty"`         // its tags, each as the Name of one of the lineup's Groups
+	Groups        []string `json:"groups,omitempty"`         // its tags, each as the Name of one of the lineup's Groups, or if none has it as its [GroupDigest]
 	Series        string   `json:"series,omitempty"`         // the Name of one of the lineup's Series
 	Former        []string `json:"former,omitempty"`         // the titles that its series had before, which packages may still name
 	SeriesDigests []string `json:"series_digests,omitempty"` // a hidden entry has the [SeriesDigest] of each in the place of Series and Former
@@ -165,11 +165,15 @@ func (e *Entry) Playlist() string {
 // Digest returns what stands for the directory of a hidden entry.
 func Digest(dir string) string { return hashOf([]byte(dir)) }
 
-// FoldSeries returns what is equal for all spellings of a series' title. It goes through upper case, since a letter may have
-// two lower cases, and takes a hyphen for a space, as the catalogue does.
-func FoldSeries(title string) string {
-	return strings.ToLower(strings.ToUpper(strings.ReplaceAll(title, "-", " ")))
-}
+// FoldGroup returns what is equal for all spellings of a group's name. It goes through upper case, since a letter may have two
+// lower cases, as the Greek sigma does.
+func FoldGroup(name string) string { return strings.ToLower(strings.ToUpper(name)) }
+
+// FoldSeries is [FoldGroup] for a series' title. It also takes a hyphen for a space, as the catalogue does.
+func FoldSeries(title string) string { return FoldGroup(strings.ReplaceAll(title, "-", " ")) }
+
+// GroupDigest returns what stands for the name of a group that only hidden entries have.
+func GroupDigest(name string) string { return Digest(FoldGroup(name)) }
 
 // SeriesDigest returns what stands for the title of a hidden entry's series.
 func SeriesDigest(title string) string { return Digest(FoldSeries(title)) }
