@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -105,6 +106,27 @@ func TestAProxyThatHidesTheDirectoryOpensNoLimitedTitle(t *testing.T) {
 		wantAbroad(t, e, "sport", "shared")
 		wantAbroad(t, e, "news", "rights_loading")
 		wantWarning(t, e, directory.Path, true)
+	})
+}
+
+// An upgraded origin refuses an edge that proves no secret. A title that is free in the edge's copy would stay so for good.
+func TestAnEdgeThatLosesTheDirectorySaysWhatItKeeps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, refuses := newMarker(), new(atomic.Bool)
+		m.directory.Load().Rights = &rights.Rules{"/live/film": {Free: true}}
+		e := following(t, Options{}, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			if refuses.Load() {
+				return web.NewResponse(404, nil), nil
+			}
+			return m.Serve(ctx, req)
+		}))
+		get(t, e, "/live/sport/hd/index.m3u8")
+		for _, is := range []bool{false, true, false} {
+			refuses.Store(is)
+			time.Sleep(2 * time.Minute)
+			wantWarning(t, e, "has no current rights", is)
+			wantWarning(t, e, "key for watermarks", is)
+		}
 	})
 }
 

@@ -95,8 +95,10 @@ func (d *directories) statedCodeKey() (unsealed *watermark.CodeKey) {
 	return key
 }
 
-// CodeKeyIsLocked reports whether the origins have a key for watermarks that the edge cannot open.
-func (o *Stage) CodeKeyIsLocked() bool { return o.directories.codeKey.locked.Load() }
+// CodeKeyIsLocked reports whether the origins have a key for watermarks that the edge cannot open, or withhold their directory.
+func (o *Stage) CodeKeyIsLocked() bool {
+	return o.directories.codeKey.locked.Load() || o.directories.noneHasOne()
+}
 
 // CodeKey returns the key for the viewers' watermarks; nil: the edge has none.
 func (o *Stage) CodeKey() *watermark.CodeKey { return o.directories.codeKey.key.Load() }

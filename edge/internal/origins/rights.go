@@ -299,11 +299,13 @@ func (d *directories) checkRights(path string, a request.Answer) error {
 // maxNamed is how many titles a warning names.
 const maxNamed = 10
 
-func (c *rightsCopy) warnings() (all problem.List) {
-	if c.withheld.Load() && !c.stating.Load() {
+// warnings returns those about rights. cutOff: no origin gives the edge a directory.
+func (c *rightsCopy) warnings(cutOff bool) (all problem.List) {
+	if c.withheld.Load() && !c.stating.Load() || cutOff && len(c.rules()) > 0 {
 		all = append(all, problem.New(problem.RightsStale, "",
-			"the edge has no current rights of titles, and refuses those that may be limited to countries: "+
-				"its origins must be origins of weir that are ready, with no proxy or edge between that hides "+directory.Path))
+			"the edge has no current rights of titles, so it keeps those that it has had, and refuses other titles that may be limited to countries: "+
+				"its origins must be origins of weir that are ready, with no proxy or edge between that hides "+directory.Path+
+				", and it needs their subscribers.secret_file or an edge's pull key"))
 	}
 	lost := c.lost.Load()
 	if lost == nil || len(*lost) == 0 {

@@ -146,13 +146,13 @@ func (p *Picker) Fetch(ctx context.Context, g *access.Grant, path string, fetch 
 }
 
 // Warnings says whether viewers get marked segments that name nobody, or that have the codes of a former key. locked: the
-// origins have a key that the edge cannot open.
+// edge cannot get the origins' key.
 func (p *Picker) Warnings(locked bool) problem.List {
 	const remedy = "it has to reach an origin of weir directly, and have that origin's subscribers.secret_file, or if that has none, an edge's pull key"
 	switch {
 	case p.HasKey() && locked:
 		return problem.List{problem.New(problem.WatermarkKeyMissing, "",
-			"the edge cannot open the new key for watermarks, and marks with a former one, which others may have: "+remedy)}
+			"the edge cannot get its origins' key for watermarks, and marks with the last that it has had, which others may have: "+remedy)}
 	case !p.HasKey() && p.lacked.Load():
 		return problem.List{problem.New(problem.WatermarkKeyMissing, "",
 			"the edge lacks the key for watermarks, so its viewers all get the same mark and cannot be traced: "+remedy)}
