@@ -160,7 +160,7 @@ func (s *serveNode) memberOrigin() *membership.Origin {
 	b := s.origin
 	o := &membership.Origin{Records: b.records.store, Sync: b.records.sync, Publishers: &b.publishers,
 		Operators: b.admin.accounts, Config: s.inForce, Files: s.filesFor, LacksMedia: b.titles.lacksMedia,
-		InSync: b.records.isInSync, SeesFetches: s.outer.isSeparate}
+		LacksHistoryOf: s.edge.census.LacksHistoryOf, InSync: b.records.isInSync, SeesFetches: s.outer.isSeparate}
 	if b.others.fleet != nil {
 		o.Fleet = b.others.fleet
 	}

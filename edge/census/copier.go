@@ -211,6 +211,41 @@ func (c *Census) repair(ctx context.Context, p cluster.Peer) (whole bool, _ erro
 	return true, nil
 }
 
+// LacksHistoryOf reports whether this edge has yet to copy earlier pages from another. Of one that does not respond, it can
+// copy none.
+func (c *Census) LacksHistoryOf(ctx context.Context, edge string) bool {
+	peers := c.o.Peers()
+	i := slices.IndexFunc(peers, func(p cluster.Peer) bool { return p.Name() == edge })
+	if i < 0 || c.role() != keepsAll {
+		return false
+	}
+	lacks, err := c.lacksEarlier(ctx, peers[i])
+	if err != nil {
+		c.o.Log.Warn("an edge did not say what it has of the history of viewers", "peer", edge, "error", err)
+	}
+	return lacks
+}
+
+// lacksEarlier passes over the latest pages, of which some are always on their way.
+func (c *Census) lacksEarlier(ctx context.Context, p cluster.Peer) (bool, error) {
+	a, err := c.client.query(ctx, p, &request{Digest: true})
+	if err != nil {
+		return false, err
+	}
+	own := c.Shelf().Digests()
+	isEarlier := func(r history.Ref) bool { return time.Since(time.Unix(r.Start, 0)) > r.Level.Length()+2*noticeTime }
+	for day, digest := range a.Days {
+		if digest == own[day] {
+			continue
+		}
+		list, err := c.client.query(ctx, p, &request{List: &day})
+		if err != nil || slices.ContainsFunc(c.lacking(list.Listed), isEarlier) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
 func (c *copier) noteBehind(is bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -287,8 +287,12 @@ func TestANewEdgeCopiesTheHistoryInSteps(t *testing.T) {
 				t.Errorf("%s has %d pages after a step, and maybe not yesterday's", name, n)
 			}
 			f.historyWarns(name, "still copying")
+			lacked := f.edge(name).LacksHistoryOf(f.t.Context(), old)
 			time.Sleep(time.Minute)
 			f.historyWarns(name, "")
+			if lacks := f.edge(name).LacksHistoryOf(f.t.Context(), old); !lacked || lacks {
+				t.Errorf("%s lacks some of the history: %t at first, and %t now", name, lacked, lacks)
+			}
 			if own, other := f.edge(name).Shelf().Digests(), f.edge(old).Shelf().Digests(); len(own) != days || !reflect.DeepEqual(own, other) {
 				t.Errorf("%s has %v, and not %v", name, own, other)
 			}

@@ -141,6 +141,10 @@ func (rm *Removals) remove(ctx context.Context, key string, force, resigns bool)
 
 // relieve has the other machines take over from an origin or an encoder, or returns why they cannot.
 func (rm *Removals) relieve(ctx context.Context, leaver machine, force bool) error {
+	if leaver.Role == api.PartOrigin && !force && rm.origin.LacksHistoryOf(ctx, leaver.edge()) {
+		return cannotLeave("%s has not copied the history of viewers yet, and %s would delete what may be the only copy: wait for that, or give --force",
+			rm.store.state.Load().Self.Name, leaver.Name)
+	}
 	fleet := rm.origin.Fleet
 	if fleet == nil {
 		if leaver.Channels > 0 && !force {

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -43,20 +44,22 @@ func (liveFleet) Alive(string) bool { return true }
 
 func TestAnOriginWithTheOnlyCopyLeavesOnlyByForce(t *testing.T) {
 	for name, c := range map[string]struct {
-		inFleet, inSync, lacksMedia bool
-		refusal                     string
+		inFleet, inSync, lacksMedia, lacksHistory bool
+		refusal                                   string
 	}{
-		"a pair in sync":                {inSync: true},
-		"a pair out of sync":            {refusal: "not in sync"},
-		"a fleet that has copied all":   {inFleet: true, inSync: true},
-		"a pair out of sync in a fleet": {inFleet: true, refusal: "not in sync"},
-		"a fleet that is copying":       {inFleet: true, inSync: true, lacksMedia: true, refusal: "the only copy"},
+		"a pair in sync":                 {inSync: true},
+		"a pair out of sync":             {refusal: "not in sync"},
+		"a pair that copies the history": {inSync: true, lacksHistory: true, refusal: "the history of viewers"},
+		"a fleet that has copied all":    {inFleet: true, inSync: true},
+		"a pair out of sync in a fleet":  {inFleet: true, refusal: "not in sync"},
+		"a fleet that is copying":        {inFleet: true, inSync: true, lacksMedia: true, refusal: "the only copy"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := firstMachine(t, "")
 			withSecond(t, m, api.PartOrigin)
 			m.origin.InSync = func() bool { return c.inSync }
 			m.origin.LacksMedia = func() bool { return c.lacksMedia }
+			m.origin.LacksHistoryOf = func(_ context.Context, edge string) bool { return c.lacksHistory && edge == "second" }
 			if c.inFleet {
 				must(t, m.Service.SetDatabase(t.Context(), "postgres://db.example/weir"))
 				m.origin.Fleet = liveFleet{}

@@ -69,6 +69,8 @@ type Origin struct {
 	Files func(role string) (map[string][]byte, error)
 	// LacksMedia reports whether this origin has yet to copy videos or recordings of others.
 	LacksMedia func() bool
+	// LacksHistoryOf reports whether this machine's edge has yet to copy some of the viewers' history from another.
+	LacksHistoryOf func(ctx context.Context, edge string) bool
 	// InSync reports whether both origins of the pair have the same.
 	InSync     func() bool
 	Publishers Publishers

@@ -68,8 +68,9 @@ func firstMachine(t *testing.T, file string) *Member {
 	t.Cleanup(func() { db.Close() })
 	m, err := New(Options{Dir: state, Transport: transportOf(t, state), Log: slog.New(slog.DiscardHandler), Apply: func() ([]string, error) { return nil, nil },
 		Origin: &Origin{Records: db, SeesFetches: true, Sync: func(context.Context) error { return nil },
-			Config: func() *config.Serve { return cfg },
-			Files:  func(string) (map[string][]byte, error) { return map[string][]byte{}, nil }}})
+			LacksHistoryOf: func(context.Context, string) bool { return false },
+			Config:         func() *config.Serve { return cfg },
+			Files:          func(string) (map[string][]byte, error) { return map[string][]byte{}, nil }}})
 	must(t, err)
 	t.Cleanup(m.server.closePorts)
 	return m
