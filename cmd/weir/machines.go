@@ -98,8 +98,8 @@ type leaveCmd struct {
 
 // Help implements kong's HelpProvider.
 func (leaveCmd) Help() string {
-	return `The machine drains until it has no viewers, hands its channels over and stops. An edge or an encoder then deletes the
-service's secrets, and an origin keeps its files. To remove another machine, also one that is down, run this on an origin.
+	return `The machine drains until it has no viewers, hands its channels over and stops. It then deletes all of the service but its
+media: an origin also its records and its snapshots. To remove another machine, also one that is down, run this on an origin.
 Take the machine out of your DNS name or load balancer first.
 
 Examples:
@@ -113,7 +113,7 @@ func (c *leaveCmd) Run(ctx context.Context, e env) error {
 	err := needsServe(callAPI(c, e, ask, func(m api.JoinedMachine) error {
 		if m.Role == api.PartOrigin {
 			fmt.Fprintf(e.out, "Catch-up that %s has recorded stays only if the other origin of its pair or a bucket has it too.\n", m.Name)
-			fmt.Fprintln(e.out, "It keeps its files, and so the secrets admin, links, subscribers, content, pair, fleet and service.")
+			fmt.Fprintln(e.out, "It deletes all but its media. It has had the secrets admin, links, subscribers, content, watermarks, pair, fleet and service.")
 		}
 		_, err := fmt.Fprintf(e.out, "The %s %s has left the service. If you no longer trust it, shut it out of your network, and then run weir secret replace.\n", m.Role, m.Name)
 		return err
@@ -135,7 +135,7 @@ func (c *leaveCmd) remove(ctx context.Context, e env, client *api.Client) (m api
 	}
 	what := "this stops " + name + " and removes it from the service"
 	if slices.ContainsFunc(all.Machines, func(m api.JoinedMachine) bool { return strings.EqualFold(m.Name, name) && m.Role == api.PartOrigin }) {
-		what += ", with the catch-up that neither the other origin of its pair nor a bucket has"
+		what += ", deletes its records and snapshots, and takes away the catch-up that neither the other origin of its pair nor a bucket has"
 	}
 	if err := confirm(e, c.Yes, what); err != nil {
 		return m, err

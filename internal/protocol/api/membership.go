@@ -94,7 +94,8 @@ func membershipOperations() []Operation {
 		{ID: "removeMachine", Route: "DELETE " + MembershipPath + "/{name}", Summary: "Drain and remove a machine",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
 			Description: "It drains the machine's edge, and responds once that is empty or the wait is over. The removal goes on if the client disconnects, " +
-				"and an undrain cancels it. It fails with 409 if the other machines cannot take over. An edge or an encoder removes only itself.",
+				"and an undrain cancels it. It fails with 409 if the other machines cannot take over. An edge or an encoder removes only itself. " +
+				"The machine then deletes all of the service but its media.",
 			Query: []Parameter{
 				optional("force", false, "Whether to remove it at once, even if the other machines cannot take over."),
 				optional("wait", 0, "For how many seconds its viewers may play on, up to 3600. The default is 60."),

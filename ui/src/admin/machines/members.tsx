@@ -54,8 +54,8 @@ function Remove({ name, role, own }: { name: string; role: string; own: boolean 
   return (
     <Action label="Remove…" title={`Remove ${name}?`} verb="Remove machine" danger submit={submit}>
       <p>
-        It hands its work to the other machines, and stops. To come back, it needs a new invitation.{" "}
-        {own && <b>This page stops with it.</b>}
+        It hands its work to the other machines, stops, and deletes all of the service but its media. To come back, it
+        needs a new invitation. {own && <b>This page stops with it.</b>}
       </p>
       {role !== "encoder" && (
         <p>Its viewers may play on for a minute, and are then cut off. To give them longer, drain its edge first.</p>
