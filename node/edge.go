@@ -154,7 +154,7 @@ func (e *edgeNode) assemble(cfg *config.Edge) error {
 	e.membership.edge = e.name
 	e.clients = limit.New(clientRules(&cfg.Clients))
 	for _, open := range []func(*config.Edge) error{
-		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openCDNs, e.openEdge, e.openRoutes, e.openPlayer, e.openOperations, e.openCensus, e.shelveGenerated, e.openHistory, e.addSecrets, e.addReports, e.servePeers, e.serveViewers, e.openDrain, e.runCDNs,
+		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openCDNs, e.openEdge, e.openRoutes, e.openPlayer, e.openOperations, e.eraseNames, e.openCensus, e.shelveGenerated, e.openHistory, e.addSecrets, e.addReports, e.servePeers, e.serveViewers, e.openDrain, e.runCDNs,
 	} {
 		if err := open(cfg); err != nil {
 			return err

@@ -31,7 +31,6 @@ func (e *edgeNode) admitSubscribers(cfg *config.Edge, o *edge.Options) {
 	e.state.lacksSubscribers = e.subscribers.Missing
 	e.serveApps(o)
 	e.serveProfiles(cfg, o)
-	e.eraseNames()
 }
 
 func (e *edgeNode) setSubscribersSecrets(cfg *config.Edge) {

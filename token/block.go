@@ -110,6 +110,7 @@ type blockIndex struct {
 	lengths  [2][]int // those that occur among the prefixes of IPv4, and of IPv6
 	devices  map[Device]time.Time
 	accounts map[string]time.Time
+	isHashed bool // one of the accounts is a [HashedSubject]
 }
 
 // BlocksAddress reports whether a block has an address at now. It costs one look-up for each length of prefix that occurs.
@@ -133,6 +134,9 @@ func (r *Revocations) BlocksViewer(v *Viewer, now time.Time) bool {
 	index := r.currentBlocks(now)
 	if index == nil {
 		return false
+	}
+	if index.isHashed && now.Before(index.accounts[HashedSubject(v.Subject)]) {
+		return true
 	}
 	return now.Before(index.accounts[v.Subject]) || len(index.devices) > 0 && now.Before(index.devices[v.Device()])
 }
@@ -212,6 +216,7 @@ func (i *blockIndex) add(b Block, until time.Time) {
 	case OfAccount:
 		if b.Value != "" { // which all anonymous viewers have
 			i.accounts[b.Value] = until
+			i.isHashed = i.isHashed || isHashed(b.Value)
 		}
 	}
 }

@@ -64,6 +64,7 @@ func (r *Revocation) Check() error {
 	return nil
 }
 
+// A revokedKey has the value of a revocation as [Revocation.Erased] leaves it.
 type revokedKey struct {
 	by    RevokedBy
 	value string
@@ -100,10 +101,10 @@ func (r *Revocations) Keep(x Revocation, now time.Time) (news bool, err error) {
 	if r.all == nil {
 		r.all = map[revokedKey]Revocation{}
 	}
-	k := revokedKey{x.By, x.Value}
+	k := x.key()
 	old, known := r.all[k]
 	switch {
-	case known && !x.Made.After(old.Made), !known && len(r.all) >= MaxRevocations && !now.Before(x.Until):
+	case known && !x.replaces(&old), !known && len(r.all) >= MaxRevocations && !now.Before(x.Until):
 		return false, nil
 	case !known && !r.makeRoom(now):
 		return false, ErrFull
@@ -164,7 +165,7 @@ func (r *Revocations) HasRoom(n int, now time.Time) bool {
 func (r *Revocations) Has(by RevokedBy, value string) bool {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	_, has := r.all[revokedKey{by, value}]
+	_, has := r.all[(&Revocation{By: by, Value: value}).key()]
 	return has
 }
 
@@ -177,7 +178,7 @@ func (r *Revocations) Dropped() int64 { return r.dropped.Load() }
 func (r *Revocations) Next(x Revocation, now time.Time) (Revocation, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	old, known := r.all[revokedKey{x.By, x.Value}]
+	old, known := r.all[x.key()]
 	if !known && !r.makeRoom(now) {
 		return x, ErrFull
 	}
@@ -228,7 +229,7 @@ func (r *Revocations) Reaches(c *Claims, now time.Time) bool {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	ended := false
-	for _, k := range [...]revokedKey{{ByToken, c.ID}, {BySession, c.Session}, {BySubject, c.Subject}, {ByIssuer, c.Issuer}, {ByIssuer, c.Root.Issuer}} {
+	for _, k := range [...]revokedKey{{ByToken, c.ID}, {BySession, c.Session}, {BySubject, HashedSubject(c.Subject)}, {ByIssuer, c.Issuer}, {ByIssuer, c.Root.Issuer}} {
 		if k.value == "" {
 			continue
 		}

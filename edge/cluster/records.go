@@ -39,6 +39,9 @@ func (c *Cluster) Issue(ctx context.Context, kind byte, payload []byte) (Record,
 	return r, nil
 }
 
+// Revise is [ledger.Ledger.Revise].
+func (c *Cluster) Revise(revise func(Record) []byte) { c.ledger.Revise(revise) }
+
 // An Ack says whether a member has applied a record, as far as this node knows.
 type Ack struct {
 	Member string

@@ -71,8 +71,9 @@ func blockOf(b token.Block, x token.Revocation) api.Block {
 
 // find returns the block of a value, if one is in force.
 func (a blockAPI) find(kind token.BlockKind, value string) (token.Block, bool) {
+	hashed := token.HashedSubject(value)
 	for _, b := range a.inForce() {
-		if b.Kind == string(kind) && b.Value == value {
+		if b.Kind == string(kind) && (b.Value == value || b.Value == hashed) {
 			return token.Block{Kind: kind, Value: value, Subject: b.Subject}, true
 		}
 	}

@@ -27,6 +27,8 @@ const (
 	actionPassOn      = "Pass a change on to an origin"
 	actionLiftBlock   = "Lift a block"
 	actionEndSessions = "End the sessions of a device or an account"
+	actionRevoke      = "Revoke tokens"
+	actionLiftRevoked = "Lift a revocation"
 	actionRemoveMany  = "Remove many subscribers"
 )
 
@@ -149,9 +151,9 @@ func actionOf(op *api.Operation, response any) string {
 	}
 	if x, ok := response.(api.Revocation); ok && op.ID == "revoke" {
 		if x.By != "" && x.Before.IsZero() {
-			return "Lift a revocation"
+			return actionLiftRevoked
 		}
-		return "Revoke tokens"
+		return actionRevoke
 	}
 	if b, ok := response.(api.BlockResult); ok && b.Until.IsZero() {
 		return actionLiftBlock

@@ -47,6 +47,8 @@ func objectWithout(isRemoved func(name string) bool, c *api.Change) string {
 		if words := strings.SplitN(object, " ", 3); len(words) == 3 && words[0] == "device" {
 			names = append(names, words[2])
 		}
+	case strings.HasPrefix(c.Action, actionRevoke) || c.Action == actionLiftRevoked: // "subject ann", or "ann" if it has failed
+		names = []string{object, strings.TrimPrefix(object, "subject ")}
 	case isAboutSubscriber(c.Action): // "ann", or "ann: suspended"
 		names = []string{object}
 		if end := strings.LastIndex(object, ": "); end > 0 {

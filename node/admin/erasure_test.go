@@ -35,6 +35,11 @@ func TestEachEntryAboutARemovedSubscriberLosesTheirName(t *testing.T) {
 			f(op.Summary, name, erasedObject)
 			f(op.Summary, "account "+name, erasedObject)
 			f(actionLiftBlock, "device 5f3a "+name, erasedObject)
+		case op.ID == "revoke":
+			f(op.Summary, name, erasedObject)
+			f(actionRevoke, "subject "+name, erasedObject)
+			f(actionLiftRevoked, "subject "+name, erasedObject)
+			f(actionRevoke, "issuer "+name, "issuer "+name)
 		case op.ID == "removeSubscribers":
 			f(op.Summary, "(2) bob, "+name, "(2)")
 		default: // a channel or an operator may have the same name

@@ -3,6 +3,7 @@ package trial
 import (
 	"context"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"io"
 	"io/fs"
@@ -271,6 +272,10 @@ func (s *plantedService) searchBackups() {
 func (s *plantedService) searchAfterErasure() {
 	name, device := s.plant(customers), s.plant(customers)
 	s.addCustomer(name, device)
+	var playing api.Sessions
+	must(s, json.Unmarshal(s.first.asAdmin().expect("GET /sessions?subject="+name, "", `{"sessions": [{}]}`), &playing))
+	s.weir("sessions", "end", "--device", playing.Sessions[0].Device)
+	s.weir("sessions", "end", "--subject", name)
 	s.weir("subscribers", "remove", name, "--yes")
 	traces := []needle{newNeedle(customers, name), newNeedle(customers, device[:20])}
 	var left []string
@@ -289,6 +294,7 @@ func (s *plantedService) searchAfterErasure() {
 	if !eventually(isErased) {
 		s.Errorf("a removed subscriber is still in %q", left)
 	}
+	s.first.asAdmin().expect("GET /blocks", "", `{"total": 2}`)
 	snapshots := filepath.Join(s.first.state, "origin", "snapshots")
 	earlier := filesIn(snapshots)
 	s.weir("snapshots", "make")

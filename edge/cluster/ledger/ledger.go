@@ -333,6 +333,38 @@ func (l *Ledger) store(r Record) {
 	}
 }
 
+// Revise gives stored records the payload that revise returns, unless that is nil, and saves the state. Members that lack
+// such a record receive it that way, so it has to have the same effect.
+func (l *Ledger) Revise(revise func(Record) []byte) {
+	type recordID struct {
+		runID
+		seq uint64
+	}
+	l.mu.Lock()
+	all := slices.Clone(l.stored)
+	l.mu.Unlock()
+	payloads := map[recordID][]byte{}
+	for _, r := range all {
+		if payload := revise(r); len(payload) > 0 && len(payload) <= MaxPayload {
+			payloads[recordID{runID{r.Node, r.Run}, r.Seq}] = payload
+		}
+	}
+	if len(payloads) == 0 {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i, r := range l.stored {
+		if payload := payloads[recordID{runID{r.Node, r.Run}, r.Seq}]; payload != nil {
+			l.stored[i].Payload = payload
+			l.bytes += len(payload) - len(r.Payload)
+		}
+	}
+	if !l.closed {
+		l.work.Go(l.save) // the disk may hang
+	}
+}
+
 // skipLost skips records of a run that no member has any more. The caller holds l.mu.
 func (l *Ledger) skipLost(id runID, r *run, before uint64) {
 	l.setReceived(id, r, before-1)

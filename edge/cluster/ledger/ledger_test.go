@@ -144,3 +144,24 @@ func FuzzParseState(f *testing.F) {
 		c.Close()
 	})
 }
+
+func TestARevisedRecordIsSavedAndPassedOnThatWay(t *testing.T) {
+	saved := make(chan []byte, 1)
+	before := newLedger(t, Options{})
+	for _, payload := range []string{"zoltana", "bob"} {
+		if _, err := before.Issue(t.Context(), 1, []byte(payload)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l := newLedger(t, Options{State: before.State(), Save: func(state []byte) { saved <- state }})
+	l.Revise(func(r Record) []byte { return map[string][]byte{"zoltana": []byte("gone")}[string(r.Payload)] })
+	for _, state := range [][]byte{<-saved, l.State()} {
+		s, err := parseState(state)
+		if err != nil || len(s.records) != 2 || string(s.records[0].Payload) != "gone" || string(s.records[1].Payload) != "bob" {
+			t.Errorf("the state is %q, %v", state, err)
+		}
+	}
+	if l.Received() != before.Received() {
+		t.Error("other members take it for another record")
+	}
+}
