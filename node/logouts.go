@@ -12,7 +12,7 @@ import (
 	"weir/node/reports"
 )
 
-// maxProofs is how many of its admin tokens a node proves to an origin, in one header field.
+// maxProofs is how many of its admin tokens a node proves to an origin, in one header field, and an origin knows a proof of.
 const maxProofs = 32
 
 // shareLogouts has the admin listener's logouts travel where the reports do.
@@ -50,8 +50,9 @@ func (n *Node) logoutLinks(all bool) map[string]logouts.Link {
 	}
 	if n.reports.upstreams != nil {
 		origins, secrets := n.reports.upstreams()
-		tokens := n.adminTokens()
-		secrets = slices.Concat(secrets, tokens[:min(len(tokens), maxProofs)])
+		if len(origins) > 0 {
+			secrets = slices.Concat(secrets, n.adminTokens())
+		}
 		for name, origin := range origins {
 			links["origin "+name] = logouts.Link{Send: reports.LogoutsTo(origin, reports.OriginPath, secrets), OneWay: true}
 		}
@@ -86,5 +87,13 @@ func clusterLinks(c *cluster.Cluster) map[string]logouts.Link {
 	return links
 }
 
-// adminTokens returns the secrets of the node's lasting admin tokens.
-func (n *Node) adminTokens() []string { return n.admin.exposure().access().Secrets() }
+// adminTokens returns what stands for the node's first lasting admin tokens in a proof.
+func (n *Node) adminTokens() (all []string) {
+	secrets := n.admin.exposure().access().Secrets()
+	for _, secret := range secrets[:min(len(secrets), maxProofs)] {
+		if secret != "" {
+			all = append(all, n.admin.server.Logouts().Stretched(secret))
+		}
+	}
+	return all
+}

@@ -41,6 +41,8 @@ type Keeper struct {
 	learned chan struct{}             // signals that another node has sent new logouts
 	asked   atomic.Pointer[time.Time] // when another node has last asked; nil: never
 
+	stretched sync.Map // by the secret, the function that returns [Keeper.Stretched]
+
 	mu    sync.Mutex // guards links, and the fields of each
 	links map[string]*linkState
 }
@@ -85,7 +87,7 @@ func (k *Keeper) loadFormer(text []byte) error {
 	for label, expiries := range byLabel {
 		for _, expires := range expiries {
 			for _, l := range k.o.Former(label, time.Unix(expires, 0)) {
-				k.set.add(l.logout())
+				k.set.add(k.logout(l))
 			}
 		}
 	}
@@ -99,12 +101,15 @@ func (k *Keeper) HasEnded(ctx context.Context, l Login) bool {
 		k.o.FindLinks(ctx)
 	}
 	k.catchUp(ctx)
-	return k.set.size() > 0 && k.set.hasEnded(l.key(), l.Expires.Unix())
+	return k.set.size() > 0 && k.set.hasEnded(k.key(l), l.Expires.Unix())
 }
 
 // Unused returns the first expiry from that of l on with which a login has not ended.
 func (k *Keeper) Unused(l Login) time.Time {
-	key, expires := l.key(), l.Expires
+	if k.set.size() == 0 {
+		return l.Expires
+	}
+	key, expires := k.key(l), l.Expires
 	for k.set.hasEnded(key, expires.Unix()) {
 		expires = expires.Add(time.Second)
 	}
@@ -120,7 +125,7 @@ type Outcome struct {
 
 // End ends a login here and at all linked nodes.
 func (k *Keeper) End(ctx context.Context, l Login) (out Outcome) {
-	k.set.add(l.logout())
+	k.set.add(k.logout(l))
 	var saving sync.WaitGroup
 	if k.saver != nil {
 		saving.Go(func() { out.Unsaved = k.saver.Save() })

@@ -131,13 +131,20 @@ func TestOnlyAHolderOfTheSecretEndsALogin(t *testing.T) {
 	k, l := Open(Options{}), aLogin("ann")
 	other := l
 	other.Secret = "an edge's own token"
-	forged := other.logout()
-	forged.Key = l.key()
-	if _, err := k.Exchange(api.Logouts{Logouts: []api.Logout{other.logout(), forged}}); !errors.Is(err, errForged) {
+	forged := k.logout(other)
+	forged.Key = k.key(l)
+	if _, err := k.Exchange(api.Logouts{Logouts: []api.Logout{k.logout(other), forged}}); !errors.Is(err, errForged) {
 		t.Errorf("a forged logout: %v", err)
 	}
 	if k.HasEnded(t.Context(), l) || !k.HasEnded(t.Context(), other) {
 		t.Error("the logout holds for the wrong secret")
+	}
+}
+
+// The value comes from another implementation of PBKDF2 and Ed25519. A stored logout has to keep its key.
+func TestTheKeyOfALogoutIsSlowToGuessFrom(t *testing.T) {
+	if got := Open(Options{}).key(aLogin("ann")); got != "3arcdDefoUc/q+i0znTuAyaXUeNqmGAtUZqsT/cBafU=" {
+		t.Errorf("the key is %s", got)
 	}
 }
 
@@ -162,7 +169,7 @@ func TestALogoutOfAnotherNodeIsStored(t *testing.T) {
 		if err := os.MkdirAll(file+".new/obstacle", 0o700); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := k.Exchange(api.Logouts{Logouts: []api.Logout{l.logout()}}); err != nil {
+		if _, err := k.Exchange(api.Logouts{Logouts: []api.Logout{k.logout(l)}}); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()
@@ -185,7 +192,7 @@ func BenchmarkCatchUp(b *testing.B) {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			origin := newNode()
 			for i := range n {
-				origin.set.add(aLogin(strconv.Itoa(i)).logout())
+				origin.set.add(origin.logout(aLogin(strconv.Itoa(i))))
 			}
 			for b.Loop() {
 				edge := newNode()

@@ -43,20 +43,20 @@ type Login struct {
 	Expires        time.Time
 }
 
-func (l Login) privateKey() ed25519.PrivateKey {
-	seed := hmac.New(sha256.New, []byte(l.Secret))
+func (k *Keeper) privateKey(l Login) ed25519.PrivateKey {
+	seed := hmac.New(sha256.New, []byte(k.Stretched(l.Secret)))
 	seed.Write([]byte("weir logouts\n" + l.Holder))
 	return ed25519.NewKeyFromSeed(seed.Sum(nil))
 }
 
-func (l Login) key() string {
-	return base64.StdEncoding.EncodeToString(l.privateKey().Public().(ed25519.PublicKey))
+func (k *Keeper) key(l Login) string {
+	return base64.StdEncoding.EncodeToString(k.privateKey(l).Public().(ed25519.PublicKey))
 }
 
 // logout returns what ends l. It is the same on all nodes.
-func (l Login) logout() api.Logout {
-	signature := ed25519.Sign(l.privateKey(), signedText(l.Expires.Unix()))
-	return api.Logout{Key: l.key(), Expires: l.Expires.Unix(), Signature: base64.StdEncoding.EncodeToString(signature)}
+func (k *Keeper) logout(l Login) api.Logout {
+	signature := ed25519.Sign(k.privateKey(l), signedText(l.Expires.Unix()))
+	return api.Logout{Key: k.key(l), Expires: l.Expires.Unix(), Signature: base64.StdEncoding.EncodeToString(signature)}
 }
 
 func signedText(expires int64) []byte { return strconv.AppendInt(nil, expires, 10) }
