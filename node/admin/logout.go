@@ -80,6 +80,9 @@ func logoutRoutes(k *logouts.Keeper) []Route {
 		if err := api.ReadBody(r, &theirs); err != nil {
 			return 0, nil, err
 		}
+		if callerOf(r).ReadOnly {
+			return okWith(k.ExchangeWithReader(theirs))
+		}
 		return okWith(k.Exchange(theirs))
 	}
 	return []Route{{"listLogouts", list}, {"passLogouts", pass}}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -40,6 +41,29 @@ func TestALogoutOutlastsARestart(t *testing.T) {
 	for _, valid := range []string{other, again, asReader} {
 		answers(t, send(h, "GET", api.NodePath, valid), 200, "")
 	}
+}
+
+// A node that is full takes no logout of another node for a month.
+func TestAReadOnlyTokenCannotFillANodeWithLogouts(t *testing.T) {
+	other := listener(anOrigin(new(Access))).http.Handler
+	login := bearer(decoded[api.Login](t, post(other, api.LoginPath, "{}", asAnn)).Token)
+	answers(t, send(other, "POST", logoutPath, login), 200, "")
+	passed := send(other, "GET", api.LogoutsPath, asAnn).Body.String()
+
+	many := make([]api.Logout, 2000)
+	for i := range many {
+		many[i] = api.Logout{Key: fmt.Sprint(i), Expires: loginEnd().Unix()}
+	}
+	text, _ := json.Marshal(many)
+	o := anOrigin(new(Access))
+	o.LogoutsFile = filepath.Join(t.TempDir(), "logouts.json")
+	if err := os.WriteFile(o.LogoutsFile, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	h := listener(o).http.Handler
+	answers(t, post(h, api.LogoutsPath, passed, asReader), 400, "too many")
+	answers(t, post(h, api.LogoutsPath, passed, asAnn), 200, "")
+	answers(t, send(h, "GET", api.NodePath, login), 401, "logged out")
 }
 
 // The logins that have logged out before an upgrade stay ended.

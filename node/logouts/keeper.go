@@ -138,8 +138,8 @@ func (k *Keeper) End(ctx context.Context, l Login) (out Outcome) {
 }
 
 // merge takes logouts of another node. Run stores them, and passes them on.
-func (k *Keeper) merge(theirs []api.Logout) error {
-	changed, err := k.set.merge(theirs)
+func (k *Keeper) merge(theirs []api.Logout, most int) error {
+	changed, err := k.set.merge(theirs, most)
 	if changed {
 		loop.Wake(k.learned)
 	}
@@ -148,7 +148,16 @@ func (k *Keeper) merge(theirs []api.Logout) error {
 
 // Exchange responds to another node, which the caller has verified.
 func (k *Keeper) Exchange(theirs api.Logouts) (api.Logouts, error) {
-	if err := k.merge(theirs.Logouts); err != nil {
+	return k.exchange(theirs, maxShared)
+}
+
+// ExchangeWithReader is Exchange for a caller with a read-only token.
+func (k *Keeper) ExchangeWithReader(theirs api.Logouts) (api.Logouts, error) {
+	return k.exchange(theirs, maxFromReader)
+}
+
+func (k *Keeper) exchange(theirs api.Logouts, most int) (api.Logouts, error) {
+	if err := k.merge(theirs.Logouts, most); err != nil {
 		return api.Logouts{}, api.BadRequest("%w", err)
 	}
 	k.asked.Store(new(time.Now()))

@@ -28,13 +28,16 @@ const (
 	maxOfHolder = 256
 	// maxShared is how many a node may have before it refuses those of other nodes.
 	maxShared = 20_000
+	// maxFromReader is the same for a caller with a read-only token. Anybody can sign logouts with keys of their own, and
+	// those must leave room for the real ones.
+	maxFromReader = maxShared / 10
 	// maxLife is longer than a login lasts, also by another node's clock.
 	maxLife = 30 * 24 * time.Hour
 )
 
 var (
 	errForged = errors.New("a logout has the wrong signature")
-	errFull   = fmt.Errorf("the node has %d logouts already", maxShared)
+	errFull   = errors.New("the node has too many logouts already")
 )
 
 // A Login is known by its holder, by the secret that has signed it, and by its expiry.
@@ -122,13 +125,13 @@ func (s *set) add(x api.Logout) {
 	s.listed = nil
 }
 
-// merge takes the logouts of another node, and reports whether one of them was new.
-func (s *set) merge(theirs []api.Logout) (changed bool, _ error) {
+// merge takes the logouts of another node while the set has fewer than most, and reports whether one of them was new.
+func (s *set) merge(theirs []api.Logout, most int) (changed bool, _ error) {
 	now := time.Now()
 	for _, x := range theirs {
 		switch {
 		case x.Expires < now.Unix(), x.Expires > now.Add(maxLife).Unix(), s.hasEnded(x.Key, x.Expires):
-		case s.size() >= maxShared:
+		case s.size() >= most:
 			return changed, errFull
 		case !isGenuine(x):
 			return changed, errForged

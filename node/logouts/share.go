@@ -109,7 +109,7 @@ func (k *Keeper) reconcile(ctx context.Context, link Link) (told string, _ error
 	case theirs.Digest == asked:
 		return asked, nil
 	}
-	refused := k.merge(theirs.Logouts)
+	refused := k.merge(theirs.Logouts, maxShared)
 	known := make(map[api.Logout]bool, len(theirs.Logouts))
 	for _, x := range theirs.Logouts {
 		known[x] = true
