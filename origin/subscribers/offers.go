@@ -221,6 +221,11 @@ func (rp *replica) applyOffer(rec records.Record) {
 	if isOpen {
 		rp.offers[rec.Key] = o
 	}
+	if o.kind == subscriberKind && isOpen {
+		rp.offered[records.HashedKey(o.key)] = o.key
+	} else if o.kind == subscriberKind {
+		delete(rp.offered, records.HashedKey(o.key))
+	}
 	rp.mu.Unlock()
 	if former == nil && !isOpen {
 		return

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
 )
 
 // After a restart viewers have their profiles at once, however many subscribers the origin still has to read.
@@ -47,5 +48,28 @@ func TestAStartKnowsWhoWasRemovedAndSweepsTheirProfiles(t *testing.T) {
 	}
 	if again := r.put("ann", `{"password": "s3cretword"}`); again.Link == link || r.Owners.IsRemoved("ann") {
 		t.Error("added again, she has her former link, or counts as removed")
+	}
+}
+
+// The origin has missed her addition, and has her from an edge that has missed her removal. Its peer has restarted since,
+// and so sends only a hash of her name.
+func TestAHashedRemovalEndsAnEdgesOffer(t *testing.T) {
+	peer, r := start(t), start(t)
+	peer.put("ann", `{"password": "s3cretword"}`)
+	ann, err := peer.replica.find("ann")
+	check(t, err)
+	r.isOffered(ann.change())
+	_, err = peer.Accounts.Remove(t.Context(), "ann", "")
+	check(t, err)
+	removal, err := peer.o.Records.Get(t.Context(), subscriberKind, "ann")
+	check(t, err)
+	if _, err := r.Accounts.Get(t.Context(), "ann"); err != nil {
+		t.Fatal("the offer is not in force:", err)
+	}
+
+	removal.Key = records.HashedKey("ann")
+	check(t, r.o.Records.Merge(t.Context(), false, removal))
+	if _, err := r.Accounts.Get(t.Context(), "ann"); err == nil {
+		t.Error("she can still watch")
 	}
 }

@@ -42,6 +42,7 @@ type replica struct {
 	packageStamps map[string]subscriber.Stamp
 	horizon       subscriber.Horizon
 	offers        map[string]*offer // that are not settled, by the keys of their records
+	offered       map[string]string // the keys of their subscribers, by [records.HashedKey]
 	kept          int               // how many of those are in force
 }
 
@@ -49,7 +50,7 @@ type replica struct {
 func newReplica(o *Options, keys *subscriber.Keys) *replica {
 	rp := &replica{keys: keys, isOff: o.Secret == "", records: o.Records, noCatalog: o.NoCatalog, sync: o.Sync, log: o.Log,
 		index: newIndex(), packages: map[string]*api.Package{}, unreadable: map[string]bool{},
-		packageStamps: map[string]subscriber.Stamp{}, horizon: subscriber.Horizon{}, offers: map[string]*offer{}}
+		packageStamps: map[string]subscriber.Stamp{}, horizon: subscriber.Horizon{}, offers: map[string]*offer{}, offered: map[string]string{}}
 	rp.removals.young = map[string]int64{}
 	for i, kind := range [...]string{offerKind, packageKind, subscriberKind} {
 		rp.follows[i] = records.NewFeed(stoppable{o.Records}, kind, rp.apply)
@@ -194,6 +195,9 @@ func (rp *replica) applyRecord(rec records.Record) {
 	}
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
+	if key := rp.offered[rec.Key]; key != "" { // the store finds only its own subscribers by the hash of a removal
+		rec.Key = key
+	}
 	if err != nil {
 		rp.unreadable[rec.Kind+" "+rec.Key] = true
 	} else if len(rp.unreadable) > 0 {
