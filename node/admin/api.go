@@ -164,7 +164,8 @@ func (e loggedError) Unwrap() error { return e.error }
 
 // isAboutCustomers reports whether an operation's path or its refusals may name a customer. No erasure reaches the log.
 func isAboutCustomers(op *api.Operation) bool {
-	return strings.HasPrefix(op.Path(), "/api/v1/subscribers") || strings.HasPrefix(op.Path(), api.SessionsPath)
+	isBelow := func(path string) bool { return strings.HasPrefix(op.Path(), path) }
+	return isBelow("/api/v1/subscribers") || isBelow(api.SessionsPath) || isBelow(api.RevocationsPath)
 }
 
 func logChange(log *slog.Logger, op *api.Operation, by caller, r *http.Request, status int, err error) {

@@ -3,6 +3,9 @@ package admin
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -96,4 +99,17 @@ func TestTheNameLeavesTheStoreOfTheChanges(t *testing.T) {
 			t.Errorf("the file has %s, %v", text, err)
 		}
 	})
+}
+
+// The refusals of these operations quote the name that the request has.
+func TestTheLogOfARequestNamesNoSubscriber(t *testing.T) {
+	for _, id := range []string{"setSubscriber", "removeSubscribers", "importSubscribers", "endSessions", "revoke"} {
+		var log strings.Builder
+		op := api.Lookup(id)
+		r := httptest.NewRequest(http.MethodPost, strings.Replace(op.Path(), "{name}", "zoltana", 1), nil)
+		logChange(slog.New(slog.NewTextHandler(&log, nil)), op, caller{}, r, http.StatusConflict, api.Errorf(http.StatusConflict, "exists", "zoltana exists"))
+		if strings.Contains(log.String(), "zoltana") || !strings.Contains(log.String(), "error=exists") {
+			t.Error(log.String())
+		}
+	}
 }

@@ -232,7 +232,7 @@ func (rp *replica) applyOffer(rec records.Record) {
 	}
 	real, err := rp.records.Get(context.Background(), o.kind, o.key)
 	if err != nil {
-		rp.log.Error("a subscriber or a package that an edge had takes effect only after a restart", "record", o.kind+" "+o.key, "error", err)
+		rp.log.Error("a subscriber or a package that an edge had takes effect only after a restart", "record", records.Label(o.kind, o.key), "error", err)
 		return
 	}
 	rp.applyRecord(real)

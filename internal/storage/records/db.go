@@ -360,7 +360,7 @@ func checked(kind, key string, value json.RawMessage) (text json.RawMessage, err
 	default:
 		return text, nil
 	}
-	return nil, &web.Error{Status: http.StatusBadRequest, Reason: "bad_record", Err: fmt.Errorf("%.40s %.80q: %w", kind, key, err)}
+	return nil, &web.Error{Status: http.StatusBadRequest, Reason: "bad_record", Err: fmt.Errorf("%.120q: %w", Label(kind, key), err)}
 }
 
 // Get implements [Store].
@@ -394,7 +394,7 @@ func (t *txn) write(changes []Change, now int64) error {
 			return err
 		}
 		if old.Version != c.Replaces {
-			return &web.Error{Status: http.StatusConflict, Reason: "changed", Err: fmt.Errorf("%s %s: %w", c.Kind, c.Key, ErrChanged)}
+			return &web.Error{Status: http.StatusConflict, Reason: "changed", Err: fmt.Errorf("%s: %w", Label(c.Kind, c.Key), ErrChanged)}
 		}
 		r := &Record{Kind: c.Kind, Key: c.Key, Value: value, By: t.run, Version: max(old.Version+1, now, 2)}
 		r.Seen = join(old.writers(), map[string]int64{t.run: r.Version})
@@ -447,7 +447,7 @@ func (t *txn) merge(records []Record, yield bool) error {
 			return err
 		}
 		if r.Version < 0 || r.Version > 1<<62 || len(r.Seen) > maxWriters {
-			return fmt.Errorf("%s %q has an invalid version", r.Kind, r.Key)
+			return fmt.Errorf("%q has an invalid version", Label(r.Kind, r.Key))
 		}
 		old, found, err := t.get(r.Kind, r.Key)
 		if err != nil {

@@ -159,7 +159,7 @@ func verifyValues(ctx context.Context, tx *bolt.Tx) error {
 	return all.ForEachBucket(func(kind []byte) error {
 		return all.Bucket(kind).ForEach(func(key, text []byte) error {
 			if !json.Valid(text) {
-				return fmt.Errorf("%s %.80q cannot be read", kind, key)
+				return fmt.Errorf("%.120q cannot be read", Label(string(kind), string(key)))
 			}
 			return ctx.Err()
 		})

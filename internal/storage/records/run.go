@@ -84,7 +84,7 @@ func (db *DB) readConflicts(ctx context.Context, faults *faultlog.Log) error {
 	db.conflicts = all
 	db.mu.Unlock()
 	for _, c := range all {
-		if name := c.Lost.Kind + " " + c.Lost.Key; !known[c.ID] {
+		if name := Label(c.Lost.Kind, c.Lost.Key); !known[c.ID] {
 			faults.Of("conflict", name).Warn(db.opts.Log, "two changes conflict: one is in force, and weir store conflicts lists the other", "record", name)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"weir/internal/base/redact"
 )
 
 // A removal stays for good, so that it wins over any older copy. Where its key has a person's name, it is stored under a
@@ -29,6 +31,14 @@ const hashPrefix = "/"
 func PersonalKinds() []string { return []string{SubscriberKind, OfferKind} }
 
 func isPersonal(kind string) bool { return kind == SubscriberKind || kind == OfferKind }
+
+// Label returns how errors and the log name a record. It leaves a person's name out, since no erasure reaches the log.
+func Label(kind, key string) string {
+	if isPersonal(kind) {
+		key = redact.Hidden
+	}
+	return kind + " " + key
+}
 
 func isHashed(key string) bool { return strings.HasPrefix(key, hashPrefix) }
 

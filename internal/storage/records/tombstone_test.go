@@ -13,6 +13,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"weir/internal/base/faultlog"
 	"weir/internal/base/synctest"
 )
 
@@ -201,4 +202,22 @@ func TestTheFileFromBeforeAMoveLosesRemovedSubscribers(t *testing.T) {
 			t.Error("it has her name, or has changed otherwise:", got, former.at)
 		}
 	})
+}
+
+func TestNoErrorAndNoConflictNamesASubscriberInTheLog(t *testing.T) {
+	a, b := newDB(t), newDB(t)
+	var log bytes.Buffer
+	a.opts.Log = slog.New(slog.NewTextHandler(&log, nil))
+	set(t, a, SubscriberKind, zoltana, `{}`)
+	pullBoth(t, a, b)
+	set(t, a, SubscriberKind, zoltana, `{"note":1}`)
+	set(t, b, SubscriberKind, zoltana, `{"note":2}`)
+	pullBoth(t, a, b)
+	check(t, a.readConflicts(t.Context(), new(faultlog.Log)))
+	fmt.Fprintln(&log, a.Write(t.Context(), Change{Kind: SubscriberKind, Key: zoltana}))
+	fmt.Fprintln(&log, a.Write(t.Context(), Change{Kind: SubscriberKind, Key: zoltana, Value: json.RawMessage("{")}))
+	fmt.Fprintln(&log, a.Merge(t.Context(), false, Record{Kind: SubscriberKind, Key: zoltana, Version: -1}))
+	if bytes.Count(log.Bytes(), []byte("subscriber ***")) != 4 || bytes.Contains(log.Bytes(), []byte(zoltana)) {
+		t.Error(log.String())
+	}
 }

@@ -110,7 +110,7 @@ func (s *Store) read(ctx context.Context, from records.Source) (upTo records.Sou
 			stall.Reset(s.patience)
 			e := records.Edit{Kind: kind, Key: string(key), Record: new(records.Record)}
 			if err := json.Unmarshal(text, e.Record); err != nil {
-				return fmt.Errorf("the record of %s %.80q: %w", kind, key, err)
+				return fmt.Errorf("the record %.120q at position %d: %w", records.Label(kind, e.Key), upTo.Position, err)
 			}
 			edits = append(edits, e)
 			return nil
