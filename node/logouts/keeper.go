@@ -104,16 +104,12 @@ func (k *Keeper) HasEnded(ctx context.Context, l Login) bool {
 	return k.set.size() > 0 && k.set.hasEnded(k.key(l), l.Expires.Unix())
 }
 
-// Unused returns the first expiry from that of l on with which a login has not ended.
+// Unused returns the first expiry from that of l on with which a login has not ended, here or at another node.
 func (k *Keeper) Unused(l Login) time.Time {
-	if k.set.size() == 0 {
-		return l.Expires
+	for k.HasEnded(context.Background(), l) { // which bounds its own wait
+		l.Expires = l.Expires.Add(time.Second)
 	}
-	key, expires := k.key(l), l.Expires
-	for k.set.hasEnded(key, expires.Unix()) {
-		expires = expires.Add(time.Second)
-	}
-	return expires
+	return l.Expires
 }
 
 // An Outcome says how far a logout has come. It holds at this node in any case, and the node keeps trying.

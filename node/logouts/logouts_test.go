@@ -94,6 +94,19 @@ func TestALoneOriginConfirmsALogoutOnceItsEdgesWouldAskAgain(t *testing.T) {
 	})
 }
 
+// Logins of the same second are equal, also at different nodes.
+func TestANewLoginHasNotEndedAtAnotherNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o1, _, e1, _ := aService(t)
+		l := aLogin("ann")
+		o1.End(t.Context(), l)
+		l.Expires = e1.Unused(l)
+		if e1.HasEnded(t.Context(), l) {
+			t.Error("the edge makes a login that it then refuses")
+		}
+	})
+}
+
 func TestANodeThatHangsIsNamedAndCatchesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o1, o2, _, e2 := aService(t)
