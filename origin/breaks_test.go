@@ -181,8 +181,6 @@ func TestMarksArePassedOnAsTheyCame(t *testing.T) {
 					t.Errorf("%d date ranges", n)
 				}
 				m.kill()
-				m.put("x13.ts", "13") // until then the playlist is withheld
-				m.put("index.m3u8", markedWindow("x", t0, 14, marks))
 			}
 		})
 	}

@@ -71,7 +71,6 @@ func TestSegmentsOfSeveralEpochs(t *testing.T) {
 		m.is("live after a restart", m.epochsListed("/live/c/hi/", 4), want)
 		m.pushSegments(4, 20)
 		m.kill()
-		time.Sleep(time.Minute) // until then, a span that grows waits for the encoder
 		past = "/live/c/@" + locked(m.o.channel("c"), (*packager.Publication).Status).Since.UTC().Add(-2*time.Second).Format(playlist.SpanTime) + "/hi/"
 		m.is("DVR", m.epochsListed(past, 4), want)
 		if _, err := m.o.MakeAsset(m.Context(), AssetRequest{Asset: "a", Channel: "c"}); err != nil {

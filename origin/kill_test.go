@@ -27,7 +27,10 @@ func TestSegmentsPublishedDuringASyncSurviveAKill(t *testing.T) {
 		m.disk.Resume()
 		m.halt()
 		m.again()
-		is := m.restored("180p")
+		is := m.watch("180p")
+		if is == nil {
+			m.Fatal("there is no playlist")
+		}
 		if before, now := was.Next(), is.Next(); now < before {
 			m.Fatalf("the playlist ended before %d, and ends before %d", before, now)
 		}
@@ -66,7 +69,7 @@ func TestTheFirstSegmentsAfterAStartSurviveAKill(t *testing.T) {
 		m.disk.Resume()
 		m.halt()
 		m.again()
-		if is := m.restored("180p"); is.Next() < was.Next() {
+		if is := m.watch("180p"); is.Next() < was.Next() {
 			m.Errorf("the playlist went back from %s to %s", sketch(was), sketch(is))
 		}
 	})
@@ -89,8 +92,8 @@ func TestSegmentsWaitingForASyncSurviveAKill(t *testing.T) {
 		}
 		was := m.watch("180p")
 		m.kill()
-		is := m.restored("180p")
-		if is.Next() < was.Next() {
+		is := m.watch("180p")
+		if is == nil || is.Next() < was.Next() {
 			t.Fatalf("the playlist ended before %d, and is %+v", was.Next(), is)
 		}
 		for i, s := range is.Segments {
@@ -102,7 +105,7 @@ func TestSegmentsWaitingForASyncSurviveAKill(t *testing.T) {
 }
 
 // What the disk had no time to be told of is known to no other process, and so is how far the
-// other renditions were: there is no playlist until they go on, and then it says no less of them than
+// other renditions were: a playlist says nothing of them until they go on, and never less than
 // it did.
 func TestReportsNeverGoBack(t *testing.T) {
 	onDisk(t, 34, Options{Defaults: Channel{Window: 12 * time.Second, DVR: 5 * time.Minute}}, func(m *machine) {
@@ -124,8 +127,8 @@ func TestReportsNeverGoBack(t *testing.T) {
 		m.halt()
 		m.again()
 		for _, why := range []string{"a kill", "a restart in good order before anything came"} {
-			if a := m.get("/live/c/180p/index.m3u8"); len(was) != 1 || a.status != 503 {
-				m.Errorf("before %+v, after %s %d %s", was, why, a.status, a.body)
+			if is := reports(); len(was) != 1 || len(is) != 0 {
+				m.Errorf("before %+v, after %s %+v", was, why, is)
 			}
 			m.halt()
 			m.again()

@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"errors"
 	"regexp"
 	"slices"
 	"strconv"
@@ -227,4 +228,101 @@ func TestAPausedEncoderIsShownSoonAfterItsNextSegment(t *testing.T) {
 			t.Errorf("viewers have waited for %v", time.Since(began))
 		}
 	})
+}
+
+// waitsFor returns how long a player that asks again and again waits for a playlist, and how often it gets an error.
+func (m *machine) waitsFor(path string) (took time.Duration, refusals int) {
+	began := time.Now()
+	for m.get("/live/c/"+path).status != 200 && refusals < 100 {
+		refusals++
+	}
+	return time.Since(began), refusals
+}
+
+// Many players quit at an error, and play on from a playlist that stalls. So a crash on a sound disk keeps no playlist
+// from them for long, whatever the encoder does, and a restart in good order keeps none at all.
+func TestAnOriginOnASoundDiskShowsItsPlaylistsWithoutTheEncoder(t *testing.T) {
+	for name, c := range map[string]struct {
+		down, within time.Duration
+		ended        bool
+		refusals     int
+	}{
+		"a crash":            {down: time.Second, within: 3 * time.Second},
+		"a reboot":           {down: 2 * time.Minute, within: 30 * time.Second, refusals: 4},
+		"an event has ended": {down: 2 * time.Minute, within: 6 * time.Second, ended: true},
+	} {
+		for _, path := range []string{"180p/index.m3u8", "180p/iframes.m3u8", "@20261125T200004Z/180p/index.m3u8"} {
+			t.Run(name+"/"+path, func(t *testing.T) {
+				onDisk(t, 75, Options{Defaults: Channel{DVR: time.Hour}}, func(m *machine) {
+					m.run(m.encoder(bench.EncoderOptions{Continuous: true, Rungs: 1}), 8)
+					if c.ended && m.o.End("c") != nil {
+						t.Fatal("the channel does not end")
+					}
+					time.Sleep(c.down)
+					m.kill()
+					if took, refusals := m.waitsFor(path); took > c.within || refusals > c.refusals {
+						t.Errorf("the player has waited for %v, and got %d errors", took, refusals)
+					}
+					m.halt()
+					m.again()
+					if took, _ := m.waitsFor(path); took > 0 {
+						t.Errorf("after a restart in good order it has waited for %v", took)
+					}
+				})
+			})
+		}
+	}
+}
+
+// What the origin notes of a full disk lasts through further restarts, and ends when the disk has caught up.
+func TestOnlyALogThatIsBehindWaitsForTheEncoder(t *testing.T) {
+	for _, caughtUp := range []bool{false, true} {
+		onDisk(t, 76, Options{Defaults: Channel{DVR: time.Hour}}, func(m *machine) {
+			e := m.encoder(bench.EncoderOptions{Continuous: true, Rungs: 1})
+			m.run(e, 8)
+			m.disk.Full(0)
+			m.run(e, 2)
+			m.repairAfter(true)
+			if caughtUp {
+				m.run(e, 2)
+			}
+			m.halt()
+			m.again()
+			if took, _ := m.waitsFor("180p/index.m3u8"); caughtUp && took > 0 || !caughtUp && took < time.Minute {
+				t.Errorf("caught up: %v, and the player has waited for %v", caughtUp, took)
+			}
+		})
+	}
+}
+
+// A player that met the former stream's EXT-X-ENDLIST would quit in the middle of the next.
+func TestAChannelThatBeganAgainDoesNotShowItsOldEnd(t *testing.T) {
+	for name, breaks := range diskFaults {
+		t.Run(name, func(t *testing.T) {
+			onDisk(t, 77, Options{Defaults: Channel{DVR: time.Hour}}, func(m *machine) {
+				e := m.encoder(bench.EncoderOptions{Continuous: true, Rungs: 1})
+				m.run(e, 8)
+				ended := m.o.End("c")
+				time.Sleep(time.Minute)
+				breaks(m.disk)
+				if err := errors.Join(ended, m.o.Resume("c")); err != nil {
+					t.Fatal(err)
+				}
+				e.Restart()
+				m.run(e, 4)
+				was := progressOf(t, m.get("/live/c/180p/index.m3u8"))
+				m.repairAfter(true)
+				got := m.ask("/live/c/180p/index.m3u8")
+				if err := m.o.Resume("c"); err != nil { // the log lacks that too
+					t.Fatal(err)
+				}
+				e.Restart()
+				m.run(e, 2)
+				a := <-got
+				if is := progressOf(t, a); is.isBehind(was) || strings.Contains(a.body, "ENDLIST") {
+					t.Errorf("the playlist was at %+v, and is at %+v", was, is)
+				}
+			})
+		})
+	}
 }

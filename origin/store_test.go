@@ -227,7 +227,7 @@ func TestAnOriginThatWasKilledGoesOn(t *testing.T) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true})
 		m.run(e, 20)
 		m.kill()
-		m.is("at once", sketch(m.restored("180p")), "xxxxxxxxxxxxxxx")
+		m.is("at once", sketch(m.watch("180p")), "xxxxxxxxxxxxxxx")
 		m.run(e, 3)
 		got := sketch(m.watch("180p"))
 		if strings.Contains(got, "|") || !strings.HasSuffix(got, "-xxx") || strings.Count(got, "x") < 12 {
@@ -281,7 +281,7 @@ func TestBlockingReloadSkipsTheOldWindow(t *testing.T) {
 		}
 		c.pub.EditRanges(func(*daterange.Set, daterange.Listed) bool { return true }) // for new versions of the playlists
 		c.mu.Unlock()
-		was := m.restored("180p")
+		was := m.watch("180p")
 		answers := make(chan string, 1)
 		go func() { answers <- m.get(fmt.Sprintf("/live/c/180p/index.m3u8?_HLS_msn=%d", was.Next())).body }()
 		time.Sleep(time.Second)

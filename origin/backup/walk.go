@@ -65,6 +65,9 @@ func isLeftOut(name string) bool {
 	if path.Base(name) == lostAndFound { // also that of a disk that is mounted below store.dir; only root can read it
 		return true
 	}
+	if mark, _ := path.Match("live/*.behind", name); mark { // a second name of the lock file
+		return true
+	}
 	work, _ := path.Match("jobs/*/*", name) // a restored job encodes its source again
 	return work && path.Base(name) != "source"
 }

@@ -220,13 +220,13 @@ func TestSmokeAKilledOriginLosesNothing(t *testing.T) {
 	edge.await(before)
 	h.run("origin", "origin", "--config", filepath.Join(h.dir, "origin.yaml"))
 	h.eventually(smokeBound, "the origin", func() error { _, err := h.get(h.admin["origin"] + "/-/ready"); return err })
-	step(before + 1) // until then the origin withholds its playlist
+	origin.await(before)
 	for i, want := range bodies {
 		if s := origin.media[i]; origin.fetch(s) != want {
 			t.Errorf("%s has other bytes after the restart", s.URI)
 		}
 	}
-	for n := before + 2; n <= all; n++ {
+	for n := before + 1; n <= all; n++ {
 		step(n)
 	}
 	decodedLive(t, player, (all-1)*smokeRate)

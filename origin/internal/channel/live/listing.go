@@ -68,21 +68,39 @@ func (c *Playlist) list(ctx context.Context, q media.Query) (_ *media.Listing, c
 	return media.Once(&s.listings, "segments", func() *media.Listing { return c.listing(s) }), caching, nil
 }
 
-// maxWithheld is how long a request waits for a playlist that is withheld. Players and edges give up after 10 s.
-const maxWithheld = 9 * time.Second
+const (
+	// MaxHeld is how long a request waits for a playlist that is withheld. Players and edges give up after 10 s.
+	MaxHeld = 9 * time.Second
+	// MaxDoubt is how long a playlist is withheld that may be up to date, and any span of catch-up. Neither must depend
+	// on an encoder that stays away.
+	MaxDoubt = 30 * time.Second
+)
+
+// isWithheld reports whether viewers have to wait for a later version.
+func (s *Version) isWithheld() bool {
+	return s.Outrun && !s.Gone && len(s.Window) > 0 && (s.ShownAt.IsZero() || time.Now().Before(s.ShownAt))
+}
 
 // shown returns the newest version, and waits while that has less than viewers may have had before a restart. held is
 // for how long it waited.
 func (c *Playlist) shown(ctx context.Context) (_ *Version, held time.Duration, err error) {
 	s := c.Latest()
-	if !s.Outrun || len(s.Window) == 0 {
+	if !s.isWithheld() {
 		return s, 0, nil
 	}
-	s, held, err = c.park(ctx, Goal{Part: -1}, response.MediaPlaylist, min(s.Block, maxWithheld))
-	if web.ReasonOf(err) == ReasonStalled {
-		err = c.withheld()
+	within := min(s.Block, MaxHeld)
+	if !s.ShownAt.IsZero() {
+		within = min(within, time.Until(s.ShownAt))
 	}
-	return s, held, err
+	s, held, err = c.park(ctx, Goal{Part: -1}, response.MediaPlaylist, within)
+	if web.ReasonOf(err) != ReasonStalled {
+		return s, held, err
+	}
+	s = c.Latest()
+	if s.isWithheld() {
+		return nil, held, c.withheld()
+	}
+	return s, held, nil
 }
 
 func (c *Playlist) withheld() error {
@@ -94,13 +112,14 @@ func (c *Playlist) withheld() error {
 
 // keyFrames returns the key frames of the newest version.
 func (c *Playlist) keyFrames() (*media.Listing, media.Caching, error) {
-	s := c.Latest()
+	s, _, err := c.shown(context.Background()) // it waits for MaxHeld at most
+	if err != nil {
+		return nil, media.Caching{}, err
+	}
 	life := s.TargetDuration() / 2
 	switch {
 	case s.Gone:
 		return nil, media.Caching{}, errGone
-	case s.Outrun:
-		return nil, media.Caching{}, c.withheld()
 	case !s.Framed():
 		return nil, media.Caching{}, response.Absent("no_iframes", "no segment of the rendition begins with a key frame", response.Soon)
 	case s.Ended:

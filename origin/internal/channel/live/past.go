@@ -70,22 +70,16 @@ func (p *past) withoutLaterVariants(whole *media.Presentation) *media.Presentati
 	return &media.Presentation{Variants: variants, Alternatives: whole.Alternatives, Independent: whole.Independent}
 }
 
-// pastWithheld is for how long a span that is still growing is withheld like the live playlist. Catch-up must not
-// depend on an encoder that stays away.
-const pastWithheld = 30 * time.Second
-
 func (p *past) List(ctx context.Context, track string, _ media.Query) (*media.Listing, media.Caching, error) {
 	r, err := p.c.rendition(track)
 	if err != nil {
 		return nil, media.Caching{}, err
 	}
 	s := r.Live.Latest()
-	l, caching, err := p.c.opts.Pasts.List(p.span, new(r.Past()))
-	if !s.Outrun || time.Since(s.made) >= pastWithheld || err != nil || l.Ended {
-		return l, caching, err
-	}
-	if _, _, err := r.Live.shown(ctx); err != nil { // it ends at the live edge
-		return nil, media.Caching{}, err
+	if s.isWithheld() && time.Since(s.made) < MaxDoubt && p.span.Open() && !s.Edge.After(p.span.Start.Add(r.DVR)) { // it still grows
+		if _, _, err := r.Live.shown(ctx); err != nil {
+			return nil, media.Caching{}, err
+		}
 	}
 	return p.c.opts.Pasts.List(p.span, new(r.Past()))
 }

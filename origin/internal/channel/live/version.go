@@ -52,7 +52,8 @@ type Version struct {
 	Ended       bool
 	Gone        bool        // its encoder is: the playlist is 410
 	Over        bool        // what is published next, if anything, is another stream
-	Outrun      bool        // the process before this one may have published more, so viewers get no playlist
+	Outrun      bool        // the process before this one may have published more
+	ShownAt     time.Time   // when viewers get it although it is Outrun; zero: never
 	Began       media.Began // of the first segment listed
 	Before      *Before     // nil: MPDs list nothing of a former origin
 	made        time.Time
@@ -336,11 +337,9 @@ func (s *Version) partAt(number uint64, p PartID) (*Segment, *Part) {
 func (s *Version) meets(g Goal) bool {
 	end := s.end()
 	switch {
-	case s.Ended || s.Gone:
-		return true
-	case s.Outrun:
+	case s.isWithheld():
 		return false
-	case g.orWhole && end > g.MSN:
+	case s.Ended || s.Gone, g.orWhole && end > g.MSN:
 		return true
 	case g.hinted:
 		msn, i, ok := s.Hint()

@@ -195,7 +195,7 @@ func (r *Rendition) slide(now time.Time) {
 	if now.Before(r.heldUntil) && len(r.log)-r.from <= MaxWindow {
 		from = r.from
 	}
-	from = max(from, min(shortest, r.firstSafe()))
+	from = max(from, min(shortest, r.firstSafe(now)))
 	var total time.Duration
 	for _, s := range r.log[r.from:] {
 		total += s.Duration
@@ -219,6 +219,9 @@ func (r *Rendition) publishVersion() {
 		Log: r.log[:len(r.log):len(r.log)], Window: r.log[r.from:len(r.log):len(r.log)], Began: r.began, Before: r.before,
 		Open: r.open, Parts: r.parts[:len(r.parts):len(r.parts)], PartTarget: r.rule.Part, Epoch: r.rule.Epoch,
 		Inits: r.inits, Target: r.listedTarget(), Block: r.rule.Block, Next: r.next, Edge: r.date, Independent: r.independent, Ended: r.ended, Gone: r.gone, Over: r.ended || r.gone && r.newWindow, Outrun: r.outrun != nil, Ranges: r.ranges,
+	}
+	if r.outrun != nil {
+		s.ShownAt = r.outrun.until
 	}
 	s.Depth = max(r.rule.window, MinWindow*r.TargetDuration())
 	s.BitRate, _ = r.bandwidth.Stated()

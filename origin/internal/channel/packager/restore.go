@@ -86,7 +86,7 @@ func (r Writer) restore(log *recording.Restored, s *recording.RenditionState, lo
 	r.numbers.Durable = s.Reservation
 	r.next = max(r.next, r.rule.first)
 	clean := s.Clean && log.Clean
-	isOutrun := r.restored && (log.Missing || !clean || s.Until > r.next)
+	isOutrun := r.restored && (log.Missing || log.Behind || !clean || s.Until > r.next)
 	switch {
 	case log.Missing, now.Before(s.At): // the reservation may be missing too, or the clock was set back
 		r.leap(now)
@@ -96,7 +96,7 @@ func (r Writer) restore(log *recording.Restored, s *recording.RenditionState, lo
 		r.skipNumbers(s.Ceiling(now))
 	}
 	if isOutrun {
-		r.outrun = r.newOutrun(now)
+		r.outrun = r.newOutrun(log, clean && !log.Missing, now)
 	}
 	// Numbers are reserved when there is something to publish: an origin that is killed again and
 	// again before that uses none up.

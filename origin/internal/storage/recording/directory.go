@@ -33,7 +33,10 @@ type Config struct {
 	Headroom, Assured int64
 }
 
-const logSuffix = ".weirlog"
+const (
+	logSuffix = ".weirlog"
+	lockFile  = "lock"
+)
 
 // A directory is where an origin's files are: live/{channel}/ has the log of a channel, and vod/ is for
 // finished programmes. It is locked against other origins.
@@ -65,7 +68,7 @@ func openDirectory(c Config) (*directory, error) {
 		}
 	}
 	var err error
-	if d.unlock, err = d.FS.Lock(path.Join(d.Dir, "lock")); err != nil {
+	if d.unlock, err = d.FS.Lock(path.Join(d.Dir, lockFile)); err != nil {
 		return nil, fmt.Errorf("store.dir %s: another origin uses it, or it cannot be locked: %w", d.Dir, err)
 	}
 	if err := d.takeMark(); err != nil {
@@ -104,6 +107,26 @@ func (d *directory) setMark() error {
 		return fmt.Errorf("store.dir: %w", err)
 	}
 	return errors.Join(f.Close(), d.FS.SyncDir(d.Dir))
+}
+
+// behindMark is a file that exists while the disk has refused segments that viewers have got.
+func (d *directory) behindMark(channel string) string { return d.live(channel) + ".behind" }
+
+// markBehind sets or removes that mark. It is a second name of the lock file, which takes no room on a full disk.
+func (d *directory) markBehind(channel string, behind bool) error {
+	if behind {
+		if err := d.FS.Link(path.Join(d.Dir, lockFile), d.behindMark(channel)); !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+	} else if err := d.FS.Remove(d.behindMark(channel)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+func (d *directory) isBehind(channel string) bool {
+	f, err := d.FS.Open(d.behindMark(channel))
+	return err == nil && f.Close() == nil
 }
 
 // lookForRoom reads how much room there is.
@@ -164,6 +187,9 @@ func (d *directory) newLog(c Channel) (*seglog.Log, error) {
 		if _, err := d.moveAside(c.Name, "unread"); err != nil {
 			return nil, fmt.Errorf("channel %s: move what cannot be read aside: %w", c.Name, err)
 		}
+	}
+	if err := d.markBehind(c.Name, false); err != nil { // that of a former log
+		return nil, err
 	}
 	l, _, err := seglog.Open(d.logOptions(c))
 	return l, err

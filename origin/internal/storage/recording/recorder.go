@@ -89,6 +89,7 @@ type Recorder struct {
 	ended     chan struct{} // closed when it has ended
 	clean     bool          // it ended with everything on disk; read after ended
 	batch     []pending     // that the log has, and that waits to be synced; of run alone
+	marked    bool          // its log has the mark of [Restored.Behind]; of run alone
 
 	mu        sync.Mutex // guards what follows
 	discarded bool       // the channel is gone: its files are to be removed
@@ -351,6 +352,7 @@ func (r *Recorder) removeAll(foreign bool) {
 		_ = l.Close() // it is deleted
 		r.doTasks(l)
 	}
+	r.markBehind(false)
 	if foreign {
 		r.moveAside()
 		return
@@ -423,7 +425,18 @@ func (r *Recorder) writeBatch() (more, ok bool) {
 	r.publisher.EndWrite(written, reserved)
 	r.backlog.done(held)
 	r.note(nil)
+	if since, _ := r.backlog.behind(); len(batch) > 0 && since.IsZero() {
+		r.markBehind(false)
+	}
 	return true, true
+}
+
+// markBehind tells the next process whether the log lacks segments. A disk that is broken or read-only takes no mark
+// either, which its health reports.
+func (r *Recorder) markBehind(behind bool) {
+	if r.marked != behind && r.dir.markBehind(r.channel.Name, behind) == nil {
+		r.marked = behind
+	}
 }
 
 // remove removes the oldest log file. The publisher forgets what is in it first, so that nothing refers to
@@ -481,6 +494,9 @@ func (r *Recorder) note(err error) {
 	now := r.health
 	r.mu.Unlock()
 	now.tell(was, r.log)
+	if since, _ := r.backlog.behind(); err != nil && !since.IsZero() && r.Durable() {
+		r.markBehind(true)
+	}
 }
 
 // status returns how the channel's disk does. One that has been at the same batch for long is slow.

@@ -27,6 +27,7 @@ type Restored struct {
 	Inits      map[string][]byte // init segments, by name
 	Missing    bool              // part of what was durable is missing
 	Clean      bool              // the origin before ended in order
+	Behind     bool              // the disk has refused its last segments, which viewers have got
 
 	log     *seglog.Log
 	entries map[string][]*seglog.Entry // by rendition
@@ -47,7 +48,7 @@ func (s *Store) Restore(c Channel) (*Restored, error) {
 	for _, cut := range rec.Cut {
 		log.Warn("the channel's log on disk is damaged or was cut: what is missing is a gap", "reason", cut.String())
 	}
-	r := &Restored{Inits: rec.Blobs, Missing: rec.Missing, Clean: s.dir.clean, log: l}
+	r := &Restored{Inits: rec.Blobs, Missing: rec.Missing, Clean: s.dir.clean, Behind: s.dir.isBehind(c.Name), log: l}
 	if err := r.read(rec, func(key string, err error) {
 		log.Warn("cannot restore a state of the channel", "key", key, "error", err)
 	}); err != nil {

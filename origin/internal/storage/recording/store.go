@@ -125,7 +125,7 @@ func (s *Store) Record(c Channel, p Publisher, from *Restored) *Recorder {
 	}
 	if from != nil {
 		r.disk.Store(from.log)
-		r.rounds = from.rounds()
+		r.rounds, r.marked = from.rounds(), from.Behind
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
