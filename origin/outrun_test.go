@@ -138,7 +138,7 @@ func TestAPlaylistNeverGoesBackAfterARestart(t *testing.T) {
 						step(2)
 						for i, got := range append(asked, blocked) {
 							is := progressOf(t, <-got)
-							if i == 2 && lost == 300 { // catch-up leaves out a hole that is too long for gaps
+							if i == 2 && lost == 300 && name == "hanging" { // that disk takes no mark, so catch-up leaves out a long hole
 								is.next = was[i].next
 							}
 							if is.isBehind(was[i%len(was)]) {
@@ -323,6 +323,39 @@ func TestAChannelThatBeganAgainDoesNotShowItsOldEnd(t *testing.T) {
 					t.Errorf("the playlist was at %+v, and is at %+v", was, is)
 				}
 			})
+		})
+	}
+}
+
+// A player keeps its place in a span by counting segments. A disk that was full for longer than the recorder remembers
+// takes none from it, whether the origin restarts before or after there is room.
+func TestAGrowingSpanKeepsItsSegmentsAfterALongFault(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
+	for restartsFirst, lost := range map[bool]int{false: 1450, true: 300} {
+		onDisk(t, 78, Options{Defaults: Channel{DVR: 2 * time.Hour}}, func(m *machine) {
+			e := m.encoder(bench.EncoderOptions{Continuous: true, Rungs: 3})
+			path := "/live/c/" + playlist.Span{Start: time.Now().Add(4 * time.Second)}.String() + "/180p/index.m3u8"
+			step := func(n int) progress {
+				for range n {
+					_ = e.Step(m.Context())
+					time.Sleep(bench.ClipSegment)
+				}
+				return progressOf(t, m.get(path))
+			}
+			step(8)
+			m.disk.Full(0)
+			was := step(lost)
+			if restartsFirst {
+				m.repairAfter(false)
+			}
+			m.disk.Room(-1)
+			before := step(4)
+			m.halt()
+			m.again()
+			if is := step(0); before.isBehind(was) || is.isBehind(before) {
+				t.Errorf("restarts first: %v: the span was at %+v, then at %+v, and is at %+v", restartsFirst, was, before, is)
+			}
 		})
 	}
 }

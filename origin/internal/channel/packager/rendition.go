@@ -273,12 +273,15 @@ func (r *Rendition) leap(now time.Time) {
 
 // skipNumbers leaves out the numbers below end, which the previous process may have used without recording
 // them: gaps take them or, where those would be too many, a new window begins at end.
-func (r *Rendition) skipNumbers(end uint64) {
+func (r *Rendition) skipNumbers(end uint64) { r.skipNumbersUpTo(end, maxSkipped) }
+
+// skipNumbersUpTo is skipNumbers with at most so many gaps.
+func (r *Rendition) skipNumbersUpTo(end, most uint64) {
 	if end <= r.next {
 		return
 	}
 	r.skippedNumbers = end - r.next
-	if r.skippedNumbers > maxSkipped || r.newWindow || len(r.log) == 0 {
+	if r.skippedNumbers > most || r.newWindow || len(r.log) == 0 {
 		r.next, r.skippedNumbers, r.newWindow = end, 0, true
 	}
 }

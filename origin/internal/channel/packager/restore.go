@@ -92,6 +92,8 @@ func (r Writer) restore(log *recording.Restored, s *recording.RenditionState, lo
 		r.leap(now)
 	case clean:
 		r.skipNumbers(s.Until) // the previous process used none beyond, even if entries were lost
+	case log.Behind && now.Sub(r.last) < r.rule.dvr: // players count their place in a growing span by its segments
+		r.skipNumbersUpTo(s.Ceiling(now), recording.MaxLost)
 	default:
 		r.skipNumbers(s.Ceiling(now))
 	}

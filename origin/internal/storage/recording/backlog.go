@@ -96,9 +96,10 @@ func (b *backlog) put(segments []pending, states ...state) {
 }
 
 // overflow gives up the media that wait longest while more bytes wait than may, here or in all channels, and
-// the segments that wait longest altogether where they are too many: a disk may fail for days.
+// the segments that wait longest altogether where they are too many: a disk may fail for days. The gaps after a restart may
+// be more than that, and have their time to be written.
 func (b *backlog) overflow() (lost int) {
-	for ; len(b.queue) > maxPending; b.queue = b.queue[1:] {
+	for ; len(b.queue) > maxPending && time.Since(b.queue[0].published) >= freshFor; b.queue = b.queue[1:] {
 		if b.giveUp(&b.queue[0]) {
 			lost++
 		}

@@ -12,8 +12,12 @@ import (
 	"weir/origin/internal/channel/daterange"
 )
 
-// maxGaps is how many segments at most are taken for lost in the middle of a log.
-const maxGaps = 64
+const (
+	// maxGaps is how many segments at most are taken for lost in the middle of a log, if the timeline changes there.
+	maxGaps = 64
+	// MaxLost is how many gaps at most stand in for what a disk has refused. They cover a DVR of two hours.
+	MaxLost = 8192
+)
 
 // ErrNothing is the error of a channel that published nothing.
 var ErrNothing = errors.New("nothing was published")
@@ -199,7 +203,7 @@ func withoutSkipped(all []RestoredSegment) []RestoredSegment {
 func (r *Restored) lost(was, next *RestoredSegment) (gaps []RestoredSegment) {
 	from := was.Date.Add(was.Duration)
 	n, lasts := cmp.Or(next.Skips, next.Number)-was.Number-1, next.Date.Sub(from)
-	if n == 0 || n > maxGaps || lasts <= 0 || was.Err != nil {
+	if n == 0 || n > MaxLost || n > maxGaps && next.Timeline != was.Timeline || lasts <= 0 || was.Err != nil {
 		return nil
 	}
 	each := lasts / time.Duration(n)
