@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
@@ -48,6 +49,25 @@ func logoutsHold(t *testing.T, nodes map[string]*running, far ...*running) {
 		for _, n := range far {
 			eventually(t, n.Name()+" refuses it too", func() bool { return callAdmin(t, n, "GET", api.NodePath, token, nil) == http.StatusUnauthorized })
 		}
+	}
+}
+
+// The logins of one token differ only in the second of their expiry. An edge must not hand out the one that has just
+// ended at its origin.
+func TestALoginRightAfterALogoutElsewhereLasts(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	cfg := originConfig()
+	cfg.Admin.Token = adminToken
+	origin := startOrigin(t, cfg)
+	c := edgeConfig("http://" + origin.Addrs().Viewers)
+	c.Admin.Token = adminToken
+	edge := startEdge(t, c)
+	time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second))) // so that both logins fall into one second
+	ended, _, _ := logOutAt(t, origin, nil)
+	var login api.Login
+	if status := callAdmin(t, edge, "POST", api.LoginPath, adminToken, &login); status != http.StatusOK || login.Token == ended {
+		t.Errorf("the edge responds with %d, and its login is the one that has ended: %v", status, login.Token == ended)
 	}
 }
 

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -17,6 +18,7 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/transport/limit"
+	"weir/node/logouts"
 )
 
 const (
@@ -42,6 +44,15 @@ func loginToken(t Token, expires time.Time) string {
 
 // loginEnd returns when a login expires that is made now.
 func loginEnd() time.Time { return time.Now().Add(loginLife).Truncate(time.Second).UTC() }
+
+// unusedEnd returns an expiry with which a new login has not ended. The logins of one holder differ only in that, and
+// another node may have ended one in this very second.
+func (g *guard) unusedEnd(ctx context.Context, l logouts.Login) time.Time {
+	if !g.logouts.HasEnded(ctx, l) { // which asks the other nodes
+		return l.Expires
+	}
+	return g.logouts.Unused(l)
+}
 
 // loginExpiry returns when a token says that it expires; ok: it has the form of a login's.
 func loginExpiry(shown string) (expires time.Time, ok bool) {
@@ -136,7 +147,7 @@ func (l *logins) login(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	expires := l.guard.logouts.Unused(byToken(t, loginEnd()))
+	expires := l.guard.unusedEnd(r.Context(), byToken(t, loginEnd()))
 	return http.StatusOK, api.Login{Token: loginToken(t, expires), Caller: api.Caller{Name: t.Name, ReadOnly: t.ReadOnly, Expires: expires}}, nil
 }
 

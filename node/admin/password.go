@@ -94,7 +94,7 @@ func (l *logins) byPassword(r *http.Request, asked api.LoginRequest) (none api.L
 		}
 		return none, err
 	}
-	expires := g.logouts.Unused(g.byOperator(o.Name, loginEnd()))
+	expires := g.unusedEnd(r.Context(), g.byOperator(o.Name, loginEnd()))
 	return api.Login{Token: passwordLogin(signer, o, expires), Operator: &o,
 		Caller: api.Caller{Name: o.Name, ReadOnly: o.ReadOnly, Expires: expires}}, nil
 }
