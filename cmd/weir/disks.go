@@ -96,7 +96,7 @@ func (p *process) awaitDisks(ctx context.Context) (bool, error) {
 	for {
 		o, faults := p.launch.outline(p.readingConfig)
 		p.follow(o)
-		faults = append(faults, p.disks.Check(o.Dirs)...)
+		faults = append(faults, p.disks.Glance(o.Dirs)...)
 		blocking := faults.Blocking()
 		if len(blocking) == 0 {
 			blocking = p.disks.StillMissing(awaited, o.Dirs)
@@ -238,7 +238,7 @@ func (p *process) diskRefusal() error {
 	if err := p.disks.Check(p.dirs()).Refusal(); err != nil {
 		return err
 	}
-	if p.isStuck() {
+	if machine.IsStuck(disks.SyncPatience) { // the node serves meanwhile
 		return errors.New("a disk hangs that the node uses, such as that of its log, its backups or its library, " +
 			"and no new binary can take the node's place before that is repaired")
 	}

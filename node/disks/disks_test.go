@@ -111,6 +111,53 @@ func TestAMonitorFollowsADiskThatHangsAndRecovers(t *testing.T) {
 	})
 }
 
+// slowSyncs is a busy disk.
+type slowSyncs struct {
+	disk.FS
+	takes time.Duration
+}
+
+type slowFile struct {
+	disk.File
+	takes time.Duration
+}
+
+func (s slowSyncs) Create(name string) (disk.File, error) {
+	f, err := s.FS.Create(name)
+	return slowFile{f, s.takes}, err
+}
+
+func (f slowFile) Sync() error {
+	time.Sleep(f.takes)
+	return f.File.Sync()
+}
+
+// A backup or an upload keeps a disk busy. Its node has no problem then, may restart, and starts without delay.
+func TestABusyDiskDoesNotCountAsHanging(t *testing.T) {
+	dirs := dirsOf(t, config.KindOrigin, "store: {dir: /data}")
+	f := func(takes time.Duration, want disk.Condition) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			m, began := NewMonitor(slowSyncs{disktest.NewFake().FS(), takes}), time.Now()
+			if faults := m.Glance(dirs); len(faults) > 0 || time.Since(began) > 0 {
+				t.Errorf("syncs take %v: a start has waited for %v, and found: %s", takes, time.Since(began), faults)
+			}
+			ctx, stop := context.WithCancel(t.Context())
+			go m.Watch(ctx, dirs, func(Faults) {})
+			for range 10 {
+				time.Sleep(7 * time.Second)
+				if got := max(m.Check(dirs).Worst(), m.Last(dirs).Worst(), m.Glance(dirs).Worst()); got != want {
+					t.Errorf("syncs take %v: the disk is %v, want %v", takes, got, want)
+				}
+			}
+			stop()
+			time.Sleep(10 * takes) // for the last probes
+		})
+	}
+	f(12*time.Second, disk.Sound)
+	f(time.Hour, disk.Hanging)
+}
+
 // A node that began anew there would hand out new keys, and have no subscribers.
 func TestAnEmptyMountPointIsNoRecovery(t *testing.T) {
 	dirs := dirsOf(t, config.KindOrigin, "store: {dir: /data}")

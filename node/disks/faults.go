@@ -1,7 +1,7 @@
 // Package disks watches the directories of a node, and decides what their disks allow.
 //
 // It promises that the status, a restart and a start go by the same probe and the same rule, and that no caller waits
-// for a disk longer than [Patience]. [config.Outline] says which directories a node has, and which it can do without.
+// for a disk longer than [SyncPatience]. [config.Outline] says which directories a node has, and which it can do without.
 package disks
 
 import (

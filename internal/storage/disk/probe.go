@@ -45,20 +45,20 @@ func ConditionOf(err error) Condition {
 	return Sound
 }
 
-// Probe writes a block in a directory, syncs it and reads it back, and leaves no file. It blocks while the disk hangs,
-// so call it by [Within]. A directory that is missing is probed in the nearest one above it. That one may well be
-// read-only by design, which is no error here.
-func Probe(fsys FS, dir string) error {
-	err := probe(fsys, dir)
+// Probe writes a block in a directory, passes its file to sync, reads it back, and leaves no file. It blocks while the
+// disk hangs. A directory that is missing is probed in the nearest one above it. That one may well be read-only by
+// design, which is no error here.
+func Probe(fsys FS, dir string, sync func(File) error) error {
+	err := probe(fsys, dir, sync)
 	if parent := filepath.Dir(dir); errors.Is(err, fs.ErrNotExist) && parent != dir {
-		if err = Probe(fsys, parent); ConditionOf(err) == ReadOnly {
+		if err = Probe(fsys, parent, sync); ConditionOf(err) == ReadOnly {
 			return nil
 		}
 	}
 	return err
 }
 
-func probe(fsys FS, dir string) error {
+func probe(fsys FS, dir string, sync func(File) error) error {
 	f, err := createNameless(fsys, dir)
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func probe(fsys FS, dir string) error {
 	_, _ = rand.Read(block) // it never fails; a file system that compresses would take no room for zeros
 	_, err = f.Write(block)
 	if err == nil {
-		err = f.Sync()
+		err = sync(f)
 	}
 	if err == nil {
 		_, err = f.ReadAt(block, 0)

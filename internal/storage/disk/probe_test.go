@@ -23,7 +23,7 @@ func TestAProbeTellsTheFaultsOfADiskApart(t *testing.T) {
 				t.Fatal(err)
 			}
 			breaks(d)
-			_, err := disk.Within(t.Context(), nil, time.Second, func() (any, error) { return nil, disk.Probe(d.FS(), dir) })
+			_, err := disk.Within(t.Context(), nil, time.Second, func() (any, error) { return nil, disk.Probe(d.FS(), dir, disk.File.Sync) })
 			if got := disk.ConditionOf(err); got != want {
 				t.Errorf("%s is %v (%v), want %v", dir, got, err, want)
 			}
@@ -55,7 +55,7 @@ func TestAProbeTellsTheFaultsOfADiskApart(t *testing.T) {
 
 func TestAProbeLeavesNothingOnARealDisk(t *testing.T) {
 	dir := t.TempDir()
-	err := errors.Join(disk.Probe(disk.OS(), dir), disk.Probe(disk.OS(), filepath.Join(dir, "not", "yet")))
+	err := errors.Join(disk.Probe(disk.OS(), dir, disk.File.Sync), disk.Probe(disk.OS(), filepath.Join(dir, "not", "yet"), disk.File.Sync))
 	if left, _ := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Error(err, left)
 	}
