@@ -200,7 +200,11 @@ func TestUploadsGoOnAfterACrash(t *testing.T) {
 		w.run(5*minute, e)
 		time.Sleep(time.Until(w.at(28*minute + time.Second))) // the bucket has the pack, and the disk has not recorded that
 		n.crash()
-		w.run(6*minute, e)
+		time.Sleep(segment)
+		if err := e.Step(w.Context()); err != nil { // the origin waits a moment for more, since the encoder has paused
+			t.Fatal(err)
+		}
+		w.run(6*minute-segment, e)
 		w.origin().has(0, 32*minute)
 		w.once()
 
