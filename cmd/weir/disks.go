@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -91,7 +92,6 @@ const probeAgain = time.Second
 // clients go elsewhere. It notes which directories the node has to do without.
 func (p *process) awaitDisks(ctx context.Context) (bool, error) {
 	var said string
-	var awaited disks.Faults // that had files
 	defer p.waitsFor.Store(nil)
 	for {
 		o, faults := p.launch.outline(p.readingConfig)
@@ -99,9 +99,10 @@ func (p *process) awaitDisks(ctx context.Context) (bool, error) {
 		faults = append(faults, p.disks.Glance(o.Dirs)...)
 		blocking := faults.Blocking()
 		if len(blocking) == 0 {
-			blocking = p.disks.StillMissing(awaited, o.Dirs)
+			blocking = p.stillMissing(o.Dirs)
 		}
 		if len(blocking) == 0 {
+			p.failed.Store(nil)
 			p.leaveOut(faults.LeftOut())
 			if said != "" {
 				p.logApart(func(log *slog.Logger) { log.Info("starting: the disk works again") })
@@ -116,14 +117,28 @@ func (p *process) awaitDisks(ctx context.Context) (bool, error) {
 			said = now
 			p.waitsFor.Store(&now)
 			p.closePorts(blocking)
-			if awaited == nil && !p.disks.AreEmpty(blocking) {
-				awaited = blocking
-			}
+			p.noteFailed(blocking)
 		}
 		if !backoff.Sleep(ctx, probeAgain) {
 			return false, nil
 		}
 	}
+}
+
+// noteFailed remembers directories with files whose disks have failed. An operator may unmount those at any moment,
+// also while the node before is still stopping.
+func (p *process) noteFailed(blocking disks.Faults) {
+	if len(blocking) > 0 && p.failed.Load() == nil && !p.disks.AreEmpty(blocking) {
+		p.failed.Store(&blocking)
+	}
+}
+
+// stillMissing returns those of them that are empty mount points now.
+func (p *process) stillMissing(dirs []config.Dir) disks.Faults {
+	if failed := p.failed.Load(); failed != nil {
+		return p.disks.StillMissing(*failed, dirs)
+	}
+	return nil
 }
 
 // withReadOnlyAdvice returns faults as an error, with what to do if a directory is read-only for this process alone.
@@ -185,6 +200,7 @@ var errDiskFailed = errors.New("a disk has failed while the node was starting")
 func (p *process) watchDisks(ctx context.Context, giveUp context.CancelCauseFunc) {
 	leftOut, closed := p.leftOut, false
 	p.disks.Watch(ctx, p.dirs(), func(faults disks.Faults) {
+		defer p.noteFailed(faults.Blocking())
 		fatal, phase := faults.Blocking(), p.phase.Load()
 		if len(fatal) == 0 && phase == nodeStarts {
 			fatal = slices.DeleteFunc(faults.Hanging(), func(f disks.Fault) bool { return leftOut.Has(f.Key) })
@@ -235,7 +251,9 @@ func (p *process) isStuck() bool {
 
 // diskRefusal returns why the disks cannot carry a restart, or nil.
 func (p *process) diskRefusal() error {
-	if err := p.disks.Check(p.dirs()).Refusal(); err != nil {
+	faults := p.disks.Check(p.dirs())
+	p.noteFailed(faults.Blocking())
+	if err := cmp.Or(faults.Refusal(), p.stillMissing(p.dirs()).Refusal()); err != nil {
 		return err
 	}
 	if machine.IsStuck(disks.SyncPatience) { // the node serves meanwhile

@@ -272,6 +272,7 @@ func TestARestartNeverMakesABadDiskWorse(t *testing.T) {
 		n := serveOn(d)
 		d.fill()
 		n.statusSays("is full, so the node cannot save")
+		d.sh(`[ ! -e "$1/state/edge/revoked.json" ] || mv "$1/state/edge/revoked.json" "$1/state/"`) // one more line would fit into its block
 		n.prints(`192.0.2.7`, "blocks", "add", "192.0.2.7")
 		n.statusSays("blocks or revocations are in force, but not saved")
 		n.plays(5)
@@ -283,6 +284,17 @@ func TestARestartNeverMakesABadDiskWorse(t *testing.T) {
 			saved, err := os.ReadFile(filepath.Join(d.dir, "state", "edge", "revoked.json"))
 			return fmt.Sprint(string(saved), err)
 		})
+	})
+	t.Run("unmounted before the restart", func(t *testing.T) {
+		t.Parallel()
+		d := newLoopDisk(t)
+		n := serveOn(d)
+		d.shutDown()
+		n.statusSays("has failed")
+		d.sh(`umount -l "$1" && mount -t tmpfs -o ro none "$1"`) // the node that runs leaves nothing in it
+		n.env = append(n.env, envAdmin+"=http://"+n.admin)
+		n.prints(`exit 1: .*runs on as it is, because .*its files are gone`, "restart")
+		n.prints(`exit 1: .*ports are closed, because .*its files are gone`, "restart", "--force")
 	})
 	t.Run("after the check", func(t *testing.T) {
 		t.Parallel()

@@ -73,6 +73,7 @@ type process struct {
 	sockets       atomic.Pointer[listen.Sockets]   // of the node; nil: it has none yet
 	announced     atomic.Pointer[localauth.Notice] // how commands reach a weir serve; nil: it has not run yet
 	waitsFor      atomic.Pointer[string]           // the fault for which the ports are closed; nil: there is none
+	failed        atomic.Pointer[disks.Faults]     // see noteFailed; nil: no disk has failed since the node's start
 
 	// One goroutine at a time uses these: that of the command, or the one that watches its node.
 	isFirst    bool         // no node has run before, in this process or in one that has left it anything
@@ -146,7 +147,7 @@ func (p *process) runNodes(ctx context.Context, run runner) error {
 			return err
 		case err != nil || !again && !p.replaced:
 			return err
-		case p.replaced && !p.isStuck():
+		case p.replaced && p.failed.Load() == nil && !p.isStuck(): // the next process would not know which disk had files
 			return p.exec()
 		}
 	}
