@@ -54,10 +54,12 @@ func (d *loopDisk) sh(script string) {
 
 func (d *loopDisk) freeze() { d.sh(`fsfreeze -f "$1"`) }
 func (d *loopDisk) thaw()   { d.sh(`fsfreeze -u "$1"`) }
+
+// fill ends with small files, since a large write leaves some blocks free.
 func (d *loopDisk) fill() {
-	d.sh(`cat /dev/zero >"$1/junk"; sync -f "$1"; cat /dev/zero >>"$1/junk"; true`)
+	d.sh(`cat /dev/zero >>"$1/junk"; for pass in 1 2 3; do sync -f "$1"; while echo x >"$(mktemp "$1/junk.XXXXXX")"; do :; done; done; true`)
 }
-func (d *loopDisk) empty() { d.sh(`rm "$1/junk"`) }
+func (d *loopDisk) empty() { d.sh(`rm "$1"/junk*`) }
 
 // makeReadOnly has the kernel find an error in the file system.
 func (d *loopDisk) makeReadOnly() {
@@ -272,7 +274,7 @@ func TestARestartNeverMakesABadDiskWorse(t *testing.T) {
 		n := serveOn(d)
 		d.fill()
 		n.statusSays("is full, so the node cannot save")
-		d.sh(`[ ! -e "$1/state/edge/revoked.json" ] || mv "$1/state/edge/revoked.json" "$1/state/"`) // one more line would fit into its block
+		d.fill() // also what the node has freed meanwhile
 		n.prints(`192.0.2.7`, "blocks", "add", "192.0.2.7")
 		n.statusSays("blocks or revocations are in force, but not saved")
 		n.plays(5)
