@@ -10,9 +10,9 @@ import (
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/contentkey"
 	"weir/internal/transport/web"
-	"weir/node/admin"
-	"weir/node/listen"
-	"weir/node/localauth"
+	"weir/node/operations/admin"
+	"weir/node/system/listen"
+	"weir/node/system/localauth"
 )
 
 // openAdmin opens the admin listener. It comes before all other parts, and so is the first to be served and the last

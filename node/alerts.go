@@ -10,11 +10,11 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
-	"weir/node/admin"
-	"weir/node/alerts"
 	"weir/node/config"
-	"weir/node/reports"
-	"weir/node/status"
+	"weir/node/control/reports"
+	"weir/node/internal/operations/alerts"
+	"weir/node/operations/admin"
+	"weir/node/operations/status"
 )
 
 // sendAlerts has an origin announce the service's problems, and an edge the death of all origins. It returns what the node

@@ -23,7 +23,7 @@ import (
 	"weir/bench/fixture/testca"
 	"weir/bench/tier"
 	"weir/node/config"
-	"weir/node/logqueue"
+	"weir/node/system/logqueue"
 )
 
 // deployed returns the text of the files under deploy that match the patterns.

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 
 	"weir/edge/cluster"
-	"weir/node/admin"
+	"weir/node/operations/admin"
 )
 
 // blocking returns what the API shuts viewers out with.

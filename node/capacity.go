@@ -8,8 +8,8 @@ import (
 	"weir/internal/transport/limit"
 	"weir/internal/transport/wire"
 	"weir/node/config"
-	"weir/node/machine"
-	"weir/node/uplink"
+	"weir/node/internal/system/uplink"
+	"weir/node/system/machine"
 )
 
 // clientRules returns what a config allows each client.

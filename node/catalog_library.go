@@ -5,8 +5,8 @@ import (
 	"reflect"
 	"slices"
 
-	"weir/node/channels"
 	"weir/node/config"
+	"weir/node/titles/channels"
 	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/film"

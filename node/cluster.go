@@ -11,10 +11,10 @@ import (
 	"weir/edge/members"
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire"
-	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/listen"
-	"weir/node/membership"
+	"weir/node/control/membership"
+	"weir/node/operations/admin"
+	"weir/node/system/listen"
 )
 
 // clusterPart is what an edge has as a member of a cluster, which it becomes at its start or by a reload.

@@ -13,7 +13,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 	"weir/node/config"
-	"weir/node/status"
+	"weir/node/operations/status"
 )
 
 // edgesOf starts n edges in one cluster before an origin, and waits until they

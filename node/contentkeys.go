@@ -11,7 +11,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/storage/records"
 	"weir/node/config"
-	"weir/node/secrets"
+	"weir/node/control/secrets"
 	"weir/origin/drm"
 	"weir/origin/fleet"
 )

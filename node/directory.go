@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"weir/internal/protocol/directory"
-	"weir/node/channels"
+	"weir/node/titles/channels"
 	"weir/origin/fleet"
 )
 

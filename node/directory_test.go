@@ -9,7 +9,7 @@ import (
 	"weir/internal/protocol/directory"
 	"weir/internal/transport/web"
 	"weir/node/config"
-	"weir/node/reports"
+	"weir/node/control/reports"
 	"weir/origin"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
-	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/drain"
+	"weir/node/operations/admin"
+	"weir/node/operations/drain"
 )
 
 // drainPart is what an edge knows of its drain.

@@ -27,10 +27,10 @@ import (
 	"weir/internal/transport/upstream"
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire"
-	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/listen"
-	"weir/node/player"
+	"weir/node/internal/viewers/player"
+	"weir/node/operations/admin"
+	"weir/node/system/listen"
 )
 
 // leaveTimeout limits how long an edge that leaves the cluster waits until another one knows. Gossip repeats

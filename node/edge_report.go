@@ -11,8 +11,8 @@ import (
 	"weir/edge/cdn"
 	"weir/internal/protocol/api"
 	"weir/node/config"
-	"weir/node/listen"
-	"weir/node/machine"
+	"weir/node/system/listen"
+	"weir/node/system/machine"
 )
 
 // These keep an edge's report within what its origins accept.

@@ -9,8 +9,8 @@ import (
 	"weir/internal/protocol/directory"
 	"weir/internal/transport/web"
 	"weir/node/config"
-	"weir/node/reports"
-	"weir/node/secrets"
+	"weir/node/control/reports"
+	"weir/node/control/secrets"
 )
 
 // An origin's access check also admits CDNs, and with them every stranger. This file decides who gets more than viewers may have.

@@ -6,9 +6,9 @@ import (
 
 	"weir/internal/transport/web"
 	"weir/node/config"
-	"weir/node/publishers"
-	"weir/node/reports"
-	"weir/node/settings"
+	"weir/node/control/reports"
+	"weir/node/control/settings"
+	"weir/node/internal/titles/publishers"
 	"weir/origin"
 	"weir/origin/jobs"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"weir/edge/keys"
-	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/operations/admin"
 )
 
 // erasingNames has the origin take removed subscribers out of the list of changes of its part, and returns that part.

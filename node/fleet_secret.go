@@ -9,7 +9,7 @@ import (
 	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records/postgres"
-	"weir/node/secrets"
+	"weir/node/control/secrets"
 	"weir/origin/link"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
-	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/health"
-	"weir/node/machine"
+	"weir/node/internal/operations/health"
+	"weir/node/operations/admin"
+	"weir/node/system/machine"
 	"weir/origin/fleet"
 )
 

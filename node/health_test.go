@@ -16,8 +16,8 @@ import (
 	"weir/bench/tier"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
-	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/operations/admin"
 )
 
 // awaitProblem waits until a node lists so many machines with their use, and a problem that matches want.

@@ -11,7 +11,7 @@ import (
 	"weir/internal/transport/wire"
 	"weir/internal/transport/wire/h3"
 	"weir/node/config"
-	"weir/node/listen"
+	"weir/node/system/listen"
 )
 
 // An http3Listener serves viewers on the UDP port of tls.listen.

@@ -18,7 +18,7 @@ import (
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 	"weir/node/config"
-	"weir/node/listen"
+	"weir/node/system/listen"
 )
 
 // overQUIC is as authority.client, over HTTP/3.

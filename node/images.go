@@ -6,8 +6,8 @@ import (
 
 	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
-	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/operations/admin"
 	"weir/origin/catalog"
 	"weir/origin/images"
 )

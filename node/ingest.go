@@ -8,12 +8,12 @@ import (
 
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire"
-	"weir/node/channels"
 	"weir/node/config"
-	"weir/node/listen"
-	"weir/node/membership"
-	"weir/node/reports"
-	"weir/node/settings"
+	"weir/node/control/membership"
+	"weir/node/control/reports"
+	"weir/node/control/settings"
+	"weir/node/system/listen"
+	"weir/node/titles/channels"
 	"weir/origin/jobs"
 	"weir/origin/playout"
 )

@@ -13,7 +13,7 @@ import (
 	"weir/bench/fixture/testport"
 	"weir/internal/protocol/api"
 	"weir/node/config"
-	"weir/node/statedir"
+	"weir/node/system/statedir"
 )
 
 const shopToken = "shop-token-0123456789"

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"weir/internal/storage/records"
-	"weir/node/channels"
+	"weir/node/titles/channels"
 	"weir/origin/playout"
 )
 

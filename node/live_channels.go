@@ -10,9 +10,9 @@ import (
 
 	"weir/internal/base/problem"
 	"weir/internal/transport/web"
-	"weir/node/admin"
-	"weir/node/channels"
 	"weir/node/config"
+	"weir/node/operations/admin"
+	"weir/node/titles/channels"
 	"weir/origin"
 	"weir/origin/folder"
 )

@@ -7,9 +7,9 @@ import (
 
 	"weir/edge/cluster"
 	"weir/internal/transport/web"
-	"weir/node/admin"
-	"weir/node/logouts"
-	"weir/node/reports"
+	"weir/node/control/reports"
+	"weir/node/internal/control/logouts"
+	"weir/node/operations/admin"
 )
 
 // maxProofs is how many of its admin tokens a node proves to an origin, in one header field, and an origin knows a proof of.

@@ -15,12 +15,12 @@ import (
 
 	"weir/edge/cluster"
 	"weir/internal/protocol/api"
-	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/drain"
-	"weir/node/membership"
-	"weir/node/operators"
-	"weir/node/secrets"
+	"weir/node/control/membership"
+	"weir/node/control/secrets"
+	"weir/node/internal/control/operators"
+	"weir/node/operations/admin"
+	"weir/node/operations/drain"
 	"weir/origin/fleet"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"weir/internal/format/units"
 	"weir/internal/protocol/api"
-	"weir/node/machine"
+	"weir/node/system/machine"
 )
 
 // smallNeed is how many bytes any request may take, so that an origin which is short of memory can still be operated.

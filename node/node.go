@@ -34,12 +34,12 @@ import (
 	"weir/internal/transport/handover"
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire"
-	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/health"
-	"weir/node/listen"
-	"weir/node/machine"
-	"weir/node/membership"
+	"weir/node/control/membership"
+	"weir/node/internal/operations/health"
+	"weir/node/operations/admin"
+	"weir/node/system/listen"
+	"weir/node/system/machine"
 )
 
 // Options configures a node. Config must be given; it may come from a file or

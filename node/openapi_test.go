@@ -23,8 +23,8 @@ import (
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/node/config"
-	"weir/node/membership"
-	"weir/node/statedir"
+	"weir/node/control/membership"
+	"weir/node/system/statedir"
 )
 
 // startUnder starts a node of any kind whose admin listener is held to c.

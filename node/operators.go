@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"weir/node/admin"
-	"weir/node/operators"
+	"weir/node/internal/control/operators"
+	"weir/node/operations/admin"
 )
 
 // openOperators lets operators have a password for the page.

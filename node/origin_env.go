@@ -4,11 +4,11 @@ import (
 	"log/slog"
 
 	"weir/internal/base/problem"
-	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/health"
-	"weir/node/listen"
-	"weir/node/membership"
+	"weir/node/control/membership"
+	"weir/node/internal/operations/health"
+	"weir/node/operations/admin"
+	"weir/node/system/listen"
 	"weir/origin"
 )
 

@@ -19,7 +19,7 @@ import (
 	"weir/internal/transport/upstream"
 	"weir/internal/transport/web"
 	"weir/node/config"
-	"weir/node/membership"
+	"weir/node/control/membership"
 	"weir/origin"
 )
 

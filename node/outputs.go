@@ -2,8 +2,8 @@ package node
 
 import (
 	"weir/internal/media"
-	"weir/node/channels"
-	"weir/node/encryption"
+	"weir/node/internal/titles/encryption"
+	"weir/node/titles/channels"
 	"weir/origin"
 	"weir/origin/playout"
 	"weir/origin/restream"

@@ -18,8 +18,8 @@ import (
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
-	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/operations/admin"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 
 	"weir/internal/transport/web"
-	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/secrets"
+	"weir/node/control/secrets"
+	"weir/node/operations/admin"
 	"weir/origin"
 	"weir/origin/link"
 )

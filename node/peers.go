@@ -15,9 +15,9 @@ import (
 	"weir/edge/streamlimit"
 	"weir/internal/protocol/profile"
 	"weir/internal/transport/web"
-	"weir/node/admin"
-	"weir/node/reports"
-	"weir/node/secrets"
+	"weir/node/control/reports"
+	"weir/node/control/secrets"
+	"weir/node/operations/admin"
 )
 
 // peerHandler answers other edges on the peer listener.

@@ -15,8 +15,8 @@ import (
 	"weir/edge/members"
 	"weir/edge/streamlimit"
 	"weir/internal/transport/web"
-	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/operations/admin"
 )
 
 // member is a client that knows a cluster's secret and signs its requests.

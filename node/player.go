@@ -5,7 +5,7 @@ import (
 
 	"weir/internal/protocol/viewerapi"
 	"weir/node/config"
-	"weir/node/player"
+	"weir/node/internal/viewers/player"
 	"weir/ui"
 )
 

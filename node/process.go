@@ -16,7 +16,7 @@ import (
 	"weir/internal/base/loop"
 	"weir/internal/transport/spool"
 	"weir/node/config"
-	"weir/node/machine"
+	"weir/node/system/machine"
 )
 
 // TuneProcess adapts the process to its machine and logs what it found: it is

@@ -10,7 +10,7 @@ import (
 	"weir/encoder/publish"
 	"weir/internal/storage/records"
 	"weir/node/config"
-	"weir/node/publishers"
+	"weir/node/internal/titles/publishers"
 )
 
 // followPublishers puts the keys of a store in force, and their changes while the node runs.

@@ -14,8 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/protocol/subscriber"
-	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/operations/admin"
 )
 
 // A load balancer, systemd and the other edges all learn that an edge is ready only when it admits subscribers. An app

@@ -15,8 +15,8 @@ import (
 	"weir/internal/storage/records/postgres"
 	"weir/internal/transport/web"
 	"weir/node/config"
-	"weir/node/snapshots"
-	"weir/node/sources"
+	"weir/node/internal/titles/sources"
+	"weir/node/operations/snapshots"
 	"weir/origin"
 	"weir/origin/fleet"
 )

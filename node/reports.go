@@ -9,11 +9,11 @@ import (
 	"weir/edge/cluster"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
-	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/encryption"
-	"weir/node/reports"
-	"weir/node/settings"
+	"weir/node/control/reports"
+	"weir/node/control/settings"
+	"weir/node/internal/titles/encryption"
+	"weir/node/operations/admin"
 	"weir/origin/drm"
 )
 

@@ -13,7 +13,7 @@ import (
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/node/config"
-	"weir/node/reports"
+	"weir/node/control/reports"
 )
 
 // No node has admin.origins, and the edges are in no cluster and have the same name.

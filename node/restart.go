@@ -9,8 +9,8 @@ import (
 
 	"weir/internal/base/backoff"
 	"weir/internal/transport/fdstore"
-	"weir/node/channels"
-	"weir/node/listen"
+	"weir/node/system/listen"
+	"weir/node/titles/channels"
 )
 
 // restartPart is what a node has of the one before it, and leaves to the next.

@@ -14,8 +14,8 @@ import (
 	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/handover"
-	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/operations/admin"
 )
 
 // A PartError says which part of a node of [NewServe] could not be made.

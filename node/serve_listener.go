@@ -10,9 +10,9 @@ import (
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire"
 	"weir/node/config"
-	"weir/node/listen"
-	"weir/node/membership"
-	"weir/node/secrets"
+	"weir/node/control/membership"
+	"weir/node/control/secrets"
+	"weir/node/system/listen"
 )
 
 // outerListener is where other machines reach the origin of a weir serve. It opens, moves and closes while the edge of the

@@ -6,10 +6,10 @@ import (
 
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
-	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/encryption"
-	"weir/node/settings"
+	"weir/node/control/settings"
+	"weir/node/internal/titles/encryption"
+	"weir/node/operations/admin"
 )
 
 // settingsPart is what a node needs to go by the service's settings.

@@ -7,9 +7,9 @@ import (
 	"os"
 	"strings"
 
-	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/snapshots"
+	"weir/node/operations/admin"
+	"weir/node/operations/snapshots"
 	"weir/origin"
 	"weir/origin/catalog"
 )

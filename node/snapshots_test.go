@@ -18,7 +18,7 @@ import (
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
-	"weir/node/status"
+	"weir/node/operations/status"
 	"weir/origin"
 )
 

@@ -2,9 +2,9 @@ package node
 
 import (
 	"weir/internal/transport/dns"
-	"weir/node/admin"
-	"weir/node/channels"
-	"weir/node/sources"
+	"weir/node/internal/titles/sources"
+	"weir/node/operations/admin"
+	"weir/node/titles/channels"
 	"weir/origin/subscribers"
 )
 

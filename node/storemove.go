@@ -9,11 +9,11 @@ import (
 	"weir/internal/storage/records"
 	"weir/internal/storage/records/postgres"
 	"weir/internal/transport/web"
-	"weir/node/admin"
-	"weir/node/channels"
 	"weir/node/config"
-	"weir/node/listen"
-	"weir/node/storemove"
+	"weir/node/internal/operations/storemove"
+	"weir/node/operations/admin"
+	"weir/node/system/listen"
+	"weir/node/titles/channels"
 )
 
 // newMover returns what takes the node's running origin into a database, and then has the node assembled anew.

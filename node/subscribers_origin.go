@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"weir/internal/protocol/api"
-	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/operations/admin"
 	"weir/origin/catalog"
 	"weir/origin/subscribers"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/node/channels"
-	"weir/node/parts"
+	"weir/node/internal/titles/parts"
+	"weir/node/titles/channels"
 	"weir/origin/playout"
 	"weir/origin/policy"
 	"weir/origin/territories"

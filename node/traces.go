@@ -7,10 +7,10 @@ import (
 	"weir/encoder/ffmpeg"
 	"weir/internal/protocol/watermark"
 	"weir/internal/storage/records"
-	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/snapshots"
-	"weir/node/tracer"
+	"weir/node/internal/operations/tracer"
+	"weir/node/operations/admin"
+	"weir/node/operations/snapshots"
 )
 
 // serveTraces lets operators trace captures and restreams.

@@ -5,8 +5,8 @@ import (
 
 	"weir/internal/transport/outside"
 	"weir/internal/transport/tunnel"
-	"weir/node/listen"
-	"weir/node/membership"
+	"weir/node/control/membership"
+	"weir/node/system/listen"
 )
 
 // openTransport makes the tunnels of a weir serve. They start before all other parts, and stop after them.

@@ -11,9 +11,9 @@ import (
 	"weir/edge/cluster"
 	"weir/internal/base/redact"
 	"weir/internal/transport/wire"
-	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/listen"
+	"weir/node/operations/admin"
+	"weir/node/system/listen"
 )
 
 // serverLimits are what a reload can change of a listener, by replacing its server.

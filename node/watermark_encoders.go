@@ -9,7 +9,7 @@ import (
 
 	"weir/internal/protocol/watermark"
 	"weir/internal/transport/web"
-	"weir/node/watermarks"
+	"weir/node/titles/watermarks"
 )
 
 // pictureKeyPath is where an origin's ingest listener gives the service's own encoders the key for their watermarks.

@@ -6,8 +6,8 @@ import (
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/node/config"
-	"weir/node/secrets"
-	"weir/node/watermarks"
+	"weir/node/control/secrets"
+	"weir/node/titles/watermarks"
 )
 
 // keepWatermarks opens the keys for watermarks, and lets operators replace them.

@@ -12,7 +12,7 @@ import (
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 	"weir/node/config"
-	"weir/node/reports"
+	"weir/node/control/reports"
 	"weir/origin/backup"
 )
 

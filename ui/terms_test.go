@@ -29,10 +29,10 @@ var notShown = []string{
 	// the commands themselves, and their descriptions
 	"cmd/", "bench/", "ui/", "internal/protocol/api/operations.go", "internal/protocol/api/client.go",
 	// what a node says before it runs, or only to a command
-	"node/statedir/", "node/config/load.go", "node/config/problem.go", "node/admin.go", "origin/backup/", "node/secrets/replace.go", "node/unmoved.go",
+	"node/system/statedir/", "node/config/load.go", "node/config/problem.go", "node/admin.go", "origin/backup/", "node/control/secrets/replace.go", "node/unmoved.go",
 	// what only weir join and weir machines address say
-	"node/membership/service.go", "node/membership/clone.go",
-	"node/membership/join.go", "node/membership/admit.go", "node/membership/machine.go", "node/membership/zone.go",
+	"node/control/membership/service.go", "node/control/membership/clone.go",
+	"node/control/membership/join.go", "node/control/membership/admit.go", "node/control/membership/machine.go", "node/control/membership/zone.go",
 	// the labels of keys, and the flags of other programs
 	"internal/protocol/subscriber/keys.go",
 	"origin/catalog/internal/guide/xz.go", "origin/jobs/archive.go", "internal/transport/wire/connlimiter.go",

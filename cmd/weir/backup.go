@@ -15,7 +15,7 @@ import (
 	"weir/internal/storage/records"
 	"weir/internal/storage/records/postgres"
 	"weir/node/config"
-	"weir/node/snapshots"
+	"weir/node/operations/snapshots"
 	"weir/origin/backup"
 )
 

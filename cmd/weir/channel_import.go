@@ -16,7 +16,7 @@ import (
 	"weir/encoder/input"
 	"weir/internal/base/abridge"
 	"weir/internal/protocol/api"
-	"weir/node/iptv"
+	"weir/node/titles/iptv"
 )
 
 type channelImportCmd struct {

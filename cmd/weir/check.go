@@ -20,8 +20,8 @@ import (
 	"weir/internal/base/backoff"
 	"weir/internal/protocol/subscriber"
 	"weir/node"
-	"weir/node/channels"
 	"weir/node/config"
+	"weir/node/titles/channels"
 )
 
 type checkCmd struct {

@@ -7,7 +7,7 @@ import (
 
 	"weir/node"
 	"weir/node/config"
-	"weir/node/snapshots"
+	"weir/node/operations/snapshots"
 )
 
 // placeWithin is how long weir check waits for a backups.dir, which may be on a network that hangs.

@@ -14,7 +14,7 @@ import (
 
 	"weir/cmd/weir/demo"
 	"weir/node/config"
-	"weir/node/logqueue"
+	"weir/node/system/logqueue"
 )
 
 type demoCmd struct {

@@ -18,10 +18,10 @@ import (
 	"weir/internal/storage/disk"
 	"weir/internal/transport/fdstore"
 	"weir/node/config"
-	"weir/node/disks"
-	"weir/node/localauth"
-	"weir/node/logqueue"
-	"weir/node/machine"
+	"weir/node/system/disks"
+	"weir/node/system/localauth"
+	"weir/node/system/logqueue"
+	"weir/node/system/machine"
 )
 
 // A launch says which node a command line runs.

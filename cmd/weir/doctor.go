@@ -8,7 +8,7 @@ import (
 	"fmt"
 
 	"weir/cmd/weir/doctor"
-	"weir/node/headroom"
+	"weir/node/operations/headroom"
 )
 
 type doctorCmd struct {

@@ -11,7 +11,7 @@ import (
 	"weir/cmd/weir/doctor"
 	"weir/internal/protocol/api"
 	"weir/node/config"
-	"weir/node/headroom"
+	"weir/node/operations/headroom"
 )
 
 // headroomTimeout lets a node wait in vain for its origins, and then for the other edges.

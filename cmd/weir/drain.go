@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/internal/protocol/api"
-	"weir/node/drain"
+	"weir/node/operations/drain"
 )
 
 type clusterDrainCmd struct {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/internal/protocol/api"
-	"weir/node/membership"
+	"weir/node/control/membership"
 )
 
 type inviteCmd struct {

@@ -16,9 +16,9 @@ import (
 	"weir/internal/storage/records/postgres"
 	"weir/node"
 	"weir/node/config"
-	"weir/node/membership"
-	"weir/node/settings"
-	"weir/node/statedir"
+	"weir/node/control/membership"
+	"weir/node/control/settings"
+	"weir/node/system/statedir"
 )
 
 const envInvitation = "WEIR_INVITATION"

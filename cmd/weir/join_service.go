@@ -14,7 +14,7 @@ import (
 	"syscall"
 
 	"weir/node/config"
-	"weir/node/membership"
+	"weir/node/control/membership"
 )
 
 // serviceUser is the user that the package's units run as.

@@ -21,7 +21,7 @@ import (
 	"weir/bench/fixture/commandauth"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
-	"weir/node/statedir"
+	"weir/node/system/statedir"
 )
 
 // A member is a machine of a service on loopback, with a process of its own.

@@ -16,9 +16,9 @@ import (
 	"weir/internal/protocol/api"
 	"weir/internal/storage/disk"
 	"weir/node/config"
-	"weir/node/localauth"
-	"weir/node/machine"
-	"weir/node/statedir"
+	"weir/node/system/localauth"
+	"weir/node/system/machine"
+	"weir/node/system/statedir"
 )
 
 // The variables of the environment that say where a node is.

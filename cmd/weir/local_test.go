@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"weir/node/config"
-	"weir/node/statedir"
+	"weir/node/system/statedir"
 )
 
 // targetOf returns the URL and the token that a command uses, or its error. The environment is NAME=VALUE pairs.

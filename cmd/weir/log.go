@@ -12,7 +12,7 @@ import (
 
 	"weir/internal/base/problem"
 	"weir/node/config"
-	"weir/node/logqueue"
+	"weir/node/system/logqueue"
 )
 
 // serving runs f, a command that serves until it is stopped. Neither its viewers nor its exit wait for

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/node/logqueue"
+	"weir/node/system/logqueue"
 )
 
 // The log's reader hangs until a node fails, and the lines before that found no room: why it failed is

@@ -22,9 +22,9 @@ import (
 	"weir/internal/transport/fdstore"
 	"weir/node"
 	"weir/node/config"
-	"weir/node/disks"
-	"weir/node/listen"
-	"weir/node/localauth"
+	"weir/node/system/disks"
+	"weir/node/system/listen"
+	"weir/node/system/localauth"
 )
 
 // A signalled is why the context of a command has ended.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"weir/node/takeover"
+	"weir/node/operations/takeover"
 	"weir/origin/backup"
 )
 

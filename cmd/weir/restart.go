@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"weir/node/config"
-	"weir/node/localauth"
-	"weir/node/machine"
+	"weir/node/system/localauth"
+	"weir/node/system/machine"
 )
 
 type restartCmd struct {

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/node/localauth"
+	"weir/node/system/localauth"
 )
 
 // An installation is a weir serve whose binary a test can replace.

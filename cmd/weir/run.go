@@ -16,9 +16,9 @@ import (
 	"weir/internal/base/problem"
 	"weir/node"
 	"weir/node/config"
-	"weir/node/listen"
-	"weir/node/logqueue"
-	"weir/node/machine"
+	"weir/node/system/listen"
+	"weir/node/system/logqueue"
+	"weir/node/system/machine"
 )
 
 // configured is what all configs have.

@@ -15,7 +15,7 @@ import (
 	"weir/internal/protocol/secret"
 	"weir/node"
 	"weir/node/config"
-	"weir/node/secrets"
+	"weir/node/control/secrets"
 	"weir/token"
 )
 

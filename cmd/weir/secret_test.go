@@ -12,8 +12,8 @@ import (
 	"weir/internal/protocol/api"
 	"weir/node"
 	"weir/node/config"
-	"weir/node/secrets"
-	"weir/node/statedir"
+	"weir/node/control/secrets"
+	"weir/node/system/statedir"
 )
 
 // outdatedServe makes the working directory that of a weir serve which has replaced a secret, and could not write its

@@ -10,9 +10,9 @@ import (
 	"weir/internal/base/problem"
 	"weir/node"
 	"weir/node/config"
-	"weir/node/listen"
-	"weir/node/membership"
-	"weir/node/statedir"
+	"weir/node/control/membership"
+	"weir/node/system/listen"
+	"weir/node/system/statedir"
 	"weir/origin/backup"
 )
 

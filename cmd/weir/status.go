@@ -10,7 +10,7 @@ import (
 
 	"weir/internal/format/units"
 	"weir/internal/protocol/api"
-	"weir/node/status"
+	"weir/node/operations/status"
 )
 
 type statusCmd struct {

@@ -14,8 +14,8 @@ import (
 	"weir/internal/protocol/api"
 	"weir/node"
 	"weir/node/config"
-	"weir/node/statedir"
-	"weir/node/status"
+	"weir/node/operations/status"
+	"weir/node/system/statedir"
 )
 
 func TestStatusSaysWhetherAllIsWell(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records/postgres"
 	"weir/node"
-	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/operations/admin"
 )
 
 type storeMoveCmd struct {

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/node/tvapp"
+	"weir/node/viewers/tvapp"
 	"weir/ui"
 )
 

@@ -110,10 +110,10 @@ var fences = []fence{
 	{path: "github.com/oschwald/maxminddb-golang/v2", places: []string{"node/config/files.go"}},
 	{path: "github.com/minio/minio-go/v7", places: []string{"internal/storage/blob/s3"}},
 	{path: "github.com/bmatcuk/doublestar/v4", places: []string{"origin/jobs/internal/tree/ignore.go"}},
-	{path: "github.com/wneessen/go-mail", places: []string{"node/alerts/mail.go"}, tests: true},
+	{path: "github.com/wneessen/go-mail", places: []string{"node/internal/operations/alerts/mail.go"}, tests: true},
 	{path: "github.com/emersion/go-smtp", tests: true},
 	{path: "github.com/emersion/go-sasl", tests: true},
-	{path: "github.com/prometheus/procfs", places: []string{"node/machine"}, tests: true},
+	{path: "github.com/prometheus/procfs", places: []string{"node/system/machine"}, tests: true},
 	{path: "filippo.io/age", places: []string{"origin/backup/recovery.go"}, tests: true},
 	{path: "github.com/landlock-lsm/go-landlock", places: []string{"encoder/ffmpeg/landlock.go"}, tests: true},
 	{path: "go.etcd.io/bbolt", places: []string{"internal/storage/records"}},
@@ -127,7 +127,7 @@ var fences = []fence{
 	{path: "github.com/mileusna/useragent", places: []string{"internal/format/useragent"}},
 	{path: "golang.org/x/time", places: []string{"edge/internal/peers/fallback.go", "edge/profiles/pace.go", "origin/internal/input/publishers/accounts.go"}},
 	{path: "github.com/hashicorp/golang-lru/v2", places: []string{"internal/base/lru"}},
-	{path: "github.com/google/renameio/v2", places: []string{"node/secrets/files.go"}},
+	{path: "github.com/google/renameio/v2", places: []string{"node/control/secrets/files.go"}},
 	{path: "github.com/maxmind/mmdbwriter", tests: true},
 	{path: "github.com/Eyevinn/mp4ff", places: []string{"internal/format/cmaf"}, tests: true},
 	{path: "github.com/asticode/go-astits", places: []string{"internal/format/mpegts"}, tests: true},
@@ -146,12 +146,12 @@ var fences = []fence{
 	{path: "github.com/chromedp/cdproto", places: []string{"bench/fixture/chromium"}, tests: true}, // what Chromium says of its network
 	{path: "github.com/google/go-cmp", tests: true},
 	{path: "go.uber.org/goleak", tests: true},
-	{path: "golang.org/x/net", places: []string{"node/config/weborigin.go", "internal/format/textfile/reader.go", "internal/transport/wire/h2", "encoder/internal/datagram", "encoder/input/ipv6.go", "origin/restream", "bench/fixture/webdriver"}, tests: true},                                                                                                    // hosts as browsers write them; encodings that XML declares; HTTP/2 frame by frame; multicast groups; WebSocket
-	{path: "golang.org/x/text", places: []string{"edge/internal/browse/text.go", "origin/catalog/internal/guide", "origin/jobs/name.go", "origin/jobs/internal/tree", "node/operators", "internal/protocol/subscriber", "origin/film/internal/hlsfolder", "encoder/internal/teletext", "internal/format/textfile", "internal/format/timedtext/stl.go"}, tests: true}, // letters with accents; encodings
+	{path: "golang.org/x/net", places: []string{"node/config/weborigin.go", "internal/format/textfile/reader.go", "internal/transport/wire/h2", "encoder/internal/datagram", "encoder/input/ipv6.go", "origin/restream", "bench/fixture/webdriver"}, tests: true},                                                                                                                     // hosts as browsers write them; encodings that XML declares; HTTP/2 frame by frame; multicast groups; WebSocket
+	{path: "golang.org/x/text", places: []string{"edge/internal/browse/text.go", "origin/catalog/internal/guide", "origin/jobs/name.go", "origin/jobs/internal/tree", "node/internal/control/operators", "internal/protocol/subscriber", "origin/film/internal/hlsfolder", "encoder/internal/teletext", "internal/format/textfile", "internal/format/timedtext/stl.go"}, tests: true}, // letters with accents; encodings
 	{path: "github.com/gogs/chardet", places: []string{"internal/format/textfile/detect.go"}},
-	{path: "golang.org/x/crypto", places: []string{"node/operators"}},
+	{path: "golang.org/x/crypto", places: []string{"node/internal/control/operators"}},
 	{path: "golang.org/x/term", places: []string{"cmd/weir/accounts.go", "cmd/weir/secret_args.go"}},
-	{path: "golang.org/x/image", places: []string{"cmd/weir/demo/artwork", "node/player/icon.go", "internal/format/imagefile"}},
+	{path: "golang.org/x/image", places: []string{"cmd/weir/demo/artwork", "node/internal/viewers/player/icon.go", "internal/format/imagefile"}},
 	{path: "pgregory.net/rapid", tests: true},
 	{path: "github.com/getkin/kin-openapi", tests: true},
 	{path: "github.com/santhosh-tekuri/jsonschema/v6", tests: true},

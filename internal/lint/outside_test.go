@@ -23,11 +23,11 @@ var staysInside = map[string]string{
 	"internal/transport/hostaddr/cards.go":     "it asks the system for a route, and sends nothing",
 	"internal/transport/hostaddr/roundtrip.go": "its caller has the dialer",
 	"node/fleet.go":                            "it asks the system for a route, and sends nothing",
-	"node/listen/sockets.go":                   "it listens",
-	"node/localauth/localauth.go":              "commands call their node by it",
-	"node/localauth/notice.go":                 "commands call their node by it",
-	"node/localauth/restart.go":                "commands call their node by it",
-	"node/membership/ports.go":                 "it tries whether a port is free",
+	"node/system/listen/sockets.go":            "it listens",
+	"node/system/localauth/localauth.go":       "commands call their node by it",
+	"node/system/localauth/notice.go":          "commands call their node by it",
+	"node/system/localauth/restart.go":         "commands call their node by it",
+	"node/control/membership/ports.go":         "it tries whether a port is free",
 }
 
 // trialCopies complains of code in a node that could connect to something although the node is a trial copy. It cannot see

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/node/machine"
+	"weir/node/system/machine"
 )
 
 // A Derived is the value of a key that the operator did not give, and whose default follows the machine.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weir/internal/base/backoff"
-	"weir/node/machine"
+	"weir/node/system/machine"
 )
 
 // A Machine is one load generator, and how busy it was.

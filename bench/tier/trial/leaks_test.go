@@ -26,7 +26,7 @@ import (
 	"weir/internal/protocol/secret"
 	"weir/internal/protocol/viewerapi"
 	"weir/internal/transport/web"
-	"weir/node/reports"
+	"weir/node/control/reports"
 )
 
 // A service with every feature gets recognisable secrets and customers. The test then searches all that others can get.

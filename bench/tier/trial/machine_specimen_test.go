@@ -24,7 +24,7 @@ import (
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/watermark"
 	"weir/internal/storage/records"
-	"weir/node/watermarks"
+	"weir/node/titles/watermarks"
 )
 
 // machineNotes describe the state directory of a lone weir serve and its backups, by what the operator has handed out.

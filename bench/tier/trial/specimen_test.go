@@ -44,7 +44,7 @@ var specimenKinds = map[string]specimenKind{
 	"schedule": {"testdata/schedule", "83b6faa3", writeSchedule, openSchedule},
 	"job":      {"testdata/job", "83b6faa3", writeJob, openJob},
 	"catchup":  {"testdata/catchup", "319b528a", writeCatchUp, openCatchUp},
-	"alerts":   {"../../../node/alerts/testdata", "ce5c91ac", writeAlerts, nil},
+	"alerts":   {"../../../node/internal/operations/alerts/testdata", "ce5c91ac", writeAlerts, nil},
 }
 
 // missingSpecimens are the releases that have written no specimen of a kind, although they store such files.

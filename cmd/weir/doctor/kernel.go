@@ -9,7 +9,7 @@ import (
 
 	"weir/internal/format/units"
 	"weir/node/config"
-	"weir/node/machine"
+	"weir/node/system/machine"
 )
 
 // set returns the command that sets a sysctl.

@@ -7,7 +7,7 @@ import (
 
 	"weir/internal/format/units"
 	"weir/node/config"
-	"weir/node/machine"
+	"weir/node/system/machine"
 )
 
 func (x *exam) openFiles() (found []Finding) {

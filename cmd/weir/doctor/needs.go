@@ -15,7 +15,7 @@ import (
 	"weir/encoder/ffmpeg"
 	"weir/internal/format/units"
 	"weir/node/config"
-	"weir/node/machine"
+	"weir/node/system/machine"
 )
 
 // The checks in this file are about what the configs need: names, disks and FFmpeg.

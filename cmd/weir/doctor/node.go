@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"weir/node/config"
-	"weir/node/machine"
+	"weir/node/system/machine"
 )
 
 // Configs say which config files to take: Files if there are any, else those that Dir has.

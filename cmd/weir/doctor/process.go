@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/node/machine"
+	"weir/node/system/machine"
 )
 
 // A process has the limits of a node: it runs, or it is what a unit would start. The limits of the shell that
