@@ -73,6 +73,14 @@ var originGroups = []string{"input", "channel", "redundancy", "storage", "output
 // internalGroups are the folders of internal: five groups, the model of media, and these rules.
 var internalGroups = []string{"protocol", "format", "transport", "storage", "base", "media", "lint"}
 
+// nodeGroups are the folders of node and of node/internal.
+var nodeGroups = []string{"titles", "viewers", "operations", "control", "system"}
+
+func groupedNode(t *tree) []string {
+	outer := grouped(t, "node", append([]string{"config", "internal"}, nodeGroups...))
+	return append(outer, grouped(t, "node/internal", nodeGroups)...)
+}
+
 func groupedOrigin(t *tree) []string { return grouped(t, "origin/internal", originGroups) }
 
 func groupedInternal(t *tree) []string { return grouped(t, "internal", internalGroups) }
@@ -226,6 +234,14 @@ func TestThePackagesOfTheOriginAreGrouped(t *testing.T) {
 	complains(t, groupedOrigin, "none of the groups", "origin/internal/new/x.go", "package new")
 	content(t, groupedOrigin, "origin/internal/output/new/x.go", "package new", "origin/new/x.go", "package new")
 	holds(t, groupedOrigin)
+}
+
+// The folder shows which job a package has in a node.
+func TestThePackagesOfNodeAreGrouped(t *testing.T) {
+	complains(t, groupedNode, "none of the groups", "node/new/x.go", "package new")
+	complains(t, groupedNode, "none of the groups", "node/internal/new/x.go", "package new")
+	content(t, groupedNode, "node/x.go", "package node", "node/control/new/x.go", "package new", "node/internal/titles/new/x.go", "package new")
+	holds(t, groupedNode)
 }
 
 // A package's path says whether it is a protocol, a format, a transport, a store or a tool.
