@@ -55,6 +55,9 @@ var missingSpecimens = map[string][]string{
 	"alerts":   {"ce5c91ac"},
 }
 
+// unchangedReleases differ from the release before them only in tests and docs, so its specimens are theirs too.
+var unchangedReleases = []string{"b827454a"}
+
 // What each release has stored opens whole. This needs neither their binaries nor git.
 func TestWhatReleasesStoredOpensWhole(t *testing.T) {
 	t.Parallel()
@@ -63,7 +66,7 @@ func TestWhatReleasesStoredOpensWhole(t *testing.T) {
 	for name, kind := range specimenKinds {
 		first := slices.IndexFunc(releases, func(r tier.RecordedRelease) bool { return specimenName(r) == kind.since })
 		for _, release := range releases[first:] {
-			if slices.Contains(missingSpecimens[name], specimenName(release)) {
+			if slices.Contains(slices.Concat(unchangedReleases, missingSpecimens[name]), specimenName(release)) {
 				continue
 			}
 			file := filepath.Join(kind.dir, specimenName(release)+specimens.Extension)
