@@ -5,6 +5,9 @@
 // (File.Sync), and names that are durable (FS.SyncDir). Errors are those of package os: errors.Is
 // finds fs.ErrExist, fs.ErrNotExist and the system's number (syscall.ENOSPC) in them, and their
 // text names the operation and the file.
+//
+// State that outlasts a restart goes into a [StateFile], and a caller that must not wait for a disk
+// that hangs uses [Within].
 package disk
 
 import (

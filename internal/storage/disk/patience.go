@@ -10,7 +10,8 @@ import (
 var ErrHangs = errors.New("the disk does not respond")
 
 // A Turn lets the calls of [Within] that share it run one at a time, also those that were abandoned. So a disk that
-// hangs blocks one thread, and an older write never lands after a newer one.
+// hangs blocks one thread, and an older write never lands after a newer one. One that is made with a larger capacity
+// lets so many run.
 type Turn chan struct{}
 
 // NewTurn returns a Turn that is free.

@@ -4,8 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,64 +12,69 @@ import (
 )
 
 const (
-	savePatience = 2 * time.Second // of a caller of Save
+	savePatience = 2 * time.Second  // of a caller of Save
+	runPatience  = 30 * time.Second // where nobody waits, so that a busy disk raises no warning
 	saveRetry    = 5 * time.Second
 )
 
-// A Saver keeps a small file equal to a value in memory. It is safe for concurrent use.
+// A Saver keeps a [StateFile] equal to a value in memory, also through a disk that fails or hangs for a while. It is safe
+// for concurrent use.
 type Saver struct {
-	fsys    FS
-	name    string
-	content func() []byte
-	turn    Turn
-	fault   atomic.Pointer[error]
+	name     string
+	write    func() error
+	turn     Turn
+	wake     chan struct{}
+	attempts atomic.Uint64
+
+	mu     sync.Mutex // guards the rest
+	newest uint64     // of the attempts that have ended
+	fault  error      // of that attempt
 }
 
-// NewSaver returns a Saver for a file. Content returns what the file should have now, or nil if it should not exist.
-func NewSaver(fsys FS, name string, content func() []byte) *Saver {
-	return &Saver{fsys: fsys, name: name, content: content, turn: NewTurn()}
+// NewSaver returns a Saver for the file with a name. write saves the present value there, and is called once at a time.
+func NewSaver(name string, write func() error) *Saver {
+	return &Saver{name: name, write: write, turn: NewTurn(), wake: make(chan struct{}, 1)}
 }
 
 // Save writes the file. It returns within two seconds, also if the disk hangs.
-func (s *Saver) Save() error {
-	_, err := Within(context.Background(), s.turn, savePatience, func() (any, error) { return nil, s.write() })
-	if errors.Is(err, ErrHangs) {
-		err = fmt.Errorf("write %s: %w", s.name, err)
-	}
-	s.fault.Store(&err)
-	return err
-}
+func (s *Saver) Save() error { return s.save(context.Background(), savePatience) }
+
+// Wake has Run write the file. It does not wait.
+func (s *Saver) Wake() { loop.Wake(s.wake) }
 
 // Err returns the error of the last attempt to save.
 func (s *Saver) Err() error {
-	if last := s.fault.Load(); last != nil {
-		return *last
-	}
-	return nil
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.fault
 }
 
-// Run repeats a failed attempt every few seconds, until ctx is done.
+// Run writes the file after each Wake, and repeats a failed attempt every few seconds, until ctx is done.
 func (s *Saver) Run(ctx context.Context) error {
-	for range loop.OnBeat(ctx, saveRetry) {
-		if s.Err() != nil {
-			_ = s.Save() // Err has the error
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.wake:
+		case <-time.After(loop.ToBeat(saveRetry)):
+			if s.Err() == nil {
+				continue
+			}
 		}
+		_ = s.save(ctx, runPatience) // Err has the error
 	}
-	return nil
 }
 
-func (s *Saver) write() error {
-	dir, data := filepath.Dir(s.name), s.content()
-	if data == nil {
-		if err := s.fsys.Remove(s.name); errors.Is(err, fs.ErrNotExist) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		return s.fsys.SyncDir(dir)
+func (s *Saver) save(ctx context.Context, patience time.Duration) error {
+	attempt := s.attempts.Add(1)
+	_, err := Within(ctx, s.turn, patience, func() (any, error) { return nil, s.write() })
+	if errors.Is(err, ErrHangs) {
+		err = fmt.Errorf("write %s: %w", s.name, err)
 	}
-	if err := s.fsys.MkdirAll(dir); err != nil {
-		return err
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if attempt > s.newest && ctx.Err() == nil { // a slow write of an older value must not hide that a newer one is unsaved
+		s.newest, s.fault = attempt, err
 	}
-	return Replace(s.fsys, s.name, data)
+	return err
 }

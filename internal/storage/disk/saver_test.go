@@ -2,7 +2,6 @@ package disk_test
 
 import (
 	"errors"
-	"io/fs"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -17,39 +16,49 @@ import (
 // An operator hears at once that a change is not stored, and the file has the last change once the disk is back.
 func TestASaverCatchesUpAfterADiskHasFailedOrHung(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := disktest.NewFake()
-		var content atomic.Pointer[[]byte]
-		s := disk.NewSaver(fake.FS(), "state/note", func() []byte { return *content.Load() })
+		fake := diskWithFile(t)
+		file := disk.StateFile[int64]{FS: fake.FS(), Name: "/d/f"}
+		var value atomic.Int64
+		s := disk.NewSaver(file.Name, func() error { return file.Save(value.Load()) })
 		go func() { _ = s.Run(t.Context()) }()
-		save := func(data []byte, want string) {
+		fails := func(n int64, want string) {
 			t.Helper()
-			content.Store(&data)
-			if err := s.Save(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || !errors.Is(s.Err(), err) {
-				t.Fatalf("save %q: %v, then %v, want %q", data, err, s.Err(), want)
+			value.Store(n)
+			if err := s.Save(); err == nil || !strings.Contains(err.Error(), want) || !errors.Is(s.Err(), err) {
+				t.Fatalf("save %d: %v, then %v, want %q", n, err, s.Err(), want)
 			}
 		}
-		catchesUp := func(size int64) {
+		catchesUp := func(want string) {
 			t.Helper()
 			time.Sleep(10 * time.Second)
-			if all, err := fake.FS().ReadDir("state"); err != nil || s.Err() != nil || len(all) != 1 || all[0].Size != size {
-				t.Fatalf("the directory has %+v (%v), and the saver says %v", all, err, s.Err())
+			if got := contentOf(t, fake); got != want || s.Err() != nil {
+				t.Fatalf("the file has %s, want %s; the saver says %v", got, want, s.Err())
 			}
 		}
 		fake.Fail(disktest.Create, syscall.EROFS)
-		save([]byte("1"), "read-only")
+		fails(1, "read-only")
 		fake.Fail(disktest.Create, nil)
-		catchesUp(1)
+		catchesUp("1")
 
 		fake.Stall(disktest.Sync)
-		save([]byte("22"), "does not respond")
-		save([]byte("333"), "does not respond")
+		fails(2, "write /d/f: the disk does not respond")
+		fails(3, "does not respond")
 		fake.Resume()
-		catchesUp(3)
+		catchesUp("3")
 
-		save(nil, "")
-		save(nil, "")
-		if _, err := fake.FS().Open("state/note"); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("the file is still there: %v", err)
+		value.Store(4)
+		s.Wake()
+		catchesUp("4")
+
+		fake.Stall(disktest.Sync)
+		value.Store(5)
+		s.Wake()
+		time.Sleep(10 * time.Second)
+		if err := s.Err(); err != nil {
+			t.Errorf("a busy disk counts as a fault: %v", err)
 		}
+		fails(6, "does not respond")
+		fake.Resume() // the write of 5 succeeds last
+		catchesUp("6")
 	})
 }

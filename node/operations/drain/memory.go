@@ -48,7 +48,8 @@ type Memory struct {
 func OpenMemory(o MemoryOptions) *Memory {
 	m := &Memory{apply: o.Apply}
 	if o.File != "" {
-		m.saver = disk.NewSaver(disk.Private(), o.File, m.content)
+		file := &disk.StateFile[[]byte]{Name: o.File, DirMode: 0o700}
+		m.saver = disk.NewSaver(o.File, func() error { return m.write(file) })
 		_, err := os.Stat(o.File)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			o.Log.Warn("cannot tell whether the edge was drained, so it takes viewers", "error", err)
@@ -114,11 +115,11 @@ func (m *Memory) Warnings() problem.List {
 	return problem.List{problem.Newf(problem.DrainUnsaved, "", "the undrain is not stored, so the edge may be drained after its next start: %v", err)}
 }
 
-func (m *Memory) content() []byte {
+func (m *Memory) write(file *disk.StateFile[[]byte]) error {
 	if m.IsDrained() {
-		return []byte(drained)
+		return file.Save([]byte(drained))
 	}
-	return nil
+	return file.Remove()
 }
 
 func (m *Memory) carried() []byte {

@@ -1,15 +1,12 @@
 package logouts
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -54,26 +51,20 @@ func Open(o Options) *Keeper {
 	if o.File == "" {
 		return k
 	}
-	k.saver = disk.NewSaver(disk.Private(), o.File, func() []byte {
-		text, _ := json.Marshal(k.set.list().Logouts) // it has only strings and numbers
-		return text
-	})
-	if err := k.load(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	file := &disk.StateFile[[]api.Logout]{Name: o.File, DirMode: 0o700}
+	k.saver = disk.NewSaver(o.File, func() error { return file.Save(k.set.list().Logouts) })
+	if err := k.load(file); err != nil {
 		o.Log.Warn("cannot tell which logins have logged out", "file", o.File, "error", err)
 	}
 	return k
 }
 
-func (k *Keeper) load() error {
-	text, err := os.ReadFile(k.o.File)
-	if err != nil {
-		return err
-	}
-	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
-		return k.loadFormer(text)
-	}
+func (k *Keeper) load(file *disk.StateFile[[]api.Logout]) error {
 	var all []api.Logout
-	err = json.Unmarshal(text, &all)
+	_, err := file.Load(&all)
+	if other, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && other.Value == "object" && all == nil {
+		return k.loadFormer()
+	}
 	for _, x := range all {
 		k.set.add(x)
 	}
@@ -81,9 +72,10 @@ func (k *Keeper) load() error {
 }
 
 // loadFormer reads the file of release 1.2.
-func (k *Keeper) loadFormer(text []byte) error {
+func (k *Keeper) loadFormer() error {
 	var byLabel map[string][]int64
-	err := json.Unmarshal(text, &byLabel)
+	file := disk.StateFile[map[string][]int64]{Name: k.o.File}
+	_, err := file.Load(&byLabel)
 	for label, expiries := range byLabel {
 		for _, expires := range expiries {
 			for _, l := range k.o.Former(label, time.Unix(expires, 0)) {
