@@ -127,6 +127,7 @@ var paths = map[string][]tier.Name{
 	"internal/format/timedtext":   {origin, encoder},
 	"internal/format/units":       {docs},
 	"internal/format/useragent":   {edge},
+	"internal/format/varint":      {origin, edge},
 
 	"internal/lint":      {docs},
 	"internal/media/tap": {origin},
