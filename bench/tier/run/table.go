@@ -115,6 +115,7 @@ var paths = map[string][]tier.Name{
 	"internal/format/cmaf":        {encoder, origin},
 	"internal/format/dash":        {origin, edge, players},
 	"internal/format/duration":    {docs},
+	"internal/format/gzipjoin":    {origin, edge},
 	"internal/format/imagefile":   {origin},
 	"internal/format/language":    {encoder},
 	"internal/format/m3u8":        {players, origin, edge},
