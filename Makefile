@@ -12,7 +12,6 @@ SOAK     ?= 10m
 COUNT    ?= 10
 ARGS     ?=
 RUN       =
-BASE     ?= origin/main
 FFMPEGS  ?= 7.1 newest
 PREFIX   ?= /usr/local
 export PATH := $(PATH):$(CURDIR)/bin/debian/usr/bin:$(CURDIR)/bin/debian/usr/sbin:/usr/sbin
@@ -87,17 +86,11 @@ test: ## the short tests of every package and the smoke tests; installs FFmpeg a
 
 check: lint ## gofmt, vet, staticcheck, the pages, scripts, Prometheus files and the lint rules
 	$(call step,"lint rules")
-	@go test -count=1 -vet=off ./internal/lint/...
+	@go test -vet=off ./internal/lint/...
 
 race: ## the short tests of the concurrent packages under the race detector
 	@.ci/deps race
 	@$(tests) race
-
-changed: ## the linters, make test, and the long and end-to-end tests of what differs from a commit (BASE=origin/main)
-	@git rev-parse --verify --quiet --end-of-options '$(BASE)' >/dev/null || { echo "$(BASE) is no commit: set BASE" >&2; exit 1; }
-	@$(submake) deps TOOLS="test check"
-	@$(submake) lint
-	@$(tests) changed '$(BASE)'
 
 test-origin: ## tier: ingest, storage, crashes, the pair, older stores
 test-edge: ## tier: caching, tokens, the cluster, other CDNs

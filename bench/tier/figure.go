@@ -26,7 +26,7 @@ type Figure struct {
 func Timed() bool { return os.Getenv(TimingKey) != "" }
 
 // AtMost reports a figure that depends on the machine's speed, such as a real duration or a count
-// of stalls. If the figure misses its bar, make changed and the tiers run the test again on the idle
+// of stalls. If the figure misses its bar, the tiers run the test again on the idle
 // machine, and fail if it misses there too. The test must name [Timing], and name must be the same in
 // every run. A bound that holds on any machine is a plain assertion.
 func AtMost[N ~int | ~int64 | ~float64](t testing.TB, name string, got, bar N) {

@@ -2,13 +2,14 @@
 //
 //	run short           the short tests of every package, then the smoke tests
 //	run race            the short tests of the concurrent packages, under the race detector
-//	run changed COMMIT  those of short, and the long and end-to-end tests of what differs from a commit
 //	run tiers TIER...   each test of these tiers once
 //	run ffmpeg DIR...   the tests that start FFmpeg, with the one in each of these directories
 //	run timing          the tests that measure, against this tree and against the last release
 //	run all             the linters and each test once, as a table of parts
 //	run release         all that a release needs, as such a table
 //	run periodic        the checks that take long and seldom find a fault, as such a table
+//
+// For the first three, Go's cache chooses what runs again. The others read nothing of earlier runs.
 //
 // It builds weir once for all tests, and ends with the slowest tests and the counts. The flag -run
 // takes a regular expression, and leaves out the tests whose names do not match. For a table it also
@@ -30,7 +31,7 @@ import (
 	"weir/bench/tier"
 )
 
-const commands = "short, race, changed, tiers, ffmpeg, timing, all, release, periodic"
+const commands = "short, race, tiers, ffmpeg, timing, all, release, periodic"
 
 func main() {
 	only := flag.String("run", "", "run only the tests whose names match this regular expression")
@@ -61,7 +62,14 @@ func run(weir, only string, args []string) error {
 	// Ctrl-C reaches go test by itself. The runner stays to remove its files.
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	r := &runner{interrupted: ctx.Done(), all: all, report: newReport(os.Stdout), env: []string{tier.BinaryKey + "=" + weir}}
+	r := &runner{interrupted: ctx.Done(), all: all, report: newReport(os.Stdout), weir: weir}
+	// A binary that the user has named is not built from the checkout.
+	if slices.Contains([]string{"short", "race", "tiers"}, args[0]) && os.Getenv(tier.BinaryKey) == "" {
+		r.inputs, err = readInputs()
+		if err != nil {
+			return err
+		}
+	}
 	tests := all.where(func(t test) bool { return pattern.MatchString(t.name) })
 
 	switch args[0] {
@@ -75,13 +83,6 @@ func run(weir, only string, args []string) error {
 			return err
 		}
 		r.tiers(tiers, tests)
-	case "changed":
-		if len(args) != 2 {
-			return errors.New("name one commit to compare with: BASE=origin/main")
-		}
-		if err := r.changedSince(args[1], tests); err != nil {
-			return err
-		}
 	case "ffmpeg":
 		r.ffmpeg(args[1:], tests)
 	case "timing":

@@ -18,7 +18,7 @@ func releaseParts(tests set) []part {
 
 // periodicParts returns the checks that take long and seldom find a fault.
 func periodicParts(tests set) []part {
-	packages := tests.without(func(t test) bool { return isSuite(t.dir) })
+	packages := tests.without(inSuite)
 	return []part{
 		{name: "race detector", tests: packages, run: (*runner).raceAll},
 		target(alone, "test-ffmpeg"),

@@ -37,6 +37,7 @@ type result struct {
 	output   []string // kept only if it has not passed, or has missed a bar
 	figures  []tier.Figure
 	abridged bool // by tier.Short
+	cached   bool // a package's result is that of an earlier run
 }
 
 func (r *result) String() string {
@@ -134,6 +135,7 @@ func (r *report) take(e event, variant string, running map[id]*result) {
 	}
 	switch res := running[key]; e.Action {
 	case "output":
+		res.cached = res.cached || e.Test == "" && strings.Contains(e.Output, "\t(cached)")
 		if !strings.HasPrefix(e.Output, "=== ") {
 			res.output = append(res.output, e.Output)
 		}
@@ -181,7 +183,7 @@ func (r *report) end(res *result, action string, seconds float64) {
 		res.outcome = skipped
 		r.faults = append(r.faults, fmt.Sprint(res, " was skipped, and not by package tier"))
 	}
-	if res.outcome == passed && (res.name == "" || res.isTopLevel() && seconds >= slowSeconds) {
+	if res.outcome == passed && !res.cached && (res.name == "" || res.isTopLevel() && seconds >= slowSeconds) {
 		fmt.Fprintf(r.out, "ok  \t%s\t%.1fs\n", res, seconds)
 	}
 	if earlier := r.results[res.String()]; earlier != nil && earlier.outcome == failed {
@@ -306,6 +308,9 @@ func (r *report) close() error {
 	fmt.Fprintf(r.out, "The run took %v.", time.Since(r.began).Round(time.Second))
 	if left := count[leftToTier] + count[leftToPlainRun]; left > 0 {
 		fmt.Fprintf(r.out, " It left %d tests to the tiers.", left)
+	}
+	if cached := r.where(func(res *result) bool { return res.cached }); len(cached) > 0 {
+		fmt.Fprintf(r.out, " Go's cache had the results of %d packages.", len(cached))
 	}
 	fmt.Fprintf(r.out, "\n%d passed, %d failed, %d skipped\n", count[passed], count[failed], count[skipped])
 	switch {

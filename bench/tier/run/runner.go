@@ -20,9 +20,9 @@ import (
 type runner struct {
 	all    set // every test of the repository
 	report *report
+	weir   string   // the binary under test
 	env    []string // of each call
-
-	unraced bool // once does not use the race detector, for which Go compiles everything again
+	inputs *inputs  // nil: no result comes from Go's cache
 
 	interrupted <-chan struct{} // closed by Ctrl-C
 }
@@ -58,7 +58,9 @@ func (r *runner) short(tests set) {
 	roomy := pooled()
 	roomy.env = []string{"GOGC=400"} // most tests have tiny heaps, and would collect garbage all the time
 	// The modules beside weir's have only long tests, and large libraries to compile.
-	r.runShort(roomy, tests.without(func(t test) bool { return isModule(t.dir) }))
+	short := tests.without(func(t test) bool { return isModule(t.dir) })
+	r.runShort(roomy, short.without(inSuite))
+	r.runShort(roomy, short.where(inSuite))
 	if r.report.failed() {
 		return
 	}
@@ -91,35 +93,19 @@ func (r *runner) tiers(tiers []tier.Name, tests set) {
 		r.env = append(r.env, tier.TiersKey+"="+join(tiers, ","))
 	}
 	tests = tests.where(func(t test) bool { return t.in(tiers...) })
-	r.inParts(tests)
-	r.judgeMissed(tests)
-}
-
-// shortAnd runs what make test has beyond the chosen tests, and if that passes, the chosen ones in full.
-func (r *runner) shortAnd(chosen, tests set) {
-	r.short(tests.without(chosen.has))
-	if r.report.failed() {
-		return
-	}
-	r.unraced = true
-	r.inParts(chosen)
-	r.judgeMissed(tests)
-}
-
-func (r *runner) inParts(tests set) {
 	schedule(partsOf(tests), func(p part) {
 		r.report.step(p.name)
 		p.run(r, p.tests)
 	})
+	r.judgeMissed(tests)
 }
 
 // once runs each test once: those of make race under the race detector, and the others without it.
 func (r *runner) once(c call, tests set) {
-	isRaced := func(t test) bool { return isConcurrent(t) && !r.unraced }
-	r.run(c.raced().with("-short"), tests.where(isRaced))
+	r.run(c.raced().with("-short"), tests.where(isConcurrent))
 	var running errgroup.Group
 	running.SetLimit(max(1, c.atOnce))
-	for _, dir := range r.largestFirst(tests.where(isRaced).dirs()) {
+	for _, dir := range r.largestFirst(tests.where(isConcurrent).dirs()) {
 		if names := r.report.leftOut(tests.of(dir)); len(names) > 0 {
 			running.Go(func() error {
 				r.goTest(c, []string{dir}, "-run", exactly(names))
@@ -128,7 +114,7 @@ func (r *runner) once(c call, tests set) {
 		}
 	}
 	_ = running.Wait() // the report has the failures
-	r.run(c, tests.without(isRaced))
+	r.run(c, tests.without(isConcurrent))
 	r.report.expect(tests)
 
 	for _, v := range variants {
@@ -173,12 +159,21 @@ func (r *runner) goTest(c call, dirs []string, flags ...string) {
 	if r.isInterrupted() {
 		return
 	}
-	args := []string{"go", "test", "-json", "-count=1", "-vet=off", "-timeout=45m"}
+	args := []string{"go", "test", "-json", "-vet=off", "-timeout=45m"}
 	// Without a seed, rapid's property tests draw another one in each run.
 	env := []string{"CGO_ENABLED=0", "RAPID_SEED=" + cmp.Or(os.Getenv("RAPID_SEED"), "1"), "RAPID_NOFAILFILE=true"}
 	if c.race {
 		args = append(args, "-race")
 		env = append(env, "CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0")
+	}
+	env = slices.Concat(env, r.env, c.env)
+	switch {
+	case r.inputs == nil:
+		args = append(args, "-count=1")
+	case slices.ContainsFunc(dirs, isSuite):
+		args = append(args, r.inputs.suiteFlag(env))
+	default:
+		env = append(env, r.inputs.path())
 	}
 	if c.nice {
 		args = niced(args)
@@ -193,7 +188,7 @@ func (r *runner) goTest(c call, dirs []string, flags ...string) {
 	}
 	cmd := exec.Command(args[0], slices.Concat(args[1:], c.flags, flags)...)
 	cmd.Dir = filepath.Join(c.tree, module)
-	cmd.Env = slices.Concat(os.Environ(), env, r.env, c.env)
+	cmd.Env = slices.Concat(os.Environ(), env, []string{tier.BinaryKey + "=" + r.weir})
 	cmd.Stderr = r.report
 
 	events, err := cmd.StdoutPipe()

@@ -23,6 +23,7 @@ func project(t *testing.T, tests map[string]string) (r *runner, printed *strings
 		}
 	}
 	root := t.TempDir()
+	notes := filepath.Join(t.TempDir(), "runs")
 	write := func(name, text string) {
 		must(os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755))
 		must(os.WriteFile(filepath.Join(root, name), []byte(text), 0o644))
@@ -35,7 +36,7 @@ func project(t *testing.T, tests map[string]string) (r *runner, printed *strings
 	}
 	for dir, text := range tests {
 		write(dir+"/a_test.go", `package a
-			import ("fmt"; "os"; "testing"; "weir/bench/tier")
+			import ("fmt"; "os"; "os/exec"; "testing"; "weir/bench/tier"); var _ = exec.Command
 			func ran(t *testing.T) {
 				f, _ := os.OpenFile(os.Getenv("RUNS"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 				fmt.Fprintf(f, "%s:%v\n", t.Name(), tier.Racing)
@@ -46,8 +47,8 @@ func project(t *testing.T, tests map[string]string) (r *runner, printed *strings
 	all, err := scan(os.DirFS("."), build.Default)
 	must(err)
 	printed = new(strings.Builder)
-	return &runner{all: all, report: newReport(printed), env: []string{"RUNS=" + root + "/runs"}}, printed, func() []string {
-		text, err := os.ReadFile(root + "/runs")
+	return &runner{all: all, report: newReport(printed), env: []string{"RUNS=" + notes}}, printed, func() []string {
+		text, err := os.ReadFile(notes)
 		must(err)
 		return slices.Sorted(strings.FieldsSeq(string(text)))
 	}
@@ -90,22 +91,6 @@ func TestTiersRunEachOfTheirTestsOnce(t *testing.T) {
 	says(t, printed, "\n5 passed, 0 failed, 0 skipped\n")
 }
 
-func TestChangedRunsNoTestTwice(t *testing.T) {
-	tests := mixed()
-	tests["token"] = `func TestElsewhere(t *testing.T) { ran(t) }
-		func TestLongElsewhere(t *testing.T) { tier.Long(t); ran(t) }`
-	r, printed, runs := project(t, tests)
-	r.shortAnd(r.all.where(func(t test) bool { return t.dir == "origin" || t.name == "TestStory" }), r.all)
-	if err := r.report.close(); err != nil {
-		t.Errorf("%v:\n%s", err, printed)
-	}
-	want := strings.Fields(`TestBytes:false TestElsewhere:false TestLong:false TestQuick:false
-		TestSizes/large_(1+):false TestSizes/small:false TestSmoke:false TestStory:false`)
-	if got := runs(); !slices.Equal(got, want) {
-		t.Errorf("ran %q, want %q", got, want)
-	}
-}
-
 func TestATierRunsAnAbridgedTestInFull(t *testing.T) {
 	r, _, runs := project(t, map[string]string{"origin": `func TestSeeds(t *testing.T) { if !tier.Short(t) { ran(t) } }`})
 	r.tiers([]tier.Name{origin}, r.all)
@@ -146,8 +131,8 @@ func TestEveryKindOfFailureFailsTheRun(t *testing.T) {
 		"FAILED: origin/skips TestSkips was skipped", "FAILED: origin/leaves TestNeverRuns did not run\n", "FAILED: origin/untimed TestUntimed calls tier.AtMost")
 }
 
-func TestChangedFailsForAFigureThatAnIdleMachineMisses(t *testing.T) {
-	r, printed, runs := project(t, map[string]string{"origin": `
+func TestATierFailsForAFigureThatAnIdleMachineMisses(t *testing.T) {
+	r, printed, runs := project(t, map[string]string{"playlist": `
 		func stalls(t *testing.T, busy, idle int) {
 			ran(t)
 			if tier.Timed() { busy = idle }
@@ -156,8 +141,8 @@ func TestChangedFailsForAFigureThatAnIdleMachineMisses(t *testing.T) {
 		func TestMet(t *testing.T) { tier.In(t, tier.Timing); stalls(t, 0, 0) }
 		func TestBusy(t *testing.T) { tier.In(t, tier.Timing); stalls(t, 1, 0) }
 		func TestSlow(t *testing.T) { tier.In(t, tier.Timing); stalls(t, 1, 2) }`})
-	r.shortAnd(nil, r.all)
-	if got, want := r.report.failures(), []string{"origin TestSlow: stalls is 2, and the bar is 0"}; !slices.Equal(got, want) {
+	r.tiers([]tier.Name{origin}, r.all)
+	if got, want := r.report.failures(), []string{"playlist TestSlow: stalls is 2, and the bar is 0"}; !slices.Equal(got, want) {
 		t.Errorf("the failures are %q, want %q:\n%s", got, want, printed)
 	}
 	if got, want := runs(), strings.Fields("TestBusy:false TestBusy:false TestMet:false TestSlow:false TestSlow:false"); !slices.Equal(got, want) {

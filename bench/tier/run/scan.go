@@ -23,7 +23,6 @@ func (i id) String() string { return strings.TrimSpace(i.dir + " " + i.name) }
 // A test is a test function, a fuzz target or an example.
 type test struct {
 	id
-	file  string
 	tiers []tier.Name // those of its package, and those that its body names
 }
 
@@ -41,22 +40,6 @@ func (s set) where(keep func(test) bool) set {
 func (s set) without(drop func(test) bool) set { return slices.DeleteFunc(slices.Clone(s), drop) }
 
 func (s set) of(dir string) set { return s.where(func(t test) bool { return t.dir == dir }) }
-
-func (s set) has(t test) bool {
-	return slices.ContainsFunc(s, func(other test) bool { return other.id == t.id })
-}
-
-// tiers returns tiers that together have all these tests.
-func (s set) tiers() (tiers []tier.Name) {
-	for _, area := range areas() {
-		rest := s.without(func(t test) bool { return t.in(area) })
-		if len(rest) < len(s) {
-			tiers = append(tiers, area)
-		}
-		s = rest
-	}
-	return tiers
-}
 
 func (s set) dirs() (dirs []string) {
 	for _, t := range s {
@@ -93,16 +76,11 @@ func scan(repository fs.FS, target build.Context) (tests set, err error) {
 }
 
 func eachTestFile(repository fs.FS, visit func(file string) error) error {
-	return fs.WalkDir(repository, ".", func(file string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case entry.IsDir() && (file == "bin" || slices.Contains([]string{".git", "node_modules", "testdata"}, entry.Name())):
-			return fs.SkipDir
-		case strings.HasSuffix(file, "_test.go"):
-			return visit(file)
+	return eachFile(repository, func(file string) error {
+		if !strings.HasSuffix(file, "_test.go") || strings.Contains(file, "/testdata/") {
+			return nil
 		}
-		return nil
+		return visit(file)
 	})
 }
 
@@ -124,7 +102,7 @@ func scanFile(repository fs.FS, file string) (tests set, err error) {
 			continue // it is only compiled
 		}
 		dir := path.Dir(file)
-		tests = append(tests, test{id{dir, f.Name.Name}, file, slices.Concat(tiersOf(dir), named(f))})
+		tests = append(tests, test{id{dir, f.Name.Name}, slices.Concat(tiersOf(dir), named(f))})
 	}
 	return tests, nil
 }

@@ -29,7 +29,7 @@ func areas() []tier.Name {
 }
 
 // paths gives the tiers of the tests in a directory and below it; the longest path counts. A test in a directory that is
-// not listed must name its own. make changed looks in these tiers for the end-to-end tests of a changed file.
+// not listed must name its own.
 var paths = map[string][]tier.Name{
 	"cmd/weir":        {node, docs},
 	"cmd/weir/demo":   {deploy},
@@ -79,10 +79,7 @@ var paths = map[string][]tier.Name{
 	"edge/steering":        {edge, app},
 	"edge/streamlimit":     {node},
 
-	"ui":              {app, admin},
-	"ui/src/admin":    {admin},
-	"ui/src/launcher": {app},
-	"ui/src/player":   {app},
+	"ui": {app, admin},
 
 	"encoder":       {encoder},
 	"encoder/added": {encoder, node},
@@ -193,7 +190,7 @@ var paths = map[string][]tier.Name{
 	"bench/tier/trial":      {origin},
 }
 
-// tiersOf returns the tiers of a directory or a file, or nil if it is not listed.
+// tiersOf returns the tiers of a directory, or nil if it is not listed.
 func tiersOf(path string) []tier.Name {
 	for {
 		if tiers, ok := paths[path]; ok {
@@ -231,8 +228,7 @@ var suites = []suite{
 	{"bench/tier/kubernetes", 2},
 }
 
-// sampled are the suites in which make changed looks for tests of the changed product. The others take long to set up.
-var sampled = []string{"bench/tier/e2e", "bench/tier/trial"}
+func inSuite(t test) bool { return isSuite(t.dir) }
 
 func isSuite(dir string) bool {
 	return slices.ContainsFunc(suites, func(s suite) bool { return s.dir == dir })

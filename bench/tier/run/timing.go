@@ -44,8 +44,8 @@ func (r *runner) timing(tests set) {
 
 	// The release may fail a newer test, or lack what it needs to compile. It then has no further figures,
 	// and need not wait out the deadline of each further subtest.
-	env := []string{tier.BinaryKey + "=" + weir, tier.PagesKey + "=" + pages}
-	release := &runner{interrupted: r.interrupted, all: r.all, report: newReport(io.Discard), env: env}
+	env := []string{tier.PagesKey + "=" + pages}
+	release := &runner{interrupted: r.interrupted, all: r.all, report: newReport(io.Discard), weir: weir, env: env}
 	for _, t := range tests {
 		r.report.step(t.String())
 		if isSuite(t.dir) {
@@ -81,7 +81,7 @@ func isTimed(t test) bool { return t.in(tier.Timing) }
 
 // measure runs one test alone, in another tree or ("") in this one.
 func (r *runner) measure(t test, tree string, flags ...string) {
-	c := call{flags: []string{"-parallel", "1"}, env: []string{tier.TimingKey + "=1"}, tree: tree}
+	c := call{flags: []string{"-count=1", "-parallel", "1"}, env: []string{tier.TimingKey + "=1"}, tree: tree}
 	r.goTest(c.with(flags...), []string{t.dir}, "-run", exactly([]string{t.name}))
 }
 
