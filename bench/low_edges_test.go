@@ -9,13 +9,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/origin"
 )

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
@@ -15,7 +16,6 @@ import (
 	"weir/cache"
 	"weir/edge"
 	"weir/internal/base/cowmap"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/directory"
 	"weir/internal/transport/web"
 	"weir/origin"

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

@@ -9,9 +9,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // clockedTS returns MPEG-TS with a clock reference every 100 ms, from one time to another, both included.

@@ -5,12 +5,12 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	testtier "weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"
 )

@@ -10,12 +10,12 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"pgregory.net/rapid"
 
-	"weir/internal/base/synctest"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"
 )

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	testtier "weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/watermark"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/spool"

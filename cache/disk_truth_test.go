@@ -5,10 +5,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/cache/internal/shelf"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/web"
 )

@@ -3,10 +3,10 @@ package cache
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	testtier "weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

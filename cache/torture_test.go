@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"

@@ -3,9 +3,9 @@ package cache
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	testtier "weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 // A crowd that watches live does not wash out what others come back for:

@@ -8,10 +8,10 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/web"
 	"weir/playlist"

@@ -4,11 +4,11 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/live"
-	"weir/internal/base/synctest"
 )
 
 // maxAwareAllocs is what a hit may cost with awareness: as much as without.

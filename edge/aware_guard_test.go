@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

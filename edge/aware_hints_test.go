@@ -3,9 +3,8 @@ package edge
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // play is what a low-latency player does when part i of segment n is the newest it

@@ -7,13 +7,13 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/edge/internal/live"
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/schedule"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

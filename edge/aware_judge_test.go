@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/schedule"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"
 )

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/live"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

@@ -2,9 +2,9 @@ package edge
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

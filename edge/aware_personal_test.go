@@ -4,11 +4,11 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

@@ -5,10 +5,10 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/subscribers"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/web"

@@ -3,10 +3,10 @@ package edge
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/cache"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"
 )

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/visits"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/streams"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/web"

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
 )

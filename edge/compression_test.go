@@ -3,9 +3,8 @@ package edge
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // Low-latency players fetch a playlist several times a second. With a token in the query each response

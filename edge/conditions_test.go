@@ -3,9 +3,9 @@ package edge
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/contentkey"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"

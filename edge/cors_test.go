@@ -7,10 +7,10 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/cors"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

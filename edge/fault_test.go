@@ -7,11 +7,11 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/cache"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

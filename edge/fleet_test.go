@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
@@ -16,7 +17,6 @@ import (
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
 	"weir/internal/base/cowmap"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/directory"
 	"weir/internal/transport/web"
 	"weir/playlist"

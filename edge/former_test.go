@@ -4,10 +4,10 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"
 )

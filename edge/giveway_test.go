@@ -4,10 +4,10 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/progressive"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/protocol/viewerapi"

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
 )

@@ -5,11 +5,11 @@ import (
 	pathpkg "path"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/live"
-	"weir/internal/base/synctest"
 	"weir/token"
 )
 

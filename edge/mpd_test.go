@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/cache"
@@ -15,7 +16,6 @@ import (
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
 	"weir/edge/steering"
-	"weir/internal/base/synctest"
 	"weir/internal/format/dash"
 	"weir/internal/protocol/streams"
 	"weir/internal/protocol/subscriber"

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/audience"
@@ -18,7 +19,6 @@ import (
 	"weir/edge/internal/live"
 	"weir/edge/reach"
 	"weir/edge/steering"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

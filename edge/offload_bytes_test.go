@@ -7,10 +7,10 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cdn"
-	"weir/internal/base/synctest"
 )
 
 // A billedRig has players who note what they load from a CDN. That pulls from another edge, so this one sees nothing of it.

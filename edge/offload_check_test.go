@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cdn"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 )
 

@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cdn"
-	"weir/internal/base/synctest"
 )
 
 // A crowdAtRig is viewers of 5 Mbit/s, of whom the uplink carries twenty.

@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cdn"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/subscriber"
 )
 

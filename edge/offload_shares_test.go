@@ -4,12 +4,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cdn"
 	"weir/edge/reach"
 	"weir/edge/steering"
-	"weir/internal/base/synctest"
 )
 
 // Full edges must not swap their viewers, nor pass them all to the last one with room.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -16,7 +17,6 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/live"
 	"weir/edge/internal/overload"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/web"
 )

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/contentkey"
 	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/subscriber"

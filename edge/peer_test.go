@@ -5,12 +5,12 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/internal/schedule"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/token"
 )

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,7 +15,6 @@ import (
 
 	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/directory"
 	"weir/internal/transport/web"
 )

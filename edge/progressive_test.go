@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/presence"
 	"weir/internal/protocol/progressive"
 	"weir/internal/protocol/streams"

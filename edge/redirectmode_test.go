@@ -8,11 +8,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/placement"
 	"weir/edge/reach"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
 	"weir/token"

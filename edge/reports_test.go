@@ -10,10 +10,10 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/audience"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire"
 )

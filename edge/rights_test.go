@@ -8,9 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/contentkey"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/lineup"

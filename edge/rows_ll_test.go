@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/edge/internal/peers"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/edge/internal/request"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

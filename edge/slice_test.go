@@ -7,12 +7,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

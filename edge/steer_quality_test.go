@@ -6,10 +6,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/placement"
-	"weir/internal/base/synctest"
 	"weir/token"
 )
 

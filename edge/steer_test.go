@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/overload"
 	"weir/edge/internal/placement"
 	"weir/edge/steering"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/web"
 )

@@ -3,11 +3,11 @@ package edge
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"

@@ -5,11 +5,11 @@ import (
 	"compress/gzip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/base/synctest"
 )
 
 func gzipped(text string) string {

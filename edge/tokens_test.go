@@ -4,11 +4,11 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/access"
 	"weir/edge/internal/playlistio"
-	"weir/internal/base/synctest"
 	"weir/token"
 )
 

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/cache"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 )

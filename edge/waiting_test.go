@@ -3,10 +3,10 @@ package edge
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/contentkey"
 	"weir/internal/transport/web"
 )

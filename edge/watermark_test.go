@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cdn"
@@ -19,7 +20,6 @@ import (
 	"weir/edge/internal/picking"
 	"weir/edge/internal/request"
 	"weir/internal/base/problem"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/progressive"
 	"weir/internal/protocol/rights"

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/encoder/input"
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/output"
 	"weir/encoder/ladder"
-	"weir/internal/base/synctest"
 	"weir/internal/format/cmaf"
 	"weir/internal/transport/web"
 )

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/encoder/ffmpeg"
@@ -15,7 +16,6 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/output"
 	"weir/encoder/ladder"
-	"weir/internal/base/synctest"
 	"weir/internal/format/cmaf"
 	"weir/internal/transport/web"
 )

@@ -5,9 +5,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // machines returns the hosts of a fleet, whose database takes some milliseconds for each step.

@@ -6,12 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/encoder/ffmpeg"
 	"weir/encoder/internal/fragment"
-	"weir/internal/base/synctest"
 	"weir/internal/format/cmaf"
 )
 

@@ -2,11 +2,11 @@ package encoder
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/output"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

@@ -2,9 +2,8 @@ package encoder
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // A multicast source drops out for some seconds. Viewers keep its own video as the top rendition, until its GOPs really

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
-	"weir/internal/base/synctest"
 )
 
 func limited(n int) *hosts { return &hosts{limit: func(string) int { return n }} }

@@ -4,10 +4,10 @@ import (
 	"io"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/base/synctest"
 )
 
 // A live HLS source arrives a segment at a time. Also after days, and with a clock that is off, its chunks are passed on

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/encoder/input"
 	"weir/encoder/internal/fragment"
-	"weir/internal/base/synctest"
 	"weir/internal/format/cmaf"
 )
 

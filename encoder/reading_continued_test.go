@@ -8,9 +8,8 @@ import (
 	"log/slog"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // bytesPerSecond is that of [numberedStream].

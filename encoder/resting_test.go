@@ -7,10 +7,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/encoder/ffmpeg"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
@@ -19,7 +20,6 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/output"
 	"weir/encoder/ladder"
-	"weir/internal/base/synctest"
 	"weir/internal/format/cmaf"
 	"weir/internal/media"
 	"weir/internal/protocol/seam"

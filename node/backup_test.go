@@ -3,9 +3,9 @@ package node
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk"
 )
 

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
@@ -25,7 +26,6 @@ import (
 	"weir/edge/purge"
 	"weir/edge/steering"
 	"weir/edge/streamlimit"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/streams"
 	"weir/internal/transport/web"
 	"weir/token"

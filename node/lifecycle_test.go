@@ -9,11 +9,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/internal/base/backoff"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk"
 	"weir/node/config"
 )

@@ -3,11 +3,11 @@ package origin
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

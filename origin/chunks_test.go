@@ -7,10 +7,10 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/playlist"
 )

@@ -2,11 +2,11 @@ package origin
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/playlist"
 )
 

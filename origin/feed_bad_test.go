@@ -5,10 +5,10 @@ import (
 	"encoding/binary"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/input/sequence"

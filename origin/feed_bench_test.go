@@ -4,10 +4,10 @@ import (
 	"io"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/origin/internal/channel/live"
 )
 

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/sequence"
 )

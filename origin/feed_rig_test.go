@@ -9,10 +9,10 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/origin/internal/channel/live"
 )

@@ -2,10 +2,10 @@ package origin
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 )
 
 // From its second segment on a rendition that is pushed in chunks is published while its uploads

@@ -3,10 +3,10 @@ package origin
 import (
 	"bytes"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 )
 
 // FuzzStreams: whatever sources of one stream do, what is published is in the order of the media's

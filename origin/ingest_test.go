@@ -9,10 +9,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/origin/internal/input/sequence"
 	"weir/origin/internal/input/uploads"

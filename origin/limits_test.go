@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/origin/internal/input/sequence"
 )

@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // Whoever pushes to ever new names, which are all refused, costs the log a line at once and one a minute:

@@ -3,10 +3,10 @@ package origin
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk/disktest"
 	"weir/origin/internal/channel/packager"
 )

@@ -3,11 +3,11 @@ package origin
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk/disktest"
 	"weir/origin/internal/storage/recording"
 )

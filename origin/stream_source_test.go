@@ -5,10 +5,10 @@ import (
 	"encoding/binary"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/origin/internal/channel/live"
 )

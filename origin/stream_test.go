@@ -2,10 +2,10 @@ package origin
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 )
 
 // A caster is an encoder that pushes a stream: chunks of bench.Unit, and no playlists.

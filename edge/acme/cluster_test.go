@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cluster"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

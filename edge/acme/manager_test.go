@@ -14,13 +14,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/bench/fixture/testca"
 	"weir/edge/cluster"
-	"weir/internal/base/synctest"
 	certificates "weir/internal/transport/certificate"
 	"weir/internal/transport/web"
 )

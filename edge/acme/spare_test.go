@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cluster"
 	"weir/internal/base/problem"
-	"weir/internal/base/synctest"
 	certificates "weir/internal/transport/certificate"
 )
 

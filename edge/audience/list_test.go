@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/visits"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/token"
 )

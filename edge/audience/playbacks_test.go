@@ -5,10 +5,10 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/cmcd"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/token"
 )

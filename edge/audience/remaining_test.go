@@ -3,9 +3,9 @@ package audience
 import (
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 )

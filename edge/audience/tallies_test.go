@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/edge/history"
 	"weir/edge/internal/cmcd"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/token"
 )

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cdn/signature"
-	"weir/internal/base/synctest"
 )
 
 const newsDir = "/live/news/hd/"

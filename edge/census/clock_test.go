@@ -3,9 +3,9 @@ package census
 import (
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk/disktest"
 )
 

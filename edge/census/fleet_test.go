@@ -13,11 +13,11 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/audience"
 	"weir/edge/cluster"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/web"

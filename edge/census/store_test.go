@@ -5,11 +5,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk/disktest"
 )
 

@@ -5,12 +5,12 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 // A machine is a routing table: prefixes, and the address that packets to them leave from.

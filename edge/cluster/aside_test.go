@@ -3,8 +3,8 @@ package cluster
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

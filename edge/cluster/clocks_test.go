@@ -5,11 +5,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
-
-	"weir/internal/base/synctest"
 )
 
 // An edge whose clock is wrong is known, by name and by how much, long before

@@ -5,13 +5,13 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 // Edges find each other, agree about owners, and one that dies is taken out.

@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/edge/cluster/memnet"
-	"weir/internal/base/synctest"
 )
 
 func cpuTime(t testing.TB) time.Duration {

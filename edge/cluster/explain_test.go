@@ -3,11 +3,11 @@ package cluster
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/edge/cluster/auth"
-	"weir/internal/base/synctest"
 )
 
 // An operator drains an edge for an hour and takes it back: meanwhile it owns

@@ -3,9 +3,9 @@ package cluster
 import (
 	"net"
 	"testing"
+	"testing/synctest"
 
 	"weir/edge/cluster/internal/gossiplog"
-	"weir/internal/base/synctest"
 )
 
 // late is a Transport that accepted a stream just before it was shut down: as the one

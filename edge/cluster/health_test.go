@@ -2,9 +2,8 @@ package cluster
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // A dead peer costs viewers one failed request, then one each second, two

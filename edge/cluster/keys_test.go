@@ -8,13 +8,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
 	"weir/bench/tier"
 	"weir/edge/cluster/auth"
-	"weir/internal/base/synctest"
 )
 
 var (

@@ -2,10 +2,10 @@ package cluster
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 // In a rolling update one edge hands its share on and leaves while a new one comes to its share, and their

@@ -3,10 +3,9 @@ package cluster
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/memberlist"
-
-	"weir/internal/base/synctest"
 )
 
 // An edge that has left is no member of its own view, and goes on serving until it stops. It must not crash meanwhile.

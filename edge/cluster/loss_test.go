@@ -3,12 +3,12 @@ package cluster
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 // flock starts n nodes that know two seeds and waits until they are whole.

@@ -3,8 +3,7 @@ package cluster
 import (
 	"fmt"
 	"testing"
-
-	"weir/internal/base/synctest"
+	"testing/synctest"
 )
 
 // An edge that has shown more of a playlist is asked by its name, and an owner that

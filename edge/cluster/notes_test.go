@@ -4,9 +4,8 @@ import (
 	"encoding/binary"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // A note reaches the members that steer, and no other: a version without notes would log it as an error.

@@ -3,9 +3,8 @@ package cluster
 import (
 	"bytes"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // An edge that fills up says so to all others within a second, and nobody's log has a

@@ -4,10 +4,10 @@ import (
 	"math"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 // lacking returns what each node sees each node lack of its weight.

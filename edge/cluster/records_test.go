@@ -9,11 +9,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/edge/cluster/ledger"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

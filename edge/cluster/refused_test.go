@@ -9,10 +9,10 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cluster/internal/gossiplog"
-	"weir/internal/base/synctest"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )

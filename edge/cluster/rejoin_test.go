@@ -3,9 +3,8 @@ package cluster
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // Two nodes that lost each other look for each other every five seconds, no

@@ -2,9 +2,8 @@ package cluster
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // An idle edge wakes on the process's beat, and one with news gossips as often as before.

@@ -8,9 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // names is a DNS that changes: A records by name, and SRV records.

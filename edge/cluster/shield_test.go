@@ -2,9 +2,8 @@ package cluster
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // All zones ask the same edge of the shield for a key, the one that the shield's own

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 // An edge that is started anew while none of its seeds lives finds the others

@@ -3,11 +3,10 @@ package cluster
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
-
-	"weir/internal/base/synctest"
 )
 
 // Each zone has its own owners, weights set shares, and a node that says

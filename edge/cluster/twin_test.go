@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cluster/auth"
-	"weir/internal/base/synctest"
 
 	"github.com/hashicorp/memberlist"
 )

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cluster/memnet"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 
 	"github.com/prometheus/client_golang/prometheus"

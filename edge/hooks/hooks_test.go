@@ -6,12 +6,12 @@ import (
 	"net/netip"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/edge/internal/visits"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cluster"
-	"weir/internal/base/synctest"
 	"weir/token"
 )
 

@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cluster"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

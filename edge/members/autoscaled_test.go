@@ -5,11 +5,11 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cluster"
 	"weir/edge/reach"
-	"weir/internal/base/synctest"
 )
 
 type someFrontends struct {

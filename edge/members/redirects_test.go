@@ -7,11 +7,11 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cluster"
 	"weir/edge/reach"
-	"weir/internal/base/synctest"
 )
 
 // threeFrontends has two edges that steer, and one that has only joined.

@@ -7,12 +7,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"weir/edge/cluster"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 )

@@ -8,11 +8,11 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/cluster"
 	"weir/edge/reach"
-	"weir/internal/base/synctest"
 )
 
 type oneFrontend cluster.Frontend

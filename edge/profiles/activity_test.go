@@ -7,12 +7,12 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/audience"
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 )

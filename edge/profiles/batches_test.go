@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -18,7 +19,6 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
 	"weir/internal/base/backoff"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/protocol/viewerapi"

@@ -6,11 +6,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/neighbours"
 	"weir/internal/protocol/profile"
 )

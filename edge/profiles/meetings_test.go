@@ -3,11 +3,11 @@ package profiles
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/edge/audience"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/profile"
 	"weir/internal/transport/web"
 )

@@ -2,9 +2,9 @@ package profiles
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"weir/edge/subscribers"
-	"weir/internal/base/synctest"
 )
 
 // The televisions of one carrier share an address, and all show their codes before kick-off.

@@ -6,10 +6,10 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/history"
-	"weir/internal/base/synctest"
 )
 
 // readHours reads a history that has a viewer in each whole hour, and minutes only from the year 2000 on.

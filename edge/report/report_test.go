@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/history"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/lineup"
 )

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/cluster"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/streams"
 	"weir/internal/transport/web"
 )

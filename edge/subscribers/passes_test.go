@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/rights"
 	"weir/internal/protocol/subscriber"
 )

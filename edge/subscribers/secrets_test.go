@@ -2,9 +2,9 @@ package subscribers
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/subscriber"
 )
 

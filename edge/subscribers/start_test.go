@@ -6,10 +6,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
 )

@@ -168,7 +168,6 @@ var fences = []fence{
 	{path: "github.com/mattn/go-isatty", places: []string{"cmd/..."}},
 	{path: "github.com/fsnotify/fsnotify", places: []string{"origin/folder"}},
 	{path: "go.yaml.in/yaml/v3", places: []string{"cmd/...", "node/...", "bench/load/crowd"}, tests: true},
-	{path: "testing/synctest", places: []string{"internal/base/synctest"}}, // used directly, it can crash the race detector
 	{path: "os/signal", places: []string{"cmd/...", "bench/tier/run"}, tests: true},
 	{path: "os/exec", places: []string{"cmd/...", "node/...", "bench/...", "encoder/ffmpeg", "internal/format/mpegts/damagetest"}, tests: true},
 }
@@ -255,7 +254,6 @@ func TestTheFencesCanFail(t *testing.T) {
 	complains(t, thirdParties, "behind a fence", "edge/x.go", "package edge\nimport _ \"github.com/valyala/fasthttp\"")
 	complains(t, thirdParties, "behind a fence", "cache/x.go", "package cache\nimport _ \"github.com/dgraph-io/ristretto/v2/z\"")
 	complains(t, thirdParties, "behind a fence", "token/x.go", "package token\nimport _ \"pgregory.net/rapid\"")
-	complains(t, thirdParties, "only internal/base/synctest", "edge/x_test.go", "package edge\nimport _ \"testing/synctest\"")
 	complains(t, thirdParties, "metrics.go", "edge/edge.go", "package edge\nimport _ \"weir/internal/base/metric\"")
 	complains(t, thirdParties, "metrics.go", "edge/edge.go", "package edge\nimport _ \"github.com/prometheus/client_golang/prometheus/promauto\"")
 	content(t, thirdParties,

@@ -10,10 +10,10 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 	"weir/origin/catalog/internal/guide"
 )

@@ -5,9 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // A soldMatch is a match whose audience the test decides. It notes what is admitted and cut again in cuts.

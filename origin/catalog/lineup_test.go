@@ -3,9 +3,9 @@ package catalog
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"

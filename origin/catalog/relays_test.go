@@ -3,9 +3,9 @@ package catalog
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/format/agerating"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"

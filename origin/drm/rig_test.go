@@ -16,10 +16,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/fixture/keyserver"
-	"weir/internal/base/synctest"
 	"weir/internal/media"
 	"weir/internal/storage/records"
 )

@@ -5,9 +5,9 @@ import (
 	"image"
 	"image/jpeg"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/blob"
 )

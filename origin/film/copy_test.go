@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/base/backoff"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/blob"
 	"weir/internal/transport/web"
 )

@@ -15,9 +15,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/blob"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"

@@ -3,8 +3,8 @@ package film
 import (
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/blob"
 )
 

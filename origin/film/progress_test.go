@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/base/backoff"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/blob"
 )
 

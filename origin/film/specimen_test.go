@@ -6,10 +6,10 @@ import (
 	"path"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/fixture/specimens"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/blob"
 )
 

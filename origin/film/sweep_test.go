@@ -4,11 +4,11 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/internal/base/loop"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/blob"
 )
 

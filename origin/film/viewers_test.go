@@ -12,11 +12,11 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/blob"
 	"weir/internal/transport/web"
 	"weir/origin/film/internal/manifest"

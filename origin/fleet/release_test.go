@@ -2,9 +2,9 @@ package fleet
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/records"
 	"weir/internal/storage/records/recordstest"
 )

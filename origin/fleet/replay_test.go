@@ -5,9 +5,8 @@ import (
 	"crypto/rand"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 func TestAReplayIsBounded(t *testing.T) {

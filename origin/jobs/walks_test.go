@@ -5,9 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // scanning returns a watcher of a drop folder, and a function that has it scan each second for some time, and returns how

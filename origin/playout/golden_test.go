@@ -19,13 +19,13 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 	"time"
 	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/internal/media"
 	"weir/internal/storage/blob"
 	"weir/internal/storage/disk/disktest"

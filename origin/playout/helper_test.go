@@ -14,10 +14,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/internal/format/timedtext"
 	"weir/internal/storage/blob"
 	"weir/internal/transport/web"

@@ -9,10 +9,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/blob"
 	"weir/internal/transport/web"
 	"weir/origin/internal/redundancy/pair"

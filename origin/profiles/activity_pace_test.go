@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"

@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"

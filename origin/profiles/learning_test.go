@@ -11,11 +11,11 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/neighbours"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"

@@ -5,9 +5,9 @@ import (
 	"context"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/protocol/viewerapi"

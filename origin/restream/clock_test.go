@@ -3,9 +3,9 @@ package restream
 import (
 	"bytes"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/format/mpegts"
 	"weir/origin/internal/output/frames"
 )

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unique"
 
-	"weir/internal/base/synctest"
 	"weir/internal/format/duration"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/profile"

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"testing/synctest"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/records"
 )
 

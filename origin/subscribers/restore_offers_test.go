@@ -2,8 +2,7 @@ package subscribers
 
 import (
 	"testing"
-
-	"weir/internal/base/synctest"
+	"testing/synctest"
 )
 
 // An origin is off while the other undoes a removal, and then it is the only one. The customer keeps watching.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unique"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"
 )

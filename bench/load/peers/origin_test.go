@@ -3,9 +3,8 @@ package main
 import (
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // What a cache is asked to coalesce takes a second to come, and who asks is counted.

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

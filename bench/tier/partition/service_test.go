@@ -11,11 +11,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/edge"
 	edgesubscribers "weir/edge/subscribers"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"

@@ -103,7 +103,6 @@ var paths = map[string][]tier.Name{
 	"internal/base/metric":     {deploy},
 	"internal/base/problem":    {node, admin},
 	"internal/base/redact":     {wire, origin, edge, encoder, docs},
-	"internal/base/synctest":   {origin, edge},
 	"internal/base/unexported": {wire, edge, encoder},
 
 	"internal/format/agerating":   {edge},

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 var seeds = flag.Uint64("seeds", 2, "how many further orders of faults a pair of origins suffers")

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 var update = flag.Bool("update", false, "rewrite the transcripts in testdata")

@@ -4,11 +4,11 @@ import (
 	"flag"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 var everyLoss = flag.Int("every", 211, "play every n-th loss of an origin in a split; 1: all")

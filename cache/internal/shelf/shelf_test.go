@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk"
 	"weir/internal/storage/disk/disktest"
 )

@@ -12,9 +12,8 @@ import (
 	"sync"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // fake is a machine with systemd and 16 GiB on which nothing is wrong, until a test changes it.

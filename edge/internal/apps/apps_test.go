@@ -11,13 +11,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"weir/edge/internal/personal"
 	"weir/edge/internal/playlistio"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/lineup"

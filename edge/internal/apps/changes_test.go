@@ -9,10 +9,10 @@ import (
 	"reflect"
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 	"weir/internal/storage/pieces"
 	"weir/internal/transport/web"

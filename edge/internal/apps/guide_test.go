@@ -14,13 +14,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 	_ "time/tzdata" // for a zone with summer time
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
 )

@@ -4,10 +4,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/origin/catalog"
 )
 

@@ -12,9 +12,9 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
 )

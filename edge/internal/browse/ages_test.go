@@ -2,8 +2,8 @@ package browse
 
 import (
 	"testing"
+	"testing/synctest"
 
-	"weir/internal/base/synctest"
 	"weir/internal/format/agerating"
 	"weir/internal/protocol/lineup"
 )

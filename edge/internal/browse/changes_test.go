@@ -9,11 +9,11 @@ import (
 	"reflect"
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/edge/internal/apps"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
 	"weir/origin/catalog"

@@ -3,8 +3,8 @@ package browse
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 )
 

@@ -3,9 +3,9 @@ package browse
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 )
 

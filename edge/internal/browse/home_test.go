@@ -2,9 +2,9 @@ package browse
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/format/agerating"
 	"weir/internal/protocol/lineup"
 )

@@ -6,9 +6,9 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"weir/edge/internal/apps"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/lineup/lineuptest"
 	"weir/internal/transport/web"

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 // When all viewers return to Home in one second, each mix of packages costs one response, and none evicts another.

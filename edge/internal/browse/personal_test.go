@@ -6,9 +6,9 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/neighbours"
 	"weir/internal/protocol/viewerapi"

@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"weir/edge/internal/apps"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/lineup"
 	"weir/internal/storage/spill"
 )

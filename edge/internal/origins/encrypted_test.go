@@ -8,11 +8,11 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/base/synctest"
 	"weir/internal/media"
 	"weir/internal/protocol/directory"
 	"weir/internal/transport/web"

@@ -3,9 +3,8 @@ package origins
 import (
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 func TestAQuantileIsWhatFewExceed(t *testing.T) {

@@ -3,9 +3,8 @@ package peers
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // A peer that asks for the rest of a body is answered when no body for its key arrives from a peer any more.

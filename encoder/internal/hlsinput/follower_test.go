@@ -11,9 +11,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // These tests read the audio of a muxed list: its frames say their length, so none waits for the next segment.

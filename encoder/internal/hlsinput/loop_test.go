@@ -2,9 +2,8 @@ package hlsinput
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // Each letter is a segment of 6 s.

@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/encoder/internal/subtitle"
-	"weir/internal/base/synctest"
 )
 
 // subtitled returns an origin with subtitles at a URI. Each segment of /s/list has its number as its one cue.

@@ -7,10 +7,10 @@ import (
 	"regexp"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/format/mpegts"
 	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/splice"
-	"weir/internal/base/synctest"
 	"weir/internal/format/cmaf"
 	"weir/internal/format/scte35/scte35test"
 	"weir/internal/transport/web"

@@ -8,10 +8,10 @@ import (
 	"path"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/media"
 	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"

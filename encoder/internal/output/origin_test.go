@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
@@ -18,7 +19,6 @@ import (
 	"weir/encoder/ffmpeg"
 	"weir/encoder/internal/fragment"
 	"weir/encoder/ladder"
-	"weir/internal/base/synctest"
 	"weir/internal/format/cmaf"
 	"weir/internal/protocol/seam"
 	"weir/internal/transport/web"

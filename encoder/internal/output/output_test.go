@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/encoder/internal/fragment"
-	"weir/internal/base/synctest"
 	"weir/internal/format/cmaf"
 	"weir/internal/transport/web"
 	"weir/playlist"

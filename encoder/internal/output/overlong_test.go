@@ -3,10 +3,10 @@ package output
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/base/synctest"
 	"weir/internal/format/cmaf"
 )
 

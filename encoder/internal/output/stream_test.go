@@ -5,10 +5,10 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/base/synctest"
 	"weir/playlist"
 )
 

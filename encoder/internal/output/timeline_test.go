@@ -14,12 +14,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/subtitle"
-	"weir/internal/base/synctest"
 	"weir/internal/format/cmaf"
 	"weir/internal/format/timedtext"
 	"weir/internal/media"

@@ -4,10 +4,10 @@ import (
 	"context"
 	"math"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/base/backoff"
-	"weir/internal/base/synctest"
 )
 
 func TestPausesDoubleUpToTheLimitAndNeverOverflow(t *testing.T) {

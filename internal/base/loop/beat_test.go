@@ -3,9 +3,8 @@ package loop
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 func TestWaitsThatStartApartEndOnOneGrid(t *testing.T) {

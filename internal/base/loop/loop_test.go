@@ -4,9 +4,8 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 func TestEveryTicksUntilTheContextIsDoneOrTheLoopBreaks(t *testing.T) {

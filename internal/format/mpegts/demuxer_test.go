@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/asticode/go-astits"
 
-	"weir/internal/base/synctest"
 	"weir/internal/format/cmaf"
 )
 

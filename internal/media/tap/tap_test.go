@@ -2,9 +2,8 @@ package tap
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 const step = 160 * time.Millisecond

@@ -13,10 +13,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/base/cowmap"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/rights"
 	"weir/internal/transport/web"
 )

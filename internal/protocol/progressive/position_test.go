@@ -4,8 +4,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

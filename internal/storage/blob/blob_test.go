@@ -9,8 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/blob"
 	"weir/internal/storage/blob/blobtest"
 	"weir/internal/storage/disk"

@@ -6,9 +6,9 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/records"
 )
 

@@ -3,9 +3,9 @@ package records_test
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/records"
 )
 

@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 func TestATableIsLeftAloneWhileItsDiskHangs(t *testing.T) {

@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
 
 	"weir/internal/base/problem"
-	"weir/internal/base/synctest"
 )
 
 func check(t *testing.T, err error) {

@@ -7,9 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 func TestOnlyRootAndAFilesOwnerGetOrGiveACopy(t *testing.T) {

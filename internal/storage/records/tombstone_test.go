@@ -9,12 +9,12 @@ import (
 	"log/slog"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
 
 	"weir/internal/base/faultlog"
-	"weir/internal/base/synctest"
 )
 
 const zoltana = "zoltana"

@@ -12,12 +12,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
 
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 func contentOf(t *testing.T, file string) []byte {

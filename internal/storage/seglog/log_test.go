@@ -10,9 +10,9 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk"
 	"weir/internal/storage/disk/disktest"
 )

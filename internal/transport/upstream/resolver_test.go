@@ -13,11 +13,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 )
 

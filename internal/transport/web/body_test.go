@@ -7,9 +7,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // growing is a body whose end is not there yet; the test adds to p.

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/base/problem"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 	"weir/node/config"

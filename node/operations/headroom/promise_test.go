@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/tier"
@@ -22,7 +23,6 @@ import (
 	"weir/edge/cluster"
 	"weir/edge/members"
 	"weir/edge/reach"
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 )

@@ -6,9 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // After an import of thousands of channels, the rights of one must not write them all again. A crash within a write

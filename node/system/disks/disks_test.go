@@ -7,10 +7,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/base/problem"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk"
 	"weir/internal/storage/disk/disktest"
 	"weir/node/config"

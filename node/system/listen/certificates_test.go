@@ -11,9 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // A certificate is renewed on disk, and while it is loaded a reload names another one: that stays in

@@ -7,9 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // kernelAt returns the files of a machine after some seconds. The process may use two of its three processors. Those

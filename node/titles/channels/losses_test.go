@@ -2,9 +2,9 @@ package channels
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/node/config"
 	"weir/origin"
 	"weir/origin/playout"

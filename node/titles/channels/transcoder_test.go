@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,7 +17,6 @@ import (
 	"weir/bench/tier"
 	"weir/encoder"
 	"weir/encoder/ffmpeg"
-	"weir/internal/base/synctest"
 	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/origin"

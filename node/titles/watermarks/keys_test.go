@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/watermark"
 	"weir/internal/storage/records"

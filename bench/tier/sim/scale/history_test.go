@@ -4,9 +4,8 @@ import (
 	"flag"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 var onlyHistory = flag.Bool("history", false, "TestTheHistoryOfAllEdges measures the deployment of these flags")

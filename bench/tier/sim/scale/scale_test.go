@@ -12,11 +12,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench/report"
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 )
 
 // The flags of make scale.

@@ -6,9 +6,8 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // Gossip's own lines reach the log by their weight, and a storm of them does

@@ -11,10 +11,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unicode/utf16"
-
-	"weir/internal/base/synctest"
 )
 
 // The tests in this file open no connection: all requests end in record.

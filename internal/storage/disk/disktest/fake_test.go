@@ -7,8 +7,7 @@ import (
 	"math/rand/v2"
 	"syscall"
 	"testing"
-
-	"weir/internal/base/synctest"
+	"testing/synctest"
 )
 
 func rng(seed int) *rand.Rand { return rand.New(rand.NewPCG(uint64(seed), 1)) }

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -11,7 +12,6 @@ import (
 
 	"weir/internal/base/metric"
 	"weir/internal/base/problem"
-	"weir/internal/base/synctest"
 )
 
 func monitor(prefixed bool) (*Monitor, metric.Factory) {

@@ -5,10 +5,10 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/encoder/publish"
-	"weir/internal/base/synctest"
 	"weir/origin"
 )
 

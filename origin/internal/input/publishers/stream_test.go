@@ -4,9 +4,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // A stream key may leave out the channel only where there is no doubt about it.

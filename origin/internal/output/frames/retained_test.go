@@ -5,9 +5,9 @@ import (
 	"errors"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/media"
 	"weir/internal/transport/web"
 	"weir/origin/internal/response"

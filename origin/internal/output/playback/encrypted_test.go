@@ -13,13 +13,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/media"
 	"weir/internal/media/mediatest"
 	"weir/internal/storage/blob"

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/base/synctest"
 	"weir/internal/media"
 	"weir/origin"
 )

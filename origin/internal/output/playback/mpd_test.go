@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/blob"
 	"weir/origin"
 	"weir/origin/internal/output/mpd/mpdtest"

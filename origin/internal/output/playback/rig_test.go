@@ -15,12 +15,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/internal/media"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/web"

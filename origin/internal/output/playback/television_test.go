@@ -6,12 +6,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/internal/media"
 	"weir/origin"
 )

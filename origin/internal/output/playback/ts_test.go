@@ -12,11 +12,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/format/mpegts"
 	"weir/internal/format/mpegts/streamtest"
 	"weir/internal/media"

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/media"
 	"weir/internal/protocol/progressive"
 	"weir/internal/protocol/watermark"

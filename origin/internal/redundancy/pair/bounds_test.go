@@ -3,11 +3,11 @@ package pair_test
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/origin"
 )
 

@@ -3,9 +3,8 @@ package pair
 import (
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // A viewer of a quiet origin gets a part without delay, and one of a busy origin within gatherFor more.

@@ -11,12 +11,12 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/web"

@@ -11,11 +11,11 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/blob/blobtest"
 	"weir/internal/storage/disk/disktest"
 	"weir/origin"

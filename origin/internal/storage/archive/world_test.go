@@ -16,13 +16,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
 	"weir/bench"
-	"weir/internal/base/synctest"
 	"weir/internal/storage/blob"
 	"weir/internal/storage/blob/blobtest"
 	"weir/internal/storage/disk/disktest"

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/media"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/storage/records"

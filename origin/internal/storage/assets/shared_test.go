@@ -12,9 +12,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/disk/disktest"
 	"weir/internal/transport/web"
 	"weir/origin/internal/storage/recording"

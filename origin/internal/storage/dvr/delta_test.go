@@ -2,9 +2,9 @@ package dvr
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/media"
 	"weir/internal/transport/web"
 	"weir/playlist"

@@ -5,9 +5,9 @@ import (
 	"io"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/seglog"
 	"weir/internal/transport/spool"
 )

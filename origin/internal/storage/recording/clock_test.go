@@ -3,9 +3,8 @@ package recording
 import (
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // The clock is set while the origin runs. Nothing ages by that, and channels take the new date only when it has lasted,

@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 	"testing"
+	"testing/synctest"
 
-	"weir/internal/base/synctest"
 	"weir/internal/storage/seglog"
 	"weir/internal/transport/spool"
 )

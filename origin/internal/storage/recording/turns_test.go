@@ -2,9 +2,8 @@ package recording
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/base/synctest"
 )
 
 // However many channels there are, the disk syncs so many times a second and no more, and each
