@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/base/problem"
+	"weir/internal/storage/disk"
 )
 
 // Limits of the search for a store near store.dir.
@@ -23,17 +25,12 @@ func nearbyStoreWarnings(dir string) problem.List {
 	if dir == "" || err != nil {
 		return nil
 	}
-	found := make(chan string, 1)
-	go func() { found <- nearbyStore(abs) }()
-	select {
-	case full := <-found:
-		if full != "" {
-			return problem.List{problem.Newf(problem.StoreDirEmpty, "",
-				"store.dir %s is empty, but %s holds an origin's data: if you meant that one, correct store.dir and restart", abs, full)}
-		}
-	case <-time.After(nearbyWithin):
+	full, err := disk.Within(context.Background(), nil, nearbyWithin, func() (string, error) { return nearbyStore(abs), nil })
+	if full == "" || err != nil {
+		return nil
 	}
-	return nil
+	return problem.List{problem.Newf(problem.StoreDirEmpty, "",
+		"store.dir %s is empty, but %s holds an origin's data: if you meant that one, correct store.dir and restart", abs, full)}
 }
 
 // nearbyStore returns a full store near dir; "": there is none, or dir is not empty.

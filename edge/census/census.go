@@ -99,7 +99,7 @@ func New(o Options) *Census {
 		copier: copier{noticed: make(chan struct{}, 1), notices: make(map[string]*notice), had: make(map[uint64]time.Time)}}
 	c.keeper = newKeeper(o.Edge, c.client, c.meter, c.book)
 	c.store = &store{fs: cmp.Or(o.FS, disk.OS()), dir: o.Dir, book: c.book, log: o.Log, faults: newDiskFaults(o.Registerer), files: make(map[ref]bool),
-		shelf: newShelf(&o), shelved: make(chan struct{}, 1), readers: make(chan struct{}, maxReaders)}
+		shelf: newShelf(&o), shelved: make(chan struct{}, 1), readers: make(disk.Turn, maxReaders)}
 	c.chronicle = &chronicle{store: c.store, hour: &c.hour, meter: c.meter, drafts: make(map[int64]*draft), written: make(map[uint64]history.Ref)}
 	measureShelf(o.Registerer, c.store.shelf)
 	c.led.Store(new(time.Now()))

@@ -11,6 +11,7 @@ import (
 
 	"weir/edge/history"
 	"weir/internal/base/loop"
+	"weir/internal/storage/disk"
 )
 
 // HistoryDir is the directory below [Options.Dir] that has the history.
@@ -92,13 +93,13 @@ func (s *store) pages(ctx context.Context, refs []history.Ref) (all []*history.P
 	for _, r := range refs[:min(len(refs), maxWant)] {
 		p, ok := s.shelf.Unsaved(r)
 		if !ok {
-			p, err = awaitDisk(ctx, s, func() (history.Page, error) { return s.shelf.Page(r) })
+			p, err = disk.Within(ctx, s.readers, slowDisk, func() (history.Page, error) { return s.shelf.Page(r) })
 		}
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			all, err = append(all, nil), nil
 		case err != nil:
-			return nil, err
+			return nil, slowDiskError(err)
 		default:
 			all, size = append(all, &p), size+len(p.Form)
 		}
@@ -110,32 +111,16 @@ func (s *store) pages(ctx context.Context, refs []history.Ref) (all []*history.P
 }
 
 func (s *store) read(ctx context.Context, q history.Query) (*history.Result, error) {
-	return awaitDisk(ctx, s, func() (*history.Result, error) { return s.shelf.Read(ctx, q) })
+	result, err := disk.Within(ctx, s.readers, slowDisk, func() (*history.Result, error) { return s.shelf.Read(ctx, q) })
+	return result, slowDiskError(err)
 }
 
-// awaitDisk returns what read does, or an error once ctx is done. A disk that hangs holds at most maxReaders goroutines.
-func awaitDisk[T any](ctx context.Context, s *store, read func() (T, error)) (none T, _ error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, slowDisk, errSlowDisk)
-	defer cancel()
-	select {
-	case s.readers <- struct{}{}:
-	case <-ctx.Done():
-		return none, context.Cause(ctx)
+// slowDiskError names the setting in the error of a disk that hangs.
+func slowDiskError(err error) error {
+	if errors.Is(err, disk.ErrHangs) {
+		return errSlowDisk
 	}
-	var result T
-	ended := make(chan error, 1)
-	go func() {
-		defer func() { <-s.readers }()
-		var err error
-		result, err = read()
-		ended <- err
-	}()
-	select {
-	case err := <-ended:
-		return result, err
-	case <-ctx.Done():
-		return none, context.Cause(ctx)
-	}
+	return err
 }
 
 func (s *store) historyWarnings() (out []string) {

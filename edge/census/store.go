@@ -34,7 +34,7 @@ type store struct {
 	book    *book
 	shelf   *history.Shelf
 	shelved chan struct{} // holds one if the shelf got a page since it was last emptied
-	readers chan struct{} // holds one for each that waits for the disk
+	readers disk.Turn     // of the history's files
 	log     *slog.Logger
 	quiet   faultlog.Log
 	faults  diskFaults

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -65,7 +64,7 @@ type keySets struct {
 	get     func(ctx context.Context, url string) ([]byte, error)
 	metrics *keySetMetrics
 	wake    chan struct{} // has run fetch at once
-	writing chan struct{} // holds one while a copy is written
+	writing disk.Turn     // for the copies
 
 	mu      sync.Mutex             // guards what follows
 	known   map[string]fetchedKeys // by URL
@@ -90,7 +89,7 @@ type fetchRound struct {
 
 func newKeySets(sets func() []KeySet, log *slog.Logger, m *keySetMetrics) *keySets {
 	return &keySets{
-		sets: sets, log: log, metrics: m, wake: make(chan struct{}, 1), writing: make(chan struct{}, 1),
+		sets: sets, log: log, metrics: m, wake: make(chan struct{}, 1), writing: disk.NewTurn(),
 		get:   func(ctx context.Context, url string) ([]byte, error) { return getKeySet(ctx, url, log) },
 		known: map[string]fetchedKeys{}, round: &fetchRound{done: make(chan struct{})},
 	}
@@ -241,31 +240,14 @@ func (s *keySets) copy(set KeySet, k fetchedKeys) {
 	s.known[set.URL] = k
 }
 
-var errDisk = errors.New("the disk does not respond")
-
 // write replaces the copy of a set, and gives up if the disk hangs: viewers wait for the keys.
 func (s *keySets) write(set KeySet, text []byte) error {
-	timeout := time.NewTimer(copyTimeout)
-	defer timeout.Stop()
-	select {
-	case s.writing <- struct{}{}:
-	case <-timeout.C: // an earlier write hangs
-		return errDisk
+	file := disk.StateFile[[]byte]{FS: disk.OS(), Name: set.Copy}
+	if set.MakeDir {
+		file.DirMode = 0o750
 	}
-	done := make(chan error, 1)
-	go func() {
-		if set.MakeDir {
-			_ = disk.OS().MkdirAll(filepath.Dir(set.Copy)) // the write reports a failure
-		}
-		done <- disk.Replace(disk.OS(), set.Copy, text)
-		<-s.writing
-	}()
-	select {
-	case err := <-done:
-		return err
-	case <-timeout.C:
-		return errDisk
-	}
+	_, err := disk.Within(context.Background(), s.writing, copyTimeout, func() (any, error) { return nil, file.Save(text) })
+	return err
 }
 
 // getKeySet returns what is published at a URL.

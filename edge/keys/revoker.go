@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -22,6 +21,7 @@ import (
 	"weir/internal/base/backoff"
 	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
 	"weir/internal/transport/web"
 	"weir/token"
 )
@@ -111,14 +111,8 @@ func (r *Revoker) saveNow() error {
 	if r.o.file() == "" {
 		return api.ErrNoDirectory
 	}
-	done := make(chan error, 1)
-	go func() { done <- r.save() }()
-	select {
-	case err := <-done:
-		return err
-	case <-time.After(saveTimeout):
-		return errors.New("the disk does not respond")
-	}
+	_, err := disk.Within(context.Background(), nil, saveTimeout, func() (any, error) { return nil, r.save() })
+	return err
 }
 
 // Starting reports whether an edge that has just started still waits for the revocations of the others.

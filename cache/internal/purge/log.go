@@ -1,6 +1,7 @@
 package purge
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -171,16 +172,12 @@ func (l *Log) Write(r Record) error {
 	if l == nil {
 		return nil
 	}
-	done := make(chan error, 1)
-	go func() { done <- l.write(r) }()
-	late := time.NewTimer(writeTimeout)
-	defer late.Stop()
-	select {
-	case err := <-done:
-		return err
-	case <-late.C:
+	// Without a turn, a record that comes too late is still written.
+	_, err := disk.Within(context.Background(), nil, writeTimeout, func() (any, error) { return nil, l.write(r) })
+	if errors.Is(err, disk.ErrHangs) {
 		return fmt.Errorf("write purge log: timed out after %v: the purge may not outlast a restart", writeTimeout)
 	}
+	return err
 }
 
 func (l *Log) write(r Record) error {

@@ -61,25 +61,13 @@ func showUnit(ctx context.Context, name string) (string, error) {
 	return string(out), err
 }
 
-// space does not wait for a disk that hangs: the goroutine is left behind in its system call.
+// space does not wait for a disk that hangs.
 func space(ctx context.Context, dir string) (Space, error) {
-	type result struct {
-		Space
-		err error
+	s, err := disk.Within(ctx, nil, patience, func() (Space, error) { return measure(dir) })
+	if errors.Is(err, disk.ErrHangs) {
+		err = fmt.Errorf("its files were not counted within %v", patience)
 	}
-	done := make(chan result, 1)
-	go func() {
-		s, err := measure(dir)
-		done <- result{s, err}
-	}()
-	select {
-	case r := <-done:
-		return r.Space, r.err
-	case <-time.After(patience):
-		return Space{}, fmt.Errorf("its files were not counted within %v", patience)
-	case <-ctx.Done():
-		return Space{}, ctx.Err()
-	}
+	return s, err
 }
 
 // measure takes the file system above dir where dir is yet to be made.

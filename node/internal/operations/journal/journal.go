@@ -20,6 +20,7 @@ import (
 
 	"weir/internal/base/faultlog"
 	"weir/internal/base/loop"
+	"weir/internal/storage/disk"
 )
 
 const (
@@ -41,7 +42,7 @@ type Options[T any] struct {
 // A Journal is a list of values in a [Store], and its copy in memory.
 type Journal[T any] struct {
 	o      Options[T]
-	busy   chan struct{} // holds one while the store is in use
+	turn   disk.Turn // for the store
 	faults faultlog.Log
 
 	mu      sync.Mutex // guards what follows
@@ -59,7 +60,7 @@ type entry[T any] struct {
 // New returns a journal that has not read its store yet.
 func New[T any](o Options[T]) *Journal[T] {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	return &Journal[T]{o: o, busy: make(chan struct{}, 1), known: map[string]bool{}, revised: map[string]json.RawMessage{}}
+	return &Journal[T]{o: o, turn: disk.NewTurn(), known: map[string]bool{}, revised: map[string]json.RawMessage{}}
 }
 
 // Lasting reports whether the entries survive a restart.
@@ -177,24 +178,13 @@ func (j *Journal[T]) pending() []Line {
 }
 
 // sync makes the store and the memory the same. A store that hangs holds up one goroutine, and no caller.
-func (j *Journal[T]) sync() (err error) {
+func (j *Journal[T]) sync() error {
 	gone := j.prune()
 	if !j.Lasting() {
 		return nil
 	}
-	limit, done := time.After(patience), make(chan error, 1)
-	select {
-	case j.busy <- struct{}{}:
-		go func() {
-			defer func() { <-j.busy }()
-			done <- j.exchange(gone)
-		}()
-		select {
-		case err = <-done:
-		case <-limit:
-			err = errSlow
-		}
-	case <-limit:
+	_, err := disk.Within(context.Background(), j.turn, patience, func() (any, error) { return nil, j.exchange(gone) })
+	if errors.Is(err, disk.ErrHangs) {
 		err = errSlow
 	}
 	if err != nil {
