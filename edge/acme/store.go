@@ -1,7 +1,6 @@
 package acme
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -35,29 +34,22 @@ func (s store) probe() error {
 
 // certificate returns nil if there is none.
 func (s store) certificate(name string) (*certificate, error) {
-	text, err := s.read(name + ".pem")
-	if text == nil {
+	var text []byte
+	if found, err := s.pemFile(name).Load(&text); !found || err != nil {
 		return nil, err
 	}
 	c, err := parseCertificate(name, text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(s.dir, name+".pem"), err)
+		return nil, fmt.Errorf("%s: %w", s.pemFile(name).Name, err)
 	}
 	return c, nil
 }
 
-func (s store) putCertificate(name string, c *certificate) error { return s.write(name+".pem", c.text) }
+func (s store) putCertificate(name string, c *certificate) error { return s.pemFile(name).Save(c.text) }
 
-func (s store) removeCertificate(name string) error {
-	if s.dir == "" {
-		return nil
-	}
-	err := os.Remove(filepath.Join(s.dir, name+".pem"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
-}
+func (s store) removeCertificate(name string) error { return s.pemFile(name).Remove() }
+
+func (s store) pemFile(name string) *disk.StateFile[[]byte] { return fileIn[[]byte](s, name+".pem") }
 
 // names returns those that have a certificate.
 func (s store) names() (all []string, err error) {
@@ -85,46 +77,19 @@ func (s store) spares() store {
 }
 
 // account returns nil if there is none.
-func (s store) account() (a *account, err error) {
-	text, err := s.read(accountFile)
-	if text == nil {
+func (s store) account() (a *account, _ error) {
+	if _, err := fileIn[*account](s, accountFile).Load(&a); err != nil {
 		return nil, err
-	}
-	if err := json.Unmarshal(text, &a); err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(s.dir, accountFile), err)
 	}
 	return a, nil
 }
 
-func (s store) putAccount(a *account) error {
-	text, err := json.Marshal(a)
-	if err != nil {
-		return err
-	}
-	return s.write(accountFile, text)
-}
+func (s store) putAccount(a *account) error { return fileIn[*account](s, accountFile).Save(a) }
 
-func (s store) read(file string) ([]byte, error) {
-	if s.dir == "" {
-		return nil, nil
+func fileIn[T any](s store, name string) *disk.StateFile[T] {
+	f := &disk.StateFile[T]{DirMode: 0o700, Shared: true}
+	if s.dir != "" {
+		f.Name = filepath.Join(s.dir, name)
 	}
-	text, err := os.ReadFile(filepath.Join(s.dir, file))
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil, nil
-	case err != nil:
-		return nil, err
-	}
-	return text, nil
-}
-
-func (s store) write(file string, text []byte) error {
-	if s.dir == "" {
-		return nil
-	}
-	fsys := disk.Private()
-	if err := fsys.MkdirAll(s.dir); err != nil {
-		return err
-	}
-	return disk.ReplaceShared(fsys, filepath.Join(s.dir, file), text)
+	return f
 }

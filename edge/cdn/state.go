@@ -1,13 +1,7 @@
 package cdn
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
-	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -27,27 +21,19 @@ type savedState struct {
 // A stateFile remembers which CDNs are approved and which viewers they have, so that those viewers stay where they are
 // while an edge restarts.
 type stateFile struct {
-	file   string // "": there is none
 	log    *slog.Logger
 	faults faultlog.Log
 
 	atStart savedState // what the file had when the edge started; Set.mu guards it
 
-	mu    sync.Mutex // is held while the file is written
-	saved []byte     // what the file has now
+	mu   sync.Mutex // is held while the file is written
+	file disk.StateFile[savedState]
 }
 
 // openStateFile reads the file. Without one, no CDN is approved.
 func openStateFile(file string, log *slog.Logger) *stateFile {
-	f := &stateFile{file: file, log: log}
-	if file == "" {
-		return f
-	}
-	text, err := os.ReadFile(file)
-	if err == nil {
-		f.saved, err = text, json.Unmarshal(text, &f.atStart)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	f := &stateFile{file: disk.StateFile[savedState]{Name: file, DirMode: 0o750, Shared: true}, log: log}
+	if _, err := f.file.Load(&f.atStart); err != nil {
 		log.Warn("cannot read which CDNs have passed: they get viewers after their next check", "file", file, "error", err)
 	}
 	return f
@@ -70,17 +56,7 @@ func (f *stateFile) shares() shares {
 func (f *stateFile) save(read func() savedState) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	text, _ := json.Marshal(read()) // strings and numbers cannot fail
-	if f.file == "" || bytes.Equal(text, f.saved) {
-		return
+	if err := f.file.Save(read()); err != nil {
+		f.faults.Any("save").Warn(f.log, "cannot save which CDNs have passed: after a restart the edge has their viewers for a moment", "file", f.file.Name, "error", err)
 	}
-	err := disk.OS().MkdirAll(filepath.Dir(f.file))
-	if err == nil {
-		err = disk.ReplaceShared(disk.Private(), f.file, text)
-	}
-	if err != nil {
-		f.faults.Any("save").Warn(f.log, "cannot save which CDNs have passed: after a restart the edge has their viewers for a moment", "file", f.file, "error", err)
-		return
-	}
-	f.saved = text
 }

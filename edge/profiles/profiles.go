@@ -30,6 +30,7 @@ import (
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/viewerapi"
+	"weir/internal/storage/disk"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/web"
 )
@@ -92,7 +93,8 @@ func New(o Options) *Service {
 	s.origins = newOrigins(&o, newMetrics(o.Registerer, s.queue))
 	s.meetings = newMeetings(&o, s.origins)
 	s.reader = newReader(s.origins, s.meetings, s.recent, newTrouble(o.Registerer))
-	s.sender = &sender{queue: s.queue, recent: s.recent, origins: s.origins, meetings: s.meetings, reader: s.reader, file: o.File, log: o.Log}
+	s.sender = &sender{queue: s.queue, recent: s.recent, origins: s.origins, meetings: s.meetings, reader: s.reader, log: o.Log,
+		file: disk.StateFile[[]profile.Change]{Name: o.File, DirMode: 0o750, Shared: true}}
 	s.activity = newActivity(&o, s.origins, s.reader, newDroppedEvents(o.Registerer))
 	handlers := map[string]handler{
 		"listProfiles":  {serve: s.list, children: true},

@@ -3,12 +3,7 @@ package profiles
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,13 +35,13 @@ type sender struct {
 	origins  *origins
 	meetings *meetings
 	reader   *reader
-	file     string
 	log      *slog.Logger
 	outage   atomic.Pointer[outage] // nil: the last batch was stored
 
 	batches int // only run uses it
 
 	// Only keepFile uses these.
+	file    disk.StateFile[[]profile.Change]
 	hasFile bool
 	saved   int // the version of the queue that the file has
 	faults  faultlog.Log
@@ -62,7 +57,7 @@ func (s *sender) run(ctx context.Context) {
 	var saving sync.WaitGroup
 	defer saving.Wait()
 	defer stop()
-	if s.file != "" {
+	if s.file.Name != "" {
 		saving.Go(func() { s.keepFile(longer) })
 	}
 	for ctx.Err() == nil {
@@ -135,7 +130,7 @@ func (s *sender) warnings() problem.List {
 // keepFile reads the file, and then keeps it current until ctx is done.
 func (s *sender) keepFile(ctx context.Context) {
 	if err := s.load(); err != nil {
-		s.log.Warn("the saved changes to profiles cannot be read: devices send them again", "file", s.file, "error", err)
+		s.log.Warn("the saved changes to profiles cannot be read: devices send them again", "file", s.file.Name, "error", err)
 	}
 	for range loop.OnBeat(ctx, saveEvery) {
 		s.save(s.outage.Load() != nil)
@@ -143,16 +138,10 @@ func (s *sender) keepFile(ctx context.Context) {
 	s.save(true)
 }
 
-func (s *sender) load() error {
-	text, err := os.ReadFile(s.file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	s.hasFile = true
+func (s *sender) load() (err error) {
 	var all []profile.Change
-	if err := json.Unmarshal(text, &all); err != nil {
+	s.hasFile, err = s.file.Load(&all)
+	if err != nil {
 		return err
 	}
 	for _, c := range all {
@@ -168,11 +157,11 @@ func (s *sender) save(atRisk bool) {
 	case atRisk && size > 0:
 		err = s.write()
 	case s.hasFile && size < maxBatch:
-		err = os.RemoveAll(s.file)
+		err = s.file.Remove()
 		s.hasFile, s.saved = err != nil, 0
 	}
 	if err != nil {
-		s.faults.Any("save").Warn(s.log, "the changes to profiles cannot be saved: after a restart, devices send them again", "file", s.file, "error", err)
+		s.faults.Any("save").Warn(s.log, "the changes to profiles cannot be saved: after a restart, devices send them again", "file", s.file.Name, "error", err)
 	}
 }
 
@@ -181,14 +170,7 @@ func (s *sender) write() error {
 	if version == s.saved {
 		return nil
 	}
-	text, err := json.Marshal(all)
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(s.file), 0o750); err != nil {
-		return err
-	}
-	if err := disk.ReplaceShared(disk.Private(), s.file, text); err != nil {
+	if err := s.file.Save(all); err != nil {
 		return err
 	}
 	s.hasFile, s.saved = true, version

@@ -3,14 +3,11 @@ package policy
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -92,14 +89,12 @@ func (p *Policy) openWitness() {
 	w.Witness = p.o.Witness
 	w.unread.Store(w.Bucket != nil)
 	var t testimony
-	text, err := os.ReadFile(w.File)
-	if err == nil {
-		err = json.Unmarshal(text, &t)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	file := disk.StateFile[testimony]{Name: w.File}
+	found, err := file.Load(&t)
+	if err != nil {
 		w.Log.Warn("the second copy of the encryption settings cannot be read, and is made anew", "file", w.File, "error", err)
 	}
-	w.hadFile = err == nil
+	w.hadFile = found && err == nil
 	if !w.hadFile {
 		t = w.absence(w.Suspect && w.Bucket == nil)
 	}

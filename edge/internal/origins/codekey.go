@@ -2,12 +2,8 @@ package origins
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 
@@ -19,26 +15,25 @@ import (
 // codeKeyCopy has the key for the viewers' watermarks that the origins have last stated, also over a restart. A service
 // never withdraws its key, so the copy outlasts origins that state none.
 type codeKeyCopy struct {
-	file string // "": none
-	log  *slog.Logger
-	key  atomic.Pointer[watermark.CodeKey]
+	log *slog.Logger
+	key atomic.Pointer[watermark.CodeKey]
 
 	locked atomic.Bool // the origins state another one, and have sealed it for other secrets
 
-	mu      sync.Mutex // is held through a change; guards unsaved
+	mu      sync.Mutex // is held through a change; guards the rest
+	file    disk.StateFile[[]byte]
 	unsaved bool
 }
 
 // newCodeKeyCopy returns a copy with the key in file.
 func newCodeKeyCopy(file string, log *slog.Logger) *codeKeyCopy {
-	c := &codeKeyCopy{file: file, log: log}
-	text, err := os.ReadFile(file)
-	if err == nil && len(text) != len(watermark.CodeKey{}) {
-		err = fmt.Errorf("it has %d bytes", len(text))
-	}
-	if err == nil {
+	c := &codeKeyCopy{file: disk.StateFile[[]byte]{Name: file, DirMode: 0o700}, log: log}
+	var text []byte
+	switch found, err := c.file.Load(&text); {
+	case len(text) == len(watermark.CodeKey{}):
 		c.key.Store(new(watermark.CodeKey(text)))
-	} else if !errors.Is(err, fs.ErrNotExist) {
+	case found || err != nil:
+		err = cmp.Or(err, fmt.Errorf("it has %d bytes", len(text)))
 		log.Warn("cannot read the saved key for watermarks, so the edge needs an origin for it", "file", file, "error", err)
 	}
 	return c
@@ -53,15 +48,9 @@ func (c *codeKeyCopy) follow(stated func() *watermark.CodeKey) {
 		return
 	}
 	c.key.Store(key)
-	if c.file == "" {
-		return
-	}
-	err := os.MkdirAll(filepath.Dir(c.file), 0o700)
-	if err == nil {
-		err = disk.Replace(disk.Private(), c.file, key[:])
-	}
+	err := c.file.Save(key[:])
 	if err != nil && !c.unsaved {
-		c.log.Warn("cannot save the key for watermarks, so after a restart the edge needs an origin for it", "file", c.file, "error", err)
+		c.log.Warn("cannot save the key for watermarks, so after a restart the edge needs an origin for it", "file", c.file.Name, "error", err)
 	}
 	c.unsaved = err != nil
 }

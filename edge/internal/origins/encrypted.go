@@ -3,13 +3,10 @@ package origins
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -52,15 +49,16 @@ const (
 	channelTag = "weir-channel-"
 )
 
+func (e *Encrypted) stateFile() *disk.StateFile[directory.Encrypted] {
+	return &disk.StateFile[directory.Encrypted]{Name: e.File}
+}
+
 // load reads File, and reports whether an earlier run has left one.
 func (e *Encrypted) load() bool {
-	text, err := os.ReadFile(e.File)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false
-	}
 	var titles directory.Encrypted
-	if err == nil {
-		err = json.Unmarshal(text, &titles)
+	found, err := e.stateFile().Load(&titles)
+	if !found && err == nil {
+		return false
 	}
 	e.saved = err == nil
 	if e.saved {
@@ -101,7 +99,7 @@ func (e *Encrypted) follow(said func() []directory.Encrypted) {
 		}
 	}
 	was := e.known()
-	e.titles.Store(&next) // before the purges, which reach the fetches that have passed Guard
+	e.titles.Store(new(next)) // before the purges, which reach the fetches that have passed Guard
 	changed := map[string]bool{}
 	for _, titles := range []directory.Encrypted{was, next} {
 		for title := range titles {
@@ -127,11 +125,10 @@ func (e *Encrypted) follow(said func() []directory.Encrypted) {
 	if e.File == "" || e.saved && maps.Equal(was, next) {
 		return
 	}
-	text, _ := json.Marshal(next) // they are texts
 	if err != nil {
-		text = []byte("{}") // the next start purges again
+		next = directory.Encrypted{} // the next start purges again
 	}
-	if err = errors.Join(err, disk.Replace(disk.Private(), e.File, text)); err != nil {
+	if err = errors.Join(err, e.stateFile().Save(next)); err != nil {
 		e.Log.Warn("cannot save which titles are encrypted, so a restart purges them again", "file", e.File, "error", err)
 	}
 	e.saved = err == nil

@@ -2,15 +2,11 @@ package origins
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -34,7 +30,6 @@ const rightsPatience = 3 * time.Second
 // rightsCopy has the rights that each origin has last stated, also over a restart, and puts the strictest in force. So the
 // failure of an origin lifts no limit. Neither does the loss of its records: the copy keeps what they lack.
 type rightsCopy struct {
-	file  string                  // "": none
 	purge func(cache.Purge) error // nil: there is no cache
 	log   *slog.Logger
 
@@ -56,6 +51,7 @@ type rightsCopy struct {
 	taken    map[string]*rights.Rules // the statements that byOrigin has taken in
 	kept     rights.Copy              // the limits that the origins have lost, and the versions of all in force
 	heard    *hearing                 // the last that was followed
+	file     disk.StateFile[map[string]rights.Copy]
 	unsaved  bool
 }
 
@@ -73,7 +69,7 @@ type hearing struct {
 
 // newRightsCopy returns a copy with the rights in file.
 func newRightsCopy(file string, titles *Encrypted, log *slog.Logger) *rightsCopy {
-	c := &rightsCopy{file: file, purge: titles.Purge, log: log, byOrigin: map[string]rights.Rules{}, taken: map[string]*rights.Rules{}}
+	c := &rightsCopy{purge: titles.Purge, log: log, byOrigin: map[string]rights.Rules{}, taken: map[string]*rights.Rules{}}
 	c.known, c.know = context.WithCancel(context.Background())
 	patience := func() context.Context {
 		ctx, end := context.WithCancel(c.known)
@@ -81,13 +77,10 @@ func newRightsCopy(file string, titles *Encrypted, log *slog.Logger) *rightsCopy
 		return ctx
 	}
 	c.forMedia, c.forStrangers = sync.OnceValue(patience), sync.OnceValue(patience)
-	text, err := os.ReadFile(file)
+	c.file = disk.StateFile[map[string]rights.Copy]{Name: file, DirMode: 0o700}
 	var saved map[string]rights.Copy
-	if err == nil {
-		err = json.Unmarshal(text, &saved)
-	}
-	switch {
-	case err == nil:
+	switch found, err := c.file.Load(&saved); {
+	case found && err == nil:
 		c.kept = saved[keptKey]
 		delete(saved, keptKey)
 		for origin, one := range saved {
@@ -99,7 +92,7 @@ func newRightsCopy(file string, titles *Encrypted, log *slog.Logger) *rightsCopy
 		if c.table.Load() != nil {
 			c.know()
 		}
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
+	case err != nil:
 		c.unsaved = true
 		log.Warn("cannot read the saved rights of titles, so the edge needs an origin for them", "file", file, "error", err)
 		for _, area := range [...]string{"/live/", "/vod/"} { // a hit would be served without them
@@ -116,7 +109,7 @@ func (c *rightsCopy) follow(hear func() hearing) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h := hear()
-	if h.repeats(c.heard) && (!c.unsaved || c.file == "") { // another part of a directory has changed
+	if h.repeats(c.heard) && (!c.unsaved || c.file.Name == "") { // another part of a directory has changed
 		return
 	}
 	c.heard = &h
@@ -150,7 +143,7 @@ func (c *rightsCopy) follow(hear func() hearing) {
 	if h.sure {
 		c.know()
 	}
-	if len(h.stating) > 0 && c.unsaved && c.file != "" {
+	if len(h.stating) > 0 && c.unsaved && c.file.Name != "" {
 		c.save()
 	}
 }
@@ -226,14 +219,10 @@ func (c *rightsCopy) save() {
 	for origin, rules := range c.byOrigin {
 		all[origin] = rights.Copy{Rules: rules}
 	}
-	text, _ := json.Marshal(all) // they are texts
-	err := os.MkdirAll(filepath.Dir(c.file), 0o700)
-	if err == nil {
-		err = disk.Replace(disk.Private(), c.file, text)
-	}
+	err := c.file.Save(all)
 	c.unsaved = err != nil
 	if err != nil {
-		c.log.Warn("cannot save the rights of titles, so after a restart the edge needs an origin for them", "file", c.file, "error", err)
+		c.log.Warn("cannot save the rights of titles, so after a restart the edge needs an origin for them", "file", c.file.Name, "error", err)
 	}
 }
 

@@ -2,10 +2,8 @@ package membership
 
 import (
 	"crypto/ed25519"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -63,34 +61,29 @@ type state struct {
 
 // readState returns the state in a directory; nil: there is none.
 func readState(dir string) (*state, error) {
-	file := keyPath(dir, config.MembershipFile)
-	text, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	} else if err != nil {
+	file := disk.StateFile[state]{Name: keyPath(dir, config.MembershipFile)}
+	s := new(state)
+	found, err := file.Load(s)
+	if !found {
 		return nil, err
 	}
-	s := new(state)
-	err = json.Unmarshal(text, s)
+	err = errors.Unwrap(err) // the message below names the file
 	serves := s.Role == api.PartOrigin && s.Self.State == api.MachineJoined
 	if err == nil && (len(s.OwnKey) != ed25519.SeedSize || serves && len(s.ServiceKey) != ed25519.SeedSize) {
 		err = errors.New("a key is missing")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s is damaged: restore it from a backup, or move the state directory away and join again: %w", file, err)
+		return nil, fmt.Errorf("%s is damaged: restore it from a backup, or move the state directory away and join again: %w", file.Name, err)
 	}
 	return s, nil
 }
 
 func (s *state) write(dir string) error {
-	text, err := json.MarshalIndent(s, "", "  ")
-	if err == nil {
-		err = s.writeDatabase(dir)
-	}
-	if err != nil {
+	if err := s.writeDatabase(dir); err != nil {
 		return err
 	}
-	return writeFile(keyPath(dir, config.MembershipFile), text)
+	file := disk.StateFile[*state]{Name: keyPath(dir, config.MembershipFile), DirMode: 0o700, Indent: true}
+	return file.Save(s)
 }
 
 func (s *state) writeDatabase(dir string) error {
@@ -131,10 +124,8 @@ func keyPath(dir, name string) string { return filepath.Join(dir, config.KeysDir
 
 // writeFile stores a secret, as a whole or not at all.
 func writeFile(name string, content []byte) error {
-	if err := disk.Private().MkdirAll(filepath.Dir(name)); err != nil {
-		return err
-	}
-	return disk.Replace(disk.Private(), name, content)
+	file := disk.StateFile[[]byte]{Name: name, DirMode: 0o700}
+	return file.Save(content)
 }
 
 // writeFiles stores files that an origin has sent, by their paths in a directory.

@@ -14,7 +14,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -86,8 +85,7 @@ func Open(files ...string) (*Ledger, error) {
 	for _, name := range l.files {
 		saved, unlocked, err := readLedger(name)
 		l.unlocked = l.unlocked || unlocked
-		missing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
-		if err != nil && !missing { // going on could bring a secret back that has leaked
+		if err != nil && !errors.Is(err, syscall.ENOTDIR) { // going on could bring a secret back that has leaked
 			return nil, fmt.Errorf("%s says which secrets were replaced, and cannot be read: copy it and %s from another node or a backup, "+
 				"or delete it if this node's files have the current secrets: %w", name, KeyFileName, err)
 		}

@@ -28,6 +28,10 @@ type stored struct {
 
 type envelopes struct{ Forward, Backward *envelope }
 
+func ledgerFile(name string) *disk.StateFile[[]stored] {
+	return &disk.StateFile[[]stored]{Name: name, Shared: true}
+}
+
 func keyFileOf(ledger string) string { return filepath.Join(filepath.Dir(ledger), KeyFileName) }
 
 // lockOf returns the cipher of a ledger's file.
@@ -47,12 +51,8 @@ func lockOf(ledger string) (cipher.AEAD, error) {
 
 // readLedger returns the replacements in a file, and whether some have envelopes that are not locked.
 func readLedger(name string) (all []replacement, unlocked bool, _ error) {
-	text, err := os.ReadFile(name)
-	if err != nil {
-		return nil, false, err
-	}
 	var saved []stored
-	if err := json.Unmarshal(text, &saved); err != nil {
+	if found, err := ledgerFile(name).Load(&saved); !found || err != nil {
 		return nil, false, err
 	}
 	lock, noLock := lockOf(name)
@@ -60,7 +60,7 @@ func readLedger(name string) (all []replacement, unlocked bool, _ error) {
 		if s.Locked == nil {
 			unlocked = true
 		} else if noLock != nil {
-			return nil, false, errors.New(noLock.Error()) // the ledger itself is not missing
+			return nil, false, noLock
 		} else if err := s.unlock(lock); err != nil {
 			return nil, false, fmt.Errorf("%s does not open it: %w", keyFileOf(name), err)
 		}
@@ -103,11 +103,7 @@ func writeLedger(name string, all []replacement) error {
 		r.Forward, r.Backward = nil, nil
 		saved = append(saved, stored{r, lock.Seal(nil, nil, text, []byte(r.name()))})
 	}
-	text, err := json.Marshal(saved)
-	if err != nil {
-		return err
-	}
-	if err := disk.ReplaceShared(disk.Private(), name, text); err != nil {
+	if err := ledgerFile(name).Save(saved); err != nil {
 		return err
 	}
 	if now, err := lockOf(name); err != nil || len(saved) == 0 || saved[0].unlock(now) == nil {

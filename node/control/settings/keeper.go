@@ -11,13 +11,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -78,9 +74,10 @@ type Keeper struct {
 	current atomic.Pointer[document]
 	faults  sync.Map // errors, by the codes of their problems
 
-	mu             sync.Mutex // is held while a document is applied and saved; guards the rest
-	applied, saved []byte
-	fallbacks      config.Values
+	mu        sync.Mutex // is held while a document is applied and saved; guards the rest
+	applied   []byte
+	file      *disk.StateFile[savedCopy]
+	fallbacks config.Values
 }
 
 // What may fail, as warnings begin.
@@ -95,9 +92,10 @@ const retryEvery = 2 * time.Second
 
 // Open returns a Keeper that has applied the node's copy. A copy that cannot be read does not keep the node from starting.
 func Open(o Options) *Keeper {
-	k := &Keeper{o: o, applied: encode(config.Service{})}
-	c, err := readCopy(o.File)
-	k.saved, k.fallbacks = encode(c), c.InForce
+	k := &Keeper{o: o, applied: encode(config.Service{}), file: copyFile(o.File)}
+	c, err := readCopy(k.file)
+	k.file.Assume(*c)
+	k.fallbacks = c.InForce
 	if err != nil {
 		o.Log.Warn("the copy of the service's settings cannot be read: defaults hold until the node has received them again", "file", o.File, "error", err)
 	}
@@ -108,20 +106,17 @@ func Open(o Options) *Keeper {
 
 // ReadSaved returns the settings in the [Options.File] of a node that need not run.
 func ReadSaved(file string) (config.Service, error) {
-	c, err := readCopy(file)
+	c, err := readCopy(copyFile(file))
 	return c.Service, err
 }
 
-func readCopy(file string) (*savedCopy, error) {
-	text, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return &savedCopy{}, nil
-	}
+func copyFile(name string) *disk.StateFile[savedCopy] {
+	return &disk.StateFile[savedCopy]{Name: name, DirMode: 0o750, Shared: true}
+}
+
+func readCopy(file *disk.StateFile[savedCopy]) (*savedCopy, error) {
 	var c savedCopy
-	if err == nil {
-		err = json.Unmarshal(text, &c)
-	}
-	if err != nil {
+	if _, err := file.Load(&c); err != nil {
 		return &savedCopy{}, err
 	}
 	return &c, nil
@@ -157,7 +152,7 @@ func (k *Keeper) settle() {
 	defer k.mu.Unlock()
 	d := k.current.Load()
 	k.report(applying, k.apply(d))
-	k.report(saving, k.save(d))
+	k.report(saving, k.file.Save(savedCopy{*d, k.fallbacks}))
 	k.report(sealing, k.checkSealable(d))
 }
 
@@ -181,21 +176,6 @@ func (k *Keeper) Err() error {
 	fault, _ := k.faults.Load(applying.Code)
 	err, _ := fault.(error)
 	return err
-}
-
-func (k *Keeper) save(d *document) error {
-	text := encode(savedCopy{*d, k.fallbacks})
-	if k.o.File == "" || bytes.Equal(text, k.saved) {
-		return nil
-	}
-	if err := disk.OS().MkdirAll(filepath.Dir(k.o.File)); err != nil {
-		return err
-	}
-	if err := disk.ReplaceShared(disk.Private(), k.o.File, text); err != nil {
-		return err
-	}
-	k.saved = text
-	return nil
 }
 
 // report notes how something has ended, and logs when it starts to fail.

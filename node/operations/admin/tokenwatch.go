@@ -3,13 +3,8 @@ package admin
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -25,10 +20,9 @@ const warnOfEndedFor = time.Hour
 
 // A TokenWatch notices when an admin token is deleted, replaced or made read-only, also while the node was stopped.
 type TokenWatch struct {
-	file string // "": tokens that end during a stop go unnoticed
-
-	checking sync.Mutex        // is held through a check; guards known
-	known    map[string]string // the digests of the tokens that may change things, by name; nil: the file is not read yet
+	checking sync.Mutex                        // is held through a check; guards file and known
+	file     disk.StateFile[map[string]string] // without a name, tokens that end during a stop go unnoticed
+	known    map[string]string                 // the digests of the tokens that may change things, by name; nil: the file is not read yet
 
 	mu    sync.Mutex // guards ended
 	ended map[string]endedToken
@@ -41,7 +35,7 @@ type endedToken struct {
 
 // NewTokenWatch returns a watch that keeps the tokens' digests in a file.
 func NewTokenWatch(file string) *TokenWatch {
-	return &TokenWatch{file: file, ended: map[string]endedToken{}}
+	return &TokenWatch{file: disk.StateFile[map[string]string]{Name: file, DirMode: 0o700}, ended: map[string]endedToken{}}
 }
 
 // Warnings returns what is left of the tokens that have ended lately.
@@ -76,7 +70,8 @@ func (a *Server) checkTokens(ctx context.Context) {
 func (a *Server) listEndedTokens(ctx context.Context) (all []api.Issued) {
 	w := a.o.Watch
 	if w.known == nil {
-		if err := w.load(); err != nil {
+		w.known = map[string]string{}
+		if _, err := w.file.Load(&w.known); err != nil {
 			a.log.Warn("cannot tell whether an admin token has ended while the node was stopped", "error", err)
 		}
 	}
@@ -105,31 +100,8 @@ func (a *Server) listEndedTokens(ctx context.Context) (all []api.Issued) {
 		return all
 	}
 	w.known = now
-	if err := w.save(); err != nil {
+	if err := w.file.Save(now); err != nil {
 		a.log.Warn("cannot note which admin tokens there are", "error", err)
 	}
 	return all
-}
-
-func (w *TokenWatch) load() error {
-	w.known = map[string]string{}
-	text, err := os.ReadFile(w.file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(text, &w.known)
-}
-
-func (w *TokenWatch) save() error {
-	text, err := json.Marshal(w.known)
-	if err != nil || w.file == "" {
-		return err
-	}
-	if err := disk.Private().MkdirAll(filepath.Dir(w.file)); err != nil { // a new edge has not made it yet
-		return err
-	}
-	return disk.Replace(disk.Private(), w.file, text)
 }

@@ -4,10 +4,8 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path"
 	"slices"
@@ -111,25 +109,9 @@ func (x *folder) readDescription(base string) (*description, error) {
 	if !slices.ContainsFunc(infos, func(i disk.Info) bool { return i.Name == descriptionFile }) {
 		return nil, errUnfinished
 	}
-	f, err := x.fs.Open(path.Join(x.dir(base), descriptionFile))
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return nil, err
-	}
-	if size > maxDescription {
-		return nil, fmt.Errorf("%s has %d bytes, at most %d are read", descriptionFile, size, maxDescription)
-	}
-	text, err := io.ReadAll(io.NewSectionReader(f, 0, size))
-	if err != nil {
-		return nil, err
-	}
 	var is description
-	if err := json.Unmarshal(text, &is); err != nil {
-		return nil, fmt.Errorf("%s: %w", descriptionFile, err)
+	if _, err := x.descriptionIn(x.dir(base)).Load(&is); err != nil {
+		return nil, err
 	}
 	if is.Info.Asset != name || is.Target <= 0 || is.Epoch == "" || len(is.Renditions) > maxRenditions {
 		return nil, fmt.Errorf("%s does not describe it", descriptionFile)
@@ -143,14 +125,11 @@ func (x *folder) readDescription(base string) (*description, error) {
 
 // writeDescription puts a description into the programme's directory: from then on it is there.
 func (x *folder) writeDescription(dir string, is *description) error {
-	text, err := json.MarshalIndent(is, "", "  ")
-	if err != nil {
-		return err
-	}
-	if len(text) > maxDescription {
-		return fmt.Errorf("%s would have %d bytes, at most %d are read", descriptionFile, len(text), maxDescription)
-	}
-	return disk.Replace(x.fs, path.Join(dir, descriptionFile), text)
+	return x.descriptionIn(dir).Save(*is)
+}
+
+func (x *folder) descriptionIn(dir string) *disk.StateFile[description] {
+	return &disk.StateFile[description]{FS: x.fs, Name: path.Join(dir, descriptionFile), Indent: true, MaxSize: maxDescription}
 }
 
 // removeDescription keeps a restart from bringing a directory back, even without its record.

@@ -2,11 +2,6 @@ package assets
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
-	"io"
-	"io/fs"
-	"math"
 	"path"
 
 	"weir/internal/base/problem"
@@ -23,7 +18,7 @@ const ownFile = "asset-records.json"
 type ownRecords struct {
 	l        *Library
 	db       *records.DB
-	file     string
+	file     disk.StateFile[[]records.Record]
 	unneeded bool   // the origin was never in a pair, so its directories say everything
 	saved    string // the digest of what the file has
 }
@@ -33,16 +28,15 @@ func (l *Library) openOwnRecords() error {
 	if err != nil {
 		return err
 	}
-	l.opts.Records, l.own = db, &ownRecords{l: l, db: db, file: path.Join(path.Dir(l.root), ownFile)}
+	l.opts.Records, l.own = db, &ownRecords{l: l, db: db, file: disk.StateFile[[]records.Record]{FS: l.fs, Name: path.Join(path.Dir(l.root), ownFile)}}
 	var all []records.Record
-	f, err := l.fs.Open(l.own.file)
-	if err == nil {
-		err = cmp.Or(json.NewDecoder(io.NewSectionReader(f, 0, math.MaxInt64)).Decode(&all), f.Close(), db.Merge(l.ctx, false, all...))
+	found, err := l.own.file.Load(&all)
+	if found {
+		err = cmp.Or(err, db.Merge(l.ctx, false, all...))
 	}
-	if missing := errors.Is(err, fs.ErrNotExist); missing && !l.paired.Load() {
-		l.own.unneeded = true
-	} else if err != nil && !missing {
-		l.opts.Log.Error("cannot read the records of the assets: removals that the other origin has missed are undone", "file", l.own.file, "error", err)
+	l.own.unneeded = !found && err == nil && !l.paired.Load()
+	if err != nil {
+		l.opts.Log.Error("cannot read the records of the assets: removals that the other origin has missed are undone", "file", l.own.file.Name, "error", err)
 	}
 	l.own.saved = db.Mirror().Digest()
 	return nil
@@ -59,10 +53,7 @@ func (o *ownRecords) save() error {
 			return err
 		}
 	}
-	text, err := json.Marshal(all)
-	if err == nil {
-		err = disk.Replace(o.l.fs, o.file, text)
-	}
+	err := o.file.Save(all)
 	if err == nil {
 		o.saved, o.unneeded = digest, false
 	}

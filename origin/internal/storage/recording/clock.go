@@ -1,11 +1,7 @@
 package recording
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"log/slog"
 	"math"
 	"path"
@@ -38,8 +34,7 @@ type Clock struct {
 	date func(now time.Time) time.Time // the wall clock alone
 
 	// Of the goroutine that calls Save.
-	fs    disk.FS // nil: memory only
-	file  string
+	file  disk.StateFile[clockState]
 	saved time.Time
 
 	mu      sync.Mutex // guards what follows
@@ -69,14 +64,10 @@ func NewClock(log *slog.Logger) *Clock {
 
 // load continues where the last origin of a directory stopped.
 func (c *Clock) load(d *directory) {
-	c.fs, c.file = d.FS, path.Join(d.Dir, clockFile)
+	c.file = disk.StateFile[clockState]{FS: d.FS, Name: path.Join(d.Dir, clockFile), MaxSize: math.MaxUint16}
 	s := clockState{Date: d.stopped} // a migration: older releases left no file
-	f, err := c.fs.Open(c.file)
-	if err == nil {
-		err = errors.Join(json.NewDecoder(io.NewSectionReader(f, 0, math.MaxUint16)).Decode(&s), f.Close())
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		c.log.Warn("cannot read when the origin last ran (store.dir): it trusts this machine's clock", "file", c.file, "error", err)
+	if _, err := c.file.Load(&s); err != nil {
+		c.log.Warn("cannot read when the origin last ran (store.dir): it trusts this machine's clock", "file", c.file.Name, "error", err)
 	}
 	if !s.Date.IsZero() {
 		c.state, c.read = s, time.Now()
@@ -86,11 +77,11 @@ func (c *Clock) load(d *directory) {
 // Save stores the clock when that is due, or at once if the origin stops. A failure only makes media age more slowly.
 func (c *Clock) Save(stops bool) {
 	unlock := c.look()
-	due, text := stops || time.Since(c.saved) >= saveEvery || c.jumped.After(c.saved), encode(c.state)
+	due, state := stops || time.Since(c.saved) >= saveEvery || c.jumped.After(c.saved), c.state
 	unlock()
-	if due && c.fs != nil {
+	if due {
 		c.saved = time.Now()
-		_ = disk.Replace(c.fs, c.file, text) // recorders report a disk that fails
+		_ = c.file.Save(state) // recorders report a disk that fails
 	}
 }
 
