@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/cache/internal/header"
+	"weir/internal/format/varint"
 	"weir/internal/transport/web"
 )
 
@@ -37,19 +38,15 @@ func appendMeta(dst []byte, h *head, g group, vary []string, variant string, beg
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(vary)))
 	for _, name := range vary {
-		dst = appendText(dst, name)
+		dst = varint.AppendString(dst, name)
 	}
-	dst = appendText(dst, variant)
+	dst = varint.AppendString(dst, variant)
 	all := h.header.Full()
 	dst = binary.AppendUvarint(dst, uint64(all.Len()))
 	for f := range all.All() {
-		dst = appendText(appendText(dst, f.Name), f.Value)
+		dst = varint.AppendString(varint.AppendString(dst, f.Name), f.Value)
 	}
 	return dst
-}
-
-func appendText(dst []byte, s string) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
 }
 
 // meta is the result of parseMeta.
@@ -70,30 +67,30 @@ func (m *meta) answers(h *web.Header) bool {
 // parseMeta reads what appendMeta wrote. Responses from disk have been stored, so that all requests
 // get an Age.
 func parseMeta(p []byte) (meta, bool) {
-	r := metaReader{p: p}
-	form, flags, g := r.byte(), r.byte(), r.byte()
+	r := varint.NewReader(p)
+	form, flags, g := r.Byte(), r.Byte(), r.Byte()
 	m := meta{head: &head{hasAge: true, mustRevalidate: flags&metaMustRevalidate != 0, noCache: flags&metaNoCache != 0}, group: group(g)}
 	if form == metaForm {
-		m.began = r.uint(math.MaxUint64)
+		m.began = r.Uint(math.MaxUint64)
 	}
-	m.status = uint16(r.uint(999))
-	m.born = time.Unix(0, r.int())
+	m.status = uint16(r.Uint(999))
+	m.born = time.Unix(0, r.Int())
 	for _, d := range [...]*time.Duration{&m.lifetime, &m.whileRevalidate, &m.ifError} {
-		*d = time.Duration(r.int())
-		r.bad = r.bad || *d < 0
+		*d = time.Duration(r.Int())
+		r.Require(*d >= 0)
 	}
-	for range r.uint(header.MaxVary) {
-		m.vary = append(m.vary, r.text())
+	for range r.Uint(header.MaxVary) {
+		m.vary = append(m.vary, r.Text(math.MaxInt))
 	}
-	m.variant = r.text()
-	n := r.uint(uint64(len(p)))
-	m.fields.Grow(int(min(n, 64)))
+	m.variant = r.Text(math.MaxInt)
+	n := r.Count(math.MaxInt, 2)
+	m.fields.Grow(min(n, 64))
 	for range n {
-		if name, value := r.text(), r.text(); !r.bad {
+		if name, value := r.Text(math.MaxInt), r.Text(math.MaxInt); !r.Failed() {
 			m.fields.Add(name, value)
 		}
 	}
-	ok := !r.bad && len(r.p) == 0 && (form == metaForm || form == 1) && m.group < groups && m.status >= 100 && slices.IsSorted(m.vary)
+	ok := r.Done() && (form == metaForm || form == 1) && m.group < groups && m.status >= 100 && slices.IsSorted(m.vary)
 	return m, ok
 }
 
@@ -102,55 +99,4 @@ func (c *Cache) headOf(m meta) *head {
 	m.has = rareFieldsOf(&m.fields)
 	m.header = c.headers.Header(&m.fields)
 	return m.head
-}
-
-// A metaReader reads numbers and text, and remembers errors.
-type metaReader struct {
-	p   []byte
-	bad bool
-}
-
-func (r *metaReader) skip(n int) {
-	if n <= 0 {
-		r.bad, r.p = true, nil
-		return
-	}
-	r.p = r.p[n:]
-}
-
-func (r *metaReader) byte() byte {
-	if len(r.p) == 0 {
-		r.bad = true
-		return 0
-	}
-	b := r.p[0]
-	r.p = r.p[1:]
-	return b
-}
-
-func (r *metaReader) uint(most uint64) uint64 {
-	v, n := binary.Uvarint(r.p)
-	r.skip(n)
-	if v > most || r.bad {
-		r.bad = true
-		return 0
-	}
-	return v
-}
-
-func (r *metaReader) int() int64 {
-	v, n := binary.Varint(r.p)
-	r.skip(n)
-	return v
-}
-
-func (r *metaReader) text() string {
-	n := r.uint(uint64(len(r.p)))
-	if r.bad || n > uint64(len(r.p)) {
-		r.bad = true
-		return ""
-	}
-	s := string(r.p[:n])
-	r.p = r.p[n:]
-	return s
 }

@@ -6,6 +6,8 @@ import (
 	"math"
 	"net/netip"
 	"time"
+
+	"weir/internal/format/varint"
 )
 
 // MaxForm is the most bytes that [ParseSnapshot] reads. The samples of 2,000,000 viewers take a third of it.
@@ -18,7 +20,7 @@ var errForm = errors.New("the snapshot of an audience is malformed")
 
 // Append appends the wire form of s: its fields in order, numbers as varints, strings and lists after their length.
 func (s *Snapshot) Append(b []byte) []byte {
-	w := formWriter(append(b, formVersion))
+	w := encoder(append(b, formVersion))
 	w.text(s.Edge)
 	w.numbers(s.At.UnixNano(), int64(len(s.Channels)))
 	for i := range s.Channels {
@@ -40,30 +42,27 @@ func (s *Snapshot) Append(b []byte) []byte {
 	return w
 }
 
-type formWriter []byte
+type encoder []byte
 
-func (w *formWriter) numbers(all ...int64) {
+func (w *encoder) numbers(all ...int64) {
 	for _, n := range all {
 		*w = binary.AppendUvarint(*w, uint64(n))
 	}
 }
 
-func (w *formWriter) text(s string) {
-	w.numbers(int64(len(s)))
-	*w = append(*w, s...)
-}
+func (w *encoder) text(s string) { *w = varint.AppendString(*w, s) }
 
-func (w *formWriter) prefix(p netip.Prefix) {
+func (w *encoder) prefix(p netip.Prefix) {
 	b, _ := p.MarshalBinary() // it never fails
 	w.text(string(b))
 }
 
-func (w *formWriter) quality(q *Quality) {
+func (w *encoder) quality(q *Quality) {
 	w.numbers(int64(q.Reporting), int64(q.Stalling), int64(q.Watched), int64(q.Stalls), int64(q.Stalled), int64(q.Errors),
 		int64(q.Starts), int64(q.SlowStarts), int64(q.FirstFrame), int64(q.Bitrates), q.Bitrate, int64(q.Latencies), int64(q.Latency))
 }
 
-func (w *formWriter) channel(c *Channel) {
+func (w *encoder) channel(c *Channel) {
 	w.text(c.Name)
 	w.quality(&c.Quality)
 	w.numbers(c.Since.UnixNano(), c.Bytes, int64(c.Watched), int64(c.Shift), int64(len(c.Groups)))
@@ -86,7 +85,7 @@ func ParseSnapshot(b []byte) (*Snapshot, error) {
 	if len(b) == 0 || len(b) > MaxForm || b[0] != formVersion {
 		return nil, errForm
 	}
-	r := &formReader{rest: b[1:]}
+	r := &decoder{varint.NewReader(b[1:])}
 	s := &Snapshot{Edge: r.text(), At: r.time()}
 	s.Channels = readList(r, 1<<16, r.channel)
 	s.Networks = readList(r, MaxNetworks, func() Network {
@@ -96,80 +95,58 @@ func ParseSnapshot(b []byte) (*Snapshot, error) {
 		return PlayerError{At: r.time(), Channel: r.text(), Network: r.prefix(), Code: r.text()}
 	})
 	for i := 1; i < len(s.Channels); i++ {
-		r.require(s.Channels[i-1].Name < s.Channels[i].Name)
+		r.Require(s.Channels[i-1].Name < s.Channels[i].Name)
 	}
-	if r.failed {
+	if r.Failed() {
 		return nil, errForm
 	}
 	return s, nil
 }
 
-// A formReader returns zeros once it has failed.
-type formReader struct {
-	rest   []byte
-	failed bool
-}
+// maxText is the most bytes of a name, a code or a prefix.
+const maxText = 1024
 
-func (r *formReader) require(ok bool) bool {
-	if !ok {
-		r.rest, r.failed = nil, true
-	}
-	return ok
-}
+type decoder struct{ varint.Reader }
 
-func (r *formReader) number(most uint64) uint64 {
-	n, size := binary.Uvarint(r.rest)
-	if !r.require(size > 0 && n <= most) {
-		return 0
-	}
-	r.rest = r.rest[size:]
-	return n
-}
+func (r *decoder) count() int              { return int(r.Uint(math.MaxInt32)) }
+func (r *decoder) sum() int64              { return int64(r.Uint(math.MaxUint64)) } // which may have wrapped around
+func (r *decoder) duration() time.Duration { return time.Duration(r.sum()) }
+func (r *decoder) time() time.Time         { return time.Unix(0, r.sum()) }
+func (r *decoder) text() string            { return r.Text(maxText) }
 
-func (r *formReader) count() int              { return int(r.number(math.MaxInt32)) }
-func (r *formReader) sum() int64              { return int64(r.number(math.MaxUint64)) } // which may have wrapped around
-func (r *formReader) duration() time.Duration { return time.Duration(r.sum()) }
-func (r *formReader) time() time.Time         { return time.Unix(0, r.sum()) }
-func (r *formReader) text() string            { return string(r.bytes(int(r.number(1024)))) }
-
-func (r *formReader) bytes(n int) (b []byte) {
-	if !r.require(n <= len(r.rest)) {
-		return make([]byte, n)
-	}
-	b, r.rest = r.rest[:n], r.rest[n:]
-	return b
-}
-
-func (r *formReader) prefix() (p netip.Prefix) {
-	r.require(p.UnmarshalBinary([]byte(r.text())) == nil)
+func (r *decoder) prefix() (p netip.Prefix) {
+	r.Require(p.UnmarshalBinary(r.Bytes(maxText)) == nil)
 	return p
 }
 
-func (r *formReader) quality() Quality {
+func (r *decoder) quality() Quality {
 	return Quality{Reporting: r.count(), Stalling: r.count(), Watched: r.duration(), Stalls: r.count(), Stalled: r.duration(),
 		Errors: r.count(), Starts: r.count(), SlowStarts: r.count(), FirstFrame: r.duration(), Bitrates: r.count(), Bitrate: r.sum(),
 		Latencies: r.count(), Latency: r.duration()}
 }
 
-func (r *formReader) channel() Channel {
-	c := Channel{Name: r.text(), Quality: r.quality(), Since: r.time(), Bytes: r.sum(), Watched: r.duration(), Shift: uint8(r.number(64))}
+func (r *decoder) channel() Channel {
+	c := Channel{Name: r.text(), Quality: r.quality(), Since: r.time(), Bytes: r.sum(), Watched: r.duration(), Shift: uint8(r.Uint(64))}
 	c.Groups = readList(r, math.MaxUint16, func() Group {
 		g := Group{Rendition: r.text(), Country: r.text(), Viewers: r.count()}
-		if r.require(g.Viewers <= math.MaxInt32-c.Viewers) {
+		if r.Require(g.Viewers <= math.MaxInt32-c.Viewers) {
 			c.Viewers += g.Viewers
 		}
 		return g
 	})
 	c.Samples = readList(r, min(maxSamples, c.Viewers), func() Sample {
-		b := r.bytes(10)
-		return Sample{ID: binary.BigEndian.Uint64(b), Idle: binary.BigEndian.Uint16(b[8:]), Group: uint16(r.number(uint64(len(c.Groups) - 1)))}
+		b := r.Take(10)
+		if b == nil {
+			return Sample{}
+		}
+		return Sample{ID: binary.BigEndian.Uint64(b), Idle: binary.BigEndian.Uint16(b[8:]), Group: uint16(r.Uint(uint64(len(c.Groups) - 1)))}
 	})
 	return c
 }
 
 // readList allocates for the items that are there, not for those that the length announces.
-func readList[T any](r *formReader, most int, item func() T) (list []T) {
-	for n := r.number(uint64(most)); n > 0 && !r.failed; n-- {
+func readList[T any](r *decoder, most int, item func() T) (list []T) {
+	for n := r.Uint(uint64(most)); n > 0 && !r.Failed(); n-- {
 		list = append(list, item())
 	}
 	return list

@@ -77,7 +77,7 @@ func figuresOf(t *testing.T, s *Shelf, from time.Time) string {
 // wantHidden fails unless the disk has so many files, none of which shows a title or a viewer's hash.
 func wantHidden(t *testing.T, fake *disktest.Fake, files int) {
 	t.Helper()
-	var hash formWriter
+	var hash encoder
 	hash.number(hashOf(1) >> 33 << 1)
 	all := filesOn(t, fake, "/h")
 	same(t, "files", len(all), files)

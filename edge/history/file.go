@@ -66,7 +66,7 @@ func (f file) formSize(size int64) int64 {
 
 // encrypt returns the content of a form's file.
 func (k *key) encrypt(form []byte) []byte {
-	w := make(formWriter, nonceSize, headerSize+len(form))
+	w := make(encoder, nonceSize, headerSize+len(form))
 	rand.Read(w)
 	w.seal(0)
 	w = append(w, form...)
@@ -100,7 +100,7 @@ func sourceIn(f io.ReaderAt, size int64, k *key) (source, error) {
 		if header, err = read(0, headerSize); err != nil {
 			return nil, err
 		}
-		if sealed(header).failed { // else the form would seem to be of a later release
+		if sealed(header).Failed() { // else the form would seem to be of a later release
 			return nil, errForm
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"math/bits"
 	"slices"
 	"unicode/utf8"
+
+	"weir/internal/format/varint"
 )
 
 // The form of a tally, in pages and between edges. Numbers are varints, and a text or a field follows its length.
@@ -35,17 +37,14 @@ var (
 	errLater = errors.New("it is of a later release")
 )
 
-type formWriter []byte
+type encoder []byte
 
-func (w *formWriter) number(n uint64) { *w = binary.AppendUvarint(*w, n) }
+func (w *encoder) number(n uint64) { *w = binary.AppendUvarint(*w, n) }
 
-func (w *formWriter) text(s string) {
-	w.number(uint64(len(s)))
-	*w = append(*w, s...)
-}
+func (w *encoder) text(s string) { *w = varint.AppendString(*w, s) }
 
 // field writes what write does, after its length.
-func (w *formWriter) field(write func()) {
+func (w *encoder) field(write func()) {
 	from := len(*w)
 	write()
 	var length [binary.MaxVarintLen32]byte
@@ -53,11 +52,11 @@ func (w *formWriter) field(write func()) {
 }
 
 // seal adds the checksum of all from a place on.
-func (w *formWriter) seal(from int) {
+func (w *encoder) seal(from int) {
 	*w = binary.BigEndian.AppendUint32(*w, crc32.ChecksumIEEE((*w)[from:]))
 }
 
-func (w *formWriter) figures(f *Figures) {
+func (w *encoder) figures(f *Figures) {
 	var present uint64
 	for m, n := range f {
 		if n > 0 {
@@ -73,7 +72,7 @@ func (w *formWriter) figures(f *Figures) {
 }
 
 // viewers writes at most so many marks of a set.
-func (w *formWriter) viewers(v *Viewers, most int) {
+func (w *encoder) viewers(v *Viewers, most int) {
 	v.thin(maxSample)
 	some := *v
 	some.thin(most)
@@ -87,7 +86,7 @@ func (w *formWriter) viewers(v *Viewers, most int) {
 	})
 }
 
-func (w *formWriter) details(t *Title, room detail) {
+func (w *encoder) details(t *Title, room detail) {
 	from := len(*w)
 	w.viewers(&t.Viewers, room.sample)
 	w.field(func() {
@@ -108,7 +107,7 @@ func (w *formWriter) details(t *Title, room detail) {
 
 // write returns the form of some titles, each with its detail.
 func write(t Tally, room map[string]detail) []byte {
-	index, details := formWriter{formVersion, 0, 0, 0, 0}, formWriter(nil)
+	index, details := encoder{formVersion, 0, 0, 0, 0}, encoder(nil)
 	for _, name := range slices.Sorted(maps.Keys(t)) {
 		before := len(details)
 		details.details(t[name], room[name])
@@ -121,62 +120,38 @@ func write(t Tally, room map[string]detail) []byte {
 	return append(index, details...)
 }
 
-// A formReader returns zeros once it has failed.
-type formReader struct {
-	rest   []byte
-	failed bool
-	marks  []mark // memory for each set in turn
+type decoder struct {
+	varint.Reader
+	marks []mark // memory for each set in turn
 }
 
 // sealed returns a reader of bytes that end with their checksum.
-func sealed(b []byte) *formReader {
-	r, end := &formReader{}, len(b)-sumSize
-	if r.require(end >= 0 && crc32.ChecksumIEEE(b[:end]) == binary.BigEndian.Uint32(b[end:])) {
-		r.rest = b[:end]
+func sealed(b []byte) *decoder {
+	r, end := &decoder{}, len(b)-sumSize
+	if r.Require(end >= 0 && crc32.ChecksumIEEE(b[:end]) == binary.BigEndian.Uint32(b[end:])) {
+		r.Reader = varint.NewReader(b[:end])
 	}
 	return r
 }
 
-func (r *formReader) require(ok bool) bool {
-	if !ok {
-		r.rest, r.failed = nil, true
-	}
-	return ok
-}
-
-func (r *formReader) err() error {
-	if r.failed {
+func (r *decoder) err() error {
+	if r.Failed() {
 		return errForm
 	}
 	return nil
 }
 
-func (r *formReader) number(most uint64) uint64 {
-	n, size := binary.Uvarint(r.rest)
-	if !r.require(size > 0 && n <= most) {
-		return 0
-	}
-	r.rest = r.rest[size:]
-	return n
-}
+func (r *decoder) field() []byte { return r.Bytes(math.MaxInt32) }
 
-func (r *formReader) field() (b []byte) {
-	n := r.number(math.MaxInt32)
-	if r.require(n <= uint64(len(r.rest))) {
-		b, r.rest = r.rest[:n], r.rest[n:]
-	}
+func (r *decoder) name() []byte {
+	b := r.Bytes(maxName)
+	r.Require(utf8.Valid(b))
 	return b
 }
 
-func (r *formReader) name() []byte {
-	b := r.field()
-	r.require(len(b) <= maxName && utf8.Valid(b))
-	return b
-}
-
-func (r *formReader) figures() (f Figures) {
-	for present := r.number(math.MaxUint64); present != 0; present &= present - 1 {
-		if m, n := bits.TrailingZeros64(present), r.number(maxFigure); m < len(f) {
+func (r *decoder) figures() (f Figures) {
+	for present := r.Uint(math.MaxUint64); present != 0; present &= present - 1 {
+		if m, n := bits.TrailingZeros64(present), r.Uint(maxFigure); m < len(f) {
 			f[m] = int64(n)
 		}
 	}
@@ -184,14 +159,14 @@ func (r *formReader) figures() (f Figures) {
 }
 
 // viewers adds a set to another, which keeps at most so many marks. It reads no more of them than that can take.
-func (r *formReader) viewers(to *Viewers, most int) {
-	limit, form := mark(r.number(math.MaxUint32))&^1, r.field()
+func (r *decoder) viewers(to *Viewers, most int) {
+	limit, form := mark(r.Uint(math.MaxUint32))&^1, r.field()
 	wanted, marks := cmp.Or(uint64(to.limit), math.MaxUint32+1), r.marks[:0]
 	for last := uint64(0); len(form) > 0 && len(marks) <= most; {
 		step, size := binary.Uvarint(form)
 		m := last + step
 		if size <= 0 || step > math.MaxUint32-last || len(marks) > 0 && m|1 == last|1 {
-			r.require(false)
+			r.Require(false)
 			return
 		}
 		if m >= wanted {
@@ -217,19 +192,19 @@ func everything() reading { return reading{sample: maxSample, sampleOfParts: max
 func (t *Title) addDetails(form []byte, want reading) error {
 	r := sealed(form)
 	r.viewers(&t.Viewers, want.sample)
-	hours := formReader{rest: r.field()}
-	for want.hours && len(hours.rest) > 0 {
-		hour := int(hours.number(hoursInDay - 1))
+	hours := decoder{Reader: varint.NewReader(r.field())}
+	for want.hours && hours.Len() > 0 {
+		hour := int(hours.Uint(hoursInDay - 1))
 		t.hour(hour).Add(new(hours.figures()))
 	}
-	r.require(!hours.failed)
-	for want.sampleOfParts > 0 && len(r.rest) > 0 {
-		by, value, figures := Split(r.number(math.MaxUint8)), r.name(), r.figures()
+	r.Require(!hours.Failed())
+	for want.sampleOfParts > 0 && r.Len() > 0 {
+		by, value, figures := Split(r.Uint(math.MaxUint8)), r.name(), r.figures()
 		if want.onlyCDNs && by != CDN {
 			break
 		}
 		if by == Whole || by >= splits {
-			r.number(math.MaxUint32)
+			r.Uint(math.MaxUint32)
 			r.field()
 			continue
 		}
@@ -247,7 +222,7 @@ type entry struct {
 }
 
 func (e *entry) figures() (Figures, error) {
-	r := formReader{rest: e.form}
+	r := decoder{Reader: varint.NewReader(e.form)}
 	f := r.figures()
 	return f, r.err()
 }
@@ -282,10 +257,10 @@ func (s source) each(visit func(*entry) error) error {
 		return err
 	}
 	r := sealed(index)
-	for len(r.rest) > 0 {
+	for r.Len() > 0 {
 		e.name, e.form = r.name(), r.field()
-		e.from, e.to = e.to, e.to+int(r.number(math.MaxInt32))
-		if r.failed {
+		e.from, e.to = e.to, e.to+int(r.Uint(math.MaxInt32))
+		if r.Failed() {
 			break
 		}
 		if err := visit(&e); err != nil {

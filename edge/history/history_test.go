@@ -409,7 +409,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(page(1, visit{time.Unix(60, 0), 4, "news", "BR"}, visit{time.Unix(60, 0), 5, "/vod/a", "NZ"}).Form)
 	f.Add(Tally{}.Form(100))
 	f.Fuzz(func(t *testing.T, form []byte) {
-		var details formWriter = form // checksums would keep the fuzzer from the details
+		var details encoder = form // checksums would keep the fuzzer from the details
 		details.seal(0)
 		_ = new(Title).addDetails(details, everything())
 		tally, err := Parse(form)

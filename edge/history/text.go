@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"weir/internal/format/varint"
 )
 
 // These let a [Result] travel between edges as JSON, with all its detail.
@@ -22,7 +24,7 @@ func (p *Part) UnmarshalText(text []byte) error {
 
 // MarshalText implements [encoding.TextMarshaler].
 func (v *Viewers) MarshalText() ([]byte, error) {
-	var w formWriter
+	var w encoder
 	w.viewers(v, maxSample)
 	return base64.StdEncoding.AppendEncode(nil, w), nil
 }
@@ -33,7 +35,7 @@ func (v *Viewers) UnmarshalText(text []byte) error {
 	if err != nil {
 		return err
 	}
-	r := formReader{rest: form}
+	r := decoder{Reader: varint.NewReader(form)}
 	r.viewers(v, maxSample)
 	return r.err()
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"weir/edge/cluster/internal/nodename"
+	"weir/internal/format/varint"
 )
 
 // The messages that nodes exchange. A gossip packet is one byte, messageRecord, and a record. A
@@ -43,25 +44,21 @@ type update struct {
 // size is about what a record takes, in memory and in a state.
 func (r Record) size() int { return 64 + len(r.Node) + len(r.Payload) }
 
-func appendText[T string | []byte](b []byte, s T) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
-}
-
 // Message returns the gossip message that carries r.
 func Message(r Record) []byte { return appendRecord([]byte{messageRecord}, r) }
 
 func appendRecord(b []byte, r Record) []byte {
-	b = binary.BigEndian.AppendUint64(appendText(b, r.Node), r.Run)
-	return appendText(append(binary.AppendUvarint(b, r.Seq), r.Kind), r.Payload)
+	b = binary.BigEndian.AppendUint64(varint.AppendString(b, r.Node), r.Run)
+	return varint.AppendString(append(binary.AppendUvarint(b, r.Seq), r.Kind), r.Payload)
 }
 
 // state returns this node's progress and, up to about most bytes, the records that a node with the
 // given progress lacks. The caller holds l.mu.
 func (l *Ledger) state(lacking map[runID]uint64, most int) []byte {
-	b := appendText([]byte{stateVersion}, l.opts.Name)
+	b := varint.AppendString([]byte{stateVersion}, l.opts.Name)
 	b = binary.AppendUvarint(b, uint64(len(l.runs)))
 	for id, r := range l.runs {
-		b = binary.BigEndian.AppendUint64(appendText(b, id.node), id.run)
+		b = binary.BigEndian.AppendUint64(varint.AppendString(b, id.node), id.run)
 		b = binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(b, r.first), r.received), r.applied)
 	}
 	var records []byte
@@ -85,21 +82,21 @@ func parseState(p []byte) (s update, err error) {
 	if len(p) > maxState {
 		return s, fmt.Errorf("%w: %d bytes", errForm, len(p))
 	}
-	r := formReader{p: p}
-	if r.byte() != stateVersion {
+	r := decoder{varint.NewReader(p)}
+	if r.Byte() != stateVersion {
 		return s, fmt.Errorf("%w: another version", errForm)
 	}
 	s.from = r.name()
-	for n := r.uint(maxRuns); n > 0 && !r.bad; n-- {
+	for n := r.Uint(maxRuns); n > 0 && !r.Failed(); n-- {
 		m := runProgress{id: r.run()}
-		m.first, m.received, m.applied = r.uint(maxSeq), r.uint(maxSeq), r.uint(maxSeq)
-		r.bad = r.bad || m.first == 0 || m.first > m.received+1 || m.applied > m.received
+		m.first, m.received, m.applied = r.Uint(maxSeq), r.Uint(maxSeq), r.Uint(maxSeq)
+		r.Require(m.first > 0 && m.first <= m.received+1 && m.applied <= m.received)
 		s.marks = append(s.marks, m)
 	}
-	for n := r.uint(MaxKept); n > 0 && !r.bad; n-- {
+	for n := r.Uint(MaxKept); n > 0 && !r.Failed(); n-- {
 		s.records = append(s.records, r.record())
 	}
-	if r.bad || len(r.p) > 0 {
+	if !r.Done() {
 		return update{}, errForm
 	}
 	return s, nil
@@ -107,9 +104,9 @@ func parseState(p []byte) (s update, err error) {
 
 // parseRecord reads a record that takes all of p.
 func parseRecord(p []byte) (Record, error) {
-	r := formReader{p: p}
+	r := decoder{varint.NewReader(p)}
 	rec := r.record()
-	if r.bad || len(r.p) > 0 {
+	if !r.Done() {
 		return Record{}, errForm
 	}
 	return rec, nil
@@ -118,57 +115,27 @@ func parseRecord(p []byte) (Record, error) {
 // maxSeq is the largest number of a record.
 const maxSeq = 1 << 48
 
-// A formReader reads values, and remembers errors. Its results are copies.
-type formReader struct {
-	p   []byte
-	bad bool
-}
+// The results of a decoder are copies.
+type decoder struct{ varint.Reader }
 
-func (r *formReader) take(n uint64) []byte {
-	if r.bad || n > uint64(len(r.p)) {
-		r.bad, r.p = true, nil
-		return nil
-	}
-	p := r.p[:n]
-	r.p = r.p[n:]
-	return p
-}
-
-func (r *formReader) byte() byte {
-	if p := r.take(1); p != nil {
-		return p[0]
-	}
-	return 0
-}
-
-func (r *formReader) uint(most uint64) uint64 {
-	v, n := binary.Uvarint(r.p)
-	if n <= 0 || v > most {
-		r.bad, r.p = true, nil
-		return 0
-	}
-	r.p = r.p[n:]
-	return v
-}
-
-func (r *formReader) name() string {
-	s := string(r.take(r.uint(64)))
-	r.bad = r.bad || nodename.Check(s) != nil
+func (r *decoder) name() string {
+	s := r.Text(64)
+	r.Require(nodename.Check(s) == nil)
 	return s
 }
 
-func (r *formReader) run() runID {
+func (r *decoder) run() runID {
 	id := runID{node: r.name()}
-	if p := r.take(8); p != nil {
+	if p := r.Take(8); p != nil {
 		id.run = binary.BigEndian.Uint64(p)
 	}
 	return id
 }
 
-func (r *formReader) record() Record {
+func (r *decoder) record() Record {
 	id := r.run()
-	rec := Record{Node: id.node, Run: id.run, Seq: r.uint(maxSeq), Kind: r.byte()}
-	rec.Payload = append(rec.Payload, r.take(r.uint(MaxPayload))...)
-	r.bad = r.bad || rec.Seq == 0 || len(rec.Payload) == 0
+	rec := Record{Node: id.node, Run: id.run, Seq: r.Uint(maxSeq), Kind: r.Byte()}
+	rec.Payload = append(rec.Payload, r.Bytes(MaxPayload)...)
+	r.Require(rec.Seq > 0 && len(rec.Payload) > 0)
 	return rec
 }

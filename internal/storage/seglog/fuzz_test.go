@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"weir/internal/format/varint"
 	"weir/internal/storage/disk/disktest"
 )
 
@@ -68,7 +69,7 @@ func FuzzPayload(f *testing.F) {
 	bod := appendBody(nil, e.Key(), 3)
 	f.Add(byte(publish), byte(checkpoint), pub)
 	f.Add(byte(publish), byte(carried), pub[:len(pub)-1])
-	f.Add(byte(blob), byte(0), append(appendString(nil, "init"), 1, 2, 3))
+	f.Add(byte(blob), byte(0), append(varint.AppendString(nil, "init"), 1, 2, 3))
 	f.Add(byte(body), byte(0), bod)
 	f.Add(byte(whole), byte(0), appendWhole(nil, preambleSize, 9))
 	index := appendItem(nil, item{kind: publish, off: preambleSize, payload: pub})

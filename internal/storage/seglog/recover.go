@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"weir/internal/format/varint"
 )
 
 // searchBytes bounds how much of damaged files one recovery searches for records.
@@ -139,7 +142,7 @@ func (r *recovery) file(id uint64, budget *int64) error {
 
 // take folds one record.
 func (r *recovery) take(sf *scanned, it item) {
-	d := decoder{p: it.payload, names: r.names}
+	d := decoder{Reader: varint.NewReader(it.payload), names: r.names}
 	bad := false
 	switch it.kind {
 	case publish:
@@ -148,19 +151,19 @@ func (r *recovery) take(sf *scanned, it item) {
 			break
 		}
 		state, entries := d.publish()
-		bad = !d.done()
+		bad = !d.Done()
 		if !bad {
 			r.publish(sf, it, state, entries)
 		}
 	case blob:
-		name, size, sum := d.name(), d.uvarint(), d.uint32()
-		bad = !d.done()
+		name, size, sum := d.name(), d.Uint(math.MaxUint64), d.uint32()
+		bad = !d.Done()
 		if !bad {
 			r.blob(sf, it.off, name, size, sum)
 		}
 	case body:
 		k, _ := d.body()
-		bad = !d.done()
+		bad = !d.Done()
 		if !bad {
 			r.body(sf, k, it)
 		}
@@ -253,8 +256,8 @@ func (r *recovery) blob(sf *scanned, off int64, name string, size uint64, want u
 	if err == nil && (uint64(len(p)) != size || sum(p) != want) {
 		err = ErrDamaged
 	}
-	d := decoder{p: p}
-	if err == nil && (d.name() != name || d.bad) {
+	d := decoder{Reader: varint.NewReader(p)}
+	if err == nil && (d.name() != name || d.Failed()) {
 		err = ErrDamaged
 	}
 	if err != nil {
@@ -262,8 +265,9 @@ func (r *recovery) blob(sf *scanned, off int64, name string, size uint64, want u
 		r.cut(Cut{sf.scan.name, off, int64(size), "blob " + name + ": " + err.Error()})
 		return
 	}
-	r.out.Blobs[name] = append([]byte{}, d.p...)
-	r.blobs += int64(len(name) + len(d.p))
+	content := d.Take(d.Len())
+	r.out.Blobs[name] = append([]byte{}, content...)
+	r.blobs += int64(len(name) + len(content))
 	sf.blobs[name] = true
 }
 

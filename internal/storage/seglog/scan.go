@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+
+	"weir/internal/format/varint"
 )
 
 // An item is what a record says, whether it was read in its place or in the seal.
@@ -129,7 +131,7 @@ func (s *scan) record(off int64) (next int64) {
 	case publish:
 		s.take(item{kind: publish, flags: h.flags, off: off, payload: bytes.Clone(p)})
 	case blob:
-		d := decoder{p: p}
+		d := decoder{Reader: varint.NewReader(p)}
 		s.take(item{kind: blob, off: off, payload: appendBlobItem(nil, d.name(), h.size, h.sum)})
 	case body:
 		return s.body(h, bytes.Clone(p))
@@ -145,10 +147,10 @@ func (s *scan) record(off int64) (next int64) {
 
 // body takes a body if its end is there, and returns where the next record is.
 func (s *scan) body(h header, p []byte) (next int64) {
-	d := decoder{p: p}
+	d := decoder{Reader: varint.NewReader(p)}
 	k, size := d.body()
 	from := h.end()
-	if !d.done() || size > s.size-from-wholeSize {
+	if !d.Done() || size > s.size-from-wholeSize {
 		s.cut(Cut{s.name, h.off, s.size - h.off, fmt.Sprintf("torn body %s %d", k.Stream, k.Number)})
 		return s.size
 	}

@@ -1,6 +1,11 @@
 package seglog
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math"
+
+	"weir/internal/format/varint"
+)
 
 // The seal at the end of a file repeats what all its records say, so that a day
 // of files is recovered by one read of each, whatever lies between. It is written
@@ -8,7 +13,7 @@ import "encoding/binary"
 
 // appendBlobItem is what the seal says of a blob in place of its bytes.
 func appendBlobItem(b []byte, name string, size int, sum uint32) []byte {
-	b = appendString(b, name)
+	b = varint.AppendString(b, name)
 	b = binary.AppendUvarint(b, uint64(size))
 	return binary.LittleEndian.AppendUint32(b, sum)
 }
@@ -17,7 +22,7 @@ func appendBlobItem(b []byte, name string, size int, sum uint32) []byte {
 func appendItem(b []byte, it item) []byte {
 	b = append(b, byte(it.kind), it.flags)
 	b = binary.AppendUvarint(b, uint64(it.off))
-	b = appendString(b, it.payload)
+	b = varint.AppendString(b, it.payload)
 	if it.kind == body {
 		b = binary.LittleEndian.AppendUint32(b, it.ref.Sum)
 	}
@@ -26,31 +31,25 @@ func appendItem(b []byte, it item) []byte {
 
 // item is the reverse of appendItem. end is where the records end.
 func (d *decoder) item(id uint64, end int64) (it item) {
-	head := d.take(2)
+	head := d.Take(2)
 	if head == nil {
 		return it
 	}
 	it.kind, it.flags = kind(head[0]), head[1]
-	off := d.uvarint()
-	n := d.uvarint()
-	it.payload = d.take(n)
-	if off > uint64(end) || d.bad {
-		d.bad = true
+	it.off, it.payload = int64(d.Uint(uint64(end))), d.Bytes(math.MaxInt)
+	if d.Failed() {
 		return it
 	}
-	it.off = int64(off)
 	switch it.kind {
 	case publish, blob:
 	case body:
-		b := decoder{p: it.payload}
+		b := decoder{Reader: varint.NewReader(it.payload)}
 		_, size := b.body()
 		it.ref = Ref{id, it.off + headerSize + int64(len(it.payload)), size, d.uint32()}
 		// What it names is there, so far as this file goes.
-		if !b.done() || it.ref.Offset > end || size > end-it.ref.Offset-wholeSize {
-			d.bad = true
-		}
+		d.Require(b.Done() && it.ref.Offset <= end && size <= end-it.ref.Offset-wholeSize)
 	default:
-		d.bad = true
+		d.Require(false)
 	}
 	return it
 }
@@ -79,15 +78,15 @@ func (s *scan) fromSeal() bool {
 		return false
 	}
 	p = append([]byte(nil), p[:len(p)-8]...) // items are kept, the window is not
-	for d := (decoder{p: p}); len(d.p) > 0; {
+	for d := (decoder{Reader: varint.NewReader(p)}); d.Len() > 0; {
 		d.item(s.id, off)
-		if d.bad {
+		if d.Failed() {
 			return false
 		}
 	}
 	s.known, s.nonce, s.end, s.durable = true, h.nonce, s.size, s.size
 	s.sealed, s.clean = true, h.flags&clean != 0
-	for d := (decoder{p: p}); len(d.p) > 0; {
+	for d := (decoder{Reader: varint.NewReader(p)}); d.Len() > 0; {
 		s.take(d.item(s.id, off))
 	}
 	return true

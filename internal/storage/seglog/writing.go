@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"weir/internal/format/varint"
 	"weir/internal/storage/disk"
 )
 
@@ -42,7 +43,7 @@ func (c *writing) note(b []byte) {
 		p := b[headerSize:][:h.size]
 		it := item{kind: h.kind, flags: h.flags, off: off, payload: p}
 		if h.kind == blob {
-			d := decoder{p: p}
+			d := decoder{Reader: varint.NewReader(p)}
 			it.payload = appendBlobItem(nil, d.name(), h.size, h.sum)
 		}
 		c.items(it)
@@ -206,7 +207,7 @@ func (l *Log) appendBlobs(b []byte, entries []numbered, blobs map[string][]byte)
 		if !ok {
 			p = blobs[name]
 		}
-		b = l.record(b, blob, 0, append(appendString(nil, name), p...))
+		b = l.record(b, blob, 0, append(varint.AppendString(nil, name), p...))
 		added = append(added, name)
 	}
 	return b, added
