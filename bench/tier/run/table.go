@@ -93,7 +93,6 @@ var paths = map[string][]tier.Name{
 	"internal/base/backoff":    {origin, edge, encoder},
 	"internal/base/cowmap":     {origin},
 	"internal/base/ordered":    {origin},
-	"internal/base/crc":        {origin, edge},
 	"internal/base/faultlog":   {wire, origin, edge, encoder},
 	"internal/base/keyring":    {origin},
 	"internal/base/loadcache":  {origin, edge},

@@ -11,7 +11,7 @@ import (
 
 	"github.com/klauspost/compress/flate"
 
-	"weir/internal/base/crc"
+	"weir/internal/format/gzipjoin"
 	"weir/internal/storage/spill"
 )
 
@@ -36,14 +36,13 @@ type Builder[T any] struct {
 	volume       *volume          // to which it writes
 	sound        map[*volume]bool // those of the earlier set in which pieces may stay
 	failed       error            // a write to it
-	squares      crc.Squares
-	compressor   *flate.Writer // nil: none was needed yet
-	text, blocks []byte        // their memory serves all pieces
+	compressor   *flate.Writer    // nil: none was needed yet
+	text, blocks []byte           // their memory serves all pieces
 }
 
 // NewBuilder returns a Builder for the set that follows an earlier one, which may be nil. Its files have no names.
 func NewBuilder[T any](disk spill.Disk, earlier *Set[T]) *Builder[T] {
-	b := &Builder[T]{disk: disk, earlier: cmp.Or(earlier, &Set[T]{}), squares: crc.NewSquares(),
+	b := &Builder[T]{disk: disk, earlier: cmp.Or(earlier, &Set[T]{}),
 		volume: &volume{text: &spill.Spool{Disk: disk}, deflated: &spill.Spool{Disk: disk}},
 		sound:  map[*volume]bool{}, kept: map[*Group[T]]bool{}}
 	for _, v := range b.earlier.volumes {
@@ -108,7 +107,7 @@ func (b *Builder[T]) Add(key Key, text func() ([]byte, error)) (*Piece, error) {
 	}
 	n := int64(len(plain))
 	b.Compressed += n
-	p := Piece{key: key, text: span{n: n}, crc: crc32.ChecksumIEEE(plain), shift: b.squares.Power(8 * uint64(n)),
+	p := Piece{key: key, text: span{n: n}, crc: crc32.ChecksumIEEE(plain), shift: gzipjoin.IEEE.Shift(n),
 		digest: KeyOf(b.blocks), blocksCRC: crc32.ChecksumIEEE(b.blocks)}
 	return b.store(p, plain)
 }
@@ -236,9 +235,8 @@ func (b *Builder[T]) read(p *Piece) (err error) {
 
 // deflate puts the blocks of a text into b.blocks.
 func (b *Builder[T]) deflate(text []byte) (err error) {
-	if n := len(text); n < minDeflated { // a stored block: RFC 1951 section 3.2.4
-		b.blocks = append(b.blocks[:0], 0, byte(n), byte(n>>8), byte(^n), byte(^n>>8))
-		b.blocks = append(b.blocks, text...)
+	if len(text) < minDeflated {
+		b.blocks = gzipjoin.AppendStored(b.blocks[:0], text, false)
 		return nil
 	}
 	out := bytes.NewBuffer(b.blocks[:0])

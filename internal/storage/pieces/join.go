@@ -3,20 +3,12 @@ package pieces
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/binary"
 	"encoding/hex"
 	"io"
 	"sort"
 	"strings"
 
-	"weir/internal/base/crc"
-)
-
-const (
-	// gzipHeader is that of RFC 1952 section 2.3: DEFLATE, no name, no time, an unknown system.
-	gzipHeader = "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff"
-	// lastBlock is an empty block that ends a stream.
-	lastBlock = "\x03\x00"
+	"weir/internal/format/gzipjoin"
 )
 
 // Text returns the texts of pieces in a row.
@@ -43,16 +35,15 @@ func (s savedText) ReadAt(p []byte, off int64) (int, error) {
 	return from.ReadAt(p, start+off)
 }
 
-// Gzip returns [Text] as one gzip member. RFC 1952 allows several, but the decoders of many apps stop after the first.
+// Gzip returns [Text] as one gzip member.
 func Gzip(all []*Piece) *io.SectionReader {
 	var j joined
-	j.add(strings.NewReader(gzipHeader), span{0, int64(len(gzipHeader))})
+	j.add(strings.NewReader(gzipjoin.Header), span{0, int64(len(gzipjoin.Header))})
 	for _, p := range all {
 		j.add(p.volume.deflated, p.deflated)
 	}
 	sum, size := Sum(all)
-	trailer := binary.LittleEndian.AppendUint32([]byte(lastBlock), sum)
-	trailer = binary.LittleEndian.AppendUint32(trailer, uint32(size)) // "modulo 2^32" (section 2.3.1)
+	trailer := gzipjoin.AppendTrailer([]byte(gzipjoin.LastBlock), sum, size)
 	j.add(bytes.NewReader(trailer), span{0, int64(len(trailer))})
 	return io.NewSectionReader(&j, 0, j.size)
 }
@@ -60,7 +51,7 @@ func Gzip(all []*Piece) *io.SectionReader {
 // Sum returns the CRC-32 and the length of [Text].
 func Sum(all []*Piece) (sum uint32, size int64) {
 	for _, p := range all {
-		sum = crc.Multiply(sum, p.shift) ^ p.crc
+		sum = gzipjoin.IEEE.Combine(sum, p.crc, p.shift)
 		size += p.text.n
 	}
 	return sum, size

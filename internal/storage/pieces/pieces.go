@@ -17,6 +17,7 @@ import (
 
 	"github.com/klauspost/compress/flate"
 
+	"weir/internal/format/gzipjoin"
 	"weir/internal/storage/spill"
 )
 
@@ -160,7 +161,7 @@ type inflater struct{ piece *Piece }
 // ReadAt implements [io.ReaderAt].
 func (i inflater) ReadAt(p []byte, off int64) (int, error) {
 	blocks := io.NewSectionReader(i.piece.volume.deflated, i.piece.deflated.off, i.piece.deflated.n)
-	text := flate.NewReader(io.MultiReader(blocks, strings.NewReader(lastBlock)))
+	text := flate.NewReader(io.MultiReader(blocks, strings.NewReader(gzipjoin.LastBlock)))
 	if _, err := io.CopyN(io.Discard, text, off); err != nil {
 		return 0, err
 	}

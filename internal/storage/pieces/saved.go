@@ -14,7 +14,7 @@ import (
 	"strings"
 	"sync"
 
-	"weir/internal/base/crc"
+	"weir/internal/format/gzipjoin"
 	"weir/internal/storage/spill"
 )
 
@@ -122,14 +122,13 @@ func Load[T, A any](disk spill.Disk) (_ *Set[T], about A, _ error) {
 		}
 		s.volumes, volumes[v.name] = append(s.volumes, v), v
 	}
-	squares := crc.NewSquares()
 	var all []*Piece
 	for _, at := range x.Places {
 		r, first := records[at.Volume][at.Place], len(all)
 		for _, saved := range r.Pieces {
 			p := &Piece{volume: volumes[saved.Volume], key: Key(saved.Key), digest: Key(saved.Digest), crc: saved.TextCRC, blocksCRC: saved.BlocksCRC,
 				text: span{saved.Text[0], saved.Text[1]}, deflated: span{saved.Blocks[0], saved.Blocks[1]}}
-			p.shift = squares.Power(8 * uint64(p.text.n))
+			p.shift = gzipjoin.IEEE.Shift(p.text.n)
 			p.isTextWhole = sync.OnceValue(p.checkText)
 			all = append(all, p)
 		}

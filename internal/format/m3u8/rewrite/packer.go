@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 
-	"weir/internal/base/crc"
+	"weir/internal/format/gzipjoin"
 )
 
 // A packer compresses a text with holes for a query whose bytes are not known yet.
@@ -136,7 +136,7 @@ func (p *packer) checksum() (sum, factor uint32) {
 			query = query[:min(left, len(query))]
 			sum = crc32.Update(sum, crc32.IEEETable, query)
 		}
-		factor = behind(factor, hole-at+p.query) ^ crc.One
+		factor = behind(factor, hole-at+p.query) ^ gzipjoin.One
 		at, query = hole, zeros[:min(p.query, len(zeros))]
 	}
 	return crc32.Update(sum, crc32.IEEETable, p.text[at:]), behind(factor, len(p.text)-at)

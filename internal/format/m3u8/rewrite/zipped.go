@@ -1,14 +1,10 @@
 package rewrite
 
 import (
-	"bytes"
-	"compress/flate"
-	"encoding/binary"
 	"hash/crc32"
 	"sort"
-	"sync"
 
-	"weir/internal/base/crc"
+	"weir/internal/format/gzipjoin"
 )
 
 // A Zipped is the result of [Splice], compressed with gzip, for all queries of one length. It is
@@ -34,13 +30,7 @@ type Stretch struct {
 	factor uint32
 }
 
-const (
-	// gzipHead is the header of RFC 1952 section 2.3: deflate, no name, no time, an unknown system.
-	gzipHead = "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff"
-	// gzipLast is an empty block that is the last; checksum and length follow it.
-	gzipLast = "\x03\x00"
-	gzipTail = len(gzipLast) + 8
-)
+const gzipTail = len(gzipjoin.LastBlock) + gzipjoin.TrailerSize
 
 // Zip compresses a playlist with the given [QuerySlots] for queries of n bytes, as [EscapeQuery] returns
 // them.
@@ -68,20 +58,10 @@ func Pack(text []byte, slots []QuerySlot, n int) *Stretch {
 	return s
 }
 
-var compressors = sync.Pool{New: func() any {
-	w, _ := flate.NewWriter(nil, flate.DefaultCompression) // the level is valid
-	return w
-}}
-
 // Deflate is [Pack] for a text without slots and a query of no bytes. It takes longer, and compresses better.
 func Deflate(text []byte) *Stretch {
-	w := compressors.Get().(*flate.Writer)
-	defer compressors.Put(w)
-	var out bytes.Buffer
-	w.Reset(&out)
-	_, _ = w.Write(text) // a bytes.Buffer does not fail
-	_ = w.Flush()
-	return &Stretch{plain: len(text), pieces: [][]byte{bytes.Clone(out.Bytes())}, size: out.Len(), zeros: crc32.ChecksumIEEE(text)}
+	blocks := gzipjoin.Deflate(text)
+	return &Stretch{plain: len(text), pieces: [][]byte{blocks}, size: len(blocks), zeros: crc32.ChecksumIEEE(text)}
 }
 
 // Len returns about how much memory it takes, in bytes.
@@ -90,14 +70,11 @@ func (s *Stretch) Len() int { return s.size }
 // Join returns the playlist that consists of the stretches, all for queries of one length.
 func Join(list ...*Stretch) *Zipped {
 	z := &Zipped{list: list, ends: make([]int, len(list)), query: list[0].query}
-	end, x := len(gzipHead), crc.Squares{}
-	if len(list) > 1 {
-		x = crc.NewSquares()
-	}
+	end := len(gzipjoin.Header)
 	for i, s := range list {
 		if i > 0 { // what stands n bytes before the end counts x^8n times
-			behind := x.Power(8 * uint64(s.plain))
-			z.zeros, z.factor = crc.Multiply(z.zeros, behind), crc.Multiply(z.factor, behind)
+			behind := gzipjoin.IEEE.Shift(int64(s.plain))
+			z.zeros, z.factor = gzipjoin.IEEE.Multiply(z.zeros, behind), gzipjoin.IEEE.Multiply(z.factor, behind)
 		}
 		z.zeros, z.factor, z.plain = z.zeros^s.zeros, z.factor^s.factor, z.plain+s.plain
 		end += s.size
@@ -115,7 +92,7 @@ func (z *Zipped) Len() int { return z.ends[len(z.ends)-1] + gzipTail }
 // Append appends the playlist with the query, which must have the length that z was made for.
 func (z *Zipped) Append(dst []byte, query string) []byte {
 	z.check(query)
-	dst = append(dst, gzipHead...)
+	dst = append(dst, gzipjoin.Header...)
 	var written []byte // the last place of the query
 	for _, s := range z.list {
 		for i, piece := range s.pieces {
@@ -139,9 +116,9 @@ func (z *Zipped) check(query string) {
 func (z *Zipped) appendTail(dst, query []byte) []byte {
 	sum := z.zeros
 	if z.factor != 0 {
-		sum ^= crc.Multiply(remainder(query), z.factor)
+		sum ^= gzipjoin.IEEE.Multiply(remainder(query), z.factor)
 	}
-	return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(append(dst, gzipLast...), sum), uint32(z.plain))
+	return gzipjoin.AppendTrailer(append(dst, gzipjoin.LastBlock...), sum, int64(z.plain))
 }
 
 // For returns the same as Append without copying the shared bytes.
@@ -166,7 +143,7 @@ func (a *Answer) Len() int { return a.z.Len() }
 // From returns the bytes from an offset on, as many as are in one piece; none at the end.
 func (a *Answer) From(off int) []byte {
 	z := a.z
-	if off < len(gzipHead) {
+	if off < len(gzipjoin.Header) {
 		return gzipStart[off:]
 	}
 	i := sort.SearchInts(z.ends, off+1)
@@ -190,4 +167,4 @@ func (a *Answer) From(off int) []byte {
 	panic("BUG: playlist: a stretch shorter than its size")
 }
 
-var gzipStart = []byte(gzipHead)
+var gzipStart = []byte(gzipjoin.Header)

@@ -2,10 +2,9 @@ package dvr
 
 import (
 	"bytes"
-	"compress/flate"
-	"io"
 	"sync"
 
+	"weir/internal/format/gzipjoin"
 	"weir/internal/media"
 	"weir/origin/internal/output/hls"
 	"weir/playlist"
@@ -77,30 +76,11 @@ func renderBlock(dir string, encrypt func(*media.Segment), gzip bool, list []med
 	*room = run.Text
 	t.version, t.sum = run.Version, checksumOf(run.Text)
 	if gzip {
-		t.text = deflate(run.Text)
+		t.text = gzipjoin.Deflate(run.Text)
 	} else {
 		t.text = bytes.Clone(run.Text)
 	}
 	return t
-}
-
-// deflaters is a pool because compressors are large.
-var deflaters = sync.Pool{New: func() any {
-	w, _ := flate.NewWriter(io.Discard, flate.DefaultCompression) // the level is valid
-	return w
-}}
-
-// deflate compresses text so that other compressed text can stand before it and behind it: it refers to
-// nothing before it, and ends with a whole byte and no last block.
-func deflate(text []byte) []byte {
-	b := bytes.NewBuffer(make([]byte, 0, len(text)/12+64))
-	w := deflaters.Get().(*flate.Writer)
-	w.Reset(b)
-	_, _ = w.Write(text) // a bytes.Buffer does not fail
-	_ = w.Flush()
-	w.Reset(io.Discard) // or it would hold on to b
-	deflaters.Put(w)
-	return b.Bytes()
 }
 
 // blocks is a cache of blocks, bounded by the bytes of their text.

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"hash/crc32"
+
+	"weir/internal/format/gzipjoin"
 )
 
 // A checksum is the length of a text and two CRCs, which are known of a whole once they are of its
@@ -14,22 +16,15 @@ type checksum struct {
 	next [2]uint32 // what those of a text before it are multiplied by: x^8n
 }
 
-var crcTables = [2]*crc32.Table{crc32.IEEETable, crc32.MakeTable(crc32.Castagnoli)}
-
-// Polynomials are written as CRCs have them: the highest bit is that of x^0.
-const polynomialOne = 1 << 31
-
-var zeroBytes [4 << 10]byte
+var (
+	crcs      = [2]*gzipjoin.CRC{gzipjoin.IEEE, gzipjoin.Castagnoli}
+	crcTables = [2]*crc32.Table{crc32.IEEETable, crc32.MakeTable(crc32.Castagnoli)}
+)
 
 func checksumOf(text []byte) checksum {
 	s := checksum{n: int64(len(text))}
-	for i, table := range crcTables {
-		s.sums[i] = crc32.Update(0, table, text)
-		x := ^uint32(polynomialOne) // each byte of zeroBytes multiplies the remainder so far by x^8
-		for n := len(text); n > 0; n -= len(zeroBytes) {
-			x = crc32.Update(x, table, zeroBytes[:min(n, len(zeroBytes))])
-		}
-		s.next[i] = ^x
+	for i, crc := range crcs {
+		s.sums[i], s.next[i] = crc32.Checksum(text, crcTables[i]), crc.Shift(s.n)
 	}
 	return s
 }
@@ -37,19 +32,10 @@ func checksumOf(text []byte) checksum {
 // then is the sum of a text with another behind it.
 func (s checksum) then(o checksum) checksum {
 	s.n += o.n
-	for i, polynomial := range [2]uint32{crc32.IEEE, crc32.Castagnoli} {
-		s.sums[i] = product(polynomial, s.sums[i], o.next[i]) ^ o.sums[i]
+	for i, crc := range crcs {
+		s.sums[i] = crc.Combine(s.sums[i], o.sums[i], o.next[i])
 	}
 	return s // next stays that of the first part: nothing stands before the whole
-}
-
-// product multiplies two polynomials modulo a third.
-func product(modulo, a, b uint32) (p uint32) {
-	for ; a != 0; a <<= 1 {
-		p ^= b & -(a >> 31)
-		b = b>>1 ^ modulo&-(b&1)
-	}
-	return p
 }
 
 // tag names the text.

@@ -1,8 +1,7 @@
 package dvr
 
 import (
-	"encoding/binary"
-
+	"weir/internal/format/gzipjoin"
 	"weir/internal/media"
 	"weir/internal/transport/web"
 	"weir/origin/internal/output/hls"
@@ -217,22 +216,15 @@ func (c *Cache) join(of *media.Listing, gzip bool, first *media.Segment, all sum
 	return p
 }
 
-// gzipOf returns texts as one gzip stream (RFC 1952), where all but the first and the last are compressed
-// already. Those two are short, and stored as they are (RFC 1951 section 3.2.4).
+// gzipOf returns texts as one gzip member, where all but the first and the last are compressed already. Those two are
+// short, and stored as they are.
 func gzipOf(texts [][]byte, size int, sum *checksum) []byte {
+	const framing = len(gzipjoin.Header) + 2*gzipjoin.StoredOverhead + gzipjoin.TrailerSize
 	n := len(texts) - 1
-	out := make([]byte, 0, size+len(texts[0])+len(texts[n])+28)
-	out = append(out, "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff"...)
-	out = appendStored(out, texts[0], 0)
+	out := append(make([]byte, 0, size+len(texts[0])+len(texts[n])+framing), gzipjoin.Header...)
+	out = gzipjoin.AppendStored(out, texts[0], false)
 	for _, text := range texts[1:n] {
 		out = append(out, text...)
 	}
-	out = appendStored(out, texts[n], 1)
-	return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(out, sum.sums[0]), uint32(sum.n))
-}
-
-// appendStored appends a block of less than 64 KiB that is not compressed.
-func appendStored(out, text []byte, last byte) []byte {
-	n := uint16(len(text))
-	return append(append(out, last, byte(n), byte(n>>8), byte(^n), byte(^n>>8)), text...)
+	return gzipjoin.AppendTrailer(gzipjoin.AppendStored(out, texts[n], true), sum.sums[0], sum.n)
 }
