@@ -228,8 +228,7 @@ func acmeTenEdgesPlaceOneOrder(t *testing.T) {
 		t.Error("the new edge shows another certificate")
 	}
 
-	// An edge without tls.acme refuses letters quietly. One of an earlier release does not know their path, and must
-	// refuse them with the same status.
+	// An edge without tls.acme refuses letters quietly.
 	var to cluster.Peer
 	eventually(t, "the new edge knows the one without tls.acme", func() bool {
 		for _, p := range e.edge.alivePeers() {
@@ -239,18 +238,16 @@ func acmeTenEdgesPlaceOneOrder(t *testing.T) {
 		}
 		return to != nil
 	})
-	for _, path := range []string{acme.Path, acme.Path + "-unknown"} {
-		if strings.Contains(e.log.String(), "answered 405") || strings.Contains(plain.log.String(), "peer refused") {
-			t.Error("edges with and without tls.acme take each other for a fault")
-		}
-		resp, err := cluster.Aside(to).Serve(t.Context(), ledger.Letter(path, []byte("sealed")))
-		if err != nil {
-			t.Fatal(err)
-		}
-		resp.Close()
-		if resp.Status != http.StatusMethodNotAllowed {
-			t.Errorf("POST %s: %d, want 405", path, resp.Status)
-		}
+	resp, err := cluster.Aside(to).Serve(t.Context(), ledger.Letter(acme.Path, []byte("sealed")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp.Close()
+	if resp.Status != http.StatusMethodNotAllowed {
+		t.Errorf("POST %s: %d, want 405", acme.Path, resp.Status)
+	}
+	if strings.Contains(e.log.String(), "answered 405") || strings.Contains(plain.log.String(), "peer refused") {
+		t.Error("edges with and without tls.acme take each other for a fault")
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 
 // blocking returns what the API shuts viewers out with.
 func (e *edgeNode) blocking() admin.Blocking {
-	return admin.Blocking{Subscriber: e.subscriberName, AwaitSubscriber: e.sessions.AwaitSubscriber, Unable: e.unableToConfirm,
+	return admin.Blocking{Subscriber: e.subscriberName, AwaitSubscriber: e.sessions.AwaitSubscriber, Lost: e.lostPermanentEdges,
 		Blocked: e.sessions.Blocked,
 		Shared: func() (proxies, exempt []netip.Prefix) {
 			c := &e.live.get().Clients
@@ -27,20 +27,16 @@ func (e *edgeNode) subscriberName(name string) string {
 	return ""
 }
 
-// unableToConfirm returns the members of release 1.1, and the lost ones, which may still have viewers. An autoscaled edge
-// that is lost is gone.
-func (e *edgeNode) unableToConfirm() (outdated, lost []string) {
+// lostPermanentEdges returns the lost members, which may still have viewers. An autoscaled edge that is lost is gone.
+func (e *edgeNode) lostPermanentEdges() (lost []string) {
 	c := e.seat.Cluster()
 	if c == nil {
-		return nil, nil
+		return nil
 	}
 	for _, m := range c.Members() {
-		switch {
-		case m.State != cluster.Lost && !m.Blocks:
-			outdated = append(outdated, m.Name)
-		case m.State == cluster.Lost && !c.IsAutoscaled(m.Name):
+		if m.State == cluster.Lost && !c.IsAutoscaled(m.Name) {
 			lost = append(lost, m.Name)
 		}
 	}
-	return outdated, lost
+	return lost
 }

@@ -154,7 +154,7 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 		return err
 	}
 	keys := watermarks.New(watermarks.Options{Records: db, Sync: db.Sync, Log: b.log})
-	b.lineup = &channels.Lineup{Config: b.live.get, PictureKey: keys.Pictures, Unmarking: b.reports.unmarking}
+	b.lineup = &channels.Lineup{Config: b.live.get, PictureKey: keys.Pictures}
 	lists, err := sources.Open(context.Background(), db)
 	if err != nil { // the node starts without its database too
 		b.log.Warn("sources cannot be brought up to date, retrying", "error", err)

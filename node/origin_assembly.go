@@ -200,8 +200,7 @@ func (b *originNode) openTitles(cfg *config.Origin, later *lateParts) (err error
 		return err
 	}
 	b.lineup = &channels.Lineup{Config: b.env.config, Added: b.records.added, Stored: b.schedules.stored,
-		Policy: b.encryption.service.Policy, Abilities: b.encryption.service, Publishers: b.publishers.All, PictureKey: b.watermarks.Pictures,
-		Unmarking: b.reports.unmarking}
+		Policy: b.encryption.service.Policy, Abilities: b.encryption.service, Publishers: b.publishers.All, PictureKey: b.watermarks.Pictures}
 	b.carryFFmpeg(b.lineup)
 	b.titles = &titleIndex{lineup: b.lineup, playout: b.schedules.Playout, videos: b.videos}
 	later.titles.bind(b.titles)

@@ -86,9 +86,6 @@ func (p *reportsPart) taking(next web.Handler, trustOf func(*web.Request) report
 	})
 }
 
-// unmarking is [reports.Exchange.Unmarking], for parts that are made before the exchange.
-func (p *reportsPart) unmarking() string { return p.exchange.Unmarking() }
-
 // addOrigin has an origin compared with the other nodes.
 func (p *reportsPart) addOrigin(inForce func() *config.Origin, k *drm.Keys, e *encryption.Service) {
 	p.traits = append(p.traits, func(t reports.Traits, f *reports.Fingerprints) {

@@ -139,12 +139,12 @@ func TestAChangeOfALoginOutlastsFaultyOrigins(t *testing.T) {
 	o := newOperator(t, profilesOrigin(t))
 	origin := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: o.Addrs().Viewers})
 	origin.FlushInterval, origin.ErrorLog = -1, log.New(io.Discard, "", 0)
-	var isEarlier atomic.Bool
+	var confirmsNothing atomic.Bool
 	faulty := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path != profile.Path:
 			origin.ServeHTTP(w, r)
-		case isEarlier.Load(): // it sees an empty batch
+		case confirmsNothing.Load():
 			w.Header().Set("Content-Type", "application/vnd.weir.profiles+json")
 			fmt.Fprint(w, "{}")
 		default: // the response is lost
@@ -157,9 +157,9 @@ func TestAChangeOfALoginOutlastsFaultyOrigins(t *testing.T) {
 	c.Origins, c.Xtream.Serve = []string{faulty.URL}, true
 	tv := openApp(t, c, o.linkOf("ann")).changes("account/logout", thePassword)
 
-	isEarlier.Store(true)
+	confirmsNothing.Store(true)
 	tv.gets("503 change_unconfirmed", "account/password", toOwnPassword)
-	isEarlier.Store(false)
+	confirmsNothing.Store(false)
 	o.end(t)
 	tv.gets("503 change_unconfirmed", "account/password", toOwnPassword)
 	tv.gets("200", "account", "")

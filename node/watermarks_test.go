@@ -4,15 +4,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
-	"net/http"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"weir/internal/protocol/api"
-	"weir/internal/transport/web"
 	"weir/node/config"
-	"weir/node/control/reports"
 	"weir/origin/backup"
 )
 
@@ -39,22 +35,6 @@ func TestTheKeyForWatermarksOutlastsARestoreAndIsInSnapshots(t *testing.T) {
 	}
 	if stored, _ := json.Marshal(key); !bytes.Contains(unpacked.Bytes(), stored) {
 		t.Errorf("the snapshot %q lacks the key", files)
-	}
-}
-
-// An edge of an earlier release would send variant A to all.
-func TestAWatermarkIsRefusedDuringAnUpgrade(t *testing.T) {
-	t.Parallel()
-	o, ctx := newOperator(t, profilesOrigin(t)), t.Context()
-	post := &web.Request{Method: http.MethodPost, Body: strings.NewReader(`{"id": "1", "name": "old-edge"}`)}
-	resp, err := o.reports.exchange.ServeOrigin(post, reports.Member)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp.Close()
-	_, err = o.Confirming(true).Define(ctx, "tv", api.Settings{"input": "test", "watermark": true})
-	if err == nil || !strings.Contains(err.Error(), "upgrade old-edge first") {
-		t.Error(err)
 	}
 }
 

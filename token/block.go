@@ -20,8 +20,7 @@ const (
 	blockKept = LongestBlock + 24*time.Hour
 )
 
-// blockPrefix begins the value of a revocation by token that is a block. Edges of release 1.1 refuse any other [RevokedBy],
-// also in their files. In this form they store a block and pass it on, and enforce it once they are upgraded.
+// blockPrefix begins the value of a revocation by token that is a block. Edges store blocks in this form.
 const blockPrefix = "weir:block:"
 
 // BlockKind says whom a [Block] refuses.

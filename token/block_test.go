@@ -19,7 +19,7 @@ func block(t testing.TB, r *Revocations, b Block, life time.Duration) {
 	}
 	x, err := r.Next(x, blockedAt)
 	if err == nil {
-		err = x.Check() // as in release 1.1, whose edges then keep it
+		err = x.Check()
 	}
 	if err == nil {
 		_, err = r.Keep(x, blockedAt)

@@ -99,20 +99,17 @@ func changeBlock(f *edgeFlags, e env, yes bool, change func(*api.Client) (api.Bl
 	if b.Warning != "" {
 		printWarnings(e, []string{b.Warning})
 	}
-	var faults []error
-	if len(b.Outdated) > 0 {
-		faults = append(faults, fmt.Errorf("not in force on %s: these edges enforce it once they are upgraded", strings.Join(b.Outdated, ", ")))
-	}
+	var unsaved error
 	if b.Unsaved != "" {
-		faults = append(faults, fmt.Errorf("not saved, so a restart of the edge loses it: %s", b.Unsaved))
+		unsaved = fmt.Errorf("not saved, so a restart of the edge loses it: %s", b.Unsaved)
 	}
-	return errors.Join(unconfirmed(&b.Confirmation), errors.Join(faults...))
+	return errors.Join(unconfirmed(&b.Confirmation), unsaved)
 }
 
 func blockText(b *api.BlockResult) string {
 	where := "on all edges"
 	if !b.Done {
-		where = fmt.Sprintf("on only %d of %d edges", b.Edges, b.Edges+len(b.Unconfirmed)+len(b.Outdated))
+		where = fmt.Sprintf("on only %d of %d edges", b.Edges, b.Edges+len(b.Unconfirmed))
 	}
 	until := at(b.Until, time.Now())
 	switch {
@@ -145,15 +142,12 @@ func (c *subscriberArg) callAndConfirm(ctx context.Context, e env, link bool, re
 		return err
 	}
 	got, err := client.CheckSubscriber(ctx, api.SubscriberCheck{Name: s.Name, Link: s.Link, Suspended: s.Suspended})
-	if isNotFound(err) { // an origin alone knows no edges, and an edge of release 1.1 cannot ask them
+	if isNotFound(err) { // an origin alone knows no edges
 		printWarnings(e, []string{"the change is stored, but this node cannot tell whether the edges have applied it: to be sure, give --admin of an edge"})
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("the change holds and needs no repeating, but no edge has confirmed it: %w", err)
-	}
-	if len(got.Outdated) > 0 {
-		printWarnings(e, []string{"these edges cannot confirm it before they are upgraded: " + strings.Join(got.Outdated, ", ")})
 	}
 	return unconfirmed(&got)
 }

@@ -113,7 +113,6 @@ func (c *Cluster) meta() meta {
 		started:  c.started,
 		lacks:    uint8(c.lacks.Load()),
 		public:   c.opts.Public,
-		blocks:   true,
 	}
 	m.autoscaled = c.autoscaled.Load()
 	if m.public != "" {

@@ -39,8 +39,7 @@ type Member struct {
 	Share    float64 `json:"share"`                         // of the keys of this node's zone, from 0 to 1
 	Lacks    int     `json:"lacks,omitempty"`               // percent of its weight that do not count at the moment
 
-	Gone   time.Duration `json:"-"` // since it was lost or began to drain
-	Blocks bool          `json:"-"` // it enforces blocks, which release 1.1 does not
+	Gone time.Duration `json:"-"` // since it was lost or began to drain
 }
 
 // Members returns all members that are alive or lost, by name.
@@ -81,7 +80,6 @@ func (c *Cluster) Members() []Member {
 
 func (m *member) describe(zone string) Member {
 	out := Member{Name: m.name, Self: m.self, State: Alive, Gossip: m.gossip, Zone: m.zone, Weight: m.weight, Protocol: int(m.protocol), Lacks: int(m.lacks)}
-	out.Blocks = m.blocks
 	switch {
 	case m.peer != nil:
 		out.Peer = m.peer.addr

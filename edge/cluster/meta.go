@@ -17,10 +17,8 @@ import (
 // fields are skipped, so that new ones can be added.
 //
 //	1 byte   version, 1
-//	1 byte   flags: bit 0 draining, bit 1 it reads notes, bit 2 it relays them, bit 3 it exchanges secrets,
-//	         bit 4 it proves its identity to viewers, bit 5 it is autoscaled and sends signed segments,
-//	         bit 6 it enforces blocks.
-//	         Only release 1.1 reads bits 1 to 4
+//	1 byte   flags: bit 0 draining, bit 5 it is autoscaled and sends signed segments, bit 6 it enforces blocks.
+//	         Bits 1 to 4 mean nothing, and a node of 1.2 sets them
 //	1 byte   protocol between peers
 //	uvarint  weight, 1 to 1000
 //	1 byte length, then the zone
@@ -40,7 +38,6 @@ type meta struct {
 	address  Address                        // only without public
 
 	autoscaled bool
-	blocks     bool
 }
 
 // Optional fields.
@@ -59,31 +56,21 @@ const (
 	maxZone      = 64
 	maxPeer      = 255
 	maxPublic    = 128
-	flagDraining = 1 << 0
-	flagNotes    = 1 << 1
-	flagRelays   = 1 << 2
-	flagSecrets  = 1 << 3
-	flagProves   = 1 << 4
 
+	flagDraining   = 1 << 0
 	flagAutoscaled = 1 << 5
-	flagBlocks     = 1 << 6
+	flagBlocks     = 1 << 6 // always set: an edge of 1.2 confirms no block while a member lacks it
 )
 
 // append encodes m in at most 24+4*auth.MaxKeys+maxZone+maxPeer+maxPublic bytes: memberlist panics
 // beyond 512.
 func (m meta) append(b []byte) []byte {
-	flags := byte(flagSecrets | flagProves)
+	flags := byte(flagBlocks)
 	if m.draining {
 		flags |= flagDraining
 	}
 	if m.autoscaled {
 		flags |= flagAutoscaled
-	}
-	if m.blocks {
-		flags |= flagBlocks
-	}
-	if m.public != "" {
-		flags |= flagNotes | flagRelays
 	}
 	b = append(b, metaVersion, flags, m.protocol)
 	b = binary.AppendUvarint(b, uint64(m.weight))
@@ -123,7 +110,6 @@ func parseMeta(b []byte) (m meta, err error) {
 		return meta{}, fmt.Errorf("node meta of version %d: this weir reads version %d", b[0], metaVersion)
 	}
 	m.draining, m.autoscaled, m.protocol = b[1]&flagDraining != 0, b[1]&flagAutoscaled != 0, b[2]
-	m.blocks = b[1]&flagBlocks != 0
 	w, n := binary.Uvarint(b[3:])
 	if n <= 0 {
 		return meta{}, errMeta

@@ -21,7 +21,7 @@ func TestMetaRoundTrips(t *testing.T) {
 		if got, err := parseMeta(append(b, "fields of a later weir"...)); err != nil || got != m {
 			t.Errorf("%+v with more behind it: %+v, %v", m, got, err)
 		}
-		least := meta{draining: m.draining, autoscaled: m.autoscaled, blocks: m.blocks, protocol: m.protocol, weight: m.weight, zone: m.zone, peer: m.peer}
+		least := meta{draining: m.draining, autoscaled: m.autoscaled, protocol: m.protocol, weight: m.weight, zone: m.zone, peer: m.peer}
 		needed := len(least.append(nil))
 		for i := range b {
 			if got, err := parseMeta(b[:i]); (err == nil) != (i >= needed) || err == nil && i < len(b) && got == m && m != least {
@@ -30,7 +30,7 @@ func TestMetaRoundTrips(t *testing.T) {
 		}
 	}
 	f(meta{protocol: 1, weight: 1, peer: ":1"})
-	f(meta{draining: true, autoscaled: true, blocks: true, protocol: 255, weight: maxWeight, zone: strings.Repeat("z", maxZone), peer: strings.Repeat("h", maxPeer-6) + ":65535"})
+	f(meta{draining: true, autoscaled: true, protocol: 255, weight: maxWeight, zone: strings.Repeat("z", maxZone), peer: strings.Repeat("h", maxPeer-6) + ":65535"})
 	f(meta{weight: 10, zone: "fra", peer: "10.1.2.3:8091"})
 	f(meta{weight: 10, zone: "fra", peer: "10.1.2.3:8091", lacks: 100})
 	f(meta{weight: 10, zone: "fra", peer: "10.1.2.3:8091", lacks: 1, keys: [auth.MaxKeys]auth.Fingerprint{1 << 31, 7, 8, 9}})

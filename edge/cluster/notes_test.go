@@ -51,12 +51,10 @@ func refusedRecords(t *testing.T, n *node) (sum float64) {
 	return sum
 }
 
-// Without these flags, an edge of release 1.1 sends a member no notes, secrets or reports, and fewer viewers.
-func TestMetaHasTheFlagsOfAllFeatures(t *testing.T) {
-	for public, want := range map[string]byte{"": 0b11000, "http://e": 0b11110} {
-		if got := (meta{weight: 1, peer: ":1", public: public}).append(nil)[1]; got != want {
-			t.Errorf("with the public address %q the flags are %05b, want %05b", public, got, want)
-		}
+// An edge of 1.2 confirms no block while a member lacks the flag.
+func TestMetaSaysThatBlocksAreEnforced(t *testing.T) {
+	if got := (meta{weight: 1, peer: ":1"}).append(nil)[1]; got != 1<<6 {
+		t.Errorf("the flags are %08b, want only bit 6", got)
 	}
 }
 

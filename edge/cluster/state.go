@@ -22,7 +22,7 @@ const (
 	peerFileHeader = "weir peers v1\n"
 	maxPeerFile    = 64 << 10 // bytes read of the file: 256 lines of at most 141 are 36 KiB
 
-	// autoscaledMark follows the address of a member that may vanish. Release 1.1 ignores a file that has one, and asks its seeds.
+	// autoscaledMark follows the address of a member that may vanish.
 	autoscaledMark = " autoscaled"
 )
 

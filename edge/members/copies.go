@@ -39,19 +39,19 @@ func (l *SessionList) ownMark(name string) string {
 
 // A copyState is an edge's response about its copy of a subscriber.
 type copyState struct {
-	Mark *string `json:"mark"` // nil: the edge is of release 1.1
-	Off  bool    `json:"off"`  // it admits no subscribers
+	Mark string `json:"mark"`
+	Off  bool   `json:"off"` // it admits no subscribers
 }
 
 func (l *SessionList) ownCopy(name string) copyState {
 	if l.Subscriber == nil {
-		return copyState{Mark: new(""), Off: true}
+		return copyState{Off: true}
 	}
-	return copyState{Mark: new(l.ownMark(name))}
+	return copyState{Mark: l.ownMark(name)}
 }
 
 // AwaitSubscriber waits until the copies of all edges have a subscriber's link and suspension, or ctx is done. It returns
-// which do. An edge of release 1.1 cannot tell, and is not waited for.
+// which do.
 func (l *SessionList) AwaitSubscriber(ctx context.Context, name, link string, suspended bool) []cluster.Ack {
 	want := markOf(link, suspended)
 	await := func(ack *cluster.Ack, read func() (copyState, error)) {
@@ -59,10 +59,8 @@ func (l *SessionList) AwaitSubscriber(ctx context.Context, name, link string, su
 			state, err := read()
 			if err != nil {
 				l.Log.Debug("an edge did not confirm a subscriber's change", "peer", ack.Member, "error", err)
-			} else if state.Mark == nil {
-				return
 			}
-			ack.Done = err == nil && (state.Off || *state.Mark == want)
+			ack.Done = err == nil && (state.Off || state.Mark == want)
 			if ack.Done || !backoff.Sleep(ctx, copyInterval) {
 				return
 			}
@@ -83,7 +81,7 @@ func (l *SessionList) AwaitSubscriber(ctx context.Context, name, link string, su
 }
 
 func fetchCopy(ctx context.Context, p cluster.Peer, name string) (state copyState, err error) {
-	query := url.Values{copyParameter: {name}, "subject": {name}, "limit": {"0"}} // the last two are for release 1.1
+	query := url.Values{copyParameter: {name}}
 	text, _, err := web.Fetch(ctx, p, &web.Request{Method: http.MethodGet, Path: SessionsPath, Query: query.Encode()}, maxSessionsText)
 	if err != nil {
 		return state, err

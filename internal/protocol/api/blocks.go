@@ -54,8 +54,6 @@ type Confirmation struct {
 	Done        bool     `json:"done"`                  // True if it is in force on all edges.
 	Edges       int      `json:"edges"`                 // How many edges have confirmed it.
 	Unconfirmed []string `json:"unconfirmed,omitempty"` // The edges that had not when the wait ended, and those that are lost.
-	// The edges of release 1.1. They enforce a block only once they are upgraded. They apply a subscriber's change, but cannot confirm it.
-	Outdated []string `json:"outdated,omitempty"`
 }
 
 // A BlockResult is a block that was just made or lifted.

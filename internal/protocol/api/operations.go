@@ -686,7 +686,7 @@ func Reasons() []Reason {
 		{ReasonShutsOutSeveral, "409", "The block would hit several accounts, or an edge has not said whom it would hit. The field lockout says how many. Repeat it with confirm=true."},
 		{ReasonCostsMore, "409", "The change turns a watermark on, and the field cost says what that needs. Repeat it with confirm=true."},
 		{"no_capacity", "409", "encoder.capacity has no room for the channel's watermark."},
-		{"unmarkable", "409", "The channel cannot have a watermark, because weir encodes no video for it, or a machine runs an earlier release."},
+		{"unmarkable", "409", "The channel cannot have a watermark, because weir encodes no video for it."},
 		{"no_end", "409", "The channel is no event with an end, so it cannot get extra time."},
 		{"no_input", "404", "weir does not encode this channel."},
 		{"not_issuing", "404, 409", "This edge signs no tokens. Set issue."},

@@ -37,7 +37,7 @@ type Session struct {
 	Issuer  string    `json:"issuer,omitempty"`  // The iss of their token, or weir:subscribers for a subscriber.
 	Subject string    `json:"subject,omitempty"` // The sub of their token, or the subscriber's name.
 	Session string    `json:"session,omitempty"` // The ID of the session.
-	Device  string    `json:"device,omitempty"`  // It names their device, to end its sessions by. Edges of release 1.1 send none.
+	Device  string    `json:"device,omitempty"`  // It names their device, to end its sessions by.
 	Channel string    `json:"channel"`           // The channel that they watch.
 	Address string    `json:"address"`           // Their IP address.
 	Player  string    `json:"player,omitempty"`  // The User-Agent of their player.

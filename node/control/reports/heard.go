@@ -12,14 +12,3 @@ func (x *Exchange) Heard() map[string]time.Time {
 	}
 	return all
 }
-
-// Unmarking names the first few machines whose release knows no watermarks; "": this node hears from none.
-func (x *Exchange) Unmarking() string {
-	var names []string
-	for _, r := range x.reports() {
-		if !r.Marks && r.isCurrent() {
-			names = append(names, r.Name)
-		}
-	}
-	return list(names)
-}

@@ -31,8 +31,8 @@ type Blocking struct {
 	Subscriber func(name string) string
 	// AwaitSubscriber returns which edges have a subscriber's link and suspension, once all do or ctx is done.
 	AwaitSubscriber func(ctx context.Context, name, link string, suspended bool) []cluster.Ack
-	// Unable returns the edges of release 1.1, and those that are lost.
-	Unable func() (outdated, lost []string)
+	// Lost returns the edges that are lost, and may still have viewers.
+	Lost func() []string
 	// Blocked returns a session of each account that a block would hit, from all edges.
 	Blocked func(context.Context, token.Block) api.Sessions
 	// Shared returns clients.trusted_proxies and clients.exempt.
@@ -127,8 +127,7 @@ func (a blockAPI) checkLockout(r *http.Request, b token.Block) error {
 		hit.Sessions = append(hit.Sessions, api.Session{Issuer: subscribers.Issuer, Subject: b.Value})
 		hit.All++
 	}
-	_, lost := a.Unable()
-	hit.Silent = append(hit.Silent, lost...)
+	hit.Silent = append(hit.Silent, a.Lost()...)
 	return hit.Lockout().Refusal()
 }
 
@@ -224,14 +223,11 @@ func (a blockAPI) running(ctx context.Context, b token.Block) (token.Block, erro
 	if err != nil {
 		return b, err
 	}
-	for _, s := range found.Sessions { // an edge of release 1.1 does not filter by device
-		if b.Kind == token.OfAccount {
-			return b, nil
+	if len(found.Sessions) > 0 {
+		if b.Kind == token.OfDevice {
+			b.Subject = abridge.Text(found.Sessions[0].Subject, maxSubject)
 		}
-		if s.Device == b.Value {
-			b.Subject = abridge.Text(s.Subject, maxSubject)
-			return b, nil
-		}
+		return b, nil
 	}
 	silent := ""
 	if len(found.Silent) > 0 {
@@ -278,20 +274,16 @@ func (a blockAPI) issue(ctx context.Context, b token.Block, x token.Revocation, 
 		return 0, nil, err
 	}
 	out := api.BlockResult{Block: blockOf(b, x), Confirmation: a.confirmation(acks)}
-	if x.Before.IsZero() { // they have never enforced it
-		out.Outdated = nil
-	}
-	out.Done = out.Done && len(out.Outdated) == 0
 	out.Unsaved, out.Warning = whyUnsaved(unsaved)
 	return appliedStatus(out.Done), out, nil
 }
 
-// confirmation is done if only outdated edges are missing.
+// confirmation is done once each edge has acknowledged, and none is lost.
 func (a blockAPI) confirmation(acks []cluster.Ack) (c api.Confirmation) {
-	c.Outdated, c.Unconfirmed = a.Unable()
+	c.Unconfirmed = a.Lost()
 	for _, ack := range acks {
 		switch {
-		case slices.Contains(c.Outdated, ack.Member), slices.Contains(c.Unconfirmed, ack.Member):
+		case slices.Contains(c.Unconfirmed, ack.Member):
 		case ack.Done:
 			c.Edges++
 		default:

@@ -19,9 +19,9 @@ import (
 
 // A fakeCluster has the edges e1 and e2, which acknowledge all, and the subscriber Ann. Bob watches with a token.
 type fakeCluster struct {
-	set            token.Revocations
-	outdated, lost []string
-	playing        []api.Session // whom any block would hit
+	set     token.Revocations
+	lost    []string
+	playing []api.Session // whom any block would hit
 }
 
 func (c *fakeCluster) Revoke(_ context.Context, x token.Revocation) (_ token.Revocation, _ []cluster.Ack, unsaved, err error) {
@@ -34,7 +34,7 @@ func (c *fakeCluster) Revoke(_ context.Context, x token.Revocation) (_ token.Rev
 func (c *fakeCluster) All() []token.Revocation { return c.set.All(time.Now()) }
 
 func (c *fakeCluster) Sessions(_ context.Context, q url.Values) (api.Sessions, error) {
-	if q.Has("subject") && q.Get("subject") != "bob" {
+	if q.Get("subject") != "bob" && q.Get("device") != "00000000000000b0" {
 		return api.Sessions{}, nil
 	}
 	return api.Sessions{All: 1, Sessions: []api.Session{{Subject: "bob", Device: "00000000000000b0"}}}, nil
@@ -45,7 +45,7 @@ func (c *fakeCluster) linking() *Linking {
 		NeedsToken: func() bool { return true }, OnlyLinks: func() bool { return true }, Blocking: Blocking{
 			Subscriber: func(name string) string { return map[string]string{"ann": "Ann"}[strings.ToLower(name)] },
 			Blocked:    func(context.Context, token.Block) api.Sessions { return api.Sessions{Sessions: c.playing} },
-			Unable:     func() (_, _ []string) { return c.outdated, c.lost },
+			Lost:       func() []string { return c.lost },
 			Shared: func() (_, _ []netip.Prefix) {
 				return []netip.Prefix{netip.MustParsePrefix("10.1.2.0/24")}, []netip.Prefix{netip.MustParsePrefix("100.64.0.0/10")}
 			}}}
@@ -95,9 +95,7 @@ func TestNoBlockSucceedsWithoutEffectOrByMistake(t *testing.T) {
 	f(tokens.revoke, `{"subject": "nobody", "lift": true}`, 404, "no_such_revocation")
 	f(tokens.revoke, `{"token": "weir:block:address:0.0.0.0/0"}`, 400, "block")
 
-	c.outdated = []string{"e2"} // it acknowledges the record, and does not enforce it
-	f(a.end, `{"subject": "bob"}`, 202, `"done":false,"edges":1,"outdated":["e2"]`)
-	c.outdated, c.lost = nil, []string{"e3"}
+	c.lost = []string{"e3"}
 	f(a.end, `{"subject": "bob"}`, 409, "shuts_out_several this shuts out 0 accounts, and perhaps more at the edges that do not respond (e3)")
 	query = "?confirm=true"
 	f(a.end, `{"subject": "bob"}`, 202, `"done":false,"edges":2,"unconfirmed":["e3"]`)

@@ -53,8 +53,6 @@ type Lineup struct {
 	// SourceRules are those of the imported lists for their inputs. It may be nil.
 	SourceRules encoder.Rules
 
-	// Unmarking names the machines of the service whose release knows no watermarks; "": there are none. It may be nil.
-	Unmarking func() string
 	// PictureKey is [encoder.Options.PictureKey].
 	PictureKey func(context.Context) (watermark.PictureKey, error)
 

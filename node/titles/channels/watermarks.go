@@ -38,9 +38,6 @@ func (t *Transcoder) CheckCost(ctx context.Context, name string, text []byte, co
 	if was := l.Settings(name); isMarked(&was) && !isNew {
 		return nil
 	}
-	if err := l.checkReleases(); err != nil {
-		return api.About("watermark", err)
-	}
 	def, err := EncoderChannel(l.Config(), name, &next)
 	if err != nil {
 		return nil // Define reports it
@@ -63,17 +60,6 @@ func (t *Transcoder) CheckCost(ctx context.Context, name string, text []byte, co
 		loss = t.LossOfDefinition(ctx, name, text)
 	}
 	return describeCost(name, &next, cost).Refusal(loss)
-}
-
-// checkReleases refuses a watermark while an origin would send both variants as they are stored, or an edge only the first.
-func (l *Lineup) checkReleases() error {
-	if l.Unmarking == nil {
-		return nil
-	}
-	if names := l.Unmarking(); names != "" {
-		return api.Errorf(http.StatusConflict, "unmarkable", "a watermark needs this release on all machines, or it names nobody: upgrade %s first", names)
-	}
-	return nil
 }
 
 // unmarkable refuses a watermark that a channel cannot have, unless it only inherits that.

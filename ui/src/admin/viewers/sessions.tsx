@@ -34,7 +34,6 @@ const periods: [string, string][] = [
 export function report(done: string, x: Partial<Schema<"BlockResult">>) {
   const faults = [
     x.unconfirmed && `These edges have not confirmed it: ${x.unconfirmed.join(", ")}.`,
-    x.outdated && `These edges have to be upgraded to confirm it: ${x.outdated.join(", ")}.`,
     x.unsaved && `It is not saved, so a restart forgets it: ${x.unsaved}.`,
     x.warning && `${format.capital(x.warning)}.`,
   ].filter(Boolean);
