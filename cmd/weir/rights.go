@@ -44,7 +44,7 @@ func listRights(ctx context.Context, e env, a *api.Client) (api.RightsList, erro
 		printWarnings(e, []string{"cannot tell whether edges keep further limits: " + err.Error()})
 	}
 	for _, m := range service.Machines {
-		for _, p := range m.AllProblems() {
+		for _, p := range m.Problems {
 			if p.Code == problem.TerritoriesLost {
 				printWarnings(e, []string{m.Name + ": " + p.Text})
 			}

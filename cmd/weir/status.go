@@ -69,9 +69,6 @@ func printSummary(w io.Writer, s *status.Summary) error {
 		}
 		t.line("  " + printable(text))
 	}
-	for _, text := range s.AfterUpgrade {
-		t.line("Once all machines are upgraded, see to this: " + printable(text))
-	}
 	t.line()
 	var urls api.PublicURLs
 	for i, n := range s.Nodes {

@@ -83,8 +83,8 @@ func TestStatusGroupsNodesAndCountsRecordingsApart(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		fmt.Fprint(w, cmp.Or(map[string]string{
-			api.NodePath:     `{"name": "a", "parts": ["origin"], "status": {"warnings": ["1 lost"]}}`,
-			api.MachinesPath: `{"machines": [{"name": "a", "warnings": ["2 lost"]}, {"name": "b", "warnings": ["7 lost"]}]}`,
+			api.NodePath:     `{"name": "a", "parts": ["origin"], "status": {"problems": [{"code": "recent_losses", "text": "1 lost"}]}}`,
+			api.MachinesPath: `{"machines": [{"name": "a", "problems": [{"code": "recent_losses", "text": "2 lost"}]}, {"name": "b", "problems": [{"code": "recent_losses", "text": "7 lost"}]}]}`,
 			api.AssetsPath:   `{"total": 5, "all_assets": 2}`,
 		}[r.URL.Path], "{}"))
 	}))
@@ -99,8 +99,8 @@ func TestStatusShowsTheWarningOfASingleNodeOnce(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		fmt.Fprint(w, cmp.Or(map[string]string{
-			api.NodePath:     `{"name": "a", "parts": ["origin"], "status": {"warnings": ["2 lost"]}}`,
-			api.MachinesPath: `{"machines": [{"name": "a", "warnings": ["2 lost"]}]}`,
+			api.NodePath:     `{"name": "a", "parts": ["origin"], "status": {"problems": [{"code": "recent_losses", "text": "2 lost"}]}}`,
+			api.MachinesPath: `{"machines": [{"name": "a", "problems": [{"code": "recent_losses", "text": "2 lost"}]}]}`,
 		}[r.URL.Path], "{}"))
 	}))
 	defer server.Close()

@@ -83,7 +83,9 @@ func lookAtAPair(t *testing.T, h *house, p *chromium.Page) {
 		list["problems"] = []api.Problem{{Code: problem.BackupEncoderLost, Text: "No backup is left.", Count: 1, Names: []string{"news"}}}
 	})
 	warned := func() any {
-		return api.ListMachines([]api.Machine{{Name: "origin1:9180", Warnings: []string{"the peer says " + pageMarkup}}})
+		m := api.Machine{Name: "origin1:9180"}
+		m.SetProblems(problem.List{problem.New(problem.PeerAway, "", "the peer says "+pageMarkup)})
+		return api.ListMachines([]api.Machine{m})
 	}
 	f.respond("GET "+api.MachinesPath, warned)
 	f.query = "limit=6" // news is in every list

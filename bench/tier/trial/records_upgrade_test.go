@@ -213,8 +213,7 @@ func (n *operated) quiet() {
 	isQuiet := func() bool {
 		var status api.Status
 		must(n, json.Unmarshal([]byte(n.text(n.admin+"/-/ready")), &status))
-		warnings = problem.Received(status.Problems, status.Warnings)
-		warnings = slices.DeleteFunc(warnings, func(p problem.Problem) bool { return n.wasOff && p.Code == problem.ClockJumped })
+		warnings = slices.DeleteFunc(status.Problems, func(p problem.Problem) bool { return n.wasOff && p.Code == problem.ClockJumped })
 		return len(warnings) == 0
 	}
 	if !eventually(isQuiet) {

@@ -20,8 +20,6 @@ Each problem of a node or of the service has a code, a subject and a text. The c
 Problems with the same code and subject share a line in ` + "`weir status`" + `, on the operator's page and in an alert. That line has the text of the first node or channel, and the others may differ in figures and errors. An alert is not repeated while only its text changes. A machine, an edge and a channel each have one alert, which lasts from their first problem until their last one ends.
 
 The subject of ` + "`recent_losses` and `limit_close` is the label `cause` of the metric `weir_node_recent_losses`" + `.
-
-Nodes of release 1.1 send only texts. During an upgrade their warnings have the code ` + "`uncoded`" + `, and the start of the text, without digits, is their subject. They are shown and alerted, but the page offers no button for them. An alert that is open when its node is upgraded goes on without a new message.
 `
 
 // A codeGroup is a block of constants in the package problem.

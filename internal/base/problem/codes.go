@@ -17,7 +17,6 @@ const (
 	MetricsUnreadable    Code = "metrics_unreadable"    // Some metrics cannot be read, so problems may go unreported.
 	NodesDiffer          Code = "nodes_differ"          // Nodes differ in a key that must agree. Subject: config key.
 	WarningsLeftOut      Code = "warnings_left_out"     // The node has more warnings than fit into its report.
-	Uncoded              Code = "uncoded"               // A node of release 1.1 has sent a warning, which has no code. Subject: start of the text.
 	AdminTokenEnded      Code = "admin_token_ended"     // An admin token has ended, and what it issued may still work. Subject: token.
 	LogoutsUnsaved       Code = "logouts_unsaved"       // The node cannot store which logins have logged out.
 	FormerPullKeyUsed    Code = "former_pull_key_used"  // A client still sends the former pull key.

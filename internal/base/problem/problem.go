@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // A Code is a kind of problem.
@@ -82,27 +81,4 @@ func (l List) Has(code Code) bool {
 // Contains reports whether a problem has the code and the subject of p.
 func (l List) Contains(p Problem) bool {
 	return slices.ContainsFunc(l, func(other Problem) bool { return Compare(p, other) == 0 })
-}
-
-// Received returns the problems that another node has sent. A node of 1.1 sends only their texts.
-func Received(coded List, texts []string) List {
-	if len(coded) > 0 {
-		return coded
-	}
-	var all List
-	for _, text := range texts {
-		all = append(all, FromText(text))
-	}
-	return all
-}
-
-// FromText returns the problem for a text of 1.1. Its subject is what precedes the first colon or parenthesis, without
-// digits, since figures and errors change while a problem lasts.
-func FromText(text string) Problem {
-	start := text
-	if i := strings.IndexAny(text, ":("); i >= 0 {
-		start = text[:i]
-	}
-	isGap := func(r rune) bool { return r == ' ' || '0' <= r && r <= '9' }
-	return New(Uncoded, strings.Join(strings.FieldsFunc(start, isGap), " "), text)
 }

@@ -39,7 +39,7 @@ const goneFor = 5 * time.Minute
 // Wrong returns what is wrong with an edge and its cluster: its warnings, members that are
 // neither alive nor excused, and that they disagree. It does not include that the edge is not ready.
 func (c *Cluster) Wrong() problem.List {
-	wrong := slices.Clone(problem.Received(c.Problems, c.Warnings))
+	wrong := slices.Clone(c.Problems)
 	for i := range c.Members {
 		m := &c.Members[i]
 		if m.State == "alive" || m.State == "other_zone" || m.Self && c.Draining || m.Excused || m.Gone.Duration() > goneFor {

@@ -22,7 +22,7 @@ type Machine struct {
 	ID       string       `json:"id,omitempty"`       // It tells nodes of the same name apart, and changes at a restart.
 	Name     string       `json:"name"`               // The node's name, or the host of an origin that has none.
 	Parts    []string     `json:"parts,omitempty"`    // What it is: origin, edge, both, or encoder.
-	Version  string       `json:"version,omitempty"`  // Its version of weir. A node of 1.1 does not say.
+	Version  string       `json:"version,omitempty"`  // Its version of weir.
 	Use      *MachineUse  `json:"use,omitempty"`      // What is in use.
 	Causes   []Cause      `json:"causes,omitempty"`   // Its refusals and losses of the last five minutes, and the limits that it is close to.
 	Warnings []string     `json:"warnings,omitempty"` // Those of its /-/ready.
@@ -31,9 +31,6 @@ type Machine struct {
 
 	Edge *MachineEdge `json:"edge,omitempty"` // The limits of its edge, if it has one.
 }
-
-// AllProblems returns a machine's problems, also if a node of 1.1 has sent or relayed them.
-func (m *Machine) AllProblems() problem.List { return problem.Received(m.Problems, m.Warnings) }
 
 // SetProblems sets both fields that have a machine's problems.
 func (m *Machine) SetProblems(all problem.List) { m.Problems, m.Warnings = all, all.Texts() }
@@ -70,7 +67,7 @@ func ListMachines(all []Machine) Machines {
 		same := func(x Machine) bool { return x.ID == m.ID && (m.ID != "" || x.Name == m.Name) }
 		if !slices.ContainsFunc(out.Machines, same) {
 			out.Machines = append(out.Machines, m)
-			problems.AddNode(m.Name, m.AllProblems())
+			problems.AddNode(m.Name, m.Problems)
 		}
 	}
 	out.Problems = problems.List()

@@ -10,7 +10,7 @@ import (
 
 // A Problem is one code and subject, with the channels or nodes that have that problem.
 type Problem struct {
-	Code    problem.Code `json:"code,omitempty"`    // The kind of problem, or of the first if channels have several. A node of 1.1 sends none.
+	Code    problem.Code `json:"code,omitempty"`    // The kind of problem, or of the first if channels have several.
 	Subject string       `json:"subject,omitempty"` // What it concerns, if that is not each of them itself.
 	Text    string       `json:"text"`              // What is wrong with the first of them. The others may differ in figures and errors.
 	Count   int          `json:"count"`             // How many it affects.
@@ -64,16 +64,13 @@ func (g *ProblemGroups) List() []Problem {
 	return list
 }
 
-// AllProblems returns a channel's problems, also if a node of 1.1 has sent it.
-func (c *Channel) AllProblems() problem.List { return problem.Received(c.ProblemDetails, c.Problems) }
-
 // SetProblems sets both fields that have a channel's problems.
 func (c *Channel) SetProblems(all problem.List) { c.ProblemDetails, c.Problems = all, all.Texts() }
 
 // Cause returns a channel's problems as one, and a key that channels with the same problems share. Overdue uploads are
 // left out if its own encoder says why.
 func (c *Channel) Cause() (key string, cause problem.Problem) {
-	all := c.AllProblems()
+	all := c.ProblemDetails
 	if len(all) == 0 {
 		return "", cause
 	}

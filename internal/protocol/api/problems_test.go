@@ -27,11 +27,11 @@ func TestChannelsWithTheSameCodesAndSubjectsAreOneEntry(t *testing.T) {
 }
 
 func TestMachinesAreListedOnceAndKeepAllTheirProblems(t *testing.T) {
-	a := Machine{ID: "1", Name: "a", Warnings: []string{"no keys from http://x/", "no keys from http://y/", "full"}}
-	b := Machine{ID: "2", Name: "b", Warnings: []string{"full"}}
+	full := problem.New(problem.LimitClose, "disk", "full")
+	a := Machine{ID: "1", Name: "a", Problems: problem.List{problem.New(problem.SourceFailing, "x", "down"), problem.New(problem.SourceFailing, "y", "down"), full}}
+	b := Machine{ID: "2", Name: "b", Problems: problem.List{full}}
 	all := ListMachines([]Machine{a, b, a, {Name: "old"}, {Name: "old"}})
-	const want = "3 [{uncoded full full 2 [a b]} {uncoded no keys from http no keys from http://x/ 1 [a]} " +
-		"{uncoded no keys from http no keys from http://y/ 1 [a]}]"
+	const want = "3 [{limit_close disk full 2 [a b]} {source_failing x down 1 [a]} {source_failing y down 1 [a]}]"
 	if got := fmt.Sprint(len(all.Machines), all.Problems); got != want {
 		t.Errorf("got %s\nwant %s", got, want)
 	}

@@ -21,9 +21,6 @@ type Status struct {
 	Peer       *PeerStatus       `json:"peer,omitempty"`       // The other origin of a pair.
 }
 
-// AllProblems returns a node's problems, also if it runs 1.1.
-func (s *Status) AllProblems() problem.List { return problem.Received(s.Problems, s.Warnings) }
-
 // PeerStatus is how an origin stands with the other one of its pair.
 type PeerStatus struct {
 	State  string    `json:"state"`          // It is starting, away, catching_up or in_sync.

@@ -28,11 +28,19 @@ type node struct {
 	player, dead atomic.Bool
 }
 
+// problemsOf returns a problem with each text.
+func problemsOf(texts ...string) (all problem.List) {
+	for _, text := range texts {
+		all = append(all, problem.New(problem.SourceFailing, text, text))
+	}
+	return all
+}
+
 func startNode(t *testing.T, name string, o Options, warnings ...string) *node {
 	n := new(node)
 	o.Log = slog.New(slog.DiscardHandler)
 	m := api.Machine{ID: fmt.Sprintf("%p", n), Name: name}
-	m.SetProblems(problem.Received(nil, warnings))
+	m.SetProblems(problemsOf(warnings...))
 	o.Machine = func() api.Machine { return m }
 	o.Traits = func(*Fingerprints) Traits {
 		all := Traits{}
@@ -145,7 +153,7 @@ func TestAnOriginHearsOnlyNodesThatShareASecret(t *testing.T) {
 		stranger := startNode(t, "stranger", posting(origin, "wrong", ""))
 		time.Sleep(interval)
 		got := b.Survey(t.Context())
-		if len(got) != 3 || got[1].Name != "a" || !strings.Contains(fmt.Sprint(got[1].Warnings), "is full it has 9826 more") {
+		if len(got) != 3 || got[1].Name != "a" || !strings.Contains(fmt.Sprint(got[1].Warnings), "is full it has 9838 more") {
 			t.Errorf("%.200s", fmt.Sprint(got))
 		}
 		if got := stranger.Survey(t.Context()); got != nil {
@@ -169,7 +177,7 @@ func TestAPullKeyAloneShowsOnlyADifference(t *testing.T) {
 			o := posting(origin, secret)
 			o.Log = slog.New(slog.DiscardHandler)
 			o.Machine = func() api.Machine {
-				return api.Machine{ID: "same", Name: name, Problems: problem.Received(nil, []string{name})}
+				return api.Machine{ID: "same", Name: name, Problems: problemsOf(name)}
 			}
 			o.Traits = func(*Fingerprints) Traits {
 				all := Traits{}

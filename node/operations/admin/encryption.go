@@ -143,7 +143,7 @@ func (a Encryption) Marking(routes []Route, whyUnserved func(channel string) str
 			mark := func(c *api.Channel) {
 				c.Encryption = of(policy.Channel + c.Name)
 				if why := whyUnserved(c.Name); why != "" {
-					c.SetProblems(append(slices.Clip(c.AllProblems()), problem.New(problem.ChannelNotServed, "", "It is not served: "+why+".")))
+					c.SetProblems(append(slices.Clip(c.ProblemDetails), problem.New(problem.ChannelNotServed, "", "It is not served: "+why+".")))
 				}
 			}
 			switch x := answer.(type) {

@@ -154,7 +154,7 @@ func (o Origins) machines(ctx context.Context, origin string, header http.Header
 	m := api.Machine{Name: host, Parts: []string{api.PartOrigin}}
 	status, failure := o.status(ctx, origin) // it needs no token
 	if failure == nil {
-		m.SetProblems(status.AllProblems())
+		m.SetProblems(status.Problems)
 	}
 	if err != nil {
 		m.Error = err.Error()

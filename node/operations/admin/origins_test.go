@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 )
@@ -28,7 +29,8 @@ func newFakeOrigin(t *testing.T, token string) *fakeOrigin {
 	o := &fakeOrigin{}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/-/ready" {
-			writeJSON(w, 200, Status{State: "ready", Warnings: []string{"the disk is full"}})
+			writeJSON(w, 200, Status{State: "ready", Warnings: []string{"the disk is full"},
+				Problems: problem.List{problem.New(problem.DiskFailing, "", "the disk is full")}})
 			return
 		}
 		o.mu.Lock()

@@ -73,7 +73,7 @@ func summarize(c api.Channel, l catalog.Listing, now time.Time) api.Channel {
 		c.Title = l.Title
 	}
 	c.Status = channelStatus(&c, now)
-	c.SetProblems(append(problemsOf(&c, now), c.AllProblems()...))
+	c.SetProblems(append(problemsOf(&c, now), c.ProblemDetails...))
 	if e := c.Encoder; e != nil && isSlow(e, now) && len(e.Renditions) == 0 { // a copy has the pace of its source
 		c.Warnings = append(c.Warnings, fmt.Sprintf("its input arrives at %.2f times real time: check the source and its network", e.Speed))
 	}

@@ -28,7 +28,7 @@ type Finding struct {
 	Kind  string   `json:"kind,omitempty"` // of what Names are; "": it is about the whole service
 	Names []string `json:"names,omitempty"`
 	Text  string   `json:"text,omitempty"`
-	// Cause is what findings with the same code and subject share. It is "" if 1.1 has stored the finding, or sent the warning.
+	// Cause is what findings with the same code and subject share. It is "" if 1.1 has stored the finding.
 	Cause string `json:"cause,omitempty"`
 }
 
@@ -92,7 +92,7 @@ func (s *Summary) find(joined []api.JoinedMachine) []Finding {
 				f.addGone(name, problem.MemberLost, lostText)
 			}
 		}
-		for _, p := range m.AllProblems() {
+		for _, p := range m.Problems {
 			f.addWarning(m.Name, p)
 		}
 	}
@@ -132,10 +132,7 @@ func (f *finder) add(x Finding) {
 
 // addWarning adds a warning of a node; "": of none in particular.
 func (f *finder) addWarning(node string, p problem.Problem) {
-	x := Finding{Key: "warning " + p.ID(), Text: p.Text}
-	if p.Code != problem.Uncoded {
-		x.Cause = p.ID()
-	}
+	x := Finding{Key: "warning " + p.ID(), Text: p.Text, Cause: p.ID()}
 	switch {
 	case p.Code == problem.MachinesMissing && len(f.joined) > 0: // each has a finding of its own
 	case p.Code == problem.MemberLost:

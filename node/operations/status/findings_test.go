@@ -32,16 +32,6 @@ func TestADeadMachineIsOneFindingHoweverManySeeIt(t *testing.T) {
 	}
 }
 
-func TestAWarningWithoutACodeKeepsItsKeyWhileItsFiguresAndErrorsChange(t *testing.T) {
-	s := Summary{Machines: []api.Machine{
-		{Name: "m1", Warnings: []string{"the disk of m1 is 91 % full", "cannot reach the bucket: timeout"}},
-		{Name: "m2", Warnings: []string{"the disk of m2 is 97 % full", "cannot reach the bucket: connection refused", "clocks differ"}}}}
-	want := []string{"warning uncoded the disk of m is % full[m1 m2]", "warning uncoded cannot reach the bucket[m1 m2]", "warning uncoded clocks differ[m2]"}
-	if got := keysOf(s.find(nil)); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
 // Gossip keeps an edge as lost long after weir leave, or after the origins have forgotten an autoscaler's.
 func TestAnEdgeThatHasLeftIsNoFindingAndOneThatOnlyGossipLosesIsOne(t *testing.T) {
 	s := Summary{notes: problem.List{{Code: problem.MemberFailing, Subject: "m2"}},

@@ -34,8 +34,6 @@ type Summary struct {
 	Drained    []string           `json:"drained,omitempty"` // the edges and the nodes of the fleet that are drained, or stop
 	Machines   []api.Machine      `json:"machines,omitempty"`
 
-	AfterUpgrade []string `json:"after_upgrade,omitempty"` // problems that wait until all machines run one release
-
 	Pages []string `json:"-"` // the admin listener of each node
 
 	findings   []Finding    // of channels, videos and the fleet
@@ -73,7 +71,6 @@ func Summarize(ctx context.Context, clients []*api.Client) (Summary, error) {
 	s.noteMachines()
 	s.note(headroom.Unused(s.Machines, s.members)...)
 	s.noteDrained()
-	s.postpone()
 	return s, nil
 }
 
@@ -89,7 +86,7 @@ func (s *Summary) noteMachines() {
 		}
 	}
 	for _, d := range rest {
-		if !slices.ContainsFunc(s.Machines, func(m api.Machine) bool { return m.AllProblems().Contains(d.Problem) }) {
+		if !slices.ContainsFunc(s.Machines, func(m api.Machine) bool { return m.Problems.Contains(d.Problem) }) {
 			s.list(d)
 		}
 	}
@@ -130,8 +127,7 @@ func (s *Summary) note(all ...problem.Problem) {
 
 // listGroup adds the line of a group. The label starts its text.
 func (s *Summary) listGroup(kind, label string, g api.Problem) {
-	code := cmp.Or(g.Code, problem.Uncoded) // a node of 1.1 may have made the group
-	s.list(Detail{problem.New(code, g.Subject, label+g.Text), kind, g.Count, g.Names})
+	s.list(Detail{problem.New(g.Code, g.Subject, label+g.Text), kind, g.Count, g.Names})
 }
 
 func (s *Summary) list(d Detail) {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"weir/internal/base/abridge"
-	"weir/internal/base/problem"
 	"weir/internal/base/redact"
 	"weir/internal/protocol/api"
 	"weir/node/operations/status"
@@ -59,7 +58,8 @@ func keyOf(texts ...string) uint64 {
 func sightingsOf(now time.Time, found []status.Finding, secrets redact.Secrets) []spell {
 	all := make([]spell, len(found))
 	for i, f := range found {
-		code := append(strings.Fields(f.Cause), string(problem.Uncoded))[0] // a channel's cause has a line for each problem
+		first, _, _ := strings.Cut(f.Cause, "\n") // a channel's cause has a line for each problem
+		code, _, _ := strings.Cut(first, " ")
 		s := spell{Key: keyOf(f.Key, code), From: now.Unix(), To: now.Unix(), Code: plain(code, maxName), Kind: api.OfMachine,
 			Subject: plain(abridge.List(f.Names, 3), maxSpellsNames), Text: plain(secrets.Text(f.Text), maxText)}
 		switch f.Kind {

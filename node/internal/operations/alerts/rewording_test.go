@@ -18,7 +18,7 @@ import (
 	"weir/node/operations/status"
 )
 
-// allCodes returns the codes that the API describes, which are all that nodes of this release have.
+// allCodes returns the codes that the API describes.
 func allCodes(t *testing.T) []problem.Code {
 	var doc struct {
 		Components struct {
@@ -32,7 +32,7 @@ func allCodes(t *testing.T) []problem.Code {
 	if len(codes) < 100 || len(slices.Compact(slices.Sorted(slices.Values(codes)))) != len(codes) {
 		t.Fatalf("codes are missing, or declared twice: %q", codes)
 	}
-	return slices.DeleteFunc(codes, func(c problem.Code) bool { return c == problem.Uncoded })
+	return codes
 }
 
 // A fakeOrigin is an admin listener with these responses, by their paths.
@@ -126,24 +126,6 @@ func TestRewordingEveryProblemChangesNoGroupAndNoAlert(t *testing.T) {
 				t.Fatalf("got the messages %+v, want one with %d problems", messages, want)
 			}
 		}
-	}, "m1")
-}
-
-func TestWarningsOfRelease11AreAlertedOnceAndOutlastItsUpgrade(t *testing.T) {
-	inService(t, func(s *service) {
-		warns := func(m api.Machine) {
-			_, found := look(t, []api.Machine{m})
-			s.lasts(10*time.Minute, found...)
-		}
-		warns(api.Machine{Name: "e1", Warnings: []string{"91 % of the disk is in use: free it", "snapshots fail: timeout"}})
-		s.expect("2 problems are open")
-		warns(api.Machine{Name: "e1", Warnings: []string{"97 % of the disk is in use: free it", "snapshots fail: refused"}})
-		s.expect()
-		warns(api.Machine{Name: "e1", Problems: problem.List{problem.New(problem.LimitClose, "disk_writes", "98 % of the disk is in use: free it"),
-			problem.New(problem.SnapshotsFailing, "", "snapshots fail: refused")}})
-		s.expect()
-		warns(api.Machine{Name: "e1"})
-		s.expect("No problem is open")
 	}, "m1")
 }
 
