@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
+	"weir/internal/protocol/lineup/lineuptest"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
 )
@@ -22,10 +23,10 @@ func TestAChildGetsNoSegmentOfARatedProgramme(t *testing.T) {
 		r, horror := newRegister(t), time.Now().Add(-2*time.Hour).Unix()
 		parent := r.put(subscriber.Subscriber{Name: "ann"})[0]
 		e := newEdge(t, Options{Subscribers: r.Copy}, &fake{answer: func(ctx context.Context, req *web.Request) (*web.Response, error) {
-			if strings.HasSuffix(req.Path, "/lineup.json") {
-				text := fmt.Appendf(nil, `{"videos": [], "channels": [{"dir": "/live/sport/", "id": 1, "age_rating": "6"},
-					{"dir": "/live/news/", "id": 2, "age_rating": "6", "stricter": [{"start": %d, "end": %d, "age": 18}]}]}`, horror, horror+3600)
-				return web.NewResponse(http.StatusOK, web.Bytes(text), request.CatalogField, "1"), nil
+			documents := lineuptest.Documents(fmt.Sprintf(`{"videos": [], "channels": [{"dir": "/live/sport/", "id": 1, "age_rating": "6"},
+				{"dir": "/live/news/", "id": 2, "age_rating": "6", "stricter": [{"start": %d, "end": %d, "age": 18}]}]}`, horror, horror+3600))
+			if text, ok := documents[req.Path]; ok {
+				return web.NewResponse(http.StatusOK, web.String(text), request.CatalogField, "1"), nil
 			}
 			resp, err := media(ctx, req)
 			second, _ := strconv.ParseInt(strings.TrimSuffix(pathpkg.Base(req.Path), ".m4s"), 10, 64)

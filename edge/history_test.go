@@ -17,6 +17,7 @@ import (
 	"weir/edge/history"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
+	"weir/internal/protocol/lineup/lineuptest"
 	"weir/internal/protocol/progressive"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
@@ -35,9 +36,8 @@ func historyOf(viewers *audience.Counter) history.Tally {
 // withLineup gives an origin a lineup, with a channel that no package has.
 func withLineup(origin web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if strings.HasSuffix(req.Path, "/lineup.json") {
-			const lineup = `{"channels": [{"dir": "/live/film/", "id": 9}], "videos": []}`
-			return web.NewResponse(http.StatusOK, web.Bytes([]byte(lineup)), request.CatalogField, "1"), nil
+		if text, ok := lineuptest.Documents(`{"channels": [{"dir": "/live/film/", "id": 9}], "videos": []}`)[req.Path]; ok {
+			return web.NewResponse(http.StatusOK, web.String(text), request.CatalogField, "1"), nil
 		}
 		return origin.Serve(ctx, req)
 	})

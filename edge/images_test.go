@@ -11,6 +11,7 @@ import (
 
 	"weir/edge/internal/live"
 	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/lineup/lineuptest"
 	"weir/internal/transport/web"
 )
 
@@ -45,10 +46,12 @@ func TestTheEPGNamesLogosAtTheEdgesHost(t *testing.T) {
 		const line = `<channel id="a&amp;e"><display-name>A</display-name><icon src="%s"/><url>http://a/</url></channel>`
 		src, sign := signer(t)
 		logo := lineup.ImagePath("logo")
+		piece, _ := json.Marshal(lineup.Piece{Videos: []*lineup.Entry{}, Channels: []*lineup.Entry{{Dir: "/live/a/", ID: 1, GuideID: "a&e", Image: logo}}})
+		documents := lineuptest.Documents(string(piece))
 		origin := &fake{answer: func(_ context.Context, req *web.Request) (*web.Response, error) {
 			text := fmt.Appendf(nil, line, "http://partner.example/a.png")
-			if req.Path == lineup.Path {
-				text, _ = json.Marshal(lineup.Piece{Videos: []*lineup.Entry{}, Channels: []*lineup.Entry{{Dir: "/live/a/", ID: 1, GuideID: "a&e", Image: logo}}})
+			if document, ok := documents[req.Path]; ok {
+				text = []byte(document)
 			}
 			return web.NewResponse(200, web.Bytes(text), "Weir-Catalog", "1", "Weir-Logos", "1", "Cache-Control", "max-age=10"), nil
 		}}

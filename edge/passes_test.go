@@ -10,7 +10,7 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/internal/protocol/contentkey"
-	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/lineup/lineuptest"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
 )
@@ -22,11 +22,11 @@ func TestAllThatAPassOpensEndsWithIt(t *testing.T) {
 		end := time.Now().Add(time.Minute)
 		ann := r.put(subscriber.Subscriber{Name: "ann", Packages: []string{subscriber.Pass{Package: "basic", Ends: end.Unix()}.Item()}})[0]
 		origin := &fake{answer: func(ctx context.Context, req *web.Request) (*web.Response, error) {
-			if req.Path != lineup.Path {
+			text, ok := lineuptest.Documents(`{"channels": [{"dir": "/live/news/", "id": 1, "title": "News"}], "videos": []}`)[req.Path]
+			if !ok {
 				return media(ctx, req)
 			}
-			return web.NewResponse(200, web.String(`{"channels": [{"dir": "/live/news/", "id": 1, "title": "News"}], "videos": []}`),
-				request.CatalogField, "/", "Cache-Control", "max-age=3600"), nil
+			return web.NewResponse(200, web.String(text), request.CatalogField, "/", "Cache-Control", "max-age=3600"), nil
 		}}
 		e := newEdge(t, Options{Subscribers: r.Copy, Xtream: func() *time.Location { return time.UTC }}, origin)
 		route := e.router.defaultRoute

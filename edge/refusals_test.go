@@ -15,6 +15,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/profiles"
 	"weir/edge/subscribers"
+	"weir/internal/protocol/lineup/lineuptest"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
@@ -48,9 +49,8 @@ func TestPlaybacksAndRefusalsReachTheOriginUnderTheirSubscriber(t *testing.T) {
 		service := profiles.New(profiles.Options{Subscribers: r.Copy, Origins: func() []Origin { return []Origin{{Name: "o1", Handler: store}} },
 			Settings: func() profiles.Settings { return profiles.Settings{} }, Edge: "edge1", Playbacks: viewers.TakePlaybacks})
 		origin := &fake{answer: func(ctx context.Context, req *web.Request) (*web.Response, error) {
-			if strings.HasSuffix(req.Path, "/lineup.json") {
-				const lineup = `{"channels": [{"dir": "/live/film/", "id": 9}], "videos": []}`
-				return web.NewResponse(http.StatusOK, web.Bytes([]byte(lineup)), request.CatalogField, "1"), nil
+			if text, ok := lineuptest.Documents(`{"channels": [{"dir": "/live/film/", "id": 9}], "videos": []}`)[req.Path]; ok {
+				return web.NewResponse(http.StatusOK, web.String(text), request.CatalogField, "1"), nil
 			}
 			if strings.Contains(req.Path, "/news/@16") || strings.HasSuffix(req.Path, "/gone.m4s") {
 				return web.Text(http.StatusNotFound, "no_such_channel"), nil

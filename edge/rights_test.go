@@ -13,7 +13,7 @@ import (
 
 	"weir/internal/protocol/contentkey"
 	"weir/internal/protocol/directory"
-	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/lineup/lineuptest"
 	"weir/internal/protocol/rights"
 	"weir/internal/protocol/streams"
 	"weir/internal/protocol/subscriber"
@@ -55,12 +55,13 @@ func newLicensor() *licensor {
 	}
 	catalogue := catalogOrigin(list)
 	up := directory.NewServer(o.directory.Load).Before(web.HandlerFunc(func(ctx context.Context, req *web.Request) (resp *web.Response, _ error) {
+		documents := lineuptest.Documents(`{"videos": [], "channels": [{"dir": "/live/news/", "id": 1}, {"dir": "/live/sport/", "id": 2},
+				{"dir": "/live/local/", "id": 3}, {"dir": "/live/promo/", "id": 4}]}`)
 		switch {
 		case contentkey.Is(req.Path):
 			resp = web.NewResponse(200, web.String(newsKey))
-		case req.Path == lineup.Path:
-			resp = web.NewResponse(200, web.String(`{"videos": [], "channels": [{"dir": "/live/news/", "id": 1}, {"dir": "/live/sport/", "id": 2},
-				{"dir": "/live/local/", "id": 3}, {"dir": "/live/promo/", "id": 4}]}`), "Weir-Catalog", "1", "Cache-Control", "max-age=60")
+		case documents[req.Path] != "":
+			resp = web.NewResponse(200, web.String(documents[req.Path]), "Weir-Catalog", "1", "Cache-Control", "max-age=60")
 		case req.Path == "/catalog/index.json":
 			resp = web.NewResponse(200, web.String("news sport local promo"), "Weir-Catalog", "1", "Cache-Control", "max-age=60")
 		case strings.HasPrefix(req.Path, "/live/"):

@@ -16,6 +16,7 @@ import (
 	"weir/edge/internal/visits"
 	"weir/edge/subscribers"
 	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/lineup/lineuptest"
 	"weir/internal/protocol/streams"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
@@ -158,11 +159,11 @@ func TestAnAppsMediaComeFromTheRouteOfTheirOwnPath(t *testing.T) {
 	r := newRegister(t)
 	r.put(subscriber.Subscriber{Name: "ann"})
 	first, other := &fake{answer: func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if req.Path != lineup.Path {
+		text, ok := lineuptest.Documents(`{"channels": [{"dir": "/live/news/", "id": 1}, {"dir": "/live/sport/", "id": 2}], "videos": []}`)[req.Path]
+		if !ok {
 			return media(ctx, req)
 		}
-		return web.NewResponse(200, web.String(`{"channels": [{"dir": "/live/news/", "id": 1}, {"dir": "/live/sport/", "id": 2}], "videos": []}`),
-			request.CatalogField, "/", "Cache-Control", "max-age=60"), nil
+		return web.NewResponse(200, web.String(text), request.CatalogField, "/", "Cache-Control", "max-age=60"), nil
 	}}, &fake{answer: media}
 	e := newEdge(t, Options{Subscribers: r.Copy, Xtream: func() *time.Location { return time.UTC }}, first)
 	src, _ := signer(t)

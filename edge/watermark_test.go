@@ -21,6 +21,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/directory"
+	"weir/internal/protocol/lineup/lineuptest"
 	"weir/internal/protocol/progressive"
 	"weir/internal/protocol/rights"
 	"weir/internal/protocol/subscriber"
@@ -567,10 +568,10 @@ func TestAChildsLinkAndAnXtreamLoginHaveTheSubscribersCode(t *testing.T) {
 		parent := r.put(subscriber.Subscriber{Name: "ann", Created: 7})[0]
 		m, letters := newMarker(), lettersOf(subscriber.ViewerOf("ann", 7), 0, 16)
 		origin := web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-			if !strings.HasSuffix(req.Path, "/lineup.json") {
+			text, ok := lineuptest.Documents(`{"videos": [], "channels": [{"dir": "/live/news/", "id": 1, "age_rating": "6"}]}`)[req.Path]
+			if !ok {
 				return m.Serve(ctx, req)
 			}
-			const text = `{"videos": [], "channels": [{"dir": "/live/news/", "id": 1, "age_rating": "6"}]}`
 			return web.NewResponse(http.StatusOK, web.String(text), request.CatalogField, "1"), nil
 		})
 		e := following(t, Options{Subscribers: r.Copy, Xtream: func() *time.Location { return time.UTC }}, origin)

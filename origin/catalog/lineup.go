@@ -19,7 +19,7 @@ func (w *pieceWriter) channelPiece(all []*channel) channelPiece {
 	p, clock := &lineup.Piece{}, newLineupClock()
 	for _, c := range all {
 		e := &lineup.Entry{Dir: "/live/" + c.Name + "/", ID: c.StreamID, Title: c.Title, Description: c.Description, Image: c.Image,
-			Groups: w.groups.of(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second), Steady: true, TS: true}
+			Groups: w.groups.of(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second)}
 		e.SubNumber, e.Radio, e.Tags = c.SubNumber, c.Radio, ownSpelling(c.Tags, e.Groups)
 		e.Tuner, e.Lowest = w.numbers.Get(c.Name), w.entries.get(qualityKey(c.Name)).Lowest
 		e.Backdrop, e.Featured = w.image(ImageRef{URL: c.Backdrop}), c.Featured
@@ -77,7 +77,7 @@ func (w *pieceWriter) filmPiece(all []*film) *lineup.Piece {
 	p := &lineup.Piece{}
 	for _, f := range all {
 		e := &lineup.Entry{Dir: "/vod/" + f.Name + "/", Title: f.Title, Description: f.Description, Image: f.Image, Groups: w.groups.of(f.Tags),
-			Season: f.Season, Episode: f.Episode, Year: f.Year, Rating: f.Rating, Credits: creditsOf(f), TS: true,
+			Season: f.Season, Episode: f.Episode, Year: f.Year, Rating: f.Rating, Credits: creditsOf(f),
 			Duration: float64(f.Duration.Milliseconds()) / 1000, Added: max(f.Made.Unix(), 0), Subtitled: f.Subtitled, MinAge: f.minAge}
 		e.ID, e.Encrypted = w.entries.ids.of(e.Dir), w.encrypted.Of(e.Dir) != ""
 		e.Backdrop, e.Featured, e.Subtitle = f.Backdrop, f.Featured, f.subtitle

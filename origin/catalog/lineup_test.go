@@ -92,7 +92,7 @@ func TestTheLineupKeepsHiddenNames(t *testing.T) {
 	}
 }
 
-// Apps receive HLS in MPEG-TS or the steady form. An edge of 1.1 sends them there only if the entry says so.
+// Apps receive HLS in MPEG-TS or the steady form.
 func TestListsNameTheFormsThatAppsPlayBest(t *testing.T) {
 	r := newRig(t, news())
 	_, list := r.get("/playlist.m3u")
@@ -103,7 +103,6 @@ func TestListsNameTheFormsThatAppsPlayBest(t *testing.T) {
 	e := r.lineup().Channels[0]
 	same(t, e.Playlist(), "/live/news/steady.m3u8")
 	same(t, e.AppPlaylist(""), "/live/news/ts.m3u8")
-	same(t, e.TS && e.Steady, true)
 }
 
 // Another release compresses the same text to other bytes. A download that resumes there must not join the two.

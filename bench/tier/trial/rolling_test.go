@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"os/exec"
@@ -65,8 +64,7 @@ func rollOrigins(t *testing.T, edge *node, origins []*operated, isPair bool, who
 		}
 		for _, n := range origins {
 			videos.demand(n)
-			n.offersAllToEdges()
-			n.quiet() // an origin warns of a limited package if the other does not announce territories
+			n.quiet()
 		}
 	}
 	seen := stop()
@@ -88,22 +86,5 @@ func (n *operated) passGate(isPair bool) {
 	}
 	if !eventually(passes) {
 		n.Fatalf("weir %q: %v\n%s", gate.Args, err, out)
-	}
-}
-
-// offersAllToEdges fails unless the origin comes to announce what edges of 1.1 read. An origin of 1.1 announces the
-// steady form and MPEG-TS only if the other origins do.
-func (n *operated) offersAllToEdges() {
-	n.Helper()
-	var lineup struct {
-		Channels []struct{ Steady, TS bool }
-	}
-	offers := func() bool {
-		lineup.Channels = nil
-		must(n, json.Unmarshal([]byte(n.text(n.view+"/catalog/lineup.json")), &lineup))
-		return len(lineup.Channels) == 1 && lineup.Channels[0].Steady && lineup.Channels[0].TS
-	}
-	if !eventually(offers) {
-		n.Errorf("the origin's lineup has %+v", lineup)
 	}
 }

@@ -62,6 +62,9 @@ func epgOrigin(text string) web.Handler {
 	z.Close()
 	tag := fmt.Sprintf(`"%x"`, crc32.ChecksumIEEE([]byte(text)))
 	return web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
+		if req.Path == lineup.OutlinePath { // without sections, so an edge reads the whole EPG
+			return web.NewResponse(http.StatusOK, web.String("{}"), "Weir-Catalog", "1", "ETag", tag), nil
+		}
 		if req.Path != GuidePath {
 			return web.Text(http.StatusNotFound, "none"), nil
 		}

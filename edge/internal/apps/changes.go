@@ -56,8 +56,7 @@ type changes struct {
 }
 
 // fetchChanges returns what the origin's EPG changes in a known one. It returns nil if the caller should read the whole
-// EPG: much has changed, a part is not to be had, or the origin is of release 1.1 and has no outline. If the origin
-// fails, that reading reports it.
+// EPG: much has changed, or a part is not to be had. If the origin fails, that reading reports it.
 func (s *Server) fetchChanges(ctx context.Context, known GuideVersion) *changes {
 	resp, err := fetch(ctx, s.opts.Edge, lineup.OutlinePath)
 	if err != nil {

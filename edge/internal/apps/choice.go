@@ -19,7 +19,7 @@ const (
 	blockCost  = 128 // bytes of a choice for each block
 	roomStep   = 256 // a choice is counted for a multiple of so many blocks, and starts anew when it outgrows that
 
-	// maxBlock bounds the entries of a block, since the lineup of an origin of 1.1 is one piece.
+	// maxBlock bounds the entries of a block, since a saved lineup and that of [lineup.Path] may be one piece.
 	maxBlock = 256
 )
 

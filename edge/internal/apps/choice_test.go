@@ -47,7 +47,7 @@ func TestListsAfterChangesAreThoseOfANewEdge(t *testing.T) {
 	for step := range 60 {
 		c.Change()
 		viewer, coding := []string{"child", "Sport", "odd"}[step/2%3], []string{"gzip", "identity"}[step/30]
-		whole, err := lineup.Join([]*lineup.Piece{c.Lineup.AsOnePiece()}, nil) // as from an origin of 1.1
+		whole, err := lineup.Join([]*lineup.Piece{c.Lineup.AsOnePiece()}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

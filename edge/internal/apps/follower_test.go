@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/lineup/lineuptest"
 	"weir/internal/transport/web"
 )
 
@@ -22,10 +23,7 @@ func TestAgesOutlastAnOriginsRestart(t *testing.T) {
 		text := fmt.Sprintf(`{"channels": [{"dir": "/live/listed/", "id": 1, %s}], "videos": [], "hidden": {%q: {%[1]s}}}`,
 			fields, lineup.Digest("/live/hidden/"))
 		r.origin = web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
-			if req.Path != lineup.Path { // as in release 1.1
-				return web.Text(http.StatusNotFound, ""), nil
-			}
-			return web.NewResponse(http.StatusOK, web.String(text), "Weir-Catalog", "1"), nil
+			return web.NewResponse(http.StatusOK, web.String(lineuptest.Documents(text)[req.Path]), "Weir-Catalog", "1"), nil
 		})
 		if err := f.refresh(t.Context()); err != nil {
 			t.Fatal(err)

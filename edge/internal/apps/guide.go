@@ -3,7 +3,6 @@ package apps
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
 
 	"weir/edge/internal/personal"
@@ -77,9 +76,6 @@ func (s *Server) guideTag(ctx context.Context, e *edition) (string, error) {
 		path = lineup.OutlinePath
 	}
 	resp, err := fetch(ctx, s.opts.Edge, path)
-	if errors.Is(err, ErrAbsent) && path != GuidePath { // an origin of release 1.1
-		resp, err = fetch(ctx, s.opts.Edge, GuidePath)
-	}
 	if err != nil {
 		return "", err
 	}

@@ -167,6 +167,9 @@ func (b heldBody) View(off int64) ([]byte, web.State) {
 func (r *rig) holdEPG(text string) (arrive func()) {
 	rest, epg, arrives := r.origin, epgOrigin(text), make(chan struct{})
 	r.origin = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if req.Path == lineup.OutlinePath {
+			return epg.Serve(ctx, req)
+		}
 		if req.Path != GuidePath {
 			return rest.Serve(ctx, req)
 		}

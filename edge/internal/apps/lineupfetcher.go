@@ -50,9 +50,7 @@ func (f *lineupFetcher) knows(c lineupCopy) bool {
 // next returns the lineup that follows the last result, which may be nil.
 func (f *lineupFetcher) next(ctx context.Context, last *lineup.Lineup) (*lineup.Lineup, error) {
 	resp, err := fetch(ctx, f.edge, lineup.HashesPath)
-	if errors.Is(err, ErrAbsent) { // an origin of release 1.1
-		return f.whole(ctx, lineup.Path, last)
-	} else if err != nil {
+	if err != nil {
 		return nil, err
 	}
 	defer resp.Close()

@@ -7,21 +7,18 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/lineup/lineuptest"
 	"weir/internal/transport/web"
 )
 
 // withLineup gives the origin another lineup, in one piece.
 func (r *rig) withLineup(text string) {
-	origin := r.origin
+	origin, documents := r.origin, lineuptest.Documents(text)
 	r.origin = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if req.Path == lineup.HashesPath {
-			return web.Text(http.StatusNotFound, "none"), nil
-		}
-		if req.Path != lineup.Path {
+		if documents[req.Path] == "" {
 			return origin.Serve(ctx, req)
 		}
-		return web.NewResponse(http.StatusOK, web.Bytes([]byte(text)), "Weir-Catalog", "1"), nil
+		return web.NewResponse(http.StatusOK, web.String(documents[req.Path]), "Weir-Catalog", "1"), nil
 	})
 }
 

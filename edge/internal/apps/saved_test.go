@@ -51,48 +51,44 @@ func withoutLogos(channels int) *lineup.Lineup {
 	return l
 }
 
-// An edit reaches apps without a download of the whole EPG, and also from an origin of release 1.1, which has no parts.
+// An edit reaches apps without a download of the whole EPG.
 func TestAnEdgeFetchesOnlyTheChangedChannels(t *testing.T) {
 	tier.LongIfRaced(t)
-	for _, hasParts := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
-			origin, l := largeOrigin(t), withoutLogos(16)
-			var wholes atomic.Int64
-			r := &rig{T: t, origin: web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-				if req.Path == GuidePath {
-					wholes.Add(1)
-				} else if !hasParts {
-					return web.Text(http.StatusNotFound, "none"), nil
-				}
-				return origin.Viewers(nil).Serve(ctx, req)
-			})}
-			r.start(filepath.Join(t.TempDir(), "lineup.json.gz"))
-			zone, v, child := time.FixedZone("east", 3600), viewerOfMix(l, 255), viewerOfMix(l, 255)
-			child.AgeLimit = new(6)
-			f := func(edit error) {
-				t.Helper()
-				if edit != nil {
-					t.Fatal(edit)
-				}
-				time.Sleep(maxRest)
-				fetched, compressed := wholes.Load(), r.compressedBytes()
-				got := r.firstMember(r.bytesOf(r.epg(accepting("gzip"), v, l, zone)))
-				if strings.Contains(string(r.bytesOf(r.epg(accepting("identity"), child, l, zone))), "Show") {
-					t.Error("a child gets a locked programme")
-				}
-				if n := r.compressedBytes() - compressed; fetched > 0 && (hasParts && wholes.Load() != fetched || n > 100_000) {
-					t.Errorf("the edit took %d requests for the whole EPG, and the compression of %d bytes", wholes.Load()-fetched, n)
-				}
-				if got != filtered(r.text(r.Fetch(t.Context(), GuidePath)), v, l, zone) {
-					t.Error("the EPG is not the origin's")
-				}
+	synctest.Test(t, func(t *testing.T) {
+		origin, l := largeOrigin(t), withoutLogos(16)
+		var wholes atomic.Int64
+		r := &rig{T: t, origin: web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			if req.Path == GuidePath {
+				wholes.Add(1)
 			}
-			f(nil)
-			f(origin.EditVersion(catalog.KindChannel, "c3", "", catalog.Edit{Title: new("Zebra")}))
-			f(origin.SetProgrammes("c5", []catalog.Programme{{Title: "Final", Start: time.Now(), End: time.Now().Add(time.Hour)}}))
-			f(origin.EditVersion(catalog.KindChannel, "c7", "", catalog.Edit{Hidden: new(true)}))
-		})
-	}
+			return origin.Viewers(nil).Serve(ctx, req)
+		})}
+		r.start(filepath.Join(t.TempDir(), "lineup.json.gz"))
+		zone, v, child := time.FixedZone("east", 3600), viewerOfMix(l, 255), viewerOfMix(l, 255)
+		child.AgeLimit = new(6)
+		f := func(edit error) {
+			t.Helper()
+			if edit != nil {
+				t.Fatal(edit)
+			}
+			time.Sleep(maxRest)
+			fetched, compressed := wholes.Load(), r.compressedBytes()
+			got := r.firstMember(r.bytesOf(r.epg(accepting("gzip"), v, l, zone)))
+			if strings.Contains(string(r.bytesOf(r.epg(accepting("identity"), child, l, zone))), "Show") {
+				t.Error("a child gets a locked programme")
+			}
+			if n := r.compressedBytes() - compressed; fetched > 0 && (wholes.Load() != fetched || n > 100_000) {
+				t.Errorf("the edit took %d requests for the whole EPG, and the compression of %d bytes", wholes.Load()-fetched, n)
+			}
+			if got != filtered(r.text(r.Fetch(t.Context(), GuidePath)), v, l, zone) {
+				t.Error("the EPG is not the origin's")
+			}
+		}
+		f(nil)
+		f(origin.EditVersion(catalog.KindChannel, "c3", "", catalog.Edit{Title: new("Zebra")}))
+		f(origin.SetProgrammes("c5", []catalog.Programme{{Title: "Final", Start: time.Now(), End: time.Now().Add(time.Hour)}}))
+		f(origin.EditVersion(catalog.KindChannel, "c7", "", catalog.Edit{Hidden: new(true)}))
+	})
 }
 
 // After a restart apps have their EPG at once whatever the origin does, with the channels that they may watch now.

@@ -13,6 +13,7 @@ import (
 
 	"weir/edge/internal/apps"
 	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/lineup/lineuptest"
 	"weir/internal/protocol/neighbours"
 	"weir/internal/protocol/viewerapi"
 	"weir/internal/transport/web"
@@ -53,8 +54,10 @@ func (r *rig) publish(l *lineup.Piece, xmltv string) {
 		e.ID = i + 1
 	}
 	text, _ := json.Marshal(l)
-	r.files.Store(&map[string]string{lineup.Path: string(text), apps.GuidePath: xmltv,
-		lineup.GuideDir + "news.json": `{"programmes": [{"description": "Rain.", "start": "1999-12-31T23:30:00Z", "end": "2000-01-01T00:30:00Z"}]}`})
+	files := lineuptest.Documents(string(text))
+	files[apps.GuidePath] = xmltv
+	files[lineup.GuideDir+"news.json"] = `{"programmes": [{"description": "Rain.", "start": "1999-12-31T23:30:00Z", "end": "2000-01-01T00:30:00Z"}]}`
+	r.files.Store(&files)
 }
 
 func (r *rig) Fetch(ctx context.Context, path string) (*web.Response, error) {
@@ -67,7 +70,7 @@ func (r *rig) Fetch(ctx context.Context, path string) (*web.Response, error) {
 	if text == "" {
 		return web.Text(404, "none"), nil
 	}
-	return web.NewResponse(200, web.String(text), "Weir-Catalog", "1", "ETag", fmt.Sprint(len(text))), nil
+	return web.NewResponse(200, web.String(text), "Weir-Catalog", "1", "ETag", lineup.Digest(text)), nil
 }
 
 func (r *rig) Admit(_ context.Context, req *web.Request) (*apps.Viewer, error) {

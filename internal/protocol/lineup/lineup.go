@@ -48,7 +48,6 @@ type Entry struct {
 	Former        []string `json:"former,omitempty"`         // the titles that its series had before, which packages may still name
 	SeriesDigests []string `json:"series_digests,omitempty"` // a hidden entry has the [SeriesDigest] of each in the place of Series and Former
 	Encrypted     bool     `json:"encrypted,omitempty"`      // it is no MPEG-TS stream and no file
-	TS            bool     `json:"ts,omitempty"`             // always true: an edge of 1.1 sends apps to ts.m3u8 only then
 	AgeRating     string   `json:"age_rating,omitempty"`     // its own or its series'; for a recording the strictest with its channel's and its programmes'
 	Adult         bool     `json:"adult,omitempty"`          // likewise
 
@@ -63,7 +62,6 @@ type Entry struct {
 	GuideID   string  `json:"guide_id,omitempty"` // its ID in /guide.xml
 	CatchUp   int64   `json:"catchup,omitempty"`  // in seconds
 	Recorded  int64   `json:"recorded,omitempty"` // its catch-up has nothing before then, in Unix seconds; 0: not known
-	Steady    bool    `json:"steady,omitempty"`   // always true, like TS, for steady.m3u8
 	Tuner     string  `json:"tuner,omitempty"`    // its number in /guide.xml, which no other has
 	Lowest    Quality `json:"lowest,omitzero"`    // when it was last published; zero: not known
 	Event     *Event  `json:"event,omitempty"`    // nil: it is always on air

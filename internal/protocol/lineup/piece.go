@@ -19,7 +19,7 @@ const (
 	HashesPath = PiecesDir + "hashes.json" // a list with the [Piece.Hash] of each
 	AllPath    = PiecesDir + "all.json"    // the [Piece.Text] of each
 
-	// Path has the whole lineup as one piece. Release 1.1 serves and reads only that.
+	// Path has the whole lineup as one piece. An edge reads it if it does not understand the hashes.
 	Path = "/catalog/lineup.json"
 )
 
